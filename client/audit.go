@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/internal/sleep"
 )
 
 // AuditQuery iterates over the audit rows that a query selects, oldest first. It gets further pages
@@ -58,7 +59,7 @@ func (c *Client) AuditTail(ctx context.Context, req *hexrv1.TailRequest, fn func
 // AuditTailPages calls fn with all rows that a node sent together, and with the place after them. Once fn has returned, the
 // request begins at that place: who calls AuditTailPages again with it misses nothing.
 func (c *Client) AuditTailPages(ctx context.Context, req *hexrv1.TailRequest, fn func(*hexrv1.TailResponse) error) error {
-	for tries := 0; ; {
+	for tries := 0; ; tries++ {
 		n := c.members.node()
 		err := tail(ctx, n, req, func(resp *hexrv1.TailResponse) error {
 			tries = 0
@@ -73,8 +74,10 @@ func (c *Client) AuditTailPages(ctx context.Context, req *hexrv1.TailRequest, fn
 		if ctx.Err() != nil || !retriable(err) || tries >= c.cfg.Retries {
 			return err
 		}
-		tries++
 		c.members.leave(n)
+		if !sleep.For(ctx, backoffAfter(tries, maxPause)) {
+			return err
+		}
 	}
 }
 

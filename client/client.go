@@ -15,11 +15,6 @@ import (
 	"github.com/hexrdev/hexrd/internal/sleep"
 )
 
-const (
-	firstPause = 20 * time.Millisecond // between tries, once all nodes were asked
-	maxPause   = 500 * time.Millisecond
-)
-
 // Client talks to a cluster. It is safe for concurrent use.
 type Client struct {
 	cfg     Config
@@ -87,7 +82,7 @@ func call[R any](ctx context.Context, c *Client, do func(context.Context, grpc.C
 	if last := time.Now().Add(hexrv1.RetryFor); end.After(last) {
 		end = last
 	}
-	pause, stayed := firstPause, false
+	pauses, stayed := 0, false
 	for try := 0; ; try++ {
 		n := c.members.node()
 		resp, err := attempt(ctx, min(c.cfg.AttemptTimeout, time.Until(end)), n, do)
@@ -101,8 +96,8 @@ func call[R any](ctx context.Context, c *Client, do func(context.Context, grpc.C
 		}
 		wait := time.Duration(0) // until every node was asked once
 		if try >= c.members.count()-1 {
-			wait = pause/2 + mathrand.N(pause)
-			pause = min(2*pause, maxPause)
+			wait = backoffAfter(pauses, maxPause)
+			pauses++
 		}
 		if time.Until(end) <= wait {
 			return resp, err

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/internal/sleep"
 )
 
 const (
@@ -55,7 +56,7 @@ type Rotated struct {
 }
 
 // Rotate makes a new version, tests it, and makes it current. Any number of processes may call it at
-// any time: one rotates, the others get ErrRotating. If that one dies half way, readers keep the
+// any time: one rotates, the others get ErrRotating. If that one dies half way or its ctx ends, readers keep the
 // current version, and the next Rotate finishes or discards the staged one. ErrConflict says that
 // somebody put a version meanwhile; that one stays current.
 func (c *Client) Rotate(ctx context.Context, path string, o RotateOptions) (Rotated, error) {
@@ -71,7 +72,8 @@ func (c *Client) Rotate(ctx context.Context, path string, o RotateOptions) (Rota
 	}
 	done, err := r.run(ctx)
 	if err != nil {
-		if !isTemporary(err) { // else the next Rotate goes on with what may be staged: a service may take nothing else by now
+		// After an interruption or an outage the next Rotate goes on with what may be staged: a service may take nothing else by now.
+		if ctx.Err() == nil && !isTemporary(err) {
 			r.abort(ctx)
 		}
 		return Rotated{}, err
@@ -94,11 +96,17 @@ type rotation struct {
 	resumed    bool
 }
 
-// step makes one call of a rotation, with a request id of its own.
-func step[R any](ctx context.Context, r *rotation, do func(ctx context.Context, v hexrv1.VaultClient, id []byte) (R, error)) (R, error) {
-	resp, err := mutate(ctx, r.client, func(ctx context.Context, n grpc.ClientConnInterface, id []byte) (R, error) {
-		return do(ctx, vault(n), id)
-	})
+// step makes one call of a rotation. It tries again while the caller is throttled: a rotation that gave up would
+// lose a value that is not staged yet.
+func step[R any](ctx context.Context, r *rotation, do func(ctx context.Context, v hexrv1.VaultClient, id []byte) (R, error)) (resp R, err error) {
+	for try := 0; ; try++ {
+		resp, err = mutate(ctx, r.client, func(ctx context.Context, n grpc.ClientConnInterface, id []byte) (R, error) {
+			return do(ctx, vault(n), id)
+		})
+		if !isThrottled(err) || try >= r.client.cfg.Retries || !sleep.For(ctx, backoffAfter(try, maxPause)) {
+			break
+		}
+	}
 	var e *Error
 	if errors.As(err, &e) && (e.Reason == "ROTATION_UNDER_WAY" || e.Reason == "ROTATION_LOST") {
 		err = fmt.Errorf("%w: %w", ErrRotating, err)
@@ -123,14 +131,15 @@ func (r *rotation) lease(ctx context.Context, generation uint64) (*hexrv1.Rotate
 	})
 }
 
-// renewLease renews the lease until ctx ends. If another rotator took it, it calls lost.
+// renewLease renews the lease until ctx ends. If another rotator took it, it calls lost. No other error
+// matters: a lease that has ended still commits, as long as nobody has taken it.
 func (r *rotation) renewLease(ctx context.Context, lost context.CancelCauseFunc) {
 	tick := time.NewTicker(r.o.Lease / 3)
 	defer tick.Stop()
 	for {
 		select {
 		case <-tick.C:
-			if _, err := r.lease(ctx, r.generation); err != nil && !retriable(err) && ctx.Err() == nil {
+			if _, err := r.lease(ctx, r.generation); errors.Is(err, ErrRotating) {
 				lost(err)
 				return
 			}
@@ -190,9 +199,13 @@ func (r *rotation) finish(ctx context.Context) (Rotated, error) {
 
 // isTemporary reports whether a step failed for a reason that says nothing about the staged version.
 func isTemporary(err error) bool {
+	return !errors.Is(err, ErrVerify) && (isThrottled(err) || retriable(err))
+}
+
+// isThrottled reports whether the caller was beyond a limit that frees itself, unlike a quota or a disk.
+func isThrottled(err error) bool {
 	var e *Error
-	throttled := errors.As(err, &e) && (e.Reason == "RATE_LIMITED" || e.Reason == "TOO_MANY_IN_FLIGHT")
-	return !errors.Is(err, ErrVerify) && (throttled || retriable(err))
+	return errors.As(err, &e) && (e.Reason == "RATE_LIMITED" || e.Reason == "TOO_MANY_IN_FLIGHT")
 }
 
 // resume finishes with the version that an earlier rotator staged. After an error a new version is
@@ -239,10 +252,10 @@ func (r *rotation) commit(ctx context.Context) (Rotated, error) {
 	return done, nil
 }
 
-// abort gives the lease back, so that nobody has to wait for its end. It tries that even if ctx has
-// ended. If it fails, the lease expires.
+// abort destroys the staged version and gives the lease back, so that nobody has to wait for its end.
+// If it fails, the lease expires.
 func (r *rotation) abort(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanTimeout)
+	ctx, cancel := context.WithTimeout(ctx, cleanTimeout)
 	defer cancel()
 	_, _ = step(ctx, r, func(ctx context.Context, v hexrv1.VaultClient, id []byte) (*hexrv1.RotateAbortResponse, error) {
 		return v.RotateAbort(ctx, &hexrv1.RotateAbortRequest{Path: r.path, Scope: r.o.Scope, RequestId: id, Generation: r.generation})

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"math/rand/v2"
 	"time"
 
 	"google.golang.org/grpc"
@@ -13,13 +12,9 @@ import (
 	"github.com/hexrdev/hexrd/internal/sleep"
 )
 
-const (
-	// maxSilence is how long a node may send no event before the client leaves it. Nodes send a
-	// bookmark every 2 s.
-	maxSilence = 7 * time.Second
-	// maxWatchPause is the longest pause before the client opens a watch again.
-	maxWatchPause = 2 * time.Second
-)
+// maxSilence is how long a node may send no event before the client leaves it. Nodes send a
+// bookmark every 2 s.
+const maxSilence = 7 * time.Second
 
 // WatchOptions select what to watch. The zero value selects everything that the caller may read,
 // from now on.
@@ -38,8 +33,8 @@ type WatchOptions struct {
 func (c *Client) Watch(ctx context.Context, o WatchOptions, fn func(*hexrv1.WatchEvent) error) error {
 	req := &hexrv1.WatchRequest{Prefix: o.Prefix, Path: o.Path, Scope: o.Scope, After: o.After}
 	w := &watch{client: c, req: req, fn: fn}
-	begin, pause := time.Now(), firstPause
-	for {
+	begin := time.Now()
+	for pauses := 0; ; pauses++ {
 		w.heard = false
 		n := c.members.node()
 		err := w.follow(ctx, n)
@@ -53,12 +48,11 @@ func (c *Client) Watch(ctx context.Context, o WatchOptions, fn func(*hexrv1.Watc
 		}
 		c.members.leave(n)
 		if w.heard {
-			pause = firstPause
+			pauses = 0
 		}
-		if !sleep.For(ctx, pause/2+rand.N(pause)) {
+		if !sleep.For(ctx, backoffAfter(pauses, maxWatchPause)) {
 			return ctx.Err()
 		}
-		pause = min(2*pause, maxWatchPause)
 	}
 }
 

@@ -141,3 +141,16 @@ func TestForeignBundle(t *testing.T) {
 		t.Error("it made a log")
 	}
 }
+
+// TestTailWaitsForANode: a tail pauses between its tries, so that they last until a node has restarted.
+func TestTailWaitsForANode(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, 1)
+	auditor := c.Dial("/hexr/auditor/aud", client.Config{})
+	c.Stop("n1")
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
+	defer cancel()
+	if err := auditor.AuditTail(ctx, &hexrv1.TailRequest{}, nil); ctx.Err() == nil {
+		t.Errorf("it gave up: %v", err)
+	}
+}

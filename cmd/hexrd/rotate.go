@@ -26,8 +26,8 @@ everybody reads the old version, which stays readable by its number for --grace.
 
 The new value is random (--bytes, or --length and --alphabet), or read as put does.
 --verify runs a command with the new value on its standard input; when it fails,
-the new version is discarded. What a rotation that was interrupted has left is
-finished, or discarded, by the next one.
+the new version is discarded. If a rotation was interrupted, the next one goes on
+with its value, unless that fails the test or you give another one.
 
 With --every it only sets how often the secret is to be rotated; see list --overdue.`,
 		Args: onePath,
@@ -39,8 +39,7 @@ With --every it only sets how often the secret is to be rotated; see list --over
 				opts.Verify = verifyBy(cmd, verify)
 			}
 			if schedule == nil {
-				var err error
-				if opts.Generate, err = generator(cmd, file, alphabet, length, keyBytes); err != nil {
+				if err := chooseValue(cmd, &opts, file, alphabet, length, keyBytes); err != nil {
 					return err
 				}
 			}
@@ -97,19 +96,38 @@ func rotationText(s *hexrv1.SecretInfo) string {
 	return "every " + hexrv1.FormatDuration(s.GetRotation().AsDuration()) + ", due " + when(s.GetRotationDueAt())
 }
 
-// generator is what makes the value; one that is given is read before anything
-// is asked of the cluster.
-func generator(cmd *cobra.Command, file, alphabet string, length, keyBytes int) (client.Generator, error) {
+// chooseValue tells the rotation where its value comes from. It reads a given value before anything is asked of the cluster.
+func chooseValue(cmd *cobra.Command, o *client.RotateOptions, file, alphabet string, length, keyBytes int) error {
 	switch {
 	case keyBytes != 0:
-		return client.Key(keyBytes), nil
+		o.Generate = client.Key(keyBytes)
 	case length != 0:
-		return client.Password(length, alphabet), nil
+		o.Generate = client.Password(length, alphabet)
 	case alphabet != "":
-		return nil, usageError(errors.New("--alphabet goes with --length"))
+		return usageError(errors.New("--alphabet goes with --length"))
+	default:
+		value, err := readValue(cmd, file)
+		if err != nil {
+			return err
+		}
+		requireValue(o, value)
 	}
-	value, err := readValue(cmd, file)
-	return func(context.Context) ([]byte, error) { return value, nil }, err
+	return nil
+}
+
+// requireValue makes a rotation end with this value. Another one, which an interrupted rotation staged, fails its test.
+func requireValue(o *client.RotateOptions, value []byte) {
+	verify := o.Verify
+	o.Generate = func(context.Context) ([]byte, error) { return value, nil }
+	o.Verify = func(ctx context.Context, s client.Secret) error {
+		switch {
+		case !bytes.Equal(s.Reveal(), value):
+			return errors.New("another value was staged")
+		case verify == nil:
+			return nil
+		}
+		return verify(ctx, s)
+	}
 }
 
 // verifyBy runs a shell command with the value on its standard input. What it

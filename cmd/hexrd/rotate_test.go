@@ -255,3 +255,18 @@ func TestWatchAndRotateCommands(t *testing.T) {
 		t.Errorf("an interrupted watch ends with %v", err)
 	}
 }
+
+// TestRotateStoresTheGivenValue: a version that a dead rotator left does not take the place of the user's value.
+func TestRotateStoresTheGivenValue(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t)
+	must(t, c, "acme/bot", "first", "put", "k")
+	command(t, c, "acme/bot", "left", "rotate", "k", "--lease", "1s", "--verify", "kill -9 $PPID")
+	testcluster.Until(t, "the lease to end", func() bool {
+		_, code := command(t, c, "acme/bot", "given", "rotate", "k")
+		return code == 0
+	})
+	if s, err := c.Client("acme/bot").Get(t.Context(), "k"); err != nil || s.Text() != "given" || s.Version != 3 {
+		t.Errorf("version %d is %q: %v", s.Version, s.Text(), err)
+	}
+}

@@ -196,15 +196,29 @@ def test_asynchronous(become: Callable[..., str], agent: str) -> None:
                 verifying.set()
                 await asyncio.sleep(600)
 
-            given_up = asyncio.ensure_future(vault.rotate("K", generate, hang))
+            given_up = asyncio.ensure_future(vault.rotate("K", lambda: "left", hang, lease=1))
             await verifying.wait()
             given_up.cancel()
             with pytest.raises(asyncio.CancelledError):
                 await given_up
-            assert (await vault.rotate("K", generate)).resumed is False
-            assert await vault.get("K") == "new"
 
     asyncio.run(main())
+    with VaultClient() as vault:  # the service may have the cancelled rotation's value already
+        assert finish(vault).resumed
+        assert vault.get("K") == "left"
+
+
+def test_a_refused_renewal_is_no_lost_lease(vault: VaultClient, monkeypatch: pytest.MonkeyPatch) -> None:
+    vault.put("K", "old")
+    renewals: list[Plan] = []
+
+    def refuse(plan: Plan) -> None:
+        renewals.append(plan)
+        raise functions.VaultError("the disk is low")
+
+    monkeypatch.setattr(Plan, "renew", refuse)
+    vault.rotate("K", lambda: "new", lambda _: eventually(lambda: len(renewals) > 1), lease=1)
+    assert vault.get("K") == "new"
 
 
 def test_on_trio(become: Callable[..., str], agent: str) -> None:

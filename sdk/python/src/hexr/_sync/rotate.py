@@ -9,7 +9,7 @@ from .. import _threads
 from .._api import transient
 from .._rotation import CLEAN, Generate, Verify, NotDue, Plan, Rotated, generated, rejected, unless_false
 from .._secret import Secret
-from ..errors import HexrError, VerifyError
+from ..errors import HexrError, RotatingError, VerifyError
 from .transport import Transport
 
 
@@ -25,10 +25,11 @@ def rotate(
         lease = _Lease(transport, plan)
         with _threads.Background(lease.renew):
             return _finish(transport, plan, generate, verify, lease)
-    except BaseException as err:
-        if isinstance(err, HexrError) and transient(err):  # the next rotation goes on with what may be staged
+    except Exception as err:
+        # After an outage, as after a cancellation or Ctrl-C, the next rotation goes on with what may be staged.
+        if isinstance(err, HexrError) and transient(err):
             raise
-        with _threads.shielded(), contextlib.suppress(HexrError):  # so that nobody has to wait for the lease's end
+        with contextlib.suppress(HexrError):  # so that nobody has to wait for the lease's end
             transport.call(plan.abort(), CLEAN)
         raise
 
@@ -46,7 +47,7 @@ class _Lease:
             try:
                 self._transport.call(self._plan.renew())
             except HexrError as err:
-                if not transient(err):
+                if isinstance(err, RotatingError):  # a lease that nobody took still commits
                     self._lost = err.with_traceback(None)
 
     def check(self) -> None:
