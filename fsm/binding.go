@@ -11,7 +11,15 @@ func (r *record) bindingOf(op *fsmpb.Put) *fsmpb.Binding {
 	switch {
 	case len(op.GetBinding().GetTargets()) > 0:
 		return op.GetBinding()
-	case op.GetBinding() != nil, r.head.GetDeletedAt() != 0: // a put after a deletion begins anew
+	case op.GetBinding() != nil:
+		return nil
+	}
+	return r.keptBinding()
+}
+
+// keptBinding is the binding that the record's next value inherits. A put after a deletion begins anew.
+func (r *record) keptBinding() *fsmpb.Binding {
+	if r.head.GetDeletedAt() != 0 {
 		return nil
 	}
 	return r.head.GetBinding()

@@ -228,6 +228,7 @@ func TestRoleIsNotRotated(t *testing.T) {
 	b.One(provID, begin("k", agentScope, time.Minute), ok)
 	b.One(provID, putRole("k", agentScope, awsRole("a")), ok)
 	b.One(provID, stage("k", agentScope, 1, "next"), fsmpb.Outcome_OUTCOME_CLOUD_ROLE)
+	b.One(provID, schedule("k", agentScope, time.Hour), fsmpb.Outcome_OUTCOME_CLOUD_ROLE)
 	b.Now += 2 * int64(time.Hour)
 	b.One(provID, begin("k", agentScope, time.Minute), fsmpb.Outcome_OUTCOME_CLOUD_ROLE)
 	b.One(nodeID, sweep(), ok)

@@ -29,7 +29,7 @@ func (x *access) destroy(op *fsmpb.Destroy) *fsmpb.Result {
 }
 
 // destroyVersion drops one version; with the pending one its rotation ends, with the
-// last one the record goes.
+// last one the record goes. Its binding stays: the key that follows an expired one is for brokers, too.
 func (x *access) destroyVersion(r *record, v *fsmpb.VersionMeta) {
 	if v.GetPending() {
 		x.dropPending(r)
@@ -38,7 +38,9 @@ func (x *access) destroyVersion(r *record, v *fsmpb.VersionMeta) {
 		x.dropVersion(r, v, x.t.Erase)
 	}
 	if !r.present() {
+		binding := r.keptBinding()
 		x.empty(r)
+		r.bind(binding)
 	}
 	x.save(r)
 }

@@ -57,9 +57,10 @@ func describePut(op *fsmpb.Put) string {
 	return strings.Join(parts, ", ")
 }
 
-// mayChange: what a provisioner put last is changed only by provisioners.
+// mayChange: what a provisioner put last is changed only by provisioners. So is a binding whose versions are all gone.
 func (x *access) mayChange(r *record) bool {
-	return x.caller.Class == ClassProvisioner || !r.present() || !r.provided()
+	provided := r.present() && r.provided() || r.head.GetBinding() != nil
+	return x.caller.Class == ClassProvisioner || !provided
 }
 
 func (x *access) checkPut(op *fsmpb.Put, r *record) *fsmpb.Result {

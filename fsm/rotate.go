@@ -186,6 +186,9 @@ func (x *access) rotateSchedule(op *fsmpb.RotateSchedule) *fsmpb.Result {
 	if refused != nil {
 		return refused
 	}
+	if r.version(0).GetRole() != nil {
+		return outcome(fsmpb.Outcome_OUTCOME_CLOUD_ROLE)
+	}
 	r.head.Period = op.GetPeriod()
 	x.arm(r)
 	x.save(r)

@@ -193,6 +193,7 @@ func TestNoWayToABrokeredValue(t *testing.T) {
 			}
 		}
 		generation, staged := uint64(0), uint64(0)
+		deleted := false // or destroyed as a whole: the next put makes a new secret
 		for i := range rapid.IntRange(1, 30).Draw(rt, "steps") {
 			who := rapid.SampledFrom([]string{provID, provID, provID, mainID}).Draw(rt, "who")
 			value := fmt.Sprint("value ", i)
@@ -203,7 +204,7 @@ func TestNoWayToABrokeredValue(t *testing.T) {
 				if step == "bind" {
 					host = rapid.SampledFrom([]string{"a.example", "b.example"}).Draw(rt, "host")
 					a.GetPut().Binding = bound(host, "")
-				} else if step == "unbind" || deleted(b, path) {
+				} else if step == "unbind" || deleted {
 					host = ""
 				}
 				if step == "unbind" {
@@ -212,6 +213,8 @@ func TestNoWayToABrokeredValue(t *testing.T) {
 				r := do(a)
 				if brought(r, r.GetWritten().GetVersion(), value); r.GetOutcome() != ok {
 					host = before
+				} else {
+					deleted = false
 				}
 			case "begin":
 				if r := do(begin(path, agentScope, time.Nanosecond)); r.GetOutcome() == ok {
@@ -227,20 +230,31 @@ func TestNoWayToABrokeredValue(t *testing.T) {
 			case "abort":
 				do(abort(path, agentScope, generation))
 			case "destroy":
-				do(destroy(path, agentScope, rapid.Uint64Range(0, uint64(len(versions))).Draw(rt, "version")))
+				version := rapid.Uint64Range(0, uint64(len(versions))).Draw(rt, "version")
+				deleted = do(destroy(path, agentScope, version)).GetOutcome() == ok && version == 0 || deleted
 			case "delete":
-				do(del(path, agentScope))
+				deleted = do(del(path, agentScope)).GetOutcome() == ok || deleted
 			case "undelete":
-				do(undel(path, agentScope))
+				deleted = do(undel(path, agentScope)).GetOutcome() != ok && deleted
 			}
 			checkReads(rt, b, path, versions)
 		}
 	})
 }
 
-func deleted(b bench, path string) bool {
-	r := b.Do(b.Access(provID, &fsmpb.Access{Op: &fsmpb.Access_Describe{Describe: &fsmpb.Describe{Path: path, Scope: agentScope}}}))[0]
-	return r.GetOutcome() != ok || r.GetSecret().GetDeletedAt() != 0
+// TestBindingOutlivesItsVersions: a key that is renewed after it expired is still for brokers, whatever the agent
+// tried in between.
+func TestBindingOutlivesItsVersions(t *testing.T) {
+	b := newCluster(t)
+	key := bind("k", agentScope, "first", bound("a.example", ""))
+	key.GetPut().Ttl = int64(time.Hour)
+	b.One(provID, key, ok)
+	b.Now += 2 * int64(time.Hour)
+	b.One(nodeID, sweep(), ok)
+	b.One(mainID, put("k", agentScope, "its own"), no)
+	b.One(provID, put("k", agentScope, "second"), ok)
+	b.One(mainID, get("k", "", 0), fsmpb.Outcome_OUTCOME_BROKERED)
+	b.One(mainID, use("k", "a.example", "/"), ok)
 }
 
 // checkReads tries all ways to all versions.
