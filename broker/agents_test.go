@@ -17,11 +17,14 @@ import (
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
-// counter is a cluster that knows no agent, and counts what the broker asks about running requests.
-type counter struct{ checks atomic.Int32 }
+// counter is a cluster that refuses every use, and counts what the broker asks about running requests.
+type counter struct {
+	refusal error
+	checks  atomic.Int32
+}
 
 func (c *counter) Use(context.Context, *hexrv1.UseRequest) (client.Used, error) {
-	return client.Used{}, &client.Error{Code: codes.PermissionDenied, Reason: "UNKNOWN_IDENTITY"}
+	return client.Used{}, c.refusal
 }
 
 func (c *counter) CheckUse(context.Context, string) error {
@@ -69,14 +72,25 @@ func TestTokensAreCheckedOnce(t *testing.T) {
 
 // TestStrangersWait: a workload that is no agent counts for no agent's limits, and can't try again at once.
 func TestStrangersWait(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		r := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/api.openai.com/v1/models", nil)
-		r.Header.Set(agentHeader, "token")
-		r.Header.Set("Authorization", "Bearer "+placeholder)
-		begin, w := time.Now(), httptest.NewRecorder()
-		New(Config{Vault: &counter{}}).ServeHTTP(w, r)
-		if took := time.Since(begin); w.Code != http.StatusForbidden || took < refusalPause {
-			t.Errorf("%d after %s", w.Code, took)
-		}
-	})
+	for _, refusal := range []*client.Error{
+		{Code: codes.PermissionDenied, Reason: "UNKNOWN_IDENTITY"},
+		{Code: codes.InvalidArgument, Reason: "INVALID_ARGUMENT"},
+		{Code: codes.Canceled},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, hangUp := context.WithCancel(t.Context())
+			defer hangUp()
+			if refusal.Code == codes.Canceled {
+				hangUp()
+			}
+			r := httptest.NewRequestWithContext(ctx, http.MethodGet, "/api.openai.com/v1/models", nil)
+			r.Header.Set(agentHeader, "token")
+			r.Header.Set("Authorization", "Bearer "+placeholder)
+			begin, w := time.Now(), httptest.NewRecorder()
+			New(Config{Vault: &counter{refusal: refusal}}).ServeHTTP(w, r)
+			if took := time.Since(begin); w.Code < http.StatusBadRequest || took < refusalPause {
+				t.Errorf("%v: %d after %s", refusal.Code, w.Code, took)
+			}
+		})
+	}
 }

@@ -501,6 +501,10 @@ func attackCrowd(t *testing.T, s *stage) {
 		_ = conn.Close()
 	}
 	testcluster.Until(t, "room for a request", func() bool { return ask().status == http.StatusOK })
+	long := request(t, "GET", base+"/api.openai.com/v1/"+strings.Repeat("a", 30<<10), "")
+	if got := send(t, long); got.status != http.StatusRequestHeaderFieldsTooLarge {
+		t.Errorf("a request whose size would count against the broker's rate: %d", got.status)
+	}
 }
 
 // TestTunnels: inside of a tunnel, too, one name decides. The tunnel's CA vouches for no other.

@@ -112,13 +112,13 @@ func (b *Broker) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	forward(w, r.WithContext(ctx), to, used)
 }
 
-// refuse answers with the cluster's error. Who is no agent, or beyond its limits, waits a second for it: if it tried again
-// at once, it would use up what the broker may ask for all agents.
+// refuse answers with the cluster's error. A request that may not have counted against an agent's limits holds its connection
+// for a second first, even if the caller hung up. Else one user could use up what the broker may ask for all agents.
 func refuse(w http.ResponseWriter, r *http.Request, err error) {
 	var e *client.Error
 	stranger := errors.Is(err, client.ErrUnauthenticated) || errors.As(err, &e) && e.Reason == "UNKNOWN_IDENTITY"
-	if stranger || errors.Is(err, client.ErrThrottled) {
-		sleep.For(r.Context(), refusalPause)
+	if stranger || errors.Is(err, client.ErrInvalid) || errors.Is(err, client.ErrThrottled) || r.Context().Err() != nil {
+		sleep.For(context.WithoutCancel(r.Context()), refusalPause)
 	}
 	writeError(w, err)
 }

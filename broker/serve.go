@@ -11,7 +11,9 @@ import (
 
 const (
 	headerTimeout = 10 * time.Second
-	maxHeader     = 64 << 10 // bytes
+	// maxHeader is in bytes. Nodes charge the broker for the size of an invalid request, and one on each of a user's
+	// connections must stay well within the broker's rate.
+	maxHeader = 16 << 10
 	// A front reuses a connection to its broker for frontIdle, and a broker one to a service for
 	// upstreamIdle. Both end before the other side would close them.
 	serverIdle   = 3 * time.Minute

@@ -36,7 +36,7 @@ func (u Upstream) transport() *http.Transport {
 		IdleConnTimeout:     upstreamIdle,
 		DisableCompression:  true,
 
-		MaxResponseHeaderBytes: 4 * maxHeader,
+		MaxResponseHeaderBytes: 256 << 10,
 	}
 }
 
