@@ -192,6 +192,7 @@ func (s *Server) startJobs() {
 	for _, job := range []func(context.Context){
 		membership.Self{Config: s.membership}.AnnounceAddress,
 		membership.Promotion{Config: s.membership}.Run,
+		membership.Service{Config: s.membership}.FinishRemovals,
 		func(ctx context.Context) { s.members.Find(ctx, s.cfg.Join) },
 		keyring.Rotation{Config: s.keyring}.Run,
 		keyring.Rewrap{Config: s.keyring}.Run,

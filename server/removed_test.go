@@ -5,6 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
+	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 	"github.com/hexrdev/hexrd/server"
 )
@@ -36,4 +39,31 @@ func TestRemovedNodeEndsForGood(t *testing.T) {
 	if err := server.Run(again, *cfg); err != nil || again.Err() != nil {
 		t.Errorf("started again it runs on: %v, %v", err, again.Err())
 	}
+}
+
+// TestInterruptedRemovalIsFinished: the log has removed a node, and nobody told raft. Raft would go on sending it
+// snapshots, which hold the newest keys.
+func TestInterruptedRemovalIsFinished(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, 3)
+	id := c.ID()
+	n3 := c.Peers("/hexr/node/n3", id)
+	c.Stop("n3")
+	leave, err := proto.Marshal(&fsmpb.Proposal{Format: 1, ClusterId: id[:], NodeTime: time.Now().UnixNano(), Accesses: []*fsmpb.Access{{
+		Node: "n3", Caller: "spiffe://hexr.cloud/hexr/node/n3", Svid: fsmpb.SVIDKind_SVID_KIND_NONE,
+		RequestId: make([]byte, 16), Salt: make([]byte, 16), Seen: time.Now().UnixNano(),
+		Op: &fsmpb.Access_MemberLeave{MemberLeave: &fsmpb.MemberLeave{}},
+	}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	testcluster.Until(t, "the log to remove n3", func() bool {
+		leader := c.Leader()
+		_, _ = n3.Propose(t.Context(), leader, c.Config(leader).Bind, leave) // the audit says whether it worked
+		return len(c.Granted("member.leave")) > 0
+	})
+	testcluster.Until(t, "raft to forget n3", func() bool {
+		m, err := c.Operator.Members(t.Context())
+		return err == nil && m.GetVoters() == 2
+	})
 }

@@ -25,8 +25,13 @@ func (s Service) CheckRemoval(ctx context.Context, id string) (removed uint64, e
 	if m := st.Member(id); m == nil || m.GetRemoved() {
 		return removed, nil
 	}
+	return removed, s.checkQuorum(ctx, id, left)
+}
+
+// checkQuorum fails unless a majority of the voters that are left without a member answers.
+func (s Service) checkQuorum(ctx context.Context, id string, left []*fsmpb.Server) error {
 	if len(left) == 0 {
-		return 0, noQuorumLeft(id + " is the only voter, and the cluster ends with it: let another node join first, or stop this one to end the cluster")
+		return noQuorumLeft(id + " is the only voter, and the cluster ends with it: let another node join first, or stop this one to end the cluster")
 	}
 	var down []string
 	for _, a := range cluster.AskAll(ctx, left, func(ctx context.Context, srv *fsmpb.Server) (*clusterpb.StatusResponse, error) {
@@ -40,12 +45,12 @@ func (s Service) CheckRemoval(ctx context.Context, id string) (removed uint64, e
 		}
 	}
 	if quorum := len(left)/2 + 1; len(left)-len(down) < quorum {
-		return 0, noQuorumLeft(fmt.Sprintf(
+		return noQuorumLeft(fmt.Sprintf(
 			"without %s the cluster would stop: %d of the %d voters left must answer, and %s can't be reached: start what is down, or remove that first; "+
 				"`hexrd recover` is for a quorum that is lost for good",
 			id, quorum, len(left), strings.Join(down, ", ")))
 	}
-	return removed, nil
+	return nil
 }
 
 func noQuorumLeft(message string) error {

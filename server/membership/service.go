@@ -66,8 +66,8 @@ func (s Service) Enter(ctx context.Context, from cluster.Peer, req *clusterpb.En
 	if err := s.Replica.CatchUp(ctx); err != nil { // only the leader knows for certain
 		return err
 	}
-	if m := s.Store.State().Member(from.Node); m == nil || m.GetRemoved() || !bytes.Equal(m.GetAuditKey(), from.AuditKey) {
-		return refusal.Denied.With("the node was not admitted: join with a token")
+	if err := s.checkAdmitted(from); err != nil {
+		return err
 	}
 	for _, srv := range s.Replica.Servers() {
 		if srv.GetId() != from.Node || !srv.GetVoter() && srv.GetAddress() == req.GetAddress() {
@@ -80,7 +80,17 @@ func (s Service) Enter(ctx context.Context, from cluster.Peer, req *clusterpb.En
 			return err
 		}
 	}
+	if err := s.checkAdmitted(from); err != nil { // an operator may have removed it meanwhile
+		return err
+	}
 	return s.Replica.AddNonvoter(ctx, from.Node, req.GetAddress())
+}
+
+func (s Service) checkAdmitted(from cluster.Peer) error {
+	if m := s.Store.State().Member(from.Node); m == nil || m.GetRemoved() || !bytes.Equal(m.GetAuditKey(), from.AuditKey) {
+		return refusal.Denied.With("the node was not admitted: join with a token")
+	}
+	return nil
 }
 
 // Change changes raft's configuration. Removals were decided in the log before.
@@ -88,13 +98,7 @@ func (s Service) Enter(ctx context.Context, from cluster.Peer, req *clusterpb.En
 func (s Service) Change(ctx context.Context, from string, req *clusterpb.ChangeRequest) error {
 	switch req.GetKind() {
 	case clusterpb.ChangeRequest_KIND_REMOVE:
-		if err := s.Replica.CatchUp(ctx); err != nil { // who leaves as leader asks the next one
-			return err
-		}
-		if m := s.Store.State().Member(req.GetNodeId()); m != nil && !m.GetRemoved() {
-			return refusal.Denied.With("the removal is not in the log")
-		}
-		return s.Replica.RemoveServer(ctx, req.GetNodeId())
+		return s.removeServer(ctx, req.GetNodeId())
 	case clusterpb.ChangeRequest_KIND_TRANSFER:
 		return s.Replica.Transfer(ctx, req.GetNodeId())
 	case clusterpb.ChangeRequest_KIND_ADDRESS:
@@ -108,4 +112,15 @@ func (s Service) Change(ctx context.Context, from string, req *clusterpb.ChangeR
 	default:
 		return refusal.Denied.With("unknown change")
 	}
+}
+
+// removeServer takes a node out of raft's configuration, unless the log has it as a member.
+func (s Service) removeServer(ctx context.Context, id string) error {
+	if err := s.Replica.CatchUp(ctx); err != nil { // who leaves as leader asks the next one
+		return err
+	}
+	if m := s.Store.State().Member(id); m != nil && !m.GetRemoved() {
+		return refusal.Denied.With("the removal is not in the log")
+	}
+	return s.Replica.RemoveServer(ctx, id)
 }

@@ -1,0 +1,38 @@
+package membership
+
+import (
+	"context"
+	"time"
+
+	"github.com/hexrdev/hexrd/internal/sleep"
+)
+
+// removalInterval is how long whoever removes a member has to tell raft, before the leader does it.
+const removalInterval = 2 * time.Second
+
+// FinishRemovals takes the members out of raft that the log has removed, while this node leads and until ctx ends.
+// A removal can be interrupted between the two. Raft would go on sending the node snapshots, which hold the newest keys.
+func (s Service) FinishRemovals(ctx context.Context) {
+	for {
+		before := s.Store.State()
+		if !sleep.For(ctx, removalInterval) {
+			return
+		}
+		for _, srv := range s.Replica.Servers() {
+			if !before.Member(srv.GetId()).GetRemoved() || !s.Replica.Leads() {
+				continue
+			}
+			if err := s.finishRemoval(ctx, srv.GetId()); err != nil {
+				s.Logger.Warn("a removed node is still in raft's configuration; the leader tries again", "node", srv.GetId(), "error", err)
+			}
+		}
+	}
+}
+
+func (s Service) finishRemoval(ctx context.Context, id string) error {
+	left, _ := s.Store.State().Without(id)
+	if err := s.checkQuorum(ctx, id, left); err != nil {
+		return err
+	}
+	return s.removeServer(ctx, id)
+}
