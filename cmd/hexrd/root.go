@@ -119,7 +119,7 @@ func clientConfig(cmd *cobra.Command) (client.Config, error) {
 	}
 	if !isConfigured(cmd) {
 		return cfg, usageError(fmt.Errorf("no cluster: set %s and %s. For the cluster on this machine say as whom, such as this agent, /hexr/provisioner/acme/ann, /hexr/operator/ann or /hexr/auditor/ben: hexrd dev exec %s -- %s",
-			client.AddrEnv, client.SocketEnv, defaultAgent, cmd.CommandPath()))
+			client.AddrEnv, client.SocketEnv, directoryAgent(), cmd.CommandPath()))
 	}
 	if err := cfg.Validate(); err != nil {
 		return cfg, usageError(err)

@@ -57,7 +57,7 @@ What it sets replaces variables that are set already.`,
 	f.StringArrayVar(&wanted.Clouds, "cloud", nil, "path of a cloud role; can be repeated")
 	f.StringVar(&wanted.Broker, "broker", "", "the broker's unix socket (default: "+program.BrokerEnv+", or the dev cluster's)")
 	f.StringVar(&wanted.BrokerID, "broker-id", "", "its SPIFFE ID, if an identity rule makes it a broker")
-	f.StringVar(&as, "as", "", "TENANT/AGENT[/PROCESS] of the dev cluster to be; for several roles in one program with commas between (default: what @hexr_agent says, or "+defaultAgent+")")
+	f.StringVar(&as, "as", "", "TENANT/AGENT[/PROCESS] of the dev cluster to be; for several roles in one program with commas between (default: what @hexr_agent says, or dev/DIRECTORY)")
 	f.StringVar(&wanted.Import, "import", "", "a .env file to put into the dev cluster first")
 	f.BoolVar(&wanted.Proxy, "proxy", false, "be the program's HTTPS proxy, too")
 	f.String("others", "allow", "allow or deny what --proxy gets without a placeholder")

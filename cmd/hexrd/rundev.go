@@ -4,7 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"os"
+	"path/filepath"
+	"regexp"
 	"strings"
 	"time"
 
@@ -15,8 +18,14 @@ import (
 	"github.com/hexrdev/hexrd/internal/program"
 )
 
-// defaultAgent is who a program is in the dev cluster if it doesn't say so.
-const defaultAgent = "dev/agent"
+var notInNames = regexp.MustCompile(`[^A-Za-z0-9._-]`)
+
+// directoryAgent is who a program is in the dev cluster if it doesn't say so. The agent has the working directory's
+// name, so that two projects don't overwrite each other's variables.
+func directoryAgent() string {
+	dir, _ := os.Getwd()
+	return fmt.Sprintf("dev/%.63s", notInNames.ReplaceAllString(filepath.Base("/"+dir), "-"))
+}
 
 // enterDev makes this process an agent of this machine's dev cluster, if --as asks for one, or nothing says which
 // cluster to call.
@@ -28,7 +37,11 @@ func enterDev(cmd *cobra.Command, as string, command []string) error {
 	case configured && os.Getenv(dev.DirEnv) == "":
 		return usageError(errors.New("--as: only the dev cluster gives out identities; here the SPIFFE Workload API says who a program is"))
 	}
-	access, err := devAccess(cmd, devDir(), cmp.Or(as, program.DeclaredAgent(command), defaultAgent), 0)
+	if as = cmp.Or(as, program.DeclaredAgent(command)); as == "" {
+		as = directoryAgent()
+		cmd.PrintErrf("hexrd: the program is the agent %s, after this directory; --as names another\n", as)
+	}
+	access, err := devAccess(cmd, devDir(), as, 0)
 	if err != nil {
 		return err
 	}

@@ -100,6 +100,30 @@ func TestImportsKeepTheRoute(t *testing.T) {
 	}
 }
 
+// TestProjectsKeepTheirVariables: a user who has deleted one project's .env loses nothing by importing another one's.
+func TestProjectsKeepTheirVariables(t *testing.T) {
+	t.Parallel()
+	home := t.TempDir()
+	defer func() { _, _ = inHome(t, home, "dev", "stop") }()
+	const key = "echo OPENAI_API_KEY=sk-real-1234567890 >.env; "
+	for _, step := range []struct{ project, script, want string }{
+		{"shop", "echo DB=shop >.env; $0 run --import .env rm .env", "dev/shop"},
+		{"My Bot", "echo DB=bot >.env; $0 run --import .env rm .env", "dev/My-Bot"},
+		{"shop", "$0 run env", "DB=shop\n"},
+		{"shop", "echo DB=next >.env; $0 run --import .env true", "replaced DB"},
+		{"shop", key + "$0 run --import .env true; touch -t 209901010000 .env; $0 run true", "changed after OPENAI_API_KEY"},
+		{"gateway", key + "OPENAI_BASE_URL=http://127.0.0.1:1/v1 $0 run --import .env env", "OPENAI_BASE_URL=http://127.0.0.1:1/v1\n"},
+		{"declared", `echo '@hexr_agent("a", tenant="acme")' >a.py; $0 run sh -c "$0 whoami" a.py`, "/agent/acme/a/main"},
+		{"declared", `echo '@hexr_agent("b", "acme")' >b.py; $0 run sh -c "$0 whoami" b.py`, "/agent/acme/b/main"},
+	} {
+		shell := exec.CommandContext(t.Context(), "sh", "-c", `mkdir -p "$1"; cd "$1"; `+step.script, binary(t), step.project)
+		shell.Dir, shell.Env = home, homeEnvironment(home)
+		if out, err := shell.CombinedOutput(); err != nil || !strings.Contains(string(out), step.want) {
+			t.Errorf("%s does not print %q: %v", step.script, step.want, err)
+		}
+	}
+}
+
 // TestDevClusterStartsOnce: several terminals share the cluster that one of them starts, and one whose nodes have ended
 // is started again.
 func TestDevClusterStartsOnce(t *testing.T) {
@@ -129,12 +153,16 @@ func TestDevClusterStartsOnce(t *testing.T) {
 func inHome(t *testing.T, home string, args ...string) (string, error) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), binary(t), args...)
-	cmd.Dir, cmd.Env = home, append(withoutCluster(), "XDG_STATE_HOME="+filepath.Join(home, "state"))
+	cmd.Dir, cmd.Env = home, homeEnvironment(home)
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		err = fmt.Errorf("hexrd %s: %w: %s", strings.Join(args, " "), err, out)
 	}
 	return string(out), err
+}
+
+func homeEnvironment(home string) []string {
+	return append(withoutCluster(), "XDG_STATE_HOME="+filepath.Join(home, "state"))
 }
 
 // withoutCluster is this process's environment without what leads to a cluster.

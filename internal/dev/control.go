@@ -165,7 +165,7 @@ func await(ctx context.Context, dir string) (*Control, error) {
 			return c, nil
 		}
 		if !sleep.For(ctx, pollInterval) {
-			return nil, ErrNotRunning
+			return nil, fmt.Errorf("the dev cluster in %s does not become ready: see nodes/*/node.log there", dir)
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 var (
 	declaration = regexp.MustCompile(`(?m)^[ \t]*@(?:hexr\.)?hexr_agent\(([^)]*)\)`)
 	declared    = regexp.MustCompile(`\b(name|tenant|role)\s*=\s*["']([^"']+)["']`)
+	positional  = regexp.MustCompile(`^\s*["']([^"']+)["']\s*,?`)
 )
 
 // DeclaredAgent is the agent that @hexr_agent declares in a Python program, as TENANT/AGENT[/ROLE]; or empty.
@@ -28,8 +29,13 @@ func DeclaredAgent(command []string) string {
 	if arguments == nil {
 		return ""
 	}
-	say := map[string]string{}
-	for _, a := range declared.FindAllSubmatch(arguments[1], -1) {
+	say, rest := map[string]string{}, arguments[1]
+	for _, parameter := range []string{"name", "tenant", "role"} {
+		if a := positional.FindSubmatch(rest); a != nil {
+			say[parameter], rest = string(a[1]), rest[len(a[0]):]
+		}
+	}
+	for _, a := range declared.FindAllSubmatch(rest, -1) {
 		say[string(a[1])] = string(a[2])
 	}
 	if say["name"] == "" || say["tenant"] == "" {

@@ -1,6 +1,7 @@
 package program
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"os"
 	"slices"
 	"strings"
 
@@ -47,18 +49,11 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 	if err != nil {
 		return err
 	}
+	replaced := kept.replacedBy(values)
 	maps.Copy(kept.plain, values) // what the program gets after this import
 	var unseen []string
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		var binding *hexrv1.Binding
-		switch p, _ := broker.PresetOf(name); {
-		case len(p.BaseVars) == 0, kept.behindProxy(p):
-		case kept.ownBase(p) != "":
-			cfg.say("the program gets %s as it is, for the server in its %s", name, kept.ownBase(p))
-		default:
-			binding = p.Binding()
-		}
-		brokered, err := importVariable(ctx, agent, provisioner, name, values[name], client.PutOptions{Scope: scope, Binding: binding})
+		brokered, err := importVariable(ctx, agent, provisioner, name, values[name], client.PutOptions{Scope: scope, Binding: cfg.bindingFor(name, kept)})
 		if err != nil {
 			return fmt.Errorf("%s: %w; the variables before it in the alphabet were imported", name, err)
 		}
@@ -66,11 +61,47 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 			unseen = append(unseen, name)
 		}
 	}
-	cfg.say("imported %d variables for the agent %s/%s. You can delete %s now", len(values), id[4], id[5], cfg.Import)
+	cfg.say("imported %d variables for the agent %s/%s. Once the program works, you can delete %s", len(values), id[4], id[5], cfg.Import)
+	if len(replaced) > 0 {
+		cfg.say("that replaced %s. Another project needs an agent of its own: --as dev/NAME", strings.Join(replaced, ", "))
+	}
 	if len(unseen) > 0 {
 		cfg.say("the program uses %s without seeing the value", strings.Join(unseen, ", "))
 	}
 	return nil
+}
+
+// replacedBy names the variables that an import changes. It can't compare brokered keys, so each of those counts.
+func (s agentSecrets) replacedBy(values map[string]string) (names []string) {
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		if old, ok := s.plain[name]; ok && old != values[name] || s.findBrokered(name) != nil {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// bindingFor says where brokers may send a variable's value; nil: the program gets the value itself.
+func (cfg *Config) bindingFor(name string, s agentSecrets) *hexrv1.Binding {
+	p, _ := broker.PresetOf(name)
+	if len(p.BaseVars) == 0 || s.behindProxy(p) {
+		return nil
+	}
+	if base := cmp.Or(s.ownBase(p), exportedBase(p)); base != "" {
+		cfg.say("the program gets %s as it is, for the server in its %s", name, base)
+		return nil
+	}
+	return p.Binding()
+}
+
+// exportedBase is ownBase for the variables of this process. An outer `hexrd run` sets them, too, to URLs that name the service.
+func exportedBase(p broker.Preset) string {
+	for _, name := range p.BaseVars {
+		if base := os.Getenv(name); base != "" && !strings.Contains(base, "/"+p.Targets[0].GetHost()) {
+			return name
+		}
+	}
+	return ""
 }
 
 // behindProxy reports whether the program reaches a service through a proxy. The broker connects to services itself.
@@ -97,7 +128,7 @@ func importVariable(ctx context.Context, agent, provisioner *client.Client, name
 }
 
 // offerImport says what lies in a .env file here that hexrd doesn't keep, or keeps with another value.
-func (cfg *Config) offerImport(kept map[string]string) {
+func (cfg *Config) offerImport(kept map[string]string, secrets agentSecrets) {
 	values, err := dotenv.Read(".env")
 	if err != nil || cfg.DevDir == "" {
 		return
@@ -110,6 +141,8 @@ func (cfg *Config) offerImport(kept map[string]string) {
 			missing = append(missing, name)
 		case ok && value != values[name] && value != broker.Placeholder(name):
 			changed = append(changed, name)
+		case editedAfter(".env", secrets.findBrokered(name)):
+			cfg.say(".env changed after %s was imported: if it holds a new key, import it again", name)
 		}
 	}
 	if len(missing) > 0 {
@@ -118,4 +151,10 @@ func (cfg *Config) offerImport(kept map[string]string) {
 	if len(changed) > 0 {
 		cfg.say(".env has another %s than hexrd, and the program gets hexrd's: import the file again, or delete it", strings.Join(changed, ", "))
 	}
+}
+
+// editedAfter reports whether a file is newer than a secret, which may be nil.
+func editedAfter(file string, secret *hexrv1.SecretInfo) bool {
+	info, err := os.Stat(file)
+	return err == nil && secret != nil && info.ModTime().After(secret.GetCreatedAt().AsTime())
 }

@@ -85,7 +85,7 @@ func (a *Access) open(ctx context.Context, cfg *Config, c *client.Client, files 
 	if err := a.openFront(ctx, cfg, c, secrets); err != nil {
 		return err
 	}
-	cfg.offerImport(a.vars)
+	cfg.offerImport(a.vars, secrets)
 	if len(cfg.Files) > 0 {
 		end, err := files.start(ctx, c, cfg.Log)
 		if err != nil {

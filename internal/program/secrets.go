@@ -34,6 +34,16 @@ func (s agentSecrets) needBroker() bool {
 	return len(s.chosen) > 0 || slices.ContainsFunc(s.brokered, func(b *hexrv1.SecretInfo) bool { return b.GetRole() == nil })
 }
 
+// findBrokered returns the brokered secret at a path, or nil.
+func (s agentSecrets) findBrokered(path string) *hexrv1.SecretInfo {
+	for _, b := range s.brokered {
+		if b.GetPath() == path {
+			return b
+		}
+	}
+	return nil
+}
+
 // ownBase names the agent's variable that leads a service's clients to a gateway or a local model; empty: it has none.
 func (s agentSecrets) ownBase(p broker.Preset) string {
 	for _, name := range p.BaseVars {
@@ -79,7 +89,7 @@ func (cfg *Config) readSecrets(ctx context.Context, c *client.Client) (agentSecr
 		if !ok || name == "" || path == "" {
 			return s, usageError(errors.New("--env: use NAME=PATH"))
 		}
-		if slices.ContainsFunc(s.brokered, func(b *hexrv1.SecretInfo) bool { return b.GetPath() == path }) {
+		if s.findBrokered(path) != nil {
 			s.chosen[name] = path
 			continue
 		}
