@@ -82,7 +82,8 @@ groups:
           description: "`hexrd audit witness` logs which of them refuse, and why. If one says that the history was rewritten, keep the directories of all nodes."
 
       - alert: HexrdCanaryRead
-        expr: max by (job) (increase(hexrd_canary_reads_total[15m])) > 0
+        # The count is the cluster's, and a node with a new disk counts the old reads again while it catches up.
+        expr: max by (job) (hexrd_canary_reads_total) > max by (job) (min_over_time(hexrd_canary_reads_total[15m]))
         labels: {severity: page}
         annotations:
           summary: An agent read a canary, a secret that nobody needs.
@@ -105,9 +106,11 @@ groups:
           description: "`hexrd identity refused` lists them."
 
       - alert: HexrdDenialsRise
+        # Before the first denial there is no series to compare with.
         expr: |
-          sum by (job) (rate(hexrd_api_calls_total{answer=~"DENIED|BROKERED|UNBOUND|BLOCKED"}[10m]))
-            > 0.1 + 3 * sum by (job) (rate(hexrd_api_calls_total{answer=~"DENIED|BROKERED|UNBOUND|BLOCKED"}[10m] offset 1h))
+          sum by (job) (rate(hexrd_api_calls_total{answer=~"DENIED|BROKERED|UNBOUND|BLOCKED"}[10m])) > 0.1
+            unless sum by (job) (rate(hexrd_api_calls_total{answer=~"DENIED|BROKERED|UNBOUND|BLOCKED"}[10m]))
+              <= 0.1 + 3 * sum by (job) (rate(hexrd_api_calls_total{answer=~"DENIED|BROKERED|UNBOUND|BLOCKED"}[10m] offset 1h))
         for: 10m
         labels: {severity: ticket}
         annotations:

@@ -14,8 +14,9 @@ tests:
       - {series: 'hexrd_last_witnessed_seconds{job="hexrd", instance="a"}', values: "60x200"}
       - {series: 'hexrd_last_witnessed_seconds{job="hexrd", instance="b"}', values: "0x200"}
       - {series: 'hexrd_last_witnessed_seconds{job="no witnesses", instance="a"}', values: "NaN+0x200"}
-      - {series: 'hexrd_api_calls_total{job="hexrd", instance="a", answer="DENIED"}', values: "0x90 0+60x60"}
+      - {series: 'hexrd_api_calls_total{job="hexrd", instance="a", answer="DENIED"}', values: "_x91 0+60x60"}
       - {series: 'hexrd_canary_reads_total{job="hexrd", instance="a"}', values: "0x90 1x90"}
+      - {series: 'hexrd_canary_reads_total{job="hexrd", instance="new disk"}', values: "0x90 1x50 0 1x38"}
       - {series: 'hexrd_svid_life_left{job="hexrd", instance="a"}', values: "0.8 0.55 0.98 0.7 0.45 0.2"}
       - {series: 'up{job="hexrd", instance="a"}', values: "1x15 0x40"}
       - {series: 'up{job="hexrd", instance="b"}', values: "1x15 0x40"}
@@ -28,6 +29,7 @@ tests:
             exp_annotations:
               summary: An agent read a canary, a secret that nobody needs.
               description: "`hexrd audit query --outcome canary --since 1h` says who it was. Look at what that agent was told to do."
+      - {eval_time: 150m, alertname: HexrdCanaryRead}
       - {eval_time: 120m, alertname: HexrdArchiveOld}
       - eval_time: 130m
         alertname: HexrdArchiveOld
