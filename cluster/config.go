@@ -59,11 +59,12 @@ type Config struct {
 	Limits       Limits
 }
 
+const handshakeTimeout = 5 * time.Second
+
 // Limits bound what strangers cost. Zero fields mean the defaults.
 type Limits struct {
-	Handshakes       int           // unfinished at once; 1024, and at most a quarter of Connections
-	HandshakeTimeout time.Duration // 5 s
-	MaxAge           time.Duration // of a connection; 12 h
+	Handshakes int           // unfinished at once; 1024, and at most a quarter of Connections
+	MaxAge     time.Duration // of a connection; 12 h
 	// HandshakeRate is how many are answered in a second, of one address and protocol;
 	// 100, and twice as many at once.
 	HandshakeRate int
@@ -90,9 +91,6 @@ func (l Limits) withDefaults() Limits {
 	set(&l.Connections, min(4096, descriptors()/2))
 	set(&l.Handshakes, max(1, min(1024, l.Connections/4)))
 	set(&l.ConnectionsPeer, min(512, l.Connections/2))
-	if l.HandshakeTimeout == 0 {
-		l.HandshakeTimeout = 5 * time.Second
-	}
 	if l.MaxAge == 0 {
 		l.MaxAge = 12 * time.Hour
 	}

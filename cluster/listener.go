@@ -96,7 +96,7 @@ func (l *Listener) accept() {
 				continue
 			}
 		}
-		ctx, cancel := context.WithTimeout(l.ctx, l.cfg.Limits.HandshakeTimeout)
+		ctx, cancel := context.WithTimeout(l.ctx, handshakeTimeout)
 		begun := l.handshakes.begin(source(raw), cancel)
 		l.wg.Go(func() {
 			defer l.handshakes.end(begun)

@@ -33,7 +33,7 @@ func (q *queue) put(c *Conn) {
 		return
 	case <-q.l.done:
 	case <-q.closed:
-	case <-time.After(q.l.cfg.Limits.HandshakeTimeout):
+	case <-time.After(handshakeTimeout):
 	}
 	_ = c.Close()
 }

@@ -46,7 +46,7 @@ func Apply(t Tx, before *State, e *fsmpb.Entry, index, term uint64, capture bool
 		st.raiseMark(m)
 	}
 	if oldest := oldestSpan(st.Time); oldest != oldestSpan(before.Time) {
-		t.DeleteBefore(TableRequest, requestKey(oldest, nil))
+		t.DeleteBefore(TableRequestID, requestKey(oldest, nil))
 	}
 	st.save(t, before)
 	return st, results, rows

@@ -143,7 +143,7 @@ func TestLargestRows(t *testing.T) {
 			t.Errorf("a row of table %c has %d bytes; DESIGN.md allows %d", kind, size, bound)
 		}
 	}
-	for _, kind := range []fsm.Table{fsm.TableMembers, fsm.TableTokens, fsm.TableBlocked, fsm.TableIdentity, fsm.TableHead, fsm.TableValue, fsm.TableLabels, fsm.TableDirectory, fsm.TableKeys, fsm.TableAsked, fsm.TableWitnessed} {
+	for _, kind := range []fsm.Table{fsm.TableMembers, fsm.TableTokens, fsm.TableBlocked, fsm.TableIdentity, fsm.TableHead, fsm.TableValue, fsm.TableLabels, fsm.TableDirectory, fsm.TableKeys, fsm.TableSecretRequests, fsm.TableWitnessed} {
 		if grown[kind] < most[kind]/3 {
 			t.Errorf("table %c: the test grew a row to %d bytes only, of %d", kind, grown[kind], most[kind])
 		}

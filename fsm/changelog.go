@@ -11,8 +11,8 @@ import (
 // The changes of each scope are numbered, and the newest of them kept: a watch
 // reads those of its own scopes, from a place on, and knows whether some are gone.
 
-// LogKey is the key of a scope's changes.
-func LogKey(r Rows, scope string) []byte { return r.Opaque("changes", scope) }
+// ChangeLogKey is the key of a scope's changes.
+func ChangeLogKey(r Rows, scope string) []byte { return r.Opaque("changes", scope) }
 
 func changeKey(log []byte, number uint64) []byte {
 	return binary.BigEndian.AppendUint64(slices.Clone(log), number)
@@ -25,9 +25,9 @@ const trimAtMost = 512
 func (x *access) note(r *record, kind fsmpb.Change_Kind, version uint64) {
 	x.st.changes++
 	at := &fsmpb.Position{Index: x.st.Index, Number: x.st.changes}
-	key := LogKey(x.t, r.scope.String())
+	key := ChangeLogKey(x.t, r.scope.String())
 	var log fsmpb.ChangeLog
-	x.t.Get(TableLog, key, &log)
+	x.t.Get(TableChangeLog, key, &log)
 	x.t.Set(TableChange, changeKey(key, log.GetNext()), &fsmpb.Change{
 		Position: at, Time: x.st.Time, Kind: kind, Path: r.path, Scope: r.scope.String(), Version: version,
 	})
@@ -36,7 +36,7 @@ func (x *access) note(r *record, kind fsmpb.Change_Kind, version uint64) {
 	if kept := x.st.Settings.GetChangesKept(); log.GetNext()-log.GetFirst() > kept+min(kept/4, 256) {
 		x.trim(key, &log, min(log.GetNext()-kept, log.GetFirst()+trimAtMost))
 	}
-	x.t.Set(TableLog, key, &log)
+	x.t.Set(TableChangeLog, key, &log)
 }
 
 // trim drops the changes before a number: many at a time, since of these only the
@@ -75,7 +75,7 @@ func Changes(r Rows, q ChangeQuery) (ChangePage, error) {
 		return ChangePage{Next: q.After}, nil
 	}
 	for _, scope := range q.Scopes {
-		log := changeLog{r: r, key: LogKey(r, scope)}
+		log := changeLog{r: r, key: ChangeLogKey(r, scope)}
 		changes, gap, err := log.read(q)
 		if err != nil {
 			return ChangePage{}, err
@@ -104,7 +104,7 @@ type changeLog struct {
 
 // read returns up to Limit+1 changes; gap: the first of them are gone.
 func (l *changeLog) read(q ChangeQuery) (changes []*fsmpb.Change, gap bool, err error) {
-	if !l.r.Get(TableLog, l.key, &l.kept) || !q.After.Before(placeOf(l.kept.GetLast())) {
+	if !l.r.Get(TableChangeLog, l.key, &l.kept) || !q.After.Before(placeOf(l.kept.GetLast())) {
 		return nil, false, nil
 	}
 	if l.kept.GetTrimmed() != nil && q.After.Before(placeOf(l.kept.GetTrimmed())) {

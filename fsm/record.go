@@ -47,7 +47,7 @@ func (x *access) record(s Scope, path string) *record {
 // current reads a record for its current version alone. It must not be saved.
 func (x *access) current(s Scope, path string) *record {
 	r := &record{scope: s, path: path}
-	if x.t.Get(TableLog, LogKey(x.t, s.String()), nil) { // else nothing was ever put there, as in the scopes of most processes
+	if x.t.Get(TableChangeLog, ChangeLogKey(x.t, s.String()), nil) { // else nothing was ever put there, as in the scopes of most processes
 		r.key = recordKey(x.t, s, path)
 		r.head = x.t.Current(r.key)
 	}

@@ -31,12 +31,12 @@ func (x *access) decideOnce() *fsmpb.Result {
 	now := spanOf(x.st.Time)
 	for span := oldestSpan(x.st.Time); span <= now; span++ {
 		var first fsmpb.Remembered
-		if x.t.Get(TableRequest, requestKey(span, id), &first) {
+		if x.t.Get(TableRequestID, requestKey(span, id), &first) {
 			return x.repeat(&first)
 		}
 	}
 	r := x.decide(x)
-	x.t.Set(TableRequest, requestKey(now, id), &fsmpb.Remembered{
+	x.t.Set(TableRequestID, requestKey(now, id), &fsmpb.Remembered{
 		Digest: x.a.GetRequestDigest(), Result: r, Version: x.version, Detail: x.detail,
 	})
 	return r

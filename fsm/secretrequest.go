@@ -20,12 +20,12 @@ const (
 // secretRequests are those of a tenant whose time is not over.
 func secretRequests(r Rows, tenant string, now int64) []*fsmpb.SecretRequest {
 	var row fsmpb.SecretRequests
-	r.Get(TableAsked, askedKey(r, tenant), &row)
+	r.Get(TableSecretRequests, askedKey(r, tenant), &row)
 	return slices.DeleteFunc(row.GetRequests(), func(q *fsmpb.SecretRequest) bool { return q.GetEndsAt() <= now })
 }
 
 func (x *access) saveRequests(tenant string, all []*fsmpb.SecretRequest) {
-	x.t.Set(TableAsked, askedKey(x.t, tenant), &fsmpb.SecretRequests{Requests: all})
+	x.t.Set(TableSecretRequests, askedKey(x.t, tenant), &fsmpb.SecretRequests{Requests: all})
 }
 
 func askedKey(r Rows, tenant string) []byte { return r.Opaque("secret requests", tenant) }

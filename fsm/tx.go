@@ -12,25 +12,25 @@ type Table byte
 
 // The tables of the rules.
 const (
-	TableMeta      Table = 'm' // one row: fsmpb.Meta
-	TableSettings  Table = 's' // one row: fsmpb.Settings
-	TableMembers   Table = 'n' // one row: fsmpb.Members
-	TableTokens    Table = 't' // one row: fsmpb.Tokens
-	TableBlocked   Table = 'b' // one row: fsmpb.Blocked
-	TableIdentity  Table = 'i' // one row: fsmpb.IdentityRules
-	TableKeys      Table = 'k' // one row: fsmpb.Keys
-	TableWitnessed Table = 'w' // one row: fsmpb.Witnessed
-	TableHead      Table = 'R' // record key -> fsmpb.Head
-	TableValue     Table = 'V' // record key + version -> fsmpb.Value
-	TableLabels    Table = 'M' // record key + version -> fsmpb.Labels
-	TableSiblings  Table = 'S' // opaque(agent, path) -> fsmpb.Siblings
-	TableDirectory Table = 'D' // opaque(scope) + page -> fsmpb.Page
-	TableUsage     Table = 'U' // opaque(agent or tenant) -> fsmpb.Usage
-	TableRequest   Table = 'q' // span of time + opaque(caller, request id) -> fsmpb.Remembered
-	TableAsked     Table = 'r' // opaque(tenant) -> fsmpb.SecretRequests
-	TableExpiry    Table = 'E' // time + opaque -> fsmpb.Expiry
-	TableLog       Table = 'L' // opaque(scope) -> fsmpb.ChangeLog
-	TableChange    Table = 'C' // log key + number -> fsmpb.Change
+	TableMeta           Table = 'm' // one row: fsmpb.Meta
+	TableSettings       Table = 's' // one row: fsmpb.Settings
+	TableMembers        Table = 'n' // one row: fsmpb.Members
+	TableTokens         Table = 't' // one row: fsmpb.Tokens
+	TableBlocked        Table = 'b' // one row: fsmpb.Blocked
+	TableIdentity       Table = 'i' // one row: fsmpb.IdentityRules
+	TableKeys           Table = 'k' // one row: fsmpb.Keys
+	TableWitnessed      Table = 'w' // one row: fsmpb.Witnessed
+	TableHead           Table = 'R' // record key -> fsmpb.Head
+	TableValue          Table = 'V' // record key + version -> fsmpb.Value
+	TableLabels         Table = 'M' // record key + version -> fsmpb.Labels
+	TableSiblings       Table = 'S' // opaque(agent, path) -> fsmpb.Siblings
+	TableDirectory      Table = 'D' // opaque(scope) + page -> fsmpb.Page
+	TableUsage          Table = 'U' // opaque(agent or tenant) -> fsmpb.Usage
+	TableRequestID      Table = 'q' // span of time + opaque(caller, request id) -> fsmpb.Remembered
+	TableSecretRequests Table = 'r' // opaque(tenant) -> fsmpb.SecretRequests
+	TableExpiry         Table = 'E' // time + opaque -> fsmpb.Expiry
+	TableChangeLog      Table = 'L' // opaque(scope) -> fsmpb.ChangeLog
+	TableChange         Table = 'C' // log key + number -> fsmpb.Change
 )
 
 // Rows is how the rules read the state. They need not look for errors of the disk: who gave

@@ -104,8 +104,8 @@ func (c leaderClock) time(ctx context.Context) (time.Time, error) {
 	if err == nil {
 		return now, nil
 	}
-	c.peers.askAll(ctx, others, func(s *fsmpb.Server, standing Standing) bool {
-		c.record(s.GetId(), standing.Time)
+	c.peers.askAll(ctx, others, func(s *fsmpb.Server, status PeerStatus) bool {
+		c.record(s.GetId(), status.Time)
 		return c.agree(others, majority)
 	})
 	return c.check(others, majority)

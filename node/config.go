@@ -17,8 +17,8 @@ import (
 type Forwarder interface {
 	// Propose sends a proposal to the leader. It returns refusal.UnknownOutcome for a call that broke.
 	Propose(ctx context.Context, leaderID, leaderAddr string, proposal []byte) (reply []byte, err error)
-	// Ask asks a node, or with an empty ID whoever is at that address, where it stands.
-	Ask(ctx context.Context, id, addr string) (Standing, error)
+	// Status asks a node, or with an empty ID whoever is at that address, for its status.
+	Status(ctx context.Context, id, addr string) (PeerStatus, error)
 }
 
 // Config of a Node.
@@ -64,7 +64,6 @@ type Timers struct {
 	Heartbeat time.Duration // 1 s
 	Election  time.Duration // 1 s
 	Lease     time.Duration // 500 ms: a leader that no majority answers for so long steps down
-	Commit    time.Duration // 25 ms: how late a follower of an idle leader learns of a commit
 	Hang      time.Duration // 10 s: a sync that takes longer means that the disk hangs
 	// LateAnswer is 3 s: a read whose answer took longer is decided again.
 	LateAnswer time.Duration
@@ -77,9 +76,7 @@ type Timers struct {
 
 // Limits of a node. Zero fields mean the defaults.
 type Limits struct {
-	BatchCount int // accesses of one entry; 512
-	BatchBytes int // an entry of this size gets no further access; 256 KiB
-	Queue      int // calls that wait; 4096
+	Queue int // calls that wait; 4096
 
 	SnapshotEntries  uint64        // log entries between two snapshots; 8192
 	SnapshotInterval time.Duration // how often raft looks whether there are so many; 30 s
@@ -98,13 +95,10 @@ func (c Config) withDefaults() Config {
 	or(&c.Timers.Heartbeat, time.Second)
 	or(&c.Timers.Election, time.Second)
 	or(&c.Timers.Lease, 500*time.Millisecond)
-	or(&c.Timers.Commit, 25*time.Millisecond)
 	or(&c.Timers.Hang, 10*time.Second)
 	or(&c.Timers.LateAnswer, 3*time.Second)
 	or(&c.Timers.RollbackWait, 10*time.Second)
 	or(&c.Timers.CandidatePause, 250*time.Millisecond)
-	or(&c.Limits.BatchCount, 512)
-	or(&c.Limits.BatchBytes, 256<<10)
 	or(&c.Limits.Queue, 4096)
 	or(&c.Limits.SnapshotEntries, 8192)
 	or(&c.Limits.SnapshotInterval, 30*time.Second)

@@ -8,11 +8,16 @@ import (
 	"github.com/hexrdev/hexrd/internal/refusal"
 )
 
+const (
+	maxBatchCount = 512       // accesses of one entry
+	maxBatchBytes = 256 << 10 // an entry of this size gets no further access
+)
+
 // fairQueue holds the calls that wait to be proposed. It has a queue for each caller and
 // serves them round robin, so that a caller with one call does not wait behind a caller
 // with thousands. It is safe for concurrent use; one goroutine waits and takes.
 type fairQueue struct {
-	limits Limits
+	capacity int
 
 	mu       sync.Mutex
 	byCaller map[string][]*call
@@ -21,15 +26,15 @@ type fairQueue struct {
 	wake     chan struct{}
 }
 
-func newFairQueue(limits Limits) *fairQueue {
-	return &fairQueue{limits: limits, byCaller: map[string][]*call{}, wake: make(chan struct{}, 1)}
+func newFairQueue(capacity int) *fairQueue {
+	return &fairQueue{capacity: capacity, byCaller: map[string][]*call{}, wake: make(chan struct{}, 1)}
 }
 
 // push returns false if the queue is full.
 func (q *fairQueue) push(caller string, c *call) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.size >= q.limits.Queue {
+	if q.size >= q.capacity {
 		return false
 	}
 	q.size++
@@ -67,7 +72,7 @@ func (q *fairQueue) isEmpty() bool {
 func (q *fairQueue) takeBatch() []*call {
 	var batch []*call
 	count, bytes := 0, 0
-	for count < q.limits.BatchCount && bytes < q.limits.BatchBytes {
+	for count < maxBatchCount && bytes < maxBatchBytes {
 		c := q.take()
 		if c == nil {
 			break

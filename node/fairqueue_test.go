@@ -9,7 +9,7 @@ import (
 // TestFairQueue: callers take turns, in the order of their own items, and nothing
 // is lost or taken beyond the bound.
 func TestFairQueue(t *testing.T) {
-	q := newFairQueue(Limits{Queue: 6})
+	q := newFairQueue(6)
 	names := map[*call]string{}
 	push := func(caller string, n int) bool {
 		it := &call{}

@@ -72,9 +72,9 @@ func (h *handover) successor(ctx context.Context, id string) (to *fsmpb.Server, 
 	}
 	others, _ := h.members.otherVoters()
 	longest := uint64(0)
-	h.peers.askAll(ctx, others, func(s *fsmpb.Server, standing Standing) bool {
-		if standing.LastIndex > longest {
-			to, longest = s, standing.LastIndex
+	h.peers.askAll(ctx, others, func(s *fsmpb.Server, status PeerStatus) bool {
+		if status.LastIndex > longest {
+			to, longest = s, status.LastIndex
 		}
 		return false
 	})
@@ -90,8 +90,8 @@ func (h *handover) awaitLog(ctx context.Context, timeout time.Duration, to *fsmp
 	defer cancel()
 	why := "does not answer: start it, or name another voter"
 	for {
-		standing, err := h.peers.Ask(ctx, to.GetId(), to.GetAddress())
-		if err == nil && standing.LastIndex >= index {
+		status, err := h.peers.Status(ctx, to.GetId(), to.GetAddress())
+		if err == nil && status.LastIndex >= index {
 			return nil
 		}
 		if err == nil {

@@ -80,19 +80,19 @@ func (l link) Propose(ctx context.Context, id, _ string, proposal []byte) ([]byt
 	return reply, err
 }
 
-// Ask answers for a node to the node that asks.
-func (l link) Ask(_ context.Context, id, _ string) (Standing, error) {
+// Status answers for a node to the node that asks.
+func (l link) Status(_ context.Context, id, _ string) (PeerStatus, error) {
 	n := l.node(id)
 	if n == nil {
-		return Standing{}, refusal.NoLeader
+		return PeerStatus{}, refusal.NoLeader
 	}
 	if l.asked != nil {
 		if err := l.asked(l.from); err != nil {
-			return Standing{}, err
+			return PeerStatus{}, err
 		}
 	}
 	index, term := n.Mark(l.from)
-	return Standing{ID: id, Time: n.cfg.Now().UnixNano(), Applied: n.Store().State().Index, LastIndex: n.Status().LastIndex, MarkIndex: index, MarkTerm: term, Members: n.Servers()}, nil
+	return PeerStatus{ID: id, Time: n.cfg.Now().UnixNano(), Applied: n.Store().State().Index, LastIndex: n.Status().LastIndex, MarkIndex: index, MarkTerm: term, Members: n.Servers()}, nil
 }
 
 func (g *group) lost(from, addr string) bool {

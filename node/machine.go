@@ -15,6 +15,7 @@ import (
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/durable"
 	"github.com/hexrdev/hexrd/internal/fault"
+	"github.com/hexrdev/hexrd/internal/quiet"
 	"github.com/hexrdev/hexrd/store"
 )
 
@@ -42,7 +43,7 @@ type applied struct {
 
 func (m *machine) Apply(l *raft.Log) any {
 	var results []*fsmpb.Result
-	err := catchPanic(m.log, func() (err error) {
+	err := quiet.Catch(m.log, func() (err error) {
 		results, err = m.store.Apply(l.Index, l.Term, l.Data, m.pending.Load() > 0)
 		return err
 	})
@@ -55,7 +56,7 @@ func (m *machine) Apply(l *raft.Log) any {
 // StoreConfiguration is called with every committed configuration. It ends a node that is no member any more.
 func (m *machine) StoreConfiguration(index uint64, c raft.Configuration) {
 	wasMember := m.isMember()
-	err := catchPanic(m.log, func() error { return m.store.StoreConfiguration(index, toServers(c)) })
+	err := quiet.Catch(m.log, func() error { return m.store.StoreConfiguration(index, toServers(c)) })
 	if err != nil {
 		m.fail(fmt.Errorf("store configuration: %w", err))
 		return
@@ -88,7 +89,7 @@ func (c checkpointer) Persist(s raft.SnapshotSink) error {
 	if !ok {
 		return errors.New("not a sink of this node's snapshot store")
 	}
-	if err := catchPanic(c.log, func() error { return k.fill(c.store) }); err != nil {
+	if err := quiet.Catch(c.log, func() error { return k.fill(c.store) }); err != nil {
 		return errors.Join(err, k.Cancel())
 	}
 	return k.Close()
@@ -107,7 +108,7 @@ func (m *machine) Restore(rc io.ReadCloser) error {
 	if !ok {
 		return errors.New("not a snapshot of this node's snapshot store")
 	}
-	if err := catchPanic(m.log, func() error { return m.restore(src.meta) }); err != nil {
+	if err := quiet.Catch(m.log, func() error { return m.restore(src.meta) }); err != nil {
 		m.fail(err)
 		return err
 	}

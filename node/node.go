@@ -85,7 +85,7 @@ func (n *Node) open() error {
 		return ErrEmpty
 	}
 	n.connectParts()
-	r := recovery{keys: n.cfg.Keys, log: n.cfg.Logger, raftLog: n.raftLog, snapshots: n.snapshots, machine: n.machine, marks: &n.logMarks}
+	r := startup{keys: n.cfg.Keys, log: n.cfg.Logger, raftLog: n.raftLog, snapshots: n.snapshots, machine: n.machine, marks: &n.logMarks}
 	if err := r.run(); err != nil {
 		return err
 	}
@@ -119,9 +119,9 @@ func (n *Node) connectParts() {
 		log: n.cfg.Logger, store: n.store, snapshots: n.snapshots, restoring: filepath.Join(n.cfg.Dir, restoringDir),
 		fail: n.fail, isMember: n.removal.isMember,
 	}
-	n.follower = &followerBatcher{cfg: n.cfg, members: n.members, store: n.store, queue: newFairQueue(n.cfg.Limits)}
+	n.follower = &followerBatcher{cfg: n.cfg, members: n.members, store: n.store, queue: newFairQueue(n.cfg.Limits.Queue)}
 	n.leader = &leaderBatcher{
-		cfg: n.cfg, tasks: n.tasks, members: n.members, store: n.store, queue: newFairQueue(n.cfg.Limits),
+		cfg: n.cfg, tasks: n.tasks, members: n.members, store: n.store, queue: newFairQueue(n.cfg.Limits.Queue),
 		clock:   leaderClock{newClock(n.cfg.Now), n.members, peers},
 		appends: appends, handover: n.handover, pending: &n.machine.pending,
 	}

@@ -9,8 +9,8 @@ import (
 
 const askTimeout = 2 * time.Second
 
-// Standing is what another node says of itself, and of the node that asks.
-type Standing struct {
+// PeerStatus is what another node says of itself, and of the node that asks.
+type PeerStatus struct {
 	ID                  string
 	Time                int64  // its clock, unix nanoseconds
 	Applied             uint64 // index of the last entry in its store
@@ -27,25 +27,25 @@ type peers struct {
 
 // askAll asks servers where they stand, all at once. It hands the answers to enough, one by one, until
 // enough returns true, all have answered, or askTimeout has passed.
-func (p peers) askAll(ctx context.Context, servers []*fsmpb.Server, enough func(*fsmpb.Server, Standing) bool) {
+func (p peers) askAll(ctx context.Context, servers []*fsmpb.Server, enough func(*fsmpb.Server, PeerStatus) bool) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	type answer struct {
-		from     *fsmpb.Server
-		standing Standing
-		err      error
+		from   *fsmpb.Server
+		status PeerStatus
+		err    error
 	}
 	answers := make(chan answer, len(servers))
 	for _, s := range servers {
 		p.tasks.run(func(context.Context) {
-			standing, err := p.Ask(ctx, s.GetId(), s.GetAddress())
-			answers <- answer{s, standing, err}
+			status, err := p.Status(ctx, s.GetId(), s.GetAddress())
+			answers <- answer{s, status, err}
 		})
 	}
 	for range servers {
 		select {
 		case a := <-answers:
-			if a.err == nil && enough(a.from, a.standing) {
+			if a.err == nil && enough(a.from, a.status) {
 				return
 			}
 		case <-ctx.Done():

@@ -77,7 +77,7 @@ type proposer struct {
 // index of their entry. It retries what certainly was not applied until ctx
 // ends; refusal.UnknownOutcome it never retries.
 func (p *proposer) Do(ctx context.Context, accesses []*fsmpb.Access) ([]*fsmpb.Result, uint64, error) {
-	if len(accesses) == 0 || len(accesses) > p.cfg.Limits.BatchCount {
+	if len(accesses) == 0 || len(accesses) > maxBatchCount {
 		return nil, 0, invalidProposal(fmt.Sprintf("it has %d accesses", len(accesses)))
 	}
 	if err := p.awaitState(ctx); err != nil {

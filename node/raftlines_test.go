@@ -14,6 +14,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/hexrdev/hexrd/internal/quiet"
 )
 
 // TestRaftEventsAreConstants: what passes of raft's log are texts that stand in
@@ -61,13 +63,13 @@ func TestPanicsEndTheNode(t *testing.T) {
 	var log bytes.Buffer
 	n := newTasks(slog.New(slog.NewTextHandler(&log, nil)), func() {})
 	m := &machine{log: n.log, fail: n.fail} // no store: Apply panics
-	if a, ok := m.Apply(&raft.Log{Data: []byte(canary)}).(applied); !ok || !errors.Is(a.err, ErrPanic) {
+	if a, ok := m.Apply(&raft.Log{Data: []byte(canary)}).(applied); !ok || !errors.Is(a.err, quiet.ErrPanic) {
 		t.Errorf("applied: %v", a)
 	}
-	if !errors.Is(n.Err(), ErrPanic) {
+	if !errors.Is(n.Err(), quiet.ErrPanic) {
 		t.Errorf("the node goes on: %v", n.Err())
 	}
-	if err := catchPanic(n.log, func() error { panic(canary) }); !errors.Is(err, ErrPanic) || strings.Contains(err.Error(), canary) {
+	if err := quiet.Catch(n.log, func() error { panic(canary) }); !errors.Is(err, quiet.ErrPanic) || strings.Contains(err.Error(), canary) {
 		t.Error(err)
 	}
 	if strings.Contains(log.String(), canary) || !strings.Contains(log.String(), "(*machine).Apply") {

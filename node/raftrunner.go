@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -30,10 +31,11 @@ func (s *raftRunner) config() *raft.Config {
 	c.LocalID = raft.ServerID(s.cfg.ID)
 	c.Logger = raftLines(s.cfg.Logger).HCLog()
 	c.HeartbeatTimeout, c.ElectionTimeout = s.cfg.Timers.Heartbeat, s.cfg.Timers.Election
-	c.LeaderLeaseTimeout, c.CommitTimeout = s.cfg.Timers.Lease, s.cfg.Timers.Commit
+	c.LeaderLeaseTimeout = s.cfg.Timers.Lease
+	c.CommitTimeout = 25 * time.Millisecond // how late a follower of an idle leader learns of a commit
 	c.SnapshotThreshold, c.SnapshotInterval = s.cfg.Limits.SnapshotEntries, s.cfg.Limits.SnapshotInterval
 	c.TrailingLogs = s.cfg.Limits.TrailingEntries
-	c.NoSnapshotRestoreOnStart = true // the store is durable itself: see recovery.go
+	c.NoSnapshotRestoreOnStart = true // the store is durable itself: see startup.go
 	c.NoLegacyTelemetry = true
 	c.ShutdownOnRemove = false // removalWatch ends the node, and says why
 	return c

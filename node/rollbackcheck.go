@@ -134,7 +134,7 @@ func (c *rollbackCheck) askOnce(ctx context.Context) (bool, error) {
 	asked := map[string]bool{c.cfg.Address: true} // nobody's answer counts twice
 	ask := func(id, addr string) {
 		asked[addr] = true
-		wg.Go(func() { c.record(c.cfg.Forward.Ask(ctx, id, addr)) })
+		wg.Go(func() { c.record(c.cfg.Forward.Status(ctx, id, addr)) })
 	}
 	for id, addr := range peers {
 		ask(id, addr)
@@ -163,7 +163,7 @@ func (c *rollbackCheck) askOnce(ctx context.Context) (bool, error) {
 }
 
 // record keeps an answer.
-func (c *rollbackCheck) record(s Standing, err error) {
+func (c *rollbackCheck) record(s PeerStatus, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {

@@ -2,15 +2,11 @@ package node
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"sync"
 
 	"github.com/hexrdev/hexrd/internal/quiet"
 )
-
-// ErrPanic ends a node: its state may be anything.
-var ErrPanic = errors.New("the node has a bug and ends itself: please report the log line before this one")
 
 // tasks runs the goroutines of a node. The node ends when one of them panics, or calls fail.
 type tasks struct {
@@ -34,7 +30,7 @@ func newTasks(log *slog.Logger, stopRaft func()) *tasks {
 // run starts a goroutine, which returns when its context ends.
 func (t *tasks) run(task func(context.Context)) {
 	t.wg.Go(func() {
-		if err := catchPanic(t.log, func() error { task(t.ctx); return nil }); err != nil {
+		if err := quiet.Catch(t.log, func() error { task(t.ctx); return nil }); err != nil {
 			t.fail(err)
 		}
 	})
@@ -64,15 +60,3 @@ func (t *tasks) Err() error {
 
 // haveEnded reports that the node has failed or is closing.
 func (t *tasks) haveEnded() bool { return t.Err() != nil || t.ctx.Err() != nil }
-
-// catchPanic returns ErrPanic where do panics. The panic would end the process, and write its value and
-// words of memory to standard error: it is logged without them.
-func catchPanic(log *slog.Logger, do func() error) (err error) {
-	defer func() {
-		if v := recover(); v != nil {
-			log.Error("a part of the node panicked: this is a bug, please report it", quiet.Panic(v))
-			err = ErrPanic
-		}
-	}()
-	return do()
-}

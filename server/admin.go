@@ -53,7 +53,7 @@ func openAdmin(ctx context.Context, socket string, h http.Handler, log *slog.Log
 	return a, nil
 }
 
-func adminHandler(r *prometheus.Registry, healthy func() (ok bool, why string), leave func(context.Context) error, aside func(http.ResponseWriter), u *keyring.Unsealing) http.Handler {
+func adminHandler(r *prometheus.Registry, healthy func() (ok bool, why string), leave func(context.Context) error, releaseFiles func(http.ResponseWriter), u *keyring.Unsealing) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(r, promhttp.HandlerOpts{}))
 	mux.HandleFunc("GET /debug/pprof/", pprof.Index)
@@ -71,7 +71,7 @@ func adminHandler(r *prometheus.Registry, healthy func() (ok bool, why string), 
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		}
 	})
-	mux.HandleFunc("POST /aside", func(w http.ResponseWriter, _ *http.Request) { aside(w) })
+	mux.HandleFunc("POST /release-files", func(w http.ResponseWriter, _ *http.Request) { releaseFiles(w) })
 	handleUnsealing(mux, u)
 	return mux
 }

@@ -30,13 +30,13 @@ func newForwarder(p *cluster.Peers, nodeID string, r *prometheus.Registry) forwa
 	return f
 }
 
-// Ask asks a node where it stands, and what it knows of this one.
-func (f forwarder) Ask(ctx context.Context, id, addr string) (node.Standing, error) {
+// Status asks a node where it stands, and what it knows of this one.
+func (f forwarder) Status(ctx context.Context, id, addr string) (node.PeerStatus, error) {
 	status, err := f.peers.Status(ctx, id, addr, f.nodeID)
 	if err != nil {
-		return node.Standing{}, err
+		return node.PeerStatus{}, err
 	}
-	s := node.Standing{
+	s := node.PeerStatus{
 		ID: status.GetId(), Time: status.GetNodeTime(), Applied: status.GetApplied(), LastIndex: status.GetLastIndex(),
 		MarkIndex: status.GetMark(), MarkTerm: status.GetMarkTerm(),
 	}

@@ -182,7 +182,7 @@ func (s *Server) answer() (err error) {
 			Release: keyring.Release{Config: s.keyring}, Reseal: keyring.Reseal{Config: s.keyring}, Signing: keyring.Signing{Config: s.keyring},
 		}, s.registry)
 	if err == nil && s.cfg.AdminSocket != "" {
-		s.admin, err = openAdmin(s.tasks.ctx, s.cfg.AdminSocket, adminHandler(s.registry, s.status.Healthy, s.Leave, s.stepAside, s.unsealing), s.log)
+		s.admin, err = openAdmin(s.tasks.ctx, s.cfg.AdminSocket, adminHandler(s.registry, s.status.Healthy, s.Leave, s.releaseFiles, s.unsealing), s.log)
 	}
 	return err
 }

@@ -27,7 +27,7 @@ func Run(ctx context.Context, cfg Config) error {
 	}
 	for {
 		err := runOnce(ctx, cfg)
-		var command *aside
+		var command *filesWanted
 		if !errors.As(err, &command) {
 			return err
 		}
@@ -46,7 +46,7 @@ func runOnce(ctx context.Context, cfg Config) error {
 	}
 	cfg.logger().Info("node runs", "node", s.NodeID(), "address", s.Addr())
 	err = s.Wait(ctx)
-	if command := (*aside)(nil); err != nil && !errors.As(err, &command) {
+	if command := (*filesWanted)(nil); err != nil && !errors.As(err, &command) {
 		cfg.logger().Error("node ended by itself", "error", err)
 	}
 	if errors.Is(err, node.ErrRemoved) { // no failure: systemd must not start it again

@@ -6,7 +6,6 @@ import (
 	"sync"
 
 	"github.com/hexrdev/hexrd/internal/quiet"
-	"github.com/hexrdev/hexrd/node"
 )
 
 // tasks are the goroutines of a node. They end when the node stops. One that fails or panics
@@ -28,13 +27,9 @@ func newTasks(log *slog.Logger) *tasks {
 // run starts a task, which returns when its context ends.
 func (t *tasks) run(task func(context.Context)) {
 	t.wg.Go(func() {
-		defer func() {
-			if v := recover(); v != nil {
-				t.log.Error("a part of the node panicked: this is a bug, please report it", quiet.Panic(v))
-				t.end(node.ErrPanic)
-			}
-		}()
-		task(t.ctx)
+		if err := quiet.Catch(t.log, func() error { task(t.ctx); return nil }); err != nil {
+			t.end(err)
+		}
 	})
 }
 

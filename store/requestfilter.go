@@ -26,7 +26,7 @@ type requestFilter struct {
 // newRequestFilter is for a store that was just opened.
 func newRequestFilter(r reader) (*requestFilter, error) {
 	f := &requestFilter{spans: map[uint32]*[requestBits / 64]uint64{}}
-	last, err := r.last(fsm.TableRequest)
+	last, err := r.last(fsm.TableRequestID)
 	if last != nil {
 		f.from = binary.BigEndian.Uint32(last) + 1
 	}

@@ -37,7 +37,7 @@ func TestRetriesAreAppliedOnce(t *testing.T) {
 				b.Want(b.Do(first)[0], fsmpb.Outcome_OUTCOME_STALE)
 				b.Now = begin + int64((3)*fsm.RetryWindow)
 				b.One(mainID, get("k", "", 0), ok)
-				if n := b.stored(fsm.TableRequest); n != 0 {
+				if n := b.stored(fsm.TableRequestID); n != 0 {
 					t.Errorf("%d requests are still in the store after %v", n, time.Duration(b.Now-begin))
 				}
 			}

@@ -48,7 +48,7 @@ func (c *rowCache) put(key string, row []byte) {
 // readAgain: the rules read such rows by their key, and not only once.
 func readAgain(t fsm.Table) bool {
 	switch t {
-	case fsm.TableHead, fsm.TableValue, fsm.TableLabels, fsm.TableSiblings, fsm.TableDirectory, fsm.TableUsage, fsm.TableLog:
+	case fsm.TableHead, fsm.TableValue, fsm.TableLabels, fsm.TableSiblings, fsm.TableDirectory, fsm.TableUsage, fsm.TableChangeLog:
 		return true
 	}
 	return false

@@ -133,7 +133,7 @@ func loadState(r reader) (*fsm.State, *storepb.Header, error) {
 		return nil, nil, fmt.Errorf("store: %w", fsm.ErrWrongCluster)
 	}
 	var st *fsm.State
-	err = r.lend(func(rows fsm.Rows) error {
+	err = r.withRows(func(rows fsm.Rows) error {
 		st = fsm.Load(rows, id)
 		return nil
 	})
@@ -166,7 +166,7 @@ func (s *Store) Read(fn func(fsm.Rows) error) error {
 		return scanned(err)
 	}
 	defer func() { _ = it.Close() }()
-	return reader{view{it}, s.codec}.lend(fn)
+	return reader{view{it}, s.codec}.withRows(fn)
 }
 
 // Close flushes and closes. Reads that are under way finish first.

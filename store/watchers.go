@@ -22,7 +22,7 @@ func (s *Store) Watch(scopes []string) (woken <-chan struct{}, stop func()) {
 	w, ws := make(watcher, 1), &s.watchers
 	var keys []string
 	for _, scope := range scopes {
-		keys = append(keys, string(fsm.LogKey(&lent{reader: reader{codec: s.codec}}, scope)))
+		keys = append(keys, string(fsm.ChangeLogKey(&fsmRows{reader: reader{codec: s.codec}}, scope)))
 	}
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
@@ -63,7 +63,7 @@ func (ws *watchers) wake(written []string) {
 		return
 	}
 	for _, full := range written {
-		if fsm.Table(full[0]) != fsm.TableLog {
+		if fsm.Table(full[0]) != fsm.TableChangeLog {
 			continue
 		}
 		for w := range ws.all[full[1:]] {

@@ -74,7 +74,7 @@ func (w *writer) row(key string) []byte {
 	if row, ok := w.pending[key]; ok {
 		return row
 	}
-	if fsm.Table(key[0]) == fsm.TableRequest && !w.cache.requests.may([]byte(key[1:])) {
+	if fsm.Table(key[0]) == fsm.TableRequestID && !w.cache.requests.may([]byte(key[1:])) {
 		return nil
 	}
 	if row, ok := w.cache.rows.get(key); ok {
@@ -171,7 +171,7 @@ func (w *writer) commit(db *pebble.DB) error {
 		if err := batch.DeleteRange(fullKey(d.table, d.from), fullKey(d.table, d.before), nil); err != nil {
 			return fmt.Errorf("write store: %w", err)
 		}
-		if d.table == fsm.TableRequest {
+		if d.table == fsm.TableRequestID {
 			w.cache.requests.forget(d.before)
 		}
 	}
@@ -179,7 +179,7 @@ func (w *writer) commit(db *pebble.DB) error {
 		return fmt.Errorf("write store: %w", err)
 	}
 	for _, key := range w.written {
-		if fsm.Table(key[0]) == fsm.TableRequest {
+		if fsm.Table(key[0]) == fsm.TableRequestID {
 			w.cache.requests.add([]byte(key[1:]))
 		}
 		w.cache.rows.put(key, w.pending[key])

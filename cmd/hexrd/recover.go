@@ -129,7 +129,7 @@ func takeFiles(ctx context.Context, adminSocket string) (giveBack func(), err er
 	node := &http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: func(context.Context, string, string) (net.Conn, error) {
 		return conn, nil
 	}}}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://node/aside", nil)
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://node/release-files", nil)
 	if err != nil {
 		return nil, errors.Join(err, conn.Close())
 	}

@@ -4,7 +4,7 @@
 // 	protoc        v3.21.12
 // source: fsm/fsmpb/state.proto
 
-// The rows that the rules read and write. store/DESIGN.md has the keys.
+// The rows that the rules read and write. fsm/DESIGN.md has the keys.
 
 package fsmpb
 

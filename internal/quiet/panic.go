@@ -1,6 +1,7 @@
 package quiet
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -11,6 +12,21 @@ import (
 
 // maxFrames bounds the stack of a panic that is logged.
 const maxFrames = 32
+
+// ErrPanic ends a node: its state may be anything.
+var ErrPanic = errors.New("the node has a bug and ends itself: please report the log line before this one")
+
+// Catch returns ErrPanic where do panics. The panic would end the process, and write its value and
+// words of memory to standard error: it is logged without them.
+func Catch(log *slog.Logger, do func() error) (err error) {
+	defer func() {
+		if v := recover(); v != nil {
+			log.Error("a part of the node panicked: this is a bug, please report it", Panic(v))
+			err = ErrPanic
+		}
+	}()
+	return do()
+}
 
 // Panic describes what recover returned, for a log: the value's type, and the
 // functions that led there. It is called in the deferred function itself.

@@ -15,8 +15,8 @@ import (
 	"github.com/hexrdev/hexrd/store"
 )
 
-// recovery brings a node's store and log to where raft will believe they are, before raft starts.
-type recovery struct {
+// startup brings a node's store and log to where raft will believe they are, before raft starts.
+type startup struct {
 	keys      *seal.Keyring
 	log       *slog.Logger
 	raftLog   *raftlog.Log
@@ -31,18 +31,18 @@ type recovery struct {
 // run restores the store where it is behind the newest snapshot: a node that is killed between a durable
 // snapshot and its restore starts like that, and raft would go on as if the snapshot were in the store. It
 // returns ErrGap where entries are missing between the store and the log.
-func (r *recovery) run() error {
-	metas, err := r.snapshots.List()
+func (s *startup) run() error {
+	metas, err := s.snapshots.List()
 	if err != nil {
 		return err
 	}
-	first, err := r.raftLog.FirstIndex()
+	first, err := s.raftLog.FirstIndex()
 	if err != nil {
 		return fmt.Errorf("read raft log: %w", err)
 	}
-	covered := r.machine.store.State().Index // every entry up to here is in the store
+	covered := s.machine.store.State().Index // every entry up to here is in the store
 	if len(metas) > 0 {
-		if covered, err = r.restoreNewest(metas[0]); err != nil {
+		if covered, err = s.restoreNewest(metas[0]); err != nil {
 			return err
 		}
 	}
@@ -50,58 +50,58 @@ func (r *recovery) run() error {
 		return fmt.Errorf("%w: the store has %d, the log begins at %d", ErrGap, covered, first)
 	}
 	if len(metas) == 0 {
-		return r.readLog(0)
+		return s.readLog(0)
 	}
-	r.servers = toServers(metas[0].Configuration)
-	if err := r.readLog(metas[0].Index); err != nil { // raft no longer reads those before
+	s.servers = toServers(metas[0].Configuration)
+	if err := s.readLog(metas[0].Index); err != nil { // raft no longer reads those before
 		return err
 	}
-	return fitLog(r.raftLog, metas[0].Index, metas[0].Term)
+	return fitLog(s.raftLog, metas[0].Index, metas[0].Term)
 }
 
 // restoreNewest returns up to which index the store holds all entries.
-func (r *recovery) restoreNewest(newest *raft.SnapshotMeta) (covered uint64, err error) {
+func (s *startup) restoreNewest(newest *raft.SnapshotMeta) (covered uint64, err error) {
 	var content store.CheckpointMeta
 	err = quiet.Guard("the newest snapshot", func() (err error) {
-		content, err = store.Inspect(r.snapshots.content(newest.ID), r.keys)
+		content, err = store.Inspect(s.snapshots.content(newest.ID), s.keys)
 		return err
 	})
 	if err != nil {
 		return 0, fmt.Errorf("%w: the newest one: %w", ErrSnapshot, err)
 	}
-	if applied := r.machine.store.State().Index; applied < content.Index {
-		r.log.Info("the store is behind the newest snapshot and is restored from it", "applied", applied, "snapshot", content.Index)
-		if err := r.machine.restore(newest); err != nil {
+	if applied := s.machine.store.State().Index; applied < content.Index {
+		s.log.Info("the store is behind the newest snapshot and is restored from it", "applied", applied, "snapshot", content.Index)
+		if err := s.machine.restore(newest); err != nil {
 			return 0, err
 		}
 	}
-	return max(r.machine.store.State().Index, newest.Index), nil // raft's own entries are in no store
+	return max(s.machine.store.State().Index, newest.Index), nil // raft's own entries are in no store
 }
 
 // readLog reads every entry of the log after an index. Raft panics at an entry that it can't read, so damage
 // must be found before. It also finds the latest configuration, as raft will, and the marks of nodes.
-func (r *recovery) readLog(after uint64) error {
-	first, err1 := r.raftLog.FirstIndex()
-	last, err2 := r.raftLog.LastIndex()
+func (s *startup) readLog(after uint64) error {
+	first, err1 := s.raftLog.FirstIndex()
+	last, err2 := s.raftLog.LastIndex()
 	if err := errors.Join(err1, err2); err != nil {
 		return fmt.Errorf("read raft log: %w", err)
 	}
 	for i := max(first, after+1); i <= last; i++ {
 		var entry raft.Log
-		if err := r.raftLog.GetLog(i, &entry); err != nil {
+		if err := s.raftLog.GetLog(i, &entry); err != nil {
 			return fmt.Errorf("%w: entry %d of the raft log can't be read: %w", raftlog.ErrDamaged, i, err)
 		}
 		switch entry.Type {
 		case raft.LogConfiguration:
-			r.servers = toServers(raft.DecodeConfiguration(entry.Data))
+			s.servers = toServers(raft.DecodeConfiguration(entry.Data))
 		case raft.LogCommand:
 			e := hexrfsm.ReadEntry(entry.Data)
 			for _, m := range e.GetMarks() {
-				r.marks.add(m)
+				s.marks.add(m)
 			}
 			for _, a := range e.GetAccesses() {
 				if began := a.GetRecover().GetEpoch(); began != nil {
-					r.epoch = began
+					s.epoch = began
 				}
 			}
 		}
