@@ -357,6 +357,45 @@ def test_tries_go_round_and_end(monkeypatch: pytest.MonkeyPatch) -> None:
         Tries(Nodes(NODES), Budget(), 30.0).pause(HexrError("final"))
 
 
+def test_a_refusal_is_no_failure_of_the_node() -> None:
+    """A program that looks for an optional secret in each request keeps its connections and its retries."""
+    nodes, budget = Nodes(NODES), Budget()
+    order = nodes.addresses
+    for _ in range(2000):
+        with pytest.raises(AccessDeniedError):
+            Tries(nodes, budget, 30.0).pause(AccessDeniedError("no", reason="DENIED"))
+    assert nodes.addresses == order
+    assert Tries(nodes, budget, 30.0).pause(UnavailableError("no")) == 0
+
+
+def test_a_silent_minority_is_no_lost_quorum(monkeypatch: pytest.MonkeyPatch) -> None:
+    now = [100.0]
+    monkeypatch.setattr("hexr._retry.time.monotonic", lambda: now[0])
+    tries = Tries(Nodes((*NODES, *NODES[:2])), Budget(), 30.0, quorum_wait=2.5)
+    silent = UnavailableError("no", reason="NOT_REACHED")
+    for _ in range(2):  # of five
+        now[0] += 2
+        tries.pause(silent)
+    with pytest.raises(UnavailableError):
+        tries.pause(silent)
+
+
+def test_a_failed_identity_lookup_leaves_the_outcome_open(vault: VaultClient, monkeypatch: pytest.MonkeyPatch) -> None:
+    vault.put("K", "old")
+
+    def no_identity(*_: object) -> None:
+        raise IdentityError("no", reason="NO_IDENTITY")
+
+    def lose_the_answer(*_: object) -> None:
+        monkeypatch.setattr("hexr._identity.source", no_identity)
+        raise httpcore.ReadError
+
+    monkeypatch.setattr(httpcore.HTTP11Connection, "handle_request", lose_the_answer)
+    with pytest.raises(UnavailableError) as failed:
+        vault.put("K", "new")
+    assert failed.value.reason == "OUTCOME_UNKNOWN"
+
+
 def test_no_quorum_is_said_soon(monkeypatch: pytest.MonkeyPatch) -> None:
     now = [100.0]
     monkeypatch.setattr("hexr._retry.time.monotonic", lambda: now[0])

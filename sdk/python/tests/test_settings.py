@@ -33,6 +33,13 @@ def test_fields_come_from_the_vault(vault: VaultClient) -> None:
     assert (Settings().port, Settings(port=2).port) == (5432, 2)
 
 
+def test_a_brokered_key_is_its_placeholder(vault: VaultClient, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("hexr._startup.ENVIRONMENT", {"OPENAI_API_KEY": "hexr~api-keys~openai"})  # as by `hexrd run`
+    vault.put("db/port", "5432")
+    settings = Settings()
+    assert (settings.api_key.get_secret_value(), settings.port) == ("hexr~api-keys~openai", 5432)
+
+
 def test_fields_with_an_alias(vault: VaultClient) -> None:
     class Aliased(FromVault):
         a: str = Field(validation_alias="OPENAI_API_KEY", json_schema_extra={"hexr": "k"})

@@ -93,18 +93,26 @@ class Tries:
         """The seconds to wait before the next try; raises err, or that it is not known, when there is none."""
         self._failed += 1
         self._open = self._open or (self._mutation and leaves_open(err))
+        if not transient(err):  # an answer such as NOT_FOUND: the node works
+            raise self._last(err)
         # A node that lost its leader meanwhile is there, and knows the next one; who comes
         # after it may be the node that was lost.
         self._stayed = err.reason == UNKNOWN and not self._stayed
         if not self._stayed:
             self._nodes.failed(self.node)
             self.node = self._nodes.addresses[0]
+        nodes = len(self._nodes.addresses)
+        everywhere = err.reason == NOT_A_NODE and self._failed > nodes
+        no_quorum = err.reason == "NO_LEADER" or (err.reason == NOT_REACHED and self._failed > nodes // 2)
+        if everywhere or (no_quorum and time.monotonic() >= self._no_quorum_after):
+            raise self._last(err)
         pause = self._budget.take()
-        if self._failed >= len(self._nodes.addresses):  # the others first, at once
-            step = min(_MAX_PAUSE, _FIRST_PAUSE * 2.0 ** min(self._failed - len(self._nodes.addresses), 10))
-            pause += step * random.uniform(0.5, 1.5)
-        everywhere = err.reason == NOT_A_NODE and self._failed > len(self._nodes.addresses)
-        alone = err.reason in (NOT_REACHED, "NO_LEADER") and time.monotonic() >= self._no_quorum_after
-        if not transient(err) or everywhere or alone or time.monotonic() + pause >= self.deadline:
-            raise unless_decided(err) if self._open else err
+        if self._failed >= nodes:  # the others first, at once
+            pause += min(_MAX_PAUSE, _FIRST_PAUSE * 2.0 ** min(self._failed - nodes, 10)) * random.uniform(0.5, 1.5)
+        if time.monotonic() + pause >= self.deadline:
+            raise self._last(err)
         return pause
+
+    def _last(self, err: HexrError) -> HexrError:
+        """The error of the call, whose last try ended with err."""
+        return unless_decided(err) if self._open else err

@@ -18,13 +18,14 @@ from pydantic.fields import FieldInfo
 from pydantic_settings import BaseSettings, PydanticBaseSettingsSource
 
 from ._default import client
+from ._startup import placeholder
 from ._sync.client import VaultClient
 
 
 class HexrSettingsSource(PydanticBaseSettingsSource):
     """Fills the fields whose ``json_schema_extra`` has ``hexr``: a secret's path. They come in
     one round trip. A required one that can't be had is a BatchError that names all of them; one
-    with a default may be missing."""
+    with a default may be missing. For a key that only brokers use, the field gets its placeholder."""
 
     def __init__(self, settings_cls: type[BaseSettings], vault: VaultClient | None = None) -> None:
         super().__init__(settings_cls)
@@ -38,13 +39,16 @@ class HexrSettingsSource(PydanticBaseSettingsSource):
     def __call__(self) -> dict[str, Any]:
         paths: dict[str, str] = {}
         keys: dict[str, str] = {}
+        brokered: dict[str, str] = {}
         for name, field in self.settings_cls.model_fields.items():
             path, _, _ = self.get_field_value(field, name)
-            if path:
+            if path and (text := placeholder(str(path))):
+                brokered[self._key(name, field)] = text
+            elif path:
                 paths[name], keys[name] = str(path), self._key(name, field)
         required = {path for name, path in paths.items() if self.settings_cls.model_fields[name].is_required()}
         secrets = (self._vault or client()).get_secrets(paths.values(), optional=set(paths.values()) - required)
-        return {keys[name]: secrets[path].reveal() for name, path in paths.items() if path in secrets}
+        return brokered | {keys[name]: secrets[path].reveal() for name, path in paths.items() if path in secrets}
 
     def _key(self, name: str, field: FieldInfo) -> str:
         """Where pydantic looks for a field's value. Elsewhere it would refuse it, with an error that

@@ -91,7 +91,10 @@ class AsyncTransport(Shared):
                 self.nodes.learn(members)
 
     async def _try(self, request: Request[T], node: Address, deadline: float) -> T | HexrError:
-        self.svid = await self._identify()
+        try:
+            self.svid = await self._identify()
+        except HexrError as err:  # the caller knows whether an earlier try may have been applied
+            return err.with_traceback(None)
         try:
             with until(end_of_try(deadline), node):
                 connection = await self._connection(node)

@@ -92,7 +92,10 @@ class Transport(Shared):
                 self.nodes.learn(members)
 
     def _try(self, request: Request[T], node: Address, deadline: float) -> T | HexrError:
-        self.svid = self._identify()
+        try:
+            self.svid = self._identify()
+        except HexrError as err:  # the caller knows whether an earlier try may have been applied
+            return err.with_traceback(None)
         try:
             with until(end_of_try(deadline), node):
                 connection = self._connection(node)
