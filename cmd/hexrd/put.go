@@ -137,7 +137,10 @@ func readValue(cmd *cobra.Command, file string) ([]byte, error) {
 	if len(value) > maxValue {
 		return nil, usageError(fmt.Errorf("the value is larger than %d bytes", maxValue))
 	}
-	return withoutNewline(value), nil
+	if value = withoutNewline(value); len(value) == 0 && file != os.DevNull {
+		return nil, usageError(errors.New("the value is empty, and nothing was changed: check what feeds the command, or say --file " + os.DevNull + " for an empty one"))
+	}
+	return value, nil
 }
 
 // withoutNewline drops the end of the line from a value that is one line of text: echo and editors add it, and in a

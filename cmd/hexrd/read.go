@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
@@ -29,10 +30,7 @@ func newGetCommand() *cobra.Command {
 					return err
 				}
 				if o.json {
-					return o.object(map[string]any{
-						"path": s.Path, "value": s.Text(), "version": s.Version, "scope": s.Scope, "metadata": s.Metadata,
-						"created_at": s.CreatedAt,
-					})
+					return o.object(secretObject(s))
 				}
 				if _, err := o.w.Write(s.Reveal()); err != nil {
 					return err
@@ -47,6 +45,17 @@ func newGetCommand() *cobra.Command {
 	cmd.Flags().String("scope", "", "a process of the agent, or a full scope")
 	cmd.Flags().Uint64Var(&version, "version", 0, "a version; 0: the latest")
 	return cmd
+}
+
+// secretObject is a secret as the HTTP API shows it. JSON has no strings but UTF-8, so other values are "data", in base64.
+func secretObject(s client.Secret) map[string]any {
+	object := map[string]any{"path": s.Path, "version": s.Version, "scope": s.Scope, "metadata": s.Metadata, "created_at": s.CreatedAt}
+	if utf8.Valid(s.Reveal()) {
+		object["value"] = s.Text()
+	} else {
+		object["data"] = s.Reveal()
+	}
+	return object
 }
 
 func newListCommand() *cobra.Command {
