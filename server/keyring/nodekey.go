@@ -64,7 +64,9 @@ func (f NodeKeyFile) wrapAll(ctx context.Context, key *seal.NodeKey, names []str
 		}
 		var wrapped seal.WrappedKey
 		err = f.retry(ctx, func() (later bool, err error) {
-			wrapped, err = wrap(ctx, u, key)
+			if wrapped, err = wrap(ctx, u, key); err == nil && !unseal.IsRecovery(name) {
+				err = f.check(ctx, key, wrapped)
+			}
 			return u.Remote, err
 		})
 		if err != nil {
@@ -73,6 +75,20 @@ func (f NodeKeyFile) wrapAll(ctx context.Context, key *seal.NodeKey, names []str
 		keys = append(keys, wrapped)
 	}
 	return keys, nil
+}
+
+// check has an unsealer open what it wrapped. A KMS may allow the one and not the other.
+func (f NodeKeyFile) check(ctx context.Context, key *seal.NodeKey, k seal.WrappedKey) error {
+	ctx, cancel := context.WithTimeout(ctx, unsealTimeout)
+	defer cancel()
+	by, err := unseal.ParseFor(k.Wrapper, f.Dir)
+	if err != nil {
+		return err
+	}
+	if err := key.IsIn(ctx, by, k); err != nil {
+		return fmt.Errorf("%s does not open this node: %w", k.Wrapper, err)
+	}
+	return nil
 }
 
 func (f NodeKeyFile) save(key *seal.NodeKey) error {

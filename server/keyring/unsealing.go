@@ -53,26 +53,12 @@ func (u *Unsealing) Test(ctx context.Context) []Tested {
 		t := Tested{Unsealer: k.Wrapper, Result: k.Wrapper + " opens this node"}
 		if unseal.IsRecovery(k.Wrapper) {
 			t.Result = k.Wrapper + " opens this node with its shares"
-		} else if err := u.check(ctx, key, k); err != nil {
+		} else if err := u.file.check(ctx, key, k); err != nil {
 			t.Failed, t.Result = true, err.Error()
 		}
 		out = append(out, t)
 	}
 	return out
-}
-
-// check has an unsealer open what it has wrapped.
-func (u *Unsealing) check(ctx context.Context, key *seal.NodeKey, k seal.WrappedKey) error {
-	ctx, cancel := context.WithTimeout(ctx, unsealTimeout)
-	defer cancel()
-	by, err := unseal.ParseFor(k.Wrapper, u.file.Dir)
-	if err != nil {
-		return err
-	}
-	if err := key.IsIn(ctx, by, k); err != nil {
-		return fmt.Errorf("%s does not open this node: %w", k.Wrapper, err)
-	}
-	return nil
 }
 
 // Add lets one more open this node, after it has shown that it can.
@@ -92,7 +78,7 @@ func (u *Unsealing) Add(ctx context.Context, name string) error {
 	}
 	wrapped, err := wrap(ctx, by, key)
 	if err == nil {
-		err = u.check(ctx, key, wrapped)
+		err = u.file.check(ctx, key, wrapped)
 	}
 	if err == nil {
 		err = u.use(key.WithWrapped(append(key.Wrapped(), wrapped)))
@@ -149,7 +135,7 @@ func (u *Unsealing) renewKey(ctx context.Context, by []seal.WrappedKey) error {
 // wrapAgain has an unsealer that opens this node's key wrap the next one.
 func (u *Unsealing) wrapAgain(ctx context.Context, key, next *seal.NodeKey, k seal.WrappedKey) (seal.WrappedKey, error) {
 	if !unseal.IsRecovery(k.Wrapper) {
-		if err := u.check(ctx, key, k); err != nil {
+		if err := u.file.check(ctx, key, k); err != nil {
 			return k, err
 		}
 	}
