@@ -59,13 +59,13 @@ func CheckCaller(caller string) error {
 // NamesAgent reports whether the query is for all processes of an agent, or of a tenant.
 func (q Query) NamesAgent() bool { return strings.HasPrefix(q.Caller, "agent/") }
 
-// ofCaller: an agent's rows are also those of the identities that a rule takes for it.
+// ofCaller: a caller's rows are also those of the identities that a rule takes for it.
 func (q Query) ofCaller(r *Row) bool {
 	if q.NamesAgent() {
 		_, path, _ := strings.Cut(strings.TrimPrefix(cmp.Or(r.TakenFor, r.Caller), "spiffe://"), "/")
 		return strings.HasPrefix(path, q.Caller+"/")
 	}
-	return q.Caller == "" || q.Caller == r.Caller
+	return q.Caller == "" || q.Caller == r.Caller || q.Caller == r.TakenFor
 }
 
 // ofTenant: a row belongs to the tenant of its caller. What operators and strangers try in a tenant's scopes belongs to

@@ -46,6 +46,9 @@ func (x *index) write(w *writer) {
 
 func (x *index) note(keys *seal.Keyring, row *audit.Row) {
 	x.filling = append(x.filling, posting{postingKey(keys, postedCaller, row.Caller), row.Index})
+	if row.TakenFor != "" && row.TakenFor != row.Caller {
+		x.filling = append(x.filling, posting{postingKey(keys, postedCaller, row.TakenFor), row.Index})
+	}
 	if row.Path != "" {
 		x.filling = append(x.filling, posting{postingKey(keys, postedPath, row.Path), row.Index})
 	}
