@@ -45,7 +45,7 @@ those keys read them.
 	}
 	cmd.Flags().StringVar(&to, "to", "", "a folder, or a bucket")
 	cmd.Flags().StringVar(&from, "from", "", "begin a new archive with the rows of this one, for after a recovery or a restore")
-	cmd.Flags().StringArrayVar(&o.Readers, "reader", nil, "an age public key (age1...) that opens the rows; may be repeated, and holds for later runs")
+	cmd.Flags().StringArrayVar(&o.Readers, "reader", nil, "an age public key (age1...) that opens the rows; may be repeated, and later runs need it, too")
 	every.add(cmd)
 	_ = cmd.MarkFlagRequired("to")
 	return cmd

@@ -129,7 +129,7 @@ func newRequestApproveCommand() *cobra.Command {
 With --broker, the agent uses the key and never sees it: "hexrd put --help" has more on that.`
 	addBindingFlags(cmd)
 	cmd.Flags().StringVar(&file, "file", "", "file with the value")
-	cmd.Flags().Var(durationFlag{&opts.ExpiresIn}, "expires", "destroy the secret after that time, such as 1h or 7d")
+	cmd.Flags().Var(durationFlag{&opts.ExpiresIn}, "expires", "destroy this value after that time, such as 1h or 7d; that of a later put or rotation stays")
 	return cmd
 }
 

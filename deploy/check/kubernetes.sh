@@ -40,3 +40,5 @@ for values in values/*.yaml; do
 	kubectl create namespace "$name"
 	kubectl apply --server-side --validate=strict --namespace "$name" -f "$dir/objects.yaml"
 done
+# A release that was tried out can move to a KMS.
+helm template hexrd ../helm/hexrd --namespace plain --set unseal=awskms:ARN | kubectl apply --server-side --namespace plain -f -

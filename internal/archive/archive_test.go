@@ -230,7 +230,7 @@ func TestArchiveGoesOn(t *testing.T) {
 	}
 }
 
-// TestSealedRows: the readers that were named once open the rows, and nobody else, also after runs that name none.
+// TestSealedRows: the readers open the rows, and nobody else. A run that names none doesn't take them from the bucket.
 func TestSealedRows(t *testing.T) {
 	t.Parallel()
 	s, dir := start(t), t.TempDir()
@@ -240,7 +240,10 @@ func TestSealedRows(t *testing.T) {
 	}
 	s.write(dir, reader.Recipient().String())
 	s.grow(300)
-	made := s.write(dir)
+	if _, err := Write(t.Context(), s.auditor, s.folder(dir), Options{}); err == nil || !strings.Contains(err.Error(), "--reader") {
+		t.Errorf("a run without readers: %v", err)
+	}
+	made := s.write(dir, reader.Recipient().String())
 	if got := s.read(dir, reader); uint64(len(got)) != made.Size {
 		t.Errorf("%d rows of %d", len(got), made.Size)
 	}

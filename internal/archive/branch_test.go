@@ -23,16 +23,17 @@ func TestRecoveredCluster(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	readers := []string{reader.Recipient().String()}
 	s.grow(600)
 	var lost audit.Checkpoint
 	s.cluster.RecoverWithout("n1", func() {
 		s.grow(300)
-		lost = s.write(old, reader.Recipient().String())
+		lost = s.write(old, readers...)
 	})
 	s.agent = s.cluster.Client("/agent/acme/bot-2/main") // a thousand reads are within the limits of each
 	s.grow(900)
 	before := files(t, old)
-	if _, err := Write(t.Context(), s.auditor, s.folder(old), Options{step: 1 << 10}); !errors.Is(err, errOtherHistory) {
+	if _, err := Write(t.Context(), s.auditor, s.folder(old), Options{Readers: readers, step: 1 << 10}); !errors.Is(err, errOtherHistory) {
 		t.Errorf("the old archive goes on: %v", err)
 	}
 	if after := files(t, old); !slices.Equal(before, after) {
@@ -46,7 +47,7 @@ func TestRecoveredCluster(t *testing.T) {
 	if err := s.auditor.AuditArchived(t.Context(), late); !errors.Is(err, client.ErrConflict) {
 		t.Errorf("nodes would remove rows that no archive has: %v", err)
 	}
-	made, err := Write(t.Context(), s.auditor, s.folder(next), Options{From: s.folder(old)})
+	made, err := Write(t.Context(), s.auditor, s.folder(next), Options{Readers: readers, From: s.folder(old)})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,6 +2,7 @@ package archive
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,26 +18,25 @@ import (
 // sealedPrefix begins what age has sealed. No bundle in clear does: its first row would be longer than a row can be.
 var sealedPrefix = []byte("age-encryption.org/")
 
-// readersOf returns for whom an archive's rows are sealed; nobody: they are in clear. Who is named once stays, so that
-// a later run can't write rows in clear by mistake. Other names replace those.
+var errNoReaders = errors.New("this archive's rows are sealed: say for whom with --reader, in every run")
+
+// readersOf returns for whom an archive's rows are sealed; nobody: they are in clear. It notes the names in the archive, so
+// that a later run can't write rows in clear by mistake. It never takes them from there: whoever can write to the bucket
+// could have the rows sealed for a key that no auditor has.
 func readersOf(ctx context.Context, f *backup.Folder, names []string) ([]age.Recipient, error) {
-	text := []byte(strings.Join(names, "\n"))
 	if len(names) == 0 {
-		var err error
-		if text, err = f.Get(ctx, readersFile); errors.Is(err, fs.ErrNotExist) {
+		_, err := f.Get(ctx, readersFile)
+		if errors.Is(err, fs.ErrNotExist) {
 			return nil, nil
-		} else if err != nil {
-			return nil, err
 		}
+		return nil, cmp.Or(err, errNoReaders)
 	}
+	text := []byte(strings.Join(names, "\n"))
 	readers, err := age.ParseRecipients(bytes.NewReader(text))
 	if err != nil {
 		return nil, fmt.Errorf("a reader is an age public key, which begins with age1, as age-keygen prints it: %w", err)
 	}
-	if len(names) > 0 {
-		err = f.Put(ctx, readersFile, text)
-	}
-	return readers, err
+	return readers, f.Put(ctx, readersFile, text)
 }
 
 func sealRows(bundle []byte, readers []age.Recipient) ([]byte, error) {

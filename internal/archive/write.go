@@ -28,7 +28,7 @@ var errOtherHistory = errors.New("the cluster's audit does not go on from this a
 
 // Options of an archive.
 type Options struct {
-	Readers []string       // age public keys that the rows are sealed for; none: those that were named before
+	Readers []string       // age public keys that the rows are sealed for; none: they are in clear
 	From    *backup.Folder // an archive that a new one begins with, as far as the cluster still has its rows; nil: none
 
 	step int // what stepBytes is in a test; 0: the same

@@ -6,6 +6,7 @@ serviceAccountAnnotations: {eks.amazonaws.com/role-arn: "arn:aws:iam::1234567890
 storage: {size: 100Gi, class: gp3}
 backup: {to: "s3://backups/hexrd/?region=eu-central-1", every: 30m, keep: 96}
 archive: "s3://audit/hexrd/?region=eu-central-1"
+archiveReaders: [age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p]
 witness: true
 spread: topology.kubernetes.io/zone
 spireClass: spire-server-spire

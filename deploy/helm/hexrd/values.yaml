@@ -20,6 +20,9 @@ backup: {to: "file:/backups/", every: 1h, keep: 48}
 # The bucket to which the audit is copied, as s3://BUCKET/FOLDER/; nodes may then let go of old rows. Empty: it stays on the nodes.
 archive: ""
 
+# The age public keys that the rows in the archive are sealed for. Empty: they are in clear text.
+archiveReaders: []
+
 # Runs what has witnesses sign the audit. Who they are is a setting of the cluster (docs/audit.md).
 witness: false
 
@@ -31,7 +34,7 @@ resources:
   requests: {cpu: 500m, memory: 512Mi}
   limits: {memory: 1Gi}
 
-# The class of your SPIRE controller manager, if it has one: `kubectl get clusterspiffeids -o yaml | grep className`.
+# The class of your SPIRE controller manager, which SPIRE's chart always sets: `kubectl get clusterspiffeids -o yaml | grep className`.
 spireClass: ""
 
 # Runs an agent to try it with: NOTES.txt says how.

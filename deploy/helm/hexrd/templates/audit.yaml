@@ -1,7 +1,11 @@
 {{- /* What works with the audit beside the nodes, each with an identity of its own. */ -}}
 {{- $jobs := list }}
 {{- with .Values.archive }}
-{{- $jobs = append $jobs (dict "class" "auditor" "args" (list "audit" "archive" "--to" . "--every" "10m") "annotations" $.Values.serviceAccountAnnotations) }}
+{{- $args := list "audit" "archive" "--to" . "--every" "10m" }}
+{{- range $.Values.archiveReaders }}
+{{- $args = concat $args (list "--reader" .) }}
+{{- end }}
+{{- $jobs = append $jobs (dict "class" "auditor" "args" $args "annotations" $.Values.serviceAccountAnnotations) }}
 {{- end }}
 {{- if .Values.witness }}
 {{- $jobs = append $jobs (dict "class" "witness" "args" (list "audit" "witness" "--every" "10m") "annotations" dict) }}

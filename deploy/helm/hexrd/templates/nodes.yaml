@@ -59,18 +59,14 @@ spec:
         volumeMounts:
         - {{ include "hexrd.spireMount" . }}
         - {name: data, mountPath: /var/lib} # the node makes /var/lib/hexrd, for itself alone
-        {{- if not .Values.unseal }}
         - {name: key, mountPath: /etc/hexrd}
-        {{- end }}
       volumes:
       - {{ include "hexrd.spireVolume" . }}
   volumeClaimTemplates:
   - metadata: {name: data}
     spec: {{- include "hexrd.claim" (list . .Values.storage.size) | nindent 6 }}
-  {{- if not .Values.unseal }}
-  - metadata: {name: key}
+  - metadata: {name: key} # also with a KMS: Kubernetes lets no claim change, so a release could never move to one
     spec: {{- include "hexrd.claim" (list . "1Gi") | nindent 6 }}
-  {{- end }}
 ---
 # A drain takes one node at a time.
 apiVersion: policy/v1
