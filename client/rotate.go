@@ -26,13 +26,15 @@ var (
 	ErrVerify = errors.New("the new version did not pass its test")
 )
 
-// RotateOptions say how a secret is rotated. Generate is required.
+// RotateOptions say how a secret is rotated. They need either Generate or Value.
 type RotateOptions struct {
 	Scope string
 	// Generate makes the new value. Rotate calls it once it holds the lease, so that no two
 	// rotators make one. It doesn't call it if a rotator that stopped half way has staged a value
 	// that passes Verify.
 	Generate Generator
+	// Value is the new value, for a caller that has it already. Rotate discards what an earlier rotator staged.
+	Value []byte
 	// Verify tests the new version before anybody else reads it; nil: no test.
 	Verify func(context.Context, Secret) error
 	// Grace is how long the previous version stays readable by its number; nil: 24 h.
@@ -60,8 +62,11 @@ type Rotated struct {
 // current version, and the next Rotate finishes or discards the staged one. ErrConflict says that
 // somebody put a version meanwhile; that one stays current.
 func (c *Client) Rotate(ctx context.Context, path string, o RotateOptions) (Rotated, error) {
-	if o.Generate == nil {
-		return Rotated{}, fmt.Errorf("%w: rotate needs something that generates the value", ErrInvalid)
+	if (o.Generate == nil) == (o.Value == nil) {
+		return Rotated{}, fmt.Errorf("%w: rotate needs either a value, or something that generates one", ErrInvalid)
+	}
+	if o.Value != nil {
+		o.Generate = func(context.Context) ([]byte, error) { return o.Value, nil }
 	}
 	if o.Lease == 0 {
 		o.Lease = defaultLease
@@ -170,7 +175,7 @@ func (r *rotation) run(ctx context.Context) (Rotated, error) {
 
 // finish stages a version, tests it and commits it.
 func (r *rotation) finish(ctx context.Context) (Rotated, error) {
-	if r.resumed {
+	if r.resumed && r.o.Value == nil {
 		done, err := r.resume(ctx)
 		if err == nil || ctx.Err() != nil || isTemporary(err) { // the version may be current by now: another one would be one too many
 			return done, err

@@ -9,7 +9,7 @@ func (x *access) destroy(op *fsmpb.Destroy) *fsmpb.Result {
 		return refused
 	}
 	x.version = op.GetVersion()
-	if !r.present() {
+	if !r.present() && r.head.GetBinding() == nil {
 		return notFound()
 	}
 	if op.GetVersion() != 0 {

@@ -255,6 +255,9 @@ func TestBindingOutlivesItsVersions(t *testing.T) {
 	b.One(provID, put("k", agentScope, "second"), ok)
 	b.One(mainID, get("k", "", 0), fsmpb.Outcome_OUTCOME_BROKERED)
 	b.One(mainID, use("k", "a.example", "/"), ok)
+	b.One(provID, destroy("k", agentScope, 2), ok)
+	b.One(provID, destroy("k", agentScope, 0), ok) // the binding, too
+	b.One(mainID, put("k", agentScope, "its own"), ok)
 }
 
 // checkReads tries all ways to all versions.

@@ -27,7 +27,8 @@ everybody reads the old version, which stays readable by its number for --grace.
 The new value is random (--bytes, or --length and --alphabet), or read as put does.
 --verify runs a command with the new value on its standard input; when it fails,
 the new version is discarded. If a rotation was interrupted, the next one goes on
-with its value, unless that fails the test or you give another one.
+with its value, unless that fails the test or you give another one. A provisioner
+reads no values, and so always begins anew.
 
 With --every it only sets how often the secret is to be rotated; see list --overdue.`,
 		Args: onePath,
@@ -97,7 +98,7 @@ func rotationText(s *hexrv1.SecretInfo) string {
 }
 
 // chooseValue tells the rotation where its value comes from. It reads a given value before anything is asked of the cluster.
-func chooseValue(cmd *cobra.Command, o *client.RotateOptions, file, alphabet string, length, keyBytes int) error {
+func chooseValue(cmd *cobra.Command, o *client.RotateOptions, file, alphabet string, length, keyBytes int) (err error) {
 	switch {
 	case keyBytes != 0:
 		o.Generate = client.Key(keyBytes)
@@ -106,28 +107,9 @@ func chooseValue(cmd *cobra.Command, o *client.RotateOptions, file, alphabet str
 	case alphabet != "":
 		return usageError(errors.New("--alphabet goes with --length"))
 	default:
-		value, err := readValue(cmd, file)
-		if err != nil {
-			return err
-		}
-		requireValue(o, value)
+		o.Value, err = readValue(cmd, file)
 	}
-	return nil
-}
-
-// requireValue makes a rotation end with this value. Another one, which an interrupted rotation staged, fails its test.
-func requireValue(o *client.RotateOptions, value []byte) {
-	verify := o.Verify
-	o.Generate = func(context.Context) ([]byte, error) { return value, nil }
-	o.Verify = func(ctx context.Context, s client.Secret) error {
-		switch {
-		case !bytes.Equal(s.Reveal(), value):
-			return errors.New("another value was staged")
-		case verify == nil:
-			return nil
-		}
-		return verify(ctx, s)
-	}
+	return err
 }
 
 // verifyBy runs a shell command with the value on its standard input. What it

@@ -24,7 +24,8 @@ var notInNames = regexp.MustCompile(`[^A-Za-z0-9._-]`)
 // name, so that two projects don't overwrite each other's variables.
 func directoryAgent() string {
 	dir, _ := os.Getwd()
-	return fmt.Sprintf("dev/%.63s", notInNames.ReplaceAllString(filepath.Base("/"+dir), "-"))
+	name := notInNames.ReplaceAllStringFunc(filepath.Base("/"+dir), func(c string) string { return fmt.Sprintf("_%x", c) })
+	return fmt.Sprintf("dev/%.63s", name)
 }
 
 // enterDev makes this process an agent of this machine's dev cluster, if --as asks for one, or nothing says which

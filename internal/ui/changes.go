@@ -83,9 +83,7 @@ func (v *viewer) put(ctx context.Context, form url.Values) (string, error) {
 	o := client.PutOptions{Expected: &none}
 	if v.class() == "provisioner" {
 		o.Scope = v.scope(v.tenant(), form.Get("agent"))
-	}
-	if preset, ok := broker.FindPreset(form.Get("broker")); ok {
-		o.Binding = preset.Binding()
+		o.Binding = bindingOf(form)
 	}
 	if every := form.Get("rotation"); every != "" {
 		d, err := hexrv1.ParseDuration(every)
@@ -98,17 +96,23 @@ func (v *viewer) put(ctx context.Context, form url.Values) (string, error) {
 	return resp.GetScope(), err
 }
 
-func (v *viewer) rotate(ctx context.Context, form url.Values, random bool) error {
-	generate := client.Password(randomLength, "")
-	if !random {
-		value, err := valueOf(form)
-		if err != nil {
-			return err
-		}
-		generate = func(context.Context) ([]byte, error) { return value, nil }
+func (v *viewer) rotate(ctx context.Context, form url.Values, random bool) (err error) {
+	o := client.RotateOptions{Scope: form.Get("scope")}
+	if random {
+		o.Generate = client.Password(randomLength, "")
+	} else if o.Value, err = valueOf(form); err != nil {
+		return err
 	}
-	_, err := v.client.Rotate(ctx, form.Get("path"), client.RotateOptions{Scope: form.Get("scope"), Generate: generate})
+	_, err = v.client.Rotate(ctx, form.Get("path"), o)
 	return err
+}
+
+// bindingOf is who uses a value, as a provisioner chose. It is never nil: that would keep the binding of an expired secret.
+func bindingOf(form url.Values) *hexrv1.Binding {
+	if preset, ok := broker.FindPreset(form.Get("broker")); ok {
+		return preset.Binding()
+	}
+	return &hexrv1.Binding{}
 }
 
 // valueOf reads the value as it was pasted: browsers send each end of a line as two characters.

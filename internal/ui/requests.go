@@ -72,10 +72,7 @@ func (v *viewer) approve(ctx context.Context, request *hexrv1.SecretRequest, for
 	if err != nil {
 		return err
 	}
-	o := client.PutOptions{}
-	if preset, ok := broker.FindPreset(form.Get("broker")); ok {
-		o.Binding = preset.Binding()
-	}
+	o := client.PutOptions{Binding: bindingOf(form)}
 	if after := form.Get("expires"); after != "" {
 		if o.ExpiresIn, err = hexrv1.ParseDuration(after); err != nil {
 			return fmt.Errorf("%w: time until it is destroyed: %w", client.ErrInvalid, err)

@@ -43,7 +43,11 @@ func (c Changes) CheckRemoval(ctx context.Context, id string) (removed uint64, e
 
 // RemoveMember takes a node out of raft's configuration.
 func (c Changes) RemoveMember(ctx context.Context, id string) error {
-	return c.change(ctx, &clusterpb.ChangeRequest{Kind: clusterpb.ChangeRequest_KIND_REMOVE, NodeId: id})
+	err := c.change(ctx, &clusterpb.ChangeRequest{Kind: clusterpb.ChangeRequest_KIND_REMOVE, NodeId: id})
+	if id == c.NodeID && errors.Is(err, refusal.NotMember) { // the leader has finished this node's removal already
+		return nil
+	}
+	return err
 }
 
 // Transfer moves leadership to a member, or without an ID to any. It returns the new leader.

@@ -2,11 +2,9 @@ package membership
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
-	"github.com/hexrdev/hexrd/internal/refusal"
 )
 
 // Leave removes this node from the cluster for good, unless the cluster would stop without it.
@@ -36,8 +34,5 @@ func (s Self) leave(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := changes.RemoveMember(ctx, s.NodeID); !errors.Is(err, refusal.NotMember) { // else the leader was faster
-		return err
-	}
-	return nil
+	return changes.RemoveMember(ctx, s.NodeID)
 }
