@@ -419,10 +419,8 @@ func attackOtherWays(t *testing.T, s *stage) {
 		for _, r := range results {
 			wantReason(t, when+": batch", r.Err, "BROKERED")
 		}
-		_, err = agent.Rotate(ctx, "api-keys/moved", client.RotateOptions{})
-		if err == nil {
-			t.Errorf("%s: the agent rotated it", when)
-		}
+		_, err = agent.Rotate(ctx, "api-keys/moved", client.RotateOptions{Value: []byte("its own value")})
+		wantReason(t, when+": rotate", err, "DENIED")
 	}
 	refuse("at once")
 	s.In(t).Stop("n1")

@@ -6,7 +6,8 @@ import (
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
 
-// An agent sees the rows of exactly its own ID, and an auditor of one tenant those of that tenant; a query for another's is denied.
+// An agent sees the rows of its own ID, and of the IDs that a rule takes for that one: they are the same process of the
+// same agent. An auditor of one tenant sees those of that tenant. A query for another's is denied.
 func (x *access) auditGrant(caller string) *fsmpb.Result {
 	if x.caller.Class == ClassAgent {
 		if caller != "" && caller != x.caller.ID {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -24,8 +25,11 @@ var notInNames = regexp.MustCompile(`[^A-Za-z0-9._-]`)
 // name, so that two projects don't overwrite each other's variables.
 func directoryAgent() string {
 	dir, _ := os.Getwd()
-	name := notInNames.ReplaceAllStringFunc(filepath.Base("/"+dir), func(c string) string { return fmt.Sprintf("_%x", c) })
-	return fmt.Sprintf("dev/%.63s", name)
+	name := filepath.Base("/" + dir)
+	if valid := fmt.Sprintf("%.54s", notInNames.ReplaceAllString(name, "-")); valid != name {
+		name = fmt.Sprintf("%s-%08x", valid, crc32.ChecksumIEEE([]byte(name)))
+	}
+	return "dev/" + name
 }
 
 // enterDev makes this process an agent of this machine's dev cluster, if --as asks for one, or nothing says which

@@ -108,7 +108,8 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 	const key = "echo OPENAI_API_KEY=sk-real-1234567890 >.env; "
 	for _, step := range []struct{ project, script, want string }{
 		{"shop", "echo DB=shop >.env; $0 run --import .env rm .env", "dev/shop"},
-		{"My Bot", "echo DB=bot >.env; $0 run --import .env rm .env", "dev/My_20Bot"},
+		{"My Bot", "echo DB=bot >.env; $0 run --import .env rm .env", "dev/My-Bot-"},
+		{"My+Bot", `$0 run sh -c 'echo "DB=$DB."'`, "DB=."},
 		{"shop", "$0 run env", "DB=shop\n"},
 		{"shop", "echo DB=next >.env; $0 run --import .env true", "replaced DB"},
 		{"shop", key + "$0 run --import .env true; touch -t 209901010000 .env; $0 run true", "changed after OPENAI_API_KEY"},

@@ -243,6 +243,9 @@ func TestSealedRows(t *testing.T) {
 	if _, err := Write(t.Context(), s.auditor, s.folder(dir), Options{}); err == nil || !strings.Contains(err.Error(), "--reader") {
 		t.Errorf("a run without readers: %v", err)
 	}
+	if _, err := Write(t.Context(), s.auditor, s.folder(t.TempDir()), Options{From: s.folder(dir)}); !errors.Is(err, errNoReaders) {
+		t.Errorf("a new archive that begins with this one, without readers: %v", err)
+	}
 	made := s.write(dir, reader.Recipient().String())
 	if got := s.read(dir, reader); uint64(len(got)) != made.Size {
 		t.Errorf("%d rows of %d", len(got), made.Size)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"slices"
 	"sort"
 
@@ -88,12 +87,6 @@ func copyFiles(ctx context.Context, old, f *backup.Folder, t audit.TileReader, s
 		}
 		return f.Put(within, name, data)
 	}
-	all.Go(func() error {
-		if err := copyFile(readersFile); !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-		return nil
-	})
 	for index := range size / audit.TileWidth {
 		for _, folder := range []string{rowBundles, entryBundles} {
 			all.Go(func() error { return copyFile(fileName(folder, index, audit.TileWidth)) })

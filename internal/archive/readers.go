@@ -23,20 +23,27 @@ var errNoReaders = errors.New("this archive's rows are sealed: say for whom with
 // readersOf returns for whom an archive's rows are sealed; nobody: they are in clear. It notes the names in the archive, so
 // that a later run can't write rows in clear by mistake. It never takes them from there: whoever can write to the bucket
 // could have the rows sealed for a key that no auditor has.
-func readersOf(ctx context.Context, f *backup.Folder, names []string) ([]age.Recipient, error) {
-	if len(names) == 0 {
-		_, err := f.Get(ctx, readersFile)
-		if errors.Is(err, fs.ErrNotExist) {
-			return nil, nil
-		}
-		return nil, cmp.Or(err, errNoReaders)
+func readersOf(ctx context.Context, f *backup.Folder, o Options) ([]age.Recipient, error) {
+	if len(o.Readers) == 0 {
+		return nil, cmp.Or(refuseSealed(ctx, f), refuseSealed(ctx, o.From))
 	}
-	text := []byte(strings.Join(names, "\n"))
+	text := []byte(strings.Join(o.Readers, "\n"))
 	readers, err := age.ParseRecipients(bytes.NewReader(text))
 	if err != nil {
 		return nil, fmt.Errorf("a reader is an age public key, which begins with age1, as age-keygen prints it: %w", err)
 	}
 	return readers, f.Put(ctx, readersFile, text)
+}
+
+// refuseSealed fails for an archive that has had readers. f may be nil.
+func refuseSealed(ctx context.Context, f *backup.Folder) error {
+	if f == nil {
+		return nil
+	}
+	if _, err := f.Get(ctx, readersFile); !errors.Is(err, fs.ErrNotExist) {
+		return cmp.Or(err, errNoReaders)
+	}
+	return nil
 }
 
 func sealRows(bundle []byte, readers []age.Recipient) ([]byte, error) {

@@ -46,6 +46,10 @@ func Write(ctx context.Context, c *client.Client, f *backup.Folder, o Options) (
 	if err != nil {
 		return to, err
 	}
+	w := &writer{folder: f, step: cmp.Or(o.step, stepBytes), edge: audit.Edge{}}
+	if w.readers, err = readersOf(ctx, f, o); err != nil {
+		return to, err
+	}
 	from, err := position(ctx, f)
 	if err == nil && from.Size == 0 && o.From != nil {
 		if err = branch(ctx, c, o.From, f, to); err == nil {
@@ -53,10 +57,6 @@ func Write(ctx context.Context, c *client.Client, f *backup.Folder, o Options) (
 		}
 	}
 	if err != nil {
-		return to, err
-	}
-	w := &writer{folder: f, step: cmp.Or(o.step, stepBytes), edge: audit.Edge{}}
-	if w.readers, err = readersOf(ctx, f, o.Readers); err != nil {
 		return to, err
 	}
 	if from.Size > 0 && (from.Cluster != to.Cluster || from.Size > to.Size) {

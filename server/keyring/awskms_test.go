@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net/http"
 	"slices"
 	"strings"
@@ -198,4 +199,25 @@ func checkAWSSignature(r *http.Request, body []byte) error {
 		return errors.New("the signature is wrong")
 	}
 	return nil
+}
+
+// TestKMSThatOnlyEncrypts: the node says so when it is new, and not at its first restart.
+func TestKMSThatOnlyEncrypts(t *testing.T) {
+	kms := startAWS(t)
+	kms.meanwhile.Store(new(func() { kms.away.Store(true) }))
+	var log testcluster.Buffer
+	f := keyring.NodeKeyFile{Dir: t.TempDir(), Logger: slog.New(slog.NewTextHandler(&log, nil))}
+	created := make(chan error, 1)
+	go func() {
+		_, err := f.Create(t.Context(), []string{"awskms:" + awsKey})
+		created <- err
+	}()
+	testcluster.Until(t, "it to begin or complain", func() bool { return f.Exists() || strings.Contains(log.String(), "does not open this node") })
+	if f.Exists() {
+		t.Error("the node begins with a key that its KMS has never opened")
+	}
+	kms.away.Store(false)
+	if err := <-created; err != nil {
+		t.Error(err)
+	}
 }

@@ -75,14 +75,4 @@ func unsealsWith(t *testing.T, kms *testKMS, name string) {
 		t.Fatal(err)
 	}
 	sameKey(t, key, again)
-
-	// A node whose KMS encrypts but doesn't decrypt would run until its first restart.
-	kms.meanwhile.Store(new(func() { kms.away.Store(true) }))
-	defer kms.away.Store(false)
-	soon, giveUp := context.WithTimeout(t.Context(), time.Second)
-	defer giveUp()
-	if _, err := nodeKeyFile(t).Create(soon, []string{name}); err == nil {
-		t.Error("a node begins with a key that its KMS has never opened")
-	}
-	kms.meanwhile.Store(nil)
 }

@@ -366,6 +366,9 @@ def test_a_refusal_is_no_failure_of_the_node() -> None:
             Tries(nodes, budget, 30.0).pause(AccessDeniedError("no", reason="DENIED"))
     assert nodes.addresses == order
     assert Tries(nodes, budget, 30.0).pause(UnavailableError("no")) == 0
+    with pytest.raises(HexrError):
+        Tries(nodes, budget, 30.0).pause(HexrError("no", reason="INTERNAL"))
+    assert nodes.addresses[0] == order[2]
 
 
 def test_a_silent_minority_is_no_lost_quorum(monkeypatch: pytest.MonkeyPatch) -> None:

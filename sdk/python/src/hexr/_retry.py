@@ -93,7 +93,9 @@ class Tries:
         """The seconds to wait before the next try; raises err, or that it is not known, when there is none."""
         self._failed += 1
         self._open = self._open or (self._mutation and leaves_open(err))
-        if not transient(err):  # an answer such as NOT_FOUND: the node works
+        if not transient(err):
+            if type(err) is HexrError:  # such as INTERNAL; after a refusal such as NotFoundError the node works
+                self._nodes.failed(self.node)
             raise self._last(err)
         # A node that lost its leader meanwhile is there, and knows the next one; who comes
         # after it may be the node that was lost.
