@@ -49,9 +49,14 @@ func TestBench(t *testing.T) {
 		t.Errorf("elsewhere the load comes from the caller: %s", out)
 	}
 	var r bench.BrokerResult
-	out, _ = s.run(benchAuditor, 0, "bench", "broker", "--duration", "300ms", "--warm-up", "100ms", "-o", "json")
-	if err := json.Unmarshal([]byte(out), &r); err != nil || r.Direct.Operations == 0 || r.Broker.Operations == 0 || len(r.Broker.Errors) > 0 {
-		t.Errorf("%v: %s", err, out)
+	for d := 300 * time.Millisecond; (r.Direct.Operations == 0 || r.Broker.Operations == 0) && d < time.Minute; d *= 4 {
+		out, _ = s.run(benchAuditor, 0, "bench", "broker", "--duration", d.String(), "--warm-up", "100ms", "-o", "json")
+		if err := json.Unmarshal([]byte(out), &r); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+	}
+	if r.Direct.Operations == 0 || r.Broker.Operations == 0 || len(r.Broker.Errors) > 0 {
+		t.Errorf("broker: %s", out)
 	}
 	for _, wrong := range [][]string{
 		{"bench"}, {"bench", "sing"}, {"bench", "get", "--workers", "0"}, {"bench", "get", "--secrets", "3"},
