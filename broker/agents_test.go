@@ -72,10 +72,10 @@ func TestTokensAreCheckedOnce(t *testing.T) {
 
 // TestStrangersWait: a workload that is no agent counts for no agent's limits, and can't try again at once.
 func TestStrangersWait(t *testing.T) {
-	for _, refusal := range []*client.Error{
-		{Code: codes.PermissionDenied, Reason: "UNKNOWN_IDENTITY"},
-		{Code: codes.InvalidArgument, Reason: "INVALID_ARGUMENT"},
-		{Code: codes.Canceled},
+	for refusal, status := range map[*client.Error]int{
+		{Code: codes.PermissionDenied, Reason: "UNKNOWN_IDENTITY"}: http.StatusForbidden,
+		{Code: codes.InvalidArgument, Reason: "INVALID_ARGUMENT"}:  http.StatusBadRequest,
+		{Code: codes.Canceled}: http.StatusServiceUnavailable,
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, hangUp := context.WithCancel(t.Context())
@@ -88,7 +88,7 @@ func TestStrangersWait(t *testing.T) {
 			r.Header.Set("Authorization", "Bearer "+placeholder)
 			begin, w := time.Now(), httptest.NewRecorder()
 			New(Config{Vault: &counter{refusal: refusal}}).ServeHTTP(w, r)
-			if took := time.Since(begin); w.Code < http.StatusBadRequest || took < refusalPause {
+			if took := time.Since(begin); w.Code != status || took < refusalPause {
 				t.Errorf("%v: %d after %s", refusal.Code, w.Code, took)
 			}
 		})

@@ -258,9 +258,9 @@ func (r *rotation) commit(ctx context.Context) (Rotated, error) {
 }
 
 // abort destroys the staged version and gives the lease back, so that nobody has to wait for its end.
-// If it fails, the lease expires.
+// It goes on if ctx ends meanwhile. If it fails, the lease expires.
 func (r *rotation) abort(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, cleanTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanTimeout)
 	defer cancel()
 	_, _ = step(ctx, r, func(ctx context.Context, v hexrv1.VaultClient, id []byte) (*hexrv1.RotateAbortResponse, error) {
 		return v.RotateAbort(ctx, &hexrv1.RotateAbortRequest{Path: r.path, Scope: r.o.Scope, RequestId: id, Generation: r.generation})

@@ -57,7 +57,8 @@ func describePut(op *fsmpb.Put) string {
 	return strings.Join(parts, ", ")
 }
 
-// mayChange: what a provisioner put last is changed only by provisioners. So is a binding whose versions are all gone.
+// mayChange reports whether the caller may change a record. An agent can't if a provisioner put it last, or if it
+// has a binding. A record keeps its binding after its last version has expired.
 func (x *access) mayChange(r *record) bool {
 	provided := r.present() && r.provided() || r.head.GetBinding() != nil
 	return x.caller.Class == ClassProvisioner || !provided

@@ -22,7 +22,8 @@ import (
 var notInNames = regexp.MustCompile(`[^A-Za-z0-9._-]`)
 
 // directoryAgent is who a program is in the dev cluster if it doesn't say so. The agent has the working directory's
-// name, so that two projects don't overwrite each other's variables.
+// name, so that two projects don't overwrite each other's variables. If it has to change or shorten the name, it adds a
+// checksum that keeps such names apart, within the 63 characters of an agent's name.
 func directoryAgent() string {
 	dir, _ := os.Getwd()
 	name := filepath.Base("/" + dir)

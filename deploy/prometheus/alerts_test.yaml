@@ -14,7 +14,8 @@ tests:
       - {series: 'hexrd_last_witnessed_seconds{job="hexrd", instance="a"}', values: "60x200"}
       - {series: 'hexrd_last_witnessed_seconds{job="hexrd", instance="b"}', values: "0x200"}
       - {series: 'hexrd_last_witnessed_seconds{job="no witnesses", instance="a"}', values: "NaN+0x200"}
-      - {series: 'hexrd_api_calls_total{job="hexrd", instance="a", answer="DENIED"}', values: "_x91 0+60x60"}
+      - {series: 'hexrd_api_calls_total{job="hexrd", instance="a", answer="DENIED"}', values: "0x90 0+60x60"}
+      - {series: 'hexrd_api_calls_total{job="first denials", instance="a", answer="DENIED"}', values: "_x91 0+60x60"}
       - {series: 'hexrd_canary_reads_total{job="hexrd", instance="a"}', values: "0x90 1x90"}
       - {series: 'hexrd_canary_reads_total{job="hexrd", instance="new disk"}', values: "0x90 1x50 0 1x38"}
       - {series: 'hexrd_svid_life_left{job="hexrd", instance="a"}', values: "0.8 0.55 0.98 0.7 0.45 0.2"}
@@ -82,6 +83,10 @@ tests:
         alertname: HexrdDenialsRise
         exp_alerts:
           - exp_labels: {severity: ticket, job: hexrd}
+            exp_annotations:
+              summary: Callers are refused more often than an hour ago.
+              description: "`hexrd audit query --outcome denied --since 1h` says who asks for what."
+          - exp_labels: {severity: ticket, job: first denials}
             exp_annotations:
               summary: Callers are refused more often than an hour ago.
               description: "`hexrd audit query --outcome denied --since 1h` says who asks for what."

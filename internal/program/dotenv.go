@@ -155,6 +155,9 @@ func (cfg *Config) offerImport(kept map[string]string, secrets agentSecrets) {
 
 // editedAfter reports whether a file is newer than a secret, which may be nil.
 func editedAfter(file string, secret *hexrv1.SecretInfo) bool {
+	if secret == nil {
+		return false
+	}
 	info, err := os.Stat(file)
-	return err == nil && secret != nil && info.ModTime().After(secret.GetCreatedAt().AsTime())
+	return err == nil && info.ModTime().After(secret.GetCreatedAt().AsTime())
 }

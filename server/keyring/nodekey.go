@@ -64,9 +64,7 @@ func (f NodeKeyFile) wrapAll(ctx context.Context, key *seal.NodeKey, names []str
 		}
 		var wrapped seal.WrappedKey
 		err = f.retry(ctx, func() (later bool, err error) {
-			if wrapped, err = wrap(ctx, u, key); err == nil && !unseal.IsRecovery(name) {
-				err = f.check(ctx, key, wrapped)
-			}
+			wrapped, err = f.wrapAndCheck(ctx, u, key)
 			return u.Remote, err
 		})
 		if err != nil {
@@ -77,7 +75,17 @@ func (f NodeKeyFile) wrapAll(ctx context.Context, key *seal.NodeKey, names []str
 	return keys, nil
 }
 
-// check has an unsealer open what it wrapped. A KMS may allow the one and not the other.
+// wrapAndCheck has a new unsealer wrap the key and open it again, since a KMS may allow encryption and refuse decryption.
+// It can't check a recovery key, which needs its shares.
+func (f NodeKeyFile) wrapAndCheck(ctx context.Context, u unseal.Unsealer, key *seal.NodeKey) (seal.WrappedKey, error) {
+	wrapped, err := wrap(ctx, u, key)
+	if err != nil || unseal.IsRecovery(u.Name) {
+		return wrapped, err
+	}
+	return wrapped, f.check(ctx, key, wrapped)
+}
+
+// check has an unsealer open what it wrapped.
 func (f NodeKeyFile) check(ctx context.Context, key *seal.NodeKey, k seal.WrappedKey) error {
 	ctx, cancel := context.WithTimeout(ctx, unsealTimeout)
 	defer cancel()

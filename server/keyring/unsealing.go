@@ -76,10 +76,7 @@ func (u *Unsealing) Add(ctx context.Context, name string) error {
 	case has(key.Wrapped(), name):
 		return fmt.Errorf("%s opens this node already", name)
 	}
-	wrapped, err := wrap(ctx, by, key)
-	if err == nil {
-		err = u.file.check(ctx, key, wrapped)
-	}
+	wrapped, err := u.file.wrapAndCheck(ctx, by, key)
 	if err == nil {
 		err = u.use(key.WithWrapped(append(key.Wrapped(), wrapped)))
 	}

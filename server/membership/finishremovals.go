@@ -11,7 +11,8 @@ import (
 const removalInterval = 2 * time.Second
 
 // FinishRemovals takes the members out of raft that the log has removed, while this node leads and until ctx ends.
-// A removal can be interrupted between the two. Raft would go on sending the node snapshots, which hold the newest keys.
+// A command may end after the log's entry and before it tells raft.
+// Raft would then go on sending the node snapshots, which hold the newest keys.
 func (s Service) FinishRemovals(ctx context.Context) {
 	for {
 		before := s.Store.State()

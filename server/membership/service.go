@@ -116,7 +116,7 @@ func (s Service) Change(ctx context.Context, from string, req *clusterpb.ChangeR
 
 // removeServer takes a node out of raft's configuration, unless the log has it as a member.
 func (s Service) removeServer(ctx context.Context, id string) error {
-	if err := s.Replica.CatchUp(ctx); err != nil { // who leaves as leader asks the next one
+	if err := s.Replica.CatchUp(ctx); err != nil { // a new leader may not have applied the removal yet
 		return err
 	}
 	if m := s.Store.State().Member(id); m != nil && !m.GetRemoved() {

@@ -28,7 +28,7 @@ async def rotate(
         # After an outage, as after a cancellation or Ctrl-C, the next rotation goes on with what may be staged.
         if isinstance(err, HexrError) and transient(err):
             raise
-        with contextlib.suppress(HexrError):  # so that nobody has to wait for the lease's end
+        with _tasks.shielded(), contextlib.suppress(HexrError):  # so that nobody has to wait for the lease's end
             await transport.call(plan.abort(), CLEAN)
         raise
 

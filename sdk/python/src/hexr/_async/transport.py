@@ -91,10 +91,8 @@ class AsyncTransport(Shared):
                 self.nodes.learn(members)
 
     async def _try(self, request: Request[T], node: Address, deadline: float) -> T | HexrError:
-        try:
-            self.svid = await self._identify()
-        except HexrError as err:  # the caller knows whether an earlier try may have been applied
-            return err.with_traceback(None)
+        if (failed := await self._identify()) is not None:
+            return failed
         try:
             with until(end_of_try(deadline), node):
                 connection = await self._connection(node)
@@ -111,20 +109,24 @@ class AsyncTransport(Shared):
         except (httpcore.NetworkError, httpcore.ProtocolError, httpcore.TimeoutException) as err:
             return self.check_identity(failure(err, request.path))
 
-    async def _identify(self) -> Svid:
-        source = _identity.source()
-        if source.ready(self.declared):
-            return source.svid(self.declared, self.nodes.addresses)
-        return await _tasks.in_thread(source.svid, self.declared, self.nodes.addresses)
+    async def _identify(self) -> HexrError | None:
+        """Sets the SVID for the next try. It returns its error, like a try: an earlier one may have been applied."""
+        try:
+            source = _identity.source()
+            if source.ready(self.declared):
+                self.svid = source.svid(self.declared, self.nodes.addresses)
+            else:
+                self.svid = await _tasks.in_thread(source.svid, self.declared, self.nodes.addresses)
+        except HexrError as err:
+            return err.with_traceback(None)
+        return None
 
     async def open(self, request: Request[Any], node: Address, silence: float) -> httpcore.Response | HexrError:
         """The answer of a node that goes on, to be read and closed by the caller; each read
         waits at most silence, within ends."""
         self._enter()
-        try:
-            self.svid = await self._identify()
-        except HexrError as err:
-            return err.with_traceback(None)
+        if (failed := await self._identify()) is not None:
+            return failed
         try:
             with until(end_of_try(time.monotonic() + silence)):
                 connection = await self._connection(node)

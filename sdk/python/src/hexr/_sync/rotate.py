@@ -29,7 +29,7 @@ def rotate(
         # After an outage, as after a cancellation or Ctrl-C, the next rotation goes on with what may be staged.
         if isinstance(err, HexrError) and transient(err):
             raise
-        with contextlib.suppress(HexrError):  # so that nobody has to wait for the lease's end
+        with _threads.shielded(), contextlib.suppress(HexrError):  # so that nobody has to wait for the lease's end
             transport.call(plan.abort(), CLEAN)
         raise
 

@@ -92,10 +92,8 @@ class Transport(Shared):
                 self.nodes.learn(members)
 
     def _try(self, request: Request[T], node: Address, deadline: float) -> T | HexrError:
-        try:
-            self.svid = self._identify()
-        except HexrError as err:  # the caller knows whether an earlier try may have been applied
-            return err.with_traceback(None)
+        if (failed := self._identify()) is not None:
+            return failed
         try:
             with until(end_of_try(deadline), node):
                 connection = self._connection(node)
@@ -112,20 +110,24 @@ class Transport(Shared):
         except (httpcore.NetworkError, httpcore.ProtocolError, httpcore.TimeoutException) as err:
             return self.check_identity(failure(err, request.path))
 
-    def _identify(self) -> Svid:
-        source = _identity.source()
-        if source.ready(self.declared):
-            return source.svid(self.declared, self.nodes.addresses)
-        return _threads.in_thread(source.svid, self.declared, self.nodes.addresses)
+    def _identify(self) -> HexrError | None:
+        """Sets the SVID for the next try. It returns its error, like a try: an earlier one may have been applied."""
+        try:
+            source = _identity.source()
+            if source.ready(self.declared):
+                self.svid = source.svid(self.declared, self.nodes.addresses)
+            else:
+                self.svid = _threads.in_thread(source.svid, self.declared, self.nodes.addresses)
+        except HexrError as err:
+            return err.with_traceback(None)
+        return None
 
     def open(self, request: Request[Any], node: Address, silence: float) -> httpcore.Response | HexrError:
         """The answer of a node that goes on, to be read and closed by the caller; each read
         waits at most silence, within ends."""
         self._enter()
-        try:
-            self.svid = self._identify()
-        except HexrError as err:
-            return err.with_traceback(None)
+        if (failed := self._identify()) is not None:
+            return failed
         try:
             with until(end_of_try(time.monotonic() + silence)):
                 connection = self._connection(node)

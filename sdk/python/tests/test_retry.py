@@ -1,0 +1,148 @@
+"""When and where the client tries again. These tests need no cluster."""
+
+from __future__ import annotations
+
+import re
+import time
+
+import pytest
+
+from hexr import (
+    AccessDeniedError,
+    HexrError,
+    IdentityError,
+    ThrottledError,
+    UnavailableError,
+    VersionConflictError,
+)
+from hexr._retry import Budget, Nodes, Tries
+
+from .conftest import REPOSITORY
+
+NODES = (("a", 1), ("b", 2), ("c", 3))
+
+
+def test_the_budget_makes_retries_wait(monkeypatch: pytest.MonkeyPatch) -> None:
+    now = [100.0]
+    monkeypatch.setattr("hexr._retry.time.monotonic", lambda: now[0])
+    budget = Budget()
+    assert [budget.take() for _ in range(100)] == [0.0] * 100
+    waits = [budget.take() for _ in range(50)]
+    assert waits == sorted(waits)
+    assert waits[-1] == pytest.approx(1.0)
+    now[0] += 10
+    assert budget.take() == 0.0
+
+
+def test_tries_go_round_and_end(monkeypatch: pytest.MonkeyPatch) -> None:
+    now = [100.0]
+    monkeypatch.setattr("hexr._retry.time.monotonic", lambda: now[0])
+    tries = Tries(Nodes(NODES), Budget(), 30.0)
+    err = UnavailableError("no")
+    seen, pauses = [tries.node], []
+    for _ in range(8):
+        pauses.append(tries.pause(err))
+        seen.append(tries.node)
+    assert sorted(seen[:3]) == list(NODES)
+    assert pauses[:2] == [0, 0]  # the others first, at once
+    assert all(0 < p <= 0.75 for p in pauses[2:])
+    now[0] += 30
+    with pytest.raises(UnavailableError):
+        tries.pause(err)
+    with pytest.raises(HexrError):
+        Tries(Nodes(NODES), Budget(), 30.0).pause(HexrError("final"))
+
+
+def test_a_refusal_is_no_failure_of_the_node() -> None:
+    """A program that looks for an optional secret in each request keeps its connections and its retries."""
+    nodes, budget = Nodes(NODES), Budget()
+    order = nodes.addresses
+    for _ in range(2000):
+        with pytest.raises(AccessDeniedError):
+            Tries(nodes, budget, 30.0).pause(AccessDeniedError("no", reason="DENIED"))
+    assert nodes.addresses == order
+    assert Tries(nodes, budget, 30.0).pause(UnavailableError("no")) == 0
+    with pytest.raises(HexrError):
+        Tries(nodes, budget, 30.0).pause(HexrError("no", reason="INTERNAL"))
+    assert nodes.addresses[0] == order[2]
+
+
+def test_a_silent_minority_is_no_lost_quorum(monkeypatch: pytest.MonkeyPatch) -> None:
+    now = [100.0]
+    monkeypatch.setattr("hexr._retry.time.monotonic", lambda: now[0])
+    tries = Tries(Nodes((*NODES, *NODES[:2])), Budget(), 30.0, quorum_wait=2.5)
+    silent = UnavailableError("no", reason="NOT_REACHED")
+    for _ in range(2):  # of five
+        now[0] += 2
+        tries.pause(silent)
+    with pytest.raises(UnavailableError):
+        tries.pause(silent)
+
+
+def test_no_quorum_is_said_soon(monkeypatch: pytest.MonkeyPatch) -> None:
+    now = [100.0]
+    monkeypatch.setattr("hexr._retry.time.monotonic", lambda: now[0])
+    tries = Tries(Nodes(NODES), Budget(), 30.0, quorum_wait=2.5)
+    now[0] += 10  # in a burst of calls, for a connection
+    tries.begin()
+    for reason in ("NO_LEADER", "NOT_REACHED", "NO_LEADER"):
+        tries.pause(UnavailableError("no", reason=reason))
+    now[0] += 2.5
+    tries.pause(UnavailableError("no", reason="OUTCOME_UNKNOWN"))  # somebody led
+    with pytest.raises(UnavailableError):
+        tries.pause(UnavailableError("no", reason="NO_LEADER"))
+
+
+def test_a_change_is_not_tried_for_longer_than_it_is_known() -> None:
+    """The cluster remembers a request id for as long as api/hexr/v1 says."""
+    minutes = re.search(r"const RetryFor = (\d+) \* time\.Minute", (REPOSITORY / "api/hexr/v1/retry.go").read_text())
+    assert minutes
+    tries = Tries(Nodes(NODES), Budget(), 3600.0, mutation=True)
+    assert tries.deadline <= time.monotonic() + 60 * int(minutes[1])
+
+
+def test_an_unknown_outcome_is_asked_for_where_it_was() -> None:
+    nodes = Nodes(NODES)
+    tries = Tries(nodes, Budget(), 30.0)
+    first = tries.node
+    unknown = UnavailableError("unknown", reason="OUTCOME_UNKNOWN")
+    assert tries.pause(unknown) == 0
+    assert tries.node == nodes.addresses[0] == first  # it is there, and knows the next leader
+    _, second, third = nodes.addresses
+    tries.pause(unknown)
+    assert tries.node == second
+    tries.pause(unknown)
+    assert tries.node == second
+    tries.pause(UnavailableError("no"))
+    assert tries.node == third
+
+
+@pytest.mark.parametrize(
+    ("last", "reason"),
+    [
+        (ThrottledError("no", reason="DISK_LOW"), "OUTCOME_UNKNOWN"),
+        (AccessDeniedError("no", reason="BLOCKED"), "OUTCOME_UNKNOWN"),
+        (IdentityError("no", reason="NO_IDENTITY"), "OUTCOME_UNKNOWN"),
+        (AccessDeniedError("no", reason="DENIED"), "DENIED"),
+        (AccessDeniedError("no", reason="WRONG_CLASS"), "WRONG_CLASS"),
+        (ThrottledError("no", reason="QUOTA"), "QUOTA"),
+        (VersionConflictError("no", reason="VERSION_CONFLICT"), "VERSION_CONFLICT"),
+        (HexrError("no", code="INTERNAL", reason="CORRUPT"), "CORRUPT"),
+    ],
+)
+def test_what_a_mutation_says_holds_for_all_its_tries(last: HexrError, reason: str) -> None:
+    def end(*errors: HexrError, mutation: bool = True) -> HexrError:
+        tries = Tries(Nodes(NODES), Budget(), 30.0, mutation)
+        with pytest.raises(HexrError) as raised:
+            for err in errors:
+                tries.pause(err)
+        return raised.value
+
+    unreached, lost = UnavailableError("no", reason="NOT_REACHED"), UnavailableError("no")
+    assert end(unreached, UnavailableError("no", reason="NO_LEADER"), last) is last
+    assert end(lost, last, mutation=False) is last
+    assert (
+        end(UnavailableError("no", reason="OUTCOME_UNKNOWN"), UnavailableError("no", reason="OUTCOME_UNKNOWN"), last).reason
+        == reason
+    )
+    assert end(lost, last).reason == end(lost, unreached, last).reason == reason
