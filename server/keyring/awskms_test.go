@@ -77,24 +77,17 @@ func TestBackupWhileAKeyIsRotated(t *testing.T) {
 	kms := startAWS(t)
 	withKMS := func(_ string, c *server.Config) { c.Unseal = append(c.Unseal, "awskms:"+awsKey) }
 	c := testcluster.Start(t, 1, withKMS)
-	rotated := func(op *client.Client) bool {
+	rotate := func(op *client.Client) {
 		next, err := op.RotateKeys(t.Context(), "value")
 		if err != nil {
-			t.Error(err)
-			return false
+			t.Fatal(err)
 		}
-		for range 50 {
+		testcluster.Until(t, "the new key to be active", func() bool {
 			all, err := op.KeysStatus(t.Context())
-			if err == nil && slices.ContainsFunc(all, func(k *hexrv1.Key) bool { return k.GetId() == next[0].GetId() && k.GetState() == "active" }) {
-				return true
-			}
-			time.Sleep(100 * time.Millisecond)
-		}
-		t.Error("the new key is not active")
-		return false
+			return err == nil && slices.ContainsFunc(all, func(k *hexrv1.Key) bool { return k.GetId() == next[0].GetId() && k.GetState() == "active" })
+		})
 	}
-	rotate := func() { rotated(c.Operator) }
-	kms.meanwhile.Store(&rotate)
+	kms.meanwhile.Store(new(func() { rotate(c.Operator) }))
 	b, err := c.Operator.Backup(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -114,9 +107,7 @@ func TestBackupWhileAKeyIsRotated(t *testing.T) {
 		_, err := bot.Put(t.Context(), "before", []byte("v"), client.PutOptions{})
 		return err == nil
 	})
-	if !rotated(op) {
-		return
-	}
+	rotate(op)
 	if _, err := bot.Put(t.Context(), "after", []byte("v"), client.PutOptions{}); err != nil {
 		t.Fatal(err)
 	}
