@@ -107,12 +107,15 @@ func (v *viewer) rotate(ctx context.Context, form url.Values, random bool) (err 
 	return err
 }
 
-// bindingOf is who uses a value, as a provisioner chose. It is never nil: that would keep the binding of an expired secret.
+// bindingOf is who uses a value, as a provisioner chose. nil keeps the binding that an expired secret had.
 func bindingOf(form url.Values) *hexrv1.Binding {
 	if preset, ok := broker.FindPreset(form.Get("broker")); ok {
 		return preset.Binding()
 	}
-	return &hexrv1.Binding{}
+	if form.Get("broker") == "none" {
+		return &hexrv1.Binding{}
+	}
+	return nil
 }
 
 // valueOf reads the value as it was pasted: browsers send each end of a line as two characters.

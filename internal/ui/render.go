@@ -9,7 +9,6 @@ import (
 	"html/template"
 	"net/http"
 	"net/url"
-	"path"
 	"strings"
 	"time"
 
@@ -49,7 +48,6 @@ func parseTemplates(names ...string) map[string]*template.Template {
 		"clock": clock, "date": date, "exact": exact, "listed": listed, "span": span, "who": who, "mayNot": mayNot, "mayWrite": mayWrite, "readers": readers, "usedBy": usedBy, "refused": refused,
 		"ms": func(d time.Duration) int64 { return d.Milliseconds() }, "until": func(t time.Time) string { return span(time.Until(t)) },
 		"gib": func(n uint64) string { return fmt.Sprintf("%.1f", float64(n)/(1<<30)) }, "every": every, "printable": hexrv1.Printable,
-		"service": path.Base, // api-keys/stripe is a key for stripe: a broker for it is the choice to begin with
 	}).ParseFS(templateFiles, "templates/layout.html"))
 	pages := map[string]*template.Template{}
 	for _, name := range names {

@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"errors"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -8,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
@@ -59,9 +61,38 @@ func TestRequestIsAnswered(t *testing.T) {
 	}
 	sees(agent, "requests", "No request is open.", "approved")
 	sees(provisioner, "secret?"+url.Values{"path": {"crm/key"}, "scope": {asked[0].GetScope()}}.Encode(), "it is destroyed on")
+}
 
-	if _, err := bot.RequestSecret(t.Context(), "api-keys/stripe", "refund"); err != nil {
-		t.Fatal(err)
+// TestRenewalKeepsTheBinding: the key that follows an expired, brokered one is readable only if the provisioner says so.
+func TestRenewalKeepsTheBinding(t *testing.T) {
+	t.Parallel()
+	const ann, scope = "/hexr/provisioner/acme/ann", "spiffe://hexr.cloud/agent/acme/bot/*"
+	c := testcluster.Start(t, 1)
+	page := visit(t, open(t, Config{Client: client.Config{Addrs: c.Addresses(), Socket: c.Socket(ann, time.Hour)}}))
+	bot := c.Client("/agent/acme/bot/main")
+	stripe, _ := broker.FindPreset("stripe")
+	for choice, readable := range map[string]bool{"before": false, "none": true} {
+		path := choice + "/stripe"
+		if _, err := c.Client(ann).Put(t.Context(), path, []byte(secretValue), client.PutOptions{Scope: scope, Binding: stripe.Binding(), ExpiresIn: time.Second}); err != nil {
+			t.Fatal(err)
+		}
+		testcluster.Until(t, "the key to expire", func() bool {
+			_, err := bot.Get(t.Context(), path)
+			return errors.Is(err, client.ErrNotFound)
+		})
+		asked, err := bot.RequestSecret(t.Context(), path, "refund")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, body := page.get("requests"); strings.Contains(body, " selected") || !strings.Contains(body, `<option value="`+choice+`">`) {
+			t.Errorf("the page does not leave the choice to the provisioner:\n%s", body)
+		}
+		form := url.Values{"id": {strconv.FormatUint(asked.GetId(), 10)}, "path": {path}, "scope": {scope}, "value": {secretValue}, "broker": {choice}}
+		if status, body := page.post("requests/approve", form); status != http.StatusOK {
+			t.Fatalf("approve answers %d:\n%s", status, body)
+		}
+		if _, err := bot.Get(t.Context(), path); (err == nil) != readable || !readable && !strings.Contains(err.Error(), "BROKERED") {
+			t.Errorf("after the choice %q a get ends with %v", choice, err)
+		}
 	}
-	sees(provisioner, "requests", `<option value="stripe" selected>`)
 }
