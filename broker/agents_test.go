@@ -76,6 +76,7 @@ func TestStrangersWait(t *testing.T) {
 		{Code: codes.PermissionDenied, Reason: "UNKNOWN_IDENTITY"}: http.StatusForbidden,
 		{Code: codes.InvalidArgument, Reason: "INVALID_ARGUMENT"}:  http.StatusBadRequest,
 		{Code: codes.Canceled}: http.StatusServiceUnavailable,
+		{Code: codes.Internal}: http.StatusServiceUnavailable, // gRPC can't send a token that is no UTF-8
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, hangUp := context.WithCancel(t.Context())

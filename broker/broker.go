@@ -116,8 +116,9 @@ func (b *Broker) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // for a second first, even if the caller hung up. Else one user could use up what the broker may ask for all agents.
 func refuse(w http.ResponseWriter, r *http.Request, err error) {
 	var e *client.Error
-	stranger := errors.Is(err, client.ErrUnauthenticated) || errors.As(err, &e) && e.Reason == "UNKNOWN_IDENTITY"
-	if stranger || errors.Is(err, client.ErrInvalid) || errors.Is(err, client.ErrThrottled) || r.Context().Err() != nil {
+	counted := errors.As(err, &e) && e.Reason != "UNKNOWN_IDENTITY" &&
+		(e.Code == codes.NotFound || e.Code == codes.PermissionDenied || e.Code == codes.FailedPrecondition)
+	if !counted {
 		sleep.For(context.WithoutCancel(r.Context()), refusalPause)
 	}
 	writeError(w, err)
