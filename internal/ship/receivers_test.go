@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"net/http/httptest"
+	"sync"
 	"testing"
 
 	syslogparser "github.com/leodido/go-syslog/v4"
@@ -17,6 +18,9 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
 // failures is how many batches a receiver loses at first.
@@ -86,6 +90,27 @@ func serveSyslog(t *testing.T, l net.Listener, got *arrivals) {
 			_ = conn.Close()
 		}
 	}()
+}
+
+// TestSyslogServerHangsUp: a server that ends its side at once has not taken the batch.
+func TestSyslogServerHangsUp(t *testing.T) {
+	t.Parallel()
+	l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var server sync.WaitGroup
+	defer server.Wait()
+	defer func() { _ = l.Close() }()
+	server.Go(func() {
+		for conn, err := l.AcceptTCP(); err == nil; conn, err = l.AcceptTCP() {
+			_ = conn.CloseWrite()
+			_, _ = io.Copy(io.Discard, conn) // over a real network the reset comes too late
+			_ = conn.Close()
+		}
+	})
+	to := &syslog{addr: l.Addr().String(), encode: formats["json"]}
+	testcluster.Until(t, "the shipper to notice", func() bool { return to.Send(t.Context(), []*hexrv1.AuditRow{{}}) != nil })
 }
 
 // collectorServer is an OTLP receiver with OpenTelemetry's own service.

@@ -2,18 +2,23 @@ package ship
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"time"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 )
 
-const sendTimeout = 30 * time.Second
+const (
+	sendTimeout = 30 * time.Second
+	hangUpWait  = 20 * time.Millisecond // beyond a round trip; every batch waits so long
+)
 
 // syslog sends rows as RFC 5424 messages over TCP or TLS, with their lengths before them (RFC 6587, RFC 5425).
 //
@@ -30,7 +35,7 @@ type halfCloser interface {
 	CloseWrite() error
 }
 
-func (s *syslog) Send(ctx context.Context, rows []*hexrv1.AuditRow) (err error) {
+func (s *syslog) Send(ctx context.Context, rows []*hexrv1.AuditRow) error {
 	var batch bytes.Buffer
 	for _, r := range rows {
 		message, err := s.message(r)
@@ -41,24 +46,48 @@ func (s *syslog) Send(ctx context.Context, rows []*hexrv1.AuditRow) (err error) 
 	}
 	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
+	began := time.Now()
 	conn, err := s.dial(ctx)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = conn.Close() }()
-	stop := context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Unix(1, 0)) })
+	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
 	defer stop()
-	if _, err := conn.Write(batch.Bytes()); err != nil {
+	if err := deliver(conn, batch.Bytes(), time.Since(began)); err != nil {
+		return cmp.Or(ctx.Err(), err)
+	}
+	return nil
+}
+
+// deliver returns once the server has read a batch.
+func deliver(conn halfCloser, batch []byte, roundTrip time.Duration) error {
+	if _, err := conn.Write(batch); err != nil {
+		return err
+	}
+	if err := checkOpen(conn, roundTrip+hangUpWait); err != nil {
 		return err
 	}
 	if err := conn.CloseWrite(); err != nil {
 		return err
 	}
-	_, err = io.Copy(io.Discard, conn)
+	_, err := io.Copy(io.Discard, conn)
 	if errors.Is(err, io.ErrUnexpectedEOF) { // the server ended TCP, and did not say so in TLS
 		return nil
 	}
 	return err
+}
+
+// checkOpen waits a moment to see whether the server hangs up by itself, as a full server or a proxy without a backend does.
+// After the shipper has ended its own side, that would look as if the server had read everything.
+func checkOpen(conn net.Conn, wait time.Duration) error {
+	if err := conn.SetReadDeadline(time.Now().Add(wait)); err != nil {
+		return err
+	}
+	if _, err := io.Copy(io.Discard, conn); !errors.Is(err, os.ErrDeadlineExceeded) {
+		return cmp.Or(err, errors.New("the syslog server hung up before the batch had ended"))
+	}
+	return conn.SetReadDeadline(time.Time{})
 }
 
 func (s *syslog) dial(ctx context.Context) (halfCloser, error) {
