@@ -7,8 +7,9 @@ import (
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
 
-// pagePaths is how many paths a page of a directory holds at most.
-const pagePaths = 128
+// pagePaths is how many paths a page of a directory holds at most. Every node writes a whole page
+// for each new path, and that counts as one access, so a page of the longest paths must be small.
+const pagePaths = 32
 
 // directory is a scope's ordered set of paths: those of its records that are present,
 // deleted ones too. It is a B+tree, so that a put changes one page, a listing by prefix

@@ -9,7 +9,7 @@ import (
 	"github.com/hexrdev/hexrd/fsm"
 )
 
-// TestDirectory holds a directory of three levels against a sorted set: it grows in
+// TestDirectory holds a directory of several levels against a sorted set: it grows in
 // several orders, loses ranges and single paths, and grows into the gaps.
 func TestDirectory(t *testing.T) {
 	if testing.Short() {

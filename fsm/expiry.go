@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
@@ -17,4 +18,24 @@ func (x *access) expire(at int64, e *fsmpb.Expiry) {
 // the same time.
 func expiryKey(t Tx, at int64, kind fsmpb.Expiry_Kind, key []byte) []byte {
 	return append(binary.BigEndian.AppendUint64(nil, uint64(at)), t.Opaque(domainExpiry, string(key), kind.String())[:8]...)
+}
+
+// endVersion has a sweep destroy a version at that time, or earlier if that was said before. No read finds it from then on.
+func (x *access) endVersion(r *record, v *fsmpb.VersionMeta, at int64) {
+	if v.GetExpiresAt() == 0 || at < v.GetExpiresAt() {
+		x.cancelEnd(r, v)
+		v.ExpiresAt = at
+		x.expire(at, &fsmpb.Expiry{Kind: fsmpb.Expiry_KIND_GRACE, Key: r.key})
+	}
+}
+
+// cancelEnd takes a version's end out of the queue, where it could stay for years after the version.
+// Versions of a record that end at the same time share a row.
+func (x *access) cancelEnd(r *record, v *fsmpb.VersionMeta) {
+	shares := func(o *fsmpb.VersionMeta) bool {
+		return o != v && !o.GetDestroyed() && o.GetExpiresAt() == v.GetExpiresAt()
+	}
+	if v.GetExpiresAt() != 0 && !slices.ContainsFunc(r.head.GetVersions(), shares) {
+		x.t.Delete(TableExpiry, expiryKey(x.t, v.GetExpiresAt(), fsmpb.Expiry_KIND_GRACE, r.key))
+	}
 }

@@ -243,6 +243,7 @@ func (x *access) dropVersion(r *record, v *fsmpb.VersionMeta, remove func(Table,
 	if v.GetLabelled() {
 		x.t.Delete(TableLabels, key)
 	}
+	x.cancelEnd(r, v)
 	v.Destroyed, v.Pending, v.Labelled = true, false, false
 	x.st.use(v.GetValueKey(), -1)
 	r.owed.bytes -= int64(v.GetSize())

@@ -154,14 +154,6 @@ func (x *access) rotateCommit(op *fsmpb.RotateCommit) *fsmpb.Result {
 	return fsmpb.Granted(&fsmpb.Result_Rotation{Rotation: state})
 }
 
-// endVersion has a sweep destroy a version at that time, or earlier if that was said before. No read finds it from then on.
-func (x *access) endVersion(r *record, v *fsmpb.VersionMeta, at int64) {
-	if v.GetExpiresAt() == 0 || at < v.GetExpiresAt() {
-		v.ExpiresAt = at
-		x.expire(at, &fsmpb.Expiry{Kind: fsmpb.Expiry_KIND_GRACE, Key: r.key})
-	}
-}
-
 // rotateAbort destroys what is pending, and gives the lease back.
 func (x *access) rotateAbort(op *fsmpb.RotateAbort) *fsmpb.Result {
 	r, refused := x.change(op.GetPath(), op.GetScope(), mayWrite)

@@ -124,3 +124,26 @@ func TestSecretEndsInTime(t *testing.T) {
 		t.Errorf("%d secrets are listed", n)
 	}
 }
+
+// TestEndsLeaveWithTheirVersions: an agent can't fill the queue of ends with versions that are long gone.
+func TestEndsLeaveWithTheirVersions(t *testing.T) {
+	b := newCluster(t)
+	b.Set("versions_kept", "1")
+	short := func() *fsmpb.Access {
+		a := put("k", agentScope, "v")
+		a.GetPut().Ttl = int64(time.Hour)
+		return b.Access(mainID, a)
+	}
+	for range 10 {
+		b.Now += int64(time.Second)
+		b.All(ok, short(), short()) // they end at the same time, and the second one stays
+	}
+	if n := b.stored(fsm.TableExpiry); n != 1 {
+		t.Errorf("%d ends are queued for one version", n)
+	}
+	b.Now += int64(2 * time.Hour)
+	b.One(nodeID, sweep(), ok)
+	if n := b.stored(fsm.TableValue); n != 0 {
+		t.Errorf("the sweep left %d values", n)
+	}
+}
