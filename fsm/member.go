@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"bytes"
+
 	"google.golang.org/protobuf/proto"
 
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
@@ -88,4 +90,10 @@ func (x *access) memberAnnounce(op *fsmpb.MemberAnnounce) *fsmpb.Result {
 // rows.
 func WasMember(m *fsmpb.Member, size uint64) bool {
 	return m.GetJoinedRow() < size && (!m.GetRemoved() || m.GetRemovedRow() >= size)
+}
+
+// HasDisk reports whether a node is a member, and last joined with the disk that has this audit key.
+func (st *State) HasDisk(id string, auditKey []byte) bool {
+	m := st.Member(id)
+	return m != nil && !m.GetRemoved() && bytes.Equal(m.GetAuditKey(), auditKey)
 }

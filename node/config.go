@@ -46,6 +46,8 @@ type Config struct {
 	// JoinedAfter is the log's index when the cluster admitted this node. What others know from
 	// before is about a disk that this one replaces.
 	JoinedAfter uint64
+	// AuditKey is the public key by which the log tells this disk from others of the same node.
+	AuditKey []byte
 
 	// Refuse is asked on the leader before an access enters the log; any outcome
 	// but 0 refuses that access alone, without a row. nil: none is refused.

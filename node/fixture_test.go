@@ -35,6 +35,9 @@ type group struct {
 	timers Timers        // zero fields: short ones
 	log    *record
 
+	joinedAfter uint64
+	auditKey    []byte
+
 	mu       sync.Mutex
 	off      map[string]time.Duration                                  // by which a node's clock is wrong
 	flickers string                                                    // whose clock is right at every second reading
@@ -109,7 +112,7 @@ func (g *group) config(id string, joining bool) Config {
 		InstallKeys: func([]byte) error { return nil }, ExportKeys: g.keys.Export,
 		Stream: wires{tcp{l}, link{g, id}}, Forward: link{g, id}, Logger: slog.New(slog.NewTextHandler(g.log, nil)), Joining: joining, Limits: g.limit,
 		Now: func() time.Time { return time.Now().Add(g.offset(id)) }, Refuse: g.refuse,
-		Timers: g.timers,
+		Timers: g.timers, JoinedAfter: g.joinedAfter, AuditKey: g.auditKey,
 	}
 	c.Timers.LateAnswer = g.late
 	or(&c.Timers.Heartbeat, 300*time.Millisecond)

@@ -29,6 +29,7 @@ type machine struct {
 	pending   atomic.Int64 // entries of this leader that wait to be applied: their callers need the values
 	fail      func(error)
 	isMember  func() bool // this node is in the committed configuration
+	isRemoved func() bool
 	// restored is called after a snapshot has replaced the store.
 	restored func(*raft.SnapshotMeta)
 }
@@ -56,12 +57,19 @@ func (m *machine) Apply(l *raft.Log) any {
 // StoreConfiguration is called with every committed configuration. It ends a node that is no member any more.
 func (m *machine) StoreConfiguration(index uint64, c raft.Configuration) {
 	wasMember := m.isMember()
-	err := quiet.Catch(m.log, func() error { return m.store.StoreConfiguration(index, toServers(c)) })
+	err := quiet.Catch(m.log, func() error {
+		if err := m.store.StoreConfiguration(index, toServers(c)); err != nil {
+			return err
+		}
+		// After a crash the node applies its log only once there is a leader. To elect one it must know
+		// the members' disks already: it refuses a replaced disk that it has not heard of.
+		return m.store.Flush()
+	})
 	if err != nil {
 		m.fail(fmt.Errorf("store configuration: %w", err))
 		return
 	}
-	if wasMember && !m.isMember() {
+	if wasMember && m.isRemoved() {
 		m.fail(ErrRemoved)
 	}
 }

@@ -114,10 +114,10 @@ func (n *Node) openFiles() (err error) {
 func (n *Node) connectParts() {
 	peers, appends := peers{n.cfg.Forward, n.tasks}, newAppendLock()
 	n.handover = &handover{members: n.members, peers: peers, appends: appends}
-	n.removal = &removalWatch{members: n.members, store: n.store, joinedAfter: n.cfg.JoinedAfter, fail: n.fail}
+	n.removal = &removalWatch{members: n.members, store: n.store, joinedAfter: n.cfg.JoinedAfter, auditKey: n.cfg.AuditKey, fail: n.fail}
 	n.machine = &machine{
 		log: n.cfg.Logger, store: n.store, snapshots: n.snapshots, restoring: filepath.Join(n.cfg.Dir, restoringDir),
-		fail: n.fail, isMember: n.removal.isMember,
+		fail: n.fail, isMember: n.removal.isMember, isRemoved: n.removal.isRemoved,
 	}
 	n.follower = &followerBatcher{cfg: n.cfg, members: n.members, store: n.store, queue: newFairQueue(n.cfg.Limits.Queue)}
 	n.leader = &leaderBatcher{

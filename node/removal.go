@@ -19,6 +19,7 @@ type removalWatch struct {
 	members     *members
 	store       *store.Store
 	joinedAfter uint64 // configurations up to here are about a disk that this one replaces
+	auditKey    []byte
 	fail        func(error)
 }
 
@@ -26,6 +27,12 @@ type removalWatch struct {
 func (w *removalWatch) isMember() bool {
 	c := w.store.State().Configuration
 	return c.GetIndex() > w.joinedAfter && slices.ContainsFunc(c.GetServers(), func(s *fsmpb.Server) bool { return s.GetId() == w.members.self })
+}
+
+// isRemoved reports whether this disk is out of the cluster for good. The configuration alone does not say so:
+// the leader takes a node's old disk out of it after the new one has joined.
+func (w *removalWatch) isRemoved() bool {
+	return !w.isMember() && !w.store.State().HasDisk(w.members.self, w.auditKey)
 }
 
 // run ends the node when raft's latest configuration is without it and no leader calls for 5 s. The

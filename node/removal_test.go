@@ -6,6 +6,9 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/internal/refusal"
 )
 
 // TestRemovedAfterARestart: a node that hears of its removal ends, also where raft has told it of no configuration since it
@@ -13,6 +16,7 @@ import (
 func TestRemovedAfterARestart(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t)
+	g.auditKey = []byte("of a disk that was replaced")
 	n := g.start("n1", true, false)
 	g.must(g.put(n, "k"))
 	g.must(n.raft.Load().Snapshot().Error())
@@ -25,5 +29,34 @@ func TestRemovedAfterARestart(t *testing.T) {
 	}
 	if !errors.Is(n.Err(), ErrRemoved) {
 		t.Errorf("it goes on, or ended with %v", n.Err())
+	}
+}
+
+// TestNewDiskSeesTheOldOneLeave: the leader takes the old disk out of the configuration after the new one has joined.
+// The new one finds that in the log, and goes on.
+func TestNewDiskSeesTheOldOneLeave(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t)
+	g.auditKey = make([]byte, 32) // that of its join
+	n := g.start("n1", true, false)
+	g.must(g.put(n, "k"))
+	n.machine.StoreConfiguration(n.store.State().Index+1, raft.Configuration{Servers: []raft.Server{{ID: "n2", Address: "127.0.0.1:2"}}})
+	g.must(n.Err())
+}
+
+// TestNewDiskDoesNotServeAlone: the first node's new disk has got the log up to where that node was the only voter.
+// It must not answer from that old state.
+func TestNewDiskDoesNotServeAlone(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t)
+	g.must(g.put(g.start("n1", true, false), "k"))
+	g.stop("n1")
+	g.joinedAfter = 1000
+	n := g.start("n1", false, true)
+	g.until("raft to elect it", n.Leads)
+	a := putOf("lost")
+	asAgent(a)
+	if _, _, err := n.Do(t.Context(), []*fsmpb.Access{a}); !errors.Is(err, refusal.NoLeader) {
+		t.Errorf("a put ends with %v", err)
 	}
 }

@@ -78,8 +78,8 @@ func EndOfLog(dir string) (LogEnd, error) {
 	return end, nil
 }
 
-// OpenSurvivor opens a node's files, and starts nothing. Of the Config it needs ID, Dir, Address
-// and Keys.
+// OpenSurvivor opens a node's files, and starts nothing. Of the Config it needs ID, Dir, Address,
+// AuditKey and Keys.
 func OpenSurvivor(c Config) (*Survivor, error) {
 	n, err := open(c)
 	if err != nil {
@@ -115,8 +115,7 @@ func (s *Survivor) Holdings(ctx context.Context) (h Holdings, err error) {
 		if st := all.State(); st.Time > 0 {
 			h.AuditRows, h.LastTime = st.Size, time.Unix(0, st.Time)
 		}
-		m := all.State().Member(s.n.cfg.ID)
-		h.IsMember = m != nil && !m.GetRemoved()
+		h.IsMember = all.State().HasDisk(s.n.cfg.ID, s.n.cfg.AuditKey)
 		h.Secrets, err = all.CountSecrets(ctx)
 		return err
 	})

@@ -146,7 +146,7 @@ func (s *Server) openNode(admitted bool, admittedBy []string, joinedAfter uint64
 		Keys: keys.Ring(), InstallKeys: keys.Install, ExportKeys: keys.Ring().Export,
 		Stream:  cluster.NewStreamLayer(s.listener, s.members.At),
 		Forward: newForwarder(s.peers, s.NodeID(), s.registry), Logger: s.log,
-		Joining: admitted, AskAlso: s.cfg.Join, JoinPeers: admittedBy, JoinedAfter: joinedAfter,
+		Joining: admitted, AskAlso: s.cfg.Join, JoinPeers: admittedBy, JoinedAfter: joinedAfter, AuditKey: s.membership.AuditKey,
 		Refuse: s.disk.refuse,
 		Limits: node.Limits{
 			SnapshotEntries: s.cfg.Snapshots.Entries, TrailingEntries: s.cfg.Snapshots.Trailing, SnapshotInterval: s.cfg.Snapshots.Interval,

@@ -73,6 +73,7 @@ func (r *Recovery) open(ctx context.Context, c Config) (err error) {
 	}
 	r.survivor, err = node.OpenSurvivor(node.Config{
 		ID: r.NodeID(), Dir: c.DataDir, Address: c.advertise(), Keys: keys.Ring(), Logger: slog.New(slog.DiscardHandler),
+		AuditKey: auditKey.Public().(ed25519.PublicKey),
 	})
 	if err != nil {
 		return fmt.Errorf("open node (is it stopped?): %w", err)
@@ -109,8 +110,12 @@ func (r *Recovery) AskLost(ctx context.Context) error {
 	return nil
 }
 
-// Recover writes the beginning of a new epoch into the node's log.
-func (r *Recovery) Recover(reason string) error {
+// Recover writes the beginning of a new epoch into the node's log. It asks the lost members first,
+// since they may have come back while the operator made up their mind.
+func (r *Recovery) Recover(ctx context.Context, reason string) error {
+	if err := r.AskLost(ctx); err != nil {
+		return err
+	}
 	if err := r.survivor.Recover(r.Holdings, fsm.NodeSPIFFEID(r.identity.td.Name(), r.NodeID()), reason, nil); err != nil {
 		return fmt.Errorf("recover: %w", err)
 	}

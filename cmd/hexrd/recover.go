@@ -112,7 +112,7 @@ func recoverNode(ctx context.Context, cfg server.Config, out io.Writer, reason s
 	if !confirm() {
 		return errors.New("nothing was changed")
 	}
-	if err := r.Recover(reason); err != nil {
+	if err := r.Recover(ctx, reason); err != nil {
 		return err
 	}
 	_, err = fmt.Fprintf(out, "\nrecovered: start %s with `hexrd start`, unless it runs already. Then let each lost node join with an empty directory, and "+

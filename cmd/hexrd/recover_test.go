@@ -109,17 +109,11 @@ func TestRecoverFromALostQuorum(t *testing.T) {
 	if out, err := recoverN1(t, c, "--yes"); err == nil || !strings.Contains(out, "another process uses this directory") {
 		t.Fatalf("a node that runs is recovered: %v: %s", err, out)
 	}
-	if _, err := c.Signal(ctx, "n1", "KILL"); err != nil {
-		t.Fatal(err)
-	}
+	signalNodes(t, c, "KILL", "n1")
 	if out, err := recoverN1(t, c, "--yes"); err == nil || !strings.Contains(out, "so it is not lost") {
 		t.Fatalf("a node is recovered while others run: %v: %s", err, out)
 	}
-	for _, id := range []string{"n2", "n3"} {
-		if _, err := c.Signal(ctx, id, "KILL"); err != nil {
-			t.Fatal(err)
-		}
-	}
+	signalNodes(t, c, "KILL", "n2", "n3")
 	if code, took := getWithoutQuorum(t, c); code != exitUnavailable || took > 8*time.Second {
 		t.Errorf("a get without a quorum: exit code %d after %v", code, took)
 	}
@@ -141,9 +135,7 @@ func TestRecoverFromALostQuorum(t *testing.T) {
 	if err != nil || !strings.Contains(text, " 1 secrets") || !strings.Contains(text, "member    n3 at ") || strings.Contains(text, "unknown") {
 		t.Fatalf("recover: %v: %s", err, text)
 	}
-	if _, err := c.StartNode(ctx, "n1"); err != nil {
-		t.Fatal(err)
-	}
+	startNodes(t, c, "n1")
 	if s, err := agent.Get(ctx, "k"); err != nil || s.Text() != "v" {
 		t.Fatalf("after the recovery: %v", err)
 	}
@@ -166,23 +158,17 @@ func TestRecoverFromALostQuorum(t *testing.T) {
 	for _, id := range []string{"n2", "n3"} {
 		loseDisk(t, c, id)
 		replaceToken(t, c, op, id)
-		if _, err := c.StartNode(ctx, id); err != nil {
-			t.Fatal(err)
-		}
+		startNodes(t, c, id)
 	}
 	testcluster.Until(t, "three voters", func() bool {
 		m, err := op.Members(ctx)
 		return err == nil && m.GetFailuresBorne() == 1
 	})
-	if _, err := c.Signal(ctx, "n1", "KILL"); err != nil { // the two others have all of it
-		t.Fatal(err)
-	}
+	signalNodes(t, c, "KILL", "n1") // the two others have all of it
 	if s, err := agent.Get(ctx, "k"); err != nil || s.Text() != "v" {
 		t.Fatalf("without the survivor: %v", err)
 	}
-	if _, err := c.StartNode(ctx, "n1"); err != nil {
-		t.Fatal(err)
-	}
+	startNodes(t, c, "n1")
 	auditor := c.Client("/hexr/auditor/ben")
 	found := ""
 	for r, err := range auditor.AuditQuery(ctx, &hexrv1.QueryRequest{Operation: "cluster.recover", PageSize: 10}) {
@@ -215,9 +201,7 @@ func TestRecoverWhileItRuns(t *testing.T) {
 		t.Fatalf("a cluster that works is recovered: %v: %s", err, out)
 	}
 	for _, id := range []string{"n2", "n3"} {
-		if _, err := c.Signal(ctx, id, "KILL"); err != nil {
-			t.Fatal(err)
-		}
+		signalNodes(t, c, "KILL", id)
 		loseDisk(t, c, id)
 	}
 	testcluster.Until(t, "n1 to be recovered", func() bool {

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -76,13 +77,64 @@ func TestReplacedNode(t *testing.T) {
 	}
 	stop()
 	defer start()()
-	if _, err := c.Signal(ctx, "n3", "KILL"); err != nil { // the new disk counts
-		t.Fatal(err)
-	}
+	signalNodes(t, c, "KILL", "n3") // the new disk counts
 	if s, err := agent.Get(ctx, "k"); err != nil || s.Text() != "v" {
 		t.Fatal(err)
 	}
-	if _, err := c.StartNode(ctx, "n3"); err != nil {
+	startNodes(t, c, "n3")
+}
+
+// TestCrashAfterAReplacement: all machines crash soon after n2 got a new disk, and n1 stays down.
+// n3 must remember the new disk without a leader, or the two can't elect one.
+func TestCrashAfterAReplacement(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t)
+	ctx, op := t.Context(), c.Client("/hexr/operator/ann")
+	signalNodes(t, c, "TERM", "n3") // it writes to its disk what it knows of the old n2
+	startNodes(t, c, "n3")
+	signalNodes(t, c, "KILL", "n2")
+	loseDisk(t, c, "n2")
+	replaceToken(t, c, op, "n2")
+	startNodes(t, c, "n2")
+	testcluster.Until(t, "three voters", func() bool {
+		m, err := op.Members(ctx)
+		return err == nil && m.GetFailuresBorne() == 1
+	})
+	agent := c.Client("acme/bot", memberAddress(t, c, "n3"))
+	if _, err := agent.Put(ctx, "k", []byte("v"), client.PutOptions{}); err != nil {
 		t.Fatal(err)
+	}
+	if _, err := c.Client("/hexr/operator/ann", memberAddress(t, c, "n3")).KeysStatus(ctx); err != nil { // n3 answers once it has applied the log
+		t.Fatal(err)
+	}
+	signalNodes(t, c, "KILL", "n1", "n2", "n3")
+	startNodes(t, c, "n2", "n3")
+	if s, err := agent.Get(ctx, "k"); err != nil || s.Text() != "v" {
+		t.Fatal(err)
+	}
+}
+
+func signalNodes(t *testing.T, c *testcluster.Processes, signal string, ids ...string) {
+	t.Helper()
+	for _, id := range ids {
+		if _, err := c.Signal(t.Context(), id, signal); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// startNodes starts nodes at the same time, since each may need the others to become healthy.
+func startNodes(t *testing.T, c *testcluster.Processes, ids ...string) {
+	t.Helper()
+	var started sync.WaitGroup
+	for _, id := range ids {
+		started.Go(func() {
+			if _, err := c.StartNode(t.Context(), id); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	if started.Wait(); t.Failed() {
+		t.FailNow()
 	}
 }

@@ -182,6 +182,33 @@ func TestRecoveryKey(t *testing.T) {
 	u.doesNotStart("n1", "this node's key does not open it")
 }
 
+// TestReplacedRecoveryKeyStaysReplaced: a node that crashes soon after the change does not go back to the old shares.
+func TestReplacedRecoveryKeyStaysReplaced(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t)
+	admin := func(args ...string) string {
+		var out bytes.Buffer
+		if run(t.Context(), append(args, "--admin-socket", c.Nodes(t.Context())[0].Admin), strings.NewReader(""), &out, &out) != 0 {
+			t.Fatalf("%v: %s", args, &out)
+		}
+		return out.String()
+	}
+	for _, signal := range []string{"TERM", "KILL"} {
+		before := admin("unseal", "list")
+		admin("recovery", "create", "--replace")
+		var after string
+		testcluster.Until(t, "the new key alone to open n1", func() bool {
+			after = admin("unseal", "list")
+			return after != before && strings.Count(after, "recovery:") == 1
+		})
+		signalNodes(t, c, signal, "n1")
+		startNodes(t, c, "n1")
+		if got := admin("unseal", "list"); got != after {
+			t.Fatalf("after %s these open n1:\n%swant:\n%s", signal, got, after)
+		}
+	}
+}
+
 func sharesOf(text string) (shares []string) {
 	for line := range strings.Lines(text) {
 		if strings.HasPrefix(line, "hexrd-recovery-share-v1 ") {

@@ -15,11 +15,7 @@ func (c *Cluster) Recover(id string) {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	err = r.AskLost(c.t.Context())
-	if err == nil {
-		err = r.Recover("a test")
-	}
-	if err := errors.Join(err, r.Close()); err != nil {
+	if err := errors.Join(r.Recover(c.t.Context(), "a test"), r.Close()); err != nil {
 		c.t.Fatal(err)
 	}
 }

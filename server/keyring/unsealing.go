@@ -2,6 +2,7 @@ package keyring
 
 import (
 	"context"
+	"crypto/ed25519"
 	"errors"
 	"fmt"
 	"slices"
@@ -188,12 +189,16 @@ func (u *Unsealing) follow(ctx context.Context) error {
 	if err := u.finish(); err != nil {
 		return err
 	}
-	public := u.Store.State().Keys.GetRecoveryKey()
-	if len(public) == 0 {
+	st := u.Store.State()
+	public := st.Keys.GetRecoveryKey()
+	if len(public) == 0 || !st.HasDisk(u.NodeID, u.AuditKey.Public().(ed25519.PublicKey)) { // a new node passes old keys on its way through the log
 		return nil
 	}
 	name, key := unseal.Recovery(seal.RecoveryKey(public)), u.Keys.nodeKey()
 	if !has(key.Wrapped(), name) {
+		if err := u.Store.Flush(); err != nil { // else a crash would bring back the key that this one replaces
+			return err
+		}
 		by, err := unseal.Parse(name)
 		if err != nil {
 			return err

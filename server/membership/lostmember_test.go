@@ -4,10 +4,13 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/server"
+	"github.com/hexrdev/hexrd/server/keyring"
 )
 
 // TestLostVolume: where nodes join without tokens, a member that lost its disk takes its own place again, while the old
@@ -109,5 +112,28 @@ func TestLostQuorum(t *testing.T) {
 	c.Stop("n1") // the new disks have all of it
 	if s, err := agent.Get(t.Context(), "k"); err != nil || s.Text() != "v" {
 		t.Fatal(err)
+	}
+}
+
+// TestRecoveryIsRefused: a recovery makes no second cluster, and none that its only disk is no member of.
+func TestRecoveryIsRefused(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, 3)
+	c.Stop("n1")
+	r, err := server.OpenRecovery(t.Context(), *c.Config("n1"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	// The others answer, as when they came back while the command waited for a yes.
+	if err := errors.Join(r.Recover(t.Context(), "a test"), r.Close()); err == nil || !strings.Contains(err.Error(), "so it is not lost") {
+		t.Errorf("while the others run: %v", err)
+	}
+
+	// n1 gets a new audit key. Its log names another one, like that of a new disk that has not got its own join yet.
+	if err := os.Remove(filepath.Join(c.Config("n1").DataDir, keyring.AuditKeyName)); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := server.OpenRecovery(t.Context(), *c.Config("n1")); err == nil || !strings.Contains(err.Error(), "had not finished joining") {
+		t.Errorf("a disk that has not joined: %v", err)
 	}
 }

@@ -1,7 +1,6 @@
 package membership
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -87,7 +86,7 @@ func (s Service) Enter(ctx context.Context, from cluster.Peer, req *clusterpb.En
 }
 
 func (s Service) checkAdmitted(from cluster.Peer) error {
-	if m := s.Store.State().Member(from.Node); m == nil || m.GetRemoved() || !bytes.Equal(m.GetAuditKey(), from.AuditKey) {
+	if !s.Store.State().HasDisk(from.Node, from.AuditKey) {
 		return refusal.Denied.With("the node was not admitted: join with a token")
 	}
 	return nil
