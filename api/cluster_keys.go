@@ -18,7 +18,8 @@ import (
 // KeysStatus lists the keys of the keyring, as the log knows them. For storage keys that were replaced
 // it asks every member how much of its disk is still sealed with them.
 func (c *clusterService) KeysStatus(ctx context.Context, _ *hexrv1.KeysStatusRequest) (*hexrv1.KeysStatusResponse, error) {
-	r, _, err := c.replica.decide(ctx, &fsmpb.Access{Op: &fsmpb.Access_KeysGet{KeysGet: &fsmpb.KeysGet{}}})
+	// What is published depends on this node's state: a follower that lags would still publish a key that was just retired.
+	r, _, err := c.replica.decideAndApply(ctx, &fsmpb.Access{Op: &fsmpb.Access_KeysGet{KeysGet: &fsmpb.KeysGet{}}})
 	if err != nil {
 		return nil, err
 	}
