@@ -79,6 +79,8 @@ type Peer struct {
 	TokenDigest []byte
 	// Close ends the connection.
 	Close func()
+	// CallSeen tells the connection that a gRPC call has reached the limits; it may be nil.
+	CallSeen func()
 	// Written is how many bytes have left on the connection; nil: unread answers don't count.
 	Written func() uint64
 	// Admitted says whether the identity still holds; nil: for as long as the connection is open.

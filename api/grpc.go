@@ -18,7 +18,7 @@ const (
 	// maxRequest bounds a caller's message. It is above the largest value with its labels, so that
 	// the service can say which limit a request exceeds.
 	maxRequest = 5 << 18
-	maxHeaders = 32 << 10 // bytes of a call's metadata
+	maxHeaders = 8 << 10 // bytes of a call's metadata
 	// maxStreams of one connection is above what a caller may have in flight, so that the limiter
 	// refuses it with a message.
 	maxStreams = 320

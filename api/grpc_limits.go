@@ -57,6 +57,9 @@ func (t *grpcTransport) beginCall(ctx context.Context, info *tap.Info) (_ contex
 		}
 	}()
 	peer := t.peer(ctx)
+	if peer.CallSeen != nil {
+		peer.CallSeen()
+	}
 	var p *ratelimit.Permit
 	var refused error
 	pause, limit := ratelimit.RefusalPause, maxUnauthenticatedCalls
@@ -124,7 +127,7 @@ func (connectionStats) HandleRPC(ctx context.Context, event stats.RPCStats) {
 	permit := admitted(ctx).permit
 	switch event := event.(type) {
 	case *stats.Begin: // the message is read next
-		_ = permit.BeginReading(ctx) // it fails if the call has ended, and so does what follows
+		_ = permit.BeginReading(ctx) // it fails if the call has ended; gRPC then reads at most what has arrived
 	case *stats.End:
 		if permit.EndReading() && status.Code(event.Error) == codes.Internal { // the message came, and can't be decoded
 			permit.ChargeBytes(brokenMessage)

@@ -3,6 +3,7 @@ package api_test
 import (
 	"context"
 	"runtime"
+	"strings"
 	"testing"
 	"time"
 
@@ -40,19 +41,22 @@ func TestUnfinishedRequests(t *testing.T) {
 	testcluster.Until(t, "its next call to be answered", func() bool { return answer() == codes.OK })
 }
 
-// TestManyViolations: a request that breaks a rule again and again is refused at the first time. It
-// measures memory, and so runs alone.
+// TestManyViolations: a request that breaks a rule again and again is refused at the first time, and a very long one
+// before it is decoded. It measures memory, and so runs alone.
 func TestManyViolations(t *testing.T) {
 	l := newLimited(t)
 	vault, req := hexrv1.NewVaultClient(l.GRPC(bot)), &hexrv1.BatchGetRequest{Paths: make([]string, 500_000)}
+	if _, err := vault.BatchGet(t.Context(), &hexrv1.BatchGetRequest{Paths: req.Paths[:4000]}); status.Code(err) != codes.InvalidArgument {
+		t.Errorf("4,000 empty paths: %v", err)
+	}
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	_, err := vault.BatchGet(t.Context(), req)
 	runtime.ReadMemStats(&after)
-	if status.Code(err) != codes.InvalidArgument {
+	if !strings.Contains(status.Convert(err).Message(), "too many elements") {
 		t.Errorf("500,000 empty paths: %v", err)
 	}
-	if took := (after.TotalAlloc - before.TotalAlloc) >> 20; took > 150 {
+	if took := (after.TotalAlloc - before.TotalAlloc) >> 20; took > 30 {
 		t.Errorf("to refuse a request of 1 MiB took %d MiB", took)
 	}
 }

@@ -20,7 +20,8 @@ type Conn struct {
 	muted      atomic.Bool    // nothing may be written any more
 	wasRefused atomic.Bool    // its caller was refused when it connected, and is told so at each call
 
-	written atomic.Uint64
+	written     atomic.Uint64
+	unseenCalls int // see frameGuard
 
 	number uint64 // counts connections: lower is older
 	timer  *time.Timer

@@ -10,7 +10,7 @@ import (
 )
 
 // Credentials are for gRPC servers on this package's listeners. The TLS handshake is done before
-// gRPC gets a connection, so they only pass on who the peer is.
+// gRPC gets a connection, so they only pass on who the peer is, and guard callers' connections.
 func Credentials() credentials.TransportCredentials { return accepted{} }
 
 type accepted struct{}
@@ -29,7 +29,10 @@ func (accepted) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, e
 	if !ok {
 		return nil, nil, errors.New("cluster: not a connection of this listener")
 	}
-	return c, AuthInfo{credentials.CommonAuthInfo{SecurityLevel: credentials.PrivacyAndIntegrity}, c}, nil
+	if c.caller() {
+		raw = newFrameGuard(c)
+	}
+	return raw, AuthInfo{credentials.CommonAuthInfo{SecurityLevel: credentials.PrivacyAndIntegrity}, c}, nil
 }
 
 func (accepted) ClientHandshake(context.Context, string, net.Conn) (net.Conn, credentials.AuthInfo, error) {

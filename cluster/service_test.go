@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/grpc/tap"
 
 	"github.com/hexrdev/hexrd/cluster/clusterpb"
 	"github.com/hexrdev/hexrd/internal/refusal"
@@ -54,7 +55,11 @@ func serve(t *testing.T, adm *members) string {
 // serveOn answers other nodes on a listener with a backend until the test ends.
 func serveOn(t *testing.T, l *Listener, b Backend) {
 	t.Helper()
-	s := grpc.NewServer(grpc.Creds(Credentials()))
+	s := grpc.NewServer(grpc.Creds(Credentials()), grpc.InTapHandle(func(ctx context.Context, _ *tap.Info) (context.Context, error) {
+		conn, _ := ConnFromContext(ctx)
+		conn.CallSeen()
+		return ctx, nil
+	}))
 	RegisterPeer(s, b)
 	ended := make(chan error, 2)
 	go func() { ended <- s.Serve(l.Nodes()) }()

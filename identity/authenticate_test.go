@@ -214,6 +214,29 @@ func TestAChainEndsWithItsFirstCertificate(t *testing.T) {
 	}
 }
 
+// TestForgedChainsCostLittle: a stranger's own authorities cost less than a real one. Allocations stand for work here,
+// since they don't depend on the machine.
+func TestForgedChainsCostLittle(t *testing.T) {
+	ca := newTestCA(t)
+	cost := func(root *testCA, intermediates int) float64 {
+		var chain []*x509.Certificate
+		issuer := root
+		for range intermediates {
+			issuer = issuer.child(time.Now().Add(time.Hour))
+			chain = append(chain, issuer.cert)
+		}
+		state := presented(append(issuer.leaf([]string{agent}, nil).Certificates, chain...)...)
+		return testing.AllocsPerRun(10, func() {
+			if _, err := Authenticate(state, ca.bundle(), Only(testDomain)); (err == nil) != (root == ca) {
+				t.Fatalf("with %d intermediates: %v", intermediates, err)
+			}
+		})
+	}
+	if forged, valid := cost(newTestCA(t), maxChain-1), cost(ca, 2); forged > valid {
+		t.Errorf("a forged chain costs %.0f allocations, a valid one %.0f", forged, valid)
+	}
+}
+
 // FuzzAuthenticate: no certificate makes it panic, and none that this authority
 // did not sign gets through.
 func FuzzAuthenticate(f *testing.F) {

@@ -1,6 +1,7 @@
 package identity
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
@@ -86,11 +87,26 @@ func verify(certs []*x509.Certificate, bundles x509bundle.Source, trust Trust, u
 	if err != nil {
 		return Peer{}, fmt.Errorf("%w: no bundle to verify it with", ErrBadCertificate)
 	}
-	_, chains, err := x509svid.Verify(certs, bundle)
+	_, chains, err := x509svid.Verify(append(certs[:1:1], issuedBelow(bundle, certs[1:])...), bundle)
 	if err != nil {
 		return Peer{}, classify(err)
 	}
 	return Peer{ID: id, NotAfter: validUntil(chains), Kind: KindX509, Digest: sha256.Sum256(leaf.Raw)}, nil
+}
+
+// issuedBelow returns the intermediates that descend from the bundle. It verifies with trusted keys alone.
+// crypto/x509 begins at the leaf, so a stranger could make it verify many signatures with slow keys of its own.
+func issuedBelow(bundle *x509bundle.Bundle, intermediates []*x509.Certificate) []*x509.Certificate {
+	trusted := bundle.X509Authorities()
+	roots := len(trusted)
+	for i := 0; i < len(trusted); i++ {
+		for _, c := range intermediates {
+			if !slices.ContainsFunc(trusted, c.Equal) && bytes.Equal(c.RawIssuer, trusted[i].RawSubject) && c.CheckSignatureFrom(trusted[i]) == nil {
+				trusted = append(trusted, c)
+			}
+		}
+	}
+	return trusted[roots:]
 }
 
 // usableFor: where extended key usages are named, this one is among them.

@@ -15,6 +15,8 @@ import (
 // What the authorizer returned is wrapped beside it.
 var ErrNotAuthorized = errors.New("peer is not authorized")
 
+const maxURIs = 64 // in all certificates of a peer
+
 // ServerOptions are what differs between the protocols of a listener.
 type ServerOptions struct {
 	// ALPN are the protocols offered, the preferred one first.
@@ -39,15 +41,29 @@ func ServerTLS(src Source, trust Trust, o ServerOptions) *tls.Config {
 		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 			return certificate(src)
 		},
+		VerifyConnection: refuseManyURIs,
 	}
 	if o.Require {
 		cfg.ClientAuth = tls.RequireAnyClientCert
 		cfg.VerifyConnection = func(state tls.ConnectionState) error {
 			_, err := Authenticate(state, src, trust)
-			return err
+			return errors.Join(err, refuseManyURIs(state))
 		}
 	}
 	return cfg
+}
+
+// refuseManyURIs ends a handshake whose certificates have far more URIs than an SVID's. A connection keeps its
+// certificates, also a stranger's, and a URI of two bytes takes 150 in memory.
+func refuseManyURIs(state tls.ConnectionState) error {
+	uris := 0
+	for _, cert := range state.PeerCertificates {
+		uris += len(cert.URIs)
+	}
+	if uris > maxURIs {
+		return fmt.Errorf("%w: more than %d URIs", ErrBadCertificate, maxURIs)
+	}
+	return nil
 }
 
 // ClientTLS returns the configuration of a dialer that presents src's SVID and

@@ -24,7 +24,7 @@ const (
 	bodyTimeout   = 30 * time.Second
 	answerTimeout = bodyTimeout + 30*time.Second // of a request, to the last byte of its answer; streams have their own
 	idleTimeout   = 2 * time.Minute
-	maxHeader     = 32 << 10
+	maxHeader     = 8 << 10 // net/http adds 4 KiB, so the largest JWT-SVID fits; short headers take twenty times their size in memory
 	drainTimeout  = 5 * time.Second
 )
 
@@ -57,12 +57,13 @@ func (s *Server) serve(l *cluster.Listener, b api.Backend, peers cluster.Backend
 	if err != nil {
 		return nil, fmt.Errorf("open api: %w", err)
 	}
-	f := &front{api: a, callers: newGRPC(a, peers), nodes: newGRPC(a, peers, grpc.MaxRecvMsgSize(cluster.MaxMessage))}
+	f := &front{api: a, callers: newGRPC(a, peers, api.CallersCodec()), nodes: newGRPC(a, peers, grpc.MaxRecvMsgSize(cluster.MaxMessage))}
 	f.http = &http.Server{
 		Handler: a.HTTPHandler(), ReadHeaderTimeout: headerTimeout, ReadTimeout: bodyTimeout, WriteTimeout: answerTimeout,
 		IdleTimeout:    idleTimeout,
 		MaxHeaderBytes: maxHeader, ConnContext: withPeer,
-		ErrorLog: quiet.Noise(s.log, "the HTTP server reports a problem with a connection").Std(),
+		DisableGeneralOptionsHandler: true, // it would answer OPTIONS * past all limits
+		ErrorLog:                     quiet.Noise(s.log, "the HTTP server reports a problem with a connection").Std(),
 	}
 	f.sessions = newSessionServer(l.Sessions())
 	for _, serve := range []func() error{
@@ -161,7 +162,7 @@ func peerFromConn(c net.Conn) api.Peer {
 	}
 	p := conn.Peer()
 	return api.Peer{
-		ID: p.ID, Kind: p.Kind, NotAfter: p.NotAfter, Addr: p.Addr, Close: func() { _ = conn.Close() }, Written: conn.Written,
+		ID: p.ID, Kind: p.Kind, NotAfter: p.NotAfter, Addr: p.Addr, Close: func() { _ = conn.Close() }, Written: conn.Written, CallSeen: conn.CallSeen,
 	}
 }
 

@@ -2,9 +2,11 @@ package attacks
 
 import (
 	"bytes"
+	"crypto/tls"
 	"errors"
 	"io"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -16,6 +18,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/client"
 )
 
 var http2Attacks = []row{
@@ -23,6 +26,8 @@ var http2Attacks = []row{
 	{"http2-rapid-reset", "20,000 calls that are reset at once", "others are answered meanwhile", (*attack).rapidReset},
 	{"http2-continuation", "headers that never end", "the connection is closed", (*attack).continuation},
 	{"http2-metadata", "40 KiB of metadata; a window that overflows, data on no stream, a frame too large, a stream of the server's, a broken block of headers", "the call is refused, or the connection closed", (*attack).metadata},
+	{"http2-unseen-frames", "malformed calls and settings without end, whose answers gRPC would queue by the thousand; any frames without an identity", "the connection is closed", (*attack).unseenFrames},
+	{"protobuf-elements", "a put with 600,000 empty targets, which would take 100 MiB once decoded", "refused before it is decoded", (*attack).manyElements},
 	{"http2-ping", "pings without end", "the connection is closed", (*attack).pings},
 	{"oversized-protobuf", "a message of 17 MiB, one that says it has 4 GiB, values above the limit, bytes that are no message, without an identity too",
 		"ResourceExhausted, InvalidArgument, Internal; Unauthenticated before a byte of it is read", (*attack).oversizedProtobuf},
@@ -37,9 +42,11 @@ type h2 struct {
 	enc  *hpack.Encoder
 }
 
-func (a *attack) h2(as string) *h2 {
+func (a *attack) h2(as string) *h2 { return a.h2With(a.TLSWith(a.as(as), "h2")) }
+
+func (a *attack) h2With(cfg *tls.Config) *h2 {
 	a.t.Helper()
-	conn, err := a.dial(a.TLSWith(a.as(as), "h2"))
+	conn, err := a.dial(cfg)
 	if err != nil {
 		a.t.Fatal(err)
 	}
@@ -106,6 +113,36 @@ func (a *attack) upgrade() {
 	got = a.send(a.as(victim), http2.ClientPreface+"\x00\x00\x00\x04\x00\x00\x00\x00\x00")
 	if got.status != 0 && (got.status < 400 || got.status >= 500) && got.status != 505 {
 		a.t.Errorf("the preface: %s", got)
+	}
+}
+
+func (a *attack) unseenFrames() {
+	flood := func(what string, p *h2, send func(p *h2, stream uint32)) {
+		const last = 4001
+		for stream := uint32(1); stream < last; stream += 2 {
+			send(p, stream)
+		}
+		p.headers(last, hexrv1.Vault_Get_FullMethodName, true)
+		if p.status(last) != "" {
+			a.t.Errorf("after 2,000 %s the connection still answers", what)
+		}
+	}
+	flood("malformed calls", a.h2(thief), func(p *h2, stream uint32) {
+		p.headers(stream, hexrv1.Vault_Get_FullMethodName, true, "grpc-timeout", strings.Repeat("x", 1000))
+	})
+	flood("settings", a.h2(thief), func(p *h2, _ uint32) { _ = p.f.WriteSettings() })
+	flood("frames of a stranger", a.h2With(a.TLSWith(nil, "h2")), func(p *h2, _ uint32) { _ = p.f.WriteWindowUpdate(0, 1) })
+}
+
+func (a *attack) manyElements() {
+	binding := &hexrv1.Binding{Targets: slices.Repeat([]*hexrv1.Target{{}}, 600_000)}
+	_, overGRPC := hexrv1.NewVaultClient(a.grpc(a.as(thief))).Put(a.t.Context(), &hexrv1.PutRequest{Path: "k", Binding: binding})
+	binding.Targets = binding.Targets[:5000] // the client sends small requests over its session
+	_, overSession := a.Client(thief).Put(a.t.Context(), "k", []byte("v"), client.PutOptions{Binding: binding})
+	for _, err := range []error{overGRPC, overSession} {
+		if err == nil || !strings.Contains(err.Error(), "too many elements") {
+			a.t.Errorf("the put ends with %v", err)
+		}
 	}
 }
 

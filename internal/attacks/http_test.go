@@ -116,7 +116,7 @@ func (a *attack) host() {
 	a.want("no host", get(path, ""), 400, "")
 	a.want("two slashes", get("//evil.com"+path, "Host: hexrd\r\n"), 404, "UNKNOWN_METHOD")
 	a.want("CONNECT", a.send(a.as(thief), "CONNECT hexrd:443 HTTP/1.1\r\nHost: hexrd\r\nConnection: close\r\n\r\n"), 404, "UNKNOWN_METHOD")
-	if got := a.ask(thief, "OPTIONS", "*", ""); got.status == 200 && got.body != "" || got.status >= 500 {
+	if got := a.ask(thief, "OPTIONS", "*", ""); got.status < 400 || got.status >= 500 {
 		a.t.Errorf("OPTIONS *: %s", got)
 	}
 }

@@ -1,0 +1,61 @@
+package cluster
+
+import (
+	"errors"
+
+	"golang.org/x/net/http2"
+)
+
+const (
+	maxUnseenCalls    = 8 // that gRPC refused by itself
+	maxSettingsBytes  = 16 << 10
+	maxStrangerFrames = 200 // enough to be told ten times that an identity is missing
+)
+
+var errFrameFlood = errors.New("the caller floods the connection with HTTP/2 frames")
+
+// frameGuard ends a caller's gRPC connection when it has sent too many frames that no rate limit sees.
+// gRPC answers malformed calls and settings by itself, and queues 10,000 such answers for a caller that does not read.
+// They quote the caller's headers, which it can repeat with one byte: 100 KiB would take 160 MiB of memory.
+type frameGuard struct {
+	*Conn
+	header     [9]byte // of a frame: three bytes of length, then its type
+	headerRead int
+	remaining  int // bytes before the next header
+
+	frames, settingsBytes int
+}
+
+func newFrameGuard(c *Conn) *frameGuard {
+	return &frameGuard{Conn: c, remaining: len(http2.ClientPreface)}
+}
+
+// Read never reads beyond a frame, so gRPC has handled each one before the next is counted.
+func (g *frameGuard) Read(p []byte) (int, error) {
+	if g.remaining > 0 {
+		n, err := g.Conn.Read(p[:min(len(p), g.remaining)])
+		g.remaining -= n
+		return n, err
+	}
+	n, err := g.Conn.Read(p[:min(len(p), len(g.header)-g.headerRead)])
+	g.headerRead += copy(g.header[g.headerRead:], p[:n])
+	if g.headerRead == len(g.header) && !g.admitFrame() {
+		return 0, errFrameFlood
+	}
+	return n, err
+}
+
+func (g *frameGuard) admitFrame() bool {
+	g.headerRead, g.remaining = 0, int(g.header[0])<<16|int(g.header[1])<<8|int(g.header[2])
+	g.frames++
+	switch http2.FrameType(g.header[3]) {
+	case http2.FrameHeaders:
+		g.unseenCalls++
+	case http2.FrameSettings:
+		g.settingsBytes += len(g.header) + g.remaining
+	}
+	return g.unseenCalls <= maxUnseenCalls && g.settingsBytes <= maxSettingsBytes && (g.peer.ID != "" || g.frames <= maxStrangerFrames)
+}
+
+// CallSeen says that a gRPC call has reached the caller's limits. The goroutine that reads the connection must say so for each call.
+func (c *Conn) CallSeen() { c.unseenCalls-- }
