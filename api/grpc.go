@@ -43,7 +43,7 @@ func (t *grpcTransport) options() []grpc.ServerOption {
 		grpc.InTapHandle(t.beginCall), grpc.StatsHandler(connectionStats{t.calls.limits}),
 		grpc.UnaryInterceptor(t.unary), grpc.StreamInterceptor(t.stream),
 		grpc.MaxRecvMsgSize(maxRequest), grpc.MaxHeaderListSize(maxHeaders), grpc.MaxConcurrentStreams(maxStreams),
-		grpc.NumStreamWorkers(streamWorkers),
+		grpc.NumStreamWorkers(streamWorkers), grpc.ForceServerCodecV2(codec{decodeRequest}),
 		grpc.StaticStreamWindowSize(streamWindow), grpc.StaticConnWindowSize(connWindow),
 	}
 }
@@ -75,7 +75,7 @@ func (t *grpcTransport) unary(ctx context.Context, req any, info *grpc.UnaryServ
 	if err != nil {
 		return nil, grpcStatus(err, c)
 	}
-	return resp, nil
+	return newAnswer(ctx, resp), nil
 }
 
 // grpcStatus leaves statuses of other services (health, the nodes' own) as they are. A wrapped status
@@ -121,6 +121,10 @@ type grpcStream struct {
 }
 
 func (s grpcStream) Context() context.Context { return s.ctx }
+
+func (s grpcStream) SendMsg(m any) error {
+	return s.ServerStream.SendMsg(newAnswer(s.ctx, m.(proto.Message)))
+}
 
 func (s grpcStream) RecvMsg(m any) error {
 	err := s.ServerStream.RecvMsg(m)

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -56,7 +57,8 @@ func (t *grpcTransport) beginCall(ctx context.Context, info *tap.Info) (_ contex
 			err = grpcError(errInternal, "")
 		}
 	}()
-	peer := t.peer(ctx)
+	peer, conn := t.peer(ctx), connectionOf(ctx)
+	peer.Written = conn.released.Load
 	if peer.CallSeen != nil {
 		peer.CallSeen()
 	}
@@ -71,10 +73,8 @@ func (t *grpcTransport) beginCall(ctx context.Context, info *tap.Info) (_ contex
 	}
 	if refused != nil {
 		t.calls.metrics.answered(t.calls.metricName(info.FullMethodName), refused, 0)
-		if c := connectionOf(ctx); c != nil {
-			if c.refusedCalls++; c.refusedCalls == limit && peer.Close != nil {
-				go peer.Close()
-			}
+		if conn.refusedCalls++; conn.refusedCalls == limit && peer.Close != nil {
+			go peer.Close()
 		}
 		if pause > 0 {
 			sleep.For(ctx, pause)
@@ -91,13 +91,14 @@ func (t *grpcTransport) beginCall(ctx context.Context, info *tap.Info) (_ contex
 	return context.WithValue(ctx, admittedKey{}, admittedCall{p, arrival}), nil
 }
 
-// connectionStats tells the limiter when gRPC reads a message, and what callers do not read.
+// connectionStats tells the limiter when gRPC reads a message, and when a connection ends.
 type connectionStats struct{ limits *ratelimit.Limiter }
 
 type grpcConnection struct {
 	ratelimit.Connection
 	cancel       context.CancelFunc
-	refusedCalls int // only the goroutine that reads the connection uses it
+	released     atomic.Uint64 // bytes of answers that gRPC has sent or dropped
+	refusedCalls int           // only the goroutine that reads the connection uses it
 }
 
 type connectionKey struct{}
@@ -131,10 +132,6 @@ func (connectionStats) HandleRPC(ctx context.Context, event stats.RPCStats) {
 	case *stats.End:
 		if permit.EndReading() && status.Code(event.Error) == codes.Internal { // the message came, and can't be decoded
 			permit.ChargeBytes(brokenMessage)
-		}
-	case *stats.OutPayload:
-		if c := connectionOf(ctx); c != nil {
-			permit.CountAnswer(&c.Connection, event.WireLength)
 		}
 	}
 }

@@ -3,10 +3,6 @@ package api
 import (
 	"errors"
 
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/encoding"
-	grpcproto "google.golang.org/grpc/encoding/proto"
-	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -45,17 +41,4 @@ func countFields(data []byte, message protoreflect.MessageDescriptor) (count int
 		data = data[size:]
 	}
 	return count
-}
-
-// CallersCodec makes a gRPC server bound the elements of requests. It is not for nodes, whose batches have more.
-func CallersCodec() grpc.ServerOption {
-	return grpc.ForceServerCodecV2(callersCodec{encoding.GetCodecV2(grpcproto.Name)})
-}
-
-type callersCodec struct{ encoding.CodecV2 }
-
-func (callersCodec) Unmarshal(data mem.BufferSlice, req any) error {
-	buf := data.MaterializeToBuffer(mem.DefaultBufferPool())
-	defer buf.Free()
-	return decodeRequest(buf.ReadOnlyData(), req.(proto.Message))
 }

@@ -43,6 +43,9 @@ func (c *Conn) paused() bool { return c.caller() && (c.muted.Load() || c.pause.p
 // Read drops what came in during a pause. The caller has sent it to another node since, and if
 // the cluster has forgotten that request, a change would be made twice.
 func (c *Conn) Read(b []byte) (int, error) {
+	if limited, ok := c.NetConn().(*readLimit); ok {
+		limited.remaining.Store(maxPerRead)
+	}
 	n, err := c.Conn.Read(b)
 	if c.paused() {
 		return 0, errPaused

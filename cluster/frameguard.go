@@ -10,6 +10,10 @@ const (
 	maxUnseenCalls    = 8 // that gRPC refused by itself
 	maxSettingsBytes  = 16 << 10
 	maxStrangerFrames = 200 // enough to be told ten times that an identity is missing
+
+	smallDataSize    = 1 << 10 // bytes of a DATA frame
+	maxSmallData     = 1024    // such frames, beyond one for each large frame and some for each call
+	smallDataPerCall = 4
 )
 
 var errFrameFlood = errors.New("the caller floods the connection with HTTP/2 frames")
@@ -17,13 +21,14 @@ var errFrameFlood = errors.New("the caller floods the connection with HTTP/2 fra
 // frameGuard ends a caller's gRPC connection when it has sent too many frames that no rate limit sees.
 // gRPC answers malformed calls and settings by itself, and queues 10,000 such answers for a caller that does not read.
 // They quote the caller's headers, which it can repeat with one byte: 100 KiB would take 160 MiB of memory.
+// It also keeps each DATA frame with its padding, so a message that comes byte by byte takes 300 times its size.
 type frameGuard struct {
 	*Conn
 	header     [9]byte // of a frame: three bytes of length, then its type
 	headerRead int
 	remaining  int // bytes before the next header
 
-	frames, settingsBytes int
+	frames, settingsBytes, smallData int
 }
 
 func newFrameGuard(c *Conn) *frameGuard {
@@ -51,10 +56,18 @@ func (g *frameGuard) admitFrame() bool {
 	switch http2.FrameType(g.header[3]) {
 	case http2.FrameHeaders:
 		g.unseenCalls++
+		g.smallData = max(0, g.smallData-smallDataPerCall)
+	case http2.FrameData:
+		if g.remaining < smallDataSize {
+			g.smallData++
+		} else {
+			g.smallData = max(0, g.smallData-1)
+		}
 	case http2.FrameSettings:
 		g.settingsBytes += len(g.header) + g.remaining
 	}
-	return g.unseenCalls <= maxUnseenCalls && g.settingsBytes <= maxSettingsBytes && (g.peer.ID != "" || g.frames <= maxStrangerFrames)
+	return g.unseenCalls <= maxUnseenCalls && g.settingsBytes <= maxSettingsBytes && g.smallData <= maxSmallData &&
+		(g.peer.ID != "" || g.frames <= maxStrangerFrames)
 }
 
 // CallSeen says that a gRPC call has reached the caller's limits. The goroutine that reads the connection must say so for each call.

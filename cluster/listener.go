@@ -110,13 +110,13 @@ func (l *Listener) accept() {
 func (l *Listener) finishHandshake(ctx context.Context, raw net.Conn) {
 	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
 	defer stop()
-	bounded := &handshakeConn{Conn: raw}
-	conn := tls.Server(bounded, l.tls)
+	limited := &readLimit{Conn: raw}
+	limited.remaining.Store(maxHandshake)
+	conn := tls.Server(limited, l.tls)
 	if err := conn.HandshakeContext(ctx); err != nil {
 		_ = raw.Close() // its text may quote an identity: it is not logged
 		return
 	}
-	bounded.finished = true
 	began := l.conns.begin()
 	c := &Conn{Conn: conn, proto: negotiated(conn.ConnectionState())}
 	c.verify = func() (err error) {

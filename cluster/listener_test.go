@@ -217,6 +217,13 @@ func gone(t *testing.T, c net.Conn, why string) {
 	}
 }
 
+func TestLongHandshake(t *testing.T) {
+	l := listen(t, newTLS("node/n1", longLived), newMembers(), Limits{})
+	if conn, err := dialTLS(t, l, newTLS(strings.Repeat("a", 100_000), longLived)); err == nil {
+		gone(t, conn, "its certificate has 100 kB")
+	}
+}
+
 func TestProtocolsByALPN(t *testing.T) {
 	l := listen(t, newTLS("node/n1", longLived), newMembers("n2"), Limits{})
 	agent := newTLS("agent/a", longLived)

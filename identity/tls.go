@@ -15,7 +15,12 @@ import (
 // What the authorizer returned is wrapped beside it.
 var ErrNotAuthorized = errors.New("peer is not authorized")
 
-const maxURIs = 64 // in all certificates of a peer
+// A connection keeps its peer's certificates, also a stranger's. Parsed, they take up to fifteen times
+// their size, and a URI of two bytes takes 150.
+const (
+	maxURIs          = 64
+	maxStrangerChain = 4 << 10 // bytes
+)
 
 // ServerOptions are what differs between the protocols of a listener.
 type ServerOptions struct {
@@ -25,7 +30,7 @@ type ServerOptions struct {
 	// Otherwise one is requested, and neither its absence nor a bad one fails the
 	// handshake: Authenticate on the connection's state says which, so that the
 	// protocol above can answer it. A peer that does not hold its certificate's
-	// key never gets through.
+	// key never gets through, nor does one with a large, bad certificate.
 	Require bool
 }
 
@@ -41,29 +46,24 @@ func ServerTLS(src Source, trust Trust, o ServerOptions) *tls.Config {
 		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 			return certificate(src)
 		},
-		VerifyConnection: refuseManyURIs,
+		VerifyConnection: func(state tls.ConnectionState) (err error) {
+			size, uris := 0, 0
+			for _, cert := range state.PeerCertificates {
+				size, uris = size+len(cert.Raw), uris+len(cert.URIs)
+			}
+			if uris > maxURIs {
+				return fmt.Errorf("%w: more than %d URIs", ErrBadCertificate, maxURIs)
+			}
+			if o.Require || size > maxStrangerChain {
+				_, err = Authenticate(state, src, trust)
+			}
+			return err
+		},
 	}
 	if o.Require {
 		cfg.ClientAuth = tls.RequireAnyClientCert
-		cfg.VerifyConnection = func(state tls.ConnectionState) error {
-			_, err := Authenticate(state, src, trust)
-			return errors.Join(err, refuseManyURIs(state))
-		}
 	}
 	return cfg
-}
-
-// refuseManyURIs ends a handshake whose certificates have far more URIs than an SVID's. A connection keeps its
-// certificates, also a stranger's, and a URI of two bytes takes 150 in memory.
-func refuseManyURIs(state tls.ConnectionState) error {
-	uris := 0
-	for _, cert := range state.PeerCertificates {
-		uris += len(cert.URIs)
-	}
-	if uris > maxURIs {
-		return fmt.Errorf("%w: more than %d URIs", ErrBadCertificate, maxURIs)
-	}
-	return nil
 }
 
 // ClientTLS returns the configuration of a dialer that presents src's SVID and

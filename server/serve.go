@@ -57,7 +57,7 @@ func (s *Server) serve(l *cluster.Listener, b api.Backend, peers cluster.Backend
 	if err != nil {
 		return nil, fmt.Errorf("open api: %w", err)
 	}
-	f := &front{api: a, callers: newGRPC(a, peers, api.CallersCodec()), nodes: newGRPC(a, peers, grpc.MaxRecvMsgSize(cluster.MaxMessage))}
+	f := &front{api: a, callers: newGRPC(a, peers), nodes: newGRPC(a, peers, api.ForNodes(), grpc.MaxRecvMsgSize(cluster.MaxMessage))}
 	f.http = &http.Server{
 		Handler: a.HTTPHandler(), ReadHeaderTimeout: headerTimeout, ReadTimeout: bodyTimeout, WriteTimeout: answerTimeout,
 		IdleTimeout:    idleTimeout,

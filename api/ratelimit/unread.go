@@ -17,10 +17,10 @@ type Connection struct {
 	written func() uint64 // bytes that have left the node
 	seen    uint64        // of written, at the last look
 	unread  uint64        // bytes of answers that have not left
+	ended   bool          // calls may still finish, but their answers are dropped
 }
 
-// update subtracts what has left since the last look. Answers to calls that were cancelled never
-// leave, and count until the connection ends.
+// update subtracts what has left since the last look.
 func (c *Connection) update() {
 	now := c.written()
 	left := min(now-c.seen, c.unread)
@@ -35,6 +35,9 @@ func (p *Permit) CountAnswer(c *Connection, bytes int) {
 	}
 	p.limiter.mu.Lock()
 	defer p.limiter.mu.Unlock()
+	if c.ended {
+		return
+	}
 	if c.usage == nil {
 		c.usage, c.close, c.written = p.usage, p.Close, p.Written
 		p.usage.connections[c] = struct{}{}
@@ -58,6 +61,7 @@ func (p *Permit) CountAnswer(c *Connection, bytes int) {
 func (l *Limiter) Forget(c *Connection) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	c.ended = true
 	if c.usage != nil {
 		c.usage.unread -= c.unread
 		delete(c.usage.connections, c)

@@ -23,8 +23,8 @@ func TestBloatedCertificates(t *testing.T) {
 	}
 	for name, cert := range map[string]*x509.Certificate{
 		"ordinary":  {DNSNames: []string{"a"}},
-		"long":      {DNSNames: slices.Repeat([]string{"a"}, 50_000)},
-		"many URIs": {URIs: slices.Repeat([]*url.URL{{}}, 5000)},
+		"long":      {DNSNames: slices.Repeat([]string{"a"}, 3000)},
+		"many URIs": {URIs: slices.Repeat([]*url.URL{{}}, 1000)},
 	} {
 		der, err := x509.CreateCertificate(rand.Reader, cert, cert, public, key)
 		if err != nil {

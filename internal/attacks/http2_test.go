@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"io"
+	"net"
 	"os"
 	"slices"
 	"strconv"
@@ -15,10 +16,12 @@ import (
 	"golang.org/x/net/http2/hpack"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
 var http2Attacks = []row{
@@ -26,7 +29,8 @@ var http2Attacks = []row{
 	{"http2-rapid-reset", "20,000 calls that are reset at once", "others are answered meanwhile", (*attack).rapidReset},
 	{"http2-continuation", "headers that never end", "the connection is closed", (*attack).continuation},
 	{"http2-metadata", "40 KiB of metadata; a window that overflows, data on no stream, a frame too large, a stream of the server's, a broken block of headers", "the call is refused, or the connection closed", (*attack).metadata},
-	{"http2-unseen-frames", "malformed calls and settings without end, whose answers gRPC would queue by the thousand; any frames without an identity", "the connection is closed", (*attack).unseenFrames},
+	{"http2-unseen-frames", "malformed calls and settings without end, whose answers gRPC would queue by the thousand; a message that comes byte by byte; any frames without an identity", "the connection is closed", (*attack).unseenFrames},
+	{"http2-zero-window", "4,800 small answers that the caller holds back by flow control, while it reads all else", "a connection is closed", (*attack).zeroWindow},
 	{"protobuf-elements", "a put with 600,000 empty targets, which would take 100 MiB once decoded", "refused before it is decoded", (*attack).manyElements},
 	{"http2-ping", "pings without end", "the connection is closed", (*attack).pings},
 	{"oversized-protobuf", "a message of 17 MiB, one that says it has 4 GiB, values above the limit, bytes that are no message, without an identity too",
@@ -35,11 +39,12 @@ var http2Attacks = []row{
 
 // h2 is an HTTP/2 client that does what a good one does not.
 type h2 struct {
-	a    *attack
-	conn io.ReadWriter
-	f    *http2.Framer
-	buf  bytes.Buffer
-	enc  *hpack.Encoder
+	a     *attack
+	conn  net.Conn
+	f     *http2.Framer
+	buf   bytes.Buffer
+	enc   *hpack.Encoder
+	calls uint32
 }
 
 func (a *attack) h2(as string) *h2 { return a.h2With(a.TLSWith(a.as(as), "h2")) }
@@ -131,7 +136,58 @@ func (a *attack) unseenFrames() {
 		p.headers(stream, hexrv1.Vault_Get_FullMethodName, true, "grpc-timeout", strings.Repeat("x", 1000))
 	})
 	flood("settings", a.h2(thief), func(p *h2, _ uint32) { _ = p.f.WriteSettings() })
+	flood("padded bytes", a.h2(thief), func(p *h2, stream uint32) {
+		if stream == 1 {
+			p.headers(1, hexrv1.Vault_Put_FullMethodName, false)
+			p.data(1, []byte{0, 0, 16, 0, 0}, false) // 1 MiB is to come
+		}
+		_ = p.f.WriteDataPadded(1, false, []byte{0}, make([]byte, 255))
+	})
 	flood("frames of a stranger", a.h2With(a.TLSWith(nil, "h2")), func(p *h2, _ uint32) { _ = p.f.WriteWindowUpdate(0, 1) })
+}
+
+func (a *attack) zeroWindow() {
+	const connections, calls = 16, 300
+	var all []*h2
+	for range connections {
+		p := a.h2("/agent/evil/hoarder/main")
+		all = append(all, p)
+		_ = p.f.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize})
+		for held := 0; held < calls; {
+			answer := p.checkHealth()
+			if answer == nil {
+				return
+			}
+			if !answer.StreamEnded() { // else it was beyond the rate
+				held++
+			}
+		}
+	}
+	testcluster.Until(a.t, "a connection to end", func() bool {
+		return slices.ContainsFunc(all, func(p *h2) bool { return p.checkHealth() == nil })
+	})
+}
+
+// checkHealth makes a call, and returns the headers of its answer; nil: the node has ended the connection.
+func (p *h2) checkHealth() *http2.MetaHeadersFrame {
+	p.calls++
+	_ = p.conn.SetDeadline(time.Time{})
+	p.headers(2*p.calls-1, healthpb.Health_Check_FullMethodName, false)
+	p.data(2*p.calls-1, make([]byte, 5), true)
+	for {
+		f, err := p.f.ReadFrame()
+		if err != nil {
+			return nil
+		}
+		switch f := f.(type) {
+		case *http2.MetaHeadersFrame:
+			return f
+		case *http2.RSTStreamFrame:
+			if f.ErrCode == http2.ErrCodeRefusedStream {
+				p.a.t.Fatal("the node holds as many answers as its connections have streams")
+			}
+		}
+	}
 }
 
 func (a *attack) manyElements() {

@@ -1,0 +1,31 @@
+package cluster
+
+import (
+	"errors"
+	"net"
+	"sync/atomic"
+)
+
+const (
+	maxHandshake = 16 << 10 // enough for a chain of eight certificates
+	maxPerRead   = 32 << 10 // enough for the largest TLS record
+)
+
+var errLongMessage = errors.New("a TLS message is too long")
+
+// readLimit bounds what TLS reads from the network for a handshake, and later for one Read. At any time crypto/tls
+// would collect 256 KiB of certificates, which can be 20 MiB once they are parsed.
+type readLimit struct {
+	net.Conn
+	remaining atomic.Int64
+}
+
+func (c *readLimit) Read(p []byte) (int, error) {
+	remaining := int(c.remaining.Load())
+	if remaining <= 0 {
+		return 0, errLongMessage
+	}
+	n, err := c.Conn.Read(p[:min(len(p), remaining)])
+	c.remaining.Add(int64(-n))
+	return n, err
+}
