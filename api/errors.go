@@ -61,7 +61,7 @@ var (
 	errOldCheckpoint = refusal.New(codes.FailedPrecondition, "OLD_CHECKPOINT",
 		"the nodes have a newer checkpoint that witnesses signed: take a new one to them")
 	errDenied  = refusal.New(codes.PermissionDenied, "DENIED", "this identity may not do that there: check the scope; only a provisioner changes what a provisioner put")
-	errBlocked = refusal.New(codes.PermissionDenied, "BLOCKED", "an operator has blocked this identity")
+	errBlocked = refusal.New(codes.PermissionDenied, "BLOCKED", "this identity is blocked: ask an operator")
 
 	errNotFound = refusal.New(codes.NotFound, "NOT_FOUND", "nothing that this identity can see has that name: check path, scope and version")
 	errConflict = refusal.New(codes.FailedPrecondition, "VERSION_CONFLICT", "the present state is not the expected one: read it again, then decide")

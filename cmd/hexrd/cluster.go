@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/types/known/timestamppb"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
@@ -158,8 +159,15 @@ func newSettingsCommand() *cobra.Command {
 
 func newBlockCommand() *cobra.Command {
 	cmd := clientCommand("block SUBJECT", "Refuse a SPIFFE ID, agent/TENANT/AGENT or agent/TENANT from now on", cobra.ExactArgs(1),
-		func(ctx context.Context, _ output, c *client.Client, args []string) error {
-			return c.Block(ctx, args[0])
+		func(ctx context.Context, o output, c *client.Client, args []string) error {
+			if err := c.Block(ctx, args[0]); err != nil {
+				return err
+			}
+			note := ""
+			if madeNoCall(ctx, c, args[0]) {
+				note = ", but it made no call in the last 24 hours: is the name right?"
+			}
+			return o.one(map[string]string{"subject": args[0]}, "blocked %s%s", args[0], note)
 		})
 	cmd.AddCommand(clientCommand("list", "List who is blocked", cobra.NoArgs,
 		func(ctx context.Context, o output, c *client.Client, _ []string) error {
@@ -175,6 +183,16 @@ func newBlockCommand() *cobra.Command {
 			return nil
 		}))
 	return cmd
+}
+
+// madeNoCall reports whether the last day's audit has no row of a subject. It returns false if the audit does not say so soon.
+func madeNoCall(ctx context.Context, c *client.Client, subject string) bool {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	for range c.AuditQuery(ctx, &hexrv1.QueryRequest{Caller: subject, Since: timestamppb.New(time.Now().Add(-24 * time.Hour)), PageSize: 1}) {
+		return false
+	}
+	return true
 }
 
 func newUnblockCommand() *cobra.Command {

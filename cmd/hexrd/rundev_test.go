@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/hexrdev/hexrd/broker"
 )
 
 // TestRunWithoutConfiguration: `hexrd run` alone gives a program a cluster, the identity that it declares, and what
@@ -114,6 +116,10 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 		{"shop", "echo DB=next >.env; $0 run --import .env true", "replaced DB"},
 		{"shop", key + "$0 run --import .env true; touch -t 209901010000 .env; $0 run true", "changed after OPENAI_API_KEY"},
 		{"gateway", key + "OPENAI_BASE_URL=http://127.0.0.1:1/v1 $0 run --import .env env", "OPENAI_BASE_URL=http://127.0.0.1:1/v1\n"},
+		{"search", "echo TAVILY_API_KEY=tvly-1234567890 >.env; $0 run --import .env true", "gets TAVILY_API_KEY as it is"},
+		{"search", "echo tvly-0987654321 | $0 dev exec /hexr/provisioner/dev/ann -- $0 put new --broker tavily --agent dev/search; $0 run true", "not the brokered new"},
+		{"search", "$0 run --proxy --import .env env", "TAVILY_API_KEY=" + broker.Placeholder("TAVILY_API_KEY")},
+		{"search", "$0 run true", "only with --proxy"},
 		{"declared", `echo '@hexr_agent("a", tenant="acme")' >a.py; $0 run sh -c "$0 whoami" a.py`, "/agent/acme/a/main"},
 		{"declared", `echo '@hexr_agent("b", "acme")' >b.py; $0 run sh -c "$0 whoami" b.py`, "/agent/acme/b/main"},
 	} {

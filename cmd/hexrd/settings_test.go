@@ -72,7 +72,9 @@ func TestSettingsAndBlocks(t *testing.T) {
 	s.run(bot, 0, "put", "k")
 	s.run("acme/other", 0, "put", "k")
 	for _, subject := range []string{"spiffe://hexr.cloud/agent/acme/bot/main", "agent/acme/bot", "agent/acme"} {
-		s.run(op, 0, "block", subject)
+		if out, _ := s.run(op, 0, "block", subject); out != "blocked "+subject+"\n" {
+			t.Errorf("block: %q", out)
+		}
 		s.run(op, 0, "block", subject) // again changes nothing
 		if out, _ := s.run(op, 0, "block", "list"); out != subject+"\n" {
 			t.Errorf("block list: %q", out)
@@ -88,5 +90,8 @@ func TestSettingsAndBlocks(t *testing.T) {
 		s.run(op, 0, "unblock", subject)
 		s.run(op, exitNotFound, "unblock", subject)
 		s.run(bot, 0, "get", "k")
+	}
+	if out, _ := s.run(op, 0, "block", "agent/acme/bto"); !strings.Contains(out, "is the name right?") {
+		t.Errorf("a mistyped block: %q", out)
 	}
 }

@@ -51,18 +51,18 @@ func (v *Verification) VerifyCluster(ctx context.Context, c *client.Client) erro
 		req.Sizes = []uint64{v.Before.Size}
 	}
 	if err := c.AuditVerify(ctx, req, v.header, func(row []byte) error { return v.verifier.Add(row) }); err != nil {
-		return fmt.Errorf("audit verify: %w", err)
+		return err
 	}
 	root, err := v.verifier.Finish()
 	if err != nil {
-		return fmt.Errorf("audit verify: %w", err)
+		return err
 	}
 	v.Now.Root = root
 	if v.First+v.verifier.Rows != v.Now.Size {
-		return fmt.Errorf("audit verify: %d rows came, %d were promised", v.verifier.Rows, v.Now.Size-v.First)
+		return fmt.Errorf("%d rows came, %d were promised", v.verifier.Rows, v.Now.Size-v.First)
 	}
 	if len(v.Absent) > 0 && !v.AllowMissing {
-		return fmt.Errorf("audit verify: no root from %q: is the node down? (--allow-missing goes on without)", v.Absent)
+		return fmt.Errorf("no root from %q: is the node down? (--allow-missing goes on without)", v.Absent)
 	}
 	return nil
 }
@@ -71,14 +71,14 @@ func (v *Verification) VerifyCluster(ctx context.Context, c *client.Client) erro
 func (v *Verification) VerifyArchive(ctx context.Context, a *archive.Archive, key string, witnesses audit.Witnesses) error {
 	if len(witnesses.Keys()) > 0 {
 		if err := witnesses.Check(a.Witnessed.Note); err != nil {
-			return fmt.Errorf("audit verify: what witnesses signed last of the archive: %w", err)
+			return fmt.Errorf("what witnesses signed last of the archive: %w", err)
 		}
 	}
 	v.verifier = audit.NewVerifier(audit.NewTree())
 	v.verifier.Expect("the archive's checkpoint", a.Size, a.Root)
 	if v.Before != nil {
 		if _, err := audit.OpenCheckpoint(v.note, key); err != nil {
-			return fmt.Errorf("audit verify: %w", err)
+			return err
 		}
 		v.verifier.Expect("the checkpoint that was kept", v.Before.Size, v.Before.Root)
 	}
@@ -87,11 +87,11 @@ func (v *Verification) VerifyArchive(ctx context.Context, a *archive.Archive, ke
 			err = v.verifier.Add(row)
 		}
 		if err != nil {
-			return fmt.Errorf("audit verify: %w", err)
+			return err
 		}
 	}
 	if _, err := v.verifier.Finish(); err != nil {
-		return fmt.Errorf("audit verify: %w", err)
+		return err
 	}
 	v.Now = a.Checkpoint
 	return nil
@@ -101,11 +101,11 @@ func (v *Verification) VerifyArchive(ctx context.Context, a *archive.Archive, ke
 func (v *Verification) header(h *hexrv1.VerifyHeader) error {
 	tree, err := audit.RestoreTree(h.GetFirst(), h.GetRange())
 	if err != nil {
-		return fmt.Errorf("audit verify: %w", err)
+		return err
 	}
 	v.verifier, v.First, v.Agree, v.Absent = audit.NewVerifier(tree), h.GetFirst(), nil, nil
 	if len(h.GetClusterId()) != 16 {
-		return errors.New("audit verify: the node names no cluster")
+		return errors.New("the node names no cluster")
 	}
 	v.Now = audit.Checkpoint{Cluster: [16]byte(h.GetClusterId()), Size: h.GetSize()}
 	for _, r := range h.GetRoots() {
@@ -122,16 +122,16 @@ func (v *Verification) header(h *hexrv1.VerifyHeader) error {
 		return nil
 	}
 	if v.Before.Cluster != v.Now.Cluster {
-		return errors.New("audit verify: the checkpoint is of another cluster")
+		return errors.New("the checkpoint is of another cluster")
+	}
+	if v.Before.Size > v.Now.Size {
+		return fmt.Errorf("%d rows were seen before, the cluster has %d: rows are lost", v.Before.Size, v.Now.Size)
 	}
 	if err := v.signed(h.GetMembers()); err != nil {
 		return err
 	}
 	if v.Before.Size < v.First {
-		return fmt.Errorf("audit verify: the checkpoint is of %d rows, and the nodes removed those before %d: verify it with --archive PLACE", v.Before.Size, v.First)
-	}
-	if v.Before.Size > v.Now.Size {
-		return fmt.Errorf("audit verify: %d rows were seen before, the cluster has %d: rows are lost", v.Before.Size, v.Now.Size)
+		return fmt.Errorf("the checkpoint is of %d rows, and the nodes removed those before %d: verify it with --archive PLACE", v.Before.Size, v.First)
 	}
 	v.verifier.Expect("the checkpoint", v.Before.Size, v.Before.Root)
 	return nil
@@ -149,7 +149,8 @@ func (v *Verification) signed(members []*hexrv1.MemberKey) error {
 	v.Members = len(keys)
 	var err error
 	if _, v.Signers, err = audit.VerifyMembers(v.note, keys); err != nil {
-		return fmt.Errorf("audit verify: %w", err)
+		return fmt.Errorf("%w. The checkpoint is of %d rows. If the cluster was restored or recovered since, it may have lost the last of them, "+
+			"and had other members at that row: verify the checkpoint with --archive PLACE, against the archive from before", err, v.Before.Size)
 	}
 	return nil
 }

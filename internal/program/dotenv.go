@@ -63,7 +63,7 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 	}
 	cfg.say("imported %d variables for the agent %s/%s. Once the program works, you can delete %s", len(values), id[4], id[5], cfg.Import)
 	if len(replaced) > 0 {
-		cfg.say("that replaced %s. Another project needs an agent of its own: --as dev/NAME", strings.Join(replaced, ", "))
+		cfg.say("that replaced %s. If this is another project than before, it needs an agent of its own: --as dev/NAME", strings.Join(replaced, ", "))
 	}
 	if len(unseen) > 0 {
 		cfg.say("the program uses %s without seeing the value", strings.Join(unseen, ", "))
@@ -83,8 +83,15 @@ func (s agentSecrets) replacedBy(values map[string]string) (names []string) {
 
 // bindingFor says where brokers may send a variable's value; nil: the program gets the value itself.
 func (cfg *Config) bindingFor(name string, s agentSecrets) *hexrv1.Binding {
-	p, _ := broker.PresetOf(name)
-	if len(p.BaseVars) == 0 || s.behindProxy(p) {
+	p, known := broker.PresetOf(name)
+	switch {
+	case !known:
+		return nil
+	case s.behindProxy(p):
+		cfg.say("the program gets %s as it is, since the broker can't use its HTTPS_PROXY", name)
+		return nil
+	case len(p.BaseVars) == 0 && !cfg.Proxy:
+		cfg.say("the program gets %s as it is. To hide it, import and run with --proxy", name)
 		return nil
 	}
 	if base := cmp.Or(s.ownBase(p), exportedBase(p)); base != "" {

@@ -114,9 +114,11 @@ func (cfg *Config) secretVariables(base string, secrets agentSecrets) map[string
 			continue
 		}
 		name := preset.KeyVars[0]
-		_, plain := secrets.plain[name]
-		chosen := secrets.chosen[name]
-		if plain || chosen != "" && chosen != s.GetPath() {
+		if chosen := secrets.chosen[name]; chosen != "" && chosen != s.GetPath() {
+			continue
+		}
+		if _, plain := secrets.plain[name]; plain && secrets.chosen[name] == "" {
+			cfg.say("%s is a key that the program can read, and not the brokered %s: choose with --env %[1]s=PATH", name, s.GetPath())
 			continue
 		}
 		if other := used[name]; other != "" && other != s.GetPath() {
@@ -124,6 +126,9 @@ func (cfg *Config) secretVariables(base string, secrets agentSecrets) map[string
 			continue
 		}
 		used[name] = s.GetPath()
+		if cfg.DevDir != "" && len(preset.BaseVars) == 0 && !cfg.Proxy {
+			cfg.say("%s is a placeholder, and clients of %s reach the broker only with --proxy", name, preset.Name)
+		}
 		if own := secrets.ownBase(preset); own != "" {
 			cfg.say("the server in the agent's %s gets a placeholder for %s: that key is for %s alone", own, name, preset.Targets[0].GetHost())
 			preset.BaseVars = nil
