@@ -46,7 +46,8 @@ func (codec) Marshal(v any) (_ mem.BufferSlice, err error) {
 // grpcAnswer is the pool of its own buffer, since only a pool learns when gRPC has sent or dropped an answer.
 // The bytes on the connection don't tell: a caller can hold an answer back by flow control, and read other frames.
 type grpcAnswer struct {
-	mem.BufferPool
+	mem.NopBufferPool // gRPC's own pool would take 1 MiB for an answer of 33 KiB
+
 	message    proto.Message
 	size       int
 	connection *grpcConnection
@@ -55,12 +56,10 @@ type grpcAnswer struct {
 // newAnswer counts a message as unread until gRPC gives its buffer back.
 func newAnswer(ctx context.Context, message proto.Message) *grpcAnswer {
 	_ = grpc.SetSendCompressor(ctx, encoding.Identity) // gRPC would give the buffer back at once, and keep a compressed copy
-	a := &grpcAnswer{mem.DefaultBufferPool(), message, proto.Size(message), connectionOf(ctx)}
+	a := &grpcAnswer{message: message, size: proto.Size(message), connection: connectionOf(ctx)}
 	admitted(ctx).permit.CountAnswer(&a.connection.Connection, a.size+streamBytes)
 	return a
 }
 
-func (a *grpcAnswer) Put(buf *[]byte) {
-	a.connection.released.Add(uint64(a.size + streamBytes))
-	a.BufferPool.Put(buf)
-}
+// Put is not called for an answer whose call is reset at the moment of sending. That one counts until the connection ends.
+func (a *grpcAnswer) Put(*[]byte) { a.connection.released.Add(uint64(a.size + streamBytes)) }

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"errors"
+	"net"
 
 	"golang.org/x/net/http2"
 )
@@ -23,8 +24,11 @@ var errFrameFlood = errors.New("the caller floods the connection with HTTP/2 fra
 // They quote the caller's headers, which it can repeat with one byte: 100 KiB would take 160 MiB of memory.
 // It also keeps each DATA frame with its padding, so a message that comes byte by byte takes 300 times its size.
 type frameGuard struct {
-	*Conn
-	header     [9]byte // of a frame: three bytes of length, then its type
+	net.Conn
+	caller  *Conn
+	writing chan struct{} // full during a Write
+
+	header     [9]byte // of a frame: three bytes of length, its type, its flags
 	headerRead int
 	remaining  int // bytes before the next header
 
@@ -32,7 +36,14 @@ type frameGuard struct {
 }
 
 func newFrameGuard(c *Conn) *frameGuard {
-	return &frameGuard{Conn: c, remaining: len(http2.ClientPreface)}
+	return &frameGuard{Conn: c, caller: c, writing: make(chan struct{}, 1), remaining: len(http2.ClientPreface)}
+}
+
+// Write holds up new calls for as long as it blocks. Else gRPC would keep every call of a caller that reads nothing.
+func (g *frameGuard) Write(p []byte) (int, error) {
+	g.writing <- struct{}{}
+	defer func() { <-g.writing }()
+	return g.Conn.Write(p)
 }
 
 // Read never reads beyond a frame, so gRPC has handled each one before the next is counted.
@@ -55,9 +66,14 @@ func (g *frameGuard) admitFrame() bool {
 	g.frames++
 	switch http2.FrameType(g.header[3]) {
 	case http2.FrameHeaders:
-		g.unseenCalls++
+		g.writing <- struct{}{}
+		<-g.writing
+		g.caller.unseenCalls++
 		g.smallData = max(0, g.smallData-smallDataPerCall)
 	case http2.FrameData:
+		if http2.Flags(g.header[4]).Has(http2.FlagDataPadded) { // gRPC clients don't pad
+			return false
+		}
 		if g.remaining < smallDataSize {
 			g.smallData++
 		} else {
@@ -66,8 +82,8 @@ func (g *frameGuard) admitFrame() bool {
 	case http2.FrameSettings:
 		g.settingsBytes += len(g.header) + g.remaining
 	}
-	return g.unseenCalls <= maxUnseenCalls && g.settingsBytes <= maxSettingsBytes && g.smallData <= maxSmallData &&
-		(g.peer.ID != "" || g.frames <= maxStrangerFrames)
+	return g.caller.unseenCalls <= maxUnseenCalls && g.settingsBytes <= maxSettingsBytes && g.smallData <= maxSmallData &&
+		(g.caller.peer.ID != "" || g.frames <= maxStrangerFrames)
 }
 
 // CallSeen says that a gRPC call has reached the caller's limits. The goroutine that reads the connection must say so for each call.

@@ -189,7 +189,7 @@ func newBlockCommand() *cobra.Command {
 func madeNoCall(ctx context.Context, c *client.Client, subject string) bool {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	for range c.AuditQuery(ctx, &hexrv1.QueryRequest{Caller: subject, Since: timestamppb.New(time.Now().Add(-24 * time.Hour)), PageSize: 1}) {
+	for range c.AuditQuery(ctx, &hexrv1.QueryRequest{Caller: subject, Since: timestamppb.New(time.Now().Add(-24 * time.Hour)), PageSize: 1}) { //nolint:errcheck // after an error it is not known either
 		return false
 	}
 	return true

@@ -136,12 +136,16 @@ func (a *attack) unseenFrames() {
 		p.headers(stream, hexrv1.Vault_Get_FullMethodName, true, "grpc-timeout", strings.Repeat("x", 1000))
 	})
 	flood("settings", a.h2(thief), func(p *h2, _ uint32) { _ = p.f.WriteSettings() })
-	flood("padded bytes", a.h2(thief), func(p *h2, stream uint32) {
-		if stream == 1 {
-			p.headers(1, hexrv1.Vault_Put_FullMethodName, false)
-			p.data(1, []byte{0, 0, 16, 0, 0}, false) // 1 MiB is to come
-		}
+	longPut := func() *h2 {
+		p := a.h2(thief)
+		p.headers(1, hexrv1.Vault_Put_FullMethodName, false)
+		p.data(1, []byte{0, 0, 16, 0, 0}, false) // 1 MiB is to come
+		return p
+	}
+	flood("single bytes", longPut(), func(p *h2, _ uint32) { p.data(1, []byte{0}, false) })
+	flood("padded bytes", longPut(), func(p *h2, _ uint32) {
 		_ = p.f.WriteDataPadded(1, false, []byte{0}, make([]byte, 255))
+		p.data(3, make([]byte, 1024), false) // of no stream, so gRPC drops it
 	})
 	flood("frames of a stranger", a.h2With(a.TLSWith(nil, "h2")), func(p *h2, _ uint32) { _ = p.f.WriteWindowUpdate(0, 1) })
 }
