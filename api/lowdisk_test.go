@@ -160,9 +160,11 @@ func TestOneDiskIsLow(t *testing.T) {
 	shows(old, "low")
 	testcluster.Until(t, "another node to lead", func() bool { return cluster.Leader() != old })
 	testcluster.Until(t, "puts to pass", func() bool { return put() == nil })
-	if _, err := cluster.Client(bot, old).Put(t.Context(), "k", []byte("v"), client.PutOptions{}); err != nil {
-		t.Errorf("a put through the node whose disk is low: %v", err)
-	}
+	throughOld := cluster.Client(bot, old)
+	testcluster.Until(t, "a put through the node whose disk is low", func() bool { // it may win an election, and lead for a second
+		_, err := throughOld.Put(t.Context(), "k", []byte("v"), client.PutOptions{})
+		return err == nil
+	})
 	second := map[string]string{"n1": "n2", "n2": "n3", "n3": "n1"}[old]
 	disks[second].leave(1)
 	shows(second, "critical")
