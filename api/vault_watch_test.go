@@ -50,12 +50,16 @@ func (node *runningNode) event(events chan *hexrv1.WatchEvent, ended chan error)
 	return nil
 }
 
+func describeEvent(e *hexrv1.WatchEvent) string {
+	return fmt.Sprintf("%s %s %d", strings.ToLower(e.GetType().String()), e.GetPath(), e.GetVersion())
+}
+
 // next waits for the next event that is not a bookmark.
 func (node *runningNode) next(events chan *hexrv1.WatchEvent, ended chan error) string {
 	node.t.Helper()
 	for {
 		if e := node.event(events, ended); e.GetType() != hexrv1.WatchEvent_BOOKMARK {
-			return fmt.Sprintf("%s %s %d", strings.ToLower(e.GetType().String()), e.GetPath(), e.GetVersion())
+			return describeEvent(e)
 		}
 	}
 }
@@ -176,7 +180,7 @@ func TestWatchEndsWithABlock(t *testing.T) {
 	shown := 0
 	for len(events) > 0 {
 		shown++
-		if e := node.next(events, ended); after[e] {
+		if e := describeEvent(<-events); after[e] {
 			t.Fatalf("%q is shown, and stands behind the block", e)
 		}
 	}
