@@ -14,6 +14,7 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/connectivity"
+	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
@@ -55,6 +56,23 @@ func TestUnreadAnswers(t *testing.T) {
 	for _, conn := range []*grpc.ClientConn{reads, keeps} {
 		if _, err := hexrv1.NewVaultClient(conn).Get(t.Context(), &hexrv1.GetRequest{Path: "k"}); err != nil || conn.GetState() != connectivity.Ready {
 			t.Errorf("a connection that is read: %v", err)
+		}
+	}
+}
+
+// TestReadAnswersDoNotCount: one connection carries more small calls than may be unread at a time.
+func TestReadAnswersDoNotCount(t *testing.T) {
+	t.Parallel()
+	l := newLimited(t)
+	l.set("rate_burst", "10000")
+	var dialled atomic.Int32
+	health := healthpb.NewHealthClient(l.GRPC(bot, grpc.WithContextDialer(func(ctx context.Context, addr string) (net.Conn, error) {
+		dialled.Add(1)
+		return (&net.Dialer{}).DialContext(ctx, "tcp", addr)
+	})))
+	for i := range 5000 {
+		if _, err := health.Check(t.Context(), &healthpb.HealthCheckRequest{}); err != nil || dialled.Load() != 1 {
+			t.Fatalf("call %d, on connection %d: %v", i, dialled.Load(), err)
 		}
 	}
 }
