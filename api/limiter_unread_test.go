@@ -13,8 +13,10 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/connectivity"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/status"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
@@ -54,7 +56,12 @@ func TestUnreadAnswers(t *testing.T) {
 		return unread.GetState() != connectivity.Ready
 	})
 	for _, conn := range []*grpc.ClientConn{reads, keeps} {
-		if _, err := hexrv1.NewVaultClient(conn).Get(t.Context(), &hexrv1.GetRequest{Path: "k"}); err != nil || conn.GetState() != connectivity.Ready {
+		var err error
+		testcluster.Until(t, "the calls of that connection to end", func() bool {
+			_, err = hexrv1.NewVaultClient(conn).Get(t.Context(), &hexrv1.GetRequest{Path: "k"})
+			return status.Code(err) != codes.ResourceExhausted
+		})
+		if err != nil || conn.GetState() != connectivity.Ready {
 			t.Errorf("a connection that is read: %v", err)
 		}
 	}

@@ -167,7 +167,11 @@ func TestSessionUnread(t *testing.T) {
 	testcluster.Until(t, "the connection that is not read to end", func() bool { // a busy node may refuse some of the gets
 		return unread.send(hexrv1.Vault_Get_FullMethodName, &hexrv1.GetRequest{Path: "k"}) != nil
 	})
-	if reason := reads.ask(hexrv1.Vault_Get_FullMethodName, &hexrv1.GetRequest{Path: "k"}, &hexrv1.GetResponse{}); reason != "" {
-		t.Fatalf("a get that is read is answered %q", reason)
-	}
+	testcluster.Until(t, "the calls of that session to end", func() bool {
+		reason := reads.ask(hexrv1.Vault_Get_FullMethodName, &hexrv1.GetRequest{Path: "k"}, &hexrv1.GetResponse{})
+		if reason != "" && reason != "TOO_MANY_IN_FLIGHT" {
+			t.Fatalf("a get that is read is answered %q", reason)
+		}
+		return reason == ""
+	})
 }
