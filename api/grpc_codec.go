@@ -36,7 +36,7 @@ func (c codec) Unmarshal(data mem.BufferSlice, req any) error {
 func (codec) Marshal(v any) (_ mem.BufferSlice, err error) {
 	a := v.(*grpcAnswer)
 	buf := a.Get(max(a.size, minAnswerBuffer))
-	if *buf, err = (proto.MarshalOptions{}).MarshalAppend((*buf)[:0], a.message); err != nil {
+	if *buf, err = (proto.MarshalOptions{UseCachedSize: true}).MarshalAppend((*buf)[:0], a.message); err != nil { // newAnswer has measured it
 		return nil, err
 	}
 	a.message = nil // the buffer may wait for long

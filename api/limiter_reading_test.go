@@ -53,7 +53,7 @@ func TestManyViolations(t *testing.T) {
 	runtime.ReadMemStats(&before)
 	_, err := vault.BatchGet(t.Context(), req)
 	runtime.ReadMemStats(&after)
-	if !strings.Contains(status.Convert(err).Message(), "too many elements") {
+	if status.Code(err) != codes.Internal || !strings.Contains(status.Convert(err).Message(), "too many elements") {
 		t.Errorf("500,000 empty paths: %v", err)
 	}
 	if took := (after.TotalAlloc - before.TotalAlloc) >> 20; took > 30 {

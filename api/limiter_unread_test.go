@@ -72,14 +72,10 @@ func TestReadAnswersDoNotCount(t *testing.T) {
 	t.Parallel()
 	l := newLimited(t)
 	l.set("rate_burst", "10000")
-	var dialled atomic.Int32
-	health := healthpb.NewHealthClient(l.GRPC(bot, grpc.WithContextDialer(func(ctx context.Context, addr string) (net.Conn, error) {
-		dialled.Add(1)
-		return (&net.Dialer{}).DialContext(ctx, "tcp", addr)
-	})))
+	health := healthpb.NewHealthClient(l.GRPC(bot, grpc.WithContextDialer(once())))
 	for i := range 5000 {
-		if _, err := health.Check(t.Context(), &healthpb.HealthCheckRequest{}); err != nil || dialled.Load() != 1 {
-			t.Fatalf("call %d, on connection %d: %v", i, dialled.Load(), err)
+		if _, err := health.Check(t.Context(), &healthpb.HealthCheckRequest{}); err != nil {
+			t.Fatalf("call %d: %v", i, err)
 		}
 	}
 }

@@ -163,6 +163,9 @@ func TestOneDiskIsLow(t *testing.T) {
 	throughOld := cluster.Client(bot, old)
 	testcluster.Until(t, "a put through the node whose disk is low", func() bool { // it may win an election, and lead for a second
 		_, err := throughOld.Put(t.Context(), "k", []byte("v"), client.PutOptions{})
+		if err != nil && !isLow(err) {
+			t.Fatalf("a put through the node whose disk is low: %v", err)
+		}
 		return err == nil
 	})
 	second := map[string]string{"n1": "n2", "n2": "n3", "n3": "n1"}[old]

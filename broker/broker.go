@@ -118,7 +118,7 @@ func refuse(w http.ResponseWriter, r *http.Request, err error) {
 	var e *client.Error
 	counted := errors.As(err, &e) && e.Reason != "UNKNOWN_IDENTITY" &&
 		(e.Code == codes.NotFound || e.Code == codes.PermissionDenied || e.Code == codes.FailedPrecondition)
-	if !counted {
+	if !counted || r.Context().Err() != nil {
 		sleep.For(context.WithoutCancel(r.Context()), refusalPause)
 	}
 	writeError(w, err)

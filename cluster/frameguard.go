@@ -66,7 +66,7 @@ func (g *frameGuard) admitFrame() bool {
 	g.frames++
 	switch http2.FrameType(g.header[3]) {
 	case http2.FrameHeaders:
-		g.writing <- struct{}{}
+		g.writing <- struct{}{} // a new call waits for a Write that blocks
 		<-g.writing
 		g.caller.unseenCalls++
 		g.smallData = max(0, g.smallData-smallDataPerCall)

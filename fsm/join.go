@@ -20,7 +20,7 @@ const (
 func (x *access) join(op *fsmpb.Join) *fsmpb.Result {
 	x.detail = x.caller.Name
 	m := x.st.Member(x.caller.Name)
-	if m != nil && !m.GetRemoved() && m.GetAddress() == op.GetAddress() && bytes.Equal(m.GetAuditKey(), op.GetAuditKey()) &&
+	if x.st.HasDisk(x.caller.Name, op.GetAuditKey()) && m.GetAddress() == op.GetAddress() &&
 		bytes.Equal(m.GetTokenHash(), op.GetTokenHash()) {
 		return granted()
 	}

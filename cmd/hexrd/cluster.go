@@ -164,7 +164,7 @@ func newBlockCommand() *cobra.Command {
 				return err
 			}
 			note := ""
-			if madeNoCall(ctx, c, args[0]) {
+			if !o.json && madeNoCall(ctx, c, args[0]) {
 				note = ", but it made no call in the last 24 hours: is the name right?"
 			}
 			return o.one(map[string]string{"subject": args[0]}, "blocked %s%s", args[0], note)
