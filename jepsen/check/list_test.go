@@ -79,6 +79,11 @@ func TestVersions(t *testing.T) {
 	}
 	one, two, lost := put(1, 2, 1, "a", ""), put(3, 4, 2, "b", ""), put(5, 6, 0, "c", history.Unknown)
 	later := put(40, 41, 3, "d", "")
+	staged := func(versions ...uint64) []history.Op {
+		o := list(versions...)
+		o.Workload = "greedy"
+		return []history.Op{o}
+	}
 	for what, c := range map[string]struct {
 		ops   []history.Op
 		finds string
@@ -92,6 +97,8 @@ func TestVersions(t *testing.T) {
 		"other value":      {[]history.Op{one, two, get(1, 1, "b")}, "nobody put there"},
 		"other version":    {[]history.Op{one, two, get(1, 2, "b")}, "asked for version 1"},
 		"of the future":    {[]history.Op{one, two, later, list(1, 2, 3)}, "only later"},
+		"one pending":      {staged(1, 9), ""},
+		"replaced stay":    {staged(1, 8, 9), "stay in the record"},
 	} {
 		t.Run(what, func(t *testing.T) {
 			r := Versions(&Evidence{Ops: c.ops})

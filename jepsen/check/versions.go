@@ -6,12 +6,16 @@ import (
 
 // Versions looks at each secret that is never deleted: every acknowledged version
 // is another one, has its own value for ever, and is in every list of versions
-// that is asked for later, without gaps and in order.
+// that is asked for later, without gaps and in order. The greedy agent's secret,
+// which is put once and staged again and again, never has more than two versions.
 func Versions(e *Evidence) Result {
 	r := Result{Name: "versions"}
 	secrets := map[string]*numbered{}
 	for i := range e.Ops {
 		o := &e.Ops[i]
+		if o.Workload == "greedy" && o.Kind == history.Versions && len(o.Items) > 2 {
+			r.problem("%s shows %d versions: replaced pending ones stay in the record", name(o), len(o.Items))
+		}
 		if o.Workload != "versions" || o.Outcome == history.Refused {
 			continue
 		}

@@ -52,7 +52,7 @@ func (w *Greedy) Run(ctx context.Context, worker int, r *rand.Rand) {
 		w.Sessions[0].Do(ctx, r, nil, o)
 		conn, err := w.connect(ctx, r)
 		for i := 0; err == nil && i < greedyRounds && ctx.Err() == nil; i++ {
-			w.grow(ctx, worker, r)
+			w.grow(ctx, worker, r, rotated.path)
 			w.Sessions[0].record(ctx, r, history.Op{Workload: w.Name(), Worker: worker, Kind: history.Rotate, Path: rotated.path},
 				func(ctx context.Context, _ *history.Op) error {
 					return rotated.again(ctx, hexrv1.NewVaultClient(conn), r)
@@ -66,18 +66,21 @@ func (w *Greedy) Run(ctx context.Context, worker int, r *rand.Rand) {
 	}
 }
 
-// grow puts something that makes a row larger, or reads what other processes have put.
-func (w *Greedy) grow(ctx context.Context, worker int, r *rand.Rand) {
+// grow puts something that makes a row larger, reads what other processes have put, or lists the
+// versions of the secret that is staged again and again.
+func (w *Greedy) grow(ctx context.Context, worker int, r *rand.Rand, stagedPath string) {
 	n := w.values.Add(1)
 	o := history.Op{Workload: w.Name(), Worker: worker, Kind: history.Put, Value: fmt.Sprintf("g%d", n), Labels: fullLabels}
 	caller := w.Sessions[0]
-	switch r.IntN(4) {
+	switch r.IntN(5) {
 	case 0:
 		o.Path = "greedy/versions"
 	case 1:
 		o.Path = fmt.Sprintf("greedy/%s/%d", strings.Repeat("p", 480), n)
 	case 2:
 		o.Path, o.Scope = "greedy/siblings", fmt.Sprintf("p%d", n)
+	case 3:
+		o.Kind, o.Path, o.Value = history.Versions, stagedPath, ""
 	default:
 		caller = w.Sessions[1]
 		o.Kind, o.Path, o.Value = history.Get, "greedy/siblings", ""
