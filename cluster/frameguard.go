@@ -8,21 +8,26 @@ import (
 )
 
 const (
-	maxUnseenCalls    = 8 // that gRPC refused by itself
-	maxSettingsBytes  = 16 << 10
+	maxUnseenCalls    = 8   // that gRPC refused by itself
 	maxStrangerFrames = 200 // enough to be told ten times that an identity is missing
 
-	smallDataSize    = 1 << 10 // bytes of a DATA frame
-	maxSmallData     = 1024    // such frames, beyond one for each large frame and some for each call
-	smallDataPerCall = 4
+	// A caller may send maxSpareFrames small DATA frames, and as many control frames, beyond those that it has a reason for.
+	// Each call is a reason for some of both. A large DATA frame is one for a small one, and what the node sends is one for control frames.
+	maxSpareFrames = 1024
+	framesPerCall  = 4
+	smallDataSize  = 1 << 10
+	// controlFrameSize bytes count as one control frame, in both directions.
+	controlFrameSize = 16
 )
 
 var errFrameFlood = errors.New("the caller floods the connection with HTTP/2 frames")
 
-// frameGuard ends a caller's gRPC connection when it has sent too many frames that no rate limit sees.
-// gRPC answers malformed calls and settings by itself, and queues 10,000 such answers for a caller that does not read.
-// They quote the caller's headers, which it can repeat with one byte: 100 KiB would take 160 MiB of memory.
-// It also keeps each DATA frame with its padding, so a message that comes byte by byte takes 300 times its size.
+// frameGuard ends a caller's gRPC connection when it has sent too many frames that no rate limit sees:
+//
+//   - Malformed calls. gRPC answers them by itself, and queues 10,000 such answers for a caller that does not read.
+//     They quote the caller's headers, which it can repeat with one byte: 100 KiB would take 160 MiB of memory.
+//   - Small DATA frames. gRPC keeps each with its padding, so a message that comes byte by byte takes 300 times its size.
+//   - Control frames, which are all others. They take the node twenty times as long to read as the caller to send.
 type frameGuard struct {
 	net.Conn
 	caller  *Conn
@@ -32,7 +37,9 @@ type frameGuard struct {
 	headerRead int
 	remaining  int // bytes before the next header
 
-	frames, settingsBytes, smallData int
+	frames             int
+	smallData, control int    // spare frames
+	written            uint64 // by the node, at the last control frame
 }
 
 func newFrameGuard(c *Conn) *frameGuard {
@@ -69,7 +76,7 @@ func (g *frameGuard) admitFrame() bool {
 		g.writing <- struct{}{} // a new call waits for a Write that blocks
 		<-g.writing
 		g.caller.unseenCalls++
-		g.smallData = max(0, g.smallData-smallDataPerCall)
+		g.smallData, g.control = max(0, g.smallData-framesPerCall), max(0, g.control-framesPerCall)
 	case http2.FrameData:
 		if http2.Flags(g.header[4]).Has(http2.FlagDataPadded) { // gRPC clients don't pad
 			return false
@@ -79,10 +86,12 @@ func (g *frameGuard) admitFrame() bool {
 		} else {
 			g.smallData = max(0, g.smallData-1)
 		}
-	case http2.FrameSettings:
-		g.settingsBytes += len(g.header) + g.remaining
+	default:
+		written := g.caller.Written()
+		g.control = max(0, g.control-int((written-g.written)/controlFrameSize)) + 1 + g.remaining/controlFrameSize
+		g.written = written
 	}
-	return g.caller.unseenCalls <= maxUnseenCalls && g.settingsBytes <= maxSettingsBytes && g.smallData <= maxSmallData &&
+	return g.caller.unseenCalls <= maxUnseenCalls && max(g.smallData, g.control) <= maxSpareFrames &&
 		(g.caller.peer.ID != "" || g.frames <= maxStrangerFrames)
 }
 

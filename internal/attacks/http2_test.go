@@ -29,7 +29,7 @@ var http2Attacks = []row{
 	{"http2-rapid-reset", "20,000 calls that are reset at once", "others are answered meanwhile", (*attack).rapidReset},
 	{"http2-continuation", "headers that never end", "the connection is closed", (*attack).continuation},
 	{"http2-metadata", "40 KiB of metadata; a window that overflows, data on no stream, a frame too large, a stream of the server's, a broken block of headers", "the call is refused, or the connection closed", (*attack).metadata},
-	{"http2-unseen-frames", "malformed calls and settings without end, whose answers gRPC would queue by the thousand; a message that comes byte by byte; any frames without an identity", "the connection is closed", (*attack).unseenFrames},
+	{"http2-unseen-frames", "malformed calls and settings without end, whose answers gRPC would queue by the thousand; other frames of no call, which would keep all processors busy; a message that comes byte by byte; any frames without an identity", "the connection is closed", (*attack).unseenFrames},
 	{"http2-zero-window", "4,800 small answers that the caller holds back by flow control, while it reads all else", "a connection is closed", (*attack).zeroWindow},
 	{"protobuf-elements", "a put with 600,000 empty targets, which would take 100 MiB once decoded", "refused before it is decoded", (*attack).manyElements},
 	{"http2-ping", "pings without end", "the connection is closed", (*attack).pings},
@@ -123,19 +123,22 @@ func (a *attack) upgrade() {
 
 func (a *attack) unseenFrames() {
 	flood := func(what string, p *h2, send func(p *h2, stream uint32)) {
-		const last = 4001
+		const last = 10_001
 		for stream := uint32(1); stream < last; stream += 2 {
 			send(p, stream)
 		}
 		p.headers(last, hexrv1.Vault_Get_FullMethodName, true)
 		if p.status(last) != "" {
-			a.t.Errorf("after 2,000 %s the connection still answers", what)
+			a.t.Errorf("after 5,000 %s the connection still answers", what)
 		}
 	}
 	flood("malformed calls", a.h2(thief), func(p *h2, stream uint32) {
 		p.headers(stream, hexrv1.Vault_Get_FullMethodName, true, "grpc-timeout", strings.Repeat("x", 1000))
 	})
 	flood("settings", a.h2(thief), func(p *h2, _ uint32) { _ = p.f.WriteSettings() })
+	flood("window updates", a.h2(thief), func(p *h2, _ uint32) { _ = p.f.WriteWindowUpdate(0, 1) })
+	flood("resets", a.h2(thief), func(p *h2, stream uint32) { _ = p.f.WriteRSTStream(stream, http2.ErrCodeCancel) })
+	flood("frames of an unknown type", a.h2(thief), func(p *h2, _ uint32) { _ = p.f.WriteRawFrame(0xfe, 0, 0, nil) })
 	longPut := func() *h2 {
 		p := a.h2(thief)
 		p.headers(1, hexrv1.Vault_Put_FullMethodName, false)
@@ -147,7 +150,7 @@ func (a *attack) unseenFrames() {
 		_ = p.f.WriteDataPadded(1, false, []byte{0}, make([]byte, 255))
 		p.data(3, make([]byte, 1024), false) // of no stream, so gRPC drops it
 	})
-	flood("frames of a stranger", a.h2With(a.TLSWith(nil, "h2")), func(p *h2, _ uint32) { _ = p.f.WriteWindowUpdate(0, 1) })
+	flood("frames of a stranger", a.h2With(a.TLSWith(nil, "h2")), func(p *h2, _ uint32) { p.data(1, make([]byte, 1024), false) })
 }
 
 func (a *attack) zeroWindow() {
