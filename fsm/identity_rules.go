@@ -156,13 +156,20 @@ func describeRule(r *fsmpb.IdentityRule) string {
 	return strings.TrimSpace(r.GetClass() + " " + strings.Join(given, "/"))
 }
 
+// identityRemove shuts out whom a rule admitted. It refuses where a pattern would admit the ID again: an operator who
+// takes a provisioner's or a broker's rule away must not make it an agent, which reads values.
 func (x *access) identityRemove(op *fsmpb.IdentityRemove) *fsmpb.Result {
 	x.detail = op.GetId()
 	at, found := findRule(x.st.Identities.GetRules(), op.GetId())
 	if !found {
 		return notFound()
 	}
-	x.changeIdentities(func(all *fsmpb.IdentityRules) { all.Rules = slices.Delete(all.GetRules(), at, at+1) })
+	after := *x.st
+	after.Identities = &fsmpb.IdentityRules{Rules: slices.Delete(slices.Clone(x.st.Identities.GetRules()), at, at+1)}
+	if agent, err := after.Caller(op.GetId()); err == nil && !after.Blocks(agent) {
+		return conflict()
+	}
+	x.changeIdentities(func(all *fsmpb.IdentityRules) { all.Rules = after.Identities.GetRules() })
 	return granted()
 }
 

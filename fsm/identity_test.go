@@ -135,6 +135,22 @@ func TestMappedAgents(t *testing.T) {
 	}
 }
 
+// TestRemovedRuleMakesNoAgent: an operator who takes a provisioner's rule away wants it out. The pattern that its ID fits
+// must not admit it again, as an agent that reads values.
+func TestRemovedRuleMakesNoAgent(t *testing.T) {
+	b := newCluster(t)
+	const pod = "spiffe://hexr.cloud/ns/acme/sa/deployer"
+	b.One(provID, put("k", tenantScope, "v"), ok)
+	b.One(operID, identityAdd(podRule), ok)
+	b.One(operID, identityAdd(&fsmpb.IdentityRule{Id: pod, Class: "provisioner", Tenant: "acme", Name: "deployer"}), ok)
+	removal := b.Do(b.Access(operID, identityRemove(pod)))[0]
+	b.One(pod, get("k", "", 0), no)
+	b.Want(removal, clash)
+	b.One(operID, &fsmpb.Access{Op: &fsmpb.Access_Block{Block: &fsmpb.Block{Subject: pod}}}, ok)
+	b.One(operID, identityRemove(pod), ok)
+	b.One(pod, get("k", "", 0), blocked)
+}
+
 // BenchmarkCaller is what each access costs beside 1,000 rules.
 func BenchmarkCaller(b *testing.B) {
 	c := newCluster(b)
