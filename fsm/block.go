@@ -8,7 +8,12 @@ import (
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
 
-const maxBlocks = 10_000
+const (
+	maxBlocks = 10_000
+	// Canaries block while the list is shorter than this. The rest is for operators: an agent with many SPIFFE IDs could
+	// else fill the list, and nobody could block it.
+	maxCanaryBlocks = 1000
+)
 
 var errSubject = errors.New("use a whole SPIFFE ID, agent/TENANT/AGENT or agent/TENANT; nodes are removed, not blocked")
 var errStranger = errors.New("nobody of that trust domain can call: it isn't the cluster's, and no identity rule names it")
@@ -45,17 +50,17 @@ func (x *access) block(op *fsmpb.Block) *fsmpb.Result {
 	if x.st.CheckSubject(subject) != nil || subject == x.caller.ID || subject == x.caller.TakenFor() {
 		return invalid()
 	}
-	if !x.st.block(subject) {
+	if !x.st.block(subject, maxBlocks) {
 		return outcome(fsmpb.Outcome_OUTCOME_QUOTA)
 	}
 	return granted()
 }
 
-// block reports whether the subject is blocked then: there is a limit to how many are.
-func (st *State) block(subject string) bool {
+// block reports whether the subject is blocked then. It adds none to a list that has limit subjects.
+func (st *State) block(subject string, limit int) bool {
 	subjects := st.Blocked.GetSubjects()
 	i, found := slices.BinarySearch(subjects, subject)
-	if !found && len(subjects) < maxBlocks {
+	if !found && len(subjects) < limit {
 		st.setBlocked(slices.Insert(slices.Clone(subjects), i, subject))
 		return true
 	}

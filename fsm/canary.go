@@ -10,7 +10,7 @@ import "github.com/hexrdev/hexrd/fsm/fsmpb"
 func (x *access) readCanary(v *fsmpb.VersionMeta) *fsmpb.Result {
 	x.st.CanaryReads++
 	if v.GetCanary() == fsmpb.Canary_CANARY_BLOCK {
-		x.st.block(x.caller.ID) // where the list of blocks is full, the read is refused all the same
+		x.st.block(x.caller.ID, maxCanaryBlocks) // where the list of blocks is full, the read is refused all the same
 	}
 	return outcome(fsmpb.Outcome_OUTCOME_CANARY)
 }

@@ -1,6 +1,7 @@
 package fsm_test
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
@@ -34,4 +35,22 @@ func TestCanary(t *testing.T) {
 	}
 	b.One(provID, put("quiet", agentScope, "real"), ok) // a put without the mark ends it
 	b.One(mainID, get("quiet", "", 0), ok)
+}
+
+// TestCanariesLeaveRoomForOperators: an agent with SPIFFE IDs without end, such as one of another trust domain, reads a
+// canary with each. An operator can still block it.
+func TestCanariesLeaveRoomForOperators(t *testing.T) {
+	b := newCluster(t)
+	bait := put("bait", tenantScope, "bait")
+	bait.GetPut().Canary = fsmpb.Canary_CANARY_BLOCK
+	b.One(provID, bait, ok)
+	const perEntry = 100
+	for first := 0; first < mostBlocks; first += perEntry {
+		var reads []*fsmpb.Access
+		for i := range perEntry {
+			reads = append(reads, b.Access(fmt.Sprintf("spiffe://%s/agent/acme/bot/p%d", td, first+i), get("bait", "", 0)))
+		}
+		b.All(fsmpb.Outcome_OUTCOME_CANARY, reads...)
+	}
+	b.One(operID, &fsmpb.Access{Op: &fsmpb.Access_Block{Block: &fsmpb.Block{Subject: "agent/acme/bot"}}}, ok)
 }
