@@ -17,7 +17,7 @@ import (
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
-// counter is a cluster that refuses every use, and counts what the broker asks about running requests.
+// counter is a cluster that answers every question with its refusal, and counts what the broker asks about running requests.
 type counter struct {
 	refusal error
 	checks  atomic.Int32
@@ -29,7 +29,7 @@ func (c *counter) Use(context.Context, *hexrv1.UseRequest) (client.Used, error) 
 
 func (c *counter) CheckUse(context.Context, string) error {
 	c.checks.Add(1)
-	return nil
+	return c.refusal
 }
 
 // TestTokensAreCheckedOnce: an agent that sends its token again and again takes nothing from the others. The broker asks the
@@ -94,4 +94,30 @@ func TestStrangersWait(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestBlockedAgentWaits: a blocked agent keeps a request open by not reading its answer, and sends a newer token again and
+// again. The checks count for no agent's limits, so it can't try again at once.
+func TestBlockedAgentWaits(t *testing.T) {
+	ca := testcluster.NewAuthority(t).CA
+	synctest.Test(t, func(t *testing.T) {
+		mint := func(life time.Duration) string {
+			token, err := ca.MintJWT(spiffeid.RequireFromPath(testcluster.Domain, agentPath), []string{"broker"}, life)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return token
+		}
+		b := New(Config{Vault: &counter{refusal: &client.Error{Code: codes.PermissionDenied, Reason: "BLOCKED"}}})
+		ended, leave := b.agents.enter(t.Context(), mint(time.Minute))
+		defer leave()
+		<-ended.Done()
+		r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", nil)
+		r.Header.Set(agentHeader, mint(time.Hour))
+		begin, w := time.Now(), httptest.NewRecorder()
+		b.ServeHTTP(w, r)
+		if took := time.Since(begin); w.Code != http.StatusForbidden || took < refusalPause {
+			t.Errorf("%d after %s", w.Code, took)
+		}
+	})
 }

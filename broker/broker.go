@@ -98,7 +98,10 @@ func (b *Broker) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		AgentToken: token, Path: path, Method: r.Method, Host: to.host, Port: to.port, UrlPath: to.path,
 	})
 	if err != nil {
-		refuse(w, r, err)
+		if !countedForAgent(err) || r.Context().Err() != nil {
+			pause(r)
+		}
+		writeError(w, err)
 		return
 	}
 	ctx, leave := b.agents.enter(r.Context(), token)
@@ -112,17 +115,16 @@ func (b *Broker) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	forward(w, r.WithContext(ctx), to, used)
 }
 
-// refuse answers with the cluster's error. A request that may not have counted against an agent's limits holds its connection
-// for a second first, even if the caller hung up. Else one user could use up what the broker may ask for all agents.
-func refuse(w http.ResponseWriter, r *http.Request, err error) {
+// countedForAgent reports whether a use that the cluster refused has surely counted against an agent's limits.
+func countedForAgent(err error) bool {
 	var e *client.Error
-	counted := errors.As(err, &e) && e.Reason != "UNKNOWN_IDENTITY" &&
+	return errors.As(err, &e) && e.Reason != "UNKNOWN_IDENTITY" &&
 		(e.Code == codes.NotFound || e.Code == codes.PermissionDenied || e.Code == codes.FailedPrecondition)
-	if !counted || r.Context().Err() != nil {
-		sleep.For(context.WithoutCancel(r.Context()), refusalPause)
-	}
-	writeError(w, err)
 }
+
+// pause holds the connection of a refused request that counted for no agent, even if the caller hung up. Else one user
+// could use up what the broker may ask for all agents.
+func pause(r *http.Request) { sleep.For(context.WithoutCancel(r.Context()), refusalPause) }
 
 // hello is what a front learns about its broker.
 type hello struct {
@@ -134,7 +136,8 @@ type hello struct {
 func (b *Broker) serveAgent(w http.ResponseWriter, r *http.Request, token string) {
 	if r.Method == http.MethodPost && b.agents.need(token) {
 		if err := b.cfg.Vault.CheckUse(r.Context(), token); err != nil {
-			refuse(w, r, err)
+			pause(r)
+			writeError(w, err)
 			return
 		}
 		b.agents.renew(token)
