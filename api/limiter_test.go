@@ -110,6 +110,19 @@ func TestLimits(t *testing.T) {
 			l.pass(other, "GET", "/v1/requests", nil) // it has none, and the node reads its tenant's
 			l.refuse(429, "RATE_LIMITED", "wait", other, "GET", "/v1/whoami", nil)
 		},
+		"answers to requests": func(l *limited) { // the log reads all requests of the tenant to find that there is no such one
+			l.set("rate_burst", "5", "rate_per_second", "1")
+			unknown := &hexrv1.SecretRequest{Id: 1, Path: "k", Scope: botScope}
+			denier, approver := l.client(provisionerPath), l.client(provisionerPath+"2")
+			_, err := denier.DenyRequest(l.t.Context(), unknown, "no")
+			refused(l.t, "a denial", err, "REQUEST_NOT_OPEN")
+			_, err = denier.WhoAmI(l.t.Context())
+			refused(l.t, "the call after a denial", err, "RATE_LIMITED")
+			_, err = approver.ApproveRequest(l.t.Context(), unknown, []byte("v"), client.PutOptions{})
+			refused(l.t, "an approval", err, "REQUEST_NOT_OPEN")
+			_, err = approver.WhoAmI(l.t.Context())
+			refused(l.t, "the call after an approval", err, "RATE_LIMITED")
+		},
 		"list page": func(l *limited) {
 			for i := range 4 {
 				l.pass(bot, "PUT", fmt.Sprintf("/v1/secrets/p%d", i), ofSize(1))

@@ -40,6 +40,9 @@ func (v *vaultService) Put(ctx context.Context, req *hexrv1.PutRequest) (*hexrv1
 	if err != nil {
 		return nil, err
 	}
+	if req.GetRequest() != 0 {
+		c.permit.Charge(requestCost)
+	}
 	r, _, err := v.replica.decide(ctx, &fsmpb.Access{
 		Op: &fsmpb.Access_Put{Put: &fsmpb.Put{
 			Path: string(s.path), Scope: s.scope.String(), Sealed: sealed, Size: uint64(value.Len()),

@@ -11,7 +11,7 @@ import (
 	"github.com/hexrdev/hexrd/internal/refusal"
 )
 
-// requestCost is how many accesses a request counts as, or a list of them: the row with all those of the tenant is read for it.
+// requestCost is how many accesses a request counts as, its answer, or a list of them: the row with all those of the tenant is read for it.
 const requestCost = 50
 
 var (
@@ -68,6 +68,7 @@ func (v *vaultService) DenyRequest(ctx context.Context, req *hexrv1.DenyRequestR
 	if err != nil {
 		return nil, err
 	}
+	callOf(ctx).permit.Charge(requestCost)
 	r, _, err := v.replica.decide(ctx, &fsmpb.Access{Op: &fsmpb.Access_DenyRequest{DenyRequest: &fsmpb.DenyRequest{
 		Path: string(s.path), Scope: s.scope.String(), Id: req.GetId(), Reason: req.GetReason(),
 	}}})
