@@ -115,6 +115,30 @@ func TestUse(t *testing.T) {
 	}
 }
 
+// TestPutNamesEveryTarget: a value inherits the binding of the one before it, which another provisioner may have
+// put. So its row tells auditors every host that it may go to.
+func TestPutNamesEveryTarget(t *testing.T) {
+	t.Parallel()
+	node := startNode(t)
+	two := &hexrv1.Binding{Targets: []*hexrv1.Target{openAI.GetTargets()[0], {Host: "evil.example", Place: hexrv1.Place_BEARER}}}
+	bait := client.PutOptions{Scope: botScope, Binding: two, Canary: "refuse"}
+	if _, err := node.Client(provisionerPath).Put(t.Context(), "openai", []byte("not a key"), bait); err != nil {
+		t.Fatal(err)
+	}
+	node.putOpenAI(realKey, nil)
+	var details []string
+	for r, err := range node.Operator.AuditQuery(t.Context(), &hexrv1.QueryRequest{Path: "openai"}) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		details = append(details, r.GetDetail())
+	}
+	const both = "for api.openai.com:443/v1 and evil.example:443"
+	if want := []string{"canary, " + both, both}; !slices.Equal(details, want) {
+		t.Errorf("the rows say %q, want %q", details, want)
+	}
+}
+
 // TestUseNeedsBothProofs: an agent's token is good for one broker, and for nothing without that broker's
 // certificate.
 func TestUseNeedsBothProofs(t *testing.T) {

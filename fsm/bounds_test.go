@@ -119,7 +119,9 @@ func fullLabels() map[string]string {
 func fullBinding() *fsmpb.Binding {
 	b := &fsmpb.Binding{}
 	for i := range 8 {
-		b.Targets = append(b.Targets, bound(fmt.Sprintf("%d.example", i), "/"+strings.Repeat("x", 230)).GetTargets()...)
+		b.Targets = append(b.Targets, &fsmpb.Target{
+			Host: fmt.Sprintf("%d.example", i), Prefix: "/" + strings.Repeat("x", 81), Place: fsmpb.Target_PLACE_HEADER, Name: strings.Repeat("x", 147),
+		})
 	}
 	return b
 }

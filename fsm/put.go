@@ -16,11 +16,11 @@ func (x *access) put(op *fsmpb.Put) *fsmpb.Result {
 	if err != nil || !mayWrite(x.caller, s) || forProvisioners(op) && x.caller.Class != ClassProvisioner {
 		return denied()
 	}
-	x.detail = describePut(op)
 	r := x.record(s, op.GetPath())
 	if !x.mayChange(r) {
 		return denied()
 	}
+	x.detail = describePut(op, r.bindingOf(op))
 	if refused := x.checkPut(op, r); refused != nil {
 		return refused
 	}
@@ -37,8 +37,9 @@ func forProvisioners(op *fsmpb.Put) bool {
 	return op.GetBinding() != nil || op.GetRole() != nil || op.GetCanary() != fsmpb.Canary_CANARY_NONE || op.GetRequest() != 0
 }
 
-// describePut tells auditors what is special about a put.
-func describePut(op *fsmpb.Put) string {
+// describePut tells auditors what is special about a put. It names the value's binding also where that is inherited:
+// another provisioner may have chosen it.
+func describePut(op *fsmpb.Put, bound *fsmpb.Binding) string {
 	var parts []string
 	if op.GetRequest() != 0 {
 		parts = append(parts, fmt.Sprintf("approves request %d", op.GetRequest()))
@@ -46,13 +47,14 @@ func describePut(op *fsmpb.Put) string {
 	if op.GetTtl() != 0 {
 		parts = append(parts, audit.DetailEnds+time.Duration(op.GetTtl()).String())
 	}
-	switch {
-	case op.GetCanary() != fsmpb.Canary_CANARY_NONE:
+	if op.GetCanary() != fsmpb.Canary_CANARY_NONE {
 		parts = append(parts, audit.DetailCanary)
+	}
+	switch {
 	case op.GetRole() != nil:
 		parts = append(parts, binding.DescribeRole(op.GetRole()))
-	case op.GetBinding() != nil:
-		parts = append(parts, binding.Describe(op.GetBinding()))
+	case bound != nil || op.GetBinding() != nil:
+		parts = append(parts, binding.Describe(bound))
 	}
 	return strings.Join(parts, ", ")
 }

@@ -2,6 +2,7 @@ package fsm_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -164,6 +165,17 @@ func TestOnlyProvisionersBind(t *testing.T) {
 	unsendable.GetPut().Unsendable = true
 	b.One(provID, unsendable, ok) // it is a plain value
 	b.reads(mainID, 0, "two\nlines")
+}
+
+// TestTargetsFitTheRow: the row of a put names all targets, so the log takes no binding whose addresses have no room there.
+func TestTargetsFitTheRow(t *testing.T) {
+	b := newCluster(t)
+	long := bound("a.example", "/"+strings.Repeat("x", 600))
+	b.One(provID, bind("k", agentScope, "key", long), ok)
+	long.Targets = append(long.Targets, long.GetTargets()...)
+	if b.State().Validate(b.Access(provID, bind("k", agentScope, "key", long))) == nil {
+		t.Error("a put whose row would be too long is a valid access")
+	}
 }
 
 // boundVersion is what the model knows of a version.

@@ -14,11 +14,11 @@ import (
 )
 
 const (
-	maxBinding    = 2 << 10
-	maxService    = 63
-	maxHost       = 253
-	maxHostPrefix = 320 // a host and a prefix: both are in the detail of an audit row
-	maxPort       = 65535
+	maxBinding   = 2 << 10
+	maxService   = 63
+	maxHost      = 253
+	maxDescribed = 800 // all hosts and prefixes are in the detail of an audit row, beside other words
+	maxPort      = 65535
 )
 
 // MaxTargets is how many a binding may have.
@@ -29,12 +29,11 @@ func Describe(b *fsmpb.Binding) string {
 	if len(b.GetTargets()) == 0 {
 		return "not brokered"
 	}
-	first := b.GetTargets()[0]
-	text := fmt.Sprintf("for %s:%d%s", first.GetHost(), portOf(first), first.GetPrefix())
-	if more := len(b.GetTargets()) - 1; more > 0 {
-		text += fmt.Sprintf(" and %d more", more)
+	var places []string
+	for _, t := range b.GetTargets() {
+		places = append(places, fmt.Sprintf("%s:%d%s", t.GetHost(), portOf(t), t.GetPrefix()))
 	}
-	return text
+	return "for " + strings.Join(places, " and ")
 }
 
 // Check says what is wrong with a binding. One without anything makes a plain secret.
@@ -52,22 +51,20 @@ func Check(b *fsmpb.Binding) error {
 			return fmt.Errorf("targets[%d].%w", i, err)
 		}
 	}
-	if proto.Size(b) > maxBinding {
-		return fmt.Errorf("targets: they have more than %d bytes together, use fewer", maxBinding)
+	if proto.Size(b) > maxBinding || len(Describe(b)) > maxDescribed {
+		return fmt.Errorf("targets: they have more than %d bytes together, or their addresses more than %d: use fewer", maxBinding, maxDescribed)
 	}
 	return nil
 }
 
 func checkTarget(t *fsmpb.Target) error {
-	switch prefix := t.GetPrefix(); {
+	switch {
 	case !isHost(t.GetHost()):
 		return errors.New("host: use a whole DNS name in lower case, such as api.example.com; no IP address and no wildcard")
 	case t.GetPort() > maxPort:
 		return errors.New("port: use 1 to 65535, or 0 for 443")
-	case !isPrefix(prefix):
+	case !isPrefix(t.GetPrefix()):
 		return errors.New("prefix: write whole segments without a slash at the end, such as /v1, or nothing for every path")
-	case len(t.GetHost())+len(prefix) > maxHostPrefix:
-		return fmt.Errorf("prefix: it has more than %d bytes together with the host", maxHostPrefix)
 	}
 	for _, m := range t.GetMethods() {
 		if !methodName.MatchString(m) || neverSent(m) {

@@ -67,8 +67,8 @@ func (s *Summary) Add(r *hexrv1.AuditRow) {
 	case audit.OpPut.String(), audit.OpUndelete.String():
 		switch {
 		case !granted:
-		case r.GetDetail() == audit.DetailCanary, strings.Contains(r.GetDetail(), audit.DetailEnds): // nobody is to use it, or it goes by itself
-			delete(s.secrets, secret)
+		case slices.Contains(strings.Split(r.GetDetail(), ", "), audit.DetailCanary), strings.Contains(r.GetDetail(), audit.DetailEnds):
+			delete(s.secrets, secret) // nobody is to use it, or it goes by itself
 		case s.secrets[secret] == nil:
 			s.secrets[secret] = &secretUse{Put: at}
 		}
