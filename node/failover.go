@@ -127,8 +127,11 @@ func isBehind(request *raft.RequestVoteRequest, last *raft.Log) bool {
 		(request.LastLogTerm < last.Term || request.LastLogTerm == last.Term && request.LastLogIndex < last.Index)
 }
 
-// rank is this node's place among the voters without the lost leader; -1: it has no vote.
+// rank is this node's place among the voters without the lost leader; -1: it must not stand.
 func (f *failover) rank(lost string) int {
+	if f.members.raft.Load().ReloadableConfig().HeartbeatTimeout == noElection {
+		return -1
+	}
 	var ids []string
 	for _, s := range f.members.Servers() {
 		if s.GetVoter() && s.GetId() != lost {

@@ -92,10 +92,6 @@ func (b *leaderBatcher) catchUp() error {
 	if r.State() != raft.Leader || r.CurrentTerm() != term {
 		return refusal.NoLeader
 	}
-	// A new disk gets the log from its beginning. If it is cut off where its node once voted alone, raft elects it.
-	if b.cfg.JoinedAfter > 0 && b.store.State().Configuration.GetIndex() <= b.cfg.JoinedAfter {
-		return refusal.NoLeader
-	}
 	b.raft, b.term = r, term
 	return nil
 }

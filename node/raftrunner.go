@@ -44,6 +44,14 @@ func (s *raftRunner) config() *raft.Config {
 // newRaft returns why the node has failed where raft panics for that: it does so when it can't
 // store its term.
 func (s *raftRunner) newRaft(t raft.Transport) (r *raft.Raft, err error) {
+	last, err := s.raftLog.LastIndex()
+	if err != nil {
+		return nil, err
+	}
+	c := s.config()
+	if last < s.cfg.JoinedAfter { // until allowElections
+		c.HeartbeatTimeout, c.ElectionTimeout = noElection, noElection
+	}
 	defer func() {
 		if v := recover(); v != nil {
 			if err = s.tasks.Err(); err == nil {
@@ -51,7 +59,7 @@ func (s *raftRunner) newRaft(t raft.Transport) (r *raft.Raft, err error) {
 			}
 		}
 	}()
-	return raft.NewRaft(s.config(), s.machine, s.raftLog, s.raftLog, s.snapshots, t)
+	return raft.NewRaft(c, s.machine, s.raftLog, s.raftLog, s.snapshots, t)
 }
 
 // start starts raft.
@@ -80,6 +88,7 @@ func (s *raftRunner) start() error {
 	r.RegisterObserver(raft.NewObserver(observations, false, i.filter))
 	s.members.raft.Store(i)
 	s.tasks.run(func(ctx context.Context) { s.followLeader(ctx, i, observations) })
+	s.tasks.run(func(ctx context.Context) { s.allowElections(ctx, i) })
 	if s.tasks.haveEnded() { // Close or fail may not have seen this instance
 		return s.shutdown(context.Background(), i)
 	}

@@ -6,9 +6,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"github.com/hexrdev/hexrd/fsm/fsmpb"
-	"github.com/hexrdev/hexrd/internal/refusal"
 )
 
 // TestRemovedAfterARestart: a node that hears of its removal ends, also where raft has told it of no configuration since it
@@ -42,21 +39,4 @@ func TestNewDiskSeesTheOldOneLeave(t *testing.T) {
 	g.must(g.put(n, "k"))
 	n.machine.StoreConfiguration(n.store.State().Index+1, raft.Configuration{Servers: []raft.Server{{ID: "n2", Address: "127.0.0.1:2"}}})
 	g.must(n.Err())
-}
-
-// TestNewDiskDoesNotServeAlone: the first node's new disk has got the log up to where that node was the only voter.
-// It must not answer from that old state.
-func TestNewDiskDoesNotServeAlone(t *testing.T) {
-	t.Parallel()
-	g := newGroup(t)
-	g.must(g.put(g.start("n1", true, false), "k"))
-	g.stop("n1")
-	g.joinedAfter = 1000
-	n := g.start("n1", false, true)
-	g.until("raft to elect it", n.Leads)
-	a := putOf("lost")
-	asAgent(a)
-	if _, _, err := n.Do(t.Context(), []*fsmpb.Access{a}); !errors.Is(err, refusal.NoLeader) {
-		t.Errorf("a put ends with %v", err)
-	}
 }

@@ -35,13 +35,14 @@ func (s Self) WatchRemoval(ctx context.Context, m *Members) error {
 			return nil
 		}
 		leader, _ := s.Replica.Leader()
-		if leader != "" && time.Since(looked) < epochInterval {
+		hasLeader := leader != "" && m.hasCaughtUp() // raft does not miss its leader while a new disk catches up
+		if hasLeader && time.Since(looked) < epochInterval {
 			refused = 0
 			continue
 		}
 		looked = time.Now()
 		why := s.refusal(ctx, m)
-		if leader != "" || why == nil {
+		if hasLeader || why == nil {
 			refused = 0
 			continue
 		}
