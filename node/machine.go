@@ -57,14 +57,7 @@ func (m *machine) Apply(l *raft.Log) any {
 // StoreConfiguration is called with every committed configuration. It ends a node that is no member any more.
 func (m *machine) StoreConfiguration(index uint64, c raft.Configuration) {
 	wasMember := m.isMember()
-	err := quiet.Catch(m.log, func() error {
-		if err := m.store.StoreConfiguration(index, toServers(c)); err != nil {
-			return err
-		}
-		// After a crash the node applies its log only once there is a leader. To elect one it must know
-		// the members' disks already: it refuses a replaced disk that it has not heard of.
-		return m.store.Flush()
-	})
+	err := quiet.Catch(m.log, func() error { return m.store.StoreConfiguration(index, toServers(c)) })
 	if err != nil {
 		m.fail(fmt.Errorf("store configuration: %w", err))
 		return

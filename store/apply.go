@@ -13,7 +13,7 @@ import (
 // Apply decides the accesses of an entry and returns a result for each. An index
 // that was applied is skipped, with nil results. capture makes granted gets show
 // what they release, with the sealed bytes: nobody asks the other nodes
-// for that. An error is fatal: nothing of the entry took effect on disk, and the node
+// for that. An error is fatal: the disk has all of the entry or nothing, and the node
 // must stop.
 func (s *Store) Apply(index, term uint64, data []byte, capture bool) ([]*fsmpb.Result, error) {
 	s.apply.Lock()
@@ -72,7 +72,15 @@ func (s *Store) commit(w *writer, st *fsm.State) error {
 	if err := w.commit(s.db); err != nil {
 		return err
 	}
-	before := s.state.Swap(st)
+	// After a crash a node applies its log only once there is a leader. It needs these before: to elect one it must
+	// know the members' disks, and it must not go back to a recovery key that was replaced.
+	before := s.State()
+	if st.Members != before.Members || st.Configuration != before.Configuration || st.Keys != before.Keys {
+		if err := s.flush(); err != nil {
+			return fmt.Errorf("flush store: %w", err)
+		}
+	}
+	s.state.Store(st)
 	s.applied.Fire()
 	if st.Differs(before) {
 		s.changed.Fire()

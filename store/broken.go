@@ -43,7 +43,7 @@ func (s *Store) noteError(err error) {
 	})
 }
 
-// flush makes what was applied durable, or says why it can't. The caller holds mu.
+// flush makes what was applied durable, or says why it can't. The caller holds apply or mu.
 func (s *Store) flush() error {
 	if s.db == nil {
 		return ErrClosed

@@ -23,7 +23,7 @@ func TestFullDisk(t *testing.T) {
 	b.reopen(func(c *Config) {
 		c.Dir, c.Failed = filepath.Join(disk, "store"), func(err error) { failed <- err }
 	})
-	if err := b.store.Flush(); err != nil {
+	if err := b.store.flush(); err != nil {
 		t.Fatal(err)
 	}
 	ballast := filepath.Join(disk, "ballast")
@@ -41,7 +41,7 @@ func TestFullDisk(t *testing.T) {
 	}
 	_ = f.Close()
 	b.Do() // an entry without accesses
-	if err := b.store.Flush(); !errors.Is(err, syscall.ENOSPC) {
+	if err := b.store.flush(); !errors.Is(err, syscall.ENOSPC) {
 		t.Fatalf("flush on a full disk: %v", err)
 	}
 	if err := b.store.Close(); err != nil {
@@ -59,7 +59,7 @@ func TestFullDisk(t *testing.T) {
 	}
 	b.Index = 0
 	b.Do()
-	if err := b.store.Flush(); err != nil {
+	if err := b.store.flush(); err != nil {
 		t.Fatal(err)
 	}
 }

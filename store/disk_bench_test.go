@@ -38,7 +38,7 @@ func BenchmarkDisk(b *testing.B) {
 				}
 				c.Do(accesses...)
 			}
-			if err := c.store.Flush(); err != nil {
+			if err := c.store.flush(); err != nil {
 				b.Fatal(err)
 			}
 			if err := c.store.db.Compact(b.Context(), []byte{0}, []byte{0xff}, false); err != nil {

@@ -55,7 +55,7 @@ func (s *Store) resealRow() (*storepb.Reseal, error) {
 // Reseal seals some of the store's rows with the storage key that seals now, and
 // reports whether none is left. It goes on where it was, also in a store that
 // came as a snapshot. Apply waits for it, so that neither loses what the other
-// wrote: a call is short. What it did is as durable as what Apply did.
+// wrote: a call is short. The last one flushes, so that no crash brings an old key back.
 func (s *Store) Reseal() (done bool, err error) {
 	s.apply.Lock()
 	defer s.apply.Unlock()
@@ -125,10 +125,14 @@ func (s *Store) resealFrom(row *storepb.Reseal, active uint32) (done bool, err e
 		return false, fmt.Errorf("write store: %w", err)
 	}
 	s.reseal.left -= min(s.reseal.left, changed)
-	if done {
-		s.reseal.left = 0
+	if !done {
+		return false, nil
 	}
-	return done, nil
+	s.reseal.left = 0
+	if err := s.flush(); err != nil {
+		s.failed = fmt.Errorf("flush store: %w", err)
+	}
+	return s.failed == nil, s.failed
 }
 
 func (s *Store) resealOne(batch *pebble.Batch, it *pebble.Iterator, active uint32) (bool, error) {

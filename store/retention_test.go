@@ -166,7 +166,7 @@ func TestKillAmidRemoval(t *testing.T) {
 	b.Begin()
 	b.Set("audit_keep", "168h")
 	b.auditRows(unit + 300)
-	if err := b.store.Flush(); err != nil {
+	if err := b.store.flush(); err != nil {
 		t.Fatal(err)
 	}
 	b.remove(unit)
@@ -174,7 +174,7 @@ func TestKillAmidRemoval(t *testing.T) {
 	if err := os.CopyFS(unflushed, os.DirFS(b.store.cfg.Dir)); err != nil {
 		t.Fatal(err)
 	}
-	if err := b.store.Flush(); err != nil {
+	if err := b.store.flush(); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.CopyFS(flushed, os.DirFS(b.store.cfg.Dir)); err != nil {
@@ -217,7 +217,7 @@ func TestDiskLevelsOff(t *testing.T) {
 		}
 		took := time.Since(begin)
 		// The database merges its files when it wants to. That is more than such small ones hold.
-		if err := errors.Join(b.store.Flush(), b.store.db.Compact(t.Context(), []byte{0}, []byte{0xff}, false)); err != nil {
+		if err := errors.Join(b.store.flush(), b.store.db.Compact(t.Context(), []byte{0}, []byte{0xff}, false)); err != nil {
 			t.Fatal(err)
 		}
 		used = append(used, size(t, b.store.cfg.Dir))

@@ -43,8 +43,8 @@ type Config struct {
 
 // Store is the replicated state on disk: Apply changes it, everything else
 // reads. All methods are safe for concurrent use; reads never wait for Apply.
-// What Apply wrote is durable after Flush, Checkpoint, Restore or Close; a crash
-// leaves the state after some earlier entry, and raft applies the rest again.
+// A crash leaves the state after some earlier entry, and raft applies the rest again.
+// It never takes back a change of the members, the keys or raft's configuration that State has shown.
 type Store struct {
 	cfg   Config
 	codec codec
@@ -188,14 +188,4 @@ func (s *Store) Close() error {
 		return nil // its error is known
 	}
 	return err
-}
-
-// Flush makes what was applied durable.
-func (s *Store) Flush() error {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	if err := s.flush(); err != nil {
-		return fmt.Errorf("flush store: %w", err)
-	}
-	return nil
 }

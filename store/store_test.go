@@ -129,26 +129,17 @@ func TestCrashLeavesAPrefix(t *testing.T) {
 		b.Now++
 		log = append(log, b.Entry(b.Access(mainID, put("k", agentScope, "v")), b.Access(mainID, get("k", "", 0))))
 	}
-	dir := t.TempDir()
 	for i, data := range log {
 		if _, err := b.store.Apply(uint64(i+1), 1, data, false); err != nil {
 			t.Fatal(err)
 		}
 		if i == 20 || i == 40 {
-			if err := b.store.Flush(); err != nil {
+			if err := b.store.flush(); err != nil {
 				t.Fatal(err)
 			}
 		}
 	}
-	// A copy of the files of a store that runs is what a crash leaves.
-	if err := os.CopyFS(dir, os.DirFS(b.store.cfg.Dir)); err != nil {
-		t.Fatal(err)
-	}
-	crashed, err := Open(Config{Dir: dir, Keys: b.Keys})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = crashed.Close() }()
+	crashed := b.afterCrash()
 	at := crashed.State().Index
 	if at == 0 || at >= uint64(len(log)) {
 		t.Fatalf("the crashed store is at %d of %d", at, len(log))
@@ -166,6 +157,48 @@ func TestCrashLeavesAPrefix(t *testing.T) {
 	got, err2 := crashed.Root(crashed.State().Size)
 	if want != got || err1 != nil || err2 != nil {
 		t.Fatal("the replayed store has another root", err1, err2)
+	}
+}
+
+// afterCrash opens what a crash would leave now: a copy of the files of a store that runs.
+func (b *bench) afterCrash() *Store {
+	b.T.Helper()
+	dir := b.T.TempDir()
+	if err := os.CopyFS(dir, os.DirFS(b.store.cfg.Dir)); err != nil {
+		b.T.Fatal(err)
+	}
+	crashed := openStore(b.T, Config{Dir: dir, Keys: b.Keys})
+	b.T.Cleanup(func() { _ = crashed.Close() })
+	return crashed
+}
+
+// TestCrashKeepsMembersAndKeys: a node uses them before it has a leader, so it can't wait for raft to apply them again.
+func TestCrashKeepsMembersAndKeys(t *testing.T) {
+	for name, change := range map[string]func(*bench){
+		"a join":          func(b *bench) { b.Set("join_without_token", "true"); b.Join("n2") },
+		"a configuration": func(b *bench) { b.Configure("n1") },
+		"a key":           func(b *bench) { b.One(operID, fsmtest.AddKey(value, 7), ok) },
+	} {
+		b := newCluster(t)
+		change(b)
+		if got, want := b.afterCrash().State(), b.State(); got.Index != want.Index || got.Configuration.GetIndex() != want.Configuration.GetIndex() {
+			t.Errorf("a crash takes back %s", name)
+		}
+	}
+}
+
+// TestCrashKeepsResealedRows: once the store is done with an old key, its node tells the cluster so.
+func TestCrashKeepsResealedRows(t *testing.T) {
+	b := newCluster(t)
+	b.activateIn(seal.StorageKey, 7)
+	for done := false; !done; {
+		var err error
+		if done, err = b.store.Reseal(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := keysOf(t, b.afterCrash()); len(got) != 1 || got[7] == 0 {
+		t.Errorf("rows by key: %v", got)
 	}
 }
 
@@ -272,7 +305,7 @@ func testErase(t *testing.T, erase func(*bench) error) {
 		}
 		return n
 	}
-	if err := b.store.Flush(); err != nil {
+	if err := b.store.flush(); err != nil {
 		t.Fatal(err)
 	}
 	if found() == 0 || b.store.Erasable() {
@@ -304,7 +337,7 @@ func TestEraseOne(t *testing.T) {
 		b.One(mainID, put(fmt.Sprint("k", n), agentScope, strings.Repeat("v", size)), ok)
 	}
 	values := tableBounds(fsm.TableValue)
-	if err := errors.Join(b.store.Flush(), b.store.db.Compact(t.Context(), values.LowerBound, values.UpperBound, false)); err != nil {
+	if err := errors.Join(b.store.flush(), b.store.db.Compact(t.Context(), values.LowerBound, values.UpperBound, false)); err != nil {
 		t.Fatal(err)
 	}
 	written := func() (n uint64) {

@@ -86,11 +86,7 @@ func (r Reseal) isNews(k *fsmpb.Key, used bool) bool {
 	return used == unused
 }
 
-// logUse first makes what was resealed durable: a crash must not bring an old key back.
 func (r Reseal) logUse(ctx context.Context, use *fsmpb.KeyUse) error {
-	if err := r.Store.Flush(); err != nil {
-		return err
-	}
 	ctx, cancel := context.WithTimeout(ctx, recordTimeout)
 	defer cancel()
 	if err := r.Record(ctx, &fsmpb.Access{Op: &fsmpb.Access_KeyUse{KeyUse: use}}); err != nil && !outdated(err) {

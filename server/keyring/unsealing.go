@@ -196,9 +196,6 @@ func (u *Unsealing) follow(ctx context.Context) error {
 	}
 	name, key := unseal.Recovery(seal.RecoveryKey(public)), u.Keys.nodeKey()
 	if !has(key.Wrapped(), name) {
-		if err := u.Store.Flush(); err != nil { // else a crash would bring back the key that this one replaces
-			return err
-		}
 		by, err := unseal.Parse(name)
 		if err != nil {
 			return err
