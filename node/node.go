@@ -41,7 +41,6 @@ type Node struct {
 	runner    *raftRunner
 	leader    *leaderBatcher
 	follower  *followerBatcher
-	removal   *removalWatch
 
 	hadState  bool          // the directory held a node when it was opened
 	logMarks  marks         // those in the log then: the store may be behind it
@@ -114,10 +113,10 @@ func (n *Node) openFiles() (err error) {
 func (n *Node) connectParts() {
 	peers, appends := peers{n.cfg.Forward, n.tasks}, newAppendLock()
 	n.handover = &handover{members: n.members, peers: peers, appends: appends}
-	n.removal = &removalWatch{members: n.members, store: n.store, joinedAfter: n.cfg.JoinedAfter, auditKey: n.cfg.AuditKey, fail: n.fail}
+	disk := ownDisk{id: n.cfg.ID, store: n.store, joinedAfter: n.cfg.JoinedAfter, auditKey: n.cfg.AuditKey}
 	n.machine = &machine{
 		log: n.cfg.Logger, store: n.store, snapshots: n.snapshots, restoring: filepath.Join(n.cfg.Dir, restoringDir),
-		fail: n.fail, isMember: n.removal.isMember, isRemoved: n.removal.isRemoved,
+		fail: n.fail, isMember: disk.isMember, isRemoved: disk.isRemoved,
 	}
 	n.follower = &followerBatcher{cfg: n.cfg, members: n.members, store: n.store, queue: newFairQueue(n.cfg.Limits.Queue)}
 	n.leader = &leaderBatcher{
@@ -191,7 +190,7 @@ func (n *Node) takePart() error {
 	expiry := expiry{cfg: n.cfg, members: n.members, store: n.store, do: n.Do}
 	eraser := eraser{store: n.store, takeSnapshot: n.runner.takeSnapshot, interval: n.cfg.Limits.IdleInterval / 2, log: n.cfg.Logger}
 	for _, task := range []func(context.Context){
-		n.runner.run, n.leader.run, n.leader.keepTime, n.follower.run, n.follower.report, n.removal.run, expiry.run, expiry.runAudit, eraser.run,
+		n.runner.run, n.leader.run, n.leader.keepTime, n.follower.run, n.follower.report, expiry.run, expiry.runAudit, eraser.run,
 		func(ctx context.Context) { failover.run(ctx, n.streams.ended) },
 	} {
 		n.run(task)

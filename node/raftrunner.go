@@ -37,7 +37,7 @@ func (s *raftRunner) config() *raft.Config {
 	c.TrailingLogs = s.cfg.Limits.TrailingEntries
 	c.NoSnapshotRestoreOnStart = true // the store is durable itself: see startup.go
 	c.NoLegacyTelemetry = true
-	c.ShutdownOnRemove = false // removalWatch ends the node, and says why
+	c.ShutdownOnRemove = false // a new disk finds the removal of its old one in the log; machine tells them apart
 	return c
 }
 

@@ -61,7 +61,9 @@ func (s Self) refusal(ctx context.Context, m *Members) error {
 		}
 		return s.Peers.Status(ctx, srv.GetId(), srv.GetAddress(), "")
 	})
-	belonged, answered, refused, leftBehind := s.Store.State().Member(s.NodeID).GetRemoved(), 0, 0, false
+	st := s.Store.State()
+	belonged := st.Member(s.NodeID).GetRemoved() || m.hasCaughtUp() && !st.HasDisk(s.NodeID, s.AuditKey)
+	answered, refused, leftBehind := 0, 0, false
 	for _, a := range answers {
 		m.noteEpoch(a.Err)
 		belonged = belonged || a.Member.GetId() == s.NodeID
