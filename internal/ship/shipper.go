@@ -105,6 +105,9 @@ func (s *Shipper) resume(ctx context.Context) (at state, err error) {
 	if err != nil {
 		return at, err
 	}
+	if cluster.GetClusterId() == "" { // the nodes that answer have empty disks
+		return at, fmt.Errorf("%s is %s", cluster.GetNode(), cluster.GetNotReady())
+	}
 	text, err := os.ReadFile(s.State)
 	if errors.Is(err, fs.ErrNotExist) {
 		first, err := s.Client.AuditPage(ctx, &hexrv1.QueryRequest{PageSize: 1})

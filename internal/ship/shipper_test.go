@@ -14,6 +14,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/server"
 )
 
 // arrivals is what a receiver got.
@@ -186,6 +187,29 @@ func TestStateThatDoesNotFit(t *testing.T) {
 		if err := shipper.Run(t.Context()); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", text, err)
 		}
+	}
+}
+
+// TestNodesWithoutACluster: while nodes wait for a restore, the shipper waits, too. It does not blame its state file.
+func TestNodesWithoutACluster(t *testing.T) {
+	t.Parallel()
+	c := testcluster.New(t)
+	cfg := *c.Add("n1")
+	ctx, stop := context.WithCancel(t.Context())
+	var node sync.WaitGroup
+	defer node.Wait()
+	defer stop()
+	node.Go(func() { _ = server.Run(ctx, cfg) })
+	s := Shipper{Client: c.Client("/hexr/auditor/ben"), State: filepath.Join(t.TempDir(), "state")}
+	if err := s.save(state{Cluster: "00", Next: 7}); err != nil {
+		t.Fatal(err)
+	}
+	testcluster.Until(t, "the node to answer", func() bool {
+		_, err := s.Client.Status(ctx)
+		return err == nil
+	})
+	if _, err := s.follow(ctx); err == nil || needsHelp(err) {
+		t.Errorf("the shipper ends with %v", err)
 	}
 }
 
