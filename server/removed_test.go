@@ -16,6 +16,11 @@ import (
 // some seconds after each start it would tell operators that nobody leads.
 func TestRemovedNodeEndsForGood(t *testing.T) {
 	t.Parallel()
+	t.Run("the leader", func(t *testing.T) { removedNodeEnds(t, "n2") })
+	t.Run("a follower", func(t *testing.T) { removedNodeEnds(t, "n1") }) // nobody tells it that its removal is committed
+}
+
+func removedNodeEnds(t *testing.T, leader string) {
 	c := testcluster.Start(t, 1)
 	cfg := c.Add("n2")
 	c.Invite("n2")
@@ -25,8 +30,10 @@ func TestRemovedNodeEndsForGood(t *testing.T) {
 		m, err := c.Operator.Members(t.Context())
 		return err == nil && m.GetVoters() == 2
 	})
-	if _, err := c.Operator.TransferLeadership(t.Context(), "n2"); err != nil { // so it knows of its removal first
-		t.Fatal(err)
+	if c.Leader() != leader {
+		if _, err := c.Operator.TransferLeadership(t.Context(), leader); err != nil {
+			t.Fatal(err)
+		}
 	}
 	if err := c.Operator.RemoveMember(t.Context(), "n2"); err != nil {
 		t.Fatal(err)
