@@ -64,13 +64,14 @@ func (p Promotion) Run(ctx context.Context) {
 	}
 }
 
-// look asks a node how far its store is. Raft knows only what the node has in its log.
+// look asks a node how far its store is. Raft knows only what the node has in its log. The node must have the
+// newest configuration: a new disk takes part in elections only once it knows of its join.
 func (p Promotion) look(ctx context.Context, srv *fsmpb.Server) (caughtUp bool, clockError time.Duration) {
-	want := p.Store.State().Index
+	want := p.Store.State()
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	status, err := p.Peers.Status(ctx, srv.GetId(), srv.GetAddress(), "")
-	if err != nil || status.GetApplied()+maxBehind < want {
+	if err != nil || status.GetApplied()+maxBehind < want.Index || status.GetConfigurationIndex() < want.Configuration.GetIndex() {
 		return false, 0
 	}
 	return true, fault.Now().Sub(time.Unix(0, status.GetNodeTime())).Abs()

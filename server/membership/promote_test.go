@@ -35,14 +35,17 @@ func (l leader) AddVoter(_ context.Context, id, _ string) error {
 // answer never does.
 func TestPromotion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var applied, clockError atomic.Int64 // of n2
+		var applied, configuration, clockError atomic.Int64 // of n2
 		applied.Store(100)
+		configuration.Store(10)
 		clockError.Store(int64(time.Hour))
 		peers := others{status: func(id string) (*clusterpb.StatusResponse, error) {
 			if id == "n3" {
 				return nil, refusal.NotReached
 			}
-			return &clusterpb.StatusResponse{Applied: uint64(applied.Load()), NodeTime: time.Now().UnixNano() + clockError.Load()}, nil
+			return &clusterpb.StatusResponse{
+				Applied: uint64(applied.Load()), ConfigurationIndex: uint64(configuration.Load()), NodeTime: time.Now().UnixNano() + clockError.Load(),
+			}, nil
 		}}
 		l := leader{replica{servers: servers("n1", "n2", "n3")}, new([]string)}
 		l.servers[1].Voter, l.servers[2].Voter = false, false
@@ -70,7 +73,13 @@ func TestPromotion(t *testing.T) {
 		if len(*l.promoted) > 0 || strings.Count(log.String(), "clock") != 1 {
 			t.Errorf("a node that is behind, and then has a wrong clock: %v promoted; the log:\n%s", *l.promoted, &log)
 		}
+		configuration.Store(9)
 		clockError.Store(int64(time.Second))
+		minute()
+		if len(*l.promoted) > 0 {
+			t.Error("a node votes that does not know of its own join")
+		}
+		configuration.Store(10)
 		minute()
 		if len(*l.promoted) != 1 || (*l.promoted)[0] != "n2" || recorded != 1 {
 			t.Errorf("%v promoted, %d promotions recorded", *l.promoted, recorded)
