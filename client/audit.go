@@ -37,9 +37,7 @@ func (c *Client) AuditQuery(ctx context.Context, req *hexrv1.QueryRequest) iter.
 
 // AuditPage returns one page of a query. It also says which rows the nodes have removed.
 func (c *Client) AuditPage(ctx context.Context, req *hexrv1.QueryRequest) (*hexrv1.QueryResponse, error) {
-	return call(ctx, c, func(ctx context.Context, n grpc.ClientConnInterface) (*hexrv1.QueryResponse, error) {
-		return hexrv1.NewAuditClient(n).Query(ctx, req)
-	})
+	return c.audit().Query(ctx, req)
 }
 
 // AuditTail calls fn with rows as they are appended, until ctx ends or fn fails. If a node ends the
@@ -112,32 +110,24 @@ func (c *Client) AuditVerify(ctx context.Context, req *hexrv1.VerifyRequest, hea
 // AuditCheckpoint returns the present root of the audit tree, signed by a majority of the members and by the log, and the
 // newest one that witnesses signed. The request may name a row to prove; nil: none.
 func (c *Client) AuditCheckpoint(ctx context.Context, req *hexrv1.CheckpointRequest) (*hexrv1.CheckpointResponse, error) {
-	return call(ctx, c, func(ctx context.Context, n grpc.ClientConnInterface) (*hexrv1.CheckpointResponse, error) {
-		return hexrv1.NewAuditClient(n).Checkpoint(ctx, req)
-	})
+	return c.audit().Checkpoint(ctx, req)
 }
 
 // AuditArchived tells the cluster that an archive has all audit rows of a checkpoint. It takes an auditor.
 func (c *Client) AuditArchived(ctx context.Context, checkpoint []byte) error {
-	_, err := mutate(ctx, c, func(ctx context.Context, n grpc.ClientConnInterface, request []byte) (*hexrv1.ArchivedResponse, error) {
-		return hexrv1.NewAuditClient(n).Archived(ctx, &hexrv1.ArchivedRequest{Checkpoint: string(checkpoint), RequestId: request})
-	})
+	_, err := c.audit().Archived(ctx, &hexrv1.ArchivedRequest{Checkpoint: string(checkpoint)})
 	return err
 }
 
 // AuditConsistency returns the hashes that show that the audit tree of one size is the beginning of that of another.
 func (c *Client) AuditConsistency(ctx context.Context, from, to uint64) ([][]byte, error) {
-	resp, err := call(ctx, c, func(ctx context.Context, n grpc.ClientConnInterface) (*hexrv1.ConsistencyResponse, error) {
-		return hexrv1.NewAuditClient(n).Consistency(ctx, &hexrv1.ConsistencyRequest{From: from, To: to})
-	})
+	resp, err := c.audit().Consistency(ctx, &hexrv1.ConsistencyRequest{From: from, To: to})
 	return resp.GetProof(), err
 }
 
 // AuditWitnessed gives the cluster a checkpoint that its witnesses signed. It takes the class witness.
 func (c *Client) AuditWitnessed(ctx context.Context, checkpoint []byte) error {
-	_, err := mutate(ctx, c, func(ctx context.Context, n grpc.ClientConnInterface, request []byte) (*hexrv1.WitnessedResponse, error) {
-		return hexrv1.NewAuditClient(n).Witnessed(ctx, &hexrv1.WitnessedRequest{Checkpoint: string(checkpoint), RequestId: request})
-	})
+	_, err := c.audit().Witnessed(ctx, &hexrv1.WitnessedRequest{Checkpoint: string(checkpoint)})
 	return err
 }
 

@@ -32,7 +32,7 @@ func (c *Client) Backup(ctx context.Context) (*Backup, error) {
 		b := &Backup{cancel: cancel}
 		first := &hexrv1.BackupResponse{}
 		var err error
-		if b.stream, err = cluster(n).Backup(ctx, &hexrv1.BackupRequest{}); err == nil {
+		if b.stream, err = hexrv1.NewClusterClient(n).Backup(ctx, &hexrv1.BackupRequest{}); err == nil {
 			first, err = b.stream.Recv()
 		}
 		if err == nil && !stop() {
@@ -71,8 +71,6 @@ func (b *Backup) Close() error {
 
 // BackupStored tells the cluster that the backup of that time is complete where it was put.
 func (c *Client) BackupStored(ctx context.Context, at time.Time) error {
-	_, err := mutate(ctx, c, func(ctx context.Context, n grpc.ClientConnInterface, request []byte) (*hexrv1.BackupStoredResponse, error) {
-		return cluster(n).BackupStored(ctx, &hexrv1.BackupStoredRequest{Time: timestamppb.New(at), RequestId: request})
-	})
+	_, err := c.cluster().BackupStored(ctx, &hexrv1.BackupStoredRequest{Time: timestamppb.New(at)})
 	return err
 }

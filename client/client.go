@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"crypto/rand"
 	"crypto/tls"
 	"errors"
 	mathrand "math/rand/v2"
@@ -10,6 +11,8 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/internal/sleep"
@@ -71,6 +74,39 @@ func (c *Client) Close() error {
 	return errors.Join(c.members.close(), c.source.Close())
 }
 
+func (c *Client) vault() hexrv1.VaultClient     { return hexrv1.NewVaultClient(anyNode{c}) }
+func (c *Client) cluster() hexrv1.ClusterClient { return hexrv1.NewClusterClient(anyNode{c}) }
+func (c *Client) audit() hexrv1.AuditClient     { return hexrv1.NewAuditClient(anyNode{c}) }
+
+// anyNode lets gRPC's generated clients call whichever node answers.
+type anyNode struct{ client *Client }
+
+// Invoke makes a unary call, with retries. If the request has a field for a request id, Invoke fills it with a new
+// one. All tries carry that id, so the cluster applies the change once.
+func (a anyNode) Invoke(ctx context.Context, method string, req, reply any, opts ...grpc.CallOption) error {
+	retry := call[any]
+	m := req.(proto.Message).ProtoReflect()
+	if field := m.Descriptor().Fields().ByName("request_id"); field != nil {
+		id := make([]byte, 16)
+		if _, err := rand.Read(id); err != nil {
+			return err
+		}
+		m.Set(field, protoreflect.ValueOfBytes(id))
+		retry = mutate
+	} else if method == hexrv1.Cluster_CreateToken_FullMethodName { // the one change without an id: each try makes another token
+		retry = mutate
+	}
+	_, err := retry(ctx, a.client, func(ctx context.Context, n grpc.ClientConnInterface) (any, error) {
+		return nil, n.Invoke(ctx, method, req, reply, opts...)
+	})
+	return err
+}
+
+// NewStream is not supported: each kind of stream has its own way to go on at another node.
+func (anyNode) NewStream(context.Context, *grpc.StreamDesc, string, ...grpc.CallOption) (grpc.ClientStream, error) {
+	return nil, errors.ErrUnsupported
+}
+
 // call tries one node after the other until one gives a final answer, the time or the retries are
 // used up, or ctx ends. It never tries for longer than the cluster remembers request ids.
 func call[R any](ctx context.Context, c *Client, do func(context.Context, grpc.ClientConnInterface) (R, error)) (R, error) {
@@ -123,5 +159,3 @@ func attempt[R any](
 	}
 	return resp, err
 }
-
-func vault(conn grpc.ClientConnInterface) hexrv1.VaultClient { return hexrv1.NewVaultClient(conn) }

@@ -4,8 +4,6 @@ import (
 	"context"
 	"time"
 
-	"google.golang.org/grpc"
-
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 )
 
@@ -19,9 +17,7 @@ type CloudToken struct {
 // IssueToken asks for a token for the cloud role at a path. If there is a secret of another kind, the
 // error has the reason NO_CLOUD_ROLE. Inversely, a Get of a cloud role fails with CLOUD_ROLE.
 func (c *Client) IssueToken(ctx context.Context, path, scope string) (CloudToken, error) {
-	resp, err := call(ctx, c, func(ctx context.Context, n grpc.ClientConnInterface) (*hexrv1.IssueTokenResponse, error) {
-		return vault(n).IssueToken(ctx, &hexrv1.IssueTokenRequest{Path: path, Scope: scope})
-	})
+	resp, err := c.vault().IssueToken(ctx, &hexrv1.IssueTokenRequest{Path: path, Scope: scope})
 	if err != nil {
 		return CloudToken{}, err
 	}

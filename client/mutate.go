@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"slices"
 
@@ -10,22 +9,9 @@ import (
 	"google.golang.org/grpc/codes"
 )
 
-// mutate makes a change under one request id. The cluster applies it once, however often the
-// client tries.
-func mutate[R any](
-	ctx context.Context, c *Client, do func(ctx context.Context, n grpc.ClientConnInterface, id []byte) (R, error),
-) (R, error) {
-	id := make([]byte, 16)
-	if _, err := rand.Read(id); err != nil {
-		var none R
-		return none, err
-	}
-	return change(ctx, c, func(ctx context.Context, n grpc.ClientConnInterface) (R, error) { return do(ctx, n, id) })
-}
-
-// change makes a call that changes something. Its error speaks for all tries: it says that nothing
+// mutate makes a call that changes something. Its error speaks for all tries: it says that nothing
 // was applied only if that is true of each.
-func change[R any](ctx context.Context, c *Client, do func(context.Context, grpc.ClientConnInterface) (R, error)) (R, error) {
+func mutate[R any](ctx context.Context, c *Client, do func(context.Context, grpc.ClientConnInterface) (R, error)) (R, error) {
 	uncertain := false
 	resp, err := call(ctx, c, func(ctx context.Context, n grpc.ClientConnInterface) (R, error) {
 		resp, err := do(ctx, n)

@@ -69,7 +69,7 @@ func TestTriesEndInTime(t *testing.T) {
 		defer cancel()
 		c := &Client{cfg: Config{AttemptTimeout: 2 * time.Minute, Retries: 1 << 20}.withDefaults(), members: newMembers(make([]*node, 3), 0)}
 		begin, tries := time.Now(), 0
-		_, err := mutate(ctx, c, func(ctx context.Context, _ grpc.ClientConnInterface, _ []byte) (any, error) {
+		_, err := mutate(ctx, c, func(ctx context.Context, _ grpc.ClientConnInterface) (any, error) {
 			tries++
 			<-ctx.Done()
 			return nil, status.FromContextError(ctx.Err()).Err()
@@ -89,14 +89,14 @@ func TestUnreachableAppliesNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = n.Close() }()
-	_, err1 := vault(n).Put(t.Context(), &hexrv1.PutRequest{})
-	_, err2 := vault(n).Delete(t.Context(), &hexrv1.DeleteRequest{})
+	_, err1 := hexrv1.NewVaultClient(n).Put(t.Context(), &hexrv1.PutRequest{})
+	_, err2 := hexrv1.NewVaultClient(n).Delete(t.Context(), &hexrv1.DeleteRequest{})
 	for _, err := range []error{err1, err2, &Error{Code: codes.Unavailable, Reason: "NO_LEADER"}} {
 		if err == nil || mayBeApplied(err) {
 			t.Errorf("it may have been applied: %v", err)
 		}
 	}
-	_, err3 := vault(serveNode(t, hanging{}, func(*frames.Conn) {})).Delete(t.Context(), &hexrv1.DeleteRequest{})
+	_, err3 := hexrv1.NewVaultClient(serveNode(t, hanging{}, func(*frames.Conn) {})).Delete(t.Context(), &hexrv1.DeleteRequest{})
 	for _, err := range []error{err3, errors.New("anything else")} {
 		if !mayBeApplied(err) {
 			t.Errorf("it was certainly not applied: %v", err)

@@ -32,7 +32,7 @@ func (c *Client) NodeStatus(ctx context.Context, addr string) (NodeStatus, error
 	if err != nil {
 		return NodeStatus{}, err
 	}
-	status, err := cluster(n).Status(ctx, &hexrv1.StatusRequest{})
+	status, err := hexrv1.NewClusterClient(n).Status(ctx, &hexrv1.StatusRequest{})
 	if err := errors.Join(fromStatus(err), n.Close()); err != nil {
 		return NodeStatus{}, err
 	}

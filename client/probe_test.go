@@ -133,7 +133,7 @@ func TestNodeThatHangsOverGRPC(t *testing.T) {
 				t.Errorf("it counts as hanging: %t", hangs)
 			}
 			if node.hangs {
-				if _, err := vault(n).List(t.Context(), &hexrv1.ListRequest{}); status.Code(err) != codes.Unavailable {
+				if _, err := hexrv1.NewVaultClient(n).List(t.Context(), &hexrv1.ListRequest{}); status.Code(err) != codes.Unavailable {
 					t.Errorf("a call ended with %v", err)
 				}
 			}

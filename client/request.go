@@ -7,8 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"google.golang.org/grpc"
-
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/internal/sleep"
 )
@@ -19,17 +17,13 @@ const maxAnswerPause = 30 * time.Second
 // RequestSecret asks the provisioners of this agent's tenant for a secret that it lacks. If the agent has an open
 // request for that path already, it returns that one.
 func (c *Client) RequestSecret(ctx context.Context, path, reason string) (*hexrv1.SecretRequest, error) {
-	return mutate(ctx, c, func(ctx context.Context, n grpc.ClientConnInterface, id []byte) (*hexrv1.SecretRequest, error) {
-		return vault(n).RequestSecret(ctx, &hexrv1.RequestSecretRequest{Path: path, Reason: reason, RequestId: id})
-	})
+	return c.vault().RequestSecret(ctx, &hexrv1.RequestSecretRequest{Path: path, Reason: reason})
 }
 
 // Requests returns the requests of this agent, or to a provisioner those of its tenant, the oldest first. Answered ones
 // stay for a week.
 func (c *Client) Requests(ctx context.Context) ([]*hexrv1.SecretRequest, error) {
-	resp, err := call(ctx, c, func(ctx context.Context, n grpc.ClientConnInterface) (*hexrv1.ListRequestsResponse, error) {
-		return vault(n).ListRequests(ctx, &hexrv1.ListRequestsRequest{})
-	})
+	resp, err := c.vault().ListRequests(ctx, &hexrv1.ListRequestsRequest{})
 	return resp.GetRequests(), err
 }
 
@@ -63,7 +57,5 @@ func (c *Client) ApproveRequest(ctx context.Context, r *hexrv1.SecretRequest, va
 
 // DenyRequest refuses a request. The agent sees the reason.
 func (c *Client) DenyRequest(ctx context.Context, r *hexrv1.SecretRequest, reason string) (*hexrv1.SecretRequest, error) {
-	return mutate(ctx, c, func(ctx context.Context, n grpc.ClientConnInterface, id []byte) (*hexrv1.SecretRequest, error) {
-		return vault(n).DenyRequest(ctx, &hexrv1.DenyRequestRequest{Path: r.GetPath(), Scope: r.GetScope(), Id: r.GetId(), Reason: reason, RequestId: id})
-	})
+	return c.vault().DenyRequest(ctx, &hexrv1.DenyRequestRequest{Path: r.GetPath(), Scope: r.GetScope(), Id: r.GetId(), Reason: reason})
 }

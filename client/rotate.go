@@ -103,11 +103,9 @@ type rotation struct {
 
 // step makes one call of a rotation. It tries again while the caller is throttled: a rotation that gave up would
 // lose a value that is not staged yet.
-func step[R any](ctx context.Context, r *rotation, do func(ctx context.Context, v hexrv1.VaultClient, id []byte) (R, error)) (resp R, err error) {
+func step[Req, Resp any](ctx context.Context, r *rotation, method func(context.Context, Req, ...grpc.CallOption) (Resp, error), req Req) (resp Resp, err error) {
 	for try := 0; ; try++ {
-		resp, err = mutate(ctx, r.client, func(ctx context.Context, n grpc.ClientConnInterface, id []byte) (R, error) {
-			return do(ctx, vault(n), id)
-		})
+		resp, err = method(ctx, req)
 		if !isThrottled(err) || try >= r.client.cfg.Retries || !sleep.For(ctx, backoffAfter(try, maxPause)) {
 			break
 		}
@@ -129,10 +127,8 @@ func (r *rotation) begin(ctx context.Context) error {
 }
 
 func (r *rotation) lease(ctx context.Context, generation uint64) (*hexrv1.RotateBeginResponse, error) {
-	return step(ctx, r, func(ctx context.Context, v hexrv1.VaultClient, id []byte) (*hexrv1.RotateBeginResponse, error) {
-		return v.RotateBegin(ctx, &hexrv1.RotateBeginRequest{
-			Path: r.path, Scope: r.o.Scope, RequestId: id, Ttl: durationpb.New(r.o.Lease), Generation: generation,
-		})
+	return step(ctx, r, r.client.vault().RotateBegin, &hexrv1.RotateBeginRequest{
+		Path: r.path, Scope: r.o.Scope, Ttl: durationpb.New(r.o.Lease), Generation: generation,
 	})
 }
 
@@ -186,10 +182,8 @@ func (r *rotation) finish(ctx context.Context) (Rotated, error) {
 	if err != nil {
 		return Rotated{}, fmt.Errorf("generate: %w", err)
 	}
-	resp, err := step(ctx, r, func(ctx context.Context, v hexrv1.VaultClient, id []byte) (*hexrv1.RotateStageResponse, error) {
-		return v.RotateStage(ctx, &hexrv1.RotateStageRequest{
-			Path: r.path, Scope: r.o.Scope, RequestId: id, Generation: r.generation, Value: value, Metadata: r.o.Metadata,
-		})
+	resp, err := step(ctx, r, r.client.vault().RotateStage, &hexrv1.RotateStageRequest{
+		Path: r.path, Scope: r.o.Scope, Generation: r.generation, Value: value, Metadata: r.o.Metadata,
 	})
 	if err != nil {
 		return Rotated{}, err
@@ -241,10 +235,7 @@ func (r *rotation) commit(ctx context.Context) (Rotated, error) {
 	if r.o.Grace != nil {
 		req.Grace = durationpb.New(*r.o.Grace)
 	}
-	resp, err := step(ctx, r, func(ctx context.Context, v hexrv1.VaultClient, id []byte) (*hexrv1.RotateCommitResponse, error) {
-		req.RequestId = id
-		return v.RotateCommit(ctx, req)
-	})
+	resp, err := step(ctx, r, r.client.vault().RotateCommit, req)
 	if err != nil {
 		return Rotated{}, err
 	}
@@ -262,17 +253,11 @@ func (r *rotation) commit(ctx context.Context) (Rotated, error) {
 func (r *rotation) abort(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanTimeout)
 	defer cancel()
-	_, _ = step(ctx, r, func(ctx context.Context, v hexrv1.VaultClient, id []byte) (*hexrv1.RotateAbortResponse, error) {
-		return v.RotateAbort(ctx, &hexrv1.RotateAbortRequest{Path: r.path, Scope: r.o.Scope, RequestId: id, Generation: r.generation})
-	})
+	_, _ = step(ctx, r, r.client.vault().RotateAbort, &hexrv1.RotateAbortRequest{Path: r.path, Scope: r.o.Scope, Generation: r.generation})
 }
 
 // SetRotation sets how often a secret is to be rotated; 0: not at all. hexrd doesn't rotate it, but
 // says which secrets are overdue.
 func (c *Client) SetRotation(ctx context.Context, path, scope string, every time.Duration) (*hexrv1.SetRotationResponse, error) {
-	return mutate(ctx, c, func(ctx context.Context, n grpc.ClientConnInterface, id []byte) (*hexrv1.SetRotationResponse, error) {
-		return vault(n).SetRotation(ctx, &hexrv1.SetRotationRequest{
-			Path: path, Scope: scope, RequestId: id, Rotation: durationpb.New(every),
-		})
-	})
+	return c.vault().SetRotation(ctx, &hexrv1.SetRotationRequest{Path: path, Scope: scope, Rotation: durationpb.New(every)})
 }

@@ -3,8 +3,6 @@ package client
 import (
 	"context"
 
-	"google.golang.org/grpc"
-
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 )
 
@@ -20,9 +18,7 @@ type Used struct {
 // Use asks, as a broker, for a value to put into one request of the agent that the token names. If the
 // agent may not send the secret there, the error is an ErrDenied with the reason UNBOUND.
 func (c *Client) Use(ctx context.Context, req *hexrv1.UseRequest) (Used, error) {
-	resp, err := call(ctx, c, func(ctx context.Context, n grpc.ClientConnInterface) (*hexrv1.UseResponse, error) {
-		return vault(n).Use(ctx, req)
-	})
+	resp, err := c.vault().Use(ctx, req)
 	if err != nil {
 		return Used{}, err
 	}
@@ -31,8 +27,6 @@ func (c *Client) Use(ctx context.Context, req *hexrv1.UseRequest) (Used, error) 
 
 // CheckUse asks, as a broker, whether running requests of the agent that the token names may go on.
 func (c *Client) CheckUse(ctx context.Context, agentToken string) error {
-	_, err := call(ctx, c, func(ctx context.Context, n grpc.ClientConnInterface) (*hexrv1.CheckUseResponse, error) {
-		return vault(n).CheckUse(ctx, &hexrv1.CheckUseRequest{AgentToken: agentToken})
-	})
+	_, err := c.vault().CheckUse(ctx, &hexrv1.CheckUseRequest{AgentToken: agentToken})
 	return err
 }

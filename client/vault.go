@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"google.golang.org/grpc"
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
@@ -51,18 +50,13 @@ func (c *Client) Put(ctx context.Context, path string, value []byte, o PutOption
 	if o.Rotation != nil {
 		req.Rotation = durationpb.New(*o.Rotation)
 	}
-	return mutate(ctx, c, func(ctx context.Context, n grpc.ClientConnInterface, id []byte) (*hexrv1.PutResponse, error) {
-		req.RequestId = id
-		return vault(n).Put(ctx, req)
-	})
+	return c.vault().Put(ctx, req)
 }
 
 // Get reads a secret.
 func (c *Client) Get(ctx context.Context, path string, opts ...At) (Secret, error) {
 	req := &hexrv1.GetRequest{Path: path, Scope: at(opts).Scope, Version: at(opts).Version}
-	resp, err := call(ctx, c, func(ctx context.Context, n grpc.ClientConnInterface) (*hexrv1.GetResponse, error) {
-		return vault(n).Get(ctx, req)
-	})
+	resp, err := c.vault().Get(ctx, req)
 	if err != nil {
 		return Secret{}, err
 	}
@@ -88,17 +82,13 @@ func (c *Client) Exists(ctx context.Context, path string, opts ...At) (bool, err
 
 // Describe reads a secret's metadata.
 func (c *Client) Describe(ctx context.Context, path, scope string) (*hexrv1.SecretInfo, error) {
-	resp, err := call(ctx, c, func(ctx context.Context, n grpc.ClientConnInterface) (*hexrv1.DescribeResponse, error) {
-		return vault(n).Describe(ctx, &hexrv1.DescribeRequest{Path: path, Scope: scope})
-	})
+	resp, err := c.vault().Describe(ctx, &hexrv1.DescribeRequest{Path: path, Scope: scope})
 	return resp.GetSecret(), err
 }
 
 // Versions lists the versions that are kept.
 func (c *Client) Versions(ctx context.Context, path, scope string) (*hexrv1.VersionsResponse, error) {
-	return call(ctx, c, func(ctx context.Context, n grpc.ClientConnInterface) (*hexrv1.VersionsResponse, error) {
-		return vault(n).Versions(ctx, &hexrv1.VersionsRequest{Path: path, Scope: scope})
-	})
+	return c.vault().Versions(ctx, &hexrv1.VersionsRequest{Path: path, Scope: scope})
 }
 
 // maxBatch is how many paths a node takes at once.
@@ -109,9 +99,7 @@ const maxBatch = 100
 func (c *Client) BatchGet(ctx context.Context, paths []string, scope string) ([]Result, error) {
 	results := make([]Result, 0, len(paths))
 	for part := range slices.Chunk(paths, maxBatch) {
-		resp, err := call(ctx, c, func(ctx context.Context, n grpc.ClientConnInterface) (*hexrv1.BatchGetResponse, error) {
-			return vault(n).BatchGet(ctx, &hexrv1.BatchGetRequest{Paths: part, Scope: scope})
-		})
+		resp, err := c.vault().BatchGet(ctx, &hexrv1.BatchGetRequest{Paths: part, Scope: scope})
 		if err != nil {
 			return nil, err
 		}
@@ -151,9 +139,7 @@ func (c *Client) List(ctx context.Context, o ListOptions) iter.Seq2[*hexrv1.Secr
 			Prefix: o.Prefix, Scope: o.Scope, PageSize: o.PageSize, IncludeDeleted: o.IncludeDeleted, Overdue: o.Overdue,
 		}
 		for {
-			resp, err := call(ctx, c, func(ctx context.Context, n grpc.ClientConnInterface) (*hexrv1.ListResponse, error) {
-				return vault(n).List(ctx, req)
-			})
+			resp, err := c.vault().List(ctx, req)
 			if err != nil {
 				yield(nil, err)
 				return
@@ -172,28 +158,20 @@ func (c *Client) List(ctx context.Context, o ListOptions) iter.Seq2[*hexrv1.Secr
 
 // Delete hides a secret; it can be undeleted for a while.
 func (c *Client) Delete(ctx context.Context, path, scope string) (*hexrv1.DeleteResponse, error) {
-	return mutate(ctx, c, func(ctx context.Context, n grpc.ClientConnInterface, id []byte) (*hexrv1.DeleteResponse, error) {
-		return vault(n).Delete(ctx, &hexrv1.DeleteRequest{Path: path, Scope: scope, RequestId: id})
-	})
+	return c.vault().Delete(ctx, &hexrv1.DeleteRequest{Path: path, Scope: scope})
 }
 
 // Undelete takes a delete back.
 func (c *Client) Undelete(ctx context.Context, path, scope string) (*hexrv1.UndeleteResponse, error) {
-	return mutate(ctx, c, func(ctx context.Context, n grpc.ClientConnInterface, id []byte) (*hexrv1.UndeleteResponse, error) {
-		return vault(n).Undelete(ctx, &hexrv1.UndeleteRequest{Path: path, Scope: scope, RequestId: id})
-	})
+	return c.vault().Undelete(ctx, &hexrv1.UndeleteRequest{Path: path, Scope: scope})
 }
 
 // Destroy makes a version, or with 0 all of them, unreadable for good.
 func (c *Client) Destroy(ctx context.Context, path, scope string, version uint64) (*hexrv1.DestroyResponse, error) {
-	return mutate(ctx, c, func(ctx context.Context, n grpc.ClientConnInterface, id []byte) (*hexrv1.DestroyResponse, error) {
-		return vault(n).Destroy(ctx, &hexrv1.DestroyRequest{Path: path, Scope: scope, Version: version, RequestId: id})
-	})
+	return c.vault().Destroy(ctx, &hexrv1.DestroyRequest{Path: path, Scope: scope, Version: version})
 }
 
 // WhoAmI asks a node whom it takes this process for.
 func (c *Client) WhoAmI(ctx context.Context) (*hexrv1.WhoAmIResponse, error) {
-	return call(ctx, c, func(ctx context.Context, n grpc.ClientConnInterface) (*hexrv1.WhoAmIResponse, error) {
-		return vault(n).WhoAmI(ctx, &hexrv1.WhoAmIRequest{})
-	})
+	return c.vault().WhoAmI(ctx, &hexrv1.WhoAmIRequest{})
 }

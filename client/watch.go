@@ -90,7 +90,7 @@ func (w *watch) follow(ctx context.Context, n grpc.ClientConnInterface) error {
 	defer cancel()
 	timeout := time.AfterFunc(w.client.cfg.AttemptTimeout+maxSilence, cancel)
 	defer timeout.Stop()
-	stream, err := vault(n).Watch(ctx, w.req)
+	stream, err := hexrv1.NewVaultClient(n).Watch(ctx, w.req)
 	if err != nil {
 		return fromStatus(err)
 	}
