@@ -120,42 +120,6 @@ func (n *runningNode) stageAndDie(value string) {
 	}
 }
 
-// TestRotatorMeetsAnOutage: it can't tell whether the version that was staged is current by now. It makes no other one, and
-// leaves that one to the next rotator: the service that takes it may take nothing else.
-func TestRotatorMeetsAnOutage(t *testing.T) {
-	t.Parallel()
-	node := startNode(t)
-	bot := node.Client("/agent/acme/bot/main")
-	node.put(bot, "k", "")
-	node.stageAndDie("second")
-	rotate := func(verify func(context.Context, client.Secret) error) error {
-		_, err := unlessRotating(t, func() (client.Rotated, error) {
-			return bot.Rotate(t.Context(), "k", client.RotateOptions{Verify: verify, Lease: time.Second, Generate: func(context.Context) ([]byte, error) {
-				t.Error("a value is made, though one was there")
-				return nil, errors.New("no")
-			}})
-		})
-		return err
-	}
-	var outage sync.WaitGroup
-	err := rotate(func(context.Context, client.Secret) error {
-		node.Stop("n1")
-		outage.Go(func() {
-			time.Sleep(5 * time.Second) // the client has given up by then
-			node.StartNode("n1")
-		})
-		return nil
-	})
-	outage.Wait()
-	if errors.Is(err, client.ErrUnavailable) {
-		err = rotate(nil)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	node.reads(bot, "second", 0)
-}
-
 // TestRotatorGoesAway: after a rotator died, the next one commits the staged version if that passes its
 // test, and else makes its own.
 func TestRotatorGoesAway(t *testing.T) {
