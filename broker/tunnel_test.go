@@ -1,0 +1,73 @@
+package broker
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"net/http"
+	"net/url"
+	"strings"
+	"testing"
+	"time"
+)
+
+// TestTunnels: inside of a tunnel, too, one name decides. The tunnel's CA vouches for no other.
+func TestTunnels(t *testing.T) {
+	t.Parallel()
+	s := newStage(t)
+	tunnels, err := NewTunnels([]string{"api.openai.com:443"}, true)
+	if err != nil {
+		t.Fatal(err)
+	}
+	address := s.startFront(t, agentPath, FrontConfig{Key: "KEY", Tunnels: tunnels})
+	through := func(password string) *http.Client {
+		proxy, err := url.Parse(strings.Replace(address, "//", "//hexrd:"+password+"@", 1))
+		if err != nil {
+			t.Fatal(err)
+		}
+		roots := x509.NewCertPool()
+		roots.AppendCertsFromPEM(tunnels.Certificate())
+		return &http.Client{Transport: &http.Transport{
+			Proxy: http.ProxyURL(proxy), DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12},
+		}}
+	}
+	r := request(t, "POST", "https://api.openai.com/v1/chat", "{}")
+	if got := sendBy(t, through("KEY"), r); got.status != http.StatusOK || strings.Contains(got.body, realKey) {
+		t.Errorf("%d %s", got.status, got.body)
+	}
+	if seen := s.services.take(); len(seen) != 1 || seen[0].Header.Get("Authorization") != "Bearer "+realKey {
+		t.Errorf("the service got %v", seen)
+	}
+	r = request(t, "GET", "https://api.openai.com/v1/models", "")
+	r.Host = "api.other.com"
+	s.refused(t, "another Host", sendBy(t, through("KEY"), r), "HOST")
+	r = request(t, "GET", "https://api.openai.com/v1/models", "")
+	r.Header.Set("Authorization", "Bearer of-a-stranger")
+	s.refused(t, "a key from elsewhere", sendBy(t, through("KEY"), r), "NO_PLACEHOLDER")
+	for url, password := range map[string]string{"https://api.openai.com/v1/models": "key", "https://api.other.com/": "KEY"} {
+		if resp, err := through(password).Do(request(t, "GET", url, "")); err == nil {
+			_ = resp.Body.Close()
+			t.Errorf("%s with the password %s: %d", url, password, resp.StatusCode)
+		}
+	}
+	if seen := s.services.take(); len(seen) > 0 {
+		t.Errorf("the services got %v", seen)
+	}
+
+	if left := time.Until(tunnels.ca.cert.NotAfter); left < 5*365*24*time.Hour {
+		t.Errorf("programs run for longer than %s, and trust no other CA", left)
+	}
+	config := tunnels.ca.config("api.other.com")
+	forged, err := config.GetCertificate(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	leaf, err := x509.ParseCertificate(forged.Certificate[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	roots := x509.NewCertPool()
+	roots.AddCert(tunnels.ca.cert)
+	if _, err := leaf.Verify(x509.VerifyOptions{Roots: roots, DNSName: "api.other.com"}); err == nil {
+		t.Error("the CA vouches for a host that no secret is for")
+	}
+}
