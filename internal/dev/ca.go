@@ -11,7 +11,6 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"math/big"
 	"net"
 	"net/url"
 	"os"
@@ -81,18 +80,10 @@ func createCA(dir string, td spiffeid.TrustDomain) error {
 	if _, err := newKey(filepath.Join(dir, jwtKey)); err != nil {
 		return err
 	}
-	serial, err := newSerial()
-	if err != nil {
-		return err
-	}
-	uri, err := url.Parse(td.IDString())
-	if err != nil {
-		return err
-	}
 	now := time.Now()
 	tmpl := &x509.Certificate{
-		SerialNumber: serial, Subject: pkix.Name{Organization: []string{"hexrd dev"}, CommonName: "hexrd dev CA"},
-		NotBefore: now.Add(-backdate), NotAfter: now.Add(caLife), URIs: []*url.URL{uri},
+		Subject:   pkix.Name{Organization: []string{"hexrd dev"}, CommonName: "hexrd dev CA"},
+		NotBefore: now.Add(-backdate), NotAfter: now.Add(caLife), URIs: []*url.URL{td.ID().URL()},
 		BasicConstraintsValid: true, IsCA: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	}
 	der, err := x509.CreateCertificate(rand.Reader, tmpl, tmpl, key.Public(), key)
@@ -154,16 +145,6 @@ func readKey(file string) (crypto.Signer, error) {
 	return signer, nil
 }
 
-// newSerial is a positive number of 127 random bits.
-func newSerial() (*big.Int, error) {
-	limit := new(big.Int).Lsh(big.NewInt(1), 127)
-	n, err := rand.Int(rand.Reader, limit)
-	if err != nil {
-		return nil, err
-	}
-	return n.Add(n, big.NewInt(1)), nil
-}
-
 // Mint makes an SVID. With nodeSANs it also carries localhost and the loopback
 // addresses, for clients that check host names.
 func (ca *CA) Mint(id spiffeid.ID, ttl time.Duration, nodeSANs bool) (*x509svid.SVID, error) {
@@ -174,13 +155,9 @@ func (ca *CA) Mint(id spiffeid.ID, ttl time.Duration, nodeSANs bool) (*x509svid.
 	if err != nil {
 		return nil, err
 	}
-	serial, err := newSerial()
-	if err != nil {
-		return nil, err
-	}
 	now := time.Now()
 	tmpl := &x509.Certificate{
-		SerialNumber: serial, Subject: pkix.Name{Organization: []string{"hexrd dev"}},
+		Subject:   pkix.Name{Organization: []string{"hexrd dev"}},
 		NotBefore: now.Add(-backdate), NotAfter: now.Add(ttl), URIs: []*url.URL{id.URL()},
 		BasicConstraintsValid: true, KeyUsage: x509.KeyUsageDigitalSignature,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth, x509.ExtKeyUsageServerAuth},
