@@ -200,7 +200,7 @@ func (ca *CA) Federate(other *CA) {
 	ca.jwt.mu.Lock()
 	defer ca.jwt.mu.Unlock()
 	ca.federated = append(ca.federated, other)
-	ca.jwt.renewed()
+	ca.jwt.changed.Fire()
 }
 
 func (ca *CA) federatedBundles() ([]*spiffebundle.Bundle, error) {

@@ -17,6 +17,8 @@ import (
 	"github.com/go-jose/go-jose/v4/jwt"
 	"github.com/spiffe/go-spiffe/v2/bundle/jwtbundle"
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
+
+	"github.com/hexrdev/hexrd/internal/broadcast"
 )
 
 const (
@@ -31,12 +33,12 @@ type jwtKeys struct {
 	dir string
 
 	mu      sync.Mutex
-	keys    []crypto.Signer // the one that signs first
-	changed chan struct{}
+	keys    []crypto.Signer  // the one that signs first
+	changed broadcast.Signal // there are newer bundles
 }
 
 func openJWTKeys(dir string) (*jwtKeys, error) {
-	k := &jwtKeys{dir: dir, changed: make(chan struct{})}
+	k := &jwtKeys{dir: dir}
 	for _, name := range []string{jwtKey, jwtPrevious} {
 		key, err := readKey(filepath.Join(dir, name))
 		if errors.Is(err, os.ErrNotExist) && name == jwtPrevious {
@@ -67,14 +69,8 @@ func (k *jwtKeys) rotate() error {
 		return err
 	}
 	k.keys = []crypto.Signer{next, k.keys[0]}
-	k.renewed()
+	k.changed.Fire()
 	return nil
-}
-
-// renewed tells who serves bundles that there are newer ones. The lock is held.
-func (k *jwtKeys) renewed() {
-	close(k.changed)
-	k.changed = make(chan struct{})
 }
 
 func (k *jwtKeys) signer() crypto.Signer {
@@ -125,7 +121,7 @@ func (ca *CA) jwtBundle() (*jwtbundle.Bundle, <-chan struct{}, error) {
 			return nil, nil, err
 		}
 	}
-	return bundle, ca.jwt.changed, nil
+	return bundle, ca.jwt.changed.Next(), nil
 }
 
 // MintJWT makes a JWT-SVID that lives for ttl, and at most 5 minutes.

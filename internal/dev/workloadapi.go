@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"github.com/hexrdev/hexrd/internal/broadcast"
 	"github.com/hexrdev/hexrd/internal/sleep"
 )
 
@@ -57,7 +58,7 @@ type WorkloadServer struct {
 
 	mu      sync.Mutex
 	current Issued
-	changed chan struct{}
+	changed broadcast.Signal
 
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
@@ -81,7 +82,7 @@ func ServeWorkload(ctx context.Context, socket string, issue func(context.Contex
 	}
 	run, cancel := context.WithCancel(context.Background())
 	s := &WorkloadServer{
-		socket: socket, issue: issue, log: log, grpc: grpc.NewServer(), current: first, changed: make(chan struct{}), cancel: cancel,
+		socket: socket, issue: issue, log: log, grpc: grpc.NewServer(), current: first, cancel: cancel,
 	}
 	workload.RegisterSpiffeWorkloadAPIServer(s.grpc, s)
 	s.wg.Go(func() { _ = s.grpc.Serve(l) })
@@ -139,8 +140,7 @@ func (s *WorkloadServer) renew(ctx context.Context) {
 		}
 		s.mu.Lock()
 		s.current = next
-		close(s.changed)
-		s.changed = make(chan struct{})
+		s.changed.Fire()
 		s.mu.Unlock()
 	}
 }
@@ -148,7 +148,7 @@ func (s *WorkloadServer) renew(ctx context.Context) {
 func (s *WorkloadServer) next() (Issued, <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.current, s.changed
+	return s.current, s.changed.Next()
 }
 
 // fromWorkload refuses calls without the header that a server-side request
