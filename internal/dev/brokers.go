@@ -6,6 +6,8 @@ import (
 	"net"
 	"strings"
 	"time"
+
+	"github.com/hexrdev/hexrd/client"
 )
 
 const brokerStart = 20 * time.Second
@@ -50,7 +52,7 @@ func (c *Cluster) startBroker(ctx context.Context, tenant string) (*broker, erro
 	var err error
 	b.process, err = StartProcess(Command{
 		Program: c.program, Args: append([]string{"broker", "--listen", b.socket}, c.cfg.BrokerArgs...), LogFile: c.layout.brokerLog(tenant),
-		Env: []string{envSocket + "=" + b.workload.Address(), envAddr + "=" + strings.Join(c.addresses(), ",")},
+		Env: []string{client.SocketEnv + "=" + b.workload.Address(), client.AddrEnv + "=" + strings.Join(c.addresses(), ",")},
 	})
 	return b, err
 }

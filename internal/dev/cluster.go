@@ -1,6 +1,7 @@
 package dev
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -60,19 +61,9 @@ func (c Config) Validate() error {
 	return nil
 }
 
-func (c Config) trustDomain() string {
-	if c.TrustDomain == "" {
-		return "hexr.cloud"
-	}
-	return c.TrustDomain
-}
+func (c Config) trustDomain() string { return cmp.Or(c.TrustDomain, "hexr.cloud") }
 
-func (c Config) ttl() time.Duration {
-	if c.SVIDTTL == 0 {
-		return defaultSVIDTTL
-	}
-	return c.SVIDTTL
-}
+func (c Config) ttl() time.Duration { return cmp.Or(c.SVIDTTL, defaultSVIDTTL) }
 
 // Cluster is a cluster of node processes on this machine, with its CA. It
 // isolates nothing between processes of one user.
@@ -201,11 +192,7 @@ func (c *Cluster) startNodes(ctx context.Context) error {
 			return err
 		}
 	}
-	want := c.cfg.Nodes
-	if want == 0 {
-		want = 3
-	}
-	for len(c.state.Nodes) < want {
+	for len(c.state.Nodes) < cmp.Or(c.cfg.Nodes, 3) {
 		if _, err := c.add(ctx); err != nil {
 			return err
 		}

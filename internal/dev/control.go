@@ -134,8 +134,7 @@ func reply(w http.ResponseWriter, status int, v any) {
 
 // Control talks to the supervisor of a dev cluster.
 type Control struct {
-	socket string
-	http   *http.Client
+	http *http.Client
 }
 
 // ErrNotRunning: no `hexrd dev` answers in that directory.
@@ -155,7 +154,7 @@ func await(ctx context.Context, dir string) (*Control, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Control{socket: socket, http: &http.Client{Timeout: controlTimeout, Transport: &http.Transport{
+	c := &Control{http: &http.Client{Timeout: controlTimeout, Transport: &http.Transport{
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 			return (&net.Dialer{}).DialContext(ctx, "unix", socket)
 		},

@@ -13,8 +13,6 @@ import (
 
 // Environment variables of a program that has an identity of the dev cluster.
 const (
-	envSocket   = "SPIFFE_ENDPOINT_SOCKET"
-	envAddr     = "HEXR_ADDR"
 	envVaultURL = "HEXR_VAULT_URL"
 	envCAFile   = "HEXR_CA_FILE"
 	// DirEnv names the cluster's directory to `hexrd run`, which asks there for a broker.

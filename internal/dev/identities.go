@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
+
+	"github.com/hexrdev/hexrd/client"
 )
 
 const (
@@ -34,7 +36,7 @@ type Access struct {
 // Environment is the variables that say so.
 func (a Access) Environment() []string {
 	return []string{
-		envSocket + "=" + a.Socket, envAddr + "=" + strings.Join(a.Addrs, ","),
+		client.SocketEnv + "=" + a.Socket, client.AddrEnv + "=" + strings.Join(a.Addrs, ","),
 		envVaultURL + "=https://" + a.Addrs[0], envCAFile + "=" + a.Bundle, DirEnv + "=" + a.Dir,
 	}
 }

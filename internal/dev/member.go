@@ -131,7 +131,7 @@ func (c *Cluster) launch(ctx context.Context, n nodeState) (*member, error) {
 		"--bind", n.Address, "--admin-socket", admin}
 	m.admin = admin
 	args = append(args, c.cfg.NodeArgs...)
-	env := []string{"SPIFFE_ENDPOINT_SOCKET=" + m.workload.Address()}
+	env := []string{client.SocketEnv + "=" + m.workload.Address()}
 	m.process, err = StartProcess(Command{Program: c.program, Args: args, Env: env, LogFile: c.layout.log(n.ID)})
 	return m, err
 }
