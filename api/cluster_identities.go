@@ -14,6 +14,7 @@ import (
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/refusal"
+	"github.com/hexrdev/hexrd/internal/sleep"
 )
 
 // errUnknownIdentity tells a caller that no rule is for its ID, and how to get one. Operators see the ID
@@ -71,15 +72,9 @@ func (c *clusterService) AddIdentity(ctx context.Context, req *hexrv1.AddIdentit
 func (c *clusterService) awaitMembers(ctx context.Context, index uint64) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	again := time.NewTicker(20 * time.Millisecond)
-	defer again.Stop()
-	for {
-		if !slices.ContainsFunc(c.replica.Members(ctx).GetMembers(), func(m *hexrv1.Member) bool { return m.GetState() != "unreachable" && m.GetApplied() < index }) {
-			return
-		}
-		select {
-		case <-again.C:
-		case <-ctx.Done():
+	lags := func(m *hexrv1.Member) bool { return m.GetState() != "unreachable" && m.GetApplied() < index }
+	for slices.ContainsFunc(c.replica.Members(ctx).GetMembers(), lags) {
+		if !sleep.For(ctx, 20*time.Millisecond) {
 			return
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/hexrdev/hexrd/cluster"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/refusal"
+	"github.com/hexrdev/hexrd/internal/sleep"
 	"github.com/hexrdev/hexrd/node"
 )
 
@@ -86,17 +87,10 @@ func (r auditRoots) rootOf(ctx context.Context, srv *fsmpb.Server, size uint64) 
 	if srv.GetId() == r.nodeID {
 		return r.Root(size)
 	}
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
 	for {
 		root, err := r.peers.Root(ctx, srv.GetId(), srv.GetAddress(), size)
-		if err == nil {
-			return root, nil
-		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return nil, err
+		if err == nil || !sleep.For(ctx, 20*time.Millisecond) {
+			return root, err
 		}
 	}
 }

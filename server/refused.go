@@ -10,6 +10,7 @@ import (
 	"github.com/hexrdev/hexrd/api/ratelimit"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/refusal"
+	"github.com/hexrdev/hexrd/internal/sleep"
 	"github.com/hexrdev/hexrd/node"
 )
 
@@ -26,14 +27,7 @@ type refusedSummary struct {
 }
 
 func (t refusedSummary) run(ctx context.Context) {
-	tick := time.NewTicker(summaryInterval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
-		}
+	for sleep.For(ctx, summaryInterval) {
 		if callers := t.api.TakeRefused(); len(callers) > 0 {
 			t.record(ctx, callers)
 		}

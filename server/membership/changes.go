@@ -58,15 +58,11 @@ func (c Changes) Transfer(ctx context.Context, id string) (leader string, err er
 	}
 	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
 	defer cancel()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
 	for {
 		if leader, _ := c.Replica.Leader(); leader != "" && (leader != before || leader == id) {
 			return leader, nil
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		if !sleep.For(ctx, 20*time.Millisecond) {
 			return "", errors.New("leadership did not move: try again")
 		}
 	}

@@ -61,8 +61,6 @@ func (s Self) AnnounceAddress(ctx context.Context) {
 		return
 	}
 	req := &clusterpb.ChangeRequest{Kind: clusterpb.ChangeRequest_KIND_ADDRESS, Address: s.Address}
-	tick := time.NewTicker(retryPause)
-	defer tick.Stop()
 	for s.hasMoved() {
 		for _, srv := range s.Replica.Servers() {
 			if srv.GetId() == s.NodeID {
@@ -74,9 +72,7 @@ func (s Self) AnnounceAddress(ctx context.Context) {
 				break
 			}
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		if !sleep.For(ctx, retryPause) {
 			return
 		}
 	}

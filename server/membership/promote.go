@@ -7,6 +7,7 @@ import (
 
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/fault"
+	"github.com/hexrdev/hexrd/internal/sleep"
 )
 
 const (
@@ -26,16 +27,9 @@ type Promotion struct{ Config }
 
 // Run works until ctx ends, while this node leads.
 func (p Promotion) Run(ctx context.Context) {
-	tick := time.NewTicker(promoteInterval)
-	defer tick.Stop()
 	looks := map[string]int{}       // in a row in which a node had caught up
 	wrongClock := map[string]bool{} // who was logged
-	for {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
-		}
+	for sleep.For(ctx, promoteInterval) {
 		if !p.Replica.Leads() {
 			clear(looks)
 			clear(wrongClock)
