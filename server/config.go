@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -97,19 +98,9 @@ func validAddress(a string) error {
 	return nil
 }
 
-func (c Config) bind() string {
-	if c.Bind == "" {
-		return DefaultBind
-	}
-	return c.Bind
-}
+func (c Config) bind() string { return cmp.Or(c.Bind, DefaultBind) }
 
-func (c Config) advertise() string {
-	if c.Advertise == "" {
-		return c.bind()
-	}
-	return c.Advertise
-}
+func (c Config) advertise() string { return cmp.Or(c.Advertise, c.bind()) }
 
 func (c Config) logger() *slog.Logger {
 	if c.Logger == nil {

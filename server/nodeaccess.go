@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"crypto/rand"
 
 	"github.com/hexrdev/hexrd/cluster"
 	"github.com/hexrdev/hexrd/fsm"
@@ -31,10 +30,6 @@ func (n nodeAccesses) recordFor(ctx context.Context, from cluster.Peer, a *fsmpb
 }
 
 func (n nodeAccesses) do(ctx context.Context, a *fsmpb.Access) error {
-	a.RequestId = make([]byte, 16)
-	if _, err := rand.Read(a.RequestId); err != nil {
-		return err
-	}
 	results, index, err := n.node.Do(ctx, []*fsmpb.Access{a})
 	if err != nil {
 		return err
