@@ -44,12 +44,16 @@ func bindingInfo(b *fsmpb.Binding) *hexrv1.Binding {
 	}
 	info := &hexrv1.Binding{Service: b.GetService()}
 	for _, t := range b.GetTargets() {
-		info.Targets = append(info.Targets, &hexrv1.Target{
-			Host: t.GetHost(), Port: t.GetPort(), Prefix: t.GetPrefix(), Methods: t.GetMethods(),
-			Place: hexrv1.Place(t.GetPlace()), Name: t.GetName(), Before: t.GetBefore(),
-		})
+		info.Targets = append(info.Targets, targetInfo(t))
 	}
 	return info
+}
+
+func targetInfo(t *fsmpb.Target) *hexrv1.Target {
+	return &hexrv1.Target{
+		Host: t.GetHost(), Port: t.GetPort(), Prefix: t.GetPrefix(), Methods: t.GetMethods(),
+		Place: hexrv1.Place(t.GetPlace()), Name: t.GetName(), Before: t.GetBefore(),
+	}
 }
 
 // sendable reports whether a value can stand in a header as it is. A shorter one would be too easy to

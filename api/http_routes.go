@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -139,12 +140,7 @@ func findRoute(r *http.Request) (*route, error) {
 func forMethod(methods map[string]route, r *http.Request, variable string) (*route, error) {
 	rt, ok := methods[r.Method]
 	if !ok {
-		allowed := make([]string, 0, len(methods))
-		for m := range methods {
-			allowed = append(allowed, m)
-		}
-		slices.Sort(allowed)
-		return nil, methodNotAllowed(strings.Join(allowed, ", "))
+		return nil, methodNotAllowed(strings.Join(slices.Sorted(maps.Keys(methods)), ", "))
 	}
 	if !utf8.ValidString(variable) {
 		return nil, invalid("path: it is not UTF-8")

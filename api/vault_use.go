@@ -55,10 +55,7 @@ func (v *vaultService) Use(ctx context.Context, req *hexrv1.UseRequest) (*hexrv1
 	}
 	if grant := r.GetTokenGrant(); grant != nil {
 		token, _, err := v.signToken(agent, r)
-		return &hexrv1.UseResponse{
-			Value: []byte(token), Version: grant.GetVersion(), Role: roleInfo(grant.GetRole()),
-			Target: bindingInfo(&fsmpb.Binding{Targets: []*fsmpb.Target{grant.GetTarget()}}).GetTargets()[0],
-		}, err
+		return &hexrv1.UseResponse{Value: []byte(token), Version: grant.GetVersion(), Role: roleInfo(grant.GetRole()), Target: targetInfo(grant.GetTarget())}, err
 	}
 	secret, err := v.values.open(agent, r.GetSecret())
 	if err != nil {
@@ -66,7 +63,7 @@ func (v *vaultService) Use(ctx context.Context, req *hexrv1.UseRequest) (*hexrv1
 	}
 	permit.ChargeBytes(len(secret.GetValue()))
 	return &hexrv1.UseResponse{
-		Value: secret.GetValue(), Version: secret.GetVersion(), Target: bindingInfo(r.GetSecret().GetBinding()).GetTargets()[0],
+		Value: secret.GetValue(), Version: secret.GetVersion(), Target: targetInfo(r.GetSecret().GetBinding().GetTargets()[0]),
 	}, nil
 }
 
