@@ -119,7 +119,7 @@ func ParseCaller(id, trustDomain string) (Caller, error) {
 // validSegment: 1 to 63 of [A-Za-z0-9._-], not "." or "..".
 func validSegment(s string) bool { return len(s) <= maxSegment && validIDSegment(s) }
 
-// validIDSegment: what SPIFFE allows in the path of an ID.
+// validIDSegment reports whether SPIFFE allows s as a segment of an ID. The segments of a secret's path follow the same rule.
 func validIDSegment(s string) bool {
 	if s == "" || s == "." || s == ".." {
 		return false

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"slices"
@@ -135,7 +136,7 @@ func (st *State) use(id uint32, n int64) {
 		return
 	}
 	uses := slices.Clone(st.Uses)
-	i, found := slices.BinarySearchFunc(uses, id, func(u *fsmpb.KeyUses, id uint32) int { return int(int64(u.GetKeyId()) - int64(id)) })
+	i, found := slices.BinarySearchFunc(uses, id, func(u *fsmpb.KeyUses, id uint32) int { return cmp.Compare(u.GetKeyId(), id) })
 	if !found {
 		uses = slices.Insert(uses, i, &fsmpb.KeyUses{KeyId: id})
 	}

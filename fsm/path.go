@@ -13,13 +13,8 @@ func ParsePath(s string) (Path, error) {
 		return "", ErrPath
 	}
 	for segment := range strings.SplitSeq(s, "/") {
-		if segment == "" || segment == "." || segment == ".." {
+		if !validIDSegment(segment) {
 			return "", ErrPath
-		}
-		for i := range len(segment) {
-			if !wordByte(segment[i]) {
-				return "", ErrPath
-			}
 		}
 	}
 	return Path(s), nil

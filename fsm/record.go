@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"encoding/binary"
 	"slices"
 
@@ -129,15 +130,7 @@ func (r *record) version(n uint64) *fsmpb.VersionMeta {
 	if n == 0 {
 		n = r.current()
 	}
-	i, found := slices.BinarySearchFunc(r.head.GetVersions(), n, func(v *fsmpb.VersionMeta, n uint64) int {
-		switch {
-		case v.GetVersion() < n:
-			return -1
-		case v.GetVersion() > n:
-			return 1
-		}
-		return 0
-	})
+	i, found := slices.BinarySearchFunc(r.head.GetVersions(), n, func(v *fsmpb.VersionMeta, n uint64) int { return cmp.Compare(v.GetVersion(), n) })
 	if !found {
 		return nil
 	}

@@ -257,27 +257,17 @@ func validFilter(caller, path string) error {
 func validateRotation(a *fsmpb.Access, trustDomain string) error {
 	switch op := a.GetOp().(type) {
 	case *fsmpb.Access_RotateBegin:
-		if ttl := op.RotateBegin.GetTtl(); ttl <= 0 || ttl > maxLease {
-			return refuse("time of the lease")
-		}
-		return validateChange(a, trustDomain)
+		ttl := op.RotateBegin.GetTtl()
+		return cmp.Or(require(ttl > 0 && ttl <= maxLease, "time of the lease"), validateChange(a, trustDomain))
 	case *fsmpb.Access_RotateStage:
-		if err := validValue(op.RotateStage.GetSealed(), op.RotateStage.GetSize(), op.RotateStage.GetLabels()); err != nil {
-			return err
-		}
-		return validateChange(a, trustDomain)
+		return cmp.Or(validValue(op.RotateStage.GetSealed(), op.RotateStage.GetSize(), op.RotateStage.GetLabels()), validateChange(a, trustDomain))
 	case *fsmpb.Access_RotateCommit:
-		if grace := op.RotateCommit.GetGrace(); grace < 0 || grace > maxPeriod || op.RotateCommit.GetVersion() == 0 {
-			return refuse("grace or version")
-		}
-		return validateChange(a, trustDomain)
+		grace := op.RotateCommit.GetGrace()
+		return cmp.Or(require(grace >= 0 && grace <= maxPeriod && op.RotateCommit.GetVersion() != 0, "grace or version"), validateChange(a, trustDomain))
 	case *fsmpb.Access_RotateAbort:
 		return validateChange(a, trustDomain)
 	case *fsmpb.Access_RotateSchedule:
-		if !ValidPeriod(op.RotateSchedule.GetPeriod()) {
-			return refuse("rotation")
-		}
-		return validateChange(a, trustDomain)
+		return cmp.Or(require(ValidPeriod(op.RotateSchedule.GetPeriod()), "rotation"), validateChange(a, trustDomain))
 	}
 	return nil
 }
