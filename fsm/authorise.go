@@ -15,8 +15,7 @@ func (x *access) allowed() bool {
 	if x.caller.Class != ClassNode || x.audited == audit.OpMemberJoin || x.a.GetRecover().GetMember() != nil {
 		return true
 	}
-	m := x.st.Member(x.caller.Name)
-	return m != nil && !m.GetRemoved()
+	return x.st.IsMember(x.caller.Name)
 }
 
 // mayUseToken: agents alone prove themselves with a JWT-SVID, and call nodes with one only where the

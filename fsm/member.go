@@ -10,7 +10,7 @@ import (
 
 func (x *access) memberPromote(op *fsmpb.MemberPromote) *fsmpb.Result {
 	x.detail = op.GetNodeId()
-	if m := x.st.Member(op.GetNodeId()); m == nil || m.GetRemoved() {
+	if !x.st.IsMember(op.GetNodeId()) {
 		return notFound()
 	}
 	return granted()
@@ -18,10 +18,7 @@ func (x *access) memberPromote(op *fsmpb.MemberPromote) *fsmpb.Result {
 
 func (x *access) memberTransfer(op *fsmpb.MemberTransfer) *fsmpb.Result {
 	x.detail = op.GetNodeId()
-	if op.GetNodeId() == "" {
-		return granted()
-	}
-	if m := x.st.Member(op.GetNodeId()); m == nil || m.GetRemoved() {
+	if op.GetNodeId() != "" && !x.st.IsMember(op.GetNodeId()) {
 		return notFound()
 	}
 	return granted()
@@ -92,8 +89,13 @@ func WasMember(m *fsmpb.Member, size uint64) bool {
 	return m.GetJoinedRow() < size && (!m.GetRemoved() || m.GetRemovedRow() >= size)
 }
 
+// IsMember reports whether a node was admitted, and not removed since.
+func (st *State) IsMember(id string) bool {
+	m := st.Member(id)
+	return m != nil && !m.GetRemoved()
+}
+
 // HasDisk reports whether a node is a member, and last joined with the disk that has this audit key.
 func (st *State) HasDisk(id string, auditKey []byte) bool {
-	m := st.Member(id)
-	return m != nil && !m.GetRemoved() && bytes.Equal(m.GetAuditKey(), auditKey)
+	return st.IsMember(id) && bytes.Equal(st.Member(id).GetAuditKey(), auditKey)
 }

@@ -116,7 +116,7 @@ func (st *State) findMark(node string) (int, bool) {
 // raiseMark takes what a member says of its disk. Proposals of one node may overtake another:
 // a mark never goes back.
 func (st *State) raiseMark(m *fsmpb.Mark) {
-	if member := st.Member(m.GetNode()); member == nil || member.GetRemoved() || m.GetIndex() >= st.Index {
+	if !st.IsMember(m.GetNode()) || m.GetIndex() >= st.Index {
 		return
 	}
 	marks := slices.Clone(st.Marks)

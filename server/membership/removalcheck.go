@@ -22,7 +22,7 @@ func (s Service) CheckRemoval(ctx context.Context, id string) (removed uint64, e
 	}
 	st := s.Store.State()
 	left, removed := st.Without(id)
-	if m := st.Member(id); m == nil || m.GetRemoved() {
+	if !st.IsMember(id) {
 		return removed, nil
 	}
 	return removed, s.checkQuorum(ctx, id, left)

@@ -118,7 +118,7 @@ func (s Service) removeServer(ctx context.Context, id string) error {
 	if err := s.Replica.CatchUp(ctx); err != nil { // a new leader may not have applied the removal yet
 		return err
 	}
-	if m := s.Store.State().Member(id); m != nil && !m.GetRemoved() {
+	if s.Store.State().IsMember(id) {
 		return refusal.Denied.With("the removal is not in the log")
 	}
 	return s.Replica.RemoveServer(ctx, id)
