@@ -30,10 +30,7 @@ that: their leaf hash tells. It takes an auditor's SVID; an auditor of one tenan
 			if err != nil {
 				return usageError(err)
 			}
-			log, err := newLogger(cmd.ErrOrStderr(), "info", "json")
-			if err != nil {
-				return err
-			}
+			log := serviceLogger(cmd)
 			err = withClient(cmd, func(ctx context.Context, c *client.Client) error {
 				s := ship.Shipper{Client: c, To: receiver, State: state, Log: log}
 				return s.Run(ctx)

@@ -63,10 +63,7 @@ func runBroker(cmd *cobra.Command) error {
 	if err := process.Protect(); err != nil {
 		return fmt.Errorf("protect the process: %w", err)
 	}
-	log, err := newLogger(cmd.ErrOrStderr(), "info", "json")
-	if err != nil {
-		return err
-	}
+	log := serviceLogger(cmd)
 	quiet.Process(log)
 	process.DumpStacks(os.Stderr)
 	ctx, stop := untilSignal(cmd)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"net/http"
 	"os"
@@ -86,10 +87,7 @@ func newRecoveryOpenCommand() *cobra.Command {
 names opens the node from then on, in place of all before: start it as usual.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			log, err := newLogger(cmd.ErrOrStderr(), "info", "text")
-			if err != nil {
-				return err
-			}
+			log := slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))
 			shares, err := readShares(files)
 			if err != nil {
 				return usageError(err)

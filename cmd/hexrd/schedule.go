@@ -30,10 +30,7 @@ func (s *schedule) run(cmd *cobra.Command, failed string, work func(context.Cont
 	if s.every == 0 {
 		return work(ctx, slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil)), out)
 	}
-	log, err := newLogger(cmd.ErrOrStderr(), "info", "json")
-	if err != nil {
-		return err
-	}
+	log := serviceLogger(cmd)
 	for {
 		if err := work(ctx, log, out); err != nil && ctx.Err() == nil {
 			log.Error(failed, "error", err)

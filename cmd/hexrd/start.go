@@ -107,6 +107,11 @@ func nodeConfig(cmd *cobra.Command) (server.Config, error) {
 	return cfg, nil
 }
 
+// serviceLogger is the log of commands that run until SIGTERM and have no flags for it.
+func serviceLogger(cmd *cobra.Command) *slog.Logger {
+	return slog.New(slog.NewJSONHandler(cmd.ErrOrStderr(), nil))
+}
+
 func newLogger(w io.Writer, level, format string) (*slog.Logger, error) {
 	var l slog.Level
 	if err := l.UnmarshalText([]byte(level)); err != nil {
