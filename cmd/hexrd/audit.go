@@ -12,7 +12,6 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/internal/archive"
 )
 
 func newAuditCommand() *cobra.Command {
@@ -55,14 +54,7 @@ func newAuditQueryCommand() *cobra.Command {
 			if err := errors.Join(err1, err2, err3); err != nil {
 				return usageError(err)
 			}
-			if archived.place != "" {
-				return archived.read(cmd, func(ctx context.Context, o output, a *archive.Archive) error {
-					return showRows(o, a.Query(ctx, req), limit)
-				})
-			}
-			return withClient(cmd, func(ctx context.Context, c *client.Client) error {
-				return showRows(outputOf(cmd), clusterRows(ctx, cmd, c, req), limit)
-			})
+			return archived.query(cmd, req, func(rows iter.Seq2[*hexrv1.AuditRow, error]) error { return showRows(outputOf(cmd), rows, limit) })
 		},
 	}
 	archived.add(cmd)

@@ -82,10 +82,9 @@ func (a *archiveFlags) add(cmd *cobra.Command) {
 }
 
 // read opens the archive for fn.
-func (a *archiveFlags) read(cmd *cobra.Command, fn func(context.Context, output, *archive.Archive) error) (err error) {
+func (a *archiveFlags) read(cmd *cobra.Command, fn func(context.Context, *archive.Archive) error) (err error) {
 	ctx, stop := untilSignal(cmd)
 	defer stop()
-	o := outputOf(cmd)
 	var identities []age.Identity
 	if a.identity != "" {
 		file, err := os.Open(a.identity)
@@ -106,7 +105,15 @@ func (a *archiveFlags) read(cmd *cobra.Command, fn func(context.Context, output,
 	if err != nil {
 		return err
 	}
-	return fn(ctx, o, from)
+	return fn(ctx, from)
+}
+
+// query gives show the rows that a request selects: from the archive if the flags name one, else from the cluster.
+func (a *archiveFlags) query(cmd *cobra.Command, req *hexrv1.QueryRequest, show func(iter.Seq2[*hexrv1.AuditRow, error]) error) error {
+	if a.place != "" {
+		return a.read(cmd, func(ctx context.Context, from *archive.Archive) error { return show(from.Query(ctx, req)) })
+	}
+	return withClient(cmd, func(ctx context.Context, c *client.Client) error { return show(clusterRows(ctx, cmd, c, req)) })
 }
 
 // clusterRows also says where older rows are than the nodes have.

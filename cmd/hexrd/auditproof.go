@@ -50,7 +50,7 @@ other rows. Who gets it runs ` + "`hexrd audit verify-proof`" + `, without any a
 				return err
 			}
 			if from.place != "" {
-				return from.read(cmd, func(ctx context.Context, _ output, a *archive.Archive) error {
+				return from.read(cmd, func(ctx context.Context, a *archive.Archive) error {
 					p, err := a.Prove(ctx, index)
 					if err != nil {
 						return err

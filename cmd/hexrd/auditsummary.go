@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"iter"
 	"time"
@@ -10,8 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
-	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/internal/archive"
 	"github.com/hexrdev/hexrd/internal/auditreview"
 )
 
@@ -32,23 +29,14 @@ new and what lies unused. With --caller it reads that agent's rows alone.`,
 				return usageError(err)
 			}
 			s := auditreview.NewSummary(from.AsTime())
-			show := func(o output, rows iter.Seq2[*hexrv1.AuditRow, error]) error {
+			return archived.query(cmd, &hexrv1.QueryRequest{PageSize: 1000, Caller: caller}, func(rows iter.Seq2[*hexrv1.AuditRow, error]) error {
 				for r, err := range rows {
 					if err != nil {
 						return err
 					}
 					s.Add(r)
 				}
-				return showSummary(o, s, from.AsTime(), caller == "")
-			}
-			req := &hexrv1.QueryRequest{PageSize: 1000, Caller: caller}
-			if archived.place != "" {
-				return archived.read(cmd, func(ctx context.Context, o output, a *archive.Archive) error {
-					return show(o, a.Query(ctx, req))
-				})
-			}
-			return withClient(cmd, func(ctx context.Context, c *client.Client) error {
-				return show(outputOf(cmd), clusterRows(ctx, cmd, c, req))
+				return showSummary(outputOf(cmd), s, from.AsTime(), caller == "")
 			})
 		},
 	}

@@ -46,7 +46,7 @@ fails unless those have signed the archive's history.`,
 				}
 			}
 			if archived.place != "" {
-				return archived.read(cmd, func(ctx context.Context, o output, a *archive.Archive) error {
+				return archived.read(cmd, func(ctx context.Context, a *archive.Archive) error {
 					if err := v.VerifyArchive(ctx, a, archived.key, witnesses); err != nil {
 						return err
 					}
