@@ -106,12 +106,7 @@ func (c Config) addrs() []string {
 	return addrs
 }
 
-func (c Config) socket() string {
-	if c.Socket != "" {
-		return c.Socket
-	}
-	return os.Getenv(SocketEnv)
-}
+func (c Config) socket() string { return cmp.Or(c.Socket, os.Getenv(SocketEnv)) }
 
 func (c Config) trustDomain() string { return cmp.Or(c.TrustDomain, os.Getenv(TrustDomainEnv)) }
 
@@ -120,11 +115,6 @@ func (c Config) withDefaults() Config {
 	if c.Timeout == 0 {
 		c.Timeout, c.quorumWait = 15*time.Second, quorumWait
 	}
-	if c.AttemptTimeout == 0 {
-		c.AttemptTimeout = 5 * time.Second
-	}
-	if c.Retries == 0 {
-		c.Retries = 20
-	}
+	c.AttemptTimeout, c.Retries = cmp.Or(c.AttemptTimeout, 5*time.Second), cmp.Or(c.Retries, 20)
 	return c
 }

@@ -4,13 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io"
 	"os"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/bench"
@@ -74,14 +72,6 @@ It writes the secrets that it reads under bench/ in its agents' scopes; they sta
 	f.IntVar(&identities, "identities", 64, "agents that call, on a dev cluster")
 	cmd.AddCommand(newBenchBrokerCommand())
 	return cmd
-}
-
-// terminal is where progress goes; nil where nobody watches.
-func terminal(w io.Writer) io.Writer {
-	if f, ok := w.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
-		return f
-	}
-	return nil
 }
 
 // benchConfigured has the agent of the flags and the environment call their nodes.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -61,11 +62,7 @@ func newMembersCommand() *cobra.Command {
 			if err := showMembers(o, m); err != nil || o.json {
 				return err
 			}
-			leader := m.GetLeader()
-			if leader == "" {
-				leader = "nobody"
-			}
-			_, err = fmt.Fprintf(o.w, "%s leads; %d more failures can be borne\n", leader, m.GetFailuresBorne())
+			_, err = fmt.Fprintf(o.w, "%s leads; %d more failures can be borne\n", cmp.Or(m.GetLeader(), "nobody"), m.GetFailuresBorne())
 			return err
 		})
 	cmd.AddCommand(
@@ -95,11 +92,11 @@ func newTokenCommand() *cobra.Command {
 	var replace bool
 	create := clientCommand("create NODE-ID", "Make a join token for a node ID; it is shown once", cobra.ExactArgs(1),
 		func(ctx context.Context, o output, c *client.Client, args []string) error {
-			make := c.CreateToken
+			createToken := c.CreateToken
 			if replace {
-				make = c.ReplaceToken
+				createToken = c.ReplaceToken
 			}
-			t, err := make(ctx, args[0], ttl)
+			t, err := createToken(ctx, args[0], ttl)
 			if err != nil {
 				return err
 			}

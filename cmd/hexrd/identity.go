@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -91,21 +92,13 @@ func newIdentityListCommand() *cobra.Command {
 		}
 		t := o.table("RULE\tID\tTAKEN FOR\tCREATED")
 		for _, r := range all.GetRules() {
-			takenFor := role(r.GetClass(), orOpen(r.GetTenant(), "{tenant}"), orOpen(r.GetAgent(), "{agent}"), r.GetProcess(), r.GetName())
+			takenFor := role(r.GetClass(), cmp.Or(r.GetTenant(), "{tenant}"), cmp.Or(r.GetAgent(), "{agent}"), r.GetProcess(), r.GetName())
 			if err := t.row(r, r.GetNumber(), r.GetId(), takenFor, when(r.GetCreatedAt())); err != nil {
 				return err
 			}
 		}
 		return t.end()
 	})
-}
-
-// orOpen shows a part that the ID gives.
-func orOpen(part, open string) string {
-	if part == "" {
-		return open
-	}
-	return part
 }
 
 // role is what an ID is taken for, as people read it.

@@ -4,12 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
@@ -35,7 +33,7 @@ func newGetCommand() *cobra.Command {
 				if _, err := o.w.Write(s.Reveal()); err != nil {
 					return err
 				}
-				if f, ok := o.w.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
+				if terminal(o.w) != nil {
 					_, err = o.w.Write([]byte("\n"))
 				}
 				return err
