@@ -62,12 +62,8 @@ func TestArchiveAndRetention(t *testing.T) {
 		page, err := auditor.AuditPage(t.Context(), &hexrv1.QueryRequest{PageSize: 1})
 		return err == nil && page.GetRemoved() == audit.RemovalUnit
 	})
-	if _, err := d.Signal(t.Context(), "n3", "KILL"); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := d.StartNode(t.Context(), "n3"); err != nil {
-		t.Fatal(err)
-	}
+	signalNodes(t, d.Processes, "KILL", "n3")
+	startNodes(t, d.Processes, "n3")
 	testcluster.Until(t, "three nodes with the same rows", func() bool {
 		_, err := d.run(ben, "audit", "verify")
 		return err == nil
@@ -124,8 +120,6 @@ func (d drill) refuses(id, what string, args ...string) {
 func (d drill) end() {
 	d.t.Helper()
 	for _, n := range d.Nodes(d.t.Context()) {
-		if _, err := d.Signal(d.t.Context(), n.ID, "KILL"); err != nil {
-			d.t.Fatal(err)
-		}
+		signalNodes(d.t, d.Processes, "KILL", n.ID)
 	}
 }

@@ -76,9 +76,7 @@ func TestBrokerInAPod(t *testing.T) {
 	if status, text := ask(); status != http.StatusOK {
 		t.Errorf("%d %s", status, text)
 	}
-	if _, err := c.Signal(t.Context(), "leader", "KILL"); err != nil {
-		t.Fatal(err)
-	}
+	signalNodes(t, c, "KILL", "leader")
 	if status, text := ask(); status != http.StatusOK {
 		t.Errorf("after the leader's death: %d %s", status, text)
 	}

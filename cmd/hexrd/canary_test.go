@@ -105,9 +105,7 @@ func TestCanaries(t *testing.T) {
 	r.searchLive()
 	tail()
 	for id, sig := range map[string]string{"n1": "ABRT", "n2": "QUIT"} {
-		if _, err := c.Signal(t.Context(), id, sig); err != nil {
-			t.Fatal(err)
-		}
+		signalNodes(t, c, sig, id)
 		log, err := os.ReadFile(filepath.Join(dir, "nodes", id, "node.log"))
 		if err != nil || !bytes.Contains(log, []byte("goroutine profile: total")) || arguments.Match(log) {
 			t.Errorf("%s left no stacks, or arguments with them: %v", id, err)

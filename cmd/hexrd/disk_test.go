@@ -59,9 +59,7 @@ func fullDisk(t *testing.T) {
 	before := l.count.Load()
 	testcluster.Until(t, "puts beside the full disk", func() bool { return l.count.Load() > before+20 })
 	empty(t, disks[follower])
-	if _, err := c.StartNode(t.Context(), follower); err != nil {
-		t.Fatal(err)
-	}
+	startNodes(t, c, follower)
 	for id := range disks {
 		fill(t, disks[id])
 	}

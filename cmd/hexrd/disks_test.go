@@ -25,11 +25,7 @@ func (d disks) wrapper(id string) string { return filepath.Join(d.dir, "nodes", 
 
 func (d disks) kill(ids ...string) {
 	d.t.Helper()
-	for _, id := range ids {
-		if _, err := d.c.Signal(d.t.Context(), id, "KILL"); err != nil {
-			d.t.Fatal(err)
-		}
-	}
+	signalNodes(d.t, d.c, "KILL", ids...)
 }
 
 func (d disks) running(id string) bool {
@@ -137,18 +133,8 @@ func TestDisksOfAnotherTime(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	started := make(chan error, 2) // they wait for each other
-	for _, id := range []string{"n1", "n2"} {
-		go func() { _, err := c.StartNode(t.Context(), id); started <- err }()
-	}
-	for range 2 {
-		if err := <-started; err != nil {
-			t.Fatal(err)
-		}
-	}
-	if _, err := c.StartNode(t.Context(), "n3"); err != nil {
-		t.Fatal(err)
-	}
+	startNodes(t, c, "n1", "n2")
+	startNodes(t, c, "n3")
 	for _, a := range addrs {
 		put(c.Client("acme/bot", a), 5)
 	}
@@ -176,10 +162,7 @@ func TestDisksOfAnotherTime(t *testing.T) {
 		t.Fatal(err)
 	}
 	d.replace("n3", now)
-	go func() { _, err := c.StartNode(t.Context(), "n2"); started <- err }()
-	if err := <-started; err != nil {
-		t.Fatal(err)
-	}
+	startNodes(t, c, "n2")
 	if _, err := c.StartNode(t.Context(), "n3"); err != nil {
 		t.Fatalf("its own directory: %v", err)
 	}

@@ -339,9 +339,7 @@ func (b *byHand) term() uint64 {
 func TestRemovedWhileDown(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)
-	if _, err := c.Signal(t.Context(), "n3", "KILL"); err != nil {
-		t.Fatal(err)
-	}
+	signalNodes(t, c, "KILL", "n3")
 	op := c.Client("/hexr/operator/ann")
 	if err := op.RemoveMember(t.Context(), "n3"); err != nil {
 		t.Fatal(err)

@@ -111,9 +111,7 @@ func crashAt(t *testing.T, points []string) {
 				return false
 			})
 			d.fault("")
-			if _, err := c.StartNode(t.Context(), "n3"); err != nil {
-				t.Fatal(err)
-			}
+			startNodes(t, c, "n3")
 			for i := range 30 {
 				got, err := third.Get(t.Context(), "k"+strconv.Itoa((acked-i)%30))
 				if err != nil || got.Text() != strconv.Itoa(acked-i) {
@@ -150,12 +148,8 @@ func TestClockJumpsWhileLeading(t *testing.T) {
 		// Only this process reads this file: it is started anew with it.
 		file := filepath.Join(clocks, strconv.Itoa(i))
 		d.fault("HEXRD_FAULT_CLOCK=" + file)
-		if _, err := c.Signal(t.Context(), leader, "KILL"); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := c.StartNode(t.Context(), leader); err != nil {
-			t.Fatal(err)
-		}
+		signalNodes(t, c, "KILL", leader)
+		startNodes(t, c, leader)
 		leads := func(id string) bool {
 			members, err := operator.Members(t.Context())
 			return err == nil && members.GetLeader() == id

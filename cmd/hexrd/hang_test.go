@@ -89,8 +89,6 @@ func TestHangingDisk(t *testing.T) {
 	if strings.Contains(said(), "goroutine ") {
 		t.Errorf("n1 panicked:\n%s", said())
 	}
-	if _, err := c.StartNode(t.Context(), "n1"); err != nil {
-		t.Fatal(err)
-	}
+	startNodes(t, c, "n1")
 	put()
 }

@@ -112,9 +112,7 @@ func rotateWithFollowerAway(t *testing.T, releases int, args ...string) {
 		t.Fatal(err)
 	}
 	l := startLoad(t, c, 4)
-	if _, err := c.Signal(t.Context(), "n3", "KILL"); err != nil {
-		t.Fatal(err)
-	}
+	signalNodes(t, c, "KILL", "n3")
 	keys := rotateByHand(t, dir)
 	before, err := op.Status(t.Context())
 	if err != nil {
@@ -138,9 +136,7 @@ func rotateWithFollowerAway(t *testing.T, releases int, args ...string) {
 	if _, errs := runAs(t, dir, operator, 5, "keys", "rotate", "value"); !strings.Contains(errs, "hexrd keys status") {
 		t.Errorf("a second rotation: %s", errs)
 	}
-	if _, err := c.StartNode(t.Context(), "n3"); err != nil {
-		t.Fatal(err)
-	}
+	startNodes(t, c, "n3")
 	began := time.Now()
 	testcluster.Until(t, "both keys to be active, and all versions under the new one", func() bool {
 		now := keysOf(t, op)

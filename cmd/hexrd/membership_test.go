@@ -67,13 +67,9 @@ func TestMembership(t *testing.T) {
 	}
 
 	// SIGTERM: leadership moves on first, so nobody waits for an election.
-	if _, err := c.Signal(ctx, "leader", "TERM"); err != nil {
-		t.Fatal(err)
-	}
+	signalNodes(t, c, "TERM", "leader")
 	get("after SIGTERM of the leader")
-	if _, err := c.StartNode(ctx, "n1"); err != nil {
-		t.Fatal(err)
-	}
+	startNodes(t, c, "n1")
 
 	// A fourth node, and one goes.
 	if _, err := c.AddNode(ctx); err != nil {
@@ -145,9 +141,7 @@ func TestAddressChange(t *testing.T) {
 	if err != nil || leader != "n2" {
 		t.Fatal(leader, err)
 	}
-	if _, err := c.Signal(t.Context(), "n1", "KILL"); err != nil {
-		t.Fatal(err)
-	}
+	signalNodes(t, c, "KILL", "n1")
 	w, err := c.Serve(t.Context(), "/hexr/node/n1")
 	if err != nil {
 		t.Fatal(err)
@@ -174,15 +168,11 @@ func TestAddressChange(t *testing.T) {
 	if _, err := moved.Put(t.Context(), "k", []byte("v"), client.PutOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := c.Signal(t.Context(), "n3", "KILL"); err != nil {
-		t.Fatal(err)
-	}
+	signalNodes(t, c, "KILL", "n3")
 	if _, err := moved.Get(t.Context(), "k"); err != nil { // its vote counts
 		t.Fatal(err)
 	}
-	if _, err := c.StartNode(t.Context(), "n3"); err != nil {
-		t.Fatal(err)
-	}
+	startNodes(t, c, "n3")
 }
 
 // TestJoinIsRefused tries to join without what it takes.

@@ -22,9 +22,7 @@ func TestAllNodesHaveMoved(t *testing.T) {
 	ids := []string{"n1", "n2", "n3"}
 	var addrs []string
 	for _, id := range ids {
-		if _, err := c.Signal(t.Context(), id, "KILL"); err != nil {
-			t.Fatal(err)
-		}
+		signalNodes(t, c, "KILL", id)
 		addrs = append(addrs, testcluster.FreeAddress(t))
 	}
 	for i, id := range ids {
