@@ -78,8 +78,6 @@ type Timers struct {
 
 // Limits of a node. Zero fields mean the defaults.
 type Limits struct {
-	Queue int // calls that wait; 4096
-
 	SnapshotEntries  uint64        // log entries between two snapshots; 8192
 	SnapshotInterval time.Duration // how often raft looks whether there are so many; 30 s
 	TrailingEntries  uint64        // log entries that stay when a snapshot is taken; 10240
@@ -101,7 +99,6 @@ func (c Config) withDefaults() Config {
 	or(&c.Timers.LateAnswer, 3*time.Second)
 	or(&c.Timers.RollbackWait, 10*time.Second)
 	or(&c.Timers.CandidatePause, 250*time.Millisecond)
-	or(&c.Limits.Queue, 4096)
 	or(&c.Limits.SnapshotEntries, 8192)
 	or(&c.Limits.SnapshotInterval, 30*time.Second)
 	or(&c.Limits.TrailingEntries, 10240)

@@ -8,6 +8,9 @@ import (
 	"github.com/hexrdev/hexrd/internal/refusal"
 )
 
+// maxQueued is how many calls may wait in each queue of a node.
+const maxQueued = 4096
+
 const (
 	maxBatchCount = 512       // accesses of one entry
 	maxBatchBytes = 256 << 10 // an entry of this size gets no further access

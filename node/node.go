@@ -118,9 +118,9 @@ func (n *Node) connectParts() {
 		log: n.cfg.Logger, store: n.store, snapshots: n.snapshots, restoring: filepath.Join(n.cfg.Dir, restoringDir),
 		fail: n.fail, isMember: disk.isMember, isRemoved: disk.isRemoved,
 	}
-	n.follower = &followerBatcher{cfg: n.cfg, members: n.members, store: n.store, queue: newFairQueue(n.cfg.Limits.Queue)}
+	n.follower = &followerBatcher{cfg: n.cfg, members: n.members, store: n.store, queue: newFairQueue(maxQueued)}
 	n.leader = &leaderBatcher{
-		cfg: n.cfg, tasks: n.tasks, members: n.members, store: n.store, queue: newFairQueue(n.cfg.Limits.Queue),
+		cfg: n.cfg, tasks: n.tasks, members: n.members, store: n.store, queue: newFairQueue(maxQueued),
 		clock:   leaderClock{newClock(n.cfg.Now), n.members, peers},
 		appends: appends, handover: n.handover, pending: &n.machine.pending,
 	}

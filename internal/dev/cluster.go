@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"maps"
 	"net/http"
 	"os"
@@ -39,7 +38,6 @@ type Config struct {
 	BrokerArgs  []string      // and of every broker
 	Program     string        // the hexrd binary; empty: this one
 	Ports       *Ports        // that the nodes get, where several clusters share a process; nil: its own
-	Logger      *slog.Logger  // nil: no log
 	Progress    io.Writer     // a line for each step; nil: none
 }
 
@@ -72,7 +70,6 @@ type Cluster struct {
 	layout  Layout
 	td      spiffeid.TrustDomain
 	program string
-	log     *slog.Logger
 	lock    *os.File
 	ca      *CA
 	health  *http.Client
@@ -111,13 +108,10 @@ func open(cfg Config) (*Cluster, error) {
 	if cfg.Dir, err = filepath.Abs(cfg.Dir); err != nil {
 		return nil, fmt.Errorf("find the dev directory: %w", err)
 	}
-	c := &Cluster{cfg: cfg, layout: Layout{cfg.Dir}, program: cfg.Program, log: cfg.Logger, ports: cfg.Ports, nodes: map[string]*member{},
+	c := &Cluster{cfg: cfg, layout: Layout{cfg.Dir}, program: cfg.Program, ports: cfg.Ports, nodes: map[string]*member{},
 		brokers: map[string]*broker{}, identities: map[string]*WorkloadServer{}}
 	c.stopped = make(chan struct{})
 	c.stop = sync.OnceFunc(func() { close(c.stopped) })
-	if c.log == nil {
-		c.log = slog.New(slog.DiscardHandler)
-	}
 	if c.ports == nil {
 		c.ports = NewPorts()
 	}

@@ -7,12 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log"
 	"net"
 	"net/http"
 	"time"
 
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/internal/quiet"
 	"github.com/hexrdev/hexrd/internal/sleep"
 )
 
@@ -89,7 +89,7 @@ func serveControl(ctx context.Context, socket string, c *Cluster) (*control, err
 	}))
 	ctl := &control{done: make(chan struct{}), server: &http.Server{
 		Handler: mux, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second, WriteTimeout: controlTimeout,
-		ErrorLog: quiet.Noise(c.log, "the control socket reports a problem").Std(),
+		ErrorLog: log.New(io.Discard, "", 0),
 	}}
 	go func() {
 		defer close(ctl.done)

@@ -133,7 +133,7 @@ func (c *Cluster) serveIdentities(ctx context.Context, ids []spiffeid.ID, socket
 		}
 		all[0].Others = all[1:]
 		return all[0], nil
-	}, c.log)
+	}, nil)
 }
 
 // files writes an SVID for a program that wants one as files.
