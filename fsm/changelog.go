@@ -21,8 +21,8 @@ func changeKey(log []byte, number uint64) []byte {
 // trimAtMost bounds what one change pays for a limit that was lowered.
 const trimAtMost = 512
 
-// note adds a change of the record to its scope's.
-func (x *access) note(r *record, kind fsmpb.Change_Kind, version uint64) {
+// logChange appends to the change log of the record's scope, which watches read.
+func (x *access) logChange(r *record, kind fsmpb.Change_Kind, version uint64) {
 	x.st.changes++
 	at := &fsmpb.Position{Index: x.st.Index, Number: x.st.changes}
 	key := ChangeLogKey(x.t, r.scope.String())

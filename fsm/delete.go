@@ -7,7 +7,7 @@ import (
 // delete hides a record; within the window it can be undeleted, then a sweep
 // destroys it.
 func (x *access) delete(op *fsmpb.Delete) *fsmpb.Result {
-	r, refused := x.change(op.GetPath(), op.GetScope(), mayWrite)
+	r, refused := x.recordToChange(op.GetPath(), op.GetScope(), mayWrite)
 	if refused != nil {
 		return refused
 	}
@@ -15,19 +15,18 @@ func (x *access) delete(op *fsmpb.Delete) *fsmpb.Result {
 		return notFound()
 	}
 	r.head.DeletedAt = x.st.Time
-	x.disarm(r)
+	x.unscheduleRotation(r)
 	x.save(r)
 	x.expire(x.st.Time+x.st.Settings.GetUndeleteWindow(), &fsmpb.Expiry{
 		Kind: fsmpb.Expiry_KIND_DELETED, Key: r.key, DeletedAt: r.head.GetDeletedAt(),
 	})
 	x.version = r.current()
-	x.note(r, fsmpb.Change_KIND_DELETE, x.version)
+	x.logChange(r, fsmpb.Change_KIND_DELETE, x.version)
 	return x.written(r, x.version)
 }
 
-// change is what all mutations of a record begin with: the scope, and who owns the
-// record.
-func (x *access) change(path, scope string, may func(Caller, Scope) bool) (*record, *fsmpb.Result) {
+// recordToChange reads a record, or refuses if the caller may not change that scope or that record.
+func (x *access) recordToChange(path, scope string, may func(Caller, Scope) bool) (*record, *fsmpb.Result) {
 	s, err := parseFullScope(scope, x.st.TrustDomain)
 	if err != nil || !may(x.caller, s) {
 		return nil, denied()

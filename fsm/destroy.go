@@ -4,7 +4,7 @@ import "github.com/hexrdev/hexrd/fsm/fsmpb"
 
 // destroy makes one version, or with 0 all, unreadable for good.
 func (x *access) destroy(op *fsmpb.Destroy) *fsmpb.Result {
-	r, refused := x.change(op.GetPath(), op.GetScope(), mayDestroy)
+	r, refused := x.recordToChange(op.GetPath(), op.GetScope(), mayDestroy)
 	if refused != nil {
 		return refused
 	}
@@ -24,7 +24,7 @@ func (x *access) destroy(op *fsmpb.Destroy) *fsmpb.Result {
 	} else {
 		x.purge(r)
 	}
-	x.note(r, fsmpb.Change_KIND_DESTROY, op.GetVersion())
+	x.logChange(r, fsmpb.Change_KIND_DESTROY, op.GetVersion())
 	return x.written(r, op.GetVersion())
 }
 

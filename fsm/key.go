@@ -129,9 +129,9 @@ func withoutID(ids []string, id string) []string {
 	return slices.DeleteFunc(slices.Clone(ids), func(o string) bool { return o == id })
 }
 
-// use counts versions under a value key, and retires a replaced key that has none
-// left. A write that was on its way for long can bring one back.
-func (st *State) use(id uint32, n int64) {
+// countVersions adds n to the versions under a value key, and retires a replaced key that has none left. A write that was
+// delayed can bring a retired key back.
+func (st *State) countVersions(id uint32, n int64) {
 	if id == 0 {
 		return
 	}

@@ -46,8 +46,8 @@ func (x *access) rewrap(key uint32, item *fsmpb.Rewrap) bool {
 	if err != nil {
 		return false
 	}
-	x.st.use(v.GetValueKey(), -1)
-	x.st.use(key, 1)
+	x.st.countVersions(v.GetValueKey(), -1)
+	x.st.countVersions(key, 1)
 	v.ValueKey = key
 	x.setValue(r, v.GetVersion(), sealed, value.GetRequestId())
 	x.save(r)

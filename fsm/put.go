@@ -135,7 +135,7 @@ func (x *access) write(op *fsmpb.Put, r *record) {
 	x.setCurrent(r, v)
 	x.prune(r)
 	x.save(r)
-	x.note(r, fsmpb.Change_KIND_PUT, r.head.Version)
+	x.logChange(r, fsmpb.Change_KIND_PUT, r.head.Version)
 }
 
 func (x *access) written(r *record, version uint64) *fsmpb.Result {

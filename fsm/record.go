@@ -152,7 +152,7 @@ func (x *access) setCurrent(r *record, v *fsmpb.VersionMeta) {
 	if v.GetVersion() == r.head.GetVersion() {
 		r.head.Current = 0
 	}
-	x.arm(r)
+	x.scheduleRotation(r)
 }
 
 // ended: the time of a version's grace is over.
@@ -219,7 +219,7 @@ func (x *access) addVersion(r *record, sealed []byte, size uint64, labels map[st
 	if v.Labelled {
 		x.t.Set(TableLabels, valueKey(r.key, v.Version), &fsmpb.Labels{Labels: labels})
 	}
-	x.st.use(wrapped, 1)
+	x.st.countVersions(wrapped, 1)
 	x.setValue(r, v.Version, sealed, x.a.GetRequestId())
 	r.owed.bytes += int64(size)
 	return v
@@ -238,7 +238,7 @@ func (x *access) dropVersion(r *record, v *fsmpb.VersionMeta, remove func(Table,
 	}
 	x.cancelEnd(r, v)
 	v.Destroyed, v.Pending, v.Labelled = true, false, false
-	x.st.use(v.GetValueKey(), -1)
+	x.st.countVersions(v.GetValueKey(), -1)
 	r.owed.bytes -= int64(v.GetSize())
 }
 
@@ -254,7 +254,7 @@ func (x *access) empty(r *record) {
 	for _, v := range r.head.GetVersions() {
 		x.dropVersion(r, v, x.t.Erase)
 	}
-	x.disarm(r)
+	x.unscheduleRotation(r)
 	r.head.Versions, r.head.DeletedAt, r.head.ByProvisioner = nil, 0, false
 	r.head.Current, r.head.Rotation, r.head.Period, r.head.Binding = 0, nil, 0, nil
 }

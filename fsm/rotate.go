@@ -15,7 +15,7 @@ import (
 // rotateBegin takes the lease, an ended one over, or keeps it for longer. What
 // the rotator before left pending is kept for the new one to judge.
 func (x *access) rotateBegin(op *fsmpb.RotateBegin) *fsmpb.Result {
-	r, refused := x.rotation(op.GetPath(), op.GetScope())
+	r, refused := x.recordToRotate(op.GetPath(), op.GetScope())
 	if refused != nil {
 		return refused
 	}
@@ -57,9 +57,9 @@ func (x *access) keepLease(r *record, op *fsmpb.RotateBegin) *fsmpb.Result {
 	return x.rotationState(r)
 }
 
-// rotation is what all steps begin with.
-func (x *access) rotation(path, scope string) (*record, *fsmpb.Result) {
-	r, refused := x.change(path, scope, mayWrite)
+// recordToRotate is recordToChange for a record that must exist, and must not be deleted.
+func (x *access) recordToRotate(path, scope string) (*record, *fsmpb.Result) {
+	r, refused := x.recordToChange(path, scope, mayWrite)
 	if refused != nil {
 		return nil, refused
 	}
@@ -78,7 +78,7 @@ func (x *access) holds(r *record, generation uint64) bool {
 
 // rotateStage makes the pending version, relative to what is current now.
 func (x *access) rotateStage(op *fsmpb.RotateStage) *fsmpb.Result {
-	r, refused := x.rotation(op.GetPath(), op.GetScope())
+	r, refused := x.recordToRotate(op.GetPath(), op.GetScope())
 	switch {
 	case refused != nil:
 		return refused
@@ -123,7 +123,7 @@ func (x *access) dropPending(r *record) {
 // rotateCommit makes the pending version current, where what it replaces still
 // is: a put in between wins.
 func (x *access) rotateCommit(op *fsmpb.RotateCommit) *fsmpb.Result {
-	r, refused := x.rotation(op.GetPath(), op.GetScope())
+	r, refused := x.recordToRotate(op.GetPath(), op.GetScope())
 	if refused != nil {
 		return refused
 	}
@@ -149,14 +149,14 @@ func (x *access) rotateCommit(op *fsmpb.RotateCommit) *fsmpb.Result {
 	x.setCurrent(r, pending)
 	x.prune(r)
 	x.save(r)
-	x.note(r, fsmpb.Change_KIND_ROTATE, op.GetVersion())
+	x.logChange(r, fsmpb.Change_KIND_ROTATE, op.GetVersion())
 	x.version = op.GetVersion()
 	return fsmpb.Granted(&fsmpb.Result_Rotation{Rotation: state})
 }
 
 // rotateAbort destroys what is pending, and gives the lease back.
 func (x *access) rotateAbort(op *fsmpb.RotateAbort) *fsmpb.Result {
-	r, refused := x.change(op.GetPath(), op.GetScope(), mayWrite)
+	r, refused := x.recordToChange(op.GetPath(), op.GetScope(), mayWrite)
 	if refused != nil {
 		return refused
 	}
@@ -174,7 +174,7 @@ func (x *access) rotateAbort(op *fsmpb.RotateAbort) *fsmpb.Result {
 
 // rotateSchedule says how often the record is to be rotated.
 func (x *access) rotateSchedule(op *fsmpb.RotateSchedule) *fsmpb.Result {
-	r, refused := x.rotation(op.GetPath(), op.GetScope())
+	r, refused := x.recordToRotate(op.GetPath(), op.GetScope())
 	if refused != nil {
 		return refused
 	}
@@ -182,7 +182,7 @@ func (x *access) rotateSchedule(op *fsmpb.RotateSchedule) *fsmpb.Result {
 		return outcome(fsmpb.Outcome_OUTCOME_CLOUD_ROLE)
 	}
 	r.head.Period = op.GetPeriod()
-	x.arm(r)
+	x.scheduleRotation(r)
 	x.save(r)
 	return fsmpb.Granted(&fsmpb.Result_Rotation{Rotation: &fsmpb.RotationState{
 		Path: r.path, Scope: r.scope.String(), Period: r.head.GetPeriod(), DueAt: r.head.GetDueAt(),
@@ -217,7 +217,7 @@ func (x *access) endGrace(key []byte) bool {
 	for _, v := range slices.Clone(r.head.GetVersions()) {
 		if x.ended(v) && !v.GetDestroyed() {
 			x.destroyVersion(r, v)
-			x.note(r, fsmpb.Change_KIND_DESTROY, v.GetVersion())
+			x.logChange(r, fsmpb.Change_KIND_DESTROY, v.GetVersion())
 			destroyed = true
 		}
 	}

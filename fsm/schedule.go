@@ -16,10 +16,10 @@ const (
 // schedule.
 func ValidPeriod(p int64) bool { return p == 0 || p >= minPeriod && p <= maxPeriod }
 
-// arm works out when the record's next rotation is due, and queues that moment.
+// scheduleRotation works out when the record's next rotation is due, and queues that moment.
 // The caller saves the record.
-func (x *access) arm(r *record) {
-	x.disarm(r)
+func (x *access) scheduleRotation(r *record) {
+	x.unscheduleRotation(r)
 	if r.head.GetPeriod() == 0 {
 		return
 	}
@@ -27,8 +27,8 @@ func (x *access) arm(r *record) {
 	x.expire(r.head.DueAt, rotationDue(r))
 }
 
-// disarm takes the moment back, or that it has passed.
-func (x *access) disarm(r *record) {
+// unscheduleRotation takes the next rotation out of the queue, or out of the count of overdue ones.
+func (x *access) unscheduleRotation(r *record) {
 	switch {
 	case r.head.GetDueAt() == 0:
 		return
@@ -44,7 +44,7 @@ func rotationDue(r *record) *fsmpb.Expiry {
 	return &fsmpb.Expiry{Kind: fsmpb.Expiry_KIND_ROTATION, Key: r.key}
 }
 
-// fallDue is the moment that arm queued.
+// fallDue marks a rotation as overdue, at the moment that scheduleRotation queued.
 func (x *access) fallDue(key []byte) {
 	r := x.recordOf(key)
 	if r == nil || r.head.GetDueAt() == 0 || r.head.GetDueAt() > x.st.Time || r.head.GetOverdue() {
@@ -53,5 +53,5 @@ func (x *access) fallDue(key []byte) {
 	r.head.Overdue = true
 	x.st.Overdue++
 	x.save(r)
-	x.note(r, fsmpb.Change_KIND_OVERDUE, r.current())
+	x.logChange(r, fsmpb.Change_KIND_OVERDUE, r.current())
 }

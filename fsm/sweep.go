@@ -35,7 +35,7 @@ func (x *access) endDue(key []byte) bool {
 			return false
 		}
 		x.purge(r)
-		x.note(r, fsmpb.Change_KIND_DESTROY, 0)
+		x.logChange(r, fsmpb.Change_KIND_DESTROY, 0)
 		return true
 	case fsmpb.Expiry_KIND_ROTATION:
 		x.fallDue(e.GetKey())

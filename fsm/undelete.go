@@ -6,7 +6,7 @@ import (
 
 // undelete makes a deleted record live again, within the window.
 func (x *access) undelete(op *fsmpb.Undelete) *fsmpb.Result {
-	r, refused := x.change(op.GetPath(), op.GetScope(), mayWrite)
+	r, refused := x.recordToChange(op.GetPath(), op.GetScope(), mayWrite)
 	if refused != nil {
 		return refused
 	}
@@ -21,9 +21,9 @@ func (x *access) undelete(op *fsmpb.Undelete) *fsmpb.Result {
 		return gone()
 	}
 	r.head.DeletedAt = 0
-	x.arm(r)
+	x.scheduleRotation(r)
 	x.save(r)
 	x.version = r.current()
-	x.note(r, fsmpb.Change_KIND_UNDELETE, x.version)
+	x.logChange(r, fsmpb.Change_KIND_UNDELETE, x.version)
 	return x.written(r, x.version)
 }
