@@ -169,9 +169,9 @@ func (u *Unsealing) finish() error {
 	return u.use(key.Forget())
 }
 
-// Recover gives the cluster a recovery key, of which the node gets the public half alone. Only with replace it takes the
-// place of another one, whose shares people keep.
-func (u *Unsealing) Recover(ctx context.Context, op *fsmpb.RecoveryCreate, replace bool) error {
+// SetRecoveryKey gives the cluster the public half of a recovery key. It replaces an existing one only if replace is set,
+// since people keep the shares of that.
+func (u *Unsealing) SetRecoveryKey(ctx context.Context, op *fsmpb.RecoveryCreate, replace bool) error {
 	if !replace && len(u.Store.State().Keys.GetRecoveryKey()) > 0 {
 		return errors.New("the cluster has one, and people keep its shares: with --replace those open nothing that is made from then on")
 	}
