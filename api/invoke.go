@@ -77,8 +77,8 @@ func (d *dispatcher) beginCall(peer Peer) (p *ratelimit.Permit, pause time.Durat
 	return p, pause, err
 }
 
-// invoke is the one path of all unary calls: who calls, may callers of that class call this method, is
-// the request valid. Then it runs the handler.
+// invoke is the path of all unary calls. It identifies the caller, checks that its class may call the method, validates the
+// request, and runs the handler.
 func (d *dispatcher) invoke(ctx context.Context, peer Peer, method string, md metadata, req proto.Message,
 	handler func(context.Context, proto.Message) (proto.Message, error),
 ) (resp proto.Message, c *call, err error) {

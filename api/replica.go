@@ -40,7 +40,7 @@ func (r *replica) refuseIdentity(why error) error {
 	return refusal.NoLeader.With("this node is not ready, and may lack the rule or setting that admits the caller: try another node. As far as it knows, " + f.Message)
 }
 
-// fromCaller fills an access with who calls.
+// fromCaller adds the caller's identity and the request's ids to an access.
 func (r *replica) fromCaller(c *call, a *fsmpb.Access) *fsmpb.Access {
 	a.Caller, a.Svid, a.Expires = c.caller.ID, fsmpb.SVIDKind_SVID_KIND_X509, c.peer.NotAfter.UnixNano()
 	if c.peer.TokenDigest != nil {

@@ -12,8 +12,8 @@ const (
 	recheckInterval = 2 * time.Second
 	// eventTimeout is how long a client may take to read an event.
 	eventTimeout = 10 * time.Second
-	// maxLeaderless is after how many rechecks without a leader a node ends its streams. What it
-	// shows may be old by then, and another node may have the quorum.
+	// maxLeaderless is the number of rechecks without a leader after which a node ends its streams. Its state may be stale by
+	// then, and another node may have the quorum.
 	maxLeaderless = 2
 )
 

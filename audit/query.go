@@ -68,8 +68,8 @@ func (q Query) ofCaller(r *Row) bool {
 	return q.Caller == "" || q.Caller == r.Caller || q.Caller == r.TakenFor
 }
 
-// ofTenant: a row belongs to the tenant of its caller. What operators and strangers try in a tenant's scopes belongs to
-// that tenant, too.
+// ofTenant reports whether a row belongs to the query's tenant. The caller's tenant decides. If the caller has none, as an
+// operator or a stranger, the scope of the access decides.
 func (q Query) ofTenant(r *Row) bool {
 	own := "spiffe://" + q.TrustDomain + "/"
 	caller := strings.Split(strings.TrimPrefix(cmp.Or(r.TakenFor, r.Caller), own), "/")

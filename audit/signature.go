@@ -33,7 +33,7 @@ func OpenCheckpoint(signed []byte, key string) (Checkpoint, error) {
 	return c, err
 }
 
-// open returns the note with the signatures of these keys. It takes at least one; who says whose they are.
+// open returns the note with the signatures of these keys, and fails if there is none. who names their owner in errors.
 func open(signed []byte, who string, keys ...note.Verifier) (Checkpoint, *note.Note, error) {
 	c, err := ReadCheckpoint(signed)
 	if err != nil {

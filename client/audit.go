@@ -54,8 +54,8 @@ func (c *Client) AuditTail(ctx context.Context, req *hexrv1.TailRequest, fn func
 	})
 }
 
-// AuditTailPages calls fn with all rows that a node sent together, and with the place after them. Once fn has returned, the
-// request begins at that place: who calls AuditTailPages again with it misses nothing.
+// AuditTailPages calls fn with each page of rows that a node sends. Once fn has returned, it moves req past that page, so a
+// later call with the same req misses no row.
 func (c *Client) AuditTailPages(ctx context.Context, req *hexrv1.TailRequest, fn func(*hexrv1.TailResponse) error) error {
 	for tries := 0; ; tries++ {
 		n := c.members.node()

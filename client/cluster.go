@@ -132,8 +132,7 @@ func (c *Client) AddIdentity(ctx context.Context, rule *hexrv1.IdentityRule) (*h
 	return resp.GetRule(), err
 }
 
-// RemoveIdentity takes a rule back, named as it was added. Who was admitted by it is shut out
-// within seconds.
+// RemoveIdentity removes a rule, named as it was added. Callers that the rule admitted are shut out within seconds.
 func (c *Client) RemoveIdentity(ctx context.Context, id string) error {
 	_, err := c.cluster().RemoveIdentity(ctx, &hexrv1.RemoveIdentityRequest{Id: id})
 	return err

@@ -9,8 +9,7 @@ import (
 	"google.golang.org/grpc/codes"
 )
 
-// mutate makes a call that changes something. Its error speaks for all tries: it says that nothing
-// was applied only if that is true of each.
+// mutate is call for a change. Its error says that nothing was applied only if that is true of every try.
 func mutate[R any](ctx context.Context, c *Client, do func(context.Context, grpc.ClientConnInterface) (R, error)) (R, error) {
 	uncertain := false
 	resp, err := call(ctx, c, func(ctx context.Context, n grpc.ClientConnInterface) (R, error) {

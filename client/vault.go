@@ -18,7 +18,7 @@ type PutOptions struct {
 	Expected *uint64           // the version that must be the latest; 0: there is no live one
 	Metadata map[string]string // labels, not secret
 	Rotation *time.Duration    // between rotations; 0: no schedule; nil: as it was
-	Canary   string            // refuse or block: what happens to who reads it; empty: it is an ordinary secret
+	Canary   string            // "refuse" refuses its readers, "block" also blocks them; empty: an ordinary secret
 	Binding  *hexrv1.Binding   // where brokers may send the value; without targets: agents read it; nil: as it was
 	Role     *hexrv1.CloudRole // in place of a value: agents get tokens for it; see IssueToken
 

@@ -28,7 +28,7 @@ type WatchOptions struct {
 // Watch calls fn with each event, until ctx ends, fn fails, or the caller may not watch any more.
 // Each change comes once, in order: if a node stops, the client goes on at another, after the last
 // event that fn has seen. The first event is a BOOKMARK; if no node gives one, Watch ends as soon as
-// any call would. Who reads the secrets after it misses no change. RESYNC says that changes were lost,
+// any call would. A caller that reads the secrets after it misses no change. RESYNC says that changes were lost,
 // because the client was disconnected for too long: read the secrets again.
 func (c *Client) Watch(ctx context.Context, o WatchOptions, fn func(*hexrv1.WatchEvent) error) error {
 	req := &hexrv1.WatchRequest{Prefix: o.Prefix, Path: o.Path, Scope: o.Scope, After: o.After}

@@ -16,8 +16,8 @@ const (
 	maxMarks = 256
 )
 
-// Decode reads the entry that follows a state in the log, and checks its accesses as the
-// leader did. What it does not know it refuses: the node must stop, never skip.
+// Decode reads the log entry that follows a state, and checks its accesses as the leader did. It refuses unknown formats and
+// fields: the node must then stop, and never skip the entry.
 func Decode(data []byte, st *State) (*fsmpb.Entry, error) {
 	var e fsmpb.Entry
 	if err := proto.Unmarshal(data, &e); err != nil {
@@ -52,8 +52,8 @@ func Decode(data []byte, st *State) (*fsmpb.Entry, error) {
 	return &e, nil
 }
 
-// ReadEntry returns an entry of the log that may not be committed; an empty one of what does not
-// decode. The marks in it are the nodes' own words, and true all the same.
+// ReadEntry decodes an entry without checking it, and returns an empty one if that fails. The entry need not be committed:
+// its marks say what nodes had on their disks, which is true either way.
 func ReadEntry(data []byte) *fsmpb.Entry {
 	var e fsmpb.Entry
 	if proto.Unmarshal(data, &e) != nil {

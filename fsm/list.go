@@ -11,8 +11,8 @@ import (
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
 
-// list grants the entry node to list scopes; it evaluates the listing from its
-// own store, at this entry or a later one.
+// list only grants the scopes. The node that was asked then reads the listing from its own store, at this entry or a later
+// one.
 func (x *access) list(op *fsmpb.List) *fsmpb.Result { return x.grantScopes(op.GetScope()) }
 
 // grantScopes grants the scope given, or all that an agent reads, the narrowest first.

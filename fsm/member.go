@@ -32,11 +32,10 @@ func (x *access) memberLeave(op *fsmpb.MemberLeave) *fsmpb.Result {
 	return x.remove(x.caller.Name, op.GetRemoved())
 }
 
-// remove marks a member as gone: raft is told after this is committed, and the
-// keyring is never released to its ID again. The leader has checked before that
-// the cluster survives it. The log refuses what it knows for certain: the last
-// voter stays, and of two removals that were checked at the same time the second
-// must be checked again. Who was lost in a recovery can be removed, too, and needs a token from then on.
+// remove marks a member as removed, so that it never gets the keyring again. Raft is told after this is committed. The
+// leader has checked before that the cluster survives the removal. The log refuses to remove the last voter, and refuses the
+// second of two removals that were checked at the same time. A member that was lost in a recovery can be removed, too, and
+// then needs a token to join.
 func (x *access) remove(id string, removed uint64) *fsmpb.Result {
 	x.detail = id
 	m := x.st.Member(id)

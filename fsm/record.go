@@ -21,8 +21,8 @@ type record struct {
 	was   standing    // before it was changed
 }
 
-// standing is what other rows say of a record, too: the directory of its scope, the
-// usage, and what its siblings hold.
+// standing is the part of a record's state that other rows depend on: the directory of its scope, the usage, and the count
+// of siblings.
 type standing struct{ present, undeleted bool }
 
 func (r *record) standing() standing {
@@ -187,8 +187,7 @@ func valueKey(record []byte, version uint64) []byte {
 	return binary.BigEndian.AppendUint64(slices.Clone(record), version)
 }
 
-// save is the last of what an access does to a record. What other rows say of it
-// follows.
+// save writes a changed record's head, and updates the rows that follow from it: the directory, the siblings and the usage.
 func (x *access) save(r *record) {
 	is := r.standing()
 	switch {

@@ -7,9 +7,8 @@ import (
 	"github.com/hexrdev/hexrd/seal"
 )
 
-// recoveryCreate takes the public half of a recovery key. Only nodes may ask for it, in the name
-// of who is on their admin socket: with a recovery key of their own and a backup, operators could
-// read every secret without a record.
+// recoveryCreate stores the public half of a recovery key. Only a node may ask for that, after a request on its admin
+// socket. With a recovery key of their own and a backup, operators could read every secret without a record.
 func (x *access) recoveryCreate(op *fsmpb.RecoveryCreate) *fsmpb.Result {
 	x.detail = fmt.Sprintf("%s: %d of %d shares open", seal.RecoveryKey(op.GetPublicKey()), op.GetThreshold(), op.GetShares())
 	x.st.Keys = &fsmpb.Keys{Keys: x.st.Keys.GetKeys(), RecoveryKey: op.GetPublicKey()}

@@ -10,9 +10,8 @@ import (
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
 
-// RetryWindow bounds two things: how long a client sends a request again, and how long
-// one of those tries may take to reach the log before it is refused as stale. What came
-// of the request is remembered for at least twice as long, so that no try is applied
+// RetryWindow bounds two things: how long a client sends a request again, and how long one of those tries may take to reach
+// the log before it is refused as stale. The result is remembered for at least twice as long, so that no try is applied
 // after another one was.
 const RetryWindow = 5 * time.Minute
 

@@ -9,7 +9,7 @@ import (
 
 // A rotation: a caller takes the record's lease, stages a pending version, and
 // commits it by compare-and-set or gives up. The lease's generation is a fencing
-// token: who lost the lease can change nothing any more, however late it comes. A
+// token: a rotator that lost the lease can change nothing, however late it comes. A
 // lease that ended and that nobody took is still good.
 
 // rotateBegin takes the lease, an ended one over, or keeps it for longer. What

@@ -96,7 +96,7 @@ func (x *access) answerRequest(id uint64, s Scope, path string, state fsmpb.Secr
 	return all[i]
 }
 
-// listRequests grants the entry node to show an agent its own requests, or a provisioner those of its tenant.
+// listRequests grants an agent its own requests, and a provisioner those of its tenant.
 func (x *access) listRequests() *fsmpb.Result {
 	s := Scope{TrustDomain: x.caller.TrustDomain, Tenant: x.caller.Tenant, Agent: x.caller.Agent}
 	x.scope = s.String()

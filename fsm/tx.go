@@ -33,8 +33,8 @@ const (
 	TableChange         Table = 'C' // log key + number -> fsmpb.Change
 )
 
-// Rows is how the rules read the state. They need not look for errors of the disk: who gave
-// them the rows knows of those, and discards what came of them.
+// Rows is how the rules read the state. Reads return no errors: the store notes a failed read itself, and then discards the
+// result.
 type Rows interface {
 	// Get reads a row into m, and reports whether there is one. m may be nil.
 	Get(t Table, key []byte, m proto.Message) bool

@@ -36,9 +36,8 @@ func (st *State) Validate(a *fsmpb.Access) error {
 	return validateAccess(a, st.TrustDomain)
 }
 
-// validateAccess is the leader's check before an access enters the log, and
-// Apply's again: what passes can't make Apply fail. ErrInvalidAccess says why.
-// Fields that are not known are the decoder's to refuse.
+// validateAccess runs on the leader before an access enters the log, and again on every node before Apply. An access that
+// passes can't make Apply fail. The callers check for unknown fields.
 func validateAccess(a *fsmpb.Access, trustDomain string) error {
 	if b := a.GetBootstrap(); b != nil && trustDomain == "" {
 		trustDomain = b.GetTrustDomain()

@@ -9,7 +9,8 @@ import (
 // MaxWitnessed bounds a checkpoint with all signatures, in bytes.
 const MaxWitnessed = 64 << 10
 
-// auditCheckpoint grants the audit's size and root to who carries them to witnesses, and to nobody of that class a row.
+// auditCheckpoint grants the audit's size and root, and the proof of a row. The class witness gets no proof, since that
+// shows the row.
 func (x *access) auditCheckpoint(op *fsmpb.AuditCheckpoint) *fsmpb.Result {
 	if op.Prove != nil {
 		x.detail = fmt.Sprint("row ", op.GetProve())
@@ -20,8 +21,8 @@ func (x *access) auditCheckpoint(op *fsmpb.AuditCheckpoint) *fsmpb.Result {
 	return x.auditGrant("")
 }
 
-// auditWitnessed keeps a checkpoint that witnesses signed, in place of an older one. What is signed, and by whom, the
-// entry node has verified: it takes the log's key and tree, and the rules have neither.
+// auditWitnessed keeps a checkpoint that witnesses signed, in place of an older one. The node that was asked has verified
+// the signatures: that needs the log's key and tree, and the rules have neither.
 func (x *access) auditWitnessed(op *fsmpb.AuditWitnessed) *fsmpb.Result {
 	x.version = op.GetSize()
 	switch {

@@ -9,8 +9,8 @@ import (
 // ErrOwnBundle: this process would not accept itself.
 var ErrOwnBundle = errors.New("the trust bundle does not verify this process's own SVID: are both of the same trust domain and CA?")
 
-// CheckOwn verifies the SVID of a source with the bundle of the same source. Who would refuse
-// itself refuses everybody else, and is refused by them.
+// CheckOwn verifies a source's SVID with the same source's bundle. If that fails, this process and its peers would refuse
+// each other.
 func CheckOwn(src Source) error {
 	svid, err := src.GetX509SVID()
 	if err != nil {

@@ -19,8 +19,8 @@ const (
 // busy with compactions.
 //
 // A query looks into each run. With 10,000,000 audit rows those are 610, and the rows of a
-// path that was asked for a hundred times are found in some 30 ms. Who needs more rows may
-// merge runs into longer ones.
+// path that was asked for a hundred times are found in some 30 ms. For far more rows,
+// runs would have to be merged into longer ones.
 type index struct {
 	rows    uint64    // of a run
 	block   int       // postings of a block

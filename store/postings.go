@@ -11,7 +11,7 @@ import (
 )
 
 // posting says that an audit row is of a caller, or about a path: key is of either.
-// Two may share a key; who reads the row sees which one it is.
+// Two may share a key, so a query checks each row that it reads.
 type posting struct{ key, row uint64 }
 
 func (p posting) compare(q posting) int {

@@ -23,8 +23,7 @@ func addAdminFlags(f *pflag.FlagSet) {
 	f.String("admin-socket", "", "the node's admin socket (default: admin.sock in the data directory)")
 }
 
-// askAdmin asks the node of this machine for what no certificate is enough for. in and out are
-// JSON, or nil.
+// askAdmin sends a request to the admin socket of this machine's node. in and out are JSON, or nil.
 func askAdmin(cmd *cobra.Command, method, path string, in, out any) error {
 	socket := cmd.Flag("admin-socket").Value.String()
 	if socket == "" {

@@ -46,7 +46,7 @@ new and what lies unused. With --caller it reads that agent's rows alone.`,
 	return cmd
 }
 
-// showSummary prints no unused secrets for who reads the rows of one agent alone: they can't tell what others use.
+// showSummary lists unused secrets only if all callers' rows were read: one agent's rows don't show what others use.
 func showSummary(o output, s *auditreview.Summary, since time.Time, all bool) error {
 	used, unused, secrets := s.Used(), []auditreview.UnusedSecret{}, 0
 	if all {

@@ -51,7 +51,7 @@ func witnessOnce(ctx context.Context, cmd *cobra.Command, log *slog.Logger) (sig
 	return witness.Sign(ctx, c, log)
 }
 
-// witnessFlag names whose signatures who verifies something asks for, beside the log's.
+// witnessFlag is --witnesses: the witnesses whose signatures a verification requires, beside the log's.
 type witnessFlag struct{ file string }
 
 func (w *witnessFlag) add(cmd *cobra.Command) {

@@ -78,7 +78,7 @@ func customBinding(cmd *cobra.Command) (*hexrv1.Binding, error) {
 	return b, nil
 }
 
-// parseTarget reads the URL of a service. What is wrong with its parts, the node says.
+// parseTarget reads the URL of a service. The node validates its parts.
 func parseTarget(text string) (*hexrv1.Target, error) {
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme != "https" || u.Host == "" || u.User != nil || u.RawQuery != "" || u.Fragment != "" {

@@ -96,7 +96,7 @@ The cloud has to trust the cluster's issuer: docs/operations.md says how to publ
 	return cmd
 }
 
-// roleOf reads the role from the flags. What is wrong with its parts, the node says.
+// roleOf reads the role from the flags. The node validates its settings.
 func roleOf(cmd *cobra.Command) (*hexrv1.CloudRole, error) {
 	flag := func(name string) string { return cmd.Flag(name).Value.String() }
 	role := &hexrv1.CloudRole{Audience: flag("audience"), Settings: map[string]string{}}

@@ -25,7 +25,7 @@ func (f durationFlag) Set(text string) (err error) {
 	return err
 }
 
-// given is nil for a flag that was not given: its zero value means something else.
+// given returns nil if the flag was not set, so that the caller can tell that from its zero value.
 func given[T any](cmd *cobra.Command, flag string, value T) *T {
 	if !cmd.Flags().Changed(flag) {
 		return nil

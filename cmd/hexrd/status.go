@@ -40,7 +40,7 @@ node stands. This works without a quorum. With -o json it shows the node that an
 	return cmd
 }
 
-// describe says first what is to be done. Who may not see the members gets what one node knows.
+// describe formats the status, with warnings first. m is nil if the caller may not list the members.
 func describe(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) string {
 	var lines []string
 	say := func(name, format string, args ...any) {

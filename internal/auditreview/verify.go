@@ -137,7 +137,7 @@ func (v *Verification) header(h *hexrv1.VerifyHeader) error {
 	return nil
 }
 
-// signed: more than half of who was a member at the checkpoint's size signed it.
+// signed checks that a majority of the members at the checkpoint's size signed it.
 func (v *Verification) signed(members []*hexrv1.MemberKey) error {
 	keys := map[string]ed25519.PublicKey{}
 	for _, m := range members {

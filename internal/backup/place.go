@@ -1,5 +1,4 @@
-// Package backup puts the backups of clusters into files and buckets, and finds them again. What is in them only
-// the nodes know.
+// Package backup puts the backups of clusters into files and buckets, and finds them again. It treats them as opaque bytes.
 package backup
 
 import (

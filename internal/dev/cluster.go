@@ -197,8 +197,8 @@ func (c *Cluster) startNodes(ctx context.Context) error {
 	return c.configure(ctx)
 }
 
-// configure turns on what an operator decides elsewhere, JWT-SVIDs and tokens for clouds, and
-// only once: who turns it off later is not overruled at the next start.
+// configure turns on JWT-SVIDs and tokens for clouds. It does so only once, so that the next start doesn't overrule a user
+// who turned them off.
 func (c *Cluster) configure(ctx context.Context) error {
 	if c.state.Configured {
 		return nil

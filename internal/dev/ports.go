@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 )
 
-// What systems give to whom asks for any port begins above these (Linux: 32768, RFC
-// 6335: 49152), so that nobody's connection takes the port of a node that is down.
+// The range ends below the ephemeral ports (Linux: 32768, RFC 6335: 49152), so that no outgoing connection takes the port of
+// a node that is down.
 const (
 	portsFrom = 10000
 	portsMany = 22000

@@ -19,9 +19,9 @@ func SyncDir(dir string) error {
 	return errors.Join(d.Sync(), d.Close())
 }
 
-// MakeDir makes a directory that only this user reads, and those above it that are
-// missing. Its name is durable when it returns, and so are those in it: who made
-// what is there already may have been killed before he synced it.
+// MakeDir makes a directory that only this user reads, and its missing parents. When it returns, the directory's name is
+// durable. If the directory existed, so are the names in it: the process that made them may have been killed before it
+// synced them.
 func MakeDir(dir string) error {
 	dir, parent := filepath.Clean(dir), filepath.Dir(filepath.Clean(dir))
 	err := os.Mkdir(dir, 0o700)

@@ -38,7 +38,7 @@ type Conn struct {
 	writing bool
 	err     error
 
-	fresh time.Time // until then the deadline needs no other; of who writes
+	fresh time.Time // when the write deadline is next extended; only the writing goroutine uses it
 }
 
 // New takes messages of up to most bytes; a write that takes longer than timeout, or
@@ -60,8 +60,8 @@ func (c *Conn) Read(m proto.Message) error {
 	return err
 }
 
-// Write sends a message, with all that others write meanwhile: who finds a write under
-// way leaves its message to that one's goroutine, and returns.
+// Write sends a message. If another goroutine is writing, Write queues the message and returns; that goroutine sends it
+// next.
 func (c *Conn) Write(m proto.Message) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()

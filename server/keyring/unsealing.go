@@ -87,8 +87,8 @@ func (u *Unsealing) Add(ctx context.Context, name string) error {
 	return err
 }
 
-// Remove takes away what opens this node. The others wrap a new key, and everything is sealed with
-// that: who has what is removed, and an old copy of this node's files, can't open later ones.
+// Remove takes unsealers away. The remaining ones wrap a new node key, and the node's files are sealed with that. So a
+// removed unsealer and an old copy of the files can't open later ones.
 func (u *Unsealing) Remove(ctx context.Context, names []string) error {
 	u.mu.Lock()
 	defer u.mu.Unlock()

@@ -38,7 +38,7 @@ type Members struct {
 	moved map[place]string     // where members are that are not where the configuration has them
 }
 
-// place is where raft's configuration has a member.
+// place is a member's ID, and its address in raft's configuration.
 type place struct{ id, addr string }
 
 // NewMembers knows only the nodes that admitted this one, until Open.
