@@ -35,7 +35,7 @@ func newAuditProveCommand() *cobra.Command {
 		Use: "prove ROW", Short: "Print a proof that an access happened, for somebody who sees no more than that", Args: cobra.ExactArgs(1),
 		Long: `Print a proof that an access happened: its audit row, a signed checkpoint, and the hashes between
 them (C2SP tlog-proof). ROW is its index, as ` + "`hexrd audit query`" + ` shows it. The proof tells nothing of
-other rows. Who gets it runs ` + "`hexrd audit verify-proof`" + `, without any access to the cluster.`,
+other rows. Its recipient runs ` + "`hexrd audit verify-proof`" + `, without any access to the cluster.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			index, err := strconv.ParseUint(args[0], 10, 64)
 			if err != nil {

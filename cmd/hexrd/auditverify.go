@@ -25,8 +25,8 @@ func newAuditVerifyCommand() *cobra.Command {
 		Short: "Recompute the audit tree and compare the roots of all nodes",
 		Long: `Recompute the audit tree here, from all rows, and compare it with the root that
 each node claims. With --checkpoint, a file that ` + "`hexrd audit checkpoint`" + ` wrote
-before, it proves that nothing up to there was changed or lost: a majority of who
-was a member then must have signed it. It fails on any difference. With --archive it
+before, it proves that nothing up to there was changed or lost: a majority of the
+members of that time must have signed it. It fails on any difference. With --archive it
 does the same for all rows of an archive, and asks no node; with --witnesses it
 fails unless those have signed the archive's history.`,
 		Args: cobra.NoArgs,

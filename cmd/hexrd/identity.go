@@ -21,7 +21,7 @@ IDs of the forms spiffe://TRUST-DOMAIN/agent/TENANT/AGENT/PROCESS and
 spiffe://TRUST-DOMAIN/hexr/... need no rule.`,
 	}
 	cmd.AddCommand(newIdentityAddCommand(), newIdentityListCommand(),
-		clientCommand("remove ID", "Remove a rule, written as it was added: who it admitted is shut out within seconds", cobra.ExactArgs(1),
+		clientCommand("remove ID", "Remove a rule, written as it was added: its callers are shut out within seconds", cobra.ExactArgs(1),
 			func(ctx context.Context, _ output, c *client.Client, args []string) error {
 				return c.RemoveIdentity(ctx, args[0])
 			}),

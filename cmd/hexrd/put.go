@@ -76,7 +76,7 @@ Later puts and rotations keep that, unless they say otherwise.`,
 	cmd.Flags().StringArrayVar(&labels, "label", nil, "metadata as NAME=VALUE; not secret; can be repeated")
 	cmd.Flags().Int64Var(&expected, "expected-version", -1, "the version that must be the latest; 0: there is none")
 	cmd.Flags().Var(durationFlag{&rotation}, "rotation", "time between rotations, such as 90d; 0s: no schedule; none: as it was")
-	cmd.Flags().StringVar(&canary, "canary", "", "a trap that no agent needs: refuse who reads it, with =block also block that SPIFFE ID")
+	cmd.Flags().StringVar(&canary, "canary", "", "a trap that no agent needs: a read is refused; with =block its SPIFFE ID is also blocked")
 	cmd.Flags().Lookup("canary").NoOptDefVal = "refuse"
 	return cmd
 }
