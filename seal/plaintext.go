@@ -1,7 +1,6 @@
 package seal
 
 import (
-	"crypto/subtle"
 	"errors"
 	"fmt"
 	"io"
@@ -30,11 +29,6 @@ func (p Plaintext) Reveal() []byte {
 
 // Len is the length in bytes.
 func (p Plaintext) Len() int { return len(p.Reveal()) }
-
-// Equal compares in constant time for equal lengths.
-func (p Plaintext) Equal(o Plaintext) bool {
-	return subtle.ConstantTimeCompare(p.Reveal(), o.Reveal()) == 1
-}
 
 // Wipe overwrites the bytes, also those of copies. The Go runtime may hold
 // others.

@@ -52,9 +52,6 @@ func TestPlaintextRedacts(t *testing.T) {
 	if _, err := json.Marshal(h); err == nil {
 		t.Error("a plaintext marshals")
 	}
-	if !p.Equal(NewPlaintext([]byte(secret))) || p.Equal(NewPlaintext([]byte("x"))) {
-		t.Error("Equal")
-	}
 	p.Wipe()
 	if bytes.Contains(p.Reveal(), []byte("sk")) {
 		t.Error("Wipe leaves the value")
