@@ -17,8 +17,6 @@ var formats = map[string]format{
 	"ocsf": func(r *hexrv1.AuditRow) ([]byte, error) { return json.Marshal(toOCSF(r)) },
 }
 
-func refused(r *hexrv1.AuditRow) bool { return r.GetOutcome() != audit.Granted.String() }
-
 // OCSF's numbers, of its class API Activity.
 const (
 	ocsfVersion  = "1.3.0"
@@ -46,7 +44,7 @@ func toOCSF(r *hexrv1.AuditRow) object {
 	if activity == 0 {
 		activity = ocsfOther
 	}
-	if refused(r) {
+	if r.Refused() {
 		severity, status = ocsfLow, ocsfFailure
 	}
 	if r.GetOutcome() == audit.Canary.String() {

@@ -95,7 +95,7 @@ func (o *otlp) record(r *hexrv1.AuditRow) (*logs.LogRecord, error) {
 		return nil, err
 	}
 	severity, name := logs.SeverityNumber_SEVERITY_NUMBER_INFO, "INFO"
-	if refused(r) {
+	if r.Refused() {
 		severity, name = logs.SeverityNumber_SEVERITY_NUMBER_WARN, "WARN"
 	}
 	trace, err := hex.DecodeString(r.GetTraceId())

@@ -233,3 +233,11 @@ func TestOCSF(t *testing.T) {
 		t.Errorf("the read of a canary is shown as %s", line)
 	}
 }
+
+// TestReplayIsNoFailure: a put that the client sent again after a failover must not alert anybody.
+func TestReplayIsNoFailure(t *testing.T) {
+	t.Parallel()
+	if event := toOCSF(&hexrv1.AuditRow{Operation: "put", Outcome: "replayed"}); event["status_id"] != ocsfSuccess {
+		t.Errorf("it is shown as %v", event)
+	}
+}

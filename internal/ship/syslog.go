@@ -115,7 +115,7 @@ func (s *syslog) message(r *hexrv1.AuditRow) ([]byte, error) {
 	}
 	const logAudit, warning, info = 13 * 8, 4, 6
 	severity := info
-	if refused(r) {
+	if r.Refused() {
 		severity = warning
 	}
 	head := fmt.Sprintf("<%d>1 %s %s hexrd - %s - ", logAudit+severity, r.GetTime().AsTime().Format("2006-01-02T15:04:05.000000Z07:00"), r.GetNode(), r.GetOperation())

@@ -79,7 +79,7 @@ func (v *viewer) accesses(f filter) accesses {
 			a.Rows = append(a.Rows, rows[i])
 		}
 		b := &a.Bars[min(timeBars-1, int(timeBars*rows[i].GetTime().AsTime().Sub(a.From)/last))]
-		if refused(rows[i]) {
+		if rows[i].Refused() {
 			a.Refused++
 			b.Refused++
 		} else {

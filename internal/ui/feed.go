@@ -126,10 +126,5 @@ type filter struct {
 
 func (f filter) matches(r *hexrv1.AuditRow) bool {
 	return strings.Contains(r.GetCaller()+" "+r.GetTakenFor(), f.Agent) && strings.Contains(r.GetPath(), f.Path) &&
-		(f.Outcome == "" || (f.Outcome == "refused") == refused(r))
-}
-
-// refused reports whether the caller did not get what it asked for.
-func refused(r *hexrv1.AuditRow) bool {
-	return r.GetOutcome() != "granted" && r.GetOutcome() != "replayed"
+		(f.Outcome == "" || (f.Outcome == "refused") == r.Refused())
 }

@@ -45,7 +45,7 @@ var templates = parseTemplates("cluster", "activity", "access", "secrets", "secr
 
 func parseTemplates(names ...string) map[string]*template.Template {
 	layout := template.Must(template.New("").Funcs(template.FuncMap{
-		"clock": clock, "date": date, "exact": exact, "listed": listed, "span": span, "who": who, "mayNot": mayNot, "mayWrite": mayWrite, "readers": readers, "usedBy": usedBy, "refused": refused,
+		"clock": clock, "date": date, "exact": exact, "listed": listed, "span": span, "who": who, "mayNot": mayNot, "mayWrite": mayWrite, "readers": readers, "usedBy": usedBy,
 		"ms": func(d time.Duration) int64 { return d.Milliseconds() }, "until": func(t time.Time) string { return span(time.Until(t)) },
 		"gib": func(n uint64) string { return fmt.Sprintf("%.1f", float64(n)/(1<<30)) }, "every": every, "printable": hexrv1.Printable,
 	}).ParseFS(templateFiles, "templates/layout.html"))

@@ -42,6 +42,11 @@ func ShowRows(encoded [][]byte, hideCanaries bool) ([]*AuditRow, error) {
 	return rows, nil
 }
 
+// Refused reports whether the caller did not get what it asked for. A replayed change is no refusal: its first try was granted.
+func (r *AuditRow) Refused() bool {
+	return r.GetOutcome() != audit.Granted.String() && r.GetOutcome() != audit.Replayed.String()
+}
+
 // Query is what the request selects; an error names an outcome or operation that there is none of.
 func (r *QueryRequest) Query() (q audit.Query, err error) {
 	if r.GetOutcome() != "" {
