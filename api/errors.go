@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"strings"
 
+	"google.golang.org/genproto/googleapis/rpc/code"
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -136,18 +137,7 @@ func grpcError(f *refusal.Error, requestID string) error {
 
 // errorMessage converts a refusal to the message that batches, sessions and HTTP answer with.
 func errorMessage(f *refusal.Error, requestID string) *hexrv1.Error {
-	return &hexrv1.Error{Code: codeName(f.Code), Reason: f.Reason, Message: f.Message, RequestId: requestID}
-}
-
-func codeName(c codes.Code) string {
-	names := map[codes.Code]string{
-		codes.InvalidArgument: "INVALID_ARGUMENT", codes.Unauthenticated: "UNAUTHENTICATED",
-		codes.PermissionDenied: "PERMISSION_DENIED", codes.NotFound: "NOT_FOUND",
-		codes.FailedPrecondition: "FAILED_PRECONDITION", codes.ResourceExhausted: "RESOURCE_EXHAUSTED",
-		codes.Internal: "INTERNAL", codes.Unavailable: "UNAVAILABLE", codes.DeadlineExceeded: "DEADLINE_EXCEEDED",
-		codes.Canceled: "CANCELED", codes.Unimplemented: "UNIMPLEMENTED",
-	}
-	return names[c]
+	return &hexrv1.Error{Code: code.Code(f.Code).String(), Reason: f.Reason, Message: f.Message, RequestId: requestID}
 }
 
 // reasonStatus has the HTTP status of reasons for which that of their code would say too little.

@@ -24,3 +24,14 @@ func TestOtherNodesErrorsStayHere(t *testing.T) {
 		t.Error("a status of this node was replaced")
 	}
 }
+
+// TestCodesHaveTheirGRPCNames: clients read the code of an error in a session or a batch with gRPC's own parser.
+func TestCodesHaveTheirGRPCNames(t *testing.T) {
+	for want := codes.Canceled; want <= codes.Unauthenticated; want++ {
+		name := errorMessage(refusal.New(want, "", ""), "").GetCode()
+		var got codes.Code
+		if err := got.UnmarshalJSON([]byte(`"` + name + `"`)); err != nil || got != want {
+			t.Errorf("%s is called %q", want, name)
+		}
+	}
+}

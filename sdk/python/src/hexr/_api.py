@@ -80,7 +80,7 @@ _KINDS: dict[str, type[HexrError]] = {
     "RESOURCE_EXHAUSTED": ThrottledError,
     "UNAVAILABLE": UnavailableError,
     "DEADLINE_EXCEEDED": UnavailableError,
-    "CANCELED": UnavailableError,
+    "CANCELLED": UnavailableError,
 }
 _REASONS: dict[str, type[HexrError]] = {  # where that says more than the code
     "ROTATION_UNDER_WAY": RotatingError,
