@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"errors"
+	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
@@ -106,11 +107,15 @@ func (c *clusterService) GetSettings(ctx context.Context, _ *hexrv1.GetSettingsR
 
 // SetSetting changes one setting for all nodes.
 func (c *clusterService) SetSetting(ctx context.Context, req *hexrv1.SetSettingRequest) (*hexrv1.SetSettingResponse, error) {
-	if err := settings.Check(req.GetName(), req.GetValue()); err != nil {
+	value := req.GetValue()
+	if d, err := hexrv1.ParseDuration(value); err == nil && strings.Contains(value, "d") {
+		value = d.String() // the log has Go's durations, which have no days
+	}
+	if err := settings.Check(req.GetName(), value); err != nil {
 		return nil, invalid("setting: " + err.Error())
 	}
 	r, _, err := c.replica.decide(ctx, &fsmpb.Access{
-		Op: &fsmpb.Access_SettingsSet{SettingsSet: &fsmpb.SettingsSet{Name: req.GetName(), Value: req.GetValue()}},
+		Op: &fsmpb.Access_SettingsSet{SettingsSet: &fsmpb.SettingsSet{Name: req.GetName(), Value: value}},
 	})
 	if err != nil {
 		return nil, err

@@ -132,6 +132,7 @@ func TestHTTP(t *testing.T) {
 		{"token without an issuer", agent, "POST", "/v1/cloud-tokens", `{"path":"cloud/aws"}`, 412, "NO_ISSUER"},
 		{"issuer over http", operator, "PUT", "/v1/cluster/settings/issuer", `{"value":"http://tokens.example.com"}`, 400, "INVALID_ARGUMENT"},
 		{"issuer", operator, "PUT", "/v1/cluster/settings/issuer", `{"value":"https://tokens.example.com"}`, 200, "tokens.example.com"},
+		{"days", operator, "PUT", "/v1/cluster/settings/audit_keep", `{"value":"30d"}`, 200, `"audit_keep":"720h`},
 		{"signing key", operator, "POST", "/v1/cluster/keys", `{"kind":"signing"}`, 200, `"state":"pending"`},
 		{"activation of no key", operator, "POST", "/v1/cluster/keys:activate", `{"id":"00000001"}`, 412, "KEY_NOT_READY"},
 		{"token for a secret", agent, "POST", "/v1/cloud-tokens", `{"path":"raw"}`, 412, "NO_CLOUD_ROLE"},

@@ -44,7 +44,7 @@ func TestKilledWitnessing(t *testing.T) {
 	for _, fault := range []testcluster.WitnessFault{testcluster.WitnessWorks, testcluster.WitnessUnheard, testcluster.WitnessWorks} {
 		w.Set(fault)
 		seen, before := w.Seen().Size, kept()
-		cmd := exec.CommandContext(t.Context(), binary(t), "audit", "witness", "--every", "1s")
+		cmd := exec.CommandContext(t.Context(), binary(t), "audit", "witness", "--every", "0d1s")
 		cmd.Env = append(os.Environ(), "SPIFFE_ENDPOINT_SOCKET="+socket.Address(), "HEXR_ADDR="+strings.Join(d.Addresses(), ","))
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)

@@ -81,7 +81,8 @@ survives failures of nodes and of the bucket, and deletes old backups of this cl
 		},
 	}
 	cmd.Flags().StringVar(&s.Where, "to", "", "a folder, or a bucket")
-	cmd.Flags().DurationVar(&s.Every, "every", time.Hour, "time between backups")
+	s.Every = time.Hour
+	cmd.Flags().Var(durationFlag{&s.Every}, "every", "time between backups")
 	cmd.Flags().IntVar(&s.Keep, "keep", 48, "how many of this cluster's backups stay")
 	_ = cmd.MarkFlagRequired("to")
 	return cmd

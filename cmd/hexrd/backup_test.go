@@ -317,7 +317,7 @@ func TestBackupSchedule(t *testing.T) {
 	ended := make(chan int, 1)
 	go func() {
 		ended <- run(ctx, []string{
-			"backup", "run", "--every", "1s", "--keep", "2", "--to", dir + "/", "--socket", u.Socket("/hexr/operator/ann", time.Hour), "--addr", u.Addr(),
+			"backup", "run", "--every", "0d1s", "--keep", "2", "--to", dir + "/", "--socket", u.Socket("/hexr/operator/ann", time.Hour), "--addr", u.Addr(),
 		}, strings.NewReader(""), &log, &log)
 	}()
 	stored := func() int { return strings.Count(log.String(), "a backup is stored") }

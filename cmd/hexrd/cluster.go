@@ -140,11 +140,7 @@ func newSettingsCommand() *cobra.Command {
 			}),
 		clientCommand("set NAME VALUE", "Change a setting", cobra.ExactArgs(2),
 			func(ctx context.Context, o output, c *client.Client, args []string) error {
-				value := args[1]
-				if d, err := hexrv1.ParseDuration(value); err == nil && strings.Contains(value, "d") {
-					value = d.String() // nodes read Go's durations, which have no days
-				}
-				s, err := c.SetSetting(ctx, args[0], value)
+				s, err := c.SetSetting(ctx, args[0], args[1])
 				if err != nil {
 					return err
 				}

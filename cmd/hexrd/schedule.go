@@ -15,7 +15,7 @@ import (
 type schedule struct{ every time.Duration }
 
 func (s *schedule) add(cmd *cobra.Command) {
-	cmd.Flags().DurationVar(&s.every, "every", 0, "go on until SIGTERM, and do it at each full multiple of that time: with 10m at :00, :10, ...")
+	cmd.Flags().Var(durationFlag{&s.every}, "every", "go on until SIGTERM, and do it at each full multiple of that time: with 10m at :00, :10, ...")
 }
 
 // run does the work now. With --every it does it again at full multiples of that time, whatever happened before: so nobody
