@@ -24,7 +24,7 @@ var errUsage = errors.New("wrong usage")
 
 func usageError(err error) error { return fmt.Errorf("%w: %w", errUsage, err) }
 
-// exitError ends with a code that a program gave; it prints nothing.
+// exitError ends with a code and prints nothing: a program gave the code, or the command has said why.
 type exitError int
 
 func (e exitError) Error() string { return fmt.Sprintf("exit code %d", int(e)) }

@@ -21,7 +21,10 @@ func newStatusCommand() *cobra.Command {
 			return err
 		}
 		if s.GetRole() == "waiting" {
-			return o.one(s, "node      %s (waiting)\n%s\nversion   %s", s.GetNode(), s.GetNotReady(), s.GetVersion())
+			if err := o.one(s, "node      %s (waiting)\n%s\nversion   %s", s.GetNode(), s.GetNotReady(), s.GetVersion()); err != nil {
+				return err
+			}
+			return exitError(exitUnavailable)
 		}
 		m, err := c.Members(ctx)
 		if errors.Is(err, client.ErrDenied) {
@@ -30,14 +33,31 @@ func newStatusCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if err := o.one(s, "%s", describe(s, m)); err != nil || o.json || m == nil {
-			return err
+		err = o.one(s, "%s", describe(s, m))
+		if err == nil && !o.json && m != nil {
+			err = showMembers(o, m)
 		}
-		return showMembers(o, m)
+		if err == nil && !hasQuorum(s, m) {
+			return exitError(exitUnavailable)
+		}
+		return err
 	})
 	cmd.Long = `Show how the cluster is: whether something is to be done, and to operators and auditors where each
-node stands. This works without a quorum. With -o json it shows the node that answers; "hexrd members" has the others.`
+node stands. This works without a quorum. With -o json it shows the node that answers; "hexrd members" has the others.
+
+The exit code is 6 while there is no quorum, or no cluster yet. Other warnings leave it 0.`
 	return cmd
+}
+
+// hasQuorum counts the voters that answer, if m has them: a leader takes a moment to notice that it is alone.
+func hasQuorum(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) bool {
+	answering := uint32(0)
+	for _, n := range m.GetMembers() {
+		if n.GetSuffrage() == "voter" && n.GetState() != "unreachable" {
+			answering++
+		}
+	}
+	return s.GetLeader() != "" && (m == nil || 2*answering > m.GetVoters())
 }
 
 // describe formats the status, with warnings first. m is nil if the caller may not list the members.
@@ -56,8 +76,7 @@ func describe(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) string {
 		say("can lose", "%d more of %d voters", m.GetFailuresBorne(), m.GetVoters())
 	}
 	say("leader", "%s, in term %d", cmp.Or(s.GetLeader(), "nobody"), s.GetTerm())
-	say("time", "%s", when(s.GetTime()))
-	say("audit", "%d rows", s.GetAuditSize())
+	say("audit", "%d rows, as of %s", s.GetAuditSize(), when(s.GetTime()))
 	say("backup", "%s", backupAge(s))
 	say("disk", "%s, %d of %d MiB free at %s", s.GetDisk(), s.GetDiskFreeBytes()>>20, s.GetDiskTotalBytes()>>20, s.GetNode())
 	say("version", "%s", s.GetVersion())
@@ -67,8 +86,8 @@ func describe(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) string {
 // problems are what an operator has to look at, the worst first.
 func problems(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) []string {
 	var found []string
-	if s.GetLeader() == "" {
-		found = append(found, "nobody leads, so no secret can be read: bring back a majority of the voters")
+	if !hasQuorum(s, m) {
+		found = append(found, "no quorum, so no secret can be read: bring back a majority of the voters. If their disks are lost, see `hexrd recover --help`")
 	}
 	if s.GetWarning() != "" {
 		found = append(found, s.GetWarning())
@@ -86,18 +105,22 @@ func problems(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) []string {
 	return found
 }
 
-// backupAge says how old the newest backup is, by the cluster's own time.
+// backupAge says how old the newest backup is, by this machine's clock: the cluster's time stands still without a quorum.
 func backupAge(s *hexrv1.StatusResponse) string {
 	if s.GetLastBackup() == nil {
 		return "none: `hexrd backup run` makes them"
 	}
-	return s.GetTime().AsTime().Sub(s.GetLastBackup().AsTime()).Round(time.Second).String() + " old"
+	return max(0, time.Since(s.GetLastBackup().AsTime())).Round(time.Second).String() + " old"
 }
 
 func showMembers(o output, m *hexrv1.MembersResponse) error {
 	t := o.table("NODE\tADDRESS\tSUFFRAGE\tSTATE\tAPPLIED\tLAG\tDISK\tVERSION")
 	for _, n := range m.GetMembers() {
-		if err := t.row(n, n.GetId(), n.GetAddress(), n.GetSuffrage(), n.GetState(), n.GetApplied(), n.GetLag(), n.GetDisk(), n.GetVersion()); err != nil {
+		reported := []any{n.GetApplied(), n.GetLag(), n.GetDisk(), n.GetVersion()}
+		if n.GetState() == "unreachable" { // a lag of 0 would say that it has caught up
+			reported = []any{"-", "-", "-", "-"}
+		}
+		if err := t.row(n, append([]any{n.GetId(), n.GetAddress(), n.GetSuffrage(), n.GetState()}, reported...)...); err != nil {
 			return err
 		}
 	}
