@@ -47,8 +47,8 @@ func newInitCommand() *cobra.Command {
 new cluster. This works from any machine that has an operator's SVID, and is
 needed once in a cluster's life: all other nodes join.
 
-A node that belongs to a cluster refuses, with exit code 5, and so does one whose
---join names nodes that have a cluster or don't answer.`
+Exit code 5 says that there is a cluster already, on this node or on those of its
+--join. While one of those does not answer, the exit code is 6: start it, and try again.`
 	return cmd
 }
 

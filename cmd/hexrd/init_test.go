@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"io"
+	"strings"
 	"testing"
 	"time"
 
@@ -51,5 +52,33 @@ func TestInitWithoutTokens(t *testing.T) {
 	}
 	if code := begin(); code != exitConflict {
 		t.Errorf("without the flag: exit code %d", code)
+	}
+}
+
+// TestInitTooEarly: the other nodes of --join do not run yet. Scripts take exit code 5 for "there is a cluster", so they must
+// not get it here, and `hexrd status` must not tell them that all is well.
+func TestInitTooEarly(t *testing.T) {
+	t.Parallel()
+	c := testcluster.New(t)
+	for _, id := range []string{"n1", "n2", "n3"} {
+		c.Add(id)
+	}
+	cfg := c.Config("n1")
+	cfg.Join = c.Addresses()
+	ctx, cancel := context.WithCancel(t.Context())
+	ended := make(chan error, 1)
+	go func() { ended <- server.Run(ctx, *cfg) }()
+	defer func() { cancel(); <-ended }()
+	socket := c.Socket("/hexr/operator/ann", time.Hour)
+	for verb, reason := range map[string]string{"status": "(waiting)", "init": c.Config("n3").Bind} {
+		var code int
+		testcluster.Until(t, verb+" to reach n1", func() bool {
+			var out strings.Builder
+			code = run(t.Context(), []string{verb, "--addr", c.Addr(), "--socket", socket}, nil, &out, &out)
+			return strings.Contains(out.String(), reason)
+		})
+		if code != exitUnavailable {
+			t.Errorf("%s: exit code %d", verb, code)
+		}
 	}
 }

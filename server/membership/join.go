@@ -55,7 +55,7 @@ func (w *WaitingNode) askAll(ctx context.Context) (*clusterpb.JoinResponse, erro
 			w.refusedToken, w.refusedAt = token, time.Now()
 			return nil, fmt.Errorf("%s refuses: %w", addr, err)
 		case errors.Is(err, refusal.NotReached):
-			why = fmt.Errorf("%s: %w", addr, whyNotReached(ctx, addr))
+			why = fmt.Errorf("%s: %w", addr, refusal.NotReached.With(whyNotReached(ctx, addr).Error()))
 		default:
 			why = fmt.Errorf("%s: %w", addr, err)
 		}

@@ -39,6 +39,7 @@ type WaitingNode struct {
 	// that of two nodes that get a `hexrd init` at the same time at most one begins a cluster.
 	beginning atomic.Bool
 	reason    atomic.Pointer[string]
+	why       atomic.Pointer[error] // what reason was made from
 
 	// Only Run uses these.
 	refusedToken string
@@ -109,6 +110,10 @@ func (w *WaitingNode) Run(ctx context.Context) (admitted bool, err error) {
 // Init begins a cluster on this node, with an operator's access as the first in its log. It
 // refuses if the node is to join a cluster instead.
 func (w *WaitingNode) Init(ctx context.Context, a *fsmpb.Access) (*fsmpb.Result, error) {
+	// Run takes seconds for each node that is down. The caller would give up before it heard which one that is.
+	if why := *w.why.Load(); errors.Is(why, refusal.NotReached) {
+		return nil, tooEarly(why)
+	}
 	call := initCall{a, make(chan error, 1)}
 	select {
 	case w.inits <- call:
@@ -134,9 +139,12 @@ func (w *WaitingNode) begin(ctx context.Context, a *fsmpb.Access) (admitted bool
 		return false, refusal.New(codes.FailedPrecondition, "RESTORING", errRestoring.Error())
 	}
 	resp, err := w.askAll(ctx)
+	if isFinal(err) {
+		return false, refusal.New(codes.FailedPrecondition, "JOINS_CLUSTER", "the nodes of --join have a cluster, and this node is to join it: "+err.Error())
+	}
 	if err != nil {
-		return false, refusal.New(codes.FailedPrecondition, "JOINS_CLUSTER", "this node is to join the nodes of its --join, and begins a cluster only "+
-			"where each of them answers that it has none: "+err.Error())
+		w.explain(err)
+		return false, tooEarly(err)
 	}
 	if resp != nil {
 		if err := w.accept(resp); err != nil {
@@ -153,6 +161,11 @@ func (w *WaitingNode) begin(ctx context.Context, a *fsmpb.Access) (admitted bool
 	})
 }
 
+// tooEarly refuses `hexrd init` for now. It is no conflict: scripts take that to mean that there is a cluster.
+func tooEarly(why error) error {
+	return refusal.NotReached.With("this node begins a cluster only once each node of its --join answers that it has none: " + why.Error())
+}
+
 // AnswerJoin refuses a node that asks this one to admit it. It says whether that node may
 // begin a cluster.
 func (w *WaitingNode) AnswerJoin(from cluster.Peer) error {
@@ -166,6 +179,7 @@ func (w *WaitingNode) AnswerJoin(from cluster.Peer) error {
 func (w *WaitingNode) Reason() string { return *w.reason.Load() }
 
 func (w *WaitingNode) explain(why error) {
+	w.why.Store(&why)
 	reason := fmt.Sprintf("not a member of any cluster yet: run `hexrd init --addr %s` on an operator's machine to begin one here, "+
 		"or start this node with --join to join one", w.cfg.Address)
 	switch {
