@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -9,7 +10,9 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -18,17 +21,30 @@ import (
 
 const maxAdminAnswer = 1 << 20
 
-func addAdminFlags(f *pflag.FlagSet) {
-	f.String("data-dir", "/var/lib/hexrd", "the node's data directory")
-	f.String("admin-socket", "", "the node's admin socket (default: admin.sock in the data directory)")
+// besideNode lets a command find the node of this machine by the flags, the environment and the file of `hexrd start`.
+// Its help shows only the flags that say where the node is, and those of alsoShown.
+func besideNode(cmd *cobra.Command, alsoShown ...string) *cobra.Command {
+	shown := append([]string{"config", "data-dir", "admin-socket"}, alsoShown...)
+	var node pflag.FlagSet
+	addNodeFlags(&node)
+	node.VisitAll(func(f *pflag.Flag) { f.Hidden = !slices.Contains(shown, f.Name) })
+	cmd.Flags().AddFlagSet(&node)
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
+		if err := fillFlags(cmd.Flags(), os.Environ()); err != nil {
+			return usageError(err)
+		}
+		return nil
+	}
+	return cmd
+}
+
+func adminSocket(cmd *cobra.Command) string {
+	return cmp.Or(cmd.Flag("admin-socket").Value.String(), filepath.Join(cmd.Flag("data-dir").Value.String(), "admin.sock"))
 }
 
 // askAdmin sends a request to the admin socket of this machine's node. in and out are JSON, or nil.
 func askAdmin(cmd *cobra.Command, method, path string, in, out any) error {
-	socket := cmd.Flag("admin-socket").Value.String()
-	if socket == "" {
-		socket = filepath.Join(cmd.Flag("data-dir").Value.String(), "admin.sock")
-	}
+	socket := adminSocket(cmd)
 	dial := (&net.Dialer{}).DialContext
 	c := &http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 		return dial(ctx, "unix", socket)
@@ -43,7 +59,7 @@ func askAdmin(cmd *cobra.Command, method, path string, in, out any) error {
 	}
 	resp, err := c.Do(req)
 	if err != nil {
-		return fmt.Errorf("no node answers on its admin socket %s: is it running? Run this on its machine, as its user, and with its --data-dir or --admin-socket: %w",
+		return fmt.Errorf("no node answers on its admin socket %s: is it running? Run this on its machine, as its user, and with its --config or --data-dir: %w",
 			socket, errors.Unwrap(err))
 	}
 	defer func() { _ = resp.Body.Close() }()

@@ -152,7 +152,7 @@ does not wait there already, and let others join: ` + "`hexrd token create NODE-
 			})
 		},
 	}
-	addNodeFlags(cmd)
+	addNodeFlags(cmd.Flags())
 	cmd.Flags().StringSliceVar(&shares, "shares", nil, "files with shares of the recovery key, comma-separated; - is standard input")
 	return cmd
 }

@@ -7,7 +7,7 @@ import (
 )
 
 func newLeaveCommand() *cobra.Command {
-	cmd := &cobra.Command{
+	return besideNode(&cobra.Command{
 		Use:   "leave",
 		Short: "Take the node of this machine out of its cluster, for good",
 		Long: `Take the node that runs on this machine out of its cluster, for good.
@@ -20,7 +20,5 @@ machine that comes back does so with an empty directory, and a new node ID or a 
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return askAdmin(cmd, http.MethodPost, "/leave", nil, nil)
 		},
-	}
-	addAdminFlags(cmd.Flags())
-	return cmd
+	})
 }

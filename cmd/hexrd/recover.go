@@ -49,7 +49,7 @@ does nothing else.`,
 			return recoverNode(ctx, cfg, cmd.OutOrStdout(), reason, func() bool { return yes || confirmed(cmd.InOrStdin()) })
 		},
 	}
-	addNodeFlags(cmd)
+	addNodeFlags(cmd.Flags())
 	dir := cmd.Flags().Lookup("data-dir")
 	dirs.Value, dir.Value = dir.Value, dirs
 	cmd.Flags().StringVar(&reason, "reason", "the quorum was lost", "goes into the audit")

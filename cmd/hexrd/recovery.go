@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"path/filepath"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -39,7 +38,7 @@ func newRecoveryCreateCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "create",
 		Short: "Make the cluster's recovery key, and show its shares once",
-		Long: `Make the cluster's recovery key, and show its shares once, a line each. Give each to
+		Long: `Make the cluster's recovery key, and show its shares once. Give each to
 somebody else: any --threshold of them open every node of the cluster, and fewer
 tell nothing.
 
@@ -74,17 +73,17 @@ and every node wraps its own key for it. Run it on a node's machine, as its user
 	cmd.Flags().IntVar(&shares, "shares", 5, "how many shares there are")
 	cmd.Flags().IntVar(&threshold, "threshold", 3, "how many of them are needed")
 	cmd.Flags().BoolVar(&replace, "replace", false, "in place of the recovery key that there is: its shares open nothing new from then on")
-	addAdminFlags(cmd.Flags())
-	return cmd
+	return besideNode(cmd)
 }
 
 func newRecoveryOpenCommand() *cobra.Command {
-	var files, names []string
+	var files []string
 	cmd := &cobra.Command{
 		Use:   "open",
 		Short: "Open a stopped node's data directory with shares, when nothing else does",
 		Long: `Open a stopped node's data directory with shares of the recovery key. What --unseal
-names opens the node from then on, in place of all before: start it as usual.`,
+or the file of --config names opens the node from then on, in place of all before:
+start it as usual.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			log := slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))
@@ -96,9 +95,10 @@ names opens the node from then on, in place of all before: start it as usual.`,
 			if err := process.CheckUser(dir); err != nil {
 				return usageError(err)
 			}
-			if c, err := (&net.Dialer{}).DialContext(cmd.Context(), "unix", filepath.Join(dir, "admin.sock")); err == nil {
+			if c, err := (&net.Dialer{}).DialContext(cmd.Context(), "unix", adminSocket(cmd)); err == nil {
 				return errors.Join(errors.New("this node runs: use `hexrd unseal add`"), c.Close())
 			}
+			names, _ := cmd.Flags().GetStringSlice("unseal")
 			if err := (keyring.NodeKeyFile{Dir: dir, Logger: log}).Recover(cmd.Context(), shares, names); err != nil {
 				return err
 			}
@@ -106,11 +106,9 @@ names opens the node from then on, in place of all before: start it as usual.`,
 			return err
 		},
 	}
-	cmd.Flags().String("data-dir", "/var/lib/hexrd", "the node's data directory")
 	cmd.Flags().StringSliceVar(&files, "shares", nil, "files with shares, comma-separated; - is standard input")
-	cmd.Flags().StringSliceVar(&names, "unseal", []string{defaultUnsealer}, "what opens the node from now on, comma-separated")
 	_ = cmd.MarkFlagRequired("shares")
-	return cmd
+	return besideNode(cmd, "unseal")
 }
 
 // readShares reads files of one or more shares each.

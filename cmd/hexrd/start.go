@@ -7,11 +7,11 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
-	"path/filepath"
 	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/hexrdev/hexrd/identity"
 	"github.com/hexrdev/hexrd/internal/process"
@@ -46,13 +46,12 @@ the environment, then the file.`,
 			return runNode(cmd.Context(), cfg)
 		},
 	}
-	addNodeFlags(cmd)
+	addNodeFlags(cmd.Flags())
 	return cmd
 }
 
-func addNodeFlags(cmd *cobra.Command) {
-	f := cmd.Flags()
-	f.String("config", "", "YAML file with these settings")
+func addNodeFlags(f *pflag.FlagSet) {
+	f.String("config", "", "YAML file with the node's settings")
 	f.String("data-dir", "/var/lib/hexrd", "directory of the raft log, the store and snapshots")
 	f.StringSlice("unseal", []string{defaultUnsealer}, "what opens this node's keys, comma-separated; any one of them is enough. See 'hexrd unseal'")
 	f.String("jwt-bundle", "", "with --bundle: the trust domain's keys of JWT-SVIDs as JWKS, for agents that call with these or through brokers")
@@ -62,8 +61,8 @@ func addNodeFlags(cmd *cobra.Command) {
 	f.String("token-file", "", "file with the join token; needed until the node has joined")
 	f.Uint64("snapshot-entries", 8192, "log entries between snapshots")
 	f.Uint64("trailing-entries", 10240, "log entries kept behind a snapshot, for followers that lag")
-	f.Duration("snapshot-interval", 30*time.Second, "how often it is looked whether a snapshot is due")
-	f.String("admin-socket", "", "unix socket for metrics, profiles and leave (default: admin.sock in the data directory)")
+	f.Duration("snapshot-interval", 30*time.Second, "how often the node checks whether a snapshot is due")
+	f.String("admin-socket", "", "unix socket for metrics, profiles and commands on the node's machine (default: admin.sock in the data directory)")
 	f.String("log-level", "info", "debug, info, warn or error")
 	f.String("log-format", "json", "json or text")
 }
@@ -83,7 +82,7 @@ func nodeConfig(cmd *cobra.Command) (server.Config, error) {
 	}
 	cfg := server.Config{
 		DataDir: get("data-dir"), Bind: get("bind"), Advertise: get("advertise"),
-		AdminSocket: get("admin-socket"), Logger: log, Version: version(),
+		AdminSocket: adminSocket(cmd), Logger: log, Version: version(),
 		Identity: identity.Config{
 			Socket: get("socket"), CertFile: get("cert"), KeyFile: get("key"), BundleFile: get("bundle"), JWTBundleFile: get("jwt-bundle"),
 			Timeout: 15 * time.Second, // after a reboot SPIRE's agent may start later than this node
@@ -95,9 +94,6 @@ func nodeConfig(cmd *cobra.Command) (server.Config, error) {
 	cfg.Snapshots.Entries, _ = cmd.Flags().GetUint64("snapshot-entries")
 	cfg.Snapshots.Trailing, _ = cmd.Flags().GetUint64("trailing-entries")
 	cfg.Snapshots.Interval, _ = cmd.Flags().GetDuration("snapshot-interval")
-	if cfg.AdminSocket == "" {
-		cfg.AdminSocket = filepath.Join(cfg.DataDir, "admin.sock")
-	}
 	if err := cfg.Validate(); err != nil {
 		return server.Config{}, usageError(err)
 	}

@@ -35,7 +35,9 @@ change them while it runs, over its admin socket: run them on its machine, as it
 		&cobra.Command{Use: "list", Short: "Show what opens this node", Args: cobra.NoArgs, RunE: unsealList},
 		&cobra.Command{Use: "test", Short: "Have each open this node's key now; exit code 1 if one can't", Args: cobra.NoArgs, RunE: unsealTest},
 	)
-	addAdminFlags(cmd.PersistentFlags())
+	for _, sub := range cmd.Commands() {
+		besideNode(sub)
+	}
 	return cmd
 }
 

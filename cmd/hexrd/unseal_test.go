@@ -35,10 +35,7 @@ func startUnsealed(t *testing.T, nodes int) unsealed {
 func (u unsealed) run(node string, want int, args ...string) string {
 	u.t.Helper()
 	var out bytes.Buffer
-	args = append(args, "--data-dir", u.Config(node).DataDir)
-	if args[1] != "open" {
-		args = append(args, "--admin-socket", u.Config(node).AdminSocket)
-	}
+	args = append(args, "--data-dir", u.Config(node).DataDir, "--admin-socket", u.Config(node).AdminSocket)
 	if got := run(u.t.Context(), args, strings.NewReader(""), &out, &out); got != want {
 		u.t.Fatalf("%v: exit code %d, want %d: %s", args, got, want, &out)
 	}

@@ -1,0 +1,44 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// TestOneFileForAllCommandsOfANode: whoever has moved a node's directory in its file need not repeat that in flags.
+func TestOneFileForAllCommandsOfANode(t *testing.T) {
+	t.Parallel()
+	u := startUnsealed(t, 1)
+	cfg, dir := u.Config("n1"), t.TempDir()
+	write := func(name, text string) string {
+		path := filepath.Join(dir, name)
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return path
+	}
+	file := write("hexrd.yaml", fmt.Sprintf("socket: unix:///run/spire/agent.sock\njoin: [n1:7443]\ndata_dir: %s\nadmin_socket: %s\nunseal: [%q]\n",
+		cfg.DataDir, cfg.AdminSocket, cfg.Unseal[0]))
+	hexrd := func(want string, args ...string) string {
+		t.Helper()
+		var out strings.Builder
+		run(t.Context(), append(args, "--config", file), nil, &out, &out)
+		if !strings.Contains(out.String(), want) {
+			t.Fatalf("%v: %s", args, &out)
+		}
+		return out.String()
+	}
+	shares := write("shares", hexrd("share 5 of 5", "recovery", "create"))
+	hexrd(cfg.Unseal[0], "unseal", "list")
+	hexrd("only voter", "leave")
+	hexrd("this node runs", "recovery", "open", "--shares", shares)
+	u.Stop("n1")
+	if err := os.Remove(strings.TrimPrefix(cfg.Unseal[0], "file:")); err != nil {
+		t.Fatal(err)
+	}
+	hexrd("open: ", "recovery", "open", "--shares", shares)
+	u.StartNode("n1")
+}
