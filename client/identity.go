@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 	"time"
@@ -28,7 +29,10 @@ type source interface {
 func openSource(ctx context.Context, c Config) (source, error) {
 	if c.CertFile != "" {
 		f := files{c}
-		_, err := f.GetX509SVID()
+		svid, err := f.GetX509SVID()
+		if err == nil {
+			_, err = f.GetX509BundleForTrustDomain(svid.ID.TrustDomain())
+		}
 		return f, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, identityTimeout)
@@ -51,7 +55,8 @@ type files struct{ c Config }
 func (f files) GetX509SVID() (*x509svid.SVID, error) {
 	svid, err := x509svid.Load(f.c.CertFile, f.c.KeyFile)
 	if err != nil {
-		return nil, fmt.Errorf("load SVID from %s and %s: not a pair of certificate and key", f.c.CertFile, f.c.KeyFile)
+		return nil, fmt.Errorf("load SVID from %s and %s: %w", f.c.CertFile, f.c.KeyFile,
+			whyNotLoaded(err, "not an X.509-SVID with its own key in PKCS#8: the certificate needs one spiffe:// URI, CA:FALSE and the key usage digitalSignature"))
 	}
 	return svid, nil
 }
@@ -59,9 +64,17 @@ func (f files) GetX509SVID() (*x509svid.SVID, error) {
 func (f files) GetX509BundleForTrustDomain(td spiffeid.TrustDomain) (*x509bundle.Bundle, error) {
 	b, err := x509bundle.Load(td, f.c.BundleFile)
 	if err != nil {
-		return nil, fmt.Errorf("load bundle from %s: not PEM certificates", f.c.BundleFile)
+		return nil, fmt.Errorf("load bundle from %s: %w", f.c.BundleFile, whyNotLoaded(err, "not PEM certificates"))
 	}
 	return b, nil
+}
+
+// whyNotLoaded is the file system's error, or else what the content should be. A parser's error may quote the file.
+func whyNotLoaded(err error, content string) error {
+	if unread := (*fs.PathError)(nil); errors.As(err, &unread) {
+		return unread
+	}
+	return errors.New(content)
 }
 
 func (files) Close() error { return nil }

@@ -90,3 +90,19 @@ func TestWhyNoNodeAnswers(t *testing.T) {
 		})
 	}
 }
+
+// TestWhyFilesAreNoIdentity: a file that is not there is told apart from a certificate that is no SVID.
+func TestWhyFilesAreNoIdentity(t *testing.T) {
+	t.Parallel()
+	id := testcluster.NewAuthority(t).Files(t.TempDir(), "/hexr/operator/ann", time.Hour)
+	for want, cfg := range map[string]client.Config{
+		"key.missing: no such file":    {CertFile: id.CertFile, KeyFile: "key.missing", BundleFile: id.BundleFile},
+		"bundle.missing: no such file": {CertFile: id.CertFile, KeyFile: id.KeyFile, BundleFile: "bundle.missing"},
+		"CA:FALSE":                     {CertFile: id.BundleFile, KeyFile: id.KeyFile, BundleFile: id.BundleFile},
+	} {
+		cfg.Addrs = []string{"node.invalid:7443"}
+		if _, err := client.Dial(t.Context(), cfg); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%v, want %q", err, want)
+		}
+	}
+}

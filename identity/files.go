@@ -194,7 +194,7 @@ func explainSVID(cert, key []byte) error {
 	case !holdsPEM(key, "PRIVATE KEY"):
 		return errors.New("key file: no PEM block PRIVATE KEY (PKCS#8)")
 	}
-	return errors.New("certificate and key files: not an X.509-SVID with its own key")
+	return errors.New("certificate and key files: not an X.509-SVID with its own key: the certificate needs one spiffe:// URI, CA:FALSE and the key usage digitalSignature")
 }
 
 func holdsPEM(data []byte, kind string) bool {
