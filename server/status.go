@@ -46,9 +46,9 @@ func (s *status) Healthy() (ok bool, why string) {
 	return true, ""
 }
 
-// otherEpoch is what an operator must know of a recovery that left a quorum behind.
-const otherEpoch = "a second cluster with this one's ID runs: one of the two was recovered apart from the other. Stop the nodes of the one " +
-	"that agents should not use, and join them anew: docs/operations.md"
+// otherEpoch is what an operator must know of nodes that a recovery left behind. This node can't tell whether they have a quorum.
+const otherEpoch = "a node from the other side of a recovery has run within the last minute. If it ends by itself, give it an empty disk. " +
+	"If it goes on, a second cluster with this one's ID may run: stop the nodes that agents should not use, and join them anew"
 
 // Status is for callers.
 func (s *status) Status() *hexrv1.StatusResponse {
