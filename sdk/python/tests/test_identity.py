@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import socket
 import subprocess
 import sys
 import time
@@ -11,7 +12,7 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from hexr import AccessDeniedError, AsyncVaultClient, IdentityError, VaultClient, _identity, hexr_agent
+from hexr import AccessDeniedError, AsyncVaultClient, IdentityError, UnavailableError, VaultClient, _identity, hexr_agent
 from hexr._spiffe import Declared, is_node
 from hexr.testing import DevCluster
 
@@ -56,6 +57,38 @@ def test_silent_workload_api(cluster: DevCluster, monkeypatch: pytest.MonkeyPatc
         monkeypatch.setenv("SPIFFE_ENDPOINT_SOCKET", address)
         with pytest.raises(IdentityError, match="did not answer"):
             VaultClient("https://127.0.0.1:9").get("K")
+
+
+def get_in_a_second(url: str, kind: str) -> None:
+    """A get with a timeout of 1 s. It must end long before an identity lookup gives up by itself."""
+    began = time.monotonic()
+    try:
+        if kind == "sync":
+            VaultClient(url, "acme", timeout=1).get("K")
+        else:
+            asyncio.run(AsyncVaultClient(url, "acme", timeout=1).get("K"))
+    finally:
+        assert time.monotonic() - began < 30
+
+
+@pytest.mark.parametrize("kind", ["sync", "async"])
+def test_timeout_bounds_the_wait_for_an_svid(cluster: DevCluster, monkeypatch: pytest.MonkeyPatch, kind: str) -> None:
+    monkeypatch.setattr(_identity, "TIMEOUT", 60.0)
+    with serve(cluster, [], silent=True) as address:
+        monkeypatch.setenv("SPIFFE_ENDPOINT_SOCKET", address)
+        with pytest.raises(UnavailableError, match="no SVID within .* did not answer"):
+            get_in_a_second("https://127.0.0.1:9", kind)
+        with _identity.source()._fetching, pytest.raises(UnavailableError, match="another call"):
+            get_in_a_second("https://127.0.0.1:9", kind)
+
+
+@pytest.mark.parametrize("kind", ["sync", "async"])
+def test_timeout_bounds_asking_who_we_are(become: Callable[..., str], monkeypatch: pytest.MonkeyPatch, kind: str) -> None:
+    monkeypatch.setattr("hexr._wire._TIMEOUT", 60.0)
+    monkeypatch.setattr("hexr._wire._QUORUM_WAIT", 60.0)
+    become("/ns/acme/sa/pod")  # only a node knows which agent that is
+    with socket.create_server(("127.0.0.1", 0)) as silent, pytest.raises(UnavailableError):
+        get_in_a_second(f"https://127.0.0.1:{silent.getsockname()[1]}", kind)
 
 
 def test_the_declared_svid_is_chosen_not_the_first(cluster: DevCluster, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -8,6 +8,7 @@ is seen before the SVID expires, and a changed bundle within a minute of use.
 from __future__ import annotations
 
 import hashlib
+import math
 import os
 import threading
 import time
@@ -16,10 +17,10 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
 from . import _fork
-from ._api import whoami
+from ._api import NOT_REACHED, whoami
 from ._config import HOW_TO_RUN, Address, addresses
 from ._spiffe import Declared, Identity, says_itself, trust_domain
-from .errors import HexrError, IdentityError
+from .errors import HexrError, IdentityError, UnavailableError
 
 if TYPE_CHECKING:
     import ssl
@@ -37,7 +38,7 @@ _SAID = {
     "MISSING": "there is no SPIFFE Workload API at SPIFFE_ENDPOINT_SOCKET: is its agent (SPIRE) running, and is the socket "
     f"mounted here? On a developer's machine {HOW_TO_RUN}",
     "DENIED": "the SPIFFE Workload API has no SVID for this process: is it registered (selectors, user, container)?",
-    "SILENT": "the SPIFFE Workload API did not answer within 5 s: is its agent (SPIRE) healthy?",
+    "SILENT": "the SPIFFE Workload API did not answer in time: is its agent (SPIRE) healthy?",
     "UNUSABLE": "the SPIFFE Workload API gave an SVID or a bundle that does not load",
     "NOT_FEDERATED": "the SPIFFE Workload API has no bundle of the trust domain in HEXR_TRUST_DOMAIN: does this process's "
     "trust domain federate with it, and does its registration entry say so (-federatesWith)?",
@@ -63,7 +64,7 @@ class _Fetched:
     due: float  # on the monotonic clock: fetched again in the background from then on
     taken_for: dict[str, str] = field(default_factory=dict[str, str])  # by SPIFFE ID, as far as it was asked for
 
-    def names(self, declared: Declared, nodes: tuple[Address, ...]) -> Mapping[str, str]:
+    def names(self, declared: Declared, nodes: tuple[Address, ...], deadline: float) -> Mapping[str, str]:
         """What each SVID is taken for, where that matters. Only the nodes know, unless its ID has
         hexrd's own form; they are asked again when the SVIDs are fetched again."""
         if not declared.names_agent():
@@ -74,7 +75,7 @@ class _Fetched:
                 continue
             try:
                 known = says_itself(spiffe_id, svid.nodes)
-                self.taken_for[spiffe_id] = spiffe_id if known else _ask(spiffe_id, nodes)
+                self.taken_for[spiffe_id] = spiffe_id if known else _ask(spiffe_id, nodes, deadline)
             except IdentityError as err:
                 unknown = err.with_traceback(None)  # perhaps another SVID is the declared one
         if unknown is not None and not any(declared.matches(name) for name in self.taken_for.values()):
@@ -92,16 +93,17 @@ class Source:
         self._fetching = threading.Lock()
         _fork.register(self)
 
-    def svid(self, declared: Declared, nodes: tuple[Address, ...] = ()) -> Svid:
+    def svid(self, declared: Declared, nodes: tuple[Address, ...] = (), deadline: float = math.inf) -> Svid:
         """The valid SVID that matches. Waits for one at most TIMEOUT; IdentityError then,
         and where the declared identity is another. The nodes, by default those of the
-        environment, say what an SVID is taken for."""
+        environment, say what an SVID is taken for. UnavailableError at the deadline, which
+        is on the monotonic clock."""
         fetched = self._fetched
         if fetched is None or time.time() >= fetched.expires:
-            fetched = self._fetch_now(fetched)
+            fetched = self._fetch_now(fetched, deadline)
         elif time.monotonic() >= fetched.due and self._fetching.acquire(blocking=False):
             self._fetch_in_background(fetched)
-        return fetched.svids[declared.choose(fetched.names(declared, nodes))]
+        return fetched.svids[declared.choose(fetched.names(declared, nodes, deadline))]
 
     def ready(self, declared: Declared = ANYBODY) -> bool:
         """Whether svid() would not wait."""
@@ -136,19 +138,24 @@ class Source:
     def _fetch(self, timeout: float) -> _Fetched | HexrError:
         return _fetch(self._socket, timeout, self._nodes, self._known)
 
-    def _fetch_now(self, old: _Fetched | None) -> _Fetched:
-        deadline = time.monotonic() + TIMEOUT
-        with self._fetching:
+    def _fetch_now(self, old: _Fetched | None, deadline: float) -> _Fetched:
+        began, fetching = time.monotonic(), self._fetching
+        end = min(deadline, began + TIMEOUT)
+        if not fetching.acquire(timeout=min(max(deadline - began, 0.0), threading.TIMEOUT_MAX)):
+            raise _late("another call is still asking the SPIFFE Workload API")
+        try:
             if self._fetched is not None and self._fetched is not old:
                 return self._fetched  # another thread was first
             while True:
-                result = self._fetch(max(deadline - time.monotonic(), _RETRY))
+                result = self._fetch(max(end - time.monotonic(), _RETRY))
                 if isinstance(result, _Fetched):
                     self._keep(result)
                     return result
-                if time.monotonic() + _RETRY >= deadline:
-                    raise result
+                if time.monotonic() + _RETRY >= end:
+                    raise _late(str(result)) if time.monotonic() >= deadline else result
                 time.sleep(_RETRY)
+        finally:
+            fetching.release()
 
     def _fetch_in_background(self, old: _Fetched) -> None:
         def run() -> None:
@@ -188,13 +195,18 @@ def _key() -> tuple[str, str]:
     return os.environ.get("SPIFFE_ENDPOINT_SOCKET", ""), trust_domain(os.environ.get("HEXR_TRUST_DOMAIN", ""))
 
 
-def _ask(spiffe_id: str, nodes: tuple[Address, ...]) -> str:
+def _late(why: str) -> HexrError:
+    """The error of a call whose time ended before it had an SVID. It has sent nothing."""
+    return UnavailableError(f"no SVID within the call's timeout: {why}", code="UNAVAILABLE", reason=NOT_REACHED)
+
+
+def _ask(spiffe_id: str, nodes: tuple[Address, ...], deadline: float) -> str:
     """What a node takes an SVID of this process for."""
     from ._sync.transport import Transport
 
     transport = Transport(nodes or addresses(None), Declared(spiffe_id=spiffe_id), None)
     try:
-        return transport.call(whoami()).taken_for
+        return transport.call(whoami(), deadline=deadline).taken_for
     finally:
         transport.close()
 

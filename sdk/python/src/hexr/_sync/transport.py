@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import contextlib
+import math
 import time
 from collections.abc import Iterable
 from typing import Any, TypeVar
@@ -56,12 +57,14 @@ class Transport(Shared):
             self.drop()  # of a loop that ended
             self._renew()
 
-    def call(self, request: Request[T] | HexrError, timeout: float | None = None) -> T:
-        """The answer of the first node that gives one, within the timeout, its own or the client's."""
+    def call(self, request: Request[T] | HexrError, timeout: float | None = None, deadline: float = math.inf) -> T:
+        """The answer of the first node that gives one, within the timeout, its own or the client's.
+        A call that is part of another one also ends at that one's deadline."""
         if isinstance(request, HexrError):
             raise request
         self._enter()
         tries = self.tries(timeout, mutation=bool(request.request_id))
+        tries.deadline = min(tries.deadline, deadline)
         while True:
             free = self._free
             if free.acquire(timeout=max(0.0, tries.deadline - time.monotonic())):
@@ -92,7 +95,7 @@ class Transport(Shared):
                 self.nodes.learn(members)
 
     def _try(self, request: Request[T], node: Address, deadline: float) -> T | HexrError:
-        if (failed := self._identify()) is not None:
+        if (failed := self._identify(deadline)) is not None:
             return failed
         try:
             with until(end_of_try(deadline), node):
@@ -110,14 +113,14 @@ class Transport(Shared):
         except (httpcore.NetworkError, httpcore.ProtocolError, httpcore.TimeoutException) as err:
             return self.check_identity(failure(err, request.path))
 
-    def _identify(self) -> HexrError | None:
+    def _identify(self, deadline: float) -> HexrError | None:
         """Sets the SVID for the next try. It returns its error, like a try: an earlier one may have been applied."""
         try:
             source = _identity.source()
             if source.ready(self.declared):
-                self.svid = source.svid(self.declared, self.nodes.addresses)
+                self.svid = source.svid(self.declared, self.nodes.addresses, deadline)
             else:
-                self.svid = _threads.in_thread(source.svid, self.declared, self.nodes.addresses)
+                self.svid = _threads.in_thread(source.svid, self.declared, self.nodes.addresses, deadline)
         except HexrError as err:
             return err.with_traceback(None)
         return None
@@ -126,7 +129,7 @@ class Transport(Shared):
         """The answer of a node that goes on, to be read and closed by the caller; each read
         waits at most silence, within ends."""
         self._enter()
-        if (failed := self._identify()) is not None:
+        if (failed := self._identify(self.tries().deadline)) is not None:
             return failed
         try:
             with until(end_of_try(time.monotonic() + silence)):
