@@ -23,6 +23,11 @@ func newRunCommand() *cobra.Command {
 		Short: "Run a program with the secrets that it may use",
 		Long: `Run a program as this agent, with its secrets in environment variables.
 
+On your own machine, where neither HEXR_ADDR nor SPIFFE_ENDPOINT_SOCKET is set, it
+uses the dev cluster, and starts that if necessary. There the program gets every secret
+whose path is a variable's name, and --import first copies a .env file into the cluster.
+With any other cluster the program gets only the plain secrets that --env or --file name.
+
 A secret that only brokers may use ("hexrd put --broker") is there as a placeholder,
 and the base URL of its service leads through the broker, which puts the value into
 each request. So the program works, and never has the key. With --proxy that also
@@ -37,9 +42,12 @@ is renewed when the secret changes, and is gone when CMD ends.
 the cloud role at that path ("hexrd cloud put").
 
 What it sets replaces variables that are set already.`,
+		Example: `  hexrd run --import .env -- python agent.py
+  hexrd run -- python agent.py
+  hexrd run --env DATABASE_URL=db/url -- python agent.py`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return errors.New("say which program: hexrd run -- python agent.py")
+				return errors.New("say which program to run")
 			}
 			return nil
 		},

@@ -43,9 +43,12 @@ func enterDev(cmd *cobra.Command, as string, command []string) error {
 	case configured && os.Getenv(dev.DirEnv) == "":
 		return usageError(errors.New("--as: only the dev cluster gives out identities; here the SPIFFE Workload API says who a program is"))
 	}
-	if as = cmp.Or(as, program.DeclaredAgent(command)); as == "" {
-		as = directoryAgent()
-		cmd.PrintErrf("hexrd: the program is the agent %s, after this directory; --as names another\n", as)
+	if as == "" {
+		why := "as @hexr_agent says"
+		if as = program.DeclaredAgent(command); as == "" {
+			as, why = directoryAgent(), "named after this directory"
+		}
+		cmd.PrintErrf("hexrd: the program is the agent %s, %s\n", as, why)
 	}
 	access, err := devAccess(cmd, devDir(), as, 0)
 	if err != nil {

@@ -53,7 +53,7 @@ func (s clusterState) save(file string) error {
 }
 
 // ErrRunning: another `hexrd dev` holds the directory.
-var ErrRunning = errors.New("a dev cluster runs in this directory already: use another --dir, or end it first")
+var ErrRunning = errors.New("a dev cluster runs in this directory already: end it with `hexrd dev stop`, or use another --dir")
 
 // lockDir keeps a second supervisor out for as long as the file is open.
 func lockDir(file string) (*os.File, error) {

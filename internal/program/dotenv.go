@@ -61,7 +61,7 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 			unseen = append(unseen, name)
 		}
 	}
-	cfg.say("imported %d variables for the agent %s/%s. Once the program works, you can delete %s", len(values), id[4], id[5], cfg.Import)
+	cfg.say("imported %d variables for the agent %s/%s. Move %s away, and delete it once the program works without it", len(values), id[4], id[5], cfg.Import)
 	if len(replaced) > 0 {
 		cfg.say("that replaced %s. If this is another project than before, it needs an agent of its own: --as dev/NAME", strings.Join(replaced, ", "))
 	}
@@ -134,11 +134,15 @@ func importVariable(ctx context.Context, agent, provisioner *client.Client, name
 	return false, err
 }
 
-// offerImport says what lies in a .env file here that hexrd doesn't keep, or keeps with another value.
+// offerImport says what lies in a .env file here that hexrd doesn't keep, or keeps with another value. Without
+// such a file it warns of an agent that has no secrets: the user may have imported them for another one.
 func (cfg *Config) offerImport(kept map[string]string, secrets agentSecrets) {
-	values, err := dotenv.Read(".env")
-	if err != nil || cfg.DevDir == "" {
+	if cfg.DevDir == "" {
 		return
+	}
+	values, _ := dotenv.Read(".env") // only --import complains about a missing or broken file
+	if len(values) == 0 && secrets.count == 0 {
+		cfg.say("this agent has no secrets yet. Each agent has its own: --import FILE gives it some, and --as TENANT/AGENT runs the program as another one")
 	}
 	var missing, changed []string
 	for _, name := range slices.Sorted(maps.Keys(values)) {

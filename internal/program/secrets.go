@@ -27,6 +27,7 @@ type agentSecrets struct {
 	chosen    map[string]string // paths of brokered secrets by variable, from Config.Env
 	brokered  []*hexrv1.SecretInfo
 	variables []string // NAME=PATH of plain secrets whose paths are names of variables
+	count     int      // of all secrets that the agent can see
 }
 
 // needBroker is false if the agent has but cloud roles in place of keys: hexr_llm exchanges tokens for these itself.
@@ -68,6 +69,7 @@ func (cfg *Config) readSecrets(ctx context.Context, c *client.Client) (agentSecr
 		if err != nil {
 			return s, err
 		}
+		s.count++
 		if preset, ok := broker.FindPreset(info.GetRole().GetProvider()); ok { // a cloud role in place of a key
 			info.Binding = preset.Binding()
 		}
