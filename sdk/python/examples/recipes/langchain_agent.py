@@ -3,7 +3,7 @@
 from langchain.agents import create_agent
 from langchain_openai import ChatOpenAI
 
-from hexr import hexr_agent, vault
+from hexr import vault
 from hexr.vault import secrets_batch
 
 
@@ -13,7 +13,6 @@ def search(query: str, SEARCH_KEY: str) -> str:
     return f"results for {query}, found with a key of {len(SEARCH_KEY)} characters"
 
 
-@hexr_agent(name="my-agent", tenant="acme")
 def main(question: str) -> str:
     model = ChatOpenAI(model="gpt-4o", api_key=vault.provider("OPENAI_API_KEY"))
     agent = create_agent(model, tools=[search])
