@@ -9,6 +9,10 @@ import (
 	"syscall"
 )
 
+// init keeps the main goroutine on the first thread; only an init function can. Linux stores the signal for a parent's
+// death in that thread alone. If BeginAgain ran on another one, a node would outlive a `hexrd dev` that was killed.
+func init() { runtime.LockOSThread() }
+
 // BeginAgain starts this program again, as the same process, where it needs what
 // the runtime takes only as it starts. It does not return then.
 func BeginAgain() error {

@@ -1,6 +1,7 @@
 package process
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -8,7 +9,9 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -19,7 +22,13 @@ const asThreads = "HEXRD_TEST_THREADS"
 
 const someThreads = 8
 
+// asChild makes the test binary a program that begins as a node does, says so, and waits for a signal.
+const asChild = "HEXRD_TEST_CHILD"
+
 func TestMain(m *testing.M) {
+	if os.Getenv(asChild) != "" {
+		runChild()
+	}
 	if os.Getenv(asThreads) == "" {
 		os.Exit(m.Run())
 	}
@@ -46,6 +55,50 @@ func runThreads() error {
 	all.Wait()
 	fmt.Println(strings.Trim(fmt.Sprint(slacks), "[]"))
 	return nil
+}
+
+func runChild() {
+	for i := 0; i < 20 && unix.Gettid() == os.Getpid(); i++ { // leave the first thread, as a goroutine may at any time
+		moved := make(chan struct{})
+		go func() { runtime.LockOSThread(); close(moved); _ = unix.Pause() }()
+		<-moved
+	}
+	if err := BeginAgain(); err != nil {
+		panic(err)
+	}
+	fmt.Println("running")
+	for {
+		_ = unix.Pause()
+	}
+}
+
+// TestEndsWithItsParent: a node that has begun again still gets the signal that `hexrd dev` ordered for its own death.
+func TestEndsWithItsParent(t *testing.T) {
+	t.Parallel()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, os.Args[0])
+	cmd.Env = append(os.Environ(), asChild+"=1", traceback+"=all")
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM}
+	out, err := cmd.StdoutPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	started := make(chan error)
+	go func() {
+		runtime.LockOSThread() // and not unlocked: the parent thread ends with its goroutine
+		err := cmd.Start()
+		if err == nil {
+			_, err = out.Read(make([]byte, 16))
+		}
+		started <- err
+	}()
+	if err := <-started; err != nil {
+		t.Fatal(err)
+	}
+	if err := cmd.Wait(); cmd.ProcessState.Sys().(syscall.WaitStatus).Signal() != syscall.SIGTERM {
+		t.Errorf("the child outlived its parent: %v", err)
+	}
 }
 
 // TestTimersMayBeLate: all threads of a node have the slack, or what it was given.
