@@ -66,8 +66,13 @@ func TestInitTooEarly(t *testing.T) {
 	cfg := c.Config("n1")
 	cfg.Join = c.Addresses()
 	ctx, cancel := context.WithCancel(t.Context())
-	ended := make(chan error, 1)
-	go func() { ended <- server.Run(ctx, *cfg) }()
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		if err := server.Run(ctx, *cfg); ctx.Err() == nil {
+			t.Errorf("n1 ends while it waits: %v", err)
+		}
+	}()
 	defer func() { cancel(); <-ended }()
 	socket := c.Socket("/hexr/operator/ann", time.Hour)
 	for verb, reason := range map[string]string{"status": "(waiting)", "init": c.Config("n3").Bind} {
