@@ -1,9 +1,12 @@
 package api_test
 
 import (
+	"strconv"
 	"sync"
 	"testing"
+	"time"
 
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
@@ -46,4 +49,43 @@ func TestUnblockedIsAnswered(t *testing.T) {
 		}
 		gets.Wait()
 	}
+}
+
+// TestBlockEndsAFlood: each call of a blocked agent has an audit row. So a block must slow it down, or it would go on
+// filling the disks of all nodes, directly or through a broker.
+func TestBlockEndsAFlood(t *testing.T) {
+	t.Parallel()
+	const burst = 20
+	l, ctx := newLimited(t), t.Context()
+	l.putOpenAI(realKey, openAI)
+	agent, broker := l.Client(botPath), l.Client(brokerPath)
+	token := agentToken(t, l.Authority, botPath, audienceOf(brokerPath))
+	l.set("rate_per_second", "1000000", "rate_burst", strconv.Itoa(burst))
+	if err := l.Operator.Block(ctx, "agent/acme/bot"); err != nil {
+		t.Fatal(err)
+	}
+	began := time.Now()
+	_, err := agent.Get(ctx, "openai")
+	refused(t, "the first call", err, "BLOCKED")
+	for range 10 * burst {
+		_, _ = agent.Get(ctx, "openai")
+		_, _ = broker.Use(ctx, completion(token))
+	}
+	rows, most := 0, burst+1+int(time.Since(began).Seconds())
+	for _, err := range l.Operator.AuditQuery(ctx, &hexrv1.QueryRequest{Outcome: "blocked", PageSize: 1000}) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		rows++
+	}
+	if rows > most {
+		t.Errorf("the blocked agent added %d rows, want at most %d", rows, most)
+	}
+	if err := l.Operator.Unblock(ctx, "agent/acme/bot"); err != nil {
+		t.Fatal(err)
+	}
+	testcluster.Until(t, "the agent to be served again", func() bool {
+		_, err := agent.Put(ctx, "k", []byte("v"), client.PutOptions{})
+		return err == nil
+	})
 }

@@ -59,18 +59,31 @@ var nodeLimits = &fsmpb.Settings{RatePerSecond: 1_000_000, RateBurst: 1_000_000,
 // brokerShare is how many agents at their limits a broker has room for. Each use counts for its agent, too.
 const brokerShare = 10
 
+// blockedRate is how many accesses a second a blocked caller may try, once it has used up its burst. Each has an audit row:
+// at its usual rate it would go on filling the disks.
+const blockedRate = 1
+
+// limitsOf returns the limits of a caller that is not a node.
+func (r *replica) limitsOf(id string) *fsmpb.Settings {
+	st := r.state()
+	s := st.Settings
+	switch c, _ := st.Caller(id); {
+	case c.Class == fsm.ClassBroker: // also a blocked one: its checks must get their answer, and only its agents' uses have rows
+		return &fsmpb.Settings{
+			RatePerSecond: brokerShare * s.GetRatePerSecond(), RateBurst: brokerShare * s.GetRateBurst(), InFlightMax: brokerShare * s.GetInFlightMax(),
+		}
+	case st.Blocks(c):
+		return &fsmpb.Settings{RatePerSecond: blockedRate, RateBurst: s.GetRateBurst(), InFlightMax: s.GetInFlightMax()}
+	}
+	return s
+}
+
 // beginCall applies the caller's limits. If it refuses, the transport is to answer after pause.
 func (d *dispatcher) beginCall(peer Peer) (p *ratelimit.Permit, pause time.Duration, err error) {
 	if c, err := fsm.ParseCaller(peer.ID, d.replica.trustDomain); err == nil && c.Class == fsm.ClassNode {
 		return d.limits.Begin(peer.ID, nodeLimits)
 	}
-	limits := d.replica.settings()
-	if c, _ := d.replica.state().Caller(peer.ID); c.Class == fsm.ClassBroker {
-		limits = &fsmpb.Settings{
-			RatePerSecond: brokerShare * limits.GetRatePerSecond(), RateBurst: brokerShare * limits.GetRateBurst(), InFlightMax: brokerShare * limits.GetInFlightMax(),
-		}
-	}
-	p, pause, err = d.limits.Begin(peer.ID, limits)
+	p, pause, err = d.limits.Begin(peer.ID, d.replica.limitsOf(peer.ID))
 	if err == nil {
 		p.Close, p.Written = peer.Close, peer.Written
 	}

@@ -26,7 +26,7 @@ func (v *vaultService) Use(ctx context.Context, req *hexrv1.UseRequest) (*hexrv1
 	if err != nil {
 		return nil, v.replica.refuseIdentity(err)
 	}
-	permit, pause, err := v.limits.Begin(agent.caller.ID, v.replica.settings())
+	permit, pause, err := v.limits.Begin(agent.caller.ID, v.replica.limitsOf(agent.caller.ID))
 	if err != nil {
 		sleep.For(ctx, pause)
 		return nil, err
