@@ -41,7 +41,7 @@ func (v *vaultService) signToken(agent *call, r *fsmpb.Result) (token string, ex
 		return "", time.Time{}, err
 	}
 	agent.permit.Charge(accessesPerToken)
-	claims := fsm.TokenFor(agent.caller, r)
+	claims := fsm.TokenFor(r, v.replica.trustDomain)
 	token, err = v.replica.Keys().SignToken(r.GetTokenGrant().GetKeyId(), claims)
 	if errors.Is(err, seal.ErrNoKey) {
 		err = errNoKey

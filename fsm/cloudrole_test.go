@@ -203,7 +203,7 @@ func TestTokenSaysWhoAndWhat(t *testing.T) {
 		t.Fatal(err)
 	}
 	at := time.Unix(0, b.State().Time)
-	got, want := fsm.TokenFor(caller, r), seal.Token{
+	got, want := fsm.TokenFor(r, caller.TrustDomain), seal.Token{
 		Issuer: "https://tokens.example.com", Subject: mainID, Audience: "arn:aws:iam::1:role/r", IssuedAt: at, ExpiresAt: at.Add(15 * time.Minute),
 		Claims: map[string]any{
 			"tenant": "acme", "agent": caller.Agent, "process": "main", "role": "k", "audit_row": b.State().Size - 1,

@@ -37,6 +37,7 @@ func (x *access) grantToken(r *record, v *fsmpb.VersionMeta, target *fsmpb.Targe
 	}
 	return fsmpb.Granted(&fsmpb.Result_TokenGrant{TokenGrant: &fsmpb.TokenGrant{
 		Path: r.path, Version: v.GetVersion(), Role: v.GetRole(), Issuer: x.st.Settings.GetIssuer(), KeyId: key.GetId(), Target: target,
+		Subject: x.caller.TakenFor(),
 	}})
 }
 
@@ -45,10 +46,11 @@ const (
 	tokenLifetime = 15 * time.Minute
 )
 
-// TokenFor is the token that a granted result allows the caller. It has no ID (jti): some services take
+// TokenFor is the token that a granted result allows. It has no ID (jti): some services take
 // one only once, and clients send a token again.
-func TokenFor(c Caller, r *fsmpb.Result) seal.Token {
+func TokenFor(r *fsmpb.Result, trustDomain string) seal.Token {
 	grant, issued := r.GetTokenGrant(), time.Unix(0, r.GetTime())
+	c, _ := ParseCaller(grant.GetSubject(), trustDomain) // grantToken wrote it in this form
 	claims := map[string]any{
 		"tenant": c.Tenant, "agent": c.Agent, "process": c.Process, "role": grant.GetPath(), "audit_row": r.GetRow(),
 	}
@@ -56,7 +58,7 @@ func TokenFor(c Caller, r *fsmpb.Result) seal.Token {
 		claims["https://aws.amazon.com/session_duration"] = session
 	}
 	return seal.Token{
-		Issuer: grant.GetIssuer(), Subject: c.TakenFor(), Audience: grant.GetRole().GetAudience(),
+		Issuer: grant.GetIssuer(), Subject: grant.GetSubject(), Audience: grant.GetRole().GetAudience(),
 		IssuedAt: issued, ExpiresAt: issued.Add(tokenLifetime), Claims: claims,
 	}
 }

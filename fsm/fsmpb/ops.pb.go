@@ -3474,6 +3474,7 @@ type TokenGrant struct {
 	Issuer        string                 `protobuf:"bytes,4,opt,name=issuer,proto3" json:"issuer,omitempty"`
 	KeyId         uint32                 `protobuf:"fixed32,5,opt,name=key_id,json=keyId,proto3" json:"key_id,omitempty"` // that signs it
 	Target        *Target                `protobuf:"bytes,6,opt,name=target,proto3" json:"target,omitempty"`              // of a use: the one that decided
+	Subject       string                 `protobuf:"bytes,7,opt,name=subject,proto3" json:"subject,omitempty"`            // the agent that the log takes the caller for: a node that lags may know other identity rules
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3548,6 +3549,13 @@ func (x *TokenGrant) GetTarget() *Target {
 		return x.Target
 	}
 	return nil
+}
+
+func (x *TokenGrant) GetSubject() string {
+	if x != nil {
+		return x.Subject
+	}
+	return ""
 }
 
 type Written struct {
@@ -4507,7 +4515,7 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"expires_at\x18\x19 \x01(\x03R\texpiresAt\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xc2\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xdc\x01\n" +
 	"\n" +
 	"TokenGrant\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x18\n" +
@@ -4515,7 +4523,8 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\x04role\x18\x03 \x01(\v2\x16.hexr.fsm.v1.CloudRoleR\x04role\x12\x16\n" +
 	"\x06issuer\x18\x04 \x01(\tR\x06issuer\x12\x15\n" +
 	"\x06key_id\x18\x05 \x01(\aR\x05keyId\x12+\n" +
-	"\x06target\x18\x06 \x01(\v2\x13.hexr.fsm.v1.TargetR\x06target\"a\n" +
+	"\x06target\x18\x06 \x01(\v2\x13.hexr.fsm.v1.TargetR\x06target\x12\x18\n" +
+	"\asubject\x18\a \x01(\tR\asubject\"a\n" +
 	"\aWritten\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x18\n" +
