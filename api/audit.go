@@ -23,8 +23,8 @@ type auditService struct {
 // auditCursor says where the next page begins, and where the query ends.
 const auditCursor = "%d of %d"
 
-// Query returns a page of rows. Each page has an audit row itself. All pages of a query show the rows
-// before that of the first one.
+// Query returns a page of rows. Fetching a page is itself audited. All pages of a query stop before the audit row of its first
+// page, so the query can't chase its own rows.
 func (a *auditService) Query(ctx context.Context, req *hexrv1.QueryRequest) (*hexrv1.QueryResponse, error) {
 	c := callOf(ctx)
 	q, err := req.Query()
@@ -93,7 +93,7 @@ func (a *auditService) Checkpoint(ctx context.Context, req *hexrv1.CheckpointReq
 	return a.replica.Checkpoint(ctx, index, r.GetRow()+1, req.Prove)
 }
 
-// Archived lets the nodes remove what an archive has, once it is old.
+// Archived records how many rows an archive holds, so that the nodes may remove those rows once they are old enough.
 func (a *auditService) Archived(ctx context.Context, req *hexrv1.ArchivedRequest) (*hexrv1.ArchivedResponse, error) {
 	rows, err := a.replica.CheckSigned([]byte(req.GetCheckpoint()))
 	if err == nil {

@@ -16,7 +16,8 @@ import (
 const (
 	tailPage   = 256 // rows
 	verifyPage = 500
-	// tailPause is how long a tail lets rows gather. Each look costs the node, also where all rows are others'.
+	// tailPause lets rows collect between two reads of a tail. Each read costs the node time, even if the caller may see none of
+	// the new rows.
 	tailPause = 100 * time.Millisecond
 )
 
@@ -59,7 +60,8 @@ func (a *auditService) tail(ctx context.Context, req *hexrv1.TailRequest, send f
 		if err != nil {
 			return err
 		}
-		if err := a.replica.checkCaller(c); err != nil { // after reading: a blocked caller sees no row of after its block
+		// Check after reading, so that a blocked caller never sees a row that was written after its block.
+		if err := a.replica.checkCaller(c); err != nil {
 			return err
 		}
 		if page.Removed > from {

@@ -28,11 +28,11 @@ type Backend interface {
 	// Status and Members need no quorum.
 	Status() *hexrv1.StatusResponse
 	Members(ctx context.Context) *hexrv1.MembersResponse
-	// VerifyHeader says what it takes to verify the audit rows from first to before size. It asks every
-	// member for its roots, also at earlier sizes.
+	// VerifyHeader returns what an auditor needs to verify the rows in [first, size). It includes every member's root at size and
+	// at each of the earlier sizes.
 	VerifyHeader(ctx context.Context, first, size uint64, earlier []uint64) (*hexrv1.VerifyHeader, error)
-	// Checkpoint collects a majority's signatures of the audit tree at a size, which it has after an
-	// entry that this node applied. It can also prove a row: by what witnesses signed, if that has it.
+	// Checkpoint has a majority sign the audit tree at size, which the tree reached with the log entry at index. If prove names a
+	// row, the response has its inclusion proof, against the witnessed checkpoint if that covers the row.
 	Checkpoint(ctx context.Context, index, size uint64, prove *uint64) (*hexrv1.CheckpointResponse, error)
 	// CheckSigned verifies a checkpoint of this audit, and returns its size. CheckWitnessed also wants the witnesses' signatures.
 	CheckSigned(signed []byte) (size uint64, err error)

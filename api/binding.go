@@ -56,9 +56,9 @@ func targetInfo(t *fsmpb.Target) *hexrv1.Target {
 	}
 }
 
-// sendable reports whether a value can stand in a header as it is. A shorter one would be too easy to
-// find by trying, and too common a text to hide in answers. The log needs to know, since only there it
-// is certain whether a secret is for brokers.
+// sendable reports whether a broker can put the value into an HTTP header unchanged. A value under 8 bytes is too easy to guess,
+// and too likely to occur by chance to be masked in answers. The result goes into the log entry, because only the state machine
+// knows for certain whether the secret is brokered.
 func sendable(value seal.Plaintext) bool {
 	v := value.Reveal()
 	return len(v) >= 8 && len(v) <= 8<<10 && v[0] != ' ' && v[len(v)-1] != ' ' &&

@@ -23,7 +23,8 @@ func errUnknownIdentity(id, trustDomain string) error {
 	return refusal.New(codes.PermissionDenied, "UNKNOWN_IDENTITY", "this cluster doesn't know "+id+": "+howToAdmit(id, trustDomain))
 }
 
-// maxAgentName is how long the agent may be that a pattern takes from an ID. Kubernetes has longer names of service accounts.
+// maxAgentName is the longest agent name that a pattern may take from a SPIFFE ID. Kubernetes service account names can be
+// longer.
 const maxAgentName = 63
 
 // howToAdmit says what would admit an ID. For an ID in the form that SPIRE gives to pods, that is one
@@ -67,8 +68,8 @@ func (c *clusterService) AddIdentity(ctx context.Context, req *hexrv1.AddIdentit
 	return &hexrv1.AddIdentityResponse{Rule: identityRule(r.GetIdentities().GetRules()[0])}, nil
 }
 
-// awaitMembers waits until every member that answers has applied an entry, so that a caller whom it
-// admits may go to any node at once. It waits for two seconds at most: a member may be far behind.
+// awaitMembers waits until every reachable member has applied the entry at index, so that a caller admitted by a new rule can use
+// any node at once. It gives up after two seconds, since a member may be far behind.
 func (c *clusterService) awaitMembers(ctx context.Context, index uint64) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()

@@ -47,7 +47,7 @@ func replacedStorage(k *fsmpb.Key) bool {
 	return k.GetKind() == fsmpb.Key_KIND_STORAGE && k.GetState() == fsmpb.Key_STATE_REPLACED
 }
 
-// keyInfo also says which members still lack a new key, and has what is to be published of one that signs.
+// keyInfo converts a key for the API. It adds the members that still lack a pending key, and the JWK of a published signing key.
 func (c *clusterService) keyInfo(k *fsmpb.Key) *hexrv1.Key {
 	st := c.replica.state()
 	key := &hexrv1.Key{

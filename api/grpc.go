@@ -26,8 +26,8 @@ const (
 	// Calls beyond that get new goroutines.
 	streamWorkers = 128
 
-	// Fixed flow control windows. To adapt them, gRPC sends a ping with every message, which doubles
-	// the writes and reads of a call. For a message larger than its window, a stream still grows it.
+	// The flow control windows are fixed. With dynamic windows gRPC sends a ping with every message, which doubles the reads and
+	// writes of a call. A stream still grows its window for a message that doesn't fit.
 	streamWindow = 64 << 10
 	connWindow   = 1 << 20
 )
@@ -135,8 +135,8 @@ func (s grpcStream) RecvMsg(m any) error {
 	return err
 }
 
-// healthService says whether this node serves callers, to those who ask: nobody can watch it. Like all
-// of gRPC it needs a certificate.
+// healthService answers gRPC health checks with whether this node serves callers. It implements Check but not Watch. Like every
+// gRPC call, it needs a client certificate.
 type healthService struct {
 	healthpb.UnimplementedHealthServer
 	replica *replica

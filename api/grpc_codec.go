@@ -10,9 +10,10 @@ import (
 )
 
 const (
-	// streamBytes stands for the stream and its metadata, which gRPC keeps for as long as an answer is unread.
+	// streamBytes estimates the memory of a stream and its metadata, which gRPC holds for as long as the answer is unread.
 	streamBytes = 8 << 10
-	// minAnswerBuffer is above the size up to which gRPC does not give buffers back.
+	// minAnswerBuffer is above gRPC's pooling threshold. gRPC never returns a smaller buffer to its pool, so Put would not be
+	// called.
 	minAnswerBuffer = 2 << 10
 )
 
@@ -43,8 +44,8 @@ func (codec) Marshal(v any) (_ mem.BufferSlice, err error) {
 	return mem.BufferSlice{mem.NewBuffer(buf, a)}, nil
 }
 
-// grpcAnswer is the pool of its own buffer, since only a pool learns when gRPC has sent or dropped an answer.
-// The bytes on the connection don't tell: a caller can hold an answer back by flow control, and read other frames.
+// grpcAnswer acts as the pool of its own buffer, because the call to Put is the only sign that gRPC has sent or dropped the
+// answer. Counting bytes on the connection won't do: a caller can stall one answer by flow control and still read other frames.
 type grpcAnswer struct {
 	mem.NopBufferPool // gRPC's own pool would take 1 MiB for an answer of 33 KiB
 

@@ -22,7 +22,7 @@ const (
 	maxRefusedCalls = 1000
 	// maxUnauthenticatedCalls is the same for callers without an identity, which have no rate.
 	maxUnauthenticatedCalls = 10
-	// brokenMessage is how many bytes a message counts for that can't be decoded. Nobody knows how large it was.
+	// brokenMessage is how many bytes the caller is charged for a message that can't be decoded, since its real size is unknown.
 	brokenMessage = 128 << 10
 )
 

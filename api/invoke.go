@@ -56,7 +56,7 @@ type metadata struct {
 // passed the callers' own limits.
 var nodeLimits = &fsmpb.Settings{RatePerSecond: 1_000_000, RateBurst: 1_000_000, InFlightMax: 256, StreamsMax: 16}
 
-// brokerShare is how many agents at their limits a broker has room for. Each use counts for its agent, too.
+// brokerShare is a broker's limits as a multiple of one agent's. Each use also counts against the limits of its agent.
 const brokerShare = 10
 
 // blockedRate is how many accesses a second a blocked caller may try, once it has used up its burst. Each has an audit row:
@@ -68,7 +68,8 @@ func (r *replica) limitsOf(id string) *fsmpb.Settings {
 	st := r.state()
 	s := st.Settings
 	switch c, _ := st.Caller(id); {
-	case c.Class == fsm.ClassBroker: // also a blocked one: its checks must get their answer, and only its agents' uses have rows
+	// A blocked broker keeps these limits: its CheckUse calls must be answered, and only its agents' uses add audit rows.
+	case c.Class == fsm.ClassBroker:
 		return &fsmpb.Settings{
 			RatePerSecond: brokerShare * s.GetRatePerSecond(), RateBurst: brokerShare * s.GetRateBurst(), InFlightMax: brokerShare * s.GetInFlightMax(),
 		}
@@ -161,7 +162,7 @@ func (d *dispatcher) authorise(peer Peer, name string, md metadata) (*call, erro
 		return c, errExpired
 	case d.replica.Store() == nil && m.needsCluster():
 		return c, errNoCluster
-	case m.audited == 0: // of the others the log decides whether the caller is blocked
+	case m.audited == 0: // for audited methods, the state machine checks for blocks
 		return c, d.replica.checkCaller(c)
 	}
 	return c, nil

@@ -29,9 +29,9 @@ func (r *replica) state() *fsm.State {
 
 func (r *replica) settings() *fsmpb.Settings { return r.state().Settings }
 
-// refuseIdentity is the answer to a caller that this node's state does not admit. It is final only if the node is ready.
-// One that has lost its disk, catches up or is cut off may lack the identity rule or the setting, and the client must
-// try another node.
+// refuseIdentity returns the error for a caller that this node's state does not admit. The error is final only if the node is
+// ready. A node that lost its disk, is catching up or is cut off may lack the identity rule or the setting, so it tells the
+// client to try another node.
 func (r *replica) refuseIdentity(why error) error {
 	f := refusalOf(why)
 	if ready, _ := r.Healthy(); ready || !f.Final() {

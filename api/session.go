@@ -96,8 +96,8 @@ type sessionCall struct {
 	in     *hexrv1.Call
 }
 
-// readCall reads until there is a call for this goroutine to run. By then another worker reads on. It
-// returns nil when the connection or the session ends; the error is for the client.
+// readCall reads messages until it has a call for this goroutine to run, and hands the reading over to another worker. It returns
+// nil when the connection or the session ends. The error is to be sent to the client.
 func (s *session) readCall() (c *sessionCall, err error) {
 	defer func() {
 		if v := recover(); v != nil {

@@ -39,8 +39,8 @@ func (p *workerPool) read(s *session) {
 	})
 }
 
-// readAndRun reads a session's next call and runs it. It reports whether the session has ended, and
-// with it the worker that the session brought.
+// readAndRun reads a session's next call and runs it. It returns true if the session has ended. The worker then exits, which
+// takes back the one that read added for the session.
 func (p *workerPool) readAndRun(s *session) (ended bool) {
 	c, err := s.readCall()
 	if c == nil {

@@ -11,7 +11,8 @@ import (
 	"github.com/hexrdev/hexrd/internal/refusal"
 )
 
-// requestCost is how many accesses a request counts as, its answer, or a list of them: the row with all those of the tenant is read for it.
+// requestCost is how many accesses it costs to create, answer or list secret requests. Each of these reads the row that holds all
+// requests of the tenant.
 const requestCost = 50
 
 var (

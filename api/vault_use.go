@@ -17,9 +17,8 @@ var errAgentToken = refusal.New(codes.Unauthenticated, "BAD_AGENT_TOKEN",
 	"not a valid JWT-SVID of an agent for this broker: fetch one whose only audience is the broker's SPIFFE ID, and which expires within an hour; "+
 		"nodes that run with --bundle need --jwt-bundle, too")
 
-// Use puts the use through the log in the agent's name, and opens the value that the log grants. Both
-// the broker and the agent must still be admitted then. It counts for the agent's limits: so no agent
-// uses up what the broker may do for all.
+// Use puts the use through the log in the agent's name, and opens the value that the log grants. Both the broker and the agent
+// must still be admitted at that point. The call counts against the agent's limits, so that one agent can't exhaust the broker's.
 func (v *vaultService) Use(ctx context.Context, req *hexrv1.UseRequest) (*hexrv1.UseResponse, error) {
 	broker := callOf(ctx)
 	agent, err := v.agentBehind(broker, req.GetAgentToken())
@@ -87,8 +86,8 @@ func (v *vaultService) CheckUse(ctx context.Context, req *hexrv1.CheckUseRequest
 	return &hexrv1.CheckUseResponse{}, nil
 }
 
-// agentBehind is a broker's call as one of the agent that the token names. It is admitted for as long
-// as both of them are.
+// agentBehind returns a copy of the broker's call whose caller is the agent that the token names. The copy expires with the
+// broker's SVID or with the token, whichever comes first.
 func (v *vaultService) agentBehind(broker *call, token string) (*call, error) {
 	if v.tokens == nil {
 		return nil, errAgentToken

@@ -17,7 +17,9 @@ func (b *Body) Binding(name string) *hexrv1.Binding {
 	given := ParseBody(Of[json.RawMessage](b, name))
 	parsed := &hexrv1.Binding{Service: given.Text("service")}
 	targets := Of[[]json.RawMessage](given, "targets")
-	for _, target := range targets[:min(len(targets), binding.MaxTargets+1)] { // one too many is refused later: a body has room for 150,000
+	// A body has room for 150,000 targets. Parse only one more than the limit, which is enough for validation to refuse the
+	// request.
+	for _, target := range targets[:min(len(targets), binding.MaxTargets+1)] {
 		t := ParseBody(target)
 		parsed.Targets = append(parsed.Targets, &hexrv1.Target{
 			Host: t.Text("host"), Port: Of[uint32](t, "port"), Prefix: t.Text("prefix"), Methods: Of[[]string](t, "methods"),

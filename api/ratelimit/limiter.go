@@ -15,12 +15,12 @@ import (
 )
 
 const (
-	// trackedCallers bounds the memory of the limiter. It forgets who called longest ago, but not
-	// who has calls, streams or connections.
+	// trackedCallers bounds the limiter's memory. The least recently seen caller is evicted, unless it still has calls, streams
+	// or connections.
 	trackedCallers = 16384
-	// A caller gets quickRefusals a second at once. Each further one waits for RefusalPause on the
-	// caller's own connection, which slows down a client that retries without a pause. By then its
-	// rate allows calls again, so it loses nothing that it may have.
+	// The first quickRefusals refusals of a caller in each second are answered at once. Further ones are delayed by RefusalPause
+	// on the caller's own connection, which slows down a client that retries in a tight loop. The caller's rate refills during
+	// the pause, so it loses none of the calls that it is entitled to.
 	quickRefusals = 100
 	RefusalPause  = 20 * time.Millisecond
 )
@@ -56,7 +56,7 @@ func New() (*Limiter, error) {
 	return &Limiter{callers: callers, refused: refusedCallers{counts: map[refusedCaller]uint64{}}}, err
 }
 
-// Begin admits a call of a caller. If it refuses, the answer is to wait for pause.
+// Begin admits a call of the caller with this id. After a refusal, the transport must wait for pause before it answers.
 func (l *Limiter) Begin(id string, s *fsmpb.Settings) (p *Permit, pause time.Duration, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

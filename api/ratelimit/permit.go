@@ -29,9 +29,8 @@ type Permit struct {
 	Written func() uint64 // bytes that have left the node
 }
 
-// Grow makes a call that was admitted as one access count as n. The caller pays for them in any case.
-// If so many are too many in flight, Grow refuses the call, but a call as large as the whole limit
-// passes when nothing else is in flight.
+// Grow makes a call that was admitted as one access count as n. The caller's rate is charged even if Grow fails. It fails if the
+// caller would have too many accesses in flight. n is capped at that limit, so even the largest call passes when it is alone.
 func (p *Permit) Grow(n int, s *fsmpb.Settings) error {
 	if p == nil || n < 2 {
 		return nil

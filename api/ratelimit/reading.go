@@ -2,9 +2,8 @@ package ratelimit
 
 import "context"
 
-// MaxReading is how many requests of one caller a node reads at a time. Small bytes can make a large
-// message, so each may take a hundred times its size in memory until it is decoded. The others wait, and
-// a waiting one takes no more than the 64 KiB that gRPC lets a caller send ahead.
+// MaxReading is how many requests of one caller a node reads at a time, since decoding a request can take a hundred times its
+// size in memory. Further requests wait, and each holds only the 64 KiB that gRPC lets a caller send ahead.
 const MaxReading = 4
 
 // BeginReading waits until the node may read the call's request. The goroutine that reads it calls
@@ -21,7 +20,7 @@ func (p *Permit) BeginReading(ctx context.Context) error {
 	return err
 }
 
-// EndReading says that the request was read, or never will be. It reports whether that is new.
+// EndReading frees the slot that BeginReading took. It returns false if the call holds none.
 func (p *Permit) EndReading() bool {
 	if p == nil || !p.isReading {
 		return false

@@ -30,8 +30,8 @@ type Scanner struct{ slots chan struct{} }
 // NewScanner returns the one Scanner of a node.
 func NewScanner() Scanner { return Scanner{make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))} }
 
-// Run runs a read that reports how many accesses it was worth. It returns when the caller's rate has
-// paid for them. So who asks for page after page is slowed down, and not refused.
+// Run calls read, which returns its cost in accesses. It charges that to the caller's rate and waits for the rate to recover. So
+// a caller that fetches page after page is slowed down instead of refused.
 func (s Scanner) Run(ctx context.Context, p *Permit, read func() (accesses int, err error)) error {
 	waiting, cancel := ctx, context.CancelFunc(func() {})
 	if !p.isStream() {

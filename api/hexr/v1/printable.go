@@ -7,9 +7,8 @@ import (
 	"unicode/utf16"
 )
 
-// Printable returns a text that is safe on a terminal and can't pretend to be more than one line. What is no visible
-// character, such as the start of a terminal's escape sequence or a switch to writing from right to left, becomes
-// \u001b, as in JSON: so the printable form of a JSON text is the same JSON.
+// Printable makes a text safe to print on a terminal as one line. It replaces every invisible character, such as ESC or a
+// right-to-left override, with a JSON escape like \u001b. So a JSON text stays the same JSON.
 func Printable(s string) string {
 	if !strings.ContainsFunc(s, invisible) {
 		return s
