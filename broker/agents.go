@@ -15,8 +15,8 @@ import (
 // seconds. After a longer time the broker can't know whether the agent was blocked.
 const maxUnchecked = 30 * time.Second
 
-// agents follows who has requests running. It asks the cluster again and again whether these agents may
-// still use secrets, and ends the requests of those who may not.
+// agents tracks the agents that have requests running. It periodically asks the cluster whether each may still use secrets, and
+// cancels the requests of an agent that may not.
 type agents struct {
 	vault Vault
 	every time.Duration
@@ -75,7 +75,7 @@ func (a *agents) leave(id string, who *agent) {
 	}
 }
 
-// need reports whether the token's agent has requests that run, and with a token that ends earlier.
+// need reports whether the token's agent has running requests whose token expires before this one.
 func (a *agents) need(token string) bool {
 	svid, err := parseToken(token)
 	if err != nil {
@@ -131,7 +131,7 @@ func (a *agents) check(who *agent) {
 	}
 }
 
-// unanswered reports whether an error says nothing about the agent.
+// unanswered reports whether the check itself failed, so that the error is no verdict on the agent.
 func unanswered(err error) bool {
 	return errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrThrottled) || errors.Is(err, context.DeadlineExceeded)
 }

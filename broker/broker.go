@@ -122,8 +122,8 @@ func countedForAgent(err error) bool {
 		(e.Code == codes.NotFound || e.Code == codes.PermissionDenied || e.Code == codes.FailedPrecondition)
 }
 
-// pause holds the connection of a refused request that counted for no agent, even if the caller hung up. Else one user
-// could use up what the broker may ask for all agents.
+// pause holds the connection of a refused request that was not charged to any agent, even if the caller has hung up. Otherwise
+// one user could exhaust the broker's own rate limit, which all agents share.
 func pause(r *http.Request) { sleep.For(context.WithoutCancel(r.Context()), refusalPause) }
 
 // hello is what a front learns about its broker.
@@ -131,8 +131,9 @@ type hello struct {
 	ID string `json:"id"`
 }
 
-// serveAgent answers a front's GET with the audience for its tokens. By POST it takes a newer token for
-// the agent's requests that run. It asks the cluster about no other: that counts for no agent's limits.
+// serveAgent answers a front with the broker's SPIFFE ID, the audience for its tokens. A POST also renews the token of the
+// agent's running requests. The broker has the cluster verify a token only if it needs it, because no agent is charged for that
+// check.
 func (b *Broker) serveAgent(w http.ResponseWriter, r *http.Request, token string) {
 	if r.Method == http.MethodPost && b.agents.need(token) {
 		if err := b.cfg.Vault.CheckUse(r.Context(), token); err != nil {

@@ -23,8 +23,8 @@ const (
 	maxAccessTokens = 4096     // that are kept
 )
 
-// exchange is how a service gives an access token for a token of the cluster. The role's settings have the
-// names of the service's own fields, and go along.
+// exchange describes how a service trades a token of the cluster for an access token. The role's settings are sent along as
+// fields of the request, under their own names.
 type exchange struct {
 	url       string
 	field     string // that holds the cluster's token
@@ -57,9 +57,9 @@ type accessToken struct {
 	renew, end time.Time // as of an agentToken
 }
 
-// accessToken returns what a service gives for the agent's token. It is kept, and the cluster decides on
-// each request all the same: a blocked agent's access token is not used any more. While the service gives
-// no next one, it serves until its end.
+// accessToken returns the service's access token for the agent, and caches it for half of its life. The cluster still decides
+// every request, so a blocked agent's cached token is not used. While the service is unavailable, the cached token is used until
+// it expires.
 func (b *Broker) accessToken(ctx context.Context, agent, path string, used client.Used) (client.Value, error) {
 	role, err := json.Marshal(hexrv1.ToJSON(used.Role))
 	if err != nil {

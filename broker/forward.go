@@ -12,9 +12,9 @@ import (
 
 // unsent are headers that no service gets.
 var unsent = []string{
-	// With these it would take a request for one of another method or path than the cluster allowed.
+	// These would make the service see another method or path than the cluster allowed.
 	"X-Http-Method-Override", "X-Http-Method", "X-Method-Override", "X-Original-Url", "X-Rewrite-Url",
-	// With these it would answer in pieces, or in a form that the mask can't read.
+	// These would make the service answer in pieces, or in an encoding that the mask can't read.
 	"Range", "If-Range", "Accept-Charset", "Accept-Encoding", "Sec-Websocket-Extensions",
 }
 

@@ -27,8 +27,8 @@ type FrontConfig struct {
 	Broker string
 	// Token fetches a JWT-SVID of the agent for an audience.
 	Token func(ctx context.Context, audience string) (string, error)
-	// Key is the first segment of all URLs, and the password of the proxy. It keeps out whoever else
-	// reaches the front's address. Empty: nobody else does.
+	// Key is the first segment of all URLs, and the password of the proxy. It keeps out other programs that can reach the front's
+	// address. Leave it empty only if no others can.
 	Key string
 	// Tunnels makes the front an HTTPS proxy; nil: it is none.
 	Tunnels *Tunnels
@@ -93,9 +93,9 @@ func (f *Front) isKey(key string) bool {
 	return subtle.ConstantTimeCompare([]byte(key), []byte(f.cfg.Key)) == 1
 }
 
-// fromLoopback refuses what a web page can send, also in a browser that the agent uses: a request by a name
-// that it made lead here, one of another origin, or a link or picture, which has no origin. Libraries for
-// WebSockets name the address that they call as their origin.
+// fromLoopback returns false for requests that a web page can send, for example from a browser that the agent drives: DNS
+// rebinding (Host is not loopback), cross-origin requests, and links or images, which have no Origin but do have Sec-Fetch-Site.
+// An Origin equal to the front's own address is allowed, because WebSocket libraries send that.
 func fromLoopback(r *http.Request) bool {
 	host, _, err := net.SplitHostPort(r.Host)
 	if err != nil {
@@ -193,8 +193,8 @@ func (f *Front) renewToken(ctx context.Context) {
 // tokenPause is the time between two tries to fetch an agent's next token.
 const tokenPause = 5 * time.Second
 
-// agentToken keeps the agent's token, and fetches the next one at half of its life. While there is no next one, as when
-// SPIRE's agent restarts, it serves until its end.
+// agentToken caches the agent's token, and fetches a new one halfway through its life. If that fails, as when SPIRE's agent
+// restarts, the old token is used until it expires.
 type agentToken struct {
 	fetch func(context.Context) (string, error)
 

@@ -9,9 +9,9 @@ import (
 // maxConnections bounds what one user of the machine has open at a broker. Each can have one request.
 const maxConnections = 512
 
-// agentListener gives each connection of a front its own connections to services. So no two agents
-// share one, and a request that confuses a service's connection hits its sender alone. It closes those
-// that a user has beyond maxConnections, which leaves room for the others.
+// agentListener gives each connection from a front its own pool of connections to services. Agents never share one, so a request
+// that desynchronizes a connection harms only its sender. The listener closes a user's connections beyond maxConnections, to
+// leave room for other users.
 type agentListener struct {
 	net.Listener
 	upstream Upstream

@@ -23,7 +23,7 @@ type mask struct {
 	ends     [256]bool // the bytes that end a word, and are in no pattern
 }
 
-// minPattern keeps pieces out of the mask that occur by chance.
+// minPattern is the length of the shortest pattern that is masked. Shorter ones would match by chance.
 const minPattern = 6
 
 func newMask(value []byte) mask {
@@ -61,8 +61,8 @@ func (m *mask) add(pattern []byte) {
 	}
 }
 
-// base64Piece is what all base64 texts share in which a value follows before+3n other bytes: without
-// the characters at its ends, which also depend on its neighbours.
+// base64Piece returns the part of a base64 text that depends only on value, when value starts at an offset of before (mod 3). It
+// drops the characters at both ends, which also depend on the neighbouring bytes.
 func base64Piece(value []byte, before int) []byte {
 	all := base64.RawStdEncoding.EncodeToString(append(make([]byte, before), value...))
 	begin, end := (before*8+5)/6, len(all)
@@ -86,9 +86,9 @@ func (m mask) hide(text []byte) {
 	}
 }
 
-// lastWord returns how many bytes at the end of a text may be the beginning of any value: its last word.
-// It never compares them with the value. An agent that makes a service repeat its guesses would see
-// which ones the broker holds back, and so find the value letter by letter.
+// lastWord returns the length of the text's last word, which may be the start of the value and must be held back. It never
+// compares these bytes with the value. Otherwise an agent could have a service echo its guesses, watch which ones the broker
+// holds back, and so learn the value letter by letter.
 func (m mask) lastWord(text []byte) int {
 	n := 0
 	for n < min(len(text), m.longest-1) && !m.ends[text[len(text)-1-n]] {
@@ -109,12 +109,12 @@ func (m mask) header(h http.Header) {
 	}
 }
 
-// body masks a response's body, and the trailers behind it. What it reads passes at once, except for the
-// last word: that waits for its end, since a value may come in pieces. An answer that is broken off
-// ends without that word.
+// body masks a response's body and its trailers. Data passes at once, except that the last word is held back until it is
+// complete, since the value may be split across reads. If the response is cut off, that word is dropped.
 func (m mask) body(resp *http.Response) io.ReadCloser {
 	masked := &maskedBody{ReadCloser: resp.Body, mask: m, resp: resp, buf: make([]byte, 32<<10)}
-	if w, ok := resp.Body.(io.Writer); ok { // a connection that switched protocols: a message may end with a word, and nothing follows
+	// After a protocol switch, hold nothing back: a message may end in the middle of a word, with no more data to follow.
+	if w, ok := resp.Body.(io.Writer); ok {
 		masked.hasty = true
 		return struct {
 			*maskedBody
@@ -142,7 +142,9 @@ func (b *maskedBody) Read(p []byte) (int, error) {
 		n, b.err = b.ReadCloser.Read(b.buf)
 		if errors.Is(b.err, io.EOF) {
 			b.mask.header(b.resp.Trailer)
-			if ended := context.Cause(b.resp.Request.Context()); ended != nil { // some services end an answer in good order when the request is broken off
+			// Some services end a response cleanly when its request is cancelled. That must not count as EOF, which releases the
+			// last word.
+			if ended := context.Cause(b.resp.Request.Context()); ended != nil {
 				b.err = ended
 			}
 		}

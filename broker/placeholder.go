@@ -100,13 +100,14 @@ func holdsKey(value string) bool {
 	return len(secretsInHeader(value)) > 0 || strings.Contains(value, "openai-insecure-api-key.")
 }
 
-// fieldName is the name that a server may read: Rack takes [token] for token, and PHP .method for _method.
+// fieldName normalizes a query field's name as servers may: Rack reads [token] as token, and PHP reads .method as _method.
 func fieldName(sent string) string {
 	return strings.NewReplacer(".", "_", " ", "_").Replace(strings.Trim(sent, "[] "))
 }
 
-// place removes every header and query field that holds a placeholder or another credential, or changes the method, and
-// writes the one that the target names. It replaces no text.
+// place puts the value into the header or query field that the target names. First it removes every header and query field that
+// holds a placeholder or another credential, or that overrides the method. It never substitutes the value for a placeholder in
+// place.
 func place(out *http.Request, target *hexrv1.Target, value string) {
 	for name, values := range out.Header {
 		underscore := strings.Contains(name, "_") // which many servers take for a dash
@@ -130,6 +131,6 @@ func place(out *http.Request, target *hexrv1.Target, value string) {
 		out.SetBasicAuth(target.GetName(), value)
 	case hexrv1.Place_QUERY:
 		query = append(query, url.QueryEscape(target.GetName())+"="+url.QueryEscape(value))
-	} // of a place that this broker doesn't know it writes nothing, and the service misses a credential
+	} // for an unknown place nothing is written, so the service gets no credential
 	out.URL.RawQuery = strings.Join(query, "&")
 }

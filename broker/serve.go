@@ -11,8 +11,8 @@ import (
 
 const (
 	headerTimeout = 10 * time.Second
-	// maxHeader is in bytes. Nodes charge the broker for the size of an invalid request, and one on each of a user's
-	// connections must stay well within the broker's rate.
+	// maxHeader is in bytes. Nodes charge the broker for the size of an invalid request. Even if a user sends one on each of
+	// their connections, the total must stay well within the broker's rate.
 	maxHeader = 16 << 10
 	// A front reuses a connection to its broker for frontIdle, and a broker one to a service for
 	// upstreamIdle. Both end before the other side would close them.

@@ -54,9 +54,9 @@ type Config struct {
 	resolver   *net.Resolver // nil: the system's
 }
 
-// quorumWait is how long a call is tried again while no node knows a leader, or none can be reached. That
-// makes two tries of the former kind, since each node itself waits two seconds for a leader, and three of
-// the latter, which take dialTimeout. Either way the caller hears of it within five seconds.
+// quorumWait is how long a call is retried while no node knows a leader, or no node can be reached. It allows two tries in the
+// first case, since each node waits two seconds for a leader, and three tries of dialTimeout in the second. Either way the caller
+// gets an error within five seconds.
 const quorumWait = 3600 * time.Millisecond
 
 // Validate says what is missing.

@@ -12,10 +12,10 @@ import (
 const (
 	// maxMembers bounds how many addresses the client takes from a node.
 	maxMembers = 16
-	// askMembersAfter is how long after the first call, and after a node failed, the client asks where
-	// the members are. So it asks once while many calls fail, and a command that ends at once never does.
+	// askMembersAfter delays the refresh of the member list after the first call, and after a node failed. So a burst of failed
+	// calls causes one refresh, and a short-lived command causes none.
 	askMembersAfter = time.Second
-	// askMembersEvery bounds how long a client that calls one node all the time knows old members.
+	// askMembersEvery is how often the member list is refreshed while no node fails.
 	askMembersEvery = time.Minute
 )
 
@@ -70,8 +70,8 @@ func (m *members) count() int {
 	return len(m.order)
 }
 
-// learn takes over where the members are. A node that is none any more is closed. Calls that it has not
-// answered are made again at another one, as when a node dies.
+// learn replaces the learned nodes with those at addrs, and closes the ones that are no longer members. Their unanswered calls
+// are retried at another node, as when a node dies.
 func (m *members) learn(addrs []string, open func(addr string) (*node, error)) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -103,8 +103,8 @@ func (m *members) learn(addrs []string, open func(addr string) (*node, error)) e
 	return errors.Join(errs...)
 }
 
-// arrange has a given address follow each learned one. So a call that fails at one node finds another
-// soon, whether the caller can't reach what members call themselves, or the given nodes are long gone.
+// arrange alternates given and learned addresses. So a failed call soon finds a working node, even if the members' advertised
+// addresses are unreachable from here, or the given nodes are long gone.
 func (m *members) arrange() {
 	m.order = m.given
 	if len(m.learned) > 0 {

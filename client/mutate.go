@@ -46,10 +46,9 @@ func mayBeApplied(err error) bool {
 }
 
 var (
-	// nodeRefusals are the codes with which a node refuses one try. They say nothing about the
-	// tries before it...
+	// nodeRefusals are the codes with which a node refuses a single try. They don't tell whether an earlier try was applied.
 	nodeRefusals = []codes.Code{codes.Unavailable, codes.ResourceExhausted, codes.PermissionDenied, codes.Unauthenticated}
-	// ...except for these reasons: the log decided them, or every try would get them.
+	// finalReasons are the exceptions: the log decided them, or every try would have got the same refusal.
 	finalReasons = []string{"DENIED", "WRONG_CLASS", "QUOTA", "TOO_MANY_KEYS"}
 )
 

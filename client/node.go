@@ -24,9 +24,8 @@ import (
 
 const (
 	maxMessage = 16 << 20
-	// Fixed flow control windows. To adapt them, gRPC sends a ping with every answer, which
-	// doubles the writes and reads of a call. For a message larger than its window, a stream
-	// still grows it.
+	// The flow control windows are fixed. With dynamic windows gRPC sends a ping with every answer, which doubles the reads and
+	// writes of a call. A stream still grows its window for a message that doesn't fit.
 	streamWindow = 64 << 10
 	connWindow   = 1 << 20
 
@@ -128,7 +127,7 @@ func (n *node) NewStream(ctx context.Context, desc *grpc.StreamDesc, method stri
 	return stream, err
 }
 
-// hasSession says whether a call that could go either way needs no further connection in the session.
+// hasSession reports whether a session exists already, so that a call can use it without opening another connection.
 func (n *node) hasSession() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -77,7 +77,8 @@ func (c *Client) Rotate(ctx context.Context, path string, o RotateOptions) (Rota
 	}
 	done, err := r.run(ctx)
 	if err != nil {
-		// After an interruption or an outage the next Rotate goes on with what may be staged: a service may take nothing else by now.
+		// After a cancellation or an outage, keep the staged version for the next Rotate: the service may already accept no other
+		// value.
 		if ctx.Err() == nil && !isTemporary(err) {
 			r.abort(ctx)
 		}
@@ -173,7 +174,8 @@ func (r *rotation) run(ctx context.Context) (Rotated, error) {
 func (r *rotation) finish(ctx context.Context) (Rotated, error) {
 	if r.resumed && r.o.Value == nil {
 		done, err := r.resume(ctx)
-		if err == nil || ctx.Err() != nil || isTemporary(err) { // the version may be current by now: another one would be one too many
+		// After a cancellation or a temporary error the commit may have succeeded. Staging another version would rotate twice.
+		if err == nil || ctx.Err() != nil || isTemporary(err) {
 			return done, err
 		}
 	}
@@ -207,8 +209,7 @@ func isThrottled(err error) bool {
 	return errors.As(err, &e) && (e.Reason == "RATE_LIMITED" || e.Reason == "TOO_MANY_IN_FLIGHT")
 }
 
-// resume finishes with the version that an earlier rotator staged. After an error a new version is
-// needed.
+// resume verifies and commits the version that an earlier rotator staged.
 func (r *rotation) resume(ctx context.Context) (Rotated, error) {
 	s, err := r.client.Get(ctx, r.path, At{Scope: r.o.Scope, Version: r.pending})
 	if err != nil {
