@@ -15,8 +15,8 @@ import (
 	"github.com/hexrdev/hexrd/internal/backup"
 )
 
-// Archive reads an archive, and believes nothing in it but the log's signature. It shows the archive as it was when
-// it was opened, while the archiver may go on. Not safe for concurrent use.
+// Archive reads an archive, and trusts nothing in it but the log's signature. It shows the archive as it was when it was opened,
+// even if the archiver keeps writing. Not safe for concurrent use.
 type Archive struct {
 	audit.Checkpoint
 	Note      []byte     // the signed checkpoint
@@ -104,8 +104,8 @@ func readFile(ctx context.Context, f *backup.Folder, folder string, index uint64
 	return data, width, nil
 }
 
-// witnessed checks the newest checkpoint that witnesses signed; nil: there is none. The log must have signed it, and the
-// archive's tree must have been that one.
+// witnessed verifies the archive's witnessed checkpoint; note is nil if there is none. The log must have signed it, and the
+// archive's tree must have had the same root at that size.
 func (t tiles) witnessed(note []byte, key string) (s SignedNote, err error) {
 	if note == nil {
 		return s, nil

@@ -16,11 +16,11 @@ import (
 	"github.com/hexrdev/hexrd/internal/backup"
 )
 
-// branch begins an archive with what another one has in common with the cluster. After a recovery from a lost quorum or
-// a backup, the last rows of the old archive are no longer in the cluster's audit. They are the only record of those
-// accesses, so the old archive stays as it is. And the nodes may have removed the rows before them.
+// branch starts a new archive with the rows that an old archive and the cluster have in common. After a recovery or a restore,
+// the cluster's audit lacks the last rows of the old archive. Those are the only record of their accesses, so the old archive
+// stays unchanged. The common rows are copied from it, because the nodes may have removed them.
 //
-// The new folder looks then as if a run had been killed there, and Write goes on.
+// Afterwards the new folder looks like that of an interrupted run, which Write resumes.
 func branch(ctx context.Context, c *client.Client, old, f *backup.Folder, to audit.Checkpoint) error {
 	note, err := old.Get(ctx, checkpointFile)
 	if err != nil {
@@ -51,8 +51,8 @@ func branch(ctx context.Context, c *client.Client, old, f *backup.Folder, to aud
 	return f.Put(ctx, progressFile, []byte(audit.Checkpoint{Cluster: to.Cluster, Size: shared, Root: root}.Text()+"\n"))
 }
 
-// sharedRows returns how many of the archive's rows the cluster has, too, in whole bundles. It compares the trees at some
-// sizes: nodes know those also of rows that they removed.
+// sharedRows returns how many leading rows the archive and the cluster have in common, rounded down to whole bundles. It does a
+// binary search over tree hashes, which nodes keep even for rows that they removed.
 func sharedRows(ctx context.Context, c *client.Client, t audit.TileReader, most uint64) (uint64, error) {
 	var failed error
 	bundles := sort.Search(int(most/audit.TileWidth), func(i int) bool {

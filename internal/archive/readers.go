@@ -20,9 +20,9 @@ var sealedPrefix = []byte("age-encryption.org/")
 
 var errNoReaders = errors.New("this archive's rows are sealed: say for whom with --reader, in every run")
 
-// readersOf returns for whom an archive's rows are sealed; nobody: they are in clear. It notes the names in the archive, so
-// that a later run can't write rows in clear by mistake. It never takes them from there: whoever can write to the bucket
-// could have the rows sealed for a key that no auditor has.
+// readersOf returns the recipients that rows are encrypted for; with none, rows are written in clear. It records them in the
+// archive, so that a later run can't write in clear by mistake. It never reads the recipients from the archive: anyone who can
+// write to the bucket could then have rows encrypted for a key that no auditor has.
 func readersOf(ctx context.Context, f *backup.Folder, o Options) ([]age.Recipient, error) {
 	if len(o.Readers) == 0 {
 		return nil, cmp.Or(refuseSealed(ctx, f), refuseSealed(ctx, o.From))

@@ -34,9 +34,9 @@ type Options struct {
 	step int // what stepBytes is in a test; 0: the same
 }
 
-// Write adds to an archive what the cluster's audit has more, up to a checkpoint of now, and tells the cluster how far
-// it came. It verifies all that it writes against the checkpoint, which the archive gets last. If it is killed, the
-// next run goes on near there.
+// Write copies the audit rows that the archive lacks, up to a fresh checkpoint, and tells the cluster how many rows are archived.
+// It verifies the rows against that checkpoint, which it stores last. If it is killed, the next run resumes close to where it
+// stopped.
 func Write(ctx context.Context, c *client.Client, f *backup.Folder, o Options) (audit.Checkpoint, error) {
 	signed, err := c.AuditCheckpoint(ctx, &hexrv1.CheckpointRequest{})
 	if err != nil {
@@ -86,7 +86,7 @@ func Write(ctx context.Context, c *client.Client, f *backup.Folder, o Options) (
 	return to, c.AuditArchived(ctx, []byte(signed.GetCheckpoint()))
 }
 
-// position is how far the archive is. Nobody needs to have signed it: the rows that follow must lead to the root that
+// position returns how far the archive has got. That needs no signature, because the rows that follow must lead to the root that
 // the log has signed.
 func position(ctx context.Context, f *backup.Folder) (furthest audit.Checkpoint, err error) {
 	for _, name := range []string{checkpointFile, progressFile} {
@@ -134,8 +134,8 @@ type file struct {
 	data []byte
 }
 
-// begin takes up the tree where the archive's last full bundles end. So no bundle has to be read, which only its
-// readers could.
+// begin resumes the tree at the end of the archive's last full bundle. That avoids reading a bundle, which the archiver can't do
+// if the rows are sealed.
 func (w *writer) begin(ctx context.Context, from audit.Checkpoint) error {
 	t, err := readTiles(ctx, w.folder, from.Size)
 	if err != nil {

@@ -25,8 +25,9 @@ type Stored struct {
 	Time time.Time `json:"time"` // everything that was written before is in it
 }
 
-// ownerOf names whose a backup is. After a recovery a cluster is another one here: it must not delete the backups of
-// before, which may have what it lost. The cluster that it was restored from may even run, and make backups in the same place.
+// ownerOf returns the cluster's name in the names of its backups. It includes the epoch, so that a recovered cluster never prunes
+// backups from before the recovery, which may hold what it lost. The original of a restored cluster may even still run, and write
+// its backups to the same place.
 func ownerOf(clusterID, epoch string) string {
 	if epoch == "" {
 		return clusterID

@@ -10,10 +10,9 @@ import (
 // removeStep is how much of a file is given back at a time.
 const removeStep = 4 << 20
 
-// Remove removes a file that nobody reads any more. A large one that has no other
-// name is shortened in steps before: to give back 64 MiB at once holds up the file
-// system's journal for some 20 ms (ext4), and with it every sync of every log on it.
-// A crash may leave a part of it.
+// Remove deletes a file that is no longer read. A large file without other hard links is first truncated in steps: freeing 64 MiB
+// at once blocks the ext4 journal for about 20 ms, and with it every fsync on that file system. A crash may leave a truncated
+// file.
 func Remove(name string) error {
 	info, err := os.Lstat(name)
 	if err == nil && info.Mode().IsRegular() && names(info) == 1 {

@@ -7,9 +7,9 @@ import (
 	"os"
 )
 
-// Rewrite stores what a file holds once more, in place. After a sync that failed, the kernel takes data for stored
-// that is in memory alone: programs read it, also after a restart, until a power cut takes it away. So whoever goes
-// on with a file that another process wrote in place rewrites it first. Nobody else may write to it meanwhile.
+// Rewrite writes a file's contents again, in place, and syncs them. After a failed fsync the kernel marks pages as clean that
+// never reached the disk. Programs can read them, even after a restart, until a power cut loses them. So call Rewrite before you
+// take over a file that another process wrote in place. Nothing else may write to the file meanwhile.
 func Rewrite(name string) error {
 	f, err := os.OpenFile(name, os.O_RDWR, 0)
 	if err != nil {

@@ -41,16 +41,15 @@ type Conn struct {
 	fresh time.Time // when the write deadline is next extended; only the writing goroutine uses it
 }
 
-// New takes messages of up to most bytes; a write that takes longer than timeout, or
-// seven eighths of it, is an error.
+// New wraps conn, and accepts messages of up to most bytes. A write times out after between 7/8 of timeout and timeout.
 func New(conn net.Conn, most int, timeout time.Duration) *Conn {
 	c := &Conn{conn: conn, in: bufio.NewReaderSize(conn, readBuffer), most: most, timeout: timeout}
 	c.room.L = &c.mu
 	return c
 }
 
-// Read waits for a message: ErrTooLarge, an error of m's grammar, or the connection's;
-// io.EOF where that ended between two messages. After an error there is nothing to read.
+// Read waits for the next message. It returns ErrTooLarge, a protobuf decoding error, or the connection's error, which is io.EOF
+// if the connection ended between two messages. After an error, don't read again.
 func (c *Conn) Read(m proto.Message) error {
 	err := protodelim.UnmarshalOptions{MaxSize: int64(c.most)}.UnmarshalFrom(c.in, m)
 	var large *protodelim.SizeTooLargeError
@@ -84,7 +83,7 @@ func (c *Conn) Write(m proto.Message) error {
 	return c.err
 }
 
-// Flush waits until what others left to the write under way has left too, or broke.
+// Flush waits until the write in progress has sent all queued messages, or has failed.
 func (c *Conn) Flush() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -114,7 +113,7 @@ func (c *Conn) flush() {
 	c.room.Broadcast()
 }
 
-// extend moves the deadline of writes, not for each: that costs more than it is worth.
+// extend moves the write deadline forward, at most once in timeout/8. Doing it for every write costs too much.
 func (c *Conn) extend(now time.Time) error {
 	if now.Before(c.fresh) {
 		return nil

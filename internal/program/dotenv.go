@@ -20,8 +20,8 @@ import (
 	"github.com/hexrdev/hexrd/internal/dotenv"
 )
 
-// importVariables puts what a .env file holds, for this agent. Keys of services whose programs can be led through a
-// broker are for brokers alone.
+// importVariables stores the variables of a .env file as secrets of this agent. A service's key becomes a brokered secret if the
+// service's clients can be routed through a broker.
 func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) error {
 	if cfg.DevDir == "" {
 		return usageError(errors.New("--import: only in the dev cluster; elsewhere use `hexrd import`, and as a provisioner `hexrd put --broker`"))
@@ -122,7 +122,8 @@ func (s agentSecrets) behindProxy(p broker.Preset) bool {
 func importVariable(ctx context.Context, agent, provisioner *client.Client, name, value string, o client.PutOptions) (brokered bool, err error) {
 	if o.Binding != nil {
 		_, err = provisioner.Put(ctx, name, []byte(value), o)
-		if !errors.Is(err, client.ErrInvalid) { // else it is none that a service gave out, such as "x"
+		// ErrInvalid means that the value can't be a real key, such as "x". It is stored as a plain secret below.
+		if !errors.Is(err, client.ErrInvalid) {
 			return true, err
 		}
 	}

@@ -77,8 +77,8 @@ func (f *Files) start(ctx context.Context, c *client.Client, log io.Writer) (end
 	return end, nil
 }
 
-// Keep writes the files, and again whenever their secrets change, until ctx ends. It fails only before it has written them
-// all: what stops it later, such as a block or a limit, may pass, and the program beside it runs on.
+// Keep writes the files, and rewrites them whenever their secrets change, until ctx ends. It can fail only until all files have
+// been written once. Later errors, such as a block or a rate limit, may be temporary, so it retries while the program runs on.
 func (f *Files) Keep(ctx context.Context, c *client.Client, log io.Writer) error {
 	f.client, f.log = c, log
 	for {

@@ -14,8 +14,8 @@ import (
 	"github.com/hexrdev/hexrd/client"
 )
 
-// variableName is what a secret's path looks like that a program gets as a variable in the dev cluster. Elsewhere
-// Config.Env has to name it: a variable such as PYTHONSTARTUP runs code, and a provisioner could put one.
+// variableName matches the paths of secrets that a program gets as variables automatically, in the dev cluster only. Elsewhere
+// Config.Env must name each one, because a provisioner could put a variable that runs code, such as PYTHONSTARTUP.
 var variableName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
 
 // maxVariable is about as long as Linux lets a variable be, with its name.
@@ -30,7 +30,7 @@ type agentSecrets struct {
 	count     int      // of all secrets that the agent can see
 }
 
-// needBroker is false if the agent has but cloud roles in place of keys: hexr_llm exchanges tokens for these itself.
+// needBroker returns false if the agent's only brokered secrets are cloud roles, since hexr_llm exchanges those tokens itself.
 func (s agentSecrets) needBroker() bool {
 	return len(s.chosen) > 0 || slices.ContainsFunc(s.brokered, func(b *hexrv1.SecretInfo) bool { return b.GetRole() == nil })
 }

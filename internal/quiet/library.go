@@ -1,8 +1,6 @@
-// Package quiet lets libraries and panics speak without the data that they
-// speak of. Lines of libraries quote addresses, URLs and TLS errors, which name
-// identities; values of panics may be anything. What passes is which library it
-// was, how grave it is, and constants: of the library where they are listed, and
-// names of functions.
+// Package quiet logs libraries' messages and panics without the data in them. Libraries quote addresses, URLs and TLS errors,
+// which name identities, and a panic's value may be anything. Only these reach the log: which library it was, the severity,
+// messages on a list of known constants, and function names.
 package quiet
 
 import (
@@ -17,26 +15,25 @@ import (
 	"google.golang.org/grpc/grpclog"
 )
 
-// Library is the log of a library. It is what each of them takes: go-spiffe's
-// and Pebble's Logger, gRPC's LoggerV2, the io.Writer of package log; Std and
-// HCLog make the others. Safe for concurrent use.
+// Library is the logger that we give to a library. It implements go-spiffe's and Pebble's Logger, and the io.Writer of package
+// log. Std, HCLog and GRPC adapt it to the other interfaces. Safe for concurrent use.
 type Library struct {
 	Log     *slog.Logger
 	Message string // of every line; constant
-	// What an informative line, a warning and an error of it are worth.
+	// The levels at which the library's info, warning and error lines are logged.
 	Info, Warn, Error slog.Level
-	// Events are constant texts of the library that pass, from HCLog alone, and Names are
-	// arguments of theirs that pass with them.
+	// Events lists the library's constant messages that may be logged, and Names the arguments that may be logged with them. Both
+	// apply to HCLog only.
 	Events, Names []string
 	// Expected are events that the library logs as errors. Here they count as its warnings.
 	Expected []string
 }
 
-// Never is the level of what nobody wants to hear.
+// Never is a level so low that no logger prints it.
 const Never = slog.LevelDebug - 4
 
-// Noise is a library that is heard at debug level alone: what matters of it comes
-// back as errors.
+// Noise returns a Library that logs at debug level only. Use it for libraries that also return their important failures as
+// errors.
 func Noise(l *slog.Logger, message string) Library {
 	return Library{Log: l, Message: message, Info: Never, Warn: slog.LevelDebug, Error: slog.LevelDebug}
 }
@@ -113,9 +110,8 @@ func (g grpcLog) Fatal(...any)     { g.Fatalf("") }
 func (g grpcLog) Fatalln(...any)   { g.Fatalf("") }
 func (g grpcLog) V(int) bool       { return false }
 
-// Process is where everything goes in this process that takes no logger: gRPC,
-// and what writes to package log, to hclog's or to slog's default. It is called
-// once, at the beginning.
+// Process redirects the process's global loggers: gRPC's, package log's and hclog's go to l, and slog's default is discarded.
+// Call it once, at startup.
 func Process(l *slog.Logger) {
 	slog.SetDefault(slog.New(slog.DiscardHandler)) // first: it redirects package log
 	stray := Noise(l, "a library reports something")
