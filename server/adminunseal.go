@@ -25,8 +25,8 @@ type RecoveryRequest struct {
 	Replace   bool   `json:"replace"` // the one that there is
 }
 
-// handleUnsealing lets whoever runs this machine change what opens its node. No RPC does: with a
-// key of their own and a backup, operators could read every secret without a record.
+// handleUnsealing lets this machine's administrator change the node's unsealers and the recovery key. There is no RPC for that on
+// purpose: operators could add a key of their own, take a backup, and read every secret without an audit row.
 func handleUnsealing(mux *http.ServeMux, u *keyring.Unsealing) {
 	mux.HandleFunc("GET /unseal", func(w http.ResponseWriter, _ *http.Request) {
 		_ = json.NewEncoder(w).Encode(u.List())

@@ -15,15 +15,15 @@ import (
 	"github.com/hexrdev/hexrd/store"
 )
 
-// Backup writes a backup of this node's store. It has a checkpoint of the audit as it was after an entry that
-// this node has applied. The members sign that first: they remember only the last entries, and under load the
-// rest takes longer.
+// Backup writes a backup of this node's store. It includes a checkpoint, signed by the members, of the audit as it was after the
+// entry at index. This node must have applied that entry.
 func (b backend) Backup(ctx context.Context, index, size uint64, out io.Writer) error {
 	signed, err := keyring.Signing{Config: b.keys}.Checkpoint(ctx, index, size)
 	if err != nil {
 		return err
 	}
-	ring := b.keys.Keys.Ring().Clone() // before the copy, whose log then has the keys that seal here
+	// Clone before the store is copied, so that the log in the copy knows every key that is active in this keyring.
+	ring := b.keys.Keys.Ring().Clone()
 	return b.node.Backup(ctx, func(ctx context.Context) (*nodepb.BackupHeader, error) {
 		h := &nodepb.BackupHeader{Checkpoint: signed.Note}
 		return h, b.unsealing.SealForBackup(ctx, h, ring)

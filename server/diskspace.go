@@ -19,11 +19,11 @@ const (
 	spaceCritical
 )
 
-// countedDisk is what a disk counts as at most: a node needs no more room on a large one.
+// countedDisk caps the disk size that the thresholds refer to. A node needs no more free space just because its disk is larger.
 const countedDisk = 100 << 30
 
-// diskMarks are shares of a file system, or of countedDisk, that are free, in percent. A state ends half a point
-// above its own, so that it does not change all the time.
+// diskMarks are the thresholds of free space, in percent of the file system or of countedDisk, whichever is smaller. A disk
+// leaves a state only half a point above its threshold, so that the state doesn't flap.
 var diskMarks = []float64{spaceOK: 100, spaceWarning: 10, spaceLow: 5, spaceVeryLow: 3, spaceCritical: 2}
 
 const backAbove = 0.5

@@ -23,7 +23,7 @@ type diskWatch struct {
 	own     atomic.Uint32 // space of this node's disk
 	verdict atomic.Uint32 // space that decides what this node refuses as leader
 
-	// voters is what they said last. One that does not answer keeps that: an outage of the
+	// voters is the state that each voter last reported. A voter that doesn't answer keeps its state, since an outage of the
 	// network or of SPIRE fills no disk. Only run uses it.
 	voters map[string]space
 }
@@ -114,7 +114,7 @@ func (d *diskWatch) votersSpace(self string, own space, answers []memberStatus) 
 	return states, roomiest
 }
 
-// majorityOf is the best state that a majority of the disks has, or betters.
+// majorityOf returns the best state such that a majority of the disks is in that state or a better one.
 func majorityOf(states []space) space {
 	if len(states) == 0 {
 		return spaceOK

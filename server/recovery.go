@@ -96,8 +96,8 @@ func (r *Recovery) open(ctx context.Context, c Config) (err error) {
 // NodeID is the node's, from its SVID.
 func (r *Recovery) NodeID() string { return r.identity.nodeID }
 
-// AskLost asks the other members at their last addresses, and refuses if one answers: whatever it
-// answers, its process runs. One that belongs to no cluster is lost: it waits there with an empty disk.
+// AskLost calls the other members at their last addresses, and fails if one answers: any answer proves that its process runs. The
+// exception is a node that belongs to no cluster. It waits with an empty disk, so it counts as lost.
 func (r *Recovery) AskLost(ctx context.Context) error {
 	for _, a := range cluster.AskAll(ctx, r.Holdings.Members, func(ctx context.Context, m node.LastHeard) (*clusterpb.StatusResponse, error) {
 		return r.peers.Status(ctx, m.GetId(), m.GetAddress(), "")

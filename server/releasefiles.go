@@ -7,8 +7,8 @@ import (
 	"net/http"
 )
 
-// filesWanted is why a node ends that makes room for a command on its machine: `hexrd recover` needs its files. Run closes the
-// node, calls wait, and opens it again.
+// filesWanted is the error with which a node stops so that a local command, `hexrd recover`, can use its files. Run closes the
+// node, calls wait, and opens the node again.
 type filesWanted struct{ command net.Conn }
 
 func (*filesWanted) Error() string { return "a command on this machine works with the node's files" }

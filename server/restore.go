@@ -19,9 +19,9 @@ import (
 	"github.com/hexrdev/hexrd/server/membership"
 )
 
-// Restore makes a data directory this node's, with what a backup holds. The node is the only voter of a new epoch
-// then, as after `hexrd recover`. The directory is empty, or a node waits there for a cluster: that goes on with the
-// backup. If Restore fails, the directory is as it was; if it is killed, the next one begins anew.
+// Restore fills this node's data directory from a backup. The node is then the only voter of a new epoch, as after `hexrd
+// recover`. The directory must be empty, or belong to a node that waits for a cluster; that node then starts from the backup. If
+// Restore fails, it leaves the directory as it was. If it is killed, the next Restore starts over.
 func Restore(ctx context.Context, c Config, in io.Reader, opener keyring.Opener) (b Backup, err error) {
 	identity, err := openIdentity(ctx, c.Identity, c.logger())
 	if err != nil {
@@ -40,7 +40,8 @@ func Restore(ctx context.Context, c Config, in io.Reader, opener keyring.Opener)
 		if left := removeBut(c.DataDir, append(before, membership.RestoringFile)); left != nil {
 			return Backup{}, errors.Join(err, left)
 		}
-		return Backup{}, errors.Join(err, durable.SyncDir(c.DataDir), os.Remove(lock.Name())) // last: while it is there, nobody starts on the rest
+		// Remove the lock file last: while it exists, no node starts on the remaining files.
+		return Backup{}, errors.Join(err, durable.SyncDir(c.DataDir), os.Remove(lock.Name()))
 	}
 	return b, os.Remove(lock.Name())
 }

@@ -23,7 +23,8 @@ var backupAD = []byte("hexrd backup 1")
 // backup. The recovery key and the KMS keys that open this node wrap it. Key files and TPMs don't: they are
 // gone with their machine. A KMS that does not answer is left out, if another one or the recovery key is there.
 //
-// The keys that seal in ring go on sealing in the restored cluster, and all others of now open what the backup has.
+// The active keys of ring stay active in the restored cluster. The node's current keys are merged in, to open all that the backup
+// holds.
 func (u *Unsealing) SealForBackup(ctx context.Context, h *nodepb.BackupHeader, ring *seal.Keyring) error {
 	key, err := seal.NewNodeKey()
 	if err != nil {
@@ -60,7 +61,7 @@ func (u *Unsealing) SealForBackup(ctx context.Context, h *nodepb.BackupHeader, r
 	return err
 }
 
-// opensBackups names what belongs to no single machine.
+// opensBackups returns the unsealers that are not tied to one machine: the recovery key and KMS keys.
 func (u *Unsealing) opensBackups() (names []string) {
 	if public := u.Store.State().Keys.GetRecoveryKey(); len(public) > 0 {
 		names = append(names, unseal.Recovery(seal.RecoveryKey(public)))

@@ -58,7 +58,7 @@ const (
 	maxJobPause = 10 * time.Second
 	// recordTimeout bounds one step of a job that needs the log or another node.
 	recordTimeout = 10 * time.Second
-	// warnAfter is how long a job may fail unsaid: nodes get keys and leave clusters one step after the other.
+	// warnAfter is how long a job may fail before it logs a warning. Short failures are normal while a node gets a key or leaves.
 	warnAfter = 5 * time.Second
 )
 

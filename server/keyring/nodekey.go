@@ -106,8 +106,8 @@ func (f NodeKeyFile) save(key *seal.NodeKey) error {
 	return nil
 }
 
-// Open opens the node's key with the first that can: of these names, then of those that the file
-// has. While a network lies between it and one of them, it asks again until ctx ends.
+// Open opens the node's key with the first unsealer that works. It tries names first, then the unsealers listed in the file. If
+// all fail and one of them is remote, it retries until ctx ends.
 func (f NodeKeyFile) Open(ctx context.Context, names []string) (*seal.NodeKey, error) {
 	file, err := f.load()
 	if err != nil {

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// resealShare is how many times longer a node rests than it worked: Apply waits while a
-	// part of the rows is sealed, and must not wait for all of them.
+	// resealShare is how many times longer a node rests than it worked. Resealing a batch of rows blocks Apply, which must get
+	// its turn between batches.
 	resealShare = 9
 	// retiredInterval is how often a node looks for keys that are retired already. Only a
 	// snapshot can bring them back.
@@ -80,7 +80,7 @@ func (r Reseal) reportUse(ctx context.Context) error {
 	return nil
 }
 
-// isNews reports whether the log has it otherwise. A retired key counts as unused there.
+// isNews reports whether used differs from what the log says about this node and the key. The log treats a retired key as unused.
 func (r Reseal) isNews(k *fsmpb.Key, used bool) bool {
 	unused := slices.Contains(k.GetUnusedBy(), r.NodeID) || k.GetState() == fsmpb.Key_STATE_RETIRED
 	return used == unused

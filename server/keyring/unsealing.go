@@ -15,14 +15,15 @@ import (
 	"github.com/hexrdev/hexrd/server/unseal"
 )
 
-// Unsealing changes what opens this node while it runs, for whoever is on its admin socket. It
-// alone asks a KMS then: the node itself works with its open key.
+// Unsealing changes a running node's unsealers, for callers on the admin socket. It is the only part of a running node that calls
+// a KMS. Everything else uses the key that was opened at the start.
 type Unsealing struct {
 	Config
 	file NodeKeyFile
 	mu   sync.Mutex // one change at a time
 
-	// When Run last began to replace the node's key, and how that ended. It asks every KMS, and not with each change of the store.
+	// When Run last tried to replace the node's key, and the result. A try calls every KMS, so Run must not make one on every
+	// change of the store.
 	renewed    time.Time
 	renewError error
 }
@@ -115,7 +116,7 @@ func (u *Unsealing) Remove(ctx context.Context, names []string) error {
 	return u.finish()
 }
 
-// renewKey gives the node a new key, which those that open it now wrap. finish then seals everything with it.
+// renewKey gives the node a new key, wrapped by each unsealer in by. finish then reseals the node's files with it.
 func (u *Unsealing) renewKey(ctx context.Context, by []seal.WrappedKey) error {
 	key := u.Keys.nodeKey()
 	next, err := key.Replacement()
@@ -153,8 +154,8 @@ func (u *Unsealing) use(key *seal.NodeKey) error {
 	return nil
 }
 
-// finish seals with the node's key what is still sealed with the one before it. Until that is done
-// the node key's file holds both: a crash or a full disk costs nothing, and Run goes on with it.
+// finish reseals the audit key and the keyring with the node's new key. Until that is done, the node key's file holds both the
+// old and the new key. So a crash or a full disk loses nothing, and Run completes the work later.
 func (u *Unsealing) finish() error {
 	key := u.Keys.nodeKey()
 	if !key.Replaces() {
@@ -178,7 +179,8 @@ func (u *Unsealing) SetRecoveryKey(ctx context.Context, op *fsmpb.RecoveryCreate
 	return u.Record(ctx, &fsmpb.Access{Op: &fsmpb.Access_RecoveryCreate{RecoveryCreate: op}})
 }
 
-// Run has the cluster's recovery key open this node, and no older one. It finishes what a crash has cut off, until ctx ends.
+// Run keeps the node's key wrapped for the cluster's current recovery key and for no older one, until ctx ends. It also completes
+// a key replacement that a crash interrupted.
 func (u *Unsealing) Run(ctx context.Context) {
 	u.repeat(ctx, "shares of the recovery key may not open this node yet, or those of an older one still do: it is tried again", u.Store.Changed, u.follow)
 }
@@ -191,7 +193,8 @@ func (u *Unsealing) follow(ctx context.Context) error {
 	}
 	st := u.Store.State()
 	public := st.Keys.GetRecoveryKey()
-	if len(public) == 0 || !st.HasDisk(u.NodeID, u.AuditKey.Public().(ed25519.PublicKey)) { // a new node passes old keys on its way through the log
+	// A new node replays old recovery keys as it catches up with the log, so it waits until it has applied its own join.
+	if len(public) == 0 || !st.HasDisk(u.NodeID, u.AuditKey.Public().(ed25519.PublicKey)) {
 		return nil
 	}
 	name, key := unseal.Recovery(seal.RecoveryKey(public)), u.Keys.nodeKey()
@@ -216,6 +219,7 @@ func (u *Unsealing) follow(ctx context.Context) error {
 	if time.Since(u.renewed) < maxJobPause {
 		return u.renewError
 	}
-	u.renewed, u.renewError = time.Now(), u.renewKey(ctx, slices.DeleteFunc(all, isOld)) // old shares and an old copy of the files must open no later ones
+	// Replace the node's key, so that the old shares and an old copy of the files can't open later files.
+	u.renewed, u.renewError = time.Now(), u.renewKey(ctx, slices.DeleteFunc(all, isOld))
 	return errors.Join(u.renewError, u.finish())
 }

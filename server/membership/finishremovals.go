@@ -7,7 +7,7 @@ import (
 	"github.com/hexrdev/hexrd/internal/sleep"
 )
 
-// removalInterval is how long whoever removes a member has to tell raft, before the leader does it.
+// removalInterval is how long the leader leaves it to the node that logged a removal to update raft's configuration.
 const removalInterval = 2 * time.Second
 
 // FinishRemovals takes the members out of raft that the log has removed, while this node leads and until ctx ends.

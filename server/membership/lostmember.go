@@ -11,9 +11,9 @@ import (
 	"github.com/hexrdev/hexrd/internal/refusal"
 )
 
-// lostMember returns the member whose disk a node has lost, if the node may take that place without a token. On
-// Kubernetes a pod comes back like that, under its old name with an empty volume. The leader decides: the old member
-// is down, and a majority of the others is up. Anything else waits for an operator.
+// lostMember returns the member that the calling node may replace without a token, after it has lost that member's disk. This
+// happens on Kubernetes, when a pod comes back under its old name with an empty volume. The leader allows it only if the old
+// member is down and a majority of the others is up. Any other case needs an operator.
 //
 // It returns nil where there is nothing to replace, or where the setting asks for tokens. The rules decide then.
 func (s Service) lostMember(ctx context.Context, from cluster.Peer) (*fsmpb.Member, error) {

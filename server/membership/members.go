@@ -19,10 +19,9 @@ import (
 // askInterval is how often this node asks others about a node that it does not know.
 const askInterval = time.Second
 
-// Members says which nodes belong to the cluster, and may open raft streams to this one
-// (cluster.Admission). That is whoever is in raft's configuration, with the disk of its last join,
-// and of this epoch. A follower that lags has an old configuration, and must not lock out a new
-// leader: before it refuses a node it asks the others.
+// Members decides which nodes belong to the cluster, and may open raft streams to this one (cluster.Admission). A member is in
+// raft's configuration, has the disk with which it last joined, and is of this epoch. A lagging follower has an old configuration
+// and must not lock out a new leader, so it asks the other members before it refuses a node.
 type Members struct {
 	cfg     Config               // without Store and Replica, which Open brings
 	joined  *clusterpb.JoinPeers // what this node was told when it joined; nil: the cluster began on it
@@ -134,9 +133,8 @@ func (m *Members) Locate(id, addr string) string {
 	return addr
 }
 
-// Find asks at these addresses who is there, as long as nobody leads. Where all members have moved,
-// the configuration that they share has none of their addresses, and without a leader none can
-// announce its own.
+// Find asks which node is at each of these addresses, whenever there is no leader. If all members have moved, raft's
+// configuration has only their old addresses, and without a leader they can't announce the new ones.
 func (m *Members) Find(ctx context.Context, addrs []string) {
 	tick := time.NewTicker(retryPause)
 	defer tick.Stop()
@@ -184,8 +182,8 @@ func (m *Members) IsMember(p cluster.Peer) bool {
 	return m.mayAsk(p) && m.othersKnow(p, known)
 }
 
-// hasDisk reports whether a node has the audit key of its last join that this node knows of. The
-// machine of a disk that was replaced has another.
+// hasDisk reports whether the peer has the audit key of its latest join, as far as this node knows. A machine whose disk was
+// replaced by another join still has the older key, and fails the check.
 func (m *Members) hasDisk(p cluster.Peer) bool {
 	var key []byte
 	var row uint64
@@ -202,8 +200,8 @@ func (m *Members) hasDisk(p cluster.Peer) bool {
 	return len(key) == 0 || bytes.Equal(key, p.AuditKey)
 }
 
-// hasCaughtUp reports whether this node's configuration came after it joined. A new node gets the log from its
-// beginning, with configurations that are older than whoever leads now.
+// hasCaughtUp reports whether this node has applied a configuration from after its own join. A new node replays the log from the
+// start, so it first sees configurations that may not include the current leader.
 func (m *Members) hasCaughtUp() bool {
 	return m.isOpen() && m.store.State().Configuration.GetIndex() > m.joined.GetIndex()
 }
@@ -250,8 +248,8 @@ func (m *Members) othersKnow(p cluster.Peer, known map[string]string) bool {
 	return found
 }
 
-// mayAsk allows one question about each node in an interval. A stranger that tries again and
-// again causes no load, and does not use up the questions about a new leader.
+// mayAsk allows one lookup of each node in an askInterval. So a stranger that keeps connecting causes no load, and can't crowd
+// out the lookup of a new leader.
 func (m *Members) mayAsk(p cluster.Peer) bool {
 	id := p.Node + string(p.AuditKey)
 	m.mu.Lock()

@@ -20,10 +20,9 @@ const (
 	epochInterval = 10 * time.Second
 )
 
-// WatchRemoval returns an error when this node was removed, or the cluster was recovered without
-// it, while nobody could tell it. It has no leader then, and the others refuse it. Should that be
-// wrong, a restart is safe. With a leader it goes on, and notes nodes of another epoch. It
-// returns nil when ctx ends.
+// WatchRemoval detects that this node was removed, or that the cluster was recovered without it, while it could not be told. It
+// returns an error once the node has no leader and the others keep refusing it. After a false alarm, a restart is safe. While the
+// node has a leader, it only looks for nodes of another epoch. It returns nil when ctx ends.
 func (s Self) WatchRemoval(ctx context.Context, m *Members) error {
 	tick := time.NewTicker(lookInterval)
 	defer tick.Stop()
@@ -52,8 +51,8 @@ func (s Self) WatchRemoval(ctx context.Context, m *Members) error {
 	}
 }
 
-// refusal asks the others of the configuration in this node's log; the store may be behind. It
-// returns nil if this node seems to belong to them, or does not yet.
+// refusal asks the other members whether this node still belongs to the cluster. It takes them from the log's configuration,
+// since the store may lag. It returns nil if the node seems to be a member, or has not become one yet.
 func (s Self) refusal(ctx context.Context, m *Members) error {
 	answers := cluster.AskAll(ctx, s.Replica.Servers(), func(ctx context.Context, srv *fsmpb.Server) (*clusterpb.StatusResponse, error) {
 		if srv.GetId() == s.NodeID {

@@ -59,8 +59,8 @@ func resolve(ctx context.Context, addr string) error {
 	return errors.Join(err1, err2)
 }
 
-// Enter adds a node that was admitted to raft's configuration, as a non-voter. Its log is empty: a
-// voter of its ID is the disk that it lost, and must not count any more.
+// Enter adds an admitted node to raft's configuration, as a non-voter. The node's log is empty. If a voter has the same ID, that
+// is the node's lost disk, and Enter removes it first so that it no longer counts towards the quorum.
 func (s Service) Enter(ctx context.Context, from cluster.Peer, req *clusterpb.EnterRequest) error {
 	if err := s.Replica.CatchUp(ctx); err != nil { // only the leader knows for certain
 		return err

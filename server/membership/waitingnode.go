@@ -110,7 +110,8 @@ func (w *WaitingNode) Run(ctx context.Context) (admitted bool, err error) {
 // Init begins a cluster on this node, with an operator's access as the first in its log. It
 // refuses if the node is to join a cluster instead.
 func (w *WaitingNode) Init(ctx context.Context, a *fsmpb.Access) (*fsmpb.Result, error) {
-	// Run takes seconds for each node that is down. The caller would give up before it heard which one that is.
+	// Refuse at once if a node was unreachable last time. Run takes seconds for each node that is down, so the caller would time
+	// out before it learned which one it is.
 	if why := *w.why.Load(); errors.Is(why, refusal.NotReached) {
 		return nil, tooEarly(why)
 	}
@@ -161,7 +162,7 @@ func (w *WaitingNode) begin(ctx context.Context, a *fsmpb.Access) (admitted bool
 	})
 }
 
-// tooEarly refuses `hexrd init` for now. It is no conflict: scripts take that to mean that there is a cluster.
+// tooEarly refuses `hexrd init` for now. It must not be a conflict error, which scripts take to mean that a cluster exists.
 func tooEarly(why error) error {
 	return refusal.NotReached.With("this node begins a cluster only once each node of its --join answers that it has none: " + why.Error())
 }
