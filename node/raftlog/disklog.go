@@ -3,12 +3,12 @@ package raftlog
 import (
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"log/slog"
 	"path/filepath"
 	"sync/atomic"
 	"syscall"
+	"time"
 
 	"github.com/hashicorp/raft"
 	wal "github.com/hashicorp/raft-wal"
@@ -28,7 +28,7 @@ type diskLog struct {
 	watchdog
 	dir      string
 	segments *walSegments
-	meta     io.Closer // raft-wal's list of segments
+	meta     *metadb.BoltMetaDB // raft-wal's list of segments
 	end      *logEnd
 	writes   atomic.Uint64
 	panicked atomic.Bool
@@ -84,6 +84,22 @@ func (l *diskLog) storeAgain() error {
 		err = errors.Join(err, durable.Rewrite(l.segments.tail))
 	}
 	return err
+}
+
+// beginSegment adds an empty segment to raft-wal's list. The log must be opened again after it. raft-wal does this itself
+// after the write that fills a segment. If the process ends in between, raft-wal never does, and refuses all further entries.
+func (l *diskLog) beginSegment() error {
+	last, err1 := l.LastIndex()
+	list, err2 := l.meta.Load(l.dir)
+	if err := errors.Join(err1, err2); err != nil {
+		return err
+	}
+	full := &list.Segments[len(list.Segments)-1]
+	next := *full
+	next.ID, next.BaseIndex, next.MinIndex = list.NextSegmentID, last+1, last+1
+	full.SealTime, full.MaxIndex = time.Now(), last // without its index, which a power cut may have torn
+	list.Segments, list.NextSegmentID = append(list.Segments, next), next.ID+1
+	return l.meta.CommitState(list)
 }
 
 // openError says why a file can't be opened: another process uses it, the file system refuses, or else

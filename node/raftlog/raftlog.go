@@ -82,6 +82,12 @@ func Open(dir string, c Config) (*Log, error) {
 	if err := disk.storeAgain(); err != nil {
 		return nil, errors.Join(fmt.Errorf("store the end of the raft log once more: %w", err), votes.Close(), disk.Close())
 	}
+	if disk.segments.full {
+		if err := errors.Join(disk.beginSegment(), disk.Close(), votes.Close()); err != nil {
+			return nil, fmt.Errorf("begin the next segment of the raft log: %w", err)
+		}
+		return Open(dir, c)
+	}
 	sealed := &sealedVotes{votes: votes, keys: c.Keys, halt: c.Halt}
 	return &Log{LogStore: newLogCache(sealedLog{disk, c.Keys, c.Halt}), StableStore: sealed, disk: disk, votes: sealed}, nil
 }

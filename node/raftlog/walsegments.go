@@ -28,6 +28,7 @@ type walSegments struct {
 	dir  string
 	log  *slog.Logger
 	tail string // the file that raft-wal went on writing to when it was opened; "": a new one
+	full bool   // that file takes no more entries: see diskLog.beginSegment
 
 	mu      sync.Mutex
 	old     chan string // files to remove
@@ -50,6 +51,7 @@ func (s *walSegments) RecoverTail(info types.SegmentInfo) (types.SegmentWriter, 
 	w, err := s.SegmentFiler.RecoverTail(info)
 	if err == nil {
 		s.tail = s.path(info)
+		s.full, _, err = w.Sealed()
 	}
 	return w, err
 }

@@ -6,9 +6,12 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
+	wal "github.com/hashicorp/raft-wal"
 	walfs "github.com/hashicorp/raft-wal/fs"
+	"github.com/hashicorp/raft-wal/metadb"
 	"github.com/hashicorp/raft-wal/segment"
 	"github.com/hashicorp/raft-wal/types"
 )
@@ -101,5 +104,46 @@ func TestNeedlessSegmentsGo(t *testing.T) {
 	}
 	if _, err := os.Stat(left[0]); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("what a crash left is still there: %v", err)
+	}
+}
+
+// TestCrashWhenASegmentIsFull: the process ends after the write that fills a segment, and before raft-wal has begun the next one.
+func TestCrashWhenASegmentIsFull(t *testing.T) {
+	for name, lost := range map[string]uint64{"the write is complete": 0, "a power cut has torn the write": 1} {
+		t.Run(name, func(t *testing.T) {
+			dir, c := t.TempDir(), Config{Keys: newKeys(t), Hang: time.Hour}
+			list, end := filepath.Join(dir, "wal", metadb.FileName), filepath.Join(dir, endFile)
+			l := open(t, dir, c)
+			store(t, l, 1, 2)
+			listBefore, endBefore := readFile(t, list), readFile(t, end)
+			half := make([]byte, wal.DefaultSegmentSize/2)
+			must(t, l.StoreLogs([]*raft.Log{{Index: 3, Term: 1, Data: half}}))
+			must(t, l.StoreLogs([]*raft.Log{{Index: 4, Term: 1, Data: half}}))
+			must(t, l.Close())
+
+			segments, err := filepath.Glob(filepath.Join(dir, "wal", "*.wal"))
+			must(t, err)
+			for _, next := range segments[1:] {
+				must(t, os.Remove(next))
+			}
+			must(t, errors.Join(os.WriteFile(list, listBefore, 0o600), os.WriteFile(end, endBefore, 0o600)))
+			if lost > 0 {
+				f, err := os.OpenFile(segments[0], os.O_WRONLY, 0)
+				must(t, err)
+				_, err = f.WriteAt(make([]byte, 512), int64(wal.DefaultSegmentSize*3/4))
+				must(t, errors.Join(err, f.Close()))
+			}
+
+			for last := 4 - lost; last <= 5-lost; last++ { // two starts
+				l = open(t, dir, c)
+				if got, err := l.LastIndex(); err != nil || got != last {
+					t.Fatalf("the log ends at %d, want %d: %v", got, last, err)
+				}
+				must(t, l.GetLog(2, &raft.Log{}))
+				must(t, l.GetLog(last, &raft.Log{}))
+				store(t, l, last+1, last+1)
+				must(t, l.Close())
+			}
+		})
 	}
 }
