@@ -16,8 +16,8 @@ func TestDialledConnectionsEnd(t *testing.T) {
 	dial := func(t *testing.T, server, own *plainTLS, adm *members, limits Limits) net.Conn {
 		t.Helper()
 		l := listen(t, server, newMembers("n2"), Limits{})
-		streams := NewStreamLayer(listen(t, own, adm, limits), func(addr string) (string, string, bool) { return "n1", addr, true })
-		conn, err := streams.Dial(raftAddress(l), patience)
+		streams := NewStreamLayer(listen(t, own, adm, limits), notMoved)
+		conn, err := streams.Dial("n1", l.Addr().String(), patience)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -145,8 +145,8 @@ func TestRoom(t *testing.T) {
 	if _, err := l.Nodes().Accept(); err != nil {
 		t.Fatal(err)
 	}
-	streams := NewStreamLayer(listen(t, newTLS("node/n2", longLived), newMembers("n1"), Limits{}), func(addr string) (string, string, bool) { return "n1", addr, true })
-	if _, err := streams.Dial(raftAddress(l), patience); err != nil {
+	streams := NewStreamLayer(listen(t, newTLS("node/n2", longLived), newMembers("n1"), Limits{}), notMoved)
+	if _, err := streams.Dial("n1", l.Addr().String(), patience); err != nil {
 		t.Errorf("a member does not get in: %v", err)
 	}
 }

@@ -4,11 +4,10 @@ import (
 	"crypto/ed25519"
 	"testing"
 	"time"
-
-	"github.com/hashicorp/raft"
 )
 
-func raftAddress(l *Listener) raft.ServerAddress { return raft.ServerAddress(l.Addr().String()) }
+// notMoved locates each node at its address.
+func notMoved(_, addr string) string { return addr }
 
 // introduced is a node of a cluster with a new disk.
 func introduced(id [16]byte) Introduction {

@@ -269,8 +269,7 @@ func TestRaftStreams(t *testing.T) {
 	from := func(id *plainTLS, cluster [16]byte, expect string) (net.Conn, error) {
 		own := listen(t, id, adm, Limits{})
 		own.conns.introduction = introduced(cluster)
-		dialer := NewStreamLayer(own, func(addr string) (string, string, bool) { return expect, addr, expect != "" })
-		return dialer.Dial(raftAddress(l), patience)
+		return NewStreamLayer(own, notMoved).Dial(expect, l.Addr().String(), patience)
 	}
 	conn, err := from(n2, testID, "n1")
 	if err != nil {
@@ -293,7 +292,6 @@ func TestRaftStreams(t *testing.T) {
 		"an agent":                  func() (net.Conn, error) { return from(newTLS("agent/a", longLived), testID, "n1") },
 		"another cluster":           func() (net.Conn, error) { return from(n2, [16]byte{2}, "n1") },
 		"another node than dialled": func() (net.Conn, error) { return from(n2, testID, "n3") },
-		"an address of nobody":      func() (net.Conn, error) { return from(n2, testID, "") },
 	} {
 		if _, err := try(); err == nil {
 			t.Errorf("%s opens a raft stream", name)

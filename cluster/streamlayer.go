@@ -6,21 +6,18 @@ import (
 	"fmt"
 	"net"
 	"time"
-
-	"github.com/hashicorp/raft"
 )
 
-// StreamLayer carries raft's streams over the one port (raft.StreamLayer).
+// StreamLayer carries raft's streams over the one port (node.StreamLayer).
 type StreamLayer struct {
 	l *Listener
-	// resolve returns the ID of the member at an address, and where that node is now. Only that
-	// node may answer there.
-	resolve func(addr string) (nodeID, at string, ok bool)
+	// locate returns where a node is now that raft's configuration has at an address.
+	locate func(id, addr string) string
 }
 
-// NewStreamLayer accepts the listener's raft streams, and dials the members that resolve knows.
-func NewStreamLayer(l *Listener, resolve func(addr string) (nodeID, at string, ok bool)) *StreamLayer {
-	return &StreamLayer{l, resolve}
+// NewStreamLayer accepts the listener's raft streams, and dials members where locate says.
+func NewStreamLayer(l *Listener, locate func(id, addr string) string) *StreamLayer {
+	return &StreamLayer{l, locate}
 }
 
 // Accept returns the next stream of a member.
@@ -42,15 +39,11 @@ var (
 	errOtherDisk = errors.New("the node at that address is not the member: its disk was replaced, or it is of another epoch")
 )
 
-// Dial opens a stream to a member.
-func (s *StreamLayer) Dial(addr raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
-	nodeID, at, ok := s.resolve(string(addr))
-	if !ok {
-		return nil, fmt.Errorf("dial %s: no member has that address", addr)
-	}
+// Dial opens a stream to a member. No other node may answer.
+func (s *StreamLayer) Dial(id, addr string, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	conn, err := s.l.conns.dial(ctx, at, nodeID, alpnRaft)
+	conn, err := s.l.conns.dial(ctx, s.locate(id, addr), id, alpnRaft)
 	if errors.Is(err, errIntroduction) {
 		return nil, errRefused
 	}

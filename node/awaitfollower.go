@@ -18,7 +18,7 @@ const (
 // part of a majority.
 func (t transport) awaitFollower(id raft.ServerID, target raft.ServerAddress, term uint64) bool {
 	for pause := dialPause; t.isFollower(id, target, term); pause = min(2*pause, maxDialPause) {
-		if conn, err := t.stream.Dial(target, rpcTimeout); err == nil {
+		if conn, err := t.stream.Dial(dialTarget(id, target), rpcTimeout); err == nil {
 			_ = conn.Close()
 			return true
 		}

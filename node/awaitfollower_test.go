@@ -27,7 +27,7 @@ func newReplicator(t *testing.T) *replicator {
 		t.Fatal(err)
 	}
 	r.transport = transport{
-		NetworkTransport: loopbackTransport(t), stream: tcp{},
+		NetworkTransport: loopbackTransport(t), stream: raftTCP{},
 		isFollower: func(to raft.ServerID, at raft.ServerAddress, term uint64) bool {
 			r.looks.Add(1)
 			return to == "n2" && at == r.peer && term == 3 && !r.ended.Load()

@@ -76,13 +76,13 @@ func TestCloseWithoutAnswers(t *testing.T) {
 
 // neverDialled fails the test when it is dialled.
 type neverDialled struct {
-	raft.StreamLayer
+	StreamLayer
 	t *testing.T
 }
 
 func (d neverDialled) Accept() (net.Conn, error) { return nil, net.ErrClosed }
 
-func (d neverDialled) Dial(raft.ServerAddress, time.Duration) (net.Conn, error) {
+func (d neverDialled) Dial(string, string, time.Duration) (net.Conn, error) {
 	d.t.Error("it dials after its end")
 	return nil, net.ErrClosed
 }
@@ -90,9 +90,9 @@ func (d neverDialled) Dial(raft.ServerAddress, time.Duration) (net.Conn, error) 
 // TestNoDialAfterTheEnd: raft calls other nodes again before it looks whether it shall end. If each such call
 // dialled, Close would wait for several that are slow to answer.
 func TestNoDialAfterTheEnd(t *testing.T) {
-	s := newStreams(neverDialled{t: t}, "self:1")
+	s := newStreams(neverDialled{t: t}, "n1")
 	s.stop()
-	if _, err := s.session().Dial("other:1", time.Second); !errors.Is(err, net.ErrClosed) {
+	if _, err := s.session().Dial(dialTarget("n2", "other:1"), time.Second); !errors.Is(err, net.ErrClosed) {
 		t.Error(err)
 	}
 }

@@ -4,9 +4,8 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"net"
 	"time"
-
-	"github.com/hashicorp/raft"
 
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/fault"
@@ -21,6 +20,13 @@ type Forwarder interface {
 	Status(ctx context.Context, id, addr string) (PeerStatus, error)
 }
 
+// StreamLayer connects this node's raft with that of other nodes.
+type StreamLayer interface {
+	net.Listener
+	// Dial fails unless the node of this ID answers.
+	Dial(id, addr string, timeout time.Duration) (net.Conn, error)
+}
+
 // Config of a Node.
 type Config struct {
 	ID      string // node ID
@@ -32,7 +38,7 @@ type Config struct {
 	InstallKeys func(exported []byte) error
 	ExportKeys  func() ([]byte, error)
 
-	Stream  raft.StreamLayer
+	Stream  StreamLayer
 	Forward Forwarder
 	Logger  *slog.Logger // nil: no log
 

@@ -33,7 +33,7 @@ const (
 type failover struct {
 	members *members
 	address string // of this node
-	dial    raft.StreamLayer
+	dial    StreamLayer
 	entries raft.LogStore
 	pause   time.Duration // between the candidacies of two followers
 	log     *slog.Logger
@@ -49,17 +49,17 @@ func (f *failover) run(ctx context.Context, streamEnded <-chan struct{}) {
 		}
 		// Raft forgets the leader as soon as another node asks for a vote.
 		last := f.members.raft.Load().lastLeader.Load()
-		if last != nil && string(last.LeaderID) != f.members.self && f.hasEnded(ctx, string(last.LeaderAddr)) {
+		if last != nil && string(last.LeaderID) != f.members.self && f.hasEnded(ctx, string(last.LeaderID), string(last.LeaderAddr)) {
 			f.standInTurn(ctx, string(last.LeaderID))
 		}
 	}
 }
 
-// hasEnded reports that nobody listens at an address. A process that ends may close its streams before its
+// hasEnded reports that nobody listens at a node's address. A process that ends may close its streams before its
 // port, and reset a connection that is made in between: then hasEnded tries again.
-func (f *failover) hasEnded(ctx context.Context, addr string) bool {
+func (f *failover) hasEnded(ctx context.Context, id, addr string) bool {
 	for end := time.Now().Add(lostLeaderTimeout); time.Now().Before(end); {
-		conn, err := f.dial.Dial(raft.ServerAddress(addr), time.Until(end))
+		conn, err := f.dial.Dial(id, addr, time.Until(end))
 		if err == nil {
 			_ = conn.Close()
 			return false

@@ -14,11 +14,11 @@ import (
 
 // dialled answers dials with one error after the other, the last for ever.
 type dialled struct {
-	raft.StreamLayer
+	StreamLayer
 	errs []error
 }
 
-func (d *dialled) Dial(raft.ServerAddress, time.Duration) (net.Conn, error) {
+func (d *dialled) Dial(string, string, time.Duration) (net.Conn, error) {
 	err := d.errs[0]
 	if len(d.errs) > 1 {
 		d.errs = d.errs[1:]
@@ -45,7 +45,7 @@ func TestEndedProcess(t *testing.T) {
 		"no answer":           {[]error{os.ErrDeadlineExceeded}, false},
 	} {
 		f := &failover{dial: &dialled{errs: c.errs}}
-		if got := f.hasEnded(t.Context(), "x"); got != c.want {
+		if got := f.hasEnded(t.Context(), "n1", "x"); got != c.want {
 			t.Errorf("%s: %v", name, got)
 		}
 	}

@@ -40,7 +40,7 @@ func (i *instance) startElection(id, addr string) error {
 	now := &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{
 		ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(server), Addr: i.transport.EncodePeer(server, address),
 	}}
-	return retryStaleConns(func() error { return i.transport.TimeoutNow(server, address, now, &raft.TimeoutNowResponse{}) })
+	return i.transport.TimeoutNow(server, address, now, &raft.TimeoutNowResponse{})
 }
 
 // Shutdown begins to end raft, and returns a future that waits for it. Raft gives such a future only to

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -16,8 +17,15 @@ import (
 // tcp is a plain stream layer on loopback: TLS is package cluster's.
 type tcp struct{ net.Listener }
 
-func (t tcp) Dial(addr raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
-	return net.DialTimeout("tcp", string(addr), timeout)
+func (t tcp) Dial(_, addr string, timeout time.Duration) (net.Conn, error) {
+	return net.DialTimeout("tcp", addr, timeout)
+}
+
+// raftTCP is the same for raft's own transport. It dials an address, or a dialTarget.
+type raftTCP struct{ net.Listener }
+
+func (raftTCP) Dial(target raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
+	return net.DialTimeout("tcp", string(target[strings.Index(string(target), "@")+1:]), timeout)
 }
 
 // lossy loses what one node writes to another while lose says so.
@@ -39,12 +47,12 @@ type wires struct {
 	link
 }
 
-func (w wires) Dial(addr raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
-	conn, err := w.tcp.Dial(addr, timeout)
+func (w wires) Dial(id, addr string, timeout time.Duration) (net.Conn, error) {
+	conn, err := w.tcp.Dial(id, addr, timeout)
 	if err != nil {
 		return nil, err
 	}
-	return lossy{conn, func() bool { return w.lost(w.from, string(addr)) }}, nil
+	return lossy{conn, func() bool { return w.lost(w.from, addr) }}, nil
 }
 
 // link is a node's way to the others.

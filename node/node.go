@@ -139,7 +139,7 @@ func (n *Node) connectParts() {
 // older than what they know of it. That goes on in the background, and an error ends the node. Other nodes ask
 // this one the same, and must be answered from now on.
 func (n *Node) Start() error {
-	n.streams = newStreams(n.cfg.Stream, n.cfg.Address)
+	n.streams = newStreams(n.cfg.Stream, n.cfg.ID)
 	n.runner.streams = n.streams
 	check := newRollbackCheck(n.cfg, n.onDisk)
 	if !n.hadState && n.cfg.Joining || check.needed == 0 {

@@ -134,7 +134,7 @@ func TestHeartbeatsGoThroughTheMainLoop(t *testing.T) {
 	n := g.start("n1", true, false)
 	_ = n
 	l := tcp{g.lis["n1"]}
-	inner := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{Stream: newStreams(l, "127.0.0.1:1").session(), MaxPool: 1, Timeout: patience, Logger: raftLines(silent).HCLog()})
+	inner := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{Stream: newStreams(l, "n1").session(), MaxPool: 1, Timeout: patience, Logger: raftLines(silent).HCLog()})
 	defer func() { _ = inner.Close() }()
 	var trans raft.Transport = transport{NetworkTransport: inner}
 	if _, ok := trans.(raft.WithPreVote); !ok {
@@ -159,7 +159,7 @@ func transportAt(t *testing.T, addr string) *raft.NetworkTransport {
 	if err != nil {
 		t.Fatal(err)
 	}
-	trans := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{Stream: tcp{l}, MaxPool: 1, Timeout: patience, Logger: raftLines(silent).HCLog()})
+	trans := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{Stream: raftTCP{l}, MaxPool: 1, Timeout: patience, Logger: raftLines(silent).HCLog()})
 	t.Cleanup(func() { _ = trans.Close() })
 	return trans
 }
@@ -172,7 +172,7 @@ func heartbeat(t *testing.T, trans *raft.NetworkTransport) {
 	wrapped.SetHeartbeatHandler(func(raft.RPC) { t.Error("a heartbeat took the fast path") })
 	sent := make(chan error, 1)
 	go func() {
-		sent <- trans.AppendEntries("n2", server.LocalAddr(), &raft.AppendEntriesRequest{
+		sent <- trans.AppendEntries("n2", dialTarget("n2", server.LocalAddr()), &raft.AppendEntriesRequest{
 			RPCHeader: raft.RPCHeader{ProtocolVersion: 3, ID: []byte("n1"), Addr: []byte("x")}, Term: 3,
 		}, &raft.AppendEntriesResponse{})
 	}()

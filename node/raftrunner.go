@@ -77,13 +77,14 @@ func (s *raftRunner) start() error {
 		return leadsFollower(started.Load(), id, at, term)
 	}
 	fault.Point("start.checked")
-	r, err := s.newRaft(transport{network, stream, isFollower})
+	t := transport{network, stream, isFollower}
+	r, err := s.newRaft(t)
 	started.Store(r)
 	if err != nil {
 		return errors.Join(fmt.Errorf("open raft: %w", err), network.Close())
 	}
 	fault.Point("start.raft")
-	i := &instance{Raft: r, transport: network}
+	i := &instance{Raft: r, transport: t}
 	observations := make(chan raft.Observation, 16)
 	r.RegisterObserver(raft.NewObserver(observations, false, i.filter))
 	s.members.raft.Store(i)

@@ -2,6 +2,7 @@ package node
 
 import (
 	"net"
+	"strings"
 	"sync"
 	"time"
 
@@ -12,8 +13,8 @@ import (
 // runs: raft is started again after some snapshots, and the old instance's transport must not take them. It
 // can close all at once: a leader whose disk hangs goes on with its heartbeats until they are.
 type streams struct {
-	raft.StreamLayer
-	self  raft.ServerAddress
+	StreamLayer
+	self  string        // this node's ID
 	conns chan net.Conn // accepted
 	ended chan struct{} // gets a value after a stream has ended that another node had opened
 	done  chan struct{}
@@ -71,10 +72,10 @@ func (c *stream) Close() error {
 	return c.Conn.Close()
 }
 
-// newStreams takes the address at which others dial this node. Its goroutine ends with the stream layer.
-func newStreams(s raft.StreamLayer, self string) *streams {
+// newStreams takes this node's ID. Its goroutine ends with the stream layer.
+func newStreams(s StreamLayer, self string) *streams {
 	out := &streams{
-		StreamLayer: s, self: raft.ServerAddress(self), conns: make(chan net.Conn), ended: make(chan struct{}, 1),
+		StreamLayer: s, self: self, conns: make(chan net.Conn), ended: make(chan struct{}, 1),
 		done: make(chan struct{}), open: map[*stream]struct{}{},
 	}
 	go out.accept()
@@ -149,8 +150,16 @@ func (s session) Accept() (net.Conn, error) {
 // maxDial is shorter than Close waits for raft, which does not end a dial that is under way.
 const maxDial = 5 * time.Second
 
-func (s session) Dial(addr raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
-	if addr == s.self {
+// dialTarget is what raft's own transport gets in place of a node's address. It dials and keeps connections by that alone.
+// Once nodes have moved, an address may lead to another member or to this node, whose answer raft would count twice.
+func dialTarget(id raft.ServerID, addr raft.ServerAddress) raft.ServerAddress {
+	return raft.ServerAddress(id) + "@" + addr
+}
+
+// Dial takes a dialTarget.
+func (s session) Dial(target raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
+	id, addr, _ := strings.Cut(string(target), "@")
+	if id == s.self {
 		return s.dialSelf(timeout)
 	}
 	select {
@@ -158,7 +167,7 @@ func (s session) Dial(addr raft.ServerAddress, timeout time.Duration) (net.Conn,
 		return nil, net.ErrClosed
 	default:
 	}
-	conn, err := s.StreamLayer.Dial(addr, min(timeout, maxDial))
+	conn, err := s.StreamLayer.Dial(id, addr, min(timeout, maxDial))
 	if err != nil {
 		return nil, err
 	}

@@ -47,12 +47,12 @@ func TestFollowerIsLostInASnapshot(t *testing.T) {
 	}
 	follower := listen()
 	leader := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-		Stream: newStreams(tcp{listen()}, "self:1").session(), Timeout: rpcTimeout, Logger: raftLines(silent).HCLog(),
+		Stream: newStreams(tcp{listen()}, "n1").session(), Timeout: rpcTimeout, Logger: raftLines(silent).HCLog(),
 	})
 	defer func() { _ = leader.Close() }()
 	sent := make(chan error, 1)
 	go func() {
-		sent <- leader.InstallSnapshot("n2", raft.ServerAddress(follower.Addr().String()), &raft.InstallSnapshotRequest{Size: 1 << 30},
+		sent <- leader.InstallSnapshot("n2", dialTarget("n2", raft.ServerAddress(follower.Addr().String())), &raft.InstallSnapshotRequest{Size: 1 << 30},
 			&raft.InstallSnapshotResponse{}, bytes.NewReader(make([]byte, 64<<20)))
 	}()
 	select {

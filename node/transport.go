@@ -43,11 +43,11 @@ func (t transport) AppendEntries(
 			break
 		}
 	}
-	err := t.NetworkTransport.AppendEntries(id, target, args, resp)
+	err := t.NetworkTransport.AppendEntries(id, dialTarget(id, target), args, resp)
 	if err == nil || isHeartbeat(args) || !t.awaitFollower(id, target, args.Term) {
 		return err
 	}
-	return retryStaleConns(func() error { return t.NetworkTransport.AppendEntries(id, target, args, resp) })
+	return retryStaleConns(func() error { return t.NetworkTransport.AppendEntries(id, dialTarget(id, target), args, resp) })
 }
 
 // InstallSnapshot sends a snapshot to a follower that can be reached. For one that is away it waits without the snapshot, which
@@ -56,7 +56,7 @@ func (t transport) AppendEntries(
 func (t transport) InstallSnapshot(
 	id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader,
 ) error {
-	conn, err := t.stream.Dial(target, rpcTimeout)
+	conn, err := t.stream.Dial(dialTarget(id, target), rpcTimeout)
 	if err != nil {
 		if c, ok := data.(io.Closer); ok {
 			err = errors.Join(err, c.Close())
@@ -69,7 +69,7 @@ func (t transport) InstallSnapshot(
 	if _, err := snapshot.Peek(1); err != nil {
 		return err
 	}
-	return t.NetworkTransport.InstallSnapshot(id, target, args, resp, snapshot)
+	return t.NetworkTransport.InstallSnapshot(id, dialTarget(id, target), args, resp, snapshot)
 }
 
 // RequestVote asks again where a kept connection leads to a process that has ended. Raft does not look at the
@@ -77,14 +77,21 @@ func (t transport) InstallSnapshot(
 func (t transport) RequestVote(
 	id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse,
 ) error {
-	return retryStaleConns(func() error { return t.NetworkTransport.RequestVote(id, target, args, resp) })
+	return retryStaleConns(func() error { return t.NetworkTransport.RequestVote(id, dialTarget(id, target), args, resp) })
 }
 
 // RequestPreVote does the same.
 func (t transport) RequestPreVote(
 	id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
 ) error {
-	return retryStaleConns(func() error { return t.NetworkTransport.RequestPreVote(id, target, args, resp) })
+	return retryStaleConns(func() error { return t.NetworkTransport.RequestPreVote(id, dialTarget(id, target), args, resp) })
+}
+
+// TimeoutNow does the same.
+func (t transport) TimeoutNow(
+	id raft.ServerID, target raft.ServerAddress, args *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse,
+) error {
+	return retryStaleConns(func() error { return t.NetworkTransport.TimeoutNow(id, dialTarget(id, target), args, resp) })
 }
 
 // retryStaleConns repeats a call until it has used up all connections that raft kept to the node, and one new

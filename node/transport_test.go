@@ -1,6 +1,8 @@
 package node
 
 import (
+	"net"
+	"slices"
 	"testing"
 	"time"
 
@@ -45,5 +47,40 @@ func TestVotesReachNewProcess(t *testing.T) {
 	began := time.Now()
 	if err := ask(second); err == nil || time.Since(began) > patience {
 		t.Errorf("nobody listens: %v", err)
+	}
+}
+
+// dialledIDs notes which nodes are dialled.
+type dialledIDs struct {
+	tcp
+	ids []string
+}
+
+func (d *dialledIDs) Accept() (net.Conn, error) { return nil, net.ErrClosed }
+
+func (d *dialledIDs) Dial(id, addr string, timeout time.Duration) (net.Conn, error) {
+	d.ids = append(d.ids, id)
+	return d.tcp.Dial(id, addr, timeout)
+}
+
+// TestConnectionsAreKeptByNode: one member takes over another one's address. A call to it must not use a connection
+// to the other one, whose answers would count for both.
+func TestConnectionsAreKeptByNode(t *testing.T) {
+	dials, to := &dialledIDs{}, loopbackTransport(t)
+	asking := transport{NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
+		Stream: newStreams(dials, "n1").session(), MaxPool: maxPool, Timeout: patience, Logger: raftLines(silent).HCLog(),
+	})}
+	defer func() { _ = asking.Close() }()
+	for _, id := range []raft.ServerID{"n2", "n2", "n3"} {
+		go func() {
+			rpc := <-to.Consumer()
+			rpc.Respond(&raft.AppendEntriesResponse{}, nil)
+		}()
+		if err := asking.AppendEntries(id, to.LocalAddr(), &raft.AppendEntriesRequest{}, &raft.AppendEntriesResponse{}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if !slices.Equal(dials.ids, []string{"n2", "n3"}) {
+		t.Errorf("it dialled %v", dials.ids)
 	}
 }

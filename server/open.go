@@ -144,7 +144,7 @@ func (s *Server) openNode(admitted bool, admittedBy []string, joinedAfter uint64
 	s.node, err = node.Open(node.Config{
 		ID: s.NodeID(), Dir: s.cfg.DataDir, Address: s.cfg.advertise(),
 		Keys: keys.Ring(), InstallKeys: keys.Install, ExportKeys: keys.Ring().Export,
-		Stream:  cluster.NewStreamLayer(s.listener, s.members.At),
+		Stream:  cluster.NewStreamLayer(s.listener, s.members.Locate),
 		Forward: newForwarder(s.peers, s.NodeID(), s.registry), Logger: s.log,
 		Joining: admitted, AskAlso: s.cfg.Join, JoinPeers: admittedBy, JoinedAfter: joinedAfter, AuditKey: s.membership.AuditKey,
 		Refuse: s.disk.refuse,

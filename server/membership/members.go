@@ -112,17 +112,6 @@ func (m *Members) known() map[string]string {
 	return addresses
 }
 
-// At returns the ID of the member that raft's configuration has at an address, and where it is now:
-// raft dials that node and no other.
-func (m *Members) At(addr string) (id, at string, ok bool) {
-	for id, known := range m.known() {
-		if known == addr {
-			return id, m.Locate(id, addr), true
-		}
-	}
-	return "", "", false
-}
-
 // Locate returns where a member is now that the configuration has at an address.
 func (m *Members) Locate(id, addr string) string {
 	m.mu.Lock()
