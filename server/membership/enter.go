@@ -51,38 +51,31 @@ func followLeader(id, addr string, ask func(id, addr string) error) error {
 	return err
 }
 
-// AnnounceAddress tells the leader where this node is now, if that is not where raft's
-// configuration has it. Until the leader knows, it can't reach this node, but this node can
-// reach the others.
+// AnnounceAddress tells the leader where this node is, at every start. The node's own log can't say whether that is
+// news: the leader sends the entry with a wrong address to that address. The node can reach the others all the same.
 func (s Self) AnnounceAddress(ctx context.Context) {
 	select {
 	case <-s.Replica.Started():
 	case <-ctx.Done():
 		return
 	}
-	req := &clusterpb.ChangeRequest{Kind: clusterpb.ChangeRequest_KIND_ADDRESS, Address: s.Address}
-	for s.hasMoved() {
-		for _, srv := range s.Replica.Servers() {
-			if srv.GetId() == s.NodeID {
-				continue
-			}
-			err := followLeader(srv.GetId(), srv.GetAddress(), func(id, addr string) error { return s.Peers.Change(ctx, id, addr, req) })
-			if err == nil {
-				s.Logger.Info("new address announced")
-				break
-			}
-		}
+	for !s.announce(ctx) {
 		if !sleep.For(ctx, retryPause) {
 			return
 		}
 	}
 }
 
-// hasMoved looks at the log's configuration: the store may not have caught up with it yet.
-func (s Self) hasMoved() bool {
+// announce reports whether the leader has this node's address now.
+func (s Self) announce(ctx context.Context) bool {
+	req := &clusterpb.ChangeRequest{Kind: clusterpb.ChangeRequest_KIND_ADDRESS, Address: s.Address}
+	if s.Replica.Leads() {
+		return Service(s).Change(ctx, s.NodeID, req) == nil
+	}
+	ask := func(id, addr string) error { return s.Peers.Change(ctx, id, addr, req) }
 	for _, srv := range s.Replica.Servers() {
-		if srv.GetId() == s.NodeID {
-			return srv.GetAddress() != s.Address
+		if srv.GetId() != s.NodeID && followLeader(srv.GetId(), srv.GetAddress(), ask) == nil {
+			return true
 		}
 	}
 	return false

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strings"
 
 	"github.com/hexrdev/hexrd/cluster"
 	"github.com/hexrdev/hexrd/cluster/clusterpb"
@@ -68,6 +69,10 @@ func (s Service) Enter(ctx context.Context, from cluster.Peer, req *clusterpb.En
 	if err := s.checkAdmitted(from); err != nil {
 		return err
 	}
+	if id := s.memberAt(req.GetAddress()); id != "" && id != from.Node {
+		return refusal.Denied.With(fmt.Sprintf("the member %s has this node's address: if it is gone, run `hexrd members remove %s`; "+
+			"else set --advertise", id, id))
+	}
 	for _, srv := range s.Replica.Servers() {
 		if srv.GetId() != from.Node || !srv.GetVoter() && srv.GetAddress() == req.GetAddress() {
 			continue
@@ -93,7 +98,6 @@ func (s Service) checkAdmitted(from cluster.Peer) error {
 }
 
 // Change changes raft's configuration. Removals were decided in the log before.
-// A new address comes from the node itself, and is logged here.
 func (s Service) Change(ctx context.Context, from string, req *clusterpb.ChangeRequest) error {
 	switch req.GetKind() {
 	case clusterpb.ChangeRequest_KIND_REMOVE:
@@ -101,16 +105,50 @@ func (s Service) Change(ctx context.Context, from string, req *clusterpb.ChangeR
 	case clusterpb.ChangeRequest_KIND_TRANSFER:
 		return s.Replica.Transfer(ctx, req.GetNodeId())
 	case clusterpb.ChangeRequest_KIND_ADDRESS:
-		if s.Replica.Leads() { // else UpdateAddress says who does
-			announce := &fsmpb.MemberAnnounce{Address: req.GetAddress()}
-			if err := s.Record(ctx, from, &fsmpb.Access{Op: &fsmpb.Access_MemberAnnounce{MemberAnnounce: announce}}); err != nil {
-				return err
-			}
-		}
-		return s.Replica.UpdateAddress(ctx, from, req.GetAddress())
+		return s.move(ctx, from, req.GetAddress())
 	default:
 		return refusal.Denied.With("unknown change")
 	}
+}
+
+// move logs the address that a member announces and gives it to raft, unless raft has it already.
+func (s Service) move(ctx context.Context, id, addr string) error {
+	if !s.Replica.Leads() {
+		return refusal.NotLeader(s.Replica.Leader())
+	}
+	holder := s.memberAt(addr)
+	if holder == id {
+		return nil
+	}
+	if s.Store.State().Member(id).GetAddress() != addr {
+		announce := &fsmpb.MemberAnnounce{Address: addr}
+		if err := s.Record(ctx, id, &fsmpb.Access{Op: &fsmpb.Access_MemberAnnounce{MemberAnnounce: announce}}); err != nil {
+			return err
+		}
+		s.Logger.Info("a member has announced a new address", "node", id)
+	}
+	if holder == "" {
+		return s.Replica.UpdateAddress(ctx, id, addr)
+	}
+	// Raft refuses two members at one address, so two that swap theirs would wait for each other. Until the other one
+	// has moved, this one gets its address with a 0 before the port. It can be dialled there, and its old address is free.
+	port := strings.LastIndex(addr, ":") + 1
+	if alias := addr[:port] + "0" + addr[port:]; s.memberAt(alias) != id {
+		if err := s.Replica.UpdateAddress(ctx, id, alias); err != nil {
+			return err
+		}
+	}
+	return refusal.NotYet
+}
+
+// memberAt returns the ID that raft's configuration has at an address; empty: none.
+func (s Service) memberAt(addr string) string {
+	for _, srv := range s.Replica.Servers() {
+		if srv.GetAddress() == addr {
+			return srv.GetId()
+		}
+	}
+	return ""
 }
 
 // removeServer takes a node out of raft's configuration, unless the log has it as a member.
