@@ -5,23 +5,22 @@ import (
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
 
-// access is one access while it is decided.
+// access holds what the rules need while they decide one access.
 type access struct {
 	operation
 	t       Tx
 	st      *State
 	a       *fsmpb.Access
 	caller  Caller
-	capture *int // bytes of values that the results of the entry may still show; nil: this node answers no gets
+	capture *int // bytes of values that this entry may still return; nil: return none
 
 	scope   string // for the row
 	version uint64
 	detail  string
 }
 
-// Apply decides the accesses of a decoded entry in order. It returns the state after it, and
-// one result and one audit row for each access. What else changed is in the transaction.
-// capture makes granted gets show what they release, up to maxReleased.
+// Apply decides the accesses of a decoded entry in order. It returns the new state, and one result and one audit row for each access.
+// All other changes are written to t. With capture, granted gets carry their sealed values, up to maxReleased bytes.
 func Apply(t Tx, before *State, e *fsmpb.Entry, index, term uint64, capture bool) (*State, []*fsmpb.Result, []audit.Row) {
 	after := *before
 	st := &after
@@ -64,16 +63,15 @@ var (
 	invalid  = func() *fsmpb.Result { return outcome(fsmpb.Outcome_OUTCOME_INVALID) }
 )
 
-// result goes through the checks that all accesses share, in this order: stale,
-// expired, blocked, class. They are about the caller as it is now, and never remembered.
-// Then the operation decides.
+// result runs the checks that all accesses share, in this order: stale, expired, blocked, class. They depend on the caller's current
+// state, so their refusals are not remembered for retries. If all pass, the operation decides.
 func (x *access) result() *fsmpb.Result {
 	if x.st.TrustDomain == "" {
 		return x.begin()
 	}
 	var err error
 	if x.caller, err = x.st.Caller(x.a.GetCaller()); err != nil {
-		return denied() // its rule was removed since its node looked
+		return denied() // its identity rule was removed after the receiving node checked it
 	}
 	switch {
 	case x.st.Time-x.a.GetSeen() > int64(RetryWindow):

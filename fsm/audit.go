@@ -6,8 +6,8 @@ import (
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
 
-// An agent sees the rows of its own ID, and of the IDs that a rule takes for that one: they are the same process of the
-// same agent. An auditor of one tenant sees those of that tenant. A query for another's is denied.
+// auditGrant decides which audit rows the caller may read. An agent sees the rows of its own ID, and of the IDs that an identity rule
+// maps to it, since those are the same process. A tenant's auditor sees that tenant's rows. A query for any other rows is denied.
 func (x *access) auditGrant(caller string) *fsmpb.Result {
 	if x.caller.Class == ClassAgent {
 		if caller != "" && caller != x.caller.ID {

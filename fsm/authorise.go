@@ -6,8 +6,8 @@ import (
 	"github.com/hexrdev/hexrd/audit"
 )
 
-// allowed checks the caller's class. A node must be a member, except to join, or where it was restored
-// from a backup.
+// allowed checks that the caller's class may ask for the operation. A node must also be a member, unless it is joining or was just
+// restored from a backup.
 func (x *access) allowed() bool {
 	if !slices.Contains(x.callers, x.caller.Class) {
 		return false
@@ -18,8 +18,8 @@ func (x *access) allowed() bool {
 	return x.st.IsMember(x.caller.Name)
 }
 
-// mayUseToken: agents alone prove themselves with a JWT-SVID, and call nodes with one only where the
-// cluster is set to that. A use needs one always: the broker has proved itself with a certificate.
+// mayUseToken reports whether the caller may authenticate with a JWT-SVID. Only agents may, and only if the setting jwt_svid is on. A
+// use is allowed without the setting, because its broker has authenticated with a certificate.
 func (x *access) mayUseToken() bool {
 	return x.caller.Class == ClassAgent && (x.st.Settings.GetJwtSvid() || x.audited == audit.OpUse)
 }

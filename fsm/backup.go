@@ -6,10 +6,10 @@ import (
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
 
-// backupCreate is on record before a node sends a backup.
+// backupCreate only produces an audit row, which must exist before a node sends a backup.
 func (x *access) backupCreate() *fsmpb.Result { return granted() }
 
-// backupStored remembers how new the newest backup is. Backups may end in another order than they began.
+// backupStored records the time of the newest backup. It keeps the maximum, because backups may finish out of order.
 func (x *access) backupStored(op *fsmpb.BackupStored) *fsmpb.Result {
 	x.detail = "of " + time.Unix(0, op.GetTime()).UTC().Format(time.RFC3339)
 	if op.GetTime() > x.st.Time {

@@ -2,9 +2,9 @@ package fsm
 
 import "github.com/hexrdev/hexrd/fsm/fsmpb"
 
-// A secret with a binding is brokered: no agent can read it, and brokers put it into those requests of
-// agents that fit one of the binding's targets. Whoever says where a value may go must bring the value:
-// so only a put sets a binding, and nobody can send a value that it doesn't know to a host of its choice.
+// A secret with a binding is brokered. Agents can't read it. A broker inserts it into an agent's request if the request matches one of
+// the binding's targets. Only a put sets a binding, so choosing the targets requires knowing the value. Otherwise a caller could have
+// an unknown value sent to a host that it controls.
 
 // bindingOf is the binding that a record has after a put; nil: it is a plain secret.
 func (r *record) bindingOf(op *fsmpb.Put) *fsmpb.Binding {
@@ -25,8 +25,8 @@ func (r *record) keptBinding() *fsmpb.Binding {
 	return r.head.GetBinding()
 }
 
-// bind gives the record a binding, for the versions to come. The versions before often hold the same
-// key: they can't be read again either, whatever is put later.
+// bind sets the binding for future versions. It also marks all earlier versions as brokered, because they often hold the same key. No
+// later put makes them readable again.
 func (r *record) bind(b *fsmpb.Binding) {
 	r.head.Binding = b
 	if b == nil {

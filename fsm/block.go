@@ -10,8 +10,8 @@ import (
 
 const (
 	maxBlocks = 10_000
-	// Canaries block while the list is shorter than this. The rest is for operators: an agent with many SPIFFE IDs could
-	// else fill the list, and nobody could block it.
+	// A canary adds a block only while the list is shorter than this. The rest is reserved for operators. Otherwise an agent with many
+	// SPIFFE IDs could fill the list, and then could not be blocked itself.
 	maxCanaryBlocks = 1000
 )
 
@@ -56,7 +56,7 @@ func (x *access) block(op *fsmpb.Block) *fsmpb.Result {
 	return granted()
 }
 
-// block reports whether the subject is blocked then. It adds none to a list that has limit subjects.
+// block adds a subject to the list, unless the list already has limit subjects. It reports whether the subject is now blocked.
 func (st *State) block(subject string, limit int) bool {
 	subjects := st.Blocked.GetSubjects()
 	i, found := slices.BinarySearch(subjects, subject)

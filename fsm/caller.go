@@ -2,7 +2,7 @@ package fsm
 
 import "strings"
 
-// Class is what a caller is; no ID is of two.
+// Class is the kind of a caller. Each ID has exactly one class.
 type Class uint8
 
 // The classes of callers.
@@ -58,10 +58,10 @@ type Caller struct {
 	Agent       string // agents
 	Process     string // agents
 	Name        string // all others; of a node its node ID
-	Rule        uint32 // the identity rule that says so; 0: the ID does
+	Rule        uint32 // the identity rule that mapped the ID; 0: the ID has one of hexrd's own forms
 }
 
-// TakenFor is what the ID is taken for, in the form that hexrd's own IDs have.
+// TakenFor returns the caller's identity in hexrd's own ID form. It differs from ID if an identity rule mapped the caller.
 func (c Caller) TakenFor() string {
 	switch c.Class {
 	case ClassAgent:

@@ -2,8 +2,8 @@ package fsm
 
 import "github.com/hexrdev/hexrd/fsm/fsmpb"
 
-// A canary is a secret that no agent needs. It looks like others, so whoever reads it is looking around where it has no
-// business: often an agent whose model was talked into it. The read is refused, and auditors see it as what it is.
+// A canary is a decoy: a secret that looks like any other, but that no agent needs. A caller that reads one is snooping, often because
+// its model was talked into it. The read is refused, and auditors see that it was a canary.
 
 // readCanary refuses a read of a canary. It may also block the caller: exactly that SPIFFE ID, since the agent's other
 // processes and its tenant did nothing.

@@ -8,8 +8,8 @@ import (
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
 
-// The changes of each scope are numbered, and the newest of them kept: a watch
-// reads those of its own scopes, from a place on, and knows whether some are gone.
+// Each scope numbers its changes and keeps the newest. A watch reads the changes of its scopes from a cursor (Place) on, and can tell
+// if some were trimmed before it read them.
 
 // ChangeLogKey is the key of a scope's changes.
 func ChangeLogKey(r Rows, scope string) []byte { return r.Opaque("changes", scope) }
@@ -18,7 +18,7 @@ func changeKey(log []byte, number uint64) []byte {
 	return binary.BigEndian.AppendUint64(slices.Clone(log), number)
 }
 
-// trimAtMost bounds what one change pays for a limit that was lowered.
+// trimAtMost bounds how many old changes one write deletes after changes_kept was lowered.
 const trimAtMost = 512
 
 // logChange appends to the change log of the record's scope, which watches read.
@@ -39,8 +39,7 @@ func (x *access) logChange(r *record, kind fsmpb.Change_Kind, version uint64) {
 	x.t.Set(TableChangeLog, key, &log)
 }
 
-// trim drops the changes before a number: many at a time, since of these only the
-// newest one need be read.
+// trim deletes the changes numbered below before. It has to read only the newest of them, so deleting many at once is cheaper.
 func (x *access) trim(key []byte, log *fsmpb.ChangeLog, before uint64) {
 	var last fsmpb.Change
 	x.t.Get(TableChange, changeKey(key, before-1), &last)
@@ -50,8 +49,7 @@ func (x *access) trim(key []byte, log *fsmpb.ChangeLog, before uint64) {
 	}
 }
 
-// ChangeQuery selects changes: of these scopes, behind a place, of the entries up
-// to an index that is applied.
+// ChangeQuery selects the changes in Scopes that come after After, up to the raft index Upto, which must be applied.
 type ChangeQuery struct {
 	Scopes []string
 	After  Place
@@ -59,8 +57,7 @@ type ChangeQuery struct {
 	Limit  int
 }
 
-// ChangePage is a page of changes in the order in which they took effect; Next is
-// the place behind them and behind all that was looked at.
+// ChangePage is a page of changes, in the order in which they took effect. Next is the cursor for the following page.
 type ChangePage struct {
 	Changes []*fsmpb.Change
 	Next    Place
@@ -127,8 +124,8 @@ func (l *changeLog) read(q ChangeQuery) (changes []*fsmpb.Change, gap bool, err 
 	return changes, false, nil
 }
 
-// firstAfter finds the first change behind a place: near the end most often, so
-// it gallops from there.
+// firstAfter returns the number of the first change after a place. That is usually near the end, so it searches backwards in doubling
+// steps, and then bisects.
 func (l *changeLog) firstAfter(after Place) (uint64, error) {
 	low, high := l.kept.GetFirst(), l.kept.GetNext() // changes below low are not behind it, from high on they are
 	for step := uint64(1); low < high; step *= 2 {

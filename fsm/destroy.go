@@ -28,8 +28,8 @@ func (x *access) destroy(op *fsmpb.Destroy) *fsmpb.Result {
 	return x.written(r, op.GetVersion())
 }
 
-// destroyVersion drops one version; with the pending one its rotation ends, with the
-// last one the record goes. Its binding stays: the key that follows an expired one is for brokers, too.
+// destroyVersion destroys one version. Destroying the pending version ends its rotation. Destroying the last version empties the
+// record but keeps its binding, so that the key which replaces an expired one is brokered too.
 func (x *access) destroyVersion(r *record, v *fsmpb.VersionMeta) {
 	if v.GetPending() {
 		x.dropPending(r)

@@ -47,7 +47,7 @@ type step struct {
 	child  int
 }
 
-// way leads to the leaf that a path belongs to.
+// way returns the pages from the root to the leaf that a path belongs in.
 func (d directory) way(path string) (way []step) {
 	for number := uint64(0); ; {
 		s := step{Page: &fsmpb.Page{}, number: number}
@@ -138,8 +138,7 @@ func (d directory) remove(path string) {
 	}
 }
 
-// scan calls fn with the paths of a directory from one on, in order, until it returns
-// false; more: it did not.
+// scan calls fn with each path that is not less than from, in order. It stops and returns false as soon as fn does.
 func scan(r Rows, directory []byte, page uint64, from string, fn func(path string) bool) (more bool) {
 	var p fsmpb.Page
 	r.Get(TableDirectory, pageKey(directory, page), &p)

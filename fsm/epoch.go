@@ -6,8 +6,8 @@ import (
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
 
-// A recovery gives up what only the lost nodes had, and a restored backup lacks what came after it. So a place in the
-// log or in the audit means something within its epoch alone: the same row or index may be another one in the next.
+// A recovery loses the entries that only the lost nodes had, and a restore loses all that came after the backup. Raft indexes and
+// audit row numbers are then used again, so they are meaningful only within their epoch.
 
 // EpochName tells this epoch from the cluster's others. The first one has an empty name.
 func (st *State) EpochName() string { return epochName(st.Epoch) }

@@ -14,13 +14,13 @@ func (x *access) expire(at int64, e *fsmpb.Expiry) {
 	x.t.Set(TableExpiry, expiryKey(x.t, at, e.GetKind(), e.GetKey()), e)
 }
 
-// expiryKey is when something is to end, and eight bytes that tell it from what ends at
-// the same time.
+// expiryKey is the due time, followed by eight bytes of HMAC that separate rows with the same time.
 func expiryKey(t Tx, at int64, kind fsmpb.Expiry_Kind, key []byte) []byte {
 	return append(binary.BigEndian.AppendUint64(nil, uint64(at)), t.Opaque(domainExpiry, string(key), kind.String())[:8]...)
 }
 
-// endVersion has a sweep destroy a version at that time, or earlier if that was said before. No read finds it from then on.
+// endVersion makes a version expire at a time, unless it already expires earlier. From then on no read finds it, and a sweep destroys
+// it.
 func (x *access) endVersion(r *record, v *fsmpb.VersionMeta, at int64) {
 	if v.GetExpiresAt() == 0 || at < v.GetExpiresAt() {
 		x.cancelEnd(r, v)

@@ -4,8 +4,8 @@ import (
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
 
-// get releases a version. Its bytes are read here, in the entry's own place: a
-// later entry may prune or destroy them before the node answers.
+// get releases a version. It reads the sealed bytes now, while the entry is applied, because a later entry may prune or destroy them
+// before the node answers.
 func (x *access) get(op *fsmpb.Get) *fsmpb.Result {
 	r, v, refused := x.readableIn(op.GetPath(), op.GetScope(), op.GetVersion())
 	switch {
@@ -30,7 +30,8 @@ func (x *access) readableIn(path, scope string, version uint64) (*record, *fsmpb
 	return x.readable(path, scope, version)
 }
 
-// readable finds a version, 0 the current one, as far as the caller may know of it.
+// readable finds a version (0: the current one), or returns a refusal. Deleted, destroyed and expired versions count as not found. So
+// does a pending version, except for the holder of the rotation's lease.
 func (x *access) readable(path, scope string, version uint64) (*record, *fsmpb.VersionMeta, *fsmpb.Result) {
 	read := x.current
 	if version != 0 {
@@ -55,11 +56,11 @@ func (x *access) readable(path, scope string, version uint64) (*record, *fsmpb.V
 	return r, v, nil
 }
 
-// maxReleased bounds the values that the results of one entry show, in bytes: the leader has them all in memory. A caller
-// whose value finds no room is told to ask again.
+// maxReleased bounds the bytes of values in the results of one entry, since the leader holds them all in memory. If a value does not
+// fit, its caller is told to retry.
 const maxReleased = 64 << 20
 
-// release grants a version's value, for the node that was asked to open.
+// release grants a version. The result carries the sealed value, which the node that received the call decrypts.
 func (x *access) release(r *record, v *fsmpb.VersionMeta) *fsmpb.Result {
 	if x.capture == nil {
 		return granted()

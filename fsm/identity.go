@@ -7,8 +7,7 @@ import (
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
 
-// The segments that stand for others in a rule for many agents: any one, or a part of what its
-// agent is taken for.
+// The wildcards in a rule's pattern. * matches any one segment. The others also capture it as the tenant, agent or process.
 const (
 	anySegment     = "*"
 	tenantSegment  = "{tenant}"
@@ -22,8 +21,8 @@ var ruleClasses = map[string]Class{
 	"broker": ClassBroker, "scraper": ClassScraper, "witness": ClassWitness,
 }
 
-// Caller says what a SPIFFE ID is taken for: by its own form if it is one of hexrd's, by the
-// rule for exactly this ID, or by the one pattern that it fits. ErrCaller otherwise.
+// Caller maps a SPIFFE ID to a caller. It tries hexrd's own ID forms, then a rule for exactly this ID, then the one pattern that
+// matches. It returns ErrCaller if none applies.
 func (st *State) Caller(id string) (Caller, error) {
 	c, err := ParseCaller(id, st.TrustDomain)
 	if err == nil || reserved(id, st.TrustDomain) || len(id) > MaxID {
@@ -52,8 +51,8 @@ func (st *State) Trusts(trustDomain string) bool {
 	})
 }
 
-// patternsFor are the rules that an ID may fit: those that are the same up to their first segment that stands for others. They are
-// neighbours in the order of rules, so that an access does not look at all 1,000.
+// patternsFor returns the patterns that may match an ID: those that equal it up to their first wildcard. Rules are sorted, so a binary
+// search finds them, and an access need not look at all 1,000.
 func patternsFor(id string, rules []*fsmpb.IdentityRule) (found []*fsmpb.IdentityRule) {
 	for at := range len(id) {
 		if id[at] != '/' {
@@ -69,7 +68,7 @@ func patternsFor(id string, rules []*fsmpb.IdentityRule) (found []*fsmpb.Identit
 	return found
 }
 
-// takenFor says what a rule takes an ID for, if it fits: segment by segment.
+// takenFor matches an ID against a rule, segment by segment, and returns the caller that the rule maps it to.
 func takenFor(id string, r *fsmpb.IdentityRule) (Caller, bool) {
 	c := Caller{
 		ID: id, Class: ruleClasses[r.GetClass()], Rule: r.GetNumber(),
@@ -101,8 +100,7 @@ func takenFor(id string, r *fsmpb.IdentityRule) (Caller, bool) {
 	return c, !more && named
 }
 
-// reserved: the ID has one of hexrd's own forms, or looks as if it had. No rule changes what
-// those mean.
+// reserved reports whether an ID is under agent/ or hexr/ in the cluster's trust domain. Identity rules never apply to such IDs.
 func reserved(id, trustDomain string) bool {
 	path, own := strings.CutPrefix(id, scheme+trustDomain+"/")
 	first, _, _ := strings.Cut(path, "/")

@@ -20,7 +20,7 @@ const (
 	maxRefused       = 100 // identities that are remembered
 )
 
-// CheckIdentity says what is wrong with a rule. The log decides by it, and can't say why.
+// CheckIdentity returns an error that says what is wrong with a rule. Apply runs the same check, but its result carries no reason.
 func (st *State) CheckIdentity(r *fsmpb.IdentityRule) error {
 	segments := splitID(r.GetId())
 	class := ruleClasses[r.GetClass()]
@@ -156,8 +156,8 @@ func describeRule(r *fsmpb.IdentityRule) string {
 	return strings.TrimSpace(r.GetClass() + " " + strings.Join(given, "/"))
 }
 
-// identityRemove shuts out whom a rule admitted. It refuses where a pattern would admit the ID again: an operator who
-// takes a provisioner's or a broker's rule away must not make it an agent, which reads values.
+// identityRemove removes a rule, which locks out the IDs that it admitted. It refuses if a pattern would still admit the ID and no
+// block covers it. Otherwise removing a provisioner's or broker's rule could turn it into an agent, which reads values.
 func (x *access) identityRemove(op *fsmpb.IdentityRemove) *fsmpb.Result {
 	x.detail = op.GetId()
 	at, found := findRule(x.st.Identities.GetRules(), op.GetId())

@@ -26,7 +26,8 @@ func (x *access) issueToken(op *fsmpb.IssueToken) *fsmpb.Result {
 	return x.grantToken(r, v, nil)
 }
 
-// grantToken: a broker gets the token for one request of the agent, which the target allows.
+// grantToken grants a token for a cloud role. If a broker asks, target is the target that matched the agent's request; otherwise it is
+// nil.
 func (x *access) grantToken(r *record, v *fsmpb.VersionMeta, target *fsmpb.Target) *fsmpb.Result {
 	key := x.st.signingKey()
 	switch {

@@ -14,9 +14,9 @@ const (
 	maxAdmitted = 4096 // ever: removed and replaced ones stay known
 )
 
-// join admits the calling node. The same node, token, key and address again get the same answer.
-// Whoever has the ID of a member, or of one that was removed, needs a token that replaces it. Where
-// nodes join without tokens, a member whose disk is lost is replaced without one, too.
+// join admits the calling node. A repeated join with the same token, key and address is granted again. A node that reuses the ID of a
+// current or removed member needs a token made with --replace. If the cluster allows joins without tokens, a member whose disk is lost
+// can be replaced without one.
 func (x *access) join(op *fsmpb.Join) *fsmpb.Result {
 	x.detail = x.caller.Name
 	m := x.st.Member(x.caller.Name)
@@ -48,8 +48,8 @@ func (x *access) join(op *fsmpb.Join) *fsmpb.Result {
 	return granted()
 }
 
-// replacesLost reports whether a member's disk is lost, where nodes join without tokens: the cluster was recovered
-// without it, or the leader found this very disk down, and no other one has taken its place since.
+// replacesLost reports whether a join may replace a member without a token. The cluster must allow such joins, and the member's disk
+// must be lost: either the cluster was recovered without it, or the leader found it down and no other disk has replaced it since.
 func (x *access) replacesLost(m *fsmpb.Member, op *fsmpb.Join) bool {
 	foundDown := !m.GetRemoved() && len(op.GetReplaces()) > 0 && bytes.Equal(op.GetReplaces(), m.GetAuditKey())
 	return x.st.Settings.GetJoinWithoutToken() && (m.GetLost() || foundDown)
@@ -67,7 +67,7 @@ func (x *access) replace(m *fsmpb.Member) {
 	x.st.Members = &fsmpb.Members{Members: x.st.Members.GetMembers(), Replaced: append(slices.Clone(x.st.Members.GetReplaced()), m)}
 }
 
-// isFull: no node of that ID may join, with or without a token.
+// isFull reports whether a limit on members keeps this node from joining, with or without a token.
 func (st *State) isFull(id string) bool {
 	others := 0
 	for _, m := range st.Members.GetMembers() {
@@ -78,9 +78,8 @@ func (st *State) isFull(id string) bool {
 	return others >= maxMembers || len(st.EveryJoin()) >= maxAdmitted
 }
 
-// keyRelease records that a member is handed the keyring, or a key of it;
-// allowed() has checked that it is one. The machine of a disk that was replaced has a valid SVID,
-// and gets nothing.
+// keyRelease records that a member receives the keyring, or one key. allowed has already checked the membership. The audit key must
+// match too, because the machine of a replaced disk still has a valid SVID and must get nothing.
 func (x *access) keyRelease(op *fsmpb.KeyRelease) *fsmpb.Result {
 	x.detail = x.caller.Name
 	if !bytes.Equal(op.GetAuditKey(), x.st.Member(x.caller.Name).GetAuditKey()) {

@@ -165,7 +165,7 @@ func VersionsUnder(id uint32, uses []*fsmpb.KeyUses) uint64 {
 	return 0
 }
 
-// settle moves a key that seals no more between replaced and retired.
+// settle retires a replaced key once nothing is sealed with it, and takes the retirement back if the key is in use again.
 func (st *State) settle(k *fsmpb.Key, unused bool) {
 	switch {
 	case unused && k.GetState() == fsmpb.Key_STATE_REPLACED:
@@ -175,8 +175,8 @@ func (st *State) settle(k *fsmpb.Key, unused bool) {
 	}
 }
 
-// forgetHolder is what a removal means for keys. The removed node may know a
-// pending key: the rotation starts over with another.
+// forgetHolder takes a removed node off the lists of all keys. The node may know a pending key, so that key is abandoned and the
+// rotation starts over with a new one.
 func (x *access) forgetHolder(node string) {
 	if len(x.st.Keys.GetKeys()) == 0 {
 		return

@@ -6,9 +6,8 @@ import (
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
 
-// keyDurable records that the calling node holds keys. The first report of a
-// pending key decides which key it is: of two nodes that made one, the second is
-// refused, and gets the first one's. A report counts as a whole, or not.
+// keyDurable records that the calling node holds keys. The first report of a pending key fixes its fingerprint. If two nodes each
+// generated a key for that ID, the second is refused and fetches the first one's. A report is accepted in full or not at all.
 func (x *access) keyDurable(op *fsmpb.KeyDurable) *fsmpb.Result {
 	x.detail = keyNames(op.GetKeys())
 	for _, r := range op.GetKeys() {

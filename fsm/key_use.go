@@ -2,9 +2,8 @@ package fsm
 
 import "github.com/hexrdev/hexrd/fsm/fsmpb"
 
-// keyUse records whether the calling node has anything sealed with a storage key
-// that seals no more. A key that no member uses is retired; one that came back
-// with a snapshot is not.
+// keyUse records whether the calling node still has data sealed with a replaced storage key. The key is retired once no member uses
+// it. If a snapshot brings such data back, the retirement is taken back.
 func (x *access) keyUse(op *fsmpb.KeyUse) *fsmpb.Result {
 	x.detail = keyName(fsmpb.Key_KIND_STORAGE, op.GetKeyId())
 	if op.GetUsed() {

@@ -10,8 +10,8 @@ import (
 // operation is what an access can ask for.
 type operation struct {
 	audited audit.Operation
-	callers []Class // who may ask at all; which scopes they reach the operation decides
-	reads   bool    // it shows what is there, and changes nothing but the audit
+	callers []Class // the classes that may ask; decide checks the scope
+	reads   bool    // see ReadOnly
 	decide  func(*access) *fsmpb.Result
 }
 
@@ -93,7 +93,7 @@ var operations = map[protoreflect.FieldNumber]operation{
 	56: {audit.OpRecoveryCreate, nodes, false, on((*fsmpb.Access).GetRecoveryCreate, (*access).recoveryCreate)},
 }
 
-// on hands an operation its part of the access.
+// on adapts a function that takes an operation's own message to one that takes the whole access.
 func on[T any](part func(*fsmpb.Access) T, decide func(*access, T) *fsmpb.Result) func(*access) *fsmpb.Result {
 	return func(x *access) *fsmpb.Result { return decide(x, part(x.a)) }
 }
@@ -101,7 +101,7 @@ func on[T any](part func(*fsmpb.Access) T, decide func(*access, T) *fsmpb.Result
 // opField is the choice between operations.
 var opField = (&fsmpb.Access{}).ProtoReflect().Descriptor().Oneofs().ByName("op")
 
-// operationOf is empty where the access asks for nothing: such a one is not valid.
+// operationOf returns the zero operation if the access names none. Such an access is invalid.
 func operationOf(a *fsmpb.Access) operation {
 	f := a.ProtoReflect().WhichOneof(opField)
 	if f == nil {
@@ -113,6 +113,6 @@ func operationOf(a *fsmpb.Access) operation {
 // OperationOf is the audit's name for an access.
 func OperationOf(a *fsmpb.Access) audit.Operation { return operationOf(a).audited }
 
-// ReadOnly reports whether an access shows what is there, and changes nothing
-// but the audit.
+// ReadOnly reports whether an access is a read. A read adds an audit row and changes no secret. Reading a canary is also counted, and
+// may block the caller.
 func ReadOnly(a *fsmpb.Access) bool { return operationOf(a).reads }

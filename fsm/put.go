@@ -32,7 +32,7 @@ func (x *access) put(op *fsmpb.Put) *fsmpb.Result {
 	return x.written(r, x.version)
 }
 
-// forProvisioners: the put says more than agents may.
+// forProvisioners reports whether a put uses a field that only provisioners may set.
 func forProvisioners(op *fsmpb.Put) bool {
 	return op.GetBinding() != nil || op.GetRole() != nil || op.GetCanary() != fsmpb.Canary_CANARY_NONE || op.GetRequest() != 0
 }
@@ -93,9 +93,8 @@ func (x *access) checkPut(op *fsmpb.Put, r *record) *fsmpb.Result {
 	return nil
 }
 
-// shadowed reports whether reads would not find what an agent is about to write, as
-// resolve chooses: a provisioner put the same path in a broader scope, or what is written
-// to the agent's scope is hidden from the caller by its own process's record.
+// shadowed reports whether resolve would hide what an agent is about to write. That happens if a provisioner put the same path in a
+// broader scope, or if the write is to the agent's scope and the caller's process has its own record at that path.
 func (x *access) shadowed(r *record) bool {
 	if x.caller.Class != ClassAgent {
 		return false

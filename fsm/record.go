@@ -11,13 +11,13 @@ import (
 
 const domainRecord = "record"
 
-// record is a path in a scope, with its head as it stands.
+// record is one secret: a path in a scope. Its head is the row that lists its versions.
 type record struct {
 	key   []byte
 	scope Scope
 	path  string
 	head  *fsmpb.Head // nil: never put
-	owed  usage       // what its scope is charged when it is saved
+	owed  usage       // change of usage that save will charge to the scope
 	was   standing    // before it was changed
 }
 
@@ -45,7 +45,7 @@ func (x *access) record(s Scope, path string) *record {
 	return r
 }
 
-// current reads a record for its current version alone. It must not be saved.
+// current reads a record whose head may list only the current version. Saving it would lose the others, so it must not be saved.
 func (x *access) current(s Scope, path string) *record {
 	r := &record{scope: s, path: path}
 	if x.t.Get(TableChangeLog, ChangeLogKey(x.t, s.String()), nil) { // else nothing was ever put there, as in the scopes of most processes
@@ -55,7 +55,7 @@ func (x *access) current(s Scope, path string) *record {
 	return r
 }
 
-// recordOf is the record of a head's row; nil where there is none.
+// recordOf reads a record by its key. It returns nil if there is none.
 func (x *access) recordOf(key []byte) *record {
 	var h fsmpb.Head
 	if !x.t.Get(TableHead, key, &h) {
@@ -81,7 +81,8 @@ func (x *access) setValue(r *record, version uint64, sealed, requestID []byte) {
 	x.t.Set(TableValue, valueKey(r.key, version), &fsmpb.Value{Sealed: sealed, Digest: digest[:], RequestId: requestID})
 }
 
-// labels are not in the head: each access to the record reads that, and many labels take longer to read than all else.
+// labels reads a version's labels. They have their own row because every access reads the head, and many labels would take longer to
+// decode than the rest of it.
 func (r *record) labels(t Rows, v *fsmpb.VersionMeta) map[string]string {
 	var row fsmpb.Labels
 	if v.GetLabelled() {
@@ -90,7 +91,7 @@ func (r *record) labels(t Rows, v *fsmpb.VersionMeta) map[string]string {
 	return row.GetLabels()
 }
 
-// secret is what a result shows of a version, without its value.
+// secret returns a version's metadata for a result, without the value.
 func (r *record) secret(t Rows, v *fsmpb.VersionMeta) *fsmpb.Secret {
 	return &fsmpb.Secret{
 		Path: r.path, Scope: r.scope.String(), Version: v.GetVersion(), CreatedAt: v.GetCreatedAt(), Labels: r.labels(t, v), DeletedAt: r.head.GetDeletedAt(),
@@ -100,7 +101,7 @@ func (r *record) secret(t Rows, v *fsmpb.VersionMeta) *fsmpb.Secret {
 	}
 }
 
-// present: there is a version that is not destroyed.
+// present reports whether the record has a version that is not destroyed.
 func (r *record) present() bool {
 	for _, v := range r.head.GetVersions() {
 		if !v.GetDestroyed() {
@@ -110,10 +111,10 @@ func (r *record) present() bool {
 	return false
 }
 
-// provided: a provisioner put it last.
+// provided reports whether the last writer was a provisioner.
 func (r *record) provided() bool { return r.head.GetByProvisioner() }
 
-// live: a get finds its current version.
+// live reports whether a get would find the record's current version.
 func (x *access) live(r *record) bool {
 	if r.head.GetDeletedAt() != 0 {
 		return false
@@ -125,7 +126,7 @@ func (x *access) live(r *record) bool {
 // CurrentVersion is the version that a get reads; nil where none is kept.
 func CurrentVersion(h *fsmpb.Head) *fsmpb.VersionMeta { return (&record{head: h}).version(0) }
 
-// version is the meta of a version, 0 the current one; nil where it is not kept.
+// version returns the metadata of version n (0: the current one), or nil if that version is not kept.
 func (r *record) version(n uint64) *fsmpb.VersionMeta {
 	if n == 0 {
 		n = r.current()
@@ -137,8 +138,8 @@ func (r *record) version(n uint64) *fsmpb.VersionMeta {
 	return r.head.GetVersions()[i]
 }
 
-// current is the number of the version that a get reads: the latest one, unless a
-// rotation made that and it is pending or was given up.
+// current returns the number of the version that a get reads. That is the latest version, unless a rotation staged the latest and has
+// not committed it.
 func (r *record) current() uint64 {
 	if n := r.head.GetCurrent(); n != 0 {
 		return n
@@ -155,7 +156,7 @@ func (x *access) setCurrent(r *record, v *fsmpb.VersionMeta) {
 	x.scheduleRotation(r)
 }
 
-// ended: the time of a version's grace is over.
+// ended reports whether a version's TTL or grace period is over.
 func (x *access) ended(v *fsmpb.VersionMeta) bool {
 	return v.GetExpiresAt() != 0 && v.GetExpiresAt() <= x.st.Time
 }
@@ -165,7 +166,7 @@ func (x *access) ended(v *fsmpb.VersionMeta) bool {
 // grace lasts.
 func (x *access) prune(r *record) {
 	previous := uint64(0)
-	if r.head.GetGeneration() != 0 { // it was rotated once: else a put need not look at all versions
+	if r.head.GetGeneration() != 0 { // only a rotated record needs this scan of all versions
 		for _, v := range r.head.GetVersions() {
 			if v.GetExpiresAt() != 0 && !x.ended(v) {
 				previous = v.GetVersion()
@@ -178,7 +179,7 @@ func (x *access) prune(r *record) {
 			i++
 			continue
 		}
-		x.dropVersion(r, v, x.t.Delete) // with the next compaction that comes by: else each put would cause one
+		x.dropVersion(r, v, x.t.Delete) // not Erase, or every put would cause a compaction
 		r.head.Versions = slices.Delete(r.head.Versions, i, i+1)
 	}
 }
@@ -224,8 +225,8 @@ func (x *access) addVersion(r *record, sealed []byte, size uint64, labels map[st
 	return v
 }
 
-// dropVersion makes a version unreadable: its value row goes, its bytes are given
-// back. remove is Tx.Erase where the version was destroyed.
+// dropVersion deletes a version's value and refunds its bytes to the quota. remove is Tx.Erase for a destroyed version, and Tx.Delete
+// for a pruned one.
 func (x *access) dropVersion(r *record, v *fsmpb.VersionMeta, remove func(Table, []byte)) {
 	if v.GetDestroyed() {
 		return
@@ -248,7 +249,7 @@ func (x *access) purge(r *record) {
 	x.save(r)
 }
 
-// empty is purge of a record that is changed further, and saved after that.
+// empty destroys all versions, as purge does, but leaves saving the record to the caller.
 func (x *access) empty(r *record) {
 	for _, v := range r.head.GetVersions() {
 		x.dropVersion(r, v, x.t.Erase)

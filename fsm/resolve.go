@@ -4,11 +4,10 @@ import (
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
 
-// resolve finds the record that a read names, and reads it with x.record or x.current. That
-// is the one in the scope given. Without a scope, an agent gets the narrowest one that a
-// provisioner put: no process can put another in front of it. If there is none, it gets
-// the narrowest one. A deleted record counts until it is destroyed, so that a deletion
-// does not bring up another secret. A nil record comes with the outcome.
+// resolve finds the record that a read names, and loads it with read (x.record or x.current). If the caller names a scope, only that
+// scope is searched. Otherwise an agent gets the record in the narrowest scope that a provisioner wrote, so that no process can shadow
+// a provisioned secret. If there is none, it gets the narrowest record of any writer. A deleted record counts until it is destroyed,
+// so that a deletion does not uncover another secret. resolve returns either a record or a refusal.
 func (x *access) resolve(path, scope string, read func(Scope, string) *record) (*record, *fsmpb.Result) {
 	if scope != "" {
 		s, refused := x.namedScope(scope)

@@ -8,8 +8,8 @@ import (
 // Nobody removes audit rows alone: an auditor archives them, an operator sets for how long nodes keep what is
 // archived, and that is a week at least.
 
-// Removable is how many audit rows the nodes may remove, oldest first, once those are old: an archive has them, and what the
-// witnesses signed last goes beyond them. To go on from there takes a proof, and that takes the rows around it.
+// Removable returns how many audit rows, oldest first, the nodes may remove once they are old enough. The rows must be archived. With
+// witnesses, the last witnessed checkpoint must cover them too: the next consistency proof starts there, and needs the rows around it.
 func (st *State) Removable() uint64 {
 	if st.Settings.GetAuditWitnesses() == "" {
 		return st.ArchivedRows
@@ -17,7 +17,7 @@ func (st *State) Removable() uint64 {
 	return min(st.ArchivedRows, st.Witnessed.GetSize())
 }
 
-// auditArchived remembers how far the archive is. Archives may be several: the one that is furthest counts.
+// auditArchived records how many rows are archived. If there are several archives, the one with the most rows counts.
 func (x *access) auditArchived(op *fsmpb.AuditArchived) *fsmpb.Result {
 	x.version = op.GetRows()
 	if op.GetRows() > x.st.Size {

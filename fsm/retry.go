@@ -41,7 +41,7 @@ func (x *access) decideOnce() *fsmpb.Result {
 	return r
 }
 
-// repeat answers a later try as the first one, and says so where that was granted.
+// repeat answers a retry with the first try's result. GRANTED becomes REPLAYED. A different request under the same id gets MISMATCH.
 func (x *access) repeat(first *fsmpb.Remembered) *fsmpb.Result {
 	if !bytes.Equal(first.GetDigest(), x.a.GetRequestDigest()) {
 		return outcome(fsmpb.Outcome_OUTCOME_MISMATCH)

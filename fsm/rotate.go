@@ -12,8 +12,8 @@ import (
 // token: a rotator that lost the lease can change nothing, however late it comes. A
 // lease that ended and that nobody took is still good.
 
-// rotateBegin takes the lease, an ended one over, or keeps it for longer. What
-// the rotator before left pending is kept for the new one to judge.
+// rotateBegin acquires the lease, takes over an expired one, or extends the caller's own. A version that the previous rotator left
+// pending is kept, so that the new one can decide what to do with it.
 func (x *access) rotateBegin(op *fsmpb.RotateBegin) *fsmpb.Result {
 	r, refused := x.recordToRotate(op.GetPath(), op.GetScope())
 	if refused != nil {

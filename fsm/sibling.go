@@ -4,8 +4,8 @@ import (
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
 
-// For each agent and path, a row counts the process scopes that hold a live record:
-// inside an agent, denied tells that a path exists and not found that it does not.
+// For each agent and path, a row counts the process scopes that hold a record which is not deleted. With it, a read answers "denied"
+// if only another process of the same agent has the path, and "not found" if none has.
 
 func (x *access) siblingsKey(s Scope, path string) []byte {
 	return x.t.Opaque("siblings", s.TrustDomain, s.Tenant, s.Agent, path)

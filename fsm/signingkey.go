@@ -24,8 +24,8 @@ func (st *State) signingKey() *fsmpb.Key {
 	return signs
 }
 
-// ActivatedByOperator reports whether only an operator activates the next key of a kind: one that is to
-// sign tokens in place of another is published first, and no node can look there.
+// ActivatedByOperator reports whether only an operator may activate the next key of a kind. That holds for every signing key but the
+// first: it must be published to the clouds beforehand, and nodes can't check that.
 func (st *State) ActivatedByOperator(kind fsmpb.Key_Kind) bool {
 	return kind == fsmpb.Key_KIND_SIGNING && st.keyIn(kind, fsmpb.Key_STATE_ACTIVE) != nil
 }
@@ -44,8 +44,8 @@ func (st *State) Published(k *fsmpb.Key) bool {
 	return k.GetState() == fsmpb.Key_STATE_ACTIVE
 }
 
-// scheduleSigningKey says when a new signing key signs, and until when those before it are published:
-// their times do the rest, without a further entry. If one of them leaked, none is trusted from now on.
+// scheduleSigningKey sets when a new key starts to sign, and how long the old keys stay published. Both take effect by time, without a
+// further entry. now is for a leaked key: the new key signs at once, and all old keys are withdrawn.
 func (x *access) scheduleSigningKey(next *fsmpb.Key, now bool) {
 	signs, published := x.st.Time+publishedAlone, x.st.Time+2*publishedAlone
 	if now || x.st.keyIn(next.GetKind(), fsmpb.Key_STATE_ACTIVE) == nil {

@@ -101,7 +101,7 @@ func (st *State) WithConfiguration(t Tx, index uint64, servers []*fsmpb.Server) 
 	return &next
 }
 
-// Mark is what a node's disk held when it last proposed; zero: unknown.
+// Mark returns the highest log index and term that a node has reported for its disk, or zeros. The rollback check uses it.
 func (st *State) Mark(node string) (index, term uint64) {
 	if i, found := st.findMark(node); found {
 		return st.Marks[i].GetIndex(), st.Marks[i].GetTerm()
@@ -113,8 +113,7 @@ func (st *State) findMark(node string) (int, bool) {
 	return slices.BinarySearchFunc(st.Marks, node, func(m *fsmpb.Mark, n string) int { return strings.Compare(m.GetNode(), n) })
 }
 
-// raiseMark takes what a member says of its disk. Proposals of one node may overtake another:
-// a mark never goes back.
+// raiseMark records a member's mark. A node's proposals may arrive out of order, so a mark is only ever raised.
 func (st *State) raiseMark(m *fsmpb.Mark) {
 	if !st.IsMember(m.GetNode()) || m.GetIndex() >= st.Index {
 		return

@@ -6,9 +6,8 @@ import (
 
 const maxSweep = 1000
 
-// sweep ends what time has ended, the oldest first, up to the limit: deleted records
-// past their window, tokens, the grace of versions that were rotated away, the time
-// until a rotation is due. The row has the number of secrets that lost a version.
+// sweep handles what is due in the expiry queue, oldest first, up to the limit: deleted records past their undelete window, join
+// tokens, versions past their TTL or grace period, and rotations that fall due. Its audit row counts the secrets that lost a version.
 func (x *access) sweep(op *fsmpb.Sweep) *fsmpb.Result {
 	due, more := x.t.Due(x.st.Time, int(op.GetLimit()))
 	for _, key := range due {

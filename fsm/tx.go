@@ -6,8 +6,8 @@ import (
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
 
-// Table is the first byte of a row's key in the store. DESIGN.md has what follows it, and the
-// tables that the store has for itself.
+// Table is the first byte of a row's key in the store. DESIGN.md describes the rest of each key, and store/DESIGN.md the store's own
+// tables.
 type Table byte
 
 // The tables of the rules.
@@ -38,23 +38,23 @@ const (
 type Rows interface {
 	// Get reads a row into m, and reports whether there is one. m may be nil.
 	Get(t Table, key []byte, m proto.Message) bool
-	// Opaque turns what must not be readable on disk into a key of 32 bytes.
+	// Opaque returns a 32-byte HMAC of the parts, so that names can be used as keys without being readable on disk.
 	Opaque(domain string, parts ...string) []byte
 }
 
-// Tx is the transaction of an entry: its rows are as the accesses before this one left them.
+// Tx is the transaction of one entry. Reads see the writes of the entry's earlier accesses.
 type Tx interface {
 	Rows
 	Set(t Table, key []byte, m proto.Message)
 	Delete(t Table, key []byte)
-	// Erase deletes a row that somebody destroyed: it is to leave the disk soon, too.
+	// Erase deletes a row, and has the store remove its bytes from the disk soon. It is for destroyed values.
 	Erase(t Table, key []byte)
 	// DeleteBefore deletes all rows of a table whose keys are below this one.
 	DeleteBefore(t Table, key []byte)
-	// Current returns the head of a record, of whose versions it may have the current one
-	// alone: the store knows that of most records without reading a row. nil: there is none.
+	// Current returns a record's head, or nil if there is none. The head may list only the current version, which lets the store
+	// answer from memory for most records.
 	Current(record []byte) *fsmpb.Head
-	// Due returns the keys of TableExpiry of what ends by a time, the earliest first: at most
-	// so many of what was queued before this entry, and whether there is more.
+	// Due returns up to most keys of TableExpiry that are due at the time by, earliest first, and whether more are due. It does not
+	// see rows that this entry added.
 	Due(by int64, most int) (keys [][]byte, more bool)
 }

@@ -4,8 +4,8 @@ import (
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
 
-// usage counts what a scope's agent and tenant hold: records that are present,
-// and the bytes of the versions kept; or what that changes by.
+// usage is a number of present records and the bytes of their kept versions, or a change to both. Agents and tenants have quotas on
+// it.
 type usage struct{ secrets, bytes int64 }
 
 func (x *access) usageKeys(s Scope) (agent, tenant []byte) {

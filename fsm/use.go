@@ -7,10 +7,9 @@ import (
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
 
-// use releases the current version to a broker, which puts it into one request of the calling agent. For a
-// cloud role that is a token: the broker exchanges it, and what it gets goes to the role's own service alone.
-// The agent passes all checks of a get. The broker must be of its tenant, and the request must fit
-// the secret's binding.
+// use releases the current version to a broker, which inserts it into one request of the calling agent. The agent must pass all checks
+// of a get, the broker must belong to its tenant, and the request must match the secret's binding. For a cloud role the broker gets a
+// token, exchanges it for a credential, and sends that only to the role's own service.
 func (x *access) use(op *fsmpb.Use) *fsmpb.Result {
 	broker, err := x.st.Caller(op.GetBroker())
 	if err != nil || broker.Class != ClassBroker {
@@ -34,7 +33,7 @@ func (x *access) use(op *fsmpb.Use) *fsmpb.Result {
 	if target == nil {
 		return outcome(fsmpb.Outcome_OUTCOME_UNBOUND)
 	}
-	x.detail += target.GetPrefix() // never the whole path: it may hold what is nobody's business
+	x.detail += target.GetPrefix() // never the whole path, which may hold private data
 	if v.GetRole() != nil {
 		return x.grantToken(r, v, target)
 	}

@@ -240,8 +240,7 @@ func validMember(id, address string, auditKey []byte) bool {
 
 func validAddress(a string) bool { return a != "" && validText(a, 261) } // 253 of a DNS name, colon, port
 
-// validText is for what has no grammar: a text that is not UTF-8 does not
-// marshal, and would take every access of its entry with it.
+// validText checks free-form text. Protobuf refuses to marshal invalid UTF-8, which would fail every access in the same entry.
 func validText(s string, most int) bool { return len(s) <= most && utf8.ValidString(s) }
 
 func validSubject(s string) error {

@@ -10,11 +10,9 @@ import (
 	"github.com/hexrdev/hexrd/store/storepb"
 )
 
-// Apply decides the accesses of an entry and returns a result for each. An index
-// that was applied is skipped, with nil results. capture makes granted gets show
-// what they release, with the sealed bytes: nobody asks the other nodes
-// for that. An error is fatal: the disk has all of the entry or nothing, and the node
-// must stop.
+// Apply decides the accesses of an entry and returns a result for each. It skips an index that is already applied, and returns nil
+// results. With capture, granted gets carry their sealed values; only the leader's results reach callers, so followers don't need
+// them. An error is fatal: the disk has all of the entry or nothing, and the node must stop.
 func (s *Store) Apply(index, term uint64, data []byte, capture bool) ([]*fsmpb.Result, error) {
 	s.apply.Lock()
 	defer s.apply.Unlock()
@@ -72,8 +70,8 @@ func (s *Store) commit(w *writer, st *fsm.State) error {
 	if err := w.commit(s.db); err != nil {
 		return err
 	}
-	// After a crash a node applies its log only once there is a leader. It needs these before: to elect one it must
-	// know the members' disks, and it must not go back to a recovery key that was replaced.
+	// After a crash, a node replays its log only once there is a leader. So flush what it needs earlier: the members and their disks,
+	// to elect that leader, and the keys, so that it never goes back to a replaced recovery key.
 	before := s.State()
 	if st.Members != before.Members || st.Configuration != before.Configuration || st.Keys != before.Keys {
 		if err := s.flush(); err != nil {
@@ -89,9 +87,8 @@ func (s *Store) commit(w *writer, st *fsm.State) error {
 	return nil
 }
 
-// check compares the leader's root of an earlier size with this node's. The leader had
-// applied no more than the entries before this one, and this node has applied them all, so it
-// must have as many rows.
+// check detects divergence: it compares the leader's audit root with this node's at the same size. The leader computed it from entries
+// before this one. This node has applied them all, so it must have at least as many rows.
 func (s *Store) check(c *fsmpb.Check) error {
 	if c == nil {
 		return nil

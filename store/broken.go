@@ -8,8 +8,8 @@ import (
 	"github.com/hexrdev/hexrd/fsm"
 )
 
-// broken is closed when the database can't write, or a part of it can't be read. Pebble itself would try again
-// for ever: a flush would never end, and neither would who waits for it.
+// broken signals that the database can't write, or can't read one of its files. Pebble would retry for ever, so without this signal a
+// caller of flush would never return.
 type broken struct {
 	done chan struct{}
 	once sync.Once
@@ -25,9 +25,8 @@ func (b *broken) is() bool {
 	}
 }
 
-// noteError hears of every error of Pebble's own goroutines, and of every table
-// that is damaged. Those of the operating system mean that nothing becomes durable
-// any more.
+// noteError receives Pebble's background errors and reports of damaged tables. An error of the operating system means that nothing
+// becomes durable any more. That, or corruption, marks the store as broken. Other errors are only logged.
 func (s *Store) noteError(err error) {
 	var errno syscall.Errno
 	if !errors.As(err, &errno) && !errors.Is(err, fsm.ErrCorrupt) {

@@ -15,9 +15,8 @@ const (
 	usualRow    = 320 // bytes of an encoded row
 )
 
-// chain is the audit's moving part: the tree's compact range, the tiles at its
-// right edge that are not full, the roots of the last entries, and the index of
-// rows.
+// chain is the part of the audit that is kept in memory: the tree's compact range, the partial tiles at its right edge, the roots
+// after recent entries, and the index of rows.
 type chain struct {
 	mu     sync.RWMutex // Apply holds it until an entry is committed and published
 	tree   *audit.Tree
@@ -36,9 +35,9 @@ func tileKey(id audit.TileID) []byte {
 	return binary.BigEndian.AppendUint64([]byte{byte(id.Level)}, id.Index)
 }
 
-// append adds the rows of one entry. They lie in a block of their own until the tile of their leaves
-// is full. Then one block takes the place of those of all entries: the rows repeat the same names, and are
-// compressed together. The caller holds mu until it has committed.
+// append adds the audit rows of one entry, as a small block of their own. Once a leaf tile's 256 rows are complete, one compressed
+// block replaces the small ones: rows repeat the same names, so they compress well together. The caller holds mu until it has
+// committed.
 func (c *chain) append(w *writer, rows []audit.Row) error {
 	if len(rows) == 0 {
 		return nil
@@ -76,8 +75,8 @@ func (c *chain) append(w *writer, rows []audit.Row) error {
 	return nil
 }
 
-// store adds a node of the tree to its tile, if one has it. Tiles of leaves are in memory alone: their rows
-// give them.
+// store adds a tree node to its tile, if its level is one that tiles hold. Leaf tiles are not written, since they can be computed from
+// the rows.
 func (c *chain) store(w *writer, level uint, index uint64, hash []byte) {
 	id, tile := c.edge.Add(level, index, hash)
 	if id.Level == 0 {
@@ -130,7 +129,7 @@ func (t tiles) Tile(id audit.TileID) ([][32]byte, error) {
 	return tile, nil
 }
 
-// leaves of a full tile, whose first row this is.
+// leaves computes the leaf hashes of the full tile that begins at row first.
 func (t tiles) leaves(first uint64) ([][32]byte, error) {
 	if first < t.c.removed {
 		return nil, fmt.Errorf("%w: those before %d", audit.ErrRemoved, t.c.removed)

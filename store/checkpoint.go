@@ -18,16 +18,15 @@ import (
 	"github.com/hexrdev/hexrd/store/storepb"
 )
 
-// CheckpointMeta is where a directory's content stands.
+// CheckpointMeta describes the state that a checkpoint holds.
 type CheckpointMeta struct {
 	Index, Term   uint64
 	Configuration *fsmpb.Configuration
 	Clean         uint32 // as ResealState
 }
 
-// Checkpoint writes a copy of the store into dir, which must not exist, by hard
-// links, beside Apply; it holds at least what was applied when it was called,
-// and says what it holds.
+// Checkpoint copies the store into dir, which must not exist, using hard links. Apply may run meanwhile. The copy holds at least the
+// entries that were applied before the call, and the result says how many.
 func (s *Store) Checkpoint(dir string) (CheckpointMeta, error) {
 	if err := s.checkpoint(dir); err != nil {
 		return CheckpointMeta{}, err
@@ -169,8 +168,8 @@ func currentName(dir string) (string, error) {
 	return name, present(dir, name)
 }
 
-// present checks that a store is there, or none is: a name that was altered must
-// not begin an empty one, and end the others.
+// present returns an error if dir has stores, but none with this name. Otherwise a damaged CURRENT would make Open create an empty
+// store and delete the real one.
 func present(dir, name string) error {
 	stores, err := filepath.Glob(filepath.Join(dir, storePrefix+"*"))
 	if err != nil || len(stores) == 0 || slices.Contains(stores, filepath.Join(dir, name)) {

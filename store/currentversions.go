@@ -16,8 +16,8 @@ const indexedVersions = 3 << 19
 // open a head from the disk: with 100,000 secrets a follower applies a get in 11 µs of
 // processor time, and without the index in 29. Only Apply uses it.
 //
-// It has no pointers, so the garbage collector passes over it. A canary, a version with labels, a
-// binding, a cloud role, an end or a schedule is not in it, nor is a deleted record: their heads are read.
+// It has no pointers, so the garbage collector skips it. It holds only plain records. Deleted records, canaries, and records with
+// labels, a binding, a cloud role, an expiry or a rotation schedule are read from their heads.
 type currentVersions map[recordID]currentVersion
 
 // recordID is the first half of a record's key, which is an HMAC.
@@ -47,8 +47,7 @@ func (c currentVersions) keep(record []byte, h *fsmpb.Head) {
 	c[id] = v
 }
 
-// plainVersion is the current version of a head, where a currentVersion says all of it that
-// a get shows.
+// plainVersion returns a head's current version, and false if a get would need more than a currentVersion holds.
 func plainVersion(h *fsmpb.Head) (currentVersion, bool) {
 	v := fsm.CurrentVersion(h)
 	if v == nil || v.GetDestroyed() || v.GetPending() || v.GetBrokered() || v.GetRole() != nil || v.GetCanary() != 0 || v.GetExpiresAt() != 0 || v.GetLabelled() ||
@@ -61,7 +60,7 @@ func plainVersion(h *fsmpb.Head) (currentVersion, bool) {
 	}, true
 }
 
-// head is one with the current version alone; nil where the index does not have it.
+// head builds a head that lists only the current version. It returns nil if the record is not in the index.
 func (c currentVersions) head(record []byte) *fsmpb.Head {
 	v, known := c[recordID(record)]
 	if !known {

@@ -6,8 +6,8 @@ import (
 	"github.com/hexrdev/hexrd/fsm"
 )
 
-// FirstDue is when the first of all that is to end does, in unix nanoseconds; 0:
-// nothing is. A time that has passed is how late the sweeps are.
+// FirstDue returns the earliest time in the expiry queue, in unix nanoseconds, or 0 if the queue is empty. A time in the past shows
+// how far the sweeps lag.
 func (s *Store) FirstDue() int64 {
 	r, done := s.rows()
 	defer done()

@@ -12,13 +12,12 @@ import (
 	"github.com/hexrdev/hexrd/fsm"
 )
 
-// eraseMost is for how many destroyed values Erase compacts each by itself. It compacts
-// all values at once for more: by then most files hold one that was destroyed.
+// eraseMost is the most destroyed values that Erase compacts one by one. With more, it compacts the whole table of values, since most
+// of its files then hold a destroyed one.
 const eraseMost = 64
 
-// noteErased adds the values that an entry destroys to tableErased: their sealed bytes stay in the database's files until
-// those are compacted. A node that ends before that does it after its next start, and so does one that gets this store as
-// a snapshot.
+// noteErased lists the values that an entry destroys in tableErased. Their sealed bytes stay in Pebble's files until Erase compacts
+// those. Because the list is in the store, erasing also happens after a restart, and on a node that gets this store as a snapshot.
 func (w *writer) noteErased(index uint64) {
 	for _, key := range w.erased {
 		w.Set(tableErased, append(binary.BigEndian.AppendUint64(nil, index), key...), &emptypb.Empty{})

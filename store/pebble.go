@@ -20,17 +20,15 @@ const (
 	memTableSize = 16 << 20
 	blockCache   = 64 << 20
 
-	// What is written is mostly read soon, from memory, or never: so level 0 may hold
-	// more and larger tables before they are merged, and filters, of bits a key, spare
-	// reads of those that lack a key.
+	// Most rows are read soon after they are written, from memory, or never. So level 0 may hold more and larger tables before they
+	// are merged. Bloom filters, with filterBits bits for each key, save reads of tables that lack a key.
 	level0Tables = 8
 	tableSize    = 8 << 20
 	filterBits   = 10
 )
 
-// openPebble opens a database directory; without anyone to hear of errors,
-// read-only. The write-ahead log is off: the raft log is the write-ahead log, and a
-// crash leaves a prefix of the batches.
+// openPebble opens a database directory, read-only if failed is nil. Pebble's write-ahead log is off, since the raft log serves as
+// one. A crash leaves a prefix of the batches.
 func openPebble(dir string, size int64, log *slog.Logger, failed func(error)) (*pebble.DB, error) {
 	readOnly := failed == nil
 	cache := pebble.NewCache(blockCache)

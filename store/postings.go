@@ -10,8 +10,8 @@ import (
 	"github.com/hexrdev/hexrd/store/storepb"
 )
 
-// posting says that an audit row is of a caller, or about a path: key is of either.
-// Two may share a key, so a query checks each row that it reads.
+// posting is an entry of the audit index: the row has the caller or path whose hash is key. Hashes may collide, so a query checks each
+// row that it reads.
 type posting struct{ key, row uint64 }
 
 func (p posting) compare(q posting) int {

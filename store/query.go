@@ -9,13 +9,13 @@ import (
 )
 
 const (
-	checkEvery = 1024 // rows, that nobody waits for them any more
-	// runLooks is how many rows could be looked at while a run of the index is searched, for one caller or path.
+	checkEvery = 1024 // a scan checks its context after this many rows
+	// runLooks is what searching one run of the index costs, counted in rows looked at.
 	runLooks = 50
 )
 
-// QueryRows returns a page of rows. With a caller or a path it costs what it
-// looks at of theirs, else a scan; ScanMax bounds both.
+// QueryRows returns a page of audit rows. A query for a caller or a path uses the index where viewRows allows it, and any other scans.
+// ScanMax bounds the work of both.
 func (s *Store) QueryRows(ctx context.Context, q audit.Query) (audit.Page, error) {
 	r, done := s.rows()
 	defer done()
@@ -67,8 +67,8 @@ type rowView struct {
 	posted      *keyRows // those of the query's caller or path; nil: all
 }
 
-// viewRows looks up the rows that a query may select. With a caller they are that caller's rows and no others:
-// where the page ends, and how long it took, would tell of others' rows of the same path.
+// viewRows finds the candidate rows of a query. If the query names a caller and a path, it uses the caller's index. With the path's
+// index, the end of the page and the response time would reveal other callers' accesses to that path.
 func (s *Store) viewRows(q audit.Query, r reader) (*rowView, error) {
 	s.chain.mu.RLock()
 	defer s.chain.mu.RUnlock()
@@ -81,7 +81,7 @@ func (s *Store) viewRows(q audit.Query, r reader) (*rowView, error) {
 	switch {
 	case q.Caller != "" && !q.NamesAgent():
 		v.posted, err = s.chain.index.rowsOf(postingKey(s.codec.keys, postedCaller, q.Caller), r)
-	case q.Path != "" && q.Tenant == "": // else the same, of other tenants' rows
+	case q.Path != "" && q.Tenant == "": // likewise, it would reveal other tenants' accesses
 		v.posted, err = s.chain.index.rowsOf(postingKey(s.codec.keys, postedPath, q.Path), r)
 	}
 	if err != nil {
@@ -152,14 +152,14 @@ func (s *Store) Rows(ctx context.Context, from uint64, limit int) ([][]byte, err
 	return page.Rows, err
 }
 
-// Root of the audit tree at a size up to AuditSize. audit.ErrRemoved: rows were removed that it takes.
+// Root returns the audit tree's root at a size up to State().Size. It returns audit.ErrRemoved if that needs rows that were removed.
 func (s *Store) Root(size uint64) ([32]byte, error) {
 	r, done := s.rows()
 	defer done()
 	return s.chain.root(size, r)
 }
 
-// Tree is the audit's tree at a size, to go on from there. audit.ErrRemoved as of Root.
+// Tree returns the audit tree at a size, ready for more leaves. It fails as Root does.
 func (s *Store) Tree(size uint64) (t *audit.Tree, err error) {
 	err = s.readTiles(func(r audit.TileReader) error {
 		t, err = audit.TreeAt(size, r)

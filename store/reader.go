@@ -23,8 +23,8 @@ func tableBounds(t fsm.Table) *pebble.IterOptions {
 	return &pebble.IterOptions{LowerBound: []byte{byte(t)}, UpperBound: []byte{byte(t) + 1}}
 }
 
-// view is the database at one moment. A snapshot of Pebble's would be that, too, but compactions keep what it shows: a
-// value that is destroyed meanwhile would stay on the disk.
+// view reads the database as of one moment, through an iterator. A Pebble snapshot would do that too, but compactions preserve all
+// that a snapshot can see, so a value destroyed meanwhile would stay on the disk.
 type view struct{ *pebble.Iterator }
 
 func (v view) Get(key []byte) ([]byte, io.Closer, error) {
@@ -136,7 +136,7 @@ type fsmRows struct {
 	failed error // the first error
 }
 
-// withRows gives the rows to fn. What fn returns does not count once a row could not be read.
+// withRows calls fn with the rows. If a read failed, it returns that error in place of fn's result.
 func (r reader) withRows(fn func(fsm.Rows) error) error {
 	rows := &fsmRows{reader: r}
 	err := fn(rows)

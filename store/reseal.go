@@ -52,10 +52,9 @@ func (s *Store) resealRow() (*storepb.Reseal, error) {
 	return &row, err
 }
 
-// Reseal seals some of the store's rows with the storage key that seals now, and
-// reports whether none is left. It goes on where it was, also in a store that
-// came as a snapshot. Apply waits for it, so that neither loses what the other
-// wrote: a call is short. The last one flushes, so that no crash brings an old key back.
+// Reseal re-encrypts a few rows with the active storage key, and reports whether all are done. Its cursor is in the store, so it
+// resumes after a restart or in a store that came as a snapshot. It holds Apply's lock, so that neither overwrites the other; each
+// call is therefore short. The last call flushes, so that no crash brings back rows under an old key.
 func (s *Store) Reseal() (done bool, err error) {
 	s.apply.Lock()
 	defer s.apply.Unlock()

@@ -4,8 +4,8 @@ import (
 	"github.com/hexrdev/hexrd/audit"
 )
 
-// remove deletes the audit rows before one, and their runs of the index. Each is one range, so that an entry
-// does it in no time, and Pebble drops the files later. The tiles stay. They have the roots of before.
+// remove deletes the audit rows before first, and their runs of the index. It takes two range deletions, so the entry is fast and
+// Pebble drops the files later. The tiles stay, because roots and proofs need the hashes of the removed rows.
 //
 // first is a multiple of audit.RemovalUnit: those are the leaves under full tiles, and whole runs. So nothing is
 // deleted that rebuildChain reads to open the store.
@@ -15,8 +15,7 @@ func (c *chain) remove(w *writer, first uint64) {
 	c.removed = first
 }
 
-// RowsBefore is how many audit rows are older than a time, in unix nanoseconds; of those that were removed all
-// are.
+// RowsBefore counts the audit rows that are older than t, in unix nanoseconds. Removed rows always count as older.
 func (s *Store) RowsBefore(t int64) (uint64, error) {
 	r, done := s.rows()
 	defer done()

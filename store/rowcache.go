@@ -14,10 +14,9 @@ const (
 	cachedBeside = 160      // what a row takes beside its key and itself, about
 )
 
-// rowCache has the rows that the rules used last, opened; nil for those that do not
-// exist. With 100,000 secrets a follower applies a get in 11 µs of processor time, and
-// without the cache in 30: each looks whether there is anything in three scopes. Only Apply
-// uses it.
+// rowCache is an LRU cache of the decrypted rows that the rules use. It also caches, as nil, that a row does not exist, since each get
+// probes three scopes. With 100,000 secrets a follower applies a get in 11 µs of processor time, and in 30 without the cache. Only
+// Apply uses it.
 type rowCache struct {
 	rows *simplelru.LRU[string, []byte]
 	size int
@@ -45,7 +44,7 @@ func (c *rowCache) put(key string, row []byte) {
 	}
 }
 
-// readAgain: the rules read such rows by their key, and not only once.
+// readAgain reports whether the rules read a table's rows by key repeatedly, so that caching them pays.
 func readAgain(t fsm.Table) bool {
 	switch t {
 	case fsm.TableHead, fsm.TableValue, fsm.TableLabels, fsm.TableSiblings, fsm.TableDirectory, fsm.TableUsage, fsm.TableChangeLog:

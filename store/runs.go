@@ -31,8 +31,7 @@ func readRuns(r reader) (runs, error) {
 
 func (rs runs) close() { _ = rs.it.Close() }
 
-// find calls fn with a run's rows of a key, [from, to), ascending, until it returns false;
-// more: it did not.
+// find calls fn with the rows in [from, to) that a run lists for a key, ascending. It stops and returns false as soon as fn does.
 func (rs runs) find(ctx context.Context, run, key, from, to uint64, fn func(uint64) (bool, error)) (more bool, err error) {
 	start, end := posting{key, from}, posting{key, to}
 	for ok := rs.seek(run, start); ok && ctx.Err() == nil && rs.begins().compare(end) < 0; ok = rs.it.Next() && rs.in(run) {

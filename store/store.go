@@ -34,17 +34,15 @@ type Config struct {
 	Dir    string        // made when it does not exist
 	Keys   *seal.Keyring // of the cluster
 	Logger *slog.Logger  // nil: no log
-	// Failed hears, at most once, that the database can't write any more: the disk is
-	// full or broken. nil: nobody does.
+	// Failed, if not nil, is called at most once, when the database can't be written or read any more: the disk is full or broken.
 	Failed func(error)
 
 	tables int64 // what tableSize is in a test with little data; 0: the same
 }
 
-// Store is the replicated state on disk: Apply changes it, everything else
-// reads. All methods are safe for concurrent use; reads never wait for Apply.
-// A crash leaves the state after some earlier entry, and raft applies the rest again.
-// It never takes back a change of the members, the keys or raft's configuration that State has shown.
+// Store is the replicated state on disk. All methods are safe for concurrent use. State and Read never wait for Apply; reads of the
+// audit wait while an entry is committed. A crash leaves the state after some earlier entry, and raft applies the rest again. A change
+// of the members, the keys or raft's configuration is durable before State shows it.
 type Store struct {
 	cfg   Config
 	codec codec
@@ -93,8 +91,8 @@ func Open(c Config) (*Store, error) {
 	return s, nil
 }
 
-// load opens a directory and what is kept in memory of it, and makes it the
-// store's. The caller holds apply and mu, or is alone.
+// load opens the database in a directory, rebuilds the in-memory state from it, and installs both. The caller holds apply and mu, or
+// has not shared the store yet.
 func (s *Store) load(name string) (err error) {
 	defer func() { err = damaged(err) }()
 	db, err := openPebble(filepath.Join(s.cfg.Dir, name), s.cfg.tables, s.log, s.noteError)
@@ -143,7 +141,8 @@ func loadState(r reader) (*fsm.State, *storepb.Header, error) {
 // State after the last entry. It never changes.
 func (s *Store) State() *fsm.State { return s.state.Load() }
 
-// rows are those of the open database. A closed one answers ErrClosed. Restore and Close wait for done.
+// rows returns a reader of the open database, which Restore and Close leave open until done is called. If the store is closed, the
+// reader returns ErrClosed.
 func (s *Store) rows() (r reader, done func()) {
 	s.mu.RLock()
 	r.codec = s.codec
@@ -153,8 +152,8 @@ func (s *Store) rows() (r reader, done func()) {
 	return r, s.mu.RUnlock
 }
 
-// Read lends rows to fn, as they were after some entry that State has or will have. An error
-// of the disk is Read's.
+// Read calls fn with a consistent view of the rows after some entry. The view may be ahead of State. If a row can't be read, Read
+// returns that error in place of fn's result.
 func (s *Store) Read(fn func(fsm.Rows) error) error {
 	s.mu.RLock()
 	defer s.mu.RUnlock()

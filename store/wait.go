@@ -2,8 +2,8 @@ package store
 
 import "context"
 
-// Changed returns a channel that is closed at the next change that fsm.State.Differs reports.
-// Take it, then look, then wait.
+// Changed returns a channel that is closed at the next change that fsm.State.Differs reports. To miss no change, get the channel
+// first, then read the state, then wait.
 func (s *Store) Changed() <-chan struct{} { return s.changed.Next() }
 
 // RowsAdded returns a channel that is closed when audit rows are appended next.

@@ -6,8 +6,7 @@ import (
 	"github.com/hexrdev/hexrd/fsm"
 )
 
-// watchers are who waits for changes of a scope. An entry wakes those of the
-// scopes that it changed, and nobody else.
+// watchers holds the watches that wait for changes, by scope. An entry wakes only the watches of the scopes that it changed.
 type watchers struct {
 	mu  sync.Mutex
 	all map[string]map[watcher]struct{} // by log key
@@ -16,8 +15,8 @@ type watchers struct {
 // watcher has room for one wake, so that none is lost.
 type watcher chan struct{}
 
-// Watch wakes its caller when one of the scopes changes, until it is stopped. Look after each
-// wake, and once at first.
+// Watch returns a channel that gets a value when one of the scopes changes, until stop is called. Read the changes once at the start,
+// and again after each value.
 func (s *Store) Watch(scopes []string) (woken <-chan struct{}, stop func()) {
 	w, ws := make(watcher, 1), &s.watchers
 	var keys []string
@@ -55,7 +54,7 @@ func (w watcher) wake() {
 	}
 }
 
-// wake wakes whose logs are among the full keys that an entry wrote.
+// wake wakes the watchers of every change log among the keys that an entry wrote.
 func (ws *watchers) wake(written []string) {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()

@@ -28,8 +28,7 @@ func newCache(requests *requestFilter) *cache {
 	return &cache{current: currentVersions{}, rows: newRowCache(), requests: requests}
 }
 
-// writer is the transaction of one entry: what it writes lies in memory until commit, and
-// is read from there.
+// writer is the transaction of one entry. It buffers writes in memory until commit, and its reads see them.
 type writer struct {
 	reader
 	cache   *cache
@@ -124,7 +123,7 @@ func (w *writer) Erase(t fsm.Table, key []byte) {
 	w.erased = append(w.erased, fullKey(t, key))
 }
 
-// DeleteBefore deletes what was there before this entry.
+// DeleteBefore deletes the rows of a table below a key, at commit. Reads in this entry still see them.
 func (w *writer) DeleteBefore(t fsm.Table, key []byte) { w.deleteRange(t, nil, slices.Clone(key)) }
 
 func (w *writer) deleteRange(t fsm.Table, from, before []byte) {

@@ -18,12 +18,12 @@ const (
 	maxAudience = 255 // of AWS
 	maxIssuer   = 256
 
-	// AWS ends a session when its time is over, whoever is blocked meanwhile. Its SDKs ask for a new one
-	// 15 minutes before that: with the shortest session, 900 seconds, they would ask at every request.
+	// An AWS session lasts its full time, even if the agent is blocked meanwhile. The AWS SDKs renew a session 15 minutes before it
+	// ends, so with the minimum of 900 seconds they would renew on every request.
 	minSession, defaultSession, maxSession = 900, 1200, 43200
 )
 
-// cloudProvider is who takes tokens in place of keys, and what its clients need to exchange one.
+// cloudProvider describes a service that accepts tokens in place of keys, and the settings that clients need to exchange a token.
 type cloudProvider struct {
 	audience string // where a put names none
 	needs    []string
@@ -124,8 +124,8 @@ func DescribeRole(role *fsmpb.CloudRole) string {
 	return "role of " + role.GetProvider() + " for " + role.GetAudience()
 }
 
-// TargetOfRole is where a broker may send what the role's service gives for a token: to that service alone. nil: the
-// request goes elsewhere.
+// TargetOfRole returns the target for a request to the role's own service, and nil for any other request. A broker may send the
+// credential that it got for a token only to that service.
 func TargetOfRole(role *fsmpb.CloudRole, request *fsmpb.Use) *fsmpb.Target {
 	return TargetFor(&fsmpb.Binding{Targets: cloudProviders[role.GetProvider()].targets}, request)
 }

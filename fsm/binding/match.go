@@ -32,7 +32,7 @@ func portOf(t *fsmpb.Target) uint32 {
 	return t.GetPort()
 }
 
-// neverSent: the answer to a TRACE is the request, with the value in it, and a CONNECT has no target.
+// neverSent reports the methods that brokers refuse. TRACE and TRACK echo the request, with the secret in it. CONNECT has no target.
 func neverSent(method string) bool {
 	return method == "TRACE" || method == "TRACK" || method == "CONNECT"
 }
