@@ -65,12 +65,10 @@ const handshakeTimeout = 5 * time.Second
 type Limits struct {
 	Handshakes int           // unfinished at once; 1024, and at most a quarter of Connections
 	MaxAge     time.Duration // of a connection; 12 h
-	// HandshakeRate is how many are answered in a second, of one address and protocol;
-	// 100, and twice as many at once.
+	// HandshakeRate is the handshakes per second for one address and protocol; 100. Bursts may be twice as large.
 	HandshakeRate int
-	// HandshakeRateAll is the same for all addresses together; 500 for each processor, about
-	// half of its time. When a node stops, all its callers come to the others at once, and
-	// everything else would have to wait for them.
+	// HandshakeRateAll is the same for all addresses together; 500 for each processor, about half of its time. When a node stops, all
+	// its clients reconnect to the others at once, and without this limit their handshakes would starve all other work.
 	HandshakeRateAll int
 	// Connections are open at once, not counting those of nodes; 4096, and at most half of the
 	// process's file descriptors. Strangers without an identity may have a quarter of them.

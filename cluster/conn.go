@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Conn is a connection after its TLS handshake. It closes when its peer's SVID ends, or when
-// the peer is blocked or removed. Callers are told nothing on it after a pause of this process.
+// Conn is a connection after its TLS handshake. It closes when its peer's SVID expires, or when the peer is blocked or removed. After
+// a pause of this process, nothing more is written to a client's connection.
 type Conn struct {
 	*tls.Conn
 	peer    Peer
@@ -40,8 +40,8 @@ func (c *Conn) caller() bool { return !c.dialled && c.peer.Node == "" }
 // before the pause, and what it was about to be answered, may be out of date.
 func (c *Conn) paused() bool { return c.caller() && (c.muted.Load() || c.pause.paused()) }
 
-// Read drops what came in during a pause. The caller has sent it to another node since, and if
-// the cluster has forgotten that request, a change would be made twice.
+// Read drops data that arrived during a pause. The client has retried at another node since. If the cluster has already forgotten that
+// request id, the change would be applied twice.
 func (c *Conn) Read(b []byte) (int, error) {
 	if limited, ok := c.NetConn().(*readLimit); ok {
 		limited.remaining.Store(maxPerRead)
@@ -67,7 +67,7 @@ func (c *Conn) Write(b []byte) (int, error) {
 // Written counts the bytes that were sent.
 func (c *Conn) Written() uint64 { return c.written.Load() }
 
-// key is by whom connections are counted: by identity, or by address where there is none.
+// key returns what connection limits are counted by: the peer's identity, or its address if it has none.
 func (c *Conn) key() string {
 	if c.peer.ID != "" {
 		return c.peer.ID

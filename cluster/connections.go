@@ -42,8 +42,8 @@ func newConnections(t TLS, a Admission, i Introduction, l Limits) *connections {
 	return s
 }
 
-// begin is called before a peer is verified. Its result tells add whether all connections were
-// checked in between: add must check this one again then.
+// begin is called before a peer is verified, and its result is passed to add. If all connections were re-checked in between, this one
+// missed that check, so add repeats it.
 func (s *connections) begin() uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -90,9 +90,8 @@ func (s *connections) insert(c *Conn, began uint64) (victim *Conn, again, ok boo
 	return victim, began != s.epoch, true
 }
 
-// room decides whether there is room for a connection, and which one to close for it. Nodes
-// always get in. Whoever has too many connections loses the oldest. Strangers, who have no
-// identity, may have a quarter, and make room for callers who have one.
+// room decides whether a new connection is accepted, and which one to close for it. Nodes always get in. A peer at its limit loses its
+// oldest connection. Peers without an identity may use a quarter of all connections, and are evicted when the node is full.
 func (s *connections) room(c *Conn) (victim *Conn, ok bool) {
 	strangers := func(o *Conn) bool { return o.peer.ID == "" }
 	switch {
@@ -163,8 +162,8 @@ func (s *connections) closeIf(unfit func(*Conn) bool) {
 	}
 }
 
-// end closes a connection. Raft's to a member that was removed stays open for another second:
-// raft tells the member of its removal there.
+// end closes a connection. A raft stream to a removed member stays open for another second, so that raft can tell the member of its
+// removal.
 func (s *connections) end(c *Conn) {
 	if c.dialled && c.proto == protoRaft && c.verify() == nil {
 		wait := time.NewTimer(farewell)
@@ -192,8 +191,8 @@ func (s *connections) all() []*Conn {
 
 func unverified(c *Conn) bool { return (c.dialled || c.peer.ID != "") && c.verify() != nil }
 
-// refused reports whether a connection ends because its caller is refused from now on. Who was
-// refused already when it connected stays, to be told why.
+// refused reports whether a connection must close because its caller has just been blocked, or has lost its identity rule. A caller
+// that was already refused when it connected keeps the connection, so that its calls can be answered with the reason.
 func (s *connections) refused(c *Conn) bool {
 	refused := s.admission.Refused(c.peer)
 	return !c.wasRefused.Swap(refused) && refused

@@ -11,8 +11,9 @@ const (
 	maxUnseenCalls    = 8   // that gRPC refused by itself
 	maxStrangerFrames = 200 // enough to be told ten times that an identity is missing
 
-	// A caller may send maxSpareFrames small DATA frames, and as many control frames, beyond those that it has a reason for.
-	// Each call is a reason for some of both. A large DATA frame is one for a small one, and what the node sends is one for control frames.
+	// A caller may send maxSpareFrames more small DATA frames than its traffic explains, and as many control frames. Each call
+	// explains framesPerCall of both. A large DATA frame explains one small one, and the bytes that the node sends explain control
+	// frames.
 	maxSpareFrames = 1024
 	framesPerCall  = 4
 	smallDataSize  = 1 << 10
@@ -95,5 +96,6 @@ func (g *frameGuard) admitFrame() bool {
 		(g.caller.peer.ID != "" || g.frames <= maxStrangerFrames)
 }
 
-// CallSeen says that a gRPC call has reached the caller's limits. The goroutine that reads the connection must say so for each call.
+// CallSeen records that a gRPC call has reached the rate limiter, so that frameGuard does not count it as malformed. The goroutine
+// that reads the connection must call it for each call.
 func (c *Conn) CallSeen() { c.unseenCalls-- }

@@ -22,8 +22,8 @@ type handshakes struct {
 	unfinished []*handshake // the oldest first
 }
 
-// rated is what has a rate of its own: each protocol, from one address or, without an address,
-// from all. So raft's streams don't wait behind callers.
+// rated is the key of a rate limiter: a protocol and an address, or no address for the overall limit. Each protocol has its own
+// limiters, so raft's streams don't wait behind clients.
 type rated struct {
 	source string // address without its port
 	proto  protocol

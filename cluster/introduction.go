@@ -114,7 +114,7 @@ func receive(c *Conn) error {
 	return nil
 }
 
-// toSign is what the node that dialled signs, or the one that was dialled.
+// toSign returns the bytes that one end of the connection signs: the dialling end if dialled is true, else the accepting end.
 func toSign(c *Conn, dialled bool) ([]byte, error) {
 	label := "EXPORTER-hexrd-node-dialled"
 	if dialled {

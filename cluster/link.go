@@ -32,8 +32,8 @@ const (
 	connWindow   = 16 << 20
 )
 
-// connected sets the time of renewal: when three quarters of the life of the other node's SVID
-// are over. That node has had a new one since half of it.
+// connected schedules the link's renewal for when three quarters of the remaining life of the other node's SVID are over. That node
+// renews its SVID at half of its life, so it has a new one by then.
 func (l *link) connected(c *Conn) {
 	now := time.Now()
 	at := now.Add(c.peer.NotAfter.Sub(now) * 3 / 4).UnixNano()

@@ -149,8 +149,8 @@ func (l *Listener) readIntroduction(c *Conn) bool {
 	return true
 }
 
-// admitRaft lets only members of this cluster open a raft stream. The node that dialled waits for
-// this one's introduction, and dials again: this one may just have started, and not know its members yet.
+// admitRaft lets only members of this cluster open a raft stream, and confirms with this node's introduction. A node that gets none
+// dials again, since this node may have just started and not know its members yet.
 func (l *Listener) admitRaft(c *Conn) bool {
 	if c.peer.Node == "" || c.wasRefused.Load() || !l.cfg.Admission.IsMember(c.peer) {
 		return false

@@ -13,8 +13,8 @@ import (
 
 const (
 	dialTimeout = 2 * time.Second
-	// silenceLimit is how long the machine of a node may leave unacknowledged what was sent
-	// to it. Its connection ends then, and the next call makes a new one.
+	// silenceLimit is how long data sent to a node may stay unacknowledged by TCP. Then the connection closes, and the next call makes
+	// a new one.
 	silenceLimit = 3 * time.Second
 	// MaxMessage is the largest request that a node takes from another.
 	MaxMessage = 16 << 20
@@ -26,7 +26,7 @@ const (
 type PeersConfig struct {
 	TLS          TLS
 	Introduction Introduction
-	// Locate returns where a node is now that raft's configuration has at an address; nil: there.
+	// Locate returns a node's current address, given the one in raft's configuration. If Locate is nil, that address is used.
 	Locate func(id, addr string) string
 }
 
@@ -75,8 +75,8 @@ func (p *Peers) Close() error {
 	return errors.Join(errs...)
 }
 
-// call makes one call. What the other node refuses is returned as it said it. If the connection
-// breaks during the call, its outcome is unknown.
+// call makes one RPC, and returns the other node's refusal unchanged. If the connection breaks during the call, the outcome is
+// unknown.
 func call[R interface{ GetRefusal() *clusterpb.Refusal }](
 	ctx context.Context, p *Peers, t target, do func(clusterpb.PeerClient) (R, error),
 ) (R, error) {

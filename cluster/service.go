@@ -55,8 +55,8 @@ func (s *service) node(ctx context.Context) (Peer, error) {
 	return p, nil
 }
 
-// member also checks that the node is of this cluster's epoch, and a member. A connection may be older than
-// the answers to that.
+// member is like node, but also checks that the caller is a member in this cluster's epoch. It runs on every call, because both can
+// change while a connection is open.
 func (s *service) member(ctx context.Context) (Peer, error) {
 	p, err := s.node(ctx)
 	if err != nil {

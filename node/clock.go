@@ -20,9 +20,8 @@ var (
 	errClockUnknown = errors.New("too few members said what time they have")
 )
 
-// clock compares this node's clock with those of the other voters. A leader whose clock is far from the
-// median must not stamp entries. A node's reading is carried on by the monotonic clock, so that a jump of
-// this node's own clock shows at once.
+// clock compares this node's clock with those of the other voters. A leader whose clock is far from the median must not stamp entries.
+// The others' readings are extrapolated with the monotonic clock, so a jump of this node's wall clock shows at once.
 type clock struct {
 	now      func() time.Time
 	mu       sync.Mutex
@@ -67,10 +66,9 @@ func (c *clock) read(others []*fsmpb.Server) (now time.Time, offsets []time.Dura
 	return now, offsets
 }
 
-// check returns the time to stamp. It is the reading that was compared, since the clock may step before
-// the next one. check returns errClockUnknown where it knows fewer clocks than a majority of the voters,
-// and errClockWrong where the median is too far away. Of an even number the lower one in the middle
-// counts: time may stand still, but a jump ahead would end every SVID for good.
+// check returns the time to stamp. It returns the very reading that it compared, since the clock may jump before another one. It fails
+// with errClockUnknown if it knows the clocks of less than a majority of the voters, and with errClockWrong if the median is too far
+// away. With an even number of clocks the lower median counts: time may stand still, but a jump ahead would end every SVID for good.
 func (c *clock) check(others []*fsmpb.Server, majority int) (time.Time, error) {
 	now, offsets := c.read(others)
 	if len(offsets) < majority {

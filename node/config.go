@@ -42,21 +42,21 @@ type Config struct {
 	Forward Forwarder
 	Logger  *slog.Logger // nil: no log
 
-	// Joining: a cluster has admitted this node just now. In a later process an empty
-	// directory may have lost something, and the node asks the others before it takes part.
+	// Joining is set if a cluster has just admitted this node, in this process. On any later start an empty directory may mean lost
+	// data, so the node runs the rollback check first.
 	Joining bool
 	// JoinPeers are the addresses of the members that admitted this node; none if the cluster
 	// began on it. They are all it knows until it has a configuration that it is in.
 	JoinPeers []string
 	AskAlso   []string // more addresses of members, in case those on disk have all changed
-	// JoinedAfter is the log's index when the cluster admitted this node. What others know from
-	// before is about a disk that this one replaces.
+	// JoinedAfter is the log's index when the cluster admitted this node. Marks and configurations up to that index refer to an
+	// earlier disk of the same node.
 	JoinedAfter uint64
 	// AuditKey is the public key by which the log tells this disk from others of the same node.
 	AuditKey []byte
 
-	// Refuse is asked on the leader before an access enters the log; any outcome
-	// but 0 refuses that access alone, without a row. nil: none is refused.
+	// Refuse, if not nil, is called on the leader before an access enters the log. Any outcome but 0 refuses that one access, without
+	// an audit row.
 	Refuse func(*fsmpb.Access) fsmpb.Outcome
 
 	Timers Timers

@@ -17,8 +17,7 @@ const (
 	// lostLeaderTimeout is how long a node tries to reach a leader whose stream has ended.
 	lostLeaderTimeout = 300 * time.Millisecond
 	lostLeaderPause   = 10 * time.Millisecond
-	// maxTurns is how long a node waits for its turn to stand for election, in times of the pause between
-	// two candidates.
+	// maxTurns bounds how long a node's turn to stand for election can be postponed, in multiples of the pause between candidates.
 	maxTurns = 8
 	// afterRefusal is how long a node that has refused a candidate its vote waits before it stands itself:
 	// the others' votes may make that candidate the leader all the same.
@@ -26,10 +25,10 @@ const (
 	turnInterval = 10 * time.Millisecond // how often a waiting node looks whether somebody leads
 )
 
-// failover elects a new leader at once when the leader's process has ended. The system closes its
-// connections then, and refuses new ones. Raft alone would wait for its timers, which must be longer than a
-// slow disk's sync, and would then lose a round: a follower that has not noticed yet refuses its vote. A
-// leader that is paused or cut off, or whose machine is gone, is left to the timers.
+// failover starts an election as soon as the leader's process has ended, which shows because its connections close and new ones are
+// refused. Raft alone would wait for its timers, which must be longer than a slow disk's sync. It would then lose a round, because
+// followers that have not timed out yet refuse their votes. A leader that is paused or cut off, or whose machine is gone, is left to
+// the timers.
 type failover struct {
 	members *members
 	address string // of this node
@@ -120,8 +119,8 @@ func (f *failover) refusesVote(r *instance, term uint64) bool {
 	return request != nil && request.Term == term && f.entries.GetLog(r.LastIndex(), &last) == nil && isBehind(request, &last)
 }
 
-// isBehind compares a candidate's log with the last entry of another one (Raft, section 5.4.1). A term that
-// has entries has had its leader, and nobody is a candidate of it any more.
+// isBehind reports whether a candidate's log is behind a log that ends with last (Raft, section 5.4.1). It is false if last is from
+// the candidate's term or a later one, since that election is over.
 func isBehind(request *raft.RequestVoteRequest, last *raft.Log) bool {
 	return last.Term < request.Term &&
 		(request.LastLogTerm < last.Term || request.LastLogTerm == last.Term && request.LastLogIndex < last.Index)

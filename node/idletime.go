@@ -7,8 +7,8 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// keepTime appends an empty entry where the cluster's time has stood still for long, while this node leads.
-// Nodes put that time into their proposals, and an old one would be refused.
+// keepTime makes an idle leader append an empty entry now and then, to advance the cluster's time. Accesses carry the cluster's time
+// as their node last saw it, and are refused as stale if that is too old.
 func (b *leaderBatcher) keepTime(ctx context.Context) {
 	tick := time.NewTicker(b.cfg.Limits.IdleInterval / 2)
 	defer tick.Stop()

@@ -43,15 +43,15 @@ func (i *instance) startElection(id, addr string) error {
 	return i.transport.TimeoutNow(server, address, now, &raft.TimeoutNowResponse{})
 }
 
-// Shutdown begins to end raft, and returns a future that waits for it. Raft gives such a future only to
-// the first who calls its Shutdown, so all share that one.
+// Shutdown starts to stop raft, and returns a future that waits for it. Raft returns a waiting future only to the first caller of its
+// Shutdown, so all callers share that one.
 func (i *instance) Shutdown() raft.Future {
 	i.shutdownOnce.Do(func() { i.ended = i.Raft.Shutdown() })
 	return i.ended
 }
 
-// wait waits for raft's answer until ctx ends. A raft whose disk hangs answers nothing, and one that
-// shuts down leaves behind what is in its queues.
+// wait waits for a raft future until ctx ends. A future may never complete: raft's disk may hang, and on shutdown raft abandons the
+// requests in its queues.
 func wait(ctx context.Context, f raft.Future) error {
 	answered := make(chan error, 1)
 	go func() { answered <- f.Error() }()

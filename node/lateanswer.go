@@ -12,10 +12,9 @@ import (
 
 const maxLateTries = 3
 
-// redecideLate proposes reads again whose answer came late, and returns the new decision. A node that was
-// paused while it waited holds answers that were right then: their callers may have been blocked since, and
-// this node does not know it yet. Each decision has its audit row. A change is done, and its late answer
-// stays.
+// redecideLate proposes reads again if their answer came late, and returns the new decision. This node may have been paused while it
+// waited, and a caller may have been blocked meanwhile without this node knowing. Each try gets its own audit row. A write has already
+// taken effect, so its late answer stands.
 func (p *proposer) redecideLate(ctx context.Context, accesses []*fsmpb.Access, d decision) decision {
 	for range maxLateTries {
 		if d.err != nil || d.index == 0 || !p.isLate(d) || !readOnly(accesses) {

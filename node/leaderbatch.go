@@ -35,8 +35,8 @@ type leaderBatcher struct {
 	handingOver atomic.Bool
 	// Only run uses these.
 	lastTime   int64     // of the last entry
-	clockWrong bool      // and it is logged
-	raft       *instance // this node has caught up with this one, as leader of term
+	clockWrong bool      // the clock's error has been logged
+	raft       *instance // the instance and term in which catchUp last succeeded
 	term       uint64
 }
 
@@ -160,7 +160,8 @@ func (b *leaderBatcher) refuse(a *fsmpb.Access) fsmpb.Outcome {
 	return b.cfg.Refuse(a)
 }
 
-// outcome turns raft's answer into what is certain.
+// outcome waits for raft's answer. It maps an error to a refusal if the entry certainly was not appended, and to UnknownOutcome
+// otherwise.
 func (b *leaderBatcher) outcome(f raft.ApplyFuture, accesses int) decision {
 	err := wait(b.tasks.ctx, f)
 	switch {

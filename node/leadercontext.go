@@ -28,8 +28,8 @@ func (l *leaderContext) setLeader(ctx context.Context, leader string) {
 	l.ctx, l.cancel = context.WithCancel(ctx)
 }
 
-// get returns the context of a leader. It returns ctx where another node is known to lead: this one may be
-// about to lead, or have led before.
+// get returns the context for proposals to a leader. If setLeader has not reported that leader yet, or has reported another one since,
+// it returns ctx.
 func (l *leaderContext) get(ctx context.Context, leader string) context.Context {
 	l.mu.Lock()
 	defer l.mu.Unlock()

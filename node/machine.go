@@ -19,8 +19,8 @@ import (
 	"github.com/hexrdev/hexrd/store"
 )
 
-// machine applies raft's log to the store (raft.FSM). It is a ConfigurationStore too, and therefore no
-// BatchingFSM: raft tells those of no configurations.
+// machine applies raft's log to the store (raft.FSM). It is also a raft.ConfigurationStore. It must not be a BatchingFSM, because raft
+// does not call StoreConfiguration on those.
 type machine struct {
 	log       *slog.Logger
 	store     *store.Store

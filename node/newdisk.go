@@ -8,9 +8,10 @@ import (
 	"github.com/hexrdev/hexrd/internal/sleep"
 )
 
-// A new disk gets the log from its beginning, or from a snapshot. Old configurations may list its node as a voter, even as the
-// only one. If raft elected it there, it would cut the others' logs back to its own. So it stands for no election until its log
-// reaches the entry at which it joined. It can't win one from there on: the others took the old disk out before they sent it any.
+// A node with a new disk replays the log from the start, or from a snapshot. Old configurations may list the node as a voter, even as
+// the only one. If it were elected under one of them, it would truncate the others' logs to its own. So it stands for no election
+// until its log reaches the entry at which it joined. From there on it can't win as the old voter, because the others removed the old
+// disk from the configuration before they sent it any entry.
 
 const (
 	// noElection is raft's timeout meanwhile. Raft has no other way to keep a voter from standing.

@@ -17,7 +17,7 @@ import (
 const (
 	rpcTimeout = 10 * time.Second
 	retryPause = 10 * time.Millisecond
-	// maxStaleRetry is how long after its arrival a call may be tried again as stale. It is much shorter than
+	// maxStaleRetry is how long after its arrival a call that was refused as stale may be proposed again. It is much shorter than
 	// fsm.RetryWindow.
 	maxStaleRetry = 5 * time.Second
 	// leaderTimeout is how long a call waits for a leader to appear.
@@ -48,8 +48,8 @@ func newCall(ctx context.Context, accesses []*fsmpb.Access) *call {
 	return c
 }
 
-// await returns what became of a call that is in a queue. Where its caller gives up, it may still be
-// proposed.
+// await waits for the decision on a queued call. If the caller gives up first, the call may still be proposed, so its outcome is
+// unknown.
 func (c *call) await(node *tasks) decision {
 	select {
 	case d := <-c.done:
@@ -73,9 +73,8 @@ type proposer struct {
 	toFollower, toLeader *fairQueue
 }
 
-// Do puts accesses through the log, and returns a result for each and the raft
-// index of their entry. It retries what certainly was not applied until ctx
-// ends; refusal.UnknownOutcome it never retries.
+// Do puts accesses through the log, and returns a result for each and the raft index of their entry. If it is certain that nothing was
+// applied and another leader may succeed, Do retries for up to leaderTimeout. It never retries after refusal.UnknownOutcome.
 func (p *proposer) Do(ctx context.Context, accesses []*fsmpb.Access) ([]*fsmpb.Result, uint64, error) {
 	if len(accesses) == 0 || len(accesses) > maxBatchCount {
 		return nil, 0, invalidProposal(fmt.Sprintf("it has %d accesses", len(accesses)))
@@ -89,9 +88,9 @@ func (p *proposer) Do(ctx context.Context, accesses []*fsmpb.Access) ([]*fsmpb.R
 	begin := p.cfg.Now()
 	d := p.propose(ctx, accesses)
 	if d.err == nil && allStale(d.results) && p.cfg.Now().Sub(begin) < maxStaleRetry {
-		// The cluster's time stood still while nothing happened, and has moved now. A call that waited for
-		// longer is not tried again: its caller may have sent it elsewhere since, where it was applied and
-		// forgotten.
+		// The cluster was idle, so the accesses carried an old time; their entry has now advanced it. A call that has waited for
+		// longer is not retried: its client may have sent it to another node since, and the cluster may have applied it and forgotten
+		// its request id.
 		if err := p.store.WaitApplied(ctx, d.index); err != nil {
 			return d.results, d.index, nil
 		}
@@ -112,8 +111,8 @@ func allStale(results []*fsmpb.Result) bool {
 	return true
 }
 
-// awaitState waits until this node knows the time of the cluster, as long as for a leader. A store that was
-// behind its log at the start has none yet.
+// awaitState waits up to leaderTimeout until this node knows the cluster's time. After a start the store may be empty, and has no time
+// until it has applied an entry.
 func (p *proposer) awaitState(ctx context.Context) error {
 	if p.store.State().Time != 0 {
 		return nil
@@ -186,8 +185,8 @@ func (p *proposer) propose(ctx context.Context, accesses []*fsmpb.Access) decisi
 	}
 }
 
-// mayWorkElsewhere reports a refusal that the next leader may not repeat: this one no longer leads, is down,
-// was started with another disk, or does not know yet that this node is a member.
+// mayWorkElsewhere reports whether a retry, perhaps at the next leader, may succeed. That is so if the node we asked no longer leads,
+// is down, was started with another disk, or does not know yet that this node is a member.
 func mayWorkElsewhere(err error) bool {
 	return errors.Is(err, refusal.NoLeader) || errors.Is(err, refusal.NotReached) || errors.Is(err, refusal.NotMember) ||
 		errors.Is(err, refusal.NoCluster) || errors.Is(err, refusal.WrongCluster) ||

@@ -24,9 +24,9 @@ const (
 var ErrRolledBack = errors.New("this node's disk is older than what the cluster knows of it: it was replaced by a copy, or lost " +
 	"what it had stored; it must not vote")
 
-// rollbackCheck finds out, before raft starts, whether this node's disk went back in time: a voter that
-// forgot entries or votes would break what was promised with them. It asks the other members for the
-// highest mark of this node that they know (see marks).
+// rollbackCheck finds out, before raft starts, whether this node's disk went back in time. A voter that forgot entries or votes could
+// make raft lose committed entries, or elect two leaders. The check asks the other members for the highest mark of this node that they
+// know (see marks.go).
 type rollbackCheck struct {
 	cfg    Config
 	needed int      // answers that make, with this node, a majority; 0: there is nobody to ask
@@ -36,12 +36,12 @@ type rollbackCheck struct {
 
 	mu           sync.Mutex
 	peers        map[string]string // node ID to address; grows as members tell of others
-	voters       map[string]bool   // as the node that has applied the most has them
-	applied      uint64            // how much that is
+	voters       map[string]bool   // according to the member that has applied the most
+	applied      uint64            // that member's applied index
 	answered     map[string]bool
 	notMember    int // answers of this round that this node is no member
-	wrongCluster int // or another cluster's
-	leftBehind   int // or of the epoch before a recovery
+	wrongCluster int // answers of this round from another cluster
+	leftBehind   int // answers of this round from a newer epoch
 	index, term  uint64
 }
 
@@ -86,9 +86,9 @@ func (c *rollbackCheck) run(ctx context.Context, index, term uint64) error {
 	return nil
 }
 
-// askMembers asks until one of those who answered must know this node's mark. With a member down that may
-// never be. So once a majority has answered, this node included, it waits for the others no longer than
-// Timers.RollbackWait: a cluster of three must bear the restart of one node while another one is down.
+// askMembers asks until the answers are conclusive (see isConclusive). With a member down they may never be. So once a majority has
+// answered, this node included, it waits at most Timers.RollbackWait for the rest. A cluster of three must survive the restart of one
+// node while another is down.
 func (c *rollbackCheck) askMembers(ctx context.Context) error {
 	var logNoMajority, logMajority sync.Once
 	var timeout <-chan time.Time // from a majority on
@@ -200,9 +200,8 @@ func (c *rollbackCheck) record(s PeerStatus, err error) {
 	}
 }
 
-// isConclusive reports that one of those who answered must know this node's mark, if there is one. The mark
-// is on a majority of the voters, and this node may be one of them: of three voters, the one other that has
-// the mark may be the last to answer.
+// isConclusive reports whether enough voters have answered that one of them must know this node's mark, if it has one. The mark is
+// stored on a majority, which may include this node. So with three voters, both others must answer.
 func (c *rollbackCheck) isConclusive() bool {
 	answered := 0
 	for id := range c.voters {

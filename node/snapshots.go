@@ -184,7 +184,7 @@ func (s *snapshots) release(id string) {
 	s.removeOld()
 }
 
-// removeOld removes all but the newest snapshots that nobody reads.
+// removeOld removes the snapshots that are older than the newest snapshotsKept, except those that are being read.
 func (s *snapshots) removeOld() {
 	metas, err := s.List()
 	if err != nil {

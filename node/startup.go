@@ -15,7 +15,7 @@ import (
 	"github.com/hexrdev/hexrd/store"
 )
 
-// startup brings a node's store and log to where raft will believe they are, before raft starts.
+// startup makes a node's store and log consistent with its newest snapshot before raft starts, because raft assumes that they are.
 type startup struct {
 	keys      *seal.Keyring
 	log       *slog.Logger
@@ -109,10 +109,9 @@ func (s *startup) readLog(after uint64) error {
 	return nil
 }
 
-// fitLog removes a log that does not continue a snapshot. Raft can't append to a log that ends before the
-// snapshot: it removes such a log when it installs the snapshot, and a crash came before that. A log with an
-// entry of another term at the snapshot's index has another history. Where the term is the same, the entries
-// after it are good and stay: others may count on them.
+// fitLog deletes the log if it does not continue the snapshot. A log that ends before the snapshot can't be appended to; raft deletes
+// it when it installs the snapshot, unless a crash comes first. A log with another term at the snapshot's index has a different
+// history. If the term matches, the log stays, because other nodes may count on its later entries.
 func fitLog(logs raft.LogStore, index, term uint64) error {
 	first, err1 := logs.FirstIndex()
 	last, err2 := logs.LastIndex()

@@ -9,9 +9,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// streams owns the connections of raft, both accepted and dialled. It hands new ones to the raft instance that
-// runs: raft is started again after some snapshots, and the old instance's transport must not take them. It
-// can close all at once: a leader whose disk hangs goes on with its heartbeats until they are.
+// streams owns raft's connections, both accepted and dialled. Raft is restarted after some snapshots, so streams hands new connections
+// to the running instance, never to the old one's transport. It can also close all connections at once: until then, a leader whose
+// disk hangs keeps sending heartbeats.
 type streams struct {
 	StreamLayer
 	self  string        // this node's ID
@@ -33,9 +33,9 @@ type stream struct {
 	begun    bool // a request has begun to come in, and has no answer yet
 }
 
-// Read reports the end of an accepted stream. It ends one that says nothing for long in the middle of a request: raft does
-// nothing else while it waits for the rest of a snapshot. Where the leader that sends it hangs or is cut off, this node could
-// not vote for another one.
+// Read signals the end of an accepted stream, for failover. It also times out if the sender goes silent in the middle of a request.
+// Raft does nothing else while it receives a snapshot, so if the sending leader hung or was cut off, this node could not vote for a
+// new one.
 func (c *stream) Read(b []byte) (int, error) {
 	if c.begun {
 		_ = c.SetReadDeadline(time.Now().Add(rpcTimeout))
@@ -52,8 +52,8 @@ func (c *stream) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// Write gives up where the other node takes nothing for long: its machine may have been lost in the middle of a snapshot, and
-// raft would wait for that one until the connection breaks.
+// Write times out if the other node stops reading. Its machine may have died in the middle of a snapshot, and raft would wait until
+// the connection breaks.
 func (c *stream) Write(b []byte) (int, error) {
 	switch {
 	case !c.accepted:

@@ -35,10 +35,10 @@ type Holdings struct {
 	Members   []LastHeard // in the latest configuration, but for this node
 	IsMember  bool        // this node belongs to the cluster: it has finished joining, and was not removed
 
-	committed uint64 // audit rows that the cluster had, too. Of those after them it may have had others
+	committed uint64 // audit rows known to be committed; the cluster's later rows may have differed
 }
 
-// LastHeard is when the log last has a word of a member.
+// LastHeard is when a member last appears in the log, as leader or with a mark.
 type LastHeard struct {
 	*fsmpb.Server
 	At time.Time // zero: the log does not go back so far
@@ -127,8 +127,8 @@ func (s *Survivor) Holdings(ctx context.Context) (h Holdings, err error) {
 	return h, err
 }
 
-// replay reads the log, and applies it to a copy of the store, which it lends to look. The store
-// itself must not get entries that may not be committed: nothing is decided yet.
+// replay applies the log to a temporary copy of the store. It calls read with each entry, and then look with the copy. The real store
+// must not get entries that may be uncommitted, since the operator has not decided to recover yet.
 func (s *Survivor) replay(read func(*fsmpb.Entry), look func(*store.Store) error) (err error) {
 	dir := filepath.Join(s.n.cfg.Dir, recoveringDir)
 	if err := errors.Join(durable.RemoveAll(dir), durable.MakeDir(dir)); err != nil {

@@ -31,8 +31,8 @@ func (transport) SetHeartbeatHandler(func(raft.RPC)) {}
 // within rpcTimeout, also by a slow disk behind a slow link.
 const maxAppend = 2 << 20
 
-// AppendEntries waits until a follower that is away can be reached, and calls it again. Raft goes on behind the last entry that
-// was sent.
+// AppendEntries sends at most maxAppend bytes of entries; raft continues after the last one sent. If the call fails and is no
+// heartbeat, it waits until the follower can be reached, and calls again.
 func (t transport) AppendEntries(
 	id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
@@ -50,9 +50,9 @@ func (t transport) AppendEntries(
 	return retryStaleConns(func() error { return t.NetworkTransport.AppendEntries(id, dialTarget(id, target), args, resp) })
 }
 
-// InstallSnapshot sends a snapshot to a follower that can be reached. For one that is away it waits without the snapshot, which
-// would stay on the disk meanwhile, and returns an error: raft goes on with the newest one then. The follower gets the request
-// once the snapshot can be read, since raft does nothing else there until its end.
+// InstallSnapshot sends a snapshot to a follower. If the follower is unreachable, it closes the snapshot so that it can be removed,
+// waits for the follower, and returns an error; raft then retries with the newest snapshot. The request goes out only once the
+// snapshot's first byte is ready, because the follower's raft does nothing else until the transfer ends.
 func (t transport) InstallSnapshot(
 	id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader,
 ) error {
@@ -72,8 +72,8 @@ func (t transport) InstallSnapshot(
 	return t.NetworkTransport.InstallSnapshot(id, dialTarget(id, target), args, resp, snapshot)
 }
 
-// RequestVote asks again where a kept connection leads to a process that has ended. Raft does not look at the
-// connections that it keeps, and a lost vote costs the candidate a timeout.
+// RequestVote retries if a pooled connection leads to a process that has ended. Raft does not check its pooled connections, and a lost
+// vote costs the candidate an election timeout.
 func (t transport) RequestVote(
 	id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse,
 ) error {

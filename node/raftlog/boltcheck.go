@@ -44,9 +44,9 @@ const (
 // boltContent lists the keys that a database may hold in each bucket, and its buckets under "". nil: any.
 type boltContent map[string][]string
 
-// checkBolt refuses a database with a damaged page. Both meta pages must be good: bbolt writes them
-// in turn and goes on from the other one where one is damaged, as the database was one transaction
-// before. A vote could be given twice. No crash damages one, as its content is smaller than a sector.
+// checkBolt refuses a database with a damaged page. Both meta pages must be good. bbolt writes them alternately, and if the newer one
+// is damaged it silently goes back one transaction, so this node could vote twice. A crash can't tear a meta page, since its content
+// is smaller than a sector.
 func checkBolt(path string, content boltContent) error {
 	f, err := os.Open(path)
 	if err != nil {

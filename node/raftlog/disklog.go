@@ -21,8 +21,8 @@ import (
 	"github.com/hexrdev/hexrd/internal/quiet"
 )
 
-// diskLog stores entries with raft-wal. What that library overlooks or panics at is ErrDamaged here:
-// a log that lost entries which this node has acknowledged must not be used.
+// diskLog stores entries with raft-wal. Damage that raft-wal would overlook or panic at becomes ErrDamaged, because a log that lost
+// acknowledged entries must not be used.
 type diskLog struct {
 	*wal.WAL
 	watchdog
@@ -77,7 +77,7 @@ func openWAL(path string, log *slog.Logger) (*diskLog, error) {
 	return l, nil
 }
 
-// storeAgain stores once more where raft-wal goes on writing: its list of segments, and the last one.
+// storeAgain rewrites and syncs the files that raft-wal will write to next: its list of segments, and the last segment.
 func (l *diskLog) storeAgain() error {
 	err := durable.Rewrite(filepath.Join(l.dir, metadb.FileName))
 	if l.segments.tail != "" {

@@ -5,9 +5,8 @@ import "github.com/hashicorp/raft"
 // cachedEntries is more than raft sends to a follower at a time.
 const cachedEntries = 128
 
-// logCache is raft's own cache of the newest entries, but it is given copies. What raft stores on a
-// leader is a part of the future that somebody waits for: whoever keeps the entry keeps the future's
-// results too, which are the values of all gets in it.
+// logCache is raft's cache of the newest entries, but stores copies of them. On a leader each entry is embedded in its future. Caching
+// the original would keep the future's results alive, with the values of all its gets.
 type logCache struct{ *raft.LogCache }
 
 func newLogCache(store raft.LogStore) logCache {

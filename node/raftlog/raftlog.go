@@ -77,8 +77,8 @@ func Open(dir string, c Config) (*Log, error) {
 	if err != nil {
 		return nil, errors.Join(err, votes.Close())
 	}
-	// A sync may have failed before this start. Then the kernel takes for stored what is in memory alone. Term and vote
-	// are stored by now: raft-boltdb commits a transaction whenever it opens them.
+	// If a sync failed before this start, the kernel treats data as written that is only in memory. So write it again. Term and vote
+	// are already safe, because raft-boltdb commits a transaction whenever it opens them.
 	if err := disk.storeAgain(); err != nil {
 		return nil, errors.Join(fmt.Errorf("store the end of the raft log once more: %w", err), votes.Close(), disk.Close())
 	}

@@ -13,8 +13,8 @@ type watchdog struct {
 	failed func(error)
 }
 
-// watch runs a write to the log, and reports while it hangs. Where the whole process stood still meanwhile, as on a
-// laptop that sleeps, the first half of the time is over at once, and the write still has the second.
+// watch runs a write to the log, and calls failed if it fails or hangs. It waits in two halves. If the whole process is suspended, as
+// on a sleeping laptop, only one half expires on waking, and the write still has the other.
 func (w watchdog) watch(what string, write func() error) error {
 	ended := make(chan struct{})
 	defer close(ended)
