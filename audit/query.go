@@ -32,7 +32,7 @@ type Page struct {
 	Looked int // how many rows were decoded to find them
 }
 
-// Selects reports whether the query asks for a row; where it is and when, the store decides.
+// Selects reports whether a row matches the query's filters. It ignores the ranges of index and time, which the store applies.
 func (q Query) Selects(r *Row) bool {
 	outcome := r.Outcome
 	if q.HideCanaries && outcome == Canary {
@@ -44,7 +44,7 @@ func (q Query) Selects(r *Row) bool {
 
 var errCaller = errors.New("caller: use agent/TENANT/AGENT, agent/TENANT, or a whole SPIFFE ID as rows show it")
 
-// CheckCaller refuses what no row can have as its caller: a query for it would find nothing, and look like an answer.
+// CheckCaller refuses a caller filter that no row can match, since an empty result would look like a real answer.
 func CheckCaller(caller string) error {
 	parts := strings.Split(caller, "/")
 	switch {
@@ -59,7 +59,7 @@ func CheckCaller(caller string) error {
 // NamesAgent reports whether the query is for all processes of an agent, or of a tenant.
 func (q Query) NamesAgent() bool { return strings.HasPrefix(q.Caller, "agent/") }
 
-// ofCaller: a caller's rows are also those of the identities that a rule takes for it.
+// ofCaller reports whether a row matches the query's caller, either by its own ID or by the one that an identity rule mapped it to.
 func (q Query) ofCaller(r *Row) bool {
 	if q.NamesAgent() {
 		_, path, _ := strings.Cut(strings.TrimPrefix(cmp.Or(r.TakenFor, r.Caller), "spiffe://"), "/")

@@ -21,7 +21,7 @@ const (
 	MaxDetail = 1024
 )
 
-// What the detail of a put's row says, among others, of a secret that nobody is to use, and of one that ends by itself.
+// Phrases in the Detail of a put's row: for a canary, and for a version with a TTL.
 const (
 	DetailCanary = "canary"
 	DetailEnds   = "destroyed after " // and the time

@@ -28,18 +28,17 @@ func (d Difference) Error() string {
 	return fmt.Sprintf("%s holds another root than the rows give at size %d", d.Who, d.Size)
 }
 
-// NewVerifier goes on from a tree. Of one that is not empty, only a claim of a larger size shows that its
-// hashes are true.
+// NewVerifier continues from a tree. The hashes of a tree that is not empty are unverified until a claim at a larger size matches.
 func NewVerifier(t *Tree) *Verifier { return &Verifier{tree: t, claims: map[uint64][]claim{}} }
 
-// Expect records who says what of the root at a size. Call it before Add gets
-// that far.
+// Expect records a claim that the tree has this root at this size. who names its source in errors. Call Expect before Add reaches that
+// size.
 func (v *Verifier) Expect(who string, size uint64, root [32]byte) {
 	v.claims[size] = append(v.claims[size], claim{who, root})
 }
 
-// Add takes the next row: canonical, with the next index, and time that does not
-// run backwards (ErrRow, ErrMismatch). A Difference tells whose root is another.
+// Add appends the next row. The row must be canonical (ErrRow), have the next index, and not go back in time (ErrMismatch). Add
+// returns a Difference if a claimed root does not match.
 func (v *Verifier) Add(encoded []byte) error {
 	if err := v.compare(); err != nil {
 		return err

@@ -10,9 +10,9 @@ import (
 	"golang.org/x/mod/sumdb/note"
 )
 
-// Witnesses sign checkpoints beside the log (C2SP tlog-cosignature), each one only where the tree goes on from what
-// it has seen before. So nobody can show one history to some and another one to others, not even with the log's key.
-// The zero value asks for no witness.
+// Witnesses are third parties that cosign checkpoints (C2SP tlog-cosignature). A witness signs only if the tree extends the last one
+// it saw. So not even the holder of the log's key can show different histories to different readers. The zero value requires no
+// witness.
 type Witnesses struct{ policy witness.Group }
 
 // ParseWitnesses reads who the witnesses are, and how many of them must sign: a policy as Sigsum's, Tessera's and

@@ -104,8 +104,8 @@ func (s *fileSource) loadAll() error {
 	return nil
 }
 
-// poll reloads what has changed. What can't be loaded leaves the old in place
-// and is tried again at each tick.
+// poll reloads the files that have changed. If a part can't be loaded, its previous content stays in use, and the next tick tries
+// again.
 func (s *fileSource) poll(ctx context.Context) {
 	tick := time.NewTicker(s.cfg.PollInterval)
 	defer tick.Stop()
@@ -186,7 +186,7 @@ func (s *fileSource) applyJWTBundle(files [][]byte) error {
 	return nil
 }
 
-// explainSVID says why the pair is no SVID, in words that quote nothing of it.
+// explainSVID says why a certificate and key are not an SVID, without quoting either.
 func explainSVID(cert, key []byte) error {
 	switch {
 	case !holdsPEM(cert, "CERTIFICATE"):

@@ -53,7 +53,7 @@ func NewTokens(bundles jwtbundle.Source, trust Trust) (*Tokens, error) {
 	return &Tokens{bundles: bundles, trust: trust, now: time.Now, verified: verified}, nil
 }
 
-// known is whose token it is, if it was verified before and still is valid.
+// known returns a token's peer from the cache, if the token has not expired and the bundle that verified it is still current.
 func (t *Tokens) known(audience string, digest [sha256.Size]byte) (Peer, bool) {
 	v, ok := t.verified.Get(digest)
 	if !ok || v.audience != audience || !t.now().Before(v.peer.NotAfter) {
@@ -89,7 +89,7 @@ func (t *Tokens) VerifyFor(audience, token string) (Peer, error) {
 	if err != nil {
 		return Peer{}, ErrBadToken
 	}
-	// A bundle is a source of itself alone: no other trust domain's key counts.
+	// Pass only this bundle, so that no other trust domain's key can verify the token.
 	svid, err := jwtsvid.ParseAndValidate(token, bundle, []string{audience})
 	if err != nil || len(svid.Audience) != 1 || svid.ID.Path() == "" {
 		return Peer{}, ErrBadToken

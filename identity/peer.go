@@ -94,8 +94,9 @@ func verify(certs []*x509.Certificate, bundles x509bundle.Source, trust Trust, u
 	return Peer{ID: id, NotAfter: validUntil(chains), Kind: KindX509, Digest: sha256.Sum256(leaf.Raw)}, nil
 }
 
-// issuedBelow returns the intermediates that descend from the bundle. It verifies with trusted keys alone.
-// crypto/x509 begins at the leaf, so a stranger could make it verify many signatures with slow keys of its own.
+// issuedBelow returns the intermediates that chain up to the bundle. It works down from the roots, so it verifies signatures only with
+// trusted keys. crypto/x509 works up from the leaf, so an attacker could make it verify many signatures with slow keys of the
+// attacker's choice.
 func issuedBelow(bundle *x509bundle.Bundle, intermediates []*x509.Certificate) []*x509.Certificate {
 	trusted := bundle.X509Authorities()
 	roots := len(trusted)
@@ -109,7 +110,7 @@ func issuedBelow(bundle *x509bundle.Bundle, intermediates []*x509.Certificate) [
 	return trusted[roots:]
 }
 
-// usableFor: where extended key usages are named, this one is among them.
+// usableFor reports whether a leaf allows an extended key usage. A leaf that lists none allows all.
 func usableFor(leaf *x509.Certificate, use x509.ExtKeyUsage) bool {
 	return len(leaf.ExtKeyUsage)+len(leaf.UnknownExtKeyUsage) == 0 ||
 		slices.Contains(leaf.ExtKeyUsage, use) || slices.Contains(leaf.ExtKeyUsage, x509.ExtKeyUsageAny)

@@ -8,11 +8,10 @@ import (
 	"github.com/hexrdev/hexrd/seal/sealpb"
 )
 
-// A rotation adds a key in steps, so that every member can open before anyone
-// seals, and so that two nodes that make a key of one ID settle on one:
-// NewCandidate, Promote where the log took it (ExportKey and ImportKey on the
-// other nodes), Activate. Each is done to a Clone, which is made durable before
-// it is adopted.
+// A rotation adds a key in steps, so that every member can decrypt with it before any member encrypts, and so that two nodes that
+// generate a key for the same ID agree on one. One node calls NewCandidate, and Promote once the log has accepted its key. The others
+// fetch it with ExportKey and ImportKey. Then all call Activate. Each step is done to a Clone, which is made durable before it is
+// adopted.
 
 // NewCandidate makes a key that nothing opens or seals before Promote.
 func (k *Keyring) NewCandidate(kind KeyKind, id uint32) error {

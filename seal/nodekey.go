@@ -23,9 +23,8 @@ const (
 	maxSealed   = 1 << 16 // of SaveSealed
 )
 
-// NodeKey seals the small files that open everything else on a node's disk: its keyring and its
-// audit key. It is random, of this node alone, and lies on the disk as its wrappers wrapped it: any
-// one of them opens it. It never changes; what changes it returns another one.
+// NodeKey seals the small files that unlock the rest of a node's disk: its keyring and its audit key. Each node has its own random
+// key. It is stored once for each wrapper, and any one wrapper can unwrap it. A NodeKey is immutable: methods return a new one.
 type NodeKey struct {
 	key     []byte
 	aead    tink.AEAD    // XAES-256-GCM
@@ -72,13 +71,13 @@ func (k *NodeKey) Replacement() (*NodeKey, error) {
 // Replaces reports whether files may still be sealed with the key before this one.
 func (k *NodeKey) Replaces() bool { return k.older != nil }
 
-// Forget is the same key, which opens only what it has sealed itself.
+// Forget returns the key without its predecessor, so that it opens only what it has sealed itself.
 func (k *NodeKey) Forget() *NodeKey { return &NodeKey{key: k.key, aead: k.aead, wrapped: k.wrapped} }
 
 // Wrapped is the key as its wrappers wrapped it.
 func (k *NodeKey) Wrapped() []WrappedKey { return slices.Clone(k.wrapped) }
 
-// WithWrapped is the same key, which only these open. All are of Wrap of this key.
+// WithWrapped returns the key with its wrapped copies replaced by keys. Each of them must come from this key's Wrap.
 func (k *NodeKey) WithWrapped(keys []WrappedKey) *NodeKey {
 	return &NodeKey{key: k.key, aead: k.aead, wrapped: slices.Clone(keys), older: k.older}
 }
@@ -89,7 +88,7 @@ func (k *NodeKey) Wrap(ctx context.Context, name string, w Wrapper) (WrappedKey,
 	return WrappedKey{name, wrapped}, err
 }
 
-// IsIn reports whether a wrapper opens this key in what it has wrapped.
+// IsIn checks that w unwraps wrapped to this very key. It returns ErrWrongWrapper if the result is another key.
 func (k *NodeKey) IsIn(ctx context.Context, w Wrapper, wrapped WrappedKey) error {
 	key, err := w.Unwrap(ctx, wrapped.Wrapped)
 	if err == nil && subtle.ConstantTimeCompare(k.key, key) != 1 {

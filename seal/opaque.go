@@ -7,8 +7,7 @@ import (
 	"hash"
 )
 
-// opaqueMAC is an HMAC with room for what it reads and gives: nothing of a call is
-// allocated.
+// opaqueMAC is an HMAC with a buffer for its input and output, so that Opaque does not allocate.
 type opaqueMAC struct {
 	hash.Hash
 	scratch []byte

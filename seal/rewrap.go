@@ -22,8 +22,7 @@ func ValueKeyID(sealed []byte) (id uint32, ok bool) {
 	return id, ok
 }
 
-// fields shows the fields of a message in their order, until one is the last to be
-// seen, and reports whether they could all be.
+// fields calls see with each field of a protobuf message, in order. It returns false if the message is malformed, or see stopped it.
 func fields(message []byte, see func(num protowire.Number, typ protowire.Type, value []byte) (more bool)) bool {
 	for len(message) > 0 {
 		num, typ, n := protowire.ConsumeTag(message)
@@ -73,11 +72,10 @@ func WithWrappedKey(sealed []byte, keyID uint32, wrapped []byte) ([]byte, error)
 	return encodeValue(wrapped, v.ciphertext), nil
 }
 
-// sealedValue is a sealpb.SealedValue, in the memory of what it was decoded from: a
-// value is copied once less for each get.
+// sealedValue is a decoded sealpb.SealedValue that points into the encoded bytes, which saves a copy for each get.
 type sealedValue struct{ wrapped, ciphertext []byte }
 
-// decodeValue takes what protobuf takes.
+// decodeValue accepts the same encodings as proto.Unmarshal.
 func decodeValue(sealed []byte) (v sealedValue, err error) {
 	if len(sealed) > MaxSealed {
 		return v, ErrCorrupt

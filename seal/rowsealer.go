@@ -21,18 +21,17 @@ const (
 // random nonces (NIST SP 800-38D, section 8.3).
 const rowsOfSealer = 1 << 20
 
-// RowSealer seals the rows of one batch, and of others after it, with one derived key:
-// the first half of all nonces is one fresh random value. The second half counts, from
-// another for each batch, so that a machine that goes on twice from one snapshot of its
-// memory repeats none. Not safe for concurrent use.
+// RowSealer seals many batches of rows with one derived key. The first half of every nonce is one random salt, which selects that key.
+// The second half is a counter that starts at a random value for each batch, so that a VM resumed twice from one memory snapshot
+// repeats no nonce. Not safe for concurrent use.
 type RowSealer struct {
 	gcm    cipher.AEAD
 	head   [rowHead]byte // of the next row
 	sealed uint64
 }
 
-// RowSealer returns one that seals a batch of rows with the storage key that is active
-// now: old, if that still may.
+// RowSealer returns a sealer for one batch of rows, with the active storage key. It reuses old if that has the same key and has sealed
+// fewer than rowsOfSealer rows.
 func (k *Keyring) RowSealer(old *RowSealer) (*RowSealer, error) {
 	set, s := k.storageKeys(), old
 	if s == nil || s.key() != set.active || s.sealed >= rowsOfSealer {
