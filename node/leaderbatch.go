@@ -83,7 +83,7 @@ func (b *leaderBatcher) ready() (time.Time, error) {
 func (b *leaderBatcher) catchUp() error {
 	r := b.members.raft.Load()
 	term := r.CurrentTerm()
-	if r == b.raft && term == b.term {
+	if r == b.raft && term == b.term && r.State() == raft.Leader { // a leader that steps down keeps its term for a while
 		return nil
 	}
 	if err := wait(b.tasks.ctx, r.Barrier(enqueueTimeout)); err != nil {

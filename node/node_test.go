@@ -299,6 +299,24 @@ func TestBadAccessIsRefusedAlone(t *testing.T) {
 	}
 }
 
+// TestFormerLeaderRefusesNothing: a call waited in the queue while its leader stepped down, as one does whose disk is full.
+// The call must go to the next leader. A refusal such as DISK_LOW would be final for the client.
+func TestFormerLeaderRefusesNothing(t *testing.T) {
+	t.Parallel()
+	g := three(t, Limits{})
+	n := g.leader()
+	g.must(g.put(n, "k"))
+	for _, id := range g.others(n.cfg.ID) {
+		g.stop(id)
+	}
+	g.until("the leader to step down", func() bool { return !n.Leads() })
+	waiting := newCall(t.Context(), []*fsmpb.Access{{}}) // a leader would refuse it
+	n.leader.queue.push("caller", waiting)
+	if d := waiting.await(n.tasks); d.err == nil {
+		t.Errorf("a node that does not lead answers %v", d.results)
+	}
+}
+
 func TestNoQuorum(t *testing.T) {
 	g := three(t, Limits{})
 	g.must(g.put(g.leader(), "k"))
