@@ -31,11 +31,11 @@ func (st *State) CheckIdentity(r *fsmpb.IdentityRule) error {
 	case reserved(r.GetId(), st.TrustDomain):
 		return errors.New("IDs that begin with agent/ or hexr/ mean what they say, and no rule changes that")
 	case class == 0:
-		return errors.New("a rule makes an agent, a provisioner, an operator, an auditor or a broker")
+		return errors.New("a rule makes an agent, a provisioner, an operator, an auditor, a broker, a scraper or a witness")
 	case class != ClassAgent && foreign:
 		return errors.New("another trust domain can have agents only")
 	case class != ClassAgent && isPattern(segments):
-		return errors.New("a pattern is for agents: name each provisioner, operator, auditor and broker by its whole ID")
+		return errors.New("a pattern is for agents: name a caller of any other class by its whole ID")
 	case foreign && slices.Contains(segments, tenantSegment):
 		return errors.New("another trust domain doesn't choose its tenant: give --tenant in place of {tenant}")
 	}

@@ -48,6 +48,9 @@ func TestShares(t *testing.T) {
 			t.Errorf("shares %05b do not open it: %v", set, err)
 		}
 	}
+	if _, _, err := JoinShares(nil); err == nil {
+		t.Error("no shares make a key")
+	}
 	if _, _, err := JoinShares([]Share{shares[0], shares[0], shares[1]}); err == nil {
 		t.Error("one share counts twice")
 	}

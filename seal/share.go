@@ -79,6 +79,9 @@ func split(secret group.Scalar, shares, threshold int, public RecoveryKey) ([]Sh
 
 // join returns the secret, and which key the shares say that it is.
 func join(shares []Share) (group.Scalar, [keyIDSize]byte, error) {
+	if len(shares) == 0 {
+		return nil, [keyIDSize]byte{}, errors.New("no shares were given")
+	}
 	byNumber := map[byte]Share{}
 	for _, s := range shares {
 		if s.key() != shares[0].key() {
@@ -86,7 +89,7 @@ func join(shares []Share) (group.Scalar, [keyIDSize]byte, error) {
 		}
 		byNumber[s.number()] = s
 	}
-	if len(byNumber) == 0 || len(byNumber) < shares[0].threshold() {
+	if len(byNumber) < shares[0].threshold() {
 		return nil, [keyIDSize]byte{}, fmt.Errorf("%d different shares: at least %d are needed", len(byNumber), shares[0].threshold())
 	}
 	var parts []secretsharing.Share
