@@ -165,17 +165,9 @@ func (x *access) ended(v *fsmpb.VersionMeta) bool {
 // current one, a pending one, or the one that the last rotation replaced, while its
 // grace lasts.
 func (x *access) prune(r *record) {
-	previous := uint64(0)
-	if r.head.GetGeneration() != 0 { // only a rotated record needs this scan of all versions
-		for _, v := range r.head.GetVersions() {
-			if v.GetExpiresAt() != 0 && !x.ended(v) {
-				previous = v.GetVersion()
-			}
-		}
-	}
 	for i := 0; i < len(r.head.Versions) && uint64(len(r.head.Versions)) > x.st.Settings.GetVersionsKept(); {
 		v := r.head.Versions[i]
-		if n := v.GetVersion(); n == r.current() || n == r.head.GetRotation().GetPending() || n == previous {
+		if n := v.GetVersion(); n == r.current() || n == r.head.GetRotation().GetPending() || n == r.head.GetPrevious() && !x.ended(v) {
 			i++
 			continue
 		}

@@ -141,6 +141,7 @@ func (x *access) rotateCommit(op *fsmpb.RotateCommit) *fsmpb.Result {
 	old := r.version(0)
 	if old != nil && !old.GetDestroyed() {
 		x.endVersion(r, old, x.st.Time+op.GetGrace())
+		r.head.Previous = old.GetVersion()
 		state.Previous, state.PreviousUntil = old.GetVersion(), old.GetExpiresAt()
 	}
 	pending.Pending = false

@@ -197,7 +197,9 @@ func TestVersionsKeptSparesARotation(t *testing.T) {
 	b.reads(mainID, 1, "v1")
 	b.reads(mainID, 3, "v3")
 	b.One(mainID, abort("k", agentScope, 2), ok)
-	b.One(mainID, put("k", agentScope, "v5"), ok)
+	expiring := put("k", agentScope, "v5") // it has an end too, but no rotation replaced it
+	expiring.GetPut().Ttl = int64(time.Minute)
+	b.One(mainID, expiring, ok)
 	b.One(mainID, get("k", "", 4), none)
 	b.reads(mainID, 1, "v1")
 	b.Now += int64(time.Hour)

@@ -1491,6 +1491,7 @@ type Head struct {
 	DueAt         int64                  `protobuf:"varint,25,opt,name=due_at,json=dueAt,proto3" json:"due_at,omitempty"`                        // of the next rotation; 0: none is due ever
 	Overdue       bool                   `protobuf:"varint,26,opt,name=overdue,proto3" json:"overdue,omitempty"`                                 // a sweep has said so
 	Binding       *Binding               `protobuf:"bytes,27,opt,name=binding,proto3" json:"binding,omitempty"`                                  // of the current version; unset: a plain one
+	Previous      uint64                 `protobuf:"varint,28,opt,name=previous,proto3" json:"previous,omitempty"`                               // the version that the last rotation replaced; 0: none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1621,6 +1622,13 @@ func (x *Head) GetBinding() *Binding {
 		return x.Binding
 	}
 	return nil
+}
+
+func (x *Head) GetPrevious() uint64 {
+	if x != nil {
+		return x.Previous
+	}
+	return 0
 }
 
 // Binding says which requests brokers may put a value into.
@@ -3181,7 +3189,7 @@ const file_fsm_fsmpb_state_proto_rawDesc = "" +
 	"\n" +
 	"expires_at\x18\x05 \x01(\x03R\texpiresAt\x12\x12\n" +
 	"\x04used\x18\x06 \x01(\bR\x04used\x12\x18\n" +
-	"\areplace\x18\a \x01(\bR\areplace\"\xd1\x03\n" +
+	"\areplace\x18\a \x01(\bR\areplace\"\xed\x03\n" +
 	"\x04Head\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x18\n" +
@@ -3199,7 +3207,8 @@ const file_fsm_fsmpb_state_proto_rawDesc = "" +
 	"\x06period\x18\x18 \x01(\x03R\x06period\x12\x15\n" +
 	"\x06due_at\x18\x19 \x01(\x03R\x05dueAt\x12\x18\n" +
 	"\aoverdue\x18\x1a \x01(\bR\aoverdue\x12.\n" +
-	"\abinding\x18\x1b \x01(\v2\x14.hexr.fsm.v1.BindingR\abinding\"R\n" +
+	"\abinding\x18\x1b \x01(\v2\x14.hexr.fsm.v1.BindingR\abinding\x12\x1a\n" +
+	"\bprevious\x18\x1c \x01(\x04R\bprevious\"R\n" +
 	"\aBinding\x12\x18\n" +
 	"\aservice\x18\x01 \x01(\tR\aservice\x12-\n" +
 	"\atargets\x18\x02 \x03(\v2\x13.hexr.fsm.v1.TargetR\atargets\"\xa5\x02\n" +
