@@ -38,8 +38,7 @@ type WaitingNode struct {
 	// beginning says that a cluster is about to begin here. Nodes that ask this one are told, so
 	// that of two nodes that get a `hexrd init` at the same time at most one begins a cluster.
 	beginning atomic.Bool
-	reason    atomic.Pointer[string]
-	why       atomic.Pointer[error] // what reason was made from
+	why       atomic.Pointer[error] // why the nodes of --join have not admitted it; a nil error: none of them has a cluster
 
 	// Only Run uses these.
 	refusedToken string
@@ -177,20 +176,23 @@ func (w *WaitingNode) AnswerJoin(from cluster.Peer) error {
 }
 
 // Reason says what the node waits for, and what an operator can do.
-func (w *WaitingNode) Reason() string { return *w.reason.Load() }
+func (w *WaitingNode) Reason() string { return w.reason(*w.why.Load()) }
 
-func (w *WaitingNode) explain(why error) {
-	w.why.Store(&why)
-	reason := fmt.Sprintf("not a member of any cluster yet: run `hexrd init --addr %s` on an operator's machine to begin one here, "+
-		"or start this node with --join to join one", w.cfg.Address)
+func (w *WaitingNode) reason(why error) string {
 	switch {
 	case why != nil:
-		reason = fmt.Sprintf("not a member of any cluster yet: %v", why)
+		return fmt.Sprintf("not a member of any cluster yet: %v", why)
 	case len(w.join.Addresses) > 0:
-		reason = fmt.Sprintf("not a member of any cluster yet, and neither are %s: run `hexrd init --addr %s` on an operator's machine "+
+		return fmt.Sprintf("not a member of any cluster yet, and neither are %s: run `hexrd init --addr %s` on an operator's machine "+
 			"to begin one here", strings.Join(w.join.Addresses, ", "), w.cfg.Address)
 	}
-	if old := w.reason.Swap(&reason); old == nil || *old != reason {
-		w.cfg.Logger.Warn("this node waits", "reason", reason)
+	return fmt.Sprintf("not a member of any cluster yet: run `hexrd init --addr %s` on an operator's machine to begin one here, "+
+		"or start this node with --join to join one", w.cfg.Address)
+}
+
+// explain records why the node still waits, and logs the reason if it is a new one.
+func (w *WaitingNode) explain(why error) {
+	if old := w.why.Swap(&why); old == nil || w.reason(*old) != w.reason(why) {
+		w.cfg.Logger.Warn("this node waits", "reason", w.reason(why))
 	}
 }
