@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"strings"
-	"time"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
@@ -42,20 +41,10 @@ func (c *clusterService) Members(ctx context.Context, _ *hexrv1.MembersRequest) 
 	return c.replica.Members(ctx), nil
 }
 
-// electionWait is how long a removal waits at a node that knows no leader. It must end with NO_LEADER before the client
-// gives up on its try, or the client has to say that the member may have been removed.
-const electionWait = 2 * time.Second
-
 // RemoveMember asks the leader whether the cluster survives the removal, puts the removal through the
 // log, and then takes the node out of raft.
 func (c *clusterService) RemoveMember(ctx context.Context, req *hexrv1.RemoveMemberRequest) (*hexrv1.RemoveMemberResponse, error) {
-	check := ctx
-	if c.replica.Status().GetLeader() == "" {
-		var cancel context.CancelFunc
-		check, cancel = context.WithTimeout(ctx, electionWait)
-		defer cancel()
-	}
-	removed, err := c.replica.CheckRemoval(check, req.GetNodeId())
+	removed, err := c.replica.CheckRemoval(ctx, req.GetNodeId())
 	if err != nil {
 		return nil, err
 	}

@@ -13,7 +13,9 @@ import (
 
 const (
 	changeTimeout = 20 * time.Second
-	checkTimeout  = 8 * time.Second
+	// checkTimeout is shorter than a client's try. Otherwise the client gives up first, and has to say that the member
+	// may have been removed.
+	checkTimeout = 4 * time.Second
 )
 
 // Changes asks the leader for changes of raft's configuration. The access that decided a
@@ -33,9 +35,9 @@ func (c Changes) CheckRemoval(ctx context.Context, id string) (removed uint64, e
 		}
 		return err
 	})
-	// The check changes nothing: its outcome is never unknown. A node that was removed itself
-	// has its callers ask another one.
-	if err != nil && !isFinal(err) || errors.Is(err, refusal.NotMember) {
+	// The check changes nothing: its outcome is never unknown. One that was cut short may have taken
+	// live members for dead. A node that was removed itself has its callers ask another one.
+	if err != nil && (!isFinal(err) || ctx.Err() != nil || errors.Is(err, refusal.NotMember)) {
 		err = refusal.NoLeader
 	}
 	return removed, err
