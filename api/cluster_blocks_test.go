@@ -67,20 +67,14 @@ func TestBlockEndsAFlood(t *testing.T) {
 	began := time.Now()
 	_, err := agent.Get(ctx, "openai")
 	refused(t, "the first call", err, "BLOCKED")
+	var used error
 	for range 10 * burst {
-		_, _ = agent.Get(ctx, "openai")
-		_, _ = broker.Use(ctx, completion(token))
+		_, err = agent.Get(ctx, "openai")
+		_, used = broker.Use(ctx, completion(token))
 	}
-	rows, most := 0, burst+1+int(time.Since(began).Seconds())
-	for _, err := range l.Operator.AuditQuery(ctx, &hexrv1.QueryRequest{Outcome: "blocked", PageSize: 1000}) {
-		if err != nil {
-			t.Fatal(err)
-		}
-		rows++
-	}
-	if rows > most {
-		t.Errorf("the blocked agent added %d rows, want at most %d", rows, most)
-	}
+	refused(t, "the last get", err, "BLOCKED")
+	refused(t, "the last use", used, "BLOCKED")
+	l.wantFewBlockedRows(burst, began)
 	if err := l.Operator.Unblock(ctx, "agent/acme/bot"); err != nil {
 		t.Fatal(err)
 	}
@@ -88,4 +82,39 @@ func TestBlockEndsAFlood(t *testing.T) {
 		_, err := agent.Put(ctx, "k", []byte("v"), client.PutOptions{})
 		return err == nil
 	})
+}
+
+// TestBlockEndsABrokersFlood: a broker that was taken over holds its agents' tokens, and each use counts for its agent. After
+// a block it can neither use up their rates nor fill the disks in their names. It still learns that running requests must end.
+func TestBlockEndsABrokersFlood(t *testing.T) {
+	t.Parallel()
+	const burst, brokerBurst = 20, 200
+	l, ctx := newLimited(t), t.Context()
+	l.putOpenAI(realKey, openAI)
+	broker, token := l.Client(brokerPath), agentToken(t, l.Authority, botPath, audienceOf(brokerPath))
+	l.set("rate_per_second", "1000000", "rate_burst", strconv.Itoa(burst))
+	if err := l.Operator.Block(ctx, audienceOf(brokerPath)); err != nil {
+		t.Fatal(err)
+	}
+	began := time.Now()
+	for range 2 * brokerBurst {
+		_, _ = broker.Use(ctx, completion(token))
+	}
+	refused(t, "a check after the flood", broker.CheckUse(ctx, token), "BLOCKED")
+	l.wantFewBlockedRows(brokerBurst, began)
+}
+
+// wantFewBlockedRows fails the test if the log has refused more blocked calls than a burst, and one a second since began.
+func (l *limited) wantFewBlockedRows(burst int, began time.Time) {
+	l.t.Helper()
+	rows, most := 0, burst+1+int(time.Since(began).Seconds())
+	for _, err := range l.Operator.AuditQuery(l.t.Context(), &hexrv1.QueryRequest{Outcome: "blocked", PageSize: 1000}) {
+		if err != nil {
+			l.t.Fatal(err)
+		}
+		rows++
+	}
+	if rows > most {
+		l.t.Errorf("the blocked caller added %d rows, want at most %d", rows, most)
+	}
 }

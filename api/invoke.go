@@ -63,20 +63,24 @@ const brokerShare = 10
 // at its usual rate it would go on filling the disks.
 const blockedRate = 1
 
-// limitsOf returns the limits of a caller that is not a node.
-func (r *replica) limitsOf(id string) *fsmpb.Settings {
+// admit applies the limits of a caller that is not a node. A blocked caller that is beyond them is told of its block: clients
+// would try again after a rate limit, and a broker would let its running requests go on.
+func (r *replica) admit(limiter *ratelimit.Limiter, id string) (p *ratelimit.Permit, pause time.Duration, err error) {
 	st := r.state()
-	s := st.Settings
-	switch c, _ := st.Caller(id); {
-	// A blocked broker keeps these limits: its CheckUse calls must be answered, and only its agents' uses add audit rows.
-	case c.Class == fsm.ClassBroker:
-		return &fsmpb.Settings{
+	c, _ := st.Caller(id)
+	s, blocked := st.Settings, st.Blocks(c)
+	if c.Class == fsm.ClassBroker {
+		s = &fsmpb.Settings{
 			RatePerSecond: brokerShare * s.GetRatePerSecond(), RateBurst: brokerShare * s.GetRateBurst(), InFlightMax: brokerShare * s.GetInFlightMax(),
 		}
-	case st.Blocks(c):
-		return &fsmpb.Settings{RatePerSecond: blockedRate, RateBurst: s.GetRateBurst(), InFlightMax: s.GetInFlightMax()}
 	}
-	return s
+	if blocked {
+		s = &fsmpb.Settings{RatePerSecond: blockedRate, RateBurst: s.GetRateBurst(), InFlightMax: s.GetInFlightMax()}
+	}
+	if p, pause, err = limiter.Begin(id, s); err != nil && blocked {
+		err = r.refuseIdentity(errBlocked)
+	}
+	return p, pause, err
 }
 
 // beginCall applies the caller's limits. If it refuses, the transport is to answer after pause.
@@ -84,7 +88,7 @@ func (d *dispatcher) beginCall(peer Peer) (p *ratelimit.Permit, pause time.Durat
 	if c, err := fsm.ParseCaller(peer.ID, d.replica.trustDomain); err == nil && c.Class == fsm.ClassNode {
 		return d.limits.Begin(peer.ID, nodeLimits)
 	}
-	p, pause, err = d.limits.Begin(peer.ID, d.replica.limitsOf(peer.ID))
+	p, pause, err = d.replica.admit(d.limits, peer.ID)
 	if err == nil {
 		p.Close, p.Written = peer.Close, peer.Written
 	}

@@ -25,7 +25,7 @@ func (v *vaultService) Use(ctx context.Context, req *hexrv1.UseRequest) (*hexrv1
 	if err != nil {
 		return nil, v.replica.refuseIdentity(err)
 	}
-	permit, pause, err := v.limits.Begin(agent.caller.ID, v.replica.limitsOf(agent.caller.ID))
+	permit, pause, err := v.replica.admit(v.limits, agent.caller.ID)
 	if err != nil {
 		sleep.For(ctx, pause)
 		return nil, err

@@ -70,13 +70,14 @@ func TestTokensAreCheckedOnce(t *testing.T) {
 	b.agents.checks.Wait()
 }
 
-// TestStrangersWait: a workload that is no agent counts for no agent's limits, and can't try again at once.
+// TestStrangersWait: a workload that is no agent, or is blocked, can't try again at once: no agent's limits slow it down.
 func TestStrangersWait(t *testing.T) {
 	for refusal, status := range map[*client.Error]int{
 		{Code: codes.PermissionDenied, Reason: "UNKNOWN_IDENTITY"}: http.StatusForbidden,
+		{Code: codes.PermissionDenied, Reason: "BLOCKED"}:          http.StatusForbidden,
 		{Code: codes.InvalidArgument, Reason: "INVALID_ARGUMENT"}:  http.StatusBadRequest,
-		{Code: codes.Canceled}: http.StatusServiceUnavailable,
-		{Code: codes.Internal}: http.StatusServiceUnavailable, // gRPC can't send a token that is no UTF-8
+		{Code: codes.Canceled}:                                     http.StatusServiceUnavailable,
+		{Code: codes.Internal}:                                     http.StatusServiceUnavailable, // gRPC can't send a token that is no UTF-8
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, hangUp := context.WithCancel(t.Context())

@@ -115,10 +115,11 @@ func (b *Broker) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	forward(w, r.WithContext(ctx), to, used)
 }
 
-// countedForAgent reports whether a use that the cluster refused has surely counted against an agent's limits.
+// countedForAgent reports whether a use that the cluster refused has surely counted against an agent's limits. A node says
+// BLOCKED also to an agent that is beyond them.
 func countedForAgent(err error) bool {
 	var e *client.Error
-	return errors.As(err, &e) && e.Reason != "UNKNOWN_IDENTITY" &&
+	return errors.As(err, &e) && e.Reason != "UNKNOWN_IDENTITY" && e.Reason != "BLOCKED" &&
 		(e.Code == codes.NotFound || e.Code == codes.PermissionDenied || e.Code == codes.FailedPrecondition)
 }
 
