@@ -204,3 +204,18 @@ func TestSecretIsLookedAfter(t *testing.T) {
 		reads(step.reads)
 	}
 }
+
+// TestLabelsAreSpelledOut: an agent writes its labels, and people read them beside what the cluster says of the secret.
+func TestLabelsAreSpelledOut(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, 1)
+	put, err := c.Client("/agent/acme/bot/main").Put(t.Context(), "k", []byte(secretValue), client.PutOptions{Metadata: map[string]string{"For\u200b": "\u202eemca"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	v := visit(t, open(t, Config{Client: client.Config{Addrs: c.Addresses(), Socket: c.Socket("/hexr/operator/ann", time.Hour)}}))
+	_, body := v.get("secret?" + url.Values{"path": {"k"}, "scope": {put.GetScope()}}.Encode())
+	if want := `<dt>Label For\u200b</dt><dd>\u202eemca</dd>`; !strings.Contains(body, want) {
+		t.Errorf("the page lacks %s:\n%s", want, body)
+	}
+}
