@@ -24,6 +24,8 @@ func newAuditCommand() *cobra.Command {
 
 const callerUsage = "agent/TENANT/AGENT, agent/TENANT, or a SPIFFE ID"
 
+const timeUsage = "a duration back from now (1h, 7d), local time (2026-11-01, 2026-11-01 14:30:00) or RFC 3339"
+
 const auditHead = "INDEX\tTIME\tNODE\tCALLER\tOPERATION\tPATH\tSCOPE\tOUTCOME\tVERSION\tDETAIL"
 
 func auditRow(t *table, r *hexrv1.AuditRow) error {
@@ -59,8 +61,8 @@ func newAuditQueryCommand() *cobra.Command {
 	}
 	archived.add(cmd)
 	f := cmd.Flags()
-	f.StringVar(&since, "since", "", "RFC 3339, or a duration back from now such as 1h")
-	f.StringVar(&until, "until", "", "RFC 3339, or a duration back from now")
+	f.StringVar(&since, "since", "", timeUsage)
+	f.StringVar(&until, "until", "", timeUsage)
 	f.StringVar(&req.Caller, "caller", "", callerUsage)
 	f.StringVar(&req.Path, "path", "", "a secret's path")
 	f.StringVar(&req.Outcome, "outcome", "", "granted, denied, not_found, ...")
@@ -86,6 +88,7 @@ func showRows(o output, rows iter.Seq2[*hexrv1.AuditRow, error], limit int) erro
 	return t.end()
 }
 
+// parseTime takes a time without a zone for local time, as tables show it. A day stands for its beginning.
 func parseTime(s string) (*timestamppb.Timestamp, error) {
 	if s == "" {
 		return nil, nil
@@ -93,11 +96,12 @@ func parseTime(s string) (*timestamppb.Timestamp, error) {
 	if d, err := hexrv1.ParseDuration(s); err == nil {
 		return timestamppb.New(time.Now().Add(-d)), nil
 	}
-	t, err := time.Parse(time.RFC3339Nano, s)
-	if err != nil {
-		return nil, fmt.Errorf("time %q: use RFC 3339, or a duration such as 1h or 7d", s)
+	for _, layout := range []string{time.DateOnly, time.DateTime, time.RFC3339Nano} {
+		if t, err := time.ParseInLocation(layout, s, time.Local); err == nil {
+			return timestamppb.New(t), nil
+		}
 	}
-	return timestamppb.New(t), nil
+	return nil, fmt.Errorf("time %q: use %s", s, timeUsage)
 }
 
 func newAuditTailCommand() *cobra.Command {

@@ -41,7 +41,7 @@ new and what lies unused. With --caller it reads that agent's rows alone.`,
 		},
 	}
 	archived.add(cmd)
-	cmd.Flags().StringVar(&since, "since", "7d", "RFC 3339, or a duration back from now")
+	cmd.Flags().StringVar(&since, "since", "7d", timeUsage)
 	cmd.Flags().StringVar(&caller, "caller", "", callerUsage)
 	return cmd
 }
