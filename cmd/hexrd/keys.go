@@ -91,7 +91,7 @@ func keyNotes(keys []*hexrv1.Key) []string {
 		}
 		if k.GetState() == "pending" && k.GetJwk() != "" && len(k.GetWaitingFor()) == 0 {
 			notes = append(notes, fmt.Sprintf("signing key %s is to be published: `hexrd issuer export`, then `hexrd issuer activate`", k.GetId()))
-		} else if k.GetState() == "pending" {
+		} else if k.GetState() == "pending" && len(k.GetWaitingFor()) > 0 {
 			notes = append(notes, fmt.Sprintf("%s key %s waits for %s: if one is down, start it or `hexrd members remove` it",
 				k.GetKind(), k.GetId(), strings.Join(k.GetWaitingFor(), ", ")))
 		}

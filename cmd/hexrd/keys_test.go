@@ -362,3 +362,11 @@ func TestCheckpoints(t *testing.T) {
 		t.Errorf("a checkpoint of the new members: %q", out)
 	}
 }
+
+// TestKeyThatAllHoldWaitsForNobody: in the moment before the leader activates a key, nobody is told to remove a node.
+func TestKeyThatAllHoldWaitsForNobody(t *testing.T) {
+	t.Parallel()
+	if notes := keyNotes([]*hexrv1.Key{{Kind: "storage", Id: "fcb4c125", State: "pending"}}); len(notes) > 0 {
+		t.Errorf("it says %q", notes)
+	}
+}
