@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"os"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -47,6 +48,9 @@ arguments, which every user of the machine sees.`,
 // fetchJWT asks for one of the subject; zero: of this process's first identity.
 func fetchJWT(ctx context.Context, cmd *cobra.Command, audience string, subject spiffeid.ID) (string, error) {
 	socket := cmd.Flag("socket").Value.String()
+	if socket == "" && os.Getenv(client.SocketEnv) == "" {
+		return "", usageError(fmt.Errorf("a JWT-SVID comes from a SPIFFE Workload API, and not from certificate files: set %s", client.SocketEnv))
+	}
 	cfg := identity.Config{Socket: socket}
 	if err := cfg.Validate(); err != nil {
 		return "", usageError(err)

@@ -222,7 +222,7 @@ func TestJWTWithoutWorkloadAPI(t *testing.T) {
 		code int
 		text string
 	}{
-		"":                                     {exitUsage, "SPIFFE_ENDPOINT_SOCKET"},
+		"":                                     {exitUsage, "not from certificate files: set SPIFFE_ENDPOINT_SOCKET"},
 		"unix://" + t.TempDir() + "/none.sock": {exitUnauthenticated, "is its agent running"},
 	} {
 		t.Setenv(client.SocketEnv, "")

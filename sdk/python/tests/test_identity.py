@@ -30,7 +30,7 @@ def addresses(cluster: DevCluster) -> str:
 
 
 def test_no_socket_is_said_at_once() -> None:
-    with pytest.raises(IdentityError, match="set SPIFFE_ENDPOINT_SOCKET"):
+    with pytest.raises(IdentityError, match="set SPIFFE_ENDPOINT_SOCKET .* no certificate files"):
         VaultClient("https://127.0.0.1:9").get("K")
 
 

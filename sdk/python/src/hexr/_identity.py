@@ -181,7 +181,10 @@ def source() -> Source:
     """The process's Source for SPIFFE_ENDPOINT_SOCKET, and for nodes of HEXR_TRUST_DOMAIN."""
     key = _key()
     if not key[0]:
-        raise IdentityError(f"no identity: {HOW_TO_RUN}, or set SPIFFE_ENDPOINT_SOCKET to the SPIFFE Workload API's address")
+        raise IdentityError(
+            "no identity: set SPIFFE_ENDPOINT_SOCKET to the SPIFFE Workload API's address, since the SDK reads no certificate "
+            f"files. On a developer's machine unset HEXR_ADDR, and {HOW_TO_RUN}"
+        )
     return _sources.get(key) or _sources.setdefault(key, Source(*key))
 
 
