@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
@@ -61,7 +62,7 @@ func TestRun(t *testing.T) {
 	}
 
 	out := must(t, c, agent, "", "run", "--env", "JIRA=jira", "--env", "PLAIN=plain", "--env", "HOME=plain", "--", "env")
-	for _, want := range []string{"OPENAI_API_KEY=hexr~api-keys~openai\n", "JIRA=hexr~jira\n", "PLAIN=plain value\n", "HOME=plain value\n"} {
+	for _, want := range []string{"OPENAI_API_KEY=hexr~api-keys~openai\n", "JIRA=hexr~jira\n", "PLAIN=plain value\n", "HOME=plain value\n", "hexrd: JIRA is a placeholder"} {
 		if !strings.Contains("\n"+out, "\n"+want) {
 			t.Errorf("the program has no %s", want)
 		}
@@ -90,7 +91,19 @@ func TestRun(t *testing.T) {
 	if out, code := command(t, c, agent, "v-1234567890", "put", "k", "--broker", "openai"); code != exitDenied {
 		t.Errorf("an agent binds a value: exit code %d: %s", code, out)
 	}
+	runWithoutBroker(t, c, agent)
 	runSignals(t, c, agent)
+}
+
+// runWithoutBroker: outside the dev cluster, the tenant's brokered keys stop only a run that asks for one.
+func runWithoutBroker(t *testing.T, c *testcluster.Processes, agent string) {
+	for env, want := range map[string]int{"PLAIN=plain": 0, "JIRA=jira": exitUsage} {
+		out, err := exec.CommandContext(t.Context(), binary(t), "dev", "exec", "--dir", c.Dir, agent, "--",
+			"sh", "-c", `env -u `+dev.DirEnv+` "$@"; echo "exit code $?"`, "sh", binary(t), "run", "--env", env, "--", "true").CombinedOutput()
+		if err != nil || !strings.Contains(string(out), "set HEXR_BROKER") || !strings.HasSuffix(string(out), "exit code "+strconv.Itoa(want)+"\n") {
+			t.Errorf("--env %s without a broker: %v: %s", env, err, out)
+		}
+	}
 }
 
 // runSignals: SIGTERM reaches the program. On Ctrl-C the terminal tells it, and nobody tells it again.

@@ -9,9 +9,11 @@ import (
 	"maps"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/dev"
@@ -25,8 +27,11 @@ func (a *Access) openFront(ctx context.Context, cfg *Config, c *client.Client, s
 	if len(secrets.brokered) == 0 && !cfg.Proxy {
 		return nil
 	}
-	socket, err := cfg.brokerSocket(ctx, c, cfg.Proxy || secrets.needBroker())
-	if err != nil || socket == "" {
+	if cfg.Broker == "" && cfg.DevDir == "" {
+		return cfg.withoutBroker(secrets)
+	}
+	socket, err := cfg.brokerSocket(ctx, c)
+	if err != nil {
 		return err
 	}
 	f, err := startFront(ctx, cfg, socket, secrets)
@@ -38,13 +43,24 @@ func (a *Access) openFront(ctx context.Context, cfg *Config, c *client.Client, s
 	return nil
 }
 
-// brokerSocket is the one that is named, or that of the agent's tenant in a dev cluster; or empty, if there is none and none is needed.
-func (cfg *Config) brokerSocket(ctx context.Context, c *client.Client, needed bool) (string, error) {
-	switch {
-	case cfg.Broker != "" || cfg.DevDir == "" && !needed:
+// withoutBroker refuses a run that asks for a broker. Any other run only gets a warning: a provisioner who puts a brokered key for a
+// whole tenant must not stop the programs that never use it.
+func (cfg *Config) withoutBroker(secrets agentSecrets) error {
+	const remedy = "set " + BrokerEnv + " to the socket of `hexrd broker`"
+	if cfg.Proxy || len(secrets.chosen) > 0 {
+		return usageError(errors.New("--proxy, and --env with a brokered key, need a broker: " + remedy))
+	}
+	// A cloud role is of use without a broker too, since hexr_llm exchanges its tokens itself.
+	if i := slices.IndexFunc(secrets.brokered, func(s *hexrv1.SecretInfo) bool { return s.GetRole() == nil }); i >= 0 {
+		cfg.say("the program can't use brokered keys such as %s: %s", secrets.brokered[i].GetPath(), remedy)
+	}
+	return nil
+}
+
+// brokerSocket is the one that is named, or that of the agent's tenant in the dev cluster.
+func (cfg *Config) brokerSocket(ctx context.Context, c *client.Client) (string, error) {
+	if cfg.Broker != "" {
 		return cfg.Broker, nil
-	case cfg.DevDir == "":
-		return "", usageError(fmt.Errorf("this agent has secrets that only a broker may use: set %s to the socket of `hexrd broker`", BrokerEnv))
 	}
 	who, err := c.WhoAmI(ctx)
 	if err != nil {
@@ -137,6 +153,9 @@ func (cfg *Config) secretVariables(base string, secrets agentSecrets) map[string
 	}
 	for name, path := range secrets.chosen {
 		vars[name] = broker.Placeholder(path)
+		if _, preset := broker.FindPreset(secrets.findBrokered(path).GetBinding().GetService()); !preset && !cfg.Proxy {
+			cfg.say("%s is a placeholder, and requests with it reach the broker only with --proxy", name)
+		}
 	}
 	for name, value := range vars {
 		cfg.sayReplaced(name, value)

@@ -30,11 +30,6 @@ type agentSecrets struct {
 	count     int      // of all secrets that the agent can see
 }
 
-// needBroker returns false if the agent's only brokered secrets are cloud roles, since hexr_llm exchanges those tokens itself.
-func (s agentSecrets) needBroker() bool {
-	return len(s.chosen) > 0 || slices.ContainsFunc(s.brokered, func(b *hexrv1.SecretInfo) bool { return b.GetRole() == nil })
-}
-
 // findBrokered returns the brokered secret at a path, or nil.
 func (s agentSecrets) findBrokered(path string) *hexrv1.SecretInfo {
 	for _, b := range s.brokered {
