@@ -164,5 +164,5 @@ func roleText(role *hexrv1.CloudRole) string {
 	if role == nil {
 		return "none: it has a value"
 	}
-	return fmt.Sprintf("%s for %s, %v", role.GetProvider(), role.GetAudience(), role.GetSettings())
+	return fmt.Sprintf("%s for %s, settings %s", role.GetProvider(), role.GetAudience(), pairsText(role.GetSettings()))
 }

@@ -1,9 +1,12 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -85,10 +88,19 @@ func newDescribeCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return o.one(s, "path     %s\nscope    %s\nversion  %d\ncreated  %s\ndeleted  %s\nsize     %d bytes\nlabels   %v\nrotation %s\nexpires  %s\nbroker   %s\nrole     %s",
-				s.GetPath(), s.GetScope(), s.GetVersion(), when(s.GetCreatedAt()), when(s.GetDeletedAt()), s.GetSize(), hexrv1.Printable(fmt.Sprint(s.GetMetadata())),
+			return o.one(s, "path     %s\nscope    %s\nversion  %d\ncreated  %s\ndeleted  %s\nsize     %d bytes\nlabels   %s\nrotation %s\nexpires  %s\nbroker   %s\nrole     %s",
+				s.GetPath(), s.GetScope(), s.GetVersion(), when(s.GetCreatedAt()), when(s.GetDeletedAt()), s.GetSize(), pairsText(s.GetMetadata()),
 				rotationText(s), when(s.GetExpiresAt()), bindingText(s.GetBinding()), roleText(s.GetRole()))
 		})
+}
+
+// pairsText shows labels or settings as NAME=VALUE, sorted by name.
+func pairsText(pairs map[string]string) string {
+	var texts []string
+	for _, name := range slices.Sorted(maps.Keys(pairs)) {
+		texts = append(texts, hexrv1.Printable(name+"="+pairs[name]))
+	}
+	return cmp.Or(strings.Join(texts, ", "), "-")
 }
 
 func newVersionsCommand() *cobra.Command {
