@@ -10,7 +10,7 @@ import (
 const maxConnections = 512
 
 // agentListener gives each connection from a front its own pool of connections to services. Agents never share one, so a request
-// that desynchronizes a connection harms only its sender. The listener closes a user's connections beyond maxConnections, to
+// that desynchronizes a connection reaches no other agent. The listener closes a user's connections beyond maxConnections, to
 // leave room for other users.
 type agentListener struct {
 	net.Listener
