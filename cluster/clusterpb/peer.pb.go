@@ -4,8 +4,8 @@
 // 	protoc        v3.21.12
 // source: cluster/clusterpb/peer.proto
 
-// What nodes say to each other beside raft. Commands are opaque bytes here. Who calls, and of which
-// cluster it is, a connection says once (cluster/introduction.go).
+// The calls between nodes other than raft's own. Proposals are opaque bytes here. A node states its identity and
+// cluster once for each connection (cluster/introduction.go).
 
 package clusterpb
 
@@ -76,8 +76,8 @@ func (ChangeRequest_Kind) EnumDescriptor() ([]byte, []int) {
 	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{13, 0}
 }
 
-// Refusal is package refusal's Error. It is an answer, not the status of the call: that
-// says that the call broke, and its outcome is unknown.
+// Refusal is a refusal.Error. It travels in the response, because an error status of the call means that the call broke
+// and its outcome is unknown.
 type Refusal struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Code          uint32                 `protobuf:"varint,1,opt,name=code,proto3" json:"code,omitempty"` // google.rpc.Code
@@ -308,7 +308,7 @@ type JoinResponse struct {
 	Members       []*Member              `protobuf:"bytes,2,rep,name=members,proto3" json:"members,omitempty"`
 	Keyring       []byte                 `protobuf:"bytes,3,opt,name=keyring,proto3" json:"keyring,omitempty"` // seal.Keyring.Export
 	Refusal       *Refusal               `protobuf:"bytes,4,opt,name=refusal,proto3" json:"refusal,omitempty"`
-	Index         uint64                 `protobuf:"varint,5,opt,name=index,proto3" json:"index,omitempty"` // of the log: what is known of this node's disk up to there is about the one before
+	Index         uint64                 `protobuf:"varint,5,opt,name=index,proto3" json:"index,omitempty"` // the log index at the join; marks and configurations up to there refer to an earlier disk of this node
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -383,8 +383,8 @@ type Member struct {
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Address       string                 `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
 	Voter         bool                   `protobuf:"varint,3,opt,name=voter,proto3" json:"voter,omitempty"`
-	AuditKey      []byte                 `protobuf:"bytes,4,opt,name=audit_key,json=auditKey,proto3" json:"audit_key,omitempty"`     // of its last join
-	JoinedRow     uint64                 `protobuf:"varint,5,opt,name=joined_row,json=joinedRow,proto3" json:"joined_row,omitempty"` // audit row of that
+	AuditKey      []byte                 `protobuf:"bytes,4,opt,name=audit_key,json=auditKey,proto3" json:"audit_key,omitempty"`     // from its last join
+	JoinedRow     uint64                 `protobuf:"varint,5,opt,name=joined_row,json=joinedRow,proto3" json:"joined_row,omitempty"` // the audit row of that join
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -454,8 +454,8 @@ func (x *Member) GetJoinedRow() uint64 {
 	return 0
 }
 
-// JoinPeers are the members of the cluster that admitted a node, as the node keeps them on
-// disk: all that it knows of the cluster until raft's configuration has reached it.
+// JoinPeers is a file with the members of the cluster that admitted this node. It is all that the node knows of the
+// cluster until raft's configuration has reached it.
 type JoinPeers struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Format        uint32                 `protobuf:"varint,1,opt,name=format,proto3" json:"format,omitempty"`
@@ -614,7 +614,7 @@ func (x *EnterResponse) GetRefusal() *Refusal {
 
 type StatusRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	MarkOf        string                 `protobuf:"bytes,2,opt,name=mark_of,json=markOf,proto3" json:"mark_of,omitempty"` // also answer this member's mark
+	MarkOf        string                 `protobuf:"bytes,2,opt,name=mark_of,json=markOf,proto3" json:"mark_of,omitempty"` // also return the mark that the node knows of this member
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -661,7 +661,7 @@ type StatusResponse struct {
 	Id                 string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Role               string                 `protobuf:"bytes,2,opt,name=role,proto3" json:"role,omitempty"`                             // starting, leader, follower, candidate, shutdown
 	LastIndex          uint64                 `protobuf:"varint,5,opt,name=last_index,json=lastIndex,proto3" json:"last_index,omitempty"` // of the raft log
-	Applied            uint64                 `protobuf:"varint,6,opt,name=applied,proto3" json:"applied,omitempty"`                      // FSM's
+	Applied            uint64                 `protobuf:"varint,6,opt,name=applied,proto3" json:"applied,omitempty"`                      // the last index that the store has applied
 	Version            string                 `protobuf:"bytes,9,opt,name=version,proto3" json:"version,omitempty"`
 	Mark               uint64                 `protobuf:"varint,10,opt,name=mark,proto3" json:"mark,omitempty"`
 	Members            []*Member              `protobuf:"bytes,12,rep,name=members,proto3" json:"members,omitempty"`
@@ -1086,7 +1086,7 @@ func (x *CheckRemovalResponse) GetRefusal() *Refusal {
 
 type KeyRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Kind          string                 `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"` // value, storage
+	Kind          string                 `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"` // value, storage or signing
 	KeyId         uint32                 `protobuf:"fixed32,3,opt,name=key_id,json=keyId,proto3" json:"key_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1276,7 +1276,7 @@ func (x *KeyUseResponse) GetRefusal() *Refusal {
 	return nil
 }
 
-// StorageKeyUse is what a node has sealed with a storage key that seals no more.
+// StorageKeyUse is what a node still has sealed with a replaced storage key.
 type StorageKeyUse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	KeyId         uint32                 `protobuf:"fixed32,1,opt,name=key_id,json=keyId,proto3" json:"key_id,omitempty"`

@@ -4,8 +4,8 @@
 // - protoc             v3.21.12
 // source: cluster/clusterpb/peer.proto
 
-// What nodes say to each other beside raft. Commands are opaque bytes here. Who calls, and of which
-// cluster it is, a connection says once (cluster/introduction.go).
+// The calls between nodes other than raft's own. Proposals are opaque bytes here. A node states its identity and
+// cluster once for each connection (cluster/introduction.go).
 
 package clusterpb
 
@@ -40,13 +40,13 @@ const (
 //
 // Peer is served to callers of the node class only.
 type PeerClient interface {
-	// Propose hands accesses to the leader, and says what became of them. Members only.
+	// Propose hands accesses to the leader, and returns their results. Members only.
 	Propose(ctx context.Context, in *ProposeRequest, opts ...grpc.CallOption) (*ProposeResponse, error)
-	// Join admits the calling node and hands over the keyring. Any node class caller.
+	// Join admits the calling node and hands over the keyring. The caller need not be a member.
 	Join(ctx context.Context, in *JoinRequest, opts ...grpc.CallOption) (*JoinResponse, error)
 	// Enter adds the admitted calling node to raft as a non-voter.
 	Enter(ctx context.Context, in *EnterRequest, opts ...grpc.CallOption) (*EnterResponse, error)
-	// Status says where the node stands; local. Members only.
+	// Status returns the node's role and position in the log, without going through the log. Members only.
 	Status(ctx context.Context, in *StatusRequest, opts ...grpc.CallOption) (*StatusResponse, error)
 	// Root gives the root of the node's audit tree at a size. Members only.
 	Root(ctx context.Context, in *RootRequest, opts ...grpc.CallOption) (*RootResponse, error)
@@ -55,11 +55,11 @@ type PeerClient interface {
 	// CheckRemoval asks the leader whether the cluster survives the removal of a
 	// member now. Members only.
 	CheckRemoval(ctx context.Context, in *CheckRemovalRequest, opts ...grpc.CallOption) (*CheckRemovalResponse, error)
-	// Key hands one key of the keyring over, once its release is logged. Members only.
+	// Key hands over one key of the keyring, once the log has recorded its release. Members only.
 	Key(ctx context.Context, in *KeyRequest, opts ...grpc.CallOption) (*KeyResponse, error)
-	// KeyUse says what the node has sealed with storage keys; local. Members only.
+	// KeyUse reports what the node still has sealed with replaced storage keys. Members only.
 	KeyUse(ctx context.Context, in *KeyUseRequest, opts ...grpc.CallOption) (*KeyUseResponse, error)
-	// Sign gives the node's signature of a checkpoint that its own tree has. Members only.
+	// Sign returns the node's signature of a checkpoint, if its own tree has that root. Members only.
 	Sign(ctx context.Context, in *SignRequest, opts ...grpc.CallOption) (*SignResponse, error)
 }
 
@@ -177,13 +177,13 @@ func (c *peerClient) Sign(ctx context.Context, in *SignRequest, opts ...grpc.Cal
 //
 // Peer is served to callers of the node class only.
 type PeerServer interface {
-	// Propose hands accesses to the leader, and says what became of them. Members only.
+	// Propose hands accesses to the leader, and returns their results. Members only.
 	Propose(context.Context, *ProposeRequest) (*ProposeResponse, error)
-	// Join admits the calling node and hands over the keyring. Any node class caller.
+	// Join admits the calling node and hands over the keyring. The caller need not be a member.
 	Join(context.Context, *JoinRequest) (*JoinResponse, error)
 	// Enter adds the admitted calling node to raft as a non-voter.
 	Enter(context.Context, *EnterRequest) (*EnterResponse, error)
-	// Status says where the node stands; local. Members only.
+	// Status returns the node's role and position in the log, without going through the log. Members only.
 	Status(context.Context, *StatusRequest) (*StatusResponse, error)
 	// Root gives the root of the node's audit tree at a size. Members only.
 	Root(context.Context, *RootRequest) (*RootResponse, error)
@@ -192,11 +192,11 @@ type PeerServer interface {
 	// CheckRemoval asks the leader whether the cluster survives the removal of a
 	// member now. Members only.
 	CheckRemoval(context.Context, *CheckRemovalRequest) (*CheckRemovalResponse, error)
-	// Key hands one key of the keyring over, once its release is logged. Members only.
+	// Key hands over one key of the keyring, once the log has recorded its release. Members only.
 	Key(context.Context, *KeyRequest) (*KeyResponse, error)
-	// KeyUse says what the node has sealed with storage keys; local. Members only.
+	// KeyUse reports what the node still has sealed with replaced storage keys. Members only.
 	KeyUse(context.Context, *KeyUseRequest) (*KeyUseResponse, error)
-	// Sign gives the node's signature of a checkpoint that its own tree has. Members only.
+	// Sign returns the node's signature of a checkpoint, if its own tree has that root. Members only.
 	Sign(context.Context, *SignRequest) (*SignResponse, error)
 	mustEmbedUnimplementedPeerServer()
 }

@@ -116,12 +116,12 @@ func (x *SnapshotMeta) GetRaftVersion() int64 {
 	return 0
 }
 
-// BackupHeader is what a backup's archive has in place of the keyring in clear.
+// BackupHeader holds a backup's encrypted keyring and its checkpoint.
 type BackupHeader struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Format        uint32                 `protobuf:"varint,1,opt,name=format,proto3" json:"format,omitempty"`
 	Key           []byte                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`               // the backup's own key, wrapped (seal.NodeKey.Marshal)
-	Keyring       []byte                 `protobuf:"bytes,3,opt,name=keyring,proto3" json:"keyring,omitempty"`       // the cluster's, under that key
+	Keyring       []byte                 `protobuf:"bytes,3,opt,name=keyring,proto3" json:"keyring,omitempty"`       // the cluster's keyring, encrypted with that key
 	Checkpoint    []byte                 `protobuf:"bytes,4,opt,name=checkpoint,proto3" json:"checkpoint,omitempty"` // of the audit in the backup, signed by a majority of the members
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -84,7 +84,7 @@ func (x *SealedValue) GetCiphertext() []byte {
 	return nil
 }
 
-// Keyring in clear. It is only ever written wrapped, or sent over mTLS.
+// Keyring is the keyring in clear. It is encrypted before it is written, and sent only over mTLS.
 type Keyring struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Format        uint32                 `protobuf:"varint,1,opt,name=format,proto3" json:"format,omitempty"`
@@ -92,7 +92,7 @@ type Keyring struct {
 	ValueKeys     []byte                 `protobuf:"bytes,3,opt,name=value_keys,json=valueKeys,proto3" json:"value_keys,omitempty"`       // Tink keyset
 	StorageKeys   []byte                 `protobuf:"bytes,4,opt,name=storage_keys,json=storageKeys,proto3" json:"storage_keys,omitempty"` // Tink keyset
 	OpaqueKey     []byte                 `protobuf:"bytes,5,opt,name=opaque_key,json=opaqueKey,proto3" json:"opaque_key,omitempty"`       // 32 bytes
-	Candidates    []*Candidate           `protobuf:"bytes,6,rep,name=candidates,proto3" json:"candidates,omitempty"`                      // in this node's own file alone, never sent
+	Candidates    []*Candidate           `protobuf:"bytes,6,rep,name=candidates,proto3" json:"candidates,omitempty"`                      // only in this node's own file, never sent
 	SigningKeys   []byte                 `protobuf:"bytes,7,opt,name=signing_keys,json=signingKeys,proto3" json:"signing_keys,omitempty"` // Tink keyset; empty: none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -177,7 +177,7 @@ func (x *Keyring) GetSigningKeys() []byte {
 	return nil
 }
 
-// Candidate is a key that this node made and the cluster has not taken yet.
+// Candidate is a key that this node made and the cluster has not accepted yet.
 type Candidate struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
@@ -291,12 +291,12 @@ func (x *KeyringFile) GetSealed() []byte {
 	return nil
 }
 
-// NodeKeyFile is a node's key on disk, behind the SHA-256 of this message.
+// NodeKeyFile is a node's key on disk. The file begins with the SHA-256 of this message.
 type NodeKeyFile struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Format        uint32                 `protobuf:"varint,1,opt,name=format,proto3" json:"format,omitempty"`
 	Keys          []*WrappedKey          `protobuf:"bytes,2,rep,name=keys,proto3" json:"keys,omitempty"`   // the same key, once for each wrapper
-	Older         []byte                 `protobuf:"bytes,3,opt,name=older,proto3" json:"older,omitempty"` // under the key: the one before it, while files are still sealed with that
+	Older         []byte                 `protobuf:"bytes,3,opt,name=older,proto3" json:"older,omitempty"` // the previous node key, encrypted with this one, as long as files are still sealed with it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

@@ -4,7 +4,7 @@
 // 	protoc        v3.21.12
 // source: store/storepb/rows.proto
 
-// The rows that the store has for itself, beside those of the rules.
+// The store's own rows. Those of the rules are in package fsmpb.
 
 package storepb
 
@@ -23,8 +23,7 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// Header is the one row that says whose store this is, and of what format. It is
-// written with every entry, in the same batch.
+// Header is the row that names the store's cluster and format. It is written with every entry, in the same batch.
 type Header struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Format        uint32                 `protobuf:"varint,1,opt,name=format,proto3" json:"format,omitempty"`
@@ -85,11 +84,11 @@ func (x *Header) GetRange() [][]byte {
 	return nil
 }
 
-// Reseal is a node's own row: how far its store is sealed anew. It describes
-// the rows beside it, also those of a checkpoint.
+// Reseal records how far this node has re-encrypted its rows with a new storage key. It is not replicated, but a
+// checkpoint has it together with the rows that it describes.
 type Reseal struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	KeyId         uint32                 `protobuf:"fixed32,1,opt,name=key_id,json=keyId,proto3" json:"key_id,omitempty"` // what rows are sealed with anew
+	KeyId         uint32                 `protobuf:"fixed32,1,opt,name=key_id,json=keyId,proto3" json:"key_id,omitempty"` // the key that rows are being resealed with
 	Cursor        []byte                 `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`              // the rows before it are done
 	Clean         uint32                 `protobuf:"fixed32,3,opt,name=clean,proto3" json:"clean,omitempty"`              // all rows are sealed with this key or a later one
 	unknownFields protoimpl.UnknownFields
@@ -147,11 +146,11 @@ func (x *Reseal) GetClean() uint32 {
 	return 0
 }
 
-// RowBlock is audit rows that follow one another, encoded by audit.AppendRow.
+// RowBlock holds consecutive audit rows, encoded by audit.AppendRow.
 type RowBlock struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Rows          [][]byte               `protobuf:"bytes,1,rep,name=rows,proto3" json:"rows,omitempty"`
-	Packed        []byte                 `protobuf:"bytes,2,opt,name=packed,proto3" json:"packed,omitempty"` // in their place, where they are 256: a RowBlock, compressed with zstd
+	Packed        []byte                 `protobuf:"bytes,2,opt,name=packed,proto3" json:"packed,omitempty"` // set instead of rows for a full block of 256: a RowBlock, compressed with zstd
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -200,12 +199,12 @@ func (x *RowBlock) GetPacked() []byte {
 	return nil
 }
 
-// Postings is a block of a run: which audit rows are of which caller or path. Two
-// columns of the same length, ascending by key, then row.
+// Postings is a block of the audit index, which maps callers and paths to rows. The two columns have the same length,
+// and are sorted by key, then by row.
 type Postings struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Keys          []uint64               `protobuf:"varint,1,rep,packed,name=keys,proto3" json:"keys,omitempty"` // from the one before, at first from 0
-	Rows          []uint64               `protobuf:"varint,2,rep,packed,name=rows,proto3" json:"rows,omitempty"` // from the one before, of a new key from the run's first
+	Keys          []uint64               `protobuf:"varint,1,rep,packed,name=keys,proto3" json:"keys,omitempty"` // each is the difference from the previous key; the first from 0
+	Rows          []uint64               `protobuf:"varint,2,rep,packed,name=rows,proto3" json:"rows,omitempty"` // each is the difference from the key's previous row; a key's first from the run's first row
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

@@ -195,7 +195,7 @@ type QueryRequest struct {
 	Path          string                 `protobuf:"bytes,4,opt,name=path,proto3" json:"path,omitempty"`
 	Outcome       string                 `protobuf:"bytes,5,opt,name=outcome,proto3" json:"outcome,omitempty"`
 	Operation     string                 `protobuf:"bytes,6,opt,name=operation,proto3" json:"operation,omitempty"`
-	PageSize      uint32                 `protobuf:"varint,7,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"` // 0: 100; more than 1,000 is cut to that
+	PageSize      uint32                 `protobuf:"varint,7,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"` // 0: 100; capped at 1,000
 	Cursor        string                 `protobuf:"bytes,8,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -290,8 +290,8 @@ func (x *QueryRequest) GetCursor() string {
 type QueryResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Rows          []*AuditRow            `protobuf:"bytes,1,rep,name=rows,proto3" json:"rows,omitempty"`                               // ascending
-	NextCursor    string                 `protobuf:"bytes,2,opt,name=next_cursor,json=nextCursor,proto3" json:"next_cursor,omitempty"` // empty: all was scanned
-	Removed       uint64                 `protobuf:"varint,3,opt,name=removed,proto3" json:"removed,omitempty"`                        // the nodes removed the rows before this one, which the query asks for, too: an archive has them
+	NextCursor    string                 `protobuf:"bytes,2,opt,name=next_cursor,json=nextCursor,proto3" json:"next_cursor,omitempty"` // empty: this is the last page
+	Removed       uint64                 `protobuf:"varint,3,opt,name=removed,proto3" json:"removed,omitempty"`                        // if not 0, the query covers rows before this one, which only an archive still has
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -352,8 +352,8 @@ type TailRequest struct {
 	Caller string                 `protobuf:"bytes,1,opt,name=caller,proto3" json:"caller,omitempty"`
 	// First row to show; unset: only new ones.
 	From *uint64 `protobuf:"varint,2,opt,name=from,proto3,oneof" json:"from,omitempty"`
-	// The epoch that this row is of, as an answer named it. If the cluster was recovered from a lost quorum or a backup
-	// since, rows before it may be others than they were: the first of those is shown first. Unset: the present one.
+	// The epoch that from belongs to, as an earlier answer named it. A recovery or restore since then may have replaced
+	// rows before from; the stream then begins at the first row that may differ. Unset: the current epoch.
 	Epoch         *string `protobuf:"bytes,3,opt,name=epoch,proto3,oneof" json:"epoch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -412,9 +412,9 @@ func (x *TailRequest) GetEpoch() string {
 
 type TailResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Rows          []*AuditRow            `protobuf:"bytes,1,rep,name=rows,proto3" json:"rows,omitempty"`   // of the first answer: none
-	Next          uint64                 `protobuf:"varint,2,opt,name=next,proto3" json:"next,omitempty"`  // where to go on after the stream has ended
-	Epoch         string                 `protobuf:"bytes,3,opt,name=epoch,proto3" json:"epoch,omitempty"` // that all of this is of, as StatusResponse names it
+	Rows          []*AuditRow            `protobuf:"bytes,1,rep,name=rows,proto3" json:"rows,omitempty"`   // empty in the first answer
+	Next          uint64                 `protobuf:"varint,2,opt,name=next,proto3" json:"next,omitempty"`  // the from with which to resume after this answer
+	Epoch         string                 `protobuf:"bytes,3,opt,name=epoch,proto3" json:"epoch,omitempty"` // the epoch that rows and next belong to (see StatusResponse)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -472,10 +472,10 @@ func (x *TailResponse) GetEpoch() string {
 
 type VerifyRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Also give every node's root at these sizes, e.g. of a checkpoint seen before.
+	// Also return every node's root at these sizes, such as that of an earlier checkpoint.
 	Sizes         []uint64 `protobuf:"varint,1,rep,packed,name=sizes,proto3" json:"sizes,omitempty"`
-	From          uint64   `protobuf:"varint,2,opt,name=from,proto3" json:"from,omitempty"` // the first row; a smaller one than the nodes have: the first that they have
-	Size          uint64   `protobuf:"varint,3,opt,name=size,proto3" json:"size,omitempty"` // the rows before this one; 0: all
+	From          uint64   `protobuf:"varint,2,opt,name=from,proto3" json:"from,omitempty"` // the first row to send; rows that the nodes have removed are skipped
+	Size          uint64   `protobuf:"varint,3,opt,name=size,proto3" json:"size,omitempty"` // send the rows before this one; 0: all
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -602,7 +602,7 @@ type isVerifyResponse_Part interface {
 }
 
 type VerifyResponse_Header struct {
-	Header *VerifyHeader `protobuf:"bytes,1,opt,name=header,proto3,oneof"` // first, once
+	Header *VerifyHeader `protobuf:"bytes,1,opt,name=header,proto3,oneof"` // only in the first message
 }
 
 type VerifyResponse_Rows struct {
@@ -618,9 +618,9 @@ type VerifyHeader struct {
 	ClusterId     []byte                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
 	Size          uint64                 `protobuf:"varint,2,opt,name=size,proto3" json:"size,omitempty"`
 	First         uint64                 `protobuf:"varint,3,opt,name=first,proto3" json:"first,omitempty"` // the first row that follows
-	Range         [][]byte               `protobuf:"bytes,6,rep,name=range,proto3" json:"range,omitempty"`  // the tree before it, as its compact range
+	Range         [][]byte               `protobuf:"bytes,6,rep,name=range,proto3" json:"range,omitempty"`  // the compact range of the tree before that row
 	Roots         []*NodeRoot            `protobuf:"bytes,4,rep,name=roots,proto3" json:"roots,omitempty"`
-	Members       []*MemberKey           `protobuf:"bytes,5,rep,name=members,proto3" json:"members,omitempty"` // all that there ever were
+	Members       []*MemberKey           `protobuf:"bytes,5,rep,name=members,proto3" json:"members,omitempty"` // all members, present and past
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -697,14 +697,13 @@ func (x *VerifyHeader) GetMembers() []*MemberKey {
 	return nil
 }
 
-// MemberKey is a member's Ed25519 key, which signs checkpoints of the sizes at
-// which the node was a member.
+// MemberKey is a member's Ed25519 key. It is valid for checkpoints whose size lies within the node's membership.
 type MemberKey struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Node          string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
 	AuditKey      []byte                 `protobuf:"bytes,2,opt,name=audit_key,json=auditKey,proto3" json:"audit_key,omitempty"`
 	JoinedRow     uint64                 `protobuf:"varint,3,opt,name=joined_row,json=joinedRow,proto3" json:"joined_row,omitempty"`
-	RemovedRow    *uint64                `protobuf:"varint,4,opt,name=removed_row,json=removedRow,proto3,oneof" json:"removed_row,omitempty"` // unset: it is one
+	RemovedRow    *uint64                `protobuf:"varint,4,opt,name=removed_row,json=removedRow,proto3,oneof" json:"removed_row,omitempty"` // unset: still a member
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -769,7 +768,7 @@ func (x *MemberKey) GetRemovedRow() uint64 {
 
 type CheckpointRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Prove         *uint64                `protobuf:"varint,1,opt,name=prove,proto3,oneof" json:"prove,omitempty"` // the index of a row
+	Prove         *uint64                `protobuf:"varint,1,opt,name=prove,proto3,oneof" json:"prove,omitempty"` // the index of a row to prove
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -819,8 +818,8 @@ type CheckpointResponse struct {
 	Key           string                 `protobuf:"bytes,4,opt,name=key,proto3" json:"key,omitempty"`             // the log's public key, which verifies the checkpoint
 	Row           []byte                 `protobuf:"bytes,5,opt,name=row,proto3" json:"row,omitempty"`             // the row to prove; audit.DecodeRow reads it
 	Proof         [][]byte               `protobuf:"bytes,6,rep,name=proof,proto3" json:"proof,omitempty"`         // hashes from the row's leaf to the root (RFC 6962)
-	Witnessed     string                 `protobuf:"bytes,7,opt,name=witnessed,proto3" json:"witnessed,omitempty"` // the newest checkpoint that witnesses signed, too; empty: none
-	Witnesses     string                 `protobuf:"bytes,8,opt,name=witnesses,proto3" json:"witnesses,omitempty"` // the setting audit_witnesses: who they are, and how many must sign
+	Witnessed     string                 `protobuf:"bytes,7,opt,name=witnessed,proto3" json:"witnessed,omitempty"` // the newest checkpoint that witnesses have also signed, if any
+	Witnesses     string                 `protobuf:"bytes,8,opt,name=witnesses,proto3" json:"witnesses,omitempty"` // the setting audit_witnesses: the witnesses, and how many must sign
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1188,7 +1187,7 @@ type NodeRoot struct {
 	Node          string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
 	Size          uint64                 `protobuf:"varint,2,opt,name=size,proto3" json:"size,omitempty"`
 	Root          []byte                 `protobuf:"bytes,3,opt,name=root,proto3" json:"root,omitempty"`
-	Error         string                 `protobuf:"bytes,4,opt,name=error,proto3" json:"error,omitempty"` // why this node gave none
+	Error         string                 `protobuf:"bytes,4,opt,name=error,proto3" json:"error,omitempty"` // why this node gave no root
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

@@ -32,22 +32,22 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Audit shows the record of every access. For operators and auditors; an agent
-// sees the rows of exactly its own ID.
+// Audit shows the record of every access to operators and auditors. An agent sees only the rows of its own ID.
 type AuditClient interface {
 	Query(ctx context.Context, in *QueryRequest, opts ...grpc.CallOption) (*QueryResponse, error)
 	// Tail streams rows as they are appended.
 	Tail(ctx context.Context, in *TailRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[TailResponse], error)
-	// Verify streams what an auditor needs to recompute the tree: first the roots
-	// that all nodes hold at one size, then every row up to it.
+	// Verify streams what an auditor needs to recompute the tree: first every node's root at one size, then every row up
+	// to that size.
 	Verify(ctx context.Context, in *VerifyRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[VerifyResponse], error)
-	// Checkpoint is the tree of now, signed by a majority of the members and then by the log. To prove a
-	// row it takes the newest one that witnesses signed, too, if that has the row.
+	// Checkpoint returns the tree's current size and root, signed by a majority of the members and then with the log's
+	// key. If the request asks to prove a row that the newest witnessed checkpoint covers, it returns that checkpoint
+	// instead.
 	Checkpoint(ctx context.Context, in *CheckpointRequest, opts ...grpc.CallOption) (*CheckpointResponse, error)
-	// Archived says that an archive has all rows of a checkpoint. Nodes may remove those when they are old.
-	// For auditors.
+	// Archived tells the cluster that an archive has all rows of a checkpoint. Nodes may remove those rows once they are
+	// old. Only auditors may call it.
 	Archived(ctx context.Context, in *ArchivedRequest, opts ...grpc.CallOption) (*ArchivedResponse, error)
-	// Consistency proves to a witness that the tree which it has seen is the beginning of a later one.
+	// Consistency proves to a witness that the tree which it has seen is a prefix of a later one.
 	Consistency(ctx context.Context, in *ConsistencyRequest, opts ...grpc.CallOption) (*ConsistencyResponse, error)
 	// Witnessed gives the nodes a checkpoint that witnesses signed. They keep the newest one.
 	Witnessed(ctx context.Context, in *WitnessedRequest, opts ...grpc.CallOption) (*WitnessedResponse, error)
@@ -153,22 +153,22 @@ func (c *auditClient) Witnessed(ctx context.Context, in *WitnessedRequest, opts 
 // All implementations must embed UnimplementedAuditServer
 // for forward compatibility.
 //
-// Audit shows the record of every access. For operators and auditors; an agent
-// sees the rows of exactly its own ID.
+// Audit shows the record of every access to operators and auditors. An agent sees only the rows of its own ID.
 type AuditServer interface {
 	Query(context.Context, *QueryRequest) (*QueryResponse, error)
 	// Tail streams rows as they are appended.
 	Tail(*TailRequest, grpc.ServerStreamingServer[TailResponse]) error
-	// Verify streams what an auditor needs to recompute the tree: first the roots
-	// that all nodes hold at one size, then every row up to it.
+	// Verify streams what an auditor needs to recompute the tree: first every node's root at one size, then every row up
+	// to that size.
 	Verify(*VerifyRequest, grpc.ServerStreamingServer[VerifyResponse]) error
-	// Checkpoint is the tree of now, signed by a majority of the members and then by the log. To prove a
-	// row it takes the newest one that witnesses signed, too, if that has the row.
+	// Checkpoint returns the tree's current size and root, signed by a majority of the members and then with the log's
+	// key. If the request asks to prove a row that the newest witnessed checkpoint covers, it returns that checkpoint
+	// instead.
 	Checkpoint(context.Context, *CheckpointRequest) (*CheckpointResponse, error)
-	// Archived says that an archive has all rows of a checkpoint. Nodes may remove those when they are old.
-	// For auditors.
+	// Archived tells the cluster that an archive has all rows of a checkpoint. Nodes may remove those rows once they are
+	// old. Only auditors may call it.
 	Archived(context.Context, *ArchivedRequest) (*ArchivedResponse, error)
-	// Consistency proves to a witness that the tree which it has seen is the beginning of a later one.
+	// Consistency proves to a witness that the tree which it has seen is a prefix of a later one.
 	Consistency(context.Context, *ConsistencyRequest) (*ConsistencyResponse, error)
 	// Witnessed gives the nodes a checkpoint that witnesses signed. They keep the newest one.
 	Witnessed(context.Context, *WitnessedRequest) (*WitnessedResponse, error)

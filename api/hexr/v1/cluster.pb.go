@@ -149,18 +149,18 @@ type StatusResponse struct {
 	Term             uint64                 `protobuf:"varint,5,opt,name=term,proto3" json:"term,omitempty"`
 	LastIndex        uint64                 `protobuf:"varint,6,opt,name=last_index,json=lastIndex,proto3" json:"last_index,omitempty"`
 	Applied          uint64                 `protobuf:"varint,7,opt,name=applied,proto3" json:"applied,omitempty"`
-	Time             *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=time,proto3" json:"time,omitempty"` // FSM's
+	Time             *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=time,proto3" json:"time,omitempty"` // the cluster's time at the last applied entry
 	AuditSize        uint64                 `protobuf:"varint,9,opt,name=audit_size,json=auditSize,proto3" json:"audit_size,omitempty"`
 	Version          string                 `protobuf:"bytes,10,opt,name=version,proto3" json:"version,omitempty"`
-	Ready            bool                   `protobuf:"varint,11,opt,name=ready,proto3" json:"ready,omitempty"` // has a leader and has applied what it held at start
+	Ready            bool                   `protobuf:"varint,11,opt,name=ready,proto3" json:"ready,omitempty"` // the node serves callers, as /health/ready reports
 	DiskFreeBytes    uint64                 `protobuf:"varint,13,opt,name=disk_free_bytes,json=diskFreeBytes,proto3" json:"disk_free_bytes,omitempty"`
 	DiskTotalBytes   uint64                 `protobuf:"varint,14,opt,name=disk_total_bytes,json=diskTotalBytes,proto3" json:"disk_total_bytes,omitempty"`
-	NotReady         string                 `protobuf:"bytes,15,opt,name=not_ready,json=notReady,proto3" json:"not_ready,omitempty"`                          // why it is not ready, and what to do; empty: it is
+	NotReady         string                 `protobuf:"bytes,15,opt,name=not_ready,json=notReady,proto3" json:"not_ready,omitempty"`                          // why the node is not ready, and what to do; empty if it is ready
 	Disk             string                 `protobuf:"bytes,40,opt,name=disk,proto3" json:"disk,omitempty"`                                                  // ok, warning, low (puts are refused), very low, critical (all but deletes are refused)
 	Warning          string                 `protobuf:"bytes,45,opt,name=warning,proto3" json:"warning,omitempty"`                                            // what an operator must look at now; empty: nothing
 	RotationsOverdue uint64                 `protobuf:"varint,46,opt,name=rotations_overdue,json=rotationsOverdue,proto3" json:"rotations_overdue,omitempty"` // secrets whose rotation is overdue
-	LastBackup       *timestamppb.Timestamp `protobuf:"bytes,50,opt,name=last_backup,json=lastBackup,proto3" json:"last_backup,omitempty"`                    // how new the newest backup is; unset: there is none
-	Epoch            string                 `protobuf:"bytes,51,opt,name=epoch,proto3" json:"epoch,omitempty"`                                                // 8 hexadecimal digits that are others after each recovery; empty: there was none
+	LastBackup       *timestamppb.Timestamp `protobuf:"bytes,50,opt,name=last_backup,json=lastBackup,proto3" json:"last_backup,omitempty"`                    // the time of the newest backup; unset: there is none
+	Epoch            string                 `protobuf:"bytes,51,opt,name=epoch,proto3" json:"epoch,omitempty"`                                                // 8 hexadecimal digits that change with each recovery or restore; empty before the first one
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -441,7 +441,7 @@ type Member struct {
 	Applied       uint64                 `protobuf:"varint,5,opt,name=applied,proto3" json:"applied,omitempty"`
 	Lag           uint64                 `protobuf:"varint,6,opt,name=lag,proto3" json:"lag,omitempty"` // entries behind the most advanced member
 	Version       string                 `protobuf:"bytes,7,opt,name=version,proto3" json:"version,omitempty"`
-	Disk          string                 `protobuf:"bytes,40,opt,name=disk,proto3" json:"disk,omitempty"` // as in StatusResponse; empty: it does not answer
+	Disk          string                 `protobuf:"bytes,40,opt,name=disk,proto3" json:"disk,omitempty"` // as in StatusResponse; empty if the member does not answer
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -708,12 +708,13 @@ func (x *TransferLeadershipResponse) GetLeader() string {
 	return ""
 }
 
-// CreateTokenRequest has no request_id: a token whose answer was lost is known to nobody.
+// CreateTokenRequest has no request_id. A retry makes another token, which is harmless: nobody knows the one whose
+// answer was lost.
 type CreateTokenRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	NodeId        string                 `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
 	Ttl           *durationpb.Duration   `protobuf:"bytes,2,opt,name=ttl,proto3" json:"ttl,omitempty"`          // unset: 1 h; at most 24 h
-	Replace       bool                   `protobuf:"varint,3,opt,name=replace,proto3" json:"replace,omitempty"` // the node takes the place of a member of its ID whose disk is lost
+	Replace       bool                   `protobuf:"varint,3,opt,name=replace,proto3" json:"replace,omitempty"` // the node replaces the member with the same ID, whose disk is lost
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1521,16 +1522,17 @@ func (x *ListBlocksResponse) GetSubjects() []string {
 	return nil
 }
 
-// IdentityRule gives the parts of what an ID is taken for that its pattern leaves open.
+// IdentityRule maps SPIFFE IDs to a class and a name. Its fields supply the parts of the name that the pattern has no
+// placeholder for.
 type IdentityRule struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Number uint32                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"` // given by the cluster
-	// spiffe://TRUST-DOMAIN/SEGMENT/...; of agents a segment may be *, {tenant}, {agent} or {process}.
+	// spiffe://TRUST-DOMAIN/SEGMENT/... In a rule for agents, a segment may be *, {tenant}, {agent} or {process}.
 	Id            string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
 	Class         string                 `protobuf:"bytes,3,opt,name=class,proto3" json:"class,omitempty"`
 	Tenant        string                 `protobuf:"bytes,4,opt,name=tenant,proto3" json:"tenant,omitempty"`
 	Agent         string                 `protobuf:"bytes,5,opt,name=agent,proto3" json:"agent,omitempty"`
-	Process       string                 `protobuf:"bytes,6,opt,name=process,proto3" json:"process,omitempty"` // neither here nor in the pattern: main
+	Process       string                 `protobuf:"bytes,6,opt,name=process,proto3" json:"process,omitempty"` // main, unless this field or the pattern gives one
 	Name          string                 `protobuf:"bytes,7,opt,name=name,proto3" json:"name,omitempty"`
 	CreatedAt     *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2006,8 +2008,8 @@ type TestIdentityResponse struct {
 	Agent         string                 `protobuf:"bytes,3,opt,name=agent,proto3" json:"agent,omitempty"`
 	Process       string                 `protobuf:"bytes,4,opt,name=process,proto3" json:"process,omitempty"`
 	Name          string                 `protobuf:"bytes,5,opt,name=name,proto3" json:"name,omitempty"`
-	Rule          uint32                 `protobuf:"varint,6,opt,name=rule,proto3" json:"rule,omitempty"` // 0: the ID itself says so
-	Hint          string                 `protobuf:"bytes,7,opt,name=hint,proto3" json:"hint,omitempty"`  // if no rule admits the ID: the command that does
+	Rule          uint32                 `protobuf:"varint,6,opt,name=rule,proto3" json:"rule,omitempty"` // the number of the matching rule; 0: the ID has one of hexrd's own forms
+	Hint          string                 `protobuf:"bytes,7,opt,name=hint,proto3" json:"hint,omitempty"`  // if no rule admits the ID: the command that would add one
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2179,11 +2181,11 @@ type Key struct {
 	CreatedAt     *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
 	ActivatedAt   *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=activated_at,json=activatedAt,proto3" json:"activated_at,omitempty"`
 	RetiredAt     *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=retired_at,json=retiredAt,proto3" json:"retired_at,omitempty"`
-	HeldBy        []string               `protobuf:"bytes,7,rep,name=held_by,json=heldBy,proto3" json:"held_by,omitempty"`             // members that have it durable
-	WaitingFor    []string               `protobuf:"bytes,8,rep,name=waiting_for,json=waitingFor,proto3" json:"waiting_for,omitempty"` // pending: members that have not
-	Versions      uint64                 `protobuf:"varint,9,opt,name=versions,proto3" json:"versions,omitempty"`                      // value keys: versions of secrets that are sealed with it
-	Nodes         []*KeyUse              `protobuf:"bytes,10,rep,name=nodes,proto3" json:"nodes,omitempty"`                            // replaced storage keys: what each member has sealed with it
-	Jwk           string                 `protobuf:"bytes,11,opt,name=jwk,proto3" json:"jwk,omitempty"`                                // signing keys that are to be published: the public half, as JSON (RFC 7517)
+	HeldBy        []string               `protobuf:"bytes,7,rep,name=held_by,json=heldBy,proto3" json:"held_by,omitempty"`             // members that have stored it durably
+	WaitingFor    []string               `protobuf:"bytes,8,rep,name=waiting_for,json=waitingFor,proto3" json:"waiting_for,omitempty"` // for a pending key: members that lack it
+	Versions      uint64                 `protobuf:"varint,9,opt,name=versions,proto3" json:"versions,omitempty"`                      // for a value key: how many versions of secrets are sealed with it
+	Nodes         []*KeyUse              `protobuf:"bytes,10,rep,name=nodes,proto3" json:"nodes,omitempty"`                            // for a replaced storage key: what each member still has sealed with it
+	Jwk           string                 `protobuf:"bytes,11,opt,name=jwk,proto3" json:"jwk,omitempty"`                                // for a signing key that is to be published: its public half, as JSON (RFC 7517)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2298,8 +2300,8 @@ func (x *Key) GetJwk() string {
 type KeyUse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Node          string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
-	Answered      bool                   `protobuf:"varint,2,opt,name=answered,proto3" json:"answered,omitempty"` // else the counts are not known
-	Rows          uint64                 `protobuf:"varint,3,opt,name=rows,proto3" json:"rows,omitempty"`         // of its store that are still to be sealed anew, at most
+	Answered      bool                   `protobuf:"varint,2,opt,name=answered,proto3" json:"answered,omitempty"` // if false, the counts are unknown
+	Rows          uint64                 `protobuf:"varint,3,opt,name=rows,proto3" json:"rows,omitempty"`         // an upper bound on the rows that its store has yet to reseal
 	LogEntries    uint64                 `protobuf:"varint,4,opt,name=log_entries,json=logEntries,proto3" json:"log_entries,omitempty"`
 	Snapshots     uint32                 `protobuf:"varint,5,opt,name=snapshots,proto3" json:"snapshots,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2470,7 +2472,8 @@ func (x *RotateKeysResponse) GetKeys() []*Key {
 type ActivateKeyRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"` // of a signing key that is pending
-	// Do without the 24 hours in which clouds learn the new key and still take the old one: that one leaked.
+	// Sign with the new key at once, because the old one has leaked. This skips the 24 hours in which clouds learn the
+	// new key.
 	Now           bool   `protobuf:"varint,2,opt,name=now,proto3" json:"now,omitempty"`
 	RequestId     []byte `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2530,7 +2533,7 @@ func (x *ActivateKeyRequest) GetRequestId() []byte {
 
 type ActivateKeyResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Key           *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"` // activated_at: it signs from then on
+	Key           *Key                   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"` // it signs from activated_at on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2612,9 +2615,9 @@ func (*BackupRequest) Descriptor() ([]byte, []int) {
 type BackupResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	ClusterId     string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"` // in the first one; hexadecimal
-	Time          *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=time,proto3" json:"time,omitempty"`                            // in the first one: what was stored before that is in the backup
+	Time          *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=time,proto3" json:"time,omitempty"`                            // in the first one; the backup has everything that was stored before this time
 	Data          []byte                 `protobuf:"bytes,3,opt,name=data,proto3" json:"data,omitempty"`
-	Epoch         string                 `protobuf:"bytes,4,opt,name=epoch,proto3" json:"epoch,omitempty"` // in the first one, as StatusResponse names it
+	Epoch         string                 `protobuf:"bytes,4,opt,name=epoch,proto3" json:"epoch,omitempty"` // in the first one (see StatusResponse)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

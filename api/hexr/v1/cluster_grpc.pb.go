@@ -47,8 +47,8 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Cluster is for operators. Status and Members answer without a quorum. A request_id is
-// empty, or 16 bytes that all tries of a change share, so that it is made once.
+// Cluster is for operators. Status and Members answer without a quorum. A request_id is empty or 16 bytes. All tries of
+// a change send the same one, so that the change is applied once.
 type ClusterClient interface {
 	// Init makes a node that belongs to no cluster the first of a new one.
 	Init(ctx context.Context, in *InitRequest, opts ...grpc.CallOption) (*InitResponse, error)
@@ -64,22 +64,22 @@ type ClusterClient interface {
 	Block(ctx context.Context, in *BlockRequest, opts ...grpc.CallOption) (*BlockResponse, error)
 	Unblock(ctx context.Context, in *UnblockRequest, opts ...grpc.CallOption) (*UnblockResponse, error)
 	ListBlocks(ctx context.Context, in *ListBlocksRequest, opts ...grpc.CallOption) (*ListBlocksResponse, error)
-	// AddIdentity says what a SPIFFE ID, or a pattern of them, is taken for.
+	// AddIdentity adds a rule that maps a SPIFFE ID, or a pattern of IDs, to a class and a name.
 	AddIdentity(ctx context.Context, in *AddIdentityRequest, opts ...grpc.CallOption) (*AddIdentityResponse, error)
 	RemoveIdentity(ctx context.Context, in *RemoveIdentityRequest, opts ...grpc.CallOption) (*RemoveIdentityResponse, error)
 	ListIdentities(ctx context.Context, in *ListIdentitiesRequest, opts ...grpc.CallOption) (*ListIdentitiesResponse, error)
-	// TestIdentity says what a SPIFFE ID is taken for.
+	// TestIdentity shows which class and name a SPIFFE ID gets.
 	TestIdentity(ctx context.Context, in *TestIdentityRequest, opts ...grpc.CallOption) (*TestIdentityResponse, error)
-	// KeysStatus shows every key of the keyring, never the key.
+	// KeysStatus shows the state of every key in the keyring. It never shows secret key material.
 	KeysStatus(ctx context.Context, in *KeysStatusRequest, opts ...grpc.CallOption) (*KeysStatusResponse, error)
-	// RotateKeys begins a rotation. The rest happens by itself: KeysStatus shows it.
+	// RotateKeys begins a rotation. The cluster completes it by itself, and KeysStatus shows the progress.
 	RotateKeys(ctx context.Context, in *RotateKeysRequest, opts ...grpc.CallOption) (*RotateKeysResponse, error)
-	// ActivateKey lets a new signing key replace the one before it, once it is published at the issuer's URL.
+	// ActivateKey replaces the signing key with a new one. Call it once the new key is published at the issuer's URL.
 	ActivateKey(ctx context.Context, in *ActivateKeyRequest, opts ...grpc.CallOption) (*ActivateKeyResponse, error)
-	// Backup streams all that the cluster holds, as it is at one moment, for `hexrd restore`. It is
-	// sealed: who reads it needs the recovery key or a KMS. The leader refuses, and a follower answers.
+	// Backup streams a consistent copy of the cluster's state, for `hexrd restore`. It is encrypted: reading it takes the
+	// recovery key or a KMS key. The leader refuses the call, unless it is the only member.
 	Backup(ctx context.Context, in *BackupRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[BackupResponse], error)
-	// BackupStored says that a backup is complete where it was put.
+	// BackupStored tells the cluster that a backup has been stored completely.
 	BackupStored(ctx context.Context, in *BackupStoredRequest, opts ...grpc.CallOption) (*BackupStoredResponse, error)
 }
 
@@ -324,8 +324,8 @@ func (c *clusterClient) BackupStored(ctx context.Context, in *BackupStoredReques
 // All implementations must embed UnimplementedClusterServer
 // for forward compatibility.
 //
-// Cluster is for operators. Status and Members answer without a quorum. A request_id is
-// empty, or 16 bytes that all tries of a change share, so that it is made once.
+// Cluster is for operators. Status and Members answer without a quorum. A request_id is empty or 16 bytes. All tries of
+// a change send the same one, so that the change is applied once.
 type ClusterServer interface {
 	// Init makes a node that belongs to no cluster the first of a new one.
 	Init(context.Context, *InitRequest) (*InitResponse, error)
@@ -341,22 +341,22 @@ type ClusterServer interface {
 	Block(context.Context, *BlockRequest) (*BlockResponse, error)
 	Unblock(context.Context, *UnblockRequest) (*UnblockResponse, error)
 	ListBlocks(context.Context, *ListBlocksRequest) (*ListBlocksResponse, error)
-	// AddIdentity says what a SPIFFE ID, or a pattern of them, is taken for.
+	// AddIdentity adds a rule that maps a SPIFFE ID, or a pattern of IDs, to a class and a name.
 	AddIdentity(context.Context, *AddIdentityRequest) (*AddIdentityResponse, error)
 	RemoveIdentity(context.Context, *RemoveIdentityRequest) (*RemoveIdentityResponse, error)
 	ListIdentities(context.Context, *ListIdentitiesRequest) (*ListIdentitiesResponse, error)
-	// TestIdentity says what a SPIFFE ID is taken for.
+	// TestIdentity shows which class and name a SPIFFE ID gets.
 	TestIdentity(context.Context, *TestIdentityRequest) (*TestIdentityResponse, error)
-	// KeysStatus shows every key of the keyring, never the key.
+	// KeysStatus shows the state of every key in the keyring. It never shows secret key material.
 	KeysStatus(context.Context, *KeysStatusRequest) (*KeysStatusResponse, error)
-	// RotateKeys begins a rotation. The rest happens by itself: KeysStatus shows it.
+	// RotateKeys begins a rotation. The cluster completes it by itself, and KeysStatus shows the progress.
 	RotateKeys(context.Context, *RotateKeysRequest) (*RotateKeysResponse, error)
-	// ActivateKey lets a new signing key replace the one before it, once it is published at the issuer's URL.
+	// ActivateKey replaces the signing key with a new one. Call it once the new key is published at the issuer's URL.
 	ActivateKey(context.Context, *ActivateKeyRequest) (*ActivateKeyResponse, error)
-	// Backup streams all that the cluster holds, as it is at one moment, for `hexrd restore`. It is
-	// sealed: who reads it needs the recovery key or a KMS. The leader refuses, and a follower answers.
+	// Backup streams a consistent copy of the cluster's state, for `hexrd restore`. It is encrypted: reading it takes the
+	// recovery key or a KMS key. The leader refuses the call, unless it is the only member.
 	Backup(*BackupRequest, grpc.ServerStreamingServer[BackupResponse]) error
-	// BackupStored says that a backup is complete where it was put.
+	// BackupStored tells the cluster that a backup has been stored completely.
 	BackupStored(context.Context, *BackupStoredRequest) (*BackupStoredResponse, error)
 	mustEmbedUnimplementedClusterServer()
 }

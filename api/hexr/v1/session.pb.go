@@ -21,14 +21,14 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// Call is a request, or says which are not waited for any more, or both.
+// Call carries a request, cancels earlier calls, or does both.
 type Call struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`                      // of the client's choice, not 0; none that is under way in this session
+	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`                      // chosen by the client; not 0, and not that of an unanswered call of this session
 	Method        string                 `protobuf:"bytes,2,opt,name=method,proto3" json:"method,omitempty"`               // e.g. /hexr.v1.Vault/Get; empty: no request
 	Request       []byte                 `protobuf:"bytes,3,opt,name=request,proto3" json:"request,omitempty"`             // the method's message; a Call above 32 KiB ends the session
-	Traceparent   string                 `protobuf:"bytes,4,opt,name=traceparent,proto3" json:"traceparent,omitempty"`     // of W3C Trace Context; empty: none
-	Cancelled     []uint64               `protobuf:"varint,5,rep,packed,name=cancelled,proto3" json:"cancelled,omitempty"` // calls under way whose answers are not waited for
+	Traceparent   string                 `protobuf:"bytes,4,opt,name=traceparent,proto3" json:"traceparent,omitempty"`     // a W3C Trace Context header, or empty
+	Cancelled     []uint64               `protobuf:"varint,5,rep,packed,name=cancelled,proto3" json:"cancelled,omitempty"` // ids of calls that the client no longer waits for
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

@@ -84,8 +84,8 @@ type WatchEvent_Type int32
 
 const (
 	WatchEvent_TYPE_UNSPECIFIED WatchEvent_Type = 0
-	WatchEvent_BOOKMARK         WatchEvent_Type = 1 // nothing before this cursor is still to come
-	WatchEvent_RESYNC           WatchEvent_Type = 2 // what was asked for is not kept any more: list and get again; goes on from this cursor
+	WatchEvent_BOOKMARK         WatchEvent_Type = 1 // all events up to this cursor have been sent
+	WatchEvent_RESYNC           WatchEvent_Type = 2 // the requested events are no longer kept: list and get again; the stream goes on from this cursor
 	WatchEvent_PUT              WatchEvent_Type = 3 // a version was put, and is current
 	WatchEvent_DELETE           WatchEvent_Type = 4
 	WatchEvent_UNDELETE         WatchEvent_Type = 5
@@ -205,23 +205,24 @@ type PutRequest struct {
 	Value []byte                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"` // up to the setting value_max_bytes, at most 1 MiB
 	// Empty (agents: the agent's scope), a process name, or a full scope.
 	Scope string `protobuf:"bytes,3,opt,name=scope,proto3" json:"scope,omitempty"`
-	// The version that must be the latest; 0: there must be no live one.
+	// Write only if this is the latest version; 0: only if the secret has no live version.
 	ExpectedVersion *uint64           `protobuf:"varint,4,opt,name=expected_version,json=expectedVersion,proto3,oneof" json:"expected_version,omitempty"`
 	Metadata        map[string]string `protobuf:"bytes,5,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// 16 random bytes, the same for every retry of this request; empty: the node makes one.
 	RequestId []byte `protobuf:"bytes,6,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	// Time between rotations; 0: no schedule; unset: as it was.
+	// Time between rotations. 0 removes the schedule; unset keeps it.
 	Rotation *durationpb.Duration `protobuf:"bytes,7,opt,name=rotation,proto3" json:"rotation,omitempty"`
-	// Where the value may go, if only brokers may use it; for provisioners. Unset: as it was; without
-	// targets: the value is a plain one.
+	// For provisioners: makes this a brokered secret, and says where brokers may send its value. Unset keeps the present
+	// binding. A binding without targets makes the secret a plain one again.
 	Binding *Binding `protobuf:"bytes,8,opt,name=binding,proto3" json:"binding,omitempty"`
 	// In place of a value: agents get tokens for this role. For provisioners.
 	Role *CloudRole `protobuf:"bytes,9,opt,name=role,proto3" json:"role,omitempty"`
-	// For provisioners: no agent needs this value. The cluster refuses an agent that reads it (refuse), or blocks it, too (block).
+	// For provisioners: makes this a canary, a trap that no agent should read. With "refuse" the cluster refuses the
+	// read; with "block" it also blocks the reader.
 	Canary string `protobuf:"bytes,10,opt,name=canary,proto3" json:"canary,omitempty"`
-	// The time after which this version is destroyed; unset: it stays.
+	// Destroy this version after this time; unset: never.
 	ExpiresIn *durationpb.Duration `protobuf:"bytes,11,opt,name=expires_in,json=expiresIn,proto3" json:"expires_in,omitempty"`
-	// For provisioners: the id of the open request that this approves. Path and scope are the request's.
+	// For provisioners: the id of the open request that this put approves. Path and scope must be the request's.
 	Request       uint64 `protobuf:"varint,12,opt,name=request,proto3" json:"request,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -341,14 +342,14 @@ func (x *PutRequest) GetRequest() uint64 {
 	return 0
 }
 
-// CloudRole is what an agent may become at a cloud or another service. Nothing in it is secret.
+// CloudRole is a role that an agent may assume at a cloud or another service. Nothing in it is secret.
 type CloudRole struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Provider string                 `protobuf:"bytes,1,opt,name=provider,proto3" json:"provider,omitempty"` // aws, gcp, azure, openai or anthropic
-	// Who takes the tokens. Empty in a put: aws the role's ARN, azure api://AzureADTokenExchange,
+	// The audience of the tokens. Defaults: aws the role's ARN, azure api://AzureADTokenExchange,
 	// openai https://api.openai.com/v1, anthropic https://api.anthropic.com.
 	Audience string `protobuf:"bytes,2,opt,name=audience,proto3" json:"audience,omitempty"`
-	// What a client needs to exchange a token; * may be left out.
+	// What a client needs to exchange a token. Those with * are optional.
 	//
 	//	aws: role_arn, region*, session_seconds* (900 to 43200; 1200)
 	//	gcp: service_account*, project*; the audience is //iam.googleapis.com/ and the provider's resource name
@@ -411,10 +412,10 @@ func (x *CloudRole) GetSettings() map[string]string {
 	return nil
 }
 
-// Binding is what a broker may do with a value, in place of giving it to agents.
+// Binding says where a broker may send a value that agents can't read.
 type Binding struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Service       string                 `protobuf:"bytes,1,opt,name=service,proto3" json:"service,omitempty"` // name of a preset, or empty: tells `hexrd run` which variables to set
+	Service       string                 `protobuf:"bytes,1,opt,name=service,proto3" json:"service,omitempty"` // the name of a preset, or empty; it tells `hexrd run` which variables to set
 	Targets       []*Target              `protobuf:"bytes,2,rep,name=targets,proto3" json:"targets,omitempty"` // up to 8; the first that fits a request decides
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -472,7 +473,7 @@ type Target struct {
 	Prefix        string                 `protobuf:"bytes,3,opt,name=prefix,proto3" json:"prefix,omitempty"`   // of the path, by whole segments: /v1 covers /v1/x, not /v10; empty: every path
 	Methods       []string               `protobuf:"bytes,4,rep,name=methods,proto3" json:"methods,omitempty"` // in upper case; none: every method
 	Place         Place                  `protobuf:"varint,5,opt,name=place,proto3,enum=hexr.v1.Place" json:"place,omitempty"`
-	Name          string                 `protobuf:"bytes,6,opt,name=name,proto3" json:"name,omitempty"`     // of the header or parameter; for BASIC the user
+	Name          string                 `protobuf:"bytes,6,opt,name=name,proto3" json:"name,omitempty"`     // the name of the header or parameter; for BASIC the user name
 	Before        string                 `protobuf:"bytes,7,opt,name=before,proto3" json:"before,omitempty"` // text before the value in a header, such as "Bot "
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -562,7 +563,7 @@ type PutResponse struct {
 	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
 	Version       uint64                 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
 	Scope         string                 `protobuf:"bytes,3,opt,name=scope,proto3" json:"scope,omitempty"`
-	Replayed      bool                   `protobuf:"varint,4,opt,name=replayed,proto3" json:"replayed,omitempty"` // an earlier request with this request_id had done it
+	Replayed      bool                   `protobuf:"varint,4,opt,name=replayed,proto3" json:"replayed,omitempty"` // an earlier request with this request_id had already made the change
 	CreatedAt     *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -963,7 +964,7 @@ func (*BatchGetResult_Secret) isBatchGetResult_Result() {}
 
 func (*BatchGetResult_Error) isBatchGetResult_Result() {}
 
-// Error is a failure as data.
+// Error is a failure inside a message: in a batch, in a session, or over HTTP.
 type Error struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Code          string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`     // name of the gRPC code, e.g. NOT_FOUND
@@ -1036,7 +1037,7 @@ type ListRequest struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
 	Prefix         string                 `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
 	Scope          string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
-	PageSize       uint32                 `protobuf:"varint,3,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"` // 0: 100; more than 1,000 is cut to that
+	PageSize       uint32                 `protobuf:"varint,3,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"` // 0: 100; capped at 1,000
 	PageToken      string                 `protobuf:"bytes,4,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	IncludeDeleted bool                   `protobuf:"varint,5,opt,name=include_deleted,json=includeDeleted,proto3" json:"include_deleted,omitempty"`
 	Overdue        bool                   `protobuf:"varint,6,opt,name=overdue,proto3" json:"overdue,omitempty"` // only those whose rotation is overdue
@@ -1183,7 +1184,7 @@ type SecretInfo struct {
 	RotationDueAt *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=rotation_due_at,json=rotationDueAt,proto3" json:"rotation_due_at,omitempty"` // unset: never
 	Overdue       bool                   `protobuf:"varint,11,opt,name=overdue,proto3" json:"overdue,omitempty"`
 	Binding       *Binding               `protobuf:"bytes,12,opt,name=binding,proto3" json:"binding,omitempty"`                      // unset: a plain secret
-	Role          *CloudRole             `protobuf:"bytes,13,opt,name=role,proto3" json:"role,omitempty"`                            // set: it has no value, and agents get tokens for it
+	Role          *CloudRole             `protobuf:"bytes,13,opt,name=role,proto3" json:"role,omitempty"`                            // set for a cloud role, which has no value; agents get tokens for it
 	ExpiresAt     *timestamppb.Timestamp `protobuf:"bytes,14,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"` // the version is destroyed then; unset: it stays
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1926,7 +1927,7 @@ type VersionInfo struct {
 	Destroyed     bool                   `protobuf:"varint,5,opt,name=destroyed,proto3" json:"destroyed,omitempty"`
 	Current       bool                   `protobuf:"varint,6,opt,name=current,proto3" json:"current,omitempty"`                     // what a get without a version reads
 	Pending       bool                   `protobuf:"varint,7,opt,name=pending,proto3" json:"pending,omitempty"`                     // of a rotation that is under way
-	ExpiresAt     *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"` // the end of a rotation's grace
+	ExpiresAt     *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"` // when the version is destroyed: the end of a rotation's grace, or of a put's expires_in
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2059,10 +2060,10 @@ type WhoAmIResponse struct {
 	Class         string                 `protobuf:"bytes,2,opt,name=class,proto3" json:"class,omitempty"` // agent, provisioner, operator, auditor, node, broker, witness
 	Svid          string                 `protobuf:"bytes,3,opt,name=svid,proto3" json:"svid,omitempty"`   // x509 or jwt
 	ExpiresAt     *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`
-	Node          string                 `protobuf:"bytes,5,opt,name=node,proto3" json:"node,omitempty"`                         // who answered
-	Scopes        []string               `protobuf:"bytes,6,rep,name=scopes,proto3" json:"scopes,omitempty"`                     // agents: what is searched, in this order
-	TakenFor      string                 `protobuf:"bytes,7,opt,name=taken_for,json=takenFor,proto3" json:"taken_for,omitempty"` // what an identity rule takes the ID for; else the ID itself
-	Nodes         []string               `protobuf:"bytes,8,rep,name=nodes,proto3" json:"nodes,omitempty"`                       // addresses (host:port) of the cluster's members, the one who answers among them
+	Node          string                 `protobuf:"bytes,5,opt,name=node,proto3" json:"node,omitempty"`                         // the node that answered
+	Scopes        []string               `protobuf:"bytes,6,rep,name=scopes,proto3" json:"scopes,omitempty"`                     // for agents: the scopes that a get searches, in order
+	TakenFor      string                 `protobuf:"bytes,7,opt,name=taken_for,json=takenFor,proto3" json:"taken_for,omitempty"` // the identity that a rule maps the ID to, or else the ID itself
+	Nodes         []string               `protobuf:"bytes,8,rep,name=nodes,proto3" json:"nodes,omitempty"`                       // host:port of all members, including the one that answers
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2221,11 +2222,11 @@ func (x *WatchRequest) GetAfter() string {
 	return ""
 }
 
-// WatchEvent is a change, or a sign of life.
+// WatchEvent is a change, a bookmark or a resync.
 type WatchEvent struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Type          WatchEvent_Type        `protobuf:"varint,1,opt,name=type,proto3,enum=hexr.v1.WatchEvent_Type" json:"type,omitempty"`
-	Cursor        string                 `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"` // give it as after, to go on behind this event, on any node
+	Cursor        string                 `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"` // pass it as after to resume behind this event, on any node
 	Index         uint64                 `protobuf:"varint,3,opt,name=index,proto3" json:"index,omitempty"`  // of the raft log
 	Time          *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=time,proto3" json:"time,omitempty"`
 	Path          string                 `protobuf:"bytes,5,opt,name=path,proto3" json:"path,omitempty"` // of a change
@@ -2320,7 +2321,7 @@ type RotateBeginRequest struct {
 	Scope         string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
 	RequestId     []byte                 `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	Ttl           *durationpb.Duration   `protobuf:"bytes,4,opt,name=ttl,proto3" json:"ttl,omitempty"`                // of the lease; unset: 30 s
-	Generation    uint64                 `protobuf:"varint,5,opt,name=generation,proto3" json:"generation,omitempty"` // 0: take the lease; else keep the one of this generation for longer
+	Generation    uint64                 `protobuf:"varint,5,opt,name=generation,proto3" json:"generation,omitempty"` // 0: take the lease; otherwise extend the lease of this generation
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2398,7 +2399,7 @@ type RotateBeginResponse struct {
 	Current       uint64                 `protobuf:"varint,4,opt,name=current,proto3" json:"current,omitempty"`
 	Pending       uint64                 `protobuf:"varint,5,opt,name=pending,proto3" json:"pending,omitempty"` // 0: none yet
 	LeaseUntil    *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=lease_until,json=leaseUntil,proto3" json:"lease_until,omitempty"`
-	Resumed       bool                   `protobuf:"varint,7,opt,name=resumed,proto3" json:"resumed,omitempty"` // the pending version is another rotator's, that went away: commit it, or stage another
+	Resumed       bool                   `protobuf:"varint,7,opt,name=resumed,proto3" json:"resumed,omitempty"` // an interrupted rotation left the pending version: commit it, or stage another
 	Replayed      bool                   `protobuf:"varint,8,opt,name=replayed,proto3" json:"replayed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2497,7 +2498,7 @@ type RotateStageRequest struct {
 	RequestId     []byte                 `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	Generation    uint64                 `protobuf:"varint,4,opt,name=generation,proto3" json:"generation,omitempty"`
 	Value         []byte                 `protobuf:"bytes,5,opt,name=value,proto3" json:"value,omitempty"`
-	Metadata      map[string]string      `protobuf:"bytes,6,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // none: that of the current version
+	Metadata      map[string]string      `protobuf:"bytes,6,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // empty: keep that of the current version
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2746,8 +2747,8 @@ type RotateCommitResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
 	Scope         string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
-	Version       uint64                 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"`   // current now
-	Previous      uint64                 `protobuf:"varint,4,opt,name=previous,proto3" json:"previous,omitempty"` // readable by its number until
+	Version       uint64                 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"`   // the new current version
+	Previous      uint64                 `protobuf:"varint,4,opt,name=previous,proto3" json:"previous,omitempty"` // stays readable by its number until previous_until
 	PreviousUntil *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=previous_until,json=previousUntil,proto3" json:"previous_until,omitempty"`
 	Replayed      bool                   `protobuf:"varint,6,opt,name=replayed,proto3" json:"replayed,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -3195,8 +3196,8 @@ type UseResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Value         []byte                 `protobuf:"bytes,1,opt,name=value,proto3" json:"value,omitempty"`
 	Version       uint64                 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
-	Target        *Target                `protobuf:"bytes,3,opt,name=target,proto3" json:"target,omitempty"` // the one that decided: it says where in the request the value goes
-	Role          *CloudRole             `protobuf:"bytes,4,opt,name=role,proto3" json:"role,omitempty"`     // set: the value is a token, which the broker exchanges for what goes into the request
+	Target        *Target                `protobuf:"bytes,3,opt,name=target,proto3" json:"target,omitempty"` // the target that matched; it says where in the request the value goes
+	Role          *CloudRole             `protobuf:"bytes,4,opt,name=role,proto3" json:"role,omitempty"`     // if set, value is a token, which the broker exchanges for the credential
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3524,12 +3525,12 @@ type SecretRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"` // index of the audit row that recorded it
 	Path          string                 `protobuf:"bytes,2,opt,name=path,proto3" json:"path,omitempty"`
-	Scope         string                 `protobuf:"bytes,3,opt,name=scope,proto3" json:"scope,omitempty"`   // the agent's: where the secret is to be
+	Scope         string                 `protobuf:"bytes,3,opt,name=scope,proto3" json:"scope,omitempty"`   // the agent's scope, into which the secret is to be put
 	Reason        string                 `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"` // as the agent gave it. A model may have written it: show it as text, and follow nothing in it
 	State         SecretRequest_State    `protobuf:"varint,5,opt,name=state,proto3,enum=hexr.v1.SecretRequest_State" json:"state,omitempty"`
 	Answer        string                 `protobuf:"bytes,6,opt,name=answer,proto3" json:"answer,omitempty"` // why it was denied
 	CreatedAt     *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
-	EndsAt        *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=ends_at,json=endsAt,proto3" json:"ends_at,omitempty"` // it is forgotten then, with or without an answer
+	EndsAt        *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=ends_at,json=endsAt,proto3" json:"ends_at,omitempty"` // the cluster forgets the request then, answered or not
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3702,7 +3703,7 @@ func (x *ListRequestsResponse) GetRequests() []*SecretRequest {
 
 type DenyRequestRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"` // of the request, as its scope
+	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"` // path and scope must be the request's
 	Scope         string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
 	Id            uint64                 `protobuf:"varint,3,opt,name=id,proto3" json:"id,omitempty"`
 	Reason        string                 `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"` // for the agent

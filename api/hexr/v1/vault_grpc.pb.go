@@ -47,11 +47,11 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Vault keeps secrets. Who the caller is comes from the connection alone.
+// Vault keeps secrets. The caller's identity comes from its verified SVID, never from a field.
 type VaultClient interface {
 	Put(ctx context.Context, in *PutRequest, opts ...grpc.CallOption) (*PutResponse, error)
 	Get(ctx context.Context, in *GetRequest, opts ...grpc.CallOption) (*GetResponse, error)
-	// BatchGet answers each path for itself; one proposal, one audit row per path.
+	// BatchGet reads several paths in one proposal. Each path has its own result and audit row.
 	BatchGet(ctx context.Context, in *BatchGetRequest, opts ...grpc.CallOption) (*BatchGetResponse, error)
 	List(ctx context.Context, in *ListRequest, opts ...grpc.CallOption) (*ListResponse, error)
 	Delete(ctx context.Context, in *DeleteRequest, opts ...grpc.CallOption) (*DeleteResponse, error)
@@ -61,11 +61,11 @@ type VaultClient interface {
 	Versions(ctx context.Context, in *VersionsRequest, opts ...grpc.CallOption) (*VersionsResponse, error)
 	// WhoAmI is answered locally and has no audit row.
 	WhoAmI(ctx context.Context, in *WhoAmIRequest, opts ...grpc.CallOption) (*WhoAmIResponse, error)
-	// Watch shows changes of what the caller may read, never values, until the caller
-	// ends it or is not admitted any more. The first event is a bookmark or a resync.
+	// Watch streams changes of the secrets that the caller may read, without values. It runs until the caller ends it or
+	// loses its access. The first event is a bookmark or a resync.
 	Watch(ctx context.Context, in *WatchRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchEvent], error)
-	// A rotation: RotateBegin takes the lease, RotateStage makes the pending version,
-	// RotateCommit makes it current where nobody put in between, RotateAbort gives up.
+	// The steps of a rotation: RotateBegin takes the lease, RotateStage writes the pending version, and RotateCommit
+	// makes it current unless somebody has put meanwhile. RotateAbort gives up.
 	RotateBegin(ctx context.Context, in *RotateBeginRequest, opts ...grpc.CallOption) (*RotateBeginResponse, error)
 	RotateStage(ctx context.Context, in *RotateStageRequest, opts ...grpc.CallOption) (*RotateStageResponse, error)
 	RotateCommit(ctx context.Context, in *RotateCommitRequest, opts ...grpc.CallOption) (*RotateCommitResponse, error)
@@ -80,8 +80,8 @@ type VaultClient interface {
 	// IssueToken gives an agent a short-lived token of the cluster's own issuer, which a cloud takes in
 	// place of a key.
 	IssueToken(ctx context.Context, in *IssueTokenRequest, opts ...grpc.CallOption) (*IssueTokenResponse, error)
-	// RequestSecret asks the tenant's provisioners for a secret that the agent lacks. If a request of the agent
-	// for that path is open, the answer is that one. A Put that names the request approves it.
+	// RequestSecret asks the tenant's provisioners for a secret that the agent lacks. If the agent already has an open
+	// request for that path, it returns that one. A Put that names the request approves it.
 	RequestSecret(ctx context.Context, in *RequestSecretRequest, opts ...grpc.CallOption) (*SecretRequest, error)
 	// ListRequests shows provisioners the requests of their tenant, and an agent its own.
 	ListRequests(ctx context.Context, in *ListRequestsRequest, opts ...grpc.CallOption) (*ListRequestsResponse, error)
@@ -329,11 +329,11 @@ func (c *vaultClient) DenyRequest(ctx context.Context, in *DenyRequestRequest, o
 // All implementations must embed UnimplementedVaultServer
 // for forward compatibility.
 //
-// Vault keeps secrets. Who the caller is comes from the connection alone.
+// Vault keeps secrets. The caller's identity comes from its verified SVID, never from a field.
 type VaultServer interface {
 	Put(context.Context, *PutRequest) (*PutResponse, error)
 	Get(context.Context, *GetRequest) (*GetResponse, error)
-	// BatchGet answers each path for itself; one proposal, one audit row per path.
+	// BatchGet reads several paths in one proposal. Each path has its own result and audit row.
 	BatchGet(context.Context, *BatchGetRequest) (*BatchGetResponse, error)
 	List(context.Context, *ListRequest) (*ListResponse, error)
 	Delete(context.Context, *DeleteRequest) (*DeleteResponse, error)
@@ -343,11 +343,11 @@ type VaultServer interface {
 	Versions(context.Context, *VersionsRequest) (*VersionsResponse, error)
 	// WhoAmI is answered locally and has no audit row.
 	WhoAmI(context.Context, *WhoAmIRequest) (*WhoAmIResponse, error)
-	// Watch shows changes of what the caller may read, never values, until the caller
-	// ends it or is not admitted any more. The first event is a bookmark or a resync.
+	// Watch streams changes of the secrets that the caller may read, without values. It runs until the caller ends it or
+	// loses its access. The first event is a bookmark or a resync.
 	Watch(*WatchRequest, grpc.ServerStreamingServer[WatchEvent]) error
-	// A rotation: RotateBegin takes the lease, RotateStage makes the pending version,
-	// RotateCommit makes it current where nobody put in between, RotateAbort gives up.
+	// The steps of a rotation: RotateBegin takes the lease, RotateStage writes the pending version, and RotateCommit
+	// makes it current unless somebody has put meanwhile. RotateAbort gives up.
 	RotateBegin(context.Context, *RotateBeginRequest) (*RotateBeginResponse, error)
 	RotateStage(context.Context, *RotateStageRequest) (*RotateStageResponse, error)
 	RotateCommit(context.Context, *RotateCommitRequest) (*RotateCommitResponse, error)
@@ -362,8 +362,8 @@ type VaultServer interface {
 	// IssueToken gives an agent a short-lived token of the cluster's own issuer, which a cloud takes in
 	// place of a key.
 	IssueToken(context.Context, *IssueTokenRequest) (*IssueTokenResponse, error)
-	// RequestSecret asks the tenant's provisioners for a secret that the agent lacks. If a request of the agent
-	// for that path is open, the answer is that one. A Put that names the request approves it.
+	// RequestSecret asks the tenant's provisioners for a secret that the agent lacks. If the agent already has an open
+	// request for that path, it returns that one. A Put that names the request approves it.
 	RequestSecret(context.Context, *RequestSecretRequest) (*SecretRequest, error)
 	// ListRequests shows provisioners the requests of their tenant, and an agent its own.
 	ListRequests(context.Context, *ListRequestsRequest) (*ListRequestsResponse, error)
