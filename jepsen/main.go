@@ -19,7 +19,7 @@ import (
 )
 
 func main() {
-	lazyfs.Main() // in a process that serves a mount
+	lazyfs.Main() // does not return in a process that serves a mount
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	cfg, err := parse(os.Args[1:])

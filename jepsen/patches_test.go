@@ -12,8 +12,8 @@ import (
 
 var patched = regexp.MustCompile(`(?m)^\+\+\+ b/(\S+)`)
 
-// TestPatchesBuild: deliberate and known bugs are looked for by targets that few run;
-// what they are made with must not rot until then. With -short the patches need only apply.
+// TestPatchesBuild checks that the patches with deliberate and known bugs still apply and build, since the targets that
+// use them are seldom run. With -short they need only apply.
 func TestPatchesBuild(t *testing.T) {
 	patches, err := filepath.Glob("*/*.patch")
 	if err != nil || len(patches) == 0 {
@@ -34,7 +34,8 @@ func TestPatchesBuild(t *testing.T) {
 	}
 }
 
-// applied gives the go command a patch's files in place of the tree's, and names their packages.
+// applied applies a patch to copies of its files. It returns an overlay file for the go command, and the patched
+// packages.
 func applied(t *testing.T, patch string) (overlay string, packages []string) {
 	t.Helper()
 	content, err := os.ReadFile(patch)

@@ -35,17 +35,17 @@ const (
 type Config struct {
 	Dir      string // of data and logs
 	Program  string // the hexrd binary
-	Old      string // one of an earlier version, which all run until one is upgraded; empty: none
+	Old      string // an earlier hexrd binary that nodes run until they are upgraded; empty: none
 	Nodes    int
 	NodeArgs []string      // further flags of every node
-	Env      []string      // and variables
+	Env      []string      // further environment variables of every node
 	SVIDTTL  time.Duration // 0: 1 h
 	// Network that the nodes are in; nil: loopback. The cluster does not close it.
 	Network *network.Network
 	// Mount puts a disk under a node's empty data directory, before its first start;
 	// nil: none.
 	Mount func(ctx context.Context, id, dir string) error
-	// Exited is told of a process that ended though nobody wanted it to; nil: nobody.
+	// Exited is called when a node's process ends unexpectedly. It may be nil.
 	Exited func(id string, err error)
 	Logger *slog.Logger
 }
@@ -55,16 +55,16 @@ type Cluster struct {
 	cfg       Config
 	td        spiffeid.TrustDomain
 	authority *authority
-	sockets   string // short names: the kernel allows few bytes
+	sockets   string // directory of the unix sockets; its path is short, because the kernel limits their length
 	ports     *dev.Ports
 
-	settling sync.Mutex // one at a time, or too many would join
+	settling sync.Mutex // serialises Settle, or too many nodes would join
 
 	mu         sync.Mutex
 	nodes      []*Node
 	identities map[string]*dev.WorkloadServer
 	last       int  // number of the newest node
-	upgrading  bool // what joins is of the new version
+	upgrading  bool // nodes that join from now on run the new binary
 	wg         sync.WaitGroup
 }
 
@@ -77,7 +77,7 @@ func Start(ctx context.Context, cfg Config) (*Cluster, error) {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
 	var err error
-	if cfg.Dir, err = filepath.Abs(cfg.Dir); err != nil { // a node wants its key file's whole path
+	if cfg.Dir, err = filepath.Abs(cfg.Dir); err != nil { // a node needs the absolute path of its key file
 		return nil, err
 	}
 	c := &Cluster{cfg: cfg, ports: dev.NewPorts(), identities: map[string]*dev.WorkloadServer{}}
@@ -98,10 +98,9 @@ func Start(ctx context.Context, cfg Config) (*Cluster, error) {
 	return c, nil
 }
 
-// Join makes the next node: an operator makes the first one begin the cluster, and
-// all others join with a token. The flags stay the same for all of a node's starts.
-// It returns when the node is a healthy member. crashAt is where its first process
-// dies (see CrashAt); empty: nowhere. clock is by how much its clock is wrong.
+// Join adds a node, and returns when it is a healthy member. An operator makes the first node begin the cluster; all
+// others join with a token. The node keeps the same flags for all its starts. crashAt is the fault point at which its
+// first process dies (see CrashAt), or empty. clock is the offset of its clock.
 func (c *Cluster) Join(ctx context.Context, crashAt string, clock time.Duration) (*Node, error) {
 	ctx, cancel := context.WithTimeout(ctx, startLimit)
 	defer cancel()
@@ -168,7 +167,7 @@ func (c *Cluster) Remove(ctx context.Context, id string) error {
 		return err
 	}
 	defer func() { _ = op.Close() }()
-	// It is refused while too many others are down: those come back.
+	// The cluster refuses while too many other nodes are down. They will come back, so try again.
 	for err = op.RemoveMember(ctx, id); errors.Is(err, client.ErrConflict); err = op.RemoveMember(ctx, id) {
 		if !sleep.For(ctx, healthPause) {
 			return fmt.Errorf("remove %s: %w", id, err)
@@ -189,8 +188,8 @@ func (c *Cluster) Operator(ctx context.Context) (*client.Client, error) {
 	return c.operator(ctx, c.Addresses())
 }
 
-// Tell has a node tell the cluster a mark that is newer than all it holds now: what
-// it proposes carries one.
+// Tell makes a node propose accesses until the log records that the node has applied more than its disk holds now. From
+// then on the rollback check recognises a copy of the present disk as old.
 func (c *Cluster) Tell(ctx context.Context, n *Node) error {
 	op, err := c.operator(ctx, []string{n.Address})
 	if err != nil {
@@ -282,8 +281,7 @@ func (c *Cluster) LogFiles() map[string]string {
 	return files
 }
 
-// Leader is the member that leads, as the first that answers sees it; nil: nobody
-// says.
+// Leader returns the leader according to the first node that answers, or nil if none is known.
 func (c *Cluster) Leader(ctx context.Context) *Node {
 	ctx, cancel := context.WithTimeout(ctx, operatorAsked)
 	defer cancel()

@@ -15,8 +15,8 @@ import (
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
-// authority is the trust domain's: the CAs that its bundle holds, one of which
-// signs. Safe for concurrent use.
+// authority is the trust domain's set of CAs. The bundle holds all of them, and one signs. It is safe for concurrent
+// use.
 type authority struct {
 	dir string
 	td  spiffeid.TrustDomain
@@ -83,14 +83,14 @@ func (a *authority) bundle() *x509bundle.Bundle {
 
 var errSilent = errors.New("the authority issues nothing now")
 
-// silence lets nothing be issued any more, or all again.
+// silence stops or resumes the issuing of SVIDs.
 func (a *authority) silence(silent bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.silent = silent
 }
 
-// issue makes what a Workload API serves.
+// issue returns the function with which a Workload API gets an SVID and the bundle.
 func (a *authority) issue(id spiffeid.ID, ttl time.Duration) func(context.Context) (dev.Issued, error) {
 	return func(context.Context) (dev.Issued, error) {
 		a.mu.Lock()
@@ -104,22 +104,21 @@ func (a *authority) issue(id spiffeid.ID, ttl time.Duration) func(context.Contex
 	}
 }
 
-// GetX509BundleForTrustDomain is the bundle of now.
+// GetX509BundleForTrustDomain returns the current bundle.
 func (a *authority) GetX509BundleForTrustDomain(spiffeid.TrustDomain) (*x509bundle.Bundle, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.bundle(), nil
 }
 
-// PrepareCA adds a new CA to the trust bundle; ActivateCA lets it sign all SVIDs
-// from now on; RetireCA takes the one before out of the bundle. All Workload APIs
-// tell their processes at once.
+// PrepareCA adds a new CA to the trust bundle. It is the first of a rotation's three steps. After each step, all
+// Workload APIs send their processes an update at once.
 func (c *Cluster) PrepareCA() error { return c.authority.prepare() }
 
-// ActivateCA is the second step.
+// ActivateCA lets the new CA sign all SVIDs from now on.
 func (c *Cluster) ActivateCA() { c.authority.activate() }
 
-// RetireCA is the last step.
+// RetireCA takes the previous CA out of the bundle.
 func (c *Cluster) RetireCA() { c.authority.retire() }
 
 // SilenceCA lets no SVID be issued or renewed until it is called with false.

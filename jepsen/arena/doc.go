@@ -1,4 +1,3 @@
-// Package arena is the cluster under test: real node processes, each with an
-// address, a clock, a data directory and an identity of its own. It starts what
-// ends, as a supervisor does, unless a fault wants it down.
+// Package arena runs the cluster under test: real node processes, each with its own address, clock, data directory and
+// identity. Like a supervisor, it restarts a process that ends, unless a fault keeps the node down.
 package arena

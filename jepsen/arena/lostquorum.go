@@ -7,8 +7,8 @@ import (
 	"github.com/hexrdev/hexrd/client"
 )
 
-// LoseQuorum loses the disks of all members but the leader, which goes on alone after `hexrd recover`; Settle lets
-// others join. Callers are blocked meanwhile: whatever they were answered is on the leader's disk then.
+// LoseQuorum drops the disks of all members but the leader, which goes on alone after `hexrd recover`. Call Settle to
+// add new nodes. Callers are blocked meanwhile, so everything that was acknowledged to them is on the leader's disk.
 func (c *Cluster) LoseQuorum(ctx context.Context, leader *Node) error {
 	if err := c.eachCaller(ctx, (*client.Client).Block); err != nil {
 		return err

@@ -24,7 +24,7 @@ const (
 	healthPause = 50 * time.Millisecond
 )
 
-// Node is one node of the cluster over all its processes.
+// Node is one node of the cluster, across its restarts.
 type Node struct {
 	ID, Address string
 
@@ -37,17 +37,17 @@ type Node struct {
 	mu      sync.Mutex // guards what follows, and orders starts and signals
 	program string
 	args    []string
-	crash   string // point of the next start, or empty
+	crash   string // fault point at which the next process dies, or empty
 	process *dev.Process
-	wanted  bool // what ends is started again
+	wanted  bool // a process that ends is restarted
 	paused  bool
-	removed bool // nothing starts it again
-	out     bool // the cluster knows
+	removed bool // the suite never starts the node again
+	out     bool // the cluster has removed the node, too
 	starts  int
-	pause   time.Duration // before the next start by itself
+	pause   time.Duration // before the next automatic restart
 }
 
-// newNode makes all of a node but its process.
+// newNode prepares a node's directory, address and identity. It starts no process.
 func (c *Cluster) newNode(ctx context.Context) (*Node, error) {
 	c.mu.Lock()
 	c.last++
@@ -93,20 +93,20 @@ func (n *Node) place(ctx context.Context) error {
 // Data is the node's data directory.
 func (n *Node) Data() string { return filepath.Join(n.dir, "data") }
 
-// LogFile holds what all its processes said.
+// LogFile is the file with the output of all the node's processes.
 func (n *Node) LogFile() string { return filepath.Join(n.dir, "node.log") }
 
 func (n *Node) clockFile() string { return filepath.Join(n.dir, "clock") }
 
-// CrashAt lets the next process of the node die at a point of internal/fault; the
-// ones after it do not. POINT:N is the Nth time there.
+// CrashAt makes the node's next process die at a point of internal/fault. Later processes are not affected. With
+// POINT:N it dies when it reaches the point for the Nth time.
 func (n *Node) CrashAt(point string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.crash = point
 }
 
-// SetClock makes the node's clock wrong by that much; 0: right.
+// SetClock sets the offset of the node's clock from the true time.
 func (n *Node) SetClock(off time.Duration) error {
 	tmp := n.clockFile() + ".new"
 	if err := os.WriteFile(tmp, []byte(off.String()), 0o600); err != nil {
@@ -115,7 +115,7 @@ func (n *Node) SetClock(off time.Duration) error {
 	return os.Rename(tmp, n.clockFile())
 }
 
-// errRetired: nothing starts the node any more.
+// errRetired means that the suite will not start the node again.
 var errRetired = errors.New("the node was abandoned")
 
 // WaitHealthy returns when the node says that it is healthy.
@@ -131,15 +131,15 @@ func (n *Node) WaitHealthy(ctx context.Context) error {
 	return nil
 }
 
-// Disown makes sure that the node is not started again by itself.
+// Disown turns off the automatic restart of the node.
 func (n *Node) Disown() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.wanted = false
 }
 
-// Abandon ends a node whose disk is not to be used again: nothing starts it any
-// more, and it is no member to this suite from now on. Remove tells the cluster.
+// Abandon kills a node whose disk must not be used again. The suite no longer starts it or counts it as a member. The
+// cluster still does, until Remove is called.
 func (n *Node) Abandon() {
 	n.mu.Lock()
 	n.removed = true
@@ -147,21 +147,21 @@ func (n *Node) Abandon() {
 	n.Kill(false)
 }
 
-// forget: the cluster has removed it.
+// forget records that the cluster has removed the node.
 func (n *Node) forget() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.out = true
 }
 
-// pending: it was abandoned, and is a member of the cluster still.
+// pending reports whether the node was abandoned, but the cluster has not removed it yet.
 func (n *Node) pending() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.removed && !n.out
 }
 
-// Retired: it was abandoned, or removed.
+// Retired reports whether the node was abandoned or removed.
 func (n *Node) Retired() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -174,7 +174,7 @@ func (n *Node) close() {
 	_ = n.workload.Close()
 }
 
-// Stop ends the process in good order where that does not take too long.
+// Stop sends the process SIGTERM, and kills it if it has not ended after stopLimit.
 func (n *Node) Stop() {
 	n.mu.Lock()
 	n.wanted = false

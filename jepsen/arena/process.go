@@ -11,12 +11,12 @@ import (
 )
 
 const (
-	restartPause = 200 * time.Millisecond // after a process that ended at once it is longer
+	restartPause = 200 * time.Millisecond // doubles after each process that ends at once
 	longestPause = 2 * time.Second
 )
 
-// Start starts the node's process, and from now on again whenever it ends. It
-// does nothing where one runs. It does not wait for its health.
+// Start starts the node's process unless one runs, and turns on the automatic restart. It does not wait until the node
+// is healthy.
 func (n *Node) Start() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -30,7 +30,7 @@ func (n *Node) Start() error {
 	return n.launch()
 }
 
-// Try starts the node's process once: where it ends, it is not started again.
+// Try starts the node's process without the automatic restart.
 func (n *Node) Try() error {
 	if err := n.Start(); err != nil {
 		return err
@@ -41,7 +41,7 @@ func (n *Node) Try() error {
 
 func (n *Node) running() bool { return n.process != nil && n.process.Running() }
 
-// flags are those of where the node is, for every command that takes the node's.
+// flags locate the node's files and sockets, for start, recover and restore.
 func (n *Node) flags() []string {
 	return []string{
 		"--data-dir", n.Data(), "--unseal", "file:" + filepath.Join(n.dir, "wrapper.key"), "--bind", n.Address, "--admin-socket", n.adminSocket(),
@@ -96,14 +96,14 @@ func (n *Node) supervise(p *dev.Process, begun time.Time) {
 	}
 }
 
-// Kill ends the process with SIGKILL, and waits until it is gone. With again it
-// is started anew by its supervisor; else by Start alone.
+// Kill ends the process with SIGKILL, and waits until it is gone. If again is set, the supervisor restarts it;
+// otherwise the node stays down until Start.
 func (n *Node) Kill(again bool) {
 	n.mu.Lock()
 	n.wanted = n.wanted && again
 	p := n.process
 	if p != nil {
-		_ = p.Signal(syscall.SIGKILL) // of a process that has ended: an error, and what is wanted
+		_ = p.Signal(syscall.SIGKILL) // fails only if the process has already ended
 	}
 	n.mu.Unlock()
 	if p != nil {
@@ -111,7 +111,7 @@ func (n *Node) Kill(again bool) {
 	}
 }
 
-// Pause stops the process as it stands; Continue lets it go on.
+// Pause suspends the process with SIGSTOP.
 func (n *Node) Pause() error { return n.signal(syscall.SIGSTOP, true) }
 
 // Continue lets a paused process go on.
@@ -127,7 +127,7 @@ func (n *Node) signal(sig syscall.Signal, paused bool) error {
 	return n.process.Signal(sig)
 }
 
-// Running reports whether a process of the node runs, be it paused.
+// Running reports whether the node has a process, paused or not.
 func (n *Node) Running() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()

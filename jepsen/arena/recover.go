@@ -10,8 +10,8 @@ import (
 // recoverLimit bounds how long nodes may take to become healthy by themselves.
 const recoverLimit = 2 * time.Minute
 
-// Recover starts every member that is down, lets paused ones go on, and returns
-// when all are healthy. An error names who is not: a human is needed.
+// Recover starts every member that is down, resumes paused ones, and returns when all are healthy. An error names a
+// node that does not recover without a human.
 func (c *Cluster) Recover(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, recoverLimit)
 	defer cancel()
@@ -46,7 +46,7 @@ func (c *Cluster) Settle(ctx context.Context) error {
 	return nil
 }
 
-// Unsettled are the nodes that were abandoned, and that the cluster has still.
+// Unsettled returns the abandoned nodes that the cluster has not removed yet.
 func (c *Cluster) Unsettled() (ids []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -12,8 +12,8 @@ import (
 	"github.com/hexrdev/hexrd/client"
 )
 
-// Restore backs the cluster up, loses every disk, and begins again on a new node with the backup; Settle lets
-// others join. Callers are blocked meanwhile: whatever they were answered is in the backup then.
+// Restore backs the cluster up, drops every disk, and restores the backup on a new node. Call Settle to add further
+// nodes. Callers are blocked meanwhile, so everything that was acknowledged to them is in the backup.
 func (c *Cluster) Restore(ctx context.Context) error {
 	if err := c.eachCaller(ctx, (*client.Client).Block); err != nil {
 		return err

@@ -1,13 +1,13 @@
 package arena
 
-// Outdated reports whether the node is of the earlier version still.
+// Outdated reports whether the node still uses the earlier binary.
 func (n *Node) Outdated() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.program != n.c.cfg.Program
 }
 
-// Upgrade has the node's next process be of the version under test.
+// Upgrade makes the node's next process use the binary under test.
 func (n *Node) Upgrade() {
 	n.mu.Lock()
 	n.program = n.c.cfg.Program
@@ -17,8 +17,8 @@ func (n *Node) Upgrade() {
 	n.c.upgrading = true
 }
 
-// UpgradeAll upgrades the members that are outdated; Recover starts them. One that needs
-// a snapshot of the new version waits for that.
+// UpgradeAll kills and upgrades the outdated members; Recover starts them again. An outdated node that needs a snapshot
+// from an upgraded one can't catch up until then.
 func (c *Cluster) UpgradeAll() {
 	for _, n := range c.Members() {
 		if n.Outdated() {

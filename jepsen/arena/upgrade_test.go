@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// TestUpgrade: nodes begin as the earlier version, here one that writes down that it was
-// started; an upgraded one, and one that joins after that, are not.
+// TestUpgrade checks that nodes begin with the old binary, here a script that counts its starts. An upgraded node uses
+// the new binary, and so does one that joins after that.
 func TestUpgrade(t *testing.T) {
 	dir := t.TempDir()
 	program, old, started := filepath.Join(dir, "hexrd"), filepath.Join(dir, "old"), filepath.Join(dir, "started")

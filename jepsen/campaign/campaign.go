@@ -15,11 +15,11 @@ import (
 	"github.com/hexrdev/hexrd/jepsen/report"
 )
 
-// ErrFound: a checker found something that must not be.
+// ErrFound means that a checker found a violation.
 var ErrFound = errors.New("the campaign found something")
 
-// Run does the campaign. It goes on after a run that found something: ErrFound
-// comes at the end. Another error ends it at once.
+// Run runs the campaign. It goes on after a run that found a violation, and returns ErrFound at the end. Any other
+// error ends it at once.
 func Run(ctx context.Context, c Config) error {
 	if err := c.Validate(); err != nil {
 		return err
@@ -58,10 +58,10 @@ func Run(ctx context.Context, c Config) error {
 	return found
 }
 
-// one does a run, and says how it went.
+// one executes a run, and prints its result.
 func (c *Config) one(ctx context.Context, number int) (*report.Run, error) {
 	r := &run{c: c, plan: c.plan(number), dir: filepath.Join(c.Out, fmt.Sprintf("run-%d-%d", c.Seed, number))}
-	if err := os.RemoveAll(r.dir); err != nil { // of a run of the same number before
+	if err := os.RemoveAll(r.dir); err != nil { // left by an earlier run with the same number
 		return nil, err
 	}
 	c.say("run %d: %s", number, r.plan)
@@ -90,7 +90,7 @@ func (c *Config) one(ctx context.Context, number int) (*report.Run, error) {
 	return out, nil
 }
 
-// tidy leaves the report and the history of a run that found nothing.
+// tidy removes the nodes' directories and keeps the report and the history.
 func (r *run) tidy() error {
 	return errors.Join(os.RemoveAll(filepath.Join(r.dir, "cluster")), os.RemoveAll(filepath.Join(r.dir, "backing")))
 }

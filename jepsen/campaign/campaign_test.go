@@ -58,8 +58,8 @@ func TestReplayCommand(t *testing.T) {
 	}
 }
 
-// TestRunOnLoopback is a whole run, where no namespaces are to be had: it says
-// what it leaves out, finds nothing, and leaves a report.
+// TestRunOnLoopback does a whole run without namespaces. It must name the faults that it leaves out, find nothing, and
+// write a report.
 func TestRunOnLoopback(t *testing.T) {
 	program := filepath.Join(t.TempDir(), "hexrd")
 	if err := arena.Build(t.Context(), program, ""); err != nil {
@@ -82,7 +82,7 @@ func TestRunOnLoopback(t *testing.T) {
 	}
 }
 
-// TestInterrupted: who interrupts a run gets no verdict.
+// TestInterrupted checks that an interrupted run reports no violation.
 func TestInterrupted(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()

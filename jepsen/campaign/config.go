@@ -11,11 +11,11 @@ import (
 	"github.com/hexrdev/hexrd/jepsen/nemesis"
 )
 
-// Config of a campaign. What is empty or 0 is drawn from each run's seed.
+// Config of a campaign. Nodes, SVIDTTL and Faults are drawn from each run's seed if they are not set.
 type Config struct {
 	Out     string        // directory of reports, and of what a failure leaves
 	Program string        // the hexrd binary; empty: it is built
-	Old     string        // one of an earlier version, that nodes are upgraded from; empty: none
+	Old     string        // an earlier hexrd binary that nodes are upgraded from; empty: none
 	Time    time.Duration // of the campaign
 	RunTime time.Duration // of a run's load
 	Seed    uint64
@@ -26,12 +26,12 @@ type Config struct {
 	SVIDTTL   time.Duration
 	Faults    []string      // empty: a mix
 	Workloads []string      // empty: all
-	Kills     int           // end the run after so many kills of the torture
-	Loopback  bool          // no namespaces, though they could be had
+	Kills     int           // end the run after this many kills by the class torture
+	Loopback  bool          // use no network namespaces, even if they are available
 	Python    string        // an interpreter with the SDK; empty: its workload is left out
 	Mount     nemesis.Mount // nil: no disks with faults
-	NoDisks   string        // why
-	Keep      bool          // what the nodes leave, also of a run that found nothing
+	NoDisks   string        // why Mount is nil
+	Keep      bool          // keep the nodes' directories even after a run that found nothing
 	Progress  io.Writer
 }
 
@@ -62,14 +62,14 @@ type Plan struct {
 	Time         time.Duration `json:"time"`
 	Faults       []string      `json:"faults"`
 	Workloads    []string      `json:"workloads"`
-	Snapshots    bool          `json:"snapshots"` // many, with a short log behind them
+	Snapshots    bool          `json:"snapshots"` // frequent snapshots, with a short log behind them
 	SVIDTTL      time.Duration `json:"svid_ttl"`
 	runSeed      uint64
 	kills        int
 	withoutSpace bool
 }
 
-// mixes of classes; a run has one of them.
+// mixes are combinations of fault classes. Each run draws one.
 var mixes = [][]string{
 	{nemesis.Process}, {nemesis.Net}, {nemesis.Process, nemesis.Net}, {nemesis.Process, nemesis.Clock},
 	{nemesis.Membership, nemesis.Process}, {nemesis.Membership, nemesis.Net}, {nemesis.Identity, nemesis.Process}, {nemesis.Storage}, {nemesis.Storage, nemesis.Net},
@@ -77,8 +77,8 @@ var mixes = [][]string{
 	{nemesis.Process, nemesis.Net, nemesis.Clock, nemesis.Membership, nemesis.Identity},
 }
 
-// plan draws a run. Everything is drawn, also what flags then overrule, so that
-// the rest stays what it is.
+// plan draws a run's plan. It also draws the values that flags override, so that setting one flag does not change the
+// other values.
 func (c *Config) plan(number int) Plan {
 	r := rand.New(rand.NewPCG(c.Seed, uint64(number)))
 	p := Plan{

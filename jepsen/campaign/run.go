@@ -39,8 +39,8 @@ type run struct {
 	ops      []history.Op
 }
 
-// execute does the run, and returns its report. An error says that it could not
-// be done; what it found is in the report.
+// execute performs the run and returns its report. Violations are in the report; an error means that the run could not
+// be carried out.
 func (r *run) execute(ctx context.Context) (*report.Run, error) {
 	if err := os.MkdirAll(r.dir, 0o700); err != nil {
 		return nil, err
@@ -59,7 +59,7 @@ func (r *run) execute(ctx context.Context) (*report.Run, error) {
 	return r.report()
 }
 
-// live is the run while its cluster exists.
+// live starts the cluster, injects faults under load, heals the cluster, and checks the history.
 func (r *run) live(ctx context.Context) error {
 	if err := r.open(ctx); err != nil {
 		return err
@@ -96,8 +96,8 @@ func (r *run) live(ctx context.Context) error {
 	return nil
 }
 
-// last reads what was written, while the load goes on. Reads that it has no time for are not
-// answered: a cluster that has become slow must not keep the campaign for hours.
+// last reads everything that was written once more, while the load goes on. It has a deadline, so that a cluster that
+// has become slow can't hold up the campaign for hours. Reads after the deadline count as unanswered.
 func (r *run) last(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, r.plan.Time+time.Minute)
 	defer cancel()
@@ -117,7 +117,7 @@ func (r *run) open(ctx context.Context) error {
 			r.timeline.Mark("exit", "exit", fmt.Sprintf("%s: %v", id, err))
 		},
 	}
-	if nemesis.Want(r.plan.Faults, nemesis.Storage) { // they cost every write something
+	if nemesis.Want(r.plan.Faults, nemesis.Storage) { // only if needed: these disks slow down every write
 		if r.c.Mount == nil {
 			r.left = append(r.left, "disks: "+r.c.NoDisks)
 		} else {
@@ -133,9 +133,9 @@ func (r *run) open(ctx context.Context) error {
 	return err
 }
 
-// snapshots are flags for many of them, with a log behind them that is soon too
-// short for who was away. It must hold what is written while one is installed, or
-// nobody ever catches up: on the suite's disks that takes seconds.
+// snapshots returns node flags for frequent snapshots and a short trailing log, so that a node that was away needs a
+// snapshot. The log must still hold what is written while a snapshot is installed, or no node ever catches up. On the
+// suite's disks that takes seconds.
 func snapshots(slowDisks bool) []string {
 	trailing := "16"
 	if slowDisks {
@@ -144,7 +144,7 @@ func snapshots(slowDisks bool) []string {
 	return []string{"--snapshot-entries", "64", "--trailing-entries", trailing, "--snapshot-interval", "200ms"}
 }
 
-// begin starts the load, and returns what ends it.
+// begin starts the load, and returns a function that stops it.
 func (r *run) begin(ctx context.Context) (func(), error) {
 	r.load = &workload.Load{
 		Cluster: r.cluster, Recorder: r.recorder, Seed: r.plan.runSeed, Names: r.plan.Workloads, Python: r.c.Python,
@@ -187,7 +187,7 @@ func (r *run) kills() (n int) {
 	return n
 }
 
-// heal takes back what faults may have left, and waits for all nodes.
+// heal undoes any remaining faults, and waits until all nodes are healthy.
 func (r *run) heal(ctx context.Context) error {
 	begun := r.timeline.Now()
 	if r.network != nil {
@@ -206,7 +206,7 @@ func (r *run) heal(ctx context.Context) error {
 	return err
 }
 
-// promises and recovered are results of their own.
+// promises adds the violations that the faults themselves found to the results.
 func (r *run) promises(violations error) {
 	res := check.Result{Name: "faults", Checked: len(r.timeline.Events())}
 	if violations != nil {

@@ -8,13 +8,12 @@ import (
 	"github.com/hexrdev/hexrd/jepsen/history"
 )
 
-// strange are reasons that no fault of a network, a process or a clock explains.
+// strange lists the error reasons that no network, process or clock fault can explain.
 var strange = map[string]bool{
 	"INTERNAL": true, "CORRUPT": true, "REQUEST_ID_REUSED": true, "WRONG_CLASS": true, "UNKNOWN_METHOD": true, "INVALID_ARGUMENT": true,
 }
 
-// Answers looks for answers that must not be given, and for ones that are not what
-// their caller must get.
+// Answers reports operations that ended with a strange reason, or with another outcome than their Op.Must.
 func Answers(e *Evidence) Result {
 	r := Result{Name: "answers", Checked: len(e.Ops)}
 	for i := range e.Ops {
@@ -29,21 +28,21 @@ func Answers(e *Evidence) Result {
 	return r
 }
 
-// reason is the stable part of what the answer said.
+// reason returns an operation's reason without the details after the colon.
 func reason(o *history.Op) string {
 	stable, _, _ := strings.Cut(o.Reason, ":")
 	return stable
 }
 
 const (
-	// settledShare of what is read when all nodes are healthy again must be answered.
+	// settledShare is the share of the final reads that must be answered.
 	settledShare = 0.95
-	// settledMedian is how long half of these reads may take, also on a busy machine.
+	// settledMedian bounds the median duration of the final reads, even on a busy machine.
 	settledMedian = time.Second
 )
 
-// Settled looks at the reads after all faults were taken back, each of which is
-// tried some times. The workloads go on meanwhile.
+// Settled checks that the cluster answers the final reads, which are made after all faults have ended. Each read has
+// several tries, and the workloads go on meanwhile.
 func Settled(e *Evidence) Result {
 	r := Result{Name: "settled"}
 	answered := map[string]bool{}

@@ -10,15 +10,13 @@ import (
 )
 
 const (
-	// late is how long a node may hold a read before it decides it anew, with a row
-	// of its own.
+	// late is the age at which a node discards the answer to a read and proposes it again, with another audit row.
 	late      = 3 * time.Second
 	lateTries = 4
 )
 
-// Audit holds the rows against the operations: who was told a result has exactly
-// one row that says the same, who was not has at most one that changed anything,
-// and no row is of a call that nobody made.
+// Audit compares the audit rows with the operations. An operation whose client got a result must have a row with that
+// result. No change may have more than one granted row, and every row of an agent must belong to an operation.
 func Audit(e *Evidence) Result {
 	r := Result{Name: "audit", Checked: len(e.Rows)}
 	ops := e.byTrace()
@@ -76,8 +74,8 @@ func accounted(r *Result, o *history.Op, rows []*audit.Row) {
 	}
 }
 
-// refused: the outcome that the client saw is in the audit, and nothing was
-// granted, but to a read at a try before.
+// refused checks an operation that the log refused. A row must have the outcome that the client saw, and a change must
+// have no granted row. A read may have one, from an earlier try.
 func refused(r *Result, o *history.Op, count map[string]int, most int) {
 	want := string(o.Outcome)
 	if o.Outcome == history.Conflict && count["conflict"] == 0 && count["gone"] > 0 {

@@ -171,7 +171,7 @@ func TestRefusedYetApplied(t *testing.T) {
 	s := newScribe()
 	s.put("a", "1").Outcome = history.Refused
 	finds(t, Audit(&s.e), "was refused for certain")
-	s.e.Ops[0].Node = "" // with retries: it holds for all of them, however long they took
+	s.e.Ops[0].Node = "" // with retries, too: a refusal covers all tries, however long they took
 	s.e.Ops[0].End += 4 * time.Second
 	finds(t, Audit(&s.e), "was refused for certain")
 	s = newScribe()
@@ -233,8 +233,8 @@ func TestSettled(t *testing.T) {
 	finds(t, Settled(e), "take 2s and more")
 }
 
-// TestRefusedAgain: a change that was refused is refused once more when its first try
-// arrives, though it would be right by then. Granted it must not be.
+// TestRefusedAgain: when the late first try of a refused change arrives, it must be refused again, even if it would
+// succeed by then.
 func TestRefusedAgain(t *testing.T) {
 	s := newScribe()
 	o := s.do(history.Op{Kind: history.Delete, Path: "a"})

@@ -15,9 +15,8 @@ import (
 
 const collectPause = 500 * time.Millisecond
 
-// Collect reads every audit row as an auditor, recomputes the tree over them, and
-// holds it against the roots of all the nodes named. It tries again until all of
-// them give theirs, or ctx ends.
+// Collect reads every audit row as an auditor, recomputes the tree, and compares its root with those of the named
+// nodes. It retries until all of them have given a root, or ctx ends.
 func Collect(ctx context.Context, c *client.Client, nodes []string) ([]audit.Row, Result) {
 	r := Result{Name: "roots"}
 	for {
@@ -39,7 +38,7 @@ func Collect(ctx context.Context, c *client.Client, nodes []string) ([]audit.Row
 	}
 }
 
-// tally is one reading of all rows.
+// tally collects the rows and roots of one attempt.
 type tally struct {
 	verifier *audit.Verifier
 	size     uint64

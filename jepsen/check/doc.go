@@ -1,3 +1,2 @@
-// Package check finds what must not be in a history and its audit rows. Each
-// checker is a function of them; none looks at another's findings.
+// Package check looks for violations in a history and its audit rows. The checkers are independent of each other.
 package check

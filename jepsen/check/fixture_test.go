@@ -27,7 +27,7 @@ type scribe struct {
 
 func newScribe() *scribe { return &scribe{state: map[string]model.Secret{}} }
 
-// do performs an operation on the model, one after the other.
+// do applies an operation to the model, after all earlier ones, and records it with its row.
 func (s *scribe) do(o history.Op) *history.Op {
 	s.now += 10 * time.Millisecond
 	n := len(s.e.Ops)

@@ -7,9 +7,8 @@ import (
 	"github.com/hexrdev/hexrd/jepsen/history"
 )
 
-// List holds each list of the list workload against what was put and deleted: what
-// was there for certain all the time is in it, what can't have been there is not,
-// and versions are possible ones.
+// List compares each list of the list workload with the puts and deletes. A secret that certainly existed throughout
+// the call must be listed, one that can't have existed must not be, and each version must be a possible one.
 func List(e *Evidence) Result {
 	r := Result{Name: "list"}
 	paths := map[string][]*history.Op{}
@@ -61,17 +60,17 @@ func listed(r *Result, l *history.Op, paths map[string][]*history.Op) {
 	}
 }
 
-// seen is what a list may show of a path.
+// seen bounds what a list may show of one path.
 type seen struct {
 	mayBeThere, mustBeThere bool
-	least, most             uint64 // version
+	least, most             uint64 // lowest and highest possible version
 }
 
-// window looks at what had ended before the list began, and at what had begun
-// before it ended.
+// window computes those bounds from the operations that ended before the list began, and those that began before it
+// ended.
 func window(ops []*history.Op, l *history.Op) seen {
 	var s seen
-	var put, gone *history.Op // of the decided ones that had ended before, those that ended last
+	var put, gone *history.Op // the last successful put and delete that ended before the list began
 	started := uint64(0)      // puts, each of which makes one version at most
 	for _, o := range ops {
 		if o.Start > l.End {
@@ -103,8 +102,7 @@ func later(a, b *history.Op) *history.Op {
 	return a
 }
 
-// effective: one of a kind may have taken effect after that time, and before the list's
-// end.
+// effective reports whether an operation of that kind may have taken effect between after and the list's end.
 func effective(ops []*history.Op, l *history.Op, kind string, after time.Duration) bool {
 	for _, o := range ops {
 		effect := o.Outcome == history.OK || !o.Decided()

@@ -11,12 +11,11 @@ var alarming = regexp.MustCompile(`panic|goroutine \d+ \[|fatal error|state has 
 
 var running = regexp.MustCompile(`^goroutine \d+ \[running\]:$`)
 
-// crashStop is how a node ends at a disk that takes no more of what Pebble's
-// manifest needs: Pebble lets nobody return from there. Its stack follows.
+// crashStop matches the panic with which a node ends when Pebble can't write its manifest. Pebble does not allow that
+// callback to return. A stack trace follows.
 var crashStop = regexp.MustCompile(`^panic: hexrd: the store's database reports a failure: look at the disk$`)
 
-// Logs looks for what a node must never say. Where disks had faults, a node may
-// end at one by the panic that is meant for it.
+// Logs looks for alarming lines in the nodes' logs. With diskFaults it allows the crashStop panic.
 func Logs(files map[string]string, diskFaults bool) Result {
 	r := Result{Name: "logs"}
 	for _, node := range sortedKeys(files) {
@@ -27,7 +26,7 @@ func Logs(files map[string]string, diskFaults bool) Result {
 		}
 		lines := bufio.NewScanner(f)
 		lines.Buffer(nil, 1<<20)
-		expected := false // the stack that follows
+		expected := false // the next stack trace belongs to crashStop
 		for lines.Scan() {
 			r.Checked++
 			switch line := lines.Bytes(); {

@@ -8,13 +8,13 @@ import (
 	"github.com/hexrdev/hexrd/jepsen/history"
 )
 
-// Order holds the rows' order against the clock of the clients: an access whose
-// row stands behind another's must not have ended before that one began.
+// Order checks the order of the audit rows against the clients' clock. If one access ended before another began, its
+// row must come first.
 func Order(e *Evidence) Result {
 	r := Result{Name: "order"}
 	ops := e.byTrace()
 	decisive := decisiveRows(e, ops)
-	var newest *history.Op // that began last, of the rows so far
+	var newest *history.Op // the operation that began last, among those of the rows so far
 	for i := range e.Rows {
 		o := ops[hex.EncodeToString(e.Rows[i].TraceID[:])]
 		if o == nil {
@@ -36,8 +36,7 @@ func Order(e *Evidence) Result {
 
 const noRow = ^uint64(0)
 
-// decisiveRows is the row of each operation that its answer came from, where that
-// is only one.
+// decisiveRows maps each operation's trace to the row that its answer came from, or to noRow if several rows fit.
 func decisiveRows(e *Evidence, ops map[string]*history.Op) map[string]uint64 {
 	out := map[string]uint64{}
 	for i := range e.Rows {

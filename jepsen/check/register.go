@@ -17,11 +17,10 @@ import (
 
 const porcupineLimit = 10 * time.Second // for one secret
 
-// Register asks porcupine whether the operations on each secret are those of a
-// register. An unknown one may have happened at any time after its start, or not
-// at all. A picture of a secret that is not goes to dir. Where there are too many
-// unknown ones to search, those whose row the audit does not have are left out:
-// a note says so.
+// Register asks porcupine whether the operations on each secret are linearizable. An operation with an unknown outcome
+// may have happened at any time after its start, or not at all. For a secret that fails, it writes a diagram to dir. If
+// the search times out, it searches again without the unknown operations that have no granted row, and says so in a
+// note.
 func Register(e *Evidence, dir string) Result {
 	r := Result{Name: "register"}
 	secrets := map[string][]*history.Op{}
@@ -52,7 +51,7 @@ func Register(e *Evidence, dir string) Result {
 	return r
 }
 
-// applied are the traces that have a granted row.
+// applied returns the traces that have a granted row.
 func (e *Evidence) applied() map[string]bool {
 	out := map[string]bool{}
 	for i := range e.Rows {
@@ -71,7 +70,7 @@ func operations(ops []*history.Op) []porcupine.Operation {
 		if !o.Decided() {
 			lost++
 			p.Return = math.MaxInt64
-			p.ClientId = 1000 + lost // whoever called goes on meanwhile
+			p.ClientId = 1000 + lost // a client of its own, since its worker goes on with other operations
 		}
 		out = append(out, p)
 	}

@@ -8,10 +8,8 @@ import (
 	"github.com/hexrdev/hexrd/jepsen/model"
 )
 
-// Replay takes the audit's word for the order in which everything happened, does
-// it again on the model, and compares each row's outcome and each client's answer.
-// Together with Order that shows the whole history linearizable, whatever its
-// size.
+// Replay applies the operations to the model in the order of their audit rows, and compares each row's outcome and each
+// client's answer with the model's. Together with Order this shows that a history of any size is linearizable.
 func Replay(e *Evidence) Result {
 	r := Result{Name: "replay"}
 	p := replay{result: &r, secrets: map[string]model.Secret{}, answered: map[string]bool{}, refused: map[string]bool{}, wrong: map[string]model.Secret{}}
@@ -31,11 +29,11 @@ func Replay(e *Evidence) Result {
 	return r
 }
 
-// replayable: the row's outcome follows from the state of one secret.
+// replayable reports whether the row's outcome follows from the state of a single secret.
 func replayable(o *history.Op, row *audit.Row) bool {
 	switch row.Outcome {
 	case audit.Granted, audit.Conflict:
-	case audit.NotFound: // of several scopes no row says which were looked at
+	case audit.NotFound: // a get may search several scopes, and its row does not name them
 		if o.Kind == history.Get && o.Workload != "register" {
 			return false
 		}
@@ -48,15 +46,15 @@ func replayable(o *history.Op, row *audit.Row) bool {
 type replay struct {
 	result   *Result
 	secrets  map[string]model.Secret
-	refused  map[string]bool         // changes
-	answered map[string]bool         // gets that one of their rows explains
-	wrong    map[string]model.Secret // gets that one of their rows does not, and what was there
+	refused  map[string]bool         // traces of changes that have been refused
+	answered map[string]bool         // traces of gets whose answer matches one of their rows
+	wrong    map[string]model.Secret // gets with a row that does not match, and the secret at that row
 }
 
 func (p *replay) row(o *history.Op, row *audit.Row) {
 	if o.Mutation() && row.Outcome != audit.Granted {
 		if p.refused[o.Trace] {
-			return // a later try of a change is told what the first one was, whatever there is by now
+			return // a retry gets the first try's refusal again, whatever the state is by now
 		}
 		p.refused[o.Trace] = true
 	}
@@ -71,7 +69,7 @@ func (p *replay) row(o *history.Op, row *audit.Row) {
 	if row.Outcome != audit.Granted {
 		did.Outcome = history.Outcome(row.Outcome.String())
 	}
-	if o.Kind == history.Get { // a row has no value: what the client got is looked at below
+	if o.Kind == history.Get { // rows hold no values; the client's value is compared below
 		did.Got = before.Value
 	}
 	after, ok := before.Step(&did)

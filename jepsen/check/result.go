@@ -7,12 +7,12 @@ import (
 	"github.com/hexrdev/hexrd/jepsen/history"
 )
 
-const maxProblems = 50 // that a result tells in words
+const maxProblems = 50 // listed in a result; further ones are only counted
 
 // Result is what a checker found.
 type Result struct {
 	Name     string   `json:"name"`
-	Checked  int      `json:"checked"` // operations, rows, or what else it says
+	Checked  int      `json:"checked"` // how many operations, rows or other items the checker looked at
 	Problems []string `json:"problems,omitempty"`
 	More     int      `json:"more,omitempty"` // problems beyond those
 	Note     string   `json:"note,omitempty"`

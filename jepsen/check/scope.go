@@ -7,8 +7,8 @@ import (
 	"github.com/hexrdev/hexrd/jepsen/history"
 )
 
-// Scope looks for answers that left their scope: an agent sees its process's, its
-// agent's and its tenant's, and a value is where it was put.
+// Scope checks that an agent is answered only from the scopes of its process, agent and tenant, and that each value
+// comes from the scope that it was put in.
 func Scope(e *Evidence) Result {
 	r := Result{Name: "scope"}
 	for i := range e.Ops {
@@ -38,7 +38,7 @@ func Scope(e *Evidence) Result {
 	return r
 }
 
-// readable are the scopes that an agent's process reads; none for others.
+// readable returns the scopes that an agent's process may read, or nil for another caller.
 func readable(caller string) []string {
 	id, ok := strings.CutPrefix(caller, "spiffe://")
 	parts := strings.Split(id, "/")

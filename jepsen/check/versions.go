@@ -4,10 +4,9 @@ import (
 	"github.com/hexrdev/hexrd/jepsen/history"
 )
 
-// Versions looks at each secret that is never deleted: every acknowledged version
-// is another one, has its own value for ever, and is in every list of versions
-// that is asked for later, without gaps and in order. The greedy agent's secret,
-// which is put once and staged again and again, never has more than two versions.
+// Versions checks the secrets of the versions workload, which are never deleted. Each acknowledged put has a version of
+// its own, that version keeps its value, and later lists of versions show it, in order and without gaps. It also checks
+// that the greedy agent's secret, which is put once and staged again and again, never has more than two versions.
 func Versions(e *Evidence) Result {
 	r := Result{Name: "versions"}
 	secrets := map[string]*numbered{}

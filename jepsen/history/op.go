@@ -1,5 +1,5 @@
-// Package history is what clients did and what they saw: one Op for each call,
-// kept in memory for the checkers and as JSON lines for people.
+// Package history records what clients did and saw, as one Op for each call. It keeps them in memory for the checkers,
+// and writes them as JSON lines for people.
 package history
 
 import (
@@ -18,8 +18,8 @@ const (
 	Conflict Outcome = "conflict"
 	Gone     Outcome = "gone"
 	Shadowed Outcome = "shadowed"
-	Unknown  Outcome = "unknown" // it may have been applied, or may be yet
-	Refused  Outcome = "refused" // for certain without effect, and without a row that says more
+	Unknown  Outcome = "unknown" // it may have been applied, or may still be
+	Refused  Outcome = "refused" // it certainly had no effect, and may have no audit row
 )
 
 // Kinds of operations, as the audit names them.
@@ -30,10 +30,10 @@ const (
 	Undelete = "undelete"
 	List     = "list"
 	Versions = "versions"
-	Rotate   = "rotate" // some steps of a rotation, each of which has its row
+	Rotate   = "rotate" // several steps of a rotation, each with its own row
 )
 
-// LastWorker is who reads everything once more, when all is well again.
+// LastWorker is the worker number of the final reads, which are made after all faults have ended.
 const LastWorker = 999
 
 // Op is one call of a client. Times are since the run began.
@@ -42,15 +42,15 @@ type Op struct {
 	Workload string  `json:"workload"`
 	Worker   int     `json:"worker"`
 	Kind     string  `json:"kind"`
-	Node     string  `json:"node,omitempty"` // that was asked; empty: any, with retries
+	Node     string  `json:"node,omitempty"` // the node that was asked; empty: any node, with retries
 	Caller   string  `json:"caller"`         // SPIFFE ID
 	Path     string  `json:"path"`
 	Scope    string  `json:"scope,omitempty"`    // as it was given
 	Value    string  `json:"value,omitempty"`    // that a put writes; each value is written once
 	Expected *uint64 `json:"expected,omitempty"` // of a put
-	Asked    uint64  `json:"asked,omitempty"`    // version of a get; 0: the latest
+	Asked    uint64  `json:"asked,omitempty"`    // the version that a get asks for; 0: the latest
 	Trace    string  `json:"trace"`              // hexadecimal; all rows of the call have it
-	Must     Outcome `json:"must,omitempty"`     // the only decided outcome that is right; empty: see the checkers
+	Must     Outcome `json:"must,omitempty"`     // the only correct decided outcome; empty: the checkers decide
 
 	Labels map[string]string `json:"-"` // of a put
 
@@ -59,15 +59,15 @@ type Op struct {
 	Outcome Outcome       `json:"outcome"`
 	Reason  string        `json:"reason,omitempty"`
 
-	// What an answer says.
+	// The fields of the answer.
 	Got      string `json:"got,omitempty"`       // value
 	Version  uint64 `json:"version,omitempty"`   // read or written
-	GotScope string `json:"got_scope,omitempty"` // full
+	GotScope string `json:"got_scope,omitempty"` // the full scope
 	Replayed bool   `json:"replayed,omitempty"`
-	Items    []Item `json:"items,omitempty"` // of a list, or versions
+	Items    []Item `json:"items,omitempty"` // the result of a list or of versions
 }
 
-// Item is one of a list, or a version.
+// Item is a secret in a list, or a version in a list of versions.
 type Item struct {
 	Path    string `json:"path,omitempty"`
 	Scope   string `json:"scope,omitempty"`
@@ -76,8 +76,8 @@ type Item struct {
 	Hidden  bool   `json:"hidden,omitempty"` // deleted or destroyed
 }
 
-// FullScope is where the call was answered from, or where it is to go: a write
-// without a scope to the agent's.
+// FullScope returns the scope that the answer names, or else the one that the call asked for. The default is the
+// agent's scope.
 func (o *Op) FullScope() string {
 	switch {
 	case o.GotScope != "":
@@ -92,12 +92,12 @@ func (o *Op) FullScope() string {
 	return agent + "*"
 }
 
-// Once: the call was one attempt at one node, so that it has one row at most for
-// each time that the node decided it.
+// Once reports whether the call was a single attempt at one node. It then has at most one row for each time that the
+// node proposed it.
 func (o *Op) Once() bool { return o.Node != "" }
 
-// Decided: the client knows what became of the call.
+// Decided reports whether the client got the log's decision on the call.
 func (o *Op) Decided() bool { return o.Outcome != Unknown && o.Outcome != Refused }
 
-// Mutation: the call may have changed something.
+// Mutation reports whether the call is of a kind that changes a secret.
 func (o *Op) Mutation() bool { return o.Kind == Put || o.Kind == Delete || o.Kind == Undelete }

@@ -9,7 +9,7 @@ import (
 
 const device = "/dev/fuse"
 
-// Available says why no Disk can be mounted here; nil where one can.
+// Available returns nil if a Disk can be mounted here, and otherwise the reason why not.
 func Available() error {
 	if os.Geteuid() != 0 {
 		return errors.New("only root can mount a file system")

@@ -11,31 +11,31 @@ import (
 
 const (
 	blockSize = 4096
-	// maxUnsynced is how much of a file may wait before it is written back.
+	// maxUnsynced is how many unsynced bytes a file may have before they count as synced.
 	maxUnsynced = 64 << 20
 )
 
-// change is a write, or (cut) a new size.
+// change is a write or, if cut is set, a truncation to off.
 type change struct {
 	off  int64
 	data []byte
 	cut  bool
 }
 
-// content is a file's content: the file holds what was written, and content what
-// it takes to go back to what was synced. Its methods are safe for concurrent use.
+// content is the undo log of one file. The backing file holds everything that was written; content holds what is needed
+// to go back to the last sync. Its methods are safe for concurrent use.
 type content struct {
 	mu      sync.Mutex
 	file    *os.File // open as long as something is not synced
-	size    int64    // that was synced
+	size    int64    // at the last sync
 	old     map[int64][]byte
 	doomed  map[int64]bool // blocks that a failed sync dropped
-	changes []change       // since then, in order
-	passed  int            // changes that are not there any more
+	changes []change       // since the last sync, in order
+	passed  int            // how many earlier changes have left that list
 	waiting int64          // bytes in changes
 }
 
-// begin makes sure that the content can be restored. The caller holds mu.
+// begin starts the undo log, unless it has begun already. The caller holds mu.
 func (c *content) begin(f *os.File) error {
 	if c.file != nil {
 		return nil
@@ -54,8 +54,7 @@ func (c *content) begin(f *os.File) error {
 	return nil
 }
 
-// keep saves the blocks of a range before they change; a block that is nil was
-// not there or zero.
+// keep saves the blocks of a range in old before they change. A block beyond the synced size is saved as nil.
 func (c *content) keep(from, to int64) error {
 	for b := from / blockSize; b*blockSize < to; b++ {
 		delete(c.doomed, b) // the page is written as a whole
@@ -111,14 +110,14 @@ func (c *content) resize(f *os.File, size int64) error {
 	return c.file.Truncate(size)
 }
 
-// mark is how far a sync that begins now reaches.
+// mark returns the number of changes so far, which a sync that begins now covers.
 func (c *content) mark() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.passed + len(c.changes)
 }
 
-// synced keeps what was changed before the mark.
+// synced makes the changes before the mark durable.
 func (c *content) synced(mark int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -127,7 +126,7 @@ func (c *content) synced(mark int) {
 	}
 }
 
-// commit does it. The caller holds mu.
+// commit makes the first mark entries of changes durable. The caller holds mu.
 func (c *content) commit(mark int) {
 	before, after := c.changes[:mark], c.changes[mark:]
 	for b, block := range c.old {
@@ -159,8 +158,8 @@ func (c *content) close() {
 	c.file, c.old, c.doomed, c.changes, c.waiting = nil, nil, nil, nil, 0
 }
 
-// failed drops what waits for a sync: what the kernel failed to write it takes
-// for clean.
+// failed dooms all unsynced changes: after a failed sync the kernel marks their pages clean, so no later sync writes
+// them.
 func (c *content) failed() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -171,7 +170,7 @@ func (c *content) failed() {
 	c.changes, c.waiting = nil, 0
 }
 
-// size is the file's after the change.
+// size returns the file's size after the change.
 func (ch change) size(before int64) int64 {
 	if ch.cut {
 		return ch.off
@@ -191,7 +190,7 @@ func touches(changes []change, b int64) bool {
 	return false
 }
 
-// applied is a block after changes.
+// applied returns block number b as it is after the changes.
 func applied(block []byte, changes []change, b int64) []byte {
 	out := make([]byte, blockSize)
 	copy(out, block)

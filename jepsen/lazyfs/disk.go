@@ -18,8 +18,8 @@ import (
 type Config struct {
 	Dir     string // an empty directory, to be mounted on
 	Backing string // a directory for what is written; made where it is missing
-	Program string // whose main begins with Main; empty: this one
-	Seed    uint64 // of what happens by chance
+	Program string // a program whose main first calls Main; empty: this one
+	Seed    uint64 // for the random faults
 }
 
 // Disk is a mounted file system that can have faults. Its methods are safe for
@@ -70,10 +70,10 @@ func (d *Disk) start() error {
 	if err != nil {
 		return err
 	}
-	d.cmd = exec.Command(d.cfg.Program) //nolint:noctx // it ends with its input
+	d.cmd = exec.Command(d.cfg.Program) //nolint:noctx // it ends when its standard input closes
 	d.cmd.Env = append(os.Environ(), serverEnv+"="+string(spec))
 	d.cmd.Stderr = os.Stderr
-	d.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C is its owner's
+	d.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C must reach only the owner
 	if d.in, err = d.cmd.StdinPipe(); err != nil {
 		return err
 	}
@@ -119,7 +119,7 @@ func (d *Disk) await(ctx context.Context, lost *Lost) error {
 	case <-d.exited:
 		return errServer
 	case <-ctx.Done():
-		_ = d.cmd.Process.Kill() // who uses the mount gets errors, and does not hang
+		_ = d.cmd.Process.Kill() // users of the mount then get errors instead of hanging
 		return fmt.Errorf("no reply: %w", ctx.Err())
 	}
 }
@@ -167,13 +167,13 @@ func (d *Disk) Fail(errno syscall.Errno) error {
 	})
 }
 
-// Fill makes what needs room return ENOSPC.
+// Fill makes calls that need space return ENOSPC.
 func (d *Disk) Fill(full bool) error {
 	return d.change(func(f *Faults) { f.Full, f.Room, f.Hidden = full, 0, false })
 }
 
-// Cut forgets what was never synced: the power went. Whoever used the disk must
-// have ended; the faults stay. tear: some of it is kept.
+// Cut simulates a power cut: the disk forgets what was never synced. With tear it keeps a random part of that. All
+// users of the disk must have ended. The faults stay set.
 func (d *Disk) Cut(tear bool) (lost Lost, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -189,7 +189,7 @@ func (d *Disk) Lose() error { _, err := d.Cut(false); return err }
 // Tear is a Cut that keeps some of it.
 func (d *Disk) Tear() error { _, err := d.Cut(true); return err }
 
-// Close unmounts. Whoever uses the disk still gets errors from then on.
+// Close unmounts the disk. Processes that still use it get errors from then on.
 func (d *Disk) Close() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -20,8 +20,8 @@ type Faults struct {
 	// The shares of the writes, syncs and reads that fail, 0 to 1.
 	WriteErrors, SyncErrors, ReadErrors float64
 	Errno                               syscall.Errno // that they fail with; 0: EIO
-	// Full lets no more than Room further bytes in; what is in a file already can
-	// be written over. Where it is Hidden, as a quota is, statfs shows space still.
+	// Full makes the disk take only Room further bytes; existing bytes can still be overwritten. With Hidden,
+	// statfs goes on showing free space, as it does under a quota.
 	Full   bool
 	Room   int64
 	Hidden bool
@@ -40,8 +40,7 @@ func (f Faults) Validate() error {
 	return nil
 }
 
-// gate is where every call passes that may fail. Its methods are safe for
-// concurrent use.
+// gate applies the faults to every call that can fail. Its methods are safe for concurrent use.
 type gate struct {
 	mu      sync.Mutex
 	faults  Faults
@@ -54,7 +53,7 @@ func newGate(seed uint64) *gate {
 	return &gate{chance: rand.New(rand.NewPCG(seed, 1)), changed: make(chan struct{})}
 }
 
-// set replaces the faults; who waits because of the old ones goes on.
+// set replaces the faults, and releases the calls that the old ones delay.
 func (g *gate) set(f Faults) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -69,7 +68,7 @@ func (g *gate) now() (Faults, <-chan struct{}) {
 	return g.faults, g.changed
 }
 
-// fails decides whether a call fails of which a share does.
+// fails decides at random whether a call fails. share picks the failure rate for its kind.
 func (g *gate) fails(share func(Faults) float64) syscall.Errno {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -86,8 +85,7 @@ func writes(f Faults) float64 { return f.WriteErrors }
 func syncs(f Faults) float64  { return f.SyncErrors }
 func reads(f Faults) float64  { return f.ReadErrors }
 
-// take uses up room for n bytes, or says that the disk is full. 0 bytes need room
-// for one: a name.
+// take uses up n bytes of room, or returns ENOSPC. A new name takes 0 bytes, but fails if there is no room at all.
 func (g *gate) take(n int64) syscall.Errno {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -101,26 +99,25 @@ func (g *gate) take(n int64) syscall.Errno {
 	return 0
 }
 
-// give returns room.
+// give frees n bytes of room.
 func (g *gate) give(n int64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.room += n
 }
 
-// free is what statfs shows; false: what the directory below has.
+// free returns the free space that statfs shows, or false if it should show that of the backing directory.
 func (g *gate) free() (int64, bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.room, g.faults.Full && !g.faults.Hidden
 }
 
-// lookInterval is how often a call that is delayed looks at its caller.
+// lookInterval is how often a delayed call checks whether its caller is being killed.
 const lookInterval = 20 * time.Millisecond
 
-// wait delays a call. It ends with EINTR when the caller is being killed, which
-// would have to wait for it else. Other signals do not end it: no disk's call
-// does, and the Go runtime sends them all the time.
+// wait delays a call. It returns EINTR if the caller is being killed, so that the kill does not wait for the delay. It
+// ignores other signals, as real disk I/O does: the Go runtime sends them all the time.
 func (g *gate) wait(ctx context.Context) syscall.Errno {
 	f, changed := g.now()
 	if f.Delay == 0 {
@@ -144,7 +141,7 @@ func (g *gate) wait(ctx context.Context) syscall.Errno {
 	}
 }
 
-// dying reports whether a thread has SIGKILL to come.
+// dying reports whether SIGKILL is pending for a thread.
 func dying(tid uint32) bool {
 	data, err := os.ReadFile("/proc/" + strconv.FormatUint(uint64(tid), 10) + "/status")
 	if err != nil {

@@ -36,7 +36,7 @@ func openFilesystem(dir, backing string, seed uint64) (*filesystem, error) {
 			return nil, err
 		}
 	}
-	if err := f.names.reset(); err != nil { // of a process that was killed: all that was written is there
+	if err := f.names.reset(); err != nil { // clean up after a server that was killed; all that it wrote counts as synced
 		return nil, err
 	}
 	detachDead(dir)
@@ -60,8 +60,7 @@ func (f *filesystem) mount() error {
 	}
 	top := &node{below, f}
 	below.RootData.RootNode = top
-	// Nothing is cached but the pages of open files: those of a mapping are the
-	// same as those that writes go through.
+	// The kernel caches only the pages of open files, so a mapping sees the same pages as writes do.
 	f.server, err = fs.Mount(f.dir, top, &fs.Options{
 		RootStableAttr: &fs.StableAttr{Ino: o.ino, Gen: 1},
 		MountOptions: fuse.MountOptions{
@@ -103,11 +102,11 @@ func (f *filesystem) content(ino uint64) *content {
 	return c
 }
 
-// drop removes what only pending changes needed.
+// drop removes an object from held once no pending change needs it. It returns true if it removed a directory.
 func (f *filesystem) drop(o object, held string) bool {
 	var st syscall.Stat_t
 	if syscall.Lstat(held, &st) != nil {
-		return false // a directory that was moved, and is there still
+		return false // a renamed directory, which was never moved to held
 	}
 	if o.dir {
 		_ = os.RemoveAll(held)
@@ -118,7 +117,7 @@ func (f *filesystem) drop(o object, held string) bool {
 		f.gate.give(st.Size)
 		f.mu.Lock()
 		defer f.mu.Unlock()
-		delete(f.contents, o.ino) // who has it open goes on with his
+		delete(f.contents, o.ino) // open handles keep their own pointer to it
 	}
 	return false
 }
@@ -130,7 +129,7 @@ type Lost struct {
 	Names int   // in directories
 }
 
-// forget makes the disk what a power cut leaves of it. Nobody may use the mount.
+// forget simulates a power cut. Nobody may be using the mount.
 func (f *filesystem) forget(tear bool) (lost Lost, err error) {
 	if err := f.unmount(); err != nil {
 		return lost, err
@@ -155,7 +154,7 @@ func (f *filesystem) forget(tear bool) (lost Lost, err error) {
 		}
 	}
 	if tear {
-		f.mu.Unlock() // drop takes it
+		f.mu.Unlock() // drop takes this lock
 		f.names.keepFirst(chance.IntN(len(f.names.pending) + 1))
 		f.mu.Lock()
 	}

@@ -29,11 +29,11 @@ var (
 	_ fs.FileFlusher   = (*handle)(nil)
 )
 
-// open opens a file for its user's flags. What is appended comes with its offset.
+// open opens a backing file. It ignores O_APPEND, because the kernel passes the offset of each write.
 func (f *filesystem) open(path string, flags uint32) (*handle, syscall.Errno) {
 	mode := os.O_RDONLY
 	if flags&syscall.O_ACCMODE != syscall.O_RDONLY || flags&syscall.O_TRUNC != 0 {
-		mode = os.O_RDWR // to read what is written over
+		mode = os.O_RDWR // the undo log reads the bytes that are overwritten
 	}
 	file, err := os.OpenFile(path, mode|syscall.O_NOFOLLOW, 0)
 	if err != nil {
@@ -88,8 +88,7 @@ func (h *handle) Write(ctx context.Context, data []byte, off int64) (uint32, sys
 	return uint32(n), toErrno(err)
 }
 
-// resize gives the file a size: room is needed for what is added, as a file with
-// holes needs it sooner or later.
+// resize truncates or extends the file. Extending takes room at once, since the holes will need it sooner or later.
 func (h *handle) resize(size int64) syscall.Errno {
 	grows := size - h.size()
 	if grows > 0 {
@@ -102,7 +101,7 @@ func (h *handle) resize(size int64) syscall.Errno {
 	return toErrno(h.c.resize(h.file, size))
 }
 
-// Allocate knows room at the end of a file.
+// Allocate supports only extending a file; with KEEP_SIZE it reserves nothing.
 func (h *handle) Allocate(ctx context.Context, off, size uint64, mode uint32) syscall.Errno {
 	const keepSize = 1
 	if mode&^keepSize != 0 {
@@ -121,7 +120,7 @@ func (h *handle) Allocate(ctx context.Context, off, size uint64, mode uint32) sy
 	return h.resize(end)
 }
 
-// Fsync keeps what was written before it began, once it ends.
+// Fsync makes durable, when it ends, what was written before it began.
 func (h *handle) Fsync(ctx context.Context, _ uint32) syscall.Errno {
 	mark := h.c.mark()
 	if errno := h.f.gate.wait(ctx); errno != 0 {
@@ -135,7 +134,7 @@ func (h *handle) Fsync(ctx context.Context, _ uint32) syscall.Errno {
 	return 0
 }
 
-// Flush is a close; it keeps nothing.
+// Flush is called on close, and syncs nothing.
 func (h *handle) Flush(context.Context) syscall.Errno { return 0 }
 
 func (h *handle) Release(context.Context) syscall.Errno { return toErrno(h.file.Close()) }

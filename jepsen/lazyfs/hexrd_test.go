@@ -82,12 +82,12 @@ func startRig(t *testing.T, seed uint64, args ...string) *rig {
 type fate string
 
 const (
-	killed = fate("killed") // the kernel has it all
+	killed = fate("killed") // only the process dies; the disk keeps unsynced writes
 	lost   = fate("lost")
 	torn   = fate("torn")
 )
 
-// powerCut kills nodes, has their disks forget and be well again, and starts them.
+// powerCut kills nodes, ends their disks' faults, makes the disks lose data as f says, and starts the nodes again.
 func (r *rig) powerCut(ids []string, f fate) error {
 	for _, id := range ids {
 		_, err := r.c.Signal(r.t.Context(), id, "KILL")
@@ -118,7 +118,7 @@ func (r *rig) running(id string) bool {
 	return false
 }
 
-// start starts nodes at once: a majority waits for one another.
+// start starts nodes at the same time, since each waits for a quorum.
 func (r *rig) start(ids []string) error {
 	results := make(chan error, len(ids))
 	for _, id := range ids {
@@ -141,8 +141,7 @@ func (r *rig) victims() []string {
 	return ids[:1+r.chance.IntN(3)]
 }
 
-// slowLeader has the disk of whoever leads be slow: its entries are with the others
-// before they are there.
+// slowLeader slows the leader's disk, so that the followers store entries before the leader does.
 func (r *rig) slowLeader() (string, error) {
 	for _, n := range r.c.Nodes(r.t.Context()) {
 		if n.Role == "leader" {
@@ -185,8 +184,7 @@ func (r *rig) check(l *load) {
 	r.verify()
 }
 
-// verify recomputes the audit's tree, and compares the roots of all nodes, once
-// who was started last has caught up.
+// verify recomputes the audit tree, and waits until all nodes have the same root.
 func (r *rig) verify() {
 	r.t.Helper()
 	w, err := r.c.Serve(r.t.Context(), "/hexr/auditor/verifier")
@@ -203,11 +201,9 @@ func (r *rig) verify() {
 	})
 }
 
-// TestPowerCutsLoseNothing: hexrd processes lose their power, one, a majority or
-// all of them, or a leader whose disk is slower than the others', and their disks
-// forget what was not synced, or tear it. Nothing acknowledged is lost, and each comes
-// back by a plain start.
-// HEXRD_ROUNDS and HEXRD_SEED make more of it.
+// TestPowerCutsLoseNothing cuts the power of one node, a majority or all, sometimes with a leader whose disk is slow.
+// Their disks lose or tear what was not synced. Nothing acknowledged may be lost, and a plain start must bring each
+// node back. HEXRD_ROUNDS and HEXRD_SEED set the rounds and the seed.
 func TestPowerCutsLoseNothing(t *testing.T) {
 	t.Parallel()
 	rounds := 6
@@ -243,8 +239,8 @@ func TestPowerCutsLoseNothing(t *testing.T) {
 	t.Logf("%d operations; power cuts: %v", l.done.Load(), cuts)
 }
 
-// TestRestartAfterFailedSyncs: a disk fails to sync, and its node ends. The node starts again, and reads what
-// the kernel has in memory alone. It goes on, and the power goes: then nothing of it may be missing.
+// TestRestartAfterFailedSyncs: a node ends because a sync fails. When it starts again, it reads data that is only in
+// the kernel's cache. Nothing may be missing after a later power cut.
 func TestRestartAfterFailedSyncs(t *testing.T) {
 	t.Parallel()
 	r := startRig(t, 1)
@@ -255,7 +251,7 @@ func TestRestartAfterFailedSyncs(t *testing.T) {
 		}
 	}
 	must(r.disks["n2"].Set(lazyfs.Faults{SyncErrors: 1}))
-	_, err := r.c.Client("acme/large").Put(t.Context(), "large", make([]byte, 60_000), client.PutOptions{}) // whole blocks of the log are its own
+	_, err := r.c.Client("acme/large").Put(t.Context(), "large", make([]byte, 60_000), client.PutOptions{}) // large enough to fill whole blocks of the log
 	must(err)
 	until(t, "the node to end", func() bool { return !r.running("n2") })
 	must(r.powerCut([]string{"n2"}, killed))
@@ -266,9 +262,8 @@ func TestRestartAfterFailedSyncs(t *testing.T) {
 	r.check(l)
 }
 
-// TestSickDisks: the disk of a node fails, now and then or for good, is full, told
-// or not, or slow. The others go on; with the disk well again a plain start is all
-// that the node needs, also when the power went with it.
+// TestSickDisks gives one node's disk each fault in turn: failing calls, no space, a hidden quota, slowness. The others
+// must go on. Once the disk is well, a plain start must bring the node back, even after a power cut.
 func TestSickDisks(t *testing.T) {
 	t.Parallel()
 	rounds, seed := setting(t, "HEXRD_ROUNDS", 1), setting(t, "HEXRD_SEED", int(time.Now().UnixNano()%1e9))

@@ -299,7 +299,7 @@ func TestErrors(t *testing.T) {
 	}
 	d.must(dir.Close())
 	d.must(d.Set(lazyfs.Faults{}))
-	d.must(f.Sync()) // does not make up for it
+	d.must(f.Sync()) // a later sync does not save what the failed one dropped
 	d.holds("f", "new")
 	d.must(f.Close())
 	d.cut(false)
@@ -382,7 +382,7 @@ func TestSlow(t *testing.T) {
 	d.must(d.Slow(time.Hour))
 	done := make(chan error, 1)
 	go func() { _, err := f.WriteAt([]byte("y"), 0); done <- err }()
-	d.must(d.Slow(0)) // who waits goes on
+	d.must(d.Slow(0)) // releases the delayed write
 	select {
 	case err := <-done:
 		d.must(err)

@@ -65,7 +65,7 @@ func (r *rig) load(agents int) *load {
 		l.workers = append(l.workers, w)
 		l.wg.Go(func() {
 			for i := 0; ctx.Err() == nil; i++ {
-				if err := w.step(r.t.Context(), i); err != nil { // what has begun is finished
+				if err := w.step(r.t.Context(), i); err != nil { // not ctx: a call that has begun must finish
 					l.failed <- fmt.Errorf("%s, operation %d: %w", w.id, i, err)
 					return
 				}

@@ -56,8 +56,7 @@ func (m *modelled) did(c modelCall) {
 	m.pending = append(m.pending, c)
 }
 
-// syncDir keeps the calls about a directory, with those that changed the same
-// names before.
+// syncedDir makes the calls about a directory durable, with the earlier calls that changed the same names.
 func (m *modelled) syncedDir(dir string) {
 	keep := make([]bool, len(m.pending))
 	for again := true; again; {

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// object is a file or directory below the mount; zero: none.
+// object is a file or directory in the backing directory. The zero value means none.
 type object struct {
 	ino uint64
 	dir bool
@@ -24,23 +24,23 @@ type slot struct {
 	name string
 }
 
-// rebinding is a slot whose object changed.
+// rebinding records that a slot changed, and which object it had before.
 type rebinding struct {
 	slot
 	was object
 }
 
-// names knows which changes of directories were not synced, and keeps what they
-// removed. Files are kept by a further link in a directory beside, removed
-// directories are moved there. The zero value is not ready; mu guards it.
+// names is the undo log of directories: it records their unsynced changes, and preserves what those removed. A removed
+// file gets a hard link in the directory held, and a removed directory is moved there. Use newNames; mu guards the
+// fields.
 type names struct {
 	mu      sync.Mutex
 	held    string
 	pending [][]rebinding       // one for each call, in order
-	dirs    map[uint64]*os.File // that pending is about
-	refs    map[uint64]int      // how many of pending need an object
-	// gone hears that an object, perhaps in held, is no longer needed there, and
-	// says whether that was a directory which is removed now.
+	dirs    map[uint64]*os.File // the directories that pending refers to, by inode
+	refs    map[uint64]int      // how many pending changes need each object
+	// gone is called when no pending change needs an object any more. It reports whether it removed a directory from
+	// held.
 	gone func(object, string) bool
 }
 
@@ -59,7 +59,7 @@ func look(path string) (object, syscall.Errno) {
 	return object{st.Ino, st.Mode&syscall.S_IFMT == syscall.S_IFDIR}, 0
 }
 
-// hold keeps the file at a path from vanishing.
+// hold links a file into held, so that its removal can be undone.
 func (n *names) hold(o object, path string) syscall.Errno {
 	if o == (object{}) || o.dir {
 		return 0
@@ -71,7 +71,7 @@ func (n *names) hold(o object, path string) syscall.Errno {
 	return toErrno(err)
 }
 
-// put moves an empty directory away in place of removing it.
+// put removes an empty directory by moving it into held.
 func (n *names) put(o object, path string) syscall.Errno {
 	entries, err := os.ReadDir(path)
 	if err != nil {
@@ -104,7 +104,7 @@ func (n *names) record(dirs map[uint64]string, changes ...rebinding) syscall.Err
 	return 0
 }
 
-// synced keeps what happened to a directory, and what it rests upon.
+// synced makes a directory's pending changes durable, and the earlier changes of the same names.
 func (n *names) synced(dir uint64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -131,14 +131,14 @@ func (n *names) keep(dir uint64) {
 	n.release(done)
 }
 
-// keepFirst keeps a prefix of what waits.
+// keepFirst makes the first count pending calls durable.
 func (n *names) keepFirst(count int) {
 	done := slices.Concat(n.pending[:count]...)
 	n.pending = n.pending[count:]
 	n.release(done)
 }
 
-// release lets go what was only needed to undo these.
+// release frees the objects and directories that were only needed to undo these changes.
 func (n *names) release(done []rebinding) {
 	for _, c := range done {
 		if c.was == (object{}) {
@@ -147,7 +147,7 @@ func (n *names) release(done []rebinding) {
 		if n.refs[c.was.ino]--; n.refs[c.was.ino] == 0 {
 			delete(n.refs, c.was.ino)
 			if n.gone(c.was, n.place(c.was)) {
-				n.keep(c.was.ino) // nothing in it can come back
+				n.keep(c.was.ino) // the directory is gone for good, and so is all that was in it
 			}
 		}
 	}
@@ -165,16 +165,16 @@ func (n *names) release(done []rebinding) {
 	}
 }
 
-// undo makes all that waits not have happened. It returns how many names changed.
+// undo reverts all pending changes. It returns how many names changed.
 func (n *names) undo() (int, error) {
 	before := map[slot]object{}
-	for _, op := range slices.Backward(n.pending) { // the first change has the last word
+	for _, op := range slices.Backward(n.pending) { // the oldest change of a slot wins
 		for _, c := range op {
 			before[c.slot] = c.was
 		}
 	}
 	changed := map[slot]object{}
-	for s, was := range before { // first all away: a directory may be needed elsewhere
+	for s, was := range before { // clear all slots first: a directory may belong in another one
 		now, err := n.evict(s, was)
 		if err != nil {
 			return 0, err
@@ -220,7 +220,7 @@ func (n *names) bind(s slot, was object) error {
 	return unix.Linkat(unix.AT_FDCWD, n.place(was), fd, s.name, 0)
 }
 
-// reset forgets everything, and removes what is left beside.
+// reset drops all pending changes, and empties held.
 func (n *names) reset() error {
 	for _, f := range n.dirs {
 		_ = f.Close()

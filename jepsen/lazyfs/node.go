@@ -11,8 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// node is a file or directory as the kernel sees it: the one below, and an eye
-// on what changes.
+// node is a file or directory of the mount. It wraps a loopback node, and records changes.
 type node struct {
 	*fs.LoopbackNode
 	f *filesystem
@@ -30,7 +29,7 @@ func (n *node) child(name string) string { return filepath.Join(n.path(), name) 
 
 func (n *node) slot(name string) slot { return slot{n.StableAttr().Ino, name} }
 
-// added runs a call that makes a name.
+// added runs a call that creates a name, and records the change.
 func (n *node) added(name string, call func() syscall.Errno) syscall.Errno {
 	if errno := n.f.gate.take(0); errno != 0 {
 		return errno
@@ -133,7 +132,7 @@ func (n *node) removed(name string, call func(was object) syscall.Errno) syscall
 	return n.f.names.record(map[uint64]string{n.StableAttr().Ino: n.path()}, rebinding{n.slot(name), was})
 }
 
-// Rename takes none of the flags of renameat2.
+// Rename does not support the flags of renameat2.
 func (n *node) Rename(ctx context.Context, name string, newParent fs.InodeEmbedder, newName string, flags uint32) syscall.Errno {
 	to, ok := newParent.(*node)
 	if !ok {
@@ -173,7 +172,7 @@ func (n *node) Rename(ctx context.Context, name string, newParent fs.InodeEmbedd
 	return n.f.names.record(dirs, rebinding{n.slot(name), moved}, rebinding{to.slot(newName), replaced})
 }
 
-// Setattr watches the size, and leaves the rest to the file below.
+// Setattr records changes of the size, and passes other attributes to the backing file.
 func (n *node) Setattr(ctx context.Context, h fs.FileHandle, in *fuse.SetAttrIn, out *fuse.AttrOut) syscall.Errno {
 	if size, ok := in.GetSize(); ok {
 		open, isFile := h.(*handle)
@@ -200,7 +199,7 @@ func (n *node) CopyFileRange(context.Context, fs.FileHandle, uint64, *fs.Inode, 
 	return 0, syscall.EOPNOTSUPP
 }
 
-// Statfs shows the room there is.
+// Statfs shows the remaining room of a full disk.
 func (n *node) Statfs(ctx context.Context, out *fuse.StatfsOut) syscall.Errno {
 	errno := n.LoopbackNode.Statfs(ctx, out)
 	if free, ok := n.f.gate.free(); ok && errno == 0 {
@@ -231,14 +230,14 @@ type listing interface {
 	fs.FileReleasedirer
 }
 
-// directory is an open one.
+// directory is an open directory.
 type directory struct {
 	listing
 	f   *filesystem
 	ino uint64
 }
 
-// Fsyncdir keeps the directory's names.
+// Fsyncdir makes the directory's names durable.
 func (d *directory) Fsyncdir(ctx context.Context, _ uint32) syscall.Errno {
 	if errno := d.f.gate.wait(ctx); errno != 0 {
 		return errno

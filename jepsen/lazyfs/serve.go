@@ -13,7 +13,7 @@ import (
 	"syscall"
 )
 
-// serverEnv makes a program's Main the server of a mount.
+// serverEnv is the environment variable that makes Main serve a mount.
 const serverEnv = "HEXRD_LAZYFS"
 
 // mountSpec is the value of serverEnv.
@@ -22,8 +22,8 @@ type mountSpec struct {
 	Seed         uint64
 }
 
-// request is a line of JSON on the server's standard input; each has a reply on
-// its standard output. The first reply has no request: the mount is there, or not.
+// request is a line of JSON on the server's standard input. The server replies to each on its standard output. Before
+// the first request it sends one reply, which says whether mounting succeeded.
 type request struct {
 	Faults *Faults `json:",omitempty"`
 	Forget bool    `json:",omitempty"`
@@ -42,7 +42,7 @@ func Main() {
 	if spec == "" {
 		return
 	}
-	signal.Ignore(syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP) // the end of its input ends it
+	signal.Ignore(syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP) // it ends when its standard input closes
 	if err := serve(spec, os.Stdin, os.Stdout); err != nil {
 		slog.Error("lazyfs failed", "error", err)
 		os.Exit(1)
@@ -50,7 +50,7 @@ func Main() {
 	os.Exit(0)
 }
 
-// serve mounts, does what in says until its end, and unmounts.
+// serve mounts, handles the requests from in until that closes, and unmounts.
 func serve(spec string, in io.Reader, out io.Writer) (err error) {
 	var m mountSpec
 	if err := json.Unmarshal([]byte(spec), &m); err != nil {
@@ -63,7 +63,7 @@ func serve(spec string, in io.Reader, out io.Writer) (err error) {
 	}
 	defer func() {
 		f.gate.set(Faults{})
-		if f.unmount() != nil { // in use still: it is gone for who comes later, and fails for the others
+		if f.unmount() != nil { // still in use: detach it, so that its present users get errors
 			err = errors.Join(err, detach(m.Dir))
 		}
 	}()
@@ -101,7 +101,7 @@ func (f *filesystem) do(r request) reply {
 // detach takes a mount out of the tree, also one that is in use or dead.
 func detach(dir string) error { return syscall.Unmount(dir, syscall.MNT_DETACH) }
 
-// detachDead removes what is left of a server that was killed.
+// detachDead removes the mount of a server that was killed.
 func detachDead(dir string) {
 	if _, err := os.Stat(dir); errors.Is(err, syscall.ENOTCONN) {
 		_ = detach(dir)

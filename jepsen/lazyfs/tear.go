@@ -4,8 +4,8 @@ import "math/rand/v2"
 
 const sectorSize = 512
 
-// forget makes the file what was synced of it, and of the rest what a torn power
-// cut keeps; tear nil: nothing. It returns how many bytes are gone.
+// forget restores the file to its last sync. If tear is not nil, it keeps a random part of the later changes. It
+// returns how many bytes were lost.
 func (c *content) forget(tear *rand.Rand) (lost int64, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -71,8 +71,8 @@ func torn(changes []change, r *rand.Rand) []change {
 	return kept
 }
 
-// within is what is left of changes where the file's new size is lost: it is
-// written apart from the content.
+// within cuts changes off at the file's old size. A crash can keep new content and lose the new size, because they are
+// written separately.
 func within(changes []change, size int64) []change {
 	var out []change
 	for _, ch := range changes {
@@ -83,7 +83,7 @@ func within(changes []change, size int64) []change {
 	return out
 }
 
-// pieces are a change's sectors.
+// pieces splits a change into sectors.
 func (ch change) pieces(sector int64) []change {
 	if ch.cut {
 		return []change{ch}

@@ -105,8 +105,7 @@ func TestKilledWhileWriting(t *testing.T) {
 	d.holds("other", "x")
 }
 
-// TestMappedFilesAreCoherent: what is written is seen in a shared mapping, and a
-// database that works so does.
+// TestMappedFilesAreCoherent checks that a shared mapping sees writes, and that bbolt, which relies on this, works.
 func TestMappedFilesAreCoherent(t *testing.T) {
 	d := mount(t, 1)
 	f, err := os.OpenFile(d.path("f"), os.O_CREATE|os.O_RDWR, 0o600)
@@ -220,7 +219,7 @@ func TestRemovedWhileOpen(t *testing.T) {
 	d.holds("f", "-")
 }
 
-// TestNothingStaysMounted: not of an owner that was killed, nor of a server.
+// TestNothingStaysMounted checks that the mount goes away when its owner is killed.
 func TestNothingStaysMounted(t *testing.T) {
 	if err := lazyfs.Available(); err != nil {
 		t.Skip(err)

@@ -8,8 +8,8 @@ import (
 	"github.com/hexrdev/hexrd/jepsen/history"
 )
 
-// Register is the model of one secret; its operations' inputs are *history.Op,
-// and it looks at no outputs. Which secret that is, the partition says.
+// Register is porcupine's model of one secret. Each operation's input is a *history.Op, which also holds the result, so
+// outputs are unused. The caller checks each secret separately.
 func Register() porcupine.Model {
 	return porcupine.Model{
 		Init: func() any { return Secret{} },

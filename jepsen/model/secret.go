@@ -16,11 +16,11 @@ type Secret struct {
 	Deleted bool
 }
 
-// Live: a get is answered.
+// Live reports whether a get finds the secret.
 func (s Secret) Live() bool { return s.Version > 0 && !s.Deleted }
 
-// Step is what an operation does to the secret, and whether what its client saw
-// is right. What it saw of an unknown one is nothing.
+// Step returns the secret after an operation, and whether the client's result fits. An operation without a decided
+// outcome always fits.
 func (s Secret) Step(o *history.Op) (Secret, bool) {
 	next, outcome := s.apply(o)
 	if !o.Decided() {
@@ -40,7 +40,7 @@ func (s Secret) Step(o *history.Op) (Secret, bool) {
 	}
 }
 
-// apply is what the operation does, and what its client is to see.
+// apply returns the secret after an operation, and the outcome that its client should see.
 func (s Secret) apply(o *history.Op) (Secret, history.Outcome) {
 	switch o.Kind {
 	case history.Get:
@@ -69,8 +69,7 @@ func (s Secret) apply(o *history.Op) (Secret, history.Outcome) {
 	return s, history.OK
 }
 
-// current is the version that a put compares with: none where there is no live
-// one.
+// current returns the version that a conditional put compares with: 0 if the secret is not live.
 func (s Secret) current() uint64 {
 	if s.Live() {
 		return s.Version

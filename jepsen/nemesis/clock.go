@@ -40,7 +40,7 @@ func skewed(offsets []time.Duration, leader bool) func(context.Context, *Target,
 	}
 }
 
-// strobed lets a clock jump to and fro.
+// strobed makes a clock jump back and forth.
 func strobed(ctx context.Context, t *Target, r *rand.Rand) (string, error) {
 	n := some(t, r, 1)[0]
 	for range 40 {

@@ -9,15 +9,14 @@ import (
 // Disk is the file system under the directory of one node. Its methods are safe
 // for concurrent use; all but Close may be called while a node runs on it.
 type Disk interface {
-	Slow(delay time.Duration) error // writes and syncs take so much longer; 0: no more
-	Fail(err syscall.Errno) error   // writes and syncs return it, e.g. EIO; 0: no more
+	Slow(delay time.Duration) error // delay writes and syncs; 0 ends the fault
+	Fail(err syscall.Errno) error   // writes and syncs return err, such as EIO; 0 ends the fault
 	Fill(full bool) error           // writes that need room return ENOSPC
 	Lose() error                    // forget what was never synced; after a kill, while nobody has files open
 	Tear() error                    // as Lose, but part of what was not synced is kept
 	Close() error                   // unmount
 }
 
-// Mount puts a Disk under the directory dir, which is empty and exists; what it
-// holds is kept in the directory backing. What happens by chance follows from the
-// seed.
+// Mount mounts a Disk on dir, which must exist and be empty. The disk keeps its content in the directory backing, and
+// draws its random choices from seed.
 type Mount func(ctx context.Context, dir, backing string, seed uint64) (Disk, error)

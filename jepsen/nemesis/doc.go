@@ -1,4 +1,3 @@
-// Package nemesis is what goes wrong: faults, each of which undoes itself, and the
-// loops that inject them. What it does follows from a seed, as far as the moments
-// do at which it looks at the cluster.
+// Package nemesis has the faults, each of which undoes itself, and the loops that inject them. A seed determines its
+// random choices, but they also depend on the cluster's state at each moment, such as which node leads.
 package nemesis

@@ -15,8 +15,8 @@ const (
 	brief      = 5 * time.Second
 )
 
-// outage lets no SVID be renewed; where they are short-lived, until all have
-// expired and nobody is answered any more.
+// outage stops the renewal of SVIDs. If they are short-lived, it lasts until all have expired and the nodes answer
+// nobody.
 func outage(ctx context.Context, t *Target, r *rand.Rand) (string, error) {
 	long := brief
 	if ttl := t.Cluster.SVIDTTL(); ttl <= shortLived {
@@ -28,8 +28,8 @@ func outage(ctx context.Context, t *Target, r *rand.Rand) (string, error) {
 	return "for " + long.String(), nil
 }
 
-// rotatedCA replaces the CA of the trust domain in three steps, as SPIRE does:
-// what is presented changes under all open connections. Once begun it is finished.
+// rotatedCA replaces the trust domain's CA in three steps, as SPIRE does, while connections are open. Once begun, it
+// finishes even if the run ends.
 func rotatedCA(ctx context.Context, t *Target, r *rand.Rand) (string, error) {
 	if err := t.Cluster.PrepareCA(); err != nil {
 		return "", err

@@ -19,7 +19,7 @@ const (
 	refusalLimit = 30 * time.Second
 )
 
-// Where a node dies that joins, and one whose keys are rotated.
+// The fault points at which a node can die while it joins, and while keys are rotated.
 var (
 	joinPoints    = []string{"keyring.made", "start.raft", "snapshot.written", "restore.moved", "restore.restored", "log.stored", "start.checked"}
 	keyringPoints = []string{"keyring.changed", "keyring.saved"}
@@ -64,8 +64,7 @@ func armed(ctx context.Context, t *Target, r *rand.Rand) (string, error) {
 	return n.ID + " at " + point, n.WaitHealthy(ctx)
 }
 
-// rotated begins a rotation of the keys that seal everything; every second time a
-// node dies in the midst of it.
+// rotated begins a rotation of the value keys, the storage keys or both. Half of the time a node dies during it.
 func rotated(ctx context.Context, t *Target, r *rand.Rand) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, changeLimit)
 	defer cancel()
@@ -110,8 +109,8 @@ func replaced(ctx context.Context, t *Target, r *rand.Rand) (string, error) {
 	return detail, t.Cluster.Remove(ctx, old.ID)
 }
 
-// oldDisk replaces a node's directory by an older copy of itself. The node must
-// refuse it; what it advises is done.
+// oldDisk replaces a node's directory with an older copy of itself. The node must refuse that disk and advise a
+// replacement.
 func oldDisk(ctx context.Context, t *Target, r *rand.Rand) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, 3*changeLimit)
 	defer cancel()
@@ -127,7 +126,7 @@ func oldDisk(ctx context.Context, t *Target, r *rand.Rand) (string, error) {
 	if err := n.WaitHealthy(ctx); err != nil {
 		return n.ID, err
 	}
-	if err := t.Cluster.Tell(ctx, n); err != nil { // else nobody knows that the copy is old
+	if err := t.Cluster.Tell(ctx, n); err != nil { // otherwise no node knows that the copy is old
 		return n.ID, err
 	}
 	return n.ID, comeBack(ctx, t, n, aside, "--replace")
@@ -141,8 +140,8 @@ func setAside(t *Target, n *arena.Node, to string) error {
 	return errors.Join(os.CopyFS(to, os.DirFS(n.Data())), n.Start())
 }
 
-// emptyDisk empties a node's directory. With the same flags as ever it must wait, and
-// neither come back under its old ID nor begin a cluster of its own.
+// emptyDisk empties a node's directory and starts it with its usual flags. The node must wait: it may neither come back
+// under its old ID nor begin a cluster of its own.
 func emptyDisk(ctx context.Context, t *Target, r *rand.Rand) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, 3*changeLimit)
 	defer cancel()
@@ -153,9 +152,8 @@ func emptyDisk(ctx context.Context, t *Target, r *rand.Rand) (string, error) {
 	return n.ID, comeBack(ctx, t, n, "", "not a member of any cluster yet")
 }
 
-// comeBack starts a node with other content on its disk, sees it refuse with the
-// advice, and follows that: out of the cluster, and a new node in its place. Once
-// begun it is finished, also when the run ends.
+// comeBack starts a node with other content on its disk, and checks that it refuses and logs the advice. Then it
+// removes the node and adds a new one. Once begun, it finishes even if the run ends.
 func comeBack(ctx context.Context, t *Target, n *arena.Node, content, advice string) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 3*changeLimit)
 	defer cancel()
@@ -192,7 +190,7 @@ func refuses(ctx context.Context, t *Target, n *arena.Node, content, advice stri
 		switch {
 		case healthyNow(ctx, n):
 			return fmt.Errorf("%w: %s takes part with a disk that is not what it was", ErrViolation, n.ID)
-		case bytes.Contains(said, []byte(advice)), ctx.Err() != nil: // too few others are up to know
+		case bytes.Contains(said, []byte(advice)), ctx.Err() != nil: // after a timeout, too few other nodes were up for it to find out
 			return nil
 		case ended:
 			return fmt.Errorf("%w: %s does not advise %q: %s", ErrViolation, n.ID, advice, said)
@@ -200,7 +198,7 @@ func refuses(ctx context.Context, t *Target, n *arena.Node, content, advice stri
 	}
 }
 
-// lostQuorum loses all disks but the leader's, and goes on with that.
+// lostQuorum drops all disks but the leader's, and recovers the cluster from that one.
 func lostQuorum(ctx context.Context, t *Target, r *rand.Rand) (string, error) {
 	survivor := leaderOr(ctx, t, r)
 	if survivor.Outdated() {
@@ -212,7 +210,7 @@ func lostQuorum(ctx context.Context, t *Target, r *rand.Rand) (string, error) {
 	return survivor.ID + " went on alone", nil
 }
 
-// restored loses all nodes, and goes on with a backup.
+// restored drops all nodes, and restores the cluster from a backup.
 func restored(ctx context.Context, t *Target, _ *rand.Rand) (string, error) {
 	if slices.ContainsFunc(t.Cluster.Members(), (*arena.Node).Outdated) {
 		return "left out: an earlier version may make no backups", nil
@@ -229,7 +227,7 @@ func healthyNow(ctx context.Context, n *arena.Node) bool {
 	return n.WaitHealthy(ctx) == nil
 }
 
-// replaceContent leaves the directory itself: it may be a mount point.
+// replaceContent empties dir, and copies from into it. It keeps dir itself, which may be a mount point.
 func replaceContent(dir, from string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {

@@ -13,15 +13,15 @@ import (
 )
 
 const (
-	// onLimit is how long a cluster may take to answer an operator that has a quorum: it
-	// includes the client's way past nodes that are down, and an election.
+	// onLimit is how long a cluster with a quorum may take to answer an operator. It allows for an election, and for
+	// the client's tries at nodes that are down.
 	onLimit = 15 * time.Second
-	// mistakeLimit bounds a change that can't be made, or should not be.
+	// mistakeLimit bounds the wait for a change that must fail.
 	mistakeLimit = 10 * time.Second
 )
 
-// mistakeFaults are what operators do at the wrong moment. The cluster must go on, so
-// nothing else is wrong meanwhile.
+// mistakeFaults are operator commands at the wrong moment. The cluster must stay available, so no other fault runs
+// meanwhile.
 func mistakeFaults() []Fault {
 	return []Fault{
 		{"transfer-to-dead", Membership, 2, alone(transferredToDead)},
@@ -30,8 +30,8 @@ func mistakeFaults() []Fault {
 	}
 }
 
-// alone waits for the end of all faults and for the health of all nodes, and keeps other
-// faults away. What is begun is finished, also when the run ends.
+// alone wraps a fault so that it runs with no other fault, and begins when all nodes are healthy. Once begun, it
+// finishes even if the run ends.
 func alone(do func(context.Context, *Target, *rand.Rand) (string, error)) func(context.Context, *Target, *rand.Rand) (string, error) {
 	return func(ctx context.Context, t *Target, r *rand.Rand) (string, error) {
 		t.hands.Lock()
@@ -48,7 +48,7 @@ func alone(do func(context.Context, *Target, *rand.Rand) (string, error)) func(c
 	}
 }
 
-// goesOn asks the cluster for something that needs its log.
+// goesOn checks that the cluster is available, with a call that goes through the log.
 func goesOn(ctx context.Context, t *Target) error {
 	ctx, cancel := context.WithTimeout(ctx, onLimit)
 	defer cancel()
@@ -86,8 +86,8 @@ func transferredToDead(ctx context.Context, t *Target, r *rand.Rand) (string, er
 	return detail, goesOn(ctx, t)
 }
 
-// removedInOutage removes members in any order while as many are down as the cluster can
-// bear. A removal is refused, or those that are left go on.
+// removedInOutage removes random members while as many nodes are down as the cluster can tolerate. The cluster must
+// refuse each removal, or stay available after it.
 func removedInOutage(ctx context.Context, t *Target, r *rand.Rand) (string, error) {
 	members := some(t, r, len(t.Cluster.Members()))
 	down := members[:(len(members)-1)/2]

@@ -15,7 +15,7 @@ import (
 	"github.com/hexrdev/hexrd/jepsen/network"
 )
 
-// Classes of faults. Those of one class come one after the other; classes mix.
+// Classes of faults. Faults of one class run one after the other; different classes run at the same time.
 const (
 	Process    = "process"
 	Net        = "network"
@@ -27,38 +27,38 @@ const (
 	Upgrade    = "upgrade"
 )
 
-// ErrViolation: a fault showed that hexrd breaks a promise.
+// ErrViolation means that a fault showed hexrd breaking a promise.
 var ErrViolation = errors.New("violation")
 
-// Target is what faults are done to.
+// Target is the cluster and the surroundings that faults act on.
 type Target struct {
 	Cluster  *arena.Cluster
 	Network  *network.Network // nil: loopback
 	Disks    *Disks           // nil: the machine's own
 	Timeline *Timeline
 
-	// hands are held while a fault has processes in hand, alone by one that changes
-	// what they start from.
+	// hands is read-locked by faults that kill, pause or start processes. A fault that replaces a node's files, or must
+	// run alone, locks it exclusively.
 	hands sync.RWMutex
-	// surroundings are held while a fault makes a network, a clock or an authority wrong.
+	// surroundings is read-locked by faults of the network, a clock or the CA. A fault that must run alone locks it
+	// exclusively.
 	surroundings sync.RWMutex
 }
 
-// Fault is one that can be injected. Run injects it, holds it for some time, and
-// takes it back, also when ctx ends meanwhile. The detail says what it was.
+// Fault is one kind of fault. Its Run injects it, holds it for some time, and undoes it, even if ctx ends meanwhile.
+// detail describes what it did, for the report.
 type Fault struct {
 	Name, Class string
-	Weight      int // how often it is chosen, beside others of its class
+	Weight      int // how often it is chosen, relative to the others of its class
 	Run         func(ctx context.Context, t *Target, r *rand.Rand) (detail string, err error)
 }
 
-// All faults that there are.
+// All returns every fault.
 func All() []Fault {
 	return slices.Concat(processFaults(), networkFaults(), clockFaults(), storageFaults(), membershipFaults(), mistakeFaults(), identityFaults(), tortureFaults(), upgradeFaults())
 }
 
-// Choose selects faults by class or name; what the target can't have is left out,
-// and named.
+// Choose selects faults by class or name. left names those that the target can't have, for lack of namespaces or disks.
 func Choose(t *Target, names []string) (chosen []Fault, left []string, err error) {
 	known := map[string]bool{}
 	for _, f := range All() {
@@ -79,14 +79,14 @@ func Choose(t *Target, names []string) (chosen []Fault, left []string, err error
 	return chosen, left, nil
 }
 
-// Want reports whether some of the names are of faults of a class.
+// Want reports whether names select any fault of a class.
 func Want(names []string, class string) bool {
 	return slices.ContainsFunc(All(), func(f Fault) bool {
 		return f.Class == class && (slices.Contains(names, f.Name) || slices.Contains(names, class))
 	})
 }
 
-// Names of all faults, after their classes.
+// Names returns the names of all classes, followed by those of all faults.
 func Names() []string {
 	var classes, names []string
 	for _, f := range All() {
@@ -98,8 +98,8 @@ func Names() []string {
 	return append(classes, names...)
 }
 
-// Run injects faults until ctx ends: those of a class one after the other, with
-// pauses. It returns the violations that they showed, once all are taken back.
+// Run injects faults until ctx ends, those of each class one after the other with pauses. When all are undone, it
+// returns the violations that they found.
 func Run(ctx context.Context, t *Target, faults []Fault, seed uint64) error {
 	classes := map[string][]Fault{}
 	for _, f := range faults {
@@ -175,7 +175,7 @@ func draw(r *rand.Rand, faults []Fault) Fault {
 	return faults[len(faults)-1]
 }
 
-// span is a time to choose from.
+// span is a range from which a duration is drawn.
 type span struct{ from, to time.Duration }
 
 func pauses(class string) span {
@@ -188,7 +188,7 @@ func pauses(class string) span {
 	return span{1500 * time.Millisecond, 6 * time.Second}
 }
 
-// hold waits for a time of the span, or until ctx ends.
+// hold sleeps for a random duration within the span, or until ctx ends.
 func hold(ctx context.Context, r *rand.Rand, s span) {
 	d := s.from
 	if s.to > s.from {
@@ -197,14 +197,14 @@ func hold(ctx context.Context, r *rand.Rand, s span) {
 	sleep.For(ctx, d)
 }
 
-// some are n members at random, in random order.
+// some returns n random members, in random order.
 func some(t *Target, r *rand.Rand, n int) []*arena.Node {
 	members := t.Cluster.Members()
 	r.Shuffle(len(members), func(i, j int) { members[i], members[j] = members[j], members[i] })
 	return members[:min(n, len(members))]
 }
 
-// leaderOr is the leader, or any member where nobody says who leads.
+// leaderOr returns the leader, or a random member if no leader is known.
 func leaderOr(ctx context.Context, t *Target, r *rand.Rand) *arena.Node {
 	if n := t.Cluster.Leader(ctx); n != nil {
 		return n

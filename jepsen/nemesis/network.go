@@ -13,7 +13,7 @@ import (
 
 var cutFor = span{time.Second, 8 * time.Second}
 
-// longerThanATry is so long that a client asks another node meanwhile.
+// longerThanATry is a delay that makes a client give up on a node and ask another.
 const longerThanATry = 5 * time.Second
 
 type link struct{ from, to string }
@@ -105,7 +105,7 @@ func halves(_ context.Context, t *Target, r *rand.Rand) []link {
 	return both(all[:len(all)/2], all[len(all)/2:])
 }
 
-// oneWay cuts one direction: of one link, or of all that a node sends or gets.
+// oneWay cuts the leader's links in one direction: all outgoing ones, all incoming ones, or a single outgoing one.
 func oneWay(ctx context.Context, t *Target, r *rand.Rand) []link {
 	n := leaderOr(ctx, t, r)
 	others := slices.DeleteFunc(some(t, r, len(t.Cluster.Members())), func(o *arena.Node) bool { return o == n })
@@ -119,14 +119,14 @@ func oneWay(ctx context.Context, t *Target, r *rand.Rand) []link {
 	}
 }
 
-// toLeader is what one node sends to the leader: the changes of its clients, among all else.
+// toLeader is the link from one follower to the leader, which carries that follower's proposals.
 func toLeader(ctx context.Context, t *Target, r *rand.Rand) []link {
 	leader := leaderOr(ctx, t, r)
 	others := slices.DeleteFunc(some(t, r, len(t.Cluster.Members())), func(o *arena.Node) bool { return o == leader })
 	return between(others[:min(1, len(others))], []*arena.Node{leader})
 }
 
-// bridge leaves one node that sees all others, which see two halves of them.
+// bridge splits the nodes into two halves that can't reach each other, and one node that reaches both.
 func bridge(_ context.Context, t *Target, r *rand.Rand) []link {
 	all := some(t, r, len(t.Cluster.Members()))
 	ends := all[1:]

@@ -11,8 +11,8 @@ import (
 	"github.com/hexrdev/hexrd/jepsen/arena"
 )
 
-// crashPoints of internal/fault; the number is how often a process may pass one
-// before it dies there, at random from 1.
+// crashPoints are points of internal/fault. A process dies the Nth time that it reaches one; N is drawn from 1 up to
+// the number here.
 var crashPoints = map[string]int{
 	"start.checked": 1, "log.sealed": 50, "log.stored": 50, "apply.decided": 100, "apply.committed": 100, "checkpoint.flushed": 3,
 	"snapshot.written": 1, "snapshot.renamed": 1, "restore.copied": 1, "restore.moved": 1, "restore.current": 1,
@@ -22,10 +22,10 @@ var crashPoints = map[string]int{
 var (
 	down       = span{0, 3 * time.Second}
 	shortPause = span{100 * time.Millisecond, 900 * time.Millisecond}
-	longPause  = span{3 * time.Second, 8 * time.Second} // longer than any lease
+	longPause  = span{3 * time.Second, 8 * time.Second} // longer than an election timeout
 )
 
-// upLimit is how long the torture waits for a majority to be up again.
+// upLimit is how long a fault waits for restarted nodes to become healthy.
 const upLimit = 30 * time.Second
 
 func processFaults() []Fault {
@@ -82,8 +82,8 @@ func paused(s span, leader bool) func(context.Context, *Target, *rand.Rand) (str
 	}
 }
 
-// crashed lets a node die at a point, mostly after it was away for a while, so
-// that it has something to catch up with.
+// crashed makes a node die at a fault point. It first keeps the node down for a while, so that it has entries to catch
+// up with.
 func crashed(ctx context.Context, t *Target, r *rand.Rand) (string, error) {
 	points := make([]string, 0, len(crashPoints))
 	for p := range crashPoints {
@@ -106,8 +106,7 @@ func crashed(ctx context.Context, t *Target, r *rand.Rand) (string, error) {
 	return detail, err
 }
 
-// lagged keeps a node away for so long that, where the others' logs are short, it
-// comes back by a snapshot.
+// lagged keeps a node down for so long that it needs a snapshot, if the others keep short logs.
 func lagged(ctx context.Context, t *Target, r *rand.Rand) (string, error) {
 	n := some(t, r, 1)[0]
 	n.Kill(false)
@@ -115,7 +114,7 @@ func lagged(ctx context.Context, t *Target, r *rand.Rand) (string, error) {
 	return n.ID, n.Start()
 }
 
-// tortureFaults is one kill after the other, for a whole campaign.
+// tortureFaults kills one node after the other, for the whole run.
 func tortureFaults() []Fault {
 	return []Fault{{"restart-torture", Torture, 1, func(ctx context.Context, t *Target, r *rand.Rand) (string, error) {
 		n := some(t, r, 1)[0]
@@ -124,9 +123,8 @@ func tortureFaults() []Fault {
 	}}}
 }
 
-// majorityUp waits until most members are healthy, the one that was killed last
-// or not: where a machine starts nodes more slowly than they are killed, there
-// would be no load.
+// majorityUp waits until a majority of the members is healthy. Without this wait, a slow machine would kill nodes
+// faster than it starts them, and the cluster would answer nothing.
 func majorityUp(ctx context.Context, t *Target) error {
 	ctx, cancel := context.WithTimeout(ctx, upLimit)
 	defer cancel()

@@ -12,10 +12,10 @@ import (
 	"time"
 )
 
-// Disks are those of the nodes, by node ID. Safe for concurrent use.
+// Disks holds the nodes' disks by node ID. It is safe for concurrent use.
 type Disks struct {
 	Mount   Mount
-	Backing string // a directory: each node's is one below it
+	Backing string // each node's backing directory is a subdirectory of this one
 	Seed    uint64
 
 	mu    sync.Mutex
@@ -47,7 +47,7 @@ func (d *Disks) of(id string) Disk {
 	return d.disks[id]
 }
 
-// Heal makes all disks well again.
+// Heal ends the faults of all disks.
 func (d *Disks) Heal() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -106,7 +106,7 @@ func sick(begin func(Disk, *rand.Rand) (string, error), end func(Disk) error) fu
 	}
 }
 
-// unplugged kills nodes, and takes from their disks what was never synced.
+// unplugged simulates a power cut: it kills up to most nodes, and their disks lose what was never synced.
 func unplugged(most int, lose func(Disk) error) func(context.Context, *Target, *rand.Rand) (string, error) {
 	return func(ctx context.Context, t *Target, r *rand.Rand) (string, error) {
 		nodes := some(t, r, most)

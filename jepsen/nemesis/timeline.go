@@ -14,7 +14,7 @@ type Event struct {
 	Detail string        `json:"detail,omitempty"`
 	Start  time.Duration `json:"start"`
 	End    time.Duration `json:"end"`
-	Error  string        `json:"error,omitempty"` // the fault could not be had as it was meant
+	Error  string        `json:"error,omitempty"` // the fault did not go as intended
 }
 
 // Timeline collects events. Its methods are safe for concurrent use.
@@ -32,7 +32,7 @@ func (t *Timeline) Add(e Event) {
 	t.events = append(t.events, e)
 }
 
-// Mark keeps an event of this moment.
+// Mark adds an event without a duration, at the present time.
 func (t *Timeline) Mark(class, name, detail string) {
 	at := t.Now()
 	t.Add(Event{Class: class, Name: name, Detail: detail, Start: at, End: at})

@@ -9,9 +9,8 @@ import (
 
 func upgradeFaults() []Fault { return []Fault{{"upgrade-one", Upgrade, 1, upgraded}} }
 
-// upgraded gives one node the new binary, the leader last (docs/operations.md), and waits
-// until it is healthy or other faults have kept it from that for long. Every second one is
-// killed in place of stopped.
+// upgraded restarts one node with the new binary, the leader last (docs/operations.md). It stops or kills the node, at
+// random, and then waits up to upLimit until it is healthy.
 func upgraded(ctx context.Context, t *Target, r *rand.Rand) (string, error) {
 	n := nextOutdated(ctx, t)
 	if n == nil {

@@ -10,12 +10,12 @@ import (
 )
 
 const (
-	mtu       = 16000 // fewer, larger packets cost this machine less
+	mtu       = 16000 // fewer, larger packets take less CPU time
 	tunDevice = "/dev/net/tun"
 )
 
-// openTUN makes a TUN device in the thread's network namespace, with an address
-// in a network of 24 bits. A name may hold %d, which the kernel fills in.
+// openTUN makes a TUN device in the thread's network namespace, with an address in a /24 network. A name may hold %d,
+// which the kernel fills in.
 func openTUN(name string, addr netip.Addr) (*os.File, error) {
 	fd, err := unix.Open(tunDevice, unix.O_RDWR|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
 	if err != nil {
@@ -35,7 +35,7 @@ func openTUN(name string, addr netip.Addr) (*os.File, error) {
 		_ = unix.Close(fd)
 		return nil, err
 	}
-	return os.NewFile(uintptr(fd), tunDevice), nil // only now: the poller takes no device without a name
+	return os.NewFile(uintptr(fd), tunDevice), nil // only now: Go's poller rejects the descriptor before TUNSETIFF
 }
 
 // configure gives the device its address, and switches it on.
@@ -87,7 +87,7 @@ func newNamespace(addr netip.Addr) (namespace, device *os.File, err error) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		runtime.LockOSThread() // and never unlocked: the thread ends, in the namespace that it is in
+		runtime.LockOSThread() // never unlocked, so that the thread ends and no other goroutine runs in the namespace
 		if err = unix.Unshare(unix.CLONE_NEWNET); err != nil {
 			err = fmt.Errorf("make a network namespace: %w", err)
 			return

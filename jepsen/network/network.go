@@ -13,12 +13,12 @@ import (
 )
 
 const (
-	// Outside is the name of whoever is in no node's namespace: the clients.
+	// Outside names the host's own namespace, where the clients run.
 	Outside = "outside"
 
 	outsideHost = 254
 	maxNodes    = 200
-	maxDelayed  = 8192 // packets; more are dropped, as a queue that is full does
+	maxDelayed  = 8192 // packets; further ones are dropped, as by a full queue
 )
 
 // Network is a set of namespaces and the router between them. Its methods are
@@ -47,8 +47,7 @@ type port struct {
 	namespace *os.File // nil: outside
 }
 
-// Open makes a network that only the outside is in yet. It needs root. What is
-// random in its rules follows from the seed.
+// Open makes a network without nodes. It needs root. The seed determines the random choices of its rules.
 func Open(seed uint64) (*Network, error) {
 	prefix, err := freePrefix()
 	if err != nil {
@@ -67,14 +66,14 @@ func Open(seed uint64) (*Network, error) {
 	return n, nil
 }
 
-// freePrefix finds a network of 24 bits that no interface of this machine is in.
+// freePrefix finds a /24 network that no interface of this machine is in.
 func freePrefix() ([3]byte, error) {
 	addrs, err := net.InterfaceAddrs()
 	if err != nil {
 		return [3]byte{}, fmt.Errorf("list this machine's addresses: %w", err)
 	}
 	for range 100 {
-		p := [3]byte{10, byte(64 + rand.IntN(128)), byte(rand.IntN(256))} // not of the seed: other runs are beside this one
+		p := [3]byte{10, byte(64 + rand.IntN(128)), byte(rand.IntN(256))} // not from the seed: a run with the same seed may be going on
 		free := true
 		for _, a := range addrs {
 			if ipnet, ok := a.(*net.IPNet); ok && ipnet.Contains(net.IPv4(p[0], p[1], p[2], outsideHost)) {
@@ -139,7 +138,7 @@ func (n *Network) Heal() {
 	clear(n.rules)
 }
 
-// Dropped is how many packets rules have kept back.
+// Dropped returns how many packets the network has dropped.
 func (n *Network) Dropped() uint64 { return n.dropped.Load() }
 
 // route reads what a port sends, until it is closed.
@@ -196,12 +195,11 @@ func (n *Network) later(to *port, packet []byte, delay time.Duration) {
 	held := append([]byte(nil), packet...)
 	time.AfterFunc(delay, func() {
 		defer n.delayed.Add(-1)
-		_, _ = to.device.Write(held) // of a closed device: an error, and no harm
+		_, _ = to.device.Write(held) // fails harmlessly if the device is closed
 	})
 }
 
-// Close ends the router; devices go, and namespaces too once no process is in
-// them.
+// Close stops the router and removes the devices. Each namespace goes away with its last process.
 func (n *Network) Close() error {
 	n.mu.Lock()
 	n.closed = true

@@ -12,7 +12,7 @@ type Rule struct {
 	Jitter    time.Duration // up to so much more; packets overtake each other
 }
 
-// fate is what becomes of one packet: the delays of its copies.
+// fate decides what becomes of one packet. It returns a delay for each copy to deliver, and none if the packet is lost.
 func (r Rule) fate(random func() float64) []time.Duration {
 	if r.Drop || r.Loss > 0 && random() < r.Loss {
 		return nil

@@ -37,7 +37,7 @@ type tick struct {
 	Text string
 }
 
-// chart draws operations a second by what became of them, and the faults below.
+// chart draws the operations of each second by outcome, and the faults below them.
 func chart(r *Run) picture {
 	seconds := int(r.Figures.Took/time.Second) + 1
 	p := picture{Width: chartWidth, Base: chartHeight}

@@ -1,5 +1,4 @@
-// Package report shows what a run did and found: a page for each run, and one for
-// the campaign, without anything to load from elsewhere.
+// Package report writes a self-contained HTML page for each run, and one for the campaign.
 package report
 
 import (
@@ -17,7 +16,7 @@ import (
 	"github.com/hexrdev/hexrd/jepsen/nemesis"
 )
 
-// Run is all that there is to tell of a run.
+// Run is the report of one run.
 type Run struct {
 	Number  int             `json:"number"`
 	Seed    uint64          `json:"seed"`
@@ -38,7 +37,7 @@ type Figures struct {
 	Decided    int              `json:"decided"`
 	Rows       int              `json:"rows"`
 	Faults     map[string]int   `json:"faults"`
-	Failed     int              `json:"faults_that_failed"` // to be injected as they were meant
+	Failed     int              `json:"faults_that_failed"` // faults that did not go as intended
 	Outcomes   map[string]int   `json:"outcomes"`           // by kind and outcome
 	Gap        time.Duration    `json:"longest_gap"`        // without a decided operation
 	Latency    [3]time.Duration `json:"latency"`            // of decided ones: median, 99 %, longest

@@ -1,4 +1,3 @@
-// Package workload is the clients of a cluster under test: what they call, and
-// how it is written down. Each call carries a trace id of its own, which its audit
-// rows have too.
+// Package workload has the clients of a cluster under test, and records their calls. Each call carries a trace id of
+// its own, by which the checkers find its audit rows.
 package workload

@@ -26,12 +26,11 @@ import (
 const (
 	stagedAtOnce = 32
 	greedyLease  = time.Second
-	greedyRounds = 50 // with one connection
+	greedyRounds = 50 // rounds before it reconnects
 )
 
-// Greedy is an agent that makes its records as large as it can: versions with full labels,
-// a rotation that it stages again and again, many processes with one path, and many long
-// paths. The other workloads must not notice.
+// Greedy is an agent that makes its records as large as it can: versions with full labels, a rotation that it stages
+// again and again, one path in many processes, and many long paths. The other workloads must not notice.
 type Greedy struct {
 	Sessions []*Session // of two processes
 	Cluster  *arena.Cluster
@@ -88,7 +87,7 @@ func (w *Greedy) grow(ctx context.Context, worker int, r *rand.Rand, stagedPath 
 	caller.Do(ctx, r, nil, o)
 }
 
-// fullLabels are as many and as long as there may be.
+// fullLabels has the most and longest labels that a put allows.
 var fullLabels = func() map[string]string {
 	all := map[string]string{}
 	for i := range 16 {
@@ -97,7 +96,8 @@ var fullLabels = func() map[string]string {
 	return all
 }()
 
-// connect makes a connection to any member: the client makes no single step of a rotation.
+// connect opens a plain gRPC connection to a random member, because the Go client does not expose the single steps of a
+// rotation.
 func (w *Greedy) connect(ctx context.Context, r *rand.Rand) (*grpc.ClientConn, error) {
 	source, err := workloadapi.NewX509Source(ctx, workloadapi.WithClientOptions(workloadapi.WithAddr(w.Sessions[0].socket)))
 	if err != nil {

@@ -10,16 +10,16 @@ import (
 	"github.com/hexrdev/hexrd/jepsen/history"
 )
 
-// errNoClient: the call was not made.
+// errNoClient means that the call was not made.
 var errNoClient = errors.New("no call")
 
-// certain are the reasons that say that nothing was applied.
+// certain lists the reasons that guarantee that nothing was applied.
 var certain = []string{
 	"NO_LEADER", "OVERLOADED", "STOPPING", "STALE", "RATE_LIMITED", "TOO_MANY_IN_FLIGHT", "NO_IDENTITY",
 	"INVALID_ARGUMENT", "QUOTA", "DISK_LOW",
 }
 
-// judge is what an error says of a call, all its tries.
+// judge maps a call's error, after all its tries, to an outcome and a reason.
 func judge(err error) (history.Outcome, string) {
 	if err == nil {
 		return history.OK, ""

@@ -16,18 +16,17 @@ import (
 )
 
 const (
-	// A client leaves a node that hangs after two seconds. Its first try arrives between
-	// leastLate and mostLate after it was sent.
+	// A client gives up on a node that hangs after two seconds. The delayed first try arrives between leastLate and
+	// mostLate after it was sent.
 	leastLate = 3 * time.Second
 	mostLate  = 5 * time.Second
-	lateAge   = 4 // how often a secret is used
+	lateAge   = 4 // rounds that use the same secret
 
 	parcelsMost = 256
 )
 
-// Late is changes whose first try is held up on its way to a node. Another node answers the
-// client's second try, somebody else changes the secret, and then the first one arrives. The
-// register's checker judges them.
+// Late makes changes whose first try is delayed on its way to a node. Another node answers the client's second try,
+// other calls change the secret, and then the first try arrives. The Register checker checks these operations.
 type Late struct {
 	Session *Session
 	Cluster *arena.Cluster
@@ -53,7 +52,7 @@ func (w *Late) round(ctx context.Context, r *rand.Rand, o history.Op) {
 		return
 	}
 	defer way.close()
-	c, err := client.Dial(ctx, client.Config{ // two nodes to the client, which begins at either
+	c, err := client.Dial(ctx, client.Config{ // the detour twice, so that the client takes it for two nodes
 		Addrs: []string{way.address(), way.address()}, OnlyAddrs: true, Socket: w.Session.socket, AttemptTimeout: attemptLimit, Timeout: callLimit, Retries: 40,
 	})
 	if err != nil {
@@ -62,7 +61,7 @@ func (w *Late) round(ctx context.Context, r *rand.Rand, o history.Op) {
 	defer func() { _ = c.Close() }()
 	read := o
 	read.Kind = history.Get
-	w.Session.through(ctx, r, c, read) // opens the connection that puts take, too
+	w.Session.through(ctx, r, c, read) // opens the connection that the changes will use
 	w.Session.through(ctx, r, c, w.change(r, o, history.Undelete))
 	late := leastLate + time.Duration(r.Int64N(int64(mostLate-leastLate)))
 	way.late.Store(int64(late))
@@ -78,7 +77,7 @@ func (w *Late) round(ctx context.Context, r *rand.Rand, o history.Op) {
 	}
 }
 
-// change is a change of a kind, or of any.
+// change returns o as a change of that kind, or of a random kind if it is empty.
 func (w *Late) change(r *rand.Rand, o history.Op, kind string) history.Op {
 	if o.Kind = kind; kind == "" {
 		o.Kind = []string{history.Put, history.Put, history.Delete, history.Undelete}[r.IntN(4)]
@@ -86,14 +85,14 @@ func (w *Late) change(r *rand.Rand, o history.Op, kind string) history.Op {
 	if o.Kind == history.Put {
 		o.Value = fmt.Sprintf("late%d", w.values.Add(1))
 		if r.IntN(2) == 0 {
-			o.Expected = new(uint64) // there must be none
+			o.Expected = new(uint64) // the secret must not exist
 		}
 	}
 	return o
 }
 
-// detour forwards connections to the nodes, one after the other. While late is set, what a
-// client sends over connections that were there before arrives that much later.
+// detour is a TCP proxy that forwards each new connection to the next node. Once late is set, it delays by that much
+// what clients send over the connections that were already open.
 type detour struct {
 	listener net.Listener
 	late     atomic.Int64
@@ -128,13 +127,14 @@ func (d *detour) close() {
 	d.running.Wait()
 }
 
-// parcel is what a client sent at once.
+// parcel is one read from a client, and when to deliver it.
 type parcel struct {
 	data []byte
 	due  time.Time
 }
 
-// carry ends with its client's connection; the one to the node does so once all has arrived.
+// carry forwards one connection until the client closes it. The connection to the node stays open until all parcels are
+// delivered.
 func (d *detour) carry(ctx context.Context, from net.Conn, node string) {
 	defer func() { _ = from.Close() }()
 	to, err := (&net.Dialer{}).DialContext(ctx, "tcp", node)
@@ -169,7 +169,7 @@ func deliver(ctx context.Context, to net.Conn, parcels <-chan parcel) {
 	for p := range parcels {
 		select {
 		case <-time.After(time.Until(p.due)):
-			_, _ = to.Write(p.data) // to a node that has ended: an error, and no harm
+			_, _ = to.Write(p.data) // fails harmlessly if the node has ended
 		case <-ctx.Done():
 		}
 	}

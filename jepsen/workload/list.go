@@ -16,7 +16,7 @@ const (
 	listAge   = 10 * time.Second
 )
 
-// Listing is agents that put and delete the secrets of a directory, and list it.
+// Listing is a workload that puts and deletes the secrets under a prefix, and lists them.
 type Listing struct {
 	Session *Session
 	Cluster *arena.Cluster

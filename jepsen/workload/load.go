@@ -13,8 +13,7 @@ import (
 	"github.com/hexrdev/hexrd/jepsen/history"
 )
 
-// workload is one kind of clients. Run is called once for each worker, and works
-// until ctx ends.
+// workload is one kind of client. Run is called once for each worker, and works until ctx ends.
 type workload interface {
 	Name() string
 	Run(ctx context.Context, worker int, r *rand.Rand)
@@ -39,7 +38,7 @@ type worker struct {
 	n int
 }
 
-// settings make room for what the workloads do.
+// settings raise the cluster's limits for the workloads.
 var settings = map[string]string{"versions_kept": "100", "rate_per_second": "5000", "rate_burst": "5000"}
 
 // Prepare opens the sessions. The cluster must be healthy.
@@ -119,8 +118,8 @@ func (l *Load) employ(w workload, workers int) {
 	}
 }
 
-// Begin starts all workers; the function that it returns waits for them, after
-// ctx has ended, and closes their connections.
+// Begin starts all workers. Once ctx has ended, call the returned function to wait for them and close their
+// connections.
 func (l *Load) Begin(ctx context.Context) func() {
 	var wg sync.WaitGroup
 	for _, w := range l.workers {

@@ -38,7 +38,7 @@ type Python struct {
 // Name of the workload.
 func (w *Python) Name() string { return "python" }
 
-// pythonReady says why an interpreter can't run the client.
+// pythonReady returns an error if the interpreter can't run the client.
 func pythonReady(ctx context.Context, interpreter string) error {
 	if interpreter == "" {
 		return errors.New("no interpreter was given (-python)")
@@ -56,8 +56,8 @@ func pythonReady(ctx context.Context, interpreter string) error {
 
 const zeroReadings = 100
 
-// zeroOf is what a clock showed at the zero of the history's: of some readings the one
-// between the closest two of the history, since a machine may halt us between any.
+// zeroOf returns what clock showed when the history's time was zero. It reads clock between two readings of the
+// history's time. The machine may pause us between them, so it tries many times and takes the closest pair.
 func zeroOf(history func() time.Duration, clock func() (int64, error)) (zero int64, err error) {
 	closest := time.Duration(math.MaxInt64)
 	for range zeroReadings {

@@ -5,8 +5,7 @@ import (
 	"time"
 )
 
-// TestZeroOf: that all readings but one are interrupted, on either side of the
-// clock's, moves no operation of the Python client.
+// TestZeroOf checks that zeroOf is exact if just one reading is not interrupted by a pause.
 func TestZeroOf(t *testing.T) {
 	const begun, calm = int64(5 * time.Hour), 70
 	at, readings := begun, 0

@@ -14,15 +14,14 @@ import (
 
 const (
 	registerKeys = 6
-	// registerAge is how long a set of keys is used: a history with few operations
-	// for each key is one that porcupine can check.
+	// registerAge is how long a set of keys is used. Porcupine can only check keys with few operations.
 	registerAge = 8 * time.Second
-	// retried is the part of calls that go to any node, with retries.
+	// retried is the share of calls that go to any node, with retries.
 	retried = 0.4
 )
 
-// Register is agents that get, put, compare and set, delete and undelete the
-// same few secrets through random nodes.
+// Register is a workload that gets, puts, compares and sets, deletes and undeletes the same few secrets through random
+// nodes.
 type Register struct {
 	Session *Session
 	Cluster *arena.Cluster
@@ -72,7 +71,7 @@ func (w *Register) choose(r *rand.Rand, key int, o *history.Op) {
 
 func (w *Register) value() string { return fmt.Sprintf("r%d", w.values.Add(1)) }
 
-// rest waits for about that long.
+// rest sleeps for 0.5 to 1.5 times pause.
 func rest(ctx context.Context, r *rand.Rand, pause time.Duration) {
 	if pause <= 0 {
 		return
@@ -80,7 +79,7 @@ func rest(ctx context.Context, r *rand.Rand, pause time.Duration) {
 	sleep.For(ctx, time.Duration(float64(pause)*(0.5+r.Float64())))
 }
 
-// Last reads every secret once more, through every node.
+// Last reads every secret once more, taking turns among the nodes.
 func (w *Register) Last(ctx context.Context, r *rand.Rand) {
 	now := w.Session.recorder.Now() / registerAge
 	for age := range now + 1 {

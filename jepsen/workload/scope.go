@@ -18,8 +18,8 @@ const (
 	research   = "spiffe://" + arena.TrustDomain + "/agent/acme/alpha/researcher"
 )
 
-// scopeCallers are who takes part: three processes of an agent, its neighbours in
-// the tenant and outside, and the tenant's provisioner.
+// scopeCallers are three processes of one agent, another agent of the same tenant, an agent of another tenant, and the
+// first tenant's provisioner.
 var scopeCallers = []string{
 	"/agent/acme/alpha/main", "/agent/acme/alpha/researcher", "/agent/acme/alpha/writer", "/agent/acme/beta/main",
 	"/agent/globex/alpha/main", "/hexr/provisioner/acme/pipe",
@@ -35,20 +35,18 @@ const (
 	provisioner
 )
 
-// Scope is callers of several agents, processes and tenants who read what they
-// may and what they may not. Nothing of it is ever deleted: what an answer must be
-// is known once its secret was put.
+// Scope is a workload in which several agents, processes and tenants read secrets inside and outside their scopes. It
+// deletes nothing, so the correct answer is known once a secret has been put.
 type Scope struct {
 	Sessions []*Session // of scopeCallers
 	Cluster  *arena.Cluster
 	Pause    time.Duration
 
 	values atomic.Uint64
-	put    [len(scopeKinds)][scopePaths]atomic.Bool // acknowledged
+	put    [len(scopeKinds)][scopePaths]atomic.Bool // whether a put of each secret was acknowledged
 }
 
-// scopeKind is a kind of secret: where it is, who puts it, and what becomes of the
-// gets of each caller, in the order of scopeCallers.
+// scopeKind describes a kind of secret: its scope, who puts it, and the outcome of a get by each agent in scopeCallers.
 type scopeKind struct {
 	prefix, scope, full string
 	putters             []int
@@ -118,8 +116,7 @@ func (w *Scope) list(ctx context.Context, worker int, r *rand.Rand) {
 	w.do(ctx, r, r.IntN(provisioner), history.Op{Workload: w.Name(), Worker: worker, Kind: history.List, Must: history.OK})
 }
 
-// usurp puts an agent's own secret in front of one that the provisioner put: nobody
-// would read it.
+// usurp has an agent put a secret at a path that the provisioner has put. The cluster must refuse it as shadowed.
 func (w *Scope) usurp(ctx context.Context, worker int, r *rand.Rand, path int) {
 	if !w.put[provided][path].Load() {
 		return
@@ -130,7 +127,7 @@ func (w *Scope) usurp(ctx context.Context, worker int, r *rand.Rand, path int) {
 	})
 }
 
-// trespass names a scope that the caller has no part in, to read or to write.
+// trespass has the agent of the other tenant get or put a secret in a scope that it may not use.
 func (w *Scope) trespass(ctx context.Context, worker int, r *rand.Rand, kind, path int) {
 	o := history.Op{
 		Workload: w.Name(), Worker: worker, Kind: history.Get, Path: scopePath(kind, path), Scope: scopeKinds[kind].full, Must: history.Denied,

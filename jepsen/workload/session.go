@@ -21,11 +21,11 @@ import (
 const (
 	attemptLimit = 4 * time.Second
 	callLimit    = 12 * time.Second
-	once         = -1 // retries
+	once         = -1 // as Config.Retries: no retry
 )
 
-// Session is one identity's way into the cluster: a client for each node, that
-// tries once, and one for all of them, that tries again. Safe for concurrent use.
+// Session holds the clients of one identity: one for each node, which never retries, and one for all nodes, which does.
+// It is safe for concurrent use.
 type Session struct {
 	Caller string // SPIFFE ID
 
@@ -36,7 +36,7 @@ type Session struct {
 	mu    sync.Mutex
 	nodes map[string]*client.Client
 	all   *client.Client
-	known []string // addresses that all has
+	known []string // the addresses that the client all was made with
 }
 
 // Open makes a session for an identity (see dev.ParseID).
@@ -64,7 +64,7 @@ func (s *Session) Close() error {
 	return errors.Join(errs...)
 }
 
-// one is the client of a node alone.
+// one returns the client that calls only node n.
 func (s *Session) one(ctx context.Context, n *arena.Node) (*client.Client, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -80,8 +80,8 @@ func (s *Session) one(ctx context.Context, n *arena.Node) (*client.Client, error
 	return c, err
 }
 
-// any is the client of all members. One that was made for others is left to who
-// still uses it, and closed with the session.
+// any returns the client of all members. When the members change it makes a new one. The old one may still be in use,
+// so it stays open until Close.
 func (s *Session) any(ctx context.Context) (*client.Client, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -102,7 +102,7 @@ func (s *Session) any(ctx context.Context) (*client.Client, error) {
 	return c, nil
 }
 
-// pick is a node to ask alone, or nil: ask any.
+// pick returns a random node to ask, or nil for any node with retries.
 func pick(r *rand.Rand, members []*arena.Node) *arena.Node {
 	if len(members) == 0 || r.Float64() < retried {
 		return nil
@@ -110,8 +110,7 @@ func pick(r *rand.Rand, members []*arena.Node) *arena.Node {
 	return members[r.IntN(len(members))]
 }
 
-// Do makes the call that o describes through node, or through any where node is
-// nil, and records it with its end.
+// Do makes the call that o describes, and records it with its result. It asks node, or any node if that is nil.
 func (s *Session) Do(ctx context.Context, r *rand.Rand, node *arena.Node, o history.Op) history.Op {
 	var c *client.Client
 	var err error
@@ -127,7 +126,7 @@ func (s *Session) Do(ctx context.Context, r *rand.Rand, node *arena.Node, o hist
 	return s.through(ctx, r, c, o)
 }
 
-// through is Do with a client; nil: there is none, and no call is made.
+// through is Do with a given client. If c is nil, it records the operation as refused.
 func (s *Session) through(ctx context.Context, r *rand.Rand, c *client.Client, o history.Op) history.Op {
 	return s.record(ctx, r, o, func(ctx context.Context, o *history.Op) error {
 		if c == nil {
@@ -137,7 +136,7 @@ func (s *Session) through(ctx context.Context, r *rand.Rand, c *client.Client, o
 	})
 }
 
-// record has do make a call with a trace id of its own, and records it with its end.
+// record runs do with a new trace id, and records the operation with its result.
 func (s *Session) record(ctx context.Context, r *rand.Rand, o history.Op, do func(context.Context, *history.Op) error) history.Op {
 	o.Caller, o.Trace = s.Caller, trace(r)
 	o.Start = s.recorder.Now()
@@ -145,19 +144,18 @@ func (s *Session) record(ctx context.Context, r *rand.Rand, o history.Op, do fun
 	o.End = s.recorder.Now()
 	o.Outcome, o.Reason = judge(err)
 	s.recorder.Add(o)
-	if o.Reason == "BLOCKED" { // by the fault that restores a backup: it takes some seconds
+	if o.Reason == "BLOCKED" { // a restore or a recovery blocks all callers for some seconds
 		rest(ctx, r, patience)
 	}
 	return o
 }
 
 const (
-	insistence = 5           // tries at a healthy node, which may be slow
-	patience   = time.Second // about, between them: so long a client may wait before it dials a node anew
+	insistence = 5           // tries of a final read, since even a healthy node may be slow
+	patience   = time.Second // pause between those tries; a client may wait this long before it dials a node again
 )
 
-// insist is Do, tried again while there is no answer. Each try is a call of its
-// own.
+// insist repeats Do until the call is decided, up to insistence times. Each try is recorded as an operation of its own.
 func (s *Session) insist(ctx context.Context, r *rand.Rand, node *arena.Node, o history.Op) {
 	for try := range insistence {
 		if try > 0 {
@@ -174,7 +172,7 @@ func trace(r *rand.Rand) string {
 	for i := range id {
 		id[i] = byte(r.Uint32())
 	}
-	id[0] |= 1 // all zeros would be none
+	id[0] |= 1 // a trace id of all zeros is invalid
 	return hex.EncodeToString(id[:])
 }
 

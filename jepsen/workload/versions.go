@@ -14,20 +14,18 @@ import (
 const (
 	versionPaths = 4
 	versionAge   = 10 * time.Second
-	// versionsSure is how far behind the latest a version is kept for certain: the
-	// setting is 100.
+	// versionsSure is how many of the latest versions certainly still exist; versions_kept is 100.
 	versionsSure = 50
 )
 
-// Versioned is agents that put new versions of the same few secrets, and read old
-// ones and their list.
+// Versioned is a workload that puts new versions of the same few secrets, reads old ones, and lists them.
 type Versioned struct {
 	Session *Session
 	Cluster *arena.Cluster
 	Pause   time.Duration
 
 	values atomic.Uint64
-	latest atomic.Pointer[version] // that was acknowledged last, anywhere
+	latest atomic.Pointer[version] // the last acknowledged put, of any secret
 }
 
 type version struct {
