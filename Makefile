@@ -11,11 +11,11 @@ EXTRAS := openai,anthropic,aws,gcp,azure,otel,settings,pytest
 TIME ?= 30m
 SECRETS ?= 20000
 SEED ?= $(shell date +%s)
-# For what takes minutes: a hang shows where it is.
+# Time limit for long steps. SIGQUIT makes a Go program that hangs print its stacks.
 BOUND := timeout --foreground --signal=QUIT --kill-after=30 20m
 JEPSEN = $(GO) run ./jepsen -seed $(SEED) -python $(VENV)/bin/python
 
-# Versions of the tools that the checks run; they are no dependencies of the module.
+# Versions of the tools that the checks run. They are not dependencies of the module.
 GOLANGCI_LINT := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.9.0
 CYCLONEDX := github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0
@@ -38,8 +38,8 @@ demo: build ## Build, and show the main job on a three-node cluster
 test: ## Run what every change has to pass, in less than ten minutes
 	$(MAKE) -j2 build $(VENV)/installed
 	$(MAKE) vet lint
-	$(GO) build -race ./... # all of it before the first test: compilers would slow down its cluster
-	$(GO) test -race -short -p 2 -parallel 6 -timeout 20m ./... # clusters wait more than they compute
+	$(GO) build -race ./... # compile first, so that no compiler slows down the tests' clusters
+	$(GO) test -race -short -p 2 -parallel 6 -timeout 20m ./... # more tests than cores, since clusters mostly wait
 	$(BOUND) $(TOOLS)/hexrd dev tour > $(TOOLS)/tour.log || { cat $(TOOLS)/tour.log; exit 1; }
 	$(MAKE) -j3 test-python fuzz-short jepsen-short SEED=11
 
@@ -73,7 +73,7 @@ deploy-check: image $(KUBERNETES)/installed ## Check what is in deploy/ (needs p
 	BIN=$(KUBERNETES)/bin deploy/check/kubernetes.sh
 	$(BOUND) deploy/check/image.sh
 
-# A Kubernetes API without machines, and helm.
+# A Kubernetes API server without nodes, and helm.
 $(KUBERNETES)/installed:
 	micromamba create -y -q -p $(KUBERNETES) -c conda-forge kubernetes-server=1.34 kubernetes-client=1.34 kubernetes-helm=4 etcd
 	touch $@
@@ -87,7 +87,7 @@ $(TOOLS)/cyclonedx-gomod: Makefile
 	touch $@
 
 .PHONY: test-long
-test-long: ## Run at full length the packages whose tests make test shortens
+test-long: ## Run in full the tests that make test shortens or skips
 	$(GO) test -p 1 -parallel 6 -timeout 30m $$(grep -rl --include='*_test.go' 'testing\.Short()' . | xargs -n1 dirname | sort -u)
 
 .PHONY: test-python
@@ -153,7 +153,7 @@ test-ui: build ## Use the pages of hexrd ui in Chromium, and put pictures of the
 fuzz-short: ## Fuzz every decoder, and a node, for a second each
 	FUZZBUILD=plain FUZZTIME=1s $(BOUND) ./fuzz.sh
 
-# From PyPI, in an environment of its own.
+# Install schemathesis into a virtual environment of its own.
 $(SCHEMATHESIS): cmd/hexrd/testdata/schemathesis.txt
 	rm -rf $(TOOLS)/schemathesis
 	python3 -m venv $(TOOLS)/schemathesis
@@ -165,15 +165,15 @@ drill: ## Back up a cluster under load, restore it at other addresses, and compa
 	HEXRD_OPERATIONS=$(SECRETS) $(GO) test ./cmd/hexrd -run TestDrill -count=1 -timeout 60m -v
 
 .PHONY: jepsen
-jepsen: ## Run real nodes under faults, for TIME (30m), from SEED; FLAGS say more
+jepsen: ## Run real nodes under faults, for TIME (30m), from SEED, with further FLAGS
 	$(JEPSEN) -out jepsen-out -time $(TIME) $(FLAGS)
 
 .PHONY: jepsen-short
-jepsen-short: ## Do the same for a minute or two
+jepsen-short: ## Run real nodes under faults for a minute or two
 	$(BOUND) $(JEPSEN) -out jepsen-out/short -runs 2 -run 20s $(FLAGS)
 
 .PHONY: jepsen-upgrade
-jepsen-upgrade: ## Do the same while nodes are upgraded from the version of FROM, a commit
+jepsen-upgrade: ## Run real nodes under faults while they are upgraded from the commit FROM
 	rm -rf $(TOOLS)/old && mkdir -p $(TOOLS)/old && git archive $(FROM) | tar x -C $(TOOLS)/old
 	cd $(TOOLS)/old && $(GO) build -tags hexrdfault -o $(TOOLS)/hexrd-old ./cmd/hexrd
 	rm -rf $(TOOLS)/old
@@ -206,7 +206,7 @@ bench-growth: bench-tables bench-disk ## Measure how costs grow with secrets, ag
 	$(TOOLS)/bench-tables growth --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-growth.json
 
 .PHONY: bench-disk
-bench-disk: bench-tables ## Measure the disk use of some weeks whose audit is archived, into docs/performance.md
+bench-disk: bench-tables ## Measure disk use over simulated weeks with an archived audit, into docs/performance.md
 	$(GO) build -tags hexrdfault -o $(TOOLS)/hexrd-faulty ./cmd/hexrd
 	$(TOOLS)/bench-tables disk --hexrd $(TOOLS)/hexrd-faulty --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-disk.json
 

@@ -21,8 +21,8 @@ import (
 
 const maxAdminAnswer = 1 << 20
 
-// besideNode lets a command find the node of this machine by the flags, the environment and the file of `hexrd start`.
-// Its help shows only the flags that say where the node is, and those of alsoShown.
+// besideNode gives a command the flags, environment variables and config file of `hexrd start`, so that it finds this
+// machine's node. Its help shows only the flags that locate the node, and those in alsoShown.
 func besideNode(cmd *cobra.Command, alsoShown ...string) *cobra.Command {
 	shown := append([]string{"config", "data-dir", "admin-socket"}, alsoShown...)
 	var node pflag.FlagSet

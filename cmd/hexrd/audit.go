@@ -33,7 +33,7 @@ func auditRow(t *table, r *hexrv1.AuditRow) error {
 		shortScope(r.GetScope()), r.GetOutcome(), r.GetVersion(), r.GetDetail())
 }
 
-// callerOf names who made an access, and what an identity rule takes that for.
+// callerOf returns a row's caller, and the identity that a rule maps it to, if any.
 func callerOf(r *hexrv1.AuditRow) string {
 	if r.GetTakenFor() == "" {
 		return r.GetCaller()
@@ -116,7 +116,7 @@ func newAuditTailCommand() *cobra.Command {
 			}
 			return withClient(cmd, func(ctx context.Context, c *client.Client) error {
 				t := outputOf(cmd).table(auditHead)
-				err := t.end() // shows the head, and each row at once
+				err := t.end() // prints the header at once
 				if err == nil {
 					err = c.AuditTail(ctx, req, func(r *hexrv1.AuditRow) error { return errors.Join(auditRow(t, r), t.end()) })
 				}

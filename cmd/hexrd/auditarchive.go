@@ -116,7 +116,8 @@ func (a *archiveFlags) query(cmd *cobra.Command, req *hexrv1.QueryRequest, show 
 	return withClient(cmd, func(ctx context.Context, c *client.Client) error { return show(clusterRows(ctx, cmd, c, req)) })
 }
 
-// clusterRows also says where older rows are than the nodes have.
+// clusterRows returns the matching rows from the cluster. It tells the user if the nodes have removed older rows that
+// the query covers.
 func clusterRows(ctx context.Context, cmd *cobra.Command, c *client.Client, req *hexrv1.QueryRequest) iter.Seq2[*hexrv1.AuditRow, error] {
 	return func(yield func(*hexrv1.AuditRow, error) bool) {
 		for {

@@ -100,7 +100,7 @@ func make100(name string) []string {
 	return paths
 }
 
-// says runs a command that succeeds, and says that.
+// says runs a command, which must succeed and print what.
 func (d drill) says(id, what string, args ...string) {
 	d.t.Helper()
 	if out := d.mustRun(id, args...); !strings.Contains(out, what) {
@@ -108,7 +108,7 @@ func (d drill) says(id, what string, args ...string) {
 	}
 }
 
-// refuses runs a command that fails, and says what to do.
+// refuses runs a command, which must fail and print what.
 func (d drill) refuses(id, what string, args ...string) {
 	d.t.Helper()
 	if out, err := d.run(id, args...); err == nil || !strings.Contains(out, what) {

@@ -48,7 +48,7 @@ func TestKilledShipperMissesNothing(t *testing.T) {
 		return rows
 	}
 	for i := range count(t, 4) {
-		agent := d.Client(fmt.Sprintf("acme/bot-%d", i)) // a thousand reads are within the limits of each
+		agent := d.Client(fmt.Sprintf("acme/bot-%d", i)) // a new agent each time, so that its thousand reads stay within its burst
 		cmd, before := start(), len(shipped())
 		for range 10 {
 			if _, err := agent.BatchGet(t.Context(), make100("missing"), ""); err != nil {

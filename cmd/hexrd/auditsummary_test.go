@@ -105,7 +105,7 @@ func TestTail(t *testing.T) {
 		}
 	}
 	end()
-	for shown.Scan() { // what it still shows
+	for shown.Scan() { // drain the remaining output
 	}
 	if code := <-ended; code != 0 {
 		t.Errorf("exit code %d", code)

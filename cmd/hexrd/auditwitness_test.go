@@ -13,8 +13,8 @@ import (
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
-// TestKilledWitnessing kills `hexrd audit witness` again and again, once while a witness has signed and its answer is on the
-// way. Each time the next one goes on. Then a stranger checks a proof and an archive, with the witness's key.
+// TestKilledWitnessing kills `hexrd audit witness` several times, once after a witness has signed but before its answer
+// arrives. Each new process must carry on. Then a third party checks a proof and an archive with the witness's key.
 func TestKilledWitnessing(t *testing.T) {
 	t.Parallel()
 	const ben, ann = "/hexr/auditor/ben", "/hexr/operator/ann"

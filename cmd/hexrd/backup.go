@@ -157,7 +157,7 @@ does not wait there already, and let others join: ` + "`hexrd token create NODE-
 	return cmd
 }
 
-// withBackup opens a backup, and what opens the keyring in it.
+// withBackup opens a backup, and passes it to do with the shares or unsealers that open its keyring.
 func withBackup(cmd *cobra.Command, where string, shares, unsealers []string, do func(context.Context, io.Reader, keyring.Opener) error) (err error) {
 	ctx, stop := untilSignal(cmd)
 	defer stop()

@@ -24,7 +24,7 @@ type drill struct {
 	*testcluster.Processes
 	t      *testing.T
 	dir    string
-	shares string // a file
+	shares string // the file with the recovery shares
 }
 
 // run runs a command with an identity.
@@ -298,8 +298,8 @@ func (u unsealed) operate(want int, args ...string) string {
 	return out.String()
 }
 
-// TestBackupSchedule: backups go on after the place was away, and so many of them stay. Those of another cluster are
-// not touched.
+// TestBackupSchedule checks that backups resume after their folder was missing, that only --keep of them stay, and that
+// those of another cluster are not touched.
 func TestBackupSchedule(t *testing.T) {
 	t.Parallel()
 	u := startUnsealed(t, 1)
@@ -339,7 +339,7 @@ func TestBackupSchedule(t *testing.T) {
 		t.Errorf("exit code %d: %s", code, &log)
 	}
 	names, err := filepath.Glob(filepath.Join(dir, "*"))
-	if err != nil || len(names) < 3 || len(names) > 4 || filepath.Base(names[0]) != foreign { // the last one may have been cut off before it was the turn of the oldest
+	if err != nil || len(names) < 3 || len(names) > 4 || filepath.Base(names[0]) != foreign { // the last backup may have been interrupted before it deleted the oldest
 		t.Errorf("%q stay: %v", names, err)
 	}
 }

@@ -74,7 +74,7 @@ It writes the secrets that it reads under bench/ in its agents' scopes; they sta
 	return cmd
 }
 
-// benchConfigured has the agent of the flags and the environment call their nodes.
+// benchConfigured sets up a load with the identity and the nodes that the flags and the environment name.
 func benchConfigured(cmd *cobra.Command, cfg *bench.Config) error {
 	agent, err := clientConfig(cmd)
 	if err != nil {
@@ -87,7 +87,7 @@ func benchConfigured(cmd *cobra.Command, cfg *bench.Config) error {
 	return nil
 }
 
-// benchDev makes agents on a dev cluster, with their SVIDs in a directory.
+// benchDev sets up a load on the dev cluster. It makes agents, and writes their SVIDs into the directory svids.
 func benchDev(ctx context.Context, cmd *cobra.Command, cfg *bench.Config, svids string, identities int) error {
 	dir := devDir()
 	control, err := find(cmd, dir)

@@ -12,17 +12,17 @@ import (
 
 const benchAuditor = "/hexr/auditor/bench"
 
-// TestBench: the verb measures a cluster of real processes with each workload, and
-// says what the servers spent. How fast it was is no test's business.
+// TestBench checks that `hexrd bench` measures each workload on real processes, and reports the nodes' resources. It
+// does not check speed.
 func TestBench(t *testing.T) {
 	t.Parallel()
 	dir := startCluster(t).Dir
 	s := script{t, dir}
-	s.run(operator, 0, "settings", "set", "rate_burst", "1000000") // however fast it is
+	s.run(operator, 0, "settings", "set", "rate_burst", "1000000") // so that no machine is fast enough to be throttled
 	for _, workload := range bench.Workloads {
 		var r bench.Result
 		var out string
-		for d := 300 * time.Millisecond; (r.Operations == 0 || r.Servers == nil) && d < time.Minute; d *= 4 { // as long as the machine needs for one
+		for d := 300 * time.Millisecond; (r.Operations == 0 || r.Servers == nil) && d < time.Minute; d *= 4 { // measure for longer until an operation completes
 			r = bench.Result{}
 			out, _ = s.run(benchAuditor, 0, "bench", workload, "--workers", "4", "--identities", "4", "--secrets", "40",
 				"--duration", d.String(), "--warm-up", "100ms", "-o", "json")

@@ -29,7 +29,7 @@ func addBindingFlags(cmd *cobra.Command) {
 	cmd.MarkFlagsMutuallyExclusive("header", "basic", "query")
 }
 
-// bindingOf says where brokers may send the value of a put; nil: as it was.
+// bindingOf reads from the flags where brokers may send a value. It returns nil if the binding is to stay as it is.
 func bindingOf(cmd *cobra.Command) (*hexrv1.Binding, error) {
 	service := cmd.Flag("broker").Value.String()
 	if service != brokerCustom {
@@ -95,7 +95,7 @@ func parseTarget(text string) (*hexrv1.Target, error) {
 	return t, nil
 }
 
-// placeValue says where in a request the value stands.
+// placeValue sets where in a request the broker puts the value.
 func placeValue(cmd *cobra.Command, t *hexrv1.Target) error {
 	t.Place = hexrv1.Place_BEARER
 	if header := cmd.Flag("header").Value.String(); header != "" {

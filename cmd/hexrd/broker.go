@@ -22,7 +22,7 @@ import (
 	"github.com/hexrdev/hexrd/internal/quiet"
 )
 
-// brokerIDs is how the paths of brokers' SPIFFE IDs begin.
+// brokerIDs is the prefix of the path in a broker's SPIFFE ID.
 const brokerIDs = "/hexr/broker/"
 
 func newBrokerCommand() *cobra.Command {
@@ -107,7 +107,7 @@ func listenForAgents(ctx context.Context, socket string) (net.Listener, error) {
 	if !strings.Contains(socket, "/") {
 		return nil, usageError(errors.New("--listen: use the path of a unix socket; a host:port goes with --agent"))
 	}
-	if err := os.Remove(socket); err != nil && !errors.Is(err, os.ErrNotExist) { // of a broker that was killed
+	if err := os.Remove(socket); err != nil && !errors.Is(err, os.ErrNotExist) { // left by a broker that was killed
 		return nil, err
 	}
 	l, err := (&net.ListenConfig{}).Listen(ctx, "unix", socket)
@@ -117,7 +117,7 @@ func listenForAgents(ctx context.Context, socket string) (net.Listener, error) {
 	return l, os.Chmod(socket, 0o666)
 }
 
-// serveOneAgent runs the front here, too, so that the agent's programs need no identity.
+// serveOneAgent runs the broker and one agent's front in this process, so that the agent's programs need no identity.
 func serveOneAgent(ctx context.Context, cmd *cobra.Command, b *broker.Broker, id, agent, address string) error {
 	self, err := spiffeid.FromString(id)
 	if err != nil {

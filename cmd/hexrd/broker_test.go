@@ -15,8 +15,8 @@ import (
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
-// TestBrokerInAPod: beside an agent without any identity, a broker with both identities uses its secrets.
-// The leader's death makes a request slow, and no error.
+// TestBrokerInAPod checks that a broker with its own and an agent's identity serves a program that has none. When the
+// leader dies, a request is slow but succeeds.
 func TestBrokerInAPod(t *testing.T) {
 	t.Parallel()
 	const agent = "acme/my-agent"

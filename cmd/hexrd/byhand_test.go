@@ -20,8 +20,7 @@ import (
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
-// byHand is a cluster whose processes have their identities from files, which the
-// test renews or lets end as it likes.
+// byHand is a cluster whose nodes read their SVIDs from files, so that a test can renew them or let them expire.
 type byHand struct {
 	t     *testing.T
 	dir   string
@@ -125,8 +124,7 @@ func (b *byHand) stop(cmd *exec.Cmd, exited chan struct{}) {
 	}
 }
 
-// health is the node's own word. Who it is is not looked at: its certificate may
-// have ended.
+// health returns the node's answer to /health/ready. It does not verify the certificate, which may have expired.
 func (b *byHand) health(n *handNode) (int, string) {
 	web := &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{
 		DisableKeepAlives: true, TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS13, InsecureSkipVerify: true},
@@ -141,7 +139,7 @@ func (b *byHand) health(n *handNode) (int, string) {
 	return resp.StatusCode, text.String()
 }
 
-// client is one at these nodes.
+// client returns a client of these nodes.
 func (b *byHand) client(path string, addrs ...string) *client.Client {
 	b.t.Helper()
 	id := b.cas[0].Files(b.t.TempDir(), path, time.Hour, b.cas[1:]...)
@@ -155,7 +153,7 @@ func (b *byHand) client(path string, addrs ...string) *client.Client {
 	return c
 }
 
-// conn is a gRPC connection to one node without any retries, and when its SVID ends.
+// conn returns a gRPC connection to one node without retries, and the time at which its SVID expires.
 func (b *byHand) conn(path string, ttl time.Duration, addr string) (*grpc.ClientConn, time.Time) {
 	b.t.Helper()
 	svid := b.cas[0].SVID(path, ttl)

@@ -11,11 +11,10 @@ import (
 	"unicode/utf16"
 )
 
-// canary is what every field begins with that a caller of this test sets. Its
-// letters are in every grammar.
+// canary is the prefix of every field that this test sends. Its characters are valid in every kind of name.
 const canary = "cnry7q3zw"
 
-// forms are the canary as it could stand in a file.
+// forms returns the encodings in which the canary could appear in a file.
 func forms() map[string][]byte {
 	out := map[string][]byte{
 		"clear": []byte(canary), "upper case": []byte(strings.ToUpper(canary)), "title case": []byte("C" + canary[1:]),
@@ -28,14 +27,14 @@ func forms() map[string][]byte {
 	}
 	out["URL-escaped"], out["URL-escaped in capitals"] = []byte(escaped), []byte(strings.ToUpper(escaped))
 	out["UTF-16LE"], out["UTF-16BE"] = le, be
-	for offset := range 3 { // its bytes may begin at each of base64's
+	for offset := range 3 { // base64 encodes it differently at each of three offsets
 		text := base64.StdEncoding.EncodeToString(append(make([]byte, offset), canary...))
 		out[fmt.Sprintf("base64 at %d", offset)] = []byte(text[(offset*8+5)/6 : (offset+len(canary))*8/6])
 	}
 	return out
 }
 
-// found is the first canary in data, and what stands around it.
+// found returns the form of a canary in data, and the text around it.
 func found(data []byte) (form, around string) {
 	for form, text := range forms() {
 		if at := bytes.Index(data, text); at >= 0 {
@@ -45,7 +44,7 @@ func found(data []byte) (form, around string) {
 	return "", ""
 }
 
-// TestForms: what finds nothing must be able to find.
+// TestForms checks that found recognises each encoding. Otherwise TestCanaries would pass without proving anything.
 func TestForms(t *testing.T) {
 	t.Parallel()
 	for offset := range 9 {

@@ -26,7 +26,7 @@ import (
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
-// nowhere finds a text in no file under dir.
+// nowhere checks that no file under dir contains text.
 func nowhere(t *testing.T, dir, text string) {
 	t.Helper()
 	eachFile(t, dir, func(path string, data []byte) {
@@ -36,8 +36,7 @@ func nowhere(t *testing.T, dir, text string) {
 	})
 }
 
-// eachFile reads what lies under a directory, but what a running node removes
-// meanwhile.
+// eachFile reads all files under dir, except those that a running node removes meanwhile.
 func eachFile(t *testing.T, dir string, look func(path string, data []byte)) {
 	t.Helper()
 	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
@@ -75,7 +74,7 @@ func (r *canaryRun) name() string {
 	return fmt.Sprintf("%s%d", canary, r.n)
 }
 
-// search finds the canary in none of its forms.
+// search fails the test if data holds the canary in any form.
 func (r *canaryRun) search(where string, data []byte) {
 	r.t.Helper()
 	r.seen++
@@ -84,9 +83,9 @@ func (r *canaryRun) search(where string, data []byte) {
 	}
 }
 
-// TestCanaries makes every part of a request, a handshake, a token, a
-// certificate and a setting a canary, lets them succeed and fail, kills nodes
-// in the middle of it, and searches everything that the nodes leave or show.
+// TestCanaries puts a canary into every part of requests, handshakes, tokens, certificates and settings, both valid and
+// invalid. It ends two nodes with signals, and searches all files, logs, metrics and profiles of the nodes for
+// canaries.
 func TestCanaries(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, "--log-level", "debug")
@@ -184,7 +183,7 @@ func (r *canaryRun) httpAs(path string) *http.Client {
 	return &http.Client{Timeout: 2 * time.Minute, Transport: &http.Transport{TLSClientConfig: cfg}}
 }
 
-// grpcAs is a connection with bytes in place of messages.
+// grpcAs returns a gRPC connection with that identity, and a canary as its user agent.
 func (r *canaryRun) grpcAs(path, addr string) *grpc.ClientConn {
 	cfg := &tls.Config{RootCAs: r.pki.pool, Certificates: []tls.Certificate{r.pki.leaf(path, nil)}}
 	conn, err := grpc.NewClient(addr, grpc.WithTransportCredentials(credentials.NewTLS(cfg)), grpc.WithUserAgent(r.name()))
@@ -280,7 +279,7 @@ func (r *canaryRun) overTLS(addr string) {
 				RootCAs: r.pki.pool, Certificates: []tls.Certificate{cert}, NextProtos: alpn, ServerName: r.name() + ".example", InsecureSkipVerify: true,
 			})
 			if err != nil {
-				continue // refused in the handshake: that is an answer, too
+				continue // a refused handshake is part of the test
 			}
 			_ = conn.SetDeadline(time.Now().Add(5 * time.Second))
 			_, _ = conn.Write([]byte(text))

@@ -8,7 +8,7 @@ import (
 	"github.com/hexrdev/hexrd/client"
 )
 
-// clientCommand is a verb that calls the cluster once.
+// clientCommand makes a command that runs do with a client of the cluster.
 func clientCommand(use, short string, args cobra.PositionalArgs, do func(ctx context.Context, o output, c *client.Client, args []string) error) *cobra.Command {
 	return &cobra.Command{
 		Use: use, Short: short, Args: args,
@@ -20,7 +20,7 @@ func clientCommand(use, short string, args cobra.PositionalArgs, do func(ctx con
 	}
 }
 
-// scopedCommand is a clientCommand for secrets, whose flags say in which scope they are.
+// scopedCommand is a clientCommand with the flags --scope, --agent and --tenant.
 func scopedCommand(use, short string, args cobra.PositionalArgs,
 	do func(ctx context.Context, o output, c *client.Client, scope string, args []string) error,
 ) *cobra.Command {

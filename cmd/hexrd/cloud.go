@@ -12,8 +12,8 @@ import (
 	"github.com/hexrdev/hexrd/client"
 )
 
-// cloudFlags are the flags of `hexrd cloud put`, by provider, with the setting of the role that each one
-// is. The first one of a provider chooses it.
+// cloudFlags lists each provider's flags for `hexrd cloud put`, and the role setting that each flag sets. A provider's
+// first flag selects that provider.
 var cloudFlags = []struct {
 	provider string
 	flags    [][3]string // flag, setting, help
@@ -41,7 +41,7 @@ var cloudFlags = []struct {
 	}},
 }
 
-// serviceAccount is the setting of the flag --service-account, which several providers share.
+// serviceAccount maps each provider to the role setting that --service-account sets.
 var serviceAccount = map[string]string{"gcp": "service_account", "openai": "service_account_id", "anthropic": "service_account_id"}
 
 func newCloudCommand() *cobra.Command {

@@ -94,7 +94,8 @@ func execute(t *testing.T, args ...string) (output string, code int) {
 	return string(out), cmd.ProcessState.ExitCode()
 }
 
-// serveIssuer serves a directory at the issuer's URL of dev clusters, for who has these variables.
+// serveIssuer serves dir at the dev cluster's issuer URL. It returns the environment variables with which a process
+// reaches it.
 func serveIssuer(t *testing.T, dir string) (env []string) {
 	t.Helper()
 	site, err := dev.ServeHTTPS(http.FileServer(http.Dir(dir)), "issuer.hexrd.localhost")

@@ -28,7 +28,7 @@ func newInitCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			_, _ = c.Settings(ctx) // is answered once the node leads
+			_, _ = c.Settings(ctx) // waits until the node leads
 			status, err := c.Status(ctx)
 			if err != nil {
 				return err
@@ -178,7 +178,8 @@ func newBlockCommand() *cobra.Command {
 	return cmd
 }
 
-// madeNoCall reports whether the last day's audit has no row of a subject. It returns false if the audit does not say so soon.
+// madeNoCall reports whether the audit of the last 24 hours has no row of a subject. It returns false if the query
+// fails or is slow.
 func madeNoCall(ctx context.Context, c *client.Client, subject string) bool {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()

@@ -16,9 +16,8 @@ import (
 
 const maxConfigFile = 1 << 20
 
-// fillFlags sets what was not given as a flag from the environment (HEXRD_*),
-// and what is not there either from the YAML file of --config. A key of the file
-// that is no flag is an error that names it.
+// fillFlags sets the flags that were not given: first from the environment (HEXRD_*), then from the YAML file of
+// --config. An unknown key in the file is an error.
 func fillFlags(flags *pflag.FlagSet, environ []string) error {
 	env := map[string]string{}
 	for _, e := range environ {

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// TestOneFileForAllCommandsOfANode: whoever has moved a node's directory in its file need not repeat that in flags.
+// TestOneFileForAllCommandsOfANode checks that the commands for this machine's node find it through --config alone.
 func TestOneFileForAllCommandsOfANode(t *testing.T) {
 	t.Parallel()
 	u := startUnsealed(t, 1)

@@ -113,13 +113,13 @@ func flip(t *testing.T, file string) {
 	}
 }
 
-// readBack gets everything; a wrong answer is the failure that this is about.
+// readBack reads all secrets. A wrong value fails the test; an error is returned.
 func readBack(t *testing.T, bot *client.Client, running func() bool, file string) (failed error) {
 	t.Helper()
 	for i := range 40 {
 		var got client.Secret
 		var err error
-		for range 4 { // a damaged node may never answer, a busy machine does later
+		for range 4 { // retry a timeout: it may come from a busy machine, not from the damage
 			ctx, cancel := withTimeout(t, 5*time.Second)
 			got, err = bot.Get(ctx, "k"+strconv.Itoa(i))
 			cancel()
@@ -142,7 +142,7 @@ func readBack(t *testing.T, bot *client.Client, running func() bool, file string
 	return nil
 }
 
-// checkLastWords looks at what a node that ended said.
+// checkLastWords checks that a node that ended did not panic, and said what to do.
 func checkLastWords(t *testing.T, file, words string) {
 	t.Helper()
 	for _, bad := range []string{"panic:", "goroutine ", "fatal error:", "SIGSEGV", "SIGBUS", "this is a bug"} {

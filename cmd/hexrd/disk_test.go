@@ -95,12 +95,12 @@ func fullDisk(t *testing.T) {
 	})
 }
 
-// back starts the nodes that have ended, and says whether all answer. One that only
-// runs may be ending, of a write on the full disk.
+// back starts the nodes that have ended, and reports whether all accept a put. A running process is not enough: it may
+// be about to end because of the full disk.
 func back(t *testing.T, c *testcluster.Processes, through map[string]*client.Client) bool {
 	t.Helper()
 	all := true
-	var starts sync.WaitGroup // two make the quorum that each waits for
+	var starts sync.WaitGroup // start them together: each waits for a quorum
 	for _, n := range c.Nodes(t.Context()) {
 		if n.State != "running" {
 			all = false
@@ -120,7 +120,7 @@ func back(t *testing.T, c *testcluster.Processes, through map[string]*client.Cli
 	return all
 }
 
-// fill takes all room there is, also what becomes free while a node dies.
+// fill takes all free space of the disk at dir.
 func fill(t *testing.T, dir string) {
 	t.Helper()
 	f, err := os.OpenFile(filepath.Join(dir, "ballast"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
@@ -161,7 +161,7 @@ func ended(t *testing.T, c *testcluster.Processes, id, disk string) {
 	saysWhy(t, node)
 }
 
-// saysWhy: the node ended in good order for want of space.
+// saysWhy checks that the node logged a full disk, and did not panic.
 func saysWhy(t *testing.T, n dev.NodeInfo) {
 	t.Helper()
 	said, err := os.ReadFile(n.LogFile)
@@ -173,7 +173,7 @@ func saysWhy(t *testing.T, n dev.NodeInfo) {
 	}
 }
 
-// acknowledged writes, and remembers what was acknowledged.
+// acknowledged writes secrets, and remembers the values that were acknowledged.
 type acknowledged struct {
 	t      *testing.T
 	c      *client.Client

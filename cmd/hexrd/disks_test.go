@@ -61,7 +61,7 @@ func (d disks) replace(id, from string) {
 	}
 }
 
-// said is what a node logged since it was asked last.
+// said returns a function that returns what the node has logged since this call.
 func (d disks) said(id string) func() string {
 	file := filepath.Join(d.dir, "nodes", id, "node.log")
 	before, _ := os.ReadFile(file)
@@ -105,9 +105,9 @@ func (d disks) waits(id, why string) {
 	d.kill(id)
 }
 
-// TestDisksOfAnotherTime: a voter whose directory is an older copy, was emptied,
-// or is another node's does not take part, and says how to come back; the others
-// go on. With a majority rolled back, the one that remembers keeps them out.
+// TestDisksOfAnotherTime checks that a voter stays out and says how to come back if its directory is an older copy, is
+// empty, or belongs to another node. The others go on. If a majority is rolled back, the one node that knows better
+// keeps them out.
 func TestDisksOfAnotherTime(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)

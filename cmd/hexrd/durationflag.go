@@ -8,7 +8,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 )
 
-// durationFlag is a time as the API takes it: it may have days, such as 90d.
+// durationFlag is a flag for a duration in the API's format, which allows days, such as 90d.
 type durationFlag struct{ value *time.Duration }
 
 func (f durationFlag) Type() string { return "duration" }

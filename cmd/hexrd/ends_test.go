@@ -22,16 +22,15 @@ import (
 
 const handBot = "/agent/acme/bot/main"
 
-// after waits for a condition, and tells how long that took from begin.
+// after waits for a condition, and logs the time since begin.
 func after(t *testing.T, begin time.Time, what string, ok func() bool) {
 	t.Helper()
 	testcluster.Until(t, what, ok)
 	t.Logf("%s: after %s", what, time.Since(begin).Round(time.Millisecond))
 }
 
-// TestNodesAreCutOff: a node whose CA left the bundle of the others, whose own
-// SVID has ended, or that was removed takes part in nothing any more; with what it
-// lacked it comes back by itself, but for the removed one.
+// TestNodesAreCutOff checks that a node stops taking part when its CA leaves the others' bundle, when its SVID expires,
+// and when it is removed. In the first two cases it comes back by itself once the cause is gone.
 func TestNodesAreCutOff(t *testing.T) {
 	t.Parallel()
 	first, second := testcluster.NewAuthority(t), testcluster.NewAuthority(t)
@@ -103,8 +102,7 @@ func TestNodesAreCutOff(t *testing.T) {
 	}
 }
 
-// through reads through a node until it is told to stop, and says when it was
-// answered last.
+// through keeps reading through a node. stop ends that, and returns the time of the last successful read.
 func (b *byHand) through(n *handNode) (stop func() time.Time) {
 	b.t.Helper()
 	if _, err := b.client(handBot, n.addr).Put(b.t.Context(), "k", []byte("v"), client.PutOptions{}); err != nil {
@@ -181,8 +179,8 @@ func (r *readers) count(which func(answer) bool) (n int) {
 	return n
 }
 
-// TestAccessesOfAPausedNode: what waited in a node while it was paused is refused
-// when it goes on, if the caller's SVID has ended or the caller was blocked.
+// TestAccessesOfAPausedNode checks that reads which waited in a paused node are refused when it resumes, if the
+// caller's SVID has expired or the caller was blocked meanwhile.
 func TestAccessesOfAPausedNode(t *testing.T) {
 	t.Parallel()
 	const waiting = 16
@@ -213,7 +211,7 @@ func TestAccessesOfAPausedNode(t *testing.T) {
 			}
 			var end time.Time
 			var r *readers
-			for ttl := c.ttl; ; ttl *= 2 { // until they read, and their SVID lasts
+			for ttl := c.ttl; ; ttl *= 2 { // retry with a longer SVID until the reads run before it expires
 				var conn *grpc.ClientConn
 				conn, end = b.conn(handBot, ttl, paused.addr)
 				r = read(t, conn, waiting)
@@ -262,8 +260,8 @@ func TestAccessesOfAPausedNode(t *testing.T) {
 	}
 }
 
-// TestRenewalUnderLoad: nodes whose SVIDs are renewed all the while answer
-// everything, though each connection ends with the SVID that it was made with.
+// TestRenewalUnderLoad checks that nodes answer every read while their SVIDs are renewed, although each connection ends
+// when its SVID expires.
 func TestRenewalUnderLoad(t *testing.T) {
 	t.Parallel()
 	ca := testcluster.NewAuthority(t)
@@ -291,8 +289,8 @@ func TestRenewalUnderLoad(t *testing.T) {
 	t.Fatal("no leader stayed for the time of a few renewals")
 }
 
-// renew gives all nodes new SVIDs, three times, while agents read from each, and
-// returns what one of them was refused with.
+// renew gives all nodes new SVIDs three times, while agents read from each. It returns an error that a reader got, if
+// any.
 func (b *byHand) renew(ca *testcluster.Authority) (failure error) {
 	const life = 10 * time.Second
 	var rs []*readers
@@ -311,7 +309,7 @@ func (b *byHand) renew(ca *testcluster.Authority) (failure error) {
 		r.stop()
 		r.count(func(a answer) bool {
 			switch status.Code(a.err) {
-			case codes.OK, codes.Canceled, codes.ResourceExhausted: // the last: it reads too fast
+			case codes.OK, codes.Canceled, codes.ResourceExhausted: // ResourceExhausted only means that the reader is too fast
 				return false
 			}
 			failure = fmt.Errorf("%s: %w", b.nodes[i].id, a.err)
@@ -324,7 +322,7 @@ func (b *byHand) renew(ca *testcluster.Authority) (failure error) {
 	return failure
 }
 
-// term is raft's, as the first node knows it.
+// term returns the raft term that the first node knows.
 func (b *byHand) term() uint64 {
 	b.t.Helper()
 	s, err := b.client(handBot, b.nodes[0].addr).Status(b.t.Context())

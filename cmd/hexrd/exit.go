@@ -24,7 +24,8 @@ var errUsage = errors.New("wrong usage")
 
 func usageError(err error) error { return fmt.Errorf("%w: %w", errUsage, err) }
 
-// exitError ends with a code and prints nothing: a program gave the code, or the command has said why.
+// exitError makes hexrd exit with that code and print nothing. Either it is a child program's code, or the command has
+// already said why.
 type exitError int
 
 func (e exitError) Error() string { return fmt.Sprintf("exit code %d", int(e)) }

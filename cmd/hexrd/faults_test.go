@@ -14,8 +14,8 @@ import (
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
-// faultyNodes is a cluster whose nodes take the variables of their faults from a file when
-// they start: those of the test's own process would be every test's.
+// faultyNodes is a cluster whose nodes read their fault variables from a file when they start. The test's own
+// environment won't do, because all tests share it.
 type faultyNodes struct {
 	disks
 	faults string
@@ -33,7 +33,7 @@ func startFaulty(t *testing.T, fault string, nodeArgs ...string) (*testcluster.P
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
-	t.Cleanup(func() { // after the cluster's own
+	t.Cleanup(func() { // runs after the cluster's own cleanup
 		if left := processesIn(filepath.Join(dir, "nodes")); len(left) > 0 {
 			t.Errorf("nodes that nobody has ended: %q", left)
 		}
@@ -43,7 +43,7 @@ func startFaulty(t *testing.T, fault string, nodeArgs ...string) (*testcluster.P
 	return c, f
 }
 
-// processesIn has the command lines of processes that name a directory.
+// processesIn returns the command lines of the processes that mention dir.
 func processesIn(dir string) (found []string) {
 	all, _ := filepath.Glob("/proc/[0-9]*/cmdline")
 	for _, file := range all {
@@ -54,7 +54,7 @@ func processesIn(dir string) (found []string) {
 	return found
 }
 
-// fault is the variable of a node's fault, NAME=VALUE, from its next start on; empty: none.
+// fault sets the fault variable, NAME=VALUE, for nodes that start from now on. Empty clears it.
 func (f faultyNodes) fault(variable string) {
 	f.t.Helper()
 	if err := os.WriteFile(f.faults, []byte(variable), 0o600); err != nil {
@@ -103,7 +103,7 @@ func crashAt(t *testing.T, points []string) {
 				if _, err := c.StartNode(t.Context(), "n3"); err != nil {
 					return true
 				}
-				for range 60 { // healthy before it came there: work brings it there
+				for range 60 { // it started without reaching the point; puts make it get there
 					if put(1); !d.running("n3") {
 						return true
 					}
@@ -145,7 +145,7 @@ func TestClockJumpsWhileLeading(t *testing.T) {
 		if leader == "" {
 			t.Fatal("nobody leads")
 		}
-		// Only this process reads this file: it is started anew with it.
+		// Restart the leader with a clock file that no other node reads.
 		file := filepath.Join(clocks, strconv.Itoa(i))
 		d.fault("HEXRD_FAULT_CLOCK=" + file)
 		signalNodes(t, c, "KILL", leader)
@@ -166,7 +166,7 @@ func TestClockJumpsWhileLeading(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		testcluster.Until(t, "another node to lead", func() bool { // a wrong one that is elected again hands on at the next entry
+		testcluster.Until(t, "another node to lead", func() bool { // if the node with the wrong clock is elected again, it hands over at the next entry
 			if _, err := bot.Put(t.Context(), "k", []byte("v"), client.PutOptions{}); err != nil {
 				t.Fatal(err)
 			}
@@ -218,7 +218,7 @@ func TestCrashWhileJoining(t *testing.T) {
 				t.Fatal(err)
 			}
 			there := c.Client("acme/bot", n.Address)
-			for range 3 { // what it proposes carries its mark
+			for range 3 { // its proposals tell the leader how far its log reaches
 				got, err := there.Get(t.Context(), "k")
 				if err != nil || got.Text() != "59" {
 					t.Errorf("at the new node: %q, %v", got.Text(), err)

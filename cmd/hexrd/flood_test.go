@@ -22,8 +22,7 @@ import (
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
-// flooded is a cluster with a flood on one of its nodes, and a neighbour of the
-// flooding caller at the same node.
+// flooded is a cluster in which one caller floods a node, while a second caller, the neighbour, uses the same node.
 type flooded struct {
 	t         testing.TB
 	c         *testcluster.Processes
@@ -34,7 +33,7 @@ type flooded struct {
 	web       *http.Client // keeps its connection
 	nodes     []dev.NodeInfo
 	flood     int  // the process that floods, or 0
-	yields    bool // it has the processors that nobody else wants
+	yields    bool // the flood runs only on idle processors
 }
 
 func newFlooded(t testing.TB) *flooded {
@@ -58,8 +57,8 @@ func newFlooded(t testing.TB) *flooded {
 	return f
 }
 
-// fill gives the caller that will flood as many secrets as a page of a listing looks
-// at, and so also changes and audit rows.
+// fill gives the flooding caller as many secrets as one page of a list scans. That also gives it changes and audit
+// rows.
 func (f *flooded) fill() {
 	f.t.Helper()
 	f.limit(1_000_000, 1_000_000)
@@ -94,8 +93,7 @@ func (f *flooded) dial(id string) *client.Client {
 	return c
 }
 
-// begin starts a flood in a process of its own; end stops it and says what became
-// of it.
+// begin starts a flood in a process of its own. end stops it, and returns its counts of calls sent, refused and closed.
 func (f *flooded) begin(kind string) (end func() map[string]int64) {
 	f.t.Helper()
 	ctx, cancel := context.WithCancel(f.t.Context())
@@ -194,13 +192,12 @@ func (f *flooded) p99(d time.Duration) time.Duration {
 	return took[len(took)*99/100]
 }
 
-// told are the floods that get an answer, and so hear that they are refused; the
-// others find their connections closed, or get none: each of theirs needs a
-// handshake, and those are paced.
+// told lists the floods that must get a refusal from the limiter. The node closes the connections of most others, or
+// paces their handshakes.
 var told = []string{"reads", "denials", "big batches", "large puts", "carried calls", "small pages", "empty queries", "silent calls", "endless stream"}
 
-// TestFloods: one caller that floods a node in every way costs it a bounded amount,
-// is told so, and neither its neighbour's calls nor raft's heartbeats fail.
+// TestFloods floods a node in every way from one caller. The node's goroutines, files and memory must stay bounded, the
+// caller must be refused, and neither the neighbour's calls nor raft's heartbeats may fail.
 func TestFloods(t *testing.T) {
 	if testing.Short() {
 		t.Skip("fifteen floods take their time")
@@ -215,7 +212,7 @@ func TestFloods(t *testing.T) {
 					t.Logf("elections: %v in calm, %v in the flood", calm, flood)
 					return
 				}
-				t.Logf("try %d: there was an election", try) // the machine's, or the flood's doing
+				t.Logf("try %d: there was an election", try) // the flood or a busy machine may have caused it
 			}
 			t.Error("raft elects whenever the flood comes, and not without it")
 		})
@@ -231,8 +228,8 @@ func TestFloods(t *testing.T) {
 	})
 }
 
-// elections counts raft's terms in some calm and in a flood as long, and holds what
-// the flood costs against its bounds.
+// elections counts raft's elections in a second without a flood, and in a second with one. It also checks the flood's
+// cost against its bounds.
 func (f *flooded) elections(kind string, before map[string]float64) (calm, flood float64) {
 	f.t.Helper()
 	start := f.metrics()
@@ -242,7 +239,7 @@ func (f *flooded) elections(kind string, before map[string]float64) (calm, flood
 	f.p99(time.Second)
 	during := f.metrics()
 	if slices.Contains(told, kind) {
-		f.limit(100, 100) // the slowest machine sends more
+		f.limit(100, 100) // so low that even the slowest machine exceeds it
 		testcluster.Until(f.t.(*testing.T), "the flood to be refused", func() bool { return f.metrics()[refusals] > idle[refusals] })
 		f.limit(1000, 2000)
 	}
@@ -277,15 +274,13 @@ const memoryMost = 2 << 30
 const (
 	cpu      = "process_cpu_seconds_total"
 	raftTerm = "hexrd_raft_term"
-	// refusals is the sum of what the limits refused, made by metrics.
+	// refusals is the key under which the method metrics sums the limiter's refusals.
 	refusals = "refusals"
 )
 
-// BenchmarkNeighbour measures what a flood does to another caller of the same
-// node: its p99 with and without, in turns. All is on one machine, where a flood
-// that others send is not; so the flood has the time of processors that nobody else
-// wants (see yieldProcessors). How much it sent, and what it cost the node, is reported
-// beside the ratio: a flood that came to nothing would show there.
+// BenchmarkNeighbour measures another caller's p99 at the same node, with and without a flood, in turns. A real flood
+// comes from other machines, so this one runs only on idle processors (see yieldProcessors). The benchmark also reports
+// how much the flood sent and cost the node, which reveals a flood that was too weak.
 func BenchmarkNeighbour(b *testing.B) {
 	f := newFlooded(b)
 	f.yields = true
@@ -307,8 +302,7 @@ func BenchmarkNeighbour(b *testing.B) {
 
 const (
 	benchRounds = 3
-	// floodLead lets a flood come to its steady state: what holds its first seconds
-	// back alone would hide what costs later.
+	// floodLead lets a flood reach its steady state before measuring, since its first seconds may cost the node less.
 	floodLead = 4 * time.Second
 )
 

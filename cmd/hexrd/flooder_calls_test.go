@@ -51,7 +51,7 @@ func (f *flooder) puts(ctx context.Context) {
 	})
 }
 
-// smallPages asks for one secret that is overdue: none of many is.
+// smallPages lists overdue secrets one at a time. None is overdue, so each call scans many secrets.
 func (f *flooder) smallPages(ctx context.Context) {
 	f.calls(ctx, func(ctx context.Context, c *grpc.ClientConn) error {
 		_, err := hexrv1.NewVaultClient(c).List(ctx, &hexrv1.ListRequest{PageSize: 1, Overdue: true})
@@ -67,7 +67,7 @@ func (f *flooder) emptyQueries(ctx context.Context) {
 	})
 }
 
-// oldWatches begin with the first change, and want none.
+// oldWatches starts watches at the first change, for a path that never changed.
 func (f *flooder) oldWatches(ctx context.Context) {
 	f.calls(ctx, func(ctx context.Context, c *grpc.ClientConn) error {
 		ctx, cancel := context.WithCancel(ctx)
@@ -80,8 +80,7 @@ func (f *flooder) oldWatches(ctx context.Context) {
 	})
 }
 
-// carried sends puts in 8 sessions, as fast as they take them, and cancels that cancel
-// nothing.
+// carried sends puts over 8 sessions as fast as it can, with cancellations of calls that don't exist.
 func (f *flooder) carried(ctx context.Context) {
 	put, err := proto.Marshal(&hexrv1.PutRequest{Path: "k", Value: make([]byte, 30<<10)})
 	if err != nil {

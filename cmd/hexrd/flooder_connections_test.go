@@ -93,7 +93,7 @@ func (f *flooder) held(ctx context.Context, n int, do func(net.Conn) error) {
 			f.Closed.Add(1)
 			return
 		}
-		answer, _ := io.ReadAll(io.LimitReader(c, 4096)) // until the node has enough
+		answer, _ := io.ReadAll(io.LimitReader(c, 4096)) // until the node closes the connection
 		if bytes.Contains(answer, []byte(" 429 ")) {
 			f.Refused.Add(1)
 		}

@@ -25,11 +25,11 @@ import (
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
-// asFlooder makes the test binary a flood, until its standard input ends: "kind
-// address directory".
+// asFlooder is the environment variable that makes the test binary run a flood until its standard input closes. Its
+// value is "kind|address|directory".
 const (
 	asFlooder = "HEXRD_TEST_FLOOD"
-	yielding  = "HEXRD_TEST_FLOOD_YIELDS" // "please": to yieldProcessors; "done"
+	yielding  = "HEXRD_TEST_FLOOD_YIELDS" // "please": call yieldProcessors; "done": it has been called
 )
 
 const flooderID = "/agent/acme/flood/main"
@@ -82,10 +82,9 @@ func runFlood(spec string) error {
 	})
 }
 
-// yieldProcessors gives this process only the time of processors that no other
-// wants: what a flood burns where it comes from is not what is measured. The lowest
-// niceness is not enough, with which it may finish its slice before who wakes up
-// runs. Both belong to a thread: all have it only if the program begins with it.
+// yieldProcessors lets this process run only on idle processors, so that the flood's own CPU use does not slow the
+// node. A high niceness is not enough: the flood could still finish its time slice before a waking thread runs. The
+// policy belongs to a thread, so the program executes itself again for all threads to inherit it.
 func yieldProcessors() error {
 	runtime.LockOSThread()
 	err := unix.SchedSetAttr(0, &unix.SchedAttr{Size: unix.SizeofSchedAttr, Policy: unix.SCHED_IDLE}, 0)

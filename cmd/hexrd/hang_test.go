@@ -46,9 +46,8 @@ func shell(t *testing.T, name string, args ...string) {
 	}
 }
 
-// TestHangingDisk: the disk of the node that leads hangs (hashicorp/raft#503). The
-// others go on within seconds of its giving up, it says why it ends, and with the
-// disk back a plain start is all that it needs.
+// TestHangingDisk freezes the leader's disk (hashicorp/raft#503). Another node must take over, and the old leader must
+// say why it ends. Once the disk works again, a plain start must bring it back.
 func TestHangingDisk(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -101,7 +101,7 @@ func newIdentityListCommand() *cobra.Command {
 	})
 }
 
-// role is what an ID is taken for, as people read it.
+// role formats the identity that a rule gives an ID.
 func role(class, tenant, agent, process, name string) string {
 	switch class {
 	case "agent":

@@ -13,9 +13,9 @@ import (
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
-// TestPodReadsItsSecret: a process with the ID that SPIRE gives a pod is told what would admit it,
-// and an operator sees it. After one rule it reads its secret through each node, while another
-// tenant's pod doesn't. Without the rule its open watch ends.
+// TestPodReadsItsSecret follows a process with the ID that SPIRE gives a pod. It is refused and told which rule would
+// admit it, and an operator sees the refusal. With the rule it reads its secret through each node, and another tenant's
+// pod does not. Removing the rule ends its open watch.
 func TestPodReadsItsSecret(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)

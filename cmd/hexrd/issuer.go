@@ -13,7 +13,7 @@ import (
 	"github.com/hexrdev/hexrd/internal/issuer"
 )
 
-// issuerTimeout bounds a look at the issuer's URL.
+// issuerTimeout bounds a request to the issuer's URL.
 const issuerTimeout = 10 * time.Second
 
 func newIssuerCommand() *cobra.Command {

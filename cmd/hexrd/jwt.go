@@ -45,7 +45,7 @@ arguments, which every user of the machine sees.`,
 	return cmd
 }
 
-// fetchJWT asks for one of the subject; zero: of this process's first identity.
+// fetchJWT gets a JWT-SVID for subject from the Workload API. A zero subject means this process's first identity.
 func fetchJWT(ctx context.Context, cmd *cobra.Command, audience string, subject spiffeid.ID) (string, error) {
 	socket := cmd.Flag("socket").Value.String()
 	if socket == "" && os.Getenv(client.SocketEnv) == "" {
@@ -58,7 +58,7 @@ func fetchJWT(ctx context.Context, cmd *cobra.Command, audience string, subject 
 	ctx, cancel := context.WithTimeout(ctx, jwtTimeout)
 	defer cancel()
 	var options []workloadapi.ClientOption
-	if socket != "" { // else the environment's
+	if socket != "" { // otherwise the library reads SPIFFE_ENDPOINT_SOCKET
 		options = append(options, workloadapi.WithAddr(socket))
 	}
 	svid, err := workloadapi.FetchJWTSVID(ctx, jwtsvid.Params{Audience: audience, Subject: subject}, options...)

@@ -122,7 +122,7 @@ func TestJWTSVIDs(t *testing.T) {
 	wide.token = strings.TrimSpace(devExec(t, dir, "acme/bot", binary(t), "jwt", "--audience", "db"))
 	wide.want("GET", "", "/v1/whoami", "", 401, "BAD_TOKEN")
 
-	// The audience was turned on once, by an entry; accesses say what they came with.
+	// One entry turned the setting jwt_svid on, and each row names the kind of SVID.
 	auditor := c.Client("/hexr/auditor/ben")
 	rows := map[string]int{}
 	for r, err := range auditor.AuditQuery(t.Context(), &hexrv1.QueryRequest{PageSize: 1000}) {
@@ -138,7 +138,7 @@ func TestJWTSVIDs(t *testing.T) {
 		t.Errorf("rows: %v", rows)
 	}
 
-	// One turn of the key: the token still counts. Two: no more, on any node.
+	// The token stays valid after one rotation of the signing key. After two, no node accepts it.
 	tokens := []string{b.token, stranger.token, operator.token, wide.token}
 	rotate := func() {
 		t.Helper()
@@ -164,7 +164,7 @@ func TestJWTSVIDs(t *testing.T) {
 	}
 	for _, token := range tokens {
 		for part := range strings.SplitSeq(token, ".") {
-			if len(part) > 50 { // not the header, which is everybody's
+			if len(part) > 50 { // skip the header, which all tokens share
 				nowhere(t, filepath.Join(dir, "nodes"), part)
 			}
 		}
@@ -202,7 +202,7 @@ func TestJWTBundleFile(t *testing.T) {
 	})
 }
 
-// curl does what the documentation shows, where there is one.
+// curl runs the documented curl command, if curl is installed.
 func curl(t *testing.T, b *bearer, path string) {
 	t.Helper()
 	program, err := exec.LookPath("curl")

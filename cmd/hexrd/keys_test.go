@@ -23,7 +23,7 @@ import (
 // load is agents that write and read until it is stopped.
 type load struct {
 	writers []*writer
-	stop    func() (acked uint64) // only then are the writers' counts at rest
+	stop    func() (acked uint64) // read the writers' counts only after stop
 }
 
 func startLoad(t *testing.T, c *testcluster.Processes, agents int) *load {
@@ -87,9 +87,8 @@ func releasesTo(t *testing.T, op *client.Client, node, key string) int {
 	return n
 }
 
-// TestRotationWithAFollowerAway rotates both kinds under load while a follower is
-// down. It comes back by the log, and gets the keys from a member; or by a
-// snapshot, and they come with it.
+// TestRotationWithAFollowerAway rotates the value and storage keys under load while a follower is down. If it catches
+// up from the log, it gets the keys from a member. If it needs a snapshot, the keys come with that.
 func TestRotationWithAFollowerAway(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -213,7 +212,7 @@ func TestRotationsAmongKills(t *testing.T) {
 	c := startCluster(t, "--snapshot-entries", "50", "--trailing-entries", "20", "--snapshot-interval", "200ms")
 	dir := c.Dir
 	op := c.Client("/hexr/operator/ann")
-	if _, err := op.SetSetting(t.Context(), "rewrap_per_second", "20"); err != nil { // so that kills meet them
+	if _, err := op.SetSetting(t.Context(), "rewrap_per_second", "20"); err != nil { // slowly, so that kills hit the rewraps
 		t.Fatal(err)
 	}
 	l := startLoad(t, c, 4)
@@ -289,9 +288,8 @@ func runAs(t *testing.T, dir, as string, code int, args ...string) (stdout, stde
 	return out.String(), errs.String()
 }
 
-// TestCheckpoints: what was signed by a majority and is kept proves that nothing
-// before it changed; what was tampered with, is foreign, or is signed by too few
-// is refused, and says why.
+// TestCheckpoints checks that a kept checkpoint verifies the audit before it. One that was tampered with, is from
+// another cluster or has too few signatures is refused, with the reason.
 func TestCheckpoints(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)
@@ -346,7 +344,7 @@ func TestCheckpoints(t *testing.T) {
 		}
 	}
 
-	// Members come and go: who was one then counts.
+	// After the members change, a checkpoint is verified against the members of its own time.
 	keep(signed)
 	if _, err := c.AddNode(t.Context()); err != nil {
 		t.Fatal(err)

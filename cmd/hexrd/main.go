@@ -10,6 +10,6 @@ import (
 )
 
 func main() {
-	quiet.Process(slog.New(slog.DiscardHandler)) // what matters comes back as errors
+	quiet.Process(slog.New(slog.DiscardHandler)) // discard libraries' log lines: what matters comes back as errors
 	os.Exit(run(context.Background(), os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 }

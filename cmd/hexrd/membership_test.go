@@ -71,7 +71,7 @@ func TestMembership(t *testing.T) {
 	get("after SIGTERM of the leader")
 	startNodes(t, c, "n1")
 
-	// A fourth node, and one goes.
+	// Add a fourth node, and remove another.
 	if _, err := c.AddNode(ctx); err != nil {
 		t.Fatal(err)
 	}

@@ -20,8 +20,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 )
 
-// output shows results: tables for people, or JSON, an object a line, with the
-// names of the API.
+// output prints results as text and tables for people, or as one JSON object a line with the API's field names.
 type output struct {
 	w    io.Writer
 	json bool
@@ -45,7 +44,7 @@ func (f *outputFormat) Set(format string) error {
 	return nil
 }
 
-// one shows a result as JSON, or the line that people read.
+// one prints result as JSON, or the formatted line for people.
 func (o output) one(result any, format string, args ...any) error {
 	if o.json {
 		return o.object(result)
@@ -54,7 +53,7 @@ func (o output) one(result any, format string, args ...any) error {
 	return err
 }
 
-// object shows a message of the API, or what else is JSON.
+// object prints an API message, or any other value, as a line of JSON.
 func (o output) object(v any) error {
 	if m, ok := v.(proto.Message); ok {
 		v = hexrv1.ToJSON(m)
@@ -66,8 +65,8 @@ func (o output) object(v any) error {
 	return err
 }
 
-// table shows rows under a head. Rows are shown as they come in JSON, and
-// aligned at the end for people.
+// table prints rows under a header. JSON rows are printed at once; rows for people are buffered and aligned until end
+// is called.
 type table struct {
 	o  output
 	tw *tabwriter.Writer
@@ -88,7 +87,7 @@ func (t *table) row(v any, columns ...any) error {
 	return t.line(columns...)
 }
 
-// line adds a row for people. Agents wrote some of what is in it, so a terminal must not obey it.
+// line adds a row for people. Agents wrote some of the text, so it escapes control characters.
 func (t *table) line(columns ...any) error {
 	for i, c := range columns {
 		if i > 0 {

@@ -23,7 +23,7 @@ import (
 	"github.com/hexrdev/hexrd/identity"
 )
 
-// pki makes certificates and tokens as no dev cluster would, with its keys.
+// pki uses a dev cluster's keys to make certificates and tokens that the cluster would never issue.
 type pki struct {
 	t    *testing.T
 	cert *x509.Certificate

@@ -23,7 +23,7 @@ const (
 	otherUser = 65533
 )
 
-// as is another user of the machine, where the test may become one.
+// as returns the attributes that run a process as another user. Without root it returns nil.
 func as(uid uint32) *syscall.SysProcAttr {
 	if os.Getuid() != 0 {
 		return nil
@@ -31,7 +31,7 @@ func as(uid uint32) *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: uid, Gid: uid}}
 }
 
-// lonely is a node's process by hand, run as a user of its own.
+// lonely is a single node's process, run as a user of its own.
 type lonely struct {
 	t           *testing.T
 	dir         string // the user's own
@@ -103,7 +103,8 @@ func (n *lonely) read(pid int, file string, uid uint32) (string, error) {
 	return string(out), err
 }
 
-// TestRootKeepsOut: what root wrote into the directory of another user, that user's node could not open.
+// TestRootKeepsOut checks that root is refused in another user's data directory. That user's node could not open the
+// files that root would write.
 func TestRootKeepsOut(t *testing.T) {
 	t.Parallel()
 	if os.Getuid() != 0 {
@@ -151,7 +152,7 @@ func TestProcessIsClosed(t *testing.T) {
 		for uid, closed := range map[uint32]bool{nodeUser: false, otherUser: true} {
 			leave := exec.CommandContext(t.Context(), filepath.Join(n.dir, "hexrd"), "leave", "--admin-socket", n.admin)
 			leave.SysProcAttr = as(uid)
-			out, err := leave.CombinedOutput() // the last member may not leave
+			out, err := leave.CombinedOutput() // fails for everybody, since the last member may not leave
 			if err == nil || strings.Contains(string(out), "permission denied") != closed {
 				t.Errorf("user %d at the admin socket: %v: %s", uid, err, out)
 			}
@@ -159,7 +160,7 @@ func TestProcessIsClosed(t *testing.T) {
 	}
 }
 
-// modes: nothing of the node is open to others, whatever the umask was.
+// modes checks that no file of the node is open to other users, whatever the umask was.
 func (n *lonely) modes() {
 	n.t.Helper()
 	found := 0
@@ -182,8 +183,8 @@ func (n *lonely) modes() {
 	}
 }
 
-// TestSignalsTellNothing: what would make the runtime print words of memory gives
-// the stacks alone, and no core file.
+// TestSignalsTellNothing sends the signals at which the Go runtime would print words of memory. The node must print
+// only stacks, and leave no core file.
 func TestSignalsTellNothing(t *testing.T) {
 	t.Parallel()
 	for _, sig := range []syscall.Signal{syscall.SIGABRT, syscall.SIGQUIT, syscall.SIGSEGV} {
@@ -205,7 +206,7 @@ func TestSignalsTellNothing(t *testing.T) {
 	}
 }
 
-// arguments are words of memory in a stack, and registers.
+// arguments matches the argument words and registers in the runtime's own stack dumps.
 var arguments = regexp.MustCompile(`\((0x[0-9a-f]+|\{0x)|\br(ax|bx|ip|sp)\s+0x`)
 
 func (n *lonely) crashText(text string) {

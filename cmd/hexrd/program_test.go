@@ -27,9 +27,8 @@ var faulty = sync.OnceValues(func() (string, error) {
 	return program, nil
 })
 
-// binary is the program that the processes of a test run: this binary itself, with
-// the race detector where the tests have it; in a short run the faulty build, which
-// starts several times as fast.
+// binary returns the hexrd that a test's processes run. That is the test binary itself, with the race detector if the
+// tests have it. With -short it is the faulty build, which starts several times as fast.
 func binary(t testing.TB) string {
 	t.Helper()
 	if !testing.Short() {

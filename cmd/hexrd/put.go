@@ -143,8 +143,8 @@ func readValue(cmd *cobra.Command, file string) ([]byte, error) {
 	return value, nil
 }
 
-// withoutNewline drops the end of the line from a value that is one line of text: echo and editors add it, and in a
-// header it breaks each request. Keys of several lines need theirs, and bytes are left alone.
+// withoutNewline removes the final newline from a value that is one line of text. echo and editors add it, and it would
+// break every request that has the value in a header. Values of several lines and binary values stay as they are.
 func withoutNewline(value []byte) []byte {
 	line := bytes.TrimSuffix(bytes.TrimSuffix(value, []byte("\n")), []byte("\r"))
 	if !utf8.Valid(line) || bytes.ContainsFunc(line, unicode.IsControl) {
@@ -153,8 +153,8 @@ func withoutNewline(value []byte) []byte {
 	return line
 }
 
-// Scopes: --scope as it is, or for provisioners and operators the short forms
-// --agent TENANT/AGENT and --tenant TENANT.
+// addScopeFlags adds --scope, and its short forms for provisioners and operators: --agent TENANT/AGENT and --tenant
+// TENANT.
 func addScopeFlags(cmd *cobra.Command) {
 	cmd.Flags().String("scope", "", "a process of the agent, or a full scope")
 	cmd.Flags().String("agent", "", "TENANT/AGENT: the agent's scope")

@@ -8,11 +8,11 @@ import (
 	"golang.org/x/term"
 )
 
-// endBySignal has SIGINT and SIGTERM end the process, also after untilSignal: no context ends a read from standard input.
+// endBySignal makes SIGINT and SIGTERM end the process again, even after untilSignal. A read from standard input needs
+// that, because a context can't interrupt it.
 func endBySignal() { signal.Reset(syscall.SIGINT, syscall.SIGTERM) }
 
-// readHidden reads a line from a terminal that does not show it. A signal ends the process, and the terminal shows again what
-// is typed.
+// readHidden reads a line from a terminal without echo. On a signal it turns echo on again before the process ends.
 func readHidden(fd int) ([]byte, error) {
 	before, err := term.GetState(fd)
 	if err != nil {

@@ -120,7 +120,7 @@ func recoverNode(ctx context.Context, cfg server.Config, out io.Writer, reason s
 	return err
 }
 
-// takeFiles has a node that runs on this machine close its files until giveBack is called, or this process ends.
+// takeFiles asks this machine's node, if it runs, to close its files until giveBack is called or this process ends.
 func takeFiles(ctx context.Context, adminSocket string) (giveBack func(), err error) {
 	conn, err := (&net.Dialer{}).DialContext(ctx, "unix", adminSocket)
 	if err != nil {

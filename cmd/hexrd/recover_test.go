@@ -25,7 +25,7 @@ func recoverN1(t *testing.T, c *testcluster.Processes, args ...string) (string, 
 	return string(out), err
 }
 
-// withRecoverCommand lends that command before it is started.
+// withRecoverCommand prepares that command, and passes it to do, which starts it.
 func withRecoverCommand(t *testing.T, c *testcluster.Processes, args []string, do func(*exec.Cmd)) {
 	t.Helper()
 	const id = "n1"
@@ -53,7 +53,7 @@ func memberAddress(t *testing.T, c *testcluster.Processes, id string) string {
 	return ""
 }
 
-// loseDisk deletes a node's directory, and gives it a token to take its own place.
+// loseDisk deletes a node's data directory.
 func loseDisk(t *testing.T, c *testcluster.Processes, id string) {
 	t.Helper()
 	if err := os.RemoveAll(filepath.Join(c.Dir, "nodes", id, "data")); err != nil {
@@ -187,8 +187,8 @@ func TestRecoverFromALostQuorum(t *testing.T) {
 	testcluster.Until(t, "the old checkpoint to verify on all nodes", func() bool { return v.VerifyCluster(ctx, auditor) == nil && len(v.Agree) == 3 })
 }
 
-// TestRecoverWhileItRuns: two of three disks are gone. The node that is left runs on, as a pod does that nobody can stop,
-// and makes room for `hexrd recover`. Its process leads then.
+// TestRecoverWhileItRuns loses two of three disks while the third node keeps running, like a pod that nobody can stop.
+// The node must release its files for `hexrd recover`, and then lead.
 func TestRecoverWhileItRuns(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)

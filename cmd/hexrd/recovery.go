@@ -57,7 +57,8 @@ and every node wraps its own key for it. Run it on a node's machine, as its user
 			if !replace && slices.ContainsFunc(names, unseal.IsRecovery) {
 				return errors.New("the cluster has a recovery key, and people keep its shares: with --replace those open nothing that is made from then on")
 			}
-			// First, or a connection that breaks here leaves a key whose shares nobody has.
+			// Print the shares first. Otherwise a connection that breaks here could leave a key whose shares nobody
+			// has.
 			for i, part := range parts {
 				if _, err := fmt.Fprintf(cmd.OutOrStdout(), "# share %d of %d; any %d of them open the cluster's nodes\n%s\n", i+1, shares, threshold, part); err != nil {
 					return fmt.Errorf("not all shares were shown, and nothing was changed: %w", err)
@@ -129,7 +130,7 @@ func readShares(files []string) ([]seal.Share, error) {
 }
 
 func readShareFile(name string) (string, error) {
-	f := os.Stdin // not /dev/stdin: sudo leaves it open, and belonging to somebody else
+	f := os.Stdin // not /dev/stdin: under sudo that belongs to another user, and can't be opened again
 	if name == "-" {
 		endBySignal()
 	} else {

@@ -77,7 +77,7 @@ func TestReplacedNode(t *testing.T) {
 	}
 	stop()
 	defer start()()
-	signalNodes(t, c, "KILL", "n3") // the new disk counts
+	signalNodes(t, c, "KILL", "n3") // now the quorum needs the new n2
 	if s, err := agent.Get(ctx, "k"); err != nil || s.Text() != "v" {
 		t.Fatal(err)
 	}

@@ -16,8 +16,8 @@ import (
 	"github.com/hexrdev/hexrd/server/membership"
 )
 
-// TestRestoreWhereANodeWaits: a node lost its disk and waits for a cluster, as a pod does that nobody can stop. One restore
-// there was killed, another one fails, and the node goes on with the third.
+// TestRestoreWhereANodeWaits restores into the directory of a running node that waits for a cluster, like a pod that
+// nobody can stop. The first restore was killed, the second fails, and the node goes on with the third.
 func TestRestoreWhereANodeWaits(t *testing.T) {
 	t.Parallel()
 	u, ctx := startUnsealed(t, 1), t.Context()

@@ -114,7 +114,7 @@ func clientConfig(cmd *cobra.Command) (client.Config, error) {
 	if addr := get("addr"); addr != "" {
 		cfg.Addrs = strings.Split(addr, ",")
 	}
-	if cmd.Flags().Changed("timeout") { // without it, a call ends sooner while there is no quorum
+	if cmd.Flags().Changed("timeout") { // by default a call gives up sooner if there is no quorum
 		cfg.Timeout, _ = cmd.Flags().GetDuration("timeout")
 	}
 	if !isConfigured(cmd) {

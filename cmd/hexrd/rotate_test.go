@@ -79,9 +79,8 @@ func readAlways(t *testing.T, ctx context.Context, c *client.Client, values *syn
 	}
 }
 
-// killRotators runs `hexrd rotate` as processes that are killed after a while: a
-// longer one after each that was killed, a shorter one after each that was done, so
-// that they die at every point. It goes on until enough of both were seen.
+// killRotators runs `hexrd rotate` processes, and kills each after a random time. The limit grows after a kill and
+// shrinks after a success, so that they die at every step. It goes on until it has seen enough of both.
 func killRotators(t *testing.T, c *testcluster.Processes, w *dev.WorkloadServer, enough int) (killed, done int) {
 	patience := 500 * time.Millisecond
 	for killed < enough || done < enough/3 {
@@ -105,8 +104,8 @@ func killRotators(t *testing.T, c *testcluster.Processes, w *dev.WorkloadServer,
 	return killed, done
 }
 
-// settle rotates once more, as soon as the lease of what was killed has ended, and
-// counts what became current.
+// settle rotates once more, as soon as the last killed rotator's lease has ended. It returns the number of committed
+// rotations.
 func settle(t *testing.T, c *client.Client) (rotations int) {
 	t.Helper()
 	testcluster.Until(t, "the last lease to end", func() bool {
@@ -249,7 +248,7 @@ func TestWatchAndRotateCommands(t *testing.T) {
 	if err := cmd.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
 	}
-	for lines.Scan() { // to its end
+	for lines.Scan() { // drain the remaining output
 	}
 	if err := cmd.Wait(); err != nil {
 		t.Errorf("an interrupted watch ends with %v", err)

@@ -59,7 +59,7 @@ What it sets replaces variables that are set already.`,
 		},
 	}
 	f := cmd.Flags()
-	f.SetInterspersed(false) // what stands behind the program is for that, also without --
+	f.SetInterspersed(false) // flags after the program's name are the program's, even without --
 	f.StringArrayVar(&wanted.Env, "env", nil, "NAME=PATH; can be repeated")
 	f.StringArrayVar(&wanted.Files, "file", nil, "FILE=PATH, with FILE on a tmpfs; can be repeated")
 	f.StringArrayVar(&wanted.Clouds, "cloud", nil, "path of a cloud role; can be repeated")

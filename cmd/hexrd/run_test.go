@@ -95,7 +95,7 @@ func TestRun(t *testing.T) {
 	runSignals(t, c, agent)
 }
 
-// runWithoutBroker: outside the dev cluster, the tenant's brokered keys stop only a run that asks for one.
+// runWithoutBroker checks that, outside the dev cluster, the tenant's brokered keys stop only a run that asks for one.
 func runWithoutBroker(t *testing.T, c *testcluster.Processes, agent string) {
 	for env, want := range map[string]int{"PLAIN=plain": 0, "JIRA=jira": exitUsage} {
 		out, err := exec.CommandContext(t.Context(), binary(t), "dev", "exec", "--dir", c.Dir, agent, "--",
@@ -106,7 +106,7 @@ func runWithoutBroker(t *testing.T, c *testcluster.Processes, agent string) {
 	}
 }
 
-// runSignals: SIGTERM reaches the program. On Ctrl-C the terminal tells it, and nobody tells it again.
+// runSignals checks that SIGTERM reaches the program, and that Ctrl-C reaches it only once: from the terminal.
 func runSignals(t *testing.T, c *testcluster.Processes, agent string) {
 	const script = `trap 'echo told' INT; trap 'kill $!; exit 5' TERM; sleep 60 & echo ready; while :; do wait; done`
 	master, slave := terminalPair(t)

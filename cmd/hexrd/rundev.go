@@ -21,9 +21,9 @@ import (
 
 var notInNames = regexp.MustCompile(`[^A-Za-z0-9._-]`)
 
-// directoryAgent is who a program is in the dev cluster if it doesn't say so. The agent has the working directory's
-// name, so that two projects don't overwrite each other's variables. If it has to change or shorten the name, it adds a
-// checksum that keeps such names apart, within the 63 characters of an agent's name.
+// directoryAgent returns the dev cluster's agent for a program that declares none. It is named after the working
+// directory, so that two projects don't overwrite each other's variables. A name that had to be changed or shortened
+// gets a checksum, which keeps such names apart and fits an agent's 63 characters.
 func directoryAgent() string {
 	dir, _ := os.Getwd()
 	name := filepath.Base("/" + dir)
@@ -61,7 +61,7 @@ func enterDev(cmd *cobra.Command, as string, command []string) error {
 	return err
 }
 
-// devAccess is an identity of the dev cluster of a directory, which is started if it doesn't run.
+// devAccess returns an identity of the dev cluster in dir. It starts the cluster if necessary.
 func devAccess(cmd *cobra.Command, dir, id string, ttl time.Duration) (dev.Access, error) {
 	ctx, cancel := context.WithTimeout(cmd.Context(), findTimeout)
 	defer cancel()
@@ -72,7 +72,7 @@ func devAccess(cmd *cobra.Command, dir, id string, ttl time.Duration) (dev.Acces
 	return control.Access(ctx, id, ttl)
 }
 
-// devDir is the directory of the dev cluster that commands call which take no --dir.
+// devDir returns the dev cluster's directory, for commands without --dir.
 func devDir() string { return cmp.Or(os.Getenv(dev.DirEnv), dev.DefaultDir()) }
 
 // isConfigured reports whether the environment or a flag says which cluster to call, or as whom.

@@ -15,8 +15,8 @@ import (
 	"github.com/hexrdev/hexrd/broker"
 )
 
-// TestRunWithoutConfiguration: `hexrd run` alone gives a program a cluster, the identity that it declares, and what
-// its .env held, each time. A service's key is a placeholder.
+// TestRunWithoutConfiguration checks that `hexrd run` alone gives a program a cluster, the identity that it declares,
+// and the variables of its imported .env. A service's key becomes a placeholder.
 func TestRunWithoutConfiguration(t *testing.T) {
 	t.Parallel()
 	home := t.TempDir()
@@ -159,7 +159,7 @@ func TestDevClusterStartsOnce(t *testing.T) {
 	}
 }
 
-// inHome runs hexrd as somebody does who has configured nothing, and fails with what it said.
+// inHome runs hexrd as a user who has configured nothing. Its error includes the output.
 func inHome(t *testing.T, home string, args ...string) (string, error) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), binary(t), args...)

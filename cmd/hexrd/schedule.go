@@ -18,8 +18,8 @@ func (s *schedule) add(cmd *cobra.Command) {
 	cmd.Flags().Var(durationFlag{&s.every}, "every", "go on until SIGTERM, and do it at each full multiple of that time: with 10m at :00, :10, ...")
 }
 
-// run does the work now. With --every it does it again at full multiples of that time, whatever happened before: so nobody
-// learns from the time how much there was to do.
+// run does the work once. With --every it repeats it at each full multiple of that duration, however long the work
+// took, so that the timing does not reveal how much there was to do.
 func (s *schedule) run(cmd *cobra.Command, failed string, work func(context.Context, *slog.Logger, output) error) error {
 	ctx, stop := untilSignal(cmd)
 	defer stop()

@@ -42,7 +42,7 @@ func TestSchemaFuzzer(t *testing.T) {
 				"run", schema, "--url", "https://" + c.Addresses()[i], "--request-cert", cert, "--tls-verify", c.BundleFile(),
 				"--max-examples", examples, "--workers", "1", "--generation-database", ":memory:", "--no-color", "--request-timeout", "20",
 				"--exclude-operation-id", "auditTail", "--exclude-operation-id", "watch", // they do not end
-				"--exclude-checks", "positive_data_acceptance", // grammars are not in the description
+				"--exclude-checks", "positive_data_acceptance", // the description does not have the syntax of paths and names
 			}
 			var out []byte
 			var err error

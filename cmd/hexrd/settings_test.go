@@ -75,7 +75,7 @@ func TestSettingsAndBlocks(t *testing.T) {
 		if out, _ := s.run(op, 0, "block", subject); out != "blocked "+subject+"\n" {
 			t.Errorf("block: %q", out)
 		}
-		s.run(op, 0, "block", subject) // again changes nothing
+		s.run(op, 0, "block", subject) // a second block changes nothing
 		if out, _ := s.run(op, 0, "block", "list"); out != subject+"\n" {
 			t.Errorf("block list: %q", out)
 		}

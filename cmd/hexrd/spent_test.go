@@ -7,7 +7,7 @@ import (
 	"github.com/prometheus/procfs"
 )
 
-// spent is the time of processors that the parts of a benchmark have had.
+// spent is the CPU time that the node and the flood have used so far.
 type spent struct {
 	at          time.Time
 	node, flood time.Duration
@@ -27,7 +27,7 @@ func (f *flooded) spent() spent {
 	return s
 }
 
-// since is how many processors the node and the flood have had since then.
+// since returns how many processors the node and the flood have used on average since then.
 func (s spent) since(then spent) (node, flood float64) {
 	took := s.at.Sub(then.at).Seconds()
 	return (s.node - then.node).Seconds() / took, (s.flood - then.flood).Seconds() / took

@@ -103,7 +103,7 @@ func nodeConfig(cmd *cobra.Command) (server.Config, error) {
 	return cfg, nil
 }
 
-// serviceLogger is the log of commands that run until SIGTERM and have no flags for it.
+// serviceLogger returns the logger for long-running commands that have no flags for logging.
 func serviceLogger(cmd *cobra.Command) *slog.Logger {
 	return slog.New(slog.NewJSONHandler(cmd.ErrOrStderr(), nil))
 }

@@ -49,7 +49,8 @@ The exit code is 6 while there is no quorum, or no cluster yet. Other warnings l
 	return cmd
 }
 
-// hasQuorum counts the voters that answer, if m has them: a leader takes a moment to notice that it is alone.
+// hasQuorum reports whether there is a leader and a majority of voters answers. A leader takes a moment to notice that
+// it is alone, so its word is enough only if m is nil.
 func hasQuorum(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) bool {
 	answering := uint32(0)
 	for _, n := range m.GetMembers() {

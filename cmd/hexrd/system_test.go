@@ -33,7 +33,7 @@ func TestMain(m *testing.M) {
 		}
 		return
 	}
-	if testing := len(os.Args) > 1 && strings.HasPrefix(os.Args[1], "-test."); os.Getenv(asProgram) != "" && !testing { // a fuzz worker is
+	if testing := len(os.Args) > 1 && strings.HasPrefix(os.Args[1], "-test."); os.Getenv(asProgram) != "" && !testing { // a fuzz worker has the variable, too
 		main()
 	}
 	if err := os.Setenv(asProgram, "1"); err != nil {
@@ -46,7 +46,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// count is how much a test does: little in `make test`, HEXRD_OPERATIONS by hand.
+// count returns how many operations a test makes: few, unless HEXRD_OPERATIONS says otherwise.
 func count(t *testing.T, few int) int {
 	t.Helper()
 	if s := os.Getenv("HEXRD_OPERATIONS"); s != "" {
@@ -65,8 +65,8 @@ func startCluster(t *testing.T, nodeArgs ...string) *testcluster.Processes {
 	return testcluster.StartProcesses(t, dev.Config{Program: binary(t), NodeArgs: nodeArgs})
 }
 
-// agree verifies the audit once all three nodes show their roots: one that was just
-// started may still be on its way.
+// agree verifies the audit once all three nodes give their roots. A node that was just started may still be catching
+// up.
 func agree(t *testing.T, auditor *client.Client) {
 	t.Helper()
 	testcluster.Until(t, "all nodes to show their roots", func() bool {
@@ -161,8 +161,8 @@ func TestKillsLoseNothing(t *testing.T) {
 	killsLoseNothing(t, count(t, 800))
 }
 
-// TestKillsLoseNothingAmongSnapshots does the same with a snapshot every few
-// entries, and a log that keeps next to nothing: who was away comes back by one.
+// TestKillsLoseNothingAmongSnapshots does the same with frequent snapshots and a very short log, so that a restarted
+// node needs a snapshot.
 func TestKillsLoseNothingAmongSnapshots(t *testing.T) {
 	t.Parallel()
 	killsLoseNothing(t, count(t, 500), "--snapshot-entries", "20", "--trailing-entries", "3", "--snapshot-interval", "100ms")

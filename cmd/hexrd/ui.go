@@ -12,7 +12,7 @@ import (
 	"github.com/hexrdev/hexrd/internal/ui"
 )
 
-// devOperator is who looks at the dev cluster, until the page is told otherwise.
+// devOperator is the viewer of a dev cluster's pages, until the user picks another identity there.
 const devOperator = "/hexr/operator/ann"
 
 func newUICommand() *cobra.Command {

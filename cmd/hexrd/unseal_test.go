@@ -14,7 +14,7 @@ import (
 	"github.com/hexrdev/hexrd/server"
 )
 
-// unsealed is nodes whose keys are opened by one thing after the other.
+// unsealed is a cluster for tests of unsealers and recovery keys.
 type unsealed struct {
 	*testcluster.Cluster
 	t   *testing.T
@@ -66,8 +66,8 @@ func (u unsealed) doesNotStart(node, advice string) {
 	}
 }
 
-// TestUnsealers changes what opens a node while it runs. What was removed opens nothing that the
-// node writes afterwards, also not with an old copy of the node's key.
+// TestUnsealers changes a running node's unsealers. A removed one must open nothing that the node writes afterwards,
+// even with an old copy of the node's key file.
 func TestUnsealers(t *testing.T) {
 	t.Parallel()
 	u := startUnsealed(t, 1)
@@ -171,7 +171,7 @@ func TestRecoveryKey(t *testing.T) {
 	u.run("n2", 0, "recovery", "open", "--unseal", "file:"+own, "--shares", file("one", shares[3])+","+file("two", shares[1]))
 	u.restart("n2")
 
-	u.Stop("n1") // who has an old copy of its files, and the old shares
+	u.Stop("n1") // play an attacker with an old copy of its key file, and the old shares
 	if err := os.WriteFile(nodeKey, old, 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -76,7 +76,7 @@ func MeasureBroker(ctx context.Context, cluster *dev.Control, load Load) (r Brok
 	return r, err
 }
 
-// answerKey is a service that wants its key.
+// answerKey is the test service: it answers 401 unless the request has the real key.
 func answerKey(w http.ResponseWriter, r *http.Request) {
 	_, _ = io.Copy(io.Discard, r.Body)
 	if r.Header.Get("Authorization") != "Bearer "+brokerValue {
@@ -100,7 +100,7 @@ func putKey(ctx context.Context, cluster *dev.Control) error {
 	return errors.Join(err, provisioner.Close())
 }
 
-// serveBroker returns the base URL of a front. end waits for both.
+// serveBroker starts a broker and a front, and returns the front's base URL. end stops both and waits for them.
 func serveBroker(ctx context.Context, cluster *dev.Control, vault *client.Client, u broker.Upstream) (base string, end func(), err error) {
 	who, err := vault.WhoAmI(ctx)
 	if err != nil {

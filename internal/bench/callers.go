@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	writers     = 128 // that prepare the secrets
+	writers     = 128 // workers that write the secrets before a load
 	pathPattern = "bench/%07d"
 	pathPrefix  = "bench/"
 )
@@ -30,7 +30,7 @@ type pair struct {
 	addr     string
 }
 
-// openCallers gives every worker an identity and a node, in turns.
+// openCallers assigns identities and nodes to the workers round robin, and dials their clients.
 func openCallers(ctx context.Context, c Config, workers int, addrs []string) (*callers, error) {
 	out := &callers{cfg: c, made: map[pair]*client.Client{}}
 	for w := range workers {
@@ -57,7 +57,7 @@ func (c *callers) close() error {
 	return errors.Join(errs...)
 }
 
-// Prepare writes the secrets of every identity from the number from on, once each.
+// Prepare writes each identity's secrets once, beginning with the number from.
 func Prepare(ctx context.Context, c Config, from int) error {
 	addrs := make([]string, 0, len(c.Nodes))
 	for _, n := range c.Nodes {
@@ -70,7 +70,7 @@ func Prepare(ctx context.Context, c Config, from int) error {
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	next := make([]atomic.Int64, len(c.Identities)) // secret of each identity
+	next := make([]atomic.Int64, len(c.Identities)) // each identity's next secret
 	var wg sync.WaitGroup
 	for w := range workers {
 		wg.Go(func() {
@@ -90,5 +90,5 @@ func Prepare(ctx context.Context, c Config, from int) error {
 	return errors.Join(context.Cause(ctx), callers.close())
 }
 
-// Path of an identity's secret with a number.
+// Path returns the path of an identity's secret number n.
 func Path(n int) string { return fmt.Sprintf(pathPattern, n) }

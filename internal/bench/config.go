@@ -18,15 +18,15 @@ const (
 	Mix      = "mix" // nine gets to a put
 	List     = "list"
 	BatchGet = "batch-get"
-	// Denied is puts that the log refuses: all that a put costs, but to be stored. No
-	// put can be faster.
+	// Denied is a workload of puts that the log refuses. They cost all that a put does except storing it, so they bound
+	// the rate of puts.
 	Denied = "denied-put"
 )
 
-// Workloads are the names of all.
+// Workloads lists the names of all workloads.
 var Workloads = []string{Get, Put, Mix, List, BatchGet, Denied}
 
-// Targets that are not addresses.
+// Targets say which nodes a load calls.
 const (
 	Leader   = "leader"
 	Follower = "follower" // one of them
@@ -43,9 +43,9 @@ type Config struct {
 	Secrets   int // in all, spread over the identities
 	Batch     int // paths of a batch-get, and what a list returns at most
 	Target    string
-	Skip      bool // write no secrets before: they are there from an earlier run
+	Skip      bool // write no secrets first: an earlier run has written them
 
-	// Identities hold no addresses: those are the nodes'.
+	// Identities need no addresses; those come from Nodes.
 	Identities []client.Config
 	Nodes      []Node
 	Progress   io.Writer // nil: none

@@ -30,7 +30,7 @@ func DevIdentity(ctx context.Context, dir, id, into string) (client.Config, erro
 	return client.Config{CertFile: f.Cert, KeyFile: f.Key, BundleFile: f.Bundle}, err
 }
 
-// DevAgents makes so many agents of the dev cluster in dir.
+// DevAgents makes identities for many agents of the dev cluster in dir.
 func DevAgents(ctx context.Context, dir, into string, many int) ([]client.Config, error) {
 	agents := make([]client.Config, 0, many)
 	for i := range many {

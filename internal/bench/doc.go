@@ -1,4 +1,3 @@
-// Package bench puts a load on a cluster through the Go client, and measures what it
-// reached and what the nodes spent on it. The program in tables uses it for the tables of
-// docs/performance.md.
+// Package bench puts a load on a cluster through the Go client. It measures throughput, latency, and the nodes' use of
+// CPU and memory. The program in tables uses it for docs/performance.md.
 package bench

@@ -17,10 +17,10 @@ import (
 )
 
 const (
-	longest       = time.Minute // what is slower counts as that
-	figures       = 3           // significant, of a latency
+	longest       = time.Minute // longer latencies are recorded as this
+	figures       = 3           // significant digits of a latency
 	progressEvery = 500 * time.Millisecond
-	errorPause    = time.Millisecond // keeps a load that is refused from being a flood
+	errorPause    = time.Millisecond // after an error, so that a refused load does not become a flood
 )
 
 // Load is a closed loop: each worker sends the next operation when the last one
@@ -29,11 +29,11 @@ type Load struct {
 	Workers  int
 	Duration time.Duration
 	WarmUp   time.Duration               // not counted
-	Progress io.Writer                   // a line that is written over and over; nil: none
+	Progress io.Writer                   // gets a progress line that overwrites itself; may be nil
 	begin    func(context.Context) error // called before the counted part; may be nil
 }
 
-// Latency of what was answered without an error, in microseconds.
+// Latency of the successful operations, in microseconds.
 type Latency struct {
 	P50  int64 `json:"p50_us"`
 	P90  int64 `json:"p90_us"`
@@ -42,17 +42,17 @@ type Latency struct {
 	Max  int64 `json:"max_us"`
 }
 
-// Rate is what a load reached.
+// Rate is the throughput and latency of a load.
 type Rate struct {
 	Seconds    float64          `json:"seconds"`
 	Operations int64            `json:"operations"` // answered without an error
 	PerSecond  float64          `json:"operations_per_second"`
 	Latency    Latency          `json:"latency"`
 	Errors     map[string]int64 `json:"errors,omitempty"` // by reason
-	Gap        int64            `json:"longest_gap_us"`   // between two answers, of whichever workers
+	Gap        int64            `json:"longest_gap_us"`   // longest time in which no worker got an answer
 }
 
-// worker counts for itself; only the total is shared.
+// worker holds one worker's counts, so that they need no lock.
 type worker struct {
 	latency *hdrhistogram.Histogram
 	errors  map[string]int64
@@ -67,8 +67,8 @@ type run struct {
 	begin    time.Time
 }
 
-// Drive runs the load; op gets its worker's number. Errors are counted; one of ctx
-// ends the load.
+// Drive runs the load, and passes op the number of its worker. Errors of op are counted. The load ends early only if
+// ctx does.
 func (l Load) Drive(ctx context.Context, op func(ctx context.Context, worker int) error) (Rate, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -155,7 +155,7 @@ func (r *run) work(ctx context.Context, w *worker, op func() error) {
 	}
 }
 
-// note keeps the longest time without an answer.
+// note records an answer at that time, and updates the longest gap.
 func (r *run) note(at time.Duration) {
 	gap := int64(at) - r.answered.Swap(int64(at))
 	for {

@@ -54,8 +54,8 @@ func (c *callers) measure(ctx context.Context) (Result, error) {
 	}, err
 }
 
-// DriveNodes runs the load as Drive does, and says what the nodes spent on it: nil where
-// nothing was answered, or they are on other machines.
+// DriveNodes is like Drive, and also returns the resources that the nodes used. Servers is nil if no operation
+// succeeded, or if the nodes are on other machines.
 func (l Load) DriveNodes(ctx context.Context, nodes []Node, op func(ctx context.Context, worker int) error) (Rate, *Servers, error) {
 	if nodes[0].Admin == "" {
 		rate, err := l.Drive(ctx, op)

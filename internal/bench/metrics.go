@@ -24,10 +24,10 @@ type Node struct {
 	Admin    string // its admin socket; empty: it is on another machine, and only its answers are measured
 }
 
-// Sample is what a node's metrics say: those without labels, counters and gauges.
+// Sample holds a node's counters and gauges that have no labels.
 type Sample map[string]float64
 
-// Metrics reads them from the node's admin socket.
+// Metrics reads a Sample from the node's admin socket.
 func (n Node) Metrics(ctx context.Context) (Sample, error) {
 	c := n.AdminClient()
 	defer c.CloseIdleConnections()

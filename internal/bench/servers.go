@@ -8,7 +8,7 @@ import (
 	"github.com/hexrdev/hexrd/internal/sleep"
 )
 
-// Servers is what the nodes spent on a load.
+// Servers holds the resources that the nodes used for a load.
 type Servers struct {
 	CPU      float64 `json:"cpu_seconds_per_1000"`      // of all nodes
 	Alloc    float64 `json:"allocated_bytes_per_1000"`  // of all nodes

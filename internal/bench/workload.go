@@ -98,7 +98,7 @@ func (c *callers) deniedPut(value []byte) func(context.Context, int) error {
 	}
 }
 
-// Value does not compress.
+// Value returns size random bytes, which don't compress.
 func Value(size int) []byte {
 	b := make([]byte, size)
 	for i := range b {

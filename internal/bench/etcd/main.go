@@ -1,5 +1,5 @@
-// Command etcd starts three members of etcd on this machine, and measures them on
-// order: `make bench-etcd` compares hexrd with them.
+// Command etcd starts three etcd members on this machine, and runs the measurements that its parent process orders.
+// `make bench-etcd` compares hexrd with them.
 package main
 
 import (
@@ -27,7 +27,7 @@ import (
 const (
 	keys        = 1024
 	valueSize   = 1024
-	connections = 64 // identities of the load on hexrd: as many connections to each member
+	connections = 64 // as many as the load on hexrd has identities
 	dialTimeout = 5 * time.Second
 	readyWithin = 30 * time.Second
 )
@@ -122,7 +122,7 @@ func (l *load) prepare(ctx context.Context) error {
 	return nil
 }
 
-// endpoints that an order is for.
+// endpoints returns the members that a target stands for.
 func (l *load) endpoints(ctx context.Context, target string) ([]string, error) {
 	if target == bench.All {
 		return l.members.clients, nil
@@ -152,7 +152,7 @@ func (l *load) leader(ctx context.Context) (int, error) {
 	return 0, errors.New("no member leads")
 }
 
-// measure obeys an order: linearizable reads, which are etcd's default.
+// measure carries out an order. Its reads are linearizable, which is etcd's default.
 func (l *load) measure(ctx context.Context, o subprocess.Order) (bench.Rate, error) {
 	endpoints, err := l.endpoints(ctx, o.Target)
 	if err != nil {

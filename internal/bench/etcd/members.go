@@ -77,7 +77,7 @@ func (m *members) stop() error {
 		err := p.Wait()
 		force.Stop()
 		var exit *exec.ExitError
-		if !errors.As(err, &exit) { // it was told to end
+		if !errors.As(err, &exit) { // an exit status is expected after the signal
 			errs = append(errs, err)
 		}
 	}

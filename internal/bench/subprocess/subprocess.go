@@ -1,5 +1,5 @@
-// Package subprocess is how a bench orders measurements from a process that it started:
-// a line of JSON for each order, and one for each answer.
+// Package subprocess lets a benchmark order measurements from a child process. Each order and each answer is a line of
+// JSON.
 package subprocess
 
 import (
@@ -26,14 +26,14 @@ type Order struct {
 	Target   string        `json:"target,omitempty"`
 }
 
-// answer to an order; the first one, before any order, says that the process is ready.
+// answer is the reply to an order. The process sends one before any order, to say that it is ready.
 type answer struct {
 	Ready string     `json:"ready,omitempty"` // address or name
 	Rate  bench.Rate `json:"rate"`
 	Error string     `json:"error,omitempty"`
 }
 
-// Process serves or measures something to compare with. It ends with its standard input.
+// Process is a child that serves or measures a baseline. It ends when its standard input closes.
 type Process struct {
 	Ready string // what it said when it was ready: its address or name
 
@@ -46,7 +46,7 @@ type Process struct {
 func Start(ctx context.Context, program string, args ...string) (*Process, error) {
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Stderr = os.Stderr
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C ends it through its input
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C reaches only the parent, which then closes the input
 	in, err1 := cmd.StdinPipe()
 	out, err2 := cmd.StdoutPipe()
 	if err := errors.Join(err1, err2, cmd.Start()); err != nil {
@@ -91,13 +91,12 @@ func (p *Process) Close() error {
 	err := p.cmd.Wait()
 	var exit *exec.ExitError
 	if errors.As(err, &exit) {
-		return nil // it was told to end
+		return nil // it was told to end, so its exit status doesn't matter
 	}
 	return err
 }
 
-// Obey is the side of the process that was started: it says that it is ready, and answers
-// orders until its input ends.
+// Obey is the child's side: it says that it is ready, and answers orders until its input ends.
 func Obey(ctx context.Context, in io.Reader, out io.Writer, ready string, do func(context.Context, Order) (bench.Rate, error)) error {
 	enc := json.NewEncoder(out)
 	if err := enc.Encode(answer{Ready: ready}); err != nil {

@@ -25,13 +25,13 @@ import (
 )
 
 const (
-	entryBytes   = 512 // about what an entry with one get has
+	entryBytes   = 512 // about the size of an entry with one get
 	raftTimeout  = 10 * time.Second
 	raftLogCache = 512
 )
 
-// bareRaft is a raft server over mutual TLS whose state machine does nothing: what
-// an append costs at least, with the log store and the timers that a node has.
+// bareRaft is a raft server over mutual TLS whose state machine does nothing. It has a node's log store and timers, so
+// it shows the least that an append can cost.
 type bareRaft struct {
 	raft  *raft.Raft
 	close []io.Closer
@@ -91,7 +91,7 @@ func openBareRaft(ctx context.Context, c bareConfig) (*bareRaft, error) {
 	return b, err
 }
 
-// newRaftCommand is a process of the standard run.
+// newRaftCommand is the child process that runs one bareRaft for the standard table.
 func newRaftCommand() *cobra.Command {
 	var c bareConfig
 	cmd := &cobra.Command{
@@ -137,7 +137,7 @@ func openBare(c bareConfig) (stable *raftboltdb.BoltStore, logs bareLog, err err
 	return stable, logs, err
 }
 
-// bench.Measure appends with some workers, on the server that leads.
+// measure appends entries with the order's workers. It fails unless this server leads.
 func (b *bareRaft) measure(ctx context.Context, o subprocess.Order) (bench.Rate, error) {
 	if b.raft.State() != raft.Leader {
 		return bench.Rate{}, errNotLeader
@@ -166,7 +166,7 @@ func (nothing) Restore(snapshot io.ReadCloser) error { return snapshot.Close() }
 func (nothing) Persist(sink raft.SnapshotSink) error { return sink.Close() }
 func (nothing) Release()                             {}
 
-// tlsStream is raft's way to its peers.
+// tlsStream is raft's stream layer, over mutual TLS.
 type tlsStream struct {
 	net.Listener
 	id loaded

@@ -17,14 +17,13 @@ import (
 
 const (
 	arrivalWorkers = 32
-	arrivalSources = 100 // loopback addresses: a node lets each begin 100 handshakes a second
+	arrivalSources = 100 // loopback addresses; a node allows each only 100 handshakes a second
 	leftLimit      = 30 * time.Second
 	settled        = 5 * time.Second
 	visitTimeout   = 10 * time.Second
 )
 
-// burst opens many connections to a node that come and go, and looks at what stays
-// of them.
+// burst opens and closes many connections to a node, and measures the goroutines and memory that remain.
 func (r *standard) burst(ctx context.Context) ([]row, error) {
 	if r.arrivals == 0 {
 		return nil, nil
@@ -36,8 +35,7 @@ func (r *standard) burst(ctx context.Context) ([]row, error) {
 	}
 	cfg := id.client()
 	cfg.NextProtos = []string{"h2"}
-	// What a node starts once, for its first callers and after a failover, is not left by
-	// the burst.
+	// Warm up first, so that what a node starts only once does not count as a leak.
 	if err := errors.Join(arrive(ctx, n.Addr, cfg, arrivalSources), sleep(ctx, settled)); err != nil {
 		return nil, fmt.Errorf("first connections: %w", err)
 	}
@@ -48,7 +46,7 @@ func (r *standard) burst(ctx context.Context) ([]row, error) {
 	if err := arrive(ctx, n.Addr, cfg, r.arrivals); err != nil {
 		return nil, fmt.Errorf("burst of connections: %w", err)
 	}
-	// What stays is in each sample; what a node does for itself, and for who asks, is not.
+	// Take the minimum of several samples: a leak is in all of them, and the node's passing work is not.
 	stayed, heap := math.Inf(1), math.Inf(1)
 	for end := time.Now().Add(leftLimit); ; {
 		after, err := afterCollection(ctx, n)
@@ -67,16 +65,16 @@ func (r *standard) burst(ctx context.Context) ([]row, error) {
 	what := fmt.Sprintf(" left after %d connections came and went", r.arrivals)
 	return []row{
 		row{Name: "goroutines" + what, Value: max(0, stayed)}.atMost(0),
-		// What a node allocates for itself meanwhile is in there.
+		// The goal leaves room for what the node allocates for its own work meanwhile.
 		row{Name: "memory" + what, Value: max(0, heap) / (1 << 20), Unit: "MiB"}.atMost(1),
 	}, nil
 }
 
-// afterCollection is a node's sample with no garbage in it.
+// afterCollection runs a node's garbage collector, and then reads its metrics.
 func afterCollection(ctx context.Context, n bench.Node) (bench.Sample, error) {
 	c := n.AdminClient()
 	defer c.CloseIdleConnections()
-	for range 2 { // what the first one finds unused is freed by the second
+	for range 2 { // some memory is only freed by the second collection
 		req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://node/debug/pprof/heap?gc=1", nil)
 		if err != nil {
 			return nil, err
@@ -90,8 +88,7 @@ func afterCollection(ctx context.Context, n bench.Node) (bench.Sample, error) {
 	return n.Metrics(ctx)
 }
 
-// arrive makes connections, each until the server's first bytes, from many
-// addresses.
+// arrive opens many connections from many addresses, and closes each after the server's first byte.
 func arrive(ctx context.Context, addr string, cfg *tls.Config, many int) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

@@ -18,7 +18,7 @@ const (
 	auditor    = "/hexr/auditor/bench"
 )
 
-// cluster is three node processes, in a directory that goes with them, and who calls them.
+// cluster is three node processes in a temporary directory, and the agents that call them.
 type cluster struct {
 	*dev.Cluster
 	dir    string
@@ -67,7 +67,7 @@ func (c *cluster) mintAgents(ctx context.Context, many int) ([]client.Config, er
 	return bench.DevAgents(ctx, c.devDir(), c.svids(), many)
 }
 
-// dial gives a client of all nodes that has an identity (see dev.ParseID).
+// dial returns a client of all nodes with the identity id (see dev.ParseID).
 func (c *cluster) dial(ctx context.Context, id string) (*client.Client, error) {
 	cfg, err := bench.DevIdentity(ctx, c.devDir(), id, c.svids())
 	if err != nil {
@@ -92,7 +92,7 @@ func (c *cluster) set(ctx context.Context, settings map[string]string) error {
 	return nil
 }
 
-// raiseLimits lets the few identities of a bench do what many do elsewhere.
+// raiseLimits lifts rates and quotas, because a benchmark's few identities do the work of many.
 func (c *cluster) raiseLimits(ctx context.Context) error {
 	return c.set(ctx, map[string]string{
 		"rate_per_second": "1000000", "rate_burst": "1000000", "in_flight_max": "65536",
@@ -100,13 +100,13 @@ func (c *cluster) raiseLimits(ctx context.Context) error {
 	})
 }
 
-// signal a node: KILL it, STOP it until CONT.
+// signal sends KILL, STOP or CONT to a node.
 func (c *cluster) signal(ctx context.Context, id, signal string) error {
 	_, err := c.Signal(ctx, id, signal)
 	return err
 }
 
-// startNode starts one that does not run, and returns when it is healthy.
+// startNode starts a node that is down, and returns when it is healthy.
 func (c *cluster) startNode(ctx context.Context, id string) error {
 	_, err := c.StartNode(ctx, id)
 	return err

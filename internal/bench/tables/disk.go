@@ -18,10 +18,10 @@ import (
 const (
 	diskWeeks    = 4
 	diskAgents   = 8
-	diskNoise    = 2                     // a small store varies by what its database has not merged yet; without removal the last ratio is 4
+	diskNoise    = 2                     // allowed growth: a small store varies with compaction; if no rows were removed, the last ratio would be 4
 	diskRows     = audit.RemovalUnit / 2 // audit rows of a day, at least
 	diskStep     = time.Second
-	removalLimit = 5 * time.Minute // nodes look every 30 s
+	removalLimit = 5 * time.Minute // nodes check for old rows every 30 s
 	mRemoved     = "hexrd_audit_removed_rows"
 )
 
@@ -44,7 +44,7 @@ func newDiskCommand() *cobra.Command {
 	return cmd
 }
 
-// weeks is a cluster that lives for some weeks in minutes.
+// weeks is a cluster whose clocks jump ahead, to simulate some weeks in minutes.
 type weeks struct {
 	*run
 	hexrd   string
@@ -107,8 +107,8 @@ func (w *weeks) day(ctx context.Context) error {
 	return os.WriteFile(w.clock, fmt.Appendf(nil, "%dh", 24*w.days), 0o600)
 }
 
-// storeSize is what a node's store takes once all rows are gone that are older than a week, and the database has removed
-// their files.
+// storeSize returns the size of a node's store, once the rows older than a week are removed and the size has stopped
+// changing.
 func (w *weeks) storeSize(ctx context.Context) (int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, removalLimit)
 	defer cancel()
@@ -133,7 +133,7 @@ func (w *weeks) storeSize(ctx context.Context) (int64, error) {
 	}
 }
 
-// sizeOf the files under a directory, some of which may go meanwhile.
+// sizeOf adds up the sizes of the files under dir. It ignores files that vanish meanwhile.
 func sizeOf(dir string) (bytes int64, err error) {
 	err = filepath.WalkDir(dir, func(_ string, f fs.DirEntry, err error) error {
 		if err == nil && f.Type().IsRegular() {

@@ -21,8 +21,8 @@ import (
 	"github.com/hexrdev/hexrd/internal/bench/subprocess"
 )
 
-// The echo is what a machine can do at most with this protocol: a gRPC call over
-// mutual TLS that answers with a value and does nothing for it.
+// The echo is a gRPC call over mutual TLS that returns a fixed value. It shows the most that this machine can do with
+// that protocol.
 
 const echoMethod = "/hexr.bench.Echo/Get"
 
@@ -96,7 +96,7 @@ func (s *echoServer) close() error {
 	return <-s.done
 }
 
-// newEchoCommand is a process of the standard run.
+// newEchoCommand is the child process that runs one echo server for the standard table.
 func newEchoCommand() *cobra.Command {
 	var id client.Config
 	cmd := &cobra.Command{

@@ -12,7 +12,7 @@ import (
 	"github.com/hexrdev/hexrd/internal/bench/subprocess"
 )
 
-// besideEtcd puts the same loads on both, in turns; a program drives etcd.
+// besideEtcd puts the same loads on hexrd and etcd in turns. program is the child process that drives etcd.
 func (r *run) besideEtcd(ctx context.Context, program string, args ...string) (rows []row, err error) {
 	if err := r.prepare(ctx); err != nil {
 		return nil, err
@@ -47,7 +47,7 @@ func (r *run) besideEtcd(ctx context.Context, program string, args ...string) (r
 	return append(rows, row{Name: "errors of both", Value: float64(r.errors)}.atMost(0)), nil
 }
 
-// loadEtcd puts the same load on etcd, which denies no put.
+// loadEtcd puts the same load on etcd. etcd has no denied puts, so it gets ordinary ones.
 func (r *run) loadEtcd(etcd *subprocess.Process, c bench.Config) step {
 	workload := c.Workload
 	if workload == bench.Denied {
@@ -70,7 +70,7 @@ func loadName(c bench.Config) string {
 	return fmt.Sprintf("%s, %d workers, %s", c.Workload, c.Workers, c.Target)
 }
 
-// besideTheirs is throughput where many work, and median latency where one does.
+// besideTheirs makes the row that compares hexrd with etcd: median latency for one worker, and throughput otherwise.
 func (r *run) besideTheirs(c bench.Config) row {
 	name := loadName(c)
 	if c.Workers == 1 {

@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	failoverLoad  = 4 // workers that put all the while
+	failoverLoad  = 4 // workers that put throughout a failover
 	failoverLimit = 30 * time.Second
 )
 
@@ -20,12 +20,12 @@ const (
 type loss struct {
 	row    string
 	signal string
-	back   func(ctx context.Context, id string) error // the node
-	need   int                                        // callers whose puts succeed again
+	back   func(ctx context.Context, id string) error // brings the node back
+	need   int                                        // how many callers must succeed again
 }
 
-// failover loses the leader some times, and takes the time until puts succeed that
-// were sent after that. Callers put all the while, through clients that know all nodes.
+// failover kills or pauses the leader several times, and measures how long it takes until new puts succeed. The callers
+// put throughout, with clients that know all nodes.
 func (r *standard) failover(ctx context.Context) ([]row, error) {
 	if r.failovers == 0 {
 		return nil, nil
@@ -55,14 +55,15 @@ func (r *standard) failover(ctx context.Context) ([]row, error) {
 // losses is what the callers of one failover see.
 type losses struct {
 	mu     sync.Mutex
-	gone   time.Time // when the leader was lost; zero: it runs
-	need   int       // callers of whom no put has succeeded that was sent after that
-	last   time.Time // when the last of them was back
+	gone   time.Time // when the leader was lost; zero before that
+	need   int       // how many more callers must have a successful put that began after gone
+	last   time.Time // when need reached 0
 	errors int64
-	back   chan struct{} // closed at last
+	back   chan struct{} // closed when need reaches 0
 }
 
-// put notes a put of a caller that is not back, and reports that it is now.
+// put records the result of a put. isBack says whether its caller has already succeeded since the leader was lost, and
+// put returns the new value of that.
 func (k *losses) put(began time.Time, err error, isBack bool) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()

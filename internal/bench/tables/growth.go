@@ -17,7 +17,7 @@ import (
 // The cost is the nodes' CPU time: a busy machine changes it less than latency.
 type growth struct {
 	*run
-	steps int // each four times the one before
+	steps int // sizes to measure, each growthFactor times the one before
 	rows  []row
 }
 
@@ -27,13 +27,13 @@ const (
 	growthAgents = 16    // at first
 	growthRows   = 16384 // at first
 	growthShown  = 100   // secrets of a list, rows of a query
-	// snapshotLoad is for how many times as long there are puts for the snapshots.
+	// snapshotLoad is how many times longer than usual the load runs while snapshots are measured.
 	snapshotLoad = 3
-	// noise is what a ratio may be beyond a logarithm's.
+	// noise is the factor by which a cost may exceed logarithmic growth.
 	noise = 1.25
 )
 
-// measureAll dimensions, one after the other.
+// measureAll measures one dimension after the other.
 func (r *growth) measureAll(ctx context.Context) error {
 	for _, dimension := range []func(context.Context) error{r.versions, r.callers, r.secrets, r.auditRows} {
 		if err := dimension(ctx); err != nil {
@@ -43,7 +43,7 @@ func (r *growth) measureAll(ctx context.Context) error {
 	return nil
 }
 
-// cost of a load, in microseconds of all nodes' CPU for an operation.
+// cost runs a load, and returns the CPU time of all nodes for one operation, in microseconds.
 func (r *growth) cost(ctx context.Context, c bench.Config) (float64, error) {
 	result, err := bench.Measure(ctx, c)
 	if err == nil && result.Servers == nil {
@@ -55,8 +55,7 @@ func (r *growth) cost(ctx context.Context, c bench.Config) (float64, error) {
 	return result.Servers.CPU * 1000, nil
 }
 
-// add reports a cost at a size, against that at the first one. A logarithm's growth
-// is the goal.
+// add makes a row for the cost at each size, compared with the cost at the first size. The goal is logarithmic growth.
 func (r *growth) add(what, unit string, costs []float64, sizes []int, of string) {
 	for i, cost := range costs {
 		row := row{Name: fmt.Sprintf("%s with %d %s", what, sizes[i], of), Value: cost, Unit: unit}
@@ -78,7 +77,7 @@ func (r *growth) sizes(from int) []int {
 	return sizes
 }
 
-// secrets: what all agents together hold.
+// secrets measures costs as the total number of secrets grows.
 func (r *growth) secrets(ctx context.Context) error {
 	sizes := r.sizes(growthStart)
 	costs := map[string][]float64{}
@@ -90,7 +89,7 @@ func (r *growth) secrets(ctx context.Context) error {
 			if err != nil {
 				return err
 			}
-			if workload == bench.List { // it may grow with what it shows
+			if workload == bench.List { // its cost may grow with the secrets that it returns
 				cost /= float64(min(growthShown, c.Each()))
 			}
 			costs[workload] = append(costs[workload], cost)
@@ -116,8 +115,8 @@ func (r *growth) secrets(ctx context.Context) error {
 	return nil
 }
 
-// snapshots is how long those took that are made under a worker's puts, so few that each
-// has the same to write and a processor to do it with: the median of all nodes'.
+// snapshots returns the median duration of all nodes' snapshots, in milliseconds. The load is one worker's puts, so
+// that each snapshot has about as much to write, and a free processor.
 func (r *growth) snapshots(ctx context.Context, c bench.Config) (float64, error) {
 	looking, end := context.WithCancel(ctx)
 	defer end()
@@ -135,7 +134,7 @@ func (r *growth) snapshots(ctx context.Context, c bench.Config) (float64, error)
 	return median(took), nil
 }
 
-// watchSnapshots collects how long each took, in milliseconds, until ctx ends.
+// watchSnapshots collects the duration of each snapshot, in milliseconds, until ctx ends.
 func (r *growth) watchSnapshots(ctx context.Context) (took []float64) {
 	made := make([]float64, len(r.nodes))
 	for first := true; sleep(ctx, snapshotPoll) == nil; first = false {
@@ -153,8 +152,9 @@ func (r *growth) watchSnapshots(ctx context.Context) (took []float64) {
 	return took
 }
 
-// restartLeast is the time that a follower takes to its first answer, the least of some:
-// the others read a longer end of the log, which the load before left, and settings bound.
+// restartLeast returns the shortest time from a follower's restart to its first answer, in milliseconds. The slower
+// restarts replay more of the log that the previous load left, which depends on the snapshot settings and not on the
+// store's size.
 func (r *growth) restartLeast(ctx context.Context) (float64, error) {
 	row, err := r.restart(ctx, r.config(bench.Get, 1, bench.All))
 	if err != nil {
@@ -163,7 +163,7 @@ func (r *growth) restartLeast(ctx context.Context) (float64, error) {
 	return slices.Min(row.Rounds) * 1000, nil
 }
 
-// callers: each an agent with its own secrets and connection.
+// callers measures gets as the number of agents grows. Each agent has its own secrets.
 func (r *growth) callers(ctx context.Context) error {
 	sizes := r.sizes(growthAgents)
 	var gets []float64
@@ -184,7 +184,7 @@ func (r *growth) callers(ctx context.Context) error {
 	return nil
 }
 
-// versions: as many of each secret are kept as the cluster allows.
+// versions measures gets and puts as the number of versions of each secret grows.
 func (r *growth) versions(ctx context.Context) error {
 	const secrets = 64
 	var gets, puts []float64
@@ -214,7 +214,7 @@ func (r *growth) versions(ctx context.Context) error {
 	return r.set(ctx, map[string]string{"versions_kept": "10"})
 }
 
-// auditRows: a query for one path of one caller, and one for a page of a caller's.
+// auditRows measures gets, and queries for a page of one caller's rows, as the audit grows.
 func (r *growth) auditRows(ctx context.Context) error {
 	sizes := r.sizes(growthRows)
 	var queries, gets []float64
@@ -231,7 +231,7 @@ func (r *growth) auditRows(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for i := range sizes { // beside those that are there
+	for i := range sizes { // in addition to the rows that exist already
 		sizes[i] += int(before[mRows])
 	}
 	for _, size := range sizes {

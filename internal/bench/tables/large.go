@@ -45,8 +45,8 @@ func (r *standard) large(ctx context.Context) ([]row, error) {
 	return rows, nil
 }
 
-// besideEmpty measures gets in turns with those of a cluster that holds little. It runs
-// at the same time: the machine may have become slower since this one was empty.
+// besideEmpty compares gets on the large store with gets on a second, nearly empty cluster, in turns. Earlier figures
+// would not do, because the machine's speed may have changed since.
 func (r *standard) besideEmpty(ctx context.Context, c bench.Config, with string) (_ []row, err error) {
 	empty, err := r.start(ctx)
 	if err != nil {
@@ -75,7 +75,7 @@ func (r *standard) besideEmpty(ctx context.Context, c bench.Config, with string)
 	}, nil
 }
 
-// fill writes secrets, and reads them until there are so many audit rows.
+// fill writes secrets, and reads them until the audit has at least rows rows.
 func (r *run) fill(ctx context.Context, secrets, rows int) error {
 	r.say("writing %d secrets", secrets)
 	c := r.config(bench.Get, 1, bench.All)
@@ -107,9 +107,9 @@ func (r *run) fill(ctx context.Context, secrets, rows int) error {
 	}
 }
 
-// snapshotStall is the longest time without any answer while the leader makes a
-// snapshot under load: what Apply stands still is a part of that. A disk of others
-// stands still now and then, too: of some snapshots the median counts.
+// snapshotStall measures the longest time without any answer while the leader makes a snapshot under load. That
+// includes any time for which Apply is blocked. A shared disk also stalls now and then, so it takes the median of
+// several snapshots.
 func (r *standard) snapshotStall(ctx context.Context, c bench.Config) (row, error) {
 	var gaps []float64
 	for range r.rounds {
@@ -145,7 +145,7 @@ func (r *standard) snapshotGap(ctx context.Context, c bench.Config) (int64, erro
 	c.Duration = snapshotLimit
 	result, err := bench.Measure(loading, c)
 	if loading.Err() != nil && ctx.Err() == nil {
-		err = nil // the snapshot is there
+		err = nil // the load was stopped because the snapshot is complete
 	}
 	return result.Gap, errors.Join(err, <-made)
 }

@@ -18,8 +18,8 @@ import (
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
-// machine is what runs beside the cluster to compare with: three echo servers and
-// three bare raft servers, each a process of its own.
+// machine runs the baselines beside the cluster: three echo servers and three bare raft servers, each in its own
+// process.
 type machine struct {
 	echoes []*subprocess.Process
 	rafts  []*subprocess.Process
@@ -69,10 +69,10 @@ func startMachine(ctx context.Context, dir string, id client.Config) (_ *machine
 	return m, nil
 }
 
-// startLikeNode starts a process with the timer slack that a node gives itself (decision 8):
-// a process has that of the thread which started it.
+// startLikeNode starts a process with the timer slack that a node uses (docs/decisions/0008-late-timers.md). A child
+// inherits the slack of the thread that starts it.
 func startLikeNode(ctx context.Context, program string, args ...string) (*subprocess.Process, error) {
-	runtime.LockOSThread() // and not unlocked after an error: the thread ends with its goroutine
+	runtime.LockOSThread() // stays locked after an error, so that the thread ends with its goroutine
 	own, err := unix.PrctlRetInt(unix.PR_GET_TIMERSLACK, 0, 0, 0, 0)
 	if err != nil {
 		return nil, err
@@ -115,7 +115,7 @@ func (m *machine) raft(ctx context.Context, o subprocess.Order) (bench.Rate, err
 			if err == nil {
 				return rate, nil
 			}
-			if err.Error() != errNotLeader.Error() { // it came through a pipe
+			if err.Error() != errNotLeader.Error() { // compared as text, because it came through a pipe
 				return bench.Rate{}, fmt.Errorf("bare raft: %w", err)
 			}
 		}
@@ -135,7 +135,7 @@ const (
 	syncBlocks = 256
 )
 
-// syncs is how often the disk makes a block durable in a second.
+// syncs measures how many synced writes the disk makes in a second.
 func (m *machine) syncs(ctx context.Context, d time.Duration) (float64, error) {
 	f, err := os.CreateTemp(m.dir, "sync-")
 	if err != nil {

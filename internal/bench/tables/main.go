@@ -72,7 +72,7 @@ func newStandardCommand() *cobra.Command {
 		Use: "standard", Short: "Measure hexrd beside what this machine can do at most", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			s.start = func(ctx context.Context) (*run, error) {
-				return newRun(ctx, o, "--snapshot-entries", "2048", "--snapshot-interval", "10s") // four times as often as usual: they are measured
+				return newRun(ctx, o, "--snapshot-entries", "2048", "--snapshot-interval", "10s") // more often than by default, because they are measured
 			}
 			if s.run, err = s.start(cmd.Context()); err != nil {
 				return err
@@ -161,7 +161,7 @@ func newGrowthCommand() *cobra.Command {
 	return cmd
 }
 
-// progress is where a line is written over and over; nil where nobody watches.
+// progress returns standard error if it is a terminal, for a progress line, and otherwise nil.
 func progress() *os.File {
 	if term.IsTerminal(int(os.Stderr.Fd())) {
 		return os.Stderr

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// reportMode: there is nothing in a report that others may not read.
+// reportMode lets everybody read a report, which holds nothing secret.
 const reportMode = 0o644
 
 // row of a report.
@@ -19,7 +19,7 @@ type row struct {
 	Unit     string    `json:"unit"`
 	Compared string    `json:"compared with,omitempty"`
 	Ratio    *float64  `json:"ratio,omitempty"`
-	Rounds   []float64 `json:"rounds,omitempty"` // whose median the ratio is, or the value where there is none
+	Rounds   []float64 `json:"rounds,omitempty"` // each round's ratio, or its value if the row has no ratio
 	Goal     string    `json:"goal,omitempty"`
 	Met      *bool     `json:"met,omitempty"`
 }
@@ -41,14 +41,14 @@ func (r row) measured() float64 {
 	return r.Value
 }
 
-// against compares the row with another figure: each round, of which the median counts.
+// against compares the row with another figure. It takes each round's ratio, and shows their median.
 func (r row) against(name string, ratios ...float64) row {
 	ratio := median(ratios)
 	r.Compared, r.Ratio, r.Rounds = name, &ratio, ratios
 	return r
 }
 
-// spread is between which values the rounds lie.
+// spread formats the lowest and the highest of the rounds.
 func (r row) spread() string {
 	if len(r.Rounds) < 2 {
 		return ""
@@ -56,7 +56,7 @@ func (r row) spread() string {
 	return fmt.Sprintf(" (%s to %s)", number(slices.Min(r.Rounds)), number(slices.Max(r.Rounds)))
 }
 
-// number prints three significant figures at least.
+// number formats a figure with about three significant digits.
 func number(f float64) string {
 	switch {
 	case f == 0:

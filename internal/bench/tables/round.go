@@ -9,9 +9,9 @@ import (
 	"github.com/hexrdev/hexrd/internal/bench/subprocess"
 )
 
-// round measures everything once, what is compared next to each other: in turns the one
-// and the other first, so that neither has the better moment. Only puts come last: what
-// they leave to merge is nobody else's cost.
+// round takes each measurement once. Those that are compared run next to each other, in reverse order in every other
+// round, so that neither always goes first. Puts always run after the gets, so that their compactions slow down no
+// other load of the round.
 func (r *standard) round(ctx context.Context, reversed bool) error {
 	for _, compared := range [][]step{
 		{r.echo(256), r.load("get 256", r.config(bench.Get, 256, bench.All))},

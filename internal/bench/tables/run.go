@@ -16,7 +16,7 @@ const (
 	settle       = 2 * time.Second
 )
 
-// run is a cluster under one load after the other, and what was measured so far.
+// run is a cluster that gets one load after the other, and the measurements so far.
 type run struct {
 	*cluster
 	duration time.Duration        // of each measurement
@@ -51,7 +51,7 @@ func (r *run) say(format string, args ...any) {
 	_, _ = fmt.Fprintf(os.Stderr, time.Now().Format(time.TimeOnly)+" "+format+"\n", args...)
 }
 
-// config of a load by agents whose secrets are there.
+// config returns the configuration of a load whose secrets are already written.
 func (r *run) config(workload string, workers int, target string) bench.Config {
 	c := bench.Config{
 		Workload: workload, Workers: workers, Duration: r.duration, WarmUp: warmUp, ValueSize: valueSize, Secrets: emptySecrets,
@@ -85,7 +85,7 @@ func (r *run) keep(name string, rate bench.Rate) {
 
 func (r *run) see(name string, value float64) { r.seen[name] = append(r.seen[name], value) }
 
-// ratios are the rounds' own, to the sum of some.
+// ratios divides each round's measurement named of by the sum of that round's measurements named to.
 func (r *run) ratios(of string, to ...string) []float64 {
 	var ratios []float64
 	for i, v := range r.seen[of] {

@@ -16,7 +16,7 @@ type standard struct {
 	auditRows int // of the large store
 }
 
-// measureAll rows of the table.
+// measureAll measures all rows of the table.
 func (r *standard) measureAll(ctx context.Context) (rows []row, err error) {
 	if err := r.prepare(ctx); err != nil {
 		return nil, err
