@@ -59,7 +59,7 @@ func (s *raftRunner) newRaft(t raft.Transport) (r *raft.Raft, err error) {
 			}
 		}
 	}()
-	return raft.NewRaft(c, s.machine, s.raftLog, s.raftLog, s.snapshots, t)
+	return raft.NewRaft(c, s.machine, logAfterSnapshot{s.raftLog, s.snapshots}, s.raftLog, s.snapshots, t)
 }
 
 // start starts raft.

@@ -38,6 +38,9 @@ func (t transport) AppendEntries(
 ) error {
 	size := 0
 	for i, e := range args.Entries {
+		if e.Type == placeholder { // the log was compacted while raft read it; raft sends a snapshot next
+			return raft.ErrLogNotFound
+		}
 		if size += len(e.Data); size > maxAppend && i > 0 {
 			args.Entries = args.Entries[:i]
 			break
