@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"strings"
 	"syscall"
 
 	"github.com/hashicorp/raft"
@@ -73,6 +74,18 @@ func (t transport) InstallSnapshot(
 		return err
 	}
 	return t.NetworkTransport.InstallSnapshot(id, dialTarget(id, target), args, resp, snapshot)
+}
+
+// EncodePeer names the sender of a request by ID and address. Raft remembers by that name whom it has voted for. With the address
+// alone, two candidates at one address would both get its vote.
+func (transport) EncodePeer(id raft.ServerID, addr raft.ServerAddress) []byte {
+	return []byte(dialTarget(id, addr))
+}
+
+// DecodePeer returns the address in a name.
+func (transport) DecodePeer(name []byte) raft.ServerAddress {
+	_, addr, _ := strings.Cut(string(name), "@")
+	return raft.ServerAddress(addr)
 }
 
 // RequestVote retries if a pooled connection leads to a process that has ended. Raft does not check its pooled connections, and a lost

@@ -84,3 +84,23 @@ func TestConnectionsAreKeptByNode(t *testing.T) {
 		t.Errorf("it dialled %v", dials.ids)
 	}
 }
+
+// TestOneVoteForTwoNodesAtOneAddress: a member stands for election at the address that another candidate had in the same
+// term. If it got the votes that the other one has, both would lead in that term.
+func TestOneVoteForTwoNodesAtOneAddress(t *testing.T) {
+	t.Parallel()
+	g := three(t, Limits{})
+	g.until("n1 to know that n3 votes", func() bool { return g.node("n1").find("n3").GetVoter() })
+	term := g.leader().Status().Term + 100
+	for _, self := range []raft.ServerID{"n2", "n3"} {
+		via := g.node(string(self)).raft.Load().transport
+		var vote raft.RequestVoteResponse
+		g.must(via.RequestVote("n1", raft.ServerAddress(g.addrs["n1"]), &raft.RequestVoteRequest{
+			RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(self), Addr: via.EncodePeer(self, "same:7443")},
+			Term:      term, LastLogTerm: term - 1, LeadershipTransfer: true,
+		}, &vote))
+		if vote.Granted != (self == "n2") {
+			t.Errorf("%s got the vote: %v", self, vote.Granted)
+		}
+	}
+}
