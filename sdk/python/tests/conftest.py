@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from hexr import VaultClient
+from hexr import vault as functions
 from hexr.testing import DevCluster
 
 REPOSITORY = Path(__file__).resolve().parents[3]
@@ -55,3 +56,11 @@ def vault(become: BecomeFn, agent: str) -> Iterator[VaultClient]:
     become(agent)
     with VaultClient() as client:
         yield client
+
+
+@pytest.fixture
+def two_secrets(become: BecomeFn, agent: str) -> None:
+    """Makes this process an agent with two secrets, for the tests of decorators."""
+    become(agent)
+    functions.put("OPENAI_API_KEY", "sk-open")
+    functions.put("db/pass-word.v1", "pw")

@@ -1,0 +1,66 @@
+"""Rotation schedules, and the Rotator that follows them."""
+
+from __future__ import annotations
+
+import logging
+
+import pytest
+
+from hexr import (
+    InvalidRequestError,
+    Secret,
+    VaultClient,
+    VerifyError,
+)
+from hexr import vault as functions
+from hexr.vault import Rotated, Rotator, generators
+
+from .test_rotation import SENTINEL, eventually
+
+
+def test_schedules(vault: VaultClient) -> None:
+    vault.put("K", "v", rotation="90d")
+    assert vault.list(overdue=True) == functions.list(overdue=True) == []
+    assert vault.set_rotation("K", "1h30m") is not None
+    assert vault.set_rotation("K", 0) is None
+    with pytest.raises(InvalidRequestError):
+        vault.put("K", "v", rotation="soon")
+
+
+def test_the_rotator_rotates_what_is_due(vault: VaultClient, caplog: pytest.LogCaptureFixture) -> None:
+    """One hears that a secret is overdue, its first try fails; another, as in a process that
+    starts later, finds what is, and both may rotate."""
+    vault.put("heard", "v", rotation="1s")
+    vault.put("found", "v", rotation="1s")
+    done: list[Rotated] = []
+    errors: list[Exception] = []
+    failing = ["heard"]
+
+    def verify(secret: Secret) -> None:
+        if secret.path in failing:
+            failing.remove(secret.path)
+            raise ValueError(secret.reveal())
+
+    def on_rotate(rotated: Rotated) -> None:
+        vault.set_rotation(rotated.path, "90d")
+        done.append(rotated)
+
+    def make(*paths: str) -> Rotator:
+        rotator = Rotator(vault, on_rotate=on_rotate, on_error=errors.append)
+        for path in paths:
+            rotator.add(path, lambda: SENTINEL, verify)
+        return rotator
+
+    with caplog.at_level(logging.DEBUG, "hexr"), make("heard") as first:
+        eventually(lambda: "found" in vault.list(overdue=True))
+        with make("heard", "found"):
+            eventually(lambda: {r.path for r in done} == {"heard", "found"})
+        with pytest.raises(InvalidRequestError):
+            first.add("late", generators.key())
+    assert vault.get("heard") == vault.get("found") == SENTINEL
+    assert vault.list(overdue=True) == []
+    assert [type(err) for err in errors] == [VerifyError]
+    assert "VerifyError" in caplog.text
+    assert "heard" not in caplog.text and SENTINEL not in caplog.text
+    live = [v.version for v in vault.versions("found") if not v.destroyed]
+    assert len(live) == 1 + sum(r.path == "found" for r in done)
