@@ -16,6 +16,7 @@ import (
 
 	"google.golang.org/grpc/codes"
 
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 )
 
@@ -141,7 +142,7 @@ func (f *Front) fetchToken(ctx context.Context) (string, error) {
 			return "", err
 		}
 		// Whoever answers in the broker's place must not get a token that is good for anything else.
-		if _, path, _ := strings.Cut(strings.TrimPrefix(broker.ID, "spiffe://"), "/"); !strings.HasPrefix(path, "hexr/broker/") {
+		if !strings.HasPrefix(hexrv1.SplitID(broker.ID).Path, "/hexr/broker/") {
 			return "", errNotABroker
 		}
 	}

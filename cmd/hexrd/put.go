@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 )
 
@@ -178,6 +179,5 @@ func scopeOf(ctx context.Context, cmd *cobra.Command, c *client.Client) (string,
 	if err != nil {
 		return "", err
 	}
-	domain, _, _ := strings.Cut(strings.TrimPrefix(who.GetTakenFor(), "spiffe://"), "/")
-	return "spiffe://" + domain + "/agent/" + short + "/*", nil
+	return "spiffe://" + hexrv1.SplitID(who.GetTakenFor()).TrustDomain + "/agent/" + short + "/*", nil
 }

@@ -102,8 +102,7 @@ func newRequestListCommand() *cobra.Command {
 
 // shortScope is TENANT/AGENT for an agent's scope, and TENANT for a tenant's.
 func shortScope(scope string) string {
-	_, short, _ := strings.Cut(scope, "/agent/")
-	return strings.TrimSuffix(short, "/*")
+	return strings.TrimSuffix(strings.TrimPrefix(hexrv1.SplitID(scope).Path, "/agent/"), "/*")
 }
 
 func newRequestApproveCommand() *cobra.Command {

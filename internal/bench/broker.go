@@ -91,9 +91,8 @@ func putKey(ctx context.Context, cluster *dev.Control) error {
 	}
 	who, err := provisioner.WhoAmI(ctx)
 	if err == nil {
-		domain, _, _ := strings.Cut(strings.TrimPrefix(who.GetSpiffeId(), "spiffe://"), "/")
 		_, err = provisioner.Put(ctx, brokerPath, []byte(brokerValue), client.PutOptions{
-			Scope:   "spiffe://" + domain + "/agent/" + Tenant + "/*",
+			Scope:   hexrv1.SplitID(who.GetSpiffeId()).Scope(),
 			Binding: &hexrv1.Binding{Targets: []*hexrv1.Target{{Host: brokerHost, Place: hexrv1.Place_BEARER}}},
 		})
 	}

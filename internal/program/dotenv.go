@@ -34,17 +34,19 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 	if err != nil {
 		return err
 	}
-	id := strings.Split(who.GetTakenFor(), "/") // spiffe://DOMAIN/agent/TENANT/AGENT/PROCESS
+	id := hexrv1.SplitID(who.GetTakenFor())
+	if id.Agent == "" {
+		return usageError(fmt.Errorf("--import: only agents have variables, and this is %s", who.GetSpiffeId()))
+	}
 	control, err := dev.Find(ctx, cfg.DevDir)
 	if err != nil {
 		return err
 	}
-	provisioner, err := control.Client(ctx, "/hexr/provisioner/"+id[4]+"/dev")
+	provisioner, err := control.Client(ctx, "/hexr/provisioner/"+id.Tenant+"/dev")
 	if err != nil {
 		return err
 	}
 	defer func() { _ = provisioner.Close() }()
-	scope := strings.Join(append(id[:6:6], "*"), "/")
 	kept, err := (&Config{DevDir: cfg.DevDir, Log: io.Discard}).readSecrets(ctx, agent)
 	if err != nil {
 		return err
@@ -53,7 +55,7 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 	maps.Copy(kept.plain, values) // what the program gets after this import
 	var unseen []string
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		brokered, err := importVariable(ctx, agent, provisioner, name, values[name], client.PutOptions{Scope: scope, Binding: cfg.bindingFor(name, kept)})
+		brokered, err := importVariable(ctx, agent, provisioner, name, values[name], client.PutOptions{Scope: id.Scope(), Binding: cfg.bindingFor(name, kept)})
 		if err != nil {
 			return fmt.Errorf("%s: %w; the variables before it in the alphabet were imported", name, err)
 		}
@@ -61,7 +63,7 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 			unseen = append(unseen, name)
 		}
 	}
-	cfg.say("imported %d variables for the agent %s/%s. Move %s away, and delete it once the program works without it", len(values), id[4], id[5], cfg.Import)
+	cfg.say("imported %d variables for the agent %s/%s. Move %s away, and delete it once the program works without it", len(values), id.Tenant, id.Agent, cfg.Import)
 	if len(replaced) > 0 {
 		cfg.say("that replaced %s. If this is another project than before, it needs an agent of its own: --as dev/NAME", strings.Join(replaced, ", "))
 	}

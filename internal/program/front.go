@@ -66,16 +66,15 @@ func (cfg *Config) brokerSocket(ctx context.Context, c *client.Client) (string, 
 	if err != nil {
 		return "", err
 	}
-	_, rest, ok := strings.Cut(who.GetTakenFor(), "/agent/")
-	if !ok {
+	id := hexrv1.SplitID(who.GetTakenFor())
+	if id.Agent == "" {
 		return "", usageError(fmt.Errorf("this is %s: brokers work for agents alone", who.GetSpiffeId()))
 	}
 	control, err := dev.Find(ctx, cfg.DevDir)
 	if err != nil {
 		return "", err
 	}
-	tenant, _, _ := strings.Cut(rest, "/")
-	return control.Broker(ctx, tenant)
+	return control.Broker(ctx, id.Tenant)
 }
 
 // front serves the program that it is made for.

@@ -82,7 +82,7 @@ func (v *viewer) put(ctx context.Context, form url.Values) (string, error) {
 	none := uint64(0)
 	o := client.PutOptions{Expected: &none}
 	if v.class() == "provisioner" {
-		o.Scope = v.scope(v.tenant(), form.Get("agent"))
+		o.Scope = v.scope(v.id().Tenant, form.Get("agent"))
 		o.Binding = bindingOf(form)
 	}
 	if every := form.Get("rotation"); every != "" {

@@ -61,7 +61,7 @@ func (s *Server) render(w http.ResponseWriter, status int, name, block string, d
 	if block == "page" {
 		v := s.current()
 		data = page{
-			Base: s.guard.path, Name: name, Class: v.class(), Viewer: v.path(), Expires: v.identity().GetExpiresAt(),
+			Base: s.guard.path, Name: name, Class: v.class(), Viewer: v.id().Path, Expires: v.identity().GetExpiresAt(),
 			Dev: s.cfg.Dev != nil, Choices: choices, Data: data,
 		}
 	}
@@ -118,7 +118,7 @@ func every(s *hexrv1.SecretInfo) string { return hexrv1.FormatDuration(s.GetRota
 // who names a caller by what its rights follow from: acme/my-agent, operator ann, node n1.
 func who(r *hexrv1.AuditRow) string {
 	id := cmp.Or(r.GetTakenFor(), r.GetCaller())
-	_, path, ok := strings.Cut(strings.TrimPrefix(id, "spiffe://"), "/")
+	path, ok := strings.CutPrefix(hexrv1.SplitID(id).Path, "/")
 	if !ok {
 		return id
 	}
@@ -130,26 +130,17 @@ func who(r *hexrv1.AuditRow) string {
 
 // readers says in words whom a scope stands for.
 func readers(scope string) string {
-	_, path, _ := strings.Cut(scope, "/agent/")
-	parts := strings.Split(path, "/")
-	switch {
-	case len(parts) == 2:
-		return "all agents of " + parts[0]
-	case len(parts) == 3 && parts[2] == "*":
-		return parts[0] + "/" + parts[1]
+	id := hexrv1.SplitID(scope)
+	if id.Tenant != "" && id.Agent == "" {
+		return "all agents of " + id.Tenant
 	}
-	return path
+	return strings.TrimSuffix(strings.TrimPrefix(id.Path, "/agent/"), "/*")
 }
 
 // listed is the page that lists the secrets of a scope.
 func listed(scope string) string {
-	_, path, _ := strings.Cut(scope, "/agent/")
-	tenant, agent, _ := strings.Cut(path, "/")
-	agent, _, ok := strings.Cut(agent, "/")
-	if !ok { // it is the tenant's
-		agent = ""
-	}
-	return "secrets?" + url.Values{"tenant": {tenant}, "agent": {agent}}.Encode()
+	id := hexrv1.SplitID(scope)
+	return "secrets?" + url.Values{"tenant": {id.Tenant}, "agent": {id.Agent}}.Encode()
 }
 
 // mayNot reports whether an error says that the viewer has no right to something, as opposed to a fault.

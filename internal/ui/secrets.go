@@ -44,7 +44,7 @@ func (s *Server) showSecrets(w http.ResponseWriter, r *http.Request) {
 	defer cancel()
 	v := s.current()
 	view := secretsView{
-		Tenant: v.tenant(), OwnTenant: v.tenant() != "", Agent: r.FormValue("agent"), Presets: broker.Presets,
+		Tenant: v.id().Tenant, OwnTenant: v.id().Tenant != "", Agent: r.FormValue("agent"), Presets: broker.Presets,
 		MayWrite: mayWrite(v.class()), MayBind: v.class() == "provisioner",
 	}
 	if !view.OwnTenant {
@@ -52,7 +52,7 @@ func (s *Server) showSecrets(w http.ResponseWriter, r *http.Request) {
 	}
 	switch {
 	case v.class() == "agent": // it reads several scopes at once
-		view.Agent = strings.Split(v.path(), "/")[3]
+		view.Agent = v.id().Agent
 		for _, scope := range v.identity().GetScopes() {
 			view.Groups = append(view.Groups, v.list(ctx, scope))
 		}
@@ -70,11 +70,7 @@ func mayWrite(class string) bool { return class == "provisioner" || class == "ag
 
 // scope is that of an agent, or without one that of all agents of the tenant.
 func (v *viewer) scope(tenant, agent string) string {
-	scope := "spiffe://" + v.domain() + "/agent/" + tenant + "/"
-	if agent != "" {
-		scope += agent + "/"
-	}
-	return scope + "*"
+	return hexrv1.ID{TrustDomain: v.id().TrustDomain, Tenant: tenant, Agent: agent}.Scope()
 }
 
 func (v *viewer) list(ctx context.Context, scope string) scopeView {
@@ -98,9 +94,8 @@ func (v *viewer) agentsOf(tenant string) []string {
 	rows, _ := v.feed.newest()
 	seen := map[string]bool{}
 	for _, r := range rows {
-		id := strings.Split(cmp.Or(r.GetTakenFor(), r.GetCaller()), "/") // spiffe://DOMAIN/agent/TENANT/AGENT/PROCESS
-		if len(id) > 5 && id[3] == "agent" && id[4] == tenant {
-			seen[id[5]] = true
+		if id := hexrv1.SplitID(cmp.Or(r.GetTakenFor(), r.GetCaller())); id.Agent != "" && id.Tenant == tenant {
+			seen[id.Agent] = true
 		}
 	}
 	return slices.Sorted(maps.Keys(seen))

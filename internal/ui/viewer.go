@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"strings"
 	"sync"
 	"time"
 
@@ -70,29 +69,8 @@ func (v *viewer) identity() *hexrv1.WhoAmIResponse {
 	return v.who
 }
 
-// path is that of the SPIFFE ID that decides the viewer's rights, such as /hexr/operator/ann.
-func (v *viewer) path() string {
-	_, path, _ := strings.Cut(strings.TrimPrefix(v.identity().GetTakenFor(), "spiffe://"), "/")
-	return "/" + path
-}
-
-// tenant is that of an agent or a provisioner; empty: the viewer belongs to none.
-func (v *viewer) tenant() string {
-	parts := strings.Split(v.path(), "/")
-	switch v.class() {
-	case "agent": // /agent/TENANT/AGENT/PROCESS
-		return parts[2]
-	case "provisioner": // /hexr/provisioner/TENANT/NAME
-		return parts[3]
-	}
-	return ""
-}
-
-// domain is the cluster's trust domain, which full scopes begin with.
-func (v *viewer) domain() string {
-	domain, _, _ := strings.Cut(strings.TrimPrefix(v.identity().GetTakenFor(), "spiffe://"), "/")
-	return domain
-}
+// id is the identity that decides the viewer's rights. Only agents and provisioners have a tenant in it.
+func (v *viewer) id() hexrv1.ID { return hexrv1.SplitID(v.identity().GetTakenFor()) }
 
 // changeViewer makes the viewer of a dev cluster somebody else.
 func (s *Server) changeViewer(w http.ResponseWriter, r *http.Request) {
