@@ -31,8 +31,6 @@ a cluster with a backup. It is sealed. Shares of the recovery key open it, or a 
 unseals the cluster, and nothing else.
 
 ` + placesHelp,
-		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(newBackupCreateCommand(), newBackupRunCommand(), newBackupVerifyCommand())
 	return cmd

@@ -25,8 +25,6 @@ func newRecoveryCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "recovery",
 		Short: "The recovery key: its shares open a node when nothing else does",
-		Args:  cobra.NoArgs,
-		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(newRecoveryCreateCommand(), newRecoveryOpenCommand())
 	return cmd

@@ -41,8 +41,6 @@ every access. Who the caller is comes from its X.509-SVID.
 Exit codes: 0 done; 1 failed; 2 wrong usage; 3 not found; 4 denied; 5 conflict;
 6 unavailable; 7 not authenticated; 8 throttled.`,
 		SilenceUsage: true, SilenceErrors: true,
-		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		return usageError(fmt.Errorf("%w: see `%s --help`", err, cmd.CommandPath()))
@@ -77,12 +75,16 @@ Exit codes: 0 done; 1 failed; 2 wrong usage; 3 not found; 4 denied; 5 conflict;
 	return root
 }
 
-// blameUsage makes wrong arguments of every verb a usage error, and flags that
-// don't go together.
+// blameUsage makes these a usage error for every command: an unknown subcommand, wrong arguments, a missing flag, and
+// flags that don't go together.
 func blameUsage(cmd *cobra.Command) {
+	if !cmd.Runnable() { // it only groups others; cobra would answer a mistyped one with the help and exit code 0
+		cmd.Args = cobra.NoArgs
+		cmd.RunE = func(cmd *cobra.Command, _ []string) error { return cmd.Help() }
+	}
 	if check := cmd.Args; check != nil {
 		cmd.Args = func(cmd *cobra.Command, args []string) error {
-			err := errors.Join(check(cmd, args), cmd.ValidateFlagGroups())
+			err := errors.Join(check(cmd, args), cmd.ValidateRequiredFlags(), cmd.ValidateFlagGroups())
 			switch {
 			case err == nil:
 				return nil

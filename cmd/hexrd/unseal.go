@@ -26,8 +26,6 @@ func newUnsealCommand() *cobra.Command {
 
 Each node has its own. A new node takes them from ` + "`hexrd start --unseal`" + `. These commands
 change them while it runs, over its admin socket: run them on its machine, as its user.`,
-		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(
 		unsealChange("add UNSEALER...", "Let more open this node", "/unseal/add"),

@@ -29,11 +29,25 @@ func TestHelpNamesValues(t *testing.T) {
 // TestUsageIsBlamedOnce: an error says once that the usage is wrong.
 func TestUsageIsBlamedOnce(t *testing.T) {
 	t.Parallel()
-	for _, args := range []string{"put a b", "get", "run", "rotate a b", "dev exec", "request approve", "audit query a", "put a --nothing"} {
+	for _, args := range []string{"put a b", "get", "run", "rotate a b", "dev exec", "request approve", "audit query a", "put a --nothing", "backup create"} {
 		var said strings.Builder
 		code := run(t.Context(), strings.Fields(args), strings.NewReader(""), &said, &said)
 		if code != 2 || strings.Count(said.String(), errUsage.Error()) != 1 {
 			t.Errorf("hexrd %s: exit code %d, %s", args, code, &said)
+		}
+	}
+}
+
+// TestMistypedSubcommandFails: a script that runs `hexrd token revok ID` must not take it for done.
+func TestMistypedSubcommandFails(t *testing.T) {
+	t.Parallel()
+	for _, group := range newRootCommand().Commands() {
+		if !group.HasSubCommands() || group.Name() == "block" { // block takes any word for its subject
+			continue
+		}
+		var said strings.Builder
+		if code := run(t.Context(), []string{group.Name(), "mistyped"}, strings.NewReader(""), &said, &said); code != exitUsage {
+			t.Errorf("hexrd %s mistyped: exit code %d, %s", group.Name(), code, &said)
 		}
 	}
 }
