@@ -179,14 +179,12 @@ func (l *diskLog) DeleteRange(first, last uint64) error {
 	})
 }
 
-// Close also closes raft-wal's meta database: version 0.4.0 leaves it open and locked, and a second
-// Open in the same process would wait for ever. A raft-wal that has panicked is left as it is.
+// Close leaves a raft-wal that has panicked as it is.
 func (l *diskLog) Close() error {
 	var err error
 	if !l.panicked.Load() {
 		err = l.WAL.Close()
 		l.segments.close()
-		err = errors.Join(err, l.meta.Close())
 	}
 	if l.end == nil {
 		return err

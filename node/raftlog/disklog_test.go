@@ -16,8 +16,7 @@ func openTestDisk(dir string) (*diskLog, error) {
 	return openDisk(dir, silent, watchdog{time.Hour, func(error) {}})
 }
 
-// The log keeps what was stored, and can be opened again in the same process (raft-wal's own
-// Close leaves a lock behind).
+// The log keeps what was stored, and can be opened again in the same process.
 func TestLogStoresReopen(t *testing.T) {
 	dir := t.TempDir()
 	l, err := openTestDisk(dir)

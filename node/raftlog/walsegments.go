@@ -14,13 +14,9 @@ import (
 // maxOldSegments is how many segments may wait to be removed. Further ones are removed at once.
 const maxOldSegments = 1024
 
-// walSegments opens and removes the segments of a raft-wal, and mends two things of version 0.4.0:
+// walSegments opens and removes the segments of a raft-wal.
 //
-// It seals a segment whose end was truncated without writing its index, and can't open it again
-// (hashicorp/raft-wal#31). Open reads such a segment from its beginning, as raft-wal does with the one
-// that it writes to. All its entries were synced before, and nobody asks for those that were cut off.
-//
-// It removes the segments that a snapshot replaced while new entries wait for its lock, 20 ms for each
+// raft-wal removes the segments that a snapshot replaced while new entries wait for its lock, 20 ms for each
 // segment. Delete leaves that to a goroutine. What a crash leaves of them, raft-wal removes at the
 // next start.
 type walSegments struct {
@@ -60,6 +56,7 @@ func (s *walSegments) path(info types.SegmentInfo) string {
 	return filepath.Join(s.dir, segment.FileName(info))
 }
 
+// Open opens a sealed segment. One that diskLog.beginSegment has sealed has no index, so Open reads it from its beginning.
 func (s *walSegments) Open(info types.SegmentInfo) (types.SegmentReader, error) {
 	if info.IndexStart == 0 {
 		return s.SegmentFiler.RecoverTail(info)
