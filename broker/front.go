@@ -82,7 +82,7 @@ func (f *Front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		key, uri, _ = strings.Cut(strings.TrimPrefix(uri, "/"), "/")
 		uri = "/" + uri
 	}
-	if !f.isKey(key) || !fromLoopback(r) {
+	if !f.isKey(key) || !toLoopback(r) || fromOtherOrigin(r, "http://"+r.Host) {
 		writeError(w, errStranger)
 		return
 	}
@@ -94,18 +94,20 @@ func (f *Front) isKey(key string) bool {
 	return subtle.ConstantTimeCompare([]byte(key), []byte(f.cfg.Key)) == 1
 }
 
-// fromLoopback returns false for requests that a web page can send, for example from a browser that the agent drives: DNS
-// rebinding (Host is not loopback), cross-origin requests, and links or images, which have no Origin but do have Sec-Fetch-Site.
-// An Origin equal to the front's own address is allowed, because WebSocket libraries send that.
-func fromLoopback(r *http.Request) bool {
+// toLoopback returns false for DNS rebinding, where a web page's own name leads to the front.
+func toLoopback(r *http.Request) bool {
 	host, _, err := net.SplitHostPort(r.Host)
 	if err != nil {
 		host = r.Host
 	}
-	ip := net.ParseIP(host)
-	origin, site := r.Header.Get("Origin"), r.Header.Get("Sec-Fetch-Site") // browsers send it
-	return (host == "localhost" || ip != nil && ip.IsLoopback()) && (origin == "" || origin == "http://"+r.Host) &&
-		site != "cross-site" && site != "same-site"
+	return host == "localhost" || net.ParseIP(host).IsLoopback()
+}
+
+// fromOtherOrigin reports whether a web page of another origin sent the request, for example in a browser that the agent drives.
+// Links and images have no Origin, but do have Sec-Fetch-Site. WebSocket libraries send the origin that they call.
+func fromOtherOrigin(r *http.Request, own string) bool {
+	origin, site := r.Header.Get("Origin"), r.Header.Get("Sec-Fetch-Site")
+	return origin != "" && origin != own || site == "cross-site" || site == "same-site"
 }
 
 // forward sends a request to the broker as /HOST/PATH?QUERY.

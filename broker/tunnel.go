@@ -130,6 +130,8 @@ func (f *Front) serveTunnel(ctx context.Context, conn net.Conn, to string) {
 		switch {
 		case strings.TrimSuffix(strings.ToLower(r.Host), ":443") != host:
 			writeError(w, errHostDiffers)
+		case len(secretsOf(r)) > 0 && fromOtherOrigin(r, "https://"+r.Host): // the browser gave the proxy's password, and placeholders can be guessed
+			writeError(w, errStranger)
 		case len(secretsOf(r)) > 0 || f.cfg.Tunnels.denyOthers:
 			f.forward(w, r, "/"+to+r.RequestURI)
 		default:

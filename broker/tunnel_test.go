@@ -31,6 +31,7 @@ func TestTunnels(t *testing.T) {
 		}}
 	}
 	r := request(t, "POST", "https://api.openai.com/v1/chat", "{}")
+	r.Header.Set("Origin", "https://api.openai.com") // as WebSocket libraries send it
 	if got := sendBy(t, through("KEY"), r); got.status != http.StatusOK || strings.Contains(got.body, realKey) {
 		t.Errorf("%d %s", got.status, got.body)
 	}
@@ -43,6 +44,11 @@ func TestTunnels(t *testing.T) {
 	r = request(t, "GET", "https://api.openai.com/v1/models", "")
 	r.Header.Set("Authorization", "Bearer of-a-stranger")
 	s.refused(t, "a key from elsewhere", sendBy(t, through("KEY"), r), "NO_PLACEHOLDER")
+	for header, value := range map[string]string{"Origin": "https://evil.example", "Sec-Fetch-Site": "cross-site"} {
+		r = request(t, "GET", "https://api.openai.com/v1/models?"+placeholder, "")
+		r.Header = http.Header{header: {value}}
+		s.refused(t, "a web page that guesses the placeholder, with "+header, sendBy(t, through("KEY"), r), "WRONG_KEY")
+	}
 	for url, password := range map[string]string{"https://api.openai.com/v1/models": "key", "https://api.other.com/": "KEY"} {
 		if resp, err := through(password).Do(request(t, "GET", url, "")); err == nil {
 			_ = resp.Body.Close()
