@@ -40,5 +40,7 @@ for values in values/*.yaml; do
 	kubectl create namespace "$name"
 	kubectl apply --server-side --validate=strict --namespace "$name" -f "$dir/objects.yaml"
 done
+# Only the nodes' service account has the role that may use the KMS key.
+test "$(kubectl get serviceaccounts --namespace cloud --output json | grep -c role/hexrd-node)" = 1
 # A release that was tried out can move to a KMS.
 helm template hexrd ../helm/hexrd --namespace plain --set unseal=awskms:ARN | kubectl apply --server-side --namespace plain -f -

@@ -2,7 +2,10 @@
 image: registry.example/hexrd:v0.1.0
 nodes: 5
 unseal: awskms:arn:aws:kms:eu-central-1:123456789012:key/0a1b2c3d-0000-0000-0000-000000000000
-serviceAccountAnnotations: {eks.amazonaws.com/role-arn: "arn:aws:iam::123456789012:role/hexrd"}
+serviceAccountAnnotations:
+  node: {eks.amazonaws.com/role-arn: "arn:aws:iam::123456789012:role/hexrd-node"}
+  operator: {eks.amazonaws.com/role-arn: "arn:aws:iam::123456789012:role/hexrd-operator"}
+  auditor: {eks.amazonaws.com/role-arn: "arn:aws:iam::123456789012:role/hexrd-auditor"}
 storage: {size: 100Gi, class: gp3}
 backup: {to: "s3://backups/hexrd/?region=eu-central-1", every: 30m, keep: 96}
 archive: "s3://audit/hexrd/?region=eu-central-1"

@@ -7,8 +7,12 @@ nodes: 3
 # What opens a node's keys when it starts: awskms:ARN, gcpkms:NAME or azurekeyvault:URL. Empty: a key file on a volume of its own.
 unseal: ""
 
-# Annotations of the service accounts, by which your cloud gives them rights to that key and to the bucket of backups.
-serviceAccountAnnotations: {}
+# Annotations of the service accounts, by which your cloud gives them rights. Give each a role of its own:
+# whoever may use the KMS key and read a backup can read every secret, without a record.
+serviceAccountAnnotations:
+  node: {} # uses the KMS key, and reads backups to restore one
+  operator: {} # writes and deletes backups
+  auditor: {} # reads and writes the archive
 
 # Size and class of each node's volume. An empty class is the cluster's default.
 storage: {size: 10Gi, class: ""}

@@ -5,7 +5,7 @@
 {{- range $.Values.archiveReaders }}
 {{- $args = concat $args (list "--reader" .) }}
 {{- end }}
-{{- $jobs = append $jobs (dict "class" "auditor" "args" $args "annotations" $.Values.serviceAccountAnnotations) }}
+{{- $jobs = append $jobs (dict "class" "auditor" "args" $args "annotations" $.Values.serviceAccountAnnotations.auditor) }}
 {{- end }}
 {{- if .Values.witness }}
 {{- $jobs = append $jobs (dict "class" "witness" "args" (list "audit" "witness" "--every" "10m") "annotations" dict) }}
