@@ -48,6 +48,9 @@ func (r *replicator) snapshot(data io.Reader) error {
 	}, &raft.InstallSnapshotResponse{}, data)
 }
 
+// lacksEntry answers the leader's question before a snapshot.
+func lacksEntry(rpc raft.RPC) { rpc.Respond(&raft.AppendEntriesResponse{}, nil) }
+
 // TestReplicationAwaitsFollower: who was away for long is replicated to once it is back,
 // and the calls until then do not count as failures, which raft would wait for.
 func TestReplicationAwaitsFollower(t *testing.T) {
@@ -100,6 +103,7 @@ func TestNoSnapshotWaitsForAFollower(t *testing.T) {
 		t.Error("a snapshot was sent after it was closed")
 	}
 	go func() { sent <- r.snapshot(strings.NewReader("y")) }()
+	lacksEntry(<-back.Consumer())
 	rpc := <-back.Consumer()
 	_, _ = io.Copy(io.Discard, rpc.Reader)
 	rpc.Respond(&raft.InstallSnapshotResponse{Success: true}, nil)
@@ -112,6 +116,7 @@ func TestNoSnapshotWaitsForAFollower(t *testing.T) {
 func TestSnapshotIsReadFirst(t *testing.T) {
 	r := newReplicator(t)
 	follower := transportAt(t, string(r.peer))
+	go func() { lacksEntry(<-follower.Consumer()) }()
 	if err := r.snapshot(iotest.ErrReader(ErrSnapshot)); !errors.Is(err, ErrSnapshot) {
 		t.Error(err)
 	}

@@ -98,7 +98,8 @@ func (c checkpointer) Persist(s raft.SnapshotSink) error {
 
 func (checkpointer) Release() {}
 
-// Restore replaces the store by a snapshot from this node's snapshot store, durably.
+// Restore replaces the store by a snapshot from this node's snapshot store, durably. A store that has all of the snapshot stays: raft
+// may go on from a newer snapshot of this node, and would never apply the entries between the two again.
 func (m *machine) Restore(rc io.ReadCloser) error {
 	defer func() { _ = rc.Close() }()
 	inner := rc
@@ -109,9 +110,11 @@ func (m *machine) Restore(rc io.ReadCloser) error {
 	if !ok {
 		return errors.New("not a snapshot of this node's snapshot store")
 	}
-	if err := quiet.Catch(m.log, func() error { return m.restore(src.meta) }); err != nil {
-		m.fail(err)
-		return err
+	if st := m.store.State(); max(st.Index, st.Configuration.GetIndex()) < src.meta.Index {
+		if err := quiet.Catch(m.log, func() error { return m.restore(src.meta) }); err != nil {
+			m.fail(err)
+			return err
+		}
 	}
 	m.restored(src.meta)
 	return nil

@@ -54,13 +54,18 @@ func (t transport) AppendEntries(
 	return retryStaleConns(func() error { return t.NetworkTransport.AppendEntries(id, dialTarget(id, target), args, resp) })
 }
 
-// InstallSnapshot sends a snapshot to a follower. If the follower is unreachable, it closes the snapshot so that it can be removed,
-// waits for the follower, and returns an error; raft then retries with the newest snapshot. The request goes out only once the
-// snapshot's first byte is ready, because the follower's raft does nothing else until the transfer ends.
+// InstallSnapshot first asks whether the follower has the snapshot's last entry. It may, if its answers were lost. Such a follower
+// needs no snapshot, and would never acknowledge one: see raftRunner.restored.
+//
+// If the follower is unreachable, InstallSnapshot closes the snapshot so that it can be removed, waits for the follower, and returns
+// an error; raft then retries with the newest snapshot. The request goes out only once the snapshot's first byte is ready, because
+// the follower's raft does nothing else until the transfer ends.
 func (t transport) InstallSnapshot(
 	id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader,
 ) error {
-	conn, err := t.stream.Dial(dialTarget(id, target), rpcTimeout)
+	probe := &raft.AppendEntriesRequest{RPCHeader: args.RPCHeader, Term: args.Term, PrevLogEntry: args.LastLogIndex, PrevLogTerm: args.LastLogTerm}
+	var has raft.AppendEntriesResponse
+	err := retryStaleConns(func() error { return t.NetworkTransport.AppendEntries(id, dialTarget(id, target), probe, &has) })
 	if err != nil {
 		if c, ok := data.(io.Closer); ok {
 			err = errors.Join(err, c.Close())
@@ -68,7 +73,10 @@ func (t transport) InstallSnapshot(
 		t.awaitFollower(id, target, args.Term)
 		return err
 	}
-	_ = conn.Close()
+	if has.Success {
+		resp.Term, resp.Success = has.Term, true
+		return nil
+	}
 	snapshot := bufio.NewReader(data)
 	if _, err := snapshot.Peek(1); err != nil {
 		return err
