@@ -123,18 +123,21 @@ func (m *Members) Locate(id, addr string) string {
 }
 
 // Find asks which node is at each of these addresses, whenever there is no leader. If all members have moved, raft's
-// configuration has only their old addresses, and without a leader they can't announce the new ones.
+// configuration has only their old addresses, and without a leader they can't announce the new ones. Find forgets
+// what it found once the member answers at its address in the configuration, or the configuration has another one.
 func (m *Members) Find(ctx context.Context, addrs []string) {
 	tick := time.NewTicker(retryPause)
 	defer tick.Stop()
 	for {
+		ask := m.pruneMoved()
 		if leader, _ := m.replica.Leader(); leader == "" {
-			for _, a := range cluster.AskAll(ctx, addrs, func(ctx context.Context, addr string) (*clusterpb.StatusResponse, error) {
-				return m.cfg.Peers.Status(ctx, "", addr, "")
-			}) {
-				if a.Err == nil {
-					m.found(a.Value.GetId(), a.Member)
-				}
+			ask = slices.Concat(addrs, ask) // a member's last answer counts
+		}
+		for _, a := range cluster.AskAll(ctx, ask, func(ctx context.Context, addr string) (*clusterpb.StatusResponse, error) {
+			return m.cfg.Peers.Status(ctx, "", addr, "")
+		}) {
+			if a.Err == nil {
+				m.found(a.Value.GetId(), a.Member)
 			}
 		}
 		select {
@@ -143,6 +146,18 @@ func (m *Members) Find(ctx context.Context, addrs []string) {
 			return
 		}
 	}
+}
+
+// pruneMoved forgets the members whose address has changed in the configuration. It returns the configured addresses of the rest.
+func (m *Members) pruneMoved() (addrs []string) {
+	known := m.known()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	maps.DeleteFunc(m.moved, func(p place, _ string) bool { return known[p.id] != p.addr })
+	for p := range m.moved {
+		addrs = append(addrs, p.addr)
+	}
+	return addrs
 }
 
 func (m *Members) found(id, at string) {

@@ -2,6 +2,9 @@ package membership_test
 
 import (
 	"context"
+	"errors"
+	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -110,5 +113,72 @@ func TestAdmittedByTheLastMember(t *testing.T) {
 		if got := members.Votes(); got != c.votes {
 			t.Errorf("%s: n5 takes itself for a voter: %t", c.what, got)
 		}
+	}
+}
+
+// mover is what n1 sees of a cluster in which n2 changes its address.
+type mover struct {
+	replica
+	membership.Peers
+	mu                 sync.Mutex
+	leader, configured string
+	answersAt          []string
+}
+
+func (m *mover) set(leader, configured string, answersAt ...string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.leader, m.configured, m.answersAt = leader, configured, answersAt
+}
+
+func (m *mover) Leader() (id, addr string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.leader, ""
+}
+
+func (m *mover) Servers() []*fsmpb.Server {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return []*fsmpb.Server{{Id: "n2", Address: m.configured}}
+}
+
+func (m *mover) Status(_ context.Context, _, addr, _ string) (*clusterpb.StatusResponse, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !slices.Contains(m.answersAt, addr) {
+		return nil, errors.New("nobody is there")
+	}
+	return &clusterpb.StatusResponse{Id: "n2"}, nil
+}
+
+// TestFoundAddressIsForgotten: during an election, n1 finds n2 at an address of --join. Later n2 is only at the address in raft's
+// configuration, and n1 must dial it there, without another election.
+func TestFoundAddressIsForgotten(t *testing.T) {
+	for name, meanwhile := range map[string]func(*mover){
+		"it moved, and moves back": func(m *mover) { m.set("n1", "joined", "joined") },
+		"it had two addresses":     func(m *mover) { m.set("n1", "old", "old", "joined") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				m := &mover{}
+				members := membership.NewMembers(membership.Config{NodeID: "n1", Peers: m}, [16]byte{1}, nil)
+				members.Open(m, m)
+				m.set("", "old", "joined")
+				go members.Find(t.Context(), []string{"joined"})
+				synctest.Wait()
+				m.set("n1", "old", "joined")
+				time.Sleep(time.Minute)
+				if at := members.Locate("n2", "old"); at != "joined" {
+					t.Fatalf("before n2 has announced its address, it is dialled at %q", at)
+				}
+				meanwhile(m)
+				time.Sleep(time.Minute)
+				m.set("n1", "old", "old")
+				if at := members.Locate("n2", "old"); at != "old" {
+					t.Errorf("n2 is dialled at %q", at)
+				}
+			})
+		})
 	}
 }
