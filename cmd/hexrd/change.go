@@ -16,7 +16,11 @@ func newDeleteCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return o.one(resp, "%s: deleted; `hexrd undelete %s` takes it back", resp.GetPath(), resp.GetPath())
+			undelete := "hexrd undelete " + resp.GetPath()
+			if scope != "" {
+				undelete += " --scope '" + scope + "'"
+			}
+			return o.one(resp, "%s: deleted; `%s` takes it back", resp.GetPath(), undelete)
 		})
 }
 

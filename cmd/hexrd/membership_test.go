@@ -351,6 +351,9 @@ func TestCommandLine(t *testing.T) {
 	}
 	run(bot, "", 0, "delete", "env/A_KEY")
 	run(bot, "", 0, "undelete", "env/A_KEY")
+	_, hint, _ := strings.Cut(run("/hexr/provisioner/acme/ci", "", 0, "delete", "shared", "--tenant", "acme"), "`hexrd ")
+	hint, _, _ = strings.Cut(hint, "`")
+	run("/hexr/provisioner/acme/ci", "", 0, strings.Fields(strings.ReplaceAll(hint, "'", ""))...)
 	run(bot, "", 0, "destroy", "env/A_KEY", "--all")
 	run(bot, "", 2, "destroy", "env/B_KEY")
 	run(op, "", 0, "audit", "verify")

@@ -116,6 +116,7 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 		{"shop", `echo '@hexr_agent("c", "acme")' >c.py; $0 run true c.py`, "acme/c, as @hexr_agent says\nhexrd: this agent has no secrets"},
 		{"shop", `$0 run true 2>&1 | grep -c 'no secrets' || true`, "0\n"},
 		{"shop", "$0 dev || true", "`hexrd dev stop`"},
+		{"shop", "$0 get DB || true", "`hexrd dev exec dev/shop --` before this command"},
 		{"shop", "echo DB=next >.env; $0 run --import .env true", "replaced DB"},
 		{"shop", key + "$0 run --import .env true; touch -t 209901010000 .env; $0 run true", "changed after OPENAI_API_KEY"},
 		{"gateway", key + "OPENAI_BASE_URL=http://127.0.0.1:1/v1 $0 run --import .env env", "OPENAI_BASE_URL=http://127.0.0.1:1/v1\n"},
@@ -151,9 +152,9 @@ func TestDevClusterStartsOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, verb := range []string{"stop", "nodes"} {
+	for verb, want := range map[string]string{"stop": "nothing to stop", "nodes": "no dev cluster"} {
 		began := time.Now()
-		if out, _ := inHome(t, home, "dev", verb); !strings.Contains(out, "no dev cluster") || time.Since(began) > findTimeout/2 {
+		if out, _ := inHome(t, home, "dev", verb); !strings.Contains(out, want) || time.Since(began) > findTimeout/2 {
 			t.Errorf("without a cluster `hexrd dev %s` took %v: %s", verb, time.Since(began), out)
 		}
 	}

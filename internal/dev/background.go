@@ -88,7 +88,7 @@ func awaitStarted(ctx context.Context, p *os.Process, dir, log string) (*Control
 // Stop ends the dev cluster of a directory, and waits until it has ended.
 func Stop(ctx context.Context, dir string) error {
 	if !isRunning(dir) {
-		return ErrNotRunning
+		return fmt.Errorf("nothing to stop: no dev cluster runs in %s", dir)
 	}
 	c, err := Find(ctx, dir)
 	if err == nil {
