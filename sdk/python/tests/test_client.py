@@ -131,6 +131,12 @@ def test_missing(client: Any) -> None:
     assert client.get("nothing", None) is None
 
 
+def test_one_path_in_place_of_many(client: Any) -> None:
+    client.put("KEY", "v")
+    assert client.get_many("KEY") == {"KEY": "v"}
+    assert list(client.get_secrets(["KEY", "NONE"], optional="NONE")) == ["KEY"]
+
+
 def test_get_many(client: Any) -> None:
     names = [f"n/{i}" for i in range(120)]  # more than one batch takes
     for name in names[:3]:

@@ -335,9 +335,14 @@ def _results(data: Mapping[str, Any]) -> dict[str, Secret | HexrError]:
     return results
 
 
+def listed(paths: Iterable[str]) -> Iterable[str]:
+    """A str is one path, not a path for each of its letters."""
+    return [paths] if isinstance(paths, str) else paths
+
+
 def batches(paths: Iterable[str]) -> list[list[str]]:
     """The distinct paths, in parts that the API takes."""
-    distinct = list(dict.fromkeys(paths))
+    distinct = list(dict.fromkeys(listed(paths)))
     return [distinct[i : i + BATCH] for i in range(0, len(distinct), BATCH)]
 
 

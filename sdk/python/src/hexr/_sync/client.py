@@ -146,7 +146,7 @@ class VaultClient:
         for part in _api.batches(paths):
             answer = self._transport.call(_api.batch(part, scope))
             results.update(answer)
-        secrets = _api.all_or_error(results, set(optional))
+        secrets = _api.all_or_error(results, set(_api.listed(optional)))
         if isinstance(secrets, HexrError):
             self._transport.name_identity(secrets)
             raise secrets
