@@ -25,9 +25,22 @@ def test_a_real_vault(pytester: pytest.Pytester) -> None:
             hexr_vault.put("K", "v", scope="researcher")
             assert hexr_vault.get_secret("K").scope == "spiffe://hexr.cloud/agent/acme/my-agent/researcher"
             assert len(hexr_cluster.nodes()) == 1
+
+        @pytest.mark.hexr("acme/bot")
+        def test_four(hexr_vault):
+            assert hexr_vault.whoami().agent == "bot"
         """
     )
-    pytester.runpytest_subprocess(*SESSION, "--strict-markers").assert_outcomes(passed=3)
+    pytester.runpytest_subprocess(*SESSION, "--strict-markers").assert_outcomes(passed=4)
+
+
+def test_a_brokered_key_is_not_faked(pytester: pytest.Pytester, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Under `hexrd run` the placeholder wins over the test's value, and the broker would send the real key."""
+    monkeypatch.setenv("OPENAI_API_KEY", "hexr~OPENAI_API_KEY")
+    pytester.makepyfile("def test_it(hexr_secrets): hexr_secrets({'OPENAI_API_KEY': 'x'})")
+    result = pytester.runpytest_subprocess(*SESSION)
+    result.assert_outcomes(failed=1)
+    result.stdout.fnmatch_lines(["E *without `hexrd run`*"])
 
 
 def test_secrets_without_a_cluster(pytester: pytest.Pytester, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -12,6 +12,7 @@ from . import _context, _identity
 from ._api import Request
 from ._async.transport import AsyncTransport
 from ._spiffe import Declared
+from ._startup import placeholder
 from ._sync.transport import Transport
 from .errors import HexrError, InvalidRequestError
 
@@ -28,6 +29,10 @@ class Memory:
 
     def add(self, secrets: Mapping[str, str]) -> None:
         for path, value in secrets.items():
+            if placeholder(path):  # it would win over the value, and the broker would send the real key
+                raise InvalidRequestError(
+                    "hexr_secrets can't replace a brokered key: run pytest without `hexrd run`", path=path
+                )
             self._put(path, {"data": base64.b64encode(value.encode()).decode()})
 
     def install(self, replace: Callable[[Any, str, Any], object]) -> None:

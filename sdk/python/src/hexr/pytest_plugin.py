@@ -62,7 +62,7 @@ def hexr_vault(
     from ._sync.client import VaultClient
 
     marker = request.node.get_closest_marker("hexr")
-    identity = marker.kwargs["identity"] if marker else f"test/agent-{next(_numbers)}"
+    identity = (marker.kwargs.get("identity") or marker.args[0]) if marker else f"test/agent-{next(_numbers)}"
     for name, value in hexr_cluster.identity(identity).items():
         monkeypatch.setenv(name, value)
     with VaultClient() as client:
