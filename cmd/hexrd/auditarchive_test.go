@@ -30,7 +30,7 @@ func TestArchiveAndRetention(t *testing.T) {
 	if err := os.WriteFile(program, []byte(script), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	d := drill{testcluster.StartProcesses(t, dev.Config{Program: program, SVIDTTL: 30 * 24 * time.Hour}), t, dir, ""}
+	d := newDrill(t, testcluster.StartProcesses(t, dev.Config{Program: program, SVIDTTL: 30 * 24 * time.Hour}))
 	agent := d.Client("acme/bot")
 	grow := func(rows uint64) {
 		t.Helper()
@@ -41,18 +41,18 @@ func TestArchiveAndRetention(t *testing.T) {
 			size += 100
 		}
 	}
-	d.mustRun(ann, "settings", "set", "rate_per_second", "1000000")
-	d.mustRun(ann, "settings", "set", "rate_burst", "1000000")
-	old := d.file("old", []string{d.mustRun(ben, "audit", "checkpoint")})
+	d.run(ann, 0, "settings", "set", "rate_per_second", "1000000")
+	d.run(ann, 0, "settings", "set", "rate_burst", "1000000")
+	old := d.file("old", []string{d.run(ben, 0, "audit", "checkpoint").output()})
 	grow(audit.RemovalUnit + 100)
-	shares := sharesOf(d.mustRun(ann, "recovery", "create", "--admin-socket", d.Nodes(t.Context())[0].Admin))
+	shares := sharesOf(d.run(ann, 0, "recovery", "create", "--admin-socket", d.Nodes(t.Context())[0].Admin).output())
 	d.shares = d.file("shares", shares[1:4])
-	key := strings.TrimSpace(d.mustRun(ben, "audit", "key"))
+	key := strings.TrimSpace(d.run(ben, 0, "audit", "key").output())
 	from := []string{"--archive", archive, "--log-key", key}
-	proof := d.file("proof", []string{d.mustRun(ben, "audit", "prove", "7")})
-	d.mustRun(ann, "settings", "set", "audit_keep", "7d")
-	d.mustRun(ben, "audit", "archive", "--to", archive)
-	d.refuses(ann, "WRONG_CLASS", "audit", "archive", "--to", archive) // an operator can't say what is archived
+	proof := d.file("proof", []string{d.run(ben, 0, "audit", "prove", "7").output()})
+	d.run(ann, 0, "settings", "set", "audit_keep", "7d")
+	d.run(ben, 0, "audit", "archive", "--to", archive)
+	d.says(ann, exitDenied, "WRONG_CLASS", "audit", "archive", "--to", archive) // an operator can't say what is archived
 
 	if err := os.WriteFile(clock, []byte("192h"), 0o600); err != nil { // all nodes' clocks, eight days on
 		t.Fatal(err)
@@ -65,19 +65,18 @@ func TestArchiveAndRetention(t *testing.T) {
 	signalNodes(t, d.Processes, "KILL", "n3")
 	startNodes(t, d.Processes, "n3")
 	testcluster.Until(t, "three nodes with the same rows", func() bool {
-		_, err := d.run(ben, "audit", "verify")
-		return err == nil
+		return d.try(ben, binary(t), "audit", "verify").code == 0
 	})
-	d.says(ben, "add --archive PLACE", "audit", "query", "--limit", "1")
-	d.says(ben, "the nodes removed the rows before 65536", "audit", "verify")
-	d.refuses(ben, "--archive PLACE", "audit", "verify", "--checkpoint", old)
-	d.refuses(ben, "--archive PLACE", "audit", "tail", "--from", "5")
-	d.refuses(ben, "--archive PLACE", "audit", "prove", "7")
-	d.refuses(ben, "--from an archive that has them", "audit", "archive", "--to", t.TempDir())
-	d.mustRun(ben, "audit", "archive", "--to", archive)
+	d.says(ben, 0, "add --archive PLACE", "audit", "query", "--limit", "1")
+	d.says(ben, 0, "the nodes removed the rows before 65536", "audit", "verify")
+	d.says(ben, exitFailed, "--archive PLACE", "audit", "verify", "--checkpoint", old)
+	d.says(ben, exitNotFound, "--archive PLACE", "audit", "tail", "--from", "5")
+	d.says(ben, exitNotFound, "--archive PLACE", "audit", "prove", "7")
+	d.says(ben, exitFailed, "--from an archive that has them", "audit", "archive", "--to", t.TempDir())
+	d.run(ben, 0, "audit", "archive", "--to", archive)
 	backup := filepath.Join(dir, "cluster.backup")
-	d.mustRun(ann, "backup", "create", "--to", backup)
-	d.mustRun(ann, "backup", "verify", backup, "--shares", d.shares)
+	d.run(ann, 0, "backup", "create", "--to", backup)
+	d.run(ann, 0, "backup", "verify", backup, "--shares", d.shares)
 
 	d.end() // from here on there is no cluster
 	offline := func(want string, args ...string) {
@@ -98,22 +97,6 @@ func make100(name string) []string {
 		paths[i] = fmt.Sprint(name, i)
 	}
 	return paths
-}
-
-// says runs a command, which must succeed and print what.
-func (d drill) says(id, what string, args ...string) {
-	d.t.Helper()
-	if out := d.mustRun(id, args...); !strings.Contains(out, what) {
-		d.t.Errorf("%v says: %s", args, out)
-	}
-}
-
-// refuses runs a command, which must fail and print what.
-func (d drill) refuses(id, what string, args ...string) {
-	d.t.Helper()
-	if out, err := d.run(id, args...); err == nil || !strings.Contains(out, what) {
-		d.t.Errorf("%v: %v: %s", args, err, out)
-	}
 }
 
 // end stops all nodes.

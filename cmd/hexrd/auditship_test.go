@@ -15,7 +15,7 @@ import (
 // TestKilledShipperMissesNothing kills the shipper again and again while agents work. In the end its file has every row.
 func TestKilledShipperMissesNothing(t *testing.T) {
 	t.Parallel()
-	d := drill{startCluster(t), t, t.TempDir(), ""}
+	d := newDrill(t, startCluster(t))
 	w, err := d.Serve(t.Context(), "/hexr/auditor/ben")
 	if err != nil {
 		t.Fatal(err)
@@ -24,8 +24,8 @@ func TestKilledShipperMissesNothing(t *testing.T) {
 	name := filepath.Join(d.dir, "audit.json")
 	start := func() *exec.Cmd {
 		t.Helper()
-		cmd := exec.CommandContext(t.Context(), binary(t), "audit", "ship", "--to", "file:"+name, "--state", filepath.Join(d.dir, "state"))
-		cmd.Env = append(os.Environ(), "SPIFFE_ENDPOINT_SOCKET="+w.Address(), "HEXR_ADDR="+strings.Join(d.Addresses(), ","))
+		cmd, _ := withSocket(t, t.Context(), w, "audit", "ship", "--to", "file:"+name, "--state", filepath.Join(d.dir, "state"),
+			"--addr", strings.Join(d.Addresses(), ","))
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}

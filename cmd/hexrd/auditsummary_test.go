@@ -22,7 +22,7 @@ import (
 func TestSummary(t *testing.T) {
 	t.Parallel()
 	const ben = "/hexr/auditor/ben"
-	d := drill{startCluster(t), t, t.TempDir(), ""}
+	d := newDrill(t, startCluster(t))
 	put := func(path string) {
 		t.Helper()
 		if _, err := d.Client("/hexr/provisioner/acme/ci").Put(t.Context(), path, []byte("x"), client.PutOptions{Scope: d.tenant("acme")}); err != nil {
@@ -49,7 +49,7 @@ func TestSummary(t *testing.T) {
 		Used   []auditreview.UsedSecret
 		Unused []auditreview.UnusedSecret
 	}
-	out := d.mustRun(ben, "audit", "summary", "--since", since.Format(time.RFC3339Nano), "-o", "json")
+	out := d.run(ben, 0, "audit", "summary", "--since", since.Format(time.RFC3339Nano), "-o", "json").output()
 	if err := json.Unmarshal([]byte(out), &got); err != nil {
 		t.Fatal(err)
 	}
@@ -68,7 +68,7 @@ func TestSummary(t *testing.T) {
 	if want := map[string]bool{"old true": true, "unused false": true}; !maps.Equal(unused, want) {
 		t.Errorf("it shows these as unused: %v", unused)
 	}
-	d.says(ben, "2 of 3 secrets were not used since", "audit", "summary", "--since", since.Format(time.RFC3339Nano))
+	d.says(ben, 0, "2 of 3 secrets were not used since", "audit", "summary", "--since", since.Format(time.RFC3339Nano))
 	canary := client.PutOptions{Scope: d.tenant("acme"), Canary: "refuse"}
 	if _, err := d.Client("/hexr/provisioner/acme/ci").Put(t.Context(), "trap", []byte("x"), canary); err != nil {
 		t.Fatal(err)
@@ -76,8 +76,8 @@ func TestSummary(t *testing.T) {
 	if _, err := d.Client("acme/b").Get(t.Context(), "trap"); !errors.Is(err, client.ErrDenied) {
 		t.Errorf("a canary is read: %v", err)
 	}
-	d.says(ben, "CANARY", "audit", "summary", "--caller", "agent/acme/b")
-	if out := d.mustRun(ben, "audit", "summary", "--caller", "spiffe://"+d.TrustDomain()+"/agent/acme/a/main"); strings.Contains(out, "/b/") || !strings.Contains(out, "old") {
+	d.says(ben, 0, "CANARY", "audit", "summary", "--caller", "agent/acme/b")
+	if out := d.run(ben, 0, "audit", "summary", "--caller", "spiffe://"+d.TrustDomain()+"/agent/acme/a/main").output(); strings.Contains(out, "/b/") || !strings.Contains(out, "old") {
 		t.Errorf("of one agent it shows: %s", out)
 	}
 }

@@ -18,13 +18,13 @@ import (
 func TestKilledWitnessing(t *testing.T) {
 	t.Parallel()
 	const ben, ann = "/hexr/auditor/ben", "/hexr/operator/ann"
-	d := drill{startCluster(t), t, t.TempDir(), ""}
-	key := strings.TrimSpace(d.mustRun(ben, "audit", "key"))
+	d := newDrill(t, startCluster(t))
+	key := strings.TrimSpace(d.run(ben, 0, "audit", "key").output())
 	w, other := testcluster.NewWitness(t, "w1", key), testcluster.NewWitness(t, "w1", key)
 	policy := w.Line + "quorum w1\n"
-	d.refuses("/hexr/witness/w", "hexrd settings set audit_witnesses", "audit", "witness")
-	d.refuses(ann, "audit_witnesses: ", "settings", "set", "audit_witnesses", "quorum w1")
-	d.says(ann, "quorum w1", "settings", "set", "audit_witnesses", policy)
+	d.says("/hexr/witness/w", exitConflict, "hexrd settings set audit_witnesses", "audit", "witness")
+	d.says(ann, exitFailed, "audit_witnesses: ", "settings", "set", "audit_witnesses", "quorum w1")
+	d.says(ann, 0, "quorum w1", "settings", "set", "audit_witnesses", policy)
 
 	socket, err := d.Serve(t.Context(), "/hexr/witness/w")
 	if err != nil {
@@ -44,8 +44,7 @@ func TestKilledWitnessing(t *testing.T) {
 	for _, fault := range []testcluster.WitnessFault{testcluster.WitnessWorks, testcluster.WitnessUnheard, testcluster.WitnessWorks} {
 		w.Set(fault)
 		seen, before := w.Seen().Size, kept()
-		cmd := exec.CommandContext(t.Context(), binary(t), "audit", "witness", "--every", "0d1s")
-		cmd.Env = append(os.Environ(), "SPIFFE_ENDPOINT_SOCKET="+socket.Address(), "HEXR_ADDR="+strings.Join(d.Addresses(), ","))
+		cmd, _ := withSocket(t, t.Context(), socket, "audit", "witness", "--every", "0d1s", "--addr", strings.Join(d.Addresses(), ","))
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}
@@ -57,16 +56,16 @@ func TestKilledWitnessing(t *testing.T) {
 		_ = cmd.Wait()
 	}
 
-	seen := d.file("seen", []string{d.mustRun(ben, "audit", "checkpoint", "--witnessed")})
-	d.says(ben, "is their beginning", "audit", "verify", "--checkpoint", seen)
-	proof := d.file("proof", []string{d.mustRun(ben, "audit", "prove", "1")})
+	seen := d.file("seen", []string{d.run(ben, 0, "audit", "checkpoint", "--witnessed").output()})
+	d.says(ben, 0, "is their beginning", "audit", "verify", "--checkpoint", seen)
+	proof := d.file("proof", []string{d.run(ben, 0, "audit", "prove", "1").output()})
 	signed, strange := d.file("witnesses", []string{policy}), d.file("strange", []string{other.Line + "quorum w1\n"})
 	archive := filepath.Join(d.dir, "archive")
 	if err := os.Mkdir(archive, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	d.mustRun(ben, "audit", "archive", "--to", archive)
-	d.says(ben, "no witness has signed this row yet", "audit", "prove", fmt.Sprint(kept()))
+	d.run(ben, 0, "audit", "archive", "--to", archive)
+	d.says(ben, 0, "no witness has signed this row yet", "audit", "prove", fmt.Sprint(kept()))
 	d.end() // from here on there is no cluster
 	for _, args := range [][]string{{"verify-proof", proof, "--log-key", key}, {"verify", "--archive", archive, "--log-key", key}} {
 		out, err := exec.CommandContext(t.Context(), binary(t), append([]string{"audit"}, append(args, "--witnesses", signed)...)...).CombinedOutput()

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -22,23 +21,13 @@ import (
 // drill is a cluster that is backed up while agents write, and restored at other addresses.
 type drill struct {
 	*testcluster.Processes
-	t      *testing.T
+	script
 	dir    string
 	shares string // the file with the recovery shares
 }
 
-// run runs a command with an identity.
-func (d drill) run(id string, args ...string) (string, error) {
-	d.t.Helper()
-	w, err := d.Serve(d.t.Context(), id)
-	if err != nil {
-		d.t.Fatal(err)
-	}
-	defer func() { _ = w.Close() }()
-	cmd := exec.CommandContext(d.t.Context(), binary(d.t), args...)
-	cmd.Env = append(os.Environ(), "SPIFFE_ENDPOINT_SOCKET="+w.Address(), "HEXR_ADDR="+strings.Join(d.Addresses(), ","))
-	out, err := cmd.CombinedOutput()
-	return string(out), err
+func newDrill(t *testing.T, c *testcluster.Processes) drill {
+	return drill{Processes: c, script: newScript(t, c.Dir), dir: t.TempDir()}
 }
 
 func (d drill) file(name string, lines []string) string {
@@ -50,34 +39,23 @@ func (d drill) file(name string, lines []string) string {
 	return name
 }
 
-func (d drill) mustRun(id string, args ...string) string {
-	d.t.Helper()
-	out, err := d.run(id, args...)
-	if err != nil {
-		d.t.Fatalf("%v: %v: %s", args, err, out)
-	}
-	return out
-}
-
 // TestDrill backs up a cluster under load, and restores it at other addresses while the first one runs. Every
 // secret and every audit row is compared. `make drill` does it with many more.
 func TestDrill(t *testing.T) {
 	t.Parallel()
 	const oper = "/hexr/operator/ann"
-	d := drill{startCluster(t), t, t.TempDir(), ""}
+	d := newDrill(t, startCluster(t))
 	file := filepath.Join(d.dir, "cluster.backup")
-	if out, err := d.run(oper, "backup", "create", "--to", file); err == nil || !strings.Contains(out, "hexrd recovery create") {
-		t.Fatalf("without a recovery key: %v: %s", err, out)
-	}
-	shares := sharesOf(d.mustRun(oper, "recovery", "create", "--admin-socket", d.Nodes(t.Context())[0].Admin))
+	d.says(oper, exitConflict, "hexrd recovery create", "backup", "create", "--to", file)
+	shares := sharesOf(d.run(oper, 0, "recovery", "create", "--admin-socket", d.Nodes(t.Context())[0].Admin).output())
 	d.shares = d.file("shares", shares[1:4])
 
 	load := startWriters(t, d.Client("acme/bot"), count(t, 300))
 	before := load.written()
-	d.mustRun(oper, "backup", "create", "--to", file)
+	d.run(oper, 0, "backup", "create", "--to", file)
 	load.stop()
 	after := load.written()
-	if out := d.mustRun(oper, "status"); !strings.Contains(out, " old\n") {
+	if out := d.run(oper, 0, "status").output(); !strings.Contains(out, " old\n") {
 		t.Errorf("status tells nothing of the backup: %s", out)
 	}
 	var held struct {
@@ -85,7 +63,7 @@ func TestDrill(t *testing.T) {
 		AuditRows  uint64 `json:"audit_rows"`
 		SignedRows uint64 `json:"signed_rows"`
 	}
-	if err := json.Unmarshal([]byte(d.mustRun(oper, "backup", "verify", file, "--shares", d.shares, "-o", "json")), &held); err != nil {
+	if err := json.Unmarshal([]byte(d.run(oper, 0, "backup", "verify", file, "--shares", d.shares, "-o", "json").output()), &held); err != nil {
 		t.Fatal(err)
 	}
 	if held.Secrets < len(before) || held.SignedRows == 0 || held.AuditRows < held.SignedRows {
@@ -95,19 +73,15 @@ func TestDrill(t *testing.T) {
 	addr := testcluster.FreeAddress(t)
 	data, key := filepath.Join(d.dir, "r1"), "file:"+filepath.Join(d.dir, "r1.key")
 	restore := []string{"restore", file, "--data-dir", data, "--unseal", key, "--bind", addr, "--shares"}
-	if out, err := d.run("/hexr/node/r1", append(restore, d.file("two", shares[:2]))...); err == nil || !strings.Contains(out, "at least 3") {
-		t.Errorf("restore with two shares: %v: %s", err, out)
-	}
-	d.mustRun("/hexr/node/r1", append(restore, d.shares)...)
-	if out, err := d.run("/hexr/node/r1", append(restore, d.shares)...); err == nil || !strings.Contains(out, "is not empty") {
-		t.Errorf("restore once more: %v: %s", err, out)
-	}
+	d.says("/hexr/node/r1", exitFailed, "at least 3", append(restore, d.file("two", shares[:2]))...)
+	d.run("/hexr/node/r1", 0, append(restore, d.shares)...)
+	d.says("/hexr/node/r1", exitFailed, "is not empty", append(restore, d.shares)...)
 	w, err := d.Serve(t.Context(), "/hexr/node/r1")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = w.Close() }()
-	cmd, log := node(t, t.Context(), w, "start", "--data-dir", data, "--unseal", key, "--bind", addr)
+	cmd, log := withSocket(t, t.Context(), w, "start", "--data-dir", data, "--unseal", key, "--bind", addr)
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -176,7 +150,7 @@ func (d drill) join(id, to string) {
 		d.t.Fatal(err)
 	}
 	d.t.Cleanup(func() { _ = w.Close() })
-	cmd, log := node(d.t, d.t.Context(), w, "start", "--data-dir", filepath.Join(d.dir, id), "--unseal", "file:"+filepath.Join(d.dir, id+".key"),
+	cmd, log := withSocket(d.t, d.t.Context(), w, "start", "--data-dir", filepath.Join(d.dir, id), "--unseal", "file:"+filepath.Join(d.dir, id+".key"),
 		"--bind", testcluster.FreeAddress(d.t), "--join", to, "--token-file", file)
 	if err := cmd.Start(); err != nil {
 		d.t.Fatal(err)
@@ -290,12 +264,7 @@ func TestBackupOpens(t *testing.T) {
 // operate runs hexrd as an operator, in this process.
 func (u unsealed) operate(want int, args ...string) string {
 	u.t.Helper()
-	var out bytes.Buffer
-	args = append(args, "--socket", u.Socket("/hexr/operator/ann", time.Hour), "--addr", u.Addr())
-	if got := run(u.t.Context(), args, strings.NewReader(""), &out, &out); got != want {
-		u.t.Fatalf("%v: exit code %d, want %d: %s", args, got, want, &out)
-	}
-	return out.String()
+	return runInProcess(u.t, want, append(args, "--socket", u.Socket("/hexr/operator/ann", time.Hour), "--addr", u.Addr())...)
 }
 
 // TestBackupSchedule checks that backups resume after their folder was missing, that only --keep of them stay, and that

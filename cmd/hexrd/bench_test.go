@@ -16,16 +16,15 @@ const benchAuditor = "/hexr/auditor/bench"
 // does not check speed.
 func TestBench(t *testing.T) {
 	t.Parallel()
-	dir := startCluster(t).Dir
-	s := script{t, dir}
+	s := newScript(t, startCluster(t).Dir)
 	s.run(operator, 0, "settings", "set", "rate_burst", "1000000") // so that no machine is fast enough to be throttled
 	for _, workload := range bench.Workloads {
 		var r bench.Result
 		var out string
 		for d := 300 * time.Millisecond; (r.Operations == 0 || r.Servers == nil) && d < time.Minute; d *= 4 { // measure for longer until an operation completes
 			r = bench.Result{}
-			out, _ = s.run(benchAuditor, 0, "bench", workload, "--workers", "4", "--identities", "4", "--secrets", "40",
-				"--duration", d.String(), "--warm-up", "100ms", "-o", "json")
+			out = s.run(benchAuditor, 0, "bench", workload, "--workers", "4", "--identities", "4", "--secrets", "40",
+				"--duration", d.String(), "--warm-up", "100ms", "-o", "json").stdout
 			if err := json.Unmarshal([]byte(out), &r); err != nil {
 				t.Fatalf("%v: %s", err, out)
 			}
@@ -44,19 +43,19 @@ func TestBench(t *testing.T) {
 		s.run(benchAuditor, 0, "bench", "get", "--workers", "2", "--identities", "2", "--secrets", "4",
 			"--duration", "100ms", "--warm-up", "0s", "--target", target)
 	}
-	out := devExec(t, dir, "acme/caller", "env", "-u", dev.DirEnv, binary(t), "bench", "put", "--workers", "2", "--secrets", "4", "--duration", "300ms", "-o", "json")
-	if !strings.Contains(out, `"identities":1`) {
-		t.Errorf("elsewhere the load comes from the caller: %s", out)
+	elsewhere := s.try("acme/caller", "env", "-u", dev.DirEnv, binary(t), "bench", "put", "--workers", "2", "--secrets", "4", "--duration", "300ms", "-o", "json")
+	if elsewhere.code != 0 || !strings.Contains(elsewhere.stdout, `"identities":1`) {
+		t.Errorf("elsewhere the load comes from the caller: exit code %d: %s", elsewhere.code, elsewhere.output())
 	}
 	var r bench.BrokerResult
 	for d := 300 * time.Millisecond; (r.Direct.Operations == 0 || r.Broker.Operations == 0) && d < time.Minute; d *= 4 {
-		out, _ = s.run(benchAuditor, 0, "bench", "broker", "--duration", d.String(), "--warm-up", "100ms", "-o", "json")
+		out := s.run(benchAuditor, 0, "bench", "broker", "--duration", d.String(), "--warm-up", "100ms", "-o", "json").stdout
 		if err := json.Unmarshal([]byte(out), &r); err != nil {
 			t.Fatalf("%v: %s", err, out)
 		}
 	}
 	if r.Direct.Operations == 0 || r.Broker.Operations == 0 || len(r.Broker.Errors) > 0 {
-		t.Errorf("broker: %s", out)
+		t.Errorf("broker: %+v", r)
 	}
 	for _, wrong := range [][]string{
 		{"bench"}, {"bench", "sing"}, {"bench", "get", "--workers", "0"}, {"bench", "get", "--secrets", "3"},

@@ -5,7 +5,6 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -34,7 +33,7 @@ func TestBrokerInAPod(t *testing.T) {
 	if err := os.WriteFile(ca, service.Certificate, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	must(t, c, "/hexr/provisioner/acme/ann", "sk-real-1234567890", "put", "api-keys/openai", "--broker", "openai", "--agent", agent)
+	newScript(t, c.Dir).input("sk-real-1234567890").run("/hexr/provisioner/acme/ann", 0, "put", "api-keys/openai", "--broker", "openai", "--agent", agent)
 
 	identities, err := c.Serve(t.Context(), agent, "/hexr/broker/acme/b1")
 	if err != nil {
@@ -42,8 +41,8 @@ func TestBrokerInAPod(t *testing.T) {
 	}
 	defer func() { _ = identities.Close() }()
 	address := testcluster.FreeAddress(t)
-	cmd := exec.CommandContext(context.WithoutCancel(t.Context()), binary(t), "broker", "--agent", agent+"/main", "--listen", address)
-	cmd.Env = append(os.Environ(), "SPIFFE_ENDPOINT_SOCKET="+identities.Address(), "HEXR_ADDR="+strings.Join(c.Addresses(), ","),
+	cmd, _ := withSocket(t, context.WithoutCancel(t.Context()), identities, "broker", "--agent", agent+"/main", "--listen", address)
+	cmd.Env = append(cmd.Env, "HEXR_ADDR="+strings.Join(c.Addresses(), ","),
 		"HEXRD_CONNECT_TO=api.openai.com:443="+service.Address, "HEXRD_UPSTREAM_CA="+ca, "HEXRD_PRIVATE=127.0.0.0/8")
 	cmd.Stderr = t.Output()
 	if err := cmd.Start(); err != nil {

@@ -375,7 +375,7 @@ func (r *canaryRun) joining(addr string) {
 		if err := os.WriteFile(file, []byte(token), 0o600); err != nil {
 			r.t.Fatal(err)
 		}
-		cmd, out := node(r.t, r.t.Context(), w, "start", "--join", addr, "--token-file", file, "--data-dir", filepath.Join(dir, "d"), "--log-level", "debug",
+		cmd, out := withSocket(r.t, r.t.Context(), w, "start", "--join", addr, "--token-file", file, "--data-dir", filepath.Join(dir, "d"), "--log-level", "debug",
 			"--unseal", "file:"+filepath.Join(dir, "k"), "--bind", "127.0.0.1:0", "--advertise", "127.0.0.1:9")
 		if err := cmd.Start(); err != nil {
 			r.t.Fatal(err)

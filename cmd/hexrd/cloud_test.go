@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -56,42 +55,34 @@ func TestRoleFlags(t *testing.T) {
 func TestCloudCommands(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)
+	s := newScript(t, c.Dir)
 	const agent, provisioner, operator = "acme/reporter", "/hexr/provisioner/acme/ann", "/hexr/operator/ann"
-	must(t, c, provisioner, "", "cloud", "put", "cloud/aws", "--role", "arn:aws:iam::123456789012:role/reports", "--agent", agent)
-	must(t, c, provisioner, "", "cloud", "put", "api-keys/openai", "--identity-provider", "i", "--service-account", "s", "--agent", agent)
-	if token := must(t, c, agent, "", "cloud", "token", "cloud/aws"); strings.Count(token, ".") != 2 {
+	s.run(provisioner, 0, "cloud", "put", "cloud/aws", "--role", "arn:aws:iam::123456789012:role/reports", "--agent", agent)
+	s.run(provisioner, 0, "cloud", "put", "api-keys/openai", "--identity-provider", "i", "--service-account", "s", "--agent", agent)
+	if token := s.run(agent, 0, "cloud", "token", "cloud/aws").output(); strings.Count(token, ".") != 2 {
 		t.Errorf("the token is %q", token)
 	}
-	if out := must(t, c, agent, "", "run", "--", "env"); !strings.Contains(out, "OPENAI_API_KEY=hexr~api-keys~openai\n") {
+	if out := s.run(agent, 0, "run", "--", "env").output(); !strings.Contains(out, "OPENAI_API_KEY=hexr~api-keys~openai\n") {
 		t.Error("a program has no placeholder for a role in place of a key")
 	}
 
 	published := filepath.Join(c.Dir, "issuer") // `hexrd dev` has put the first key there
 	env := serveIssuer(t, published)
 	activate := func() (string, int) {
-		return execute(t, slices.Concat([]string{"dev", "exec", "--dir", c.Dir, operator, "--", "env"}, env, []string{binary(t), "issuer", "activate"})...)
+		r := s.try(operator, slices.Concat([]string{"env"}, env, []string{binary(t), "issuer", "activate"})...)
+		return r.output(), r.code
 	}
 	if out, code := activate(); code == 0 || !strings.Contains(out, "no new key is ready") {
 		t.Errorf("without a new key: %s", out)
 	}
-	must(t, c, operator, "", "keys", "rotate", "signing")
+	s.run(operator, 0, "keys", "rotate", "signing")
 	if out, code := activate(); code == 0 || !strings.Contains(out, "is not at https://issuer.hexrd.localhost") {
 		t.Errorf("before it is published: %s", out)
 	}
-	must(t, c, operator, "", "issuer", "export", published)
+	s.run(operator, 0, "issuer", "export", published)
 	if out, code := activate(); code != 0 || !strings.Contains(out, "signs from ") {
 		t.Errorf("after that: %s", out)
 	}
-}
-
-func execute(t *testing.T, args ...string) (output string, code int) {
-	t.Helper()
-	cmd := exec.CommandContext(t.Context(), binary(t), args...)
-	out, err := cmd.CombinedOutput()
-	if cmd.ProcessState == nil {
-		t.Fatal(err)
-	}
-	return string(out), cmd.ProcessState.ExitCode()
 }
 
 // serveIssuer serves dir at the dev cluster's issuer URL. It returns the environment variables with which a process

@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -15,7 +14,7 @@ import (
 // TestFiles: files follow their secrets, which may come later and go. `hexrd run --file` takes them away again.
 func TestFiles(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t)
+	s := newScript(t, startCluster(t).Dir)
 	const agent = "acme/reader"
 	dir, err := os.MkdirTemp("/dev/shm", "hexrd-files-")
 	if err != nil {
@@ -23,9 +22,9 @@ func TestFiles(t *testing.T) {
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
 	now, later := filepath.Join(dir, "now"), filepath.Join(dir, "later")
-	must(t, c, agent, "one", "put", "greeting")
+	s.input("one").run(agent, 0, "put", "greeting")
 
-	cmd := exec.CommandContext(t.Context(), binary(t), "dev", "exec", "--dir", c.Dir, agent, "--", binary(t), "files", now+"=greeting", later+"=api/later")
+	cmd := s.command(t.Context(), agent, binary(t), "files", now+"=greeting", later+"=api/later")
 	cmd.Stderr = t.Output()
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
@@ -41,11 +40,11 @@ func TestFiles(t *testing.T) {
 	if info, err := os.Stat(now); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("%v: %v", info, err)
 	}
-	must(t, c, agent, "two", "put", "greeting")
+	s.input("two").run(agent, 0, "put", "greeting")
 	holds(now, "two")
-	must(t, c, agent, "three", "put", "api/later")
+	s.input("three").run(agent, 0, "put", "api/later")
 	holds(later, "three")
-	must(t, c, agent, "", "delete", "greeting")
+	s.run(agent, 0, "delete", "greeting")
 	testcluster.Until(t, "the file to go with its secret", func() bool { _, err := os.Stat(now); return errors.Is(err, os.ErrNotExist) })
 	_ = cmd.Process.Signal(syscall.SIGTERM)
 	if err := cmd.Wait(); err != nil {
@@ -53,7 +52,7 @@ func TestFiles(t *testing.T) {
 	}
 
 	file := filepath.Join(dir, "run")
-	if out := must(t, c, agent, "", "run", "--file", file+"=api/later", "--", "cat", file); !strings.Contains(out, "three") {
+	if out := s.run(agent, 0, "run", "--file", file+"=api/later", "--", "cat", file).output(); !strings.Contains(out, "three") {
 		t.Errorf("the program reads %q", out)
 	}
 	if left, err := filepath.Glob(filepath.Join(dir, "*")); err != nil || len(left) != 1 { // what `hexrd files` wrote
@@ -67,8 +66,6 @@ func TestFiles(t *testing.T) {
 		exitNotFound: {"run", "--file", file + "=nothing", "--", "true"},
 		exitUsage:    {"run", "--file", filepath.Join(here, "x") + "=api/later", "--", "true"},
 	} {
-		if out, code := command(t, c, agent, "", args...); code != want {
-			t.Errorf("%v: exit code %d: %s", args, code, out)
-		}
+		s.run(agent, want, args...)
 	}
 }

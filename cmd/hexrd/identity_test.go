@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"io"
-	"os/exec"
 	"strings"
 	"testing"
 	"time"
@@ -19,7 +18,7 @@ import (
 func TestPodReadsItsSecret(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)
-	s := script{t, c.Dir}
+	s := newScript(t, c.Dir)
 	const (
 		op, pod, stranger = "/hexr/operator/ann", "/ns/acme/sa/researcher", "/ns/evil/sa/researcher"
 		id, rule          = "spiffe://hexr.cloud" + pod, "spiffe://hexr.cloud/ns/{tenant}/sa/{agent}"
@@ -30,37 +29,37 @@ func TestPodReadsItsSecret(t *testing.T) {
 			t.Errorf("it says %q, want %q", got, want)
 		}
 	}
-	s.run("acme/researcher", 0, "put", "api-keys/openai")
+	s.input("v").run("acme/researcher", 0, "put", "api-keys/openai")
 
-	_, refused := s.run(pod, exitDenied, "get", "api-keys/openai")
+	refused := s.run(pod, exitDenied, "get", "api-keys/openai").stderr
 	says(id, refused)
 	says("hexrd identity add '"+rule+"'", refused)
 	testcluster.Until(t, "the operator to see who was refused", func() bool {
-		out, _ := s.run(op, 0, "identity", "refused")
+		out := s.run(op, 0, "identity", "refused").stdout
 		return strings.Contains(out, id)
 	})
-	out, _ := s.run(op, 0, "identity", "test", id)
+	out := s.run(op, 0, "identity", "test", id).stdout
 	says("nobody: ", out)
 
 	s.run(op, 0, "identity", "add", rule)
-	out, _ = s.run(op, 0, "identity", "test", id)
+	out = s.run(op, 0, "identity", "test", id).stdout
 	says("agent acme/researcher, process main, by rule 1\n", out)
-	out, _ = s.run(op, 0, "identity", "list")
+	out = s.run(op, 0, "identity", "list").stdout
 	says("agent {tenant}/{agent}, process main", out)
-	if out, _ = s.run(op, 0, "identity", "refused"); strings.Contains(out, id) {
+	if out = s.run(op, 0, "identity", "refused").stdout; strings.Contains(out, id) {
 		t.Errorf("it is known, and yet among the refused: %s", out)
 	}
 	for _, addr := range c.Addresses() {
-		if out, _ := s.run(pod, 0, "get", "api-keys/openai", "--addr", addr); out != "v" {
+		if out := s.run(pod, 0, "get", "api-keys/openai", "--addr", addr).stdout; out != "v" {
 			t.Errorf("through %s it reads %q", addr, out)
 		}
 		s.run(stranger, exitNotFound, "get", "api-keys/openai", "--addr", addr)
 		s.run(stranger, exitDenied, "get", "api-keys/openai", "--addr", addr, "--scope", "spiffe://hexr.cloud/agent/acme/researcher/*")
 	}
-	out, _ = s.run("/hexr/auditor/ben", 0, "audit", "query", "--caller", id, "--operation", "get")
+	out = s.run("/hexr/auditor/ben", 0, "audit", "query", "--caller", id, "--operation", "get").stdout
 	says(id+" as spiffe://hexr.cloud/agent/acme/researcher/main", out)
 
-	watch := exec.CommandContext(t.Context(), binary(t), "dev", "exec", "--dir", c.Dir, pod, "--", binary(t), "watch", "--bookmarks")
+	watch := s.command(t.Context(), pod, binary(t), "watch", "--bookmarks")
 	shown, errs := &testcluster.Buffer{}, &bytes.Buffer{}
 	watch.Stdout, watch.Stderr = shown, errs
 	if err := watch.Start(); err != nil {

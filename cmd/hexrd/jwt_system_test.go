@@ -31,24 +31,13 @@ type bearer struct {
 	url, ca, token string
 }
 
-// devExec is the output of a program that `hexrd dev exec` runs.
-func devExec(t *testing.T, dir, id string, command ...string) string {
-	t.Helper()
-	args := append([]string{"dev", "exec", "--dir", dir, id, "--"}, command...)
-	cmd := exec.CommandContext(t.Context(), binary(t), args...)
-	var stderr bytes.Buffer
-	cmd.Stderr = &stderr
-	out, err := cmd.Output()
-	if err != nil {
-		t.Fatalf("%s: %v: %s", strings.Join(command, " "), err, stderr.String())
-	}
-	return string(out)
-}
-
 func newBearer(t *testing.T, dir, id string) *bearer {
 	t.Helper()
-	out := devExec(t, dir, id, "sh", "-c", `echo "$HEXR_VAULT_URL"; echo "$HEXR_CA_FILE"; exec "$0" jwt`, binary(t))
-	lines := strings.Split(strings.TrimSpace(out), "\n")
+	r := newScript(t, dir).try(id, "sh", "-c", `echo "$HEXR_VAULT_URL"; echo "$HEXR_CA_FILE"; exec "$0" jwt`, binary(t))
+	if r.code != 0 {
+		t.Fatalf("exit code %d: %s", r.code, r.stderr)
+	}
+	lines := strings.Split(strings.TrimSpace(r.stdout), "\n")
 	if len(lines) != 3 || strings.Count(lines[2], ".") != 2 {
 		t.Fatalf("not a URL, a file and a token, but %d lines", len(lines))
 	}
@@ -119,7 +108,7 @@ func TestJWTSVIDs(t *testing.T) {
 	operator := newBearer(t, dir, "/hexr/operator/ann")
 	operator.want("GET", "", "/v1/cluster/members", "", 401, "JWT_SVID_NOT_FOR_THIS_CLASS")
 	wide := *b
-	wide.token = strings.TrimSpace(devExec(t, dir, "acme/bot", binary(t), "jwt", "--audience", "db"))
+	wide.token = strings.TrimSpace(newScript(t, dir).run("acme/bot", 0, "jwt", "--audience", "db").stdout)
 	wide.want("GET", "", "/v1/whoami", "", 401, "BAD_TOKEN")
 
 	// One entry turned the setting jwt_svid on, and each row names the kind of SVID.

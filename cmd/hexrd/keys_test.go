@@ -1,12 +1,10 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -105,14 +103,14 @@ func TestRotationWithAFollowerAway(t *testing.T) {
 
 func rotateWithFollowerAway(t *testing.T, releases int, args ...string) {
 	c := startCluster(t, args...)
-	dir := c.Dir
+	dir, s := c.Dir, newScript(t, c.Dir)
 	op := c.Client("/hexr/operator/ann")
 	if _, err := op.TransferLeadership(t.Context(), "n1"); err != nil {
 		t.Fatal(err)
 	}
 	l := startLoad(t, c, 4)
 	signalNodes(t, c, "KILL", "n3")
-	keys := rotateByHand(t, dir)
+	keys := rotateByHand(t, s)
 	before, err := op.Status(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -128,11 +126,11 @@ func rotateWithFollowerAway(t *testing.T, releases int, args ...string) {
 			t.Errorf("while n3 is down: %v", now)
 		}
 	}
-	out, _ := runAs(t, dir, operator, 0, "keys", "status")
+	out := s.run(operator, 0, "keys", "status").stdout
 	if strings.Count(out, "waits for n3: ") != 2 || strings.Count(out, "pending") != 2 {
 		t.Errorf("keys status prints %s", out)
 	}
-	if _, errs := runAs(t, dir, operator, 5, "keys", "rotate", "value"); !strings.Contains(errs, "hexrd keys status") {
+	if errs := s.run(operator, 5, "keys", "rotate", "value").stderr; !strings.Contains(errs, "hexrd keys status") {
 		t.Errorf("a second rotation: %s", errs)
 	}
 	startNodes(t, c, "n3")
@@ -163,13 +161,13 @@ const operator = "/hexr/operator/ann"
 
 // rotateByHand begins a rotation of both kinds on the command line, after some
 // that are refused.
-func rotateByHand(t *testing.T, dir string) []*hexrv1.Key {
+func rotateByHand(t *testing.T, s script) []*hexrv1.Key {
 	t.Helper()
-	runAs(t, dir, operator, 2, "keys", "rotate")
-	runAs(t, dir, operator, 2, "keys", "rotate", "all")
-	runAs(t, dir, "/hexr/auditor/ben", 4, "keys", "status")
-	runAs(t, dir, "acme/bot", 4, "keys", "rotate", "value")
-	out, _ := runAs(t, dir, operator, 0, "keys", "rotate", "both", "-o", "json")
+	s.run(operator, 2, "keys", "rotate")
+	s.run(operator, 2, "keys", "rotate", "all")
+	s.run("/hexr/auditor/ben", 4, "keys", "status")
+	s.run("acme/bot", 4, "keys", "rotate", "value")
+	out := s.run(operator, 0, "keys", "rotate", "both", "-o", "json").stdout
 	var keys []*hexrv1.Key
 	for line := range strings.Lines(out) {
 		var k struct{ Kind, ID, State string }
@@ -273,27 +271,12 @@ func TestRotationsAmongKills(t *testing.T) {
 	checkNothingReadable(t, dir)
 }
 
-// runAs runs the command line as an identity of a dev cluster.
-func runAs(t *testing.T, dir, as string, code int, args ...string) (stdout, stderr string) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, binary(t), append([]string{"dev", "exec", "--dir", dir, as, "--", binary(t)}, args...)...)
-	var out, errs bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &errs
-	err := cmd.Run()
-	if got := cmd.ProcessState.ExitCode(); got != code {
-		t.Fatalf("%v: exit code %d, want %d: %v %s", args, got, code, err, errs.String())
-	}
-	return out.String(), errs.String()
-}
-
 // TestCheckpoints checks that a kept checkpoint verifies the audit before it. One that was tampered with, is from
 // another cluster or has too few signatures is refused, with the reason.
 func TestCheckpoints(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)
-	dir := c.Dir
+	dir, s := c.Dir, newScript(t, c.Dir)
 	const op, aud = operator, "/hexr/auditor/ben"
 	other := t.TempDir()
 	testcluster.StartProcesses(t, dev.Config{Dir: other, Nodes: 1, Program: binary(t)})
@@ -308,13 +291,13 @@ func TestCheckpoints(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	signed, _ := runAs(t, dir, aud, 0, "audit", "checkpoint")
+	signed := s.run(aud, 0, "audit", "checkpoint").stdout
 	keep(signed)
-	out, _ := runAs(t, dir, op, 0, "audit", "verify", "--checkpoint", seen)
+	out := s.run(op, 0, "audit", "verify", "--checkpoint", seen).stdout
 	if !strings.Contains(out, "of 3 members") || !strings.Contains(out, "is their beginning") {
 		t.Errorf("verify prints %q", out)
 	}
-	runAs(t, dir, "acme/bot", 4, "audit", "checkpoint")
+	s.run("acme/bot", 4, "audit", "checkpoint")
 
 	body, signatures, _ := strings.Cut(signed, "\n\n")
 	lines, sigs := strings.Split(body, "\n"), strings.SplitAfter(signatures, "\n")
@@ -326,7 +309,7 @@ func TestCheckpoints(t *testing.T) {
 		changed[i] = line
 		return changed
 	}
-	theirs, _ := runAs(t, other, aud, 0, "audit", "checkpoint")
+	theirs := newScript(t, other).run(aud, 0, "audit", "checkpoint").stdout
 	for name, bad := range map[string]struct{ text, says string }{
 		"another root":      {note(with(2, strings.Repeat("A", 43)+"="), sigs...), "tampered with"},
 		"another size":      {note(with(1, "1"), sigs...), "tampered with"},
@@ -339,7 +322,7 @@ func TestCheckpoints(t *testing.T) {
 		"noise":             {"\x00\n\n\x00", "checkpoint"},
 	} {
 		keep(bad.text)
-		if _, errs := runAs(t, dir, op, 1, "audit", "verify", "--checkpoint", seen); !strings.Contains(errs, bad.says) {
+		if errs := s.run(op, 1, "audit", "verify", "--checkpoint", seen).stderr; !strings.Contains(errs, bad.says) {
 			t.Errorf("%s: %s", name, errs)
 		}
 	}
@@ -349,14 +332,14 @@ func TestCheckpoints(t *testing.T) {
 	if _, err := c.AddNode(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	runAs(t, dir, op, 0, "members", "remove", "n2")
-	out, _ = runAs(t, dir, op, 0, "audit", "verify", "--checkpoint", seen, "--allow-missing")
+	s.run(op, 0, "members", "remove", "n2")
+	out = s.run(op, 0, "audit", "verify", "--checkpoint", seen, "--allow-missing").stdout
 	if !strings.Contains(out, "of 3 members") {
 		t.Errorf("after changes of members: %q", out)
 	}
-	again, _ := runAs(t, dir, aud, 0, "audit", "checkpoint")
+	again := s.run(aud, 0, "audit", "checkpoint").stdout
 	keep(again)
-	if out, _ = runAs(t, dir, op, 0, "audit", "verify", "--checkpoint", seen, "--allow-missing"); !strings.Contains(out, "n4") {
+	if out = s.run(op, 0, "audit", "verify", "--checkpoint", seen, "--allow-missing").stdout; !strings.Contains(out, "n4") {
 		t.Errorf("a checkpoint of the new members: %q", out)
 	}
 }

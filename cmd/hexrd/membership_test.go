@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -17,7 +16,6 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
@@ -121,15 +119,6 @@ func TestMembership(t *testing.T) {
 	}
 }
 
-// node runs a node's program by hand, as on a machine of its own.
-func node(t *testing.T, ctx context.Context, w *dev.WorkloadServer, args ...string) (*exec.Cmd, *testcluster.Buffer) {
-	t.Helper()
-	cmd, out := exec.CommandContext(ctx, binary(t), args...), &testcluster.Buffer{}
-	cmd.Stdout, cmd.Stderr = out, out
-	cmd.Env = append(os.Environ(), "SPIFFE_ENDPOINT_SOCKET="+w.Address())
-	return cmd, out
-}
-
 // TestAddressChange starts a member's directory at another address: it keeps its
 // ID, announces the address, and votes on.
 func TestAddressChange(t *testing.T) {
@@ -149,7 +138,7 @@ func TestAddressChange(t *testing.T) {
 	defer func() { _ = w.Close() }()
 	addr := testcluster.FreeAddress(t)
 	own := filepath.Join(dir, "nodes", "n1")
-	cmd, out := node(t, t.Context(), w, "start", "--data-dir", filepath.Join(own, "data"), "--unseal", "file:"+filepath.Join(own, "wrapper.key"),
+	cmd, out := withSocket(t, t.Context(), w, "start", "--data-dir", filepath.Join(own, "data"), "--unseal", "file:"+filepath.Join(own, "wrapper.key"),
 		"--bind", addr, "--admin-socket", filepath.Join(dir, "moved.sock"))
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
@@ -216,7 +205,7 @@ func TestJoinIsRefused(t *testing.T) {
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 			defer cancel()
-			cmd, out := node(t, ctx, w, "start", "--join", strings.Join(c.Addresses(), ","), "--token-file", file, "--data-dir", filepath.Join(dir, "d"),
+			cmd, out := withSocket(t, ctx, w, "start", "--join", strings.Join(c.Addresses(), ","), "--token-file", file, "--data-dir", filepath.Join(dir, "d"),
 				"--unseal", "file:"+filepath.Join(dir, "k"), "--bind", "127.0.0.1:0", "--advertise", "127.0.0.1:9")
 			if err := cmd.Start(); err != nil {
 				t.Fatal(err)
@@ -294,49 +283,35 @@ func TestCommandLine(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)
 	dir := c.Dir
-	run := func(as, stdin string, code int, args ...string) string {
-		t.Helper()
-		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-		defer cancel()
-		cmd := exec.CommandContext(ctx, binary(t), append([]string{"dev", "exec", "--dir", dir, as, "--", binary(t)}, args...)...)
-		cmd.Stdin = strings.NewReader(stdin)
-		var stdout, stderr bytes.Buffer
-		cmd.Stdout, cmd.Stderr = &stdout, &stderr
-		err := cmd.Run()
-		if got := cmd.ProcessState.ExitCode(); got != code {
-			t.Fatalf("%v: exit code %d, want %d: %v %s", args, got, code, err, stderr.String())
-		}
-		return stdout.String()
-	}
-	_ = c
+	s := newScript(t, dir)
 	const bot, op = "acme/bot", "/hexr/operator/ann"
-	run(bot, "sk-1", 0, "put", "api/openai", "--label", "team=a")
-	if got := run(bot, "", 0, "get", "api/openai"); got != "sk-1" {
+	s.input("sk-1").run(bot, 0, "put", "api/openai", "--label", "team=a")
+	if got := s.run(bot, 0, "get", "api/openai").stdout; got != "sk-1" {
 		t.Errorf("get prints %q", got)
 	}
-	run(bot, "", 2, "put", "api/openai", "sk-1")
-	run(bot, "", 3, "get", "nothing")
-	run(bot, "", 4, "get", "x", "--scope", "other")
-	run(bot, "x", 5, "put", "api/openai", "--expected-version", "9")
-	run(bot, "", 2, "get", "a", "--output", "xml")
-	run("/hexr/provisioner/acme/ci", "theirs", 0, "put", "shared", "--tenant", "acme")
-	run("/hexr/provisioner/acme/ci", "", 4, "get", "shared", "--scope", "spiffe://hexr.cloud/agent/acme/*")
+	s.run(bot, 2, "put", "api/openai", "sk-1")
+	s.run(bot, 3, "get", "nothing")
+	s.run(bot, 4, "get", "x", "--scope", "other")
+	s.input("x").run(bot, 5, "put", "api/openai", "--expected-version", "9")
+	s.run(bot, 2, "get", "a", "--output", "xml")
+	s.input("theirs").run("/hexr/provisioner/acme/ci", 0, "put", "shared", "--tenant", "acme")
+	s.run("/hexr/provisioner/acme/ci", 4, "get", "shared", "--scope", "spiffe://hexr.cloud/agent/acme/*")
 	env := filepath.Join(dir, "x.env")
 	if err := os.WriteFile(env, []byte("A_KEY=1\nB_KEY='two'\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	run(bot, "", 0, "import", env, "--prefix", "env/")
-	got := run(bot, "", 0, "run", "--env", "OPENAI=api/openai", "--env", "B=env/B_KEY", "--", "sh", "-c", "echo $OPENAI $B")
+	s.run(bot, 0, "import", env, "--prefix", "env/")
+	got := s.run(bot, 0, "run", "--env", "OPENAI=api/openai", "--env", "B=env/B_KEY", "--", "sh", "-c", "echo $OPENAI $B").stdout
 	if got != "sk-1 two\n" {
 		t.Errorf("run prints %q", got)
 	}
 	// The outer run sets OPENAI, the inner one must replace it.
-	got = run(bot, "", 0, "run", "--env", "OPENAI=env/B_KEY", "--", binary(t), "run", "--env", "OPENAI=api/openai", "--", "env")
+	got = s.run(bot, 0, "run", "--env", "OPENAI=env/B_KEY", "--", binary(t), "run", "--env", "OPENAI=api/openai", "--", "env").stdout
 	if entries := regexp.MustCompile("(?m)^OPENAI=.*$").FindAllString(got, -1); !slices.Equal(entries, []string{"OPENAI=sk-1"}) {
 		t.Errorf("run replaces a variable: %q", entries)
 	}
 	var paths []string
-	for line := range strings.Lines(run(bot, "", 0, "list", "-o", "json")) {
+	for line := range strings.Lines(s.run(bot, 0, "list", "-o", "json").stdout) {
 		var s struct {
 			Path    string
 			Version uint64
@@ -349,19 +324,19 @@ func TestCommandLine(t *testing.T) {
 	if strings.Join(paths, " ") != "api/openai env/A_KEY env/B_KEY shared" {
 		t.Errorf("list: %v", paths)
 	}
-	run(bot, "", 0, "delete", "env/A_KEY")
-	run(bot, "", 0, "undelete", "env/A_KEY")
-	_, hint, _ := strings.Cut(run("/hexr/provisioner/acme/ci", "", 0, "delete", "shared", "--tenant", "acme"), "`hexrd ")
+	s.run(bot, 0, "delete", "env/A_KEY")
+	s.run(bot, 0, "undelete", "env/A_KEY")
+	_, hint, _ := strings.Cut(s.run("/hexr/provisioner/acme/ci", 0, "delete", "shared", "--tenant", "acme").stdout, "`hexrd ")
 	hint, _, _ = strings.Cut(hint, "`")
-	run("/hexr/provisioner/acme/ci", "", 0, strings.Fields(strings.ReplaceAll(hint, "'", ""))...)
-	run(bot, "", 0, "destroy", "env/A_KEY", "--all")
-	run(bot, "", 2, "destroy", "env/B_KEY")
-	run(op, "", 0, "audit", "verify")
+	s.run("/hexr/provisioner/acme/ci", 0, strings.Fields(strings.ReplaceAll(hint, "'", ""))...)
+	s.run(bot, 0, "destroy", "env/A_KEY", "--all")
+	s.run(bot, 2, "destroy", "env/B_KEY")
+	s.run(op, 0, "audit", "verify")
 	fields := []string{
 		"index", "time", "node", "caller", "svid", "operation", "path", "scope", "outcome", "version", "request_id", "leaf_hash",
 	}
 	var row map[string]any
-	first, _, _ := strings.Cut(run(op, "", 0, "audit", "query", "--path", "api/openai", "--outcome", "granted", "-o", "json"), "\n")
+	first, _, _ := strings.Cut(s.run(op, 0, "audit", "query", "--path", "api/openai", "--outcome", "granted", "-o", "json").stdout, "\n")
 	if err := json.Unmarshal([]byte(first), &row); err != nil {
 		t.Fatal(err)
 	}
@@ -370,9 +345,9 @@ func TestCommandLine(t *testing.T) {
 			t.Errorf("an audit row has no %s", f)
 		}
 	}
-	run(op, "", 0, "settings", "set", "versions_kept", "3")
-	run(op, "", 0, "block", "agent/acme/bot")
-	run(bot, "", 4, "get", "api/openai")
-	run(op, "", 0, "unblock", "agent/acme/bot")
-	run(bot, "", 0, "get", "api/openai")
+	s.run(op, 0, "settings", "set", "versions_kept", "3")
+	s.run(op, 0, "block", "agent/acme/bot")
+	s.run(bot, 4, "get", "api/openai")
+	s.run(op, 0, "unblock", "agent/acme/bot")
+	s.run(bot, 0, "get", "api/openai")
 }

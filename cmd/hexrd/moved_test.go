@@ -32,7 +32,7 @@ func TestAllNodesHaveMoved(t *testing.T) {
 		}
 		defer func() { _ = w.Close() }()
 		own := filepath.Join(c.Dir, "nodes", id)
-		cmd, out := node(t, t.Context(), w, "start", "--data-dir", filepath.Join(own, "data"), "--unseal", "file:"+filepath.Join(own, "wrapper.key"),
+		cmd, out := withSocket(t, t.Context(), w, "start", "--data-dir", filepath.Join(own, "data"), "--unseal", "file:"+filepath.Join(own, "wrapper.key"),
 			"--bind", addrs[i], "--join", strings.Join(addrs, ","), "--admin-socket", filepath.Join(c.Dir, id+"-moved.sock"))
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)

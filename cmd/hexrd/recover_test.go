@@ -19,14 +19,13 @@ import (
 // recoverN1 runs `hexrd recover` on the directory of n1, with that node's identity.
 func recoverN1(t *testing.T, c *testcluster.Processes, args ...string) (string, error) {
 	t.Helper()
-	var out []byte
 	var err error
-	withRecoverCommand(t, c, args, func(cmd *exec.Cmd) { out, err = cmd.CombinedOutput() })
-	return string(out), err
+	out := withRecoverCommand(t, c, args, func(cmd *exec.Cmd) { err = cmd.Run() })
+	return out, err
 }
 
-// withRecoverCommand prepares that command, and passes it to do, which starts it.
-func withRecoverCommand(t *testing.T, c *testcluster.Processes, args []string, do func(*exec.Cmd)) {
+// withRecoverCommand prepares that command, and passes it to do, which starts it. It returns what the command printed.
+func withRecoverCommand(t *testing.T, c *testcluster.Processes, args []string, do func(*exec.Cmd)) string {
 	t.Helper()
 	const id = "n1"
 	w, err := c.Serve(t.Context(), "/hexr/node/"+id)
@@ -35,11 +34,11 @@ func withRecoverCommand(t *testing.T, c *testcluster.Processes, args []string, d
 	}
 	defer func() { _ = w.Close() }()
 	own := filepath.Join(c.Dir, "nodes", id)
-	cmd := exec.CommandContext(t.Context(), binary(t), append([]string{
+	cmd, out := withSocket(t, t.Context(), w, append([]string{
 		"recover", "--data-dir", filepath.Join(own, "data"), "--unseal", "file:" + filepath.Join(own, "wrapper.key"), "--bind", memberAddress(t, c, id),
 	}, args...)...)
-	cmd.Env = append(os.Environ(), "SPIFFE_ENDPOINT_SOCKET="+w.Address())
 	do(cmd)
+	return out.String()
 }
 
 func memberAddress(t *testing.T, c *testcluster.Processes, id string) string {

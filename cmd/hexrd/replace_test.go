@@ -39,7 +39,7 @@ func TestReplacedNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	start := func() (stop func()) {
-		cmd, out := node(t, ctx, w, "start", "--join", strings.Join(c.Addresses(), ","), "--token-file", file,
+		cmd, out := withSocket(t, ctx, w, "start", "--join", strings.Join(c.Addresses(), ","), "--token-file", file,
 			"--data-dir", filepath.Join(dir, "data"), "--unseal", "file:"+filepath.Join(dir, "key"), "--bind", addr,
 			"--admin-socket", filepath.Join(c.Dir, "new.sock"))
 		if err := cmd.Start(); err != nil {

@@ -13,12 +13,11 @@ import (
 func TestRequestCommands(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)
+	s := newScript(t, c.Dir)
 	const agent, provisioner, reason = "acme/bot", "/hexr/provisioner/acme/ann", "\x1b[2Jrefund \u202e4711"
-	if out, code := command(t, c, agent, "", "get", "crm/key"); code != exitNotFound || !strings.Contains(out, "hexrd request create crm/key --reason WHY") {
-		t.Errorf("an agent without the secret is told %d: %s", code, out)
-	}
+	s.says(agent, exitNotFound, "hexrd request create crm/key --reason WHY", "get", "crm/key")
 	id := func(path string) string {
-		out := must(t, c, agent, "", "request", "create", path, "--reason", reason)
+		out := s.run(agent, 0, "request", "create", path, "--reason", reason).output()
 		id, rest, _ := strings.Cut(strings.TrimPrefix(out, "request "), " ")
 		if rest != "for "+path+" is open\n" {
 			t.Fatalf("the request is not open: %s", out)
@@ -27,7 +26,7 @@ func TestRequestCommands(t *testing.T) {
 	}
 	first := id("crm/key")
 	for _, output := range []string{"human", "json"} {
-		list := must(t, c, provisioner, "", "request", "list", "-o", output)
+		list := s.run(provisioner, 0, "request", "list", "-o", output).output()
 		if !strings.Contains(list, first) || !strings.Contains(list, `\u001b[2Jrefund \u202e4711`) || strings.ContainsAny(list, "\x1b\u202e") {
 			t.Errorf("the provisioner sees %q", list)
 		}
@@ -38,35 +37,33 @@ func TestRequestCommands(t *testing.T) {
 	}
 	defer func() { _ = identity.Close() }()
 	interruptQuestion(t, exec.CommandContext(t.Context(), binary(t), "request", "approve", first, "--addr", c.Addresses()[0], "--socket", identity.Address()))
-	must(t, c, provisioner, "sk-1", "request", "approve", first, "--expires", "1d")
+	s.input("sk-1").run(provisioner, 0, "request", "approve", first, "--expires", "1d")
 	var waiting sync.WaitGroup
 	waiting.Go(func() {
-		out, code := command(t, c, agent, "", "request", "create", "crm/other", "--reason", reason, "--wait", "1m")
-		if code != exitDenied || !strings.Contains(out, "for crm/other is denied: use crm/key") {
-			t.Errorf("who waits for the answer is told %d: %s", code, out)
+		r := s.try(agent, binary(t), "request", "create", "crm/other", "--reason", reason, "--wait", "1m")
+		if r.code != exitDenied || !strings.Contains(r.output(), "for crm/other is denied: use crm/key") {
+			t.Errorf("who waits for the answer is told %d: %s", r.code, r.output())
 		}
 	})
 	second := ""
 	testcluster.Until(t, "the second request", func() bool {
-		for line := range strings.Lines(must(t, c, provisioner, "", "request", "list")) {
+		for line := range strings.Lines(s.run(provisioner, 0, "request", "list").output()) {
 			if strings.Contains(line, "crm/other") {
 				second, _, _ = strings.Cut(line, " ")
 			}
 		}
 		return second != ""
 	})
-	must(t, c, provisioner, "", "request", "deny", second, "--reason", "use crm/key")
+	s.run(provisioner, 0, "request", "deny", second, "--reason", "use crm/key")
 	waiting.Wait()
-	if got := must(t, c, agent, "", "get", "crm/key"); got != "sk-1" {
+	if got := s.run(agent, 0, "get", "crm/key").output(); got != "sk-1" {
 		t.Errorf("the agent reads %q", got)
 	}
-	if list := must(t, c, agent, "", "request", "list", "--all"); !strings.Contains(list, "approved") || !strings.Contains(list, "denied: use crm/key") {
+	if list := s.run(agent, 0, "request", "list", "--all").output(); !strings.Contains(list, "approved") || !strings.Contains(list, "denied: use crm/key") {
 		t.Errorf("the agent sees %q", list)
 	}
-	if out, code := command(t, c, provisioner, "sk-2", "request", "approve", first); code != exitConflict || !strings.Contains(out, "is approved") {
-		t.Errorf("a second answer ends with %d: %s", code, out)
-	}
-	audit := must(t, c, "/hexr/auditor/ben", "", "audit", "query")
+	s.input("sk-2").says(provisioner, exitConflict, "is approved", "request", "approve", first)
+	audit := s.run("/hexr/auditor/ben", 0, "audit", "query").output()
 	for _, want := range []string{"request.create", "request.list", "approves request " + first + ", destroyed after 24h0m0s", "request " + second + ": use crm/key"} {
 		if !strings.Contains(audit, want) {
 			t.Errorf("no row of the audit says %q", want)

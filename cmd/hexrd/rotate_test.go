@@ -85,7 +85,7 @@ func killRotators(t *testing.T, c *testcluster.Processes, w *dev.WorkloadServer,
 	patience := 500 * time.Millisecond
 	for killed < enough || done < enough/3 {
 		ctx, cancel := context.WithTimeout(t.Context(), rand.N(patience))
-		cmd, out := node(t, ctx, w, "rotate", "k", "--length", "24", "--lease", "1s", "--addr", strings.Join(c.Addresses(), ","))
+		cmd, out := withSocket(t, ctx, w, "rotate", "k", "--length", "24", "--lease", "1s", "--addr", strings.Join(c.Addresses(), ","))
 		err := cmd.Run()
 		switch code := cmd.ProcessState.ExitCode(); {
 		case err == nil:
@@ -164,27 +164,17 @@ func checkOneCurrent(t *testing.T, c *testcluster.Processes, cl *client.Client, 
 func TestWatchAndRotateCommands(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)
-	w, err := c.Serve(t.Context(), "acme/bot")
+	const bot = "acme/bot"
+	w, err := c.Serve(t.Context(), bot)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = w.Close() })
 	addrs := strings.Join(c.Addresses(), ",")
-	run := func(stdin string, code int, args ...string) string {
-		t.Helper()
-		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
-		defer cancel()
-		cmd, out := node(t, ctx, w, append(args, "--addr", addrs)...)
-		cmd.Stdin = strings.NewReader(stdin)
-		err := cmd.Run()
-		if got := cmd.ProcessState.ExitCode(); got != code {
-			t.Fatalf("%v: exit code %d, want %d: %v %s", args, got, code, err, out)
-		}
-		return out.String()
-	}
+	s := newScript(t, c.Dir)
 	watching, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
-	cmd, _ := node(t, watching, w, "watch", "db/", "-o", "json", "--bookmarks", "--addr", addrs)
+	cmd, _ := withSocket(t, watching, w, "watch", "db/", "-o", "json", "--bookmarks", "--addr", addrs)
 	cmd.Stdout = nil
 	out, err := cmd.StdoutPipe()
 	if err != nil {
@@ -209,42 +199,42 @@ func TestWatchAndRotateCommands(t *testing.T) {
 		return nil
 	}
 	next("bookmark")
-	run("first", 0, "put", "db/password", "--rotation", "1s")
-	run("other", 0, "put", "elsewhere")
+	s.input("first").run(bot, 0, "put", "db/password", "--rotation", "1s")
+	s.input("other").run(bot, 0, "put", "elsewhere")
 	if e := next("put"); e["path"] != "db/password" || e["version"] != 1.0 {
 		t.Errorf("%v", e)
 	}
 	next("overdue")
-	if got := run("", 0, "list", "--overdue", "-o", "json"); !strings.Contains(got, `"path":"db/password"`) || strings.Contains(got, "elsewhere") {
+	if got := s.run(bot, 0, "list", "--overdue", "-o", "json").output(); !strings.Contains(got, `"path":"db/password"`) || strings.Contains(got, "elsewhere") {
 		t.Errorf("overdue: %s", got)
 	}
-	run("second", 0, "rotate", "db/password", "--grace", "1h", "--verify", "grep -qx second")
+	s.input("second").run(bot, 0, "rotate", "db/password", "--grace", "1h", "--verify", "grep -qx second")
 	if e := next("rotate"); e["version"] != 2.0 {
 		t.Errorf("%v", e)
 	}
-	if got := run("", 0, "get", "db/password") + run("", 0, "get", "db/password", "--version", "1"); got != "secondfirst" {
+	if got := s.run(bot, 0, "get", "db/password").output() + s.run(bot, 0, "get", "db/password", "--version", "1").output(); got != "secondfirst" {
 		t.Errorf("current and previous are %q", got)
 	}
-	run("third", 1, "rotate", "db/password", "--verify", "grep -qx second")
-	if got := run("", 0, "get", "db/password"); got != "second" {
+	s.input("third").run(bot, 1, "rotate", "db/password", "--verify", "grep -qx second")
+	if got := s.run(bot, 0, "get", "db/password").output(); got != "second" {
 		t.Errorf("after a test that failed, %q is current", got)
 	}
-	run("", 0, "rotate", "db/password", "--length", "20", "--alphabet", "abc")
-	if got := run("", 0, "get", "db/password"); len(got) != 20 || strings.Trim(got, "abc") != "" {
+	s.run(bot, 0, "rotate", "db/password", "--length", "20", "--alphabet", "abc")
+	if got := s.run(bot, 0, "get", "db/password").output(); len(got) != 20 || strings.Trim(got, "abc") != "" {
 		t.Errorf("a password is %q", got)
 	}
-	run("", 0, "rotate", "db/password", "--bytes", "32")
-	if got := run("", 0, "get", "db/password"); len(got) != 43 {
+	s.run(bot, 0, "rotate", "db/password", "--bytes", "32")
+	if got := s.run(bot, 0, "get", "db/password").output(); len(got) != 43 {
 		t.Errorf("a key is %q", got)
 	}
-	run("", 0, "rotate", "db/password", "--every", "90d")
-	if got := run("", 0, "describe", "db/password"); !strings.Contains(got, "rotation every 90d, due ") {
+	s.run(bot, 0, "rotate", "db/password", "--every", "90d")
+	if got := s.run(bot, 0, "describe", "db/password").output(); !strings.Contains(got, "rotation every 90d, due ") {
 		t.Errorf("describe: %s", got)
 	}
-	run("", 2, "rotate", "db/password", "--every", "often")
-	run("", 2, "rotate", "db/password", "--alphabet", "abc")
-	run("", 2, "rotate", "db/password", "--bytes", "32", "--length", "20")
-	run("", 3, "rotate", "nothing", "--bytes", "32")
+	s.run(bot, 2, "rotate", "db/password", "--every", "often")
+	s.run(bot, 2, "rotate", "db/password", "--alphabet", "abc")
+	s.run(bot, 2, "rotate", "db/password", "--bytes", "32", "--length", "20")
+	s.run(bot, 3, "rotate", "nothing", "--bytes", "32")
 	if err := cmd.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
 	}
@@ -259,13 +249,13 @@ func TestWatchAndRotateCommands(t *testing.T) {
 func TestRotateStoresTheGivenValue(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)
-	must(t, c, "acme/bot", "first", "put", "k")
-	command(t, c, "acme/bot", "left", "rotate", "k", "--lease", "1s", "--verify", "kill -9 $PPID")
+	s := newScript(t, c.Dir)
+	s.input("first").run("acme/bot", 0, "put", "k")
+	s.input("left").try("acme/bot", binary(t), "rotate", "k", "--lease", "1s", "--verify", "kill -9 $PPID")
 	testcluster.Until(t, "the lease to end", func() bool {
-		_, code := command(t, c, "acme/bot", "given", "rotate", "k")
-		return code == 0
+		return s.input("given").try("acme/bot", binary(t), "rotate", "k").code == 0
 	})
-	if s, err := c.Client("acme/bot").Get(t.Context(), "k"); err != nil || s.Text() != "given" || s.Version != 3 {
-		t.Errorf("version %d is %q: %v", s.Version, s.Text(), err)
+	if got, err := c.Client("acme/bot").Get(t.Context(), "k"); err != nil || got.Text() != "given" || got.Version != 3 {
+		t.Errorf("version %d is %q: %v", got.Version, got.Text(), err)
 	}
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/hexrdev/hexrd/internal/dev"
@@ -11,24 +10,21 @@ import (
 func TestRunWithCloudRoles(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)
+	s := newScript(t, c.Dir)
 	const provisioner, agent = "/hexr/provisioner/acme/ann", "acme/my-agent"
-	must(t, c, provisioner, "", "cloud", "put", "cloud/azure", "--azure-tenant", "t", "--client-id", "c", "--agent", agent)
-	must(t, c, provisioner, "", "cloud", "put", "cloud/other", "--azure-tenant", "t", "--client-id", "d", "--agent", agent)
-	must(t, c, provisioner, "", "cloud", "put", "openai", "--identity-provider", "i", "--service-account", "s", "--agent", agent)
+	s.run(provisioner, 0, "cloud", "put", "cloud/azure", "--azure-tenant", "t", "--client-id", "c", "--agent", agent)
+	s.run(provisioner, 0, "cloud", "put", "cloud/other", "--azure-tenant", "t", "--client-id", "d", "--agent", agent)
+	s.run(provisioner, 0, "cloud", "put", "openai", "--identity-provider", "i", "--service-account", "s", "--agent", agent)
 
-	must(t, c, provisioner, "", "cloud", "put", "cloud/aws", "--role", "arn:aws:iam::123456789012:role/r", "--agent", agent)
+	s.run(provisioner, 0, "cloud", "put", "cloud/aws", "--role", "arn:aws:iam::123456789012:role/r", "--agent", agent)
 	const both = "test -s $AZURE_FEDERATED_TOKEN_FILE && test -s $AWS_WEB_IDENTITY_TOKEN_FILE"
-	must(t, c, agent, "", "run", "--", "env", "-u", dev.DirEnv, // no broker is known, and the role for OpenAI needs none
+	s.run(agent, 0, "run", "--", "env", "-u", dev.DirEnv, // no broker is known, and the role for OpenAI needs none
 		binary(t), "run", "--cloud", "cloud/azure", "--cloud", "cloud/aws", "--", "sh", "-c", both)
 	for want, args := range map[string][]string{
 		"both roles of azure": {"--cloud", "cloud/azure", "--cloud", "cloud/other"},
 		"hexr_llm":            {"--cloud", "openai"},
 	} {
-		if out, code := command(t, c, agent, "", append(append([]string{"run"}, args...), "--", "true")...); code != exitUsage || !strings.Contains(out, want) {
-			t.Errorf("%s: exit code %d: %s", strings.Join(args, " "), code, out)
-		}
+		s.says(agent, exitUsage, want, append(append([]string{"run"}, args...), "--", "true")...)
 	}
-	if out, code := command(t, c, "acme/other", "", "run", "--cloud", "cloud/azure", "--", "true"); code != exitNotFound {
-		t.Errorf("another agent starts a program with the role: exit code %d: %s", code, out)
-	}
+	s.run("acme/other", exitNotFound, "run", "--cloud", "cloud/azure", "--", "true") // the role is not this agent's
 }

@@ -34,12 +34,7 @@ func startUnsealed(t *testing.T, nodes int) unsealed {
 // run runs hexrd on a node's machine, and returns what it prints.
 func (u unsealed) run(node string, want int, args ...string) string {
 	u.t.Helper()
-	var out bytes.Buffer
-	args = append(args, "--data-dir", u.Config(node).DataDir, "--admin-socket", u.Config(node).AdminSocket)
-	if got := run(u.t.Context(), args, strings.NewReader(""), &out, &out); got != want {
-		u.t.Fatalf("%v: exit code %d, want %d: %s", args, got, want, &out)
-	}
-	return out.String()
+	return runInProcess(u.t, want, append(args, "--data-dir", u.Config(node).DataDir, "--admin-socket", u.Config(node).AdminSocket)...)
 }
 
 // restart starts a node again and reads through it.

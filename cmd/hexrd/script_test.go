@@ -1,0 +1,101 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/dev"
+	"github.com/hexrdev/hexrd/internal/testcluster"
+)
+
+// Tests run hexrd in one of three ways:
+//
+//   - script runs it as a user does, through `hexrd dev exec`. Use this unless you need one of the others.
+//   - withSocket makes it the test's own child, which the test can kill.
+//   - runInProcess calls it as a function, which is much faster than to start a process.
+
+// script runs commands with the identities of a dev cluster (see dev.ParseID).
+type script struct {
+	t          *testing.T
+	clusterDir string
+	stdin      string
+}
+
+func newScript(t *testing.T, clusterDir string) script { return script{t: t, clusterDir: clusterDir} }
+
+// input returns a script whose commands read stdin.
+func (s script) input(stdin string) script {
+	s.stdin = stdin
+	return s
+}
+
+// command prepares any program to run with an identity.
+func (s script) command(ctx context.Context, id string, program ...string) *exec.Cmd {
+	s.t.Helper()
+	cmd := exec.CommandContext(ctx, binary(s.t), append([]string{"dev", "exec", "--dir", s.clusterDir, id, "--"}, program...)...)
+	cmd.Stdin = strings.NewReader(s.stdin)
+	return cmd
+}
+
+// result is what a program printed, and its exit code.
+type result struct {
+	stdout, stderr string
+	code           int
+}
+
+func (r result) output() string { return r.stdout + r.stderr }
+
+// try runs any program to its end, whatever its exit code.
+func (s script) try(id string, program ...string) result {
+	s.t.Helper()
+	cmd := s.command(s.t.Context(), id, program...)
+	var stdout, stderr bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &stdout, &stderr
+	if err := cmd.Run(); cmd.ProcessState == nil {
+		s.t.Fatal(err)
+	}
+	return result{stdout.String(), stderr.String(), cmd.ProcessState.ExitCode()}
+}
+
+// run runs hexrd, and ends the test unless it exits with code.
+func (s script) run(id string, code int, args ...string) result {
+	s.t.Helper()
+	r := s.try(id, append([]string{binary(s.t)}, args...)...)
+	if r.code != code {
+		s.t.Fatalf("%v: exit code %d, want %d: %s", args, r.code, code, r.output())
+	}
+	return r
+}
+
+// says runs hexrd like run, and checks that it prints what.
+func (s script) says(id string, code int, what string, args ...string) {
+	s.t.Helper()
+	if out := s.run(id, code, args...).output(); !strings.Contains(out, what) {
+		s.t.Errorf("%v says %q, want %q", args, out, what)
+	}
+}
+
+// withSocket prepares hexrd to run with the identity that w serves, as on a machine of its own. The buffer gets all
+// that it prints.
+func withSocket(t *testing.T, ctx context.Context, w *dev.WorkloadServer, args ...string) (*exec.Cmd, *testcluster.Buffer) {
+	t.Helper()
+	cmd, out := exec.CommandContext(ctx, binary(t), args...), &testcluster.Buffer{}
+	cmd.Stdout, cmd.Stderr = out, out
+	cmd.Env = append(os.Environ(), client.SocketEnv+"="+w.Address())
+	return cmd, out
+}
+
+// runInProcess runs hexrd in this process, and returns all that it prints. It ends the test unless hexrd exits with code.
+func runInProcess(t *testing.T, code int, args ...string) string {
+	t.Helper()
+	var out bytes.Buffer
+	if got := run(t.Context(), args, strings.NewReader(""), &out, &out); got != code {
+		t.Fatalf("%v: exit code %d, want %d: %s", args, got, code, &out)
+	}
+	return out.String()
+}
