@@ -50,7 +50,7 @@ func FuzzRoute(f *testing.F) {
 		if err != nil || !strings.HasPrefix(path, "/") {
 			return
 		}
-		rt, err := findRoute(&http.Request{Method: method, URL: u})
+		rt, err := findRoute(http.Header{}, &http.Request{Method: method, URL: u})
 		if err != nil {
 			return
 		}
@@ -90,7 +90,7 @@ func FuzzRequest(f *testing.F) {
 			return
 		}
 		r := &http.Request{Method: method, URL: u}
-		rt, err := findRoute(r)
+		rt, err := findRoute(http.Header{}, r)
 		if err != nil || rt.page != nil {
 			return
 		}

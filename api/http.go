@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
@@ -72,7 +73,7 @@ func (t *httpTransport) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer p.Release()
-	route, err := findRoute(r)
+	route, err := findRoute(w.Header(), r)
 	switch {
 	case err != nil:
 		writeError(w, err, nil)
@@ -177,7 +178,7 @@ const (
 
 func (t *httpTransport) serveHealth(w http.ResponseWriter, r *http.Request, path string) {
 	if r.Method != http.MethodGet && r.Method != http.MethodHead {
-		writeError(w, methodNotAllowed(http.MethodGet), nil)
+		writeError(w, methodNotAllowed(w.Header(), http.MethodGet), nil)
 		return
 	}
 	if ok, why := t.calls.replica.Healthy(); !ok && path == readyPath {
@@ -215,9 +216,6 @@ func openAPIPage(_ *httpTransport, w http.ResponseWriter, _ *http.Request) {
 
 func writeError(w http.ResponseWriter, err error, c *call) {
 	f := refusalOf(err)
-	if allow := allowed(f); allow != "" {
-		w.Header().Set("Allow", allow)
-	}
 	if f.Code == codes.ResourceExhausted || f.Code == codes.Unavailable {
 		w.Header().Set("Retry-After", "1")
 	}
@@ -230,16 +228,9 @@ func writeJSON(w http.ResponseWriter, status int, v any) {
 	_ = json.NewEncoder(w).Encode(v)
 }
 
-const allowPrefix = "allowed: "
-
-func methodNotAllowed(allow string) *refusal.Error {
-	return refusal.New(codes.InvalidArgument, "METHOD_NOT_ALLOWED", allowPrefix+allow)
-}
-
-// allowed returns the Allow header of a 405.
-func allowed(f *refusal.Error) string {
-	if f.Reason != "METHOD_NOT_ALLOWED" {
-		return ""
-	}
-	return f.Message[len(allowPrefix):]
+// methodNotAllowed refuses an HTTP method, and names the allowed ones in the answer's header.
+func methodNotAllowed(answer http.Header, allowed ...string) error {
+	allow := strings.Join(allowed, ", ")
+	answer.Set("Allow", allow)
+	return refusal.New(codes.InvalidArgument, "METHOD_NOT_ALLOWED", "allowed: "+allow)
 }

@@ -5,8 +5,10 @@ import (
 	"context"
 	"encoding/json"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
 
@@ -256,6 +258,10 @@ func described(t *testing.T, doc *openapi3.T, req *http.Request, resp *http.Resp
 	if op == nil {
 		if resp.StatusCode != http.StatusMethodNotAllowed {
 			t.Fatalf("%s %s answers %d and is not described", req.Method, template, resp.StatusCode)
+		}
+		want := strings.Join(slices.Sorted(maps.Keys(item.Operations())), ", ")
+		if got := resp.Header.Get("Allow"); got != want {
+			t.Errorf("%s allows %q, and is described with %q", template, got, want)
 		}
 		return
 	}

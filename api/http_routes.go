@@ -99,11 +99,11 @@ var secretRoutes = map[string]map[string]route{
 }
 
 // findRoute takes a path as it was sent: %2F is a slash, nothing is cleaned or redirected, and a//b is
-// not the path of a secret.
-func findRoute(r *http.Request) (*route, error) {
+// not the path of a secret. If it refuses the method, it sets the answer's Allow header.
+func findRoute(answer http.Header, r *http.Request) (*route, error) {
 	path := r.URL.EscapedPath()
 	if methods, ok := fixedRoutes[path]; ok {
-		return forMethod(methods, r, "")
+		return forMethod(answer, methods, r, "")
 	}
 	if rest, ok := strings.CutPrefix(path, secretsPrefix); ok {
 		verb := ""
@@ -118,7 +118,7 @@ func findRoute(r *http.Request) (*route, error) {
 		if !ok {
 			return nil, invalid("path: it ends with an unknown verb, use :describe, :versions, :undelete, :request, :deny, :rotateBegin, :rotateStage, :rotateCommit, :rotateAbort or :rotation")
 		}
-		rt, err := forMethod(methods, r, secret)
+		rt, err := forMethod(answer, methods, r, secret)
 		if err == nil && rt.method == hexrv1.Vault_Delete_FullMethodName && r.URL.Query().Has("destroy") {
 			rt.method, rt.decode = hexrv1.Vault_Destroy_FullMethodName, decodeDestroy
 		}
@@ -130,17 +130,17 @@ func findRoute(r *http.Request) (*route, error) {
 			if err != nil || v == "" {
 				return nil, invalid("path: it is not well escaped")
 			}
-			return forMethod(methods, r, v)
+			return forMethod(answer, methods, r, v)
 		}
 	}
 	return nil, errUnknownMethod
 }
 
 // forMethod picks the route of the request's HTTP method.
-func forMethod(methods map[string]route, r *http.Request, variable string) (*route, error) {
+func forMethod(answer http.Header, methods map[string]route, r *http.Request, variable string) (*route, error) {
 	rt, ok := methods[r.Method]
 	if !ok {
-		return nil, methodNotAllowed(strings.Join(slices.Sorted(maps.Keys(methods)), ", "))
+		return nil, methodNotAllowed(answer, slices.Sorted(maps.Keys(methods))...)
 	}
 	if !utf8.ValidString(variable) {
 		return nil, invalid("path: it is not UTF-8")
