@@ -125,7 +125,7 @@ func (n *Node) connectParts() {
 		appends: appends, handover: n.handover, pending: &n.machine.pending,
 	}
 	n.proposer = &proposer{
-		cfg: n.cfg, tasks: n.tasks, members: n.members, store: n.store, toFollower: n.follower.queue, toLeader: n.leader.queue,
+		cfg: n.cfg, tasks: n.tasks, members: n.members, store: n.store, followerQueue: n.follower.queue, leaderQueue: n.leader.queue,
 	}
 	n.runner = &raftRunner{
 		cfg: n.cfg, tasks: n.tasks, members: n.members, raftLog: n.raftLog, snapshots: n.snapshots, machine: n.machine,

@@ -70,7 +70,7 @@ type proposer struct {
 	members *members
 	store   *store.Store
 	// An access waits in the first queue while another node leads, and in the second while this one does.
-	toFollower, toLeader *fairQueue
+	followerQueue, leaderQueue *fairQueue
 }
 
 // Do puts accesses through the log, and returns a result for each and the raft index of their entry. If it is certain that nothing was
@@ -197,12 +197,12 @@ func (p *proposer) proposeOnce(ctx context.Context, accesses []*fsmpb.Access) de
 	if p.tasks.haveEnded() {
 		return decision{err: refusal.Stopping}
 	}
-	queue := p.toFollower
+	queue := p.followerQueue
 	switch id, _ := p.members.Leader(); id {
 	case "":
 		return decision{err: refusal.NoLeader}
 	case p.cfg.ID:
-		queue = p.toLeader
+		queue = p.leaderQueue
 	}
 	c := newCall(ctx, accesses)
 	if !queue.push(accesses[0].GetCaller(), c) {

@@ -44,13 +44,13 @@ func (s *Store) applyEntry(index, term uint64, data []byte, capture bool) ([]*fs
 	if w.failed != nil {
 		return nil, w.failed
 	}
-	s.chain.mu.Lock()
-	defer s.chain.mu.Unlock()
-	if err := s.chain.append(w, rows); err != nil {
+	s.auditLog.mu.Lock()
+	defer s.auditLog.mu.Unlock()
+	if err := s.auditLog.append(w, rows); err != nil {
 		return nil, err
 	}
 	if st.RemovedRows != before.RemovedRows {
-		s.chain.remove(w, st.RemovedRows)
+		s.auditLog.remove(w, st.RemovedRows)
 	}
 	fault.Point("apply.decided")
 	if err := s.commit(w, st); err != nil {
@@ -65,7 +65,7 @@ func (s *Store) applyEntry(index, term uint64, data []byte, capture bool) ([]*fs
 
 // commit writes what a transaction changed, and publishes the state after it.
 func (s *Store) commit(w *writer, st *fsm.State) error {
-	w.Set(tableHeader, nil, &storepb.Header{Format: storeFormat, ClusterId: st.ClusterID[:], Range: s.chain.tree.Hashes()})
+	w.Set(tableHeader, nil, &storepb.Header{Format: storeFormat, ClusterId: st.ClusterID[:], Range: s.auditLog.tree.Hashes()})
 	w.noteErased(st.Index)
 	if err := w.commit(s.db); err != nil {
 		return err
@@ -96,7 +96,7 @@ func (s *Store) check(c *fsmpb.Check) error {
 	if c.GetSize() > s.State().Size {
 		return fmt.Errorf("%w: %d audit rows, the leader had %d", ErrDiverged, s.State().Size, c.GetSize())
 	}
-	root, err := s.chain.root(c.GetSize(), reader{s.db, s.codec})
+	root, err := s.auditLog.root(c.GetSize(), reader{s.db, s.codec})
 	if err != nil {
 		return err
 	}

@@ -70,8 +70,8 @@ type rowView struct {
 // viewRows finds the candidate rows of a query. If the query names a caller and a path, it uses the caller's index. With the path's
 // index, the end of the page and the response time would reveal other callers' accesses to that path.
 func (s *Store) viewRows(q audit.Query, r reader) (*rowView, error) {
-	s.chain.mu.RLock()
-	defer s.chain.mu.RUnlock()
+	s.auditLog.mu.RLock()
+	defer s.auditLog.mu.RUnlock()
 	b, err := openBlocks(r)
 	if err != nil {
 		return nil, err
@@ -80,9 +80,9 @@ func (s *Store) viewRows(q audit.Query, r reader) (*rowView, error) {
 	v := &rowView{blocks: b, first: st.RemovedRows, size: st.Size}
 	switch {
 	case q.Caller != "" && !q.NamesAgent():
-		v.posted, err = s.chain.index.rowsOf(postingKey(s.codec.keys, postedCaller, q.Caller), r)
+		v.posted, err = s.auditLog.index.rowsOf(postingKey(s.codec.keys, postedCaller, q.Caller), r)
 	case q.Path != "" && q.Tenant == "": // likewise, it would reveal other tenants' accesses
-		v.posted, err = s.chain.index.rowsOf(postingKey(s.codec.keys, postedPath, q.Path), r)
+		v.posted, err = s.auditLog.index.rowsOf(postingKey(s.codec.keys, postedPath, q.Path), r)
 	}
 	if err != nil {
 		b.close()
@@ -156,7 +156,7 @@ func (s *Store) Rows(ctx context.Context, from uint64, limit int) ([][]byte, err
 func (s *Store) Root(size uint64) ([32]byte, error) {
 	r, done := s.rows()
 	defer done()
-	return s.chain.root(size, r)
+	return s.auditLog.root(size, r)
 }
 
 // Tree returns the audit tree at a size, ready for more leaves. It fails as Root does.
@@ -199,7 +199,7 @@ func (s *Store) Consistency(from, to uint64) (proof [][]byte, err error) {
 func (s *Store) readTiles(fn func(audit.TileReader) error) error {
 	r, done := s.rows()
 	defer done()
-	s.chain.mu.RLock()
-	defer s.chain.mu.RUnlock()
-	return fn(tiles{s.chain, r})
+	s.auditLog.mu.RLock()
+	defer s.auditLog.mu.RUnlock()
+	return fn(tiles{s.auditLog, r})
 }

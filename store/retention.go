@@ -8,11 +8,11 @@ import (
 // Pebble drops the files later. The tiles stay, because roots and proofs need the hashes of the removed rows.
 //
 // first is a multiple of audit.RemovalUnit: those are the leaves under full tiles, and whole runs. So nothing is
-// deleted that rebuildChain reads to open the store.
-func (c *chain) remove(w *writer, first uint64) {
+// deleted that rebuildAuditLog reads to open the store.
+func (a *auditLog) remove(w *writer, first uint64) {
 	w.DeleteBefore(tableRows, rowKey(first))
 	w.DeleteBefore(tableRun, rowKey(first))
-	c.removed = first
+	a.removed = first
 }
 
 // RowsBefore counts the audit rows that are older than t, in unix nanoseconds. Removed rows always count as older.

@@ -49,15 +49,15 @@ type Store struct {
 	log   *slog.Logger
 	state atomic.Pointer[fsm.State] // after the last entry
 
-	apply  sync.Mutex // orders what changes the state; db and chain stay while it is held
+	apply  sync.Mutex // orders what changes the state; db and auditLog stay while it is held
 	cache  *cache     // of db
 	failed error      // why nothing can change any more; set where db is nil
 	reseal resealing  // of db
 
-	mu    sync.RWMutex // readers hold it while they use db and chain; Restore and Close hold both
-	db    *pebble.DB   // nil: closed
-	name  string       // directory of db within cfg.Dir
-	chain *chain
+	mu       sync.RWMutex // readers hold it while they use db and auditLog; Restore and Close hold both
+	db       *pebble.DB   // nil: closed
+	name     string       // directory of db within cfg.Dir
+	auditLog *auditLog
 
 	applied, rowsAdded, changed broadcast.Signal
 	watchers                    watchers
@@ -104,7 +104,7 @@ func (s *Store) load(name string) (err error) {
 	if err != nil {
 		return errors.Join(err, db.Close())
 	}
-	chain, err := rebuildChain(r, st.RemovedRows, st.Size, header.GetRange())
+	auditLog, err := rebuildAuditLog(r, st.RemovedRows, st.Size, header.GetRange())
 	if err != nil {
 		return errors.Join(err, db.Close())
 	}
@@ -112,7 +112,7 @@ func (s *Store) load(name string) (err error) {
 	if err != nil {
 		return errors.Join(err, db.Close())
 	}
-	s.db, s.name, s.chain, s.cache, s.reseal = db, name, chain, newCache(requests), resealing{}
+	s.db, s.name, s.auditLog, s.cache, s.reseal = db, name, auditLog, newCache(requests), resealing{}
 	s.state.Store(st)
 	return nil
 }

@@ -15,9 +15,9 @@ const (
 	usualRow    = 320 // bytes of an encoded row
 )
 
-// chain is the part of the audit that is kept in memory: the tree's compact range, the partial tiles at its right edge, the roots
+// auditLog is the part of the audit that is kept in memory: the tree's compact range, the partial tiles at its right edge, the roots
 // after recent entries, and the index of rows.
-type chain struct {
+type auditLog struct {
 	mu     sync.RWMutex // Apply holds it until an entry is committed and published
 	tree   *audit.Tree
 	edge   audit.Edge
@@ -38,52 +38,52 @@ func tileKey(id audit.TileID) []byte {
 // append adds the audit rows of one entry, as a small block of their own. Once a leaf tile's 256 rows are complete, one compressed
 // block replaces the small ones: rows repeat the same names, so they compress well together. The caller holds mu until it has
 // committed.
-func (c *chain) append(w *writer, rows []audit.Row) error {
+func (a *auditLog) append(w *writer, rows []audit.Row) error {
 	if len(rows) == 0 {
 		return nil
 	}
-	stored := len(c.tail) // by earlier entries
+	stored := len(a.tail) // by earlier entries
 	for i := range rows {
 		encoded, err := audit.AppendRow(make([]byte, 0, usualRow), &rows[i])
 		if err != nil {
 			return err
 		}
-		c.tail = append(c.tail, encoded)
-		if err := c.tree.Append(audit.LeafHash(audit.Entry(encoded)), func(level uint, index uint64, hash []byte) {
-			c.store(w, level, index, hash)
+		a.tail = append(a.tail, encoded)
+		if err := a.tree.Append(audit.LeafHash(audit.Entry(encoded)), func(level uint, index uint64, hash []byte) {
+			a.store(w, level, index, hash)
 		}); err != nil {
 			return fmt.Errorf("append to the audit tree: %w", err)
 		}
-		c.index.add(w, &rows[i])
-		if len(c.tail) == audit.TileWidth {
-			first := c.tree.Size() - audit.TileWidth
-			w.Set(tableRows, rowKey(first), w.codec.packer.pack(c.tail))
+		a.index.add(w, &rows[i])
+		if len(a.tail) == audit.TileWidth {
+			first := a.tree.Size() - audit.TileWidth
+			w.Set(tableRows, rowKey(first), w.codec.packer.pack(a.tail))
 			if stored > 0 {
-				w.deleteRange(tableRows, rowKey(first+1), rowKey(c.tree.Size()))
+				w.deleteRange(tableRows, rowKey(first+1), rowKey(a.tree.Size()))
 			}
-			c.tail, stored = nil, 0
+			a.tail, stored = nil, 0
 		}
 	}
-	if added := c.tail[stored:]; len(added) > 0 {
-		w.Set(tableRows, rowKey(c.tree.Size()-uint64(len(added))), &storepb.RowBlock{Rows: added})
+	if added := a.tail[stored:]; len(added) > 0 {
+		w.Set(tableRows, rowKey(a.tree.Size()-uint64(len(added))), &storepb.RowBlock{Rows: added})
 	}
-	root, err := c.tree.Root()
+	root, err := a.tree.Root()
 	if err != nil {
 		return err
 	}
-	c.note(c.tree.Size(), root)
+	a.note(a.tree.Size(), root)
 	return nil
 }
 
 // store adds a tree node to its tile, if its level is one that tiles hold. Leaf tiles are not written, since they can be computed from
 // the rows.
-func (c *chain) store(w *writer, level uint, index uint64, hash []byte) {
-	id, tile := c.edge.Add(level, index, hash)
+func (a *auditLog) store(w *writer, level uint, index uint64, hash []byte) {
+	id, tile := a.edge.Add(level, index, hash)
 	if id.Level == 0 {
 		return
 	}
 	if tile == nil {
-		tile = c.edge[id]
+		tile = a.edge[id]
 	}
 	flat := make([]byte, 0, audit.TileWidth*32)
 	for _, h := range tile {
@@ -92,23 +92,23 @@ func (c *chain) store(w *writer, level uint, index uint64, hash []byte) {
 	w.Set(tableTile, tileKey(id), &storepb.Tile{Hashes: flat})
 }
 
-func (c *chain) note(size uint64, root [32]byte) {
-	c.recent[size] = root
-	if c.sizes = append(c.sizes, size); len(c.sizes) > recentRoots {
-		delete(c.recent, c.sizes[0])
-		c.sizes = c.sizes[1:]
+func (a *auditLog) note(size uint64, root [32]byte) {
+	a.recent[size] = root
+	if a.sizes = append(a.sizes, size); len(a.sizes) > recentRoots {
+		delete(a.recent, a.sizes[0])
+		a.sizes = a.sizes[1:]
 	}
 }
 
 // tiles reads tiles for the audit package: the edge from memory, the full ones
 // from the store. The caller holds mu.
 type tiles struct {
-	c *chain
+	a *auditLog
 	r reader
 }
 
 func (t tiles) Tile(id audit.TileID) ([][32]byte, error) {
-	if tile, ok := t.c.edge[id]; ok {
+	if tile, ok := t.a.edge[id]; ok {
 		return tile, nil
 	}
 	if id.Level == 0 {
@@ -119,7 +119,7 @@ func (t tiles) Tile(id audit.TileID) ([][32]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	tile := make([][32]byte, id.Width(t.c.tree.Size()))
+	tile := make([][32]byte, id.Width(t.a.tree.Size()))
 	if !found || len(row.GetHashes()) != len(tile)*32 {
 		return nil, fmt.Errorf("%w: a tile of the audit tree is missing", fsm.ErrCorrupt)
 	}
@@ -131,8 +131,8 @@ func (t tiles) Tile(id audit.TileID) ([][32]byte, error) {
 
 // leaves computes the leaf hashes of the full tile that begins at row first.
 func (t tiles) leaves(first uint64) ([][32]byte, error) {
-	if first < t.c.removed {
-		return nil, fmt.Errorf("%w: those before %d", audit.ErrRemoved, t.c.removed)
+	if first < t.a.removed {
+		return nil, fmt.Errorf("%w: those before %d", audit.ErrRemoved, t.a.removed)
 	}
 	var block storepb.RowBlock
 	if _, err := t.r.get(tableRows, rowKey(first), &block); err != nil {
@@ -153,38 +153,38 @@ func (t tiles) leaves(first uint64) ([][32]byte, error) {
 }
 
 // root at any size up to the tree's.
-func (c *chain) root(size uint64, r reader) ([32]byte, error) {
-	c.mu.RLock()
-	defer c.mu.RUnlock()
-	if root, ok := c.recent[size]; ok {
+func (a *auditLog) root(size uint64, r reader) ([32]byte, error) {
+	a.mu.RLock()
+	defer a.mu.RUnlock()
+	if root, ok := a.recent[size]; ok {
 		return root, nil
 	}
-	if size > c.tree.Size() {
-		return [32]byte{}, fmt.Errorf("%w: the tree has %d rows", audit.ErrMismatch, c.tree.Size())
+	if size > a.tree.Size() {
+		return [32]byte{}, fmt.Errorf("%w: the tree has %d rows", audit.ErrMismatch, a.tree.Size())
 	}
-	return audit.RootAt(size, tiles{c, r})
+	return audit.RootAt(size, tiles{a, r})
 }
 
-// rebuildChain makes the chain of a store that holds the rows from removed to before size.
-func rebuildChain(r reader, removed, size uint64, compactRange [][]byte) (*chain, error) {
-	c := &chain{edge: audit.Edge{}, recent: map[uint64][32]byte{}, removed: removed}
+// rebuildAuditLog makes the auditLog of a store that holds the rows from removed to before size.
+func rebuildAuditLog(r reader, removed, size uint64, compactRange [][]byte) (*auditLog, error) {
+	a := &auditLog{edge: audit.Edge{}, recent: map[uint64][32]byte{}, removed: removed}
 	tree, err := audit.RestoreTree(size, compactRange)
 	if err != nil {
 		return nil, fmt.Errorf("%w: audit tree: %w", fsm.ErrCorrupt, err)
 	}
-	c.tree = tree
+	a.tree = tree
 	blocks, err := openBlocks(r)
 	if err != nil {
 		return nil, err
 	}
 	defer blocks.close()
-	if err := c.rebuildEdge(r, blocks, size); err != nil {
+	if err := a.rebuildEdge(r, blocks, size); err != nil {
 		return nil, err
 	}
-	if c.index, err = openIndex(blocks, runRows, runBlock, size); err != nil {
+	if a.index, err = openIndex(blocks, runRows, runBlock, size); err != nil {
 		return nil, err
 	}
-	root, err := audit.RootAt(size, tiles{c, r})
+	root, err := audit.RootAt(size, tiles{a, r})
 	if err != nil {
 		return nil, err
 	}
@@ -192,30 +192,30 @@ func rebuildChain(r reader, removed, size uint64, compactRange [][]byte) (*chain
 	if err != nil || kept != root {
 		return nil, fmt.Errorf("%w: the audit rows do not give the root that was kept", fsm.ErrCorrupt)
 	}
-	c.note(size, root)
-	return c, nil
+	a.note(size, root)
+	return a, nil
 }
 
 // rebuildEdge reads the rows whose tile of leaves is not full, and the tiles above them that are not.
-func (c *chain) rebuildEdge(r reader, blocks *blocks, size uint64) error {
+func (a *auditLog) rebuildEdge(r reader, blocks *blocks, size uint64) error {
 	leaves := audit.TileID{Index: size / audit.TileWidth}
 	for i := leaves.Index * audit.TileWidth; i < size; i++ {
 		row, err := blocks.row(i)
 		if err != nil {
 			return err
 		}
-		c.tail, c.edge[leaves] = append(c.tail, row), append(c.edge[leaves], audit.LeafHash(audit.Entry(row)))
+		a.tail, a.edge[leaves] = append(a.tail, row), append(a.edge[leaves], audit.LeafHash(audit.Entry(row)))
 	}
 	for level := uint(1); size>>(8*level) > 0; level++ {
 		id := audit.TileID{Level: level, Index: size >> (8 * level) / audit.TileWidth}
 		if id.Width(size) == 0 {
 			continue
 		}
-		tile, err := tiles{c, r}.Tile(id)
+		tile, err := tiles{a, r}.Tile(id)
 		if err != nil {
 			return err
 		}
-		c.edge[id] = tile
+		a.edge[id] = tile
 	}
 	return nil
 }
