@@ -112,7 +112,7 @@ linters:
             - {pkg: github.com/hexrdev/hexrd/cluster, desc: "the bench imports client, broker and internal/dev"}
             - {pkg: github.com/hexrdev/hexrd/api$, desc: "the bench imports client, broker and internal/dev"}
         beside a cluster:
-          files: ["**/internal/ui/*.go", "**/internal/program/*.go", "**/internal/auditreview/*.go", "!$test"]
+          files: ["**/broker/*.go", "**/internal/ui/*.go", "**/internal/program/*.go", "**/internal/auditreview/*.go", "!$test"]
           deny:
             - {pkg: github.com/hexrdev/hexrd/fsm, desc: "they see what clients see: client, broker, audit and internal/dev"}
             - {pkg: github.com/hexrdev/hexrd/node$, desc: "they see what clients see: client, broker, audit and internal/dev"}
