@@ -16,32 +16,32 @@ type operation struct {
 }
 
 var (
-	agents     = []Class{ClassAgent}
-	writers    = []Class{ClassAgent, ClassProvisioner}
-	observers  = []Class{ClassAgent, ClassProvisioner, ClassOperator}
-	operators  = []Class{ClassOperator}
-	activators = []Class{ClassNode, ClassOperator} // which of them depends on the key
-	auditors   = []Class{ClassOperator, ClassAuditor}
-	nodes      = []Class{ClassNode}
-	ownAuditor = []Class{ClassAgent, ClassOperator, ClassAuditor, ClassTenantAuditor} // agents see their own rows
+	agents       = []Class{ClassAgent}
+	writers      = []Class{ClassAgent, ClassProvisioner}
+	listers      = []Class{ClassAgent, ClassProvisioner, ClassOperator}
+	operators    = []Class{ClassOperator}
+	activators   = []Class{ClassNode, ClassOperator} // which of them depends on the key
+	auditors     = []Class{ClassOperator, ClassAuditor}
+	nodes        = []Class{ClassNode}
+	auditReaders = []Class{ClassAgent, ClassOperator, ClassAuditor, ClassTenantAuditor} // agents see their own rows
 )
 
 // operations has one line for each field of fsmpb.Access.op, by its number.
 var operations = map[protoreflect.FieldNumber]operation{
 	21: {audit.OpGet, agents, true, on((*fsmpb.Access).GetGet, (*access).get)},
 	22: {audit.OpPut, writers, false, on((*fsmpb.Access).GetPut, (*access).put)},
-	23: {audit.OpList, observers, true, on((*fsmpb.Access).GetList, (*access).list)},
+	23: {audit.OpList, listers, true, on((*fsmpb.Access).GetList, (*access).list)},
 	24: {audit.OpDelete, writers, false, on((*fsmpb.Access).GetDelete, (*access).delete)},
 	25: {audit.OpUndelete, writers, false, on((*fsmpb.Access).GetUndelete, (*access).undelete)},
 	26: {audit.OpDestroy, writers, false, on((*fsmpb.Access).GetDestroy, (*access).destroy)},
-	27: {audit.OpDescribe, observers, true, on((*fsmpb.Access).GetDescribe, (*access).describe)},
-	28: {audit.OpVersions, observers, true, on((*fsmpb.Access).GetVersions, (*access).versions)},
+	27: {audit.OpDescribe, listers, true, on((*fsmpb.Access).GetDescribe, (*access).describe)},
+	28: {audit.OpVersions, listers, true, on((*fsmpb.Access).GetVersions, (*access).versions)},
 	70: {audit.OpUse, agents, true, on((*fsmpb.Access).GetUse, (*access).use)}, // a broker asks in the agent's name
 	71: {audit.OpIssueToken, agents, true, on((*fsmpb.Access).GetIssueToken, (*access).issueToken)},
 	72: {audit.OpRequestCreate, agents, false, on((*fsmpb.Access).GetRequestSecret, (*access).requestSecret)},
 	73: {audit.OpRequestList, writers, true, (*access).listRequests},
 	74: {audit.OpRequestDeny, []Class{ClassProvisioner}, false, on((*fsmpb.Access).GetDenyRequest, (*access).denyRequest)},
-	60: {audit.OpWatch, observers, true, on((*fsmpb.Access).GetWatch, (*access).watch)},
+	60: {audit.OpWatch, listers, true, on((*fsmpb.Access).GetWatch, (*access).watch)},
 
 	61: {audit.OpRotateBegin, writers, false, on((*fsmpb.Access).GetRotateBegin, (*access).rotateBegin)},
 	62: {audit.OpRotateStage, writers, false, on((*fsmpb.Access).GetRotateStage, (*access).rotateStage)},
@@ -49,8 +49,8 @@ var operations = map[protoreflect.FieldNumber]operation{
 	64: {audit.OpRotateAbort, writers, false, on((*fsmpb.Access).GetRotateAbort, (*access).rotateAbort)},
 	65: {audit.OpRotateSchedule, writers, false, on((*fsmpb.Access).GetRotateSchedule, (*access).rotateSchedule)},
 
-	29: {audit.OpAuditQuery, ownAuditor, true, on((*fsmpb.Access).GetAuditQuery, (*access).auditQuery)},
-	30: {audit.OpAuditTail, ownAuditor, true, on((*fsmpb.Access).GetAuditTail, (*access).auditTail)},
+	29: {audit.OpAuditQuery, auditReaders, true, on((*fsmpb.Access).GetAuditQuery, (*access).auditQuery)},
+	30: {audit.OpAuditTail, auditReaders, true, on((*fsmpb.Access).GetAuditTail, (*access).auditTail)},
 	31: {audit.OpAuditVerify, auditors, true, (*access).auditVerify},
 	55: {audit.OpAuditCheckpoint, []Class{ClassOperator, ClassAuditor, ClassWitness}, true, on((*fsmpb.Access).GetAuditCheckpoint, (*access).auditCheckpoint)},
 
