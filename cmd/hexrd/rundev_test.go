@@ -108,6 +108,8 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 	home := t.TempDir()
 	defer func() { _, _ = inHome(t, home, "dev", "stop") }()
 	const key = "echo OPENAI_API_KEY=sk-real-1234567890 >.env; "
+	const provisioner = "$0 dev exec /hexr/provisioner/dev/ann -- $0 "
+	const narrow = "--agent dev/own --broker custom --to https://api.openai.com/v1/responses; "
 	for _, step := range []struct{ project, script, want string }{
 		{"shop", "echo DB=shop >.env; $0 run --import .env rm .env", "dev/shop"},
 		{"My Bot", "echo DB=bot >.env; $0 run --import .env rm .env", "dev/My-Bot-"},
@@ -121,9 +123,13 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 		{"shop", key + "$0 run --import .env true; touch -t 209901010000 .env; $0 run true", "changed after OPENAI_API_KEY"},
 		{"gateway", key + "OPENAI_BASE_URL=http://127.0.0.1:1/v1 $0 run --import .env env", "OPENAI_BASE_URL=http://127.0.0.1:1/v1\n"},
 		{"search", "echo TAVILY_API_KEY=tvly-1234567890 >.env; $0 run --import .env true", "gets TAVILY_API_KEY as it is"},
-		{"search", "echo tvly-0987654321 | $0 dev exec /hexr/provisioner/dev/ann -- $0 put new --broker tavily --agent dev/search; $0 run true", "not the brokered new"},
+		{"search", "echo tvly-0987654321 | " + provisioner + "put new --broker tavily --agent dev/search; $0 run true", "not the brokered new"},
 		{"search", "$0 run --proxy --import .env env", "TAVILY_API_KEY=" + broker.Placeholder("TAVILY_API_KEY")},
 		{"search", "$0 run true", "only with --proxy"},
+		{"search", "$0 run --import .env env", "TAVILY_API_KEY=" + broker.Placeholder("TAVILY_API_KEY")},
+		{"search", provisioner + "delete TAVILY_API_KEY --agent dev/search; $0 run --import .env env", "TAVILY_API_KEY=tvly-"},
+		{"own", "echo old-1234567890 | " + provisioner + "put OWN_KEY " + narrow + "echo OWN_KEY=new-1234567890 >.env; $0 run --import .env $0 describe OWN_KEY", "/v1/responses"},
+		{"own", "echo old-1234567890 | " + provisioner + "put OPENAI_API_KEY " + narrow + key + "$0 run --import .env $0 describe OPENAI_API_KEY", "/v1/responses"},
 		{"declared", `echo '@hexr_agent("a", tenant="acme")' >a.py; $0 run sh -c "$0 whoami" a.py`, "/agent/acme/a/main"},
 		{"declared", `echo '@hexr_agent("b", "acme")' >b.py; $0 run sh -c "$0 whoami" b.py`, "/agent/acme/b/main"},
 	} {

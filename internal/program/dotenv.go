@@ -84,15 +84,17 @@ func (s agentSecrets) replacedBy(values map[string]string) (names []string) {
 }
 
 // bindingFor says where brokers may send a variable's value; nil: the program gets the value itself.
+// A new value of a brokered key keeps the old one's binding, unless the agent's variables lead past the broker.
 func (cfg *Config) bindingFor(name string, s agentSecrets) *hexrv1.Binding {
+	before := s.findBrokered(name).GetBinding()
 	p, known := broker.PresetOf(name)
 	switch {
 	case !known:
-		return nil
+		return before
 	case s.behindProxy(p):
 		cfg.say("the program gets %s as it is, since the broker can't use its HTTPS_PROXY", name)
 		return nil
-	case len(p.BaseVars) == 0 && !cfg.Proxy:
+	case len(p.BaseVars) == 0 && !cfg.Proxy && before == nil:
 		cfg.say("the program gets %s as it is. To hide it, import and run with --proxy", name)
 		return nil
 	}
@@ -100,7 +102,7 @@ func (cfg *Config) bindingFor(name string, s agentSecrets) *hexrv1.Binding {
 		cfg.say("the program gets %s as it is, for the server in its %s", name, base)
 		return nil
 	}
-	return p.Binding()
+	return cmp.Or(before, p.Binding())
 }
 
 // exportedBase is ownBase for the variables of this process. An outer `hexrd run` sets them, too, to URLs that name the service.
