@@ -63,14 +63,14 @@ func newListCommand() *cobra.Command {
 	var deleted, overdue bool
 	cmd := scopedCommand("list [PREFIX]", "List secrets, never their values", cobra.MaximumNArgs(1),
 		func(ctx context.Context, o output, c *client.Client, scope string, args []string) error {
-			t := o.table("PATH\tVERSION\tCREATED\tSCOPE")
+			t := o.table("PATH\tVERSION\tCREATED\tVALUE\tSCOPE")
 			for s, err := range c.List(ctx, client.ListOptions{
 				Prefix: strings.Join(args, ""), Scope: scope, PageSize: 1000, IncludeDeleted: deleted, Overdue: overdue,
 			}) {
 				if err != nil {
 					return err
 				}
-				if err := t.row(s, s.GetPath(), s.GetVersion(), when(s.GetCreatedAt()), s.GetScope()); err != nil {
+				if err := t.row(s, s.GetPath(), s.GetVersion(), when(s.GetCreatedAt()), valueKind(s), s.GetScope()); err != nil {
 					return err
 				}
 			}
@@ -79,6 +79,17 @@ func newListCommand() *cobra.Command {
 	cmd.Flags().BoolVar(&deleted, "deleted", false, "also those that can be undeleted")
 	cmd.Flags().BoolVar(&overdue, "overdue", false, "only those whose rotation is overdue")
 	return cmd
+}
+
+// valueKind says whether agents get a secret's value.
+func valueKind(s *hexrv1.SecretInfo) string {
+	switch {
+	case s.GetRole() != nil:
+		return "cloud role"
+	case s.GetBinding() != nil:
+		return "brokered"
+	}
+	return "readable"
 }
 
 func newDescribeCommand() *cobra.Command {

@@ -121,6 +121,7 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 		{"shop", "$0 get DB || true", "`hexrd dev exec dev/shop --` before this command"},
 		{"shop", "echo DB=next >.env; $0 run --import .env true", "replaced DB"},
 		{"shop", key + "$0 run --import .env true; touch -t 209901010000 .env; $0 run true", "changed after OPENAI_API_KEY"},
+		{"shop", "$0 run $0 list | awk '{ print $1, $5 }'", "DB readable\nOPENAI_API_KEY brokered\n"},
 		{"gateway", key + "OPENAI_BASE_URL=http://127.0.0.1:1/v1 $0 run --import .env env", "OPENAI_BASE_URL=http://127.0.0.1:1/v1\n"},
 		{"search", "echo TAVILY_API_KEY=tvly-1234567890 >.env; $0 run --import .env true", "gets TAVILY_API_KEY as it is"},
 		{"search", "echo tvly-0987654321 | " + provisioner + "put new --broker tavily --agent dev/search; $0 run true", "not the brokered new"},
