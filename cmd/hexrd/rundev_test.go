@@ -119,6 +119,7 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 		{"shop", `$0 run true 2>&1 | grep -c 'no secrets' || true`, "0\n"},
 		{"shop", "$0 dev || true", "`hexrd dev stop`"},
 		{"shop", "$0 get DB || true", "`hexrd dev exec dev/shop --` before this command"},
+		{"shop", "$0 request list || true", "/hexr/provisioner/dev/ann"},
 		{"shop", "echo DB=next >.env; $0 run --import .env true", "replaced DB"},
 		{"shop", key + "$0 run --import .env true; touch -t 209901010000 .env; $0 run true", "changed after OPENAI_API_KEY"},
 		{"shop", "$0 run $0 list | awk '{ print $1, $5 }'", "DB readable\nOPENAI_API_KEY brokered\n"},
