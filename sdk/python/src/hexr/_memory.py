@@ -115,4 +115,4 @@ _MISSING = {"error": {"code": "NOT_FOUND", "reason": "NOT_FOUND", "request_id": 
 
 
 def _unsupported() -> HexrError:
-    return InvalidRequestError("the fixture hexr_secrets has one version of each secret: for more use hexr_vault")
+    return InvalidRequestError("the fixture hexr_secrets only gets, puts, lists and deletes: for more use hexr_vault")
