@@ -30,8 +30,8 @@ type machine struct {
 	fail      func(error)
 	isMember  func() bool // this node is in the committed configuration
 	isRemoved func() bool
-	// restored is called after a snapshot has replaced the store.
-	restored func(*raft.SnapshotMeta)
+	// restored is called once the store has all of a received snapshot. Restore returns its error.
+	restored func(*raft.SnapshotMeta) error
 }
 
 var _ raft.ConfigurationStore = (*machine)(nil)
@@ -116,8 +116,7 @@ func (m *machine) Restore(rc io.ReadCloser) error {
 			return err
 		}
 	}
-	m.restored(src.meta)
-	return nil
+	return m.restored(src.meta)
 }
 
 func (m *machine) restore(meta *raft.SnapshotMeta) error {

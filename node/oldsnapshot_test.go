@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"io"
 	"testing"
 
@@ -19,7 +20,7 @@ func leaderAndFollower(g *group) (leader, follower *Node) {
 }
 
 // newestSnapshot is what raft gives the leader's transport to send.
-func newestSnapshot(g *group, leader *Node) (*raft.InstallSnapshotRequest, io.Reader) {
+func newestSnapshot(g *group, leader *Node) (*raft.InstallSnapshotRequest, io.ReadCloser) {
 	g.t.Helper()
 	metas, err := leader.snapshots.List()
 	g.must(err)
@@ -69,4 +70,16 @@ func TestOldSnapshotTakesNothingBack(t *testing.T) {
 		return follower.Store().State().Index >= leader.Store().State().Index
 	})
 	g.agree()
+}
+
+// TestOldSnapshotLeavesTheLog: raft empties its log after a Restore that succeeds, and may do so before it notices its shutdown. The
+// follower has acknowledged the entries behind the snapshot, so it must keep them.
+func TestOldSnapshotLeavesTheLog(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t)
+	leader, follower := leaderAndFollower(g)
+	_, data := newestSnapshot(g, leader)
+	if err := follower.machine.Restore(data); !errors.Is(err, raft.ErrRaftShutdown) {
+		t.Errorf("raft may go on and empty the log: %v", err)
+	}
 }

@@ -121,28 +121,30 @@ func (s *raftRunner) followLeader(ctx context.Context, i *instance, observations
 	}
 }
 
-// restored is called on raft's FSM goroutine when a snapshot has replaced the store. Where raft's log reaches
+// restored is called on raft's FSM goroutine once the store has all of a snapshot. Where raft's log reaches
 // the snapshot or goes beyond it, raft would fail: it keeps a conflicting entry, or panics because its last
 // index stays while the log is emptied (hashicorp/raft#697). So raft is shut down here, before it goes on, and
-// started again over a log that continues the snapshot.
-func (s *raftRunner) restored(meta *raft.SnapshotMeta) {
+// started again over a log that continues the snapshot. The shutdown alone is not enough: without an error,
+// raft may still empty the log, with entries that this node has acknowledged.
+func (s *raftRunner) restored(meta *raft.SnapshotMeta) error {
 	r := s.members.raft.Load()
 	if r == nil {
-		return
+		return nil
 	}
 	last, err := s.raftLog.LastIndex()
 	if err != nil {
 		s.tasks.fail(fmt.Errorf("read raft log: %w", err))
-		return
+		return err
 	}
 	if last < meta.Index {
-		return
+		return nil
 	}
 	r.Shutdown()
 	select {
 	case s.restart <- meta:
 	default: // one is waiting already
 	}
+	return raft.ErrRaftShutdown
 }
 
 // run starts raft again when restored asks for it.
