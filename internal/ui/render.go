@@ -37,8 +37,8 @@ type page struct {
 	Data    any
 }
 
-// choices are the identities of the commands that `hexrd dev` prints.
-var choices = []string{"/hexr/operator/ann", "/hexr/auditor/ben", "/hexr/provisioner/acme/ann", "acme/my-agent"}
+// choices are the identities of the commands that `hexrd dev` prints, and a provisioner of the tenant that `hexrd run` uses.
+var choices = []string{"/hexr/operator/ann", "/hexr/auditor/ben", "/hexr/provisioner/acme/ann", "acme/my-agent", "/hexr/provisioner/dev/ann"}
 
 // templates are the pages by name, each with the layout around it.
 var templates = parseTemplates("cluster", "activity", "access", "secrets", "secret", "requests", "error")
