@@ -138,7 +138,7 @@ func (p *Place) Read(ctx context.Context) (io.ReadCloser, error) {
 		switch {
 		case err != nil:
 		case len(names) == 0:
-			err = errors.New("no backup is in this folder")
+			err = errors.New("no backup in this folder has a name that hexrd gave it: name the file")
 		default:
 			err = fmt.Errorf("name one of the %d backups in this folder: %s", len(names), strings.Join(names[max(0, len(names)-3):], ", "))
 		}
