@@ -32,7 +32,7 @@ type group struct {
 	limit  Limits
 	refuse func(*fsmpb.Access) fsmpb.Outcome
 	late   time.Duration // Timers.LateAnswer
-	timers Timers        // zero fields: short ones
+	timers Timers        // zero fields: raft's as in production, since shorter ones make a busy machine lose its leaders
 	log    *record
 
 	joinedAfter uint64
@@ -115,9 +115,6 @@ func (g *group) config(id string, joining bool) Config {
 		Timers: g.timers, JoinedAfter: g.joinedAfter, AuditKey: g.auditKey,
 	}
 	c.Timers.LateAnswer = g.late
-	or(&c.Timers.Heartbeat, 300*time.Millisecond)
-	or(&c.Timers.Election, 300*time.Millisecond)
-	or(&c.Timers.Lease, 200*time.Millisecond)
 	or(&c.Timers.RollbackWait, time.Second)
 	return c
 }
@@ -295,23 +292,27 @@ func (g *group) get(n *Node, path string) error {
 }
 
 func (g *group) do(n *Node, a *fsmpb.Access) error {
+	asAgent(a)
+	result, err := g.decide(n, a)
+	if o := result.GetOutcome(); err == nil && o != fsmpb.Outcome_OUTCOME_GRANTED && o != fsmpb.Outcome_OUTCOME_REPLAYED {
+		return fmt.Errorf("outcome %s", o)
+	}
+	return err
+}
+
+// decide puts an access through the log. A busy machine can lose its leader at any time, and take seconds to elect the
+// next. So decide tries again under the same request id, as clients do, for up to a minute.
+func (g *group) decide(n *Node, a *fsmpb.Access) (*fsmpb.Result, error) {
 	ctx, cancel := context.WithTimeout(g.t.Context(), time.Minute)
 	defer cancel()
-	asAgent(a)
 	for {
 		a.Salt, a.Seen = nil, 0
 		results, _, err := n.Do(ctx, []*fsmpb.Access{a})
-		if errors.Is(err, refusal.UnknownOutcome) && ctx.Err() == nil { // again, under the same request id
-			continue
+		if err == nil {
+			return results[0], nil
 		}
-		if err != nil {
-			return err
-		}
-		switch o := results[0].GetOutcome(); o {
-		case fsmpb.Outcome_OUTCOME_GRANTED, fsmpb.Outcome_OUTCOME_REPLAYED:
-			return nil
-		default:
-			return fmt.Errorf("outcome %s", o)
+		if ctx.Err() != nil || !errors.Is(err, refusal.UnknownOutcome) && !errors.Is(err, refusal.NoLeader) {
+			return nil, err
 		}
 	}
 }

@@ -29,11 +29,8 @@ func TestLateAnswers(t *testing.T) {
 	}
 	do := func(on *Node, caller string, a *fsmpb.Access) (fsmpb.Outcome, error) {
 		a.Caller, a.Svid, a.Expires = caller, fsmpb.SVIDKind_SVID_KIND_X509, time.Now().Add(time.Hour).UnixNano()
-		results, _, err := on.Do(t.Context(), []*fsmpb.Access{a})
-		if err != nil {
-			return 0, err
-		}
-		return results[0].GetOutcome(), nil
+		result, err := g.decide(on, a)
+		return result.GetOutcome(), err
 	}
 	pause := func(then func()) {
 		run := func() {

@@ -48,9 +48,9 @@ func TestStraggler(t *testing.T) {
 	if err := <-tried; !errors.Is(err, refusal.UnknownOutcome) {
 		t.Fatal(err)
 	}
-	results, _, err := leader.Do(t.Context(), []*fsmpb.Access{put()})
-	if err != nil || results[0].GetWritten().GetVersion() != 1 {
-		t.Fatal(err, results)
+	result, err := g.decide(g.leader(), put())
+	if err != nil || result.GetWritten().GetVersion() != 1 {
+		t.Fatal(err, result)
 	}
 	g.shift(30*time.Minute, "n1", "n2", "n3") // later on all clocks
 	g.until("time to move", func() bool {
@@ -62,9 +62,9 @@ func TestStraggler(t *testing.T) {
 	if err := errors.Join(err, proto.Unmarshal(reply, &late)); err != nil || late.GetResults()[0].GetOutcome() != fsmpb.Outcome_OUTCOME_STALE {
 		t.Errorf("the straggler: %v, %v", late.GetResults(), err)
 	}
-	results, _, err = g.leader().Do(t.Context(), []*fsmpb.Access{put()})
-	if err != nil || results[0].GetWritten().GetVersion() != 2 {
-		t.Fatalf("the next put is not version 2, so the straggler was applied or the window is not over: %v %v", err, results)
+	result, err = g.decide(g.leader(), put())
+	if err != nil || result.GetWritten().GetVersion() != 2 {
+		t.Fatalf("the next put is not version 2, so the straggler was applied or the window is not over: %v %v", err, result)
 	}
 }
 
@@ -75,20 +75,14 @@ func TestRequestIDsOutlive(t *testing.T) {
 	try := func(n *Node, caller, content string) *fsmpb.Result {
 		t.Helper()
 		digest := sha256.Sum256([]byte(content))
-		for {
-			results, _, err := n.Do(t.Context(), []*fsmpb.Access{{
-				Caller: caller, Svid: fsmpb.SVIDKind_SVID_KIND_X509, Expires: time.Now().Add(time.Hour).UnixNano(),
-				RequestId: []byte("0123456789abcdef"), RequestDigest: digest[:], Op: &fsmpb.Access_Put{Put: &fsmpb.Put{
-					Path: "k", Scope: "spiffe://hexr.cloud/agent/acme/bot/*", Sealed: []byte("sealed " + content), Size: 1,
-				}},
-			}})
-			switch {
-			case err == nil:
-				return results[0]
-			case !errors.Is(err, refusal.UnknownOutcome): // a busy machine may lose its leader: then again, as clients do
-				t.Fatal(err)
-			}
-		}
+		result, err := g.decide(n, &fsmpb.Access{
+			Caller: caller, Svid: fsmpb.SVIDKind_SVID_KIND_X509, Expires: time.Now().Add(time.Hour).UnixNano(),
+			RequestId: []byte("0123456789abcdef"), RequestDigest: digest[:], Op: &fsmpb.Access_Put{Put: &fsmpb.Put{
+				Path: "k", Scope: "spiffe://hexr.cloud/agent/acme/bot/*", Sealed: []byte("sealed " + content), Size: 1,
+			}},
+		})
+		g.must(err)
+		return result
 	}
 	check := func(when string, n *Node) {
 		t.Helper()
