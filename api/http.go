@@ -141,8 +141,10 @@ func (t *httpTransport) readRequest(w http.ResponseWriter, r *http.Request, p *r
 	req, err := rt.decode(rt.variable, r, body)
 	if err != nil {
 		p.ChargeBytes(len(body))
+		return nil, err
 	}
-	return req, err
+	p.ChargeBytes(len(body) - proto.Size(req)) // a large body can decode to a small message, and the call pays only for that
+	return req, nil
 }
 
 // bodyLimit returns how large the body of a put may be.

@@ -244,6 +244,17 @@ func TestLimits(t *testing.T) {
 			l.refuse(400, "INVALID_ARGUMENT", "paths", other, "POST", "/v1/secrets:batchGet", object{"paths": make([]string, 20_000)}) // for 20
 			l.refuse(429, "RATE_LIMITED", "wait", other, "GET", "/v1/whoami", nil)
 		},
+		"rate of a put to no valid path": func(l *limited) {
+			l.set("rate_burst", "8", "rate_per_second", "1")
+			l.refuse(400, "INVALID_ARGUMENT", "path", bot, "PUT", "/v1/secrets/a//b", ofSize(400<<10)) // counts for 201
+			l.refuse(429, "RATE_LIMITED", "wait", bot, "GET", "/v1/whoami", nil)
+		},
+		"rate of a large body with a small message": func(l *limited) { // the node parses all targets, and keeps nine
+			l.set("rate_burst", "8", "rate_per_second", "1")
+			body := object{"value": "v", "binding": object{"targets": make([]struct{}, 130_000)}}
+			l.refuse(400, "INVALID_ARGUMENT", "binding", bot, "PUT", "/v1/secrets/k", body) // counts for 191
+			l.refuse(429, "RATE_LIMITED", "wait", bot, "GET", "/v1/whoami", nil)
+		},
 		"cost of a listing": func(l *limited) {
 			for i := range 160 {
 				l.pass(bot, "PUT", fmt.Sprintf("/v1/secrets/p%d", i), ofSize(1))

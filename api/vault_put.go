@@ -20,11 +20,7 @@ func (v *vaultService) Put(ctx context.Context, req *hexrv1.PutRequest) (*hexrv1
 	c := callOf(ctx)
 	value := seal.NewPlaintext(req.GetValue())
 	defer value.Wipe()
-	s, err := parseSecretToWrite(c, req.GetPath(), req.GetScope())
-	if err != nil {
-		return nil, err
-	}
-	sealed, err := v.sealNewValue(c, s, value, proto.Size(req))
+	s, sealed, err := v.sealNewValue(c, req.GetPath(), req.GetScope(), value, proto.Size(req))
 	if err != nil {
 		return nil, err
 	}
@@ -65,16 +61,22 @@ func (v *vaultService) Put(ctx context.Context, req *hexrv1.PutRequest) (*hexrv1
 	}, nil
 }
 
-// sealNewValue checks the size, counts a large request as several accesses, and seals the value.
-func (v *vaultService) sealNewValue(c *call, s secretToWrite, value seal.Plaintext, requestBytes int) ([]byte, error) {
-	if err := v.values.checkSize(value); err != nil {
+// sealNewValue seals a value for the secret that path and scope name. A large request counts as several accesses, even if it is
+// refused.
+func (v *vaultService) sealNewValue(c *call, path, scope string, value seal.Plaintext, requestBytes int) (secretToWrite, []byte, error) {
+	s, err := parseSecretToWrite(c, path, scope)
+	if err == nil {
+		err = v.values.checkSize(value)
+	}
+	if err != nil {
 		c.permit.ChargeBytes(requestBytes)
-		return nil, err
+		return s, nil, err
 	}
 	if err := c.permit.Grow(1+requestBytes/ratelimit.BytesPerAccess, v.replica.settings()); err != nil {
-		return nil, err
+		return s, nil, err
 	}
-	return v.values.seal(c, s, value)
+	sealed, err := v.values.seal(c, s, value)
+	return s, sealed, err
 }
 
 // parseRotation reads the time between rotations; nil: it is not given.

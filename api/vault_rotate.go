@@ -61,11 +61,7 @@ func (v *vaultService) RotateBegin(ctx context.Context, req *hexrv1.RotateBeginR
 func (v *vaultService) RotateStage(ctx context.Context, req *hexrv1.RotateStageRequest) (*hexrv1.RotateStageResponse, error) {
 	value := seal.NewPlaintext(req.GetValue())
 	defer value.Wipe()
-	s, err := parseSecretToWrite(callOf(ctx), req.GetPath(), req.GetScope())
-	if err != nil {
-		return nil, err
-	}
-	sealed, err := v.sealNewValue(callOf(ctx), s, value, proto.Size(req))
+	s, sealed, err := v.sealNewValue(callOf(ctx), req.GetPath(), req.GetScope(), value, proto.Size(req))
 	if err != nil {
 		return nil, err
 	}
