@@ -33,6 +33,10 @@ kubectl apply -f clusterspiffeid.yaml
 kubectl wait --for condition=established crd/clusterspiffeids.spire.spiffe.io
 kubectl create namespace acme
 kubectl apply --server-side -f ../kubernetes
+# A second release for the same SPIRE is refused: its pods would be operators and nodes of the first.
+helm install hexrd ../helm/hexrd --namespace first --create-namespace >/dev/null
+helm install other ../helm/hexrd --namespace second --create-namespace 2>&1 | grep 'ClusterSPIFFEID.*invalid ownership'
+helm uninstall hexrd --namespace first
 for values in values/*.yaml; do
 	name=$(basename "$values" .yaml)
 	helm lint --strict --quiet ../helm/hexrd -f "$values"

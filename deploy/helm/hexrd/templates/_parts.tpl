@@ -52,13 +52,14 @@ capabilities: {drop: [ALL]}
 {name: SPIFFE_ENDPOINT_SOCKET, value: "unix:///run/spire/spire-agent.sock"}
 {{- end }}
 
-{{- /* How a ClusterSPIFFEID begins: of a release and a name. */ -}}
+{{- /* How a ClusterSPIFFEID begins: of a release and a name. All releases for one SPIRE use the same names, so that Helm refuses
+       a second one. Its pods would be operators of the first, and could join it as nodes. */ -}}
 {{- define "hexrd.identity" -}}
 {{- $root := index . 0 -}}
 apiVersion: spire.spiffe.io/v1alpha1
 kind: ClusterSPIFFEID
 metadata:
-  name: {{ $root.Release.Namespace }}-{{ $root.Release.Name }}-{{ index . 1 }}
+  name: hexrd-{{ index . 1 }}{{ with $root.Values.spireClass }}-{{ . }}{{ end }}
   labels: {{- include "hexrd.labels" $root | nindent 4 }}
 spec:
   {{- with $root.Values.spireClass }}
