@@ -247,7 +247,7 @@ func TestBackupOpens(t *testing.T) {
 		"has replaced the key":      {good, "--shares", replaced},
 		"--shares of recovery:":     {good, "--unseal", u.Config("n1").Unseal[0]},
 		"there is no backup absent": {filepath.Join(dir, "absent"), "--shares", shares},
-		"no backup is in this":      {dir, "--shares", shares},
+		"no backup in this folder":  {dir, "--shares", shares},
 		"its checksum is wrong":     {write("cut", data[:len(data)-1]), "--shares", shares},
 	} {
 		if out := u.operate(1, append([]string{"backup", "verify"}, args...)...); !strings.Contains(out, why) {
