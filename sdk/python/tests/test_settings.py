@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from pydantic import AliasChoices, AliasPath, Field, SecretStr
+from pydantic import AliasChoices, AliasPath, Field, SecretStr, ValidationError
 from pydantic_settings import BaseSettings
 
 from hexr import BatchError, UnavailableError, VaultClient
@@ -31,6 +31,16 @@ def test_fields_come_from_the_vault(vault: VaultClient) -> None:
     assert "sk-settings" not in repr(settings)
     vault.put("db/port", "5432")
     assert (Settings().port, Settings(port=2).port) == (5432, 2)
+
+
+def test_the_error_of_another_field_shows_no_value(vault: VaultClient) -> None:
+    class Incomplete(Settings):
+        host: str
+
+    vault.put("api-keys/openai", "sk-settings")
+    with pytest.raises(ValidationError, match="host") as raised:
+        Incomplete.model_validate({})
+    assert "sk-settings" not in str(raised.value)
 
 
 def test_a_brokered_key_is_its_placeholder(vault: VaultClient, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -13,11 +13,12 @@ from __future__ import annotations
 
 from typing import Any, cast
 
-from pydantic import AliasChoices
+from pydantic import AliasChoices, SecretStr
 from pydantic.fields import FieldInfo
 from pydantic_settings import BaseSettings, PydanticBaseSettingsSource
 
 from ._default import client
+from ._secret import Secret
 from ._startup import placeholder
 from ._sync.client import VaultClient
 
@@ -48,7 +49,12 @@ class HexrSettingsSource(PydanticBaseSettingsSource):
                 paths[name], keys[name] = str(path), self._key(name, field)
         required = {path for name, path in paths.items() if self.settings_cls.model_fields[name].is_required()}
         secrets = (self._vault or client()).get_secrets(paths.values(), optional=set(paths.values()) - required)
-        return brokered | {keys[name]: secrets[path].reveal() for name, path in paths.items() if path in secrets}
+        return brokered | {keys[name]: self._value(name, secrets[path]) for name, path in paths.items() if path in secrets}
+
+    def _value(self, name: str, secret: Secret) -> SecretStr | str:
+        """If any other field is missing, pydantic's error quotes all values. It hides those that are a SecretStr already."""
+        kind = self.settings_cls.model_fields[name].annotation
+        return SecretStr(secret.reveal()) if kind in (SecretStr, SecretStr | None) else secret.reveal()
 
     def _key(self, name: str, field: FieldInfo) -> str:
         """Where pydantic looks for a field's value. Elsewhere it would refuse it, with an error that
