@@ -53,7 +53,7 @@ class HexrSettingsSource(PydanticBaseSettingsSource):
 
     def _value(self, name: str, secret: Secret) -> SecretStr | str:
         """If any other field is missing, pydantic's error quotes all values. It hides those that are a SecretStr already."""
-        kind = self.settings_cls.model_fields[name].annotation
+        kind = cast("object", self.settings_cls.model_fields[name].annotation)
         return SecretStr(secret.reveal()) if kind in (SecretStr, SecretStr | None) else secret.reveal()
 
     def _key(self, name: str, field: FieldInfo) -> str:
