@@ -3,6 +3,8 @@ package api
 import (
 	"context"
 	"encoding/hex"
+	"errors"
+	"io"
 	"slices"
 
 	"google.golang.org/grpc"
@@ -45,8 +47,17 @@ func (t *grpcTransport) options() []grpc.ServerOption {
 		grpc.MaxRecvMsgSize(maxRequest), grpc.MaxHeaderListSize(maxHeaders), grpc.MaxConcurrentStreams(maxStreams),
 		grpc.NumStreamWorkers(streamWorkers), grpc.ForceServerCodecV2(codec{decodeRequest}),
 		grpc.StaticStreamWindowSize(streamWindow), grpc.StaticConnWindowSize(connWindow),
+		grpc.RPCDecompressor(noGzip{}), //nolint:staticcheck // the only way to switch gzip off for one server
 	}
 }
+
+// noGzip refuses compressed requests, since 1 KiB of them can cost a node as much as 1 MiB. gRPC would accept them, because a
+// library in this program registers gzip for all servers.
+type noGzip struct{}
+
+func (noGzip) Type() string { return "gzip" }
+
+func (noGzip) Do(io.Reader) ([]byte, error) { return nil, errors.New("send the request uncompressed") }
 
 func registerGRPC(r grpc.ServiceRegistrar, s services) {
 	hexrv1.RegisterVaultServer(r, s.vault)

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"google.golang.org/grpc/metadata"
-	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/encoding/protowire"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 )
@@ -35,7 +35,7 @@ var httpAttacks = []row{
 	{"oversized-json", "a body of 3 MiB, announced, chunked, and in one string", "413", (*attack).oversizedJSON},
 	{"json-structure", "100,000 levels, duplicate keys, also in `metadata`, other case, two documents, a byte order mark, bad UTF-8, NaN, 1e999, null, an array, an unknown field",
 		"400", (*attack).jsonStructure},
-	{"compression", "`Content-Encoding: gzip`; 16 KiB of gRPC's gzip that become 16 MiB", "400; ResourceExhausted, once more came out than a request may have", (*attack).compression},
+	{"compression", "`Content-Encoding: gzip`; 1 KiB of gRPC's gzip that becomes 1 MiB", "400; Internal, and the node inflates nothing", (*attack).compression},
 }
 
 // claims are headers by which other systems believe who calls.
@@ -205,16 +205,16 @@ func (a *attack) jsonStructure() {
 
 func (a *attack) compression() {
 	a.want("HTTP", a.ask(victim, "PUT", "/v1/secrets/zip", "\x1f\x8b", "Content-Encoding: gzip"), 400, "INVALID_ARGUMENT")
+	padded := protowire.AppendBytes(protowire.AppendTag(nil, 1000, protowire.BytesType), make([]byte, 1<<20)) // a field that nobody knows
 	var request bytes.Buffer
 	z := gzip.NewWriter(&request)
-	data, err := proto.Marshal(&hexrv1.GetRequest{Path: strings.Repeat("a", 16<<20)})
-	if _, err2 := z.Write(data); errors.Join(err, err2, z.Close()) != nil {
-		a.t.Fatal(err, err2)
+	if _, err := z.Write(padded); errors.Join(err, z.Close()) != nil {
+		a.t.Fatal(err)
 	}
 	p := a.h2(victim)
-	p.headers(1, "/hexr.v1.Vault/Get", false, "grpc-encoding", "gzip")
+	p.headers(1, "/hexr.v1.Vault/WhoAmI", false, "grpc-encoding", "gzip")
 	p.data(1, append(binary.BigEndian.AppendUint32([]byte{1}, uint32(request.Len())), request.Bytes()...), true)
-	if code := p.status(1); code != "8" {
+	if code := p.status(1); code != "13" {
 		a.t.Errorf("gRPC's gzip: status %q", code)
 	}
 }
