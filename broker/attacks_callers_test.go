@@ -58,6 +58,8 @@ func attackStrangers(t *testing.T, s *stage) {
 		func(r *http.Request) { r.Header.Set("Origin", "null") },
 		func(r *http.Request) { r.Header.Set("Origin", "http://localhost:3000") },
 		func(r *http.Request) { r.Header.Set("Sec-Fetch-Site", "cross-site") },
+		func(r *http.Request) { r.Header.Set("Sec-Fetch-Site", "none") },
+		func(r *http.Request) { r.Host = "[::ffff:7f00:1]:8642" },
 	} {
 		r := request(t, "GET", s.base+"/api.openai.com/v1/models", "")
 		change(r)

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httputil"
+	"net/netip"
 	"net/url"
 	"strings"
 	"sync"
@@ -94,20 +95,23 @@ func (f *Front) isKey(key string) bool {
 	return subtle.ConstantTimeCompare([]byte(key), []byte(f.cfg.Key)) == 1
 }
 
-// toLoopback returns false for DNS rebinding, where a web page's own name leads to the front.
+// toLoopback returns false for DNS rebinding, where a web page's own name leads to the front. It also refuses
+// [::ffff:127.0.0.1], because browsers send no Sec-Fetch-Site there.
 func toLoopback(r *http.Request) bool {
 	host, _, err := net.SplitHostPort(r.Host)
 	if err != nil {
 		host = r.Host
 	}
-	return host == "localhost" || net.ParseIP(host).IsLoopback()
+	ip, _ := netip.ParseAddr(host)
+	return host == "localhost" || ip.IsLoopback() && !ip.Is4In6()
 }
 
 // fromOtherOrigin reports whether a web page of another origin sent the request, for example in a browser that the agent drives.
-// Links and images have no Origin, but do have Sec-Fetch-Site. WebSocket libraries send the origin that they call.
+// Links and images have no Origin, but do have Sec-Fetch-Site. Its value "none" counts too, since it stays the same when a stranger's
+// site redirects the browser. WebSocket libraries send the origin that they call.
 func fromOtherOrigin(r *http.Request, own string) bool {
 	origin, site := r.Header.Get("Origin"), r.Header.Get("Sec-Fetch-Site")
-	return origin != "" && origin != own || site == "cross-site" || site == "same-site"
+	return origin != "" && origin != own || site != "" && site != "same-origin"
 }
 
 // forward sends a request to the broker as /HOST/PATH?QUERY.
