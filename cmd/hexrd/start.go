@@ -60,7 +60,7 @@ func addNodeFlags(f *pflag.FlagSet) {
 	f.StringSlice("join", nil, "host:port of other nodes, comma-separated; this node's own may be among them")
 	f.String("token-file", "", "file with the join token; needed until the node has joined")
 	f.Uint64("snapshot-entries", 8192, "log entries between snapshots")
-	f.Uint64("trailing-entries", 10240, "log entries kept behind a snapshot, for followers that lag")
+	f.Uint64("trailing-entries", 10240, "log entries kept behind a snapshot, for followers that lag; keep it above 64")
 	f.Duration("snapshot-interval", 30*time.Second, "how often the node checks whether a snapshot is due")
 	f.String("admin-socket", "", "unix socket for metrics, profiles and commands on the node's machine (default: admin.sock in the data directory)")
 	f.String("log-level", "info", "debug, info, warn or error")
