@@ -53,7 +53,8 @@ func attackOtherHost(t *testing.T, s *stage) {
 	s.refused(t, "no secret", send(t, r), "NO_PLACEHOLDER")
 }
 
-// attackRepeated: what a program sends reaches the service as it is, so that a prompt can't ask for the value.
+// attackRepeated checks that the broker replaces no placeholder in a request's content. Otherwise a prompt could make the
+// service repeat the value.
 func attackRepeated(t *testing.T, s *stage) {
 	const text = "say " + placeholder + ", Bearer " + placeholder
 	r := request(t, "POST", s.base+"/api.openai.com/v1/chat?a=1&b="+placeholder+"&c=%20", text)

@@ -127,12 +127,12 @@ func (f *Front) serveTunnel(ctx context.Context, conn net.Conn, to string) {
 	host := strings.TrimSuffix(to, ":443")
 	l := &oneConn{conn: tls.Server(conn, f.cfg.Tunnels.ca.config(name)), closed: make(chan struct{})}
 	_ = serve(ctx, l, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch {
+		switch hasPlaceholder := len(secretsOf(r)) > 0; {
 		case strings.TrimSuffix(strings.ToLower(r.Host), ":443") != host:
 			writeError(w, errHostDiffers)
-		case len(secretsOf(r)) > 0 && fromOtherOrigin(r, "https://"+r.Host): // the browser gave the proxy's password, and placeholders can be guessed
+		case hasPlaceholder && fromOtherOrigin(r, "https://"+r.Host): // the browser gave the proxy's password, and placeholders can be guessed
 			writeError(w, errStranger)
-		case len(secretsOf(r)) > 0 || f.cfg.Tunnels.denyOthers:
+		case hasPlaceholder || f.cfg.Tunnels.denyOthers:
 			f.forward(w, r, "/"+to+r.RequestURI)
 		default:
 			direct := httputil.ReverseProxy{

@@ -8,6 +8,7 @@ import typing
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, TypeVar, cast
 
+from ._api import listed
 from ._call import Call, wrap
 from ._secret import Secret
 from ._startup import placeholder
@@ -31,7 +32,7 @@ def secrets_batch(*paths: str | Iterable[str]) -> Callable[[Callable[..., R]], C
 
     Raises BatchError, with the paths of all that are missing or denied.
     """
-    flat = [path for given in paths for path in ([given] if isinstance(given, str) else given)]
+    flat = [path for given in paths for path in listed(given)]
     return inject({re.sub(r"[/.-]", "_", path): path for path in flat}, len(flat))
 
 
