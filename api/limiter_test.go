@@ -295,13 +295,18 @@ func TestLimits(t *testing.T) {
 				status, _ := l.try(bot, "GET", "/v1/whoami", nil)
 				return status == http.StatusOK
 			})
-			two := object{"paths": []string{"a", "b"}}
-			l.pass(bot, "POST", "/v1/secrets:batchGet", two)
-			finish[0] = l.slowPut(bot)
-			l.refuse(429, "TOO_MANY_IN_FLIGHT", "wait", bot, "POST", "/v1/secrets:batchGet", two)
-			if status := finish[0](); status != http.StatusOK {
-				l.t.Errorf("the slow put beside a batch: status %d", status)
+		},
+		"a batch in flight counts for each path": func(l *limited) {
+			l.set("in_flight_max", "4")
+			for range 3 {
+				defer l.slowPut(bot)()
 			}
+			l.refuse(429, "TOO_MANY_IN_FLIGHT", "wait", bot, "POST", "/v1/secrets:batchGet", object{"paths": []string{"a", "b"}})
+		},
+		"the largest put passes beside another call": func(l *limited) {
+			l.set("value_max_bytes", "1048576")
+			defer l.slowPut(bot)()
+			l.pass(bot, "PUT", "/v1/secrets/large", object{"value": strings.Repeat("v", 1<<20)})
 		},
 		"streams": func(l *limited) {
 			c := l.client(bot)

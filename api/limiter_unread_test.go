@@ -30,7 +30,7 @@ func TestUnreadAnswers(t *testing.T) {
 	const greedy, honest = "/agent/acme/greedy/main", "/agent/acme/bot/main"
 	const answers = 64 // of 1 MiB, twice what may be unread
 	l := newLimited(t)
-	l.set("value_max_bytes", "1048576", "rate_burst", "1000000", "rate_per_second", "1000000")
+	l.set("value_max_bytes", "1048576", "rate_burst", "1000000", "rate_per_second", "1000000", "in_flight_max", "2048")
 	value := bytes.Repeat([]byte("v"), 1<<20)
 	for _, as := range []string{greedy, honest} {
 		if _, err := l.client(as).Put(t.Context(), "k", value, client.PutOptions{}); err != nil {
@@ -84,7 +84,7 @@ func TestReadAnswersDoNotCount(t *testing.T) {
 func TestUnreadAnswersOverHTTP(t *testing.T) {
 	t.Parallel()
 	l := newLimited(t)
-	l.set("value_max_bytes", "1048576", "rate_burst", "1000000", "rate_per_second", "1000000")
+	l.set("value_max_bytes", "1048576", "rate_burst", "1000000", "rate_per_second", "1000000", "in_flight_max", "2048")
 	if _, err := l.client(bot).Put(t.Context(), "k", make([]byte, 1<<20), client.PutOptions{}); err != nil {
 		t.Fatal(err)
 	}

@@ -30,7 +30,8 @@ type Permit struct {
 }
 
 // Grow makes a call that was admitted as one access count as n. The caller's rate is charged even if Grow fails. It fails if the
-// caller would have too many accesses in flight. n is capped at that limit, so even the largest call passes when it is alone.
+// caller would have too many accesses in flight. One call takes at most half of that limit, so that the largest call
+// and its caller's other calls don't refuse each other.
 func (p *Permit) Grow(n int, s *fsmpb.Settings) error {
 	if p == nil || n < 2 {
 		return nil
@@ -38,7 +39,7 @@ func (p *Permit) Grow(n int, s *fsmpb.Settings) error {
 	p.Charge(n - 1)
 	p.limiter.mu.Lock()
 	defer p.limiter.mu.Unlock()
-	total := max(p.inFlight, min(uint64(n), s.GetInFlightMax()))
+	total := max(p.inFlight, min(uint64(n), s.GetInFlightMax()/2))
 	if p.usage.inFlight-p.inFlight+total > s.GetInFlightMax() {
 		p.limiter.CountRefused(Refused{Caller: p.id, Count: 1})
 		return errInFlight
