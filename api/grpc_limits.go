@@ -129,6 +129,8 @@ func (connectionStats) HandleRPC(ctx context.Context, event stats.RPCStats) {
 	switch event := event.(type) {
 	case *stats.Begin: // the message is read next
 		_ = permit.BeginReading(ctx) // it fails if the call has ended; gRPC then reads at most what has arrived
+	case *stats.InPayload:
+		permit.ChargeBytes(event.Length)
 	case *stats.End:
 		if permit.EndReading() && status.Code(event.Error) == codes.Internal { // the message came, and can't be decoded
 			permit.ChargeBytes(brokenMessage)

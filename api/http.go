@@ -135,16 +135,11 @@ func (t *httpTransport) readRequest(w http.ResponseWriter, r *http.Request, p *r
 		defer p.EndReading()
 	}
 	body, err := readBody(w, r, bodyLimit(t.calls.replica.settings()))
+	p.ChargeBytes(len(body))
 	if err != nil {
 		return nil, err
 	}
-	req, err := rt.decode(rt.variable, r, body)
-	if err != nil {
-		p.ChargeBytes(len(body))
-		return nil, err
-	}
-	p.ChargeBytes(len(body) - proto.Size(req)) // a large body can decode to a small message, and the call pays only for that
-	return req, nil
+	return rt.decode(rt.variable, r, body)
 }
 
 // bodyLimit returns how large the body of a put may be.
@@ -152,6 +147,7 @@ func bodyLimit(settings *fsmpb.Settings) int64 {
 	return int64(min(maxEscaped*settings.GetValueMaxBytes()+besideValue, maxBody))
 }
 
+// readBody returns what it has read even if it fails, since the caller pays for those bytes.
 func readBody(w http.ResponseWriter, r *http.Request, limit int64) ([]byte, error) {
 	if r.Method == http.MethodGet || r.Method == http.MethodDelete {
 		if r.ContentLength > 0 {
@@ -162,11 +158,11 @@ func readBody(w http.ResponseWriter, r *http.Request, limit int64) ([]byte, erro
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, limit))
 	var tooLarge *http.MaxBytesError
 	if errors.As(err, &tooLarge) {
-		return nil, refusal.New(codes.InvalidArgument, "BODY_TOO_LARGE",
+		return body, refusal.New(codes.InvalidArgument, "BODY_TOO_LARGE",
 			"the request's body is larger than a value of this cluster needs: send less, or a large value as base64 in \"data\"")
 	}
 	if err != nil {
-		return nil, invalid("the request's body ended early")
+		return body, invalid("the request's body ended early")
 	}
 	return body, nil
 }

@@ -105,7 +105,6 @@ func (d *dispatcher) invoke(ctx context.Context, peer Peer, method string, md me
 		err = d.validate(req)
 	}
 	if err != nil {
-		md.permit.ChargeBytes(proto.Size(req)) // it took the node as long as a request that is answered
 		return nil, c, err
 	}
 	if c.digest, err = requestDigest(d.replica, method, req); err != nil {

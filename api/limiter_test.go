@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/encoding/protowire"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
@@ -253,6 +254,21 @@ func TestLimits(t *testing.T) {
 			l.set("rate_burst", "8", "rate_per_second", "1")
 			body := object{"value": "v", "binding": object{"targets": make([]struct{}, 130_000)}}
 			l.refuse(400, "INVALID_ARGUMENT", "binding", bot, "PUT", "/v1/secrets/k", body) // counts for 191
+			l.refuse(429, "RATE_LIMITED", "wait", bot, "GET", "/v1/whoami", nil)
+		},
+		"rate of a body that is too large": func(l *limited) {
+			l.set("rate_burst", "8", "rate_per_second", "1", "value_max_bytes", "1024")
+			l.refuse(413, "BODY_TOO_LARGE", "send less", bot, "PUT", "/v1/secrets/k", ofSize(200<<10)) // the node reads 70 KiB of it
+			l.refuse(429, "RATE_LIMITED", "wait", bot, "GET", "/v1/whoami", nil)
+		},
+		"rate of a padded gRPC message": func(l *limited) {
+			l.set("rate_burst", "8", "rate_per_second", "1")
+			vault, padded := hexrv1.NewVaultClient(l.GRPC(bot)), &hexrv1.WhoAmIRequest{}
+			unknownField := protowire.AppendTag(nil, 999, protowire.BytesType)
+			padded.ProtoReflect().SetUnknown(protowire.AppendBytes(unknownField, make([]byte, 400<<10))) // counts for 201
+			if _, err := vault.WhoAmI(l.t.Context(), padded); err != nil {
+				l.t.Fatal(err)
+			}
 			l.refuse(429, "RATE_LIMITED", "wait", bot, "GET", "/v1/whoami", nil)
 		},
 		"cost of a listing": func(l *limited) {

@@ -160,6 +160,7 @@ func (s *session) admit(in *hexrv1.Call) (c sessionCall, pause time.Duration, er
 	if c.permit, pause, err = s.calls.beginCall(s.peer); err != nil {
 		return c, pause, err
 	}
+	c.permit.ChargeBytes(len(in.GetRequest()))
 	switch {
 	case in.GetMethod() == "":
 	case c.method == nil || c.method.handle == nil:

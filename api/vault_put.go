@@ -61,15 +61,13 @@ func (v *vaultService) Put(ctx context.Context, req *hexrv1.PutRequest) (*hexrv1
 	}, nil
 }
 
-// sealNewValue seals a value for the secret that path and scope name. A large request counts as several accesses, even if it is
-// refused.
+// sealNewValue seals a value for the secret that path and scope name. A large request counts as several accesses in flight.
 func (v *vaultService) sealNewValue(c *call, path, scope string, value seal.Plaintext, requestBytes int) (secretToWrite, []byte, error) {
 	s, err := parseSecretToWrite(c, path, scope)
 	if err == nil {
 		err = v.values.checkSize(value)
 	}
 	if err != nil {
-		c.permit.ChargeBytes(requestBytes)
 		return s, nil, err
 	}
 	if err := c.permit.Grow(1+requestBytes/ratelimit.BytesPerAccess, v.replica.settings()); err != nil {

@@ -30,7 +30,9 @@ func (v *vaultService) RequestSecret(ctx context.Context, req *hexrv1.RequestSec
 	if err != nil {
 		return nil, err
 	}
-	if err := callOf(ctx).permit.Grow(requestCost, v.replica.settings()); err != nil {
+	permit := callOf(ctx).permit
+	permit.Charge(requestCost)
+	if err := permit.Grow(requestCost, v.replica.settings()); err != nil {
 		return nil, err
 	}
 	r, _, err := v.replica.decide(ctx, &fsmpb.Access{Op: &fsmpb.Access_RequestSecret{

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"google.golang.org/grpc/codes"
+	"google.golang.org/protobuf/proto"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/fsm"
@@ -32,7 +33,7 @@ func (v *vaultService) Use(ctx context.Context, req *hexrv1.UseRequest) (*hexrv1
 	}
 	defer permit.Release()
 	agent.permit = permit
-	permit.ChargeBytes(len(req.GetUrlPath())) // the log holds it
+	permit.ChargeBytes(proto.Size(req)) // as much as the broker has paid for it
 	path, err := parsePath(req.GetPath())
 	if err != nil {
 		return nil, err

@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// BytesPerAccess of a value cost a caller as much as one access.
+	// BytesPerAccess of a request or a value cost a caller as much as one access.
 	BytesPerAccess = 2 << 10
 	// maxChargeWait is how long an answer waits for its caller's rate. Later calls pay the rest.
 	maxChargeWait = time.Second
@@ -29,14 +29,12 @@ type Permit struct {
 	Written func() uint64 // bytes that have left the node
 }
 
-// Grow makes a call that was admitted as one access count as n. The caller's rate is charged even if Grow fails. It fails if the
-// caller would have too many accesses in flight. One call takes at most half of that limit, so that the largest call
-// and its caller's other calls don't refuse each other.
+// Grow makes a call count as n accesses in flight. It fails if the caller would then have too many. One call takes at most half
+// of that limit, so that the largest call and its caller's other calls don't refuse each other.
 func (p *Permit) Grow(n int, s *fsmpb.Settings) error {
 	if p == nil || n < 2 {
 		return nil
 	}
-	p.Charge(n - 1)
 	p.limiter.mu.Lock()
 	defer p.limiter.mu.Unlock()
 	total := max(p.inFlight, min(uint64(n), s.GetInFlightMax()/2))
@@ -49,7 +47,7 @@ func (p *Permit) Grow(n int, s *fsmpb.Settings) error {
 	return nil
 }
 
-// ChargeBytes charges the caller's rate for values that it reads.
+// ChargeBytes charges the caller's rate for a request that has arrived, or for values that it reads.
 func (p *Permit) ChargeBytes(n int) { p.Charge(n / BytesPerAccess) }
 
 // Charge takes n accesses from the caller's rate, even if the rate doesn't allow them yet. This call
