@@ -26,6 +26,9 @@ func (s Service) Join(ctx context.Context, from cluster.Peer, req *clusterpb.Joi
 		if err != nil {
 			return nil, refusal.Denied.With(err.Error())
 		}
+		if _, err := s.checkReplacement(ctx, from); err != nil {
+			return nil, err
+		}
 		join.TokenHash = hash[:]
 	} else if lost, err := s.lostMember(ctx, from); err != nil {
 		return nil, err
