@@ -14,8 +14,8 @@ var (
 	ErrLeftBehind = errors.New("the cluster was recovered without this node, and what only this node has is given up: " + ComeBack)
 	// ErrForeign: the nodes at the addresses that this node knows belong to another cluster.
 	ErrForeign = errors.New("this data directory is not of the cluster whose nodes answer at the addresses that it knows")
-	// ErrGap: entries are missing between the store and the log.
-	ErrGap = errors.New("entries are missing between the store and the raft log")
+	// ErrGap: entries are missing between the newest snapshot and the log.
+	ErrGap = errors.New("entries are missing between the newest snapshot and the raft log")
 	// ErrSnapshot: a snapshot is damaged.
 	ErrSnapshot = errors.New("a snapshot is damaged")
 )

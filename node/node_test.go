@@ -244,8 +244,7 @@ func TestStartOrder(t *testing.T) {
 		}
 		g.must(n.raft.Load().Snapshot().Error())
 		g.stop("n1")
-		g.must(os.RemoveAll(filepath.Join(g.dir, "n1", storeDir)))
-		g.must(os.RemoveAll(filepath.Join(g.dir, "n1", snapshotsDir)))
+		g.must(os.RemoveAll(filepath.Join(g.dir, "n1", snapshotsDir))) // the store has every entry, but raft doesn't ask it
 		if _, err := Open(g.config("n1", false)); !errors.Is(err, ErrGap) {
 			t.Fatalf("error %v", err)
 		}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	hexrfsm "github.com/hexrdev/hexrd/fsm"
+	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/quiet"
 	"github.com/hexrdev/hexrd/node/raftlog"
@@ -30,7 +30,7 @@ type startup struct {
 
 // run restores the store where it is behind the newest snapshot: a node that is killed between a durable
 // snapshot and its restore starts like that, and raft would go on as if the snapshot were in the store. It
-// returns ErrGap where entries are missing between the store and the log.
+// returns ErrGap where entries are missing between that snapshot and the log, since raft would panic at them.
 func (s *startup) run() error {
 	metas, err := s.snapshots.List()
 	if err != nil {
@@ -40,14 +40,15 @@ func (s *startup) run() error {
 	if err != nil {
 		return fmt.Errorf("read raft log: %w", err)
 	}
-	covered := s.machine.store.State().Index // every entry up to here is in the store
+	var covered uint64
 	if len(metas) > 0 {
-		if covered, err = s.restoreNewest(metas[0]); err != nil {
+		if err := s.restoreNewest(metas[0]); err != nil {
 			return err
 		}
+		covered = metas[0].Index
 	}
-	if first > 0 && first-1 > covered {
-		return fmt.Errorf("%w: the store has %d, the log begins at %d", ErrGap, covered, first)
+	if first > covered+1 {
+		return fmt.Errorf("%w: snapshots reach %d, the log begins at %d", ErrGap, covered, first)
 	}
 	if len(metas) == 0 {
 		return s.readLog(0)
@@ -59,23 +60,21 @@ func (s *startup) run() error {
 	return fitLog(s.raftLog, metas[0].Index, metas[0].Term)
 }
 
-// restoreNewest returns up to which index the store holds all entries.
-func (s *startup) restoreNewest(newest *raft.SnapshotMeta) (covered uint64, err error) {
+// restoreNewest restores the store from the snapshot, unless the store has all of it.
+func (s *startup) restoreNewest(newest *raft.SnapshotMeta) error {
 	var content store.CheckpointMeta
-	err = quiet.Guard("the newest snapshot", func() (err error) {
+	err := quiet.Guard("the newest snapshot", func() (err error) {
 		content, err = store.Inspect(s.snapshots.content(newest.ID), s.keys)
 		return err
 	})
 	if err != nil {
-		return 0, fmt.Errorf("%w: the newest one: %w", ErrSnapshot, err)
+		return fmt.Errorf("%w: the newest one: %w", ErrSnapshot, err)
 	}
 	if applied := s.machine.store.State().Index; applied < content.Index {
 		s.log.Info("the store is behind the newest snapshot and is restored from it", "applied", applied, "snapshot", content.Index)
-		if err := s.machine.restore(newest); err != nil {
-			return 0, err
-		}
+		return s.machine.restore(newest)
 	}
-	return max(s.machine.store.State().Index, newest.Index), nil // raft's own entries are in no store
+	return nil
 }
 
 // readLog reads every entry of the log after an index. Raft panics at an entry that it can't read, so damage
@@ -95,7 +94,7 @@ func (s *startup) readLog(after uint64) error {
 		case raft.LogConfiguration:
 			s.servers = toServers(raft.DecodeConfiguration(entry.Data))
 		case raft.LogCommand:
-			e := hexrfsm.ReadEntry(entry.Data)
+			e := fsm.ReadEntry(entry.Data)
 			for _, m := range e.GetMarks() {
 				s.marks.add(m)
 			}
