@@ -16,7 +16,7 @@ type broken struct {
 	err  error
 }
 
-func (b *broken) is() bool {
+func (b *broken) isSet() bool {
 	select {
 	case <-b.done:
 		return true

@@ -165,12 +165,12 @@ func currentName(dir string) (string, error) {
 	if !strings.HasPrefix(name, storePrefix) || name != filepath.Base(name) {
 		return "", fmt.Errorf("%w: %s names no store", fsm.ErrCorrupt, currentFile)
 	}
-	return name, present(dir, name)
+	return name, checkPresent(dir, name)
 }
 
-// present returns an error if dir has stores, but none with this name. Otherwise a damaged CURRENT would make Open create an empty
+// checkPresent returns an error if dir has stores, but none with this name. Otherwise a damaged CURRENT would make Open create an empty
 // store and delete the real one.
-func present(dir, name string) error {
+func checkPresent(dir, name string) error {
 	stores, err := filepath.Glob(filepath.Join(dir, storePrefix+"*"))
 	if err != nil || len(stores) == 0 || slices.Contains(stores, filepath.Join(dir, name)) {
 		return err

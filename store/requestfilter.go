@@ -39,8 +39,8 @@ func requestBit(key []byte, i int) (word int, mask uint64) {
 	return int(bit / 64), 1 << (bit % 64)
 }
 
-// may is false where a row of table q certainly does not exist.
-func (f *requestFilter) may(key []byte) bool {
+// mayContain is false where a row of table q certainly does not exist.
+func (f *requestFilter) mayContain(key []byte) bool {
 	span := binary.BigEndian.Uint32(key)
 	if span < f.from {
 		return true

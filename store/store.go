@@ -183,7 +183,7 @@ func (s *Store) Close() error {
 	}
 	err := s.db.Close()
 	s.db, s.failed = nil, cmp.Or(s.failed, ErrClosed)
-	if s.broken.is() {
+	if s.broken.isSet() {
 		return nil // its error is known
 	}
 	return err

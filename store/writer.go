@@ -73,7 +73,7 @@ func (w *writer) row(key string) []byte {
 	if row, ok := w.pending[key]; ok {
 		return row
 	}
-	if fsm.Table(key[0]) == fsm.TableRequestID && !w.cache.requests.may([]byte(key[1:])) {
+	if fsm.Table(key[0]) == fsm.TableRequestID && !w.cache.requests.mayContain([]byte(key[1:])) {
 		return nil
 	}
 	if row, ok := w.cache.rows.get(key); ok {

@@ -16,7 +16,7 @@ import (
 )
 
 var errNoMajority = refusal.New(codes.Unavailable, "NO_MAJORITY",
-	"fewer than half of the members signed: see `hexrd members` for who does not answer or lags, then try again")
+	"no majority of the members signed: see `hexrd members` for who does not answer or lags, then try again")
 
 // Signing makes checkpoints of the audit: the size and the root of its tree. More than half of the members sign
 // one, each with its own key, before the log's key signs it.

@@ -78,10 +78,11 @@ func (w *WaitingNode) ask(ctx context.Context, addr, token string) (*clusterpb.J
 	defer cancel()
 	req := &clusterpb.JoinRequest{Address: w.cfg.Address, Token: []byte(token)}
 	var resp *clusterpb.JoinResponse
-	return resp, followLeader("", addr, func(_, addr string) (err error) {
+	err := followLeader("", addr, func(_, addr string) (err error) {
 		resp, err = w.cfg.Peers.Join(ctx, addr, req)
 		return err
 	})
+	return resp, err
 }
 
 // accept saves what the cluster that admitted this node has sent. The keyring comes last: a

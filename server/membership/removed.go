@@ -40,7 +40,7 @@ func (s Self) WatchRemoval(ctx context.Context, m *Members) error {
 			continue
 		}
 		looked = time.Now()
-		why := s.refusal(ctx, m)
+		why := s.askIfRemoved(ctx, m)
 		if hasLeader || why == nil {
 			refused = 0
 			continue
@@ -51,9 +51,9 @@ func (s Self) WatchRemoval(ctx context.Context, m *Members) error {
 	}
 }
 
-// refusal asks the other members whether this node still belongs to the cluster. It takes them from the log's configuration,
+// askIfRemoved asks the other members whether this node still belongs to the cluster. It takes them from the log's configuration,
 // since the store may lag. It returns nil if the node seems to be a member, or has not become one yet.
-func (s Self) refusal(ctx context.Context, m *Members) error {
+func (s Self) askIfRemoved(ctx context.Context, m *Members) error {
 	answers := cluster.AskAll(ctx, s.Replica.Servers(), func(ctx context.Context, srv *fsmpb.Server) (*clusterpb.StatusResponse, error) {
 		if srv.GetId() == s.NodeID {
 			return nil, nil
