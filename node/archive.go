@@ -1,6 +1,7 @@
 package node
 
 import (
+	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
@@ -11,13 +12,14 @@ import (
 	"path/filepath"
 
 	"github.com/hexrdev/hexrd/internal/durable"
+	"github.com/hexrdev/hexrd/seal"
 )
 
 // Snapshots and backups are archives:
 //
 //	"HXSNAP01" · size of the keyring 4 · keyring · number of files 4
 //	for each file: size of its name 2 · name · size 8 · content
-//	SHA-256 of everything before it
+//	checksum of everything before it 32
 //
 // A snapshot has the keyring in clear: only members send it to each other, over mTLS. In its place a backup
 // has a nodepb.BackupHeader, in which the keyring is sealed.
@@ -65,8 +67,15 @@ func archiveSize(keys []byte, files []archiveFile) int64 {
 	return n
 }
 
+// archiveChecksum is an HMAC of the archive's SHA-256, under a key of the cluster. Rows are sealed one by one. With a plain hash,
+// anyone who can write to a backup could delete a row, such as the list of blocks, or put in one from an older backup.
+func archiveChecksum(ring *seal.Keyring, sum hash.Hash) []byte {
+	mac := ring.Opaque("archive checksum", string(sum.Sum(nil)))
+	return mac[:]
+}
+
 // writeArchive streams a checkpoint.
-func writeArchive(out io.Writer, keys []byte, dir string, files []archiveFile) error {
+func writeArchive(out io.Writer, ring *seal.Keyring, keys []byte, dir string, files []archiveFile) error {
 	sum := sha256.New()
 	w := io.MultiWriter(out, sum)
 	head := binary.BigEndian.AppendUint32([]byte(archiveMagic), uint32(len(keys)))
@@ -80,7 +89,7 @@ func writeArchive(out io.Writer, keys []byte, dir string, files []archiveFile) e
 			return err
 		}
 	}
-	_, err := out.Write(sum.Sum(nil))
+	_, err := out.Write(archiveChecksum(ring, sum))
 	return err
 }
 
@@ -104,8 +113,8 @@ func writeArchiveFile(w io.Writer, dir string, f archiveFile) error {
 }
 
 // readArchive unpacks an archive into dir, durably. It calls install with the keyring before it writes a file:
-// without the keyring, nobody could read them after a crash.
-func readArchive(in io.Reader, dir string, install func(keys []byte) error) error {
+// without the keyring, nobody could read them after a crash. The keyring that install returns verifies the checksum.
+func readArchive(in io.Reader, dir string, install func(keys []byte) (*seal.Keyring, error)) error {
 	r := &hashingReader{in, sha256.New()}
 	head := make([]byte, len(archiveMagic)+4)
 	if _, err := io.ReadFull(r, head); err != nil || string(head[:len(archiveMagic)]) != archiveMagic {
@@ -123,7 +132,8 @@ func readArchive(in io.Reader, dir string, install func(keys []byte) error) erro
 	if count > maxFiles {
 		return errArchive
 	}
-	if err := install(keys[:n]); err != nil {
+	ring, err := install(keys[:n])
+	if err != nil {
 		return err
 	}
 	clear(keys)
@@ -132,9 +142,9 @@ func readArchive(in io.Reader, dir string, install func(keys []byte) error) erro
 			return err
 		}
 	}
-	want := r.sum.Sum(nil)
+	want := archiveChecksum(ring, r.sum)
 	got := make([]byte, sha256.Size)
-	if _, err := io.ReadFull(in, got); err != nil || string(got) != string(want) {
+	if _, err := io.ReadFull(in, got); err != nil || !hmac.Equal(got, want) {
 		return fmt.Errorf("%w: its checksum is wrong", errArchive)
 	}
 	return durable.SyncDir(dir)

@@ -6,11 +6,17 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/hexrdev/hexrd/seal"
 )
 
-// archived is a stream of two files.
-func archived(t testing.TB) []byte {
+// archived is a stream of two files, and the keyring that verifies it.
+func archived(t testing.TB) ([]byte, *seal.Keyring) {
 	t.Helper()
+	ring, err := seal.NewKeyring([16]byte{1})
+	if err != nil {
+		t.Fatal(err)
+	}
 	dir := t.TempDir()
 	for name, data := range map[string]string{"000001.sst": "table", "MANIFEST": ""} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(data), 0o600); err != nil {
@@ -22,20 +28,20 @@ func archived(t testing.TB) []byte {
 		t.Fatal(err)
 	}
 	var out bytes.Buffer
-	if err := writeArchive(&out, []byte("keys"), dir, files); err != nil {
+	if err := writeArchive(&out, ring, []byte("keys"), dir, files); err != nil {
 		t.Fatal(err)
 	}
 	if int64(out.Len()) != archiveSize([]byte("keys"), files) {
 		t.Fatalf("%d bytes, promised %d", out.Len(), archiveSize([]byte("keys"), files))
 	}
-	return out.Bytes()
+	return out.Bytes(), ring
 }
 
 func TestArchive(t *testing.T) {
-	stream := archived(t)
+	stream, ring := archived(t)
 	read := func(b []byte) (string, error) {
 		keys := ""
-		return keys, readArchive(bytes.NewReader(b), t.TempDir(), func(k []byte) error { keys = string(k); return nil })
+		return keys, readArchive(bytes.NewReader(b), t.TempDir(), func(k []byte) (*seal.Keyring, error) { keys = string(k); return ring, nil })
 	}
 	if keys, err := read(stream); err != nil || keys != "keys" {
 		t.Fatalf("%q, %v", keys, err)
@@ -51,22 +57,23 @@ func TestArchive(t *testing.T) {
 		}
 	}
 	refused := errors.New("refused")
-	err := readArchive(bytes.NewReader(stream), t.TempDir(), func([]byte) error { return refused })
+	err := readArchive(bytes.NewReader(stream), t.TempDir(), func([]byte) (*seal.Keyring, error) { return nil, refused })
 	if !errors.Is(err, refused) {
 		t.Errorf("a keyring that can't be installed: %v", err)
 	}
 }
 
 func FuzzReadArchive(f *testing.F) {
-	f.Add(archived(f))
-	f.Add(bytes.Replace(archived(f), []byte("MANIFEST"), []byte("../../ab"), 1))
+	stream, ring := archived(f)
+	f.Add(stream)
+	f.Add(bytes.Replace(stream, []byte("MANIFEST"), []byte("../../ab"), 1))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		dir := t.TempDir()
 		inner := filepath.Join(dir, "inner")
 		if err := os.Mkdir(inner, 0o700); err != nil {
 			t.Fatal(err)
 		}
-		_ = readArchive(bytes.NewReader(b), inner, func([]byte) error { return nil })
+		_ = readArchive(bytes.NewReader(b), inner, func([]byte) (*seal.Keyring, error) { return ring, nil })
 		if entries, err := os.ReadDir(dir); err != nil || len(entries) != 1 {
 			t.Fatal("a stream writes beside its directory")
 		}

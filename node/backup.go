@@ -51,7 +51,7 @@ func (n *Node) Backup(ctx context.Context, header func(context.Context) (*nodepb
 	if err != nil {
 		return fmt.Errorf("backup: %w", err)
 	}
-	return writeArchive(out, keys, content, files)
+	return writeArchive(out, n.cfg.Keys, keys, content, files)
 }
 
 // Unpack makes a backup the one snapshot in an empty directory, which OpenSurvivor opens then. open returns the
@@ -62,16 +62,16 @@ func Unpack(ctx context.Context, dir string, in io.Reader, open func(*nodepb.Bac
 	if err := durable.MakeDir(part); err != nil {
 		return fmt.Errorf("unpack backup: %w", err)
 	}
-	err := readArchive(in, part, func(header []byte) (err error) {
+	err := readArchive(in, part, func(header []byte) (_ *seal.Keyring, err error) {
 		var h nodepb.BackupHeader
 		if err := proto.Unmarshal(header, &h); err != nil {
-			return errArchive
+			return nil, errArchive
 		}
 		if h.GetFormat() != backupFormat {
-			return fmt.Errorf("%w: run a newer hexrd", fsm.ErrUnknownFormat)
+			return nil, fmt.Errorf("%w: run a newer hexrd", fsm.ErrUnknownFormat)
 		}
 		s.keys, err = open(&h)
-		return err
+		return s.keys, err
 	})
 	if err != nil {
 		return fmt.Errorf("unpack backup: %w", err)

@@ -16,6 +16,7 @@ import (
 	"github.com/hexrdev/hexrd/internal/durable"
 	"github.com/hexrdev/hexrd/internal/fault"
 	"github.com/hexrdev/hexrd/node/nodepb"
+	"github.com/hexrdev/hexrd/seal"
 	"github.com/hexrdev/hexrd/store"
 )
 
@@ -48,7 +49,7 @@ func (k *sink) Write(p []byte) (int, error) {
 		pr, pw := io.Pipe()
 		k.pipe, k.result = pw, make(chan error, 1)
 		go func() {
-			err := readArchive(pr, dir, k.s.installKeys)
+			err := readArchive(pr, dir, func(keys []byte) (*seal.Keyring, error) { return k.s.keys, k.s.installKeys(keys) })
 			_ = pr.CloseWithError(cmp.Or(err, errAfterEnd))
 			k.result <- err
 		}()

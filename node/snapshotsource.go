@@ -29,7 +29,7 @@ func (r *source) Read(p []byte) (int, error) {
 			defer close(r.done)
 			err := r.s.verify(r.meta.ID)
 			if err == nil {
-				err = writeArchive(pw, r.keys, r.dir, r.files)
+				err = writeArchive(pw, r.s.keys, r.keys, r.dir, r.files)
 			}
 			_ = pw.CloseWithError(err)
 		}()

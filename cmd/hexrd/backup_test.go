@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -253,6 +254,12 @@ func TestBackupOpens(t *testing.T) {
 		if out := u.operate(1, append([]string{"backup", "verify"}, args...)...); !strings.Contains(out, why) {
 			t.Errorf("%v: %s, want %q", args, out, why)
 		}
+	}
+	// Anyone who can write to the bucket can change the store's files, and compute a hash of the result.
+	altered := bytes.Replace(data[:len(data)-sha256.Size], []byte("OPTIONS-"), []byte("IGNORED-"), 1)
+	sum := sha256.Sum256(altered)
+	if out := u.operate(1, "backup", "verify", write("altered", append(altered, sum[:]...)), "--shares", shares); !strings.Contains(out, "its checksum is wrong") {
+		t.Errorf("an altered backup with a fitting SHA-256: %s", out)
 	}
 	for at := 0; at < len(data); at += 1 + len(data)/20 {
 		flipped := bytes.Clone(data)
