@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, Literal
 
 import pytest
-from pydantic import AliasChoices, AliasPath, Field, SecretStr, ValidationError
+from pydantic import AliasChoices, AliasPath, Field, SecretBytes, SecretStr, ValidationError
 from pydantic_settings import BaseSettings
 
 from hexr import BatchError, UnavailableError, VaultClient
@@ -33,14 +33,38 @@ def test_fields_come_from_the_vault(vault: VaultClient) -> None:
     assert (Settings().port, Settings(port=2).port) == (5432, 2)
 
 
-def test_the_error_of_another_field_shows_no_value(vault: VaultClient) -> None:
+def test_errors_show_no_value(vault: VaultClient) -> None:
+    class Incomplete(Settings):
+        raw: SecretBytes = Field(json_schema_extra={"hexr": "api-keys/openai"})
+        text: str = Field(json_schema_extra={"hexr": "api-keys/openai"})
+        host: str
+
+    vault.put("api-keys/openai", "sk-settings")
+    vault.put("db/port", "sk-no-number")
+    with pytest.raises(ValidationError, match=r"(?s)port.*host") as raised:
+        Incomplete()
+    assert "sk-" not in str(raised.value) + str(raised.value.errors())
+
+
+def test_the_json_of_an_error_shows_no_secret_str(vault: VaultClient) -> None:
     class Incomplete(Settings):
         host: str
 
     vault.put("api-keys/openai", "sk-settings")
     with pytest.raises(ValidationError, match="host") as raised:
-        Incomplete.model_validate({})
-    assert "sk-settings" not in str(raised.value)
+        Incomplete()
+    assert "sk-settings" not in raised.value.json()
+
+
+def test_fields_get_their_own_types(vault: VaultClient) -> None:
+    class Typed(FromVault):
+        raw: SecretBytes = Field(json_schema_extra={"hexr": "k"})
+        text: str = Field(strict=True, json_schema_extra={"hexr": "k"})
+        choice: Literal["v"] = Field(json_schema_extra={"hexr": "k"})
+
+    vault.put("k", "v")
+    typed = Typed()
+    assert repr((typed.raw.get_secret_value(), typed.text, typed.choice)) == "(b'v', 'v', 'v')"
 
 
 def test_a_brokered_key_is_its_placeholder(vault: VaultClient, monkeypatch: pytest.MonkeyPatch) -> None:

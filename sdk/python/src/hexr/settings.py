@@ -18,9 +18,16 @@ from pydantic.fields import FieldInfo
 from pydantic_settings import BaseSettings, PydanticBaseSettingsSource
 
 from ._default import client
-from ._secret import Secret
+from ._secret import REDACTED, Secret
 from ._startup import placeholder
 from ._sync.client import VaultClient
+
+
+class _Unquoted(str):
+    """A value on its way to a field. pydantic's errors quote their input by its repr, also that of the other fields."""
+
+    def __repr__(self) -> str:
+        return REDACTED
 
 
 class HexrSettingsSource(PydanticBaseSettingsSource):
@@ -52,9 +59,9 @@ class HexrSettingsSource(PydanticBaseSettingsSource):
         return brokered | {keys[name]: self._value(name, secrets[path]) for name, path in paths.items() if path in secrets}
 
     def _value(self, name: str, secret: Secret) -> SecretStr | str:
-        """If any other field is missing, pydantic's error quotes all values. It hides those that are a SecretStr already."""
+        """Only a SecretStr is hidden in an error's json(), too, but fields of other types refuse one."""
         kind = cast("object", self.settings_cls.model_fields[name].annotation)
-        return SecretStr(secret.reveal()) if kind in (SecretStr, SecretStr | None) else secret.reveal()
+        return SecretStr(secret.reveal()) if kind in (SecretStr, SecretStr | None) else _Unquoted(secret.reveal())
 
     def _key(self, name: str, field: FieldInfo) -> str:
         """Where pydantic looks for a field's value. Elsewhere it would refuse it, with an error that
