@@ -109,10 +109,10 @@ func (w *WaitingNode) Run(ctx context.Context) (admitted bool, err error) {
 // Init begins a cluster on this node, with an operator's access as the first in its log. It
 // refuses if the node is to join a cluster instead.
 func (w *WaitingNode) Init(ctx context.Context, a *fsmpb.Access) (*fsmpb.Result, error) {
-	// Refuse at once if a node was unreachable last time. Run takes seconds for each node that is down, so the caller would time
-	// out before it learned which one it is.
-	if why := *w.why.Load(); errors.Is(why, refusal.NotReached) {
-		return nil, tooEarly(why)
+	// Refuse at once if a node was unreachable last time, or had no leader. Run takes seconds for each such node, so the caller
+	// would time out before it learned which one it is.
+	if why := *w.why.Load(); errors.Is(why, refusal.NotReached) || errors.Is(why, refusal.NoLeader) {
+		return nil, refuseInit(why)
 	}
 	call := initCall{a, make(chan error, 1)}
 	select {
@@ -139,12 +139,9 @@ func (w *WaitingNode) begin(ctx context.Context, a *fsmpb.Access) (admitted bool
 		return false, refusal.New(codes.FailedPrecondition, "RESTORING", errRestoring.Error())
 	}
 	resp, err := w.askAll(ctx)
-	if isFinal(err) {
-		return false, refusal.New(codes.FailedPrecondition, "JOINS_CLUSTER", "the nodes of --join have a cluster, and this node is to join it: "+err.Error())
-	}
 	if err != nil {
 		w.explain(err)
-		return false, tooEarly(err)
+		return false, refuseInit(err)
 	}
 	if resp != nil {
 		if err := w.accept(resp); err != nil {
@@ -161,8 +158,12 @@ func (w *WaitingNode) begin(ctx context.Context, a *fsmpb.Access) (admitted bool
 	})
 }
 
-// tooEarly refuses `hexrd init` for now. It must not be a conflict error, which scripts take to mean that a cluster exists.
-func tooEarly(why error) error {
+// refuseInit refuses `hexrd init` because of what a node of --join answered. Scripts take a conflict error to mean that a cluster
+// exists, so it is one only after an answer that members alone give.
+func refuseInit(why error) error {
+	if isFinal(why) || errors.Is(why, refusal.NoLeader) {
+		return refusal.New(codes.FailedPrecondition, "JOINS_CLUSTER", "the nodes of --join have a cluster, and this node is to join it: "+why.Error())
+	}
 	return refusal.NotReached.With("this node begins a cluster only once each node of its --join answers that it has none: " + why.Error())
 }
 

@@ -55,3 +55,16 @@ func TestEmptyNodeSendsCallersOn(t *testing.T) {
 		t.Errorf("an agent with a JWT-SVID: %s", resp.Status)
 	}
 }
+
+// TestInitBesideALostQuorum: an operator who has lost two disks of three may try `hexrd init` on an empty node. They hear that
+// there is a cluster, and not that one may have begun.
+func TestInitBesideALostQuorum(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, 2)
+	c.Stop("n2")
+	c.Add("n3").Join = c.Addresses("n1")
+	open(t, c, "n3").says("no quorum answers")
+	if err := c.Client("/hexr/operator/ann", "n3").Init(t.Context()); !errors.Is(err, client.ErrConflict) {
+		t.Errorf("init: %v", err)
+	}
+}
