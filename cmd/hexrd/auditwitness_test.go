@@ -66,6 +66,8 @@ func TestKilledWitnessing(t *testing.T) {
 	}
 	d.run(ben, 0, "audit", "archive", "--to", archive)
 	d.says(ben, 0, "no witness has signed this row yet", "audit", "prove", fmt.Sprint(kept()))
+	newer := d.file("newer", []string{d.run(ben, 0, "audit", "checkpoint").output()})
+	d.says(ben, exitFailed, "the archive is behind", "audit", "verify", "--archive", archive, "--log-key", key, "--checkpoint", newer)
 	d.end() // from here on there is no cluster
 	for _, args := range [][]string{{"verify-proof", proof, "--log-key", key}, {"verify", "--archive", archive, "--log-key", key}} {
 		out, err := exec.CommandContext(t.Context(), binary(t), append([]string{"audit"}, append(args, "--witnesses", signed)...)...).CombinedOutput()

@@ -80,6 +80,10 @@ func (v *Verification) VerifyArchive(ctx context.Context, a *archive.Archive, ke
 		if _, err := audit.OpenCheckpoint(v.note, key); err != nil {
 			return err
 		}
+		if v.Before.Size > a.Size {
+			return fmt.Errorf("the archive has %d rows, and the checkpoint %d: the archive is behind, or was cut short. "+
+				"Verify again after the next run of `hexrd audit archive`", a.Size, v.Before.Size)
+		}
 		v.verifier.Expect("the checkpoint that was kept", v.Before.Size, v.Before.Root)
 	}
 	for row, err := range a.Rows(ctx, audit.Query{}) {
