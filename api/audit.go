@@ -80,14 +80,10 @@ func (a *auditService) readRows(ctx context.Context, q audit.Query) (page audit.
 	return page, err
 }
 
-// checkpointCost is how many accesses in flight a checkpoint counts as. It makes this node call every member, and those calls
-// share one limit with the accesses that the node hands to the leader.
-const checkpointCost = 16
-
 // Checkpoint collects the members' signatures of the audit tree as it was right after this access. A row can also be proved by
 // the newest checkpoint that witnesses signed.
 func (a *auditService) Checkpoint(ctx context.Context, req *hexrv1.CheckpointRequest) (*hexrv1.CheckpointResponse, error) {
-	if err := callOf(ctx).permit.Grow(checkpointCost, a.replica.settings()); err != nil {
+	if err := callOf(ctx).permit.Grow(askAllCost, a.replica.settings()); err != nil {
 		return nil, err
 	}
 	r, index, err := a.replica.decideAndApply(ctx, &fsmpb.Access{Op: &fsmpb.Access_AuditCheckpoint{AuditCheckpoint: &fsmpb.AuditCheckpoint{Prove: req.Prove}}})

@@ -38,6 +38,9 @@ func (c *clusterService) Status(context.Context, *hexrv1.StatusRequest) (*hexrv1
 
 // Members is answered without the log, too.
 func (c *clusterService) Members(ctx context.Context, _ *hexrv1.MembersRequest) (*hexrv1.MembersResponse, error) {
+	if err := callOf(ctx).permit.Grow(askAllCost, c.replica.settings()); err != nil {
+		return nil, err
+	}
 	return c.replica.Members(ctx), nil
 }
 

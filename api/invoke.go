@@ -56,6 +56,10 @@ type metadata struct {
 // passed the callers' own limits.
 var nodeLimits = &fsmpb.Settings{RatePerSecond: 1_000_000, RateBurst: 1_000_000, InFlightMax: 256, StreamsMax: 16}
 
+// askAllCost is how many accesses in flight a call counts as if it makes this node call every member. Those calls share
+// nodeLimits with the accesses that the node hands to the leader.
+const askAllCost = 16
+
 // brokerShare is a broker's limits as a multiple of one agent's. Each use also counts against the limits of its agent.
 const brokerShare = 10
 

@@ -319,7 +319,7 @@ func TestLimits(t *testing.T) {
 			}
 			l.refuse(429, "TOO_MANY_IN_FLIGHT", "wait", bot, "POST", "/v1/secrets:batchGet", object{"paths": []string{"a", "b"}})
 		},
-		"a checkpoint in flight counts for more than one": func(l *limited) {
+		"a call that asks every member counts for more than one in flight": func(l *limited) {
 			const eve = "/hexr/operator/eve"
 			l.pass(eve, "GET", "/v1/audit/checkpoint", nil)
 			l.set("in_flight_max", "4")
@@ -327,6 +327,7 @@ func TestLimits(t *testing.T) {
 				defer l.slowPut(eve)()
 			}
 			l.refuse(429, "TOO_MANY_IN_FLIGHT", "wait", eve, "GET", "/v1/audit/checkpoint", nil)
+			l.refuse(429, "TOO_MANY_IN_FLIGHT", "wait", eve, "GET", "/v1/cluster/members", nil)
 		},
 		"the largest put passes beside another call": func(l *limited) {
 			l.set("value_max_bytes", "1048576")
