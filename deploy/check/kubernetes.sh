@@ -37,6 +37,8 @@ kubectl apply --server-side -f ../kubernetes
 helm install hexrd ../helm/hexrd --namespace first --create-namespace >/dev/null
 helm install other ../helm/hexrd --namespace second --create-namespace 2>&1 | grep 'ClusterSPIFFEID.*invalid ownership'
 helm uninstall hexrd --namespace first
+# A release that is to restore a backup begins no cluster.
+[ "$(helm template hexrd ../helm/hexrd --set init=false | grep -c '^kind: Job')" = 0 ]
 for values in values/*.yaml; do
 	name=$(basename "$values" .yaml)
 	helm lint --strict --quiet ../helm/hexrd -f "$values"

@@ -4,6 +4,10 @@ image: hexrd:latest
 # How many nodes: 3 go on without one of them, 5 without two.
 nodes: 3
 
+# Whether installing begins a new, empty cluster. Set it to false to restore a backup. With Argo CD or `helm template`, set it to false
+# once the cluster runs: there every sync counts as an install.
+init: true
+
 # What opens a node's keys when it starts: awskms:ARN, gcpkms:NAME or azurekeyvault:URL. Empty: a key file on a volume of its own.
 unseal: ""
 

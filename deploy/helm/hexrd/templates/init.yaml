@@ -1,4 +1,4 @@
-{{- if .Release.IsInstall }}
+{{- if and .Values.init .Release.IsInstall }}
 # Begins the cluster, once. It is no Helm hook, since `helm install --wait` runs hooks after the nodes are ready, and
 # they wait for this. Where the volumes of an earlier release are still there, it finds their cluster and ends.
 apiVersion: batch/v1
