@@ -20,7 +20,8 @@ func (s Service) FinishRemovals(ctx context.Context) {
 			return
 		}
 		for _, srv := range s.Replica.Servers() {
-			if !before.Member(srv.GetId()).GetRemoved() || !s.Replica.Leads() {
+			// A node that was removed before the pause may have joined again during it.
+			if !before.Member(srv.GetId()).GetRemoved() || s.Store.State().IsMember(srv.GetId()) || !s.Replica.Leads() {
 				continue
 			}
 			if err := s.finishRemoval(ctx, srv.GetId()); err != nil {
