@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
@@ -45,7 +46,7 @@ func exitCode(err error) int {
 		return exitDenied
 	case errors.Is(err, client.ErrConflict):
 		return exitConflict
-	case errors.Is(err, client.ErrUnavailable):
+	case errors.Is(err, client.ErrUnavailable), errors.Is(err, context.DeadlineExceeded):
 		return exitUnavailable
 	case errors.Is(err, client.ErrUnauthenticated):
 		return exitUnauthenticated

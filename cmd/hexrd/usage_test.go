@@ -6,6 +6,9 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+	"google.golang.org/grpc/codes"
+
+	"github.com/hexrdev/hexrd/client"
 )
 
 // TestHelpNamesValues: pflag takes what stands in backquotes for the name of a flag's value, so the help would show a
@@ -49,5 +52,13 @@ func TestMistypedSubcommandFails(t *testing.T) {
 		if code := run(t.Context(), []string{group.Name(), "mistyped"}, strings.NewReader(""), &said, &said); code != exitUsage {
 			t.Errorf("hexrd %s mistyped: exit code %d, %s", group.Name(), code, &said)
 		}
+	}
+}
+
+// TestTimeoutIsUnavailable: a script that tries again on exit code 6 also does so when no node answered in time.
+func TestTimeoutIsUnavailable(t *testing.T) {
+	t.Parallel()
+	if code := exitCode(&client.Error{Code: codes.DeadlineExceeded}); code != exitUnavailable {
+		t.Errorf("exit code %d", code)
 	}
 }
