@@ -68,3 +68,11 @@ func TestInitBesideALostQuorum(t *testing.T) {
 		t.Errorf("init: %v", err)
 	}
 }
+
+// TestJoinNamesAnOldAddress: the member has moved since the empty node's file was written. The node says which setting to check.
+func TestJoinNamesAnOldAddress(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, 1)
+	c.Add("n2").Join = []string{testcluster.FreeAddress(t)}
+	open(t, c, "n2").says("check that --join has a running member's address")
+}
