@@ -120,7 +120,8 @@ func clientConfig(cmd *cobra.Command) (client.Config, error) {
 		cfg.Timeout, _ = cmd.Flags().GetDuration("timeout")
 	}
 	if !isConfigured(cmd) {
-		return cfg, usageError(fmt.Errorf("no cluster: set %s and %s. For the cluster on this machine say as whom, such as this agent, /hexr/provisioner/dev/ann, /hexr/operator/ann or /hexr/auditor/ben: write `hexrd dev exec %s --` before this command",
+		return cfg, usageError(fmt.Errorf("no cluster: set %s and %s. For the cluster on this machine, write `hexrd dev exec %s --` before this command. "+
+			"In place of that agent you can name /hexr/provisioner/dev/ann, /hexr/operator/ann or /hexr/auditor/ben",
 			client.AddrEnv, client.SocketEnv, directoryAgent()))
 	}
 	if err := cfg.Validate(); err != nil {

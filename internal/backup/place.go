@@ -82,7 +82,7 @@ func openLocal(file string) (*Place, error) {
 	var err error
 	p.bucket, err = fileblob.OpenBucket(p.directory, &fileblob.Options{NoTempDir: true, Metadata: fileblob.MetadataDontWrite})
 	if errors.Is(err, fs.ErrNotExist) {
-		err = fmt.Errorf("there is no directory %s: make it first", p.directory)
+		err = fmt.Errorf("there is no directory %s", p.directory)
 	}
 	return p, err
 }
@@ -140,7 +140,7 @@ func (p *Place) Read(ctx context.Context) (io.ReadCloser, error) {
 		case len(names) == 0:
 			err = errors.New("no backup in this folder has a name that hexrd gave it: name the file")
 		default:
-			err = fmt.Errorf("name one of the %d backups in this folder: %s", len(names), strings.Join(names[max(0, len(names)-3):], ", "))
+			err = fmt.Errorf("this is a folder: name a backup in it. Of those that hexrd named, the newest comes last: %s", strings.Join(names[max(0, len(names)-3):], ", "))
 		}
 		return nil, err
 	}
