@@ -31,7 +31,7 @@ func (v *vaultService) RequestSecret(ctx context.Context, req *hexrv1.RequestSec
 		return nil, err
 	}
 	permit := callOf(ctx).permit
-	permit.Charge(requestCost)
+	permit.Charge(requestCost - 1)
 	if err := permit.Grow(requestCost, v.replica.settings()); err != nil {
 		return nil, err
 	}

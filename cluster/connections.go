@@ -17,11 +17,11 @@ type connections struct {
 	// introduction is sent on the connections that this node dials.
 	introduction Introduction
 
-	mu    sync.Mutex
-	open  map[*Conn]struct{}
-	peers map[string]int // number of open connections, by Conn.key
-	made  uint64         // number of connections so far
-	epoch uint64         // counts the checks of all connections
+	mu     sync.Mutex
+	open   map[*Conn]struct{}
+	peers  map[string]int // number of open connections, by Conn.key
+	made   uint64         // number of connections so far
+	checks uint64         // counts the checks of all connections
 
 	done chan struct{}
 	once sync.Once
@@ -47,7 +47,7 @@ func newConnections(t TLS, a Admission, i Introduction, l Limits) *connections {
 func (s *connections) begin() uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.epoch
+	return s.checks
 }
 
 // add takes ownership of a connection with a verified peer. It closes the connection and returns
@@ -87,7 +87,7 @@ func (s *connections) insert(c *Conn, began uint64) (victim *Conn, again, ok boo
 	c.timer = time.AfterFunc(life, func() { _ = c.Close() })
 	s.open[c] = struct{}{}
 	s.peers[c.key()]++
-	return victim, began != s.epoch, true
+	return victim, began != s.checks, true
 }
 
 // room decides whether a new connection is accepted, and which one to close for it. Nodes always get in. A peer at its limit loses its
@@ -181,7 +181,7 @@ const farewell = time.Second
 func (s *connections) all() []*Conn {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.epoch++
+	s.checks++
 	conns := make([]*Conn, 0, len(s.open))
 	for c := range s.open {
 		conns = append(conns, c)

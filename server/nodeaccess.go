@@ -54,8 +54,6 @@ func denial(a *fsmpb.Access, o fsmpb.Outcome) string {
 		}
 	case fsmpb.Outcome_OUTCOME_EXPIRED:
 		return "the node's SVID has expired"
-	case fsmpb.Outcome_OUTCOME_BLOCKED:
-		return "the node is blocked: an operator can `hexrd unblock` it"
 	case fsmpb.Outcome_OUTCOME_CONFLICT:
 		return "a member of this ID exists with another address or audit key: " +
 			"use another node ID or, if its disk is lost, a token of `hexrd token create NODE-ID --replace`"

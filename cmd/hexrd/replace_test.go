@@ -14,23 +14,22 @@ import (
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
-// machine is a new machine with an empty disk, and a token to take a member's place.
-type machine struct {
-	t        *testing.T
-	op       *client.Client
-	id, addr string
-	// startUntil starts its node, and returns once ready accepts what the node has logged.
-	startUntil func(what string, ready func(log string) bool) (stop func())
-}
-
-func newMachine(t *testing.T, c *testcluster.Processes, op *client.Client, id string) machine {
-	t.Helper()
-	w, err := c.Serve(t.Context(), "/hexr/node/"+id)
+// TestReplacedNode: a machine with an empty disk is to take the place of n2. It is refused while the old machine answers, since the
+// quorum might need that one. Then the old machine hangs, with open connections and a valid SVID, and the same token works. The old
+// one ends when it wakes up, and never comes back in. The new one starts again, whatever the others knew of the old disk.
+func TestReplacedNode(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t)
+	ctx, op, agent := t.Context(), c.Client("/hexr/operator/ann"), c.Client("acme/bot", memberAddress(t, c, "n1"), memberAddress(t, c, "n3"))
+	if _, err := agent.Put(ctx, "k", []byte("v"), client.PutOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	w, err := c.Serve(ctx, "/hexr/node/n2")
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = w.Close() })
-	token, err := op.ReplaceToken(t.Context(), id, time.Hour)
+	defer func() { _ = w.Close() }()
+	token, err := op.ReplaceToken(ctx, "n2", time.Hour)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -39,8 +38,13 @@ func newMachine(t *testing.T, c *testcluster.Processes, op *client.Client, id st
 	if err := os.WriteFile(file, []byte(token.GetToken()), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	return machine{t, op, id, addr, func(what string, ready func(string) bool) func() {
-		cmd, out := withSocket(t, t.Context(), w, "start", "--join", strings.Join(c.Addresses(), ","), "--token-file", file,
+	isRefused := func(log string) bool { return strings.Contains(log, "the member of this ID still runs") }
+	votes := func(string) bool {
+		m := memberOf(t, op, "n2")
+		return m.GetAddress() == addr && m.GetState() == "follower" && m.GetSuffrage() == "voter"
+	}
+	startUntil := func(what string, done func(log string) bool) (stop func()) {
+		cmd, out := withSocket(t, ctx, w, "start", "--join", strings.Join(c.Addresses(), ","), "--token-file", file,
 			"--data-dir", filepath.Join(dir, "data"), "--unseal", "file:"+filepath.Join(dir, "key"), "--bind", addr,
 			"--admin-socket", filepath.Join(c.Dir, "new.sock"))
 		if err := cmd.Start(); err != nil {
@@ -50,7 +54,7 @@ func newMachine(t *testing.T, c *testcluster.Processes, op *client.Client, id st
 			if strings.Contains(out.String(), "hexrd: ") {
 				t.Fatal(out)
 			}
-			return ready(out.String())
+			return done(out.String())
 		})
 		return func() {
 			_ = cmd.Process.Signal(syscall.SIGTERM)
@@ -58,42 +62,11 @@ func newMachine(t *testing.T, c *testcluster.Processes, op *client.Client, id st
 				t.Errorf("%v: %s", err, out)
 			}
 		}
-	}}
-}
-
-func (m machine) votes(string) bool {
-	member := memberOf(m.t, m.op, m.id)
-	return member.GetAddress() == m.addr && member.GetState() == "follower" && member.GetSuffrage() == "voter"
-}
-
-// TestReplacementKeepsTheQuorum: n3 is down, so the cluster needs the old n2. A new machine takes n2's place only
-// once n3 is back, and its token is still good then.
-func TestReplacementKeepsTheQuorum(t *testing.T) {
-	t.Parallel()
-	c := startCluster(t)
-	op := c.Client("/hexr/operator/ann", memberAddress(t, c, "n1"))
-	n2 := newMachine(t, c, op, "n2")
-	signalNodes(t, c, "KILL", "n3")
-	n2.startUntil("the join to be refused", func(log string) bool { return strings.Contains(log, "without n2 the cluster would stop") })()
-	if _, err := c.Client("acme/bot", memberAddress(t, c, "n2")).Put(t.Context(), "k", []byte("v"), client.PutOptions{}); err != nil {
-		t.Fatal("through the old n2:", err)
 	}
-	startNodes(t, c, "n3")
-	n2.startUntil("the new n2 to vote", n2.votes)()
-}
-
-// TestReplacedNode: a machine with an empty disk takes the place of n2, while the old machine still
-// runs, with open connections and a valid SVID. The old one ends, and never comes back in. The new
-// one starts again, whatever the others knew of the old disk.
-func TestReplacedNode(t *testing.T) {
-	t.Parallel()
-	c := startCluster(t)
-	ctx, op, agent := t.Context(), c.Client("/hexr/operator/ann"), c.Client("acme/bot", memberAddress(t, c, "n1"), memberAddress(t, c, "n3"))
-	if _, err := agent.Put(ctx, "k", []byte("v"), client.PutOptions{}); err != nil {
-		t.Fatal(err)
-	}
-	n2 := newMachine(t, c, op, "n2")
-	stop := n2.startUntil("the new n2 to vote", n2.votes)
+	startUntil("the new n2 to be refused", isRefused)()
+	signalNodes(t, c, "STOP", "n2")
+	stop := startUntil("the new n2 to vote", votes)
+	signalNodes(t, c, "CONT", "n2")
 	testcluster.Until(t, "the old n2 to end", func() bool {
 		for _, n := range c.Nodes(ctx) {
 			if n.ID == "n2" {
@@ -110,7 +83,7 @@ func TestReplacedNode(t *testing.T) {
 		t.Errorf("the old n2 does not say why it ended: %v", err)
 	}
 	stop()
-	defer n2.startUntil("the new n2 to vote", n2.votes)()
+	defer startUntil("the new n2 to vote again", votes)()
 	signalNodes(t, c, "KILL", "n3") // now the quorum needs the new n2
 	if s, err := agent.Get(ctx, "k"); err != nil || s.Text() != "v" {
 		t.Fatal(err)

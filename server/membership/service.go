@@ -26,13 +26,13 @@ func (s Service) Join(ctx context.Context, from cluster.Peer, req *clusterpb.Joi
 		if err != nil {
 			return nil, refusal.Denied.With(err.Error())
 		}
-		if _, err := s.checkReplacement(ctx, from); err != nil {
+		join.TokenHash = hash[:]
+	}
+	if len(join.GetTokenHash()) > 0 || s.Store.State().Settings.GetJoinWithoutToken() { // the rules refuse any other join
+		lost, err := s.lostMember(ctx, from)
+		if err != nil {
 			return nil, err
 		}
-		join.TokenHash = hash[:]
-	} else if lost, err := s.lostMember(ctx, from); err != nil {
-		return nil, err
-	} else {
 		join.Replaces = lost.GetAuditKey()
 	}
 	if err := resolve(ctx, req.GetAddress()); err != nil {
