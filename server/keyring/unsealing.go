@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/internal/refusal"
 	"github.com/hexrdev/hexrd/seal"
 	"github.com/hexrdev/hexrd/server/unseal"
 )
@@ -170,13 +171,26 @@ func (u *Unsealing) finish() error {
 	return u.use(key.Forget())
 }
 
+// recoveryKeyTries are enough to outlast an election, since each try waits for a leader. Logging the same key twice does no harm.
+const recoveryKeyTries = 4
+
 // SetRecoveryKey gives the cluster the public half of a recovery key. It replaces an existing one only if replace is set,
 // since people keep the shares of that.
 func (u *Unsealing) SetRecoveryKey(ctx context.Context, op *fsmpb.RecoveryCreate, replace bool) error {
 	if !replace && len(u.Store.State().Keys.GetRecoveryKey()) > 0 {
 		return errors.New("the cluster has one, and people keep its shares: with --replace those open nothing that is made from then on")
 	}
-	return u.Record(ctx, &fsmpb.Access{Op: &fsmpb.Access_RecoveryCreate{RecoveryCreate: op}})
+	var failed error
+	for range recoveryKeyTries {
+		err := u.Record(ctx, &fsmpb.Access{Op: &fsmpb.Access_RecoveryCreate{RecoveryCreate: op}})
+		if !errors.Is(err, refusal.UnknownOutcome) && !errors.Is(err, refusal.NoLeader) {
+			return err
+		}
+		if !errors.Is(failed, refusal.UnknownOutcome) { // a later try can't say that nothing was applied
+			failed = err
+		}
+	}
+	return failed
 }
 
 // Run keeps the node's key wrapped for the cluster's current recovery key and for no older one, until ctx ends. It also completes
