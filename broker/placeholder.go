@@ -88,7 +88,7 @@ func secretOf(r *http.Request) (string, error) {
 var (
 	keyHeaders = []string{"Authorization", "Cookie", "X-Api-Key", "Api-Key", "X-Goog-Api-Key", "X-Subscription-Token", "Private-Token", "Job-Token", "Deploy-Token"}
 	keyFields  = map[string][]string{ // by host, since elsewhere such a field may mean something else
-		"generativelanguage.googleapis.com": {"key", "$key", "access_token", "$access_token", "oauth_token", "$oauth_token"},
+		"generativelanguage.googleapis.com": {"key", "$key", "access_token", "$access_token", "oauth_token", "$oauth_token", "$httpHeaders", "$httpMethod"},
 		"gitlab.com":                        {"private_token", "access_token", "job_token"},
 		"slack.com":                         {"token"},
 	}
