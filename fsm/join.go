@@ -25,7 +25,7 @@ func (x *access) join(op *fsmpb.Join) *fsmpb.Result {
 		return granted()
 	}
 	token := x.validToken(op.GetTokenHash(), x.caller.Name)
-	mayReplace := token.GetReplace() || x.replacesLost(m, op)
+	mayReplace := x.mayReplace(m, op, token)
 	switch {
 	case m != nil && !mayReplace && m.GetRemoved():
 		return denied()
@@ -48,11 +48,15 @@ func (x *access) join(op *fsmpb.Join) *fsmpb.Result {
 	return granted()
 }
 
-// replacesLost reports whether a join may replace a member without a token. The cluster must allow such joins, and the member's disk
-// must be lost: either the cluster was recovered without it, or the leader found it down and no other disk has replaced it since.
-func (x *access) replacesLost(m *fsmpb.Member, op *fsmpb.Join) bool {
-	foundDown := !m.GetRemoved() && len(op.GetReplaces()) > 0 && bytes.Equal(op.GetReplaces(), m.GetAuditKey())
-	return x.st.Settings.GetJoinWithoutToken() && (m.GetLost() || foundDown)
+// mayReplace reports whether a join may take a member's place. The leader must have found that very disk down, unless the member
+// was removed. Without a token, a removed member comes back only if the cluster was recovered without it.
+func (x *access) mayReplace(m *fsmpb.Member, op *fsmpb.Join, token *fsmpb.Token) bool {
+	withoutToken := x.st.Settings.GetJoinWithoutToken()
+	if m.GetRemoved() {
+		return token.GetReplace() || withoutToken && m.GetLost()
+	}
+	foundDown := len(op.GetReplaces()) > 0 && bytes.Equal(op.GetReplaces(), m.GetAuditKey())
+	return foundDown && (token.GetReplace() || withoutToken)
 }
 
 // replace forgets what the lost disk of a member held. Its audit key stays known: it signed

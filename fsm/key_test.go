@@ -67,7 +67,11 @@ func TestRecoveryKey(t *testing.T) {
 		b.One(caller, create(printB), no)
 	}
 	b.One(nodeID, create(printB), ok)
-	b.One(nodeID, create(printA), ok)
+	b.One(nodeID, create(printB), ok)    // its answer was lost
+	b.One(nodeID, create(printA), clash) // as when the command runs on all nodes at once
+	replacing := create(printA)
+	replacing.GetRecoveryCreate().Replace = true
+	b.One(nodeID, replacing, ok)
 	b.One(operID, keyAdd(value, 7), ok)
 	b.One(nodeID, keyDurable(value, 7, printA), ok)
 	b.Leave("n2")

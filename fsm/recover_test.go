@@ -35,7 +35,10 @@ func TestReplacedDisk(t *testing.T) {
 	b.One(n2, join(7, plainHash), clash)
 	b.One(nodeNamed("n3"), join(7, hash), no) // it is n2's
 	b.One(n2, release(fsmpb.Key_KIND_UNSPECIFIED, 0), ok)
-	b.One(n2, join(7, hash), ok)
+	b.One(n2, join(7, hash), clash) // nobody has found the old disk down
+	foundDown := join(7, hash)
+	foundDown.GetJoin().Replaces = b.State().Member("n2").GetAuditKey()
+	b.One(n2, foundDown, ok)
 	b.One(n2, join(7, hash), ok) // its answer was lost
 	b.One(n2, join(8, hash), clash)
 	b.One(n2, release(fsmpb.Key_KIND_UNSPECIFIED, 0), no) // the old disk's

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"bytes"
 	"fmt"
 
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
@@ -11,6 +12,9 @@ import (
 // socket. With a recovery key of their own and a backup, operators could read every secret without a record.
 func (x *access) recoveryCreate(op *fsmpb.RecoveryCreate) *fsmpb.Result {
 	x.detail = fmt.Sprintf("%s: %d of %d shares open", seal.RecoveryKey(op.GetPublicKey()), op.GetThreshold(), op.GetShares())
+	if had := x.st.Keys.GetRecoveryKey(); len(had) > 0 && !bytes.Equal(had, op.GetPublicKey()) && !op.GetReplace() {
+		return conflict() // people keep its shares
+	}
 	x.st.Keys = &fsmpb.Keys{Keys: x.st.Keys.GetKeys(), RecoveryKey: op.GetPublicKey()}
 	return granted()
 }

@@ -50,7 +50,7 @@ func handleUnsealing(mux *http.ServeMux, u *keyring.Unsealing) {
 		if err != nil {
 			return err
 		}
-		return u.SetRecoveryKey(ctx, &fsmpb.RecoveryCreate{PublicKey: public[:], Shares: req.Shares, Threshold: req.Threshold}, req.Replace)
+		return u.SetRecoveryKey(ctx, &fsmpb.RecoveryCreate{PublicKey: public[:], Shares: req.Shares, Threshold: req.Threshold, Replace: req.Replace})
 	}))
 }
 

@@ -47,6 +47,9 @@ func denial(a *fsmpb.Access, o fsmpb.Outcome) string {
 	if a.GetMemberLeave() != nil && o == fsmpb.Outcome_OUTCOME_CONFLICT {
 		return "another member was removed at the same time: see `hexrd members`, then try again"
 	}
+	if a.GetRecoveryCreate() != nil && o == fsmpb.Outcome_OUTCOME_CONFLICT {
+		return "the cluster has one, and people keep its shares: with --replace those open nothing that is made from then on"
+	}
 	switch o {
 	case fsmpb.Outcome_OUTCOME_DENIED:
 		if a.GetJoin() != nil && len(a.GetJoin().GetTokenHash()) == 0 {
@@ -56,7 +59,7 @@ func denial(a *fsmpb.Access, o fsmpb.Outcome) string {
 		return "the node's SVID has expired"
 	case fsmpb.Outcome_OUTCOME_CONFLICT:
 		return "a member of this ID exists with another address or audit key: " +
-			"use another node ID or, if its disk is lost, a token of `hexrd token create NODE-ID --replace`"
+			"use another node ID. To take its place, stop or remove it first, and use a token of `hexrd token create NODE-ID --replace` where nodes need one"
 	case fsmpb.Outcome_OUTCOME_QUOTA:
 		return "the cluster has as many members as it may have: `hexrd members remove` those that are gone"
 	case fsmpb.Outcome_OUTCOME_STALE:

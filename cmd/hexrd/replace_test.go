@@ -38,7 +38,7 @@ func TestReplacedNode(t *testing.T) {
 	if err := os.WriteFile(file, []byte(token.GetToken()), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	isRefused := func(log string) bool { return strings.Contains(log, "the member of this ID still runs") }
+	isRefused := func(log string) bool { return strings.Contains(log, "a member of this ID exists") }
 	votes := func(string) bool {
 		m := memberOf(t, op, "n2")
 		return m.GetAddress() == addr && m.GetState() == "follower" && m.GetSuffrage() == "voter"

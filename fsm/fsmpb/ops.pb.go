@@ -1341,7 +1341,7 @@ type Join struct {
 	AuditKey  []byte                 `protobuf:"bytes,2,opt,name=audit_key,json=auditKey,proto3" json:"audit_key,omitempty"`    // Ed25519 public key
 	TokenHash []byte                 `protobuf:"bytes,3,opt,name=token_hash,json=tokenHash,proto3" json:"token_hash,omitempty"` // empty where the setting does without
 	// The audit key of the member of this ID whose disk is lost: the leader found it down, and a
-	// majority of the others up. For nodes that join without a token.
+	// majority of the voters up.
 	Replaces      []byte `protobuf:"bytes,4,opt,name=replaces,proto3" json:"replaces,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2092,6 +2092,7 @@ type RecoveryCreate struct {
 	PublicKey     []byte                 `protobuf:"bytes,1,opt,name=public_key,json=publicKey,proto3" json:"public_key,omitempty"` // seal.RecoveryKey
 	Shares        uint32                 `protobuf:"varint,2,opt,name=shares,proto3" json:"shares,omitempty"`                       // that its private half was split into
 	Threshold     uint32                 `protobuf:"varint,3,opt,name=threshold,proto3" json:"threshold,omitempty"`                 // how many of them open
+	Replace       bool                   `protobuf:"varint,4,opt,name=replace,proto3" json:"replace,omitempty"`                     // the cluster's key, if it has another one
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2145,6 +2146,13 @@ func (x *RecoveryCreate) GetThreshold() uint32 {
 		return x.Threshold
 	}
 	return 0
+}
+
+func (x *RecoveryCreate) GetReplace() bool {
+	if x != nil {
+		return x.Replace
+	}
+	return false
 }
 
 // AuditCheckpoint asks for a checkpoint that a majority signs.
@@ -4395,12 +4403,13 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\x06KeyUse\x12\x15\n" +
 	"\x06key_id\x18\x01 \x01(\aR\x05keyId\x12\x12\n" +
 	"\x04used\x18\x02 \x01(\bR\x04used\"\t\n" +
-	"\aKeysGet\"e\n" +
+	"\aKeysGet\"\x7f\n" +
 	"\x0eRecoveryCreate\x12\x1d\n" +
 	"\n" +
 	"public_key\x18\x01 \x01(\fR\tpublicKey\x12\x16\n" +
 	"\x06shares\x18\x02 \x01(\rR\x06shares\x12\x1c\n" +
-	"\tthreshold\x18\x03 \x01(\rR\tthreshold\"6\n" +
+	"\tthreshold\x18\x03 \x01(\rR\tthreshold\x12\x18\n" +
+	"\areplace\x18\x04 \x01(\bR\areplace\"6\n" +
 	"\x0fAuditCheckpoint\x12\x19\n" +
 	"\x05prove\x18\x01 \x01(\x04H\x00R\x05prove\x88\x01\x01B\b\n" +
 	"\x06_prove\"(\n" +

@@ -1,6 +1,7 @@
 package keyring
 
 import (
+	"cmp"
 	"context"
 	"crypto/ed25519"
 	"errors"
@@ -174,23 +175,20 @@ func (u *Unsealing) finish() error {
 // recoveryKeyTries are enough to outlast an election, since each try waits for a leader. Logging the same key twice does no harm.
 const recoveryKeyTries = 4
 
-// SetRecoveryKey gives the cluster the public half of a recovery key. It replaces an existing one only if replace is set,
-// since people keep the shares of that.
-func (u *Unsealing) SetRecoveryKey(ctx context.Context, op *fsmpb.RecoveryCreate, replace bool) error {
-	if !replace && len(u.Store.State().Keys.GetRecoveryKey()) > 0 {
-		return errors.New("the cluster has one, and people keep its shares: with --replace those open nothing that is made from then on")
-	}
-	var failed error
+// SetRecoveryKey gives the cluster the public half of a recovery key.
+func (u *Unsealing) SetRecoveryKey(ctx context.Context, op *fsmpb.RecoveryCreate) (err error) {
+	var unknown error // after such a try, a later one can't say that nothing was applied
 	for range recoveryKeyTries {
-		err := u.Record(ctx, &fsmpb.Access{Op: &fsmpb.Access_RecoveryCreate{RecoveryCreate: op}})
-		if !errors.Is(err, refusal.UnknownOutcome) && !errors.Is(err, refusal.NoLeader) {
-			return err
-		}
-		if !errors.Is(failed, refusal.UnknownOutcome) { // a later try can't say that nothing was applied
-			failed = err
+		switch err = u.Record(ctx, &fsmpb.Access{Op: &fsmpb.Access_RecoveryCreate{RecoveryCreate: op}}); {
+		case err == nil:
+			return nil
+		case errors.Is(err, refusal.UnknownOutcome):
+			unknown = err
+		case !errors.Is(err, refusal.NoLeader):
+			return cmp.Or(unknown, err)
 		}
 	}
-	return failed
+	return cmp.Or(unknown, err)
 }
 
 // Run keeps the node's key wrapped for the cluster's current recovery key and for no older one, until ctx ends. It also completes

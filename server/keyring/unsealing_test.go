@@ -22,7 +22,7 @@ func TestRecoveryKeyOutlastsAnElection(t *testing.T) {
 			}
 			return answer
 		}}}
-		return u.SetRecoveryKey(t.Context(), &fsmpb.RecoveryCreate{}, true)
+		return u.SetRecoveryKey(t.Context(), &fsmpb.RecoveryCreate{})
 	}
 	if err := set(refusal.UnknownOutcome, refusal.NoLeader, nil); err != nil {
 		t.Errorf("with an election: %v", err)

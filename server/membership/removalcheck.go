@@ -33,17 +33,7 @@ func (s Service) checkQuorum(ctx context.Context, id string, left []*fsmpb.Serve
 	if len(left) == 0 {
 		return noQuorumLeft(id + " is the only voter, and the cluster ends with it: let another node join first, or stop this one to end the cluster")
 	}
-	var down []string
-	for _, a := range cluster.AskAll(ctx, left, func(ctx context.Context, srv *fsmpb.Server) (*clusterpb.StatusResponse, error) {
-		if srv.GetId() == s.NodeID {
-			return nil, nil
-		}
-		return s.Peers.Status(ctx, srv.GetId(), srv.GetAddress(), "")
-	}) {
-		if a.Err != nil {
-			down = append(down, a.Member.GetId())
-		}
-	}
+	down := s.unreachable(ctx, left)
 	if quorum := len(left)/2 + 1; len(left)-len(down) < quorum {
 		return noQuorumLeft(fmt.Sprintf(
 			"without %s the cluster would stop: %d of the %d voters left must answer, and %s can't be reached: start what is down, or remove that first; "+
@@ -51,6 +41,21 @@ func (s Service) checkQuorum(ctx context.Context, id string, left []*fsmpb.Serve
 			id, quorum, len(left), strings.Join(down, ", ")))
 	}
 	return nil
+}
+
+// unreachable returns the IDs of the servers that don't answer now.
+func (s Service) unreachable(ctx context.Context, servers []*fsmpb.Server) (ids []string) {
+	for _, a := range cluster.AskAll(ctx, servers, func(ctx context.Context, srv *fsmpb.Server) (*clusterpb.StatusResponse, error) {
+		if srv.GetId() == s.NodeID {
+			return nil, nil
+		}
+		return s.Peers.Status(ctx, srv.GetId(), srv.GetAddress(), "")
+	}) {
+		if a.Err != nil {
+			ids = append(ids, a.Member.GetId())
+		}
+	}
+	return ids
 }
 
 func noQuorumLeft(message string) error {

@@ -28,12 +28,9 @@ func (s Service) Join(ctx context.Context, from cluster.Peer, req *clusterpb.Joi
 		}
 		join.TokenHash = hash[:]
 	}
-	if len(join.GetTokenHash()) > 0 || s.Store.State().Settings.GetJoinWithoutToken() { // the rules refuse any other join
-		lost, err := s.lostMember(ctx, from)
-		if err != nil {
-			return nil, err
-		}
-		join.Replaces = lost.GetAuditKey()
+	var err error
+	if join.Replaces, err = s.checkReplacement(ctx, from.Node); err != nil {
+		return nil, err
 	}
 	if err := resolve(ctx, req.GetAddress()); err != nil {
 		return nil, refusal.Denied.With("the address to join with can't be resolved here: set --advertise")

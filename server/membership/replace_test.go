@@ -1,6 +1,7 @@
 package membership_test
 
 import (
+	"context"
 	"errors"
 	"os"
 	"path/filepath"
@@ -8,9 +9,15 @@ import (
 	"testing"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cluster"
+	"github.com/hexrdev/hexrd/cluster/clusterpb"
+	"github.com/hexrdev/hexrd/fsm"
+	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/internal/refusal"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 	"github.com/hexrdev/hexrd/server"
 	"github.com/hexrdev/hexrd/server/keyring"
+	"github.com/hexrdev/hexrd/server/membership"
 )
 
 // TestLostVolume: where nodes join without tokens, a member that lost its disk takes its own place again, while the old
@@ -43,7 +50,7 @@ func TestLostVolume(t *testing.T) {
 	other.DataDir, other.Bind, other.AdminSocket = filepath.Join(t.TempDir(), "data"), testcluster.FreeAddress(t), ""
 	other.Join = c.Addresses()
 	twin := openConfig(t, c, other)
-	twin.says("the member of this ID still runs")
+	twin.says("a member of this ID exists")
 	twin.stop()
 	if _, err := os.Stat(filepath.Join(other.DataDir, "keyring")); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("the second n3 has the keyring: %v", err)
@@ -67,6 +74,32 @@ func TestLostVolume(t *testing.T) {
 	c.Stop("n2") // the new disk counts
 	if s, err := agent.Get(t.Context(), "k"); err != nil || s.Text() != "v" {
 		t.Fatal(err)
+	}
+}
+
+// TestQuorumNeedsTheOldDisk: n2 is one of two voters. It doesn't say its status, as when it is slow or stopping, while its raft
+// still commits. If a new disk locked it out now, n1 could never commit again.
+func TestQuorumNeedsTheOldDisk(t *testing.T) {
+	t.Parallel()
+	r := twoVoters{}
+	_, err := membership.Service{Config: membership.Config{
+		NodeID: "n1", Store: r, Replica: r,
+		Peers:     others{status: func(string) (*clusterpb.StatusResponse, error) { return nil, refusal.NotReached }},
+		RecordFor: func(context.Context, cluster.Peer, *fsmpb.Access) error { return errors.New("the join was logged") },
+	}}.Join(t.Context(), cluster.Peer{Node: "n2"}, &clusterpb.JoinRequest{Address: "127.0.0.1:2"})
+	if !errors.Is(err, refusal.NotYet) {
+		t.Error(err)
+	}
+}
+
+type twoVoters struct{ replica }
+
+func (twoVoters) CatchUp(context.Context) error { return nil }
+
+func (twoVoters) State() *fsm.State {
+	return &fsm.State{
+		Members:       &fsmpb.Members{Members: []*fsmpb.Member{{Id: "n1"}, {Id: "n2"}}},
+		Configuration: &fsmpb.Configuration{Servers: servers("n1", "n2")},
 	}
 }
 

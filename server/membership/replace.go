@@ -1,0 +1,35 @@
+package membership
+
+import (
+	"context"
+	"slices"
+
+	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/internal/refusal"
+)
+
+// checkReplacement returns the audit key of the disk that a new node with this ID may replace. It returns nil if there is no such
+// member, or if that member still answers. The rules then refuse to replace it.
+//
+// It fails while the quorum needs the old disk. A join locks that disk out at once, while raft still counts it as a voter. So the
+// other voters that answer must be a majority of all voters. Otherwise the cluster could not even commit the old disk's removal.
+func (s Service) checkReplacement(ctx context.Context, id string) (auditKey []byte, err error) {
+	inRaft := slices.ContainsFunc(s.Replica.Servers(), func(srv *fsmpb.Server) bool { return srv.GetId() == id })
+	if !inRaft && !s.Store.State().IsMember(id) { // raft counts a removed member for a moment longer
+		return nil, nil
+	}
+	if err := s.Replica.CatchUp(ctx); err != nil { // a follower names the leader
+		return nil, err
+	}
+	st := s.Store.State()
+	old := st.Member(id)
+	if !old.GetRemoved() && len(s.unreachable(ctx, []*fsmpb.Server{{Id: id, Address: old.GetAddress()}})) == 0 {
+		return nil, nil
+	}
+	voters := slices.DeleteFunc(slices.Clone(st.Configuration.GetServers()), func(srv *fsmpb.Server) bool { return !srv.GetVoter() })
+	others, _ := st.Without(id)
+	if len(others)-len(s.unreachable(ctx, others)) <= len(voters)/2 {
+		return nil, refusal.NotYet.With("the quorum needs the old disk of " + id + ": see `hexrd members`, and start what is down")
+	}
+	return old.GetAuditKey(), nil
+}
