@@ -48,7 +48,7 @@ func denial(a *fsmpb.Access, o fsmpb.Outcome) string {
 		return "another member was removed at the same time: see `hexrd members`, then try again"
 	}
 	if a.GetRecoveryCreate() != nil && o == fsmpb.Outcome_OUTCOME_CONFLICT {
-		return "the cluster has one, and people keep its shares: with --replace those open nothing that is made from then on"
+		return "the cluster has another recovery key, and that one stays: discard the shares that were just shown"
 	}
 	switch o {
 	case fsmpb.Outcome_OUTCOME_DENIED:
@@ -59,7 +59,7 @@ func denial(a *fsmpb.Access, o fsmpb.Outcome) string {
 		return "the node's SVID has expired"
 	case fsmpb.Outcome_OUTCOME_CONFLICT:
 		return "a member of this ID exists with another address or audit key: " +
-			"use another node ID. To take its place, stop or remove it first, and use a token of `hexrd token create NODE-ID --replace` where nodes need one"
+			"use another node ID. To take its place, stop it first, and use a token of `hexrd token create NODE-ID --replace` where nodes need one"
 	case fsmpb.Outcome_OUTCOME_QUOTA:
 		return "the cluster has as many members as it may have: `hexrd members remove` those that are gone"
 	case fsmpb.Outcome_OUTCOME_STALE:

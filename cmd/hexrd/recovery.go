@@ -64,7 +64,7 @@ and every node wraps its own key for it. Run it on a node's machine, as its user
 			}
 			req := server.RecoveryRequest{PublicKey: public.String(), Shares: uint32(shares), Threshold: uint32(threshold), Replace: replace}
 			if err := askAdmin(cmd, http.MethodPost, "/recovery", req, nil); err != nil {
-				return fmt.Errorf("the cluster may not have taken this key. Keep these shares and older ones, until this succeeds with --replace: %w", err)
+				return fmt.Errorf("the cluster has not confirmed this key, so keep all older shares: %w", err)
 			}
 			return nil
 		},

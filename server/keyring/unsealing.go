@@ -180,10 +180,10 @@ func (u *Unsealing) SetRecoveryKey(ctx context.Context, op *fsmpb.RecoveryCreate
 	var unknown error // after such a try, a later one can't say that nothing was applied
 	for range recoveryKeyTries {
 		switch err = u.Record(ctx, &fsmpb.Access{Op: &fsmpb.Access_RecoveryCreate{RecoveryCreate: op}}); {
-		case err == nil:
-			return nil
+		case err == nil, errors.Is(err, refusal.Denied): // the log has decided
+			return err
 		case errors.Is(err, refusal.UnknownOutcome):
-			unknown = err
+			unknown = fmt.Errorf("keep the new shares, too, until the command succeeds with --replace: %w", err)
 		case !errors.Is(err, refusal.NoLeader):
 			return cmp.Or(unknown, err)
 		}

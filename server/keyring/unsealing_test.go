@@ -27,6 +27,9 @@ func TestRecoveryKeyOutlastsAnElection(t *testing.T) {
 	if err := set(refusal.UnknownOutcome, refusal.NoLeader, nil); err != nil {
 		t.Errorf("with an election: %v", err)
 	}
+	if err := set(refusal.UnknownOutcome, refusal.Denied); !errors.Is(err, refusal.Denied) {
+		t.Errorf("where another key came first: %v", err)
+	}
 	if err := set(refusal.UnknownOutcome, refusal.NoLeader); !errors.Is(err, refusal.UnknownOutcome) {
 		t.Errorf("without a quorum, after a try that may have been applied: %v", err)
 	}
