@@ -2086,13 +2086,13 @@ func (*KeysGet) Descriptor() ([]byte, []int) {
 	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{36}
 }
 
-// RecoveryCreate gives the cluster a recovery key, in place of the one before.
+// RecoveryCreate gives the cluster a recovery key.
 type RecoveryCreate struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	PublicKey     []byte                 `protobuf:"bytes,1,opt,name=public_key,json=publicKey,proto3" json:"public_key,omitempty"` // seal.RecoveryKey
 	Shares        uint32                 `protobuf:"varint,2,opt,name=shares,proto3" json:"shares,omitempty"`                       // that its private half was split into
 	Threshold     uint32                 `protobuf:"varint,3,opt,name=threshold,proto3" json:"threshold,omitempty"`                 // how many of them open
-	Replace       bool                   `protobuf:"varint,4,opt,name=replace,proto3" json:"replace,omitempty"`                     // the cluster's key, if it has another one
+	Replace       bool                   `protobuf:"varint,4,opt,name=replace,proto3" json:"replace,omitempty"`                     // without it, a cluster that has another key refuses this one
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
