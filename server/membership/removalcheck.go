@@ -45,17 +45,20 @@ func (s Service) checkQuorum(ctx context.Context, id string, left []*fsmpb.Serve
 
 // unreachable returns the IDs of the servers that don't answer now.
 func (s Service) unreachable(ctx context.Context, servers []*fsmpb.Server) (ids []string) {
-	for _, a := range cluster.AskAll(ctx, servers, func(ctx context.Context, srv *fsmpb.Server) (*clusterpb.StatusResponse, error) {
-		if srv.GetId() == s.NodeID {
-			return nil, nil
-		}
-		return s.Peers.Status(ctx, srv.GetId(), srv.GetAddress(), "")
-	}) {
+	for _, a := range cluster.AskAll(ctx, servers, s.askStatus) {
 		if a.Err != nil {
 			ids = append(ids, a.Member.GetId())
 		}
 	}
 	return ids
+}
+
+// askStatus asks a server for its status. This node itself counts as having answered, with no status.
+func (c Config) askStatus(ctx context.Context, srv *fsmpb.Server) (*clusterpb.StatusResponse, error) {
+	if srv.GetId() == c.NodeID {
+		return nil, nil
+	}
+	return c.Peers.Status(ctx, srv.GetId(), srv.GetAddress(), "")
 }
 
 func noQuorumLeft(message string) error {

@@ -6,8 +6,6 @@ import (
 	"time"
 
 	"github.com/hexrdev/hexrd/cluster"
-	"github.com/hexrdev/hexrd/cluster/clusterpb"
-	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/refusal"
 	"github.com/hexrdev/hexrd/node"
 )
@@ -54,12 +52,7 @@ func (s Self) WatchRemoval(ctx context.Context, m *Members) error {
 // askIfRemoved asks the other members whether this node still belongs to the cluster. It takes them from the log's configuration,
 // since the store may lag. It returns nil if the node seems to be a member, or has not become one yet.
 func (s Self) askIfRemoved(ctx context.Context, m *Members) error {
-	answers := cluster.AskAll(ctx, s.Replica.Servers(), func(ctx context.Context, srv *fsmpb.Server) (*clusterpb.StatusResponse, error) {
-		if srv.GetId() == s.NodeID {
-			return nil, nil
-		}
-		return s.Peers.Status(ctx, srv.GetId(), srv.GetAddress(), "")
-	})
+	answers := cluster.AskAll(ctx, s.Replica.Servers(), s.askStatus)
 	st := s.Store.State()
 	belonged := st.Member(s.NodeID).GetRemoved() || m.hasCaughtUp() && !st.HasDisk(s.NodeID, s.AuditKey)
 	answered, refused, leftBehind := 0, 0, false
