@@ -1,7 +1,6 @@
 package node
 
 import (
-	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -17,7 +16,7 @@ const (
 // heartbeats succeed again. A follower that was away for half a minute got no entries for as long, and was no
 // part of a majority.
 func (t transport) awaitFollower(id raft.ServerID, target raft.ServerAddress, term uint64) bool {
-	for pause := dialPause; t.isFollower(id, target, term); pause = min(2*pause, maxDialPause) {
+	for pause := dialPause; t.addressOf(id, term) == target; pause = min(2*pause, maxDialPause) {
 		if conn, err := t.stream.Dial(dialTarget(id, target), rpcTimeout); err == nil {
 			_ = conn.Close()
 			return true
@@ -32,12 +31,15 @@ func isHeartbeat(a *raft.AppendEntriesRequest) bool {
 	return len(a.Entries) == 0 && a.PrevLogEntry == 0
 }
 
-// leadsFollower reports whether r leads in a term, and replicates to a node at that address.
-func leadsFollower(r *raft.Raft, id raft.ServerID, at raft.ServerAddress, term uint64) bool {
+// followerAddress implements transport.addressOf.
+func followerAddress(r *raft.Raft, id raft.ServerID, term uint64) raft.ServerAddress {
 	if r == nil || r.State() != raft.Leader || r.CurrentTerm() != term {
-		return false
+		return ""
 	}
-	return slices.ContainsFunc(r.GetConfiguration().Configuration().Servers, func(s raft.Server) bool {
-		return s.ID == id && s.Address == at
-	})
+	for _, s := range r.GetConfiguration().Configuration().Servers {
+		if s.ID == id {
+			return s.Address
+		}
+	}
+	return ""
 }

@@ -17,6 +17,7 @@ type replicator struct {
 	peer  raft.ServerAddress
 	looks atomic.Int64 // how often it was asked whether there is a reason to go on
 	ended atomic.Bool  // it leads no more
+	moved atomic.Bool  // the follower has a new address
 }
 
 func newReplicator(t *testing.T) *replicator {
@@ -28,9 +29,15 @@ func newReplicator(t *testing.T) *replicator {
 	}
 	r.transport = transport{
 		NetworkTransport: loopbackTransport(t), stream: raftTCP{},
-		isFollower: func(to raft.ServerID, at raft.ServerAddress, term uint64) bool {
+		addressOf: func(id raft.ServerID, term uint64) raft.ServerAddress {
 			r.looks.Add(1)
-			return to == "n2" && at == r.peer && term == 3 && !r.ended.Load()
+			switch {
+			case id != "n2" || term != 3 || r.ended.Load():
+				return ""
+			case r.moved.Load():
+				return "elsewhere:7443"
+			}
+			return r.peer
 		},
 	}
 	return r
@@ -74,6 +81,20 @@ func TestWhoLeadsNoMoreDoesNotWait(t *testing.T) {
 	r.ended.Store(true)
 	if err := <-sent; err == nil {
 		t.Error("it reached nobody")
+	}
+}
+
+// TestFollowerMovesDuringACall: raft must not get the answer, or it reads the follower's record while the move writes it.
+func TestFollowerMovesDuringACall(t *testing.T) {
+	r := newReplicator(t)
+	follower := transportAt(t, string(r.peer))
+	go func() {
+		rpc := <-follower.Consumer()
+		r.moved.Store(true)
+		rpc.Respond(&raft.AppendEntriesResponse{Success: true}, nil)
+	}()
+	if r.entries() == nil {
+		t.Error("raft got the answer")
 	}
 }
 

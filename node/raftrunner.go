@@ -73,11 +73,11 @@ func (s *raftRunner) start() error {
 		MaxRPCsInFlight: 1,
 	})
 	var started atomic.Pointer[raft.Raft]
-	isFollower := func(id raft.ServerID, at raft.ServerAddress, term uint64) bool {
-		return leadsFollower(started.Load(), id, at, term)
+	addressOf := func(id raft.ServerID, term uint64) raft.ServerAddress {
+		return followerAddress(started.Load(), id, term)
 	}
 	fault.Point("start.checked")
-	t := transport{network, stream, isFollower}
+	t := transport{network, stream, addressOf}
 	r, err := s.newRaft(t)
 	started.Store(r)
 	if err != nil {

@@ -19,8 +19,8 @@ const maxPool = 3
 type transport struct {
 	*raft.NetworkTransport
 	stream raft.StreamLayer
-	// isFollower reports whether this node leads in a term and still replicates to a node at an address.
-	isFollower func(id raft.ServerID, at raft.ServerAddress, term uint64) bool
+	// addressOf returns where this node replicates to a follower. It is empty unless this node leads in that term and has that follower.
+	addressOf func(id raft.ServerID, term uint64) raft.ServerAddress
 }
 
 // SetHeartbeatHandler does not install the handler. Raft answers heartbeats on the
@@ -47,11 +47,20 @@ func (t transport) AppendEntries(
 			break
 		}
 	}
-	err := t.NetworkTransport.AppendEntries(id, dialTarget(id, target), args, resp)
-	if err == nil || isHeartbeat(args) || !t.awaitFollower(id, target, args.Term) {
+	send := func() error { return t.NetworkTransport.AppendEntries(id, dialTarget(id, target), args, resp) }
+	err := send()
+	if isHeartbeat(args) {
 		return err
 	}
-	return retryStaleConns(func() error { return t.NetworkTransport.AppendEntries(id, dialTarget(id, target), args, resp) })
+	if err != nil && t.awaitFollower(id, target, args.Term) {
+		err = retryStaleConns(send)
+	}
+	// After an answer raft reads the follower's record without its lock, and a new address rewrites that record. After an
+	// error it takes the lock, and sends the entries again.
+	if now := t.addressOf(id, args.Term); now != "" && now != target {
+		return errors.New("the follower's address changed during the call")
+	}
+	return err
 }
 
 // InstallSnapshot first asks whether the follower has the snapshot's last entry. It may, if its answers were lost. Such a follower
