@@ -48,15 +48,16 @@ func (x *access) join(op *fsmpb.Join) *fsmpb.Result {
 	return granted()
 }
 
-// mayReplace reports whether a join may take a member's place. The leader must have found that very disk down, unless the member
-// was removed. Without a token, a removed member comes back only if the cluster was recovered without it.
+// mayReplace reports whether a join may take a member's place. The leader must have checked that the quorum does without that very
+// disk, unless the member was removed and raft no longer counts it. Without a token, a removed member comes back only if the cluster
+// was recovered without it.
 func (x *access) mayReplace(m *fsmpb.Member, op *fsmpb.Join, token *fsmpb.Token) bool {
-	withoutToken := x.st.Settings.GetJoinWithoutToken()
-	if m.GetRemoved() {
-		return token.GetReplace() || withoutToken && m.GetLost()
+	checked := len(op.GetReplaces()) > 0 && bytes.Equal(op.GetReplaces(), m.GetAuditKey())
+	inRaft := slices.ContainsFunc(x.st.Configuration.GetServers(), func(srv *fsmpb.Server) bool { return srv.GetId() == m.GetId() })
+	if !checked && (inRaft || !m.GetRemoved()) {
+		return false
 	}
-	foundDown := len(op.GetReplaces()) > 0 && bytes.Equal(op.GetReplaces(), m.GetAuditKey())
-	return foundDown && (token.GetReplace() || withoutToken)
+	return token.GetReplace() || x.st.Settings.GetJoinWithoutToken() && (!m.GetRemoved() || m.GetLost())
 }
 
 // replace forgets what the lost disk of a member held. Its audit key stays known: it signed

@@ -58,6 +58,8 @@ func TestReplacedDisk(t *testing.T) {
 	b.One(n2, join(9, hash), no)
 	replacing, hash = tokenFor("n2", 3, true)
 	b.One(operID, replacing, ok)
+	b.One(n2, join(9, hash), no) // raft still counts the old disk, and nobody has checked the quorum
+	b.Configure("n1")
 	b.One(n2, join(9, hash), ok)
 	if m := b.State().Member("n2"); m.GetRemoved() || m.GetAuditKey()[0] != 9 {
 		t.Errorf("n2 is %v", m)

@@ -43,10 +43,11 @@ func (s Service) checkQuorum(ctx context.Context, id string, left []*fsmpb.Serve
 	return nil
 }
 
-// unreachable returns the IDs of the servers that don't answer now.
+// unreachable returns the IDs of the servers that raft can't reach now. A node may answer long before its raft starts, while it
+// waits for its rollback check.
 func (s Service) unreachable(ctx context.Context, servers []*fsmpb.Server) (ids []string) {
 	for _, a := range cluster.AskAll(ctx, servers, s.askStatus) {
-		if a.Err != nil {
+		if a.Err != nil || a.Value.GetRole() == "starting" {
 			ids = append(ids, a.Member.GetId())
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/hexrdev/hexrd/cluster"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/refusal"
 )
@@ -23,7 +24,7 @@ func (s Service) checkReplacement(ctx context.Context, id string) (auditKey []by
 	}
 	st := s.Store.State()
 	old := st.Member(id)
-	if !old.GetRemoved() && len(s.unreachable(ctx, []*fsmpb.Server{{Id: id, Address: old.GetAddress()}})) == 0 {
+	if !old.GetRemoved() && s.answers(ctx, id, old.GetAddress()) {
 		return nil, nil
 	}
 	voters := slices.DeleteFunc(slices.Clone(st.Configuration.GetServers()), func(srv *fsmpb.Server) bool { return !srv.GetVoter() })
@@ -32,4 +33,9 @@ func (s Service) checkReplacement(ctx context.Context, id string) (auditKey []by
 		return nil, refusal.NotYet.With("the quorum needs the old disk of " + id + ": see `hexrd members`, and start what is down")
 	}
 	return old.GetAuditKey(), nil
+}
+
+// answers reports whether a member's process runs, even if its raft has not started.
+func (s Service) answers(ctx context.Context, id, addr string) bool {
+	return cluster.AskAll(ctx, []*fsmpb.Server{{Id: id, Address: addr}}, s.askStatus)[0].Err == nil
 }

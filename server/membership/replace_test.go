@@ -92,6 +92,21 @@ func TestQuorumNeedsTheOldDisk(t *testing.T) {
 	}
 }
 
+// TestStartingNodeIsNoQuorum: n2 answers, but its raft has not started and may never. Without n1 nothing would commit.
+func TestStartingNodeIsNoQuorum(t *testing.T) {
+	t.Parallel()
+	r := twoVoters{}
+	_, err := membership.Service{Config: membership.Config{
+		NodeID: "n1", Store: r, Replica: r,
+		Peers: others{status: func(string) (*clusterpb.StatusResponse, error) {
+			return &clusterpb.StatusResponse{Role: "starting"}, nil
+		}},
+	}}.CheckRemoval(t.Context(), "n1")
+	if err == nil || !strings.Contains(err.Error(), "n2 can't be reached") {
+		t.Error(err)
+	}
+}
+
 type twoVoters struct{ replica }
 
 func (twoVoters) CatchUp(context.Context) error { return nil }
