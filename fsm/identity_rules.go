@@ -156,8 +156,9 @@ func describeRule(r *fsmpb.IdentityRule) string {
 	return strings.TrimSpace(r.GetClass() + " " + strings.Join(given, "/"))
 }
 
-// identityRemove removes a rule, which locks out the IDs that it admitted. It refuses if a pattern would still admit the ID and no
-// block covers it. Otherwise removing a provisioner's or broker's rule could turn it into an agent, which reads values.
+// identityRemove removes a rule, which locks out the IDs that it admitted. It refuses if a pattern would still admit the ID, unless
+// that very ID is blocked. Otherwise removing a provisioner's or broker's rule could turn it into an agent, which reads values.
+// A block of the tenant or the agent is not enough, because operators lift it for the others that it covers.
 func (x *access) identityRemove(op *fsmpb.IdentityRemove) *fsmpb.Result {
 	x.detail = op.GetId()
 	at, found := findRule(x.st.Identities.GetRules(), op.GetId())
@@ -166,7 +167,7 @@ func (x *access) identityRemove(op *fsmpb.IdentityRemove) *fsmpb.Result {
 	}
 	after := *x.st
 	after.Identities = &fsmpb.IdentityRules{Rules: slices.Delete(slices.Clone(x.st.Identities.GetRules()), at, at+1)}
-	if agent, err := after.Caller(op.GetId()); err == nil && !after.Blocks(agent) {
+	if _, err := after.Caller(op.GetId()); err == nil && !slices.Contains(x.st.Blocked.GetSubjects(), op.GetId()) {
 		return conflict()
 	}
 	x.changeIdentities(func(all *fsmpb.IdentityRules) { all.Rules = after.Identities.GetRules() })
