@@ -408,7 +408,7 @@ paths:
     post:
       operationId: requestSecret
       description: >-
-        Asks the tenant's provisioners for a secret that the agent lacks. Where the agent has an open request for that path, the answer is that one.
+        Asks the tenant's provisioners for a secret that the agent lacks. Where the agent has an open request for that path, or an answered one with the same reason, it gets that one.
         A put with the request's id approves it.
       parameters:
         - {$ref: "#/components/parameters/idempotencyKey"}

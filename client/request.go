@@ -15,7 +15,7 @@ import (
 const maxAnswerPause = 30 * time.Second
 
 // RequestSecret asks the provisioners of this agent's tenant for a secret that it lacks. If the agent has an open
-// request for that path already, it returns that one.
+// request for that path already, or an answered one with the same reason, it returns that one.
 func (c *Client) RequestSecret(ctx context.Context, path, reason string) (*hexrv1.SecretRequest, error) {
 	return c.vault().RequestSecret(ctx, &hexrv1.RequestSecretRequest{Path: path, Reason: reason})
 }

@@ -32,22 +32,22 @@ func askedKey(r Rows, tenant string) []byte { return r.Opaque("secret requests",
 
 func isOpen(q *fsmpb.SecretRequest) bool { return q.GetState() == fsmpb.SecretRequest_STATE_OPEN }
 
-// requestSecret returns the agent's open request for the path, or makes one.
+// requestSecret makes a request, unless the agent repeats one.
 func (x *access) requestSecret(op *fsmpb.RequestSecret) *fsmpb.Result {
 	found, _ := x.resolve(op.GetPath(), "", x.current)
 	x.scope, x.detail = ReadScopes(x.caller)[1].String(), op.GetReason()
-	if found != nil && x.live(found) {
-		return conflict()
-	}
+	hasSecret := found != nil && x.live(found)
 	all, open := secretRequests(x.t, x.caller.Tenant, x.st.Time), 0
 	for _, q := range all {
-		if q.GetScope() != x.scope || !isOpen(q) {
-			continue
-		}
-		if q.GetPath() == op.GetPath() {
+		if q.GetScope() == x.scope && repeats(op, q, hasSecret) {
 			return requestResult(q)
 		}
-		open++
+		if q.GetScope() == x.scope && isOpen(q) {
+			open++
+		}
+	}
+	if hasSecret {
+		return conflict()
 	}
 	all = slices.DeleteFunc(all, func(q *fsmpb.SecretRequest) bool { return q.GetScope() == x.scope && q.GetPath() == op.GetPath() }) // it was answered
 	if i := slices.IndexFunc(all, func(q *fsmpb.SecretRequest) bool { return !isOpen(q) }); i >= 0 && len(all) >= maxRequests {
@@ -62,6 +62,13 @@ func (x *access) requestSecret(op *fsmpb.RequestSecret) *fsmpb.Result {
 	}
 	x.saveRequests(x.caller.Tenant, append(all, q))
 	return requestResult(q)
+}
+
+// repeats reports whether op is the agent's request q again. Once q is answered, that takes the same reason: an agent that polls
+// gets the answer, and one with a new reason asks anew. An approval counts only while the secret is there.
+func repeats(op *fsmpb.RequestSecret, q *fsmpb.SecretRequest, hasSecret bool) bool {
+	approved := q.GetState() == fsmpb.SecretRequest_STATE_APPROVED
+	return q.GetPath() == op.GetPath() && approved == hasSecret && (isOpen(q) || q.GetReason() == op.GetReason())
 }
 
 func requestResult(q *fsmpb.SecretRequest) *fsmpb.Result {

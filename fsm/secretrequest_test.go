@@ -50,16 +50,22 @@ func TestRequestIsAnsweredOnce(t *testing.T) {
 	if state := b.asked(mainID)[0].GetState(); state != fsmpb.SecretRequest_STATE_APPROVED {
 		t.Errorf("the agent is told %v", state)
 	}
+	if same := b.One(mainID, ask("crm", "for the report"), ok).GetSecretRequest(); same.GetState() != fsmpb.SecretRequest_STATE_APPROVED {
+		t.Errorf("an agent that polls is told %v", same)
+	}
 	b.One(mainID, ask("crm", "again"), clash) // it has that
 }
 
-// TestDeniedRequest: the agent reads why, and may ask again.
+// TestDeniedRequest: the agent reads why, and may ask again with another reason.
 func TestDeniedRequest(t *testing.T) {
 	b := newCluster(t)
 	first := b.One(mainID, ask("crm", "give me"), ok).GetSecretRequest()
 	b.One(provID, deny("crm", agentScope, first.GetId(), "say what for"), ok)
 	if all := b.asked(mainID); len(all) != 1 || all[0].GetAnswer() != "say what for" || all[0].GetState() != fsmpb.SecretRequest_STATE_DENIED {
 		t.Errorf("the agent is told %v", all)
+	}
+	if same := b.One(mainID, ask("crm", "give me"), ok).GetSecretRequest(); same.GetAnswer() != "say what for" {
+		t.Errorf("an agent that polls is told %v", same)
 	}
 	if second := b.One(mainID, ask("crm", "for the report"), ok).GetSecretRequest(); second.GetId() == first.GetId() {
 		t.Error("a request that was denied is open again")

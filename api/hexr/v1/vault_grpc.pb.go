@@ -81,7 +81,7 @@ type VaultClient interface {
 	// place of a key.
 	IssueToken(ctx context.Context, in *IssueTokenRequest, opts ...grpc.CallOption) (*IssueTokenResponse, error)
 	// RequestSecret asks the tenant's provisioners for a secret that the agent lacks. If the agent already has an open
-	// request for that path, it returns that one. A Put that names the request approves it.
+	// request for that path, or an answered one with the same reason, it returns that one. A Put that names the request approves it.
 	RequestSecret(ctx context.Context, in *RequestSecretRequest, opts ...grpc.CallOption) (*SecretRequest, error)
 	// ListRequests shows provisioners the requests of their tenant, and an agent its own.
 	ListRequests(ctx context.Context, in *ListRequestsRequest, opts ...grpc.CallOption) (*ListRequestsResponse, error)
@@ -363,7 +363,7 @@ type VaultServer interface {
 	// place of a key.
 	IssueToken(context.Context, *IssueTokenRequest) (*IssueTokenResponse, error)
 	// RequestSecret asks the tenant's provisioners for a secret that the agent lacks. If the agent already has an open
-	// request for that path, it returns that one. A Put that names the request approves it.
+	// request for that path, or an answered one with the same reason, it returns that one. A Put that names the request approves it.
 	RequestSecret(context.Context, *RequestSecretRequest) (*SecretRequest, error)
 	// ListRequests shows provisioners the requests of their tenant, and an agent its own.
 	ListRequests(context.Context, *ListRequestsRequest) (*ListRequestsResponse, error)

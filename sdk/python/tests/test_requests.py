@@ -31,6 +31,7 @@ def test_the_secret_comes_with_the_answer(vault: VaultClient, cluster: DevCluste
     assert vault.request("crm/key", "please").id == asked.id
     provisioner(cluster, "request", "approve", str(asked.id), "--expires=1h", value="sk-1")
     assert vault.get("crm/key") == "sk-1"
+    assert vault.request("crm/key", "for the weekly report").state == "approved"
     with pytest.raises(VersionConflictError):
         vault.request("crm/key", "again")
 

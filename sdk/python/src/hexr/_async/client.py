@@ -290,10 +290,7 @@ class AsyncVaultClient:
         return watch
 
     async def cloud_token(self, path: str, *, scope: str | None = None) -> CloudToken:
-        """A token that a cloud takes in place of a key, for the cloud role at a path. hexr_tool exchanges it by itself.
-
-        (await vault.cloud_token("cloud/aws")).token
-        """
+        """A token that a cloud takes in place of a key, for the cloud role at a path. hexr_tool exchanges it by itself."""
         return await self._transport.call(issue(path, scope))
 
     async def request(self, path: str, reason: str, *, wait: float = 0.0) -> SecretRequest:
@@ -304,11 +301,11 @@ class AsyncVaultClient:
                 key = await vault.get("api-keys/stripe")
 
         reason: what the secret is for, in up to 400 bytes. People decide by it.
-        wait: seconds to wait for the answer. Where nobody has answered by then the state is "open", and to ask again for
-            the same path goes on with the same request.
+        wait: seconds to wait for the answer. Where nobody has answered by then the state is "open". Repeat the call
+            later to get the answer. After a denial, a new reason makes a new request.
 
-        Raises VersionConflictError where this agent can use such a secret already, and ThrottledError where it has 20
-        open requests.
+        Raises VersionConflictError for a new request where this agent can use such a secret already, and ThrottledError
+        where it has 20 open requests.
         """
         end, pause = time.monotonic() + wait, 1.0
         asked = await self._transport.call(_secret_request.create(path, reason))
@@ -320,10 +317,7 @@ class AsyncVaultClient:
         return asked
 
     async def whoami(self) -> Identity:
-        """Who the cluster takes this process for.
-
-        (await vault.whoami()).agent
-        """
+        """Who the cluster takes this process for."""
         return await self._transport.call(_api.whoami())
 
     async def health(self) -> dict[str, str]:
