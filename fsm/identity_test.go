@@ -146,6 +146,8 @@ func TestRemovedRuleMakesNoAgent(t *testing.T) {
 	removal := b.Do(b.Access(operID, identityRemove(pod)))[0]
 	b.One(pod, get("k", "", 0), no)
 	b.Want(removal, clash)
+	b.One(operID, &fsmpb.Access{Op: &fsmpb.Access_Block{Block: &fsmpb.Block{Subject: "agent/acme"}}}, ok)
+	b.One(operID, identityRemove(pod), clash) // that block ends when the tenant goes back to work
 	b.One(operID, &fsmpb.Access{Op: &fsmpb.Access_Block{Block: &fsmpb.Block{Subject: pod}}}, ok)
 	b.One(operID, identityRemove(pod), ok)
 	b.One(pod, get("k", "", 0), blocked)

@@ -41,6 +41,7 @@ func (x *access) join(op *fsmpb.Join) *fsmpb.Result {
 	}
 	if m != nil {
 		x.replace(m)
+		x.detail += " replace"
 	}
 	x.st.setMember(&fsmpb.Member{
 		Id: x.caller.Name, Address: op.GetAddress(), AuditKey: op.GetAuditKey(), TokenHash: op.GetTokenHash(), JoinedRow: x.st.Size,
@@ -53,8 +54,7 @@ func (x *access) join(op *fsmpb.Join) *fsmpb.Result {
 // was recovered without it.
 func (x *access) mayReplace(m *fsmpb.Member, op *fsmpb.Join, token *fsmpb.Token) bool {
 	checked := len(op.GetReplaces()) > 0 && bytes.Equal(op.GetReplaces(), m.GetAuditKey())
-	inRaft := slices.ContainsFunc(x.st.Configuration.GetServers(), func(srv *fsmpb.Server) bool { return srv.GetId() == m.GetId() })
-	if !checked && (inRaft || !m.GetRemoved()) {
+	if !checked && (!m.GetRemoved() || x.st.InRaft(m.GetId())) {
 		return false
 	}
 	return token.GetReplace() || x.st.Settings.GetJoinWithoutToken() && (!m.GetRemoved() || m.GetLost())

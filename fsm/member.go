@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"bytes"
+	"slices"
 
 	"google.golang.org/protobuf/proto"
 
@@ -92,6 +93,11 @@ func WasMember(m *fsmpb.Member, size uint64) bool {
 func (st *State) IsMember(id string) bool {
 	m := st.Member(id)
 	return m != nil && !m.GetRemoved()
+}
+
+// InRaft reports whether raft's committed configuration has a node. It has a removed member until the leader takes it out.
+func (st *State) InRaft(id string) bool {
+	return slices.ContainsFunc(st.Configuration.GetServers(), func(srv *fsmpb.Server) bool { return srv.GetId() == id })
 }
 
 // HasDisk reports whether a node is a member, and last joined with the disk that has this audit key.

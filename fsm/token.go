@@ -18,6 +18,9 @@ const (
 func (x *access) tokenCreate(op *fsmpb.TokenCreate) *fsmpb.Result {
 	id := op.GetHash()[:tokenIDSize]
 	x.detail = hex.EncodeToString(id) + " " + op.GetNodeId()
+	if op.GetReplace() {
+		x.detail += " replace"
+	}
 	tokens := x.st.Tokens.GetTokens()
 	i, found := findToken(tokens, id)
 	if found {

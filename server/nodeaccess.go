@@ -58,8 +58,8 @@ func denial(a *fsmpb.Access, o fsmpb.Outcome) string {
 	case fsmpb.Outcome_OUTCOME_EXPIRED:
 		return "the node's SVID has expired"
 	case fsmpb.Outcome_OUTCOME_CONFLICT:
-		return "a member of this ID exists with another address or audit key: " +
-			"use another node ID. To take its place, stop it first, and use a token of `hexrd token create NODE-ID --replace` where nodes need one"
+		return "a member of this ID exists, with another disk or address. If its disk is lost, join with a token of " +
+			"`hexrd token create NODE-ID --replace` where nodes need one. If that member still runs, stop it, or give this node another ID"
 	case fsmpb.Outcome_OUTCOME_QUOTA:
 		return "the cluster has as many members as it may have: `hexrd members remove` those that are gone"
 	case fsmpb.Outcome_OUTCOME_STALE:

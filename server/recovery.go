@@ -54,7 +54,7 @@ func (r *Recovery) open(ctx context.Context, c Config) (err error) {
 		return fmt.Errorf("look at data directory: %w", err)
 	}
 	if !exists {
-		return fmt.Errorf("%s holds no node of a cluster: set --data-dir", c.DataDir)
+		return fmt.Errorf("%s holds no node of a cluster: run this on a node that still has its disk, or set --data-dir", c.DataDir)
 	}
 	if r.identity, err = openIdentity(ctx, c.Identity, c.logger()); err != nil {
 		return err

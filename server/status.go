@@ -141,7 +141,7 @@ func (s *status) Members(ctx context.Context) *hexrv1.MembersResponse {
 		if a.Err == nil {
 			m.State, m.Applied, m.Version = a.Value.GetRole(), a.Value.GetApplied(), a.Value.GetVersion()
 			m.Lag, m.Disk = newest-m.Applied, space(a.Value.GetDisk()).String()
-			if a.Member.GetVoter() {
+			if a.Member.GetVoter() && !cluster.RaftIsDown(a.Value) {
 				answering++
 			}
 		}

@@ -32,8 +32,7 @@ func (s Service) FinishRemovals(ctx context.Context) {
 }
 
 func (s Service) finishRemoval(ctx context.Context, id string) error {
-	left, _ := s.Store.State().Without(id)
-	if err := s.checkQuorum(ctx, id, left); err != nil {
+	if _, err := s.CheckRemoval(ctx, id); err != nil {
 		return err
 	}
 	return s.removeServer(ctx, id)

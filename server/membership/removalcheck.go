@@ -22,7 +22,7 @@ func (s Service) CheckRemoval(ctx context.Context, id string) (removed uint64, e
 	}
 	st := s.Store.State()
 	left, removed := st.Without(id)
-	if !st.IsMember(id) {
+	if !st.IsMember(id) && !st.InRaft(id) { // a repeated removal may still have raft's part to do
 		return removed, nil
 	}
 	return removed, s.checkQuorum(ctx, id, left)
@@ -43,11 +43,10 @@ func (s Service) checkQuorum(ctx context.Context, id string, left []*fsmpb.Serve
 	return nil
 }
 
-// unreachable returns the IDs of the servers that raft can't reach now. A node may answer long before its raft starts, while it
-// waits for its rollback check.
+// unreachable returns the IDs of the servers that raft can't reach now.
 func (s Service) unreachable(ctx context.Context, servers []*fsmpb.Server) (ids []string) {
 	for _, a := range cluster.AskAll(ctx, servers, s.askStatus) {
-		if a.Err != nil || a.Value.GetRole() == "starting" {
+		if a.Err != nil || cluster.RaftIsDown(a.Value) {
 			ids = append(ids, a.Member.GetId())
 		}
 	}

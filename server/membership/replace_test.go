@@ -107,6 +107,27 @@ func TestStartingNodeIsNoQuorum(t *testing.T) {
 	}
 }
 
+// TestRepeatedRemovalLeavesAQuorum: n2 logged the removal of n1, and died before it told raft. The operator tries again.
+func TestRepeatedRemovalLeavesAQuorum(t *testing.T) {
+	t.Parallel()
+	r := halfRemoved{}
+	_, err := membership.Service{Config: membership.Config{
+		NodeID: "n1", Store: r, Replica: r,
+		Peers: others{status: func(string) (*clusterpb.StatusResponse, error) { return nil, refusal.NotReached }},
+	}}.CheckRemoval(t.Context(), "n1")
+	if err == nil || !strings.Contains(err.Error(), "n2 can't be reached") {
+		t.Error(err)
+	}
+}
+
+type halfRemoved struct{ twoVoters }
+
+func (r halfRemoved) State() *fsm.State {
+	st := r.twoVoters.State()
+	st.Member("n1").Removed = true
+	return st
+}
+
 type twoVoters struct{ replica }
 
 func (twoVoters) CatchUp(context.Context) error { return nil }

@@ -28,12 +28,12 @@ func (s Service) Join(ctx context.Context, from cluster.Peer, req *clusterpb.Joi
 		}
 		join.TokenHash = hash[:]
 	}
-	var err error
-	if join.Replaces, err = s.checkReplacement(ctx, from.Node); err != nil {
-		return nil, err
-	}
 	if err := resolve(ctx, req.GetAddress()); err != nil {
 		return nil, refusal.Denied.With("the address to join with can't be resolved here: set --advertise")
+	}
+	var err error
+	if join.Replaces, err = s.checkReplacement(ctx, from.Node); err != nil { // last, so that it is fresh when the log decides
+		return nil, err
 	}
 	if err := s.RecordFor(ctx, from, &fsmpb.Access{Op: &fsmpb.Access_Join{Join: join}}); err != nil {
 		return nil, err
