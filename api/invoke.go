@@ -63,6 +63,10 @@ const askAllCost = 16
 // brokerShare is a broker's limits as a multiple of one agent's. Each use also counts against the limits of its agent.
 const brokerShare = 10
 
+// minBrokerRate is a broker's rate however low the agents' is set. A local user without any token can make a broker spend some
+// 5,000 accesses a second on refused calls, and its agents need the rest.
+const minBrokerRate = 10_000
+
 // blockedRate is how many accesses a second a blocked caller may try, once it has used up its burst. Each has an audit row:
 // at its usual rate it would go on filling the disks.
 const blockedRate = 1
@@ -75,7 +79,8 @@ func (r *replica) admit(limiter *ratelimit.Limiter, id string) (p *ratelimit.Per
 	s, blocked := st.Settings, st.Blocks(c)
 	if c.Class == fsm.ClassBroker {
 		s = &fsmpb.Settings{
-			RatePerSecond: brokerShare * s.GetRatePerSecond(), RateBurst: brokerShare * s.GetRateBurst(), InFlightMax: brokerShare * s.GetInFlightMax(),
+			RatePerSecond: max(brokerShare*s.GetRatePerSecond(), minBrokerRate),
+			RateBurst:     brokerShare * s.GetRateBurst(), InFlightMax: brokerShare * s.GetInFlightMax(),
 		}
 	}
 	if blocked {

@@ -242,6 +242,12 @@ func TestUseCountsForItsAgent(t *testing.T) {
 	if err := broker.CheckUse(t.Context(), greedy); err != nil {
 		t.Errorf("its running requests: %v", err)
 	}
+	for range 260 { // more than the broker's burst
+		_, err = broker.Use(t.Context(), completion("junk"))
+		if err == nil || strings.Contains(err.Error(), "RATE_LIMITED") {
+			t.Fatalf("a stranger's calls, which must not use up the broker's rate: %v", err)
+		}
+	}
 }
 
 // TestNoWayToABrokeredSecret walks all ways to a value, for an agent whose plain secret became a brokered

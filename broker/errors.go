@@ -34,6 +34,9 @@ func writeError(w http.ResponseWriter, err error) {
 	if status == http.StatusServiceUnavailable || status == http.StatusTooManyRequests {
 		w.Header().Set("Retry-After", "1")
 	}
+	// In full duplex, net/http drops a connection whose request body the handler left unread, and doesn't tell the client.
+	// The client's next request would fail on it.
+	w.Header().Set("Connection", "close")
 	w.Header().Set(errorHeader, e.Reason)
 	writeJSON(w, status, map[string]any{"error": hexrv1.ToJSON(&hexrv1.Error{
 		Code: code.Code(e.Code).String(), Reason: e.Reason, Message: e.Message, RequestId: e.RequestID,

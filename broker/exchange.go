@@ -50,7 +50,8 @@ var exchanges = map[string]exchange{
 
 const betaHeader = "Anthropic-Beta"
 
-type accessKey struct{ agent, path, role string }
+// accessKey has the subject of the cluster's token beside the agent's SPIFFE ID, because an identity rule can change who that ID is.
+type accessKey struct{ agent, subject, path, role string }
 
 type accessToken struct {
 	value      client.Value
@@ -65,7 +66,7 @@ func (b *Broker) accessToken(ctx context.Context, agent, path string, used clien
 	if err != nil {
 		return client.Value{}, err
 	}
-	key := accessKey{agent, path, string(role)}
+	key := accessKey{agent, agentOf(used.Value.Text()), path, string(role)}
 	kept, _ := b.access.Get(key)
 	if time.Now().Before(kept.renew) {
 		return kept.value, nil

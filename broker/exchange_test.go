@@ -95,6 +95,23 @@ func TestCloudRoles(t *testing.T) {
 	if got := ask("Authorization", "wrong", "/api.openai.com/v1/responses"); got.reason != "EXCHANGE" || !strings.Contains(got.body, "(invalid_grant)") || strings.Contains(got.body, "secret text") {
 		t.Errorf("a role that the service refuses: %d %s", got.status, got.body)
 	}
+	const pod = "/ns/acme/sa/bot"
+	s.base = s.startFront(t, pod, FrontConfig{Key: "KEY"}) + "/KEY"
+	for _, step := range []struct {
+		rule   *hexrv1.IdentityRule
+		reason string
+	}{
+		{&hexrv1.IdentityRule{Id: "spiffe://hexr.cloud/ns/{tenant}/sa/{agent}", Class: "agent"}, ""},
+		// The service trusts the process main alone. The access token of that one must not serve another.
+		{&hexrv1.IdentityRule{Id: "spiffe://hexr.cloud" + pod, Class: "agent", Tenant: "acme", Agent: "bot", Process: "other"}, "EXCHANGE"},
+	} {
+		if _, err := s.Operator.AddIdentity(t.Context(), step.rule); err != nil {
+			t.Fatal(err)
+		}
+		if got := ask("Authorization", "api-keys/openai", "/api.openai.com/v1/responses"); got.reason != step.reason {
+			t.Errorf("under the rule %s: %d %s", step.rule.GetId(), got.status, got.body)
+		}
+	}
 	s.services.take()
 	s.refused(t, "another host", ask("Authorization", "api-keys/openai", "/api.anthropic.com/v1/messages"), "UNBOUND")
 	if err := s.Operator.Block(t.Context(), "agent/acme/bot"); err != nil {

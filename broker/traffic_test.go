@@ -53,6 +53,11 @@ func TestTraffic(t *testing.T) {
 		r.Body, r.ContentLength = body, -1
 		s.refused(t, "a request without an end", send(t, r), "UNBOUND")
 	})
+	t.Run("requests after a refusal", func(t *testing.T) {
+		for range 200 {
+			s.refused(t, "another host", send(t, request(t, "POST", s.base+"/api.anthropic.com/v1/messages", "{}")), "UNBOUND")
+		}
+	})
 	t.Run("a WebSocket", func(t *testing.T) {
 		s.services.answers(t, func(w http.ResponseWriter, _ *http.Request) { echoLines(w) })
 		socket := openWebSocket(t, s)
