@@ -97,6 +97,17 @@ const (
 
 func prefixOf(cluster string) string { return "hexrd-" + cluster + "-" }
 
+// checkFree refuses to replace a local file. It may be the only backup from before an upgrade.
+func (p *Place) checkFree() error {
+	if p.directory == "" || p.name == "" {
+		return nil
+	}
+	if _, err := os.Lstat(filepath.Join(p.directory, p.name)); err == nil {
+		return fmt.Errorf("%s exists: use another name, or a folder, in which each backup gets a name of its own", p.name)
+	}
+	return nil
+}
+
 // write stores all of a backup, and returns its name. It has the name only once it is complete.
 func (p *Place) write(ctx context.Context, cluster string, at time.Time, in io.Reader) (name string, size int64, err error) {
 	if name = p.name; name == "" {
@@ -134,6 +145,7 @@ func (p *Place) write(ctx context.Context, cluster string, at time.Time, in io.R
 func (p *Place) Read(ctx context.Context) (io.ReadCloser, error) {
 	if p.name == "" {
 		names, err := p.list(ctx, "hexrd-")
+		names = slices.DeleteFunc(names, func(name string) bool { return !strings.HasSuffix(name, suffix) }) // a killed process left it
 		slices.SortStableFunc(names, func(a, b string) int { return strings.Compare(timeIn(a), timeIn(b)) })
 		switch {
 		case err != nil:

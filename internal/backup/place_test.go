@@ -88,6 +88,9 @@ func keepsBackups(t *testing.T, folder string) {
 	if left, err := p.list(ctx, ""); err != nil || len(left) != len(made)-1 {
 		t.Errorf("%q are left: a cluster deletes what it made before or after a recovery, %v", left, err)
 	}
+	if err := p.bucket.WriteAll(ctx, p.folder+"hexrd-bb-20260102T000000Z.backup.18f4.tmp", data, nil); err != nil {
+		t.Fatal(err)
+	}
 	if _, err := p.Read(ctx); err == nil || !strings.HasSuffix(err.Error(), "hexrd-bb-20260101T030000Z.backup") || strings.Contains(err.Error(), "aa.0f") {
 		t.Errorf("the newest ones are not named last: %v", err)
 	}

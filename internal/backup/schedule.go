@@ -37,6 +37,9 @@ func ownerOf(clusterID, epoch string) string {
 
 // Create stores a backup of the cluster, and tells the cluster so.
 func Create(ctx context.Context, c *client.Client, p *Place) (Stored, error) {
+	if err := p.checkFree(); err != nil {
+		return Stored{}, err
+	}
 	b, err := c.Backup(ctx)
 	if err != nil {
 		return Stored{}, err
