@@ -61,7 +61,7 @@ var (
 		"the nodes removed these audit rows, since an archive has them: read them there, as with `hexrd audit query --archive PLACE`")
 	errOldCheckpoint = refusal.New(codes.FailedPrecondition, "OLD_CHECKPOINT",
 		"the nodes have a newer checkpoint that witnesses signed: take a new one to them")
-	errDenied  = refusal.New(codes.PermissionDenied, "DENIED", "this identity may not do that there: check the scope; only a provisioner changes what a provisioner put")
+	errDenied  = refusal.New(codes.PermissionDenied, "DENIED", "this identity may not do that there: check the scope. If it was a change: only a provisioner changes what a provisioner put")
 	errBlocked = refusal.New(codes.PermissionDenied, "BLOCKED", "this identity is blocked: ask an operator")
 
 	errNotFound = refusal.New(codes.NotFound, "NOT_FOUND", "nothing that this identity can see has that name: check path, scope and version")
@@ -91,7 +91,8 @@ var outcomeRefusals = map[fsmpb.Outcome]*refusal.Error{
 	fsmpb.Outcome_OUTCOME_NO_SPACE: refusal.New(codes.ResourceExhausted, "DISK_LOW",
 		"the disks of the cluster are nearly full, nothing was applied: destroy what is not needed, and tell an operator"),
 	fsmpb.Outcome_OUTCOME_BROKERED: refusal.New(codes.PermissionDenied, "BROKERED",
-		"only a broker may use this secret: give the service's client no key, and it takes the placeholder that `hexrd run` sets"),
+		"only a broker may use this secret: give the service's client no key, and it takes the placeholder that `hexrd run` sets "+
+			"(for a service of your own, with --proxy --env NAME=PATH)"),
 	fsmpb.Outcome_OUTCOME_UNBOUND: refusal.New(codes.PermissionDenied, "UNBOUND",
 		"no broker may send this secret with that request: `hexrd describe` shows for which hosts, paths and methods it is"),
 	fsmpb.Outcome_OUTCOME_CLOUD_ROLE: refusal.New(codes.FailedPrecondition, "CLOUD_ROLE",

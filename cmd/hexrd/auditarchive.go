@@ -7,6 +7,7 @@ import (
 	"iter"
 	"log/slog"
 	"os"
+	"time"
 
 	"filippo.io/age"
 	"github.com/spf13/cobra"
@@ -109,11 +110,24 @@ func (a *archiveFlags) read(cmd *cobra.Command, fn func(context.Context, *archiv
 }
 
 // query gives show the rows that a request selects: from the archive if the flags name one, else from the cluster.
+// It tells the user what that source may lack, so that nobody takes an empty table for proof.
 func (a *archiveFlags) query(cmd *cobra.Command, req *hexrv1.QueryRequest, show func(iter.Seq2[*hexrv1.AuditRow, error]) error) error {
 	if a.place != "" {
-		return a.read(cmd, func(ctx context.Context, from *archive.Archive) error { return show(from.Query(ctx, req)) })
+		return a.read(cmd, func(ctx context.Context, from *archive.Archive) error {
+			last, err := from.LastRow(ctx)
+			if err != nil {
+				return err
+			}
+			cmd.PrintErrf("the archive ends with row %d, of %s\n", last.Index, time.Unix(0, last.Time).Format(time.DateTime))
+			return show(from.Query(ctx, req))
+		})
 	}
-	return withClient(cmd, func(ctx context.Context, c *client.Client) error { return show(clusterRows(ctx, cmd, c, req)) })
+	return withClient(cmd, func(ctx context.Context, c *client.Client) error {
+		if status, err := c.Status(ctx); err == nil && status.GetEpoch() != "" { // the query reports a cluster that doesn't answer
+			cmd.PrintErrln("this cluster was recovered or restored (see --operation cluster.recover): rows that it lost then are only in the archive from before")
+		}
+		return show(clusterRows(ctx, cmd, c, req))
+	})
 }
 
 // clusterRows returns the matching rows from the cluster. It tells the user if the nodes have removed older rows that

@@ -76,6 +76,7 @@ func TestArchiveAndRetention(t *testing.T) {
 	d.run(ben, 0, "audit", "archive", "--to", archive)
 	backup := filepath.Join(dir, "cluster.backup")
 	d.run(ann, 0, "backup", "create", "--to", backup)
+	d.says(ann, exitFailed, "cluster.backup exists", "backup", "create", "--to", backup)
 	d.run(ann, 0, "backup", "verify", backup, "--shares", d.shares)
 
 	d.end() // from here on there is no cluster
@@ -87,6 +88,7 @@ func TestArchiveAndRetention(t *testing.T) {
 		}
 	}
 	offline("cluster.bootstrap", append(from, "query", "--limit", "1")...)
+	offline("the archive ends with row", append(from, "query", "--since", "2200-01-01")...)
 	offline("verified all", append(from, "verify", "--checkpoint", old)...)
 	offline("this access is one of the", "verify-proof", proof, "--log-key", key)
 }

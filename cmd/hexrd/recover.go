@@ -115,8 +115,8 @@ func recoverNode(ctx context.Context, cfg server.Config, out io.Writer, reason s
 	if err := r.Recover(ctx, reason); err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(out, "\nrecovered: start %s with `hexrd start`, unless it runs already. Then let each lost node join with an empty directory, and "+
-		"a token of `hexrd token create NODE-ID --replace` where nodes need one\n", r.NodeID())
+	_, err = fmt.Fprintf(out, "\nrecovered: start %s with `hexrd start`, unless it runs already. It leads within seconds. "+
+		"Then let each lost node join with an empty directory, and a token of `hexrd token create NODE-ID --replace` where nodes need one\n", r.NodeID())
 	return err
 }
 
@@ -155,7 +155,7 @@ func showHoldings(out io.Writer, r *server.Recovery) error {
 		if !m.At.IsZero() {
 			heard = m.At.UTC().Format(time.RFC3339)
 		}
-		_, lineErr := fmt.Fprintf(out, "member    %s at %s, last heard %s\n", m.GetId(), m.GetAddress(), heard)
+		_, lineErr := fmt.Fprintf(out, "member    %s at %s, last in the log %s\n", m.GetId(), m.GetAddress(), heard)
 		err = errors.Join(err, lineErr)
 	}
 	return err

@@ -47,7 +47,7 @@ What it sets replaces variables that are set already.`,
   hexrd run --env DATABASE_URL=db/url -- python agent.py`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return errors.New("say which program to run")
+				return errors.New("say which program to run, after --; to import alone, end with `-- true`")
 			}
 			return nil
 		},

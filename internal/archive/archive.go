@@ -205,6 +205,18 @@ func (a *Archive) Rows(ctx context.Context, q audit.Query) iter.Seq2[[]byte, err
 	}
 }
 
+// LastRow returns the newest row.
+func (a *Archive) LastRow(ctx context.Context) (audit.Row, error) {
+	if a.Size == 0 {
+		return audit.Row{}, errors.New("the archive has no rows yet: run `hexrd audit archive`")
+	}
+	rows, err := a.bundle(ctx, (a.Size-1)/audit.TileWidth)
+	if err != nil {
+		return audit.Row{}, err
+	}
+	return audit.DecodeRow(rows[len(rows)-1])
+}
+
 // firstBundle finds the last bundle that begins before a time, or else the first one.
 func (a *Archive) firstBundle(ctx context.Context, since int64) (uint64, error) {
 	if since == 0 || a.Size == 0 {

@@ -67,6 +67,10 @@ func (v *Verification) VerifyCluster(ctx context.Context, c *client.Client) erro
 	return nil
 }
 
+// afterRecovery is the advice for a genuine checkpoint that doesn't verify.
+const afterRecovery = "If the cluster was restored or recovered since, it may have lost the checkpoint's last rows: " +
+	"verify the checkpoint with --archive PLACE, against the archive from before"
+
 // VerifyArchive takes the rows of an archive, and asks no node. key is the log's.
 func (v *Verification) VerifyArchive(ctx context.Context, a *archive.Archive, key string, witnesses audit.Witnesses) error {
 	if len(witnesses.Keys()) > 0 {
@@ -82,7 +86,7 @@ func (v *Verification) VerifyArchive(ctx context.Context, a *archive.Archive, ke
 		}
 		if v.Before.Size > a.Size {
 			return fmt.Errorf("the archive has %d rows, and the checkpoint %d: the archive is behind, or was cut short. "+
-				"Verify again after the next run of `hexrd audit archive`", a.Size, v.Before.Size)
+				"Verify again after the next run of `hexrd audit archive`. %s", a.Size, v.Before.Size, afterRecovery)
 		}
 		v.verifier.Expect("the checkpoint that was kept", v.Before.Size, v.Before.Root)
 	}
@@ -129,7 +133,7 @@ func (v *Verification) header(h *hexrv1.VerifyHeader) error {
 		return errors.New("the checkpoint is of another cluster")
 	}
 	if v.Before.Size > v.Now.Size {
-		return fmt.Errorf("%d rows were seen before, the cluster has %d: rows are lost", v.Before.Size, v.Now.Size)
+		return fmt.Errorf("%d rows were seen before, the cluster has %d: rows are lost. %s", v.Before.Size, v.Now.Size, afterRecovery)
 	}
 	if err := v.signed(h.GetMembers()); err != nil {
 		return err
@@ -153,8 +157,7 @@ func (v *Verification) signed(members []*hexrv1.MemberKey) error {
 	v.Members = len(keys)
 	var err error
 	if _, v.Signers, err = audit.VerifyMembers(v.note, keys); err != nil {
-		return fmt.Errorf("%w. The checkpoint is of %d rows. If the cluster was restored or recovered since, it may have lost the last of them, "+
-			"and had other members at that row: verify the checkpoint with --archive PLACE, against the archive from before", err, v.Before.Size)
+		return fmt.Errorf("%w. The checkpoint is of %d rows. %s", err, v.Before.Size, afterRecovery)
 	}
 	return nil
 }

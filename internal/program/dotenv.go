@@ -67,10 +67,22 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 	if len(replaced) > 0 {
 		cfg.say("that replaced %s. If this is another project than before, it needs an agent of its own: --as dev/NAME", strings.Join(replaced, ", "))
 	}
-	if len(unseen) > 0 {
-		cfg.say("the program uses %s without seeing the value", strings.Join(unseen, ", "))
-	}
+	cfg.sayBrokered(unseen, len(values))
 	return nil
+}
+
+// sayBrokered tells the user which of the imported variables are hidden, and where each of those can be sent.
+func (cfg *Config) sayBrokered(names []string, imported int) {
+	for _, name := range names {
+		where := ""
+		if p, known := broker.PresetOf(name); known && len(p.BaseVars) > 0 {
+			where = fmt.Sprintf(". If the key is not for %s, add %s to the file and import it again", p.Targets[0].GetHost(), p.BaseVars[0])
+		}
+		cfg.say("the program uses %s without seeing the value%s", name, where)
+	}
+	if len(names) > 0 && len(names) < imported {
+		cfg.say("it can read the other variables")
+	}
 }
 
 // replacedBy names the variables that an import changes. It can't compare brokered keys, so each of those counts.

@@ -137,7 +137,7 @@ func (cfg *Config) secretVariables(base string, secrets agentSecrets) map[string
 			continue
 		}
 		if other := used[name]; other != "" && other != s.GetPath() {
-			cfg.say("%s is %s, and not %s: choose with --env %[1]s=PATH", name, other, s.GetPath())
+			cfg.say("%s comes from the secret %s, and not from %s: choose with --env %[1]s=PATH", name, other, s.GetPath())
 			continue
 		}
 		used[name] = s.GetPath()

@@ -148,6 +148,12 @@ def test_wrong_use_is_said_at_once() -> None:
         secrets_batch(["KEY"])(lambda: None)
     with pytest.raises(TypeError, match="same parameter"):
         secrets_batch(["a/b", "a-b"])
+    no_path: Any = lambda KEY: None  # noqa: E731
+    with pytest.raises(TypeError, match="say which secrets"):
+        secrets_batch(no_path)
+    tool: Any = object()
+    with pytest.raises(TypeError, match="below @tool"):
+        secrets_batch("KEY")(tool)
 
     def positional(KEY: str, /) -> None: ...
     def before_args(KEY: str, *args: str) -> None: ...

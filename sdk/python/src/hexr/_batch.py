@@ -27,11 +27,14 @@ def secrets_batch(*paths: str | Iterable[str]) -> Callable[[Callable[..., R]], C
     They are fetched in one round trip before the body, at each call. A parameter annotated ``Secret`` gets the wrapped
     type, ``bytes`` bytes, any other a ``str``. One with a default has that where there is no such secret, and what a
     caller passes by name is not fetched. The signature that others see, and schemas of tools, have none of them.
+    So never pass on a model's arguments unchecked: they could replace one of them, such as the URL that a key is sent to.
     For a key that only brokers may use it gets the placeholder that `hexrd run` set.
     Takes functions, coroutine functions, generator functions and asynchronous ones.
 
     Raises BatchError, with the paths of all that are missing or denied.
     """
+    if any(callable(given) for given in paths):
+        raise TypeError('say which secrets: @secrets_batch("PATH")')
     flat = [path for given in paths for path in listed(given)]
     return inject({re.sub(r"[/.-]", "_", path): path for path in flat}, len(flat))
 
@@ -42,6 +45,8 @@ def inject(paths: Mapping[str, str], count: int | None = None) -> Callable[[Call
         raise TypeError("two of the paths give the same parameter: use inject_secrets(name=path)")
 
     def decorate(function: Callable[..., R]) -> Callable[..., R]:
+        if not callable(function):
+            raise TypeError("this decorator takes a function: put it below @tool")
         return _Injection(function, paths).wrapper()
 
     return decorate

@@ -20,7 +20,7 @@ def addresses(base_url: str | None) -> tuple[Address, ...]:
     given = base_url or os.environ.get("HEXR_ADDR") or os.environ.get("HEXR_VAULT_URL") or ""
     found = tuple(address(part.strip()) for part in given.split(",") if part.strip())
     if not found:
-        raise InvalidRequestError(f"no cluster: {HOW_TO_RUN}, or set HEXR_ADDR; {_USE}")
+        raise InvalidRequestError(f"no cluster: {HOW_TO_RUN}, or set HEXR_ADDR, as in node1:7443,node2:7443")
     return found
 
 
