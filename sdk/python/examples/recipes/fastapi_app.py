@@ -1,4 +1,4 @@
-"""FastAPI: the parameters that secrets_batch fills are no parameters of the request. Run: fastapi dev fastapi_app.py"""
+"""FastAPI: the parameters that secrets_batch fills are not the request's. Run: hexrd run -- fastapi dev fastapi_app.py"""
 
 from fastapi import FastAPI
 
