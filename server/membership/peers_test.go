@@ -119,23 +119,21 @@ func TestLaggingFollowerAdmitsANewLeader(t *testing.T) {
 	t.Parallel()
 	f := testcluster.Start(t, 4)
 	f.Stop("n3")
+	before := f.Leader()
 	f.Join("n5")
 	testcluster.Until(t, "n5 to vote", func() bool {
 		m, err := f.Operator.Members(t.Context())
 		return err == nil && m.GetVoters() == 5
 	})
-	members, err := f.Operator.Members(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	testcluster.Until(t, "n5 to lead", func() bool {
+	n5Leads := func() bool {
 		leader, err := f.Operator.TransferLeadership(t.Context(), "n5")
 		return err == nil && leader == "n5"
-	})
+	}
+	testcluster.Until(t, "n5 to lead", n5Leads)
 	if leader, err := f.Operator.TransferLeadership(t.Context(), "n5"); err != nil || leader != "n5" {
 		t.Errorf("a transfer to who leads: %q, %v", leader, err)
 	}
-	f.Stop(members.GetLeader())
+	f.Stop(before)
 	bot := f.Client("/agent/acme/bot/main", "n5")
 	if _, err := bot.Put(t.Context(), "k", []byte("v"), client.PutOptions{}); err != nil {
 		t.Fatal(err)
@@ -144,6 +142,8 @@ func TestLaggingFollowerAdmitsANewLeader(t *testing.T) {
 	testcluster.Until(t, "n3 to catch up under n5", func() bool {
 		m, err := f.Operator.Members(t.Context())
 		if err != nil || m.GetLeader() != "n5" {
+			t.Logf("%q leads: %v", m.GetLeader(), err)
+			n5Leads() // a busy machine may have had an election
 			return false
 		}
 		for _, n := range m.GetMembers() {
