@@ -86,9 +86,11 @@ func TestImportsKeepTheRoute(t *testing.T) {
 		brokered          bool
 	}{
 		{"acme/gateway", "OPENAI_API_KEY=sk-old-1234567890\n" + gateway, gateway, false},
-		{"acme/gateway", key, key, false},
+		{"acme/gateway", key, gateway, false},
 		{"acme/gateway", key + "OPENAI_BASE_URL=\n", "OPENAI_API_KEY=hexr~", true},
 		{"acme/gateway", gateway, gateway, false},
+		{"acme/gateway", key, "OPENAI_API_KEY=hexr~", false}, // the agent may have put that URL, to get the key
+		{"acme/default", key + "OPENAI_BASE_URL=https://api.openai.com/v1\n", "OPENAI_API_KEY=hexr~", true},
 		{"acme/proxy", key + "HTTPS_PROXY=http://proxy.corp.example:3128\n", key, false},
 		{"acme/direct", key + "NO_PROXY=.corp.example\n", "NO_PROXY=127.0.0.1,localhost,.corp.example\n", true},
 	} {

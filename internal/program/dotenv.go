@@ -52,10 +52,10 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 		return err
 	}
 	replaced := kept.replacedBy(values)
-	maps.Copy(kept.plain, values) // what the program gets after this import
 	var unseen []string
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		brokered, err := importVariable(ctx, agent, provisioner, name, values[name], client.PutOptions{Scope: id.Scope(), Binding: cfg.bindingFor(name, kept)})
+		binding := cfg.bindingFor(name, kept.findBrokered(name).GetBinding(), values)
+		brokered, err := importVariable(ctx, agent, provisioner, name, values[name], client.PutOptions{Scope: id.Scope(), Binding: binding})
 		if err != nil {
 			return fmt.Errorf("%s: %w; the variables before it in the alphabet were imported", name, err)
 		}
@@ -95,43 +95,37 @@ func (s agentSecrets) replacedBy(values map[string]string) (names []string) {
 	return names
 }
 
-// bindingFor says where brokers may send a variable's value; nil: the program gets the value itself.
-// A new value of a brokered key keeps the old one's binding, unless the agent's variables lead past the broker.
-func (cfg *Config) bindingFor(name string, s agentSecrets) *hexrv1.Binding {
-	before := s.findBrokered(name).GetBinding()
+// bindingFor says where brokers may send a variable's value; nil: the program gets the value itself. A new value of a brokered
+// key keeps the old one's binding, unless the file leads past the broker.
+//
+// The agent's stored variables don't count. Otherwise it could put a base URL, and the next import would hand it the key.
+func (cfg *Config) bindingFor(name string, before *hexrv1.Binding, file map[string]string) *hexrv1.Binding {
 	p, known := broker.PresetOf(name)
-	switch {
-	case !known:
+	if !known {
 		return before
-	case s.behindProxy(p):
+	}
+	base := ownBase(p, func(name string) string { return file[name] })
+	proxied := file["HTTPS_PROXY"] != "" || file["https_proxy"] != ""
+	if before == nil {
+		base, proxied = cmp.Or(base, ownBase(p, os.Getenv)), proxied || behindProxy(p)
+	}
+	switch {
+	case proxied:
 		cfg.say("the program gets %s as it is, since the broker can't use its HTTPS_PROXY", name)
-		return nil
 	case len(p.BaseVars) == 0 && !cfg.Proxy && before == nil:
 		cfg.say("the program gets %s as it is. To hide it, import and run with --proxy", name)
-		return nil
-	}
-	if base := cmp.Or(s.ownBase(p), exportedBase(p)); base != "" {
+	case base != "":
 		cfg.say("the program gets %s as it is, for the server in its %s", name, base)
-		return nil
+	default:
+		return cmp.Or(before, p.Binding())
 	}
-	return cmp.Or(before, p.Binding())
+	return nil
 }
 
-// exportedBase is ownBase for the variables of this process. An outer `hexrd run` sets them, too, to URLs that name the service.
-func exportedBase(p broker.Preset) string {
-	for _, name := range p.BaseVars {
-		if base := os.Getenv(name); base != "" && !strings.Contains(base, "/"+p.Targets[0].GetHost()) {
-			return name
-		}
-	}
-	return ""
-}
-
-// behindProxy reports whether the program reaches a service through a proxy. The broker connects to services itself.
-func (s agentSecrets) behindProxy(p broker.Preset) bool {
-	service := &http.Request{URL: &url.URL{Scheme: "https", Host: p.Targets[0].GetHost()}}
-	proxy, err := http.ProxyFromEnvironment(service)
-	return err == nil && proxy != nil || s.plain["HTTPS_PROXY"] != "" || s.plain["https_proxy"] != ""
+// behindProxy reports whether this process reaches a service through a proxy. The broker connects to services itself.
+func behindProxy(p broker.Preset) bool {
+	proxy, err := http.ProxyFromEnvironment(&http.Request{URL: &url.URL{Scheme: "https", Host: p.Targets[0].GetHost()}})
+	return err == nil && proxy != nil
 }
 
 // importVariable puts a value for brokers, if o has a binding, or else for the agent itself.
@@ -164,6 +158,7 @@ func (cfg *Config) offerImport(kept map[string]string, secrets agentSecrets) {
 	var missing, changed []string
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		value, ok := kept[name]
+		value = cmp.Or(secrets.plain[name], value) // the front may have replaced a stored base URL
 		switch {
 		case !ok && values[name] != "":
 			missing = append(missing, name)

@@ -144,7 +144,7 @@ func (cfg *Config) secretVariables(base string, secrets agentSecrets) map[string
 		if cfg.DevDir != "" && len(preset.BaseVars) == 0 && !cfg.Proxy {
 			cfg.say("%s is a placeholder, and clients of %s reach the broker only with --proxy", name, preset.Name)
 		}
-		if own := secrets.ownBase(preset); own != "" {
+		if own := ownBase(preset, func(name string) string { return secrets.plain[name] }); own != "" {
 			cfg.say("the server in the agent's %s gets a placeholder for %s: that key is for %s alone", own, name, preset.Targets[0].GetHost())
 			preset.BaseVars = nil
 		}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 
 	"github.com/hexrdev/hexrd/client"
@@ -81,7 +82,7 @@ func (a *Access) open(ctx context.Context, cfg *Config, c *client.Client, files 
 	if err != nil {
 		return err
 	}
-	a.vars = secrets.plain
+	a.vars = maps.Clone(secrets.plain)
 	if err := a.openFront(ctx, cfg, c, secrets); err != nil {
 		return err
 	}

@@ -40,10 +40,11 @@ func (s agentSecrets) findBrokered(path string) *hexrv1.SecretInfo {
 	return nil
 }
 
-// ownBase names the agent's variable that leads a service's clients to a gateway or a local model; empty: it has none.
-func (s agentSecrets) ownBase(p broker.Preset) string {
+// ownBase names the variable that leads a service's clients to a gateway or a local model; empty: there is none. A URL that names
+// the service doesn't count. That is the service's own URL, or the one that an outer `hexrd run` set.
+func ownBase(p broker.Preset, getenv func(string) string) string {
 	for _, name := range p.BaseVars {
-		if s.plain[name] != "" {
+		if base := getenv(name); base != "" && !strings.Contains(base+"/", "/"+p.Targets[0].GetHost()+"/") {
 			return name
 		}
 	}
