@@ -134,6 +134,12 @@ func (f *Front) forward(w http.ResponseWriter, r *http.Request, uri string) {
 			p.Out.URL, p.Out.Host = to, to.Host
 			p.Out.Header.Set(agentHeader, token)
 		},
+		ModifyResponse: func(resp *http.Response) error {
+			if resp.Header.Get(errorHeader) != "" { // the proxy has removed what writeError said about the connection
+				resp.Header.Set("Connection", "close")
+			}
+			return nil
+		},
 		Transport: f.broker, FlushInterval: -1, ErrorLog: noLog,
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) { writeError(w, errNoBroker) },
 	}

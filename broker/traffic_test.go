@@ -57,6 +57,15 @@ func TestTraffic(t *testing.T) {
 		for range 200 {
 			s.refused(t, "another host", send(t, request(t, "POST", s.base+"/api.anthropic.com/v1/messages", "{}")), "UNBOUND")
 		}
+		keepAlive := &http.Transport{}
+		defer keepAlive.CloseIdleConnections()
+		resp, err := keepAlive.RoundTrip(request(t, "POST", s.base+"/api.anthropic.com/v1/messages", "{}"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _ = resp.Body.Close(); !resp.Close {
+			t.Error("the program may use the connection again, which the front drops after a large body")
+		}
 	})
 	t.Run("a WebSocket", func(t *testing.T) {
 		s.services.answers(t, func(w http.ResponseWriter, _ *http.Request) { echoLines(w) })

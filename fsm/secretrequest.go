@@ -67,8 +67,13 @@ func (x *access) requestSecret(op *fsmpb.RequestSecret) *fsmpb.Result {
 // repeats reports whether op is the agent's request q again. Once q is answered, that takes the same reason: an agent that polls
 // gets the answer, and one with a new reason asks anew. An approval counts only while the secret is there.
 func repeats(op *fsmpb.RequestSecret, q *fsmpb.SecretRequest, hasSecret bool) bool {
-	approved := q.GetState() == fsmpb.SecretRequest_STATE_APPROVED
-	return q.GetPath() == op.GetPath() && approved == hasSecret && (isOpen(q) || q.GetReason() == op.GetReason())
+	if q.GetPath() != op.GetPath() {
+		return false
+	}
+	if isOpen(q) {
+		return !hasSecret
+	}
+	return q.GetReason() == op.GetReason() && (hasSecret || q.GetState() == fsmpb.SecretRequest_STATE_DENIED)
 }
 
 func requestResult(q *fsmpb.SecretRequest) *fsmpb.Result {

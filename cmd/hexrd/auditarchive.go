@@ -123,7 +123,11 @@ func (a *archiveFlags) query(cmd *cobra.Command, req *hexrv1.QueryRequest, show 
 		})
 	}
 	return withClient(cmd, func(ctx context.Context, c *client.Client) error {
-		if status, err := c.Status(ctx); err == nil && status.GetEpoch() != "" { // the query reports a cluster that doesn't answer
+		status, err := c.Status(ctx)
+		if err != nil {
+			return err
+		}
+		if status.GetEpoch() != "" {
 			cmd.PrintErrln("this cluster was recovered or restored (see --operation cluster.recover): rows that it lost then are only in the archive from before")
 		}
 		return show(clusterRows(ctx, cmd, c, req))

@@ -28,6 +28,9 @@ func Open(to string, o Options) (Receiver, error) {
 		if path == "" {
 			return nil, errAddress
 		}
+		if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
+			return nil, fmt.Errorf("%s is not a regular file: name one, or use `hexrd audit tail -o json` for a pipe", path)
+		}
 		return &file{path, encode}, nil
 	}
 	u, err := url.Parse(to)

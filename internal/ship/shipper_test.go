@@ -134,6 +134,9 @@ func TestNothingIsMissed(t *testing.T) {
 func TestFile(t *testing.T) {
 	t.Parallel()
 	s := start(t)
+	if _, err := Open("file:"+os.DevNull, Options{Format: "json"}); err == nil {
+		t.Error("the shipper takes a device, where it can't cut a torn line")
+	}
 	name := filepath.Join(t.TempDir(), "audit.json")
 	to, err := Open("file:"+name, Options{Format: "json"})
 	if err != nil {

@@ -26,9 +26,10 @@ var done = map[string]string{
 	"delete":   "Deleted. Agents can't read it any more.",
 	"undelete": "It is back.",
 
-	"ask":     "Asked. The provisioners of your tenant see it now.",
-	"approve": "Approved. The agent can use the secret from now on.",
-	"deny":    "Denied. The agent is told.",
+	"ask":      "Asked. The provisioners of your tenant see it now.",
+	"answered": "That request has its answer below. To ask again, give another reason.",
+	"approve":  "Approved. The agent can use the secret from now on.",
+	"deny":     "Denied. The agent is told.",
 }
 
 var errNoValue = fmt.Errorf("%w: the value is empty, so paste it into the field", client.ErrInvalid)

@@ -56,7 +56,9 @@ func changeRequest(ctx context.Context, v *viewer, change string, form url.Value
 	request := &hexrv1.SecretRequest{Id: id, Path: form.Get("path"), Scope: form.Get("scope")}
 	switch change {
 	case "ask":
-		_, err = v.client.RequestSecret(ctx, request.GetPath(), form.Get("reason"))
+		if request, err = v.client.RequestSecret(ctx, request.GetPath(), form.Get("reason")); request.GetState() != hexrv1.SecretRequest_OPEN {
+			change = "answered"
+		}
 	case "approve":
 		err = v.approve(ctx, request, form)
 	case "deny":

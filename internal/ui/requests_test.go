@@ -59,6 +59,9 @@ func TestRequestIsAnswered(t *testing.T) {
 	if got, err := bot.Get(t.Context(), "crm/key"); err != nil || got.Text() != secretValue {
 		t.Errorf("the agent reads something else: %v", err)
 	}
+	if _, body := agent.post("requests/ask", url.Values{"path": {"crm/key"}, "reason": {asked[0].GetReason()}}); !strings.Contains(body, "has its answer") {
+		t.Errorf("the same request again answers:\n%s", body)
+	}
 	sees(agent, "requests", "No request is open.", "approved")
 	sees(provisioner, "secret?"+url.Values{"path": {"crm/key"}, "scope": {asked[0].GetScope()}}.Encode(), "it is destroyed on")
 }

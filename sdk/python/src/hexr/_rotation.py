@@ -123,7 +123,8 @@ def generated(path: str, value: object) -> Secret | HexrError:
 
 def rejected(err: Exception, path: str) -> VerifyError:
     """Says that the test failed, and not what it said, which may quote the value."""
-    return VerifyError("the new version did not pass its test: it was discarded", path=path, kind=type(err).__name__)
+    kind = type(err).__name__
+    return VerifyError(f"the new version did not pass its test ({kind}): it was discarded", path=path, kind=kind)
 
 
 def unless_false(verdict: object, path: str) -> VerifyError | None:

@@ -303,7 +303,7 @@ class VaultClient:
 
         reason: what the secret is for, in up to 400 bytes. People decide by it.
         wait: seconds to wait for the answer. Where nobody has answered by then the state is "open". Repeat the call
-            later to get the answer. After a denial, a new reason makes a new request.
+            later with ``asked.reason`` to get the answer. After a denial, any other reason makes a new request.
 
         Raises VersionConflictError for a new request where this agent can use such a secret already, and ThrottledError
         where it has 20 open requests.
