@@ -16,7 +16,7 @@ import (
 	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/archive"
-	"github.com/hexrdev/hexrd/internal/backup"
+	"github.com/hexrdev/hexrd/internal/bucket"
 )
 
 func newAuditArchiveCommand() *cobra.Command {
@@ -53,13 +53,13 @@ those keys read them.
 }
 
 func archiveOnce(ctx context.Context, cmd *cobra.Command, to, from string, o archive.Options) (made audit.Checkpoint, err error) {
-	f, err := backup.OpenFolder(ctx, to)
+	f, err := bucket.OpenFolder(ctx, to)
 	if err != nil {
 		return made, usageError(err)
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
 	if from != "" {
-		if o.From, err = backup.OpenFolder(ctx, from); err != nil {
+		if o.From, err = bucket.OpenFolder(ctx, from); err != nil {
 			return made, usageError(err)
 		}
 		defer func() { err = errors.Join(err, o.From.Close()) }()
@@ -97,7 +97,7 @@ func (a *archiveFlags) read(cmd *cobra.Command, fn func(context.Context, *archiv
 			return usageError(fmt.Errorf("%s: it holds no age identity: %w", a.identity, err))
 		}
 	}
-	f, err := backup.OpenFolder(ctx, a.place)
+	f, err := bucket.OpenFolder(ctx, a.place)
 	if err != nil {
 		return usageError(err)
 	}

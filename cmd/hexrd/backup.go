@@ -13,14 +13,15 @@ import (
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/backup"
+	"github.com/hexrdev/hexrd/internal/bucket"
 	"github.com/hexrdev/hexrd/server"
 	"github.com/hexrdev/hexrd/server/keyring"
 )
 
 const placesHelp = `A place is a path, or file:/PATH, s3://BUCKET/NAME, gs://BUCKET/NAME or azblob://CONTAINER/NAME,
 with the credentials that the cloud's own tools would find. With a slash at its end it is a
-folder, in which each backup gets a name of its own. What the cloud's client has to know goes
-behind a question mark: s3://backups/?region=eu-central-1.`
+folder. What the cloud's client has to know goes behind a question mark:
+s3://backups/?region=eu-central-1.`
 
 func newBackupCommand() *cobra.Command {
 	cmd := &cobra.Command{
@@ -40,17 +41,17 @@ func newBackupCreateCommand() *cobra.Command {
 	var to string
 	cmd := clientCommand("create", "Back up the cluster now, while it works", cobra.NoArgs,
 		func(ctx context.Context, o output, c *client.Client, _ []string) error {
-			p, err := backup.Open(ctx, to)
+			f, name, err := bucket.Open(ctx, to)
 			if err != nil {
 				return usageError(err)
 			}
-			made, err := backup.Create(ctx, c, p)
-			if err := errors.Join(err, p.Close()); err != nil {
+			made, err := backup.Create(ctx, c, f, name)
+			if err := errors.Join(err, f.Close()); err != nil {
 				return err
 			}
 			return o.one(made, "%s: %d bytes, as of %s", made.Name, made.Size, made.Time.UTC().Format(time.RFC3339))
 		})
-	cmd.Long = "Back up the cluster now, while it works. It takes an operator's SVID.\n\n" + placesHelp
+	cmd.Long = "Back up the cluster now, while it works. It takes an operator's SVID. In a folder, each\nbackup gets a name of its own.\n\n" + placesHelp
 	cmd.Flags().StringVar(&to, "to", "", "a file, or a place in a bucket")
 	_ = cmd.MarkFlagRequired("to")
 	return cmd
@@ -163,12 +164,12 @@ func withBackup(cmd *cobra.Command, where string, shares, unsealers []string, do
 	if opener.Shares, err = readShares(shares); err != nil {
 		return usageError(err)
 	}
-	p, err := backup.Open(ctx, where)
+	f, name, err := bucket.Open(ctx, where)
 	if err != nil {
 		return usageError(err)
 	}
-	defer func() { err = errors.Join(err, p.Close()) }()
-	in, err := p.Read(ctx)
+	defer func() { err = errors.Join(err, f.Close()) }()
+	in, err := backup.Read(ctx, f, name)
 	if err != nil {
 		return err
 	}

@@ -12,7 +12,7 @@ import (
 	lru "github.com/hashicorp/golang-lru/v2"
 
 	"github.com/hexrdev/hexrd/audit"
-	"github.com/hexrdev/hexrd/internal/backup"
+	"github.com/hexrdev/hexrd/internal/bucket"
 )
 
 // Archive reads an archive, and trusts nothing in it but the log's signature. It shows the archive as it was when it was opened,
@@ -22,7 +22,7 @@ type Archive struct {
 	Note      []byte     // the signed checkpoint
 	Witnessed SignedNote // the newest one that witnesses signed, too: of the same tree, when it had fewer rows
 
-	folder     *backup.Folder
+	folder     *bucket.Folder
 	identities []age.Identity
 	tiles      tiles
 }
@@ -35,7 +35,7 @@ type SignedNote struct {
 
 // Open reads the checkpoint of an archive, which the log's key must have signed (audit.LogKey). identities open sealed
 // rows.
-func Open(ctx context.Context, f *backup.Folder, key string, identities []age.Identity) (*Archive, error) {
+func Open(ctx context.Context, f *bucket.Folder, key string, identities []age.Identity) (*Archive, error) {
 	cosigned, err := f.Get(ctx, witnessedFile) // first, so that it is no newer than the checkpoint
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
@@ -62,14 +62,14 @@ func Open(ctx context.Context, f *backup.Folder, key string, identities []age.Id
 // tiles reads the tree of an archive, at one size.
 type tiles struct {
 	ctx    context.Context // of the archive's reader: audit.TileReader has none
-	folder *backup.Folder
+	folder *bucket.Folder
 	size   uint64
 	read   *lru.Cache[audit.TileID, [][32]byte]
 }
 
 const tilesKept = 64 // of 8 KiB; a proof takes two of each level
 
-func readTiles(ctx context.Context, f *backup.Folder, size uint64) (tiles, error) {
+func readTiles(ctx context.Context, f *bucket.Folder, size uint64) (tiles, error) {
 	read, err := lru.New[audit.TileID, [][32]byte](tilesKept)
 	return tiles{ctx, f, size, read}, err
 }
@@ -93,7 +93,7 @@ func (t tiles) Tile(id audit.TileID) ([][32]byte, error) {
 
 // readFile reads a tile or bundle of at least that width, and returns the width that it has. The archiver deletes a
 // partial file once it has written the full one, which begins with the same hashes or rows.
-func readFile(ctx context.Context, f *backup.Folder, folder string, index uint64, width int) (data []byte, stored int, err error) {
+func readFile(ctx context.Context, f *bucket.Folder, folder string, index uint64, width int) (data []byte, stored int, err error) {
 	data, err = f.Get(ctx, fileName(folder, index, width))
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && width < audit.TileWidth:

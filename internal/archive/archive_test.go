@@ -14,7 +14,7 @@ import (
 
 	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/internal/backup"
+	"github.com/hexrdev/hexrd/internal/bucket"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
@@ -53,9 +53,9 @@ func (s *stage) grow(rows int) {
 	}
 }
 
-func (s *stage) folder(dir string) *backup.Folder {
+func (s *stage) folder(dir string) *bucket.Folder {
 	s.t.Helper()
-	f, err := backup.OpenFolder(s.t.Context(), dir)
+	f, err := bucket.OpenFolder(s.t.Context(), dir)
 	if err != nil {
 		s.t.Fatal(err)
 	}

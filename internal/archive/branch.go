@@ -13,7 +13,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/internal/backup"
+	"github.com/hexrdev/hexrd/internal/bucket"
 )
 
 // branch starts a new archive with the rows that an old archive and the cluster have in common. After a recovery or a restore,
@@ -21,7 +21,7 @@ import (
 // stays unchanged. The common rows are copied from it, because the nodes may have removed them.
 //
 // Afterwards the new folder looks like that of an interrupted run, which Write resumes.
-func branch(ctx context.Context, c *client.Client, old, f *backup.Folder, to audit.Checkpoint) error {
+func branch(ctx context.Context, c *client.Client, old, f *bucket.Folder, to audit.Checkpoint) error {
 	note, err := old.Get(ctx, checkpointFile)
 	if err != nil {
 		return fmt.Errorf("read the archive to begin with: %w", err)
@@ -77,7 +77,7 @@ func sharedRows(ctx context.Context, c *client.Client, t audit.TileReader, most 
 }
 
 // copyFiles copies what an archive of that size has: whole bundles, which may be sealed, and the tree above them.
-func copyFiles(ctx context.Context, old, f *backup.Folder, t audit.TileReader, size uint64) error {
+func copyFiles(ctx context.Context, old, f *bucket.Folder, t audit.TileReader, size uint64) error {
 	all, within := errgroup.WithContext(ctx)
 	all.SetLimit(writers)
 	copyFile := func(name string) error {

@@ -12,7 +12,7 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/hexrdev/hexrd/internal/backup"
+	"github.com/hexrdev/hexrd/internal/bucket"
 )
 
 // sealedPrefix begins what age has sealed. No bundle in clear does: its first row would be longer than a row can be.
@@ -23,7 +23,7 @@ var errNoReaders = errors.New("this archive's rows are sealed: say for whom with
 // readersOf returns the recipients that rows are encrypted for; with none, rows are written in clear. It records them in the
 // archive, so that a later run can't write in clear by mistake. It never reads the recipients from the archive: anyone who can
 // write to the bucket could then have rows encrypted for a key that no auditor has.
-func readersOf(ctx context.Context, f *backup.Folder, o Options) ([]age.Recipient, error) {
+func readersOf(ctx context.Context, f *bucket.Folder, o Options) ([]age.Recipient, error) {
 	if len(o.Readers) == 0 {
 		return nil, cmp.Or(refuseSealed(ctx, f), refuseSealed(ctx, o.From))
 	}
@@ -36,7 +36,7 @@ func readersOf(ctx context.Context, f *backup.Folder, o Options) ([]age.Recipien
 }
 
 // refuseSealed fails for an archive that has had readers. f may be nil.
-func refuseSealed(ctx context.Context, f *backup.Folder) error {
+func refuseSealed(ctx context.Context, f *bucket.Folder) error {
 	if f == nil {
 		return nil
 	}

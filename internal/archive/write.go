@@ -15,7 +15,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/internal/backup"
+	"github.com/hexrdev/hexrd/internal/bucket"
 )
 
 const (
@@ -29,7 +29,7 @@ var errOtherHistory = errors.New("the cluster's audit does not go on from this a
 // Options of an archive.
 type Options struct {
 	Readers []string       // age public keys that the rows are sealed for; none: they are in clear
-	From    *backup.Folder // an archive that a new one begins with, as far as the cluster still has its rows; nil: none
+	From    *bucket.Folder // an archive that a new one begins with, as far as the cluster still has its rows; nil: none
 
 	step int // what stepBytes is in a test; 0: the same
 }
@@ -37,7 +37,7 @@ type Options struct {
 // Write copies the audit rows that the archive lacks, up to a fresh checkpoint, and tells the cluster how many rows are archived.
 // It verifies the rows against that checkpoint, which it stores last. If it is killed, the next run resumes close to where it
 // stopped.
-func Write(ctx context.Context, c *client.Client, f *backup.Folder, o Options) (audit.Checkpoint, error) {
+func Write(ctx context.Context, c *client.Client, f *bucket.Folder, o Options) (audit.Checkpoint, error) {
 	signed, err := c.AuditCheckpoint(ctx, &hexrv1.CheckpointRequest{})
 	if err != nil {
 		return audit.Checkpoint{}, err
@@ -88,7 +88,7 @@ func Write(ctx context.Context, c *client.Client, f *backup.Folder, o Options) (
 
 // position returns how far the archive has got. That needs no signature, because the rows that follow must lead to the root that
 // the log has signed.
-func position(ctx context.Context, f *backup.Folder) (furthest audit.Checkpoint, err error) {
+func position(ctx context.Context, f *bucket.Folder) (furthest audit.Checkpoint, err error) {
 	for _, name := range []string{checkpointFile, progressFile} {
 		text, err := f.Get(ctx, name)
 		if errors.Is(err, fs.ErrNotExist) {
@@ -110,7 +110,7 @@ func position(ctx context.Context, f *backup.Folder) (furthest audit.Checkpoint,
 
 // writer turns rows into the files of an archive.
 type writer struct {
-	folder   *backup.Folder
+	folder   *bucket.Folder
 	step     int // bytes of rows that are written together
 	readers  []age.Recipient
 	tree     *audit.Tree // of the rows taken
@@ -277,8 +277,12 @@ func (w *writer) tidy(ctx context.Context) error {
 			outdated[fileName(p.folder, p.tile.Index, audit.TileWidth)+partial] = true
 		}
 	}
-	for name := range outdated {
-		if err := w.folder.Delete(ctx, name); err != nil {
+	for prefix := range outdated {
+		files, err := w.folder.List(ctx, prefix)
+		if err == nil {
+			err = w.folder.Delete(ctx, files...)
+		}
+		if err != nil {
 			return fmt.Errorf("tidy the archive: %w", err)
 		}
 	}

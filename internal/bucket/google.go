@@ -1,4 +1,4 @@
-package backup
+package bucket
 
 import (
 	"context"
@@ -110,7 +110,7 @@ func (b *googleBucket) ErrorCode(err error) gcerrors.ErrorCode {
 
 func (b *googleBucket) Close() error { return nil }
 
-// errUnsupported is for what backups don't need.
+// errUnsupported is for what Folder doesn't need.
 var errUnsupported = fmt.Errorf("gs: %w", errors.ErrUnsupported)
 
 func (b *googleBucket) As(any) bool             { return false }

@@ -1,0 +1,89 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hexrdev/hexrd/internal/bucket"
+)
+
+// In a folder, a backup is named hexrd-OWNER-TIME.backup.
+const (
+	namePrefix = "hexrd-"
+	timeFormat = "20060102T150405Z"
+	nameSuffix = ".backup"
+)
+
+// owner is a cluster's part in the names of its backups.
+type owner string
+
+// ownerOf includes the epoch, so that a recovered cluster never prunes backups from before the recovery, which may hold what it
+// lost. The original of a restored cluster may even still run, and write its backups to the same place.
+func ownerOf(clusterID, epoch string) owner {
+	if epoch == "" {
+		return owner(clusterID)
+	}
+	return owner(clusterID + "." + epoch)
+}
+
+func (o owner) prefix() string { return namePrefix + string(o) + "-" }
+
+func (o owner) nameAt(at time.Time) string {
+	return o.prefix() + at.UTC().Format(timeFormat) + nameSuffix
+}
+
+// timeOf returns the time in a backup's name. It returns false for other names, such as that of an unfinished upload.
+func timeOf(name string) (time.Time, bool) {
+	at, err := time.Parse(timeFormat+nameSuffix, name[strings.LastIndex(name, "-")+1:])
+	return at, err == nil
+}
+
+// newest returns the time of the owner's newest backup; zero: it has none in the folder.
+func (o owner) newest(ctx context.Context, f *bucket.Folder) (newest time.Time, err error) {
+	names, err := f.List(ctx, o.prefix())
+	for _, name := range names {
+		if at, ok := timeOf(name); ok {
+			newest = at
+		}
+	}
+	return newest, err
+}
+
+// prune keeps the owner's newest backups. It deletes the older ones, and the unfinished uploads among them.
+func (o owner) prune(ctx context.Context, f *bucket.Folder, keep int) error {
+	old, err := f.List(ctx, o.prefix())
+	if err != nil {
+		return err
+	}
+	old = slices.DeleteFunc(old, func(name string) bool { // such as a copy that an operator made
+		return !strings.HasSuffix(name, nameSuffix) && !strings.HasSuffix(name, bucket.UnfinishedSuffix)
+	})
+	for ; keep > 0 && len(old) > 0; old = old[:len(old)-1] {
+		if _, whole := timeOf(old[len(old)-1]); whole {
+			keep--
+		}
+	}
+	return f.Delete(ctx, old...)
+}
+
+// askForName returns the error for a user who named a folder in place of a backup. It lists the newest ones of any owner.
+func askForName(ctx context.Context, f *bucket.Folder) error {
+	names, err := f.List(ctx, namePrefix)
+	if err != nil {
+		return err
+	}
+	names = slices.DeleteFunc(names, func(name string) bool { _, whole := timeOf(name); return !whole })
+	if len(names) == 0 {
+		return errors.New("no backup in this folder has a name that hexrd gave it: name the file")
+	}
+	slices.SortStableFunc(names, func(a, b string) int {
+		atA, _ := timeOf(a)
+		atB, _ := timeOf(b)
+		return atA.Compare(atB)
+	})
+	return fmt.Errorf("this is a folder: name a backup in it. Of those that hexrd named, the newest comes last: %s", strings.Join(names[max(0, len(names)-3):], ", "))
+}

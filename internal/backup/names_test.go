@@ -1,0 +1,48 @@
+package backup
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hexrdev/hexrd/internal/bucket"
+)
+
+// TestSharedFolder: a cluster deletes only its own old backups, and an unfinished upload counts as none.
+func TestSharedFolder(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	f, err := bucket.OpenFolder(ctx, t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = f.Close() }()
+	hour := func(n int) time.Time { return time.Date(2026, 1, 1, n, 0, 0, 0, time.UTC) }
+	const unfinished = ".18f4" + bucket.UnfinishedSuffix
+	a, recovered, b := ownerOf("aa", ""), ownerOf("aa", "0f"), ownerOf("bb", "")
+	old := []string{a.nameAt(hour(0)), a.nameAt(hour(1)) + unfinished}
+	kept := []string{a.nameAt(hour(0)) + ".keep", a.nameAt(hour(2)), a.nameAt(hour(5)), a.nameAt(hour(6)) + unfinished, recovered.nameAt(hour(1)), b.nameAt(hour(0)), b.nameAt(hour(3))}
+	for _, name := range slices.Concat(old, kept) {
+		if err := f.Put(ctx, name, []byte("sealed")); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	if err := a.prune(ctx, f, 2); err != nil {
+		t.Fatal(err)
+	}
+	if left, err := f.List(ctx, ""); err != nil || !slices.Equal(left, kept) {
+		t.Errorf("%q are left, want %q: %v", left, kept, err)
+	}
+	if at, err := a.newest(ctx, f); err != nil || !at.Equal(hour(5)) {
+		t.Errorf("the newest one is of %s: %v", at, err)
+	}
+	newest := strings.Join([]string{a.nameAt(hour(2)), b.nameAt(hour(3)), a.nameAt(hour(5))}, ", ")
+	if _, err := Read(ctx, f, ""); err == nil || !strings.HasSuffix(err.Error(), ": "+newest) {
+		t.Errorf("the newest ones are not named last: %v", err)
+	}
+	if _, err := Read(ctx, f, "absent"); err == nil || !strings.Contains(err.Error(), "there is no backup absent") {
+		t.Errorf("a backup that is not there: %v", err)
+	}
+}

@@ -1,0 +1,142 @@
+package bucket
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+
+	"gocloud.dev/blob"
+	"gocloud.dev/gcerrors"
+
+	"github.com/hexrdev/hexrd/internal/durable"
+)
+
+const contentType = "application/octet-stream"
+
+// UnfinishedSuffix ends the name of the local file that a process leaves if it is killed during Upload.
+const UnfinishedSuffix = ".tmp"
+
+// Folder holds files by their names, which may have slashes. It is safe for concurrent use, as long as one goroutine writes a file.
+type Folder struct {
+	bucket *blob.Bucket
+	prefix string // in the bucket: empty, or with a slash at its end
+	dir    string // of a local folder; else empty
+
+	mu   sync.Mutex
+	made map[string]bool // directories, in this process
+}
+
+// Close ends the connection to a bucket.
+func (f *Folder) Close() error { return f.bucket.Close() }
+
+// Put makes or replaces a small file. It is whole and durable when Put returns.
+func (f *Folder) Put(ctx context.Context, name string, data []byte) error {
+	if f.dir == "" {
+		return f.bucket.WriteAll(ctx, f.prefix+name, data, &blob.WriterOptions{ContentType: contentType})
+	}
+	file := filepath.Join(f.dir, filepath.FromSlash(name))
+	if err := f.makeDir(filepath.Dir(file)); err != nil {
+		return err
+	}
+	return durable.WriteFile(file, data)
+}
+
+func (f *Folder) makeDir(dir string) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.made[dir] {
+		return nil
+	}
+	err := durable.MakeDir(dir)
+	f.made[dir] = err == nil
+	return err
+}
+
+// Upload is Put for a file of any size, whose name has no slash. The file gets its name only once it is complete.
+func (f *Folder) Upload(ctx context.Context, name string, in io.Reader) (size int64, err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var local *os.File
+	w, err := f.bucket.NewWriter(ctx, f.prefix+name, &blob.WriterOptions{
+		ContentType: contentType, BeforeWrite: func(as func(any) bool) error { as(&local); return nil },
+	})
+	if err != nil {
+		return 0, err
+	}
+	size, err = io.Copy(w, in)
+	if err == nil && local != nil {
+		err = local.Sync()
+	}
+	if err != nil {
+		cancel() // nothing is stored then
+		_ = w.Close()
+		return 0, err
+	}
+	if err = w.Close(); err == nil && f.dir != "" {
+		err = durable.SyncDir(f.dir)
+	}
+	return size, err
+}
+
+// Download opens a file; fs.ErrNotExist if there is none.
+func (f *Folder) Download(ctx context.Context, name string) (io.ReadCloser, error) {
+	r, err := f.bucket.NewReader(ctx, f.prefix+name, nil)
+	switch {
+	case gcerrors.Code(err) == gcerrors.NotFound:
+		return nil, fmt.Errorf("%s: %w", name, fs.ErrNotExist)
+	case err != nil:
+		return nil, err
+	}
+	return r, nil
+}
+
+// Get is Download for a small file.
+func (f *Folder) Get(ctx context.Context, name string) ([]byte, error) {
+	r, err := f.Download(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = r.Close() }()
+	return io.ReadAll(r)
+}
+
+// HasLocalFile reports whether the folder is a local directory, and has a file of this name.
+func (f *Folder) HasLocalFile(name string) bool {
+	_, err := os.Lstat(filepath.Join(f.dir, name))
+	return f.dir != "" && err == nil
+}
+
+// List returns the sorted names of the files that begin with prefix, and have no further slash.
+func (f *Folder) List(ctx context.Context, prefix string) (names []string, err error) {
+	all := f.bucket.List(&blob.ListOptions{Prefix: f.prefix + prefix, Delimiter: "/"})
+	for {
+		o, err := all.Next(ctx)
+		if errors.Is(err, io.EOF) {
+			slices.Sort(names)
+			return names, nil
+		}
+		if err != nil {
+			return nil, fmt.Errorf("list the folder: %w", err)
+		}
+		if !o.IsDir {
+			names = append(names, strings.TrimPrefix(o.Key, f.prefix))
+		}
+	}
+}
+
+// Delete deletes files. One that is gone already is no error.
+func (f *Folder) Delete(ctx context.Context, names ...string) error {
+	for _, name := range names {
+		if err := f.bucket.Delete(ctx, f.prefix+name); err != nil && gcerrors.Code(err) != gcerrors.NotFound {
+			return fmt.Errorf("delete %s: %w", name, err)
+		}
+	}
+	return nil
+}

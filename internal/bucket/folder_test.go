@@ -1,0 +1,73 @@
+package bucket
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"io/fs"
+	"net/http/httptest"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/iotest"
+
+	"github.com/johannesboyne/gofakes3"
+	"github.com/johannesboyne/gofakes3/backend/s3mem"
+)
+
+// TestPlaces: a file has its name only once it is whole, and can be listed, read and deleted, in a directory and with the official
+// clients in buckets of AWS and Google.
+func TestPlaces(t *testing.T) {
+	for name, value := range map[string]string{"AWS_ACCESS_KEY_ID": "test", "AWS_SECRET_ACCESS_KEY": "test", "AWS_EC2_METADATA_DISABLED": "true"} {
+		t.Setenv(name, value)
+	}
+	s3 := s3mem.New()
+	if err := s3.CreateBucket("backups"); err != nil {
+		t.Fatal(err)
+	}
+	server := httptest.NewServer(gofakes3.New(s3).Server())
+	t.Cleanup(server.Close)
+	google := startGoogle(t)
+	for name, place := range map[string]string{
+		"file": "file:" + filepath.ToSlash(t.TempDir()) + "/",
+		"s3":   "s3://backups/hexrd/?region=eu-central-1&use_path_style=true&endpoint=" + server.URL,
+		"gs":   "gs://backups/hexrd/?endpoint=" + google.URL + "/storage/v1/",
+	} {
+		t.Run(name, func(t *testing.T) { keepsFiles(t, place) })
+	}
+}
+
+func keepsFiles(t *testing.T, place string) {
+	ctx := t.Context()
+	f, err := OpenFolder(ctx, place)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = f.Close() }()
+	data := bytes.Repeat([]byte("sealed"), 2<<20) // several parts
+	broken := io.MultiReader(bytes.NewReader(data), iotest.ErrReader(errors.New("the node ended")))
+	if _, err := f.Upload(ctx, "half", broken); err == nil || !strings.Contains(err.Error(), "the node ended") {
+		t.Errorf("half a file: %v", err)
+	}
+	if names, err := f.List(ctx, ""); err != nil || len(names) != 0 {
+		t.Errorf("half a file has a name: %q %v", names, err)
+	}
+	for _, name := range []string{"a4", "a3", "a2", "a1", "b1"} { // more than one page of a list
+		if size, err := f.Upload(ctx, name, bytes.NewReader(data)); err != nil || size != int64(len(data)) {
+			t.Fatalf("%d bytes: %v", size, err)
+		}
+	}
+	if err := f.Delete(ctx, "a2", "absent"); err != nil {
+		t.Fatal(err)
+	}
+	if left, err := f.List(ctx, "a"); err != nil || !slices.Equal(left, []string{"a1", "a3", "a4"}) {
+		t.Errorf("%q are left: %v", left, err)
+	}
+	if _, err := f.Get(ctx, "a2"); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("a deleted file: %v", err)
+	}
+	if got, err := f.Get(ctx, "a3"); err != nil || !bytes.Equal(got, data) {
+		t.Errorf("%d bytes come back of %d: %v", len(got), len(data), err)
+	}
+}

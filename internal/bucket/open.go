@@ -1,0 +1,87 @@
+// Package bucket keeps files in a local directory, or in a bucket of AWS, Google Cloud or Azure. Backups and the audit's archive
+// are stored with it.
+package bucket
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/url"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"gocloud.dev/blob"
+	_ "gocloud.dev/blob/azureblob" // azblob://
+	"gocloud.dev/blob/fileblob"
+	_ "gocloud.dev/blob/s3blob" // s3://
+)
+
+// Open opens the folder of a place, and returns the name of the file that the place names in it. A place is a path, or file:/PATH,
+// s3://BUCKET/NAME, gs://BUCKET/NAME or azblob://CONTAINER/NAME. The name is empty if the place is a folder itself: one that ends
+// in a slash, a whole bucket, or a local directory.
+func Open(ctx context.Context, place string) (f *Folder, name string, err error) {
+	scheme, _, isURL := strings.Cut(place, ":")
+	switch {
+	case !isURL || strings.Contains(scheme, "/"):
+		return openLocal(place)
+	case !slices.Contains([]string{"file", "s3", "gs", "azblob"}, scheme):
+		return nil, "", fmt.Errorf("%s: names no kind of place: use a path, or file:, s3:, gs: or azblob: before one", scheme)
+	}
+	u, err := url.Parse(place)
+	if err != nil {
+		return nil, "", err
+	}
+	if scheme == "file" {
+		return openLocal(u.Path)
+	}
+	f = &Folder{}
+	f.prefix, name = path.Split(strings.TrimPrefix(u.Path, "/"))
+	if f.bucket, err = openRemote(ctx, *u); err != nil {
+		return nil, "", fmt.Errorf("open %s://%s: %w", scheme, u.Host, err)
+	}
+	return f, name, nil
+}
+
+// OpenFolder is Open for a place that must be a folder.
+func OpenFolder(ctx context.Context, place string) (*Folder, error) {
+	f, name, err := Open(ctx, place)
+	if err == nil && name != "" {
+		return nil, errors.Join(fmt.Errorf("%s is no folder: make the directory first; in a bucket, write a slash at the end", place), f.Close())
+	}
+	return f, err
+}
+
+func openRemote(ctx context.Context, u url.URL) (*blob.Bucket, error) {
+	u.Path = ""
+	switch u.Scheme {
+	case "gs":
+		return openGoogle(ctx, &u)
+	case "s3": // backups and archives have checksums of their own: the client need not log that it has none to compare
+		q := u.Query()
+		q.Set("response_checksum_validation", "when_required")
+		u.RawQuery = q.Encode()
+	}
+	return blob.OpenBucket(ctx, u.String())
+}
+
+func openLocal(file string) (*Folder, string, error) {
+	dir, name := filepath.Split(file)
+	if info, err := os.Stat(file); err == nil && info.IsDir() {
+		dir, name = file, ""
+	}
+	if dir == "" {
+		dir = "."
+	}
+	b, err := fileblob.OpenBucket(dir, &fileblob.Options{NoTempDir: true, Metadata: fileblob.MetadataDontWrite})
+	if errors.Is(err, fs.ErrNotExist) {
+		err = fmt.Errorf("there is no directory %s", dir)
+	}
+	if err != nil {
+		return nil, "", err
+	}
+	return &Folder{bucket: b, dir: dir, made: map[string]bool{}}, name, nil
+}
