@@ -119,7 +119,7 @@ linters:
             - {pkg: github.com/hexrdev/hexrd/api$, desc: "they see what clients see: client, broker, audit and internal/dev"}
             - {pkg: github.com/hexrdev/hexrd/server, desc: "they see what clients see: client, broker, audit and internal/dev"}
         backup:
-          files: ["**/internal/backup/*.go"]
+          files: ["**/internal/backup/*.go", "**/internal/bucket/*.go"]
           deny:
             - {pkg: github.com/hexrdev/hexrd/server, desc: a backup is bytes to internal/backup}
             - {pkg: github.com/hexrdev/hexrd/node, desc: a backup is bytes to internal/backup}
@@ -128,7 +128,7 @@ linters:
     generated: lax
     rules:
       - {path: _test\.go, linters: [gosec, noctx]}
-      - {path: internal/dev/(exec|process)\.go, linters: [noctx], text: CommandContext} # they end their children themselves
+      - {path: internal/(program/run|dev/process)\.go, linters: [noctx], text: CommandContext} # they end their children themselves
     presets: [std-error-handling]
 formatters:
   enable: [gofmt, goimports]

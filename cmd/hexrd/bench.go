@@ -12,7 +12,6 @@ import (
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/bench"
-	"github.com/hexrdev/hexrd/internal/dev"
 )
 
 func newBenchCommand() *cobra.Command {
@@ -39,7 +38,7 @@ It writes the secrets that it reads under bench/ in its agents' scopes; they sta
 				return err
 			}
 			defer func() { err = errors.Join(err, os.RemoveAll(temp)) }()
-			if isConfigured(cmd) && os.Getenv(dev.DirEnv) == "" {
+			if isConfigured(cmd) && calledDevDir(cmd) == "" {
 				err = benchConfigured(cmd, &cfg)
 			} else {
 				err = benchDev(ctx, cmd, &cfg, temp, identities)

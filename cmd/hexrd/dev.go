@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hexrdev/hexrd/internal/dev"
+	"github.com/hexrdev/hexrd/internal/program"
 )
 
 // findTimeout is how long the other dev verbs wait for a cluster that starts.
@@ -94,7 +95,7 @@ the path of a SPIFFE ID such as /hexr/operator/ann, /hexr/provisioner/acme/ci or
 pod's, /ns/acme/sa/researcher (see "hexrd identity"). A program with several roles gets
 all of them, with commas between.
 
-It sets SPIFFE_ENDPOINT_SOCKET, HEXR_ADDR, HEXR_VAULT_URL and HEXR_CA_FILE.`,
+It sets SPIFFE_ENDPOINT_SOCKET, HEXR_ADDR, HEXR_VAULT_URL, HEXR_CA_FILE and HEXR_DEV_DIR.`,
 		Args: cobra.MinimumNArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			access, err := devAccess(cmd, *dir, args[0], ttl)
@@ -110,7 +111,7 @@ It sets SPIFFE_ENDPOINT_SOCKET, HEXR_ADDR, HEXR_VAULT_URL and HEXR_CA_FILE.`,
 
 // runToEnd runs a program with further variables, and fails with its exit code.
 func runToEnd(command, env []string) error {
-	code, err := dev.RunProgram(command, env)
+	code, err := program.Run(command, env)
 	if err == nil && code != 0 {
 		err = exitError(code)
 	}

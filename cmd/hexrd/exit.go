@@ -21,9 +21,7 @@ const (
 	exitThrottled
 )
 
-var errUsage = errors.New("wrong usage")
-
-func usageError(err error) error { return fmt.Errorf("%w: %w", errUsage, err) }
+func usageError(err error) error { return fmt.Errorf("%w: %w", program.ErrUsage, err) }
 
 // exitError makes hexrd exit with that code and print nothing. Either it is a child program's code, or the command has
 // already said why.
@@ -38,7 +36,7 @@ func exitCode(err error) int {
 		return 0
 	case errors.As(err, &code):
 		return int(code)
-	case errors.Is(err, errUsage), errors.Is(err, program.ErrUsage):
+	case errors.Is(err, program.ErrUsage):
 		return exitUsage
 	case errors.Is(err, client.ErrNotFound):
 		return exitNotFound

@@ -11,7 +11,6 @@ import (
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
 
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/program"
 )
 
@@ -81,7 +80,7 @@ func runProgram(cmd *cobra.Command, wanted program.Config, command []string) err
 		return usageError(err)
 	}
 	wanted.DenyOthers = others == "deny"
-	wanted.DevDir, wanted.Broker = os.Getenv(dev.DirEnv), cmp.Or(wanted.Broker, os.Getenv(program.BrokerEnv))
+	wanted.DevDir, wanted.Broker = calledDevDir(cmd), cmp.Or(wanted.Broker, os.Getenv(program.BrokerEnv))
 	wanted.Log = cmd.ErrOrStderr()
 	wanted.Dial = func(ctx context.Context) (*client.Client, error) { return dial(ctx, cmd) }
 	wanted.Token = func(ctx context.Context, audience string) (string, error) {

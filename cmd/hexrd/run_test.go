@@ -73,6 +73,11 @@ func runWithoutBroker(t *testing.T, s script, agent string) {
 			t.Errorf("--env %s without a broker: exit code %d: %s", env, r.code, r.output())
 		}
 	}
+	// A shell still has the variable of a dev cluster, and calls another cluster. No provisioner there may set its variables.
+	s.input("v").run(agent, 0, "put", "PYTHONSTARTUP")
+	if r := s.try(agent, "env", dev.DirEnv+"="+t.TempDir(), binary(t), "run", "--", "env"); r.code != 0 || strings.Contains(r.output(), "PYTHONSTARTUP") {
+		t.Errorf("exit code %d, or the program got a variable that nobody asked for", r.code)
+	}
 }
 
 // runSignals checks that SIGTERM reaches the program, and that Ctrl-C reaches it only once: from the terminal.

@@ -40,7 +40,7 @@ func enterDev(cmd *cobra.Command, as string, command []string) error {
 	switch {
 	case configured && as == "":
 		return nil
-	case configured && os.Getenv(dev.DirEnv) == "":
+	case configured && calledDevDir(cmd) == "":
 		return usageError(errors.New("--as: only the dev cluster gives out identities; here the SPIFFE Workload API says who a program is"))
 	}
 	if as == "" {
@@ -74,6 +74,17 @@ func devAccess(cmd *cobra.Command, dir, id string, ttl time.Duration) (dev.Acces
 
 // devDir returns the dev cluster's directory, for commands without --dir.
 func devDir() string { return cmp.Or(os.Getenv(dev.DirEnv), dev.DefaultDir()) }
+
+// calledDevDir returns the dev cluster's directory if the command calls that cluster, and else "". The variable alone doesn't
+// tell: a shell of `hexrd dev exec` still has it when flags lead to production. The identity does, since no other cluster accepts
+// one of the dev cluster.
+func calledDevDir(cmd *cobra.Command) string {
+	dir, socket := os.Getenv(dev.DirEnv), cmp.Or(cmd.Flag("socket").Value.String(), os.Getenv(client.SocketEnv))
+	if dir == "" || cmd.Flag("cert").Changed || !dev.Serves(dir, socket) {
+		return ""
+	}
+	return dir
+}
 
 // isConfigured reports whether the environment or a flag says which cluster to call, or as whom.
 func isConfigured(cmd *cobra.Command) bool {

@@ -4,11 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 
 	"github.com/spf13/cobra"
 
-	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/ui"
 )
 
@@ -20,8 +18,8 @@ func newUICommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "ui", Short: "Show the cluster, its accesses and its secrets in a browser on this machine", Args: cobra.NoArgs,
 		Long: `Show the cluster, its accesses and its secrets in a browser on this machine, with
-the rights of whoever runs this, until Ctrl-C or 15 minutes without a click. It
-never shows a value. The address that it prints works once.
+the rights of whoever runs this. The page ends with Ctrl-C, or after 15 minutes
+without a click. It never shows a value. The address that it prints works once.
 
 Without any configuration it shows this machine's dev cluster, where the page can
 kill and start nodes, and you can be anybody.`,
@@ -46,7 +44,7 @@ func runUI(ctx context.Context, cmd *cobra.Command, port uint16) error {
 	if cfg.Client, err = clientConfig(cmd); err != nil {
 		return err
 	}
-	if dir := os.Getenv(dev.DirEnv); dir != "" {
+	if dir := calledDevDir(cmd); dir != "" {
 		if cfg.Dev, err = find(cmd, dir); err != nil {
 			return err
 		}
@@ -58,7 +56,8 @@ func runUI(ctx context.Context, cmd *cobra.Command, port uint16) error {
 	_, _ = fmt.Fprintf(cmd.OutOrStdout(), "Open this address in a browser on this machine. It works once:\n\n  %s\n\nCtrl-C ends it.\n", s.Address())
 	err = s.Wait(ctx)
 	if errors.Is(err, ui.ErrIdle) {
-		_, _ = fmt.Fprintln(cmd.OutOrStdout(), "Nobody used the page for 15 minutes: it has ended.")
+		_, _ = fmt.Fprintln(cmd.OutOrStdout(), "Nobody used the page for 15 minutes: it has ended. Close its tab, then press Ctrl-C.")
+		<-ctx.Done()
 		err = nil
 	}
 	return errors.Join(err, s.Close())

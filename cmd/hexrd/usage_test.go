@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/program"
 )
 
 // TestHelpNamesValues: pflag takes what stands in backquotes for the name of a flag's value, so the help would show a
@@ -35,7 +36,7 @@ func TestUsageIsBlamedOnce(t *testing.T) {
 	for _, args := range []string{"put a b", "get", "run", "rotate a b", "dev exec", "request approve", "audit query a", "put a --nothing", "backup create"} {
 		var said strings.Builder
 		code := run(t.Context(), strings.Fields(args), strings.NewReader(""), &said, &said)
-		if code != 2 || strings.Count(said.String(), errUsage.Error()) != 1 {
+		if code != 2 || strings.Count(said.String(), program.ErrUsage.Error()) != 1 {
 			t.Errorf("hexrd %s: exit code %d, %s", args, code, &said)
 		}
 	}

@@ -18,6 +18,14 @@ const (
 	maxIdentities = 1000 // that the supervisor serves at once
 )
 
+// Environment variables of a program that has an identity of the dev cluster.
+const (
+	envVaultURL = "HEXR_VAULT_URL"
+	envCAFile   = "HEXR_CA_FILE"
+	// DirEnv names the cluster's directory to `hexrd run`, which asks there for a broker.
+	DirEnv = "HEXR_DEV_DIR"
+)
+
 // identityRequest asks the supervisor for an identity.
 type identityRequest struct {
 	ID   string        `json:"id"`             // see ParseID; for a program several, with commas between

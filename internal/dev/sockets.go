@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 )
 
@@ -24,7 +25,7 @@ func socketPath(dir, name string) (string, error) {
 	if path := filepath.Join(dir, name); len(path) <= maxSocketName {
 		return path, nil
 	}
-	elsewhere := filepath.Join(os.TempDir(), fmt.Sprintf("hexrd-%d-%s", os.Getuid(), short(dir)))
+	elsewhere := filepath.Join(os.TempDir(), socketDirName(dir))
 	if err := os.Mkdir(elsewhere, 0o700); err != nil && !errors.Is(err, os.ErrExist) {
 		return "", fmt.Errorf("make a directory for sockets: %w", err)
 	}
@@ -36,6 +37,16 @@ func socketPath(dir, name string) (string, error) {
 		return "", fmt.Errorf("the socket's name %s is longer than %d bytes: set TMPDIR to a shorter path", path, maxSocketName)
 	}
 	return path, nil
+}
+
+// socketDirName names the temporary directory for the sockets of the cluster in dir, an absolute path.
+func socketDirName(dir string) string { return fmt.Sprintf("hexrd-%d-%s", os.Getuid(), short(dir)) }
+
+// Serves reports whether the address of a Workload API is one of the dev cluster in dir.
+func Serves(dir, workloadAPI string) bool {
+	dir, err := filepath.Abs(dir)
+	in := filepath.Dir(strings.TrimPrefix(workloadAPI, "unix://"))
+	return err == nil && (in == dir || filepath.Base(in) == socketDirName(dir))
 }
 
 // short stands for a long name in that of a socket.

@@ -8,7 +8,6 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"sync"
 	"time"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
@@ -31,44 +30,32 @@ type cloudAccess struct {
 	files    map[string]string // tokens, by the role's path
 	vars     map[string]string
 	replaced []string // variables that the program must not have
-	end      context.CancelFunc
-	renewing sync.WaitGroup
 }
 
-// startCloud gets a first token for each role, so that a program without access doesn't start, and completes its variables.
-func startCloud(ctx context.Context, c *client.Client, paths []string, vars map[string]string, log io.Writer) (*cloudAccess, error) {
-	running, end := context.WithCancel(context.WithoutCancel(ctx))
-	a := &cloudAccess{client: c, files: map[string]string{}, vars: map[string]string{}, end: end}
-	if err := a.open(ctx, paths); err != nil {
-		a.close()
+// openCloud gets a first token for each role, so that a program without access doesn't start.
+func openCloud(ctx context.Context, life *lifetime, c *client.Client, paths []string) (*cloudAccess, error) {
+	dir, err := life.privateDir()
+	if err != nil {
 		return nil, err
 	}
-	a.set(vars)
-	a.renewing.Go(func() { a.renew(running, cloudInterval, log) })
-	return a, nil
-}
-
-func (a *cloudAccess) open(ctx context.Context, paths []string) (err error) {
-	if a.dir, err = privateDir(); err != nil {
-		return err
-	}
+	a := &cloudAccess{client: c, dir: dir, files: map[string]string{}, vars: map[string]string{}}
 	providers := map[string]string{}
 	for _, path := range paths {
 		token, err := a.client.IssueToken(ctx, path, "")
 		if err != nil {
-			return fmt.Errorf("%s: %w", path, err)
+			return nil, fmt.Errorf("%s: %w", path, err)
 		}
 		provider := token.Role.GetProvider()
 		if other := providers[provider]; other != "" {
-			return usageError(fmt.Errorf("--cloud: %s and %s are both roles of %s, and a program can have one", other, path, provider))
+			return nil, usageError(fmt.Errorf("--cloud: %s and %s are both roles of %s, and a program can have one", other, path, provider))
 		}
 		providers[provider] = path
 		a.files[path] = filepath.Join(a.dir, provider+"-token")
 		if err := errors.Join(durable.WriteFile(a.files[path], token.Token.Reveal()), a.introduce(token.Role, a.files[path])); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	return nil
+	return a, nil
 }
 
 // introduce adds the variables by which the provider's libraries find the token.
@@ -117,24 +104,4 @@ func (a *cloudAccess) renewAll(ctx context.Context) (err error) {
 		err = errors.Join(err, durable.WriteFile(file, token.Token.Reveal()))
 	}
 	return err
-}
-
-func (a *cloudAccess) close() {
-	a.end()
-	a.renewing.Wait()
-	_ = os.RemoveAll(a.dir)
-}
-
-// privateDir makes a folder that only this user enters: in memory where the system has such a place. Many systems remove what
-// nobody opened for ten days from /tmp, and programs run for longer.
-func privateDir() (string, error) {
-	for _, parent := range []string{os.Getenv("XDG_RUNTIME_DIR"), "/dev/shm"} {
-		if parent == "" {
-			continue
-		}
-		if dir, err := os.MkdirTemp(parent, "hexrd-run-"); err == nil {
-			return dir, nil
-		}
-	}
-	return os.MkdirTemp("", "hexrd-run-")
 }

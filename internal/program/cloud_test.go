@@ -33,9 +33,10 @@ func TestCloudTokensAreReplaced(t *testing.T) {
 		return err == nil
 	})
 
-	ctx, end := context.WithCancel(t.Context())
-	a := &cloudAccess{client: agent, files: map[string]string{}, vars: map[string]string{}, end: end}
-	if err := a.open(ctx, []string{"cloud/azure"}); err != nil {
+	life := newLifetime(t.Context())
+	defer life.close()
+	a, err := openCloud(t.Context(), life, agent, []string{"cloud/azure"})
+	if err != nil {
 		t.Fatal(err)
 	}
 	log, said, err := os.Pipe()
@@ -43,7 +44,7 @@ func TestCloudTokensAreReplaced(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = errors.Join(log.Close(), said.Close()) }()
-	a.renewing.Go(func() { a.renew(ctx, time.Millisecond, said) })
+	life.run(func(ctx context.Context) { a.renew(ctx, time.Millisecond, said) })
 
 	seen := map[string]bool{}
 	replaced := func() bool {
@@ -68,7 +69,7 @@ func TestCloudTokensAreReplaced(t *testing.T) {
 	clear(seen)
 	testcluster.Until(t, "new tokens after a block", replaced)
 
-	a.close()
+	life.close()
 	if _, err := os.Stat(filepath.Dir(a.vars["AZURE_FEDERATED_TOKEN_FILE"])); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("the folder is left: %v", err)
 	}

@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
@@ -50,31 +49,24 @@ func ParseFiles(args []string) (*Files, error) {
 	return f, nil
 }
 
-// start writes the files of a program that is about to run, and keeps them until end, which removes them.
-func (f *Files) start(ctx context.Context, c *client.Client, log io.Writer) (end func(), err error) {
-	running, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	var keeping sync.WaitGroup
+// start writes the files of a program that is about to run. It keeps them for the program's lifetime, and then removes them.
+func (f *Files) start(ctx context.Context, life *lifetime, c *client.Client, log io.Writer) error {
 	failed := make(chan error, 1)
-	keeping.Go(func() { failed <- f.Keep(running, c, log) })
-	end = func() {
-		cancel()
-		keeping.Wait()
-		f.remove()
-	}
+	life.run(func(ctx context.Context) {
+		defer f.remove()
+		failed <- f.Keep(ctx, c, log)
+	})
 	select {
 	case <-f.first:
 		if path := f.missing(); path != "" {
-			err = fmt.Errorf("%s: %w", path, client.ErrNotFound)
+			return fmt.Errorf("%s: %w", path, client.ErrNotFound)
 		}
-	case err = <-failed:
+		return nil
+	case err := <-failed:
+		return err
 	case <-ctx.Done():
-		err = ctx.Err()
+		return ctx.Err()
 	}
-	if err != nil {
-		end()
-		return nil, err
-	}
-	return end, nil
 }
 
 // Keep writes the files, and rewrites them whenever their secrets change, until ctx ends. It can fail only until all files have

@@ -35,11 +35,11 @@ func TestFilesFollowAfterABlock(t *testing.T) {
 		t.Fatal(err)
 	}
 	log := &testcluster.Buffer{}
-	end, err := files.start(t.Context(), c.Client("/agent/acme/bot/main"), log)
-	if err != nil {
+	life := newLifetime(t.Context())
+	defer life.close()
+	if err := files.start(t.Context(), life, c.Client("/agent/acme/bot/main"), log); err != nil {
 		t.Fatal(err)
 	}
-	defer end()
 	if err := c.Operator.Block(t.Context(), "agent/acme/bot"); err != nil {
 		t.Fatal(err)
 	}

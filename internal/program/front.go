@@ -11,7 +11,6 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"sync"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker"
@@ -34,13 +33,7 @@ func (a *Access) openFront(ctx context.Context, cfg *Config, c *client.Client, s
 	if err != nil {
 		return err
 	}
-	f, err := startFront(ctx, cfg, socket, secrets)
-	if err != nil {
-		return err
-	}
-	a.closers = append(a.closers, f.close)
-	maps.Copy(a.vars, f.vars)
-	return nil
+	return a.startFront(ctx, cfg, socket, secrets)
 }
 
 // withoutBroker refuses a run that asks for a broker. Any other run only gets a warning: a provisioner who puts a brokered key for a
@@ -77,47 +70,28 @@ func (cfg *Config) brokerSocket(ctx context.Context, c *client.Client) (string, 
 	return control.Broker(ctx, id.Tenant)
 }
 
-// front serves the program that it is made for.
-type front struct {
-	vars    map[string]string
-	dir     string // for the proxy's CA; or empty
-	end     context.CancelFunc
-	serving sync.WaitGroup
-}
-
-func startFront(ctx context.Context, cfg *Config, socket string, secrets agentSecrets) (*front, error) {
-	ctx, end := context.WithCancel(context.WithoutCancel(ctx))
-	f := &front{end: end}
-	served := broker.FrontConfig{
+// startFront serves the program on a loopback port, and sets the variables that lead there.
+func (a *Access) startFront(ctx context.Context, cfg *Config, socket string, secrets agentSecrets) error {
+	front := broker.FrontConfig{
 		Key: strings.ToLower(rand.Text()), Broker: cfg.BrokerID, Token: cfg.Token,
 		Dial: func(ctx context.Context) (net.Conn, error) { return (&net.Dialer{}).DialContext(ctx, "unix", socket) },
 	}
 	l, err := (&net.ListenConfig{}).Listen(ctx, "tcp", "127.0.0.1:0")
 	if err != nil {
-		end()
-		return nil, err
+		return err
 	}
-	f.vars = cfg.secretVariables("http://"+l.Addr().String()+"/"+served.Key, secrets)
+	maps.Copy(a.vars, cfg.secretVariables("http://"+l.Addr().String()+"/"+front.Key, secrets))
 	direct := "127.0.0.1,localhost" // the front itself needs no proxy
 	if cfg.Proxy {
-		if served.Tunnels, err = f.becomeProxy(l.Addr().String(), served.Key, secrets.brokered, cfg.DenyOthers); err != nil {
-			f.close()
-			return nil, errors.Join(err, l.Close())
+		if front.Tunnels, err = a.becomeProxy(l.Addr().String(), front.Key, secrets.brokered, cfg.DenyOthers); err != nil {
+			return errors.Join(err, l.Close())
 		}
 	} else if before := cmp.Or(secrets.plain["no_proxy"], secrets.plain["NO_PROXY"], os.Getenv("no_proxy"), os.Getenv("NO_PROXY")); before != "" {
 		direct += "," + before
 	}
-	f.vars["NO_PROXY"], f.vars["no_proxy"] = direct, direct
-	f.serving.Go(func() { _ = broker.NewFront(served).Serve(ctx, l) })
-	return f, nil
-}
-
-func (f *front) close() {
-	f.end()
-	f.serving.Wait()
-	if f.dir != "" {
-		_ = os.RemoveAll(f.dir)
-	}
+	a.vars["NO_PROXY"], a.vars["no_proxy"] = direct, direct
+	a.life.run(func(ctx context.Context) { _ = broker.NewFront(front).Serve(ctx, l) })
+	return nil
 }
 
 // secretVariables are those of the presets, and of Config.Env, which comes first.

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"slices"
 
 	"github.com/hexrdev/hexrd/client"
 )
@@ -44,8 +43,9 @@ func (cfg *Config) say(format string, args ...any) {
 
 // Access is what a program has while it runs.
 type Access struct {
-	vars    map[string]string
-	closers []func()
+	vars   map[string]string
+	life   *lifetime
+	client *client.Client // nil once nothing needs it
 }
 
 // Open reads the secrets, and starts what has to go on beside the program until Close. ctx bounds Open alone.
@@ -58,16 +58,13 @@ func Open(ctx context.Context, cfg Config) (*Access, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := &Access{}
-	closeClient := func() { _ = c.Close() }
-	if len(cfg.Files)+len(cfg.Clouds) > 0 { // which are renewed while the program runs
-		a.closers = append(a.closers, closeClient)
-	} else {
-		defer closeClient()
-	}
+	a := &Access{life: newLifetime(ctx), client: c}
 	if err := a.open(ctx, &cfg, c, files); err != nil {
 		a.Close()
 		return nil, err
+	}
+	if len(cfg.Files)+len(cfg.Clouds) == 0 { // only these are renewed while the program runs
+		_, a.client = c.Close(), nil
 	}
 	return a, nil
 }
@@ -88,18 +85,17 @@ func (a *Access) open(ctx context.Context, cfg *Config, c *client.Client, files 
 	}
 	cfg.offerImport(a.vars, secrets)
 	if len(cfg.Files) > 0 {
-		end, err := files.start(ctx, c, cfg.Log)
-		if err != nil {
+		if err := files.start(ctx, a.life, c, cfg.Log); err != nil {
 			return err
 		}
-		a.closers = append(a.closers, end)
 	}
 	if len(cfg.Clouds) > 0 {
-		cloud, err := startCloud(ctx, c, cfg.Clouds, a.vars, cfg.Log)
+		cloud, err := openCloud(ctx, a.life, c, cfg.Clouds)
 		if err != nil {
 			return err
 		}
-		a.closers = append(a.closers, cloud.close)
+		cloud.set(a.vars)
+		a.life.run(func(ctx context.Context) { cloud.renew(ctx, cloudInterval, cfg.Log) })
 	}
 	return nil
 }
@@ -115,7 +111,8 @@ func (a *Access) Environment() []string {
 
 // Close takes away what Open gave, once the program has ended.
 func (a *Access) Close() {
-	for _, end := range slices.Backward(a.closers) {
-		end()
+	a.life.close()
+	if a.client != nil {
+		_ = a.client.Close()
 	}
 }

@@ -21,7 +21,7 @@ var systemCAs = []string{
 }
 
 // becomeProxy sets the variables with which a program sends its HTTPS requests through the front.
-func (f *front) becomeProxy(address, key string, brokered []*hexrv1.SecretInfo, denyOthers bool) (*broker.Tunnels, error) {
+func (a *Access) becomeProxy(address, key string, brokered []*hexrv1.SecretInfo, denyOthers bool) (*broker.Tunnels, error) {
 	var services []string
 	for _, s := range brokered {
 		for _, t := range s.GetBinding().GetTargets() {
@@ -36,7 +36,8 @@ func (f *front) becomeProxy(address, key string, brokered []*hexrv1.SecretInfo, 
 	if err != nil {
 		return nil, err
 	}
-	if f.dir, err = privateDir(); err != nil {
+	dir, err := a.life.privateDir()
+	if err != nil {
 		return nil, err
 	}
 	var system []byte
@@ -45,16 +46,16 @@ func (f *front) becomeProxy(address, key string, brokered []*hexrv1.SecretInfo, 
 			break
 		}
 	}
-	own, all := filepath.Join(f.dir, "ca.pem"), filepath.Join(f.dir, "all.pem")
+	own, all := filepath.Join(dir, "ca.pem"), filepath.Join(dir, "all.pem")
 	err = errors.Join(os.WriteFile(own, tunnels.Certificate(), 0o600), os.WriteFile(all, append(system, tunnels.Certificate()...), 0o600))
 	if err != nil {
 		return nil, fmt.Errorf("write the proxy's CA: %w", err)
 	}
 	for _, name := range caVariables {
-		f.vars[name] = all
+		a.vars[name] = all
 	}
 	proxy := "http://hexrd:" + key + "@" + address
-	f.vars["HTTPS_PROXY"], f.vars["https_proxy"] = proxy, proxy
-	f.vars["NODE_EXTRA_CA_CERTS"], f.vars["NODE_USE_ENV_PROXY"] = own, "1"
+	a.vars["HTTPS_PROXY"], a.vars["https_proxy"] = proxy, proxy
+	a.vars["NODE_EXTRA_CA_CERTS"], a.vars["NODE_USE_ENV_PROXY"] = own, "1"
 	return tunnels, nil
 }

@@ -8,12 +8,12 @@ import (
 
 // TestProxyKeepsItsCA: what a program starts after weeks reads the file anew. Nothing in /tmp may be left by then.
 func TestProxyKeepsItsCA(t *testing.T) {
-	f := &front{vars: map[string]string{}, end: func() {}}
-	defer f.close()
-	if _, err := f.becomeProxy("127.0.0.1:1", "key", nil, false); err != nil {
+	a := &Access{vars: map[string]string{}, life: newLifetime(t.Context())}
+	defer a.Close()
+	if _, err := a.becomeProxy("127.0.0.1:1", "key", nil, false); err != nil {
 		t.Fatal(err)
 	}
-	file := f.vars["SSL_CERT_FILE"]
+	file := a.vars["SSL_CERT_FILE"]
 	if _, err := os.Stat(file); err != nil {
 		t.Error(err)
 	}

@@ -29,6 +29,7 @@ type guard struct {
 	token  string
 	cookie string
 	opened atomic.Bool  // the token was used
+	ended  atomic.Bool  // nobody gets in any more
 	last   atomic.Int64 // when a person did something, in Unix nanoseconds
 	next   http.Handler // sees paths without the random one
 }
@@ -59,6 +60,8 @@ func (g *guard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case !g.isLoopback(r.Host): // a name that an attacker points at this machine
 		http.Error(w, "This page answers to 127.0.0.1 and localhost alone.", http.StatusMisdirectedRequest)
+	case g.ended.Load():
+		http.Error(w, "This page has ended. Close this tab, and run `hexrd ui` again.", http.StatusGone)
 	case !strings.HasPrefix(r.URL.Path, g.path):
 		http.NotFound(w, r)
 	case g.hasCookie(r):

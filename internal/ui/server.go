@@ -78,7 +78,8 @@ func Open(ctx context.Context, cfg Config) (*Server, error) {
 // Address is where the page is. It works once.
 func (s *Server) Address() string { return s.guard.address() }
 
-// Wait returns when ctx ends, or with ErrIdle when nobody has used the page for long enough.
+// Wait returns when ctx ends, or with ErrIdle when nobody has used the page for long enough. The page has then ended, but the
+// server keeps its port until Close. Otherwise another user could take the port, and get the next value that is sent from the old tab.
 func (s *Server) Wait(ctx context.Context) error {
 	tick := time.NewTicker(min(idleCheck, s.cfg.Idle))
 	defer tick.Stop()
@@ -86,7 +87,7 @@ func (s *Server) Wait(ctx context.Context) error {
 		select {
 		case <-tick.C:
 			if s.guard.idle() >= s.cfg.Idle {
-				return ErrIdle
+				return errors.Join(ErrIdle, s.endPage())
 			}
 		case err := <-s.served:
 			s.served <- err // for Close
@@ -103,8 +104,16 @@ func (s *Server) Close() error {
 	if served := <-s.served; !errors.Is(served, http.ErrServerClosed) {
 		err = errors.Join(err, served)
 	}
+	return errors.Join(err, s.endPage())
+}
+
+// endPage shuts the browser out, and closes the connections to the cluster. A second call does nothing.
+func (s *Server) endPage() (err error) {
+	if s.guard.ended.Swap(true) {
+		return nil
+	}
 	if s.probe != nil {
-		err = errors.Join(err, s.probe.close())
+		err = s.probe.close()
 	}
 	return errors.Join(err, s.current().close())
 }

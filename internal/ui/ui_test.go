@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"errors"
 	"io"
 	"net/http"
 	"net/http/cookiejar"
@@ -217,5 +218,19 @@ func TestLabelsAreSpelledOut(t *testing.T) {
 	_, body := v.get("secret?" + url.Values{"path": {"k"}, "scope": {put.GetScope()}}.Encode())
 	if want := `<dt>Label For\u200b</dt><dd>\u202eemca</dd>`; !strings.Contains(body, want) {
 		t.Errorf("the page lacks %s:\n%s", want, body)
+	}
+}
+
+// TestIdlePageKeepsItsPort: a person comes back to an old tab, and pastes a key. No other user may be listening there.
+func TestIdlePageKeepsItsPort(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, 1)
+	s := open(t, Config{Client: client.Config{Addrs: c.Addresses(), Socket: c.Socket("/hexr/provisioner/acme/ann", time.Hour)}, Idle: time.Millisecond})
+	v := visit(t, s)
+	if err := s.Wait(t.Context()); !errors.Is(err, ErrIdle) {
+		t.Fatal(err)
+	}
+	if status, _ := v.post("secret/rotate", url.Values{"value": {secretValue}}); status != http.StatusGone {
+		t.Errorf("the old tab gets %d", status)
 	}
 }

@@ -1,2 +1,4 @@
-// Live pages ask for what is new. Where nobody answers any more, this says so: what they show would pass for the present.
-document.addEventListener("htmx:sendError", () => { document.getElementById("ended").hidden = false; });
+// Live pages ask for what is new. Once the page has ended, this says so: what they show would pass for the present.
+const showEnded = () => { document.getElementById("ended").hidden = false; };
+document.addEventListener("htmx:sendError", showEnded);
+document.addEventListener("htmx:responseError", (e) => { if (e.detail.xhr.status === 410) showEnded(); });

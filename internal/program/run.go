@@ -1,4 +1,4 @@
-package dev
+package program
 
 import (
 	"errors"
@@ -11,17 +11,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Environment variables of a program that has an identity of the dev cluster.
-const (
-	envVaultURL = "HEXR_VAULT_URL"
-	envCAFile   = "HEXR_CA_FILE"
-	// DirEnv names the cluster's directory to `hexrd run`, which asks there for a broker.
-	DirEnv = "HEXR_DEV_DIR"
-)
-
-// RunProgram runs a program with further variables, which replace those of the same name. It passes
+// Run runs a program with further variables, which replace those of the same name. It passes
 // signals on, and returns the exit code; 128 and the signal's number where one ended it, as shells do.
-func RunProgram(command, env []string) (int, error) {
+func Run(command, env []string) (int, error) {
 	cmd := exec.Command(command[0], command[1:]...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
 	cmd.Env = append(os.Environ(), env...)

@@ -1,0 +1,45 @@
+package program
+
+import (
+	"context"
+	"os"
+	"sync"
+)
+
+// lifetime holds what lasts as long as a program runs: the goroutines that work beside it, and a private folder.
+type lifetime struct {
+	ctx   context.Context
+	end   context.CancelFunc
+	tasks sync.WaitGroup
+	dir   string // empty until something needs it
+}
+
+// newLifetime keeps the values of ctx, but does not end with it.
+func newLifetime(ctx context.Context) *lifetime {
+	l := &lifetime{}
+	l.ctx, l.end = context.WithCancel(context.WithoutCancel(ctx))
+	return l
+}
+
+// run starts a goroutine, which must return when its context ends.
+func (l *lifetime) run(task func(context.Context)) { l.tasks.Go(func() { task(l.ctx) }) }
+
+// privateDir returns a folder that only this user enters: in memory where the system has such a place. Many systems remove what
+// nobody opened for ten days from /tmp, and programs run for longer.
+func (l *lifetime) privateDir() (_ string, err error) {
+	for _, parent := range []string{os.Getenv("XDG_RUNTIME_DIR"), "/dev/shm", os.TempDir()} {
+		if l.dir == "" && parent != "" {
+			l.dir, err = os.MkdirTemp(parent, "hexrd-run-")
+		}
+	}
+	return l.dir, err
+}
+
+// close ends the goroutines, waits for them, and removes the folder.
+func (l *lifetime) close() {
+	l.end()
+	l.tasks.Wait()
+	if l.dir != "" {
+		_ = os.RemoveAll(l.dir)
+	}
+}
