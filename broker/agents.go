@@ -36,13 +36,7 @@ type agent struct {
 
 // enter counts a request of the token's agent until leave is called. The context ends with the agent's
 // right to use secrets. A node has verified the token before.
-func (a *agents) enter(ctx context.Context, token string) (_ context.Context, leave func()) {
-	svid, err := parseToken(token)
-	if err != nil { // no node accepts such a token
-		ctx, cancel := context.WithCancelCause(ctx)
-		cancel(errToken)
-		return ctx, func() {}
-	}
+func (a *agents) enter(ctx context.Context, svid *jwtsvid.SVID) (_ context.Context, leave func()) {
 	id := svid.ID.String()
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -76,11 +70,7 @@ func (a *agents) leave(id string, who *agent) {
 }
 
 // need reports whether the token's agent has running requests whose token expires before this one.
-func (a *agents) need(token string) bool {
-	svid, err := parseToken(token)
-	if err != nil {
-		return false
-	}
+func (a *agents) need(svid *jwtsvid.SVID) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	who := a.byID[svid.ID.String()]
@@ -88,11 +78,7 @@ func (a *agents) need(token string) bool {
 }
 
 // renew takes a newer token for the requests that run. A node has verified it before.
-func (a *agents) renew(token string) {
-	svid, err := parseToken(token)
-	if err != nil {
-		return
-	}
+func (a *agents) renew(svid *jwtsvid.SVID) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if who := a.byID[svid.ID.String()]; who != nil {
@@ -134,15 +120,6 @@ func (a *agents) check(who *agent) {
 // unanswered reports whether the check itself failed, so that the error is no verdict on the agent.
 func unanswered(err error) bool {
 	return errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrThrottled) || errors.Is(err, context.DeadlineExceeded)
-}
-
-// agentOf is the SPIFFE ID in a token that a node has verified.
-func agentOf(token string) string {
-	svid, err := parseToken(token)
-	if err != nil {
-		return ""
-	}
-	return svid.ID.String()
 }
 
 // parseToken reads a token without verifying it, which only nodes do.

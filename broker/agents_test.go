@@ -10,10 +10,12 @@ import (
 	"time"
 
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
+	"github.com/spiffe/go-spiffe/v2/svid/jwtsvid"
 	"google.golang.org/grpc/codes"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
@@ -38,31 +40,22 @@ func TestTokensAreCheckedOnce(t *testing.T) {
 	t.Parallel()
 	ca, cluster := testcluster.NewAuthority(t).CA, &counter{}
 	b := New(Config{Vault: cluster, CheckEvery: time.Hour})
-	mint := func(life time.Duration) string {
-		token, err := ca.MintJWT(spiffeid.RequireFromPath(testcluster.Domain, agentPath), []string{"broker"}, life)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return token
-	}
-	tell := func(token string) int32 {
-		r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", nil)
-		r.Header.Set(agentHeader, token)
-		b.ServeHTTP(httptest.NewRecorder(), r)
+	checksAfter := func(token *jwtsvid.SVID) int32 {
+		tell(t, b, token)
 		return cluster.checks.Load()
 	}
-	first, next := mint(time.Minute), mint(time.Hour)
-	if n := tell(first); n != 0 {
+	first, next := mint(t, ca, time.Minute), mint(t, ca, time.Hour)
+	if n := checksAfter(first); n != 0 {
 		t.Errorf("%d checks of an agent without requests", n)
 	}
 	_, leave := b.agents.enter(t.Context(), first)
 	for range 3 {
-		if n := tell(first); n != 0 {
+		if n := checksAfter(first); n != 0 {
 			t.Errorf("%d checks of a token that it has", n)
 		}
 	}
 	for range 3 {
-		if n := tell(next); n != 1 {
+		if n := checksAfter(next); n != 1 {
 			t.Errorf("%d checks of a newer token", n)
 		}
 	}
@@ -97,28 +90,44 @@ func TestStrangersWait(t *testing.T) {
 	}
 }
 
-// TestBlockedAgentWaits: a blocked agent keeps a request open by not reading its answer, and sends a newer token again and
-// again. The checks count for no agent's limits, so it can't try again at once.
-func TestBlockedAgentWaits(t *testing.T) {
+// TestTokenChecksWait: an agent keeps a request open, and sends a newer token again and again. The checks count for no agent's
+// limits, so it can't try again at once, whether it is blocked or not.
+func TestTokenChecksWait(t *testing.T) {
 	ca := testcluster.NewAuthority(t).CA
-	synctest.Test(t, func(t *testing.T) {
-		mint := func(life time.Duration) string {
-			token, err := ca.MintJWT(spiffeid.RequireFromPath(testcluster.Domain, agentPath), []string{"broker"}, life)
-			if err != nil {
-				t.Fatal(err)
+	blocked := &client.Error{Code: codes.PermissionDenied, Reason: "BLOCKED"}
+	for cluster, status := range map[*counter]int{{}: http.StatusOK, {refusal: blocked}: http.StatusForbidden} {
+		synctest.Test(t, func(t *testing.T) {
+			b := New(Config{Vault: cluster})
+			ended, leave := b.agents.enter(t.Context(), mint(t, ca, time.Minute))
+			defer leave()
+			if cluster.refusal != nil {
+				<-ended.Done()
 			}
-			return token
-		}
-		b := New(Config{Vault: &counter{refusal: &client.Error{Code: codes.PermissionDenied, Reason: "BLOCKED"}}})
-		ended, leave := b.agents.enter(t.Context(), mint(time.Minute))
-		defer leave()
-		<-ended.Done()
-		r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", nil)
-		r.Header.Set(agentHeader, mint(time.Hour))
-		begin, w := time.Now(), httptest.NewRecorder()
-		b.ServeHTTP(w, r)
-		if took := time.Since(begin); w.Code != http.StatusForbidden || took < refusalPause {
-			t.Errorf("%d after %s", w.Code, took)
-		}
-	})
+			begin := time.Now()
+			if got, took := tell(t, b, mint(t, ca, time.Hour)), time.Since(begin); got != status || took < refusalPause {
+				t.Errorf("%d after %s, want %d", got, took, status)
+			}
+		})
+	}
+}
+
+func mint(t *testing.T, ca *dev.CA, life time.Duration) *jwtsvid.SVID {
+	t.Helper()
+	token, err := ca.MintJWT(spiffeid.RequireFromPath(testcluster.Domain, agentPath), []string{"broker"}, life)
+	if err != nil {
+		t.Fatal(err)
+	}
+	svid, err := parseToken(token)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return svid
+}
+
+// tell gives the broker a token as a front does, and returns the answer's status.
+func tell(t *testing.T, b *Broker, token *jwtsvid.SVID) int {
+	r, w := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", nil), httptest.NewRecorder()
+	r.Header.Set(agentHeader, token.Marshal())
+	b.ServeHTTP(w, r)
+	return w.Code
 }

@@ -99,10 +99,10 @@ func attackAddresses(t *testing.T, s *stage) {
 // the data for the attacker's account. The secret is the only credential that it gets.
 func attackOwnKey(t *testing.T, s *stage) {
 	const own = "attackers-key"
-	s.put(t, "gemini", realKey, &hexrv1.Binding{Targets: []*hexrv1.Target{inHeader("X-Goog-Api-Key", "generativelanguage.googleapis.com", "")}})
-	r := request(t, "POST", s.base+"/generativelanguage.googleapis.com/upload?key="+own+"&%24key="+own+"&%5Bkey%5D="+own+"&+key="+own+
+	s.put(t, "google", realKey, &hexrv1.Binding{Targets: []*hexrv1.Target{inHeader("X-Goog-Api-Key", "translation.googleapis.com", "")}})
+	r := request(t, "POST", s.base+"/translation.googleapis.com/upload?key="+own+"&%24key="+own+"&%5Bkey%5D="+own+"&+key="+own+
 		"&$httpHeaders=X-Goog-Api-Key:"+own+"&$httpMethod=DELETE&page=1", "data")
-	r.Header.Set("X-Note", Placeholder("gemini"))
+	r.Header.Set("X-Note", Placeholder("google"))
 	for _, name := range []string{"Authorization", "Cookie", "X-Api-Key", "X-Goog-Api-Key", "X_Goog_Api_Key", "Deploy-Token"} {
 		r.Header[name] = []string{own}
 	}

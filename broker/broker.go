@@ -104,10 +104,15 @@ func (b *Broker) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		writeError(w, err)
 		return
 	}
-	ctx, leave := b.agents.enter(r.Context(), token)
+	agent, err := parseToken(token)
+	if err != nil { // no node accepts such a token
+		writeError(w, errToken)
+		return
+	}
+	ctx, leave := b.agents.enter(r.Context(), agent)
 	defer leave()
 	if used.Role != nil {
-		if used.Value, err = b.accessToken(ctx, agentOf(token), path, used); err != nil {
+		if used.Value, err = b.accessToken(ctx, agent.ID, path, used); err != nil {
 			writeError(w, err)
 			return
 		}
@@ -123,8 +128,8 @@ func countedForAgent(err error) bool {
 		(e.Code == codes.NotFound || e.Code == codes.PermissionDenied || e.Code == codes.FailedPrecondition)
 }
 
-// pause holds the connection of a refused request that was not charged to any agent, even if the caller has hung up. Otherwise
-// one user could exhaust the broker's own rate limit, which all agents share.
+// pause holds the connection of a request whose call to the cluster was not charged to any agent, even if the caller has hung up.
+// Otherwise one user could exhaust the broker's own rate limit, which all agents share.
 func pause(r *http.Request) { sleep.For(context.WithoutCancel(r.Context()), refusalPause) }
 
 // hello is what a front learns about its broker.
@@ -136,13 +141,13 @@ type hello struct {
 // agent's running requests. The broker has the cluster verify a token only if it needs it, because no agent is charged for that
 // check.
 func (b *Broker) serveAgent(w http.ResponseWriter, r *http.Request, token string) {
-	if r.Method == http.MethodPost && b.agents.need(token) {
+	if agent, err := parseToken(token); err == nil && r.Method == http.MethodPost && b.agents.need(agent) {
+		defer pause(r) // after a check that passed, too: many calls can bring the same token at once
 		if err := b.cfg.Vault.CheckUse(r.Context(), token); err != nil {
-			pause(r)
 			writeError(w, err)
 			return
 		}
-		b.agents.renew(token)
+		b.agents.renew(agent)
 	}
 	writeJSON(w, http.StatusOK, hello{b.cfg.ID})
 }

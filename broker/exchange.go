@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/spiffe/go-spiffe/v2/spiffeid"
 	"google.golang.org/grpc/codes"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
@@ -51,7 +52,10 @@ var exchanges = map[string]exchange{
 const betaHeader = "Anthropic-Beta"
 
 // accessKey has the subject of the cluster's token beside the agent's SPIFFE ID, because an identity rule can change who that ID is.
-type accessKey struct{ agent, subject, path, role string }
+type accessKey struct {
+	agent, subject spiffeid.ID
+	path, role     string
+}
 
 type accessToken struct {
 	value      client.Value
@@ -61,12 +65,16 @@ type accessToken struct {
 // accessToken returns the service's access token for the agent, and caches it for half of its life. The cluster still decides
 // every request, so a blocked agent's cached token is not used. While the service is unavailable, the cached token is used until
 // it expires.
-func (b *Broker) accessToken(ctx context.Context, agent, path string, used client.Used) (client.Value, error) {
+func (b *Broker) accessToken(ctx context.Context, agent spiffeid.ID, path string, used client.Used) (client.Value, error) {
 	role, err := json.Marshal(hexrv1.ToJSON(used.Role))
 	if err != nil {
 		return client.Value{}, err
 	}
-	key := accessKey{agent, agentOf(used.Value.Text()), path, string(role)}
+	issued, err := parseToken(used.Value.Text())
+	if err != nil {
+		return client.Value{}, unavailable("EXCHANGE", "this broker can't read the cluster's token: use a newer hexrd for it")
+	}
+	key := accessKey{agent, issued.ID, path, string(role)}
 	kept, _ := b.access.Get(key)
 	if time.Now().Before(kept.renew) {
 		return kept.value, nil

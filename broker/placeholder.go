@@ -87,12 +87,21 @@ func secretOf(r *http.Request) (string, error) {
 // injected prompt may bring an attacker's key, to send your data to the attacker's account.
 var (
 	keyHeaders = []string{"Authorization", "Cookie", "X-Api-Key", "Api-Key", "X-Goog-Api-Key", "X-Subscription-Token", "Private-Token", "Job-Token", "Deploy-Token"}
-	keyFields  = map[string][]string{ // by host, since elsewhere such a field may mean something else
-		"generativelanguage.googleapis.com": {"key", "$key", "access_token", "$access_token", "oauth_token", "$oauth_token", "$httpHeaders", "$httpMethod"},
-		"gitlab.com":                        {"private_token", "access_token", "job_token"},
-		"slack.com":                         {"token"},
+	keyFields  = map[string][]string{ // by domain, since elsewhere such a field may mean something else
+		"googleapis.com": {"key", "$key", "access_token", "$access_token", "oauth_token", "$oauth_token", "$httpHeaders", "$httpMethod"},
+		"gitlab.com":     {"private_token", "access_token", "job_token"},
+		"slack.com":      {"token"},
 	}
 )
+
+func isKeyField(host, name string) bool {
+	for domain, fields := range keyFields {
+		if strings.HasSuffix("."+host, "."+domain) && slices.Contains(fields, name) {
+			return true
+		}
+	}
+	return false
+}
 
 // holdsKey reports whether a header names a secret, or has a key in the form in which browsers give it to OpenAI when they
 // open a WebSocket.
@@ -119,7 +128,7 @@ func place(out *http.Request, target *hexrv1.Target, value string) {
 		name, _, _ := strings.Cut(field, "=")
 		name, err := url.QueryUnescape(name)
 		name = fieldName(name)
-		taken := target.GetPlace() == hexrv1.Place_QUERY && name == fieldName(target.GetName()) || slices.Contains(keyFields[target.GetHost()], name)
+		taken := target.GetPlace() == hexrv1.Place_QUERY && name == fieldName(target.GetName()) || isKeyField(target.GetHost(), name)
 		return field == "" || err != nil || taken || len(secretsInField(field)) > 0 || name == "_method" // which Symfony and Laravel take for the method
 	})
 	switch target.GetPlace() {

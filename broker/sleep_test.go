@@ -69,10 +69,11 @@ func TestTokensServeUntilTheirEnd(t *testing.T) {
 		t.Fatal(err)
 	}
 	noWay := &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) { return nil, down }}
-	ctx, used := context.WithValue(t.Context(), upstreamKey{}, noWay), client.Used{Role: role, Value: client.NewValue([]byte("token"))}
+	ctx, used := context.WithValue(t.Context(), upstreamKey{}, noWay), client.Used{Role: role, Value: client.NewValue([]byte(token))}
+	id := spiffeid.RequireFromPath(testcluster.Domain, agentPath)
 	for end, good := range map[time.Time]bool{time.Now().Add(time.Hour): true, time.Now().Add(-time.Hour): false} {
-		b.access.Add(accessKey{"agent", "", "path", string(text)}, accessToken{value: client.NewValue([]byte("access")), end: end})
-		if got, err := b.accessToken(ctx, "agent", "path", used); (err == nil && got.Text() == "access") != good {
+		b.access.Add(accessKey{id, id, "path", string(text)}, accessToken{value: client.NewValue([]byte("access")), end: end})
+		if got, err := b.accessToken(ctx, id, "path", used); (err == nil && got.Text() == "access") != good {
 			t.Errorf("an access token until %s: %v", end, err)
 		}
 	}

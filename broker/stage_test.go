@@ -45,7 +45,7 @@ type stage struct {
 
 func newStage(t *testing.T) *stage {
 	t.Helper()
-	s := &stage{Cluster: testcluster.Start(t, 1), services: startServices(t, "api.openai.com", "api.other.com", "generativelanguage.googleapis.com")}
+	s := &stage{Cluster: testcluster.Start(t, 1), services: startServices(t, "api.openai.com", "api.other.com", "translation.googleapis.com")}
 	s.put(t, "api-keys/openai", realKey, &hexrv1.Binding{Service: "openai", Targets: []*hexrv1.Target{bearer("api.openai.com", "/v1")}})
 	s.put(t, "api-keys/other", otherKey, &hexrv1.Binding{Targets: []*hexrv1.Target{inHeader("X-Key", "api.other.com", "")}})
 	s.upstream = s.services.upstream()
@@ -139,7 +139,7 @@ func startServices(t *testing.T, names ...string) *services {
 // upstream leads to the services alone, whichever host is asked for.
 func (s *services) upstream() Upstream {
 	u := Upstream{ConnectTo: map[string]string{}, Private: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, CAs: s.roots}
-	for _, host := range []string{"api.openai.com:443", "api.other.com:443", "unverified.example:443", "auth.openai.com:443", "api.anthropic.com:443", "generativelanguage.googleapis.com:443"} {
+	for _, host := range []string{"api.openai.com:443", "api.other.com:443", "unverified.example:443", "auth.openai.com:443", "api.anthropic.com:443", "translation.googleapis.com:443"} {
 		u.ConnectTo[host] = s.address
 	}
 	return u

@@ -26,4 +26,6 @@ func Printable(s string) string {
 	return out.String()
 }
 
-func invisible(r rune) bool { return !unicode.IsGraphic(r) }
+func invisible(r rune) bool {
+	return !unicode.IsGraphic(r) || unicode.In(r, unicode.Variation_Selector, unicode.Other_Default_Ignorable_Code_Point)
+}

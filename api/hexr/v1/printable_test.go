@@ -14,6 +14,7 @@ func TestPrintable(t *testing.T) {
 		"a\nb\tc\x7f":            `a\u000ab\u0009c\u007f`,
 		"\u009b31m":              `\u009b31m`,
 		"\u202egnp.exe":          `\u202egnp.exe`,
+		"a\U000e0100\u3164":      `a\udb40\udd00\u3164`,
 		"\U000e0041":             `\udb40\udc41`,
 	} {
 		if got := Printable(given); got != want {
