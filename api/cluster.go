@@ -28,7 +28,7 @@ func (c *clusterService) Init(ctx context.Context, _ *hexrv1.InitRequest) (*hexr
 	if r.GetOutcome() == fsmpb.Outcome_OUTCOME_CONFLICT {
 		return nil, errHasCluster
 	}
-	return &hexrv1.InitResponse{}, outcomeError(r)
+	return &hexrv1.InitResponse{}, OutcomeError(r)
 }
 
 // Status is answered without the log, so that it also works without a quorum.

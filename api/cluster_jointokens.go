@@ -27,12 +27,10 @@ var tokenText = base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567").WithPaddi
 var errToken = errors.New("not a join token: it begins with " + tokenPrefix + "; make one with `hexrd token create NODE-ID`")
 
 // newToken makes a join token of 256 random bits. Only its hash is kept.
-func newToken() (string, error) {
+func newToken() string {
 	b := make([]byte, tokenBytes)
-	if _, err := rand.Read(b); err != nil {
-		return "", err
-	}
-	return tokenPrefix + tokenText.EncodeToString(b), nil
+	rand.Read(b)
+	return tokenPrefix + tokenText.EncodeToString(b)
 }
 
 // TokenHash returns the hash by which the cluster knows a join token.
@@ -57,10 +55,7 @@ func (c *clusterService) CreateToken(ctx context.Context, req *hexrv1.CreateToke
 	if ttl <= 0 || ttl > maxTokenTTL {
 		return nil, invalid("ttl: more than 0, at most 24h")
 	}
-	token, err := newToken()
-	if err != nil {
-		return nil, err
-	}
+	token := newToken()
 	hash, err := TokenHash(token)
 	if err != nil {
 		return nil, err
@@ -89,7 +84,7 @@ func (c *clusterService) ListTokens(ctx context.Context, _ *hexrv1.ListTokensReq
 	for _, t := range r.GetTokenSet().GetTokens() {
 		resp.Tokens = append(resp.Tokens, &hexrv1.Token{
 			Id: hex.EncodeToString(t.GetId()), NodeId: t.GetNodeId(), CreatedAt: timestamp(t.GetCreatedAt()),
-			ExpiresAt: timestamp(t.GetExpiresAt()), Used: t.GetUsed(),
+			ExpiresAt: timestamp(t.GetExpiresAt()), Used: t.GetUsed(), Replace: t.GetReplace(),
 		})
 	}
 	return resp, nil

@@ -74,11 +74,7 @@ func (c *clusterService) RotateKeys(ctx context.Context, req *hexrv1.RotateKeysR
 	}
 	add := &fsmpb.KeyAdd{}
 	for _, kind := range kinds {
-		id, err := newKeyID()
-		if err != nil {
-			return nil, err
-		}
-		add.Keys = append(add.Keys, &fsmpb.NewKey{Kind: fsm.KeyKind(kind), KeyId: id})
+		add.Keys = append(add.Keys, &fsmpb.NewKey{Kind: fsm.KeyKind(kind), KeyId: newKeyID()})
 	}
 	r, _, err := c.replica.decide(ctx, &fsmpb.Access{Op: &fsmpb.Access_KeyAdd{KeyAdd: add}})
 	switch r.GetOutcome() {
@@ -116,12 +112,10 @@ func (c *clusterService) ActivateKey(ctx context.Context, req *hexrv1.ActivateKe
 	return &hexrv1.ActivateKeyResponse{Key: c.keyInfo(r.GetKeySet().GetKeys()[0])}, nil
 }
 
-func newKeyID() (uint32, error) {
+func newKeyID() uint32 {
 	var b [4]byte
 	for binary.BigEndian.Uint32(b[:]) == 0 {
-		if _, err := rand.Read(b[:]); err != nil {
-			return 0, err
-		}
+		rand.Read(b[:])
 	}
-	return binary.BigEndian.Uint32(b[:]), nil
+	return binary.BigEndian.Uint32(b[:])
 }

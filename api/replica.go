@@ -63,7 +63,7 @@ func (r *replica) decide(ctx context.Context, a *fsmpb.Access) (*fsmpb.Result, u
 		return nil, 0, err
 	}
 	c.decided = index
-	return results[0], index, outcomeError(results[0])
+	return results[0], index, OutcomeError(results[0])
 }
 
 // decideAndApply is decide for what this node answers from its own store: it waits until the store
@@ -76,7 +76,8 @@ func (r *replica) decideAndApply(ctx context.Context, a *fsmpb.Access) (*fsmpb.R
 	return result, index, r.Store().WaitApplied(ctx, index)
 }
 
-func outcomeError(r *fsmpb.Result) error {
+// OutcomeError returns the refusal for what the log decided, or nil if the access was granted.
+func OutcomeError(r *fsmpb.Result) error {
 	switch o := r.GetOutcome(); o {
 	case fsmpb.Outcome_OUTCOME_GRANTED, fsmpb.Outcome_OUTCOME_REPLAYED:
 		return nil

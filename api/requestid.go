@@ -16,8 +16,8 @@ import (
 func requestID(given []byte) (id [16]byte, err error) {
 	switch len(given) {
 	case 0:
-		_, err = rand.Read(id[:])
-		return id, err
+		rand.Read(id[:])
+		return id, nil
 	case len(id):
 		return [16]byte(given), nil
 	}
@@ -29,7 +29,7 @@ const _ = uint64(fsm.RetryWindow - hexrv1.RetryFor)
 
 // requestDigest returns a digest of a change, with which the log notices when a request id is used for
 // another change. It is keyed, so that the log doesn't show which values are equal. Messages without a
-// request id change nothing, and have none.
+// request id have none.
 func requestDigest(r *replica, method string, req proto.Message) ([]byte, error) {
 	if _, ok := req.(interface{ GetRequestId() []byte }); !ok {
 		return nil, nil

@@ -69,7 +69,7 @@ func (v *vaultService) BatchGet(ctx context.Context, req *hexrv1.BatchGetRequest
 	c.decided = index
 	size := 0
 	for i, r := range decided {
-		secret, err := (*hexrv1.GetResponse)(nil), outcomeError(r)
+		secret, err := (*hexrv1.GetResponse)(nil), OutcomeError(r)
 		if err == nil {
 			if size += int(r.GetSecret().GetSize()); size > maxBatchBytes {
 				err = errBatchTooLarge

@@ -88,9 +88,7 @@ func (a anyNode) Invoke(ctx context.Context, method string, req, reply any, opts
 	m := req.(proto.Message).ProtoReflect()
 	if field := m.Descriptor().Fields().ByName("request_id"); field != nil {
 		id := make([]byte, 16)
-		if _, err := rand.Read(id); err != nil {
-			return err
-		}
+		rand.Read(id)
 		m.Set(field, protoreflect.ValueOfBytes(id))
 		retry = mutate
 	} else if method == hexrv1.Cluster_CreateToken_FullMethodName { // the one change without an id: each try makes another token

@@ -77,7 +77,7 @@ func RawKey(bytes int) Generator {
 			return nil, fmt.Errorf("%w: a key has from %d to %d bytes", ErrInvalid, minKey, maxRandom)
 		}
 		raw := make([]byte, bytes)
-		_, err := rand.Read(raw)
-		return raw, err
+		rand.Read(raw)
+		return raw, nil
 	}
 }

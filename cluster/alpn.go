@@ -42,17 +42,7 @@ func choose(offered []string) protocol {
 }
 
 func negotiated(state tls.ConnectionState) protocol {
-	switch state.NegotiatedProtocol {
-	case alpnRaft:
-		return protoRaft
-	case alpnSession:
-		return protoSession
-	case alpnNode:
-		return protoNode
-	case alpnH2:
-		return protoGRPC
-	}
-	return protoHTTP
+	return choose([]string{state.NegotiatedProtocol})
 }
 
 // serverConfig is the TLS configuration of the port. A connection of another node without a certificate fails

@@ -3,7 +3,6 @@ package node
 import (
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"path/filepath"
 
 	"github.com/hashicorp/raft"
@@ -21,9 +20,7 @@ import (
 func BeginCluster(c Config, first *fsmpb.Access) (err error) {
 	c = c.withDefaults()
 	first.Node, first.Salt = c.ID, make([]byte, 16)
-	if _, err := rand.Read(first.Salt); err != nil {
-		return fmt.Errorf("make a salt: %w", err)
-	}
+	rand.Read(first.Salt)
 	entry, err := fsm.FirstEntry(c.Keys, c.Now().UnixNano(), first)
 	if err != nil {
 		return err

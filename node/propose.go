@@ -82,9 +82,7 @@ func (p *proposer) Do(ctx context.Context, accesses []*fsmpb.Access) ([]*fsmpb.R
 	if err := p.awaitState(ctx); err != nil {
 		return nil, 0, err
 	}
-	if err := p.complete(accesses); err != nil {
-		return nil, 0, err
-	}
+	p.complete(accesses)
 	begin := p.cfg.Now()
 	d := p.propose(ctx, accesses)
 	if d.err == nil && allStale(d.results) && p.cfg.Now().Sub(begin) < maxStaleRetry {
@@ -126,7 +124,7 @@ func (p *proposer) awaitState(ctx context.Context) error {
 }
 
 // complete adds this node's ID and time to accesses, and random bytes where they are missing.
-func (p *proposer) complete(accesses []*fsmpb.Access) error {
+func (p *proposer) complete(accesses []*fsmpb.Access) {
 	seen := p.store.State().Time
 	for _, a := range accesses {
 		a.Node = p.cfg.ID
@@ -134,16 +132,12 @@ func (p *proposer) complete(accesses []*fsmpb.Access) error {
 			a.Seen = seen
 		}
 		for _, id := range []*[]byte{&a.Salt, &a.RequestId} {
-			if len(*id) != 0 {
-				continue
-			}
-			*id = make([]byte, 16)
-			if _, err := rand.Read(*id); err != nil {
-				return fmt.Errorf("make a salt: %w", err)
+			if len(*id) == 0 {
+				*id = make([]byte, 16)
+				rand.Read(*id)
 			}
 		}
 	}
-	return nil
 }
 
 // proposeAgain proposes the same accesses as new ones, with the cluster's time of now.
@@ -151,9 +145,7 @@ func (p *proposer) proposeAgain(ctx context.Context, accesses []*fsmpb.Access) d
 	for _, a := range accesses {
 		a.Seen, a.Salt = 0, nil
 	}
-	if err := p.complete(accesses); err != nil {
-		return decision{err: err}
-	}
+	p.complete(accesses)
 	return p.propose(ctx, accesses)
 }
 

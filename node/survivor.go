@@ -180,9 +180,7 @@ func (s *Survivor) Recover(h Holdings, caller, reason string, restored *fsmpb.Me
 		return err
 	}
 	random := make([]byte, 3*16)
-	if _, err := rand.Read(random); err != nil {
-		return fmt.Errorf("make an epoch: %w", err)
-	}
+	rand.Read(random)
 	now := max(s.n.cfg.Now().UnixNano(), h.LastTime.UnixNano())
 	entry, err := fsm.RecoveryEntry(s.n.cfg.Keys, now, &fsmpb.Access{
 		Salt: random[:16], RequestId: random[16:32], Node: s.n.cfg.ID, Caller: caller, Svid: fsmpb.SVIDKind_SVID_KIND_NONE, Seen: now,

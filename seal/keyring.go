@@ -67,9 +67,7 @@ func NewKeyring(clusterID [16]byte) (*Keyring, error) {
 		return nil, err
 	}
 	opaque := make([]byte, opaqueKeySize)
-	if _, err := rand.Read(opaque); err != nil {
-		return nil, fmt.Errorf("make opaque-index key: %w", err)
-	}
+	rand.Read(opaque)
 	return assemble(clusterID, values, storage, opaque), nil
 }
 

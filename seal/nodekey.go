@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/subtle"
-	"fmt"
 	"slices"
 
 	"github.com/tink-crypto/tink-go/v2/aead"
@@ -41,9 +40,7 @@ type WrappedKey struct {
 // NewNodeKey makes one.
 func NewNodeKey() (*NodeKey, error) {
 	key := make([]byte, nodeKeySize)
-	if _, err := rand.Read(key); err != nil {
-		return nil, fmt.Errorf("make node key: %w", err)
-	}
+	rand.Read(key)
 	return nodeKeyOf(key)
 }
 

@@ -38,30 +38,19 @@ func (k *Keyring) RowSealer(old *RowSealer) (*RowSealer, error) {
 		s = &RowSealer{}
 		s.head[0], s.head[1] = rowFormat, tinkPrefix
 		binary.BigEndian.PutUint32(s.head[2:], set.active)
-		if err := s.random(s.salt()); err != nil {
-			return nil, err
-		}
+		rand.Read(s.salt())
 		var err error
 		if s.gcm, err = set.derive(s.salt()); err != nil {
 			return nil, fmt.Errorf("seal rows: %w", err)
 		}
 	}
-	if err := s.random(s.nonce()); err != nil {
-		return nil, err
-	}
+	rand.Read(s.nonce())
 	return s, nil
 }
 
 func (s *RowSealer) key() uint32   { return binary.BigEndian.Uint32(s.head[2:]) }
 func (s *RowSealer) salt() []byte  { return s.head[1+prefixSize:][:saltSize] }
 func (s *RowSealer) nonce() []byte { return s.head[rowHead-gcmNonceSize:] }
-
-func (s *RowSealer) random(b []byte) error {
-	if _, err := rand.Read(b); err != nil {
-		return fmt.Errorf("seal rows: %w", err)
-	}
-	return nil
-}
 
 // derive makes the cipher of a salt, with the active key.
 func (k keys) derive(salt []byte) (cipher.AEAD, error) {

@@ -44,9 +44,7 @@ func (k *Keyring) SealValue(c ValueContext, value Plaintext) ([]byte, error) {
 	}
 	dataKey := make([]byte, dataKeySize)
 	defer clear(dataKey)
-	if _, err := rand.Read(dataKey); err != nil {
-		return nil, fmt.Errorf("seal value: %w", err)
-	}
+	rand.Read(dataKey)
 	box, err := dataCipher(dataKey)
 	if err != nil {
 		return nil, fmt.Errorf("seal value: %w", err)

@@ -58,9 +58,7 @@ func (f KeyFile) Unwrap(_ context.Context, wrapped []byte) ([]byte, error) {
 func (f KeyFile) create() (tink.AEAD, error) {
 	key := make([]byte, wrapperKeySize)
 	defer clear(key)
-	if _, err := rand.Read(key); err != nil {
-		return nil, err
-	}
+	rand.Read(key)
 	path := string(f)
 	made := path + ".new"
 	if err := os.Remove(made); err != nil && !errors.Is(err, fs.ErrNotExist) { // of one that was killed here

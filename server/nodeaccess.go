@@ -2,7 +2,10 @@ package server
 
 import (
 	"context"
+	"fmt"
+	"slices"
 
+	"github.com/hexrdev/hexrd/api"
 	"github.com/hexrdev/hexrd/cluster"
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
@@ -34,38 +37,44 @@ func (n nodeAccesses) do(ctx context.Context, a *fsmpb.Access) error {
 	if err != nil {
 		return err
 	}
-	switch o := results[0].GetOutcome(); o {
-	case fsmpb.Outcome_OUTCOME_GRANTED, fsmpb.Outcome_OUTCOME_REPLAYED:
-	default:
-		return refusal.Denied.With(denial(a, o))
+	if err := nodeRefusal(a, results[0]); err != nil {
+		return err
 	}
 	return n.node.Store().WaitApplied(ctx, index)
 }
 
-// denial says what to do about a refusal.
-func denial(a *fsmpb.Access, o fsmpb.Outcome) string {
-	if a.GetMemberLeave() != nil && o == fsmpb.Outcome_OUTCOME_CONFLICT {
-		return "another member was removed at the same time: see `hexrd members`, then try again"
+// nodeRefusal returns refusal.Denied if the rules decided against a node's access. Other refusals, such as that of a full disk, are
+// the same as for any caller.
+func nodeRefusal(a *fsmpb.Access, r *fsmpb.Result) error {
+	o := r.GetOutcome()
+	if !slices.Contains(denials, o) {
+		return api.OutcomeError(r)
 	}
-	if a.GetRecoveryCreate() != nil && o == fsmpb.Outcome_OUTCOME_CONFLICT {
-		return "the cluster has another recovery key, and that one stays: discard the shares that were just shown"
+	switch conflict := o == fsmpb.Outcome_OUTCOME_CONFLICT; {
+	case a.GetJoin() != nil:
+		return refusal.Denied.With(joinAdvice(a.GetJoin(), o))
+	case a.GetMemberLeave() != nil && conflict:
+		return refusal.Denied.With("another member was removed at the same time: see `hexrd members`, then try again")
+	case a.GetRecoveryCreate() != nil && conflict:
+		return refusal.Denied.With("the cluster has another recovery key, and that one stays: discard the shares that were just shown")
 	}
-	switch o {
-	case fsmpb.Outcome_OUTCOME_DENIED:
-		if a.GetJoin() != nil && len(a.GetJoin().GetTokenHash()) == 0 {
-			return "it needs a token to join: put one of `hexrd token create NODE-ID` into the file of --token-file"
-		}
-	case fsmpb.Outcome_OUTCOME_EXPIRED:
-		return "the node's SVID has expired"
-	case fsmpb.Outcome_OUTCOME_CONFLICT:
+	return refusal.Denied.With(fmt.Sprintf("the cluster refused %s: see whether `hexrd members` still lists the node", fsm.OperationOf(a)))
+}
+
+var denials = []fsmpb.Outcome{
+	fsmpb.Outcome_OUTCOME_DENIED, fsmpb.Outcome_OUTCOME_CONFLICT, fsmpb.Outcome_OUTCOME_NOT_FOUND, fsmpb.Outcome_OUTCOME_QUOTA,
+}
+
+// joinAdvice says what to do about a join that was refused.
+func joinAdvice(join *fsmpb.Join, o fsmpb.Outcome) string {
+	switch {
+	case o == fsmpb.Outcome_OUTCOME_CONFLICT:
 		return "a member of this ID exists, with another disk or address. If its disk is lost, join with a token of " +
 			"`hexrd token create NODE-ID --replace` where nodes need one. If that member still runs, stop it, or give this node another ID"
-	case fsmpb.Outcome_OUTCOME_QUOTA:
+	case o == fsmpb.Outcome_OUTCOME_QUOTA:
 		return "the cluster has as many members as it may have: `hexrd members remove` those that are gone"
-	case fsmpb.Outcome_OUTCOME_STALE:
-		return "the request is too old: try again"
-	case fsmpb.Outcome_OUTCOME_NOT_FOUND:
-		return "there is no such member or key"
+	case len(join.GetTokenHash()) == 0:
+		return "it needs a token to join: put one of `hexrd token create NODE-ID` into the file of --token-file"
 	}
 	return "the token is not one for this node, or is used or expired, or the ID was removed: " +
 		"make a new one with `hexrd token create NODE-ID`, for an ID that was removed with --replace"

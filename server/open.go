@@ -27,7 +27,7 @@ func (s *Server) open(ctx context.Context) (err error) {
 	if err := makeDataDir(s.cfg.DataDir, s.log); err != nil {
 		return fmt.Errorf("make data directory: %w", err)
 	}
-	s.peers = cluster.NewPeers(cluster.PeersConfig{TLS: s.identity, Introduction: s.introduction(), Locate: s.locate})
+	s.peers = cluster.NewPeers(cluster.PeersConfig{TLS: s.identity, Introduction: s.introduction(), Locate: s.locator.Locate})
 	s.membership = membership.Config{
 		NodeID: s.NodeID(), TrustDomain: s.identity.td.Name(), Address: s.cfg.advertise(), DataDir: s.cfg.DataDir, Peers: s.peers, Logger: s.log,
 	}
@@ -131,20 +131,13 @@ func (s *Server) introduction() cluster.Introduction {
 	}
 }
 
-func (s *Server) locate(id, addr string) string {
-	if s.members == nil {
-		return addr
-	}
-	return s.members.Locate(id, addr)
-}
-
 // openNode opens the replica, and gives it to the parts that need it.
 func (s *Server) openNode(admitted bool, admittedBy []string, joinedAfter uint64) (err error) {
 	keys := s.keyring.Keys
 	s.node, err = node.Open(node.Config{
 		ID: s.NodeID(), Dir: s.cfg.DataDir, Address: s.cfg.advertise(),
 		Keys: keys.Ring(), InstallKeys: keys.Install, ExportKeys: keys.Ring().Export,
-		Stream:  cluster.NewStreamLayer(s.listener, s.members.Locate),
+		Stream:  cluster.NewStreamLayer(s.listener, s.locator.Locate),
 		Forward: newForwarder(s.peers, s.NodeID(), s.registry), Logger: s.log,
 		Joining: admitted, AskAlso: s.cfg.Join, JoinPeers: admittedBy, JoinedAfter: joinedAfter, AuditKey: s.membership.AuditKey,
 		Refuse: s.disk.refuse,
@@ -182,7 +175,7 @@ func (s *Server) answer() (err error) {
 			Release: keyring.Release{Config: s.keyring}, Reseal: keyring.Reseal{Config: s.keyring}, Signing: keyring.Signing{Config: s.keyring},
 		}, s.registry)
 	if err == nil && s.cfg.AdminSocket != "" {
-		s.admin, err = openAdmin(s.tasks.ctx, s.cfg.AdminSocket, adminHandler(s.registry, s.status.Healthy, s.Leave, s.releaseFiles, s.unsealing), s.log)
+		s.admin, err = openAdmin(s.tasks.ctx, s.cfg.AdminSocket, adminHandler(s.registry, s.Leave, s.releaseFiles, s.unsealing), s.log)
 	}
 	return err
 }
@@ -193,7 +186,7 @@ func (s *Server) startJobs() {
 		membership.Self{Config: s.membership}.AnnounceAddress,
 		membership.Promotion{Config: s.membership}.Run,
 		membership.Service{Config: s.membership}.FinishRemovals,
-		func(ctx context.Context) { s.members.Find(ctx, s.cfg.Join) },
+		func(ctx context.Context) { s.locator.Find(ctx, s.members, s.cfg.Join) },
 		keyring.Rotation{Config: s.keyring}.Run,
 		keyring.Rewrap{Config: s.keyring}.Run,
 		keyring.Reseal{Config: s.keyring}.Run,

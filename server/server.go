@@ -32,6 +32,7 @@ type Server struct {
 	nodeKey    keyring.NodeKeyFile
 	keyring    keyring.Config
 	members    *membership.Members
+	locator    membership.Locator
 	listener   *cluster.Listener
 	disk       *diskWatch
 	node       *node.Node

@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"encoding/hex"
+	"slices"
 	"time"
 
 	"google.golang.org/protobuf/types/known/timestamppb"
@@ -147,8 +148,22 @@ func (s *status) Members(ctx context.Context) *hexrv1.MembersResponse {
 		}
 		resp.Members = append(resp.Members, m)
 	}
+	resp.Members = append(resp.Members, s.joining(resp.Members)...)
 	if quorum := resp.Voters/2 + 1; answering > quorum {
 		resp.FailuresBorne = answering - quorum
 	}
 	return resp
+}
+
+// joining returns the nodes that the log has admitted, and that raft does not have yet. They hold the keyring, and count towards
+// the majority that signs a checkpoint. So an operator must see one that never finishes.
+func (s *status) joining(inRaft []*hexrv1.Member) (members []*hexrv1.Member) {
+	st := s.node.Store().State()
+	for _, m := range st.Members.GetMembers() {
+		listed := slices.ContainsFunc(inRaft, func(r *hexrv1.Member) bool { return r.GetId() == m.GetId() })
+		if !m.GetRemoved() && !st.InRaft(m.GetId()) && !listed {
+			members = append(members, &hexrv1.Member{Id: m.GetId(), Address: m.GetAddress(), Suffrage: "nonvoter", State: "joining"})
+		}
+	}
+	return members
 }

@@ -41,7 +41,7 @@ takes an SVID of the class witness, which can do nothing else.`,
 	return cmd
 }
 
-// witnessOnce dials for each round, so that it always has a current SVID.
+// witnessOnce connects for each round, so that a failed connection is retried like any other failure.
 func witnessOnce(ctx context.Context, cmd *cobra.Command, log *slog.Logger) (signed audit.Checkpoint, err error) {
 	c, err := dial(ctx, cmd)
 	if err != nil {

@@ -111,9 +111,9 @@ func newTokenCommand() *cobra.Command {
 				if err != nil {
 					return err
 				}
-				t := o.table("ID\tNODE\tCREATED\tEXPIRES\tUSED")
+				t := o.table("ID\tNODE\tCREATED\tEXPIRES\tUSED\tREPLACE")
 				for _, k := range tokens {
-					if err := t.row(k, k.GetId(), k.GetNodeId(), when(k.GetCreatedAt()), when(k.GetExpiresAt()), k.GetUsed()); err != nil {
+					if err := t.row(k, k.GetId(), k.GetNodeId(), when(k.GetCreatedAt()), when(k.GetExpiresAt()), k.GetUsed(), k.GetReplace()); err != nil {
 						return err
 					}
 				}

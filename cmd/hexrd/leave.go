@@ -12,7 +12,7 @@ func newLeaveCommand() *cobra.Command {
 		Short: "Take the node of this machine out of its cluster, for good",
 		Long: `Take the node that runs on this machine out of its cluster, for good.
 
-Leadership moves on first, the departure is recorded in the audit, and raft
+The departure is recorded in the audit, leadership moves on, and raft
 forgets the node; its process ends then. Its ID never gets the keyring again: a
 machine that comes back does so with an empty directory, and a new node ID or a token of
 ` + "`hexrd token create NODE-ID --replace`" + `.`,

@@ -94,9 +94,12 @@ func problems(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) []string {
 		found = append(found, s.GetWarning())
 	}
 	for _, n := range m.GetMembers() {
-		if n.GetState() == "unreachable" {
+		switch {
+		case n.GetState() == "unreachable":
 			found = append(found, n.GetId()+" does not answer: look at its log")
-		} else if n.GetDisk() != "ok" {
+		case n.GetState() == "joining":
+			found = append(found, n.GetId()+" has not finished joining: look at its log, or run `hexrd members remove "+n.GetId()+"`")
+		case n.GetDisk() != "ok":
 			found = append(found, "the disk of "+n.GetId()+" fills up ("+n.GetDisk()+"): make room")
 		}
 	}
@@ -118,7 +121,7 @@ func showMembers(o output, m *hexrv1.MembersResponse) error {
 	t := o.table("NODE\tADDRESS\tSUFFRAGE\tSTATE\tAPPLIED\tLAG\tDISK\tVERSION")
 	for _, n := range m.GetMembers() {
 		reported := []any{n.GetApplied(), n.GetLag(), n.GetDisk(), n.GetVersion()}
-		if n.GetState() == "unreachable" { // a lag of 0 would say that it has caught up
+		if n.GetState() == "unreachable" || n.GetState() == "joining" { // a lag of 0 would say that it has caught up
 			reported = []any{"-", "-", "-", "-"}
 		}
 		if err := t.row(n, append([]any{n.GetId(), n.GetAddress(), n.GetSuffrage(), n.GetState()}, reported...)...); err != nil {

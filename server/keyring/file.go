@@ -24,9 +24,7 @@ const (
 // New makes the keyring of a new cluster, with a random cluster ID.
 func New() (*seal.Keyring, error) {
 	var id [16]byte
-	if _, err := rand.Read(id[:]); err != nil {
-		return nil, fmt.Errorf("make cluster id: %w", err)
-	}
+	rand.Read(id[:])
 	ring, err := seal.NewKeyring(id)
 	if err != nil {
 		return nil, fmt.Errorf("make keyring: %w", err)

@@ -1,12 +1,11 @@
 package membership_test
 
 import (
-	"strings"
 	"testing"
 
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
-	"github.com/hexrdev/hexrd/server"
 )
 
 // awaitAddress waits until the first node's configuration has a member at an address.
@@ -74,13 +73,17 @@ func TestNewNodeAtAMembersAddress(t *testing.T) {
 	n4 := c.Add("n4")
 	n4.Bind = c.Config("n3").Bind
 	c.Invite("n4")
-	if _, err := server.Open(t.Context(), *n4); err == nil || !strings.Contains(err.Error(), "hexrd members remove n3") {
-		t.Fatalf("the error does not say what to do: %v", err)
+	waiting := open(t, c, "n4")
+	waiting.says("hexrd members remove n3")
+	if _, err := c.Operator.AuditCheckpoint(t.Context(), &hexrv1.CheckpointRequest{}); err != nil { // two of three sign, and not two of four
+		t.Errorf("no backup can be made meanwhile: %v", err)
 	}
 	if err := c.Operator.RemoveMember(t.Context(), "n3"); err != nil {
 		t.Fatal(err)
 	}
-	c.StartNode("n4")
+	if <-waiting.done; waiting.err != nil {
+		t.Fatal(waiting.err)
+	}
 	awaitAddress(t, c, "n4", n4.Bind)
 }
 

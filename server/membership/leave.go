@@ -8,8 +8,8 @@ import (
 )
 
 // Leave removes this node from the cluster for good, unless the cluster would stop without it.
-// Leadership moves on first. Then the departure is logged in the node's own name, and raft forgets
-// the node. Where that fails, the next call goes on from there.
+// It logs the departure in the node's own name, and then has raft forget the node. Where that fails,
+// the next call goes on from there.
 func (s Self) Leave(ctx context.Context) error {
 	if err := s.leave(ctx); err != nil {
 		return fmt.Errorf("leave: %w", err)
@@ -22,11 +22,6 @@ func (s Self) leave(ctx context.Context) error {
 	removed, err := changes.CheckRemoval(ctx, s.NodeID)
 	if err != nil {
 		return err
-	}
-	if s.Replica.Leads() && len(s.Store.State().Configuration.GetServers()) > 1 {
-		if _, err := changes.Transfer(ctx, ""); err != nil {
-			return err
-		}
 	}
 	if !s.Store.State().Member(s.NodeID).GetRemoved() {
 		err := s.Record(ctx, s.NodeID, &fsmpb.Access{Op: &fsmpb.Access_MemberLeave{MemberLeave: &fsmpb.MemberLeave{Removed: removed}}})

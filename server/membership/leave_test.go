@@ -18,7 +18,6 @@ type leaving struct {
 }
 
 func (l leaving) State() *fsm.State       { return l.state }
-func (leaving) Leads() bool               { return false }
 func (leaving) Leader() (id, addr string) { return "n2", "127.0.0.1:2" }
 
 // leaderOf answers for n2.

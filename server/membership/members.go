@@ -34,15 +34,11 @@ type Members struct {
 
 	mu    sync.Mutex
 	asked map[string]time.Time // when it last asked about a node
-	moved map[place]string     // where members are that are not where the configuration has them
 }
-
-// place is a member's ID, and its address in raft's configuration.
-type place struct{ id, addr string }
 
 // NewMembers knows only the nodes that admitted this one, until Open.
 func NewMembers(c Config, clusterID [16]byte, joined *clusterpb.JoinPeers) *Members {
-	m := &Members{cfg: c, joined: joined, opened: make(chan struct{}), asked: map[string]time.Time{}, moved: map[place]string{}}
+	m := &Members{cfg: c, joined: joined, opened: make(chan struct{}), asked: map[string]time.Time{}}
 	if epoch, err := cluster.ParseEpoch(joined.GetEpoch()); err == nil {
 		m.epoch = epoch
 	}
@@ -110,67 +106,6 @@ func (m *Members) known() map[string]string {
 		addresses[srv.GetId()] = srv.GetAddress()
 	}
 	return addresses
-}
-
-// Locate returns where a member is now that the configuration has at an address.
-func (m *Members) Locate(id, addr string) string {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if at, ok := m.moved[place{id, addr}]; ok {
-		return at
-	}
-	return addr
-}
-
-// Find asks which node is at each of these addresses, whenever there is no leader. If all members have moved, raft's
-// configuration has only their old addresses, and without a leader they can't announce the new ones. Find forgets
-// what it found once the member answers at its address in the configuration, or the configuration has another one.
-func (m *Members) Find(ctx context.Context, addrs []string) {
-	tick := time.NewTicker(retryPause)
-	defer tick.Stop()
-	for {
-		ask := m.pruneMoved()
-		if leader, _ := m.replica.Leader(); leader == "" {
-			ask = slices.Concat(addrs, ask) // a member's last answer counts
-		}
-		for _, a := range cluster.AskAll(ctx, ask, func(ctx context.Context, addr string) (*clusterpb.StatusResponse, error) {
-			return m.cfg.Peers.Status(ctx, "", addr, "")
-		}) {
-			if a.Err == nil {
-				m.found(a.Value.GetId(), a.Member)
-			}
-		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
-		}
-	}
-}
-
-// pruneMoved forgets the members whose address has changed in the configuration. It returns the configured addresses of the rest.
-func (m *Members) pruneMoved() (addrs []string) {
-	known := m.known()
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	maps.DeleteFunc(m.moved, func(p place, _ string) bool { return known[p.id] != p.addr })
-	for p := range m.moved {
-		addrs = append(addrs, p.addr)
-	}
-	return addrs
-}
-
-func (m *Members) found(id, at string) {
-	known, ok := m.known()[id]
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	switch {
-	case !ok:
-	case known == at:
-		delete(m.moved, place{id, known})
-	default:
-		m.moved[place{id, known}] = at
-	}
 }
 
 // IsMember may ask other nodes, which takes up to two seconds.

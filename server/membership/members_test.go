@@ -165,17 +165,18 @@ func TestFoundAddressIsForgotten(t *testing.T) {
 				members := membership.NewMembers(membership.Config{NodeID: "n1", Peers: m}, [16]byte{1}, nil)
 				members.Open(m, m)
 				m.set("", "old", "joined")
-				go members.Find(t.Context(), []string{"joined"})
+				var locator membership.Locator
+				go locator.Find(t.Context(), members, []string{"joined"})
 				synctest.Wait()
 				m.set("n1", "old", "joined")
 				time.Sleep(time.Minute)
-				if at := members.Locate("n2", "old"); at != "joined" {
+				if at := locator.Locate("n2", "old"); at != "joined" {
 					t.Fatalf("before n2 has announced its address, it is dialled at %q", at)
 				}
 				meanwhile(m)
 				time.Sleep(time.Minute)
 				m.set("n1", "old", "old")
-				if at := members.Locate("n2", "old"); at != "old" {
+				if at := locator.Locate("n2", "old"); at != "old" {
 					t.Errorf("n2 is dialled at %q", at)
 				}
 			})

@@ -73,6 +73,9 @@ func TestJoinAnswers(t *testing.T) {
 	if rows := f.Granted("key.release"); len(rows) != 2 || rows[0].GetDetail() != "n4" {
 		t.Errorf("releases: %v", rows)
 	}
+	if m, err := f.Operator.Members(t.Context()); err != nil || len(m.GetMembers()) != 2 || m.GetMembers()[1].GetState() != "joining" {
+		t.Errorf("n4 has the keyring and never entered raft, and an operator sees %v, %v", m, err)
+	}
 }
 
 // TestNodeOfAnotherCluster: the same trust domain, even the same node ID, is not

@@ -1,46 +1,63 @@
 package membership
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"google.golang.org/grpc/codes"
 
 	"github.com/hexrdev/hexrd/cluster"
 	"github.com/hexrdev/hexrd/cluster/clusterpb"
+	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/refusal"
 )
 
-// CheckRemoval refuses the removal of a member if the cluster would stop: a majority of the
-// voters that are left must answer now. It returns how many members were removed before. It
+// CheckRemoval refuses the removal of a member if the cluster would stop. It returns how many members were removed before. It
 // does not refuse an ID that is no member's; the log does.
+//
+// Raft may still count members that the log has removed. So a majority must answer of the voters that raft has next, and also of
+// those that it has in the end.
 func (s Service) CheckRemoval(ctx context.Context, id string) (removed uint64, err error) {
 	if err := s.Replica.CatchUp(ctx); err != nil {
 		return 0, err
 	}
 	st := s.Store.State()
-	left, removed := st.Without(id)
+	inTheEnd, removed := st.Without(id)
 	if !st.IsMember(id) && !st.InRaft(id) { // a repeated removal may still have raft's part to do
 		return removed, nil
 	}
-	return removed, s.checkQuorum(ctx, id, left)
+	if len(inTheEnd) == 0 {
+		return removed, noQuorumLeft(id + " is the only voter, and the cluster ends with it: let another node join first, or stop this one to end the cluster")
+	}
+	next := slices.DeleteFunc(votersOf(st), func(srv *fsmpb.Server) bool { return srv.GetId() == id })
+	down := s.unreachable(ctx, next)
+	return removed, cmp.Or(checkQuorum(id, next, down), checkQuorum(id, inTheEnd, down))
 }
 
-// checkQuorum fails unless a majority of the voters that are left without a member answers.
-func (s Service) checkQuorum(ctx context.Context, id string, left []*fsmpb.Server) error {
-	if len(left) == 0 {
-		return noQuorumLeft(id + " is the only voter, and the cluster ends with it: let another node join first, or stop this one to end the cluster")
+// checkQuorum fails unless a majority of the voters that are left without a member is not down.
+func checkQuorum(id string, left []*fsmpb.Server, down []string) error {
+	var missing []string
+	for _, srv := range left {
+		if slices.Contains(down, srv.GetId()) {
+			missing = append(missing, srv.GetId())
+		}
 	}
-	down := s.unreachable(ctx, left)
-	if quorum := len(left)/2 + 1; len(left)-len(down) < quorum {
+	if quorum := len(left)/2 + 1; len(left)-len(missing) < quorum {
 		return noQuorumLeft(fmt.Sprintf(
 			"without %s the cluster would stop: %d of the %d voters left must answer, and %s can't be reached: start what is down, or remove that first; "+
 				"`hexrd recover` is for a quorum that is lost for good",
-			id, quorum, len(left), strings.Join(down, ", ")))
+			id, quorum, len(left), strings.Join(missing, ", ")))
 	}
 	return nil
+}
+
+// votersOf returns the voters of raft's committed configuration, in a new slice.
+func votersOf(st *fsm.State) []*fsmpb.Server {
+	return slices.DeleteFunc(slices.Clone(st.Configuration.GetServers()), func(srv *fsmpb.Server) bool { return !srv.GetVoter() })
 }
 
 // unreachable returns the IDs of the servers that raft can't reach now.

@@ -27,9 +27,8 @@ func (s Service) checkReplacement(ctx context.Context, id string) (auditKey []by
 	if !old.GetRemoved() && s.answers(ctx, id, old.GetAddress()) {
 		return nil, nil
 	}
-	voters := slices.DeleteFunc(slices.Clone(st.Configuration.GetServers()), func(srv *fsmpb.Server) bool { return !srv.GetVoter() })
 	others, _ := st.Without(id)
-	if len(others)-len(s.unreachable(ctx, others)) <= len(voters)/2 {
+	if len(others)-len(s.unreachable(ctx, others)) <= len(votersOf(st))/2 {
 		return nil, refusal.NotYet.With("the quorum needs the old disk of " + id + ": see `hexrd members`, and start what is down")
 	}
 	return old.GetAuditKey(), nil

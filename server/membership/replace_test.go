@@ -1,7 +1,6 @@
 package membership_test
 
 import (
-	"context"
 	"errors"
 	"os"
 	"path/filepath"
@@ -11,13 +10,10 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cluster"
 	"github.com/hexrdev/hexrd/cluster/clusterpb"
-	"github.com/hexrdev/hexrd/fsm"
-	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/refusal"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 	"github.com/hexrdev/hexrd/server"
 	"github.com/hexrdev/hexrd/server/keyring"
-	"github.com/hexrdev/hexrd/server/membership"
 )
 
 // TestLostVolume: where nodes join without tokens, a member that lost its disk takes its own place again, while the old
@@ -81,61 +77,9 @@ func TestLostVolume(t *testing.T) {
 // still commits. If a new disk locked it out now, n1 could never commit again.
 func TestQuorumNeedsTheOldDisk(t *testing.T) {
 	t.Parallel()
-	r := twoVoters{}
-	_, err := membership.Service{Config: membership.Config{
-		NodeID: "n1", Store: r, Replica: r,
-		Peers:     others{status: func(string) (*clusterpb.StatusResponse, error) { return nil, refusal.NotReached }},
-		RecordFor: func(context.Context, cluster.Peer, *fsmpb.Access) error { return errors.New("the join was logged") },
-	}}.Join(t.Context(), cluster.Peer{Node: "n2"}, &clusterpb.JoinRequest{Address: "127.0.0.1:2"})
-	if !errors.Is(err, refusal.NotYet) {
+	n1 := serviceOf(&voters{ids: []string{"n1", "n2"}}, nil)
+	if _, err := n1.Join(t.Context(), cluster.Peer{Node: "n2"}, &clusterpb.JoinRequest{Address: "127.0.0.1:2"}); !errors.Is(err, refusal.NotYet) {
 		t.Error(err)
-	}
-}
-
-// TestStartingNodeIsNoQuorum: n2 answers, but its raft has not started and may never. Without n1 nothing would commit.
-func TestStartingNodeIsNoQuorum(t *testing.T) {
-	t.Parallel()
-	r := twoVoters{}
-	_, err := membership.Service{Config: membership.Config{
-		NodeID: "n1", Store: r, Replica: r,
-		Peers: others{status: func(string) (*clusterpb.StatusResponse, error) {
-			return &clusterpb.StatusResponse{Role: "starting"}, nil
-		}},
-	}}.CheckRemoval(t.Context(), "n1")
-	if err == nil || !strings.Contains(err.Error(), "n2 can't be reached") {
-		t.Error(err)
-	}
-}
-
-// TestRepeatedRemovalLeavesAQuorum: n2 logged the removal of n1, and died before it told raft. The operator tries again.
-func TestRepeatedRemovalLeavesAQuorum(t *testing.T) {
-	t.Parallel()
-	r := halfRemoved{}
-	_, err := membership.Service{Config: membership.Config{
-		NodeID: "n1", Store: r, Replica: r,
-		Peers: others{status: func(string) (*clusterpb.StatusResponse, error) { return nil, refusal.NotReached }},
-	}}.CheckRemoval(t.Context(), "n1")
-	if err == nil || !strings.Contains(err.Error(), "n2 can't be reached") {
-		t.Error(err)
-	}
-}
-
-type halfRemoved struct{ twoVoters }
-
-func (r halfRemoved) State() *fsm.State {
-	st := r.twoVoters.State()
-	st.Member("n1").Removed = true
-	return st
-}
-
-type twoVoters struct{ replica }
-
-func (twoVoters) CatchUp(context.Context) error { return nil }
-
-func (twoVoters) State() *fsm.State {
-	return &fsm.State{
-		Members:       &fsmpb.Members{Members: []*fsmpb.Member{{Id: "n1"}, {Id: "n2"}}},
-		Configuration: &fsmpb.Configuration{Servers: servers("n1", "n2")},
 	}
 }
 

@@ -31,6 +31,9 @@ func (s Service) Join(ctx context.Context, from cluster.Peer, req *clusterpb.Joi
 	if err := resolve(ctx, req.GetAddress()); err != nil {
 		return nil, refusal.Denied.With("the address to join with can't be resolved here: set --advertise")
 	}
+	if err := s.checkAddressFree(from.Node, req.GetAddress()); err != nil { // else it would be a member that never enters raft
+		return nil, err
+	}
 	var err error
 	if join.Replaces, err = s.checkReplacement(ctx, from.Node); err != nil { // last, so that it is fresh when the log decides
 		return nil, err
@@ -69,9 +72,8 @@ func (s Service) Enter(ctx context.Context, from cluster.Peer, req *clusterpb.En
 	if err := s.checkAdmitted(from); err != nil {
 		return err
 	}
-	if id := s.memberAt(req.GetAddress()); id != "" && id != from.Node {
-		return refusal.Denied.With(fmt.Sprintf("the member %s has this node's address: if it is gone, run `hexrd members remove %s`; "+
-			"else set --advertise", id, id))
+	if err := s.checkAddressFree(from.Node, req.GetAddress()); err != nil {
+		return err
 	}
 	for _, srv := range s.Replica.Servers() {
 		if srv.GetId() != from.Node || !srv.GetVoter() && srv.GetAddress() == req.GetAddress() {
@@ -88,6 +90,14 @@ func (s Service) Enter(ctx context.Context, from cluster.Peer, req *clusterpb.En
 		return err
 	}
 	return s.Replica.AddNonvoter(ctx, from.Node, req.GetAddress())
+}
+
+// checkAddressFree refuses a node that has another member's address. The node tries again, so it gets in once that member is removed.
+func (s Service) checkAddressFree(id, addr string) error {
+	if other := s.memberAt(addr); other != "" && other != id {
+		return refusal.NotYet.With(fmt.Sprintf("the member %s has this node's address: if it is gone, run `hexrd members remove %[1]s`; else set --advertise", other))
+	}
+	return nil
 }
 
 func (s Service) checkAdmitted(from cluster.Peer) error {
@@ -152,12 +162,21 @@ func (s Service) memberAt(addr string) string {
 }
 
 // removeServer takes a node out of raft's configuration, unless the log has it as a member.
+//
+// A leader does not take itself out, but hands over and names the new leader. If it lost the others just after it had stored such
+// a configuration, raft would not let it stand for election, and its longer log would make it refuse them its vote.
 func (s Service) removeServer(ctx context.Context, id string) error {
 	if err := s.Replica.CatchUp(ctx); err != nil { // a new leader may not have applied the removal yet
 		return err
 	}
 	if s.Store.State().IsMember(id) {
 		return refusal.Denied.With("the removal is not in the log")
+	}
+	if id == s.NodeID {
+		if err := s.Replica.Transfer(ctx, ""); err != nil {
+			return refusal.NotYet.With(err.Error()) // the removal is decided, so the caller must try again
+		}
+		return refusal.NotLeader(s.Replica.Leader())
 	}
 	return s.Replica.RemoveServer(ctx, id)
 }
