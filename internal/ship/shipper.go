@@ -86,12 +86,13 @@ func (s *Shipper) follow(ctx context.Context) (sent bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	err = s.Client.AuditTailPages(ctx, &hexrv1.TailRequest{From: &at.Next, Epoch: &at.Epoch}, func(page *hexrv1.TailResponse) error {
+	err = s.Client.AuditTailPages(ctx, &hexrv1.TailRequest{From: new(at.Next), Epoch: new(at.Epoch)}, func(page *hexrv1.TailResponse) error {
 		if err := s.To.Send(ctx, page.GetRows()); err != nil {
 			return fmt.Errorf("the receiver: %w", err)
 		}
 		sent = true
-		return s.save(state{at.Cluster, page.GetEpoch(), page.GetNext()})
+		at.Epoch, at.Next = page.GetEpoch(), page.GetNext()
+		return s.save(at)
 	})
 	if errors.Is(err, client.ErrNotFound) {
 		return sent, fmt.Errorf("%w %s: the nodes removed rows from %d on before they were sent; an archive has them. Remove the file to go on with the oldest row that the nodes have", errState, s.State, at.Next)
