@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"syscall"
@@ -73,9 +74,11 @@ func runWithoutBroker(t *testing.T, s script, agent string) {
 			t.Errorf("--env %s without a broker: exit code %d: %s", env, r.code, r.output())
 		}
 	}
-	// A shell still has the variable of a dev cluster, and calls another cluster. No provisioner there may set its variables.
+	// A shell still has the variable of a dev cluster, and a flag leads to a Workload API elsewhere. No provisioner
+	// there may set the program's variables.
 	s.input("v").run(agent, 0, "put", "PYTHONSTARTUP")
-	if r := s.try(agent, "env", dev.DirEnv+"="+t.TempDir(), binary(t), "run", "--", "env"); r.code != 0 || strings.Contains(r.output(), "PYTHONSTARTUP") {
+	const elsewhere = `ln -s "${SPIFFE_ENDPOINT_SOCKET#unix://}" "$1" && exec "$0" run --socket "unix://$1" -- env`
+	if r := s.try(agent, "sh", "-c", elsewhere, binary(t), filepath.Join(t.TempDir(), "s")); r.code != 0 || strings.Contains(r.output(), "PYTHONSTARTUP") {
 		t.Errorf("exit code %d, or the program got a variable that nobody asked for", r.code)
 	}
 }

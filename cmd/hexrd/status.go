@@ -54,7 +54,7 @@ The exit code is 6 while there is no quorum, or no cluster yet. Other warnings l
 func hasQuorum(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) bool {
 	answering := uint32(0)
 	for _, n := range m.GetMembers() {
-		if n.GetSuffrage() == "voter" && n.GetState() != "unreachable" {
+		if n.GetSuffrage() == "voter" && n.Answered() {
 			answering++
 		}
 	}
@@ -98,7 +98,7 @@ func problems(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) []string {
 		case n.GetState() == "unreachable":
 			found = append(found, n.GetId()+" does not answer: look at its log")
 		case n.GetState() == "joining":
-			found = append(found, n.GetId()+" has not finished joining: look at its log, or run `hexrd members remove "+n.GetId()+"`")
+			found = append(found, n.GetId()+" has not finished joining: if that lasts, look at its log and start it again")
 		case n.GetDisk() != "ok":
 			found = append(found, "the disk of "+n.GetId()+" fills up ("+n.GetDisk()+"): make room")
 		}
@@ -121,7 +121,7 @@ func showMembers(o output, m *hexrv1.MembersResponse) error {
 	t := o.table("NODE\tADDRESS\tSUFFRAGE\tSTATE\tAPPLIED\tLAG\tDISK\tVERSION")
 	for _, n := range m.GetMembers() {
 		reported := []any{n.GetApplied(), n.GetLag(), n.GetDisk(), n.GetVersion()}
-		if n.GetState() == "unreachable" || n.GetState() == "joining" { // a lag of 0 would say that it has caught up
+		if !n.Answered() { // a lag of 0 would say that it has caught up
 			reported = []any{"-", "-", "-", "-"}
 		}
 		if err := t.row(n, append([]any{n.GetId(), n.GetAddress(), n.GetSuffrage(), n.GetState()}, reported...)...); err != nil {

@@ -54,11 +54,8 @@ func runUI(ctx context.Context, cmd *cobra.Command, port uint16) error {
 		return err
 	}
 	_, _ = fmt.Fprintf(cmd.OutOrStdout(), "Open this address in a browser on this machine. It works once:\n\n  %s\n\nCtrl-C ends it.\n", s.Address())
-	err = s.Wait(ctx)
-	if errors.Is(err, ui.ErrIdle) {
+	err = s.Wait(ctx, func() {
 		_, _ = fmt.Fprintln(cmd.OutOrStdout(), "Nobody used the page for 15 minutes: it has ended. Close its tab, then press Ctrl-C.")
-		<-ctx.Done()
-		err = nil
-	}
+	})
 	return errors.Join(err, s.Close())
 }

@@ -36,18 +36,24 @@ func (o owner) nameAt(at time.Time) string {
 	return o.prefix() + at.UTC().Format(timeFormat) + nameSuffix
 }
 
-// timeOf returns the time in a backup's name. It returns false for other names, such as that of an unfinished upload.
+// timeOf returns the time at the end of a backup's name, or false if there is none.
 func timeOf(name string) (time.Time, bool) {
 	at, err := time.Parse(timeFormat+nameSuffix, name[strings.LastIndex(name, "-")+1:])
 	return at, err == nil
+}
+
+// gave reports whether name is one that the owner gives its backups. A copy that an operator renamed is not.
+func (o owner) gave(name string) bool {
+	at, ok := timeOf(name)
+	return ok && name == o.nameAt(at)
 }
 
 // newest returns the time of the owner's newest backup; zero: it has none in the folder.
 func (o owner) newest(ctx context.Context, f *bucket.Folder) (newest time.Time, err error) {
 	names, err := f.List(ctx, o.prefix())
 	for _, name := range names {
-		if at, ok := timeOf(name); ok {
-			newest = at
+		if o.gave(name) {
+			newest, _ = timeOf(name)
 		}
 	}
 	return newest, err
@@ -55,16 +61,17 @@ func (o owner) newest(ctx context.Context, f *bucket.Folder) (newest time.Time, 
 
 // prune keeps the owner's newest backups. It deletes the older ones, and the unfinished uploads among them.
 func (o owner) prune(ctx context.Context, f *bucket.Folder, keep int) error {
-	old, err := f.List(ctx, o.prefix())
+	names, err := f.List(ctx, o.prefix())
 	if err != nil {
 		return err
 	}
-	old = slices.DeleteFunc(old, func(name string) bool { // such as a copy that an operator made
-		return !strings.HasSuffix(name, nameSuffix) && !strings.HasSuffix(name, bucket.UnfinishedSuffix)
-	})
-	for ; keep > 0 && len(old) > 0; old = old[:len(old)-1] {
-		if _, whole := timeOf(old[len(old)-1]); whole {
+	var old []string
+	for _, name := range slices.Backward(names) {
+		switch {
+		case keep > 0 && o.gave(name):
 			keep--
+		case keep <= 0 && (o.gave(name) || strings.HasSuffix(name, bucket.UnfinishedSuffix)):
+			old = append(old, name)
 		}
 	}
 	return f.Delete(ctx, old...)

@@ -9,7 +9,7 @@ import (
 	"github.com/hexrdev/hexrd/internal/bucket"
 )
 
-// TestSharedFolder: a cluster deletes only its own old backups, and an unfinished upload counts as none.
+// TestSharedFolder: a cluster deletes only its own old backups, and neither an unfinished upload nor an operator's copy counts as one.
 func TestSharedFolder(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
@@ -22,7 +22,10 @@ func TestSharedFolder(t *testing.T) {
 	const unfinished = ".18f4" + bucket.UnfinishedSuffix
 	a, recovered, b := ownerOf("aa", ""), ownerOf("aa", "0f"), ownerOf("bb", "")
 	old := []string{a.nameAt(hour(0)), a.nameAt(hour(1)) + unfinished}
-	kept := []string{a.nameAt(hour(0)) + ".keep", a.nameAt(hour(2)), a.nameAt(hour(5)), a.nameAt(hour(6)) + unfinished, recovered.nameAt(hour(1)), b.nameAt(hour(0)), b.nameAt(hour(3))}
+	kept := []string{
+		"hexrd-aa-20260101T000000Z copy.backup", a.nameAt(hour(2)), a.nameAt(hour(5)), a.nameAt(hour(6)) + unfinished,
+		"hexrd-aa-upgrade-20260101T000000Z.backup", recovered.nameAt(hour(1)), b.nameAt(hour(0)), b.nameAt(hour(3)),
+	}
 	for _, name := range slices.Concat(old, kept) {
 		if err := f.Put(ctx, name, []byte("sealed")); err != nil {
 			t.Fatal(err)

@@ -21,9 +21,6 @@ const (
 	idleCheck   = time.Second
 )
 
-// ErrIdle is how a server ends that nobody uses.
-var ErrIdle = errors.New("nobody used the page")
-
 // Config of a Server.
 type Config struct {
 	Client client.Config // whose rights the page has
@@ -78,17 +75,20 @@ func Open(ctx context.Context, cfg Config) (*Server, error) {
 // Address is where the page is. It works once.
 func (s *Server) Address() string { return s.guard.address() }
 
-// Wait returns when ctx ends, or with ErrIdle when nobody has used the page for long enough. The page has then ended, but the
-// server keeps its port until Close. Otherwise another user could take the port, and get the next value that is sent from the old tab.
-func (s *Server) Wait(ctx context.Context) error {
+// Wait returns when ctx ends. If nobody uses the page for long enough, Wait ends the page, calls ended, and goes on waiting. So the
+// server keeps its port: another user who took it would get the next value that is sent from the old tab.
+func (s *Server) Wait(ctx context.Context, ended func()) error {
 	tick := time.NewTicker(min(idleCheck, s.cfg.Idle))
 	defer tick.Stop()
 	for {
 		select {
 		case <-tick.C:
-			if s.guard.idle() >= s.cfg.Idle {
-				return errors.Join(ErrIdle, s.endPage())
+			if s.guard.idle() < s.cfg.Idle {
+				continue
 			}
+			tick.Stop()
+			_ = s.endPage() // it only closes connections
+			ended()
 		case err := <-s.served:
 			s.served <- err // for Close
 			return err

@@ -1,7 +1,7 @@
 package ui
 
 import (
-	"errors"
+	"context"
 	"io"
 	"net/http"
 	"net/http/cookiejar"
@@ -227,10 +227,14 @@ func TestIdlePageKeepsItsPort(t *testing.T) {
 	c := testcluster.Start(t, 1)
 	s := open(t, Config{Client: client.Config{Addrs: c.Addresses(), Socket: c.Socket("/hexr/provisioner/acme/ann", time.Hour)}, Idle: time.Millisecond})
 	v := visit(t, s)
-	if err := s.Wait(t.Context()); !errors.Is(err, ErrIdle) {
-		t.Fatal(err)
-	}
-	if status, _ := v.post("secret/rotate", url.Values{"value": {secretValue}}); status != http.StatusGone {
-		t.Errorf("the old tab gets %d", status)
+	ctx, interrupt := context.WithCancel(t.Context())
+	err := s.Wait(ctx, func() {
+		if status, _ := v.post("secret/rotate", url.Values{"value": {secretValue}}); status != http.StatusGone {
+			t.Errorf("the old tab gets %d", status)
+		}
+		time.AfterFunc(100*time.Millisecond, interrupt)
+	})
+	if err != nil || ctx.Err() == nil {
+		t.Errorf("the command would give up its port before Ctrl-C: %v", err)
 	}
 }

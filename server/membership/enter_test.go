@@ -15,7 +15,7 @@ func awaitAddress(t *testing.T, c *testcluster.Cluster, id, addr string) {
 	testcluster.Until(t, id+" to be known at "+addr, func() bool {
 		members, _ := op.Members(t.Context())
 		for _, m := range members.GetMembers() {
-			if m.GetId() == id {
+			if m.GetId() == id && m.GetState() != "joining" {
 				return m.GetAddress() == addr
 			}
 		}
@@ -73,6 +73,7 @@ func TestNewNodeAtAMembersAddress(t *testing.T) {
 	n4 := c.Add("n4")
 	n4.Bind = c.Config("n3").Bind
 	c.Invite("n4")
+	n4.Join = append(n4.Join, testcluster.FreeAddress(t)) // a node that is down must not hide the answer
 	waiting := open(t, c, "n4")
 	waiting.says("hexrd members remove n3")
 	if _, err := c.Operator.AuditCheckpoint(t.Context(), &hexrv1.CheckpointRequest{}); err != nil { // two of three sign, and not two of four

@@ -2,8 +2,10 @@ package membership
 
 import (
 	"context"
+	"errors"
 	"time"
 
+	"github.com/hexrdev/hexrd/internal/refusal"
 	"github.com/hexrdev/hexrd/internal/sleep"
 )
 
@@ -24,7 +26,7 @@ func (s Service) FinishRemovals(ctx context.Context) {
 			if !before.Member(srv.GetId()).GetRemoved() || s.Store.State().IsMember(srv.GetId()) || !s.Replica.Leads() {
 				continue
 			}
-			if err := s.finishRemoval(ctx, srv.GetId()); err != nil {
+			if err := s.finishRemoval(ctx, srv.GetId()); err != nil && !errors.Is(err, refusal.NoLeader) { // the next leader goes on
 				s.Logger.Warn("a removed node is still in raft's configuration; the leader tries again", "node", srv.GetId(), "error", err)
 			}
 		}

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -42,7 +43,7 @@ func (w *WaitingNode) askToJoin(ctx context.Context) (admitted bool, err error) 
 func (w *WaitingNode) askAll(ctx context.Context) (*clusterpb.JoinResponse, error) {
 	token := w.join.token()
 	w.refusedAt = time.Time{}
-	var why error
+	var advice, why error
 	for _, addr := range w.join.Addresses {
 		resp, err := w.ask(ctx, addr, token)
 		switch {
@@ -56,11 +57,13 @@ func (w *WaitingNode) askAll(ctx context.Context) (*clusterpb.JoinResponse, erro
 			return nil, fmt.Errorf("%s refuses: %w", addr, err)
 		case errors.Is(err, refusal.NotReached):
 			why = fmt.Errorf("%s: %w", addr, refusal.NotReached.With(whyNotReached(ctx, addr).Error()))
+		case errors.Is(err, refusal.NotYet): // it says what to do, so no other node's error may hide it
+			advice = fmt.Errorf("%s: %w", addr, err)
 		default:
 			why = fmt.Errorf("%s: %w", addr, err)
 		}
 	}
-	return nil, why
+	return nil, cmp.Or(advice, why)
 }
 
 // whyNotReached tells a wrong address, where nothing listens, from a server that is no node.

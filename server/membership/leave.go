@@ -29,5 +29,8 @@ func (s Self) leave(ctx context.Context) error {
 			return err
 		}
 	}
-	return changes.RemoveMember(ctx, s.NodeID)
+	if err := changes.RemoveMember(ctx, s.NodeID); err != nil {
+		return fmt.Errorf("the departure is recorded, but raft still has this node: keep it running, and try again: %w", err)
+	}
+	return nil
 }
