@@ -15,7 +15,7 @@ import (
 var (
 	errNotProvisioner = refusal.New(codes.PermissionDenied, "DENIED",
 		"only a provisioner puts a cloud role, or says where brokers may send a value: do it as one")
-	errUnsendable = invalid("value: brokers send this secret in a header, so it has 8 bytes to 8 KiB of ASCII in one line; " +
+	errUnsendable = invalid("value: brokers send this secret in a header, so it has 8 bytes to 8 KiB of ASCII in one line, with no space at either end; " +
 		"does it end with a line break? `printf %s KEY` prints none")
 )
 

@@ -37,6 +37,9 @@ func newMask(value []byte) mask {
 	} {
 		m.add([]byte(form))
 	}
+	if run := longestRun(text); len(run) >= minRun {
+		m.add([]byte(run))
+	}
 	for before := range 3 {
 		piece := base64Piece(value, before)
 		m.add(piece)
@@ -46,6 +49,22 @@ func newMask(value []byte) mask {
 		m.ends[c] = endsWord(byte(c)) && !slices.ContainsFunc(m.patterns, func(p []byte) bool { return bytes.IndexByte(p, byte(c)) >= 0 })
 	}
 	return m
+}
+
+// minRun is the length from which a run is too long to guess, or to appear by chance.
+const minRun = 12
+
+var unescaped = regexp.MustCompile(`[A-Za-z0-9._-]+`)
+
+// longestRun returns the longest part of a value that no language escapes. Each escapes other characters, and a redirect escapes
+// them twice. Without this part, what passes of the value is of no use.
+func longestRun(value string) (longest string) {
+	for _, run := range unescaped.FindAllString(value, -1) {
+		if len(run) > len(longest) {
+			longest = run
+		}
+	}
+	return longest
 }
 
 var escapes = regexp.MustCompile(`%[0-9A-F]{2}`)
@@ -72,16 +91,16 @@ func base64Piece(value []byte, before int) []byte {
 	return []byte(all[min(begin, end):end])
 }
 
-// hide works in place: the length stays.
-func (m mask) hide(text []byte) {
+// hide writes stars into out wherever text, which is as long, has a pattern.
+func (m mask) hide(out, text []byte) {
 	for _, p := range m.patterns {
-		for rest := text; ; {
-			i := bytes.Index(rest, p)
+		for from := 0; ; from += len(p) {
+			i := bytes.Index(text[from:], p)
 			if i < 0 {
 				break
 			}
-			copy(rest[i:], bytes.Repeat([]byte("*"), len(p)))
-			rest = rest[i+len(p):]
+			from += i
+			copy(out[from:], bytes.Repeat([]byte("*"), len(p)))
 		}
 	}
 }
@@ -102,9 +121,9 @@ func endsWord(c byte) bool { return c <= ' ' || strings.IndexByte(`"'<>()[]{},;`
 func (m mask) header(h http.Header) {
 	for _, values := range h {
 		for i, v := range values {
-			text := []byte(v)
-			m.hide(text)
-			values[i] = string(text)
+			out := []byte(v)
+			m.hide(out, []byte(v))
+			values[i] = string(out)
 		}
 	}
 }
@@ -132,6 +151,7 @@ type maskedBody struct {
 	buf   []byte
 	ready []byte // masked
 	last  []byte // the end of what was read: a value may have begun in it
+	shown []byte // last, as far as it is masked yet
 	sent  int    // so much of last has passed
 	err   error  // of the last read, for when ready is used up
 }
@@ -148,14 +168,15 @@ func (b *maskedBody) Read(p []byte) (int, error) {
 				b.err = ended
 			}
 		}
-		text := append(b.last, b.buf[:n]...)
-		b.mask.hide(text)
+		text, out := append(b.last, b.buf[:n]...), append(b.shown, b.buf[:n]...)
+		b.mask.hide(out, text)
 		end := len(text)
 		if !errors.Is(b.err, io.EOF) && !b.hasty {
 			end = max(b.sent, end-b.mask.lastWord(text))
 		}
 		kept := min(len(text), max(0, len(text)-b.mask.longest+1))
-		b.ready, b.last, b.sent = text[b.sent:end], bytes.Clone(text[kept:]), end-kept
+		b.ready, b.sent = out[b.sent:end], end-kept
+		b.last, b.shown = bytes.Clone(text[kept:]), bytes.Clone(out[kept:])
 	}
 	n := copy(p, b.ready)
 	b.ready = b.ready[n:]

@@ -47,7 +47,7 @@ func TestMask(t *testing.T) {
 
 // TestMaskWaitsForTheWholeValue: also where the value, or the form in which it comes, has what ends other words.
 func TestMaskWaitsForTheWholeValue(t *testing.T) {
-	const value = `correct horse,"battery"`
+	const value = `correct-horse-1 2,"battery"`
 	for _, form := range []string{value, strings.Join(strings.Split(value, ""), "\x00"), html.EscapeString(value)} {
 		arrives := pieces(strings.Split(form, ""))
 		got, err := io.ReadAll(newMask([]byte(value)).body(&http.Response{Request: &http.Request{}, Body: io.NopCloser(&arrives)}))
@@ -70,9 +70,26 @@ func TestMaskKnowsForms(t *testing.T) {
 		"A\x00" + strings.Join(strings.Split(value[1:], ""), "\x00") + "\x00",
 	} {
 		text := []byte(form)
-		newMask([]byte(value)).hide(text)
+		newMask([]byte(value)).hide(text, []byte(form))
 		if got := strings.Trim(string(text), "*\x00"); got != "" {
 			t.Errorf("of %q one sees %q", form, got)
+		}
+	}
+}
+
+// TestMaskHidesTheCoreOfOtherForms: however a service escapes a value, no usable one passes.
+func TestMaskHidesTheCoreOfOtherForms(t *testing.T) {
+	const value, core = "Zm9v+YmFy/c2VjcmV0S2V5MTIzNA==", "c2VjcmV0S2V5MTIzNA"
+	for name, form := range map[string]string{
+		"Gson":       strings.ReplaceAll(value, "=", `\u003d`),
+		".NET":       strings.ReplaceAll(value, "+", `\u002B`),
+		"Python":     strings.NewReplacer("+", "%2B", "=", "%3D").Replace(value),
+		"a redirect": url.QueryEscape(url.QueryEscape(value)),
+	} {
+		arrives := pieces(strings.Split(form, ""))
+		got, err := io.ReadAll(newMask([]byte(value)).body(&http.Response{Request: &http.Request{}, Body: io.NopCloser(&arrives)}))
+		if err != nil || string(got) != strings.ReplaceAll(form, core, strings.Repeat("*", len(core))) {
+			t.Errorf("of %s, %q passes: %v", name, got, err)
 		}
 	}
 }

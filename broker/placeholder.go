@@ -51,7 +51,8 @@ func secretsInField(field string) []string {
 
 var (
 	errNoPlaceholder = &client.Error{Code: codes.InvalidArgument, Reason: "NO_PLACEHOLDER",
-		Message: "no header and no query field names a secret: send the variable that `hexrd run` sets in place of the key, such as $OPENAI_API_KEY"}
+		Message: "no header and no query field names a secret: send the variable that `hexrd run` sets in place of the key, such as $OPENAI_API_KEY. " +
+			"Has the program replaced it with the value in a .env file?"}
 	errTwoSecrets = &client.Error{Code: codes.InvalidArgument, Reason: "TWO_SECRETS",
 		Message: "the request names two secrets, and a request has room for one: send one placeholder"}
 )

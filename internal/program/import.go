@@ -20,6 +20,9 @@ import (
 	"github.com/hexrdev/hexrd/internal/dotenv"
 )
 
+// minKey is the length of the shortest value that brokers send.
+const minKey = 8
+
 // importVariables stores the variables of a .env file as secrets of this agent. A service's key becomes a brokered secret if the
 // service's clients can be routed through a broker.
 func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) error {
@@ -51,48 +54,51 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 	if err != nil {
 		return err
 	}
-	replaced := kept.replacedBy(values)
-	var unseen []string
+	var replaced, hidden []string
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		binding := cfg.bindingFor(name, kept.findBrokered(name).GetBinding(), values)
-		brokered, err := importVariable(ctx, agent, provisioner, name, values[name], client.PutOptions{Scope: id.Scope(), Binding: binding})
+		value, before := values[name], kept.findBrokered(name).GetBinding()
+		o := client.PutOptions{Scope: id.Scope(), Binding: cfg.bindingFor(name, before, values)}
+		// Nobody can read a brokered key back. So a line that was blanked after the first import must not replace it.
+		if before != nil && o.Binding != nil && (len(value) < minKey || value == broker.Placeholder(name)) {
+			cfg.say("%s stays as it was, since the file has no key for it", name)
+			continue
+		}
+		brokered, err := importVariable(ctx, agent, provisioner, name, value, o)
 		if err != nil {
 			return fmt.Errorf("%s: %w; the variables before it in the alphabet were imported", name, err)
 		}
+		if old, ok := kept.plain[name]; ok && old != value || before != nil { // it can't compare brokered keys
+			replaced = append(replaced, name)
+		}
 		if brokered {
-			unseen = append(unseen, name)
+			hidden = append(hidden, name)
 		}
 	}
-	cfg.say("imported %d variables for the agent %s/%s. Move %s away, and delete it once the program works without it", len(values), id.Tenant, id.Agent, cfg.Import)
+	cfg.say("imported %s for the agent %s/%s. Move the file away, and delete it once the program works without it", cfg.Import, id.Tenant, id.Agent)
 	if len(replaced) > 0 {
-		cfg.say("that replaced %s. If this is another project than before, it needs an agent of its own: --as dev/NAME", strings.Join(replaced, ", "))
+		cfg.say("that replaced %s. (To keep two projects apart, give each an agent of its own: --as dev/NAME.)", strings.Join(replaced, ", "))
 	}
-	cfg.sayBrokered(unseen, len(values))
+	cfg.sayBrokered(hidden, values)
 	return nil
 }
 
 // sayBrokered tells the user which of the imported variables are hidden, and where each of those can be sent.
-func (cfg *Config) sayBrokered(names []string, imported int) {
-	for _, name := range names {
+func (cfg *Config) sayBrokered(hidden []string, values map[string]string) {
+	for _, name := range hidden {
 		where := ""
 		if p, known := broker.PresetOf(name); known && len(p.BaseVars) > 0 {
 			where = fmt.Sprintf(". If the key is not for %s, add %s to the file and import it again", p.Targets[0].GetHost(), p.BaseVars[0])
 		}
 		cfg.say("the program uses %s without seeing the value%s", name, where)
-	}
-	if len(names) > 0 && len(names) < imported {
-		cfg.say("it can read the other variables")
-	}
-}
-
-// replacedBy names the variables that an import changes. It can't compare brokered keys, so each of those counts.
-func (s agentSecrets) replacedBy(values map[string]string) (names []string) {
-	for _, name := range slices.Sorted(maps.Keys(values)) {
-		if old, ok := s.plain[name]; ok && old != values[name] || s.findBrokered(name) != nil {
-			names = append(names, name)
+		for _, other := range slices.Sorted(maps.Keys(values)) {
+			if !slices.Contains(hidden, other) && strings.Contains(values[other], values[name]) {
+				cfg.say("but %s holds the same key, and the program can read that", other)
+			}
 		}
 	}
-	return names
+	if len(hidden) > 0 && len(hidden) < len(values) {
+		cfg.say("it can read the other variables")
+	}
 }
 
 // bindingFor says where brokers may send a variable's value; nil: the program gets the value itself. A new value of a brokered

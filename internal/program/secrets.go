@@ -24,9 +24,9 @@ const maxVariable = 128<<10 - 2
 // agentSecrets are what a program gets.
 type agentSecrets struct {
 	plain     map[string]string // values by variable
-	chosen    map[string]string // paths of brokered secrets by variable, from Config.Env
+	chosen    map[string]string // paths of brokered secrets by variable, from Config.Env or variables
 	brokered  []*hexrv1.SecretInfo
-	variables []string // NAME=PATH of plain secrets whose paths are names of variables
+	variables []string // NAME=PATH of secrets whose paths are names of variables
 	count     int      // of all secrets that the agent can see
 }
 
@@ -69,9 +69,11 @@ func (cfg *Config) readSecrets(ctx context.Context, c *client.Client) (agentSecr
 		if preset, ok := broker.FindPreset(info.GetRole().GetProvider()); ok { // a cloud role in place of a key
 			info.Binding = preset.Binding()
 		}
-		switch {
-		case info.GetBinding() != nil:
+		if info.GetBinding() != nil {
 			s.brokered = append(s.brokered, info)
+		}
+		switch _, preset := broker.FindPreset(info.GetBinding().GetService()); {
+		case preset: // the preset names its variables
 		case info.GetRole() != nil: // it has no value, and Config.Clouds says whether the program uses it
 		case variableName.MatchString(info.GetPath()):
 			s.variables = append(s.variables, info.GetPath()+"="+info.GetPath())
@@ -91,6 +93,7 @@ func (cfg *Config) readSecrets(ctx context.Context, c *client.Client) (agentSecr
 			s.chosen[name] = path
 			continue
 		}
+		delete(s.chosen, name) // the last one for a name counts
 		names, paths = append(names, name), append(paths, path)
 	}
 	if len(paths) == 0 {

@@ -106,9 +106,9 @@ class Declared:
                 found=matching,
             )
         raise IdentityError(
-            "this process is not the agent that it declares: start it with `hexrd run --as TENANT/AGENT`, in production register "
-            "it for that agent (`hexrd identity test` shows what an SVID is taken for), or correct what it declares "
-            "(@hexr_agent, VaultClient(tenant=), HEXR_TENANT, HEXR_AGENT_NAME)",
+            "this process is not the agent that it declares: start it with `hexrd run --as TENANT/AGENT`, in a test use "
+            "@pytest.mark.hexr(identity=), in production register it for that agent (`hexrd identity test` shows what an SVID "
+            "is taken for), or correct what it declares (@hexr_agent, VaultClient(tenant=), HEXR_TENANT, HEXR_AGENT_NAME)",
             declared=str(self),
             found=found,
         )
