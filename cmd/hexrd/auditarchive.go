@@ -35,7 +35,8 @@ those keys read them.
 
 ` + placesHelp,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return every.run(cmd, "the archive is not complete: it is tried again", func(ctx context.Context, _ *slog.Logger, out output) error {
+			return every.run(cmd, "the archive is not complete: it is tried again", func(ctx context.Context, log *slog.Logger, out output) error {
+				o.Log = log
 				made, err := archiveOnce(ctx, cmd, to, from, o)
 				if err != nil {
 					return err

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -227,6 +228,30 @@ func TestArchiveGoesOn(t *testing.T) {
 	again, err := os.Stat(filepath.Join(dir, "rows", "000"))
 	if err != nil || !os.SameFile(first, again) {
 		t.Errorf("what the first run wrote was written again: %v", err)
+	}
+}
+
+// TestOtherReaders: whoever adds or changes --reader hears that the old rows stay as they are. They might publish the archive, or
+// discard the old key.
+func TestOtherReaders(t *testing.T) {
+	t.Parallel()
+	s, dir := start(t), t.TempDir()
+	s.write(dir)
+	for _, want := range []string{"clear text", "earlier readers"} {
+		reader, err := age.GenerateX25519Identity()
+		if err != nil {
+			t.Fatal(err)
+		}
+		var log strings.Builder
+		for range 2 {
+			o := Options{Readers: []string{reader.Recipient().String()}, Log: slog.New(slog.NewTextHandler(&log, nil))}
+			if _, err := Write(t.Context(), s.auditor, s.folder(dir), o); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if strings.Count(log.String(), want) != 1 {
+			t.Errorf("want one warning of %s: %s", want, log.String())
+		}
 	}
 }
 

@@ -23,7 +23,9 @@ var errNoReaders = errors.New("this archive's rows are sealed: say for whom with
 // readersOf returns the recipients that rows are encrypted for; with none, rows are written in clear. It records them in the
 // archive, so that a later run can't write in clear by mistake. It never reads the recipients from the archive: anyone who can
 // write to the bucket could then have rows encrypted for a key that no auditor has.
-func readersOf(ctx context.Context, f *bucket.Folder, o Options) ([]age.Recipient, error) {
+//
+// Other readers change nothing about the rows that the archive has, so it warns of them.
+func readersOf(ctx context.Context, f *bucket.Folder, rows uint64, o Options) ([]age.Recipient, error) {
 	if len(o.Readers) == 0 {
 		return nil, cmp.Or(refuseSealed(ctx, f), refuseSealed(ctx, o.From))
 	}
@@ -31,6 +33,16 @@ func readersOf(ctx context.Context, f *bucket.Folder, o Options) ([]age.Recipien
 	readers, err := age.ParseRecipients(bytes.NewReader(text))
 	if err != nil {
 		return nil, fmt.Errorf("a reader is an age public key, which begins with age1, as age-keygen prints it: %w", err)
+	}
+	before, err := f.Get(ctx, readersFile)
+	switch {
+	case err != nil && !errors.Is(err, fs.ErrNotExist):
+		return nil, err
+	case rows == 0 || bytes.Equal(before, text):
+	case err != nil:
+		o.Log.Warn("the rows that are archived already stay in clear text, so don't publish this archive", "rows", rows)
+	default:
+		o.Log.Warn("the readers have changed: the rows that are archived already still need the earlier readers' keys, so keep those", "rows", rows)
 	}
 	return readers, f.Put(ctx, readersFile, text)
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"slices"
 
 	"filippo.io/age"
@@ -30,6 +31,7 @@ var errOtherHistory = errors.New("the cluster's audit does not go on from this a
 type Options struct {
 	Readers []string       // age public keys that the rows are sealed for; none: they are in clear
 	From    *bucket.Folder // an archive that a new one begins with, as far as the cluster still has its rows; nil: none
+	Log     *slog.Logger   // nil: slog.Default
 
 	step int // what stepBytes is in a test; 0: the same
 }
@@ -46,11 +48,12 @@ func Write(ctx context.Context, c *client.Client, f *bucket.Folder, o Options) (
 	if err != nil {
 		return to, err
 	}
+	o.Log = cmp.Or(o.Log, slog.Default())
 	w := &writer{folder: f, step: cmp.Or(o.step, stepBytes), edge: audit.Edge{}}
-	if w.readers, err = readersOf(ctx, f, o); err != nil {
-		return to, err
-	}
 	from, err := position(ctx, f)
+	if err == nil {
+		w.readers, err = readersOf(ctx, f, from.Size, o)
+	}
 	if err == nil && from.Size == 0 && o.From != nil {
 		if err = branch(ctx, c, o.From, f, to); err == nil {
 			from, err = position(ctx, f)

@@ -50,7 +50,7 @@ func Open(ctx context.Context, place string) (f *Folder, name string, err error)
 func OpenFolder(ctx context.Context, place string) (*Folder, error) {
 	f, name, err := Open(ctx, place)
 	if err == nil && name != "" {
-		return nil, errors.Join(fmt.Errorf("%s is no folder: make the directory first; in a bucket, write a slash at the end", place), f.Close())
+		return nil, errors.Join(fmt.Errorf("%s is no folder: name a directory that exists; in a bucket, write a slash at the end", place), f.Close())
 	}
 	return f, err
 }
