@@ -16,12 +16,12 @@ func (c *Client) Init(ctx context.Context) error {
 	return err
 }
 
-// Status is how the cluster is, as the node that answers sees it. One that waits for a cluster (the role "waiting")
-// answers only where no other does.
+// Status is how the cluster is, as the node that answers sees it. One that has none of a cluster's log yet, and so
+// an AuditSize of 0, answers only where no other does.
 func (c *Client) Status(ctx context.Context) (s *hexrv1.StatusResponse, err error) {
 	for range c.members.count() {
 		s, err = c.cluster().Status(ctx, &hexrv1.StatusRequest{})
-		if err != nil || s.GetRole() != "waiting" {
+		if err != nil || s.GetAuditSize() > 0 {
 			break
 		}
 		c.members.leave(c.members.node())

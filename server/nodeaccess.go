@@ -76,6 +76,6 @@ func joinAdvice(join *fsmpb.Join, o fsmpb.Outcome) string {
 	case len(join.GetTokenHash()) == 0:
 		return "it needs a token to join: put one of `hexrd token create NODE-ID` into the file of --token-file"
 	}
-	return "the token is not one for this node, or is used or expired, or the ID was removed: " +
-		"make a new one with `hexrd token create NODE-ID`, for an ID that was removed with --replace"
+	return "the token is not one for this node, or is used or expired, or the ID was removed or lost in a recovery: " +
+		"make a new one with `hexrd token create NODE-ID`, and add --replace for an ID that was a member before"
 }

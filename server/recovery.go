@@ -53,8 +53,9 @@ func (r *Recovery) open(ctx context.Context, c Config) (err error) {
 	if err != nil {
 		return fmt.Errorf("look at data directory: %w", err)
 	}
+	noNode := fmt.Errorf("%s holds no node of a cluster: run this on a node that still has its disk, or set --data-dir", c.DataDir)
 	if !exists {
-		return fmt.Errorf("%s holds no node of a cluster: run this on a node that still has its disk, or set --data-dir", c.DataDir)
+		return noNode
 	}
 	if r.identity, err = openIdentity(ctx, c.Identity, c.logger()); err != nil {
 		return err
@@ -75,6 +76,9 @@ func (r *Recovery) open(ctx context.Context, c Config) (err error) {
 		ID: r.NodeID(), Dir: c.DataDir, Address: c.advertise(), Keys: keys.Ring(), Logger: slog.New(slog.DiscardHandler),
 		AuditKey: auditKey.Public().(ed25519.PublicKey),
 	})
+	if errors.Is(err, node.ErrEmpty) {
+		return noNode
+	}
 	if err != nil {
 		return fmt.Errorf("open node (is it stopped?): %w", err)
 	}

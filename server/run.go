@@ -44,7 +44,7 @@ func runOnce(ctx context.Context, cfg Config) error {
 	case err != nil:
 		return err
 	}
-	cfg.logger().Info("node runs", "node", s.NodeID(), "address", s.Addr())
+	cfg.logger().Info("node runs", "node", s.NodeID(), "address", s.Addr(), "advertise", cfg.advertise())
 	err = s.Wait(ctx)
 	if command := (*filesWanted)(nil); err != nil && !errors.As(err, &command) {
 		cfg.logger().Error("node ended by itself", "error", err)

@@ -82,6 +82,7 @@ func (s *Server) Leave(ctx context.Context) error {
 	if err := (membership.Self{Config: s.membership}).Leave(ctx); err != nil {
 		return err
 	}
+	s.log.Info("this node has left its cluster for good, and ends")
 	s.tasks.end(nil)
 	return nil
 }

@@ -35,10 +35,13 @@ func (s *status) Healthy() (ok bool, why string) {
 	if s.svid.expired() {
 		return false, "its SVID has expired"
 	}
-	if leader, _ := s.node.Leader(); leader == "" {
+	leader, _ := s.node.Leader()
+	switch empty := s.node.Store().State().TrustDomain == ""; {
+	case leader == "" && empty:
+		return false, "no leader has reached this node yet: if that lasts, check its --advertise and the firewall"
+	case leader == "":
 		return false, "no leader"
-	}
-	if s.node.Store().State().TrustDomain == "" {
+	case empty:
 		return false, "waiting for the cluster's state"
 	}
 	if !s.members.Votes() {

@@ -67,8 +67,11 @@ func newMembersCommand() *cobra.Command {
 		})
 	cmd.AddCommand(
 		clientCommand("remove NODE-ID", "Take a node out of the cluster for good", cobra.ExactArgs(1),
-			func(ctx context.Context, _ output, c *client.Client, args []string) error {
-				return c.RemoveMember(ctx, args[0])
+			func(ctx context.Context, o output, c *client.Client, args []string) error {
+				if err := c.RemoveMember(ctx, args[0]); err != nil {
+					return err
+				}
+				return o.one(map[string]string{"removed": args[0]}, "%s is removed: `hexrd status` shows how many failures the others can bear", args[0])
 			}),
 		clientCommand("transfer [NODE-ID]", "Move leadership to a voter, or to the most up to date one", cobra.MaximumNArgs(1),
 			func(ctx context.Context, o output, c *client.Client, args []string) error {

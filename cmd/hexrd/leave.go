@@ -18,7 +18,11 @@ machine that comes back does so with an empty directory, and a new node ID or a 
 ` + "`hexrd token create NODE-ID --replace`" + `.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return askAdmin(cmd, http.MethodPost, "/leave", nil, nil)
+			if err := askAdmin(cmd, http.MethodPost, "/leave", nil, nil); err != nil {
+				return err
+			}
+			cmd.PrintErrln("the node has left: `hexrd status` shows how many failures the others can bear")
+			return nil
 		},
 	})
 }

@@ -20,8 +20,8 @@ func newStatusCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if s.GetRole() == "waiting" {
-			if err := o.one(s, "node      %s (waiting)\n%s\nversion   %s", s.GetNode(), s.GetNotReady(), s.GetVersion()); err != nil {
+		if s.GetAuditSize() == 0 { // it knows nothing of a cluster
+			if err := o.one(s, "node      %s (%s)\n%s\nversion   %s", s.GetNode(), s.GetRole(), s.GetNotReady(), s.GetVersion()); err != nil {
 				return err
 			}
 			return exitError(exitUnavailable)
@@ -58,7 +58,17 @@ func hasQuorum(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) bool {
 			answering++
 		}
 	}
-	return s.GetLeader() != "" && (m == nil || 2*answering > m.GetVoters())
+	return leaderOf(s, m) != "" && (m == nil || 2*answering > m.GetVoters())
+}
+
+// leaderOf also takes a member's own word that it leads, since the node that answers may be cut off from it.
+func leaderOf(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) string {
+	for _, n := range m.GetMembers() {
+		if s.GetLeader() == "" && n.GetState() == "leader" {
+			return n.GetId()
+		}
+	}
+	return s.GetLeader()
 }
 
 // describe formats the status, with warnings first. m is nil if the caller may not list the members.
@@ -76,7 +86,7 @@ func describe(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) string {
 	} else {
 		say("can lose", "%d more of %d voters", m.GetFailuresBorne(), m.GetVoters())
 	}
-	say("leader", "%s, in term %d", cmp.Or(s.GetLeader(), "nobody"), s.GetTerm())
+	say("leader", "%s, in term %d", cmp.Or(leaderOf(s, m), "nobody"), s.GetTerm())
 	say("audit", "%d rows, as of %s", s.GetAuditSize(), when(s.GetTime()))
 	say("backup", "%s", backupAge(s))
 	say("disk", "%s, %d of %d MiB free at %s", s.GetDisk(), s.GetDiskFreeBytes()>>20, s.GetDiskTotalBytes()>>20, s.GetNode())
@@ -89,6 +99,8 @@ func problems(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) []string {
 	var found []string
 	if !hasQuorum(s, m) {
 		found = append(found, "no quorum, so no secret can be read: bring back a majority of the voters. If their disks are lost, see `hexrd recover --help`")
+	} else if s.GetLeader() == "" {
+		found = append(found, s.GetNode()+" does not hear from the leader: if that lasts, check its --advertise and the firewall")
 	}
 	if s.GetWarning() != "" {
 		found = append(found, s.GetWarning())

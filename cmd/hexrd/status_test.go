@@ -67,3 +67,36 @@ func TestStatusDoesNotTrustOldNews(t *testing.T) {
 		t.Errorf("status says:\n%s", out)
 	}
 }
+
+// TestStatusOfACutOffNode: the node that answers has a wrong address. The others work, so nobody may be sent to `hexrd recover`.
+func TestStatusOfACutOffNode(t *testing.T) {
+	t.Parallel()
+	s := &hexrv1.StatusResponse{Node: "n3"}
+	m := &hexrv1.MembersResponse{Voters: 3, Members: []*hexrv1.Member{
+		{Id: "n1", Suffrage: "voter", State: "leader", Disk: "ok"},
+		{Id: "n2", Suffrage: "voter", State: "follower", Disk: "ok"},
+		{Id: "n3", Suffrage: "voter", State: "candidate", Disk: "ok"},
+	}}
+	if out := describe(s, m); !hasQuorum(s, m) || !strings.Contains(out, "n3 does not hear from the leader") || !strings.Contains(out, "leader    n1") {
+		t.Errorf("status says:\n%s", out)
+	}
+}
+
+// TestNewNodeAtAWrongAddress: n2 joins with an address that leads nowhere. It says what to check, and its empty store does not
+// pass for the cluster's.
+func TestNewNodeAtAWrongAddress(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, 1)
+	n2 := c.Add("n2")
+	n2.Advertise = testcluster.FreeAddress(t)
+	c.Invite("n2")
+	c.StartNode("n2")
+	operator := c.Socket("/hexr/operator/ann", time.Hour)
+	for addr, want := range map[string]string{n2.Bind: "--advertise", n2.Bind + "," + c.Config("n1").Bind: "leader    n1"} {
+		var out strings.Builder
+		run(t.Context(), []string{"status", "--addr", addr, "--socket", operator}, nil, &out, &out)
+		if !strings.Contains(out.String(), want) || strings.Contains(out.String(), "recover") {
+			t.Errorf("status at %s:\n%s", addr, out.String())
+		}
+	}
+}

@@ -16,6 +16,8 @@ const (
 	removedLooks = 3
 	// epochInterval is how often a node that has a leader looks for nodes of another epoch.
 	epochInterval = 10 * time.Second
+	// warnLooks is how often in a row this node must be without a leader before it warns. An election takes less.
+	warnLooks = 10
 )
 
 // WatchRemoval detects that this node was removed, or that the cluster was recovered without it, while it could not be told. It
@@ -25,13 +27,18 @@ func (s Self) WatchRemoval(ctx context.Context, m *Members) error {
 	tick := time.NewTicker(lookInterval)
 	defer tick.Stop()
 	var looked time.Time
-	for refused := 0; ; {
+	for refused, leaderless := 0, 0; ; {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
 			return nil
 		}
 		leader, _ := s.Replica.Leader()
+		if leaderless++; leader != "" {
+			leaderless = 0
+		} else if leaderless == warnLooks {
+			s.Logger.Warn("no leader reaches this node: if the other nodes have one, check --advertise and the firewall", "advertise", s.Address)
+		}
 		hasLeader := leader != "" && m.hasCaughtUp() // raft does not miss its leader while a new disk catches up
 		if hasLeader && time.Since(looked) < epochInterval {
 			refused = 0
