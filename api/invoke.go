@@ -4,11 +4,14 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"net"
 	"slices"
 	"strings"
 	"time"
 
 	"buf.build/go/protovalidate"
+	"golang.org/x/time/rate"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/hexrdev/hexrd/api/ratelimit"
@@ -27,6 +30,7 @@ type dispatcher struct {
 	metrics *metrics
 	traced  func(method, answer, parent string, began time.Time) // or nil
 	log     *slog.Logger
+	failed  rate.Sometimes // bounds the log lines of logFailure
 }
 
 // call is a call whose caller is known.
@@ -137,13 +141,14 @@ func (d *dispatcher) openStream(ctx context.Context, peer Peer, method string, m
 	return run(context.WithValue(ctx, callKey{}, c))
 }
 
-// end is deferred by every call. It answers a panic, and counts the call.
+// end is deferred by every call. It answers a panic, logs a failure, and counts the call.
 func (d *dispatcher) end(method string, md metadata, began time.Time, err *error) {
 	if v := recover(); v != nil {
 		d.logPanic(method, v)
 		*err = errInternal
 	}
 	method = d.metricName(method)
+	d.logFailure(method, *err)
 	answer := d.metrics.answered(method, *err, time.Since(began))
 	if d.traced != nil && md.traceParent != "" {
 		d.traced(method, answer, md.traceParent, began)
@@ -205,6 +210,18 @@ func (d *dispatcher) validate(req proto.Message) error {
 	}
 	v := violations.Violations[0].Proto
 	return invalid(strings.TrimSpace(protovalidate.FieldPathString(v.GetField()) + ": " + v.GetMessage()))
+}
+
+// logFailure logs an error that is no refusal, since the caller only hears INTERNAL. It leaves out the errors of a connection,
+// which any caller can cause by hanging up.
+func (d *dispatcher) logFailure(method string, err error) {
+	if err == nil || refusalOf(err) != errInternal || errors.Is(err, errInternal) {
+		return
+	}
+	var network *net.OpError
+	if _, fromGRPC := status.FromError(err); !fromGRPC && !errors.As(err, &network) {
+		d.failed.Do(func() { d.log.Error("a call failed in this node", "method", method, "error", err) })
+	}
 }
 
 // logPanic logs where a handler panicked, but not the panic's value, which may hold a secret. The

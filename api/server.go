@@ -12,6 +12,7 @@ import (
 
 	"buf.build/go/protovalidate"
 	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/time/rate"
 	"google.golang.org/grpc"
 
 	"github.com/hexrdev/hexrd/api/ratelimit"
@@ -84,6 +85,7 @@ func New(c Config) (*Server, error) {
 	methods := methodTable(s.services)
 	s.calls = &dispatcher{
 		replica: r, methods: methods, rules: rules, limits: limits, metrics: newMetrics(c.Registry, methods), traced: c.Traced, log: c.Logger,
+		failed: rate.Sometimes{Interval: time.Second},
 	}
 	s.grpc = &grpcTransport{calls: s.calls, peer: c.PeerFromContext}
 	s.http = &httpTransport{calls: s.calls, services: s.services, tokens: c.Tokens, registry: c.Registry}

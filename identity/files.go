@@ -31,7 +31,7 @@ const (
 type fileSource struct {
 	*current
 	cfg   Config
-	td    spiffeid.TrustDomain // of the SVID; set by the first load
+	id    spiffeid.ID // of the SVID; set by the first load
 	parts []*part
 
 	cancel    context.CancelFunc
@@ -129,7 +129,7 @@ func (s *fileSource) refresh(p *part) {
 	if err != nil {
 		if !p.failing {
 			s.cfg.Logger.Warn("renewed identity files are unusable; keeping the previous ones; check what renews them",
-				slog.String("part", p.name))
+				"part", p.name, "error", err)
 		}
 		p.failing = true
 		return
@@ -158,18 +158,18 @@ func (s *fileSource) applySVID(files [][]byte) error {
 	switch {
 	case !s.cfg.fits(svid.ID):
 		return errors.New("certificate file: the SVID is not the configured one")
-	case !s.td.IsZero() && !svid.ID.MemberOf(s.td):
-		return errors.New("certificate file: the SVID is of another trust domain than before")
+	case !s.id.IsZero() && svid.ID != s.id:
+		return errors.New("certificate file: the SVID has another SPIFFE ID than before")
 	case time.Now().After(svid.Certificates[0].NotAfter):
 		return fmt.Errorf("certificate file: %w", ErrExpired)
 	}
-	s.td = svid.ID.TrustDomain()
+	s.id = svid.ID
 	s.update(func(c *current) { c.svid = svid })
 	return nil
 }
 
 func (s *fileSource) applyBundle(files [][]byte) error {
-	bundle, err := x509bundle.Parse(s.td, files[0])
+	bundle, err := x509bundle.Parse(s.id.TrustDomain(), files[0])
 	if err != nil || bundle.Empty() {
 		return errors.New("bundle file: no usable PEM certificates")
 	}
@@ -178,7 +178,7 @@ func (s *fileSource) applyBundle(files [][]byte) error {
 }
 
 func (s *fileSource) applyJWTBundle(files [][]byte) error {
-	bundle, err := jwtbundle.Parse(s.td, files[0])
+	bundle, err := jwtbundle.Parse(s.id.TrustDomain(), files[0])
 	if err != nil || bundle.Empty() {
 		return errors.New("JWT bundle file: not a JWKS whose keys have key ids")
 	}

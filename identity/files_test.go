@@ -125,7 +125,7 @@ func TestUnusableFilesKeepTheOldSVID(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			ctx := within(t)
-			src, cfg, log := opened(ctx, t, ca, first, func(c *Config) { c.ID = spiffeid.RequireFromString(agent) })
+			src, cfg, log := opened(ctx, t, ca, first, nil)
 			spoil(t, cfg)
 			log.await(ctx, t, 1, unusable, "part=svid")
 			if !holds(src, first) {

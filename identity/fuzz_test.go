@@ -32,7 +32,7 @@ func FuzzFiles(f *testing.F) {
 	f.Add(bundle, key, cert, []byte(`{"keys":[{"kty":"EC","kid":"x"}]}`))
 	f.Add(append(cert, cert...), append(key, key...), []byte("-----BEGIN CERTIFICATE-----\n-----END CERTIFICATE-----"), []byte("{}"))
 	f.Fuzz(func(t *testing.T, cert, key, bundle, jwks []byte) {
-		s := &fileSource{current: &current{}, cfg: Config{TrustDomain: testDomain, Logger: slog.New(slog.DiscardHandler)}, td: testDomain}
+		s := &fileSource{current: &current{}, cfg: Config{TrustDomain: testDomain, Logger: slog.New(slog.DiscardHandler)}, id: svid.ID}
 		if s.applySVID([][]byte{cert, key}) == nil {
 			if own, err := s.GetX509SVID(); err != nil || !own.ID.MemberOf(testDomain) {
 				t.Fatal("an SVID that does not fit")

@@ -73,6 +73,9 @@ func Unpack(ctx context.Context, dir string, in io.Reader, open func(*nodepb.Bac
 		s.keys, err = open(&h)
 		return s.keys, err
 	})
+	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+		return fmt.Errorf("the backup is cut short: copy it again, or take an older one: %w", err)
+	}
 	if err != nil {
 		return fmt.Errorf("unpack backup: %w", err)
 	}

@@ -39,10 +39,10 @@ func (s Share) sum() (sum [4]byte)   { h := sha256.Sum256(s[:shareSize-shareSum]
 func (s Share) isWhole() bool        { return s.sum() == [4]byte(s[shareSize-shareSum:]) }
 
 // ParseShares finds the shares in a text: each is a line of its own, and other lines are
-// ignored.
+// ignored. Shares may also follow each other without a line break, as when cat joins files that lack one.
 func ParseShares(text string) ([]Share, error) {
 	var shares []Share
-	for line := range strings.Lines(text) {
+	for line := range strings.Lines(strings.ReplaceAll(text, sharePrefix, "\n"+sharePrefix)) {
 		encoded, ok := strings.CutPrefix(strings.TrimSpace(line), sharePrefix)
 		if !ok {
 			continue

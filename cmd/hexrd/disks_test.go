@@ -157,7 +157,7 @@ func TestDisksOfAnotherTime(t *testing.T) {
 	if err := os.WriteFile(d.wrapper("n3"), other, 0o600); err != nil { // with the key that opens it
 		t.Fatal(err)
 	}
-	d.refuses("n3", "is this node's data directory here")
+	d.refuses("n3", "if the data directory is another node's")
 	if err := os.WriteFile(d.wrapper("n3"), wrapper, 0o600); err != nil {
 		t.Fatal(err)
 	}

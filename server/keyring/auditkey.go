@@ -27,7 +27,8 @@ func OpenAuditKey(dir string, key *seal.NodeKey, nodeID string) (ed25519.Private
 		return auditKey, saveAuditKey(dir, key, nodeID, auditKey)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("open audit key %s (is this node's data directory here?): %w: "+node.ComeBack, file, err)
+		return nil, fmt.Errorf("open audit key %s: %w. The certificate is of the node %s: if the data directory is another node's, correct one of them. Else "+
+			node.ComeBack, file, err, nodeID)
 	}
 	if len(seed) != ed25519.SeedSize {
 		return nil, fmt.Errorf("audit key %s is damaged", file)

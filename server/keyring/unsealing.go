@@ -78,7 +78,7 @@ func (u *Unsealing) Add(ctx context.Context, name string) error {
 	case unseal.IsRecovery(name):
 		return errors.New("`hexrd recovery create` makes a recovery key, and adds it on every node")
 	case has(key.Wrapped(), name):
-		return fmt.Errorf("%s opens this node already", name)
+		return fmt.Errorf("%s is listed already: if it is broken, add another one, and then remove it", name)
 	}
 	wrapped, err := u.file.wrapAndCheck(ctx, by, key)
 	if err == nil {

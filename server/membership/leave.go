@@ -30,7 +30,7 @@ func (s Self) leave(ctx context.Context) error {
 		}
 	}
 	if err := changes.RemoveMember(ctx, s.NodeID); err != nil {
-		return fmt.Errorf("the departure is recorded, but raft still has this node: keep it running, and try again: %w", err)
+		return fmt.Errorf("the departure is recorded, but raft may still have this node: if it runs on, try again: %w", err)
 	}
 	return nil
 }
