@@ -68,14 +68,14 @@ def test_rotate(vault: VaultClient) -> None:
         vault.rotate("none", generators.key())
 
 
-@pytest.mark.parametrize("how", ["raises", "says so"])
+@pytest.mark.parametrize("how", ["raises", "says so", "finds no rows"])
 def test_what_fails_its_test_is_discarded(vault: VaultClient, how: str) -> None:
     vault.put("K", "old")
 
-    def verify(secret: Secret) -> bool:
+    def verify(secret: Secret) -> int:
         if how == "raises":
             raise ConnectionError(f"can't log in with {secret.reveal()}")
-        return False
+        return False if how == "says so" else 0
 
     with pytest.raises(VerifyError) as failed:
         vault.rotate("K", lambda: SENTINEL, verify)

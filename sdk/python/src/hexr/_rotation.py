@@ -128,7 +128,8 @@ def rejected(err: Exception, path: str) -> VerifyError:
 
 
 def unless_false(verdict: object, path: str) -> VerifyError | None:
-    return rejected(AssertionError(), path) if verdict is False else None
+    """A test passes if it returns nothing, or something true. So a count of 0 rows fails it, as False does."""
+    return None if verdict is None or verdict else rejected(AssertionError(), path)
 
 
 def schedule(path: str, every: Duration, scope: str | None) -> Request[datetime | None]:

@@ -254,7 +254,7 @@ class VaultClient:
 
         ``generate`` makes the value, once no other rotator can be at work, and not at all where
         one that went away had made one that passes. ``verify`` gets the new Secret before anybody
-        else, and raises or returns False where it is no good: VerifyError, and the old one stays.
+        else, and raises or returns something false where it is no good: VerifyError, and the old one stays.
         ``on_rotate`` is called when the new one is current; what it raises takes nothing back.
 
         It may be called by any number of processes: one works, the others get RotatingError, for
