@@ -33,11 +33,11 @@ func newMask(value []byte) mask {
 	inURL := url.QueryEscape(text)
 	for _, form := range []string{
 		text, string(quoted[1 : len(quoted)-1]), strings.ReplaceAll(text, "/", `\/`), html.EscapeString(text),
-		inURL, escapes.ReplaceAllStringFunc(inURL, strings.ToLower), strings.Join(strings.Split(text, ""), "\x00"),
+		inURL, url.QueryEscape(inURL), escapes.ReplaceAllStringFunc(inURL, strings.ToLower), strings.Join(strings.Split(text, ""), "\x00"),
 	} {
 		m.add([]byte(form))
 	}
-	if run := longestRun(text); len(run) >= minRun {
+	if run := longestRun(text); base64Key.MatchString(text) && len(run) >= minRun {
 		m.add([]byte(run))
 	}
 	for before := range 3 {
@@ -51,15 +51,15 @@ func newMask(value []byte) mask {
 	return m
 }
 
-// minRun is the length from which a run is too long to guess, or to appear by chance.
+// Each language escapes other characters of a base64 key (+, / and =). So the longest run
+// between those is masked by itself. Other values don't get that: a part of them may be an ordinary word, such as a user name.
+var base64Key = regexp.MustCompile(`^[A-Za-z0-9+/_-]{20,}=*$`)
+
+// minRun is the length from which a run of random letters is too long to guess, or to appear by chance.
 const minRun = 12
 
-var unescaped = regexp.MustCompile(`[A-Za-z0-9._-]+`)
-
-// longestRun returns the longest part of a value that no language escapes. Each escapes other characters, and a redirect escapes
-// them twice. Without this part, what passes of the value is of no use.
 func longestRun(value string) (longest string) {
-	for _, run := range unescaped.FindAllString(value, -1) {
+	for run := range strings.FieldsFuncSeq(value, func(r rune) bool { return strings.ContainsRune("+/=", r) }) {
 		if len(run) > len(longest) {
 			longest = run
 		}

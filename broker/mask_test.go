@@ -47,12 +47,10 @@ func TestMask(t *testing.T) {
 
 // TestMaskWaitsForTheWholeValue: also where the value, or the form in which it comes, has what ends other words.
 func TestMaskWaitsForTheWholeValue(t *testing.T) {
-	const value = `correct-horse-1 2,"battery"`
+	const value = `correct horse,"battery"`
 	for _, form := range []string{value, strings.Join(strings.Split(value, ""), "\x00"), html.EscapeString(value)} {
-		arrives := pieces(strings.Split(form, ""))
-		got, err := io.ReadAll(newMask([]byte(value)).body(&http.Response{Request: &http.Request{}, Body: io.NopCloser(&arrives)}))
-		if err != nil || string(got) != strings.Repeat("*", len(form)) {
-			t.Errorf("%q passes as %q: %v", form, got, err)
+		if got := maskByBytes(t, value, form); got != strings.Repeat("*", len(form)) {
+			t.Errorf("%q passes as %q", form, got)
 		}
 	}
 }
@@ -67,6 +65,8 @@ func TestMaskKnowsForms(t *testing.T) {
 	lower := strings.NewReplacer("%2F", "%2f", "%2B", "%2b", "%3D", "%3d", "%3C", "%3c", "%5C", "%5c").Replace(url.QueryEscape(value))
 	for _, form := range []string{
 		value, string(inJSON[1 : len(inJSON)-1]), strings.ReplaceAll(value, "/", `\/`), html.EscapeString(value), url.QueryEscape(value), lower,
+		url.QueryEscape(url.QueryEscape(value)), // in a redirect to a login page
+
 		"A\x00" + strings.Join(strings.Split(value[1:], ""), "\x00") + "\x00",
 	} {
 		text := []byte(form)
@@ -77,19 +77,33 @@ func TestMaskKnowsForms(t *testing.T) {
 	}
 }
 
-// TestMaskHidesTheCoreOfOtherForms: however a service escapes a value, no usable one passes.
+// TestMaskHidesTheCoreOfOtherForms: however a service escapes a base64 key, no usable one passes.
 func TestMaskHidesTheCoreOfOtherForms(t *testing.T) {
 	const value, core = "Zm9v+YmFy/c2VjcmV0S2V5MTIzNA==", "c2VjcmV0S2V5MTIzNA"
 	for name, form := range map[string]string{
-		"Gson":       strings.ReplaceAll(value, "=", `\u003d`),
-		".NET":       strings.ReplaceAll(value, "+", `\u002B`),
-		"Python":     strings.NewReplacer("+", "%2B", "=", "%3D").Replace(value),
-		"a redirect": url.QueryEscape(url.QueryEscape(value)),
+		"Gson":   strings.ReplaceAll(value, "=", `\u003d`),
+		".NET":   strings.ReplaceAll(value, "+", `\u002B`),
+		"Python": strings.NewReplacer("+", "%2B", "=", "%3D").Replace(value),
 	} {
-		arrives := pieces(strings.Split(form, ""))
-		got, err := io.ReadAll(newMask([]byte(value)).body(&http.Response{Request: &http.Request{}, Body: io.NopCloser(&arrives)}))
-		if err != nil || string(got) != strings.ReplaceAll(form, core, strings.Repeat("*", len(core))) {
-			t.Errorf("of %s, %q passes: %v", name, got, err)
+		if got := maskByBytes(t, value, form); got != strings.ReplaceAll(form, core, strings.Repeat("*", len(core))) {
+			t.Errorf("of %s, %q passes", name, got)
 		}
 	}
+	if got := maskByBytes(t, value, value); got != strings.Repeat("*", len(value)) {
+		t.Errorf("of the key itself, %q passes", got)
+	}
+	if got := maskByBytes(t, "reporting-service:Xy7+k2/Qp9", "reporting-service"); got != "reporting-service" {
+		t.Errorf("a user name becomes %q", got)
+	}
+}
+
+// maskByBytes masks a value in an answer that arrives byte by byte.
+func maskByBytes(t *testing.T, value, answer string) string {
+	t.Helper()
+	arrives := pieces(strings.Split(answer, ""))
+	got, err := io.ReadAll(newMask([]byte(value)).body(&http.Response{Request: &http.Request{}, Body: io.NopCloser(&arrives)}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(got)
 }

@@ -53,6 +53,9 @@ func describePut(op *fsmpb.Put, bound *fsmpb.Binding) string {
 	switch {
 	case op.GetRole() != nil:
 		parts = append(parts, binding.DescribeRole(op.GetRole()))
+		if bound != nil {
+			parts = append(parts, "brokered")
+		}
 	case bound != nil || op.GetBinding() != nil:
 		parts = append(parts, binding.Describe(bound))
 	}

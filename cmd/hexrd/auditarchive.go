@@ -74,12 +74,15 @@ func archiveOnce(ctx context.Context, cmd *cobra.Command, to, from string, o arc
 }
 
 // archiveFlags name an archive to read from, in place of a cluster.
-type archiveFlags struct{ place, key, identity string }
+type archiveFlags struct {
+	place, key string
+	identities []string // files
+}
 
 func (a *archiveFlags) add(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&a.place, "archive", "", "read this folder or bucket of 'hexrd audit archive', and no node")
 	cmd.Flags().StringVar(&a.key, "log-key", "", "with --archive: the log's public key, as 'hexrd audit key' prints it")
-	cmd.Flags().StringVar(&a.identity, "identity", "", "with --archive: a file with the age identity that opens the rows")
+	cmd.Flags().StringArrayVar(&a.identities, "identity", nil, "with --archive: a file with an age identity that opens the rows; may be repeated")
 	cmd.MarkFlagsRequiredTogether("archive", "log-key")
 }
 
@@ -88,15 +91,16 @@ func (a *archiveFlags) read(cmd *cobra.Command, fn func(context.Context, *archiv
 	ctx, stop := untilSignal(cmd)
 	defer stop()
 	var identities []age.Identity
-	if a.identity != "" {
-		file, err := os.Open(a.identity)
+	for _, name := range a.identities {
+		file, err := os.Open(name)
 		if err != nil {
 			return usageError(err)
 		}
-		identities, err = age.ParseIdentities(file)
+		more, err := age.ParseIdentities(file)
 		if err := errors.Join(err, file.Close()); err != nil {
-			return usageError(fmt.Errorf("%s: it holds no age identity: %w", a.identity, err))
+			return usageError(fmt.Errorf("%s: it holds no age identity: %w", name, err))
 		}
+		identities = append(identities, more...)
 	}
 	f, err := bucket.OpenFolder(ctx, a.place)
 	if err != nil {

@@ -118,7 +118,7 @@ func placeValue(cmd *cobra.Command, t *hexrv1.Target) error {
 // bindingText shows people where the value may go.
 func bindingText(b *hexrv1.Binding) string {
 	if b == nil {
-		return "none: agents read the value"
+		return "none: agents get it themselves"
 	}
 	var lines []string
 	for _, t := range b.GetTargets() {

@@ -47,7 +47,10 @@ func newDestroyCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return o.one(resp, "%s: destroyed", resp.GetPath())
+			if all {
+				return o.one(resp, "%s: destroyed", resp.GetPath())
+			}
+			return o.one(resp, "%s: version %d destroyed", resp.GetPath(), version)
 		})
 	cmd.Flags().Uint64Var(&version, "version", 0, "the version to destroy")
 	cmd.Flags().BoolVar(&all, "all", false, "destroy all versions")

@@ -66,6 +66,12 @@ func TestCloudCommands(t *testing.T) {
 		t.Error("a program has no placeholder for a role in place of a key")
 	}
 
+	s.run(provisioner, 0, "cloud", "put", "api-keys/openai", "--broker", "--identity-provider", "i", "--service-account", "s", "--agent", agent)
+	s.run(agent, exitDenied, "cloud", "token", "api-keys/openai")
+	if out := s.run(agent, 0, "list").output(); strings.Count(out, "brokered role") != 1 {
+		t.Errorf("a list does not tell which role is for brokers alone:\n%s", out)
+	}
+
 	published := filepath.Join(c.Dir, "issuer") // `hexrd dev` has put the first key there
 	env := serveIssuer(t, published)
 	activate := func() (string, int) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/dotenv"
 )
@@ -17,7 +18,9 @@ func newImportCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "import FILE",
 		Short: "Put every variable of a .env file as a secret",
-		Args:  cobra.ExactArgs(1),
+		Long: `Put every variable of a .env file as a secret that agents can read. On your own machine use
+"hexrd run --import FILE -- true" instead: it also hides the keys of known services behind a broker.`,
+		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			values, err := dotenv.Read(args[0])
 			if err != nil {
@@ -35,6 +38,10 @@ func newImportCommand() *cobra.Command {
 					}
 					if err := outputOf(cmd).one(resp, "%s: version %d", resp.GetPath(), resp.GetVersion()); err != nil {
 						return err
+					}
+					if service, known := broker.PresetOf(name); known {
+						cmd.PrintErrf("hexrd: unless %s was brokered before, agents can read it. `hexrd put --broker %s` hides it, "+
+							"and on your own machine `hexrd run --import`\n", resp.GetPath(), service.Name)
 					}
 				}
 				return nil

@@ -110,6 +110,7 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 	home := t.TempDir()
 	defer func() { _, _ = inHome(t, home, "dev", "stop") }()
 	const key = "echo OPENAI_API_KEY=sk-real-1234567890 >.env; "
+	const list = "$0 run $0 list | awk '{ print $1, $5 }'"
 	const provisioner = "$0 dev exec /hexr/provisioner/dev/ann -- $0 "
 	const narrow = "--agent dev/own --broker custom --to https://api.openai.com/v1/responses; "
 	for _, step := range []struct{ project, script, want string }{
@@ -124,8 +125,9 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 		{"shop", "$0 request list || true", "/hexr/provisioner/dev/ann"},
 		{"shop", "echo DB=next >.env; $0 run --import .env true", "replaced DB"},
 		{"shop", key + "$0 run --import .env true; touch -t 209901010000 .env; $0 run true", "changed after OPENAI_API_KEY"},
-		{"shop", "$0 run $0 list | awk '{ print $1, $5 }'", "DB readable\nOPENAI_API_KEY brokered\n"},
-		{"shop", "echo OPENAI_API_KEY= >.env; $0 run --import .env $0 list | awk '{ print $1, $5 }'", "OPENAI_API_KEY brokered\n"},
+		{"shop", list, "DB readable\nOPENAI_API_KEY brokered\n"},
+		{"shop", "printf 'OPENAI_API_KEY=\\nHTTPS_PROXY=http://proxy\\n' >.env; $0 run --import .env $0 delete HTTPS_PROXY; " + list, "OPENAI_API_KEY brokered\n"},
+		{"shop", `echo 'OPENAI_API_KEY="sk-real-1234567890 "' >.env; ! $0 run --import .env true && ` + list, "OPENAI_API_KEY brokered\n"},
 		{"shop", "echo OPENAI_API_KEY=hexr~OPENAI_API_KEY >.env; $0 run --import .env true", "stays as it was"},
 		{"shop", key + `echo 'COPY=${OPENAI_API_KEY}' >>.env; $0 run --import .env true`, "COPY holds the same key"},
 		{"gateway", key + "OPENAI_BASE_URL=http://127.0.0.1:1/v1 $0 run --import .env env", "OPENAI_BASE_URL=http://127.0.0.1:1/v1\n"},

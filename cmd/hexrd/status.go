@@ -97,9 +97,12 @@ func describe(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) string {
 // problems are what an operator has to look at, the worst first.
 func problems(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) []string {
 	var found []string
-	if !hasQuorum(s, m) {
+	switch {
+	case m == nil && !hasQuorum(s, m):
+		found = append(found, s.GetNode()+" knows no leader, so it answers no reads: an operator's `hexrd status` shows why")
+	case !hasQuorum(s, m):
 		found = append(found, "no quorum, so no secret can be read: bring back a majority of the voters. If their disks are lost, see `hexrd recover --help`")
-	} else if s.GetLeader() == "" {
+	case s.GetLeader() == "":
 		found = append(found, s.GetNode()+" does not hear from the leader: if that lasts, check its --advertise and the firewall")
 	}
 	if s.GetWarning() != "" {

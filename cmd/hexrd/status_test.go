@@ -93,10 +93,12 @@ func TestNewNodeAtAWrongAddress(t *testing.T) {
 	c.StartNode("n2")
 	operator := c.Socket("/hexr/operator/ann", time.Hour)
 	for addr, want := range map[string]string{n2.Bind: "--advertise", n2.Bind + "," + c.Config("n1").Bind: "leader    n1"} {
-		var out strings.Builder
-		run(t.Context(), []string{"status", "--addr", addr, "--socket", operator}, nil, &out, &out)
-		if !strings.Contains(out.String(), want) || strings.Contains(out.String(), "recover") {
-			t.Errorf("status at %s:\n%s", addr, out.String())
+		for range 8 { // the client begins at a random address
+			var out strings.Builder
+			run(t.Context(), []string{"status", "--addr", addr, "--socket", operator}, nil, &out, &out)
+			if !strings.Contains(out.String(), want) || strings.Contains(out.String(), "recover") {
+				t.Fatalf("status at %s:\n%s", addr, out.String())
+			}
 		}
 	}
 }

@@ -235,22 +235,26 @@ func TestArchiveGoesOn(t *testing.T) {
 // discard the old key.
 func TestOtherReaders(t *testing.T) {
 	t.Parallel()
-	s, dir := start(t), t.TempDir()
-	s.write(dir)
-	for _, want := range []string{"clear text", "earlier readers"} {
+	s, first, second := start(t), t.TempDir(), t.TempDir()
+	s.write(first)
+	for _, step := range []struct {
+		dir  string
+		from *bucket.Folder
+		want string
+	}{{second, s.folder(first), "clear text"}, {first, nil, "clear text"}, {first, nil, "earlier readers"}} {
 		reader, err := age.GenerateX25519Identity()
 		if err != nil {
 			t.Fatal(err)
 		}
 		var log strings.Builder
 		for range 2 {
-			o := Options{Readers: []string{reader.Recipient().String()}, Log: slog.New(slog.NewTextHandler(&log, nil))}
-			if _, err := Write(t.Context(), s.auditor, s.folder(dir), o); err != nil {
+			o := Options{Readers: []string{reader.Recipient().String()}, From: step.from, Log: slog.New(slog.NewTextHandler(&log, nil))}
+			if _, err := Write(t.Context(), s.auditor, s.folder(step.dir), o); err != nil {
 				t.Fatal(err)
 			}
 		}
-		if strings.Count(log.String(), want) != 1 {
-			t.Errorf("want one warning of %s: %s", want, log.String())
+		if strings.Count(log.String(), step.want) != 1 {
+			t.Errorf("want one warning of %s: %s", step.want, log.String())
 		}
 	}
 }

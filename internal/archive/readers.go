@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"log/slog"
 	"strings"
 
 	"filippo.io/age"
@@ -23,8 +24,6 @@ var errNoReaders = errors.New("this archive's rows are sealed: say for whom with
 // readersOf returns the recipients that rows are encrypted for; with none, rows are written in clear. It records them in the
 // archive, so that a later run can't write in clear by mistake. It never reads the recipients from the archive: anyone who can
 // write to the bucket could then have rows encrypted for a key that no auditor has.
-//
-// Other readers change nothing about the rows that the archive has, so it warns of them.
 func readersOf(ctx context.Context, f *bucket.Folder, rows uint64, o Options) ([]age.Recipient, error) {
 	if len(o.Readers) == 0 {
 		return nil, cmp.Or(refuseSealed(ctx, f), refuseSealed(ctx, o.From))
@@ -34,17 +33,30 @@ func readersOf(ctx context.Context, f *bucket.Folder, rows uint64, o Options) ([
 	if err != nil {
 		return nil, fmt.Errorf("a reader is an age public key, which begins with age1, as age-keygen prints it: %w", err)
 	}
-	before, err := f.Get(ctx, readersFile)
-	switch {
-	case err != nil && !errors.Is(err, fs.ErrNotExist):
+	hasRows := f
+	if rows == 0 {
+		hasRows = o.From // they are copied as they are
+	}
+	if err := warnOfOtherReaders(ctx, hasRows, text, o.Log); err != nil {
 		return nil, err
-	case rows == 0 || bytes.Equal(before, text):
-	case err != nil:
-		o.Log.Warn("the rows that are archived already stay in clear text, so don't publish this archive", "rows", rows)
-	default:
-		o.Log.Warn("the readers have changed: the rows that are archived already still need the earlier readers' keys, so keep those", "rows", rows)
 	}
 	return readers, f.Put(ctx, readersFile, text)
+}
+
+// warnOfOtherReaders tells an auditor that new readers change nothing about the rows that an archive has. f may be nil.
+func warnOfOtherReaders(ctx context.Context, f *bucket.Folder, readers []byte, log *slog.Logger) error {
+	if f == nil {
+		return nil
+	}
+	switch before, err := f.Get(ctx, readersFile); {
+	case errors.Is(err, fs.ErrNotExist):
+		log.Warn("the rows that were archived before stay in clear text, so don't publish this archive")
+	case err != nil:
+		return err
+	case !bytes.Equal(before, readers):
+		log.Warn("the readers have changed: the rows that were archived before still need the earlier readers' keys, so keep those")
+	}
+	return nil
 }
 
 // refuseSealed fails for an archive that has had readers. f may be nil.
@@ -84,6 +96,9 @@ func openRows(data []byte, identities []age.Identity) ([]byte, error) {
 		return nil, errors.New("the rows are sealed: name the file with your age identity (--identity)")
 	}
 	r, err := age.Decrypt(bytes.NewReader(data), identities...)
+	if noMatch := (*age.NoIdentityMatchError)(nil); errors.As(err, &noMatch) {
+		return nil, errors.New("some rows are sealed for another reader: if the readers have changed, name the earlier keys too, each with --identity")
+	}
 	if err != nil {
 		return nil, fmt.Errorf("open rows: %w", err)
 	}

@@ -41,7 +41,8 @@ func Read(path string) (map[string]string, error) {
 }
 
 // Parse returns the variables of a file. ${NAME} is replaced by a variable that stands above it, or else by one of
-// this process. An error names the line, and never what is in it.
+// this process. If there is none, Parse fails where python-dotenv takes "", since an import would store that over a good
+// value. An error names the line, and never what is in it.
 func Parse(file []byte) (map[string]string, error) {
 	if !utf8.Valid(file) {
 		return nil, errors.New("the file is not UTF-8: save it in that encoding")
@@ -62,7 +63,11 @@ func Parse(file []byte) (map[string]string, error) {
 		if length < 0 {
 			return nil, fmt.Errorf("line %d has a quote that is not closed, or text behind the closing one", line)
 		}
-		values[found[1]] = expand(value, values)
+		value, complete := expand(value, values)
+		if !complete {
+			return nil, fmt.Errorf("line %d uses a ${NAME} that is not set: set it above that line, or write ${NAME:-} if it may be empty", line)
+		}
+		values[found[1]] = value
 		left = left[len(found[0])+length:]
 	}
 }
@@ -88,8 +93,10 @@ func parseValue(text string) (value string, length int) {
 	return escapes.Replace(quoted[1]), len(text) - len(start) + len(quoted[0]) + end[1]
 }
 
-func expand(value string, above map[string]string) string {
-	return variable.ReplaceAllStringFunc(value, func(reference string) string {
+// expand replaces the references in a value. complete is false if one has neither a value nor a default.
+func expand(value string, above map[string]string) (_ string, complete bool) {
+	complete = true
+	value = variable.ReplaceAllStringFunc(value, func(reference string) string {
 		parts := variable.FindStringSubmatch(reference)
 		if v, ok := above[parts[1]]; ok {
 			return v
@@ -97,6 +104,8 @@ func expand(value string, above map[string]string) string {
 		if v, ok := os.LookupEnv(parts[1]); ok {
 			return v
 		}
+		complete = complete && strings.Contains(reference, ":-")
 		return parts[2]
 	})
+	return value, complete
 }

@@ -20,9 +20,6 @@ import (
 	"github.com/hexrdev/hexrd/internal/dotenv"
 )
 
-// minKey is the length of the shortest value that brokers send.
-const minKey = 8
-
 // importVariables stores the variables of a .env file as secrets of this agent. A service's key becomes a brokered secret if the
 // service's clients can be routed through a broker.
 func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) error {
@@ -57,20 +54,25 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 	var replaced, hidden []string
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		value, before := values[name], kept.findBrokered(name).GetBinding()
-		o := client.PutOptions{Scope: id.Scope(), Binding: cfg.bindingFor(name, before, values)}
 		// Nobody can read a brokered key back. So a line that was blanked after the first import must not replace it.
-		if before != nil && o.Binding != nil && (len(value) < minKey || value == broker.Placeholder(name)) {
+		if before != nil && (value == "" || value == broker.Placeholder(name)) {
 			cfg.say("%s stays as it was, since the file has no key for it", name)
 			continue
 		}
-		brokered, err := importVariable(ctx, agent, provisioner, name, value, o)
+		o := client.PutOptions{Scope: id.Scope(), Binding: cfg.bindingFor(name, before, values)}
+		err := importVariable(ctx, agent, provisioner, name, value, o)
+		if o.Binding != nil && before == nil && errors.Is(err, client.ErrInvalid) { // no real key, such as "x"
+			cfg.say("the program gets %s as it is, since that is no value that a broker can send", name)
+			o.Binding = nil
+			err = importVariable(ctx, agent, provisioner, name, value, o)
+		}
 		if err != nil {
 			return fmt.Errorf("%s: %w; the variables before it in the alphabet were imported", name, err)
 		}
 		if old, ok := kept.plain[name]; ok && old != value || before != nil { // it can't compare brokered keys
 			replaced = append(replaced, name)
 		}
-		if brokered {
+		if o.Binding != nil {
 			hidden = append(hidden, name)
 		}
 	}
@@ -135,20 +137,15 @@ func behindProxy(p broker.Preset) bool {
 }
 
 // importVariable puts a value for brokers, if o has a binding, or else for the agent itself.
-func importVariable(ctx context.Context, agent, provisioner *client.Client, name, value string, o client.PutOptions) (brokered bool, err error) {
-	if o.Binding != nil {
-		_, err = provisioner.Put(ctx, name, []byte(value), o)
-		// ErrInvalid means that the value can't be a real key, such as "x". It is stored as a plain secret below.
-		if !errors.Is(err, client.ErrInvalid) {
-			return true, err
+func importVariable(ctx context.Context, agent, provisioner *client.Client, name, value string, o client.PutOptions) error {
+	if o.Binding == nil {
+		if _, err := agent.Put(ctx, name, []byte(value), client.PutOptions{}); !errors.Is(err, client.ErrDenied) {
+			return err
 		}
+		o.Binding = &hexrv1.Binding{} // a provisioner put the one before, for brokers
 	}
-	_, err = agent.Put(ctx, name, []byte(value), client.PutOptions{})
-	if errors.Is(err, client.ErrDenied) { // a provisioner put the one before, for brokers
-		o.Binding = &hexrv1.Binding{}
-		_, err = provisioner.Put(ctx, name, []byte(value), o)
-	}
-	return false, err
+	_, err := provisioner.Put(ctx, name, []byte(value), o)
+	return err
 }
 
 // offerImport says what lies in a .env file here that hexrd doesn't keep, or keeps with another value. Without

@@ -72,10 +72,7 @@ func (cfg *Config) readSecrets(ctx context.Context, c *client.Client) (agentSecr
 		if info.GetBinding() != nil {
 			s.brokered = append(s.brokered, info)
 		}
-		switch _, preset := broker.FindPreset(info.GetBinding().GetService()); {
-		case preset: // the preset names its variables
-		case info.GetRole() != nil: // it has no value, and Config.Clouds says whether the program uses it
-		case variableName.MatchString(info.GetPath()):
+		if info.GetRole() == nil && variableName.MatchString(info.GetPath()) { // a role has no value
 			s.variables = append(s.variables, info.GetPath()+"="+info.GetPath())
 		}
 	}
