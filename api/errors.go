@@ -22,7 +22,8 @@ import (
 // The API's own refusals. Package refusal has those that nodes also make to each other.
 var (
 	errUnauthenticated = refusal.New(codes.Unauthenticated, "NO_IDENTITY",
-		"a valid SVID is required: present one from the SPIFFE Workload API; those of another trust domain count once an identity rule names it (`hexrd identity add`)")
+		"a valid SVID is required: is yours missing, expired, or of a CA that the nodes don't trust? "+
+			"Those of another trust domain count once an identity rule names it (`hexrd identity add`)")
 	errExpired        = refusal.New(codes.Unauthenticated, "SVID_EXPIRED", "the SVID has expired: call again with a renewed one")
 	errWrongClass     = refusal.New(codes.PermissionDenied, "WRONG_CLASS", "this kind of identity may not do that: `hexrd whoami` shows its class, and docs/identities.md what each class may do")
 	errUnknownMethod  = refusal.New(codes.Unimplemented, "UNKNOWN_METHOD", "this node does not know the method")

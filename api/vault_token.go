@@ -55,8 +55,8 @@ func parseRole(req *hexrv1.PutRequest) (*fsmpb.CloudRole, error) {
 	if given == nil {
 		return nil, nil
 	}
-	if len(req.GetValue()) > 0 {
-		return nil, invalid("role: a cloud role has no value")
+	if len(req.GetValue()) > 0 || req.GetBinding() != nil {
+		return nil, invalid("role: a cloud role has no value and no binding")
 	}
 	role := binding.CompleteRole(&fsmpb.CloudRole{Provider: given.GetProvider(), Audience: given.GetAudience(), Settings: given.GetSettings()})
 	if err := binding.CheckRole(role); err != nil {

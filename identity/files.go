@@ -9,6 +9,7 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
@@ -115,7 +116,7 @@ func (s *fileSource) poll(ctx context.Context) {
 			return
 		case <-tick.C:
 		}
-		for _, p := range s.parts {
+		for _, p := range slices.Backward(s.parts) { // a new SVID may need the new bundle
 			s.refresh(p)
 		}
 	}
@@ -162,6 +163,11 @@ func (s *fileSource) applySVID(files [][]byte) error {
 		return errors.New("certificate file: the SVID has another SPIFFE ID than before")
 	case time.Now().After(svid.Certificates[0].NotAfter):
 		return fmt.Errorf("certificate file: %w", ErrExpired)
+	}
+	if !s.id.IsZero() { // the first SVID comes before the bundle, and the caller checks it
+		if err := checkOwn(svid, s); err != nil {
+			return fmt.Errorf("certificate file: %w", err)
+		}
 	}
 	s.id = svid.ID
 	s.update(func(c *current) { c.svid = svid })

@@ -110,6 +110,7 @@ func TestUnusableFilesKeepTheOldSVID(t *testing.T) {
 		"another key":        func(t *testing.T, cfg Config) { replace(t, cfg.KeyFile, otherKey) },
 		"another's pair":     pair(sibling),
 		"another domain's":   pair(foreign),
+		"another CA's pair":  pair(newTestCA(t).leaf([]string{agent}, nil)),
 		"an expired pair":    pair(expired),
 		"a file too long":    func(t *testing.T, cfg Config) { replace(t, cfg.CertFile, make([]byte, maxFile+1)) },
 		"no file": func(t *testing.T, cfg Config) {

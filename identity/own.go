@@ -4,6 +4,8 @@ import (
 	"crypto/x509"
 	"errors"
 	"time"
+
+	"github.com/spiffe/go-spiffe/v2/svid/x509svid"
 )
 
 // ErrOwnBundle: this process would not accept itself.
@@ -16,7 +18,11 @@ func CheckOwn(src Source) error {
 	if err != nil {
 		return err
 	}
-	_, err = verify(svid.Certificates, src, Only(svid.ID.TrustDomain()), x509.ExtKeyUsageClientAuth)
+	return checkOwn(svid, src)
+}
+
+func checkOwn(svid *x509svid.SVID, src Source) error {
+	_, err := verify(svid.Certificates, src, Only(svid.ID.TrustDomain()), x509.ExtKeyUsageClientAuth)
 	if errors.Is(err, ErrBadCertificate) {
 		return ErrOwnBundle
 	}

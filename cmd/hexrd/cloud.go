@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
-	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/client"
 )
 
@@ -52,7 +51,6 @@ func newCloudCommand() *cobra.Command {
 }
 
 func newCloudPutCommand() *cobra.Command {
-	var brokered bool
 	cmd := &cobra.Command{
 		Use: "put PATH", Short: "Say which role agents get tokens for", Args: onePath,
 		Long: `Put a cloud role, as a provisioner. Agents that may read the path get tokens for it,
@@ -73,20 +71,13 @@ The cloud has to trust the cluster's issuer: docs/operations.md says how to publ
 			if err != nil {
 				return err
 			}
-			put := client.PutOptions{Role: role}
-			if brokered {
-				service, ok := broker.FindPreset(role.GetProvider())
-				if !ok {
-					return usageError(errors.New("--broker: brokers use the roles of OpenAI and Anthropic alone"))
-				}
-				put.Binding = service.Binding()
-			}
-			return withClient(cmd, func(ctx context.Context, c *client.Client) (err error) {
+			return withClient(cmd, func(ctx context.Context, c *client.Client) error {
 				o := outputOf(cmd)
-				if put.Scope, err = scopeOf(ctx, cmd, c); err != nil {
+				scope, err := scopeOf(ctx, cmd, c)
+				if err != nil {
 					return err
 				}
-				resp, err := c.Put(ctx, args[0], nil, put)
+				resp, err := c.Put(ctx, args[0], nil, client.PutOptions{Scope: scope, Role: role})
 				if err != nil {
 					return err
 				}
@@ -101,7 +92,6 @@ The cloud has to trust the cluster's issuer: docs/operations.md says how to publ
 		}
 	}
 	cmd.Flags().String("service-account", "", "gcp: account to act as; openai, anthropic: ID of the account that the token is for")
-	cmd.Flags().BoolVar(&brokered, "broker", false, "openai, anthropic: only brokers get tokens, and agents don't (default: as for the key that it replaces)")
 	cmd.Flags().String("audience", "", "who takes the tokens (default: aws the role's ARN, others as the provider documents)")
 	return cmd
 }
