@@ -92,7 +92,7 @@ func TestMaskHidesTheCoreOfOtherForms(t *testing.T) {
 	if got := maskByBytes(t, value, value); got != strings.Repeat("*", len(value)) {
 		t.Errorf("of the key itself, %q passes", got)
 	}
-	if got := maskByBytes(t, "reporting-service:Xy7+k2/Qp9", "reporting-service"); got != "reporting-service" {
+	if got := maskByBytes(t, "reporting-service/Xy7:k2", "reporting-service"); got != "reporting-service" {
 		t.Errorf("a user name becomes %q", got)
 	}
 }

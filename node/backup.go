@@ -62,7 +62,8 @@ func Unpack(ctx context.Context, dir string, in io.Reader, open func(*nodepb.Bac
 	if err := durable.MakeDir(part); err != nil {
 		return fmt.Errorf("unpack backup: %w", err)
 	}
-	err := readArchive(in, part, func(header []byte) (_ *seal.Keyring, err error) {
+	var keyErr error // a KMS that hangs up gives an EOF, too
+	err := readArchive(in, part, func(header []byte) (*seal.Keyring, error) {
 		var h nodepb.BackupHeader
 		if err := proto.Unmarshal(header, &h); err != nil {
 			return nil, errArchive
@@ -70,10 +71,10 @@ func Unpack(ctx context.Context, dir string, in io.Reader, open func(*nodepb.Bac
 		if h.GetFormat() != backupFormat {
 			return nil, fmt.Errorf("%w: run a newer hexrd", fsm.ErrUnknownFormat)
 		}
-		s.keys, err = open(&h)
-		return s.keys, err
+		s.keys, keyErr = open(&h)
+		return s.keys, keyErr
 	})
-	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+	if keyErr == nil && (errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)) {
 		return fmt.Errorf("the backup is cut short: copy it again, or take an older one: %w", err)
 	}
 	if err != nil {

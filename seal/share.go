@@ -42,16 +42,18 @@ func (s Share) isWhole() bool        { return s.sum() == [4]byte(s[shareSize-sha
 // ignored. Shares may also follow each other without a line break, as when cat joins files that lack one.
 func ParseShares(text string) ([]Share, error) {
 	var shares []Share
-	for line := range strings.Lines(strings.ReplaceAll(text, sharePrefix, "\n"+sharePrefix)) {
+	for line := range strings.Lines(text) {
 		encoded, ok := strings.CutPrefix(strings.TrimSpace(line), sharePrefix)
 		if !ok {
 			continue
 		}
-		b, err := base64.RawURLEncoding.Strict().DecodeString(strings.TrimSpace(encoded))
-		if err != nil || len(b) != shareSize || !Share(b).isWhole() {
-			return nil, errors.New("a share is not as it was handed out: a character is missing or wrong")
+		for one := range strings.SplitSeq(encoded, sharePrefix) {
+			b, err := base64.RawURLEncoding.Strict().DecodeString(strings.TrimSpace(one))
+			if err != nil || len(b) != shareSize || !Share(b).isWhole() {
+				return nil, errors.New("a share is not as it was handed out: a character is missing or wrong")
+			}
+			shares = append(shares, Share(b))
 		}
-		shares = append(shares, Share(b))
 	}
 	if len(shares) == 0 {
 		return nil, fmt.Errorf("there is no share: it is a line that begins with %q", strings.TrimSpace(sharePrefix))

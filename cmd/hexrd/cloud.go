@@ -65,6 +65,7 @@ which the cloud takes in place of a key. Nothing in it is secret:
   hexrd cloud put api-keys/anthropic --federation-rule fdrl_... --organization ID --service-account svac_... \
       --tenant acme-corp
 
+In place of a brokered key, a role is for brokers alone, and agents get no tokens.
 The cloud has to trust the cluster's issuer: docs/operations.md says how to publish its keys.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			role, err := roleOf(cmd)

@@ -1,5 +1,6 @@
 # An agent that uses keys which it never sees (docs/broker.md). Copy this, and change what is in capitals. The label gives
-# the container `broker` two identities, its own and the agent's. The agent's container has none.
+# the container `broker` two identities, its own and the agent's. The agent's container has none, so it can read
+# no plain secret from hexrd (vault.get, secrets_batch). Its code names the key by this path: vault.provider("api-keys/openai").
 #
 # A provisioner puts the key once:  hexrd put api-keys/openai --broker openai --agent acme/researcher
 apiVersion: apps/v1

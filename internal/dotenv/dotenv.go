@@ -27,6 +27,9 @@ var (
 	newlines = strings.NewReplacer("\r\n", "\n", "\r", "\n")
 )
 
+// ErrUnset is the one error of a file that python-dotenv reads without a complaint.
+var ErrUnset = errors.New("uses a ${NAME} that is not set: set it above that line, or write ${NAME:-} if it may be empty")
+
 // Read parses the file at a path.
 func Read(path string) (map[string]string, error) {
 	text, err := os.ReadFile(path)
@@ -65,7 +68,7 @@ func Parse(file []byte) (map[string]string, error) {
 		}
 		value, complete := expand(value, values)
 		if !complete {
-			return nil, fmt.Errorf("line %d uses a ${NAME} that is not set: set it above that line, or write ${NAME:-} if it may be empty", line)
+			return nil, fmt.Errorf("line %d %w", line, ErrUnset)
 		}
 		values[found[1]] = value
 		left = left[len(found[0])+length:]

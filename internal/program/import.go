@@ -62,7 +62,7 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 		o := client.PutOptions{Scope: id.Scope(), Binding: cfg.bindingFor(name, before, values)}
 		err := importVariable(ctx, agent, provisioner, name, value, o)
 		if o.Binding != nil && before == nil && errors.Is(err, client.ErrInvalid) { // no real key, such as "x"
-			cfg.say("the program gets %s as it is, since that is no value that a broker can send", name)
+			cfg.say("the program gets %s as it is, since it is empty or no key that a broker can send", name)
 			o.Binding = nil
 			err = importVariable(ctx, agent, provisioner, name, value, o)
 		}
@@ -154,18 +154,24 @@ func (cfg *Config) offerImport(kept map[string]string, secrets agentSecrets) {
 	if cfg.DevDir == "" {
 		return
 	}
-	values, _ := dotenv.Read(".env") // only --import complains about a missing or broken file
-	if len(values) == 0 && secrets.count == 0 {
+	values, err := dotenv.Read(".env")
+	if errors.Is(err, dotenv.ErrUnset) { // only --import complains about a missing or broken file
+		cfg.say("the program gets what hexrd has, and hexrd can't compare that with %v", err)
+	}
+	if len(values) == 0 && len(secrets.all) == 0 {
 		cfg.say("this agent has no secrets yet. Each agent has its own: --import FILE gives it some, and --as TENANT/AGENT runs the program as another one")
 	}
-	var missing, changed []string
+	var missing, changed, outdated []string
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		value, ok := kept[name]
 		value = cmp.Or(secrets.plain[name], value) // the front may have replaced a stored base URL
+		differs := ok && value != values[name] && value != broker.Placeholder(name)
 		switch {
 		case !ok && values[name] != "":
 			missing = append(missing, name)
-		case ok && value != values[name] && value != broker.Placeholder(name):
+		case differs && !editedAfter(".env", secrets.all[name]):
+			outdated = append(outdated, name)
+		case differs:
 			changed = append(changed, name)
 		case editedAfter(".env", secrets.findBrokered(name)):
 			cfg.say(".env changed after %s was imported: if it holds a new key, import it again", name)
@@ -173,6 +179,9 @@ func (cfg *Config) offerImport(kept map[string]string, secrets agentSecrets) {
 	}
 	if len(missing) > 0 {
 		cfg.say(".env holds %s in clear text: `hexrd run --import .env -- ...` puts that into hexrd, once", strings.Join(missing, ", "))
+	}
+	if len(outdated) > 0 {
+		cfg.say("hexrd has a newer %s than .env, and the program gets that: move the file away. An import would bring its old values back", strings.Join(outdated, ", "))
 	}
 	if len(changed) > 0 {
 		cfg.say(".env has another %s than hexrd, and the program gets hexrd's: import the file again, or delete it", strings.Join(changed, ", "))

@@ -26,8 +26,8 @@ type agentSecrets struct {
 	plain     map[string]string // values by variable
 	chosen    map[string]string // paths of brokered secrets by variable, from Config.Env or variables
 	brokered  []*hexrv1.SecretInfo
-	variables []string // NAME=PATH of secrets whose paths are names of variables
-	count     int      // of all secrets that the agent can see
+	variables []string                      // NAME=PATH of secrets whose paths are names of variables
+	all       map[string]*hexrv1.SecretInfo // that the agent can see, by path
 }
 
 // findBrokered returns the brokered secret at a path, or nil.
@@ -60,12 +60,12 @@ func (cfg *Config) sayReplaced(name, value string) {
 
 // readSecrets lists the agent's brokered secrets, and reads the plain ones of Config.Env.
 func (cfg *Config) readSecrets(ctx context.Context, c *client.Client) (agentSecrets, error) {
-	s := agentSecrets{plain: map[string]string{}, chosen: map[string]string{}}
+	s := agentSecrets{plain: map[string]string{}, chosen: map[string]string{}, all: map[string]*hexrv1.SecretInfo{}}
 	for info, err := range c.List(ctx, client.ListOptions{PageSize: 1000}) {
 		if err != nil {
 			return s, err
 		}
-		s.count++
+		s.all[info.GetPath()] = info
 		if preset, ok := broker.FindPreset(info.GetRole().GetProvider()); ok { // a cloud role in place of a key
 			info.Binding = preset.Binding()
 		}

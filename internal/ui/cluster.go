@@ -190,6 +190,8 @@ func (c *clusterView) Headline() string {
 		return fmt.Sprintf("%d of %d nodes answer. Secrets can be read and written again once %d do.", c.Up, len(c.Nodes), c.Needed)
 	case c.Leader == "":
 		return "The nodes elect a leader."
+	case len(c.Nodes) == 1:
+		return c.Leader + " leads. It is the only node, so it may not fail."
 	case c.Up == len(c.Nodes) && c.Up == c.Needed:
 		return fmt.Sprintf("%s leads. All %d nodes are needed: none may fail.", c.Leader, c.Up)
 	}
