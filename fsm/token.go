@@ -47,7 +47,7 @@ func tokenSet(tokens ...*fsmpb.Token) *fsmpb.Result {
 	set := &fsmpb.TokenSet{}
 	for _, t := range tokens {
 		set.Tokens = append(set.Tokens, &fsmpb.Token{
-			Id: t.GetId(), NodeId: t.GetNodeId(), CreatedAt: t.GetCreatedAt(), ExpiresAt: t.GetExpiresAt(), Used: t.GetUsed(),
+			Id: t.GetId(), NodeId: t.GetNodeId(), CreatedAt: t.GetCreatedAt(), ExpiresAt: t.GetExpiresAt(), Used: t.GetUsed(), Replace: t.GetReplace(),
 		})
 	}
 	return fsmpb.Granted(&fsmpb.Result_TokenSet{TokenSet: set})

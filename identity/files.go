@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"os"
 	"slices"
 	"sync"
@@ -49,8 +48,8 @@ type part struct {
 	infos   []os.FileInfo
 	digest  [sha256.Size]byte
 	loaded  bool
-	again   bool // read again at the next poll, whatever stat says
-	failing bool
+	again   bool   // read again at the next poll, whatever stat says
+	failure string // why the files are unusable; empty: they are not
 }
 
 func openFiles(ctx context.Context, cfg Config) (*fileSource, error) {
@@ -128,16 +127,19 @@ func (s *fileSource) refresh(p *part) {
 	}
 	changed, err := p.load()
 	if err != nil {
-		if !p.failing {
-			s.cfg.Logger.Warn("renewed identity files are unusable; keeping the previous ones; check what renews them",
-				"part", p.name, "error", err)
+		if p.failure != err.Error() {
+			s.cfg.Logger.Warn("renewed identity files are unusable; keeping the previous ones; check what renews them", "part", p.name, "error", err)
 		}
-		p.failing = true
+		p.failure = err.Error()
 		return
 	}
-	p.failing = false
-	if changed {
-		s.cfg.Logger.Debug("identity files reloaded", slog.String("part", p.name))
+	p.failure = ""
+	if !changed {
+		return
+	}
+	s.cfg.Logger.Debug("identity files reloaded", "part", p.name)
+	if errors.Is(CheckOwn(s), ErrOwnBundle) {
+		s.cfg.Logger.Warn("the renewed bundle does not verify this node's certificate: renew that, or put its CA back into the bundle")
 	}
 }
 

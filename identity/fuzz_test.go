@@ -32,15 +32,16 @@ func FuzzFiles(f *testing.F) {
 	f.Add(bundle, key, cert, []byte(`{"keys":[{"kty":"EC","kid":"x"}]}`))
 	f.Add(append(cert, cert...), append(key, key...), []byte("-----BEGIN CERTIFICATE-----\n-----END CERTIFICATE-----"), []byte("{}"))
 	f.Fuzz(func(t *testing.T, cert, key, bundle, jwks []byte) {
-		s := &fileSource{current: &current{}, cfg: Config{TrustDomain: testDomain, Logger: slog.New(slog.DiscardHandler)}, id: svid.ID}
-		if s.applyBundle([][]byte{bundle}) == nil {
-			if b, err := s.GetX509BundleForTrustDomain(testDomain); err != nil || b.Empty() {
-				t.Fatal("an empty bundle")
-			}
-		}
+		s := &fileSource{current: &current{}, cfg: Config{TrustDomain: testDomain, Logger: slog.New(slog.DiscardHandler)}}
 		if s.applySVID([][]byte{cert, key}) == nil {
 			if own, err := s.GetX509SVID(); err != nil || !own.ID.MemberOf(testDomain) {
 				t.Fatal("an SVID that does not fit")
+			}
+		}
+		s.id = svid.ID
+		if s.applyBundle([][]byte{bundle}) == nil {
+			if b, err := s.GetX509BundleForTrustDomain(testDomain); err != nil || b.Empty() {
+				t.Fatal("an empty bundle")
 			}
 		}
 		if s.applyJWTBundle([][]byte{jwks}) == nil {

@@ -125,6 +125,8 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 		{"shop", "$0 request list || true", "/hexr/provisioner/dev/ann"},
 		{"shop", "echo DB=next >.env; $0 run --import .env true", "replaced DB"},
 		{"shop", "echo DB=newest >new.env; $0 run --import new.env true; $0 run true", "newer DB than .env"},
+		{"shop", "echo MORE=1 >>.env; touch -t 200001010000 .env; $0 run true", "from a new file"},
+		{"shop", key + "$0 run --import .env true; echo OPENAI_BASE_URL=http://gateway >>.env; $0 run true", "another OPENAI_BASE_URL"},
 		{"shop", key + "$0 run --import .env true; touch -t 209901010000 .env; $0 run true", "changed after OPENAI_API_KEY"},
 		{"shop", list, "DB readable\nOPENAI_API_KEY brokered\n"},
 		{"shop", "printf 'OPENAI_API_KEY=\\nHTTPS_PROXY=http://proxy\\n' >.env; $0 run --import .env $0 delete HTTPS_PROXY; " + list, "OPENAI_API_KEY brokered\n"},

@@ -27,7 +27,7 @@ var (
 	newlines = strings.NewReplacer("\r\n", "\n", "\r", "\n")
 )
 
-// ErrUnset is the one error of a file that python-dotenv reads without a complaint.
+// ErrUnset refuses a reference that python-dotenv would replace with "".
 var ErrUnset = errors.New("uses a ${NAME} that is not set: set it above that line, or write ${NAME:-} if it may be empty")
 
 // Read parses the file at a path.

@@ -162,14 +162,17 @@ func (cfg *Config) offerImport(kept map[string]string, secrets agentSecrets) {
 		cfg.say("this agent has no secrets yet. Each agent has its own: --import FILE gives it some, and --as TENANT/AGENT runs the program as another one")
 	}
 	var missing, changed, outdated []string
+	mayUndo := false // an import of the whole file may bring an old value back
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		value, ok := kept[name]
 		value = cmp.Or(secrets.plain[name], value) // the front may have replaced a stored base URL
 		differs := ok && value != values[name] && value != broker.Placeholder(name)
+		newer := secrets.all[name] != nil && !editedAfter(".env", secrets.all[name])
+		mayUndo = mayUndo || newer && (differs || secrets.findBrokered(name) != nil)
 		switch {
 		case !ok && values[name] != "":
 			missing = append(missing, name)
-		case differs && !editedAfter(".env", secrets.all[name]):
+		case differs && newer:
 			outdated = append(outdated, name)
 		case differs:
 			changed = append(changed, name)
@@ -177,7 +180,10 @@ func (cfg *Config) offerImport(kept map[string]string, secrets agentSecrets) {
 			cfg.say(".env changed after %s was imported: if it holds a new key, import it again", name)
 		}
 	}
-	if len(missing) > 0 {
+	switch {
+	case len(missing) > 0 && mayUndo:
+		cfg.say(".env holds %s in clear text: import those lines from a new file, since its others are older than what hexrd has", strings.Join(missing, ", "))
+	case len(missing) > 0:
 		cfg.say(".env holds %s in clear text: `hexrd run --import .env -- ...` puts that into hexrd, once", strings.Join(missing, ", "))
 	}
 	if len(outdated) > 0 {

@@ -78,6 +78,18 @@ func TestJoinAnswers(t *testing.T) {
 	}
 }
 
+// TestTokenListShowsReplace: an operator sees which token can lock a member out.
+func TestTokenListShowsReplace(t *testing.T) {
+	t.Parallel()
+	f := testcluster.Start(t, 1)
+	if _, err := f.Operator.ReplaceToken(t.Context(), "n1", time.Hour); err != nil {
+		t.Fatal(err)
+	}
+	if tokens, err := f.Operator.ListTokens(t.Context()); err != nil || len(tokens) != 1 || !tokens[0].GetReplace() {
+		t.Errorf("%v, %v", tokens, err)
+	}
+}
+
 // TestNodeOfAnotherCluster: the same trust domain, even the same node ID, is not
 // enough.
 func TestNodeOfAnotherCluster(t *testing.T) {
