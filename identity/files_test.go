@@ -129,14 +129,15 @@ func TestUnusableFilesKeepTheOldSVID(t *testing.T) {
 			src, cfg, log := opened(ctx, t, ca, first, nil)
 			spoil(t, cfg)
 			log.await(ctx, t, 1, unusable, "part=svid")
+			for range 2 { // each takes a poll, which finds the same files again
+				replaceUntilRead(ctx, t, src, cfg.BundleFile, append(certPEM(ca), certPEM(newTestCA(t))...), certPEM(ca))
+			}
 			if !holds(src, first) {
 				t.Fatal("the old SVID is gone")
 			}
 			pair(other)(t, cfg)
 			awaitSource(ctx, t, src, "the good pair", func() bool { return holds(src, other) })
-			if n, _ := log.count(unusable); n > 4 { // once for each reason, and a pair is written in two steps
-				t.Errorf("it was said %d times", n)
-			}
+			log.neverRepeats(t, unusable)
 		})
 	}
 }

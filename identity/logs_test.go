@@ -63,6 +63,22 @@ func (l *logs) await(ctx context.Context, t *testing.T, n int, words ...string) 
 	}
 }
 
+// neverRepeats fails the test when two lines in a row with this message say the same after it.
+func (l *logs) neverRepeats(t *testing.T, message string) {
+	t.Helper()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	last := ""
+	for _, line := range l.lines {
+		if _, reason, ok := strings.Cut(line, message); ok {
+			if reason == last {
+				t.Errorf("it was said again: %s", line)
+			}
+			last = reason
+		}
+	}
+}
+
 // tellsNobody fails the test when a line tells who somebody is.
 func (l *logs) tellsNobody(t *testing.T) {
 	t.Helper()
