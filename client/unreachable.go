@@ -27,6 +27,8 @@ func asUnreachable(err error) unreachable {
 	return u
 }
 
+const checkRenewal = "look at the SPIFFE Workload API's agent, or at what renews its certificate file"
+
 // explainDial says why a connection failed, and what to check. It leaves out the texts of TLS
 // errors, which may quote identities.
 func explainDial(err error, src source) unreachable {
@@ -36,9 +38,9 @@ func explainDial(err error, src source) unreachable {
 	svid, noSVID := src.GetX509SVID()
 	switch {
 	case noSVID != nil:
-		return unreachable{"this process has no SVID any more: is the SPIFFE Workload API's agent running?"}
+		return unreachable{"this process has no SVID any more: " + checkRenewal}
 	case time.Now().After(svid.Certificates[0].NotAfter):
-		return unreachable{"this process's own SVID has expired: is the SPIFFE Workload API's agent running?"}
+		return unreachable{"this process's own SVID has expired: " + checkRenewal}
 	case errors.As(err, &dns):
 		return unreachable{"its host name is unknown: is the address right?"}
 	case errors.Is(err, syscall.ECONNREFUSED):

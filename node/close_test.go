@@ -43,7 +43,7 @@ func TestCloseOfAHangingLeader(t *testing.T) {
 	put := make(chan error, 1)
 	go func() { put <- g.put(leader, "k2") }()
 	g.until("an entry to be under way", func() bool { return leader.machine.pending.Load() > 0 })
-	leader.fail(errors.New("its disk hangs"))
+	leader.tasks.Fail(errors.New("its disk hangs"))
 	closed := make(chan error, 1)
 	go func() { closed <- leader.Close() }()
 	select {

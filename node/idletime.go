@@ -31,11 +31,11 @@ func (b *leaderBatcher) keepTime(ctx context.Context) {
 
 // appendEmpty appends an entry without accesses, if it can.
 func (b *leaderBatcher) appendEmpty() {
-	if !b.appends.lock(b.tasks.ctx) {
+	if !b.appends.lock(b.tasks.Context()) {
 		return
 	}
 	defer b.appends.unlock()
-	now, err := b.clock.time(b.tasks.ctx)
+	now, err := b.clock.time(b.tasks.Context())
 	if err != nil {
 		return
 	}
@@ -43,5 +43,5 @@ func (b *leaderBatcher) appendEmpty() {
 	if err != nil {
 		return
 	}
-	_ = wait(b.tasks.ctx, b.members.raft.Load().Apply(data, enqueueTimeout)) // the next round tries again
+	_ = wait(b.tasks.Context(), b.members.raft.Load().Apply(data, enqueueTimeout)) // the next round tries again
 }

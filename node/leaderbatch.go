@@ -12,6 +12,7 @@ import (
 
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/refusal"
+	"github.com/hexrdev/hexrd/internal/tasks"
 	"github.com/hexrdev/hexrd/store"
 )
 
@@ -21,7 +22,7 @@ const enqueueTimeout = 2 * time.Second
 // at a time: accesses that arrive meanwhile become the next one.
 type leaderBatcher struct {
 	cfg      Config
-	tasks    *tasks
+	tasks    *tasks.Group
 	members  *members
 	store    *store.Store
 	queue    *fairQueue
@@ -86,7 +87,7 @@ func (b *leaderBatcher) catchUp() error {
 	if r == b.raft && term == b.term && r.State() == raft.Leader { // a leader that steps down keeps its term for a while
 		return nil
 	}
-	if err := wait(b.tasks.ctx, r.Barrier(enqueueTimeout)); err != nil {
+	if err := wait(b.tasks.Context(), r.Barrier(enqueueTimeout)); err != nil {
 		return refusal.NotLeader(b.members.Leader())
 	}
 	if r.State() != raft.Leader || r.CurrentTerm() != term {
@@ -99,7 +100,7 @@ func (b *leaderBatcher) catchUp() error {
 // checkClock returns the time to stamp. Where this node's clock is far from the others', it refuses and hands
 // leadership on.
 func (b *leaderBatcher) checkClock() (time.Time, error) {
-	now, err := b.clock.time(b.tasks.ctx)
+	now, err := b.clock.time(b.tasks.Context())
 	if err == nil {
 		b.clockWrong = false
 		return now, nil
@@ -113,7 +114,7 @@ func (b *leaderBatcher) checkClock() (time.Time, error) {
 		}
 	}
 	if errors.Is(err, errClockWrong) && b.handingOver.CompareAndSwap(false, true) {
-		b.tasks.run(func(ctx context.Context) {
+		b.tasks.Go(func(ctx context.Context) {
 			defer b.handingOver.Store(false)
 			_ = b.handover.Transfer(ctx, "") // tried again at the next batch
 		})
@@ -163,7 +164,7 @@ func (b *leaderBatcher) refuse(a *fsmpb.Access) fsmpb.Outcome {
 // outcome waits for raft's answer. It maps an error to a refusal if the entry certainly was not appended, and to UnknownOutcome
 // otherwise.
 func (b *leaderBatcher) outcome(f raft.ApplyFuture, accesses int) decision {
-	err := wait(b.tasks.ctx, f)
+	err := wait(b.tasks.Context(), f)
 	switch {
 	case err == nil:
 		r, ok := f.Response().(applied)

@@ -29,6 +29,6 @@ func (s *raftRunner) allowElections(ctx context.Context, i *instance) {
 	c := i.ReloadableConfig()
 	c.HeartbeatTimeout, c.ElectionTimeout = s.cfg.Timers.Heartbeat, s.cfg.Timers.Election
 	if err := i.ReloadConfig(c); err != nil {
-		s.tasks.fail(fmt.Errorf("set raft's timeouts: %w", err))
+		s.tasks.Fail(fmt.Errorf("set raft's timeouts: %w", err))
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/quiet"
+	"github.com/hexrdev/hexrd/internal/tasks"
 	"github.com/hexrdev/hexrd/node/raftlog"
 	"github.com/hexrdev/hexrd/store"
 )
@@ -27,12 +28,12 @@ const (
 
 // Node is one replica. All methods are safe for concurrent use.
 type Node struct {
-	*tasks    // Done and Err: whether the node has failed
 	*members  // Leader, Servers, and what changes the cluster
 	*handover // Transfer
 	*proposer // Do: puts accesses through the log
 
 	cfg       Config
+	tasks     *tasks.Group
 	raftLog   *raftlog.Log
 	snapshots *snapshots
 	store     *store.Store
@@ -65,7 +66,7 @@ func Open(c Config) (*Node, error) {
 
 func open(c Config) (*Node, error) {
 	n := &Node{cfg: c.withDefaults(), members: &members{self: c.ID}, started: make(chan struct{})}
-	n.tasks = newTasks(n.cfg.Logger, n.stopRaft)
+	n.tasks = tasks.New(n.cfg.Logger, n.stopRaft)
 	if err := n.open(); err != nil {
 		return nil, errors.Join(advise(err), n.Close())
 	}
@@ -94,7 +95,7 @@ func (n *Node) open() error {
 
 func (n *Node) openFiles() (err error) {
 	if n.raftLog, err = raftlog.Open(filepath.Join(n.cfg.Dir, raftDir), raftlog.Config{ // first: its lock tells of another process
-		Keys: n.cfg.Keys, Logger: n.cfg.Logger, Hang: n.cfg.Timers.Hang, Failed: n.fail, Halt: n.halt,
+		Keys: n.cfg.Keys, Logger: n.cfg.Logger, Hang: n.cfg.Timers.Hang, Failed: n.tasks.Fail, Halt: n.halt,
 	}); err != nil {
 		return err
 	}
@@ -116,7 +117,7 @@ func (n *Node) connectParts() {
 	disk := ownDisk{id: n.cfg.ID, store: n.store, joinedAfter: n.cfg.JoinedAfter, auditKey: n.cfg.AuditKey}
 	n.machine = &machine{
 		log: n.cfg.Logger, store: n.store, snapshots: n.snapshots, restoring: filepath.Join(n.cfg.Dir, restoringDir),
-		fail: n.fail, isMember: disk.isMember, isRemoved: disk.isRemoved,
+		fail: n.tasks.Fail, isMember: disk.isMember, isRemoved: disk.isRemoved,
 	}
 	n.follower = &followerBatcher{cfg: n.cfg, members: n.members, store: n.store, queue: newFairQueue(maxQueued)}
 	n.leader = &leaderBatcher{
@@ -145,13 +146,13 @@ func (n *Node) Start() error {
 	if !n.hadState && n.cfg.Joining || check.needed == 0 {
 		return n.takePart()
 	}
-	n.run(func(ctx context.Context) {
+	n.tasks.Go(func(ctx context.Context) {
 		err := n.checkDisk(ctx, check)
 		if err == nil {
 			err = n.takePart()
 		}
 		if err != nil && ctx.Err() == nil {
-			n.fail(err)
+			n.tasks.Fail(err)
 		}
 	})
 	return nil
@@ -193,7 +194,7 @@ func (n *Node) takePart() error {
 		n.runner.run, n.leader.run, n.leader.keepTime, n.follower.run, n.follower.report, expiry.run, expiry.runAudit, eraser.run,
 		func(ctx context.Context) { failover.run(ctx, n.streams.ended) },
 	} {
-		n.run(task)
+		n.tasks.Go(task)
 	}
 	close(n.started)
 	return nil
@@ -201,6 +202,12 @@ func (n *Node) takePart() error {
 
 // Started is closed once raft runs.
 func (n *Node) Started() <-chan struct{} { return n.started }
+
+// Done is closed when the node has failed by itself. It then answers raft no more.
+func (n *Node) Done() <-chan struct{} { return n.tasks.Failed() }
+
+// Err is why the node failed; nil while it has not.
+func (n *Node) Err() error { return advise(n.tasks.Err()) }
 
 // Epoch is the newest that this node knows to have begun; nil: the cluster was never recovered.
 func (n *Node) Epoch() *fsmpb.Epoch {
@@ -228,7 +235,7 @@ func (n *Node) Mark(node string) (index, term uint64) {
 // replaceSnapshot takes a snapshot in place of a damaged one. An entry makes sure that there is something new
 // to take.
 func (n *Node) replaceSnapshot() {
-	n.run(func(ctx context.Context) {
+	n.tasks.Go(func(ctx context.Context) {
 		n.leader.appendEmpty()
 		if err := n.runner.takeSnapshot(ctx); err != nil {
 			n.cfg.Logger.Warn("no snapshot was taken in place of a damaged one; the next one is")
@@ -242,12 +249,12 @@ func (n *Node) storeFailed(err error) {
 	if !errors.Is(err, fsm.ErrCorrupt) {
 		err = fmt.Errorf("%w: the store: %w", raftlog.ErrDisk, err)
 	}
-	n.fail(err)
+	n.tasks.Fail(err)
 }
 
 // halt ends the node where raft would panic. Raft's goroutine stays here until the process ends.
 func (n *Node) halt(err error) {
-	n.fail(err)
+	n.tasks.Fail(err)
 	if n.raft.Load() != nil {
 		select {}
 	}
@@ -269,7 +276,7 @@ func (n *Node) Close() error {
 	if n.isClosing.Swap(true) {
 		return nil
 	}
-	n.cancel()
+	n.tasks.Stop()
 	n.stopRaft()
 	var err error
 	if r := n.raft.Load(); r != nil {
@@ -277,7 +284,7 @@ func (n *Node) Close() error {
 	}
 	closed := make(chan error, 1)
 	go func() {
-		n.wg.Wait()
+		n.tasks.Wait()
 		closed <- n.closeFiles()
 	}()
 	select {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/internal/tasks"
 )
 
 const askTimeout = 2 * time.Second
@@ -22,7 +23,7 @@ type PeerStatus struct {
 // peers asks other nodes.
 type peers struct {
 	Forwarder
-	tasks *tasks
+	tasks *tasks.Group
 }
 
 // askAll asks servers where they stand, all at once. It hands the answers to enough, one by one, until
@@ -37,7 +38,7 @@ func (p peers) askAll(ctx context.Context, servers []*fsmpb.Server, enough func(
 	}
 	answers := make(chan answer, len(servers))
 	for _, s := range servers {
-		p.tasks.run(func(context.Context) {
+		p.tasks.Go(func(context.Context) {
 			status, err := p.Status(ctx, s.GetId(), s.GetAddress())
 			answers <- answer{s, status, err}
 		})

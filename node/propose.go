@@ -11,6 +11,7 @@ import (
 
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/refusal"
+	"github.com/hexrdev/hexrd/internal/tasks"
 	"github.com/hexrdev/hexrd/store"
 )
 
@@ -50,15 +51,15 @@ func newCall(ctx context.Context, accesses []*fsmpb.Access) *call {
 
 // await waits for the decision on a queued call. If the caller gives up first, the call may still be proposed, so its outcome is
 // unknown.
-func (c *call) await(node *tasks) decision {
+func (c *call) await(node *tasks.Group) decision {
 	select {
 	case d := <-c.done:
 		return d
 	case <-c.ctx.Done():
 		return decision{err: fmt.Errorf("%w: %w", refusal.UnknownOutcome, c.ctx.Err())}
-	case <-node.failed:
+	case <-node.Failed():
 		return decision{err: fmt.Errorf("%w: the node failed", refusal.UnknownOutcome)}
-	case <-node.ctx.Done():
+	case <-node.Context().Done():
 		return decision{err: fmt.Errorf("%w: the node is closing", refusal.UnknownOutcome)}
 	}
 }
@@ -66,7 +67,7 @@ func (c *call) await(node *tasks) decision {
 // proposer puts the accesses of this node's callers through the log.
 type proposer struct {
 	cfg     Config
-	tasks   *tasks
+	tasks   *tasks.Group
 	members *members
 	store   *store.Store
 	// An access waits in the first queue while another node leads, and in the second while this one does.
@@ -167,9 +168,9 @@ func (p *proposer) propose(ctx context.Context, accesses []*fsmpb.Access) decisi
 		case <-time.After(retryPause << min(tries, 4)):
 		case <-timeout:
 			return decision{err: refusal.NoLeader}
-		case <-p.tasks.failed:
+		case <-p.tasks.Failed():
 			return decision{err: refusal.Stopping}
-		case <-p.tasks.ctx.Done():
+		case <-p.tasks.Context().Done():
 			return decision{err: refusal.Stopping}
 		case <-ctx.Done():
 			return decision{err: fmt.Errorf("%w: %w", refusal.NoLeader, ctx.Err())}
@@ -186,7 +187,7 @@ func mayWorkElsewhere(err error) bool {
 }
 
 func (p *proposer) proposeOnce(ctx context.Context, accesses []*fsmpb.Access) decision {
-	if p.tasks.haveEnded() {
+	if p.tasks.Err() != nil || p.tasks.Context().Err() != nil {
 		return decision{err: refusal.Stopping}
 	}
 	queue := p.followerQueue

@@ -2,6 +2,7 @@ package node
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"go/ast"
 	"go/parser"
@@ -16,6 +17,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/hexrdev/hexrd/internal/quiet"
+	"github.com/hexrdev/hexrd/internal/tasks"
 )
 
 // TestRaftEventsAreConstants: what passes of raft's log are texts that stand in
@@ -61,15 +63,19 @@ func TestRaftEventsAreConstants(t *testing.T) {
 func TestPanicsEndTheNode(t *testing.T) {
 	const canary = "canary-7f3a"
 	var log bytes.Buffer
-	n := newTasks(slog.New(slog.NewTextHandler(&log, nil)), func() {})
-	m := &machine{log: n.log, fail: n.fail} // no store: Apply panics
+	logger := slog.New(slog.NewTextHandler(&log, nil))
+	n := tasks.New(logger, func() {})
+	m := &machine{log: logger, fail: n.Fail} // no store: Apply panics
 	if a, ok := m.Apply(&raft.Log{Data: []byte(canary)}).(applied); !ok || !errors.Is(a.err, quiet.ErrPanic) {
 		t.Errorf("applied: %v", a)
 	}
 	if !errors.Is(n.Err(), quiet.ErrPanic) {
 		t.Errorf("the node goes on: %v", n.Err())
 	}
-	if err := quiet.Catch(n.log, func() error { panic(canary) }); !errors.Is(err, quiet.ErrPanic) || strings.Contains(err.Error(), canary) {
+	n = tasks.New(logger, func() {})
+	n.Go(func(context.Context) { panic(canary) })
+	n.Wait()
+	if err := n.Err(); !errors.Is(err, quiet.ErrPanic) || strings.Contains(err.Error(), canary) {
 		t.Error(err)
 	}
 	if strings.Contains(log.String(), canary) || !strings.Contains(log.String(), "(*machine).Apply") {

@@ -10,13 +10,14 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/hexrdev/hexrd/internal/fault"
+	"github.com/hexrdev/hexrd/internal/tasks"
 	"github.com/hexrdev/hexrd/node/raftlog"
 )
 
 // raftRunner starts raft over a node's files, and starts it again after some snapshots.
 type raftRunner struct {
 	cfg           Config
-	tasks         *tasks
+	tasks         *tasks.Group
 	members       *members
 	raftLog       *raftlog.Log
 	snapshots     *snapshots
@@ -88,9 +89,9 @@ func (s *raftRunner) start() error {
 	observations := make(chan raft.Observation, 16)
 	r.RegisterObserver(raft.NewObserver(observations, false, i.filter))
 	s.members.raft.Store(i)
-	s.tasks.run(func(ctx context.Context) { s.followLeader(ctx, i, observations) })
-	s.tasks.run(func(ctx context.Context) { s.allowElections(ctx, i) })
-	if s.tasks.haveEnded() { // Close or fail may not have seen this instance
+	s.tasks.Go(func(ctx context.Context) { s.followLeader(ctx, i, observations) })
+	s.tasks.Go(func(ctx context.Context) { s.allowElections(ctx, i) })
+	if s.tasks.Err() != nil || s.tasks.Context().Err() != nil { // Close or fail may not have seen this instance
 		return s.shutdown(context.Background(), i)
 	}
 	return nil
@@ -133,7 +134,7 @@ func (s *raftRunner) restored(meta *raft.SnapshotMeta) error {
 	}
 	last, err := s.raftLog.LastIndex()
 	if err != nil {
-		s.tasks.fail(fmt.Errorf("read raft log: %w", err))
+		s.tasks.Fail(fmt.Errorf("read raft log: %w", err))
 		return err
 	}
 	if last < meta.Index {
@@ -153,7 +154,7 @@ func (s *raftRunner) run(ctx context.Context) {
 		select {
 		case meta := <-s.restart:
 			if err := s.startAgain(ctx, meta); err != nil && ctx.Err() == nil {
-				s.tasks.fail(fmt.Errorf("start raft again after a snapshot: %w", err))
+				s.tasks.Fail(fmt.Errorf("start raft again after a snapshot: %w", err))
 				return
 			}
 		case <-ctx.Done():

@@ -175,7 +175,7 @@ func (s *Server) answer() (err error) {
 			Release: keyring.Release{Config: s.keyring}, Reseal: keyring.Reseal{Config: s.keyring}, Signing: keyring.Signing{Config: s.keyring},
 		}, s.registry)
 	if err == nil && s.cfg.AdminSocket != "" {
-		s.admin, err = openAdmin(s.tasks.ctx, s.cfg.AdminSocket, adminHandler(s.registry, s.Leave, s.releaseFiles, s.unsealing), s.log)
+		s.admin, err = openAdmin(s.tasks.Context(), s.cfg.AdminSocket, adminHandler(s.registry, s.Leave, s.releaseFiles, s.unsealing), s.log)
 	}
 	return err
 }
@@ -196,17 +196,17 @@ func (s *Server) startJobs() {
 		func(ctx context.Context) { s.disk.run(ctx, s.status, s.node.Transfer) },
 		func(ctx context.Context) {
 			if err := (membership.Self{Config: s.membership}).WatchRemoval(ctx, s.members); err != nil {
-				s.tasks.end(err)
+				s.tasks.Fail(err)
 			}
 		},
 		func(ctx context.Context) {
 			select {
 			case <-s.node.Done(): // the replica ended by itself
-				s.tasks.end(s.node.Err())
+				s.tasks.Fail(s.node.Err())
 			case <-ctx.Done():
 			}
 		},
 	} {
-		s.tasks.run(job)
+		s.tasks.Go(job)
 	}
 }

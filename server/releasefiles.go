@@ -33,5 +33,5 @@ func (s *Server) releaseFiles(w http.ResponseWriter) {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
 	}
-	s.tasks.end(&filesWanted{conn})
+	s.tasks.Fail(&filesWanted{conn})
 }

@@ -72,9 +72,9 @@ func (s *Server) serve(l *cluster.Listener, b api.Backend, peers cluster.Backend
 		func() error { return f.http.Serve(l.HTTP()) },
 		func() error { return f.sessions.serve(a) },
 	} {
-		s.tasks.run(func(ctx context.Context) {
+		s.tasks.Go(func(ctx context.Context) {
 			if err := serve(); err != nil && !f.stopping.Load() && ctx.Err() == nil {
-				s.tasks.end(fmt.Errorf("serve: %w", err))
+				s.tasks.Fail(fmt.Errorf("serve: %w", err))
 			}
 		})
 	}

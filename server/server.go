@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/hexrdev/hexrd/cluster"
+	"github.com/hexrdev/hexrd/internal/tasks"
 	"github.com/hexrdev/hexrd/node"
 	"github.com/hexrdev/hexrd/server/keyring"
 	"github.com/hexrdev/hexrd/server/membership"
@@ -18,12 +19,14 @@ import (
 
 const handOverTimeout = 3 * time.Second
 
+var errLeft = errors.New("this node has left its cluster")
+
 // Server is a running node. The fields are in the order in which open fills them.
 type Server struct {
 	cfg      Config
 	log      *slog.Logger
 	registry *prometheus.Registry
-	tasks    *tasks
+	tasks    *tasks.Group
 
 	identity   *nodeIdentity
 	auditKey   ed25519.PrivateKey
@@ -52,7 +55,7 @@ func Open(ctx context.Context, c Config) (*Server, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
 	}
-	s := &Server{cfg: c, log: c.logger(), registry: prometheus.NewRegistry(), tasks: newTasks(c.logger())}
+	s := &Server{cfg: c, log: c.logger(), registry: prometheus.NewRegistry(), tasks: tasks.New(c.logger(), func() {})}
 	if err := s.open(ctx); err != nil {
 		return nil, errors.Join(err, s.Close(ctx))
 	}
@@ -69,11 +72,13 @@ func (s *Server) Addr() string { return s.listener.Addr().String() }
 // ended by itself. The caller closes the server in all cases.
 func (s *Server) Wait(ctx context.Context) error {
 	select {
-	case err := <-s.tasks.failed:
-		return err
+	case <-s.tasks.Failed():
 	case <-ctx.Done():
-		return nil
 	}
+	if err := s.tasks.Err(); !errors.Is(err, errLeft) {
+		return err
+	}
+	return nil
 }
 
 // Leave removes this node from the cluster for good, unless the cluster would stop without it.
@@ -83,7 +88,7 @@ func (s *Server) Leave(ctx context.Context) error {
 		return err
 	}
 	s.log.Info("this node has left its cluster for good, and ends")
-	s.tasks.end(nil)
+	s.tasks.Fail(errLeft)
 	return nil
 }
 
@@ -100,11 +105,11 @@ func (s *Server) close(ctx context.Context) error {
 	if s.admin != nil {
 		s.admin.close(ctx)
 	}
-	s.tasks.stop()
+	s.tasks.Stop()
 	if s.front != nil {
 		s.front.stop(ctx)
 	}
-	s.tasks.wg.Wait()
+	s.tasks.Wait()
 	if s.node != nil {
 		errs = append(errs, s.node.Close())
 	}

@@ -21,6 +21,14 @@ func (w svidWatch) expired() bool {
 	return err != nil || !time.Now().Before(end)
 }
 
+// overdue reports whether the SVID should have been renewed by now, and when it expires.
+func (w svidWatch) overdue() (bool, time.Time) {
+	begin, end, err := identity.Life(w.source)
+	return err == nil && !time.Now().Before(lastQuarter(begin, end)), end
+}
+
+func lastQuarter(begin, end time.Time) time.Time { return end.Add(-end.Sub(begin) / 4) }
+
 // run warns once when a quarter of an SVID's life is left, and once when it has ended. SPIRE
 // renews at half of it.
 func (w svidWatch) run(ctx context.Context) {
@@ -31,7 +39,7 @@ func (w svidWatch) run(ctx context.Context) {
 		if err != nil {
 			return // it is closing
 		}
-		last := end.Add(-end.Sub(begin) / 4)
+		last := lastQuarter(begin, end)
 		wait := time.Until(last)
 		switch now := time.Now(); {
 		case !now.Before(end):

@@ -44,33 +44,46 @@ func adminSocket(cmd *cobra.Command) string {
 
 // askAdmin sends a request to the admin socket of this machine's node. in and out are JSON, or nil.
 func askAdmin(cmd *cobra.Command, method, path string, in, out any) error {
-	socket := adminSocket(cmd)
-	dial := (&net.Dialer{}).DialContext
-	c := &http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return dial(ctx, "unix", socket)
-	}}}
-	body, err := json.Marshal(in)
+	answer, err := openAdmin(cmd.Context(), adminSocket(cmd), method, path, in)
 	if err != nil {
 		return err
 	}
-	req, err := http.NewRequestWithContext(cmd.Context(), method, "http://node"+path, bytes.NewReader(body))
-	if err != nil {
-		return err
-	}
-	resp, err := c.Do(req)
-	if err != nil {
-		return fmt.Errorf("no node answers on its admin socket %s: is it running? Run this on its machine, as its user, and with its --config or --data-dir: %w",
-			socket, errors.Unwrap(err))
-	}
-	defer func() { _ = resp.Body.Close() }()
-	answer, err := io.ReadAll(io.LimitReader(resp.Body, maxAdminAnswer))
-	switch {
-	case err != nil:
-		return fmt.Errorf("read what the node answers: %w", err)
-	case resp.StatusCode != http.StatusOK:
-		return errors.New(strings.TrimSpace(string(answer)))
-	case out == nil:
+	defer func() { _ = answer.Close() }()
+	if out == nil {
 		return nil
 	}
-	return json.Unmarshal(answer, out)
+	return json.NewDecoder(io.LimitReader(answer, maxAdminAnswer)).Decode(out)
+}
+
+var errNoNode = errors.New("no node answers on its admin socket")
+
+// openAdmin sends a request to an admin socket, and returns the body of the answer. It fails with errNoNode if nothing listens.
+func openAdmin(ctx context.Context, socket, method, path string, in any) (io.ReadCloser, error) {
+	var body io.Reader
+	if in != nil {
+		data, err := json.Marshal(in)
+		if err != nil {
+			return nil, err
+		}
+		body = bytes.NewReader(data)
+	}
+	req, err := http.NewRequestWithContext(ctx, method, "http://node"+path, body)
+	if err != nil {
+		return nil, err
+	}
+	conn, err := (&net.Dialer{}).DialContext(ctx, "unix", socket)
+	if err != nil {
+		return nil, fmt.Errorf("%w %s: is it running? Run this on its machine, as its user, and with its --config or --data-dir: %w", errNoNode, socket, err)
+	}
+	node := http.Transport{DisableKeepAlives: true, DialContext: func(context.Context, string, string) (net.Conn, error) { return conn, nil }}
+	resp, err := node.RoundTrip(req)
+	if err != nil {
+		return nil, fmt.Errorf("the node on this machine did not answer; look at its log: %w", err)
+	}
+	if resp.StatusCode != http.StatusOK {
+		defer func() { _ = resp.Body.Close() }()
+		text, err := io.ReadAll(io.LimitReader(resp.Body, maxAdminAnswer))
+		return nil, errors.Join(errors.New(strings.TrimSpace(string(text))), err)
+	}
+	return resp.Body, nil
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"strings"
 	"time"
@@ -89,11 +88,12 @@ func compareSurvivors(out io.Writer, dirs []string) error {
 }
 
 func recoverNode(ctx context.Context, cfg server.Config, out io.Writer, reason string, confirm func() bool) (err error) {
-	giveBack, err := takeFiles(ctx, cfg.AdminSocket)
-	if err != nil {
+	// A running node keeps its files closed for as long as this answer is open.
+	if released, err := openAdmin(ctx, cfg.AdminSocket, http.MethodPost, "/release-files", nil); err == nil {
+		defer func() { _ = released.Close() }()
+	} else if !errors.Is(err, errNoNode) {
 		return err
 	}
-	defer giveBack()
 	r, err := server.OpenRecovery(ctx, cfg)
 	if err != nil {
 		return err
@@ -118,32 +118,6 @@ func recoverNode(ctx context.Context, cfg server.Config, out io.Writer, reason s
 	_, err = fmt.Fprintf(out, "\nrecovered: start %s with `hexrd start`, unless it runs already. It leads within seconds. "+
 		"Then let each lost node join with an empty directory, and a token of `hexrd token create NODE-ID --replace` where nodes need one\n", r.NodeID())
 	return err
-}
-
-// takeFiles asks this machine's node, if it runs, to close its files until giveBack is called or this process ends.
-func takeFiles(ctx context.Context, adminSocket string) (giveBack func(), err error) {
-	conn, err := (&net.Dialer{}).DialContext(ctx, "unix", adminSocket)
-	if err != nil {
-		return func() {}, nil //nolint:nilerr // no node runs
-	}
-	node := &http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: func(context.Context, string, string) (net.Conn, error) {
-		return conn, nil
-	}}}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://node/release-files", nil)
-	if err != nil {
-		return nil, errors.Join(err, conn.Close())
-	}
-	resp, err := node.Do(req) //nolint:bodyclose // giveBack does; Do returns once the files are closed
-	if err != nil {
-		return nil, fmt.Errorf("the node on this machine does not close its files: stop it first: %w", err)
-	}
-	giveBack = func() { _ = resp.Body.Close() }
-	if resp.StatusCode != http.StatusOK {
-		defer giveBack()
-		text, err := io.ReadAll(io.LimitReader(resp.Body, maxAdminAnswer))
-		return nil, errors.Join(errors.New(strings.TrimSpace(string(text))), err)
-	}
-	return giveBack, nil
 }
 
 func showHoldings(out io.Writer, r *server.Recovery) error {

@@ -43,7 +43,11 @@ func unsealChange(use, short, path string) *cobra.Command {
 	return &cobra.Command{
 		Use: use, Short: short, Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return askAdmin(cmd, http.MethodPost, path, server.UnsealRequest{Unsealers: args}, nil)
+			if err := askAdmin(cmd, http.MethodPost, path, server.UnsealRequest{Unsealers: args}, nil); err != nil {
+				return err
+			}
+			cmd.PrintErrln("done. These open the node now:")
+			return unsealList(cmd, nil)
 		},
 	}
 }

@@ -148,9 +148,9 @@ func importVariable(ctx context.Context, agent, provisioner *client.Client, name
 	return err
 }
 
-// offerImport says what lies in a .env file here that hexrd doesn't keep, or keeps with another value. Without
-// such a file it warns of an agent that has no secrets: the user may have imported them for another one.
-func (cfg *Config) offerImport(kept map[string]string, secrets agentSecrets) {
+// offerImport compares a .env file here with what the program gets, and says which side is newer. Without such a file it warns
+// of an agent that has no secrets: the user may have imported them for another one.
+func (cfg *Config) offerImport(given map[string]string, secrets agentSecrets) {
 	if cfg.DevDir == "" {
 		return
 	}
@@ -161,44 +161,27 @@ func (cfg *Config) offerImport(kept map[string]string, secrets agentSecrets) {
 	if len(values) == 0 && len(secrets.all) == 0 {
 		cfg.say("this agent has no secrets yet. Each agent has its own: --import FILE gives it some, and --as TENANT/AGENT runs the program as another one")
 	}
-	var missing, changed, outdated []string
-	mayUndo := false // an import of the whole file may bring an old value back
+	var newer, older []string // in the file
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		value, ok := kept[name]
-		value = cmp.Or(secrets.plain[name], value) // the front may have replaced a stored base URL
-		differs := ok && value != values[name] && value != broker.Placeholder(name)
-		newer := secrets.all[name] != nil && !editedAfter(".env", secrets.all[name])
-		mayUndo = mayUndo || newer && (differs || secrets.findBrokered(name) != nil)
-		switch {
-		case !ok && values[name] != "":
-			missing = append(missing, name)
-		case differs && newer:
-			outdated = append(outdated, name)
-		case differs:
-			changed = append(changed, name)
-		case editedAfter(".env", secrets.findBrokered(name)):
-			cfg.say(".env changed after %s was imported: if it holds a new key, import it again", name)
+		secret := secrets.all[name]
+		switch stored := cmp.Or(secrets.plain[name], given[name]); { // a brokered key looks different, since nobody can read it
+		case values[name] == stored || values[name] == "":
+		case secret == nil || editedAfter(".env", secret):
+			newer = append(newer, name)
+		default:
+			older = append(older, name)
 		}
 	}
-	switch {
-	case len(missing) > 0 && mayUndo:
-		cfg.say(".env holds %s in clear text: import those lines from a new file, since its others are older than what hexrd has", strings.Join(missing, ", "))
-	case len(missing) > 0:
-		cfg.say(".env holds %s in clear text: `hexrd run --import .env -- ...` puts that into hexrd, once", strings.Join(missing, ", "))
+	if len(older) > 0 {
+		cfg.say("hexrd got %s after .env was last changed: take that out of the file, or the next import goes back to it", strings.Join(older, ", "))
 	}
-	if len(outdated) > 0 {
-		cfg.say("hexrd has a newer %s than .env, and the program gets that: move the file away. An import would bring its old values back", strings.Join(outdated, ", "))
-	}
-	if len(changed) > 0 {
-		cfg.say(".env has another %s than hexrd, and the program gets hexrd's: import the file again, or delete it", strings.Join(changed, ", "))
+	if len(newer) > 0 {
+		cfg.say("hexrd does not have what .env says for %s: `hexrd run --import .env -- true` imports the file", strings.Join(newer, ", "))
 	}
 }
 
-// editedAfter reports whether a file is newer than a secret, which may be nil.
+// editedAfter reports whether a file is newer than a secret.
 func editedAfter(file string, secret *hexrv1.SecretInfo) bool {
-	if secret == nil {
-		return false
-	}
 	info, err := os.Stat(file)
 	return err == nil && info.ModTime().After(secret.GetCreatedAt().AsTime())
 }

@@ -10,7 +10,7 @@ from .errors import InvalidRequestError
 Address = tuple[str, int]
 
 # What to do outside of any cluster.
-HOW_TO_RUN = "run the program with `hexrd run -- python agent.py` (a test takes the fixture hexr_secrets)"
+HOW_TO_RUN = "run the program with `hexrd run -- python agent.py` (a test takes the fixture hexr_secrets, and makes its client after that)"
 _USE = "use https://node:7443, or node1:7443,node2:7443"
 
 

@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-import base64
 import json
 from collections.abc import Callable, Mapping
 from typing import Any, TypeVar
 from urllib.parse import parse_qs, urlsplit
 
-from . import _context, _identity
+from . import _api, _context, _identity
 from ._api import Request
 from ._async.transport import AsyncTransport
 from ._spiffe import Declared
@@ -33,7 +32,7 @@ class Memory:
                 raise InvalidRequestError(
                     "hexr_secrets can't replace a brokered key: run pytest without `hexrd run`", path=path
                 )
-            self._put(path, {"data": base64.b64encode(value.encode()).decode()})
+            self._call(_api.put(path, value, None, None, None))
 
     def install(self, replace: Callable[[Any, str, Any], object]) -> None:
         """Has every client of this process ask here, and every declared agent be this one."""

@@ -21,7 +21,7 @@ from .._rotation import Generate, Verify, Plan, Rotated
 from .._secret import Secret
 from .._secret_request import SecretRequest
 from .._spiffe import Identity
-from ..errors import HexrError, NotFoundError, UnavailableError
+from ..errors import HexrError, InvalidRequestError, NotFoundError, UnavailableError
 from . import rotate
 from .transport import Transport
 from .watch import Watch
@@ -308,6 +308,8 @@ class VaultClient:
         Raises VersionConflictError for a new request where this agent can use such a secret already, and ThrottledError
         where it has 20 open requests.
         """
+        if not isinstance(wait, (int, float)):  # pyright: ignore[reportUnnecessaryIsInstance]
+            raise InvalidRequestError("wait is a number of seconds", path=path)
         end, pause = time.monotonic() + wait, 1.0
         asked = self._transport.call(_secret_request.create(path, reason))
         while asked.state == "open" and (left := end - time.monotonic()) > 0:
