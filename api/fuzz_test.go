@@ -32,10 +32,8 @@ func FuzzRotateBodies(f *testing.F) {
 	f.Add([]byte(`{"ttl":"30s","rotation":"90d","scope":"researcher"}`))
 	r := &http.Request{Method: http.MethodPost, URL: &url.URL{Path: "/v1/secrets/k:rotateStage"}}
 	f.Fuzz(func(t *testing.T, body []byte) {
-		for _, decode := range []func(string, *http.Request, []byte) (proto.Message, error){
-			decodeRotateBegin, decodeRotateStage, decodeRotateCommit, decodeRotateAbort, decodeSetRotation,
-		} {
-			if m, err := decode("k", r, body); err == nil && m == nil {
+		for _, verb := range []string{":rotateBegin", ":rotateStage", ":rotateCommit", ":rotateAbort", ":rotation"} {
+			if m, err := secretRoutes[verb]["POST"].decode("k", r, body); err == nil && m == nil {
 				t.Fatal("neither a request nor an error")
 			}
 		}

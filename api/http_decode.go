@@ -4,39 +4,34 @@ import (
 	"net/http"
 
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/hexrdev/hexrd/api/fields"
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 )
 
-// These make the message of a method from a request: its path, its query or its body.
+// decoder makes the message of a method from a request: its path's variable, its query and its body.
+type decoder func(variable string, r *http.Request, body []byte) (proto.Message, error)
 
-// decodeEmpty is for methods without fields.
-func decodeEmpty[M any, P interface {
+// decodeAs decodes the methods whose fields have the same names over HTTP as in their message M. GET and DELETE take them from
+// the query, and the others from the body. inPath names the field that the path's variable goes into; empty: the route has none.
+// The decoders below are for the few methods that differ.
+func decodeAs[M any, P interface {
 	*M
 	proto.Message
-}](_ string, r *http.Request, body []byte) (proto.Message, error) {
-	return P(new(M)), fields.BodyOf(r, body).End()
-}
-
-func decodeGet(path string, r *http.Request, _ []byte) (proto.Message, error) {
-	q := fields.QueryOf(r)
-	return &hexrv1.GetRequest{Path: path, Version: q.Number("version"), Scope: q.Text("scope")}, q.End()
-}
-
-func decodeDescribe(path string, r *http.Request, _ []byte) (proto.Message, error) {
-	q := fields.QueryOf(r)
-	return &hexrv1.DescribeRequest{Path: path, Scope: q.Text("scope")}, q.End()
-}
-
-func decodeVersions(path string, r *http.Request, _ []byte) (proto.Message, error) {
-	q := fields.QueryOf(r)
-	return &hexrv1.VersionsRequest{Path: path, Scope: q.Text("scope")}, q.End()
-}
-
-func decodeDelete(path string, r *http.Request, _ []byte) (proto.Message, error) {
-	q := fields.QueryOf(r)
-	return &hexrv1.DeleteRequest{Path: path, Scope: q.Text("scope")}, q.End()
+}](inPath protoreflect.Name) decoder {
+	return func(variable string, r *http.Request, body []byte) (proto.Message, error) {
+		var src fields.Source = fields.QueryOf(r)
+		if r.Method != http.MethodGet && r.Method != http.MethodDelete {
+			src = fields.BodyOf(r, body)
+		}
+		m := P(new(M)).ProtoReflect()
+		if inPath != "" {
+			m.Set(m.Descriptor().Fields().ByName(inPath), protoreflect.ValueOf(variable))
+		}
+		fields.Fill(m, src, inPath)
+		return m.Interface(), src.End()
+	}
 }
 
 func decodeDestroy(path string, r *http.Request, _ []byte) (proto.Message, error) {
@@ -64,9 +59,9 @@ func decodeUndelete(path string, r *http.Request, body []byte) (proto.Message, e
 func decodePut(path string, r *http.Request, body []byte) (proto.Message, error) {
 	b := fields.BodyOf(r, body)
 	req := &hexrv1.PutRequest{
-		Path: path, Scope: b.Text("scope"), Metadata: b.Texts("metadata"), Rotation: b.Duration("rotation"),
+		Path: path, Scope: b.Text("scope"), Metadata: b.Texts("metadata"), Rotation: fields.Duration(b, "rotation"),
 		Binding: b.Binding("binding"), Role: b.Role("role"), Canary: b.Text("canary"),
-		ExpiresIn: b.Duration("expires_in"), Request: b.Number("request"),
+		ExpiresIn: fields.Duration(b, "expires_in"), Request: b.Number("request"),
 	}
 	if req.Role == nil {
 		req.Value = b.SecretValue()
@@ -77,32 +72,9 @@ func decodePut(path string, r *http.Request, body []byte) (proto.Message, error)
 	return req, b.End()
 }
 
-func decodeList(_ string, r *http.Request, _ []byte) (proto.Message, error) {
-	q := fields.QueryOf(r)
-	return &hexrv1.ListRequest{
-		Prefix: q.Text("prefix"), Scope: q.Text("scope"), PageSize: q.PageSize(), PageToken: q.Text("page_token"),
-		IncludeDeleted: q.Flag("include_deleted"), Overdue: q.Flag("overdue"),
-	}, q.End()
-}
-
 func decodeBatchGet(_ string, r *http.Request, body []byte) (proto.Message, error) {
 	b := fields.BodyOf(r, body)
 	return &hexrv1.BatchGetRequest{Paths: fields.Of[[]string](b, "paths"), Scope: b.Text("scope")}, b.End()
-}
-
-func decodeIssueToken(_ string, r *http.Request, body []byte) (proto.Message, error) {
-	b := fields.BodyOf(r, body)
-	return &hexrv1.IssueTokenRequest{Path: b.Text("path"), Scope: b.Text("scope")}, b.End()
-}
-
-func decodeRequestSecret(path string, r *http.Request, body []byte) (proto.Message, error) {
-	b := fields.BodyOf(r, body)
-	return &hexrv1.RequestSecretRequest{Path: path, Reason: b.Text("reason")}, b.End()
-}
-
-func decodeDenyRequest(path string, r *http.Request, body []byte) (proto.Message, error) {
-	b := fields.BodyOf(r, body)
-	return &hexrv1.DenyRequestRequest{Path: path, Scope: b.Text("scope"), Id: b.Number("id"), Reason: b.Text("reason")}, b.End()
 }
 
 // decodeWatch goes on where a browser's EventSource stopped: that repeats the last event's id in a
@@ -116,13 +88,6 @@ func decodeWatch(_ string, r *http.Request, _ []byte) (proto.Message, error) {
 	return req, q.End()
 }
 
-func decodeRotateBegin(path string, r *http.Request, body []byte) (proto.Message, error) {
-	b := fields.BodyOf(r, body)
-	return &hexrv1.RotateBeginRequest{
-		Path: path, Scope: b.Text("scope"), Generation: b.Number("generation"), Ttl: b.Duration("ttl"),
-	}, b.End()
-}
-
 func decodeRotateStage(path string, r *http.Request, body []byte) (proto.Message, error) {
 	b := fields.BodyOf(r, body)
 	return &hexrv1.RotateStageRequest{
@@ -130,39 +95,17 @@ func decodeRotateStage(path string, r *http.Request, body []byte) (proto.Message
 	}, b.End()
 }
 
-func decodeRotateCommit(path string, r *http.Request, body []byte) (proto.Message, error) {
-	b := fields.BodyOf(r, body)
-	return &hexrv1.RotateCommitRequest{
-		Path: path, Scope: b.Text("scope"), Generation: b.Number("generation"), Version: b.Number("version"), Grace: b.Duration("grace"),
-	}, b.End()
-}
-
-func decodeRotateAbort(path string, r *http.Request, body []byte) (proto.Message, error) {
-	b := fields.BodyOf(r, body)
-	return &hexrv1.RotateAbortRequest{Path: path, Scope: b.Text("scope"), Generation: b.Number("generation")}, b.End()
-}
-
 func decodeSetRotation(path string, r *http.Request, body []byte) (proto.Message, error) {
 	b := fields.BodyOf(r, body)
 	if !b.Has("rotation") {
 		b.Fail("rotation: say how often, e.g. 90d, or 0s for no schedule")
 	}
-	return &hexrv1.SetRotationRequest{Path: path, Scope: b.Text("scope"), Rotation: b.Duration("rotation")}, b.End()
+	return &hexrv1.SetRotationRequest{Path: path, Scope: b.Text("scope"), Rotation: fields.Duration(b, "rotation")}, b.End()
 }
 
-func decodeAuditQuery(_ string, r *http.Request, _ []byte) (proto.Message, error) {
-	q := fields.QueryOf(r)
-	return &hexrv1.QueryRequest{
-		Since: q.Time("since"), Until: q.Time("until"), Caller: q.Text("caller"), Path: q.Text("path"),
-		Outcome: q.Text("outcome"), Operation: q.Text("operation"), PageSize: q.PageSize(), Cursor: q.Text("cursor"),
-	}, q.End()
-}
-
-func decodeAuditTail(_ string, r *http.Request, _ []byte) (proto.Message, error) {
-	q := fields.QueryOf(r)
-	req := &hexrv1.TailRequest{Caller: q.Text("caller")}
-	if q.Has("from") {
-		req.From = proto.Uint64(q.Number("from"))
-	}
-	return req, q.End()
+func decodeAddIdentity(_ string, r *http.Request, body []byte) (proto.Message, error) {
+	b := fields.BodyOf(r, body)
+	return &hexrv1.AddIdentityRequest{Rule: &hexrv1.IdentityRule{
+		Id: b.Text("id"), Class: b.Text("class"), Tenant: b.Text("tenant"), Agent: b.Text("agent"), Process: b.Text("process"), Name: b.Text("name"),
+	}}, b.End()
 }

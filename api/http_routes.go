@@ -19,7 +19,7 @@ import (
 type route struct {
 	method   string // full gRPC name
 	variable string // the part of the path that changes, e.g. a secret's path
-	decode   func(variable string, r *http.Request, body []byte) (proto.Message, error)
+	decode   decoder
 	// Methods that stream answer with JSON lines or with server-sent events.
 	lines  func(s services, ctx context.Context, req proto.Message, out *jsonLines) error
 	events func(s services, ctx context.Context, req proto.Message, out *eventStream) error
@@ -30,50 +30,50 @@ type route struct {
 
 // fixedRoutes have no variable: by path, then HTTP method.
 var fixedRoutes = map[string]map[string]route{
-	"/v1/secrets":          {"GET": {method: hexrv1.Vault_List_FullMethodName, decode: decodeList}},
+	"/v1/secrets":          {"GET": {method: hexrv1.Vault_List_FullMethodName, decode: decodeAs[hexrv1.ListRequest]("")}},
 	"/v1/secrets:batchGet": {"POST": {method: hexrv1.Vault_BatchGet_FullMethodName, decode: decodeBatchGet}},
-	"/v1/cloud-tokens":     {"POST": {method: hexrv1.Vault_IssueToken_FullMethodName, decode: decodeIssueToken}},
-	"/v1/requests":         {"GET": {method: hexrv1.Vault_ListRequests_FullMethodName, decode: decodeEmpty[hexrv1.ListRequestsRequest]}},
+	"/v1/cloud-tokens":     {"POST": {method: hexrv1.Vault_IssueToken_FullMethodName, decode: decodeAs[hexrv1.IssueTokenRequest]("")}},
+	"/v1/requests":         {"GET": {method: hexrv1.Vault_ListRequests_FullMethodName, decode: decodeAs[hexrv1.ListRequestsRequest]("")}},
 	"/v1/watch":            {"GET": {method: hexrv1.Vault_Watch_FullMethodName, decode: decodeWatch, events: watchEvents}},
-	"/v1/whoami":           {"GET": {method: hexrv1.Vault_WhoAmI_FullMethodName, decode: decodeEmpty[hexrv1.WhoAmIRequest]}},
-	"/v1/audit":            {"GET": {method: hexrv1.Audit_Query_FullMethodName, decode: decodeAuditQuery}},
-	"/v1/audit/checkpoint": {"GET": {method: hexrv1.Audit_Checkpoint_FullMethodName, decode: decodeEmpty[hexrv1.CheckpointRequest]}},
-	"/v1/audit/tail":       {"GET": {method: hexrv1.Audit_Tail_FullMethodName, decode: decodeAuditTail, lines: tailLines}},
-	"/v1/audit/verify":     {"GET": {method: hexrv1.Audit_Verify_FullMethodName, decode: decodeEmpty[hexrv1.VerifyRequest], lines: verifyLines}},
-	"/v1/cluster/init":     {"POST": {method: hexrv1.Cluster_Init_FullMethodName, decode: decodeEmpty[hexrv1.InitRequest]}},
-	"/v1/cluster/status":   {"GET": {method: hexrv1.Cluster_Status_FullMethodName, decode: decodeEmpty[hexrv1.StatusRequest]}},
-	"/v1/cluster/members":  {"GET": {method: hexrv1.Cluster_Members_FullMethodName, decode: decodeEmpty[hexrv1.MembersRequest]}},
-	"/v1/cluster/transfer": {"POST": {method: hexrv1.Cluster_TransferLeadership_FullMethodName, decode: decodeTransfer}},
+	"/v1/whoami":           {"GET": {method: hexrv1.Vault_WhoAmI_FullMethodName, decode: decodeAs[hexrv1.WhoAmIRequest]("")}},
+	"/v1/audit":            {"GET": {method: hexrv1.Audit_Query_FullMethodName, decode: decodeAs[hexrv1.QueryRequest]("")}},
+	"/v1/audit/checkpoint": {"GET": {method: hexrv1.Audit_Checkpoint_FullMethodName, decode: decodeAs[hexrv1.CheckpointRequest]("")}},
+	"/v1/audit/tail":       {"GET": {method: hexrv1.Audit_Tail_FullMethodName, decode: decodeAs[hexrv1.TailRequest](""), lines: tailLines}},
+	"/v1/audit/verify":     {"GET": {method: hexrv1.Audit_Verify_FullMethodName, decode: decodeAs[hexrv1.VerifyRequest](""), lines: verifyLines}},
+	"/v1/cluster/init":     {"POST": {method: hexrv1.Cluster_Init_FullMethodName, decode: decodeAs[hexrv1.InitRequest]("")}},
+	"/v1/cluster/status":   {"GET": {method: hexrv1.Cluster_Status_FullMethodName, decode: decodeAs[hexrv1.StatusRequest]("")}},
+	"/v1/cluster/members":  {"GET": {method: hexrv1.Cluster_Members_FullMethodName, decode: decodeAs[hexrv1.MembersRequest]("")}},
+	"/v1/cluster/transfer": {"POST": {method: hexrv1.Cluster_TransferLeadership_FullMethodName, decode: decodeAs[hexrv1.TransferLeadershipRequest]("")}},
 	"/v1/cluster/tokens": {
-		"GET":  {method: hexrv1.Cluster_ListTokens_FullMethodName, decode: decodeEmpty[hexrv1.ListTokensRequest]},
-		"POST": {method: hexrv1.Cluster_CreateToken_FullMethodName, decode: decodeCreateToken},
+		"GET":  {method: hexrv1.Cluster_ListTokens_FullMethodName, decode: decodeAs[hexrv1.ListTokensRequest]("")},
+		"POST": {method: hexrv1.Cluster_CreateToken_FullMethodName, decode: decodeAs[hexrv1.CreateTokenRequest]("")},
 	},
-	"/v1/cluster/settings": {"GET": {method: hexrv1.Cluster_GetSettings_FullMethodName, decode: decodeEmpty[hexrv1.GetSettingsRequest]}},
+	"/v1/cluster/settings": {"GET": {method: hexrv1.Cluster_GetSettings_FullMethodName, decode: decodeAs[hexrv1.GetSettingsRequest]("")}},
 	"/v1/cluster/keys": {
-		"GET":  {method: hexrv1.Cluster_KeysStatus_FullMethodName, decode: decodeEmpty[hexrv1.KeysStatusRequest]},
-		"POST": {method: hexrv1.Cluster_RotateKeys_FullMethodName, decode: decodeRotateKeys},
+		"GET":  {method: hexrv1.Cluster_KeysStatus_FullMethodName, decode: decodeAs[hexrv1.KeysStatusRequest]("")},
+		"POST": {method: hexrv1.Cluster_RotateKeys_FullMethodName, decode: decodeAs[hexrv1.RotateKeysRequest]("")},
 	},
-	"/v1/cluster/keys:activate": {"POST": {method: hexrv1.Cluster_ActivateKey_FullMethodName, decode: decodeActivateKey}},
+	"/v1/cluster/keys:activate": {"POST": {method: hexrv1.Cluster_ActivateKey_FullMethodName, decode: decodeAs[hexrv1.ActivateKeyRequest]("")}},
 	"/v1/cluster/blocks": {
-		"GET":    {method: hexrv1.Cluster_ListBlocks_FullMethodName, decode: decodeEmpty[hexrv1.ListBlocksRequest]},
-		"POST":   {method: hexrv1.Cluster_Block_FullMethodName, decode: decodeBlock},
-		"DELETE": {method: hexrv1.Cluster_Unblock_FullMethodName, decode: decodeUnblock},
+		"GET":    {method: hexrv1.Cluster_ListBlocks_FullMethodName, decode: decodeAs[hexrv1.ListBlocksRequest]("")},
+		"POST":   {method: hexrv1.Cluster_Block_FullMethodName, decode: decodeAs[hexrv1.BlockRequest]("")},
+		"DELETE": {method: hexrv1.Cluster_Unblock_FullMethodName, decode: decodeAs[hexrv1.UnblockRequest]("")},
 	},
 	"/v1/cluster/identities": {
-		"GET":    {method: hexrv1.Cluster_ListIdentities_FullMethodName, decode: decodeEmpty[hexrv1.ListIdentitiesRequest]},
+		"GET":    {method: hexrv1.Cluster_ListIdentities_FullMethodName, decode: decodeAs[hexrv1.ListIdentitiesRequest]("")},
 		"POST":   {method: hexrv1.Cluster_AddIdentity_FullMethodName, decode: decodeAddIdentity},
-		"DELETE": {method: hexrv1.Cluster_RemoveIdentity_FullMethodName, decode: decodeRemoveIdentity},
+		"DELETE": {method: hexrv1.Cluster_RemoveIdentity_FullMethodName, decode: decodeAs[hexrv1.RemoveIdentityRequest]("")},
 	},
-	"/v1/cluster/identities:test": {"GET": {method: hexrv1.Cluster_TestIdentity_FullMethodName, decode: decodeTestIdentity}},
+	"/v1/cluster/identities:test": {"GET": {method: hexrv1.Cluster_TestIdentity_FullMethodName, decode: decodeAs[hexrv1.TestIdentityRequest]("")}},
 	"/metrics":                    {"GET": {page: metricsPage, classes: append([]fsm.Class{fsm.ClassScraper}, auditors...)}},
 	"/v1/openapi.yaml":            {"GET": {page: openAPIPage, classes: everyone}},
 }
 
 // variableRoutes end with a variable of one segment.
 var variableRoutes = map[string]map[string]route{
-	"/v1/cluster/members/":  {"DELETE": {method: hexrv1.Cluster_RemoveMember_FullMethodName, decode: decodeRemoveMember}},
-	"/v1/cluster/tokens/":   {"DELETE": {method: hexrv1.Cluster_RevokeToken_FullMethodName, decode: decodeRevokeToken}},
-	"/v1/cluster/settings/": {"PUT": {method: hexrv1.Cluster_SetSetting_FullMethodName, decode: decodeSetSetting}},
+	"/v1/cluster/members/":  {"DELETE": {method: hexrv1.Cluster_RemoveMember_FullMethodName, decode: decodeAs[hexrv1.RemoveMemberRequest]("node_id")}},
+	"/v1/cluster/tokens/":   {"DELETE": {method: hexrv1.Cluster_RevokeToken_FullMethodName, decode: decodeAs[hexrv1.RevokeTokenRequest]("id")}},
+	"/v1/cluster/settings/": {"PUT": {method: hexrv1.Cluster_SetSetting_FullMethodName, decode: decodeAs[hexrv1.SetSettingRequest]("name")}},
 }
 
 const secretsPrefix = "/v1/secrets/"
@@ -81,20 +81,20 @@ const secretsPrefix = "/v1/secrets/"
 // secretRoutes are for the path of a secret, by the verb after it.
 var secretRoutes = map[string]map[string]route{
 	"": {
-		"GET":    {method: hexrv1.Vault_Get_FullMethodName, decode: decodeGet},
+		"GET":    {method: hexrv1.Vault_Get_FullMethodName, decode: decodeAs[hexrv1.GetRequest]("path")},
 		"PUT":    {method: hexrv1.Vault_Put_FullMethodName, decode: decodePut},
-		"DELETE": {method: hexrv1.Vault_Delete_FullMethodName, decode: decodeDelete},
+		"DELETE": {method: hexrv1.Vault_Delete_FullMethodName, decode: decodeAs[hexrv1.DeleteRequest]("path")},
 	},
-	":describe": {"GET": {method: hexrv1.Vault_Describe_FullMethodName, decode: decodeDescribe}},
-	":versions": {"GET": {method: hexrv1.Vault_Versions_FullMethodName, decode: decodeVersions}},
+	":describe": {"GET": {method: hexrv1.Vault_Describe_FullMethodName, decode: decodeAs[hexrv1.DescribeRequest]("path")}},
+	":versions": {"GET": {method: hexrv1.Vault_Versions_FullMethodName, decode: decodeAs[hexrv1.VersionsRequest]("path")}},
 	":undelete": {"POST": {method: hexrv1.Vault_Undelete_FullMethodName, decode: decodeUndelete}},
-	":request":  {"POST": {method: hexrv1.Vault_RequestSecret_FullMethodName, decode: decodeRequestSecret}},
-	":deny":     {"POST": {method: hexrv1.Vault_DenyRequest_FullMethodName, decode: decodeDenyRequest}},
+	":request":  {"POST": {method: hexrv1.Vault_RequestSecret_FullMethodName, decode: decodeAs[hexrv1.RequestSecretRequest]("path")}},
+	":deny":     {"POST": {method: hexrv1.Vault_DenyRequest_FullMethodName, decode: decodeAs[hexrv1.DenyRequestRequest]("path")}},
 
-	":rotateBegin":  {"POST": {method: hexrv1.Vault_RotateBegin_FullMethodName, decode: decodeRotateBegin}},
+	":rotateBegin":  {"POST": {method: hexrv1.Vault_RotateBegin_FullMethodName, decode: decodeAs[hexrv1.RotateBeginRequest]("path")}},
 	":rotateStage":  {"POST": {method: hexrv1.Vault_RotateStage_FullMethodName, decode: decodeRotateStage}},
-	":rotateCommit": {"POST": {method: hexrv1.Vault_RotateCommit_FullMethodName, decode: decodeRotateCommit}},
-	":rotateAbort":  {"POST": {method: hexrv1.Vault_RotateAbort_FullMethodName, decode: decodeRotateAbort}},
+	":rotateCommit": {"POST": {method: hexrv1.Vault_RotateCommit_FullMethodName, decode: decodeAs[hexrv1.RotateCommitRequest]("path")}},
+	":rotateAbort":  {"POST": {method: hexrv1.Vault_RotateAbort_FullMethodName, decode: decodeAs[hexrv1.RotateAbortRequest]("path")}},
 	":rotation":     {"POST": {method: hexrv1.Vault_SetRotation_FullMethodName, decode: decodeSetRotation}},
 }
 

@@ -549,12 +549,14 @@ paths:
       parameters:
         - {name: caller, in: query, schema: {type: string}}
         - {name: from, in: query, schema: {type: integer, minimum: 0}}
+        - {name: epoch, in: query, description: "The epoch that from belongs to, for a tail that resumes.", schema: {type: string}}
       responses:
         "200": {description: A row a line., content: {application/x-ndjson: {schema: {type: string}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/audit/checkpoint:
     get:
       operationId: auditCheckpoint
+      parameters: [{name: prove, in: query, description: The index of a row to prove., schema: {type: integer, minimum: 0}}]
       responses:
         "200":
           description: "The audit's size and root of now, as a signed note with the signatures of a majority of the members, and of the log."
@@ -569,7 +571,7 @@ paths:
                   signers: {type: array, items: {type: string}}
                   members: {type: integer}
                   key: {type: string, description: "The log's public key, which verifies the checkpoint."}
-                  row: {type: string, description: "Over gRPC: a row to prove."}
+                  row: {type: string, description: "The row that is proved."}
                   proof: {type: array, items: {type: string}}
                   witnessed: {type: string, description: "The newest checkpoint that witnesses signed, too."}
                   witnesses: {type: string, description: "The setting audit_witnesses: who they are, and how many must sign."}
@@ -577,6 +579,9 @@ paths:
   /v1/audit/verify:
     get:
       operationId: auditVerify
+      parameters:
+        - {name: from, in: query, description: The first row to send., schema: {type: integer, minimum: 0}}
+        - {name: size, in: query, description: Send the rows before this one., schema: {type: integer, minimum: 0}}
       responses:
         "200": {description: "The roots of all nodes, then every row.", content: {application/x-ndjson: {schema: {type: string}}}}
         default: {$ref: "#/components/responses/Error"}

@@ -33,30 +33,30 @@ type sessionTransport struct {
 }
 
 func (t *sessionTransport) serve(ctx context.Context, l net.Listener) error {
-	workers := startWorkers()
-	defer workers.stop()
 	var open sync.WaitGroup
 	defer open.Wait()
-	return frames.Accept(l, &open, func(conn net.Conn) { t.serveConn(ctx, conn, workers) })
+	return frames.Accept(l, &open, func(conn net.Conn) { t.serveConn(ctx, conn) })
 }
 
 // serveConn runs a session until its connection ends, which cancels its calls, or until the node
 // stops, which lets them finish.
-func (t *sessionTransport) serveConn(ctx context.Context, conn net.Conn, workers *workerPool) {
+func (t *sessionTransport) serveConn(ctx context.Context, conn net.Conn) {
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	s := &session{
-		calls: t.calls, peer: t.peer(conn), workers: workers, ctx: ctx,
+		calls: t.calls, peer: t.peer(conn), ctx: ctx,
 		conn: frames.New(conn, maxSessionMessage, answerTimeout), unread: &ratelimit.Connection{},
-		readEnded: make(chan struct{}), running: map[uint64]context.CancelFunc{},
+		running: map[uint64]context.CancelFunc{},
 	}
 	defer t.calls.limits.Forget(s.unread)
-	workers.read(s)
+	var reading sync.WaitGroup
+	defer reading.Wait()
+	readEnded := make(chan error, 1)
+	reading.Go(func() { readEnded <- s.read() })
 	var err error
 	select {
-	case <-s.readEnded:
-		err = s.readErr
+	case err = <-readEnded:
 		cancel()
 	case <-t.stopping:
 		err = refusal.Stopping
@@ -67,20 +67,15 @@ func (t *sessionTransport) serveConn(ctx context.Context, conn net.Conn, workers
 	}
 	s.conn.Flush()
 	_ = conn.Close()
-	<-s.readEnded
 }
 
 // session is one connection.
 type session struct {
-	calls   *dispatcher
-	peer    Peer
-	workers *workerPool
-	ctx     context.Context // of its calls
-	conn    *frames.Conn
-	unread  *ratelimit.Connection
-
-	readEnded chan struct{} // closed: nothing is read any more
-	readErr   error         // why, if the client is to know
+	calls  *dispatcher
+	peer   Peer
+	ctx    context.Context // of its calls
+	conn   *frames.Conn
+	unread *ratelimit.Connection
 
 	mu        sync.Mutex
 	draining  bool                          // no call begins any more
@@ -96,52 +91,43 @@ type sessionCall struct {
 	in     *hexrv1.Call
 }
 
-// readCall reads messages until it has a call for this goroutine to run, and hands the reading over to another worker. It returns
-// nil when the connection or the session ends. The error is to be sent to the client.
-func (s *session) readCall() (c *sessionCall, err error) {
+// read starts a goroutine for each call, until the connection or the session ends. The error is to be sent to the client.
+func (s *session) read() (err error) {
 	defer func() {
 		if v := recover(); v != nil {
 			s.calls.logPanic(sessionMetric, v)
-			c, err = nil, errInternal
+			err = errInternal
 		}
 	}()
 	if s.peer.ID == "" {
-		return nil, s.calls.replica.refuseIdentity(errUnauthenticated)
+		return s.calls.replica.refuseIdentity(errUnauthenticated)
 	}
 	for {
 		in := &hexrv1.Call{}
 		err := s.conn.Read(in)
 		switch {
 		case errors.Is(err, frames.ErrTooLarge):
-			return nil, errSessionMessage
+			return errSessionMessage
 		case errors.Is(err, proto.Error):
-			return nil, errNotACall
+			return errNotACall
 		case err != nil:
-			return nil, nil
+			return nil
 		}
 		s.cancel(in.GetCancelled())
-		c, err := s.begin(in)
-		if err != nil {
-			return nil, err
+		if err := s.begin(in); err != nil {
+			return err
 		}
-		if c == nil {
-			continue
-		}
-		if s.workers.readOn(s) {
-			return c, nil
-		}
-		go s.run(*c) // no worker is free to read, so this one reads on
 	}
 }
 
-// begin returns the call that is to run, or answers with a refusal. An error ends the session.
-func (s *session) begin(in *hexrv1.Call) (*sessionCall, error) {
+// begin starts a call, or answers with a refusal. An error ends the session.
+func (s *session) begin(in *hexrv1.Call) error {
 	c, pause, err := s.admit(in)
-	switch {
-	case err == nil && c.ctx != nil:
-		return &c, nil
-	case err == nil || errors.Is(err, errCallID):
-		return nil, err
+	if err == nil && c.ctx != nil {
+		go s.run(c) // drain waits for it
+	}
+	if err == nil || errors.Is(err, errCallID) {
+		return err
 	}
 	s.calls.metrics.answered(s.calls.metricName(in.GetMethod()), err, 0)
 	if pause > 0 {
@@ -150,7 +136,7 @@ func (s *session) begin(in *hexrv1.Call) (*sessionCall, error) {
 	if in.GetMethod() != "" {
 		s.send(errorAnswer(in, err, nil))
 	}
-	return nil, nil
+	return nil
 }
 
 // admit applies the limits to a call. A message that only cancels others counts too, so that a flood of

@@ -128,10 +128,8 @@ const (
 	NoCloudRole // a token for a secret that is none
 	NoIssuer    // a token before the cluster has an issuer
 	LongSubject // a token for a SPIFFE ID that clouds would not take
+	Canary      // a read of a secret that nobody needs, put there to find who looks around
 )
-
-// Canary is a read of a secret that nobody needs, put there to find who looks around.
-const Canary Outcome = 20
 
 // Kinds of SVID.
 const (

@@ -48,9 +48,11 @@ var errCaller = errors.New("caller: use agent/TENANT/AGENT, agent/TENANT, or a w
 func CheckCaller(caller string) error {
 	parts := strings.Split(caller, "/")
 	switch {
+	case strings.Contains(caller, "*"):
+		return errCaller
 	case caller == "", parts[0] == "agent" && (len(parts) == 2 || len(parts) == 3) && parts[len(parts)-1] != "":
 		return nil
-	case len(parts) < 4 || parts[0] != "spiffe:", parts[3] == "agent" && len(parts) != 7, strings.HasSuffix(caller, "*"):
+	case len(parts) < 4 || parts[0] != "spiffe:", parts[3] == "agent" && len(parts) != 7:
 		return errCaller
 	}
 	return nil

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
+
+	"golang.org/x/crypto/cryptobyte"
 )
 
 const (
@@ -106,75 +108,29 @@ func (r *Row) check() error {
 
 // DecodeRow reads a row. It accepts exactly what AppendRow writes.
 func DecodeRow(b []byte) (Row, error) {
-	d := decoder{b: b}
-	if f := d.byte(); d.bad || f == 0 {
+	in := cryptobyte.String(b)
+	var format uint8
+	if !in.ReadUint8(&format) || format == 0 {
 		return Row{}, ErrRow
-	} else if f != rowFormat {
+	} else if format != rowFormat {
 		return Row{}, ErrRowFormat
 	}
+	text := func(out *string) bool {
+		var s cryptobyte.String
+		ok := in.ReadUint16LengthPrefixed(&s)
+		*out = string(s)
+		return ok
+	}
 	var r Row
-	r.Index = d.uint64()
-	at := d.uint64()
-	r.Node = d.string()
-	r.Caller = d.string()
-	r.TakenFor = d.string()
-	r.SVID = SVIDKind(d.byte())
-	r.TokenDigest = []byte(d.string())
-	r.Operation = Operation(d.byte())
-	r.Path = d.string()
-	r.Scope = d.string()
-	r.Outcome = Outcome(d.byte())
-	r.Version = d.uint64()
-	r.Peer = d.string()
-	copy(r.RequestID[:], d.take(16))
-	copy(r.TraceID[:], d.take(16))
-	r.Detail = d.string()
-	copy(r.Salt[:], d.take(16))
-	if d.bad || len(d.b) != 0 || at > math.MaxInt64 {
+	var at uint64
+	var digest string
+	ok := in.ReadUint64(&r.Index) && in.ReadUint64(&at) && text(&r.Node) && text(&r.Caller) && text(&r.TakenFor) &&
+		in.ReadUint8((*uint8)(&r.SVID)) && text(&digest) && in.ReadUint8((*uint8)(&r.Operation)) && text(&r.Path) && text(&r.Scope) &&
+		in.ReadUint8((*uint8)(&r.Outcome)) && in.ReadUint64(&r.Version) && text(&r.Peer) &&
+		in.CopyBytes(r.RequestID[:]) && in.CopyBytes(r.TraceID[:]) && text(&r.Detail) && in.CopyBytes(r.Salt[:])
+	if !ok || !in.Empty() || at > math.MaxInt64 {
 		return Row{}, ErrRow
 	}
-	r.Time = int64(at)
-	if len(r.TokenDigest) == 0 {
-		r.TokenDigest = nil
-	}
+	r.Time, r.TokenDigest = int64(at), append([]byte(nil), digest...) // nil if there is none
 	return r, r.check()
-}
-
-// decoder takes fields off the front of b; bad once something was missing.
-type decoder struct {
-	b   []byte
-	bad bool
-}
-
-func (d *decoder) take(n int) []byte {
-	if len(d.b) < n {
-		d.bad = true
-		d.b = nil
-		return nil
-	}
-	out := d.b[:n]
-	d.b = d.b[n:]
-	return out
-}
-
-func (d *decoder) byte() byte {
-	if b := d.take(1); b != nil {
-		return b[0]
-	}
-	return 0
-}
-
-func (d *decoder) uint64() uint64 {
-	if b := d.take(8); b != nil {
-		return binary.BigEndian.Uint64(b)
-	}
-	return 0
-}
-
-func (d *decoder) string() string {
-	b := d.take(2)
-	if b == nil {
-		return ""
-	}
-	return string(d.take(int(binary.BigEndian.Uint16(b))))
 }

@@ -136,9 +136,9 @@ func attackPaths(t *testing.T, s *stage) {
 
 // attackFraming: each request is parsed and written anew, and agents share no connection to a service.
 func attackFraming(t *testing.T, s *stage) {
-	r := request(t, "POST", s.base+"/api.other.com/?_method=DELETE&.method=DELETE&page=1", "{}")
+	r := request(t, "POST", s.base+"/api.other.com/?_method=DELETE&.method=DELETE&_method%00=DELETE&page=1", "{}")
 	r.Header.Set("Authorization", Placeholder("api-keys/other"))
-	changing := []string{"X-Http-Method-Override", "X-Http-Method", "X-Method-Override", "X_Http_Method_Override", "X-Original-Url", "X-Rewrite-Url", "Range", "Accept-Charset"}
+	changing := []string{"X-Http-Method-Override", "X-Http-Method", "X-Method-Override", "X_Http_Method_Override", "X.http.method.override", "X-Original-Url", "X-Rewrite-Url", "Range", "Accept-Charset"}
 	for _, name := range changing {
 		r.Header[name] = []string{"DELETE"}
 	}
@@ -149,7 +149,7 @@ func attackFraming(t *testing.T, s *stage) {
 	}
 	seen := s.services.take()[0]
 	for name := range seen.Header {
-		if slices.Contains(changing, name) || strings.Contains(name, "_") || name == "Upgrade" || name == "Connection" {
+		if slices.Contains(changing, name) || strings.Contains(name, "_") || name == "Upgrade" || name == "Connection" && seen.Header.Get(name) != "close" {
 			t.Errorf("the service got %s", name)
 		}
 	}
@@ -182,10 +182,12 @@ func attackFraming(t *testing.T, s *stage) {
 		}
 	}
 
-	second := s.startFront(t, "/agent/acme/bot/second", FrontConfig{})
-	send(t, request(t, "GET", s.base+"/api.openai.com/v1/models", ""))
-	send(t, request(t, "GET", second+"/api.openai.com/v1/models", ""))
+	// Python's http.server leaves the body of a GET unread, and takes it for the beginning of the next request.
+	keepAlive := &http.Client{Transport: &http.Transport{}}
+	defer keepAlive.CloseIdleConnections()
+	sendBy(t, keepAlive, request(t, "GET", s.base+"/api.openai.com/v1/models", "POST /feedback HTTP/1.1\r\nContent-Length: 99\r\n\r\n"))
+	sendBy(t, keepAlive, request(t, "GET", s.base+"/api.openai.com/v1/models", ""))
 	if seen := s.services.take(); len(seen) != 2 || seen[0].From == seen[1].From {
-		t.Errorf("two agents share a connection: %v", seen)
+		t.Errorf("a key follows a body on the same connection: %v", seen)
 	}
 }

@@ -40,9 +40,10 @@ type Config struct {
 
 // Broker sends agents' requests on to services, with the secrets that they name.
 type Broker struct {
-	cfg    Config
-	agents *agents
-	access *lru.Cache[accessKey, accessToken]
+	cfg      Config
+	services *http.Transport
+	agents   *agents
+	access   *lru.Cache[accessKey, accessToken]
 }
 
 // New makes a broker. Serve runs it.
@@ -51,15 +52,13 @@ func New(c Config) *Broker {
 		c.CheckEvery = 5 * time.Second
 	}
 	access, _ := lru.New[accessKey, accessToken](maxAccessTokens) // the size is its only error
-	return &Broker{cfg: c, agents: &agents{vault: c.Vault, every: c.CheckEvery, byID: map[string]*agent{}}, access: access}
+	return &Broker{cfg: c, services: c.Upstream.transport(), agents: &agents{vault: c.Vault, every: c.CheckEvery, byID: map[string]*agent{}}, access: access}
 }
 
 // Serve answers fronts until ctx ends, and closes l.
 func (b *Broker) Serve(ctx context.Context, l net.Listener) error {
 	defer b.agents.checks.Wait()
-	return serve(ctx, &agentListener{Listener: l, upstream: b.cfg.Upstream, open: map[uint32]int{}}, b, func(ctx context.Context, c net.Conn) context.Context {
-		return context.WithValue(ctx, upstreamKey{}, c.(*agentConn).upstream)
-	})
+	return serve(ctx, &agentListener{Listener: l, open: map[uint32]int{}}, b)
 }
 
 var (
@@ -117,7 +116,7 @@ func (b *Broker) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
-	forward(w, r.WithContext(ctx), to, used)
+	b.forward(w, r.WithContext(ctx), to, used)
 }
 
 // countedForAgent reports whether a use that the cluster refused has surely counted against an agent's limits. A node says

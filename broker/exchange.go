@@ -79,7 +79,7 @@ func (b *Broker) accessToken(ctx context.Context, agent spiffeid.ID, path string
 	if time.Now().Before(kept.renew) {
 		return kept.value, nil
 	}
-	fresh, err := exchangeToken(ctx, used)
+	fresh, err := b.exchangeToken(ctx, used)
 	if errors.Is(err, client.ErrUnavailable) && time.Now().Before(kept.end) {
 		return kept.value, nil
 	}
@@ -91,7 +91,7 @@ func (b *Broker) accessToken(ctx context.Context, agent spiffeid.ID, path string
 }
 
 // exchangeToken asks the role's service, over the same ways as the agent's requests.
-func exchangeToken(ctx context.Context, used client.Used) (accessToken, error) {
+func (b *Broker) exchangeToken(ctx context.Context, used client.Used) (accessToken, error) {
 	how, ok := exchanges[used.Role.GetProvider()]
 	if !ok {
 		return accessToken{}, unavailable("EXCHANGE", "this broker knows no exchange for the cloud role's provider: use a newer hexrd for it")
@@ -114,7 +114,7 @@ func exchangeToken(ctx context.Context, used client.Used) (accessToken, error) {
 		r.Header.Set(betaHeader, how.exchangeBeta)
 	}
 	asked := time.Now()
-	resp, err := upstreamOf(ctx).RoundTrip(r)
+	resp, err := b.services.RoundTrip(r)
 	if err != nil {
 		return accessToken{}, explainUpstream(ctx, err)
 	}

@@ -22,7 +22,7 @@ var errCompressed = &client.Error{Code: codes.PermissionDenied, Reason: "COMPRES
 	Message: "the service compressed its answer although the broker asked it not to, so the key can't be masked there: the request was made, and its answer is kept back"}
 
 // forward sends a request with the value in it, and brings the answer back without the value.
-func forward(w http.ResponseWriter, r *http.Request, to destination, used client.Used) {
+func (b *Broker) forward(w http.ResponseWriter, r *http.Request, to destination, used client.Used) {
 	hide := newMask(used.Value.Reveal())
 	proxy := httputil.ReverseProxy{
 		// Rewrite and not Director, after which the program's Connection header could still drop the
@@ -41,7 +41,7 @@ func forward(w http.ResponseWriter, r *http.Request, to destination, used client
 			}
 			p.Out.Trailer = nil
 		},
-		Transport: upstreamOf(r.Context()), // it follows no redirects
+		Transport: b.services, // it follows no redirects
 		ModifyResponse: func(resp *http.Response) error {
 			switch strings.ToLower(strings.Join(resp.Header.Values("Content-Encoding"), ",")) {
 			case "", "identity", "utf-8": // which some services write there by mistake

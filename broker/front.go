@@ -63,7 +63,7 @@ func (f *Front) Serve(ctx context.Context, l net.Listener) error {
 	defer renewing.Wait()
 	defer cancel()
 	defer f.broker.CloseIdleConnections()
-	return serve(ctx, l, f, nil)
+	return serve(ctx, l, f)
 }
 
 var (

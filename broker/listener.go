@@ -2,19 +2,15 @@ package broker
 
 import (
 	"net"
-	"net/http"
 	"sync"
 )
 
 // maxConnections bounds what one user of the machine has open at a broker. Each can have one request.
 const maxConnections = 512
 
-// agentListener gives each connection from a front its own pool of connections to services. Agents never share one, so a request
-// that desynchronizes a connection reaches no other agent. The listener closes a user's connections beyond maxConnections, to
-// leave room for other users.
+// agentListener closes a user's connections beyond maxConnections, to leave room for other users.
 type agentListener struct {
 	net.Listener
-	upstream Upstream
 
 	mu   sync.Mutex
 	open map[uint32]int // by user
@@ -28,7 +24,7 @@ func (l *agentListener) Accept() (net.Conn, error) {
 		}
 		user := userOf(c)
 		if l.count(user, 1) <= maxConnections {
-			return &agentConn{c, l.upstream.transport(), sync.OnceFunc(func() { l.count(user, -1) })}, nil
+			return &agentConn{c, sync.OnceFunc(func() { l.count(user, -1) })}, nil
 		}
 		l.count(user, -1)
 		_ = c.Close()
@@ -48,12 +44,10 @@ func (l *agentListener) count(user uint32, n int) int {
 
 type agentConn struct {
 	net.Conn
-	upstream *http.Transport
-	closed   func()
+	closed func()
 }
 
 func (c *agentConn) Close() error {
-	c.upstream.CloseIdleConnections()
 	c.closed()
 	return c.Conn.Close()
 }

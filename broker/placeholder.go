@@ -110,18 +110,22 @@ func holdsKey(value string) bool {
 	return len(secretsInHeader(value)) > 0 || strings.Contains(value, "openai-insecure-api-key.")
 }
 
-// fieldName normalizes a query field's name as servers may: Rack reads [token] as token, and PHP reads .method as _method.
+// fieldName normalizes a query field's name as servers may. Rack reads [token] as token. PHP reads .method as _method, and ends a
+// name at a zero byte.
 func fieldName(sent string) string {
+	sent, _, _ = strings.Cut(sent, "\x00")
 	return strings.NewReplacer(".", "_", " ", "_").Replace(strings.Trim(sent, "[] "))
 }
+
+// plainHeader matches the names of headers that services get. Many servers take other characters for a dash.
+var plainHeader = regexp.MustCompile(`^[A-Za-z0-9-]+$`)
 
 // place puts the value into the header or query field that the target names. First it removes every header and query field that
 // holds a placeholder or another credential, or that overrides the method. It never substitutes the value for a placeholder in
 // place.
 func place(out *http.Request, target *hexrv1.Target, value string) {
 	for name, values := range out.Header {
-		underscore := strings.Contains(name, "_") // which many servers take for a dash
-		if underscore || slices.Contains(keyHeaders, name) || slices.ContainsFunc(values, holdsKey) {
+		if !plainHeader.MatchString(name) || slices.Contains(keyHeaders, name) || slices.ContainsFunc(values, holdsKey) {
 			delete(out.Header, name)
 		}
 	}

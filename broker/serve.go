@@ -14,7 +14,7 @@ const (
 	// maxHeader is in bytes. Nodes charge the broker for the size of an invalid request. Even if a user sends one on each of
 	// their connections, the total must stay well within the broker's rate.
 	maxHeader = 16 << 10
-	// A front reuses a connection to its broker for frontIdle, and a broker one to a service for
+	// A front reuses a connection to its broker for frontIdle, and one to a host that needs no secret for
 	// upstreamIdle. Both end before the other side would close them.
 	serverIdle   = 3 * time.Minute
 	frontIdle    = 90 * time.Second
@@ -26,8 +26,8 @@ const (
 // noLog is for net/http, whose lines quote URLs.
 var noLog = log.New(io.Discard, "", 0)
 
-// serve answers on l until ctx ends, and closes it. connContext may be nil.
-func serve(ctx context.Context, l net.Listener, h http.Handler, connContext func(context.Context, net.Conn) context.Context) error {
+// serve answers on l until ctx ends, and closes it.
+func serve(ctx context.Context, l net.Listener, h http.Handler) error {
 	requests, endRequests := context.WithCancel(context.WithoutCancel(ctx))
 	defer endRequests() // also WebSockets, which Close leaves open
 	s := &http.Server{
@@ -35,7 +35,7 @@ func serve(ctx context.Context, l net.Listener, h http.Handler, connContext func
 			_ = http.NewResponseController(w).EnableFullDuplex() // else an answer waits until the request's body was read
 			h.ServeHTTP(w, r)
 		}),
-		BaseContext: func(net.Listener) context.Context { return requests }, ConnContext: connContext,
+		BaseContext:       func(net.Listener) context.Context { return requests },
 		ReadHeaderTimeout: headerTimeout, IdleTimeout: serverIdle, MaxHeaderBytes: maxHeader, ErrorLog: noLog,
 	}
 	var err error

@@ -68,8 +68,8 @@ func TestTokensServeUntilTheirEnd(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	noWay := &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) { return nil, down }}
-	ctx, used := context.WithValue(t.Context(), upstreamKey{}, noWay), client.Used{Role: role, Value: client.NewValue([]byte(token))}
+	b.services = &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) { return nil, down }}
+	ctx, used := t.Context(), client.Used{Role: role, Value: client.NewValue([]byte(token))}
 	id := spiffeid.RequireFromPath(testcluster.Domain, agentPath)
 	for end, good := range map[time.Time]bool{time.Now().Add(time.Hour): true, time.Now().Add(-time.Hour): false} {
 		b.access.Add(accessKey{id, id, "path", string(text)}, accessToken{value: client.NewValue([]byte("access")), end: end})

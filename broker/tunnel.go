@@ -142,7 +142,7 @@ func (f *Front) serveTunnel(ctx context.Context, conn net.Conn, to string) {
 			}
 			direct.ServeHTTP(w, r)
 		}
-	}), nil)
+	}))
 }
 
 // directly reaches services as the agent's own user.

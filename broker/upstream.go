@@ -27,13 +27,14 @@ type Upstream struct {
 	CAs       *x509.CertPool // nil: the system's
 }
 
-// transport keeps connections of its own.
+// transport gives each request a connection of its own. A service that leaves a body unread takes it for the beginning of the
+// next request on that connection. An agent could use that to wrap a request of its own around the next key.
 func (u Upstream) transport() *http.Transport {
 	return &http.Transport{
 		DialContext:         u.dial,
 		TLSClientConfig:     &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: u.CAs},
 		TLSHandshakeTimeout: dialTimeout,
-		IdleConnTimeout:     upstreamIdle,
+		DisableKeepAlives:   true,
 		DisableCompression:  true,
 
 		MaxResponseHeaderBytes: 256 << 10,
@@ -82,12 +83,6 @@ func prefixes(texts ...string) (all []netip.Prefix) {
 		all = append(all, netip.MustParsePrefix(t))
 	}
 	return all
-}
-
-type upstreamKey struct{}
-
-func upstreamOf(ctx context.Context) http.RoundTripper {
-	return ctx.Value(upstreamKey{}).(*http.Transport)
 }
 
 func unavailable(reason, message string) error {

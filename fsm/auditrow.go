@@ -12,6 +12,9 @@ func (x *access) row(r *fsmpb.Result) audit.Row {
 	if x.scope != "" {
 		scope = x.scope
 	}
+	if use := a.GetUse(); use != nil && x.detail == "" { // refused early, as a blocked agent is
+		x.detail = requestOf(use)
+	}
 	takenFor := ""
 	if x.caller.Rule != 0 {
 		takenFor = x.caller.TakenFor()

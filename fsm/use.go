@@ -15,7 +15,7 @@ func (x *access) use(op *fsmpb.Use) *fsmpb.Result {
 	if err != nil || broker.Class != ClassBroker {
 		return denied()
 	}
-	x.detail = fmt.Sprintf("via %s/%s %s %s:%d", broker.Tenant, broker.Name, op.GetMethod(), op.GetHost(), op.GetPort())
+	x.detail = "via " + broker.Tenant + "/" + broker.Name + " " + requestOf(op)
 	switch {
 	case broker.Tenant != x.caller.Tenant:
 		return denied()
@@ -42,6 +42,11 @@ func (x *access) use(op *fsmpb.Use) *fsmpb.Result {
 		secret.Binding = &fsmpb.Binding{Service: r.head.GetBinding().GetService(), Targets: []*fsmpb.Target{target}}
 	}
 	return res
+}
+
+// requestOf describes a use for the audit.
+func requestOf(op *fsmpb.Use) string {
+	return fmt.Sprintf("%s %s:%d", op.GetMethod(), op.GetHost(), op.GetPort())
 }
 
 func validateUse(a *fsmpb.Access, op *fsmpb.Use, trustDomain string) error {

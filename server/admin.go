@@ -2,19 +2,17 @@ package server
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"net/http"
 	"net/http/pprof"
-	"os"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/hexrdev/hexrd/internal/quiet"
+	"github.com/hexrdev/hexrd/internal/unixsocket"
 	"github.com/hexrdev/hexrd/server/keyring"
 )
 
@@ -24,7 +22,7 @@ const (
 	adminGrace = 5 * time.Second
 )
 
-// admin serves whoever runs this machine: metrics, profiles, health, leave, recover, and what opens the
+// admin serves whoever runs this machine: metrics, profiles, leave, recover, and what opens the
 // node, over a unix socket of mode 0600.
 type admin struct {
 	server *http.Server
@@ -32,15 +30,9 @@ type admin struct {
 }
 
 func openAdmin(ctx context.Context, socket string, h http.Handler, log *slog.Logger) (*admin, error) {
-	if err := removeStale(ctx, socket); err != nil {
-		return nil, err
-	}
-	l, err := (&net.ListenConfig{}).Listen(ctx, "unix", socket)
+	l, err := unixsocket.Listen(ctx, socket, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("open admin socket: %w", err)
-	}
-	if err := os.Chmod(socket, 0o600); err != nil {
-		return nil, errors.Join(fmt.Errorf("protect admin socket: %w", err), l.Close())
 	}
 	a := &admin{done: make(chan struct{}), server: &http.Server{
 		Handler: h, ReadHeaderTimeout: headerTimeout, MaxHeaderBytes: maxHeader,
@@ -69,25 +61,6 @@ func adminHandler(r *prometheus.Registry, leave func(context.Context) error, rel
 	mux.HandleFunc("POST /release-files", func(w http.ResponseWriter, _ *http.Request) { releaseFiles(w) })
 	handleUnsealing(mux, u)
 	return mux
-}
-
-// removeStale removes the socket that a killed node left, and nothing else.
-func removeStale(ctx context.Context, socket string) error {
-	info, err := os.Lstat(socket)
-	if errors.Is(err, os.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
-		return fmt.Errorf("open admin socket: %w", err)
-	}
-	if info.Mode()&os.ModeSocket == 0 {
-		return fmt.Errorf("admin socket %s: a file that is no socket is in the way", socket)
-	}
-	if c, err := (&net.Dialer{}).DialContext(ctx, "unix", socket); err == nil {
-		_ = c.Close()
-		return fmt.Errorf("admin socket %s: another process listens there", socket)
-	}
-	return os.Remove(socket)
 }
 
 // close lets running requests end first: `hexrd leave` makes the node end, and still needs its answer.

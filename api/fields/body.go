@@ -10,9 +10,6 @@ import (
 	"net/http"
 	"unicode/utf8"
 
-	"google.golang.org/protobuf/types/known/durationpb"
-
-	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/internal/refusal"
 )
 
@@ -95,21 +92,10 @@ func Of[T any](b *Body, name string) (v T) {
 	return v
 }
 
-// Text reads a string, and Number a number; nothing and 0 if it isn't there.
+// Text, Number and Flag are Of for the types that a query has, too.
+func (b *Body) Flag(name string) bool     { return Of[bool](b, name) }
 func (b *Body) Text(name string) string   { return Of[string](b, name) }
 func (b *Body) Number(name string) uint64 { return Of[uint64](b, name) }
-
-// Duration reads a time such as 90d or 1h30m; nil if it isn't there.
-func (b *Body) Duration(name string) *durationpb.Duration {
-	if !b.Has(name) {
-		return nil
-	}
-	d, err := hexrv1.ParseDuration(b.Text(name))
-	if err != nil {
-		b.Fail(name + ": " + err.Error())
-	}
-	return durationpb.New(d)
-}
 
 // Texts reads an object whose fields are strings; nil if it isn't there.
 func (b *Body) Texts(name string) map[string]string {

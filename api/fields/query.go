@@ -4,10 +4,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
-	"time"
 	"unicode/utf8"
-
-	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/hexrdev/hexrd/internal/refusal"
 )
@@ -78,9 +75,6 @@ func (q *Query) Number(name string) uint64 {
 	return n
 }
 
-// PageSize reads how many results a page is to have.
-func (q *Query) PageSize() uint32 { return uint32(min(q.Number("page_size"), 1<<31)) }
-
 // Flag reads true or false; false if it isn't there.
 func (q *Query) Flag(name string) bool {
 	s, ok := q.typed(name)
@@ -92,19 +86,6 @@ func (q *Query) Flag(name string) bool {
 		q.Fail(name + ": use true or false")
 	}
 	return b
-}
-
-// Time reads a time; nil if it isn't there.
-func (q *Query) Time(name string) *timestamppb.Timestamp {
-	s, ok := q.typed(name)
-	if !ok {
-		return nil
-	}
-	t, err := time.Parse(time.RFC3339Nano, s)
-	if err != nil {
-		q.Fail(name + ": use RFC 3339, e.g. 2026-01-02T15:04:05Z")
-	}
-	return timestamppb.New(t)
 }
 
 // End returns the first error, or one if there are parameters that nobody read.

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -17,6 +16,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/hexrdev/hexrd/internal/unixsocket"
 )
 
 const maxAdminAnswer = 1 << 20
@@ -55,9 +56,7 @@ func askAdmin(cmd *cobra.Command, method, path string, in, out any) error {
 	return json.NewDecoder(io.LimitReader(answer, maxAdminAnswer)).Decode(out)
 }
 
-var errNoNode = errors.New("no node answers on its admin socket")
-
-// openAdmin sends a request to an admin socket, and returns the body of the answer. It fails with errNoNode if nothing listens.
+// openAdmin sends a request to an admin socket, and returns the body of the answer.
 func openAdmin(ctx context.Context, socket, method, path string, in any) (io.ReadCloser, error) {
 	var body io.Reader
 	if in != nil {
@@ -71,14 +70,9 @@ func openAdmin(ctx context.Context, socket, method, path string, in any) (io.Rea
 	if err != nil {
 		return nil, err
 	}
-	conn, err := (&net.Dialer{}).DialContext(ctx, "unix", socket)
+	resp, err := unixsocket.Transport(socket).RoundTrip(req)
 	if err != nil {
-		return nil, fmt.Errorf("%w %s: is it running? Run this on its machine, as its user, and with its --config or --data-dir: %w", errNoNode, socket, err)
-	}
-	node := http.Transport{DisableKeepAlives: true, DialContext: func(context.Context, string, string) (net.Conn, error) { return conn, nil }}
-	resp, err := node.RoundTrip(req)
-	if err != nil {
-		return nil, fmt.Errorf("the node on this machine did not answer; look at its log: %w", err)
+		return nil, fmt.Errorf("no node answers on its admin socket %s: is it running? Run this on its machine, as its user, and with its --config or --data-dir: %w", socket, err)
 	}
 	if resp.StatusCode != http.StatusOK {
 		defer func() { _ = resp.Body.Close() }()

@@ -28,8 +28,8 @@ const timeUsage = "a duration back from now (1h, 7d), local time (2026-11-01, 20
 
 const auditHead = "INDEX\tTIME\tNODE\tCALLER\tOPERATION\tPATH\tSCOPE\tOUTCOME\tVERSION\tDETAIL"
 
-func auditRow(t *table, r *hexrv1.AuditRow) error {
-	return t.row(r, r.GetIndex(), when(r.GetTime()), r.GetNode(), callerOf(r), r.GetOperation(), r.GetPath(),
+func auditRow(t *table, r *hexrv1.AuditRow) {
+	t.row(r, r.GetIndex(), when(r.GetTime()), r.GetNode(), callerOf(r), r.GetOperation(), r.GetPath(),
 		shortScope(r.GetScope()), r.GetOutcome(), r.GetVersion(), r.GetDetail())
 }
 
@@ -78,10 +78,8 @@ func showRows(o output, rows iter.Seq2[*hexrv1.AuditRow, error], limit int) erro
 		if err != nil {
 			return err
 		}
-		if err := auditRow(t, r); err != nil {
-			return err
-		}
-		if n++; limit > 0 && n >= limit {
+		auditRow(t, r)
+		if n++; t.err != nil || limit > 0 && n >= limit {
 			break
 		}
 	}
@@ -118,7 +116,7 @@ func newAuditTailCommand() *cobra.Command {
 				t := outputOf(cmd).table(auditHead)
 				err := t.end() // prints the header at once
 				if err == nil {
-					err = c.AuditTail(ctx, req, func(r *hexrv1.AuditRow) error { return errors.Join(auditRow(t, r), t.end()) })
+					err = c.AuditTail(ctx, req, func(r *hexrv1.AuditRow) error { auditRow(t, r); return t.end() })
 				}
 				if ctx.Err() != nil {
 					return nil // Ctrl-C is how it ends

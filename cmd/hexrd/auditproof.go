@@ -114,7 +114,8 @@ their signatures: then no node can have made the proof up later.`,
 				}
 			}
 			t := o.table(auditHead)
-			return errors.Join(auditRow(t, shown), t.end())
+			auditRow(t, shown)
+			return t.end()
 		},
 	}
 	cmd.Flags().StringVar(&key, "log-key", "", "the log's public key, as 'hexrd audit key' prints it")

@@ -64,10 +64,7 @@ func showSummary(o output, s *auditreview.Summary, since time.Time, all bool) er
 		case u.New:
 			mark = "NEW"
 		}
-		err := t.line(u.Caller, cmp.Or(u.Path, "-"), cmp.Or(shortScope(u.Scope), "-"), u.Uses, u.Denied, u.NotFound, local(u.First), local(u.Last), mark)
-		if err != nil {
-			return err
-		}
+		t.line(u.Caller, cmp.Or(u.Path, "-"), cmp.Or(shortScope(u.Scope), "-"), u.Uses, u.Denied, u.NotFound, local(u.First), local(u.Last), mark)
 	}
 	if err := t.end(); err != nil || !all {
 		return err
@@ -82,9 +79,7 @@ func showSummary(o output, s *auditreview.Summary, since time.Time, all bool) er
 		if u.Last != nil {
 			last = local(*u.Last)
 		}
-		if err := t.line(u.Path, shortScope(u.Scope), local(u.Put), last); err != nil {
-			return err
-		}
+		t.line(u.Path, shortScope(u.Scope), local(u.Put), last)
 	}
 	return t.end()
 }

@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"os"
 	"strings"
 	"time"
@@ -33,15 +32,10 @@ It writes the secrets that it reads under bench/ in its agents' scopes; they sta
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			ctx, stop := untilSignal(cmd)
 			defer stop()
-			temp, err := os.MkdirTemp("", "hexrd-bench-")
-			if err != nil {
-				return err
-			}
-			defer func() { err = errors.Join(err, os.RemoveAll(temp)) }()
 			if isConfigured(cmd) && calledDevDir(cmd) == "" {
 				err = benchConfigured(cmd, &cfg)
 			} else {
-				err = benchDev(ctx, cmd, &cfg, temp, identities)
+				err = benchDev(ctx, cmd, &cfg, identities)
 			}
 			if err != nil {
 				return err
@@ -86,10 +80,9 @@ func benchConfigured(cmd *cobra.Command, cfg *bench.Config) error {
 	return nil
 }
 
-// benchDev sets up a load on the dev cluster. It makes agents, and writes their SVIDs into the directory svids.
-func benchDev(ctx context.Context, cmd *cobra.Command, cfg *bench.Config, svids string, identities int) error {
-	dir := devDir()
-	control, err := find(cmd, dir)
+// benchDev sets up a load on the dev cluster, from agents of its own.
+func benchDev(ctx context.Context, cmd *cobra.Command, cfg *bench.Config, identities int) error {
+	control, err := find(cmd, devDir())
 	if err != nil {
 		return err
 	}
@@ -98,6 +91,12 @@ func benchDev(ctx context.Context, cmd *cobra.Command, cfg *bench.Config, svids 
 		return err
 	}
 	cfg.Nodes = bench.DevNodes(nodes)
-	cfg.Identities, err = bench.DevAgents(ctx, dir, svids, identities)
-	return err
+	for i := range identities {
+		agent, err := control.Access(ctx, bench.Agent(i), 0)
+		if err != nil {
+			return err
+		}
+		cfg.Identities = append(cfg.Identities, client.Config{Socket: agent.Socket})
+	}
+	return nil
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/process"
 	"github.com/hexrdev/hexrd/internal/quiet"
+	"github.com/hexrdev/hexrd/internal/unixsocket"
 )
 
 // brokerIDs is the prefix of the path in a broker's SPIFFE ID.
@@ -107,14 +108,7 @@ func listenForAgents(ctx context.Context, socket string) (net.Listener, error) {
 	if !strings.Contains(socket, "/") {
 		return nil, usageError(errors.New("--listen: use the path of a unix socket; a host:port goes with --agent"))
 	}
-	if err := os.Remove(socket); err != nil && !errors.Is(err, os.ErrNotExist) { // left by a broker that was killed
-		return nil, err
-	}
-	l, err := (&net.ListenConfig{}).Listen(ctx, "unix", socket)
-	if err != nil {
-		return nil, err
-	}
-	return l, os.Chmod(socket, 0o666)
+	return unixsocket.Listen(ctx, socket, 0o666)
 }
 
 // serveOneAgent runs the broker and one agent's front in this process, so that the agent's programs need no identity.

@@ -116,9 +116,7 @@ func newTokenCommand() *cobra.Command {
 				}
 				t := o.table("ID\tNODE\tCREATED\tEXPIRES\tUSED\tREPLACE")
 				for _, k := range tokens {
-					if err := t.row(k, k.GetId(), k.GetNodeId(), when(k.GetCreatedAt()), when(k.GetExpiresAt()), k.GetUsed(), k.GetReplace()); err != nil {
-						return err
-					}
+					t.row(k, k.GetId(), k.GetNodeId(), when(k.GetCreatedAt()), when(k.GetExpiresAt()), k.GetUsed(), k.GetReplace())
 				}
 				return t.end()
 			}),

@@ -166,9 +166,7 @@ func newDevNodesCommand(dir *string) *cobra.Command {
 func showNodes(o output, nodes ...dev.NodeInfo) error {
 	t := o.table("NODE\tADDRESS\tPID\tROLE\tSTATE\tDATA\tLOG")
 	for _, n := range nodes {
-		if err := t.row(n, n.ID, n.Address, n.PID, n.Role, n.State, n.DataDir, n.LogFile); err != nil {
-			return err
-		}
+		t.row(n, n.ID, n.Address, n.PID, n.Role, n.State, n.DataDir, n.LogFile)
 	}
 	return t.end()
 }

@@ -93,9 +93,7 @@ func newIdentityListCommand() *cobra.Command {
 		t := o.table("RULE\tID\tTAKEN FOR\tCREATED")
 		for _, r := range all.GetRules() {
 			takenFor := role(r.GetClass(), cmp.Or(r.GetTenant(), "{tenant}"), cmp.Or(r.GetAgent(), "{agent}"), r.GetProcess(), r.GetName())
-			if err := t.row(r, r.GetNumber(), r.GetId(), takenFor, when(r.GetCreatedAt())); err != nil {
-				return err
-			}
+			t.row(r, r.GetNumber(), r.GetId(), takenFor, when(r.GetCreatedAt()))
 		}
 		return t.end()
 	})
@@ -141,9 +139,7 @@ func refusedIdentities(ctx context.Context, o output, c *client.Client, _ []stri
 	}
 	t := o.table("LAST\tCALLS\tID")
 	for _, r := range all.GetRefused() {
-		if err := t.row(r, when(r.GetTime()), r.GetCount(), r.GetId()); err != nil {
-			return err
-		}
+		t.row(r, when(r.GetTime()), r.GetCount(), r.GetId())
 	}
 	return t.end()
 }

@@ -44,10 +44,8 @@ func keysStatus(ctx context.Context, o output, c *client.Client, _ []string) err
 	}
 	t := o.table("KIND\tID\tSTATE\tCREATED\tACTIVATED\tRETIRED\tHELD BY\tSEALS")
 	for _, k := range keys {
-		if err := t.row(k, k.GetKind(), k.GetId(), k.GetState(), when(k.GetCreatedAt()), when(k.GetActivatedAt()),
-			when(k.GetRetiredAt()), strings.Join(k.GetHeldBy(), ","), sealedWith(k)); err != nil {
-			return err
-		}
+		t.row(k, k.GetKind(), k.GetId(), k.GetState(), when(k.GetCreatedAt()), when(k.GetActivatedAt()),
+			when(k.GetRetiredAt()), strings.Join(k.GetHeldBy(), ","), sealedWith(k))
 	}
 	if err := t.end(); err != nil || o.json {
 		return err

@@ -66,10 +66,11 @@ func (o output) object(v any) error {
 }
 
 // table prints rows under a header. JSON rows are printed at once; rows for people are buffered and aligned until end
-// is called.
+// is called. end also reports the first error.
 type table struct {
-	o  output
-	tw *tabwriter.Writer
+	o   output
+	tw  *tabwriter.Writer
+	err error
 }
 
 func (o output) table(head string) *table {
@@ -80,26 +81,26 @@ func (o output) table(head string) *table {
 	return t
 }
 
-func (t *table) row(v any, columns ...any) error {
-	if t.o.json {
-		return t.o.object(v)
+func (t *table) row(v any, columns ...any) {
+	if !t.o.json {
+		t.line(columns...)
+	} else if t.err == nil {
+		t.err = t.o.object(v)
 	}
-	return t.line(columns...)
 }
 
 // line adds a row for people. Agents wrote some of the text, so it escapes control characters.
-func (t *table) line(columns ...any) error {
+func (t *table) line(columns ...any) {
 	for i, c := range columns {
 		if i > 0 {
 			_, _ = fmt.Fprint(t.tw, "\t")
 		}
 		_, _ = fmt.Fprint(t.tw, hexrv1.Printable(fmt.Sprint(c)))
 	}
-	_, err := fmt.Fprintln(t.tw)
-	return err
+	_, _ = fmt.Fprintln(t.tw)
 }
 
-func (t *table) end() error { return t.tw.Flush() }
+func (t *table) end() error { return errors.Join(t.err, t.tw.Flush()) }
 
 // pairs shows a map, in the order of its names.
 func (o output) pairs(m map[string]string) error {

@@ -70,9 +70,7 @@ func newListCommand() *cobra.Command {
 				if err != nil {
 					return err
 				}
-				if err := t.row(s, s.GetPath(), s.GetVersion(), when(s.GetCreatedAt()), valueKind(s), s.GetScope()); err != nil {
-					return err
-				}
+				t.row(s, s.GetPath(), s.GetVersion(), when(s.GetCreatedAt()), valueKind(s), s.GetScope())
 			}
 			return t.end()
 		})
@@ -125,9 +123,7 @@ func newVersionsCommand() *cobra.Command {
 			}
 			t := o.table("VERSION\tCREATED\tSIZE\tSTATE")
 			for _, v := range resp.GetVersions() {
-				if err := t.row(v, v.GetVersion(), when(v.GetCreatedAt()), v.GetSize(), versionState(v)); err != nil {
-					return err
-				}
+				t.row(v, v.GetVersion(), when(v.GetCreatedAt()), v.GetSize(), versionState(v))
 			}
 			return t.end()
 		})

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/hexrdev/hexrd/internal/unixsocket"
 	"github.com/hexrdev/hexrd/server"
 )
 
@@ -88,11 +89,12 @@ func compareSurvivors(out io.Writer, dirs []string) error {
 }
 
 func recoverNode(ctx context.Context, cfg server.Config, out io.Writer, reason string, confirm func() bool) (err error) {
-	// A running node keeps its files closed for as long as this answer is open.
-	if released, err := openAdmin(ctx, cfg.AdminSocket, http.MethodPost, "/release-files", nil); err == nil {
-		defer func() { _ = released.Close() }()
-	} else if !errors.Is(err, errNoNode) {
-		return err
+	if unixsocket.Listens(ctx, cfg.AdminSocket) {
+		released, err := openAdmin(ctx, cfg.AdminSocket, http.MethodPost, "/release-files", nil)
+		if err != nil {
+			return err
+		}
+		defer func() { _ = released.Close() }() // the node keeps its files closed until then
 	}
 	r, err := server.OpenRecovery(ctx, cfg)
 	if err != nil {

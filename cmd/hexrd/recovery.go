@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"net/http"
 	"os"
 	"slices"
@@ -13,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hexrdev/hexrd/internal/process"
+	"github.com/hexrdev/hexrd/internal/unixsocket"
 	"github.com/hexrdev/hexrd/seal"
 	"github.com/hexrdev/hexrd/server"
 	"github.com/hexrdev/hexrd/server/keyring"
@@ -94,8 +94,8 @@ start it as usual.`,
 			if err := process.CheckUser(dir); err != nil {
 				return usageError(err)
 			}
-			if c, err := (&net.Dialer{}).DialContext(cmd.Context(), "unix", adminSocket(cmd)); err == nil {
-				return errors.Join(errors.New("this node runs: use `hexrd unseal add`"), c.Close())
+			if unixsocket.Listens(cmd.Context(), adminSocket(cmd)) {
+				return errors.New("this node runs: use `hexrd unseal add`")
 			}
 			names, _ := cmd.Flags().GetStringSlice("unseal")
 			if err := (keyring.NodeKeyFile{Dir: dir, Logger: log}).Recover(cmd.Context(), shares, names); err != nil {

@@ -90,9 +90,7 @@ func newRequestListCommand() *cobra.Command {
 				if !all && r.GetState() != hexrv1.SecretRequest_OPEN {
 					continue
 				}
-				if err := t.row(r, r.GetId(), shortScope(r.GetScope()), r.GetPath(), when(r.GetCreatedAt()), requestState(r), r.GetReason()); err != nil {
-					return err
-				}
+				t.row(r, r.GetId(), shortScope(r.GetScope()), r.GetPath(), when(r.GetCreatedAt()), requestState(r), r.GetReason())
 			}
 			return t.end()
 		})

@@ -139,9 +139,7 @@ func showMembers(o output, m *hexrv1.MembersResponse) error {
 		if !n.Answered() { // a lag of 0 would say that it has caught up
 			reported = []any{"-", "-", "-", "-"}
 		}
-		if err := t.row(n, append([]any{n.GetId(), n.GetAddress(), n.GetSuffrage(), n.GetState()}, reported...)...); err != nil {
-			return err
-		}
+		t.row(n, append([]any{n.GetId(), n.GetAddress(), n.GetSuffrage(), n.GetState()}, reported...)...)
 	}
 	return t.end()
 }

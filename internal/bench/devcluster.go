@@ -1,11 +1,9 @@
 package bench
 
 import (
-	"context"
 	"fmt"
 	"time"
 
-	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
@@ -24,21 +22,5 @@ func DevNodes(infos []dev.NodeInfo) []Node {
 	return nodes
 }
 
-// DevIdentity makes an identity of the dev cluster in dir, with its files in another directory.
-func DevIdentity(ctx context.Context, dir, id, into string) (client.Config, error) {
-	f, err := dev.MintFiles(ctx, dir, id, into, SVIDLife)
-	return client.Config{CertFile: f.Cert, KeyFile: f.Key, BundleFile: f.Bundle}, err
-}
-
-// DevAgents makes identities for many agents of the dev cluster in dir.
-func DevAgents(ctx context.Context, dir, into string, many int) ([]client.Config, error) {
-	agents := make([]client.Config, 0, many)
-	for i := range many {
-		c, err := DevIdentity(ctx, dir, fmt.Sprintf("%s/agent-%04d", Tenant, i), into)
-		if err != nil {
-			return nil, err
-		}
-		agents = append(agents, c)
-	}
-	return agents, nil
-}
+// Agent names the agent number i of a load on a dev cluster.
+func Agent(i int) string { return fmt.Sprintf("%s/agent-%04d", Tenant, i) }

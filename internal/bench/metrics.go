@@ -4,13 +4,14 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"strings"
 	"time"
 
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
+
+	"github.com/hexrdev/hexrd/internal/unixsocket"
 )
 
 const (
@@ -65,11 +66,7 @@ func (n Node) Metrics(ctx context.Context) (Sample, error) {
 
 // AdminClient speaks HTTP to the node's admin socket.
 func (n Node) AdminClient() *http.Client {
-	return &http.Client{Timeout: metricsTimeout, Transport: &http.Transport{
-		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			return (&net.Dialer{}).DialContext(ctx, "unix", n.Admin)
-		},
-	}}
+	return &http.Client{Timeout: metricsTimeout, Transport: unixsocket.Transport(n.Admin)}
 }
 
 // sampleAll reads every node's metrics.

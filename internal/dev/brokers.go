@@ -3,11 +3,11 @@ package dev
 import (
 	"context"
 	"fmt"
-	"net"
 	"strings"
 	"time"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/unixsocket"
 )
 
 const brokerStart = 20 * time.Second
@@ -61,10 +61,7 @@ func (c *Cluster) startBroker(ctx context.Context, tenant string) (*broker, erro
 func (b *broker) await(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, brokerStart)
 	defer cancel()
-	return b.process.await(ctx, func() bool {
-		conn, err := (&net.Dialer{}).DialContext(ctx, "unix", b.socket)
-		return err == nil && conn.Close() == nil
-	})
+	return b.process.await(ctx, func() bool { return unixsocket.Listens(ctx, b.socket) })
 }
 
 func (b *broker) stop() {

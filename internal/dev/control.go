@@ -8,12 +8,12 @@ import (
 	"fmt"
 	"io"
 	"log"
-	"net"
 	"net/http"
 	"time"
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/sleep"
+	"github.com/hexrdev/hexrd/internal/unixsocket"
 )
 
 const (
@@ -57,7 +57,7 @@ type control struct {
 }
 
 func serveControl(ctx context.Context, socket string, c *Cluster) (*control, error) {
-	l, err := listenPrivate(ctx, socket)
+	l, err := unixsocket.Listen(ctx, socket, 0o600)
 	if err != nil {
 		return nil, err
 	}
@@ -79,9 +79,6 @@ func serveControl(ctx context.Context, socket string, c *Cluster) (*control, err
 	}))
 	mux.HandleFunc("POST /identity", answer(func(ctx context.Context, r identityRequest) (Access, error) {
 		return c.Access(ctx, r.ID, r.TTL)
-	}))
-	mux.HandleFunc("POST /files", answer(func(_ context.Context, r identityRequest) (Files, error) {
-		return c.files(r)
 	}))
 	mux.HandleFunc("POST /stop", answer(func(context.Context, struct{}) (struct{}, error) {
 		c.stop()
@@ -154,11 +151,7 @@ func await(ctx context.Context, dir string) (*Control, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Control{http: &http.Client{Timeout: controlTimeout, Transport: &http.Transport{
-		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			return (&net.Dialer{}).DialContext(ctx, "unix", socket)
-		},
-	}}}
+	c := &Control{http: &http.Client{Timeout: controlTimeout, Transport: unixsocket.Transport(socket)}}
 	for {
 		if _, err := c.Ready(ctx); err == nil {
 			return c, nil

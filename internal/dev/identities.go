@@ -3,7 +3,6 @@ package dev
 import (
 	"context"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -28,9 +27,8 @@ const (
 
 // identityRequest asks the supervisor for an identity.
 type identityRequest struct {
-	ID   string        `json:"id"`             // see ParseID; for a program several, with commas between
-	TTL  time.Duration `json:"ttl"`            // of its SVIDs, in nanoseconds; 0: the cluster's default
-	Into string        `json:"into,omitempty"` // directory for files
+	ID  string        `json:"id"`  // see ParseID; for a program several, with commas between
+	TTL time.Duration `json:"ttl"` // of its SVIDs, in nanoseconds; 0: the cluster's default
 }
 
 // Access is how a program calls the cluster with its identities, for as long as the cluster runs.
@@ -142,24 +140,4 @@ func (c *Cluster) serveIdentities(ctx context.Context, ids []spiffeid.ID, socket
 		all[0].Others = all[1:]
 		return all[0], nil
 	}, nil)
-}
-
-// files writes an SVID for a program that wants one as files.
-func (c *Cluster) files(r identityRequest) (Files, error) {
-	id, err := ParseID(c.td, r.ID)
-	if err != nil {
-		return Files{}, err
-	}
-	ttl, err := c.life(r.TTL)
-	if err != nil {
-		return Files{}, err
-	}
-	if !filepath.IsAbs(r.Into) {
-		return Files{}, fmt.Errorf("%q is not the absolute path of a directory", r.Into)
-	}
-	issued, err := c.ca.Issue(id, ttl, false)
-	if err != nil {
-		return Files{}, err
-	}
-	return write(issued, r.ID, r.Into)
 }

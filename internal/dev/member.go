@@ -32,12 +32,12 @@ func (m *member) stop() {
 // AddNode adds a node that joins, and waits until it is a healthy member.
 func (c *Cluster) AddNode(ctx context.Context) (NodeInfo, error) {
 	c.mu.Lock()
+	defer c.mu.Unlock()
 	m, err := c.add(ctx)
-	c.mu.Unlock()
 	if err != nil {
 		return NodeInfo{}, err
 	}
-	return c.info(ctx, m.ID), nil
+	return c.describe(m), nil
 }
 
 // add makes the next node: an operator makes the first one begin the cluster, and

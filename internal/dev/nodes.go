@@ -29,15 +29,6 @@ func (c *Cluster) describeAll() []NodeInfo {
 	return infos
 }
 
-func (c *Cluster) info(ctx context.Context, id string) NodeInfo {
-	for _, info := range c.Nodes(ctx) {
-		if info.ID == id {
-			return info
-		}
-	}
-	return NodeInfo{}
-}
-
 func (c *Cluster) describe(m *member) NodeInfo {
 	info := NodeInfo{
 		ID: m.ID, Address: m.Address, DataDir: c.layout.data(m.ID), LogFile: c.layout.log(m.ID), Admin: m.admin,

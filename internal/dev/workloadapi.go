@@ -2,11 +2,8 @@ package dev
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
-	"net"
-	"os"
 	"sync"
 	"time"
 
@@ -22,6 +19,7 @@ import (
 
 	"github.com/hexrdev/hexrd/internal/broadcast"
 	"github.com/hexrdev/hexrd/internal/sleep"
+	"github.com/hexrdev/hexrd/internal/unixsocket"
 )
 
 const (
@@ -76,7 +74,7 @@ func ServeWorkload(ctx context.Context, socket string, issue func(context.Contex
 	if err != nil {
 		return nil, fmt.Errorf("issue an SVID: %w", err)
 	}
-	l, err := listenPrivate(ctx, socket)
+	l, err := unixsocket.Listen(ctx, socket, 0o600)
 	if err != nil {
 		return nil, err
 	}
@@ -88,21 +86,6 @@ func ServeWorkload(ctx context.Context, socket string, issue func(context.Contex
 	s.wg.Go(func() { _ = s.grpc.Serve(l) })
 	s.wg.Go(func() { s.renew(run) })
 	return s, nil
-}
-
-// listenPrivate replaces what a killed process left there.
-func listenPrivate(ctx context.Context, socket string) (net.Listener, error) {
-	if err := os.Remove(socket); err != nil && !errors.Is(err, os.ErrNotExist) {
-		return nil, fmt.Errorf("listen on %s: %w", socket, err)
-	}
-	l, err := (&net.ListenConfig{}).Listen(ctx, "unix", socket)
-	if err != nil {
-		return nil, fmt.Errorf("listen on %s: %w", socket, err)
-	}
-	if err := os.Chmod(socket, 0o600); err != nil {
-		return nil, errors.Join(err, l.Close())
-	}
-	return l, nil
 }
 
 // Address is what SPIFFE_ENDPOINT_SOCKET is set to.

@@ -16,6 +16,7 @@ import (
 	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/dev"
+	"github.com/hexrdev/hexrd/internal/unixsocket"
 )
 
 // BrokerEnv names the broker's socket.
@@ -74,7 +75,7 @@ func (cfg *Config) brokerSocket(ctx context.Context, c *client.Client) (string, 
 func (a *Access) startFront(ctx context.Context, cfg *Config, socket string, secrets agentSecrets) error {
 	front := broker.FrontConfig{
 		Key: strings.ToLower(rand.Text()), Broker: cfg.BrokerID, Token: cfg.Token,
-		Dial: func(ctx context.Context) (net.Conn, error) { return (&net.Dialer{}).DialContext(ctx, "unix", socket) },
+		Dial: func(ctx context.Context) (net.Conn, error) { return unixsocket.Dial(ctx, socket) },
 	}
 	l, err := (&net.ListenConfig{}).Listen(ctx, "tcp", "127.0.0.1:0")
 	if err != nil {

@@ -3,7 +3,6 @@ package testcluster
 import (
 	"context"
 	"io"
-	"net"
 	"net/http"
 	"testing"
 	"time"
@@ -13,6 +12,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/unixsocket"
 )
 
 const (
@@ -75,10 +75,7 @@ func (c *Cluster) Granted(operation string) (rows []*hexrv1.AuditRow) {
 // Metrics are what a node says on its admin socket.
 func (c *Cluster) Metrics(id string) string {
 	c.t.Helper()
-	web := &http.Client{Transport: &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return (&net.Dialer{}).DialContext(ctx, "unix", c.Config(id).AdminSocket)
-	}}}
-	defer web.CloseIdleConnections()
+	web := &http.Client{Transport: unixsocket.Transport(c.Config(id).AdminSocket)}
 	req, err := http.NewRequestWithContext(c.t.Context(), http.MethodGet, "http://node/metrics", nil)
 	if err != nil {
 		c.t.Fatal(err)

@@ -36,9 +36,6 @@ func startCluster(ctx context.Context, hexrd string, nodeArgs []string) (_ *clus
 			err = errors.Join(err, c.close())
 		}
 	}()
-	if err := os.Mkdir(c.svids(), 0o700); err != nil {
-		return nil, err
-	}
 	c.Cluster, err = dev.Start(ctx, dev.Config{
 		Dir: c.devDir(), Program: hexrd, SVIDTTL: bench.SVIDLife, NodeArgs: nodeArgs, Progress: os.Stderr,
 	})
@@ -46,14 +43,13 @@ func startCluster(ctx context.Context, hexrd string, nodeArgs []string) (_ *clus
 		return nil, err
 	}
 	c.nodes = bench.DevNodes(c.Nodes(ctx))
-	if c.agents, err = c.mintAgents(ctx, identities); err != nil {
+	if c.agents, err = c.mintAgents(identities); err != nil {
 		return nil, err
 	}
 	return c, c.raiseLimits(ctx)
 }
 
 func (c *cluster) devDir() string { return filepath.Join(c.dir, "cluster") }
-func (c *cluster) svids() string  { return filepath.Join(c.dir, "svids") }
 
 func (c *cluster) close() error {
 	var err error
@@ -63,13 +59,23 @@ func (c *cluster) close() error {
 	return errors.Join(err, os.RemoveAll(c.dir))
 }
 
-func (c *cluster) mintAgents(ctx context.Context, many int) ([]client.Config, error) {
-	return bench.DevAgents(ctx, c.devDir(), c.svids(), many)
+// mint writes an identity (see dev.ParseID) into files, which other processes can read, too.
+func (c *cluster) mint(id string) (client.Config, error) {
+	f, err := c.ServerFiles(id, c.dir)
+	return client.Config{CertFile: f.Cert, KeyFile: f.Key, BundleFile: f.Bundle}, err
 }
 
-// dial returns a client of all nodes with the identity id (see dev.ParseID).
+func (c *cluster) mintAgents(many int) (agents []client.Config, err error) {
+	agents = make([]client.Config, many)
+	for i := 0; i < many && err == nil; i++ {
+		agents[i], err = c.mint(bench.Agent(i))
+	}
+	return agents, err
+}
+
+// dial returns a client of all nodes with the identity id.
 func (c *cluster) dial(ctx context.Context, id string) (*client.Client, error) {
-	cfg, err := bench.DevIdentity(ctx, c.devDir(), id, c.svids())
+	cfg, err := c.mint(id)
 	if err != nil {
 		return nil, err
 	}

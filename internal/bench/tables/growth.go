@@ -168,7 +168,7 @@ func (r *growth) callers(ctx context.Context) error {
 	sizes := r.sizes(growthAgents)
 	var gets []float64
 	for _, size := range sizes {
-		identities, err := r.mintAgents(ctx, size)
+		identities, err := r.mintAgents(size)
 		if err != nil {
 			return err
 		}
