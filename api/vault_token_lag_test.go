@@ -63,7 +63,11 @@ func TestTokenOfALaggingNode(t *testing.T) {
 
 	peer, method := Peer{ID: pod, NotAfter: time.Now().Add(time.Hour)}, hexrv1.Vault_IssueToken_FullMethodName
 	calls := newServer(t, peer, node).calls
-	resp, _, err := calls.invoke(t.Context(), peer, method, metadata{}, &hexrv1.IssueTokenRequest{Path: "cloud"}, calls.methods[method].handle.run)
+	permit, _, err := calls.beginCall(peer)
+	if err != nil {
+		t.Fatal(err)
+	}
+	resp, _, err := calls.invoke(t.Context(), peer, method, metadata{permit: permit}, &hexrv1.IssueTokenRequest{Path: "cloud"}, calls.methods[method].handle.run)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -220,6 +220,15 @@ func TestCheckUse(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	rows := 0
+	for r, err := range node.Operator.AuditQuery(ctx, &hexrv1.QueryRequest{Operation: "use", Outcome: "blocked"}) {
+		if rows++; err != nil || !strings.Contains(r.GetDetail(), "POST api.openai.com:443") {
+			t.Errorf("the audit does not say what a blocked caller tried: %v, %v", r, err)
+		}
+	}
+	if rows != 3 {
+		t.Errorf("%d rows for 3 blocked uses", rows)
+	}
 }
 
 // TestUseCountsForItsAgent: an agent that is beyond its limits takes nothing from the others of its broker.

@@ -8,7 +8,6 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
-	"math/big"
 	"net"
 	"time"
 )
@@ -34,7 +33,7 @@ func newTunnelCA(names []string) (*tunnelCA, error) {
 	ca := &tunnelCA{key: key}
 	everyIP := []*net.IPNet{{IP: net.IPv4zero.To4(), Mask: net.CIDRMask(0, 32)}, {IP: net.IPv6zero, Mask: net.CIDRMask(0, 128)}}
 	template := &x509.Certificate{
-		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "hexrd run"},
+		Subject:   pkix.Name{CommonName: "hexrd run"},
 		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(tunnelCALife),
 		IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign,
 		PermittedDNSDomainsCritical: true, PermittedDNSDomains: names, ExcludedIPRanges: everyIP,
@@ -51,12 +50,8 @@ func newTunnelCA(names []string) (*tunnelCA, error) {
 // config presents a certificate for one name, whichever the program asks for.
 func (ca *tunnelCA) config(name string) *tls.Config {
 	return &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
-		serial, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 127))
-		if err != nil {
-			return nil, err
-		}
 		der, err := x509.CreateCertificate(rand.Reader, &x509.Certificate{
-			SerialNumber: serial, Subject: pkix.Name{CommonName: name}, DNSNames: []string{name},
+			Subject: pkix.Name{CommonName: name}, DNSNames: []string{name},
 			NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(tunnelLeafLife),
 			KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
 		}, ca.cert, ca.key.Public(), ca.key)

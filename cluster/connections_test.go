@@ -110,7 +110,7 @@ func TestRoom(t *testing.T) {
 			t.Fatal(err)
 		}
 		from := l.HTTP()
-		if alpn == alpnH2 {
+		if alpn == protoGRPC {
 			from = l.GRPC()
 		}
 		if _, err := from.Accept(); err != nil {
@@ -119,27 +119,27 @@ func TestRoom(t *testing.T) {
 		return conn
 	}
 	a, b := newTLS("agent/a", longLived), newTLS("agent/b", longLived)
-	first := open(nobody, alpnHTTP)
-	second := open(nobody, alpnHTTP)
-	third := open(nobody, alpnHTTP)
+	first := open(nobody, protoHTTP)
+	second := open(nobody, protoHTTP)
+	third := open(nobody, protoHTTP)
 	gone(t, first, "the oldest of too many strangers")
-	own := open(a, alpnH2)
+	own := open(a, protoGRPC)
 	for range 3 {
-		open(a, alpnH2)
+		open(a, protoGRPC)
 	}
 	gone(t, own, "the oldest of an identity with too many")
 	for range 3 {
-		open(b, alpnH2)
+		open(b, protoGRPC)
 	}
 	c := newTLS("agent/c", longLived)
-	open(c, alpnH2)
+	open(c, protoGRPC)
 	gone(t, second, "a stranger, where an identity has no room")
-	open(c, alpnH2)
+	open(c, protoGRPC)
 	gone(t, third, "the last stranger")
-	if conn, err := dialTLS(t, l, newTLS("agent/d", longLived), alpnH2); err == nil {
+	if conn, err := dialTLS(t, l, newTLS("agent/d", longLived), protoGRPC); err == nil {
 		gone(t, conn, "there is no room")
 	}
-	if _, err := dialTLS(t, l, newTLS("node/n9", longLived), alpnH2); err != nil {
+	if _, err := dialTLS(t, l, newTLS("node/n9", longLived), protoGRPC); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := l.Nodes().Accept(); err != nil {

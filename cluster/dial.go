@@ -81,7 +81,7 @@ type dialCredentials struct {
 }
 
 func (d dialCredentials) ClientHandshake(ctx context.Context, _ string, raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	c, err := d.conns.connect(ctx, raw, d.nodeID, alpnNode)
+	c, err := d.conns.connect(ctx, raw, d.nodeID, protoNode)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -28,7 +28,7 @@ func hello(f testing.TB, cfg *tls.Config) []byte {
 // through.
 func FuzzHello(f *testing.F) {
 	client := newTLS("agent/a", longLived)
-	for _, alpn := range [][]string{{alpnRaft}, {alpnH2}, {alpnHTTP}, {alpnH2, alpnHTTP}, nil} {
+	for _, alpn := range [][]string{{protoRaft}, {protoGRPC}, {protoHTTP}, {protoGRPC, protoHTTP}, nil} {
 		f.Add(hello(f, client.Client("", alpn...)))
 	}
 	f.Add([]byte("GET / HTTP/1.1\r\n\r\n"))
@@ -66,11 +66,11 @@ func FuzzALPN(f *testing.F) {
 		offered := strings.Split(list, ",")
 		switch choose(offered) {
 		case protoRaft:
-			if !slices.Contains(offered, alpnRaft) {
+			if !slices.Contains(offered, protoRaft) {
 				t.Fatal("raft that nobody offered")
 			}
 		case protoGRPC:
-			if !slices.Contains(offered, alpnH2) || slices.Contains(offered, alpnHTTP) {
+			if !slices.Contains(offered, protoGRPC) || slices.Contains(offered, protoHTTP) {
 				t.Fatal("gRPC that nobody offered")
 			}
 		}

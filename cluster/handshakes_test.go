@@ -42,7 +42,7 @@ func TestHandshakeRate(t *testing.T) {
 		}
 		for source, proto := range map[string]protocol{"10.0.0.1": protoRaft, "10.0.0.2": protoHTTP} {
 			if took, err := wait(source, proto); took != 0 || err != nil {
-				t.Errorf("%s, protocol %d: after %s, %v", source, proto, took, err)
+				t.Errorf("%s, protocol %s: after %s, %v", source, proto, took, err)
 			}
 		}
 		time.Sleep(time.Second)

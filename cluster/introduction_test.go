@@ -16,7 +16,7 @@ func TestIntroductionIsBoundToItsConnection(t *testing.T) {
 	l := listen(t, newTLS("node/n1", longLived), newMembers("n2"), Limits{})
 	n2, own := newTLS("node/n2", longLived), introduced(testID)
 	dial := func() *tls.Conn {
-		conn, err := dialTLS(t, l, n2, alpnRaft)
+		conn, err := dialTLS(t, l, n2, protoRaft)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/hexrdev/hexrd/internal/sleep"
 )
 
 // Listener is the one port of a node, for all protocols. It owns every connection that it
@@ -22,10 +24,8 @@ type Listener struct {
 	raft, sessions, grpc, http, nodes *queue
 	conns                             *connections
 
-	ctx    context.Context // of handshakes
+	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
-	done   chan struct{}
-	once   sync.Once
 	wg     sync.WaitGroup
 }
 
@@ -48,7 +48,7 @@ func Listen(ctx context.Context, c Config) (*Listener, error) {
 	}
 	l := &Listener{
 		cfg: c, tcp: tcp, tls: serverConfig(c.TLS, hand), handshakes: hand,
-		conns: newConnections(c.TLS, c.Admission, c.Introduction, c.Limits), done: make(chan struct{}),
+		conns: newConnections(c.TLS, c.Admission, c.Introduction, c.Limits),
 	}
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	l.raft, l.sessions = newQueue(l), newQueue(l)
@@ -74,7 +74,6 @@ func (l *Listener) HTTP() net.Listener { return l.http }
 
 // Close closes the port and every connection, and waits.
 func (l *Listener) Close() error {
-	l.once.Do(func() { close(l.done) })
 	l.cancel()
 	err := l.tcp.Close()
 	l.conns.close()
@@ -89,12 +88,10 @@ func (l *Listener) accept() {
 	for {
 		raw, err := l.tcp.Accept()
 		if err != nil {
-			select {
-			case <-l.done:
+			if !sleep.For(l.ctx, 50*time.Millisecond) { // out of descriptors, as a rule
 				return
-			case <-time.After(50 * time.Millisecond): // out of descriptors, as a rule
-				continue
 			}
+			continue
 		}
 		ctx, cancel := context.WithTimeout(l.ctx, handshakeTimeout)
 		begun := l.handshakes.begin(source(raw), cancel)

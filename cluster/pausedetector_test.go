@@ -14,7 +14,7 @@ func TestNothingIsSaidAfterAPause(t *testing.T) {
 	l := listen(t, newTLS("node/n1", longLived), newMembers("n2"), Limits{})
 	open := func(as *plainTLS, queue net.Listener) (*Conn, net.Conn) {
 		t.Helper()
-		client, err := dialTLS(t, l, as, alpnH2)
+		client, err := dialTLS(t, l, as, protoGRPC)
 		if err != nil {
 			t.Fatal(err)
 		}

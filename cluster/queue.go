@@ -31,7 +31,7 @@ func (q *queue) put(c *Conn) {
 	select {
 	case q.conns <- c:
 		return
-	case <-q.l.done:
+	case <-q.l.ctx.Done():
 	case <-q.closed:
 	case <-time.After(handshakeTimeout):
 	}
@@ -43,7 +43,7 @@ func (q *queue) Accept() (net.Conn, error) {
 	case c := <-q.conns:
 		return c, nil
 	case <-q.closed:
-	case <-q.l.done:
+	case <-q.l.ctx.Done():
 	}
 	return nil, net.ErrClosed
 }

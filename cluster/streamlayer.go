@@ -43,7 +43,7 @@ var (
 func (s *StreamLayer) Dial(id, addr string, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	conn, err := s.l.conns.dial(ctx, s.locate(id, addr), id, alpnRaft)
+	conn, err := s.l.conns.dial(ctx, s.locate(id, addr), id, protoRaft)
 	if errors.Is(err, errIntroduction) {
 		return nil, errRefused
 	}

@@ -47,9 +47,10 @@ func SealKind(kind fsmpb.Key_Kind) seal.KeyKind {
 // KeyReports is what a node says of the keys that seal in its keyring.
 func KeyReports(keys *seal.Keyring) []*fsmpb.KeyReport {
 	var out []*fsmpb.KeyReport
-	for _, k := range keys.Keys() {
-		if fingerprint, ok := keys.Fingerprint(k.Kind, k.ID); ok && k.Active {
-			out = append(out, &fsmpb.KeyReport{Kind: KeyKind(k.Kind), KeyId: k.ID, Fingerprint: fingerprint[:]})
+	for _, kind := range []seal.KeyKind{seal.ValueKey, seal.StorageKey, seal.SigningKey} {
+		id := keys.Active(kind)
+		if fingerprint, ok := keys.Fingerprint(kind, id); ok {
+			out = append(out, &fsmpb.KeyReport{Kind: KeyKind(kind), KeyId: id, Fingerprint: fingerprint[:]})
 		}
 	}
 	return out

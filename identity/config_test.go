@@ -46,9 +46,6 @@ func TestWhatIsWrongIsSaid(t *testing.T) {
 		"bundle file":             with(func(c *Config) { c.BundleFile = "" }),
 		"choose one":              with(func(c *Config) { c.Socket = "unix:///s" }),
 		"certificate file is mis": {JWTBundleFile: "j"},
-		"not of the trust domain": with(func(c *Config) {
-			c.ID, c.TrustDomain = spiffeid.RequireFromString(agent), spiffeid.RequireTrustDomainFromString("evil.cloud")
-		}),
 	} {
 		err := c.Validate()
 		if err == nil || !strings.Contains(err.Error(), want) {

@@ -1,12 +1,12 @@
 package identity
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"slices"
 	"sync"
@@ -16,15 +16,11 @@ import (
 	"github.com/spiffe/go-spiffe/v2/bundle/x509bundle"
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
 	"github.com/spiffe/go-spiffe/v2/svid/x509svid"
+
+	"github.com/hexrdev/hexrd/internal/sleep"
 )
 
-const (
-	maxFile = 1 << 20
-
-	// A file younger than this when it was read is read again: a second write
-	// within the file system's time step could leave size and time the same.
-	settled = 2 * time.Second
-)
+const maxFile = 1 << 20
 
 // fileSource serves an identity from files that something else renews. One
 // goroutine polls them, ended and awaited by Close.
@@ -45,11 +41,8 @@ type part struct {
 	name    string
 	paths   []string
 	apply   func(contents [][]byte) error
-	infos   []os.FileInfo
-	digest  [sha256.Size]byte
-	loaded  bool
-	again   bool   // read again at the next poll, whatever stat says
-	failure string // why the files are unusable; empty: they are not
+	applied [sha256.Size]byte // digest of the content that is in use; zero: none yet
+	failure string            // why the files are unusable; empty: they are not
 }
 
 func openFiles(ctx context.Context, cfg Config) (*fileSource, error) {
@@ -94,9 +87,6 @@ func (s *fileSource) loadFirst(ctx context.Context) error {
 
 func (s *fileSource) loadAll() error {
 	for _, p := range s.parts {
-		if p.loaded {
-			continue
-		}
 		if _, err := p.load(); err != nil {
 			return err
 		}
@@ -104,17 +94,10 @@ func (s *fileSource) loadAll() error {
 	return nil
 }
 
-// poll reloads the files that have changed. If a part can't be loaded, its previous content stays in use, and the next tick tries
+// poll reloads the files that have changed. If a part can't be loaded, its previous content stays in use, and the next poll tries
 // again.
 func (s *fileSource) poll(ctx context.Context) {
-	tick := time.NewTicker(s.cfg.PollInterval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	for sleep.For(ctx, s.cfg.PollInterval) {
 		for _, p := range slices.Backward(s.parts) { // a new SVID may need the new bundle
 			s.refresh(p)
 		}
@@ -122,9 +105,6 @@ func (s *fileSource) poll(ctx context.Context) {
 }
 
 func (s *fileSource) refresh(p *part) {
-	if !p.again && !p.touched() {
-		return
-	}
 	changed, err := p.load()
 	if err != nil {
 		if p.failure != err.Error() {
@@ -159,8 +139,6 @@ func (s *fileSource) applySVID(files [][]byte) error {
 		return explainSVID(files[0], files[1])
 	}
 	switch {
-	case !s.cfg.fits(svid.ID):
-		return errors.New("certificate file: the SVID is not the configured one")
 	case !s.id.IsZero() && svid.ID != s.id:
 		return errors.New("certificate file: the SVID has another SPIFFE ID than before")
 	case time.Now().After(svid.Certificates[0].NotAfter):
@@ -214,71 +192,32 @@ func holdsPEM(data []byte, kind string) bool {
 	return false
 }
 
-// touched reports whether stat sees another file than the one last read.
-func (p *part) touched() bool {
-	for i, path := range p.paths {
-		now, err := os.Stat(path)
-		if err != nil {
-			return true
-		}
-		old := p.infos[i]
-		if !os.SameFile(old, now) || !old.ModTime().Equal(now.ModTime()) || old.Size() != now.Size() {
-			return true
-		}
-	}
-	return false
-}
-
-// load reads and applies the part; changed is false if it holds what it held.
-// On error the next poll tries again.
+// load reads the part, and applies it if it has changed.
 func (p *part) load() (changed bool, err error) {
-	p.again = true
-	var (
-		contents = make([][]byte, len(p.paths))
-		infos    = make([]os.FileInfo, len(p.paths))
-		digest   = sha256.New()
-		young    bool
-	)
+	contents := make([][]byte, len(p.paths))
 	for i, path := range p.paths {
-		if contents[i], infos[i], err = readFile(path); err != nil {
-			return false, err
+		if contents[i], err = readFile(path); err != nil {
+			return false, fmt.Errorf("identity file: %w", err)
 		}
-		sum := sha256.Sum256(contents[i])
-		digest.Write(sum[:])
-		young = young || time.Since(infos[i].ModTime()) < settled
 	}
-	sum := [sha256.Size]byte(digest.Sum(nil))
-	if !p.loaded || sum != p.digest {
-		if err := p.apply(contents); err != nil {
-			return false, err
-		}
-		changed = true
+	sum := sha256.Sum256(bytes.Join(contents, []byte{0}))
+	if sum == p.applied {
+		return false, nil
 	}
-	p.infos, p.digest, p.loaded, p.again = infos, sum, true, young
-	return changed, nil
+	if err := p.apply(contents); err != nil {
+		return false, err
+	}
+	p.applied = sum
+	return true, nil
 }
 
-// readFile reads a regular file of at most maxFile bytes, with the stat taken
-// before the read.
-func readFile(path string) ([]byte, os.FileInfo, error) {
+func readFile(path string) ([]byte, error) {
 	info, err := os.Stat(path) // before opening: a FIFO would block
 	if err != nil {
-		return nil, nil, fmt.Errorf("identity file: %w", err)
+		return nil, err
 	}
 	if !info.Mode().IsRegular() || info.Size() > maxFile {
-		return nil, nil, fmt.Errorf("identity file %s: not a regular file of at most %d bytes", path, maxFile)
+		return nil, fmt.Errorf("%s is not a regular file of at most %d bytes", path, maxFile)
 	}
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, nil, fmt.Errorf("identity file: %w", err)
-	}
-	defer f.Close()
-	data, err := io.ReadAll(io.LimitReader(f, maxFile+1))
-	if err != nil {
-		return nil, nil, fmt.Errorf("identity file: %w", err)
-	}
-	if len(data) > maxFile {
-		return nil, nil, fmt.Errorf("identity file %s: longer than %d bytes", path, maxFile)
-	}
-	return data, info, nil
+	return os.ReadFile(path)
 }

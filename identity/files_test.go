@@ -286,8 +286,6 @@ func TestFilesThatNeverCome(t *testing.T) {
 		"key as cert":   func(c *Config) { c.CertFile = c.KeyFile },
 		"cert as key":   func(c *Config) { c.KeyFile = c.CertFile },
 		"a directory":   func(c *Config) { c.BundleFile = filepath.Dir(c.BundleFile) },
-		"another SVID":  func(c *Config) { c.ID = spiffeid.RequireFromString(agent + "2") },
-		"wrong domain":  func(c *Config) { c.TrustDomain = spiffeid.RequireTrustDomainFromString("evil.cloud") },
 		"no JWT bundle": func(c *Config) { c.JWTBundleFile = c.BundleFile + ".jwks" },
 	} {
 		t.Run(name, func(t *testing.T) {

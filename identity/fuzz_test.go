@@ -32,7 +32,7 @@ func FuzzFiles(f *testing.F) {
 	f.Add(bundle, key, cert, []byte(`{"keys":[{"kty":"EC","kid":"x"}]}`))
 	f.Add(append(cert, cert...), append(key, key...), []byte("-----BEGIN CERTIFICATE-----\n-----END CERTIFICATE-----"), []byte("{}"))
 	f.Fuzz(func(t *testing.T, cert, key, bundle, jwks []byte) {
-		s := &fileSource{current: &current{}, cfg: Config{TrustDomain: testDomain, Logger: slog.New(slog.DiscardHandler)}}
+		s := &fileSource{current: &current{}, cfg: Config{Logger: slog.New(slog.DiscardHandler)}}
 		if s.applySVID([][]byte{cert, key}) == nil {
 			if own, err := s.GetX509SVID(); err != nil || !own.ID.MemberOf(testDomain) {
 				t.Fatal("an SVID that does not fit")
@@ -98,7 +98,7 @@ func FuzzWorkloadAPI(f *testing.F) {
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
 		s := &workloadSource{
-			current: &current{}, cfg: Config{TrustDomain: testDomain, Logger: slog.New(slog.DiscardHandler)},
+			current: &current{}, cfg: Config{Logger: slog.New(slog.DiscardHandler)},
 			gotX509: make(chan struct{}), gotJWT: make(chan struct{}),
 		}
 		if got, err := client.FetchX509Context(ctx); err == nil {

@@ -17,7 +17,6 @@ import (
 
 	"github.com/spiffe/go-spiffe/v2/bundle/jwtbundle"
 	"github.com/spiffe/go-spiffe/v2/bundle/x509bundle"
-	"github.com/spiffe/go-spiffe/v2/spiffeid"
 	"github.com/spiffe/go-spiffe/v2/svid/x509svid"
 	"github.com/spiffe/go-spiffe/v2/workloadapi"
 )
@@ -34,8 +33,7 @@ const (
 var (
 	// ErrUnreachable: no Workload API answered at the configured address.
 	ErrUnreachable = errors.New("no SPIFFE Workload API answers")
-	// ErrNoIdentity: the Workload API answers, but has no SVID for this process
-	// that fits the configuration.
+	// ErrNoIdentity: the Workload API answers, but has no SVID for this process, or none with the ID that it had before.
 	ErrNoIdentity = errors.New("the SPIFFE Workload API has no fitting SVID for this process")
 	// ErrNoBundle: the source holds no bundle for that trust domain.
 	ErrNoBundle = errors.New("no bundle for the trust domain")
@@ -74,11 +72,6 @@ type Config struct {
 	// JWTBundleFile is a JWKS and optional. They are read again when they change.
 	CertFile, KeyFile, BundleFile, JWTBundleFile string
 
-	// ID picks one SVID where several are offered, and is then required;
-	// zero takes the first of TrustDomain (zero: of any), a node's before others.
-	ID          spiffeid.ID
-	TrustDomain spiffeid.TrustDomain
-
 	// Timeout bounds the wait for the first SVID; 0 means 5 s.
 	Timeout time.Duration
 	// PollInterval is how often the files are looked at; 0 means 1 s.
@@ -93,8 +86,6 @@ func (c Config) Validate() error {
 	switch {
 	case c.Timeout < 0 || c.PollInterval < 0:
 		return errors.New("identity: timeout and poll interval must not be negative")
-	case !c.ID.IsZero() && !c.TrustDomain.IsZero() && !c.ID.MemberOf(c.TrustDomain):
-		return errors.New("identity: the SVID to pick is not of the trust domain given")
 	case c.usesFiles():
 		return c.validateFiles()
 	}
@@ -149,14 +140,6 @@ func (c Config) withDefaults() Config {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
 	return c
-}
-
-// fits reports whether id is one that the configuration admits.
-func (c Config) fits(id spiffeid.ID) bool {
-	if !c.ID.IsZero() {
-		return id == c.ID
-	}
-	return c.TrustDomain.IsZero() || id.MemberOf(c.TrustDomain)
 }
 
 // Open returns a source that holds an SVID, or an error once Timeout or ctx is

@@ -1,7 +1,6 @@
 package identity
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,6 +17,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/hexrdev/hexrd/internal/quiet"
+	"github.com/hexrdev/hexrd/internal/sleep"
 )
 
 const (
@@ -82,12 +82,7 @@ func openWorkload(ctx context.Context, cfg Config) (*workloadSource, error) {
 func (s *workloadSource) follow(ctx context.Context, watch func() error) {
 	for ctx.Err() == nil {
 		_ = watch() // its watcher has seen the error
-		wait := time.NewTimer(retryMost)
-		select {
-		case <-ctx.Done():
-		case <-wait.C:
-		}
-		wait.Stop()
+		sleep.For(ctx, retryMost)
 	}
 }
 
@@ -124,27 +119,20 @@ func (s *workloadSource) Close() error {
 	return s.closeErr
 }
 
-// pick chooses the SVID: the configured one, else the one held so far, else the first of those
-// that fit. A node's comes before others: pods often have one of SPIRE's default, too. nil if
-// none fits.
-func (s *workloadSource) pick(svids []*x509svid.SVID) *x509svid.SVID {
+// pick chooses the SVID; nil if there is none. A process keeps the ID that it began with. At first a node's comes before
+// others: pods often have one of SPIRE's default, too.
+func (s *workloadSource) pick(svids []*x509svid.SVID) (first *x509svid.SVID) {
 	held, _ := s.GetX509SVID()
-	var first, node *x509svid.SVID
 	for _, svid := range svids {
-		if !s.cfg.fits(svid.ID) {
-			continue
-		}
-		if held != nil && svid.ID == held.ID {
+		switch {
+		case held != nil && svid.ID != held.ID:
+		case AuthorizeNode(svid.ID.TrustDomain(), "")(svid.ID) == nil:
 			return svid
-		}
-		if first == nil {
+		case first == nil:
 			first = svid
 		}
-		if node == nil && AuthorizeNode(svid.ID.TrustDomain(), "")(svid.ID) == nil {
-			node = svid
-		}
 	}
-	return cmp.Or(node, first)
+	return first
 }
 
 type x509Watcher struct{ *workloadSource }

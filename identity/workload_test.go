@@ -158,7 +158,7 @@ func TestTheWorkloadAPIIsFollowed(t *testing.T) {
 	ca := newTestCA(t)
 	first, second := ca.leaf([]string{agent}, nil), ca.leaf([]string{agent}, nil)
 	api := serveAgent(t, offer{ca: ca, svids: []*x509svid.SVID{first}, jwks: jwksPEM(t, testDomain, "one")})
-	src, _ := api.open(ctx, Config{TrustDomain: testDomain})
+	src, _ := api.open(ctx, Config{})
 	if !holds(src, first) {
 		t.Fatal("not the first SVID")
 	}
@@ -186,23 +186,12 @@ func TestWhichSVIDIsTaken(t *testing.T) {
 	ca := newTestCA(t)
 	foreign := ca.leaf([]string{"spiffe://evil.cloud/x"}, nil)
 	one, two := ca.leaf([]string{agent + "1"}, nil), ca.leaf([]string{agent + "2"}, nil)
-	all := []*x509svid.SVID{foreign, one, two}
-	api := serveAgent(t, offer{ca: ca, svids: all})
-	for name, c := range map[string]struct {
-		cfg  Config
-		want *x509svid.SVID
-	}{
-		"the first of all":        {Config{}, foreign},
-		"the first of the domain": {Config{TrustDomain: testDomain}, one},
-		"the one named":           {Config{ID: two.ID}, two},
-	} {
-		t.Run(name, func(t *testing.T) {
-			src, _ := api.open(within(t), c.cfg)
-			if !holds(src, c.want) {
-				t.Error("another SVID")
-			}
-		})
-	}
+	t.Run("the first", func(t *testing.T) {
+		src, _ := serveAgent(t, offer{ca: ca, svids: []*x509svid.SVID{one, two}}).open(within(t), Config{})
+		if !holds(src, one) {
+			t.Error("another SVID")
+		}
+	})
 	t.Run("a node's before others", func(t *testing.T) {
 		node := ca.leaf([]string{node1}, nil)
 		src, _ := serveAgent(t, offer{ca: ca, svids: []*x509svid.SVID{one, node, two}}).open(within(t), Config{})
@@ -210,14 +199,10 @@ func TestWhichSVIDIsTaken(t *testing.T) {
 			t.Error("another SVID")
 		}
 	})
-	t.Run("none", func(t *testing.T) {
-		err := whyNot(t, Config{Socket: "unix://" + api.socket, ID: spiffeid.RequireFromString(agent + "3")}, ErrNoIdentity)
-		tellsNobody(t, err)
-	})
 	t.Run("the one held", func(t *testing.T) {
 		ctx := within(t)
 		api := serveAgent(t, offer{ca: ca, svids: []*x509svid.SVID{two}})
-		src, log := api.open(ctx, Config{TrustDomain: testDomain})
+		src, log := api.open(ctx, Config{})
 		renewed := ca.leaf([]string{agent + "2"}, nil)
 		api.say(offer{ca: ca, svids: []*x509svid.SVID{one, renewed}}) // another comes to stand before it
 		awaitSource(ctx, t, src, "the renewed SVID", func() bool { return holds(src, renewed) })

@@ -115,7 +115,8 @@ func writeArchiveFile(w io.Writer, dir string, f archiveFile) error {
 // readArchive unpacks an archive into dir, durably. It calls install with the keyring before it writes a file:
 // without the keyring, nobody could read them after a crash. The keyring that install returns verifies the checksum.
 func readArchive(in io.Reader, dir string, install func(keys []byte) (*seal.Keyring, error)) error {
-	r := &hashingReader{in, sha256.New()}
+	sum := sha256.New()
+	r := io.TeeReader(in, sum)
 	head := make([]byte, len(archiveMagic)+4)
 	if _, err := io.ReadFull(r, head); err != nil || string(head[:len(archiveMagic)]) != archiveMagic {
 		return errArchive
@@ -142,7 +143,7 @@ func readArchive(in io.Reader, dir string, install func(keys []byte) (*seal.Keyr
 			return err
 		}
 	}
-	want := archiveChecksum(ring, r.sum)
+	want := archiveChecksum(ring, sum)
 	got := make([]byte, sha256.Size)
 	if _, err := io.ReadFull(in, got); err != nil || !hmac.Equal(got, want) {
 		return fmt.Errorf("%w: its checksum is wrong", errArchive)
@@ -177,16 +178,4 @@ func readArchiveFile(r io.Reader, dir string) error {
 	}
 	_, err = io.CopyN(f, r, size)
 	return errors.Join(err, f.Sync(), f.Close())
-}
-
-// hashingReader adds to sum what is read through it.
-type hashingReader struct {
-	in  io.Reader
-	sum hash.Hash
-}
-
-func (s *hashingReader) Read(p []byte) (int, error) {
-	n, err := s.in.Read(p)
-	s.sum.Write(p[:n])
-	return n, err
 }

@@ -25,14 +25,7 @@ type expiry struct {
 }
 
 func (e expiry) run(ctx context.Context) {
-	tick := time.NewTicker(expiryInterval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
-		}
+	for sleep.For(ctx, expiryInterval) {
 		for e.removeSome(ctx) {
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/refusal"
+	"github.com/hexrdev/hexrd/internal/sleep"
 	"github.com/hexrdev/hexrd/store"
 )
 
@@ -93,14 +94,7 @@ func (b *followerBatcher) encode(accesses []*fsmpb.Access) ([]byte, error) {
 
 // report sends proposals without accesses, so that the leader knows this node's mark and clock.
 func (b *followerBatcher) report(ctx context.Context) {
-	tick := time.NewTicker(reportInterval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
-		}
+	for sleep.For(ctx, reportInterval) {
 		id, addr := b.members.Leader()
 		if id == "" || id == b.cfg.ID || b.store.State().TrustDomain == "" {
 			continue

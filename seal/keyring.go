@@ -3,10 +3,11 @@ package seal
 import (
 	"crypto/rand"
 	"crypto/subtle"
+	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"sync"
+	"sync/atomic"
 
 	"google.golang.org/protobuf/proto"
 
@@ -29,25 +30,18 @@ const (
 	SigningKey KeyKind = "signing" // it seals nothing; it signs tokens for clouds
 )
 
-// KeyInfo describes a key without showing it.
-type KeyInfo struct {
-	Kind   KeyKind
-	ID     uint32
-	Active bool // it seals; the others only open
-}
-
-// Keyring is all keys of a cluster. It is safe for concurrent use.
+// Keyring is all keys of a cluster. It is safe for concurrent use, but only one goroutine at a time may change it.
 type Keyring struct {
 	cluster [16]byte
 	opaque  []byte
 	macs    sync.Pool // of *opaqueMAC
+	sets    atomic.Pointer[keySets]
+}
 
-	mu      sync.RWMutex
-	values  keys
-	storage keys
-	signing keys // none before a cluster has an issuer
-	// candidates are what this node made, and the log has not taken yet.
-	candidates map[name]keys
+// keySets are the keys that rotate. They never change: a change makes new ones, so that readers need no lock.
+type keySets struct {
+	byKind     map[KeyKind]keys // there are no signing keys before a cluster has an issuer
+	candidates map[name]keys    // what this node made, and the log has not taken yet
 }
 
 // name is which key.
@@ -68,11 +62,12 @@ func NewKeyring(clusterID [16]byte) (*Keyring, error) {
 	}
 	opaque := make([]byte, opaqueKeySize)
 	rand.Read(opaque)
-	return assemble(clusterID, values, storage, opaque), nil
+	return assemble(clusterID, opaque, &keySets{byKind: map[KeyKind]keys{ValueKey: values, StorageKey: storage, SigningKey: {}}}), nil
 }
 
-func assemble(clusterID [16]byte, values, storage keys, opaque []byte) *Keyring {
-	k := &Keyring{cluster: clusterID, opaque: opaque, values: values, storage: storage}
+func assemble(clusterID [16]byte, opaque []byte, sets *keySets) *Keyring {
+	k := &Keyring{cluster: clusterID, opaque: opaque}
+	k.sets.Store(sets)
 	k.macs.New = func() any { return newOpaqueMAC(opaque) }
 	return k
 }
@@ -80,27 +75,25 @@ func assemble(clusterID [16]byte, values, storage keys, opaque []byte) *Keyring 
 // ClusterID is the cluster that the keys are of.
 func (k *Keyring) ClusterID() [16]byte { return k.cluster }
 
-func (k *Keyring) valueKeys() keys {
-	k.mu.RLock()
-	defer k.mu.RUnlock()
-	return k.values
+func (k *Keyring) keys(kind KeyKind) keys { return k.sets.Load().byKind[kind] }
+
+// change replaces the keys of one kind with what edit returns. edit may also change the candidates.
+func (k *Keyring) change(kind KeyKind, edit func(set keys, candidates map[name]keys) (keys, error)) (err error) {
+	before := k.sets.Load()
+	set, ok := before.byKind[kind]
+	if !ok {
+		return fmt.Errorf("no keys of kind %q", kind)
+	}
+	after := &keySets{maps.Clone(before.byKind), map[name]keys{}}
+	maps.Copy(after.candidates, before.candidates)
+	if after.byKind[kind], err = edit(set, after.candidates); err == nil {
+		k.sets.Store(after)
+	}
+	return err
 }
 
-func (k *Keyring) storageKeys() keys {
-	k.mu.RLock()
-	defer k.mu.RUnlock()
-	return k.storage
-}
-
-func (k *Keyring) signingKeys() keys {
-	k.mu.RLock()
-	defer k.mu.RUnlock()
-	return k.signing
-}
-
-// Keys describes the keys that rotate.
-func (k *Keyring) Keys() []KeyInfo {
-	return slices.Concat(k.valueKeys().infos(ValueKey), k.storageKeys().infos(StorageKey), k.signingKeys().infos(SigningKey))
+func (k *Keyring) add(kind KeyKind, more keys) error {
+	return k.change(kind, func(set keys, _ map[name]keys) (keys, error) { return set.merge(more) })
 }
 
 // Merge adds the keys of another copy of the same cluster's keyring. Which keys
@@ -110,60 +103,32 @@ func (k *Keyring) Merge(other *Keyring) error {
 	if k.cluster != other.cluster || subtle.ConstantTimeCompare(k.opaque, other.opaque) != 1 {
 		return ErrWrongCluster
 	}
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	values, err := k.values.merge(other.valueKeys())
-	if err != nil {
-		return err
+	merged := k.Clone()
+	for kind, more := range other.sets.Load().byKind {
+		if err := merged.add(kind, more); err != nil {
+			return err
+		}
 	}
-	storage, err := k.storage.merge(other.storageKeys())
-	if err != nil {
-		return err
-	}
-	signing, err := k.signing.merge(other.signingKeys())
-	if err != nil {
-		return err
-	}
-	k.values, k.storage, k.signing = values, storage, signing
+	k.Adopt(merged)
 	return nil
 }
 
 // Clone returns a copy that can be changed, made durable, and then adopted.
-func (k *Keyring) Clone() *Keyring {
-	k.mu.RLock()
-	defer k.mu.RUnlock()
-	c := assemble(k.cluster, k.values, k.storage, k.opaque)
-	c.signing, c.candidates = k.signing, maps.Clone(k.candidates)
-	return c
-}
+func (k *Keyring) Clone() *Keyring { return assemble(k.cluster, k.opaque, k.sets.Load()) }
 
-// Adopt takes over the keys of a clone: what it seals from now on is sealed with
-// those.
-func (k *Keyring) Adopt(clone *Keyring) {
-	clone.mu.RLock()
-	values, storage, signing, candidates := clone.values, clone.storage, clone.signing, maps.Clone(clone.candidates)
-	clone.mu.RUnlock()
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.values, k.storage, k.signing, k.candidates = values, storage, signing, candidates
-}
+// Adopt takes over the keys of a clone: what it seals from now on is sealed with those.
+func (k *Keyring) Adopt(clone *Keyring) { k.sets.Store(clone.sets.Load()) }
 
 // Export returns the keyring in clear, for another member over mTLS, without
 // candidates. The caller must treat it as the secret that opens all others.
 func (k *Keyring) Export() ([]byte, error) { return k.marshal(false) }
 
 func (k *Keyring) marshal(own bool) ([]byte, error) {
-	k.mu.RLock()
-	defer k.mu.RUnlock()
-	values, err := k.values.export()
-	if err != nil {
-		return nil, err
-	}
-	storage, err := k.storage.export()
-	if err != nil {
-		return nil, err
-	}
-	signing, err := k.signing.export()
+	sets := k.sets.Load()
+	values, err1 := sets.byKind[ValueKey].export()
+	storage, err2 := sets.byKind[StorageKey].export()
+	signing, err3 := sets.byKind[SigningKey].export()
+	err := errors.Join(err1, err2, err3)
 	if err != nil {
 		return nil, err
 	}
@@ -171,7 +136,7 @@ func (k *Keyring) marshal(own bool) ([]byte, error) {
 		Format: keyringFormat, ClusterId: k.cluster[:], ValueKeys: values, StorageKeys: storage, SigningKeys: signing, OpaqueKey: k.opaque,
 	}
 	if own {
-		if pb.Candidates, err = exportCandidates(k.candidates); err != nil {
+		if pb.Candidates, err = exportCandidates(sets.candidates); err != nil {
 			return nil, err
 		}
 	}
@@ -201,15 +166,19 @@ func ImportKeyring(exported []byte) (*Keyring, error) {
 	if err != nil {
 		return nil, err
 	}
-	k := assemble([16]byte(pb.GetClusterId()), values, storage, pb.GetOpaqueKey())
+	var signing keys
 	if len(pb.GetSigningKeys()) > 0 {
-		if k.signing, err = importKeys(pb.GetSigningKeys()); err != nil {
+		if signing, err = importKeys(pb.GetSigningKeys()); err != nil {
 			return nil, err
 		}
 	}
-	if values.AEAD == nil || storage.AEAD == nil || k.signing.AEAD != nil {
+	if values.AEAD == nil || storage.AEAD == nil || signing.AEAD != nil {
 		return nil, fmt.Errorf("%w: keys of another kind", ErrCorrupt)
 	}
-	k.candidates, err = importCandidates(pb.GetCandidates())
-	return k, err
+	candidates, err := importCandidates(pb.GetCandidates())
+	if err != nil {
+		return nil, err
+	}
+	sets := &keySets{map[KeyKind]keys{ValueKey: values, StorageKey: storage, SigningKey: signing}, candidates}
+	return assemble([16]byte(pb.GetClusterId()), pb.GetOpaqueKey(), sets), nil
 }

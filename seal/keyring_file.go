@@ -32,9 +32,8 @@ func SaveKeyring(file string, key *NodeKey, k *Keyring) error {
 	return durable.WriteFile(file, data)
 }
 
-// LoadKeyring reads what SaveKeyring wrote. A cluster ID that is not zero must be the
-// keyring's (ErrWrongCluster). ErrWrongNodeKey when another key sealed it.
-func LoadKeyring(file string, key *NodeKey, clusterID [16]byte) (*Keyring, error) {
+// LoadKeyring reads what SaveKeyring wrote. ErrWrongNodeKey when another key sealed it.
+func LoadKeyring(file string, key *NodeKey) (*Keyring, error) {
 	data, err := readAtMost(file, maxKeyring)
 	if err != nil {
 		return nil, err
@@ -42,9 +41,6 @@ func LoadKeyring(file string, key *NodeKey, clusterID [16]byte) (*Keyring, error
 	pb, err := decodeKeyringFile(data)
 	if err != nil {
 		return nil, fmt.Errorf("keyring file %s: %w", file, err)
-	}
-	if clusterID != [16]byte{} && [16]byte(pb.GetClusterId()) != clusterID {
-		return nil, fmt.Errorf("keyring file %s: %w", file, ErrWrongCluster)
 	}
 	clear, err := key.Open(pb.GetSealed(), keyringAD(pb.GetClusterId()))
 	if err != nil {

@@ -230,14 +230,6 @@ func sameKey(a, b *tinkpb.Keyset_Key) bool {
 	return err1 == nil && err2 == nil && subtle.ConstantTimeCompare(va, vb) == 1
 }
 
-func (k keys) infos(kind KeyKind) []KeyInfo {
-	out := make([]KeyInfo, 0, len(k.ids))
-	for _, id := range slices.Sorted(maps.Keys(k.ids)) {
-		out = append(out, KeyInfo{Kind: kind, ID: id, Active: id == k.active})
-	}
-	return out
-}
-
 // What Tink puts in front of a ciphertext: a start byte, and the key's ID.
 const (
 	tinkPrefix = 1

@@ -4,38 +4,20 @@ import (
 	"fmt"
 
 	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/hexrdev/hexrd/seal/sealpb"
 )
 
 const maxWrappedKey = 256
 
-// ValueKeyID is the value key that a sealed value's data key is wrapped under;
-// false for what is no sealed value. It does not look at the ciphertext.
+// ValueKeyID is the value key that a sealed value's data key is wrapped under; false for what is no sealed value.
 func ValueKeyID(sealed []byte) (id uint32, ok bool) {
-	fields(sealed, func(num protowire.Number, typ protowire.Type, value []byte) bool {
-		if num != 2 || typ != protowire.BytesType {
-			return true
-		}
-		wrapped, _ := protowire.ConsumeBytes(value)
-		id, ok = sealedBy(wrapped)
-		return false
-	})
-	return id, ok
-}
-
-// fields calls see with each field of a protobuf message, in order. It returns false if the message is malformed, or see stopped it.
-func fields(message []byte, see func(num protowire.Number, typ protowire.Type, value []byte) (more bool)) bool {
-	for len(message) > 0 {
-		num, typ, n := protowire.ConsumeTag(message)
-		if n < 0 {
-			return false
-		}
-		message = message[n:]
-		if n = protowire.ConsumeFieldValue(num, typ, message); n < 0 || !see(num, typ, message[:n]) {
-			return false
-		}
-		message = message[n:]
+	v, err := decodeValue(sealed)
+	if err != nil {
+		return 0, false
 	}
-	return true
+	return sealedBy(v.GetWrappedKey())
 }
 
 // Rewrap returns the data key of a sealed value, wrapped under the active value
@@ -45,8 +27,8 @@ func (k *Keyring) Rewrap(c ValueContext, sealed []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	keys := k.valueKeys()
-	dataKey, err := keys.open(v.wrapped, c.ad("hexrd data key"))
+	keys := k.keys(ValueKey)
+	dataKey, err := keys.open(v.GetWrappedKey(), c.ad("hexrd data key"))
 	if err != nil {
 		return nil, err
 	}
@@ -69,38 +51,21 @@ func WithWrappedKey(sealed []byte, keyID uint32, wrapped []byte) ([]byte, error)
 	if err != nil {
 		return nil, err
 	}
-	return encodeValue(wrapped, v.ciphertext), nil
+	return encodeValue(wrapped, v.GetCiphertext()), nil
 }
 
-// sealedValue is a decoded sealpb.SealedValue that points into the encoded bytes, which saves a copy for each get.
-type sealedValue struct{ wrapped, ciphertext []byte }
-
-// decodeValue accepts the same encodings as proto.Unmarshal.
-func decodeValue(sealed []byte) (v sealedValue, err error) {
-	if len(sealed) > MaxSealed {
-		return v, ErrCorrupt
+func decodeValue(sealed []byte) (*sealpb.SealedValue, error) {
+	v := &sealpb.SealedValue{}
+	if len(sealed) > MaxSealed || proto.Unmarshal(sealed, v) != nil {
+		return nil, ErrCorrupt
 	}
-	format := uint64(0)
-	if !fields(sealed, func(num protowire.Number, typ protowire.Type, value []byte) bool {
-		switch {
-		case num == 1 && typ == protowire.VarintType:
-			format, _ = protowire.ConsumeVarint(value)
-		case num == 2 && typ == protowire.BytesType:
-			v.wrapped, _ = protowire.ConsumeBytes(value)
-		case num == 3 && typ == protowire.BytesType:
-			v.ciphertext, _ = protowire.ConsumeBytes(value)
-		}
-		return num <= protowire.MaxValidNumber
-	}) {
-		return v, ErrCorrupt
-	}
-	if uint32(format) != valueFormat {
-		return v, ErrFormat
+	if v.GetFormat() != valueFormat {
+		return nil, ErrFormat
 	}
 	return v, nil
 }
 
-// encodeValue writes sealpb.SealedValue in one fixed way.
+// encodeValue writes sealpb.SealedValue in one fixed way, which proto.Marshal does not promise.
 func encodeValue(wrapped, ciphertext []byte) []byte {
 	out := make([]byte, 0, len(wrapped)+len(ciphertext)+16)
 	out = protowire.AppendTag(out, 1, protowire.VarintType)

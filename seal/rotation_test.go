@@ -91,8 +91,8 @@ func TestMerge(t *testing.T) {
 	must(t, k.Promote(StorageKey, 9))
 	must(t, k.Activate(StorageKey, 9))
 	must(t, other.Merge(k))
-	if !other.Has(StorageKey, 9) || other.Active(StorageKey) != was || len(other.Keys()) != 3 {
-		t.Errorf("after a merge: %+v", other.Keys())
+	if !other.Has(StorageKey, 9) || other.Active(StorageKey) != was || !other.Has(StorageKey, was) {
+		t.Errorf("after a merge the key %d seals", other.Active(StorageKey))
 	}
 	must(t, k.Merge(other))
 	if k.Active(StorageKey) != 9 {
@@ -122,7 +122,7 @@ func TestCandidatesAreDurable(t *testing.T) {
 		t.Error("a clone changes its original")
 	}
 	must(t, SaveKeyring(file, key, c))
-	again, err := LoadKeyring(file, key, testCluster)
+	again, err := LoadKeyring(file, key)
 	must(t, err)
 	was, _ := c.CandidateFingerprint(StorageKey, 3)
 	if got, ok := again.CandidateFingerprint(StorageKey, 3); !ok || got != was {

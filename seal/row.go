@@ -29,7 +29,7 @@ func (k *Keyring) OpenRow(ad, sealed []byte) ([]byte, error) {
 	if sealed[0] != rowFormat {
 		return nil, ErrFormat
 	}
-	return k.storageKeys().openRow(sealed[1:], ad)
+	return k.keys(StorageKey).openRow(sealed[1:], ad)
 }
 
 // RowKeyID is the storage key that sealed a row; false for what is no row.

@@ -33,7 +33,7 @@ type RowSealer struct {
 // RowSealer returns a sealer for one batch of rows, with the active storage key. It reuses old if that has the same key and has sealed
 // fewer than rowsOfSealer rows.
 func (k *Keyring) RowSealer(old *RowSealer) (*RowSealer, error) {
-	set, s := k.storageKeys(), old
+	set, s := k.keys(StorageKey), old
 	if s == nil || s.key() != set.active || s.sealed >= rowsOfSealer {
 		s = &RowSealer{}
 		s.head[0], s.head[1] = rowFormat, tinkPrefix

@@ -37,7 +37,7 @@ func TestRowSealer(t *testing.T) {
 				t.Fatal("a nonce was used twice")
 			}
 			nonces[nonce] = true
-			if id, ok := RowKeyID(sealed); !ok || id != ring.storageKeys().active {
+			if id, ok := RowKeyID(sealed); !ok || id != ring.keys(StorageKey).active {
 				t.Fatal("the row does not name its key")
 			}
 			for range 3 { // from the second on by what is kept
@@ -46,7 +46,7 @@ func TestRowSealer(t *testing.T) {
 					t.Fatalf("%x is not what was sealed: %v", got, err)
 				}
 			}
-			if got, err := ring.storageKeys().open(sealed[1:], ad); err != nil || !bytes.Equal(got, plaintext) {
+			if got, err := ring.keys(StorageKey).open(sealed[1:], ad); err != nil || !bytes.Equal(got, plaintext) {
 				t.Fatalf("Tink opens %x: %v", got, err)
 			}
 			if _, err := ring.OpenRow([]byte("row x"), sealed); !errors.Is(err, ErrCorrupt) {

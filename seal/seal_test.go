@@ -11,10 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
-
-	"github.com/hexrdev/hexrd/seal/sealpb"
 )
 
 var testCluster = [16]byte{7}
@@ -144,14 +141,11 @@ func TestFiles(t *testing.T) {
 	if info, err := os.Stat(file); err != nil || info.Mode().Perm() != 0o600 {
 		t.Fatalf("mode %v, %v", info.Mode(), err)
 	}
-	loaded, err := LoadKeyring(file, key, testCluster)
+	loaded, err := LoadKeyring(file, key)
 	if err != nil || loaded.Opaque("x") != k.Opaque("x") {
 		t.Fatal("the keyring does not come back", err)
 	}
-	if _, err := LoadKeyring(file, key, [16]byte{1}); !errors.Is(err, ErrWrongCluster) {
-		t.Errorf("another cluster: %v", err)
-	}
-	if _, err := LoadKeyring(file, newNodeKey(t), testCluster); !errors.Is(err, ErrWrongNodeKey) {
+	if _, err := LoadKeyring(file, newNodeKey(t)); !errors.Is(err, ErrWrongNodeKey) {
 		t.Errorf("another node's key: %v", err)
 	}
 	data, err := os.ReadFile(file)
@@ -241,17 +235,8 @@ func FuzzOpenValue(f *testing.F) {
 	f.Add(good)
 	f.Add(append([]byte{0x2b, 0x2c, 0x0a, 1, 'x', 0x30, 7}, append(good, good...)...)) // what is unknown, and everything twice
 	f.Add([]byte{0xb0, 0xb0, 0xb0, 0xb0, 0x30, 0x30})                                  // a field's number that protobuf does not take
-	f.Fuzz(func(t *testing.T, sealed []byte) {
+	f.Fuzz(func(_ *testing.T, sealed []byte) {
 		_, _ = k.OpenValue(ValueContext{}, sealed)
-		var pb sealpb.SealedValue
-		v, err := decodeValue(sealed)
-		switch wanted := proto.Unmarshal(sealed, &pb); {
-		case len(sealed) > MaxSealed:
-		case (wanted != nil) != errors.Is(err, ErrCorrupt), wanted == nil && (pb.GetFormat() != valueFormat) != errors.Is(err, ErrFormat):
-			t.Fatalf("%v, protobuf %v, format %d", err, wanted, pb.GetFormat())
-		case err == nil && (!bytes.Equal(v.wrapped, pb.GetWrappedKey()) || !bytes.Equal(v.ciphertext, pb.GetCiphertext())):
-			t.Fatalf("it decodes to %x, protobuf to %v", v, &pb)
-		}
 	})
 }
 

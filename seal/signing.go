@@ -27,7 +27,7 @@ type Token struct {
 
 // SignToken signs a JWT with the signing key of that ID. ErrNoKey where the keyring lacks it.
 func (k *Keyring) SignToken(id uint32, t Token) (string, error) {
-	signer := k.signingKeys().signers[id]
+	signer := k.keys(SigningKey).signers[id]
 	if signer == nil {
 		return "", ErrNoKey
 	}
@@ -45,7 +45,7 @@ func (k *Keyring) SignToken(id uint32, t Token) (string, error) {
 // PublicJWK is the public half of a signing key as a JSON Web Key, with the members that every
 // cloud reads. ErrNoKey where the keyring lacks the key.
 func (k *Keyring) PublicJWK(id uint32) (string, error) {
-	one, ok := k.one(SigningKey, id)
+	one, ok := k.keys(SigningKey).one(id)
 	if !ok {
 		return "", ErrNoKey
 	}

@@ -73,7 +73,7 @@ func TestSigningKeys(t *testing.T) {
 	}
 	must(t, other.Merge(k))
 
-	signing, err := k.signing.export()
+	signing, err := k.keys(SigningKey).export()
 	must(t, err)
 	exported, err = proto.Marshal(&sealpb.Keyring{
 		Format: keyringFormat, ClusterId: make([]byte, 16), ValueKeys: signing, StorageKeys: signing, OpaqueKey: make([]byte, opaqueKeySize),

@@ -49,7 +49,7 @@ func (k *Keyring) SealValue(c ValueContext, value Plaintext) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("seal value: %w", err)
 	}
-	wrapped, err := k.valueKeys().Encrypt(dataKey, c.ad("hexrd data key"))
+	wrapped, err := k.keys(ValueKey).Encrypt(dataKey, c.ad("hexrd data key"))
 	if err != nil {
 		return nil, fmt.Errorf("seal value: %w", err)
 	}
@@ -63,7 +63,7 @@ func (k *Keyring) OpenValue(c ValueContext, sealed []byte) (Plaintext, error) {
 	if err != nil {
 		return Plaintext{}, err
 	}
-	dataKey, err := k.valueKeys().open(v.wrapped, c.ad("hexrd data key"))
+	dataKey, err := k.keys(ValueKey).open(v.GetWrappedKey(), c.ad("hexrd data key"))
 	if err != nil {
 		return Plaintext{}, err
 	}
@@ -75,7 +75,7 @@ func (k *Keyring) OpenValue(c ValueContext, sealed []byte) (Plaintext, error) {
 	if err != nil {
 		return Plaintext{}, ErrCorrupt
 	}
-	value, err := box.Open(nil, nil, v.ciphertext, c.ad("hexrd value"))
+	value, err := box.Open(nil, nil, v.GetCiphertext(), c.ad("hexrd value"))
 	if err != nil {
 		return Plaintext{}, ErrCorrupt
 	}

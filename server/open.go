@@ -29,7 +29,7 @@ func (s *Server) open(ctx context.Context) (err error) {
 	}
 	s.peers = cluster.NewPeers(cluster.PeersConfig{TLS: s.identity, Introduction: s.introduction(), Locate: s.locator.Locate})
 	s.membership = membership.Config{
-		NodeID: s.NodeID(), TrustDomain: s.identity.td.Name(), Address: s.cfg.advertise(), DataDir: s.cfg.DataDir, Peers: s.peers, Logger: s.log,
+		NodeID: s.NodeID(), Address: s.cfg.advertise(), DataDir: s.cfg.DataDir, Peers: s.peers, Logger: s.log,
 	}
 	admitted, err := s.openKeys(ctx)
 	if err != nil {

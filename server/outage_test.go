@@ -105,6 +105,10 @@ func TestOwnSVIDExpires(t *testing.T) {
 		cfg.Logger = slog.New(slog.NewTextHandler(log, nil))
 	})
 	c.Begin("n1")
+	testcluster.Until(t, "the status to warn", func() bool {
+		s, _ := c.Operator.Status(t.Context())
+		return strings.Contains(s.GetWarning(), "the certificate of n1 expires")
+	})
 	testcluster.Until(t, "the end of the SVID to be logged", func() bool { return strings.Contains(log.String(), "SVID has expired") })
 	if !strings.Contains(log.String(), "about to expire") {
 		t.Error("it did not warn before")

@@ -16,7 +16,7 @@ const (
 )
 
 // Permit is the limiter's permission for one call. Its methods are safe for concurrent use, but for BeginReading
-// and EndReading. A call without limits has a nil Permit, whose methods do nothing.
+// and EndReading.
 type Permit struct {
 	limiter          *Limiter
 	id               string
@@ -32,7 +32,7 @@ type Permit struct {
 // Grow makes a call count as n accesses in flight. It fails if the caller would then have too many. One call takes at most half
 // of that limit, so that the largest call and its caller's other calls don't refuse each other.
 func (p *Permit) Grow(n int, s *fsmpb.Settings) error {
-	if p == nil || n < 2 {
+	if n < 2 {
 		return nil
 	}
 	p.limiter.mu.Lock()
@@ -53,9 +53,6 @@ func (p *Permit) ChargeBytes(n int) { p.Charge(n / BytesPerAccess) }
 // Charge takes n accesses from the caller's rate, even if the rate doesn't allow them yet. This call
 // goes on. Later ones are refused at their header, where that costs the node least.
 func (p *Permit) Charge(n int) {
-	if p == nil {
-		return
-	}
 	for now := time.Now(); n > 0; {
 		part := min(n, p.usage.rate.Burst())
 		p.usage.rate.ReserveN(now, part)
@@ -65,7 +62,7 @@ func (p *Permit) Charge(n int) {
 
 // chargeAndWait charges n accesses, and waits until the rate allows the caller's next call.
 func (p *Permit) chargeAndWait(ctx context.Context, n int) {
-	if p == nil || n == 0 {
+	if n == 0 {
 		return
 	}
 	p.Charge(n)
@@ -77,9 +74,6 @@ func (p *Permit) chargeAndWait(ctx context.Context, n int) {
 
 // BecomeStream makes the call count as a stream, and no longer as in flight.
 func (p *Permit) BecomeStream(s *fsmpb.Settings) error {
-	if p == nil {
-		return nil
-	}
 	p.limiter.mu.Lock()
 	defer p.limiter.mu.Unlock()
 	if p.usage.streams >= s.GetStreamsMax() {
@@ -93,9 +87,6 @@ func (p *Permit) BecomeStream(s *fsmpb.Settings) error {
 }
 
 func (p *Permit) isStream() bool {
-	if p == nil {
-		return false
-	}
 	p.limiter.mu.Lock()
 	defer p.limiter.mu.Unlock()
 	return p.stream > 0
@@ -103,9 +94,6 @@ func (p *Permit) isStream() bool {
 
 // Release ends the call for the limiter. It may be called again.
 func (p *Permit) Release() {
-	if p == nil {
-		return
-	}
 	p.limiter.mu.Lock()
 	defer p.limiter.mu.Unlock()
 	p.usage.inFlight -= p.inFlight

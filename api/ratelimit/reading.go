@@ -9,9 +9,6 @@ const MaxReading = 4
 // BeginReading waits until the node may read the call's request. The goroutine that reads it calls
 // EndReading then.
 func (p *Permit) BeginReading(ctx context.Context) error {
-	if p == nil {
-		return nil
-	}
 	err := acquire(ctx, p.usage.reading)
 	if err != nil {
 		p.limiter.CountRefused(Refused{Caller: p.id, Count: 1})
@@ -22,7 +19,7 @@ func (p *Permit) BeginReading(ctx context.Context) error {
 
 // EndReading frees the slot that BeginReading took. It returns false if the call holds none.
 func (p *Permit) EndReading() bool {
-	if p == nil || !p.isReading {
+	if !p.isReading {
 		return false
 	}
 	p.isReading = false

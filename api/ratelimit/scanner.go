@@ -38,12 +38,10 @@ func (s Scanner) Run(ctx context.Context, p *Permit, read func() (accesses int, 
 		waiting, cancel = context.WithTimeoutCause(ctx, maxScanWait, errTooManyScans)
 	}
 	defer cancel()
-	if p != nil {
-		if err := acquire(waiting, p.usage.scanSlot); err != nil {
-			return err
-		}
-		defer func() { <-p.usage.scanSlot }()
+	if err := acquire(waiting, p.usage.scanSlot); err != nil {
+		return err
 	}
+	defer func() { <-p.usage.scanSlot }()
 	if err := acquire(waiting, s.slots); err != nil {
 		return err
 	}

@@ -30,7 +30,7 @@ func (c *Connection) update() {
 // CountAnswer counts an answer that is about to be sent. If the caller leaves too much unread, it
 // closes the connection on which most of that waits.
 func (p *Permit) CountAnswer(c *Connection, bytes int) {
-	if p == nil || p.Written == nil {
+	if p.Written == nil {
 		return
 	}
 	p.limiter.mu.Lock()

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -55,6 +56,9 @@ func newAuditQueryCommand() *cobra.Command {
 			_, err3 := req.Query()
 			if err := errors.Join(err1, err2, err3); err != nil {
 				return usageError(err)
+			}
+			if strings.HasPrefix(req.Path, "/") || strings.HasSuffix(req.Path, "/") { // no rows would look like an answer
+				return usageError(errors.New("--path takes the whole path of one secret, such as api-keys/openai"))
 			}
 			return archived.query(cmd, req, func(rows iter.Seq2[*hexrv1.AuditRow, error]) error { return showRows(outputOf(cmd), rows, limit) })
 		},

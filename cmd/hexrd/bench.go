@@ -86,7 +86,7 @@ func benchDev(ctx context.Context, cmd *cobra.Command, cfg *bench.Config, identi
 	if err != nil {
 		return err
 	}
-	nodes, err := control.Ready(ctx)
+	nodes, err := control.Processes(ctx)
 	if err != nil {
 		return err
 	}

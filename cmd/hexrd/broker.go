@@ -66,7 +66,7 @@ func runBroker(cmd *cobra.Command) error {
 	}
 	log := serviceLogger(cmd)
 	quiet.Process(log)
-	process.DumpStacks(os.Stderr)
+	process.HandleCrashSignals(os.Stderr)
 	ctx, stop := untilSignal(cmd)
 	defer stop()
 	upstream, err := upstreamOf(cmd)

@@ -69,7 +69,7 @@ func addNodeFlags(f *pflag.FlagSet) {
 
 // nodeConfig reads flags, environment and file, in that order of precedence.
 func nodeConfig(cmd *cobra.Command) (server.Config, error) {
-	if err := process.BeginAgain(); err != nil { // before standard input is read
+	if err := process.Reexec(); err != nil { // before standard input is read
 		return server.Config{}, err
 	}
 	if err := fillFlags(cmd.Flags(), os.Environ()); err != nil {
@@ -128,9 +128,9 @@ func runNode(ctx context.Context, cfg server.Config) error {
 	if err := process.Protect(); err != nil {
 		return fmt.Errorf("protect the process: %w", err)
 	}
-	process.CollectLater()
+	process.TuneGC()
 	quiet.Process(cfg.Logger)
-	process.DumpStacks(os.Stderr)
+	process.HandleCrashSignals(os.Stderr)
 	ctx, stop := signal.NotifyContext(ctx, syscall.SIGTERM, syscall.SIGINT)
 	defer stop()
 	return server.Run(ctx, cfg)

@@ -33,7 +33,10 @@ func TestHelpNamesValues(t *testing.T) {
 // TestUsageIsBlamedOnce: an error says once that the usage is wrong.
 func TestUsageIsBlamedOnce(t *testing.T) {
 	t.Parallel()
-	for _, args := range []string{"put a b", "get", "run", "rotate a b", "dev exec", "request approve", "audit query a", "put a --nothing", "backup create"} {
+	for _, args := range []string{
+		"put a b", "get", "run", "rotate a b", "dev exec", "request approve", "audit query a", "put a --nothing", "backup create",
+		"audit query --caller agent/acme/*", "audit query --path api-keys/", "audit query --since 1h --until 2h", // no rows would look like an answer
+	} {
 		var said strings.Builder
 		code := run(t.Context(), strings.Fields(args), strings.NewReader(""), &said, &said)
 		if code != 2 || strings.Count(said.String(), program.ErrUsage.Error()) != 1 {

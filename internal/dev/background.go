@@ -58,7 +58,7 @@ func FindOrStart(ctx context.Context, dir string, progress io.Writer) (*Control,
 
 // revive starts the nodes, if all have ended.
 func (c *Control) revive(ctx context.Context) error {
-	nodes, err := c.Ready(ctx)
+	nodes, err := c.Processes(ctx)
 	if err != nil || slices.ContainsFunc(nodes, func(n NodeInfo) bool { return n.PID != 0 }) {
 		return err
 	}

@@ -65,7 +65,7 @@ func serveControl(ctx context.Context, socket string, c *Cluster) (*control, err
 	mux.HandleFunc("GET /nodes", answer(func(ctx context.Context, _ struct{}) ([]NodeInfo, error) {
 		return c.Nodes(ctx), nil
 	}))
-	mux.HandleFunc("GET /ready", answer(func(context.Context, struct{}) ([]NodeInfo, error) {
+	mux.HandleFunc("GET /processes", answer(func(context.Context, struct{}) ([]NodeInfo, error) {
 		return c.describeAll(), nil
 	}))
 	mux.HandleFunc("POST /signal", answer(func(ctx context.Context, r signalRequest) (NodeInfo, error) {
@@ -153,7 +153,7 @@ func await(ctx context.Context, dir string) (*Control, error) {
 	}
 	c := &Control{http: &http.Client{Timeout: controlTimeout, Transport: unixsocket.Transport(socket)}}
 	for {
-		if _, err := c.Ready(ctx); err == nil {
+		if _, err := c.Processes(ctx); err == nil {
 			return c, nil
 		}
 		if !sleep.For(ctx, pollInterval) {
@@ -162,10 +162,10 @@ func await(ctx context.Context, dir string) (*Control, error) {
 	}
 }
 
-// Ready lists the cluster's nodes without their roles, which costs nothing.
-func (c *Control) Ready(ctx context.Context) ([]NodeInfo, error) {
+// Processes lists the cluster's nodes without their roles, which costs nothing.
+func (c *Control) Processes(ctx context.Context) ([]NodeInfo, error) {
 	var nodes []NodeInfo
-	return nodes, c.call(ctx, http.MethodGet, "/ready", nil, &nodes)
+	return nodes, c.call(ctx, http.MethodGet, "/processes", nil, &nodes)
 }
 
 // Nodes lists the cluster's nodes.

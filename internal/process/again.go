@@ -10,12 +10,12 @@ import (
 )
 
 // init keeps the main goroutine on the first thread; only an init function can. Linux stores the signal for a parent's
-// death in that thread alone. If BeginAgain ran on another one, a node would outlive a `hexrd dev` that was killed.
+// death in that thread alone. If Reexec ran on another one, a node would outlive a `hexrd dev` that was killed.
 func init() { runtime.LockOSThread() }
 
-// BeginAgain starts this program again, as the same process, where it needs what
+// Reexec starts this program again, as the same process, where it needs what
 // the runtime takes only as it starts. It does not return then.
-func BeginAgain() error {
+func Reexec() error {
 	runtime.LockOSThread() // it is this thread that goes on
 	defer runtime.UnlockOSThread()
 	env, quieter := plainTraceback(os.Environ())

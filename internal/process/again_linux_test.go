@@ -38,7 +38,7 @@ func TestMain(m *testing.M) {
 }
 
 func runThreads() error {
-	if err := BeginAgain(); err != nil {
+	if err := Reexec(); err != nil {
 		return err
 	}
 	slacks := make([]int, someThreads)
@@ -63,7 +63,7 @@ func runChild() {
 		go func() { runtime.LockOSThread(); close(moved); _ = unix.Pause() }()
 		<-moved
 	}
-	if err := BeginAgain(); err != nil {
+	if err := Reexec(); err != nil {
 		panic(err)
 	}
 	fmt.Println("running")

@@ -52,11 +52,11 @@ const (
 	memoryLimit = 330 << 20
 )
 
-// CollectLater lets garbage pile up to some times of what is in use, which is
+// TuneGC lets garbage pile up to some times of what is in use, which is
 // little: at the runtime's own setting a node spends an eighth of its time
 // collecting. Near the limit it collects as often as it must. GOGC and GOMEMLIMIT
 // come first.
-func CollectLater() {
+func TuneGC() {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(garbagePercent)
 	}
@@ -71,9 +71,9 @@ var fatalSignals = []os.Signal{
 	syscall.SIGQUIT, syscall.SIGABRT, syscall.SIGTRAP, syscall.SIGSYS, syscall.SIGILL, syscall.SIGBUS, syscall.SIGFPE, syscall.SIGSEGV,
 }
 
-// DumpStacks answers those signals with the stacks alone, and ends the process.
+// HandleCrashSignals answers those signals with the stacks alone, and ends the process.
 // A fault of the process itself stays the runtime's.
-func DumpStacks(w io.Writer) {
+func HandleCrashSignals(w io.Writer) {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, fatalSignals...)
 	go func() {

@@ -23,11 +23,10 @@ const maxVariable = 128<<10 - 2
 
 // agentSecrets are what a program gets.
 type agentSecrets struct {
-	plain     map[string]string // values by variable
-	chosen    map[string]string // paths of brokered secrets by variable, from Config.Env or variables
-	brokered  []*hexrv1.SecretInfo
-	variables []string                      // NAME=PATH of secrets whose paths are names of variables
-	all       map[string]*hexrv1.SecretInfo // that the agent can see, by path
+	plain    map[string]string // values by variable
+	chosen   map[string]string // paths of brokered secrets by variable, from Config.Env or variables
+	brokered []*hexrv1.SecretInfo
+	all      map[string]*hexrv1.SecretInfo // that the agent can see, by path
 }
 
 // findBrokered returns the brokered secret at a path, or nil.
@@ -61,6 +60,7 @@ func (cfg *Config) sayReplaced(name, value string) {
 // readSecrets lists the agent's brokered secrets, and reads the plain ones of Config.Env.
 func (cfg *Config) readSecrets(ctx context.Context, c *client.Client) (agentSecrets, error) {
 	s := agentSecrets{plain: map[string]string{}, chosen: map[string]string{}, all: map[string]*hexrv1.SecretInfo{}}
+	var variables []string // NAME=PATH of secrets whose paths are names of variables
 	for info, err := range c.List(ctx, client.ListOptions{PageSize: 1000}) {
 		if err != nil {
 			return s, err
@@ -73,12 +73,12 @@ func (cfg *Config) readSecrets(ctx context.Context, c *client.Client) (agentSecr
 			s.brokered = append(s.brokered, info)
 		}
 		if info.GetRole() == nil && variableName.MatchString(info.GetPath()) { // a role has no value
-			s.variables = append(s.variables, info.GetPath()+"="+info.GetPath())
+			variables = append(variables, info.GetPath()+"="+info.GetPath())
 		}
 	}
 	envs := cfg.Env
 	if cfg.DevDir != "" {
-		envs = append(s.variables, envs...)
+		envs = append(variables, envs...)
 	}
 	var names, paths []string
 	for _, e := range envs {

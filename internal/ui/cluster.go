@@ -140,7 +140,7 @@ func (v *viewer) nodeName(addr, id string) string {
 }
 
 func (s *Server) addProcesses(ctx context.Context, view *clusterView) {
-	processes, err := s.cfg.Dev.Ready(ctx)
+	processes, err := s.cfg.Dev.Processes(ctx)
 	if err != nil {
 		view.Err = err
 		return

@@ -86,7 +86,7 @@ func (f File) FinishFirst() error {
 
 // Open reads the keyring.
 func (f File) Open() (*Keys, error) {
-	ring, err := seal.LoadKeyring(f.path(), f.Key, [16]byte{})
+	ring, err := seal.LoadKeyring(f.path(), f.Key)
 	switch {
 	case errors.Is(err, seal.ErrCorrupt), errors.Is(err, seal.ErrWrongNodeKey):
 		return nil, fmt.Errorf("open keyring: %w: it is damaged: "+node.ComeBack, err)

@@ -20,13 +20,12 @@ const retryPause = 500 * time.Millisecond
 
 // Config is what the parts of this package know of their node, and what they call.
 type Config struct {
-	NodeID      string
-	TrustDomain string
-	Address     string            // where other nodes reach this one
-	AuditKey    ed25519.PublicKey // verifies this node's signatures of checkpoints, and that its disk is the member's
-	DataDir     string
-	Peers       Peers
-	Logger      *slog.Logger
+	NodeID   string
+	Address  string            // where other nodes reach this one
+	AuditKey ed25519.PublicKey // verifies this node's signatures of checkpoints, and that its disk is the member's
+	DataDir  string
+	Peers    Peers
+	Logger   *slog.Logger
 
 	// A node that belongs to no cluster does without the rest.
 

@@ -3,7 +3,6 @@ package membership_test
 import (
 	"bytes"
 	"errors"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -49,7 +48,7 @@ func TestJoinAnswers(t *testing.T) {
 		return k
 	}
 	a, b := ring(first), ring(lost)
-	if !bytes.Equal(first.GetEpoch(), lost.GetEpoch()) || !slices.Equal(a.Keys(), b.Keys()) || a.Merge(b) != nil {
+	if !bytes.Equal(first.GetEpoch(), lost.GetEpoch()) || a.Active(seal.ValueKey) != b.Active(seal.ValueKey) || a.Active(seal.StorageKey) != b.Active(seal.StorageKey) || a.Merge(b) != nil {
 		t.Error("the answer is another the second time")
 	}
 	for name, try := range map[string]func() (*clusterpb.JoinResponse, error){

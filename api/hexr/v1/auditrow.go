@@ -2,6 +2,7 @@ package hexrv1
 
 import (
 	"encoding/hex"
+	"errors"
 	"time"
 
 	"google.golang.org/protobuf/types/known/timestamppb"
@@ -68,6 +69,9 @@ func (r *QueryRequest) Query() (q audit.Query, err error) {
 	}
 	if r.GetUntil() != nil {
 		q.Until = r.GetUntil().AsTime().UnixNano()
+	}
+	if q.Until != 0 && q.Since > q.Until {
+		return q, errors.New("since is later than until, so no row can match")
 	}
 	return q, nil
 }

@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from hexr import AsyncVaultClient, NotFoundError, VaultClient, VersionConflictError
+from hexr import AsyncVaultClient, InvalidRequestError, NotFoundError, VaultClient, VersionConflictError
 from hexr import vault as functions
 from hexr.testing import DevCluster
 
@@ -34,6 +34,8 @@ def test_the_secret_comes_with_the_answer(vault: VaultClient, cluster: DevCluste
     assert vault.request("crm/key", "for the weekly report").state == "approved"
     with pytest.raises(VersionConflictError):
         vault.request("crm/key", "again")
+    with pytest.raises(InvalidRequestError, match="seconds"):
+        vault.request("crm/other", "soon", wait="10m")  # pyright: ignore[reportArgumentType]
 
 
 @pytest.mark.parametrize("kind", ["sync", "async"])

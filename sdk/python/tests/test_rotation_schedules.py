@@ -8,6 +8,7 @@ import pytest
 
 from hexr import (
     InvalidRequestError,
+    NotFoundError,
     Secret,
     VaultClient,
     VerifyError,
@@ -64,3 +65,10 @@ def test_the_rotator_rotates_what_is_due(vault: VaultClient, caplog: pytest.LogC
     assert "heard" not in caplog.text and SENTINEL not in caplog.text
     live = [v.version for v in vault.versions("found") if not v.destroyed]
     assert len(live) == 1 + sum(r.path == "found" for r in done)
+
+
+def test_the_rotator_reports_a_mistyped_path(vault: VaultClient) -> None:
+    errors: list[Exception] = []
+    with Rotator(vault, on_error=errors.append).add("db/pasword", generators.key()):
+        eventually(lambda: len(errors) > 0)
+    assert isinstance(errors[0], NotFoundError)

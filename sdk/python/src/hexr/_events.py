@@ -15,7 +15,7 @@ from . import _api
 from ._api import Request
 from ._config import Address
 from ._retry import Tries
-from ._wire import Shared
+from ._wire import BaseTransport
 from .errors import HexrError, IdentityError, InvalidRequestError, UnavailableError
 
 SILENCE = 7.0  # a node gives a bookmark every 2 s: after that long its watch is dead
@@ -70,7 +70,7 @@ def query(prefix: str, path: str | None, scope: str | None) -> Query:
 class WatchState:
     """What a watch asks the next node for, and what it shows: each change once, in order."""
 
-    def __init__(self, query: Query, shared: Shared, after: str | None, bookmarks: bool) -> None:
+    def __init__(self, query: Query, shared: BaseTransport, after: str | None, bookmarks: bool) -> None:
         self.cursor = after or ""  # of what was shown last
         self.begun = False  # an event came, from any node
         self._query, self._shared, self._bookmarks = query, shared, bookmarks

@@ -25,14 +25,13 @@ def traceparent() -> str:
     return f"00-{context.trace_id:032x}-{context.span_id:016x}-{context.trace_flags:02x}"
 
 
-def start(name: str, attributes: Attributes, *, client: bool = False) -> Span | None:
+def start(name: str, attributes: Attributes) -> Span | None:
     """A span that its user ends; None without OpenTelemetry."""
     try:
         from opentelemetry import trace
     except ImportError:
         return None
-    kind = trace.SpanKind.CLIENT if client else trace.SpanKind.INTERNAL
-    return trace.get_tracer("hexr", __version__).start_span(name, kind=kind, attributes=dict(attributes))
+    return trace.get_tracer("hexr", __version__).start_span(name, attributes=dict(attributes))
 
 
 def fail(span: Span | None, kind: str) -> None:

@@ -83,8 +83,8 @@ def origin(node: Address) -> httpcore.Origin:
     return httpcore.Origin(b"https", host.encode(), port)
 
 
-class Shared:
-    """What calls of a client have in common. A forked child starts with none of its
+class BaseTransport:
+    """What the blocking and the asynchronous transport have in common. A forked child starts with none of its
     parent's connections."""
 
     def __init__(self, addresses: tuple[Address, ...], declared: Declared, timeout: float | None) -> None:

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from ._async.client import AsyncVaultClient
     from ._async.watch import AsyncWatch
     from ._batch import secrets_batch
-    from ._compat import SecretProperty, inject_secrets, secret, with_vault
+    from ._decorators import SecretProperty, inject_secrets, secret, with_vault
     from ._rotator import Rotator
 
 __getattr__ = _lazy.names(
@@ -41,11 +41,11 @@ __getattr__ = _lazy.names(
         "AsyncVaultClient": "_async.client",
         "AsyncWatch": "_async.watch",
         "Rotator": "_rotator",
-        "SecretProperty": "_compat",
-        "inject_secrets": "_compat",
-        "secret": "_compat",
+        "SecretProperty": "_decorators",
+        "inject_secrets": "_decorators",
+        "secret": "_decorators",
         "secrets_batch": "_batch",
-        "with_vault": "_compat",
+        "with_vault": "_decorators",
     },
 )
 

@@ -20,7 +20,7 @@ from .._wire import (
     CONNECT,
     CONNECTIONS,
     MAX_ANSWER,
-    Shared,
+    BaseTransport,
     asked,
     busy,
     check_node,
@@ -36,7 +36,7 @@ from .tlsstream import AsyncTlsStream
 T = TypeVar("T")
 
 
-class AsyncTransport(Shared):
+class AsyncTransport(BaseTransport):
     """Safe over threads and fork. In another event loop it starts with new connections."""
 
     def __init__(self, addresses: tuple[Address, ...], declared: Declared, timeout: float | None) -> None:

@@ -21,7 +21,7 @@ from .._wire import (
     CONNECT,
     CONNECTIONS,
     MAX_ANSWER,
-    Shared,
+    BaseTransport,
     asked,
     busy,
     check_node,
@@ -37,7 +37,7 @@ from .tlsstream import TlsStream
 T = TypeVar("T")
 
 
-class Transport(Shared):
+class Transport(BaseTransport):
     """Safe over threads and fork. In another event loop it starts with new connections."""
 
     def __init__(self, addresses: tuple[Address, ...], declared: Declared, timeout: float | None) -> None:
