@@ -65,7 +65,7 @@ func serveControl(ctx context.Context, socket string, c *Cluster) (*control, err
 	mux.HandleFunc("GET /nodes", answer(func(ctx context.Context, _ struct{}) ([]NodeInfo, error) {
 		return c.Nodes(ctx), nil
 	}))
-	mux.HandleFunc("GET /processes", answer(func(context.Context, struct{}) ([]NodeInfo, error) {
+	mux.HandleFunc("GET /ready", answer(func(context.Context, struct{}) ([]NodeInfo, error) {
 		return c.describeAll(), nil
 	}))
 	mux.HandleFunc("POST /signal", answer(func(ctx context.Context, r signalRequest) (NodeInfo, error) {
@@ -165,7 +165,7 @@ func await(ctx context.Context, dir string) (*Control, error) {
 // Processes lists the cluster's nodes without their roles, which costs nothing.
 func (c *Control) Processes(ctx context.Context) ([]NodeInfo, error) {
 	var nodes []NodeInfo
-	return nodes, c.call(ctx, http.MethodGet, "/processes", nil, &nodes)
+	return nodes, c.call(ctx, http.MethodGet, "/ready", nil, &nodes)
 }
 
 // Nodes lists the cluster's nodes.
