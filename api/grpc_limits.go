@@ -26,7 +26,7 @@ const (
 	brokenMessage = 128 << 10
 )
 
-// admittedCall is a gRPC call within its caller's limits. A context without one has an empty one.
+// admittedCall is a gRPC call within its caller's limits. beginCall puts one into the context of every call.
 type admittedCall struct {
 	permit  *ratelimit.Permit
 	arrival *time.Timer // cancels the call if its message doesn't come
@@ -42,9 +42,7 @@ func admitted(ctx context.Context) admittedCall {
 // messageArrived says that the call's message is complete.
 func (c admittedCall) messageArrived() {
 	c.permit.EndReading()
-	if c.arrival != nil {
-		c.arrival.Stop()
-	}
+	c.arrival.Stop()
 }
 
 // beginCall applies the caller's limits when the header of a gRPC call is there, before any of its

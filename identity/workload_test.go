@@ -135,7 +135,8 @@ func (a *agentAPI) FetchJWTBundles(_ *workload.JWTBundlesRequest, out grpc.Serve
 	}
 }
 
-func (a *agentAPI) open(ctx context.Context, cfg Config) (Source, *logs) {
+func (a *agentAPI) open(ctx context.Context) (Source, *logs) {
+	var cfg Config
 	a.t.Helper()
 	log := newLogs()
 	cfg.Socket, cfg.Logger = "unix://"+a.socket, log.logger()
@@ -158,7 +159,7 @@ func TestTheWorkloadAPIIsFollowed(t *testing.T) {
 	ca := newTestCA(t)
 	first, second := ca.leaf([]string{agent}, nil), ca.leaf([]string{agent}, nil)
 	api := serveAgent(t, offer{ca: ca, svids: []*x509svid.SVID{first}, jwks: jwksPEM(t, testDomain, "one")})
-	src, _ := api.open(ctx, Config{})
+	src, _ := api.open(ctx)
 	if !holds(src, first) {
 		t.Fatal("not the first SVID")
 	}
@@ -187,14 +188,14 @@ func TestWhichSVIDIsTaken(t *testing.T) {
 	foreign := ca.leaf([]string{"spiffe://evil.cloud/x"}, nil)
 	one, two := ca.leaf([]string{agent + "1"}, nil), ca.leaf([]string{agent + "2"}, nil)
 	t.Run("the first", func(t *testing.T) {
-		src, _ := serveAgent(t, offer{ca: ca, svids: []*x509svid.SVID{one, two}}).open(within(t), Config{})
+		src, _ := serveAgent(t, offer{ca: ca, svids: []*x509svid.SVID{one, two}}).open(within(t))
 		if !holds(src, one) {
 			t.Error("another SVID")
 		}
 	})
 	t.Run("a node's before others", func(t *testing.T) {
 		node := ca.leaf([]string{node1}, nil)
-		src, _ := serveAgent(t, offer{ca: ca, svids: []*x509svid.SVID{one, node, two}}).open(within(t), Config{})
+		src, _ := serveAgent(t, offer{ca: ca, svids: []*x509svid.SVID{one, node, two}}).open(within(t))
 		if !holds(src, node) {
 			t.Error("another SVID")
 		}
@@ -202,7 +203,7 @@ func TestWhichSVIDIsTaken(t *testing.T) {
 	t.Run("the one held", func(t *testing.T) {
 		ctx := within(t)
 		api := serveAgent(t, offer{ca: ca, svids: []*x509svid.SVID{two}})
-		src, log := api.open(ctx, Config{})
+		src, log := api.open(ctx)
 		renewed := ca.leaf([]string{agent + "2"}, nil)
 		api.say(offer{ca: ca, svids: []*x509svid.SVID{one, renewed}}) // another comes to stand before it
 		awaitSource(ctx, t, src, "the renewed SVID", func() bool { return holds(src, renewed) })
@@ -296,7 +297,7 @@ func TestAnAgentThatComesBack(t *testing.T) {
 			first, second := ca.leaf([]string{agent}, nil), ca.leaf([]string{agent}, nil)
 			start := offer{ca: ca, svids: []*x509svid.SVID{first}}
 			api := serveAgent(t, start)
-			src, log := api.open(ctx, Config{})
+			src, log := api.open(ctx)
 			c.away(api, start)
 			log.await(ctx, t, 1, keepsCurrent)
 			if !holds(src, first) {
@@ -316,7 +317,7 @@ func TestCloseEndsAWorkloadSource(t *testing.T) {
 	ca := newTestCA(t)
 	api := serveAgent(t, offer{ca: ca, svids: []*x509svid.SVID{ca.leaf([]string{agent}, nil)}})
 	opening, cancel := context.WithCancel(within(t))
-	src, _ := api.open(opening, Config{})
+	src, _ := api.open(opening)
 	cancel() // it bounds Open alone
 	if _, err := src.GetX509SVID(); err != nil {
 		t.Fatal(err)

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -57,9 +56,6 @@ func newAuditQueryCommand() *cobra.Command {
 			if err := errors.Join(err1, err2, err3); err != nil {
 				return usageError(err)
 			}
-			if strings.HasPrefix(req.Path, "/") || strings.HasSuffix(req.Path, "/") { // no rows would look like an answer
-				return usageError(errors.New("--path takes the whole path of one secret, such as api-keys/openai"))
-			}
 			return archived.query(cmd, req, func(rows iter.Seq2[*hexrv1.AuditRow, error]) error { return showRows(outputOf(cmd), rows, limit) })
 		},
 	}
@@ -68,7 +64,7 @@ func newAuditQueryCommand() *cobra.Command {
 	f.StringVar(&since, "since", "", timeUsage)
 	f.StringVar(&until, "until", "", timeUsage)
 	f.StringVar(&req.Caller, "caller", "", callerUsage)
-	f.StringVar(&req.Path, "path", "", "a secret's path")
+	f.StringVar(&req.Path, "path", "", "the whole path of a secret, such as api-keys/openai; a prefix finds only the lists of that prefix")
 	f.StringVar(&req.Outcome, "outcome", "", "granted, denied, not_found, ...")
 	f.StringVar(&req.Operation, "operation", "", "get, put, member.join, ...")
 	f.IntVar(&limit, "limit", 0, "rows at most; 0: all")

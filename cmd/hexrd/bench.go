@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"os"
 	"strings"
 	"time"
@@ -62,7 +63,7 @@ It writes the secrets that it reads under bench/ in its agents' scopes; they sta
 	f.IntVar(&cfg.Secrets, "secrets", 1024, "secrets in all")
 	f.IntVar(&cfg.Batch, "batch", 10, "paths of a batch-get, and secrets that a list shows")
 	f.StringVar(&cfg.Target, "target", bench.All, "leader, follower or all")
-	f.IntVar(&identities, "identities", 64, "agents that call, on a dev cluster")
+	f.IntVar(&identities, "identities", 64, "agents that call, on a dev cluster; at most 500")
 	cmd.AddCommand(newBenchBrokerCommand())
 	return cmd
 }
@@ -82,6 +83,9 @@ func benchConfigured(cmd *cobra.Command, cfg *bench.Config) error {
 
 // benchDev sets up a load on the dev cluster, from agents of its own.
 func benchDev(ctx context.Context, cmd *cobra.Command, cfg *bench.Config, identities int) error {
+	if identities > 500 { // the dev cluster serves 1,000 in all, and keeps them until it ends
+		return usageError(errors.New("--identities is at most 500"))
+	}
 	control, err := find(cmd, devDir())
 	if err != nil {
 		return err

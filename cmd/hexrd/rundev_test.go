@@ -36,7 +36,7 @@ func TestRunWithoutConfiguration(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if out := hexrd("run", "--", "true"); !strings.Contains(out, "what .env says for DATABASE_URL, OPENAI_API_KEY: `hexrd run --import .env") {
+	if out := hexrd("run", "--", "true"); !strings.Contains(out, "holds DATABASE_URL, OPENAI_API_KEY, which hexrd doesn't have") {
 		t.Errorf("it does not offer to import .env: %s", out)
 	}
 	defer hexrd("dev", "stop")
@@ -123,11 +123,12 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 		{"shop", "$0 dev || true", "`hexrd dev stop`"},
 		{"shop", "$0 get DB || true", "`hexrd dev exec dev/shop --` before this command"},
 		{"shop", "$0 request list || true", "/hexr/provisioner/dev/ann"},
-		{"shop", "echo DB=next >.env; $0 run --import .env true", "replaced DB"},
-		{"shop", "echo DB=newest >new.env; $0 run --import new.env true; $0 run true", "hexrd got DB after .env was last changed"},
-		{"shop", "echo MORE=1 >>.env; touch -t 200001010000 .env; $0 run true", "goes back to it\nhexrd: hexrd does not have what .env says for MORE:"},
-		{"shop", key + "$0 run --import .env true; echo OPENAI_BASE_URL=http://gateway >>.env; $0 run true", "OPENAI_BASE_URL: `hexrd run --import"},
-		{"shop", key + "$0 run --import .env true; touch -t 209901010000 .env; $0 run true", "what .env says for OPENAI_API_KEY"},
+		{"shop", "echo DB=next >.env; $0 run --import .env true", "replaced its DB"},
+		{"shop", "echo DB=newest >new.env; $0 run --import new.env true; $0 run true", "gets hexrd's DB, whatever .env says"},
+		{"shop", "echo MORE=1 >>.env; $0 run true", "holds MORE, which hexrd doesn't have: `hexrd run --import FILE -- true` stores the lines of a file\nhexrd: the program gets hexrd's DB,"},
+		{"shop", key + "$0 run --import .env true; echo OPENAI_BASE_URL=http://gateway >>.env; $0 run true", "holds OPENAI_BASE_URL, which"},
+		{"shop", key + "$0 run --import .env true; $0 run true", "gets hexrd's OPENAI_API_KEY, whatever"},
+		{"shop", key + "$0 run --import .env true 2>&1 | grep -c whatever || true", "0\n"},
 		{"shop", list, "DB readable\nOPENAI_API_KEY brokered\n"},
 		{"shop", "printf 'OPENAI_API_KEY=\\nHTTPS_PROXY=http://proxy\\n' >.env; $0 run --import .env $0 delete HTTPS_PROXY; " + list, "OPENAI_API_KEY brokered\n"},
 		{"shop", `echo 'OPENAI_API_KEY="sk-real-1234567890 "' >.env; ! $0 run --import .env true && ` + list, "OPENAI_API_KEY brokered\n"},

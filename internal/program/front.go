@@ -120,7 +120,7 @@ func (cfg *Config) secretVariables(base string, secrets agentSecrets) map[string
 			cfg.say("%s is a placeholder, and clients of %s reach the broker only with --proxy", name, preset.Name)
 		}
 		if own := ownBase(preset, func(name string) string { return secrets.plain[name] }); own != "" {
-			cfg.say("the server in the agent's %s gets a placeholder for %s: that key is for %s alone. If that URL is old, delete the secret %[1]s", own, name, preset.Targets[0].GetHost())
+			cfg.say("the server in the agent's %s gets a placeholder for %s: that key is for %s alone. Import the key and the URL in one file, or delete the secret %[1]s if it is old", own, name, preset.Targets[0].GetHost())
 			preset.BaseVars = nil
 		}
 		maps.Copy(vars, preset.Variables(base, s.GetPath()))

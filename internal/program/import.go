@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -78,7 +79,7 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 	}
 	cfg.say("imported %s for the agent %s/%s. Move the file away, and delete it once the program works without it", cfg.Import, id.Tenant, id.Agent)
 	if len(replaced) > 0 {
-		cfg.say("that replaced %s. (To keep two projects apart, give each an agent of its own: --as dev/NAME.)", strings.Join(replaced, ", "))
+		cfg.say("that replaced its %s", strings.Join(replaced, ", "))
 	}
 	cfg.sayBrokered(hidden, values)
 	return nil
@@ -148,10 +149,10 @@ func importVariable(ctx context.Context, agent, provisioner *client.Client, name
 	return err
 }
 
-// offerImport compares a .env file here with what the program gets, and says which side is newer. Without such a file it warns
-// of an agent that has no secrets: the user may have imported them for another one.
+// offerImport compares a .env file here with what the program gets. It can't know which side is right. Without such a
+// file it warns of an agent that has no secrets: the user may have imported them for another one.
 func (cfg *Config) offerImport(given map[string]string, secrets agentSecrets) {
-	if cfg.DevDir == "" {
+	if cfg.DevDir == "" || filepath.Clean(cfg.Import) == ".env" {
 		return
 	}
 	values, err := dotenv.Read(".env")
@@ -161,27 +162,20 @@ func (cfg *Config) offerImport(given map[string]string, secrets agentSecrets) {
 	if len(values) == 0 && len(secrets.all) == 0 {
 		cfg.say("this agent has no secrets yet. Each agent has its own: --import FILE gives it some, and --as TENANT/AGENT runs the program as another one")
 	}
-	var newer, older []string // in the file
+	var missing, replaced []string
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		secret := secrets.all[name]
-		switch stored := cmp.Or(secrets.plain[name], given[name]); { // a brokered key looks different, since nobody can read it
-		case values[name] == stored || values[name] == "":
-		case secret == nil || editedAfter(".env", secret):
-			newer = append(newer, name)
-		default:
-			older = append(older, name)
+		switch value := values[name]; {
+		case value == "" || value == cmp.Or(secrets.plain[name], given[name]):
+		case secrets.all[name] == nil:
+			missing = append(missing, name)
+		default: // also a brokered key, which nobody can read to compare
+			replaced = append(replaced, name)
 		}
 	}
-	if len(older) > 0 {
-		cfg.say("hexrd got %s after .env was last changed: take that out of the file, or the next import goes back to it", strings.Join(older, ", "))
+	if len(missing) > 0 {
+		cfg.say(".env holds %s, which hexrd doesn't have: `hexrd run --import FILE -- true` stores the lines of a file", strings.Join(missing, ", "))
 	}
-	if len(newer) > 0 {
-		cfg.say("hexrd does not have what .env says for %s: `hexrd run --import .env -- true` imports the file", strings.Join(newer, ", "))
+	if len(replaced) > 0 {
+		cfg.say("the program gets hexrd's %s, whatever .env says. Move the file away, or import it to replace what hexrd has", strings.Join(replaced, ", "))
 	}
-}
-
-// editedAfter reports whether a file is newer than a secret.
-func editedAfter(file string, secret *hexrv1.SecretInfo) bool {
-	info, err := os.Stat(file)
-	return err == nil && info.ModTime().After(secret.GetCreatedAt().AsTime())
 }

@@ -67,8 +67,12 @@ def test_the_rotator_rotates_what_is_due(vault: VaultClient, caplog: pytest.LogC
     assert len(live) == 1 + sum(r.path == "found" for r in done)
 
 
-def test_the_rotator_reports_a_mistyped_path(vault: VaultClient) -> None:
+def test_the_rotator_reports_a_mistyped_path_and_goes_on(vault: VaultClient) -> None:
+    vault.put("db/password", "v", rotation="1s")
     errors: list[Exception] = []
-    with Rotator(vault, on_error=errors.append).add("db/pasword", generators.key()):
-        eventually(lambda: len(errors) > 0)
-    assert isinstance(errors[0], NotFoundError)
+    rotator = Rotator(vault, on_error=errors.append)
+    for path in ("db/pasword", "db/pass word", "db/password"):
+        rotator.add(path, generators.key())
+    with rotator:
+        eventually(lambda: vault.get("db/password") != "v")
+    assert [type(err) for err in errors[:2]] == [NotFoundError, InvalidRequestError]
