@@ -62,8 +62,8 @@ var (
 		"the nodes removed these audit rows, since an archive has them: read them there, as with `hexrd audit query --archive PLACE`")
 	errOldCheckpoint = refusal.New(codes.FailedPrecondition, "OLD_CHECKPOINT",
 		"the nodes have a newer checkpoint that witnesses signed: take a new one to them")
-	errDenied = refusal.New(codes.PermissionDenied, "DENIED", "this identity may not do that there: check the scope. "+
-		"If it was a change: only a provisioner changes what a provisioner put, or a key that `hexrd run --import` hid (an import replaces that; `hexrd dev exec /hexr/provisioner/dev/ann --` makes you its provisioner)")
+	errDenied = refusal.New(codes.PermissionDenied, "DENIED", "this identity may not do that there: check its class with `hexrd whoami`, and the scope. "+
+		"Only a provisioner changes what a provisioner put, or a key that `hexrd run --import` hid")
 	errBlocked = refusal.New(codes.PermissionDenied, "BLOCKED", "this identity is blocked: ask an operator")
 
 	errNotFound = refusal.New(codes.NotFound, "NOT_FOUND", "nothing that this identity can see has that name: check path, scope and version")

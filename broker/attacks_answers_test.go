@@ -24,6 +24,7 @@ func attackAnswers(t *testing.T, s *stage) {
 		w.WriteHeader(http.StatusEarlyHints)
 		w.Header().Set("Set-Cookie", "session=1")
 		w.Header().Set("Trailer", "X-End")
+		w.Header().Set("X-"+realKey, "1")
 		w.WriteHeader(http.StatusUnauthorized)
 		for _, form := range forms {
 			for i := range form {
@@ -36,6 +37,9 @@ func attackAnswers(t *testing.T, s *stage) {
 	})
 	got := send(t, request(t, "GET", s.base+"/api.openai.com/v1/models", ""))
 	all := fmt.Sprint(got.header, got.body)
+	if got.header.Get("X-"+realKey) != "" {
+		t.Error("the key is in the name of a header")
+	}
 	for _, form := range forms {
 		if strings.Contains(all, form) || strings.Contains(all, form[4:len(form)-4]) {
 			t.Errorf("%s is in %s", form, all)

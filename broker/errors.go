@@ -34,6 +34,9 @@ func writeError(w http.ResponseWriter, err error) {
 	if status == http.StatusServiceUnavailable || status == http.StatusTooManyRequests {
 		w.Header().Set("Retry-After", "1")
 	}
+	if e == errNoPlaceholder { // git sends its credentials only when it is asked for them
+		w.Header().Set("WWW-Authenticate", `Basic realm="hexrd"`)
+	}
 	// In full duplex, net/http drops a connection whose request body the handler left unread, and doesn't tell the client.
 	// The client's next request would fail on it.
 	w.Header().Set("Connection", "close")

@@ -48,9 +48,10 @@ func (b *Broker) forward(w http.ResponseWriter, r *http.Request, to destination,
 			default:
 				return errCompressed
 			}
-			resp.Header.Del("Set-Cookie")
+			resp.Status = "" // after a switch of protocols, the proxy would pass on the service's own words
 			resp.Header.Del(errorHeader)
 			hide.header(resp.Header)
+			hide.header(resp.Trailer) // their names come first
 			resp.Body = hide.body(resp)
 			return nil
 		},

@@ -118,8 +118,13 @@ func (m mask) lastWord(text []byte) int {
 
 func endsWord(c byte) bool { return c <= ' ' || strings.IndexByte(`"'<>()[]{},;`, c) >= 0 }
 
+// header masks the values of headers. It removes cookies, and headers whose name has the value in any case.
 func (m mask) header(h http.Header) {
-	for _, values := range h {
+	h.Del("Set-Cookie")
+	for name, values := range h {
+		if slices.ContainsFunc(m.patterns, func(p []byte) bool { return strings.Contains(strings.ToLower(name), strings.ToLower(string(p))) }) {
+			delete(h, name)
+		}
 		for i, v := range values {
 			out := []byte(v)
 			m.hide(out, []byte(v))

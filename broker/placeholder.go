@@ -50,7 +50,7 @@ func secretsInField(field string) []string {
 }
 
 var (
-	errNoPlaceholder = &client.Error{Code: codes.InvalidArgument, Reason: "NO_PLACEHOLDER",
+	errNoPlaceholder = &client.Error{Code: codes.Unauthenticated, Reason: "NO_PLACEHOLDER",
 		Message: "no header and no query field names a secret: send the variable that `hexrd run` sets in place of the key, such as $OPENAI_API_KEY. " +
 			"Has the program replaced it with the value in a .env file?"}
 	errTwoSecrets = &client.Error{Code: codes.InvalidArgument, Reason: "TWO_SECRETS",

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"os/exec"
 	"strings"
 	"testing"
 )
@@ -65,6 +66,15 @@ func TestTraffic(t *testing.T) {
 		}
 		if _ = resp.Body.Close(); !resp.Close {
 			t.Error("the program may use the connection again, which the front drops after a large body")
+		}
+	})
+	t.Run("git, which asks first without credentials", func(t *testing.T) {
+		s.services.take()
+		remote := strings.Replace(s.base, "//", "//x:"+placeholder+"@", 1) + "/api.openai.com/v1/repository"
+		git := exec.CommandContext(t.Context(), "git", "-c", "http.proxy=", "-c", "credential.helper=", "ls-remote", remote)
+		out, _ := git.CombinedOutput() // the service has no repository
+		if seen := s.services.take(); len(seen) == 0 || seen[0].Header.Get("Authorization") != "Bearer "+realKey {
+			t.Errorf("the service got %v, and git says %s", seen, out)
 		}
 	})
 	t.Run("a WebSocket", func(t *testing.T) {

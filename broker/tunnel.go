@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"io"
@@ -92,7 +93,10 @@ func accept(w http.ResponseWriter) net.Conn {
 		_ = conn.Close()
 		return nil
 	}
-	return &bufferedConn{conn, buffered}
+	// Don't read on through buffered: it tells net/http of each timeout, which then ends the tunnel's context. The server
+	// inside of a tunnel interrupts its own reads with timeouts.
+	early, _ := buffered.Peek(buffered.Reader.Buffered())
+	return &bufferedConn{conn, io.MultiReader(bytes.NewReader(early), conn)}
 }
 
 // bufferedConn reads what came behind the CONNECT first.

@@ -1,8 +1,10 @@
 package broker
 
 import (
+	"bufio"
 	"crypto/tls"
 	"crypto/x509"
+	"io"
 	"net/http"
 	"net/url"
 	"strings"
@@ -38,6 +40,24 @@ func TestTunnels(t *testing.T) {
 	if seen := s.services.take(); len(seen) != 1 || seen[0].Header.Get("Authorization") != "Bearer "+realKey {
 		t.Errorf("the service got %v", seen)
 	}
+	t.Run("a WebSocket stays open", func(t *testing.T) {
+		s.services.answers(t, func(w http.ResponseWriter, _ *http.Request) { echoLines(w) })
+		defer s.services.take()
+		r := request(t, "GET", "https://api.openai.com/v1/realtime", "")
+		r.Header["Connection"], r.Header["Upgrade"] = []string{"Upgrade"}, []string{"websocket"}
+		resp, err := through("KEY").Do(r)
+		if err != nil || resp.StatusCode != http.StatusSwitchingProtocols {
+			t.Fatalf("%v: %v", resp, err)
+		}
+		defer func() { _ = resp.Body.Close() }()
+		socket, lines := resp.Body.(io.Writer), bufio.NewReader(resp.Body)
+		for i := range 200 {
+			_, _ = io.WriteString(socket, "ping\n")
+			if _, err := lines.ReadString('\n'); err != nil {
+				t.Fatalf("message %d: %v", i, err)
+			}
+		}
+	})
 	r = request(t, "GET", "https://api.openai.com/v1/models", "")
 	r.Host = "api.other.com"
 	s.refused(t, "another Host", sendBy(t, through("KEY"), r), "HOST")

@@ -1,20 +1,33 @@
 package fsm
 
-import "github.com/hexrdev/hexrd/fsm/fsmpb"
+import (
+	"cmp"
+
+	"github.com/hexrdev/hexrd/fsm/fsmpb"
+)
 
 // A secret with a binding is brokered. Agents can't read it. A broker inserts it into an agent's request if the request matches one of
 // the binding's targets. Only a put sets a binding, so choosing the targets requires knowing the value. Otherwise a caller could have
 // an unknown value sent to a host that it controls.
 
 // bindingOf is the binding that a record has after a put; nil: it is a plain secret.
-func (r *record) bindingOf(op *fsmpb.Put) *fsmpb.Binding {
+//
+// A provisioner's first put in a narrow scope inherits the binding of the secret that it hides from the agent. Otherwise an agent
+// could ask for its tenant's expired key, and read the new one.
+func (x *access) bindingOf(r *record, op *fsmpb.Put) *fsmpb.Binding {
 	switch {
 	case len(op.GetBinding().GetTargets()) > 0:
 		return op.GetBinding()
 	case op.GetBinding() != nil:
 		return nil
 	}
-	return r.keptBinding()
+	decided := x.live(r) && r.provided() // a provisioner has let agents read it
+	if r.keptBinding() != nil || decided || x.caller.Class != ClassProvisioner {
+		return r.keptBinding()
+	}
+	agent := Scope{TrustDomain: r.scope.TrustDomain, Tenant: r.scope.Tenant, Agent: r.scope.Agent}
+	tenant := Scope{TrustDomain: r.scope.TrustDomain, Tenant: r.scope.Tenant}
+	return cmp.Or(x.record(agent, r.path).keptBinding(), x.record(tenant, r.path).keptBinding())
 }
 
 // keptBinding is the binding that the record's next value inherits. A put after a deletion begins anew.

@@ -20,14 +20,15 @@ func (x *access) put(op *fsmpb.Put) *fsmpb.Result {
 	if !x.mayChange(r) {
 		return denied()
 	}
-	x.detail = describePut(op, r.bindingOf(op))
-	if refused := x.checkPut(op, r); refused != nil {
+	bound := x.bindingOf(r, op)
+	x.detail = describePut(op, bound)
+	if refused := x.checkPut(op, r, bound); refused != nil {
 		return refused
 	}
 	if op.GetRequest() != 0 && x.answerRequest(op.GetRequest(), s, op.GetPath(), fsmpb.SecretRequest_STATE_APPROVED, "") == nil {
 		return notFound()
 	}
-	x.write(op, r)
+	x.write(op, r, bound)
 	x.version = r.head.GetVersion()
 	return x.written(r, x.version)
 }
@@ -69,8 +70,8 @@ func (x *access) mayChange(r *record) bool {
 	return x.caller.Class == ClassProvisioner || !provided
 }
 
-func (x *access) checkPut(op *fsmpb.Put, r *record) *fsmpb.Result {
-	if op.GetSize() > x.st.Settings.GetValueMaxBytes() || r.bindingOf(op) != nil && op.GetUnsendable() {
+func (x *access) checkPut(op *fsmpb.Put, r *record, bound *fsmpb.Binding) *fsmpb.Result {
+	if op.GetSize() > x.st.Settings.GetValueMaxBytes() || bound != nil && op.GetUnsendable() {
 		return invalid()
 	}
 	if op.ExpectedVersion != nil {
@@ -113,14 +114,14 @@ func (x *access) shadowed(r *record) bool {
 	return x.current(agent, r.path).provided()
 }
 
-func (x *access) write(op *fsmpb.Put, r *record) {
+func (x *access) write(op *fsmpb.Put, r *record, bound *fsmpb.Binding) {
 	if r.head.GetDeletedAt() != 0 { // a put ends a deletion: what was deleted does not come back
 		x.empty(r)
 	}
 	if r.head == nil {
 		r.head = &fsmpb.Head{Path: r.path, Scope: r.scope.String()}
 	}
-	r.bind(r.bindingOf(op))
+	r.bind(bound)
 	v := x.addVersion(r, op.GetSealed(), op.GetSize(), op.GetLabels())
 	v.Role = op.GetRole()
 	v.Canary = op.GetCanary()

@@ -272,6 +272,20 @@ func TestBindingOutlivesItsVersions(t *testing.T) {
 	b.One(mainID, put("k", agentScope, "its own"), ok)
 }
 
+// TestBindingReachesNarrowerScopes: an agent that asks for its tenant's brokered key again does not get the next one in clear.
+func TestBindingReachesNarrowerScopes(t *testing.T) {
+	b := newCluster(t)
+	b.One(provID, bind("k", tenantScope, "first", bound("a.example", "")), ok)
+	b.One(provID, destroy("k", tenantScope, 1), ok)
+	b.One(mainID, put("k", agentScope, "its own"), ok) // which must not count as a decision that agents read it
+	b.One(provID, put("k", agentScope, "second"), ok)
+	b.One(mainID, get("k", "", 0), fsmpb.Outcome_OUTCOME_BROKERED)
+	b.One(mainID, use("k", "a.example", "/"), ok)
+	b.One(provID, bind("k", agentScope, "plain", &fsmpb.Binding{}), ok)
+	b.One(provID, put("k", agentScope, "plain again"), ok)
+	b.One(mainID, get("k", "", 0), ok)
+}
+
 // checkReads tries all ways to all versions.
 func checkReads(rt *rapid.T, b bench, path string, versions map[uint64]*boundVersion) {
 	ways := []*fsmpb.Access{get(path, "", 0), get(path, agentScope, 0), use(path, "a.example", "/"), use(path, "b.example", "/")}

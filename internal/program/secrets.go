@@ -31,10 +31,8 @@ type agentSecrets struct {
 
 // findBrokered returns the brokered secret at a path, or nil.
 func (s agentSecrets) findBrokered(path string) *hexrv1.SecretInfo {
-	for _, b := range s.brokered {
-		if b.GetPath() == path {
-			return b
-		}
+	if info := s.all[path]; info.GetBinding() != nil {
+		return info
 	}
 	return nil
 }
@@ -64,6 +62,10 @@ func (cfg *Config) readSecrets(ctx context.Context, c *client.Client) (agentSecr
 	for info, err := range c.List(ctx, client.ListOptions{PageSize: 1000}) {
 		if err != nil {
 			return s, err
+		}
+		// A path comes once for each scope, the narrowest first. A get finds the first that a provisioner put, or else the first.
+		if first := s.all[info.GetPath()]; first != nil && (first.GetByProvisioner() || !info.GetByProvisioner()) {
+			continue
 		}
 		s.all[info.GetPath()] = info
 		if preset, ok := broker.FindPreset(info.GetRole().GetProvider()); ok { // a cloud role in place of a key

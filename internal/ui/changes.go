@@ -21,8 +21,8 @@ const (
 // done says what a change did. The page's address names it, so it can't say anything else.
 var done = map[string]string{
 	"put":      "Stored.",
-	"rotate":   "Rotated. The version before stays readable by its number for a day.",
-	"random":   "Rotated to a random value. The version before stays readable by its number for a day.",
+	"rotate":   "Rotated. The version before is kept for a day.",
+	"random":   "Rotated to a random value. The version before is kept for a day.",
 	"delete":   "Deleted. Agents can't read it any more.",
 	"undelete": "It is back.",
 
