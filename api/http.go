@@ -14,7 +14,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/hexrdev/hexrd/api/fields"
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/api/ratelimit"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
@@ -139,9 +138,6 @@ func (t *httpTransport) readRequest(w http.ResponseWriter, r *http.Request, p *r
 	p.ChargeBytes(len(body))
 	if err != nil {
 		return nil, err
-	}
-	if takesQuery(r) && fields.ParseBody(body).End() != nil { // else a delete would ignore its scope
-		return nil, invalid(r.Method + " takes its fields in the query, not in a body")
 	}
 	return rt.decode(rt.variable, r, body)
 }

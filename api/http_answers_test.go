@@ -67,7 +67,6 @@ func TestHTTP(t *testing.T) {
 		{"unknown parameter", agent, "GET", "/v1/secrets/k?debug=1", "", 400, "INVALID_ARGUMENT"},
 		{"parameter twice", agent, "GET", "/v1/secrets/k?version=1&version=2", "", 400, "INVALID_ARGUMENT"},
 		{"an empty number", agent, "DELETE", "/v1/secrets/raw?destroy=true&version=", "", 400, "INVALID_ARGUMENT"},
-		{"a scope in the body of a delete", agent, "DELETE", "/v1/secrets/raw", `{"scope":"other"}`, 400, "in the query"},
 		{"an empty flag", agent, "DELETE", "/v1/secrets/raw?destroy=", "", 400, "INVALID_ARGUMENT"},
 		{"an empty time", auditor, "GET", "/v1/audit?until=", "", 400, "INVALID_ARGUMENT"},
 		{"no number", agent, "GET", "/v1/secrets/k?version=x", "", 400, "INVALID_ARGUMENT"},

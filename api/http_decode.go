@@ -22,7 +22,7 @@ func decodeAs[M any, P interface {
 }](inPath protoreflect.Name) decoder {
 	return func(variable string, r *http.Request, body []byte) (proto.Message, error) {
 		var src fields.Source = fields.QueryOf(r)
-		if !takesQuery(r) {
+		if r.Method != http.MethodGet && r.Method != http.MethodDelete {
 			src = fields.BodyOf(r, body)
 		}
 		m := P(new(M)).ProtoReflect()
@@ -32,10 +32,6 @@ func decodeAs[M any, P interface {
 		fields.Fill(m, src, inPath)
 		return m.Interface(), src.End()
 	}
-}
-
-func takesQuery(r *http.Request) bool {
-	return r.Method == http.MethodGet || r.Method == http.MethodDelete
 }
 
 func decodeDestroy(path string, r *http.Request, _ []byte) (proto.Message, error) {

@@ -56,7 +56,7 @@ func (f files) GetX509SVID() (*x509svid.SVID, error) {
 	svid, err := x509svid.Load(f.c.CertFile, f.c.KeyFile)
 	if err != nil {
 		return nil, fmt.Errorf("load SVID from %s and %s: %w", f.c.CertFile, f.c.KeyFile,
-			whyNotLoaded(err, "not an X.509-SVID with its own key in PKCS#8: the certificate needs one spiffe:// URI, CA:FALSE and the key usage digitalSignature"))
+			whyNotLoaded(err, "the key belongs to another certificate or is not in PKCS#8, or this is no X.509-SVID, which needs one spiffe:// URI, CA:FALSE and the key usage digitalSignature"))
 	}
 	return svid, nil
 }

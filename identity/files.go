@@ -117,7 +117,7 @@ func (s *fileSource) refresh(p *part) {
 	if !changed {
 		return
 	}
-	s.cfg.Logger.Debug("identity files reloaded", "part", p.name)
+	s.cfg.Logger.Info("identity files reloaded", "part", p.name)
 	if errors.Is(CheckOwn(s), ErrOwnBundle) {
 		s.cfg.Logger.Warn("the renewed bundle does not verify this node's certificate: renew that, or put its CA back into the bundle")
 	}
@@ -180,7 +180,7 @@ func explainSVID(cert, key []byte) error {
 	case !holdsPEM(key, "PRIVATE KEY"):
 		return errors.New("key file: no PEM block PRIVATE KEY (PKCS#8)")
 	}
-	return errors.New("certificate and key files: not an X.509-SVID with its own key: the certificate needs one spiffe:// URI, CA:FALSE and the key usage digitalSignature")
+	return errors.New("certificate and key files: the key belongs to another certificate, or this is no X.509-SVID, which needs one spiffe:// URI, CA:FALSE and the key usage digitalSignature")
 }
 
 func holdsPEM(data []byte, kind string) bool {

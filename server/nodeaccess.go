@@ -74,7 +74,7 @@ func joinAdvice(join *fsmpb.Join, o fsmpb.Outcome) string {
 	case o == fsmpb.Outcome_OUTCOME_QUOTA:
 		return "the cluster has as many members as it may have: `hexrd members remove` those that are gone"
 	case len(join.GetTokenHash()) == 0:
-		return "it needs a token to join: put one of `hexrd token create NODE-ID` into the file of --token-file"
+		return "it needs a token to join: put one of `hexrd token create NODE-ID` into the file of --token-file; add --replace for an ID that was a member before"
 	}
 	return "the token is not one for this node, or is used or expired, or the ID was removed or lost in a recovery: " +
 		"make a new one with `hexrd token create NODE-ID`, and add --replace for an ID that was a member before"

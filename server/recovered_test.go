@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
@@ -72,5 +73,27 @@ func TestRemovedNodeIsNotRecovered(t *testing.T) {
 	}
 	if !strings.Contains(err.Error(), "this node was removed") {
 		t.Error(err)
+	}
+}
+
+// TestNoRecoveryBesideARunningNode: halfway through a change of the CA, the nodes don't trust each other. They are not lost,
+// and a recovery would make two clusters of them.
+func TestNoRecoveryBesideARunningNode(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, 2)
+	c.Stop("n2")
+	cfg := *c.Config("n2")
+	cfg.Identity = testcluster.NewAuthority(t).Files(t.TempDir(), "/hexr/node/n2", time.Hour)
+	r, err := server.OpenRecovery(t.Context(), cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = r.Close() }()
+	if err := r.AskLost(t.Context()); err == nil || !strings.Contains(err.Error(), "n1 runs") {
+		t.Errorf("while n1 runs: %v", err)
+	}
+	c.Stop("n1")
+	if err := r.AskLost(t.Context()); err != nil {
+		t.Errorf("once n1 is down: %v", err)
 	}
 }

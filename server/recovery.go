@@ -3,9 +3,13 @@ package server
 import (
 	"context"
 	"crypto/ed25519"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/url"
+	"slices"
+	"time"
 
 	"github.com/hexrdev/hexrd/cluster"
 	"github.com/hexrdev/hexrd/cluster/clusterpb"
@@ -100,18 +104,38 @@ func (r *Recovery) open(ctx context.Context, c Config) (err error) {
 // NodeID is the node's, from its SVID.
 func (r *Recovery) NodeID() string { return r.identity.nodeID }
 
-// AskLost calls the other members at their last addresses, and fails if one answers: any answer proves that its process runs. The
-// exception is a node that belongs to no cluster. It waits with an empty disk, so it counts as lost.
+// AskLost calls the other members at their last addresses, and fails if one of them runs. The exception is a node that belongs to
+// no cluster. It waits with an empty disk, so it counts as lost.
 func (r *Recovery) AskLost(ctx context.Context) error {
 	for _, a := range cluster.AskAll(ctx, r.Holdings.Members, func(ctx context.Context, m node.LastHeard) (*clusterpb.StatusResponse, error) {
 		return r.peers.Status(ctx, m.GetId(), m.GetAddress(), "")
 	}) {
-		if !errors.Is(a.Err, refusal.NotReached) && !errors.Is(a.Err, refusal.NoCluster) {
+		id, addr := a.Member.GetId(), a.Member.GetAddress()
+		switch {
+		case errors.Is(a.Err, refusal.NoCluster):
+		case !errors.Is(a.Err, refusal.NotReached):
 			return fmt.Errorf("%s answers at %s, so it is not lost: start this node as usual; if the others have no quorum even then, stop "+
-				"all of them, and recover the most advanced one", a.Member.GetId(), a.Member.GetAddress())
+				"all of them, and recover the most advanced one", id, addr)
+		case presents(ctx, addr, fsm.NodeSPIFFEID(r.identity.td.Name(), id)):
+			return fmt.Errorf("%s runs at %s, so it is not lost, but it can't talk with this node: check that both certificates are "+
+				"valid, and that both trust bundles have the other's CA", id, addr)
 		}
 	}
 	return nil
+}
+
+// presents reports whether a server shows a certificate with that SPIFFE ID. It does not verify it: a node runs on with a
+// certificate that has expired, or whose CA this node doesn't know.
+func presents(ctx context.Context, addr, id string) bool {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	conn, err := (&tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true}}).DialContext(ctx, "tcp", addr)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = conn.Close() }()
+	leaf := conn.(*tls.Conn).ConnectionState().PeerCertificates[0]
+	return slices.ContainsFunc(leaf.URIs, func(u *url.URL) bool { return u.String() == id })
 }
 
 // Recover writes the beginning of a new epoch into the node's log. It asks the lost members first,

@@ -69,7 +69,7 @@ func TestRunWithoutConfiguration(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(home, ".env"), []byte("DATABASE_URL=postgres://db/2\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if out := hexrd("run", "--as", "acme/researcher", "true"); !strings.Contains(out, "another DATABASE_URL than hexrd") {
+	if out := hexrd("run", "--as", "acme/researcher", "true"); !strings.Contains(out, "gets hexrd's DATABASE_URL, whatever .env says") {
 		t.Errorf("nobody hears that an edited .env has no effect: %s", out)
 	}
 }

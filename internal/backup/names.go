@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -77,7 +78,7 @@ func (o owner) prune(ctx context.Context, f *bucket.Folder, keep int) error {
 	return f.Delete(ctx, old...)
 }
 
-// askForName returns the error for a user who named a folder in place of a backup. It lists the newest ones of any owner.
+// askForName returns the error for a user who named a folder in place of a backup. It lists the newest one of each owner.
 func askForName(ctx context.Context, f *bucket.Folder) error {
 	names, err := f.List(ctx, namePrefix)
 	if err != nil {
@@ -87,10 +88,10 @@ func askForName(ctx context.Context, f *bucket.Folder) error {
 	if len(names) == 0 {
 		return errors.New("no backup in this folder has a name that hexrd gave it: name the file")
 	}
-	slices.SortStableFunc(names, func(a, b string) int {
-		atA, _ := timeOf(a)
-		atB, _ := timeOf(b)
-		return atA.Compare(atB)
-	})
-	return fmt.Errorf("this is a folder: name a backup in it. Of those that hexrd named, the newest comes last: %s", strings.Join(names[max(0, len(names)-3):], ", "))
+	newest := map[string]string{} // names sort by their time within an owner
+	for _, name := range names {
+		owner := name[:strings.LastIndex(name, "-")]
+		newest[owner] = max(newest[owner], name)
+	}
+	return fmt.Errorf("this is a folder: name a backup in it. The newest of each cluster and epoch: %s", strings.Join(slices.Sorted(maps.Values(newest)), ", "))
 }

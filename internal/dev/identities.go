@@ -2,6 +2,7 @@ package dev
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"slices"
 	"strings"
@@ -107,13 +108,13 @@ func (c *Cluster) life(asked time.Duration) (time.Duration, error) {
 	return asked, nil
 }
 
-// Serve serves identities (see ParseID) from this process, for a client in it.
+// Serve serves identities (see ParseID) on a socket of their own, until the caller closes it.
 func (c *Cluster) Serve(ctx context.Context, ids ...string) (*WorkloadServer, error) {
 	parsed, err := c.parseIDs(ids)
 	if err != nil {
 		return nil, err
 	}
-	return c.serveIdentities(ctx, parsed, "id-"+short(fmt.Sprint(parsed))+".sock", c.cfg.ttl(), false)
+	return c.serveIdentities(ctx, parsed, "id-"+short(rand.Text())+".sock", c.cfg.ttl(), false)
 }
 
 func (c *Cluster) serveIdentity(ctx context.Context, path, socketName string, node bool) (*WorkloadServer, error) {

@@ -187,10 +187,10 @@ func (w *WaitingNode) reason(why error) string {
 		return fmt.Sprintf("not a member of any cluster yet: %v", why)
 	case len(w.join.Addresses) > 0:
 		return fmt.Sprintf("not a member of any cluster yet, and neither are %s: run `hexrd init --addr %s` on an operator's machine "+
-			"to begin one here", strings.Join(w.join.Addresses, ", "), w.cfg.Address)
+			"to begin a new one here, or `hexrd restore` a backup", strings.Join(w.join.Addresses, ", "), w.cfg.Address)
 	}
 	return fmt.Sprintf("not a member of any cluster yet: run `hexrd init --addr %s` on an operator's machine to begin one here, "+
-		"or start this node with --join to join one", w.cfg.Address)
+		"start this node with --join to join one, or `hexrd restore` a backup", w.cfg.Address)
 }
 
 // explain records why the node still waits, and logs the reason if it is a new one.
