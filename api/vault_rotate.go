@@ -21,6 +21,9 @@ const (
 func (v *vaultService) rotate(ctx context.Context, a *fsmpb.Access) (*fsmpb.Result, error) {
 	r, _, err := v.replica.decide(ctx, a)
 	switch {
+	case r.GetOutcome() == fsmpb.Outcome_OUTCOME_BROKERED:
+		return nil, errConflict.With("an agent wrote this secret at the path of a brokered one, and could read what a rotation stores: " +
+			"use `hexrd put`, which keeps it brokered")
 	case r.GetOutcome() != fsmpb.Outcome_OUTCOME_CONFLICT:
 	case r.GetRotation() == nil:
 		return nil, errRotationLost

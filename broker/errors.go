@@ -34,7 +34,7 @@ func writeError(w http.ResponseWriter, err error) {
 	if status == http.StatusServiceUnavailable || status == http.StatusTooManyRequests {
 		w.Header().Set("Retry-After", "1")
 	}
-	if e == errNoPlaceholder { // git sends its credentials only when it is asked for them
+	if e == errNoCredentials {
 		w.Header().Set("WWW-Authenticate", `Basic realm="hexrd"`)
 	}
 	// In full duplex, net/http drops a connection whose request body the handler left unread, and doesn't tell the client.

@@ -50,10 +50,12 @@ func secretsInField(field string) []string {
 }
 
 var (
-	errNoPlaceholder = &client.Error{Code: codes.Unauthenticated, Reason: "NO_PLACEHOLDER",
+	errNoPlaceholder = &client.Error{Code: codes.InvalidArgument, Reason: "NO_PLACEHOLDER",
 		Message: "no header and no query field names a secret: send the variable that `hexrd run` sets in place of the key, such as $OPENAI_API_KEY. " +
 			"Has the program replaced it with the value in a .env file?"}
-	errTwoSecrets = &client.Error{Code: codes.InvalidArgument, Reason: "TWO_SECRETS",
+	// errNoCredentials makes git try again with its credentials. After a second 401 it would erase those that it has stored.
+	errNoCredentials = &client.Error{Code: codes.Unauthenticated, Reason: errNoPlaceholder.Reason, Message: errNoPlaceholder.Message}
+	errTwoSecrets    = &client.Error{Code: codes.InvalidArgument, Reason: "TWO_SECRETS",
 		Message: "the request names two secrets, and a request has room for one: send one placeholder"}
 )
 
@@ -77,6 +79,9 @@ func secretsOf(r *http.Request) []string {
 func secretOf(r *http.Request) (string, error) {
 	switch paths := secretsOf(r); len(paths) {
 	case 0:
+		if r.Header.Get("Authorization") == "" {
+			return "", errNoCredentials
+		}
 		return "", errNoPlaceholder
 	case 1:
 		return paths[0], nil

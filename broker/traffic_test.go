@@ -76,6 +76,11 @@ func TestTraffic(t *testing.T) {
 		if seen := s.services.take(); len(seen) == 0 || seen[0].Header.Get("Authorization") != "Bearer "+realKey {
 			t.Errorf("the service got %v, and git says %s", seen, out)
 		}
+		r := request(t, "GET", s.base+"/api.openai.com/v1/repository", "")
+		r.SetBasicAuth("ann", "her own token")
+		if got := send(t, r); got.status != http.StatusBadRequest {
+			t.Errorf("status %d: after a 401 git erases the token that it has stored", got.status)
+		}
 	})
 	t.Run("a WebSocket", func(t *testing.T) {
 		s.services.answers(t, func(w http.ResponseWriter, _ *http.Request) { echoLines(w) })

@@ -1,8 +1,6 @@
 package fsm
 
 import (
-	"cmp"
-
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
 
@@ -21,13 +19,22 @@ func (x *access) bindingOf(r *record, op *fsmpb.Put) *fsmpb.Binding {
 	case op.GetBinding() != nil:
 		return nil
 	}
-	decided := x.live(r) && r.provided() // a provisioner has let agents read it
-	if r.keptBinding() != nil || decided || x.caller.Class != ClassProvisioner {
+	if x.caller.Class != ClassProvisioner {
 		return r.keptBinding()
 	}
 	agent := Scope{TrustDomain: r.scope.TrustDomain, Tenant: r.scope.Tenant, Agent: r.scope.Agent}
 	tenant := Scope{TrustDomain: r.scope.TrustDomain, Tenant: r.scope.Tenant}
-	return cmp.Or(x.record(agent, r.path).keptBinding(), x.record(tenant, r.path).keptBinding())
+	for _, r := range []*record{r, x.record(agent, r.path), x.record(tenant, r.path)} {
+		if r.keptBinding() != nil || x.live(r) && r.provided() { // a provisioner has decided
+			return r.keptBinding()
+		}
+	}
+	return nil
+}
+
+// losesBinding reports whether a put would inherit a binding that a rotation, which sets none, would leave out.
+func (x *access) losesBinding(r *record) bool {
+	return r.keptBinding() == nil && x.bindingOf(r, nil) != nil
 }
 
 // keptBinding is the binding that the record's next value inherits. A put after a deletion begins anew.

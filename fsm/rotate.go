@@ -31,6 +31,8 @@ func (x *access) rotateBegin(op *fsmpb.RotateBegin) *fsmpb.Result {
 		return heldResult()
 	case x.shadowed(r):
 		return outcome(fsmpb.Outcome_OUTCOME_SHADOWED)
+	case x.losesBinding(r):
+		return outcome(fsmpb.Outcome_OUTCOME_BROKERED)
 	}
 	provisioner := x.caller.Class == ClassProvisioner
 	if old != nil && old.GetByProvisioner() != provisioner {
@@ -92,6 +94,8 @@ func (x *access) rotateStage(op *fsmpb.RotateStage) *fsmpb.Result {
 		return invalid()
 	case x.shadowed(r):
 		return outcome(fsmpb.Outcome_OUTCOME_SHADOWED)
+	case x.losesBinding(r):
+		return outcome(fsmpb.Outcome_OUTCOME_BROKERED)
 	case !x.room(r.scope, 0, op.GetSize()):
 		return outcome(fsmpb.Outcome_OUTCOME_QUOTA)
 	}

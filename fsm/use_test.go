@@ -278,6 +278,7 @@ func TestBindingReachesNarrowerScopes(t *testing.T) {
 	b.One(provID, bind("k", tenantScope, "first", bound("a.example", "")), ok)
 	b.One(provID, destroy("k", tenantScope, 1), ok)
 	b.One(mainID, put("k", agentScope, "its own"), ok) // which must not count as a decision that agents read it
+	b.One(provID, begin("k", agentScope, time.Minute), fsmpb.Outcome_OUTCOME_BROKERED)
 	b.One(provID, put("k", agentScope, "second"), ok)
 	b.One(mainID, get("k", "", 0), fsmpb.Outcome_OUTCOME_BROKERED)
 	b.One(mainID, use("k", "a.example", "/"), ok)

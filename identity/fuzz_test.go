@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/spiffe/go-spiffe/v2/bundle/jwtbundle"
+	"github.com/spiffe/go-spiffe/v2/bundle/x509bundle"
 	"github.com/spiffe/go-spiffe/v2/proto/spiffe/workload"
 	"github.com/spiffe/go-spiffe/v2/workloadapi"
 	"google.golang.org/grpc"
@@ -18,7 +19,7 @@ import (
 )
 
 // FuzzFiles: whatever something writes into the identity's files, what was there
-// before stays, or an SVID takes its place.
+// before stays, or an SVID of the same ID takes its place.
 func FuzzFiles(f *testing.F) {
 	ca := newTestCA(f)
 	svid := ca.leaf([]string{agent}, nil)
@@ -33,12 +34,12 @@ func FuzzFiles(f *testing.F) {
 	f.Add(append(cert, cert...), append(key, key...), []byte("-----BEGIN CERTIFICATE-----\n-----END CERTIFICATE-----"), []byte("{}"))
 	f.Fuzz(func(t *testing.T, cert, key, bundle, jwks []byte) {
 		s := &fileSource{current: &current{}, cfg: Config{Logger: slog.New(slog.DiscardHandler)}}
-		if s.applySVID([][]byte{cert, key}) == nil {
-			if own, err := s.GetX509SVID(); err != nil || own.ID.IsZero() {
-				t.Fatal("an SVID without an ID")
-			}
+		_ = s.applySVID([][]byte{cert, key}) // as the first one
+		s = &fileSource{current: &current{svid: svid, x509: x509bundle.NewSet(ca.bundle())}, cfg: s.cfg, id: svid.ID}
+		_ = s.applySVID([][]byte{cert, key})
+		if own, err := s.GetX509SVID(); err != nil || own.ID != svid.ID {
+			t.Fatal("the SVID of another ID took its place")
 		}
-		s.id = svid.ID
 		if s.applyBundle([][]byte{bundle}) == nil {
 			if b, err := s.GetX509BundleForTrustDomain(testDomain); err != nil || b.Empty() {
 				t.Fatal("an empty bundle")
@@ -68,10 +69,11 @@ func (a *anything) FetchJWTBundles(_ *workload.JWTBundlesRequest, out grpc.Serve
 }
 
 // FuzzWorkloadAPI: no answer of a Workload API makes the source panic, or take
-// an SVID without an ID.
+// the SVID of another ID.
 func FuzzWorkloadAPI(f *testing.F) {
 	ca := newTestCA(f)
-	certs, key, err := ca.leaf([]string{agent}, nil).MarshalRaw()
+	svid := ca.leaf([]string{agent}, nil)
+	certs, key, err := svid.MarshalRaw()
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -98,7 +100,7 @@ func FuzzWorkloadAPI(f *testing.F) {
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
 		s := &workloadSource{
-			current: &current{}, cfg: Config{Logger: slog.New(slog.DiscardHandler)},
+			current: &current{svid: svid}, cfg: Config{Logger: slog.New(slog.DiscardHandler)},
 			gotX509: make(chan struct{}), gotJWT: make(chan struct{}),
 		}
 		if got, err := client.FetchX509Context(ctx); err == nil {
@@ -107,8 +109,8 @@ func FuzzWorkloadAPI(f *testing.F) {
 		if got, err := client.FetchJWTBundles(ctx); err == nil {
 			jwtWatcher{s}.OnJWTBundlesUpdate(got)
 		}
-		if svid, err := s.GetX509SVID(); err == nil && svid.ID.IsZero() {
-			t.Fatal("an SVID without an ID")
+		if own, err := s.GetX509SVID(); err != nil || own.ID != svid.ID {
+			t.Fatal("the SVID of another ID took its place")
 		}
 	})
 }

@@ -104,9 +104,9 @@ func TestOwnSVIDExpires(t *testing.T) {
 		cfg.Identity = c.Files(dir, "/hexr/node/n1", 15*time.Second)
 		cfg.Logger = slog.New(slog.NewTextHandler(log, nil))
 	})
-	c.Begin("n1")
+	operator := c.Begin("n1")
 	testcluster.Until(t, "the status to warn", func() bool {
-		s, _ := c.Operator.Status(t.Context())
+		s, _ := operator.Status(t.Context())
 		return strings.Contains(s.GetWarning(), "the certificate of n1 expires")
 	})
 	testcluster.Until(t, "the end of the SVID to be logged", func() bool { return strings.Contains(log.String(), "SVID has expired") })

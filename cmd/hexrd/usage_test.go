@@ -35,7 +35,7 @@ func TestUsageIsBlamedOnce(t *testing.T) {
 	t.Parallel()
 	for _, args := range []string{
 		"put a b", "get", "run", "rotate a b", "dev exec", "request approve", "audit query a", "put a --nothing", "backup create",
-		"audit query --caller agent/acme/*", "audit query --since 1h --until 2h", // no rows would look like an answer
+		"audit query --caller agent/acme/*", "audit query --path /k", "audit query --since 1h --until 2h", // no rows would look like an answer
 	} {
 		var said strings.Builder
 		code := run(t.Context(), strings.Fields(args), strings.NewReader(""), &said, &said)

@@ -93,5 +93,10 @@ func askForName(ctx context.Context, f *bucket.Folder) error {
 		owner := name[:strings.LastIndex(name, "-")]
 		newest[owner] = max(newest[owner], name)
 	}
-	return fmt.Errorf("this is a folder: name a backup in it. The newest of each cluster and epoch: %s", strings.Join(slices.Sorted(maps.Values(newest)), ", "))
+	names = slices.SortedFunc(maps.Values(newest), func(a, b string) int {
+		atA, _ := timeOf(a)
+		atB, _ := timeOf(b)
+		return atA.Compare(atB)
+	})
+	return fmt.Errorf("this is a folder: name a backup in it. These are the last of each cluster and epoch, and the newest comes last: %s", strings.Join(names, ", "))
 }

@@ -108,7 +108,7 @@ func (v *viewer) rotate(ctx context.Context, form url.Values, random bool) (err 
 	return err
 }
 
-// bindingOf is who uses a value, as a provisioner chose. nil keeps the binding that an expired secret had.
+// bindingOf is who uses a value, as a provisioner chose. nil keeps the binding of an expired secret, or of the tenant's.
 func bindingOf(form url.Values) *hexrv1.Binding {
 	if preset, ok := broker.FindPreset(form.Get("broker")); ok {
 		return preset.Binding()

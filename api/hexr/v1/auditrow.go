@@ -3,6 +3,7 @@ package hexrv1
 import (
 	"encoding/hex"
 	"errors"
+	"strings"
 	"time"
 
 	"google.golang.org/protobuf/types/known/timestamppb"
@@ -62,6 +63,9 @@ func (r *QueryRequest) Query() (q audit.Query, err error) {
 	}
 	if err := audit.CheckCaller(r.GetCaller()); err != nil {
 		return q, err
+	}
+	if strings.HasPrefix(r.GetPath(), "/") {
+		return q, errors.New("path: none begins with a slash, so no row can match")
 	}
 	q.Caller, q.Path = r.GetCaller(), r.GetPath()
 	if r.GetSince() != nil {

@@ -17,7 +17,7 @@ from ._events import Change
 from ._rotation import Generate, NotDue, Plan, Rotated, Verify
 from ._sync.client import VaultClient
 from ._sync.watch import Watch
-from .errors import HexrError, InvalidRequestError, RotatingError
+from .errors import AccessDeniedError, HexrError, InvalidRequestError, NotFoundError, RotatingError
 
 _log = logging.getLogger("hexr")
 
@@ -152,7 +152,7 @@ class Rotator:
         for path, job in self._jobs.items():
             try:
                 self._client.versions(path, scope=job.scope)
-            except HexrError as err:  # a mistyped path would never become due; the other jobs go on
+            except (NotFoundError, AccessDeniedError, InvalidRequestError) as err:  # a mistyped path never becomes due
                 self._failed(err)
         for path in self._client.list(overdue=True):
             if path in self._jobs:
