@@ -63,7 +63,7 @@ var (
 	errOldCheckpoint = refusal.New(codes.FailedPrecondition, "OLD_CHECKPOINT",
 		"the nodes have a newer checkpoint that witnesses signed: take a new one to them")
 	errDenied = refusal.New(codes.PermissionDenied, "DENIED", "this identity may not do that there: check its class with `hexrd whoami`, and the scope. "+
-		"Only a provisioner changes what a provisioner put, or a key that `hexrd run --import` hid")
+		"Only a provisioner changes what a provisioner put, and only another import a key that `hexrd run --import` hid")
 	errBlocked = refusal.New(codes.PermissionDenied, "BLOCKED", "this identity is blocked: ask an operator")
 
 	errNotFound = refusal.New(codes.NotFound, "NOT_FOUND", "nothing that this identity can see has that name: check path, scope and version")

@@ -114,7 +114,7 @@ func (d *dispatcher) invoke(ctx context.Context, peer Peer, method string, md me
 	handler func(context.Context, proto.Message) (proto.Message, error),
 ) (resp proto.Message, c *call, err error) {
 	defer d.end(method, md, time.Now(), &err)
-	if c, err = d.authorise(peer, method, md); err == nil {
+	if c, err = d.authorise(ctx, peer, method, md); err == nil {
 		err = d.validate(req)
 	}
 	if err != nil {
@@ -130,7 +130,7 @@ func (d *dispatcher) invoke(ctx context.Context, peer Peer, method string, md me
 // openStream is invoke for streams. Their requests are validated when they are read.
 func (d *dispatcher) openStream(ctx context.Context, peer Peer, method string, md metadata, run func(context.Context) error) (err error) {
 	defer d.end(method, md, time.Now(), &err)
-	c, err := d.authorise(peer, method, md)
+	c, err := d.authorise(ctx, peer, method, md)
 	if err != nil {
 		return err
 	}
@@ -156,7 +156,7 @@ func (d *dispatcher) end(method string, md metadata, began time.Time, err *error
 }
 
 // authorise finds out who calls, and whether callers of that class may call the method.
-func (d *dispatcher) authorise(peer Peer, name string, md metadata) (*call, error) {
+func (d *dispatcher) authorise(ctx context.Context, peer Peer, name string, md metadata) (*call, error) {
 	m := d.methods[name]
 	if m == nil {
 		return nil, errUnknownMethod
@@ -174,6 +174,10 @@ func (d *dispatcher) authorise(peer Peer, name string, md metadata) (*call, erro
 	}
 	switch {
 	case !slices.Contains(m.classes, caller.Class):
+		if m.audited != 0 && d.replica.state() != d.replica.noCluster { // auditors want to see an agent that tries to be an operator
+			tried := &fsmpb.WrongClass{Operation: uint32(m.audited)}
+			_, _, _ = d.replica.decide(context.WithValue(ctx, callKey{}, c), &fsmpb.Access{Op: &fsmpb.Access_WrongClass{WrongClass: tried}})
+		}
 		return c, wrongClass(caller.Class, m.classes)
 	case !peer.NotAfter.After(time.Now()):
 		return c, errExpired

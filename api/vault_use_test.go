@@ -168,6 +168,15 @@ func TestUseNeedsBothProofs(t *testing.T) {
 	refused(t, "another tenant's broker", err, "DENIED")
 	_, err = broker.Get(ctx, "openai", client.At{Scope: botScope})
 	refused(t, "the broker's get", err, "WRONG_CLASS")
+	tries := 0
+	for r, err := range node.Operator.AuditQuery(t.Context(), &hexrv1.QueryRequest{Caller: audienceOf(brokerPath)}) {
+		if tries++; err != nil || r.GetOperation() != "get" || r.GetOutcome() != "denied" {
+			t.Errorf("the row of the broker's get: %v, %v", r, err)
+		}
+	}
+	if tries != 1 {
+		t.Errorf("%d rows for the broker's get", tries)
+	}
 
 	if _, err := node.Operator.SetSetting(ctx, "jwt_svid", "true"); err != nil { // from now on tokens are good for a get, if they are for nodes
 		t.Fatal(err)

@@ -15,7 +15,7 @@ var unsent = []string{
 	// These would make the service see another method or path than the cluster allowed.
 	"X-Http-Method-Override", "X-Http-Method", "X-Method-Override", "X-Original-Url", "X-Rewrite-Url",
 	// These would make the service answer in pieces, or in an encoding that the mask can't read.
-	"Range", "If-Range", "Accept-Charset", "Accept-Encoding", "Sec-Websocket-Extensions",
+	"Range", "If-Range", "Request-Range", "Accept-Charset", "Accept-Encoding", "Sec-Websocket-Extensions",
 }
 
 var errCompressed = &client.Error{Code: codes.PermissionDenied, Reason: "COMPRESSED",

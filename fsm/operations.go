@@ -26,7 +26,7 @@ var (
 	auditReaders = []Class{ClassAgent, ClassOperator, ClassAuditor, ClassTenantAuditor} // agents see their own rows
 )
 
-// operations has one line for each field of fsmpb.Access.op, by its number.
+// operations has one line for each field of fsmpb.Access.op, by its number, except for wrong_class.
 var operations = map[protoreflect.FieldNumber]operation{
 	21: {audit.OpGet, agents, true, on((*fsmpb.Access).GetGet, (*access).get)},
 	22: {audit.OpPut, writers, false, on((*fsmpb.Access).GetPut, (*access).put)},
@@ -103,6 +103,9 @@ var opField = (&fsmpb.Access{}).ProtoReflect().Descriptor().Oneofs().ByName("op"
 
 // operationOf returns the zero operation if the access names none. Such an access is invalid.
 func operationOf(a *fsmpb.Access) operation {
+	if op := a.GetWrongClass(); op != nil { // no class may ask for it, so nothing has to decide it
+		return operation{audited: audit.Operation(op.GetOperation())}
+	}
 	f := a.ProtoReflect().WhichOneof(opField)
 	if f == nil {
 		return operation{}

@@ -3,6 +3,7 @@ package fsm
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"unicode/utf8"
 
@@ -228,6 +229,8 @@ func validateClusterOp(a *fsmpb.Access) error {
 		return validSubject(op.IdentityRemove.GetId())
 	case *fsmpb.Access_IdentityRefused:
 		return validSubject(op.IdentityRefused.GetId())
+	case *fsmpb.Access_WrongClass:
+		return require(op.WrongClass.GetOperation() <= math.MaxUint8 && OperationOf(a).Valid(), "operation")
 	case *fsmpb.Access_ThrottleSummary:
 		return validSubject(op.ThrottleSummary.GetSubject())
 	}

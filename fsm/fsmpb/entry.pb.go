@@ -535,6 +535,7 @@ type Access struct {
 	//	*Access_AuditArchived
 	//	*Access_AuditRemove
 	//	*Access_AuditWitnessed
+	//	*Access_WrongClass
 	Op            isAccess_Op `protobuf_oneof:"op"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1176,6 +1177,15 @@ func (x *Access) GetAuditWitnessed() *AuditWitnessed {
 	return nil
 }
 
+func (x *Access) GetWrongClass() *WrongClass {
+	if x != nil {
+		if x, ok := x.Op.(*Access_WrongClass); ok {
+			return x.WrongClass
+		}
+	}
+	return nil
+}
+
 type isAccess_Op interface {
 	isAccess_Op()
 }
@@ -1412,6 +1422,10 @@ type Access_AuditWitnessed struct {
 	AuditWitnessed *AuditWitnessed `protobuf:"bytes,97,opt,name=audit_witnessed,json=auditWitnessed,proto3,oneof"`
 }
 
+type Access_WrongClass struct {
+	WrongClass *WrongClass `protobuf:"bytes,98,opt,name=wrong_class,json=wrongClass,proto3,oneof"`
+}
+
 func (*Access_Bootstrap) isAccess_Op() {}
 
 func (*Access_Get) isAccess_Op() {}
@@ -1527,6 +1541,8 @@ func (*Access_AuditArchived) isAccess_Op() {}
 func (*Access_AuditRemove) isAccess_Op() {}
 
 func (*Access_AuditWitnessed) isAccess_Op() {}
+
+func (*Access_WrongClass) isAccess_Op() {}
 
 // Result is what became of one access.
 type Result struct {
@@ -1923,7 +1939,7 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\x04mark\x18\x05 \x01(\v2\x11.hexr.fsm.v1.MarkR\x04mark\"T\n" +
 	"\rProposalReply\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12-\n" +
-	"\aresults\x18\x03 \x03(\v2\x13.hexr.fsm.v1.ResultR\aresults\"\xac\x1d\n" +
+	"\aresults\x18\x03 \x03(\v2\x13.hexr.fsm.v1.ResultR\aresults\"\xe8\x1d\n" +
 	"\x06Access\x12\x12\n" +
 	"\x04salt\x18\x01 \x01(\fR\x04salt\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12\x16\n" +
@@ -2003,7 +2019,9 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\rbackup_stored\x18[ \x01(\v2\x19.hexr.fsm.v1.BackupStoredH\x00R\fbackupStored\x12C\n" +
 	"\x0eaudit_archived\x18_ \x01(\v2\x1a.hexr.fsm.v1.AuditArchivedH\x00R\rauditArchived\x12=\n" +
 	"\faudit_remove\x18` \x01(\v2\x18.hexr.fsm.v1.AuditRemoveH\x00R\vauditRemove\x12F\n" +
-	"\x0faudit_witnessed\x18a \x01(\v2\x1b.hexr.fsm.v1.AuditWitnessedH\x00R\x0eauditWitnessedB\x04\n" +
+	"\x0faudit_witnessed\x18a \x01(\v2\x1b.hexr.fsm.v1.AuditWitnessedH\x00R\x0eauditWitnessed\x12:\n" +
+	"\vwrong_class\x18b \x01(\v2\x17.hexr.fsm.v1.WrongClassH\x00R\n" +
+	"wrongClassB\x04\n" +
 	"\x02op\"\xf2\x06\n" +
 	"\x06Result\x12.\n" +
 	"\aoutcome\x18\x01 \x01(\x0e2\x14.hexr.fsm.v1.OutcomeR\aoutcome\x12\x10\n" +
@@ -2148,20 +2166,21 @@ var file_fsm_fsmpb_entry_proto_goTypes = []any{
 	(*AuditArchived)(nil),   // 65: hexr.fsm.v1.AuditArchived
 	(*AuditRemove)(nil),     // 66: hexr.fsm.v1.AuditRemove
 	(*AuditWitnessed)(nil),  // 67: hexr.fsm.v1.AuditWitnessed
-	(*Secret)(nil),          // 68: hexr.fsm.v1.Secret
-	(*Written)(nil),         // 69: hexr.fsm.v1.Written
-	(*VersionList)(nil),     // 70: hexr.fsm.v1.VersionList
-	(*ListGrant)(nil),       // 71: hexr.fsm.v1.ListGrant
-	(*AuditGrant)(nil),      // 72: hexr.fsm.v1.AuditGrant
-	(*TokenSet)(nil),        // 73: hexr.fsm.v1.TokenSet
-	(*Settings)(nil),        // 74: hexr.fsm.v1.Settings
-	(*BlockSet)(nil),        // 75: hexr.fsm.v1.BlockSet
-	(*Swept)(nil),           // 76: hexr.fsm.v1.Swept
-	(*KeySet)(nil),          // 77: hexr.fsm.v1.KeySet
-	(*IdentityRules)(nil),   // 78: hexr.fsm.v1.IdentityRules
-	(*TokenGrant)(nil),      // 79: hexr.fsm.v1.TokenGrant
-	(*RotationState)(nil),   // 80: hexr.fsm.v1.RotationState
-	(*SecretRequest)(nil),   // 81: hexr.fsm.v1.SecretRequest
+	(*WrongClass)(nil),      // 68: hexr.fsm.v1.WrongClass
+	(*Secret)(nil),          // 69: hexr.fsm.v1.Secret
+	(*Written)(nil),         // 70: hexr.fsm.v1.Written
+	(*VersionList)(nil),     // 71: hexr.fsm.v1.VersionList
+	(*ListGrant)(nil),       // 72: hexr.fsm.v1.ListGrant
+	(*AuditGrant)(nil),      // 73: hexr.fsm.v1.AuditGrant
+	(*TokenSet)(nil),        // 74: hexr.fsm.v1.TokenSet
+	(*Settings)(nil),        // 75: hexr.fsm.v1.Settings
+	(*BlockSet)(nil),        // 76: hexr.fsm.v1.BlockSet
+	(*Swept)(nil),           // 77: hexr.fsm.v1.Swept
+	(*KeySet)(nil),          // 78: hexr.fsm.v1.KeySet
+	(*IdentityRules)(nil),   // 79: hexr.fsm.v1.IdentityRules
+	(*TokenGrant)(nil),      // 80: hexr.fsm.v1.TokenGrant
+	(*RotationState)(nil),   // 81: hexr.fsm.v1.RotationState
+	(*SecretRequest)(nil),   // 82: hexr.fsm.v1.SecretRequest
 }
 var file_fsm_fsmpb_entry_proto_depIdxs = []int32{
 	3,  // 0: hexr.fsm.v1.Entry.check:type_name -> hexr.fsm.v1.Check
@@ -2229,27 +2248,28 @@ var file_fsm_fsmpb_entry_proto_depIdxs = []int32{
 	65, // 62: hexr.fsm.v1.Access.audit_archived:type_name -> hexr.fsm.v1.AuditArchived
 	66, // 63: hexr.fsm.v1.Access.audit_remove:type_name -> hexr.fsm.v1.AuditRemove
 	67, // 64: hexr.fsm.v1.Access.audit_witnessed:type_name -> hexr.fsm.v1.AuditWitnessed
-	1,  // 65: hexr.fsm.v1.Result.outcome:type_name -> hexr.fsm.v1.Outcome
-	68, // 66: hexr.fsm.v1.Result.secret:type_name -> hexr.fsm.v1.Secret
-	69, // 67: hexr.fsm.v1.Result.written:type_name -> hexr.fsm.v1.Written
-	70, // 68: hexr.fsm.v1.Result.version_list:type_name -> hexr.fsm.v1.VersionList
-	71, // 69: hexr.fsm.v1.Result.list_grant:type_name -> hexr.fsm.v1.ListGrant
-	72, // 70: hexr.fsm.v1.Result.audit_grant:type_name -> hexr.fsm.v1.AuditGrant
-	73, // 71: hexr.fsm.v1.Result.token_set:type_name -> hexr.fsm.v1.TokenSet
-	74, // 72: hexr.fsm.v1.Result.settings:type_name -> hexr.fsm.v1.Settings
-	75, // 73: hexr.fsm.v1.Result.block_set:type_name -> hexr.fsm.v1.BlockSet
-	76, // 74: hexr.fsm.v1.Result.swept:type_name -> hexr.fsm.v1.Swept
-	77, // 75: hexr.fsm.v1.Result.key_set:type_name -> hexr.fsm.v1.KeySet
-	78, // 76: hexr.fsm.v1.Result.identities:type_name -> hexr.fsm.v1.IdentityRules
-	79, // 77: hexr.fsm.v1.Result.token_grant:type_name -> hexr.fsm.v1.TokenGrant
-	80, // 78: hexr.fsm.v1.Result.rotation:type_name -> hexr.fsm.v1.RotationState
-	81, // 79: hexr.fsm.v1.Result.secret_request:type_name -> hexr.fsm.v1.SecretRequest
-	7,  // 80: hexr.fsm.v1.Remembered.result:type_name -> hexr.fsm.v1.Result
-	81, // [81:81] is the sub-list for method output_type
-	81, // [81:81] is the sub-list for method input_type
-	81, // [81:81] is the sub-list for extension type_name
-	81, // [81:81] is the sub-list for extension extendee
-	0,  // [0:81] is the sub-list for field type_name
+	68, // 65: hexr.fsm.v1.Access.wrong_class:type_name -> hexr.fsm.v1.WrongClass
+	1,  // 66: hexr.fsm.v1.Result.outcome:type_name -> hexr.fsm.v1.Outcome
+	69, // 67: hexr.fsm.v1.Result.secret:type_name -> hexr.fsm.v1.Secret
+	70, // 68: hexr.fsm.v1.Result.written:type_name -> hexr.fsm.v1.Written
+	71, // 69: hexr.fsm.v1.Result.version_list:type_name -> hexr.fsm.v1.VersionList
+	72, // 70: hexr.fsm.v1.Result.list_grant:type_name -> hexr.fsm.v1.ListGrant
+	73, // 71: hexr.fsm.v1.Result.audit_grant:type_name -> hexr.fsm.v1.AuditGrant
+	74, // 72: hexr.fsm.v1.Result.token_set:type_name -> hexr.fsm.v1.TokenSet
+	75, // 73: hexr.fsm.v1.Result.settings:type_name -> hexr.fsm.v1.Settings
+	76, // 74: hexr.fsm.v1.Result.block_set:type_name -> hexr.fsm.v1.BlockSet
+	77, // 75: hexr.fsm.v1.Result.swept:type_name -> hexr.fsm.v1.Swept
+	78, // 76: hexr.fsm.v1.Result.key_set:type_name -> hexr.fsm.v1.KeySet
+	79, // 77: hexr.fsm.v1.Result.identities:type_name -> hexr.fsm.v1.IdentityRules
+	80, // 78: hexr.fsm.v1.Result.token_grant:type_name -> hexr.fsm.v1.TokenGrant
+	81, // 79: hexr.fsm.v1.Result.rotation:type_name -> hexr.fsm.v1.RotationState
+	82, // 80: hexr.fsm.v1.Result.secret_request:type_name -> hexr.fsm.v1.SecretRequest
+	7,  // 81: hexr.fsm.v1.Remembered.result:type_name -> hexr.fsm.v1.Result
+	82, // [82:82] is the sub-list for method output_type
+	82, // [82:82] is the sub-list for method input_type
+	82, // [82:82] is the sub-list for extension type_name
+	82, // [82:82] is the sub-list for extension extendee
+	0,  // [0:82] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_entry_proto_init() }
@@ -2318,6 +2338,7 @@ func file_fsm_fsmpb_entry_proto_init() {
 		(*Access_AuditArchived)(nil),
 		(*Access_AuditRemove)(nil),
 		(*Access_AuditWitnessed)(nil),
+		(*Access_WrongClass)(nil),
 	}
 	file_fsm_fsmpb_entry_proto_msgTypes[5].OneofWrappers = []any{
 		(*Result_Secret)(nil),

@@ -104,7 +104,9 @@ func (cfg *Config) secretVariables(base string, secrets agentSecrets) map[string
 			continue
 		}
 		name := preset.KeyVars[0]
-		if chosen := secrets.chosen[name]; chosen != "" && chosen != s.GetPath() {
+		if chosen := secrets.chosen[name]; chosen == name { // as an import stores it
+			used[name] = name
+		} else if chosen != "" && chosen != s.GetPath() {
 			continue
 		}
 		if _, plain := secrets.plain[name]; plain && secrets.chosen[name] == "" {

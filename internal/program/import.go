@@ -61,6 +61,9 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 			continue
 		}
 		o := client.PutOptions{Scope: id.Scope(), Binding: cfg.bindingFor(name, before, values)}
+		if before != nil && o.Binding == nil {
+			o.Binding = &hexrv1.Binding{} // only a provisioner makes it a plain secret
+		}
 		err := importVariable(ctx, agent, provisioner, name, value, o)
 		if o.Binding != nil && before == nil && errors.Is(err, client.ErrInvalid) { // no real key, such as "x"
 			cfg.say("the program gets %s as it is, since it is empty or no key that a broker can send", name)
@@ -73,11 +76,11 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 		if old, ok := kept.plain[name]; ok && old != value || before != nil { // it can't compare brokered keys
 			replaced = append(replaced, name)
 		}
-		if o.Binding != nil {
+		if len(o.Binding.GetTargets()) > 0 {
 			hidden = append(hidden, name)
 		}
 	}
-	cfg.say("imported %s for the agent %s/%s. Move the file away, and delete it once the program works without it", cfg.Import, id.Tenant, id.Agent)
+	cfg.say("imported %s for the agent %s/%s. Move the file away, and keep its keys in a safe place: hexrd shows no hidden one again", cfg.Import, id.Tenant, id.Agent)
 	if len(replaced) > 0 {
 		cfg.say("that replaced its %s", strings.Join(replaced, ", "))
 	}

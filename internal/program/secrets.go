@@ -50,9 +50,16 @@ func ownBase(p broker.Preset, getenv func(string) string) string {
 
 // sayReplaced tells the user if the program gets another value for a variable than this process has.
 func (cfg *Config) sayReplaced(name, value string) {
-	if set, isSet := os.LookupEnv(name); isSet && set != value {
-		cfg.say("%s was set to something else, and the program gets what hexrd has. `hexrd run -- env %[1]s=... COMMAND` sets another value", name)
+	if set, isSet := os.LookupEnv(name); !isSet || set == value {
+		return
 	}
+	names := []string{name}
+	for _, p := range broker.Presets {
+		if slices.Contains(p.BaseVars, name) { // libraries differ in which one they prefer, and the other would lead to the service
+			names = p.BaseVars
+		}
+	}
+	cfg.say("%s was set to something else, and the program gets what hexrd has. `hexrd run -- env %s=... COMMAND` sets another value", name, strings.Join(names, "=... "))
 }
 
 // readSecrets lists the agent's brokered secrets, and reads the plain ones of Config.Env.

@@ -4,9 +4,9 @@ from hexr import vault
 
 
 def greet() -> str:
-    return f"Hello with {vault.get('OPENAI_API_KEY')}"
+    return f"Hello with {vault.get('SEARCH_KEY')}"
 
 
 def test_greet(hexr_secrets):
-    hexr_secrets({"OPENAI_API_KEY": "x"})
+    hexr_secrets({"SEARCH_KEY": "x"})
     assert greet() == "Hello with x"
