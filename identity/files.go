@@ -70,10 +70,13 @@ func (s *fileSource) loadFirst(ctx context.Context) error {
 	defer limit.Stop()
 	tick := time.NewTicker(min(s.cfg.PollInterval, s.cfg.Timeout))
 	defer tick.Stop()
-	for {
+	for first := true; ; first = false {
 		err := s.loadAll()
 		if err == nil {
 			return nil
+		}
+		if first {
+			s.cfg.Logger.Warn("waiting for usable identity files", "error", err)
 		}
 		select {
 		case <-tick.C:

@@ -111,7 +111,7 @@ func problems(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) []string {
 	for _, n := range m.GetMembers() {
 		switch {
 		case n.GetState() == "unreachable":
-			found = append(found, n.GetId()+" does not answer: look at its log, and check that its certificate and "+s.GetNode()+"'s are valid in both trust bundles")
+			found = append(found, n.GetId()+" does not answer: start it. If it runs, look at its log, and check that it and "+s.GetNode()+" trust each other's certificates")
 		case n.GetState() == "joining":
 			found = append(found, n.GetId()+" has not finished joining: if that lasts, look at its log and start it again")
 		case n.GetDisk() != "ok":
@@ -127,7 +127,7 @@ func problems(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) []string {
 // backupAge says how old the newest backup is, by this machine's clock: the cluster's time stands still without a quorum.
 func backupAge(s *hexrv1.StatusResponse) string {
 	if s.GetLastBackup() == nil {
-		return "none: `hexrd recovery create` once, then `hexrd backup run`"
+		return "none: `hexrd backup run` makes them, once there is a recovery key"
 	}
 	return max(0, time.Since(s.GetLastBackup().AsTime())).Round(time.Second).String() + " old"
 }

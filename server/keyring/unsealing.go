@@ -56,7 +56,7 @@ func (u *Unsealing) Test(ctx context.Context) []Tested {
 	for _, k := range key.Wrapped() {
 		t := Tested{Unsealer: k.Wrapper, Result: k.Wrapper + " opens this node"}
 		if unseal.IsRecovery(k.Wrapper) {
-			t.Result = k.Wrapper + " opens this node with its shares"
+			t.Result = k.Wrapper + " is not tested here: `hexrd backup verify --shares` tests its shares"
 		} else if err := u.file.check(ctx, key, k); err != nil {
 			t.Failed, t.Result = true, err.Error()
 		}
