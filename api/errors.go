@@ -63,7 +63,7 @@ var (
 	errOldCheckpoint = refusal.New(codes.FailedPrecondition, "OLD_CHECKPOINT",
 		"the nodes have a newer checkpoint that witnesses signed: take a new one to them")
 	errDenied = refusal.New(codes.PermissionDenied, "DENIED", "this identity may not do that there: check its class with `hexrd whoami`, and the scope. "+
-		"Only a provisioner changes what a provisioner put, and only another import a key that `hexrd run --import` hid")
+		"What a provisioner put, only a provisioner changes. To change a key that `hexrd run --import` hid, import it again")
 	errBlocked = refusal.New(codes.PermissionDenied, "BLOCKED", "this identity is blocked: ask an operator")
 
 	errNotFound = refusal.New(codes.NotFound, "NOT_FOUND", "nothing that this identity can see has that name: check path, scope and version")
@@ -96,7 +96,7 @@ var outcomeRefusals = map[fsmpb.Outcome]*refusal.Error{
 		"only a broker may use this secret: give the service's client no key, and it takes the placeholder that `hexrd run` sets "+
 			"(for a service of your own, with --proxy --env NAME=PATH)"),
 	fsmpb.Outcome_OUTCOME_UNBOUND: refusal.New(codes.PermissionDenied, "UNBOUND",
-		"no broker may send this secret with that request: `hexrd describe` shows for which hosts, paths and methods it is"),
+		"no broker may send this secret with that request: `hexrd describe` shows for which hosts, paths and methods it is. A path with .., // or double encoding fits none"),
 	fsmpb.Outcome_OUTCOME_CLOUD_ROLE: refusal.New(codes.FailedPrecondition, "CLOUD_ROLE",
 		"this is a cloud role, which has no value: ask for a token (`hexrd cloud token`), or run the program with `hexrd run --cloud`"),
 	fsmpb.Outcome_OUTCOME_NO_CLOUD_ROLE: refusal.New(codes.FailedPrecondition, "NO_CLOUD_ROLE",

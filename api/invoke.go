@@ -114,7 +114,7 @@ func (d *dispatcher) invoke(ctx context.Context, peer Peer, method string, md me
 	handler func(context.Context, proto.Message) (proto.Message, error),
 ) (resp proto.Message, c *call, err error) {
 	defer d.end(method, md, time.Now(), &err)
-	if c, err = d.authorise(ctx, peer, method, md); err == nil {
+	if c, err = d.authorise(ctx, peer, method, md, req); err == nil {
 		err = d.validate(req)
 	}
 	if err != nil {
@@ -130,7 +130,7 @@ func (d *dispatcher) invoke(ctx context.Context, peer Peer, method string, md me
 // openStream is invoke for streams. Their requests are validated when they are read.
 func (d *dispatcher) openStream(ctx context.Context, peer Peer, method string, md metadata, run func(context.Context) error) (err error) {
 	defer d.end(method, md, time.Now(), &err)
-	c, err := d.authorise(ctx, peer, method, md)
+	c, err := d.authorise(ctx, peer, method, md, nil)
 	if err != nil {
 		return err
 	}
@@ -155,8 +155,8 @@ func (d *dispatcher) end(method string, md metadata, began time.Time, err *error
 	}
 }
 
-// authorise finds out who calls, and whether callers of that class may call the method.
-func (d *dispatcher) authorise(ctx context.Context, peer Peer, name string, md metadata) (*call, error) {
+// authorise finds out who calls, and whether callers of that class may call the method. req is nil for a stream.
+func (d *dispatcher) authorise(ctx context.Context, peer Peer, name string, md metadata, req proto.Message) (*call, error) {
 	m := d.methods[name]
 	if m == nil {
 		return nil, errUnknownMethod
@@ -174,10 +174,7 @@ func (d *dispatcher) authorise(ctx context.Context, peer Peer, name string, md m
 	}
 	switch {
 	case !slices.Contains(m.classes, caller.Class):
-		if m.audited != 0 && d.replica.state() != d.replica.noCluster { // auditors want to see an agent that tries to be an operator
-			tried := &fsmpb.WrongClass{Operation: uint32(m.audited)}
-			_, _, _ = d.replica.decide(context.WithValue(ctx, callKey{}, c), &fsmpb.Access{Op: &fsmpb.Access_WrongClass{WrongClass: tried}})
-		}
+		d.recordWrongClass(ctx, c, req)
 		return c, wrongClass(caller.Class, m.classes)
 	case !peer.NotAfter.After(time.Now()):
 		return c, errExpired
@@ -187,6 +184,26 @@ func (d *dispatcher) authorise(ctx context.Context, peer Peer, name string, md m
 		return c, d.replica.checkCaller(c)
 	}
 	return c, nil
+}
+
+// recordWrongClass gives a refused call its row: auditors want to see an agent that tries to be an operator. The call is refused
+// even if the row can't be written.
+func (d *dispatcher) recordWrongClass(ctx context.Context, c *call, req proto.Message) {
+	if c.method.audited == 0 || d.replica.state() == d.replica.noCluster {
+		return
+	}
+	tried := &fsmpb.WrongClass{Operation: uint32(c.method.audited)}
+	if r, ok := req.(interface{ GetPath() string }); ok {
+		if path, err := fsm.ParsePath(r.GetPath()); err == nil {
+			tried.Path = string(path)
+		}
+	}
+	if r, ok := req.(interface{ GetScope() string }); ok {
+		if scope, err := fsm.ParseScope(c.caller, r.GetScope()); err == nil {
+			tried.Scope = scope.String()
+		}
+	}
+	_, _, _ = d.replica.decide(context.WithValue(ctx, callKey{}, c), &fsmpb.Access{Op: &fsmpb.Access_WrongClass{WrongClass: tried}})
 }
 
 // identify says what a SPIFFE ID is taken for. If no rule is for it, the error says how to get one.

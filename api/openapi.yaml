@@ -821,6 +821,7 @@ components:
         deleted_at: {type: string, format: date-time}
         size: {type: integer}
         by_provisioner: {type: boolean}
+        destroyed: {type: boolean, description: "The current version was destroyed, so a get finds nothing."}
         rotation: {$ref: "#/components/schemas/Rotation"}
         rotation_due_at: {type: string, format: date-time}
         overdue: {type: boolean}

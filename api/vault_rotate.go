@@ -22,7 +22,7 @@ func (v *vaultService) rotate(ctx context.Context, a *fsmpb.Access) (*fsmpb.Resu
 	r, _, err := v.replica.decide(ctx, a)
 	switch {
 	case r.GetOutcome() == fsmpb.Outcome_OUTCOME_BROKERED:
-		return nil, errConflict.With("an agent wrote this secret at the path of a brokered one, and could read what a rotation stores: " +
+		return nil, outcomeRefusals[fsmpb.Outcome_OUTCOME_BROKERED].With("an agent wrote this secret at the path of a brokered one, and could read what a rotation stores: " +
 			"use `hexrd put`, which keeps it brokered")
 	case r.GetOutcome() != fsmpb.Outcome_OUTCOME_CONFLICT:
 	case r.GetRotation() == nil:

@@ -109,6 +109,7 @@ func TestUse(t *testing.T) {
 		{"use", "granted", "jwt", "via acme/b1 POST api.openai.com:443/v1"},
 		{"get", "brokered", "x509", ""},
 		{"use", "unbound", "jwt", "via acme/b1 POST evil.example:443"},
+		{"use", "denied", "x509", "wrong class"},
 		{"describe", "granted", "x509", ""},
 	}; !slices.Equal(rows, want) {
 		t.Errorf("the audit has %v", rows)
@@ -170,7 +171,7 @@ func TestUseNeedsBothProofs(t *testing.T) {
 	refused(t, "the broker's get", err, "WRONG_CLASS")
 	tries := 0
 	for r, err := range node.Operator.AuditQuery(t.Context(), &hexrv1.QueryRequest{Caller: audienceOf(brokerPath)}) {
-		if tries++; err != nil || r.GetOperation() != "get" || r.GetOutcome() != "denied" {
+		if tries++; err != nil || r.GetOperation() != "get" || r.GetOutcome() != "denied" || r.GetPath() == "" || r.GetDetail() != "wrong class" {
 			t.Errorf("the row of the broker's get: %v, %v", r, err)
 		}
 	}

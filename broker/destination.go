@@ -25,7 +25,10 @@ func badURL(message string) error {
 
 // parseDestination reads /HOST[:PORT]/PATH[?QUERY].
 func parseDestination(uri string) (destination, error) {
-	uri, _, _ = strings.Cut(uri, "?")
+	uri, query, _ := strings.Cut(uri, "?")
+	if _, err := url.ParseQuery(query); err != nil { // services differ in how they read it, and net/http would drop such fields
+		return destination{}, badURL("the URL's query has a ; or a % that must be percent-encoded")
+	}
 	rest, ok := strings.CutPrefix(uri, "/")
 	if !ok {
 		return destination{}, badURL("the URL's path must be /HOST/PATH, such as /api.openai.com/v1/models")

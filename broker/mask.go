@@ -139,7 +139,7 @@ func (m mask) body(resp *http.Response) io.ReadCloser {
 	masked := &maskedBody{ReadCloser: resp.Body, mask: m, resp: resp, buf: make([]byte, 32<<10)}
 	// After a protocol switch, hold nothing back: a message may end in the middle of a word, with no more data to follow.
 	if w, ok := resp.Body.(io.Writer); ok {
-		masked.hasty = true
+		masked.immediate = true
 		return struct {
 			*maskedBody
 			io.Writer
@@ -150,15 +150,15 @@ func (m mask) body(resp *http.Response) io.ReadCloser {
 
 type maskedBody struct {
 	io.ReadCloser
-	mask  mask
-	resp  *http.Response
-	hasty bool // nothing waits
-	buf   []byte
-	ready []byte // masked
-	last  []byte // the end of what was read: a value may have begun in it
-	shown []byte // last, as far as it is masked yet
-	sent  int    // so much of last has passed
-	err   error  // of the last read, for when ready is used up
+	mask       mask
+	resp       *http.Response
+	immediate  bool // the last word is not held back
+	buf        []byte
+	ready      []byte // masked
+	tail       []byte // the end of what was read: a value may have begun in it
+	maskedTail []byte // tail, as far as it is masked yet
+	tailSent   int    // how much of tail the agent has got
+	err        error  // of the last read, for when ready is used up
 }
 
 func (b *maskedBody) Read(p []byte) (int, error) {
@@ -173,15 +173,15 @@ func (b *maskedBody) Read(p []byte) (int, error) {
 				b.err = ended
 			}
 		}
-		text, out := append(b.last, b.buf[:n]...), append(b.shown, b.buf[:n]...)
+		text, out := append(b.tail, b.buf[:n]...), append(b.maskedTail, b.buf[:n]...)
 		b.mask.hide(out, text)
 		end := len(text)
-		if !errors.Is(b.err, io.EOF) && !b.hasty {
-			end = max(b.sent, end-b.mask.lastWord(text))
+		if !errors.Is(b.err, io.EOF) && !b.immediate {
+			end = max(b.tailSent, end-b.mask.lastWord(text))
 		}
-		kept := min(len(text), max(0, len(text)-b.mask.longest+1))
-		b.ready, b.sent = out[b.sent:end], end-kept
-		b.last, b.shown = bytes.Clone(text[kept:]), bytes.Clone(out[kept:])
+		tailStart := min(len(text), max(0, len(text)-b.mask.longest+1))
+		b.ready, b.tailSent = out[b.tailSent:end], end-tailStart
+		b.tail, b.maskedTail = bytes.Clone(text[tailStart:]), bytes.Clone(out[tailStart:])
 	}
 	n := copy(p, b.ready)
 	b.ready = b.ready[n:]

@@ -136,10 +136,10 @@ func place(out *http.Request, target *hexrv1.Target, value string) {
 	}
 	query := slices.DeleteFunc(strings.Split(out.URL.RawQuery, "&"), func(field string) bool {
 		name, _, _ := strings.Cut(field, "=")
-		name, err := url.QueryUnescape(name)
+		name, _ = url.QueryUnescape(name) // parseDestination has tried it
 		name = fieldName(name)
 		taken := target.GetPlace() == hexrv1.Place_QUERY && name == fieldName(target.GetName()) || isKeyField(target.GetHost(), name)
-		return field == "" || err != nil || taken || len(secretsInField(field)) > 0 || name == "_method" // which Symfony and Laravel take for the method
+		return field == "" || taken || len(secretsInField(field)) > 0 || name == "_method" // which Symfony and Laravel take for the method
 	})
 	switch target.GetPlace() {
 	case hexrv1.Place_BEARER:

@@ -82,6 +82,11 @@ func TestTraffic(t *testing.T) {
 			t.Errorf("status %d: after a 401 git erases the token that it has stored", got.status)
 		}
 	})
+	t.Run("no field of a query is dropped", func(t *testing.T) {
+		for _, query := range []string{"ids=1;2&a=2", "q=100%&b=1"} {
+			s.refused(t, query, send(t, request(t, "DELETE", s.base+"/api.openai.com/v1/items?"+query, "")), "URL")
+		}
+	})
 	t.Run("a WebSocket", func(t *testing.T) {
 		s.services.answers(t, func(w http.ResponseWriter, _ *http.Request) { echoLines(w) })
 		socket := openWebSocket(t, s)

@@ -140,7 +140,9 @@ func (f *Front) serveTunnel(ctx context.Context, conn net.Conn, to string) {
 			f.forward(w, r, "/"+to+r.RequestURI)
 		default:
 			direct := httputil.ReverseProxy{
-				Rewrite:   func(p *httputil.ProxyRequest) { p.Out.URL.Scheme, p.Out.URL.Host, p.Out.Host = "https", host, host },
+				Rewrite: func(p *httputil.ProxyRequest) {
+					p.Out.URL.Scheme, p.Out.URL.Host, p.Out.URL.RawQuery, p.Out.Host = "https", host, p.In.URL.RawQuery, host
+				},
 				Transport: directly, FlushInterval: -1, ErrorLog: noLog,
 				ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) { writeError(w, errOtherDown) },
 			}

@@ -15,6 +15,9 @@ func (x *access) row(r *fsmpb.Result) audit.Row {
 	if use := a.GetUse(); use != nil && x.detail == "" { // refused early, as a blocked agent is
 		x.detail = requestOf(use)
 	}
+	if a.GetWrongClass() != nil {
+		x.detail = "wrong class"
+	}
 	takenFor := ""
 	if x.caller.Rule != 0 {
 		takenFor = x.caller.TakenFor()

@@ -121,6 +121,10 @@ func (x *access) write(op *fsmpb.Put, r *record, bound *fsmpb.Binding) {
 	if r.head == nil {
 		r.head = &fsmpb.Head{Path: r.path, Scope: r.scope.String()}
 	}
+	if rot := r.head.GetRotation(); rot != nil && !rot.GetByProvisioner() && x.caller.Class == ClassProvisioner {
+		x.dropPending(r) // the agent may not finish its rotation any more, so its lease must not hold up the provisioner's
+		r.head.Rotation = nil
+	}
 	r.bind(bound)
 	v := x.addVersion(r, op.GetSealed(), op.GetSize(), op.GetLabels())
 	v.Role = op.GetRole()

@@ -279,7 +279,9 @@ func TestBindingReachesNarrowerScopes(t *testing.T) {
 	b.One(provID, destroy("k", tenantScope, 1), ok)
 	b.One(mainID, put("k", agentScope, "its own"), ok) // which must not count as a decision that agents read it
 	b.One(provID, begin("k", agentScope, time.Minute), fsmpb.Outcome_OUTCOME_BROKERED)
+	b.One(mainID, begin("k", agentScope, time.Hour), ok)
 	b.One(provID, put("k", agentScope, "second"), ok)
+	b.One(provID, begin("k", agentScope, time.Minute), ok) // the agent's lease has ended
 	b.One(mainID, get("k", "", 0), fsmpb.Outcome_OUTCOME_BROKERED)
 	b.One(mainID, use("k", "a.example", "/"), ok)
 	b.One(provID, bind("k", agentScope, "plain", &fsmpb.Binding{}), ok)

@@ -230,7 +230,8 @@ func validateClusterOp(a *fsmpb.Access) error {
 	case *fsmpb.Access_IdentityRefused:
 		return validSubject(op.IdentityRefused.GetId())
 	case *fsmpb.Access_WrongClass:
-		return require(op.WrongClass.GetOperation() <= math.MaxUint8 && OperationOf(a).Valid(), "operation")
+		tried := op.WrongClass
+		return cmp.Or(require(tried.GetOperation() <= math.MaxUint8 && OperationOf(a).Valid(), "operation"), validFilter(tried.GetScope(), tried.GetPath()))
 	case *fsmpb.Access_ThrottleSummary:
 		return validSubject(op.ThrottleSummary.GetSubject())
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/cluster/clusterpb"
+	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
 
 func TestDiskMarks(t *testing.T) {
@@ -79,6 +80,15 @@ func TestFullDiskAllowsWhatIsListed(t *testing.T) {
 		if !spaceCritical.allows(op) {
 			t.Errorf("%v is refused on a full disk: no audit row can be removed without it", op)
 		}
+	}
+}
+
+// TestWrongClassFillsNoDisk: a caller that may not change settings does not get the room that is kept for those who may.
+func TestWrongClassFillsNoDisk(t *testing.T) {
+	var d diskWatch
+	d.verdict.Store(uint32(spaceCritical))
+	if d.refuse(&fsmpb.Access{Op: &fsmpb.Access_WrongClass{WrongClass: &fsmpb.WrongClass{Operation: uint32(audit.OpSettingsSet)}}}) == 0 {
+		t.Error("it enters the log")
 	}
 }
 

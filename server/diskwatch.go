@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
@@ -36,7 +37,11 @@ func newDiskWatch(dir string, log *slog.Logger) *diskWatch {
 
 // refuse is asked on the leader before an access enters the log (node.Config.Refuse).
 func (d *diskWatch) refuse(a *fsmpb.Access) fsmpb.Outcome {
-	if !space(d.verdict.Load()).allows(fsm.OperationOf(a)) {
+	op := fsm.OperationOf(a)
+	if a.GetWrongClass() != nil { // it only adds a row, as a get does, whatever was tried
+		op = audit.OpGet
+	}
+	if !space(d.verdict.Load()).allows(op) {
 		return fsmpb.Outcome_OUTCOME_NO_SPACE
 	}
 	return 0

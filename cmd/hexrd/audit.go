@@ -67,7 +67,7 @@ func newAuditQueryCommand() *cobra.Command {
 	f.StringVar(&req.Path, "path", "", "the whole path of a secret, such as api-keys/openai; a prefix finds only the lists of that prefix")
 	f.StringVar(&req.Outcome, "outcome", "", "granted, denied, not_found, ...")
 	f.StringVar(&req.Operation, "operation", "", "get, put, member.join, ...")
-	f.IntVar(&limit, "limit", 0, "rows at most; 0: all")
+	f.IntVar(&limit, "limit", 0, "rows at most, the oldest first; 0: all")
 	return cmd
 }
 

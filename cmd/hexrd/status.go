@@ -127,7 +127,7 @@ func problems(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) []string {
 // backupAge says how old the newest backup is, by this machine's clock: the cluster's time stands still without a quorum.
 func backupAge(s *hexrv1.StatusResponse) string {
 	if s.GetLastBackup() == nil {
-		return "none: `hexrd backup run` makes them, once there is a recovery key"
+		return "none: `hexrd backup run` makes them"
 	}
 	return max(0, time.Since(s.GetLastBackup().AsTime())).Round(time.Second).String() + " old"
 }

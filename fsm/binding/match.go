@@ -49,7 +49,7 @@ func CheckUse(op *fsmpb.Use) error {
 	case !methodName.MatchString(op.GetMethod()):
 		return errors.New("method: write it in upper case, such as POST")
 	case op.GetHost() == "" || len(op.GetHost()) > maxHost || strings.Trim(op.GetHost(), "abcdefghijklmnopqrstuvwxyz0123456789.-_:[]") != "":
-		return errors.New("host: write it in lower case and without the port")
+		return errors.New("host: use a DNS name, in lower case and without the port")
 	case op.GetPort() == 0 || op.GetPort() > maxPort:
 		return errors.New("port: use 1 to 65535")
 	case len(op.GetUrlPath()) > maxURLPath || !isPath(op.GetUrlPath()):

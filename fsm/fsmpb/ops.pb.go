@@ -2696,6 +2696,8 @@ func (x *Sweep) GetLimit() uint32 {
 type WrongClass struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Operation     uint32                 `protobuf:"varint,1,opt,name=operation,proto3" json:"operation,omitempty"` // as the audit numbers it
+	Path          string                 `protobuf:"bytes,2,opt,name=path,proto3" json:"path,omitempty"`            // empty if the request named no valid one
+	Scope         string                 `protobuf:"bytes,3,opt,name=scope,proto3" json:"scope,omitempty"`          // likewise
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2735,6 +2737,20 @@ func (x *WrongClass) GetOperation() uint32 {
 		return x.Operation
 	}
 	return 0
+}
+
+func (x *WrongClass) GetPath() string {
+	if x != nil {
+		return x.Path
+	}
+	return ""
+}
+
+func (x *WrongClass) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
 }
 
 // ThrottleSummary says how many attempts of a caller were turned away.
@@ -3365,6 +3381,7 @@ type Secret struct {
 	Binding       *Binding               `protobuf:"bytes,23,opt,name=binding,proto3" json:"binding,omitempty"` // of a use: with the one target that decided
 	Role          *CloudRole             `protobuf:"bytes,24,opt,name=role,proto3" json:"role,omitempty"`
 	ExpiresAt     int64                  `protobuf:"varint,25,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"` // this version is destroyed then; 0: it stays
+	Destroyed     bool                   `protobuf:"varint,26,opt,name=destroyed,proto3" json:"destroyed,omitempty"`                  // list and describe: this version has no value any more
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3516,6 +3533,13 @@ func (x *Secret) GetExpiresAt() int64 {
 		return x.ExpiresAt
 	}
 	return 0
+}
+
+func (x *Secret) GetDestroyed() bool {
+	if x != nil {
+		return x.Destroyed
+	}
+	return false
 }
 
 // TokenGrant is what the entry node puts into a token. Time and audit row are the result's.
@@ -4479,10 +4503,12 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\asubject\x18\x01 \x01(\tR\asubject\"\v\n" +
 	"\tBlockList\"\x1d\n" +
 	"\x05Sweep\x12\x14\n" +
-	"\x05limit\x18\x01 \x01(\rR\x05limit\"*\n" +
+	"\x05limit\x18\x01 \x01(\rR\x05limit\"T\n" +
 	"\n" +
 	"WrongClass\x12\x1c\n" +
-	"\toperation\x18\x01 \x01(\rR\toperation\"A\n" +
+	"\toperation\x18\x01 \x01(\rR\toperation\x12\x12\n" +
+	"\x04path\x18\x02 \x01(\tR\x04path\x12\x14\n" +
+	"\x05scope\x18\x03 \x01(\tR\x05scope\"A\n" +
 	"\x0fThrottleSummary\x12\x18\n" +
 	"\asubject\x18\x01 \x01(\tR\asubject\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\x04R\x05count\"I\n" +
@@ -4546,7 +4572,7 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\x04held\x18\n" +
 	" \x01(\bR\x04held\x12\x16\n" +
 	"\x06period\x18\v \x01(\x03R\x06period\x12\x15\n" +
-	"\x06due_at\x18\f \x01(\x03R\x05dueAt\"\xdc\x04\n" +
+	"\x06due_at\x18\f \x01(\x03R\x05dueAt\"\xfa\x04\n" +
 	"\x06Secret\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x18\n" +
@@ -4569,7 +4595,8 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\abinding\x18\x17 \x01(\v2\x14.hexr.fsm.v1.BindingR\abinding\x12*\n" +
 	"\x04role\x18\x18 \x01(\v2\x16.hexr.fsm.v1.CloudRoleR\x04role\x12\x1d\n" +
 	"\n" +
-	"expires_at\x18\x19 \x01(\x03R\texpiresAt\x1a9\n" +
+	"expires_at\x18\x19 \x01(\x03R\texpiresAt\x12\x1c\n" +
+	"\tdestroyed\x18\x1a \x01(\bR\tdestroyed\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xdc\x01\n" +

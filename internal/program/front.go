@@ -87,7 +87,12 @@ func (a *Access) startFront(ctx context.Context, cfg *Config, socket string, sec
 		if front.Tunnels, err = a.becomeProxy(l.Addr().String(), front.Key, secrets.brokered, cfg.DenyOthers); err != nil {
 			return errors.Join(err, l.Close())
 		}
-	} else if before := cmp.Or(secrets.plain["no_proxy"], secrets.plain["NO_PROXY"], os.Getenv("no_proxy"), os.Getenv("NO_PROXY")); before != "" {
+		for _, name := range []string{"HTTPS_PROXY", "https_proxy"} {
+			cfg.sayReplaced(name, a.vars[name])
+		}
+	} else if before := cmp.Or(secrets.plain["no_proxy"], secrets.plain["NO_PROXY"], os.Getenv("no_proxy"), os.Getenv("NO_PROXY")); before == "*" {
+		direct = before // curl understands it only alone
+	} else if before != "" {
 		direct += "," + before
 	}
 	a.vars["NO_PROXY"], a.vars["no_proxy"] = direct, direct

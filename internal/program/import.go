@@ -61,6 +61,9 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 			continue
 		}
 		o := client.PutOptions{Scope: id.Scope(), Binding: cfg.bindingFor(name, before, values)}
+		if old, ok := kept.plain[name]; ok && old == value && o.Binding == nil { // a new version would push out an older one
+			continue
+		}
 		if before != nil && o.Binding == nil {
 			o.Binding = &hexrv1.Binding{} // only a provisioner makes it a plain secret
 		}

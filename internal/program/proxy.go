@@ -1,10 +1,12 @@
 package program
 
 import (
-	"errors"
+	"cmp"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
@@ -12,8 +14,8 @@ import (
 )
 
 // caVariables name a file with all CAs that a program trusts. Each belongs to some libraries: OpenSSL and
-// Go, Python's requests, curl, git, AWS's tools.
-var caVariables = []string{"SSL_CERT_FILE", "REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE", "GIT_SSL_CAINFO", "AWS_CA_BUNDLE"}
+// Go, Python's requests, curl, git, AWS's tools, Node.
+var caVariables = []string{"SSL_CERT_FILE", "REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE", "GIT_SSL_CAINFO", "AWS_CA_BUNDLE", "NODE_EXTRA_CA_CERTS"}
 
 // systemCAs are the places of the system's own CAs, by distribution.
 var systemCAs = []string{
@@ -40,22 +42,26 @@ func (a *Access) becomeProxy(address, key string, brokered []*hexrv1.SecretInfo,
 	if err != nil {
 		return nil, err
 	}
-	var system []byte
-	for _, file := range append([]string{os.Getenv("SSL_CERT_FILE")}, systemCAs...) {
-		if system, err = os.ReadFile(file); err == nil {
-			break
+	files := map[string]string{}
+	for _, name := range caVariables {
+		files[name] = filepath.Join(dir, name+".pem")
+		if err := os.WriteFile(files[name], slices.Concat(a.trustedBefore(name), []byte("\n"), tunnels.Certificate()), 0o600); err != nil {
+			return nil, fmt.Errorf("write the proxy's CA: %w", err)
 		}
 	}
-	own, all := filepath.Join(dir, "ca.pem"), filepath.Join(dir, "all.pem")
-	err = errors.Join(os.WriteFile(own, tunnels.Certificate(), 0o600), os.WriteFile(all, append(system, tunnels.Certificate()...), 0o600))
-	if err != nil {
-		return nil, fmt.Errorf("write the proxy's CA: %w", err)
-	}
-	for _, name := range caVariables {
-		a.vars[name] = all
-	}
+	maps.Copy(a.vars, files)
 	proxy := "http://hexrd:" + key + "@" + address
-	a.vars["HTTPS_PROXY"], a.vars["https_proxy"] = proxy, proxy
-	a.vars["NODE_EXTRA_CA_CERTS"], a.vars["NODE_USE_ENV_PROXY"] = own, "1"
+	a.vars["HTTPS_PROXY"], a.vars["https_proxy"], a.vars["NODE_USE_ENV_PROXY"] = proxy, proxy, "1"
 	return tunnels, nil
+}
+
+// trustedBefore returns the CAs that the readers of a variable would trust without the proxy.
+func (a *Access) trustedBefore(name string) []byte {
+	given := func(name string) string { return cmp.Or(a.vars[name], os.Getenv(name)) }
+	for _, file := range append([]string{given(name), given("SSL_CERT_FILE")}, systemCAs...) {
+		if pem, err := os.ReadFile(file); err == nil {
+			return pem
+		}
+	}
+	return nil
 }

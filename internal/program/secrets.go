@@ -110,6 +110,11 @@ func (cfg *Config) readSecrets(ctx context.Context, c *client.Client) (agentSecr
 		return s, err
 	}
 	for i, r := range results {
+		named := slices.Contains(cfg.Env, names[i]+"="+paths[i])
+		if errors.Is(r.Err, client.ErrNotFound) && !named {
+			cfg.say("the program does not get %s, since its current version was deleted or destroyed", names[i])
+			continue
+		}
 		if r.Err != nil {
 			return s, fmt.Errorf("%s: %w", names[i], r.Err)
 		}
@@ -118,7 +123,7 @@ func (cfg *Config) readSecrets(ctx context.Context, c *client.Client) (agentSecr
 		case !strings.ContainsRune(text, 0) && len(names[i])+len(text) < maxVariable:
 			s.plain[names[i]] = text
 			cfg.sayReplaced(names[i], text)
-		case slices.Contains(cfg.Env, names[i]+"="+paths[i]):
+		case named:
 			return s, fmt.Errorf("%s: no environment has room for a zero byte, or for a value of 128 KiB: use --file", names[i])
 		default:
 			cfg.say("the program does not get %s as a variable, since no environment has room for that value. It can read it with hexr.vault", names[i])

@@ -65,7 +65,7 @@ func (r *QueryRequest) Query() (q audit.Query, err error) {
 		return q, err
 	}
 	if strings.HasPrefix(r.GetPath(), "/") {
-		return q, errors.New("path: none begins with a slash, so no row can match")
+		return q, errors.New("path: no secret's begins with a slash")
 	}
 	q.Caller, q.Path = r.GetCaller(), r.GetPath()
 	if r.GetSince() != nil {

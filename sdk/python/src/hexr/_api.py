@@ -233,7 +233,11 @@ def undelete(path: str, scope: str | None) -> Request[int]:
 
 def describe(path: str, scope: str | None) -> Request[bool]:
     """Whether a get would be answered: metadata alone."""
-    return Request("GET", target(path, ":describe", scope=scope), lambda data: not data.get("deleted_at"), path=path)
+    return Request("GET", target(path, ":describe", scope=scope), _is_live, path=path)
+
+
+def _is_live(data: Mapping[str, Any]) -> bool:
+    return not data.get("deleted_at") and not data.get("destroyed")
 
 
 def versions(path: str, scope: str | None) -> Request[list[Version]]:

@@ -6,6 +6,7 @@ import json
 import os
 import shutil
 import subprocess
+import sysconfig
 import tempfile
 import time
 from collections.abc import Mapping, Sequence
@@ -17,8 +18,8 @@ _VARIABLES = ("SPIFFE_ENDPOINT_SOCKET", "HEXR_ADDR", "HEXR_VAULT_URL", "HEXR_CA_
 
 
 def find_hexrd() -> str:
-    """The hexrd program: HEXRD_BIN, or the one on the PATH."""
-    program = os.environ.get("HEXRD_BIN") or shutil.which("hexrd")
+    """The hexrd program: HEXRD_BIN, or the one on the PATH, or the one that came with this package."""
+    program = os.environ.get("HEXRD_BIN") or shutil.which("hexrd") or shutil.which("hexrd", path=sysconfig.get_path("scripts"))
     if not program or not Path(program).exists():
         raise FileNotFoundError("no hexrd program: put it on the PATH, or set HEXRD_BIN to it")
     return program
