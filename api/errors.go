@@ -96,7 +96,7 @@ var outcomeRefusals = map[fsmpb.Outcome]*refusal.Error{
 		"only a broker may use this secret: give the service's client no key, and it takes the placeholder that `hexrd run` sets "+
 			"(for a service of your own, with --proxy --env NAME=PATH)"),
 	fsmpb.Outcome_OUTCOME_UNBOUND: refusal.New(codes.PermissionDenied, "UNBOUND",
-		"no broker may send this secret with that request: `hexrd describe` shows for which hosts, paths and methods it is. A path with .., // or double encoding fits none"),
+		"no broker may send this secret with that request: `hexrd describe` shows for which hosts, paths and methods it is. A path that is encoded twice, or has `..` or `//`, fits none"),
 	fsmpb.Outcome_OUTCOME_CLOUD_ROLE: refusal.New(codes.FailedPrecondition, "CLOUD_ROLE",
 		"this is a cloud role, which has no value: ask for a token (`hexrd cloud token`), or run the program with `hexrd run --cloud`"),
 	fsmpb.Outcome_OUTCOME_NO_CLOUD_ROLE: refusal.New(codes.FailedPrecondition, "NO_CLOUD_ROLE",

@@ -198,7 +198,7 @@ func (d *dispatcher) recordWrongClass(ctx context.Context, c *call, req proto.Me
 			tried.Path = string(path)
 		}
 	}
-	if r, ok := req.(interface{ GetScope() string }); ok {
+	if r, ok := req.(interface{ GetScope() string }); ok && r.GetScope() != "" {
 		if scope, err := fsm.ParseScope(c.caller, r.GetScope()); err == nil {
 			tried.Scope = scope.String()
 		}

@@ -133,3 +133,20 @@ func TestWhoAmINamesTheMembers(t *testing.T) {
 	}
 	expect("n1", "n2")
 }
+
+// TestDestroyedCurrentVersion: somebody undoes a wrong put by destroying its version. A get finds nothing then, and Exists agrees.
+func TestDestroyedCurrentVersion(t *testing.T) {
+	t.Parallel()
+	c := startNode(t).Client("/agent/acme/bot/main")
+	for range 2 {
+		if _, err := c.Put(t.Context(), "k", []byte("v"), client.PutOptions{}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if _, err := c.Destroy(t.Context(), "k", "", 2); err != nil {
+		t.Fatal(err)
+	}
+	if ok, err := c.Exists(t.Context(), "k"); ok || err != nil {
+		t.Errorf("it exists: %t, %v", ok, err)
+	}
+}

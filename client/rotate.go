@@ -21,7 +21,7 @@ const (
 // Errors of a rotation, beside those of any call.
 var (
 	// ErrRotating: another rotator is at work on the secret.
-	ErrRotating = errors.New("not rotated")
+	ErrRotating = errors.New("another rotation")
 	// ErrVerify: the new version was tested, is no good, and was discarded.
 	ErrVerify = errors.New("the new version did not pass its test")
 )

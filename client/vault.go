@@ -77,7 +77,7 @@ func (c *Client) Exists(ctx context.Context, path string, opts ...At) (bool, err
 	if errors.Is(err, ErrNotFound) {
 		return false, nil
 	}
-	return err == nil && info.GetDeletedAt() == nil, err
+	return err == nil && info.GetDeletedAt() == nil && !info.GetDestroyed(), err
 }
 
 // Describe reads a secret's metadata.

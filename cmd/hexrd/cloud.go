@@ -163,7 +163,7 @@ keep it out of logs and arguments. "hexrd run --cloud" gives programs one that s
 // roleText shows people which tokens agents get.
 func roleText(role *hexrv1.CloudRole) string {
 	if role == nil {
-		return "none: it has a value"
+		return "none"
 	}
 	return fmt.Sprintf("%s for %s, settings %s", role.GetProvider(), role.GetAudience(), pairsText(role.GetSettings()))
 }

@@ -147,9 +147,10 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 		{"own", "$0 run --proxy env", "OWN_KEY=" + broker.Placeholder("OWN_KEY")},
 		{"own", "echo old-1234567890 | " + provisioner + "put OPENAI_API_KEY " + narrow + key + "$0 run --import .env $0 describe OPENAI_API_KEY", "/v1/responses"},
 		{"undone", "for v in 1 2 2; do echo A=$v >.env; $0 run --import .env true; done; $0 run $0 destroy A --version 2; " + list, "A destroyed\n"},
+		{"undone", "$0 run $0 describe A", "version  2, destroyed"},
 		{"undone", "$0 run --import .env env", "\nA=2\n"},
 		{"own", "echo OWN CA >own.pem; REQUESTS_CA_BUNDLE=own.pem $0 run --proxy sh -c 'cat $REQUESTS_CA_BUNDLE'", "OWN CA\n\n-----BEGIN"},
-		{"own", "HTTPS_PROXY=http://corp $0 run --proxy true", "HTTPS_PROXY was set to something else"},
+		{"own", "HTTPS_PROXY=http://corp $0 run --proxy true", "the HTTPS_PROXY that you had"},
 		{"declared", `echo '@hexr_agent("a", tenant="acme")' >a.py; $0 run sh -c "$0 whoami" a.py`, "/agent/acme/a/main"},
 		{"declared", `echo '@hexr_agent("b", "acme")' >b.py; $0 run sh -c "$0 whoami" b.py`, "/agent/acme/b/main"},
 	} {

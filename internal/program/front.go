@@ -87,8 +87,8 @@ func (a *Access) startFront(ctx context.Context, cfg *Config, socket string, sec
 		if front.Tunnels, err = a.becomeProxy(l.Addr().String(), front.Key, secrets.brokered, cfg.DenyOthers); err != nil {
 			return errors.Join(err, l.Close())
 		}
-		for _, name := range []string{"HTTPS_PROXY", "https_proxy"} {
-			cfg.sayReplaced(name, a.vars[name])
+		if cmp.Or(os.Getenv("HTTPS_PROXY"), os.Getenv("https_proxy"), secrets.plain["HTTPS_PROXY"], secrets.plain["https_proxy"]) != "" {
+			cfg.say("with --proxy, requests don't go through the HTTPS_PROXY that you had")
 		}
 	} else if before := cmp.Or(secrets.plain["no_proxy"], secrets.plain["NO_PROXY"], os.Getenv("no_proxy"), os.Getenv("NO_PROXY")); before == "*" {
 		direct = before // curl understands it only alone

@@ -61,7 +61,9 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 			continue
 		}
 		o := client.PutOptions{Scope: id.Scope(), Binding: cfg.bindingFor(name, before, values)}
-		if old, ok := kept.plain[name]; ok && old == value && o.Binding == nil { // a new version would push out an older one
+		old, readable := kept.plain[name]
+		own := kept.all[name].GetScope() == id.Scope() && kept.all[name].GetExpiresAt() == nil
+		if readable && own && old == value && o.Binding == nil { // a new version would only push out an older one
 			continue
 		}
 		if before != nil && o.Binding == nil {
@@ -76,7 +78,7 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 		if err != nil {
 			return fmt.Errorf("%s: %w; the variables before it in the alphabet were imported", name, err)
 		}
-		if old, ok := kept.plain[name]; ok && old != value || before != nil { // it can't compare brokered keys
+		if readable && old != value || before != nil { // it can't compare brokered keys
 			replaced = append(replaced, name)
 		}
 		if len(o.Binding.GetTargets()) > 0 {
@@ -172,7 +174,7 @@ func (cfg *Config) offerImport(given map[string]string, secrets agentSecrets) {
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		switch value := values[name]; {
 		case value == "" || value == cmp.Or(secrets.plain[name], given[name]):
-		case secrets.all[name] == nil:
+		case secrets.all[name] == nil || secrets.all[name].GetDestroyed():
 			missing = append(missing, name)
 		default: // also a brokered key, which nobody can read to compare
 			replaced = append(replaced, name)

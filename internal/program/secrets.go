@@ -95,7 +95,10 @@ func (cfg *Config) readSecrets(ctx context.Context, c *client.Client) (agentSecr
 		if !ok || name == "" || path == "" {
 			return s, usageError(errors.New("--env: use NAME=PATH"))
 		}
-		if s.findBrokered(path) != nil {
+		if key := s.findBrokered(path); key != nil {
+			if key.GetDestroyed() {
+				cfg.say("requests with %s will fail, since its current version was destroyed", name)
+			}
 			s.chosen[name] = path
 			continue
 		}
@@ -112,7 +115,7 @@ func (cfg *Config) readSecrets(ctx context.Context, c *client.Client) (agentSecr
 	for i, r := range results {
 		named := slices.Contains(cfg.Env, names[i]+"="+paths[i])
 		if errors.Is(r.Err, client.ErrNotFound) && !named {
-			cfg.say("the program does not get %s, since its current version was deleted or destroyed", names[i])
+			cfg.say("hexrd leaves %s as this shell has it, since its current version was deleted or destroyed", names[i])
 			continue
 		}
 		if r.Err != nil {

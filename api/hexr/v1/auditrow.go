@@ -65,7 +65,7 @@ func (r *QueryRequest) Query() (q audit.Query, err error) {
 		return q, err
 	}
 	if strings.HasPrefix(r.GetPath(), "/") {
-		return q, errors.New("path: no secret's begins with a slash")
+		return q, errors.New("path: leave out the first slash, which no secret has")
 	}
 	q.Caller, q.Path = r.GetCaller(), r.GetPath()
 	if r.GetSince() != nil {
