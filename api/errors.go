@@ -66,7 +66,7 @@ var (
 		"What a provisioner put, only a provisioner changes. To change a key that `hexrd run --import` hid, import it again")
 	errBlocked = refusal.New(codes.PermissionDenied, "BLOCKED", "this identity is blocked: ask an operator")
 
-	errNotFound = refusal.New(codes.NotFound, "NOT_FOUND", "nothing that this identity can see has that name: check path, scope and version")
+	errNotFound = refusal.New(codes.NotFound, "NOT_FOUND", "nothing that this identity can see has that name: check path, scope and version. A change looks only in the scope that it names, by default the agent's")
 	errConflict = refusal.New(codes.FailedPrecondition, "VERSION_CONFLICT", "the present state is not the expected one: read it again, then decide")
 )
 
@@ -79,7 +79,8 @@ var outcomeRefusals = map[fsmpb.Outcome]*refusal.Error{
 	fsmpb.Outcome_OUTCOME_NOT_FOUND: errNotFound,
 	fsmpb.Outcome_OUTCOME_CONFLICT:  errConflict,
 	fsmpb.Outcome_OUTCOME_SHADOWED: refusal.New(codes.FailedPrecondition, "SHADOWED",
-		"another secret of this path would be read instead, which a provisioner put or which is in the process's own scope: use another path, or destroy that secret"),
+		"another secret of this path would be read instead, which a provisioner put or which is in the process's own scope. "+
+			"One that was deleted counts, too: use another path, or destroy that secret"),
 	fsmpb.Outcome_OUTCOME_EXPIRED: errExpired,
 	fsmpb.Outcome_OUTCOME_BLOCKED: errBlocked,
 	fsmpb.Outcome_OUTCOME_QUOTA: refusal.New(codes.ResourceExhausted, "QUOTA",

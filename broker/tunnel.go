@@ -27,7 +27,7 @@ type Tunnels struct {
 // others are denied.
 func NewTunnels(services []string, denyOthers bool) (*Tunnels, error) {
 	t := &Tunnels{hosts: map[string]bool{}, denyOthers: denyOthers}
-	var names []string
+	names := []string{"invalid"} // no host has it; with no name at all, the CA could sign for any
 	for _, s := range services {
 		t.hosts[s] = true
 		name, _, _ := strings.Cut(s, ":")

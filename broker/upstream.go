@@ -106,5 +106,5 @@ func explainUpstream(ctx context.Context, err error) error {
 	case errors.As(err, &certificate):
 		return unavailable("UPSTREAM", "the service's certificate is not valid for its name: for a CA of your own start the broker with --upstream-ca")
 	}
-	return unavailable("UPSTREAM", "the service gave no answer to the broker: is the network open there?")
+	return unavailable("UPSTREAM", "the service gave no answer to the broker, and may have carried the request out: is the network open there?")
 }

@@ -51,6 +51,9 @@ func TestRun(t *testing.T) {
 	if !strings.Contains("\n"+out, "\nOPENAI_API_KEY=plain value\n") || strings.Contains(out, "OPENAI_BASE_URL=http://127.0.0.1") {
 		t.Error("--env doesn't come before a preset")
 	}
+	s.input("ghp-1234567890").run(provisioner, 0, "put", "api-keys/github", "--broker", "github", "--agent", agent)
+	s.says(agent, 0, "plain value", "run", "--env", "GH_TOKEN=plain", "--", "printenv", "GH_TOKEN")
+	s.run(provisioner, 0, "destroy", "api-keys/github", "--all", "--agent", agent)
 	for line, want := range map[string]int{"exit 7": 7, "kill -TERM $$": 128 + int(syscall.SIGTERM)} {
 		s.run(agent, want, "run", "--", "sh", "-c", line)
 	}

@@ -88,7 +88,7 @@ func (a *Access) startFront(ctx context.Context, cfg *Config, socket string, sec
 			return errors.Join(err, l.Close())
 		}
 		if cmp.Or(os.Getenv("HTTPS_PROXY"), os.Getenv("https_proxy"), secrets.plain["HTTPS_PROXY"], secrets.plain["https_proxy"]) != "" {
-			cfg.say("with --proxy, requests don't go through the HTTPS_PROXY that you had")
+			cfg.say("with --proxy, the HTTPS_PROXY that you had is not used, nor is your NO_PROXY")
 		}
 	} else if before := cmp.Or(secrets.plain["no_proxy"], secrets.plain["NO_PROXY"], os.Getenv("no_proxy"), os.Getenv("NO_PROXY")); before == "*" {
 		direct = before // curl understands it only alone
@@ -131,6 +131,11 @@ func (cfg *Config) secretVariables(base string, secrets agentSecrets) map[string
 			preset.BaseVars = nil
 		}
 		maps.Copy(vars, preset.Variables(base, s.GetPath()))
+		for _, name := range preset.KeyVars {
+			if _, plain := secrets.plain[name]; plain { // the program keeps a key of its own under the service's other name
+				delete(vars, name)
+			}
+		}
 	}
 	for name, path := range secrets.chosen {
 		vars[name] = broker.Placeholder(path)

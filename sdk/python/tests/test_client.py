@@ -98,6 +98,19 @@ def test_compare_and_set(client: Any) -> None:
     assert client.put("K", "b", expected_version=1) == 2
 
 
+def test_destroy(client: Any) -> None:
+    client.put("K", "right")
+    client.put("K", "wrong")
+    client.destroy("K", version=2)
+    assert not client.exists("K")
+    assert client.get_secret("K", version=1).reveal() == "right"
+    with pytest.raises(InvalidRequestError):
+        client.destroy("K", 0)
+    client.destroy("K", "all")
+    with pytest.raises(NotFoundError):
+        client.get_secret("K", version=1)
+
+
 def test_delete_and_undelete(client: Any) -> None:
     client.put("K", "a")
     assert client.exists("K")

@@ -63,11 +63,3 @@ def test_wait_for_the_answer(vault: VaultClient, cluster: DevCluster, agent: str
         assert answer.result() == ("denied", "use the test account")
     with pytest.raises(NotFoundError):
         vault.get("crm/key")
-
-
-def test_a_destroyed_version_does_not_exist(vault: VaultClient, cluster: DevCluster) -> None:
-    owner = f"--scope={vault.whoami().spiffe_id.rpartition('/')[0]}/*"
-    for value in ("right", "wrong"):
-        provisioner(cluster, "put", "crm/key", owner, value=value)
-    provisioner(cluster, "destroy", "crm/key", "--version=2", owner)
-    assert not vault.exists("crm/key")

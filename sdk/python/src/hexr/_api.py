@@ -9,7 +9,7 @@ import re
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
-from typing import Any, Generic, TypeVar
+from typing import Any, Generic, Literal, TypeVar
 from urllib.parse import urlencode
 
 from ._config import Address, address
@@ -90,7 +90,7 @@ _REASONS: dict[str, type[HexrError]] = {  # where that says more than the code
     "NO_CLOUD_ROLE": InvalidRequestError,
     "NO_ISSUER": InvalidRequestError,
 }
-_TEXT = re.compile(r"[\x20-\x7e]{1,3000}")  # it may tell the caller's own SPIFFE ID
+_TEXT = re.compile(r".{1,3000}")  # it may tell the caller's own SPIFFE ID
 _WORD = re.compile(r"[A-Z_]{0,40}")
 _HEX = re.compile(r"[0-9a-f]{0,32}")
 
@@ -99,7 +99,7 @@ def error(data: Mapping[str, str], path: str) -> HexrError:
     """Takes the four fields that an error has, and nothing else of an answer."""
     code, reason, request_id, message = (data[k] for k in ("code", "reason", "request_id", "message"))
     for pattern, text in ((_WORD, code), (_WORD, reason), (_HEX, request_id), (_TEXT, message)):
-        if not pattern.fullmatch(text):
+        if not pattern.fullmatch(text) or not text.isprintable():
             raise ValueError
     kind = _REASONS.get(reason) or _KINDS.get(code, HexrError)
     text = f"{message} ({reason}, request {request_id})" if request_id else f"{message} ({reason})"
@@ -225,6 +225,13 @@ def from_json(secret: Secret) -> Any | HexrError:
 
 def delete(path: str, scope: str | None) -> Request[None]:
     return Request("DELETE", target(path, scope=scope), _nothing, request_id=new_id(), path=path)
+
+
+def destroy(path: str, scope: str | None, version: int | Literal["all"]) -> Request[None]:
+    if not version:  # a node takes none, and 0, for all
+        raise InvalidRequestError('version is a number from 1, or "all"', path=path)
+    url = target(path, scope=scope, destroy="true", version=None if version == "all" else version)
+    return Request("DELETE", url, _nothing, request_id=new_id(), path=path)
 
 
 def undelete(path: str, scope: str | None) -> Request[int]:

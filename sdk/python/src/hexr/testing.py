@@ -19,7 +19,9 @@ _VARIABLES = ("SPIFFE_ENDPOINT_SOCKET", "HEXR_ADDR", "HEXR_VAULT_URL", "HEXR_CA_
 
 def find_hexrd() -> str:
     """The hexrd program: HEXRD_BIN, or the one on the PATH, or the one that came with this package."""
-    program = os.environ.get("HEXRD_BIN") or shutil.which("hexrd") or shutil.which("hexrd", path=sysconfig.get_path("scripts"))
+    program = (
+        os.environ.get("HEXRD_BIN") or shutil.which("hexrd") or shutil.which("hexrd", path=sysconfig.get_path("scripts"))
+    )
     if not program or not Path(program).exists():
         raise FileNotFoundError("no hexrd program: put it on the PATH, or set HEXRD_BIN to it")
     return program

@@ -77,6 +77,7 @@ get_secrets = _of_this_process(VaultClient.get_secrets)
 put = _of_this_process(VaultClient.put)
 put_json = _of_this_process(VaultClient.put_json)
 delete = _of_this_process(VaultClient.delete)
+destroy = _of_this_process(VaultClient.destroy)
 undelete = _of_this_process(VaultClient.undelete)
 exists = _of_this_process(VaultClient.exists)
 versions = _of_this_process(VaultClient.versions)
@@ -118,6 +119,7 @@ __all__ = [
     "Watch",
     "cloud_token",
     "delete",
+    "destroy",
     "exists",
     "generators",
     "get",

@@ -9,7 +9,7 @@ from collections.abc import Callable, Coroutine, Iterable, Mapping, Sequence
 from datetime import datetime
 from functools import partial
 from types import TracebackType
-from typing import Any, TypeVar, overload
+from typing import Any, Literal, TypeVar, overload
 
 from .. import _api, _config, _context, _events, _identity, _rotation, _secret_request, _startup, _tasks
 from .._api import Duration, Request, Version
@@ -207,6 +207,10 @@ class AsyncVaultClient:
     async def undelete(self, path: str, *, scope: str | None = None) -> int:
         """Takes a delete back, and returns the version that is the newest again."""
         return await self._change(path, _api.undelete(path, scope))
+
+    async def destroy(self, path: str, version: int | Literal["all"], *, scope: str | None = None) -> None:
+        """Removes one version of a secret for good, or "all" of them. Nothing brings them back."""
+        await self._change(path, _api.destroy(path, scope, version))
 
     async def list(self, prefix: str = "", *, scope: str | None = None, overdue: bool = False) -> Paths:
         """The paths that this process may read, sorted. Never values.
