@@ -66,7 +66,8 @@ var (
 		"What a provisioner put, only a provisioner changes. To change a key that `hexrd run --import` hid, import it again")
 	errBlocked = refusal.New(codes.PermissionDenied, "BLOCKED", "this identity is blocked: ask an operator")
 
-	errNotFound = refusal.New(codes.NotFound, "NOT_FOUND", "nothing that this identity can see has that name: check path, scope and version. A change looks only in the scope that it names, by default the agent's")
+	errNotFound = refusal.New(codes.NotFound, "NOT_FOUND", "nothing that this identity can see has that name: check path, scope and version. A change looks only in the scope that it names, by default the agent's. "+
+		"A deleted secret hides those of broader scopes until it is destroyed")
 	errConflict = refusal.New(codes.FailedPrecondition, "VERSION_CONFLICT", "the present state is not the expected one: read it again, then decide")
 )
 

@@ -11,6 +11,8 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 )
 
 // attackAnswers: the value is masked where a service repeats it, also in pieces, and no session is set.
@@ -47,6 +49,16 @@ func attackAnswers(t *testing.T, s *stage) {
 	}
 	if got.status != http.StatusUnauthorized || strings.Count(got.body, " | ") != len(forms) || got.header.Get("Set-Cookie") != "" {
 		t.Errorf("%d %s", got.status, all)
+	}
+
+	s.put(t, "basic", realKey, &hexrv1.Binding{Targets: []*hexrv1.Target{basic("ann", "api.other.com")}})
+	s.services.answers(t, func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.WriteString(w, base64.StdEncoding.EncodeToString([]byte(r.Header.Get("Authorization"))))
+	})
+	r := request(t, "GET", s.base+"/api.other.com/", "")
+	r.Header.Set("Authorization", Placeholder("basic"))
+	if got := send(t, r); got.status != http.StatusOK || strings.Count(got.body, "*") < len(realKey) {
+		t.Errorf("Basic credentials in base64: %d %s", got.status, got.body)
 	}
 
 	s.services.answers(t, func(w http.ResponseWriter, _ *http.Request) { // though it was asked not to compress

@@ -1,12 +1,14 @@
 package broker
 
 import (
+	"encoding/base64"
 	"net/http"
 	"net/http/httputil"
 	"strings"
 
 	"google.golang.org/grpc/codes"
 
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 )
 
@@ -23,7 +25,11 @@ var errCompressed = &client.Error{Code: codes.PermissionDenied, Reason: "COMPRES
 
 // forward sends a request with the value in it, and brings the answer back without the value.
 func (b *Broker) forward(w http.ResponseWriter, r *http.Request, to destination, used client.Used) {
-	hide := newMask(used.Value.Reveal())
+	sent := [][]byte{used.Value.Reveal()}
+	if used.Target.GetPlace() == hexrv1.Place_BASIC { // the service gets the value in base64, and may encode that again
+		sent = append(sent, base64.StdEncoding.AppendEncode(nil, []byte(used.Target.GetName()+":"+used.Value.Text())))
+	}
+	hide := newMask(sent...)
 	proxy := httputil.ReverseProxy{
 		// Rewrite and not Director, after which the program's Connection header could still drop the
 		// headers that are set here.

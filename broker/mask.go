@@ -26,8 +26,18 @@ type mask struct {
 // minPattern is the length of the shortest pattern that is masked. Shorter ones would match by chance.
 const minPattern = 6
 
-func newMask(value []byte) mask {
+func newMask(values ...[]byte) mask {
 	var m mask
+	for _, value := range values {
+		m.addForms(value)
+	}
+	for c := range m.ends {
+		m.ends[c] = endsWord(byte(c)) && !slices.ContainsFunc(m.patterns, func(p []byte) bool { return bytes.IndexByte(p, byte(c)) >= 0 })
+	}
+	return m
+}
+
+func (m *mask) addForms(value []byte) {
 	text := string(value)
 	quoted, _ := json.Marshal(text) // a string is always JSON
 	inURL := url.QueryEscape(text)
@@ -45,10 +55,6 @@ func newMask(value []byte) mask {
 		m.add(piece)
 		m.add([]byte(strings.NewReplacer("+", "-", "/", "_").Replace(string(piece))))
 	}
-	for c := range m.ends {
-		m.ends[c] = endsWord(byte(c)) && !slices.ContainsFunc(m.patterns, func(p []byte) bool { return bytes.IndexByte(p, byte(c)) >= 0 })
-	}
-	return m
 }
 
 // Each language escapes other characters of a base64 key (+, / and =). So the longest run

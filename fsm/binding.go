@@ -24,9 +24,9 @@ func (x *access) bindingOf(r *record, op *fsmpb.Put) *fsmpb.Binding {
 	}
 	agent := Scope{TrustDomain: r.scope.TrustDomain, Tenant: r.scope.Tenant, Agent: r.scope.Agent}
 	tenant := Scope{TrustDomain: r.scope.TrustDomain, Tenant: r.scope.Tenant}
-	for _, r := range []*record{r, x.record(agent, r.path), x.record(tenant, r.path)} {
-		if r.keptBinding() != nil || x.live(r) && r.provided() { // a provisioner has decided
-			return r.keptBinding()
+	for _, earlier := range []*record{r, x.record(agent, r.path), x.record(tenant, r.path)} {
+		if earlier.keptBinding() != nil || x.live(earlier) && earlier.provided() { // a provisioner has decided
+			return earlier.keptBinding()
 		}
 	}
 	return nil

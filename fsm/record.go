@@ -192,7 +192,11 @@ func (x *access) save(r *record) {
 		x.directory(r.scope).remove(r.path)
 	}
 	if r.scope.Kind() == ScopeProcess && is.undeleted != r.was.undeleted {
-		x.countSiblings(r, map[bool]int64{true: 1, false: -1}[is.undeleted])
+		change := int64(-1)
+		if is.undeleted {
+			change = 1
+		}
+		x.countSiblings(r, change)
 	}
 	r.was = is
 	if r.owed != (usage{}) {

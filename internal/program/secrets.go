@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"regexp"
 	"slices"
@@ -62,19 +63,41 @@ func (cfg *Config) sayReplaced(name, value string) {
 	cfg.say("%s was set to something else, and the program gets what hexrd has. `hexrd run -- env %s=... COMMAND` sets another value", name, strings.Join(names, "=... "))
 }
 
-// readSecrets lists the agent's brokered secrets, and reads the plain ones of Config.Env.
-func (cfg *Config) readSecrets(ctx context.Context, c *client.Client) (agentSecrets, error) {
-	s := agentSecrets{plain: map[string]string{}, chosen: map[string]string{}, all: map[string]*hexrv1.SecretInfo{}}
-	var variables []string // NAME=PATH of secrets whose paths are names of variables
-	for info, err := range c.List(ctx, client.ListOptions{PageSize: 1000}) {
+// listSecrets returns, for each path, the secret that a get would find.
+func (cfg *Config) listSecrets(ctx context.Context, c *client.Client) (map[string]*hexrv1.SecretInfo, error) {
+	found, live := map[string]*hexrv1.SecretInfo{}, map[string]bool{}
+	for info, err := range c.List(ctx, client.ListOptions{PageSize: 1000, IncludeDeleted: true}) {
 		if err != nil {
-			return s, err
+			return nil, err
 		}
 		// A path comes once for each scope, the narrowest first. A get finds the first that a provisioner put, or else the first.
-		if first := s.all[info.GetPath()]; first != nil && (first.GetByProvisioner() || !info.GetByProvisioner()) {
+		path := info.GetPath()
+		if found[path] == nil || info.GetByProvisioner() && !found[path].GetByProvisioner() {
+			found[path] = info
+		}
+		live[path] = live[path] || info.GetDeletedAt() == nil
+	}
+	for path, info := range found {
+		if info.GetDeletedAt() == nil {
 			continue
 		}
-		s.all[info.GetPath()] = info
+		if live[path] {
+			cfg.say("the program can't use %s, since a deleted secret in %s hides it: `hexrd destroy --all` removes that one", path, info.GetScope())
+		}
+		delete(found, path)
+	}
+	return found, nil
+}
+
+// readSecrets lists the agent's brokered secrets, and reads the plain ones of Config.Env.
+func (cfg *Config) readSecrets(ctx context.Context, c *client.Client) (s agentSecrets, err error) {
+	s = agentSecrets{plain: map[string]string{}, chosen: map[string]string{}}
+	if s.all, err = cfg.listSecrets(ctx, c); err != nil {
+		return s, err
+	}
+	var variables []string // NAME=PATH of secrets whose paths are names of variables
+	for _, path := range slices.Sorted(maps.Keys(s.all)) {
+		info := s.all[path]
 		if preset, ok := broker.FindPreset(info.GetRole().GetProvider()); ok { // a cloud role in place of a key
 			info.Binding = preset.Binding()
 		}
@@ -115,7 +138,7 @@ func (cfg *Config) readSecrets(ctx context.Context, c *client.Client) (agentSecr
 	for i, r := range results {
 		named := slices.Contains(cfg.Env, names[i]+"="+paths[i])
 		if errors.Is(r.Err, client.ErrNotFound) && !named {
-			cfg.say("hexrd leaves %s as this shell has it, since its current version was deleted or destroyed", names[i])
+			cfg.say("hexrd leaves %s as this shell has it, since its current version was destroyed", names[i])
 			continue
 		}
 		if r.Err != nil {
@@ -129,7 +152,7 @@ func (cfg *Config) readSecrets(ctx context.Context, c *client.Client) (agentSecr
 		case named:
 			return s, fmt.Errorf("%s: no environment has room for a zero byte, or for a value of 128 KiB: use --file", names[i])
 		default:
-			cfg.say("the program does not get %s as a variable, since no environment has room for that value. It can read it with hexr.vault", names[i])
+			cfg.say("the program does not get %s as a variable, since no environment has room for a zero byte, or for 128 KiB. It can read it with hexr.vault", names[i])
 		}
 	}
 	return s, nil
