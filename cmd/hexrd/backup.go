@@ -51,7 +51,7 @@ func newBackupCreateCommand() *cobra.Command {
 			}
 			return o.one(made, "%s: %d bytes, as of %s", made.Name, made.Size, made.Time.UTC().Format(time.RFC3339))
 		})
-	cmd.Long = "Back up the cluster now, while it works. It takes an operator's SVID. In a folder, each\nbackup gets a name of its own.\n\n" + placesHelp
+	cmd.Long = "Back up the cluster now, while it works. It takes an operator's SVID. In a folder, each\nbackup is named after its second.\n\n" + placesHelp
 	cmd.Flags().StringVar(&to, "to", "", "a file, or a place in a bucket")
 	_ = cmd.MarkFlagRequired("to")
 	return cmd

@@ -108,6 +108,7 @@ func recoverNode(ctx context.Context, cfg server.Config, out io.Writer, reason s
 		return err
 	}
 	if _, err := fmt.Fprintf(out, "\nNo other member answers. Writes that only they had are gone, also if their disks come back.\n"+
+		"That undoes all that was done after the end of this log, such as blocks, rotations and a new recovery key: do that again afterwards.\n"+
 		"%s becomes the only voter. Type yes to go on: ", r.NodeID()); err != nil {
 		return err
 	}
