@@ -82,6 +82,8 @@ func newListCommand() *cobra.Command {
 // valueKind says whether agents get a secret's value.
 func valueKind(s *hexrv1.SecretInfo) string {
 	switch {
+	case s.GetDeletedAt() != nil:
+		return "deleted"
 	case s.GetDestroyed():
 		return "destroyed"
 	case s.GetRole() != nil && s.GetBinding() != nil:

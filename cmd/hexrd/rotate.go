@@ -83,7 +83,7 @@ func rotate(ctx context.Context, c *client.Client, o output, path string, opts c
 		"previous_until": done.PreviousUntil, "resumed": done.Resumed,
 	}
 	return o.one(result, "%s: version %d is current in %s; version %d is kept until %s",
-		done.Path, done.Version, done.Scope, done.Previous, local(done.PreviousUntil))
+		done.Path, done.Version, done.Scope, done.Previous, done.PreviousUntil.Format(time.RFC3339))
 }
 
 // rotationText is a secret's schedule for people.

@@ -132,7 +132,8 @@ func (cfg *Config) secretVariables(base string, secrets agentSecrets) map[string
 		}
 		maps.Copy(vars, preset.Variables(base, s.GetPath()))
 		for _, name := range preset.KeyVars {
-			if _, plain := secrets.plain[name]; plain { // the program keeps a key of its own under the service's other name
+			if _, plain := secrets.plain[name]; plain && secrets.chosen[name] == "" { // such as GH_TOKEN beside GITHUB_TOKEN
+				cfg.say("%s is a key that the program can read, and not the brokered %s", name, s.GetPath())
 				delete(vars, name)
 			}
 		}

@@ -54,7 +54,7 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 	}
 	var replaced, hidden []string
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		value, before := values[name], kept.findBrokered(name).GetBinding()
+		value, before := values[name], kept.undeleted[name].GetBinding()
 		// Nobody can read a brokered key back. So a line that was blanked after the first import must not replace it.
 		if before != nil && (value == "" || value == broker.Placeholder(name)) {
 			cfg.say("%s stays as it was, since the file has no key for it", name)
@@ -148,10 +148,10 @@ func behindProxy(p broker.Preset) bool {
 // importVariable puts a value for brokers, if o has a binding, or else for the agent itself.
 func importVariable(ctx context.Context, agent, provisioner *client.Client, name, value string, o client.PutOptions) error {
 	if o.Binding == nil {
-		if _, err := agent.Put(ctx, name, []byte(value), client.PutOptions{}); !errors.Is(err, client.ErrDenied) {
+		if _, err := agent.Put(ctx, name, []byte(value), client.PutOptions{}); !errors.Is(err, client.ErrDenied) && !errors.Is(err, client.ErrConflict) {
 			return err
 		}
-		o.Binding = &hexrv1.Binding{} // a provisioner put the one before, for brokers
+		o.Binding = &hexrv1.Binding{} // a provisioner put the one before, or the tenant's
 	}
 	_, err := provisioner.Put(ctx, name, []byte(value), o)
 	return err

@@ -24,10 +24,11 @@ const maxVariable = 128<<10 - 2
 
 // agentSecrets are what a program gets.
 type agentSecrets struct {
-	plain    map[string]string // values by variable
-	chosen   map[string]string // paths of brokered secrets by variable, from Config.Env or variables
-	brokered []*hexrv1.SecretInfo
-	all      map[string]*hexrv1.SecretInfo // that the agent can see, by path
+	plain     map[string]string // values by variable
+	chosen    map[string]string // paths of brokered secrets by variable, from Config.Env or variables
+	brokered  []*hexrv1.SecretInfo
+	all       map[string]*hexrv1.SecretInfo // what a get would find, by path
+	undeleted map[string]*hexrv1.SecretInfo // the same, if deleted secrets hid no others
 }
 
 // findBrokered returns the brokered secret at a path, or nil.
@@ -63,43 +64,45 @@ func (cfg *Config) sayReplaced(name, value string) {
 	cfg.say("%s was set to something else, and the program gets what hexrd has. `hexrd run -- env %s=... COMMAND` sets another value", name, strings.Join(names, "=... "))
 }
 
-// listSecrets returns, for each path, the secret that a get would find.
-func (cfg *Config) listSecrets(ctx context.Context, c *client.Client) (map[string]*hexrv1.SecretInfo, error) {
-	found, live := map[string]*hexrv1.SecretInfo{}, map[string]bool{}
+// list fills all and undeleted.
+func (s *agentSecrets) list(ctx context.Context, c *client.Client) error {
+	s.all, s.undeleted = map[string]*hexrv1.SecretInfo{}, map[string]*hexrv1.SecretInfo{}
+	// A path comes once for each scope, the narrowest first. A get finds the first that a provisioner put, or else the first.
+	resolve := func(found map[string]*hexrv1.SecretInfo, info *hexrv1.SecretInfo) {
+		if first := found[info.GetPath()]; first == nil || info.GetByProvisioner() && !first.GetByProvisioner() {
+			found[info.GetPath()] = info
+		}
+	}
 	for info, err := range c.List(ctx, client.ListOptions{PageSize: 1000, IncludeDeleted: true}) {
 		if err != nil {
-			return nil, err
+			return err
 		}
-		// A path comes once for each scope, the narrowest first. A get finds the first that a provisioner put, or else the first.
-		path := info.GetPath()
-		if found[path] == nil || info.GetByProvisioner() && !found[path].GetByProvisioner() {
-			found[path] = info
+		if preset, ok := broker.FindPreset(info.GetRole().GetProvider()); ok { // a cloud role in place of a key
+			info.Binding = preset.Binding()
 		}
-		live[path] = live[path] || info.GetDeletedAt() == nil
+		if resolve(s.all, info); info.GetDeletedAt() == nil {
+			resolve(s.undeleted, info)
+		}
 	}
-	for path, info := range found {
-		if info.GetDeletedAt() == nil {
-			continue
-		}
-		if live[path] {
-			cfg.say("the program can't use %s, since a deleted secret in %s hides it: `hexrd destroy --all` removes that one", path, info.GetScope())
-		}
-		delete(found, path)
-	}
-	return found, nil
+	return nil
 }
 
 // readSecrets lists the agent's brokered secrets, and reads the plain ones of Config.Env.
-func (cfg *Config) readSecrets(ctx context.Context, c *client.Client) (s agentSecrets, err error) {
-	s = agentSecrets{plain: map[string]string{}, chosen: map[string]string{}}
-	if s.all, err = cfg.listSecrets(ctx, c); err != nil {
+func (cfg *Config) readSecrets(ctx context.Context, c *client.Client) (agentSecrets, error) {
+	s := agentSecrets{plain: map[string]string{}, chosen: map[string]string{}}
+	if err := s.list(ctx, c); err != nil {
 		return s, err
 	}
 	var variables []string // NAME=PATH of secrets whose paths are names of variables
 	for _, path := range slices.Sorted(maps.Keys(s.all)) {
 		info := s.all[path]
-		if preset, ok := broker.FindPreset(info.GetRole().GetProvider()); ok { // a cloud role in place of a key
-			info.Binding = preset.Binding()
+		if info.GetDeletedAt() != nil {
+			if s.undeleted[path] != nil {
+				cfg.say("the program can't use %s, since a deleted secret hides it. Whoever deleted that can undelete it, or "+
+					"`hexrd destroy %[1]s --all --scope '%s'`", path, info.GetScope())
+			}
+			delete(s.all, path)
+			continue
 		}
 		if info.GetBinding() != nil {
 			s.brokered = append(s.brokered, info)
@@ -138,7 +141,7 @@ func (cfg *Config) readSecrets(ctx context.Context, c *client.Client) (s agentSe
 	for i, r := range results {
 		named := slices.Contains(cfg.Env, names[i]+"="+paths[i])
 		if errors.Is(r.Err, client.ErrNotFound) && !named {
-			cfg.say("hexrd leaves %s as this shell has it, since its current version was destroyed", names[i])
+			cfg.say("the current version of %s was destroyed: the program may get what this shell has instead", names[i])
 			continue
 		}
 		if r.Err != nil {

@@ -104,8 +104,9 @@ def test_destroy(client: Any) -> None:
     client.destroy("K", version=2)
     assert not client.exists("K")
     assert client.get_secret("K", version=1).reveal() == "right"
-    with pytest.raises(InvalidRequestError):
-        client.destroy("K", 0)
+    for none in (0, "0", None):
+        with pytest.raises(InvalidRequestError):
+            client.destroy("K", none)
     client.destroy("K", "all")
     with pytest.raises(NotFoundError):
         client.get_secret("K", version=1)

@@ -228,7 +228,7 @@ def delete(path: str, scope: str | None) -> Request[None]:
 
 
 def destroy(path: str, scope: str | None, version: int | Literal["all"]) -> Request[None]:
-    if not version:  # a node takes none, and 0, for all
+    if version != "all" and not (type(version) is int and version >= 1):  # a node takes 0, also as text, for all
         raise InvalidRequestError('version is a number from 1, or "all"', path=path)
     url = target(path, scope=scope, destroy="true", version=None if version == "all" else version)
     return Request("DELETE", url, _nothing, request_id=new_id(), path=path)
