@@ -14,7 +14,7 @@ import (
 
 var (
 	errNotProvisioner = refusal.New(codes.PermissionDenied, "DENIED",
-		"only a provisioner puts a cloud role, or says where brokers may send a value: do it as one")
+		"only a provisioner puts a cloud role or a canary, approves a request, or says where brokers may send a value: do it as one")
 	errUnsendable = invalid("value: brokers send this secret in a header, so it has 8 bytes to 8 KiB of ASCII in one line, with no space at either end; " +
 		"does it end with a line break? `printf %s KEY` prints none")
 )
@@ -63,12 +63,4 @@ func sendable(value seal.Plaintext) bool {
 	v := value.Reveal()
 	return len(v) >= 8 && len(v) <= 8<<10 && v[0] != ' ' && v[len(v)-1] != ' ' &&
 		!bytes.ContainsFunc(v, func(r rune) bool { return r < ' ' || r > '~' })
-}
-
-// explainUnsendable says more than the outcome, where the log refused a value that brokers can't send.
-func explainUnsendable(r *fsmpb.Result, value seal.Plaintext, err error) error {
-	if r.GetOutcome() == fsmpb.Outcome_OUTCOME_INVALID && !sendable(value) {
-		return errUnsendable
-	}
-	return err
 }

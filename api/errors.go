@@ -62,8 +62,7 @@ var (
 		"the nodes removed these audit rows, since an archive has them: read them there, as with `hexrd audit query --archive PLACE`")
 	errOldCheckpoint = refusal.New(codes.FailedPrecondition, "OLD_CHECKPOINT",
 		"the nodes have a newer checkpoint that witnesses signed: take a new one to them")
-	errDenied = refusal.New(codes.PermissionDenied, "DENIED", "this identity may not do that there: check its class with `hexrd whoami`, and the scope. "+
-		"What a provisioner put, only a provisioner changes. To change a key that `hexrd run --import` hid, import it again")
+	errDenied  = refusal.New(codes.PermissionDenied, "DENIED", "this identity may not do that there: check the scope. An agent also hears this where only another of its processes has the secret")
 	errBlocked = refusal.New(codes.PermissionDenied, "BLOCKED", "this identity is blocked: ask an operator")
 
 	errNotFound = refusal.New(codes.NotFound, "NOT_FOUND", "nothing that this identity can see has that name: check path, scope and version. A change looks only in the scope that it names, by default the agent's. "+
@@ -98,7 +97,7 @@ var outcomeRefusals = map[fsmpb.Outcome]*refusal.Error{
 		"only a broker may use this secret: give the service's client no key, and it takes the placeholder that `hexrd run` sets "+
 			"(for a service of your own, with --proxy --env NAME=PATH)"),
 	fsmpb.Outcome_OUTCOME_UNBOUND: refusal.New(codes.PermissionDenied, "UNBOUND",
-		"no broker may send this secret with that request: `hexrd describe` shows for which hosts, paths and methods it is. A path that is encoded twice, or has `..` or `//`, fits none"),
+		"no broker may send this secret with that request: `hexrd describe` shows for which hosts, paths and methods it is. A path with `..`, `//`, `;` or `%25` fits none"),
 	fsmpb.Outcome_OUTCOME_CLOUD_ROLE: refusal.New(codes.FailedPrecondition, "CLOUD_ROLE",
 		"this is a cloud role, which has no value: ask for a token (`hexrd cloud token`), or run the program with `hexrd run --cloud`"),
 	fsmpb.Outcome_OUTCOME_NO_CLOUD_ROLE: refusal.New(codes.FailedPrecondition, "NO_CLOUD_ROLE",
@@ -108,6 +107,18 @@ var outcomeRefusals = map[fsmpb.Outcome]*refusal.Error{
 	fsmpb.Outcome_OUTCOME_LONG_SUBJECT: refusal.New(codes.FailedPrecondition, "SUBJECT_TOO_LONG",
 		"clouds take SPIFFE IDs of up to 255 bytes, and this one is longer: use shorter names for tenant, agent or process"),
 	fsmpb.Outcome_OUTCOME_INVALID: invalid("the cluster refused the request: check sizes, and name a scope where the identity is no agent"),
+}
+
+// reasonRefusals come before outcomeRefusals, where the log has given a reason.
+var reasonRefusals = map[fsmpb.Reason]*refusal.Error{
+	fsmpb.Reason_REASON_PROVISIONERS_ONLY: errNotProvisioner,
+	fsmpb.Reason_REASON_PROVISIONED: errDenied.With("a provisioner put this secret, and only a provisioner changes it. In a dev cluster, " +
+		"`hexrd run --import` replaces it, and `hexrd dev exec /hexr/provisioner/TENANT/ann --` runs a command as one"),
+	fsmpb.Reason_REASON_REQUEST_NOT_OPEN:  errNotOpen,
+	fsmpb.Reason_REASON_APPROVAL_REPLACES: errConflict.With("the secret exists by now, and an approval replaces none: deny the request, or delete the secret first"),
+	fsmpb.Reason_REASON_UNSENDABLE:        errUnsendable,
+	fsmpb.Reason_REASON_LOSES_BINDING: refusal.New(codes.PermissionDenied, "BROKERED",
+		"an agent wrote this secret at the path of a brokered one, and could read what a rotation stores: use `hexrd put`, which keeps it brokered"),
 }
 
 // refusalOf returns what to answer after an error. If the error is or wraps a refusal, the caller gets

@@ -159,7 +159,7 @@ func readBody(w http.ResponseWriter, r *http.Request, limit int64) ([]byte, erro
 	var tooLarge *http.MaxBytesError
 	if errors.As(err, &tooLarge) {
 		return body, refusal.New(codes.InvalidArgument, "BODY_TOO_LARGE",
-			"the request's body is larger than any value needs: a value has at most as many bytes as the setting value_max_bytes says, 65536 by default")
+			"the request's body is larger than any value needs: send less. A value has at most as many bytes as the setting value_max_bytes says, 65536 by default")
 	}
 	if err != nil {
 		return body, invalid("the request's body ended early")

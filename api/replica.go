@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -82,7 +83,7 @@ func OutcomeError(r *fsmpb.Result) error {
 	case fsmpb.Outcome_OUTCOME_GRANTED, fsmpb.Outcome_OUTCOME_REPLAYED:
 		return nil
 	default:
-		if f := outcomeRefusals[o]; f != nil {
+		if f := cmp.Or(reasonRefusals[r.GetReason()], outcomeRefusals[o]); f != nil {
 			return f
 		}
 		return errInternal

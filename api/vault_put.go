@@ -47,15 +47,8 @@ func (v *vaultService) Put(ctx context.Context, req *hexrv1.PutRequest) (*hexrv1
 			Ttl: int64(req.GetExpiresIn().AsDuration()), Request: req.GetRequest(),
 		}},
 	})
-	switch {
-	case r.GetOutcome() == fsmpb.Outcome_OUTCOME_DENIED && (binding != nil || role != nil) && c.caller.Class != fsm.ClassProvisioner:
-		return nil, errNotProvisioner
-	case r.GetOutcome() == fsmpb.Outcome_OUTCOME_NOT_FOUND:
-		return nil, errNotOpen
-	case r.GetOutcome() == fsmpb.Outcome_OUTCOME_CONFLICT && req.GetRequest() != 0 && req.GetExpectedVersion() == 0:
-		return nil, errConflict.With("the secret exists by now, and an approval replaces none: deny the request, or delete the secret first")
-	case err != nil:
-		return nil, explainUnsendable(r, value, err)
+	if err != nil {
+		return nil, err
 	}
 	w := r.GetWritten()
 	return &hexrv1.PutResponse{

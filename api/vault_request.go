@@ -75,9 +75,6 @@ func (v *vaultService) DenyRequest(ctx context.Context, req *hexrv1.DenyRequestR
 	r, _, err := v.replica.decide(ctx, &fsmpb.Access{Op: &fsmpb.Access_DenyRequest{DenyRequest: &fsmpb.DenyRequest{
 		Path: string(s.path), Scope: s.scope.String(), Id: req.GetId(), Reason: req.GetReason(),
 	}}})
-	if r.GetOutcome() == fsmpb.Outcome_OUTCOME_NOT_FOUND {
-		return nil, errNotOpen
-	}
 	return requestInfo(r.GetSecretRequest()), err
 }
 

@@ -21,9 +21,6 @@ const (
 func (v *vaultService) rotate(ctx context.Context, a *fsmpb.Access) (*fsmpb.Result, error) {
 	r, _, err := v.replica.decide(ctx, a)
 	switch {
-	case r.GetOutcome() == fsmpb.Outcome_OUTCOME_BROKERED:
-		return nil, outcomeRefusals[fsmpb.Outcome_OUTCOME_BROKERED].With("an agent wrote this secret at the path of a brokered one, and could read what a rotation stores: " +
-			"use `hexrd put`, which keeps it brokered")
 	case r.GetOutcome() != fsmpb.Outcome_OUTCOME_CONFLICT:
 	case r.GetRotation() == nil:
 		return nil, errRotationLost
@@ -73,7 +70,7 @@ func (v *vaultService) RotateStage(ctx context.Context, req *hexrv1.RotateStageR
 		Labels: req.GetMetadata(), Unsendable: !sendable(value),
 	}}})
 	if err != nil {
-		return nil, explainUnsendable(r, value, err)
+		return nil, err
 	}
 	st := r.GetRotation()
 	return &hexrv1.RotateStageResponse{

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -132,6 +133,22 @@ func TestWhoAmINamesTheMembers(t *testing.T) {
 		t.Fatal(err)
 	}
 	expect("n1", "n2")
+}
+
+// TestRefusalSaysWhy: advice about provisioners comes where a provisioner is the reason, and not with every denial.
+func TestRefusalSaysWhy(t *testing.T) {
+	t.Parallel()
+	node := startNode(t)
+	agent := node.Client(botPath)
+	if _, err := node.Client(provisionerPath).Put(t.Context(), "k", []byte("v"), client.PutOptions{Scope: botScope}); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := agent.Delete(t.Context(), "k", ""); !errors.Is(err, client.ErrDenied) || !strings.Contains(err.Error(), "a provisioner put") {
+		t.Errorf("a delete of what a provisioner put: %v", err)
+	}
+	if _, err := agent.Describe(t.Context(), "k", "spiffe://hexr.cloud/agent/other/*"); !errors.Is(err, client.ErrDenied) || strings.Contains(err.Error(), "provisioner") {
+		t.Errorf("a look into another tenant: %v", err)
+	}
 }
 
 // TestDestroyedCurrentVersion: somebody undoes a wrong put by destroying its version. A get finds nothing then, and Exists agrees.

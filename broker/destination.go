@@ -23,6 +23,8 @@ func badURL(message string) error {
 	return &client.Error{Code: codes.InvalidArgument, Reason: "URL", Message: message}
 }
 
+var errRawPath = badURL("the URL's path has characters that must be percent-encoded")
+
 // parseDestination reads /HOST[:PORT]/PATH[?QUERY].
 func parseDestination(uri string) (destination, error) {
 	uri, query, _ := strings.Cut(uri, "?")
@@ -46,7 +48,7 @@ func parseDestination(uri string) (destination, error) {
 		return destination{}, badURL("the URL's path must begin with a host, such as /api.openai.com/v1/models")
 	}
 	if u, err := to.url(); err != nil || u.EscapedPath() != to.path {
-		return destination{}, badURL("the URL's path has characters that must be percent-encoded")
+		return destination{}, errRawPath
 	}
 	return to, nil
 }

@@ -121,6 +121,10 @@ func (f *Front) forward(w http.ResponseWriter, r *http.Request, uri string) {
 		writeError(w, badURL("the URL is not valid: use the base URL in this program's environment"))
 		return
 	}
+	if sent, _, _ := strings.Cut(uri, "?"); to.EscapedPath() != sent { // net/url would encode it anew, and turn %2F into a slash
+		writeError(w, errRawPath)
+		return
+	}
 	to.Scheme, to.Host = "http", "broker"
 	token, err := f.token.get(r.Context())
 	if err != nil {

@@ -82,10 +82,13 @@ func TestTraffic(t *testing.T) {
 			t.Errorf("status %d: after a 401 git erases the token that it has stored", got.status)
 		}
 	})
-	t.Run("no field of a query is dropped", func(t *testing.T) {
+	t.Run("no URL is repaired", func(t *testing.T) {
 		for _, query := range []string{"ids=1;2&a=2", "q=100%&b=1"} {
 			s.refused(t, query, send(t, request(t, "DELETE", s.base+"/api.openai.com/v1/items?"+query, "")), "URL")
 		}
+		r := request(t, "DELETE", s.base, "")
+		r.URL.Opaque = "/KEY/api.openai.com/v1/a%2Fb|c"
+		s.refused(t, "a path that would be encoded anew", send(t, r), "URL")
 	})
 	t.Run("a WebSocket", func(t *testing.T) {
 		s.services.answers(t, func(w http.ResponseWriter, _ *http.Request) { echoLines(w) })

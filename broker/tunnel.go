@@ -152,7 +152,9 @@ func (f *Front) serveTunnel(ctx context.Context, conn net.Conn, to string) {
 }
 
 // directly reaches services as the agent's own user.
-var directly = &http.Transport{DisableCompression: true, IdleConnTimeout: upstreamIdle}
+var directly = &http.Transport{
+	DialContext: (&net.Dialer{Timeout: dialTimeout}).DialContext, TLSHandshakeTimeout: dialTimeout, DisableCompression: true, IdleConnTimeout: upstreamIdle,
+}
 
 // oneConn is a listener with one connection. It ends when that is closed.
 type oneConn struct {

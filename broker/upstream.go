@@ -94,6 +94,7 @@ func unavailable(reason, message string) error {
 func explainUpstream(ctx context.Context, err error) error {
 	var ended *client.Error
 	var dns *net.DNSError
+	var network *net.OpError
 	var certificate *tls.CertificateVerificationError
 	switch {
 	case errors.As(context.Cause(ctx), &ended), errors.As(err, &ended):
@@ -103,8 +104,10 @@ func explainUpstream(ctx context.Context, err error) error {
 			Message: "the service's name leads to an address that is not public: the broker calls such ones with --private alone"}
 	case errors.As(err, &dns):
 		return unavailable("UPSTREAM", "the service's host name is unknown to the broker: does DNS work there?")
+	case errors.As(err, &network) && network.Op == "dial":
+		return unavailable("UPSTREAM", "the broker can't connect to the service: is the network open there?")
 	case errors.As(err, &certificate):
 		return unavailable("UPSTREAM", "the service's certificate is not valid for its name: for a CA of your own start the broker with --upstream-ca")
 	}
-	return unavailable("UPSTREAM", "the service gave no answer to the broker, and may have carried the request out: is the network open there?")
+	return unavailable("UPSTREAM", "the service gave no answer to the broker, and may have carried the request out")
 }

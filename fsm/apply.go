@@ -54,14 +54,18 @@ func Apply(t Tx, before *State, e *fsmpb.Entry, index, term uint64, capture bool
 func outcome(o fsmpb.Outcome) *fsmpb.Result { return &fsmpb.Result{Outcome: o} }
 
 // Short names for what operations return.
-var (
-	granted  = func() *fsmpb.Result { return outcome(fsmpb.Outcome_OUTCOME_GRANTED) }
-	denied   = func() *fsmpb.Result { return outcome(fsmpb.Outcome_OUTCOME_DENIED) }
-	notFound = func() *fsmpb.Result { return outcome(fsmpb.Outcome_OUTCOME_NOT_FOUND) }
-	conflict = func() *fsmpb.Result { return outcome(fsmpb.Outcome_OUTCOME_CONFLICT) }
-	gone     = func() *fsmpb.Result { return outcome(fsmpb.Outcome_OUTCOME_GONE) }
-	invalid  = func() *fsmpb.Result { return outcome(fsmpb.Outcome_OUTCOME_INVALID) }
-)
+func granted() *fsmpb.Result  { return outcome(fsmpb.Outcome_OUTCOME_GRANTED) }
+func denied() *fsmpb.Result   { return outcome(fsmpb.Outcome_OUTCOME_DENIED) }
+func notFound() *fsmpb.Result { return outcome(fsmpb.Outcome_OUTCOME_NOT_FOUND) }
+func conflict() *fsmpb.Result { return outcome(fsmpb.Outcome_OUTCOME_CONFLICT) }
+func gone() *fsmpb.Result     { return outcome(fsmpb.Outcome_OUTCOME_GONE) }
+func invalid() *fsmpb.Result  { return outcome(fsmpb.Outcome_OUTCOME_INVALID) }
+
+// because adds a reason to a refusal.
+func because(refusal *fsmpb.Result, reason fsmpb.Reason) *fsmpb.Result {
+	refusal.Reason = reason
+	return refusal
+}
 
 // result runs the checks that all accesses share, in this order: stale, expired, blocked, class. They depend on the caller's current
 // state, so their refusals are not remembered for retries. If all pass, the operation decides.

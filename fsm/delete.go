@@ -33,7 +33,7 @@ func (x *access) recordToChange(path, scope string, may func(Caller, Scope) bool
 	}
 	r := x.record(s, path)
 	if !x.mayChange(r) {
-		return nil, denied()
+		return nil, because(denied(), fsmpb.Reason_REASON_PROVISIONED)
 	}
 	return r, nil
 }

@@ -13,12 +13,15 @@ import (
 // put writes the next version.
 func (x *access) put(op *fsmpb.Put) *fsmpb.Result {
 	s, err := parseFullScope(op.GetScope(), x.st.TrustDomain)
-	if err != nil || !mayWrite(x.caller, s) || forProvisioners(op) && x.caller.Class != ClassProvisioner {
+	if forProvisioners(op) && x.caller.Class != ClassProvisioner {
+		return because(denied(), fsmpb.Reason_REASON_PROVISIONERS_ONLY)
+	}
+	if err != nil || !mayWrite(x.caller, s) {
 		return denied()
 	}
 	r := x.record(s, op.GetPath())
 	if !x.mayChange(r) {
-		return denied()
+		return because(denied(), fsmpb.Reason_REASON_PROVISIONED)
 	}
 	bound := x.bindingOf(r, op)
 	x.detail = describePut(op, bound)
@@ -26,7 +29,7 @@ func (x *access) put(op *fsmpb.Put) *fsmpb.Result {
 		return refused
 	}
 	if op.GetRequest() != 0 && x.answerRequest(op.GetRequest(), s, op.GetPath(), fsmpb.SecretRequest_STATE_APPROVED, "") == nil {
-		return notFound()
+		return because(notFound(), fsmpb.Reason_REASON_REQUEST_NOT_OPEN)
 	}
 	x.write(op, r, bound)
 	x.version = r.head.GetVersion()
@@ -71,8 +74,11 @@ func (x *access) mayChange(r *record) bool {
 }
 
 func (x *access) checkPut(op *fsmpb.Put, r *record, bound *fsmpb.Binding) *fsmpb.Result {
-	if op.GetSize() > x.st.Settings.GetValueMaxBytes() || bound != nil && op.GetUnsendable() {
+	if op.GetSize() > x.st.Settings.GetValueMaxBytes() {
 		return invalid()
+	}
+	if bound != nil && op.GetUnsendable() {
+		return because(invalid(), fsmpb.Reason_REASON_UNSENDABLE)
 	}
 	if op.ExpectedVersion != nil {
 		live := uint64(0)
@@ -81,6 +87,9 @@ func (x *access) checkPut(op *fsmpb.Put, r *record, bound *fsmpb.Binding) *fsmpb
 		}
 		if op.GetExpectedVersion() != live {
 			x.version = live
+			if op.GetRequest() != 0 && op.GetExpectedVersion() == 0 {
+				return because(conflict(), fsmpb.Reason_REASON_APPROVAL_REPLACES)
+			}
 			return conflict()
 		}
 	}

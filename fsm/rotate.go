@@ -32,7 +32,7 @@ func (x *access) rotateBegin(op *fsmpb.RotateBegin) *fsmpb.Result {
 	case x.shadowed(r):
 		return outcome(fsmpb.Outcome_OUTCOME_SHADOWED)
 	case x.losesBinding(r):
-		return outcome(fsmpb.Outcome_OUTCOME_BROKERED)
+		return because(outcome(fsmpb.Outcome_OUTCOME_BROKERED), fsmpb.Reason_REASON_LOSES_BINDING)
 	}
 	provisioner := x.caller.Class == ClassProvisioner
 	if old != nil && old.GetByProvisioner() != provisioner {
@@ -90,12 +90,14 @@ func (x *access) rotateStage(op *fsmpb.RotateStage) *fsmpb.Result {
 		return notFound()
 	case r.version(0).GetRole() != nil:
 		return outcome(fsmpb.Outcome_OUTCOME_CLOUD_ROLE)
-	case op.GetSize() > x.st.Settings.GetValueMaxBytes(), r.head.GetBinding() != nil && op.GetUnsendable():
+	case op.GetSize() > x.st.Settings.GetValueMaxBytes():
 		return invalid()
+	case r.head.GetBinding() != nil && op.GetUnsendable():
+		return because(invalid(), fsmpb.Reason_REASON_UNSENDABLE)
 	case x.shadowed(r):
 		return outcome(fsmpb.Outcome_OUTCOME_SHADOWED)
 	case x.losesBinding(r):
-		return outcome(fsmpb.Outcome_OUTCOME_BROKERED)
+		return because(outcome(fsmpb.Outcome_OUTCOME_BROKERED), fsmpb.Reason_REASON_LOSES_BINDING)
 	case !x.room(r.scope, 0, op.GetSize()):
 		return outcome(fsmpb.Outcome_OUTCOME_QUOTA)
 	}

@@ -89,7 +89,7 @@ func (x *access) denyRequest(op *fsmpb.DenyRequest) *fsmpb.Result {
 	x.detail = fmt.Sprintf("request %d: %s", op.GetId(), op.GetReason())
 	q := x.answerRequest(op.GetId(), s, op.GetPath(), fsmpb.SecretRequest_STATE_DENIED, op.GetReason())
 	if q == nil {
-		return notFound()
+		return because(notFound(), fsmpb.Reason_REASON_REQUEST_NOT_OPEN)
 	}
 	return requestResult(q)
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"os"
 	"os/exec"
+	"os/signal"
 
 	"github.com/spf13/cobra"
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
@@ -86,7 +87,10 @@ func runProgram(cmd *cobra.Command, wanted program.Config, command []string) err
 	wanted.Token = func(ctx context.Context, audience string) (string, error) {
 		return fetchJWT(ctx, cmd, audience, spiffeid.ID{})
 	}
-	ctx, stop := untilSignal(cmd)
+	ctx, stop := cmd.Context(), func() {}
+	if !signal.Ignored(os.Interrupt) { // a handler would undo that for the program, too
+		ctx, stop = untilSignal(cmd)
+	}
 	access, err := program.Open(ctx, wanted)
 	stop() // from here on signals are for the program
 	if err != nil {

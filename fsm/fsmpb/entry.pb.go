@@ -184,6 +184,68 @@ func (Outcome) EnumDescriptor() ([]byte, []int) {
 	return file_fsm_fsmpb_entry_proto_rawDescGZIP(), []int{1}
 }
 
+// Reason tells the caller more about a refusal than its outcome does. The audit has only the outcome.
+type Reason int32
+
+const (
+	Reason_REASON_NONE              Reason = 0
+	Reason_REASON_PROVISIONERS_ONLY Reason = 1 // the put has a field that only provisioners may set
+	Reason_REASON_PROVISIONED       Reason = 2 // a provisioner put the secret, and an agent wants to change it
+	Reason_REASON_REQUEST_NOT_OPEN  Reason = 3
+	Reason_REASON_APPROVAL_REPLACES Reason = 4 // the secret that a request asks for exists by now
+	Reason_REASON_UNSENDABLE        Reason = 5 // the secret is brokered, and no broker could send the value
+	Reason_REASON_LOSES_BINDING     Reason = 6 // a rotation would leave readable what a put keeps brokered
+)
+
+// Enum value maps for Reason.
+var (
+	Reason_name = map[int32]string{
+		0: "REASON_NONE",
+		1: "REASON_PROVISIONERS_ONLY",
+		2: "REASON_PROVISIONED",
+		3: "REASON_REQUEST_NOT_OPEN",
+		4: "REASON_APPROVAL_REPLACES",
+		5: "REASON_UNSENDABLE",
+		6: "REASON_LOSES_BINDING",
+	}
+	Reason_value = map[string]int32{
+		"REASON_NONE":              0,
+		"REASON_PROVISIONERS_ONLY": 1,
+		"REASON_PROVISIONED":       2,
+		"REASON_REQUEST_NOT_OPEN":  3,
+		"REASON_APPROVAL_REPLACES": 4,
+		"REASON_UNSENDABLE":        5,
+		"REASON_LOSES_BINDING":     6,
+	}
+)
+
+func (x Reason) Enum() *Reason {
+	p := new(Reason)
+	*p = x
+	return p
+}
+
+func (x Reason) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (Reason) Descriptor() protoreflect.EnumDescriptor {
+	return file_fsm_fsmpb_entry_proto_enumTypes[2].Descriptor()
+}
+
+func (Reason) Type() protoreflect.EnumType {
+	return &file_fsm_fsmpb_entry_proto_enumTypes[2]
+}
+
+func (x Reason) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use Reason.Descriptor instead.
+func (Reason) EnumDescriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_entry_proto_rawDescGZIP(), []int{2}
+}
+
 // Entry is the data of one raft log entry: the accesses of many nodes that take
 // effect together, in this order.
 type Entry struct {
@@ -1550,6 +1612,7 @@ type Result struct {
 	Outcome Outcome                `protobuf:"varint,1,opt,name=outcome,proto3,enum=hexr.fsm.v1.Outcome" json:"outcome,omitempty"`
 	Row     uint64                 `protobuf:"varint,2,opt,name=row,proto3" json:"row,omitempty"`   // index of its audit row
 	Time    int64                  `protobuf:"varint,3,opt,name=time,proto3" json:"time,omitempty"` // FSM time, unix nanoseconds
+	Reason  Reason                 `protobuf:"varint,4,opt,name=reason,proto3,enum=hexr.fsm.v1.Reason" json:"reason,omitempty"`
 	// Types that are valid to be assigned to Value:
 	//
 	//	*Result_Secret
@@ -1620,6 +1683,13 @@ func (x *Result) GetTime() int64 {
 		return x.Time
 	}
 	return 0
+}
+
+func (x *Result) GetReason() Reason {
+	if x != nil {
+		return x.Reason
+	}
+	return Reason_REASON_NONE
 }
 
 func (x *Result) GetValue() isResult_Value {
@@ -2022,11 +2092,12 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\x0faudit_witnessed\x18a \x01(\v2\x1b.hexr.fsm.v1.AuditWitnessedH\x00R\x0eauditWitnessed\x12:\n" +
 	"\vwrong_class\x18b \x01(\v2\x17.hexr.fsm.v1.WrongClassH\x00R\n" +
 	"wrongClassB\x04\n" +
-	"\x02op\"\xf2\x06\n" +
+	"\x02op\"\x9f\a\n" +
 	"\x06Result\x12.\n" +
 	"\aoutcome\x18\x01 \x01(\x0e2\x14.hexr.fsm.v1.OutcomeR\aoutcome\x12\x10\n" +
 	"\x03row\x18\x02 \x01(\x04R\x03row\x12\x12\n" +
-	"\x04time\x18\x03 \x01(\x03R\x04time\x12-\n" +
+	"\x04time\x18\x03 \x01(\x03R\x04time\x12+\n" +
+	"\x06reason\x18\x04 \x01(\x0e2\x13.hexr.fsm.v1.ReasonR\x06reason\x12-\n" +
 	"\x06secret\x18\x14 \x01(\v2\x13.hexr.fsm.v1.SecretH\x00R\x06secret\x120\n" +
 	"\awritten\x18\x15 \x01(\v2\x14.hexr.fsm.v1.WrittenH\x00R\awritten\x12=\n" +
 	"\fversion_list\x18\x16 \x01(\v2\x18.hexr.fsm.v1.VersionListH\x00R\vversionList\x127\n" +
@@ -2081,7 +2152,15 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\x11OUTCOME_NO_ISSUER\x10\x12\x12\x18\n" +
 	"\x14OUTCOME_LONG_SUBJECT\x10\x13\x12\x12\n" +
 	"\x0eOUTCOME_CANARY\x10\x14\x12\x14\n" +
-	"\x10OUTCOME_NO_SPACE\x10(B$Z\"github.com/hexrdev/hexrd/fsm/fsmpbb\x06proto3"
+	"\x10OUTCOME_NO_SPACE\x10(*\xbb\x01\n" +
+	"\x06Reason\x12\x0f\n" +
+	"\vREASON_NONE\x10\x00\x12\x1c\n" +
+	"\x18REASON_PROVISIONERS_ONLY\x10\x01\x12\x16\n" +
+	"\x12REASON_PROVISIONED\x10\x02\x12\x1b\n" +
+	"\x17REASON_REQUEST_NOT_OPEN\x10\x03\x12\x1c\n" +
+	"\x18REASON_APPROVAL_REPLACES\x10\x04\x12\x15\n" +
+	"\x11REASON_UNSENDABLE\x10\x05\x12\x18\n" +
+	"\x14REASON_LOSES_BINDING\x10\x06B$Z\"github.com/hexrdev/hexrd/fsm/fsmpbb\x06proto3"
 
 var (
 	file_fsm_fsmpb_entry_proto_rawDescOnce sync.Once
@@ -2095,181 +2174,183 @@ func file_fsm_fsmpb_entry_proto_rawDescGZIP() []byte {
 	return file_fsm_fsmpb_entry_proto_rawDescData
 }
 
-var file_fsm_fsmpb_entry_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
+var file_fsm_fsmpb_entry_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
 var file_fsm_fsmpb_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
 var file_fsm_fsmpb_entry_proto_goTypes = []any{
 	(SVIDKind)(0),           // 0: hexr.fsm.v1.SVIDKind
 	(Outcome)(0),            // 1: hexr.fsm.v1.Outcome
-	(*Entry)(nil),           // 2: hexr.fsm.v1.Entry
-	(*Check)(nil),           // 3: hexr.fsm.v1.Check
-	(*Proposal)(nil),        // 4: hexr.fsm.v1.Proposal
-	(*ProposalReply)(nil),   // 5: hexr.fsm.v1.ProposalReply
-	(*Access)(nil),          // 6: hexr.fsm.v1.Access
-	(*Result)(nil),          // 7: hexr.fsm.v1.Result
-	(*Remembered)(nil),      // 8: hexr.fsm.v1.Remembered
-	(*Mark)(nil),            // 9: hexr.fsm.v1.Mark
-	(*Bootstrap)(nil),       // 10: hexr.fsm.v1.Bootstrap
-	(*Get)(nil),             // 11: hexr.fsm.v1.Get
-	(*Put)(nil),             // 12: hexr.fsm.v1.Put
-	(*List)(nil),            // 13: hexr.fsm.v1.List
-	(*Delete)(nil),          // 14: hexr.fsm.v1.Delete
-	(*Undelete)(nil),        // 15: hexr.fsm.v1.Undelete
-	(*Destroy)(nil),         // 16: hexr.fsm.v1.Destroy
-	(*Describe)(nil),        // 17: hexr.fsm.v1.Describe
-	(*Versions)(nil),        // 18: hexr.fsm.v1.Versions
-	(*AuditQuery)(nil),      // 19: hexr.fsm.v1.AuditQuery
-	(*AuditTail)(nil),       // 20: hexr.fsm.v1.AuditTail
-	(*AuditVerify)(nil),     // 21: hexr.fsm.v1.AuditVerify
-	(*TokenCreate)(nil),     // 22: hexr.fsm.v1.TokenCreate
-	(*TokenList)(nil),       // 23: hexr.fsm.v1.TokenList
-	(*TokenRevoke)(nil),     // 24: hexr.fsm.v1.TokenRevoke
-	(*Join)(nil),            // 25: hexr.fsm.v1.Join
-	(*KeyRelease)(nil),      // 26: hexr.fsm.v1.KeyRelease
-	(*MemberPromote)(nil),   // 27: hexr.fsm.v1.MemberPromote
-	(*MemberRemove)(nil),    // 28: hexr.fsm.v1.MemberRemove
-	(*MemberTransfer)(nil),  // 29: hexr.fsm.v1.MemberTransfer
-	(*MemberLeave)(nil),     // 30: hexr.fsm.v1.MemberLeave
-	(*MemberAnnounce)(nil),  // 31: hexr.fsm.v1.MemberAnnounce
-	(*SettingsGet)(nil),     // 32: hexr.fsm.v1.SettingsGet
-	(*SettingsSet)(nil),     // 33: hexr.fsm.v1.SettingsSet
-	(*Block)(nil),           // 34: hexr.fsm.v1.Block
-	(*Unblock)(nil),         // 35: hexr.fsm.v1.Unblock
-	(*BlockList)(nil),       // 36: hexr.fsm.v1.BlockList
-	(*Sweep)(nil),           // 37: hexr.fsm.v1.Sweep
-	(*ThrottleSummary)(nil), // 38: hexr.fsm.v1.ThrottleSummary
-	(*KeyAdd)(nil),          // 39: hexr.fsm.v1.KeyAdd
-	(*KeyDurable)(nil),      // 40: hexr.fsm.v1.KeyDurable
-	(*KeyActivate)(nil),     // 41: hexr.fsm.v1.KeyActivate
-	(*KeyRewrap)(nil),       // 42: hexr.fsm.v1.KeyRewrap
-	(*KeyUse)(nil),          // 43: hexr.fsm.v1.KeyUse
-	(*KeysGet)(nil),         // 44: hexr.fsm.v1.KeysGet
-	(*AuditCheckpoint)(nil), // 45: hexr.fsm.v1.AuditCheckpoint
-	(*RecoveryCreate)(nil),  // 46: hexr.fsm.v1.RecoveryCreate
-	(*Watch)(nil),           // 47: hexr.fsm.v1.Watch
-	(*RotateBegin)(nil),     // 48: hexr.fsm.v1.RotateBegin
-	(*RotateStage)(nil),     // 49: hexr.fsm.v1.RotateStage
-	(*RotateCommit)(nil),    // 50: hexr.fsm.v1.RotateCommit
-	(*RotateAbort)(nil),     // 51: hexr.fsm.v1.RotateAbort
-	(*RotateSchedule)(nil),  // 52: hexr.fsm.v1.RotateSchedule
-	(*IdentityAdd)(nil),     // 53: hexr.fsm.v1.IdentityAdd
-	(*IdentityRemove)(nil),  // 54: hexr.fsm.v1.IdentityRemove
-	(*IdentitiesGet)(nil),   // 55: hexr.fsm.v1.IdentitiesGet
-	(*IdentityRefused)(nil), // 56: hexr.fsm.v1.IdentityRefused
-	(*Use)(nil),             // 57: hexr.fsm.v1.Use
-	(*IssueToken)(nil),      // 58: hexr.fsm.v1.IssueToken
-	(*RequestSecret)(nil),   // 59: hexr.fsm.v1.RequestSecret
-	(*ListRequests)(nil),    // 60: hexr.fsm.v1.ListRequests
-	(*DenyRequest)(nil),     // 61: hexr.fsm.v1.DenyRequest
-	(*Recover)(nil),         // 62: hexr.fsm.v1.Recover
-	(*BackupCreate)(nil),    // 63: hexr.fsm.v1.BackupCreate
-	(*BackupStored)(nil),    // 64: hexr.fsm.v1.BackupStored
-	(*AuditArchived)(nil),   // 65: hexr.fsm.v1.AuditArchived
-	(*AuditRemove)(nil),     // 66: hexr.fsm.v1.AuditRemove
-	(*AuditWitnessed)(nil),  // 67: hexr.fsm.v1.AuditWitnessed
-	(*WrongClass)(nil),      // 68: hexr.fsm.v1.WrongClass
-	(*Secret)(nil),          // 69: hexr.fsm.v1.Secret
-	(*Written)(nil),         // 70: hexr.fsm.v1.Written
-	(*VersionList)(nil),     // 71: hexr.fsm.v1.VersionList
-	(*ListGrant)(nil),       // 72: hexr.fsm.v1.ListGrant
-	(*AuditGrant)(nil),      // 73: hexr.fsm.v1.AuditGrant
-	(*TokenSet)(nil),        // 74: hexr.fsm.v1.TokenSet
-	(*Settings)(nil),        // 75: hexr.fsm.v1.Settings
-	(*BlockSet)(nil),        // 76: hexr.fsm.v1.BlockSet
-	(*Swept)(nil),           // 77: hexr.fsm.v1.Swept
-	(*KeySet)(nil),          // 78: hexr.fsm.v1.KeySet
-	(*IdentityRules)(nil),   // 79: hexr.fsm.v1.IdentityRules
-	(*TokenGrant)(nil),      // 80: hexr.fsm.v1.TokenGrant
-	(*RotationState)(nil),   // 81: hexr.fsm.v1.RotationState
-	(*SecretRequest)(nil),   // 82: hexr.fsm.v1.SecretRequest
+	(Reason)(0),             // 2: hexr.fsm.v1.Reason
+	(*Entry)(nil),           // 3: hexr.fsm.v1.Entry
+	(*Check)(nil),           // 4: hexr.fsm.v1.Check
+	(*Proposal)(nil),        // 5: hexr.fsm.v1.Proposal
+	(*ProposalReply)(nil),   // 6: hexr.fsm.v1.ProposalReply
+	(*Access)(nil),          // 7: hexr.fsm.v1.Access
+	(*Result)(nil),          // 8: hexr.fsm.v1.Result
+	(*Remembered)(nil),      // 9: hexr.fsm.v1.Remembered
+	(*Mark)(nil),            // 10: hexr.fsm.v1.Mark
+	(*Bootstrap)(nil),       // 11: hexr.fsm.v1.Bootstrap
+	(*Get)(nil),             // 12: hexr.fsm.v1.Get
+	(*Put)(nil),             // 13: hexr.fsm.v1.Put
+	(*List)(nil),            // 14: hexr.fsm.v1.List
+	(*Delete)(nil),          // 15: hexr.fsm.v1.Delete
+	(*Undelete)(nil),        // 16: hexr.fsm.v1.Undelete
+	(*Destroy)(nil),         // 17: hexr.fsm.v1.Destroy
+	(*Describe)(nil),        // 18: hexr.fsm.v1.Describe
+	(*Versions)(nil),        // 19: hexr.fsm.v1.Versions
+	(*AuditQuery)(nil),      // 20: hexr.fsm.v1.AuditQuery
+	(*AuditTail)(nil),       // 21: hexr.fsm.v1.AuditTail
+	(*AuditVerify)(nil),     // 22: hexr.fsm.v1.AuditVerify
+	(*TokenCreate)(nil),     // 23: hexr.fsm.v1.TokenCreate
+	(*TokenList)(nil),       // 24: hexr.fsm.v1.TokenList
+	(*TokenRevoke)(nil),     // 25: hexr.fsm.v1.TokenRevoke
+	(*Join)(nil),            // 26: hexr.fsm.v1.Join
+	(*KeyRelease)(nil),      // 27: hexr.fsm.v1.KeyRelease
+	(*MemberPromote)(nil),   // 28: hexr.fsm.v1.MemberPromote
+	(*MemberRemove)(nil),    // 29: hexr.fsm.v1.MemberRemove
+	(*MemberTransfer)(nil),  // 30: hexr.fsm.v1.MemberTransfer
+	(*MemberLeave)(nil),     // 31: hexr.fsm.v1.MemberLeave
+	(*MemberAnnounce)(nil),  // 32: hexr.fsm.v1.MemberAnnounce
+	(*SettingsGet)(nil),     // 33: hexr.fsm.v1.SettingsGet
+	(*SettingsSet)(nil),     // 34: hexr.fsm.v1.SettingsSet
+	(*Block)(nil),           // 35: hexr.fsm.v1.Block
+	(*Unblock)(nil),         // 36: hexr.fsm.v1.Unblock
+	(*BlockList)(nil),       // 37: hexr.fsm.v1.BlockList
+	(*Sweep)(nil),           // 38: hexr.fsm.v1.Sweep
+	(*ThrottleSummary)(nil), // 39: hexr.fsm.v1.ThrottleSummary
+	(*KeyAdd)(nil),          // 40: hexr.fsm.v1.KeyAdd
+	(*KeyDurable)(nil),      // 41: hexr.fsm.v1.KeyDurable
+	(*KeyActivate)(nil),     // 42: hexr.fsm.v1.KeyActivate
+	(*KeyRewrap)(nil),       // 43: hexr.fsm.v1.KeyRewrap
+	(*KeyUse)(nil),          // 44: hexr.fsm.v1.KeyUse
+	(*KeysGet)(nil),         // 45: hexr.fsm.v1.KeysGet
+	(*AuditCheckpoint)(nil), // 46: hexr.fsm.v1.AuditCheckpoint
+	(*RecoveryCreate)(nil),  // 47: hexr.fsm.v1.RecoveryCreate
+	(*Watch)(nil),           // 48: hexr.fsm.v1.Watch
+	(*RotateBegin)(nil),     // 49: hexr.fsm.v1.RotateBegin
+	(*RotateStage)(nil),     // 50: hexr.fsm.v1.RotateStage
+	(*RotateCommit)(nil),    // 51: hexr.fsm.v1.RotateCommit
+	(*RotateAbort)(nil),     // 52: hexr.fsm.v1.RotateAbort
+	(*RotateSchedule)(nil),  // 53: hexr.fsm.v1.RotateSchedule
+	(*IdentityAdd)(nil),     // 54: hexr.fsm.v1.IdentityAdd
+	(*IdentityRemove)(nil),  // 55: hexr.fsm.v1.IdentityRemove
+	(*IdentitiesGet)(nil),   // 56: hexr.fsm.v1.IdentitiesGet
+	(*IdentityRefused)(nil), // 57: hexr.fsm.v1.IdentityRefused
+	(*Use)(nil),             // 58: hexr.fsm.v1.Use
+	(*IssueToken)(nil),      // 59: hexr.fsm.v1.IssueToken
+	(*RequestSecret)(nil),   // 60: hexr.fsm.v1.RequestSecret
+	(*ListRequests)(nil),    // 61: hexr.fsm.v1.ListRequests
+	(*DenyRequest)(nil),     // 62: hexr.fsm.v1.DenyRequest
+	(*Recover)(nil),         // 63: hexr.fsm.v1.Recover
+	(*BackupCreate)(nil),    // 64: hexr.fsm.v1.BackupCreate
+	(*BackupStored)(nil),    // 65: hexr.fsm.v1.BackupStored
+	(*AuditArchived)(nil),   // 66: hexr.fsm.v1.AuditArchived
+	(*AuditRemove)(nil),     // 67: hexr.fsm.v1.AuditRemove
+	(*AuditWitnessed)(nil),  // 68: hexr.fsm.v1.AuditWitnessed
+	(*WrongClass)(nil),      // 69: hexr.fsm.v1.WrongClass
+	(*Secret)(nil),          // 70: hexr.fsm.v1.Secret
+	(*Written)(nil),         // 71: hexr.fsm.v1.Written
+	(*VersionList)(nil),     // 72: hexr.fsm.v1.VersionList
+	(*ListGrant)(nil),       // 73: hexr.fsm.v1.ListGrant
+	(*AuditGrant)(nil),      // 74: hexr.fsm.v1.AuditGrant
+	(*TokenSet)(nil),        // 75: hexr.fsm.v1.TokenSet
+	(*Settings)(nil),        // 76: hexr.fsm.v1.Settings
+	(*BlockSet)(nil),        // 77: hexr.fsm.v1.BlockSet
+	(*Swept)(nil),           // 78: hexr.fsm.v1.Swept
+	(*KeySet)(nil),          // 79: hexr.fsm.v1.KeySet
+	(*IdentityRules)(nil),   // 80: hexr.fsm.v1.IdentityRules
+	(*TokenGrant)(nil),      // 81: hexr.fsm.v1.TokenGrant
+	(*RotationState)(nil),   // 82: hexr.fsm.v1.RotationState
+	(*SecretRequest)(nil),   // 83: hexr.fsm.v1.SecretRequest
 }
 var file_fsm_fsmpb_entry_proto_depIdxs = []int32{
-	3,  // 0: hexr.fsm.v1.Entry.check:type_name -> hexr.fsm.v1.Check
-	6,  // 1: hexr.fsm.v1.Entry.accesses:type_name -> hexr.fsm.v1.Access
-	9,  // 2: hexr.fsm.v1.Entry.marks:type_name -> hexr.fsm.v1.Mark
-	6,  // 3: hexr.fsm.v1.Proposal.accesses:type_name -> hexr.fsm.v1.Access
-	9,  // 4: hexr.fsm.v1.Proposal.mark:type_name -> hexr.fsm.v1.Mark
-	7,  // 5: hexr.fsm.v1.ProposalReply.results:type_name -> hexr.fsm.v1.Result
+	4,  // 0: hexr.fsm.v1.Entry.check:type_name -> hexr.fsm.v1.Check
+	7,  // 1: hexr.fsm.v1.Entry.accesses:type_name -> hexr.fsm.v1.Access
+	10, // 2: hexr.fsm.v1.Entry.marks:type_name -> hexr.fsm.v1.Mark
+	7,  // 3: hexr.fsm.v1.Proposal.accesses:type_name -> hexr.fsm.v1.Access
+	10, // 4: hexr.fsm.v1.Proposal.mark:type_name -> hexr.fsm.v1.Mark
+	8,  // 5: hexr.fsm.v1.ProposalReply.results:type_name -> hexr.fsm.v1.Result
 	0,  // 6: hexr.fsm.v1.Access.svid:type_name -> hexr.fsm.v1.SVIDKind
-	10, // 7: hexr.fsm.v1.Access.bootstrap:type_name -> hexr.fsm.v1.Bootstrap
-	11, // 8: hexr.fsm.v1.Access.get:type_name -> hexr.fsm.v1.Get
-	12, // 9: hexr.fsm.v1.Access.put:type_name -> hexr.fsm.v1.Put
-	13, // 10: hexr.fsm.v1.Access.list:type_name -> hexr.fsm.v1.List
-	14, // 11: hexr.fsm.v1.Access.delete:type_name -> hexr.fsm.v1.Delete
-	15, // 12: hexr.fsm.v1.Access.undelete:type_name -> hexr.fsm.v1.Undelete
-	16, // 13: hexr.fsm.v1.Access.destroy:type_name -> hexr.fsm.v1.Destroy
-	17, // 14: hexr.fsm.v1.Access.describe:type_name -> hexr.fsm.v1.Describe
-	18, // 15: hexr.fsm.v1.Access.versions:type_name -> hexr.fsm.v1.Versions
-	19, // 16: hexr.fsm.v1.Access.audit_query:type_name -> hexr.fsm.v1.AuditQuery
-	20, // 17: hexr.fsm.v1.Access.audit_tail:type_name -> hexr.fsm.v1.AuditTail
-	21, // 18: hexr.fsm.v1.Access.audit_verify:type_name -> hexr.fsm.v1.AuditVerify
-	22, // 19: hexr.fsm.v1.Access.token_create:type_name -> hexr.fsm.v1.TokenCreate
-	23, // 20: hexr.fsm.v1.Access.token_list:type_name -> hexr.fsm.v1.TokenList
-	24, // 21: hexr.fsm.v1.Access.token_revoke:type_name -> hexr.fsm.v1.TokenRevoke
-	25, // 22: hexr.fsm.v1.Access.join:type_name -> hexr.fsm.v1.Join
-	26, // 23: hexr.fsm.v1.Access.key_release:type_name -> hexr.fsm.v1.KeyRelease
-	27, // 24: hexr.fsm.v1.Access.member_promote:type_name -> hexr.fsm.v1.MemberPromote
-	28, // 25: hexr.fsm.v1.Access.member_remove:type_name -> hexr.fsm.v1.MemberRemove
-	29, // 26: hexr.fsm.v1.Access.member_transfer:type_name -> hexr.fsm.v1.MemberTransfer
-	30, // 27: hexr.fsm.v1.Access.member_leave:type_name -> hexr.fsm.v1.MemberLeave
-	31, // 28: hexr.fsm.v1.Access.member_announce:type_name -> hexr.fsm.v1.MemberAnnounce
-	32, // 29: hexr.fsm.v1.Access.settings_get:type_name -> hexr.fsm.v1.SettingsGet
-	33, // 30: hexr.fsm.v1.Access.settings_set:type_name -> hexr.fsm.v1.SettingsSet
-	34, // 31: hexr.fsm.v1.Access.block:type_name -> hexr.fsm.v1.Block
-	35, // 32: hexr.fsm.v1.Access.unblock:type_name -> hexr.fsm.v1.Unblock
-	36, // 33: hexr.fsm.v1.Access.block_list:type_name -> hexr.fsm.v1.BlockList
-	37, // 34: hexr.fsm.v1.Access.sweep:type_name -> hexr.fsm.v1.Sweep
-	38, // 35: hexr.fsm.v1.Access.throttle_summary:type_name -> hexr.fsm.v1.ThrottleSummary
-	39, // 36: hexr.fsm.v1.Access.key_add:type_name -> hexr.fsm.v1.KeyAdd
-	40, // 37: hexr.fsm.v1.Access.key_durable:type_name -> hexr.fsm.v1.KeyDurable
-	41, // 38: hexr.fsm.v1.Access.key_activate:type_name -> hexr.fsm.v1.KeyActivate
-	42, // 39: hexr.fsm.v1.Access.key_rewrap:type_name -> hexr.fsm.v1.KeyRewrap
-	43, // 40: hexr.fsm.v1.Access.key_use:type_name -> hexr.fsm.v1.KeyUse
-	44, // 41: hexr.fsm.v1.Access.keys_get:type_name -> hexr.fsm.v1.KeysGet
-	45, // 42: hexr.fsm.v1.Access.audit_checkpoint:type_name -> hexr.fsm.v1.AuditCheckpoint
-	46, // 43: hexr.fsm.v1.Access.recovery_create:type_name -> hexr.fsm.v1.RecoveryCreate
-	47, // 44: hexr.fsm.v1.Access.watch:type_name -> hexr.fsm.v1.Watch
-	48, // 45: hexr.fsm.v1.Access.rotate_begin:type_name -> hexr.fsm.v1.RotateBegin
-	49, // 46: hexr.fsm.v1.Access.rotate_stage:type_name -> hexr.fsm.v1.RotateStage
-	50, // 47: hexr.fsm.v1.Access.rotate_commit:type_name -> hexr.fsm.v1.RotateCommit
-	51, // 48: hexr.fsm.v1.Access.rotate_abort:type_name -> hexr.fsm.v1.RotateAbort
-	52, // 49: hexr.fsm.v1.Access.rotate_schedule:type_name -> hexr.fsm.v1.RotateSchedule
-	53, // 50: hexr.fsm.v1.Access.identity_add:type_name -> hexr.fsm.v1.IdentityAdd
-	54, // 51: hexr.fsm.v1.Access.identity_remove:type_name -> hexr.fsm.v1.IdentityRemove
-	55, // 52: hexr.fsm.v1.Access.identities_get:type_name -> hexr.fsm.v1.IdentitiesGet
-	56, // 53: hexr.fsm.v1.Access.identity_refused:type_name -> hexr.fsm.v1.IdentityRefused
-	57, // 54: hexr.fsm.v1.Access.use:type_name -> hexr.fsm.v1.Use
-	58, // 55: hexr.fsm.v1.Access.issue_token:type_name -> hexr.fsm.v1.IssueToken
-	59, // 56: hexr.fsm.v1.Access.request_secret:type_name -> hexr.fsm.v1.RequestSecret
-	60, // 57: hexr.fsm.v1.Access.list_requests:type_name -> hexr.fsm.v1.ListRequests
-	61, // 58: hexr.fsm.v1.Access.deny_request:type_name -> hexr.fsm.v1.DenyRequest
-	62, // 59: hexr.fsm.v1.Access.recover:type_name -> hexr.fsm.v1.Recover
-	63, // 60: hexr.fsm.v1.Access.backup_create:type_name -> hexr.fsm.v1.BackupCreate
-	64, // 61: hexr.fsm.v1.Access.backup_stored:type_name -> hexr.fsm.v1.BackupStored
-	65, // 62: hexr.fsm.v1.Access.audit_archived:type_name -> hexr.fsm.v1.AuditArchived
-	66, // 63: hexr.fsm.v1.Access.audit_remove:type_name -> hexr.fsm.v1.AuditRemove
-	67, // 64: hexr.fsm.v1.Access.audit_witnessed:type_name -> hexr.fsm.v1.AuditWitnessed
-	68, // 65: hexr.fsm.v1.Access.wrong_class:type_name -> hexr.fsm.v1.WrongClass
+	11, // 7: hexr.fsm.v1.Access.bootstrap:type_name -> hexr.fsm.v1.Bootstrap
+	12, // 8: hexr.fsm.v1.Access.get:type_name -> hexr.fsm.v1.Get
+	13, // 9: hexr.fsm.v1.Access.put:type_name -> hexr.fsm.v1.Put
+	14, // 10: hexr.fsm.v1.Access.list:type_name -> hexr.fsm.v1.List
+	15, // 11: hexr.fsm.v1.Access.delete:type_name -> hexr.fsm.v1.Delete
+	16, // 12: hexr.fsm.v1.Access.undelete:type_name -> hexr.fsm.v1.Undelete
+	17, // 13: hexr.fsm.v1.Access.destroy:type_name -> hexr.fsm.v1.Destroy
+	18, // 14: hexr.fsm.v1.Access.describe:type_name -> hexr.fsm.v1.Describe
+	19, // 15: hexr.fsm.v1.Access.versions:type_name -> hexr.fsm.v1.Versions
+	20, // 16: hexr.fsm.v1.Access.audit_query:type_name -> hexr.fsm.v1.AuditQuery
+	21, // 17: hexr.fsm.v1.Access.audit_tail:type_name -> hexr.fsm.v1.AuditTail
+	22, // 18: hexr.fsm.v1.Access.audit_verify:type_name -> hexr.fsm.v1.AuditVerify
+	23, // 19: hexr.fsm.v1.Access.token_create:type_name -> hexr.fsm.v1.TokenCreate
+	24, // 20: hexr.fsm.v1.Access.token_list:type_name -> hexr.fsm.v1.TokenList
+	25, // 21: hexr.fsm.v1.Access.token_revoke:type_name -> hexr.fsm.v1.TokenRevoke
+	26, // 22: hexr.fsm.v1.Access.join:type_name -> hexr.fsm.v1.Join
+	27, // 23: hexr.fsm.v1.Access.key_release:type_name -> hexr.fsm.v1.KeyRelease
+	28, // 24: hexr.fsm.v1.Access.member_promote:type_name -> hexr.fsm.v1.MemberPromote
+	29, // 25: hexr.fsm.v1.Access.member_remove:type_name -> hexr.fsm.v1.MemberRemove
+	30, // 26: hexr.fsm.v1.Access.member_transfer:type_name -> hexr.fsm.v1.MemberTransfer
+	31, // 27: hexr.fsm.v1.Access.member_leave:type_name -> hexr.fsm.v1.MemberLeave
+	32, // 28: hexr.fsm.v1.Access.member_announce:type_name -> hexr.fsm.v1.MemberAnnounce
+	33, // 29: hexr.fsm.v1.Access.settings_get:type_name -> hexr.fsm.v1.SettingsGet
+	34, // 30: hexr.fsm.v1.Access.settings_set:type_name -> hexr.fsm.v1.SettingsSet
+	35, // 31: hexr.fsm.v1.Access.block:type_name -> hexr.fsm.v1.Block
+	36, // 32: hexr.fsm.v1.Access.unblock:type_name -> hexr.fsm.v1.Unblock
+	37, // 33: hexr.fsm.v1.Access.block_list:type_name -> hexr.fsm.v1.BlockList
+	38, // 34: hexr.fsm.v1.Access.sweep:type_name -> hexr.fsm.v1.Sweep
+	39, // 35: hexr.fsm.v1.Access.throttle_summary:type_name -> hexr.fsm.v1.ThrottleSummary
+	40, // 36: hexr.fsm.v1.Access.key_add:type_name -> hexr.fsm.v1.KeyAdd
+	41, // 37: hexr.fsm.v1.Access.key_durable:type_name -> hexr.fsm.v1.KeyDurable
+	42, // 38: hexr.fsm.v1.Access.key_activate:type_name -> hexr.fsm.v1.KeyActivate
+	43, // 39: hexr.fsm.v1.Access.key_rewrap:type_name -> hexr.fsm.v1.KeyRewrap
+	44, // 40: hexr.fsm.v1.Access.key_use:type_name -> hexr.fsm.v1.KeyUse
+	45, // 41: hexr.fsm.v1.Access.keys_get:type_name -> hexr.fsm.v1.KeysGet
+	46, // 42: hexr.fsm.v1.Access.audit_checkpoint:type_name -> hexr.fsm.v1.AuditCheckpoint
+	47, // 43: hexr.fsm.v1.Access.recovery_create:type_name -> hexr.fsm.v1.RecoveryCreate
+	48, // 44: hexr.fsm.v1.Access.watch:type_name -> hexr.fsm.v1.Watch
+	49, // 45: hexr.fsm.v1.Access.rotate_begin:type_name -> hexr.fsm.v1.RotateBegin
+	50, // 46: hexr.fsm.v1.Access.rotate_stage:type_name -> hexr.fsm.v1.RotateStage
+	51, // 47: hexr.fsm.v1.Access.rotate_commit:type_name -> hexr.fsm.v1.RotateCommit
+	52, // 48: hexr.fsm.v1.Access.rotate_abort:type_name -> hexr.fsm.v1.RotateAbort
+	53, // 49: hexr.fsm.v1.Access.rotate_schedule:type_name -> hexr.fsm.v1.RotateSchedule
+	54, // 50: hexr.fsm.v1.Access.identity_add:type_name -> hexr.fsm.v1.IdentityAdd
+	55, // 51: hexr.fsm.v1.Access.identity_remove:type_name -> hexr.fsm.v1.IdentityRemove
+	56, // 52: hexr.fsm.v1.Access.identities_get:type_name -> hexr.fsm.v1.IdentitiesGet
+	57, // 53: hexr.fsm.v1.Access.identity_refused:type_name -> hexr.fsm.v1.IdentityRefused
+	58, // 54: hexr.fsm.v1.Access.use:type_name -> hexr.fsm.v1.Use
+	59, // 55: hexr.fsm.v1.Access.issue_token:type_name -> hexr.fsm.v1.IssueToken
+	60, // 56: hexr.fsm.v1.Access.request_secret:type_name -> hexr.fsm.v1.RequestSecret
+	61, // 57: hexr.fsm.v1.Access.list_requests:type_name -> hexr.fsm.v1.ListRequests
+	62, // 58: hexr.fsm.v1.Access.deny_request:type_name -> hexr.fsm.v1.DenyRequest
+	63, // 59: hexr.fsm.v1.Access.recover:type_name -> hexr.fsm.v1.Recover
+	64, // 60: hexr.fsm.v1.Access.backup_create:type_name -> hexr.fsm.v1.BackupCreate
+	65, // 61: hexr.fsm.v1.Access.backup_stored:type_name -> hexr.fsm.v1.BackupStored
+	66, // 62: hexr.fsm.v1.Access.audit_archived:type_name -> hexr.fsm.v1.AuditArchived
+	67, // 63: hexr.fsm.v1.Access.audit_remove:type_name -> hexr.fsm.v1.AuditRemove
+	68, // 64: hexr.fsm.v1.Access.audit_witnessed:type_name -> hexr.fsm.v1.AuditWitnessed
+	69, // 65: hexr.fsm.v1.Access.wrong_class:type_name -> hexr.fsm.v1.WrongClass
 	1,  // 66: hexr.fsm.v1.Result.outcome:type_name -> hexr.fsm.v1.Outcome
-	69, // 67: hexr.fsm.v1.Result.secret:type_name -> hexr.fsm.v1.Secret
-	70, // 68: hexr.fsm.v1.Result.written:type_name -> hexr.fsm.v1.Written
-	71, // 69: hexr.fsm.v1.Result.version_list:type_name -> hexr.fsm.v1.VersionList
-	72, // 70: hexr.fsm.v1.Result.list_grant:type_name -> hexr.fsm.v1.ListGrant
-	73, // 71: hexr.fsm.v1.Result.audit_grant:type_name -> hexr.fsm.v1.AuditGrant
-	74, // 72: hexr.fsm.v1.Result.token_set:type_name -> hexr.fsm.v1.TokenSet
-	75, // 73: hexr.fsm.v1.Result.settings:type_name -> hexr.fsm.v1.Settings
-	76, // 74: hexr.fsm.v1.Result.block_set:type_name -> hexr.fsm.v1.BlockSet
-	77, // 75: hexr.fsm.v1.Result.swept:type_name -> hexr.fsm.v1.Swept
-	78, // 76: hexr.fsm.v1.Result.key_set:type_name -> hexr.fsm.v1.KeySet
-	79, // 77: hexr.fsm.v1.Result.identities:type_name -> hexr.fsm.v1.IdentityRules
-	80, // 78: hexr.fsm.v1.Result.token_grant:type_name -> hexr.fsm.v1.TokenGrant
-	81, // 79: hexr.fsm.v1.Result.rotation:type_name -> hexr.fsm.v1.RotationState
-	82, // 80: hexr.fsm.v1.Result.secret_request:type_name -> hexr.fsm.v1.SecretRequest
-	7,  // 81: hexr.fsm.v1.Remembered.result:type_name -> hexr.fsm.v1.Result
-	82, // [82:82] is the sub-list for method output_type
-	82, // [82:82] is the sub-list for method input_type
-	82, // [82:82] is the sub-list for extension type_name
-	82, // [82:82] is the sub-list for extension extendee
-	0,  // [0:82] is the sub-list for field type_name
+	2,  // 67: hexr.fsm.v1.Result.reason:type_name -> hexr.fsm.v1.Reason
+	70, // 68: hexr.fsm.v1.Result.secret:type_name -> hexr.fsm.v1.Secret
+	71, // 69: hexr.fsm.v1.Result.written:type_name -> hexr.fsm.v1.Written
+	72, // 70: hexr.fsm.v1.Result.version_list:type_name -> hexr.fsm.v1.VersionList
+	73, // 71: hexr.fsm.v1.Result.list_grant:type_name -> hexr.fsm.v1.ListGrant
+	74, // 72: hexr.fsm.v1.Result.audit_grant:type_name -> hexr.fsm.v1.AuditGrant
+	75, // 73: hexr.fsm.v1.Result.token_set:type_name -> hexr.fsm.v1.TokenSet
+	76, // 74: hexr.fsm.v1.Result.settings:type_name -> hexr.fsm.v1.Settings
+	77, // 75: hexr.fsm.v1.Result.block_set:type_name -> hexr.fsm.v1.BlockSet
+	78, // 76: hexr.fsm.v1.Result.swept:type_name -> hexr.fsm.v1.Swept
+	79, // 77: hexr.fsm.v1.Result.key_set:type_name -> hexr.fsm.v1.KeySet
+	80, // 78: hexr.fsm.v1.Result.identities:type_name -> hexr.fsm.v1.IdentityRules
+	81, // 79: hexr.fsm.v1.Result.token_grant:type_name -> hexr.fsm.v1.TokenGrant
+	82, // 80: hexr.fsm.v1.Result.rotation:type_name -> hexr.fsm.v1.RotationState
+	83, // 81: hexr.fsm.v1.Result.secret_request:type_name -> hexr.fsm.v1.SecretRequest
+	8,  // 82: hexr.fsm.v1.Remembered.result:type_name -> hexr.fsm.v1.Result
+	83, // [83:83] is the sub-list for method output_type
+	83, // [83:83] is the sub-list for method input_type
+	83, // [83:83] is the sub-list for extension type_name
+	83, // [83:83] is the sub-list for extension extendee
+	0,  // [0:83] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_entry_proto_init() }
@@ -2361,7 +2442,7 @@ func file_fsm_fsmpb_entry_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_fsmpb_entry_proto_rawDesc), len(file_fsm_fsmpb_entry_proto_rawDesc)),
-			NumEnums:      2,
+			NumEnums:      3,
 			NumMessages:   7,
 			NumExtensions: 0,
 			NumServices:   0,
