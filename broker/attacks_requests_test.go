@@ -138,7 +138,7 @@ func attackPaths(t *testing.T, s *stage) {
 func attackFraming(t *testing.T, s *stage) {
 	r := request(t, "POST", s.base+"/api.other.com/?_method=DELETE&.method=DELETE&_method%00=DELETE&page=1", "{}")
 	r.Header.Set("Authorization", Placeholder("api-keys/other"))
-	changing := []string{"X-Http-Method-Override", "X-Http-Method", "X-Method-Override", "X_Http_Method_Override", "X.http.method.override", "X-Original-Url", "X-Rewrite-Url", "Range", "Accept-Charset"}
+	changing := []string{"X-Http-Method-Override", "X-Http-Method", "X-Method-Override", "X_Http_Method_Override", "X.http.method.override", "X-Original-Url", "X-Original-Uri", "X-Forwarded-Uri", "X-Rewrite-Url", "Range", "Accept-Charset"}
 	for _, name := range changing {
 		r.Header[name] = []string{"DELETE"}
 	}

@@ -121,7 +121,8 @@ func (f *Front) forward(w http.ResponseWriter, r *http.Request, uri string) {
 		writeError(w, badURL("the URL is not valid: use the base URL in this program's environment"))
 		return
 	}
-	if sent, _, _ := strings.Cut(uri, "?"); to.EscapedPath() != sent { // net/url would encode it anew, and turn %2F into a slash
+	// net/url encodes a path anew if it has a character such as |. That is harmless, unless it also turns a %2F into a slash.
+	if sent, _, _ := strings.Cut(uri, "?"); to.EscapedPath() != sent && strings.Contains(sent, "%") {
 		writeError(w, errRawPath)
 		return
 	}

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"syscall"
 
 	"github.com/spf13/cobra"
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
@@ -87,10 +88,11 @@ func runProgram(cmd *cobra.Command, wanted program.Config, command []string) err
 	wanted.Token = func(ctx context.Context, audience string) (string, error) {
 		return fetchJWT(ctx, cmd, audience, spiffeid.ID{})
 	}
-	ctx, stop := cmd.Context(), func() {}
+	ending := []os.Signal{syscall.SIGTERM}
 	if !signal.Ignored(os.Interrupt) { // a handler would undo that for the program, too
-		ctx, stop = untilSignal(cmd)
+		ending = append(ending, os.Interrupt)
 	}
+	ctx, stop := signal.NotifyContext(cmd.Context(), ending...)
 	access, err := program.Open(ctx, wanted)
 	stop() // from here on signals are for the program
 	if err != nil {

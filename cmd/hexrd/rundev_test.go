@@ -150,7 +150,8 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 			provisioner + "delete shared/key --agent dev/hidden; $0 run true; " + provisioner + "destroy shared/key --all --tenant dev", "can't use shared/key, since a deleted secret"},
 		{"hidden", "for owner in '--tenant dev' '--agent dev/hidden'; do echo old-1234567890 | " + provisioner + "put K $owner --broker custom --to https://a.example; done; " +
 			provisioner + "delete K --agent dev/hidden; echo same | " + provisioner + "put T --tenant dev; printf 'K=new-1234567890\\nT=same\\n' >.env; " +
-			"$0 run --import .env true; for p in K T; do " + provisioner + "destroy $p --all --tenant dev; done; " + list, "K brokered\nT readable\n"},
+			"! $0 run --import .env true", "T: the tenant or this process has a secret of that name"},
+		{"hidden", "for p in K T; do " + provisioner + "destroy $p --all --tenant dev; done; " + list, "K brokered\n"},
 		{"nohup", `$0 run sh -c 'kill -INT $$ $PPID; sleep 0.2; echo it goes on' & wait`, "it goes on"},
 		{"nohup", `nohup $0 run sh -c 'kill -HUP $$ $PPID; sleep 0.2; echo it goes on'`, "it goes on"},
 		{"undone", "for v in 1 2 2; do echo A=$v >.env; $0 run --import .env true; done; $0 run $0 destroy A --version 2; " + list, "A destroyed\n"},

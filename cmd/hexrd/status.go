@@ -111,7 +111,7 @@ func problems(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) []string {
 	for _, n := range m.GetMembers() {
 		switch {
 		case n.GetState() == "unreachable":
-			found = append(found, n.GetId()+" does not answer: start it, or `hexrd token create --replace` if it lost its disk. If it runs, look at its log, and check that it and "+s.GetNode()+" trust each other's certificates")
+			found = append(found, n.GetId()+" does not answer: start it, or `hexrd token create "+n.GetId()+" --replace` if it lost its disk. If it runs, look at its log, and check that it and "+s.GetNode()+" trust each other's certificates")
 		case n.GetState() == "joining":
 			found = append(found, n.GetId()+" has not finished joining: if that lasts, look at its log and start it again")
 		case n.GetDisk() != "ok":

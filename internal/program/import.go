@@ -148,10 +148,14 @@ func behindProxy(p broker.Preset) bool {
 // importVariable puts a value for brokers, if o has a binding, or else for the agent itself.
 func importVariable(ctx context.Context, agent, provisioner *client.Client, name, value string, o client.PutOptions) error {
 	if o.Binding == nil {
-		if _, err := agent.Put(ctx, name, []byte(value), client.PutOptions{}); !errors.Is(err, client.ErrDenied) && !errors.Is(err, client.ErrConflict) {
+		_, err := agent.Put(ctx, name, []byte(value), client.PutOptions{})
+		if errors.Is(err, client.ErrConflict) {
+			return errors.New("the tenant or this process has a secret of that name, perhaps a deleted one, and it comes first: take the line out of the file")
+		}
+		if !errors.Is(err, client.ErrDenied) {
 			return err
 		}
-		o.Binding = &hexrv1.Binding{} // a provisioner put the one before, or the tenant's
+		o.Binding = &hexrv1.Binding{} // a provisioner put the one before
 	}
 	_, err := provisioner.Put(ctx, name, []byte(value), o)
 	return err

@@ -98,7 +98,7 @@ func (cfg *Config) readSecrets(ctx context.Context, c *client.Client) (agentSecr
 		info := s.all[path]
 		if info.GetDeletedAt() != nil {
 			if s.undeleted[path] != nil {
-				cfg.say("the program can't use %s, since a deleted secret hides it. Whoever deleted that can undelete it, or "+
+				cfg.say("the program can't use %s, since a deleted secret hides it. Whoever deleted that removes it with "+
 					"`hexrd destroy %[1]s --all --scope '%s'`", path, info.GetScope())
 			}
 			delete(s.all, path)
