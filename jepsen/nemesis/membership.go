@@ -106,7 +106,13 @@ func replaced(ctx context.Context, t *Target, r *rand.Rand) (string, error) {
 		detail += ", which dies at " + point
 	}
 	hold(ctx, r, down)
-	return detail, t.Cluster.Remove(ctx, old.ID)
+	if ctx.Err() != nil {
+		return detail, ctx.Err()
+	}
+	// A removal that has begun finishes even if the run ends. Otherwise the checks could wait for a node that was removed.
+	removal, cancelRemoval := context.WithTimeout(context.WithoutCancel(ctx), 2*changeLimit)
+	defer cancelRemoval()
+	return detail, t.Cluster.Remove(removal, old.ID)
 }
 
 // oldDisk replaces a node's directory with an older copy of itself. The node must refuse that disk and advise a
