@@ -187,7 +187,7 @@ func mayWorkElsewhere(err error) bool {
 }
 
 func (p *proposer) proposeOnce(ctx context.Context, accesses []*fsmpb.Access) decision {
-	if p.tasks.Err() != nil || p.tasks.Context().Err() != nil {
+	if p.tasks.Ended() {
 		return decision{err: refusal.Stopping}
 	}
 	queue := p.followerQueue

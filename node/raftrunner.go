@@ -91,7 +91,7 @@ func (s *raftRunner) start() error {
 	s.members.raft.Store(i)
 	s.tasks.Go(func(ctx context.Context) { s.followLeader(ctx, i, observations) })
 	s.tasks.Go(func(ctx context.Context) { s.allowElections(ctx, i) })
-	if s.tasks.Err() != nil || s.tasks.Context().Err() != nil { // Close or fail may not have seen this instance
+	if s.tasks.Ended() { // Close or Fail may not have seen this instance
 		return s.shutdown(context.Background(), i)
 	}
 	return nil

@@ -116,7 +116,7 @@ func (k *Keyring) Merge(other *Keyring) error {
 // Clone returns a copy that can be changed, made durable, and then adopted.
 func (k *Keyring) Clone() *Keyring { return assemble(k.cluster, k.opaque, k.sets.Load()) }
 
-// Adopt takes over the keys of a clone: what it seals from now on is sealed with those.
+// Adopt replaces the keyring's keys with a clone's. From then on the keyring seals with the clone's active keys.
 func (k *Keyring) Adopt(clone *Keyring) { k.sets.Store(clone.sets.Load()) }
 
 // Export returns the keyring in clear, for another member over mTLS, without

@@ -60,6 +60,9 @@ func (g *Group) Fail(err error) {
 // Failed is closed at the first failure.
 func (g *Group) Failed() <-chan struct{} { return g.failed }
 
+// Ended reports whether the group has failed or was stopped.
+func (g *Group) Ended() bool { return g.Err() != nil || g.ctx.Err() != nil }
+
 // Err returns the first failure, or nil if there was none.
 func (g *Group) Err() error {
 	select {
