@@ -81,7 +81,7 @@ func (a *Access) startFront(ctx context.Context, cfg *Config, socket string, sec
 	if err != nil {
 		return err
 	}
-	maps.Copy(a.vars, cfg.secretVariables("http://"+l.Addr().String()+"/"+front.Key, secrets))
+	maps.Copy(a.vars, cfg.brokerVariables("http://"+l.Addr().String()+"/"+front.Key, secrets))
 	direct := "127.0.0.1,localhost" // the front itself needs no proxy
 	if cfg.Proxy {
 		if front.Tunnels, err = a.becomeProxy(l.Addr().String(), front.Key, secrets.brokered, cfg.DenyOthers); err != nil {
@@ -98,54 +98,4 @@ func (a *Access) startFront(ctx context.Context, cfg *Config, socket string, sec
 	a.vars["NO_PROXY"], a.vars["no_proxy"] = direct, direct
 	a.life.run(func(ctx context.Context) { _ = broker.NewFront(front).Serve(ctx, l) })
 	return nil
-}
-
-// secretVariables are those of the presets, and of Config.Env, which comes first.
-func (cfg *Config) secretVariables(base string, secrets agentSecrets) map[string]string {
-	vars, used := map[string]string{}, map[string]string{}
-	for _, s := range secrets.brokered {
-		preset, ok := broker.FindPreset(s.GetBinding().GetService())
-		if !ok {
-			continue
-		}
-		name := preset.KeyVars[0]
-		if chosen := secrets.chosen[name]; chosen == name { // as an import stores it
-			used[name] = name
-		} else if chosen != "" && chosen != s.GetPath() {
-			continue
-		}
-		if _, plain := secrets.plain[name]; plain && secrets.chosen[name] == "" {
-			cfg.say("%s is a key that the program can read, and not the brokered %s: choose with --env %[1]s=PATH", name, s.GetPath())
-			continue
-		}
-		if other := used[name]; other != "" && other != s.GetPath() {
-			cfg.say("%s comes from the secret %s, and not from %s: choose with --env %[1]s=PATH", name, other, s.GetPath())
-			continue
-		}
-		used[name] = s.GetPath()
-		if cfg.DevDir != "" && len(preset.BaseVars) == 0 && !cfg.Proxy {
-			cfg.say("%s is a placeholder, and clients of %s reach the broker only with --proxy", name, preset.Name)
-		}
-		if own := ownBase(preset, func(name string) string { return secrets.plain[name] }); own != "" {
-			cfg.say("the server in the agent's %s gets a placeholder for %s: that key is for %s alone. Import the key and the URL in one file, or delete the secret %[1]s if it is old", own, name, preset.Targets[0].GetHost())
-			preset.BaseVars = nil
-		}
-		maps.Copy(vars, preset.Variables(base, s.GetPath()))
-		for _, name := range preset.KeyVars {
-			if _, plain := secrets.plain[name]; plain && secrets.chosen[name] == "" { // such as GH_TOKEN beside GITHUB_TOKEN
-				cfg.say("%s is a key that the program can read, and not the brokered %s", name, s.GetPath())
-				delete(vars, name)
-			}
-		}
-	}
-	for name, path := range secrets.chosen {
-		vars[name] = broker.Placeholder(path)
-		if _, preset := broker.FindPreset(secrets.findBrokered(path).GetBinding().GetService()); !preset && !cfg.Proxy {
-			cfg.say("%s is a placeholder, and requests with it reach the broker only with --proxy", name)
-		}
-	}
-	for name, value := range vars {
-		cfg.sayReplaced(name, value)
-	}
-	return vars
 }

@@ -24,30 +24,11 @@ const maxVariable = 128<<10 - 2
 
 // agentSecrets are what a program gets.
 type agentSecrets struct {
-	plain     map[string]string // values by variable
-	chosen    map[string]string // paths of brokered secrets by variable, from Config.Env or variables
+	plain     map[string]string // values, by variable
+	chosen    map[string]string // paths of brokered secrets, by variable; no variable is in both
 	brokered  []*hexrv1.SecretInfo
 	all       map[string]*hexrv1.SecretInfo // what a get would find, by path
 	undeleted map[string]*hexrv1.SecretInfo // the same, if deleted secrets hid no others
-}
-
-// findBrokered returns the brokered secret at a path, or nil.
-func (s agentSecrets) findBrokered(path string) *hexrv1.SecretInfo {
-	if info := s.all[path]; info.GetBinding() != nil {
-		return info
-	}
-	return nil
-}
-
-// ownBase names the variable that leads a service's clients to a gateway or a local model; empty: there is none. A URL that names
-// the service doesn't count. That is the service's own URL, or the one that an outer `hexrd run` set.
-func ownBase(p broker.Preset, getenv func(string) string) string {
-	for _, name := range p.BaseVars {
-		if base := getenv(name); base != "" && !strings.Contains(base+"/", "/"+p.Targets[0].GetHost()+"/") {
-			return name
-		}
-	}
-	return ""
 }
 
 // sayReplaced tells the user if the program gets another value for a variable than this process has.
@@ -87,13 +68,13 @@ func (s *agentSecrets) list(ctx context.Context, c *client.Client) error {
 	return nil
 }
 
-// readSecrets lists the agent's brokered secrets, and reads the plain ones of Config.Env.
+// readSecrets lists the agent's secrets, and reads the plain ones that the program gets as variables.
 func (cfg *Config) readSecrets(ctx context.Context, c *client.Client) (agentSecrets, error) {
 	s := agentSecrets{plain: map[string]string{}, chosen: map[string]string{}}
 	if err := s.list(ctx, c); err != nil {
 		return s, err
 	}
-	var variables []string // NAME=PATH of secrets whose paths are names of variables
+	paths := map[string]string{} // by variable
 	for _, path := range slices.Sorted(maps.Keys(s.all)) {
 		info := s.all[path]
 		if info.GetDeletedAt() != nil {
@@ -107,56 +88,64 @@ func (cfg *Config) readSecrets(ctx context.Context, c *client.Client) (agentSecr
 		if info.GetBinding() != nil {
 			s.brokered = append(s.brokered, info)
 		}
-		if info.GetRole() == nil && variableName.MatchString(info.GetPath()) { // a role has no value
-			variables = append(variables, info.GetPath()+"="+info.GetPath())
+		if cfg.DevDir != "" && info.GetRole() == nil && variableName.MatchString(path) { // a role has no value
+			paths[path] = path
 		}
 	}
-	envs := cfg.Env
-	if cfg.DevDir != "" {
-		envs = append(variables, envs...)
-	}
-	var names, paths []string
-	for _, e := range envs {
+	for _, e := range cfg.Env {
 		name, path, ok := strings.Cut(e, "=")
 		if !ok || name == "" || path == "" {
 			return s, usageError(errors.New("--env: use NAME=PATH"))
 		}
-		if key := s.findBrokered(path); key != nil {
+		paths[name] = path
+	}
+	for name, path := range paths {
+		if key := s.all[path]; key.GetBinding() != nil {
 			if key.GetDestroyed() {
 				cfg.say("requests with %s will fail, since its current version was destroyed", name)
 			}
 			s.chosen[name] = path
-			continue
+			delete(paths, name)
 		}
-		delete(s.chosen, name) // the last one for a name counts
-		names, paths = append(names, name), append(paths, path)
 	}
+	return s, cfg.readValues(ctx, c, paths, s.plain)
+}
+
+// readValues reads the secret of each variable in paths into values. A variable that the user did not name is left out if the
+// program can't have it.
+func (cfg *Config) readValues(ctx context.Context, c *client.Client, paths, values map[string]string) error {
 	if len(paths) == 0 {
-		return s, nil
+		return nil
 	}
-	results, err := c.BatchGet(ctx, paths, "")
+	names := slices.Sorted(maps.Keys(paths))
+	var asked []string
+	for _, name := range names {
+		asked = append(asked, paths[name])
+	}
+	results, err := c.BatchGet(ctx, asked, "")
 	if err != nil {
-		return s, err
+		return err
 	}
 	for i, r := range results {
-		named := slices.Contains(cfg.Env, names[i]+"="+paths[i])
+		name := names[i]
+		named := slices.Contains(cfg.Env, name+"="+paths[name])
 		if errors.Is(r.Err, client.ErrNotFound) && !named {
-			cfg.say("the current version of %s was destroyed: the program may get what this shell has instead", names[i])
+			cfg.say("the current version of %s was destroyed: the program may get what this shell has instead", name)
 			continue
 		}
 		if r.Err != nil {
-			return s, fmt.Errorf("%s: %w", names[i], r.Err)
+			return fmt.Errorf("%s: %w", name, r.Err)
 		}
 		text := r.Secret.Text()
 		switch {
-		case !strings.ContainsRune(text, 0) && len(names[i])+len(text) < maxVariable:
-			s.plain[names[i]] = text
-			cfg.sayReplaced(names[i], text)
+		case !strings.ContainsRune(text, 0) && len(name)+len(text) < maxVariable:
+			values[name] = text
+			cfg.sayReplaced(name, text)
 		case named:
-			return s, fmt.Errorf("%s: no environment has room for a zero byte, or for a value of 128 KiB: use --file", names[i])
+			return fmt.Errorf("%s: no environment has room for a zero byte, or for a value of 128 KiB: use --file", name)
 		default:
-			cfg.say("the program does not get %s as a variable, since no environment has room for a zero byte, or for 128 KiB. It can read it with hexr.vault", names[i])
+			cfg.say("the program does not get %s as a variable, since no environment has room for a zero byte, or for 128 KiB. It can read it with hexr.vault", name)
 		}
 	}
-	return s, nil
+	return nil
 }

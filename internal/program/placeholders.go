@@ -1,0 +1,92 @@
+package program
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hexrdev/hexrd/broker"
+)
+
+// brokerVariables returns the placeholders that the program gets in place of brokered keys, and the base URLs that lead the
+// clients of well-known services to the front.
+func (cfg *Config) brokerVariables(front string, secrets agentSecrets) map[string]string {
+	vars := map[string]string{}
+	for _, preset := range broker.Presets {
+		if path := cfg.chooseKey(preset, secrets); path != "" {
+			maps.Copy(vars, cfg.presetVariables(preset, front, path, secrets.plain))
+		}
+	}
+	for name, path := range secrets.chosen {
+		vars[name] = broker.Placeholder(path)
+		if _, preset := broker.FindPreset(secrets.all[path].GetBinding().GetService()); !preset && !cfg.Proxy {
+			cfg.say("%s is a placeholder, and requests with it reach the broker only with --proxy", name)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(vars)) {
+		cfg.sayReplaced(name, vars[name])
+	}
+	return vars
+}
+
+// chooseKey returns the path of the brokered key that the program uses for a service; empty: none. If the agent has several,
+// the one that is named for the service's variable wins, or else the first.
+func (cfg *Config) chooseKey(preset broker.Preset, secrets agentSecrets) string {
+	var keys []string
+	for _, s := range secrets.brokered {
+		if s.GetBinding().GetService() == preset.Name {
+			keys = append(keys, s.GetPath())
+		}
+	}
+	if len(keys) == 0 {
+		return ""
+	}
+	name := preset.KeyVars[0]
+	if _, readable := secrets.plain[name]; readable {
+		cfg.say("%s is a key that the program can read, and not the brokered %s: choose with --env %[1]s=PATH", name, keys[0])
+		return ""
+	}
+	chosen := cmp.Or(secrets.chosen[name], keys[0])
+	for _, other := range keys {
+		if other != chosen && !slices.Contains(cfg.Env, name+"="+chosen) {
+			cfg.say("%s comes from the secret %s, and not from %s: choose with --env %[1]s=PATH", name, chosen, other)
+		}
+	}
+	if !slices.Contains(keys, chosen) { // a key that is bound to other targets
+		return ""
+	}
+	return chosen
+}
+
+// presetVariables returns a service's variables for the key at path. It leaves alone those that the program has from plain secrets.
+func (cfg *Config) presetVariables(preset broker.Preset, front, path string, plain map[string]string) map[string]string {
+	key := preset.KeyVars[0]
+	if cfg.DevDir != "" && len(preset.BaseVars) == 0 && !cfg.Proxy {
+		cfg.say("%s is a placeholder, and clients of %s reach the broker only with --proxy", key, preset.Name)
+	}
+	if own := ownBase(preset, func(name string) string { return plain[name] }); own != "" {
+		cfg.say("the server in the agent's %s gets a placeholder for %s: that key is for %s alone. "+
+			"Import the key and the URL in one file, or delete the secret %[1]s if it is old", own, key, preset.Targets[0].GetHost())
+		preset.BaseVars = nil
+	}
+	vars := preset.Variables(front, path)
+	for _, name := range preset.KeyVars {
+		if _, readable := plain[name]; readable { // such as GH_TOKEN beside GITHUB_TOKEN
+			cfg.say("%s is a key that the program can read, and not the brokered %s", name, path)
+			delete(vars, name)
+		}
+	}
+	return vars
+}
+
+// ownBase names the variable that leads a service's clients to a gateway or a local model; empty: there is none. A URL that names
+// the service doesn't count. That is the service's own URL, or the one that an outer `hexrd run` set.
+func ownBase(p broker.Preset, getenv func(string) string) string {
+	for _, name := range p.BaseVars {
+		if base := getenv(name); base != "" && !strings.Contains(base+"/", "/"+p.Targets[0].GetHost()+"/") {
+			return name
+		}
+	}
+	return ""
+}
