@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"iter"
 	"time"
@@ -13,7 +14,7 @@ import (
 )
 
 func newAuditSummaryCommand() *cobra.Command {
-	var since, caller string
+	var since, until, caller string
 	var archived archiveFlags
 	cmd := &cobra.Command{
 		Use: "summary", Short: "Show who used which secrets, and which ones nobody used", Args: cobra.NoArgs,
@@ -24,12 +25,13 @@ that nobody used.
 It reads all audit rows that the nodes have, or all of an archive, since older rows tell what is
 new and what lies unused. With --caller it reads that agent's rows alone.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			from, err := parseTime(since)
-			if err != nil {
+			from, err1 := parseTime(since)
+			to, err2 := parseTime(until)
+			if err := errors.Join(err1, err2); err != nil {
 				return usageError(err)
 			}
 			s := auditreview.NewSummary(from.AsTime())
-			return archived.query(cmd, &hexrv1.QueryRequest{PageSize: 1000, Caller: caller}, func(rows iter.Seq2[*hexrv1.AuditRow, error]) error {
+			return archived.query(cmd, &hexrv1.QueryRequest{PageSize: 1000, Caller: caller, Until: to}, func(rows iter.Seq2[*hexrv1.AuditRow, error]) error {
 				for r, err := range rows {
 					if err != nil {
 						return err
@@ -42,6 +44,7 @@ new and what lies unused. With --caller it reads that agent's rows alone.`,
 	}
 	archived.add(cmd)
 	cmd.Flags().StringVar(&since, "since", "7d", timeUsage)
+	cmd.Flags().StringVar(&until, "until", "", timeUsage)
 	cmd.Flags().StringVar(&caller, "caller", "", callerUsage)
 	return cmd
 }

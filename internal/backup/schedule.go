@@ -42,6 +42,7 @@ func (s Schedule) Run(ctx context.Context) {
 			s.Log.Error("no backup was made: it is tried again", "error", err, "pause", pause.String())
 		default:
 			retry = firstPause
+			s.Log.Info("waiting for the next backup", "due", next.UTC().Format(time.RFC3339))
 		}
 		if !sleep.For(ctx, pause) {
 			return
