@@ -124,9 +124,6 @@ func (a *auditService) Witnessed(ctx context.Context, req *hexrv1.WitnessedReque
 	if err != nil {
 		return nil, err
 	}
-	r, _, err := a.replica.decide(ctx, &fsmpb.Access{Op: &fsmpb.Access_AuditWitnessed{AuditWitnessed: &fsmpb.AuditWitnessed{Checkpoint: signed, Size: size}}})
-	if r.GetOutcome() == fsmpb.Outcome_OUTCOME_CONFLICT {
-		err = errOldCheckpoint
-	}
+	_, _, err = a.replica.decide(ctx, &fsmpb.Access{Op: &fsmpb.Access_AuditWitnessed{AuditWitnessed: &fsmpb.AuditWitnessed{Checkpoint: signed, Size: size}}})
 	return &hexrv1.WitnessedResponse{}, err
 }

@@ -3,20 +3,10 @@ package api
 import (
 	"bytes"
 
-	"google.golang.org/grpc/codes"
-
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/fsm/binding"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
-	"github.com/hexrdev/hexrd/internal/refusal"
 	"github.com/hexrdev/hexrd/seal"
-)
-
-var (
-	errNotProvisioner = refusal.New(codes.PermissionDenied, "DENIED",
-		"only a provisioner puts a cloud role or a canary, approves a request, or says where brokers may send a value: do it as one")
-	errUnsendable = invalid("value: brokers send this secret in a header, so it has 8 bytes to 8 KiB of ASCII in one line, with no space at either end; " +
-		"does it end with a line break? `printf %s KEY` prints none")
 )
 
 // parseBinding converts the binding of a put; nil: it is not given.

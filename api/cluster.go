@@ -25,9 +25,6 @@ func (c *clusterService) Init(ctx context.Context, _ *hexrv1.InitRequest) (*hexr
 	if err != nil {
 		return nil, err
 	}
-	if r.GetOutcome() == fsmpb.Outcome_OUTCOME_CONFLICT {
-		return nil, errHasCluster
-	}
 	return &hexrv1.InitResponse{}, OutcomeError(r)
 }
 
@@ -54,26 +51,15 @@ func (c *clusterService) RemoveMember(ctx context.Context, req *hexrv1.RemoveMem
 	_, _, err = c.replica.decide(ctx, &fsmpb.Access{
 		Op: &fsmpb.Access_MemberRemove{MemberRemove: &fsmpb.MemberRemove{NodeId: req.GetNodeId(), Removed: removed}},
 	})
-	if errors.Is(err, errConflict) {
-		return nil, errMembersChanged
-	}
 	// If the log removed the member before, raft may still have it: then only raft's part is left.
 	before := errors.Is(err, errNotFound) && c.replica.state().Member(req.GetNodeId()).GetRemoved()
 	if err != nil && !before {
-		return nil, noMember(err)
+		return nil, err
 	}
 	if err := c.replica.RemoveMember(ctx, req.GetNodeId()); err != nil {
 		return nil, notCarriedOut(err)
 	}
 	return &hexrv1.RemoveMemberResponse{}, nil
-}
-
-// noMember says of a NOT_FOUND what was not found.
-func noMember(err error) error {
-	if errors.Is(err, errNotFound) {
-		return errNotFound.With("no member has this ID: `hexrd members` lists them")
-	}
-	return err
 }
 
 // notCarriedOut is the error of a change that is in the log, but that raft did not carry out.
@@ -90,7 +76,7 @@ func (c *clusterService) TransferLeadership(ctx context.Context, req *hexrv1.Tra
 		Op: &fsmpb.Access_MemberTransfer{MemberTransfer: &fsmpb.MemberTransfer{NodeId: req.GetNodeId()}},
 	})
 	if err != nil {
-		return nil, noMember(err)
+		return nil, err
 	}
 	leader, err := c.replica.Transfer(ctx, req.GetNodeId())
 	if err != nil {

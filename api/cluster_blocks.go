@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"errors"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
@@ -28,9 +27,6 @@ func (c *clusterService) Unblock(ctx context.Context, req *hexrv1.UnblockRequest
 	_, _, err := c.replica.decide(ctx, &fsmpb.Access{
 		Op: &fsmpb.Access_Unblock{Unblock: &fsmpb.Unblock{Subject: req.GetSubject()}},
 	})
-	if errors.Is(err, errNotFound) {
-		return nil, errNotFound.With("nobody is blocked under this name: `hexrd block list` shows the names to use")
-	}
 	return &hexrv1.UnblockResponse{}, err
 }
 

@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strconv"
 	"strings"
@@ -93,13 +92,6 @@ func (c *clusterService) RemoveIdentity(ctx context.Context, req *hexrv1.RemoveI
 	_, _, err := c.replica.decide(ctx, &fsmpb.Access{
 		Op: &fsmpb.Access_IdentityRemove{IdentityRemove: &fsmpb.IdentityRemove{Id: req.GetId()}},
 	})
-	switch {
-	case errors.Is(err, errNotFound):
-		return nil, errNotFound.With("there is no rule that is written like this: `hexrd identity list` shows them")
-	case errors.Is(err, errConflict):
-		return nil, invalid("id: a pattern fits it, too, and would make it an agent that reads values. `hexrd block` it first, then remove the rule; " +
-			"`hexrd unblock` it if it is to be an agent")
-	}
 	return &hexrv1.RemoveIdentityResponse{}, err
 }
 

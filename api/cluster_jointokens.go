@@ -11,7 +11,6 @@ import (
 	"time"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
-	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
 
@@ -19,7 +18,6 @@ const (
 	tokenPrefix     = "hexr-join-"
 	tokenBytes      = 32
 	defaultTokenTTL = time.Hour
-	maxTokenTTL     = 24 * time.Hour
 )
 
 var tokenText = base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567").WithPadding(base32.NoPadding)
@@ -45,16 +43,6 @@ func TokenHash(token string) ([32]byte, error) {
 
 // CreateToken makes a token with which one node may join. Only the caller ever sees it.
 func (c *clusterService) CreateToken(ctx context.Context, req *hexrv1.CreateTokenRequest) (*hexrv1.CreateTokenResponse, error) {
-	if !fsm.ValidNodeID(req.GetNodeId()) {
-		return nil, invalid("node_id: lower-case letters, digits and dashes, as in the node's SPIFFE ID")
-	}
-	ttl := defaultTokenTTL
-	if req.GetTtl() != nil {
-		ttl = req.GetTtl().AsDuration()
-	}
-	if ttl <= 0 || ttl > maxTokenTTL {
-		return nil, invalid("ttl: more than 0, at most 24h")
-	}
 	token := newToken()
 	hash, err := TokenHash(token)
 	if err != nil {
@@ -62,7 +50,7 @@ func (c *clusterService) CreateToken(ctx context.Context, req *hexrv1.CreateToke
 	}
 	r, _, err := c.replica.decide(ctx, &fsmpb.Access{
 		Op: &fsmpb.Access_TokenCreate{TokenCreate: &fsmpb.TokenCreate{
-			Hash: hash[:], NodeId: req.GetNodeId(), Ttl: int64(ttl), Replace: req.GetReplace(),
+			Hash: hash[:], NodeId: req.GetNodeId(), Ttl: int64(durationOr(req.GetTtl(), defaultTokenTTL)), Replace: req.GetReplace(),
 		}},
 	})
 	if err != nil {

@@ -77,12 +77,6 @@ func (c *clusterService) RotateKeys(ctx context.Context, req *hexrv1.RotateKeysR
 		add.Keys = append(add.Keys, &fsmpb.NewKey{Kind: fsm.KeyKind(kind), KeyId: newKeyID()})
 	}
 	r, _, err := c.replica.decide(ctx, &fsmpb.Access{Op: &fsmpb.Access_KeyAdd{KeyAdd: add}})
-	switch r.GetOutcome() {
-	case fsmpb.Outcome_OUTCOME_CONFLICT:
-		return nil, errKeyRotation
-	case fsmpb.Outcome_OUTCOME_QUOTA:
-		return nil, errTooManyKeys
-	}
 	if err != nil {
 		return nil, err
 	}
@@ -102,10 +96,6 @@ func (c *clusterService) ActivateKey(ctx context.Context, req *hexrv1.ActivateKe
 	r, _, err := c.replica.decide(ctx, &fsmpb.Access{Op: &fsmpb.Access_KeyActivate{KeyActivate: &fsmpb.KeyActivate{
 		Kind: fsmpb.Key_KIND_SIGNING, KeyId: uint32(id), Now: req.GetNow(),
 	}}})
-	switch r.GetOutcome() {
-	case fsmpb.Outcome_OUTCOME_CONFLICT, fsmpb.Outcome_OUTCOME_DENIED, fsmpb.Outcome_OUTCOME_NOT_FOUND:
-		return nil, errKeyNotReady
-	}
 	if err != nil {
 		return nil, err
 	}

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"cmp"
 	"context"
 	"time"
 
@@ -75,19 +74,6 @@ func (r *replica) decideAndApply(ctx context.Context, a *fsmpb.Access) (*fsmpb.R
 		return nil, 0, err
 	}
 	return result, index, r.Store().WaitApplied(ctx, index)
-}
-
-// OutcomeError returns the refusal for what the log decided, or nil if the access was granted.
-func OutcomeError(r *fsmpb.Result) error {
-	switch o := r.GetOutcome(); o {
-	case fsmpb.Outcome_OUTCOME_GRANTED, fsmpb.Outcome_OUTCOME_REPLAYED:
-		return nil
-	default:
-		if f := cmp.Or(reasonRefusals[r.GetReason()], outcomeRefusals[o]); f != nil {
-			return f
-		}
-		return errInternal
-	}
 }
 
 func replayed(r *fsmpb.Result) bool { return r.GetOutcome() == fsmpb.Outcome_OUTCOME_REPLAYED }

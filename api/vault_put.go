@@ -4,11 +4,9 @@ import (
 	"context"
 
 	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/types/known/durationpb"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/api/ratelimit"
-	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/seal"
 )
@@ -24,9 +22,9 @@ func (v *vaultService) Put(ctx context.Context, req *hexrv1.PutRequest) (*hexrv1
 	if err != nil {
 		return nil, err
 	}
-	rotation, err := parseRotation(req.GetRotation())
-	if err != nil {
-		return nil, err
+	var rotation *int64 // nil keeps the schedule
+	if req.GetRotation() != nil {
+		rotation = proto.Int64(int64(req.GetRotation().AsDuration()))
 	}
 	binding, err := parseBinding(req.GetBinding())
 	if err != nil {
@@ -70,16 +68,4 @@ func (v *vaultService) sealNewValue(c *call, path, scope string, value seal.Plai
 	}
 	sealed, err := v.values.seal(c, s, value)
 	return s, sealed, err
-}
-
-// parseRotation reads the time between rotations; nil: it is not given.
-func parseRotation(d *durationpb.Duration) (*int64, error) {
-	if d == nil {
-		return nil, nil
-	}
-	ns := int64(d.AsDuration())
-	if !fsm.ValidPeriod(ns) {
-		return nil, invalid("rotation: use a time from 1s to 3650d, or 0s for no schedule")
-	}
-	return &ns, nil
 }

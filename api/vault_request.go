@@ -3,26 +3,14 @@ package api
 import (
 	"context"
 
-	"google.golang.org/grpc/codes"
-
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
-	"github.com/hexrdev/hexrd/internal/refusal"
 )
 
 // requestCost is how many accesses it costs to create, answer or list secret requests. Each of these reads the row that holds all
 // requests of the tenant.
 const requestCost = 50
-
-var (
-	errHasSecret = refusal.New(codes.FailedPrecondition, "HAS_SECRET",
-		"this identity can use a secret of that name already: read it, or describe it to see who may")
-	errManyRequests = refusal.New(codes.ResourceExhausted, "QUOTA",
-		"this agent has 20 open requests, or its tenant 500: wait until a provisioner answers them")
-	errNotOpen = refusal.New(codes.FailedPrecondition, "REQUEST_NOT_OPEN",
-		"the request was answered or has ended, or it is for another path or scope; nothing was changed: see `hexrd request list`")
-)
 
 // RequestSecret asks for a secret in the agent's name.
 func (v *vaultService) RequestSecret(ctx context.Context, req *hexrv1.RequestSecretRequest) (*hexrv1.SecretRequest, error) {
@@ -38,12 +26,6 @@ func (v *vaultService) RequestSecret(ctx context.Context, req *hexrv1.RequestSec
 	r, _, err := v.replica.decide(ctx, &fsmpb.Access{Op: &fsmpb.Access_RequestSecret{
 		RequestSecret: &fsmpb.RequestSecret{Path: string(path), Reason: req.GetReason()},
 	}})
-	switch r.GetOutcome() {
-	case fsmpb.Outcome_OUTCOME_CONFLICT:
-		return nil, errHasSecret
-	case fsmpb.Outcome_OUTCOME_QUOTA:
-		return nil, errManyRequests
-	}
 	return requestInfo(r.GetSecretRequest()), err
 }
 

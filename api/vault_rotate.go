@@ -17,19 +17,6 @@ const (
 	defaultGrace = 24 * time.Hour
 )
 
-// rotate puts a step of a rotation through the log.
-func (v *vaultService) rotate(ctx context.Context, a *fsmpb.Access) (*fsmpb.Result, error) {
-	r, _, err := v.replica.decide(ctx, a)
-	switch {
-	case r.GetOutcome() != fsmpb.Outcome_OUTCOME_CONFLICT:
-	case r.GetRotation() == nil:
-		return nil, errRotationLost
-	case r.GetRotation().GetHeld():
-		return nil, errRotationUnderWay
-	}
-	return r, err
-}
-
 func durationOr(d *durationpb.Duration, byDefault time.Duration) time.Duration {
 	if d == nil {
 		return byDefault
@@ -44,7 +31,7 @@ func (v *vaultService) RotateBegin(ctx context.Context, req *hexrv1.RotateBeginR
 		return nil, err
 	}
 	ttl := durationOr(req.GetTtl(), defaultLease)
-	r, err := v.rotate(ctx, &fsmpb.Access{Op: &fsmpb.Access_RotateBegin{RotateBegin: &fsmpb.RotateBegin{
+	r, _, err := v.replica.decide(ctx, &fsmpb.Access{Op: &fsmpb.Access_RotateBegin{RotateBegin: &fsmpb.RotateBegin{
 		Path: string(s.path), Scope: s.scope.String(), Ttl: int64(ttl), Generation: req.GetGeneration(),
 	}}})
 	if err != nil {
@@ -65,7 +52,7 @@ func (v *vaultService) RotateStage(ctx context.Context, req *hexrv1.RotateStageR
 	if err != nil {
 		return nil, err
 	}
-	r, err := v.rotate(ctx, &fsmpb.Access{Op: &fsmpb.Access_RotateStage{RotateStage: &fsmpb.RotateStage{
+	r, _, err := v.replica.decide(ctx, &fsmpb.Access{Op: &fsmpb.Access_RotateStage{RotateStage: &fsmpb.RotateStage{
 		Path: string(s.path), Scope: s.scope.String(), Generation: req.GetGeneration(), Sealed: sealed, Size: uint64(value.Len()),
 		Labels: req.GetMetadata(), Unsendable: !sendable(value),
 	}}})
@@ -86,7 +73,7 @@ func (v *vaultService) RotateCommit(ctx context.Context, req *hexrv1.RotateCommi
 		return nil, err
 	}
 	grace := durationOr(req.GetGrace(), defaultGrace)
-	r, err := v.rotate(ctx, &fsmpb.Access{Op: &fsmpb.Access_RotateCommit{RotateCommit: &fsmpb.RotateCommit{
+	r, _, err := v.replica.decide(ctx, &fsmpb.Access{Op: &fsmpb.Access_RotateCommit{RotateCommit: &fsmpb.RotateCommit{
 		Path: string(s.path), Scope: s.scope.String(), Generation: req.GetGeneration(), Version: req.GetVersion(), Grace: int64(grace),
 	}}})
 	if err != nil {
@@ -105,7 +92,7 @@ func (v *vaultService) RotateAbort(ctx context.Context, req *hexrv1.RotateAbortR
 	if err != nil {
 		return nil, err
 	}
-	r, err := v.rotate(ctx, &fsmpb.Access{Op: &fsmpb.Access_RotateAbort{RotateAbort: &fsmpb.RotateAbort{
+	r, _, err := v.replica.decide(ctx, &fsmpb.Access{Op: &fsmpb.Access_RotateAbort{RotateAbort: &fsmpb.RotateAbort{
 		Path: string(s.path), Scope: s.scope.String(), Generation: req.GetGeneration(),
 	}}})
 	if err != nil {
@@ -121,12 +108,8 @@ func (v *vaultService) SetRotation(ctx context.Context, req *hexrv1.SetRotationR
 	if err != nil {
 		return nil, err
 	}
-	every, err := parseRotation(durationpb.New(req.GetRotation().AsDuration())) // none is 0
-	if err != nil {
-		return nil, err
-	}
-	r, err := v.rotate(ctx, &fsmpb.Access{Op: &fsmpb.Access_RotateSchedule{RotateSchedule: &fsmpb.RotateSchedule{
-		Path: string(s.path), Scope: s.scope.String(), Period: *every,
+	r, _, err := v.replica.decide(ctx, &fsmpb.Access{Op: &fsmpb.Access_RotateSchedule{RotateSchedule: &fsmpb.RotateSchedule{
+		Path: string(s.path), Scope: s.scope.String(), Period: int64(req.GetRotation().AsDuration()),
 	}}})
 	if err != nil {
 		return nil, err

@@ -60,9 +60,9 @@ type watch struct {
 	req      *hexrv1.WatchRequest
 	send     func(*hexrv1.WatchEvent) error
 	scopes   []string
-	epoch    string    // of the position
-	position fsm.Place // everything up to it is sent
-	begun    bool      // the client knows where the watch begins
+	epoch    string       // of the position
+	position fsm.Position // everything up to it is sent
+	begun    bool         // the client knows where the watch begins
 }
 
 // begin puts the access through the log. The watch begins after the event that the request names, or
@@ -73,9 +73,9 @@ func (w *watch) begin(ctx context.Context) error {
 		return err
 	}
 	epoch, place := splitCursor(w.req.GetAfter())
-	var after fsm.Place
+	var after fsm.Position
 	if place != "" {
-		if after, err = fsm.ParsePlace(place); err != nil {
+		if after, err = fsm.ParsePosition(place); err != nil {
 			return invalid("after: " + err.Error())
 		}
 	}
@@ -83,7 +83,7 @@ func (w *watch) begin(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	w.scopes, w.epoch, w.position = r.GetListGrant().GetScopes(), w.vault.replica.state().EpochName(), fsm.PlaceAfter(index)
+	w.scopes, w.epoch, w.position = r.GetListGrant().GetScopes(), w.vault.replica.state().EpochName(), fsm.PositionAfter(index)
 	switch {
 	case w.req.GetAfter() == "":
 	case epoch != w.epoch, w.position.Before(after): // the cluster was recovered since then, and lost changes
@@ -95,7 +95,7 @@ func (w *watch) begin(ctx context.Context) error {
 }
 
 // cursor is PLACE, or EPOCH-PLACE after a recovery.
-func (w *watch) cursor(p fsm.Place) string {
+func (w *watch) cursor(p fsm.Position) string {
 	if w.epoch == "" {
 		return p.String()
 	}
@@ -181,7 +181,7 @@ func (w *watch) sendChange(c *fsmpb.Change) error {
 	if err := w.vault.replica.checkCaller(w.call); err != nil {
 		return err
 	}
-	at := fsm.Place{Index: c.GetPosition().GetIndex(), Number: c.GetPosition().GetNumber()}
+	at := fsm.Position{Index: c.GetPosition().GetIndex(), Number: c.GetPosition().GetNumber()}
 	return w.send(&hexrv1.WatchEvent{
 		Type: eventTypes[c.GetKind()], Cursor: w.cursor(at), Index: at.Index, Time: timestamp(c.GetTime()),
 		Path: c.GetPath(), Scope: c.GetScope(), Version: c.GetVersion(),

@@ -54,12 +54,13 @@ func Apply(t Tx, before *State, e *fsmpb.Entry, index, term uint64, capture bool
 func outcome(o fsmpb.Outcome) *fsmpb.Result { return &fsmpb.Result{Outcome: o} }
 
 // Short names for what operations return.
-func granted() *fsmpb.Result  { return outcome(fsmpb.Outcome_OUTCOME_GRANTED) }
-func denied() *fsmpb.Result   { return outcome(fsmpb.Outcome_OUTCOME_DENIED) }
-func notFound() *fsmpb.Result { return outcome(fsmpb.Outcome_OUTCOME_NOT_FOUND) }
-func conflict() *fsmpb.Result { return outcome(fsmpb.Outcome_OUTCOME_CONFLICT) }
-func gone() *fsmpb.Result     { return outcome(fsmpb.Outcome_OUTCOME_GONE) }
-func invalid() *fsmpb.Result  { return outcome(fsmpb.Outcome_OUTCOME_INVALID) }
+func granted() *fsmpb.Result   { return outcome(fsmpb.Outcome_OUTCOME_GRANTED) }
+func denied() *fsmpb.Result    { return outcome(fsmpb.Outcome_OUTCOME_DENIED) }
+func notFound() *fsmpb.Result  { return outcome(fsmpb.Outcome_OUTCOME_NOT_FOUND) }
+func conflict() *fsmpb.Result  { return outcome(fsmpb.Outcome_OUTCOME_CONFLICT) }
+func overQuota() *fsmpb.Result { return outcome(fsmpb.Outcome_OUTCOME_QUOTA) }
+func gone() *fsmpb.Result      { return outcome(fsmpb.Outcome_OUTCOME_GONE) }
+func invalid() *fsmpb.Result   { return outcome(fsmpb.Outcome_OUTCOME_INVALID) }
 
 // because adds a reason to a refusal.
 func because(refusal *fsmpb.Result, reason fsmpb.Reason) *fsmpb.Result {

@@ -36,3 +36,15 @@ func (x *access) throttled(op *fsmpb.ThrottleSummary) *fsmpb.Result {
 	x.detail, x.version = op.GetSubject(), op.GetCount()
 	return granted()
 }
+
+func validateAuditQuery(a *fsmpb.Access, _ string) error {
+	return validFilter(a.GetAuditQuery().GetCaller(), a.GetAuditQuery().GetPath())
+}
+
+func validateAuditTail(a *fsmpb.Access, _ string) error {
+	return validFilter(a.GetAuditTail().GetCaller(), "")
+}
+
+func validateThrottled(a *fsmpb.Access, _ string) error {
+	return validSubject(a.GetThrottleSummary().GetSubject())
+}

@@ -1,9 +1,12 @@
 package fsm
 
 import (
+	"cmp"
+	"math"
 	"slices"
 
 	"github.com/hexrdev/hexrd/audit"
+	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
 
 // allowed checks that the caller's class may ask for the operation. A node must also be a member, unless it is joining or was just
@@ -39,4 +42,11 @@ func (st *State) Blocks(c Caller) bool {
 		return true
 	}
 	return c.Class == ClassAgent && (has("agent/"+c.Tenant+"/"+c.Agent) || has("agent/"+c.Tenant))
+}
+
+func validateWrongClass(a *fsmpb.Access, _ string) error {
+	op := a.GetWrongClass()
+	return cmp.Or(
+		require(op.GetOperation() <= math.MaxUint8 && audit.Operation(op.GetOperation()).Valid(), "operation"),
+		validFilter(op.GetScope(), op.GetPath()))
 }

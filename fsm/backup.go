@@ -18,3 +18,7 @@ func (x *access) backupStored(op *fsmpb.BackupStored) *fsmpb.Result {
 	x.st.LastBackup = max(x.st.LastBackup, op.GetTime())
 	return granted()
 }
+
+func validateBackupStored(a *fsmpb.Access, _ string) error {
+	return require(a.GetBackupStored().GetTime() > 0, "time of the backup")
+}

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"strings"
@@ -51,7 +52,7 @@ func (x *access) block(op *fsmpb.Block) *fsmpb.Result {
 		return invalid()
 	}
 	if !x.st.block(subject, maxBlocks) {
-		return outcome(fsmpb.Outcome_OUTCOME_QUOTA)
+		return because(overQuota(), fsmpb.Reason_REASON_LIST_FULL)
 	}
 	return granted()
 }
@@ -72,7 +73,7 @@ func (x *access) unblock(op *fsmpb.Unblock) *fsmpb.Result {
 	subjects := x.st.Blocked.GetSubjects()
 	i, found := slices.BinarySearch(subjects, op.GetSubject())
 	if !found {
-		return notFound()
+		return because(notFound(), fsmpb.Reason_REASON_NOT_BLOCKED)
 	}
 	x.st.setBlocked(slices.Delete(slices.Clone(subjects), i, i+1))
 	return granted()
@@ -80,4 +81,9 @@ func (x *access) unblock(op *fsmpb.Unblock) *fsmpb.Result {
 
 func (x *access) blockList() *fsmpb.Result {
 	return fsmpb.Granted(&fsmpb.Result_BlockSet{BlockSet: &fsmpb.BlockSet{Subjects: x.st.Blocked.GetSubjects()}})
+}
+
+// validateBlock is for a block and for its end.
+func validateBlock(a *fsmpb.Access, _ string) error {
+	return validSubject(cmp.Or(a.GetBlock().GetSubject(), a.GetUnblock().GetSubject()))
 }

@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"cmp"
+
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/seal"
 )
@@ -44,7 +46,7 @@ func (x *access) bootstrap(op *fsmpb.Bootstrap) *fsmpb.Result {
 	m := op.GetMember()
 	x.detail = m.GetId()
 	if x.st.TrustDomain != "" {
-		return conflict()
+		return because(conflict(), fsmpb.Reason_REASON_HAS_CLUSTER)
 	}
 	x.st.TrustDomain = op.GetTrustDomain()
 	x.st.setMember(&fsmpb.Member{Id: m.GetId(), Address: m.GetAddress(), AuditKey: m.GetAuditKey()})
@@ -55,4 +57,12 @@ func (x *access) bootstrap(op *fsmpb.Bootstrap) *fsmpb.Result {
 		})
 	}
 	return granted()
+}
+
+func validateBootstrap(a *fsmpb.Access, _ string) error {
+	b, m := a.GetBootstrap(), a.GetBootstrap().GetMember()
+	return cmp.Or(
+		require(validText(b.GetTrustDomain(), maxTrustDomain), "trust domain"),
+		require(len(b.GetKeys()) == 0 || validReports(b.GetKeys()) == nil, "first keys"),
+		require(validMember(m.GetId(), m.GetAddress(), m.GetAuditKey()), "first member"))
 }

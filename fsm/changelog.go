@@ -8,7 +8,7 @@ import (
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
 
-// Each scope numbers its changes and keeps the newest. A watch reads the changes of its scopes from a cursor (Place) on, and can tell
+// Each scope numbers its changes and keeps the newest. A watch reads the changes of its scopes from a Position on, and can tell
 // if some were trimmed before it read them.
 
 // ChangeLogKey is the key of a scope's changes.
@@ -52,7 +52,7 @@ func (x *access) trim(key []byte, log *fsmpb.ChangeLog, before uint64) {
 // ChangeQuery selects the changes in Scopes that come after After, up to the raft index Upto, which must be applied.
 type ChangeQuery struct {
 	Scopes []string
-	After  Place
+	After  Position
 	Upto   uint64
 	Limit  int
 }
@@ -60,14 +60,14 @@ type ChangeQuery struct {
 // ChangePage is a page of changes, in the order in which they took effect. Next is the cursor for the following page.
 type ChangePage struct {
 	Changes []*fsmpb.Change
-	Next    Place
+	Next    Position
 	More    bool // there are more up to Upto
 	Gap     bool // some behind After are not kept any more: there are no Changes then
 }
 
 // Changes returns a page. It costs what it returns, whatever else changed.
 func Changes(r Rows, q ChangeQuery) (ChangePage, error) {
-	page := ChangePage{Next: PlaceAfter(q.Upto)}
+	page := ChangePage{Next: PositionAfter(q.Upto)}
 	if page.Next.Before(q.After) {
 		return ChangePage{Next: q.After}, nil
 	}
@@ -83,11 +83,11 @@ func Changes(r Rows, q ChangeQuery) (ChangePage, error) {
 		page.Changes = append(page.Changes, changes...)
 	}
 	slices.SortFunc(page.Changes, func(a, b *fsmpb.Change) int {
-		return placeOf(a.GetPosition()).compare(placeOf(b.GetPosition()))
+		return positionOf(a.GetPosition()).compare(positionOf(b.GetPosition()))
 	})
 	if len(page.Changes) > q.Limit {
 		page.Changes, page.More = page.Changes[:q.Limit], true
-		page.Next = placeOf(page.Changes[q.Limit-1].GetPosition())
+		page.Next = positionOf(page.Changes[q.Limit-1].GetPosition())
 	}
 	return page, nil
 }
@@ -101,10 +101,10 @@ type changeLog struct {
 
 // read returns up to Limit+1 changes; gap: the first of them are gone.
 func (l *changeLog) read(q ChangeQuery) (changes []*fsmpb.Change, gap bool, err error) {
-	if !l.r.Get(TableChangeLog, l.key, &l.kept) || !q.After.Before(placeOf(l.kept.GetLast())) {
+	if !l.r.Get(TableChangeLog, l.key, &l.kept) || !q.After.Before(positionOf(l.kept.GetLast())) {
 		return nil, false, nil
 	}
-	if l.kept.GetTrimmed() != nil && q.After.Before(placeOf(l.kept.GetTrimmed())) {
+	if l.kept.GetTrimmed() != nil && q.After.Before(positionOf(l.kept.GetTrimmed())) {
 		return nil, true, nil
 	}
 	first, err := l.firstAfter(q.After)
@@ -126,7 +126,7 @@ func (l *changeLog) read(q ChangeQuery) (changes []*fsmpb.Change, gap bool, err 
 
 // firstAfter returns the number of the first change after a place. That is usually near the end, so it searches backwards in doubling
 // steps, and then bisects.
-func (l *changeLog) firstAfter(after Place) (uint64, error) {
+func (l *changeLog) firstAfter(after Position) (uint64, error) {
 	low, high := l.kept.GetFirst(), l.kept.GetNext() // changes below low are not behind it, from high on they are
 	for step := uint64(1); low < high; step *= 2 {
 		n := high - min(step, high-low)
@@ -134,7 +134,7 @@ func (l *changeLog) firstAfter(after Place) (uint64, error) {
 		if err != nil {
 			return 0, err
 		}
-		if !after.Before(placeOf(c.GetPosition())) {
+		if !after.Before(positionOf(c.GetPosition())) {
 			low = n + 1
 			break
 		}
@@ -146,7 +146,7 @@ func (l *changeLog) firstAfter(after Place) (uint64, error) {
 		if err != nil {
 			return 0, err
 		}
-		if after.Before(placeOf(c.GetPosition())) {
+		if after.Before(positionOf(c.GetPosition())) {
 			high = middle
 		} else {
 			low = middle + 1

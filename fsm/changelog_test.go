@@ -57,19 +57,19 @@ func TestChangesPageByPage(t *testing.T) {
 		agent := "spiffe://hexr.cloud/agent/acme/bot-" + strconv.Itoa(run)
 		scopes := []string{agent + "/one", agent + "/two", agent + "/*"}
 		begun := b.Index
-		var places []fsm.Place
-		perScope := map[string][]fsm.Place{}
+		var places []fsm.Position
+		perScope := map[string][]fsm.Position{}
 		for range rapid.IntRange(1, 15).Draw(rt, "entries") {
 			accesses := make([]*fsmpb.Access, rapid.SampledFrom([]int{0, 1, 3, 25}).Draw(rt, "accesses"))
 			for i := range accesses {
 				scope := rapid.SampledFrom(scopes).Draw(rt, "scope")
 				accesses[i] = b.Access(provID, put("k", scope, "v"))
-				p := fsm.Place{Index: b.Index + 1, Number: uint32(i + 1)}
+				p := fsm.Position{Index: b.Index + 1, Number: uint32(i + 1)}
 				places, perScope[scope] = append(places, p), append(perScope[scope], p)
 			}
 			b.Do(accesses...)
 		}
-		after := fsm.PlaceAfter(rapid.Uint64Range(begun, b.Index).Draw(rt, "after"))
+		after := fsm.PositionAfter(rapid.Uint64Range(begun, b.Index).Draw(rt, "after"))
 		if len(places) > 0 && rapid.Bool().Draw(rt, "within") {
 			after = rapid.SampledFrom(places).Draw(rt, "place")
 		}
@@ -86,8 +86,8 @@ func TestChangesPageByPage(t *testing.T) {
 				rt.Fatalf("%d changes of %d are in the store, want %d", rows, len(of), len(of)-first)
 			}
 		}
-		want := slices.DeleteFunc(slices.Clone(places), func(p fsm.Place) bool { return !after.Before(p) })
-		var got []fsm.Place
+		want := slices.DeleteFunc(slices.Clone(places), func(p fsm.Position) bool { return !after.Before(p) })
+		var got []fsm.Position
 		q := fsm.ChangeQuery{Scopes: scopes, After: after, Upto: b.Index, Limit: rapid.IntRange(1, 5).Draw(rt, "limit")}
 		for {
 			page := b.changesOf(q)
@@ -95,7 +95,7 @@ func TestChangesPageByPage(t *testing.T) {
 				rt.Fatalf("gap is %t, want %t", page.Gap, gap)
 			}
 			for _, c := range page.Changes {
-				got = append(got, fsm.Place{Index: c.GetPosition().GetIndex(), Number: c.GetPosition().GetNumber()})
+				got = append(got, fsm.Position{Index: c.GetPosition().GetIndex(), Number: c.GetPosition().GetNumber()})
 			}
 			if q.After = page.Next; !page.More {
 				break
@@ -104,7 +104,7 @@ func TestChangesPageByPage(t *testing.T) {
 		if !gap && !slices.Equal(got, want) || gap && got != nil {
 			rt.Fatalf("changes after %s: %v, want %v", after, got, want)
 		}
-		if q.After != fsm.PlaceAfter(b.Index) {
+		if q.After != fsm.PositionAfter(b.Index) {
 			rt.Fatalf("the last page ends at %s", q.After)
 		}
 	})
@@ -135,16 +135,16 @@ func (b bench) changeRows(scope string) (n int) {
 
 func TestPlaces(t *testing.T) {
 	for _, s := range []string{"0", "7", "18446744073709551615", "7.1", "7.4294967294"} {
-		if p, err := fsm.ParsePlace(s); err != nil || p.String() != s {
+		if p, err := fsm.ParsePosition(s); err != nil || p.String() != s {
 			t.Errorf("%q: %v, %v", s, p, err)
 		}
 	}
 	for _, s := range []string{"", "x", "-1", "+1", "07", "7.", "7.x", ".1", "7.01", "7.4294967295", "18446744073709551616", "7 "} {
-		if _, err := fsm.ParsePlace(s); err == nil {
+		if _, err := fsm.ParsePosition(s); err == nil {
 			t.Errorf("%q is a place", s)
 		}
 	}
-	if fsm.PlaceAfter(7).Before(fsm.Place{Index: 7, Number: math.MaxUint32 - 1}) || !(fsm.Place{Index: 7, Number: 1}).Before(fsm.PlaceAfter(7)) || !fsm.PlaceAfter(7).Before(fsm.Place{Index: 8, Number: 1}) {
+	if fsm.PositionAfter(7).Before(fsm.Position{Index: 7, Number: math.MaxUint32 - 1}) || !(fsm.Position{Index: 7, Number: 1}).Before(fsm.PositionAfter(7)) || !fsm.PositionAfter(7).Before(fsm.Position{Index: 8, Number: 1}) {
 		t.Error("the order of places")
 	}
 }
@@ -183,7 +183,7 @@ func BenchmarkChanges(b *testing.B) {
 	for _, behind := range []uint64{0, 1, 100} {
 		b.Run(strconv.FormatUint(behind, 10)+"-new", func(b *testing.B) {
 			q := fsm.ChangeQuery{
-				Scopes: []string{researScope, agentScope, tenantScope}, After: fsm.PlaceAfter(bench.Index - behind), Upto: bench.Index, Limit: 256,
+				Scopes: []string{researScope, agentScope, tenantScope}, After: fsm.PositionAfter(bench.Index - behind), Upto: bench.Index, Limit: 256,
 			}
 			for b.Loop() {
 				if page := bench.changesOf(q); uint64(len(page.Changes)) != behind {

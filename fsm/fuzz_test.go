@@ -49,7 +49,7 @@ func FuzzParse(f *testing.F) {
 		if p, err := fsm.ParsePath(path); err == nil && string(p) != path {
 			t.Fatal("a path was changed")
 		}
-		if p, err := fsm.ParsePlace(path); err == nil && p.String() != path {
+		if p, err := fsm.ParsePosition(path); err == nil && p.String() != path {
 			t.Fatal("a place was changed")
 		}
 		if s, err := fsm.ParseScope(fsm.Caller{TrustDomain: td}, scope); err == nil && s.String() != scope {
@@ -166,7 +166,7 @@ func FuzzPlaces(f *testing.F) {
 	f.Add("18446744073709551615")
 	f.Add("3:api-keys/openai")
 	f.Fuzz(func(t *testing.T, s string) {
-		if p, err := fsm.ParsePlace(s); err == nil && p.String() != s {
+		if p, err := fsm.ParsePosition(s); err == nil && p.String() != s {
 			t.Fatal("another place")
 		}
 		b := newCluster(t)

@@ -137,7 +137,7 @@ func (x *access) identityAdd(op *fsmpb.IdentityAdd) *fsmpb.Result {
 	}
 	x.detail += " as " + describeRule(r)
 	if len(x.st.Identities.GetRules()) >= maxIdentityRules {
-		return outcome(fsmpb.Outcome_OUTCOME_QUOTA)
+		return because(overQuota(), fsmpb.Reason_REASON_LIST_FULL)
 	}
 	if r.GetClass() == ClassAgent.String() && r.GetProcess() == "" && !strings.Contains(r.GetId(), processSegment) {
 		r.Process = MainProcess
@@ -163,12 +163,12 @@ func (x *access) identityRemove(op *fsmpb.IdentityRemove) *fsmpb.Result {
 	x.detail = op.GetId()
 	at, found := findRule(x.st.Identities.GetRules(), op.GetId())
 	if !found {
-		return notFound()
+		return because(notFound(), fsmpb.Reason_REASON_NO_RULE)
 	}
 	after := *x.st
 	after.Identities = &fsmpb.IdentityRules{Rules: slices.Delete(slices.Clone(x.st.Identities.GetRules()), at, at+1)}
 	if _, err := after.Caller(op.GetId()); err == nil && !slices.Contains(x.st.Blocked.GetSubjects(), op.GetId()) {
-		return conflict()
+		return because(conflict(), fsmpb.Reason_REASON_PATTERN_FITS)
 	}
 	x.changeIdentities(func(all *fsmpb.IdentityRules) { all.Rules = after.Identities.GetRules() })
 	return granted()
@@ -215,4 +215,22 @@ func (x *access) changeIdentities(change func(*fsmpb.IdentityRules)) {
 
 func findRule(rules []*fsmpb.IdentityRule, id string) (int, bool) {
 	return slices.BinarySearchFunc(rules, id, func(r *fsmpb.IdentityRule, id string) int { return strings.Compare(r.GetId(), id) })
+}
+
+func validateIdentityAdd(a *fsmpb.Access, _ string) error {
+	r := a.GetIdentityAdd().GetRule()
+	for _, s := range []string{r.GetClass(), r.GetTenant(), r.GetAgent(), r.GetProcess(), r.GetName()} {
+		if !validText(s, maxSegment) {
+			return refuse("identity rule")
+		}
+	}
+	return validSubject(r.GetId())
+}
+
+func validateIdentityRemove(a *fsmpb.Access, _ string) error {
+	return validSubject(a.GetIdentityRemove().GetId())
+}
+
+func validateIdentityRefused(a *fsmpb.Access, _ string) error {
+	return validSubject(a.GetIdentityRefused().GetId())
 }

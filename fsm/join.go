@@ -26,15 +26,19 @@ func (x *access) join(op *fsmpb.Join) *fsmpb.Result {
 	}
 	token := x.validToken(op.GetTokenHash(), x.caller.Name)
 	mayReplace := x.mayReplace(m, op, token)
+	noToken := fsmpb.Reason_REASON_TOKEN_INVALID
+	if len(op.GetTokenHash()) == 0 {
+		noToken = fsmpb.Reason_REASON_TOKEN_NEEDED
+	}
 	switch {
 	case m != nil && !mayReplace && m.GetRemoved():
-		return denied()
+		return because(denied(), noToken)
 	case m != nil && !mayReplace:
-		return conflict()
+		return because(conflict(), fsmpb.Reason_REASON_MEMBER_EXISTS)
 	case x.st.isFull(x.caller.Name):
-		return outcome(fsmpb.Outcome_OUTCOME_QUOTA)
+		return because(overQuota(), fsmpb.Reason_REASON_TOO_MANY_MEMBERS)
 	case token == nil && !x.st.Settings.GetJoinWithoutToken():
-		return denied()
+		return because(denied(), noToken)
 	}
 	if token != nil {
 		x.useToken(token)
@@ -97,4 +101,17 @@ func (x *access) keyRelease(op *fsmpb.KeyRelease) *fsmpb.Result {
 		}
 	}
 	return granted()
+}
+
+func validateJoin(a *fsmpb.Access, _ string) error {
+	op := a.GetJoin()
+	return require(validMember(a.GetNode(), op.GetAddress(), op.GetAuditKey()) && oneOf(len(op.GetTokenHash()), 0, digestSize), "member")
+}
+
+func validateKeyRelease(a *fsmpb.Access, _ string) error {
+	op := a.GetKeyRelease()
+	if op.GetKind() == fsmpb.Key_KIND_UNSPECIFIED && op.GetKeyId() == 0 { // the whole keyring
+		return nil
+	}
+	return validKey(op.GetKind(), op.GetKeyId())
 }

@@ -220,28 +220,6 @@ func (x *access) keySet(keys ...*fsmpb.Key) *fsmpb.Result {
 	return fsmpb.Granted(&fsmpb.Result_KeySet{KeySet: &fsmpb.KeySet{Keys: keys, Uses: x.st.Uses}})
 }
 
-func validateKeyOp(a *fsmpb.Access) error {
-	switch op := a.GetOp().(type) {
-	case *fsmpb.Access_KeyRelease:
-		if op.KeyRelease.GetKind() != fsmpb.Key_KIND_UNSPECIFIED || op.KeyRelease.GetKeyId() != 0 {
-			return validKey(op.KeyRelease.GetKind(), op.KeyRelease.GetKeyId())
-		}
-	case *fsmpb.Access_KeyAdd:
-		return validNewKeys(op.KeyAdd.GetKeys())
-	case *fsmpb.Access_KeyDurable:
-		return validReports(op.KeyDurable.GetKeys())
-	case *fsmpb.Access_KeyActivate:
-		return validKey(op.KeyActivate.GetKind(), op.KeyActivate.GetKeyId())
-	case *fsmpb.Access_KeyRewrap:
-		return validRewrap(op.KeyRewrap)
-	case *fsmpb.Access_KeyUse:
-		return validKey(fsmpb.Key_KIND_STORAGE, op.KeyUse.GetKeyId())
-	case *fsmpb.Access_RecoveryCreate:
-		return validRecoveryKey(op.RecoveryCreate)
-	}
-	return nil
-}
-
 func validKey(kind fsmpb.Key_Kind, id uint32) error {
 	return require(SealKind(kind) != "" && id != 0, "key")
 }

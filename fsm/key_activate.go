@@ -10,11 +10,11 @@ func (x *access) keyActivate(op *fsmpb.KeyActivate) *fsmpb.Result {
 	k := x.st.key(op.GetKind(), op.GetKeyId())
 	switch {
 	case (x.caller.Class == ClassOperator) != x.st.ActivatedByOperator(op.GetKind()):
-		return denied()
+		return because(denied(), fsmpb.Reason_REASON_KEY_NOT_READY)
 	case k == nil:
-		return notFound()
+		return because(notFound(), fsmpb.Reason_REASON_KEY_NOT_READY)
 	case k.GetState() != fsmpb.Key_STATE_PENDING || len(x.st.MembersNotIn(k.GetHolders())) > 0:
-		return conflict()
+		return because(conflict(), fsmpb.Reason_REASON_KEY_NOT_READY)
 	}
 	if op.GetKind() == fsmpb.Key_KIND_SIGNING {
 		x.scheduleSigningKey(k, op.GetNow())
@@ -28,4 +28,8 @@ func (x *access) keyActivate(op *fsmpb.KeyActivate) *fsmpb.Result {
 	}
 	x.st.changeKey(k, func(k *fsmpb.Key) { k.State, k.ActivatedAt = fsmpb.Key_STATE_ACTIVE, x.st.Time })
 	return granted()
+}
+
+func validateKeyActivate(a *fsmpb.Access, _ string) error {
+	return validKey(a.GetKeyActivate().GetKind(), a.GetKeyActivate().GetKeyId())
 }

@@ -11,11 +11,11 @@ func (x *access) keyAdd(op *fsmpb.KeyAdd) *fsmpb.Result {
 	x.detail = keyNames(op.GetKeys())
 	for _, k := range op.GetKeys() {
 		if x.st.keyIn(k.GetKind(), fsmpb.Key_STATE_PENDING) != nil || x.st.key(k.GetKind(), k.GetKeyId()) != nil {
-			return conflict()
+			return because(conflict(), fsmpb.Reason_REASON_KEY_PENDING)
 		}
 	}
 	if len(x.st.Keys.GetKeys())+len(op.GetKeys()) > maxKeys {
-		return outcome(fsmpb.Outcome_OUTCOME_QUOTA)
+		return because(overQuota(), fsmpb.Reason_REASON_TOO_MANY_KEYS)
 	}
 	added := make([]*fsmpb.Key, 0, len(op.GetKeys()))
 	for _, k := range op.GetKeys() {
@@ -25,8 +25,9 @@ func (x *access) keyAdd(op *fsmpb.KeyAdd) *fsmpb.Result {
 	return x.keySet(added...)
 }
 
-// validNewKeys wants a key of one kind, or of each.
-func validNewKeys(keys []*fsmpb.NewKey) error {
+// validateKeyAdd wants a key of one kind, or of each.
+func validateKeyAdd(a *fsmpb.Access, _ string) error {
+	keys := a.GetKeyAdd().GetKeys()
 	if len(keys) == 0 {
 		return refuse("number of keys")
 	}

@@ -26,3 +26,7 @@ func (x *access) keyDurable(op *fsmpb.KeyDurable) *fsmpb.Result {
 	}
 	return granted()
 }
+
+func validateKeyDurable(a *fsmpb.Access, _ string) error {
+	return validReports(a.GetKeyDurable().GetKeys())
+}

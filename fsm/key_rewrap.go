@@ -54,7 +54,8 @@ func (x *access) rewrap(key uint32, item *fsmpb.Rewrap) bool {
 	return true
 }
 
-func validRewrap(op *fsmpb.KeyRewrap) error {
+func validateRewrap(a *fsmpb.Access, _ string) error {
+	op := a.GetKeyRewrap()
 	if op.GetKeyId() == 0 || len(op.GetItems()) == 0 || len(op.GetItems()) > maxRewraps {
 		return refuse("number of versions")
 	}

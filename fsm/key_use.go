@@ -29,3 +29,7 @@ func (x *access) keyUse(op *fsmpb.KeyUse) *fsmpb.Result {
 	x.st.settle(k, !op.GetUsed() && (k.GetState() == fsmpb.Key_STATE_RETIRED || len(x.st.MembersNotIn(k.GetUnusedBy())) == 0))
 	return granted()
 }
+
+func validateKeyUse(a *fsmpb.Access, _ string) error {
+	return validKey(fsmpb.Key_KIND_STORAGE, a.GetKeyUse().GetKeyId())
+}

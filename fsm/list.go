@@ -61,33 +61,33 @@ type ListPage struct {
 	Looked  int // how many secrets were read to find them
 }
 
-// position is a place in a listing: a path and the number of its scope.
-type position struct {
+// listKey orders a listing: a path, and the number of its scope.
+type listKey struct {
 	path  string
 	scope int
 }
 
-func (p position) compare(o position) int {
+func (p listKey) compare(o listKey) int {
 	return cmp.Or(strings.Compare(p.path, o.path), cmp.Compare(p.scope, o.scope))
 }
 
-func (p position) String() string { return strconv.Itoa(p.scope) + ":" + p.path }
+func (p listKey) String() string { return strconv.Itoa(p.scope) + ":" + p.path }
 
-func parsePosition(s string) (position, error) {
+func parseListKey(s string) (listKey, error) {
 	if s == "" {
-		return position{"", -1}, nil
+		return listKey{"", -1}, nil
 	}
 	scope, path, ok := strings.Cut(s, ":")
 	n, err := strconv.Atoi(scope)
 	if !ok || err != nil {
-		return position{}, fmt.Errorf("%w: page token", ErrInvalidAccess)
+		return listKey{}, fmt.Errorf("%w: page token", ErrInvalidAccess)
 	}
-	return position{path, n}, nil
+	return listKey{path, n}, nil
 }
 
 // List reads one page. Which scopes it may read was decided in the log.
 func List(ctx context.Context, r Rows, q ListQuery) (ListPage, error) {
-	after, err := parsePosition(q.After)
+	after, err := parseListKey(q.After)
 	if err != nil {
 		return ListPage{}, err
 	}
@@ -95,8 +95,8 @@ func List(ctx context.Context, r Rows, q ListQuery) (ListPage, error) {
 	var page ListPage
 	atOnce := max(q.Limit+1, pagePaths) // the directory is read anew for each round, so a small page must not make many
 	for {
-		places := l.next(after, atOnce)
-		for _, p := range places {
+		keys := l.next(after, atOnce)
+		for _, p := range keys {
 			if len(page.Secrets) == q.Limit || page.Looked >= maxListLooks {
 				page.Next = after.String()
 				return page, nil
@@ -107,7 +107,7 @@ func List(ctx context.Context, r Rows, q ListQuery) (ListPage, error) {
 				page.Secrets = append(page.Secrets, secret)
 			}
 		}
-		if len(places) < atOnce || ctx.Err() != nil {
+		if len(keys) < atOnce || ctx.Err() != nil {
 			return page, ctx.Err()
 		}
 	}
@@ -118,9 +118,9 @@ type lister struct {
 	q ListQuery
 }
 
-// next returns up to limit places after a place, over all scopes.
-func (l lister) next(after position, limit int) []position {
-	var places []position
+// next returns up to limit keys after a key, over all scopes.
+func (l lister) next(after listKey, limit int) []listKey {
+	var keys []listKey
 	for i, scope := range l.q.Scopes {
 		from := after.path
 		inclusive := i > after.scope
@@ -128,11 +128,11 @@ func (l lister) next(after position, limit int) []position {
 			from, inclusive = l.q.Prefix, true
 		}
 		for _, p := range l.paths(scope, from, inclusive, limit) {
-			places = append(places, position{p, i})
+			keys = append(keys, listKey{p, i})
 		}
 	}
-	slices.SortFunc(places, position.compare)
-	return places[:min(len(places), limit)]
+	slices.SortFunc(keys, listKey.compare)
+	return keys[:min(len(keys), limit)]
 }
 
 // paths of a scope from a path on that have the prefix.
@@ -150,8 +150,8 @@ func (l lister) paths(scope, from string, inclusive bool, limit int) (paths []st
 	return paths
 }
 
-// secret is the metadata of a place; nil where it is not to be shown.
-func (l lister) secret(p position) *fsmpb.Secret {
+// secret is the metadata of a key; nil where it is not to be shown.
+func (l lister) secret(p listKey) *fsmpb.Secret {
 	scope, err := parseFullScope(l.q.Scopes[p.scope], l.q.TrustDomain)
 	if err != nil {
 		return nil
@@ -165,4 +165,11 @@ func (l lister) secret(p position) *fsmpb.Secret {
 		return nil
 	}
 	return r.secret(l.r, v)
+}
+
+func validateList(a *fsmpb.Access, trustDomain string) error {
+	if _, err := ParsePrefix(a.GetList().GetPrefix()); err != nil {
+		return refuse("prefix")
+	}
+	return validScope(a.GetList().GetScope(), trustDomain, true)
 }

@@ -20,7 +20,7 @@ func (x *access) memberPromote(op *fsmpb.MemberPromote) *fsmpb.Result {
 func (x *access) memberTransfer(op *fsmpb.MemberTransfer) *fsmpb.Result {
 	x.detail = op.GetNodeId()
 	if op.GetNodeId() != "" && !x.st.IsMember(op.GetNodeId()) {
-		return notFound()
+		return because(notFound(), fsmpb.Reason_REASON_NO_MEMBER)
 	}
 	return granted()
 }
@@ -41,10 +41,10 @@ func (x *access) remove(id string, removed uint64) *fsmpb.Result {
 	x.detail = id
 	m := x.st.Member(id)
 	if m == nil || m.GetRemoved() && !m.GetLost() {
-		return notFound()
+		return because(notFound(), fsmpb.Reason_REASON_NO_MEMBER)
 	}
 	if left, before := x.st.Without(id); before != removed || len(left) == 0 {
-		return conflict()
+		return because(conflict(), fsmpb.Reason_REASON_MEMBERS_CHANGED)
 	}
 	m = proto.Clone(m).(*fsmpb.Member)
 	if !m.GetRemoved() {
@@ -103,4 +103,23 @@ func (st *State) InRaft(id string) bool {
 // HasDisk reports whether a node is a member, and last joined with the disk that has this audit key.
 func (st *State) HasDisk(id string, auditKey []byte) bool {
 	return st.IsMember(id) && bytes.Equal(st.Member(id).GetAuditKey(), auditKey)
+}
+
+func validateAnnounce(a *fsmpb.Access, _ string) error {
+	return require(validAddress(a.GetMemberAnnounce().GetAddress()), "address")
+}
+
+func validatePromote(a *fsmpb.Access, _ string) error {
+	return validNodeID(a.GetMemberPromote().GetNodeId())
+}
+
+func validateRemove(a *fsmpb.Access, _ string) error {
+	return validNodeID(a.GetMemberRemove().GetNodeId())
+}
+
+func validateTransfer(a *fsmpb.Access, _ string) error {
+	if id := a.GetMemberTransfer().GetNodeId(); id != "" {
+		return validNodeID(id)
+	}
+	return nil
 }

@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"slices"
+
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/hexrdev/hexrd/audit"
@@ -12,7 +14,9 @@ type operation struct {
 	audited audit.Operation
 	callers []Class // the classes that may ask; decide checks the scope
 	reads   bool    // see ReadOnly
-	decide  func(*access) *fsmpb.Result
+	// validate keeps an access out of the log if decide could not handle it.
+	validate func(a *fsmpb.Access, trustDomain string) error
+	decide   func(*access) *fsmpb.Result
 }
 
 var (
@@ -26,71 +30,71 @@ var (
 	auditReaders = []Class{ClassAgent, ClassOperator, ClassAuditor, ClassTenantAuditor} // agents see their own rows
 )
 
-// operations has one line for each field of fsmpb.Access.op, by its number, except for wrong_class.
-var operations = map[protoreflect.FieldNumber]operation{
-	21: {audit.OpGet, agents, true, on((*fsmpb.Access).GetGet, (*access).get)},
-	22: {audit.OpPut, writers, false, on((*fsmpb.Access).GetPut, (*access).put)},
-	23: {audit.OpList, listers, true, on((*fsmpb.Access).GetList, (*access).list)},
-	24: {audit.OpDelete, writers, false, on((*fsmpb.Access).GetDelete, (*access).delete)},
-	25: {audit.OpUndelete, writers, false, on((*fsmpb.Access).GetUndelete, (*access).undelete)},
-	26: {audit.OpDestroy, writers, false, on((*fsmpb.Access).GetDestroy, (*access).destroy)},
-	27: {audit.OpDescribe, listers, true, on((*fsmpb.Access).GetDescribe, (*access).describe)},
-	28: {audit.OpVersions, listers, true, on((*fsmpb.Access).GetVersions, (*access).versions)},
-	70: {audit.OpUse, agents, true, on((*fsmpb.Access).GetUse, (*access).use)}, // a broker asks in the agent's name
-	71: {audit.OpIssueToken, agents, true, on((*fsmpb.Access).GetIssueToken, (*access).issueToken)},
-	72: {audit.OpRequestCreate, agents, false, on((*fsmpb.Access).GetRequestSecret, (*access).requestSecret)},
-	73: {audit.OpRequestList, writers, true, (*access).listRequests},
-	74: {audit.OpRequestDeny, []Class{ClassProvisioner}, false, on((*fsmpb.Access).GetDenyRequest, (*access).denyRequest)},
-	60: {audit.OpWatch, listers, true, on((*fsmpb.Access).GetWatch, (*access).watch)},
+// operations has one line for each field of fsmpb.Access.op, by its name, except for wrong_class.
+var operations = map[protoreflect.Name]operation{
+	"get":            {audit.OpGet, agents, true, validateRead, on((*fsmpb.Access).GetGet, (*access).get)},
+	"put":            {audit.OpPut, writers, false, validatePut, on((*fsmpb.Access).GetPut, (*access).put)},
+	"list":           {audit.OpList, listers, true, validateList, on((*fsmpb.Access).GetList, (*access).list)},
+	"delete":         {audit.OpDelete, writers, false, validateChange, on((*fsmpb.Access).GetDelete, (*access).delete)},
+	"undelete":       {audit.OpUndelete, writers, false, validateChange, on((*fsmpb.Access).GetUndelete, (*access).undelete)},
+	"destroy":        {audit.OpDestroy, writers, false, validateChange, on((*fsmpb.Access).GetDestroy, (*access).destroy)},
+	"describe":       {audit.OpDescribe, listers, true, validateRead, on((*fsmpb.Access).GetDescribe, (*access).describe)},
+	"versions":       {audit.OpVersions, listers, true, validateRead, on((*fsmpb.Access).GetVersions, (*access).versions)},
+	"use":            {audit.OpUse, agents, true, validateUse, on((*fsmpb.Access).GetUse, (*access).use)}, // a broker asks in the agent's name
+	"issue_token":    {audit.OpIssueToken, agents, true, validateRead, on((*fsmpb.Access).GetIssueToken, (*access).issueToken)},
+	"request_secret": {audit.OpRequestCreate, agents, false, validateRequest, on((*fsmpb.Access).GetRequestSecret, (*access).requestSecret)},
+	"list_requests":  {audit.OpRequestList, writers, true, validateNothing, (*access).listRequests},
+	"deny_request":   {audit.OpRequestDeny, []Class{ClassProvisioner}, false, validateRequest, on((*fsmpb.Access).GetDenyRequest, (*access).denyRequest)},
+	"watch":          {audit.OpWatch, listers, true, validateWatch, on((*fsmpb.Access).GetWatch, (*access).watch)},
 
-	61: {audit.OpRotateBegin, writers, false, on((*fsmpb.Access).GetRotateBegin, (*access).rotateBegin)},
-	62: {audit.OpRotateStage, writers, false, on((*fsmpb.Access).GetRotateStage, (*access).rotateStage)},
-	63: {audit.OpRotateCommit, writers, false, on((*fsmpb.Access).GetRotateCommit, (*access).rotateCommit)},
-	64: {audit.OpRotateAbort, writers, false, on((*fsmpb.Access).GetRotateAbort, (*access).rotateAbort)},
-	65: {audit.OpRotateSchedule, writers, false, on((*fsmpb.Access).GetRotateSchedule, (*access).rotateSchedule)},
+	"rotate_begin":    {audit.OpRotateBegin, writers, false, validateRotateBegin, on((*fsmpb.Access).GetRotateBegin, (*access).rotateBegin)},
+	"rotate_stage":    {audit.OpRotateStage, writers, false, validateRotateStage, on((*fsmpb.Access).GetRotateStage, (*access).rotateStage)},
+	"rotate_commit":   {audit.OpRotateCommit, writers, false, validateRotateCommit, on((*fsmpb.Access).GetRotateCommit, (*access).rotateCommit)},
+	"rotate_abort":    {audit.OpRotateAbort, writers, false, validateChange, on((*fsmpb.Access).GetRotateAbort, (*access).rotateAbort)},
+	"rotate_schedule": {audit.OpRotateSchedule, writers, false, validateRotateSchedule, on((*fsmpb.Access).GetRotateSchedule, (*access).rotateSchedule)},
 
-	29: {audit.OpAuditQuery, auditReaders, true, on((*fsmpb.Access).GetAuditQuery, (*access).auditQuery)},
-	30: {audit.OpAuditTail, auditReaders, true, on((*fsmpb.Access).GetAuditTail, (*access).auditTail)},
-	31: {audit.OpAuditVerify, auditors, true, (*access).auditVerify},
-	55: {audit.OpAuditCheckpoint, []Class{ClassOperator, ClassAuditor, ClassWitness}, true, on((*fsmpb.Access).GetAuditCheckpoint, (*access).auditCheckpoint)},
+	"audit_query":      {audit.OpAuditQuery, auditReaders, true, validateAuditQuery, on((*fsmpb.Access).GetAuditQuery, (*access).auditQuery)},
+	"audit_tail":       {audit.OpAuditTail, auditReaders, true, validateAuditTail, on((*fsmpb.Access).GetAuditTail, (*access).auditTail)},
+	"audit_verify":     {audit.OpAuditVerify, auditors, true, validateNothing, (*access).auditVerify},
+	"audit_checkpoint": {audit.OpAuditCheckpoint, []Class{ClassOperator, ClassAuditor, ClassWitness}, true, validateNothing, on((*fsmpb.Access).GetAuditCheckpoint, (*access).auditCheckpoint)},
 
-	95: {audit.OpAuditArchived, []Class{ClassAuditor}, false, on((*fsmpb.Access).GetAuditArchived, (*access).auditArchived)},
-	96: {audit.OpAuditRemove, nodes, false, on((*fsmpb.Access).GetAuditRemove, (*access).auditRemove)},
-	97: {audit.OpAuditWitnessed, []Class{ClassWitness}, false, on((*fsmpb.Access).GetAuditWitnessed, (*access).auditWitnessed)},
+	"audit_archived":  {audit.OpAuditArchived, []Class{ClassAuditor}, false, validateNothing, on((*fsmpb.Access).GetAuditArchived, (*access).auditArchived)},
+	"audit_remove":    {audit.OpAuditRemove, nodes, false, validateNothing, on((*fsmpb.Access).GetAuditRemove, (*access).auditRemove)},
+	"audit_witnessed": {audit.OpAuditWitnessed, []Class{ClassWitness}, false, validateWitnessed, on((*fsmpb.Access).GetAuditWitnessed, (*access).auditWitnessed)},
 
-	20: {audit.OpBootstrap, operators, false, on((*fsmpb.Access).GetBootstrap, (*access).bootstrap)},
-	32: {audit.OpTokenCreate, operators, false, on((*fsmpb.Access).GetTokenCreate, (*access).tokenCreate)},
-	33: {audit.OpTokenList, operators, true, (*access).tokenList},
-	34: {audit.OpTokenRevoke, operators, false, on((*fsmpb.Access).GetTokenRevoke, (*access).tokenRevoke)},
-	38: {audit.OpMemberRemove, operators, false, on((*fsmpb.Access).GetMemberRemove, (*access).memberRemove)},
-	39: {audit.OpMemberTransfer, operators, false, on((*fsmpb.Access).GetMemberTransfer, (*access).memberTransfer)},
-	42: {audit.OpSettingsGet, operators, true, (*access).settingsGet},
-	43: {audit.OpSettingsSet, operators, false, on((*fsmpb.Access).GetSettingsSet, (*access).settingsSet)},
-	44: {audit.OpBlock, operators, false, on((*fsmpb.Access).GetBlock, (*access).block)},
-	45: {audit.OpUnblock, operators, false, on((*fsmpb.Access).GetUnblock, (*access).unblock)},
-	46: {audit.OpBlockList, operators, true, (*access).blockList},
-	66: {audit.OpIdentityAdd, operators, false, on((*fsmpb.Access).GetIdentityAdd, (*access).identityAdd)},
-	67: {audit.OpIdentityRemove, operators, false, on((*fsmpb.Access).GetIdentityRemove, (*access).identityRemove)},
-	68: {audit.OpIdentityList, operators, true, (*access).identitiesGet},
-	49: {audit.OpKeyAdd, operators, false, on((*fsmpb.Access).GetKeyAdd, (*access).keyAdd)},
-	54: {audit.OpKeysStatus, operators, true, (*access).keysGet},
-	90: {audit.OpBackupCreate, operators, true, (*access).backupCreate},
-	91: {audit.OpBackupStored, operators, false, on((*fsmpb.Access).GetBackupStored, (*access).backupStored)},
+	"bootstrap":       {audit.OpBootstrap, operators, false, validateBootstrap, on((*fsmpb.Access).GetBootstrap, (*access).bootstrap)},
+	"token_create":    {audit.OpTokenCreate, operators, false, validateTokenCreate, on((*fsmpb.Access).GetTokenCreate, (*access).tokenCreate)},
+	"token_list":      {audit.OpTokenList, operators, true, validateNothing, (*access).tokenList},
+	"token_revoke":    {audit.OpTokenRevoke, operators, false, validateTokenRevoke, on((*fsmpb.Access).GetTokenRevoke, (*access).tokenRevoke)},
+	"member_remove":   {audit.OpMemberRemove, operators, false, validateRemove, on((*fsmpb.Access).GetMemberRemove, (*access).memberRemove)},
+	"member_transfer": {audit.OpMemberTransfer, operators, false, validateTransfer, on((*fsmpb.Access).GetMemberTransfer, (*access).memberTransfer)},
+	"settings_get":    {audit.OpSettingsGet, operators, true, validateNothing, (*access).settingsGet},
+	"settings_set":    {audit.OpSettingsSet, operators, false, validateSetting, on((*fsmpb.Access).GetSettingsSet, (*access).settingsSet)},
+	"block":           {audit.OpBlock, operators, false, validateBlock, on((*fsmpb.Access).GetBlock, (*access).block)},
+	"unblock":         {audit.OpUnblock, operators, false, validateBlock, on((*fsmpb.Access).GetUnblock, (*access).unblock)},
+	"block_list":      {audit.OpBlockList, operators, true, validateNothing, (*access).blockList},
+	"identity_add":    {audit.OpIdentityAdd, operators, false, validateIdentityAdd, on((*fsmpb.Access).GetIdentityAdd, (*access).identityAdd)},
+	"identity_remove": {audit.OpIdentityRemove, operators, false, validateIdentityRemove, on((*fsmpb.Access).GetIdentityRemove, (*access).identityRemove)},
+	"identities_get":  {audit.OpIdentityList, operators, true, validateNothing, (*access).identitiesGet},
+	"key_add":         {audit.OpKeyAdd, operators, false, validateKeyAdd, on((*fsmpb.Access).GetKeyAdd, (*access).keyAdd)},
+	"keys_get":        {audit.OpKeysStatus, operators, true, validateNothing, (*access).keysGet},
+	"backup_create":   {audit.OpBackupCreate, operators, true, validateNothing, (*access).backupCreate},
+	"backup_stored":   {audit.OpBackupStored, operators, false, validateBackupStored, on((*fsmpb.Access).GetBackupStored, (*access).backupStored)},
 
-	35: {audit.OpMemberJoin, nodes, false, on((*fsmpb.Access).GetJoin, (*access).join)},
-	36: {audit.OpKeyRelease, nodes, false, on((*fsmpb.Access).GetKeyRelease, (*access).keyRelease)},
-	37: {audit.OpMemberPromote, nodes, false, on((*fsmpb.Access).GetMemberPromote, (*access).memberPromote)},
-	40: {audit.OpMemberLeave, nodes, false, on((*fsmpb.Access).GetMemberLeave, (*access).memberLeave)},
-	41: {audit.OpMemberAnnounce, nodes, false, on((*fsmpb.Access).GetMemberAnnounce, (*access).memberAnnounce)},
-	47: {audit.OpSweep, nodes, false, on((*fsmpb.Access).GetSweep, (*access).sweep)},
-	48: {audit.OpThrottled, nodes, false, on((*fsmpb.Access).GetThrottleSummary, (*access).throttled)},
-	69: {audit.OpIdentityRefused, nodes, false, on((*fsmpb.Access).GetIdentityRefused, (*access).identityRefused)},
-	50: {audit.OpKeyDurable, nodes, false, on((*fsmpb.Access).GetKeyDurable, (*access).keyDurable)},
-	51: {audit.OpKeyActivate, activators, false, on((*fsmpb.Access).GetKeyActivate, (*access).keyActivate)},
-	52: {audit.OpKeyRewrap, nodes, false, on((*fsmpb.Access).GetKeyRewrap, (*access).keyRewrap)},
-	80: {audit.OpRecover, nodes, false, on((*fsmpb.Access).GetRecover, (*access).recover)},
-	53: {audit.OpKeyUse, nodes, false, on((*fsmpb.Access).GetKeyUse, (*access).keyUse)},
-	56: {audit.OpRecoveryCreate, nodes, false, on((*fsmpb.Access).GetRecoveryCreate, (*access).recoveryCreate)},
+	"join":             {audit.OpMemberJoin, nodes, false, validateJoin, on((*fsmpb.Access).GetJoin, (*access).join)},
+	"key_release":      {audit.OpKeyRelease, nodes, false, validateKeyRelease, on((*fsmpb.Access).GetKeyRelease, (*access).keyRelease)},
+	"member_promote":   {audit.OpMemberPromote, nodes, false, validatePromote, on((*fsmpb.Access).GetMemberPromote, (*access).memberPromote)},
+	"member_leave":     {audit.OpMemberLeave, nodes, false, validateNothing, on((*fsmpb.Access).GetMemberLeave, (*access).memberLeave)},
+	"member_announce":  {audit.OpMemberAnnounce, nodes, false, validateAnnounce, on((*fsmpb.Access).GetMemberAnnounce, (*access).memberAnnounce)},
+	"sweep":            {audit.OpSweep, nodes, false, validateSweep, on((*fsmpb.Access).GetSweep, (*access).sweep)},
+	"throttle_summary": {audit.OpThrottled, nodes, false, validateThrottled, on((*fsmpb.Access).GetThrottleSummary, (*access).throttled)},
+	"identity_refused": {audit.OpIdentityRefused, nodes, false, validateIdentityRefused, on((*fsmpb.Access).GetIdentityRefused, (*access).identityRefused)},
+	"key_durable":      {audit.OpKeyDurable, nodes, false, validateKeyDurable, on((*fsmpb.Access).GetKeyDurable, (*access).keyDurable)},
+	"key_activate":     {audit.OpKeyActivate, activators, false, validateKeyActivate, on((*fsmpb.Access).GetKeyActivate, (*access).keyActivate)},
+	"key_rewrap":       {audit.OpKeyRewrap, nodes, false, validateRewrap, on((*fsmpb.Access).GetKeyRewrap, (*access).keyRewrap)},
+	"recover":          {audit.OpRecover, nodes, false, validateRecover, on((*fsmpb.Access).GetRecover, (*access).recover)},
+	"key_use":          {audit.OpKeyUse, nodes, false, validateKeyUse, on((*fsmpb.Access).GetKeyUse, (*access).keyUse)},
+	"recovery_create":  {audit.OpRecoveryCreate, nodes, false, validateRecoveryKey, on((*fsmpb.Access).GetRecoveryCreate, (*access).recoveryCreate)},
 }
 
 // on adapts a function that takes an operation's own message to one that takes the whole access.
@@ -104,17 +108,27 @@ var opField = (&fsmpb.Access{}).ProtoReflect().Descriptor().Oneofs().ByName("op"
 // operationOf returns the zero operation if the access names none. Such an access is invalid.
 func operationOf(a *fsmpb.Access) operation {
 	if op := a.GetWrongClass(); op != nil { // no class may ask for it, so nothing has to decide it
-		return operation{audited: audit.Operation(op.GetOperation())}
+		return operation{audited: audit.Operation(op.GetOperation()), validate: validateWrongClass}
 	}
 	f := a.ProtoReflect().WhichOneof(opField)
 	if f == nil {
 		return operation{}
 	}
-	return operations[f.Number()]
+	return operations[f.Name()]
 }
 
 // OperationOf is the audit's name for an access.
 func OperationOf(a *fsmpb.Access) audit.Operation { return operationOf(a).audited }
+
+// Callers returns the classes that may ask for an operation.
+func Callers(audited audit.Operation) []Class {
+	for i := range opField.Fields().Len() {
+		if op := operations[opField.Fields().Get(i).Name()]; op.audited == audited {
+			return slices.Clone(op.callers)
+		}
+	}
+	return nil
+}
 
 // ReadOnly reports whether an access is a read. A read adds an audit row and changes no secret. Reading a canary is also counted, and
 // may block the caller.

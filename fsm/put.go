@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -101,7 +102,7 @@ func (x *access) checkPut(op *fsmpb.Put, r *record, bound *fsmpb.Binding) *fsmpb
 		secrets = 0
 	}
 	if !x.room(r.scope, secrets, op.GetSize()) {
-		return outcome(fsmpb.Outcome_OUTCOME_QUOTA)
+		return overQuota()
 	}
 	return nil
 }
@@ -158,4 +159,15 @@ func (x *access) written(r *record, version uint64) *fsmpb.Result {
 	return fsmpb.Granted(&fsmpb.Result_Written{Written: &fsmpb.Written{
 		Path: r.path, Scope: r.scope.String(), Version: version, Time: x.st.Time,
 	}})
+}
+
+func validatePut(a *fsmpb.Access, trustDomain string) error {
+	p := a.GetPut()
+	return cmp.Or(
+		validateChange(a, trustDomain),
+		validRotationPeriod(p.GetRotation()),
+		require(validPeriod(p.GetTtl()), "expires_in"),
+		require(binding.Check(p.GetBinding()) == nil, "binding"),
+		require(p.GetRole() == nil || binding.CheckRole(p.GetRole()) == nil && p.GetSize() == 0, "cloud role"),
+		validValue(p.GetSealed(), p.GetSize(), p.GetLabels()))
 }

@@ -14,13 +14,14 @@ import (
 // RecoveryEntry is the log entry with which a node goes on alone after a lost quorum. It follows
 // all that the node has in its log. time is the node's clock, unix nanoseconds.
 func RecoveryEntry(keys *seal.Keyring, time int64, a *fsmpb.Access) ([]byte, error) {
-	if err := validateRecover(a.GetRecover()); err != nil {
+	if err := validateRecover(a, ""); err != nil {
 		return nil, err
 	}
 	return loneEntry(keys, time, a)
 }
 
-func validateRecover(op *fsmpb.Recover) error {
+func validateRecover(a *fsmpb.Access, _ string) error {
+	op := a.GetRecover()
 	if op.GetEpoch().GetNumber() == 0 || len(op.GetEpoch().GetId()) != idSize || !validText(op.GetReason(), maxText) {
 		return refuse("epoch or reason")
 	}

@@ -13,12 +13,13 @@ import (
 func (x *access) recoveryCreate(op *fsmpb.RecoveryCreate) *fsmpb.Result {
 	x.detail = fmt.Sprintf("%s: %d of %d shares open", seal.RecoveryKey(op.GetPublicKey()), op.GetThreshold(), op.GetShares())
 	if had := x.st.Keys.GetRecoveryKey(); len(had) > 0 && !bytes.Equal(had, op.GetPublicKey()) && !op.GetReplace() {
-		return conflict() // people keep its shares
+		return because(conflict(), fsmpb.Reason_REASON_HAS_RECOVERY_KEY) // people keep its shares
 	}
 	x.st.Keys = &fsmpb.Keys{Keys: x.st.Keys.GetKeys(), RecoveryKey: op.GetPublicKey()}
 	return granted()
 }
 
-func validRecoveryKey(op *fsmpb.RecoveryCreate) error {
+func validateRecoveryKey(a *fsmpb.Access, _ string) error {
+	op := a.GetRecoveryCreate()
 	return require(len(op.GetPublicKey()) == seal.RecoveryKeySize && op.GetThreshold() > 0 && op.GetShares() >= op.GetThreshold(), "recovery key")
 }

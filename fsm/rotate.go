@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 
@@ -28,7 +29,7 @@ func (x *access) rotateBegin(op *fsmpb.RotateBegin) *fsmpb.Result {
 	case r.version(0).GetRole() != nil:
 		return outcome(fsmpb.Outcome_OUTCOME_CLOUD_ROLE)
 	case old.GetLeaseUntil() > x.st.Time:
-		return heldResult()
+		return because(conflict(), fsmpb.Reason_REASON_LEASE_HELD)
 	case x.shadowed(r):
 		return outcome(fsmpb.Outcome_OUTCOME_SHADOWED)
 	case x.losesBinding(r):
@@ -52,7 +53,7 @@ func (x *access) rotateBegin(op *fsmpb.RotateBegin) *fsmpb.Result {
 
 func (x *access) keepLease(r *record, op *fsmpb.RotateBegin) *fsmpb.Result {
 	if !x.holds(r, op.GetGeneration()) {
-		return conflict()
+		return because(conflict(), fsmpb.Reason_REASON_LEASE_LOST)
 	}
 	r.head.Rotation.LeaseUntil = max(r.head.Rotation.GetLeaseUntil(), x.st.Time+op.GetTtl())
 	x.save(r)
@@ -85,7 +86,7 @@ func (x *access) rotateStage(op *fsmpb.RotateStage) *fsmpb.Result {
 	case refused != nil:
 		return refused
 	case !x.holds(r, op.GetGeneration()):
-		return conflict()
+		return because(conflict(), fsmpb.Reason_REASON_LEASE_LOST)
 	case !x.live(r):
 		return notFound()
 	case r.version(0).GetRole() != nil:
@@ -99,7 +100,7 @@ func (x *access) rotateStage(op *fsmpb.RotateStage) *fsmpb.Result {
 	case x.losesBinding(r):
 		return because(outcome(fsmpb.Outcome_OUTCOME_BROKERED), fsmpb.Reason_REASON_LOSES_BINDING)
 	case !x.room(r.scope, 0, op.GetSize()):
-		return outcome(fsmpb.Outcome_OUTCOME_QUOTA)
+		return overQuota()
 	}
 	x.dropPending(r)
 	labels := op.GetLabels()
@@ -134,14 +135,12 @@ func (x *access) rotateCommit(op *fsmpb.RotateCommit) *fsmpb.Result {
 		return refused
 	}
 	if !x.holds(r, op.GetGeneration()) {
-		return conflict()
+		return because(conflict(), fsmpb.Reason_REASON_LEASE_LOST)
 	}
 	rot, pending := r.head.GetRotation(), r.version(op.GetVersion())
 	if rot.GetPending() != op.GetVersion() || !pending.GetPending() || rot.GetBase() != r.current() {
 		x.version = r.current()
-		res := conflict() // the lease is held, and the version is not what it was
-		res.Value = &fsmpb.Result_Rotation{Rotation: &fsmpb.RotationState{}}
-		return res
+		return conflict()
 	}
 	state := &fsmpb.RotationState{Path: r.path, Scope: r.scope.String(), Current: op.GetVersion()}
 	old := r.version(0)
@@ -168,7 +167,7 @@ func (x *access) rotateAbort(op *fsmpb.RotateAbort) *fsmpb.Result {
 		return refused
 	}
 	if !x.holds(r, op.GetGeneration()) {
-		return conflict()
+		return because(conflict(), fsmpb.Reason_REASON_LEASE_LOST)
 	}
 	res := x.rotationState(r)
 	if v := r.version(r.head.GetRotation().GetPending()); v != nil && v.GetPending() {
@@ -206,13 +205,6 @@ func (x *access) rotationState(r *record) *fsmpb.Result {
 	}})
 }
 
-// heldResult: another rotator is at work.
-func heldResult() *fsmpb.Result {
-	res := conflict()
-	res.Value = &fsmpb.Result_Rotation{Rotation: &fsmpb.RotationState{Held: true}}
-	return res
-}
-
 // endGrace destroys the versions whose grace is over; it reports whether there
 // were any.
 func (x *access) endGrace(key []byte) bool {
@@ -229,4 +221,23 @@ func (x *access) endGrace(key []byte) bool {
 		}
 	}
 	return destroyed
+}
+
+func validateRotateBegin(a *fsmpb.Access, trustDomain string) error {
+	ttl := a.GetRotateBegin().GetTtl()
+	return cmp.Or(require(ttl > 0 && ttl <= maxLease, "time of the lease"), validateChange(a, trustDomain))
+}
+
+func validateRotateStage(a *fsmpb.Access, trustDomain string) error {
+	op := a.GetRotateStage()
+	return cmp.Or(validValue(op.GetSealed(), op.GetSize(), op.GetLabels()), validateChange(a, trustDomain))
+}
+
+func validateRotateCommit(a *fsmpb.Access, trustDomain string) error {
+	op := a.GetRotateCommit()
+	return cmp.Or(require(op.GetGrace() >= 0 && op.GetGrace() <= maxPeriod && op.GetVersion() != 0, "grace or version"), validateChange(a, trustDomain))
+}
+
+func validateRotateSchedule(a *fsmpb.Access, trustDomain string) error {
+	return cmp.Or(validRotationPeriod(a.GetRotateSchedule().GetPeriod()), validateChange(a, trustDomain))
 }

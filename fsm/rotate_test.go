@@ -28,7 +28,7 @@ func TestRotate(t *testing.T) {
 		t.Fatalf("begin: %v", st)
 	}
 	held := b.One(researID, begin("k", agentScope, time.Minute), clash)
-	if !held.GetRotation().GetHeld() {
+	if held.GetReason() != fsmpb.Reason_REASON_LEASE_HELD {
 		t.Error("a second rotator is not told that the lease is held")
 	}
 	if p := b.One(mainID, stage("k", agentScope, 1, "v2"), ok).GetRotation().GetPending(); p != 2 {
@@ -97,7 +97,7 @@ func TestRotateAgainstOthers(t *testing.T) {
 	again.GetPut().ExpectedVersion = &one // the current one, not the latest number
 	b.One(researID, again, ok)
 	b.reads(mainID, 0, "v3")
-	if c := b.One(mainID, commit("k", agentScope, 1, 2, 0), clash).GetRotation(); c == nil || c.GetHeld() {
+	if c := b.One(mainID, commit("k", agentScope, 1, 2, 0), clash); c.GetReason() != fsmpb.Reason_REASON_NONE {
 		t.Errorf("commit after a put: %v", c)
 	}
 	b.One(mainID, abort("k", agentScope, 1), ok)

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -47,14 +48,14 @@ func (x *access) requestSecret(op *fsmpb.RequestSecret) *fsmpb.Result {
 		}
 	}
 	if hasSecret {
-		return conflict()
+		return because(conflict(), fsmpb.Reason_REASON_HAS_SECRET)
 	}
 	all = slices.DeleteFunc(all, func(q *fsmpb.SecretRequest) bool { return q.GetScope() == x.scope && q.GetPath() == op.GetPath() }) // it was answered
 	if i := slices.IndexFunc(all, func(q *fsmpb.SecretRequest) bool { return !isOpen(q) }); i >= 0 && len(all) >= maxRequests {
 		all = slices.Delete(all, i, i+1)
 	}
 	if open >= maxOpenRequests || len(all) >= maxRequests {
-		return outcome(fsmpb.Outcome_OUTCOME_QUOTA)
+		return because(overQuota(), fsmpb.Reason_REASON_TOO_MANY_REQUESTS)
 	}
 	q := &fsmpb.SecretRequest{
 		Id: x.st.Size, Scope: x.scope, Path: op.GetPath(), Reason: op.GetReason(), State: fsmpb.SecretRequest_STATE_OPEN,
@@ -125,7 +126,9 @@ func SecretRequests(r Rows, st *State, grant *fsmpb.ListGrant) []*fsmpb.SecretRe
 	return slices.DeleteFunc(secretRequests(r, s.Tenant, st.Time), func(q *fsmpb.SecretRequest) bool { return s.Agent != "" && q.GetScope() != scope })
 }
 
-func validateRequest(a *fsmpb.Access, reason, trustDomain string) error {
+// validateRequest is for a request and for its denial.
+func validateRequest(a *fsmpb.Access, trustDomain string) error {
+	reason := cmp.Or(a.GetRequestSecret().GetReason(), a.GetDenyRequest().GetReason())
 	if len(a.GetRequestDigest()) != digestSize || !validText(reason, maxReason) {
 		return refuse("request for a secret")
 	}

@@ -24,3 +24,8 @@ func (x *access) settingsSet(op *fsmpb.SettingsSet) *fsmpb.Result {
 	x.st.chosen, x.st.Settings = changed, settings.Effective(changed)
 	return fsmpb.Granted(&fsmpb.Result_Settings{Settings: x.st.Settings})
 }
+
+func validateSetting(a *fsmpb.Access, _ string) error {
+	op := a.GetSettingsSet()
+	return require(validText(op.GetName(), maxLabel) && validText(op.GetValue(), settings.MaxText), "setting")
+}

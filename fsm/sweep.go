@@ -43,3 +43,7 @@ func (x *access) endDue(key []byte) bool {
 	}
 	return false
 }
+
+func validateSweep(a *fsmpb.Access, _ string) error {
+	return require(a.GetSweep().GetLimit() > 0 && a.GetSweep().GetLimit() <= maxSweep, "limit")
+}

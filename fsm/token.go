@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/hex"
 	"slices"
 
@@ -27,7 +28,7 @@ func (x *access) tokenCreate(op *fsmpb.TokenCreate) *fsmpb.Result {
 		return conflict()
 	}
 	if len(tokens) >= maxTokens {
-		return outcome(fsmpb.Outcome_OUTCOME_QUOTA)
+		return because(overQuota(), fsmpb.Reason_REASON_LIST_FULL)
 	}
 	t := &fsmpb.Token{
 		Id: id, Hash: op.GetHash(), NodeId: op.GetNodeId(), CreatedAt: x.st.Time, ExpiresAt: x.st.Time + op.GetTtl(),
@@ -58,7 +59,7 @@ func (x *access) tokenList() *fsmpb.Result { return tokenSet(x.st.Tokens.GetToke
 func (x *access) tokenRevoke(op *fsmpb.TokenRevoke) *fsmpb.Result {
 	x.detail = hex.EncodeToString(op.GetId())
 	if !x.dropToken(op.GetId()) {
-		return notFound()
+		return because(notFound(), fsmpb.Reason_REASON_NO_TOKEN)
 	}
 	return granted()
 }
@@ -97,4 +98,16 @@ func (x *access) useToken(t *fsmpb.Token) {
 	i, _ := findToken(tokens, t.GetId())
 	tokens[i] = used
 	x.st.setTokens(tokens)
+}
+
+func validateTokenCreate(a *fsmpb.Access, _ string) error {
+	t := a.GetTokenCreate()
+	return cmp.Or(
+		validNodeID(t.GetNodeId()),
+		require(t.GetTtl() > 0 && t.GetTtl() <= 24*hour, "ttl: more than 0, at most 24h"),
+		require(len(t.GetHash()) == digestSize, "hash of the token"))
+}
+
+func validateTokenRevoke(a *fsmpb.Access, _ string) error {
+	return require(len(a.GetTokenRevoke().GetId()) == tokenIDSize, "token id")
 }

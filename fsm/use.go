@@ -49,7 +49,8 @@ func requestOf(op *fsmpb.Use) string {
 	return fmt.Sprintf("%s %s:%d", op.GetMethod(), op.GetHost(), op.GetPort())
 }
 
-func validateUse(a *fsmpb.Access, op *fsmpb.Use, trustDomain string) error {
+func validateUse(a *fsmpb.Access, trustDomain string) error {
+	op := a.GetUse()
 	if !validID(op.GetBroker()) {
 		return refuse("broker")
 	}

@@ -29,8 +29,13 @@ func (x *access) auditWitnessed(op *fsmpb.AuditWitnessed) *fsmpb.Result {
 	case op.GetSize() > x.st.Size:
 		return invalid()
 	case op.GetSize() <= x.st.Witnessed.GetSize():
-		return conflict()
+		return because(conflict(), fsmpb.Reason_REASON_OLD_CHECKPOINT)
 	}
 	x.st.Witnessed = &fsmpb.Witnessed{Checkpoint: op.GetCheckpoint(), Size: op.GetSize(), Time: x.st.Time}
 	return granted()
+}
+
+func validateWitnessed(a *fsmpb.Access, _ string) error {
+	n := len(a.GetAuditWitnessed().GetCheckpoint())
+	return require(n > 0 && n <= MaxWitnessed, "size of the checkpoint")
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/hexrdev/hexrd/seal"
 )
 
-// Forwarder calls other nodes. It returns their refusals unchanged.
-type Forwarder interface {
+// Peers calls other nodes. It returns their refusals unchanged.
+type Peers interface {
 	// Propose sends a proposal to the leader. It returns refusal.UnknownOutcome for a call that broke.
 	Propose(ctx context.Context, leaderID, leaderAddr string, proposal []byte) (reply []byte, err error)
 	// Status asks a node, or with an empty ID whoever is at that address, for its status.
@@ -38,9 +38,9 @@ type Config struct {
 	InstallKeys func(exported []byte) error
 	ExportKeys  func() ([]byte, error)
 
-	Stream  StreamLayer
-	Forward Forwarder
-	Logger  *slog.Logger // nil: no log
+	Stream StreamLayer
+	Peers  Peers
+	Logger *slog.Logger // nil: no log
 
 	// Joining is set if a cluster has just admitted this node, in this process. On any later start an empty directory may mean lost
 	// data, so the node runs the rollback check first.
@@ -125,7 +125,7 @@ func (c Config) Validate() error {
 		return errors.New("node: ID, directory and address are required")
 	case c.Keys == nil || c.InstallKeys == nil || c.ExportKeys == nil:
 		return errors.New("node: keys are required")
-	case c.Stream == nil || c.Forward == nil:
+	case c.Stream == nil || c.Peers == nil:
 		return errors.New("node: stream and forwarder are required")
 	}
 	return nil

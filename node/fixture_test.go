@@ -110,7 +110,7 @@ func (g *group) config(id string, joining bool) Config {
 	c := Config{
 		ID: id, Dir: filepath.Join(g.dir, id), Address: g.addrs[id], Keys: g.keys,
 		InstallKeys: func([]byte) error { return nil }, ExportKeys: g.keys.Export,
-		Stream: wires{tcp{l}, link{g, id}}, Forward: link{g, id}, Logger: slog.New(slog.NewTextHandler(g.log, nil)), Joining: joining, Limits: g.limit,
+		Stream: wires{tcp{l}, link{g, id}}, Peers: link{g, id}, Logger: slog.New(slog.NewTextHandler(g.log, nil)), Joining: joining, Limits: g.limit,
 		Now: func() time.Time { return time.Now().Add(g.offset(id)) }, Refuse: g.refuse,
 		Timers: g.timers, JoinedAfter: g.joinedAfter, AuditKey: g.auditKey,
 	}

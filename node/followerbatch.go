@@ -73,7 +73,7 @@ func (b *followerBatcher) propose(ctx context.Context, batch []*call) (*fsmpb.Pr
 	}
 	ctx, cancel := context.WithTimeout(b.leader.get(ctx, id), proposalTimeout)
 	defer cancel()
-	answer, err := b.cfg.Forward.Propose(ctx, id, addr, data)
+	answer, err := b.cfg.Peers.Propose(ctx, id, addr, data)
 	if err != nil {
 		return nil, err
 	}
@@ -104,7 +104,7 @@ func (b *followerBatcher) report(ctx context.Context) {
 			continue
 		}
 		ctx, cancel := context.WithTimeout(ctx, reportInterval)
-		_, _ = b.cfg.Forward.Propose(ctx, id, addr, data) // the next report is soon
+		_, _ = b.cfg.Peers.Propose(ctx, id, addr, data) // the next report is soon
 		cancel()
 	}
 }

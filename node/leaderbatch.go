@@ -130,9 +130,9 @@ func (b *leaderBatcher) newEntry(now int64) *fsmpb.Entry {
 	}
 }
 
-// newBatchEntry makes an entry of the accesses that may enter the log. refused has an outcome for each
-// access, 0 for those in the entry: a bad one is refused alone.
-func (b *leaderBatcher) newBatchEntry(batch []*call, clock time.Time) (e *fsmpb.Entry, refused []fsmpb.Outcome) {
+// newBatchEntry makes an entry of the accesses that may enter the log. refused has a result for each
+// access, nil for those in the entry: a bad one is refused alone.
+func (b *leaderBatcher) newBatchEntry(batch []*call, clock time.Time) (e *fsmpb.Entry, refused []*fsmpb.Result) {
 	b.lastTime = max(clock.UnixNano(), b.lastTime, b.store.State().Time)
 	e = b.newEntry(b.lastTime)
 	if size := b.store.State().Size; size > 0 {
@@ -142,8 +142,8 @@ func (b *leaderBatcher) newBatchEntry(batch []*call, clock time.Time) (e *fsmpb.
 	}
 	for _, c := range batch {
 		for _, a := range c.accesses {
-			outcome := b.refuse(a)
-			if refused = append(refused, outcome); outcome == 0 {
+			result := b.refuse(a)
+			if refused = append(refused, result); result == nil {
 				e.Accesses = append(e.Accesses, a)
 			}
 		}
@@ -151,14 +151,17 @@ func (b *leaderBatcher) newBatchEntry(batch []*call, clock time.Time) (e *fsmpb.
 	return e, refused
 }
 
-func (b *leaderBatcher) refuse(a *fsmpb.Access) fsmpb.Outcome {
-	if b.store.State().Validate(a) != nil {
-		return fsmpb.Outcome_OUTCOME_INVALID
+// refuse returns the result of an access that must not enter the log, and nil for any other.
+func (b *leaderBatcher) refuse(a *fsmpb.Access) *fsmpb.Result {
+	if err := b.store.State().Validate(a); err != nil {
+		return &fsmpb.Result{Outcome: fsmpb.Outcome_OUTCOME_INVALID, Invalid: err.Error()}
 	}
-	if b.cfg.Refuse == nil {
-		return 0
+	if b.cfg.Refuse != nil {
+		if outcome := b.cfg.Refuse(a); outcome != 0 {
+			return &fsmpb.Result{Outcome: outcome}
+		}
 	}
-	return b.cfg.Refuse(a)
+	return nil
 }
 
 // outcome waits for raft's answer. It maps an error to a refusal if the entry certainly was not appended, and to UnknownOutcome
@@ -182,15 +185,15 @@ func (b *leaderBatcher) outcome(f raft.ApplyFuture, accesses int) decision {
 }
 
 // answer gives each call its results. d has those of the accesses that were not refused.
-func answer(batch []*call, refused []fsmpb.Outcome, d decision) {
+func answer(batch []*call, refused []*fsmpb.Result, d decision) {
 	results := d.results
 	for _, c := range batch {
 		own := d
 		own.results = nil
 		if d.err == nil {
 			for range c.accesses {
-				if refused[0] != 0 {
-					own.results = append(own.results, &fsmpb.Result{Outcome: refused[0]})
+				if refused[0] != nil {
+					own.results = append(own.results, refused[0])
 				} else {
 					own.results = append(own.results, results[0])
 					results = results[1:]

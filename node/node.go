@@ -112,7 +112,7 @@ func (n *Node) openFiles() (err error) {
 
 // connectParts gives each part of the node those that it calls.
 func (n *Node) connectParts() {
-	peers, appends := peers{n.cfg.Forward, n.tasks}, newAppendLock()
+	peers, appends := peers{n.cfg.Peers, n.tasks}, newAppendLock()
 	n.handover = &handover{members: n.members, peers: peers, appends: appends}
 	disk := ownDisk{id: n.cfg.ID, store: n.store, joinedAfter: n.cfg.JoinedAfter, auditKey: n.cfg.AuditKey}
 	n.machine = &machine{

@@ -22,7 +22,7 @@ type PeerStatus struct {
 
 // peers asks other nodes.
 type peers struct {
-	Forwarder
+	Peers
 	tasks *tasks.Group
 }
 

@@ -134,7 +134,7 @@ func (c *rollbackCheck) askOnce(ctx context.Context) (bool, error) {
 	asked := map[string]bool{c.cfg.Address: true} // nobody's answer counts twice
 	ask := func(id, addr string) {
 		asked[addr] = true
-		wg.Go(func() { c.record(c.cfg.Forward.Status(ctx, id, addr)) })
+		wg.Go(func() { c.record(c.cfg.Peers.Status(ctx, id, addr)) })
 	}
 	for id, addr := range peers {
 		ask(id, addr)

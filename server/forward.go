@@ -14,7 +14,7 @@ import (
 )
 
 // forwarder lets the replica call other nodes: a follower sends its accesses to the leader
-// (node.Forwarder).
+// (node.Peers).
 type forwarder struct {
 	peers   *cluster.Peers
 	nodeID  string // this node's

@@ -46,36 +46,16 @@ func (n nodeAccesses) do(ctx context.Context, a *fsmpb.Access) error {
 // nodeRefusal returns refusal.Denied if the rules decided against a node's access. Other refusals, such as that of a full disk, are
 // the same as for any caller.
 func nodeRefusal(a *fsmpb.Access, r *fsmpb.Result) error {
-	o := r.GetOutcome()
-	if !slices.Contains(denials, o) {
-		return api.OutcomeError(r)
-	}
-	switch conflict := o == fsmpb.Outcome_OUTCOME_CONFLICT; {
-	case a.GetJoin() != nil:
-		return refusal.Denied.With(joinAdvice(a.GetJoin(), o))
-	case a.GetMemberLeave() != nil && conflict:
-		return refusal.Denied.With("another member was removed at the same time: see `hexrd members`, then try again")
-	case a.GetRecoveryCreate() != nil && conflict:
-		return refusal.Denied.With("the cluster has another recovery key, and that one stays: discard the shares that were just shown")
+	err := api.OutcomeError(r)
+	switch {
+	case !slices.Contains(denials, r.GetOutcome()):
+		return err
+	case r.GetReason() != fsmpb.Reason_REASON_NONE:
+		return refusal.Denied.With(err.Error())
 	}
 	return refusal.Denied.With(fmt.Sprintf("the cluster refused %s: see whether `hexrd members` still lists the node", fsm.OperationOf(a)))
 }
 
 var denials = []fsmpb.Outcome{
 	fsmpb.Outcome_OUTCOME_DENIED, fsmpb.Outcome_OUTCOME_CONFLICT, fsmpb.Outcome_OUTCOME_NOT_FOUND, fsmpb.Outcome_OUTCOME_QUOTA,
-}
-
-// joinAdvice says what to do about a join that was refused.
-func joinAdvice(join *fsmpb.Join, o fsmpb.Outcome) string {
-	switch {
-	case o == fsmpb.Outcome_OUTCOME_CONFLICT:
-		return "a member of this ID exists, with another disk or address. If its disk is lost, join with a token of " +
-			"`hexrd token create NODE-ID --replace` where nodes need one. If that member still runs, stop it, or give this node another ID"
-	case o == fsmpb.Outcome_OUTCOME_QUOTA:
-		return "the cluster has as many members as it may have: `hexrd members remove` those that are gone"
-	case len(join.GetTokenHash()) == 0:
-		return "it needs a token to join: put one of `hexrd token create NODE-ID` into the file of --token-file; add --replace for an ID that was a member before"
-	}
-	return "the token is not one for this node, or is used or expired, or the ID was removed or lost in a recovery: " +
-		"make a new one with `hexrd token create NODE-ID`, and add --replace for an ID that was a member before"
 }

@@ -137,8 +137,8 @@ func (s *Server) openNode(admitted bool, admittedBy []string, joinedAfter uint64
 	s.node, err = node.Open(node.Config{
 		ID: s.NodeID(), Dir: s.cfg.DataDir, Address: s.cfg.advertise(),
 		Keys: keys.Ring(), InstallKeys: keys.Install, ExportKeys: keys.Ring().Export,
-		Stream:  cluster.NewStreamLayer(s.listener, s.locator.Locate),
-		Forward: newForwarder(s.peers, s.NodeID(), s.registry), Logger: s.log,
+		Stream: cluster.NewStreamLayer(s.listener, s.locator.Locate),
+		Peers:  newForwarder(s.peers, s.NodeID(), s.registry), Logger: s.log,
 		Joining: admitted, AskAlso: s.cfg.Join, JoinPeers: admittedBy, JoinedAfter: joinedAfter, AuditKey: s.membership.AuditKey,
 		Refuse: s.disk.refuse,
 		Limits: node.Limits{

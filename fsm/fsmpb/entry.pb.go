@@ -185,37 +185,106 @@ func (Outcome) EnumDescriptor() ([]byte, []int) {
 }
 
 // Reason tells the caller more about a refusal than its outcome does. The audit has only the outcome.
+// api/outcomes.go has the words for each.
 type Reason int32
 
 const (
-	Reason_REASON_NONE              Reason = 0
+	Reason_REASON_NONE Reason = 0
+	// Secrets
 	Reason_REASON_PROVISIONERS_ONLY Reason = 1 // the put has a field that only provisioners may set
 	Reason_REASON_PROVISIONED       Reason = 2 // a provisioner put the secret, and an agent wants to change it
-	Reason_REASON_REQUEST_NOT_OPEN  Reason = 3
-	Reason_REASON_APPROVAL_REPLACES Reason = 4 // the secret that a request asks for exists by now
 	Reason_REASON_UNSENDABLE        Reason = 5 // the secret is brokered, and no broker could send the value
 	Reason_REASON_LOSES_BINDING     Reason = 6 // a rotation would leave readable what a put keeps brokered
+	Reason_REASON_LEASE_HELD        Reason = 7 // by another rotator
+	Reason_REASON_LEASE_LOST        Reason = 8
+	// Requests for secrets
+	Reason_REASON_REQUEST_NOT_OPEN  Reason = 3
+	Reason_REASON_APPROVAL_REPLACES Reason = 4 // the secret that a request asks for exists by now
+	Reason_REASON_HAS_SECRET        Reason = 9
+	Reason_REASON_TOO_MANY_REQUESTS Reason = 10
+	// Members
+	Reason_REASON_HAS_CLUSTER      Reason = 20
+	Reason_REASON_NO_MEMBER        Reason = 21
+	Reason_REASON_MEMBERS_CHANGED  Reason = 22 // since the leader checked a removal
+	Reason_REASON_MEMBER_EXISTS    Reason = 23
+	Reason_REASON_TOO_MANY_MEMBERS Reason = 24
+	Reason_REASON_TOKEN_NEEDED     Reason = 25
+	Reason_REASON_TOKEN_INVALID    Reason = 26
+	// Keys
+	Reason_REASON_KEY_PENDING      Reason = 30
+	Reason_REASON_KEY_NOT_READY    Reason = 31
+	Reason_REASON_TOO_MANY_KEYS    Reason = 32
+	Reason_REASON_HAS_RECOVERY_KEY Reason = 33
+	// Lists that operators keep
+	Reason_REASON_LIST_FULL      Reason = 40 // of blocks, identity rules or join tokens
+	Reason_REASON_NOT_BLOCKED    Reason = 41
+	Reason_REASON_NO_RULE        Reason = 42
+	Reason_REASON_PATTERN_FITS   Reason = 43 // without its rule, a pattern would take the ID for an agent
+	Reason_REASON_NO_TOKEN       Reason = 44
+	Reason_REASON_OLD_CHECKPOINT Reason = 50
 )
 
 // Enum value maps for Reason.
 var (
 	Reason_name = map[int32]string{
-		0: "REASON_NONE",
-		1: "REASON_PROVISIONERS_ONLY",
-		2: "REASON_PROVISIONED",
-		3: "REASON_REQUEST_NOT_OPEN",
-		4: "REASON_APPROVAL_REPLACES",
-		5: "REASON_UNSENDABLE",
-		6: "REASON_LOSES_BINDING",
+		0:  "REASON_NONE",
+		1:  "REASON_PROVISIONERS_ONLY",
+		2:  "REASON_PROVISIONED",
+		5:  "REASON_UNSENDABLE",
+		6:  "REASON_LOSES_BINDING",
+		7:  "REASON_LEASE_HELD",
+		8:  "REASON_LEASE_LOST",
+		3:  "REASON_REQUEST_NOT_OPEN",
+		4:  "REASON_APPROVAL_REPLACES",
+		9:  "REASON_HAS_SECRET",
+		10: "REASON_TOO_MANY_REQUESTS",
+		20: "REASON_HAS_CLUSTER",
+		21: "REASON_NO_MEMBER",
+		22: "REASON_MEMBERS_CHANGED",
+		23: "REASON_MEMBER_EXISTS",
+		24: "REASON_TOO_MANY_MEMBERS",
+		25: "REASON_TOKEN_NEEDED",
+		26: "REASON_TOKEN_INVALID",
+		30: "REASON_KEY_PENDING",
+		31: "REASON_KEY_NOT_READY",
+		32: "REASON_TOO_MANY_KEYS",
+		33: "REASON_HAS_RECOVERY_KEY",
+		40: "REASON_LIST_FULL",
+		41: "REASON_NOT_BLOCKED",
+		42: "REASON_NO_RULE",
+		43: "REASON_PATTERN_FITS",
+		44: "REASON_NO_TOKEN",
+		50: "REASON_OLD_CHECKPOINT",
 	}
 	Reason_value = map[string]int32{
 		"REASON_NONE":              0,
 		"REASON_PROVISIONERS_ONLY": 1,
 		"REASON_PROVISIONED":       2,
-		"REASON_REQUEST_NOT_OPEN":  3,
-		"REASON_APPROVAL_REPLACES": 4,
 		"REASON_UNSENDABLE":        5,
 		"REASON_LOSES_BINDING":     6,
+		"REASON_LEASE_HELD":        7,
+		"REASON_LEASE_LOST":        8,
+		"REASON_REQUEST_NOT_OPEN":  3,
+		"REASON_APPROVAL_REPLACES": 4,
+		"REASON_HAS_SECRET":        9,
+		"REASON_TOO_MANY_REQUESTS": 10,
+		"REASON_HAS_CLUSTER":       20,
+		"REASON_NO_MEMBER":         21,
+		"REASON_MEMBERS_CHANGED":   22,
+		"REASON_MEMBER_EXISTS":     23,
+		"REASON_TOO_MANY_MEMBERS":  24,
+		"REASON_TOKEN_NEEDED":      25,
+		"REASON_TOKEN_INVALID":     26,
+		"REASON_KEY_PENDING":       30,
+		"REASON_KEY_NOT_READY":     31,
+		"REASON_TOO_MANY_KEYS":     32,
+		"REASON_HAS_RECOVERY_KEY":  33,
+		"REASON_LIST_FULL":         40,
+		"REASON_NOT_BLOCKED":       41,
+		"REASON_NO_RULE":           42,
+		"REASON_PATTERN_FITS":      43,
+		"REASON_NO_TOKEN":          44,
+		"REASON_OLD_CHECKPOINT":    50,
 	}
 )
 
@@ -1613,6 +1682,7 @@ type Result struct {
 	Row     uint64                 `protobuf:"varint,2,opt,name=row,proto3" json:"row,omitempty"`   // index of its audit row
 	Time    int64                  `protobuf:"varint,3,opt,name=time,proto3" json:"time,omitempty"` // FSM time, unix nanoseconds
 	Reason  Reason                 `protobuf:"varint,4,opt,name=reason,proto3,enum=hexr.fsm.v1.Reason" json:"reason,omitempty"`
+	Invalid string                 `protobuf:"bytes,5,opt,name=invalid,proto3" json:"invalid,omitempty"` // what is wrong with an access that the leader kept out of the log
 	// Types that are valid to be assigned to Value:
 	//
 	//	*Result_Secret
@@ -1690,6 +1760,13 @@ func (x *Result) GetReason() Reason {
 		return x.Reason
 	}
 	return Reason_REASON_NONE
+}
+
+func (x *Result) GetInvalid() string {
+	if x != nil {
+		return x.Invalid
+	}
+	return ""
 }
 
 func (x *Result) GetValue() isResult_Value {
@@ -1878,7 +1955,7 @@ type Result_TokenGrant struct {
 }
 
 type Result_Rotation struct {
-	Rotation *RotationState `protobuf:"bytes,41,opt,name=rotation,proto3,oneof"` // rotate_begin to rotate_schedule; of a conflict only held
+	Rotation *RotationState `protobuf:"bytes,41,opt,name=rotation,proto3,oneof"` // rotate_begin to rotate_schedule
 }
 
 type Result_SecretRequest struct {
@@ -2092,12 +2169,13 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\x0faudit_witnessed\x18a \x01(\v2\x1b.hexr.fsm.v1.AuditWitnessedH\x00R\x0eauditWitnessed\x12:\n" +
 	"\vwrong_class\x18b \x01(\v2\x17.hexr.fsm.v1.WrongClassH\x00R\n" +
 	"wrongClassB\x04\n" +
-	"\x02op\"\x9f\a\n" +
+	"\x02op\"\xb9\a\n" +
 	"\x06Result\x12.\n" +
 	"\aoutcome\x18\x01 \x01(\x0e2\x14.hexr.fsm.v1.OutcomeR\aoutcome\x12\x10\n" +
 	"\x03row\x18\x02 \x01(\x04R\x03row\x12\x12\n" +
 	"\x04time\x18\x03 \x01(\x03R\x04time\x12+\n" +
-	"\x06reason\x18\x04 \x01(\x0e2\x13.hexr.fsm.v1.ReasonR\x06reason\x12-\n" +
+	"\x06reason\x18\x04 \x01(\x0e2\x13.hexr.fsm.v1.ReasonR\x06reason\x12\x18\n" +
+	"\ainvalid\x18\x05 \x01(\tR\ainvalid\x12-\n" +
 	"\x06secret\x18\x14 \x01(\v2\x13.hexr.fsm.v1.SecretH\x00R\x06secret\x120\n" +
 	"\awritten\x18\x15 \x01(\v2\x14.hexr.fsm.v1.WrittenH\x00R\awritten\x12=\n" +
 	"\fversion_list\x18\x16 \x01(\v2\x18.hexr.fsm.v1.VersionListH\x00R\vversionList\x127\n" +
@@ -2152,15 +2230,37 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\x11OUTCOME_NO_ISSUER\x10\x12\x12\x18\n" +
 	"\x14OUTCOME_LONG_SUBJECT\x10\x13\x12\x12\n" +
 	"\x0eOUTCOME_CANARY\x10\x14\x12\x14\n" +
-	"\x10OUTCOME_NO_SPACE\x10(*\xbb\x01\n" +
+	"\x10OUTCOME_NO_SPACE\x10(*\xc6\x05\n" +
 	"\x06Reason\x12\x0f\n" +
 	"\vREASON_NONE\x10\x00\x12\x1c\n" +
 	"\x18REASON_PROVISIONERS_ONLY\x10\x01\x12\x16\n" +
-	"\x12REASON_PROVISIONED\x10\x02\x12\x1b\n" +
+	"\x12REASON_PROVISIONED\x10\x02\x12\x15\n" +
+	"\x11REASON_UNSENDABLE\x10\x05\x12\x18\n" +
+	"\x14REASON_LOSES_BINDING\x10\x06\x12\x15\n" +
+	"\x11REASON_LEASE_HELD\x10\a\x12\x15\n" +
+	"\x11REASON_LEASE_LOST\x10\b\x12\x1b\n" +
 	"\x17REASON_REQUEST_NOT_OPEN\x10\x03\x12\x1c\n" +
 	"\x18REASON_APPROVAL_REPLACES\x10\x04\x12\x15\n" +
-	"\x11REASON_UNSENDABLE\x10\x05\x12\x18\n" +
-	"\x14REASON_LOSES_BINDING\x10\x06B$Z\"github.com/hexrdev/hexrd/fsm/fsmpbb\x06proto3"
+	"\x11REASON_HAS_SECRET\x10\t\x12\x1c\n" +
+	"\x18REASON_TOO_MANY_REQUESTS\x10\n" +
+	"\x12\x16\n" +
+	"\x12REASON_HAS_CLUSTER\x10\x14\x12\x14\n" +
+	"\x10REASON_NO_MEMBER\x10\x15\x12\x1a\n" +
+	"\x16REASON_MEMBERS_CHANGED\x10\x16\x12\x18\n" +
+	"\x14REASON_MEMBER_EXISTS\x10\x17\x12\x1b\n" +
+	"\x17REASON_TOO_MANY_MEMBERS\x10\x18\x12\x17\n" +
+	"\x13REASON_TOKEN_NEEDED\x10\x19\x12\x18\n" +
+	"\x14REASON_TOKEN_INVALID\x10\x1a\x12\x16\n" +
+	"\x12REASON_KEY_PENDING\x10\x1e\x12\x18\n" +
+	"\x14REASON_KEY_NOT_READY\x10\x1f\x12\x18\n" +
+	"\x14REASON_TOO_MANY_KEYS\x10 \x12\x1b\n" +
+	"\x17REASON_HAS_RECOVERY_KEY\x10!\x12\x14\n" +
+	"\x10REASON_LIST_FULL\x10(\x12\x16\n" +
+	"\x12REASON_NOT_BLOCKED\x10)\x12\x12\n" +
+	"\x0eREASON_NO_RULE\x10*\x12\x17\n" +
+	"\x13REASON_PATTERN_FITS\x10+\x12\x13\n" +
+	"\x0fREASON_NO_TOKEN\x10,\x12\x19\n" +
+	"\x15REASON_OLD_CHECKPOINT\x102B$Z\"github.com/hexrdev/hexrd/fsm/fsmpbb\x06proto3"
 
 var (
 	file_fsm_fsmpb_entry_proto_rawDescOnce sync.Once

@@ -3241,7 +3241,6 @@ type RotationState struct {
 	Resumed       bool                   `protobuf:"varint,7,opt,name=resumed,proto3" json:"resumed,omitempty"`                                  // the pending version is another rotator's, that went away
 	Previous      uint64                 `protobuf:"varint,8,opt,name=previous,proto3" json:"previous,omitempty"`                                // commit: what was current
 	PreviousUntil int64                  `protobuf:"varint,9,opt,name=previous_until,json=previousUntil,proto3" json:"previous_until,omitempty"` // commit: it is readable until then
-	Held          bool                   `protobuf:"varint,10,opt,name=held,proto3" json:"held,omitempty"`                                       // of a conflict: another rotator has the lease
 	Period        int64                  `protobuf:"varint,11,opt,name=period,proto3" json:"period,omitempty"`                                   // schedule
 	DueAt         int64                  `protobuf:"varint,12,opt,name=due_at,json=dueAt,proto3" json:"due_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -3339,13 +3338,6 @@ func (x *RotationState) GetPreviousUntil() int64 {
 		return x.PreviousUntil
 	}
 	return 0
-}
-
-func (x *RotationState) GetHeld() bool {
-	if x != nil {
-		return x.Held
-	}
-	return false
 }
 
 func (x *RotationState) GetPeriod() int64 {
@@ -4555,7 +4547,7 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\x0eRotateSchedule\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x16\n" +
-	"\x06period\x18\x03 \x01(\x03R\x06period\"\xce\x02\n" +
+	"\x06period\x18\x03 \x01(\x03R\x06period\"\xba\x02\n" +
 	"\rRotationState\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x1e\n" +
@@ -4568,9 +4560,7 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"leaseUntil\x12\x18\n" +
 	"\aresumed\x18\a \x01(\bR\aresumed\x12\x1a\n" +
 	"\bprevious\x18\b \x01(\x04R\bprevious\x12%\n" +
-	"\x0eprevious_until\x18\t \x01(\x03R\rpreviousUntil\x12\x12\n" +
-	"\x04held\x18\n" +
-	" \x01(\bR\x04held\x12\x16\n" +
+	"\x0eprevious_until\x18\t \x01(\x03R\rpreviousUntil\x12\x16\n" +
 	"\x06period\x18\v \x01(\x03R\x06period\x12\x15\n" +
 	"\x06due_at\x18\f \x01(\x03R\x05dueAt\"\xfa\x04\n" +
 	"\x06Secret\x12\x12\n" +

@@ -214,7 +214,7 @@ func (b *Bench) Changes(after uint64, scopes ...string) []fsmpb.Change_Kind {
 	b.T.Helper()
 	var kinds []fsmpb.Change_Kind
 	err := b.Read(func(r fsm.Rows) error {
-		page, err := fsm.Changes(r, fsm.ChangeQuery{Scopes: scopes, After: fsm.PlaceAfter(after), Upto: b.State().Index, Limit: 1000})
+		page, err := fsm.Changes(r, fsm.ChangeQuery{Scopes: scopes, After: fsm.PositionAfter(after), Upto: b.State().Index, Limit: 1000})
 		if page.Gap || page.More {
 			b.T.Fatal("the changes are not all on a page")
 		}

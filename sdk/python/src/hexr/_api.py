@@ -76,19 +76,18 @@ _KINDS: dict[str, type[HexrError]] = {
     "UNAUTHENTICATED": IdentityError,
     "PERMISSION_DENIED": AccessDeniedError,
     "NOT_FOUND": NotFoundError,
-    "FAILED_PRECONDITION": VersionConflictError,
+    "FAILED_PRECONDITION": InvalidRequestError,
     "RESOURCE_EXHAUSTED": ThrottledError,
     "UNAVAILABLE": UnavailableError,
     "DEADLINE_EXCEEDED": UnavailableError,
     "CANCELLED": UnavailableError,
 }
 _REASONS: dict[str, type[HexrError]] = {  # where that says more than the code
+    "VERSION_CONFLICT": VersionConflictError,
+    "HAS_SECRET": VersionConflictError,
     "ROTATION_UNDER_WAY": RotatingError,
     "ROTATION_LOST": RotatingError,
     "UNKNOWN_IDENTITY": IdentityError,
-    "CLOUD_ROLE": InvalidRequestError,
-    "NO_CLOUD_ROLE": InvalidRequestError,
-    "NO_ISSUER": InvalidRequestError,
 }
 _TEXT = re.compile(r".{1,3000}")  # it may tell the caller's own SPIFFE ID
 _WORD = re.compile(r"[A-Z_]{0,40}")
