@@ -49,8 +49,7 @@ var (
 	errDenied  = refusal.New(codes.PermissionDenied, "DENIED", "this identity may not do that there: check the scope. An agent also hears this where only another of its processes has the secret")
 	errBlocked = refusal.New(codes.PermissionDenied, "BLOCKED", "this identity is blocked: ask an operator")
 
-	errNotFound = refusal.New(codes.NotFound, "NOT_FOUND", "nothing that this identity can see has that name: check path, scope and version. A change looks only in the scope that it names, by default the agent's. "+
-		"A deleted secret hides those of broader scopes until it is destroyed")
+	errNotFound = refusal.New(codes.NotFound, "NOT_FOUND", "this identity sees no such secret or version: `hexrd list` shows the paths")
 	errQuota    = refusal.New(codes.ResourceExhausted, "QUOTA", "the agent's or the tenant's quota is used up: destroy what is not needed, or ask an operator")
 	errConflict = refusal.New(codes.FailedPrecondition, "VERSION_CONFLICT", "the present state is not the expected one: read it again, then decide")
 )

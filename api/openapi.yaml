@@ -126,6 +126,7 @@ paths:
                   scope: {type: string}
                   replayed: {type: boolean}
                   created_at: {type: string, format: date-time}
+                  brokered: {type: boolean, description: No agent can read this version.}
         default: {$ref: "#/components/responses/Error"}
     delete:
       operationId: delete

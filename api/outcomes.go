@@ -60,10 +60,14 @@ var outcomeRefusals = map[fsmpb.Outcome]*refusal.Error{
 var reasonRefusals = map[fsmpb.Reason]*refusal.Error{
 	fsmpb.Reason_REASON_PROVISIONERS_ONLY: errDenied.With(
 		"only a provisioner puts a cloud role or a canary, approves a request, or says where brokers may send a value: do it as one"),
-	fsmpb.Reason_REASON_PROVISIONED: errDenied.With("a provisioner put this secret, and only a provisioner changes it. In a dev cluster, " +
-		"`hexrd run --import` replaces it, and `hexrd dev exec /hexr/provisioner/TENANT/ann --` runs a command as one"),
+	fsmpb.Reason_REASON_PROVISIONED: errDenied.With("a provisioner put this secret, as is so for every brokered key, and only a provisioner changes it. In a dev cluster, " +
+		"`hexrd run --import` replaces it, and `hexrd dev exec /hexr/provisioner/TENANT/ann -- hexrd ... --agent TENANT/AGENT` runs a command as one"),
 	fsmpb.Reason_REASON_UNSENDABLE: invalid("value: brokers send this secret in a header, so it has 8 bytes to 8 KiB of ASCII in one line, " +
 		"with no space at either end; does it end with a line break? `printf %s KEY` prints none"),
+	fsmpb.Reason_REASON_DELETED:     errNotFound.With("this secret is deleted: undelete it, or put it again. Until it is destroyed, it hides those of broader scopes"),
+	fsmpb.Reason_REASON_NOT_DELETED: errConflict.With("this secret is not deleted, and a destroyed version can't come back: put the value again"),
+	fsmpb.Reason_REASON_NOT_IN_SCOPE: errNotFound.With("the scope has no such secret: a change looks only in the scope that it names, by default the agent's. " +
+		"`hexrd list` shows paths and scopes"),
 	fsmpb.Reason_REASON_LOSES_BINDING: refusal.New(codes.PermissionDenied, "BROKERED",
 		"an agent wrote this secret at the path of a brokered one, and could read what a rotation stores: use `hexrd put`, which keeps it brokered"),
 	fsmpb.Reason_REASON_LEASE_HELD: refusal.New(codes.FailedPrecondition, "ROTATION_UNDER_WAY",

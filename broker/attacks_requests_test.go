@@ -117,7 +117,7 @@ func attackOwnKey(t *testing.T, s *stage) {
 
 func attackPaths(t *testing.T, s *stage) {
 	for _, path := range []string{
-		"/v1/../admin", "/v1/%2e%2e/admin", "/v1/.%2E/admin", "/v1/%252e%252e/admin", "/v1//admin", "//v1/models", "/v1/..;/admin",
+		"/v1/../admin", "/v1/%2e%2e/admin", "/v1/%ef%bc%8e%ef%bc%8e/admin", "/v1/..%ef%bc%8fadmin", "/v1/.%2E/admin", "/v1/%252e%252e/admin", "/v1//admin", "//v1/models", "/v1/..;/admin",
 		"/v1/..%2fadmin", "/v1/..%5cadmin", "/v10", "/V1/models", "/",
 	} {
 		r := request(t, "GET", s.base, "")
@@ -138,7 +138,7 @@ func attackPaths(t *testing.T, s *stage) {
 func attackFraming(t *testing.T, s *stage) {
 	r := request(t, "POST", s.base+"/api.other.com/?_method=DELETE&.method=DELETE&_method%00=DELETE&page=1", "{}")
 	r.Header.Set("Authorization", Placeholder("api-keys/other"))
-	changing := []string{"X-Http-Method-Override", "X-Http-Method", "X-Method-Override", "X_Http_Method_Override", "X.http.method.override", "X-Original-Url", "X-Original-Uri", "X-Forwarded-Uri", "X-Rewrite-Url", "Range", "Accept-Charset"}
+	changing := []string{"X-Http-Method-Override", "X-Http-Method", "X-Method-Override", "X_Http_Method_Override", "X.http.method.override", "X-Original-Url", "X-Original-Uri", "X-Forwarded-Uri", "X-Forwarded-Method", "X-Forwarded-Prefix", "X-Rewrite-Url", "Range", "Accept-Charset"}
 	for _, name := range changing {
 		r.Header[name] = []string{"DELETE"}
 	}

@@ -15,7 +15,8 @@ import (
 // errorHeader carries the reason of our own errors, so that nobody takes them for the service's.
 const errorHeader = "Hexr-Broker"
 
-// writeError answers with an error in the JSON of the nodes' API.
+// writeError answers with an error in the JSON of the nodes' API. The message names the broker, because a service's client shows
+// it as the service's own.
 func writeError(w http.ResponseWriter, err error) {
 	var e *client.Error
 	if !errors.As(err, &e) {
@@ -42,7 +43,7 @@ func writeError(w http.ResponseWriter, err error) {
 	w.Header().Set("Connection", "close")
 	w.Header().Set(errorHeader, e.Reason)
 	writeJSON(w, status, map[string]any{"error": hexrv1.ToJSON(&hexrv1.Error{
-		Code: code.Code(e.Code).String(), Reason: e.Reason, Message: e.Message, RequestId: e.RequestID,
+		Code: code.Code(e.Code).String(), Reason: e.Reason, Message: "hexrd broker: " + e.Message, RequestId: e.RequestID,
 	})})
 }
 

@@ -16,7 +16,7 @@ import (
 var unsent = []string{
 	// These would make the service see another method or path than the cluster allowed.
 	"X-Http-Method-Override", "X-Http-Method", "X-Method-Override", "X-Original-Url", "X-Rewrite-Url",
-	"X-Original-Uri", "X-Forwarded-Uri",
+	"X-Original-Uri", "X-Forwarded-Uri", "X-Original-Method", "X-Forwarded-Method", "X-Forwarded-Prefix", "X-Envoy-Original-Path", "X-Host",
 	// These would make the service answer in pieces, or in an encoding that the mask can't read.
 	"Range", "If-Range", "Request-Range", "Accept-Charset", "Accept-Encoding", "Sec-Websocket-Extensions",
 }

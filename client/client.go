@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/tls"
@@ -117,9 +118,16 @@ func call[R any](ctx context.Context, c *Client, do func(context.Context, grpc.C
 		end = last
 	}
 	pauses, stayed := 0, false
+	var noLeader error
 	for try := 0; ; try++ {
 		n := c.members.node()
 		resp, err := attempt(ctx, min(c.cfg.AttemptTimeout, time.Until(end)), n, do)
+		switch reasonOf(err) { // a node that knows no leader tells more about an outage than one that is silent
+		case reasonNoLeader:
+			noLeader = err
+		case reasonUnreachable:
+			err = cmp.Or(noLeader, err)
+		}
 		if err == nil || !retriable(err) || ctx.Err() != nil || try >= c.cfg.Retries || noQuorum(err) && time.Since(begin) >= c.cfg.quorumWait {
 			return resp, err
 		}

@@ -47,7 +47,7 @@ func (h *host) dialer(protocol string, cfg *tls.Config, src source) dialer {
 		defer cancel()
 		conn, err := h.dial(ctx, tls.Dialer{Config: cfg})
 		if err != nil {
-			return nil, explainDial(err, src)
+			return nil, unreachable{h.addr + ": " + explainDial(err, src).why}
 		}
 		return conn, nil
 	}

@@ -123,12 +123,21 @@ func retriable(err error) bool {
 
 // noQuorum reports whether the node knows no leader, or does not run.
 func noQuorum(err error) bool {
+	return reasonOf(err) == reasonNoLeader || reasonOf(err) == reasonUnreachable
+}
+
+// reasonOf is empty for nil, and for an error that is no refusal.
+func reasonOf(err error) string {
 	var e *Error
-	return errors.As(err, &e) && (e.Reason == "NO_LEADER" || e.Reason == reasonUnreachable)
+	if !errors.As(err, &e) {
+		return ""
+	}
+	return e.Reason
 }
 
 // Reasons that the client acts on.
 const (
+	reasonNoLeader    = "NO_LEADER"
 	reasonUnreachable = "NOT_REACHED"     // the call was never sent
 	reasonUnknown     = "OUTCOME_UNKNOWN" // the call may have been applied, or may yet be
 )

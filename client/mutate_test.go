@@ -14,6 +14,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/internal/frames"
+	"github.com/hexrdev/hexrd/internal/sleep"
 )
 
 // TestEndsOfTries: what a mutation says of its outcome holds for all its tries.
@@ -56,6 +57,28 @@ func TestEndsOfTries(t *testing.T) {
 			var e *Error
 			if (c.kind != nil && !errors.Is(err, c.kind)) || !errors.As(err, &e) || e.Reason != c.want || len(tries) != 0 {
 				t.Errorf("it ended with %v, %d tries before the last", err, len(tries))
+			}
+		})
+	}
+}
+
+// TestOneNodeOfThreeAnswers: two machines are silent. Whichever one is asked last, the caller hears that the quorum is lost, and is
+// not sent to look at the network.
+func TestOneNodeOfThreeAnswers(t *testing.T) {
+	for survivor := range 3 {
+		synctest.Test(t, func(t *testing.T) {
+			c := &Client{cfg: Config{}.withDefaults(), members: newMembers(make([]*node, 3), 0)}
+			try := -1
+			_, err := call(t.Context(), c, func(ctx context.Context, _ grpc.ClientConnInterface) (any, error) {
+				if try++; try%3 == survivor {
+					sleep.For(ctx, 2*time.Second)
+					return nil, &Error{Code: codes.Unavailable, Reason: "NO_LEADER"}
+				}
+				sleep.For(ctx, dialTimeout)
+				return nil, unreachable{"silent"}
+			})
+			if reasonOf(err) != "NO_LEADER" {
+				t.Errorf("node %d answers, and the call ends with %v", survivor, err)
 			}
 		})
 	}

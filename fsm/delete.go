@@ -7,12 +7,9 @@ import (
 // delete hides a record; within the window it can be undeleted, then a sweep
 // destroys it.
 func (x *access) delete(op *fsmpb.Delete) *fsmpb.Result {
-	r, refused := x.recordToChange(op.GetPath(), op.GetScope(), mayWrite)
+	r, refused := x.undeletedRecord(op.GetPath(), op.GetScope())
 	if refused != nil {
 		return refused
-	}
-	if !r.present() || r.head.GetDeletedAt() != 0 {
-		return notFound()
 	}
 	r.head.DeletedAt = x.st.Time
 	x.unscheduleRotation(r)
@@ -34,6 +31,20 @@ func (x *access) recordToChange(path, scope string, may func(Caller, Scope) bool
 	r := x.record(s, path)
 	if !x.mayChange(r) {
 		return nil, because(denied(), fsmpb.Reason_REASON_PROVISIONED)
+	}
+	return r, nil
+}
+
+// undeletedRecord is recordToChange for a record that must exist, and must not be deleted.
+func (x *access) undeletedRecord(path, scope string) (*record, *fsmpb.Result) {
+	r, refused := x.recordToChange(path, scope, mayWrite)
+	switch {
+	case refused != nil:
+		return nil, refused
+	case !r.present():
+		return nil, because(notFound(), fsmpb.Reason_REASON_NOT_IN_SCOPE)
+	case r.head.GetDeletedAt() != 0:
+		return nil, because(notFound(), fsmpb.Reason_REASON_DELETED)
 	}
 	return r, nil
 }

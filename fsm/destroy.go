@@ -10,7 +10,7 @@ func (x *access) destroy(op *fsmpb.Destroy) *fsmpb.Result {
 	}
 	x.version = op.GetVersion()
 	if !r.present() && r.head.GetBinding() == nil {
-		return notFound()
+		return because(notFound(), fsmpb.Reason_REASON_NOT_IN_SCOPE)
 	}
 	if op.GetVersion() != 0 {
 		v := r.version(op.GetVersion())

@@ -43,7 +43,10 @@ func (x *access) readable(path, scope string, version uint64) (*record, *fsmpb.V
 	}
 	x.version = version
 	v := r.version(version)
-	if r.head.GetDeletedAt() != 0 || v == nil || v.GetDestroyed() || x.ended(v) {
+	if r.head.GetDeletedAt() != 0 {
+		return nil, nil, because(notFound(), fsmpb.Reason_REASON_DELETED)
+	}
+	if v == nil || v.GetDestroyed() || x.ended(v) {
 		return nil, nil, notFound()
 	}
 	if v.GetPending() && r.head.GetRotation().GetHolder() != x.caller.ID {

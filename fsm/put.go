@@ -157,7 +157,7 @@ func (x *access) write(op *fsmpb.Put, r *record, bound *fsmpb.Binding) {
 
 func (x *access) written(r *record, version uint64) *fsmpb.Result {
 	return fsmpb.Granted(&fsmpb.Result_Written{Written: &fsmpb.Written{
-		Path: r.path, Scope: r.scope.String(), Version: version, Time: x.st.Time,
+		Path: r.path, Scope: r.scope.String(), Version: version, Time: x.st.Time, Brokered: r.head.GetBinding() != nil,
 	}})
 }
 

@@ -16,7 +16,7 @@ import (
 // rotateBegin acquires the lease, takes over an expired one, or extends the caller's own. A version that the previous rotator left
 // pending is kept, so that the new one can decide what to do with it.
 func (x *access) rotateBegin(op *fsmpb.RotateBegin) *fsmpb.Result {
-	r, refused := x.recordToRotate(op.GetPath(), op.GetScope())
+	r, refused := x.undeletedRecord(op.GetPath(), op.GetScope())
 	if refused != nil {
 		return refused
 	}
@@ -60,18 +60,6 @@ func (x *access) keepLease(r *record, op *fsmpb.RotateBegin) *fsmpb.Result {
 	return x.rotationState(r)
 }
 
-// recordToRotate is recordToChange for a record that must exist, and must not be deleted.
-func (x *access) recordToRotate(path, scope string) (*record, *fsmpb.Result) {
-	r, refused := x.recordToChange(path, scope, mayWrite)
-	if refused != nil {
-		return nil, refused
-	}
-	if r.head.GetDeletedAt() != 0 || !r.present() {
-		return nil, notFound()
-	}
-	return r, nil
-}
-
 // holds: the caller has the lease of that generation.
 func (x *access) holds(r *record, generation uint64) bool {
 	x.detail = "generation " + strconv.FormatUint(generation, 10)
@@ -81,7 +69,7 @@ func (x *access) holds(r *record, generation uint64) bool {
 
 // rotateStage makes the pending version, relative to what is current now.
 func (x *access) rotateStage(op *fsmpb.RotateStage) *fsmpb.Result {
-	r, refused := x.recordToRotate(op.GetPath(), op.GetScope())
+	r, refused := x.undeletedRecord(op.GetPath(), op.GetScope())
 	switch {
 	case refused != nil:
 		return refused
@@ -130,7 +118,7 @@ func (x *access) dropPending(r *record) {
 // rotateCommit makes the pending version current, where what it replaces still
 // is: a put in between wins.
 func (x *access) rotateCommit(op *fsmpb.RotateCommit) *fsmpb.Result {
-	r, refused := x.recordToRotate(op.GetPath(), op.GetScope())
+	r, refused := x.undeletedRecord(op.GetPath(), op.GetScope())
 	if refused != nil {
 		return refused
 	}
@@ -180,7 +168,7 @@ func (x *access) rotateAbort(op *fsmpb.RotateAbort) *fsmpb.Result {
 
 // rotateSchedule says how often the record is to be rotated.
 func (x *access) rotateSchedule(op *fsmpb.RotateSchedule) *fsmpb.Result {
-	r, refused := x.recordToRotate(op.GetPath(), op.GetScope())
+	r, refused := x.undeletedRecord(op.GetPath(), op.GetScope())
 	if refused != nil {
 		return refused
 	}

@@ -12,11 +12,11 @@ func (x *access) undelete(op *fsmpb.Undelete) *fsmpb.Result {
 	}
 	switch {
 	case r.head == nil:
-		return notFound()
+		return because(notFound(), fsmpb.Reason_REASON_NOT_IN_SCOPE)
 	case !r.present():
 		return gone()
 	case r.head.GetDeletedAt() == 0:
-		return conflict()
+		return because(conflict(), fsmpb.Reason_REASON_NOT_DELETED)
 	case x.st.Time-r.head.GetDeletedAt() > x.st.Settings.GetUndeleteWindow():
 		return gone()
 	}

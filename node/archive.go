@@ -31,7 +31,7 @@ const (
 	maxFiles       = 1 << 20
 )
 
-var errArchive = errors.New("the snapshot or backup is not valid")
+var errArchive = errors.New("the snapshot or backup is damaged or cut short")
 
 type archiveFile struct {
 	name string

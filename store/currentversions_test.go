@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"testing"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
@@ -47,5 +49,14 @@ func TestRowCacheIsBounded(t *testing.T) {
 	}
 	if size != c.size || size > cachedBytes || size < cachedBytes/2 {
 		t.Errorf("%d bytes are held, and %d counted", size, c.size)
+	}
+}
+
+// TestIndexKnowsEveryField: a get from the index sees none of a head's other fields. A new one that refuses gets would be ignored.
+func TestIndexKnowsEveryField(t *testing.T) {
+	for m, known := range map[proto.Message]int{&fsmpb.Head{}: 15, &fsmpb.VersionMeta{}: 11} {
+		if d := m.ProtoReflect().Descriptor(); d.Fields().Len() != known {
+			t.Errorf("%s has other fields now: if a get reads one of them, make plainVersion refuse it. Then correct the number here", d.Name())
+		}
 	}
 }

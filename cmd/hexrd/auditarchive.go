@@ -77,17 +77,25 @@ func archiveOnce(ctx context.Context, cmd *cobra.Command, to, from string, o arc
 type archiveFlags struct {
 	place, key string
 	identities []string // files
+	witnesses  witnessFlag
 }
 
 func (a *archiveFlags) add(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&a.place, "archive", "", "read this folder or bucket of 'hexrd audit archive', and no node")
 	cmd.Flags().StringVar(&a.key, "log-key", "", "with --archive: the log's public key, as 'hexrd audit key' prints it")
 	cmd.Flags().StringArrayVar(&a.identities, "identity", nil, "with --archive: a file with an age identity that opens the rows; may be repeated")
+	cmd.Flags().Var(&a.witnesses, "witnesses", "with --archive: a file that names witnesses and a quorum; only rows that they signed count")
 	cmd.MarkFlagsRequiredTogether("archive", "log-key")
+	cmd.PreRunE = func(*cobra.Command, []string) error {
+		if a.witnesses.file != "" && a.place == "" {
+			return usageError(errors.New("--witnesses goes with --archive"))
+		}
+		return nil
+	}
 }
 
-// read opens the archive for fn.
-func (a *archiveFlags) read(cmd *cobra.Command, fn func(context.Context, *archive.Archive) error) (err error) {
+// read opens the archive for fn. trusted is the part that the witnesses signed, or all of it if none are named.
+func (a *archiveFlags) read(cmd *cobra.Command, fn func(ctx context.Context, whole, trusted *archive.Archive) error) (err error) {
 	ctx, stop := untilSignal(cmd)
 	defer stop()
 	var identities []age.Identity
@@ -107,23 +115,31 @@ func (a *archiveFlags) read(cmd *cobra.Command, fn func(context.Context, *archiv
 		return usageError(err)
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
-	from, err := archive.Open(ctx, f, a.key, identities)
+	whole, err := archive.Open(ctx, f, a.key, identities)
+	trusted := whole
+	if err == nil && a.witnesses.file != "" {
+		trusted, err = whole.OnlyWitnessed(a.witnesses.Witnesses)
+	}
 	if err != nil {
 		return err
 	}
-	return fn(ctx, from)
+	return fn(ctx, whole, trusted)
 }
 
 // query gives show the rows that a request selects: from the archive if the flags name one, else from the cluster.
 // It tells the user what that source may lack, so that nobody takes an empty table for proof.
 func (a *archiveFlags) query(cmd *cobra.Command, req *hexrv1.QueryRequest, show func(iter.Seq2[*hexrv1.AuditRow, error]) error) error {
 	if a.place != "" {
-		return a.read(cmd, func(ctx context.Context, from *archive.Archive) error {
+		return a.read(cmd, func(ctx context.Context, whole, from *archive.Archive) error {
 			last, err := from.LastRow(ctx)
 			if err != nil {
 				return err
 			}
-			cmd.PrintErrf("the archive ends with row %d, of %s\n", last.Index, time.Unix(0, last.Time).Format(time.DateTime))
+			what := "the archive"
+			if from != whole {
+				what = "the witnessed part of the archive"
+			}
+			cmd.PrintErrf("%s ends with row %d, of %s\n", what, last.Index, time.Unix(0, last.Time).Format(time.DateTime))
 			return show(from.Query(ctx, req))
 		})
 	}

@@ -50,7 +50,10 @@ other rows. Its recipient runs ` + "`hexrd audit verify-proof`" + `, without any
 				return err
 			}
 			if from.place != "" {
-				return from.read(cmd, func(ctx context.Context, a *archive.Archive) error {
+				return from.read(cmd, func(ctx context.Context, whole, a *archive.Archive) error {
+					if index >= a.Size && index < whole.Size {
+						return errors.New("the witnesses have not signed this row yet: ask again later")
+					}
 					p, err := a.Prove(ctx, index)
 					if err != nil {
 						return err
@@ -84,15 +87,11 @@ public key, which ` + "`hexrd audit key`" + ` prints. With --witnesses it also a
 their signatures: then no node can have made the proof up later.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o := outputOf(cmd)
-			witnesses, err := by.read()
-			if err != nil {
-				return err
-			}
 			text, err := os.ReadFile(args[0])
 			if err != nil {
 				return usageError(err)
 			}
-			row, c, err := audit.VerifyProof(text, key, witnesses)
+			row, c, err := audit.VerifyProof(text, key, by.Witnesses)
 			if err != nil {
 				return fmt.Errorf("%s proves nothing: %w", args[0], err)
 			}
@@ -119,7 +118,7 @@ their signatures: then no node can have made the proof up later.`,
 		},
 	}
 	cmd.Flags().StringVar(&key, "log-key", "", "the log's public key, as 'hexrd audit key' prints it")
-	by.add(cmd)
+	cmd.Flags().Var(&by, "witnesses", "a file that names witnesses and a quorum, who must have signed it, too")
 	_ = cmd.MarkFlagRequired("log-key")
 	return cmd
 }

@@ -3,9 +3,9 @@ package main
 import (
 	"context"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -19,7 +19,7 @@ func newAuditVerifyCommand() *cobra.Command {
 	var seen string
 	var missing bool
 	var archived archiveFlags
-	var by witnessFlag
+	maxLag := 2 * time.Hour // as the alert HexrdWitnessesSilent has it
 	cmd := &cobra.Command{
 		Use:   "verify",
 		Short: "Recompute the audit tree and compare the roots of all nodes",
@@ -27,18 +27,11 @@ func newAuditVerifyCommand() *cobra.Command {
 each node claims. With --checkpoint, a file that ` + "`hexrd audit checkpoint`" + ` wrote
 before, it proves that nothing up to there was changed or lost: a majority of the
 members of that time must have signed it. It fails on any difference. With --archive it
-does the same for all rows of an archive, and asks no node; with --witnesses it
-fails unless those have signed the archive's history.`,
+does the same for all rows of an archive, and asks no node. With --witnesses it
+fails unless those have signed all but the archive's last two hours (--max-unwitnessed).`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			o := outputOf(cmd)
-			witnesses, err := by.read()
-			if err != nil {
-				return err
-			}
-			if by.file != "" && archived.place == "" {
-				return usageError(errors.New("--witnesses goes with --archive"))
-			}
 			v := &auditreview.Verification{AllowMissing: missing}
 			if seen != "" {
 				if err := v.Load(seen); err != nil {
@@ -46,14 +39,21 @@ fails unless those have signed the archive's history.`,
 				}
 			}
 			if archived.place != "" {
-				return archived.read(cmd, func(ctx context.Context, a *archive.Archive) error {
-					if err := v.VerifyArchive(ctx, a, archived.key, witnesses); err != nil {
+				return archived.read(cmd, func(ctx context.Context, whole, trusted *archive.Archive) error {
+					if err := v.VerifyArchive(ctx, whole, archived.key); err != nil {
 						return err
 					}
-					return showVerifiedArchive(o, a, v.Before, by.file != "")
+					var until time.Time
+					if trusted != whole {
+						var err error
+						if until, err = auditreview.WitnessedUntil(ctx, whole, trusted, maxLag); err != nil {
+							return err
+						}
+					}
+					return showVerifiedArchive(o, whole, v.Before, until)
 				})
 			}
-			err = withClient(cmd, func(ctx context.Context, c *client.Client) error { return v.VerifyCluster(ctx, c) })
+			err := withClient(cmd, func(ctx context.Context, c *client.Client) error { return v.VerifyCluster(ctx, c) })
 			if err != nil {
 				return err
 			}
@@ -61,7 +61,7 @@ fails unless those have signed the archive's history.`,
 		},
 	}
 	archived.add(cmd)
-	by.add(cmd)
+	cmd.Flags().Var(durationFlag{&maxLag}, "max-unwitnessed", "with --witnesses: how long the archive may go on after the last row that they signed")
 	cmd.Flags().StringVar(&seen, "checkpoint", "", "a signed checkpoint that was kept")
 	cmd.Flags().BoolVar(&missing, "allow-missing", false, "a node that gives no root is no failure")
 	return cmd
@@ -91,12 +91,18 @@ func showVerified(o output, v *auditreview.Verification) error {
 	return err
 }
 
-func showVerifiedArchive(o output, a *archive.Archive, before *audit.Checkpoint, witnessed bool) error {
+// showVerifiedArchive takes the time of the last witnessed row; zero: no witnesses were named.
+func showVerifiedArchive(o output, a *archive.Archive, before *audit.Checkpoint, witnessedUntil time.Time) error {
 	if o.json {
-		return o.object(map[string]any{"size": a.Size, "root": hex.EncodeToString(a.Root[:]), "origin": a.Origin(), "witnessed": a.Witnessed.Size})
+		result := map[string]any{"size": a.Size, "root": hex.EncodeToString(a.Root[:]), "origin": a.Origin()}
+		if !witnessedUntil.IsZero() {
+			result["witnessed"], result["witnessed_until"] = a.Witnessed.Size, witnessedUntil.UTC()
+		}
+		return o.object(result)
 	}
-	if witnessed {
-		if _, err := fmt.Fprintf(o.w, "witnesses signed the first %d rows\n", a.Witnessed.Size); err != nil {
+	if !witnessedUntil.IsZero() {
+		if _, err := fmt.Fprintf(o.w, "witnesses signed the first %d rows, up to %s; the other %d have only the log's signature\n",
+			a.Witnessed.Size, local(witnessedUntil), a.Size-a.Witnessed.Size); err != nil {
 			return err
 		}
 	}

@@ -52,26 +52,27 @@ func witnessOnce(ctx context.Context, cmd *cobra.Command, log *slog.Logger) (sig
 }
 
 // witnessFlag is --witnesses: the witnesses whose signatures a verification requires, beside the log's.
-type witnessFlag struct{ file string }
-
-func (w *witnessFlag) add(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&w.file, "witnesses", "", "a file that names witnesses and a quorum, who must have signed it, too")
+type witnessFlag struct {
+	audit.Witnesses
+	file string
 }
 
-func (w *witnessFlag) read() (audit.Witnesses, error) {
-	if w.file == "" {
-		return audit.Witnesses{}, nil
-	}
-	text, err := os.ReadFile(w.file)
+func (w *witnessFlag) String() string { return w.file }
+func (w *witnessFlag) Type() string   { return "file" }
+
+// Set reads the file. An empty name, as from a variable that is not set, is an error and doesn't switch the check off.
+func (w *witnessFlag) Set(file string) error {
+	text, err := os.ReadFile(file)
 	if err != nil {
-		return audit.Witnesses{}, usageError(err)
+		return err
 	}
 	witnesses, err := audit.ParseWitnesses(string(text))
 	if err == nil && len(witnesses.Keys()) == 0 {
 		err = errors.New("it names nobody")
 	}
 	if err != nil {
-		return witnesses, usageError(fmt.Errorf("%s: it is no list of witnesses with a quorum: %w", w.file, err))
+		return fmt.Errorf("it is no list of witnesses, each with its URL, and a quorum: %w", err)
 	}
-	return witnesses, nil
+	w.Witnesses, w.file = witnesses, file
+	return nil
 }

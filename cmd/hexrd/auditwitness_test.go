@@ -68,6 +68,17 @@ func TestKilledWitnessing(t *testing.T) {
 	d.says(ben, 0, "no witness has signed this row yet", "audit", "prove", fmt.Sprint(kept()))
 	newer := d.file("newer", []string{d.run(ben, 0, "audit", "checkpoint").output()})
 	d.says(ben, exitFailed, "the archive is behind", "audit", "verify", "--archive", archive, "--log-key", key, "--checkpoint", newer)
+	for want, args := range map[string][]string{ // the archiver's own rows came after the last signature
+		"witnesses signed only the first": {"verify", "--max-unwitnessed", "1ns", "--witnesses", signed},
+		"have not signed this row":        {"prove", fmt.Sprint(kept()), "--witnesses", signed},
+	} {
+		d.says(ben, exitFailed, want, append(append([]string{"audit"}, args...), "--archive", archive, "--log-key", key)...)
+	}
+	query := []string{"audit", "query", "--archive", archive, "--log-key", key}
+	if out := d.run(ben, 0, append(query, "--witnesses", signed)...).output(); !strings.Contains(out, fmt.Sprintf("\n%d ", kept()-1)) || strings.Contains(out, fmt.Sprintf("\n%d ", kept())) {
+		t.Errorf("witnesses signed %d rows, and a query shows:\n%s", kept(), out)
+	}
+	d.run(ben, exitUsage, append(query, "--witnesses", "")...)
 	d.end() // from here on there is no cluster
 	for _, args := range [][]string{{"verify-proof", proof, "--log-key", key}, {"verify", "--archive", archive, "--log-key", key}} {
 		out, err := exec.CommandContext(t.Context(), binary(t), append([]string{"audit"}, append(args, "--witnesses", signed)...)...).CombinedOutput()

@@ -5,8 +5,10 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -317,5 +319,24 @@ func TestBackupSchedule(t *testing.T) {
 	names, err := filepath.Glob(filepath.Join(dir, "*"))
 	if err != nil || len(names) < 3 || len(names) > 4 || filepath.Base(names[0]) != foreign { // the last backup may have been interrupted before it deleted the oldest
 		t.Errorf("%q stay: %v", names, err)
+	}
+}
+
+// TestBackupsOfAnotherUser: the service keeps its backups where the node's user can't look. That must not read as "there are none".
+func TestBackupsOfAnotherUser(t *testing.T) {
+	t.Parallel()
+	dir, err := os.MkdirTemp("", "hx")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	program, closed := filepath.Join(dir, "hexrd"), filepath.Join(dir, "backups")
+	if err := errors.Join(os.Chmod(dir, 0o755), copyProgram(binary(t), program), os.Mkdir(closed, 0)); err != nil {
+		t.Fatal(err)
+	}
+	cmd := exec.CommandContext(t.Context(), program, "backup", "verify", closed+"/", "--unseal", "file:/none")
+	cmd.SysProcAttr = as(nodeUser)
+	if out, err := cmd.CombinedOutput(); err == nil || !strings.Contains(string(out), "may not read the directory") {
+		t.Errorf("%v: %s", err, out)
 	}
 }

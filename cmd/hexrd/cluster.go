@@ -62,7 +62,7 @@ func newMembersCommand() *cobra.Command {
 			if err := showMembers(o, m); err != nil || o.json {
 				return err
 			}
-			_, err = fmt.Fprintf(o.w, "%s leads; %d more failures can be borne\n", cmp.Or(m.GetLeader(), "nobody"), m.GetFailuresBorne())
+			_, err = fmt.Fprintf(o.w, "%s leads; voters: %s\n", cmp.Or(m.GetLeader(), "nobody"), margin(m))
 			return err
 		})
 	cmd.AddCommand(

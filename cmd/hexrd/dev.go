@@ -147,7 +147,7 @@ func find(cmd *cobra.Command, dir string) (*dev.Control, error) {
 
 func newDevNodesCommand(dir *string) *cobra.Command {
 	return &cobra.Command{
-		Use: "nodes", Short: "List the dev cluster's nodes", Args: cobra.NoArgs,
+		Use: "nodes", Aliases: []string{"status"}, Short: "List the dev cluster's nodes", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			o := outputOf(cmd)
 			c, err := find(cmd, *dir)

@@ -25,7 +25,7 @@ func newPutCommand() *cobra.Command {
 	var file string
 	var labels []string
 	var expected int64
-	var rotation time.Duration
+	var rotation, expires time.Duration
 	var canary string
 	cmd := &cobra.Command{
 		Use:   "put PATH",
@@ -54,7 +54,7 @@ Later puts and rotations keep that, unless they say otherwise.`,
 			if opts.Binding, err = bindingOf(cmd); err != nil {
 				return err
 			}
-			opts.Canary, opts.Rotation = canary, given(cmd, "rotation", rotation)
+			opts.Canary, opts.Rotation, opts.ExpiresIn = canary, given(cmd, "rotation", rotation), expires
 			value, err := readValue(cmd, file)
 			if err != nil {
 				return err
@@ -67,12 +67,13 @@ Later puts and rotations keep that, unless they say otherwise.`,
 				if err != nil {
 					return err
 				}
-				return o.one(resp, "%s: version %d in %s", resp.GetPath(), resp.GetVersion(), resp.GetScope())
+				return showPut(o, resp)
 			})
 		},
 	}
 	addScopeFlags(cmd)
 	addBindingFlags(cmd)
+	addExpiresFlag(cmd, &expires)
 	cmd.Flags().StringVar(&file, "file", "", "file with the value")
 	cmd.Flags().StringArrayVar(&labels, "label", nil, "metadata as NAME=VALUE; not secret; can be repeated")
 	cmd.Flags().Int64Var(&expected, "expected-version", -1, "the version that must be the latest; 0: there is none")
@@ -83,13 +84,26 @@ Later puts and rotations keep that, unless they say otherwise.`,
 }
 
 func onePath(_ *cobra.Command, args []string) error {
-	switch len(args) {
-	case 0:
+	switch {
+	case len(args) == 0:
 		return errors.New("name the secret's path")
-	case 1:
-		return nil
+	case len(args) > 1 || strings.Contains(args[0], "="):
+		return errors.New("one path only; a value is never an argument: give it with --file or on standard input")
 	}
-	return errors.New("one path only; a value is never an argument: give it with --file or on standard input")
+	return nil
+}
+
+// showPut also says whether agents can read the value, since a put may inherit a binding or lack one that was expected.
+func showPut(o output, resp *hexrv1.PutResponse) error {
+	readers := "not brokered"
+	if resp.GetBrokered() {
+		readers = "for brokers alone"
+	}
+	return o.one(resp, "%s: version %d in %s, %s", resp.GetPath(), resp.GetVersion(), resp.GetScope(), readers)
+}
+
+func addExpiresFlag(cmd *cobra.Command, after *time.Duration) {
+	cmd.Flags().Var(durationFlag{after}, "expires", "destroy this value after that time, such as 1h or 7d; that of a later put or rotation stays")
 }
 
 func putOptions(labels []string, expected int64) (client.PutOptions, error) {

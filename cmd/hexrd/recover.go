@@ -104,10 +104,13 @@ func recoverNode(ctx context.Context, cfg server.Config, out io.Writer, reason s
 	if err := showHoldings(out, r); err != nil {
 		return err
 	}
+	if _, err := fmt.Fprintln(out, "\nAsking the other members. That takes a while if they are silent."); err != nil {
+		return err
+	}
 	if err := r.AskLost(ctx); err != nil {
 		return err
 	}
-	if _, err := fmt.Fprintf(out, "\nNo other member answers. Writes that only they had are gone, also if their disks come back.\n"+
+	if _, err := fmt.Fprintf(out, "No other member answers. Writes that only they had are gone, also if their disks come back.\n"+
 		"That undoes all that was done after the end of this log, such as blocks, rotations and a new recovery key: do that again afterwards.\n"+
 		"%s becomes the only voter. Type yes to go on: ", r.NodeID()); err != nil {
 		return err

@@ -120,13 +120,13 @@ func newRequestApproveCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return o.one(resp, "%s: version %d in %s", resp.GetPath(), resp.GetVersion(), resp.GetScope())
+			return showPut(o, resp)
 		})
 	cmd.Long = `Put the secret that an agent asked for into that agent's scope. The value is read as put does.
 With --broker, the agent uses the key and never sees it: "hexrd put --help" has more on that.`
 	addBindingFlags(cmd)
 	cmd.Flags().StringVar(&file, "file", "", "file with the value")
-	cmd.Flags().Var(durationFlag{&opts.ExpiresIn}, "expires", "destroy this value after that time, such as 1h or 7d; that of a later put or rotation stays")
+	addExpiresFlag(cmd, &opts.ExpiresIn)
 	return cmd
 }
 

@@ -45,7 +45,6 @@ Exit codes: 0 done; 1 failed; 2 wrong usage; 3 not found; 4 denied; 5 conflict;
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		return usageError(fmt.Errorf("%w: see `%s --help`", err, cmd.CommandPath()))
 	})
-	root.SuggestionsMinimumDistance = 2
 	f := root.PersistentFlags()
 	f.String("addr", "", "nodes' host:port, comma-separated (default: HEXR_ADDR)")
 	f.String("socket", "", "SPIFFE Workload API (default: SPIFFE_ENDPOINT_SOCKET)")
@@ -82,6 +81,7 @@ func blameUsage(cmd *cobra.Command) {
 		cmd.Args = cobra.NoArgs
 		cmd.RunE = func(cmd *cobra.Command, _ []string) error { return cmd.Help() }
 	}
+	cmd.SuggestionsMinimumDistance = 2
 	if check := cmd.Args; check != nil {
 		cmd.Args = func(cmd *cobra.Command, args []string) error {
 			err := errors.Join(check(cmd, args), cmd.ValidateRequiredFlags(), cmd.ValidateFlagGroups())
@@ -90,6 +90,8 @@ func blameUsage(cmd *cobra.Command) {
 				return nil
 			case cmd.HasSubCommands() && len(args) > 0 && len(cmd.SuggestionsFor(args[0])) > 0:
 				return usageError(fmt.Errorf("%w: did you mean %s?", err, strings.Join(cmd.SuggestionsFor(args[0]), " or ")))
+			case cmd.HasSubCommands():
+				return usageError(fmt.Errorf("%w: `%s --help` lists its commands", err, cmd.CommandPath()))
 			}
 			return usageError(fmt.Errorf("%w: %s", err, cmd.UseLine()))
 		}

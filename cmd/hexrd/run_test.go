@@ -65,6 +65,13 @@ func TestRun(t *testing.T) {
 		s.input("v").run(agent, exitUsage, args...)
 	}
 	s.input("v-1234567890").run(agent, exitDenied, "put", "k", "--broker", "openai") // an agent can't bind a value
+	s.says(agent, exitNotFound, "env KEY=VALUE", "run", "--env", "KEY=sk-typed-as-for-docker", "--", "true")
+	s.input("v").says(agent, exitUsage, "a value is never an argument", "put", "KEY=sk-typed-as-for-docker")
+	if rows := s.run(agent, 0, "audit", "query").output(); strings.Contains(rows, "sk-typed") {
+		t.Error("a value that was taken for a path is in the audit")
+	}
+	s.input("sk-real-1234567890").says(provisioner, 0, "for brokers alone", "put", "api-keys/openai", "--agent", agent, "--expires", "1h")
+	s.says(agent, 0, "expires", "describe", "api-keys/openai")
 	runWithoutBroker(t, s, agent)
 	runSignals(t, s, agent)
 }

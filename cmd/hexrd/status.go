@@ -52,13 +52,25 @@ The exit code is 6 while there is no quorum, or no cluster yet. Other warnings l
 // hasQuorum reports whether there is a leader and a majority of voters answers. A leader takes a moment to notice that
 // it is alone, so its word is enough only if m is nil.
 func hasQuorum(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) bool {
-	answering := uint32(0)
+	return leaderOf(s, m) != "" && (m == nil || 2*answering(m) > m.GetVoters())
+}
+
+// answering counts the voters that answer.
+func answering(m *hexrv1.MembersResponse) (voters uint32) {
 	for _, n := range m.GetMembers() {
 		if n.GetSuffrage() == "voter" && n.Answered() {
-			answering++
+			voters++
 		}
 	}
-	return leaderOf(s, m) != "" && (m == nil || 2*answering > m.GetVoters())
+	return voters
+}
+
+// margin says how far the cluster is from losing its quorum.
+func margin(m *hexrv1.MembersResponse) string {
+	if needed := m.GetVoters()/2 + 1; answering(m) < needed {
+		return fmt.Sprintf("only %d of %d answer, and %d are needed", answering(m), m.GetVoters(), needed)
+	}
+	return fmt.Sprintf("can lose %d more of %d", m.GetFailuresBorne(), m.GetVoters())
 }
 
 // leaderOf also takes a member's own word that it leads, since the node that answers may be cut off from it.
@@ -84,7 +96,7 @@ func describe(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) string {
 	if m == nil {
 		say("node", "%s (%s, ready: %t)", s.GetNode(), s.GetRole(), s.GetReady())
 	} else {
-		say("can lose", "%d more of %d voters", m.GetFailuresBorne(), m.GetVoters())
+		say("voters", "%s", margin(m))
 	}
 	say("leader", "%s, in term %d", cmp.Or(leaderOf(s, m), "nobody"), s.GetTerm())
 	say("audit", "%d rows, as of %s", s.GetAuditSize(), when(s.GetTime()))
@@ -108,8 +120,13 @@ func problems(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) []string {
 	if s.GetWarning() != "" {
 		found = append(found, s.GetWarning())
 	}
+	if s.GetEpoch() != "" && m != nil && m.GetVoters() < 3 {
+		found = append(found, "the cluster was recovered or restored, and can't lose a node until it has three voters: let the others join")
+	}
 	for _, n := range m.GetMembers() {
 		switch {
+		case n.GetState() == "unreachable" && !hasQuorum(s, m): // no token can be made now
+			found = append(found, n.GetId()+" does not answer as a member: start it with its disk. An empty disk doesn't help until there is a quorum")
 		case n.GetState() == "unreachable":
 			found = append(found, n.GetId()+" does not answer: start it, or `hexrd token create "+n.GetId()+" --replace` if it lost its disk. If it runs, look at its log, and check that it and "+s.GetNode()+" trust each other's certificates")
 		case n.GetState() == "joining":
@@ -127,7 +144,7 @@ func problems(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) []string {
 // backupAge says how old the newest backup is, by this machine's clock: the cluster's time stands still without a quorum.
 func backupAge(s *hexrv1.StatusResponse) string {
 	if s.GetLastBackup() == nil {
-		return "none: `hexrd backup run` makes them"
+		return "none: `hexrd backup run` makes them, with a recovery key (`hexrd recovery create`) or a KMS key"
 	}
 	return max(0, time.Since(s.GetLastBackup().AsTime())).Round(time.Second).String() + " old"
 }

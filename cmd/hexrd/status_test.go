@@ -63,7 +63,8 @@ func TestStatusDoesNotTrustOldNews(t *testing.T) {
 		{Id: "n3", Suffrage: "voter", State: "unreachable"},
 		{Id: "n4", Suffrage: "nonvoter", State: "follower"},
 	}}
-	if out := describe(s, m); !strings.Contains(out, "no quorum") || !strings.Contains(out, "backup    48h") {
+	if out := describe(s, m); !strings.Contains(out, "no quorum") || !strings.Contains(out, "backup    48h") ||
+		!strings.Contains(out, "only 1 of 3 answer") || strings.Contains(out, "token create") { // that needs a quorum
 		t.Errorf("status says:\n%s", out)
 	}
 }

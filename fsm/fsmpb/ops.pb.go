@@ -3633,6 +3633,7 @@ type Written struct {
 	Scope         string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
 	Version       uint64                 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"` // put: the new one; delete, undelete: the latest; destroy: as asked
 	Time          int64                  `protobuf:"varint,4,opt,name=time,proto3" json:"time,omitempty"`
+	Brokered      bool                   `protobuf:"varint,5,opt,name=brokered,proto3" json:"brokered,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3693,6 +3694,13 @@ func (x *Written) GetTime() int64 {
 		return x.Time
 	}
 	return 0
+}
+
+func (x *Written) GetBrokered() bool {
+	if x != nil {
+		return x.Brokered
+	}
+	return false
 }
 
 type VersionList struct {
@@ -4598,12 +4606,13 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\x06issuer\x18\x04 \x01(\tR\x06issuer\x12\x15\n" +
 	"\x06key_id\x18\x05 \x01(\aR\x05keyId\x12+\n" +
 	"\x06target\x18\x06 \x01(\v2\x13.hexr.fsm.v1.TargetR\x06target\x12\x18\n" +
-	"\asubject\x18\a \x01(\tR\asubject\"a\n" +
+	"\asubject\x18\a \x01(\tR\asubject\"}\n" +
 	"\aWritten\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x18\n" +
 	"\aversion\x18\x03 \x01(\x04R\aversion\x12\x12\n" +
-	"\x04time\x18\x04 \x01(\x03R\x04time\"m\n" +
+	"\x04time\x18\x04 \x01(\x03R\x04time\x12\x1a\n" +
+	"\bbrokered\x18\x05 \x01(\bR\bbrokered\"m\n" +
 	"\vVersionList\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x124\n" +

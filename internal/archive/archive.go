@@ -59,6 +59,17 @@ func Open(ctx context.Context, f *bucket.Folder, key string, identities []age.Id
 	return &Archive{c, note, witnessed, f, identities, t}, err
 }
 
+// OnlyWitnessed returns the archive up to the last row that the witnesses signed. Whoever has the log's key could have rewritten
+// the rows after that one.
+func (a *Archive) OnlyWitnessed(witnesses audit.Witnesses) (*Archive, error) {
+	if err := witnesses.Check(a.Witnessed.Note); err != nil {
+		return nil, fmt.Errorf("what witnesses signed last of the archive: %w", err)
+	}
+	part := *a
+	part.Checkpoint, part.Note = a.Witnessed.Checkpoint, a.Witnessed.Note
+	return &part, nil
+}
+
 // tiles reads the tree of an archive, at one size.
 type tiles struct {
 	ctx    context.Context // of the archive's reader: audit.TileReader has none
@@ -128,8 +139,7 @@ func (t tiles) witnessed(note []byte, key string) (s SignedNote, err error) {
 // bundle reads the 256 rows of an index. The checkpoint proves them.
 func (a *Archive) bundle(ctx context.Context, index uint64) ([][]byte, error) {
 	id := audit.TileID{Index: index}
-	width := id.Width(a.Size)
-	data, stored, err := readFile(ctx, a.folder, rowBundles, index, width)
+	data, stored, err := readFile(ctx, a.folder, rowBundles, index, id.Width(a.tiles.size))
 	if err != nil {
 		return nil, err
 	}
@@ -140,7 +150,7 @@ func (a *Archive) bundle(ctx context.Context, index uint64) ([][]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	rows = rows[:width]
+	rows = rows[:id.Width(a.Size)]
 	leaves, err := a.tiles.Tile(id)
 	if err != nil {
 		return nil, err

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"time"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/audit"
@@ -72,12 +73,7 @@ const afterRecovery = "If the cluster was restored or recovered since, it may ha
 	"verify the checkpoint with --archive PLACE, against the archive from before"
 
 // VerifyArchive takes the rows of an archive, and asks no node. key is the log's.
-func (v *Verification) VerifyArchive(ctx context.Context, a *archive.Archive, key string, witnesses audit.Witnesses) error {
-	if len(witnesses.Keys()) > 0 {
-		if err := witnesses.Check(a.Witnessed.Note); err != nil {
-			return fmt.Errorf("what witnesses signed last of the archive: %w", err)
-		}
-	}
+func (v *Verification) VerifyArchive(ctx context.Context, a *archive.Archive, key string) error {
 	v.verifier = audit.NewVerifier(audit.NewTree())
 	v.verifier.Expect("the archive's checkpoint", a.Size, a.Root)
 	if v.Before != nil {
@@ -103,6 +99,25 @@ func (v *Verification) VerifyArchive(ctx context.Context, a *archive.Archive, ke
 	}
 	v.Now = a.Checkpoint
 	return nil
+}
+
+// WitnessedUntil returns the time of the last row in the witnessed part of an archive. It fails if the whole archive goes on for
+// longer than maxLag after that: an old signature of the witnesses must not vouch for all that came later.
+func WitnessedUntil(ctx context.Context, whole, witnessed *archive.Archive, maxLag time.Duration) (time.Time, error) {
+	signed, err := witnessed.LastRow(ctx)
+	if err != nil {
+		return time.Time{}, err
+	}
+	last, err := whole.LastRow(ctx)
+	if err != nil {
+		return time.Time{}, err
+	}
+	until := time.Unix(0, signed.Time)
+	if lag := time.Duration(last.Time - signed.Time); lag > maxLag {
+		return until, fmt.Errorf("witnesses signed only the first %d of %d rows, up to %s, and the archive goes on for %s more: "+
+			"find out why they stopped, or allow that with --max-unwitnessed", witnessed.Size, whole.Size, until.Format(time.DateTime), lag.Round(time.Second))
+	}
+	return until, nil
 }
 
 // header begins anew: a client that moves on to another node starts over.

@@ -18,6 +18,7 @@ import (
 	_ "gocloud.dev/blob/azureblob" // azblob://
 	"gocloud.dev/blob/fileblob"
 	_ "gocloud.dev/blob/s3blob" // s3://
+	"golang.org/x/sys/unix"
 )
 
 // Open opens the folder of a place, and returns the name of the file that the place names in it. A place is a path, or file:/PATH,
@@ -76,10 +77,13 @@ func openLocal(file string) (*Folder, string, error) {
 	if dir == "" {
 		dir = "."
 	}
-	b, err := fileblob.OpenBucket(dir, &fileblob.Options{NoTempDir: true, Metadata: fileblob.MetadataDontWrite})
-	if errors.Is(err, fs.ErrNotExist) {
-		err = fmt.Errorf("there is no directory %s", dir)
+	switch err := unix.Access(dir, unix.R_OK|unix.X_OK); { // fileblob lists a directory that it can't read as empty
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, "", fmt.Errorf("there is no directory %s", dir)
+	case errors.Is(err, fs.ErrPermission):
+		return nil, "", fmt.Errorf("this user may not read the directory %s: use one that it may, and copy there what it needs", dir)
 	}
+	b, err := fileblob.OpenBucket(dir, &fileblob.Options{NoTempDir: true, Metadata: fileblob.MetadataDontWrite})
 	if err != nil {
 		return nil, "", err
 	}

@@ -207,7 +207,7 @@ func (t *tour) growth(ctx context.Context) error {
 	}
 	_, _ = fmt.Fprintf(t.out, "    %s is a member at %s\n", n.ID, n.Address)
 	return t.all(ctx,
-		step{say: "Four members now: one may fail.", as: "/hexr/operator/ann", args: []string{"members"}, want: "1 more failures can be borne"},
+		step{say: "Four members now: one may fail.", as: "/hexr/operator/ann", args: []string{"members"}, want: "can lose 1 more of 4"},
 		step{say: "The new node answers too.", as: tourAgent,
 			args: []string{"get", "api-keys/openai", "--addr", n.Address}, want: "sk-demo-5678"},
 	)

@@ -97,6 +97,10 @@ func (cfg *Config) readSecrets(ctx context.Context, c *client.Client) (agentSecr
 		if !ok || name == "" || path == "" {
 			return s, usageError(errors.New("--env: use NAME=PATH"))
 		}
+		if s.all[path] == nil { // it may be a key, written as for Docker: a get would put that into the audit for good
+			return s, fmt.Errorf("--env %s: the secret is %w. After = comes a path that `hexrd list` shows; "+
+				"`hexrd run -- env %[1]s=VALUE COMMAND` sets a value", name, client.ErrNotFound)
+		}
 		paths[name] = path
 	}
 	for name, path := range paths {

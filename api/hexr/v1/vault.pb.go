@@ -565,6 +565,7 @@ type PutResponse struct {
 	Scope         string                 `protobuf:"bytes,3,opt,name=scope,proto3" json:"scope,omitempty"`
 	Replayed      bool                   `protobuf:"varint,4,opt,name=replayed,proto3" json:"replayed,omitempty"` // an earlier request with this request_id had already made the change
 	CreatedAt     *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
+	Brokered      bool                   `protobuf:"varint,6,opt,name=brokered,proto3" json:"brokered,omitempty"` // no agent can read this version
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -632,6 +633,13 @@ func (x *PutResponse) GetCreatedAt() *timestamppb.Timestamp {
 		return x.CreatedAt
 	}
 	return nil
+}
+
+func (x *PutResponse) GetBrokered() bool {
+	if x != nil {
+		return x.Brokered
+	}
+	return false
 }
 
 type GetRequest struct {
@@ -3832,14 +3840,15 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\amethods\x18\x04 \x03(\tR\amethods\x12$\n" +
 	"\x05place\x18\x05 \x01(\x0e2\x0e.hexr.v1.PlaceR\x05place\x12\x12\n" +
 	"\x04name\x18\x06 \x01(\tR\x04name\x12\x16\n" +
-	"\x06before\x18\a \x01(\tR\x06before\"\xa8\x01\n" +
+	"\x06before\x18\a \x01(\tR\x06before\"\xc4\x01\n" +
 	"\vPutResponse\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x14\n" +
 	"\x05scope\x18\x03 \x01(\tR\x05scope\x12\x1a\n" +
 	"\breplayed\x18\x04 \x01(\bR\breplayed\x129\n" +
 	"\n" +
-	"created_at\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\tcreatedAt\"f\n" +
+	"created_at\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\tcreatedAt\x12\x1a\n" +
+	"\bbrokered\x18\x06 \x01(\bR\bbrokered\"f\n" +
 	"\n" +
 	"GetRequest\x12\x1e\n" +
 	"\x04path\x18\x01 \x01(\tB\n" +

@@ -110,6 +110,8 @@ def test_destroy(client: Any) -> None:
     client.destroy("K", "all")
     with pytest.raises(NotFoundError):
         client.get_secret("K", version=1)
+    with pytest.raises(InvalidRequestError, match="DESTROYED"):  # no conflict: reading it again would not help
+        client.undelete("K")
 
 
 def test_delete_and_undelete(client: Any) -> None:

@@ -146,3 +146,12 @@ def test_what_a_mutation_says_holds_for_all_its_tries(last: HexrError, reason: s
         == reason
     )
     assert end(lost, last).reason == end(lost, unreached, last).reason == reason
+
+
+def test_a_lost_quorum_is_not_taken_for_a_broken_network() -> None:
+    tries = Tries(Nodes(NODES), Budget(), 30.0)
+    tries.pause(UnavailableError("no", reason="NO_LEADER"))
+    tries.deadline = 0.0
+    with pytest.raises(UnavailableError) as raised:
+        tries.pause(UnavailableError("no", reason="NOT_REACHED"))
+    assert raised.value.reason == "NO_LEADER"

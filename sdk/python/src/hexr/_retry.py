@@ -82,6 +82,7 @@ class Tries:
         self._failed = 0
         self.begin()
         self._stayed = False
+        self._no_leader: HexrError | None = None
         self.node = nodes.addresses[0]
 
     def begin(self) -> None:
@@ -93,6 +94,8 @@ class Tries:
         """The seconds to wait before the next try; raises err, or that it is not known, when there is none."""
         self._failed += 1
         self._open = self._open or (self._mutation and leaves_open(err))
+        if err.reason == "NO_LEADER":
+            self._no_leader = err
         if not transient(err):
             if type(err) is HexrError:  # such as INTERNAL; after a refusal such as NotFoundError the node works
                 self._nodes.failed(self.node)
@@ -117,4 +120,6 @@ class Tries:
 
     def _last(self, err: HexrError) -> HexrError:
         """The error of the call, whose last try ended with err."""
+        if err.reason == NOT_REACHED:  # a node that knows no leader tells more about an outage than one that is silent
+            err = self._no_leader or err
         return unless_decided(err) if self._open else err
