@@ -130,7 +130,7 @@ func TestDiskFillsUp(t *testing.T) {
 	if a := l.pass(bot, "GET", "/v1/secrets/a", nil); a.Version != 3 {
 		t.Errorf("version %d: a put that was refused took effect", a.Version)
 	}
-	l.refuse(404, "NOT_FOUND", "path", bot, "GET", "/v1/secrets/b", nil)
+	l.refuse(404, "NOT_FOUND", "is deleted", bot, "GET", "/v1/secrets/b", nil)
 	l.refuse(404, "NOT_FOUND", "path", bot, "GET", "/v1/secrets/c", nil)
 }
 

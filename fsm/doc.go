@@ -19,7 +19,7 @@ var (
 	// ErrPosition: see Position.
 	ErrPosition = errors.New("not a cursor: use one that a watch gave")
 	// ErrInvalidAccess: an access that must not reach the log.
-	ErrInvalidAccess = errors.New("invalid access")
+	ErrInvalidAccess = errors.New("invalid request")
 	// ErrUnknownFormat: the log or the store is of a format that this version
 	// does not know. The node must stop.
 	ErrUnknownFormat = errors.New("unknown format: another version of hexrd wrote this")

@@ -126,7 +126,7 @@ func (c Config) Validate() error {
 	case c.Keys == nil || c.InstallKeys == nil || c.ExportKeys == nil:
 		return errors.New("node: keys are required")
 	case c.Stream == nil || c.Peers == nil:
-		return errors.New("node: stream and forwarder are required")
+		return errors.New("node: stream and peers are required")
 	}
 	return nil
 }

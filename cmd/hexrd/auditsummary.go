@@ -23,11 +23,13 @@ refused. NEW marks an agent that had never used the secret before. Then it lists
 that nobody used.
 
 It reads all audit rows that the nodes have, or all of an archive, since older rows tell what is
-new and what lies unused. With --caller it reads that agent's rows alone.`,
+new and what lies unused. With --caller it reads that agent's rows alone, and with
+--until none after that time. It can't tell then what nobody used.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			from, err1 := parseTime(since)
 			to, err2 := parseTime(until)
-			if err := errors.Join(err1, err2); err != nil {
+			_, err3 := (&hexrv1.QueryRequest{Since: from, Until: to}).Query()
+			if err := errors.Join(err1, err2, err3); err != nil {
 				return usageError(err)
 			}
 			s := auditreview.NewSummary(from.AsTime())
@@ -38,7 +40,7 @@ new and what lies unused. With --caller it reads that agent's rows alone.`,
 					}
 					s.Add(r)
 				}
-				return showSummary(outputOf(cmd), s, from.AsTime(), caller == "")
+				return showSummary(outputOf(cmd), s, from.AsTime(), caller == "" && to == nil)
 			})
 		},
 	}
@@ -49,7 +51,7 @@ new and what lies unused. With --caller it reads that agent's rows alone.`,
 	return cmd
 }
 
-// showSummary lists unused secrets only if all callers' rows were read: one agent's rows don't show what others use.
+// showSummary lists unused secrets only if all rows were read: a part of them doesn't show what others use, or used later.
 func showSummary(o output, s *auditreview.Summary, since time.Time, all bool) error {
 	used, unused, secrets := s.Used(), []auditreview.UnusedSecret{}, 0
 	if all {

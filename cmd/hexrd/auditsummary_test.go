@@ -69,9 +69,10 @@ func TestSummary(t *testing.T) {
 		t.Errorf("it shows these as unused: %v", unused)
 	}
 	d.says(ben, 0, "2 of 3 secrets were not used since", "audit", "summary", "--since", since.Format(time.RFC3339Nano))
-	d.says(ben, 0, "1 of 3 secrets were not used since", "audit", "summary", "--until", since.Format(time.RFC3339Nano))
-	if out := d.run(ben, 0, "audit", "summary", "--until", since.Format(time.RFC3339Nano)).output(); strings.Contains(out, "/acme/b/") {
-		t.Errorf("it shows uses after --until: %s", out)
+	d.run(ben, exitUsage, "audit", "summary", "--until", "30d") // before the default of --since
+	if out := d.run(ben, 0, "audit", "summary", "--until", since.Format(time.RFC3339Nano)).output(); !strings.Contains(out, "/acme/a/") ||
+		strings.Contains(out, "/acme/b/") || strings.Contains(out, "not used") {
+		t.Errorf("with --until it shows: %s", out)
 	}
 	canary := client.PutOptions{Scope: d.tenant("acme"), Canary: "refuse"}
 	if _, err := d.Client("/hexr/provisioner/acme/ci").Put(t.Context(), "trap", []byte("x"), canary); err != nil {

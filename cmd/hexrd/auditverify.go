@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -16,10 +17,9 @@ import (
 )
 
 func newAuditVerifyCommand() *cobra.Command {
-	var seen string
+	var seen, required string
 	var missing bool
 	var archived archiveFlags
-	maxLag := 2 * time.Hour // as the alert HexrdWitnessesSilent has it
 	cmd := &cobra.Command{
 		Use:   "verify",
 		Short: "Recompute the audit tree and compare the roots of all nodes",
@@ -28,10 +28,17 @@ each node claims. With --checkpoint, a file that ` + "`hexrd audit checkpoint`" 
 before, it proves that nothing up to there was changed or lost: a majority of the
 members of that time must have signed it. It fails on any difference. With --archive it
 does the same for all rows of an archive, and asks no node. With --witnesses it
-fails unless those have signed all but the archive's last two hours (--max-unwitnessed).`,
+fails unless those have signed its history up to two hours ago (--witnessed-until).`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			o := outputOf(cmd)
+			atLeast, err := parseTime(required)
+			if err != nil {
+				return usageError(err)
+			}
+			if atLeast == nil || cmd.Flags().Changed("witnessed-until") && archived.witnesses.file == "" {
+				return usageError(errors.New("--witnessed-until takes a time, and goes with --witnesses"))
+			}
 			v := &auditreview.Verification{AllowMissing: missing}
 			if seen != "" {
 				if err := v.Load(seen); err != nil {
@@ -45,15 +52,14 @@ fails unless those have signed all but the archive's last two hours (--max-unwit
 					}
 					var until time.Time
 					if trusted != whole {
-						var err error
-						if until, err = auditreview.WitnessedUntil(ctx, whole, trusted, maxLag); err != nil {
+						if until, err = auditreview.WitnessedUntil(ctx, trusted, atLeast.AsTime()); err != nil {
 							return err
 						}
 					}
 					return showVerifiedArchive(o, whole, v.Before, until)
 				})
 			}
-			err := withClient(cmd, func(ctx context.Context, c *client.Client) error { return v.VerifyCluster(ctx, c) })
+			err = withClient(cmd, func(ctx context.Context, c *client.Client) error { return v.VerifyCluster(ctx, c) })
 			if err != nil {
 				return err
 			}
@@ -61,7 +67,7 @@ fails unless those have signed all but the archive's last two hours (--max-unwit
 		},
 	}
 	archived.add(cmd)
-	cmd.Flags().Var(durationFlag{&maxLag}, "max-unwitnessed", "with --witnesses: how long the archive may go on after the last row that they signed")
+	cmd.Flags().StringVar(&required, "witnessed-until", "2h", "with --witnesses: they must have signed all rows before this time; "+timeUsage)
 	cmd.Flags().StringVar(&seen, "checkpoint", "", "a signed checkpoint that was kept")
 	cmd.Flags().BoolVar(&missing, "allow-missing", false, "a node that gives no root is no failure")
 	return cmd

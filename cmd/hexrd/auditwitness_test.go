@@ -68,8 +68,8 @@ func TestKilledWitnessing(t *testing.T) {
 	d.says(ben, 0, "no witness has signed this row yet", "audit", "prove", fmt.Sprint(kept()))
 	newer := d.file("newer", []string{d.run(ben, 0, "audit", "checkpoint").output()})
 	d.says(ben, exitFailed, "the archive is behind", "audit", "verify", "--archive", archive, "--log-key", key, "--checkpoint", newer)
-	for want, args := range map[string][]string{ // the archiver's own rows came after the last signature
-		"witnesses signed only the first": {"verify", "--max-unwitnessed", "1ns", "--witnesses", signed},
+	for want, args := range map[string][]string{
+		"witnesses signed only the first": {"verify", "--witnessed-until", "1ms", "--witnesses", signed},
 		"have not signed this row":        {"prove", fmt.Sprint(kept()), "--witnesses", signed},
 	} {
 		d.says(ben, exitFailed, want, append(append([]string{"audit"}, args...), "--archive", archive, "--log-key", key)...)

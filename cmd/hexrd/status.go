@@ -144,7 +144,7 @@ func problems(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) []string {
 // backupAge says how old the newest backup is, by this machine's clock: the cluster's time stands still without a quorum.
 func backupAge(s *hexrv1.StatusResponse) string {
 	if s.GetLastBackup() == nil {
-		return "none: `hexrd backup run` makes them, with a recovery key (`hexrd recovery create`) or a KMS key"
+		return "none: `hexrd backup --help` says how to make them, and which key that takes"
 	}
 	return max(0, time.Since(s.GetLastBackup().AsTime())).Round(time.Second).String() + " old"
 }

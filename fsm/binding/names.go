@@ -39,22 +39,19 @@ func isPrefix(s string) bool {
 	return s == "" || isPath(s) && !strings.HasSuffix(s, "/") && unambiguous(s)
 }
 
-// These include what Unicode's NFKC turns into such a character. They are listed, since Go's tables change between versions.
-const (
-	dots       = ".\u2024\u2025\u2026\ufe19\ufe30\ufe52\uff0e"
-	separators = "%;\\\u037e\ufe14\ufe54\ufe68\ufe6a\uff05\uff0f\uff1b\uff3c"
-)
+// lookalikes replaces what Unicode's NFKC turns into dots and slashes. They are listed, since Go's tables change between versions.
+var lookalikes = strings.NewReplacer("\u2024", ".", "\ufe52", ".", "\uff0e", ".", "\u2025", "..", "\ufe30", "..", "\uff0f", "/", "\uff3c", "/", "\ufe68", "/")
 
 // unambiguous reports whether all servers find the same segments in a path. Some climb up at "..", and
 // some decode a path twice, merge slashes, or end a segment at a semicolon.
 func unambiguous(path string) bool {
 	decoded, err := url.PathUnescape(path)
-	if err != nil || !utf8.ValidString(decoded) || strings.ContainsAny(decoded, separators) || strings.Contains(strings.ToLower(path), "%2e") {
+	if err != nil || !utf8.ValidString(decoded) || strings.ContainsAny(decoded, `%;\`) || strings.Contains(strings.ToLower(path), "%2e") {
 		return false
 	}
-	segments := strings.Split(decoded, "/")[1:]
+	segments := strings.Split(lookalikes.Replace(decoded), "/")[1:]
 	for i, s := range segments {
-		if strings.Trim(s, dots+" ") == "" && (s != "" || i < len(segments)-1) { // "", ".", "..", ".. "; but a slash may end the path
+		if strings.Trim(s, ". ") == "" && (s != "" || i < len(segments)-1) { // "", ".", "..", ".. "; but a slash may end the path
 			return false
 		}
 		if strings.ContainsFunc(s, func(r rune) bool { return r < ' ' || r == 0x7f }) {

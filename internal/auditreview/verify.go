@@ -101,21 +101,17 @@ func (v *Verification) VerifyArchive(ctx context.Context, a *archive.Archive, ke
 	return nil
 }
 
-// WitnessedUntil returns the time of the last row in the witnessed part of an archive. It fails if the whole archive goes on for
-// longer than maxLag after that: an old signature of the witnesses must not vouch for all that came later.
-func WitnessedUntil(ctx context.Context, whole, witnessed *archive.Archive, maxLag time.Duration) (time.Time, error) {
-	signed, err := witnessed.LastRow(ctx)
+// WitnessedUntil returns the time of the last row in the witnessed part of an archive. It fails if that is before atLeast: whoever
+// has the log's key could keep an old signature of the witnesses, and rewrite or drop all that came later.
+func WitnessedUntil(ctx context.Context, witnessed *archive.Archive, atLeast time.Time) (time.Time, error) {
+	last, err := witnessed.LastRow(ctx)
 	if err != nil {
 		return time.Time{}, err
 	}
-	last, err := whole.LastRow(ctx)
-	if err != nil {
-		return time.Time{}, err
-	}
-	until := time.Unix(0, signed.Time)
-	if lag := time.Duration(last.Time - signed.Time); lag > maxLag {
-		return until, fmt.Errorf("witnesses signed only the first %d of %d rows, up to %s, and the archive goes on for %s more: "+
-			"find out why they stopped, or allow that with --max-unwitnessed", witnessed.Size, whole.Size, until.Format(time.DateTime), lag.Round(time.Second))
+	until := time.Unix(0, last.Time)
+	if until.Before(atLeast) {
+		return until, fmt.Errorf("witnesses signed only the first %d rows, up to %s: find out why they or the archiver stopped. "+
+			"For an archive that is meant to be old, say --witnessed-until", witnessed.Size, until.Format(time.DateTime))
 	}
 	return until, nil
 }

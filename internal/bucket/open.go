@@ -77,7 +77,11 @@ func openLocal(file string) (*Folder, string, error) {
 	if dir == "" {
 		dir = "."
 	}
-	switch err := unix.Access(dir, unix.R_OK|unix.X_OK); { // fileblob lists a directory that it can't read as empty
+	needs := uint32(unix.X_OK)
+	if name == "" { // fileblob lists a directory that it can't read as empty
+		needs |= unix.R_OK
+	}
+	switch err := unix.Access(dir, needs); {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, "", fmt.Errorf("there is no directory %s", dir)
 	case errors.Is(err, fs.ErrPermission):
