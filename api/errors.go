@@ -24,10 +24,10 @@ var (
 		"a valid SVID is required: is yours missing, expired, or of a CA that the nodes don't trust? "+
 			"Those of another trust domain count once an identity rule names it (`hexrd identity add`)")
 	errExpired        = refusal.New(codes.Unauthenticated, "SVID_EXPIRED", "the SVID has expired: call again with a renewed one")
-	errWrongClass     = refusal.New(codes.PermissionDenied, "WRONG_CLASS", "this kind of identity may not do that: `hexrd whoami` shows its class, and docs/identities.md what each class may do")
 	errUnknownMethod  = refusal.New(codes.Unimplemented, "UNKNOWN_METHOD", "this node does not know the method")
 	errSessionMessage = invalid("a session takes messages of up to 32 KiB: make larger calls over gRPC or HTTP")
 	errNotACall       = invalid("the session takes messages of type hexr.v1.Call, each after its length: this is none")
+	errNotARequest    = invalid("request: it is not a message of the method's type, or has too many elements")
 	errCallID         = invalid("id: it is 0, or the session has an unanswered call with the same one: count up from 1")
 	errInternal       = refusal.New(codes.Internal, "INTERNAL", "the node failed to answer; its log has more")
 	errCorrupt        = refusal.New(codes.Internal, "CORRUPT", "the stored data does not decrypt; an operator must look at the node's log")
@@ -134,7 +134,7 @@ func wrongClass(caller fsm.Class, may []fsm.Class) error {
 	for _, c := range may {
 		names = append(names, nameClass(c))
 	}
-	return errWrongClass.With(fmt.Sprintf("not for the class %s, but for %s", nameClass(caller), strings.Join(names, ", ")))
+	return refusal.New(codes.PermissionDenied, "WRONG_CLASS", fmt.Sprintf("not for the class %s, but for %s", nameClass(caller), strings.Join(names, ", ")))
 }
 
 func nameClass(c fsm.Class) string {

@@ -55,55 +55,54 @@ func (t *httpTransport) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		t.serveHealth(w, r, path)
 		return
 	}
+	if err := t.serve(w, r); err != nil {
+		t.calls.metrics.answered(httpMetric, err, 0)
+		writeError(w, err, nil)
+	}
+}
+
+// serve returns an error for a request that does not reach the dispatcher. It has written the answer to any other one.
+func (t *httpTransport) serve(w http.ResponseWriter, r *http.Request) error {
 	peer, err := t.authenticate(r)
 	if err != nil {
-		err = t.calls.replica.refuseIdentity(err)
-		t.calls.metrics.answered(httpMetric, err, 0)
 		closeAfterAnswer(w)
-		writeError(w, err, nil)
-		return
+		return t.calls.replica.refuseIdentity(err)
 	}
 	p, pause, err := t.calls.beginCall(peer)
 	if err != nil {
-		t.calls.metrics.answered(httpMetric, err, 0)
-		if pause > 0 {
-			sleep.For(r.Context(), pause)
-		}
-		writeError(w, err, nil)
-		return
+		sleep.For(r.Context(), pause)
+		return err
 	}
 	defer p.Release()
-	route, err := findRoute(w.Header(), r)
-	switch {
-	case err != nil:
-		writeError(w, err, nil)
-	case route.page != nil:
-		t.servePage(w, r, peer, route)
-	default:
-		t.serveMethod(w, r, peer, p, route)
+	rt, err := findRoute(w.Header(), r)
+	if err != nil {
+		return err
 	}
+	if rt.page != nil {
+		return t.servePage(w, r, peer, rt)
+	}
+	id, err := idempotencyKey(r.Header.Get("Idempotency-Key"))
+	if err != nil {
+		return err
+	}
+	req, err := t.readRequest(w, r, p, rt)
+	if err != nil {
+		return err
+	}
+	md := metadata{requestID: id, traceParent: r.Header.Get("Traceparent"), permit: p}
+	if rt.lines != nil || rt.events != nil {
+		t.serveStream(w, r, peer, rt, md, req)
+	} else {
+		t.serveUnary(w, r, peer, rt, md, req)
+	}
+	return nil
 }
 
 // closeAfterAnswer ends the connection of a caller without an identity. It has no rate of its own, but
 // the listener bounds the connections from its address.
 func closeAfterAnswer(w http.ResponseWriter) { w.Header().Set("Connection", "close") }
 
-func (t *httpTransport) serveMethod(w http.ResponseWriter, r *http.Request, peer Peer, p *ratelimit.Permit, rt *route) {
-	id, err := idempotencyKey(r.Header.Get("Idempotency-Key"))
-	if err != nil {
-		writeError(w, err, nil)
-		return
-	}
-	md := metadata{requestID: id, traceParent: r.Header.Get("Traceparent"), permit: p}
-	req, err := t.readRequest(w, r, p, rt)
-	if err != nil {
-		writeError(w, err, nil)
-		return
-	}
-	if rt.lines != nil || rt.events != nil {
-		t.serveStream(w, r, peer, rt, md, req)
-		return
-	}
+func (t *httpTransport) serveUnary(w http.ResponseWriter, r *http.Request, peer Peer, rt *route, md metadata, req proto.Message) {
 	resp, c, err := t.calls.invoke(r.Context(), peer, rt.method, md, req, t.calls.methods[rt.method].handle.run)
 	if err != nil {
 		writeError(w, err, c)
@@ -111,7 +110,7 @@ func (t *httpTransport) serveMethod(w http.ResponseWriter, r *http.Request, peer
 	}
 	unread := &ratelimit.Connection{}
 	defer t.calls.limits.Forget(unread)
-	writeJSON(countedWriter{w, p, unread}, http.StatusOK, toJSON(resp))
+	writeJSON(countedWriter{w, md.permit, unread}, http.StatusOK, toJSON(resp))
 }
 
 // countedWriter counts an answer as unread until the connection has taken it.
@@ -187,7 +186,7 @@ func (t *httpTransport) serveHealth(w http.ResponseWriter, r *http.Request, path
 }
 
 // servePage serves a page that is no method of the API, and has no audit row.
-func (t *httpTransport) servePage(w http.ResponseWriter, r *http.Request, peer Peer, rt *route) {
+func (t *httpTransport) servePage(w http.ResponseWriter, r *http.Request, peer Peer, rt *route) error {
 	caller, err := t.calls.identify(peer.ID)
 	switch {
 	case err != nil:
@@ -196,11 +195,10 @@ func (t *httpTransport) servePage(w http.ResponseWriter, r *http.Request, peer P
 	default:
 		err = t.calls.replica.checkCaller(&call{peer: peer, caller: caller})
 	}
-	if err != nil {
-		writeError(w, err, nil)
-		return
+	if err == nil {
+		rt.page(t, w, r)
 	}
-	rt.page(t, w, r)
+	return err
 }
 
 func metricsPage(t *httpTransport, w http.ResponseWriter, r *http.Request) {

@@ -37,3 +37,26 @@ func TestDeployedMetrics(t *testing.T) {
 		}
 	}
 }
+
+// TestBrokenRequestsAreCounted: they have no audit row, so the metrics are where an operator sees a broken client.
+func TestBrokenRequestsAreCounted(t *testing.T) {
+	t.Parallel()
+	node := startNode(t)
+	get := func(path string) string {
+		resp, err := node.HTTP("/hexr/auditor/ben").Get("https://" + node.Addresses()[0] + path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer func() { _ = resp.Body.Close() }()
+		body, _ := io.ReadAll(resp.Body)
+		return string(body)
+	}
+	get("/v1/nothing")
+	get("/v1/audit?no_such_field=1")
+	metrics := get("/metrics")
+	for _, reason := range []string{"UNKNOWN_METHOD", "INVALID_ARGUMENT"} {
+		if !regexp.MustCompile(`hexrd_api_calls_total\{.*"` + reason + `".*\} 1\n`).MatchString(metrics) {
+			t.Errorf("%s is not counted", reason)
+		}
+	}
+}

@@ -47,7 +47,7 @@ func (r *replica) fromCaller(c *call, a *fsmpb.Access) *fsmpb.Access {
 		a.Svid, a.TokenDigest = fsmpb.SVIDKind_SVID_KIND_JWT, c.peer.TokenDigest
 	}
 	a.Peer, a.RequestId, a.RequestDigest, a.TraceId = c.peer.Addr, c.requestID[:], c.digest, c.traceID
-	a.Seen = r.state().Time
+	a.Seen = r.state().Time // before the node would stamp it, so that the wait for a leader counts towards STALE
 	if fsm.OperationOf(a) != c.method.audited {
 		panic("api: a method proposes an operation that is not the one of its line in the method table")
 	}

@@ -216,7 +216,8 @@ func (s *session) answer(c sessionCall) (answer *hexrv1.Answer) {
 	}()
 	req := m.handle.newRequest()
 	if err := decodeRequest(c.in.GetRequest(), req); err != nil {
-		return errorAnswer(c.in, invalid("request: it is not a message of the method's type, or has too many elements"), nil)
+		s.calls.metrics.answered(m.name, errNotARequest, 0)
+		return errorAnswer(c.in, errNotARequest, nil)
 	}
 	md := metadata{requestID: requestIDIn(req), traceParent: c.in.GetTraceparent(), permit: c.permit}
 	resp, call, err := s.calls.invoke(c.ctx, s.peer, m.name, md, req, m.handle.run)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc/codes"
@@ -119,6 +120,12 @@ func retriable(err error) bool {
 		return true
 	}
 	return e.Reason == "SVID_EXPIRED" // the next connection has the renewed one
+}
+
+// isThrottled reports whether the caller was beyond a limit that frees itself, unlike a quota or a disk. A single call fails then,
+// so that a broker can pass the refusal on. Rotations, watches and AwaitAnswer wait, since giving up would lose something.
+func isThrottled(err error) bool {
+	return slices.Contains([]string{"RATE_LIMITED", "TOO_MANY_IN_FLIGHT", "TOO_MANY_STREAMS"}, reasonOf(err))
 }
 
 // noQuorum reports whether the node knows no leader, or does not run.

@@ -203,12 +203,6 @@ func isTemporary(err error) bool {
 	return !errors.Is(err, ErrVerify) && (isThrottled(err) || retriable(err))
 }
 
-// isThrottled reports whether the caller was beyond a limit that frees itself, unlike a quota or a disk.
-func isThrottled(err error) bool {
-	var e *Error
-	return errors.As(err, &e) && (e.Reason == "RATE_LIMITED" || e.Reason == "TOO_MANY_IN_FLIGHT")
-}
-
 // resume verifies and commits the version that an earlier rotator staged.
 func (r *rotation) resume(ctx context.Context) (Rotated, error) {
 	s, err := r.client.Get(ctx, r.path, At{Scope: r.o.Scope, Version: r.pending})

@@ -68,20 +68,10 @@ type watch struct {
 
 // mayGoOn reports whether to open the watch again after err.
 func (w *watch) mayGoOn(err error) bool {
-	var e *Error
-	if retriable(err) || errors.Is(err, io.EOF) {
-		return true
-	}
-	if !errors.As(err, &e) {
-		return false
-	}
-	switch e.Reason {
-	case "SLOW_CONSUMER":
-		return true
-	case "RATE_LIMITED", "TOO_MANY_STREAMS": // the node may still count the stream that just ended
+	if isThrottled(err) { // the node may still count the stream that just ended
 		return w.begun
 	}
-	return false
+	return retriable(err) || errors.Is(err, io.EOF) || reasonOf(err) == "SLOW_CONSUMER"
 }
 
 // follow reads the events of one node until that ends the stream or falls silent.

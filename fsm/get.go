@@ -7,7 +7,7 @@ import (
 // get releases a version. It reads the sealed bytes now, while the entry is applied, because a later entry may prune or destroy them
 // before the node answers.
 func (x *access) get(op *fsmpb.Get) *fsmpb.Result {
-	r, v, refused := x.readableIn(op.GetPath(), op.GetScope(), op.GetVersion())
+	r, v, refused := x.readable(op.GetPath(), op.GetScope(), op.GetVersion())
 	switch {
 	case refused != nil:
 		return refused
@@ -17,17 +17,6 @@ func (x *access) get(op *fsmpb.Get) *fsmpb.Result {
 		return outcome(fsmpb.Outcome_OUTCOME_BROKERED)
 	}
 	return x.release(r, v)
-}
-
-// readableIn is readable, also of a scope that the caller names: it may see more of them than it may read.
-func (x *access) readableIn(path, scope string, version uint64) (*record, *fsmpb.VersionMeta, *fsmpb.Result) {
-	if scope != "" {
-		s, err := parseFullScope(scope, x.st.TrustDomain)
-		if err != nil || !MayRead(x.caller, s) {
-			return nil, nil, denied()
-		}
-	}
-	return x.readable(path, scope, version)
 }
 
 // readable finds a version (0: the current one), or returns a refusal. Deleted, destroyed and expired versions count as not found. So

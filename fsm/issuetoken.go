@@ -12,7 +12,7 @@ import (
 // issueToken lets the node that was asked sign a token for a cloud role. The caller passes all checks of
 // a get. The result names the claims and the key that signs them, so every node issues the same token.
 func (x *access) issueToken(op *fsmpb.IssueToken) *fsmpb.Result {
-	r, v, refused := x.readableIn(op.GetPath(), op.GetScope(), 0)
+	r, v, refused := x.readable(op.GetPath(), op.GetScope(), 0)
 	if refused != nil {
 		return refused
 	}

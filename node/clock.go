@@ -102,7 +102,7 @@ func (c leaderClock) time(ctx context.Context) (time.Time, error) {
 	if err == nil {
 		return now, nil
 	}
-	c.peers.askAll(ctx, others, func(s *fsmpb.Server, status PeerStatus) bool {
+	c.peers.askUntil(ctx, others, func(s *fsmpb.Server, status PeerStatus) bool {
 		c.record(s.GetId(), status.Time)
 		return c.agree(others, majority)
 	})

@@ -72,7 +72,7 @@ func (h *handover) successor(ctx context.Context, id string) (to *fsmpb.Server, 
 	}
 	others, _ := h.members.otherVoters()
 	longest := uint64(0)
-	h.peers.askAll(ctx, others, func(s *fsmpb.Server, status PeerStatus) bool {
+	h.peers.askUntil(ctx, others, func(s *fsmpb.Server, status PeerStatus) bool {
 		if status.LastIndex > longest {
 			to, longest = s, status.LastIndex
 		}

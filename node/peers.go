@@ -26,9 +26,9 @@ type peers struct {
 	tasks *tasks.Group
 }
 
-// askAll asks servers where they stand, all at once. It hands the answers to enough, one by one, until
+// askUntil asks servers where they stand, all at once. It hands the answers to enough, one by one, until
 // enough returns true, all have answered, or askTimeout has passed.
-func (p peers) askAll(ctx context.Context, servers []*fsmpb.Server, enough func(*fsmpb.Server, PeerStatus) bool) {
+func (p peers) askUntil(ctx context.Context, servers []*fsmpb.Server, enough func(*fsmpb.Server, PeerStatus) bool) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	type answer struct {

@@ -15,7 +15,10 @@ import (
 // backend is what the API calls (api.Backend). The embedded parts answer the rest.
 type backend struct {
 	node      *node.Node
-	keys      keyring.Config
+	nodeID    string
+	keys      *keyring.Keys
+	signing   keyring.Signing
+	reseal    keyring.Reseal
 	unsealing *keyring.Unsealing
 
 	*status            // Healthy, Status, Members
@@ -28,8 +31,8 @@ func (b backend) Do(ctx context.Context, accesses []*fsmpb.Access) ([]*fsmpb.Res
 }
 
 func (b backend) Store() api.Store    { return b.node.Store() }
-func (b backend) Keys() *seal.Keyring { return b.keys.Keys.Ring() }
-func (b backend) NodeID() string      { return b.keys.NodeID }
+func (b backend) Keys() *seal.Keyring { return b.keys.Ring() }
+func (b backend) NodeID() string      { return b.nodeID }
 
 // Init is refused by the rules, since there is a cluster, unless it is a retry of the very access
 // that this cluster began with.
@@ -46,7 +49,7 @@ func (b backend) Init(ctx context.Context, a *fsmpb.Access) (*fsmpb.Result, erro
 // answer are under 0.
 func (b backend) KeyUses(ctx context.Context) map[uint32][]*hexrv1.KeyUse {
 	out := map[uint32][]*hexrv1.KeyUse{}
-	for _, a := range (keyring.Reseal{Config: b.keys}).AllKeyUses(ctx) {
+	for _, a := range b.reseal.AllKeyUses(ctx) {
 		if a.Err != nil {
 			out[0] = append(out[0], &hexrv1.KeyUse{Node: a.Member.GetId()})
 			continue

@@ -18,12 +18,12 @@ import (
 // Backup writes a backup of this node's store. It includes a checkpoint, signed by the members, of the audit as it was after the
 // entry at index. This node must have applied that entry.
 func (b backend) Backup(ctx context.Context, index, size uint64, out io.Writer) error {
-	signed, err := keyring.Signing{Config: b.keys}.Checkpoint(ctx, index, size)
+	signed, err := b.signing.Checkpoint(ctx, index, size)
 	if err != nil {
 		return err
 	}
 	// Clone before the store is copied, so that the log in the copy knows every key that is active in this keyring.
-	ring := b.keys.Keys.Ring().Clone()
+	ring := b.keys.Ring().Clone()
 	return b.node.Backup(ctx, func(ctx context.Context) (*nodepb.BackupHeader, error) {
 		h := &nodepb.BackupHeader{Checkpoint: signed.Note}
 		return h, b.unsealing.SealForBackup(ctx, h, ring)

@@ -8,7 +8,6 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/internal/refusal"
-	"github.com/hexrdev/hexrd/server/keyring"
 )
 
 var (
@@ -22,17 +21,17 @@ var (
 // Checkpoint signs the audit tree of a size anew. A row that witnesses have signed already is proved by the checkpoint that
 // they signed: it convinces more people.
 func (b backend) Checkpoint(ctx context.Context, index, size uint64, prove *uint64) (*hexrv1.CheckpointResponse, error) {
-	signing, store := keyring.Signing{Config: b.keys}, b.node.Store()
+	store := b.node.Store()
 	st := store.State()
 	resp := &hexrv1.CheckpointResponse{Witnessed: string(st.Witnessed.GetCheckpoint()), Witnesses: st.Settings.GetAuditWitnesses()}
 	var err error
-	if resp.Key, err = signing.LogKey(); err != nil {
+	if resp.Key, err = b.signing.LogKey(); err != nil {
 		return nil, err
 	}
 	if prove != nil && *prove < st.Witnessed.GetSize() {
 		resp.Checkpoint, size = resp.Witnessed, st.Witnessed.GetSize()
 	} else {
-		signed, err := signing.Checkpoint(ctx, index, size)
+		signed, err := b.signing.Checkpoint(ctx, index, size)
 		if err != nil {
 			return nil, err
 		}
@@ -46,7 +45,7 @@ func (b backend) Checkpoint(ctx context.Context, index, size uint64, prove *uint
 
 // CheckSigned returns the size of a checkpoint if the log signed it, and this node's audit had its root then.
 func (b backend) CheckSigned(signed []byte) (uint64, error) {
-	key, err := keyring.Signing{Config: b.keys}.LogKey()
+	key, err := b.signing.LogKey()
 	if err != nil {
 		return 0, err
 	}

@@ -32,6 +32,16 @@ func (i *nodeIdentity) trusts(td spiffeid.TrustDomain) bool {
 	return td == i.td || store != nil && store.State().Trusts(td.Name())
 }
 
+// Refused reports whether a caller may be connected no longer: an operator has blocked it, or no identity rule is for it any more.
+func (i *nodeIdentity) Refused(p cluster.Peer) bool {
+	store := i.store.Load()
+	if store == nil || p.ID == "" || store.State().TrustDomain == "" {
+		return false
+	}
+	caller, err := store.State().Caller(p.ID)
+	return err != nil || store.State().Blocks(caller)
+}
+
 func openIdentity(ctx context.Context, c identity.Config, log *slog.Logger) (*nodeIdentity, error) {
 	c.Logger = log
 	source, err := identity.Open(ctx, c)

@@ -28,9 +28,6 @@ func (s *Server) open(ctx context.Context) (err error) {
 		return fmt.Errorf("make data directory: %w", err)
 	}
 	s.peers = cluster.NewPeers(cluster.PeersConfig{TLS: s.identity, Introduction: s.introduction(), Locate: s.locator.Locate})
-	s.membership = membership.Config{
-		NodeID: s.NodeID(), Address: s.cfg.advertise(), DataDir: s.cfg.DataDir, Peers: s.peers, Logger: s.log,
-	}
 	admitted, err := s.openKeys(ctx)
 	if err != nil {
 		return err
@@ -39,8 +36,8 @@ func (s *Server) open(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	s.members = membership.NewMembers(s.membership, s.keyring.Keys.Ring().ClusterID(), joined)
-	if s.listener, err = s.listen(ctx, s.members); err != nil {
+	s.members = membership.NewMembers(s.local(), s.keys.Ring().ClusterID(), joined)
+	if s.listener, err = s.listen(ctx, admission{s.members, s.identity}); err != nil {
 		return err
 	}
 	s.disk = newDiskWatch(s.cfg.DataDir, s.log)
@@ -102,7 +99,6 @@ func (s *Server) openKeys(ctx context.Context) (admitted bool, err error) {
 	if s.auditKey, err = keyring.OpenAuditKey(s.cfg.DataDir, file.Key, s.NodeID()); err != nil {
 		return false, err
 	}
-	s.membership.AuditKey = s.auditKey.Public().(ed25519.PublicKey)
 	switch {
 	case isNew:
 		admitted, err = s.awaitCluster(ctx, file)
@@ -112,10 +108,17 @@ func (s *Server) openKeys(ctx context.Context) (admitted bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	keys, err := file.Open()
-	s.keyring = keyring.Config{NodeID: s.NodeID(), Keys: keys, AuditKey: s.auditKey, Peers: s.peers, Logger: s.log}
 	s.nodeKey = nodeKey
+	s.keys, err = file.Open()
 	return admitted, err
+}
+
+// local describes this node, once it has its audit key.
+func (s *Server) local() membership.Local {
+	return membership.Local{
+		NodeID: s.NodeID(), Address: s.cfg.advertise(), AuditKey: s.auditKey.Public().(ed25519.PublicKey),
+		DataDir: s.cfg.DataDir, Peers: s.peers, Logger: s.log,
+	}
 }
 
 // introduction is what this node says of itself to others. Until it has a cluster it names none.
@@ -133,13 +136,12 @@ func (s *Server) introduction() cluster.Introduction {
 
 // openNode opens the replica, and gives it to the parts that need it.
 func (s *Server) openNode(admitted bool, admittedBy []string, joinedAfter uint64) (err error) {
-	keys := s.keyring.Keys
 	s.node, err = node.Open(node.Config{
 		ID: s.NodeID(), Dir: s.cfg.DataDir, Address: s.cfg.advertise(),
-		Keys: keys.Ring(), InstallKeys: keys.Install, ExportKeys: keys.Ring().Export,
+		Keys: s.keys.Ring(), InstallKeys: s.keys.Install, ExportKeys: s.keys.Ring().Export,
 		Stream: cluster.NewStreamLayer(s.listener, s.locator.Locate),
 		Peers:  newForwarder(s.peers, s.NodeID(), s.registry), Logger: s.log,
-		Joining: admitted, AskAlso: s.cfg.Join, JoinPeers: admittedBy, JoinedAfter: joinedAfter, AuditKey: s.membership.AuditKey,
+		Joining: admitted, AskAlso: s.cfg.Join, JoinPeers: admittedBy, JoinedAfter: joinedAfter, AuditKey: s.local().AuditKey,
 		Refuse: s.disk.refuse,
 		Limits: node.Limits{
 			SnapshotEntries: s.cfg.Snapshots.Entries, TrailingEntries: s.cfg.Snapshots.Trailing, SnapshotInterval: s.cfg.Snapshots.Interval,
@@ -151,13 +153,18 @@ func (s *Server) openNode(admitted bool, admittedBy []string, joinedAfter uint64
 	if err != nil {
 		return fmt.Errorf("open node: %w", err)
 	}
+	s.identity.store.Store(s.node.Store()) // first, since Open has the listener ask again who is refused
 	s.members.Open(s.node.Store(), s.node)
-	s.identity.store.Store(s.node.Store())
 	log := nodeAccesses{s.node, s.identity.td.Name()}
-	s.membership.Store, s.membership.Replica, s.membership.Record, s.membership.RecordFor = s.node.Store(), s.node, log.record, log.recordFor
-	s.membership.TokenHash, s.membership.ExportKeys, s.membership.Epoch = api.TokenHash, keys.Ring().Export, s.members.Epoch
-	s.keyring.Store, s.keyring.Replica, s.keyring.RecordFor = s.node.Store(), s.node, log.recordFor
-	s.keyring.Record = func(ctx context.Context, a *fsmpb.Access) error { return log.record(ctx, s.NodeID(), a) }
+	s.membership = membership.Config{
+		Local: s.local(), Store: s.node.Store(), Replica: s.node, Record: log.record, RecordFor: log.recordFor,
+		Epoch: s.members.Epoch, TokenHash: api.TokenHash, ExportKeys: s.keys.Ring().Export,
+	}
+	s.keyring = keyring.Config{
+		NodeID: s.NodeID(), Keys: s.keys, AuditKey: s.auditKey, Store: s.node.Store(), Replica: s.node, Peers: s.peers, Logger: s.log,
+		Record:    func(ctx context.Context, a *fsmpb.Access) error { return log.record(ctx, s.NodeID(), a) },
+		RecordFor: log.recordFor,
+	}
 	s.status = &status{nodeID: s.NodeID(), version: s.cfg.Version, node: s.node, peers: s.peers, disk: s.disk, members: s.members, svid: svidWatch{s.identity.source, s.log}}
 	return nil
 }
@@ -168,12 +175,16 @@ func (s *Server) answer() (err error) {
 	registerMetrics(s.registry, s.status, s.identity.source)
 	s.unsealing = keyring.NewUnsealing(s.keyring, s.nodeKey)
 	roots := auditRoots{s.NodeID(), s.node, s.peers}
-	s.front, err = s.serve(s.listener,
-		backend{node: s.node, keys: s.keyring, unsealing: s.unsealing, status: s.status, auditRoots: roots, Changes: membership.Changes{Config: s.membership}},
-		nodeService{
-			node: s.node, status: s.status, auditRoots: roots, Members: s.members, Service: membership.Service{Config: s.membership},
-			Release: keyring.Release{Config: s.keyring}, Reseal: keyring.Reseal{Config: s.keyring}, Signing: keyring.Signing{Config: s.keyring},
-		}, s.registry)
+	signing, reseal := keyring.Signing{Config: s.keyring}, keyring.Reseal{Config: s.keyring}
+	forCallers := backend{
+		node: s.node, nodeID: s.NodeID(), keys: s.keys, signing: signing, reseal: reseal, unsealing: s.unsealing,
+		status: s.status, auditRoots: roots, Changes: membership.Changes{Config: s.membership},
+	}
+	forNodes := nodeService{
+		node: s.node, status: s.status, auditRoots: roots, Members: s.members, Service: membership.Service{Config: s.membership},
+		Release: keyring.Release{Config: s.keyring}, Reseal: reseal, Signing: signing,
+	}
+	s.front, err = s.serve(s.listener, forCallers, forNodes, s.registry)
 	if err == nil && s.cfg.AdminSocket != "" {
 		s.admin, err = openAdmin(s.tasks.Context(), s.cfg.AdminSocket, adminHandler(s.registry, s.Leave, s.releaseFiles, s.unsealing), s.log)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/hexrdev/hexrd/cluster"
 	"github.com/hexrdev/hexrd/identity"
 	"github.com/hexrdev/hexrd/internal/quiet"
+	"github.com/hexrdev/hexrd/server/membership"
 )
 
 const (
@@ -36,6 +37,12 @@ type front struct {
 	http     *http.Server
 	sessions *sessionServer
 	stopping atomic.Bool
+}
+
+// admission says who may stay connected (cluster.Admission).
+type admission struct {
+	*membership.Members // IsMember, Changed
+	*nodeIdentity       // Refused
 }
 
 func (s *Server) listen(ctx context.Context, admission cluster.Admission) (*cluster.Listener, error) {

@@ -29,16 +29,17 @@ type Server struct {
 	tasks    *tasks.Group
 
 	identity   *nodeIdentity
-	auditKey   ed25519.PrivateKey
 	peers      *cluster.Peers
-	membership membership.Config
+	auditKey   ed25519.PrivateKey
 	nodeKey    keyring.NodeKeyFile
-	keyring    keyring.Config
+	keys       *keyring.Keys
 	members    *membership.Members
 	locator    membership.Locator
 	listener   *cluster.Listener
 	disk       *diskWatch
 	node       *node.Node
+	membership membership.Config
+	keyring    keyring.Config
 	status     *status
 	unsealing  *keyring.Unsealing
 	front      *front

@@ -25,7 +25,7 @@ func (s *Server) awaitCluster(ctx context.Context, file keyring.File) (admitted 
 	if err != nil {
 		return false, err
 	}
-	w := membership.NewWaitingNode(s.membership, membership.Join{Addresses: s.cfg.Join, TokenFile: s.cfg.TokenFile}, file, ring)
+	w := membership.NewWaitingNode(s.local(), membership.Join{Addresses: s.cfg.Join, TokenFile: s.cfg.TokenFile}, file, ring)
 	l, err := s.listen(ctx, noMembers{})
 	if err != nil {
 		return false, err

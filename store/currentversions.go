@@ -8,13 +8,13 @@ import (
 	"github.com/hexrdev/hexrd/seal"
 )
 
-// indexedVersions bounds the index: it takes some 100 MiB then.
-const indexedVersions = 3 << 19
+// cachedVersions bounds the cache: it takes some 100 MiB then.
+const cachedVersions = 3 << 19
 
-// currentVersions is an index, in memory, of the records' current versions. A get needs no
+// currentVersions is a cache of the records' current versions. A get needs no
 // more of a record than this, and in a large store most gets would otherwise read and
 // open a head from the disk: with 100,000 secrets a follower applies a get in 11 µs of
-// processor time, and without the index in 29. Only Apply uses it.
+// processor time, and without the cache in 29. Only Apply uses it.
 //
 // It has no pointers, so the garbage collector skips it. It holds only plain records. Deleted records, canaries, and records with
 // labels, a binding, a cloud role, an expiry or a rotation schedule are read from their heads.
@@ -38,7 +38,7 @@ func (c currentVersions) keep(record []byte, h *fsmpb.Head) {
 		delete(c, id)
 		return
 	}
-	if _, known := c[id]; !known && len(c) >= indexedVersions {
+	if _, known := c[id]; !known && len(c) >= cachedVersions {
 		for other := range c { // any one makes room
 			delete(c, other)
 			break
@@ -60,7 +60,7 @@ func plainVersion(h *fsmpb.Head) (currentVersion, bool) {
 	}, true
 }
 
-// head builds a head that lists only the current version. It returns nil if the record is not in the index.
+// head builds a head that lists only the current version. It returns nil if the record is not in the cache.
 func (c currentVersions) head(record []byte) *fsmpb.Head {
 	v, known := c[recordID(record)]
 	if !known {

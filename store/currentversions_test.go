@@ -10,22 +10,22 @@ import (
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
 
-// TestIndexIsBounded: a full index makes room for what is put now, and what it holds is
+// TestCacheIsBounded: a full cache makes room for what is put now, and what it holds is
 // what was put.
-func TestIndexIsBounded(t *testing.T) {
+func TestCacheIsBounded(t *testing.T) {
 	c := currentVersions{}
 	key := func(n uint64) []byte { return binary.BigEndian.AppendUint64(make([]byte, 8), n) }
 	head := func(n uint64) *fsmpb.Head {
 		return &fsmpb.Head{Version: n, Versions: []*fsmpb.VersionMeta{{Version: n, Size: 7}}}
 	}
-	for n := uint64(1); n < indexedVersions+1000; n++ {
+	for n := uint64(1); n < cachedVersions+1000; n++ {
 		c.keep(key(n), head(n))
 		if got := c.head(key(n)); got.GetVersion() != n {
 			t.Fatalf("the record that was put last has version %d, not %d", got.GetVersion(), n)
 		}
 	}
-	if len(c) != indexedVersions {
-		t.Errorf("the index has %d records", len(c))
+	if len(c) != cachedVersions {
+		t.Errorf("the cache has %d records", len(c))
 	}
 }
 
@@ -52,8 +52,8 @@ func TestRowCacheIsBounded(t *testing.T) {
 	}
 }
 
-// TestIndexKnowsEveryField: a get from the index sees none of a head's other fields. A new one that refuses gets would be ignored.
-func TestIndexKnowsEveryField(t *testing.T) {
+// TestCacheKnowsEveryField: a get from the cache sees none of a head's other fields. A new one that refuses gets would be ignored.
+func TestCacheKnowsEveryField(t *testing.T) {
 	for m, known := range map[proto.Message]int{&fsmpb.Head{}: 15, &fsmpb.VersionMeta{}: 11} {
 		if d := m.ProtoReflect().Descriptor(); d.Fields().Len() != known {
 			t.Errorf("%s has other fields now: if a get reads one of them, make plainVersion refuse it. Then correct the number here", d.Name())

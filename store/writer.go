@@ -88,7 +88,7 @@ func (w *writer) row(key string) []byte {
 	return row
 }
 
-// Current is from memory where the index has it.
+// Current is from memory where currentVersions has it.
 func (w *writer) Current(record []byte) *fsmpb.Head {
 	if h := w.cache.current.head(record); h != nil {
 		return h

@@ -18,17 +18,19 @@ import (
 // retryPause is how long a node waits before it asks others again.
 const retryPause = 500 * time.Millisecond
 
-// Config is what the parts of this package know of their node, and what they call.
-type Config struct {
+// Local is what a node knows of itself before it belongs to a cluster.
+type Local struct {
 	NodeID   string
 	Address  string            // where other nodes reach this one
 	AuditKey ed25519.PublicKey // verifies this node's signatures of checkpoints, and that its disk is the member's
 	DataDir  string
 	Peers    Peers
 	Logger   *slog.Logger
+}
 
-	// A node that belongs to no cluster does without the rest.
-
+// Config is what a member of a cluster has: a replica, and ways to put accesses through its log.
+type Config struct {
+	Local
 	Store   Store
 	Replica Replica
 	// Record puts an access through the log in the name of a node. It returns refusal.Denied
@@ -75,7 +77,7 @@ type Replica interface {
 
 // FirstMember completes the access that begins a cluster: this node is its first member, and
 // its keys are the first.
-func (c Config) FirstMember(a *fsmpb.Access, ring *seal.Keyring) {
+func (c Local) FirstMember(a *fsmpb.Access, ring *seal.Keyring) {
 	b := a.GetBootstrap()
 	b.Member = &fsmpb.Member{Id: c.NodeID, Address: c.Address, AuditKey: c.AuditKey}
 	b.Keys = fsm.KeyReports(ring)

@@ -40,7 +40,7 @@ func TestRejoinedNodeIsLeftAlone(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		membership.Service{Config: membership.Config{
-			NodeID: "n1", Store: &rejoinStore{}, Replica: leaderOfTwo{}, Logger: slog.New(slog.NewTextHandler(&log, nil)),
+			Local: membership.Local{NodeID: "n1", Logger: slog.New(slog.NewTextHandler(&log, nil))}, Store: &rejoinStore{}, Replica: leaderOfTwo{},
 		}}.FinishRemovals(ctx)
 		if log.Len() > 0 {
 			t.Error(log.String())

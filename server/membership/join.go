@@ -23,14 +23,14 @@ const (
 
 // askToJoin asks to be admitted, unless the same token was refused a short while ago.
 func (w *WaitingNode) askToJoin(ctx context.Context) (admitted bool, err error) {
-	if IsRestoring(w.cfg.DataDir) {
+	if IsRestoring(w.local.DataDir) {
 		w.explain(errRestoring)
 		return false, nil
 	}
 	if len(w.join.Addresses) == 0 || w.refusedToken == w.join.token() && time.Since(w.refusedAt) < refusedPause {
 		return false, nil
 	}
-	resp, err := w.askAll(ctx)
+	resp, err := w.joinAny(ctx)
 	if resp == nil {
 		w.explain(err)
 		return false, nil
@@ -38,9 +38,9 @@ func (w *WaitingNode) askToJoin(ctx context.Context) (admitted bool, err error) 
 	return true, w.accept(resp)
 }
 
-// askAll asks one node of --join after the other, until one admits this node or refuses. It
+// joinAny asks one node of --join after the other, until one admits this node or refuses. It
 // returns nothing at all if every one of them says that it belongs to no cluster either.
-func (w *WaitingNode) askAll(ctx context.Context) (*clusterpb.JoinResponse, error) {
+func (w *WaitingNode) joinAny(ctx context.Context) (*clusterpb.JoinResponse, error) {
 	token := w.join.token()
 	w.refusedAt = time.Time{}
 	var advice, why error
@@ -79,10 +79,10 @@ func whyNotReached(ctx context.Context, addr string) error {
 func (w *WaitingNode) ask(ctx context.Context, addr, token string) (*clusterpb.JoinResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, admitTimeout)
 	defer cancel()
-	req := &clusterpb.JoinRequest{Address: w.cfg.Address, Token: []byte(token)}
+	req := &clusterpb.JoinRequest{Address: w.local.Address, Token: []byte(token)}
 	var resp *clusterpb.JoinResponse
 	err := followLeader("", addr, func(_, addr string) (err error) {
-		resp, err = w.cfg.Peers.Join(ctx, addr, req)
+		resp, err = w.local.Peers.Join(ctx, addr, req)
 		return err
 	})
 	return resp, err
@@ -91,7 +91,7 @@ func (w *WaitingNode) ask(ctx context.Context, addr, token string) (*clusterpb.J
 // accept saves what the cluster that admitted this node has sent. The keyring comes last: a
 // node that has one belongs to its cluster, also after a crash.
 func (w *WaitingNode) accept(resp *clusterpb.JoinResponse) error {
-	if err := saveJoinPeers(w.cfg.DataDir, resp); err != nil {
+	if err := saveJoinPeers(w.local.DataDir, resp); err != nil {
 		return err
 	}
 	ring, err := seal.ImportKeyring(resp.GetKeyring())

@@ -38,13 +38,13 @@ func TestLeaveGoesOn(t *testing.T) {
 	n1, tries := &fsmpb.Member{Id: "n1"}, 0
 	r := leaving{state: &fsm.State{Members: &fsmpb.Members{Members: []*fsmpb.Member{n1}}}}
 	self := membership.Self{Config: membership.Config{
-		NodeID: "n1", Store: r, Replica: r,
-		Peers: leaderOf{change: func() error {
+		Store: r, Replica: r,
+		Local: membership.Local{NodeID: "n1", Peers: leaderOf{change: func() error {
 			if tries++; tries == 1 {
 				return refusal.Denied
 			}
 			return nil
-		}},
+		}}},
 		Record: func(context.Context, string, *fsmpb.Access) error {
 			if n1.GetRemoved() {
 				return refusal.Denied

@@ -23,7 +23,7 @@ const askInterval = time.Second
 // raft's configuration, has the disk with which it last joined, and is of this epoch. A lagging follower has an old configuration
 // and must not lock out a new leader, so it asks the other members before it refuses a node.
 type Members struct {
-	cfg     Config               // without Store and Replica, which Open brings
+	local   Local
 	joined  *clusterpb.JoinPeers // what this node was told when it joined; nil: the cluster began on it
 	epoch   cluster.Epoch        // of then
 	opened  chan struct{}        // closed by Open
@@ -37,8 +37,8 @@ type Members struct {
 }
 
 // NewMembers knows only the nodes that admitted this one, until Open.
-func NewMembers(c Config, clusterID [16]byte, joined *clusterpb.JoinPeers) *Members {
-	m := &Members{cfg: c, joined: joined, opened: make(chan struct{}), asked: map[string]time.Time{}}
+func NewMembers(local Local, clusterID [16]byte, joined *clusterpb.JoinPeers) *Members {
+	m := &Members{local: local, joined: joined, opened: make(chan struct{}), asked: map[string]time.Time{}}
 	if epoch, err := cluster.ParseEpoch(joined.GetEpoch()); err == nil {
 		m.epoch = epoch
 	}
@@ -148,7 +148,7 @@ func (m *Members) hasCaughtUp() bool {
 // Votes reports whether this node is a voter. An old configuration may list a disk that this one replaces.
 func (m *Members) Votes() bool {
 	return m.hasCaughtUp() && slices.ContainsFunc(m.store.State().Configuration.GetServers(), func(s *fsmpb.Server) bool {
-		return s.GetId() == m.cfg.NodeID && s.GetVoter()
+		return s.GetId() == m.local.NodeID && s.GetVoter()
 	})
 }
 
@@ -174,7 +174,7 @@ func (m *Members) othersKnow(p cluster.Peer, known map[string]string) bool {
 	}
 	found := false
 	for _, a := range cluster.AskAll(context.Background(), slices.Collect(maps.Keys(ask)), func(ctx context.Context, peer string) (*clusterpb.StatusResponse, error) {
-		return m.cfg.Peers.Status(ctx, peer, ask[peer], "")
+		return m.local.Peers.Status(ctx, peer, ask[peer], "")
 	}) {
 		if a.Err != nil || a.Value.GetConfigurationIndex() <= newest {
 			continue
@@ -207,14 +207,4 @@ func (m *Members) Changed() <-chan struct{} {
 		return m.store.Changed()
 	}
 	return m.opened
-}
-
-// Refused reports whether a caller may be connected no longer: an operator has blocked it, or no
-// identity rule is for it any more.
-func (m *Members) Refused(p cluster.Peer) bool {
-	if !m.isOpen() || p.ID == "" || m.store.State().TrustDomain == "" {
-		return false
-	}
-	caller, err := m.store.State().Caller(p.ID)
-	return err != nil || m.store.State().Blocks(caller)
 }

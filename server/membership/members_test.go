@@ -58,7 +58,7 @@ func servers(ids ...string) (out []*fsmpb.Server) {
 func TestStrangerKeepsNoLeaderOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var asked atomic.Int64
-		members := membership.NewMembers(membership.Config{NodeID: "n1", Peers: others{status: func(string) (*clusterpb.StatusResponse, error) {
+		members := membership.NewMembers(membership.Local{NodeID: "n1", Peers: others{status: func(string) (*clusterpb.StatusResponse, error) {
 			asked.Add(1)
 			return &clusterpb.StatusResponse{ConfigurationIndex: 20, Members: []*clusterpb.Member{{Id: "n1"}, {Id: "n2"}, {Id: "leader"}}}, nil
 		}}}, [16]byte{1}, nil)
@@ -96,7 +96,7 @@ func TestAdmittedByTheLastMember(t *testing.T) {
 		{"one of the disk that n5 has lost", servers("n1", "n5"), 11, true, false},
 		{"a later one without n4", servers("n5", "n6"), 9, false, true},
 	} {
-		members := membership.NewMembers(membership.Config{NodeID: "n5", Peers: nobody}, [16]byte{1}, &clusterpb.JoinPeers{
+		members := membership.NewMembers(membership.Local{NodeID: "n5", Peers: nobody}, [16]byte{1}, &clusterpb.JoinPeers{
 			Members: []*clusterpb.Member{{Id: "n4", Address: "127.0.0.1:4"}}, Index: c.joined,
 		})
 		if !members.IsMember(peer("n4")) {
@@ -162,7 +162,7 @@ func TestFoundAddressIsForgotten(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				m := &mover{}
-				members := membership.NewMembers(membership.Config{NodeID: "n1", Peers: m}, [16]byte{1}, nil)
+				members := membership.NewMembers(membership.Local{NodeID: "n1", Peers: m}, [16]byte{1}, nil)
 				members.Open(m, m)
 				m.set("", "old", "joined")
 				var locator membership.Locator

@@ -54,7 +54,7 @@ func TestPromotion(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		go membership.Promotion{Config: membership.Config{
-			NodeID: "n1", Store: l, Replica: l, Peers: peers, Logger: slog.New(slog.NewTextHandler(&log, nil)),
+			Local: membership.Local{NodeID: "n1", Peers: peers, Logger: slog.New(slog.NewTextHandler(&log, nil))}, Store: l, Replica: l,
 			Record: func(_ context.Context, _ string, a *fsmpb.Access) error {
 				if a.GetMemberPromote().GetNodeId() != "n2" {
 					t.Errorf("it records %v", a)

@@ -91,13 +91,13 @@ func TestRemovedLeaderHandsOver(t *testing.T) {
 // serviceOf returns the service of n1, which can log nothing. The other nodes that have a role answer, and the rest are down.
 func serviceOf(r *voters, roles map[string]string) membership.Service {
 	return membership.Service{Config: membership.Config{
-		NodeID: "n1", Store: r, Replica: r,
-		Peers: others{status: func(id string) (*clusterpb.StatusResponse, error) {
+		Store: r, Replica: r,
+		Local: membership.Local{NodeID: "n1", Peers: others{status: func(id string) (*clusterpb.StatusResponse, error) {
 			if roles[id] == "" {
 				return nil, refusal.NotReached
 			}
 			return &clusterpb.StatusResponse{Role: roles[id]}, nil
-		}},
+		}}},
 		RecordFor: func(context.Context, cluster.Peer, *fsmpb.Access) error { return errors.New("the change was logged") },
 	}}
 }

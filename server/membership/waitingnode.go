@@ -29,7 +29,7 @@ const (
 // started. It asks the nodes of its --join to admit it, until one does. It becomes the first
 // node of a new cluster only if an operator says so, with `hexrd init`.
 type WaitingNode struct {
-	cfg   Config
+	local Local
 	join  Join
 	keys  KeyFile
 	ring  *seal.Keyring // of the cluster that may begin here; in memory until then
@@ -65,8 +65,8 @@ type initCall struct {
 
 // NewWaitingNode allocates; Run does the work. The ring is that of the cluster that may begin
 // here.
-func NewWaitingNode(c Config, j Join, keys KeyFile, ring *seal.Keyring) *WaitingNode {
-	w := &WaitingNode{cfg: c, join: j, keys: keys, ring: ring, inits: make(chan initCall), over: make(chan struct{})}
+func NewWaitingNode(local Local, j Join, keys KeyFile, ring *seal.Keyring) *WaitingNode {
+	w := &WaitingNode{local: local, join: j, keys: keys, ring: ring, inits: make(chan initCall), over: make(chan struct{})}
 	var why error
 	if len(j.Addresses) > 0 {
 		why = fmt.Errorf("it asks %s to admit it", strings.Join(j.Addresses, ", "))
@@ -135,10 +135,10 @@ func (w *WaitingNode) Init(ctx context.Context, a *fsmpb.Access) (*fsmpb.Result,
 func (w *WaitingNode) begin(ctx context.Context, a *fsmpb.Access) (admitted bool, err error) {
 	w.beginning.Store(true)
 	defer func() { w.beginning.Store(err == nil) }()
-	if IsRestoring(w.cfg.DataDir) {
+	if IsRestoring(w.local.DataDir) {
 		return false, refusal.New(codes.FailedPrecondition, "RESTORING", errRestoring.Error())
 	}
-	resp, err := w.askAll(ctx)
+	resp, err := w.joinAny(ctx)
 	if err != nil {
 		w.explain(err)
 		return false, refuseInit(err)
@@ -150,8 +150,8 @@ func (w *WaitingNode) begin(ctx context.Context, a *fsmpb.Access) (admitted bool
 		return true, refusal.New(codes.FailedPrecondition, "JOINS_CLUSTER", "the nodes of --join have a cluster, and have just admitted this node to it")
 	}
 	return false, w.keys.SaveFirst(w.ring, func() error {
-		w.cfg.FirstMember(a, w.ring)
-		if err := node.BeginCluster(node.Config{ID: w.cfg.NodeID, Dir: w.cfg.DataDir, Address: w.cfg.Address, Keys: w.ring}, a); err != nil {
+		w.local.FirstMember(a, w.ring)
+		if err := node.BeginCluster(node.Config{ID: w.local.NodeID, Dir: w.local.DataDir, Address: w.local.Address, Keys: w.ring}, a); err != nil {
 			return fmt.Errorf("begin the log: %w", err)
 		}
 		return nil
@@ -170,7 +170,7 @@ func refuseInit(why error) error {
 // AnswerJoin refuses a node that asks this one to admit it. It says whether that node may
 // begin a cluster.
 func (w *WaitingNode) AnswerJoin(from cluster.Peer) error {
-	if w.beginning.Load() && from.Node != w.cfg.NodeID {
+	if w.beginning.Load() && from.Node != w.local.NodeID {
 		return refusal.NotYet.With("an operator is making it the first node of a cluster")
 	}
 	return refusal.NoCluster
@@ -187,15 +187,15 @@ func (w *WaitingNode) reason(why error) string {
 		return fmt.Sprintf("not a member of any cluster yet: %v", why)
 	case len(w.join.Addresses) > 0:
 		return fmt.Sprintf("not a member of any cluster yet, and neither are %s: run `hexrd init --addr %s` on an operator's machine "+
-			"to begin a new one here, or `hexrd restore` a backup", strings.Join(w.join.Addresses, ", "), w.cfg.Address)
+			"to begin a new one here, or `hexrd restore` a backup", strings.Join(w.join.Addresses, ", "), w.local.Address)
 	}
 	return fmt.Sprintf("not a member of any cluster yet: run `hexrd init --addr %s` on an operator's machine to begin one here, "+
-		"start this node with --join to join one, or `hexrd restore` a backup", w.cfg.Address)
+		"start this node with --join to join one, or `hexrd restore` a backup", w.local.Address)
 }
 
 // explain records why the node still waits, and logs the reason if it is a new one.
 func (w *WaitingNode) explain(why error) {
 	if old := w.why.Swap(&why); old == nil || w.reason(*old) != w.reason(why) {
-		w.cfg.Logger.Warn("this node waits", "reason", w.reason(why))
+		w.local.Logger.Warn("this node waits", "reason", w.reason(why))
 	}
 }
