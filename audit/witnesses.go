@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
+	tlognote "github.com/transparency-dev/formats/note"
 	"github.com/transparency-dev/formats/witness"
 	"golang.org/x/mod/sumdb/note"
 )
@@ -49,4 +51,19 @@ func (w Witnesses) Check(signed []byte) error {
 		return fmt.Errorf("%w: %w", ErrCheckpoint, err)
 	}
 	return nil
+}
+
+// SignedAt returns when the first of the witnesses signed a checkpoint, by its own clock; zero: none did. Unlike a row's time,
+// whoever has the log's key can't choose it.
+func (w Witnesses) SignedAt(signed []byte) (first time.Time) {
+	n, err := note.Open(signed, note.VerifierList(slices.Collect(maps.Values(w.Keys()))...))
+	if err != nil {
+		return first
+	}
+	for _, s := range n.Sigs {
+		if at, err := tlognote.CoSigV1Timestamp(s); err == nil && (first.IsZero() || at.Before(first)) {
+			first = at
+		}
+	}
+	return first
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	tlognote "github.com/transparency-dev/formats/note"
 	"golang.org/x/mod/sumdb/note"
@@ -41,6 +42,9 @@ func TestWitnesses(t *testing.T) {
 	}
 	if err := two.Check(signed(signers[0], signers[2])); err != nil {
 		t.Errorf("two signed: %v", err)
+	}
+	if at := two.SignedAt(signed(signers[0], signers[2])); time.Since(at).Abs() > time.Minute {
+		t.Errorf("they signed just now, and not at %v", at)
 	}
 	forged := strings.Replace(string(signed(signers...)), "\nAAAA", "\nAAAB", 1) // the root's first bytes
 	for what, n := range map[string][]byte{

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -33,7 +34,7 @@ func (c *Client) AwaitAnswer(ctx context.Context, r *hexrv1.SecretRequest) (*hex
 		all, err := c.Requests(ctx)
 		i := slices.IndexFunc(all, func(o *hexrv1.SecretRequest) bool { return o.GetId() == r.GetId() })
 		switch {
-		case err != nil && !retriable(err) && !isThrottled(err):
+		case err != nil && !retriable(err) && !errors.Is(err, ErrThrottled): // an answer takes hours, and a limit passes
 			return nil, err
 		case err == nil && i < 0:
 			return nil, fmt.Errorf("%w: request %d has ended, and nobody answered", ErrNotFound, r.GetId())

@@ -16,6 +16,7 @@ import (
 	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/archive"
+	"github.com/hexrdev/hexrd/internal/auditreview"
 	"github.com/hexrdev/hexrd/internal/bucket"
 )
 
@@ -138,6 +139,10 @@ func (a *archiveFlags) query(cmd *cobra.Command, req *hexrv1.QueryRequest, show 
 			what := "the archive"
 			if from != whole {
 				what = "the witnessed part of the archive"
+				// A search by time relies on the order of the rows, and a forger could hide rows by breaking it.
+				if err := new(auditreview.Verification).VerifyArchive(ctx, from, a.key); err != nil {
+					return err
+				}
 			}
 			cmd.PrintErrf("%s ends with row %d, of %s\n", what, last.Index, time.Unix(0, last.Time).Format(time.DateTime))
 			return show(from.Query(ctx, req))

@@ -28,7 +28,7 @@ new and what lies unused. With --caller it reads that agent's rows alone, and wi
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			from, err1 := parseTime(since)
 			to, err2 := parseTime(until)
-			_, err3 := (&hexrv1.QueryRequest{Since: from, Until: to}).Query()
+			_, err3 := (&hexrv1.QueryRequest{Since: from, Until: to, Caller: caller}).Query()
 			if err := errors.Join(err1, err2, err3); err != nil {
 				return usageError(err)
 			}

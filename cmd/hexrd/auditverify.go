@@ -17,7 +17,7 @@ import (
 )
 
 func newAuditVerifyCommand() *cobra.Command {
-	var seen, required string
+	var seen, witnessedAfter string
 	var missing bool
 	var archived archiveFlags
 	cmd := &cobra.Command{
@@ -28,16 +28,16 @@ each node claims. With --checkpoint, a file that ` + "`hexrd audit checkpoint`" 
 before, it proves that nothing up to there was changed or lost: a majority of the
 members of that time must have signed it. It fails on any difference. With --archive it
 does the same for all rows of an archive, and asks no node. With --witnesses it
-fails unless those have signed its history up to two hours ago (--witnessed-until).`,
+fails unless those have signed it within the last two hours (--witnessed-after).`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			o := outputOf(cmd)
-			atLeast, err := parseTime(required)
+			after, err := parseTime(witnessedAfter)
 			if err != nil {
 				return usageError(err)
 			}
-			if atLeast == nil || cmd.Flags().Changed("witnessed-until") && archived.witnesses.file == "" {
-				return usageError(errors.New("--witnessed-until takes a time, and goes with --witnesses"))
+			if after == nil || cmd.Flags().Changed("witnessed-after") && archived.witnesses.file == "" {
+				return usageError(errors.New("--witnessed-after takes a time, and goes with --witnesses"))
 			}
 			v := &auditreview.Verification{AllowMissing: missing}
 			if seen != "" {
@@ -50,13 +50,14 @@ fails unless those have signed its history up to two hours ago (--witnessed-unti
 					if err := v.VerifyArchive(ctx, whole, archived.key); err != nil {
 						return err
 					}
-					var until time.Time
-					if trusted != whole {
-						if until, err = auditreview.WitnessedUntil(ctx, trusted, atLeast.AsTime()); err != nil {
-							return err
+					var signed time.Time
+					if trusted != whole { // a forger could keep an old signature, and rewrite or drop all that came later
+						if signed = archived.witnesses.SignedAt(trusted.Note); signed.Before(after.AsTime()) {
+							return fmt.Errorf("witnesses signed only the first %d rows, at %s: find out why they or the archiver stopped. "+
+								"For an archive that is meant to be old, say --witnessed-after", trusted.Size, local(signed))
 						}
 					}
-					return showVerifiedArchive(o, whole, v.Before, until)
+					return showVerifiedArchive(o, whole, v.Before, signed)
 				})
 			}
 			err = withClient(cmd, func(ctx context.Context, c *client.Client) error { return v.VerifyCluster(ctx, c) })
@@ -67,7 +68,7 @@ fails unless those have signed its history up to two hours ago (--witnessed-unti
 		},
 	}
 	archived.add(cmd)
-	cmd.Flags().StringVar(&required, "witnessed-until", "2h", "with --witnesses: they must have signed all rows before this time; "+timeUsage)
+	cmd.Flags().StringVar(&witnessedAfter, "witnessed-after", "2h", "with --witnesses: they must have signed after this time; "+timeUsage)
 	cmd.Flags().StringVar(&seen, "checkpoint", "", "a signed checkpoint that was kept")
 	cmd.Flags().BoolVar(&missing, "allow-missing", false, "a node that gives no root is no failure")
 	return cmd
@@ -97,18 +98,18 @@ func showVerified(o output, v *auditreview.Verification) error {
 	return err
 }
 
-// showVerifiedArchive takes the time of the last witnessed row; zero: no witnesses were named.
-func showVerifiedArchive(o output, a *archive.Archive, before *audit.Checkpoint, witnessedUntil time.Time) error {
+// showVerifiedArchive takes when the witnesses signed; zero: none were named.
+func showVerifiedArchive(o output, a *archive.Archive, before *audit.Checkpoint, witnessedAt time.Time) error {
 	if o.json {
 		result := map[string]any{"size": a.Size, "root": hex.EncodeToString(a.Root[:]), "origin": a.Origin()}
-		if !witnessedUntil.IsZero() {
-			result["witnessed"], result["witnessed_until"] = a.Witnessed.Size, witnessedUntil.UTC()
+		if !witnessedAt.IsZero() {
+			result["witnessed"], result["witnessed_at"] = a.Witnessed.Size, witnessedAt.UTC()
 		}
 		return o.object(result)
 	}
-	if !witnessedUntil.IsZero() {
-		if _, err := fmt.Fprintf(o.w, "witnesses signed the first %d rows, up to %s; the other %d have only the log's signature\n",
-			a.Witnessed.Size, local(witnessedUntil), a.Size-a.Witnessed.Size); err != nil {
+	if !witnessedAt.IsZero() {
+		if _, err := fmt.Fprintf(o.w, "witnesses signed the first %d rows at %s; the other %d have only the log's signature\n",
+			a.Witnessed.Size, local(witnessedAt), a.Size-a.Witnessed.Size); err != nil {
 			return err
 		}
 	}

@@ -20,7 +20,7 @@ func newRunCommand() *cobra.Command {
 	var wanted program.Config
 	var as string
 	cmd := &cobra.Command{
-		Use:   "run [--env NAME=PATH]... -- CMD [ARG...]",
+		Use:   "run [flags] -- CMD [ARG...]",
 		Short: "Run a program with the secrets that it may use",
 		Long: `Run a program as this agent, with its secrets in environment variables.
 

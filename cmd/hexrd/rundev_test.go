@@ -36,7 +36,7 @@ func TestRunWithoutConfiguration(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if out := hexrd("run", "--", "true"); !strings.Contains(out, "holds DATABASE_URL, OPENAI_API_KEY, which hexrd doesn't have") {
+	if out := hexrd("run", "--", "true"); !strings.Contains(out, "holds DATABASE_URL, OPENAI_API_KEY, which the agent") {
 		t.Errorf("it does not offer to import .env: %s", out)
 	}
 	defer hexrd("dev", "stop")
@@ -125,7 +125,7 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 		{"shop", "$0 request list || true", "/hexr/provisioner/dev/ann"},
 		{"shop", "echo DB=next >.env; $0 run --import .env true", "replaced its DB"},
 		{"shop", "echo DB=newest >new.env; $0 run --import new.env true; $0 run true", "gets hexrd's DB, whatever .env says"},
-		{"shop", "echo MORE=1 >>.env; $0 run true", "holds MORE, which hexrd doesn't have: `hexrd run --import FILE -- true` stores the lines of a file\nhexrd: the program gets hexrd's DB,"},
+		{"shop", "echo MORE=1 >>.env; $0 run true", "holds MORE, which the agent dev/shop doesn't have: `hexrd run --as dev/shop --import FILE -- true` stores the lines of a file\nhexrd: the program gets hexrd's DB,"},
 		{"shop", key + "$0 run --import .env true; echo OPENAI_BASE_URL=http://gateway >>.env; $0 run true", "holds OPENAI_BASE_URL, which"},
 		{"shop", key + "$0 run --import .env true; $0 run true", "gets hexrd's OPENAI_API_KEY, whatever"},
 		{"shop", key + "$0 run --import .env true 2>&1 | grep -c whatever || true", "0\n"},
@@ -160,6 +160,7 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 		{"own", "echo OWN CA >own.pem; REQUESTS_CA_BUNDLE=own.pem $0 run --proxy sh -c 'cat $REQUESTS_CA_BUNDLE'", "OWN CA\n\n-----BEGIN"},
 		{"own", "HTTPS_PROXY=http://corp $0 run --proxy true", "the HTTPS_PROXY that you had"},
 		{"declared", `echo '@hexr_agent("a", tenant="acme")' >a.py; $0 run sh -c "$0 whoami" a.py`, "/agent/acme/a/main"},
+		{"declared", `echo A=1 >.env; $0 run true a.py`, "hexrd run --as acme/a --import FILE"},
 		{"declared", `echo '@hexr_agent("b", "acme")' >b.py; $0 run sh -c "$0 whoami" b.py`, "/agent/acme/b/main"},
 	} {
 		shell := exec.CommandContext(t.Context(), "sh", "-c", `mkdir -p "$1"; cd "$1"; `+step.script, binary(t), step.project)

@@ -93,6 +93,9 @@ func describe(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) string {
 		say("WARNING", "%s", problem)
 	}
 	say("cluster", "%s", s.GetClusterId())
+	if s.GetEpoch() != "" { // a restored cluster has the ID of its original
+		say("epoch", "%s", s.GetEpoch())
+	}
 	if m == nil {
 		say("node", "%s (%s, ready: %t)", s.GetNode(), s.GetRole(), s.GetReady())
 	} else {

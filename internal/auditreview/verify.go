@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"time"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/audit"
@@ -99,21 +98,6 @@ func (v *Verification) VerifyArchive(ctx context.Context, a *archive.Archive, ke
 	}
 	v.Now = a.Checkpoint
 	return nil
-}
-
-// WitnessedUntil returns the time of the last row in the witnessed part of an archive. It fails if that is before atLeast: whoever
-// has the log's key could keep an old signature of the witnesses, and rewrite or drop all that came later.
-func WitnessedUntil(ctx context.Context, witnessed *archive.Archive, atLeast time.Time) (time.Time, error) {
-	last, err := witnessed.LastRow(ctx)
-	if err != nil {
-		return time.Time{}, err
-	}
-	until := time.Unix(0, last.Time)
-	if until.Before(atLeast) {
-		return until, fmt.Errorf("witnesses signed only the first %d rows, up to %s: find out why they or the archiver stopped. "+
-			"For an archive that is meant to be old, say --witnessed-until", witnessed.Size, until.Format(time.DateTime))
-	}
-	return until, nil
 }
 
 // header begins anew: a client that moves on to another node starts over.

@@ -28,7 +28,7 @@ var (
 )
 
 // ErrUnset refuses a reference that python-dotenv would replace with "".
-var ErrUnset = errors.New("uses a ${NAME} that neither this file nor the shell sets: set it above that line, or write ${NAME:-} if it may be empty")
+var ErrUnset = errors.New("uses a ${NAME} that neither this file nor the shell sets, and stored variables are not used: set it above that line, or write ${NAME:-} if it may be empty")
 
 // Read parses the file at a path.
 func Read(path string) (map[string]string, error) {

@@ -14,7 +14,6 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker"
-	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/unixsocket"
 )
@@ -23,14 +22,14 @@ import (
 const BrokerEnv = "HEXR_BROKER"
 
 // openFront leads the program through the broker, if there are secrets or a proxy for it.
-func (a *Access) openFront(ctx context.Context, cfg *Config, c *client.Client, secrets agentSecrets) error {
+func (a *Access) openFront(ctx context.Context, cfg *Config, secrets agentSecrets) error {
 	if len(secrets.brokered) == 0 && !cfg.Proxy {
 		return nil
 	}
 	if cfg.Broker == "" && cfg.DevDir == "" {
 		return cfg.withoutBroker(secrets)
 	}
-	socket, err := cfg.brokerSocket(ctx, c)
+	socket, err := cfg.brokerSocket(ctx)
 	if err != nil {
 		return err
 	}
@@ -52,23 +51,18 @@ func (cfg *Config) withoutBroker(secrets agentSecrets) error {
 }
 
 // brokerSocket is the one that is named, or that of the agent's tenant in the dev cluster.
-func (cfg *Config) brokerSocket(ctx context.Context, c *client.Client) (string, error) {
+func (cfg *Config) brokerSocket(ctx context.Context) (string, error) {
 	if cfg.Broker != "" {
 		return cfg.Broker, nil
 	}
-	who, err := c.WhoAmI(ctx)
-	if err != nil {
-		return "", err
-	}
-	id := hexrv1.SplitID(who.GetTakenFor())
-	if id.Agent == "" {
-		return "", usageError(fmt.Errorf("this is %s: brokers work for agents alone", who.GetSpiffeId()))
+	if cfg.devAgent.Agent == "" {
+		return "", usageError(fmt.Errorf("this is %s: brokers work for agents alone", cfg.devAgent.Path))
 	}
 	control, err := dev.Find(ctx, cfg.DevDir)
 	if err != nil {
 		return "", err
 	}
-	return control.Broker(ctx, id.Tenant)
+	return control.Broker(ctx, cfg.devAgent.Tenant)
 }
 
 // startFront serves the program on a loopback port, and sets the variables that lead there.

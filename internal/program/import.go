@@ -31,13 +31,9 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 	if err != nil {
 		return usageError(fmt.Errorf("%w. Nothing was imported", err))
 	}
-	who, err := agent.WhoAmI(ctx)
-	if err != nil {
-		return err
-	}
-	id := hexrv1.SplitID(who.GetTakenFor())
+	id := cfg.devAgent
 	if id.Agent == "" {
-		return usageError(fmt.Errorf("--import: only agents have variables, and this is %s", who.GetSpiffeId()))
+		return usageError(fmt.Errorf("--import: only agents have variables, and this is %s", id.Path))
 	}
 	control, err := dev.Find(ctx, cfg.DevDir)
 	if err != nil {
@@ -52,7 +48,7 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 	if err != nil {
 		return err
 	}
-	var replaced, hidden []string
+	var added, replaced, hidden []string
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		value, before := values[name], kept.undeleted[name].GetBinding()
 		// Nobody can read a brokered key back. So a line that was blanked after the first import must not replace it.
@@ -80,12 +76,17 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 		}
 		if readable && old != value || before != nil { // it can't compare brokered keys
 			replaced = append(replaced, name)
+		} else if !readable {
+			added = append(added, name)
 		}
 		if len(o.Binding.GetTargets()) > 0 {
 			hidden = append(hidden, name)
 		}
 	}
-	cfg.say("imported %s for the agent %s/%s. Move the file away, and keep its keys in a safe place: hexrd shows no hidden one again", cfg.Import, id.Tenant, id.Agent)
+	cfg.say("imported %s for the agent %s/%s. Move the file to a safe place", cfg.Import, id.Tenant, id.Agent)
+	if len(added) > 0 {
+		cfg.say("that added %s", strings.Join(added, ", "))
+	}
 	if len(replaced) > 0 {
 		cfg.say("that replaced its %s", strings.Join(replaced, ", "))
 	}
@@ -100,7 +101,7 @@ func (cfg *Config) sayBrokered(hidden []string, values map[string]string) {
 		if p, known := broker.PresetOf(name); known && len(p.BaseVars) > 0 {
 			where = fmt.Sprintf(". If the key is not for %s, add %s to the file and import it again", p.Targets[0].GetHost(), p.BaseVars[0])
 		}
-		cfg.say("the program uses %s without seeing the value%s", name, where)
+		cfg.say("the program uses %s without seeing the value, and hexrd never shows it again%s", name, where)
 		for _, other := range slices.Sorted(maps.Keys(values)) {
 			if !slices.Contains(hidden, other) && strings.Contains(values[other], values[name]) {
 				cfg.say("but %s holds the same key, and the program can read that", other)
@@ -171,8 +172,10 @@ func (cfg *Config) offerImport(given map[string]string, secrets agentSecrets) {
 	if errors.Is(err, dotenv.ErrUnset) { // only --import complains about a missing or broken file
 		cfg.say("the program gets what hexrd has, and hexrd can't compare that with %v", err)
 	}
+	agent := cfg.devAgent.Tenant + "/" + cfg.devAgent.Agent
+	importFor := "`hexrd run --as " + agent + " --import FILE -- true`" // without --as, `true` would be the directory's agent
 	if len(values) == 0 && len(secrets.all) == 0 {
-		cfg.say("this agent has no secrets yet. Each agent has its own: --import FILE gives it some, and --as TENANT/AGENT runs the program as another one")
+		cfg.say("this agent has no secrets yet: %s gives it some. To use those that you imported in another directory, say --as dev/DIRECTORY", importFor)
 	}
 	var missing, replaced []string
 	for _, name := range slices.Sorted(maps.Keys(values)) {
@@ -185,9 +188,9 @@ func (cfg *Config) offerImport(given map[string]string, secrets agentSecrets) {
 		}
 	}
 	if len(missing) > 0 {
-		cfg.say(".env holds %s, which hexrd doesn't have: `hexrd run --import FILE -- true` stores the lines of a file", strings.Join(missing, ", "))
+		cfg.say(".env holds %s, which the agent %s doesn't have: %s stores the lines of a file", strings.Join(missing, ", "), agent, importFor)
 	}
 	if len(replaced) > 0 {
-		cfg.say("the program gets hexrd's %s, whatever .env says. Move the file away, or import it to replace what hexrd has", strings.Join(replaced, ", "))
+		cfg.say("the program gets hexrd's %s, whatever .env says. Move the file away, or replace what hexrd has with %s", strings.Join(replaced, ", "), importFor)
 	}
 }

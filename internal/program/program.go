@@ -9,6 +9,7 @@ import (
 	"io"
 	"maps"
 
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 )
 
@@ -34,6 +35,8 @@ type Config struct {
 	Dial  func(context.Context) (*client.Client, error)              // as the program's agent
 	Token func(ctx context.Context, audience string) (string, error) // a JWT-SVID of the agent, for the broker
 	Log   io.Writer                                                  // what the user should know, a line each
+
+	devAgent hexrv1.ID // who the program is in the dev cluster; Open asks
 }
 
 // say tells the user something that is no error.
@@ -70,6 +73,13 @@ func Open(ctx context.Context, cfg Config) (*Access, error) {
 }
 
 func (a *Access) open(ctx context.Context, cfg *Config, c *client.Client, files *Files) error {
+	if cfg.DevDir != "" {
+		who, err := c.WhoAmI(ctx)
+		if err != nil {
+			return err
+		}
+		cfg.devAgent = hexrv1.SplitID(who.GetTakenFor())
+	}
 	if cfg.Import != "" {
 		if err := cfg.importVariables(ctx, c); err != nil {
 			return err
@@ -80,7 +90,7 @@ func (a *Access) open(ctx context.Context, cfg *Config, c *client.Client, files 
 		return err
 	}
 	a.vars = maps.Clone(secrets.plain)
-	if err := a.openFront(ctx, cfg, c, secrets); err != nil {
+	if err := a.openFront(ctx, cfg, secrets); err != nil {
 		return err
 	}
 	cfg.offerImport(a.vars, secrets)

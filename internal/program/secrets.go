@@ -95,7 +95,7 @@ func (cfg *Config) readSecrets(ctx context.Context, c *client.Client) (agentSecr
 	for _, e := range cfg.Env {
 		name, path, ok := strings.Cut(e, "=")
 		if !ok || name == "" || path == "" {
-			return s, usageError(errors.New("--env: use NAME=PATH"))
+			return s, usageError(errors.New("--env: use NAME=PATH; a .env file goes with --import"))
 		}
 		if s.all[path] == nil { // it may be a key, written as for Docker: a get would put that into the audit for good
 			return s, fmt.Errorf("--env %s: the secret is %w. After = comes a path that `hexrd list` shows; "+

@@ -59,6 +59,9 @@ func (w *WaitingNode) joinAny(ctx context.Context) (*clusterpb.JoinResponse, err
 			why = fmt.Errorf("%s: %w", addr, refusal.NotReached.With(whyNotReached(ctx, addr).Error()))
 		case errors.Is(err, refusal.NotYet): // it says what to do, so no other node's error may hide it
 			advice = fmt.Errorf("%s: %w", addr, err)
+		case errors.Is(err, refusal.NoLeader): // a member, so --join is right
+			advice = fmt.Errorf("%s knows no leader, so nobody can admit this node: start the other members. "+
+				"If most have lost their disks, see `hexrd recover --help`", addr)
 		default:
 			why = fmt.Errorf("%s: %w", addr, err)
 		}

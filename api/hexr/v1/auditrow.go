@@ -38,7 +38,7 @@ func ShowRows(encoded [][]byte, hideCanaries bool) ([]*AuditRow, error) {
 			return nil, err
 		}
 		if hideCanaries && rows[i].Outcome == audit.Canary.String() {
-			rows[i].Outcome = audit.Denied.String()
+			rows[i].Outcome, rows[i].Version = audit.Denied.String(), 0
 		}
 	}
 	return rows, nil
@@ -64,8 +64,8 @@ func (r *QueryRequest) Query() (q audit.Query, err error) {
 	if err := audit.CheckCaller(r.GetCaller()); err != nil {
 		return q, err
 	}
-	if strings.HasPrefix(r.GetPath(), "/") {
-		return q, errors.New("path: leave out the first slash, which no secret has")
+	if strings.HasPrefix(r.GetPath(), "/") || strings.Contains(r.GetPath(), "*") {
+		return q, errors.New("path: name one whole path, without a first slash or a *")
 	}
 	q.Caller, q.Path = r.GetCaller(), r.GetPath()
 	if r.GetSince() != nil {

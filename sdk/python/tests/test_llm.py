@@ -114,6 +114,12 @@ def test_anthropic(keys: None, server: Provider, spans: Spans) -> None:
     assert attributes["operation.cost"] == pytest.approx(11 * 3e-6 + 4 * 15e-6)
 
 
+def test_a_failure_names_the_variable_that_was_not_heard(keys: None, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("OPENAI_BASE_URL", "http://127.0.0.1:8")
+    with pytest.raises(ProviderError, match="OPENAI_BASE_URL changed after hexr was imported"):
+        hexr_llm(provider="openai", model="m", prompt="p", base_url="http://127.0.0.1:9")
+
+
 def test_another_secret_and_messages(keys: None, server: Provider) -> None:
     functions.put("team/key", "sk-team")
     messages = [{"role": "user", "content": "a"}, {"role": "assistant", "content": "b"}, {"role": "user", "content": "c"}]

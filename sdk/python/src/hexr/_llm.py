@@ -11,7 +11,7 @@ from urllib.parse import urlsplit
 from ._api import error
 from ._cloud.role import CloudToken
 from ._llm_http import on_this_machine
-from ._startup import ENVIRONMENT, PLACEHOLDER, placeholder
+from ._startup import ENVIRONMENT, PLACEHOLDER, changed, placeholder
 from .errors import HexrError, InvalidRequestError, ProviderError
 
 Prompt = str | Sequence[Mapping[str, Any]]  # a text, or messages
@@ -145,8 +145,9 @@ class Question:
             return InvalidRequestError("the client library does not take these arguments")
         kind, status = type(err).__qualname__, getattr(err, "status_code", 0)
         request_id = str(getattr(err, "request_id", "") or "")
+        ignored = "".join(f"; {variable} changed after hexr was imported, and is not used" for variable in changed())
         return ProviderError(
-            f"{name} {f'answered {status}' if status else 'did not answer'} ({kind})",
+            f"{name} {f'answered {status}' if status else 'did not answer'} ({kind}){ignored}",
             status=status,
             kind=kind,
             request_id=request_id if re.fullmatch(r"[A-Za-z0-9_-]{1,64}", request_id) else "",

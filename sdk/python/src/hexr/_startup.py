@@ -20,3 +20,8 @@ def placeholder(path: str) -> str:
     """What a client sends in place of that secret, if `hexrd run` gave the program a placeholder for it; or empty."""
     text = PLACEHOLDER + path.replace("/", "~")
     return text if text in ENVIRONMENT.values() else ""
+
+
+def changed() -> list[str]:
+    """The base URLs and certificate authorities that the environment names otherwise by now, as after a test's setenv."""
+    return [name for name in _NAMES if os.environ.get(name) != ENVIRONMENT.get(name)]
