@@ -53,8 +53,7 @@ func (w Witnesses) Check(signed []byte) error {
 	return nil
 }
 
-// SignedAt returns when the first of the witnesses signed a checkpoint, by its own clock; zero: none did. Unlike a row's time,
-// whoever has the log's key can't choose it.
+// SignedAt returns when the first of the witnesses signed a checkpoint, by its own clock; zero: none did.
 func (w Witnesses) SignedAt(signed []byte) (first time.Time) {
 	n, err := note.Open(signed, note.VerifierList(slices.Collect(maps.Values(w.Keys()))...))
 	if err != nil {

@@ -117,7 +117,8 @@ func attackOwnKey(t *testing.T, s *stage) {
 
 func attackPaths(t *testing.T, s *stage) {
 	for _, path := range []string{
-		"/v1/../admin", "/v1/%2e%2e/admin", "/v1/%ef%bc%8e%ef%bc%8e/admin", "/v1/..%ef%bc%8fadmin", "/v1/.%2E/admin", "/v1/%252e%252e/admin", "/v1//admin", "//v1/models", "/v1/..;/admin",
+		"/v1/../admin", "/v1/%2e%2e/admin", "/v1/%ef%bc%8e%ef%bc%8e/admin", "/v1/..%ef%bc%8fadmin",
+		"/v1/..%ef%bc%9b/admin", "/v1/%ef%bc%852e%ef%bc%852e/admin", "/v1/.%2E/admin", "/v1/%252e%252e/admin", "/v1//admin", "//v1/models", "/v1/..;/admin",
 		"/v1/..%2fadmin", "/v1/..%5cadmin", "/v10", "/V1/models", "/",
 	} {
 		r := request(t, "GET", s.base, "")

@@ -28,7 +28,7 @@ each node claims. With --checkpoint, a file that ` + "`hexrd audit checkpoint`" 
 before, it proves that nothing up to there was changed or lost: a majority of the
 members of that time must have signed it. It fails on any difference. With --archive it
 does the same for all rows of an archive, and asks no node. With --witnesses it
-fails unless those have signed it within the last two hours (--witnessed-after).`,
+fails unless those have signed a row of the last two hours (--witnessed-after).`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			o := outputOf(cmd)
@@ -50,14 +50,18 @@ fails unless those have signed it within the last two hours (--witnessed-after).
 					if err := v.VerifyArchive(ctx, whole, archived.key); err != nil {
 						return err
 					}
-					var signed time.Time
-					if trusted != whole { // a forger could keep an old signature, and rewrite or drop all that came later
-						if signed = archived.witnesses.SignedAt(trusted.Note); signed.Before(after.AsTime()) {
-							return fmt.Errorf("witnesses signed only the first %d rows, at %s: find out why they or the archiver stopped. "+
-								"For an archive that is meant to be old, say --witnessed-after", trusted.Size, local(signed))
-						}
+					if trusted == whole {
+						return showVerifiedArchive(o, whole, v.Before, time.Time{})
 					}
-					return showVerifiedArchive(o, whole, v.Before, signed)
+					until, err := auditreview.WitnessedUntil(ctx, trusted, archived.witnesses.Witnesses)
+					if err != nil {
+						return err
+					}
+					if until.Before(after.AsTime()) { // a forger could keep an old signature, and rewrite or drop all that came later
+						return fmt.Errorf("witnesses vouch for the archive only up to %s: find out why they or the archiver stopped. "+
+							"For an archive that is meant to be old, say --witnessed-after", local(until))
+					}
+					return showVerifiedArchive(o, whole, v.Before, until)
 				})
 			}
 			err = withClient(cmd, func(ctx context.Context, c *client.Client) error { return v.VerifyCluster(ctx, c) })
@@ -68,7 +72,7 @@ fails unless those have signed it within the last two hours (--witnessed-after).
 		},
 	}
 	archived.add(cmd)
-	cmd.Flags().StringVar(&witnessedAfter, "witnessed-after", "2h", "with --witnesses: they must have signed after this time; "+timeUsage)
+	cmd.Flags().StringVar(&witnessedAfter, "witnessed-after", "2h", "with --witnesses: they must have signed a row from after this time; "+timeUsage)
 	cmd.Flags().StringVar(&seen, "checkpoint", "", "a signed checkpoint that was kept")
 	cmd.Flags().BoolVar(&missing, "allow-missing", false, "a node that gives no root is no failure")
 	return cmd
@@ -98,18 +102,18 @@ func showVerified(o output, v *auditreview.Verification) error {
 	return err
 }
 
-// showVerifiedArchive takes when the witnesses signed; zero: none were named.
-func showVerifiedArchive(o output, a *archive.Archive, before *audit.Checkpoint, witnessedAt time.Time) error {
+// showVerifiedArchive takes the time up to which witnesses vouch for it; zero: none were named.
+func showVerifiedArchive(o output, a *archive.Archive, before *audit.Checkpoint, witnessedUntil time.Time) error {
 	if o.json {
 		result := map[string]any{"size": a.Size, "root": hex.EncodeToString(a.Root[:]), "origin": a.Origin()}
-		if !witnessedAt.IsZero() {
-			result["witnessed"], result["witnessed_at"] = a.Witnessed.Size, witnessedAt.UTC()
+		if !witnessedUntil.IsZero() {
+			result["witnessed"], result["witnessed_until"] = a.Witnessed.Size, witnessedUntil.UTC()
 		}
 		return o.object(result)
 	}
-	if !witnessedAt.IsZero() {
-		if _, err := fmt.Fprintf(o.w, "witnesses signed the first %d rows at %s; the other %d have only the log's signature\n",
-			a.Witnessed.Size, local(witnessedAt), a.Size-a.Witnessed.Size); err != nil {
+	if !witnessedUntil.IsZero() {
+		if _, err := fmt.Fprintf(o.w, "witnesses signed the first %d rows, up to %s; the other %d have only the log's signature\n",
+			a.Witnessed.Size, local(witnessedUntil), a.Size-a.Witnessed.Size); err != nil {
 			return err
 		}
 	}

@@ -69,8 +69,8 @@ func TestKilledWitnessing(t *testing.T) {
 	newer := d.file("newer", []string{d.run(ben, 0, "audit", "checkpoint").output()})
 	d.says(ben, exitFailed, "the archive is behind", "audit", "verify", "--archive", archive, "--log-key", key, "--checkpoint", newer)
 	for want, args := range map[string][]string{
-		"witnesses signed only the first": {"verify", "--witnessed-after", "1ms", "--witnesses", signed},
-		"have not signed this row":        {"prove", fmt.Sprint(kept()), "--witnesses", signed},
+		"witnesses vouch for the archive only": {"verify", "--witnessed-after", "1ms", "--witnesses", signed},
+		"have not signed this row":             {"prove", fmt.Sprint(kept()), "--witnesses", signed},
 	} {
 		d.says(ben, exitFailed, want, append(append([]string{"audit"}, args...), "--archive", archive, "--log-key", key)...)
 	}

@@ -39,17 +39,23 @@ func isPrefix(s string) bool {
 	return s == "" || isPath(s) && !strings.HasSuffix(s, "/") && unambiguous(s)
 }
 
-// lookalikes replaces what Unicode's NFKC turns into dots and slashes. They are listed, since Go's tables change between versions.
-var lookalikes = strings.NewReplacer("\u2024", ".", "\ufe52", ".", "\uff0e", ".", "\u2025", "..", "\ufe30", "..", "\uff0f", "/", "\uff3c", "/", "\ufe68", "/")
+// lookalikes replaces what Unicode's NFKC turns into a dot, a percent sign, or the end of a segment. They are listed, since Go's
+// tables change between versions. A full-width semicolon is common in titles, so it only ends a segment and is not refused.
+var lookalikes = strings.NewReplacer(
+	"\u2024", ".", "\u2025", ".", "\u2026", ".", "\ufe19", ".", "\ufe30", ".", "\ufe52", ".", "\uff0e", ".",
+	"\ufe6a", "%", "\uff05", "%",
+	"\uff0f", "/", "\uff3c", "/", "\ufe68", "/", "\u037e", "/", "\ufe14", "/", "\ufe54", "/", "\uff1b", "/",
+)
 
 // unambiguous reports whether all servers find the same segments in a path. Some climb up at "..", and
 // some decode a path twice, merge slashes, or end a segment at a semicolon.
 func unambiguous(path string) bool {
 	decoded, err := url.PathUnescape(path)
+	decoded = lookalikes.Replace(decoded)
 	if err != nil || !utf8.ValidString(decoded) || strings.ContainsAny(decoded, `%;\`) || strings.Contains(strings.ToLower(path), "%2e") {
 		return false
 	}
-	segments := strings.Split(lookalikes.Replace(decoded), "/")[1:]
+	segments := strings.Split(decoded, "/")[1:]
 	for i, s := range segments {
 		if strings.Trim(s, ". ") == "" && (s != "" || i < len(segments)-1) { // "", ".", "..", ".. "; but a slash may end the path
 			return false

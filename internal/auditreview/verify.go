@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"time"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/audit"
@@ -98,6 +99,14 @@ func (v *Verification) VerifyArchive(ctx context.Context, a *archive.Archive, ke
 	}
 	v.Now = a.Checkpoint
 	return nil
+}
+
+// WitnessedUntil returns the time up to which witnesses vouch for an archive; witnessed is the part that they signed. It is the
+// earlier of two times, since either one can be made to look recent: a forger writes the time of a row, and anybody can have a
+// witness sign its last checkpoint again.
+func WitnessedUntil(ctx context.Context, witnessed *archive.Archive, by audit.Witnesses) (time.Time, error) {
+	last, err := witnessed.LastRow(ctx)
+	return slices.MinFunc([]time.Time{time.Unix(0, last.Time), by.SignedAt(witnessed.Note)}, time.Time.Compare), err
 }
 
 // header begins anew: a client that moves on to another node starts over.

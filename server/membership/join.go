@@ -21,6 +21,9 @@ const (
 	reachTimeout = 2 * time.Second
 )
 
+var errNoQuorum = refusal.NoLeader.With("no quorum answers, so nobody can admit this node. If that lasts, start the other members. " +
+	"If most of them have lost their disks, see `hexrd recover --help`")
+
 // askToJoin asks to be admitted, unless the same token was refused a short while ago.
 func (w *WaitingNode) askToJoin(ctx context.Context) (admitted bool, err error) {
 	if IsRestoring(w.local.DataDir) {
@@ -60,8 +63,7 @@ func (w *WaitingNode) joinAny(ctx context.Context) (*clusterpb.JoinResponse, err
 		case errors.Is(err, refusal.NotYet): // it says what to do, so no other node's error may hide it
 			advice = fmt.Errorf("%s: %w", addr, err)
 		case errors.Is(err, refusal.NoLeader): // a member, so --join is right
-			advice = fmt.Errorf("%s knows no leader, so nobody can admit this node: start the other members. "+
-				"If most have lost their disks, see `hexrd recover --help`", addr)
+			advice = cmp.Or(advice, fmt.Errorf("%s: %w", addr, errNoQuorum))
 		default:
 			why = fmt.Errorf("%s: %w", addr, err)
 		}
