@@ -16,6 +16,7 @@ import (
 type auditService struct {
 	hexrv1.UnsafeAuditServer // a method that is missing does not compile
 	replica                  *replica
+	backend                  AuditBackend
 	scans                    ratelimit.Scanner
 	stopping                 <-chan struct{}
 }
@@ -93,12 +94,12 @@ func (a *auditService) Checkpoint(ctx context.Context, req *hexrv1.CheckpointReq
 	if req.GetProve() > r.GetRow() {
 		return nil, invalid("prove: the audit has no such row yet")
 	}
-	return a.replica.Checkpoint(ctx, index, r.GetRow()+1, req.Prove)
+	return a.backend.Checkpoint(ctx, index, r.GetRow()+1, req.Prove)
 }
 
 // Archived records how many rows an archive holds, so that the nodes may remove those rows once they are old enough.
 func (a *auditService) Archived(ctx context.Context, req *hexrv1.ArchivedRequest) (*hexrv1.ArchivedResponse, error) {
-	rows, err := a.replica.CheckSigned([]byte(req.GetCheckpoint()))
+	rows, err := a.backend.CheckSigned([]byte(req.GetCheckpoint()))
 	if err == nil {
 		_, _, err = a.replica.decide(ctx, &fsmpb.Access{Op: &fsmpb.Access_AuditArchived{AuditArchived: &fsmpb.AuditArchived{Rows: rows}}})
 	}
@@ -120,7 +121,7 @@ func (a *auditService) Consistency(_ context.Context, req *hexrv1.ConsistencyReq
 // Witnessed has the cluster keep a checkpoint once this node has verified who signed it.
 func (a *auditService) Witnessed(ctx context.Context, req *hexrv1.WitnessedRequest) (*hexrv1.WitnessedResponse, error) {
 	signed := []byte(req.GetCheckpoint())
-	size, err := a.replica.CheckWitnessed(signed)
+	size, err := a.backend.CheckWitnessed(signed)
 	if err != nil {
 		return nil, err
 	}

@@ -103,7 +103,7 @@ func (a *auditService) verify(ctx context.Context, req *hexrv1.VerifyRequest, se
 		size = min(size, req.GetSize())
 	}
 	first := min(max(req.GetFrom(), st.RemovedRows), size)
-	header, err := a.replica.VerifyHeader(ctx, first, size, req.GetSizes())
+	header, err := a.backend.VerifyHeader(ctx, first, size, req.GetSizes())
 	if err != nil {
 		return err
 	}

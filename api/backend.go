@@ -25,9 +25,14 @@ type Backend interface {
 	// Init begins a cluster on this node: the operator's access is the first in its log. If the
 	// node has a cluster already, the result is what its rules decide.
 	Init(ctx context.Context, a *fsmpb.Access) (*fsmpb.Result, error)
-	// Status and Members need no quorum.
+	// Status needs no quorum.
 	Status() *hexrv1.StatusResponse
-	Members(ctx context.Context) *hexrv1.MembersResponse
+	// Healthy says whether the node serves callers, and if not, why: a constant text.
+	Healthy() (ok bool, why string)
+}
+
+// AuditBackend is what the Audit service needs beyond the store: the other members, and keys.
+type AuditBackend interface {
 	// VerifyHeader returns what an auditor needs to verify the rows in [first, size). It includes every member's root at size and
 	// at each of the earlier sizes.
 	VerifyHeader(ctx context.Context, first, size uint64, earlier []uint64) (*hexrv1.VerifyHeader, error)
@@ -37,7 +42,13 @@ type Backend interface {
 	// CheckSigned verifies a checkpoint of this audit, and returns its size. CheckWitnessed also wants the witnesses' signatures.
 	CheckSigned(signed []byte) (size uint64, err error)
 	CheckWitnessed(signed []byte) (size uint64, err error)
-	// Backup writes a backup of this node's store, with such a checkpoint.
+}
+
+// ClusterBackend is what the Cluster service needs beyond the log.
+type ClusterBackend interface {
+	// Members needs no quorum.
+	Members(ctx context.Context) *hexrv1.MembersResponse
+	// Backup writes a backup of this node's store, with a checkpoint at that index and size.
 	Backup(ctx context.Context, index, size uint64, out io.Writer) error
 	// KeyUses asks every member how much of its disk is still sealed with replaced storage keys, by
 	// key id. The members under 0 did not answer.
@@ -48,8 +59,6 @@ type Backend interface {
 	// RemoveMember and Transfer let raft carry out what the log has granted.
 	RemoveMember(ctx context.Context, id string) error
 	Transfer(ctx context.Context, id string) (leader string, err error)
-	// Healthy says whether the node serves callers, and if not, why: a constant text.
-	Healthy() (ok bool, why string)
 }
 
 // Store is what the API reads of the replicated state; package store has more of it.

@@ -14,6 +14,7 @@ import (
 type clusterService struct {
 	hexrv1.UnsafeClusterServer // a method that is missing does not compile
 	replica                    *replica
+	backend                    ClusterBackend
 }
 
 // Init begins a cluster on this node. The log remembers who asked for it: a retry gets the same
@@ -38,13 +39,13 @@ func (c *clusterService) Members(ctx context.Context, _ *hexrv1.MembersRequest) 
 	if err := callOf(ctx).permit.Grow(askAllCost, c.replica.settings()); err != nil {
 		return nil, err
 	}
-	return c.replica.Members(ctx), nil
+	return c.backend.Members(ctx), nil
 }
 
 // RemoveMember asks the leader whether the cluster survives the removal, puts the removal through the
 // log, and then takes the node out of raft.
 func (c *clusterService) RemoveMember(ctx context.Context, req *hexrv1.RemoveMemberRequest) (*hexrv1.RemoveMemberResponse, error) {
-	removed, err := c.replica.CheckRemoval(ctx, req.GetNodeId())
+	removed, err := c.backend.CheckRemoval(ctx, req.GetNodeId())
 	if err != nil {
 		return nil, err
 	}
@@ -56,7 +57,7 @@ func (c *clusterService) RemoveMember(ctx context.Context, req *hexrv1.RemoveMem
 	if err != nil && !before {
 		return nil, err
 	}
-	if err := c.replica.RemoveMember(ctx, req.GetNodeId()); err != nil {
+	if err := c.backend.RemoveMember(ctx, req.GetNodeId()); err != nil {
 		return nil, notCarriedOut(err)
 	}
 	return &hexrv1.RemoveMemberResponse{}, nil
@@ -78,7 +79,7 @@ func (c *clusterService) TransferLeadership(ctx context.Context, req *hexrv1.Tra
 	if err != nil {
 		return nil, err
 	}
-	leader, err := c.replica.Transfer(ctx, req.GetNodeId())
+	leader, err := c.backend.Transfer(ctx, req.GetNodeId())
 	if err != nil {
 		return nil, notCarriedOut(err)
 	}

@@ -24,7 +24,7 @@ func (c *clusterService) Backup(_ *hexrv1.BackupRequest, stream grpc.ServerStrea
 	if err := stream.Send(&hexrv1.BackupResponse{ClusterId: hex.EncodeToString(st.ClusterID[:]), Epoch: st.EpochName(), Time: timestamp(r.GetTime())}); err != nil {
 		return err
 	}
-	return c.replica.Backup(ctx, index, r.GetRow()+1, backupWriter{c.replica, callOf(ctx), stream})
+	return c.backend.Backup(ctx, index, r.GetRow()+1, backupWriter{c.replica, callOf(ctx), stream})
 }
 
 // backupWriter sends what is written, for as long as the caller's identity holds.

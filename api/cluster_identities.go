@@ -73,7 +73,7 @@ func (c *clusterService) awaitMembers(ctx context.Context, index uint64) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	lags := func(m *hexrv1.Member) bool { return m.Answered() && m.GetApplied() < index }
-	for slices.ContainsFunc(c.replica.Members(ctx).GetMembers(), lags) {
+	for slices.ContainsFunc(c.backend.Members(ctx).GetMembers(), lags) {
 		if !sleep.For(ctx, 20*time.Millisecond) {
 			return
 		}

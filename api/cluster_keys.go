@@ -26,7 +26,7 @@ func (c *clusterService) KeysStatus(ctx context.Context, _ *hexrv1.KeysStatusReq
 	set := r.GetKeySet()
 	uses := map[uint32][]*hexrv1.KeyUse{}
 	if slices.ContainsFunc(set.GetKeys(), replacedStorage) {
-		uses = c.replica.KeyUses(ctx)
+		uses = c.backend.KeyUses(ctx)
 	}
 	resp := &hexrv1.KeysStatusResponse{}
 	for _, k := range set.GetKeys() {

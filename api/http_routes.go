@@ -65,8 +65,8 @@ var fixedRoutes = map[string]map[string]route{
 		"DELETE": {method: hexrv1.Cluster_RemoveIdentity_FullMethodName, decode: decodeAs[hexrv1.RemoveIdentityRequest]("")},
 	},
 	"/v1/cluster/identities:test": {"GET": {method: hexrv1.Cluster_TestIdentity_FullMethodName, decode: decodeAs[hexrv1.TestIdentityRequest]("")}},
-	"/metrics":                    {"GET": {page: metricsPage, classes: append([]fsm.Class{fsm.ClassScraper}, auditors...)}},
-	"/v1/openapi.yaml":            {"GET": {page: openAPIPage, classes: everyone}},
+	"/metrics":                    {"GET": {page: metricsPage, classes: append([]fsm.Class{fsm.ClassScraper}, operatorsAndAuditors...)}},
+	"/v1/openapi.yaml":            {"GET": {page: openAPIPage, classes: allButScrapers}},
 }
 
 // variableRoutes end with a variable of one segment.

@@ -52,11 +52,11 @@ func audited(name string, op audit.Operation, handle *handler) *method {
 
 // Who may call the other methods.
 var (
-	auditors = []fsm.Class{fsm.ClassOperator, fsm.ClassAuditor}
-	signers  = fsm.Callers(audit.OpAuditCheckpoint)
-	nodes    = []fsm.Class{fsm.ClassNode}
-	brokers  = []fsm.Class{fsm.ClassBroker}
-	everyone = []fsm.Class{fsm.ClassAgent, fsm.ClassProvisioner, fsm.ClassOperator, fsm.ClassAuditor, fsm.ClassTenantAuditor, fsm.ClassNode, fsm.ClassBroker, fsm.ClassWitness}
+	operatorsAndAuditors = []fsm.Class{fsm.ClassOperator, fsm.ClassAuditor}
+	signers              = fsm.Callers(audit.OpAuditCheckpoint)
+	nodes                = []fsm.Class{fsm.ClassNode}
+	brokers              = []fsm.Class{fsm.ClassBroker}
+	allButScrapers       = []fsm.Class{fsm.ClassAgent, fsm.ClassProvisioner, fsm.ClassOperator, fsm.ClassAuditor, fsm.ClassTenantAuditor, fsm.ClassNode, fsm.ClassBroker, fsm.ClassWitness}
 )
 
 // methodTable has all methods that a node answers.
@@ -84,7 +84,7 @@ func methodTable(s services) map[string]*method {
 		audited(hexrv1.Vault_RequestSecret_FullMethodName, audit.OpRequestCreate, unary(s.vault.RequestSecret)),
 		audited(hexrv1.Vault_ListRequests_FullMethodName, audit.OpRequestList, unary(s.vault.ListRequests)),
 		audited(hexrv1.Vault_DenyRequest_FullMethodName, audit.OpRequestDeny, unary(s.vault.DenyRequest)),
-		{hexrv1.Vault_WhoAmI_FullMethodName, everyone, 0, unary(s.vault.WhoAmI)},
+		{hexrv1.Vault_WhoAmI_FullMethodName, allButScrapers, 0, unary(s.vault.WhoAmI)},
 
 		audited(hexrv1.Audit_Query_FullMethodName, audit.OpAuditQuery, unary(s.audit.Query)),
 		audited(hexrv1.Audit_Tail_FullMethodName, audit.OpAuditTail, nil),
@@ -95,8 +95,8 @@ func methodTable(s services) map[string]*method {
 		audited(hexrv1.Audit_Witnessed_FullMethodName, audit.OpAuditWitnessed, unary(s.audit.Witnessed)),
 
 		audited(hexrv1.Cluster_Init_FullMethodName, audit.OpBootstrap, unary(s.cluster.Init)),
-		{hexrv1.Cluster_Status_FullMethodName, everyone, 0, unary(s.cluster.Status)},
-		{hexrv1.Cluster_Members_FullMethodName, auditors, 0, unary(s.cluster.Members)},
+		{hexrv1.Cluster_Status_FullMethodName, allButScrapers, 0, unary(s.cluster.Status)},
+		{hexrv1.Cluster_Members_FullMethodName, operatorsAndAuditors, 0, unary(s.cluster.Members)},
 		audited(hexrv1.Cluster_RemoveMember_FullMethodName, audit.OpMemberRemove, unary(s.cluster.RemoveMember)),
 		audited(hexrv1.Cluster_TransferLeadership_FullMethodName, audit.OpMemberTransfer, unary(s.cluster.TransferLeadership)),
 		audited(hexrv1.Cluster_CreateToken_FullMethodName, audit.OpTokenCreate, unary(s.cluster.CreateToken)),
@@ -128,7 +128,7 @@ func methodTable(s services) map[string]*method {
 		audited("/hexr.cluster.v1.Peer/Key", audit.OpKeyRelease, nil),
 		{"/hexr.cluster.v1.Peer/KeyUse", nodes, 0, nil},
 		{"/hexr.cluster.v1.Peer/Sign", nodes, 0, nil},
-		{"/grpc.health.v1.Health/Check", everyone, 0, nil},
+		{"/grpc.health.v1.Health/Check", allButScrapers, 0, nil},
 	} {
 		table[m.name] = m
 	}

@@ -24,6 +24,8 @@ import (
 // Config of a Server. Without a verified identity, the peers of its functions have no ID.
 type Config struct {
 	Backend         Backend
+	Audit           AuditBackend // nil while Backend has no Store: the API then refuses the methods that need these two
+	Cluster         ClusterBackend
 	TrustDomain     string
 	PeerFromContext func(context.Context) Peer // who made a gRPC call
 	PeerFromConn    func(net.Conn) Peer        // who is at the other end of a session
@@ -79,8 +81,8 @@ func New(c Config) (*Server, error) {
 	scans := ratelimit.NewScanner()
 	s.services = services{
 		vault:   &vaultService{replica: r, values: values{r, c.Logger}, tokens: c.Tokens, limits: limits, scans: scans, stopping: s.stopping},
-		audit:   &auditService{replica: r, scans: scans, stopping: s.stopping},
-		cluster: &clusterService{replica: r},
+		audit:   &auditService{replica: r, backend: c.Audit, scans: scans, stopping: s.stopping},
+		cluster: &clusterService{replica: r, backend: c.Cluster},
 	}
 	methods := methodTable(s.services)
 	s.calls = &dispatcher{

@@ -68,6 +68,7 @@ func (v *vaultService) BatchGet(ctx context.Context, req *hexrv1.BatchGetRequest
 	}
 	c.decided = index
 	size := 0
+	defer func() { c.permit.ChargeBytes(size) }()
 	for i, r := range decided {
 		secret, err := (*hexrv1.GetResponse)(nil), OutcomeError(r)
 		if err == nil {
@@ -77,13 +78,15 @@ func (v *vaultService) BatchGet(ctx context.Context, req *hexrv1.BatchGetRequest
 				secret, err = v.values.open(c, r.GetSecret())
 			}
 		}
+		if err != nil && !refusalOf(err).Final() { // clients retry calls, not parts of them
+			return nil, err
+		}
 		if err != nil {
 			asked[i].Result = batchError(c, err)
 			continue
 		}
 		asked[i].Result = &hexrv1.BatchGetResult_Secret{Secret: secret}
 	}
-	c.permit.ChargeBytes(size)
 	return &hexrv1.BatchGetResponse{Results: results}, nil
 }
 

@@ -133,7 +133,7 @@ func call[R any](ctx context.Context, c *Client, do func(context.Context, grpc.C
 		}
 		// A node that lost its leader during the call soon knows the new one, while the next node
 		// may be the leader that was lost. So the client tries the same node once more.
-		if stayed = outcomeUnknown(err) && !stayed; !stayed {
+		if stayed = reasonOf(err) == reasonUnknown && !stayed; !stayed {
 			c.members.leave(n)
 		}
 		wait := time.Duration(0) // until every node was asked once

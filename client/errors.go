@@ -148,9 +148,3 @@ const (
 	reasonUnreachable = "NOT_REACHED"     // the call was never sent
 	reasonUnknown     = "OUTCOME_UNKNOWN" // the call may have been applied, or may yet be
 )
-
-// outcomeUnknown reports whether the node answered that it can't tell if the call was applied.
-func outcomeUnknown(err error) bool {
-	var e *Error
-	return errors.As(err, &e) && e.Reason == reasonUnknown
-}

@@ -4,8 +4,6 @@ import (
 	"context"
 	"sync"
 	"time"
-
-	"github.com/hexrdev/hexrd/cluster/clusterpb"
 )
 
 // answerTimeout is how long AskAll waits for the slowest member.
@@ -33,10 +31,4 @@ func AskAll[M, R any](ctx context.Context, members []M, ask func(context.Context
 	}
 	wg.Wait()
 	return answers
-}
-
-// RaftIsDown reports whether a node that answered is still no part of a quorum. A node answers long before its raft starts, for
-// example while it waits for its rollback check.
-func RaftIsDown(status *clusterpb.StatusResponse) bool {
-	return status.GetRole() == "starting" || status.GetRole() == "shutdown"
 }

@@ -47,7 +47,7 @@ func TestDialledConnectionsEnd(t *testing.T) {
 		addr, own := serve(t, newMembers("n2")), newTLS("node/n2", longLived)
 		p := NewPeers(PeersConfig{TLS: own, Introduction: introduced(testID)})
 		defer func() { _ = p.Close() }()
-		if _, err := p.Status(t.Context(), "n1", addr, ""); err != nil {
+		if _, err := p.Status(t.Context(), "n1", addr); err != nil {
 			t.Fatal(err)
 		}
 		l, err := p.take(target{"n1", addr})
@@ -61,7 +61,7 @@ func TestDialledConnectionsEnd(t *testing.T) {
 		if !l.WaitForStateChange(ctx, connectivity.Ready) {
 			t.Error("the bundle has changed: the connection is still open")
 		}
-		if _, err := p.Status(t.Context(), "n1", addr, ""); err == nil {
+		if _, err := p.Status(t.Context(), "n1", addr); err == nil {
 			t.Error("a call to who is not verified any more")
 		}
 	})
@@ -200,7 +200,7 @@ func TestRenewalKeepsCalls(t *testing.T) {
 		return len(p.links) == 0
 	}
 	until(t, "the link to be retired", retired)
-	if _, err := p.Status(t.Context(), "n1", l.Addr().String(), ""); err != nil {
+	if _, err := p.Status(t.Context(), "n1", l.Addr().String()); err != nil {
 		t.Fatal(err)
 	}
 	if made := old.number; madeOn(l) == made || !slices.Contains(l.conns.all(), old) {

@@ -3,12 +3,10 @@ package cluster
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 	"time"
 
 	"github.com/hexrdev/hexrd/cluster/clusterpb"
-	"github.com/hexrdev/hexrd/internal/refusal"
 )
 
 const (
@@ -77,9 +75,7 @@ func (p *Peers) Close() error {
 
 // call makes one RPC, and returns the other node's refusal unchanged. If the connection breaks during the call, the outcome is
 // unknown.
-func call[R interface{ GetRefusal() *clusterpb.Refusal }](
-	ctx context.Context, p *Peers, t target, do func(clusterpb.PeerClient) (R, error),
-) (R, error) {
+func call[R any](ctx context.Context, p *Peers, t target, do func(clusterpb.PeerClient) (R, error)) (R, error) {
 	var none R
 	if t.id != "" && p.cfg.Locate != nil {
 		t.addr = p.cfg.Locate(t.id, t.addr)
@@ -94,10 +90,7 @@ func call[R interface{ GetRefusal() *clusterpb.Refusal }](
 		return none, err
 	}
 	resp, err := do(client)
-	if err != nil {
-		return none, fmt.Errorf("%w: call to a node: %w", refusal.UnknownOutcome, err)
-	}
-	return resp, fromRefusal(resp.GetRefusal())
+	return resp, fromStatus(err)
 }
 
 // Propose hands a proposal to a node that should lead.
@@ -123,10 +116,10 @@ func (p *Peers) Enter(ctx context.Context, id, addr string, req *clusterpb.Enter
 	return err
 }
 
-// Status asks a node where it stands, and for the mark of a member.
-func (p *Peers) Status(ctx context.Context, id, addr, markOf string) (*clusterpb.StatusResponse, error) {
+// Status asks a node where it stands, and what it knows of this one.
+func (p *Peers) Status(ctx context.Context, id, addr string) (*clusterpb.StatusResponse, error) {
 	return call(ctx, p, target{id, addr}, func(c clusterpb.PeerClient) (*clusterpb.StatusResponse, error) {
-		return c.Status(ctx, &clusterpb.StatusRequest{MarkOf: markOf})
+		return c.Status(ctx, &clusterpb.StatusRequest{})
 	})
 }
 

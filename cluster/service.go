@@ -17,7 +17,7 @@ type Backend interface {
 	Propose(ctx context.Context, from string, proposal []byte) ([]byte, error)
 	Join(ctx context.Context, from Peer, req *clusterpb.JoinRequest) (*clusterpb.JoinResponse, error)
 	Enter(ctx context.Context, from Peer, req *clusterpb.EnterRequest) error
-	Status(markOf string) (*clusterpb.StatusResponse, error)
+	Status(from string) (*clusterpb.StatusResponse, error)
 	Root(size uint64) ([]byte, error)
 	Change(ctx context.Context, from string, req *clusterpb.ChangeRequest) error
 	// CheckRemoval returns how many members were removed before.
@@ -71,23 +71,13 @@ func (s *service) member(ctx context.Context) (Peer, error) {
 	return p, nil
 }
 
-// answer puts a refusal into the response. A status error of this service stays one; a status
-// error that is wrapped came from another node, and makes the outcome unknown.
-func answer(err error) (*clusterpb.Refusal, error) {
-	if _, ok := err.(interface{ GRPCStatus() *status.Status }); ok {
-		return nil, err
-	}
-	return toRefusal(err), nil
-}
-
 func (s *service) Propose(ctx context.Context, req *clusterpb.ProposeRequest) (*clusterpb.ProposeResponse, error) {
 	p, err := s.member(ctx)
 	var reply []byte
 	if err == nil {
 		reply, err = s.backend.Propose(ctx, p.Node, req.GetProposal())
 	}
-	refused, err := answer(err)
-	return &clusterpb.ProposeResponse{Reply: reply, Refusal: refused}, err
+	return &clusterpb.ProposeResponse{Reply: reply}, toStatus(err)
 }
 
 func (s *service) Join(ctx context.Context, req *clusterpb.JoinRequest) (*clusterpb.JoinResponse, error) {
@@ -96,11 +86,7 @@ func (s *service) Join(ctx context.Context, req *clusterpb.JoinRequest) (*cluste
 	if err == nil {
 		resp, err = s.backend.Join(ctx, p, req)
 	}
-	if err == nil {
-		return resp, nil
-	}
-	refused, err := answer(err)
-	return &clusterpb.JoinResponse{Refusal: refused}, err
+	return resp, toStatus(err)
 }
 
 func (s *service) Enter(ctx context.Context, req *clusterpb.EnterRequest) (*clusterpb.EnterResponse, error) {
@@ -111,21 +97,16 @@ func (s *service) Enter(ctx context.Context, req *clusterpb.EnterRequest) (*clus
 	if err == nil {
 		err = s.backend.Enter(ctx, p, req)
 	}
-	refused, err := answer(err)
-	return &clusterpb.EnterResponse{Refusal: refused}, err
+	return &clusterpb.EnterResponse{}, toStatus(err)
 }
 
-func (s *service) Status(ctx context.Context, req *clusterpb.StatusRequest) (*clusterpb.StatusResponse, error) {
-	_, err := s.member(ctx)
+func (s *service) Status(ctx context.Context, _ *clusterpb.StatusRequest) (*clusterpb.StatusResponse, error) {
+	p, err := s.member(ctx)
 	var resp *clusterpb.StatusResponse
 	if err == nil {
-		resp, err = s.backend.Status(req.GetMarkOf())
+		resp, err = s.backend.Status(p.Node)
 	}
-	if err == nil {
-		return resp, nil
-	}
-	refused, err := answer(err)
-	return &clusterpb.StatusResponse{Refusal: refused}, err
+	return resp, toStatus(err)
 }
 
 func (s *service) Root(ctx context.Context, req *clusterpb.RootRequest) (*clusterpb.RootResponse, error) {
@@ -134,8 +115,7 @@ func (s *service) Root(ctx context.Context, req *clusterpb.RootRequest) (*cluste
 	if err == nil {
 		root, err = s.backend.Root(req.GetSize())
 	}
-	refused, err := answer(err)
-	return &clusterpb.RootResponse{Root: root, Refusal: refused}, err
+	return &clusterpb.RootResponse{Root: root}, toStatus(err)
 }
 
 func (s *service) Change(ctx context.Context, req *clusterpb.ChangeRequest) (*clusterpb.ChangeResponse, error) {
@@ -143,8 +123,7 @@ func (s *service) Change(ctx context.Context, req *clusterpb.ChangeRequest) (*cl
 	if err == nil {
 		err = s.backend.Change(ctx, p.Node, req)
 	}
-	refused, err := answer(err)
-	return &clusterpb.ChangeResponse{Refusal: refused}, err
+	return &clusterpb.ChangeResponse{}, toStatus(err)
 }
 
 func (s *service) CheckRemoval(ctx context.Context, req *clusterpb.CheckRemovalRequest) (*clusterpb.CheckRemovalResponse, error) {
@@ -153,8 +132,7 @@ func (s *service) CheckRemoval(ctx context.Context, req *clusterpb.CheckRemovalR
 	if err == nil {
 		removed, err = s.backend.CheckRemoval(ctx, req.GetNodeId())
 	}
-	refused, err := answer(err)
-	return &clusterpb.CheckRemovalResponse{Removed: removed, Refusal: refused}, err
+	return &clusterpb.CheckRemovalResponse{Removed: removed}, toStatus(err)
 }
 
 func (s *service) Key(ctx context.Context, req *clusterpb.KeyRequest) (*clusterpb.KeyResponse, error) {
@@ -163,8 +141,7 @@ func (s *service) Key(ctx context.Context, req *clusterpb.KeyRequest) (*clusterp
 	if err == nil {
 		key, err = s.backend.Key(ctx, p, req)
 	}
-	refused, err := answer(err)
-	return &clusterpb.KeyResponse{Key: key, Refusal: refused}, err
+	return &clusterpb.KeyResponse{Key: key}, toStatus(err)
 }
 
 func (s *service) KeyUse(ctx context.Context, req *clusterpb.KeyUseRequest) (*clusterpb.KeyUseResponse, error) {
@@ -173,8 +150,7 @@ func (s *service) KeyUse(ctx context.Context, req *clusterpb.KeyUseRequest) (*cl
 	if err == nil {
 		keys, err = s.backend.KeyUse()
 	}
-	refused, err := answer(err)
-	return &clusterpb.KeyUseResponse{Keys: keys, Refusal: refused}, err
+	return &clusterpb.KeyUseResponse{Keys: keys}, toStatus(err)
 }
 
 func (s *service) Sign(ctx context.Context, req *clusterpb.SignRequest) (*clusterpb.SignResponse, error) {
@@ -183,6 +159,5 @@ func (s *service) Sign(ctx context.Context, req *clusterpb.SignRequest) (*cluste
 	if err == nil {
 		note, err = s.backend.Sign(ctx, req)
 	}
-	refused, err := answer(err)
-	return &clusterpb.SignResponse{Note: note, Refusal: refused}, err
+	return &clusterpb.SignResponse{Note: note}, toStatus(err)
 }

@@ -100,7 +100,7 @@ func TestPeerService(t *testing.T) {
 	if _, err := member.Propose(ctx, "n3", addr, nil); !errors.Is(err, refusal.NotReached) {
 		t.Errorf("another node than dialled: %v", err)
 	}
-	if _, err := peersAs(t, "node/n2", [16]byte{9}).Status(ctx, "n1", addr, ""); !errors.Is(err, refusal.WrongCluster) {
+	if _, err := peersAs(t, "node/n2", [16]byte{9}).Status(ctx, "n1", addr); !errors.Is(err, refusal.WrongCluster) {
 		t.Errorf("another cluster: %v", err)
 	}
 	stranger := peersAs(t, "node/n9", testID)

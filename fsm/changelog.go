@@ -21,7 +21,8 @@ func changeKey(log []byte, number uint64) []byte {
 // trimAtMost bounds how many old changes one write deletes after changes_kept was lowered.
 const trimAtMost = 512
 
-// logChange appends to the change log of the record's scope, which watches read.
+// logChange appends to the change log of the record's scope, which watches read. The log's row is never deleted: a get takes a scope
+// without one for empty.
 func (x *access) logChange(r *record, kind fsmpb.Change_Kind, version uint64) {
 	x.st.changes++
 	at := &fsmpb.Position{Index: x.st.Index, Number: x.st.changes}

@@ -12,7 +12,7 @@ import (
 	"github.com/hexrdev/hexrd/server/membership"
 )
 
-// backend is what the API calls (api.Backend). The embedded parts answer the rest.
+// backend is what the API calls (api.Backend, AuditBackend and ClusterBackend). The embedded parts answer the rest.
 type backend struct {
 	node      *node.Node
 	nodeID    string

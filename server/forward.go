@@ -17,12 +17,11 @@ import (
 // (node.Peers).
 type forwarder struct {
 	peers   *cluster.Peers
-	nodeID  string // this node's
 	seconds *prometheus.HistogramVec
 }
 
-func newForwarder(p *cluster.Peers, nodeID string, r *prometheus.Registry) forwarder {
-	f := forwarder{peers: p, nodeID: nodeID, seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
+func newForwarder(p *cluster.Peers, r *prometheus.Registry) forwarder {
+	f := forwarder{peers: p, seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Namespace: "hexrd", Name: "forward_seconds", Help: "Time until the leader answered a proposal of this node, by answer.",
 		Buckets: prometheus.ExponentialBuckets(0.0005, 2, 14),
 	}, []string{"answer"})}
@@ -32,7 +31,7 @@ func newForwarder(p *cluster.Peers, nodeID string, r *prometheus.Registry) forwa
 
 // Status asks a node where it stands, and what it knows of this one.
 func (f forwarder) Status(ctx context.Context, id, addr string) (node.PeerStatus, error) {
-	status, err := f.peers.Status(ctx, id, addr, f.nodeID)
+	status, err := f.peers.Status(ctx, id, addr)
 	if err != nil {
 		return node.PeerStatus{}, err
 	}

@@ -27,6 +27,6 @@ func (s nodeService) Propose(ctx context.Context, from string, proposal []byte) 
 	return s.node.HandlePropose(ctx, from, proposal)
 }
 
-func (s nodeService) Status(markOf string) (*clusterpb.StatusResponse, error) {
-	return s.status.forNodes(markOf), nil
+func (s nodeService) Status(from string) (*clusterpb.StatusResponse, error) {
+	return s.status.forNodes(from), nil
 }

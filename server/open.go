@@ -140,7 +140,7 @@ func (s *Server) openNode(admitted bool, admittedBy []string, joinedAfter uint64
 		ID: s.NodeID(), Dir: s.cfg.DataDir, Address: s.cfg.advertise(),
 		Keys: s.keys.Ring(), InstallKeys: s.keys.Install, ExportKeys: s.keys.Ring().Export,
 		Stream: cluster.NewStreamLayer(s.listener, s.locator.Locate),
-		Peers:  newForwarder(s.peers, s.NodeID(), s.registry), Logger: s.log,
+		Peers:  newForwarder(s.peers, s.registry), Logger: s.log,
 		Joining: admitted, AskAlso: s.cfg.Join, JoinPeers: admittedBy, JoinedAfter: joinedAfter, AuditKey: s.local().AuditKey,
 		Refuse: s.disk.refuse,
 		Limits: node.Limits{
@@ -184,7 +184,7 @@ func (s *Server) answer() (err error) {
 		node: s.node, status: s.status, auditRoots: roots, Members: s.members, Service: membership.Service{Config: s.membership},
 		Release: keyring.Release{Config: s.keyring}, Reseal: reseal, Signing: signing,
 	}
-	s.front, err = s.serve(s.listener, forCallers, forNodes, s.registry)
+	s.front, err = s.serve(s.listener, api.Config{Backend: forCallers, Audit: forCallers, Cluster: forCallers, Registry: s.registry}, forNodes)
 	if err == nil && s.cfg.AdminSocket != "" {
 		s.admin, err = openAdmin(s.tasks.Context(), s.cfg.AdminSocket, adminHandler(s.registry, s.Leave, s.releaseFiles, s.unsealing), s.log)
 	}

@@ -108,7 +108,7 @@ func (r *Recovery) NodeID() string { return r.identity.nodeID }
 // no cluster. It waits with an empty disk, so it counts as lost.
 func (r *Recovery) AskLost(ctx context.Context) error {
 	for _, a := range cluster.AskAll(ctx, r.Holdings.Members, func(ctx context.Context, m node.LastHeard) (*clusterpb.StatusResponse, error) {
-		return r.peers.Status(ctx, m.GetId(), m.GetAddress(), "")
+		return r.peers.Status(ctx, m.GetId(), m.GetAddress())
 	}) {
 		id, addr := a.Member.GetId(), a.Member.GetAddress()
 		switch {

@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/keepalive"
 
@@ -51,16 +50,16 @@ func (s *Server) listen(ctx context.Context, admission cluster.Admission) (*clus
 	})
 }
 
-// serve answers callers with one backend, and other nodes with the other, until front.stop.
-func (s *Server) serve(l *cluster.Listener, b api.Backend, peers cluster.Backend, r *prometheus.Registry) (*front, error) {
+// serve answers callers with the backends in that Config, and other nodes with peers, until front.stop.
+func (s *Server) serve(l *cluster.Listener, callers api.Config, peers cluster.Backend) (*front, error) {
 	tokens, err := identity.NewTokens(s.identity.source, s.identity.trusts)
 	if err != nil {
 		return nil, err
 	}
-	a, err := api.New(api.Config{
-		Backend: b, TrustDomain: s.identity.td.Name(), PeerFromContext: peerFromContext, PeerFromConn: peerFromConn, Tokens: agentTokens{tokens},
-		Logger: s.log, Registry: r, Traced: s.cfg.Traced,
-	})
+	callers.TrustDomain, callers.Tokens = s.identity.td.Name(), agentTokens{tokens}
+	callers.PeerFromContext, callers.PeerFromConn = peerFromContext, peerFromConn
+	callers.Logger, callers.Traced = s.log, s.cfg.Traced
+	a, err := api.New(callers)
 	if err != nil {
 		return nil, fmt.Errorf("open api: %w", err)
 	}

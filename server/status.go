@@ -83,8 +83,8 @@ func lastBackup(st *fsm.State) *timestamppb.Timestamp {
 	return timestamppb.New(time.Unix(0, st.LastBackup))
 }
 
-// forNodes is for other nodes. markOf is a member whose mark they want to know, too.
-func (s *status) forNodes(markOf string) *clusterpb.StatusResponse {
+// forNodes answers another node, and tells it its own mark.
+func (s *status) forNodes(from string) *clusterpb.StatusResponse {
 	st, store := s.node.Status(), s.node.Store()
 	resp := &clusterpb.StatusResponse{
 		Id: s.nodeID, Role: st.Role, LastIndex: st.LastIndex, Applied: store.State().Index,
@@ -92,9 +92,7 @@ func (s *status) forNodes(markOf string) *clusterpb.StatusResponse {
 		ConfigurationIndex: store.State().Configuration.GetIndex(), Disk: s.disk.own.Load(),
 		Members: membership.MembersOf(store.State()),
 	}
-	if markOf != "" {
-		resp.Mark, resp.MarkTerm = s.node.Mark(markOf)
-	}
+	resp.Mark, resp.MarkTerm = s.node.Mark(from)
 	return resp
 }
 
@@ -103,7 +101,7 @@ func (s *status) askAll(ctx context.Context) []memberStatus {
 		if m.GetId() == s.nodeID {
 			return s.forNodes(""), nil
 		}
-		return s.peers.Status(ctx, m.GetId(), m.GetAddress(), "")
+		return s.peers.Status(ctx, m.GetId(), m.GetAddress())
 	})
 }
 
@@ -147,7 +145,7 @@ func (s *status) Members(ctx context.Context) *hexrv1.MembersResponse {
 		if a.Err == nil {
 			m.State, m.Applied, m.Version = a.Value.GetRole(), a.Value.GetApplied(), a.Value.GetVersion()
 			m.Lag, m.Disk = newest-m.Applied, space(a.Value.GetDisk()).String()
-			if a.Member.GetVoter() && !cluster.RaftIsDown(a.Value) {
+			if a.Member.GetVoter() && !a.Value.RaftIsDown() {
 				answering++
 			}
 		}

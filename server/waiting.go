@@ -34,7 +34,7 @@ func (s *Server) awaitCluster(ctx context.Context, file keyring.File) (admitted 
 	b := waitingBackend{w: w, ring: ring, nodeID: s.NodeID(), version: s.cfg.Version, dataDir: s.cfg.DataDir}
 	m := metrics{prometheus.NewRegistry()}
 	m.addNode(b.Healthy, s.identity.source)
-	f, err := s.serve(l, b, waitingService{w: w}, m.Registry)
+	f, err := s.serve(l, api.Config{Backend: b, Registry: m.Registry}, waitingService{w: w})
 	if err != nil {
 		return false, err
 	}
@@ -42,10 +42,8 @@ func (s *Server) awaitCluster(ctx context.Context, file keyring.File) (admitted 
 	return w.Run(ctx)
 }
 
-// waitingBackend is what the API calls on a node without a cluster. The API refuses all methods
-// that need one, so that nothing else of a Backend is called.
+// waitingBackend is what the API calls on a node without a cluster.
 type waitingBackend struct {
-	api.Backend
 	w                        *membership.WaitingNode
 	ring                     *seal.Keyring
 	nodeID, version, dataDir string
@@ -55,6 +53,10 @@ func (b waitingBackend) Store() api.Store        { return nil }
 func (b waitingBackend) Keys() *seal.Keyring     { return b.ring }
 func (b waitingBackend) NodeID() string          { return b.nodeID }
 func (b waitingBackend) Healthy() (bool, string) { return false, b.w.Reason() }
+
+func (waitingBackend) Do(context.Context, []*fsmpb.Access) ([]*fsmpb.Result, uint64, error) {
+	return nil, 0, refusal.NoCluster
+}
 
 func (b waitingBackend) Init(ctx context.Context, a *fsmpb.Access) (*fsmpb.Result, error) {
 	return b.w.Init(ctx, a)

@@ -76,13 +76,11 @@ func (ChangeRequest_Kind) EnumDescriptor() ([]byte, []int) {
 	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{13, 0}
 }
 
-// Refusal is a refusal.Error. It travels in the response, because an error status of the call means that the call broke
-// and its outcome is unknown.
+// Refusal is a refusal.Error, as a detail of a call's error status. It is meant for whoever the calling node acts for, and reaches
+// them unchanged. A status without it is about the call between the two nodes, such as a limit, and leaves the outcome unknown.
 type Refusal struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Code          uint32                 `protobuf:"varint,1,opt,name=code,proto3" json:"code,omitempty"` // google.rpc.Code
 	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
-	Message       string                 `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`
 	LeaderId      string                 `protobuf:"bytes,4,opt,name=leader_id,json=leaderId,proto3" json:"leader_id,omitempty"`
 	LeaderAddress string                 `protobuf:"bytes,5,opt,name=leader_address,json=leaderAddress,proto3" json:"leader_address,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -119,23 +117,9 @@ func (*Refusal) Descriptor() ([]byte, []int) {
 	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{0}
 }
 
-func (x *Refusal) GetCode() uint32 {
-	if x != nil {
-		return x.Code
-	}
-	return 0
-}
-
 func (x *Refusal) GetReason() string {
 	if x != nil {
 		return x.Reason
-	}
-	return ""
-}
-
-func (x *Refusal) GetMessage() string {
-	if x != nil {
-		return x.Message
 	}
 	return ""
 }
@@ -201,7 +185,6 @@ func (x *ProposeRequest) GetProposal() []byte {
 type ProposeResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Reply         []byte                 `protobuf:"bytes,1,opt,name=reply,proto3" json:"reply,omitempty"`
-	Refusal       *Refusal               `protobuf:"bytes,2,opt,name=refusal,proto3" json:"refusal,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -239,13 +222,6 @@ func (*ProposeResponse) Descriptor() ([]byte, []int) {
 func (x *ProposeResponse) GetReply() []byte {
 	if x != nil {
 		return x.Reply
-	}
-	return nil
-}
-
-func (x *ProposeResponse) GetRefusal() *Refusal {
-	if x != nil {
-		return x.Refusal
 	}
 	return nil
 }
@@ -307,8 +283,7 @@ type JoinResponse struct {
 	Epoch         []byte                 `protobuf:"bytes,1,opt,name=epoch,proto3" json:"epoch,omitempty"` // cluster.Epoch
 	Members       []*Member              `protobuf:"bytes,2,rep,name=members,proto3" json:"members,omitempty"`
 	Keyring       []byte                 `protobuf:"bytes,3,opt,name=keyring,proto3" json:"keyring,omitempty"` // seal.Keyring.Export
-	Refusal       *Refusal               `protobuf:"bytes,4,opt,name=refusal,proto3" json:"refusal,omitempty"`
-	Index         uint64                 `protobuf:"varint,5,opt,name=index,proto3" json:"index,omitempty"` // the log index at the join; marks and configurations up to there refer to an earlier disk of this node
+	Index         uint64                 `protobuf:"varint,5,opt,name=index,proto3" json:"index,omitempty"`    // the log index at the join; marks and configurations up to there refer to an earlier disk of this node
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -360,13 +335,6 @@ func (x *JoinResponse) GetMembers() []*Member {
 func (x *JoinResponse) GetKeyring() []byte {
 	if x != nil {
 		return x.Keyring
-	}
-	return nil
-}
-
-func (x *JoinResponse) GetRefusal() *Refusal {
-	if x != nil {
-		return x.Refusal
 	}
 	return nil
 }
@@ -570,7 +538,6 @@ func (x *EnterRequest) GetAddress() string {
 
 type EnterResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Refusal       *Refusal               `protobuf:"bytes,1,opt,name=refusal,proto3" json:"refusal,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -605,16 +572,8 @@ func (*EnterResponse) Descriptor() ([]byte, []int) {
 	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{8}
 }
 
-func (x *EnterResponse) GetRefusal() *Refusal {
-	if x != nil {
-		return x.Refusal
-	}
-	return nil
-}
-
 type StatusRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	MarkOf        string                 `protobuf:"bytes,2,opt,name=mark_of,json=markOf,proto3" json:"mark_of,omitempty"` // also return the mark that the node knows of this member
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -649,13 +608,6 @@ func (*StatusRequest) Descriptor() ([]byte, []int) {
 	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{9}
 }
 
-func (x *StatusRequest) GetMarkOf() string {
-	if x != nil {
-		return x.MarkOf
-	}
-	return ""
-}
-
 type StatusResponse struct {
 	state              protoimpl.MessageState `protogen:"open.v1"`
 	Id                 string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -663,9 +615,8 @@ type StatusResponse struct {
 	LastIndex          uint64                 `protobuf:"varint,5,opt,name=last_index,json=lastIndex,proto3" json:"last_index,omitempty"` // of the raft log
 	Applied            uint64                 `protobuf:"varint,6,opt,name=applied,proto3" json:"applied,omitempty"`                      // the last index that the store has applied
 	Version            string                 `protobuf:"bytes,9,opt,name=version,proto3" json:"version,omitempty"`
-	Mark               uint64                 `protobuf:"varint,10,opt,name=mark,proto3" json:"mark,omitempty"`
+	Mark               uint64                 `protobuf:"varint,10,opt,name=mark,proto3" json:"mark,omitempty"` // the highest one of the calling node that this one knows
 	Members            []*Member              `protobuf:"bytes,12,rep,name=members,proto3" json:"members,omitempty"`
-	Refusal            *Refusal               `protobuf:"bytes,13,opt,name=refusal,proto3" json:"refusal,omitempty"`
 	NodeTime           int64                  `protobuf:"varint,14,opt,name=node_time,json=nodeTime,proto3" json:"node_time,omitempty"`
 	ConfigurationIndex uint64                 `protobuf:"varint,15,opt,name=configuration_index,json=configurationIndex,proto3" json:"configuration_index,omitempty"`
 	MarkTerm           uint64                 `protobuf:"varint,16,opt,name=mark_term,json=markTerm,proto3" json:"mark_term,omitempty"`
@@ -753,13 +704,6 @@ func (x *StatusResponse) GetMembers() []*Member {
 	return nil
 }
 
-func (x *StatusResponse) GetRefusal() *Refusal {
-	if x != nil {
-		return x.Refusal
-	}
-	return nil
-}
-
 func (x *StatusResponse) GetNodeTime() int64 {
 	if x != nil {
 		return x.NodeTime
@@ -835,7 +779,6 @@ func (x *RootRequest) GetSize() uint64 {
 type RootResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Root          []byte                 `protobuf:"bytes,1,opt,name=root,proto3" json:"root,omitempty"`
-	Refusal       *Refusal               `protobuf:"bytes,2,opt,name=refusal,proto3" json:"refusal,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -873,13 +816,6 @@ func (*RootResponse) Descriptor() ([]byte, []int) {
 func (x *RootResponse) GetRoot() []byte {
 	if x != nil {
 		return x.Root
-	}
-	return nil
-}
-
-func (x *RootResponse) GetRefusal() *Refusal {
-	if x != nil {
-		return x.Refusal
 	}
 	return nil
 }
@@ -946,7 +882,6 @@ func (x *ChangeRequest) GetAddress() string {
 
 type ChangeResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Refusal       *Refusal               `protobuf:"bytes,1,opt,name=refusal,proto3" json:"refusal,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -979,13 +914,6 @@ func (x *ChangeResponse) ProtoReflect() protoreflect.Message {
 // Deprecated: Use ChangeResponse.ProtoReflect.Descriptor instead.
 func (*ChangeResponse) Descriptor() ([]byte, []int) {
 	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{14}
-}
-
-func (x *ChangeResponse) GetRefusal() *Refusal {
-	if x != nil {
-		return x.Refusal
-	}
-	return nil
 }
 
 type CheckRemovalRequest struct {
@@ -1035,7 +963,6 @@ func (x *CheckRemovalRequest) GetNodeId() string {
 type CheckRemovalResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Removed       uint64                 `protobuf:"varint,1,opt,name=removed,proto3" json:"removed,omitempty"` // how many members were removed before
-	Refusal       *Refusal               `protobuf:"bytes,2,opt,name=refusal,proto3" json:"refusal,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1075,13 +1002,6 @@ func (x *CheckRemovalResponse) GetRemoved() uint64 {
 		return x.Removed
 	}
 	return 0
-}
-
-func (x *CheckRemovalResponse) GetRefusal() *Refusal {
-	if x != nil {
-		return x.Refusal
-	}
-	return nil
 }
 
 type KeyRequest struct {
@@ -1139,7 +1059,6 @@ func (x *KeyRequest) GetKeyId() uint32 {
 type KeyResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"` // seal.Keyring.ExportKey
-	Refusal       *Refusal               `protobuf:"bytes,2,opt,name=refusal,proto3" json:"refusal,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1177,13 +1096,6 @@ func (*KeyResponse) Descriptor() ([]byte, []int) {
 func (x *KeyResponse) GetKey() []byte {
 	if x != nil {
 		return x.Key
-	}
-	return nil
-}
-
-func (x *KeyResponse) GetRefusal() *Refusal {
-	if x != nil {
-		return x.Refusal
 	}
 	return nil
 }
@@ -1227,7 +1139,6 @@ func (*KeyUseRequest) Descriptor() ([]byte, []int) {
 type KeyUseResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Keys          []*StorageKeyUse       `protobuf:"bytes,1,rep,name=keys,proto3" json:"keys,omitempty"`
-	Refusal       *Refusal               `protobuf:"bytes,2,opt,name=refusal,proto3" json:"refusal,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1265,13 +1176,6 @@ func (*KeyUseResponse) Descriptor() ([]byte, []int) {
 func (x *KeyUseResponse) GetKeys() []*StorageKeyUse {
 	if x != nil {
 		return x.Keys
-	}
-	return nil
-}
-
-func (x *KeyUseResponse) GetRefusal() *Refusal {
-	if x != nil {
-		return x.Refusal
 	}
 	return nil
 }
@@ -1408,7 +1312,6 @@ func (x *SignRequest) GetRoot() []byte {
 type SignResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Note          []byte                 `protobuf:"bytes,1,opt,name=note,proto3" json:"note,omitempty"` // audit.Checkpoint.Sign
-	Refusal       *Refusal               `protobuf:"bytes,2,opt,name=refusal,proto3" json:"refusal,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1450,37 +1353,26 @@ func (x *SignResponse) GetNote() []byte {
 	return nil
 }
 
-func (x *SignResponse) GetRefusal() *Refusal {
-	if x != nil {
-		return x.Refusal
-	}
-	return nil
-}
-
 var File_cluster_clusterpb_peer_proto protoreflect.FileDescriptor
 
 const file_cluster_clusterpb_peer_proto_rawDesc = "" +
 	"\n" +
-	"\x1ccluster/clusterpb/peer.proto\x12\x0fhexr.cluster.v1\"\x93\x01\n" +
-	"\aRefusal\x12\x12\n" +
-	"\x04code\x18\x01 \x01(\rR\x04code\x12\x16\n" +
-	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x18\n" +
-	"\amessage\x18\x03 \x01(\tR\amessage\x12\x1b\n" +
+	"\x1ccluster/clusterpb/peer.proto\x12\x0fhexr.cluster.v1\"e\n" +
+	"\aRefusal\x12\x16\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x1b\n" +
 	"\tleader_id\x18\x04 \x01(\tR\bleaderId\x12%\n" +
 	"\x0eleader_address\x18\x05 \x01(\tR\rleaderAddress\",\n" +
 	"\x0eProposeRequest\x12\x1a\n" +
-	"\bproposal\x18\x02 \x01(\fR\bproposal\"[\n" +
+	"\bproposal\x18\x02 \x01(\fR\bproposal\"'\n" +
 	"\x0fProposeResponse\x12\x14\n" +
-	"\x05reply\x18\x01 \x01(\fR\x05reply\x122\n" +
-	"\arefusal\x18\x02 \x01(\v2\x18.hexr.cluster.v1.RefusalR\arefusal\"=\n" +
+	"\x05reply\x18\x01 \x01(\fR\x05reply\"=\n" +
 	"\vJoinRequest\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x14\n" +
-	"\x05token\x18\x03 \x01(\fR\x05token\"\xbb\x01\n" +
+	"\x05token\x18\x03 \x01(\fR\x05token\"\x87\x01\n" +
 	"\fJoinResponse\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\fR\x05epoch\x121\n" +
 	"\amembers\x18\x02 \x03(\v2\x17.hexr.cluster.v1.MemberR\amembers\x12\x18\n" +
-	"\akeyring\x18\x03 \x01(\fR\akeyring\x122\n" +
-	"\arefusal\x18\x04 \x01(\v2\x18.hexr.cluster.v1.RefusalR\arefusal\x12\x14\n" +
+	"\akeyring\x18\x03 \x01(\fR\akeyring\x12\x14\n" +
 	"\x05index\x18\x05 \x01(\x04R\x05index\"\x84\x01\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
@@ -1495,11 +1387,9 @@ const file_cluster_clusterpb_peer_proto_rawDesc = "" +
 	"\x05epoch\x18\x03 \x01(\fR\x05epoch\x12\x14\n" +
 	"\x05index\x18\x04 \x01(\x04R\x05index\"(\n" +
 	"\fEnterRequest\x12\x18\n" +
-	"\aaddress\x18\x02 \x01(\tR\aaddress\"C\n" +
-	"\rEnterResponse\x122\n" +
-	"\arefusal\x18\x01 \x01(\v2\x18.hexr.cluster.v1.RefusalR\arefusal\"(\n" +
-	"\rStatusRequest\x12\x17\n" +
-	"\amark_of\x18\x02 \x01(\tR\x06markOf\"\x81\x03\n" +
+	"\aaddress\x18\x02 \x01(\tR\aaddress\"\x0f\n" +
+	"\rEnterResponse\"\x0f\n" +
+	"\rStatusRequest\"\xcd\x02\n" +
 	"\x0eStatusResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x1d\n" +
@@ -1509,17 +1399,15 @@ const file_cluster_clusterpb_peer_proto_rawDesc = "" +
 	"\aversion\x18\t \x01(\tR\aversion\x12\x12\n" +
 	"\x04mark\x18\n" +
 	" \x01(\x04R\x04mark\x121\n" +
-	"\amembers\x18\f \x03(\v2\x17.hexr.cluster.v1.MemberR\amembers\x122\n" +
-	"\arefusal\x18\r \x01(\v2\x18.hexr.cluster.v1.RefusalR\arefusal\x12\x1b\n" +
+	"\amembers\x18\f \x03(\v2\x17.hexr.cluster.v1.MemberR\amembers\x12\x1b\n" +
 	"\tnode_time\x18\x0e \x01(\x03R\bnodeTime\x12/\n" +
 	"\x13configuration_index\x18\x0f \x01(\x04R\x12configurationIndex\x12\x1b\n" +
 	"\tmark_term\x18\x10 \x01(\x04R\bmarkTerm\x12\x12\n" +
 	"\x04disk\x18( \x01(\rR\x04disk\"!\n" +
 	"\vRootRequest\x12\x12\n" +
-	"\x04size\x18\x02 \x01(\x04R\x04size\"V\n" +
+	"\x04size\x18\x02 \x01(\x04R\x04size\"\"\n" +
 	"\fRootResponse\x12\x12\n" +
-	"\x04root\x18\x01 \x01(\fR\x04root\x122\n" +
-	"\arefusal\x18\x02 \x01(\v2\x18.hexr.cluster.v1.RefusalR\arefusal\"\xcf\x01\n" +
+	"\x04root\x18\x01 \x01(\fR\x04root\"\xcf\x01\n" +
 	"\rChangeRequest\x127\n" +
 	"\x04kind\x18\x02 \x01(\x0e2#.hexr.cluster.v1.ChangeRequest.KindR\x04kind\x12\x17\n" +
 	"\anode_id\x18\x03 \x01(\tR\x06nodeId\x12\x18\n" +
@@ -1528,25 +1416,21 @@ const file_cluster_clusterpb_peer_proto_rawDesc = "" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x0f\n" +
 	"\vKIND_REMOVE\x10\x01\x12\x11\n" +
 	"\rKIND_TRANSFER\x10\x02\x12\x10\n" +
-	"\fKIND_ADDRESS\x10\x03\"D\n" +
-	"\x0eChangeResponse\x122\n" +
-	"\arefusal\x18\x01 \x01(\v2\x18.hexr.cluster.v1.RefusalR\arefusal\".\n" +
+	"\fKIND_ADDRESS\x10\x03\"\x10\n" +
+	"\x0eChangeResponse\".\n" +
 	"\x13CheckRemovalRequest\x12\x17\n" +
-	"\anode_id\x18\x02 \x01(\tR\x06nodeId\"d\n" +
+	"\anode_id\x18\x02 \x01(\tR\x06nodeId\"0\n" +
 	"\x14CheckRemovalResponse\x12\x18\n" +
-	"\aremoved\x18\x01 \x01(\x04R\aremoved\x122\n" +
-	"\arefusal\x18\x02 \x01(\v2\x18.hexr.cluster.v1.RefusalR\arefusal\"7\n" +
+	"\aremoved\x18\x01 \x01(\x04R\aremoved\"7\n" +
 	"\n" +
 	"KeyRequest\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x15\n" +
-	"\x06key_id\x18\x03 \x01(\aR\x05keyId\"S\n" +
+	"\x06key_id\x18\x03 \x01(\aR\x05keyId\"\x1f\n" +
 	"\vKeyResponse\x12\x10\n" +
-	"\x03key\x18\x01 \x01(\fR\x03key\x122\n" +
-	"\arefusal\x18\x02 \x01(\v2\x18.hexr.cluster.v1.RefusalR\arefusal\"\x0f\n" +
-	"\rKeyUseRequest\"x\n" +
+	"\x03key\x18\x01 \x01(\fR\x03key\"\x0f\n" +
+	"\rKeyUseRequest\"D\n" +
 	"\x0eKeyUseResponse\x122\n" +
-	"\x04keys\x18\x01 \x03(\v2\x1e.hexr.cluster.v1.StorageKeyUseR\x04keys\x122\n" +
-	"\arefusal\x18\x02 \x01(\v2\x18.hexr.cluster.v1.RefusalR\arefusal\"y\n" +
+	"\x04keys\x18\x01 \x03(\v2\x1e.hexr.cluster.v1.StorageKeyUseR\x04keys\"y\n" +
 	"\rStorageKeyUse\x12\x15\n" +
 	"\x06key_id\x18\x01 \x01(\aR\x05keyId\x12\x12\n" +
 	"\x04rows\x18\x02 \x01(\x04R\x04rows\x12\x1f\n" +
@@ -1557,10 +1441,9 @@ const file_cluster_clusterpb_peer_proto_rawDesc = "" +
 	"\n" +
 	"raft_index\x18\x02 \x01(\x04R\traftIndex\x12\x12\n" +
 	"\x04size\x18\x03 \x01(\x04R\x04size\x12\x12\n" +
-	"\x04root\x18\x04 \x01(\fR\x04root\"V\n" +
+	"\x04root\x18\x04 \x01(\fR\x04root\"\"\n" +
 	"\fSignResponse\x12\x12\n" +
-	"\x04note\x18\x01 \x01(\fR\x04note\x122\n" +
-	"\arefusal\x18\x02 \x01(\v2\x18.hexr.cluster.v1.RefusalR\arefusal2\xeb\x05\n" +
+	"\x04note\x18\x01 \x01(\fR\x04note2\xeb\x05\n" +
 	"\x04Peer\x12L\n" +
 	"\aPropose\x12\x1f.hexr.cluster.v1.ProposeRequest\x1a .hexr.cluster.v1.ProposeResponse\x12C\n" +
 	"\x04Join\x12\x1c.hexr.cluster.v1.JoinRequest\x1a\x1d.hexr.cluster.v1.JoinResponse\x12F\n" +
@@ -1615,46 +1498,36 @@ var file_cluster_clusterpb_peer_proto_goTypes = []any{
 	(*SignResponse)(nil),         // 24: hexr.cluster.v1.SignResponse
 }
 var file_cluster_clusterpb_peer_proto_depIdxs = []int32{
-	1,  // 0: hexr.cluster.v1.ProposeResponse.refusal:type_name -> hexr.cluster.v1.Refusal
-	6,  // 1: hexr.cluster.v1.JoinResponse.members:type_name -> hexr.cluster.v1.Member
-	1,  // 2: hexr.cluster.v1.JoinResponse.refusal:type_name -> hexr.cluster.v1.Refusal
-	6,  // 3: hexr.cluster.v1.JoinPeers.members:type_name -> hexr.cluster.v1.Member
-	1,  // 4: hexr.cluster.v1.EnterResponse.refusal:type_name -> hexr.cluster.v1.Refusal
-	6,  // 5: hexr.cluster.v1.StatusResponse.members:type_name -> hexr.cluster.v1.Member
-	1,  // 6: hexr.cluster.v1.StatusResponse.refusal:type_name -> hexr.cluster.v1.Refusal
-	1,  // 7: hexr.cluster.v1.RootResponse.refusal:type_name -> hexr.cluster.v1.Refusal
-	0,  // 8: hexr.cluster.v1.ChangeRequest.kind:type_name -> hexr.cluster.v1.ChangeRequest.Kind
-	1,  // 9: hexr.cluster.v1.ChangeResponse.refusal:type_name -> hexr.cluster.v1.Refusal
-	1,  // 10: hexr.cluster.v1.CheckRemovalResponse.refusal:type_name -> hexr.cluster.v1.Refusal
-	1,  // 11: hexr.cluster.v1.KeyResponse.refusal:type_name -> hexr.cluster.v1.Refusal
-	22, // 12: hexr.cluster.v1.KeyUseResponse.keys:type_name -> hexr.cluster.v1.StorageKeyUse
-	1,  // 13: hexr.cluster.v1.KeyUseResponse.refusal:type_name -> hexr.cluster.v1.Refusal
-	1,  // 14: hexr.cluster.v1.SignResponse.refusal:type_name -> hexr.cluster.v1.Refusal
-	2,  // 15: hexr.cluster.v1.Peer.Propose:input_type -> hexr.cluster.v1.ProposeRequest
-	4,  // 16: hexr.cluster.v1.Peer.Join:input_type -> hexr.cluster.v1.JoinRequest
-	8,  // 17: hexr.cluster.v1.Peer.Enter:input_type -> hexr.cluster.v1.EnterRequest
-	10, // 18: hexr.cluster.v1.Peer.Status:input_type -> hexr.cluster.v1.StatusRequest
-	12, // 19: hexr.cluster.v1.Peer.Root:input_type -> hexr.cluster.v1.RootRequest
-	14, // 20: hexr.cluster.v1.Peer.Change:input_type -> hexr.cluster.v1.ChangeRequest
-	16, // 21: hexr.cluster.v1.Peer.CheckRemoval:input_type -> hexr.cluster.v1.CheckRemovalRequest
-	18, // 22: hexr.cluster.v1.Peer.Key:input_type -> hexr.cluster.v1.KeyRequest
-	20, // 23: hexr.cluster.v1.Peer.KeyUse:input_type -> hexr.cluster.v1.KeyUseRequest
-	23, // 24: hexr.cluster.v1.Peer.Sign:input_type -> hexr.cluster.v1.SignRequest
-	3,  // 25: hexr.cluster.v1.Peer.Propose:output_type -> hexr.cluster.v1.ProposeResponse
-	5,  // 26: hexr.cluster.v1.Peer.Join:output_type -> hexr.cluster.v1.JoinResponse
-	9,  // 27: hexr.cluster.v1.Peer.Enter:output_type -> hexr.cluster.v1.EnterResponse
-	11, // 28: hexr.cluster.v1.Peer.Status:output_type -> hexr.cluster.v1.StatusResponse
-	13, // 29: hexr.cluster.v1.Peer.Root:output_type -> hexr.cluster.v1.RootResponse
-	15, // 30: hexr.cluster.v1.Peer.Change:output_type -> hexr.cluster.v1.ChangeResponse
-	17, // 31: hexr.cluster.v1.Peer.CheckRemoval:output_type -> hexr.cluster.v1.CheckRemovalResponse
-	19, // 32: hexr.cluster.v1.Peer.Key:output_type -> hexr.cluster.v1.KeyResponse
-	21, // 33: hexr.cluster.v1.Peer.KeyUse:output_type -> hexr.cluster.v1.KeyUseResponse
-	24, // 34: hexr.cluster.v1.Peer.Sign:output_type -> hexr.cluster.v1.SignResponse
-	25, // [25:35] is the sub-list for method output_type
-	15, // [15:25] is the sub-list for method input_type
-	15, // [15:15] is the sub-list for extension type_name
-	15, // [15:15] is the sub-list for extension extendee
-	0,  // [0:15] is the sub-list for field type_name
+	6,  // 0: hexr.cluster.v1.JoinResponse.members:type_name -> hexr.cluster.v1.Member
+	6,  // 1: hexr.cluster.v1.JoinPeers.members:type_name -> hexr.cluster.v1.Member
+	6,  // 2: hexr.cluster.v1.StatusResponse.members:type_name -> hexr.cluster.v1.Member
+	0,  // 3: hexr.cluster.v1.ChangeRequest.kind:type_name -> hexr.cluster.v1.ChangeRequest.Kind
+	22, // 4: hexr.cluster.v1.KeyUseResponse.keys:type_name -> hexr.cluster.v1.StorageKeyUse
+	2,  // 5: hexr.cluster.v1.Peer.Propose:input_type -> hexr.cluster.v1.ProposeRequest
+	4,  // 6: hexr.cluster.v1.Peer.Join:input_type -> hexr.cluster.v1.JoinRequest
+	8,  // 7: hexr.cluster.v1.Peer.Enter:input_type -> hexr.cluster.v1.EnterRequest
+	10, // 8: hexr.cluster.v1.Peer.Status:input_type -> hexr.cluster.v1.StatusRequest
+	12, // 9: hexr.cluster.v1.Peer.Root:input_type -> hexr.cluster.v1.RootRequest
+	14, // 10: hexr.cluster.v1.Peer.Change:input_type -> hexr.cluster.v1.ChangeRequest
+	16, // 11: hexr.cluster.v1.Peer.CheckRemoval:input_type -> hexr.cluster.v1.CheckRemovalRequest
+	18, // 12: hexr.cluster.v1.Peer.Key:input_type -> hexr.cluster.v1.KeyRequest
+	20, // 13: hexr.cluster.v1.Peer.KeyUse:input_type -> hexr.cluster.v1.KeyUseRequest
+	23, // 14: hexr.cluster.v1.Peer.Sign:input_type -> hexr.cluster.v1.SignRequest
+	3,  // 15: hexr.cluster.v1.Peer.Propose:output_type -> hexr.cluster.v1.ProposeResponse
+	5,  // 16: hexr.cluster.v1.Peer.Join:output_type -> hexr.cluster.v1.JoinResponse
+	9,  // 17: hexr.cluster.v1.Peer.Enter:output_type -> hexr.cluster.v1.EnterResponse
+	11, // 18: hexr.cluster.v1.Peer.Status:output_type -> hexr.cluster.v1.StatusResponse
+	13, // 19: hexr.cluster.v1.Peer.Root:output_type -> hexr.cluster.v1.RootResponse
+	15, // 20: hexr.cluster.v1.Peer.Change:output_type -> hexr.cluster.v1.ChangeResponse
+	17, // 21: hexr.cluster.v1.Peer.CheckRemoval:output_type -> hexr.cluster.v1.CheckRemovalResponse
+	19, // 22: hexr.cluster.v1.Peer.Key:output_type -> hexr.cluster.v1.KeyResponse
+	21, // 23: hexr.cluster.v1.Peer.KeyUse:output_type -> hexr.cluster.v1.KeyUseResponse
+	24, // 24: hexr.cluster.v1.Peer.Sign:output_type -> hexr.cluster.v1.SignResponse
+	15, // [15:25] is the sub-list for method output_type
+	5,  // [5:15] is the sub-list for method input_type
+	5,  // [5:5] is the sub-list for extension type_name
+	5,  // [5:5] is the sub-list for extension extendee
+	0,  // [0:5] is the sub-list for field type_name
 }
 
 func init() { file_cluster_clusterpb_peer_proto_init() }

@@ -152,7 +152,7 @@ func (a *attack) peerService() {
 	stranger := a.Peers("/hexr/node/n9", id)
 	_, err := stranger.Propose(ctx, "", addr, []byte("x"))
 	refused("a proposal of no member", err, refusal.NotMember)
-	_, err = stranger.Status(ctx, "", addr, "")
+	_, err = stranger.Status(ctx, "", addr)
 	refused("status for no member", err, refusal.NotMember)
 	_, err = stranger.Root(ctx, "", addr, 1)
 	refused("a root for no member", err, refusal.NotMember)

@@ -50,7 +50,7 @@ func TestRemovedNodeGetsNothing(t *testing.T) {
 		addr := f.Config(to).Bind
 		for name, try := range map[string]func() error{
 			"key":     func() error { _, err := n3.Key(t.Context(), to, addr, "value", keyID); return err },
-			"status":  func() error { _, err := n3.Status(t.Context(), to, addr, ""); return err },
+			"status":  func() error { _, err := n3.Status(t.Context(), to, addr); return err },
 			"propose": func() error { _, err := n3.Propose(t.Context(), to, addr, nil); return err },
 			"root":    func() error { _, err := n3.Root(t.Context(), to, addr, 1); return err },
 			"sign":    func() error { _, err := n3.Sign(t.Context(), to, addr, &clusterpb.SignRequest{}); return err },

@@ -47,7 +47,7 @@ type Config struct {
 
 // Peers asks other nodes (*cluster.Peers). Without an ID any node at the address may answer.
 type Peers interface {
-	Status(ctx context.Context, id, addr, markOf string) (*clusterpb.StatusResponse, error)
+	Status(ctx context.Context, id, addr string) (*clusterpb.StatusResponse, error)
 	Join(ctx context.Context, addr string, req *clusterpb.JoinRequest) (*clusterpb.JoinResponse, error)
 	Enter(ctx context.Context, id, addr string, req *clusterpb.EnterRequest) error
 	Change(ctx context.Context, id, addr string, req *clusterpb.ChangeRequest) error

@@ -42,7 +42,7 @@ func (l *Locator) Find(ctx context.Context, m *Members, addrs []string) {
 			ask = slices.Concat(addrs, ask) // a member's last answer counts
 		}
 		for _, a := range cluster.AskAll(ctx, ask, func(ctx context.Context, addr string) (*clusterpb.StatusResponse, error) {
-			return m.local.Peers.Status(ctx, "", addr, "")
+			return m.local.Peers.Status(ctx, "", addr)
 		}) {
 			if configured, ok := m.known()[a.Value.GetId()]; ok && a.Err == nil {
 				l.found(place{a.Value.GetId(), configured}, a.Member)

@@ -174,7 +174,7 @@ func (m *Members) othersKnow(p cluster.Peer, known map[string]string) bool {
 	}
 	found := false
 	for _, a := range cluster.AskAll(context.Background(), slices.Collect(maps.Keys(ask)), func(ctx context.Context, peer string) (*clusterpb.StatusResponse, error) {
-		return m.local.Peers.Status(ctx, peer, ask[peer], "")
+		return m.local.Peers.Status(ctx, peer, ask[peer])
 	}) {
 		if a.Err != nil || a.Value.GetConfigurationIndex() <= newest {
 			continue

@@ -23,7 +23,7 @@ type others struct {
 	status func(id string) (*clusterpb.StatusResponse, error)
 }
 
-func (o others) Status(_ context.Context, id, _, _ string) (*clusterpb.StatusResponse, error) {
+func (o others) Status(_ context.Context, id, _ string) (*clusterpb.StatusResponse, error) {
 	return o.status(id)
 }
 
@@ -143,7 +143,7 @@ func (m *mover) Servers() []*fsmpb.Server {
 	return []*fsmpb.Server{{Id: "n2", Address: m.configured}}
 }
 
-func (m *mover) Status(_ context.Context, _, addr, _ string) (*clusterpb.StatusResponse, error) {
+func (m *mover) Status(_ context.Context, _, addr string) (*clusterpb.StatusResponse, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if !slices.Contains(m.answersAt, addr) {

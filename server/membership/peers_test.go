@@ -98,7 +98,7 @@ func TestNodeOfAnotherCluster(t *testing.T) {
 	to, addr := "n1", f.Config("n1").Bind
 	for name, try := range map[string]func() error{
 		"propose": func() error { _, err := foreign.Propose(t.Context(), to, addr, nil); return err },
-		"status":  func() error { _, err := foreign.Status(t.Context(), to, addr, ""); return err },
+		"status":  func() error { _, err := foreign.Status(t.Context(), to, addr); return err },
 		"root":    func() error { _, err := foreign.Root(t.Context(), to, addr, 1); return err },
 		"key":     func() error { _, err := foreign.Key(t.Context(), to, addr, "value", 1); return err },
 		"sign":    func() error { _, err := foreign.Sign(t.Context(), to, addr, &clusterpb.SignRequest{}); return err },

@@ -64,7 +64,7 @@ func (p Promotion) look(ctx context.Context, srv *fsmpb.Server) (caughtUp bool, 
 	want := p.Store.State()
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	status, err := p.Peers.Status(ctx, srv.GetId(), srv.GetAddress(), "")
+	status, err := p.Peers.Status(ctx, srv.GetId(), srv.GetAddress())
 	if err != nil || status.GetApplied()+maxBehind < want.Index || status.GetConfigurationIndex() < want.Configuration.GetIndex() {
 		return false, 0
 	}

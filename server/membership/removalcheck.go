@@ -63,7 +63,7 @@ func votersOf(st *fsm.State) []*fsmpb.Server {
 // unreachable returns the IDs of the servers that raft can't reach now.
 func (s Service) unreachable(ctx context.Context, servers []*fsmpb.Server) (ids []string) {
 	for _, a := range cluster.AskAll(ctx, servers, s.askStatus) {
-		if a.Err != nil || cluster.RaftIsDown(a.Value) {
+		if a.Err != nil || a.Value.RaftIsDown() {
 			ids = append(ids, a.Member.GetId())
 		}
 	}
@@ -75,7 +75,7 @@ func (c Config) askStatus(ctx context.Context, srv *fsmpb.Server) (*clusterpb.St
 	if srv.GetId() == c.NodeID {
 		return nil, nil
 	}
-	return c.Peers.Status(ctx, srv.GetId(), srv.GetAddress(), "")
+	return c.Peers.Status(ctx, srv.GetId(), srv.GetAddress())
 }
 
 func noQuorumLeft(message string) error {

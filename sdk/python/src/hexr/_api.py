@@ -335,14 +335,9 @@ def _versions(data: Mapping[str, Any]) -> list[Version]:
 
 
 def _results(data: Mapping[str, Any]) -> dict[str, Secret | HexrError]:
-    results: dict[str, Secret | HexrError] = {}
-    for one in data["results"]:
-        path = one["path"]
-        result = _secret(one["secret"]) if "secret" in one else error(one["error"], path)
-        if isinstance(result, HexrError) and transient(result):
-            raise result  # the batch is tried again as a whole
-        results[path] = result
-    return results
+    return {
+        one["path"]: _secret(one["secret"]) if "secret" in one else error(one["error"], one["path"]) for one in data["results"]
+    }
 
 
 def listed(paths: Iterable[str]) -> Iterable[str]:
@@ -370,8 +365,10 @@ def all_or_error(results: Mapping[str, Secret | HexrError], optional: Collection
     failed = [path for path in errors if path not in missing and path not in denied]
     kind = BatchDeniedError if denied else BatchError if failed else BatchNotFoundError
     first = next(iter(errors.values()))
+    why = f": {errors[failed[0]]}" if failed else ""
     return kind(
-        f"{len(errors)} of {len(results)} secrets can't be had: {len(missing)} not found, {len(denied)} denied, {len(failed)} failed",
+        f"{len(errors)} of {len(results)} secrets can't be had: {len(missing)} not found, {len(denied)} denied, "
+        f"{len(failed)} failed{why}",
         code=first.code,
         reason=first.reason,
         request_id=first.request_id,

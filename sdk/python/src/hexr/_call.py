@@ -1,4 +1,4 @@
-"""Calling on without leaving values in our own frames, where a traceback would show them."""
+"""How decorators wrap functions, coroutines and generators. No value stays in our frames, where a traceback would show it."""
 
 from __future__ import annotations
 
