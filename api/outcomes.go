@@ -42,7 +42,7 @@ var outcomeRefusals = map[fsmpb.Outcome]*refusal.Error{
 		"the disks of the cluster are nearly full, nothing was applied: destroy what is not needed, and tell an operator"),
 	fsmpb.Outcome_OUTCOME_BROKERED: refusal.New(codes.PermissionDenied, "BROKERED",
 		"only a broker may use this secret: give the service's client no key, and it takes the placeholder that `hexrd run` sets "+
-			"(for a service of your own, with --proxy --env NAME=PATH)"),
+			"(for a service of your own, with --proxy --env NAME=PATH). In Python, vault.provider(PATH) gives the placeholder, too"),
 	fsmpb.Outcome_OUTCOME_UNBOUND: refusal.New(codes.PermissionDenied, "UNBOUND",
 		"no broker may send this secret with that request: `hexrd describe` shows for which hosts, paths and methods it is. A path with `..`, `//`, `;` or `%25` fits none"),
 	fsmpb.Outcome_OUTCOME_CLOUD_ROLE: refusal.New(codes.FailedPrecondition, "CLOUD_ROLE",
@@ -60,7 +60,7 @@ var outcomeRefusals = map[fsmpb.Outcome]*refusal.Error{
 var reasonRefusals = map[fsmpb.Reason]*refusal.Error{
 	fsmpb.Reason_REASON_PROVISIONERS_ONLY: errDenied.With(
 		"only a provisioner puts a cloud role or a canary, approves a request, or says where brokers may send a value: do it as one"),
-	fsmpb.Reason_REASON_PROVISIONED: errDenied.With("a provisioner put this secret, as is so for every brokered key, and only a provisioner changes it. In a dev cluster, " +
+	fsmpb.Reason_REASON_PROVISIONED: errDenied.With("only a provisioner changes a secret that a provisioner put, or a brokered key; a deleted or expired key counts until `hexrd destroy --all`. In a dev cluster, " +
 		"`hexrd run --import` replaces it, and `hexrd dev exec /hexr/provisioner/TENANT/ann -- hexrd ... --agent TENANT/AGENT` runs a command as one"),
 	fsmpb.Reason_REASON_UNSENDABLE: invalid("value: brokers send this secret in a header, so it has 8 bytes to 8 KiB of ASCII in one line, " +
 		"with no space at either end; does it end with a line break? `printf %s KEY` prints none"),

@@ -11,7 +11,7 @@ import (
 // bindingOf is the binding that a record has after a put; nil: it is a plain secret.
 //
 // A provisioner's first put in a narrow scope inherits the binding of the secret that it hides from the agent. Otherwise an agent
-// could ask for its tenant's expired key, and read the new one.
+// could ask for its tenant's expired or deleted key, and read the new one.
 func (x *access) bindingOf(r *record, op *fsmpb.Put) *fsmpb.Binding {
 	switch {
 	case len(op.GetBinding().GetTargets()) > 0:
@@ -20,13 +20,13 @@ func (x *access) bindingOf(r *record, op *fsmpb.Put) *fsmpb.Binding {
 		return nil
 	}
 	if x.caller.Class != ClassProvisioner {
-		return r.keptBinding()
+		return r.head.GetBinding()
 	}
 	agent := Scope{TrustDomain: r.scope.TrustDomain, Tenant: r.scope.Tenant, Agent: r.scope.Agent}
 	tenant := Scope{TrustDomain: r.scope.TrustDomain, Tenant: r.scope.Tenant}
 	for _, earlier := range []*record{r, x.record(agent, r.path), x.record(tenant, r.path)} {
-		if earlier.keptBinding() != nil || x.live(earlier) && earlier.provided() { // a provisioner has decided
-			return earlier.keptBinding()
+		if earlier.head.GetBinding() != nil || x.live(earlier) && earlier.provided() { // a provisioner has decided
+			return earlier.head.GetBinding()
 		}
 	}
 	return nil
@@ -34,15 +34,7 @@ func (x *access) bindingOf(r *record, op *fsmpb.Put) *fsmpb.Binding {
 
 // losesBinding reports whether a put would inherit a binding that a rotation, which sets none, would leave out.
 func (x *access) losesBinding(r *record) bool {
-	return r.keptBinding() == nil && x.bindingOf(r, nil) != nil
-}
-
-// keptBinding is the binding that the record's next value inherits. A put after a deletion begins anew.
-func (r *record) keptBinding() *fsmpb.Binding {
-	if r.head.GetDeletedAt() != 0 {
-		return nil
-	}
-	return r.head.GetBinding()
+	return r.head.GetBinding() == nil && x.bindingOf(r, nil) != nil
 }
 
 // bind sets the binding for future versions. It also marks all earlier versions as brokered, because they often hold the same key. No

@@ -22,14 +22,14 @@ func (x *access) destroy(op *fsmpb.Destroy) *fsmpb.Result {
 		}
 		x.destroyVersion(r, v)
 	} else {
+		r.bind(nil)
 		x.purge(r)
 	}
 	x.logChange(r, fsmpb.Change_KIND_DESTROY, op.GetVersion())
 	return x.written(r, op.GetVersion())
 }
 
-// destroyVersion destroys one version. Destroying the pending version ends its rotation. Destroying the last version empties the
-// record but keeps its binding, so that the key which replaces an expired one is brokered too.
+// destroyVersion destroys one version. Destroying the pending version ends its rotation. Destroying the last version empties the record.
 func (x *access) destroyVersion(r *record, v *fsmpb.VersionMeta) {
 	if v.GetPending() {
 		x.dropPending(r)
@@ -38,9 +38,7 @@ func (x *access) destroyVersion(r *record, v *fsmpb.VersionMeta) {
 		x.dropVersion(r, v, x.t.Erase)
 	}
 	if !r.present() {
-		binding := r.keptBinding()
 		x.empty(r)
-		r.bind(binding)
 	}
 	x.save(r)
 }

@@ -238,8 +238,8 @@ func (x *access) dropVersion(r *record, v *fsmpb.VersionMeta, remove func(Table,
 	r.owed.bytes -= int64(v.GetSize())
 }
 
-// purge destroys all versions. The head stays, so that version numbers never
-// start again.
+// purge destroys all versions. The head stays, so that version numbers never start again, and so that the key which replaces an
+// expired or deleted one is brokered too.
 func (x *access) purge(r *record) {
 	x.empty(r)
 	x.save(r)
@@ -252,5 +252,5 @@ func (x *access) empty(r *record) {
 	}
 	x.unscheduleRotation(r)
 	r.head.Versions, r.head.DeletedAt, r.head.ByProvisioner = nil, 0, false
-	r.head.Current, r.head.Rotation, r.head.Period, r.head.Binding = 0, nil, 0, nil
+	r.head.Current, r.head.Rotation, r.head.Period = 0, nil, 0
 }

@@ -205,7 +205,7 @@ func TestNoWayToABrokeredValue(t *testing.T) {
 			}
 		}
 		generation, staged := uint64(0), uint64(0)
-		deleted := false // or destroyed as a whole: the next put makes a new secret
+		destroyed := false // as a whole: the next put makes a new secret
 		for i := range rapid.IntRange(1, 30).Draw(rt, "steps") {
 			who := rapid.SampledFrom([]string{provID, provID, provID, mainID}).Draw(rt, "who")
 			value := fmt.Sprint("value ", i)
@@ -216,7 +216,7 @@ func TestNoWayToABrokeredValue(t *testing.T) {
 				if step == "bind" {
 					host = rapid.SampledFrom([]string{"a.example", "b.example"}).Draw(rt, "host")
 					a.GetPut().Binding = bound(host, "")
-				} else if step == "unbind" || deleted {
+				} else if step == "unbind" || destroyed {
 					host = ""
 				}
 				if step == "unbind" {
@@ -226,7 +226,7 @@ func TestNoWayToABrokeredValue(t *testing.T) {
 				if brought(r, r.GetWritten().GetVersion(), value); r.GetOutcome() != ok {
 					host = before
 				} else {
-					deleted = false
+					destroyed = false
 				}
 			case "begin":
 				if r := do(begin(path, agentScope, time.Nanosecond)); r.GetOutcome() == ok {
@@ -243,11 +243,11 @@ func TestNoWayToABrokeredValue(t *testing.T) {
 				do(abort(path, agentScope, generation))
 			case "destroy":
 				version := rapid.Uint64Range(0, uint64(len(versions))).Draw(rt, "version")
-				deleted = do(destroy(path, agentScope, version)).GetOutcome() == ok && version == 0 || deleted
+				destroyed = do(destroy(path, agentScope, version)).GetOutcome() == ok && version == 0 || destroyed
 			case "delete":
-				deleted = do(del(path, agentScope)).GetOutcome() == ok || deleted
+				do(del(path, agentScope))
 			case "undelete":
-				deleted = do(undel(path, agentScope)).GetOutcome() != ok && deleted
+				do(undel(path, agentScope))
 			}
 			checkReads(rt, b, path, versions)
 		}
@@ -287,6 +287,17 @@ func TestBindingReachesNarrowerScopes(t *testing.T) {
 	b.One(provID, bind("k", agentScope, "plain", &fsmpb.Binding{}), ok)
 	b.One(provID, put("k", agentScope, "plain again"), ok)
 	b.One(mainID, get("k", "", 0), ok)
+
+	for path, scope := range map[string]string{"leaked": tenantScope, "own": agentScope} { // deleted after a leak, and asked for again
+		b.One(provID, bind(path, scope, "first", bound("a.example", "")), ok)
+		b.One(provID, del(path, scope), ok)
+		if scope == tenantScope {
+			b.Now += int64(400 * 24 * time.Hour) // it can't be undeleted any more
+			b.One(nodeID, sweep(), ok)
+		}
+		b.One(provID, put(path, agentScope, "second"), ok)
+		b.One(mainID, get(path, "", 0), fsmpb.Outcome_OUTCOME_BROKERED)
+	}
 }
 
 // checkReads tries all ways to all versions.

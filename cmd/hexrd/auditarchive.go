@@ -87,7 +87,12 @@ func (a *archiveFlags) add(cmd *cobra.Command) {
 	cmd.Flags().StringArrayVar(&a.identities, "identity", nil, "with --archive: a file with an age identity that opens the rows; may be repeated")
 	cmd.Flags().Var(&a.witnesses, "witnesses", "with --archive: a file that names witnesses and a quorum; only rows that they signed count")
 	cmd.MarkFlagsRequiredTogether("archive", "log-key")
-	cmd.PreRunE = func(*cobra.Command, []string) error {
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
+		for _, name := range []string{"archive", "checkpoint"} { // a variable that is not set must not switch a check off
+			if f := cmd.Flag(name); f != nil && f.Changed && f.Value.String() == "" {
+				return usageError(fmt.Errorf("--%s is empty", name))
+			}
+		}
 		if a.witnesses.file != "" && a.place == "" {
 			return usageError(errors.New("--witnesses goes with --archive"))
 		}
@@ -154,7 +159,7 @@ func (a *archiveFlags) query(cmd *cobra.Command, req *hexrv1.QueryRequest, show 
 			return err
 		}
 		if status.GetEpoch() != "" {
-			cmd.PrintErrln("this cluster was recovered or restored (see --operation cluster.recover): rows that it lost then are only in the archive from before")
+			cmd.PrintErrln("this cluster was recovered or restored, as its row cluster.recover says: rows that it lost then are only in an archive from before, if you kept one")
 		}
 		return show(clusterRows(ctx, cmd, c, req))
 	})

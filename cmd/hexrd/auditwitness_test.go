@@ -79,6 +79,7 @@ func TestKilledWitnessing(t *testing.T) {
 		t.Errorf("witnesses signed %d rows, and a query shows:\n%s", kept(), out)
 	}
 	d.run(ben, exitUsage, append(query, "--witnesses", "")...)
+	d.run(ben, exitUsage, "audit", "verify", "--checkpoint", "")
 	d.end() // from here on there is no cluster
 	for _, args := range [][]string{{"verify-proof", proof, "--log-key", key}, {"verify", "--archive", archive, "--log-key", key}} {
 		out, err := exec.CommandContext(t.Context(), binary(t), append([]string{"audit"}, append(args, "--witnesses", signed)...)...).CombinedOutput()

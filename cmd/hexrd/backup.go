@@ -123,7 +123,7 @@ func newRestoreCommand() *cobra.Command {
 		Use:   "restore PLACE",
 		Short: "Begin a cluster with a backup, in an empty data directory",
 		Long: `Begin a cluster with a backup, in an empty data directory. This is for the day when no node
-is left: a survivor has newer data, and ` + "`hexrd recover`" + ` takes it.
+is left, or only one that went down before the backup was made. Else ` + "`hexrd recover`" + ` loses less.
 
 It takes the flags, the environment and the file of ` + "`hexrd start`" + `. What --unseal names opens
 the node from now on, and the backup, too, if that is a KMS key; else give --shares. The node
@@ -145,7 +145,7 @@ does not wait there already, and let others join: ` + "`hexrd token create NODE-
 				if err := showBackup(o, b); err != nil || o.json {
 					return err
 				}
-				_, err = fmt.Fprintln(o.w, "\nrestored: start this node with `hexrd start`, unless it runs already. Then let others join with empty directories, "+
+				_, err = fmt.Fprintln(o.w, "\nrestored: start this node with `hexrd start`, unless it runs already: it then needs some seconds to notice. Let others join with empty directories, "+
 					"and a token of `hexrd token create NODE-ID --replace` where nodes need one")
 				return err
 			})

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -93,7 +94,8 @@ func newTokenCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "token", Short: "Tokens that let new nodes join"}
 	var ttl time.Duration
 	var replace bool
-	create := clientCommand("create NODE-ID", "Make a join token for a node ID; it is shown once", cobra.ExactArgs(1),
+	var create *cobra.Command
+	create = clientCommand("create NODE-ID", "Make a join token for a node ID; it is shown once", cobra.ExactArgs(1),
 		func(ctx context.Context, o output, c *client.Client, args []string) error {
 			createToken := c.CreateToken
 			if replace {
@@ -102,6 +104,9 @@ func newTokenCommand() *cobra.Command {
 			t, err := createToken(ctx, args[0], ttl)
 			if err != nil {
 				return err
+			}
+			if m, _ := c.Members(ctx); !replace && slices.ContainsFunc(m.GetMembers(), func(n *hexrv1.Member) bool { return n.GetId() == args[0] }) {
+				create.PrintErrf("%s is a member already: an empty disk can take its place only with a token of --replace\n", args[0])
 			}
 			return o.one(t, "%s", t.GetToken())
 		})

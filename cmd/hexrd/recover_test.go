@@ -179,7 +179,7 @@ func TestRecoverFromALostQuorum(t *testing.T) {
 	if found != "a fire; lost: n2, n3|" {
 		t.Errorf("the audit has %q", found)
 	}
-	newScript(t, c.Dir).says("/hexr/auditor/ben", 0, "only in the archive from before", "audit", "query", "--caller", "agent/acme/bot")
+	newScript(t, c.Dir).says("/hexr/auditor/ben", 0, "only in an archive from before", "audit", "query", "--caller", "agent/acme/bot")
 	v := &auditreview.Verification{}
 	if err := v.Load(file); err != nil {
 		t.Fatal(err)

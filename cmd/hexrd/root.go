@@ -122,8 +122,8 @@ func clientConfig(cmd *cobra.Command) (client.Config, error) {
 		cfg.Timeout, _ = cmd.Flags().GetDuration("timeout")
 	}
 	if !isConfigured(cmd) {
-		return cfg, usageError(fmt.Errorf("no cluster: set %s and %s. For the cluster on this machine, write `hexrd dev exec %s --` before this command. "+
-			"In place of that agent you can name /hexr/provisioner/dev/ann, /hexr/operator/ann or /hexr/auditor/ben",
+		return cfg, usageError(fmt.Errorf("no cluster is named: set %s and %s. For the cluster on this machine, write `hexrd dev exec %s --` before this command. "+
+			"In place of that agent you can name the one that `hexrd run` printed, /hexr/provisioner/dev/ann, /hexr/operator/ann or /hexr/auditor/ben",
 			client.AddrEnv, client.SocketEnv, directoryAgent()))
 	}
 	if err := cfg.Validate(); err != nil {

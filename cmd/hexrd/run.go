@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -79,7 +80,7 @@ func runProgram(cmd *cobra.Command, wanted program.Config, command []string) err
 		return usageError(errors.New("--others: use allow or deny, with --proxy"))
 	}
 	if _, err := exec.LookPath(command[0]); err != nil {
-		return usageError(err)
+		return usageError(fmt.Errorf("%w. No shell reads the command: write `python agent.py` for a script, and `env NAME=VALUE ...` for a variable", err))
 	}
 	wanted.DenyOthers = others == "deny"
 	wanted.DevDir, wanted.Broker = calledDevDir(cmd), cmp.Or(wanted.Broker, os.Getenv(program.BrokerEnv))

@@ -62,6 +62,9 @@ func Open(ctx context.Context, f *bucket.Folder, key string, identities []age.Id
 // OnlyWitnessed returns the archive up to the last row that the witnesses signed. Whoever has the log's key could have rewritten
 // the rows after that one.
 func (a *Archive) OnlyWitnessed(witnesses audit.Witnesses) (*Archive, error) {
+	if a.Witnessed.Note == nil {
+		return nil, errors.New("the archive has nothing that witnesses signed: run `hexrd audit witness`, and then `hexrd audit archive`")
+	}
 	if err := witnesses.Check(a.Witnessed.Note); err != nil {
 		return nil, fmt.Errorf("what witnesses signed last of the archive: %w", err)
 	}

@@ -119,6 +119,9 @@ func (cfg *Config) sayBrokered(hidden []string, values map[string]string) {
 // The agent's stored variables don't count. Otherwise it could put a base URL, and the next import would hand it the key.
 func (cfg *Config) bindingFor(name string, before *hexrv1.Binding, file map[string]string) *hexrv1.Binding {
 	p, known := broker.PresetOf(name)
+	if name == "GOOGLE_API_KEY" && before == nil { // LangChain prefers that name, but Maps and Search use it too
+		cfg.say("the program gets %s as it is. If it is for Gemini, name it GEMINI_API_KEY to hide it", name)
+	}
 	if !known {
 		return before
 	}
@@ -175,7 +178,7 @@ func (cfg *Config) offerImport(given map[string]string, secrets agentSecrets) {
 	agent := cfg.devAgent.Tenant + "/" + cfg.devAgent.Agent
 	importFor := "`hexrd run --as " + agent + " --import FILE -- true`" // without --as, `true` would be the directory's agent
 	if len(values) == 0 && len(secrets.all) == 0 {
-		cfg.say("this agent has no secrets yet: %s gives it some. To use those that you imported in another directory, say --as dev/DIRECTORY", importFor)
+		cfg.say("this agent has no secrets yet: %s gives it some. To use those that you imported in another directory, be the agent dev/DIRECTORY: by --as, or in @hexr_agent if the program has that", importFor)
 	}
 	var missing, replaced []string
 	for _, name := range slices.Sorted(maps.Keys(values)) {

@@ -336,7 +336,8 @@ def _versions(data: Mapping[str, Any]) -> list[Version]:
 
 def _results(data: Mapping[str, Any]) -> dict[str, Secret | HexrError]:
     return {
-        one["path"]: _secret(one["secret"]) if "secret" in one else error(one["error"], one["path"]) for one in data["results"]
+        one["path"]: _secret(one["secret"]) if "secret" in one else error(one["error"], one["path"])
+        for one in data["results"]
     }
 
 

@@ -26,8 +26,8 @@ class Memory:
     def __init__(self) -> None:
         self._secrets: dict[str, dict[str, Any]] = {}
 
-    def add(self, secrets: Mapping[str, str]) -> None:
-        for path, value in secrets.items():
+    def add(self, secrets: Mapping[str, str] | None = None, /, **named: str) -> None:
+        for path, value in {**(secrets or {}), **named}.items():
             if placeholder(path):  # it would win over the value, and the broker would send the real key
                 raise InvalidRequestError(
                     "hexr_secrets can't replace a brokered key: run pytest without `hexrd run`", path=path

@@ -8,7 +8,7 @@ import itertools
 import logging
 import secrets
 import sys
-from collections.abc import Callable, Generator, Mapping
+from collections.abc import Callable, Generator
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -27,7 +27,7 @@ def pytest_configure(config: pytest.Config) -> None:
 
 
 @pytest.fixture
-def hexr_secrets(monkeypatch: pytest.MonkeyPatch) -> Callable[[Mapping[str, str]], None]:
+def hexr_secrets(monkeypatch: pytest.MonkeyPatch) -> Callable[..., None]:
     """Gives the test secrets, without a program or a network: clients, secrets_batch and hexr_agent take them.
 
     def test_answer(hexr_secrets):
