@@ -34,7 +34,7 @@ var (
 	errNotSent        = refusal.New(codes.Unavailable, "VALUE_NOT_SENT", "too many large values were read at once, and this one was left out: try again")
 	errConfiguration  = refusal.New(codes.Unavailable, "CONFIGURATION_NOT_CHANGED",
 		"the change is in the log, but raft did not carry it out in time: try again")
-	errNoCluster = refusal.NoLeader.With(
+	errWaiting = refusal.NoLeader.With(
 		"this node belongs to no cluster yet, nothing was applied: try another node; `hexrd status` says what this one waits for")
 	errNoKey = refusal.New(codes.Unavailable, "KEY_MISSING",
 		"this node lacks a key of the keyring and is getting it from the others: try another node")

@@ -187,7 +187,7 @@ func (t *httpTransport) serveHealth(w http.ResponseWriter, r *http.Request, path
 
 // servePage serves a page that is no method of the API, and has no audit row.
 func (t *httpTransport) servePage(w http.ResponseWriter, r *http.Request, peer Peer, rt *route) error {
-	caller, err := t.calls.identify(peer.ID)
+	caller, err := t.calls.replica.identify(t.calls.limits, peer.ID)
 	switch {
 	case err != nil:
 	case !slices.Contains(rt.classes, caller.Class):

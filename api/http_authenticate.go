@@ -71,7 +71,7 @@ func (t *httpTransport) tokenHolder(given []string) (Peer, error) {
 	if err != nil {
 		return Peer{}, errBadToken
 	}
-	caller, err := t.calls.identify(holder.ID)
+	caller, err := t.calls.replica.identify(t.calls.limits, holder.ID)
 	switch {
 	case err != nil:
 		return Peer{}, err

@@ -56,58 +56,6 @@ type metadata struct {
 	permit      *ratelimit.Permit
 }
 
-// nodeLimits are for the nodes of the cluster. Their calls carry the accesses of many callers, which have
-// passed the callers' own limits.
-var nodeLimits = &fsmpb.Settings{RatePerSecond: 1_000_000, RateBurst: 1_000_000, InFlightMax: 256, StreamsMax: 16}
-
-// askAllCost is how many accesses in flight a call counts as if it makes this node call every member. Those calls share
-// nodeLimits with the accesses that the node hands to the leader.
-const askAllCost = 16
-
-// brokerShare is a broker's limits as a multiple of one agent's. Each use also counts against the limits of its agent.
-const brokerShare = 10
-
-// minBrokerRate is a broker's rate however low the agents' is set. A local user without any token can make a broker spend some
-// 5,000 accesses a second on refused calls, and its agents need the rest.
-const minBrokerRate = 10_000
-
-// blockedRate is how many accesses a second a blocked caller may try, once it has used up its burst. Each has an audit row:
-// at its usual rate it would go on filling the disks.
-const blockedRate = 1
-
-// admit applies the limits of a caller that is not a node. A blocked caller that is beyond them is told of its block: clients
-// would try again after a rate limit, and a broker would let its running requests go on.
-func (r *replica) admit(limiter *ratelimit.Limiter, id string) (p *ratelimit.Permit, pause time.Duration, err error) {
-	st := r.state()
-	c, _ := st.Caller(id)
-	s, blocked := st.Settings, st.Blocks(c)
-	if c.Class == fsm.ClassBroker {
-		s = &fsmpb.Settings{
-			RatePerSecond: max(brokerShare*s.GetRatePerSecond(), minBrokerRate),
-			RateBurst:     brokerShare * s.GetRateBurst(), InFlightMax: brokerShare * s.GetInFlightMax(),
-		}
-	}
-	if blocked {
-		s = &fsmpb.Settings{RatePerSecond: blockedRate, RateBurst: s.GetRateBurst(), InFlightMax: s.GetInFlightMax()}
-	}
-	if p, pause, err = limiter.Begin(id, s); err != nil && blocked {
-		err = r.refuseIdentity(errBlocked)
-	}
-	return p, pause, err
-}
-
-// beginCall applies the caller's limits. If it refuses, the transport is to answer after pause.
-func (d *dispatcher) beginCall(peer Peer) (p *ratelimit.Permit, pause time.Duration, err error) {
-	if c, err := fsm.ParseCaller(peer.ID, d.replica.trustDomain); err == nil && c.Class == fsm.ClassNode {
-		return d.limits.Begin(peer.ID, nodeLimits)
-	}
-	p, pause, err = d.replica.admit(d.limits, peer.ID)
-	if err == nil {
-		p.Close, p.Written = peer.Close, peer.Written
-	}
-	return p, pause, err
-}
-
 // invoke is the path of all unary calls. It identifies the caller, checks that its class may call the method, validates the
 // request, and runs the handler.
 func (d *dispatcher) invoke(ctx context.Context, peer Peer, method string, md metadata, req proto.Message,
@@ -164,7 +112,7 @@ func (d *dispatcher) authorise(ctx context.Context, peer Peer, name string, md m
 	if peer.ID == "" {
 		return nil, errUnauthenticated
 	}
-	caller, err := d.identify(peer.ID)
+	caller, err := d.replica.identify(d.limits, peer.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -179,7 +127,7 @@ func (d *dispatcher) authorise(ctx context.Context, peer Peer, name string, md m
 	case !peer.NotAfter.After(time.Now()):
 		return c, errExpired
 	case d.replica.Store() == nil && m.needsCluster():
-		return c, errNoCluster
+		return c, errWaiting
 	case m.audited == 0: // for audited methods, the state machine checks for blocks
 		return c, d.replica.checkCaller(c)
 	}
@@ -204,19 +152,6 @@ func (d *dispatcher) recordWrongClass(ctx context.Context, c *call, req proto.Me
 		}
 	}
 	_, _, _ = d.replica.decide(context.WithValue(ctx, callKey{}, c), &fsmpb.Access{Op: &fsmpb.Access_WrongClass{WrongClass: tried}})
-}
-
-// identify says what a SPIFFE ID is taken for. If no rule is for it, the error says how to get one.
-func (d *dispatcher) identify(id string) (fsm.Caller, error) {
-	caller, err := d.replica.state().Caller(id)
-	if err != nil {
-		err = d.replica.refuseIdentity(errUnknownIdentity(id, d.replica.trustDomain))
-		if refusalOf(err).Final() && len(id) <= fsm.MaxID { // the audit has no room for longer ones
-			d.limits.CountRefused(ratelimit.Refused{Caller: id, Unknown: true, Count: 1})
-		}
-		return fsm.Caller{}, err
-	}
-	return caller, nil
 }
 
 // validate checks the rules in the proto.

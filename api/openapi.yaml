@@ -126,7 +126,7 @@ paths:
                   scope: {type: string}
                   replayed: {type: boolean}
                   created_at: {type: string, format: date-time}
-                  brokered: {type: boolean, description: No agent can read this version.}
+                  binding: {$ref: "#/components/schemas/Binding"}
         default: {$ref: "#/components/responses/Error"}
     delete:
       operationId: delete

@@ -60,10 +60,11 @@ var outcomeRefusals = map[fsmpb.Outcome]*refusal.Error{
 var reasonRefusals = map[fsmpb.Reason]*refusal.Error{
 	fsmpb.Reason_REASON_PROVISIONERS_ONLY: errDenied.With(
 		"only a provisioner puts a cloud role or a canary, approves a request, or says where brokers may send a value: do it as one"),
-	fsmpb.Reason_REASON_PROVISIONED: errDenied.With("only a provisioner changes a secret that a provisioner put, or a brokered key; a deleted or expired key counts until `hexrd destroy --all`. In a dev cluster, " +
-		"`hexrd run --import` replaces it, and `hexrd dev exec /hexr/provisioner/TENANT/ann -- hexrd ... --agent TENANT/AGENT` runs a command as one"),
+	fsmpb.Reason_REASON_PROVISIONED: errDenied.With("only a provisioner changes this secret. In a dev cluster, `hexrd run --import` replaces it, " +
+		"and `hexrd dev exec /hexr/provisioner/TENANT/ann -- hexrd ... --agent TENANT/AGENT` runs a command as one. " +
+		"That holds for what a provisioner put, and for a brokered key, also a deleted or expired one until it is destroyed"),
 	fsmpb.Reason_REASON_UNSENDABLE: invalid("value: brokers send this secret in a header, so it has 8 bytes to 8 KiB of ASCII in one line, " +
-		"with no space at either end; does it end with a line break? `printf %s KEY` prints none"),
+		"with no space at either end; does it end with a line break? `printf %s KEY` prints none. `--broker none` makes it a secret that agents read"),
 	fsmpb.Reason_REASON_DELETED:     errNotFound.With("this secret is deleted: undelete it, or put it again. Until it is destroyed, it hides those of broader scopes"),
 	fsmpb.Reason_REASON_NOT_DELETED: errConflict.With("this secret is not deleted, and a destroyed version can't come back: put the value again"),
 	fsmpb.Reason_REASON_NOT_IN_SCOPE: errNotFound.With("the scope has no such secret: a change looks only in the scope that it names, by default the agent's. " +

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/hexrdev/hexrd/api/ratelimit"
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/refusal"
@@ -28,6 +29,20 @@ func (r *replica) state() *fsm.State {
 }
 
 func (r *replica) settings() *fsmpb.Settings { return r.state().Settings }
+
+// identify says what a SPIFFE ID is taken for. If no rule is for it, the error says how to get one, and the limiter counts
+// the refusal for the audit.
+func (r *replica) identify(limiter *ratelimit.Limiter, id string) (fsm.Caller, error) {
+	caller, err := r.state().Caller(id)
+	if err != nil {
+		err = r.refuseIdentity(errUnknownIdentity(id, r.trustDomain))
+		if refusalOf(err).Final() && len(id) <= fsm.MaxID { // the audit has no room for longer ones
+			limiter.CountRefused(ratelimit.Refused{Caller: id, Unknown: true, Count: 1})
+		}
+		return fsm.Caller{}, err
+	}
+	return caller, nil
+}
 
 // refuseIdentity returns the error for a caller that this node's state does not admit. The error is final only if the node is
 // ready. A node that lost its disk, is catching up or is cut off may lack the identity rule or the setting, so it tells the

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"errors"
 
 	"google.golang.org/grpc/codes"
 
@@ -78,7 +79,7 @@ func (v *vaultService) BatchGet(ctx context.Context, req *hexrv1.BatchGetRequest
 				secret, err = v.values.open(c, r.GetSecret())
 			}
 		}
-		if err != nil && !refusalOf(err).Final() { // clients retry calls, not parts of them
+		if err != nil && (!refusalOf(err).Final() || errors.Is(err, errExpired)) { // clients retry calls, not parts of them
 			return nil, err
 		}
 		if err != nil {

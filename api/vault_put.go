@@ -51,7 +51,7 @@ func (v *vaultService) Put(ctx context.Context, req *hexrv1.PutRequest) (*hexrv1
 	w := r.GetWritten()
 	return &hexrv1.PutResponse{
 		Path: w.GetPath(), Version: w.GetVersion(), Scope: w.GetScope(), Replayed: replayed(r), CreatedAt: timestamp(w.GetTime()),
-		Brokered: w.GetBrokered(),
+		Binding: bindingInfo(w.GetBinding()),
 	}, nil
 }
 

@@ -97,10 +97,10 @@ func (v *vaultService) agentBehind(broker *call, token string) (*call, error) {
 	if err != nil {
 		return nil, errAgentToken
 	}
-	caller, err := v.replica.state().Caller(holder.ID)
+	caller, err := v.replica.identify(v.limits, holder.ID)
 	switch {
 	case err != nil:
-		return nil, errUnknownIdentity(holder.ID, v.replica.trustDomain)
+		return nil, err
 	case caller.Class != fsm.ClassAgent:
 		return nil, errAgentToken
 	}

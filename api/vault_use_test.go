@@ -163,6 +163,10 @@ func TestUseNeedsBothProofs(t *testing.T) {
 	}
 	_, err := broker.Use(ctx, completion(agentToken(t, node.Authority, "/ns/acme/sa/bot", audienceOf(brokerPath))))
 	refused(t, "an agent of no rule", err, "UNKNOWN_IDENTITY")
+	testcluster.Until(t, "the audit to show that agent", func() bool {
+		rules, err := node.Operator.Identities(t.Context())
+		return err == nil && len(rules.GetRefused()) == 1
+	})
 	_, err = node.Client("/hexr/broker/acme/b2").Use(ctx, completion(token))
 	refused(t, "a stolen token at another broker", err, "BAD_AGENT_TOKEN")
 	_, err = node.Client("/hexr/broker/evil/b1").Use(ctx, completion(agentToken(t, node.Authority, botPath, audienceOf("/hexr/broker/evil/b1"))))

@@ -103,7 +103,7 @@ func explainUpstream(ctx context.Context, err error) error {
 		return &client.Error{Code: codes.PermissionDenied, Reason: "PRIVATE_ADDRESS",
 			Message: "the service's name leads to an address that is not public: the broker calls such ones with --private alone"}
 	case errors.As(err, &dns):
-		return unavailable("UPSTREAM", "the service's host name is unknown to the broker: does DNS work there?")
+		return unavailable("UPSTREAM", "the service's host name is unknown to the broker: is its machine online, and does DNS work there?")
 	case errors.As(err, &network) && network.Op == "dial":
 		return unavailable("UPSTREAM", "the broker can't connect to the service: is the network open there?")
 	case errors.As(err, &certificate):

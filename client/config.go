@@ -84,7 +84,7 @@ func (c Config) Validate() error {
 	case files != 0 && files != 3:
 		return errors.New("certificate, key and bundle files go together")
 	case files == 0 && c.socket() == "":
-		return fmt.Errorf("no identity: set %s to the SPIFFE Workload API's address, e.g. unix:///run/spire/agent.sock", SocketEnv)
+		return fmt.Errorf("no identity: set %s to the SPIFFE Workload API's address, e.g. unix:///run/spire/agent.sock, or name a certificate, key and bundle file", SocketEnv)
 	case files == 0:
 		if _, err := workloadapi.TargetFromAddress(c.socket()); err != nil {
 			return fmt.Errorf("%s=%s is no address of the SPIFFE Workload API: write it like unix:///run/spire/agent.sock", SocketEnv, c.socket())

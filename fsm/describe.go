@@ -4,7 +4,7 @@ import "github.com/hexrdev/hexrd/fsm/fsmpb"
 
 // describe shows the metadata of the latest version, also of a deleted record.
 func (x *access) describe(op *fsmpb.Describe) *fsmpb.Result {
-	r, refused := x.resolve(op.GetPath(), op.GetScope(), x.current)
+	r, refused := x.resolve(op.GetPath(), op.GetScope(), x.recordToRead)
 	if refused != nil {
 		return refused
 	}

@@ -22,7 +22,7 @@ func (x *access) get(op *fsmpb.Get) *fsmpb.Result {
 // readable finds a version (0: the current one), or returns a refusal. Deleted, destroyed and expired versions count as not found. So
 // does a pending version, except for the holder of the rotation's lease.
 func (x *access) readable(path, scope string, version uint64) (*record, *fsmpb.VersionMeta, *fsmpb.Result) {
-	read := x.current
+	read := x.recordToRead
 	if version != 0 {
 		read = x.record
 	}

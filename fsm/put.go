@@ -115,13 +115,13 @@ func (x *access) shadowed(r *record) bool {
 	}
 	scopes := ReadScopes(x.caller)
 	own, agent, tenant := scopes[0], scopes[1], scopes[2]
-	if x.current(tenant, r.path).provided() {
+	if x.recordToRead(tenant, r.path).provided() {
 		return true
 	}
 	if r.scope.Kind() == ScopeAgent {
-		return x.current(own, r.path).present()
+		return x.recordToRead(own, r.path).present()
 	}
-	return x.current(agent, r.path).provided()
+	return x.recordToRead(agent, r.path).provided()
 }
 
 func (x *access) write(op *fsmpb.Put, r *record, bound *fsmpb.Binding) {
@@ -157,7 +157,7 @@ func (x *access) write(op *fsmpb.Put, r *record, bound *fsmpb.Binding) {
 
 func (x *access) written(r *record, version uint64) *fsmpb.Result {
 	return fsmpb.Granted(&fsmpb.Result_Written{Written: &fsmpb.Written{
-		Path: r.path, Scope: r.scope.String(), Version: version, Time: x.st.Time, Brokered: r.head.GetBinding() != nil,
+		Path: r.path, Scope: r.scope.String(), Version: version, Time: x.st.Time, Binding: r.head.GetBinding(),
 	}})
 }
 

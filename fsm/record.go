@@ -45,8 +45,8 @@ func (x *access) record(s Scope, path string) *record {
 	return r
 }
 
-// current reads a record whose head may list only the current version. Saving it would lose the others, so it must not be saved.
-func (x *access) current(s Scope, path string) *record {
+// recordToRead reads a record whose head may list only the current version. Saving it would lose the others, so it must not be saved.
+func (x *access) recordToRead(s Scope, path string) *record {
 	r := &record{scope: s, path: path}
 	if x.t.Get(TableChangeLog, ChangeLogKey(x.t, s.String()), nil) { // else nothing was ever put there, as in the scopes of most processes
 		r.key = recordKey(x.t, s, path)
@@ -238,14 +238,15 @@ func (x *access) dropVersion(r *record, v *fsmpb.VersionMeta, remove func(Table,
 	r.owed.bytes -= int64(v.GetSize())
 }
 
-// purge destroys all versions. The head stays, so that version numbers never start again, and so that the key which replaces an
-// expired or deleted one is brokered too.
+// purge destroys all versions, and ends the binding. The head stays, so that version numbers never start again.
 func (x *access) purge(r *record) {
+	r.bind(nil)
 	x.empty(r)
 	x.save(r)
 }
 
-// empty destroys all versions, as purge does, but leaves saving the record to the caller.
+// empty destroys all versions, and leaves saving the record to the caller. It keeps the binding, so that the key which replaces an
+// expired or deleted one is brokered too.
 func (x *access) empty(r *record) {
 	for _, v := range r.head.GetVersions() {
 		x.dropVersion(r, v, x.t.Erase)

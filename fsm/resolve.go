@@ -4,7 +4,7 @@ import (
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
 
-// resolve finds the record that a read names, and loads it with read (x.record or x.current). If the caller names a scope, only that
+// resolve finds the record that a read names, and loads it with read (x.record or x.recordToRead). If the caller names a scope, only that
 // scope is searched. Otherwise an agent gets the record in the narrowest scope that a provisioner wrote, so that no process can shadow
 // a provisioned secret. If there is none, it gets the narrowest record of any writer. A deleted record counts until it is destroyed,
 // so that a deletion does not uncover another secret. resolve returns either a record or a refusal.

@@ -35,7 +35,7 @@ func isOpen(q *fsmpb.SecretRequest) bool { return q.GetState() == fsmpb.SecretRe
 
 // requestSecret makes a request, unless the agent repeats one.
 func (x *access) requestSecret(op *fsmpb.RequestSecret) *fsmpb.Result {
-	found, _ := x.resolve(op.GetPath(), "", x.current)
+	found, _ := x.resolve(op.GetPath(), "", x.recordToRead)
 	x.scope, x.detail = ReadScopes(x.caller)[1].String(), op.GetReason()
 	hasSecret := found != nil && x.live(found)
 	all, open := secretRequests(x.t, x.caller.Tenant, x.st.Time), 0

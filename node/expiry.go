@@ -16,7 +16,7 @@ const (
 	expiryRest     = 3           // how many times longer it rests than an entry took: callers keep three quarters of the cluster
 )
 
-// expiry removes what has expired, such as deleted secrets and tokens, while this node leads.
+// expiry removes what has expired, such as deleted secrets, tokens and archived audit rows (retention.go), while this node leads.
 type expiry struct {
 	cfg     Config
 	members *members

@@ -86,9 +86,8 @@ func (b *followerBatcher) propose(ctx context.Context, batch []*call) (*fsmpb.Pr
 
 // encode makes a proposal. Each also tells the leader this node's mark and clock.
 func (b *followerBatcher) encode(accesses []*fsmpb.Access) ([]byte, error) {
-	id := b.cfg.Keys.ClusterID()
 	return proto.Marshal(&fsmpb.Proposal{
-		Format: proposalFormat, ClusterId: id[:], NodeTime: b.cfg.Now().UnixNano(), Accesses: accesses, Mark: ownMark(b.members, b.store),
+		Format: proposalFormat, NodeTime: b.cfg.Now().UnixNano(), Accesses: accesses, Mark: ownMark(b.members, b.store),
 	})
 }
 

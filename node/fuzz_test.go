@@ -41,8 +41,7 @@ func FuzzProposal(f *testing.F) {
 		f.Fatal(err)
 	}
 	b := &leaderBatcher{cfg: Config{Keys: keys}.withDefaults()}
-	id := keys.ClusterID()
-	data, err := proto.Marshal(&fsmpb.Proposal{Format: proposalFormat, ClusterId: id[:], NodeTime: time.Now().UnixNano(), Accesses: []*fsmpb.Access{
+	data, err := proto.Marshal(&fsmpb.Proposal{Format: proposalFormat, NodeTime: time.Now().UnixNano(), Accesses: []*fsmpb.Access{
 		{Node: "n1", Caller: agentID, Op: &fsmpb.Access_Get{Get: &fsmpb.Get{Path: "k"}}},
 	}})
 	if err != nil {

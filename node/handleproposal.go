@@ -51,12 +51,9 @@ func (b *leaderBatcher) decodeProposal(from string, data []byte) (*fsmpb.Proposa
 	if len(data) > maxProposal || proto.Unmarshal(data, &p) != nil {
 		return nil, invalidProposal("it does not decode")
 	}
-	id := b.cfg.Keys.ClusterID()
 	switch {
 	case p.GetFormat() != proposalFormat:
 		return nil, invalidProposal("its format is unknown: run the same version of hexrd on all nodes")
-	case string(p.GetClusterId()) != string(id[:]):
-		return nil, refusal.WrongCluster
 	case len(p.GetAccesses()) > fsm.MaxAccesses, len(p.GetAccesses()) == 0 && p.GetMark() == nil:
 		return nil, invalidProposal(fmt.Sprintf("it has %d accesses", len(p.GetAccesses())))
 	}

@@ -155,9 +155,8 @@ func TestRestartWithoutOthers(t *testing.T) {
 func TestReports(t *testing.T) {
 	g := three(t, Limits{})
 	leader := g.leader()
-	id := g.keys.ClusterID()
 	report := func(from string, mark *fsmpb.Mark) error {
-		data, err := proto.Marshal(&fsmpb.Proposal{Format: proposalFormat, ClusterId: id[:], Mark: mark})
+		data, err := proto.Marshal(&fsmpb.Proposal{Format: proposalFormat, Mark: mark})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -13,15 +13,15 @@ import (
 	"github.com/hexrdev/hexrd/node"
 )
 
-// forwarder lets the replica call other nodes: a follower sends its accesses to the leader
+// nodePeers lets the replica call other nodes: a follower sends its accesses to the leader
 // (node.Peers).
-type forwarder struct {
+type nodePeers struct {
 	peers   *cluster.Peers
 	seconds *prometheus.HistogramVec
 }
 
-func newForwarder(p *cluster.Peers, r *prometheus.Registry) forwarder {
-	f := forwarder{peers: p, seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
+func newNodePeers(p *cluster.Peers, r *prometheus.Registry) nodePeers {
+	f := nodePeers{peers: p, seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Namespace: "hexrd", Name: "forward_seconds", Help: "Time until the leader answered a proposal of this node, by answer.",
 		Buckets: prometheus.ExponentialBuckets(0.0005, 2, 14),
 	}, []string{"answer"})}
@@ -30,7 +30,7 @@ func newForwarder(p *cluster.Peers, r *prometheus.Registry) forwarder {
 }
 
 // Status asks a node where it stands, and what it knows of this one.
-func (f forwarder) Status(ctx context.Context, id, addr string) (node.PeerStatus, error) {
+func (f nodePeers) Status(ctx context.Context, id, addr string) (node.PeerStatus, error) {
 	status, err := f.peers.Status(ctx, id, addr)
 	if err != nil {
 		return node.PeerStatus{}, err
@@ -45,7 +45,7 @@ func (f forwarder) Status(ctx context.Context, id, addr string) (node.PeerStatus
 	return s, nil
 }
 
-func (f forwarder) Propose(ctx context.Context, leaderID, leaderAddr string, proposal []byte) ([]byte, error) {
+func (f nodePeers) Propose(ctx context.Context, leaderID, leaderAddr string, proposal []byte) ([]byte, error) {
 	begin := time.Now()
 	reply, err := f.peers.Propose(ctx, leaderID, leaderAddr, proposal)
 	answer := "OK"

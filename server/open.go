@@ -140,7 +140,7 @@ func (s *Server) openNode(admitted bool, admittedBy []string, joinedAfter uint64
 		ID: s.NodeID(), Dir: s.cfg.DataDir, Address: s.cfg.advertise(),
 		Keys: s.keys.Ring(), InstallKeys: s.keys.Install, ExportKeys: s.keys.Ring().Export,
 		Stream: cluster.NewStreamLayer(s.listener, s.locator.Locate),
-		Peers:  newForwarder(s.peers, s.registry), Logger: s.log,
+		Peers:  newNodePeers(s.peers, s.registry), Logger: s.log,
 		Joining: admitted, AskAlso: s.cfg.Join, JoinPeers: admittedBy, JoinedAfter: joinedAfter, AuditKey: s.local().AuditKey,
 		Refuse: s.disk.refuse,
 		Limits: node.Limits{
@@ -155,19 +155,21 @@ func (s *Server) openNode(admitted bool, admittedBy []string, joinedAfter uint64
 	}
 	s.identity.store.Store(s.node.Store()) // first, since Open has the listener ask again who is refused
 	s.members.Open(s.node.Store(), s.node)
-	log := nodeAccesses{s.node, s.identity.td.Name()}
-	s.membership = membership.Config{
-		Local: s.local(), Store: s.node.Store(), Replica: s.node, Record: log.record, RecordFor: log.recordFor,
-		Epoch: s.members.Epoch, TokenHash: api.TokenHash, ExportKeys: s.keys.Ring().Export,
+	log := s.accesses()
+	s.membership = membership.Config{Local: s.local(), Store: s.node.Store(), Replica: s.node, Record: log.record}
+	s.memberService = membership.Service{
+		Config: s.membership, RecordFor: log.recordFor, Epoch: s.members.Epoch, TokenHash: api.TokenHash, ExportKeys: s.keys.Ring().Export,
 	}
+	s.changes = membership.Changes{Config: s.membership, Own: s.memberService}
 	s.keyring = keyring.Config{
 		NodeID: s.NodeID(), Keys: s.keys, AuditKey: s.auditKey, Store: s.node.Store(), Replica: s.node, Peers: s.peers, Logger: s.log,
-		Record:    func(ctx context.Context, a *fsmpb.Access) error { return log.record(ctx, s.NodeID(), a) },
-		RecordFor: log.recordFor,
+		Record: func(ctx context.Context, a *fsmpb.Access) error { return log.record(ctx, s.NodeID(), a) },
 	}
 	s.status = &status{nodeID: s.NodeID(), version: s.cfg.Version, node: s.node, peers: s.peers, disk: s.disk, members: s.members, svid: svidWatch{s.identity.source, s.log}}
 	return nil
 }
+
+func (s *Server) accesses() nodeAccesses { return nodeAccesses{s.node, s.identity.td.Name()} }
 
 // answer serves callers, other nodes and the admin socket. It comes before the replica starts:
 // nodes that start together ask one another.
@@ -175,14 +177,15 @@ func (s *Server) answer() (err error) {
 	registerMetrics(s.registry, s.status, s.identity.source)
 	s.unsealing = keyring.NewUnsealing(s.keyring, s.nodeKey)
 	roots := auditRoots{s.NodeID(), s.node, s.peers}
-	signing, reseal := keyring.Signing{Config: s.keyring}, keyring.Reseal{Config: s.keyring}
+	signing := keyring.Signing{NodeID: s.NodeID(), Keys: s.keys, AuditKey: s.auditKey, Store: s.node.Store(), Peers: s.peers, Logger: s.log}
+	reseal := keyring.Reseal{Config: s.keyring}
 	forCallers := backend{
 		node: s.node, nodeID: s.NodeID(), keys: s.keys, signing: signing, reseal: reseal, unsealing: s.unsealing,
-		status: s.status, auditRoots: roots, Changes: membership.Changes{Config: s.membership},
+		status: s.status, auditRoots: roots, Changes: s.changes,
 	}
 	forNodes := nodeService{
-		node: s.node, status: s.status, auditRoots: roots, Members: s.members, Service: membership.Service{Config: s.membership},
-		Release: keyring.Release{Config: s.keyring}, Reseal: reseal, Signing: signing,
+		node: s.node, status: s.status, auditRoots: roots, Members: s.members, Service: s.memberService,
+		Release: keyring.Release{Keys: s.keys, RecordFor: s.accesses().recordFor}, Reseal: reseal, Signing: signing,
 	}
 	s.front, err = s.serve(s.listener, api.Config{Backend: forCallers, Audit: forCallers, Cluster: forCallers, Registry: s.registry}, forNodes)
 	if err == nil && s.cfg.AdminSocket != "" {
@@ -194,9 +197,9 @@ func (s *Server) answer() (err error) {
 func (s *Server) startJobs() {
 	refused := refusedSummary{s.front.api, s.node, fsm.NodeSPIFFEID(s.identity.td.Name(), s.NodeID()), s.log}
 	for _, job := range []func(context.Context){
-		membership.Self{Config: s.membership}.AnnounceAddress,
-		membership.Promotion{Config: s.membership}.Run,
-		membership.Service{Config: s.membership}.FinishRemovals,
+		s.changes.AnnounceAddress,
+		membership.Promotion{Local: s.local(), Store: s.node.Store(), Replica: s.node, Record: s.accesses().record}.Run,
+		s.memberService.FinishRemovals,
 		func(ctx context.Context) { s.locator.Find(ctx, s.members, s.cfg.Join) },
 		keyring.Rotation{Config: s.keyring}.Run,
 		keyring.Rewrap{Config: s.keyring}.Run,

@@ -56,7 +56,7 @@ func TestInterruptedRemovalIsFinished(t *testing.T) {
 	id := c.ID()
 	n3 := c.Peers("/hexr/node/n3", id)
 	c.Stop("n3")
-	leave, err := proto.Marshal(&fsmpb.Proposal{Format: 1, ClusterId: id[:], NodeTime: time.Now().UnixNano(), Accesses: []*fsmpb.Access{{
+	leave, err := proto.Marshal(&fsmpb.Proposal{Format: 1, NodeTime: time.Now().UnixNano(), Accesses: []*fsmpb.Access{{
 		Node: "n3", Caller: "spiffe://hexr.cloud/hexr/node/n3", Svid: fsmpb.SVIDKind_SVID_KIND_NONE,
 		RequestId: make([]byte, 16), Salt: make([]byte, 16), Seen: time.Now().UnixNano(),
 		Op: &fsmpb.Access_MemberLeave{MemberLeave: &fsmpb.MemberLeave{}},

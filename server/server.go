@@ -28,22 +28,24 @@ type Server struct {
 	registry *prometheus.Registry
 	tasks    *tasks.Group
 
-	identity   *nodeIdentity
-	peers      *cluster.Peers
-	auditKey   ed25519.PrivateKey
-	nodeKey    keyring.NodeKeyFile
-	keys       *keyring.Keys
-	members    *membership.Members
-	locator    membership.Locator
-	listener   *cluster.Listener
-	disk       *diskWatch
-	node       *node.Node
-	membership membership.Config
-	keyring    keyring.Config
-	status     *status
-	unsealing  *keyring.Unsealing
-	front      *front
-	admin      *admin
+	identity      *nodeIdentity
+	peers         *cluster.Peers
+	auditKey      ed25519.PrivateKey
+	nodeKey       keyring.NodeKeyFile
+	keys          *keyring.Keys
+	members       *membership.Members
+	locator       membership.Locator
+	listener      *cluster.Listener
+	disk          *diskWatch
+	node          *node.Node
+	membership    membership.Config
+	memberService membership.Service
+	changes       membership.Changes
+	keyring       keyring.Config
+	status        *status
+	unsealing     *keyring.Unsealing
+	front         *front
+	admin         *admin
 
 	closeOnce sync.Once
 	closeErr  error
@@ -85,7 +87,7 @@ func (s *Server) Wait(ctx context.Context) error {
 // Leave removes this node from the cluster for good, unless the cluster would stop without it.
 // Wait returns then.
 func (s *Server) Leave(ctx context.Context) error {
-	if err := (membership.Self{Config: s.membership}).Leave(ctx); err != nil {
+	if err := s.changes.Leave(ctx); err != nil {
 		return err
 	}
 	s.log.Info("this node has left its cluster for good, and ends")

@@ -116,7 +116,7 @@ func placeValue(cmd *cobra.Command, t *hexrv1.Target) error {
 }
 
 // bindingText shows people where the value may go.
-func bindingText(b *hexrv1.Binding) string {
+func bindingText(b *hexrv1.Binding, between string) string {
 	if b == nil {
 		return "none: agents get it themselves"
 	}
@@ -132,5 +132,5 @@ func bindingText(b *hexrv1.Binding) string {
 		}
 		lines = append(lines, line)
 	}
-	return strings.Join(lines, "\n         ")
+	return strings.Join(lines, between)
 }

@@ -105,7 +105,7 @@ func newTokenCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if m, _ := c.Members(ctx); !replace && slices.ContainsFunc(m.GetMembers(), func(n *hexrv1.Member) bool { return n.GetId() == args[0] }) {
+			if !replace && isMember(ctx, c, args[0]) {
 				create.PrintErrf("%s is a member already: an empty disk can take its place only with a token of --replace\n", args[0])
 			}
 			return o.one(t, "%s", t.GetToken())
@@ -154,6 +154,12 @@ func newSettingsCommand() *cobra.Command {
 			}),
 	)
 	return cmd
+}
+
+// isMember returns false if the cluster doesn't answer.
+func isMember(ctx context.Context, c *client.Client, id string) bool {
+	m, _ := c.Members(ctx)
+	return slices.ContainsFunc(m.GetMembers(), func(n *hexrv1.Member) bool { return n.GetId() == id })
 }
 
 func newBlockCommand() *cobra.Command {

@@ -93,11 +93,11 @@ func onePath(_ *cobra.Command, args []string) error {
 	return nil
 }
 
-// showPut also says whether agents can read the value, since a put may inherit a binding or lack one that was expected.
+// showPut also says where the value may go, since a put may inherit a binding or lack one that was expected.
 func showPut(o output, resp *hexrv1.PutResponse) error {
 	readers := "not brokered"
-	if resp.GetBrokered() {
-		readers = "for brokers alone"
+	if resp.GetBinding() != nil {
+		readers = "which brokers alone send to " + bindingText(resp.GetBinding(), " and ")
 	}
 	return o.one(resp, "%s: version %d in %s, %s", resp.GetPath(), resp.GetVersion(), resp.GetScope(), readers)
 }

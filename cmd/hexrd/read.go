@@ -105,7 +105,7 @@ func newDescribeCommand() *cobra.Command {
 			}
 			return o.one(s, "path     %s\nscope    %s\nversion  %d, %s\ncreated  %s\ndeleted  %s\nsize     %d bytes\nlabels   %s\nrotation %s\nexpires  %s\nbroker   %s\nrole     %s",
 				s.GetPath(), s.GetScope(), s.GetVersion(), valueKind(s), when(s.GetCreatedAt()), when(s.GetDeletedAt()), s.GetSize(), pairsText(s.GetMetadata()),
-				rotationText(s), when(s.GetExpiresAt()), bindingText(s.GetBinding()), roleText(s.GetRole()))
+				rotationText(s), when(s.GetExpiresAt()), bindingText(s.GetBinding(), "\n         "), roleText(s.GetRole()))
 		})
 }
 

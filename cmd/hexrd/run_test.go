@@ -70,7 +70,7 @@ func TestRun(t *testing.T) {
 	if rows := s.run(agent, 0, "audit", "query").output(); strings.Contains(rows, "sk-typed") {
 		t.Error("a value that was taken for a path is in the audit")
 	}
-	s.input("sk-real-1234567890").says(provisioner, 0, "for brokers alone", "put", "api-keys/openai", "--agent", agent, "--expires", "1h")
+	s.input("sk-real-1234567890").says(provisioner, 0, "brokers alone send to https://api.openai.com/v1", "put", "api-keys/openai", "--agent", agent, "--expires", "1h")
 	s.says(agent, 0, "expires", "describe", "api-keys/openai")
 	runWithoutBroker(t, s, agent)
 	runSignals(t, s, agent)

@@ -108,9 +108,9 @@ groups:
       - alert: HexrdDenialsRise
         # Before the first denial there is no series to compare with.
         expr: |
-          sum by (job) (rate(hexrd_api_calls_total{answer=~"DENIED|WRONG_CLASS|BROKERED|UNBOUND|BLOCKED"}[10m])) > 0.1
-            unless sum by (job) (rate(hexrd_api_calls_total{answer=~"DENIED|WRONG_CLASS|BROKERED|UNBOUND|BLOCKED"}[10m]))
-              <= 0.1 + 3 * sum by (job) (rate(hexrd_api_calls_total{answer=~"DENIED|WRONG_CLASS|BROKERED|UNBOUND|BLOCKED"}[10m] offset 1h))
+          sum by (job) (rate(hexrd_api_calls_total{method!~".*Peer/.*", answer=~"DENIED|WRONG_CLASS|BROKERED|UNBOUND|BLOCKED"}[10m])) > 0.1
+            unless sum by (job) (rate(hexrd_api_calls_total{method!~".*Peer/.*", answer=~"DENIED|WRONG_CLASS|BROKERED|UNBOUND|BLOCKED"}[10m]))
+              <= 0.1 + 3 * sum by (job) (rate(hexrd_api_calls_total{method!~".*Peer/.*", answer=~"DENIED|WRONG_CLASS|BROKERED|UNBOUND|BLOCKED"}[10m] offset 1h))
         for: 10m
         labels: {severity: ticket}
         annotations:

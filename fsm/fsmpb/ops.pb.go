@@ -3633,7 +3633,7 @@ type Written struct {
 	Scope         string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
 	Version       uint64                 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"` // put: the new one; delete, undelete: the latest; destroy: as asked
 	Time          int64                  `protobuf:"varint,4,opt,name=time,proto3" json:"time,omitempty"`
-	Brokered      bool                   `protobuf:"varint,5,opt,name=brokered,proto3" json:"brokered,omitempty"`
+	Binding       *Binding               `protobuf:"bytes,5,opt,name=binding,proto3" json:"binding,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3696,11 +3696,11 @@ func (x *Written) GetTime() int64 {
 	return 0
 }
 
-func (x *Written) GetBrokered() bool {
+func (x *Written) GetBinding() *Binding {
 	if x != nil {
-		return x.Brokered
+		return x.Binding
 	}
-	return false
+	return nil
 }
 
 type VersionList struct {
@@ -4606,13 +4606,13 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\x06issuer\x18\x04 \x01(\tR\x06issuer\x12\x15\n" +
 	"\x06key_id\x18\x05 \x01(\aR\x05keyId\x12+\n" +
 	"\x06target\x18\x06 \x01(\v2\x13.hexr.fsm.v1.TargetR\x06target\x12\x18\n" +
-	"\asubject\x18\a \x01(\tR\asubject\"}\n" +
+	"\asubject\x18\a \x01(\tR\asubject\"\x91\x01\n" +
 	"\aWritten\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x18\n" +
 	"\aversion\x18\x03 \x01(\x04R\aversion\x12\x12\n" +
-	"\x04time\x18\x04 \x01(\x03R\x04time\x12\x1a\n" +
-	"\bbrokered\x18\x05 \x01(\bR\bbrokered\"m\n" +
+	"\x04time\x18\x04 \x01(\x03R\x04time\x12.\n" +
+	"\abinding\x18\x05 \x01(\v2\x14.hexr.fsm.v1.BindingR\abinding\"m\n" +
 	"\vVersionList\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x124\n" +
@@ -4778,16 +4778,17 @@ var file_fsm_fsmpb_ops_proto_depIdxs = []int32{
 	79, // 18: hexr.fsm.v1.Secret.role:type_name -> hexr.fsm.v1.CloudRole
 	79, // 19: hexr.fsm.v1.TokenGrant.role:type_name -> hexr.fsm.v1.CloudRole
 	83, // 20: hexr.fsm.v1.TokenGrant.target:type_name -> hexr.fsm.v1.Target
-	63, // 21: hexr.fsm.v1.VersionList.versions:type_name -> hexr.fsm.v1.VersionInfo
-	84, // 22: hexr.fsm.v1.TokenSet.tokens:type_name -> hexr.fsm.v1.Token
-	85, // 23: hexr.fsm.v1.KeySet.keys:type_name -> hexr.fsm.v1.Key
-	86, // 24: hexr.fsm.v1.KeySet.uses:type_name -> hexr.fsm.v1.KeyUses
-	87, // 25: hexr.fsm.v1.IdentityAdd.rule:type_name -> hexr.fsm.v1.IdentityRule
-	26, // [26:26] is the sub-list for method output_type
-	26, // [26:26] is the sub-list for method input_type
-	26, // [26:26] is the sub-list for extension type_name
-	26, // [26:26] is the sub-list for extension extendee
-	0,  // [0:26] is the sub-list for field type_name
+	78, // 21: hexr.fsm.v1.Written.binding:type_name -> hexr.fsm.v1.Binding
+	63, // 22: hexr.fsm.v1.VersionList.versions:type_name -> hexr.fsm.v1.VersionInfo
+	84, // 23: hexr.fsm.v1.TokenSet.tokens:type_name -> hexr.fsm.v1.Token
+	85, // 24: hexr.fsm.v1.KeySet.keys:type_name -> hexr.fsm.v1.Key
+	86, // 25: hexr.fsm.v1.KeySet.uses:type_name -> hexr.fsm.v1.KeyUses
+	87, // 26: hexr.fsm.v1.IdentityAdd.rule:type_name -> hexr.fsm.v1.IdentityRule
+	27, // [27:27] is the sub-list for method output_type
+	27, // [27:27] is the sub-list for method input_type
+	27, // [27:27] is the sub-list for extension type_name
+	27, // [27:27] is the sub-list for extension extendee
+	0,  // [0:27] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_ops_proto_init() }

@@ -164,7 +164,7 @@ func (a *attack) peerService() {
 	refused("a proposal that is none", err, refusal.InvalidProposal)
 	_, err = a.Peers("/hexr/node/n1", id).Propose(ctx, "", addr, make([]byte, 15<<20)) // a node's request may be larger than a caller's
 	refused("a large proposal that is none", err, refusal.InvalidProposal)
-	named, err := proto.Marshal(&fsmpb.Proposal{Format: 1, ClusterId: id[:], Accesses: []*fsmpb.Access{{Node: "n2"}}})
+	named, err := proto.Marshal(&fsmpb.Proposal{Format: 1, Accesses: []*fsmpb.Access{{Node: "n2"}}})
 	if err != nil {
 		a.t.Fatal(err)
 	}

@@ -46,6 +46,7 @@ type secretUse struct {
 }
 
 // A caller can ask for any number of paths that don't exist. The summary names this many, and counts the others in one line.
+// It always names a canary, of which there are only as many as provisioners put.
 const (
 	maxRefusedPaths = 100
 	otherPaths      = "(others)"
@@ -98,7 +99,7 @@ func (s *Summary) used(r *hexrv1.AuditRow, secret secretName, at time.Time, gran
 	key := use{r.GetCaller(), secret}
 	n := s.uses[key]
 	if n == nil && !granted {
-		if s.refused[key.Caller]++; s.refused[key.Caller] > maxRefusedPaths {
+		if s.refused[key.Caller]++; s.refused[key.Caller] > maxRefusedPaths && r.GetOutcome() != audit.Canary.String() {
 			key.secretName = secretName{Path: otherPaths}
 			n = s.uses[key]
 		}

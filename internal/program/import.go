@@ -27,6 +27,9 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 	if cfg.DevDir == "" {
 		return usageError(errors.New("--import: only in the dev cluster; elsewhere use `hexrd import`, and as a provisioner `hexrd put --broker`"))
 	}
+	if cfg.Import == "--" {
+		return usageError(errors.New("--import needs a file, such as .env"))
+	}
 	values, err := dotenv.Read(cfg.Import)
 	if err != nil {
 		return usageError(fmt.Errorf("%w. Nothing was imported", err))
@@ -65,11 +68,11 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 		if before != nil && o.Binding == nil {
 			o.Binding = &hexrv1.Binding{} // only a provisioner makes it a plain secret
 		}
-		err := importVariable(ctx, agent, provisioner, name, value, o)
+		put, err := importVariable(ctx, agent, provisioner, name, value, o)
 		if o.Binding != nil && before == nil && errors.Is(err, client.ErrInvalid) { // no real key, such as "x"
 			cfg.say("the program gets %s as it is, since it is empty or no key that a broker can send", name)
 			o.Binding = nil
-			err = importVariable(ctx, agent, provisioner, name, value, o)
+			put, err = importVariable(ctx, agent, provisioner, name, value, o)
 		}
 		if err != nil {
 			return fmt.Errorf("%s: %w; the variables before it in the alphabet were imported", name, err)
@@ -79,7 +82,7 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 		} else if !readable {
 			added = append(added, name)
 		}
-		if len(o.Binding.GetTargets()) > 0 {
+		if put.GetBinding() != nil {
 			hidden = append(hidden, name)
 		}
 	}
@@ -88,23 +91,27 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 		cfg.say("that added %s", strings.Join(added, ", "))
 	}
 	if len(replaced) > 0 {
-		cfg.say("that replaced its %s", strings.Join(replaced, ", "))
+		cfg.say("that replaced its %s (hidden keys also if they are the same)", strings.Join(replaced, ", "))
 	}
-	cfg.sayBrokered(hidden, values)
+	cfg.sayBrokered(hidden, values, kept.plain)
 	return nil
 }
 
-// sayBrokered tells the user which of the imported variables are hidden, and where each of those can be sent.
-func (cfg *Config) sayBrokered(hidden []string, values map[string]string) {
+// sayBrokered tells the user which of the imported variables are hidden, and where each of those can be sent. stored are
+// the plain variables from before: one that was renamed in the file is still among them.
+func (cfg *Config) sayBrokered(hidden []string, values, stored map[string]string) {
+	all := maps.Clone(stored)
+	maps.Copy(all, values)
 	for _, name := range hidden {
 		where := ""
 		if p, known := broker.PresetOf(name); known && len(p.BaseVars) > 0 {
 			where = fmt.Sprintf(". If the key is not for %s, add %s to the file and import it again", p.Targets[0].GetHost(), p.BaseVars[0])
 		}
 		cfg.say("the program uses %s without seeing the value, and hexrd never shows it again%s", name, where)
-		for _, other := range slices.Sorted(maps.Keys(values)) {
-			if !slices.Contains(hidden, other) && strings.Contains(values[other], values[name]) {
-				cfg.say("but %s holds the same key, and the program can read that", other)
+		for _, other := range slices.Sorted(maps.Keys(all)) {
+			if !slices.Contains(hidden, other) && strings.Contains(all[other], values[name]) {
+				cfg.say("but %s holds the same key, and the program can read that. If it doesn't need it: `hexrd dev exec %s/%s -- hexrd destroy %[1]s --all`",
+					other, cfg.devAgent.Tenant, cfg.devAgent.Agent)
 			}
 		}
 	}
@@ -150,19 +157,22 @@ func behindProxy(p broker.Preset) bool {
 }
 
 // importVariable puts a value for brokers, if o has a binding, or else for the agent itself.
-func importVariable(ctx context.Context, agent, provisioner *client.Client, name, value string, o client.PutOptions) error {
+func importVariable(ctx context.Context, agent, provisioner *client.Client, name, value string, o client.PutOptions) (*hexrv1.PutResponse, error) {
 	if o.Binding == nil {
-		_, err := agent.Put(ctx, name, []byte(value), client.PutOptions{})
+		put, err := agent.Put(ctx, name, []byte(value), client.PutOptions{})
 		if errors.Is(err, client.ErrConflict) {
-			return errors.New("the tenant or this process has a secret of that name, perhaps a deleted one, and it comes first: take the line out of the file")
+			return nil, errors.New("the tenant or this process has a secret of that name, perhaps a deleted one, and it comes first: take the line out of the file")
 		}
 		if !errors.Is(err, client.ErrDenied) {
-			return err
+			return put, err
 		}
-		o.Binding = &hexrv1.Binding{} // a provisioner put the one before
+		// A provisioner put the one before. If that was a deleted key, the new one inherits its binding, unless bindingFor has
+		// told the user that the program gets it as it is.
+		if _, told := broker.PresetOf(name); told {
+			o.Binding = &hexrv1.Binding{}
+		}
 	}
-	_, err := provisioner.Put(ctx, name, []byte(value), o)
-	return err
+	return provisioner.Put(ctx, name, []byte(value), o)
 }
 
 // offerImport compares a .env file here with what the program gets. It can't know which side is right. Without such a

@@ -5,12 +5,12 @@ package refusal
 
 import "google.golang.org/grpc/codes"
 
-// Error is an answer that is no result. All but UnknownOutcome are certain: nothing was
-// applied.
+// Error is an answer that is no result. The refusals of this package, except for UnknownOutcome, say that nothing was applied.
+// The API adds two that don't: DEADLINE and CONFIGURATION_NOT_CHANGED.
 type Error struct {
 	Code    codes.Code
 	Reason  string // for programs; two refusals of one reason are the same to errors.Is
-	Message string // for people: what to do next. It holds no value, path or identity
+	Message string // for people: what to do next. It holds no value. The API's may name the caller, so a node doesn't log those
 
 	// LeaderID and LeaderAddress say who leads, if that is known: of NoLeader alone, and
 	// for other nodes.
@@ -39,8 +39,8 @@ var (
 		"no quorum answers, nothing was applied: try again, or another node")
 	Overloaded = New(codes.Unavailable, "OVERLOADED", "too much is waiting, nothing was applied: try again")
 	Stopping   = New(codes.Unavailable, "STOPPING", "the node is stopping, nothing was applied: try another node")
-	// UnknownOutcome is never turned into another refusal, and no node tries again: the
-	// caller may, with the same request id.
+	// UnknownOutcome of an access is never turned into another refusal, and no node proposes that access again: the caller may,
+	// with the same request id.
 	UnknownOutcome = New(codes.Unavailable, "OUTCOME_UNKNOWN",
 		"the request may or may not have been applied: try again with the same request id")
 )

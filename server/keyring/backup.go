@@ -104,7 +104,7 @@ func (o Opener) Open(ctx context.Context, h *nodepb.BackupHeader) (*seal.Keyring
 }
 
 func openWithAny(ctx context.Context, sealed seal.SealedNodeKey, names []string) (*seal.NodeKey, error) {
-	errs := []error{errors.New("nothing that --unseal names opens it")}
+	errs := []error{errors.New("it needs --shares, or a KMS key in --unseal that opens it")}
 	for _, name := range names {
 		by, err := unseal.Parse(name)
 		if err == nil && by.Remote {

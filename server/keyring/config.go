@@ -7,14 +7,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/hexrdev/hexrd/cluster"
 	"github.com/hexrdev/hexrd/cluster/clusterpb"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/node"
 	"github.com/hexrdev/hexrd/store"
 )
 
-// Config is what the parts of this package know of their node, and what they call.
+// Config is for the jobs that keep this node's keys in step with the log: Rotation, Rewrap, Reseal and Unsealing.
 type Config struct {
 	NodeID   string
 	Keys     *Keys
@@ -25,9 +24,7 @@ type Config struct {
 	// Record puts an access through the log in this node's own name, and returns once it is
 	// applied here. It returns refusal.Denied where the rules refuse it.
 	Record func(context.Context, *fsmpb.Access) error
-	// RecordFor does the same in the name of another node that calls this one.
-	RecordFor func(context.Context, cluster.Peer, *fsmpb.Access) error
-	Logger    *slog.Logger
+	Logger *slog.Logger
 }
 
 // Replica is this node's part in raft (*node.Node).

@@ -12,7 +12,11 @@ import (
 )
 
 // Release hands keys to other members.
-type Release struct{ Config }
+type Release struct {
+	Keys *Keys
+	// RecordFor puts an access through the log in the name of the node that calls.
+	RecordFor func(context.Context, cluster.Peer, *fsmpb.Access) error
+}
 
 // Key gives a member one key. The key leaves after the rules have decided that the node is
 // a member, and the audit has the release.

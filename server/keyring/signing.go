@@ -4,6 +4,9 @@ import (
 	"context"
 	"crypto/ed25519"
 	"fmt"
+	"log/slog"
+
+	"github.com/hexrdev/hexrd/store"
 
 	"google.golang.org/grpc/codes"
 
@@ -20,7 +23,14 @@ var errNoMajority = refusal.New(codes.Unavailable, "NO_MAJORITY",
 
 // Signing makes checkpoints of the audit: the size and the root of its tree. More than half of the members sign
 // one, each with its own key, before the log's key signs it.
-type Signing struct{ Config }
+type Signing struct {
+	NodeID   string
+	Keys     *Keys
+	AuditKey ed25519.PrivateKey
+	Store    *store.Store
+	Peers    Peers
+	Logger   *slog.Logger
+}
 
 // Sign gives this node's signature of a checkpoint, if its own tree had that root at that size. It waits until the
 // node has applied the log entry that the request names.

@@ -20,7 +20,13 @@ const (
 
 // Changes asks the leader for changes of raft's configuration. The access that decided a
 // removal is in the log before. If this node leads, its own Service makes the change.
-type Changes struct{ Config }
+type Changes struct {
+	Config
+	Own interface { // this node's Service
+		CheckRemoval(ctx context.Context, id string) (removed uint64, err error)
+		Change(ctx context.Context, from string, req *clusterpb.ChangeRequest) error
+	}
+}
 
 // CheckRemoval asks whether the cluster can do without a member now. It returns how many were
 // removed before: the rules refuse the removal if another one has come in between.
@@ -29,7 +35,7 @@ func (c Changes) CheckRemoval(ctx context.Context, id string) (removed uint64, e
 	defer cancel()
 	err = c.askLeader(ctx, func(leader, addr string) (err error) {
 		if leader == c.NodeID {
-			removed, err = Service(c).CheckRemoval(ctx, id)
+			removed, err = c.Own.CheckRemoval(ctx, id)
 		} else {
 			removed, err = c.Peers.CheckRemoval(ctx, leader, addr, id)
 		}
@@ -75,7 +81,7 @@ func (c Changes) change(ctx context.Context, req *clusterpb.ChangeRequest) error
 	defer cancel()
 	return c.askLeader(ctx, func(leader, addr string) error {
 		if leader == c.NodeID {
-			return Service(c).Change(ctx, c.NodeID, req)
+			return c.Own.Change(ctx, c.NodeID, req)
 		}
 		return c.Peers.Change(ctx, leader, addr, req)
 	})

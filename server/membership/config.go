@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/hexrdev/hexrd/cluster"
 	"github.com/hexrdev/hexrd/cluster/clusterpb"
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
@@ -36,13 +35,6 @@ type Config struct {
 	// Record puts an access through the log in the name of a node. It returns refusal.Denied
 	// where the rules refuse it.
 	Record func(ctx context.Context, nodeID string, a *fsmpb.Access) error
-	// RecordFor does the same for a node that calls this one: its SVID must be valid.
-	RecordFor func(context.Context, cluster.Peer, *fsmpb.Access) error
-	// Epoch is this node's.
-	Epoch func() cluster.Epoch
-	// TokenHash is the hash by which the log knows a join token.
-	TokenHash  func(token string) ([32]byte, error)
-	ExportKeys func() ([]byte, error)
 }
 
 // Peers asks other nodes (*cluster.Peers). Without an ID any node at the address may answer.
@@ -68,7 +60,6 @@ type Replica interface {
 	Servers() []*fsmpb.Server
 	CatchUp(context.Context) error
 	AddNonvoter(ctx context.Context, id, addr string) error
-	AddVoter(ctx context.Context, id, addr string) error
 	UpdateAddress(ctx context.Context, id, addr string) error
 	RemoveServer(ctx context.Context, id string) error
 	Transfer(ctx context.Context, id string) error

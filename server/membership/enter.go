@@ -13,8 +13,7 @@ import (
 
 const enterTimeout = 60 * time.Second
 
-// Self is this node's own place in raft's configuration: it enters, announces a new address,
-// notices that it was removed, and leaves.
+// Self is this node's own place in raft's configuration: it enters, and notices that it was removed.
 type Self struct{ Config }
 
 // Enter gets a node that was admitted into raft's configuration, as a non-voter. It asks the
@@ -49,34 +48,4 @@ func followLeader(id, addr string, ask func(id, addr string) error) error {
 		return ask(refused.LeaderID, refused.LeaderAddress)
 	}
 	return err
-}
-
-// AnnounceAddress tells the leader where this node is, at every start. The node's own log can't say whether that is
-// news: the leader sends the entry with a wrong address to that address. The node can reach the others all the same.
-func (s Self) AnnounceAddress(ctx context.Context) {
-	select {
-	case <-s.Replica.Started():
-	case <-ctx.Done():
-		return
-	}
-	for !s.announce(ctx) {
-		if !sleep.For(ctx, retryPause) {
-			return
-		}
-	}
-}
-
-// announce reports whether the leader has this node's address now.
-func (s Self) announce(ctx context.Context) bool {
-	req := &clusterpb.ChangeRequest{Kind: clusterpb.ChangeRequest_KIND_ADDRESS, Address: s.Address}
-	if s.Replica.Leads() {
-		return Service(s).Change(ctx, s.NodeID, req) == nil
-	}
-	ask := func(id, addr string) error { return s.Peers.Change(ctx, id, addr, req) }
-	for _, srv := range s.Replica.Servers() {
-		if srv.GetId() != s.NodeID && followLeader(srv.GetId(), srv.GetAddress(), ask) == nil {
-			return true
-		}
-	}
-	return false
 }

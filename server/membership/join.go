@@ -78,7 +78,7 @@ func whyNotReached(ctx context.Context, addr string) error {
 		return err
 	}
 	_ = conn.Close()
-	return errors.New("what listens there does not answer as a hexrd node of this trust domain")
+	return errors.New("what listens there does not answer as a hexrd node of this trust domain, or is still starting")
 }
 
 func (w *WaitingNode) ask(ctx context.Context, addr, token string) (*clusterpb.JoinResponse, error) {

@@ -37,7 +37,7 @@ func (l leaderOf) Change(context.Context, string, string, *clusterpb.ChangeReque
 func TestLeaveGoesOn(t *testing.T) {
 	n1, tries := &fsmpb.Member{Id: "n1"}, 0
 	r := leaving{state: &fsm.State{Members: &fsmpb.Members{Members: []*fsmpb.Member{n1}}}}
-	self := membership.Self{Config: membership.Config{
+	self := membership.Changes{Config: membership.Config{
 		Store: r, Replica: r,
 		Local: membership.Local{NodeID: "n1", Peers: leaderOf{change: func() error {
 			if tries++; tries == 1 {

@@ -23,7 +23,15 @@ const (
 
 // Promotion makes voters of the non-voters that have caught up and whose clock is right: the
 // clocks of the voters decide what time the cluster has.
-type Promotion struct{ Config }
+type Promotion struct {
+	Local
+	Store   Store
+	Replica interface {
+		Leads() bool
+		AddVoter(ctx context.Context, id, addr string) error
+	}
+	Record func(ctx context.Context, nodeID string, a *fsmpb.Access) error // as in Config
+}
 
 // Run works until ctx ends, while this node leads.
 func (p Promotion) Run(ctx context.Context) {

@@ -53,7 +53,7 @@ func TestPromotion(t *testing.T) {
 		recorded := 0
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		go membership.Promotion{Config: membership.Config{
+		go membership.Promotion{
 			Local: membership.Local{NodeID: "n1", Peers: peers, Logger: slog.New(slog.NewTextHandler(&log, nil))}, Store: l, Replica: l,
 			Record: func(_ context.Context, _ string, a *fsmpb.Access) error {
 				if a.GetMemberPromote().GetNodeId() != "n2" {
@@ -62,7 +62,7 @@ func TestPromotion(t *testing.T) {
 				recorded++
 				return nil
 			},
-		}}.Run(ctx)
+		}.Run(ctx)
 		minute := func() {
 			time.Sleep(time.Minute)
 			synctest.Wait()

@@ -98,8 +98,9 @@ func serviceOf(r *voters, roles map[string]string) membership.Service {
 			}
 			return &clusterpb.StatusResponse{Role: roles[id]}, nil
 		}}},
+	},
 		RecordFor: func(context.Context, cluster.Peer, *fsmpb.Access) error { return errors.New("the change was logged") },
-	}}
+	}
 }
 
 // voters is the replica of a leader whose raft has these voters.

@@ -60,7 +60,7 @@ func TestLostVolume(t *testing.T) {
 		t.Fatal(err)
 	}
 	n3 := open(t, c, "n3")
-	n3.says("connection refused")
+	n3.says("start the other members")
 	c.StartNode("n2")
 	<-n3.done
 	if n3.err != nil {

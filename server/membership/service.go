@@ -15,7 +15,15 @@ import (
 
 // Service does what other nodes ask a member for. Any member admits nodes; the rest only the
 // leader does.
-type Service struct{ Config }
+type Service struct {
+	Config
+	// RecordFor puts an access through the log in the name of a node that calls this one: its SVID must be valid.
+	RecordFor func(context.Context, cluster.Peer, *fsmpb.Access) error
+	Epoch     func() cluster.Epoch // this node's
+	// TokenHash is the hash by which the log knows a join token.
+	TokenHash  func(token string) ([32]byte, error)
+	ExportKeys func() ([]byte, error)
+}
 
 // Join admits the node that calls. The log decides it, and consumes the node's token; the
 // release of the keyring is on record before the keyring leaves.

@@ -565,7 +565,7 @@ type PutResponse struct {
 	Scope         string                 `protobuf:"bytes,3,opt,name=scope,proto3" json:"scope,omitempty"`
 	Replayed      bool                   `protobuf:"varint,4,opt,name=replayed,proto3" json:"replayed,omitempty"` // an earlier request with this request_id had already made the change
 	CreatedAt     *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
-	Brokered      bool                   `protobuf:"varint,6,opt,name=brokered,proto3" json:"brokered,omitempty"` // no agent can read this version
+	Binding       *Binding               `protobuf:"bytes,6,opt,name=binding,proto3" json:"binding,omitempty"` // which the put may have inherited; unset: agents can read this version
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -635,11 +635,11 @@ func (x *PutResponse) GetCreatedAt() *timestamppb.Timestamp {
 	return nil
 }
 
-func (x *PutResponse) GetBrokered() bool {
+func (x *PutResponse) GetBinding() *Binding {
 	if x != nil {
-		return x.Brokered
+		return x.Binding
 	}
-	return false
+	return nil
 }
 
 type GetRequest struct {
@@ -3840,15 +3840,15 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\amethods\x18\x04 \x03(\tR\amethods\x12$\n" +
 	"\x05place\x18\x05 \x01(\x0e2\x0e.hexr.v1.PlaceR\x05place\x12\x12\n" +
 	"\x04name\x18\x06 \x01(\tR\x04name\x12\x16\n" +
-	"\x06before\x18\a \x01(\tR\x06before\"\xc4\x01\n" +
+	"\x06before\x18\a \x01(\tR\x06before\"\xd4\x01\n" +
 	"\vPutResponse\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x14\n" +
 	"\x05scope\x18\x03 \x01(\tR\x05scope\x12\x1a\n" +
 	"\breplayed\x18\x04 \x01(\bR\breplayed\x129\n" +
 	"\n" +
-	"created_at\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\tcreatedAt\x12\x1a\n" +
-	"\bbrokered\x18\x06 \x01(\bR\bbrokered\"f\n" +
+	"created_at\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\tcreatedAt\x12*\n" +
+	"\abinding\x18\x06 \x01(\v2\x10.hexr.v1.BindingR\abinding\"f\n" +
 	"\n" +
 	"GetRequest\x12\x1e\n" +
 	"\x04path\x18\x01 \x01(\tB\n" +
@@ -4310,92 +4310,93 @@ var file_api_hexr_v1_vault_proto_depIdxs = []int32{
 	6,  // 6: hexr.v1.Binding.targets:type_name -> hexr.v1.Target
 	0,  // 7: hexr.v1.Target.place:type_name -> hexr.v1.Place
 	59, // 8: hexr.v1.PutResponse.created_at:type_name -> google.protobuf.Timestamp
-	55, // 9: hexr.v1.GetResponse.metadata:type_name -> hexr.v1.GetResponse.MetadataEntry
-	59, // 10: hexr.v1.GetResponse.created_at:type_name -> google.protobuf.Timestamp
-	12, // 11: hexr.v1.BatchGetResponse.results:type_name -> hexr.v1.BatchGetResult
-	9,  // 12: hexr.v1.BatchGetResult.secret:type_name -> hexr.v1.GetResponse
-	13, // 13: hexr.v1.BatchGetResult.error:type_name -> hexr.v1.Error
-	16, // 14: hexr.v1.ListResponse.secrets:type_name -> hexr.v1.SecretInfo
-	56, // 15: hexr.v1.SecretInfo.metadata:type_name -> hexr.v1.SecretInfo.MetadataEntry
-	59, // 16: hexr.v1.SecretInfo.created_at:type_name -> google.protobuf.Timestamp
-	59, // 17: hexr.v1.SecretInfo.deleted_at:type_name -> google.protobuf.Timestamp
-	58, // 18: hexr.v1.SecretInfo.rotation:type_name -> google.protobuf.Duration
-	59, // 19: hexr.v1.SecretInfo.rotation_due_at:type_name -> google.protobuf.Timestamp
-	5,  // 20: hexr.v1.SecretInfo.binding:type_name -> hexr.v1.Binding
-	4,  // 21: hexr.v1.SecretInfo.role:type_name -> hexr.v1.CloudRole
-	59, // 22: hexr.v1.SecretInfo.expires_at:type_name -> google.protobuf.Timestamp
-	16, // 23: hexr.v1.DescribeResponse.secret:type_name -> hexr.v1.SecretInfo
-	27, // 24: hexr.v1.VersionsResponse.versions:type_name -> hexr.v1.VersionInfo
-	59, // 25: hexr.v1.VersionInfo.created_at:type_name -> google.protobuf.Timestamp
-	59, // 26: hexr.v1.VersionInfo.expires_at:type_name -> google.protobuf.Timestamp
-	59, // 27: hexr.v1.WhoAmIResponse.expires_at:type_name -> google.protobuf.Timestamp
-	1,  // 28: hexr.v1.WatchEvent.type:type_name -> hexr.v1.WatchEvent.Type
-	59, // 29: hexr.v1.WatchEvent.time:type_name -> google.protobuf.Timestamp
-	58, // 30: hexr.v1.RotateBeginRequest.ttl:type_name -> google.protobuf.Duration
-	59, // 31: hexr.v1.RotateBeginResponse.lease_until:type_name -> google.protobuf.Timestamp
-	57, // 32: hexr.v1.RotateStageRequest.metadata:type_name -> hexr.v1.RotateStageRequest.MetadataEntry
-	58, // 33: hexr.v1.RotateCommitRequest.grace:type_name -> google.protobuf.Duration
-	59, // 34: hexr.v1.RotateCommitResponse.previous_until:type_name -> google.protobuf.Timestamp
-	58, // 35: hexr.v1.SetRotationRequest.rotation:type_name -> google.protobuf.Duration
-	58, // 36: hexr.v1.SetRotationResponse.rotation:type_name -> google.protobuf.Duration
-	59, // 37: hexr.v1.SetRotationResponse.rotation_due_at:type_name -> google.protobuf.Timestamp
-	6,  // 38: hexr.v1.UseResponse.target:type_name -> hexr.v1.Target
-	4,  // 39: hexr.v1.UseResponse.role:type_name -> hexr.v1.CloudRole
-	59, // 40: hexr.v1.IssueTokenResponse.expires_at:type_name -> google.protobuf.Timestamp
-	4,  // 41: hexr.v1.IssueTokenResponse.role:type_name -> hexr.v1.CloudRole
-	2,  // 42: hexr.v1.SecretRequest.state:type_name -> hexr.v1.SecretRequest.State
-	59, // 43: hexr.v1.SecretRequest.created_at:type_name -> google.protobuf.Timestamp
-	59, // 44: hexr.v1.SecretRequest.ends_at:type_name -> google.protobuf.Timestamp
-	49, // 45: hexr.v1.ListRequestsResponse.requests:type_name -> hexr.v1.SecretRequest
-	3,  // 46: hexr.v1.Vault.Put:input_type -> hexr.v1.PutRequest
-	8,  // 47: hexr.v1.Vault.Get:input_type -> hexr.v1.GetRequest
-	10, // 48: hexr.v1.Vault.BatchGet:input_type -> hexr.v1.BatchGetRequest
-	14, // 49: hexr.v1.Vault.List:input_type -> hexr.v1.ListRequest
-	17, // 50: hexr.v1.Vault.Delete:input_type -> hexr.v1.DeleteRequest
-	19, // 51: hexr.v1.Vault.Undelete:input_type -> hexr.v1.UndeleteRequest
-	21, // 52: hexr.v1.Vault.Destroy:input_type -> hexr.v1.DestroyRequest
-	23, // 53: hexr.v1.Vault.Describe:input_type -> hexr.v1.DescribeRequest
-	25, // 54: hexr.v1.Vault.Versions:input_type -> hexr.v1.VersionsRequest
-	28, // 55: hexr.v1.Vault.WhoAmI:input_type -> hexr.v1.WhoAmIRequest
-	30, // 56: hexr.v1.Vault.Watch:input_type -> hexr.v1.WatchRequest
-	32, // 57: hexr.v1.Vault.RotateBegin:input_type -> hexr.v1.RotateBeginRequest
-	34, // 58: hexr.v1.Vault.RotateStage:input_type -> hexr.v1.RotateStageRequest
-	36, // 59: hexr.v1.Vault.RotateCommit:input_type -> hexr.v1.RotateCommitRequest
-	38, // 60: hexr.v1.Vault.RotateAbort:input_type -> hexr.v1.RotateAbortRequest
-	40, // 61: hexr.v1.Vault.SetRotation:input_type -> hexr.v1.SetRotationRequest
-	42, // 62: hexr.v1.Vault.Use:input_type -> hexr.v1.UseRequest
-	44, // 63: hexr.v1.Vault.CheckUse:input_type -> hexr.v1.CheckUseRequest
-	46, // 64: hexr.v1.Vault.IssueToken:input_type -> hexr.v1.IssueTokenRequest
-	48, // 65: hexr.v1.Vault.RequestSecret:input_type -> hexr.v1.RequestSecretRequest
-	50, // 66: hexr.v1.Vault.ListRequests:input_type -> hexr.v1.ListRequestsRequest
-	52, // 67: hexr.v1.Vault.DenyRequest:input_type -> hexr.v1.DenyRequestRequest
-	7,  // 68: hexr.v1.Vault.Put:output_type -> hexr.v1.PutResponse
-	9,  // 69: hexr.v1.Vault.Get:output_type -> hexr.v1.GetResponse
-	11, // 70: hexr.v1.Vault.BatchGet:output_type -> hexr.v1.BatchGetResponse
-	15, // 71: hexr.v1.Vault.List:output_type -> hexr.v1.ListResponse
-	18, // 72: hexr.v1.Vault.Delete:output_type -> hexr.v1.DeleteResponse
-	20, // 73: hexr.v1.Vault.Undelete:output_type -> hexr.v1.UndeleteResponse
-	22, // 74: hexr.v1.Vault.Destroy:output_type -> hexr.v1.DestroyResponse
-	24, // 75: hexr.v1.Vault.Describe:output_type -> hexr.v1.DescribeResponse
-	26, // 76: hexr.v1.Vault.Versions:output_type -> hexr.v1.VersionsResponse
-	29, // 77: hexr.v1.Vault.WhoAmI:output_type -> hexr.v1.WhoAmIResponse
-	31, // 78: hexr.v1.Vault.Watch:output_type -> hexr.v1.WatchEvent
-	33, // 79: hexr.v1.Vault.RotateBegin:output_type -> hexr.v1.RotateBeginResponse
-	35, // 80: hexr.v1.Vault.RotateStage:output_type -> hexr.v1.RotateStageResponse
-	37, // 81: hexr.v1.Vault.RotateCommit:output_type -> hexr.v1.RotateCommitResponse
-	39, // 82: hexr.v1.Vault.RotateAbort:output_type -> hexr.v1.RotateAbortResponse
-	41, // 83: hexr.v1.Vault.SetRotation:output_type -> hexr.v1.SetRotationResponse
-	43, // 84: hexr.v1.Vault.Use:output_type -> hexr.v1.UseResponse
-	45, // 85: hexr.v1.Vault.CheckUse:output_type -> hexr.v1.CheckUseResponse
-	47, // 86: hexr.v1.Vault.IssueToken:output_type -> hexr.v1.IssueTokenResponse
-	49, // 87: hexr.v1.Vault.RequestSecret:output_type -> hexr.v1.SecretRequest
-	51, // 88: hexr.v1.Vault.ListRequests:output_type -> hexr.v1.ListRequestsResponse
-	49, // 89: hexr.v1.Vault.DenyRequest:output_type -> hexr.v1.SecretRequest
-	68, // [68:90] is the sub-list for method output_type
-	46, // [46:68] is the sub-list for method input_type
-	46, // [46:46] is the sub-list for extension type_name
-	46, // [46:46] is the sub-list for extension extendee
-	0,  // [0:46] is the sub-list for field type_name
+	5,  // 9: hexr.v1.PutResponse.binding:type_name -> hexr.v1.Binding
+	55, // 10: hexr.v1.GetResponse.metadata:type_name -> hexr.v1.GetResponse.MetadataEntry
+	59, // 11: hexr.v1.GetResponse.created_at:type_name -> google.protobuf.Timestamp
+	12, // 12: hexr.v1.BatchGetResponse.results:type_name -> hexr.v1.BatchGetResult
+	9,  // 13: hexr.v1.BatchGetResult.secret:type_name -> hexr.v1.GetResponse
+	13, // 14: hexr.v1.BatchGetResult.error:type_name -> hexr.v1.Error
+	16, // 15: hexr.v1.ListResponse.secrets:type_name -> hexr.v1.SecretInfo
+	56, // 16: hexr.v1.SecretInfo.metadata:type_name -> hexr.v1.SecretInfo.MetadataEntry
+	59, // 17: hexr.v1.SecretInfo.created_at:type_name -> google.protobuf.Timestamp
+	59, // 18: hexr.v1.SecretInfo.deleted_at:type_name -> google.protobuf.Timestamp
+	58, // 19: hexr.v1.SecretInfo.rotation:type_name -> google.protobuf.Duration
+	59, // 20: hexr.v1.SecretInfo.rotation_due_at:type_name -> google.protobuf.Timestamp
+	5,  // 21: hexr.v1.SecretInfo.binding:type_name -> hexr.v1.Binding
+	4,  // 22: hexr.v1.SecretInfo.role:type_name -> hexr.v1.CloudRole
+	59, // 23: hexr.v1.SecretInfo.expires_at:type_name -> google.protobuf.Timestamp
+	16, // 24: hexr.v1.DescribeResponse.secret:type_name -> hexr.v1.SecretInfo
+	27, // 25: hexr.v1.VersionsResponse.versions:type_name -> hexr.v1.VersionInfo
+	59, // 26: hexr.v1.VersionInfo.created_at:type_name -> google.protobuf.Timestamp
+	59, // 27: hexr.v1.VersionInfo.expires_at:type_name -> google.protobuf.Timestamp
+	59, // 28: hexr.v1.WhoAmIResponse.expires_at:type_name -> google.protobuf.Timestamp
+	1,  // 29: hexr.v1.WatchEvent.type:type_name -> hexr.v1.WatchEvent.Type
+	59, // 30: hexr.v1.WatchEvent.time:type_name -> google.protobuf.Timestamp
+	58, // 31: hexr.v1.RotateBeginRequest.ttl:type_name -> google.protobuf.Duration
+	59, // 32: hexr.v1.RotateBeginResponse.lease_until:type_name -> google.protobuf.Timestamp
+	57, // 33: hexr.v1.RotateStageRequest.metadata:type_name -> hexr.v1.RotateStageRequest.MetadataEntry
+	58, // 34: hexr.v1.RotateCommitRequest.grace:type_name -> google.protobuf.Duration
+	59, // 35: hexr.v1.RotateCommitResponse.previous_until:type_name -> google.protobuf.Timestamp
+	58, // 36: hexr.v1.SetRotationRequest.rotation:type_name -> google.protobuf.Duration
+	58, // 37: hexr.v1.SetRotationResponse.rotation:type_name -> google.protobuf.Duration
+	59, // 38: hexr.v1.SetRotationResponse.rotation_due_at:type_name -> google.protobuf.Timestamp
+	6,  // 39: hexr.v1.UseResponse.target:type_name -> hexr.v1.Target
+	4,  // 40: hexr.v1.UseResponse.role:type_name -> hexr.v1.CloudRole
+	59, // 41: hexr.v1.IssueTokenResponse.expires_at:type_name -> google.protobuf.Timestamp
+	4,  // 42: hexr.v1.IssueTokenResponse.role:type_name -> hexr.v1.CloudRole
+	2,  // 43: hexr.v1.SecretRequest.state:type_name -> hexr.v1.SecretRequest.State
+	59, // 44: hexr.v1.SecretRequest.created_at:type_name -> google.protobuf.Timestamp
+	59, // 45: hexr.v1.SecretRequest.ends_at:type_name -> google.protobuf.Timestamp
+	49, // 46: hexr.v1.ListRequestsResponse.requests:type_name -> hexr.v1.SecretRequest
+	3,  // 47: hexr.v1.Vault.Put:input_type -> hexr.v1.PutRequest
+	8,  // 48: hexr.v1.Vault.Get:input_type -> hexr.v1.GetRequest
+	10, // 49: hexr.v1.Vault.BatchGet:input_type -> hexr.v1.BatchGetRequest
+	14, // 50: hexr.v1.Vault.List:input_type -> hexr.v1.ListRequest
+	17, // 51: hexr.v1.Vault.Delete:input_type -> hexr.v1.DeleteRequest
+	19, // 52: hexr.v1.Vault.Undelete:input_type -> hexr.v1.UndeleteRequest
+	21, // 53: hexr.v1.Vault.Destroy:input_type -> hexr.v1.DestroyRequest
+	23, // 54: hexr.v1.Vault.Describe:input_type -> hexr.v1.DescribeRequest
+	25, // 55: hexr.v1.Vault.Versions:input_type -> hexr.v1.VersionsRequest
+	28, // 56: hexr.v1.Vault.WhoAmI:input_type -> hexr.v1.WhoAmIRequest
+	30, // 57: hexr.v1.Vault.Watch:input_type -> hexr.v1.WatchRequest
+	32, // 58: hexr.v1.Vault.RotateBegin:input_type -> hexr.v1.RotateBeginRequest
+	34, // 59: hexr.v1.Vault.RotateStage:input_type -> hexr.v1.RotateStageRequest
+	36, // 60: hexr.v1.Vault.RotateCommit:input_type -> hexr.v1.RotateCommitRequest
+	38, // 61: hexr.v1.Vault.RotateAbort:input_type -> hexr.v1.RotateAbortRequest
+	40, // 62: hexr.v1.Vault.SetRotation:input_type -> hexr.v1.SetRotationRequest
+	42, // 63: hexr.v1.Vault.Use:input_type -> hexr.v1.UseRequest
+	44, // 64: hexr.v1.Vault.CheckUse:input_type -> hexr.v1.CheckUseRequest
+	46, // 65: hexr.v1.Vault.IssueToken:input_type -> hexr.v1.IssueTokenRequest
+	48, // 66: hexr.v1.Vault.RequestSecret:input_type -> hexr.v1.RequestSecretRequest
+	50, // 67: hexr.v1.Vault.ListRequests:input_type -> hexr.v1.ListRequestsRequest
+	52, // 68: hexr.v1.Vault.DenyRequest:input_type -> hexr.v1.DenyRequestRequest
+	7,  // 69: hexr.v1.Vault.Put:output_type -> hexr.v1.PutResponse
+	9,  // 70: hexr.v1.Vault.Get:output_type -> hexr.v1.GetResponse
+	11, // 71: hexr.v1.Vault.BatchGet:output_type -> hexr.v1.BatchGetResponse
+	15, // 72: hexr.v1.Vault.List:output_type -> hexr.v1.ListResponse
+	18, // 73: hexr.v1.Vault.Delete:output_type -> hexr.v1.DeleteResponse
+	20, // 74: hexr.v1.Vault.Undelete:output_type -> hexr.v1.UndeleteResponse
+	22, // 75: hexr.v1.Vault.Destroy:output_type -> hexr.v1.DestroyResponse
+	24, // 76: hexr.v1.Vault.Describe:output_type -> hexr.v1.DescribeResponse
+	26, // 77: hexr.v1.Vault.Versions:output_type -> hexr.v1.VersionsResponse
+	29, // 78: hexr.v1.Vault.WhoAmI:output_type -> hexr.v1.WhoAmIResponse
+	31, // 79: hexr.v1.Vault.Watch:output_type -> hexr.v1.WatchEvent
+	33, // 80: hexr.v1.Vault.RotateBegin:output_type -> hexr.v1.RotateBeginResponse
+	35, // 81: hexr.v1.Vault.RotateStage:output_type -> hexr.v1.RotateStageResponse
+	37, // 82: hexr.v1.Vault.RotateCommit:output_type -> hexr.v1.RotateCommitResponse
+	39, // 83: hexr.v1.Vault.RotateAbort:output_type -> hexr.v1.RotateAbortResponse
+	41, // 84: hexr.v1.Vault.SetRotation:output_type -> hexr.v1.SetRotationResponse
+	43, // 85: hexr.v1.Vault.Use:output_type -> hexr.v1.UseResponse
+	45, // 86: hexr.v1.Vault.CheckUse:output_type -> hexr.v1.CheckUseResponse
+	47, // 87: hexr.v1.Vault.IssueToken:output_type -> hexr.v1.IssueTokenResponse
+	49, // 88: hexr.v1.Vault.RequestSecret:output_type -> hexr.v1.SecretRequest
+	51, // 89: hexr.v1.Vault.ListRequests:output_type -> hexr.v1.ListRequestsResponse
+	49, // 90: hexr.v1.Vault.DenyRequest:output_type -> hexr.v1.SecretRequest
+	69, // [69:91] is the sub-list for method output_type
+	47, // [47:69] is the sub-list for method input_type
+	47, // [47:47] is the sub-list for extension type_name
+	47, // [47:47] is the sub-list for extension extendee
+	0,  // [0:47] is the sub-list for field type_name
 }
 
 func init() { file_api_hexr_v1_vault_proto_init() }

@@ -1,0 +1,63 @@
+package api
+
+import (
+	"time"
+
+	"github.com/hexrdev/hexrd/api/ratelimit"
+	"github.com/hexrdev/hexrd/fsm"
+	"github.com/hexrdev/hexrd/fsm/fsmpb"
+)
+
+// The cluster's settings have the limits of most callers. This file has the exceptions: nodes, brokers and blocked callers.
+
+// nodeLimits are for the nodes of the cluster. Their calls carry the accesses of many callers, which have
+// passed the callers' own limits.
+var nodeLimits = &fsmpb.Settings{RatePerSecond: 1_000_000, RateBurst: 1_000_000, InFlightMax: 256, StreamsMax: 16}
+
+// askAllCost is how many accesses in flight a call counts as if it makes this node call every member. Those calls share
+// nodeLimits with the accesses that the node hands to the leader.
+const askAllCost = 16
+
+// brokerShare is a broker's limits as a multiple of one agent's. Each use also counts against the limits of its agent.
+const brokerShare = 10
+
+// minBrokerRate is a broker's rate however low the agents' is set. A local user without any token can make a broker spend some
+// 5,000 accesses a second on refused calls, and its agents need the rest.
+const minBrokerRate = 10_000
+
+// blockedRate is how many accesses a second a blocked caller may try, once it has used up its burst. Each has an audit row:
+// at its usual rate it would go on filling the disks.
+const blockedRate = 1
+
+// admit applies the limits of a caller that is not a node. A blocked caller that is beyond them is told of its block: clients
+// would try again after a rate limit, and a broker would let its running requests go on.
+func (r *replica) admit(limiter *ratelimit.Limiter, id string) (p *ratelimit.Permit, pause time.Duration, err error) {
+	st := r.state()
+	c, _ := st.Caller(id)
+	s, blocked := st.Settings, st.Blocks(c)
+	if c.Class == fsm.ClassBroker {
+		s = &fsmpb.Settings{
+			RatePerSecond: max(brokerShare*s.GetRatePerSecond(), minBrokerRate),
+			RateBurst:     brokerShare * s.GetRateBurst(), InFlightMax: brokerShare * s.GetInFlightMax(),
+		}
+	}
+	if blocked {
+		s = &fsmpb.Settings{RatePerSecond: blockedRate, RateBurst: s.GetRateBurst(), InFlightMax: s.GetInFlightMax()}
+	}
+	if p, pause, err = limiter.Begin(id, s); err != nil && blocked {
+		err = r.refuseIdentity(errBlocked)
+	}
+	return p, pause, err
+}
+
+// beginCall applies the caller's limits. If it refuses, the transport is to answer after pause.
+func (d *dispatcher) beginCall(peer Peer) (p *ratelimit.Permit, pause time.Duration, err error) {
+	if c, err := fsm.ParseCaller(peer.ID, d.replica.trustDomain); err == nil && c.Class == fsm.ClassNode {
+		return d.limits.Begin(peer.ID, nodeLimits)
+	}
+	p, pause, err = d.replica.admit(d.limits, peer.ID)
+	if err == nil {
+		p.Close, p.Written = peer.Close, peer.Written
+	}
+	return p, pause, err
+}
