@@ -62,7 +62,7 @@ var reasonRefusals = map[fsmpb.Reason]*refusal.Error{
 		"only a provisioner puts a cloud role or a canary, approves a request, or says where brokers may send a value: do it as one"),
 	fsmpb.Reason_REASON_PROVISIONED: errDenied.With("only a provisioner changes this secret. In a dev cluster, `hexrd run --import` replaces it, " +
 		"and `hexrd dev exec /hexr/provisioner/TENANT/ann -- hexrd ... --agent TENANT/AGENT` runs a command as one. " +
-		"That holds for what a provisioner put, and for a brokered key, also a deleted or expired one until it is destroyed"),
+		"That holds for what a provisioner put, and for a brokered key, also a deleted or expired one until `hexrd destroy --all`"),
 	fsmpb.Reason_REASON_UNSENDABLE: invalid("value: brokers send this secret in a header, so it has 8 bytes to 8 KiB of ASCII in one line, " +
 		"with no space at either end; does it end with a line break? `printf %s KEY` prints none. `--broker none` makes it a secret that agents read"),
 	fsmpb.Reason_REASON_DELETED:     errNotFound.With("this secret is deleted: undelete it, or put it again. Until it is destroyed, it hides those of broader scopes"),

@@ -22,6 +22,7 @@ func (x *access) destroy(op *fsmpb.Destroy) *fsmpb.Result {
 		}
 		x.destroyVersion(r, v)
 	} else {
+		r.bind(nil)
 		x.purge(r)
 	}
 	x.logChange(r, fsmpb.Change_KIND_DESTROY, op.GetVersion())

@@ -238,9 +238,8 @@ func (x *access) dropVersion(r *record, v *fsmpb.VersionMeta, remove func(Table,
 	r.owed.bytes -= int64(v.GetSize())
 }
 
-// purge destroys all versions, and ends the binding. The head stays, so that version numbers never start again.
+// purge destroys all versions. The head stays, so that version numbers never start again.
 func (x *access) purge(r *record) {
-	r.bind(nil)
 	x.empty(r)
 	x.save(r)
 }

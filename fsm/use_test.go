@@ -291,6 +291,10 @@ func TestBindingReachesNarrowerScopes(t *testing.T) {
 	for path, scope := range map[string]string{"leaked": tenantScope, "own": agentScope} { // deleted after a leak, and asked for again
 		b.One(provID, bind(path, scope, "first", bound("a.example", "")), ok)
 		b.One(provID, del(path, scope), ok)
+		if scope == tenantScope {
+			b.Now += int64(400 * 24 * time.Hour) // no timer ends a binding
+			b.One(nodeID, sweep(), ok)
+		}
 		b.One(provID, put(path, agentScope, "second"), ok)
 		b.One(mainID, get(path, "", 0), fsmpb.Outcome_OUTCOME_BROKERED)
 	}

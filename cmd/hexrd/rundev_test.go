@@ -138,7 +138,7 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 		{"shop", `echo 'DB=${NOBODY}' >.env; $0 run true`, "can't compare that with .env: line 1"},
 		{"gateway", key + "OPENAI_BASE_URL=http://127.0.0.1:1/v1 $0 run --import .env env", "OPENAI_BASE_URL=http://127.0.0.1:1/v1\n"},
 		{"google", "echo GOOGLE_API_KEY=AIza1234567890 >.env; $0 run --import .env true", "name it GEMINI_API_KEY"},
-		{"google", "echo GEMINI_API_KEY=AIza1234567890 >.env; $0 run --import .env true", "dev/google -- hexrd destroy GOOGLE_API_KEY --all"},
+		{"google", "echo GEMINI_API_KEY=AIza1234567890 >.env; $0 run --import .env true", "hexrd destroy GOOGLE_API_KEY --all --scope 'spiffe://hexr.cloud/agent/dev/google/*'"},
 		{"google", "! $0 run A=1 true", "`env NAME=VALUE"},
 		{"search", "echo TAVILY_API_KEY=tvly-1234567890 >.env; $0 run --import .env true", "gets TAVILY_API_KEY as it is"},
 		{"search", "echo tvly-0987654321 | " + provisioner + "put new --broker tavily --agent dev/search; $0 run true", "not the brokered new"},
@@ -147,7 +147,7 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 		{"search", "$0 run --import .env env", "TAVILY_API_KEY=" + broker.Placeholder("TAVILY_API_KEY")},
 		{"search", provisioner + "delete TAVILY_API_KEY --agent dev/search; $0 run --import .env env", "TAVILY_API_KEY=tvly-"},
 		{"own", "echo old-1234567890 | " + provisioner + "put OWN_KEY " + narrow + "echo OWN_KEY=new-1234567890 >.env; $0 run --import .env $0 describe OWN_KEY", "/v1/responses"},
-		{"own", provisioner + "delete OWN_KEY --agent dev/own; $0 run --import .env true", "uses OWN_KEY without seeing the value"},
+		{"own", provisioner + "delete OWN_KEY --agent dev/own; echo OWN_KEY= >blank.env; $0 run --import blank.env true && $0 run --import .env true", "uses OWN_KEY without seeing the value"},
 		{"own", "$0 run --proxy env", "OWN_KEY=" + broker.Placeholder("OWN_KEY")},
 		{"own", "echo old-1234567890 | " + provisioner + "put OPENAI_API_KEY " + narrow + key + "$0 run --import .env $0 describe OPENAI_API_KEY", "/v1/responses"},
 		{"hidden", "for owner in '--tenant dev' '--agent dev/hidden'; do echo v | " + provisioner + "put shared/key $owner; done; " +

@@ -41,8 +41,8 @@ func TestSharedFolder(t *testing.T) {
 	if at, err := a.newest(ctx, f); err != nil || !at.Equal(hour(5)) {
 		t.Errorf("the newest one is of %s: %v", at, err)
 	}
-	newest := strings.Join([]string{recovered.nameAt(hour(1)), b.nameAt(hour(3)), a.nameAt(hour(5))}, ", ")
-	if _, err := Read(ctx, f, ""); err == nil || !strings.HasSuffix(err.Error(), ", "+newest) {
+	newest := strings.Join([]string{recovered.nameAt(hour(1)), b.nameAt(hour(3)), a.nameAt(hour(5))}, "\n")
+	if _, err := Read(ctx, f, ""); err == nil || !strings.HasSuffix(err.Error(), "\n"+newest) {
 		t.Errorf("it does not name the newest one of each owner: %v", err)
 	}
 	if _, err := Read(ctx, f, "absent"); err == nil || !strings.Contains(err.Error(), "there is no backup absent") {

@@ -74,6 +74,9 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 			o.Binding = nil
 			put, err = importVariable(ctx, agent, provisioner, name, value, o)
 		}
+		if errors.Is(err, client.ErrInvalid) && before == nil && value == "" { // a blanked line of a brokered key that was deleted
+			continue
+		}
 		if err != nil {
 			return fmt.Errorf("%s: %w; the variables before it in the alphabet were imported", name, err)
 		}
@@ -91,16 +94,16 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 		cfg.say("that added %s", strings.Join(added, ", "))
 	}
 	if len(replaced) > 0 {
-		cfg.say("that replaced its %s (hidden keys also if they are the same)", strings.Join(replaced, ", "))
+		cfg.say("that replaced its %s", strings.Join(replaced, ", "))
 	}
-	cfg.sayBrokered(hidden, values, kept.plain)
+	cfg.sayBrokered(hidden, values, kept)
 	return nil
 }
 
-// sayBrokered tells the user which of the imported variables are hidden, and where each of those can be sent. stored are
-// the plain variables from before: one that was renamed in the file is still among them.
-func (cfg *Config) sayBrokered(hidden []string, values, stored map[string]string) {
-	all := maps.Clone(stored)
+// sayBrokered tells the user which of the imported variables are hidden, and where each of those can be sent. kept are
+// the secrets from before: a variable that was renamed in the file is still among them.
+func (cfg *Config) sayBrokered(hidden []string, values map[string]string, kept agentSecrets) {
+	all := maps.Clone(kept.plain)
 	maps.Copy(all, values)
 	for _, name := range hidden {
 		where := ""
@@ -110,8 +113,9 @@ func (cfg *Config) sayBrokered(hidden []string, values, stored map[string]string
 		cfg.say("the program uses %s without seeing the value, and hexrd never shows it again%s", name, where)
 		for _, other := range slices.Sorted(maps.Keys(all)) {
 			if !slices.Contains(hidden, other) && strings.Contains(all[other], values[name]) {
-				cfg.say("but %s holds the same key, and the program can read that. If it doesn't need it: `hexrd dev exec %s/%s -- hexrd destroy %[1]s --all`",
-					other, cfg.devAgent.Tenant, cfg.devAgent.Agent)
+				cfg.say("but %s holds the same key, and the program can read that. If it doesn't need it: "+
+					"`hexrd dev exec /hexr/provisioner/%s/ann -- hexrd destroy %[1]s --all --scope '%[3]s'`",
+					other, cfg.devAgent.Tenant, cmp.Or(kept.all[other].GetScope(), cfg.devAgent.Scope()))
 			}
 		}
 	}
