@@ -41,8 +41,8 @@ var outcomeRefusals = map[fsmpb.Outcome]*refusal.Error{
 	fsmpb.Outcome_OUTCOME_NO_SPACE: refusal.New(codes.ResourceExhausted, "DISK_LOW",
 		"the disks of the cluster are nearly full, nothing was applied: destroy what is not needed, and tell an operator"),
 	fsmpb.Outcome_OUTCOME_BROKERED: refusal.New(codes.PermissionDenied, "BROKERED",
-		"only a broker may use this secret: give the service's client no key, and it takes the placeholder that `hexrd run` sets "+
-			"(for a service of your own, with --proxy --env NAME=PATH). In Python, vault.provider(PATH) gives the placeholder, too"),
+		"only a broker may use this secret. Start the program with `hexrd run`, which sets a placeholder (for a service of your own, "+
+			"with --proxy --env NAME=PATH). The service's client then finds that by itself, and so does Python's vault.provider"),
 	fsmpb.Outcome_OUTCOME_UNBOUND: refusal.New(codes.PermissionDenied, "UNBOUND",
 		"no broker may send this secret with that request: `hexrd describe` shows for which hosts, paths and methods it is. A path with `..`, `//`, `;` or `%25` fits none"),
 	fsmpb.Outcome_OUTCOME_CLOUD_ROLE: refusal.New(codes.FailedPrecondition, "CLOUD_ROLE",
@@ -64,7 +64,7 @@ var reasonRefusals = map[fsmpb.Reason]*refusal.Error{
 		"and `hexrd dev exec /hexr/provisioner/TENANT/ann -- hexrd ... --agent TENANT/AGENT` runs a command as one. " +
 		"That holds for what a provisioner put, and for a brokered key, also a deleted or expired one until `hexrd destroy --all`"),
 	fsmpb.Reason_REASON_UNSENDABLE: invalid("value: brokers send this secret in a header, so it has 8 bytes to 8 KiB of ASCII in one line, " +
-		"with no space at either end; does it end with a line break? `printf %s KEY` prints none. `--broker none` makes it a secret that agents read"),
+		"with no space at either end: is it too short, or does it have curly quotes or a line break? `hexrd put --broker none` lets agents read it instead"),
 	fsmpb.Reason_REASON_DELETED:     errNotFound.With("this secret is deleted: undelete it, or put it again. Until it is destroyed, it hides those of broader scopes"),
 	fsmpb.Reason_REASON_NOT_DELETED: errConflict.With("this secret is not deleted, and a destroyed version can't come back: put the value again"),
 	fsmpb.Reason_REASON_NOT_IN_SCOPE: errNotFound.With("the scope has no such secret: a change looks only in the scope that it names, by default the agent's. " +

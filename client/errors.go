@@ -15,8 +15,9 @@ import (
 
 // What callers branch on, with errors.Is.
 var (
-	ErrNotFound        = errors.New("not found")
-	ErrDenied          = errors.New("denied")
+	ErrNotFound = errors.New("not found")
+	ErrDenied   = errors.New("denied")
+	// ErrConflict: the cluster's state does not allow it. Reading again and retrying helps only if Reason is VERSION_CONFLICT.
 	ErrConflict        = errors.New("conflict")
 	ErrInvalid         = errors.New("invalid request")
 	ErrUnauthenticated = errors.New("not authenticated")

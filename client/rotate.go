@@ -59,7 +59,7 @@ type Rotated struct {
 
 // Rotate makes a new version, tests it, and makes it current. Any number of processes may call it at
 // any time: one rotates, the others get ErrRotating. If that one dies half way or its ctx ends, readers keep the
-// current version, and the next Rotate finishes or discards the staged one. ErrConflict says that
+// current version, and the next Rotate finishes or discards the staged one. The reason VERSION_CONFLICT says that
 // somebody put a version meanwhile; that one stays current.
 func (c *Client) Rotate(ctx context.Context, path string, o RotateOptions) (Rotated, error) {
 	if (o.Generate == nil) == (o.Value == nil) {

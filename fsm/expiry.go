@@ -39,3 +39,20 @@ func (x *access) cancelEnd(r *record, v *fsmpb.VersionMeta) {
 		x.t.Delete(TableExpiry, expiryKey(x.t, v.GetExpiresAt(), fsmpb.Expiry_KIND_GRACE, r.key))
 	}
 }
+
+// destroyEnded destroys the versions whose TTL or grace period is over, and reports whether there were any.
+func (x *access) destroyEnded(key []byte) bool {
+	r := x.recordOf(key)
+	if r == nil {
+		return false
+	}
+	destroyed := false
+	for _, v := range slices.Clone(r.head.GetVersions()) {
+		if x.ended(v) && !v.GetDestroyed() {
+			x.destroyVersion(r, v)
+			x.logChange(r, fsmpb.Change_KIND_DESTROY, v.GetVersion())
+			destroyed = true
+		}
+	}
+	return destroyed
+}

@@ -13,23 +13,19 @@ import (
 
 // put writes the next version.
 func (x *access) put(op *fsmpb.Put) *fsmpb.Result {
-	s, err := parseFullScope(op.GetScope(), x.st.TrustDomain)
 	if forProvisioners(op) && x.caller.Class != ClassProvisioner {
 		return because(denied(), fsmpb.Reason_REASON_PROVISIONERS_ONLY)
 	}
-	if err != nil || !mayWrite(x.caller, s) {
-		return denied()
-	}
-	r := x.record(s, op.GetPath())
-	if !x.mayChange(r) {
-		return because(denied(), fsmpb.Reason_REASON_PROVISIONED)
+	r, refused := x.recordToChange(op.GetPath(), op.GetScope(), mayWrite)
+	if refused != nil {
+		return refused
 	}
 	bound := x.bindingOf(r, op)
 	x.detail = describePut(op, bound)
 	if refused := x.checkPut(op, r, bound); refused != nil {
 		return refused
 	}
-	if op.GetRequest() != 0 && x.answerRequest(op.GetRequest(), s, op.GetPath(), fsmpb.SecretRequest_STATE_APPROVED, "") == nil {
+	if op.GetRequest() != 0 && x.answerRequest(op.GetRequest(), r.scope, r.path, fsmpb.SecretRequest_STATE_APPROVED, "") == nil {
 		return because(notFound(), fsmpb.Reason_REASON_REQUEST_NOT_OPEN)
 	}
 	x.write(op, r, bound)

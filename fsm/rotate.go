@@ -193,24 +193,6 @@ func (x *access) rotationState(r *record) *fsmpb.Result {
 	}})
 }
 
-// endGrace destroys the versions whose grace is over; it reports whether there
-// were any.
-func (x *access) endGrace(key []byte) bool {
-	r := x.recordOf(key)
-	if r == nil {
-		return false
-	}
-	destroyed := false
-	for _, v := range slices.Clone(r.head.GetVersions()) {
-		if x.ended(v) && !v.GetDestroyed() {
-			x.destroyVersion(r, v)
-			x.logChange(r, fsmpb.Change_KIND_DESTROY, v.GetVersion())
-			destroyed = true
-		}
-	}
-	return destroyed
-}
-
 func validateRotateBegin(a *fsmpb.Access, trustDomain string) error {
 	ttl := a.GetRotateBegin().GetTtl()
 	return cmp.Or(require(ttl > 0 && ttl <= maxLease, "time of the lease"), validateChange(a, trustDomain))

@@ -12,8 +12,7 @@ const (
 	maxPeriod = 3650 * 24 * hour
 )
 
-// validPeriod reports whether nanoseconds are a time between rotations, or 0: no
-// schedule.
+// validPeriod reports whether nanoseconds are a time between rotations or a TTL. 0 means none.
 func validPeriod(p int64) bool { return p == 0 || p >= minPeriod && p <= maxPeriod }
 
 // scheduleRotation works out when the record's next rotation is due, and queues that moment.

@@ -39,7 +39,7 @@ func (x *access) endDue(key []byte) bool {
 	case fsmpb.Expiry_KIND_ROTATION:
 		x.fallDue(e.GetKey())
 	case fsmpb.Expiry_KIND_GRACE:
-		return x.endGrace(e.GetKey())
+		return x.destroyEnded(e.GetKey())
 	}
 	return false
 }

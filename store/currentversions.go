@@ -13,8 +13,8 @@ const cachedVersions = 3 << 19
 
 // currentVersions is a cache of the records' current versions. A get needs no
 // more of a record than this, and in a large store most gets would otherwise read and
-// open a head from the disk: with 100,000 secrets a follower applies a get in 11 µs of
-// processor time, and without the cache in 29. Only Apply uses it.
+// open a head from the disk: with 100,000 secrets, three nodes answer
+// about a quarter more gets with the cache. Only Apply uses it.
 //
 // It has no pointers, so the garbage collector skips it. It holds only plain records. Deleted records, canaries, and records with
 // labels, a binding, a cloud role, an expiry or a rotation schedule are read from their heads.

@@ -18,7 +18,8 @@ func newImportCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "import FILE",
 		Short: "Put every variable of a .env file as a secret",
-		Long: `Put every variable of a .env file as a secret that agents can read. On your own machine use
+		Long: `Put every variable of a .env file as a secret that agents can read. One that was brokered
+before stays so, and its line names the hosts. On your own machine use
 "hexrd run --import FILE -- true" instead: it also hides the keys of known services behind a broker.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -36,11 +37,11 @@ func newImportCommand() *cobra.Command {
 					if err != nil {
 						return fmt.Errorf("%s: %w; what stands above was imported", prefix+name, err)
 					}
-					if err := outputOf(cmd).one(resp, "%s: version %d", resp.GetPath(), resp.GetVersion()); err != nil {
+					if err := showPut(outputOf(cmd), resp); err != nil {
 						return err
 					}
-					if service, known := broker.PresetOf(name); known {
-						cmd.PrintErrf("hexrd: unless %s was brokered before, agents can read it. `hexrd put --broker %s` hides it, "+
+					if service, known := broker.PresetOf(name); known && resp.GetBinding() == nil {
+						cmd.PrintErrf("hexrd: agents can read %s. `hexrd put --broker %s` hides it, "+
 							"and on your own machine `hexrd run --import`\n", resp.GetPath(), service.Name)
 					}
 				}

@@ -72,6 +72,11 @@ func TestRun(t *testing.T) {
 	}
 	s.input("sk-real-1234567890").says(provisioner, 0, "brokers alone send to https://api.openai.com/v1", "put", "api-keys/openai", "--agent", agent, "--expires", "1h")
 	s.says(agent, 0, "expires", "describe", "api-keys/openai")
+	env := filepath.Join(t.TempDir(), ".env")
+	if err := os.WriteFile(env, []byte("jira=jira-0987654321\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	s.says(provisioner, 0, "send to https://acme.atlassian.net", "import", env, "--tenant", "acme") // the binding is inherited
 	runWithoutBroker(t, s, agent)
 	runSignals(t, s, agent)
 }

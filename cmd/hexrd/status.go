@@ -103,7 +103,11 @@ func describe(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) string {
 	}
 	say("leader", "%s, in term %d", cmp.Or(leaderOf(s, m), "nobody"), s.GetTerm())
 	say("audit", "%d rows, as of %s", s.GetAuditSize(), when(s.GetTime()))
-	say("backup", "%s", backupAge(s))
+	if hasQuorum(s, m) {
+		say("backup", "%s", backupAge(s))
+	} else { // this node may have missed backups, and an operator who trusts the age would recover where a restore loses less
+		say("backup", "not known without a quorum: `hexrd restore FOLDER/` names the newest")
+	}
 	say("disk", "%s, %d of %d MiB free at %s", s.GetDisk(), s.GetDiskFreeBytes()>>20, s.GetDiskTotalBytes()>>20, s.GetNode())
 	say("version", "%s", s.GetVersion())
 	return strings.Join(lines, "\n")
@@ -144,7 +148,7 @@ func problems(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) []string {
 	return found
 }
 
-// backupAge says how old the newest backup is, by this machine's clock: the cluster's time stands still without a quorum.
+// backupAge says how old the newest backup is, by this machine's clock.
 func backupAge(s *hexrv1.StatusResponse) string {
 	if s.GetLastBackup() == nil {
 		return "none: `hexrd backup --help` says how to make them, and which key that takes"

@@ -51,8 +51,8 @@ func TestStatusAsNodesFail(t *testing.T) {
 	}
 }
 
-// TestStatusDoesNotTrustOldNews: a leader takes a moment to notice that its followers are gone, and the cluster's time
-// stands still from then on.
+// TestStatusDoesNotTrustOldNews: a leader takes a moment to notice that its followers are gone, and a node without a quorum
+// may have missed the newest backups.
 func TestStatusDoesNotTrustOldNews(t *testing.T) {
 	t.Parallel()
 	then := timestamppb.New(time.Now().Add(-48 * time.Hour))
@@ -63,7 +63,7 @@ func TestStatusDoesNotTrustOldNews(t *testing.T) {
 		{Id: "n3", Suffrage: "voter", State: "unreachable"},
 		{Id: "n4", Suffrage: "nonvoter", State: "follower"},
 	}}
-	if out := describe(s, m); !strings.Contains(out, "no quorum") || !strings.Contains(out, "backup    48h") ||
+	if out := describe(s, m); !strings.Contains(out, "no quorum") || !strings.Contains(out, "backup    not known") ||
 		!strings.Contains(out, "only 1 of 3 answer") || strings.Contains(out, "token create") { // that needs a quorum
 		t.Errorf("status says:\n%s", out)
 	}

@@ -119,7 +119,11 @@ func (cfg *Config) sayBrokered(hidden []string, values map[string]string, kept a
 			}
 		}
 	}
-	if len(hidden) > 0 && len(hidden) < len(values) {
+	switch len(hidden) {
+	case len(values):
+	case 0:
+		cfg.say("the program can read all variables of this file")
+	default:
 		cfg.say("it can read the other variables")
 	}
 }

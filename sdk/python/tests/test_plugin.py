@@ -79,6 +79,9 @@ def test_secrets_without_a_cluster(pytester: pytest.Pytester, monkeypatch: pytes
                 vault.get("new")
             with pytest.raises(Exception, match="hexr_vault"):
                 client.versions("OPENAI_API_KEY")
+            with pytest.raises(Exception, match="hexr_vault"):  # it would not keep processes apart
+                client.put("new", "3", scope="other")
+            assert client.put("new", "3") == 3
 
         def test_asynchronous():
             async def main():

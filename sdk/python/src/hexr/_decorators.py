@@ -7,9 +7,9 @@ import inspect
 from collections.abc import Callable
 from typing import Any, Concatenate, ParamSpec, TypeVar, overload
 
-from ._batch import inject
 from ._call import Call, wrap
 from ._default import async_client, client
+from ._inject import inject
 from ._secret import Secret
 from ._sync.client import VaultClient
 from .errors import NotFoundError

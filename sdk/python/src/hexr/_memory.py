@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from collections import Counter
 from collections.abc import Callable, Mapping
 from typing import Any, TypeVar
 from urllib.parse import parse_qs, urlsplit
@@ -25,6 +26,7 @@ class Memory:
 
     def __init__(self) -> None:
         self._secrets: dict[str, dict[str, Any]] = {}
+        self._versions: Counter[str] = Counter()  # they go on after a delete
 
     def add(self, secrets: Mapping[str, str] | None = None, /, **named: str) -> None:
         for path, value in {**(secrets or {}), **named}.items():
@@ -70,7 +72,7 @@ class Memory:
         path, _, verb = url.path.removeprefix("/v1/secrets").removeprefix("/").partition(":")
         query = parse_qs(url.query)
         body: dict[str, Any] = json.loads(request.body or b"{}")
-        if "version" in query or "expected_version" in body:
+        if {"version", "expected_version", "scope"} & {*query, *body}:
             raise _unsupported()
         match request.method, verb:
             case "GET", "" if url.path == "/health/ready":
@@ -99,12 +101,12 @@ class Memory:
         return {"path": path, **_MISSING} if secret is None else {"path": path, "secret": secret}
 
     def _put(self, path: str, body: Mapping[str, Any]) -> dict[str, Any]:
-        version = self._secrets.get(path, {"version": 0})["version"] + 1
+        self._versions[path] += 1
         self._secrets[path] = {
             "path": path,
             "data": body["data"],
-            "version": version,
-            "scope": body.get("scope", ""),
+            "version": self._versions[path],
+            "scope": "",
             "metadata": body.get("metadata", {}),
         }
         return self._secrets[path]
@@ -114,4 +116,6 @@ _MISSING = {"error": {"code": "NOT_FOUND", "reason": "NOT_FOUND", "request_id": 
 
 
 def _unsupported() -> HexrError:
-    return InvalidRequestError("the fixture hexr_secrets only gets, puts, lists and deletes: for more use hexr_vault")
+    return InvalidRequestError(
+        "the fixture hexr_secrets only gets, puts, lists and deletes, without scopes: for more use hexr_vault"
+    )

@@ -34,7 +34,7 @@ def hexr_secrets(monkeypatch: pytest.MonkeyPatch) -> Callable[..., None]:
         hexr_secrets({"OPENAI_API_KEY": "x"})
         assert answer("Why?")
 
-    What the test puts, it gets. Watches, versions and rotations need a cluster: ``hexr_vault``.
+    What the test puts, it gets. Scopes, watches, versions and rotations need a cluster: ``hexr_vault``.
     """
     from . import _memory
 

@@ -31,8 +31,8 @@ from .errors import (
 if TYPE_CHECKING:
     from ._async.client import AsyncVaultClient
     from ._async.watch import AsyncWatch
-    from ._batch import secrets_batch
     from ._decorators import SecretProperty, inject_secrets, secret, with_vault
+    from ._inject import secrets_batch
     from ._rotator import Rotator
 
 __getattr__ = _lazy.names(
@@ -44,7 +44,7 @@ __getattr__ = _lazy.names(
         "SecretProperty": "_decorators",
         "inject_secrets": "_decorators",
         "secret": "_decorators",
-        "secrets_batch": "_batch",
+        "secrets_batch": "_inject",
         "with_vault": "_decorators",
     },
 )
