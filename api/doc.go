@@ -5,5 +5,6 @@
 //	grpc.go, http.go, session.go     the three transports; each applies the caller's limits first
 //	invoke.go, methods.go            the one path, and the table of all methods
 //	vault_*.go, audit*.go, cluster*.go  the services
-//	ratelimit                        what one caller may cost a node
+//	outcomes.go                      the words for what the log has refused
+//	limits.go, ratelimit             what one caller may cost a node
 package api

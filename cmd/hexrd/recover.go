@@ -112,7 +112,7 @@ func recoverNode(ctx context.Context, cfg server.Config, out io.Writer, reason s
 	}
 	if _, err := fmt.Fprintf(out, "No other member answers. Writes that only they had are gone, also if their disks come back.\n"+
 		"That undoes all that was done after the end of this log, such as blocks, rotations and a new recovery key: do that again afterwards.\n"+
-		"If you have a backup from after that time, answer no: a restore loses less. `hexrd restore FOLDER/` names the newest.\n"+
+		"If you have a backup from after that time, answer no: a restore loses less. Look into the backups' folder.\n"+
 		"%s becomes the only voter. Type yes to go on: ", r.NodeID()); err != nil {
 		return err
 	}

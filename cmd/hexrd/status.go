@@ -106,7 +106,7 @@ func describe(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) string {
 	if hasQuorum(s, m) {
 		say("backup", "%s", backupAge(s))
 	} else { // this node may have missed backups, and an operator who trusts the age would recover where a restore loses less
-		say("backup", "not known without a quorum: `hexrd restore FOLDER/` names the newest")
+		say("backup", "not known without a quorum: look into the backups' folder")
 	}
 	say("disk", "%s, %d of %d MiB free at %s", s.GetDisk(), s.GetDiskFreeBytes()>>20, s.GetDiskTotalBytes()>>20, s.GetNode())
 	say("version", "%s", s.GetVersion())

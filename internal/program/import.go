@@ -51,7 +51,7 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 	if err != nil {
 		return err
 	}
-	var added, replaced, hidden []string
+	var added, replaced, hidden, plain []string
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		value, before := values[name], kept.undeleted[name].GetBinding()
 		// Nobody can read a brokered key back. So a line that was blanked after the first import must not replace it.
@@ -70,7 +70,9 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 		}
 		put, err := importVariable(ctx, agent, provisioner, name, value, o)
 		if o.Binding != nil && before == nil && errors.Is(err, client.ErrInvalid) { // no real key, such as "x"
-			cfg.say("the program gets %s as it is, since it is empty or no key that a broker can send", name)
+			if value != "" {
+				cfg.say("the program gets %s as it is, since it is no key that a broker can send", name)
+			}
 			o.Binding = nil
 			put, err = importVariable(ctx, agent, provisioner, name, value, o)
 		}
@@ -87,6 +89,8 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 		}
 		if put.GetBinding() != nil {
 			hidden = append(hidden, name)
+		} else {
+			plain = append(plain, name)
 		}
 	}
 	cfg.say("imported %s for the agent %s/%s. Move the file to a safe place", cfg.Import, id.Tenant, id.Agent)
@@ -97,6 +101,9 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 		cfg.say("that replaced its %s", strings.Join(replaced, ", "))
 	}
 	cfg.sayBrokered(hidden, values, kept)
+	if len(plain) > 0 { // by name, so that a misspelt key stands out
+		cfg.say("the program can read %s", strings.Join(plain, ", "))
+	}
 	return nil
 }
 
@@ -113,18 +120,11 @@ func (cfg *Config) sayBrokered(hidden []string, values map[string]string, kept a
 		cfg.say("the program uses %s without seeing the value, and hexrd never shows it again%s", name, where)
 		for _, other := range slices.Sorted(maps.Keys(all)) {
 			if !slices.Contains(hidden, other) && strings.Contains(all[other], values[name]) {
-				cfg.say("but %s holds the same key, and the program can read that. If it doesn't need it: "+
+				cfg.say("but %s holds the same key, and the program can read that. If no agent needs it: "+
 					"`hexrd dev exec /hexr/provisioner/%s/ann -- hexrd destroy %[1]s --all --scope '%[3]s'`",
 					other, cfg.devAgent.Tenant, cmp.Or(kept.all[other].GetScope(), cfg.devAgent.Scope()))
 			}
 		}
-	}
-	switch len(hidden) {
-	case len(values):
-	case 0:
-		cfg.say("the program can read all variables of this file")
-	default:
-		cfg.say("it can read the other variables")
 	}
 }
 
@@ -176,7 +176,7 @@ func importVariable(ctx context.Context, agent, provisioner *client.Client, name
 		}
 		// A provisioner put the one before. If that was a deleted key, the new one inherits its binding, unless bindingFor has
 		// told the user that the program gets it as it is.
-		if _, told := broker.PresetOf(name); told {
+		if _, told := broker.PresetOf(name); told && value != "" {
 			o.Binding = &hexrv1.Binding{}
 		}
 	}
