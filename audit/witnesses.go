@@ -36,10 +36,15 @@ func ParseWitnesses(policy string) (Witnesses, error) {
 // Keys are the witnesses' keys, by the URL that takes checkpoints.
 func (w Witnesses) Keys() map[string]note.Verifier { return w.policy.Endpoints() }
 
+// open verifies the signatures that these witnesses have put on a checkpoint.
+func (w Witnesses) open(signed []byte) (*note.Note, error) {
+	return note.Open(signed, note.VerifierList(slices.Collect(maps.Values(w.Keys()))...))
+}
+
 // Check returns ErrCheckpoint unless as many of the witnesses have signed a checkpoint as must, and none of their
 // signatures is wrong.
 func (w Witnesses) Check(signed []byte) error {
-	_, err := note.Open(signed, note.VerifierList(slices.Collect(maps.Values(w.Keys()))...))
+	_, err := w.open(signed)
 	var forged *note.InvalidSignatureError
 	var unknown *note.UnverifiedNoteError
 	switch {
@@ -55,7 +60,7 @@ func (w Witnesses) Check(signed []byte) error {
 
 // SignedAt returns when the first of the witnesses signed a checkpoint, by its own clock; zero: none did.
 func (w Witnesses) SignedAt(signed []byte) (first time.Time) {
-	n, err := note.Open(signed, note.VerifierList(slices.Collect(maps.Values(w.Keys()))...))
+	n, err := w.open(signed)
 	if err != nil {
 		return first
 	}

@@ -136,11 +136,10 @@ func noQuorum(err error) bool {
 
 // reasonOf is empty for nil, and for an error that is no refusal.
 func reasonOf(err error) string {
-	var e *Error
-	if !errors.As(err, &e) {
-		return ""
+	if e, ok := errors.AsType[*Error](err); ok {
+		return e.Reason
 	}
-	return e.Reason
+	return ""
 }
 
 // Reasons that the client acts on.

@@ -111,8 +111,7 @@ func step[Req, Resp any](ctx context.Context, r *rotation, method func(context.C
 			break
 		}
 	}
-	var e *Error
-	if errors.As(err, &e) && (e.Reason == "ROTATION_UNDER_WAY" || e.Reason == "ROTATION_LOST") {
+	if reason := reasonOf(err); reason == "ROTATION_UNDER_WAY" || reason == "ROTATION_LOST" {
 		err = fmt.Errorf("%w: %w", ErrRotating, err)
 	}
 	return resp, err

@@ -52,8 +52,10 @@ The exit code is 6 while there is no quorum, or no cluster yet. Other warnings l
 // hasQuorum reports whether there is a leader and a majority of voters answers. A leader takes a moment to notice that
 // it is alone, so its word is enough only if m is nil.
 func hasQuorum(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) bool {
-	return leaderOf(s, m) != "" && (m == nil || 2*answering(m) > m.GetVoters())
+	return leaderOf(s, m) != "" && (m == nil || answering(m) >= majority(m))
 }
+
+func majority(m *hexrv1.MembersResponse) uint32 { return m.GetVoters()/2 + 1 }
 
 // answering counts the voters that answer.
 func answering(m *hexrv1.MembersResponse) (voters uint32) {
@@ -67,8 +69,8 @@ func answering(m *hexrv1.MembersResponse) (voters uint32) {
 
 // margin says how far the cluster is from losing its quorum.
 func margin(m *hexrv1.MembersResponse) string {
-	if needed := m.GetVoters()/2 + 1; answering(m) < needed {
-		return fmt.Sprintf("only %d of %d answer, and %d are needed", answering(m), m.GetVoters(), needed)
+	if answering(m) < majority(m) {
+		return fmt.Sprintf("only %d of %d answer, and %d are needed", answering(m), m.GetVoters(), majority(m))
 	}
 	return fmt.Sprintf("can lose %d more of %d", m.GetFailuresBorne(), m.GetVoters())
 }
