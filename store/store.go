@@ -56,7 +56,6 @@ type Store struct {
 
 	mu       sync.RWMutex // readers hold it while they use db and auditLog; Restore and Close hold both
 	db       *pebble.DB   // nil: closed
-	name     string       // directory of db within cfg.Dir
 	auditLog *auditLog
 
 	applied, rowsAdded, changed broadcast.Signal
@@ -78,24 +77,20 @@ func Open(c Config) (*Store, error) {
 		return nil, fmt.Errorf("open store: %w", err)
 	}
 	s := &Store{cfg: c, codec: newCodec(c.Keys), log: c.Logger, closed: make(chan struct{}), broken: broken{done: make(chan struct{})}}
-	name, err := currentName(c.Dir)
-	if err != nil {
+	if err := s.load(); err != nil {
 		return nil, err
-	}
-	if err := s.load(name); err != nil {
-		return nil, err
-	}
-	if err := removeOthers(c.Dir, name); err != nil {
-		return nil, errors.Join(err, s.Close())
 	}
 	return s, nil
 }
 
-// load opens the database in a directory, rebuilds the in-memory state from it, and installs both. The caller holds apply and mu, or
+// load opens the database, rebuilds the in-memory state from it, and installs both. The caller holds apply and mu, or
 // has not shared the store yet.
-func (s *Store) load(name string) (err error) {
+func (s *Store) load() (err error) {
+	if err := finishRestore(s.cfg.Dir); err != nil {
+		return fmt.Errorf("replace the store: %w", err)
+	}
 	defer func() { err = damaged(err) }()
-	db, err := openPebble(filepath.Join(s.cfg.Dir, name), s.cfg.tables, s.log, s.noteError)
+	db, err := openPebble(filepath.Join(s.cfg.Dir, dbDir), s.cfg.tables, s.log, s.noteError)
 	if err != nil {
 		return err
 	}
@@ -112,7 +107,7 @@ func (s *Store) load(name string) (err error) {
 	if err != nil {
 		return errors.Join(err, db.Close())
 	}
-	s.db, s.name, s.auditLog, s.cache, s.reseal = db, name, auditLog, newCache(requests), resealing{}
+	s.db, s.auditLog, s.cache, s.reseal = db, auditLog, newCache(requests), resealing{}
 	s.state.Store(st)
 	return nil
 }

@@ -68,7 +68,7 @@ func (f faultyNodes) fault(variable string) {
 func TestCrashPoints(t *testing.T) {
 	t.Parallel()
 	for name, points := range map[string][]string{
-		"install": {"snapshot.written", "snapshot.renamed", "restore.copied", "restore.moved", "restore.current", "restore.loaded", "restore.restored"},
+		"install": {"snapshot.written", "snapshot.renamed", "restore.copied", "restore.moved", "restore.removed", "restore.loaded", "restore.restored"},
 		"log":     {"start.checked", "log.sealed", "log.stored:2", "apply.decided", "apply.committed:3", "checkpoint.flushed"},
 	} {
 		t.Run(name, func(t *testing.T) {

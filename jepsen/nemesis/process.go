@@ -15,7 +15,7 @@ import (
 // the number here.
 var crashPoints = map[string]int{
 	"start.checked": 1, "log.sealed": 50, "log.stored": 50, "apply.decided": 100, "apply.committed": 100, "checkpoint.flushed": 3,
-	"snapshot.written": 1, "snapshot.renamed": 1, "restore.copied": 1, "restore.moved": 1, "restore.current": 1,
+	"snapshot.written": 1, "snapshot.renamed": 1, "restore.copied": 1, "restore.moved": 1, "restore.removed": 1,
 	"restore.loaded": 1, "restore.restored": 1, "reopen.closed": 1, "reopen.fitted": 1,
 }
 
