@@ -6,6 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"google.golang.org/grpc"
+
 	"github.com/hexrdev/hexrd/cluster/clusterpb"
 )
 
@@ -75,8 +77,10 @@ func (p *Peers) Close() error {
 
 // call makes one RPC, and returns the other node's refusal unchanged. If the connection breaks during the call, the outcome is
 // unknown.
-func call[R any](ctx context.Context, p *Peers, t target, do func(clusterpb.PeerClient) (R, error)) (R, error) {
-	var none R
+func call[Req, Resp any](ctx context.Context, p *Peers, t target,
+	method func(clusterpb.PeerClient, context.Context, Req, ...grpc.CallOption) (Resp, error), req Req,
+) (Resp, error) {
+	var none Resp
 	if t.id != "" && p.cfg.Locate != nil {
 		t.addr = p.cfg.Locate(t.id, t.addr)
 	}
@@ -89,85 +93,65 @@ func call[R any](ctx context.Context, p *Peers, t target, do func(clusterpb.Peer
 	if err != nil {
 		return none, err
 	}
-	resp, err := do(client)
+	resp, err := method(client, ctx, req)
 	return resp, fromStatus(err)
 }
 
 // Propose hands a proposal to a node that should lead.
 func (p *Peers) Propose(ctx context.Context, id, addr string, proposal []byte) ([]byte, error) {
-	resp, err := call(ctx, p, target{id, addr}, func(c clusterpb.PeerClient) (*clusterpb.ProposeResponse, error) {
-		return c.Propose(ctx, &clusterpb.ProposeRequest{Proposal: proposal})
-	})
+	resp, err := call(ctx, p, target{id, addr}, clusterpb.PeerClient.Propose, &clusterpb.ProposeRequest{Proposal: proposal})
 	return resp.GetReply(), err
 }
 
 // Join asks any node at that address to admit this node.
 func (p *Peers) Join(ctx context.Context, addr string, req *clusterpb.JoinRequest) (*clusterpb.JoinResponse, error) {
-	return call(ctx, p, target{"", addr}, func(c clusterpb.PeerClient) (*clusterpb.JoinResponse, error) {
-		return c.Join(ctx, req)
-	})
+	return call(ctx, p, target{"", addr}, clusterpb.PeerClient.Join, req)
 }
 
 // Enter asks a node to add this one to raft; an empty ID means any node.
 func (p *Peers) Enter(ctx context.Context, id, addr string, req *clusterpb.EnterRequest) error {
-	_, err := call(ctx, p, target{id, addr}, func(c clusterpb.PeerClient) (*clusterpb.EnterResponse, error) {
-		return c.Enter(ctx, req)
-	})
+	_, err := call(ctx, p, target{id, addr}, clusterpb.PeerClient.Enter, req)
 	return err
 }
 
 // Status asks a node where it stands, and what it knows of this one.
 func (p *Peers) Status(ctx context.Context, id, addr string) (*clusterpb.StatusResponse, error) {
-	return call(ctx, p, target{id, addr}, func(c clusterpb.PeerClient) (*clusterpb.StatusResponse, error) {
-		return c.Status(ctx, &clusterpb.StatusRequest{})
-	})
+	return call(ctx, p, target{id, addr}, clusterpb.PeerClient.Status, &clusterpb.StatusRequest{})
 }
 
 // Root asks a node for the root of its audit tree at a size.
 func (p *Peers) Root(ctx context.Context, id, addr string, size uint64) ([]byte, error) {
-	resp, err := call(ctx, p, target{id, addr}, func(c clusterpb.PeerClient) (*clusterpb.RootResponse, error) {
-		return c.Root(ctx, &clusterpb.RootRequest{Size: size})
-	})
+	resp, err := call(ctx, p, target{id, addr}, clusterpb.PeerClient.Root, &clusterpb.RootRequest{Size: size})
 	return resp.GetRoot(), err
 }
 
 // Change asks a node that should lead for a change of the configuration.
 func (p *Peers) Change(ctx context.Context, id, addr string, req *clusterpb.ChangeRequest) error {
-	_, err := call(ctx, p, target{id, addr}, func(c clusterpb.PeerClient) (*clusterpb.ChangeResponse, error) {
-		return c.Change(ctx, req)
-	})
+	_, err := call(ctx, p, target{id, addr}, clusterpb.PeerClient.Change, req)
 	return err
 }
 
 // CheckRemoval asks a node that should lead whether the cluster survives the
 // removal of a member, and how many were removed before.
 func (p *Peers) CheckRemoval(ctx context.Context, id, addr, nodeID string) (removed uint64, err error) {
-	resp, err := call(ctx, p, target{id, addr}, func(c clusterpb.PeerClient) (*clusterpb.CheckRemovalResponse, error) {
-		return c.CheckRemoval(ctx, &clusterpb.CheckRemovalRequest{NodeId: nodeID})
-	})
+	resp, err := call(ctx, p, target{id, addr}, clusterpb.PeerClient.CheckRemoval, &clusterpb.CheckRemovalRequest{NodeId: nodeID})
 	return resp.GetRemoved(), err
 }
 
 // Key asks a node for one key of the keyring.
 func (p *Peers) Key(ctx context.Context, id, addr, kind string, keyID uint32) ([]byte, error) {
-	resp, err := call(ctx, p, target{id, addr}, func(c clusterpb.PeerClient) (*clusterpb.KeyResponse, error) {
-		return c.Key(ctx, &clusterpb.KeyRequest{Kind: kind, KeyId: keyID})
-	})
+	resp, err := call(ctx, p, target{id, addr}, clusterpb.PeerClient.Key, &clusterpb.KeyRequest{Kind: kind, KeyId: keyID})
 	return resp.GetKey(), err
 }
 
 // KeyUse asks a node what it still has under old storage keys.
 func (p *Peers) KeyUse(ctx context.Context, id, addr string) ([]*clusterpb.StorageKeyUse, error) {
-	resp, err := call(ctx, p, target{id, addr}, func(c clusterpb.PeerClient) (*clusterpb.KeyUseResponse, error) {
-		return c.KeyUse(ctx, &clusterpb.KeyUseRequest{})
-	})
+	resp, err := call(ctx, p, target{id, addr}, clusterpb.PeerClient.KeyUse, &clusterpb.KeyUseRequest{})
 	return resp.GetKeys(), err
 }
 
 // Sign asks a node for its signature of a checkpoint.
 func (p *Peers) Sign(ctx context.Context, id, addr string, req *clusterpb.SignRequest) ([]byte, error) {
-	resp, err := call(ctx, p, target{id, addr}, func(c clusterpb.PeerClient) (*clusterpb.SignResponse, error) {
-		return c.Sign(ctx, req)
-	})
+	resp, err := call(ctx, p, target{id, addr}, clusterpb.PeerClient.Sign, req)
 	return resp.GetNote(), err
 }

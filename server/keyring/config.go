@@ -3,12 +3,16 @@ package keyring
 import (
 	"context"
 	"crypto/ed25519"
+	"errors"
+	"fmt"
 	"log/slog"
 	"slices"
 	"time"
 
 	"github.com/hexrdev/hexrd/cluster/clusterpb"
+	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/internal/refusal"
 	"github.com/hexrdev/hexrd/node"
 	"github.com/hexrdev/hexrd/store"
 )
@@ -48,6 +52,17 @@ type Peers interface {
 // isMember reports whether this node is in raft's configuration, as voter or not.
 func (c Config) isMember() bool {
 	return slices.ContainsFunc(c.Replica.Servers(), func(s *fsmpb.Server) bool { return s.GetId() == c.NodeID })
+}
+
+// recordStep puts one step of a job through the log. It is no error if the rules refuse the step: the state has changed since, and
+// the job's next look at it tells what to do.
+func (c Config) recordStep(ctx context.Context, step *fsmpb.Access) error {
+	ctx, cancel := context.WithTimeout(ctx, recordTimeout)
+	defer cancel()
+	if err := c.Record(ctx, step); err != nil && !errors.Is(err, refusal.Denied) {
+		return fmt.Errorf("record %s: %w", fsm.OperationOf(step), err)
+	}
+	return nil
 }
 
 const (

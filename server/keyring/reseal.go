@@ -3,7 +3,6 @@ package keyring
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -73,7 +72,8 @@ func (r Reseal) reportUse(ctx context.Context) error {
 		if i < 0 || !r.isNews(keys[i], used) {
 			continue
 		}
-		if err := r.logUse(ctx, &fsmpb.KeyUse{KeyId: u.GetKeyId(), Used: used}); err != nil {
+		use := &fsmpb.KeyUse{KeyId: u.GetKeyId(), Used: used}
+		if err := r.recordStep(ctx, &fsmpb.Access{Op: &fsmpb.Access_KeyUse{KeyUse: use}}); err != nil {
 			return err
 		}
 	}
@@ -84,13 +84,4 @@ func (r Reseal) reportUse(ctx context.Context) error {
 func (r Reseal) isNews(k *fsmpb.Key, used bool) bool {
 	unused := slices.Contains(k.GetUnusedBy(), r.NodeID) || k.GetState() == fsmpb.Key_STATE_RETIRED
 	return used == unused
-}
-
-func (r Reseal) logUse(ctx context.Context, use *fsmpb.KeyUse) error {
-	ctx, cancel := context.WithTimeout(ctx, recordTimeout)
-	defer cancel()
-	if err := r.Record(ctx, &fsmpb.Access{Op: &fsmpb.Access_KeyUse{KeyUse: use}}); err != nil && !outdated(err) {
-		return fmt.Errorf("log the use of a key: %w", err)
-	}
-	return nil
 }

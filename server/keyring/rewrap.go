@@ -57,7 +57,7 @@ func (r Rewrap) rewrapAll(ctx context.Context) error {
 		op, bad := r.wrap(key, page.Versions)
 		failed += bad
 		if len(op.GetItems()) > 0 {
-			if err := r.logRewrap(ctx, op); err != nil {
+			if err := r.recordStep(ctx, &fsmpb.Access{Op: &fsmpb.Access_KeyRewrap{KeyRewrap: op}}); err != nil {
 				return err
 			}
 			if err := r.throttle(ctx, len(op.GetItems()), time.Since(begin)); err != nil {
@@ -91,18 +91,6 @@ func (r Rewrap) wrap(key uint32, versions []store.StaleVersion) (op *fsmpb.KeyRe
 		op.Items = append(op.Items, &fsmpb.Rewrap{Record: v.Record, Version: v.Version, Digest: v.Digest, Wrapped: wrapped})
 	}
 	return op, failed
-}
-
-// logRewrap puts some versions through the log. The next look at the store finds those that
-// were not applied.
-func (r Rewrap) logRewrap(ctx context.Context, op *fsmpb.KeyRewrap) error {
-	ctx, cancel := context.WithTimeout(ctx, recordTimeout)
-	defer cancel()
-	err := r.Record(ctx, &fsmpb.Access{Op: &fsmpb.Access_KeyRewrap{KeyRewrap: op}})
-	if err != nil && !outdated(err) {
-		return fmt.Errorf("rewrap: %w", err)
-	}
-	return nil
 }
 
 // throttle waits, so that the work keeps to the rate of the cluster's settings and takes at most

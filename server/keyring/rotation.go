@@ -8,7 +8,6 @@ import (
 
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
-	"github.com/hexrdev/hexrd/internal/refusal"
 	"github.com/hexrdev/hexrd/seal"
 )
 
@@ -42,7 +41,7 @@ func (r Rotation) followLog(ctx context.Context) error {
 		}
 	}
 	if len(held) > 0 {
-		errs = append(errs, r.reportHeld(ctx, held...))
+		errs = append(errs, r.Record(ctx, keysHeld(held...)))
 	}
 	return errors.Join(errs...)
 }
@@ -74,10 +73,7 @@ func (r Rotation) followKey(ctx context.Context, k *fsmpb.Key) (held bool, err e
 	st := r.Store.State()
 	if k.GetState() == fsmpb.Key_STATE_PENDING && r.Replica.Leads() && !st.ActivatedByOperator(k.GetKind()) && len(st.MembersNotIn(k.GetHolders())) == 0 {
 		activate := &fsmpb.KeyActivate{Kind: k.GetKind(), KeyId: id}
-		err := r.Record(ctx, &fsmpb.Access{Op: &fsmpb.Access_KeyActivate{KeyActivate: activate}})
-		if err != nil && !outdated(err) {
-			return true, fmt.Errorf("activate key: %w", err)
-		}
+		return true, r.recordStep(ctx, &fsmpb.Access{Op: &fsmpb.Access_KeyActivate{KeyActivate: activate}})
 	}
 	return true, nil
 }
@@ -111,19 +107,11 @@ func (r Rotation) makeKey(ctx context.Context, k *fsmpb.Key) error {
 		}
 		fingerprint, _ = r.Keys.Ring().CandidateFingerprint(kind, id)
 	}
-	err := r.reportHeld(ctx, &fsmpb.KeyReport{Kind: k.GetKind(), KeyId: id, Fingerprint: fingerprint[:]})
-	if outdated(err) {
-		return nil
-	}
-	return err
+	return r.recordStep(ctx, keysHeld(&fsmpb.KeyReport{Kind: k.GetKind(), KeyId: id, Fingerprint: fingerprint[:]}))
 }
 
-// outdated reports that the rules refused a step because the state has changed since. The
-// next look at the state tells what to do now.
-func outdated(err error) bool { return errors.Is(err, refusal.Denied) }
-
-func (r Rotation) reportHeld(ctx context.Context, keys ...*fsmpb.KeyReport) error {
-	return r.Record(ctx, &fsmpb.Access{Op: &fsmpb.Access_KeyDurable{KeyDurable: &fsmpb.KeyDurable{Keys: keys}}})
+func keysHeld(keys ...*fsmpb.KeyReport) *fsmpb.Access {
+	return &fsmpb.Access{Op: &fsmpb.Access_KeyDurable{KeyDurable: &fsmpb.KeyDurable{Keys: keys}}}
 }
 
 // fetchKey gets the key that the log has: it is this node's own candidate, or comes from a
