@@ -90,7 +90,7 @@ func compareSurvivors(out io.Writer, dirs []string) error {
 
 func recoverNode(ctx context.Context, cfg server.Config, out io.Writer, reason string, confirm func() bool) (err error) {
 	if unixsocket.Listens(ctx, cfg.AdminSocket) {
-		released, err := openAdmin(ctx, cfg.AdminSocket, http.MethodPost, "/release-files", nil)
+		released, err := unixsocket.Open(ctx, cfg.AdminSocket, http.MethodPost, "/release-files", nil)
 		if err != nil {
 			return err
 		}

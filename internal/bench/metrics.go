@@ -1,11 +1,9 @@
 package bench
 
 import (
+	"bytes"
 	"context"
 	"fmt"
-	"io"
-	"net/http"
-	"strings"
 	"time"
 
 	"github.com/prometheus/common/expfmt"
@@ -14,10 +12,7 @@ import (
 	"github.com/hexrdev/hexrd/internal/unixsocket"
 )
 
-const (
-	metricsTimeout = 10 * time.Second
-	maxMetrics     = 4 << 20
-)
+const adminTimeout = 10 * time.Second
 
 // Node is a server of the cluster.
 type Node struct {
@@ -30,26 +25,12 @@ type Sample map[string]float64
 
 // Metrics reads a Sample from the node's admin socket.
 func (n Node) Metrics(ctx context.Context) (Sample, error) {
-	c := n.AdminClient()
-	defer c.CloseIdleConnections()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://node/metrics", nil)
-	if err != nil {
-		return nil, err
-	}
-	resp, err := c.Do(req)
-	if err != nil {
-		return nil, fmt.Errorf("read a node's metrics: %w", err)
-	}
-	defer func() { _ = resp.Body.Close() }()
-	if resp.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("read a node's metrics: %s", resp.Status)
-	}
-	body, err := io.ReadAll(io.LimitReader(resp.Body, maxMetrics))
+	body, err := n.Get(ctx, "/metrics")
 	if err != nil {
 		return nil, fmt.Errorf("read a node's metrics: %w", err)
 	}
 	parser := expfmt.NewTextParser(model.UTF8Validation)
-	families, err := parser.TextToMetricFamilies(strings.NewReader(string(body)))
+	families, err := parser.TextToMetricFamilies(bytes.NewReader(body))
 	if err != nil {
 		return nil, fmt.Errorf("read a node's metrics: %w", err)
 	}
@@ -64,9 +45,11 @@ func (n Node) Metrics(ctx context.Context) (Sample, error) {
 	return s, nil
 }
 
-// AdminClient speaks HTTP to the node's admin socket.
-func (n Node) AdminClient() *http.Client {
-	return &http.Client{Timeout: metricsTimeout, Transport: unixsocket.Transport(n.Admin)}
+// Get reads a page of the node's admin socket.
+func (n Node) Get(ctx context.Context, path string) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, adminTimeout)
+	defer cancel()
+	return unixsocket.Get(ctx, n.Admin, path)
 }
 
 // sampleAll reads every node's metrics.

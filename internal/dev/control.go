@@ -1,7 +1,6 @@
 package dev
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -44,10 +43,6 @@ type nodeRequest struct {
 
 type brokerRequest struct {
 	Tenant string `json:"tenant"`
-}
-
-type controlError struct {
-	Error string `json:"error"`
 }
 
 // control serves the verbs of `hexrd dev` over a unix socket of mode 0600.
@@ -110,29 +105,21 @@ func answer[Req, Resp any](do func(context.Context, Req) (Resp, error)) http.Han
 			dec := json.NewDecoder(http.MaxBytesReader(w, r.Body, controlBody))
 			dec.DisallowUnknownFields()
 			if err := dec.Decode(&req); err != nil {
-				reply(w, http.StatusBadRequest, controlError{"the request is not the JSON that is expected"})
+				http.Error(w, "the request is not the JSON that is expected", http.StatusBadRequest)
 				return
 			}
 		}
 		resp, err := do(r.Context(), req)
 		if err != nil {
-			reply(w, http.StatusConflict, controlError{err.Error()})
+			http.Error(w, err.Error(), http.StatusConflict)
 			return
 		}
-		reply(w, http.StatusOK, resp)
+		_ = json.NewEncoder(w).Encode(resp)
 	}
 }
 
-func reply(w http.ResponseWriter, status int, v any) {
-	w.Header().Set("Content-Type", "application/json")
-	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(v)
-}
-
 // Control talks to the supervisor of a dev cluster.
-type Control struct {
-	http *http.Client
-}
+type Control struct{ socket string }
 
 // ErrNotRunning: no `hexrd dev` answers in that directory.
 var ErrNotRunning = errors.New("no dev cluster answers: run `hexrd dev` first (with the same --dir)")
@@ -151,7 +138,7 @@ func await(ctx context.Context, dir string) (*Control, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Control{http: &http.Client{Timeout: controlTimeout, Transport: unixsocket.Transport(socket)}}
+	c := &Control{socket}
 	for {
 		if _, err := c.Processes(ctx); err == nil {
 			return c, nil
@@ -208,30 +195,11 @@ func (c *Control) Client(ctx context.Context, id string) (*client.Client, error)
 }
 
 func (c *Control) call(ctx context.Context, method, path string, req, resp any) error {
-	var body io.Reader
-	if req != nil {
-		data, err := json.Marshal(req)
-		if err != nil {
-			return err
-		}
-		body = bytes.NewReader(data)
-	}
-	r, err := http.NewRequestWithContext(ctx, method, "http://dev"+path, body)
-	if err != nil {
-		return err
-	}
-	answer, err := c.http.Do(r)
-	if err != nil {
+	ctx, cancel := context.WithTimeout(ctx, controlTimeout)
+	defer cancel()
+	err := unixsocket.Call(ctx, c.socket, method, path, req, resp)
+	if errors.Is(err, unixsocket.ErrNoAnswer) {
 		return fmt.Errorf("%w: %w", ErrNotRunning, err)
 	}
-	defer func() { _ = answer.Body.Close() }()
-	dec := json.NewDecoder(io.LimitReader(answer.Body, 1<<20))
-	if answer.StatusCode != http.StatusOK {
-		var e controlError
-		if dec.Decode(&e) != nil || e.Error == "" {
-			e.Error = answer.Status
-		}
-		return errors.New(e.Error)
-	}
-	return dec.Decode(resp)
+	return err
 }

@@ -2,8 +2,6 @@ package testcluster
 
 import (
 	"context"
-	"io"
-	"net/http"
 	"testing"
 	"time"
 
@@ -75,17 +73,7 @@ func (c *Cluster) Granted(operation string) (rows []*hexrv1.AuditRow) {
 // Metrics are what a node says on its admin socket.
 func (c *Cluster) Metrics(id string) string {
 	c.t.Helper()
-	web := &http.Client{Transport: unixsocket.Transport(c.Config(id).AdminSocket)}
-	req, err := http.NewRequestWithContext(c.t.Context(), http.MethodGet, "http://node/metrics", nil)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	resp, err := web.Do(req)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	defer func() { _ = resp.Body.Close() }()
-	text, err := io.ReadAll(resp.Body)
+	text, err := unixsocket.Get(c.t.Context(), c.Config(id).AdminSocket, "/metrics")
 	if err != nil {
 		c.t.Fatal(err)
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/http"
 	"os"
 )
 
@@ -45,12 +44,4 @@ func Listens(ctx context.Context, path string) bool {
 		_ = conn.Close()
 	}
 	return err == nil
-}
-
-// Transport sends all requests to a socket, whichever host they name. It keeps no connection open between requests.
-func Transport(path string) *http.Transport {
-	return &http.Transport{
-		DisableKeepAlives: true,
-		DialContext:       func(ctx context.Context, _, _ string) (net.Conn, error) { return Dial(ctx, path) },
-	}
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math"
 	"net"
-	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -72,18 +71,10 @@ func (r *standard) burst(ctx context.Context) ([]row, error) {
 
 // afterCollection runs a node's garbage collector, and then reads its metrics.
 func afterCollection(ctx context.Context, n bench.Node) (bench.Sample, error) {
-	c := n.AdminClient()
-	defer c.CloseIdleConnections()
 	for range 2 { // some memory is only freed by the second collection
-		req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://node/debug/pprof/heap?gc=1", nil)
-		if err != nil {
-			return nil, err
-		}
-		resp, err := c.Do(req)
-		if err != nil {
+		if _, err := n.Get(ctx, "/debug/pprof/heap?gc=1"); err != nil {
 			return nil, fmt.Errorf("collect a node's garbage: %w", err)
 		}
-		_ = resp.Body.Close()
 	}
 	return n.Metrics(ctx)
 }
