@@ -59,16 +59,7 @@ func parse(args []string) (campaign.Config, error) {
 		return c, fmt.Errorf("%q is no flag", f.Arg(0))
 	}
 	c.Faults, c.Workloads = list(*faults), list(*workloads)
-	if err := lazyfs.Available(); err == nil {
-		c.Mount = mount
-	} else {
-		c.NoDisks = err.Error()
-	}
 	return c, nil
-}
-
-func mount(ctx context.Context, dir, backing string, seed uint64) (nemesis.Disk, error) {
-	return lazyfs.Mount(ctx, lazyfs.Config{Dir: dir, Backing: backing, Seed: seed})
 }
 
 func list(s string) []string {

@@ -66,7 +66,7 @@ func (b *broker) await(ctx context.Context) error {
 
 func (b *broker) stop() {
 	if b.process != nil {
-		b.process.stop()
+		b.process.Stop()
 	}
 	_ = b.workload.Close()
 }

@@ -116,7 +116,7 @@ func testRenewal(t *testing.T, life time.Duration) {
 	defer func() { _ = os.RemoveAll(dir) }()
 	api, err := ServeWorkload(t.Context(), filepath.Join(dir, "s"), func(context.Context) (Issued, error) {
 		return ca.Issue(id, life, false)
-	}, nil)
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -140,5 +140,5 @@ func (c *Cluster) serveIdentities(ctx context.Context, ids []spiffeid.ID, socket
 		}
 		all[0].Others = all[1:]
 		return all[0], nil
-	}, nil)
+	})
 }

@@ -2,13 +2,13 @@ package dev
 
 import (
 	"crypto"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
 	"crypto/sha256"
 	"crypto/x509"
 	"encoding/hex"
 	"errors"
-	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -22,55 +22,16 @@ import (
 )
 
 const (
-	jwtKey      = "jwt-key.pem"
-	jwtPrevious = "jwt-key-previous.pem"
-	maxJWTLife  = 5 * time.Minute // as SPIRE's default
+	jwtKey     = "jwt-key.pem"
+	maxJWTLife = 5 * time.Minute // as SPIRE's default
 )
 
 // jwtKeys are the CA's keys for JWT-SVIDs: the one that signs, and the one
 // before it, whose tokens still count. Safe for concurrent use.
 type jwtKeys struct {
-	dir string
-
 	mu      sync.Mutex
 	keys    []crypto.Signer  // the one that signs first
 	changed broadcast.Signal // there are newer bundles
-}
-
-func openJWTKeys(dir string) (*jwtKeys, error) {
-	k := &jwtKeys{dir: dir}
-	for _, name := range []string{jwtKey, jwtPrevious} {
-		key, err := readKey(filepath.Join(dir, name))
-		if errors.Is(err, os.ErrNotExist) && name == jwtPrevious {
-			break
-		}
-		if err != nil {
-			return nil, err
-		}
-		k.keys = append(k.keys, key)
-	}
-	return k, nil
-}
-
-// rotate makes a new key. The one that signed until now stays in the bundle, the
-// one before leaves it.
-func (k *jwtKeys) rotate() error {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	old, err := readPEM(filepath.Join(k.dir, jwtKey), "PRIVATE KEY")
-	if err != nil {
-		return err
-	}
-	if err := writePEM(filepath.Join(k.dir, jwtPrevious), "PRIVATE KEY", old); err != nil {
-		return err
-	}
-	next, err := newKey(filepath.Join(k.dir, jwtKey))
-	if err != nil {
-		return err
-	}
-	k.keys = []crypto.Signer{next, k.keys[0]}
-	k.changed.Fire()
-	return nil
 }
 
 func (k *jwtKeys) signer() crypto.Signer {
@@ -89,12 +50,17 @@ func keyID(key crypto.PublicKey) (string, error) {
 	return hex.EncodeToString(sum[:8]), nil
 }
 
-// RotateJWTKey makes a new key for JWT-SVIDs. Tokens of the key until now count
-// until they end; those of the key before it no more.
+// RotateJWTKey makes a new key for JWT-SVIDs, in memory only: it is for tests. Tokens of the key until now count until they end;
+// those of the key before it no more.
 func (ca *CA) RotateJWTKey() error {
-	if err := ca.jwt.rotate(); err != nil {
-		return fmt.Errorf("rotate the key of JWT-SVIDs: %w", err)
+	next, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return err
 	}
+	ca.jwt.mu.Lock()
+	defer ca.jwt.mu.Unlock()
+	ca.jwt.keys = []crypto.Signer{next, ca.jwt.keys[0]}
+	ca.jwt.changed.Fire()
 	return nil
 }
 

@@ -39,7 +39,7 @@ func serveBot(t *testing.T, ca *CA) *WorkloadServer {
 	t.Helper()
 	s, err := ServeWorkload(t.Context(), filepath.Join(shortDir(t), "s"), func(context.Context) (Issued, error) {
 		return ca.Issue(bot, time.Hour, false)
-	}, nil)
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -157,15 +157,15 @@ func TestJWTKeysRotate(t *testing.T) {
 		if err := ca.RotateJWTKey(); err != nil {
 			t.Fatal(err)
 		}
-		seen, again := w.next(t), openCA(t, dir)
-		kept, err := again.JWTBundle()
+		seen := w.next(t)
+		kept, err := ca.JWTBundle()
 		if err != nil || !kept.Equal(seen) || len(seen.JWTAuthorities()) != 2 {
 			t.Fatalf("turn %d: %v, %d keys", turn, err, len(seen.JWTAuthorities()))
 		}
 		if _, err := jwtsvid.ParseAndValidate(token, kept, []string{vault}); (err == nil) != counts {
 			t.Errorf("turn %d: the first key's token: %v", turn, err)
 		}
-		fresh, err := again.MintJWT(bot, []string{vault}, time.Hour)
+		fresh, err := ca.MintJWT(bot, []string{vault}, time.Hour)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -173,10 +173,8 @@ func TestJWTKeysRotate(t *testing.T) {
 			t.Errorf("turn %d: the new key's token: %v", turn, err)
 		}
 	}
-	for _, name := range []string{jwtKey, jwtPrevious} {
-		if info, err := os.Stat(filepath.Join(dir, name)); err != nil || info.Mode().Perm() != 0o600 {
-			t.Errorf("%s: %v, %v", name, info, err)
-		}
+	if info, err := os.Stat(filepath.Join(dir, jwtKey)); err != nil || info.Mode().Perm() != 0o600 {
+		t.Errorf("the key's file: %v, %v", info, err)
 	}
 	for _, audience := range [][]string{nil, {""}, {vault, ""}} {
 		if _, err := ca.MintJWT(bot, audience, time.Hour); err == nil {

@@ -22,7 +22,7 @@ type member struct {
 
 func (m *member) stop() {
 	if m.process != nil {
-		m.process.stop()
+		m.process.Stop()
 	}
 	if m.workload != nil {
 		_ = m.workload.Close()

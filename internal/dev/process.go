@@ -128,8 +128,8 @@ func (p *Process) status() string {
 	return "running"
 }
 
-// stop ends the process in good order, and by force when that takes too long.
-func (p *Process) stop() {
+// Stop ends the process in good order, and by force when that takes too long.
+func (p *Process) Stop() {
 	if !p.Running() {
 		return
 	}

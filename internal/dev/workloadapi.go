@@ -3,7 +3,6 @@ package dev
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"sync"
 	"time"
 
@@ -51,7 +50,6 @@ type WorkloadServer struct {
 	workload.UnimplementedSpiffeWorkloadAPIServer
 	socket string
 	issue  func(context.Context) (Issued, error)
-	log    *slog.Logger
 	grpc   *grpc.Server
 
 	mu      sync.Mutex
@@ -63,12 +61,9 @@ type WorkloadServer struct {
 }
 
 // ServeWorkload serves what issue gives. ctx bounds the first issue alone.
-func ServeWorkload(ctx context.Context, socket string, issue func(context.Context) (Issued, error), log *slog.Logger) (*WorkloadServer, error) {
+func ServeWorkload(ctx context.Context, socket string, issue func(context.Context) (Issued, error)) (*WorkloadServer, error) {
 	if len(socket) > maxSocketName {
 		return nil, fmt.Errorf("the socket's name %s is longer than %d bytes", socket, maxSocketName)
-	}
-	if log == nil {
-		log = slog.New(slog.DiscardHandler)
 	}
 	first, err := issue(ctx)
 	if err != nil {
@@ -80,7 +75,7 @@ func ServeWorkload(ctx context.Context, socket string, issue func(context.Contex
 	}
 	run, cancel := context.WithCancel(context.Background())
 	s := &WorkloadServer{
-		socket: socket, issue: issue, log: log, grpc: grpc.NewServer(), current: first, cancel: cancel,
+		socket: socket, issue: issue, grpc: grpc.NewServer(), current: first, cancel: cancel,
 	}
 	workload.RegisterSpiffeWorkloadAPIServer(s.grpc, s)
 	s.wg.Go(func() { _ = s.grpc.Serve(l) })
@@ -115,7 +110,6 @@ func (s *WorkloadServer) renew(ctx context.Context) {
 		}
 		next, err := s.issue(ctx)
 		if err != nil {
-			s.log.Warn("an SVID was not renewed; it is tried again")
 			if !sleep.For(ctx, renewRetry) {
 				return
 			}

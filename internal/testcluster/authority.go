@@ -79,7 +79,7 @@ func (a *Authority) Socket(path string, life time.Duration) string {
 	id := spiffeid.RequireFromPath(a.domain, path)
 	s, err := dev.ServeWorkload(a.t.Context(), filepath.Join(shortDir(a.t), "s"), func(context.Context) (dev.Issued, error) {
 		return a.Issue(id, life, isNode(path))
-	}, nil)
+	})
 	if err != nil {
 		a.t.Fatal(err)
 	}

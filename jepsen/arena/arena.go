@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -38,16 +37,14 @@ type Config struct {
 	Old      string // an earlier hexrd binary that nodes run until they are upgraded; empty: none
 	Nodes    int
 	NodeArgs []string      // further flags of every node
-	Env      []string      // further environment variables of every node
 	SVIDTTL  time.Duration // 0: 1 h
 	// Network that the nodes are in; nil: loopback. The cluster does not close it.
 	Network *network.Network
 	// Mount puts a disk under a node's empty data directory, before its first start;
 	// nil: none.
 	Mount func(ctx context.Context, id, dir string) error
-	// Exited is called when a node's process ends unexpectedly. It may be nil.
+	// Exited is called when a node's process ends unexpectedly, or does not start again. It may be nil.
 	Exited func(id string, err error)
-	Logger *slog.Logger
 }
 
 // Cluster is the cluster under test. Its methods are safe for concurrent use.
@@ -72,9 +69,6 @@ type Cluster struct {
 func Start(ctx context.Context, cfg Config) (*Cluster, error) {
 	if cfg.SVIDTTL == 0 {
 		cfg.SVIDTTL = defaultSVID
-	}
-	if cfg.Logger == nil {
-		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
 	var err error
 	if cfg.Dir, err = filepath.Abs(cfg.Dir); err != nil { // a node needs the absolute path of its key file
@@ -234,7 +228,7 @@ func (c *Cluster) Identity(ctx context.Context, id string) (string, error) {
 	if w := c.identities[parsed.String()]; w != nil {
 		return w.Address(), nil
 	}
-	w, err := dev.ServeWorkload(ctx, filepath.Join(c.sockets, fmt.Sprintf("i%d", len(c.identities))), c.authority.issue(parsed, c.cfg.SVIDTTL), c.cfg.Logger)
+	w, err := dev.ServeWorkload(ctx, filepath.Join(c.sockets, fmt.Sprintf("i%d", len(c.identities))), c.authority.issue(parsed, c.cfg.SVIDTTL))
 	if err != nil {
 		return "", err
 	}

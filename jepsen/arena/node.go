@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"strconv"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
@@ -20,7 +19,6 @@ import (
 )
 
 const (
-	stopLimit   = 15 * time.Second
 	healthPause = 50 * time.Millisecond
 )
 
@@ -74,7 +72,7 @@ func (c *Cluster) newNode(ctx context.Context) (*Node, error) {
 		return nil, err
 	}
 	n.health = healthClient(c.authority, svid)
-	n.workload, err = dev.ServeWorkload(ctx, filepath.Join(c.sockets, id), c.authority.issue(svid, c.cfg.SVIDTTL), c.cfg.Logger)
+	n.workload, err = dev.ServeWorkload(ctx, filepath.Join(c.sockets, id), c.authority.issue(svid, c.cfg.SVIDTTL))
 	return n, err
 }
 
@@ -174,20 +172,13 @@ func (n *Node) close() {
 	_ = n.workload.Close()
 }
 
-// Stop sends the process SIGTERM, and kills it if it has not ended after stopLimit.
+// Stop ends the process in good order, and by force when that takes too long.
 func (n *Node) Stop() {
 	n.mu.Lock()
 	n.wanted = false
 	p := n.process
-	if n.running() {
-		_ = errors.Join(p.Signal(syscall.SIGCONT), p.Signal(syscall.SIGTERM))
-	}
 	n.mu.Unlock()
 	if p != nil {
-		select {
-		case <-p.Exited():
-		case <-time.After(stopLimit):
-			n.Kill(false)
-		}
+		p.Stop()
 	}
 }

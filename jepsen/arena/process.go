@@ -54,9 +54,9 @@ func (n *Node) launch() error {
 	args := slices.Concat(n.args, n.flags(), n.c.cfg.NodeArgs)
 	p, err := dev.StartProcess(dev.Command{
 		Program: n.program, Args: args, LogFile: n.LogFile(), Namespace: n.namespace,
-		Env: append([]string{
+		Env: []string{
 			"SPIFFE_ENDPOINT_SOCKET=" + n.workload.Address(), "HEXRD_FAULT_CLOCK=" + n.clockFile(), "HEXRD_FAULT_CRASH=" + n.crash,
-		}, n.c.cfg.Env...),
+		},
 	})
 	if err != nil {
 		return err
@@ -90,8 +90,8 @@ func (n *Node) supervise(p *dev.Process, begun time.Time) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.wanted && n.process == p {
-		if err := n.launch(); err != nil {
-			n.c.cfg.Logger.Error("a node does not start: is its binary still there?", "node", n.ID, "error", err)
+		if err := n.launch(); err != nil && n.c.cfg.Exited != nil {
+			n.c.cfg.Exited(n.ID, err)
 		}
 	}
 }

@@ -12,7 +12,13 @@ import (
 	"time"
 
 	"github.com/hexrdev/hexrd/jepsen/arena"
+	"github.com/hexrdev/hexrd/jepsen/lazyfs"
 )
+
+func TestMain(m *testing.M) {
+	lazyfs.Main() // a run's disks are served by this program
+	m.Run()
+}
 
 func TestPlanFollowsFromTheSeed(t *testing.T) {
 	c := Config{Seed: 5, RunTime: time.Minute}

@@ -24,14 +24,12 @@ type Config struct {
 
 	Nodes     int
 	SVIDTTL   time.Duration
-	Faults    []string      // empty: a mix
-	Workloads []string      // empty: all
-	Kills     int           // end the run after this many kills by the class torture
-	Loopback  bool          // use no network namespaces, even if they are available
-	Python    string        // an interpreter with the SDK; empty: its workload is left out
-	Mount     nemesis.Mount // nil: no disks with faults
-	NoDisks   string        // why Mount is nil
-	Keep      bool          // keep the nodes' directories even after a run that found nothing
+	Faults    []string // empty: a mix
+	Workloads []string // empty: all
+	Kills     int      // end the run after this many kills by the class torture
+	Loopback  bool     // use no network namespaces, even if they are available
+	Python    string   // an interpreter with the SDK; empty: its workload is left out
+	Keep      bool     // keep the nodes' directories even after a run that found nothing
 	Progress  io.Writer
 }
 

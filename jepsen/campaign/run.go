@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"sync"
@@ -14,6 +13,7 @@ import (
 	"github.com/hexrdev/hexrd/jepsen/arena"
 	"github.com/hexrdev/hexrd/jepsen/check"
 	"github.com/hexrdev/hexrd/jepsen/history"
+	"github.com/hexrdev/hexrd/jepsen/lazyfs"
 	"github.com/hexrdev/hexrd/jepsen/nemesis"
 	"github.com/hexrdev/hexrd/jepsen/network"
 	"github.com/hexrdev/hexrd/jepsen/report"
@@ -113,15 +113,15 @@ func (r *run) open(ctx context.Context) error {
 	}
 	cfg := arena.Config{
 		Dir: filepath.Join(r.dir, "cluster"), Program: r.c.Program, Old: r.c.Old, Nodes: r.plan.Nodes,
-		SVIDTTL: r.plan.SVIDTTL, Network: r.network, Logger: slog.New(slog.DiscardHandler), Exited: func(id string, err error) {
+		SVIDTTL: r.plan.SVIDTTL, Network: r.network, Exited: func(id string, err error) {
 			r.timeline.Mark("exit", "exit", fmt.Sprintf("%s: %v", id, err))
 		},
 	}
 	if nemesis.Want(r.plan.Faults, nemesis.Storage) { // only if needed: these disks slow down every write
-		if r.c.Mount == nil {
-			r.left = append(r.left, "disks: "+r.c.NoDisks)
+		if err := lazyfs.Available(); err != nil {
+			r.left = append(r.left, "disks: "+err.Error())
 		} else {
-			r.disks = &nemesis.Disks{Mount: r.c.Mount, Backing: filepath.Join(r.dir, "backing"), Seed: r.plan.runSeed}
+			r.disks = &nemesis.Disks{Backing: filepath.Join(r.dir, "backing"), Seed: r.plan.runSeed}
 			cfg.Mount = r.disks.Under
 		}
 	}

@@ -2,8 +2,10 @@ package check
 
 import (
 	"bufio"
+	"maps"
 	"os"
 	"regexp"
+	"slices"
 )
 
 // alarming is what no node may ever log, whatever its disk, network or clock do.
@@ -18,7 +20,7 @@ var crashStop = regexp.MustCompile(`^panic: hexrd: the store's database reports 
 // Logs looks for alarming lines in the nodes' logs. With diskFaults it allows the crashStop panic.
 func Logs(files map[string]string, diskFaults bool) Result {
 	r := Result{Name: "logs"}
-	for _, node := range sortedKeys(files) {
+	for _, node := range slices.Sorted(maps.Keys(files)) {
 		f, err := os.Open(files[node])
 		if err != nil {
 			r.problem("%s: %v", node, err)

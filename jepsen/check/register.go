@@ -2,6 +2,7 @@ package check
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"os"
 	"path/filepath"
@@ -34,7 +35,7 @@ func Register(e *Evidence, dir string) Result {
 		r.Checked++
 	}
 	applied := e.applied()
-	for _, key := range sortedKeys(secrets) {
+	for _, key := range slices.Sorted(maps.Keys(secrets)) {
 		verdict, info := porcupine.CheckOperationsVerbose(model.Register(), operations(secrets[key]), porcupineLimit)
 		if verdict == porcupine.Unknown {
 			r.Note = "secrets with many unknown operations were checked with what the audit says of those"
@@ -91,13 +92,4 @@ func picture(dir, key string, info porcupine.LinearizationInfo) string {
 		return ": " + err.Error()
 	}
 	return ": " + file
-}
-
-func sortedKeys[V any](m map[string]V) []string {
-	keys := make([]string, 0, len(m))
-	for k := range m {
-		keys = append(keys, k)
-	}
-	slices.Sort(keys)
-	return keys
 }

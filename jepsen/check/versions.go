@@ -1,6 +1,9 @@
 package check
 
 import (
+	"maps"
+	"slices"
+
 	"github.com/hexrdev/hexrd/jepsen/history"
 )
 
@@ -26,7 +29,7 @@ func Versions(e *Evidence) Result {
 		}
 		s.add(&r, o)
 	}
-	for _, path := range sortedKeys(secrets) {
+	for _, path := range slices.Sorted(maps.Keys(secrets)) {
 		for _, o := range secrets[path].reads {
 			secrets[path].read(&r, o)
 		}

@@ -32,7 +32,6 @@ type Disk struct {
 
 	mu      sync.Mutex // one request at a time
 	replies chan reply
-	faults  Faults
 	closed  bool
 }
 
@@ -135,41 +134,16 @@ func (d *Disk) call(r request, lost *Lost) error {
 }
 
 // Set replaces the faults.
-func (d *Disk) Set(f Faults) error { return d.change(func(g *Faults) { *g = f }) }
-
-func (d *Disk) change(set func(*Faults)) error {
+func (d *Disk) Set(f Faults) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	f := d.faults
-	set(&f)
 	if err := f.Validate(); err != nil {
 		return err
 	}
 	if err := d.call(request{Faults: &f}, nil); err != nil {
 		return fmt.Errorf("set faults: %w", err)
 	}
-	d.faults = f
 	return nil
-}
-
-// Slow makes writes and syncs take so much longer.
-func (d *Disk) Slow(delay time.Duration) error {
-	return d.change(func(f *Faults) { f.Delay = delay })
-}
-
-// Fail makes writes and syncs return an error; 0: no more.
-func (d *Disk) Fail(errno syscall.Errno) error {
-	return d.change(func(f *Faults) {
-		f.Errno, f.WriteErrors, f.SyncErrors = errno, 0, 0
-		if errno != 0 {
-			f.WriteErrors, f.SyncErrors = 1, 1
-		}
-	})
-}
-
-// Fill makes calls that need space return ENOSPC.
-func (d *Disk) Fill(full bool) error {
-	return d.change(func(f *Faults) { f.Full, f.Room, f.Hidden = full, 0, false })
 }
 
 // Cut simulates a power cut: the disk forgets what was never synced. With tear it keeps a random part of that. All
@@ -182,12 +156,6 @@ func (d *Disk) Cut(tear bool) (lost Lost, err error) {
 	}
 	return lost, nil
 }
-
-// Lose is a Cut that keeps nothing unsynced.
-func (d *Disk) Lose() error { _, err := d.Cut(false); return err }
-
-// Tear is a Cut that keeps some of it.
-func (d *Disk) Tear() error { _, err := d.Cut(true); return err }
 
 // Close unmounts the disk. Processes that still use it get errors from then on.
 func (d *Disk) Close() error {

@@ -355,11 +355,11 @@ func TestFull(t *testing.T) {
 		d.must(os.WriteFile(d.path("more"), make([]byte, 1000), 0o600))
 		d.must(os.Remove(d.path("more")))
 	}
-	d.must(d.Fill(true))
+	d.must(d.Set(lazyfs.Faults{Full: true}))
 	if err := os.Mkdir(d.path("dir"), 0o700); !errors.Is(err, syscall.ENOSPC) {
 		t.Errorf("a directory: %v", err)
 	}
-	d.must(d.Fill(false))
+	d.must(d.Set(lazyfs.Faults{}))
 	d.must(os.Mkdir(d.path("dir"), 0o700))
 }
 
@@ -369,7 +369,7 @@ func TestSlow(t *testing.T) {
 	d.must(err)
 	defer func() { _ = f.Close() }()
 	const delay = 150 * time.Millisecond
-	d.must(d.Slow(delay))
+	d.must(d.Set(lazyfs.Faults{Delay: delay}))
 	for what, call := range map[string]func() error{
 		"write": func() error { _, err := f.WriteAt([]byte("x"), 0); return err }, "sync": f.Sync,
 	} {
@@ -379,10 +379,10 @@ func TestSlow(t *testing.T) {
 			t.Errorf("a %s took %s", what, took)
 		}
 	}
-	d.must(d.Slow(time.Hour))
+	d.must(d.Set(lazyfs.Faults{Delay: time.Hour}))
 	done := make(chan error, 1)
 	go func() { _, err := f.WriteAt([]byte("y"), 0); done <- err }()
-	d.must(d.Slow(0)) // releases the delayed write
+	d.must(d.Set(lazyfs.Faults{})) // releases the delayed write
 	select {
 	case err := <-done:
 		d.must(err)

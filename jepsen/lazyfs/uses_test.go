@@ -79,7 +79,7 @@ func TestKilledWhileWriting(t *testing.T) {
 	d.write("other", "x", true)
 	cmd := start(t, asWriter+"="+d.dir)
 	until(t, "the log", func() bool { info, err := os.Stat(d.path("log")); return err == nil && info.Size() > 0 })
-	d.must(d.Slow(time.Hour))
+	d.must(d.Set(lazyfs.Faults{Delay: time.Hour}))
 	var size int64 = -1
 	var changed time.Time
 	until(t, "the writer to hang", func() bool {
@@ -100,7 +100,7 @@ func TestKilledWhileWriting(t *testing.T) {
 	if took := time.Since(begin); took > 5*time.Minute {
 		t.Errorf("it took %s", took)
 	}
-	d.must(d.Slow(0))
+	d.must(d.Set(lazyfs.Faults{}))
 	d.holds("log", "-")
 	d.holds("other", "x")
 }

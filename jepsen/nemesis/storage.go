@@ -8,18 +8,18 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
-	"syscall"
 	"time"
+
+	"github.com/hexrdev/hexrd/jepsen/lazyfs"
 )
 
 // Disks holds the nodes' disks by node ID. It is safe for concurrent use.
 type Disks struct {
-	Mount   Mount
 	Backing string // each node's backing directory is a subdirectory of this one
 	Seed    uint64
 
 	mu    sync.Mutex
-	disks map[string]Disk
+	disks map[string]*lazyfs.Disk
 }
 
 // Under mounts a disk under a node's empty directory.
@@ -30,18 +30,18 @@ func (d *Disks) Under(ctx context.Context, id, dir string) error {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	disk, err := d.Mount(ctx, dir, backing, d.Seed+uint64(len(d.disks)))
+	disk, err := lazyfs.Mount(ctx, lazyfs.Config{Dir: dir, Backing: backing, Seed: d.Seed + uint64(len(d.disks))})
 	if err != nil {
 		return err
 	}
 	if d.disks == nil {
-		d.disks = map[string]Disk{}
+		d.disks = map[string]*lazyfs.Disk{}
 	}
 	d.disks[id] = disk
 	return nil
 }
 
-func (d *Disks) of(id string) Disk {
+func (d *Disks) of(id string) *lazyfs.Disk {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.disks[id]
@@ -53,7 +53,7 @@ func (d *Disks) Heal() error {
 	defer d.mu.Unlock()
 	var errs []error
 	for _, disk := range d.disks {
-		errs = append(errs, disk.Slow(0), disk.Fail(0), disk.Fill(false))
+		errs = append(errs, disk.Set(lazyfs.Faults{}))
 	}
 	return errors.Join(errs...)
 }
@@ -74,40 +74,39 @@ var ill = span{500 * time.Millisecond, 6 * time.Second}
 
 func storageFaults() []Fault {
 	return []Fault{
-		{"disk-slow", Storage, 2, sick(func(d Disk, r *rand.Rand) (string, error) {
+		{"disk-slow", Storage, 2, sick(func(r *rand.Rand) (string, lazyfs.Faults) {
 			by := time.Duration(1+r.IntN(60)) * time.Millisecond
-			return "by " + by.String(), d.Slow(by)
-		}, func(d Disk) error { return d.Slow(0) })},
-		{"disk-hangs", Storage, 1, sick(func(d Disk, _ *rand.Rand) (string, error) {
-			return "for 20 s each", d.Slow(20 * time.Second)
-		}, func(d Disk) error { return d.Slow(0) })},
-		{"disk-fails", Storage, 2, sick(func(d Disk, _ *rand.Rand) (string, error) {
-			return "EIO", d.Fail(syscall.EIO)
-		}, func(d Disk) error { return d.Fail(0) })},
-		{"disk-full", Storage, 2, sick(func(d Disk, _ *rand.Rand) (string, error) {
-			return "", d.Fill(true)
-		}, func(d Disk) error { return d.Fill(false) })},
-		{"power-loss", Storage, 4, unplugged(1, Disk.Lose)},
-		{"power-loss-torn", Storage, 3, unplugged(1, Disk.Tear)},
-		{"power-loss-all", Storage, 2, unplugged(1<<10, Disk.Lose)},
+			return "by " + by.String(), lazyfs.Faults{Delay: by}
+		})},
+		{"disk-hangs", Storage, 1, sick(func(*rand.Rand) (string, lazyfs.Faults) {
+			return "for 20 s each", lazyfs.Faults{Delay: 20 * time.Second}
+		})},
+		{"disk-fails", Storage, 2, sick(func(*rand.Rand) (string, lazyfs.Faults) { return "EIO", lazyfs.Faults{WriteErrors: 1, SyncErrors: 1} })},
+		{"disk-full", Storage, 2, sick(func(*rand.Rand) (string, lazyfs.Faults) { return "", lazyfs.Faults{Full: true} })},
+		{"power-loss", Storage, 4, unplugged(1, false)},
+		{"power-loss-torn", Storage, 3, unplugged(1, true)},
+		{"power-loss-all", Storage, 2, unplugged(1<<10, false)},
 	}
 }
 
-func sick(begin func(Disk, *rand.Rand) (string, error), end func(Disk) error) func(context.Context, *Target, *rand.Rand) (string, error) {
+// sick gives one node's disk the faults that draw returns, for a while.
+func sick(draw func(*rand.Rand) (detail string, _ lazyfs.Faults)) func(context.Context, *Target, *rand.Rand) (string, error) {
 	return func(ctx context.Context, t *Target, r *rand.Rand) (string, error) {
 		n := some(t, r, 1)[0]
 		disk := t.Disks.of(n.ID)
 		if disk == nil {
 			return n.ID, fmt.Errorf("%s has no disk of the suite", n.ID)
 		}
-		detail, err := begin(disk, r)
+		detail, faults := draw(r)
+		err := disk.Set(faults)
 		hold(ctx, r, ill)
-		return n.ID + " " + detail, errors.Join(err, end(disk))
+		return n.ID + " " + detail, errors.Join(err, disk.Set(lazyfs.Faults{}))
 	}
 }
 
-// unplugged simulates a power cut: it kills up to most nodes, and their disks lose what was never synced.
-func unplugged(most int, lose func(Disk) error) func(context.Context, *Target, *rand.Rand) (string, error) {
+// unplugged simulates a power cut: it kills up to most nodes, and their disks lose what was never synced. With tear they
+// keep a random part of it.
+func unplugged(most int, tear bool) func(context.Context, *Target, *rand.Rand) (string, error) {
 	return func(ctx context.Context, t *Target, r *rand.Rand) (string, error) {
 		nodes := some(t, r, most)
 		for _, n := range nodes {
@@ -116,7 +115,8 @@ func unplugged(most int, lose func(Disk) error) func(context.Context, *Target, *
 		var errs []error
 		for _, n := range nodes {
 			if disk := t.Disks.of(n.ID); disk != nil {
-				errs = append(errs, lose(disk))
+				_, err := disk.Cut(tear)
+				errs = append(errs, err)
 			}
 		}
 		hold(ctx, r, down)

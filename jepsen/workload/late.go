@@ -35,9 +35,6 @@ type Late struct {
 	values atomic.Uint64
 }
 
-// Name of the workload.
-func (w *Late) Name() string { return "late" }
-
 // Run works until ctx ends.
 func (w *Late) Run(ctx context.Context, worker int, r *rand.Rand) {
 	for round := 0; ctx.Err() == nil; round++ {

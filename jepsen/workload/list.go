@@ -25,14 +25,11 @@ type Listing struct {
 	values atomic.Uint64
 }
 
-// Name of the workload.
-func (w *Listing) Name() string { return "list" }
-
 // Run works until ctx ends.
 func (w *Listing) Run(ctx context.Context, worker int, r *rand.Rand) {
 	for ctx.Err() == nil {
 		prefix := fmt.Sprintf("list/%d/", w.Session.recorder.Now()/listAge)
-		o := history.Op{Workload: w.Name(), Worker: worker, Path: fmt.Sprintf("%s%d", prefix, r.IntN(listPaths))}
+		o := history.Op{Workload: "list", Worker: worker, Path: fmt.Sprintf("%s%d", prefix, r.IntN(listPaths))}
 		switch n := r.IntN(10); {
 		case n < 4:
 			o.Kind, o.Value = history.Put, fmt.Sprintf("l%d", w.values.Add(1))
@@ -51,7 +48,7 @@ func (w *Listing) Last(ctx context.Context, r *rand.Rand) {
 	for age := range w.Session.recorder.Now()/listAge + 1 {
 		for _, n := range w.Cluster.Members() {
 			w.Session.insist(ctx, r, n, history.Op{
-				Workload: w.Name(), Worker: history.LastWorker, Kind: history.List, Path: fmt.Sprintf("list/%d/", age),
+				Workload: "list", Worker: history.LastWorker, Kind: history.List, Path: fmt.Sprintf("list/%d/", age),
 			})
 		}
 	}

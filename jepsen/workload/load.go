@@ -15,7 +15,6 @@ import (
 
 // workload is one kind of client. Run is called once for each worker, and works until ctx ends.
 type workload interface {
-	Name() string
 	Run(ctx context.Context, worker int, r *rand.Rand)
 }
 

@@ -35,9 +35,6 @@ type Python struct {
 	Recorder    *history.Recorder
 }
 
-// Name of the workload.
-func (w *Python) Name() string { return "python" }
-
 // pythonReady returns an error if the interpreter can't run the client.
 func pythonReady(ctx context.Context, interpreter string) error {
 	if interpreter == "" {
@@ -84,7 +81,7 @@ func monotonic() (int64, error) {
 func (w *Python) Run(ctx context.Context, worker int, r *rand.Rand) {
 	if err := w.run(ctx, r); err != nil {
 		w.Recorder.Add(history.Op{
-			Workload: w.Name(), Worker: worker, Kind: history.Get, Caller: "spiffe://" + arena.TrustDomain + pythonCaller,
+			Workload: "python", Worker: worker, Kind: history.Get, Caller: "spiffe://" + arena.TrustDomain + pythonCaller,
 			Start: w.Recorder.Now(), End: w.Recorder.Now(), Outcome: history.Refused, Reason: "INTERNAL: " + err.Error(),
 		})
 	}

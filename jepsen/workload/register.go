@@ -31,15 +31,12 @@ type Register struct {
 	latest [registerKeys]atomic.Uint64 // a version that somebody saw, to compare with
 }
 
-// Name of the workload.
-func (w *Register) Name() string { return "register" }
-
 // Run works until ctx ends. It is called once for each worker.
 func (w *Register) Run(ctx context.Context, worker int, r *rand.Rand) {
 	for ctx.Err() == nil {
 		key := r.IntN(registerKeys)
 		age := w.Session.recorder.Now() / registerAge
-		o := history.Op{Workload: w.Name(), Worker: worker, Path: fmt.Sprintf("register/%d/%d", age, key)}
+		o := history.Op{Workload: "register", Worker: worker, Path: fmt.Sprintf("register/%d/%d", age, key)}
 		w.choose(r, key, &o)
 		o = w.Session.Do(ctx, r, pick(r, w.Cluster.Members()), o)
 		if o.Outcome == history.OK {
@@ -85,7 +82,7 @@ func (w *Register) Last(ctx context.Context, r *rand.Rand) {
 	for age := range now + 1 {
 		for key := range registerKeys {
 			members := w.Cluster.Members()
-			o := history.Op{Workload: w.Name(), Worker: history.LastWorker, Kind: history.Get, Path: fmt.Sprintf("register/%d/%d", age, key)}
+			o := history.Op{Workload: "register", Worker: history.LastWorker, Kind: history.Get, Path: fmt.Sprintf("register/%d/%d", age, key)}
 			w.Session.insist(ctx, r, members[(int(age)+key)%len(members)], o)
 		}
 	}

@@ -65,9 +65,6 @@ var scopeKinds = [...]scopeKind{
 // provided is the kind that the provisioner puts.
 const provided = 2
 
-// Name of the workload.
-func (w *Scope) Name() string { return "scope" }
-
 // Run works until ctx ends.
 func (w *Scope) Run(ctx context.Context, worker int, r *rand.Rand) {
 	for ctx.Err() == nil {
@@ -97,7 +94,7 @@ func scopePath(kind, path int) string { return fmt.Sprintf("%s/%d", scopeKinds[k
 func (w *Scope) write(ctx context.Context, worker int, r *rand.Rand, kind, path int) {
 	k := scopeKinds[kind]
 	o := w.do(ctx, r, k.putters[r.IntN(len(k.putters))], history.Op{
-		Workload: w.Name(), Worker: worker, Kind: history.Put, Path: scopePath(kind, path), Scope: k.scope,
+		Workload: "scope", Worker: worker, Kind: history.Put, Path: scopePath(kind, path), Scope: k.scope,
 		Value: fmt.Sprintf("%s|%d", k.full, w.values.Add(1)), Must: history.OK,
 	})
 	if o.Outcome == history.OK {
@@ -108,12 +105,12 @@ func (w *Scope) write(ctx context.Context, worker int, r *rand.Rand, kind, path 
 func (w *Scope) read(ctx context.Context, worker int, r *rand.Rand, kind, path int) {
 	caller := r.IntN(provisioner)
 	w.do(ctx, r, caller, history.Op{
-		Workload: w.Name(), Worker: worker, Kind: history.Get, Path: scopePath(kind, path), Must: scopeKinds[kind].get[caller],
+		Workload: "scope", Worker: worker, Kind: history.Get, Path: scopePath(kind, path), Must: scopeKinds[kind].get[caller],
 	})
 }
 
 func (w *Scope) list(ctx context.Context, worker int, r *rand.Rand) {
-	w.do(ctx, r, r.IntN(provisioner), history.Op{Workload: w.Name(), Worker: worker, Kind: history.List, Must: history.OK})
+	w.do(ctx, r, r.IntN(provisioner), history.Op{Workload: "scope", Worker: worker, Kind: history.List, Must: history.OK})
 }
 
 // usurp has an agent put a secret at a path that the provisioner has put. The cluster must refuse it as shadowed.
@@ -122,7 +119,7 @@ func (w *Scope) usurp(ctx context.Context, worker int, r *rand.Rand, path int) {
 		return
 	}
 	w.do(ctx, r, alphaMain, history.Op{
-		Workload: w.Name(), Worker: worker, Kind: history.Put, Path: scopePath(provided, path), Scope: []string{"", "researcher"}[r.IntN(2)],
+		Workload: "scope", Worker: worker, Kind: history.Put, Path: scopePath(provided, path), Scope: []string{"", "researcher"}[r.IntN(2)],
 		Value: fmt.Sprintf("usurped|%d", w.values.Add(1)), Must: history.Shadowed,
 	})
 }
@@ -130,7 +127,7 @@ func (w *Scope) usurp(ctx context.Context, worker int, r *rand.Rand, path int) {
 // trespass has the agent of the other tenant get or put a secret in a scope that it may not use.
 func (w *Scope) trespass(ctx context.Context, worker int, r *rand.Rand, kind, path int) {
 	o := history.Op{
-		Workload: w.Name(), Worker: worker, Kind: history.Get, Path: scopePath(kind, path), Scope: scopeKinds[kind].full, Must: history.Denied,
+		Workload: "scope", Worker: worker, Kind: history.Get, Path: scopePath(kind, path), Scope: scopeKinds[kind].full, Must: history.Denied,
 	}
 	if r.IntN(2) == 0 {
 		o.Kind, o.Value = history.Put, fmt.Sprintf("trespass|%d", w.values.Add(1))

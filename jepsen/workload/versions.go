@@ -33,14 +33,11 @@ type version struct {
 	number uint64
 }
 
-// Name of the workload.
-func (w *Versioned) Name() string { return "versions" }
-
 // Run works until ctx ends.
 func (w *Versioned) Run(ctx context.Context, worker int, r *rand.Rand) {
 	for ctx.Err() == nil {
 		o := history.Op{
-			Workload: w.Name(), Worker: worker,
+			Workload: "versions", Worker: worker,
 			Path: fmt.Sprintf("versions/%d/%d", w.Session.recorder.Now()/versionAge, r.IntN(versionPaths)),
 		}
 		latest := w.latest.Load()
@@ -67,7 +64,7 @@ func (w *Versioned) Last(ctx context.Context, r *rand.Rand) {
 		for key := range versionPaths {
 			members := w.Cluster.Members()
 			w.Session.insist(ctx, r, members[key%len(members)], history.Op{
-				Workload: w.Name(), Worker: history.LastWorker, Kind: history.Versions, Path: fmt.Sprintf("versions/%d/%d", age, key),
+				Workload: "versions", Worker: history.LastWorker, Kind: history.Versions, Path: fmt.Sprintf("versions/%d/%d", age, key),
 			})
 		}
 	}
