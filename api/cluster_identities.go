@@ -55,11 +55,6 @@ func (c *clusterService) AddIdentity(ctx context.Context, req *hexrv1.AddIdentit
 		Id: given.GetId(), Class: given.GetClass(), Tenant: given.GetTenant(), Agent: given.GetAgent(), Process: given.GetProcess(), Name: given.GetName(),
 	}
 	r, index, err := c.replica.decide(ctx, &fsmpb.Access{Op: &fsmpb.Access_IdentityAdd{IdentityAdd: &fsmpb.IdentityAdd{Rule: rule}}})
-	if r.GetOutcome() == fsmpb.Outcome_OUTCOME_CONFLICT {
-		if why := c.replica.state().CheckIdentity(rule); why != nil {
-			return nil, invalid("rule: " + why.Error())
-		}
-	}
 	if err != nil {
 		return nil, err
 	}

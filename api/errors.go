@@ -51,7 +51,7 @@ var (
 
 	errNotFound = refusal.New(codes.NotFound, "NOT_FOUND", "this identity sees no such secret or version: `hexrd list` shows the paths")
 	errQuota    = refusal.New(codes.ResourceExhausted, "QUOTA", "the agent's or the tenant's quota is used up: destroy what is not needed, or ask an operator")
-	errConflict = refusal.New(codes.FailedPrecondition, "VERSION_CONFLICT", "the present state is not the expected one: read it again, then decide")
+	errConflict = refusal.New(codes.Aborted, "VERSION_CONFLICT", "the present state is not the expected one: read it again, then decide")
 )
 
 func invalid(message string) *refusal.Error { return refusal.Invalid(message) }
@@ -96,7 +96,6 @@ var reasonStatus = map[string]int{
 	"METHOD_NOT_ALLOWED": http.StatusMethodNotAllowed,
 	"BODY_TOO_LARGE":     http.StatusRequestEntityTooLarge,
 	"VALUE_TOO_LARGE":    http.StatusRequestEntityTooLarge,
-	"DESTROYED":          http.StatusConflict,
 	"DISK_LOW":           http.StatusInsufficientStorage,
 }
 
@@ -114,6 +113,8 @@ func httpStatus(f *refusal.Error) int {
 		return http.StatusForbidden
 	case codes.NotFound, codes.Unimplemented:
 		return http.StatusNotFound
+	case codes.Aborted:
+		return http.StatusConflict
 	case codes.FailedPrecondition:
 		return http.StatusPreconditionFailed
 	case codes.ResourceExhausted:

@@ -823,6 +823,7 @@ components:
         size: {type: integer}
         by_provisioner: {type: boolean}
         destroyed: {type: boolean, description: "The current version was destroyed, so a get finds nothing."}
+        only_binding: {type: boolean, description: "All versions are gone. The next put inherits the binding, unless a destroy of all versions comes first."}
         rotation: {$ref: "#/components/schemas/Rotation"}
         rotation_due_at: {type: string, format: date-time}
         overdue: {type: boolean}

@@ -60,9 +60,8 @@ var outcomeRefusals = map[fsmpb.Outcome]*refusal.Error{
 var reasonRefusals = map[fsmpb.Reason]*refusal.Error{
 	fsmpb.Reason_REASON_PROVISIONERS_ONLY: errDenied.With(
 		"only a provisioner puts a cloud role or a canary, approves a request, or says where brokers may send a value: do it as one"),
-	fsmpb.Reason_REASON_PROVISIONED: errDenied.With("only a provisioner changes this secret. In a dev cluster, `hexrd run --import` replaces it, " +
-		"and `hexrd dev exec /hexr/provisioner/TENANT/ann -- hexrd ... --agent TENANT/AGENT` runs a command as one. " +
-		"That holds for what a provisioner put, and for a brokered key, also a deleted or expired one until `hexrd destroy --all`"),
+	fsmpb.Reason_REASON_PROVISIONED: errDenied.With("only a provisioner changes this secret, since a provisioner put it or its path is brokered: see `hexrd describe`. " +
+		"In a dev cluster, replace it with `hexrd run --import`, or be one: `hexrd dev exec /hexr/provisioner/TENANT/ann -- hexrd ... --agent TENANT/AGENT`"),
 	fsmpb.Reason_REASON_UNSENDABLE: invalid("value: brokers send this secret in a header, so it has 8 bytes to 8 KiB of ASCII in one line, " +
 		"with no space at either end: is it too short, or does it have curly quotes or a line break? `hexrd put --broker none` lets agents read it instead"),
 	fsmpb.Reason_REASON_DELETED:     errNotFound.With("this secret is deleted: undelete it, or put it again. Until it is destroyed, it hides those of broader scopes"),
@@ -71,22 +70,22 @@ var reasonRefusals = map[fsmpb.Reason]*refusal.Error{
 		"`hexrd list` shows paths and scopes"),
 	fsmpb.Reason_REASON_LOSES_BINDING: refusal.New(codes.PermissionDenied, "BROKERED",
 		"an agent wrote this secret at the path of a brokered one, and could read what a rotation stores: use `hexrd put`, which keeps it brokered"),
-	fsmpb.Reason_REASON_LEASE_HELD: refusal.New(codes.FailedPrecondition, "ROTATION_UNDER_WAY",
+	fsmpb.Reason_REASON_LEASE_HELD: refusal.New(codes.Aborted, "ROTATION_UNDER_WAY",
 		"another rotator is at work on this secret: wait for its new version, or for its lease to end"),
-	fsmpb.Reason_REASON_LEASE_LOST: refusal.New(codes.FailedPrecondition, "ROTATION_LOST",
+	fsmpb.Reason_REASON_LEASE_LOST: refusal.New(codes.Aborted, "ROTATION_LOST",
 		"this rotation is over, or another rotator took it over: begin again"),
 
-	fsmpb.Reason_REASON_REQUEST_NOT_OPEN: refusal.New(codes.FailedPrecondition, "REQUEST_NOT_OPEN",
+	fsmpb.Reason_REASON_REQUEST_NOT_OPEN: refusal.New(codes.Aborted, "REQUEST_NOT_OPEN",
 		"the request was answered or has ended, or it is for another path or scope; nothing was changed: see `hexrd request list`"),
 	fsmpb.Reason_REASON_APPROVAL_REPLACES: errConflict.With("the secret exists by now, and an approval replaces none: deny the request, or delete the secret first"),
-	fsmpb.Reason_REASON_HAS_SECRET: refusal.New(codes.FailedPrecondition, "HAS_SECRET",
+	fsmpb.Reason_REASON_HAS_SECRET: refusal.New(codes.Aborted, "HAS_SECRET",
 		"this identity can use a secret of that name already: read it, or describe it to see who may"),
 	fsmpb.Reason_REASON_TOO_MANY_REQUESTS: errQuota.With("this agent has 20 open requests, or its tenant 500: wait until a provisioner answers them"),
 
-	fsmpb.Reason_REASON_HAS_CLUSTER: refusal.New(codes.FailedPrecondition, "HAS_CLUSTER",
+	fsmpb.Reason_REASON_HAS_CLUSTER: refusal.New(codes.Aborted, "HAS_CLUSTER",
 		"this node belongs to a cluster, nothing was changed: `hexrd status` shows it; only a node with an empty data directory can begin one"),
 	fsmpb.Reason_REASON_NO_MEMBER: errNotFound.With("no member has this ID: `hexrd members` lists them"),
-	fsmpb.Reason_REASON_MEMBERS_CHANGED: refusal.New(codes.FailedPrecondition, "MEMBERS_CHANGED",
+	fsmpb.Reason_REASON_MEMBERS_CHANGED: refusal.New(codes.Aborted, "MEMBERS_CHANGED",
 		"another member was removed at the same time, nothing was changed: see `hexrd members`, then try again"),
 	fsmpb.Reason_REASON_MEMBER_EXISTS: refusal.Denied.With("a member of this ID exists, with another disk or address. If its disk is lost, join with a token of " +
 		"`hexrd token create NODE-ID --replace` where nodes need one. If that member still runs, stop it, or give this node another ID"),
@@ -96,7 +95,7 @@ var reasonRefusals = map[fsmpb.Reason]*refusal.Error{
 	fsmpb.Reason_REASON_TOKEN_INVALID: refusal.Denied.With("the token is not one for this node, or is used or expired, or the ID was removed or lost in a recovery: " +
 		"make a new one with `hexrd token create NODE-ID`, and add --replace for an ID that was a member before"),
 
-	fsmpb.Reason_REASON_KEY_PENDING: refusal.New(codes.FailedPrecondition, "ROTATION_PENDING",
+	fsmpb.Reason_REASON_KEY_PENDING: refusal.New(codes.Aborted, "ROTATION_PENDING",
 		"a rotation of this kind is under way: `hexrd keys status` shows which members it waits for"),
 	fsmpb.Reason_REASON_KEY_NOT_READY: refusal.New(codes.FailedPrecondition, "KEY_NOT_READY",
 		"only a pending signing key that all members hold can replace the one before it: see `hexrd keys status`"),
@@ -110,6 +109,6 @@ var reasonRefusals = map[fsmpb.Reason]*refusal.Error{
 		"`hexrd unblock` it if it is to be an agent"),
 	fsmpb.Reason_REASON_NO_TOKEN: errNotFound.With("no join token has this id: `hexrd token list` shows them"),
 
-	fsmpb.Reason_REASON_OLD_CHECKPOINT: refusal.New(codes.FailedPrecondition, "OLD_CHECKPOINT",
+	fsmpb.Reason_REASON_OLD_CHECKPOINT: refusal.New(codes.Aborted, "OLD_CHECKPOINT",
 		"the nodes have a newer checkpoint that witnesses signed: take a new one to them"),
 }

@@ -126,7 +126,7 @@ func (s *session) begin(in *hexrv1.Call) error {
 	if err == nil && c.ctx != nil {
 		go s.run(c) // drain waits for it
 	}
-	if err == nil || errors.Is(err, errCallID) {
+	if err == nil || refusalOf(err) == errCallID {
 		return err
 	}
 	s.calls.metrics.answered(s.calls.metricName(in.GetMethod()), err, 0)

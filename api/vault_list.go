@@ -63,7 +63,7 @@ func secretInfo(secret *fsmpb.Secret) *hexrv1.SecretInfo {
 		Path: secret.GetPath(), Scope: secret.GetScope(), Version: secret.GetVersion(), Metadata: secret.GetLabels(),
 		CreatedAt: timestamp(secret.GetCreatedAt()), DeletedAt: timestamp(secret.GetDeletedAt()), Size: secret.GetSize(),
 		ByProvisioner: secret.GetByProvisioner(), Rotation: period(secret.GetRotation()),
-		RotationDueAt: timestamp(secret.GetRotationDue()), Overdue: secret.GetOverdue(), Destroyed: secret.GetDestroyed(),
+		RotationDueAt: timestamp(secret.GetRotationDue()), Overdue: secret.GetOverdue(), Destroyed: secret.GetDestroyed(), OnlyBinding: secret.GetOnlyBinding(),
 		Binding: bindingInfo(secret.GetBinding()), Role: roleInfo(secret.GetRole()), ExpiresAt: timestamp(secret.GetExpiresAt()),
 	}
 }

@@ -24,7 +24,7 @@ func (v *vaultService) Use(ctx context.Context, req *hexrv1.UseRequest) (*hexrv1
 	broker := callOf(ctx)
 	agent, err := v.agentBehind(broker, req.GetAgentToken())
 	if err != nil {
-		return nil, v.replica.refuseIdentity(err)
+		return nil, err
 	}
 	permit, pause, err := v.replica.admit(v.limits, agent.caller.ID)
 	if err != nil {
@@ -73,7 +73,7 @@ func (v *vaultService) CheckUse(ctx context.Context, req *hexrv1.CheckUseRequest
 	broker := callOf(ctx)
 	agent, err := v.agentBehind(broker, req.GetAgentToken())
 	if err != nil {
-		return nil, v.replica.refuseIdentity(err)
+		return nil, err
 	}
 	if agent.caller.Tenant != broker.caller.Tenant {
 		return nil, errDenied
@@ -91,18 +91,18 @@ func (v *vaultService) CheckUse(ctx context.Context, req *hexrv1.CheckUseRequest
 // broker's SVID or with the token, whichever comes first.
 func (v *vaultService) agentBehind(broker *call, token string) (*call, error) {
 	if v.tokens == nil {
-		return nil, errAgentToken
+		return nil, v.replica.refuseIdentity(errAgentToken)
 	}
 	holder, err := v.tokens.VerifyFor(broker.caller.ID, token)
 	if err != nil {
-		return nil, errAgentToken
+		return nil, v.replica.refuseIdentity(errAgentToken)
 	}
 	caller, err := v.replica.identify(v.limits, holder.ID)
 	switch {
 	case err != nil:
 		return nil, err
 	case caller.Class != fsm.ClassAgent:
-		return nil, errAgentToken
+		return nil, v.replica.refuseIdentity(errAgentToken)
 	}
 	agent := *broker
 	agent.caller, agent.peer = caller, holder

@@ -26,7 +26,7 @@ func writeError(w http.ResponseWriter, err error) {
 	for sentinel, s := range map[error]int{
 		client.ErrInvalid: http.StatusBadRequest, client.ErrUnauthenticated: http.StatusUnauthorized,
 		client.ErrDenied: http.StatusForbidden, client.ErrNotFound: http.StatusNotFound,
-		client.ErrConflict: http.StatusPreconditionFailed, client.ErrThrottled: http.StatusTooManyRequests,
+		client.ErrPrecondition: http.StatusPreconditionFailed, client.ErrThrottled: http.StatusTooManyRequests,
 	} {
 		if errors.Is(e, sentinel) {
 			status = s

@@ -17,8 +17,10 @@ import (
 var (
 	ErrNotFound = errors.New("not found")
 	ErrDenied   = errors.New("denied")
-	// ErrConflict: the cluster's state does not allow it. Reading again and retrying helps only if Reason is VERSION_CONFLICT.
-	ErrConflict        = errors.New("conflict")
+	// ErrConflict: somebody else was first. Read the state again, then decide.
+	ErrConflict = errors.New("conflict")
+	// ErrPrecondition: the cluster's state does not allow the call. A retry fails until somebody has done what the message says.
+	ErrPrecondition    = errors.New("precondition failed")
 	ErrInvalid         = errors.New("invalid request")
 	ErrUnauthenticated = errors.New("not authenticated")
 	ErrThrottled       = errors.New("throttled")
@@ -49,8 +51,10 @@ func (e *Error) Unwrap() error {
 		return ErrNotFound
 	case codes.PermissionDenied:
 		return ErrDenied
-	case codes.FailedPrecondition:
+	case codes.Aborted:
 		return ErrConflict
+	case codes.FailedPrecondition:
+		return ErrPrecondition
 	case codes.InvalidArgument:
 		return ErrInvalid
 	case codes.Unauthenticated:

@@ -34,7 +34,7 @@ func TestEndsOfTries(t *testing.T) {
 		"broken, then no leader": {[][2]string{{breaks}, {"UNAVAILABLE", "NO_LEADER"}, {"UNAVAILABLE", "NO_LEADER"}, {"UNAVAILABLE", "NO_LEADER"}}, ErrUnavailable, "OUTCOME_UNKNOWN"},
 		"late, then late":        {[][2]string{{"DEADLINE_EXCEEDED", "DEADLINE"}, {"DEADLINE_EXCEEDED", "DEADLINE"}, {"DEADLINE_EXCEEDED", "DEADLINE"}, {"DEADLINE_EXCEEDED", "DEADLINE"}}, context.DeadlineExceeded, "DEADLINE"},
 		"broken, then a failure": {[][2]string{{breaks}, {"INTERNAL", "CORRUPT"}}, nil, "CORRUPT"},
-		"broken, then decided":   {[][2]string{{breaks}, {"FAILED_PRECONDITION", "VERSION_CONFLICT"}}, ErrConflict, "VERSION_CONFLICT"},
+		"broken, then decided":   {[][2]string{{breaks}, {"ABORTED", "VERSION_CONFLICT"}}, ErrConflict, "VERSION_CONFLICT"},
 		"broken, then denied":    {[][2]string{{breaks}, {"PERMISSION_DENIED", "DENIED"}}, ErrDenied, "DENIED"},
 		"broken, then no right":  {[][2]string{{breaks}, {"PERMISSION_DENIED", "WRONG_CLASS"}}, ErrDenied, "WRONG_CLASS"},
 		"broken, then a quota":   {[][2]string{{breaks}, {"RESOURCE_EXHAUSTED", "QUOTA"}}, ErrThrottled, "QUOTA"},

@@ -9,7 +9,7 @@ func (x *access) destroy(op *fsmpb.Destroy) *fsmpb.Result {
 		return refused
 	}
 	x.version = op.GetVersion()
-	if !r.present() && r.head.GetBinding() == nil {
+	if !r.listed() {
 		return because(notFound(), fsmpb.Reason_REASON_NOT_IN_SCOPE)
 	}
 	if op.GetVersion() != 0 {

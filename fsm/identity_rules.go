@@ -20,8 +20,8 @@ const (
 	maxRefused       = 100 // identities that are remembered
 )
 
-// CheckIdentity returns an error that says what is wrong with a rule. Apply runs the same check, but its result carries no reason.
-func (st *State) CheckIdentity(r *fsmpb.IdentityRule) error {
+// checkRule returns an error that says what is wrong with a rule.
+func (st *State) checkRule(r *fsmpb.IdentityRule) error {
 	segments := splitID(r.GetId())
 	class := ruleClasses[r.GetClass()]
 	foreign := segments != nil && segments[0] != st.TrustDomain
@@ -132,8 +132,8 @@ func validTrustDomain(s string) bool {
 func (x *access) identityAdd(op *fsmpb.IdentityAdd) *fsmpb.Result {
 	r := proto.Clone(op.GetRule()).(*fsmpb.IdentityRule)
 	x.detail = r.GetId()
-	if x.st.CheckIdentity(r) != nil {
-		return conflict()
+	if err := x.st.checkRule(r); err != nil {
+		return &fsmpb.Result{Outcome: fsmpb.Outcome_OUTCOME_INVALID, Invalid: "rule: " + err.Error()}
 	}
 	x.detail += " as " + describeRule(r)
 	if len(x.st.Identities.GetRules()) >= maxIdentityRules {

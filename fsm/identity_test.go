@@ -93,9 +93,6 @@ func TestRefusedIdentityRules(t *testing.T) {
 		"a part that it lacks":      {Id: "spiffe://hexr.cloud/ann", Class: "operator", Name: "ann", Tenant: "acme"},
 		"a bad agent":               {Id: "spiffe://hexr.cloud/x", Class: "agent", Tenant: "acme", Agent: "a/b"},
 	} {
-		if err := b.State().CheckIdentity(r); err == nil {
-			t.Errorf("%s: it is taken", name)
-		}
 		if got := b.Do(b.Access(operID, identityAdd(r)))[0].GetOutcome(); got == ok {
 			t.Errorf("%s: the log takes it", name)
 		}

@@ -17,17 +17,11 @@ func (x *access) list(op *fsmpb.List) *fsmpb.Result { return x.grantScopes(op.Ge
 
 // grantScopes grants the scope given, or all that an agent reads, the narrowest first.
 func (x *access) grantScopes(scope string) *fsmpb.Result {
-	if scope != "" {
-		s, refused := x.namedScope(scope)
-		if refused != nil {
-			return refused
-		}
-		return listGrant(s)
+	scopes, refused := x.scopesToSee(scope)
+	if refused != nil {
+		return refused
 	}
-	if x.caller.Class != ClassAgent {
-		return invalid()
-	}
-	return listGrant(ReadScopes(x.caller)...)
+	return listGrant(scopes...)
 }
 
 func listGrant(scopes ...Scope) *fsmpb.Result {
@@ -160,11 +154,10 @@ func (l lister) secret(p listKey) *fsmpb.Secret {
 	if !l.r.Get(TableHead, r.key, r.head) {
 		return nil
 	}
-	v := r.version(0)
-	if v == nil || r.head.GetDeletedAt() != 0 && !l.q.IncludeDeleted || l.q.Overdue && !r.head.GetOverdue() {
+	if !r.standing().undeleted && !l.q.IncludeDeleted || l.q.Overdue && !r.head.GetOverdue() {
 		return nil
 	}
-	return r.secret(l.r, v)
+	return r.metadata(l.r)
 }
 
 func validateList(a *fsmpb.Access, trustDomain string) error {

@@ -94,7 +94,7 @@ func (x *access) checkPut(op *fsmpb.Put, r *record, bound *fsmpb.Binding) *fsmpb
 		return outcome(fsmpb.Outcome_OUTCOME_SHADOWED)
 	}
 	secrets := uint64(1)
-	if r.present() {
+	if r.listed() {
 		secrets = 0
 	}
 	if !x.room(r.scope, secrets, op.GetSize()) {

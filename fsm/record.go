@@ -23,11 +23,10 @@ type record struct {
 
 // standing is the part of a record's state that other rows depend on: the directory of its scope, the usage, and the count
 // of siblings.
-type standing struct{ present, undeleted bool }
+type standing struct{ listed, undeleted bool }
 
 func (r *record) standing() standing {
-	present := r.present()
-	return standing{present, present && r.head.GetDeletedAt() == 0}
+	return standing{r.listed(), r.present() && r.head.GetDeletedAt() == 0}
 }
 
 func recordKey(t Rows, s Scope, path string) []byte {
@@ -100,6 +99,21 @@ func (r *record) secret(t Rows, v *fsmpb.VersionMeta) *fsmpb.Secret {
 		Binding: r.head.GetBinding(), Role: v.GetRole(), ExpiresAt: v.GetExpiresAt(), Destroyed: v.GetDestroyed(),
 	}
 }
+
+// metadata is what list and describe show of a record that is listed.
+func (r *record) metadata(t Rows) *fsmpb.Secret {
+	if !r.present() {
+		return &fsmpb.Secret{
+			Path: r.path, Scope: r.scope.String(), Version: r.head.GetVersion(), CreatedAt: r.head.GetCurrentSince(),
+			Binding: r.head.GetBinding(), Destroyed: true, OnlyBinding: true,
+		}
+	}
+	return r.secret(t, r.version(0))
+}
+
+// listed reports whether the record is in its scope's directory, and counts towards the quota. A binding stays listed after its last
+// version is gone, since it still decides what the next put does.
+func (r *record) listed() bool { return r.present() || r.head.GetBinding() != nil }
 
 // present reports whether the record has a version that is not destroyed.
 func (r *record) present() bool {
@@ -184,10 +198,10 @@ func valueKey(record []byte, version uint64) []byte {
 func (x *access) save(r *record) {
 	is := r.standing()
 	switch {
-	case is.present && !r.was.present:
+	case is.listed && !r.was.listed:
 		r.owed.secrets++
 		x.directory(r.scope).add(r.path)
-	case !is.present && r.was.present:
+	case !is.listed && r.was.listed:
 		r.owed.secrets--
 		x.directory(r.scope).remove(r.path)
 	}

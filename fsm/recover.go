@@ -54,6 +54,7 @@ func (x *access) recover(op *fsmpb.Recover) *fsmpb.Result {
 		if m := x.st.Member(x.caller.Name); m != nil {
 			x.replace(m)
 		}
+		x.st.LastBackup = op.GetBackupTime() // a backup only holds the record of the one before it
 		x.st.setMember(&fsmpb.Member{
 			Id: x.caller.Name, Address: restored.GetAddress(), AuditKey: restored.GetAuditKey(), JoinedRow: x.st.Size,
 		})

@@ -43,6 +43,34 @@ func (x *access) resolve(path, scope string, read func(Scope, string) *record) (
 	return nil, notFound()
 }
 
+// resolveListed is resolve for metadata. Where there is no secret, it also finds a binding that has outlived one.
+func (x *access) resolveListed(path, scope string, read func(Scope, string) *record) (*record, *fsmpb.Result) {
+	r, refused := x.resolve(path, scope, read)
+	if refused.GetOutcome() != fsmpb.Outcome_OUTCOME_NOT_FOUND {
+		return r, refused
+	}
+	scopes, _ := x.scopesToSee(scope) // resolve has checked them
+	for _, s := range scopes {
+		if r := x.record(s, path); r.listed() {
+			x.scope = s.String()
+			return r, nil
+		}
+	}
+	return nil, refused
+}
+
+// scopesToSee returns the scope that a caller names, or else all that an agent reads, the narrowest first.
+func (x *access) scopesToSee(scope string) ([]Scope, *fsmpb.Result) {
+	if scope != "" {
+		s, refused := x.namedScope(scope)
+		return []Scope{s}, refused
+	}
+	if x.caller.Class != ClassAgent {
+		return nil, invalid()
+	}
+	return ReadScopes(x.caller), nil
+}
+
 // namedScope parses the scope that a caller names, and refuses one that the caller may not see.
 func (x *access) namedScope(scope string) (Scope, *fsmpb.Result) {
 	s, err := parseFullScope(scope, x.st.TrustDomain)

@@ -8,6 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
 
@@ -297,6 +298,36 @@ func TestBindingReachesNarrowerScopes(t *testing.T) {
 		}
 		b.One(provID, put(path, agentScope, "second"), ok)
 		b.One(mainID, get(path, "", 0), fsmpb.Outcome_OUTCOME_BROKERED)
+	}
+}
+
+// TestBindingStaysInSight: a binding that has outlived its secret decides what the next put does, so a provisioner can see it.
+func TestBindingStaysInSight(t *testing.T) {
+	b := newCluster(t)
+	describe := func(path, scope string) *fsmpb.Access {
+		return &fsmpb.Access{Op: &fsmpb.Access_Describe{Describe: &fsmpb.Describe{Path: path, Scope: scope}}}
+	}
+	listed := func(deleted bool) []*fsmpb.Secret {
+		return b.list(fsm.ListQuery{Scopes: []string{agentScope}, Limit: 10, IncludeDeleted: deleted}).Secrets
+	}
+	b.One(provID, bind("k", agentScope, "first", bound("a.example", "")), ok)
+	b.One(provID, destroy("k", agentScope, 1), ok)
+	if len(listed(false)) != 0 || len(listed(true)) != 1 {
+		t.Fatalf("listed are %v, and with deleted ones %v", listed(false), listed(true))
+	}
+	for _, s := range []*fsmpb.Secret{listed(true)[0], b.One(provID, describe("k", agentScope), ok).GetSecret(), b.One(mainID, describe("k", ""), ok).GetSecret()} {
+		if !s.GetOnlyBinding() || !s.GetDestroyed() || s.GetBinding().GetTargets()[0].GetHost() != "a.example" {
+			t.Errorf("it shows as %v", s)
+		}
+	}
+	b.One(provID, put("k", tenantScope, "the tenant's"), ok)
+	if s := b.One(mainID, describe("k", ""), ok).GetSecret(); s.GetScope() != tenantScope {
+		t.Errorf("describe shows %v, which a get does not find", s)
+	}
+	b.One(provID, destroy("k", agentScope, 0), ok)
+	b.One(provID, describe("k", agentScope), fsmpb.Outcome_OUTCOME_NOT_FOUND)
+	if len(listed(true)) != 0 {
+		t.Errorf("%v is left", listed(true))
 	}
 }
 

@@ -4,7 +4,7 @@ import "github.com/hexrdev/hexrd/fsm/fsmpb"
 
 // versions lists the versions that are kept.
 func (x *access) versions(op *fsmpb.Versions) *fsmpb.Result {
-	r, refused := x.resolve(op.GetPath(), op.GetScope(), x.record)
+	r, refused := x.resolveListed(op.GetPath(), op.GetScope(), x.record)
 	if refused != nil {
 		return refused
 	}

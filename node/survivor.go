@@ -185,7 +185,8 @@ func (s *Survivor) Recover(h Holdings, caller, reason string, restored *fsmpb.Me
 	entry, err := fsm.RecoveryEntry(s.n.cfg.Keys, now, &fsmpb.Access{
 		Salt: random[:16], RequestId: random[16:32], Node: s.n.cfg.ID, Caller: caller, Svid: fsmpb.SVIDKind_SVID_KIND_NONE, Seen: now,
 		Op: &fsmpb.Access_Recover{Recover: &fsmpb.Recover{
-			Epoch: &fsmpb.Epoch{Number: h.Epoch.GetNumber() + 1, Id: random[32:], SharedRows: h.committed}, Reason: reason, Member: restored,
+			Epoch: &fsmpb.Epoch{Number: h.Epoch.GetNumber() + 1, Id: random[32:], SharedRows: h.committed}, Reason: reason,
+			Member: restored, BackupTime: h.LastTime.UnixNano(),
 		}},
 	})
 	if err != nil {

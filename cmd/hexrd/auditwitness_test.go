@@ -22,7 +22,7 @@ func TestKilledWitnessing(t *testing.T) {
 	key := strings.TrimSpace(d.run(ben, 0, "audit", "key").output())
 	w, other := testcluster.NewWitness(t, "w1", key), testcluster.NewWitness(t, "w1", key)
 	policy := w.Line + "quorum w1\n"
-	d.says("/hexr/witness/w", exitConflict, "hexrd settings set audit_witnesses", "audit", "witness")
+	d.says("/hexr/witness/w", exitPrecondition, "hexrd settings set audit_witnesses", "audit", "witness")
 	d.says(ann, exitFailed, "audit_witnesses: ", "settings", "set", "audit_witnesses", "quorum w1")
 	d.says(ann, 0, "quorum w1", "settings", "set", "audit_witnesses", policy)
 

@@ -49,7 +49,7 @@ func TestDrill(t *testing.T) {
 	const oper = "/hexr/operator/ann"
 	d := newDrill(t, startCluster(t))
 	file := filepath.Join(d.dir, "cluster.backup")
-	d.says(oper, exitConflict, "hexrd recovery create", "backup", "create", "--to", file)
+	d.says(oper, exitPrecondition, "hexrd recovery create", "backup", "create", "--to", file)
 	shares := sharesOf(d.run(oper, 0, "recovery", "create", "--admin-socket", d.Nodes(t.Context())[0].Admin).output())
 	d.shares = d.file("shares", shares[1:4])
 
@@ -106,6 +106,9 @@ func TestDrill(t *testing.T) {
 	row, err := audit.DecodeRow(is[held.AuditRows])
 	if err != nil || row.Operation != audit.OpRecover || !strings.HasPrefix(row.Detail, "restored from the backup of ") {
 		t.Errorf("the audit goes on with %v %q: %v", row.Operation, row.Detail, err)
+	}
+	if out := d.run(oper, 0, "status", "--addr", addr).output(); !strings.Contains(out, " old\n") {
+		t.Errorf("status knows nothing of the backup that was restored: %s", out)
 	}
 	d.join("r2", addr)
 	t.Logf("%d secrets and %d audit rows are restored as they were", len(before), held.AuditRows)

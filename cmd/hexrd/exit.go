@@ -19,6 +19,7 @@ const (
 	exitUnavailable
 	exitUnauthenticated
 	exitThrottled
+	exitPrecondition
 )
 
 func usageError(err error) error { return fmt.Errorf("%w: %w", program.ErrUsage, err) }
@@ -50,6 +51,8 @@ func exitCode(err error) int {
 		return exitUnauthenticated
 	case errors.Is(err, client.ErrThrottled):
 		return exitThrottled
+	case errors.Is(err, client.ErrPrecondition):
+		return exitPrecondition
 	}
 	return exitFailed
 }

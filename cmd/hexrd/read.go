@@ -74,7 +74,7 @@ func newListCommand() *cobra.Command {
 			}
 			return t.end()
 		})
-	cmd.Flags().BoolVar(&deleted, "deleted", false, "also those that can be undeleted")
+	cmd.Flags().BoolVar(&deleted, "deleted", false, "also those that can be undeleted, and bindings that have outlived their secret")
 	cmd.Flags().BoolVar(&overdue, "overdue", false, "only those whose rotation is overdue")
 	return cmd
 }
@@ -84,6 +84,8 @@ func valueKind(s *hexrv1.SecretInfo) string {
 	switch {
 	case s.GetDeletedAt() != nil:
 		return "deleted"
+	case s.GetOnlyBinding():
+		return "gone, path stays brokered"
 	case s.GetDestroyed():
 		return "destroyed"
 	case s.GetRole() != nil && s.GetBinding() != nil:

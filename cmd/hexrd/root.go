@@ -38,8 +38,9 @@ func newRootCommand() *cobra.Command {
 		Long: `hexrd keeps secrets for agents: replicated, encrypted, and with an audit row for
 every access. Who the caller is comes from its X.509-SVID.
 
-Exit codes: 0 done; 1 failed; 2 wrong usage; 3 not found; 4 denied; 5 conflict;
-6 unavailable; 7 not authenticated; 8 throttled.`,
+Exit codes: 0 done; 1 failed; 2 wrong usage; 3 not found; 4 denied; 5 conflict, as
+somebody else was first; 6 unavailable; 7 not authenticated; 8 throttled; 9 the
+cluster's state does not allow it.`,
 		SilenceUsage: true, SilenceErrors: true,
 	}
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {

@@ -1683,7 +1683,7 @@ type Result struct {
 	Row     uint64                 `protobuf:"varint,2,opt,name=row,proto3" json:"row,omitempty"`   // index of its audit row
 	Time    int64                  `protobuf:"varint,3,opt,name=time,proto3" json:"time,omitempty"` // FSM time, unix nanoseconds
 	Reason  Reason                 `protobuf:"varint,4,opt,name=reason,proto3,enum=hexr.fsm.v1.Reason" json:"reason,omitempty"`
-	Invalid string                 `protobuf:"bytes,5,opt,name=invalid,proto3" json:"invalid,omitempty"` // what is wrong with an access that the leader kept out of the log
+	Invalid string                 `protobuf:"bytes,5,opt,name=invalid,proto3" json:"invalid,omitempty"` // what is wrong with an invalid access, where a reason can't say it
 	// Types that are valid to be assigned to Value:
 	//
 	//	*Result_Secret

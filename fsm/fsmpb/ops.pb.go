@@ -1411,7 +1411,8 @@ type Recover struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Epoch         *Epoch                 `protobuf:"bytes,1,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
-	Member        *Member                `protobuf:"bytes,3,opt,name=member,proto3" json:"member,omitempty"` // the calling node, restored from a backup; unset: it has its own disk
+	Member        *Member                `protobuf:"bytes,3,opt,name=member,proto3" json:"member,omitempty"`                            // the calling node, restored from a backup; unset: it has its own disk
+	BackupTime    int64                  `protobuf:"varint,4,opt,name=backup_time,json=backupTime,proto3" json:"backup_time,omitempty"` // with member: how new that backup is
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1465,6 +1466,13 @@ func (x *Recover) GetMember() *Member {
 		return x.Member
 	}
 	return nil
+}
+
+func (x *Recover) GetBackupTime() int64 {
+	if x != nil {
+		return x.BackupTime
+	}
+	return 0
 }
 
 // BackupCreate is recorded before a node sends a backup.
@@ -3372,8 +3380,9 @@ type Secret struct {
 	Overdue       bool                   `protobuf:"varint,22,opt,name=overdue,proto3" json:"overdue,omitempty"`
 	Binding       *Binding               `protobuf:"bytes,23,opt,name=binding,proto3" json:"binding,omitempty"` // of a use: with the one target that decided
 	Role          *CloudRole             `protobuf:"bytes,24,opt,name=role,proto3" json:"role,omitempty"`
-	ExpiresAt     int64                  `protobuf:"varint,25,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"` // this version is destroyed then; 0: it stays
-	Destroyed     bool                   `protobuf:"varint,26,opt,name=destroyed,proto3" json:"destroyed,omitempty"`                  // list and describe: this version has no value any more
+	ExpiresAt     int64                  `protobuf:"varint,25,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`       // this version is destroyed then; 0: it stays
+	Destroyed     bool                   `protobuf:"varint,26,opt,name=destroyed,proto3" json:"destroyed,omitempty"`                        // list and describe: this version has no value any more
+	OnlyBinding   bool                   `protobuf:"varint,27,opt,name=only_binding,json=onlyBinding,proto3" json:"only_binding,omitempty"` // list and describe: all versions are gone, and the binding is left
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3530,6 +3539,13 @@ func (x *Secret) GetExpiresAt() int64 {
 func (x *Secret) GetDestroyed() bool {
 	if x != nil {
 		return x.Destroyed
+	}
+	return false
+}
+
+func (x *Secret) GetOnlyBinding() bool {
+	if x != nil {
+		return x.OnlyBinding
 	}
 	return false
 }
@@ -4432,11 +4448,13 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\taudit_key\x18\x02 \x01(\fR\bauditKey\x12\x1d\n" +
 	"\n" +
 	"token_hash\x18\x03 \x01(\fR\ttokenHash\x12\x1a\n" +
-	"\breplaces\x18\x04 \x01(\fR\breplaces\"x\n" +
+	"\breplaces\x18\x04 \x01(\fR\breplaces\"\x99\x01\n" +
 	"\aRecover\x12(\n" +
 	"\x05epoch\x18\x01 \x01(\v2\x12.hexr.fsm.v1.EpochR\x05epoch\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12+\n" +
-	"\x06member\x18\x03 \x01(\v2\x13.hexr.fsm.v1.MemberR\x06member\"\x0e\n" +
+	"\x06member\x18\x03 \x01(\v2\x13.hexr.fsm.v1.MemberR\x06member\x12\x1f\n" +
+	"\vbackup_time\x18\x04 \x01(\x03R\n" +
+	"backupTime\"\x0e\n" +
 	"\fBackupCreate\"\"\n" +
 	"\fBackupStored\x12\x12\n" +
 	"\x04time\x18\x01 \x01(\x03R\x04time\"k\n" +
@@ -4570,7 +4588,7 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\bprevious\x18\b \x01(\x04R\bprevious\x12%\n" +
 	"\x0eprevious_until\x18\t \x01(\x03R\rpreviousUntil\x12\x16\n" +
 	"\x06period\x18\v \x01(\x03R\x06period\x12\x15\n" +
-	"\x06due_at\x18\f \x01(\x03R\x05dueAt\"\xfa\x04\n" +
+	"\x06due_at\x18\f \x01(\x03R\x05dueAt\"\x9d\x05\n" +
 	"\x06Secret\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x18\n" +
@@ -4594,7 +4612,8 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\x04role\x18\x18 \x01(\v2\x16.hexr.fsm.v1.CloudRoleR\x04role\x12\x1d\n" +
 	"\n" +
 	"expires_at\x18\x19 \x01(\x03R\texpiresAt\x12\x1c\n" +
-	"\tdestroyed\x18\x1a \x01(\bR\tdestroyed\x1a9\n" +
+	"\tdestroyed\x18\x1a \x01(\bR\tdestroyed\x12!\n" +
+	"\fonly_binding\x18\x1b \x01(\bR\vonlyBinding\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xdc\x01\n" +

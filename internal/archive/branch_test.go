@@ -44,7 +44,7 @@ func TestRecoveredCluster(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := s.auditor.AuditArchived(t.Context(), late); !errors.Is(err, client.ErrConflict) {
+	if err := s.auditor.AuditArchived(t.Context(), late); !errors.Is(err, client.ErrPrecondition) {
 		t.Errorf("nodes would remove rows that no archive has: %v", err)
 	}
 	made, err := Write(t.Context(), s.auditor, s.folder(next), Options{Readers: readers, From: s.folder(old)})

@@ -49,6 +49,16 @@ func ParseFiles(args []string) (*Files, error) {
 	return f, nil
 }
 
+// checkListed refuses a PATH that is none of the agent's secrets. It may be a value, which a get would put into the audit for good.
+func (f *Files) checkListed(secrets agentSecrets) error {
+	for path, files := range f.byPath {
+		if secrets.all[path] == nil {
+			return fmt.Errorf("--file %s: the secret is %w. After = comes a path that `hexrd list` shows", files[0], client.ErrNotFound)
+		}
+	}
+	return nil
+}
+
 // start writes the files of a program that is about to run. It keeps them for the program's lifetime, and then removes them.
 func (f *Files) start(ctx context.Context, life *lifetime, c *client.Client, log io.Writer) error {
 	failed := make(chan error, 1)

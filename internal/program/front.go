@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"maps"
 	"net"
 	"os"
@@ -29,7 +28,7 @@ func (a *Access) openFront(ctx context.Context, cfg *Config, secrets agentSecret
 	if cfg.Broker == "" && cfg.DevDir == "" {
 		return cfg.withoutBroker(secrets)
 	}
-	socket, err := cfg.brokerSocket(ctx)
+	socket, err := cfg.brokerSocket(ctx, secrets.devAgent.Tenant)
 	if err != nil {
 		return err
 	}
@@ -51,18 +50,15 @@ func (cfg *Config) withoutBroker(secrets agentSecrets) error {
 }
 
 // brokerSocket is the one that is named, or that of the agent's tenant in the dev cluster.
-func (cfg *Config) brokerSocket(ctx context.Context) (string, error) {
+func (cfg *Config) brokerSocket(ctx context.Context, tenant string) (string, error) {
 	if cfg.Broker != "" {
 		return cfg.Broker, nil
-	}
-	if cfg.devAgent.Agent == "" {
-		return "", usageError(fmt.Errorf("this is %s: brokers work for agents alone", cfg.devAgent.Path))
 	}
 	control, err := dev.Find(ctx, cfg.DevDir)
 	if err != nil {
 		return "", err
 	}
-	return control.Broker(ctx, cfg.devAgent.Tenant)
+	return control.Broker(ctx, tenant)
 }
 
 // startFront serves the program on a loopback port, and sets the variables that lead there.

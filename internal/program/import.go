@@ -34,10 +34,11 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 	if err != nil {
 		return usageError(fmt.Errorf("%w. Nothing was imported", err))
 	}
-	id := cfg.devAgent
-	if id.Agent == "" {
-		return usageError(fmt.Errorf("--import: only agents have variables, and this is %s", id.Path))
+	kept, err := (&Config{DevDir: cfg.DevDir, Log: io.Discard}).readSecrets(ctx, agent)
+	if err != nil {
+		return err
 	}
+	id := kept.devAgent
 	control, err := dev.Find(ctx, cfg.DevDir)
 	if err != nil {
 		return err
@@ -47,13 +48,9 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 		return err
 	}
 	defer func() { _ = provisioner.Close() }()
-	kept, err := (&Config{DevDir: cfg.DevDir, Log: io.Discard}).readSecrets(ctx, agent)
-	if err != nil {
-		return err
-	}
 	var added, replaced, hidden, plain []string
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		value, before := values[name], kept.undeleted[name].GetBinding()
+		value, before := values[name], kept.inherited[name]
 		// Nobody can read a brokered key back. So a line that was blanked after the first import must not replace it.
 		if before != nil && (value == "" || value == broker.Placeholder(name)) {
 			cfg.say("%s stays as it was, since the file has no key for it", name)
@@ -76,16 +73,13 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 			o.Binding = nil
 			put, err = importVariable(ctx, agent, provisioner, name, value, o)
 		}
-		if errors.Is(err, client.ErrInvalid) && before == nil && value == "" { // a blanked line of a brokered key that was deleted
-			continue
-		}
 		if err != nil {
 			return fmt.Errorf("%s: %w; the variables before it in the alphabet were imported", name, err)
 		}
-		if readable && old != value || before != nil { // it can't compare brokered keys
-			replaced = append(replaced, name)
-		} else if !readable {
+		if kept.all[name] == nil {
 			added = append(added, name)
+		} else if !readable || old != value { // it can't compare brokered keys
+			replaced = append(replaced, name)
 		}
 		if put.GetBinding() != nil {
 			hidden = append(hidden, name)
@@ -122,7 +116,7 @@ func (cfg *Config) sayBrokered(hidden []string, values map[string]string, kept a
 			if !slices.Contains(hidden, other) && strings.Contains(all[other], values[name]) {
 				cfg.say("but %s holds the same key, and the program can read that. If no agent needs it: "+
 					"`hexrd dev exec /hexr/provisioner/%s/ann -- hexrd destroy %[1]s --all --scope '%[3]s'`",
-					other, cfg.devAgent.Tenant, cmp.Or(kept.all[other].GetScope(), cfg.devAgent.Scope()))
+					other, kept.devAgent.Tenant, cmp.Or(kept.all[other].GetScope(), kept.devAgent.Scope()))
 			}
 		}
 	}
@@ -168,16 +162,11 @@ func behindProxy(p broker.Preset) bool {
 func importVariable(ctx context.Context, agent, provisioner *client.Client, name, value string, o client.PutOptions) (*hexrv1.PutResponse, error) {
 	if o.Binding == nil {
 		put, err := agent.Put(ctx, name, []byte(value), client.PutOptions{})
-		if errors.Is(err, client.ErrConflict) {
+		if errors.Is(err, client.ErrPrecondition) {
 			return nil, errors.New("the tenant or this process has a secret of that name, perhaps a deleted one, and it comes first: take the line out of the file")
 		}
-		if !errors.Is(err, client.ErrDenied) {
+		if !errors.Is(err, client.ErrDenied) { // else a provisioner put the one before
 			return put, err
-		}
-		// A provisioner put the one before. If that was a deleted key, the new one inherits its binding, unless bindingFor has
-		// told the user that the program gets it as it is.
-		if _, told := broker.PresetOf(name); told && value != "" {
-			o.Binding = &hexrv1.Binding{}
 		}
 	}
 	return provisioner.Put(ctx, name, []byte(value), o)
@@ -193,7 +182,7 @@ func (cfg *Config) offerImport(given map[string]string, secrets agentSecrets) {
 	if errors.Is(err, dotenv.ErrUnset) { // only --import complains about a missing or broken file
 		cfg.say("the program gets what hexrd has, and hexrd can't compare that with %v", err)
 	}
-	agent := cfg.devAgent.Tenant + "/" + cfg.devAgent.Agent
+	agent := secrets.devAgent.Tenant + "/" + secrets.devAgent.Agent
 	importFor := "`hexrd run --as " + agent + " --import FILE -- true`" // without --as, `true` would be the directory's agent
 	if len(values) == 0 && len(secrets.all) == 0 {
 		cfg.say("this agent has no secrets yet: %s gives it some. To use those that you imported in another directory, be the agent dev/DIRECTORY: by --as, or in @hexr_agent if the program has that", importFor)

@@ -9,7 +9,6 @@ import (
 	"io"
 	"maps"
 
-	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 )
 
@@ -35,8 +34,6 @@ type Config struct {
 	Dial  func(context.Context) (*client.Client, error)              // as the program's agent
 	Token func(ctx context.Context, audience string) (string, error) // a JWT-SVID of the agent, for the broker
 	Log   io.Writer                                                  // what the user should know, a line each
-
-	devAgent hexrv1.ID // who the program is in the dev cluster; Open asks
 }
 
 // say tells the user something that is no error.
@@ -73,13 +70,6 @@ func Open(ctx context.Context, cfg Config) (*Access, error) {
 }
 
 func (a *Access) open(ctx context.Context, cfg *Config, c *client.Client, files *Files) error {
-	if cfg.DevDir != "" {
-		who, err := c.WhoAmI(ctx)
-		if err != nil {
-			return err
-		}
-		cfg.devAgent = hexrv1.SplitID(who.GetTakenFor())
-	}
 	if cfg.Import != "" {
 		if err := cfg.importVariables(ctx, c); err != nil {
 			return err
@@ -95,6 +85,9 @@ func (a *Access) open(ctx context.Context, cfg *Config, c *client.Client, files 
 	}
 	cfg.offerImport(a.vars, secrets)
 	if len(cfg.Files) > 0 {
+		if err := files.checkListed(secrets); err != nil {
+			return err
+		}
 		if err := files.start(ctx, a.life, c, cfg.Log); err != nil {
 			return err
 		}

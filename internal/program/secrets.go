@@ -24,11 +24,13 @@ const maxVariable = 128<<10 - 2
 
 // agentSecrets are what a program gets.
 type agentSecrets struct {
+	devAgent  hexrv1.ID         // whose they are; only set in the dev cluster
 	plain     map[string]string // values, by variable
 	chosen    map[string]string // paths of brokered secrets, by variable; no variable is in both
 	brokered  []*hexrv1.SecretInfo
 	all       map[string]*hexrv1.SecretInfo // what a get would find, by path
 	undeleted map[string]*hexrv1.SecretInfo // the same, if deleted secrets hid no others
+	inherited map[string]*hexrv1.Binding    // what a provisioner's next put for this agent would inherit; nil: it would be plain
 }
 
 // sayReplaced tells the user if the program gets another value for a variable than this process has.
@@ -45,9 +47,9 @@ func (cfg *Config) sayReplaced(name, value string) {
 	cfg.say("%s was set to something else, and the program gets what hexrd has. `hexrd run -- env %s=... COMMAND` sets another value", name, strings.Join(names, "=... "))
 }
 
-// list fills all and undeleted.
+// list fills all, undeleted and inherited.
 func (s *agentSecrets) list(ctx context.Context, c *client.Client) error {
-	s.all, s.undeleted = map[string]*hexrv1.SecretInfo{}, map[string]*hexrv1.SecretInfo{}
+	s.all, s.undeleted, s.inherited = map[string]*hexrv1.SecretInfo{}, map[string]*hexrv1.SecretInfo{}, map[string]*hexrv1.Binding{}
 	// A path comes once for each scope, the narrowest first. A get finds the first that a provisioner put, or else the first.
 	resolve := func(found map[string]*hexrv1.SecretInfo, info *hexrv1.SecretInfo) {
 		if first := found[info.GetPath()]; first == nil || info.GetByProvisioner() && !first.GetByProvisioner() {
@@ -55,11 +57,21 @@ func (s *agentSecrets) list(ctx context.Context, c *client.Client) error {
 		}
 	}
 	for info, err := range c.List(ctx, client.ListOptions{PageSize: 1000, IncludeDeleted: true}) {
+		if errors.Is(err, client.ErrInvalid) { // all other classes must name a scope
+			return usageError(errors.New("only an agent can run a program: `hexrd whoami` shows who this is"))
+		}
 		if err != nil {
 			return err
 		}
 		if preset, ok := broker.FindPreset(info.GetRole().GetProvider()); ok { // a cloud role in place of a key
 			info.Binding = preset.Binding()
+		}
+		live := info.GetDeletedAt() == nil && !info.GetDestroyed()
+		if _, decided := s.inherited[info.GetPath()]; !decided && (info.GetBinding() != nil || live && info.GetByProvisioner()) {
+			s.inherited[info.GetPath()] = info.GetBinding()
+		}
+		if info.GetOnlyBinding() {
+			continue
 		}
 		if resolve(s.all, info); info.GetDeletedAt() == nil {
 			resolve(s.undeleted, info)
@@ -73,6 +85,13 @@ func (cfg *Config) readSecrets(ctx context.Context, c *client.Client) (agentSecr
 	s := agentSecrets{plain: map[string]string{}, chosen: map[string]string{}}
 	if err := s.list(ctx, c); err != nil {
 		return s, err
+	}
+	if cfg.DevDir != "" { // after the list, which gives a refused agent its audit row
+		who, err := c.WhoAmI(ctx)
+		if err != nil {
+			return s, err
+		}
+		s.devAgent = hexrv1.SplitID(who.GetTakenFor())
 	}
 	paths := map[string]string{} // by variable
 	for _, path := range slices.Sorted(maps.Keys(s.all)) {

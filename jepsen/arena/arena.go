@@ -162,7 +162,7 @@ func (c *Cluster) Remove(ctx context.Context, id string) error {
 	}
 	defer func() { _ = op.Close() }()
 	// The cluster refuses while too many other nodes are down. They will come back, so try again.
-	for err = op.RemoveMember(ctx, id); errors.Is(err, client.ErrConflict); err = op.RemoveMember(ctx, id) {
+	for err = op.RemoveMember(ctx, id); errors.Is(err, client.ErrPrecondition) || errors.Is(err, client.ErrConflict); err = op.RemoveMember(ctx, id) {
 		if !sleep.For(ctx, healthPause) {
 			return fmt.Errorf("remove %s: %w", id, err)
 		}

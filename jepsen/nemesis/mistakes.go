@@ -102,7 +102,7 @@ func removedInOutage(ctx context.Context, t *Target, r *rand.Rand) (string, erro
 	defer func() { _ = op.Close() }()
 	for _, n := range some(t, r, len(down)+1) {
 		switch err := op.RemoveMember(ctx, n.ID); {
-		case errors.Is(err, client.ErrConflict):
+		case errors.Is(err, client.ErrPrecondition), errors.Is(err, client.ErrConflict):
 			detail += ", " + n.ID + " stays"
 		case err == nil:
 			detail += ", " + n.ID + " removed"

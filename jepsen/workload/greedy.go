@@ -39,12 +39,9 @@ type Greedy struct {
 	values atomic.Uint64
 }
 
-// Name of the workload.
-func (w *Greedy) Name() string { return "greedy" }
-
 // Run works until ctx ends.
 func (w *Greedy) Run(ctx context.Context, worker int, r *rand.Rand) {
-	o := history.Op{Workload: w.Name(), Worker: worker, Kind: history.Put, Value: "g"}
+	o := history.Op{Workload: "greedy", Worker: worker, Kind: history.Put, Value: "g"}
 	rotated := &staged{path: fmt.Sprintf("greedy/staged/%d", worker)}
 	o.Path, o.Expected = rotated.path, new(uint64)
 	for ctx.Err() == nil {
@@ -52,7 +49,7 @@ func (w *Greedy) Run(ctx context.Context, worker int, r *rand.Rand) {
 		conn, err := w.connect(ctx, r)
 		for i := 0; err == nil && i < greedyRounds && ctx.Err() == nil; i++ {
 			w.grow(ctx, worker, r, rotated.path)
-			w.Sessions[0].record(ctx, r, history.Op{Workload: w.Name(), Worker: worker, Kind: history.Rotate, Path: rotated.path},
+			w.Sessions[0].record(ctx, r, history.Op{Workload: "greedy", Worker: worker, Kind: history.Rotate, Path: rotated.path},
 				func(ctx context.Context, _ *history.Op) error {
 					return rotated.again(ctx, hexrv1.NewVaultClient(conn), r)
 				})
@@ -69,7 +66,7 @@ func (w *Greedy) Run(ctx context.Context, worker int, r *rand.Rand) {
 // versions of the secret that is staged again and again.
 func (w *Greedy) grow(ctx context.Context, worker int, r *rand.Rand, stagedPath string) {
 	n := w.values.Add(1)
-	o := history.Op{Workload: w.Name(), Worker: worker, Kind: history.Put, Value: fmt.Sprintf("g%d", n), Labels: fullLabels}
+	o := history.Op{Workload: "greedy", Worker: worker, Kind: history.Put, Value: fmt.Sprintf("g%d", n), Labels: fullLabels}
 	caller := w.Sessions[0]
 	switch r.IntN(5) {
 	case 0:
@@ -145,7 +142,7 @@ func (s *staged) again(ctx context.Context, v hexrv1.VaultClient, r *rand.Rand) 
 	for range stagedAtOnce {
 		errs = append(errs, <-ended)
 	}
-	if status.Code(errs[0]) == codes.FailedPrecondition {
+	if status.Code(errs[0]) == codes.Aborted {
 		s.generation = 0
 	}
 	return errors.Join(errs...)

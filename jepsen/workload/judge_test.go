@@ -19,7 +19,7 @@ func TestJudge(t *testing.T) {
 		{nil, history.OK},
 		{&client.Error{Code: codes.NotFound, Reason: "NOT_FOUND"}, history.NotFound},
 		{&client.Error{Code: codes.PermissionDenied, Reason: "DENIED"}, history.Denied},
-		{fmt.Errorf("put: %w", &client.Error{Code: codes.FailedPrecondition, Reason: "VERSION_CONFLICT"}), history.Conflict},
+		{fmt.Errorf("put: %w", &client.Error{Code: codes.Aborted, Reason: "VERSION_CONFLICT"}), history.Conflict},
 		{&client.Error{Code: codes.FailedPrecondition, Reason: "DESTROYED"}, history.Gone},
 		{&client.Error{Code: codes.Unavailable, Reason: "NO_LEADER"}, history.Refused},
 		{&client.Error{Code: codes.Unavailable, Reason: "OUTCOME_UNKNOWN"}, history.Unknown},

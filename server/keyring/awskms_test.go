@@ -51,7 +51,7 @@ func TestBackupOpensWithKMS(t *testing.T) {
 		return io.ReadAll(b)
 	}
 	kms.away.Store(true)
-	if _, err := backUp(); !errors.Is(err, client.ErrConflict) {
+	if _, err := backUp(); !errors.Is(err, client.ErrPrecondition) {
 		t.Errorf("nothing would open the backup, and it is made: %v", err)
 	}
 	kms.away.Store(false)

@@ -31,7 +31,7 @@ func TestRemovalsLeaveAQuorum(t *testing.T) {
 	for _, id := range []string{"n1", "n2"} {
 		err := f.Operator.RemoveMember(t.Context(), id)
 		refused("removal of "+id, err, "n3 can't be reached")
-		if !errors.Is(err, client.ErrConflict) {
+		if !errors.Is(err, client.ErrPrecondition) {
 			t.Errorf("removal of %s: %v is no conflict", id, err)
 		}
 		refused(id+" leaves", f.Server(id).Leave(t.Context()), "n3 can't be reached")

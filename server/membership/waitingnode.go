@@ -136,7 +136,7 @@ func (w *WaitingNode) begin(ctx context.Context, a *fsmpb.Access) (admitted bool
 	w.beginning.Store(true)
 	defer func() { w.beginning.Store(err == nil) }()
 	if IsRestoring(w.local.DataDir) {
-		return false, refusal.New(codes.FailedPrecondition, "RESTORING", errRestoring.Error())
+		return false, refusal.New(codes.Aborted, "RESTORING", errRestoring.Error())
 	}
 	resp, err := w.joinAny(ctx)
 	if err != nil {
@@ -147,7 +147,7 @@ func (w *WaitingNode) begin(ctx context.Context, a *fsmpb.Access) (admitted bool
 		if err := w.accept(resp); err != nil {
 			return false, err
 		}
-		return true, refusal.New(codes.FailedPrecondition, "JOINS_CLUSTER", "the nodes of --join have a cluster, and have just admitted this node to it")
+		return true, refusal.New(codes.Aborted, "JOINS_CLUSTER", "the nodes of --join have a cluster, and have just admitted this node to it")
 	}
 	return false, w.keys.SaveFirst(w.ring, func() error {
 		w.local.FirstMember(a, w.ring)
@@ -162,7 +162,7 @@ func (w *WaitingNode) begin(ctx context.Context, a *fsmpb.Access) (admitted bool
 // exists, so it is one only after an answer that members alone give.
 func refuseInit(why error) error {
 	if isFinal(why) || errors.Is(why, refusal.NoLeader) {
-		return refusal.New(codes.FailedPrecondition, "JOINS_CLUSTER", "the nodes of --join have a cluster, and this node is to join it: "+why.Error())
+		return refusal.New(codes.Aborted, "JOINS_CLUSTER", "the nodes of --join have a cluster, and this node is to join it: "+why.Error())
 	}
 	return refusal.NotReached.With("this node begins a cluster only once each node of its --join answers that it has none: " + why.Error())
 }

@@ -1191,10 +1191,11 @@ type SecretInfo struct {
 	Rotation      *durationpb.Duration   `protobuf:"bytes,9,opt,name=rotation,proto3" json:"rotation,omitempty"`                                   // unset: no schedule
 	RotationDueAt *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=rotation_due_at,json=rotationDueAt,proto3" json:"rotation_due_at,omitempty"` // unset: never
 	Overdue       bool                   `protobuf:"varint,11,opt,name=overdue,proto3" json:"overdue,omitempty"`
-	Binding       *Binding               `protobuf:"bytes,12,opt,name=binding,proto3" json:"binding,omitempty"`                      // unset: a plain secret
-	Role          *CloudRole             `protobuf:"bytes,13,opt,name=role,proto3" json:"role,omitempty"`                            // set for a cloud role, which has no value; agents get tokens for it
-	ExpiresAt     *timestamppb.Timestamp `protobuf:"bytes,14,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"` // the version is destroyed then; unset: it stays
-	Destroyed     bool                   `protobuf:"varint,15,opt,name=destroyed,proto3" json:"destroyed,omitempty"`                 // the current version was destroyed, so a get finds nothing; earlier ones are left
+	Binding       *Binding               `protobuf:"bytes,12,opt,name=binding,proto3" json:"binding,omitempty"`                             // unset: a plain secret
+	Role          *CloudRole             `protobuf:"bytes,13,opt,name=role,proto3" json:"role,omitempty"`                                   // set for a cloud role, which has no value; agents get tokens for it
+	ExpiresAt     *timestamppb.Timestamp `protobuf:"bytes,14,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`        // the version is destroyed then; unset: it stays
+	Destroyed     bool                   `protobuf:"varint,15,opt,name=destroyed,proto3" json:"destroyed,omitempty"`                        // the current version was destroyed, so a get finds nothing
+	OnlyBinding   bool                   `protobuf:"varint,16,opt,name=only_binding,json=onlyBinding,proto3" json:"only_binding,omitempty"` // all versions are gone. The next put inherits the binding, unless a destroy of all versions comes first
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1330,6 +1331,13 @@ func (x *SecretInfo) GetExpiresAt() *timestamppb.Timestamp {
 func (x *SecretInfo) GetDestroyed() bool {
 	if x != nil {
 		return x.Destroyed
+	}
+	return false
+}
+
+func (x *SecretInfo) GetOnlyBinding() bool {
+	if x != nil {
+		return x.OnlyBinding
 	}
 	return false
 }
@@ -3892,7 +3900,7 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\aoverdue\x18\x06 \x01(\bR\aoverdue\"e\n" +
 	"\fListResponse\x12-\n" +
 	"\asecrets\x18\x01 \x03(\v2\x13.hexr.v1.SecretInfoR\asecrets\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xbf\x05\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xe2\x05\n" +
 	"\n" +
 	"SecretInfo\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
@@ -3913,7 +3921,8 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\x04role\x18\r \x01(\v2\x12.hexr.v1.CloudRoleR\x04role\x129\n" +
 	"\n" +
 	"expires_at\x18\x0e \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt\x12\x1c\n" +
-	"\tdestroyed\x18\x0f \x01(\bR\tdestroyed\x1a;\n" +
+	"\tdestroyed\x18\x0f \x01(\bR\tdestroyed\x12!\n" +
+	"\fonly_binding\x18\x10 \x01(\bR\vonlyBinding\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xcd\x01\n" +

@@ -76,6 +76,7 @@ _KINDS: dict[str, type[HexrError]] = {
     "UNAUTHENTICATED": IdentityError,
     "PERMISSION_DENIED": AccessDeniedError,
     "NOT_FOUND": NotFoundError,
+    "ABORTED": VersionConflictError,
     "FAILED_PRECONDITION": InvalidRequestError,
     "RESOURCE_EXHAUSTED": ThrottledError,
     "UNAVAILABLE": UnavailableError,
@@ -83,8 +84,6 @@ _KINDS: dict[str, type[HexrError]] = {
     "CANCELLED": UnavailableError,
 }
 _REASONS: dict[str, type[HexrError]] = {  # where that says more than the code
-    "VERSION_CONFLICT": VersionConflictError,
-    "HAS_SECRET": VersionConflictError,
     "ROTATION_UNDER_WAY": RotatingError,
     "ROTATION_LOST": RotatingError,
     "UNKNOWN_IDENTITY": IdentityError,
