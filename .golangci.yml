@@ -22,108 +22,73 @@ linters:
       rules:
         - name: exported
           disabled: true
-    depguard:
+    depguard: # of our own packages, each part may import only what its allow list names
       rules:
         fsm:
           files: ["**/fsm/*.go", "**/fsm/binding/*.go", "**/fsm/settings/*.go", "!$test"]
+          list-mode: lax
+          allow: [github.com/hexrdev/hexrd/fsm/, github.com/hexrdev/hexrd/audit, github.com/hexrdev/hexrd/seal]
           deny:
-            - {pkg: github.com/hexrdev/hexrd/store, desc: "fsm imports audit, seal and fsmpb alone"}
-            - {pkg: github.com/hexrdev/hexrd/node, desc: "fsm imports audit, seal and fsmpb alone"}
-            - {pkg: github.com/hexrdev/hexrd/cluster, desc: "fsm imports audit, seal and fsmpb alone"}
-            - {pkg: github.com/hexrdev/hexrd/api, desc: "fsm imports audit, seal and fsmpb alone"}
-            - {pkg: github.com/hexrdev/hexrd/identity, desc: "fsm imports audit, seal and fsmpb alone"}
+            - {pkg: github.com/hexrdev/hexrd, desc: "fsm imports audit and seal"}
             - {pkg: github.com/hashicorp/raft, desc: fsm knows no raft}
             - {pkg: github.com/cockroachdb/pebble, desc: fsm knows no disk}
             - {pkg: math/rand, desc: fsm is deterministic}
             - {pkg: os, desc: fsm is deterministic}
         store:
           files: ["**/store/*.go", "!$test"]
+          list-mode: lax
+          allow: [github.com/hexrdev/hexrd/store/, github.com/hexrdev/hexrd/fsm, github.com/hexrdev/hexrd/audit, github.com/hexrdev/hexrd/seal, github.com/hexrdev/hexrd/internal/]
           deny:
-            - {pkg: github.com/hexrdev/hexrd/node, desc: "store imports fsm, audit and seal"}
-            - {pkg: github.com/hexrdev/hexrd/cluster, desc: "store imports fsm, audit and seal"}
-            - {pkg: github.com/hexrdev/hexrd/api, desc: "store imports fsm, audit and seal"}
-            - {pkg: github.com/hexrdev/hexrd/identity, desc: "store imports fsm, audit and seal"}
+            - {pkg: github.com/hexrdev/hexrd, desc: "store imports fsm, audit and seal"}
             - {pkg: github.com/hashicorp/raft, desc: store knows no raft}
         leaves:
           files: ["**/audit/*.go", "**/seal/*.go", "**/identity/*.go", "**/internal/frames/*.go", "**/internal/refusal/*.go", "!$test"]
+          list-mode: lax
+          allow: [github.com/hexrdev/hexrd/seal/sealpb, github.com/hexrdev/hexrd/internal/]
           deny:
-            - {pkg: github.com/hexrdev/hexrd/fsm, desc: leaves import nothing of ours}
-            - {pkg: github.com/hexrdev/hexrd/node, desc: leaves import nothing of ours}
-            - {pkg: github.com/hexrdev/hexrd/cluster, desc: leaves import nothing of ours}
-            - {pkg: github.com/hexrdev/hexrd/api, desc: leaves import nothing of ours}
+            - {pkg: github.com/hexrdev/hexrd, desc: "leaves import only small internal packages"}
         node:
           files: ["**/node/*.go"]
+          list-mode: lax
+          allow: [github.com/hexrdev/hexrd/node/, github.com/hexrdev/hexrd/store, github.com/hexrdev/hexrd/fsm, github.com/hexrdev/hexrd/audit, github.com/hexrdev/hexrd/seal, github.com/hexrdev/hexrd/internal/]
           deny:
-            - {pkg: github.com/hexrdev/hexrd/cluster, desc: server connects node and cluster}
-            - {pkg: github.com/hexrdev/hexrd/api, desc: node imports fsm and seal}
-            - {pkg: github.com/hexrdev/hexrd/identity, desc: node imports fsm and seal}
+            - {pkg: github.com/hexrdev/hexrd, desc: "node imports store, fsm, audit and seal; server connects it to the rest"}
         raftlog:
           files: ["**/node/raftlog/*.go"]
+          list-mode: lax
+          allow: [github.com/hexrdev/hexrd/node/raftlog/, github.com/hexrdev/hexrd/seal, github.com/hexrdev/hexrd/internal/]
           deny:
-            - {pkg: github.com/hexrdev/hexrd/node$, desc: raftlog imports seal and internal packages}
-            - {pkg: github.com/hexrdev/hexrd/node/nodepb, desc: raftlog imports seal and internal packages}
-            - {pkg: github.com/hexrdev/hexrd/store, desc: raftlog imports seal and internal packages}
-            - {pkg: github.com/hexrdev/hexrd/fsm, desc: raftlog imports seal and internal packages}
-            - {pkg: github.com/hexrdev/hexrd/audit, desc: raftlog imports seal and internal packages}
-            - {pkg: github.com/hexrdev/hexrd/cluster, desc: raftlog imports seal and internal packages}
-            - {pkg: github.com/hexrdev/hexrd/api, desc: raftlog imports seal and internal packages}
-            - {pkg: github.com/hexrdev/hexrd/identity, desc: raftlog imports seal and internal packages}
-            - {pkg: github.com/hexrdev/hexrd/server, desc: raftlog imports seal and internal packages}
+            - {pkg: github.com/hexrdev/hexrd, desc: "raftlog imports seal"}
         cluster:
           files: ["**/cluster/*.go"]
+          list-mode: lax
+          allow: [github.com/hexrdev/hexrd/cluster/, github.com/hexrdev/hexrd/internal/]
           deny:
-            - {pkg: github.com/hexrdev/hexrd/node, desc: server connects node and cluster}
-            - {pkg: github.com/hexrdev/hexrd/fsm, desc: commands are opaque bytes in cluster}
-            - {pkg: github.com/hexrdev/hexrd/api, desc: cluster imports clusterpb and internal/refusal}
-            - {pkg: github.com/hexrdev/hexrd/identity, desc: server hands identity in}
+            - {pkg: github.com/hexrdev/hexrd, desc: "commands are opaque bytes in cluster; server connects it to the rest"}
         api:
-          files: ["**/api/*.go", "!$test"]
+          files: ["**/api/*.go", "**/api/fields/*.go", "**/api/ratelimit/*.go", "!$test"]
+          list-mode: lax
+          allow: [github.com/hexrdev/hexrd/api/, github.com/hexrdev/hexrd/fsm, github.com/hexrdev/hexrd/audit, github.com/hexrdev/hexrd/seal, github.com/hexrdev/hexrd/internal/]
           deny:
-            - {pkg: github.com/hexrdev/hexrd/node$, desc: server connects node and api}
-            - {pkg: github.com/hexrdev/hexrd/store, desc: api sees the store through an interface of its own}
-            - {pkg: github.com/hexrdev/hexrd/cluster, desc: server connects cluster and api}
-            - {pkg: github.com/hexrdev/hexrd/identity, desc: server hands the peer in}
+            - {pkg: github.com/hexrdev/hexrd, desc: "api sees the node and the store through interfaces of its own"}
         parts of server:
           files: ["**/server/keyring/*.go", "**/server/membership/*.go", "!$test"]
+          list-mode: lax
+          allow: [github.com/hexrdev/hexrd/server/unseal, github.com/hexrdev/hexrd/cluster, github.com/hexrdev/hexrd/node, github.com/hexrdev/hexrd/store, github.com/hexrdev/hexrd/fsm, github.com/hexrdev/hexrd/audit, github.com/hexrdev/hexrd/seal, github.com/hexrdev/hexrd/internal/]
           deny:
-            - {pkg: github.com/hexrdev/hexrd/server$, desc: server connects its parts}
-            - {pkg: github.com/hexrdev/hexrd/api, desc: server connects its parts to the api}
-            - {pkg: github.com/hexrdev/hexrd/identity, desc: server hands identity in}
+            - {pkg: github.com/hexrdev/hexrd, desc: "server connects its parts to each other, to api and to identity"}
         client:
-          files: ["**/client/*.go"]
+          files: ["**/client/*.go", "!$test"]
+          list-mode: lax
+          allow: [github.com/hexrdev/hexrd/api/hexr/v1, github.com/hexrdev/hexrd/internal/frames, github.com/hexrdev/hexrd/internal/sleep]
           deny:
-            - {pkg: github.com/hexrdev/hexrd/fsm, desc: the client imports api/hexr/v1 and internal/frames}
-            - {pkg: github.com/hexrdev/hexrd/identity, desc: the client imports api/hexr/v1 and internal/frames}
-        jepsen:
-          files: ["**/jepsen/**/*.go"]
-          deny:
-            - {pkg: github.com/hexrdev/hexrd/fsm, desc: "jepsen sees what clients see: client, audit and internal/dev"}
-            - {pkg: github.com/hexrdev/hexrd/node, desc: "jepsen sees what clients see: client, audit and internal/dev"}
-            - {pkg: github.com/hexrdev/hexrd/cluster, desc: "jepsen sees what clients see: client, audit and internal/dev"}
-            - {pkg: github.com/hexrdev/hexrd/api$, desc: "jepsen sees what clients see: client, audit and internal/dev"}
-            - {pkg: github.com/hexrdev/hexrd/seal, desc: "jepsen sees what clients see: client, audit and internal/dev"}
-            - {pkg: github.com/hexrdev/hexrd/identity, desc: "jepsen sees what clients see: client, audit and internal/dev"}
-            - {pkg: github.com/hexrdev/hexrd/server, desc: "jepsen sees what clients see: client, audit and internal/dev"}
-        bench:
-          files: ["**/internal/bench/**/*.go"]
-          deny:
-            - {pkg: github.com/hexrdev/hexrd/fsm, desc: "the bench imports client, broker and internal/dev"}
-            - {pkg: github.com/hexrdev/hexrd/node$, desc: "the bench imports client, broker and internal/dev"}
-            - {pkg: github.com/hexrdev/hexrd/cluster, desc: "the bench imports client, broker and internal/dev"}
-            - {pkg: github.com/hexrdev/hexrd/api$, desc: "the bench imports client, broker and internal/dev"}
+            - {pkg: github.com/hexrdev/hexrd, desc: "the client imports api/hexr/v1 and internal/frames"}
         beside a cluster:
-          files: ["**/broker/*.go", "**/internal/ui/*.go", "**/internal/program/*.go", "**/internal/auditreview/*.go", "!$test"]
+          files: ["**/broker/*.go", "**/jepsen/**/*.go", "**/internal/bench/**/*.go", "**/internal/ui/*.go", "**/internal/program/*.go", "**/internal/auditreview/*.go", "**/internal/backup/*.go", "**/internal/bucket/*.go", "!$test"]
+          list-mode: lax
+          allow: [github.com/hexrdev/hexrd/api/hexr/v1, github.com/hexrdev/hexrd/client, github.com/hexrdev/hexrd/broker, github.com/hexrdev/hexrd/audit, github.com/hexrdev/hexrd/jepsen/, github.com/hexrdev/hexrd/internal/]
           deny:
-            - {pkg: github.com/hexrdev/hexrd/fsm, desc: "they see what clients see: client, broker, audit and internal/dev"}
-            - {pkg: github.com/hexrdev/hexrd/node$, desc: "they see what clients see: client, broker, audit and internal/dev"}
-            - {pkg: github.com/hexrdev/hexrd/api$, desc: "they see what clients see: client, broker, audit and internal/dev"}
-            - {pkg: github.com/hexrdev/hexrd/server, desc: "they see what clients see: client, broker, audit and internal/dev"}
-        backup:
-          files: ["**/internal/backup/*.go", "**/internal/bucket/*.go"]
-          deny:
-            - {pkg: github.com/hexrdev/hexrd/server, desc: a backup is bytes to internal/backup}
-            - {pkg: github.com/hexrdev/hexrd/node, desc: a backup is bytes to internal/backup}
-            - {pkg: github.com/hexrdev/hexrd/seal, desc: a backup is bytes to internal/backup}
+            - {pkg: github.com/hexrdev/hexrd, desc: "they see what clients see"}
   exclusions:
     generated: lax
     rules:
