@@ -72,6 +72,20 @@ def test_optional_secret_annotation() -> None:
     assert f().reveal() == "sk-open"
 
 
+Key = Secret
+
+
+def test_an_annotation_that_does_not_resolve_uncovers_nothing() -> None:
+    class Tool:
+        @secrets_batch("OPENAI_API_KEY", "db/pass-word.v1")
+        def use(self, OPENAI_API_KEY: Key | None = None, db_pass_word_v1: bytes | Tool = b"") -> tuple[Any, Any, Tool]:
+            return OPENAI_API_KEY, db_pass_word_v1, self
+
+    key, password, _ = Tool().use()
+    assert isinstance(key, Secret)
+    assert password == b"pw"
+
+
 def test_rest_takes_secrets() -> None:
     @secrets_batch(["OPENAI_API_KEY"])
     def f(**rest: str) -> Any:

@@ -35,6 +35,7 @@ T = TypeVar("T")
 Duration = str | float | timedelta  # seconds, or as "90d", "1h30m"
 
 BATCH = 100  # paths in one batch
+MAX_BODY = 2 << 20  # a node hangs up on a larger request, which looks like a broken connection
 NOT_A_NODE = "NOT_A_NODE"  # our own reason: the server is none of ours
 NOT_REACHED = "NOT_REACHED"  # our own: nothing was sent
 UNKNOWN = "OUTCOME_UNKNOWN"
@@ -190,7 +191,10 @@ def put(
             body["expected_version"] = expected_version
         if rotation is not None:
             body["rotation"] = duration(rotation)
-        return Request("PUT", target(path), _version, json.dumps(body).encode(), new_id(), path)
+        data = json.dumps(body).encode()
+        if len(data) > MAX_BODY:
+            return InvalidRequestError("the value is larger than any cluster takes", reason="BODY_TOO_LARGE", path=path)
+        return Request("PUT", target(path), _version, data, new_id(), path)
     except HexrError as err:
         return err.with_traceback(None)
     except (TypeError, ValueError, AttributeError):
@@ -364,11 +368,10 @@ def all_or_error(results: Mapping[str, Secret | HexrError], optional: Collection
     denied = [path for path, err in errors.items() if isinstance(err, AccessDeniedError)]
     failed = [path for path in errors if path not in missing and path not in denied]
     kind = BatchDeniedError if denied else BatchError if failed else BatchNotFoundError
-    first = next(iter(errors.values()))
-    why = f": {errors[failed[0]]}" if failed else ""
+    first = errors[(denied or failed or missing)[0]]  # of those that chose the kind
     return kind(
         f"{len(errors)} of {len(results)} secrets can't be had: {len(missing)} not found, {len(denied)} denied, "
-        f"{len(failed)} failed{why}",
+        f"{len(failed)} failed: {first}",
         code=first.code,
         reason=first.reason,
         request_id=first.request_id,

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import contextlib
 import inspect
 import re
+import types
 import typing
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, TypeVar, cast
@@ -130,14 +132,12 @@ class _Injection:
 
 def _kind(function: Callable[..., Any], name: str) -> Callable[[Secret], Any]:
     """What a secret becomes for that parameter."""
-    try:
-        annotation = typing.get_type_hints(inspect.unwrap(function)).get(name)
-    except Exception:  # a name that only a type checker knows: the text has to do
-        annotation = getattr(function, "__annotations__", {}).get(name)
-    wanted = {a if isinstance(a, str) else getattr(a, "__name__", "") for a in (*typing.get_args(annotation), annotation)}
-    if any(w.rpartition(".")[2] == "Secret" for w in wanted):
-        return _whole
-    return Secret.reveal_bytes if "bytes" in wanted else Secret.reveal
+    annotation = getattr(function, "__annotations__", {}).get(name)
+    alone = types.SimpleNamespace(__annotations__={name: annotation})  # another parameter's may not resolve
+    with contextlib.suppress(Exception):  # a name that only a type checker knows: the text has to do
+        annotation = typing.get_type_hints(alone, getattr(inspect.unwrap(function), "__globals__", {}))[name]
+    words = re.findall(r"\w+", str(annotation))
+    return _whole if "Secret" in words else Secret.reveal_bytes if "bytes" in words else Secret.reveal
 
 
 def _whole(secret: Secret) -> Secret:
