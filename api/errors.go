@@ -50,7 +50,7 @@ var (
 	errBlocked = refusal.New(codes.PermissionDenied, "BLOCKED", "this identity is blocked: ask an operator")
 
 	errNotFound = refusal.New(codes.NotFound, "NOT_FOUND", "this identity sees no such secret or version: `hexrd list` shows the paths")
-	errQuota    = refusal.New(codes.ResourceExhausted, "QUOTA", "the agent's or the tenant's quota is used up: destroy what is not needed, or ask an operator")
+	errQuota    = refusal.New(codes.ResourceExhausted, "QUOTA", "the agent's or the tenant's quota is used up: destroy what is not needed (`hexrd list --deleted` shows all that counts), or ask an operator")
 	errConflict = refusal.New(codes.Aborted, "VERSION_CONFLICT", "the present state is not the expected one: read it again, then decide")
 )
 

@@ -146,6 +146,17 @@ func TestRefusalSaysWhy(t *testing.T) {
 	if _, err := agent.Delete(t.Context(), "k", ""); !errors.Is(err, client.ErrDenied) || !strings.Contains(err.Error(), "a provisioner put") {
 		t.Errorf("a delete of what a provisioner put: %v", err)
 	}
+	for range 2 {
+		if _, err := agent.Put(t.Context(), "own", []byte("v"), client.PutOptions{}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if _, err := agent.Destroy(t.Context(), "own", "", 2); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := agent.Get(t.Context(), "own"); !errors.Is(err, client.ErrNotFound) || !strings.Contains(err.Error(), "current version was destroyed") {
+		t.Errorf("a get of a secret whose current version is gone: %v", err)
+	}
 	if _, err := agent.Describe(t.Context(), "k", "spiffe://hexr.cloud/agent/other/*"); !errors.Is(err, client.ErrDenied) || strings.Contains(err.Error(), "provisioner") {
 		t.Errorf("a look into another tenant: %v", err)
 	}

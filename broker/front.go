@@ -70,7 +70,8 @@ var (
 	errStranger = &client.Error{Code: codes.PermissionDenied, Reason: "WRONG_KEY",
 		Message: "this address belongs to a program that `hexrd run` started: use the base URL in its environment, or CONNECT with its HTTPS_PROXY, and no browser"}
 	errNotABroker = unavailable("NO_BROKER", "the broker has a SPIFFE ID that an identity rule explains: name it with `hexrd run --broker-id`")
-	errNoBroker   = unavailable("NO_BROKER", "the broker doesn't answer: does `hexrd broker` (or the dev cluster) run, may this user open its socket, and has it fewer than 512 requests there?")
+	errNoBroker   = unavailable("NO_BROKER", "the broker doesn't answer. On your own machine, `hexrd run -- true` starts it again. "+
+		"Elsewhere: does `hexrd broker` run, may this user open its socket, and has it fewer than 512 requests there?")
 )
 
 func (f *Front) ServeHTTP(w http.ResponseWriter, r *http.Request) {

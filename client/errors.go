@@ -19,7 +19,7 @@ var (
 	ErrDenied   = errors.New("denied")
 	// ErrConflict: somebody else was first. Read the state again, then decide.
 	ErrConflict = errors.New("conflict")
-	// ErrPrecondition: the cluster's state does not allow the call. A retry fails until somebody has done what the message says.
+	// ErrPrecondition: the cluster's state does not allow the call. Reading again doesn't help: the message says what does.
 	ErrPrecondition    = errors.New("precondition failed")
 	ErrInvalid         = errors.New("invalid request")
 	ErrUnauthenticated = errors.New("not authenticated")

@@ -25,7 +25,7 @@ func (x *access) endVersion(r *record, v *fsmpb.VersionMeta, at int64) {
 	if v.GetExpiresAt() == 0 || at < v.GetExpiresAt() {
 		x.cancelEnd(r, v)
 		v.ExpiresAt = at
-		x.expire(at, &fsmpb.Expiry{Kind: fsmpb.Expiry_KIND_GRACE, Key: r.key})
+		x.expire(at, &fsmpb.Expiry{Kind: fsmpb.Expiry_KIND_VERSION_END, Key: r.key})
 	}
 }
 
@@ -36,7 +36,7 @@ func (x *access) cancelEnd(r *record, v *fsmpb.VersionMeta) {
 		return o != v && !o.GetDestroyed() && o.GetExpiresAt() == v.GetExpiresAt()
 	}
 	if v.GetExpiresAt() != 0 && !slices.ContainsFunc(r.head.GetVersions(), shares) {
-		x.t.Delete(TableExpiry, expiryKey(x.t, v.GetExpiresAt(), fsmpb.Expiry_KIND_GRACE, r.key))
+		x.t.Delete(TableExpiry, expiryKey(x.t, v.GetExpiresAt(), fsmpb.Expiry_KIND_VERSION_END, r.key))
 	}
 }
 

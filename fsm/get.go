@@ -35,6 +35,9 @@ func (x *access) readable(path, scope string, version uint64) (*record, *fsmpb.V
 	if r.head.GetDeletedAt() != 0 {
 		return nil, nil, because(notFound(), fsmpb.Reason_REASON_DELETED)
 	}
+	if version == 0 && !x.live(r) {
+		return nil, nil, because(notFound(), fsmpb.Reason_REASON_CURRENT_GONE)
+	}
 	if v == nil || v.GetDestroyed() || x.ended(v) {
 		return nil, nil, notFound()
 	}

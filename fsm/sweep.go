@@ -38,7 +38,7 @@ func (x *access) endDue(key []byte) bool {
 		return true
 	case fsmpb.Expiry_KIND_ROTATION:
 		x.fallDue(e.GetKey())
-	case fsmpb.Expiry_KIND_GRACE:
+	case fsmpb.Expiry_KIND_VERSION_END:
 		return x.destroyEnded(e.GetKey())
 	}
 	return false

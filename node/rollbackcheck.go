@@ -105,7 +105,7 @@ func (c *rollbackCheck) askMembers(ctx context.Context) error {
 		} else {
 			logNoMajority.Do(func() {
 				c.cfg.Logger.Warn("waiting for a majority of the members to say what they know of this node's disk; " +
-					"if their addresses have changed, start it with --join and the address of one of them")
+					"if their addresses have changed, start it with --join and the address of one of them; if their disks are lost, see `hexrd recover --help`")
 			})
 		}
 		select {

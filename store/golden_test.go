@@ -42,7 +42,7 @@ func goldenRows() map[string]proto.Message {
 		"row_change": &fsmpb.Change{
 			Position: &fsmpb.Position{Index: 70, Number: 2}, Time: fsmtest.Start, Kind: fsmpb.Change_KIND_ROTATE, Path: "a/b", Scope: agentScope, Version: 3,
 		},
-		"row_expiry": &fsmpb.Expiry{Kind: fsmpb.Expiry_KIND_GRACE, Key: id, DeletedAt: 5},
+		"row_expiry": &fsmpb.Expiry{Kind: fsmpb.Expiry_KIND_VERSION_END, Key: id, DeletedAt: 5},
 		"row_members": &fsmpb.Members{Members: []*fsmpb.Member{
 			{Id: "n1", Address: "a:1", AuditKey: id, Removed: true, TokenHash: id, JoinedRow: 3, RemovedRow: 4},
 		}},

@@ -58,7 +58,8 @@ and every node wraps its own key for it. Run it on a node's machine, as its user
 			// Print the shares first. Otherwise a connection that breaks here could leave a key whose shares nobody
 			// has.
 			for i, part := range parts {
-				if _, err := fmt.Fprintf(cmd.OutOrStdout(), "# share %d of %d; any %d of them open the cluster's nodes\n%s\n", i+1, shares, threshold, part); err != nil {
+				if _, err := fmt.Fprintf(cmd.OutOrStdout(), "# share %d of %d; any %d of them open the cluster's nodes, as %s\n%s\n",
+					i+1, shares, threshold, unseal.Recovery(public), part); err != nil {
 					return fmt.Errorf("not all shares were shown, and nothing was changed: %w", err)
 				}
 			}

@@ -137,6 +137,7 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 		{"shop", key + `echo 'COPY=${OPENAI_API_KEY}' >>.env; $0 run --import .env true`, "COPY holds the same key"},
 		{"shop", `echo 'DB=${NOBODY}' >.env; $0 run true`, "can't compare that with .env: line 1"},
 		{"gateway", key + "OPENAI_BASE_URL=http://127.0.0.1:1/v1 $0 run --import .env env", "OPENAI_BASE_URL=http://127.0.0.1:1/v1\n"},
+		{"gateway", "printf 'ANTHROPIC_API_KEY=sk-ant-1234567890\\nANTHROPIC_API_URL=http://gateway\\n' >.env; $0 run --import .env env", "ANTHROPIC_API_KEY=sk-ant-"}, // LangChain's name
 		{"google", "echo GOOGLE_API_KEY=AIza1234567890 >.env; $0 run --import .env true", "name it GEMINI_API_KEY"},
 		{"google", "echo GEMINI_API_KEY=AIza1234567890 >.env; $0 run --import .env true", "hexrd destroy GOOGLE_API_KEY --all --scope 'spiffe://hexr.cloud/agent/dev/google/*'"},
 		{"google", provisioner + "delete GEMINI_API_KEY --agent dev/google; echo GEMINI_API_KEY= >.env; $0 run --import .env true; " +
@@ -153,6 +154,8 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 		{"gone", "$0 run $0 describe OPENAI_API_KEY", "api.openai.com"},
 		{"gone", `$0 run sh -c 'echo "KEY=$OPENAI_API_KEY."'`, "KEY=."},
 		{"gone", "$0 run --import .env true", "that added OPENAI_API_KEY"},
+		{"gone", "echo old-1234567890 | " + provisioner + "put OPENAI_API_KEY --scope spiffe://hexr.cloud/agent/dev/gone/main --broker custom --to https://stale.example; " +
+			provisioner + "destroy OPENAI_API_KEY --version 1 --scope spiffe://hexr.cloud/agent/dev/gone/main; $0 run --import .env $0 describe OPENAI_API_KEY", "https://api.openai.com"},
 		{"gone", "$0 run --file /dev/shm/key=sk-mistyped true; $0 dev exec /hexr/auditor/ben -- $0 audit query | grep -c sk-mistyped || true", "shows\n0\n"},
 		{"gone", "$0 dev exec /hexr/operator/ann -- $0 block spiffe://hexr.cloud/agent/dev/gone/main; $0 run true; $0 dev exec /hexr/auditor/ben -- $0 audit query --outcome blocked", " list "},
 		{"gone", provisioner + "run true || true", "only an agent can run a program"},

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -103,7 +102,11 @@ func describe(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) string {
 	} else {
 		say("voters", "%s", margin(m))
 	}
-	say("leader", "%s, in term %d", cmp.Or(leaderOf(s, m), "nobody"), s.GetTerm())
+	if leader := leaderOf(s, m); leader != "" {
+		say("leader", "%s, in term %d", leader, s.GetTerm())
+	} else {
+		say("leader", "nobody")
+	}
 	say("audit", "%d rows, as of %s", s.GetAuditSize(), when(s.GetTime()))
 	if hasQuorum(s, m) {
 		say("backup", "%s", backupAge(s))

@@ -200,6 +200,7 @@ const (
 	Reason_REASON_DELETED           Reason = 11
 	Reason_REASON_NOT_DELETED       Reason = 12
 	Reason_REASON_NOT_IN_SCOPE      Reason = 13 // a change, unlike a read, looks in one scope only
+	Reason_REASON_CURRENT_GONE      Reason = 14 // the current version is destroyed or has expired
 	// Requests for secrets
 	Reason_REASON_REQUEST_NOT_OPEN  Reason = 3
 	Reason_REASON_APPROVAL_REPLACES Reason = 4 // the secret that a request asks for exists by now
@@ -240,6 +241,7 @@ var (
 		11: "REASON_DELETED",
 		12: "REASON_NOT_DELETED",
 		13: "REASON_NOT_IN_SCOPE",
+		14: "REASON_CURRENT_GONE",
 		3:  "REASON_REQUEST_NOT_OPEN",
 		4:  "REASON_APPROVAL_REPLACES",
 		9:  "REASON_HAS_SECRET",
@@ -273,6 +275,7 @@ var (
 		"REASON_DELETED":           11,
 		"REASON_NOT_DELETED":       12,
 		"REASON_NOT_IN_SCOPE":      13,
+		"REASON_CURRENT_GONE":      14,
 		"REASON_REQUEST_NOT_OPEN":  3,
 		"REASON_APPROVAL_REPLACES": 4,
 		"REASON_HAS_SECRET":        9,
@@ -2229,7 +2232,7 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\x11OUTCOME_NO_ISSUER\x10\x12\x12\x18\n" +
 	"\x14OUTCOME_LONG_SUBJECT\x10\x13\x12\x12\n" +
 	"\x0eOUTCOME_CANARY\x10\x14\x12\x14\n" +
-	"\x10OUTCOME_NO_SPACE\x10(*\x8b\x06\n" +
+	"\x10OUTCOME_NO_SPACE\x10(*\xa4\x06\n" +
 	"\x06Reason\x12\x0f\n" +
 	"\vREASON_NONE\x10\x00\x12\x1c\n" +
 	"\x18REASON_PROVISIONERS_ONLY\x10\x01\x12\x16\n" +
@@ -2240,7 +2243,8 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\x11REASON_LEASE_LOST\x10\b\x12\x12\n" +
 	"\x0eREASON_DELETED\x10\v\x12\x16\n" +
 	"\x12REASON_NOT_DELETED\x10\f\x12\x17\n" +
-	"\x13REASON_NOT_IN_SCOPE\x10\r\x12\x1b\n" +
+	"\x13REASON_NOT_IN_SCOPE\x10\r\x12\x17\n" +
+	"\x13REASON_CURRENT_GONE\x10\x0e\x12\x1b\n" +
 	"\x17REASON_REQUEST_NOT_OPEN\x10\x03\x12\x1c\n" +
 	"\x18REASON_APPROVAL_REPLACES\x10\x04\x12\x15\n" +
 	"\x11REASON_HAS_SECRET\x10\t\x12\x1c\n" +

@@ -189,7 +189,7 @@ const (
 	Expiry_KIND_DELETED     Expiry_Kind = 2  // key: record row
 	Expiry_KIND_TOKEN       Expiry_Kind = 3  // key: token row
 	Expiry_KIND_ROTATION    Expiry_Kind = 10 // key: record row; its rotation is due
-	Expiry_KIND_GRACE       Expiry_Kind = 11 // key: record row; a version of it has reached its end
+	Expiry_KIND_VERSION_END Expiry_Kind = 11 // key: record row; a version of it has reached its end
 )
 
 // Enum value maps for Expiry_Kind.
@@ -199,14 +199,14 @@ var (
 		2:  "KIND_DELETED",
 		3:  "KIND_TOKEN",
 		10: "KIND_ROTATION",
-		11: "KIND_GRACE",
+		11: "KIND_VERSION_END",
 	}
 	Expiry_Kind_value = map[string]int32{
 		"KIND_UNSPECIFIED": 0,
 		"KIND_DELETED":     2,
 		"KIND_TOKEN":       3,
 		"KIND_ROTATION":    10,
-		"KIND_GRACE":       11,
+		"KIND_VERSION_END": 11,
 	}
 )
 
@@ -3294,21 +3294,20 @@ const file_fsm_fsmpb_state_proto_rawDesc = "" +
 	"\n" +
 	"STATE_OPEN\x10\x01\x12\x12\n" +
 	"\x0eSTATE_APPROVED\x10\x02\x12\x10\n" +
-	"\fSTATE_DENIED\x10\x03\"\xca\x01\n" +
+	"\fSTATE_DENIED\x10\x03\"\xd0\x01\n" +
 	"\x06Expiry\x12,\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x18.hexr.fsm.v1.Expiry.KindR\x04kind\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x1d\n" +
 	"\n" +
-	"deleted_at\x18\x03 \x01(\x03R\tdeletedAt\"a\n" +
+	"deleted_at\x18\x03 \x01(\x03R\tdeletedAt\"g\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fKIND_DELETED\x10\x02\x12\x0e\n" +
 	"\n" +
 	"KIND_TOKEN\x10\x03\x12\x11\n" +
 	"\rKIND_ROTATION\x10\n" +
-	"\x12\x0e\n" +
-	"\n" +
-	"KIND_GRACE\x10\v\"\xfb\x03\n" +
+	"\x12\x14\n" +
+	"\x10KIND_VERSION_END\x10\v\"\xfb\x03\n" +
 	"\x03Key\x12)\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x15.hexr.fsm.v1.Key.KindR\x04kind\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\aR\x02id\x12,\n" +

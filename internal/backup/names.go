@@ -98,5 +98,6 @@ func askForName(ctx context.Context, f *bucket.Folder) error {
 		atB, _ := timeOf(b)
 		return atA.Compare(atB)
 	})
-	return fmt.Errorf("this is a folder: name a backup in it. These are the last of each cluster and epoch, and the newest comes last:\n%s", strings.Join(names, "\n"))
+	return fmt.Errorf("this is a folder: name a backup in it. These are the last of each cluster and epoch, and the newest comes last. "+
+		"Backups that you named yourself are not listed, and may be newer:\n%s", strings.Join(names, "\n"))
 }

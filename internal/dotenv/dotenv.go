@@ -60,7 +60,7 @@ func Parse(file []byte) (map[string]string, error) {
 		line := 1 + strings.Count(text[:len(text)-len(left)], "\n")
 		found := name.FindStringSubmatch(left)
 		if found == nil {
-			return nil, fmt.Errorf("line %d is not NAME=VALUE: a name has only letters, digits and _, and a value of several lines needs quotes around it", line)
+			return nil, fmt.Errorf("line %d is not NAME=VALUE: it needs a =, a name has only letters, digits and _, and a value of several lines needs quotes around it", line)
 		}
 		value, length := parseValue(left[len(found[0]):])
 		if length < 0 {

@@ -29,7 +29,7 @@ var cloudLibraries = map[string]cloudLibrary{
 	}},
 	"anthropic": {anthropicVariables, []string{
 		"ANTHROPIC_API_KEY", "ANTHROPIC_AUTH_TOKEN", "ANTHROPIC_PROFILE", "ANTHROPIC_IDENTITY_TOKEN",
-		"ANTHROPIC_BASE_URL", // may lead to a broker, which knows the placeholder that was in ANTHROPIC_API_KEY
+		"ANTHROPIC_BASE_URL", "ANTHROPIC_API_URL", // may lead to a broker, which knows the placeholder that was in ANTHROPIC_API_KEY
 	}},
 }
 

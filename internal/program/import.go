@@ -110,6 +110,8 @@ func (cfg *Config) sayBrokered(hidden []string, values map[string]string, kept a
 		where := ""
 		if p, known := broker.PresetOf(name); known && len(p.BaseVars) > 0 {
 			where = fmt.Sprintf(". If the key is not for %s, add %s to the file and import it again", p.Targets[0].GetHost(), p.BaseVars[0])
+		} else if known {
+			where = ". Its requests must follow HTTPS_PROXY, which aiohttp, as in LangChain's async tools, does only with trust_env=True"
 		}
 		cfg.say("the program uses %s without seeing the value, and hexrd never shows it again%s", name, where)
 		for _, other := range slices.Sorted(maps.Keys(all)) {

@@ -67,7 +67,8 @@ func (s *agentSecrets) list(ctx context.Context, c *client.Client) error {
 			info.Binding = preset.Binding()
 		}
 		live := info.GetDeletedAt() == nil && !info.GetDestroyed()
-		if _, decided := s.inherited[info.GetPath()]; !decided && (info.GetBinding() != nil || live && info.GetByProvisioner()) {
+		decides := strings.HasSuffix(info.GetScope(), "/*") && (info.GetBinding() != nil || live && info.GetByProvisioner()) // no process's secret does
+		if _, decided := s.inherited[info.GetPath()]; decides && !decided {
 			s.inherited[info.GetPath()] = info.GetBinding()
 		}
 		if info.GetOnlyBinding() {
