@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -87,6 +88,21 @@ func TestStrangersWait(t *testing.T) {
 				t.Errorf("%v: %d after %s", refusal.Code, w.Code, took)
 			}
 		})
+	}
+}
+
+// TestLongHostsCostNothing: the broker would pay for the bytes of such a host with the rate that all its agents share.
+func TestLongHostsCostNothing(t *testing.T) {
+	for _, host := range []string{strings.Repeat("\xff", 200), strings.Repeat("a", 254)} {
+		r := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/", nil)
+		r.RequestURI = "/" + host + "/v1/"
+		r.Header.Set(agentHeader, "token")
+		r.Header.Set("Authorization", "Bearer "+placeholder)
+		w := httptest.NewRecorder()
+		New(Config{Vault: &counter{refusal: &client.Error{Code: codes.PermissionDenied}}}).ServeHTTP(w, r)
+		if w.Code != http.StatusBadRequest {
+			t.Errorf("the cluster was asked: %d", w.Code)
+		}
 	}
 }
 

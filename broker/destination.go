@@ -3,6 +3,7 @@ package broker
 import (
 	"net/http"
 	"net/url"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -25,6 +26,9 @@ func badURL(message string) error {
 
 var errRawPath = badURL("the URL's path has characters that must be percent-encoded")
 
+// hostAndPort bounds what goes to the cluster. ToLower makes three bytes of each that is no UTF-8, and the broker pays for those.
+var hostAndPort = regexp.MustCompile(`^[A-Za-z0-9._-]{1,253}(:[^/]{0,5})?$`)
+
 // parseDestination reads /HOST[:PORT]/PATH[?QUERY].
 func parseDestination(uri string) (destination, error) {
 	uri, query, _ := strings.Cut(uri, "?")
@@ -36,6 +40,9 @@ func parseDestination(uri string) (destination, error) {
 		return destination{}, badURL("the URL's path must be /HOST/PATH, such as /api.openai.com/v1/models")
 	}
 	host, path, _ := strings.Cut(rest, "/")
+	if !hostAndPort.MatchString(host) {
+		return destination{}, badURL("the URL's path must begin with a host in ASCII, such as /api.openai.com/v1/models")
+	}
 	to := destination{host: strings.ToLower(host), port: 443, path: "/" + path}
 	if name, port, ok := strings.Cut(to.host, ":"); ok {
 		n, err := strconv.ParseUint(port, 10, 16)
@@ -43,9 +50,6 @@ func parseDestination(uri string) (destination, error) {
 			return destination{}, badURL("the port after the host must be 1 to 65535")
 		}
 		to.host, to.port = name, uint32(n)
-	}
-	if to.host == "" {
-		return destination{}, badURL("the URL's path must begin with a host, such as /api.openai.com/v1/models")
 	}
 	if u, err := to.url(); err != nil || u.EscapedPath() != to.path {
 		return destination{}, errRawPath
