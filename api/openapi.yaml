@@ -27,7 +27,7 @@ paths:
         - {name: page_size, in: query, schema: {type: integer, minimum: 0}}
         - {name: page_token, in: query, schema: {type: string}}
         - {name: include_deleted, in: query, schema: {type: boolean}}
-        - {name: overdue, in: query, description: Only those whose rotation is overdue., schema: {type: boolean}}
+        - {name: overdue, in: query, description: "Only those whose rotation is overdue. An operator who names no scope gets those of all scopes.", schema: {type: boolean}}
       responses:
         "200":
           description: Metadata, never values.

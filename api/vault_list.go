@@ -21,23 +21,25 @@ func (v *vaultService) List(ctx context.Context, req *hexrv1.ListRequest) (*hexr
 	if err != nil {
 		return nil, invalid("prefix: " + err.Error())
 	}
-	scope, err := readScope(c, req.GetScope())
-	if err != nil {
-		return nil, err
+	scope, allOverdue := "", req.GetOverdue() && req.GetScope() == "" && c.caller.Class == fsm.ClassOperator
+	if !allOverdue {
+		if scope, err = readScope(c, req.GetScope()); err != nil {
+			return nil, err
+		}
 	}
 	pages := pageTokens{v.replica.Keys(), "list\x00" + c.caller.ID + "\x00" + prefix + "\x00" + scope}
 	after, err := pages.open(req.GetPageToken())
 	if err != nil {
 		return nil, err
 	}
-	r, _, err := v.replica.decideAndApply(ctx, &fsmpb.Access{Op: &fsmpb.Access_List{List: &fsmpb.List{Prefix: prefix, Scope: scope}}})
+	r, _, err := v.replica.decideAndApply(ctx, &fsmpb.Access{Op: &fsmpb.Access_List{List: &fsmpb.List{Prefix: prefix, Scope: scope, AllOverdue: allOverdue}}})
 	if err != nil {
 		return nil, err
 	}
 	q := fsm.ListQuery{
 		TrustDomain: v.replica.trustDomain, Scopes: r.GetListGrant().GetScopes(), Prefix: prefix, After: after,
 		Limit: pageSize(req.GetPageSize()), IncludeDeleted: req.GetIncludeDeleted(),
-		Overdue: req.GetOverdue(),
+		Overdue: req.GetOverdue(), AllOverdue: allOverdue,
 	}
 	var page fsm.ListPage
 	err = v.scans.Run(ctx, c.permit, func() (_ int, err error) {

@@ -11,7 +11,7 @@ import (
 // for each new path, and that counts as one access, so a page of the longest paths must be small.
 const pagePaths = 32
 
-// directory is a scope's ordered set of paths: those of its records that are present,
+// directory is a scope's ordered set of paths: those of its records that are listed,
 // deleted ones too. It is a B+tree, so that a put changes one page, a listing by prefix
 // reads the pages that it shows, and each row is small however many paths there are.
 type directory struct {

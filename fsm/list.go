@@ -13,7 +13,16 @@ import (
 
 // list only grants the scopes. The node that was asked then reads the listing from its own store, at this entry or a later
 // one.
-func (x *access) list(op *fsmpb.List) *fsmpb.Result { return x.grantScopes(op.GetScope()) }
+func (x *access) list(op *fsmpb.List) *fsmpb.Result {
+	if !op.GetAllOverdue() {
+		return x.grantScopes(op.GetScope())
+	}
+	x.detail = "all that are overdue"
+	if x.caller.Class != ClassOperator {
+		return denied()
+	}
+	return listGrant()
+}
 
 // grantScopes grants the scope given, or all that an agent reads, the narrowest first.
 func (x *access) grantScopes(scope string) *fsmpb.Result {
@@ -44,6 +53,7 @@ type ListQuery struct {
 	After          string // Next of the page before
 	Limit          int
 	IncludeDeleted bool
+	AllOverdue     bool // the overdue secrets of all scopes; Scopes is empty
 	Overdue        bool // only those whose rotation is overdue
 }
 
@@ -81,6 +91,9 @@ func parseListKey(s string) (listKey, error) {
 
 // List reads one page. Which scopes it may read was decided in the log.
 func List(ctx context.Context, r Rows, q ListQuery) (ListPage, error) {
+	if q.AllOverdue {
+		return listOverdue(r, q), nil
+	}
 	after, err := parseListKey(q.After)
 	if err != nil {
 		return ListPage{}, err
@@ -150,11 +163,8 @@ func (l lister) secret(p listKey) *fsmpb.Secret {
 	if err != nil {
 		return nil
 	}
-	r := &record{key: recordKey(l.r, scope, p.path), scope: scope, path: p.path, head: &fsmpb.Head{}}
-	if !l.r.Get(TableHead, r.key, r.head) {
-		return nil
-	}
-	if !r.standing().undeleted && !l.q.IncludeDeleted || l.q.Overdue && !r.head.GetOverdue() {
+	r := readRecord(l.r, recordKey(l.r, scope, p.path), l.q.TrustDomain)
+	if r == nil || !r.standing().undeleted && !l.q.IncludeDeleted || l.q.Overdue && !r.head.GetOverdue() {
 		return nil
 	}
 	return r.metadata(l.r)

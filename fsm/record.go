@@ -55,12 +55,14 @@ func (x *access) recordToRead(s Scope, path string) *record {
 }
 
 // recordOf reads a record by its key. It returns nil if there is none.
-func (x *access) recordOf(key []byte) *record {
+func (x *access) recordOf(key []byte) *record { return readRecord(x.t, key, x.st.TrustDomain) }
+
+func readRecord(t Rows, key []byte, trustDomain string) *record {
 	var h fsmpb.Head
-	if !x.t.Get(TableHead, key, &h) {
+	if !t.Get(TableHead, key, &h) {
 		return nil
 	}
-	s, err := parseFullScope(h.GetScope(), x.st.TrustDomain)
+	s, err := parseFullScope(h.GetScope(), trustDomain)
 	if err != nil {
 		return nil
 	}

@@ -26,17 +26,17 @@ func (x *access) scheduleRotation(r *record) {
 	x.expire(r.head.DueAt, rotationDue(r))
 }
 
-// unscheduleRotation takes the next rotation out of the queue, or out of the count of overdue ones.
+// unscheduleRotation takes the next rotation out of the queue, or out of the overdue ones.
 func (x *access) unscheduleRotation(r *record) {
 	switch {
 	case r.head.GetDueAt() == 0:
 		return
 	case r.head.GetOverdue():
-		x.st.Overdue--
+		x.setOverdue(r, false)
 	default:
 		x.t.Delete(TableExpiry, expiryKey(x.t, r.head.GetDueAt(), fsmpb.Expiry_KIND_ROTATION, r.key))
 	}
-	r.head.DueAt, r.head.Overdue = 0, false
+	r.head.DueAt = 0
 }
 
 func rotationDue(r *record) *fsmpb.Expiry {
@@ -49,8 +49,7 @@ func (x *access) fallDue(key []byte) {
 	if r == nil || r.head.GetDueAt() == 0 || r.head.GetDueAt() > x.st.Time || r.head.GetOverdue() {
 		return
 	}
-	r.head.Overdue = true
-	x.st.Overdue++
+	x.setOverdue(r, true)
 	x.save(r)
 	x.logChange(r, fsmpb.Change_KIND_OVERDUE, r.current())
 }

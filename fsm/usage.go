@@ -4,7 +4,7 @@ import (
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
 
-// usage is a number of present records and the bytes of their kept versions, or a change to both. Agents and tenants have quotas on
+// usage is a number of listed records and the bytes of their kept versions, or a change to both. Agents and tenants have quotas on
 // it.
 type usage struct{ secrets, bytes int64 }
 
@@ -38,7 +38,8 @@ func add(n uint64, d int64) uint64 {
 	return n + uint64(d)
 }
 
-// room reports whether the scope's agent and tenant may hold that much more.
+// room reports whether the scope's agent and tenant may hold that much more. The agent's quota doesn't bind provisioners: otherwise an
+// agent could fill it, and keep them from replacing its key.
 func (x *access) room(s Scope, secrets, bytes uint64) bool {
 	agent, tenant := x.usageKeys(s)
 	fits := func(key []byte, maxSecrets, maxBytes uint64) bool {
@@ -46,7 +47,7 @@ func (x *access) room(s Scope, secrets, bytes uint64) bool {
 		x.t.Get(TableUsage, key, &u)
 		return u.GetSecrets()+secrets <= maxSecrets && u.GetBytes()+bytes <= maxBytes
 	}
-	if agent != nil && !fits(agent, x.st.Settings.GetAgentSecretsMax(), x.st.Settings.GetAgentBytesMax()) {
+	if agent != nil && x.caller.Class != ClassProvisioner && !fits(agent, x.st.Settings.GetAgentSecretsMax(), x.st.Settings.GetAgentBytesMax()) {
 		return false
 	}
 	return fits(tenant, x.st.Settings.GetTenantSecretsMax(), x.st.Settings.GetTenantBytesMax())

@@ -1,6 +1,8 @@
 package fsm_test
 
 import (
+	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -287,6 +289,43 @@ func TestQuota(t *testing.T) {
 	b.One(otherID, put("c", "spiffe://hexr.cloud/agent/acme/other/*", "v"), ok)
 	b.One(mainID, destroy("a", agentScope, 0), ok)
 	b.One(mainID, put("c", agentScope, "v"), ok)
+	b.One(provID, put("key", agentScope, "v"), ok) // an agent can't keep a provisioner out
+	set("tenant_secrets_max", "4")
+	b.One(provID, put("more", agentScope, "v"), fsmpb.Outcome_OUTCOME_QUOTA)
+}
+
+// TestAllOverdue: an operator finds overdue secrets without knowing their scopes, and nobody else may ask for that.
+func TestAllOverdue(t *testing.T) {
+	b := newCluster(t)
+	const many = 70 // more than a page of the directory
+	for i := range many {
+		a := put("k", fmt.Sprintf("spiffe://hexr.cloud/agent/acme/bot/p%d", i), "v")
+		a.GetPut().Rotation = new(int64(time.Hour))
+		b.One(mainID, a, ok)
+	}
+	b.Now += int64(2 * time.Hour)
+	b.One(nodeID, sweep(), ok)
+	b.One(mainID, put("k", "spiffe://hexr.cloud/agent/acme/bot/p0", "new"), ok)
+	b.One(mainID, del("k", "spiffe://hexr.cloud/agent/acme/bot/p1"), ok)
+	all := func() *fsmpb.Access {
+		return &fsmpb.Access{Op: &fsmpb.Access_List{List: &fsmpb.List{AllOverdue: true}}}
+	}
+	b.One(operID, all(), ok)
+	b.One(provID, all(), no)
+	b.One(mainID, all(), no)
+	var scopes []string
+	for q := (fsm.ListQuery{AllOverdue: true, Limit: 9}); ; {
+		page := b.list(q)
+		for _, s := range page.Secrets {
+			scopes = append(scopes, s.GetScope())
+		}
+		if q.After = page.Next; q.After == "" {
+			break
+		}
+	}
+	if distinct := slices.Compact(slices.Sorted(slices.Values(scopes))); len(scopes) != many-2 || len(distinct) != many-2 {
+		t.Errorf("overdue are %v", scopes)
+	}
 }
 
 // TestReleasedValuesAreBounded: however many large values the gets of one entry ask for, the leader has 64 MiB of them in

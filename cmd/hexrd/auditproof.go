@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"strconv"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -108,7 +109,8 @@ their signatures: then no node can have made the proof up later.`,
 				if by.file != "" {
 					who += ", and so have the witnesses"
 				}
-				if _, err := fmt.Fprintf(o.w, "this access is one of the %d that %s\n", c.Size, who); err != nil {
+				if _, err := fmt.Fprintf(o.w, "this access is one of the %d that %s. It was at %s\n",
+					c.Size, who, shown.GetTime().AsTime().Format(time.RFC3339)); err != nil {
 					return err
 				}
 			}

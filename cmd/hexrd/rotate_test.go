@@ -208,6 +208,7 @@ func TestWatchAndRotateCommands(t *testing.T) {
 	if got := s.run(bot, 0, "list", "--overdue", "-o", "json").output(); !strings.Contains(got, `"path":"db/password"`) || strings.Contains(got, "elsewhere") {
 		t.Errorf("overdue: %s", got)
 	}
+	s.says("/hexr/operator/ann", 0, "db/password", "list", "--overdue")
 	s.input("second").run(bot, 0, "rotate", "db/password", "--grace", "1h", "--verify", "grep -qx second")
 	if e := next("rotate"); e["version"] != 2.0 {
 		t.Errorf("%v", e)

@@ -148,7 +148,7 @@ func problems(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) []string {
 		}
 	}
 	if n := s.GetRotationsOverdue(); n > 0 {
-		found = append(found, fmt.Sprintf("%d rotations are overdue: `hexrd list --overdue` shows agents theirs, and operators those of an --agent or --tenant", n))
+		found = append(found, fmt.Sprintf("%d rotations are overdue: `hexrd list --overdue` shows an agent its own, and an operator all", n))
 	}
 	return found
 }

@@ -95,7 +95,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $value }} secrets should have been rotated."
-          description: "`hexrd list --overdue --agent TENANT/AGENT` names an agent's, with --tenant TENANT a tenant's."
+          description: "An operator's `hexrd list --overdue` names them."
 
       - alert: HexrdUnknownIdentities
         expr: sum by (job) (increase(hexrd_api_calls_total{answer="UNKNOWN_IDENTITY"}[10m])) > 0

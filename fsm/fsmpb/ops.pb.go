@@ -584,7 +584,8 @@ func (x *Use) GetUrlPath() string {
 type List struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Prefix        string                 `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
-	Scope         string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"` // empty: all scopes that the caller reads (agents only)
+	Scope         string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`                              // empty: all scopes that the caller reads (agents only)
+	AllOverdue    bool                   `protobuf:"varint,3,opt,name=all_overdue,json=allOverdue,proto3" json:"all_overdue,omitempty"` // in place of a scope: the overdue secrets of all scopes (operators only)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -631,6 +632,13 @@ func (x *List) GetScope() string {
 		return x.Scope
 	}
 	return ""
+}
+
+func (x *List) GetAllOverdue() bool {
+	if x != nil {
+		return x.AllOverdue
+	}
+	return false
 }
 
 type Delete struct {
@@ -4398,10 +4406,12 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\x06method\x18\x03 \x01(\tR\x06method\x12\x12\n" +
 	"\x04host\x18\x04 \x01(\tR\x04host\x12\x12\n" +
 	"\x04port\x18\x05 \x01(\rR\x04port\x12\x19\n" +
-	"\burl_path\x18\x06 \x01(\tR\aurlPath\"4\n" +
+	"\burl_path\x18\x06 \x01(\tR\aurlPath\"U\n" +
 	"\x04List\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n" +
-	"\x05scope\x18\x02 \x01(\tR\x05scope\"2\n" +
+	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x1f\n" +
+	"\vall_overdue\x18\x03 \x01(\bR\n" +
+	"allOverdue\"2\n" +
 	"\x06Delete\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\"4\n" +

@@ -10,8 +10,8 @@ import (
 	"github.com/hexrdev/hexrd/audit"
 )
 
-// Summary counts audit rows as they come, oldest first. What it keeps grows with the secrets and callers that there
-// are, not with the rows.
+// Summary counts audit rows as they come, oldest first. What it keeps grows with the callers, and with the secrets that
+// they have used, also destroyed ones.
 type Summary struct {
 	since   time.Time
 	uses    map[use]*useCount
