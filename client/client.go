@@ -117,7 +117,7 @@ func call[R any](ctx context.Context, c *Client, do func(context.Context, grpc.C
 	if last := time.Now().Add(hexrv1.RetryFor); end.After(last) {
 		end = last
 	}
-	pauses, stayed := 0, false
+	pauses, nodesTried, stayed := 0, 1, false
 	var noLeader error
 	for try := 0; ; try++ {
 		n := c.members.node()
@@ -128,13 +128,18 @@ func call[R any](ctx context.Context, c *Client, do func(context.Context, grpc.C
 		case reasonUnreachable:
 			err = cmp.Or(noLeader, err)
 		}
-		if err == nil || !retriable(err) || ctx.Err() != nil || try >= c.cfg.Retries || noQuorum(err) && time.Since(begin) >= c.cfg.quorumWait {
+		if err == nil || !retriable(err) || ctx.Err() != nil || try >= c.cfg.Retries {
+			return resp, err
+		}
+		// A node that is cut off says the same as one of a cluster without a quorum. So it takes most nodes to tell.
+		if noQuorum(err) && time.Since(begin) >= c.cfg.quorumWait && nodesTried > c.members.count()/2 {
 			return resp, err
 		}
 		// A node that lost its leader during the call soon knows the new one, while the next node
 		// may be the leader that was lost. So the client tries the same node once more.
 		if stayed = reasonOf(err) == reasonUnknown && !stayed; !stayed {
 			c.members.leave(n)
+			nodesTried++
 		}
 		wait := time.Duration(0) // until every node was asked once
 		if try >= c.members.count()-1 {

@@ -56,7 +56,7 @@ type Config struct {
 
 // quorumWait is how long a call is retried while no node knows a leader, or no node can be reached. It allows two tries in the
 // first case, since each node waits two seconds for a leader, and three tries of dialTimeout in the second. Either way the caller
-// gets an error within five seconds.
+// of three nodes gets an error within five seconds.
 const quorumWait = 3600 * time.Millisecond
 
 // Validate says what is missing.

@@ -84,6 +84,26 @@ func TestOneNodeOfThreeAnswers(t *testing.T) {
 	}
 }
 
+// TestCutOffNodesAreNoLostQuorum: the client is at a minority that has lost the others, which takes those nodes seconds to say.
+func TestCutOffNodesAreNoLostQuorum(t *testing.T) {
+	for nodes, answers := range map[int][]string{3: {"OUTCOME_UNKNOWN", "NO_LEADER"}, 5: {"NO_LEADER", "NO_LEADER"}} {
+		synctest.Test(t, func(t *testing.T) {
+			c := &Client{cfg: Config{}.withDefaults(), members: newMembers(make([]*node, nodes), 0)}
+			try := -1
+			_, err := call(t.Context(), c, func(ctx context.Context, _ grpc.ClientConnInterface) (any, error) {
+				if try++; try == len(answers) {
+					return nil, nil
+				}
+				sleep.For(ctx, 2*time.Second)
+				return nil, &Error{Code: codes.Unavailable, Reason: answers[try]}
+			})
+			if err != nil {
+				t.Errorf("of %d nodes: %v", nodes, err)
+			}
+		})
+	}
+}
+
 // TestTriesEndInTime: a change is not sent again for longer than the cluster remembers it,
 // whatever its caller allows.
 func TestTriesEndInTime(t *testing.T) {

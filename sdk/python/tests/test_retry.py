@@ -79,6 +79,17 @@ def test_a_silent_minority_is_no_lost_quorum(monkeypatch: pytest.MonkeyPatch) ->
         tries.pause(silent)
 
 
+def test_a_node_that_is_cut_off_is_no_lost_quorum(monkeypatch: pytest.MonkeyPatch) -> None:
+    now = [100.0]
+    monkeypatch.setattr("hexr._retry.time.monotonic", lambda: now[0])
+    tries = Tries(Nodes(NODES), Budget(), 30.0, quorum_wait=2.5)
+    cut_off = tries.node
+    for reason in ("OUTCOME_UNKNOWN", "NO_LEADER"):
+        now[0] += 2.5
+        tries.pause(UnavailableError("no", reason=reason))
+    assert tries.node != cut_off
+
+
 def test_no_quorum_is_said_soon(monkeypatch: pytest.MonkeyPatch) -> None:
     now = [100.0]
     monkeypatch.setattr("hexr._retry.time.monotonic", lambda: now[0])

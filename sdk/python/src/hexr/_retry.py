@@ -80,6 +80,7 @@ class Tries:
         self.deadline = time.monotonic() + (min(timeout, RETRY_FOR) if mutation else timeout)
         self._quorum_wait = quorum_wait
         self._failed = 0
+        self._nodes_left = 0
         self.begin()
         self._stayed = False
         self._no_leader: HexrError | None = None
@@ -106,9 +107,11 @@ class Tries:
         if not self._stayed:
             self._nodes.failed(self.node)
             self.node = self._nodes.addresses[0]
+            self._nodes_left += 1
         nodes = len(self._nodes.addresses)
         everywhere = err.reason == NOT_A_NODE and self._failed > nodes
-        no_quorum = err.reason == "NO_LEADER" or (err.reason == NOT_REACHED and self._failed > nodes // 2)
+        # A node that is cut off says the same as one of a cluster without a quorum. So it takes most nodes to tell.
+        no_quorum = err.reason in ("NO_LEADER", NOT_REACHED) and self._nodes_left > nodes // 2
         if everywhere or (no_quorum and time.monotonic() >= self._no_quorum_after):
             raise self._last(err)
         pause = self._budget.take()
