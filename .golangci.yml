@@ -24,6 +24,10 @@ linters:
           disabled: true
     depguard: # of our own packages, each part may import only what its allow list names
       rules:
+        harness:
+          files: ["$all", "!$test", "!**/internal/testcluster/*.go"]
+          deny:
+            - {pkg: github.com/hexrdev/hexrd/internal/testcluster, desc: "it imports server, and is for tests"}
         fsm:
           files: ["**/fsm/*.go", "**/fsm/binding/*.go", "**/fsm/settings/*.go", "!$test"]
           list-mode: lax
@@ -46,7 +50,7 @@ linters:
           list-mode: lax
           allow: [github.com/hexrdev/hexrd/seal/sealpb, github.com/hexrdev/hexrd/internal/]
           deny:
-            - {pkg: github.com/hexrdev/hexrd, desc: "leaves import only small internal packages"}
+            - {pkg: github.com/hexrdev/hexrd, desc: "leaves import only internal packages"}
         node:
           files: ["**/node/*.go"]
           list-mode: lax

@@ -46,11 +46,13 @@ var (
 		"an operator changed what this identity is taken for: try again, as what it is now")
 	errRowsRemoved = refusal.New(codes.NotFound, "ROWS_REMOVED",
 		"the nodes removed these audit rows, since an archive has them: read them there, as with `hexrd audit query --archive PLACE`")
-	errDenied  = refusal.New(codes.PermissionDenied, "DENIED", "this identity may not do that there: check the scope. An agent also hears this where only another of its processes has the secret")
+	errDenied = refusal.New(codes.PermissionDenied, "DENIED", "this identity may not do that there: check the scope. "+
+		"An agent also hears this where only another of its processes has the secret, and when a process other than main destroys one of the agent's")
 	errBlocked = refusal.New(codes.PermissionDenied, "BLOCKED", "this identity is blocked: ask an operator")
 
 	errNotFound = refusal.New(codes.NotFound, "NOT_FOUND", "this identity sees no such secret or version: `hexrd list` shows the paths")
-	errQuota    = refusal.New(codes.ResourceExhausted, "QUOTA", "the agent's or the tenant's quota is used up: destroy what is not needed (`hexrd list --deleted` shows all that counts), or ask an operator")
+	errQuota    = refusal.New(codes.ResourceExhausted, "QUOTA", "the agent's or the tenant's quota is used up: destroy what is not needed, or ask an operator. "+
+		"Old versions count, and so does what other processes put, and what only `hexrd list --deleted` shows")
 	errConflict = refusal.New(codes.Aborted, "VERSION_CONFLICT", "the present state is not the expected one: read it again, then decide")
 )
 

@@ -66,7 +66,7 @@ var reasonRefusals = map[fsmpb.Reason]*refusal.Error{
 		"with no space at either end: is it too short, or does it have curly quotes or a line break? `hexrd put --broker none` lets agents read it instead"),
 	fsmpb.Reason_REASON_DELETED: errNotFound.With("this secret is deleted: undelete it, or put it again. Until it is destroyed, it hides those of broader scopes"),
 	fsmpb.Reason_REASON_CURRENT_GONE: errNotFound.With("the current version was destroyed or has expired: put the secret again. " +
-		"While earlier versions are left, it hides those of broader scopes: `hexrd destroy --all` ends that"),
+		"While earlier versions are left, it hides those of broader scopes: `hexrd versions` shows them"),
 	fsmpb.Reason_REASON_NOT_DELETED: errConflict.With("this secret is not deleted, and a destroyed version can't come back: put the value again"),
 	fsmpb.Reason_REASON_NOT_IN_SCOPE: errNotFound.With("the scope has no such secret: a change looks only in the scope that it names, by default the agent's. " +
 		"`hexrd list` shows paths and scopes"),

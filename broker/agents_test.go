@@ -71,7 +71,7 @@ func TestStrangersWait(t *testing.T) {
 		{Code: codes.PermissionDenied, Reason: "BLOCKED"}:          http.StatusForbidden,
 		{Code: codes.InvalidArgument, Reason: "INVALID_ARGUMENT"}:  http.StatusBadRequest,
 		{Code: codes.Canceled}:                                     http.StatusServiceUnavailable,
-		{Code: codes.Internal}:                                     http.StatusServiceUnavailable, // gRPC can't send a token that is no UTF-8
+		{Code: codes.Internal}:                                     http.StatusServiceUnavailable,
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, hangUp := context.WithCancel(t.Context())

@@ -32,8 +32,8 @@ var hostAndPort = regexp.MustCompile(`^[A-Za-z0-9._-]{1,253}(:[^/]{0,5})?$`)
 // parseDestination reads /HOST[:PORT]/PATH[?QUERY].
 func parseDestination(uri string) (destination, error) {
 	uri, query, _ := strings.Cut(uri, "?")
-	if _, err := url.ParseQuery(query); err != nil { // services differ in how they read it, and net/http would drop such fields
-		return destination{}, badURL("the URL's query has a ; or a % that must be percent-encoded")
+	if _, err := url.ParseQuery(query); err != nil || strings.Contains(query, "#") { // services differ in how they read it, and net/http would drop such fields
+		return destination{}, badURL("the URL's query has a ;, a # or a % that must be percent-encoded")
 	}
 	rest, ok := strings.CutPrefix(uri, "/")
 	if !ok {

@@ -29,14 +29,14 @@ func basic(user, host string) *hexrv1.Target {
 	return &hexrv1.Target{Host: host, Place: hexrv1.Place_BASIC, Name: user}
 }
 
-// Presets are all of them, by name.
+// Presets are all of them, by name. GROQ_API_BASE is left out, since LiteLLM and LangChain expect different paths in it.
 var Presets = []Preset{
 	{"anthropic", []string{"ANTHROPIC_API_KEY"}, []string{"ANTHROPIC_BASE_URL", "ANTHROPIC_API_URL"}, "", []*hexrv1.Target{inHeader("x-api-key", "api.anthropic.com", "/v1")}},
 	{"brave", []string{"BRAVE_API_KEY"}, nil, "", []*hexrv1.Target{inHeader("X-Subscription-Token", "api.search.brave.com", "/res")}},
 	{"gemini", []string{"GEMINI_API_KEY"}, []string{"GOOGLE_GEMINI_BASE_URL"}, "", []*hexrv1.Target{inHeader("x-goog-api-key", "generativelanguage.googleapis.com", "")}},
 	{"github", []string{"GITHUB_TOKEN", "GH_TOKEN"}, nil, "", []*hexrv1.Target{bearer("api.github.com", ""), basic("x-access-token", "github.com")}},
 	{"gitlab", []string{"GITLAB_TOKEN"}, nil, "", []*hexrv1.Target{inHeader("PRIVATE-TOKEN", "gitlab.com", "/api/v4")}},
-	{"groq", []string{"GROQ_API_KEY"}, []string{"GROQ_BASE_URL", "GROQ_API_BASE"}, "", []*hexrv1.Target{bearer("api.groq.com", "")}},
+	{"groq", []string{"GROQ_API_KEY"}, []string{"GROQ_BASE_URL"}, "", []*hexrv1.Target{bearer("api.groq.com", "")}},
 	{"huggingface", []string{"HF_TOKEN"}, nil, "", []*hexrv1.Target{bearer("huggingface.co", ""), bearer("router.huggingface.co", "")}},
 	{"linear", []string{"LINEAR_API_KEY"}, nil, "", []*hexrv1.Target{inHeader("Authorization", "api.linear.app", "/graphql")}},
 	{"mistral", []string{"MISTRAL_API_KEY"}, nil, "", []*hexrv1.Target{bearer("api.mistral.ai", "/v1")}},

@@ -13,7 +13,7 @@ const pagePaths = 32
 
 // directory is a scope's ordered set of paths: those of its records that are listed,
 // deleted ones too. It is a B+tree, so that a put changes one page, a listing by prefix
-// reads the pages that it shows, and each row is small however many paths there are.
+// reads the pages that it shows, and each row is small however many paths there are. overdue.go uses one for record keys.
 type directory struct {
 	t   Tx
 	key []byte

@@ -45,7 +45,7 @@ func (x *access) room(s Scope, secrets, bytes uint64) bool {
 	fits := func(key []byte, maxSecrets, maxBytes uint64) bool {
 		var u fsmpb.Usage
 		x.t.Get(TableUsage, key, &u)
-		return u.GetSecrets()+secrets <= maxSecrets && u.GetBytes()+bytes <= maxBytes
+		return (secrets == 0 || u.GetSecrets()+secrets <= maxSecrets) && u.GetBytes()+bytes <= maxBytes
 	}
 	if agent != nil && x.caller.Class != ClassProvisioner && !fits(agent, x.st.Settings.GetAgentSecretsMax(), x.st.Settings.GetAgentBytesMax()) {
 		return false

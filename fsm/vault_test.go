@@ -290,6 +290,7 @@ func TestQuota(t *testing.T) {
 	b.One(mainID, destroy("a", agentScope, 0), ok)
 	b.One(mainID, put("c", agentScope, "v"), ok)
 	b.One(provID, put("key", agentScope, "v"), ok) // an agent can't keep a provisioner out
+	b.One(mainID, put("c", agentScope, "v2"), ok)
 	set("tenant_secrets_max", "4")
 	b.One(provID, put("more", agentScope, "v"), fsmpb.Outcome_OUTCOME_QUOTA)
 }

@@ -64,7 +64,7 @@ func TestShares(t *testing.T) {
 	if _, err := opened.Unwrap(t.Context(), wrapped); !errors.Is(err, ErrWrongWrapper) || other == public {
 		t.Errorf("another recovery key: %v", err)
 	}
-	if some, err := ParseShares(shares[0].String() + shares[1].String()); err != nil || len(some) != 2 {
+	if some, err := ParseShares(shares[0].String() + shares[1].String() + "# share 3\n" + shares[2].String()); err != nil || len(some) != 3 {
 		t.Errorf("two files without a line break at their ends: %d shares, %v", len(some), err)
 	}
 	typo := []byte(shares[0].String())

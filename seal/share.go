@@ -43,6 +43,7 @@ func (s Share) isWhole() bool        { return s.sum() == [4]byte(s[shareSize-sha
 func ParseShares(text string) ([]Share, error) {
 	var shares []Share
 	for line := range strings.Lines(text) {
+		line, _, _ = strings.Cut(line, "#") // the comment above the next share
 		encoded, ok := strings.CutPrefix(strings.TrimSpace(line), sharePrefix)
 		if !ok {
 			continue

@@ -63,7 +63,7 @@ func beginRestore(dir string) (before []string, lock *os.File, err error) {
 	}
 	wasKilled := membership.IsRestoring(dir) && !keyring.File{Dir: dir}.Exists()
 	if len(names) > len(before) && !wasKilled {
-		return nil, nil, fmt.Errorf("%s is not empty: name an empty directory. If it holds only a restore or an init that you don't want, stop the node and move it away. "+
+		return nil, nil, fmt.Errorf("%s is not empty: name an empty directory. If it holds only a restore or an init that you don't want, stop the node, move it away, and start the node again. "+
 			"If it holds a node that survived, `hexrd recover` shows when its log ends: restore only a backup that is later than that", dir)
 	}
 	lock, err = durable.Lock(filepath.Join(dir, membership.RestoringFile))

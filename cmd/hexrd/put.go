@@ -88,7 +88,7 @@ func onePath(_ *cobra.Command, args []string) error {
 	case len(args) == 0:
 		return errors.New("name the secret's path")
 	case len(args) > 1 || strings.Contains(args[0], "="):
-		return errors.New("one path only; a value is never an argument: give it with --file or on standard input")
+		return errors.New("one path only, and a value is never an argument: put and rotate take it from --file or standard input")
 	}
 	return nil
 }

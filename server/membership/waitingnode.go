@@ -187,8 +187,8 @@ func (w *WaitingNode) reason(why error) string {
 	case why != nil:
 		return fmt.Sprintf("not a member of any cluster yet: %v", why)
 	case len(w.join.Addresses) > 0:
-		return fmt.Sprintf("not a member of any cluster yet, and neither are %s: run `hexrd init --addr %s` on an operator's machine "+
-			"to begin a new one here, or `hexrd restore` a backup", strings.Join(w.join.Addresses, ", "), w.local.Address)
+		return fmt.Sprintf("not a member of any cluster yet, and neither are %s. If there was one, `hexrd restore` a backup. "+
+			"To begin a new one here, run `hexrd init --addr %s` on an operator's machine", strings.Join(w.join.Addresses, ", "), w.local.Address)
 	}
 	return fmt.Sprintf("not a member of any cluster yet: run `hexrd init --addr %s` on an operator's machine to begin one here, "+
 		"start this node with --join to join one, or `hexrd restore` a backup", w.local.Address)

@@ -14,7 +14,7 @@ def search(query: str, SEARCH_KEY: str) -> str:
 
 
 def main(question: str) -> str:
-    model = ChatOpenAI(model="gpt-4o", api_key=vault.provider("OPENAI_API_KEY"))
+    model = ChatOpenAI(model="gpt-4o", api_key=vault.provider("OPENAI_API_KEY"), stream_usage=True)
     agent = create_agent(model, tools=[search])
     return agent.invoke({"messages": [{"role": "user", "content": question}]})["messages"][-1].content
 

@@ -371,7 +371,7 @@ def all_or_error(results: Mapping[str, Secret | HexrError], optional: Collection
     first = errors[(denied or failed or missing)[0]]  # of those that chose the kind
     return kind(
         f"{len(errors)} of {len(results)} secrets can't be had: {len(missing)} not found, {len(denied)} denied, "
-        f"{len(failed)} failed: {first}",
+        f"{len(failed)} failed. Of one of them: {first}",
         code=first.code,
         reason=first.reason,
         request_id=first.request_id,

@@ -25,11 +25,11 @@ def addresses(base_url: str | None) -> tuple[Address, ...]:
 
 
 def address(text: str) -> Address:
-    url = urlsplit(text if "://" in text else f"hexr://{text}")
     try:
+        url = urlsplit(text if "://" in text else f"hexr://{text}")
         host, port = url.hostname, url.port
     except ValueError:
-        host = port = None
+        url, host, port = urlsplit(""), None, None
     if url.scheme == "https":
         port = port or 443
     if url.scheme not in ("https", "hexr") or not host or not port or url.username or url.path.strip("/") or url.query:
