@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"errors"
+	"time"
 
 	"google.golang.org/grpc/codes"
 
@@ -18,13 +19,33 @@ func (v *vaultService) Get(ctx context.Context, req *hexrv1.GetRequest) (*hexrv1
 	if err != nil {
 		return nil, err
 	}
-	r, _, err := v.replica.decide(ctx, a)
+	decided, err := v.decideGets(ctx, []*fsmpb.Access{v.replica.fromCaller(c, a)})
+	if err == nil {
+		err = OutcomeError(decided[0])
+	}
 	if err != nil {
 		return nil, err
 	}
-	resp, err := v.values.open(c, r.GetSecret())
-	c.permit.ChargeBytes(len(resp.GetValue()))
-	return resp, err
+	return v.values.open(c, decided[0].GetSecret())
+}
+
+// getTimeout bounds the wait for a decision on gets. A node that loses its leader gives up well before.
+const getTimeout = 30 * time.Second
+
+// decideGets puts gets through the log, and charges the caller for the values that it grants. It waits even if the caller hangs up:
+// the leader reads and sends those values anyway, and the caller must not get that work for free.
+func (v *vaultService) decideGets(ctx context.Context, gets []*fsmpb.Access) ([]*fsmpb.Result, error) {
+	c := callOf(ctx)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), getTimeout)
+	defer cancel()
+	decided, index, err := v.replica.Do(ctx, gets)
+	size := 0
+	for _, r := range decided {
+		size += int(r.GetSecret().GetSize())
+	}
+	c.permit.ChargeBytes(size)
+	c.decided = index
+	return decided, err
 }
 
 func getAccess(c *call, path, scope string, version uint64) (*fsmpb.Access, error) {
@@ -63,13 +84,11 @@ func (v *vaultService) BatchGet(ctx context.Context, req *hexrv1.BatchGetRequest
 	if len(accesses) == 0 {
 		return &hexrv1.BatchGetResponse{Results: results}, nil
 	}
-	decided, index, err := v.replica.Do(ctx, accesses)
+	decided, err := v.decideGets(ctx, accesses)
 	if err != nil {
 		return nil, err
 	}
-	c.decided = index
 	size := 0
-	defer func() { c.permit.ChargeBytes(size) }()
 	for i, r := range decided {
 		secret, err := (*hexrv1.GetResponse)(nil), OutcomeError(r)
 		if err == nil {

@@ -8,6 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
 
@@ -29,6 +32,53 @@ func TestBatchIsRetriedAsAWhole(t *testing.T) {
 	answer := httptest.NewRecorder()
 	newServer(t, peer, crowded{}).HTTPHandler().ServeHTTP(answer, req)
 	if answer.Code != http.StatusServiceUnavailable || !strings.Contains(answer.Body.String(), "VALUE_NOT_SENT") {
+		t.Errorf("%d: %s", answer.Code, answer.Body)
+	}
+}
+
+// slowLeader is a node whose leader grants large values, but only after the caller has hung up.
+type slowLeader struct{ member }
+
+func (slowLeader) Do(ctx context.Context, accesses []*fsmpb.Access) (results []*fsmpb.Result, index uint64, err error) {
+	for range accesses {
+		results = append(results, fsmpb.Granted(&fsmpb.Result_Secret{Secret: &fsmpb.Secret{Size: 64 << 20}}))
+	}
+	if ctx.Err() != nil {
+		return nil, 0, ctx.Err()
+	}
+	return results, 1, nil
+}
+
+// TestHangingUpSavesNothing: the leader reads and sends a value even if its caller has gone, so that counts for the caller's rate.
+func TestHangingUpSavesNothing(t *testing.T) {
+	peer := Peer{ID: "spiffe://hexr.cloud/agent/acme/bot/main", Kind: "x509", NotAfter: time.Now().Add(time.Hour)}
+	gone, hangUp := context.WithCancel(t.Context())
+	hangUp()
+	for method, req := range map[string]proto.Message{
+		hexrv1.Vault_Get_FullMethodName:      &hexrv1.GetRequest{Path: "k"},
+		hexrv1.Vault_BatchGet_FullMethodName: &hexrv1.BatchGetRequest{Paths: []string{"k"}},
+	} {
+		calls := newServer(t, peer, slowLeader{}).calls
+		permit, _, err := calls.beginCall(peer)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, _, _ = calls.invoke(gone, peer, method, metadata{permit: permit}, req, calls.methods[method].handle.run)
+		permit.Release()
+		if _, _, err := calls.beginCall(peer); err == nil {
+			t.Errorf("%s cost nothing", method)
+		}
+	}
+}
+
+// TestDeleteHasNoBody: a version in a body would be ignored, and all versions destroyed. A chunked body has no length.
+func TestDeleteHasNoBody(t *testing.T) {
+	peer := Peer{ID: "spiffe://hexr.cloud/agent/acme/bot/main", Kind: "x509", NotAfter: time.Now().Add(time.Hour)}
+	req := httptest.NewRequestWithContext(WithPeer(t.Context(), peer), http.MethodDelete, "/v1/secrets/k?destroy=true", strings.NewReader(`{"version":1}`))
+	req.ContentLength = -1
+	answer := httptest.NewRecorder()
+	newServer(t, peer, crowded{}).HTTPHandler().ServeHTTP(answer, req)
+	if answer.Code != http.StatusBadRequest {
 		t.Errorf("%d: %s", answer.Code, answer.Body)
 	}
 }
