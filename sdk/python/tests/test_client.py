@@ -359,3 +359,10 @@ def test_on_other_loops(become: Callable[..., str], agent: str, run: Callable[..
             return await client.get("K")
 
     assert run(main) == "v"
+
+
+def test_more_values_than_one_answer_has_room_for(vault: VaultClient) -> None:
+    values = {f"large/{i}": chr(ord("a") + i % 26) * 65536 for i in range(66)}
+    for path, value in values.items():
+        vault.put(path, value)
+    assert vault.get_many(values) == values

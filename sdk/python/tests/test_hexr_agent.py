@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import contextvars
 import inspect
 from collections.abc import AsyncGenerator, AsyncIterator, Generator, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import pytest
@@ -18,7 +20,10 @@ from hexr import (
     _default,
     hexr_agent,
 )
+from hexr import vault as functions
 from hexr.vault import secrets_batch
+
+from .conftest import BecomeFn
 
 pytestmark = pytest.mark.usefixtures("two_secrets")
 
@@ -38,6 +43,20 @@ def test_agent_on_functions(agent: str) -> None:
     assert main(1) == (1, declared(agent)["name"], "sk-open")
     assert main.__hexr_agent__.metadata["resources"] == ["s3:GetObject"]  # type: ignore[attr-defined]
     assert _context.current() is None
+
+
+def test_a_thread_does_not_become_whichever_agent_runs(agent: str, become: BecomeFn) -> None:
+    """The thread may be left over from the process's other agent."""
+    become(f"{agent},{agent}-other")
+
+    @hexr_agent(**declared(agent))
+    def main() -> None:
+        with ThreadPoolExecutor(1) as pool:
+            with pytest.raises(IdentityError, match="several SVIDs"):
+                pool.submit(functions.get, "OPENAI_API_KEY").result()
+            assert pool.submit(contextvars.copy_context().run, functions.get, "OPENAI_API_KEY").result() == "sk-open"
+
+    main()
 
 
 def test_agent_on_coroutines_and_generators(agent: str) -> None:

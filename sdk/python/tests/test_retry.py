@@ -90,6 +90,14 @@ def test_a_node_that_is_cut_off_is_no_lost_quorum(monkeypatch: pytest.MonkeyPatc
     assert tries.node != cut_off
 
 
+def test_one_bad_certificate_ends_no_call() -> None:
+    tries = Tries(Nodes(NODES), Budget(), 30.0)
+    for _ in range(3):
+        tries.pause(UnavailableError("no", reason="OVERLOADED"))
+        tries.pause(UnavailableError("no", reason="OVERLOADED"))
+        tries.pause(HexrError("no", reason="NOT_A_NODE"))
+
+
 def test_no_quorum_is_said_soon(monkeypatch: pytest.MonkeyPatch) -> None:
     now = [100.0]
     monkeypatch.setattr("hexr._retry.time.monotonic", lambda: now[0])

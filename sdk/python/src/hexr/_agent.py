@@ -5,7 +5,7 @@ from __future__ import annotations
 import functools
 import inspect
 from collections.abc import Callable, Generator
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from typing import Any, TypeVar, cast
 
 from . import _context, _telemetry
@@ -42,6 +42,13 @@ def _check(agent: Agent) -> None:
 
     with _context.entered(agent):
         _identity.source().svid(_context.declare())
+
+
+def _has_one_identity() -> bool:
+    """Only then may a new thread count as the agent that runs. With several, it could be working for any of them."""
+    from . import _identity
+
+    return _identity.known(_identity.ANYBODY) is not None
 
 
 def _wrap(agent: Agent, function: Callable[..., Any], *, check: bool = True) -> Callable[..., Any]:
@@ -89,7 +96,7 @@ def _as(agent: Agent) -> Generator[Step]:
             yield
 
     try:
-        with _context.running(agent):
+        with _context.running(agent) if _has_one_identity() else nullcontext():
             yield step
     except BaseException as err:
         _telemetry.fail(span, type(err).__qualname__)

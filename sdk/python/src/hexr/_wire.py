@@ -153,7 +153,7 @@ def failure(err: Exception, path: str) -> HexrError:
     """An exchange that gave no answer, in our words: httpcore's may quote what was sent."""
     if isinstance(err, NotANode):
         return IdentityError(
-            "the server is not a hexrd node of this process's trust domain: are the addresses right, and is the trust "
+            "the server is not a hexrd node of this process's trust domain: are the addresses right, has its SVID expired, and is the trust "
             "bundle of the Workload API the cluster's? For a cluster of another trust domain set HEXR_TRUST_DOMAIN to that",
             reason=NOT_A_NODE,
             path=path,

@@ -64,7 +64,7 @@ async def _finish(
             lease.check()
             return await transport.call(plan.commit())
         except HexrError as err:  # a new version is needed then; a provisioner reads none
-            if transient(err):  # it may be current by now: another one would be one too many
+            if transient(err) or isinstance(err, RotatingError):  # it may be current by now, or another rotator's
                 raise
     lease.check()
     secret = generated(plan.path, await _tasks.result(generate()))

@@ -41,8 +41,8 @@ class VaultClient:
     base_url: https://host:port of a node, or host:port of several, separated by commas. By default HEXR_ADDR, then
         HEXR_VAULT_URL say.
     tenant: is checked against the identity.
-    timeout: seconds for each call, over all its tries. By default 30, and less than 5 while no node can be reached or
-        none leads.
+    timeout: seconds for each call, over all its tries. By default 30, or until most nodes have shown that there
+        is no quorum.
     cache_ttl: reads are answered from memory for that many seconds, while a watch tells what changes. Such reads are
         in no audit.
 
@@ -144,8 +144,10 @@ class VaultClient:
         """
         results: dict[str, Secret | HexrError] = {}
         for part in _api.batches(paths):
-            answer = self._transport.call(_api.batch(part, scope))
-            results.update(answer)
+            while part:  # an answer has room for at least one value
+                answer = self._transport.call(_api.batch(part, scope))
+                results.update(answer)
+                part = [path for path, r in answer.items() if isinstance(r, HexrError) and r.reason == "BATCH_TOO_LARGE"]
         secrets = _api.all_or_error(results, set(_api.listed(optional)))
         if isinstance(secrets, HexrError):
             self._transport.name_identity(secrets)
