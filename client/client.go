@@ -128,11 +128,7 @@ func call[R any](ctx context.Context, c *Client, do func(context.Context, grpc.C
 		case reasonUnreachable:
 			err = cmp.Or(noLeader, err)
 		}
-		if err == nil || !retriable(err) || ctx.Err() != nil || try >= c.cfg.Retries {
-			return resp, err
-		}
-		// A node that is cut off says the same as one of a cluster without a quorum. So it takes most nodes to tell.
-		if noQuorum(err) && time.Since(begin) >= c.cfg.quorumWait && nodesTried > c.members.count()/2 {
+		if err == nil || !retriable(err) || ctx.Err() != nil || try >= c.cfg.Retries || c.lostQuorum(err, begin, nodesTried) {
 			return resp, err
 		}
 		// A node that lost its leader during the call soon knows the new one, while the next node
@@ -153,6 +149,12 @@ func call[R any](ctx context.Context, c *Client, do func(context.Context, grpc.C
 			return resp, err
 		}
 	}
+}
+
+// lostQuorum reports whether a call is to give up for lack of a quorum. A node that is only cut off says the same as one of a
+// cluster without a quorum, so it takes most nodes to tell.
+func (c *Client) lostQuorum(last error, begin time.Time, nodesTried int) bool {
+	return noQuorum(last) && time.Since(begin) >= c.cfg.quorumWait && nodesTried > c.members.count()/2
 }
 
 // attempt makes one try and cancels it after timeout. It sets no deadline, because gRPC would send

@@ -42,8 +42,8 @@ type Config struct {
 	// TrustDomain is the nodes' trust domain; empty: HEXR_TRUST_DOMAIN, or else the client's own.
 	TrustDomain string
 
-	// Timeout bounds a call whose context has no deadline; 0: 15 s, and less than 5 s while the
-	// cluster has no quorum. No call is tried for longer than hexrv1.RetryFor.
+	// Timeout bounds a call whose context has no deadline; 0: 15 s, or until most nodes have
+	// shown that there is no quorum. No call is tried for longer than hexrv1.RetryFor.
 	Timeout time.Duration
 	// AttemptTimeout bounds one try at one node; 0: 5 s.
 	AttemptTimeout time.Duration
@@ -55,8 +55,8 @@ type Config struct {
 }
 
 // quorumWait is how long a call is retried while no node knows a leader, or no node can be reached. It allows two tries in the
-// first case, since each node waits two seconds for a leader, and three tries of dialTimeout in the second. Either way the caller
-// of three nodes gets an error within five seconds.
+// first case, since each node waits two seconds for a leader, and three tries of dialTimeout in the second. Either way a caller
+// that has the addresses of three nodes gets an error within five seconds. lostQuorum has the other condition.
 const quorumWait = 3600 * time.Millisecond
 
 // Validate says what is missing.

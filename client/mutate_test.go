@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -101,6 +102,26 @@ func TestCutOffNodesAreNoLostQuorum(t *testing.T) {
 				t.Errorf("of %d nodes: %v", nodes, err)
 			}
 		})
+	}
+}
+
+// TestWatchAsksMostNodes: as for a call, a minority that can't be reached is no lost quorum.
+func TestWatchAsksMostNodes(t *testing.T) {
+	var dialled [5]atomic.Bool
+	var nodes []*node
+	for i := range dialled {
+		refuse := func(context.Context) (net.Conn, error) { dialled[i].Store(true); return nil, errors.New("refused") }
+		n, err := newNode(context.WithoutCancel(t.Context()), "gone", refuse, refuse)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer func() { _ = n.Close() }()
+		nodes = append(nodes, n)
+	}
+	c := &Client{cfg: Config{}.withDefaults(), members: newMembers(nodes, 0)}
+	c.cfg.quorumWait = 0
+	if err := c.Watch(t.Context(), WatchOptions{}, nil); !errors.Is(err, ErrUnavailable) || !dialled[2].Load() {
+		t.Errorf("it gave up before the third node: %v", err)
 	}
 }
 

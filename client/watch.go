@@ -43,7 +43,7 @@ func (c *Client) Watch(ctx context.Context, o WatchOptions, fn func(*hexrv1.Watc
 			return w.fnErr
 		case ctx.Err() != nil:
 			return ctx.Err()
-		case !w.mayGoOn(err), !w.begun && noQuorum(err) && time.Since(begin) >= c.cfg.quorumWait:
+		case !w.mayGoOn(err), !w.begun && c.lostQuorum(err, begin, pauses+1):
 			return err
 		}
 		c.members.leave(n)

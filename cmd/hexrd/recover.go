@@ -92,7 +92,7 @@ func recoverNode(ctx context.Context, cfg server.Config, out io.Writer, reason s
 	if unixsocket.Listens(ctx, cfg.AdminSocket) {
 		released, err := unixsocket.Open(ctx, cfg.AdminSocket, http.MethodPost, "/release-files", nil)
 		if err != nil {
-			return fmt.Errorf("the running node does not release its files, so stop it: %w", err)
+			return fmt.Errorf("ask the running node to release its files: %w", err)
 		}
 		defer func() { _ = released.Close() }() // the node keeps its files closed until then
 	}

@@ -174,6 +174,7 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 		{"undone", "for v in 1 2 2; do echo A=$v >.env; $0 run --import .env true; done; $0 run $0 destroy A --version 2; " + list, "A destroyed\n"},
 		{"undone", "$0 run $0 describe A", "version  2, destroyed"},
 		{"undone", "$0 run --import .env env", "\nA=2\n"},
+		{"undone", "echo A= >.env; $0 run --import .env true", "A is empty now"},
 		{"own", "echo OWN CA >own.pem; REQUESTS_CA_BUNDLE=own.pem $0 run --proxy sh -c 'cat $REQUESTS_CA_BUNDLE'", "OWN CA\n\n-----BEGIN"},
 		{"own", "HTTPS_PROXY=http://corp $0 run --proxy true", "the HTTPS_PROXY that you had"},
 		{"declared", `echo '@hexr_agent("a", tenant="acme")' >a.py; $0 run sh -c "$0 whoami" a.py`, "/agent/acme/a/main"},

@@ -82,7 +82,8 @@ func (s *Summary) Add(r *hexrv1.AuditRow) {
 			delete(s.secrets, secret)
 		}
 	}
-	if r.GetOutcome() == audit.Denied.String() || r.GetOutcome() == audit.Blocked.String() {
+	switch r.GetOutcome() {
+	case audit.Denied.String(), audit.Blocked.String(), audit.Shadowed.String(), audit.Quota.String():
 		s.used(r, secret, at, false)
 	}
 }

@@ -78,6 +78,8 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 		}
 		if kept.all[name] == nil {
 			added = append(added, name)
+		} else if value == "" && old != "" {
+			cfg.say("%s is empty now, as in the file. `hexrd versions %[1]s` lists the values before", name)
 		} else if !readable || old != value { // it can't compare brokered keys
 			replaced = append(replaced, name)
 		}
