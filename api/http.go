@@ -149,7 +149,7 @@ func bodyLimit(settings *fsmpb.Settings) int64 {
 // readBody returns what it has read even if it fails, since the caller pays for those bytes.
 func readBody(w http.ResponseWriter, r *http.Request, limit int64) ([]byte, error) {
 	if r.Method == http.MethodGet || r.Method == http.MethodDelete {
-		if n, _ := io.ReadFull(r.Body, make([]byte, 1)); n > 0 { // a chunked body has no length, and may be empty
+		if _, err := io.ReadFull(r.Body, make([]byte, 1)); !errors.Is(err, io.EOF) { // a chunked body has no length, and may be empty
 			return nil, invalid("a " + r.Method + " request has no body")
 		}
 		return nil, nil

@@ -174,7 +174,8 @@ func (r *rotation) finish(ctx context.Context) (Rotated, error) {
 	if r.resumed && r.o.Value == nil {
 		done, err := r.resume(ctx)
 		// After a cancellation or a temporary error the commit may have succeeded. Staging another version would rotate twice.
-		if err == nil || ctx.Err() != nil || isTemporary(err) {
+		// Without the lease, Generate would make a value that can't be staged.
+		if err == nil || ctx.Err() != nil || isTemporary(err) || errors.Is(err, ErrRotating) {
 			return done, err
 		}
 	}

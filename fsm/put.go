@@ -131,9 +131,6 @@ func (x *access) write(op *fsmpb.Put, r *record, bound *fsmpb.Binding) {
 		x.dropPending(r) // the agent may not finish its rotation any more, so its lease must not hold up the provisioner's
 		r.head.Rotation = nil
 	}
-	if !r.provided() && x.caller.Class == ClassProvisioner { // an agent's schedule is not for the provisioner's value
-		r.head.Period = 0
-	}
 	r.bind(bound)
 	v := x.addVersion(r, op.GetSealed(), op.GetSize(), op.GetLabels())
 	v.Role = op.GetRole()

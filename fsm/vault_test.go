@@ -304,7 +304,6 @@ func TestAllOverdue(t *testing.T) {
 		a.GetPut().Rotation = new(int64(time.Hour))
 		b.One(mainID, a, ok)
 	}
-	b.One(provID, put("k", "spiffe://hexr.cloud/agent/acme/bot/p2", "it doesn't inherit the agent's schedule"), ok)
 	b.Now += int64(2 * time.Hour)
 	b.One(nodeID, sweep(), ok)
 	b.One(mainID, put("k", "spiffe://hexr.cloud/agent/acme/bot/p0", "new"), ok)
@@ -325,7 +324,7 @@ func TestAllOverdue(t *testing.T) {
 			break
 		}
 	}
-	if distinct := slices.Compact(slices.Sorted(slices.Values(scopes))); len(scopes) != many-3 || len(distinct) != many-3 {
+	if distinct := slices.Compact(slices.Sorted(slices.Values(scopes))); len(scopes) != many-2 || len(distinct) != many-2 {
 		t.Errorf("overdue are %v", scopes)
 	}
 }

@@ -91,8 +91,11 @@ func compareSurvivors(out io.Writer, dirs []string) error {
 func recoverNode(ctx context.Context, cfg server.Config, out io.Writer, reason string, confirm func() bool) (err error) {
 	if unixsocket.Listens(ctx, cfg.AdminSocket) {
 		released, err := unixsocket.Open(ctx, cfg.AdminSocket, http.MethodPost, "/release-files", nil)
+		if errors.Is(err, unixsocket.ErrNoAnswer) {
+			return fmt.Errorf("the running node does not release its files, so stop it: %w", err)
+		}
 		if err != nil {
-			return fmt.Errorf("ask the running node to release its files: %w", err)
+			return err
 		}
 		defer func() { _ = released.Close() }() // the node keeps its files closed until then
 	}

@@ -130,6 +130,7 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 		{"shop", key + "$0 run --import .env true; $0 run true", "gets hexrd's OPENAI_API_KEY, whatever"},
 		{"shop", key + "$0 run --import .env true 2>&1 | grep -c whatever || true", "0\n"},
 		{"shop", "OPENAI_BASE_URL=http://fake $0 run true", "env OPENAI_BASE_URL=... OPENAI_API_BASE=... COMMAND"},
+		{"shop", "OPENAI_API_KEY=sk-other $0 run true", "uses hexrd's key. `hexrd run --import"},
 		{"shop", list, "DB readable\nOPENAI_API_KEY brokered\n"},
 		{"shop", "printf 'OPENAI_API_KEY=\\nHTTPS_PROXY=http://proxy\\n' >.env; $0 run --import .env $0 delete HTTPS_PROXY; " + list, "OPENAI_API_KEY brokered\n"},
 		{"shop", `echo 'OPENAI_API_KEY="sk-real-1234567890 "' >.env; ! $0 run --import .env true && ` + list, "OPENAI_API_KEY brokered\n"},

@@ -38,6 +38,10 @@ func (cfg *Config) sayReplaced(name, value string) {
 	if set, isSet := os.LookupEnv(name); !isSet || set == value {
 		return
 	}
+	if strings.HasPrefix(value, broker.Placeholder("")) { // another key would still be sent to the broker
+		cfg.say("%s was set to something else, and the program uses hexrd's key. `hexrd run --import FILE -- true` changes that one", name)
+		return
+	}
 	names := []string{name}
 	for _, p := range broker.Presets {
 		if slices.Contains(p.BaseVars, name) { // libraries differ in which one they prefer, and the other would lead to the service

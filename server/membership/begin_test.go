@@ -121,6 +121,15 @@ func TestInit(t *testing.T) {
 	}
 }
 
+// TestUnreadableToken: an operator who has written the token is not told to write one.
+func TestUnreadableToken(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, 1)
+	cfg := c.Add("n2")
+	cfg.Join, cfg.TokenFile = c.Addresses("n1"), t.TempDir() // not even root can read a directory
+	open(t, c, "n2").says("can't read its join token")
+}
+
 // TestSameFlagsForLife: three nodes have the same list of peers. Operators who make
 // all of them the first at the same time get at most one cluster; the others join
 // it. One that loses its disk says why it can't come back, and never begins another

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net"
 	"os"
 	"strings"
@@ -30,7 +31,8 @@ func (w *WaitingNode) askToJoin(ctx context.Context) (admitted bool, err error) 
 		w.explain(errRestoring)
 		return false, nil
 	}
-	if len(w.join.Addresses) == 0 || w.refusedToken == w.join.token() && time.Since(w.refusedAt) < refusedPause {
+	token, _ := w.join.token()
+	if len(w.join.Addresses) == 0 || w.refusedToken == token && time.Since(w.refusedAt) < refusedPause {
 		return false, nil
 	}
 	resp, err := w.joinAny(ctx)
@@ -44,7 +46,7 @@ func (w *WaitingNode) askToJoin(ctx context.Context) (admitted bool, err error) 
 // joinAny asks one node of --join after the other, until one admits this node or refuses. It
 // returns nothing at all if every one of them says that it belongs to no cluster either.
 func (w *WaitingNode) joinAny(ctx context.Context) (*clusterpb.JoinResponse, error) {
-	token := w.join.token()
+	token, unread := w.join.token() // the cluster may need none
 	w.refusedAt = time.Time{}
 	var advice, why error
 	for _, addr := range w.join.Addresses {
@@ -57,6 +59,9 @@ func (w *WaitingNode) joinAny(ctx context.Context) (*clusterpb.JoinResponse, err
 		case errors.Is(err, refusal.NoCluster):
 		case isFinal(err):
 			w.refusedToken, w.refusedAt = token, time.Now()
+			if unread != nil {
+				return nil, fmt.Errorf("this node can't read its join token, so let its user do that: %w; without it %s refuses: %w", unread, addr, err)
+			}
 			return nil, fmt.Errorf("%s refuses: %w", addr, err)
 		case errors.Is(err, refusal.NotReached):
 			why = fmt.Errorf("%s: %w", addr, refusal.NotReached.With(whyNotReached(ctx, addr).Error()))
@@ -106,20 +111,16 @@ func (w *WaitingNode) accept(resp *clusterpb.JoinResponse) error {
 	return w.keys.Save(ring)
 }
 
-// token is read each time: the file may appear after the start, and go once the node has
-// joined.
-func (j Join) token() string {
-	if j.TokenFile == "" {
-		return ""
-	}
+// token is read each time: the file may appear after the start, and go once the node has joined. It is empty if there is no file.
+func (j Join) token() (string, error) {
 	f, err := os.Open(j.TokenFile)
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", nil
+	}
 	if err != nil {
-		return ""
+		return "", err
 	}
 	defer func() { _ = f.Close() }()
 	data, err := io.ReadAll(io.LimitReader(f, maxToken))
-	if err != nil {
-		return ""
-	}
-	return strings.TrimSpace(string(data))
+	return strings.TrimSpace(string(data)), err
 }

@@ -13,7 +13,7 @@ from typing import Any
 
 import pytest
 
-from hexr import AccessDeniedError, AsyncVaultClient, VaultClient
+from hexr import AccessDeniedError, AsyncVaultClient, UnavailableError, VaultClient
 from hexr._async.transport import AsyncTransport
 from hexr._cache import Cache
 from hexr._events import SILENCE
@@ -30,13 +30,13 @@ def calls(monkeypatch: pytest.MonkeyPatch) -> list[str]:
     seen: list[str] = []
     sync, asynchronous = Transport.call, AsyncTransport.call
 
-    def count(self: Any, request: Any) -> Any:
+    def count(self: Any, request: Any, **more: Any) -> Any:
         seen.append(request.method)
-        return sync(self, request)
+        return sync(self, request, **more)
 
-    async def count_async(self: Any, request: Any) -> Any:
+    async def count_async(self: Any, request: Any, **more: Any) -> Any:
         seen.append(request.method)
-        return await asynchronous(self, request)
+        return await asynchronous(self, request, **more)
 
     monkeypatch.setattr(Transport, "call", count)
     monkeypatch.setattr(AsyncTransport, "call", count_async)
@@ -65,6 +65,28 @@ def test_one_fetch_for_many(become: Callable[..., str], agent: str, calls: list[
         assert calls == ["PUT", "GET"]
         vault.put("K", "w")  # its own changes are seen
         assert vault.get("K") == "w"
+
+
+def test_waiting_for_another_fetch_counts_for_the_timeout(
+    become: Callable[..., str], agent: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    become(agent)
+    begun, released = threading.Event(), threading.Event()
+
+    def hang(*_: Any, **__: Any) -> Any:
+        if not begun.is_set():
+            begun.set()
+            released.wait(60)
+        raise UnavailableError("no quorum")
+
+    with VaultClient(cache_ttl=30, timeout=0.5) as client, ThreadPoolExecutor(1) as pool:
+        monkeypatch.setattr(Transport, "call", hang)
+        monkeypatch.setattr(client._fresh, "ready", lambda: True)
+        pool.submit(client.get, "K")
+        assert begun.wait(60)
+        with pytest.raises(UnavailableError, match="were fetching this secret"):
+            client.get("K")
+        released.set()
 
 
 def test_one_fetch_for_many_tasks(become: Callable[..., str], agent: str, calls: list[str]) -> None:

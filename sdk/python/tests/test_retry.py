@@ -98,6 +98,14 @@ def test_one_bad_certificate_ends_no_call() -> None:
         tries.pause(HexrError("no", reason="NOT_A_NODE"))
 
 
+def test_a_wrong_bundle_is_said_while_a_node_is_down() -> None:
+    tries = Tries(Nodes(NODES), Budget(), 30.0)
+    for reason in ("NOT_A_NODE", "NOT_A_NODE", "NOT_REACHED"):
+        tries.pause(UnavailableError("no", reason=reason))
+    with pytest.raises(HexrError, match="the bundle"):
+        tries.pause(HexrError("the bundle", reason="NOT_A_NODE"))
+
+
 def test_no_quorum_is_said_soon(monkeypatch: pytest.MonkeyPatch) -> None:
     now = [100.0]
     monkeypatch.setattr("hexr._retry.time.monotonic", lambda: now[0])

@@ -349,10 +349,10 @@ def listed(paths: Iterable[str]) -> Iterable[str]:
     return [paths] if isinstance(paths, str) else paths
 
 
-def batches(paths: Iterable[str]) -> list[list[str]]:
+def batches(paths: Iterable[str], size: int = BATCH) -> list[list[str]]:
     """The distinct paths, in parts that the API takes."""
     distinct = list(dict.fromkeys(listed(paths)))
-    return [distinct[i : i + BATCH] for i in range(0, len(distinct), BATCH)]
+    return [distinct[i : i + size] for i in range(0, len(distinct), size)]
 
 
 def all_or_error(results: Mapping[str, Secret | HexrError], optional: Collection[str]) -> dict[str, Secret] | BatchError:

@@ -81,7 +81,7 @@ class Tries:
         self._quorum_wait = quorum_wait
         self._failed = 0
         self._nodes_left = 0
-        self._strangers = 0  # servers in a row that were no nodes
+        self._met_node = False  # then the trust bundle is right, whatever other addresses show
         self.begin()
         self._stayed = False
         self._no_leader: HexrError | None = None
@@ -110,8 +110,8 @@ class Tries:
             self.node = self._nodes.addresses[0]
             self._nodes_left += 1
         nodes = len(self._nodes.addresses)
-        self._strangers = self._strangers + 1 if err.reason == NOT_A_NODE else 0
-        everywhere = self._strangers > nodes
+        self._met_node = self._met_node or err.reason not in (NOT_A_NODE, NOT_REACHED)
+        everywhere = err.reason == NOT_A_NODE and not self._met_node and self._failed > nodes
         # A node that is cut off says the same as one of a cluster without a quorum. So it takes most nodes to tell.
         no_quorum = err.reason in ("NO_LEADER", NOT_REACHED) and self._nodes_left > nodes // 2
         if everywhere or (no_quorum and time.monotonic() >= self._no_quorum_after):

@@ -101,7 +101,7 @@ class Declared:
         if matching:
             raise IdentityError(
                 "this process has several SVIDs that could be meant: declare the agent with @hexr_agent(name=, tenant=, "
-                "role=). A new thread, a property and an inherited method need a declaration of their own",
+                "role=), and make clients inside it. A new thread, a property and an inherited method need their own declaration",
                 declared=str(self),
                 found=matching,
             )

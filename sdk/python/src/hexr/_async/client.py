@@ -59,7 +59,7 @@ class AsyncVaultClient:
     ) -> None:
         self._declared = _context.declare(tenant)
         self._transport = AsyncTransport(_config.addresses(base_url), self._declared, timeout)
-        self._cache = Cache(cache_ttl, _tasks.Lock)
+        self._cache = Cache(cache_ttl, partial(_tasks.Semaphore, 1))
         shared = self._transport
         self._fresh = Freshener(self._cache, watching(shared.nodes.addresses, self._declared, shared.timeout))
         self._watches: weakref.WeakSet[AsyncWatch] = weakref.WeakSet()
@@ -113,15 +113,20 @@ class AsyncVaultClient:
         if not self._fresh.ready():
             await _tasks.in_thread(self._fresh.begin)
         key = (path, scope, version)
-        secret = self._cache.get(key)
-        if secret is None:
-            async with self._cache.flight(key):
-                secret = self._cache.get(key)
-                if secret is None:
-                    generation = self._cache.generation()
-                    secret = await self._transport.call(request)
-                    self._cache.put(key, secret, generation)
-        return secret
+        if (secret := self._cache.get(key)) is not None:
+            return secret
+        flight, deadline = self._cache.flight(key), self._transport.tries().deadline
+        if not await flight.acquire(timeout=max(0.0, deadline - time.monotonic())):
+            text = "no node answered in time the calls that were fetching this secret: try again"
+            raise UnavailableError(text, code="UNAVAILABLE", reason=_api.NOT_REACHED, path=path)
+        try:
+            if (secret := self._cache.get(key)) is None:
+                generation = self._cache.generation()
+                secret = await self._transport.call(request, deadline=deadline)
+                self._cache.put(key, secret, generation)
+            return secret
+        finally:
+            flight.release()
 
     def provider(self, path: str, *, scope: str | None = None) -> Callable[[], Coroutine[Any, Any, str]]:
         """A function that gets the newest value whenever it is called, for clients that take one as ``api_key``.
@@ -137,16 +142,17 @@ class AsyncVaultClient:
     async def get_secrets(
         self, paths: Iterable[str], *, optional: Iterable[str] = (), scope: str | None = None
     ) -> dict[str, Secret]:
-        """Many secrets, in one round trip for each hundred. Those of ``optional`` may be missing.
+        """Many secrets, in one round trip for each hundred, or 4 MiB. Those of ``optional`` may be missing.
 
         Raises BatchError, with the paths of all that are missing or denied.
         """
         results: dict[str, Secret | HexrError] = {}
-        for part in _api.batches(paths):
-            while part:  # an answer has room for at least one value
-                answer = await self._transport.call(_api.batch(part, scope))
-                results.update(answer)
-                part = [path for path, r in answer.items() if isinstance(r, HexrError) and r.reason == "BATCH_TOO_LARGE"]
+        parts = _api.batches(paths)
+        while parts:
+            answer = await self._transport.call(_api.batch(parts.pop(0), scope))
+            results.update(answer)
+            left = [path for path, r in answer.items() if isinstance(r, HexrError) and r.reason == "BATCH_TOO_LARGE"]
+            parts += _api.batches(left, max(1, len(answer) - len(left)))  # as many as fitted: each counts for the rate again
         secrets = _api.all_or_error(results, set(_api.listed(optional)))
         if isinstance(secrets, HexrError):
             self._transport.name_identity(secrets)
