@@ -11,8 +11,8 @@ import (
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
 
-// list only grants the scopes, or all overdue secrets. The node that was asked then reads the listing from its own store, at this entry or a later
-// one.
+// list only grants the scopes, or all overdue secrets. The node that was asked then reads the listing from its own store, at this
+// entry or a later one.
 func (x *access) list(op *fsmpb.List) *fsmpb.Result {
 	if !op.GetAllOverdue() {
 		return x.grantScopes(op.GetScope())

@@ -27,8 +27,9 @@ func newAuditVerifyCommand() *cobra.Command {
 each node claims. With --checkpoint, a file that ` + "`hexrd audit checkpoint`" + ` wrote
 before, it proves that nothing up to there was changed or lost: a majority of the
 members of that time must have signed it. It fails on any difference. With --archive it
-does the same for all rows of an archive, and asks no node. With --witnesses it
-fails unless those have signed a row of the last two hours (--witnessed-after).`,
+checks all rows of an archive, and asks no node: it then knows the log's signature, and
+not the members'. With --witnesses it fails unless those have signed a row of the last
+two hours (--witnessed-after).`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			o := outputOf(cmd)

@@ -95,7 +95,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $value }} secrets should have been rotated."
-          description: "An operator's `hexrd list --overdue` names them."
+          description: "An operator's `hexrd list --overdue` names them. Any agent can set a schedule: its tenant's provisioner ends one with `hexrd rotate --every 0s`."
 
       - alert: HexrdUnknownIdentities
         expr: sum by (job) (increase(hexrd_api_calls_total{answer="UNKNOWN_IDENTITY"}[10m])) > 0
