@@ -35,10 +35,10 @@ func (x *access) readable(path, scope string, version uint64) (*record, *fsmpb.V
 	if r.head.GetDeletedAt() != 0 {
 		return nil, nil, because(notFound(), fsmpb.Reason_REASON_DELETED)
 	}
-	if version == 0 && !x.live(r) {
-		return nil, nil, because(notFound(), fsmpb.Reason_REASON_CURRENT_GONE)
-	}
 	if v == nil || v.GetDestroyed() || x.ended(v) {
+		if version == 0 {
+			return nil, nil, because(notFound(), fsmpb.Reason_REASON_CURRENT_GONE)
+		}
 		return nil, nil, notFound()
 	}
 	if v.GetPending() && r.head.GetRotation().GetHolder() != x.caller.ID {

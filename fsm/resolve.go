@@ -9,22 +9,15 @@ import (
 // a provisioned secret. If there is none, it gets the narrowest record of any writer. A deleted record counts until it is destroyed,
 // so that a deletion does not uncover another secret. resolve returns either a record or a refusal.
 func (x *access) resolve(path, scope string, read func(Scope, string) *record) (*record, *fsmpb.Result) {
-	if scope != "" {
-		s, refused := x.namedScope(scope)
-		if refused != nil {
-			return nil, refused
-		}
-		x.scope = scope
-		if r := read(s, path); r.present() {
-			return r, nil
-		}
-		return nil, notFound()
+	scopes, refused := x.scopesToSee(scope)
+	if refused != nil {
+		return nil, refused
 	}
-	if x.caller.Class != ClassAgent {
-		return nil, invalid()
+	if scope != "" { // the audit names it even if nothing is found
+		x.scope = scope
 	}
 	var found *record
-	for _, s := range ReadScopes(x.caller) {
+	for _, s := range scopes {
 		r := read(s, path)
 		if r.present() && (found == nil || r.provided()) {
 			found = r
@@ -37,7 +30,7 @@ func (x *access) resolve(path, scope string, read func(Scope, string) *record) (
 		x.scope = found.scope.String()
 		return found, nil
 	}
-	if x.inSibling(path) {
+	if scope == "" && x.inSibling(path) {
 		return nil, denied()
 	}
 	return nil, notFound()
