@@ -11,6 +11,8 @@ EXTRAS := openai,anthropic,aws,gcp,azure,otel,settings,pytest
 TIME ?= 30m
 SECRETS ?= 20000
 SEED ?= $(shell date +%s)
+# A node refuses puts below 5 GiB of free disk (docs/operations.md#disks), and the tests write some more.
+ROOM_GIB := 6
 # Time limit for long steps. SIGQUIT makes a Go program that hangs print its stacks.
 BOUND := timeout --foreground --signal=QUIT --kill-after=30 20m
 JEPSEN = $(GO) run ./jepsen -seed $(SEED) -python $(VENV)/bin/python
@@ -39,6 +41,7 @@ test: ## Run what every change has to pass, in less than ten minutes
 	$(MAKE) -j2 build $(VENV)/installed
 	$(MAKE) vet lint
 	$(GO) build -race ./... # compile first, so that no compiler slows down the tests' clusters
+	@df -Pk "$${TMPDIR:-/tmp}" | awk 'NR == 2 && $$4 < $(ROOM_GIB) * 2^20 { print "the tests need $(ROOM_GIB) GiB free in TMPDIR, or their nodes refuse puts: make room, as with go clean -cache"; exit 1 }'
 	$(GO) test -race -short -p 2 -parallel 6 -timeout 20m ./... # more tests than cores, since clusters mostly wait
 	$(BOUND) $(TOOLS)/hexrd dev tour > $(TOOLS)/tour.log || { cat $(TOOLS)/tour.log; exit 1; }
 	$(MAKE) -j3 test-python fuzz-short jepsen-short SEED=11
