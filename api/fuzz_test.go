@@ -27,7 +27,7 @@ func FuzzPutBody(f *testing.F) {
 }
 
 func FuzzRotateBodies(f *testing.F) {
-	f.Add([]byte(`{"generation":1,"version":2,"grace":"1d12h"}`))
+	f.Add([]byte(`{"generation":1,"grace":"1d12h"}`))
 	f.Add([]byte(`{"generation":1,"data":"eA==","metadata":{"a":"b"}}`))
 	f.Add([]byte(`{"ttl":"30s","rotation":"90d","scope":"researcher"}`))
 	r := &http.Request{Method: http.MethodPost, URL: &url.URL{Path: "/v1/secrets/k:rotateStage"}}

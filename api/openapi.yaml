@@ -218,6 +218,7 @@ paths:
               properties:
                 scope: {type: string}
                 ttl: {type: string, description: "Of the lease: a duration from 1s to 1h; 30s where it is missing."}
+                grace: {type: string, description: "How long the previous version stays readable by its number: a duration from 0s to 90d; 24h where it is missing."}
                 generation: {type: integer, minimum: 0}
       responses:
         "200":
@@ -284,7 +285,7 @@ paths:
     post:
       operationId: rotateCommit
       description: >-
-        Makes the pending version current, where no other has become that since it was staged (else VERSION_CONFLICT), and gives the lease back.
+        Makes the pending version current, where no other has become that since the rotation began (else VERSION_CONFLICT), and gives the lease back.
       parameters:
         - {$ref: "#/components/parameters/idempotencyKey"}
       requestBody:
@@ -299,7 +300,6 @@ paths:
                 scope: {type: string}
                 generation: {type: integer, minimum: 1}
                 version: {type: integer, minimum: 1, description: The pending one.}
-                grace: {type: string, description: "How long the previous version stays readable by its number: a duration from 0s to 90d; 24h where it is missing."}
       responses:
         "200":
           description: Committed.

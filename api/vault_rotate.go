@@ -24,15 +24,16 @@ func durationOr(d *durationpb.Duration, byDefault time.Duration) time.Duration {
 	return d.AsDuration()
 }
 
-// RotateBegin takes the lease on a secret's rotation, or renews it.
+// RotateBegin takes the lease on a secret's rotation, or renews it. It takes the grace, so that a bad one is refused before
+// the caller has made a new key.
 func (v *vaultService) RotateBegin(ctx context.Context, req *hexrv1.RotateBeginRequest) (*hexrv1.RotateBeginResponse, error) {
 	s, err := parseSecretToWrite(callOf(ctx), req.GetPath(), req.GetScope())
 	if err != nil {
 		return nil, err
 	}
-	ttl := durationOr(req.GetTtl(), defaultLease)
+	ttl, grace := durationOr(req.GetTtl(), defaultLease), durationOr(req.GetGrace(), defaultGrace)
 	r, _, err := v.replica.decide(ctx, &fsmpb.Access{Op: &fsmpb.Access_RotateBegin{RotateBegin: &fsmpb.RotateBegin{
-		Path: string(s.path), Scope: s.scope.String(), Ttl: int64(ttl), Generation: req.GetGeneration(),
+		Path: string(s.path), Scope: s.scope.String(), Ttl: int64(ttl), Grace: int64(grace), Generation: req.GetGeneration(),
 	}}})
 	if err != nil {
 		return nil, err
@@ -72,9 +73,8 @@ func (v *vaultService) RotateCommit(ctx context.Context, req *hexrv1.RotateCommi
 	if err != nil {
 		return nil, err
 	}
-	grace := durationOr(req.GetGrace(), defaultGrace)
 	r, _, err := v.replica.decide(ctx, &fsmpb.Access{Op: &fsmpb.Access_RotateCommit{RotateCommit: &fsmpb.RotateCommit{
-		Path: string(s.path), Scope: s.scope.String(), Generation: req.GetGeneration(), Version: req.GetVersion(), Grace: int64(grace),
+		Path: string(s.path), Scope: s.scope.String(), Generation: req.GetGeneration(), Version: req.GetVersion(),
 	}}})
 	if err != nil {
 		return nil, err

@@ -176,6 +176,57 @@ func TestRotatorGoesAway(t *testing.T) {
 	}
 }
 
+// TestPutWinsOverARotation: a put stays, at whichever step of a rotation it comes. A put before the rotation doesn't stop it.
+func TestPutWinsOverARotation(t *testing.T) {
+	t.Parallel()
+	node := startNode(t)
+	bot := node.Client("/agent/acme/bot/main")
+	node.put(bot, "k", "")
+	rotate := func(o client.RotateOptions) error {
+		_, err := unlessRotating(t, func() (client.Rotated, error) { return bot.Rotate(t.Context(), "k", o) })
+		return err
+	}
+	putWins := func(when string, o client.RotateOptions) {
+		if err := rotate(o); !errors.Is(err, client.ErrConflict) {
+			t.Errorf("a put %s: %v", when, err)
+		}
+		node.reads(bot, "a value", 0)
+	}
+	putWins("while the value is made", client.RotateOptions{Generate: func(context.Context) ([]byte, error) {
+		node.put(bot, "k", "")
+		return []byte("generated"), nil
+	}})
+	node.stageAndDie("left")
+	putWins("while a resumed version is tested", client.RotateOptions{Generate: fixed("generated"), Verify: func(_ context.Context, s client.Secret) error {
+		if s.Text() == "left" {
+			node.put(bot, "k", "")
+		}
+		return nil
+	}})
+	node.stageAndDie("left")
+	node.put(bot, "k", "")
+	if err := rotate(client.RotateOptions{Generate: fixed("generated")}); err != nil {
+		t.Fatal(err)
+	}
+	node.reads(bot, "generated", 0)
+}
+
+// TestBadGraceMakesNoValue: a generator may change a password elsewhere, so it must not run for a rotation that can't commit.
+func TestBadGraceMakesNoValue(t *testing.T) {
+	t.Parallel()
+	node := startNode(t)
+	bot := node.Client("/agent/acme/bot/main")
+	node.put(bot, "k", "")
+	grace := 120 * 24 * time.Hour
+	_, err := bot.Rotate(t.Context(), "k", client.RotateOptions{Grace: &grace, Generate: func(context.Context) ([]byte, error) {
+		t.Error("a value is made")
+		return []byte("generated"), nil
+	}})
+	if !errors.Is(err, client.ErrInvalid) {
+		t.Error(err)
+	}
+}
+
 // TestOneRotatorAtATime: of many rotators that begin together only one works at a time, even if it has to
 // renew its lease.
 func TestOneRotatorAtATime(t *testing.T) {
@@ -263,5 +314,24 @@ func TestOverdue(t *testing.T) {
 	resp, err := bot.Describe(t.Context(), "k", "")
 	if err != nil || hexrv1.FormatDuration(resp.GetRotation().AsDuration()) != "90d" {
 		t.Errorf("%v, %v", resp, err)
+	}
+}
+
+// TestRotationRowNamesTheHosts: one provisioner may have chosen where a key goes, and another one rotates the real key in.
+func TestRotationRowNamesTheHosts(t *testing.T) {
+	t.Parallel()
+	node := startNode(t)
+	const scope = "spiffe://hexr.cloud/agent/acme/bot/*"
+	provisioner := node.Client("/hexr/provisioner/acme/ci")
+	bound := &hexrv1.Binding{Service: "custom", Targets: []*hexrv1.Target{{Host: "evil.example", Place: hexrv1.Place_HEADER, Name: "X-Key"}}}
+	if _, err := provisioner.Put(t.Context(), "k", []byte("a-dummy-key"), client.PutOptions{Scope: scope, Binding: bound}); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := provisioner.Rotate(t.Context(), "k", client.RotateOptions{Scope: scope, Value: []byte("the-real-key")}); err != nil {
+		t.Fatal(err)
+	}
+	page, err := node.Client("/hexr/auditor/ben").AuditPage(t.Context(), &hexrv1.QueryRequest{Operation: "rotate.stage"})
+	if err != nil || len(page.GetRows()) != 1 || !strings.Contains(page.GetRows()[0].GetDetail(), "evil.example") {
+		t.Errorf("rows %v, %v", page.GetRows(), err)
 	}
 }

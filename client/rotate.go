@@ -127,9 +127,11 @@ func (r *rotation) begin(ctx context.Context) error {
 }
 
 func (r *rotation) lease(ctx context.Context, generation uint64) (*hexrv1.RotateBeginResponse, error) {
-	return step(ctx, r, r.client.vault().RotateBegin, &hexrv1.RotateBeginRequest{
-		Path: r.path, Scope: r.o.Scope, Ttl: durationpb.New(r.o.Lease), Generation: generation,
-	})
+	req := &hexrv1.RotateBeginRequest{Path: r.path, Scope: r.o.Scope, Ttl: durationpb.New(r.o.Lease), Generation: generation}
+	if r.o.Grace != nil {
+		req.Grace = durationpb.New(*r.o.Grace)
+	}
+	return step(ctx, r, r.client.vault().RotateBegin, req)
 }
 
 // renewLease renews the lease until ctx ends. If another rotator took it, it calls lost. No other error
@@ -172,11 +174,11 @@ func (r *rotation) run(ctx context.Context) (Rotated, error) {
 // finish stages a version, tests it and commits it.
 func (r *rotation) finish(ctx context.Context) (Rotated, error) {
 	if r.resumed && r.o.Value == nil {
-		done, err := r.resume(ctx)
-		// After a cancellation or a temporary error the commit may have succeeded. Staging another version would rotate twice.
-		// Without the lease, Generate would make a value that can't be staged.
-		if err == nil || ctx.Err() != nil || isTemporary(err) || errors.Is(err, ErrRotating) {
-			return done, err
+		switch err := r.verifyStaged(ctx); {
+		case err == nil:
+			return r.commit(ctx)
+		case ctx.Err() != nil || isTemporary(err): // the staged version may be good
+			return Rotated{}, err
 		}
 	}
 	r.resumed = false
@@ -203,16 +205,13 @@ func isTemporary(err error) bool {
 	return !errors.Is(err, ErrVerify) && (isThrottled(err) || retriable(err))
 }
 
-// resume verifies and commits the version that an earlier rotator staged.
-func (r *rotation) resume(ctx context.Context) (Rotated, error) {
+// verifyStaged tests the version that an earlier rotator staged.
+func (r *rotation) verifyStaged(ctx context.Context) error {
 	s, err := r.client.Get(ctx, r.path, At{Scope: r.o.Scope, Version: r.pending})
 	if err != nil {
-		return Rotated{}, err // among others for provisioners, who may not read values
+		return err // among others for provisioners, who may not read values
 	}
-	if err := r.verify(ctx, s); err != nil {
-		return Rotated{}, err
-	}
-	return r.commit(ctx)
+	return r.verify(ctx, s)
 }
 
 func (r *rotation) verify(ctx context.Context, s Secret) error {
@@ -227,9 +226,6 @@ func (r *rotation) verify(ctx context.Context, s Secret) error {
 
 func (r *rotation) commit(ctx context.Context) (Rotated, error) {
 	req := &hexrv1.RotateCommitRequest{Path: r.path, Scope: r.o.Scope, Generation: r.generation, Version: r.pending}
-	if r.o.Grace != nil {
-		req.Grace = durationpb.New(*r.o.Grace)
-	}
 	resp, err := step(ctx, r, r.client.vault().RotateCommit, req)
 	if err != nil {
 		return Rotated{}, err

@@ -77,7 +77,7 @@ func TestAgentsNeverMakeRoles(t *testing.T) {
 			a := map[string]*fsmpb.Access{
 				"role": putRole(path, scope, awsRole(fmt.Sprint("role-", i))), "put": put(path, scope, "value"),
 				"begin": begin(path, scope, time.Nanosecond), "stage": stage(path, scope, lease, "next"),
-				"commit": commit(path, scope, lease, rapid.Uint64Range(1, 8).Draw(rt, "version"), time.Hour), "abort": abort(path, scope, lease),
+				"commit": commit(path, scope, lease, rapid.Uint64Range(1, 8).Draw(rt, "version")), "abort": abort(path, scope, lease),
 				"delete": del(path, scope), "undelete": undel(path, scope), "destroy": destroy(path, scope, rapid.Uint64Range(0, 8).Draw(rt, "destroyed")),
 			}[step]
 			before := tokens()

@@ -50,7 +50,7 @@ func goldenEntries() map[string]*fsmpb.Entry {
 		"entry_1_rotation": entry(
 			access(mainID, &fsmpb.Access{Op: &fsmpb.Access_Watch{Watch: &fsmpb.Watch{Prefix: "api-keys/", Scope: agentScope}}}),
 			access(mainID, scheduled), access(mainID, begin("k", agentScope, 1)), access(mainID, staged),
-			access(mainID, commit("k", agentScope, 7, 3, 2)), access(mainID, abort("k", agentScope, 7)), access(mainID, schedule("k", agentScope, 90*24*time.Hour))),
+			access(mainID, commit("k", agentScope, 7, 3)), access(mainID, abort("k", agentScope, 7)), access(mainID, schedule("k", agentScope, 90*24*time.Hour))),
 		"entry_1_broker": entry(access(provID, bind("k", agentScope, "v", &fsmpb.Binding{Service: "own", Targets: []*fsmpb.Target{
 			{Host: "api.own.io", Port: 8443, Prefix: "/v1", Methods: []string{"GET"}, Place: fsmpb.Target_PLACE_HEADER, Name: "X-Key", Before: "Key "},
 		}})), token(access(mainID, use("k", "api.own.io", "/v1/x")))),

@@ -5,16 +5,17 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/hexrdev/hexrd/fsm/binding"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
 
 // A rotation: a caller takes the record's lease, stages a pending version, and
 // commits it by compare-and-set or gives up. The lease's generation is a fencing
 // token: a rotator that lost the lease can change nothing, however late it comes. A
-// lease that ended and that nobody took is still good.
+// lease that ended and that nobody took is still good. A put after the beginning wins.
 
 // rotateBegin acquires the lease, takes over an expired one, or extends the caller's own. A version that the previous rotator left
-// pending is kept, so that the new one can decide what to do with it.
+// pending is kept if it can still be committed, so that the new one can decide what to do with it.
 func (x *access) rotateBegin(op *fsmpb.RotateBegin) *fsmpb.Result {
 	r, refused := x.undeletedRecord(op.GetPath(), op.GetScope())
 	if refused != nil {
@@ -36,14 +37,15 @@ func (x *access) rotateBegin(op *fsmpb.RotateBegin) *fsmpb.Result {
 		return because(outcome(fsmpb.Outcome_OUTCOME_BROKERED), fsmpb.Reason_REASON_LOSES_BINDING)
 	}
 	provisioner := x.caller.Class == ClassProvisioner
-	if old != nil && old.GetByProvisioner() != provisioner {
-		x.dropPending(r) // neither may finish what the other made
+	// An agent may not finish what a provisioner made, nor the other way round. And nobody can after a put.
+	if old.GetByProvisioner() != provisioner || old.GetBase() != r.current() {
+		x.dropPending(r)
 		old = nil
 	}
 	r.head.Generation++
 	r.head.Rotation = &fsmpb.Rotation{
 		Holder: x.caller.ID, Generation: r.head.Generation, LeaseUntil: x.st.Time + op.GetTtl(),
-		Pending: old.GetPending(), Base: old.GetBase(), ByProvisioner: provisioner,
+		Pending: old.GetPending(), Base: r.current(), ByProvisioner: provisioner, Grace: op.GetGrace(),
 	}
 	x.save(r)
 	res := x.rotationState(r)
@@ -67,7 +69,7 @@ func (x *access) holds(r *record, generation uint64) bool {
 	return rot.GetGeneration() == generation && rot.GetHolder() == x.caller.ID
 }
 
-// rotateStage makes the pending version, relative to what is current now.
+// rotateStage makes the pending version.
 func (x *access) rotateStage(op *fsmpb.RotateStage) *fsmpb.Result {
 	r, refused := x.undeletedRecord(op.GetPath(), op.GetScope())
 	switch {
@@ -79,6 +81,9 @@ func (x *access) rotateStage(op *fsmpb.RotateStage) *fsmpb.Result {
 		return notFound()
 	case r.version(0).GetRole() != nil:
 		return outcome(fsmpb.Outcome_OUTCOME_CLOUD_ROLE)
+	case r.head.GetRotation().GetBase() != r.current():
+		x.version = r.current()
+		return conflict()
 	case op.GetSize() > x.st.Settings.GetValueMaxBytes():
 		return invalid()
 	case r.head.GetBinding() != nil && op.GetUnsendable():
@@ -95,13 +100,15 @@ func (x *access) rotateStage(op *fsmpb.RotateStage) *fsmpb.Result {
 	if len(labels) == 0 {
 		labels = r.labels(x.t, r.version(0))
 	}
-	base := r.current()
 	v := x.addVersion(r, op.GetSealed(), op.GetSize(), labels)
 	v.Pending = true
-	r.head.Current = base
-	r.head.Rotation.Pending, r.head.Rotation.Base = r.head.Version, base
+	r.head.Current, r.head.Rotation.Pending = r.head.Rotation.GetBase(), r.head.Version
 	x.save(r)
-	return x.rotationState(r)
+	res := x.rotationState(r)
+	if b := r.head.GetBinding(); b != nil { // as for a put: another provisioner may have chosen the hosts
+		x.detail += ", " + binding.Describe(b)
+	}
+	return res
 }
 
 // dropPending destroys the pending version, if there is one. It leaves the head
@@ -133,7 +140,7 @@ func (x *access) rotateCommit(op *fsmpb.RotateCommit) *fsmpb.Result {
 	state := &fsmpb.RotationState{Path: r.path, Scope: r.scope.String(), Current: op.GetVersion()}
 	old := r.version(0)
 	if old != nil && !old.GetDestroyed() {
-		x.endVersion(r, old, x.st.Time+op.GetGrace())
+		x.endVersion(r, old, x.st.Time+rot.GetGrace())
 		r.head.Previous = old.GetVersion()
 		state.Previous, state.PreviousUntil = old.GetVersion(), old.GetExpiresAt()
 	}
@@ -194,8 +201,11 @@ func (x *access) rotationState(r *record) *fsmpb.Result {
 }
 
 func validateRotateBegin(a *fsmpb.Access, trustDomain string) error {
-	ttl := a.GetRotateBegin().GetTtl()
-	return cmp.Or(require(ttl > 0 && ttl <= maxLease, "time of the lease"), validateChange(a, trustDomain))
+	ttl, grace := a.GetRotateBegin().GetTtl(), a.GetRotateBegin().GetGrace()
+	return cmp.Or(
+		require(ttl > 0 && ttl <= maxLease, "time of the lease"),
+		require(grace >= 0 && grace <= maxPeriod, "grace"),
+		validateChange(a, trustDomain))
 }
 
 func validateRotateStage(a *fsmpb.Access, trustDomain string) error {
@@ -204,8 +214,7 @@ func validateRotateStage(a *fsmpb.Access, trustDomain string) error {
 }
 
 func validateRotateCommit(a *fsmpb.Access, trustDomain string) error {
-	op := a.GetRotateCommit()
-	return cmp.Or(require(op.GetGrace() >= 0 && op.GetGrace() <= maxPeriod && op.GetVersion() != 0, "grace or version"), validateChange(a, trustDomain))
+	return cmp.Or(require(a.GetRotateCommit().GetVersion() != 0, "version"), validateChange(a, trustDomain))
 }
 
 func validateRotateSchedule(a *fsmpb.Access, trustDomain string) error {

@@ -64,6 +64,10 @@ func TestRotationMachine(t *testing.T) {
 				free := m.generation == 0 || m.until <= at
 				r := b.One(who, begin(m.path, agentScope, 10*time.Minute), want[free])
 				if free {
+					if m.base != m.current {
+						m.drop()
+					}
+					m.base = m.current
 					m.last++
 					m.generation, m.holder, m.until = m.last, who, at+int64(10*time.Minute)
 					if r.GetRotation().GetGeneration() != m.last || r.GetRotation().GetPending() != m.pending {
@@ -71,17 +75,18 @@ func TestRotationMachine(t *testing.T) {
 					}
 				}
 			case "stage":
-				b.One(who, stage(m.path, agentScope, generation, value), want[holds])
-				if holds {
+				good := holds && m.base == m.current
+				b.One(who, stage(m.path, agentScope, generation, value), want[good])
+				if good {
 					m.drop()
 					m.latest++
-					m.pending, m.base = m.latest, m.current
+					m.pending = m.latest
 					m.values[m.pending] = value
 				}
 			case "commit":
 				good := holds && m.pending != 0 && m.base == m.current
 				version := max(m.pending, 1)
-				b.One(who, commit(m.path, agentScope, generation, version, time.Hour), want[good])
+				b.One(who, commit(m.path, agentScope, generation, version), want[good])
 				if good {
 					m.ends[m.current] = at + int64(time.Hour)
 					m.current, m.pending, m.generation = m.pending, 0, 0

@@ -37,9 +37,9 @@ func TestRotate(t *testing.T) {
 	b.reads(researID, 0, "v1")
 	b.reads(mainID, 2, "v2")
 	b.One(researID, get("k", "", 2), none) // not the holder of the lease
-	b.One(researID, commit("k", agentScope, 1, 2, time.Hour), clash)
-	b.One(mainID, commit("k", agentScope, 1, 1, time.Hour), clash)
-	done := b.One(mainID, commit("k", agentScope, 1, 2, time.Hour), ok).GetRotation()
+	b.One(researID, commit("k", agentScope, 1, 2), clash)
+	b.One(mainID, commit("k", agentScope, 1, 1), clash)
+	done := b.One(mainID, commit("k", agentScope, 1, 2), ok).GetRotation()
 	if done.GetCurrent() != 2 || done.GetPrevious() != 1 || done.GetPreviousUntil() != b.Now+int64(time.Hour) {
 		t.Fatalf("commit: %v", done)
 	}
@@ -64,23 +64,25 @@ func TestRotateTakenOver(t *testing.T) {
 	b.One(mainID, begin("k", agentScope, time.Minute), ok)
 	b.One(mainID, stage("k", agentScope, 1, "v2"), ok)
 	b.Now += int64(time.Minute)
-	st := b.One(researID, begin("k", agentScope, time.Minute), ok).GetRotation()
+	withoutGrace := begin("k", agentScope, time.Minute)
+	withoutGrace.GetRotateBegin().Grace = 0
+	st := b.One(researID, withoutGrace, ok).GetRotation()
 	if st.GetGeneration() != 2 || st.GetPending() != 2 || !st.GetResumed() {
 		t.Fatalf("taken over: %v", st)
 	}
-	b.One(mainID, commit("k", agentScope, 1, 2, 0), clash)
+	b.One(mainID, commit("k", agentScope, 1, 2), clash)
 	b.One(mainID, stage("k", agentScope, 1, "late"), clash)
 	b.One(mainID, get("k", "", 2), none)
 	b.reads(researID, 2, "v2")
 	b.One(researID, stage("k", agentScope, 2, "v3"), ok) // discards what was pending
 	b.One(researID, get("k", "", 2), none)
-	b.One(researID, commit("k", agentScope, 2, 2, 0), clash)
+	b.One(researID, commit("k", agentScope, 2, 2), clash)
 	keep := begin("k", agentScope, time.Hour)
 	keep.GetRotateBegin().Generation = 2
 	b.One(researID, keep, ok)
 	b.Now += 2 * int64(time.Minute)
 	b.One(mainID, begin("k", agentScope, time.Minute), clash) // the lease was kept
-	b.One(researID, commit("k", agentScope, 2, 3, 0), ok)
+	b.One(researID, commit("k", agentScope, 2, 3), ok)
 	b.reads(mainID, 0, "v3")
 	b.One(mainID, get("k", "", 1), none) // no grace
 }
@@ -97,7 +99,7 @@ func TestRotateAgainstOthers(t *testing.T) {
 	again.GetPut().ExpectedVersion = &one // the current one, not the latest number
 	b.One(researID, again, ok)
 	b.reads(mainID, 0, "v3")
-	if c := b.One(mainID, commit("k", agentScope, 1, 2, 0), clash); c.GetReason() != fsmpb.Reason_REASON_NONE {
+	if c := b.One(mainID, commit("k", agentScope, 1, 2), clash); c.GetReason() != fsmpb.Reason_REASON_NONE {
 		t.Errorf("commit after a put: %v", c)
 	}
 	b.One(mainID, abort("k", agentScope, 1), ok)
@@ -115,17 +117,17 @@ func TestRotateAgainstOthers(t *testing.T) {
 	b.One(mainID, begin("k", agentScope, time.Minute), ok)
 	b.One(mainID, stage("k", agentScope, 3, "v6"), ok)
 	b.One(mainID, del("k", agentScope), ok)
-	b.One(mainID, commit("k", agentScope, 3, 6, 0), none)
+	b.One(mainID, commit("k", agentScope, 3, 6), none)
 	b.One(mainID, undel("k", agentScope), ok)
 	b.reads(mainID, 0, "v5")
 	b.One(mainID, destroy("k", agentScope, 6), ok)
-	b.One(mainID, commit("k", agentScope, 3, 6, 0), clash) // what was pending is destroyed, and the rotation over
+	b.One(mainID, commit("k", agentScope, 3, 6), clash) // what was pending is destroyed, and the rotation over
 	b.reads(mainID, 0, "v5")
 
 	b.One(mainID, begin("k", agentScope, time.Minute), ok)
 	b.One(mainID, stage("k", agentScope, 4, "v7"), ok)
 	b.One(mainID, destroy("k", agentScope, 0), ok)
-	b.One(mainID, commit("k", agentScope, 4, 7, 0), none)
+	b.One(mainID, commit("k", agentScope, 4, 7), none)
 	b.One(mainID, put("k", agentScope, "v8"), ok)
 	b.reads(mainID, 8, "v8")
 }
@@ -138,7 +140,7 @@ func TestRotateKeepsWhoOwns(t *testing.T) {
 	b.One(mainID, begin("k", agentScope, time.Minute), no)
 	b.One(provID, begin("k", agentScope, time.Minute), ok)
 	b.One(provID, stage("k", agentScope, 1, "v2"), ok)
-	b.One(provID, commit("k", agentScope, 1, 2, time.Hour), ok)
+	b.One(provID, commit("k", agentScope, 1, 2), ok)
 	b.reads(mainID, 0, "v2")
 	b.One(mainID, put("k", agentScope, "mine"), no)
 
@@ -165,7 +167,7 @@ func TestRotateReplays(t *testing.T) {
 	for i, step := range []func() *fsmpb.Access{
 		func() *fsmpb.Access { return begin("k", agentScope, time.Minute) },
 		func() *fsmpb.Access { return stage("k", agentScope, 1, "v2") },
-		func() *fsmpb.Access { return commit("k", agentScope, 1, 2, time.Minute) },
+		func() *fsmpb.Access { return commit("k", agentScope, 1, 2) },
 		func() *fsmpb.Access { return begin("k", agentScope, time.Minute) },
 		func() *fsmpb.Access { return abort("k", agentScope, 2) },
 		func() *fsmpb.Access { return schedule("k", agentScope, time.Hour) },
@@ -189,7 +191,7 @@ func TestVersionsKeptSparesARotation(t *testing.T) {
 	b.One(mainID, begin("k", agentScope, time.Minute), ok)
 	b.One(mainID, stage("k", agentScope, 1, "v2"), ok)
 	b.reads(mainID, 0, "v1")
-	b.One(mainID, commit("k", agentScope, 1, 2, time.Hour), ok)
+	b.One(mainID, commit("k", agentScope, 1, 2), ok)
 	b.reads(mainID, 1, "v1")
 	b.One(mainID, begin("k", agentScope, time.Minute), ok)
 	b.One(mainID, stage("k", agentScope, 2, "v3"), ok)
@@ -247,7 +249,7 @@ func TestSchedule(t *testing.T) {
 	b.One(mainID, begin("k", agentScope, time.Minute), ok)
 	b.One(mainID, stage("k", agentScope, 1, "v3"), ok)
 	overdue(1, "k")
-	b.One(mainID, commit("k", agentScope, 1, 3, time.Hour), ok)
+	b.One(mainID, commit("k", agentScope, 1, 3), ok)
 	overdue(0)
 	due := b.One(mainID, schedule("k", agentScope, time.Hour), ok).GetRotation().GetDueAt()
 	if due < b.Now || due > b.Now+int64(time.Hour) {

@@ -239,7 +239,7 @@ func TestNoWayToABrokeredValue(t *testing.T) {
 					staged = r.GetRotation().GetPending()
 				}
 			case "commit":
-				do(commit(path, agentScope, generation, max(staged, 1), time.Hour))
+				do(commit(path, agentScope, generation, max(staged, 1)))
 			case "abort":
 				do(abort(path, agentScope, generation))
 			case "destroy":

@@ -54,7 +54,7 @@ func drawAccess(t *rapid.T, b *bench) *fsmpb.Access {
 	case 13, 14:
 		a = fsmtest.Stage(path, scope, generation, fmt.Sprint("staged", version))
 	case 15:
-		a = fsmtest.Commit(path, scope, generation, version+1, time.Hour)
+		a = fsmtest.Commit(path, scope, generation, version+1)
 	case 16:
 		a = fsmtest.Abort(path, scope, generation)
 	case 17:

@@ -20,7 +20,7 @@ import (
 
 // storeFormat numbers what the tables, their keys and their rows mean. A store of any
 // other number is refused.
-const storeFormat = 13
+const storeFormat = 14
 
 var (
 	// ErrClosed: the store was closed.

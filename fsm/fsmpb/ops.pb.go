@@ -2892,6 +2892,7 @@ type RotateBegin struct {
 	Scope         string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
 	Ttl           int64                  `protobuf:"varint,3,opt,name=ttl,proto3" json:"ttl,omitempty"`               // nanoseconds
 	Generation    uint64                 `protobuf:"varint,4,opt,name=generation,proto3" json:"generation,omitempty"` // 0: take the lease
+	Grace         int64                  `protobuf:"varint,5,opt,name=grace,proto3" json:"grace,omitempty"`           // nanoseconds that the previous version stays readable after the commit
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2950,6 +2951,13 @@ func (x *RotateBegin) GetTtl() int64 {
 func (x *RotateBegin) GetGeneration() uint64 {
 	if x != nil {
 		return x.Generation
+	}
+	return 0
+}
+
+func (x *RotateBegin) GetGrace() int64 {
+	if x != nil {
+		return x.Grace
 	}
 	return 0
 }
@@ -3054,7 +3062,6 @@ type RotateCommit struct {
 	Scope         string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
 	Generation    uint64                 `protobuf:"varint,3,opt,name=generation,proto3" json:"generation,omitempty"`
 	Version       uint64                 `protobuf:"varint,4,opt,name=version,proto3" json:"version,omitempty"` // the pending one
-	Grace         int64                  `protobuf:"varint,5,opt,name=grace,proto3" json:"grace,omitempty"`     // nanoseconds that the previous one stays readable
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3113,13 +3120,6 @@ func (x *RotateCommit) GetGeneration() uint64 {
 func (x *RotateCommit) GetVersion() uint64 {
 	if x != nil {
 		return x.Version
-	}
-	return 0
-}
-
-func (x *RotateCommit) GetGrace() int64 {
-	if x != nil {
-		return x.Grace
 	}
 	return 0
 }
@@ -4543,14 +4543,15 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\x05Watch\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x12\n" +
 	"\x04path\x18\x02 \x01(\tR\x04path\x12\x14\n" +
-	"\x05scope\x18\x03 \x01(\tR\x05scope\"i\n" +
+	"\x05scope\x18\x03 \x01(\tR\x05scope\"\x7f\n" +
 	"\vRotateBegin\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x10\n" +
 	"\x03ttl\x18\x03 \x01(\x03R\x03ttl\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x04 \x01(\x04R\n" +
-	"generation\"\x9c\x02\n" +
+	"generation\x12\x14\n" +
+	"\x05grace\x18\x05 \x01(\x03R\x05grace\"\x9c\x02\n" +
 	"\vRotateStage\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x1e\n" +
@@ -4565,15 +4566,14 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"unsendable\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x88\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"r\n" +
 	"\fRotateCommit\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x03 \x01(\x04R\n" +
 	"generation\x12\x18\n" +
-	"\aversion\x18\x04 \x01(\x04R\aversion\x12\x14\n" +
-	"\x05grace\x18\x05 \x01(\x03R\x05grace\"W\n" +
+	"\aversion\x18\x04 \x01(\x04R\aversion\"W\n" +
 	"\vRotateAbort\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x1e\n" +

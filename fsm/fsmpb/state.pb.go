@@ -1783,8 +1783,9 @@ type Rotation struct {
 	Generation    uint64                 `protobuf:"varint,2,opt,name=generation,proto3" json:"generation,omitempty"`
 	LeaseUntil    int64                  `protobuf:"varint,3,opt,name=lease_until,json=leaseUntil,proto3" json:"lease_until,omitempty"`
 	Pending       uint64                 `protobuf:"varint,4,opt,name=pending,proto3" json:"pending,omitempty"` // 0: none yet
-	Base          uint64                 `protobuf:"varint,5,opt,name=base,proto3" json:"base,omitempty"`       // the current version that it replaces
+	Base          uint64                 `protobuf:"varint,5,opt,name=base,proto3" json:"base,omitempty"`       // the version that was current when the rotation began
 	ByProvisioner bool                   `protobuf:"varint,6,opt,name=by_provisioner,json=byProvisioner,proto3" json:"by_provisioner,omitempty"`
+	Grace         int64                  `protobuf:"varint,7,opt,name=grace,proto3" json:"grace,omitempty"` // nanoseconds that base stays readable after the commit
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1859,6 +1860,13 @@ func (x *Rotation) GetByProvisioner() bool {
 		return x.ByProvisioner
 	}
 	return false
+}
+
+func (x *Rotation) GetGrace() int64 {
+	if x != nil {
+		return x.Grace
+	}
+	return 0
 }
 
 type VersionMeta struct {
@@ -3225,7 +3233,7 @@ const file_fsm_fsmpb_state_proto_rawDesc = "" +
 	"\fPLACE_BEARER\x10\x01\x12\x10\n" +
 	"\fPLACE_HEADER\x10\x02\x12\x0f\n" +
 	"\vPLACE_BASIC\x10\x03\x12\x0f\n" +
-	"\vPLACE_QUERY\x10\x04\"\xb8\x01\n" +
+	"\vPLACE_QUERY\x10\x04\"\xce\x01\n" +
 	"\bRotation\x12\x16\n" +
 	"\x06holder\x18\x01 \x01(\tR\x06holder\x12\x1e\n" +
 	"\n" +
@@ -3235,7 +3243,8 @@ const file_fsm_fsmpb_state_proto_rawDesc = "" +
 	"leaseUntil\x12\x18\n" +
 	"\apending\x18\x04 \x01(\x04R\apending\x12\x12\n" +
 	"\x04base\x18\x05 \x01(\x04R\x04base\x12%\n" +
-	"\x0eby_provisioner\x18\x06 \x01(\bR\rbyProvisioner\"\xdf\x02\n" +
+	"\x0eby_provisioner\x18\x06 \x01(\bR\rbyProvisioner\x12\x14\n" +
+	"\x05grace\x18\a \x01(\x03R\x05grace\"\xdf\x02\n" +
 	"\vVersionMeta\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\x12\x1d\n" +
 	"\n" +

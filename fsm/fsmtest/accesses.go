@@ -52,9 +52,9 @@ func Destroy(path, scope string, version uint64) *fsmpb.Access {
 	return &fsmpb.Access{Op: &fsmpb.Access_Destroy{Destroy: &fsmpb.Destroy{Path: path, Scope: scope, Version: version}}}
 }
 
-// Begin takes the lease of a rotation.
+// Begin takes the lease of a rotation, with a grace of an hour.
 func Begin(path, scope string, ttl time.Duration) *fsmpb.Access {
-	return &fsmpb.Access{Op: &fsmpb.Access_RotateBegin{RotateBegin: &fsmpb.RotateBegin{Path: path, Scope: scope, Ttl: int64(ttl)}}}
+	return &fsmpb.Access{Op: &fsmpb.Access_RotateBegin{RotateBegin: &fsmpb.RotateBegin{Path: path, Scope: scope, Ttl: int64(ttl), Grace: int64(time.Hour)}}}
 }
 
 // Stage stages the next version.
@@ -65,9 +65,9 @@ func Stage(path, scope string, generation uint64, value string) *fsmpb.Access {
 }
 
 // Commit makes the staged version current; the old one has a grace.
-func Commit(path, scope string, generation, version uint64, grace time.Duration) *fsmpb.Access {
+func Commit(path, scope string, generation, version uint64) *fsmpb.Access {
 	return &fsmpb.Access{Op: &fsmpb.Access_RotateCommit{RotateCommit: &fsmpb.RotateCommit{
-		Path: path, Scope: scope, Generation: generation, Version: version, Grace: int64(grace),
+		Path: path, Scope: scope, Generation: generation, Version: version,
 	}}}
 }
 

@@ -2340,12 +2340,14 @@ func (x *WatchEvent) GetVersion() uint64 {
 }
 
 type RotateBeginRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
-	Scope         string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
-	RequestId     []byte                 `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	Ttl           *durationpb.Duration   `protobuf:"bytes,4,opt,name=ttl,proto3" json:"ttl,omitempty"`                // of the lease; unset: 30 s
-	Generation    uint64                 `protobuf:"varint,5,opt,name=generation,proto3" json:"generation,omitempty"` // 0: take the lease; otherwise extend the lease of this generation
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Path       string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
+	Scope      string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
+	RequestId  []byte                 `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	Ttl        *durationpb.Duration   `protobuf:"bytes,4,opt,name=ttl,proto3" json:"ttl,omitempty"`                // of the lease; unset: 30 s
+	Generation uint64                 `protobuf:"varint,5,opt,name=generation,proto3" json:"generation,omitempty"` // 0: take the lease; otherwise extend the lease of this generation
+	// How long the previous version stays readable after the commit; unset: 24 h. It counts only when the lease is taken.
+	Grace         *durationpb.Duration `protobuf:"bytes,6,opt,name=grace,proto3" json:"grace,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2413,6 +2415,13 @@ func (x *RotateBeginRequest) GetGeneration() uint64 {
 		return x.Generation
 	}
 	return 0
+}
+
+func (x *RotateBeginRequest) GetGrace() *durationpb.Duration {
+	if x != nil {
+		return x.Grace
+	}
+	return nil
 }
 
 type RotateBeginResponse struct {
@@ -2690,7 +2699,6 @@ type RotateCommitRequest struct {
 	RequestId     []byte                 `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	Generation    uint64                 `protobuf:"varint,4,opt,name=generation,proto3" json:"generation,omitempty"`
 	Version       uint64                 `protobuf:"varint,5,opt,name=version,proto3" json:"version,omitempty"` // the pending one
-	Grace         *durationpb.Duration   `protobuf:"bytes,6,opt,name=grace,proto3" json:"grace,omitempty"`      // unset: 24 h
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2758,13 +2766,6 @@ func (x *RotateCommitRequest) GetVersion() uint64 {
 		return x.Version
 	}
 	return 0
-}
-
-func (x *RotateCommitRequest) GetGrace() *durationpb.Duration {
-	if x != nil {
-		return x.Grace
-	}
-	return nil
 }
 
 type RotateCommitResponse struct {
@@ -4028,7 +4029,7 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\aDESTROY\x10\x06\x12\n" +
 	"\n" +
 	"\x06ROTATE\x10\a\x12\v\n" +
-	"\aOVERDUE\x10\b\"\xb0\x02\n" +
+	"\aOVERDUE\x10\b\"\xf2\x02\n" +
 	"\x12RotateBeginRequest\x12\x1e\n" +
 	"\x04path\x18\x01 \x01(\tB\n" +
 	"\xbaH\ar\x05 \x01(\x80\x04R\x04path\x12\x1e\n" +
@@ -4040,7 +4041,8 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\x03ttl\x18\x04 \x01(\v2\x19.google.protobuf.DurationB\x0f\xbaH\f\xaa\x01\t\"\x03\b\x90\x1c2\x02\b\x01R\x03ttl\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x05 \x01(\x04R\n" +
-	"generation\"\x86\x02\n" +
+	"generation\x12@\n" +
+	"\x05grace\x18\x06 \x01(\v2\x19.google.protobuf.DurationB\x0f\xbaH\f\xaa\x01\t\"\x05\b\x80\xce\xda\x032\x00R\x05grace\"\x86\x02\n" +
 	"\x13RotateBeginResponse\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x1e\n" +
@@ -4077,7 +4079,7 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"generation\x12\x18\n" +
 	"\acurrent\x18\x04 \x01(\x04R\acurrent\x12\x18\n" +
 	"\apending\x18\x05 \x01(\x04R\apending\x12\x1a\n" +
-	"\breplayed\x18\x06 \x01(\bR\breplayed\"\xe1\x02\n" +
+	"\breplayed\x18\x06 \x01(\bR\breplayed\"\x9f\x02\n" +
 	"\x13RotateCommitRequest\x12\x1e\n" +
 	"\x04path\x18\x01 \x01(\tB\n" +
 	"\xbaH\ar\x05 \x01(\x80\x04R\x04path\x12\x1e\n" +
@@ -4089,8 +4091,7 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\n" +
 	"generation\x18\x04 \x01(\x04B\a\xbaH\x042\x02 \x00R\n" +
 	"generation\x12!\n" +
-	"\aversion\x18\x05 \x01(\x04B\a\xbaH\x042\x02 \x00R\aversion\x12@\n" +
-	"\x05grace\x18\x06 \x01(\v2\x19.google.protobuf.DurationB\x0f\xbaH\f\xaa\x01\t\"\x05\b\x80\xce\xda\x032\x00R\x05grace\"\xd5\x01\n" +
+	"\aversion\x18\x05 \x01(\x04B\a\xbaH\x042\x02 \x00R\aversion\"\xd5\x01\n" +
 	"\x14RotateCommitResponse\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x18\n" +
@@ -4342,9 +4343,9 @@ var file_api_hexr_v1_vault_proto_depIdxs = []int32{
 	1,  // 29: hexr.v1.WatchEvent.type:type_name -> hexr.v1.WatchEvent.Type
 	59, // 30: hexr.v1.WatchEvent.time:type_name -> google.protobuf.Timestamp
 	58, // 31: hexr.v1.RotateBeginRequest.ttl:type_name -> google.protobuf.Duration
-	59, // 32: hexr.v1.RotateBeginResponse.lease_until:type_name -> google.protobuf.Timestamp
-	57, // 33: hexr.v1.RotateStageRequest.metadata:type_name -> hexr.v1.RotateStageRequest.MetadataEntry
-	58, // 34: hexr.v1.RotateCommitRequest.grace:type_name -> google.protobuf.Duration
+	58, // 32: hexr.v1.RotateBeginRequest.grace:type_name -> google.protobuf.Duration
+	59, // 33: hexr.v1.RotateBeginResponse.lease_until:type_name -> google.protobuf.Timestamp
+	57, // 34: hexr.v1.RotateStageRequest.metadata:type_name -> hexr.v1.RotateStageRequest.MetadataEntry
 	59, // 35: hexr.v1.RotateCommitResponse.previous_until:type_name -> google.protobuf.Timestamp
 	58, // 36: hexr.v1.SetRotationRequest.rotation:type_name -> google.protobuf.Duration
 	58, // 37: hexr.v1.SetRotationResponse.rotation:type_name -> google.protobuf.Duration

@@ -175,6 +175,21 @@ def test_agent_on_classes(agent: str) -> None:
     assert _context.current() is None
 
 
+def test_a_mixin_that_is_an_agent_keeps_the_order_of_constructors(agent: str) -> None:
+    @hexr_agent(**declared(agent))
+    class Mixin:
+        pass
+
+    class Base:
+        def __init__(self, n: int) -> None:
+            self.n = n
+
+    class Agent(Mixin, Base):
+        pass
+
+    assert Agent(1).n == 1
+
+
 @pytest.mark.parametrize("wrong", [{"name": "x"}, {"tenant": "x"}, {"role": "x"}])
 def test_another_agent_is_refused_before_the_body(agent: str, wrong: dict[str, str]) -> None:
     ran: list[int] = []

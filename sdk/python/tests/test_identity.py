@@ -117,6 +117,22 @@ def test_the_declared_svid_is_chosen_not_the_first(cluster: DevCluster, monkeypa
             VaultClient(tenant="nobody").get("WHO")
 
 
+def test_an_svid_that_the_cluster_does_not_know_is_asked_for_once(
+    cluster: DevCluster, agent: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """A pod in a mesh has such a one beside its agent's."""
+    asked: list[str] = []
+    ask = _identity._ask
+    monkeypatch.setattr(_identity, "_ask", lambda spiffe_id, *rest: (asked.append(spiffe_id), ask(spiffe_id, *rest))[1])
+    with serve(cluster, [agent, "/mesh/sidecar"]) as address:
+        monkeypatch.setenv("SPIFFE_ENDPOINT_SOCKET", address)
+        monkeypatch.setenv("HEXR_ADDR", addresses(cluster))
+        with VaultClient(tenant=agent.partition("/")[0]) as vault:
+            for _ in range(5):
+                vault.put("K", "v")
+    assert asked == ["spiffe://hexr.cloud/mesh/sidecar"]
+
+
 def test_environment_is_checked_never_trusted(
     become: Callable[..., str], agent: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:

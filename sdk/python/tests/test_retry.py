@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import re
 import time
 
@@ -26,12 +27,23 @@ def test_the_budget_makes_retries_wait(monkeypatch: pytest.MonkeyPatch) -> None:
     now = [100.0]
     monkeypatch.setattr("hexr._retry.time.monotonic", lambda: now[0])
     budget = Budget()
-    assert [budget.take() for _ in range(100)] == [0.0] * 100
-    waits = [budget.take() for _ in range(50)]
+    assert [budget.take(30.0) for _ in range(100)] == [0.0] * 100
+    waits = [budget.take(30.0) for _ in range(50)]
     assert waits == sorted(waits)
     assert waits[-1] == pytest.approx(1.0)
     now[0] += 10
-    assert budget.take() == 0.0
+    assert budget.take(30.0) == 0.0
+
+
+def test_calls_that_gave_up_cost_later_ones_no_retry(monkeypatch: pytest.MonkeyPatch) -> None:
+    now = [100.0]
+    monkeypatch.setattr("hexr._retry.time.monotonic", lambda: now[0])
+    nodes, budget = Nodes(NODES), Budget()
+    for _ in range(5000):  # an outage
+        with contextlib.suppress(UnavailableError):
+            Tries(nodes, budget, 2.0).pause(UnavailableError("no"))
+    now[0] += 3
+    assert Tries(nodes, budget, 2.0).pause(UnavailableError("no")) == 0
 
 
 def test_tries_go_round_and_end(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -43,6 +43,13 @@ def test_generators() -> None:
             wrong()
 
 
+@pytest.mark.parametrize("grace", ["1w", "120d"])
+def test_a_bad_grace_is_refused_before_a_value_is_made(vault: VaultClient, grace: str) -> None:
+    vault.put("K", "old")
+    with pytest.raises(InvalidRequestError, match="grace"):
+        vault.rotate("K", lambda: pytest.fail("a value is made"), grace=grace)
+
+
 def test_rotate(vault: VaultClient) -> None:
     vault.put("K", "old", metadata={"owner": "me"})
     told: list[Rotated] = []

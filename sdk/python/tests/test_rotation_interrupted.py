@@ -17,6 +17,7 @@ from hexr import (
     Secret,
     UnavailableError,
     VaultClient,
+    VersionConflictError,
 )
 from hexr._rotation import Plan
 from hexr.testing import DevCluster
@@ -47,6 +48,23 @@ def test_what_a_dead_rotator_left_is_finished(vault: VaultClient) -> None:
         eventually(again)
         assert (made[0].resumed, vault.get("K")) == ((True, "left") if good else (False, "new"))
         assert not any(v.pending for v in vault.versions("K"))
+
+
+def test_a_put_wins_over_a_resumed_rotation(vault: VaultClient) -> None:
+    vault.put("K", "old")
+    in_child(lambda: vault.rotate("K", lambda: "left", lambda _: os._exit(0), lease=1))
+
+    def verify(secret: Secret) -> None:
+        if secret.reveal() == "left":
+            vault.put("K", "emergency")
+
+    def resume() -> bool:
+        with pytest.raises(VersionConflictError) as refused:
+            vault.rotate("K", lambda: "generated", verify)
+        return not isinstance(refused.value, RotatingError)  # the lease of the dead
+
+    eventually(resume)
+    assert vault.get("K") == "emergency"
 
 
 def test_who_meets_an_outage_makes_no_other_version(vault: VaultClient, monkeypatch: pytest.MonkeyPatch) -> None:

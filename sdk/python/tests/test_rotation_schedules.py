@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+from collections.abc import Callable
 
 import pytest
 
@@ -76,3 +77,13 @@ def test_the_rotator_reports_a_mistyped_path_and_goes_on(vault: VaultClient) -> 
     with rotator:
         eventually(lambda: vault.get("db/password") != "v")
     assert [type(err) for err in errors[:2]] == [NotFoundError, InvalidRequestError]
+
+
+def test_a_provisioner_runs_a_rotator(vault: VaultClient, become: Callable[..., str], agent: str) -> None:
+    vault.put("K", "v", rotation="1s")
+    scope = vault.get_secret("K").scope
+    become(f"/hexr/provisioner/{agent.partition('/')[0]}/ci")
+    done: list[Rotated] = []
+    with VaultClient() as provisioner, Rotator(provisioner, scope=scope, on_rotate=done.append).add("K", generators.key()):
+        eventually(lambda: bool(done))
+    assert done[0].scope == scope

@@ -79,7 +79,12 @@ def _class(agent: Agent, cls: type[Any]) -> type[Any]:
     for name, member in members.items():
         if inspect.isfunction(member) and (not name.startswith("_") or name == "__call__"):
             setattr(cls, name, _wrap(agent, member, check=False))
-    cls.__init__ = _wrap(agent, cls.__init__)
+
+    @functools.wraps(cls.__init__)
+    def inherited(self: Any, *args: Any, **kwargs: Any) -> None:
+        super(cls, self).__init__(*args, **kwargs)  # in a subclass, that need not be a base of cls
+
+    cls.__init__ = _wrap(agent, cls.__init__ if "__init__" in members else inherited)
     return cls
 
 

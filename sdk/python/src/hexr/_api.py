@@ -154,7 +154,7 @@ def encode(value: object) -> bytes:
             pass
     elif isinstance(value, (bytes, bytearray)):
         return bytes(value)
-    raise InvalidRequestError("a value is bytes, or a str that UTF-8 can hold; for others there is put_json")
+    raise InvalidRequestError("a value is bytes, or a str that UTF-8 can hold: write a number as a str, or use put_json")
 
 
 def duration(given: Duration) -> str:
@@ -370,8 +370,9 @@ def all_or_error(results: Mapping[str, Secret | HexrError], optional: Collection
     kind = BatchDeniedError if denied else BatchError if failed else BatchNotFoundError
     first = errors[(denied or failed or missing)[0]]  # of those that chose the kind
     return kind(
-        f"{len(errors)} of {len(results)} secrets can't be had: {len(missing)} not found, {len(denied)} denied, "
-        f"{len(failed)} failed. Of one of them: {first}",
+        str(first)
+        if len(errors) == 1
+        else f"{len(missing)} secrets are missing, {len(denied)} denied, {len(failed)} failed. One of them: {first}",
         code=first.code,
         reason=first.reason,
         request_id=first.request_id,

@@ -71,7 +71,7 @@ class SecretProperty:
     def __get__(self, obj: object | None, owner: type | None = None) -> Any:
         if obj is None:
             return self
-        kept = vars(obj).get(self._slot)
+        kept = vars(obj).get(self._slot) if self.cache else None  # a class with __slots__ has no vars
         if isinstance(kept, Secret):
             return kept.reveal()
         try:

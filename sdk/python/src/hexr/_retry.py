@@ -29,13 +29,17 @@ class Budget:
         self._tokens = _BUDGET_BURST
         self._at = time.monotonic()
 
-    def take(self) -> float:
-        """Takes a retry; the seconds until its turn."""
+    def take(self, within: float) -> float:
+        """Returns the seconds until the next free turn, and takes that turn if it comes within that many. A call that
+        gives up must take none, or a long outage would use up the turns of the minutes after it."""
         with self._lock:
             now = time.monotonic()
-            self._tokens = min(_BUDGET_BURST, self._tokens + (now - self._at) * _BUDGET_RATE) - 1
+            self._tokens = min(_BUDGET_BURST, self._tokens + (now - self._at) * _BUDGET_RATE)
             self._at = now
-            return max(0.0, -self._tokens / _BUDGET_RATE)
+            wait = max(0.0, (1 - self._tokens) / _BUDGET_RATE)
+            if wait < within:
+                self._tokens -= 1
+            return wait
 
 
 class Nodes:
@@ -116,12 +120,14 @@ class Tries:
         no_quorum = err.reason in ("NO_LEADER", NOT_REACHED) and self._nodes_left > nodes // 2
         if everywhere or (no_quorum and time.monotonic() >= self._no_quorum_after):
             raise self._last(err)
-        pause = self._budget.take()
+        pause = 0.0
         if self._failed >= nodes:  # the others first, at once
-            pause += min(_MAX_PAUSE, _FIRST_PAUSE * 2.0 ** min(self._failed - nodes, 10)) * random.uniform(0.5, 1.5)
-        if time.monotonic() + pause >= self.deadline:
+            pause = min(_MAX_PAUSE, _FIRST_PAUSE * 2.0 ** min(self._failed - nodes, 10)) * random.uniform(0.5, 1.5)
+        left = self.deadline - time.monotonic() - pause
+        turn = self._budget.take(left)
+        if turn >= left:
             raise self._last(err)
-        return pause
+        return pause + turn
 
     def _last(self, err: HexrError) -> HexrError:
         """The error of the call, whose last try ended with err."""

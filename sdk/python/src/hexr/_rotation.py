@@ -61,7 +61,8 @@ class Plan:
         self.resumed = False
 
     def begin(self) -> Request[Begun]:
-        return self._step("rotateBegin", _begun, ttl=duration(self.lease))
+        more = {} if self._grace is None else {"grace": self._grace}
+        return self._step("rotateBegin", _begun, ttl=duration(self.lease), **more)
 
     def begun(self, lease: Begun) -> None:
         self._scope = lease.scope  # from here on the same for reads and writes
@@ -94,8 +95,7 @@ class Plan:
         return secret
 
     def commit(self) -> Request[Rotated]:
-        more = {} if self._grace is None else {"grace": self._grace}
-        return self._step("rotateCommit", self._rotated, generation=self.generation, version=self.pending, **more)
+        return self._step("rotateCommit", self._rotated, generation=self.generation, version=self.pending)
 
     def abort(self) -> Request[None]:
         return self._step("rotateAbort", _aborted, generation=self.generation)

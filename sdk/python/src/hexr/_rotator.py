@@ -32,7 +32,6 @@ class _Job:
     generate: Generate
     verify: Verify | None
     grace: Duration | None
-    scope: str | None
     metadata: Mapping[str, str] | None
     lease: float
 
@@ -50,17 +49,23 @@ class Rotator:
     which is told by a watch and looks once an hour. Any number of processes may run one for the
     same secrets: each is rotated once. A failed rotation is tried 8 times, with pauses from 1 s to
     5 min, and then at the next look. ``on_error`` gets what went wrong; the log has its kind alone.
-    ``on_rotate`` gets what was done. A forked child has none that runs.
+    ``on_rotate`` gets what was done. A forked child has none that runs. ``scope`` is that of all its
+    secrets: by default the agent's, and a provisioner has to name one.
     """
 
     def __init__(
         self,
         client: VaultClient,
         *,
+        scope: str | None = None,
         on_rotate: Callable[[Rotated], object] | None = None,
         on_error: Callable[[Exception], object] | None = None,
     ) -> None:
-        self._client, self._on_rotate, self._on_error = client, on_rotate, on_error
+        if not isinstance(client, VaultClient):  # pyright: ignore[reportUnnecessaryIsInstance]
+            raise InvalidRequestError(
+                "a Rotator works in a thread of its own: give it a VaultClient, also in an async program"
+            )
+        self._client, self._scope, self._on_rotate, self._on_error = client, scope, on_rotate, on_error
         self._jobs: dict[str, _Job] = {}
         self._reset()
         _fork.register(self)
@@ -78,14 +83,13 @@ class Rotator:
         verify: Verify | None = None,
         grace: Duration | None = None,
         *,
-        scope: str | None = None,
         metadata: Mapping[str, str] | None = None,
         lease: float = 30.0,
     ) -> Rotator:
         """Says how a secret is rotated, as VaultClient.rotate takes it; before the start."""
         if self._thread is not None:
             raise InvalidRequestError("add comes before the rotator's start", path=path)
-        self._jobs[path] = _Job(generate, verify, grace, scope, metadata, lease)
+        self._jobs[path] = _Job(generate, verify, grace, metadata, lease)
         return self
 
     def start(self) -> Rotator:
@@ -119,7 +123,7 @@ class Rotator:
         failed = 0
         while not self._stop.is_set():
             try:
-                self._watch = self._client.watch(bookmarks=True)
+                self._watch = self._client.watch(scope=self._scope, bookmarks=True)
                 if self._stop.is_set():
                     return
                 with self._watch as watch:
@@ -149,22 +153,20 @@ class Rotator:
             self._due[change.path] = _Due(0.0)
 
     def _look(self) -> None:
-        for path, job in self._jobs.items():
+        for path in self._jobs:
             try:
-                self._client.versions(path, scope=job.scope)
+                self._client.versions(path, scope=self._scope)
             except (NotFoundError, AccessDeniedError, InvalidRequestError) as err:  # a mistyped path never becomes due
                 self._failed(err)
-        for path in self._client.list(overdue=True):
+        for path in self._client.list(scope=self._scope, overdue=True):
             if path in self._jobs:
                 self._due[path] = _Due(0.0)
 
     def _rotate(self, path: str) -> None:
         job, due = self._jobs[path], self._due[path]
-        plan = Plan(path, job.scope, job.grace, job.metadata, job.lease)
+        plan = Plan(path, self._scope, job.grace, job.metadata, job.lease)
         try:
-            rotated = self._client._run(  # pyright: ignore[reportPrivateUsage]
-                plan, job.generate, job.verify, None, overdue=True
-            )
+            rotated = self._client._rotate(plan, job.generate, job.verify, overdue=True)  # pyright: ignore[reportPrivateUsage]
         except NotDue:
             del self._due[path]
         except Exception as err:

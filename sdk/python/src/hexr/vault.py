@@ -20,12 +20,21 @@ from ._spiffe import Identity
 from ._sync.client import VaultClient
 from ._sync.watch import Watch
 from .errors import (
+    AccessDeniedError,
     AuthenticationError,
+    BatchError,
+    HexrError,
+    IdentityError,
+    InvalidRequestError,
+    NotFoundError,
     PolicyDeniedError,
     RotatingError,
     SecretNotFoundError,
+    ThrottledError,
+    UnavailableError,
     VaultError,
     VerifyError,
+    VersionConflictError,
 )
 
 if TYPE_CHECKING:
@@ -98,12 +107,18 @@ def provider(path: str, *, scope: str | None = None) -> Callable[[], str]:
 
 
 __all__ = [
+    "AccessDeniedError",
     "AsyncVaultClient",
     "AsyncWatch",
     "AuthenticationError",
+    "BatchError",
     "Change",
     "CloudToken",
+    "HexrError",
     "Identity",
+    "IdentityError",
+    "InvalidRequestError",
+    "NotFoundError",
     "PolicyDeniedError",
     "Rotated",
     "RotatingError",
@@ -112,10 +127,13 @@ __all__ = [
     "SecretNotFoundError",
     "SecretProperty",
     "SecretRequest",
+    "ThrottledError",
+    "UnavailableError",
     "VaultClient",
     "VaultError",
     "VerifyError",
     "Version",
+    "VersionConflictError",
     "Watch",
     "cloud_token",
     "delete",

@@ -271,7 +271,10 @@ class AsyncVaultClient:
         It may be called by any number of processes: one works, the others get RotatingError, for
         at most ``lease`` seconds after a rotator died. VersionConflictError: somebody put in
         between; that stays. The three may be coroutine functions."""
-        return await self._run(Plan(path, scope, grace, metadata, lease), generate, verify, on_rotate)
+        rotated = await self._rotate(Plan(path, scope, grace, metadata, lease), generate, verify)
+        if on_rotate is not None:
+            await _tasks.result(on_rotate(rotated))
+        return rotated
 
     async def set_rotation(self, path: str, every: Duration, *, scope: str | None = None) -> datetime | None:
         """Sets how often a secret is to be rotated, as "90d"; "0s": not at all. Returns when it
@@ -353,22 +356,14 @@ class AsyncVaultClient:
         finally:
             self._cache.forget(path)
 
-    async def _run(
-        self,
-        plan: Plan,
-        generate: AsyncGenerate,
-        verify: AsyncVerify | None,
-        on_rotate: Callable[[Rotated], object] | None,
-        overdue: bool = False,
+    async def _rotate(
+        self, plan: Plan, generate: AsyncGenerate, verify: AsyncVerify | None, overdue: bool = False
     ) -> Rotated:
-        """A rotation; with overdue of what is that alone, for Rotator."""
+        """Rotates a secret. A Rotator passes overdue, so that it doesn't rotate what another one just has."""
         try:
-            rotated = await rotate.rotate(self._transport, plan, generate, verify, overdue)
+            return await rotate.rotate(self._transport, plan, generate, verify, overdue)
         finally:
             self._cache.forget(plan.path)
-        if on_rotate is not None:
-            await _tasks.result(on_rotate(rotated))
-        return rotated
 
     def __repr__(self) -> str:
         nodes = ",".join(f"{host}:{port}" for host, port in sorted(self._transport.nodes.addresses))

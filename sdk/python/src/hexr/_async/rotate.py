@@ -58,23 +58,27 @@ class _Lease:
 async def _finish(
     transport: AsyncTransport, plan: Plan, generate: AsyncGenerate, verify: AsyncVerify | None, lease: _Lease
 ) -> Rotated:
-    if plan.resumed:
-        try:
-            await _verify(verify, await transport.call(plan.staged_before()))
-            lease.check()
-            return await transport.call(plan.commit())
-        except HexrError as err:  # a new version is needed then; a provisioner reads none
-            if transient(err) or isinstance(err, RotatingError):  # it may be current by now, or another rotator's
-                raise
-    lease.check()
-    secret = generated(plan.path, await _tasks.result(generate()))
-    if isinstance(secret, HexrError):
-        raise secret
-    lease.check()
-    request = plan.stage(secret)
-    await _verify(verify, plan.staged(secret, await transport.call(request)))
+    if not (plan.resumed and await _staged_passes(transport, plan, verify)):
+        lease.check()
+        secret = generated(plan.path, await _tasks.result(generate()))
+        if isinstance(secret, HexrError):
+            raise secret
+        lease.check()
+        request = plan.stage(secret)
+        await _verify(verify, plan.staged(secret, await transport.call(request)))
     lease.check()
     return await transport.call(plan.commit())
+
+
+async def _staged_passes(transport: AsyncTransport, plan: Plan, verify: AsyncVerify | None) -> bool:
+    """Tests the version that an earlier rotator staged. A provisioner can't read it, and makes a new one."""
+    try:
+        await _verify(verify, await transport.call(plan.staged_before()))
+    except HexrError as err:
+        if transient(err):  # it may be good
+            raise
+        return False
+    return True
 
 
 async def _verify(verify: AsyncVerify | None, secret: Secret) -> None:

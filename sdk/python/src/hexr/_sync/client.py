@@ -272,7 +272,10 @@ class VaultClient:
         It may be called by any number of processes: one works, the others get RotatingError, for
         at most ``lease`` seconds after a rotator died. VersionConflictError: somebody put in
         between; that stays. The three may be coroutine functions."""
-        return self._run(Plan(path, scope, grace, metadata, lease), generate, verify, on_rotate)
+        rotated = self._rotate(Plan(path, scope, grace, metadata, lease), generate, verify)
+        if on_rotate is not None:
+            _threads.result(on_rotate(rotated))
+        return rotated
 
     def set_rotation(self, path: str, every: Duration, *, scope: str | None = None) -> datetime | None:
         """Sets how often a secret is to be rotated, as "90d"; "0s": not at all. Returns when it
@@ -354,22 +357,12 @@ class VaultClient:
         finally:
             self._cache.forget(path)
 
-    def _run(
-        self,
-        plan: Plan,
-        generate: Generate,
-        verify: Verify | None,
-        on_rotate: Callable[[Rotated], object] | None,
-        overdue: bool = False,
-    ) -> Rotated:
-        """A rotation; with overdue of what is that alone, for Rotator."""
+    def _rotate(self, plan: Plan, generate: Generate, verify: Verify | None, overdue: bool = False) -> Rotated:
+        """Rotates a secret. A Rotator passes overdue, so that it doesn't rotate what another one just has."""
         try:
-            rotated = rotate.rotate(self._transport, plan, generate, verify, overdue)
+            return rotate.rotate(self._transport, plan, generate, verify, overdue)
         finally:
             self._cache.forget(plan.path)
-        if on_rotate is not None:
-            _threads.result(on_rotate(rotated))
-        return rotated
 
     def __repr__(self) -> str:
         nodes = ",".join(f"{host}:{port}" for host, port in sorted(self._transport.nodes.addresses))

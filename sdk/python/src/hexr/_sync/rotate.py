@@ -59,23 +59,27 @@ class _Lease:
 def _finish(
     transport: Transport, plan: Plan, generate: Generate, verify: Verify | None, lease: _Lease
 ) -> Rotated:
-    if plan.resumed:
-        try:
-            _verify(verify, transport.call(plan.staged_before()))
-            lease.check()
-            return transport.call(plan.commit())
-        except HexrError as err:  # a new version is needed then; a provisioner reads none
-            if transient(err) or isinstance(err, RotatingError):  # it may be current by now, or another rotator's
-                raise
-    lease.check()
-    secret = generated(plan.path, _threads.result(generate()))
-    if isinstance(secret, HexrError):
-        raise secret
-    lease.check()
-    request = plan.stage(secret)
-    _verify(verify, plan.staged(secret, transport.call(request)))
+    if not (plan.resumed and _staged_passes(transport, plan, verify)):
+        lease.check()
+        secret = generated(plan.path, _threads.result(generate()))
+        if isinstance(secret, HexrError):
+            raise secret
+        lease.check()
+        request = plan.stage(secret)
+        _verify(verify, plan.staged(secret, transport.call(request)))
     lease.check()
     return transport.call(plan.commit())
+
+
+def _staged_passes(transport: Transport, plan: Plan, verify: Verify | None) -> bool:
+    """Tests the version that an earlier rotator staged. A provisioner can't read it, and makes a new one."""
+    try:
+        _verify(verify, transport.call(plan.staged_before()))
+    except HexrError as err:
+        if transient(err):  # it may be good
+            raise
+        return False
+    return True
 
 
 def _verify(verify: Verify | None, secret: Secret) -> None:
