@@ -67,7 +67,7 @@ func (a *auditService) tail(ctx context.Context, req *hexrv1.TailRequest, send f
 		if page.Removed > from {
 			return errRowsRemoved
 		}
-		if from = page.Next; len(page.Rows) > 0 {
+		if from = max(from, page.Next); len(page.Rows) > 0 {
 			rows, err := hexrv1.ShowRows(page.Rows, c.caller.Class == fsm.ClassAgent)
 			if err != nil {
 				return err

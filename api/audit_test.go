@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/protobuf/types/known/timestamppb"
+
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 )
@@ -230,5 +232,20 @@ func TestCanaryLooksLikeAnySecret(t *testing.T) {
 	}
 	if !strings.Contains(c.Metrics("n1"), "hexrd_canary_reads_total 1") {
 		t.Error("no metric tells of it")
+	}
+}
+
+// TestQueryWithFarDates: people write the year 9999 for "no end", and nanoseconds overflow long before that.
+func TestQueryWithFarDates(t *testing.T) {
+	t.Parallel()
+	auditor := startNode(t).Client("/hexr/auditor/ben")
+	for _, year := range []int{2300, 2600, 9999} {
+		far := timestamppb.New(time.Date(year, 1, 1, 0, 0, 0, 0, time.UTC))
+		if page, err := auditor.AuditPage(t.Context(), &hexrv1.QueryRequest{Until: far}); err != nil || len(page.GetRows()) == 0 {
+			t.Errorf("no rows until %d: %v", year, err)
+		}
+		if page, err := auditor.AuditPage(t.Context(), &hexrv1.QueryRequest{Since: far}); err != nil || len(page.GetRows()) > 0 {
+			t.Errorf("%d rows since %d: %v", len(page.GetRows()), year, err)
+		}
 	}
 }

@@ -27,7 +27,8 @@ type Backend interface {
 	Init(ctx context.Context, a *fsmpb.Access) (*fsmpb.Result, error)
 	// Status needs no quorum.
 	Status() *hexrv1.StatusResponse
-	// Healthy says whether the node serves callers, and if not, why: a constant text.
+	// Healthy says whether the node serves callers, and if not, why. Callers without an identity see the
+	// reason, so it may name nodes and their addresses, but nothing else.
 	Healthy() (ok bool, why string)
 }
 

@@ -65,7 +65,7 @@ func (c *clusterService) RemoveMember(ctx context.Context, req *hexrv1.RemoveMem
 
 // notCarriedOut is the error of a change that is in the log, but that raft did not carry out.
 func notCarriedOut(err error) error {
-	if r := refusalOf(err); r != errInternal {
+	if r := refusalOf(err); r != errInternal && r.Final() { // the others would say that nothing was applied
 		return r
 	}
 	return errConfiguration

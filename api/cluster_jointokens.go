@@ -48,7 +48,7 @@ func (c *clusterService) CreateToken(ctx context.Context, req *hexrv1.CreateToke
 	if err != nil {
 		return nil, err
 	}
-	r, _, err := c.replica.decide(ctx, &fsmpb.Access{
+	r, _, err := c.replica.decideAndApply(ctx, &fsmpb.Access{
 		Op: &fsmpb.Access_TokenCreate{TokenCreate: &fsmpb.TokenCreate{
 			Hash: hash[:], NodeId: req.GetNodeId(), Ttl: int64(durationOr(req.GetTtl(), defaultTokenTTL)), Replace: req.GetReplace(),
 		}},
@@ -59,6 +59,7 @@ func (c *clusterService) CreateToken(ctx context.Context, req *hexrv1.CreateToke
 	t := r.GetTokenSet().GetTokens()[0]
 	return &hexrv1.CreateTokenResponse{
 		Token: token, Id: hex.EncodeToString(t.GetId()), NodeId: t.GetNodeId(), ExpiresAt: timestamp(t.GetExpiresAt()),
+		NeedsReplace: !t.GetReplace() && c.replica.state().Member(t.GetNodeId()) != nil,
 	}, nil
 }
 

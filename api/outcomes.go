@@ -41,8 +41,8 @@ var outcomeRefusals = map[fsmpb.Outcome]*refusal.Error{
 	fsmpb.Outcome_OUTCOME_NO_SPACE: refusal.New(codes.ResourceExhausted, "DISK_LOW",
 		"the disks of the cluster are nearly full, nothing was applied: destroy what is not needed, and tell an operator"),
 	fsmpb.Outcome_OUTCOME_BROKERED: refusal.New(codes.PermissionDenied, "BROKERED",
-		"only a broker may use this secret. Start the program with `hexrd run`, which sets a placeholder (for a service of your own, "+
-			"with --proxy --env NAME=PATH). The service's client then finds that by itself, and so does Python's vault.provider"),
+		"only a broker may use this secret, so no program can get it. Pass on the placeholder that `hexrd run` puts into the environment "+
+			"(for a service of your own, with --proxy --env NAME=PATH). The service's client finds that by itself, and so does Python's vault.provider"),
 	fsmpb.Outcome_OUTCOME_UNBOUND: refusal.New(codes.PermissionDenied, "UNBOUND",
 		"no broker may send this secret with that request: `hexrd describe` shows for which hosts, paths and methods it is. A path with `..`, `//`, `;` or `%25` fits none"),
 	fsmpb.Outcome_OUTCOME_CLOUD_ROLE: refusal.New(codes.FailedPrecondition, "CLOUD_ROLE",
@@ -56,12 +56,14 @@ var outcomeRefusals = map[fsmpb.Outcome]*refusal.Error{
 	fsmpb.Outcome_OUTCOME_INVALID: invalid("the cluster refused the request: check sizes, and name a scope where the identity is no agent"),
 }
 
+const asProvisioner = "`hexrd dev exec /hexr/provisioner/TENANT/ann -- hexrd ... --agent TENANT/AGENT`"
+
 // reasonRefusals come before outcomeRefusals, where the log has given a reason.
 var reasonRefusals = map[fsmpb.Reason]*refusal.Error{
 	fsmpb.Reason_REASON_PROVISIONERS_ONLY: errDenied.With(
-		"only a provisioner puts a cloud role or a canary, approves a request, or says where brokers may send a value: do it as one"),
+		"only a provisioner puts a cloud role or a canary, approves a request, or says where brokers may send a value. In a dev cluster, be one: " + asProvisioner),
 	fsmpb.Reason_REASON_PROVISIONED: errDenied.With("only a provisioner changes this secret, since a provisioner put it or its path is brokered: see `hexrd describe`. " +
-		"In a dev cluster, replace it with `hexrd run --import`, or be one: `hexrd dev exec /hexr/provisioner/TENANT/ann -- hexrd ... --agent TENANT/AGENT`"),
+		"In a dev cluster, replace it with `hexrd run --import`, or be one: " + asProvisioner),
 	fsmpb.Reason_REASON_UNSENDABLE: invalid("value: brokers send this secret in a header, so it has 8 bytes to 8 KiB of ASCII in one line, " +
 		"with no space at either end: is it too short, or does it have curly quotes or a line break? `hexrd put --broker none` lets agents read it instead"),
 	fsmpb.Reason_REASON_DELETED: errNotFound.With("this secret is deleted: undelete it, or put it again. Until it is destroyed, it hides those of broader scopes"),

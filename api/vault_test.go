@@ -25,7 +25,7 @@ func TestPutGetDelete(t *testing.T) {
 	if err != nil || s.Text() != "v1" || s.Metadata["owner"] != "ann" {
 		t.Fatalf("get: %v", err)
 	}
-	if ok, err := c.Exists(ctx, "k"); !ok || err != nil {
+	if ok, err := c.Exists(ctx, "k", ""); !ok || err != nil {
 		t.Fatal("it does not exist", err)
 	}
 	if _, err := c.Delete(ctx, "k", ""); err != nil {
@@ -34,7 +34,7 @@ func TestPutGetDelete(t *testing.T) {
 	if _, err := c.Get(ctx, "k"); !errors.Is(err, client.ErrNotFound) {
 		t.Fatalf("get of a deleted secret: %v", err)
 	}
-	if ok, err := c.Exists(ctx, "k"); ok || err != nil {
+	if ok, err := c.Exists(ctx, "k", ""); ok || err != nil {
 		t.Fatal("a deleted secret exists", err)
 	}
 	if _, err := c.Undelete(ctx, "k", ""); err != nil {
@@ -174,7 +174,7 @@ func TestDestroyedCurrentVersion(t *testing.T) {
 	if _, err := c.Destroy(t.Context(), "k", "", 2); err != nil {
 		t.Fatal(err)
 	}
-	if ok, err := c.Exists(t.Context(), "k"); ok || err != nil {
+	if ok, err := c.Exists(t.Context(), "k", ""); ok || err != nil {
 		t.Errorf("it exists: %t, %v", ok, err)
 	}
 }

@@ -17,6 +17,7 @@ import (
 // by itself, and begins at the query's Cursor if there is one.
 func (c *Client) AuditQuery(ctx context.Context, req *hexrv1.QueryRequest) iter.Seq2[*hexrv1.AuditRow, error] {
 	return func(yield func(*hexrv1.AuditRow, error) bool) {
+		req := proto.CloneOf(req) // its cursor moves
 		for {
 			resp, err := c.AuditPage(ctx, req)
 			if err != nil {
@@ -57,10 +58,10 @@ func (c *Client) AuditTail(ctx context.Context, req *hexrv1.TailRequest, fn func
 // AuditTailPages calls fn with each page of rows that a node sends. Once fn has returned, it moves req past that page, so a
 // later call with the same req misses no row.
 func (c *Client) AuditTailPages(ctx context.Context, req *hexrv1.TailRequest, fn func(*hexrv1.TailResponse) error) error {
-	for tries := 0; ; tries++ {
+	for tries, begun := 0, false; ; tries++ {
 		n := c.members.node()
 		err := tail(ctx, n, req, func(resp *hexrv1.TailResponse) error {
-			tries = 0
+			tries, begun = 0, true
 			if len(resp.GetRows()) > 0 {
 				if err := fn(resp); err != nil {
 					return err
@@ -69,7 +70,8 @@ func (c *Client) AuditTailPages(ctx context.Context, req *hexrv1.TailRequest, fn
 			req.From, req.Epoch = proto.Uint64(resp.GetNext()), proto.String(resp.GetEpoch())
 			return nil
 		})
-		if ctx.Err() != nil || !retriable(err) || tries >= c.cfg.Retries {
+		resumes := retriable(err) || begun && isThrottled(err) // the node may still count the stream that just ended
+		if ctx.Err() != nil || !resumes || tries >= c.cfg.Retries {
 			return err
 		}
 		c.members.leave(n)

@@ -27,8 +27,8 @@ var (
 	ErrUnavailable     = errors.New("unavailable")
 )
 
-// Error is a refusal by a node. A change that ended with ErrUnavailable or
-// context.DeadlineExceeded may have been applied, or may yet be, unless Reason says otherwise.
+// Error is a refusal by a node. A change that ended with ErrUnavailable, context.DeadlineExceeded or
+// context.Canceled may have been applied, or may yet be, unless Reason says otherwise.
 // After any other error it was not applied, and won't be.
 type Error struct {
 	Code      codes.Code

@@ -70,10 +70,10 @@ func toSecret(r *hexrv1.GetResponse) Secret {
 	}
 }
 
-// Exists reports whether Get would find the path. It reads only metadata, and the audit records it
+// Exists reports whether Get would find a current version. It reads only metadata, and the audit records it
 // as a describe.
-func (c *Client) Exists(ctx context.Context, path string, opts ...At) (bool, error) {
-	info, err := c.Describe(ctx, path, at(opts).Scope)
+func (c *Client) Exists(ctx context.Context, path, scope string) (bool, error) {
+	info, err := c.Describe(ctx, path, scope)
 	if errors.Is(err, ErrNotFound) {
 		return false, nil
 	}

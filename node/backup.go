@@ -32,7 +32,7 @@ func (n *Node) Backup(ctx context.Context, header func(context.Context) (*nodepb
 	}
 	defer func() { err = errors.Join(err, durable.RemoveAll(dir)) }()
 	content := filepath.Join(dir, contentDir)
-	if _, err := n.store.Checkpoint(content); err != nil {
+	if err := n.store.Checkpoint(content); err != nil {
 		return fmt.Errorf("backup: %w", err)
 	}
 	h, err := header(ctx)

@@ -34,9 +34,13 @@ type sink struct {
 
 func (k *sink) ID() string { return k.meta.ID }
 
-// fill makes a checkpoint of the store in the sink.
-func (k *sink) fill(store *store.Store) error {
-	_, err := store.Checkpoint(filepath.Join(k.dir, contentDir))
+// fill makes a checkpoint of the store in the sink. It checks that the copy opens, since raft then drops the entries before it.
+func (k *sink) fill(from *store.Store) error {
+	dir := filepath.Join(k.dir, contentDir)
+	if err := from.Checkpoint(dir); err != nil {
+		return err
+	}
+	_, err := store.Inspect(dir, k.s.keys)
 	return err
 }
 

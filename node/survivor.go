@@ -135,7 +135,7 @@ func (s *Survivor) replay(read func(*fsmpb.Entry), look func(*store.Store) error
 		return fmt.Errorf("copy the store: %w", err)
 	}
 	defer func() { err = errors.Join(err, durable.RemoveAll(dir)) }()
-	if _, err := s.n.store.Checkpoint(filepath.Join(dir, "checkpoint")); err != nil {
+	if err := s.n.store.Checkpoint(filepath.Join(dir, "checkpoint")); err != nil {
 		return fmt.Errorf("copy the store: %w", err)
 	}
 	all, err := store.Open(store.Config{Dir: filepath.Join(dir, storeDir), Keys: s.n.cfg.Keys})

@@ -51,7 +51,7 @@ func ParseShares(text string) ([]Share, error) {
 		for one := range strings.SplitSeq(encoded, sharePrefix) {
 			b, err := base64.RawURLEncoding.Strict().DecodeString(strings.TrimSpace(one))
 			if err != nil || len(b) != shareSize || !Share(b).isWhole() {
-				return nil, errors.New("a share is not as it was handed out: a character is missing or wrong")
+				return nil, fmt.Errorf("share number %d of this text is not as it was handed out: a character is missing or wrong", len(shares)+1)
 			}
 			shares = append(shares, Share(b))
 		}

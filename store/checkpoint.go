@@ -21,15 +21,8 @@ type CheckpointMeta struct {
 }
 
 // Checkpoint copies the store into dir, which must not exist, using hard links. Apply may run meanwhile. The copy holds at least the
-// entries that were applied before the call, and the result says how many.
-func (s *Store) Checkpoint(dir string) (CheckpointMeta, error) {
-	if err := s.checkpoint(dir); err != nil {
-		return CheckpointMeta{}, err
-	}
-	return Inspect(dir, s.codec.keys)
-}
-
-func (s *Store) checkpoint(dir string) error {
+// entries that were applied before the call.
+func (s *Store) Checkpoint(dir string) error {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if err := s.flush(); err != nil {

@@ -97,15 +97,25 @@ func (b *bench) reopen(change func(*Config)) {
 	b.Machine = b.store
 }
 
+// checkpoint copies the store into dir, and says what the copy holds.
+func (b *bench) checkpoint(dir string) CheckpointMeta {
+	b.T.Helper()
+	if err := b.store.Checkpoint(dir); err != nil {
+		b.T.Fatal(err)
+	}
+	meta, err := Inspect(dir, b.store.codec.keys)
+	if err != nil {
+		b.T.Fatal(err)
+	}
+	return meta
+}
+
 // restore replaces the store by a checkpoint of itself.
 func (b *bench) restore() CheckpointMeta {
 	b.T.Helper()
 	dir := b.T.TempDir() + "/checkpoint"
-	meta, err := b.store.Checkpoint(dir)
-	if err == nil {
-		err = b.store.Restore(dir)
-	}
-	if err != nil {
+	meta := b.checkpoint(dir)
+	if err := b.store.Restore(dir); err != nil {
 		b.T.Fatal(err)
 	}
 	return meta

@@ -74,9 +74,8 @@ func TestReseal(t *testing.T) {
 	if got := keysOf(t, b.store); len(got) != 1 || got[7] == 0 || !reopened {
 		t.Errorf("rows by key: %v, reopened: %t", got, reopened)
 	}
-	meta, err := b.store.Checkpoint(filepath.Join(t.TempDir(), "checkpoint"))
-	if err != nil || meta.Clean != 7 {
-		t.Errorf("clean of what is before %08x: %v", meta.Clean, err)
+	if meta := b.checkpoint(filepath.Join(t.TempDir(), "checkpoint")); meta.Clean != 7 {
+		t.Errorf("clean of what is before %08x", meta.Clean)
 	}
 	for i := range paths {
 		version, text := uint64(1), fmt.Sprint("v", i)

@@ -46,7 +46,7 @@ func TestNothingReadableInTheStore(t *testing.T) {
 	b := newCluster(t)
 	b.One(mainID, put("very/secret-path", agentScope, "very secret value"), ok)
 	b.fill(1500)
-	if _, err := b.store.Checkpoint(filepath.Join(t.TempDir(), "c")); err != nil {
+	if err := b.store.Checkpoint(filepath.Join(t.TempDir(), "c")); err != nil {
 		t.Fatal(err)
 	}
 	err := filepath.WalkDir(b.store.cfg.Dir, func(path string, d fs.DirEntry, err error) error {

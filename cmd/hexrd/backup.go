@@ -145,7 +145,7 @@ does not wait there already, and let others join: ` + "`hexrd token create NODE-
 				if err := showBackup(o, b); err != nil || o.json {
 					return err
 				}
-				_, err = fmt.Fprintln(o.w, "\nrestored: start this node with `hexrd start`, unless it runs already. It leads within seconds, and until then `hexrd status` shows no quorum. Then let others join with empty directories, "+
+				_, err = fmt.Fprintln(o.w, "\nrestored: start this node with `hexrd start`, unless it runs already. It leads within seconds, and until then `hexrd status` may say that there is no quorum, or no cluster. Then let others join with empty directories, "+
 					"and a token of `hexrd token create NODE-ID --replace` where nodes need one")
 				return err
 			})

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -105,8 +104,8 @@ func newTokenCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if !replace && isMember(ctx, c, args[0]) {
-				create.PrintErrf("%s is a member already: an empty disk can take its place only with a token of --replace\n", args[0])
+			if t.GetNeedsReplace() {
+				create.PrintErrf("%s is or was a member: an empty disk can take its place only with a token of --replace\n", args[0])
 			}
 			return o.one(t, "%s", t.GetToken())
 		})
@@ -154,12 +153,6 @@ func newSettingsCommand() *cobra.Command {
 			}),
 	)
 	return cmd
-}
-
-// isMember returns false if the cluster doesn't answer.
-func isMember(ctx context.Context, c *client.Client, id string) bool {
-	m, _ := c.Members(ctx)
-	return slices.ContainsFunc(m.GetMembers(), func(n *hexrv1.Member) bool { return n.GetId() == id })
 }
 
 func newBlockCommand() *cobra.Command {

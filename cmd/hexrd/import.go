@@ -23,6 +23,10 @@ before stays so, and its line names the hosts. On your own machine use
 "hexrd run --import FILE -- true" instead: it also hides the keys of known services behind a broker.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if !isConfigured(cmd) {
+				return usageError(fmt.Errorf("no cluster is named. On your own machine use `hexrd run --import %s -- true`, which also hides the keys of known services. "+
+					"For another cluster set %s and %s", args[0], client.AddrEnv, client.SocketEnv))
+			}
 			values, err := dotenv.Read(args[0])
 			if err != nil {
 				return usageError(fmt.Errorf("%w. Nothing was imported", err))

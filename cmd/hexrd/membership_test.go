@@ -78,8 +78,10 @@ func TestMembership(t *testing.T) {
 	}
 	testcluster.Until(t, "n2 to be gone", func() bool { return memberOf(t, op, "n2") == nil })
 	get("after a removal")
-	if _, err := op.CreateToken(ctx, "n2", time.Hour); err != nil {
-		t.Fatal(err)
+	for id, want := range map[string]bool{"n1": true, "n2": true, "n5": false} {
+		if token, err := op.CreateToken(ctx, id, time.Hour); err != nil || token.GetNeedsReplace() != want {
+			t.Errorf("a token for %s needs --replace: %t, %v", id, token.GetNeedsReplace(), err)
+		}
 	}
 	if err := op.RemoveMember(ctx, "n9"); !errors.Is(err, client.ErrNotFound) {
 		t.Errorf("removal of nobody: %v", err)

@@ -84,7 +84,7 @@ func compareSurvivors(out io.Writer, dirs []string) error {
 			return err
 		}
 	}
-	_, err = fmt.Fprintf(out, "%s is the most advanced: recover that one, and let the others join anew\n", dirs[best])
+	_, err = fmt.Fprintf(out, "no log goes further than that of %s: recover that one, and let the others join anew\n", dirs[best])
 	return err
 }
 

@@ -118,7 +118,7 @@ func TestRecoverFromALostQuorum(t *testing.T) {
 	}
 	data := func(id string) string { return filepath.Join(c.Dir, "nodes", id, "data") }
 	out, err := exec.CommandContext(ctx, binary(t), "recover", "--data-dir", data("n1"), "--data-dir", data("n2")).CombinedOutput()
-	if err != nil || !bytes.Contains(out, []byte("is the most advanced")) {
+	if err != nil || !bytes.Contains(out, []byte("no log goes further than")) {
 		t.Fatalf("two survivors: %v: %s", err, out)
 	}
 	// n3's disk comes back later.

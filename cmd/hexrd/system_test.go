@@ -287,3 +287,19 @@ func checkNothingReadable(t *testing.T, dir string) {
 		}
 	})
 }
+
+// TestDevClusterOutlivesItsProgram: pip puts the program into a project's venv, and people delete those.
+func TestDevClusterOutlivesItsProgram(t *testing.T) {
+	t.Parallel()
+	program := filepath.Join(t.TempDir(), "hexrd")
+	if err := os.Symlink(binary(t), program); err != nil {
+		t.Fatal(err)
+	}
+	c := testcluster.StartProcesses(t, dev.Config{Nodes: 1, Program: program})
+	if err := os.Remove(program); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := c.Broker(t.Context(), "acme"); err == nil || !strings.Contains(err.Error(), "hexrd dev stop") {
+		t.Error(err)
+	}
+}

@@ -50,8 +50,8 @@ func (c *Cluster) startBroker(ctx context.Context, tenant string) (*broker, erro
 		return b, nil
 	}
 	var err error
-	b.process, err = StartProcess(Command{
-		Program: c.program, Args: append([]string{"broker", "--listen", b.socket}, c.cfg.BrokerArgs...), LogFile: c.layout.brokerLog(tenant),
+	b.process, err = c.startProcess(Command{
+		Args: append([]string{"broker", "--listen", b.socket}, c.cfg.BrokerArgs...), LogFile: c.layout.brokerLog(tenant),
 		Env: []string{client.SocketEnv + "=" + b.workload.Address(), client.AddrEnv + "=" + strings.Join(c.addresses(), ",")},
 	})
 	return b, err

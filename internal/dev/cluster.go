@@ -270,3 +270,12 @@ func (c *Cluster) say(format string, args ...any) {
 		_, _ = fmt.Fprintf(c.cfg.Progress, format+"\n", args...)
 	}
 }
+
+// startProcess runs a node or a broker. pip puts the program into a project's venv, which the cluster may outlive.
+func (c *Cluster) startProcess(cmd Command) (*Process, error) {
+	if _, err := os.Stat(c.program); errors.Is(err, os.ErrNotExist) {
+		return nil, fmt.Errorf("the dev cluster was started with %s, which is gone: run `hexrd dev stop`, then try again. Your secrets stay", c.program)
+	}
+	cmd.Program = c.program
+	return StartProcess(cmd)
+}

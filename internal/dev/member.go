@@ -132,7 +132,7 @@ func (c *Cluster) launch(ctx context.Context, n nodeState) (*member, error) {
 	m.admin = admin
 	args = append(args, c.cfg.NodeArgs...)
 	env := []string{client.SocketEnv + "=" + m.workload.Address()}
-	m.process, err = StartProcess(Command{Program: c.program, Args: args, Env: env, LogFile: c.layout.log(n.ID)})
+	m.process, err = c.startProcess(Command{Args: args, Env: env, LogFile: c.layout.log(n.ID)})
 	return m, err
 }
 

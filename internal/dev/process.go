@@ -49,7 +49,7 @@ func StartProcess(c Command) (*Process, error) {
 	started := make(chan error, 1)
 	go p.run(c.Namespace, started)
 	if err := <-started; err != nil {
-		return nil, fmt.Errorf("start node: %w", err)
+		return nil, fmt.Errorf("start a process: %w", err)
 	}
 	return p, nil
 }

@@ -89,7 +89,7 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 			plain = append(plain, name)
 		}
 	}
-	cfg.say("imported %s for the agent %s/%s. Move the file to a safe place", cfg.Import, id.Tenant, id.Agent)
+	cfg.say("imported %s for the agent %s/%s", cfg.Import, id.Tenant, id.Agent)
 	if len(added) > 0 {
 		cfg.say("that added %s", strings.Join(added, ", "))
 	}
@@ -100,6 +100,7 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 	if len(plain) > 0 { // by name, so that a misspelt key stands out
 		cfg.say("the program can read %s", strings.Join(plain, ", "))
 	}
+	cfg.say("now move %s to a safe place", cfg.Import)
 	return nil
 }
 
@@ -189,7 +190,8 @@ func (cfg *Config) offerImport(given map[string]string, secrets agentSecrets) {
 	agent := secrets.devAgent.Tenant + "/" + secrets.devAgent.Agent
 	importFor := "`hexrd run --as " + agent + " --import FILE -- true`" // without --as, `true` would be the directory's agent
 	if len(values) == 0 && len(secrets.all) == 0 {
-		cfg.say("this agent has no secrets yet: %s gives it some. To use those that you imported in another directory, be the agent dev/DIRECTORY: by --as, or in @hexr_agent if the program has that", importFor)
+		cfg.say("this agent has no secrets yet: %s gives it some. An import without --as or @hexr_agent gave them to dev/DIRECTORY, "+
+			"named after the directory in which it ran: be that agent by --as, or in @hexr_agent if the program has that", importFor)
 	}
 	var missing, replaced []string
 	for _, name := range slices.Sorted(maps.Keys(values)) {

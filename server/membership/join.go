@@ -31,8 +31,7 @@ func (w *WaitingNode) askToJoin(ctx context.Context) (admitted bool, err error) 
 		w.explain(errRestoring)
 		return false, nil
 	}
-	token, _ := w.join.token()
-	if len(w.join.Addresses) == 0 || w.refusedToken == token && time.Since(w.refusedAt) < refusedPause {
+	if len(w.join.Addresses) == 0 || w.refusedToken == fmt.Sprint(w.join.token()) && time.Since(w.refusedAt) < refusedPause {
 		return false, nil
 	}
 	resp, err := w.joinAny(ctx)
@@ -58,7 +57,7 @@ func (w *WaitingNode) joinAny(ctx context.Context) (*clusterpb.JoinResponse, err
 			why = fmt.Errorf("%s did not answer", addr)
 		case errors.Is(err, refusal.NoCluster):
 		case isFinal(err):
-			w.refusedToken, w.refusedAt = token, time.Now()
+			w.refusedToken, w.refusedAt = fmt.Sprint(token, unread), time.Now()
 			if unread != nil {
 				return nil, fmt.Errorf("this node can't read its join token, so let its user do that: %w; without it %s refuses: %w", unread, addr, err)
 			}

@@ -69,13 +69,16 @@ func (r *QueryRequest) Query() (q audit.Query, err error) {
 	}
 	q.Caller, q.Path = r.GetCaller(), r.GetPath()
 	if r.GetSince() != nil {
-		q.Since = r.GetSince().AsTime().UnixNano()
+		q.Since = rowTime(r.GetSince().AsTime())
 	}
 	if r.GetUntil() != nil {
-		q.Until = r.GetUntil().AsTime().UnixNano()
+		q.Until = rowTime(r.GetUntil().AsTime())
 	}
 	if q.Until != 0 && q.Since > q.Until {
 		return q, errors.New("since is later than until, so no row can match")
 	}
 	return q, nil
 }
+
+// rowTime converts a time to the nearest that a row can have. UnixNano would overflow in the year 9999, which people write for "no end".
+func rowTime(t time.Time) int64 { return max(1, int64(t.Sub(time.Unix(0, 0)))) }

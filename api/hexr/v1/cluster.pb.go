@@ -776,6 +776,7 @@ type CreateTokenResponse struct {
 	Id            string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
 	NodeId        string                 `protobuf:"bytes,3,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
 	ExpiresAt     *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`
+	NeedsReplace  bool                   `protobuf:"varint,5,opt,name=needs_replace,json=needsReplace,proto3" json:"needs_replace,omitempty"` // the ID is or was a member's, so this token won't admit it: make one with replace
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -836,6 +837,13 @@ func (x *CreateTokenResponse) GetExpiresAt() *timestamppb.Timestamp {
 		return x.ExpiresAt
 	}
 	return nil
+}
+
+func (x *CreateTokenResponse) GetNeedsReplace() bool {
+	if x != nil {
+		return x.NeedsReplace
+	}
+	return false
 }
 
 type ListTokensRequest struct {
@@ -2838,13 +2846,14 @@ const file_api_hexr_v1_cluster_proto_rawDesc = "" +
 	"\x12CreateTokenRequest\x12\"\n" +
 	"\anode_id\x18\x01 \x01(\tB\t\xbaH\x06r\x04 \x01(?R\x06nodeId\x12+\n" +
 	"\x03ttl\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x12\x18\n" +
-	"\areplace\x18\x03 \x01(\bR\areplace\"\x8f\x01\n" +
+	"\areplace\x18\x03 \x01(\bR\areplace\"\xb4\x01\n" +
 	"\x13CreateTokenResponse\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x17\n" +
 	"\anode_id\x18\x03 \x01(\tR\x06nodeId\x129\n" +
 	"\n" +
-	"expires_at\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt\"\x13\n" +
+	"expires_at\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt\x12#\n" +
+	"\rneeds_replace\x18\x05 \x01(\bR\fneedsReplace\"\x13\n" +
 	"\x11ListTokensRequest\"<\n" +
 	"\x12ListTokensResponse\x12&\n" +
 	"\x06tokens\x18\x01 \x03(\v2\x0e.hexr.v1.TokenR\x06tokens\"\xd4\x01\n" +
