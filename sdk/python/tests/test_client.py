@@ -348,6 +348,18 @@ def test_one_async_client_over_event_loops(become: Callable[..., str], agent: st
     gc.collect()
 
 
+@pytest.mark.filterwarnings("ignore::ResourceWarning", "ignore::pytest.PytestUnraisableExceptionWarning")
+def test_event_loops_that_take_turns(become: Callable[..., str], agent: str) -> None:
+    """Nobody can close a paused loop's connections, so the garbage collector does."""
+    become(agent)
+    client = AsyncVaultClient()
+    with asyncio.Runner() as first, asyncio.Runner() as second:
+        for runner in (first, second) * 3:
+            assert runner.run(client.exists("K")) is False
+        second.run(client.close())
+    gc.collect()
+
+
 @pytest.mark.parametrize("run", [trio.run, lambda main: uvloop.run(main())], ids=["trio", "uvloop"])
 def test_on_other_loops(become: Callable[..., str], agent: str, run: Callable[..., str]) -> None:
     become(agent)

@@ -170,6 +170,15 @@ def test_agent_on_classes(agent: str) -> None:
         async def arun(self) -> bool:
             return _context.current() is not None
 
+        @classmethod
+        def of_class(cls) -> bool:
+            return _context.current() is not None
+
+        @staticmethod
+        def static() -> bool:
+            return _context.current() is not None
+
+    assert Agent.of_class() and Agent(1).static()
     assert Agent(1).run() == (1, True, "sk-open")
     assert asyncio.run(Agent(1).arun()) is True
     assert _context.current() is None

@@ -102,6 +102,21 @@ def test_a_node_that_is_cut_off_is_no_lost_quorum(monkeypatch: pytest.MonkeyPatc
     assert tries.node != cut_off
 
 
+def test_silent_advertised_addresses_are_no_lost_quorum(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Behind a load balancer only its address is open."""
+    now = [100.0]
+    monkeypatch.setattr("hexr._retry.time.monotonic", lambda: now[0])
+    balancer = ("balancer", 1)
+    nodes = Nodes((balancer,))
+    nodes.learn(NODES)
+    nodes.failed(balancer)
+    tries = Tries(nodes, Budget(), 30.0, quorum_wait=2.5)
+    for _ in NODES:
+        now[0] += 2
+        tries.pause(UnavailableError("no", reason="NOT_REACHED"))
+    assert tries.node == balancer
+
+
 def test_one_bad_certificate_ends_no_call() -> None:
     tries = Tries(Nodes(NODES), Budget(), 30.0)
     for _ in range(3):

@@ -43,11 +43,11 @@ def test_generators() -> None:
             wrong()
 
 
-@pytest.mark.parametrize("grace", ["1w", "120d"])
-def test_a_bad_grace_is_refused_before_a_value_is_made(vault: VaultClient, grace: str) -> None:
+@pytest.mark.parametrize(("name", "value"), [("grace", "1w"), ("grace", "120d"), ("metadata", {"n": 1})])
+def test_a_bad_argument_is_refused_before_a_value_is_made(vault: VaultClient, name: str, value: Any) -> None:
     vault.put("K", "old")
-    with pytest.raises(InvalidRequestError, match="grace"):
-        vault.rotate("K", lambda: pytest.fail("a value is made"), grace=grace)
+    with pytest.raises(InvalidRequestError, match=name):
+        vault.rotate("K", lambda: pytest.fail("a value is made"), **{name: value})
 
 
 def test_rotate(vault: VaultClient) -> None:

@@ -77,8 +77,13 @@ def _class(agent: Agent, cls: type[Any]) -> type[Any]:
     """The identity is checked when an object is made; its public methods run as the agent."""
     members = cast(dict[str, object], dict(vars(cls)))
     for name, member in members.items():
-        if inspect.isfunction(member) and (not name.startswith("_") or name == "__call__"):
+        if name.startswith("_") and name != "__call__":
+            continue
+        if inspect.isfunction(member):
             setattr(cls, name, _wrap(agent, member, check=False))
+        elif isinstance(member, (classmethod, staticmethod)):  # no object was made, so these check the identity themselves
+            method: Any = cast(Any, member)
+            setattr(cls, name, type(method)(_wrap(agent, method.__func__)))
 
     @functools.wraps(cls.__init__)
     def inherited(self: Any, *args: Any, **kwargs: Any) -> None:

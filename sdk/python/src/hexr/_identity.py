@@ -80,9 +80,8 @@ class _Fetched:
                 unknown = err.with_traceback(None)  # perhaps another SVID is the declared one
         if unknown is not None and not any(declared.matches(name) for name in self.taken_for.values()):
             raise unknown
-        for (
-            spiffe_id
-        ) in self.svids:  # one that the cluster doesn't know, such as a mesh's, must not be asked for with every call
+        # Remember those that the cluster doesn't know, such as a mesh's. Otherwise every call would ask again.
+        for spiffe_id in self.svids:
             self.taken_for.setdefault(spiffe_id, spiffe_id)
         return self.taken_for
 
@@ -108,11 +107,10 @@ class Source:
         elif time.monotonic() >= fetched.due and self._fetching.acquire(blocking=False):
             self._fetch_in_background(fetched)
         try:
-            names = fetched.names(declared, nodes, deadline)
-        except IdentityError:
+            return fetched.svids[declared.choose(fetched.names(declared, nodes, deadline))]
+        except IdentityError:  # a new SVID or identity rule may help, so the next call asks again
             self.refused()
             raise
-        return fetched.svids[declared.choose(names)]
 
     def ready(self, declared: Declared = ANYBODY) -> bool:
         """Whether svid() would not wait."""

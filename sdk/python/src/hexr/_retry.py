@@ -46,7 +46,7 @@ class Nodes:
     """The nodes of a cluster, first the one that calls go to. Shared by the calls of a client."""
 
     def __init__(self, addresses: tuple[Address, ...]) -> None:
-        self._given = addresses
+        self.given = addresses
         self.addresses = tuple(random.sample(addresses, len(addresses)))
         self._ask_at = time.monotonic() + _ASK_AFTER
 
@@ -67,7 +67,7 @@ class Nodes:
 
     def learn(self, members: tuple[Address, ...]) -> None:
         """Takes over where the members are. Given addresses stay: a name may lead to other nodes later."""
-        known = dict.fromkeys((*random.sample(members, len(members)), *self._given))
+        known = dict.fromkeys((*random.sample(members, len(members)), *self.given))
         first = self.addresses[0]
         self.addresses = (first, *(a for a in known if a != first)) if first in known else tuple(known)
 
@@ -85,6 +85,7 @@ class Tries:
         self._quorum_wait = quorum_wait
         self._failed = 0
         self._nodes_left = 0
+        self._tried_given = False  # the addresses that members advertise may be closed to this process
         self._met_node = False  # then the trust bundle is right, whatever other addresses show
         self.begin()
         self._stayed = False
@@ -99,6 +100,7 @@ class Tries:
     def pause(self, err: HexrError) -> float:
         """The seconds to wait before the next try; raises err, or that it is not known, when there is none."""
         self._failed += 1
+        self._tried_given = self._tried_given or self.node in self._nodes.given
         self._open = self._open or (self._mutation and leaves_open(err))
         if err.reason == "NO_LEADER":
             self._no_leader = err
@@ -118,6 +120,7 @@ class Tries:
         everywhere = err.reason == NOT_A_NODE and not self._met_node and self._failed > nodes
         # A node that is cut off says the same as one of a cluster without a quorum. So it takes most nodes to tell.
         no_quorum = err.reason in ("NO_LEADER", NOT_REACHED) and self._nodes_left > nodes // 2
+        no_quorum = no_quorum and (self._tried_given or self._no_leader is not None)
         if everywhere or (no_quorum and time.monotonic() >= self._no_quorum_after):
             raise self._last(err)
         pause = 0.0

@@ -57,6 +57,9 @@ class Plan:
         self.path, self._scope, self.lease = path, scope, lease
         self._grace = None if grace is None else duration(grace)
         self._metadata = dict(metadata or {})
+        labels: list[object] = [*self._metadata, *self._metadata.values()]
+        if not all(isinstance(text, str) for text in labels):  # before a value is made
+            raise InvalidRequestError("metadata is a dict of strings", path=path)
         self.generation = self.pending = 0
         self.resumed = False
 
@@ -80,13 +83,10 @@ class Plan:
         """What the rotator before left pending."""
         return _api.get(self.path, self._scope, self.pending)
 
-    def stage(self, secret: Secret) -> Request[int] | HexrError:
+    def stage(self, secret: Secret) -> Request[int]:
         more: dict[str, Any] = {"metadata": self._metadata} if self._metadata else {}
-        try:
-            data = base64.b64encode(secret.reveal_bytes()).decode()
-            return self._step("rotateStage", _pending, generation=self.generation, data=data, **more)
-        except (TypeError, ValueError):
-            return InvalidRequestError("metadata is a dict of strings", path=self.path)
+        data = base64.b64encode(secret.reveal_bytes()).decode()
+        return self._step("rotateStage", _pending, generation=self.generation, data=data, **more)
 
     def staged(self, secret: Secret, pending: int) -> Secret:
         """The secret that is to be tested."""

@@ -44,17 +44,21 @@ def here() -> object:
     return None
 
 
+def has_ended(loop: object) -> bool:
+    return True
+
+
 def in_thread(function: Callable[..., T], *args: Any) -> T:
     return function(*args)
 
 
 def result(given: Any) -> Any:
-    """What a function of the user's returned. A coroutine runs in an event loop of its own."""
-    if not inspect.iscoroutine(given):
+    """What a function of the user's returned. An awaitable runs in an event loop of its own."""
+    if not inspect.isawaitable(given):
         return given
     import asyncio
 
-    return asyncio.run(given)
+    return asyncio.run(asyncio.wait_for(given, None))
 
 
 def interrupt(stream: Any) -> None:

@@ -75,7 +75,7 @@ async def _staged_passes(transport: AsyncTransport, plan: Plan, verify: AsyncVer
     try:
         await _verify(verify, await transport.call(plan.staged_before()))
     except HexrError as err:
-        if transient(err):  # it may be good
+        if transient(err):  # an outage says nothing about the staged version
             raise
         return False
     return True

@@ -52,8 +52,10 @@ class AsyncTransport(BaseTransport):
     def _enter(self) -> None:
         here = _tasks.here()
         if self._home != here:
+            if _tasks.has_ended(self._home):
+                self.drop()
+            self.sockets.clear()  # a loop that may run again still has their descriptors, so they must stay open
             self._home = here
-            self.drop()  # of a loop that ended
             self._renew()
 
     async def call(self, request: Request[T] | HexrError, timeout: float | None = None, deadline: float = math.inf) -> T:

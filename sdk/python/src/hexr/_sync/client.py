@@ -357,7 +357,9 @@ class VaultClient:
         finally:
             self._cache.forget(path)
 
-    def _rotate(self, plan: Plan, generate: Generate, verify: Verify | None, overdue: bool = False) -> Rotated:
+    def _rotate(
+        self, plan: Plan, generate: Generate, verify: Verify | None, overdue: bool = False
+    ) -> Rotated:
         """Rotates a secret. A Rotator passes overdue, so that it doesn't rotate what another one just has."""
         try:
             return rotate.rotate(self._transport, plan, generate, verify, overdue)

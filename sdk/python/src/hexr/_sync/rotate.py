@@ -76,7 +76,7 @@ def _staged_passes(transport: Transport, plan: Plan, verify: Verify | None) -> b
     try:
         _verify(verify, transport.call(plan.staged_before()))
     except HexrError as err:
-        if transient(err):  # it may be good
+        if transient(err):  # an outage says nothing about the staged version
             raise
         return False
     return True

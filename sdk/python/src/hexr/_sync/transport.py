@@ -53,8 +53,10 @@ class Transport(BaseTransport):
     def _enter(self) -> None:
         here = _threads.here()
         if self._home != here:
+            if _threads.has_ended(self._home):
+                self.drop()
+            self.sockets.clear()  # a loop that may run again still has their descriptors, so they must stay open
             self._home = here
-            self.drop()  # of a loop that ended
             self._renew()
 
     def call(self, request: Request[T] | HexrError, timeout: float | None = None, deadline: float = math.inf) -> T:
