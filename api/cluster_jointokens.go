@@ -59,7 +59,7 @@ func (c *clusterService) CreateToken(ctx context.Context, req *hexrv1.CreateToke
 	t := r.GetTokenSet().GetTokens()[0]
 	return &hexrv1.CreateTokenResponse{
 		Token: token, Id: hex.EncodeToString(t.GetId()), NodeId: t.GetNodeId(), ExpiresAt: timestamp(t.GetExpiresAt()),
-		NeedsReplace: !t.GetReplace() && c.replica.state().Member(t.GetNodeId()) != nil,
+		NeedsReplace: !t.GetReplace() && c.replica.state().NeedsReplaceToken(t.GetNodeId()),
 	}, nil
 }
 

@@ -97,8 +97,13 @@ func (c Config) addrs() []string {
 	if len(c.Addrs) > 0 {
 		return c.Addrs
 	}
+	return SplitAddrs(os.Getenv(AddrEnv))
+}
+
+// SplitAddrs reads a list of addresses as HEXR_ADDR has it: separated by commas, with or without spaces.
+func SplitAddrs(list string) []string {
 	var addrs []string
-	for _, a := range strings.Split(os.Getenv(AddrEnv), ",") {
+	for a := range strings.SplitSeq(list, ",") {
 		if a = strings.TrimSpace(a); a != "" {
 			addrs = append(addrs, a)
 		}

@@ -61,7 +61,13 @@ func (x *access) mayReplace(m *fsmpb.Member, op *fsmpb.Join, token *fsmpb.Token)
 	if !checked && (!m.GetRemoved() || x.st.InRaft(m.GetId())) {
 		return false
 	}
-	return token.GetReplace() || x.st.Settings.GetJoinWithoutToken() && (!m.GetRemoved() || m.GetLost())
+	return token.GetReplace() || !x.st.NeedsReplaceToken(m.GetId())
+}
+
+// NeedsReplaceToken reports whether an empty disk can join under this ID only with a token made with --replace.
+func (st *State) NeedsReplaceToken(id string) bool {
+	m := st.Member(id)
+	return m != nil && (!st.Settings.GetJoinWithoutToken() || m.GetRemoved() && !m.GetLost())
 }
 
 // replace forgets what the lost disk of a member held. Its audit key stays known: it signed

@@ -26,7 +26,7 @@ func (x *access) rotateBegin(op *fsmpb.RotateBegin) *fsmpb.Result {
 	case op.GetGeneration() != 0:
 		return x.keepLease(r, op)
 	case !x.live(r):
-		return notFound()
+		return because(notFound(), fsmpb.Reason_REASON_CURRENT_GONE)
 	case r.version(0).GetRole() != nil:
 		return outcome(fsmpb.Outcome_OUTCOME_CLOUD_ROLE)
 	case old.GetLeaseUntil() > x.st.Time:
@@ -37,7 +37,7 @@ func (x *access) rotateBegin(op *fsmpb.RotateBegin) *fsmpb.Result {
 		return because(outcome(fsmpb.Outcome_OUTCOME_BROKERED), fsmpb.Reason_REASON_LOSES_BINDING)
 	}
 	provisioner := x.caller.Class == ClassProvisioner
-	// An agent may not finish what a provisioner made, nor the other way round. And nobody can after a put.
+	// An agent may not finish what a provisioner made, nor the other way round. A put also voids the staged version.
 	if old.GetByProvisioner() != provisioner || old.GetBase() != r.current() {
 		x.dropPending(r)
 		old = nil
@@ -78,7 +78,7 @@ func (x *access) rotateStage(op *fsmpb.RotateStage) *fsmpb.Result {
 	case !x.holds(r, op.GetGeneration()):
 		return because(conflict(), fsmpb.Reason_REASON_LEASE_LOST)
 	case !x.live(r):
-		return notFound()
+		return because(notFound(), fsmpb.Reason_REASON_CURRENT_GONE)
 	case r.version(0).GetRole() != nil:
 		return outcome(fsmpb.Outcome_OUTCOME_CLOUD_ROLE)
 	case r.head.GetRotation().GetBase() != r.current():

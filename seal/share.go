@@ -38,6 +38,9 @@ func (s Share) value() []byte        { return s[2+keyIDSize : shareSize-shareSum
 func (s Share) sum() (sum [4]byte)   { h := sha256.Sum256(s[:shareSize-shareSum]); return [4]byte(h[:]) }
 func (s Share) isWhole() bool        { return s.sum() == [4]byte(s[shareSize-shareSum:]) }
 
+// MentionsShare reports whether a text holds the beginning of a share, even a mistyped one.
+func MentionsShare(text string) bool { return strings.Contains(text, sharePrefix) }
+
 // ParseShares finds the shares in a text: each is a line of its own, and other lines are
 // ignored. Shares may also follow each other without a line break, as when cat joins files that lack one.
 func ParseShares(text string) ([]Share, error) {

@@ -56,7 +56,7 @@ func openIdentity(ctx context.Context, c identity.Config, log *slog.Logger) (*no
 	i.td = svid.ID.TrustDomain()
 	if i.nodeID = i.nodeOf(svid.ID); i.nodeID == "" {
 		return i, fmt.Errorf("this process's SVID is not one of a node: register it as spiffe://%s/hexr/node/NODE-ID, with up to 63 of a-z, 0-9 and -. "+
-			"If the node's file names the right certificate, leave out --cert, which replaces it: %w", i.td.Name(), identity.ErrNotNode)
+			"Or leave out --cert, if the node's file names the right certificate (%w)", i.td.Name(), identity.ErrNotNode)
 	}
 	if err := identity.CheckOwn(source); err != nil {
 		return i, fmt.Errorf("open identity: %w", err)

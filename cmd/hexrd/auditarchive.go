@@ -88,11 +88,6 @@ func (a *archiveFlags) add(cmd *cobra.Command) {
 	cmd.Flags().Var(&a.witnesses, "witnesses", "with --archive: a file that names witnesses and a quorum; only rows that they signed count")
 	cmd.MarkFlagsRequiredTogether("archive", "log-key")
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
-		for _, name := range []string{"archive", "checkpoint"} { // a variable that is not set must not switch a check off
-			if f := cmd.Flag(name); f != nil && f.Changed && f.Value.String() == "" {
-				return usageError(fmt.Errorf("--%s is empty", name))
-			}
-		}
 		if a.witnesses.file != "" && a.place == "" {
 			return usageError(errors.New("--witnesses goes with --archive"))
 		}

@@ -74,8 +74,8 @@ func benchConfigured(cmd *cobra.Command, cfg *bench.Config) error {
 	if err != nil {
 		return err
 	}
-	for addr := range strings.SplitSeq(cmp.Or(cmd.Flag("addr").Value.String(), os.Getenv(client.AddrEnv)), ",") {
-		cfg.Nodes = append(cfg.Nodes, bench.Node{ID: addr, Addr: strings.TrimSpace(addr)})
+	for _, addr := range client.SplitAddrs(cmp.Or(cmd.Flag("addr").Value.String(), os.Getenv(client.AddrEnv))) {
+		cfg.Nodes = append(cfg.Nodes, bench.Node{ID: addr, Addr: addr})
 	}
 	cfg.Identities = []client.Config{agent}
 	return nil

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -48,10 +49,12 @@ func newIdentityAddCommand() *cobra.Command {
 				rule.Class, rule.Name = "operator", operator
 			case auditor != "":
 				rule.Class = "auditor"
+				rule.Name = auditor
 				if tenant, name, found := strings.Cut(auditor, "/"); found {
+					if tenant == "" { // as with a shell variable that is not set: it would see all tenants
+						return usageError(errors.New("--auditor: name the tenant before the slash"))
+					}
 					rule.Tenant, rule.Name = tenant, name
-				} else {
-					rule.Name = auditor
 				}
 			case scraper != "":
 				rule.Class, rule.Name = "scraper", scraper
@@ -62,7 +65,7 @@ func newIdentityAddCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return o.one(added, "rule %d", added.GetNumber())
+			return o.one(added, "rule %d: %s", added.GetNumber(), roleOfRule(added))
 		})
 	cmd.Example = `  hexrd identity add 'spiffe://prod.example/ns/{tenant}/sa/{agent}'
   hexrd identity add 'spiffe://partner.example/ns/{agent}/sa/*' --tenant partner
@@ -81,6 +84,7 @@ ID doesn't say the flags do; without a process it is main.`
 	cmd.Flags().StringVar(&scraper, "scraper", "", "make it a scraper of metrics of that name")
 	cmd.Flags().StringVar(&witness, "witness", "", "make it one that takes the audit to witnesses, of that name")
 	cmd.MarkFlagsMutuallyExclusive("provisioner", "broker", "operator", "auditor", "scraper", "witness", "agent")
+	cmd.MarkFlagsMutuallyExclusive("provisioner", "broker", "tenant")
 	return cmd
 }
 
@@ -92,11 +96,19 @@ func newIdentityListCommand() *cobra.Command {
 		}
 		t := o.table("RULE\tID\tTAKEN FOR\tCREATED")
 		for _, r := range all.GetRules() {
-			takenFor := role(r.GetClass(), cmp.Or(r.GetTenant(), "{tenant}"), cmp.Or(r.GetAgent(), "{agent}"), r.GetProcess(), r.GetName())
-			t.row(r, r.GetNumber(), r.GetId(), takenFor, when(r.GetCreatedAt()))
+			t.row(r, r.GetNumber(), r.GetId(), roleOfRule(r), when(r.GetCreatedAt()))
 		}
 		return t.end()
 	})
+}
+
+// roleOfRule is role for all IDs that a rule fits. Only an agent's rule takes names from the ID.
+func roleOfRule(r *hexrv1.IdentityRule) string {
+	tenant := r.GetTenant()
+	if r.GetClass() == "agent" {
+		tenant = cmp.Or(tenant, "{tenant}")
+	}
+	return role(r.GetClass(), tenant, cmp.Or(r.GetAgent(), "{agent}"), r.GetProcess(), r.GetName())
 }
 
 // role formats the identity that a rule gives an ID.
@@ -113,6 +125,7 @@ func role(class, tenant, agent, process, name string) string {
 		if tenant != "" {
 			return "auditor " + tenant + "/" + name
 		}
+		return "auditor " + name + " of all tenants"
 	}
 	return class + " " + name
 }

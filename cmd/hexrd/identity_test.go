@@ -46,6 +46,9 @@ func TestPodReadsItsSecret(t *testing.T) {
 	says("agent acme/researcher, process main, by rule 1\n", out)
 	out = s.run(op, 0, "identity", "list").stdout
 	says("agent {tenant}/{agent}, process main", out)
+	s.run(op, exitUsage, "identity", "add", "spiffe://hexr.cloud/people/ben", "--auditor", "/ben")
+	s.run(op, 0, "identity", "add", "spiffe://hexr.cloud/people/ben", "--auditor", "ben")
+	says("auditor ben of all tenants", s.run(op, 0, "identity", "list").stdout)
 	if out = s.run(op, 0, "identity", "refused").stdout; strings.Contains(out, id) {
 		t.Errorf("it is known, and yet among the refused: %s", out)
 	}

@@ -39,7 +39,7 @@ before stays so, and its line names the hosts. On your own machine use
 				for _, name := range slices.Sorted(maps.Keys(values)) {
 					resp, err := c.Put(ctx, prefix+name, []byte(values[name]), client.PutOptions{Scope: scope})
 					if err != nil {
-						return fmt.Errorf("%s: %w; what stands above was imported", prefix+name, err)
+						return fmt.Errorf("%s: %w; the import stopped at this variable", prefix+name, err)
 					}
 					if err := showPut(outputOf(cmd), resp); err != nil {
 						return err

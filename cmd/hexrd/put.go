@@ -24,7 +24,7 @@ const maxValue = 1 << 20
 func newPutCommand() *cobra.Command {
 	var file string
 	var labels []string
-	var expected int64
+	var expected uint64
 	var rotation, expires time.Duration
 	var canary string
 	cmd := &cobra.Command{
@@ -47,7 +47,7 @@ Later puts and rotations keep that, unless they say otherwise.`,
 		Args: onePath,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o := outputOf(cmd)
-			opts, err := putOptions(labels, expected)
+			opts, err := putOptions(labels, given(cmd, "expected-version", expected))
 			if err != nil {
 				return err
 			}
@@ -76,7 +76,7 @@ Later puts and rotations keep that, unless they say otherwise.`,
 	addExpiresFlag(cmd, &expires)
 	cmd.Flags().StringVar(&file, "file", "", "file with the value")
 	cmd.Flags().StringArrayVar(&labels, "label", nil, "metadata as NAME=VALUE; not secret; can be repeated")
-	cmd.Flags().Int64Var(&expected, "expected-version", -1, "the version that must be the latest; 0: there is none")
+	cmd.Flags().Uint64Var(&expected, "expected-version", 0, "the version that must be the latest; 0: there is none")
 	cmd.Flags().Var(durationFlag{&rotation}, "rotation", "time between rotations, such as 90d; 0s: no schedule; none: as it was")
 	cmd.Flags().StringVar(&canary, "canary", "", "a trap that no agent needs: a read is refused; with =block its SPIFFE ID is also blocked")
 	cmd.Flags().Lookup("canary").NoOptDefVal = "refuse"
@@ -106,8 +106,8 @@ func addExpiresFlag(cmd *cobra.Command, after *time.Duration) {
 	cmd.Flags().Var(durationFlag{after}, "expires", "destroy this value after that time, such as 1h or 7d; that of a later put or rotation stays")
 }
 
-func putOptions(labels []string, expected int64) (client.PutOptions, error) {
-	o := client.PutOptions{}
+func putOptions(labels []string, expected *uint64) (client.PutOptions, error) {
+	o := client.PutOptions{Expected: expected}
 	for _, l := range labels {
 		name, value, ok := strings.Cut(l, "=")
 		if !ok || name == "" {
@@ -117,10 +117,6 @@ func putOptions(labels []string, expected int64) (client.PutOptions, error) {
 			o.Metadata = map[string]string{}
 		}
 		o.Metadata[name] = value
-	}
-	if expected >= 0 {
-		v := uint64(expected)
-		o.Expected = &v
 	}
 	return o, nil
 }

@@ -115,9 +115,6 @@ start it as usual.`,
 func readShares(files []string) ([]seal.Share, error) {
 	var shares []seal.Share
 	for _, name := range files {
-		if _, err := seal.ParseShares(name); err == nil { // the error of opening it would print it
-			return nil, errors.New("--shares takes the names of files, or - for standard input, not a share: remove that from your shell's history")
-		}
 		text, err := readShareFile(name)
 		if err != nil {
 			return nil, err

@@ -7,14 +7,19 @@ import (
 	"io"
 	"os/signal"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/seal"
 )
+
+var errPastedShare = usageError(errors.New("--shares takes the names of files, or - for standard input, not a share: remove that from your shell's history"))
 
 // run is main without the process: it returns the exit code.
 func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
@@ -23,7 +28,10 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	cmd.SetIn(stdin)
 	cmd.SetOut(stdout)
 	cmd.SetErr(stderr)
-	err := cmd.ExecuteContext(ctx)
+	err := errPastedShare
+	if !seal.MentionsShare(strings.Join(args, " ")) { // other errors would print it
+		err = cmd.ExecuteContext(ctx)
+	}
 	var code exitError
 	if err != nil && !errors.As(err, &code) {
 		_, _ = fmt.Fprintln(stderr, "hexrd:", err)
@@ -75,8 +83,8 @@ cluster's state does not allow it.`,
 	return root
 }
 
-// blameUsage makes these a usage error for every command: an unknown subcommand, wrong arguments, a missing flag, and
-// flags that don't go together.
+// blameUsage makes these a usage error for every command: an unknown subcommand, wrong arguments, a missing or empty flag,
+// and flags that don't go together.
 func blameUsage(cmd *cobra.Command) {
 	if !cmd.Runnable() { // it only groups others; cobra would answer a mistyped one with the help and exit code 0
 		cmd.Args = cobra.NoArgs
@@ -85,7 +93,7 @@ func blameUsage(cmd *cobra.Command) {
 	cmd.SuggestionsMinimumDistance = 2
 	if check := cmd.Args; check != nil {
 		cmd.Args = func(cmd *cobra.Command, args []string) error {
-			err := errors.Join(check(cmd, args), cmd.ValidateRequiredFlags(), cmd.ValidateFlagGroups())
+			err := errors.Join(check(cmd, args), cmd.ValidateRequiredFlags(), cmd.ValidateFlagGroups(), refuseEmptyFlags(cmd))
 			switch {
 			case err == nil:
 				return nil
@@ -100,6 +108,21 @@ func blameUsage(cmd *cobra.Command) {
 	for _, sub := range cmd.Commands() {
 		blameUsage(sub)
 	}
+}
+
+// refuseEmptyFlags keeps a shell variable that is not set from switching a protection off, as in --broker "$SERVICE".
+// Only a prefix may be empty.
+func refuseEmptyFlags(cmd *cobra.Command) (err error) {
+	cmd.Flags().Visit(func(f *pflag.Flag) {
+		empty := f.Value.Type() == "string" && f.Value.String() == ""
+		if list, ok := f.Value.(pflag.SliceValue); ok {
+			empty = len(list.GetSlice()) == 0 || slices.Contains(list.GetSlice(), "")
+		}
+		if empty && f.Name != "prefix" {
+			err = fmt.Errorf("--%s is empty, so give it a value or leave it out", f.Name)
+		}
+	})
+	return err
 }
 
 // dial makes a client from the flags.
@@ -117,7 +140,7 @@ func clientConfig(cmd *cobra.Command) (client.Config, error) {
 		Socket: get("socket"), CertFile: get("cert"), KeyFile: get("key"), BundleFile: get("bundle"),
 	}
 	if addr := get("addr"); addr != "" {
-		cfg.Addrs = strings.Split(addr, ",")
+		cfg.Addrs = client.SplitAddrs(addr)
 	}
 	if cmd.Flags().Changed("timeout") { // by default a call gives up sooner if there is no quorum
 		cfg.Timeout, _ = cmd.Flags().GetDuration("timeout")

@@ -70,6 +70,9 @@ With --every it only sets how often the secret is to be rotated; see list --over
 	f.DurationVar(&lease, "lease", 30*time.Second, "how long others wait when this one goes away in between; from 1s")
 	f.Var(durationFlag{&every}, "every", "only set the time between rotations, such as 90d; 0s: no schedule")
 	cmd.MarkFlagsMutuallyExclusive("file", "bytes", "length", "every")
+	for _, other := range []string{"verify", "grace", "alphabet"} {
+		cmd.MarkFlagsMutuallyExclusive("every", other)
+	}
 	return cmd
 }
 
@@ -100,12 +103,12 @@ func rotationText(s *hexrv1.SecretInfo) string {
 // chooseValue tells the rotation where its value comes from. It reads a given value before anything is asked of the cluster.
 func chooseValue(cmd *cobra.Command, o *client.RotateOptions, file, alphabet string, length, keyBytes int) (err error) {
 	switch {
+	case alphabet != "" && length == 0:
+		return usageError(errors.New("--alphabet goes with --length"))
 	case keyBytes != 0:
 		o.Generate = client.Key(keyBytes)
 	case length != 0:
 		o.Generate = client.Password(length, alphabet)
-	case alphabet != "":
-		return usageError(errors.New("--alphabet goes with --length"))
 	default:
 		o.Value, err = readValue(cmd, file)
 	}

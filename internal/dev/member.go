@@ -126,9 +126,12 @@ func (c *Cluster) launch(ctx context.Context, n nodeState) (*member, error) {
 	if err != nil {
 		return nil, err
 	}
-	args := []string{"start", "--join", strings.Join(c.addresses(), ","), "--token-file", c.layout.token(n.ID),
+	args := []string{"start", "--token-file", c.layout.token(n.ID),
 		"--data-dir", c.layout.data(n.ID), "--unseal", "file:" + c.layout.wrapperKey(n.ID),
 		"--bind", n.Address, "--admin-socket", admin}
+	if others := c.addresses(); len(others) > 0 {
+		args = append(args, "--join", strings.Join(others, ","))
+	}
 	m.admin = admin
 	args = append(args, c.cfg.NodeArgs...)
 	env := []string{client.SocketEnv + "=" + m.workload.Address()}

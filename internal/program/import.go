@@ -207,6 +207,6 @@ func (cfg *Config) offerImport(given map[string]string, secrets agentSecrets) {
 		cfg.say(".env holds %s, which the agent %s doesn't have: %s stores the lines of a file", strings.Join(missing, ", "), agent, importFor)
 	}
 	if len(replaced) > 0 {
-		cfg.say("the program gets hexrd's %s, whatever .env says. Move the file away, or replace what hexrd has with %s", strings.Join(replaced, ", "), importFor)
+		cfg.say("the program gets hexrd's %s, whatever .env says, unless it loads that with override. Move the file away, or replace what hexrd has with %s", strings.Join(replaced, ", "), importFor)
 	}
 }

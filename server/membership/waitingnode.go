@@ -41,7 +41,7 @@ type WaitingNode struct {
 	why       atomic.Pointer[error] // why the nodes of --join have not admitted it; a nil error: none of them has a cluster
 
 	// Only Run uses these.
-	refusedToken string // with the error of reading it: a file that appears, but is unreadable, is news too
+	refusedToken string // the token and the error of reading its file; the node asks again at once if either changes
 	refusedAt    time.Time
 }
 

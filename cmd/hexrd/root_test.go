@@ -1,0 +1,23 @@
+package main
+
+import (
+	"strings"
+	"testing"
+)
+
+// TestSlipsAreRefused: a shell variable that is not set switches no protection off, and no error prints a pasted share.
+func TestSlipsAreRefused(t *testing.T) {
+	t.Parallel()
+	for want, args := range map[string][]string{
+		"--broker is empty":  {"put", "k", "--broker", ""},
+		"--methods is empty": {"put", "k", "--broker", "custom", "--to", "https://api.own.io", "--methods", ""},
+		"--verify is empty":  {"rotate", "k", "--verify", ""},
+		"not a share":        {"recovery", "open", "--shares", "hexrd-recovery-share-v1", "sentinel"},
+	} {
+		var out strings.Builder
+		code := run(t.Context(), args, strings.NewReader(""), &out, &out)
+		if code != exitUsage || !strings.Contains(out.String(), want) || strings.Contains(out.String(), "sentinel") {
+			t.Errorf("%q: exit code %d: %s", args, code, out.String())
+		}
+	}
+}
