@@ -51,8 +51,8 @@ func newIdentityAddCommand() *cobra.Command {
 				rule.Class = "auditor"
 				rule.Name = auditor
 				if tenant, name, found := strings.Cut(auditor, "/"); found {
-					if tenant == "" { // as with a shell variable that is not set: it would see all tenants
-						return usageError(errors.New("--auditor: name the tenant before the slash"))
+					if tenant == "" || rule.Tenant != "" { // an unset $TENANT must not make an auditor of all tenants
+						return usageError(errors.New("--auditor: name the tenant before the slash, and only there"))
 					}
 					rule.Tenant, rule.Name = tenant, name
 				}
@@ -102,7 +102,7 @@ func newIdentityListCommand() *cobra.Command {
 	})
 }
 
-// roleOfRule is role for all IDs that a rule fits. Only an agent's rule takes names from the ID.
+// roleOfRule formats what a rule makes of the IDs that it fits. Only an agent's rule takes names from the ID.
 func roleOfRule(r *hexrv1.IdentityRule) string {
 	tenant := r.GetTenant()
 	if r.GetClass() == "agent" {

@@ -19,7 +19,7 @@ import (
 	"github.com/hexrdev/hexrd/seal"
 )
 
-var errPastedShare = usageError(errors.New("--shares takes the names of files, or - for standard input, not a share: remove that from your shell's history"))
+var errPastedShare = usageError(errors.New("an argument holds a recovery share: give it in a file or on standard input, and remove it from your shell's history"))
 
 // run is main without the process: it returns the exit code.
 func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
@@ -111,7 +111,7 @@ func blameUsage(cmd *cobra.Command) {
 }
 
 // refuseEmptyFlags keeps a shell variable that is not set from switching a protection off, as in --broker "$SERVICE".
-// Only a prefix may be empty.
+// The flag --prefix may be empty.
 func refuseEmptyFlags(cmd *cobra.Command) (err error) {
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		empty := f.Value.Type() == "string" && f.Value.String() == ""
@@ -140,7 +140,9 @@ func clientConfig(cmd *cobra.Command) (client.Config, error) {
 		Socket: get("socket"), CertFile: get("cert"), KeyFile: get("key"), BundleFile: get("bundle"),
 	}
 	if addr := get("addr"); addr != "" {
-		cfg.Addrs = client.SplitAddrs(addr)
+		if cfg.Addrs = client.SplitAddrs(addr); len(cfg.Addrs) == 0 { // the client would take HEXR_ADDR, which may be another cluster
+			return cfg, usageError(errors.New("--addr names no node: write host:port"))
+		}
 	}
 	if cmd.Flags().Changed("timeout") { // by default a call gives up sooner if there is no quorum
 		cfg.Timeout, _ = cmd.Flags().GetDuration("timeout")

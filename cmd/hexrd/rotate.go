@@ -70,7 +70,7 @@ With --every it only sets how often the secret is to be rotated; see list --over
 	f.DurationVar(&lease, "lease", 30*time.Second, "how long others wait when this one goes away in between; from 1s")
 	f.Var(durationFlag{&every}, "every", "only set the time between rotations, such as 90d; 0s: no schedule")
 	cmd.MarkFlagsMutuallyExclusive("file", "bytes", "length", "every")
-	for _, other := range []string{"verify", "grace", "alphabet"} {
+	for _, other := range []string{"verify", "grace", "lease", "alphabet"} {
 		cmd.MarkFlagsMutuallyExclusive("every", other)
 	}
 	return cmd

@@ -74,7 +74,7 @@ async def _check_async(agent: Agent) -> None:
 
 
 def _class(agent: Agent, cls: type[Any]) -> type[Any]:
-    """The identity is checked when an object is made; its public methods run as the agent."""
+    """The identity is checked when an object is made, or a static or class method is called. Public methods run as the agent."""
     members = cast(dict[str, object], dict(vars(cls)))
     for name, member in members.items():
         if name.startswith("_") and name != "__call__":

@@ -164,8 +164,8 @@ class Rotator:
 
     def _rotate(self, path: str) -> None:
         job, due = self._jobs[path], self._due[path]
-        plan = Plan(path, self._scope, job.grace, job.metadata, job.lease)
         try:
+            plan = Plan(path, self._scope, job.grace, job.metadata, job.lease)
             rotated = self._client._rotate(plan, job.generate, job.verify, overdue=True)  # pyright: ignore[reportPrivateUsage]
         except NotDue:
             del self._due[path]
