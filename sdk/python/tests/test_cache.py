@@ -67,6 +67,21 @@ def test_one_fetch_for_many(become: Callable[..., str], agent: str, calls: list[
         assert vault.get("K") == "w"
 
 
+def test_a_get_after_a_change_sees_it(become: Callable[..., str], agent: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The cache's own watch may be at a slower node than the user's."""
+    become(agent)
+    with VaultClient(cache_ttl=600) as vault, VaultClient() as writer:
+        writer.put("K", "first")
+        assert vault.get("K") == "first"
+        monkeypatch.setattr("hexr._fresh._Run._tell", lambda *_: (vault._cache.heard(), True)[1])
+        writer.put("K", "second")
+        with vault.watch(path="K") as changes:
+            assert vault.get("K") == "second"
+            writer.put("K", "third")
+            next(changes)
+            assert vault.get("K") == "third"
+
+
 def test_waiting_for_another_fetch_counts_for_the_timeout(
     become: Callable[..., str], agent: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -133,6 +133,19 @@ def test_an_svid_that_the_cluster_does_not_know_is_asked_for_once(
     assert asked == ["spiffe://hexr.cloud/mesh/sidecar"]
 
 
+def test_a_valid_svid_outlives_a_refusal_while_the_workload_api_is_down(
+    cluster: DevCluster, agent: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("HEXR_ADDR", addresses(cluster))
+    with VaultClient() as vault:
+        with serve(cluster, [agent]) as address:
+            monkeypatch.setenv("SPIFFE_ENDPOINT_SOCKET", address)
+            vault.put("K", "v")
+        with pytest.raises(IdentityError, match="not the agent that it declares"):
+            VaultClient(tenant="nobody").get("K")
+        assert vault.get("K") == "v"
+
+
 def test_environment_is_checked_never_trusted(
     become: Callable[..., str], agent: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -9,7 +9,7 @@ from collections.abc import Callable
 from typing import Generic, TypeVar
 
 from . import _fork
-from ._events import SILENCE
+from ._events import SILENCE, Change
 from ._secret import Secret
 
 L = TypeVar("L")
@@ -72,6 +72,13 @@ class Cache(Generic[L]):
             self._generation += 1
             for key in [key for key in self._entries if key[0] == path]:
                 del self._entries[key]
+
+    def note(self, change: Change) -> None:
+        """Drops what a watch says has changed."""
+        if change.kind == "resync":
+            self.forget_all()
+        elif change.kind not in ("bookmark", "overdue"):
+            self.forget(change.path)
 
     def heard(self) -> None:
         """The watch is alive: what is kept is current. After a silence nothing is."""

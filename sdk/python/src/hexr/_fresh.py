@@ -103,10 +103,7 @@ class _Run:
         cache = self._cache()
         if cache is None:
             return False
-        if change.kind == "resync":
-            cache.forget_all()
-        elif change.kind not in ("bookmark", "overdue"):
-            cache.forget(change.path)
+        cache.note(change)
         cache.heard()
         self.tried.set()
         return True

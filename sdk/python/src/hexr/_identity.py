@@ -63,6 +63,10 @@ class _Fetched:
     expires: float  # of the first to expire
     due: float  # on the monotonic clock: fetched again in the background from then on
     taken_for: dict[str, str] = field(default_factory=dict[str, str])  # by SPIFFE ID, as far as it was asked for
+    refused: bool = False  # the next call asks for newer ones first
+
+    def is_current(self) -> bool:
+        return not self.refused and time.time() < self.expires
 
     def names(self, declared: Declared, nodes: tuple[Address, ...], deadline: float) -> Mapping[str, str]:
         """What each SVID is taken for, where that matters. Only the nodes know, unless its ID has
@@ -102,7 +106,7 @@ class Source:
         environment, say what an SVID is taken for. UnavailableError at the deadline, which
         is on the monotonic clock."""
         fetched = self._fetched
-        if fetched is None or time.time() >= fetched.expires:
+        if fetched is None or not fetched.is_current():
             fetched = self._fetch_now(fetched, deadline)
         elif time.monotonic() >= fetched.due and self._fetching.acquire(blocking=False):
             self._fetch_in_background(fetched)
@@ -115,7 +119,7 @@ class Source:
     def ready(self, declared: Declared = ANYBODY) -> bool:
         """Whether svid() would not wait."""
         fetched = self._fetched
-        if fetched is None or time.time() >= fetched.expires:
+        if fetched is None or not fetched.is_current():
             return False
         return not declared.names_agent() or fetched.taken_for.keys() == fetched.svids.keys()
 
@@ -132,8 +136,11 @@ class Source:
         return Identity(spiffe_id, names[spiffe_id])
 
     def refused(self) -> None:
-        """A server refused what we have, or we refused it: the next svid() fetches."""
-        self._fetched = None
+        """A server refused what we have, or we refused it: the next svid() fetches. What we have stays in case that
+        fails, since other nodes may still accept it."""
+        fetched = self._fetched
+        if fetched is not None and not fetched.refused:
+            self._fetched = replace(fetched, refused=True, taken_for={})
 
     def forked(self) -> None:
         self._fetched, self._known = None, {}
@@ -147,7 +154,8 @@ class Source:
 
     def _fetch_now(self, old: _Fetched | None, deadline: float) -> _Fetched:
         began, fetching = time.monotonic(), self._fetching
-        end = min(deadline, began + TIMEOUT)
+        valid = old if old is not None and time.time() < old.expires else None
+        end = min(deadline, began + (_RETRY_RENEWAL if valid else TIMEOUT))
         if not fetching.acquire(timeout=min(max(deadline - began, 0.0), threading.TIMEOUT_MAX)):
             raise _late("another call is still asking the SPIFFE Workload API")
         try:
@@ -155,6 +163,8 @@ class Source:
                 return self._fetched  # another thread was first
             while True:
                 result = self._fetch(max(end - time.monotonic(), _RETRY))
+                if valid and not isinstance(result, _Fetched):
+                    result = replace(valid, refused=False)
                 if isinstance(result, _Fetched):
                     self._keep(result)
                     return result

@@ -54,6 +54,8 @@ class Plan:
     def __init__(
         self, path: str, scope: str | None, grace: Duration | None, metadata: Mapping[str, str] | None, lease: float
     ) -> None:
+        if not isinstance(lease, (int, float)):  # pyright: ignore[reportUnnecessaryIsInstance]
+            raise InvalidRequestError("lease is a number of seconds", path=path)
         self.path, self._scope, self.lease = path, scope, lease
         self._grace = None if grace is None else duration(grace)
         self._metadata = dict(metadata or {})

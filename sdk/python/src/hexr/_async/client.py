@@ -300,7 +300,7 @@ class AsyncVaultClient:
         """
         query = _events.query(prefix, path, scope)
         shared = self._transport
-        watch = AsyncWatch(shared.nodes.addresses, self._declared, shared.timeout, query, after, bookmarks)
+        watch = AsyncWatch(shared.nodes.addresses, self._declared, shared.timeout, query, after, bookmarks, self._cache)
         self._watches.add(watch)
         return watch
 

@@ -11,6 +11,7 @@ from typing import Any
 import httpcore
 
 from .. import _fork, _tasks
+from .._cache import Cache
 from .._config import Address
 from .._events import SILENCE, Change, Query, WatchState
 from .._spiffe import Declared
@@ -36,7 +37,9 @@ class AsyncWatch:
         query: Query,
         after: str | None,
         bookmarks: bool,
+        cache: Cache[Any] | None = None,
     ) -> None:
+        self._cache = cache  # the client's; its own watch may hear of a change later than this one
         self._transport = AsyncTransport(addresses, declared, timeout)
         self._state = WatchState(query, self._transport, after, bookmarks)
         self._closed = _tasks.Event()
@@ -64,12 +67,16 @@ class AsyncWatch:
             change = ahead or await self._next(begin=False)
             if change is None:
                 raise StopAsyncIteration
+            if self._cache is not None:
+                self._cache.note(change)
             return change
 
     async def __aenter__(self) -> AsyncWatch:
         async with self._lock:
             if not self._state.begun:
                 self._ahead = await self._next(begin=True)
+                if self._cache is not None:  # this watch won't tell of earlier changes
+                    self._cache.forget_all()
         return self
 
     async def __aexit__(

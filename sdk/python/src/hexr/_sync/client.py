@@ -301,7 +301,7 @@ class VaultClient:
         """
         query = _events.query(prefix, path, scope)
         shared = self._transport
-        watch = Watch(shared.nodes.addresses, self._declared, shared.timeout, query, after, bookmarks)
+        watch = Watch(shared.nodes.addresses, self._declared, shared.timeout, query, after, bookmarks, self._cache)
         self._watches.add(watch)
         return watch
 

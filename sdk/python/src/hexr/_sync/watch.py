@@ -12,6 +12,7 @@ from typing import Any
 import httpcore
 
 from .. import _fork, _threads
+from .._cache import Cache
 from .._config import Address
 from .._events import SILENCE, Change, Query, WatchState
 from .._spiffe import Declared
@@ -37,7 +38,9 @@ class Watch:
         query: Query,
         after: str | None,
         bookmarks: bool,
+        cache: Cache[Any] | None = None,
     ) -> None:
+        self._cache = cache  # the client's; its own watch may hear of a change later than this one
         self._transport = Transport(addresses, declared, timeout)
         self._state = WatchState(query, self._transport, after, bookmarks)
         self._closed = _threads.Event()
@@ -65,12 +68,16 @@ class Watch:
             change = ahead or self._next(begin=False)
             if change is None:
                 raise StopIteration
+            if self._cache is not None:
+                self._cache.note(change)
             return change
 
     def __enter__(self) -> Watch:
         with self._lock:
             if not self._state.begun:
                 self._ahead = self._next(begin=True)
+                if self._cache is not None:  # this watch won't tell of earlier changes
+                    self._cache.forget_all()
         return self
 
     def __exit__(
