@@ -31,7 +31,7 @@ has the CA's key, and each node's wrapper key lies beside its data.`,
 			return runDev(cmd, cfg, fresh)
 		},
 	}
-	cmd.PersistentFlags().StringVar(&cfg.Dir, "dir", dev.DefaultDir(), "directory of the dev cluster")
+	cmd.PersistentFlags().StringVar(&cfg.Dir, "dir", devDir(), "directory of the dev cluster; "+dev.DirEnv+" sets it, too")
 	cmd.Flags().IntVar(&cfg.Nodes, "nodes", 3, "how many nodes")
 	cmd.Flags().BoolVar(&fresh, "fresh", false, "remove what is there from the last time")
 	cmd.Flags().StringVar(&cfg.TrustDomain, "trust-domain", "", "SPIFFE trust domain (default hexr.cloud)")
@@ -61,6 +61,9 @@ func runDev(cmd *cobra.Command, cfg dev.Config, fresh bool) error {
 	defer stop()
 	out := cmd.OutOrStdout()
 	cfg.Progress = out
+	if err := dev.CheckDir(cfg.Dir); err != nil {
+		return usageError(err)
+	}
 	if fresh {
 		if err := dev.Remove(cfg.Dir); err != nil {
 			return err
@@ -71,7 +74,7 @@ func runDev(cmd *cobra.Command, cfg dev.Config, fresh bool) error {
 		return err
 	}
 	hints := devHints
-	if cmd.Flag("dir").Changed {
+	if cfg.Dir != dev.DefaultDir() {
 		hints = strings.ReplaceAll(hints, "hexrd dev ", "hexrd dev --dir "+cfg.Dir+" ")
 		hints = strings.Replace(hints, "hexrd ui ", dev.DirEnv+"="+cfg.Dir+" hexrd ui ", 1)
 	}

@@ -176,6 +176,9 @@ func addScopeFlags(cmd *cobra.Command) {
 func scopeOf(ctx context.Context, cmd *cobra.Command, c *client.Client) (string, error) {
 	get := func(name string) string { return cmd.Flag(name).Value.String() }
 	short := get("tenant")
+	if strings.Contains(short, "/") {
+		return "", usageError(errors.New("--tenant: name a tenant alone; TENANT/AGENT goes with --agent"))
+	}
 	if a := get("agent"); a != "" {
 		if strings.Count(a, "/") != 1 {
 			return "", usageError(errors.New("--agent: use TENANT/AGENT"))

@@ -72,7 +72,7 @@ func devAccess(cmd *cobra.Command, dir, id string, ttl time.Duration) (dev.Acces
 	return control.Access(ctx, id, ttl)
 }
 
-// devDir returns the dev cluster's directory, for commands without --dir.
+// devDir returns the dev cluster's directory, unless --dir names another.
 func devDir() string { return cmp.Or(os.Getenv(dev.DirEnv), dev.DefaultDir()) }
 
 // calledDevDir returns the dev cluster's directory if the command calls that cluster, and else "". The variable alone doesn't

@@ -10,7 +10,7 @@ import (
 // Layout is where things lie under the directory of a dev cluster.
 type Layout struct{ Dir string }
 
-// DefaultDir is where `hexrd dev` keeps a cluster when --dir does not say.
+// DefaultDir is where `hexrd dev` keeps a cluster when neither --dir nor DirEnv says.
 func DefaultDir() string {
 	if state := os.Getenv("XDG_STATE_HOME"); filepath.IsAbs(state) {
 		return filepath.Join(state, "hexrd-dev")
@@ -40,23 +40,41 @@ func (l Layout) log(id string) string           { return filepath.Join(l.node(id
 func (l Layout) brokerLog(tenant string) string { return filepath.Join(l.Dir, "broker-"+tenant+".log") }
 func (l Layout) token(id string) string         { return filepath.Join(l.node(id), "join-token") }
 
-// Remove removes the directory of a dev cluster that does not run, and refuses
-// one that is something else.
-func Remove(dir string) error {
+// contents are what a cluster keeps from one run to the next.
+func (l Layout) contents() []string {
+	return []string{l.ca(), l.Bundle(), l.state(), l.issuer(), l.node("")}
+}
+
+// CheckDir refuses a directory in which a cluster would take somebody else's files for its own. Every cluster leaves its lock file.
+func CheckDir(dir string) error {
 	l := Layout{dir}
-	if _, err := os.Stat(dir); errors.Is(err, os.ErrNotExist) {
+	if _, err := os.Stat(l.lock()); err == nil {
 		return nil
 	}
-	if _, err := os.Stat(l.ca()); err != nil {
-		entries, err := os.ReadDir(dir)
-		if err != nil || len(entries) > 0 {
+	for _, name := range l.contents() {
+		if _, err := os.Lstat(name); err == nil {
+			return fmt.Errorf("%s is not the directory of a dev cluster, and has a %s of its own: use another --dir", dir, filepath.Base(name))
+		}
+	}
+	return nil
+}
+
+// Remove removes a dev cluster that does not run. Whatever else lies in its directory stays.
+func Remove(dir string) error {
+	l := Layout{dir}
+	if _, err := os.Stat(l.lock()); errors.Is(err, os.ErrNotExist) { // no cluster ever ran there
+		if entries, _ := os.ReadDir(dir); len(entries) > 0 {
 			return fmt.Errorf("%s is not the directory of a dev cluster: use another --dir", dir)
 		}
+		return nil
 	}
 	lock, err := lockDir(l.lock())
 	if err != nil {
 		return err
 	}
 	defer func() { _ = lock.Close() }()
-	return os.RemoveAll(dir)
+	for _, name := range l.contents() {
+		err = errors.Join(err, os.RemoveAll(name))
+	}
+	return err
 }

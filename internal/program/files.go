@@ -33,11 +33,16 @@ type Files struct {
 // ParseFiles reads FILE=PATH: FILE gets the value of the secret at PATH. It is an absolute path on a file system in memory.
 func ParseFiles(args []string) (*Files, error) {
 	f := &Files{byPath: map[string][]string{}, first: make(chan struct{})}
+	named := map[string]bool{}
 	for _, arg := range args {
 		file, path, ok := strings.Cut(arg, "=")
 		if !ok || !filepath.IsAbs(file) || path == "" {
 			return nil, usageError(fmt.Errorf("%q: use FILE=PATH, with the absolute path of the file", arg))
 		}
+		if named[file] {
+			return nil, usageError(fmt.Errorf("%s is named twice: a file holds one secret", file))
+		}
+		named[file] = true
 		dir := filepath.Dir(file)
 		if inMemory, err := process.InMemory(dir); err != nil {
 			return nil, usageError(fmt.Errorf("%s: %w", dir, err))
@@ -49,16 +54,6 @@ func ParseFiles(args []string) (*Files, error) {
 	return f, nil
 }
 
-// checkListed refuses a PATH that is none of the agent's secrets. It may be a value, which a get would put into the audit for good.
-func (f *Files) checkListed(secrets agentSecrets) error {
-	for path, files := range f.byPath {
-		if secrets.all[path] == nil {
-			return fmt.Errorf("--file %s: the secret is %w. After = comes a path that `hexrd list` shows", files[0], client.ErrNotFound)
-		}
-	}
-	return nil
-}
-
 // start writes the files of a program that is about to run. It keeps them for the program's lifetime, and then removes them.
 func (f *Files) start(ctx context.Context, life *lifetime, c *client.Client, log io.Writer) error {
 	failed := make(chan error, 1)
@@ -68,8 +63,8 @@ func (f *Files) start(ctx context.Context, life *lifetime, c *client.Client, log
 	})
 	select {
 	case <-f.first:
-		if path := f.missing(); path != "" {
-			return fmt.Errorf("%s: %w", path, client.ErrNotFound)
+		if file := f.missing(); file != "" {
+			return fmt.Errorf("--file %s: the secret is %w. After = comes a path that `hexrd list` shows", file, client.ErrNotFound)
 		}
 		return nil
 	case err := <-failed:
@@ -103,10 +98,8 @@ func (f *Files) Keep(ctx context.Context, c *client.Client, log io.Writer) error
 func (f *Files) follow(ctx context.Context, e *hexrv1.WatchEvent) error {
 	switch {
 	case !f.read || e.GetType() == hexrv1.WatchEvent_RESYNC:
-		for path := range f.byPath {
-			if err := f.renew(ctx, path); err != nil {
-				return err
-			}
+		if err := f.renewAll(ctx); err != nil {
+			return err
 		}
 		f.read = true
 		if !f.written() {
@@ -115,6 +108,29 @@ func (f *Files) follow(ctx context.Context, e *hexrv1.WatchEvent) error {
 		return nil
 	case e.GetPath() != "":
 		return f.renew(ctx, e.GetPath())
+	}
+	return nil
+}
+
+// renewAll gets only the paths that a list shows. Another one may be a value, which a get would put into the audit for good.
+func (f *Files) renewAll(ctx context.Context) error {
+	listed := map[string]bool{}
+	for info, err := range f.client.List(ctx, client.ListOptions{PageSize: 1000}) {
+		if err != nil {
+			return err
+		}
+		listed[info.GetPath()] = true
+	}
+	for path, files := range f.byPath {
+		var err error
+		if listed[path] {
+			err = f.renew(ctx, path)
+		} else {
+			err = f.withdraw(files)
+		}
+		if err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -144,14 +160,10 @@ func (f *Files) renew(ctx context.Context, path string) error {
 	default:
 		return fmt.Errorf("%s: %w", path, err)
 	}
+	if err != nil {
+		return f.withdraw(files)
+	}
 	for _, file := range files {
-		if err != nil {
-			_, _ = fmt.Fprintf(f.log, "hexrd: %s waits for the secret %s\n", file, path)
-			if err := os.Remove(file); err != nil && !errors.Is(err, os.ErrNotExist) {
-				return err
-			}
-			continue
-		}
 		if err := durable.WriteFile(file, secret.Reveal()); err != nil {
 			return err
 		}
@@ -159,11 +171,24 @@ func (f *Files) renew(ctx context.Context, path string) error {
 	return nil
 }
 
-// missing returns the first secret that is not there.
+// withdraw removes the files of a secret that the agent can't read now.
+func (f *Files) withdraw(files []string) error {
+	for _, file := range files {
+		_, _ = fmt.Fprintf(f.log, "hexrd: %s waits for its secret: `hexrd list` shows the paths that this agent has\n", file)
+		if err := os.Remove(file); err != nil && !errors.Is(err, os.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
+}
+
+// missing returns a file whose secret is not there, or "".
 func (f *Files) missing() string {
-	for path, files := range f.byPath {
-		if slices.ContainsFunc(files, func(file string) bool { _, err := os.Stat(file); return err != nil }) {
-			return path
+	for _, files := range f.byPath {
+		for _, file := range files {
+			if _, err := os.Stat(file); err != nil {
+				return file
+			}
 		}
 	}
 	return ""

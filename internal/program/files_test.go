@@ -15,11 +15,7 @@ import (
 // TestFilesFollowAfterABlock: a program runs on for months after something stopped its files for a minute.
 func TestFilesFollowAfterABlock(t *testing.T) {
 	t.Parallel()
-	dir, err := os.MkdirTemp("/dev/shm", "hexrd-files-")
-	if err != nil {
-		t.Skip("no tmpfs here:", err)
-	}
-	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	dir := memoryDir(t)
 	c := testcluster.Start(t, 1)
 	provisioner := c.Client("/hexr/provisioner/acme/ann")
 	put := func(value string, b *hexrv1.Binding) {
@@ -59,4 +55,34 @@ func TestFilesFollowAfterABlock(t *testing.T) {
 		_, err := os.Stat(file)
 		return os.IsNotExist(err)
 	})
+}
+
+// TestFilesKeepAValueOutOfTheAudit: somebody writes FILE=VALUE, as for Docker.
+func TestFilesKeepAValueOutOfTheAudit(t *testing.T) {
+	t.Parallel()
+	const value = "sk-live-sentinel"
+	files, err := ParseFiles([]string{filepath.Join(memoryDir(t), "key") + "=" + value})
+	if err != nil {
+		t.Fatal(err)
+	}
+	c, log := testcluster.Start(t, 1), &testcluster.Buffer{}
+	life := newLifetime(t.Context())
+	defer life.close()
+	err = files.start(t.Context(), life, c.Client("/agent/acme/bot/main"), log)
+	if err == nil || strings.Contains(err.Error()+log.String(), value) {
+		t.Errorf("%v: %s", err, log.String())
+	}
+	if page, err := c.Operator.AuditPage(t.Context(), &hexrv1.QueryRequest{Path: value}); err != nil || len(page.GetRows()) > 0 {
+		t.Errorf("the audit has %v, %v", page.GetRows(), err)
+	}
+}
+
+func memoryDir(t *testing.T) string {
+	t.Helper()
+	dir, err := os.MkdirTemp("/dev/shm", "hexrd-files-")
+	if err != nil {
+		t.Skip("no tmpfs here:", err)
+	}
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	return dir
 }

@@ -85,9 +85,6 @@ func (a *Access) open(ctx context.Context, cfg *Config, c *client.Client, files 
 	}
 	cfg.offerImport(a.vars, secrets)
 	if len(cfg.Files) > 0 {
-		if err := files.checkListed(secrets); err != nil {
-			return err
-		}
 		if err := files.start(ctx, a.life, c, cfg.Log); err != nil {
 			return err
 		}
