@@ -33,7 +33,7 @@ has the CA's key, and each node's wrapper key lies beside its data.`,
 	}
 	cmd.PersistentFlags().StringVar(&cfg.Dir, "dir", devDir(), "directory of the dev cluster; "+dev.DirEnv+" sets it, too")
 	cmd.Flags().IntVar(&cfg.Nodes, "nodes", 3, "how many nodes")
-	cmd.Flags().BoolVar(&fresh, "fresh", false, "remove what is there from the last time")
+	cmd.Flags().BoolVar(&fresh, "fresh", false, "remove the last cluster's data and CA")
 	cmd.Flags().StringVar(&cfg.TrustDomain, "trust-domain", "", "SPIFFE trust domain (default hexr.cloud)")
 	cmd.Flags().DurationVar(&cfg.SVIDTTL, "svid-ttl", time.Hour, "how long SVIDs live")
 	cmd.AddCommand(newDevExecCommand(&cfg.Dir), newDevEnvCommand(&cfg.Dir), newDevNodesCommand(&cfg.Dir), newDevKillCommand(&cfg.Dir),

@@ -1,6 +1,7 @@
 package dev
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,7 +23,7 @@ import (
 // FindOrStart returns the dev cluster of a directory. If none runs there, it starts one in the background, which keeps
 // its data; a new one has a single node. It also starts the nodes of one that have all ended.
 func FindOrStart(ctx context.Context, dir string, progress io.Writer) (*Control, error) {
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := cmp.Or(CheckDir(dir), os.MkdirAll(dir, 0o700)); err != nil {
 		return nil, err
 	}
 	starting, err := awaitLock(ctx, Layout{dir}.startLock()) // of two terminals one starts it, and the other finds it
@@ -106,6 +107,9 @@ func Stop(ctx context.Context, dir string) error {
 
 // isRunning reports whether a supervisor holds the directory.
 func isRunning(dir string) bool {
+	if !(Layout{dir}).wasUsed() { // locking would create the file
+		return false
+	}
 	lock, err := lockDir(Layout{dir}.lock())
 	if err == nil {
 		_ = lock.Close()

@@ -45,15 +45,21 @@ func (l Layout) contents() []string {
 	return []string{l.ca(), l.Bundle(), l.state(), l.issuer(), l.node("")}
 }
 
-// CheckDir refuses a directory in which a cluster would take somebody else's files for its own. Every cluster leaves its lock file.
+// wasUsed reports whether a cluster has ever run in the directory. Only a cluster creates its lock file.
+func (l Layout) wasUsed() bool {
+	_, err := os.Stat(l.lock())
+	return err == nil
+}
+
+// CheckDir refuses a directory in which a cluster would take somebody else's files for its own.
 func CheckDir(dir string) error {
 	l := Layout{dir}
-	if _, err := os.Stat(l.lock()); err == nil {
+	if l.wasUsed() {
 		return nil
 	}
 	for _, name := range l.contents() {
 		if _, err := os.Lstat(name); err == nil {
-			return fmt.Errorf("%s is not the directory of a dev cluster, and has a %s of its own: use another --dir", dir, filepath.Base(name))
+			return fmt.Errorf("%s is not the directory of a dev cluster, and already holds %q: use another --dir", dir, filepath.Base(name))
 		}
 	}
 	return nil
@@ -62,7 +68,7 @@ func CheckDir(dir string) error {
 // Remove removes a dev cluster that does not run. Whatever else lies in its directory stays.
 func Remove(dir string) error {
 	l := Layout{dir}
-	if _, err := os.Stat(l.lock()); errors.Is(err, os.ErrNotExist) { // no cluster ever ran there
+	if !l.wasUsed() {
 		if entries, _ := os.ReadDir(dir); len(entries) > 0 {
 			return fmt.Errorf("%s is not the directory of a dev cluster: use another --dir", dir)
 		}

@@ -2,6 +2,7 @@ package dev
 
 import (
 	"errors"
+	"io"
 	"os"
 	"path/filepath"
 	"testing"
@@ -15,6 +16,9 @@ func TestRemoveSparesOtherFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	exists := func(name string) bool { _, err := os.Stat(name); return err == nil }
+	if _, err := FindOrStart(t.Context(), l.Dir, io.Discard); err == nil || Stop(t.Context(), l.Dir) == nil {
+		t.Error("a cluster runs in the project")
+	}
 	if err := Remove(l.Dir); err == nil || !exists(l.ca()) || CheckDir(l.Dir) == nil {
 		t.Errorf("a project's own CA is taken for a cluster's: %v", err)
 	}

@@ -39,7 +39,7 @@ func ParseFiles(args []string) (*Files, error) {
 		if !ok || !filepath.IsAbs(file) || path == "" {
 			return nil, usageError(fmt.Errorf("%q: use FILE=PATH, with the absolute path of the file", arg))
 		}
-		if named[file] {
+		if file = filepath.Clean(file); named[file] {
 			return nil, usageError(fmt.Errorf("%s is named twice: a file holds one secret", file))
 		}
 		named[file] = true
@@ -174,7 +174,7 @@ func (f *Files) renew(ctx context.Context, path string) error {
 // withdraw removes the files of a secret that the agent can't read now.
 func (f *Files) withdraw(files []string) error {
 	for _, file := range files {
-		_, _ = fmt.Fprintf(f.log, "hexrd: %s waits for its secret: `hexrd list` shows the paths that this agent has\n", file)
+		_, _ = fmt.Fprintf(f.log, "hexrd: there is no secret for %s now\n", file)
 		if err := os.Remove(file); err != nil && !errors.Is(err, os.ErrNotExist) {
 			return err
 		}

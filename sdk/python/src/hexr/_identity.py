@@ -159,8 +159,8 @@ class Source:
         if not fetching.acquire(timeout=min(max(deadline - began, 0.0), threading.TIMEOUT_MAX)):
             raise _late("another call is still asking the SPIFFE Workload API")
         try:
-            if self._fetched is not None and self._fetched is not old:
-                return self._fetched  # another thread was first
+            if (newer := self._fetched) is not None and newer is not old and newer.is_current():
+                return newer  # another thread was first
             while True:
                 result = self._fetch(max(end - time.monotonic(), _RETRY))
                 if valid and not isinstance(result, _Fetched):

@@ -40,7 +40,7 @@ class Watch:
         bookmarks: bool,
         cache: Cache[Any] | None = None,
     ) -> None:
-        self._cache = cache  # the client's; its own watch may hear of a change later than this one
+        self._cache = cache  # invalidated from here too, since the cache's own watch may lag
         self._transport = Transport(addresses, declared, timeout)
         self._state = WatchState(query, self._transport, after, bookmarks)
         self._closed = _threads.Event()
