@@ -372,7 +372,7 @@ def all_or_error(results: Mapping[str, Secret | HexrError], optional: Collection
     return kind(
         str(first)
         if len(errors) == 1
-        else f"secrets missing: {len(missing)}, denied: {len(denied)}, failed: {len(failed)}. One of them: {first}",
+        else f"several secrets can't be had: {len(missing)} not found, {len(denied)} denied, {len(failed)} failed. One of them: {first}",
         code=first.code,
         reason=first.reason,
         request_id=first.request_id,
