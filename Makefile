@@ -221,7 +221,7 @@ bench-go: ## Run the benchmarks of packages
 proto: ## Generate the code of all protos (needs protoc)
 	$(GO) build -o $(TOOLS)/ google.golang.org/protobuf/cmd/protoc-gen-go google.golang.org/grpc/cmd/protoc-gen-go-grpc
 	rules=$$($(GO) mod download -json $(PROTOVALIDATE) | sed -n 's/.*"Dir": "\(.*\)".*/\1/p')/proto/protovalidate; \
-	for dir in seal/sealpb fsm/fsmpb store/storepb node/nodepb node/raftlog/raftlogpb cluster/clusterpb api/hexr/v1; do \
+	for dir in seal/sealpb fsm/fsmpb store/storepb node/nodepb cluster/clusterpb api/hexr/v1; do \
 		PATH=$(TOOLS):$$PATH protoc -I . -I $$rules --go_out=. --go_opt=paths=source_relative \
 			--go-grpc_out=. --go-grpc_opt=paths=source_relative $$dir/*.proto || exit 1; \
 	done

@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"log/slog"
@@ -15,12 +16,9 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-	"google.golang.org/protobuf/proto"
 
-	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/internal/durable"
 	"github.com/hexrdev/hexrd/internal/quiet"
-	"github.com/hexrdev/hexrd/node/nodepb"
 	"github.com/hexrdev/hexrd/seal"
 	"github.com/hexrdev/hexrd/store"
 )
@@ -111,6 +109,7 @@ func (s *snapshots) List() ([]*raft.SnapshotMeta, error) {
 	return metas, nil
 }
 
+// meta reads a snapshot's meta file. That is JSON, as in raft's own snapshot store, but sealed.
 func (s *snapshots) meta(id string) (*raft.SnapshotMeta, error) {
 	data, err := os.ReadFile(filepath.Join(s.dir, id, metaFile))
 	if err != nil {
@@ -120,34 +119,14 @@ func (s *snapshots) meta(id string) (*raft.SnapshotMeta, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: its meta does not open in its place", ErrSnapshot)
 	}
-	return decodeMeta(plaintext)
+	meta := &raft.SnapshotMeta{}
+	return meta, json.Unmarshal(plaintext, meta)
 }
 
 // metaAD binds a snapshot's meta to its cluster and name.
 func (s *snapshots) metaAD(id string) []byte {
 	cluster := s.keys.ClusterID()
 	return append(append([]byte{'s', 'n', 'a', 'p', 's', 'h', 'o', 't', snapshotFormat}, cluster[:]...), id...)
-}
-
-var errMeta = fmt.Errorf("%w: its meta", ErrSnapshot)
-
-func decodeMeta(data []byte) (_ *raft.SnapshotMeta, err error) {
-	defer func() {
-		if recover() != nil { // raft.DecodeConfiguration
-			err = errMeta
-		}
-	}()
-	var pb nodepb.SnapshotMeta
-	if err := proto.Unmarshal(data, &pb); err != nil {
-		return nil, fmt.Errorf("%w: %w", errMeta, err)
-	}
-	if pb.GetFormat() != snapshotFormat {
-		return nil, fsm.ErrUnknownFormat
-	}
-	return &raft.SnapshotMeta{
-		Version: raft.SnapshotVersion(pb.GetRaftVersion()), ID: pb.GetId(), Index: pb.GetIndex(), Term: pb.GetTerm(),
-		Configuration: raft.DecodeConfiguration(pb.GetConfiguration()), ConfigurationIndex: pb.GetConfigurationIndex(),
-	}, nil
 }
 
 func (s *snapshots) content(id string) string { return filepath.Join(s.dir, id, contentDir) }

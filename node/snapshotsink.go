@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -11,11 +12,9 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/hexrdev/hexrd/internal/durable"
 	"github.com/hexrdev/hexrd/internal/fault"
-	"github.com/hexrdev/hexrd/node/nodepb"
 	"github.com/hexrdev/hexrd/seal"
 	"github.com/hexrdev/hexrd/store"
 )
@@ -90,11 +89,7 @@ func (k *sink) Close() error {
 }
 
 func (k *sink) finish() error {
-	data, err := proto.Marshal(&nodepb.SnapshotMeta{
-		Format: snapshotFormat, Id: k.meta.ID, Index: k.meta.Index, Term: k.meta.Term,
-		Configuration:      raft.EncodeConfiguration(k.meta.Configuration),
-		ConfigurationIndex: k.meta.ConfigurationIndex, RaftVersion: int64(k.meta.Version),
-	})
+	data, err := json.Marshal(k.meta)
 	if err != nil {
 		return err
 	}

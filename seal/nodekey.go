@@ -4,6 +4,8 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/subtle"
+	"fmt"
+	"os"
 	"slices"
 
 	"github.com/tink-crypto/tink-go/v2/aead"
@@ -17,10 +19,7 @@ import (
 	"github.com/hexrdev/hexrd/internal/durable"
 )
 
-const (
-	nodeKeySize = 32
-	maxSealed   = 1 << 16 // of SaveSealed
-)
+const nodeKeySize = 32
 
 // NodeKey seals the small files that unlock the rest of a node's disk: its keyring and its audit key. Each node has its own random
 // key. It is stored once for each wrapper, and any one wrapper can unwrap it. A NodeKey is immutable: methods return a new one.
@@ -122,11 +121,22 @@ func (k *NodeKey) SaveSealed(file string, ad, secret []byte) error {
 // LoadSealed reads what SaveSealed wrote with the same ad. It fails with fs.ErrNotExist where
 // there is none, and ErrWrongNodeKey.
 func (k *NodeKey) LoadSealed(file string, ad []byte) ([]byte, error) {
-	sealed, err := readAtMost(file, maxSealed)
+	sealed, err := readAtMost(file, maxKeyring) // no sealed file is larger
 	if err != nil {
 		return nil, err
 	}
 	return k.Open(sealed, ad)
+}
+
+func readAtMost(file string, most int64) ([]byte, error) {
+	info, err := os.Stat(file)
+	if err != nil {
+		return nil, err
+	}
+	if info.Size() > most {
+		return nil, fmt.Errorf("%w: %s is too large", ErrCorrupt, file)
+	}
+	return os.ReadFile(file)
 }
 
 // newAEAD is XAES-256-GCM with a key of 32 bytes.

@@ -246,10 +246,6 @@ func FuzzImportKeyring(f *testing.F) {
 	f.Fuzz(func(_ *testing.T, data []byte) { _, _ = ImportKeyring(data) })
 }
 
-func FuzzKeyringFile(f *testing.F) {
-	f.Fuzz(func(_ *testing.T, data []byte) { _, _ = decodeKeyringFile(data) })
-}
-
 func FuzzNodeKeyFile(f *testing.F) {
 	file := filepath.Join(f.TempDir(), "node-key")
 	if err := newNodeKey(f).Save(file); err != nil {

@@ -23,99 +23,6 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// SnapshotMeta is raft's meta of a snapshot directory.
-type SnapshotMeta struct {
-	state              protoimpl.MessageState `protogen:"open.v1"`
-	Format             uint32                 `protobuf:"varint,1,opt,name=format,proto3" json:"format,omitempty"`
-	Id                 string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
-	Index              uint64                 `protobuf:"varint,3,opt,name=index,proto3" json:"index,omitempty"`
-	Term               uint64                 `protobuf:"varint,4,opt,name=term,proto3" json:"term,omitempty"`
-	Configuration      []byte                 `protobuf:"bytes,5,opt,name=configuration,proto3" json:"configuration,omitempty"` // raft.EncodeConfiguration
-	ConfigurationIndex uint64                 `protobuf:"varint,6,opt,name=configuration_index,json=configurationIndex,proto3" json:"configuration_index,omitempty"`
-	RaftVersion        int64                  `protobuf:"varint,7,opt,name=raft_version,json=raftVersion,proto3" json:"raft_version,omitempty"` // raft.SnapshotVersion
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
-}
-
-func (x *SnapshotMeta) Reset() {
-	*x = SnapshotMeta{}
-	mi := &file_node_nodepb_node_proto_msgTypes[0]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *SnapshotMeta) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*SnapshotMeta) ProtoMessage() {}
-
-func (x *SnapshotMeta) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[0]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use SnapshotMeta.ProtoReflect.Descriptor instead.
-func (*SnapshotMeta) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{0}
-}
-
-func (x *SnapshotMeta) GetFormat() uint32 {
-	if x != nil {
-		return x.Format
-	}
-	return 0
-}
-
-func (x *SnapshotMeta) GetId() string {
-	if x != nil {
-		return x.Id
-	}
-	return ""
-}
-
-func (x *SnapshotMeta) GetIndex() uint64 {
-	if x != nil {
-		return x.Index
-	}
-	return 0
-}
-
-func (x *SnapshotMeta) GetTerm() uint64 {
-	if x != nil {
-		return x.Term
-	}
-	return 0
-}
-
-func (x *SnapshotMeta) GetConfiguration() []byte {
-	if x != nil {
-		return x.Configuration
-	}
-	return nil
-}
-
-func (x *SnapshotMeta) GetConfigurationIndex() uint64 {
-	if x != nil {
-		return x.ConfigurationIndex
-	}
-	return 0
-}
-
-func (x *SnapshotMeta) GetRaftVersion() int64 {
-	if x != nil {
-		return x.RaftVersion
-	}
-	return 0
-}
-
 // BackupHeader holds a backup's encrypted keyring and its checkpoint.
 type BackupHeader struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -129,7 +36,7 @@ type BackupHeader struct {
 
 func (x *BackupHeader) Reset() {
 	*x = BackupHeader{}
-	mi := &file_node_nodepb_node_proto_msgTypes[1]
+	mi := &file_node_nodepb_node_proto_msgTypes[0]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -141,7 +48,7 @@ func (x *BackupHeader) String() string {
 func (*BackupHeader) ProtoMessage() {}
 
 func (x *BackupHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[1]
+	mi := &file_node_nodepb_node_proto_msgTypes[0]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -154,7 +61,7 @@ func (x *BackupHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupHeader.ProtoReflect.Descriptor instead.
 func (*BackupHeader) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{1}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{0}
 }
 
 func (x *BackupHeader) GetFormat() uint32 {
@@ -189,15 +96,7 @@ var File_node_nodepb_node_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_node_proto_rawDesc = "" +
 	"\n" +
-	"\x16node/nodepb/node.proto\x12\fhexr.node.v1\"\xda\x01\n" +
-	"\fSnapshotMeta\x12\x16\n" +
-	"\x06format\x18\x01 \x01(\rR\x06format\x12\x0e\n" +
-	"\x02id\x18\x02 \x01(\tR\x02id\x12\x14\n" +
-	"\x05index\x18\x03 \x01(\x04R\x05index\x12\x12\n" +
-	"\x04term\x18\x04 \x01(\x04R\x04term\x12$\n" +
-	"\rconfiguration\x18\x05 \x01(\fR\rconfiguration\x12/\n" +
-	"\x13configuration_index\x18\x06 \x01(\x04R\x12configurationIndex\x12!\n" +
-	"\fraft_version\x18\a \x01(\x03R\vraftVersion\"r\n" +
+	"\x16node/nodepb/node.proto\x12\fhexr.node.v1\"r\n" +
 	"\fBackupHeader\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x18\n" +
@@ -218,10 +117,9 @@ func file_node_nodepb_node_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_node_proto_rawDescData
 }
 
-var file_node_nodepb_node_proto_msgTypes = make([]protoimpl.MessageInfo, 2)
+var file_node_nodepb_node_proto_msgTypes = make([]protoimpl.MessageInfo, 1)
 var file_node_nodepb_node_proto_goTypes = []any{
-	(*SnapshotMeta)(nil), // 0: hexr.node.v1.SnapshotMeta
-	(*BackupHeader)(nil), // 1: hexr.node.v1.BackupHeader
+	(*BackupHeader)(nil), // 0: hexr.node.v1.BackupHeader
 }
 var file_node_nodepb_node_proto_depIdxs = []int32{
 	0, // [0:0] is the sub-list for method output_type
@@ -242,7 +140,7 @@ func file_node_nodepb_node_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_node_proto_rawDesc), len(file_node_nodepb_node_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   2,
+			NumMessages:   1,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1,6 +1,7 @@
 package raftlog
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -10,10 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/hexrdev/hexrd/internal/durable"
-	"github.com/hexrdev/hexrd/node/raftlog/raftlogpb"
 )
 
 const (
@@ -44,10 +42,7 @@ func openLogEnd(path string, last uint64) (*logEnd, error) {
 	data, err := os.ReadFile(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		data, err = encodeEnd(last)
-		if err == nil {
-			err = durable.WriteFile(path, data)
-		}
+		err = durable.WriteFile(path, encodeEnd(endFormat, last))
 	case err == nil:
 		err = checkEnd(data, last)
 	}
@@ -61,28 +56,26 @@ func openLogEnd(path string, last uint64) (*logEnd, error) {
 	return &logEnd{file: file, last: last}, nil
 }
 
-func encodeEnd(last uint64) ([]byte, error) {
-	return proto.Marshal(&raftlogpb.End{
-		Format: endFormat, Last: proto.Uint64(last), Checksum: proto.Uint32(endChecksum(endFormat, last)),
-	})
-}
-
-func endChecksum(format uint32, last uint64) uint32 {
-	data := binary.BigEndian.AppendUint32(nil, format)
-	return crc32.Checksum(binary.BigEndian.AppendUint64(data, last), crc32.MakeTable(crc32.Castagnoli))
+// encodeEnd returns the file's content, all of it big-endian. It fits into a sector, because it is overwritten in place.
+//
+//	format (4 bytes) | index of the last entry, 0 for an empty log (8) | CRC-32C of both (4)
+func encodeEnd(format uint32, last uint64) []byte {
+	data := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(nil, format), last)
+	return binary.BigEndian.AppendUint32(data, crc32.Checksum(data, crc32.MakeTable(crc32.Castagnoli)))
 }
 
 // checkEnd returns ErrDamaged where more had been stored than a log up to last holds.
 func checkEnd(data []byte, last uint64) error {
-	var end raftlogpb.End
-	if err := proto.Unmarshal(data, &end); err != nil || end.GetChecksum() != endChecksum(end.GetFormat(), end.GetLast()) {
+	var fields [12]byte
+	copy(fields[:], data)
+	format, stored := binary.BigEndian.Uint32(fields[:4]), binary.BigEndian.Uint64(fields[4:])
+	switch {
+	case !bytes.Equal(data, encodeEnd(format, stored)):
 		return fmt.Errorf("%w: the record of its end can't be read", ErrDamaged)
-	}
-	if end.GetFormat() != endFormat {
-		return fmt.Errorf("format %d of the record of the raft log's end is unknown: run a newer hexrd", end.GetFormat())
-	}
-	if end.GetLast() > last {
-		return fmt.Errorf("%w: it ends at entry %d, and entry %d had been stored", ErrDamaged, last, end.GetLast())
+	case format != endFormat:
+		return fmt.Errorf("format %d of the record of the raft log's end is unknown: run a newer hexrd", format)
+	case stored > last:
+		return fmt.Errorf("%w: it ends at entry %d, and entry %d had been stored", ErrDamaged, last, stored)
 	}
 	return nil
 }
@@ -113,11 +106,7 @@ func (e *logEnd) lower(last uint64) error {
 // write is called with mu held.
 func (e *logEnd) write() error {
 	e.timer = nil
-	data, err := encodeEnd(e.last)
-	if err == nil {
-		_, err = e.file.WriteAt(data, 0)
-	}
-	if err != nil {
+	if _, err := e.file.WriteAt(encodeEnd(endFormat, e.last), 0); err != nil {
 		return fmt.Errorf("write the record of the raft log's end: %w", err)
 	}
 	return nil

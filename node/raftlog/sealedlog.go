@@ -6,14 +6,12 @@ import (
 	"fmt"
 
 	"github.com/hashicorp/raft"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/hexrdev/hexrd/internal/fault"
-	"github.com/hexrdev/hexrd/node/raftlog/raftlogpb"
 	"github.com/hexrdev/hexrd/seal"
 )
 
-const sealedLogFormat = 1
+const sealedLogFormat = 2
 
 // sealedLog encrypts the content of every entry. The disk holds its index, term and type in clear. An
 // entry opens only in its own place.
@@ -37,11 +35,10 @@ func (s sealedLog) StoreLog(l *raft.Log) error { return s.StoreLogs([]*raft.Log{
 func (s sealedLog) StoreLogs(logs []*raft.Log) error {
 	sealed := make([]*raft.Log, len(logs))
 	for i, l := range logs {
-		content, err := proto.Marshal(&raftlogpb.SealedEntry{Data: l.Data, Extensions: l.Extensions})
-		if err != nil {
-			return fmt.Errorf("seal log entry: %w", err)
+		if len(l.Extensions) > 0 { // only raft's ApplyLog sets them
+			return errors.New("the raft log stores no extensions")
 		}
-		data, err := s.keys.SealRow(s.additionalData(l), content)
+		data, err := s.keys.SealRow(s.additionalData(l), l.Data)
 		if err != nil {
 			return fmt.Errorf("seal log entry: %w", err)
 		}
@@ -64,15 +61,11 @@ func (s sealedLog) GetLog(index uint64, l *raft.Log) error {
 	if err == nil && l.Index != index {
 		err = seal.ErrCorrupt
 	}
-	var entry raftlogpb.SealedEntry
-	if err == nil {
-		err = proto.Unmarshal(content, &entry)
-	}
 	if err != nil {
 		err = fmt.Errorf("%w: entry %d does not open in its place: %w", ErrDamaged, index, err)
 		s.halt(err)
 		return err
 	}
-	l.Data, l.Extensions = entry.GetData(), entry.GetExtensions()
+	l.Data = content
 	return nil
 }

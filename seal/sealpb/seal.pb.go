@@ -230,67 +230,6 @@ func (x *Candidate) GetKeyset() []byte {
 	return nil
 }
 
-// KeyringFile is the keyring on disk.
-type KeyringFile struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Format        uint32                 `protobuf:"varint,1,opt,name=format,proto3" json:"format,omitempty"`
-	ClusterId     []byte                 `protobuf:"bytes,2,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
-	Sealed        []byte                 `protobuf:"bytes,3,opt,name=sealed,proto3" json:"sealed,omitempty"` // Keyring under the node's key
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *KeyringFile) Reset() {
-	*x = KeyringFile{}
-	mi := &file_seal_sealpb_seal_proto_msgTypes[3]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *KeyringFile) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*KeyringFile) ProtoMessage() {}
-
-func (x *KeyringFile) ProtoReflect() protoreflect.Message {
-	mi := &file_seal_sealpb_seal_proto_msgTypes[3]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use KeyringFile.ProtoReflect.Descriptor instead.
-func (*KeyringFile) Descriptor() ([]byte, []int) {
-	return file_seal_sealpb_seal_proto_rawDescGZIP(), []int{3}
-}
-
-func (x *KeyringFile) GetFormat() uint32 {
-	if x != nil {
-		return x.Format
-	}
-	return 0
-}
-
-func (x *KeyringFile) GetClusterId() []byte {
-	if x != nil {
-		return x.ClusterId
-	}
-	return nil
-}
-
-func (x *KeyringFile) GetSealed() []byte {
-	if x != nil {
-		return x.Sealed
-	}
-	return nil
-}
-
 // NodeKeyFile is a node's key on disk. The file begins with the SHA-256 of this message.
 type NodeKeyFile struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -303,7 +242,7 @@ type NodeKeyFile struct {
 
 func (x *NodeKeyFile) Reset() {
 	*x = NodeKeyFile{}
-	mi := &file_seal_sealpb_seal_proto_msgTypes[4]
+	mi := &file_seal_sealpb_seal_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -315,7 +254,7 @@ func (x *NodeKeyFile) String() string {
 func (*NodeKeyFile) ProtoMessage() {}
 
 func (x *NodeKeyFile) ProtoReflect() protoreflect.Message {
-	mi := &file_seal_sealpb_seal_proto_msgTypes[4]
+	mi := &file_seal_sealpb_seal_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -328,7 +267,7 @@ func (x *NodeKeyFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeKeyFile.ProtoReflect.Descriptor instead.
 func (*NodeKeyFile) Descriptor() ([]byte, []int) {
-	return file_seal_sealpb_seal_proto_rawDescGZIP(), []int{4}
+	return file_seal_sealpb_seal_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *NodeKeyFile) GetFormat() uint32 {
@@ -362,7 +301,7 @@ type WrappedKey struct {
 
 func (x *WrappedKey) Reset() {
 	*x = WrappedKey{}
-	mi := &file_seal_sealpb_seal_proto_msgTypes[5]
+	mi := &file_seal_sealpb_seal_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -374,7 +313,7 @@ func (x *WrappedKey) String() string {
 func (*WrappedKey) ProtoMessage() {}
 
 func (x *WrappedKey) ProtoReflect() protoreflect.Message {
-	mi := &file_seal_sealpb_seal_proto_msgTypes[5]
+	mi := &file_seal_sealpb_seal_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -387,7 +326,7 @@ func (x *WrappedKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WrappedKey.ProtoReflect.Descriptor instead.
 func (*WrappedKey) Descriptor() ([]byte, []int) {
-	return file_seal_sealpb_seal_proto_rawDescGZIP(), []int{5}
+	return file_seal_sealpb_seal_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *WrappedKey) GetWrapper() string {
@@ -431,12 +370,7 @@ const file_seal_sealpb_seal_proto_rawDesc = "" +
 	"\fsigning_keys\x18\a \x01(\fR\vsigningKeys\"7\n" +
 	"\tCandidate\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x16\n" +
-	"\x06keyset\x18\x02 \x01(\fR\x06keyset\"\\\n" +
-	"\vKeyringFile\x12\x16\n" +
-	"\x06format\x18\x01 \x01(\rR\x06format\x12\x1d\n" +
-	"\n" +
-	"cluster_id\x18\x02 \x01(\fR\tclusterId\x12\x16\n" +
-	"\x06sealed\x18\x03 \x01(\fR\x06sealed\"i\n" +
+	"\x06keyset\x18\x02 \x01(\fR\x06keyset\"i\n" +
 	"\vNodeKeyFile\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12,\n" +
 	"\x04keys\x18\x02 \x03(\v2\x18.hexr.seal.v1.WrappedKeyR\x04keys\x12\x14\n" +
@@ -458,18 +392,17 @@ func file_seal_sealpb_seal_proto_rawDescGZIP() []byte {
 	return file_seal_sealpb_seal_proto_rawDescData
 }
 
-var file_seal_sealpb_seal_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
+var file_seal_sealpb_seal_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
 var file_seal_sealpb_seal_proto_goTypes = []any{
 	(*SealedValue)(nil), // 0: hexr.seal.v1.SealedValue
 	(*Keyring)(nil),     // 1: hexr.seal.v1.Keyring
 	(*Candidate)(nil),   // 2: hexr.seal.v1.Candidate
-	(*KeyringFile)(nil), // 3: hexr.seal.v1.KeyringFile
-	(*NodeKeyFile)(nil), // 4: hexr.seal.v1.NodeKeyFile
-	(*WrappedKey)(nil),  // 5: hexr.seal.v1.WrappedKey
+	(*NodeKeyFile)(nil), // 3: hexr.seal.v1.NodeKeyFile
+	(*WrappedKey)(nil),  // 4: hexr.seal.v1.WrappedKey
 }
 var file_seal_sealpb_seal_proto_depIdxs = []int32{
 	2, // 0: hexr.seal.v1.Keyring.candidates:type_name -> hexr.seal.v1.Candidate
-	5, // 1: hexr.seal.v1.NodeKeyFile.keys:type_name -> hexr.seal.v1.WrappedKey
+	4, // 1: hexr.seal.v1.NodeKeyFile.keys:type_name -> hexr.seal.v1.WrappedKey
 	2, // [2:2] is the sub-list for method output_type
 	2, // [2:2] is the sub-list for method input_type
 	2, // [2:2] is the sub-list for extension type_name
@@ -488,7 +421,7 @@ func file_seal_sealpb_seal_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_seal_sealpb_seal_proto_rawDesc), len(file_seal_sealpb_seal_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   6,
+			NumMessages:   5,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
