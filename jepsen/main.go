@@ -34,7 +34,7 @@ func main() {
 }
 
 func parse(args []string) (campaign.Config, error) {
-	c := campaign.Config{Progress: os.Stdout}
+	c := campaign.Config{Args: args, Progress: os.Stdout}
 	f := flag.NewFlagSet("jepsen", flag.ContinueOnError)
 	f.StringVar(&c.Out, "out", "jepsen-out", "directory of reports, and of what a failure leaves")
 	f.StringVar(&c.Program, "bin", os.Getenv("HEXRD_BIN"), "hexrd binary, built with -tags hexrdfault (default: built)")

@@ -7,7 +7,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"time"
 
@@ -95,34 +94,9 @@ func (r *run) tidy() error {
 	return errors.Join(os.RemoveAll(filepath.Join(r.dir, "cluster")), os.RemoveAll(filepath.Join(r.dir, "backing")))
 }
 
-// replay is the command that does a run again.
+// replay is the command that does a run again. Of a flag that is given twice, the last one counts.
 func (c *Config) replay(number int) string {
-	args := []string{"go run ./jepsen", "-seed", strconv.FormatUint(c.Seed, 10), "-from", strconv.Itoa(number), "-runs 1", "-run", c.RunTime.String()}
-	if c.Nodes != 0 {
-		args = append(args, "-nodes", strconv.Itoa(c.Nodes))
-	}
-	if c.SVIDTTL != 0 {
-		args = append(args, "-svid-ttl", c.SVIDTTL.String())
-	}
-	if c.Old != "" {
-		args = append(args, "-old", c.Old)
-	}
-	if len(c.Faults) > 0 {
-		args = append(args, "-faults", strings.Join(c.Faults, ","))
-	}
-	if len(c.Workloads) > 0 {
-		args = append(args, "-workloads", strings.Join(c.Workloads, ","))
-	}
-	if c.Kills > 0 {
-		args = append(args, "-kills", strconv.Itoa(c.Kills))
-	}
-	if c.Loopback {
-		args = append(args, "-loopback")
-	}
-	if c.Python != "" {
-		args = append(args, "-python", c.Python)
-	}
-	return strings.Join(args, " ")
+	return fmt.Sprintf("%s -seed %d -from %d -runs 1", strings.Join(append([]string{"go run ./jepsen"}, c.Args...), " "), c.Seed, number)
 }
 
 func (c *Config) say(format string, args ...any) {

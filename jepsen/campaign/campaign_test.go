@@ -58,8 +58,8 @@ func TestValidate(t *testing.T) {
 }
 
 func TestReplayCommand(t *testing.T) {
-	c := Config{Seed: 5, RunTime: time.Minute, Nodes: 5, Faults: []string{"a", "b"}, Loopback: true}
-	if got, want := c.replay(7), "go run ./jepsen -seed 5 -from 7 -runs 1 -run 1m0s -nodes 5 -faults a,b -loopback"; got != want {
+	c := Config{Seed: 5, Args: []string{"-nodes", "5", "-runs", "9"}}
+	if got, want := c.replay(7), "go run ./jepsen -nodes 5 -runs 9 -seed 5 -from 7 -runs 1"; got != want {
 		t.Error(got)
 	}
 }

@@ -30,6 +30,7 @@ type Config struct {
 	Loopback  bool     // use no network namespaces, even if they are available
 	Python    string   // an interpreter with the SDK; empty: its workload is left out
 	Keep      bool     // keep the nodes' directories even after a run that found nothing
+	Args      []string // of the command line, for the command that replays a run
 	Progress  io.Writer
 }
 

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 const maxLine = 1 << 20
@@ -17,6 +19,7 @@ const maxLine = 1 << 20
 // Recorder collects operations. Its methods are safe for concurrent use.
 type Recorder struct {
 	begun time.Time
+	zero  time.Duration // of the monotonic clock
 
 	mu   sync.Mutex
 	ops  []Op
@@ -31,11 +34,21 @@ func Create(file string) (*Recorder, error) {
 	if err != nil {
 		return nil, fmt.Errorf("create history: %w", err)
 	}
-	return &Recorder{begun: time.Now(), file: f, out: bufio.NewWriter(f)}, nil
+	return &Recorder{begun: time.Now(), zero: monotonic(), file: f, out: bufio.NewWriter(f)}, nil
 }
 
 // Now is the time since the run began. It never runs backwards.
-func (r *Recorder) Now() time.Duration { return time.Since(r.begun) }
+func (r *Recorder) Now() time.Duration { return monotonic() - r.zero }
+
+// Zero is what the machine's monotonic clock showed when the run began. With it, other processes count time as Now does.
+func (r *Recorder) Zero() time.Duration { return r.zero }
+
+// monotonic is the clock of Python's time.monotonic_ns. Go's own readings don't show its value.
+func monotonic() time.Duration {
+	var now unix.Timespec
+	_ = unix.ClockGettime(unix.CLOCK_MONOTONIC, &now) // it fails only for a clock that doesn't exist
+	return time.Duration(now.Nano())
+}
 
 // Begun is when the run began.
 func (r *Recorder) Begun() time.Time { return r.begun }

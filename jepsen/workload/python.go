@@ -6,15 +6,12 @@ import (
 	_ "embed"
 	"errors"
 	"fmt"
-	"math"
 	"math/rand/v2"
 	"os"
 	"os/exec"
 	"strconv"
 	"strings"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"github.com/hexrdev/hexrd/jepsen/arena"
 	"github.com/hexrdev/hexrd/jepsen/history"
@@ -51,32 +48,6 @@ func pythonReady(ctx context.Context, interpreter string) error {
 	return nil
 }
 
-const zeroReadings = 100
-
-// zeroOf returns what clock showed when the history's time was zero. It reads clock between two readings of the
-// history's time. The machine may pause us between them, so it tries many times and takes the closest pair.
-func zeroOf(history func() time.Duration, clock func() (int64, error)) (zero int64, err error) {
-	closest := time.Duration(math.MaxInt64)
-	for range zeroReadings {
-		before := history()
-		now, err := clock()
-		if err != nil {
-			return 0, err
-		}
-		if took := history() - before; took < closest {
-			closest, zero = took, now-int64(before+took/2)
-		}
-	}
-	return zero, nil
-}
-
-// monotonic is the clock of Python's time.monotonic_ns.
-func monotonic() (int64, error) {
-	var now unix.Timespec
-	err := unix.ClockGettime(unix.CLOCK_MONOTONIC, &now)
-	return now.Nano(), err
-}
-
 // Run runs the client until ctx ends, and adds its lines to the history.
 func (w *Python) Run(ctx context.Context, worker int, r *rand.Rand) {
 	if err := w.run(ctx, r); err != nil {
@@ -92,15 +63,11 @@ func (w *Python) run(ctx context.Context, r *rand.Rand) error {
 	if err != nil {
 		return err
 	}
-	zero, err := zeroOf(w.Recorder.Now, monotonic)
-	if err != nil {
-		return err
-	}
 	end, kill := context.WithCancel(context.WithoutCancel(ctx))
 	defer kill()
 	cmd := exec.CommandContext(end, w.Interpreter, "-c", pythonClient)
 	cmd.Env = append(os.Environ(), "SPIFFE_ENDPOINT_SOCKET="+socket, "HEXR_ADDR="+strings.Join(w.Cluster.Addresses(), ","),
-		"JEPSEN_SEED="+strconv.FormatUint(uint64(r.Uint32()), 10), "JEPSEN_ZERO="+strconv.FormatInt(zero, 10),
+		"JEPSEN_SEED="+strconv.FormatUint(uint64(r.Uint32()), 10), "JEPSEN_ZERO="+strconv.FormatInt(int64(w.Recorder.Zero()), 10),
 		"JEPSEN_CALLER=spiffe://"+arena.TrustDomain+pythonCaller)
 	var out, errs bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errs
