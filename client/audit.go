@@ -70,8 +70,7 @@ func (c *Client) AuditTailPages(ctx context.Context, req *hexrv1.TailRequest, fn
 			req.From, req.Epoch = proto.Uint64(resp.GetNext()), proto.String(resp.GetEpoch())
 			return nil
 		})
-		resumes := retriable(err) || begun && isThrottled(err) // the node may still count the stream that just ended
-		if ctx.Err() != nil || !resumes || tries >= c.cfg.Retries {
+		if ctx.Err() != nil || !c.mayResume(err, begun) || tries >= c.cfg.Retries {
 			return err
 		}
 		c.members.leave(n)

@@ -6,8 +6,10 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	mathrand "math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -28,7 +30,10 @@ type Client struct {
 	ctx     context.Context // ends with the client
 	cancel  context.CancelFunc
 	running sync.WaitGroup
+	closed  atomic.Bool
 }
+
+var errClosed = fmt.Errorf("%w: the client is closed", ErrInvalid)
 
 // Dial gets an identity and prepares the client. It connects with the first call. ctx bounds Dial,
 // not the client's life.
@@ -68,8 +73,9 @@ func (c *Client) openNode(addr string) (*node, error) {
 	return newNode(c.ctx, addr, h.dialer(alpnGRPC, c.tls, c.source), h.dialer(alpnSession, c.tls, c.source))
 }
 
-// Close ends all connections.
+// Close ends all connections, and the calls and streams on them.
 func (c *Client) Close() error {
+	c.closed.Store(true)
 	c.cancel()
 	c.running.Wait()
 	return errors.Join(c.members.close(), c.source.Close())
@@ -109,6 +115,9 @@ func (anyNode) NewStream(context.Context, *grpc.StreamDesc, string, ...grpc.Call
 // call tries one node after the other until one gives a final answer, the time or the retries are
 // used up, or ctx ends. It never tries for longer than the cluster remembers request ids.
 func call[R any](ctx context.Context, c *Client, do func(context.Context, grpc.ClientConnInterface) (R, error)) (R, error) {
+	if c.closed.Load() {
+		return *new(R), errClosed
+	}
 	begin := time.Now()
 	end := begin.Add(c.cfg.Timeout)
 	if at, ok := ctx.Deadline(); ok {
@@ -128,7 +137,7 @@ func call[R any](ctx context.Context, c *Client, do func(context.Context, grpc.C
 		case reasonUnreachable:
 			err = cmp.Or(noLeader, err)
 		}
-		if err == nil || !retriable(err) || ctx.Err() != nil || try >= c.cfg.Retries || c.lostQuorum(err, begin, nodesTried) {
+		if !retriable(err) || c.closed.Load() || ctx.Err() != nil || try >= c.cfg.Retries || c.lostQuorum(err, begin, nodesTried) {
 			return resp, err
 		}
 		// A node that lost its leader during the call soon knows the new one, while the next node
@@ -149,6 +158,12 @@ func call[R any](ctx context.Context, c *Client, do func(context.Context, grpc.C
 			return resp, err
 		}
 	}
+}
+
+// mayResume reports whether to open a stream again after err. Once a stream has begun, it outlasts a limit: the node may
+// still count the stream that just ended.
+func (c *Client) mayResume(err error, begun bool) bool {
+	return !c.closed.Load() && (retriable(err) || begun && isThrottled(err))
 }
 
 // lostQuorum reports whether a call is to give up for lack of a quorum. A node that is only cut off says the same as one of a

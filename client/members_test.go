@@ -3,6 +3,7 @@ package client_test
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -15,6 +16,7 @@ import (
 
 	"golang.org/x/net/dns/dnsmessage"
 
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 	"github.com/hexrdev/hexrd/server"
@@ -50,6 +52,21 @@ func TestEveryNodeIsReplaced(t *testing.T) {
 		if s, err := bot.Get(t.Context(), "k"); err != nil || s.Text() != "v" {
 			t.Fatalf("after %s was replaced: %v", replaced, err)
 		}
+	}
+}
+
+// TestCloseEndsCallsAndWatches: a closed client retries nothing.
+func TestCloseEndsCallsAndWatches(t *testing.T) {
+	t.Parallel()
+	bot := testcluster.Start(t, 1).Client("/agent/acme/bot/main")
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	err := bot.Watch(ctx, client.WatchOptions{}, func(*hexrv1.WatchEvent) error { _ = bot.Close(); return nil })
+	if err == nil || ctx.Err() != nil {
+		t.Fatalf("the watch went on: %v", err)
+	}
+	if _, err := bot.Put(ctx, "k", nil, client.PutOptions{}); !errors.Is(err, client.ErrInvalid) {
+		t.Errorf("a put: %v", err)
 	}
 }
 

@@ -68,10 +68,7 @@ type watch struct {
 
 // mayGoOn reports whether to open the watch again after err.
 func (w *watch) mayGoOn(err error) bool {
-	if isThrottled(err) { // the node may still count the stream that just ended
-		return w.begun
-	}
-	return retriable(err) || errors.Is(err, io.EOF) || reasonOf(err) == "SLOW_CONSUMER"
+	return w.client.mayResume(err, w.begun) || errors.Is(err, io.EOF) || reasonOf(err) == "SLOW_CONSUMER"
 }
 
 // follow reads the events of one node until that ends the stream or falls silent.
