@@ -3,20 +3,12 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
-	"iter"
 	"log/slog"
-	"os"
-	"time"
 
-	"filippo.io/age"
 	"github.com/spf13/cobra"
 
-	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/audit"
-	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/archive"
-	"github.com/hexrdev/hexrd/internal/auditreview"
 	"github.com/hexrdev/hexrd/internal/bucket"
 )
 
@@ -72,115 +64,4 @@ func archiveOnce(ctx context.Context, cmd *cobra.Command, to, from string, o arc
 	}
 	defer func() { err = errors.Join(err, c.Close()) }()
 	return archive.Write(ctx, c, f, o)
-}
-
-// archiveFlags name an archive to read from, in place of a cluster.
-type archiveFlags struct {
-	place, key string
-	identities []string // files
-	witnesses  witnessFlag
-}
-
-func (a *archiveFlags) add(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&a.place, "archive", "", "read this folder or bucket of 'hexrd audit archive', and no node")
-	cmd.Flags().StringVar(&a.key, "log-key", "", "with --archive: the log's public key, as 'hexrd audit key' prints it")
-	cmd.Flags().StringArrayVar(&a.identities, "identity", nil, "with --archive: a file with an age identity that opens the rows; may be repeated")
-	cmd.Flags().Var(&a.witnesses, "witnesses", "with --archive: a file that names witnesses and a quorum; only rows that they signed count")
-	cmd.MarkFlagsRequiredTogether("archive", "log-key")
-	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
-		if a.witnesses.file != "" && a.place == "" {
-			return usageError(errors.New("--witnesses goes with --archive"))
-		}
-		return nil
-	}
-}
-
-// read opens the archive for fn. trusted is the part that the witnesses signed, or all of it if none are named.
-func (a *archiveFlags) read(cmd *cobra.Command, fn func(ctx context.Context, whole, trusted *archive.Archive) error) (err error) {
-	ctx, stop := untilSignal(cmd)
-	defer stop()
-	var identities []age.Identity
-	for _, name := range a.identities {
-		file, err := os.Open(name)
-		if err != nil {
-			return usageError(err)
-		}
-		more, err := age.ParseIdentities(file)
-		if err := errors.Join(err, file.Close()); err != nil {
-			return usageError(fmt.Errorf("%s: it holds no age identity: %w", name, err))
-		}
-		identities = append(identities, more...)
-	}
-	f, err := bucket.OpenFolder(ctx, a.place)
-	if err != nil {
-		return usageError(err)
-	}
-	defer func() { err = errors.Join(err, f.Close()) }()
-	whole, err := archive.Open(ctx, f, a.key, identities)
-	trusted := whole
-	if err == nil && a.witnesses.file != "" {
-		trusted, err = whole.OnlyWitnessed(a.witnesses.Witnesses)
-	}
-	if err != nil {
-		return err
-	}
-	return fn(ctx, whole, trusted)
-}
-
-// query gives show the rows that a request selects: from the archive if the flags name one, else from the cluster.
-// It tells the user what that source may lack, so that nobody takes an empty table for proof.
-func (a *archiveFlags) query(cmd *cobra.Command, req *hexrv1.QueryRequest, show func(iter.Seq2[*hexrv1.AuditRow, error]) error) error {
-	if a.place != "" {
-		return a.read(cmd, func(ctx context.Context, whole, from *archive.Archive) error {
-			last, err := from.LastRow(ctx)
-			if err != nil {
-				return err
-			}
-			what := "the archive"
-			if from != whole {
-				what = "the witnessed part of the archive"
-				// A search by time relies on the order of the rows, and a forger could hide rows by breaking it.
-				if err := new(auditreview.Verification).VerifyArchive(ctx, from, a.key); err != nil {
-					return err
-				}
-			}
-			cmd.PrintErrf("%s ends with row %d, of %s\n", what, last.Index, time.Unix(0, last.Time).Format(time.DateTime))
-			return show(from.Query(ctx, req))
-		})
-	}
-	return withClient(cmd, func(ctx context.Context, c *client.Client) error {
-		status, err := c.Status(ctx)
-		if err != nil {
-			return err
-		}
-		if status.GetEpoch() != "" {
-			cmd.PrintErrln("this cluster was recovered or restored, as its row cluster.recover says: rows that it lost then are only in an archive from before, if you kept one")
-		}
-		return show(clusterRows(ctx, cmd, c, req))
-	})
-}
-
-// clusterRows returns the matching rows from the cluster. It tells the user if the nodes have removed older rows that
-// the query covers.
-func clusterRows(ctx context.Context, cmd *cobra.Command, c *client.Client, req *hexrv1.QueryRequest) iter.Seq2[*hexrv1.AuditRow, error] {
-	return func(yield func(*hexrv1.AuditRow, error) bool) {
-		for {
-			page, err := c.AuditPage(ctx, req)
-			if err != nil {
-				yield(nil, err)
-				return
-			}
-			if n := page.GetRemoved(); n > 0 {
-				cmd.PrintErrf("the nodes removed the rows before %d: add --archive PLACE to search them\n", n)
-			}
-			for _, r := range page.GetRows() {
-				if !yield(r, nil) {
-					return
-				}
-			}
-			if req.Cursor = page.GetNextCursor(); req.Cursor == "" {
-				return
-			}
-		}
-	}
 }

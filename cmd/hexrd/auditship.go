@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 	"errors"
+	"path/filepath"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -26,6 +28,9 @@ The file --state says which rows the receiver has. The first run makes it, and b
 row. No row is missed while the cluster, the receiver or this command fails. Rows may come twice after
 that: their leaf hash tells. It takes an auditor's SVID; an auditor of one tenant sends that tenant's rows.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if file, ok := strings.CutPrefix(to, "file:"); ok && filepath.Clean(file) == filepath.Clean(state) {
+				return usageError(errors.New("--state would overwrite the rows: name another file than in --to"))
+			}
 			receiver, err := ship.Open(to, o)
 			if err != nil {
 				return usageError(err)

@@ -94,6 +94,7 @@ The cloud has to trust the cluster's issuer: docs/operations.md says how to publ
 	}
 	cmd.Flags().String("service-account", "", "gcp: account to act as; openai, anthropic: ID of the account that the token is for")
 	cmd.Flags().String("audience", "", "who takes the tokens (default: aws the role's ARN, others as the provider documents)")
+	cmd.MarkFlagsMutuallyExclusive("audience", "gcp-provider") // the provider is the audience
 	return cmd
 }
 

@@ -35,7 +35,8 @@ has the CA's key, and each node's wrapper key lies beside its data.`,
 	cmd.Flags().IntVar(&cfg.Nodes, "nodes", 3, "how many nodes")
 	cmd.Flags().BoolVar(&fresh, "fresh", false, "remove the last cluster's data and CA")
 	cmd.Flags().StringVar(&cfg.TrustDomain, "trust-domain", "", "SPIFFE trust domain (default hexr.cloud)")
-	cmd.Flags().DurationVar(&cfg.SVIDTTL, "svid-ttl", time.Hour, "how long SVIDs live")
+	cfg.SVIDTTL = time.Hour
+	cmd.Flags().Var(durationFlag{&cfg.SVIDTTL}, "svid-ttl", "how long SVIDs live")
 	cmd.AddCommand(newDevExecCommand(&cfg.Dir), newDevEnvCommand(&cfg.Dir), newDevNodesCommand(&cfg.Dir), newDevKillCommand(&cfg.Dir),
 		newDevStartCommand(&cfg.Dir), newDevStopCommand(&cfg.Dir), newDevTourCommand())
 	return cmd
@@ -108,7 +109,7 @@ It sets SPIFFE_ENDPOINT_SOCKET, HEXR_ADDR, HEXR_VAULT_URL, HEXR_CA_FILE and HEXR
 			return runToEnd(args[1:], access.Environment())
 		},
 	}
-	cmd.Flags().DurationVar(&ttl, "svid-ttl", 0, "how long its SVIDs live (default: the cluster's)")
+	cmd.Flags().Var(durationFlag{&ttl}, "svid-ttl", "how long its SVIDs live (default: the cluster's)")
 	return cmd
 }
 
@@ -148,69 +149,52 @@ func find(cmd *cobra.Command, dir string) (*dev.Control, error) {
 	return dev.Find(ctx, dir)
 }
 
-func newDevNodesCommand(dir *string) *cobra.Command {
+// devNodesCommand makes a command that runs do on the dev cluster, and shows the nodes that it returns.
+func devNodesCommand(dir *string, use, short string, args int, do func(context.Context, *dev.Control, []string) ([]dev.NodeInfo, error)) *cobra.Command {
 	return &cobra.Command{
-		Use: "nodes", Aliases: []string{"status"}, Short: "List the dev cluster's nodes", Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			o := outputOf(cmd)
+		Use: use, Short: short, Args: cobra.ExactArgs(args),
+		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := find(cmd, *dir)
 			if err != nil {
 				return err
 			}
-			nodes, err := c.Nodes(cmd.Context())
+			nodes, err := do(cmd.Context(), c, args)
 			if err != nil {
 				return err
 			}
-			return showNodes(o, nodes...)
+			t := outputOf(cmd).table("NODE\tADDRESS\tPID\tROLE\tSTATE\tDATA\tLOG")
+			for _, n := range nodes {
+				t.row(n, n.ID, n.Address, n.PID, n.Role, n.State, n.DataDir, n.LogFile)
+			}
+			return t.end()
 		},
 	}
 }
 
-func showNodes(o output, nodes ...dev.NodeInfo) error {
-	t := o.table("NODE\tADDRESS\tPID\tROLE\tSTATE\tDATA\tLOG")
-	for _, n := range nodes {
-		t.row(n, n.ID, n.Address, n.PID, n.Role, n.State, n.DataDir, n.LogFile)
-	}
-	return t.end()
+func newDevNodesCommand(dir *string) *cobra.Command {
+	cmd := devNodesCommand(dir, "nodes", "List the dev cluster's nodes", 0,
+		func(ctx context.Context, c *dev.Control, _ []string) ([]dev.NodeInfo, error) { return c.Nodes(ctx) })
+	cmd.Aliases = []string{"status"}
+	return cmd
 }
 
 func newDevKillCommand(dir *string) *cobra.Command {
 	var sig string
-	cmd := &cobra.Command{
-		Use: "kill NODE|leader", Short: "Send a signal to a node's process", Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			o := outputOf(cmd)
-			c, err := find(cmd, *dir)
-			if err != nil {
-				return err
-			}
-			n, err := c.Signal(cmd.Context(), args[0], strings.TrimPrefix(strings.ToUpper(sig), "SIG"))
-			if err != nil {
-				return err
-			}
-			return showNodes(o, n)
-		},
-	}
+	cmd := devNodesCommand(dir, "kill NODE|leader", "Send a signal to a node's process", 1,
+		func(ctx context.Context, c *dev.Control, args []string) ([]dev.NodeInfo, error) {
+			n, err := c.Signal(ctx, args[0], strings.TrimPrefix(strings.ToUpper(sig), "SIG"))
+			return []dev.NodeInfo{n}, err
+		})
 	cmd.Flags().StringVar(&sig, "signal", "KILL", "KILL, STOP, CONT, TERM, QUIT or ABRT")
 	return cmd
 }
 
 func newDevStartCommand(dir *string) *cobra.Command {
-	return &cobra.Command{
-		Use: "start NODE", Short: "Start a node that does not run", Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			o := outputOf(cmd)
-			c, err := find(cmd, *dir)
-			if err != nil {
-				return err
-			}
-			n, err := c.StartNode(cmd.Context(), args[0])
-			if err != nil {
-				return err
-			}
-			return showNodes(o, n)
-		},
-	}
+	return devNodesCommand(dir, "start NODE", "Start a node that does not run", 1,
+		func(ctx context.Context, c *dev.Control, args []string) ([]dev.NodeInfo, error) {
+			n, err := c.StartNode(ctx, args[0])
+			return []dev.NodeInfo{n}, err
+		})
 }
 
 func newDevStopCommand(dir *string) *cobra.Command {

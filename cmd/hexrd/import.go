@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -31,15 +32,21 @@ before stays so, and its line names the hosts. On your own machine use
 			if err != nil {
 				return usageError(fmt.Errorf("%w. Nothing was imported", err))
 			}
+			names := slices.Sorted(maps.Keys(values))
+			for _, name := range names {
+				if strings.HasPrefix(values[name], broker.Placeholder("")) { // it would replace a key that nobody can read back
+					return usageError(fmt.Errorf("%s holds a placeholder of `hexrd run`, not a key: take the line out. Nothing was imported", name))
+				}
+			}
 			return withClient(cmd, func(ctx context.Context, c *client.Client) error {
 				scope, err := scopeOf(ctx, cmd, c)
 				if err != nil {
 					return err
 				}
-				for _, name := range slices.Sorted(maps.Keys(values)) {
+				for _, name := range names {
 					resp, err := c.Put(ctx, prefix+name, []byte(values[name]), client.PutOptions{Scope: scope})
 					if err != nil {
-						return fmt.Errorf("%s: %w; the import stopped at this variable", prefix+name, err)
+						return fmt.Errorf("%s: %w; the variables before it in the alphabet were imported", prefix+name, err)
 					}
 					if err := showPut(outputOf(cmd), resp); err != nil {
 						return err

@@ -1,25 +1,16 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"errors"
-	"fmt"
-	"io"
-	"os"
 	"strings"
 	"time"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 )
-
-const maxValue = 1 << 20
 
 func newPutCommand() *cobra.Command {
 	var file string
@@ -78,7 +69,7 @@ Later puts and rotations keep that, unless they say otherwise.`,
 	cmd.Flags().StringArrayVar(&labels, "label", nil, "metadata as NAME=VALUE; not secret; can be repeated")
 	cmd.Flags().Uint64Var(&expected, "expected-version", 0, "the version that must be the latest; 0: there is none")
 	cmd.Flags().Var(durationFlag{&rotation}, "rotation", "time between rotations, such as 90d; 0s: no schedule; none: as it was")
-	cmd.Flags().StringVar(&canary, "canary", "", "a trap that no agent needs: a read is refused; with =block its SPIFFE ID is also blocked")
+	cmd.Flags().StringVar(&canary, "canary", "", "a trap that no agent needs: a read is refused; with --canary=block its SPIFFE ID is also blocked")
 	cmd.Flags().Lookup("canary").NoOptDefVal = "refuse"
 	return cmd
 }
@@ -119,78 +110,4 @@ func putOptions(labels []string, expected *uint64) (client.PutOptions, error) {
 		o.Metadata[name] = value
 	}
 	return o, nil
-}
-
-func readValue(cmd *cobra.Command, file string) ([]byte, error) {
-	endBySignal()
-	in := cmd.InOrStdin()
-	if f, ok := in.(*os.File); ok && file == "" && term.IsTerminal(int(f.Fd())) {
-		_, _ = fmt.Fprint(cmd.ErrOrStderr(), "Value, not shown (one line; --file takes more): ")
-		value, err := readHidden(int(f.Fd()))
-		_, _ = fmt.Fprintln(cmd.ErrOrStderr())
-		if err == nil && len(value) == 0 {
-			err = usageError(errors.New("nothing was typed, and nothing was changed"))
-		}
-		return value, err
-	}
-	if file != "" && file != "-" {
-		f, err := os.Open(file)
-		if err != nil {
-			return nil, fmt.Errorf("read value: %w", err)
-		}
-		defer func() { _ = f.Close() }()
-		in = f
-	}
-	value, err := io.ReadAll(io.LimitReader(in, maxValue+1))
-	if err != nil {
-		return nil, fmt.Errorf("read value: %w", err)
-	}
-	if len(value) > maxValue {
-		return nil, usageError(fmt.Errorf("the value is larger than %d bytes", maxValue))
-	}
-	if value = withoutNewline(value); len(value) == 0 && file != os.DevNull {
-		return nil, usageError(errors.New("the value is empty, and nothing was changed: check what feeds the command, or say --file " + os.DevNull + " for an empty one"))
-	}
-	return value, nil
-}
-
-// withoutNewline removes the final newline from a value that is one line of text. echo and editors add it, and it would
-// break every request that has the value in a header. Values of several lines and binary values stay as they are.
-func withoutNewline(value []byte) []byte {
-	line := bytes.TrimSuffix(bytes.TrimSuffix(value, []byte("\n")), []byte("\r"))
-	if !utf8.Valid(line) || bytes.ContainsFunc(line, unicode.IsControl) {
-		return value
-	}
-	return line
-}
-
-// addScopeFlags adds --scope, and its short forms for provisioners and operators: --agent TENANT/AGENT and --tenant
-// TENANT.
-func addScopeFlags(cmd *cobra.Command) {
-	cmd.Flags().String("scope", "", "a process of the agent, or a full scope")
-	cmd.Flags().String("agent", "", "TENANT/AGENT: the agent's scope")
-	cmd.Flags().String("tenant", "", "TENANT: the whole tenant's scope")
-	cmd.MarkFlagsMutuallyExclusive("scope", "agent", "tenant")
-}
-
-func scopeOf(ctx context.Context, cmd *cobra.Command, c *client.Client) (string, error) {
-	get := func(name string) string { return cmd.Flag(name).Value.String() }
-	short := get("tenant")
-	if strings.Contains(short, "/") {
-		return "", usageError(errors.New("--tenant: name a tenant alone; TENANT/AGENT goes with --agent"))
-	}
-	if a := get("agent"); a != "" {
-		if strings.Count(a, "/") != 1 {
-			return "", usageError(errors.New("--agent: use TENANT/AGENT"))
-		}
-		short = a
-	}
-	if short == "" {
-		return get("scope"), nil
-	}
-	who, err := c.WhoAmI(ctx)
-	if err != nil {
-		return "", err
-	}
-	return "spiffe://" + hexrv1.SplitID(who.GetTakenFor()).TrustDomain + "/agent/" + short + "/*", nil
 }

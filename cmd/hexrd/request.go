@@ -55,7 +55,7 @@ func newRequestCreateCommand() *cobra.Command {
 		return nil
 	})
 	cmd.Flags().StringVar(&reason, "reason", "", "what the secret is for, in up to 400 bytes")
-	cmd.Flags().DurationVar(&wait, "wait", 0, "wait for the answer for so long; then the request stays open")
+	cmd.Flags().Var(durationFlag{&wait}, "wait", "wait for the answer for so long; then the request stays open")
 	return cmd
 }
 

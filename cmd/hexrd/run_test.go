@@ -77,6 +77,10 @@ func TestRun(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.says(provisioner, 0, "send to https://acme.atlassian.net", "import", env, "--tenant", "acme") // the binding is inherited
+	if err := os.WriteFile(env, []byte("jira=hexr~jira\n"), 0o600); err != nil {                    // as `hexrd run -- env` prints it
+		t.Fatal(err)
+	}
+	s.says(provisioner, exitUsage, "holds a placeholder", "import", env, "--tenant", "acme")
 	runWithoutBroker(t, s, agent)
 	runSignals(t, s, agent)
 }

@@ -66,3 +66,17 @@ func TestTimeoutIsUnavailable(t *testing.T) {
 		t.Errorf("exit code %d", code)
 	}
 }
+
+// TestFlagsThatUndoEachOther: no flag is dropped in silence, and none destroys what another one writes.
+func TestFlagsThatUndoEachOther(t *testing.T) {
+	t.Parallel()
+	for args, want := range map[string]string{
+		"cloud put c --gcp-provider p --audience a":          "audience",
+		"audit ship --to file:/var/rows --state /var/./rows": "would overwrite the rows",
+	} {
+		var said strings.Builder
+		if code := run(t.Context(), strings.Fields(args), strings.NewReader(""), &said, &said); code != exitUsage || !strings.Contains(said.String(), want) {
+			t.Errorf("hexrd %s: exit code %d, %s", args, code, &said)
+		}
+	}
+}

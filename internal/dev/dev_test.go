@@ -188,7 +188,7 @@ func TestSocketNamesAreShort(t *testing.T) {
 
 func TestRemoveKeepsWhatIsNotOurs(t *testing.T) {
 	dir := t.TempDir()
-	file := filepath.Join(dir, "thesis.txt")
+	file := filepath.Join(dir, "ca.pem") // a name that a cluster uses, too
 	if err := os.WriteFile(file, []byte("x"), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -69,10 +69,7 @@ func CheckDir(dir string) error {
 func Remove(dir string) error {
 	l := Layout{dir}
 	if !l.wasUsed() {
-		if entries, _ := os.ReadDir(dir); len(entries) > 0 {
-			return fmt.Errorf("%s is not the directory of a dev cluster: use another --dir", dir)
-		}
-		return nil
+		return CheckDir(dir)
 	}
 	lock, err := lockDir(l.lock())
 	if err != nil {

@@ -31,7 +31,7 @@ func (w *WaitingNode) askToJoin(ctx context.Context) (admitted bool, err error) 
 		w.explain(errRestoring)
 		return false, nil
 	}
-	if len(w.join.Addresses) == 0 || w.refusedToken == fmt.Sprint(w.join.token()) && time.Since(w.refusedAt) < refusedPause {
+	if len(w.join.Addresses) == 0 || w.refused == w.join.token() && time.Since(w.refusedAt) < refusedPause {
 		return false, nil
 	}
 	resp, err := w.joinAny(ctx)
@@ -45,11 +45,11 @@ func (w *WaitingNode) askToJoin(ctx context.Context) (admitted bool, err error) 
 // joinAny asks one node of --join after the other, until one admits this node or refuses. It
 // returns nothing at all if every one of them says that it belongs to no cluster either.
 func (w *WaitingNode) joinAny(ctx context.Context) (*clusterpb.JoinResponse, error) {
-	token, unread := w.join.token() // the cluster may need none
+	token := w.join.token() // the cluster may need none
 	w.refusedAt = time.Time{}
 	var advice, why error
 	for _, addr := range w.join.Addresses {
-		resp, err := w.ask(ctx, addr, token)
+		resp, err := w.ask(ctx, addr, token.text)
 		switch {
 		case err == nil:
 			return resp, nil
@@ -57,9 +57,9 @@ func (w *WaitingNode) joinAny(ctx context.Context) (*clusterpb.JoinResponse, err
 			why = fmt.Errorf("%s did not answer", addr)
 		case errors.Is(err, refusal.NoCluster):
 		case isFinal(err):
-			w.refusedToken, w.refusedAt = fmt.Sprint(token, unread), time.Now()
-			if unread != nil {
-				return nil, fmt.Errorf("this node can't read its join token, so let its user do that: %w; without it %s refuses: %w", unread, addr, err)
+			w.refused, w.refusedAt = token, time.Now()
+			if token.unreadable != "" {
+				return nil, fmt.Errorf("this node can't read its join token, so let its user do that: %s; without it %s refuses: %w", token.unreadable, addr, err)
 			}
 			return nil, fmt.Errorf("%s refuses: %w", addr, err)
 		case errors.Is(err, refusal.NotReached):
@@ -110,16 +110,22 @@ func (w *WaitingNode) accept(resp *clusterpb.JoinResponse) error {
 	return w.keys.Save(ring)
 }
 
-// token is read each time: the file may appear after the start, and go once the node has joined. It is empty if there is no file.
-func (j Join) token() (string, error) {
+// joinToken is what the token's file holds. It is the zero value if there is no file.
+type joinToken struct {
+	text       string
+	unreadable string // why the file can't be read
+}
+
+// token reads the file each time: it may appear after the start, and go once the node has joined.
+func (j Join) token() joinToken {
+	var data []byte
 	f, err := os.Open(j.TokenFile)
-	if errors.Is(err, fs.ErrNotExist) {
-		return "", nil
+	if err == nil {
+		data, err = io.ReadAll(io.LimitReader(f, maxToken))
+		_ = f.Close()
 	}
-	if err != nil {
-		return "", err
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return joinToken{unreadable: err.Error()}
 	}
-	defer func() { _ = f.Close() }()
-	data, err := io.ReadAll(io.LimitReader(f, maxToken))
-	return strings.TrimSpace(string(data)), err
+	return joinToken{text: strings.TrimSpace(string(data))}
 }

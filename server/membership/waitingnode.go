@@ -41,8 +41,8 @@ type WaitingNode struct {
 	why       atomic.Pointer[error] // why the nodes of --join have not admitted it; a nil error: none of them has a cluster
 
 	// Only Run uses these.
-	refusedToken string // the token and the error of reading its file; the node asks again at once if either changes
-	refusedAt    time.Time
+	refused   joinToken // the node asks again at once if it has another one
+	refusedAt time.Time
 }
 
 // Join says how a node joins a cluster.

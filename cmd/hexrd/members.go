@@ -1,0 +1,48 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/hexrdev/hexrd/client"
+)
+
+func newMembersCommand() *cobra.Command {
+	cmd := clientCommand("members", "List the members: who leads, who lags, how many failures can be borne", cobra.NoArgs,
+		func(ctx context.Context, o output, c *client.Client, _ []string) error {
+			m, err := c.Members(ctx)
+			if err != nil {
+				return err
+			}
+			if err := showMembers(o, m); err != nil || o.json {
+				return err
+			}
+			_, err = fmt.Fprintf(o.w, "%s leads; voters: %s\n", cmp.Or(m.GetLeader(), "nobody"), margin(m))
+			return err
+		})
+	cmd.AddCommand(
+		clientCommand("remove NODE-ID", "Take a node out of the cluster for good", cobra.ExactArgs(1),
+			func(ctx context.Context, o output, c *client.Client, args []string) error {
+				if err := c.RemoveMember(ctx, args[0]); err != nil {
+					return err
+				}
+				return o.one(map[string]string{"removed": args[0]}, "%s is removed: `hexrd status` shows how many failures the others can bear", args[0])
+			}),
+		clientCommand("transfer [NODE-ID]", "Move leadership to a voter, or to the most up to date one", cobra.MaximumNArgs(1),
+			func(ctx context.Context, o output, c *client.Client, args []string) error {
+				to := ""
+				if len(args) == 1 {
+					to = args[0]
+				}
+				leader, err := c.TransferLeadership(ctx, to)
+				if err != nil {
+					return err
+				}
+				return o.one(map[string]string{"leader": leader}, "%s leads", leader)
+			}),
+	)
+	return cmd
+}

@@ -1,0 +1,63 @@
+package main
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/term"
+)
+
+const maxValue = 1 << 20
+
+// readValue reads a secret's value from the file, from standard input, or from a prompt.
+func readValue(cmd *cobra.Command, file string) ([]byte, error) {
+	if _, err := clientConfig(cmd); err != nil { // before somebody types a key in vain
+		return nil, err
+	}
+	endBySignal()
+	in := cmd.InOrStdin()
+	if f, ok := in.(*os.File); ok && file == "" && term.IsTerminal(int(f.Fd())) {
+		_, _ = fmt.Fprint(cmd.ErrOrStderr(), "Value, not shown (one line; --file takes more): ")
+		value, err := readHidden(int(f.Fd()))
+		_, _ = fmt.Fprintln(cmd.ErrOrStderr())
+		if err == nil && len(value) == 0 {
+			err = usageError(errors.New("nothing was typed, and nothing was changed"))
+		}
+		return value, err
+	}
+	if file != "" && file != "-" {
+		f, err := os.Open(file)
+		if err != nil {
+			return nil, fmt.Errorf("read value: %w", err)
+		}
+		defer func() { _ = f.Close() }()
+		in = f
+	}
+	value, err := io.ReadAll(io.LimitReader(in, maxValue+1))
+	if err != nil {
+		return nil, fmt.Errorf("read value: %w", err)
+	}
+	if len(value) > maxValue {
+		return nil, usageError(fmt.Errorf("the value is larger than %d bytes", maxValue))
+	}
+	if value = withoutNewline(value); len(value) == 0 && file != os.DevNull {
+		return nil, usageError(errors.New("the value is empty, and nothing was changed: check what feeds the command, or say --file " + os.DevNull + " for an empty one"))
+	}
+	return value, nil
+}
+
+// withoutNewline removes the final newline from a value that is one line of text. echo and editors add it, and it would
+// break every request that has the value in a header. Values of several lines and binary values stay as they are.
+func withoutNewline(value []byte) []byte {
+	line := bytes.TrimSuffix(bytes.TrimSuffix(value, []byte("\n")), []byte("\r"))
+	if !utf8.Valid(line) || bytes.ContainsFunc(line, unicode.IsControl) {
+		return value
+	}
+	return line
+}
