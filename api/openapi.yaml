@@ -261,7 +261,6 @@ paths:
                 generation: {type: integer, minimum: 1}
                 value: {type: string, description: The value as text; or data.}
                 data: {type: string, format: byte}
-                metadata: {type: object, maxProperties: 16, description: "None: that of the current version.", additionalProperties: {type: string, maxLength: 256}}
       responses:
         "200":
           description: Staged.
@@ -270,8 +269,9 @@ paths:
               schema:
                 type: object
                 additionalProperties: false
-                required: [path, scope, generation, current, pending, replayed]
+                required: [path, scope, generation, current, pending, metadata, replayed]
                 properties:
+                  metadata: {type: object, description: The new version keeps that of the current one., additionalProperties: {type: string}}
                   path: {type: string}
                   scope: {type: string}
                   generation: {type: integer}

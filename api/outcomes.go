@@ -78,6 +78,8 @@ var reasonRefusals = map[fsmpb.Reason]*refusal.Error{
 		"another rotator is at work on this secret: wait for its new version, or for its lease to end"),
 	fsmpb.Reason_REASON_LEASE_LOST: refusal.New(codes.Aborted, "ROTATION_LOST",
 		"this rotation is over, or another rotator took it over: begin again"),
+	fsmpb.Reason_REASON_PUT_MEANWHILE: errConflict.With("somebody put a version during this rotation, and that one stays current. " +
+		"If the rotation has changed the key at its service already, rotate again"),
 
 	fsmpb.Reason_REASON_REQUEST_NOT_OPEN: refusal.New(codes.Aborted, "REQUEST_NOT_OPEN",
 		"the request was answered or has ended, or it is for another path or scope; nothing was changed: see `hexrd request list`"),

@@ -37,7 +37,7 @@ func (v *vaultService) List(ctx context.Context, req *hexrv1.ListRequest) (*hexr
 		return nil, err
 	}
 	q := fsm.ListQuery{
-		TrustDomain: v.replica.trustDomain, Scopes: r.GetListGrant().GetScopes(), Prefix: prefix, After: after,
+		TrustDomain: v.replica.trustDomain, Now: v.replica.Store().State().Time, Scopes: r.GetListGrant().GetScopes(), Prefix: prefix, After: after,
 		Limit: pageSize(req.GetPageSize()), IncludeDeleted: req.GetIncludeDeleted(),
 		Overdue: req.GetOverdue(), AllOverdue: allOverdue,
 	}

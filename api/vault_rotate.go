@@ -55,7 +55,7 @@ func (v *vaultService) RotateStage(ctx context.Context, req *hexrv1.RotateStageR
 	}
 	r, _, err := v.replica.decide(ctx, &fsmpb.Access{Op: &fsmpb.Access_RotateStage{RotateStage: &fsmpb.RotateStage{
 		Path: string(s.path), Scope: s.scope.String(), Generation: req.GetGeneration(), Sealed: sealed, Size: uint64(value.Len()),
-		Labels: req.GetMetadata(), Unsendable: !sendable(value),
+		Unsendable: !sendable(value),
 	}}})
 	if err != nil {
 		return nil, err
@@ -63,7 +63,7 @@ func (v *vaultService) RotateStage(ctx context.Context, req *hexrv1.RotateStageR
 	st := r.GetRotation()
 	return &hexrv1.RotateStageResponse{
 		Path: st.GetPath(), Scope: st.GetScope(), Generation: st.GetGeneration(), Current: st.GetCurrent(), Pending: st.GetPending(),
-		Replayed: replayed(r),
+		Metadata: st.GetLabels(), Replayed: replayed(r),
 	}, nil
 }
 

@@ -59,8 +59,8 @@ func TestRotate(t *testing.T) {
 		Verify: func(_ context.Context, s client.Secret) error {
 			node.reads(reader, "first", 0)
 			node.reads(bot, "second", s.Version)
-			if s.Text() != "second" || s.Version != 2 {
-				t.Errorf("version %d is tested", s.Version)
+			if s.Text() != "second" || s.Version != 2 || s.Metadata["owner"] != "ann" {
+				t.Errorf("version %d is tested, with %v", s.Version, s.Metadata)
 			}
 			if _, err := reader.Rotate(ctx, "k", client.RotateOptions{Generate: fixed("x")}); !errors.Is(err, client.ErrRotating) || !errors.Is(err, client.ErrConflict) {
 				t.Errorf("a second rotator: %v", err)

@@ -35,14 +35,14 @@ type RotateOptions struct {
 	Generate Generator
 	// Value is the new value, for a caller that has it already. Rotate discards what an earlier rotator staged.
 	Value []byte
-	// Verify tests the new version before anybody else reads it; nil: no test.
+	// Verify tests the new version before anybody else reads it; nil: no test. Change the service's password here, not in
+	// Generate: only now has the cluster stored the value. The new version has the metadata of the current one.
 	Verify func(context.Context, Secret) error
 	// Grace is how long the previous version stays readable by its number; nil: 24 h.
 	Grace *time.Duration
 	// OnRotate is called after the new version became current. Rotate returns its error, but the
 	// new version stays.
 	OnRotate func(context.Context, Rotated) error
-	Metadata map[string]string // of the new version; none: as before
 	// Lease is how long others wait after this process died; 0: 30 s. Rotate renews it for as
 	// long as it runs.
 	Lease time.Duration
@@ -186,14 +186,12 @@ func (r *rotation) finish(ctx context.Context) (Rotated, error) {
 	if err != nil {
 		return Rotated{}, fmt.Errorf("generate: %w", err)
 	}
-	resp, err := step(ctx, r, r.client.vault().RotateStage, &hexrv1.RotateStageRequest{
-		Path: r.path, Scope: r.o.Scope, Generation: r.generation, Value: value, Metadata: r.o.Metadata,
-	})
+	resp, err := step(ctx, r, r.client.vault().RotateStage, &hexrv1.RotateStageRequest{Path: r.path, Scope: r.o.Scope, Generation: r.generation, Value: value})
 	if err != nil {
 		return Rotated{}, err
 	}
 	r.pending = resp.GetPending()
-	s := Secret{Path: resp.GetPath(), Value: NewValue(value), Version: r.pending, Scope: resp.GetScope(), Metadata: r.o.Metadata}
+	s := Secret{Path: resp.GetPath(), Value: NewValue(value), Version: r.pending, Scope: resp.GetScope(), Metadata: resp.GetMetadata()}
 	if err := r.verify(ctx, s); err != nil {
 		return Rotated{}, err
 	}

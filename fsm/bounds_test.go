@@ -47,7 +47,9 @@ func (b bench) largest() map[fsm.Table]int {
 // gives it up in each way there is. The record stays as small as one with few versions.
 func TestStagedVersionsLeaveTheHead(t *testing.T) {
 	b := newCluster(t)
-	b.One(mainID, put("k", agentScope, "v"), ok)
+	first := put("k", agentScope, "v")
+	first.GetPut().Labels = fullLabels() // each staged version gets them
+	b.One(mainID, first, ok)
 	generation := uint64(0)
 	for i := range 200 {
 		if i%5 == 0 {
@@ -56,9 +58,7 @@ func TestStagedVersionsLeaveTheHead(t *testing.T) {
 			generation = b.One(who, begin("k", agentScope, time.Minute), ok).GetRotation().GetGeneration()
 		}
 		who := []string{mainID, provID}[i/5%2]
-		a := stage("k", agentScope, generation, "staged")
-		a.GetRotateStage().Labels = fullLabels()
-		pending := b.One(who, a, ok).GetRotation().GetPending()
+		pending := b.One(who, stage("k", agentScope, generation, "staged"), ok).GetRotation().GetPending()
 		switch i % 20 {
 		case 9:
 			b.One(who, abort("k", agentScope, generation), ok)
@@ -192,12 +192,12 @@ func greedyAgent(b bench) {
 		accesses = append(accesses, b.Access(mainID, put(long(i+1), agentScope, "v")))
 	}
 	b.All(ok, accesses...)
-	b.One(provID, put(long(0), agentScope, "v"), ok) // a role is not rotated
+	rotated := put(long(0), agentScope, "v") // a role is not rotated
+	rotated.GetPut().Labels = fullLabels()
+	b.One(provID, rotated, ok)
 	b.One(provID, begin(long(0), agentScope, time.Hour), ok)
 	for range 20 {
-		a := stage(long(0), agentScope, 1, "v")
-		a.GetRotateStage().Labels = fullLabels()
-		b.All(ok, b.Access(provID, a))
+		b.All(ok, b.Access(provID, stage(long(0), agentScope, 1, "v")))
 	}
 }
 

@@ -8,8 +8,7 @@ func (x *access) describe(op *fsmpb.Describe) *fsmpb.Result {
 	if refused != nil {
 		return refused
 	}
-	secret := r.metadata(x.t)
-	secret.Destroyed = secret.GetDestroyed() || x.ended(r.version(0)) // a get finds it no more, even before the sweep
+	secret := r.metadata(x.t, x.st.Time)
 	x.version = secret.GetVersion()
 	return fsmpb.Granted(&fsmpb.Result_Secret{Secret: secret})
 }

@@ -42,7 +42,7 @@ func goldenEntries() map[string]*fsmpb.Entry {
 	write := put("api-keys/openai", agentScope, "v")
 	write.GetPut().ExpectedVersion, write.GetPut().Labels = &expected, map[string]string{"a": "b", "c": "d"}
 	scheduled, staged, period := put("k", agentScope, "v"), stage("k", agentScope, 7, "next"), 90*24*int64(time.Hour)
-	scheduled.GetPut().Rotation, staged.GetRotateStage().Labels = &period, map[string]string{"a": "b"}
+	scheduled.GetPut().Rotation = &period
 	return map[string]*fsmpb.Entry{
 		"entry_1_empty": entry(),
 		"entry_1_vault": entry(access(mainID, write), access(mainID, get("api-keys/openai", "", 0)),

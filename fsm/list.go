@@ -48,6 +48,7 @@ const maxListLooks = 1000
 // ListQuery is a listing that a ListGrant allows.
 type ListQuery struct {
 	TrustDomain    string
+	Now            int64    // State.Time
 	Scopes         []string // of the grant
 	Prefix         string
 	After          string // Next of the page before
@@ -167,7 +168,7 @@ func (l lister) secret(p listKey) *fsmpb.Secret {
 	if r == nil || !r.standing().undeleted && !l.q.IncludeDeleted || l.q.Overdue && !r.head.GetOverdue() {
 		return nil
 	}
-	return r.metadata(l.r)
+	return r.metadata(l.r, l.q.Now)
 }
 
 func validateList(a *fsmpb.Access, trustDomain string) error {

@@ -37,7 +37,7 @@ func listOverdue(rows Rows, q ListQuery) (page ListPage) {
 		page.Looked++
 		key, _ := hex.DecodeString(entry)
 		if r := readRecord(rows, key, q.TrustDomain); r != nil && strings.HasPrefix(r.path, q.Prefix) {
-			page.Secrets = append(page.Secrets, r.metadata(rows))
+			page.Secrets = append(page.Secrets, r.metadata(rows, q.Now))
 		}
 		return true
 	})

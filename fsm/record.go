@@ -102,15 +102,18 @@ func (r *record) secret(t Rows, v *fsmpb.VersionMeta) *fsmpb.Secret {
 	}
 }
 
-// metadata is what list and describe show of a record that is listed.
-func (r *record) metadata(t Rows) *fsmpb.Secret {
+// metadata is what list and describe show of a record that is listed. A version that has expired by now counts as destroyed, even
+// before the sweep.
+func (r *record) metadata(t Rows, now int64) *fsmpb.Secret {
 	if !r.present() {
 		return &fsmpb.Secret{
 			Path: r.path, Scope: r.scope.String(), Version: r.head.GetVersion(), CreatedAt: r.head.GetCurrentSince(),
 			Binding: r.head.GetBinding(), Destroyed: true, OnlyBinding: true,
 		}
 	}
-	return r.secret(t, r.version(0))
+	secret := r.secret(t, r.version(0))
+	secret.Destroyed = secret.GetDestroyed() || endedBy(r.version(0), now)
+	return secret
 }
 
 // listed reports whether the record is in its scope's directory, and counts towards the quota. A binding stays listed after its last
@@ -173,8 +176,10 @@ func (x *access) setCurrent(r *record, v *fsmpb.VersionMeta) {
 }
 
 // ended reports whether a version's TTL or grace period is over.
-func (x *access) ended(v *fsmpb.VersionMeta) bool {
-	return v.GetExpiresAt() != 0 && v.GetExpiresAt() <= x.st.Time
+func (x *access) ended(v *fsmpb.VersionMeta) bool { return endedBy(v, x.st.Time) }
+
+func endedBy(v *fsmpb.VersionMeta, now int64) bool {
+	return v.GetExpiresAt() != 0 && v.GetExpiresAt() <= now
 }
 
 // prune drops the oldest versions that are more than the limit, but never the

@@ -69,7 +69,7 @@ func (x *access) holds(r *record, generation uint64) bool {
 	return rot.GetGeneration() == generation && rot.GetHolder() == x.caller.ID
 }
 
-// rotateStage makes the pending version.
+// rotateStage makes the pending version, with the labels of the current one.
 func (x *access) rotateStage(op *fsmpb.RotateStage) *fsmpb.Result {
 	r, refused := x.undeletedRecord(op.GetPath(), op.GetScope())
 	switch {
@@ -83,7 +83,7 @@ func (x *access) rotateStage(op *fsmpb.RotateStage) *fsmpb.Result {
 		return outcome(fsmpb.Outcome_OUTCOME_CLOUD_ROLE)
 	case r.head.GetRotation().GetBase() != r.current():
 		x.version = r.current()
-		return conflict()
+		return because(conflict(), fsmpb.Reason_REASON_PUT_MEANWHILE)
 	case op.GetSize() > x.st.Settings.GetValueMaxBytes():
 		return invalid()
 	case r.head.GetBinding() != nil && op.GetUnsendable():
@@ -96,15 +96,13 @@ func (x *access) rotateStage(op *fsmpb.RotateStage) *fsmpb.Result {
 		return overQuota()
 	}
 	x.dropPending(r)
-	labels := op.GetLabels()
-	if len(labels) == 0 {
-		labels = r.labels(x.t, r.version(0))
-	}
+	labels := r.labels(x.t, r.version(0))
 	v := x.addVersion(r, op.GetSealed(), op.GetSize(), labels)
 	v.Pending = true
 	r.head.Current, r.head.Rotation.Pending = r.head.Rotation.GetBase(), r.head.Version
 	x.save(r)
 	res := x.rotationState(r)
+	res.GetRotation().Labels = labels
 	if b := r.head.GetBinding(); b != nil { // as for a put: another provisioner may have chosen the hosts
 		x.detail += ", " + binding.Describe(b)
 	}
@@ -133,8 +131,11 @@ func (x *access) rotateCommit(op *fsmpb.RotateCommit) *fsmpb.Result {
 		return because(conflict(), fsmpb.Reason_REASON_LEASE_LOST)
 	}
 	rot, pending := r.head.GetRotation(), r.version(op.GetVersion())
-	if rot.GetPending() != op.GetVersion() || !pending.GetPending() || rot.GetBase() != r.current() {
-		x.version = r.current()
+	x.version = r.current()
+	switch {
+	case rot.GetBase() != r.current():
+		return because(conflict(), fsmpb.Reason_REASON_PUT_MEANWHILE)
+	case rot.GetPending() != op.GetVersion() || !pending.GetPending():
 		return conflict()
 	}
 	state := &fsmpb.RotationState{Path: r.path, Scope: r.scope.String(), Current: op.GetVersion()}
@@ -210,7 +211,7 @@ func validateRotateBegin(a *fsmpb.Access, trustDomain string) error {
 
 func validateRotateStage(a *fsmpb.Access, trustDomain string) error {
 	op := a.GetRotateStage()
-	return cmp.Or(validValue(op.GetSealed(), op.GetSize(), op.GetLabels()), validateChange(a, trustDomain))
+	return cmp.Or(validValue(op.GetSealed(), op.GetSize(), nil), validateChange(a, trustDomain))
 }
 
 func validateRotateCommit(a *fsmpb.Access, trustDomain string) error {

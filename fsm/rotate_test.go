@@ -99,7 +99,7 @@ func TestRotateAgainstOthers(t *testing.T) {
 	again.GetPut().ExpectedVersion = &one // the current one, not the latest number
 	b.One(researID, again, ok)
 	b.reads(mainID, 0, "v3")
-	if c := b.One(mainID, commit("k", agentScope, 1, 2), clash); c.GetReason() != fsmpb.Reason_REASON_NONE {
+	if c := b.One(mainID, commit("k", agentScope, 1, 2), clash); c.GetReason() != fsmpb.Reason_REASON_PUT_MEANWHILE {
 		t.Errorf("commit after a put: %v", c)
 	}
 	b.One(mainID, abort("k", agentScope, 1), ok)

@@ -50,7 +50,9 @@ func (x *access) requestSecret(op *fsmpb.RequestSecret) *fsmpb.Result {
 	if hasSecret {
 		return because(conflict(), fsmpb.Reason_REASON_HAS_SECRET)
 	}
-	all = slices.DeleteFunc(all, func(q *fsmpb.SecretRequest) bool { return q.GetScope() == x.scope && q.GetPath() == op.GetPath() }) // it was answered
+	all = slices.DeleteFunc(all, func(q *fsmpb.SecretRequest) bool { // denials stay, so that the next provisioner sees them
+		return q.GetScope() == x.scope && q.GetPath() == op.GetPath() && q.GetState() == fsmpb.SecretRequest_STATE_APPROVED
+	})
 	if i := slices.IndexFunc(all, func(q *fsmpb.SecretRequest) bool { return !isOpen(q) }); i >= 0 && len(all) >= maxRequests {
 		all = slices.Delete(all, i, i+1)
 	}

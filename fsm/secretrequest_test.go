@@ -70,8 +70,11 @@ func TestDeniedRequest(t *testing.T) {
 	if second := b.One(mainID, ask("crm", "for the report"), ok).GetSecretRequest(); second.GetId() == first.GetId() {
 		t.Error("a request that was denied is open again")
 	}
-	if all := b.asked(provID); len(all) != 1 {
-		t.Errorf("an agent has %d requests for one path", len(all))
+	if all := b.asked(provID); len(all) != 2 || all[0].GetAnswer() != "say what for" {
+		t.Errorf("the next provisioner doesn't see the denial: %v", all)
+	}
+	if again := b.One(mainID, ask("crm", "give me"), ok).GetSecretRequest(); again.GetId() != first.GetId() {
+		t.Errorf("a reason that was denied is heard again: %v", again)
 	}
 }
 
@@ -118,6 +121,10 @@ func TestSecretEndsInTime(t *testing.T) {
 	b.One(mainID, get("rotated", "", 1), ok)
 	b.Now += int64(time.Second)
 	b.One(mainID, get("k", "", 0), none)
+	listed := b.list(fsm.ListQuery{Now: b.Now, Scopes: []string{agentScope}, Prefix: "k", Limit: 1}).Secrets[0]
+	if described := b.One(mainID, &fsmpb.Access{Op: &fsmpb.Access_Describe{Describe: &fsmpb.Describe{Path: "k"}}}, ok).GetSecret(); !listed.GetDestroyed() || !described.GetDestroyed() {
+		t.Errorf("before the sweep, list shows %v, and describe %v", listed, described)
+	}
 	b.One(mainID, get("rotated", "", 1), none)
 	b.One(mainID, get("rotated", "", 0), ok)
 	b.One(mainID, ask("k", "once more"), ok)

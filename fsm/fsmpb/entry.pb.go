@@ -197,6 +197,7 @@ const (
 	Reason_REASON_LOSES_BINDING     Reason = 6 // a rotation would leave readable what a put keeps brokered
 	Reason_REASON_LEASE_HELD        Reason = 7 // by another rotator
 	Reason_REASON_LEASE_LOST        Reason = 8
+	Reason_REASON_PUT_MEANWHILE     Reason = 15 // a put came during the rotation
 	Reason_REASON_DELETED           Reason = 11
 	Reason_REASON_NOT_DELETED       Reason = 12
 	Reason_REASON_NOT_IN_SCOPE      Reason = 13 // a change, unlike a read, looks in one scope only
@@ -238,6 +239,7 @@ var (
 		6:  "REASON_LOSES_BINDING",
 		7:  "REASON_LEASE_HELD",
 		8:  "REASON_LEASE_LOST",
+		15: "REASON_PUT_MEANWHILE",
 		11: "REASON_DELETED",
 		12: "REASON_NOT_DELETED",
 		13: "REASON_NOT_IN_SCOPE",
@@ -272,6 +274,7 @@ var (
 		"REASON_LOSES_BINDING":     6,
 		"REASON_LEASE_HELD":        7,
 		"REASON_LEASE_LOST":        8,
+		"REASON_PUT_MEANWHILE":     15,
 		"REASON_DELETED":           11,
 		"REASON_NOT_DELETED":       12,
 		"REASON_NOT_IN_SCOPE":      13,
@@ -2232,7 +2235,7 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\x11OUTCOME_NO_ISSUER\x10\x12\x12\x18\n" +
 	"\x14OUTCOME_LONG_SUBJECT\x10\x13\x12\x12\n" +
 	"\x0eOUTCOME_CANARY\x10\x14\x12\x14\n" +
-	"\x10OUTCOME_NO_SPACE\x10(*\xa4\x06\n" +
+	"\x10OUTCOME_NO_SPACE\x10(*\xbe\x06\n" +
 	"\x06Reason\x12\x0f\n" +
 	"\vREASON_NONE\x10\x00\x12\x1c\n" +
 	"\x18REASON_PROVISIONERS_ONLY\x10\x01\x12\x16\n" +
@@ -2240,7 +2243,8 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\x11REASON_UNSENDABLE\x10\x05\x12\x18\n" +
 	"\x14REASON_LOSES_BINDING\x10\x06\x12\x15\n" +
 	"\x11REASON_LEASE_HELD\x10\a\x12\x15\n" +
-	"\x11REASON_LEASE_LOST\x10\b\x12\x12\n" +
+	"\x11REASON_LEASE_LOST\x10\b\x12\x18\n" +
+	"\x14REASON_PUT_MEANWHILE\x10\x0f\x12\x12\n" +
 	"\x0eREASON_DELETED\x10\v\x12\x16\n" +
 	"\x12REASON_NOT_DELETED\x10\f\x12\x17\n" +
 	"\x13REASON_NOT_IN_SCOPE\x10\r\x12\x17\n" +

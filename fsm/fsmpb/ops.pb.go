@@ -2970,8 +2970,7 @@ type RotateStage struct {
 	Generation    uint64                 `protobuf:"varint,3,opt,name=generation,proto3" json:"generation,omitempty"`
 	Sealed        []byte                 `protobuf:"bytes,4,opt,name=sealed,proto3" json:"sealed,omitempty"`
 	Size          uint64                 `protobuf:"varint,5,opt,name=size,proto3" json:"size,omitempty"`
-	Labels        map[string]string      `protobuf:"bytes,6,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // none: those of the current version
-	Unsendable    bool                   `protobuf:"varint,7,opt,name=unsendable,proto3" json:"unsendable,omitempty"`                                                                  // as in Put
+	Unsendable    bool                   `protobuf:"varint,7,opt,name=unsendable,proto3" json:"unsendable,omitempty"` // as in Put
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3039,13 +3038,6 @@ func (x *RotateStage) GetSize() uint64 {
 		return x.Size
 	}
 	return 0
-}
-
-func (x *RotateStage) GetLabels() map[string]string {
-	if x != nil {
-		return x.Labels
-	}
-	return nil
 }
 
 func (x *RotateStage) GetUnsendable() bool {
@@ -3254,10 +3246,11 @@ type RotationState struct {
 	Current       uint64                 `protobuf:"varint,4,opt,name=current,proto3" json:"current,omitempty"`
 	Pending       uint64                 `protobuf:"varint,5,opt,name=pending,proto3" json:"pending,omitempty"` // 0: none
 	LeaseUntil    int64                  `protobuf:"varint,6,opt,name=lease_until,json=leaseUntil,proto3" json:"lease_until,omitempty"`
-	Resumed       bool                   `protobuf:"varint,7,opt,name=resumed,proto3" json:"resumed,omitempty"`                                  // the pending version is another rotator's, that went away
-	Previous      uint64                 `protobuf:"varint,8,opt,name=previous,proto3" json:"previous,omitempty"`                                // commit: what was current
-	PreviousUntil int64                  `protobuf:"varint,9,opt,name=previous_until,json=previousUntil,proto3" json:"previous_until,omitempty"` // commit: it is readable until then
-	Period        int64                  `protobuf:"varint,11,opt,name=period,proto3" json:"period,omitempty"`                                   // schedule
+	Resumed       bool                   `protobuf:"varint,7,opt,name=resumed,proto3" json:"resumed,omitempty"`                                                                         // the pending version is another rotator's, that went away
+	Previous      uint64                 `protobuf:"varint,8,opt,name=previous,proto3" json:"previous,omitempty"`                                                                       // commit: what was current
+	PreviousUntil int64                  `protobuf:"varint,9,opt,name=previous_until,json=previousUntil,proto3" json:"previous_until,omitempty"`                                        // commit: it is readable until then
+	Labels        map[string]string      `protobuf:"bytes,10,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // stage: those of the current version, which the pending one has too
+	Period        int64                  `protobuf:"varint,11,opt,name=period,proto3" json:"period,omitempty"`                                                                          // schedule
 	DueAt         int64                  `protobuf:"varint,12,opt,name=due_at,json=dueAt,proto3" json:"due_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3354,6 +3347,13 @@ func (x *RotationState) GetPreviousUntil() int64 {
 		return x.PreviousUntil
 	}
 	return 0
+}
+
+func (x *RotationState) GetLabels() map[string]string {
+	if x != nil {
+		return x.Labels
+	}
+	return nil
 }
 
 func (x *RotationState) GetPeriod() int64 {
@@ -4551,7 +4551,7 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\n" +
 	"generation\x18\x04 \x01(\x04R\n" +
 	"generation\x12\x14\n" +
-	"\x05grace\x18\x05 \x01(\x03R\x05grace\"\x9c\x02\n" +
+	"\x05grace\x18\x05 \x01(\x03R\x05grace\"\xa3\x01\n" +
 	"\vRotateStage\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x1e\n" +
@@ -4559,14 +4559,10 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"generation\x18\x03 \x01(\x04R\n" +
 	"generation\x12\x16\n" +
 	"\x06sealed\x18\x04 \x01(\fR\x06sealed\x12\x12\n" +
-	"\x04size\x18\x05 \x01(\x04R\x04size\x12<\n" +
-	"\x06labels\x18\x06 \x03(\v2$.hexr.fsm.v1.RotateStage.LabelsEntryR\x06labels\x12\x1e\n" +
+	"\x04size\x18\x05 \x01(\x04R\x04size\x12\x1e\n" +
 	"\n" +
 	"unsendable\x18\a \x01(\bR\n" +
-	"unsendable\x1a9\n" +
-	"\vLabelsEntry\x12\x10\n" +
-	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"r\n" +
+	"unsendable\"r\n" +
 	"\fRotateCommit\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x1e\n" +
@@ -4583,7 +4579,7 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\x0eRotateSchedule\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x16\n" +
-	"\x06period\x18\x03 \x01(\x03R\x06period\"\xba\x02\n" +
+	"\x06period\x18\x03 \x01(\x03R\x06period\"\xb5\x03\n" +
 	"\rRotationState\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x1e\n" +
@@ -4596,9 +4592,14 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"leaseUntil\x12\x18\n" +
 	"\aresumed\x18\a \x01(\bR\aresumed\x12\x1a\n" +
 	"\bprevious\x18\b \x01(\x04R\bprevious\x12%\n" +
-	"\x0eprevious_until\x18\t \x01(\x03R\rpreviousUntil\x12\x16\n" +
+	"\x0eprevious_until\x18\t \x01(\x03R\rpreviousUntil\x12>\n" +
+	"\x06labels\x18\n" +
+	" \x03(\v2&.hexr.fsm.v1.RotationState.LabelsEntryR\x06labels\x12\x16\n" +
 	"\x06period\x18\v \x01(\x03R\x06period\x12\x15\n" +
-	"\x06due_at\x18\f \x01(\x03R\x05dueAt\"\x9d\x05\n" +
+	"\x06due_at\x18\f \x01(\x03R\x05dueAt\x1a9\n" +
+	"\vLabelsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x9d\x05\n" +
 	"\x06Secret\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x18\n" +
@@ -4771,7 +4772,7 @@ var file_fsm_fsmpb_ops_proto_goTypes = []any{
 	(*IdentitiesGet)(nil),   // 72: hexr.fsm.v1.IdentitiesGet
 	(*IdentityRefused)(nil), // 73: hexr.fsm.v1.IdentityRefused
 	nil,                     // 74: hexr.fsm.v1.Put.LabelsEntry
-	nil,                     // 75: hexr.fsm.v1.RotateStage.LabelsEntry
+	nil,                     // 75: hexr.fsm.v1.RotationState.LabelsEntry
 	nil,                     // 76: hexr.fsm.v1.Secret.LabelsEntry
 	(*Member)(nil),          // 77: hexr.fsm.v1.Member
 	(*Binding)(nil),         // 78: hexr.fsm.v1.Binding
@@ -4801,7 +4802,7 @@ var file_fsm_fsmpb_ops_proto_depIdxs = []int32{
 	82, // 12: hexr.fsm.v1.KeyReport.kind:type_name -> hexr.fsm.v1.Key.Kind
 	82, // 13: hexr.fsm.v1.KeyActivate.kind:type_name -> hexr.fsm.v1.Key.Kind
 	34, // 14: hexr.fsm.v1.KeyRewrap.items:type_name -> hexr.fsm.v1.Rewrap
-	75, // 15: hexr.fsm.v1.RotateStage.labels:type_name -> hexr.fsm.v1.RotateStage.LabelsEntry
+	75, // 15: hexr.fsm.v1.RotationState.labels:type_name -> hexr.fsm.v1.RotationState.LabelsEntry
 	76, // 16: hexr.fsm.v1.Secret.labels:type_name -> hexr.fsm.v1.Secret.LabelsEntry
 	78, // 17: hexr.fsm.v1.Secret.binding:type_name -> hexr.fsm.v1.Binding
 	79, // 18: hexr.fsm.v1.Secret.role:type_name -> hexr.fsm.v1.CloudRole

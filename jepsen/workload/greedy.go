@@ -132,7 +132,7 @@ func (s *staged) again(ctx context.Context, v hexrv1.VaultClient, r *rand.Rand) 
 	}
 	ended := make(chan error, stagedAtOnce)
 	for range stagedAtOnce {
-		req := &hexrv1.RotateStageRequest{Path: s.path, RequestId: requestID(r), Generation: s.generation, Value: []byte("g"), Metadata: fullLabels}
+		req := &hexrv1.RotateStageRequest{Path: s.path, RequestId: requestID(r), Generation: s.generation, Value: []byte("g")}
 		go func() {
 			_, err := v.RotateStage(ctx, req)
 			ended <- err

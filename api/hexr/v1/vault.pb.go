@@ -2531,7 +2531,6 @@ type RotateStageRequest struct {
 	RequestId     []byte                 `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	Generation    uint64                 `protobuf:"varint,4,opt,name=generation,proto3" json:"generation,omitempty"`
 	Value         []byte                 `protobuf:"bytes,5,opt,name=value,proto3" json:"value,omitempty"`
-	Metadata      map[string]string      `protobuf:"bytes,6,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // empty: keep that of the current version
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2601,13 +2600,6 @@ func (x *RotateStageRequest) GetValue() []byte {
 	return nil
 }
 
-func (x *RotateStageRequest) GetMetadata() map[string]string {
-	if x != nil {
-		return x.Metadata
-	}
-	return nil
-}
-
 type RotateStageResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
@@ -2616,6 +2608,7 @@ type RotateStageResponse struct {
 	Current       uint64                 `protobuf:"varint,4,opt,name=current,proto3" json:"current,omitempty"`
 	Pending       uint64                 `protobuf:"varint,5,opt,name=pending,proto3" json:"pending,omitempty"`
 	Replayed      bool                   `protobuf:"varint,6,opt,name=replayed,proto3" json:"replayed,omitempty"`
+	Metadata      map[string]string      `protobuf:"bytes,7,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // the new version keeps that of the current one
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2690,6 +2683,13 @@ func (x *RotateStageResponse) GetReplayed() bool {
 		return x.Replayed
 	}
 	return false
+}
+
+func (x *RotateStageResponse) GetMetadata() map[string]string {
+	if x != nil {
+		return x.Metadata
+	}
+	return nil
 }
 
 type RotateCommitRequest struct {
@@ -4054,7 +4054,7 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\vlease_until\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
 	"leaseUntil\x12\x18\n" +
 	"\aresumed\x18\a \x01(\bR\aresumed\x12\x1a\n" +
-	"\breplayed\x18\b \x01(\bR\breplayed\"\xb9\x03\n" +
+	"\breplayed\x18\b \x01(\bR\breplayed\"\x9c\x02\n" +
 	"\x12RotateStageRequest\x12\x1e\n" +
 	"\x04path\x18\x01 \x01(\tB\n" +
 	"\xbaH\ar\x05 \x01(\x80\x04R\x04path\x12\x1e\n" +
@@ -4066,11 +4066,7 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\n" +
 	"generation\x18\x04 \x01(\x04B\a\xbaH\x042\x02 \x00R\n" +
 	"generation\x12\x1f\n" +
-	"\x05value\x18\x05 \x01(\fB\t\xbaH\x06z\x04\x18\x80\x80@R\x05value\x12^\n" +
-	"\bmetadata\x18\x06 \x03(\v2).hexr.v1.RotateStageRequest.MetadataEntryB\x17\xbaH\x14\x9a\x01\x11\x10\x10\"\x06r\x04 \x01(@*\x05r\x03(\x80\x02R\bmetadata\x1a;\n" +
-	"\rMetadataEntry\x12\x10\n" +
-	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xaf\x01\n" +
+	"\x05value\x18\x05 \x01(\fB\t\xbaH\x06z\x04\x18\x80\x80@R\x05value\"\xb4\x02\n" +
 	"\x13RotateStageResponse\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x1e\n" +
@@ -4079,7 +4075,11 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"generation\x12\x18\n" +
 	"\acurrent\x18\x04 \x01(\x04R\acurrent\x12\x18\n" +
 	"\apending\x18\x05 \x01(\x04R\apending\x12\x1a\n" +
-	"\breplayed\x18\x06 \x01(\bR\breplayed\"\x9f\x02\n" +
+	"\breplayed\x18\x06 \x01(\bR\breplayed\x12F\n" +
+	"\bmetadata\x18\a \x03(\v2*.hexr.v1.RotateStageResponse.MetadataEntryR\bmetadata\x1a;\n" +
+	"\rMetadataEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x9f\x02\n" +
 	"\x13RotateCommitRequest\x12\x1e\n" +
 	"\x04path\x18\x01 \x01(\tB\n" +
 	"\xbaH\ar\x05 \x01(\x80\x04R\x04path\x12\x1e\n" +
@@ -4306,7 +4306,7 @@ var file_api_hexr_v1_vault_proto_goTypes = []any{
 	nil,                           // 54: hexr.v1.CloudRole.SettingsEntry
 	nil,                           // 55: hexr.v1.GetResponse.MetadataEntry
 	nil,                           // 56: hexr.v1.SecretInfo.MetadataEntry
-	nil,                           // 57: hexr.v1.RotateStageRequest.MetadataEntry
+	nil,                           // 57: hexr.v1.RotateStageResponse.MetadataEntry
 	(*durationpb.Duration)(nil),   // 58: google.protobuf.Duration
 	(*timestamppb.Timestamp)(nil), // 59: google.protobuf.Timestamp
 }
@@ -4345,7 +4345,7 @@ var file_api_hexr_v1_vault_proto_depIdxs = []int32{
 	58, // 31: hexr.v1.RotateBeginRequest.ttl:type_name -> google.protobuf.Duration
 	58, // 32: hexr.v1.RotateBeginRequest.grace:type_name -> google.protobuf.Duration
 	59, // 33: hexr.v1.RotateBeginResponse.lease_until:type_name -> google.protobuf.Timestamp
-	57, // 34: hexr.v1.RotateStageRequest.metadata:type_name -> hexr.v1.RotateStageRequest.MetadataEntry
+	57, // 34: hexr.v1.RotateStageResponse.metadata:type_name -> hexr.v1.RotateStageResponse.MetadataEntry
 	59, // 35: hexr.v1.RotateCommitResponse.previous_until:type_name -> google.protobuf.Timestamp
 	58, // 36: hexr.v1.SetRotationRequest.rotation:type_name -> google.protobuf.Duration
 	58, // 37: hexr.v1.SetRotationResponse.rotation:type_name -> google.protobuf.Duration

@@ -95,6 +95,8 @@ def test_with_vault() -> None:
 
     assert inspect.iscoroutinefunction(tool)  # frameworks await nothing else
     assert asyncio.run(tool("OPENAI_API_KEY")) == "sk-open"
+    with pytest.raises(TypeError, match="no method"):
+        with_vault(lambda self, vault: None)
 
 
 def test_errors_have_one_base() -> None:

@@ -6,7 +6,7 @@ import asyncio
 import json
 import subprocess
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Generator, Iterator
 from pathlib import Path
 from typing import Any
 
@@ -301,6 +301,15 @@ def test_the_agents_span_is_the_parent(become: Callable[..., str], agent: str, s
     failed = spans()[-1]
     assert dict(failed.attributes or {})["error.type"] == "ValueError"
     assert KEY not in failed.to_json()
+
+    @hexr_agent(name=name, tenant=tenant)
+    def pieces() -> Generator[str]:
+        yield from "ab"
+
+    left = pieces()
+    next(left)
+    left.close()
+    assert spans()[-1].status.is_ok  # a consumer that has read enough is no failure
 
     @hexr_agent(name=name, tenant=tenant)
     def stream() -> Iterator[bool]:

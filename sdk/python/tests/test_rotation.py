@@ -43,7 +43,7 @@ def test_generators() -> None:
             wrong()
 
 
-@pytest.mark.parametrize(("name", "value"), [("grace", "1w"), ("grace", "120d"), ("metadata", {"n": 1}), ("lease", "1s")])
+@pytest.mark.parametrize(("name", "value"), [("grace", "1w"), ("grace", "120d"), ("lease", "1s")])
 def test_a_bad_argument_is_refused_before_a_value_is_made(vault: VaultClient, name: str, value: Any) -> None:
     vault.put("K", "old")
     with pytest.raises(InvalidRequestError, match=name):
@@ -55,7 +55,7 @@ def test_rotate(vault: VaultClient) -> None:
     told: list[Rotated] = []
 
     def verify(secret: Secret) -> None:
-        assert (secret.reveal(), secret.version, secret.path) == ("new", 2, "K")
+        assert (secret.reveal(), secret.version, secret.path, secret.metadata) == ("new", 2, "K", {"owner": "me"})
         assert vault.get("K") == "old"  # for everybody else
         assert [v.version for v in vault.versions("K") if v.pending] == [2]
 
@@ -67,8 +67,7 @@ def test_rotate(vault: VaultClient) -> None:
     assert (secret.reveal(), secret.version, secret.metadata) == ("new", 2, {"owner": "me"})
     assert vault.get_secret("K", version=1).reveal() == "old"
     assert [v.expires_at is None for v in vault.versions("K")] == [False, True]
-    assert functions.rotate("K", generators.raw_key(16), grace=0, metadata={"owner": "you"}).version == 3
-    assert vault.get_secret("K").metadata == {"owner": "you"}
+    assert functions.rotate("K", generators.raw_key(16), grace=0).version == 3
     with pytest.raises(InvalidRequestError):
         vault.rotate("K", lambda: 1, lease=1)  # type: ignore[arg-type, return-value]
     with pytest.raises(NotFoundError):
@@ -128,14 +127,9 @@ def test_no_frame_of_ours_holds_the_value(vault: VaultClient, asynchronous: bool
         else:
             vault.rotate(*args, **kwargs)
 
-    for generate, verify, metadata in (
-        (lambda: SENTINEL, fail, None),
-        (lambda: SENTINEL, put, None),
-        (lambda: SENTINEL, None, {"no": 1}),
-        (Odd, None, None),
-    ):
+    for generate, verify in ((lambda: SENTINEL, fail), (lambda: SENTINEL, put), (Odd, None)):
         with pytest.raises(functions.VaultError) as failed:
-            rotate("K", generate, verify, metadata=metadata)
+            rotate("K", generate, verify)
         assert failed.value.__cause__ is None and failed.value.__context__ is None
         frames = [frame for frame, _ in traceback.walk_tb(failed.value.__traceback__)]
         ours = [frame for frame in frames if "/hexr/_" in frame.f_code.co_filename]
@@ -264,3 +258,27 @@ def finish(vault: VaultClient) -> Rotated:
             return vault.rotate("K", lambda: "last", grace="1h")
         except RotatingError:  # a lease of the dead
             assert time.monotonic() < end
+
+
+def test_a_blocking_rotation_awaits_its_test_inside_an_event_loop(vault: VaultClient) -> None:
+    vault.put("K", "old")
+
+    async def verify(secret: Secret) -> bool:
+        return secret.reveal() == "new"
+
+    async def notebook() -> int:
+        return vault.rotate("K", lambda: "new", verify).version
+
+    assert asyncio.run(notebook()) == 2
+
+
+def test_an_empty_scope_is_not_the_whole_agent(vault: VaultClient) -> None:
+    vault.put("K", "old")
+    for change in (
+        lambda: vault.put("K", "new", scope=""),
+        lambda: vault.rotate("K", lambda: "new", scope=""),
+        lambda: vault.destroy("K", "all", scope=""),
+    ):
+        with pytest.raises(InvalidRequestError, match="scope is empty"):
+            change()
+    assert vault.get("K") == "old"

@@ -108,7 +108,7 @@ def _as(agent: Agent) -> Generator[Step]:
     try:
         with _context.running(agent) if _has_one_identity() else nullcontext():
             yield step
-    except BaseException as err:
+    except Exception as err:  # a consumer that leaves a generator, a cancellation and an exit are no errors
         _telemetry.fail(span, type(err).__qualname__)
         raise
     finally:

@@ -136,8 +136,15 @@ def check_path(path: str) -> str:
     return path
 
 
-def target(path: str, verb: str = "", **query: object) -> str:
-    given = {name: value for name, value in query.items() if value not in ("", None)}
+def check_scope(scope: str | None) -> dict[str, str]:
+    """The scope as a field of a request, if one is named."""
+    if scope == "":  # as from a variable that is not set: a put would go to the whole agent
+        raise InvalidRequestError("scope is empty: name one, or pass None for the default")
+    return {} if scope is None else {"scope": scope}
+
+
+def target(path: str, verb: str = "", scope: str | None = None, **query: object) -> str:
+    given = {**check_scope(scope), **{name: value for name, value in query.items() if value is not None}}
     return f"/v1/secrets/{check_path(path)}{verb}" + (f"?{urlencode(given)}" if given else "")
 
 
@@ -154,7 +161,9 @@ def encode(value: object) -> bytes:
             pass
     elif isinstance(value, (bytes, bytearray)):
         return bytes(value)
-    raise InvalidRequestError("a value is bytes, or a str that UTF-8 can hold: write a number as a str, or use put_json")
+    raise InvalidRequestError(
+        f"a value is bytes, or a str that UTF-8 can hold, and this is a {type(value).__name__}: put_json takes other types"
+    )
 
 
 def duration(given: Duration) -> str:
@@ -182,9 +191,7 @@ def put(
 ) -> Request[int] | HexrError:
     """An error is returned, for who drops the value before raising it."""
     try:
-        body: dict[str, object] = {"data": base64.b64encode(encode(value)).decode()}
-        if scope:
-            body["scope"] = scope
+        body: dict[str, object] = {"data": base64.b64encode(encode(value)).decode(), **check_scope(scope)}
         if metadata:
             body["metadata"] = dict(metadata)
         if expected_version is not None:
@@ -254,16 +261,14 @@ def versions(path: str, scope: str | None) -> Request[list[Version]]:
 
 
 def page(prefix: str, scope: str | None, token: str, overdue: bool = False) -> Request[tuple[list[str], str]]:
-    parts = {"prefix": prefix, "scope": scope, "page_token": token, "overdue": "true" if overdue else ""}
+    parts = {"prefix": prefix, "page_token": token, "overdue": "true" if overdue else "", **check_scope(scope)}
     query = {name: value for name, value in parts.items() if value}
     where = "/v1/secrets" + (f"?{urlencode(query)}" if query else "")
     return Request("GET", where, lambda data: (list(data["paths"]), str(data["next_page_token"])))
 
 
 def batch(paths: Sequence[str], scope: str | None) -> Request[dict[str, Secret | HexrError]]:
-    body: dict[str, object] = {"paths": [check_path(path) for path in paths]}
-    if scope:
-        body["scope"] = scope
+    body = {"paths": [check_path(path) for path in paths], **check_scope(scope)}
     return Request("POST", "/v1/secrets:batchGet", _results, json.dumps(body).encode())
 
 

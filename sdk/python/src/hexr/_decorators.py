@@ -95,6 +95,8 @@ class SecretProperty:
 def with_vault(function: Callable[Concatenate[VaultClient, P], R]) -> Callable[P, R]:
     """Gives a function the process's VaultClient as its first argument."""
     signature = inspect.signature(function)
+    if next(iter(signature.parameters), "") in ("self", "cls"):
+        raise TypeError("@with_vault fills the first parameter, so it takes no method: call hexr.vault.get in its body")
 
     def prepare(call: Call) -> Call:
         return Call(function, (client(), *call.args), call.kwargs)

@@ -64,6 +64,7 @@ def query(prefix: str, path: str | None, scope: str | None) -> Query:
         _api.check_path(path)
         if prefix:
             raise InvalidRequestError("a watch is of a prefix or of a path, not of both")
+    _api.check_scope(scope)
     return Query(prefix, path, scope)
 
 

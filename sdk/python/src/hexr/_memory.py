@@ -74,7 +74,7 @@ class Memory:
         path, _, verb = url.path.removeprefix("/v1/secrets").removeprefix("/").partition(":")
         query = parse_qs(url.query)
         body: dict[str, Any] = json.loads(request.body or b"{}")
-        if {"version", "expected_version", "scope"} & {*query, *body}:
+        if {"version", "expected_version", "scope", "rotation", "overdue"} & {*query, *body}:
             raise _unsupported()
         match request.method, verb:
             case "GET", "" if url.path == "/health/ready":
@@ -119,5 +119,5 @@ _MISSING = {"error": {"code": "NOT_FOUND", "reason": "NOT_FOUND", "request_id": 
 
 def _unsupported() -> HexrError:
     return InvalidRequestError(
-        "the fixture hexr_secrets only gets, puts, lists and deletes, without scopes: for more use hexr_vault"
+        "the fixture hexr_secrets only gets, puts, lists and deletes, without scopes or schedules: for more use hexr_vault"
     )

@@ -51,17 +51,11 @@ class NotDue(Exception):
 class Plan:
     """What one rotation asks for. It knows its lease once that is held."""
 
-    def __init__(
-        self, path: str, scope: str | None, grace: Duration | None, metadata: Mapping[str, str] | None, lease: float
-    ) -> None:
+    def __init__(self, path: str, scope: str | None, grace: Duration | None, lease: float) -> None:
         if not isinstance(lease, (int, float)):  # pyright: ignore[reportUnnecessaryIsInstance]
             raise InvalidRequestError("lease is a number of seconds", path=path)
         self.path, self._scope, self.lease = path, scope, lease
         self._grace = None if grace is None else duration(grace)
-        self._metadata = dict(metadata or {})
-        labels: list[object] = [*self._metadata, *self._metadata.values()]
-        if not all(isinstance(text, str) for text in labels):  # before a value is made
-            raise InvalidRequestError("metadata is a dict of strings", path=path)
         self.generation = self.pending = 0
         self.resumed = False
 
@@ -85,16 +79,17 @@ class Plan:
         """What the rotator before left pending."""
         return _api.get(self.path, self._scope, self.pending)
 
-    def stage(self, secret: Secret) -> Request[int]:
-        more: dict[str, Any] = {"metadata": self._metadata} if self._metadata else {}
-        data = base64.b64encode(secret.reveal_bytes()).decode()
-        return self._step("rotateStage", _pending, generation=self.generation, data=data, **more)
+    def stage(self, secret: Secret) -> Request[Secret]:
+        """Stores the new value. The answer is the secret that is to be tested."""
 
-    def staged(self, secret: Secret, pending: int) -> Secret:
-        """The secret that is to be tested."""
-        self.pending, self.resumed = pending, False
-        secret.version, secret.scope, secret.metadata = pending, self._scope or "", dict(self._metadata)
-        return secret
+        def staged(data: Mapping[str, Any]) -> Secret:
+            self.pending, self.resumed = int(data["pending"]), False
+            secret.version, secret.scope, secret.metadata = self.pending, data["scope"], data["metadata"]
+            return secret
+
+        return self._step(
+            "rotateStage", staged, generation=self.generation, data=base64.b64encode(secret.reveal_bytes()).decode()
+        )
 
     def commit(self) -> Request[Rotated]:
         return self._step("rotateCommit", self._rotated, generation=self.generation, version=self.pending)
@@ -103,8 +98,7 @@ class Plan:
         return self._step("rotateAbort", _aborted, generation=self.generation)
 
     def _step(self, verb: str, parse: Any, **body: object) -> Request[Any]:
-        if self._scope:
-            body["scope"] = self._scope
+        body.update(_api.check_scope(self._scope))
         target = _api.target(self.path, ":" + verb)
         return Request("POST", target, parse, json.dumps(body).encode(), _api.new_id(), self.path)
 
@@ -135,19 +129,13 @@ def unless_false(verdict: object, path: str) -> VerifyError | None:
 
 
 def schedule(path: str, every: Duration, scope: str | None) -> Request[datetime | None]:
-    body: dict[str, object] = {"rotation": duration(every)}
-    if scope:
-        body["scope"] = scope
+    body = {"rotation": duration(every), **_api.check_scope(scope)}
     target = _api.target(path, ":rotation")
     return Request("POST", target, _due, json.dumps(body).encode(), _api.new_id(), path)
 
 
 def _begun(data: Mapping[str, Any]) -> Begun:
     return Begun(data["scope"], int(data["generation"]), int(data["pending"]), bool(data["resumed"]))
-
-
-def _pending(data: Mapping[str, Any]) -> int:
-    return int(data["pending"])
 
 
 def _aborted(data: Mapping[str, Any]) -> None:

@@ -7,7 +7,7 @@ import logging
 import random
 import threading
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from dataclasses import dataclass
 from types import TracebackType
 
@@ -32,7 +32,6 @@ class _Job:
     generate: Generate
     verify: Verify | None
     grace: Duration | None
-    metadata: Mapping[str, str] | None
     lease: float
 
 
@@ -83,13 +82,12 @@ class Rotator:
         verify: Verify | None = None,
         grace: Duration | None = None,
         *,
-        metadata: Mapping[str, str] | None = None,
         lease: float = 30.0,
     ) -> Rotator:
         """Says how a secret is rotated, as VaultClient.rotate takes it; before the start."""
         if self._thread is not None:
             raise InvalidRequestError("add comes before the rotator's start", path=path)
-        self._jobs[path] = _Job(generate, verify, grace, metadata, lease)
+        self._jobs[path] = _Job(generate, verify, grace, lease)
         return self
 
     def start(self) -> Rotator:
@@ -165,7 +163,7 @@ class Rotator:
     def _rotate(self, path: str) -> None:
         job, due = self._jobs[path], self._due[path]
         try:
-            plan = Plan(path, self._scope, job.grace, job.metadata, job.lease)
+            plan = Plan(path, self._scope, job.grace, job.lease)
             rotated = self._client._rotate(plan, job.generate, job.verify, overdue=True)  # pyright: ignore[reportPrivateUsage]
         except NotDue:
             del self._due[path]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import contextvars
 import inspect
 import socket
 import threading
@@ -57,8 +58,12 @@ def result(given: Any) -> Any:
     if not inspect.isawaitable(given):
         return given
     import asyncio
+    from concurrent.futures import ThreadPoolExecutor
 
-    return asyncio.run(asyncio.wait_for(given, None))
+    if asyncio._get_running_loop() is None:  # pyright: ignore[reportPrivateUsage]
+        return asyncio.run(asyncio.wait_for(given, None))
+    with ThreadPoolExecutor(1) as thread:  # this thread has a loop already, as in a notebook
+        return thread.submit(contextvars.copy_context().run, asyncio.run, asyncio.wait_for(given, None)).result()
 
 
 def interrupt(stream: Any) -> None:

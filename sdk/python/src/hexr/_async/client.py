@@ -254,12 +254,11 @@ class AsyncVaultClient:
         grace: Duration | None = None,
         *,
         scope: str | None = None,
-        metadata: Mapping[str, str] | None = None,
         on_rotate: Callable[[Rotated], object] | None = None,
         lease: float = 30.0,
     ) -> Rotated:
         """Makes a new version, tests it, and makes it current; until then everybody reads the
-        old one, which stays readable by its number for ``grace`` (24 h).
+        old one, which stays readable by its number for ``grace`` (24 h). The metadata stays.
 
             await vault.rotate("db/password", generators.password(32), verify=can_log_in, grace="1h")
 
@@ -271,7 +270,7 @@ class AsyncVaultClient:
         It may be called by any number of processes: one works, the others get RotatingError, for
         at most ``lease`` seconds after a rotator died. VersionConflictError: somebody put in
         between; that stays. The three may be coroutine functions."""
-        rotated = await self._rotate(Plan(path, scope, grace, metadata, lease), generate, verify)
+        rotated = await self._rotate(Plan(path, scope, grace, lease), generate, verify)
         if on_rotate is not None:
             await _tasks.result(on_rotate(rotated))
         return rotated

@@ -64,8 +64,7 @@ async def _finish(
         if isinstance(secret, HexrError):
             raise secret
         lease.check()
-        request = plan.stage(secret)
-        await _verify(verify, plan.staged(secret, await transport.call(request)))
+        await _verify(verify, await transport.call(plan.stage(secret)))
     lease.check()
     return await transport.call(plan.commit())
 

@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
-from .._api import Request, check_path
+from .._api import Request, check_path, check_scope
 
 if TYPE_CHECKING:
     from .._sync.client import VaultClient
@@ -33,9 +33,7 @@ class CloudToken:
 
 
 def issue(path: str, scope: str | None) -> Request[CloudToken]:
-    body = {"path": check_path(path)}
-    if scope:
-        body["scope"] = scope
+    body = {"path": check_path(path), **check_scope(scope)}
     return Request("POST", "/v1/cloud-tokens", _token, json.dumps(body).encode(), path=path)
 
 

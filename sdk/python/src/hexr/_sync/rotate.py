@@ -65,8 +65,7 @@ def _finish(
         if isinstance(secret, HexrError):
             raise secret
         lease.check()
-        request = plan.stage(secret)
-        _verify(verify, plan.staged(secret, transport.call(request)))
+        _verify(verify, transport.call(plan.stage(secret)))
     lease.check()
     return transport.call(plan.commit())
 
