@@ -39,11 +39,16 @@ func TestRestoreIsInterrupted(t *testing.T) {
 	interruptQuestion(t, exec.CommandContext(t.Context(), binary(t), "backup", "verify", t.TempDir()+"/none", "--shares", "-"))
 }
 
+// putCommand is a put that gets as far as its question. No node is at its address.
+func putCommand(t *testing.T) *exec.Cmd {
+	return exec.CommandContext(t.Context(), binary(t), "put", "k", "--addr", "127.0.0.1:9", "--socket", "unix:///none")
+}
+
 // TestNothingTyped: Enter alone puts no empty value in place of a key.
 func TestNothingTyped(t *testing.T) {
 	t.Parallel()
 	master, slave := terminalPair(t)
-	cmd := exec.CommandContext(t.Context(), binary(t), "put", "k", "--addr", "127.0.0.1:9")
+	cmd := putCommand(t)
 	said := &testcluster.Buffer{}
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = slave, said, said
 	_, err := io.WriteString(master, "\n")
@@ -64,7 +69,7 @@ func TestInterruptedAtAHiddenQuestion(t *testing.T) {
 		settings, err := unix.IoctlGetTermios(int(master.Fd()), unix.TCGETS)
 		return err == nil && settings.Lflag&unix.ECHO != 0
 	}
-	cmd := exec.CommandContext(t.Context(), binary(t), "put", "k", "--addr", "127.0.0.1:9")
+	cmd := putCommand(t)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = slave, io.Discard, io.Discard
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
