@@ -67,15 +67,18 @@ func TestDeniedRequest(t *testing.T) {
 	if same := b.One(mainID, ask("crm", "give me"), ok).GetSecretRequest(); same.GetAnswer() != "say what for" {
 		t.Errorf("an agent that polls is told %v", same)
 	}
-	if second := b.One(mainID, ask("crm", "for the report"), ok).GetSecretRequest(); second.GetId() == first.GetId() {
+	second := b.One(mainID, ask("crm", "for the report"), ok).GetSecretRequest()
+	if second.GetId() == first.GetId() {
 		t.Error("a request that was denied is open again")
 	}
 	if all := b.asked(provID); len(all) != 2 || all[0].GetAnswer() != "say what for" {
 		t.Errorf("the next provisioner doesn't see the denial: %v", all)
 	}
-	if again := b.One(mainID, ask("crm", "give me"), ok).GetSecretRequest(); again.GetId() != first.GetId() {
-		t.Errorf("a reason that was denied is heard again: %v", again)
+	if again := b.One(mainID, ask("crm", "give me"), ok).GetSecretRequest(); again.GetId() != second.GetId() {
+		t.Errorf("an old denial hides the open request: %v", again)
 	}
+	b.One(provID, approve("crm", agentScope, "v", second.GetId()), ok)
+	b.One(mainID, ask("crm", "give me"), clash) // it has the secret, whatever was denied before
 }
 
 // TestRequestsAreBounded: an agent has 20 open requests at most, and none for ever.

@@ -41,7 +41,7 @@ type Greedy struct {
 
 // Run works until ctx ends.
 func (w *Greedy) Run(ctx context.Context, worker int, r *rand.Rand) {
-	o := history.Op{Workload: "greedy", Worker: worker, Kind: history.Put, Value: "g"}
+	o := history.Op{Workload: "greedy", Worker: worker, Kind: history.Put, Value: "g", Labels: fullLabels}
 	rotated := &staged{path: fmt.Sprintf("greedy/staged/%d", worker)}
 	o.Path, o.Expected = rotated.path, new(uint64)
 	for ctx.Err() == nil {
