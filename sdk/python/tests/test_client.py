@@ -151,6 +151,7 @@ def test_one_path_in_place_of_many(client: Any) -> None:
     client.put("KEY", "v")
     assert client.get_many("KEY") == {"KEY": "v"}
     assert list(client.get_secrets(["KEY", "NONE"], optional="NONE")) == ["KEY"]
+    assert list(client.get_secrets([], optional=["KEY", "NONE"])) == ["KEY"]
 
 
 def test_get_many(client: Any) -> None:
@@ -172,8 +173,8 @@ def test_health(client: Any) -> None:
     assert client.health() == {"status": "ok"}
 
 
-@pytest.mark.parametrize("path", ["", "a//b", "../x", "a b", "é", "x" * 513, "a?b", "a:undelete"])
-def test_bad_paths(client: Any, path: str) -> None:
+@pytest.mark.parametrize("path", ["", "a//b", "../x", "a b", "é", "x" * 513, "a?b", "a:undelete", None, b"a"])
+def test_bad_paths(client: Any, path: object) -> None:
     with pytest.raises(InvalidRequestError, match="path"):
         client.get(path)
     with pytest.raises(InvalidRequestError, match="path"):

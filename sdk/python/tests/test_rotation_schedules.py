@@ -87,3 +87,14 @@ def test_a_provisioner_runs_a_rotator(vault: VaultClient, become: Callable[..., 
     with VaultClient() as provisioner, Rotator(provisioner, scope=scope, on_rotate=done.append).add("K", generators.key()):
         eventually(lambda: bool(done))
     assert done[0].scope == scope
+
+
+def test_the_rotator_awaits_its_callbacks(vault: VaultClient) -> None:
+    vault.put("K", "v", rotation="1s")
+    heard: set[type] = set()
+
+    async def hear(what: object) -> None:
+        heard.add(type(what))
+
+    with Rotator(vault, on_rotate=hear, on_error=hear).add("K", generators.key()).add("missing", generators.key()):
+        eventually(lambda: heard == {Rotated, NotFoundError})

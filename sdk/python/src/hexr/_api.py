@@ -128,7 +128,9 @@ def unless_decided(err: HexrError) -> HexrError:
     return UnavailableError(text, code="UNAVAILABLE", reason=UNKNOWN, request_id=err.request_id, path=err.path)
 
 
-def check_path(path: str) -> str:
+def check_path(path: object) -> str:
+    if not isinstance(path, str):
+        raise InvalidRequestError(f"a path is a str, and this is a {type(path).__name__}")
     if not _PATH.fullmatch(path) or any(part in ("", ".", "..") for part in path.split("/")):
         raise InvalidRequestError(
             "a path is 1 to 512 of A-Z a-z 0-9 . _ - and /, without empty, . or .. segments", path=path
@@ -158,12 +160,11 @@ def encode(value: object) -> bytes:
         try:
             return value.encode()
         except UnicodeEncodeError:
-            pass
-    elif isinstance(value, (bytes, bytearray)):
+            pass  # its text would quote the value
+        raise InvalidRequestError("UTF-8 can't hold this str, since it has a lone surrogate: pass bytes")
+    if isinstance(value, (bytes, bytearray)):
         return bytes(value)
-    raise InvalidRequestError(
-        f"a value is bytes, or a str that UTF-8 can hold, and this is a {type(value).__name__}: put_json takes other types"
-    )
+    raise InvalidRequestError(f"a value is bytes or a str, and this is a {type(value).__name__}: put_json takes other types")
 
 
 def duration(given: Duration) -> str:

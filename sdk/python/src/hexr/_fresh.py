@@ -90,8 +90,9 @@ class _Run:
             except HexrError:  # this process may not watch: what it read may not be its any more
                 pass
             cache = self._cache()
-            if cache is not None:
-                cache.silent()
+            if cache is None:
+                return
+            cache.silent()
             del cache
             self.tried.set()
             self._stop.wait(pause * random.uniform(0.5, 1.5))

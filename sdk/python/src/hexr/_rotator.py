@@ -11,7 +11,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from types import TracebackType
 
-from . import _fork
+from . import _fork, _threads
 from ._api import Duration
 from ._events import Change
 from ._rotation import Generate, NotDue, Plan, Rotated, Verify
@@ -178,7 +178,7 @@ class Rotator:
             del self._due[path]
             if self._on_rotate is not None:
                 try:
-                    self._on_rotate(rotated)
+                    _threads.result(self._on_rotate(rotated))
                 except Exception as err:
                     self._failed(err)
 
@@ -188,7 +188,7 @@ class Rotator:
         _log.warning("a rotation or its watch failed, and is tried again: %s", reason or type(err).__name__)
         if self._on_error is not None:
             with contextlib.suppress(Exception):
-                self._on_error(err)
+                _threads.result(self._on_error(err))
 
 
 def _pause(failed: int) -> float:

@@ -142,18 +142,19 @@ class AsyncVaultClient:
     async def get_secrets(
         self, paths: Iterable[str], *, optional: Iterable[str] = (), scope: str | None = None
     ) -> dict[str, Secret]:
-        """Many secrets, in one round trip for each hundred, or 4 MiB. Those of ``optional`` may be missing.
+        """Many secrets, in one round trip for each hundred, or 4 MiB. It also gets those of ``optional``, if they exist.
 
         Raises BatchError, with the paths of all that are missing or denied.
         """
         results: dict[str, Secret | HexrError] = {}
-        parts = _api.batches(paths)
+        optional = _api.listed(optional)
+        parts = _api.batches([*_api.listed(paths), *optional])
         while parts:
             answer = await self._transport.call(_api.batch(parts.pop(0), scope))
             results.update(answer)
             left = [path for path, r in answer.items() if isinstance(r, HexrError) and r.reason == "BATCH_TOO_LARGE"]
             parts += _api.batches(left, max(1, len(answer) - len(left)))  # as many as fitted: each counts for the rate again
-        secrets = _api.all_or_error(results, set(_api.listed(optional)))
+        secrets = _api.all_or_error(results, set(optional))
         if isinstance(secrets, HexrError):
             self._transport.name_identity(secrets)
             raise secrets
@@ -289,8 +290,8 @@ class AsyncVaultClient:
         after: str | None = None,
         bookmarks: bool = False,
     ) -> AsyncWatch:
-        """Iterates over what changes in the scopes that this process may read, from now on or
-        behind the cursor ``after``: of paths with that prefix, or of exactly that path.
+        """Iterates over what changes in the scopes that this process may read: of paths with that prefix, or of exactly that
+        path. It begins when you enter it or first iterate, or behind the cursor ``after``.
         ``bookmarks`` shows those, too: every 2 s, that nothing up to their cursor is to come.
 
             async with vault.watch("db/") as changes:
