@@ -39,7 +39,7 @@ func (s Schedule) Run(ctx context.Context) {
 			return
 		case err != nil:
 			pause, retry = min(retry, s.Every), min(2*retry, maxPause)
-			s.Log.Error("no backup was made: it is tried again", "error", err, "pause", pause.String())
+			s.Log.Error("a backup or the deletion of old ones failed: it is tried again", "error", err, "pause", pause.String())
 		default:
 			retry = firstPause
 			s.Log.Info("waiting for the next backup", "due", next.UTC().Format(time.RFC3339))
@@ -73,10 +73,13 @@ func (s Schedule) backUp(ctx context.Context) (next time.Time, err error) {
 	if err != nil || time.Since(newest) < s.Every {
 		return newest.Add(s.Every), err
 	}
+	// Count from this machine's clock, not from the backup's time. Otherwise a clock that is ahead of the cluster's would find every
+	// backup old at once, and new ones would push out the whole history within seconds.
+	next = time.Now().Add(s.Every)
 	made, err := Create(ctx, c, f, "")
 	if err != nil {
 		return next, err
 	}
 	s.Log.Info("a backup is stored", "name", made.Name, "bytes", made.Size)
-	return made.Time.Add(s.Every), owner.prune(ctx, f, s.Keep)
+	return next, owner.prune(ctx, f, s.Keep)
 }
