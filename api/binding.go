@@ -47,10 +47,10 @@ func targetInfo(t *fsmpb.Target) *hexrv1.Target {
 }
 
 // sendable reports whether a broker can put the value into an HTTP header unchanged. A value under 8 bytes is too easy to guess,
-// and too likely to occur by chance to be masked in answers. The result goes into the log entry, because only the state machine
-// knows for certain whether the secret is brokered.
+// and too likely to occur by chance to be masked in answers. A placeholder would replace a key that nobody can read back.
+// The result goes into the log entry, because only the state machine knows for certain whether the secret is brokered.
 func sendable(value seal.Plaintext) bool {
 	v := value.Reveal()
-	return len(v) >= 8 && len(v) <= 8<<10 && v[0] != ' ' && v[len(v)-1] != ' ' &&
+	return len(v) >= 8 && len(v) <= 8<<10 && v[0] != ' ' && v[len(v)-1] != ' ' && !bytes.HasPrefix(v, []byte(hexrv1.PlaceholderMark)) &&
 		!bytes.ContainsFunc(v, func(r rune) bool { return r < ' ' || r > '~' })
 }

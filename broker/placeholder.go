@@ -14,18 +14,18 @@ import (
 	"github.com/hexrdev/hexrd/client"
 )
 
-const placeholderMark = "hexr~"
-
 // Placeholder is what a program has in place of the value of the secret at path. It may stand in headers,
 // Basic credentials and URLs, and may have text before it.
-func Placeholder(path string) string { return placeholderMark + strings.ReplaceAll(path, "/", "~") }
+func Placeholder(path string) string {
+	return hexrv1.PlaceholderMark + strings.ReplaceAll(path, "/", "~")
+}
 
-var placeholders = regexp.MustCompile(placeholderMark + `[A-Za-z0-9._~-]+`)
+var placeholders = regexp.MustCompile(hexrv1.PlaceholderMark + `[A-Za-z0-9._~-]+`)
 
 // secretsIn returns the paths of the secrets whose placeholders a text holds.
 func secretsIn(text string) (paths []string) {
 	for _, p := range placeholders.FindAllString(text, -1) {
-		paths = append(paths, strings.ReplaceAll(strings.TrimPrefix(p, placeholderMark), "~", "/"))
+		paths = append(paths, strings.ReplaceAll(strings.TrimPrefix(p, hexrv1.PlaceholderMark), "~", "/"))
 	}
 	return paths
 }

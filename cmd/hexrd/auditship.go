@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"os"
 	"path/filepath"
 	"strings"
 
@@ -28,7 +29,7 @@ The file --state says which rows the receiver has. The first run makes it, and b
 row. No row is missed while the cluster, the receiver or this command fails. Rows may come twice after
 that: their leaf hash tells. It takes an auditor's SVID; an auditor of one tenant sends that tenant's rows.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if file, ok := strings.CutPrefix(to, "file:"); ok && filepath.Clean(file) == filepath.Clean(state) {
+			if file, ok := strings.CutPrefix(to, "file:"); ok && sameFile(file, state) {
 				return usageError(errors.New("--state would overwrite the rows: name another file than in --to"))
 			}
 			receiver, err := ship.Open(to, o)
@@ -52,4 +53,11 @@ that: their leaf hash tells. It takes an auditor's SVID; an auditor of one tenan
 	_ = cmd.MarkFlagRequired("to")
 	_ = cmd.MarkFlagRequired("state")
 	return cmd
+}
+
+// sameFile reports whether two paths lead to one file, which need not exist yet.
+func sameFile(a, b string) bool {
+	dirA, errA := os.Stat(filepath.Dir(a))
+	dirB, errB := os.Stat(filepath.Dir(b))
+	return errA == nil && errB == nil && os.SameFile(dirA, dirB) && filepath.Base(a) == filepath.Base(b)
 }

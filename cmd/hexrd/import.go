@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/dotenv"
@@ -34,7 +35,7 @@ before stays so, and its line names the hosts. On your own machine use
 			}
 			names := slices.Sorted(maps.Keys(values))
 			for _, name := range names {
-				if strings.HasPrefix(values[name], broker.Placeholder("")) { // it would replace a key that nobody can read back
+				if strings.HasPrefix(values[name], hexrv1.PlaceholderMark) {
 					return usageError(fmt.Errorf("%s holds a placeholder of `hexrd run`, not a key: take the line out. Nothing was imported", name))
 				}
 			}

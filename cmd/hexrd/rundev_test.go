@@ -134,7 +134,7 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 		{"shop", list, "DB readable\nOPENAI_API_KEY brokered\n"},
 		{"shop", "printf 'OPENAI_API_KEY=\\nHTTPS_PROXY=http://proxy\\n' >.env; $0 run --import .env $0 delete HTTPS_PROXY; " + list, "OPENAI_API_KEY brokered\n"},
 		{"shop", `echo 'OPENAI_API_KEY="sk-real-1234567890 "' >.env; ! $0 run --import .env true && ` + list, "OPENAI_API_KEY brokered\n"},
-		{"shop", "echo OPENAI_API_KEY=hexr~OPENAI_API_KEY >.env; $0 run --import .env true", "stays as it was"},
+		{"shop", "echo OPENAI_API_KEY=hexr~api-keys~openai >.env; $0 run --import .env true", "stays as it was"},
 		{"shop", key + `echo 'COPY=${OPENAI_API_KEY}' >>.env; $0 run --import .env true`, "COPY holds the same key"},
 		{"shop", `echo 'DB=${NOBODY}' >.env; $0 run true`, "can't compare that with .env: line 1"},
 		{"gateway", key + "OPENAI_BASE_URL=http://127.0.0.1:1/v1 $0 run --import .env env", "OPENAI_BASE_URL=http://127.0.0.1:1/v1\n"},

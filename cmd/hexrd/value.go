@@ -1,16 +1,15 @@
 package main
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
+
+	"github.com/hexrdev/hexrd/client"
 )
 
 const maxValue = 1 << 20
@@ -46,18 +45,8 @@ func readValue(cmd *cobra.Command, file string) ([]byte, error) {
 	if len(value) > maxValue {
 		return nil, usageError(fmt.Errorf("the value is larger than %d bytes", maxValue))
 	}
-	if value = withoutNewline(value); len(value) == 0 && file != os.DevNull {
+	if value = client.WithoutNewline(value); len(value) == 0 && file != os.DevNull {
 		return nil, usageError(errors.New("the value is empty, and nothing was changed: check what feeds the command, or say --file " + os.DevNull + " for an empty one"))
 	}
 	return value, nil
-}
-
-// withoutNewline removes the final newline from a value that is one line of text. echo and editors add it, and it would
-// break every request that has the value in a header. Values of several lines and binary values stay as they are.
-func withoutNewline(value []byte) []byte {
-	line := bytes.TrimSuffix(bytes.TrimSuffix(value, []byte("\n")), []byte("\r"))
-	if !utf8.Valid(line) || bytes.ContainsFunc(line, unicode.IsControl) {
-		return value
-	}
-	return line
 }

@@ -91,7 +91,7 @@ func (d Documents) Write(dir string) error {
 	for _, k := range d.Keys {
 		set.Keys = append(set.Keys, json.RawMessage(k.GetJwk()))
 	}
-	if err := os.MkdirAll(filepath.Join(dir, filepath.Dir(keysPath)), 0o755); err != nil { //nolint:gosec // as above
+	if err := os.MkdirAll(filepath.Join(dir, filepath.Dir(keysPath)), 0o755); err != nil { //nolint:gosec // web servers read it
 		return fmt.Errorf("make directory: %w", err)
 	}
 	if err := write(filepath.Join(dir, keysPath), set); err != nil {

@@ -52,7 +52,7 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		value, before := values[name], kept.inherited[name]
 		// Nobody can read a brokered key back. So a line that was blanked after the first import must not replace it.
-		if cmp.Or(before, kept.all[name].GetBinding()) != nil && (value == "" || value == broker.Placeholder(name)) {
+		if cmp.Or(before, kept.all[name].GetBinding()) != nil && (value == "" || strings.HasPrefix(value, hexrv1.PlaceholderMark)) {
 			cfg.say("%s stays as it was, since the file has no key for it", name)
 			continue
 		}

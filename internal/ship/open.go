@@ -52,9 +52,9 @@ func Open(to string, o Options) (Receiver, error) {
 
 var errAddress = errors.New("use file:/PATH, syslog://HOST:PORT or otlp://HOST:PORT")
 
-// tls is nil for a receiver on this machine: nobody else hears what is sent to it.
+// tls is nil for a receiver on this machine, unless its CA is named: nobody else hears what is sent to it.
 func (o Options) tls(host string) (*tls.Config, error) {
-	if ip := net.ParseIP(host); o.Plain || host == "localhost" || ip.IsLoopback() {
+	if ip := net.ParseIP(host); o.Plain || o.CA == "" && (host == "localhost" || ip.IsLoopback()) {
 		return nil, nil
 	}
 	c := &tls.Config{ServerName: host, MinVersion: tls.VersionTLS12}

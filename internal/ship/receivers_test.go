@@ -3,11 +3,13 @@ package ship
 import (
 	"context"
 	"crypto/tls"
-	"crypto/x509"
+	"encoding/pem"
 	"errors"
 	"io"
 	"net"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"sync"
 	"testing"
 
@@ -49,9 +51,15 @@ func listenTLS(t *testing.T, got *arrivals) Receiver {
 		t.Fatal(err)
 	}
 	serveSyslog(t, l, got)
-	roots := x509.NewCertPool()
-	roots.AddCert(certified.Certificate())
-	return &syslog{l.Addr().String(), &tls.Config{RootCAs: roots, ServerName: "example.com"}, formats["json"]}
+	ca := filepath.Join(t.TempDir(), "ca.pem")
+	if err := os.WriteFile(ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certified.Certificate().Raw}), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	to, err := Open("syslog://"+l.Addr().String(), Options{Format: "json", CA: ca})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return to
 }
 
 // serveSyslog reads messages with a parser that nobody here wrote. It drops the first connections after a part of them.

@@ -121,9 +121,9 @@ func bindingOf(form url.Values) *hexrv1.Binding {
 
 // valueOf reads the value as it was pasted: browsers send each end of a line as two characters.
 func valueOf(form url.Values) ([]byte, error) {
-	value := strings.ReplaceAll(form.Get("value"), "\r\n", "\n")
-	if value == "" {
+	value := client.WithoutNewline([]byte(strings.ReplaceAll(form.Get("value"), "\r\n", "\n")))
+	if len(value) == 0 {
 		return nil, errNoValue
 	}
-	return []byte(value), nil
+	return value, nil
 }

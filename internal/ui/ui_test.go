@@ -195,7 +195,7 @@ func TestSecretIsLookedAfter(t *testing.T) {
 		{"put", with("value", "-----BEGIN-----\r\n"+secretValue+"\r\n"), http.StatusOK, "Stored.", "-----BEGIN-----\n" + secretValue + "\n"},
 		{"put", with("value", "another"), http.StatusConflict, "That did not work", "-----BEGIN-----\n" + secretValue + "\n"},
 		{"rotate", with("value", ""), http.StatusBadRequest, "the value is empty", "-----BEGIN-----\n" + secretValue + "\n"},
-		{"rotate", with("value", "second"), http.StatusOK, "Rotated.", "second"},
+		{"rotate", with("value", "second\r\n"), http.StatusOK, "Rotated.", "second"},
 		{"delete", secret, http.StatusOK, "Deleted.", ""},
 		{"undelete", secret, http.StatusOK, "It is back.", "second"},
 	} {
