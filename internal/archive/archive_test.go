@@ -296,9 +296,14 @@ func TestOtherHistory(t *testing.T) {
 	one, other, dir := start(t), start(t), t.TempDir()
 	one.write(dir)
 	other.grow(50)
-	if _, err := Write(t.Context(), other.auditor, other.folder(dir), Options{}); !errors.Is(err, errOtherHistory) {
+	reader, err := age.GenerateX25519Identity()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Write(t.Context(), other.auditor, other.folder(dir), Options{Readers: []string{reader.Recipient().String()}}); !errors.Is(err, errOtherHistory) {
 		t.Errorf("another cluster's rows: %v", err)
 	}
+	one.write(dir) // the refused run did not make it a sealed archive
 	if _, err := Open(t.Context(), one.folder(dir), other.key, nil); !errors.Is(err, audit.ErrCheckpoint) {
 		t.Errorf("another log's key: %v", err)
 	}

@@ -51,6 +51,9 @@ func Write(ctx context.Context, c *client.Client, f *bucket.Folder, o Options) (
 	o.Log = cmp.Or(o.Log, slog.Default())
 	w := &writer{folder: f, step: cmp.Or(o.step, stepBytes), edge: audit.Edge{}}
 	from, err := position(ctx, f)
+	if err == nil && from.Size > 0 && (from.Cluster != to.Cluster || from.Size > to.Size) {
+		err = errOtherHistory
+	}
 	if err == nil {
 		w.readers, err = readersOf(ctx, f, from.Size, o)
 	}
@@ -61,9 +64,6 @@ func Write(ctx context.Context, c *client.Client, f *bucket.Folder, o Options) (
 	}
 	if err != nil {
 		return to, err
-	}
-	if from.Size > 0 && (from.Cluster != to.Cluster || from.Size > to.Size) {
-		return to, errOtherHistory
 	}
 	if err := w.begin(ctx, from); err != nil {
 		return to, err
