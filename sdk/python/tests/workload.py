@@ -38,7 +38,7 @@ def _raw(cluster: DevCluster, identity: str) -> Raw:
 def _federated(cluster: DevCluster) -> bytes:
     """As X509SVIDResponse has the bundle of another trust domain, ready to be joined."""
     raw = _raw(cluster, "acme/any")
-    return message(message(f"spiffe://{raw.nodes}".encode(), raw.authorities), first=3)
+    return message(message(f"spiffe://{raw.cluster_domain}".encode(), raw.authorities), first=3)
 
 
 def _svid(cluster: DevCluster, identity: str) -> bytes:

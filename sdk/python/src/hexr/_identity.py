@@ -51,7 +51,7 @@ class Svid:
     """One identity, ready for use."""
 
     spiffe_id: str
-    nodes: str  # the trust domain of the nodes that it is for
+    cluster_domain: str  # the trust domain of the nodes that it is for
     tls: ssl.SSLContext
     expires: float  # Unix time
     digest: bytes  # of what it was made of
@@ -78,7 +78,7 @@ class _Fetched:
             if spiffe_id in self.taken_for:
                 continue
             try:
-                known = says_itself(spiffe_id, svid.nodes)
+                known = says_itself(spiffe_id, svid.cluster_domain)
                 self.taken_for[spiffe_id] = spiffe_id if known else _ask(spiffe_id, nodes, deadline)
             except IdentityError as err:
                 unknown = err.with_traceback(None)  # perhaps another SVID is the declared one
@@ -93,8 +93,8 @@ class _Fetched:
 class Source:
     """The SVIDs that one Workload API gives to this process. Safe over threads and fork."""
 
-    def __init__(self, socket: str, nodes: str) -> None:
-        self._socket, self._nodes = socket, nodes
+    def __init__(self, socket: str, cluster_domain: str) -> None:
+        self._socket, self._cluster_domain = socket, cluster_domain
         self._fetched: _Fetched | None = None
         self._known: dict[str, Svid] = {}
         self._fetching = threading.Lock()
@@ -150,7 +150,7 @@ class Source:
         self._fetched, self._known = fetched, fetched.svids
 
     def _fetch(self, timeout: float) -> _Fetched | HexrError:
-        return _fetch(self._socket, timeout, self._nodes, self._known)
+        return _fetch(self._socket, timeout, self._cluster_domain, self._known)
 
     def _fetch_now(self, old: _Fetched | None, deadline: float) -> _Fetched:
         began, fetching = time.monotonic(), self._fetching
@@ -231,12 +231,12 @@ def _ask(spiffe_id: str, nodes: tuple[Address, ...], deadline: float) -> str:
         transport.close()
 
 
-def _fetch(socket: str, timeout: float, nodes: str, known: Mapping[str, Svid]) -> _Fetched | HexrError:
+def _fetch(socket: str, timeout: float, cluster_domain: str, known: Mapping[str, Svid]) -> _Fetched | HexrError:
     """What did not change keeps its Svid, and with it its connections. The error is
     returned, not raised: what was raised below has keys in its frames."""
     from ._workload import Failure, fetch
 
-    raws = fetch(socket, timeout, nodes)
+    raws = fetch(socket, timeout, cluster_domain)
     if isinstance(raws, Failure):
         return IdentityError(_SAID[raws.name])
     try:
@@ -265,4 +265,4 @@ def _svid(raw: Raw, known: Mapping[str, Svid]) -> Svid:
     if same is not None and same.digest == digest:
         return same
     tls = client_context(raw.chain, raw.key, raw.authorities)
-    return Svid(raw.spiffe_id, raw.nodes, tls, raw.expires, digest)
+    return Svid(raw.spiffe_id, raw.cluster_domain, tls, raw.expires, digest)

@@ -69,7 +69,7 @@ def remaining(timeout: float | None, late: type[httpcore.TimeoutException] = htt
 def check_node(stream: Any, svid: Svid) -> None:
     """To be called before the first byte of a request is sent."""
     ids = peer_ids(stream.get_extra_info("ssl_object").getpeercert())
-    if len(ids) != 1 or not is_node(ids[0], svid.nodes):
+    if len(ids) != 1 or not is_node(ids[0], svid.cluster_domain):
         raise NotANode
 
 

@@ -48,14 +48,14 @@ class Raw:
     """An SVID with the authorities of the nodes' trust domain."""
 
     spiffe_id: str
-    nodes: str  # that trust domain
+    cluster_domain: str  # that trust domain
     expires: float  # Unix time
     chain: bytes = field(repr=False)  # PEM
     key: bytes = field(repr=False)  # PEM
     authorities: bytes = field(repr=False)  # DER, one behind the other, sorted
 
 
-def fetch(address: str, timeout: float, nodes: str = "") -> list[Raw] | Failure:
+def fetch(address: str, timeout: float, cluster_domain: str = "") -> list[Raw] | Failure:
     """The SVIDs, for nodes of a trust domain; empty: of each SVID's own. Failures are returned: the
     frames of what is raised hold keys."""
     path = "/" + address.removeprefix("unix:").lstrip("/")
@@ -67,7 +67,7 @@ def fetch(address: str, timeout: float, nodes: str = "") -> list[Raw] | Failure:
         return Failure.MISSING
     try:
         message = _ask(path, timeout)
-        return _parse(message, nodes) if isinstance(message, bytes) else message
+        return _parse(message, cluster_domain) if isinstance(message, bytes) else message
     except (httpcore.TimeoutException, httpcore.NetworkError, httpcore.ProtocolError):
         return Failure.SILENT
 
@@ -94,30 +94,30 @@ def _ask(path: str, timeout: float) -> bytes | Failure:
     return Failure.SILENT
 
 
-def _parse(message: bytes, nodes: str = "") -> list[Raw] | Failure:
+def _parse(message: bytes, cluster_domain: str = "") -> list[Raw] | Failure:
     raws: list[Raw] = []
     try:
         fields = list(_fields(message))
         for svid in (dict(_fields(entry)) for number, entry in fields if number == _SVID):
             own = trust_domain(svid[1].decode())
-            if nodes not in ("", own):  # then no other authorities are trusted, also not our own
+            if cluster_domain not in ("", own):  # then no other authorities are trusted, also not our own
                 bundles = [dict(_fields(entry)) for number, entry in fields if number == _FEDERATED]
-                found = [bundle[2] for bundle in bundles if trust_domain(bundle[1].decode()) == nodes]
+                found = [bundle[2] for bundle in bundles if trust_domain(bundle[1].decode()) == cluster_domain]
                 if not found:
                     return Failure.NOT_FEDERATED
                 svid[4] = found[0]
-            raws.append(_raw(svid, nodes or own))
+            raws.append(_raw(svid, cluster_domain or own))
     except (LookupError, ValueError):
         return Failure.UNUSABLE
     return raws or Failure.DENIED
 
 
-def _raw(parts: dict[int, bytes], nodes: str) -> Raw:
+def _raw(parts: dict[int, bytes], cluster_domain: str) -> Raw:
     """ValueError or LookupError where these are no certificates. What is in the SVID the nodes verify."""
     chain = _certificates(parts[2])
     return Raw(
         parts[1].decode(),
-        nodes,
+        cluster_domain,
         _expires(chain[0]),
         b"".join(_pem("CERTIFICATE", der) for der in chain),
         _pem("PRIVATE KEY", parts[3]),
