@@ -39,7 +39,7 @@ func howToAdmit(id, trustDomain string) string {
 	case own && segments[0] == "agent":
 		return "IDs that begin like this have the form spiffe://" + trust + "/agent/TENANT/AGENT/PROCESS, register the workload with one"
 	case own && segments[0] == "hexr":
-		return "IDs that begin like this end with /operator/NAME, /auditor/NAME, /auditor/TENANT/NAME, /provisioner/TENANT/NAME, /broker/TENANT/NAME or /node/NODE-ID, register the workload with one"
+		return "IDs that begin like this end with /operator/NAME, /auditor/NAME, /auditor/TENANT/NAME, /provisioner/TENANT/NAME, /broker/TENANT/NAME, /scraper/NAME, /witness/NAME or /node/NODE-ID, register the workload with one"
 	case pod && !own:
 		return ask + "'spiffe://" + trust + "/ns/{agent}/sa/*' --tenant TENANT`"
 	case pod && len(segments[3]) <= maxAgentName:

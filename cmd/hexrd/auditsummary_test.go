@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/auditreview"
+	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
 // TestSummary: an auditor sees who used what, what is new in the period, what was refused, and what nobody uses. An
@@ -84,6 +86,37 @@ func TestSummary(t *testing.T) {
 	d.says(ben, 0, "CANARY", "audit", "summary", "--caller", "agent/acme/b")
 	if out := d.run(ben, 0, "audit", "summary", "--caller", "spiffe://"+d.TrustDomain()+"/agent/acme/a/main").output(); strings.Contains(out, "/b/") || !strings.Contains(out, "old") {
 		t.Errorf("of one agent it shows: %s", out)
+	}
+}
+
+// TestSummaryFollowsChanges: whoever cleans up by the list of unused secrets revokes none that is used, and misses none that works.
+func TestSummaryFollowsChanges(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, 1)
+	as := func(id, input, command string) string {
+		t.Helper()
+		var out strings.Builder
+		args := append(strings.Fields(command), "--addr", c.Addr(), "--socket", c.Socket(id, time.Hour))
+		if code := run(t.Context(), args, strings.NewReader(input), &out, &out); code != 0 {
+			t.Fatalf("hexrd %s: %s", command, &out)
+		}
+		return out.String()
+	}
+	for command := range strings.SplitSeq("put back; get back; delete back; undelete back; put again; get again; delete again; put again; "+
+		"put deleted; delete deleted; put destroyed; destroy destroyed --version 1; put pruned; put pruned; destroy pruned --version 1; "+
+		"put yearly --expires 365d; put kept --expires 1h; rotate kept; destroy kept --version 1", "; ") {
+		as("/agent/acme/bot/main", "value", command)
+	}
+	var got struct{ Unused []auditreview.UnusedSecret }
+	if err := json.Unmarshal([]byte(as("/hexr/auditor/ben", "", "audit summary -o json")), &got); err != nil {
+		t.Fatal(err)
+	}
+	var unused []string
+	for _, u := range got.Unused {
+		unused = append(unused, u.Path)
+	}
+	if !slices.Equal(unused, []string{"kept", "pruned", "yearly"}) {
+		t.Errorf("it shows these as unused: %v", unused)
 	}
 }
 

@@ -82,7 +82,7 @@ The cloud has to trust the cluster's issuer: docs/operations.md says how to publ
 				if err != nil {
 					return err
 				}
-				return o.one(resp, "%s: version %d in %s", resp.GetPath(), resp.GetVersion(), resp.GetScope())
+				return showPut(o, resp)
 			})
 		},
 	}

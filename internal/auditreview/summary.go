@@ -3,7 +3,6 @@ package auditreview
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
@@ -11,12 +10,13 @@ import (
 )
 
 // Summary counts audit rows as they come, oldest first. What it keeps grows with the callers, and with the secrets that
-// they have used, also destroyed ones.
+// they have put or used, also destroyed ones.
 type Summary struct {
 	since   time.Time
+	now     time.Time // of the last row
 	uses    map[use]*useCount
-	secrets map[secretName]*secretUse // those that exist
-	refused map[string]int            // caller to paths that were only refused to it
+	secrets map[secretName]*secretHistory // those that were ever put
+	refused map[string]int                // caller to paths that were only refused to it
 }
 
 type secretName struct {
@@ -40,11 +40,6 @@ type useCount struct {
 	before   bool      // it used it before the period
 }
 
-type secretUse struct {
-	Put  time.Time  `json:"put"`
-	Last *time.Time `json:"last_use,omitempty"`
-}
-
 // A caller can ask for any number of paths that don't exist. The summary names this many, and counts the others in one line.
 // It always names a canary, of which there are only as many as provisioners put.
 const (
@@ -54,39 +49,31 @@ const (
 
 // NewSummary begins a summary of the time from since on. Rows of before tell what is new then.
 func NewSummary(since time.Time) *Summary {
-	return &Summary{since, map[use]*useCount{}, map[secretName]*secretUse{}, map[string]int{}}
+	return &Summary{since: since, uses: map[use]*useCount{}, secrets: map[secretName]*secretHistory{}, refused: map[string]int{}}
 }
 
 // Add counts the next row.
 func (s *Summary) Add(r *hexrv1.AuditRow) {
 	at, secret := r.GetTime().AsTime(), secretName{r.GetScope(), r.GetPath()}
 	granted := r.GetOutcome() == audit.Granted.String()
-	switch r.GetOperation() {
-	case audit.OpGet.String(), audit.OpUse.String(), audit.OpIssueToken.String():
+	s.now = at
+	switch op := r.GetOperation(); {
+	case op == audit.OpGet.String(), op == audit.OpUse.String(), op == audit.OpIssueToken.String():
 		s.used(r, secret, at, granted)
-		return
-	case audit.OpPut.String(), audit.OpUndelete.String():
-		switch {
-		case !granted:
-		case slices.Contains(strings.Split(r.GetDetail(), ", "), audit.DetailCanary), strings.Contains(r.GetDetail(), audit.DetailEnds):
-			delete(s.secrets, secret) // nobody is to use it, or it goes by itself
-		case s.secrets[secret] == nil:
-			s.secrets[secret] = &secretUse{Put: at}
+	case granted:
+		if op == audit.OpPut.String() && s.secrets[secret] == nil {
+			s.secrets[secret] = &secretHistory{secretUse: secretUse{Put: at}}
 		}
-	case audit.OpDelete.String():
-		if granted {
-			delete(s.secrets, secret)
+		if known := s.secrets[secret]; known != nil {
+			known.change(r)
 		}
-	case audit.OpDestroy.String():
-		if granted && r.GetVersion() == 0 { // all versions
-			delete(s.secrets, secret)
-		}
-	}
-	switch r.GetOutcome() {
-	case audit.Denied.String(), audit.Blocked.String(), audit.Shadowed.String(), audit.Quota.String():
+	case slices.Contains(refusals, r.GetOutcome()):
 		s.used(r, secret, at, false)
 	}
 }
+
+// refusals are the outcomes that count against a caller in any operation.
+var refusals = []string{audit.Denied.String(), audit.Blocked.String(), audit.Shadowed.String(), audit.Quota.String(), audit.Brokered.String()}
 
 // used counts a use, or an attempt that was refused.
 func (s *Summary) used(r *hexrv1.AuditRow, secret secretName, at time.Time, granted bool) {
@@ -159,12 +146,15 @@ func (s *Summary) Used() []UsedSecret {
 func (s *Summary) Unused() (unused []UnusedSecret, of int) {
 	unused = []UnusedSecret{}
 	for name, secret := range s.secrets {
-		if secret.Last == nil || secret.Last.Before(s.since) {
-			unused = append(unused, UnusedSecret{name, *secret})
+		if !secret.usable(s.now) {
+			continue
+		}
+		if of++; secret.Last == nil || secret.Last.Before(s.since) {
+			unused = append(unused, UnusedSecret{name, secret.secretUse})
 		}
 	}
 	slices.SortFunc(unused, func(a, b UnusedSecret) int { return a.compare(b.secretName) })
-	return unused, len(s.secrets)
+	return unused, of
 }
 
 func (n secretName) compare(o secretName) int {

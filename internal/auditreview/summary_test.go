@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/protobuf/types/known/timestamppb"
+
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 )
 
@@ -14,6 +16,18 @@ func TestCanariesAreNotUnused(t *testing.T) {
 		s.Add(&hexrv1.AuditRow{Operation: "put", Outcome: "granted", Path: "k", Detail: detail})
 		if unused, _ := s.Unused(); len(unused) != want {
 			t.Errorf("%q: %d unused secrets, want %d", detail, len(unused), want)
+		}
+	}
+}
+
+// TestExpiredIsNotUnused: a value that expires is listed until the rows have reached its end.
+func TestExpiredIsNotUnused(t *testing.T) {
+	s, put := NewSummary(time.Time{}), time.Now()
+	s.Add(&hexrv1.AuditRow{Operation: "put", Outcome: "granted", Path: "k", Detail: "approves request 7, destroyed after 1h0m0s", Time: timestamppb.New(put)})
+	for i, want := range []int{1, 0} {
+		s.Add(&hexrv1.AuditRow{Operation: "list", Outcome: "granted", Time: timestamppb.New(put.Add(time.Duration(59+i) * time.Minute))})
+		if unused, _ := s.Unused(); len(unused) != want {
+			t.Errorf("after %d minutes: %d unused secrets, want %d", 59+i, len(unused), want)
 		}
 	}
 }
