@@ -25,7 +25,7 @@ from hexr.testing import DevCluster
 @pytest.fixture
 def calls(monkeypatch: pytest.MonkeyPatch) -> list[str]:
     """The calls that are made, by clients that wait for their watch however long the machine needs."""
-    monkeypatch.setattr("hexr._fresh._BEGIN", 60.0)
+    monkeypatch.setattr("hexr._cache_watcher._BEGIN", 60.0)
     monkeypatch.setattr("hexr._cache.SILENCE", 60.0)
     seen: list[str] = []
     sync, asynchronous = Transport.call, AsyncTransport.call
@@ -73,7 +73,7 @@ def test_a_get_after_a_change_sees_it(become: Callable[..., str], agent: str, mo
     with VaultClient(cache_ttl=600) as vault, VaultClient() as writer:
         writer.put("K", "first")
         assert vault.get("K") == "first"
-        monkeypatch.setattr("hexr._fresh._Run._tell", lambda *_: (vault._cache.heard(), True)[1])
+        monkeypatch.setattr("hexr._cache_watcher._Run._tell", lambda *_: (vault._cache.heard(), True)[1])
         writer.put("K", "second")
         with vault.watch(path="K") as changes:
             assert vault.get("K") == "second"
@@ -96,7 +96,7 @@ def test_waiting_for_another_fetch_counts_for_the_timeout(
 
     with VaultClient(cache_ttl=30, timeout=0.5) as client, ThreadPoolExecutor(1) as pool:
         monkeypatch.setattr(Transport, "call", hang)
-        monkeypatch.setattr(client._fresh, "ready", lambda: True)
+        monkeypatch.setattr(client._watcher, "ready", lambda: True)
         pool.submit(client.get, "K")
         assert begun.wait(60)
         with pytest.raises(UnavailableError, match="were fetching this secret"):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import functools
 import inspect
 from typing import Any
 
@@ -11,6 +12,7 @@ import pytest
 from hexr import (
     HexrError,
     NotFoundError,
+    Secret,
     VaultClient,
     _default,
 )
@@ -104,3 +106,11 @@ def test_errors_have_one_base() -> None:
 
     kinds = [getattr(errors, name) for name in errors.__all__]
     assert all(issubclass(kind, HexrError) for kind in kinds)
+
+
+def test_any_callable_gets_the_type_that_it_asks_for(vault: VaultClient) -> None:
+    def kind(prefix: str, key: Secret) -> str:
+        return prefix + type(key).__name__
+
+    vault.put("K", "v")
+    assert inject_secrets(key="K")(functools.partial(kind, "a "))() == "a Secret"

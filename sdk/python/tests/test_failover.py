@@ -24,7 +24,7 @@ from hexr import (
     VaultClient,
     _config,
 )
-from hexr._wire import ends
+from hexr._wire import try_deadline
 from hexr.testing import DevCluster
 
 from . import tlsserver
@@ -289,7 +289,7 @@ def test_a_try_that_ends_without_a_handshake(
     connect_tcp, connect_tcp_async = httpcore.SyncBackend.connect_tcp, httpcore.AnyIOBackend.connect_tcp
 
     def left() -> float:
-        return max(0.0, ends.get() - time.monotonic()) + 0.01
+        return max(0.0, try_deadline.get() - time.monotonic()) + 0.01
 
     def connect(*args: Any, **kwargs: Any) -> httpcore.NetworkStream:
         stream = connect_tcp(*args, **kwargs)

@@ -214,6 +214,12 @@ def test_keys_are_not_sent_in_clear(keys: None, url: str) -> None:
         hexr_llm(provider="openai", model="m", prompt="p", base_url=url)
 
 
+def test_a_key_with_a_line_break_is_not_blamed_on_the_network(keys: None, server: Provider) -> None:
+    functions.put("pasted", "sk-pasted\n")
+    with pytest.raises(InvalidRequestError, match="line break"):
+        hexr_llm(provider="openai", model="m", prompt="p", secret="pasted", base_url=server.url)
+
+
 def test_wrong_arguments(keys: None, server: Provider) -> None:
     for wrong in ({"provider": "other"}, {"model": None}, {"prompt": None}):
         with pytest.raises(InvalidRequestError):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import os
 from collections.abc import Callable
 
 import pytest
@@ -17,6 +18,7 @@ from hexr import (
 from hexr import vault as functions
 from hexr.vault import Rotated, Rotator, generators
 
+from .test_processes import in_child
 from .test_rotation import SENTINEL, eventually
 
 
@@ -87,6 +89,20 @@ def test_a_provisioner_runs_a_rotator(vault: VaultClient, become: Callable[..., 
     with VaultClient() as provisioner, Rotator(provisioner, scope=scope, on_rotate=done.append).add("K", generators.key()):
         eventually(lambda: bool(done))
     assert done[0].scope == scope
+
+
+def test_the_rotator_finishes_what_is_no_longer_due(vault: VaultClient) -> None:
+    """The service may have the staged value already."""
+    vault.put("K", "old", rotation="1s")
+    vault.put("then", "old", rotation="1s")
+    eventually(lambda: vault.list(overdue=True) == ["K", "then"])
+    in_child(lambda: vault.rotate("K", lambda: "left", lambda _: os._exit(0), lease=3))
+
+    def calm(_: Secret) -> None:  # by now the rotator has found both due
+        vault.set_rotation("K", "90d")
+
+    with Rotator(vault).add("then", generators.key(), calm).add("K", generators.key()):
+        eventually(lambda: vault.get("K") == "left")
 
 
 def test_the_rotator_awaits_its_callbacks(vault: VaultClient) -> None:

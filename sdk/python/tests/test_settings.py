@@ -33,6 +33,11 @@ def test_fields_come_from_the_vault(vault: VaultClient) -> None:
     assert (Settings().port, Settings(port=2).port) == (5432, 2)
 
 
+def test_a_field_that_is_passed_needs_no_secret(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("hexr.settings.client", None)  # nor a cluster
+    assert Settings(api_key="mine", port=2).api_key.get_secret_value() == "mine"
+
+
 def test_errors_show_no_value(vault: VaultClient) -> None:
     class Incomplete(Settings):
         raw: SecretBytes = Field(json_schema_extra={"hexr": "api-keys/openai"})

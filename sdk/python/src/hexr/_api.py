@@ -161,7 +161,7 @@ def encode(value: object) -> bytes:
             return value.encode()
         except UnicodeEncodeError:
             pass  # its text would quote the value
-        raise InvalidRequestError("UTF-8 can't hold this str, since it has a lone surrogate: pass bytes")
+        raise InvalidRequestError("UTF-8 can't hold this value, since it has a lone surrogate: pass bytes")
     if isinstance(value, (bytes, bytearray)):
         return bytes(value)
     raise InvalidRequestError(f"a value is bytes or a str, and this is a {type(value).__name__}: put_json takes other types")

@@ -39,8 +39,8 @@ def declare(tenant: str | None = None) -> Declared:
     """Who a client says that it is: the running agent, narrowed by what else is said."""
     agent = current()
     if agent is None:
-        return Declared.of(tenant)
-    return Declared.of(tenant or agent.tenant, agent.name, agent.role)
+        return Declared.with_defaults(tenant)
+    return Declared.with_defaults(tenant or agent.tenant, agent.name, agent.role)
 
 
 def is_here(agent: Agent) -> bool:

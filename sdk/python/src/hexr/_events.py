@@ -84,7 +84,7 @@ class WatchState:
     def restart(self) -> None:
         """What came and was not shown yet is asked for again."""
         self._rest = b""
-        self._came: deque[Change | HexrError] = deque()
+        self._received: deque[Change | HexrError] = deque()
 
     def request(self) -> tuple[Request[None], Address]:
         """What to ask, and which node."""
@@ -103,13 +103,13 @@ class WatchState:
         if len(self._rest) > _MAX_EVENT:
             return UnavailableError("a node sent no events", code="UNAVAILABLE")
         for block in blocks:
-            self._came.append(_event(block))
+            self._received.append(_event(block))
         return None
 
     def take(self) -> Change | HexrError | None:
         """What is to be shown next; an error ends the node's stream."""
-        while self._came:
-            event = self._came.popleft()
+        while self._received:
+            event = self._received.popleft()
             if isinstance(event, HexrError):
                 return event
             moved = self.begun and not self._heard  # a bookmark that says so is no news

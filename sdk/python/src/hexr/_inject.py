@@ -76,7 +76,7 @@ class _Injection:
         self.visible = whole.replace(parameters=[p for p in whole.parameters.values() if p.name not in paths])
         self.by_position = positional
         self.brokered = {path: Secret(path, text) for path in paths.values() if (text := placeholder(path))}
-        self.kinds = {name: _kind(function, name) for name in paths}
+        self.kinds = {name: _kind(function, whole.parameters.get(name)) for name in paths}
 
     def bind(self, given: Call) -> Call:
         """The call with its arguments by name: secrets may stand between. TypeError where they don't fit."""
@@ -130,12 +130,12 @@ class _Injection:
         return cast(Callable[..., Any], wrapper)
 
 
-def _kind(function: Callable[..., Any], name: str) -> Callable[[Secret], Any]:
+def _kind(function: Callable[..., Any], parameter: inspect.Parameter | None) -> Callable[[Secret], Any]:
     """What a secret becomes for that parameter."""
-    annotation = getattr(function, "__annotations__", {}).get(name)
-    alone = types.SimpleNamespace(__annotations__={name: annotation})  # another parameter's may not resolve
+    annotation = parameter and parameter.annotation
+    alone = types.SimpleNamespace(__annotations__={"it": annotation})  # another parameter's may not resolve
     with contextlib.suppress(Exception):  # a name that only a type checker knows: the text has to do
-        annotation = typing.get_type_hints(alone, getattr(inspect.unwrap(function), "__globals__", {}))[name]
+        annotation = typing.get_type_hints(alone, getattr(inspect.unwrap(function), "__globals__", {}))["it"]
     words = re.findall(r"\w+", str(annotation))
     return _whole if "Secret" in words else Secret.reveal_bytes if "bytes" in words else Secret.reveal
 

@@ -84,7 +84,7 @@ class Tries:
         self.deadline = time.monotonic() + (min(timeout, RETRY_FOR) if mutation else timeout)
         self._quorum_wait = quorum_wait
         self._failed = 0
-        self._nodes_left = 0
+        self._moves = 0  # from one node to the next
         self._tried_given = False  # the addresses that members advertise may be closed to this process
         self._met_node = False  # then the trust bundle is right, whatever other addresses show
         self.begin()
@@ -108,29 +108,41 @@ class Tries:
             if type(err) is HexrError:  # such as INTERNAL; after a refusal such as NotFoundError the node works
                 self._nodes.failed(self.node)
             raise self._last(err)
-        # A node that lost its leader meanwhile is there, and knows the next one; who comes
-        # after it may be the node that was lost.
-        self._stayed = err.reason == UNKNOWN and not self._stayed
-        if not self._stayed:
-            self._nodes.failed(self.node)
-            self.node = self._nodes.addresses[0]
-            self._nodes_left += 1
-        nodes = len(self._nodes.addresses)
         self._met_node = self._met_node or err.reason not in (NOT_A_NODE, NOT_REACHED)
-        everywhere = err.reason == NOT_A_NODE and not self._met_node and self._failed > nodes
-        # A node that is cut off says the same as one of a cluster without a quorum. So it takes most nodes to tell.
-        no_quorum = err.reason in ("NO_LEADER", NOT_REACHED) and self._nodes_left > nodes // 2
-        no_quorum = no_quorum and (self._tried_given or self._no_leader is not None)
-        if everywhere or (no_quorum and time.monotonic() >= self._no_quorum_after):
+        self._choose_node(err)
+        if self._is_hopeless(err):
             raise self._last(err)
-        pause = 0.0
-        if self._failed >= nodes:  # the others first, at once
-            pause = min(_MAX_PAUSE, _FIRST_PAUSE * 2.0 ** min(self._failed - nodes, 10)) * random.uniform(0.5, 1.5)
+        pause = self._backoff()
         left = self.deadline - time.monotonic() - pause
         turn = self._budget.take(left)
         if turn >= left:
             raise self._last(err)
         return pause + turn
+
+    def _choose_node(self, err: HexrError) -> None:
+        """Moves on to the next node. A node that lost its leader during the call gets one more try: it is alive and will know
+        the new leader, while the next node may be the lost one."""
+        self._stayed = err.reason == UNKNOWN and not self._stayed
+        if not self._stayed:
+            self._nodes.failed(self.node)
+            self.node = self._nodes.addresses[0]
+            self._moves += 1
+
+    def _is_hopeless(self, err: HexrError) -> bool:
+        """Whether to give up before the deadline: no address is a node's, or the cluster has no quorum."""
+        nodes = len(self._nodes.addresses)
+        if err.reason == NOT_A_NODE:
+            return not self._met_node and self._failed > nodes
+        # A node that is cut off says the same as one of a cluster without a quorum. So it takes most nodes to tell.
+        most_failed = err.reason in ("NO_LEADER", NOT_REACHED) and self._moves > nodes // 2
+        return (
+            most_failed and (self._tried_given or self._no_leader is not None) and time.monotonic() >= self._no_quorum_after
+        )
+
+    def _backoff(self) -> float:
+        """No pause until each node had its try."""
+        beyond = self._failed - len(self._nodes.addresses)
+        return 0.0 if beyond < 0 else min(_MAX_PAUSE, _FIRST_PAUSE * 2.0 ** min(beyond, 10)) * random.uniform(0.5, 1.5)
 
     def _last(self, err: HexrError) -> HexrError:
         """The error of the call, whose last try ended with err."""

@@ -110,6 +110,8 @@ class Plan:
 def generated(path: str, value: object) -> Secret | HexrError:
     """What a generator made, in a wrapper that no traceback shows. An error is returned: the
     frames of what is raised here would hold the value."""
+    if not isinstance(value, (str, bytes, bytearray)):
+        return InvalidRequestError(f"a generator returns bytes or a str, and this one a {type(value).__name__}", path=path)
     try:
         raw = _api.encode(value)
     except HexrError as err:
@@ -120,7 +122,7 @@ def generated(path: str, value: object) -> Secret | HexrError:
 def rejected(err: Exception, path: str) -> VerifyError:
     """Says that the test failed, and not what it said, which may quote the value."""
     kind = type(err).__name__
-    return VerifyError(f"the new version did not pass its test ({kind}): it was discarded", path=path, kind=kind)
+    return VerifyError(f"the new version did not pass its test ({kind}): the old one stays", path=path, kind=kind)
 
 
 def unless_false(verdict: object, path: str) -> VerifyError | None:

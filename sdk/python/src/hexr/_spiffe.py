@@ -68,7 +68,7 @@ class Declared:
     spiffe_id: str = ""  # exactly this one, whatever it is taken for
 
     @classmethod
-    def of(cls, tenant: str | None, agent: str | None = None, process: str | None = None) -> Declared:
+    def with_defaults(cls, tenant: str | None, agent: str | None = None, process: str | None = None) -> Declared:
         """Takes HEXR_TENANT and HEXR_AGENT_NAME where the program does not say. They only
         narrow: an SVID decides who the process is."""
         return cls(

@@ -4,6 +4,7 @@ fails."""
 from __future__ import annotations
 
 import contextlib
+import threading
 import time
 import weakref
 from collections.abc import Generator
@@ -20,7 +21,7 @@ from ._probe import Probes
 from ._retry import Budget, Nodes, Tries
 from ._spiffe import Declared, is_node
 from ._tls import peer_ids
-from .errors import HexrError, IdentityError, UnavailableError
+from .errors import HexrError, IdentityError, InvalidRequestError, UnavailableError
 
 T = TypeVar("T")
 
@@ -32,14 +33,14 @@ _TIMEOUT = 30.0  # of a call, where the caller says nothing
 _QUORUM_WAIT = 2.5  # and of that while no node leads; each node waits for a leader itself, for two seconds
 _AGENT = f"hexrd-python/{__version__}".encode()
 
-# When the current try ends: httpcore knows limits for each step alone.
-ends: ContextVar[float] = ContextVar("hexr_ends")
+# When the current try try_deadline: httpcore knows limits for each step alone.
+try_deadline: ContextVar[float] = ContextVar("hexr_try_deadline")
 
 # Reasons for which the SVID, or what it was taken for, may be old.
 _IDENTITY = (NOT_A_NODE, "SVID_EXPIRED", "UNKNOWN_IDENTITY", "IDENTITY_CHANGED")
 
 # The node whose answer is waited for; None where its silence says nothing.
-asked: ContextVar[Address | None] = ContextVar("hexr_asked", default=None)
+awaited_node: ContextVar[Address | None] = ContextVar("hexr_awaited_node", default=None)
 
 
 class NotANode(httpcore.ConnectError):
@@ -50,17 +51,17 @@ class NotANode(httpcore.ConnectError):
 def until(end: float, node: Address | None = None) -> Generator[None]:
     """A try that ends then, or with the one that it is a part of; where it asks a node, it leaves
     one that hangs earlier."""
-    was_end, was_asked = ends.set(min(end, ends.get(end))), asked.set(node)
+    was_end, was_node = try_deadline.set(min(end, try_deadline.get(end))), awaited_node.set(node)
     try:
         yield
     finally:
-        ends.reset(was_end)
-        asked.reset(was_asked)
+        try_deadline.reset(was_end)
+        awaited_node.reset(was_node)
 
 
 def remaining(timeout: float | None, late: type[httpcore.TimeoutException] = httpcore.ReadTimeout) -> float:
     """The step's timeout, cut at the end of the try. A try that is over raises."""
-    left = ends.get() - time.monotonic()
+    left = try_deadline.get() - time.monotonic()
     if left <= 0:
         raise late
     return left if timeout is None else min(timeout, left)
@@ -74,7 +75,7 @@ def check_node(stream: Any, svid: Svid) -> None:
 
 
 def end_of_try(deadline: float) -> float:
-    """When the next try ends: a node that hangs is left early."""
+    """When the next try try_deadline: a node that hangs is left early."""
     return min(deadline, time.monotonic() + _EXCHANGE)
 
 
@@ -88,6 +89,8 @@ class BaseTransport:
     parent's connections."""
 
     def __init__(self, addresses: tuple[Address, ...], declared: Declared, timeout: float | None) -> None:
+        if timeout is not None and not (isinstance(timeout, (int, float)) and 0 < timeout <= threading.TIMEOUT_MAX):  # pyright: ignore[reportUnnecessaryIsInstance]
+            raise InvalidRequestError("timeout is a finite number of seconds above 0, or None for the default")
         self.declared, self.timeout = declared, timeout
         self.nodes = Nodes(addresses)
         self.budget = Budget()

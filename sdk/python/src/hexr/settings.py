@@ -33,7 +33,7 @@ class _Unquoted(str):
 class HexrSettingsSource(PydanticBaseSettingsSource):
     """Fills the fields whose ``json_schema_extra`` has ``hexr``: a secret's path. They come in
     one round trip. A required one that can't be had is a BatchError that names all of them; one
-    with a default may be missing. For a key that only brokers use, the field gets its placeholder."""
+    with a default may be missing. It fills only fields of the class itself, with text. For a key that only brokers use, the field gets its placeholder."""
 
     def __init__(self, settings_cls: type[BaseSettings], vault: VaultClient | None = None) -> None:
         super().__init__(settings_cls)
@@ -45,18 +45,22 @@ class HexrSettingsSource(PydanticBaseSettingsSource):
         return path, field_name, False
 
     def __call__(self) -> dict[str, Any]:
+        found: dict[str, Any] = {}
         paths: dict[str, str] = {}
         keys: dict[str, str] = {}
-        brokered: dict[str, str] = {}
         for name, field in self.settings_cls.model_fields.items():
             path, _, _ = self.get_field_value(field, name)
-            if path and (text := placeholder(str(path))):
-                brokered[self._key(name, field)] = text
-            elif path:
-                paths[name], keys[name] = str(path), self._key(name, field)
-        required = {path for name, path in paths.items() if self.settings_cls.model_fields[name].is_required()}
-        secrets = (self._vault or client()).get_secrets(paths.values(), optional=set(paths.values()) - required)
-        return brokered | {keys[name]: self._value(name, secrets[path]) for name, path in paths.items() if path in secrets}
+            if not path or (key := self._key(name, field)) in self.current_state:  # an earlier source wins anyway
+                continue
+            if text := placeholder(str(path)):
+                found[key] = text
+            else:
+                paths[name], keys[name] = str(path), key
+        if paths:
+            required = [path for name, path in paths.items() if self.settings_cls.model_fields[name].is_required()]
+            secrets = (self._vault or client()).get_secrets(required, optional=set(paths.values()) - set(required))
+            found |= {keys[name]: self._value(name, secrets[path]) for name, path in paths.items() if path in secrets}
+        return found
 
     def _value(self, name: str, secret: Secret) -> SecretStr | str:
         """Only a SecretStr is hidden in an error's json(), too, but fields of other types refuse one."""

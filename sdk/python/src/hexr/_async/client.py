@@ -14,8 +14,8 @@ from typing import Any, Literal, TypeVar, overload
 from .. import _api, _config, _context, _events, _identity, _rotation, _secret_request, _startup, _tasks
 from .._api import Duration, Request, Version
 from .._cache import Cache
+from .._cache_watcher import CacheWatcher, watching
 from .._cloud.role import CloudToken, issue
-from .._fresh import Freshener, watching
 from .._rotation import AsyncGenerate, AsyncVerify, Plan, Rotated
 from .._secret import Secret
 from .._secret_request import SecretRequest
@@ -61,7 +61,7 @@ class AsyncVaultClient:
         self._transport = AsyncTransport(_config.addresses(base_url), self._declared, timeout)
         self._cache = Cache(cache_ttl, partial(_tasks.Semaphore, 1))
         shared = self._transport
-        self._fresh = Freshener(self._cache, watching(shared.nodes.addresses, self._declared, shared.timeout))
+        self._watcher = CacheWatcher(self._cache, watching(shared.nodes.addresses, self._declared, shared.timeout))
         self._watches: weakref.WeakSet[AsyncWatch] = weakref.WeakSet()
         _tasks.when_collected(self, self._transport.close)
 
@@ -110,8 +110,8 @@ class AsyncVaultClient:
         request = _api.get(path, scope, version)
         if self._cache.ttl <= 0:
             return await self._transport.call(request)
-        if not self._fresh.ready():
-            await _tasks.in_thread(self._fresh.begin)
+        if not self._watcher.ready():
+            await _tasks.in_thread(self._watcher.begin)
         key = (path, scope, version)
         if (secret := self._cache.get(key)) is not None:
             return secret
@@ -346,7 +346,7 @@ class AsyncVaultClient:
         for watch in list(self._watches):
             await watch.close()
         with _tasks.shielded():
-            await _tasks.in_thread(self._fresh.close)
+            await _tasks.in_thread(self._watcher.close)
         await self._transport.close()
 
     async def _change(self, path: str, request: Request[T] | HexrError) -> T:

@@ -128,10 +128,16 @@ async def _key(asked: Question, vault: AsyncVaultClient | None) -> dict[str, str
         return {"api_key": asked.placeholder}
     vault = vault or async_client()
     try:
-        return {"api_key": await vault.get(asked.secret)}
+        key = await vault.get(asked.secret)
     except HexrError as err:
         if err.reason != "CLOUD_ROLE":
             raise
+    else:
+        if key.isascii() and key.isprintable() and key == key.strip():
+            return {"api_key": key}
+        raise InvalidRequestError(
+            "no header can hold this key: put it without a line break or spaces around it", path=asked.secret
+        )
     url, body = asked.provider.exchange(await vault.cloud_token(asked.secret), asked.base_url)
     async with _http(asked, url) as http:  # the library's own exchange would heed the environment
         answer = await http.post(url, json=body, timeout=asked.timeout)

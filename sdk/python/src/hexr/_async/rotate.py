@@ -15,11 +15,11 @@ from .transport import AsyncTransport
 async def rotate(
     transport: AsyncTransport, plan: Plan, generate: AsyncGenerate, verify: AsyncVerify | None, overdue: bool = False
 ) -> Rotated:
-    """A whole rotation; with overdue NotDue where the secret is not that any more, once the
-    lease is held."""
+    """A whole rotation; with ``overdue``, it raises NotDue if the secret is no longer overdue once the lease is held.
+    It finishes an interrupted rotation even then: the service may already have the staged value."""
     plan.begun(await transport.call(plan.begin()))
     try:
-        if overdue and not await transport.call(plan.overdue()):
+        if overdue and not plan.resumed and not await transport.call(plan.overdue()):
             raise NotDue
         lease = _Lease(transport, plan)
         async with _tasks.Background(lease.renew):

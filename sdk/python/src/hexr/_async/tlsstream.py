@@ -22,8 +22,8 @@ class AsyncTlsStream(httpcore.AsyncNetworkStream):
 
     def __init__(self, inner: httpcore.AsyncNetworkStream, context: ssl.SSLContext) -> None:
         self._inner = inner
-        self._came, self._goes = ssl.MemoryBIO(), ssl.MemoryBIO()
-        self._tls = context.wrap_bio(self._came, self._goes)
+        self._incoming, self._outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
+        self._tls = context.wrap_bio(self._incoming, self._outgoing)
 
     async def handshake(self, timeout: float | None) -> None:
         try:
@@ -44,16 +44,16 @@ class AsyncTlsStream(httpcore.AsyncNetworkStream):
                 await self._send(timeout)
                 data = await self._inner.read(_RECORD, timeout)
                 if data:
-                    self._came.write(data)
+                    self._incoming.write(data)
                 else:
-                    self._came.write_eof()
+                    self._incoming.write_eof()
             else:
                 await self._send(timeout)
                 return result
 
     async def _send(self, timeout: float | None) -> None:
-        if self._goes.pending:
-            await self._inner.write(self._goes.read(), timeout)
+        if self._outgoing.pending:
+            await self._inner.write(self._outgoing.read(), timeout)
 
     async def read(self, max_bytes: int, timeout: float | None = None) -> bytes:
         try:

@@ -21,7 +21,7 @@ from .._wire import (
     CONNECTIONS,
     MAX_ANSWER,
     BaseTransport,
-    asked,
+    awaited_node,
     busy,
     check_node,
     end_of_try,
@@ -216,14 +216,14 @@ class _Stream(httpcore.AsyncNetworkStream):
         transport.track(inner.get_extra_info("socket"))
 
     async def read(self, max_bytes: int, timeout: float | None = None) -> bytes:
-        node = asked.get()
+        node = awaited_node.get()
         if node is not None:
-            early = await self._hear(max_bytes, node)
+            early = await self._read_or_probe(max_bytes, node)
             if early is not None:
                 return early
         return await self._inner.read(max_bytes, remaining(timeout))
 
-    async def _hear(self, max_bytes: int, node: Address) -> bytes | None:
+    async def _read_or_probe(self, max_bytes: int, node: Address) -> bytes | None:
         """What a node says at once; None where it lives and takes its time. Raises where it hangs."""
         with contextlib.suppress(httpcore.ReadTimeout):
             return await self._inner.read(max_bytes, remaining(PROBE_AFTER))

@@ -15,8 +15,8 @@ from typing import Any, Literal, TypeVar, overload
 from .. import _api, _config, _context, _events, _identity, _rotation, _secret_request, _startup, _threads
 from .._api import Duration, Request, Version
 from .._cache import Cache
+from .._cache_watcher import CacheWatcher, watching
 from .._cloud.role import CloudToken, issue
-from .._fresh import Freshener, watching
 from .._rotation import Generate, Verify, Plan, Rotated
 from .._secret import Secret
 from .._secret_request import SecretRequest
@@ -62,7 +62,7 @@ class VaultClient:
         self._transport = Transport(_config.addresses(base_url), self._declared, timeout)
         self._cache = Cache(cache_ttl, partial(_threads.Semaphore, 1))
         shared = self._transport
-        self._fresh = Freshener(self._cache, watching(shared.nodes.addresses, self._declared, shared.timeout))
+        self._watcher = CacheWatcher(self._cache, watching(shared.nodes.addresses, self._declared, shared.timeout))
         self._watches: weakref.WeakSet[Watch] = weakref.WeakSet()
         _threads.when_collected(self, self._transport.close)
 
@@ -111,8 +111,8 @@ class VaultClient:
         request = _api.get(path, scope, version)
         if self._cache.ttl <= 0:
             return self._transport.call(request)
-        if not self._fresh.ready():
-            _threads.in_thread(self._fresh.begin)
+        if not self._watcher.ready():
+            _threads.in_thread(self._watcher.begin)
         key = (path, scope, version)
         if (secret := self._cache.get(key)) is not None:
             return secret
@@ -347,7 +347,7 @@ class VaultClient:
         for watch in list(self._watches):
             watch.close()
         with _threads.shielded():
-            _threads.in_thread(self._fresh.close)
+            _threads.in_thread(self._watcher.close)
         self._transport.close()
 
     def _change(self, path: str, request: Request[T] | HexrError) -> T:

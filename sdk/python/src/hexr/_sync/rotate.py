@@ -16,11 +16,11 @@ from .transport import Transport
 def rotate(
     transport: Transport, plan: Plan, generate: Generate, verify: Verify | None, overdue: bool = False
 ) -> Rotated:
-    """A whole rotation; with overdue NotDue where the secret is not that any more, once the
-    lease is held."""
+    """A whole rotation; with ``overdue``, it raises NotDue if the secret is no longer overdue once the lease is held.
+    It finishes an interrupted rotation even then: the service may already have the staged value."""
     plan.begun(transport.call(plan.begin()))
     try:
-        if overdue and not transport.call(plan.overdue()):
+        if overdue and not plan.resumed and not transport.call(plan.overdue()):
             raise NotDue
         lease = _Lease(transport, plan)
         with _threads.Background(lease.renew):

@@ -23,8 +23,8 @@ class TlsStream(httpcore.NetworkStream):
 
     def __init__(self, inner: httpcore.NetworkStream, context: ssl.SSLContext) -> None:
         self._inner = inner
-        self._came, self._goes = ssl.MemoryBIO(), ssl.MemoryBIO()
-        self._tls = context.wrap_bio(self._came, self._goes)
+        self._incoming, self._outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
+        self._tls = context.wrap_bio(self._incoming, self._outgoing)
 
     def handshake(self, timeout: float | None) -> None:
         try:
@@ -45,16 +45,16 @@ class TlsStream(httpcore.NetworkStream):
                 self._send(timeout)
                 data = self._inner.read(_RECORD, timeout)
                 if data:
-                    self._came.write(data)
+                    self._incoming.write(data)
                 else:
-                    self._came.write_eof()
+                    self._incoming.write_eof()
             else:
                 self._send(timeout)
                 return result
 
     def _send(self, timeout: float | None) -> None:
-        if self._goes.pending:
-            self._inner.write(self._goes.read(), timeout)
+        if self._outgoing.pending:
+            self._inner.write(self._outgoing.read(), timeout)
 
     def read(self, max_bytes: int, timeout: float | None = None) -> bytes:
         try:

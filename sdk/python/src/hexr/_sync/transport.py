@@ -22,7 +22,7 @@ from .._wire import (
     CONNECTIONS,
     MAX_ANSWER,
     BaseTransport,
-    asked,
+    awaited_node,
     busy,
     check_node,
     end_of_try,
@@ -217,14 +217,14 @@ class _Stream(httpcore.NetworkStream):
         transport.track(inner.get_extra_info("socket"))
 
     def read(self, max_bytes: int, timeout: float | None = None) -> bytes:
-        node = asked.get()
+        node = awaited_node.get()
         if node is not None:
-            early = self._hear(max_bytes, node)
+            early = self._read_or_probe(max_bytes, node)
             if early is not None:
                 return early
         return self._inner.read(max_bytes, remaining(timeout))
 
-    def _hear(self, max_bytes: int, node: Address) -> bytes | None:
+    def _read_or_probe(self, max_bytes: int, node: Address) -> bytes | None:
         """What a node says at once; None where it lives and takes its time. Raises where it hangs."""
         with contextlib.suppress(httpcore.ReadTimeout):
             return self._inner.read(max_bytes, remaining(PROBE_AFTER))

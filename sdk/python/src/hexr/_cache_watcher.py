@@ -21,7 +21,7 @@ _FIRST_PAUSE = 1.0
 _MAX_PAUSE = 60.0
 
 
-class Freshener:
+class CacheWatcher:
     """Runs the watch of a cache from the first read on, until it is closed or the cache is
     gone. Safe over threads; in a forked child it starts anew."""
 
