@@ -290,6 +290,20 @@ func TestSealedRows(t *testing.T) {
 	}
 }
 
+// TestOtherFilesStay: the archiver deletes only what it wrote.
+func TestOtherFilesStay(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	notes := filepath.Join(dir, progressFile+".md")
+	if err := os.WriteFile(notes, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	start(t).write(dir)
+	if _, err := os.Stat(notes); err != nil {
+		t.Error(err)
+	}
+}
+
 // TestOtherHistory: an archive takes no rows of another cluster.
 func TestOtherHistory(t *testing.T) {
 	t.Parallel()

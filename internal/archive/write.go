@@ -272,22 +272,22 @@ func (w *writer) put(ctx context.Context, name string, text []byte) error {
 	return nil
 }
 
-// tidy deletes partial tiles and bundles once the full ones are there. Partial ones that a killed run leaves behind do no harm.
+// tidy deletes the record of progress, and partial tiles and bundles once the full ones are there. Partial ones that a killed run
+// leaves behind do no harm.
 func (w *writer) tidy(ctx context.Context) error {
-	outdated := map[string]bool{progressFile: true}
+	outdated := []string{progressFile}
 	for _, p := range w.partials {
-		if p.tile.Width(w.tree.Size()) == audit.TileWidth {
-			outdated[fileName(p.folder, p.tile.Index, audit.TileWidth)+partial] = true
+		if p.tile.Width(w.tree.Size()) < audit.TileWidth {
+			continue
 		}
-	}
-	for prefix := range outdated {
-		files, err := w.folder.List(ctx, prefix)
-		if err == nil {
-			err = w.folder.Delete(ctx, files...)
-		}
+		files, err := w.folder.List(ctx, fileName(p.folder, p.tile.Index, audit.TileWidth)+partial)
 		if err != nil {
 			return fmt.Errorf("tidy the archive: %w", err)
 		}
+		outdated = append(outdated, files...)
+	}
+	if err := w.folder.Delete(ctx, outdated...); err != nil {
+		return fmt.Errorf("tidy the archive: %w", err)
 	}
 	return nil
 }

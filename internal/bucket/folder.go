@@ -18,7 +18,10 @@ import (
 	"github.com/hexrdev/hexrd/internal/durable"
 )
 
-const contentType = "application/octet-stream"
+const (
+	contentType  = "application/octet-stream"
+	maxSmallFile = 16 << 20 // of Get; a bundle of the longest audit rows takes less
+)
 
 // UnfinishedSuffix ends the name of the local file that a process leaves if it is killed during Upload.
 const UnfinishedSuffix = ".tmp"
@@ -104,7 +107,11 @@ func (f *Folder) Get(ctx context.Context, name string) ([]byte, error) {
 		return nil, err
 	}
 	defer func() { _ = r.Close() }()
-	return io.ReadAll(r)
+	data, err := io.ReadAll(io.LimitReader(r, maxSmallFile+1))
+	if len(data) > maxSmallFile {
+		return nil, fmt.Errorf("%s is larger than any that hexrd writes there", name)
+	}
+	return data, err
 }
 
 // HasLocalFile reports whether the folder is a local directory, and has a file of this name.

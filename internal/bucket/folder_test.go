@@ -6,6 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"net/http/httptest"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -35,6 +36,29 @@ func TestPlaces(t *testing.T) {
 		"gs":   "gs://backups/hexrd/?endpoint=" + google.URL + "/storage/v1/",
 	} {
 		t.Run(name, func(t *testing.T) { keepsFiles(t, place) })
+	}
+}
+
+// TestFileIsAPath: no part of a place after file: is dropped, which would store a backup where nobody looks for it.
+func TestFileIsAPath(t *testing.T) {
+	dir := t.TempDir()
+	t.Chdir(dir)
+	if err := os.Mkdir("backups", 0o700); err != nil {
+		t.Fatal(err)
+	}
+	for _, place := range []string{"file:backups/b", "file://" + dir + "/backups/b"} {
+		f, name, err := Open(t.Context(), place)
+		if err == nil {
+			err = errors.Join(f.Put(t.Context(), name, nil), f.Close(), os.Remove("backups/b"))
+		}
+		if err != nil {
+			t.Errorf("%s: %v", place, err)
+		}
+	}
+	for _, place := range []string{"file:", "file:typo/", "file://nas" + dir} {
+		if _, _, err := Open(t.Context(), place); err == nil {
+			t.Errorf("%s opens", place)
+		}
 	}
 }
 

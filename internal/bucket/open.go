@@ -21,23 +21,22 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Open opens the folder of a place, and returns the name of the file that the place names in it. A place is a path, or file:/PATH,
+// Open opens the folder of a place, and returns the name of the file that the place names in it. A place is a path, or file:PATH,
 // s3://BUCKET/NAME, gs://BUCKET/NAME or azblob://CONTAINER/NAME. The name is empty if the place is a folder itself: one that ends
 // in a slash, a whole bucket, or a local directory.
 func Open(ctx context.Context, place string) (f *Folder, name string, err error) {
-	scheme, _, isURL := strings.Cut(place, ":")
+	scheme, rest, isURL := strings.Cut(place, ":")
 	switch {
 	case !isURL || strings.Contains(scheme, "/"):
 		return openLocal(place)
-	case !slices.Contains([]string{"file", "s3", "gs", "azblob"}, scheme):
+	case scheme == "file":
+		return openLocal(rest)
+	case !slices.Contains([]string{"s3", "gs", "azblob"}, scheme):
 		return nil, "", fmt.Errorf("%s: names no kind of place: use a path, or file:, s3:, gs: or azblob: before one", scheme)
 	}
 	u, err := url.Parse(place)
 	if err != nil {
 		return nil, "", err
-	}
-	if scheme == "file" {
-		return openLocal(u.Path)
 	}
 	f = &Folder{}
 	f.prefix, name = path.Split(strings.TrimPrefix(u.Path, "/"))
@@ -70,6 +69,9 @@ func openRemote(ctx context.Context, u url.URL) (*blob.Bucket, error) {
 }
 
 func openLocal(file string) (*Folder, string, error) {
+	if file == "" {
+		return nil, "", errors.New("the path is empty: write . for this directory")
+	}
 	dir, name := filepath.Split(file)
 	if info, err := os.Stat(file); err == nil && info.IsDir() {
 		dir, name = file, ""
