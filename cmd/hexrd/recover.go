@@ -28,7 +28,7 @@ func newRecoverCommand() *cobra.Command {
 voters have lost their disks: with their disks they need no more than a start.
 
 Writes that only the lost nodes had are gone. The command shows what this node
-holds, asks the lost nodes at their last addresses, and refuses if one answers.
+holds, asks the lost nodes at their last addresses, and refuses if one has its disk.
 It takes the flags, the environment and the file of ` + "`hexrd start`" + `. A node that runs
 meanwhile closes its files for it, and starts again after it. Let the others join anew then:
 ` + "`hexrd token create NODE-ID --replace`" + `.
