@@ -113,6 +113,13 @@ func attackOwnKey(t *testing.T, s *stage) {
 	if seen := s.services.take()[0]; strings.Contains(fmt.Sprint(seen), own) || seen.URI != "/upload?page=1" || seen.Header.Get("X-Goog-Api-Key") != realKey {
 		t.Errorf("the service got %v", seen)
 	}
+	s.put(t, "maps", realKey, &hexrv1.Binding{Targets: []*hexrv1.Target{{Host: "translation.googleapis.com", Place: hexrv1.Place_QUERY, Name: "token"}}})
+	r = request(t, "GET", s.base+"/translation.googleapis.com/?TOKEN="+own, "")
+	r.Header.Set("Authorization", Placeholder("maps"))
+	got := send(t, r)
+	if seen := s.services.take(); len(seen) != 1 || strings.Contains(seen[0].URI, own) {
+		t.Errorf("a service that ignores the case of a field's name got %v: %s", seen, got.body)
+	}
 }
 
 func attackPaths(t *testing.T, s *stage) {

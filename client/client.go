@@ -177,12 +177,12 @@ func (c *Client) lostQuorum(last error, begin time.Time, nodesTried int) bool {
 func attempt[R any](
 	ctx context.Context, timeout time.Duration, to *node, do func(context.Context, grpc.ClientConnInterface) (R, error),
 ) (R, error) {
-	ctx, cancel := context.WithCancel(ctx)
+	try, cancel := context.WithCancel(ctx)
 	defer cancel()
 	late := time.AfterFunc(timeout, cancel)
-	resp, err := do(ctx, to)
+	resp, err := do(try, to)
 	err = fromStatus(err)
-	if !late.Stop() && errors.Is(err, context.Canceled) {
+	if !late.Stop() && ctx.Err() == nil && errors.Is(err, context.Canceled) {
 		err = fromStatus(status.FromContextError(context.DeadlineExceeded).Err())
 	}
 	return resp, err

@@ -36,10 +36,10 @@ func (e eraser) erase(ctx context.Context) {
 		return
 	}
 	if err := e.store.Erase(ctx); err != nil {
-		e.log.Warn("the store was not compacted after a destroy; it is tried again")
+		e.log.Warn("the store was not compacted after a destroy; it is tried again", "error", err)
 		return
 	}
 	if err := e.takeSnapshot(ctx); err != nil {
-		e.log.Info("no snapshot was taken after a destroy; the next one is")
+		e.log.Info("no snapshot was taken after a destroy; the next one is", "error", err)
 	}
 }

@@ -167,7 +167,7 @@ func (s *snapshots) release(id string) {
 func (s *snapshots) removeOld() {
 	metas, err := s.List()
 	if err != nil {
-		s.log.Warn("old snapshots were not removed: the list can't be read")
+		s.log.Warn("old snapshots were not removed: the list can't be read", "error", err)
 		return
 	}
 	s.mu.Lock()
@@ -180,7 +180,7 @@ func (s *snapshots) removeOld() {
 		if err := os.Rename(dir, dir+partSuffix); err == nil { // first: List must not see half of one
 			err = durable.RemoveAll(dir + partSuffix)
 			if err != nil {
-				s.log.Warn("an old snapshot was not removed")
+				s.log.Warn("an old snapshot was not removed", "error", err)
 			}
 		}
 	}

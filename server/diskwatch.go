@@ -59,7 +59,7 @@ func (d *diskWatch) run(ctx context.Context, st *status, transfer func(ctx conte
 			if verdict >= spaceLow && majority < verdict && roomiest != "" {
 				d.log.Warn("this node's disk has less room than others': it hands leadership on")
 				if err := transfer(ctx, roomiest); err != nil {
-					d.log.Warn("leadership did not move from a node whose disk is low; it is tried again")
+					d.log.Warn("leadership did not move from a node whose disk is low; it is tried again", "error", err)
 				}
 			}
 			// One follower's full disk costs the cluster that follower, not its writes.

@@ -51,6 +51,10 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 	var added, replaced, hidden, plain []string
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		value, before := values[name], kept.inherited[name]
+		if isOwnVariable(name) {
+			cfg.say("%s is left out, since it would lead the program away from the dev cluster", name)
+			continue
+		}
 		// Nobody can read a brokered key back. So a line that was blanked after the first import must not replace it.
 		if cmp.Or(before, kept.all[name].GetBinding()) != nil && (value == "" || strings.HasPrefix(value, hexrv1.PlaceholderMark)) {
 			cfg.say("%s stays as it was, since the file has no key for it", name)
@@ -79,7 +83,7 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 		if kept.all[name] == nil {
 			added = append(added, name)
 		} else if value == "" && old != "" {
-			cfg.say("%s is empty now, as in the file. `hexrd versions %[1]s` lists the values before", name)
+			cfg.say("%s is empty now, as in the file. `hexrd dev exec %s/%s -- hexrd versions %[1]s` lists the values before", name, id.Tenant, id.Agent)
 		} else if !readable || old != value { // it can't compare brokered keys
 			replaced = append(replaced, name)
 		}
@@ -102,6 +106,11 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 	}
 	cfg.say("now move %s to a safe place", cfg.Import)
 	return nil
+}
+
+// isOwnVariable reports whether a variable tells hexrd's clients where their cluster and identity are.
+func isOwnVariable(name string) bool {
+	return slices.Contains([]string{client.AddrEnv, client.SocketEnv, client.TrustDomainEnv, BrokerEnv, "HEXR_VAULT_URL"}, name)
 }
 
 // sayBrokered tells the user which of the imported variables are hidden, and where each of those can be sent. kept are
@@ -190,13 +199,13 @@ func (cfg *Config) offerImport(given map[string]string, secrets agentSecrets) {
 	agent := secrets.devAgent.Tenant + "/" + secrets.devAgent.Agent
 	importFor := "`hexrd run --as " + agent + " --import FILE -- true`" // without --as, `true` would be the directory's agent
 	if len(values) == 0 && len(secrets.all) == 0 {
-		cfg.say("this agent has no secrets yet: %s gives it some. An import without --as or @hexr_agent gave them to dev/DIRECTORY, "+
-			"named after the directory in which it ran: be that agent by --as, or in @hexr_agent if the program has that", importFor)
+		cfg.say("this agent has no secrets yet. If you imported yours in another directory, be its agent: say --as dev/DIRECTORY, "+
+			"or name it in your @hexr_agent. Otherwise %s gives this one some", importFor)
 	}
 	var missing, replaced []string
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		switch value := values[name]; {
-		case value == "" || value == cmp.Or(secrets.plain[name], given[name]):
+		case value == "" || isOwnVariable(name) || value == cmp.Or(secrets.plain[name], given[name]):
 		case secrets.all[name] == nil || secrets.all[name].GetDestroyed():
 			missing = append(missing, name)
 		default: // also a brokered key, which nobody can read to compare

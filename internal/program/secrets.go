@@ -38,7 +38,7 @@ func (cfg *Config) sayReplaced(name, value string) {
 	if set, isSet := os.LookupEnv(name); !isSet || set == value {
 		return
 	}
-	if strings.HasPrefix(value, broker.Placeholder("")) { // another key would still be sent to the broker
+	if strings.HasPrefix(value, hexrv1.PlaceholderMark) { // another key would still be sent to the broker
 		cfg.say("%s was set to something else, and the program uses hexrd's key. `hexrd run --import FILE -- true` changes that one", name)
 		return
 	}
