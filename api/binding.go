@@ -51,6 +51,6 @@ func targetInfo(t *fsmpb.Target) *hexrv1.Target {
 // The result goes into the log entry, because only the state machine knows for certain whether the secret is brokered.
 func sendable(value seal.Plaintext) bool {
 	v := value.Reveal()
-	return len(v) >= 8 && len(v) <= 8<<10 && v[0] != ' ' && v[len(v)-1] != ' ' && !bytes.HasPrefix(v, []byte(hexrv1.PlaceholderMark)) &&
+	return len(v) >= 8 && len(v) <= 8<<10 && v[0] != ' ' && v[len(v)-1] != ' ' && !bytes.Contains(v, []byte(hexrv1.PlaceholderMark)) &&
 		!bytes.ContainsFunc(v, func(r rune) bool { return r < ' ' || r > '~' })
 }

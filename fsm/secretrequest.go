@@ -39,17 +39,13 @@ func (x *access) requestSecret(op *fsmpb.RequestSecret) *fsmpb.Result {
 	x.scope, x.detail = ReadScopes(x.caller)[1].String(), op.GetReason()
 	hasSecret := found != nil && x.live(found)
 	all, open := secretRequests(x.t, x.caller.Tenant, x.st.Time), 0
-	var latest *fsmpb.SecretRequest
-	for _, q := range all {
-		if q.GetScope() == x.scope && q.GetPath() == op.GetPath() {
-			latest = q
+	for _, q := range slices.Backward(all) { // an open request comes before earlier answers
+		if q.GetScope() == x.scope && repeats(op, q, hasSecret) {
+			return requestResult(q)
 		}
 		if q.GetScope() == x.scope && isOpen(q) {
 			open++
 		}
-	}
-	if latest != nil && repeats(op, latest, hasSecret) {
-		return requestResult(latest)
 	}
 	if hasSecret {
 		return because(conflict(), fsmpb.Reason_REASON_HAS_SECRET)
@@ -68,13 +64,16 @@ func (x *access) requestSecret(op *fsmpb.RequestSecret) *fsmpb.Result {
 	return requestResult(q)
 }
 
-// repeats reports whether op repeats q, the agent's latest request for the path. Once q is answered, that takes the same reason: an
-// agent that polls gets the answer, and one with a new reason asks anew. An approval counts only while the secret is there.
+// repeats reports whether op is the agent's request q again. Once q is answered, that takes the same reason: an agent that polls
+// gets the answer, and one with a new reason asks anew. An approval counts only while the secret is there, and a denial while it isn't.
 func repeats(op *fsmpb.RequestSecret, q *fsmpb.SecretRequest, hasSecret bool) bool {
+	if q.GetPath() != op.GetPath() {
+		return false
+	}
 	if isOpen(q) {
 		return !hasSecret
 	}
-	return q.GetReason() == op.GetReason() && (hasSecret || q.GetState() == fsmpb.SecretRequest_STATE_DENIED)
+	return q.GetReason() == op.GetReason() && hasSecret == (q.GetState() == fsmpb.SecretRequest_STATE_APPROVED)
 }
 
 func requestResult(q *fsmpb.SecretRequest) *fsmpb.Result {

@@ -77,7 +77,11 @@ func TestDeniedRequest(t *testing.T) {
 	if again := b.One(mainID, ask("crm", "give me"), ok).GetSecretRequest(); again.GetId() != second.GetId() {
 		t.Errorf("an old denial hides the open request: %v", again)
 	}
-	b.One(provID, approve("crm", agentScope, "v", second.GetId()), ok)
+	b.One(provID, deny("crm", agentScope, second.GetId(), "no"), ok)
+	if again := b.One(mainID, ask("crm", "give me"), ok).GetSecretRequest(); again.GetId() != first.GetId() {
+		t.Errorf("a reason that was denied is heard again: %v", again)
+	}
+	b.One(provID, approve("crm", agentScope, "v", b.One(mainID, ask("crm", "please"), ok).GetSecretRequest().GetId()), ok)
 	b.One(mainID, ask("crm", "give me"), clash) // it has the secret, whatever was denied before
 }
 

@@ -35,7 +35,7 @@ before stays so, and its line names the hosts. On your own machine use
 			}
 			names := slices.Sorted(maps.Keys(values))
 			for _, name := range names {
-				if strings.HasPrefix(values[name], hexrv1.PlaceholderMark) {
+				if strings.Contains(values[name], hexrv1.PlaceholderMark) {
 					return usageError(fmt.Errorf("%s holds a placeholder of `hexrd run`, not a key: take the line out. Nothing was imported", name))
 				}
 			}

@@ -81,7 +81,7 @@ func TestRun(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.says(provisioner, exitUsage, "holds a placeholder", "import", env, "--tenant", "acme")
-	s.input("hexr~other").says(provisioner, exitFailed, "a placeholder", "put", "jira", "--tenant", "acme")
+	s.input("Bearer hexr~other").says(provisioner, exitFailed, "a placeholder", "put", "jira", "--tenant", "acme")
 	runWithoutBroker(t, s, agent)
 	runSignals(t, s, agent)
 }

@@ -123,7 +123,7 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 		{"shop", "$0 dev || true", "`hexrd dev stop`"},
 		{"shop", "$0 get DB || true", "`hexrd dev exec dev/shop --` before this command"},
 		{"shop", "$0 request list || true", "/hexr/provisioner/dev/ann"},
-		{"shop", "echo HEXR_ADDR=x:1 >.env; $0 run --import .env true; $0 run $0 get DB", "shop"},
+		{"shop", "echo HEXR_ADDR=x:1 >.env; $0 run --import .env true; $0 run $0 get DB", "HEXR_ADDR is left out"},
 		{"shop", "echo DB=next >.env; $0 run --import .env true", "replaced its DB"},
 		{"shop", "echo DB=newest >new.env; $0 run --import new.env true; $0 run true", "gets hexrd's DB, whatever .env says"},
 		{"shop", "echo MORE=1 >>.env; $0 run true", "holds MORE, which the agent dev/shop doesn't have: `hexrd run --as dev/shop --import FILE -- true` stores the lines of a file\nhexrd: the program gets hexrd's DB,"},

@@ -37,7 +37,7 @@ func (h *secretHistory) change(r *hexrv1.AuditRow) {
 			}
 		}
 	case audit.OpRotateCommit.String():
-		h.version, h.ends = r.GetVersion(), time.Time{}
+		*h = secretHistory{secretUse: h.secretUse, version: r.GetVersion()}
 	case audit.OpDelete.String(), audit.OpUndelete.String():
 		h.deleted = r.GetOperation() == audit.OpDelete.String()
 	case audit.OpDestroy.String():

@@ -17,6 +17,10 @@ func TestCanariesAreNotUnused(t *testing.T) {
 		if unused, _ := s.Unused(); len(unused) != want {
 			t.Errorf("%q: %d unused secrets, want %d", detail, len(unused), want)
 		}
+		s.Add(&hexrv1.AuditRow{Operation: "rotate.commit", Outcome: "granted", Path: "k"})
+		if unused, _ := s.Unused(); len(unused) != 1 {
+			t.Errorf("%q: a rotation makes it a real secret, which the summary misses", detail)
+		}
 	}
 }
 

@@ -39,7 +39,7 @@ func (s Schedule) Run(ctx context.Context) {
 			return
 		case err != nil:
 			pause, retry = min(retry, s.Every), min(2*retry, maxPause)
-			s.Log.Error("a backup or the deletion of old ones failed: it is tried again", "error", err, "pause", pause.String())
+			s.Log.Error("a backup failed: it is tried again", "error", err, "pause", pause.String())
 		default:
 			retry = firstPause
 			s.Log.Info("waiting for the next backup", "due", next.UTC().Format(time.RFC3339))
@@ -81,5 +81,8 @@ func (s Schedule) backUp(ctx context.Context) (next time.Time, err error) {
 		return next, err
 	}
 	s.Log.Info("a backup is stored", "name", made.Name, "bytes", made.Size)
-	return next, owner.prune(ctx, f, s.Keep)
+	if err := owner.prune(ctx, f, s.Keep); err != nil && ctx.Err() == nil {
+		s.Log.Error("old backups were not deleted: that is tried again after the next one", "error", err)
+	}
+	return next, nil
 }

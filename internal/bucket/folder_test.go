@@ -55,7 +55,7 @@ func TestFileIsAPath(t *testing.T) {
 			t.Errorf("%s: %v", place, err)
 		}
 	}
-	for _, place := range []string{"file:", "file:typo/", "file://nas" + dir} {
+	for _, place := range []string{"file:", "file:typo/", "file://nas" + dir, "file:/" + dir} {
 		if _, _, err := Open(t.Context(), place); err == nil {
 			t.Errorf("%s opens", place)
 		}

@@ -29,6 +29,8 @@ func Open(ctx context.Context, place string) (f *Folder, name string, err error)
 	switch {
 	case !isURL || strings.Contains(scheme, "/"):
 		return openLocal(place)
+	case scheme == "file" && strings.HasPrefix(rest, "//") && !strings.HasPrefix(rest, "///"):
+		return nil, "", errors.New("a file is on no host: write file:/PATH")
 	case scheme == "file":
 		return openLocal(rest)
 	case !slices.Contains([]string{"s3", "gs", "azblob"}, scheme):

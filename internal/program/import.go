@@ -52,11 +52,11 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		value, before := values[name], kept.inherited[name]
 		if isOwnVariable(name) {
-			cfg.say("%s is left out, since it would lead the program away from the dev cluster", name)
+			cfg.say("%s is left out, since `hexrd run` chooses the cluster and the agent", name)
 			continue
 		}
 		// Nobody can read a brokered key back. So a line that was blanked after the first import must not replace it.
-		if cmp.Or(before, kept.all[name].GetBinding()) != nil && (value == "" || strings.HasPrefix(value, hexrv1.PlaceholderMark)) {
+		if cmp.Or(before, kept.all[name].GetBinding()) != nil && (value == "" || strings.Contains(value, hexrv1.PlaceholderMark)) {
 			cfg.say("%s stays as it was, since the file has no key for it", name)
 			continue
 		}
@@ -110,7 +110,9 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 
 // isOwnVariable reports whether a variable tells hexrd's clients where their cluster and identity are.
 func isOwnVariable(name string) bool {
-	return slices.Contains([]string{client.AddrEnv, client.SocketEnv, client.TrustDomainEnv, BrokerEnv, "HEXR_VAULT_URL"}, name)
+	return slices.Contains([]string{
+		client.AddrEnv, client.SocketEnv, client.TrustDomainEnv, BrokerEnv, "HEXR_VAULT_URL", "HEXR_TENANT", "HEXR_AGENT_NAME",
+	}, name)
 }
 
 // sayBrokered tells the user which of the imported variables are hidden, and where each of those can be sent. kept are

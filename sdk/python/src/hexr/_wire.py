@@ -33,7 +33,7 @@ _TIMEOUT = 30.0  # of a call, where the caller says nothing
 _QUORUM_WAIT = 2.5  # and of that while no node leads; each node waits for a leader itself, for two seconds
 _AGENT = f"hexrd-python/{__version__}".encode()
 
-# When the current try try_deadline: httpcore knows limits for each step alone.
+# When the current try ends: httpcore knows limits for each step alone.
 try_deadline: ContextVar[float] = ContextVar("hexr_try_deadline")
 
 # Reasons for which the SVID, or what it was taken for, may be old.
@@ -75,7 +75,7 @@ def check_node(stream: Any, svid: Svid) -> None:
 
 
 def end_of_try(deadline: float) -> float:
-    """When the next try try_deadline: a node that hangs is left early."""
+    """When the next try ends: a node that hangs is left early."""
     return min(deadline, time.monotonic() + _EXCHANGE)
 
 
