@@ -78,9 +78,10 @@ func (c *Client) Rotate(ctx context.Context, path string, o RotateOptions) (Rota
 	}
 	done, err := r.run(ctx)
 	if err != nil {
-		// After a cancellation or an outage, keep the staged version for the next Rotate: the service may already accept no other
-		// value.
-		if ctx.Err() == nil && !isTemporary(err) {
+		// An abort destroys the staged value. So leave it to the next Rotate while the service may have that value, and after
+		// a cancellation. In an outage an abort would only make the caller wait.
+		keep := r.maybeInUse && !errors.Is(err, ErrConflict)
+		if !keep && ctx.Err() == nil && !isTemporary(err) {
 			r.abort(ctx)
 		}
 		return Rotated{}, err
@@ -101,6 +102,7 @@ type rotation struct {
 	generation uint64
 	pending    uint64 // the staged version; at first that of an earlier rotator
 	resumed    bool
+	maybeInUse bool // Verify may have given the staged value to its service, and has not rejected it
 }
 
 // step makes one call of a rotation. It tries again while the caller is throttled: a rotation that gave up would
@@ -175,14 +177,15 @@ func (r *rotation) run(ctx context.Context) (Rotated, error) {
 // finish stages a version, tests it and commits it.
 func (r *rotation) finish(ctx context.Context) (Rotated, error) {
 	if r.resumed && r.o.Value == nil {
+		r.maybeInUse = true
 		switch err := r.verifyStaged(ctx); {
 		case err == nil:
 			return r.commit(ctx)
-		case ctx.Err() != nil || isTemporary(err): // the staged version may be good
+		case ctx.Err() != nil || !isUnusable(err):
 			return Rotated{}, err
 		}
 	}
-	r.resumed = false
+	r.resumed, r.maybeInUse = false, false
 	value, err := r.o.Generate(ctx)
 	if err != nil {
 		return Rotated{}, fmt.Errorf("generate: %w", err)
@@ -196,10 +199,16 @@ func (r *rotation) finish(ctx context.Context) (Rotated, error) {
 	if err := r.verify(ctx, s); err != nil {
 		return Rotated{}, err
 	}
+	r.maybeInUse = true
 	return r.commit(ctx)
 }
 
-// isTemporary reports whether a step failed for a reason that says nothing about the staged version.
+// isUnusable reports whether verifyStaged found that this rotator can't go on with the staged version.
+func isUnusable(err error) bool {
+	return errors.Is(err, ErrVerify) || errors.Is(err, ErrDenied) || errors.Is(err, ErrNotFound)
+}
+
+// isTemporary reports whether a step failed by an outage or a limit.
 func isTemporary(err error) bool {
 	return !errors.Is(err, ErrVerify) && (isThrottled(err) || retriable(err))
 }

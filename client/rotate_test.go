@@ -12,18 +12,19 @@ import (
 	"github.com/hexrdev/hexrd/internal/frames"
 )
 
-// commitOutage is a node with a version that an earlier rotator staged. It is unavailable for commits alone.
+// commitOutage is a node with a version that an earlier rotator staged. It fails commits alone.
 type commitOutage struct {
 	hexrv1.UnimplementedVaultServer
-	t *testing.T
+	t    *testing.T
+	code codes.Code
 }
 
 func (commitOutage) RotateBegin(context.Context, *hexrv1.RotateBeginRequest) (*hexrv1.RotateBeginResponse, error) {
 	return &hexrv1.RotateBeginResponse{Generation: 2, Pending: 2, Resumed: true}, nil
 }
 
-func (commitOutage) RotateCommit(context.Context, *hexrv1.RotateCommitRequest) (*hexrv1.RotateCommitResponse, error) {
-	return nil, status.Error(codes.Unavailable, "an outage")
+func (o commitOutage) RotateCommit(context.Context, *hexrv1.RotateCommitRequest) (*hexrv1.RotateCommitResponse, error) {
+	return nil, status.Error(o.code, "an outage")
 }
 
 func (o commitOutage) RotateAbort(context.Context, *hexrv1.RotateAbortRequest) (*hexrv1.RotateAbortResponse, error) {
@@ -34,16 +35,18 @@ func (o commitOutage) RotateAbort(context.Context, *hexrv1.RotateAbortRequest) (
 // TestRotatorMeetsAnOutage: the rotator can't tell whether the staged version is current by now. It makes no other one, and
 // leaves that one to the next rotator, since the service may accept nothing else.
 func TestRotatorMeetsAnOutage(t *testing.T) {
-	n := serveNode(t, commitOutage{t: t}, func(calls *frames.Conn) {
-		for call := readCall(calls); call != nil; call = readCall(calls) {
-			answer(t, calls, answerTo(t, call))
+	for code, want := range map[codes.Code]error{codes.Unavailable: ErrUnavailable, codes.Unauthenticated: ErrUnauthenticated} {
+		n := serveNode(t, commitOutage{t: t, code: code}, func(calls *frames.Conn) {
+			for call := readCall(calls); call != nil; call = readCall(calls) {
+				answer(t, calls, answerTo(t, call))
+			}
+		})
+		c := &Client{cfg: Config{Retries: 3}.withDefaults(), members: newMembers([]*node{n}, 0)}
+		_, err := c.Rotate(t.Context(), "k", RotateOptions{Generate: func(context.Context) ([]byte, error) {
+			return nil, errors.New("a value is made, though one was there")
+		}})
+		if !errors.Is(err, want) {
+			t.Errorf("the rotation ended with %v", err)
 		}
-	})
-	c := &Client{cfg: Config{Retries: 3}.withDefaults(), members: newMembers([]*node{n}, 0)}
-	_, err := c.Rotate(t.Context(), "k", RotateOptions{Generate: func(context.Context) ([]byte, error) {
-		return nil, errors.New("a value is made, though one was there")
-	}})
-	if !errors.Is(err, ErrUnavailable) {
-		t.Errorf("the rotation ended with %v", err)
 	}
 }

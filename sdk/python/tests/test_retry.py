@@ -209,3 +209,10 @@ def test_a_lost_quorum_is_not_taken_for_a_broken_network() -> None:
     with pytest.raises(UnavailableError) as raised:
         tries.pause(UnavailableError("no", reason="NOT_REACHED"))
     assert raised.value.reason == "NO_LEADER"
+
+
+def test_a_change_without_an_answer_has_an_unknown_outcome() -> None:
+    for mutation, reason in ((True, "OUTCOME_UNKNOWN"), (False, "")):
+        with pytest.raises(UnavailableError) as raised:
+            Tries(Nodes(NODES), Budget(), 0.0, mutation).pause(UnavailableError("a node did not answer in time"))
+        assert raised.value.reason == reason

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import logging
 import os
 import random
@@ -13,6 +14,7 @@ import time
 import pytest
 
 from hexr import (
+    IdentityError,
     RotatingError,
     Secret,
     UnavailableError,
@@ -92,6 +94,28 @@ def test_who_meets_an_outage_makes_no_other_version(vault: VaultClient, monkeypa
     eventually(again)
     assert vault.get("K") == "left"
     assert not made
+
+
+@pytest.mark.parametrize("step", ["staged_before", "commit"])
+def test_a_value_that_passed_outlasts_any_failure(vault: VaultClient, monkeypatch: pytest.MonkeyPatch, step: str) -> None:
+    """The service has it, and nothing else does."""
+    vault.put("K", "old")
+    if step == "staged_before":
+        in_child(lambda: vault.rotate("K", lambda: "in use", lambda _: os._exit(0), lease=1))
+
+    def fail(_: Plan) -> None:
+        raise IdentityError("the Workload API does not answer")
+
+    def rotate(value: str) -> bool:
+        with contextlib.suppress(RotatingError):  # the lease of the one before
+            return bool(vault.rotate("K", lambda: value, lease=1))
+        return False
+
+    with monkeypatch.context() as outage, pytest.raises(IdentityError):
+        outage.setattr(Plan, step, fail)
+        eventually(lambda: rotate("in use"))
+    eventually(lambda: rotate("another"))
+    assert vault.get("K") == "in use"
 
 
 ROTATOR = """

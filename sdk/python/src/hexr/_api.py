@@ -40,8 +40,6 @@ NOT_A_NODE = "NOT_A_NODE"  # our own reason: the server is none of ours
 NOT_REACHED = "NOT_REACHED"  # our own: nothing was sent
 UNKNOWN = "OUTCOME_UNKNOWN"
 
-_CERTAIN = (NOT_REACHED, "NO_LEADER", "OVERLOADED", "STOPPING", "STALE")  # unavailable, and nothing was applied
-_LASTING = ("DENIED", "WRONG_CLASS", "QUOTA", "TOO_MANY_KEYS")  # decided, or the same for each try
 _PATH = re.compile(r"[A-Za-z0-9._/-]{1,512}")
 
 
@@ -103,29 +101,6 @@ def error(data: Mapping[str, str], path: str) -> HexrError:
     kind = _REASONS.get(reason) or _KINDS.get(code, HexrError)
     text = f"{message} ({reason}, request {request_id})" if request_id else f"{message} ({reason})"
     return kind(text, code=code, reason=reason, request_id=request_id, path=path)
-
-
-def transient(err: HexrError) -> bool:
-    """Whether another try, at another node or later, may go better and does no harm."""
-    if isinstance(err, ThrottledError):
-        return err.reason in ("RATE_LIMITED", "TOO_MANY_IN_FLIGHT")
-    return isinstance(err, UnavailableError) or err.reason in ("SVID_EXPIRED", NOT_A_NODE)
-
-
-def leaves_open(err: HexrError) -> bool:
-    """Whether what a try that ended so asked for may be applied, or may be yet."""
-    return isinstance(err, UnavailableError) and not isinstance(err, ThrottledError) and err.reason not in _CERTAIN
-
-
-def unless_decided(err: HexrError) -> HexrError:
-    """How a call ends whose tries before left it open. A refusal that was not decided, in the
-    log, and would not be the same for each try, says that the last one was not applied, and
-    nothing of those."""
-    refused = isinstance(err, (UnavailableError, AccessDeniedError, IdentityError)) and not leaves_open(err)
-    if not refused or err.reason in _LASTING:
-        return err
-    text = f"a try before may or may not have been applied; the last one was not: {err}"
-    return UnavailableError(text, code="UNAVAILABLE", reason=UNKNOWN, request_id=err.request_id, path=err.path)
 
 
 def check_path(path: object) -> str:

@@ -14,7 +14,7 @@ from urllib.parse import urlencode
 from . import _api
 from ._api import Request
 from ._config import Address
-from ._retry import Tries
+from ._retry import Tries, transient
 from ._wire import BaseTransport
 from .errors import HexrError, IdentityError, InvalidRequestError, UnavailableError
 
@@ -25,7 +25,7 @@ _MAX_EVENT = 1 << 16
 
 _KINDS = ("bookmark", "resync", "put", "delete", "undelete", "destroy", "rotate", "overdue")
 # A stream that has ended may still count for a while.
-_PASSING = ("SLOW_CONSUMER", "RATE_LIMITED", "TOO_MANY_IN_FLIGHT", "TOO_MANY_STREAMS")
+_RESUMABLE = ("SLOW_CONSUMER", "RATE_LIMITED", "TOO_MANY_IN_FLIGHT", "TOO_MANY_STREAMS")
 
 
 @dataclass(frozen=True)
@@ -123,16 +123,16 @@ class WatchState:
         """The seconds until the next try; raises err where that would not go better."""
         if not self.begun and self._tries is not None:
             return self._tries.pause(err)
-        if not _passes(err):
+        if not _may_resume(err):
             raise err
         self._shared.nodes.failed(self._node)
         self._pause = _FIRST_PAUSE if self._heard else min(2 * self._pause, _MAX_PAUSE)
         return self._pause * random.uniform(0.5, 1.5)
 
 
-def _passes(err: HexrError) -> bool:
+def _may_resume(err: HexrError) -> bool:
     silent = isinstance(err, IdentityError) and not err.reason and not err.declared  # the Workload API: it may come back
-    return _api.transient(err) or err.reason in _PASSING or silent
+    return transient(err) or err.reason in _RESUMABLE or silent
 
 
 def _event(block: bytes) -> Change | HexrError:

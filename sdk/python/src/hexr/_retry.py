@@ -7,9 +7,9 @@ import random
 import threading
 import time
 
-from ._api import NOT_A_NODE, NOT_REACHED, UNKNOWN, leaves_open, transient, unless_decided
+from ._api import NOT_A_NODE, NOT_REACHED, UNKNOWN
 from ._config import Address
-from .errors import HexrError
+from .errors import AccessDeniedError, HexrError, IdentityError, ThrottledError, UnavailableError
 
 _FIRST_PAUSE = 0.02
 _MAX_PAUSE = 0.5
@@ -18,6 +18,31 @@ _BUDGET_BURST = 100.0
 _ASK_AFTER = 1.0  # seconds in which a short program has ended
 _ASK_EVERY = 60.0
 RETRY_FOR = 300.0  # seconds that the cluster surely knows a mutation's request id (RetryFor in api/hexr/v1)
+
+_NOT_APPLIED = (NOT_REACHED, "NO_LEADER", "OVERLOADED", "STOPPING", "STALE")  # reasons of an UnavailableError
+_SAME_FOR_EACH_TRY = ("DENIED", "WRONG_CLASS", "QUOTA", "TOO_MANY_KEYS")
+
+
+def transient(err: HexrError) -> bool:
+    """Whether another try, at another node or later, may go better and does no harm."""
+    if isinstance(err, ThrottledError):
+        return err.reason in ("RATE_LIMITED", "TOO_MANY_IN_FLIGHT")
+    return isinstance(err, UnavailableError) or err.reason in ("SVID_EXPIRED", NOT_A_NODE)
+
+
+def _may_be_applied(err: HexrError) -> bool:
+    """Whether a change whose try ended so may have been applied, or may be yet."""
+    return isinstance(err, UnavailableError) and not isinstance(err, ThrottledError) and err.reason not in _NOT_APPLIED
+
+
+def _after_doubt(last: HexrError) -> HexrError:
+    """The error of a change of which one try may have been applied. It is OUTCOME_UNKNOWN, unless the last error was decided in
+    the log or holds for every try."""
+    undecided = isinstance(last, (UnavailableError, AccessDeniedError, IdentityError))
+    if not undecided or last.reason in (UNKNOWN, *_SAME_FOR_EACH_TRY):
+        return last
+    text = f"the change may or may not have been applied; its last try ended so: {last}"
+    return UnavailableError(text, code="UNAVAILABLE", reason=UNKNOWN, request_id=last.request_id, path=last.path)
 
 
 class Budget:
@@ -80,7 +105,7 @@ class Tries:
         self, nodes: Nodes, budget: Budget, timeout: float, mutation: bool = False, quorum_wait: float = math.inf
     ) -> None:
         self._nodes, self._budget, self._mutation = nodes, budget, mutation
-        self._open = False  # a try may have been applied, or may be yet
+        self._in_doubt = False  # a try may have been applied, or may be yet
         self.deadline = time.monotonic() + (min(timeout, RETRY_FOR) if mutation else timeout)
         self._quorum_wait = quorum_wait
         self._failed = 0
@@ -101,7 +126,7 @@ class Tries:
         """The seconds to wait before the next try; raises err, or that it is not known, when there is none."""
         self._failed += 1
         self._tried_given = self._tried_given or self.node in self._nodes.given
-        self._open = self._open or (self._mutation and leaves_open(err))
+        self._in_doubt = self._in_doubt or (self._mutation and _may_be_applied(err))
         if err.reason == "NO_LEADER":
             self._no_leader = err
         if not transient(err):
@@ -148,4 +173,4 @@ class Tries:
         """The error of the call, whose last try ended with err."""
         if err.reason == NOT_REACHED:  # a node that knows no leader tells more about an outage than one that is silent
             err = self._no_leader or err
-        return unless_decided(err) if self._open else err
+        return _after_doubt(err) if self._in_doubt else err

@@ -58,6 +58,7 @@ class Plan:
         self._grace = None if grace is None else duration(grace)
         self.generation = self.pending = 0
         self.resumed = False
+        self.maybe_in_use = False  # verify may have given the staged value to its service, and has not rejected it
 
     def begin(self) -> Request[Begun]:
         more = {} if self._grace is None else {"grace": self._grace}
@@ -66,6 +67,7 @@ class Plan:
     def begun(self, lease: Begun) -> None:
         self._scope = lease.scope  # from here on the same for reads and writes
         self.generation, self.pending, self.resumed = lease.generation, lease.pending, lease.resumed
+        self.maybe_in_use = lease.resumed
 
     def renew(self) -> Request[Begun]:
         """Holds the lease for longer."""

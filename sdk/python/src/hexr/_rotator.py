@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import contextvars
 import logging
 import random
 import threading
@@ -94,7 +95,9 @@ class Rotator:
         """Runs it until it is closed."""
         if self._thread is None:
             self._reset()
-            self._thread = threading.Thread(target=self._run, name="hexr-rotator", daemon=True)
+            self._thread = threading.Thread(
+                target=contextvars.copy_context().run, args=(self._run,), name="hexr-rotator", daemon=True
+            )
             self._thread.start()
         return self
 

@@ -67,8 +67,9 @@ def _of_this_process(method: Callable[Concatenate[VaultClient, P], R]) -> Callab
 
     @functools.wraps(method)
     def function(*args: P.args, **kwargs: P.kwargs) -> R:
-        call: Callable[[], R] = Call(method, (get_client(), *args), kwargs)
+        given = Call(method, args, kwargs)
         del args, kwargs  # no traceback through here shows a value
+        call: Callable[[], R] = Call(method, (get_client(), *given.args), given.kwargs)
         return call()
 
     signature = inspect.signature(method)

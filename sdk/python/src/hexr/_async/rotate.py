@@ -5,10 +5,10 @@ from __future__ import annotations
 import contextlib
 
 from .. import _tasks
-from .._api import transient
+from .._retry import transient
 from .._rotation import CLEAN, AsyncGenerate, AsyncVerify, NotDue, Plan, Rotated, generated, rejected, unless_false
 from .._secret import Secret
-from ..errors import HexrError, RotatingError, VerifyError
+from ..errors import AccessDeniedError, HexrError, NotFoundError, RotatingError, VerifyError, VersionConflictError
 from .transport import AsyncTransport
 
 
@@ -25,8 +25,11 @@ async def rotate(
         async with _tasks.Background(lease.renew):
             return await _finish(transport, plan, generate, verify, lease)
     except Exception as err:
-        # After an outage, as after a cancellation or Ctrl-C, the next rotation goes on with what may be staged.
-        if isinstance(err, HexrError) and transient(err):
+        # An abort destroys the staged value. So leave it to the next rotation while the service may have that value, as a
+        # cancellation or Ctrl-C does. In an outage an abort would only make the caller wait.
+        if (plan.maybe_in_use and not isinstance(err, VersionConflictError)) or (
+            isinstance(err, HexrError) and transient(err)
+        ):
             raise
         with _tasks.shielded(), contextlib.suppress(HexrError):  # so that nobody has to wait for the lease's end
             await transport.call(plan.abort(), CLEAN)
@@ -59,12 +62,14 @@ async def _finish(
     transport: AsyncTransport, plan: Plan, generate: AsyncGenerate, verify: AsyncVerify | None, lease: _Lease
 ) -> Rotated:
     if not (plan.resumed and await _staged_passes(transport, plan, verify)):
+        plan.maybe_in_use = False
         lease.check()
         secret = generated(plan.path, await _tasks.result(generate()))
         if isinstance(secret, HexrError):
             raise secret
         lease.check()
         await _verify(verify, await transport.call(plan.stage(secret)))
+        plan.maybe_in_use = True
     lease.check()
     return await transport.call(plan.commit())
 
@@ -73,9 +78,7 @@ async def _staged_passes(transport: AsyncTransport, plan: Plan, verify: AsyncVer
     """Tests the version that an earlier rotator staged. A provisioner can't read it, and makes a new one."""
     try:
         await _verify(verify, await transport.call(plan.staged_before()))
-    except HexrError as err:
-        if transient(err):  # an outage says nothing about the staged version
-            raise
+    except (VerifyError, AccessDeniedError, NotFoundError):  # no other error says anything about that version
         return False
     return True
 

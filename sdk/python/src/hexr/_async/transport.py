@@ -77,7 +77,7 @@ class AsyncTransport(BaseTransport):
             else:
                 result = busy(request.path)
             if not isinstance(result, HexrError):
-                await self._learn(tries.node)
+                await self._learn(tries.node, tries.deadline)
                 return result
             try:
                 pause = tries.pause(result)
@@ -86,12 +86,12 @@ class AsyncTransport(BaseTransport):
                 raise
             await _tasks.sleep(pause)
 
-    async def _learn(self, node: Address) -> None:
+    async def _learn(self, node: Address, deadline: float = math.inf) -> None:
         """Asks a node that has just answered where the others are, now and then."""
         if not self.nodes.to_ask():
             return
         with contextlib.suppress(HexrError):
-            members = await self._try(_api.members(), node, time.monotonic() + PROBE_AFTER)
+            members = await self._try(_api.members(), node, min(deadline, time.monotonic() + PROBE_AFTER))
             if members and not isinstance(members, HexrError):
                 self.nodes.learn(members)
 

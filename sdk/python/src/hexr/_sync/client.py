@@ -367,6 +367,8 @@ class VaultClient:
             self._cache.forget(plan.path)
 
     def __repr__(self) -> str:
+        if not hasattr(self, "_transport"):  # a traceback of __init__ asks
+            return "<VaultClient>"
         nodes = ",".join(f"{host}:{port}" for host, port in sorted(self._transport.nodes.addresses))
         return f"<VaultClient {_identity.known(self._declared) or self._declared} at {nodes}>"
 

@@ -6,10 +6,10 @@ from __future__ import annotations
 import contextlib
 
 from .. import _threads
-from .._api import transient
+from .._retry import transient
 from .._rotation import CLEAN, Generate, Verify, NotDue, Plan, Rotated, generated, rejected, unless_false
 from .._secret import Secret
-from ..errors import HexrError, RotatingError, VerifyError
+from ..errors import AccessDeniedError, HexrError, NotFoundError, RotatingError, VerifyError, VersionConflictError
 from .transport import Transport
 
 
@@ -26,8 +26,11 @@ def rotate(
         with _threads.Background(lease.renew):
             return _finish(transport, plan, generate, verify, lease)
     except Exception as err:
-        # After an outage, as after a cancellation or Ctrl-C, the next rotation goes on with what may be staged.
-        if isinstance(err, HexrError) and transient(err):
+        # An abort destroys the staged value. So leave it to the next rotation while the service may have that value, as a
+        # cancellation or Ctrl-C does. In an outage an abort would only make the caller wait.
+        if (plan.maybe_in_use and not isinstance(err, VersionConflictError)) or (
+            isinstance(err, HexrError) and transient(err)
+        ):
             raise
         with _threads.shielded(), contextlib.suppress(HexrError):  # so that nobody has to wait for the lease's end
             transport.call(plan.abort(), CLEAN)
@@ -60,12 +63,14 @@ def _finish(
     transport: Transport, plan: Plan, generate: Generate, verify: Verify | None, lease: _Lease
 ) -> Rotated:
     if not (plan.resumed and _staged_passes(transport, plan, verify)):
+        plan.maybe_in_use = False
         lease.check()
         secret = generated(plan.path, _threads.result(generate()))
         if isinstance(secret, HexrError):
             raise secret
         lease.check()
         _verify(verify, transport.call(plan.stage(secret)))
+        plan.maybe_in_use = True
     lease.check()
     return transport.call(plan.commit())
 
@@ -74,9 +79,7 @@ def _staged_passes(transport: Transport, plan: Plan, verify: Verify | None) -> b
     """Tests the version that an earlier rotator staged. A provisioner can't read it, and makes a new one."""
     try:
         _verify(verify, transport.call(plan.staged_before()))
-    except HexrError as err:
-        if transient(err):  # an outage says nothing about the staged version
-            raise
+    except (VerifyError, AccessDeniedError, NotFoundError):  # no other error says anything about that version
         return False
     return True
 

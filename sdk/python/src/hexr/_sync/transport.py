@@ -78,7 +78,7 @@ class Transport(BaseTransport):
             else:
                 result = busy(request.path)
             if not isinstance(result, HexrError):
-                self._learn(tries.node)
+                self._learn(tries.node, tries.deadline)
                 return result
             try:
                 pause = tries.pause(result)
@@ -87,12 +87,12 @@ class Transport(BaseTransport):
                 raise
             _threads.sleep(pause)
 
-    def _learn(self, node: Address) -> None:
+    def _learn(self, node: Address, deadline: float = math.inf) -> None:
         """Asks a node that has just answered where the others are, now and then."""
         if not self.nodes.to_ask():
             return
         with contextlib.suppress(HexrError):
-            members = self._try(_api.members(), node, time.monotonic() + PROBE_AFTER)
+            members = self._try(_api.members(), node, min(deadline, time.monotonic() + PROBE_AFTER))
             if members and not isinstance(members, HexrError):
                 self.nodes.learn(members)
 
