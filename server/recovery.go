@@ -113,6 +113,9 @@ func (r *Recovery) AskLost(ctx context.Context) error {
 		id, addr := a.Member.GetId(), a.Member.GetAddress()
 		switch {
 		case errors.Is(a.Err, refusal.NoCluster):
+		case errors.Is(a.Err, refusal.NewerEpoch):
+			return fmt.Errorf("%s at %s was recovered or restored since. If it has what you need, let this node join it with an empty disk. "+
+				"If this node has more, stop that cluster's nodes, move their directories away, and recover again", id, addr)
 		case !errors.Is(a.Err, refusal.NotReached):
 			return fmt.Errorf("%s answers at %s, so it is not lost: start this node as usual; if the others have no quorum even then, stop "+
 				"all of them, and recover the most advanced one", id, addr)

@@ -11,9 +11,12 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hexrdev/hexrd/cluster"
+	"github.com/hexrdev/hexrd/cluster/clusterpb"
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/durable"
+	"github.com/hexrdev/hexrd/internal/refusal"
 	"github.com/hexrdev/hexrd/node"
 	"github.com/hexrdev/hexrd/server/keyring"
 	"github.com/hexrdev/hexrd/server/membership"
@@ -94,6 +97,9 @@ func restore(ctx context.Context, c Config, identity *nodeIdentity, in io.Reader
 	if err != nil {
 		return Backup{}, err
 	}
+	if err := refuseSurvivors(ctx, c.Join, identity, auditKey); err != nil {
+		return Backup{}, err
+	}
 	u, err := unpack(ctx, node.Config{ID: id, Dir: c.DataDir, Address: c.advertise()}, in, opener)
 	if err != nil {
 		return Backup{}, err
@@ -109,6 +115,24 @@ func restore(ctx context.Context, c Config, identity *nodeIdentity, in io.Reader
 	}
 	// Last: a node does not start with a log and no keyring, so it never starts with half of a backup.
 	return u.Backup, keyring.File{Dir: c.DataDir, Key: key}.Save(u.keys)
+}
+
+// refuseSurvivors fails if a member of a cluster runs at one of the addresses. It may hold later writes than the backup, and it would
+// be told to give them up once it meets the restored node.
+func refuseSurvivors(ctx context.Context, addrs []string, identity *nodeIdentity, auditKey ed25519.PrivateKey) (err error) {
+	peers := cluster.NewPeers(cluster.PeersConfig{TLS: identity, Introduction: cluster.Introduction{
+		Epoch: func() cluster.Epoch { return cluster.Epoch{} }, AuditKey: func() ed25519.PrivateKey { return auditKey },
+	}})
+	defer func() { err = errors.Join(err, peers.Close()) }()
+	for _, a := range cluster.AskAll(ctx, addrs, func(ctx context.Context, addr string) (*clusterpb.StatusResponse, error) {
+		return peers.Status(ctx, "", addr)
+	}) {
+		if errors.Is(a.Err, refusal.WrongCluster) { // members say so to a node without a cluster
+			return fmt.Errorf("a node with its disk runs at %s, and may hold later writes than the backup: `hexrd recover` there shows when "+
+				"its log ends. To restore all the same, stop that node; for a drill, leave out --join", a.Member)
+		}
+	}
+	return nil
 }
 
 // filesIn leaves out what a file system has for itself.

@@ -70,6 +70,14 @@ func TestRestoreWhereANodeWaits(t *testing.T) {
 		t.Errorf("the killed restore has left something: %v", err)
 	}
 	waits("hexrd init")
+	beside := *cfg
+	beside.Join = []string{cfg.Bind, u.Addr()}
+	if _, err := server.Restore(ctx, beside, bytes.NewReader(backup), opener); err == nil || !strings.Contains(err.Error(), "runs at "+u.Addr()) {
+		t.Fatalf("a backup overrides a node that survived: %v", err)
+	}
+	if st, err := u.Client("/hexr/operator/ann", "n1").Status(ctx); err != nil || st.GetWarning() != "" {
+		t.Errorf("the question has disturbed that node: %v, %v", st, err)
+	}
 	if _, err := server.Restore(ctx, *cfg, bytes.NewReader(backup), opener); err != nil {
 		t.Fatal(err)
 	}

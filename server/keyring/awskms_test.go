@@ -94,6 +94,7 @@ func TestBackupWhileAKeyIsRotated(t *testing.T) {
 	}
 	defer func() { _ = b.Close() }()
 	cfg := c.Add("r1", withKMS)
+	cfg.Join = nil // as in a drill, since the first cluster still runs
 	if _, err := server.Restore(t.Context(), *cfg, b, keyring.Opener{Unsealers: []string{"awskms:" + awsKey}}); err != nil {
 		t.Fatal(err)
 	}

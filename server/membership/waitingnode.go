@@ -183,7 +183,7 @@ func (w *WaitingNode) reason(why error) string {
 	switch {
 	case errors.Is(why, refusal.NotReached):
 		return fmt.Sprintf("not a member of any cluster yet: start the other nodes, and check that --join has a running member's address: %v. "+
-			"If all disks are lost, `hexrd restore` a backup", why)
+			"It asks %s. If all disks are lost, `hexrd restore` a backup", why, strings.Join(w.join.Addresses, ", "))
 	case why != nil:
 		return fmt.Sprintf("not a member of any cluster yet: %v", why)
 	case len(w.join.Addresses) > 0:
