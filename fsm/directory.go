@@ -47,8 +47,8 @@ type step struct {
 	child  int
 }
 
-// way returns the pages from the root to the leaf that a path belongs in.
-func (d directory) way(path string) (way []step) {
+// stepsTo returns the pages from the root to the leaf that a path belongs in.
+func (d directory) stepsTo(path string) (way []step) {
 	for number := uint64(0); ; {
 		s := step{Page: &fsmpb.Page{}, number: number}
 		d.t.Get(TableDirectory, pageKey(d.key, number), s.Page)
@@ -63,7 +63,7 @@ func (d directory) way(path string) (way []step) {
 
 // add puts a path in. A page that is full is split in two, which can fill the page above.
 func (d directory) add(path string) {
-	way := d.way(path)
+	way := d.stepsTo(path)
 	root, leaf := way[0], way[len(way)-1]
 	at, found := slices.BinarySearch(leaf.Paths, path)
 	if found {
@@ -112,7 +112,7 @@ func (d directory) split(root, page step) (first string, number uint64) {
 
 // remove takes a path out, and pages that are empty then.
 func (d directory) remove(path string) {
-	way := d.way(path)
+	way := d.stepsTo(path)
 	leaf := way[len(way)-1]
 	at, found := slices.BinarySearch(leaf.Paths, path)
 	if !found {

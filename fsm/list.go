@@ -165,7 +165,7 @@ func (l lister) secret(p listKey) *fsmpb.Secret {
 		return nil
 	}
 	r := readRecord(l.r, recordKey(l.r, scope, p.path), l.q.TrustDomain)
-	if r == nil || !r.standing().undeleted && !l.q.IncludeDeleted || l.q.Overdue && !r.head.GetOverdue() {
+	if r == nil || !r.listState().undeleted && !l.q.IncludeDeleted || l.q.Overdue && !r.head.GetOverdue() {
 		return nil
 	}
 	return r.metadata(l.r, l.q.Now)

@@ -97,7 +97,7 @@ func (x *access) checkPut(op *fsmpb.Put, r *record, bound *fsmpb.Binding) *fsmpb
 	if r.listed() {
 		secrets = 0
 	}
-	if !x.room(r.scope, secrets, op.GetSize()) {
+	if !x.withinQuota(r.scope, secrets, op.GetSize()) {
 		return overQuota()
 	}
 	return nil

@@ -18,15 +18,15 @@ type record struct {
 	path  string
 	head  *fsmpb.Head // nil: never put
 	owed  usage       // change of usage that save will charge to the scope
-	was   standing    // before it was changed
+	was   listState   // before it was changed
 }
 
-// standing is the part of a record's state that other rows depend on: the directory of its scope, the usage, and the count
+// listState is the part of a record's state that other rows depend on: the directory of its scope, the usage, and the count
 // of siblings.
-type standing struct{ listed, undeleted bool }
+type listState struct{ listed, undeleted bool }
 
-func (r *record) standing() standing {
-	return standing{r.listed(), r.present() && r.head.GetDeletedAt() == 0}
+func (r *record) listState() listState {
+	return listState{r.listed(), r.present() && r.head.GetDeletedAt() == 0}
 }
 
 func recordKey(t Rows, s Scope, path string) []byte {
@@ -40,7 +40,7 @@ func (x *access) record(s Scope, path string) *record {
 	if x.t.Get(TableHead, r.key, &h) {
 		r.head = &h
 	}
-	r.was = r.standing()
+	r.was = r.listState()
 	return r
 }
 
@@ -67,7 +67,7 @@ func readRecord(t Rows, key []byte, trustDomain string) *record {
 		return nil
 	}
 	r := &record{key: key, scope: s, path: h.GetPath(), head: &h}
-	r.was = r.standing()
+	r.was = r.listState()
 	return r
 }
 
@@ -203,7 +203,7 @@ func valueKey(record []byte, version uint64) []byte {
 
 // save writes a changed record's head, and updates the rows that follow from it: the directory, the siblings and the usage.
 func (x *access) save(r *record) {
-	is := r.standing()
+	is := r.listState()
 	switch {
 	case is.listed && !r.was.listed:
 		r.owed.secrets++

@@ -54,7 +54,7 @@ func (x *access) rotateBegin(op *fsmpb.RotateBegin) *fsmpb.Result {
 }
 
 func (x *access) keepLease(r *record, op *fsmpb.RotateBegin) *fsmpb.Result {
-	if !x.holds(r, op.GetGeneration()) {
+	if !x.holdsLease(r, op.GetGeneration()) {
 		return because(conflict(), fsmpb.Reason_REASON_LEASE_LOST)
 	}
 	r.head.Rotation.LeaseUntil = max(r.head.Rotation.GetLeaseUntil(), x.st.Time+op.GetTtl())
@@ -63,7 +63,7 @@ func (x *access) keepLease(r *record, op *fsmpb.RotateBegin) *fsmpb.Result {
 }
 
 // holds: the caller has the lease of that generation.
-func (x *access) holds(r *record, generation uint64) bool {
+func (x *access) holdsLease(r *record, generation uint64) bool {
 	x.detail = "generation " + strconv.FormatUint(generation, 10)
 	rot := r.head.GetRotation()
 	return rot.GetGeneration() == generation && rot.GetHolder() == x.caller.ID
@@ -75,7 +75,7 @@ func (x *access) rotateStage(op *fsmpb.RotateStage) *fsmpb.Result {
 	switch {
 	case refused != nil:
 		return refused
-	case !x.holds(r, op.GetGeneration()):
+	case !x.holdsLease(r, op.GetGeneration()):
 		return because(conflict(), fsmpb.Reason_REASON_LEASE_LOST)
 	case !x.live(r):
 		return because(notFound(), fsmpb.Reason_REASON_CURRENT_GONE)
@@ -92,7 +92,7 @@ func (x *access) rotateStage(op *fsmpb.RotateStage) *fsmpb.Result {
 		return outcome(fsmpb.Outcome_OUTCOME_SHADOWED)
 	case x.losesBinding(r):
 		return because(outcome(fsmpb.Outcome_OUTCOME_BROKERED), fsmpb.Reason_REASON_LOSES_BINDING)
-	case !x.room(r.scope, 0, op.GetSize()):
+	case !x.withinQuota(r.scope, 0, op.GetSize()):
 		return overQuota()
 	}
 	x.dropPending(r)
@@ -127,7 +127,7 @@ func (x *access) rotateCommit(op *fsmpb.RotateCommit) *fsmpb.Result {
 	if refused != nil {
 		return refused
 	}
-	if !x.holds(r, op.GetGeneration()) {
+	if !x.holdsLease(r, op.GetGeneration()) {
 		return because(conflict(), fsmpb.Reason_REASON_LEASE_LOST)
 	}
 	rot, pending := r.head.GetRotation(), r.version(op.GetVersion())
@@ -162,7 +162,7 @@ func (x *access) rotateAbort(op *fsmpb.RotateAbort) *fsmpb.Result {
 	if refused != nil {
 		return refused
 	}
-	if !x.holds(r, op.GetGeneration()) {
+	if !x.holdsLease(r, op.GetGeneration()) {
 		return because(conflict(), fsmpb.Reason_REASON_LEASE_LOST)
 	}
 	res := x.rotationState(r)

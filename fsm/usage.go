@@ -38,9 +38,9 @@ func add(n uint64, d int64) uint64 {
 	return n + uint64(d)
 }
 
-// room reports whether the scope's agent and tenant may hold that much more. The agent's quota doesn't bind provisioners: otherwise an
+// withinQuota reports whether the scope's agent and tenant may hold that much more. The agent's quota doesn't bind provisioners: otherwise an
 // agent could fill it, and keep them from replacing its key.
-func (x *access) room(s Scope, secrets, bytes uint64) bool {
+func (x *access) withinQuota(s Scope, secrets, bytes uint64) bool {
 	agent, tenant := x.usageKeys(s)
 	fits := func(key []byte, maxSecrets, maxBytes uint64) bool {
 		var u fsmpb.Usage

@@ -102,7 +102,7 @@ func (f *failover) standInTurn(ctx context.Context, lost string) {
 		if !time.Now().Before(turn) {
 			f.log.Info("the leader's process has ended: this node stands for election")
 			if err := r.startElection(f.members.self, f.address); err != nil {
-				f.log.Warn("this node could not stand for election at once: it does after a timeout")
+				f.log.Warn("this node could not stand for election at once: it does after a timeout", "error", err)
 			}
 			return
 		}

@@ -238,7 +238,7 @@ func (n *Node) replaceSnapshot() {
 	n.tasks.Go(func(ctx context.Context) {
 		n.leader.appendEmpty()
 		if err := n.runner.takeSnapshot(ctx); err != nil {
-			n.cfg.Logger.Warn("no snapshot was taken in place of a damaged one; the next one is")
+			n.cfg.Logger.Warn("no snapshot was taken in place of a damaged one; the next one is", "error", err)
 		}
 	})
 }

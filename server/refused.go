@@ -53,7 +53,7 @@ func (t refusedSummary) record(ctx context.Context, callers []ratelimit.Refused)
 		return
 	}
 	if err != nil {
-		t.log.Warn("the audit may lack a summary of refused callers: no quorum answered in time")
+		t.log.Warn("the audit may lack a summary of refused callers", "error", err)
 		if !errors.Is(err, refusal.UnknownOutcome) {
 			t.api.ReturnRefused(callers)
 		}

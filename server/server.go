@@ -137,6 +137,6 @@ func (s *Server) handOver(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, handOverTimeout)
 	defer cancel()
 	if err := s.node.Transfer(ctx, ""); err != nil {
-		s.log.Warn("leadership did not move before the stop: the others elect after a timeout")
+		s.log.Warn("leadership did not move before the stop: the others elect after a timeout", "error", err)
 	}
 }

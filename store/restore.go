@@ -48,7 +48,7 @@ func (s *Store) swap(dir string) error {
 	}
 	fault.Point("restore.moved")
 	if err := s.db.Close(); err != nil {
-		s.log.Warn("the replaced store did not close cleanly")
+		s.log.Warn("the replaced store did not close cleanly", "error", err)
 	}
 	s.db = nil
 	s.failed = s.load()

@@ -173,8 +173,10 @@ func (s *Store) Close() error {
 		return nil
 	}
 	close(s.closed)
-	if s.failed == nil && s.flush() != nil {
-		s.log.Warn("the store was not flushed before it was closed: the raft log has the rest")
+	if s.failed == nil {
+		if err := s.flush(); err != nil {
+			s.log.Warn("the store was not flushed before it was closed: the raft log has the rest", "error", err)
+		}
 	}
 	err := s.db.Close()
 	s.db, s.failed = nil, cmp.Or(s.failed, ErrClosed)

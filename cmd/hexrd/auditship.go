@@ -20,7 +20,7 @@ func newAuditShipCommand() *cobra.Command {
 		Use: "ship", Short: "Send audit rows to where logs are collected, until SIGTERM", Args: cobra.NoArgs,
 		Long: `Send audit rows to where logs are collected, as they are appended, until SIGTERM. --to is one of
 
-  file:/PATH           a line of JSON each; the file may be rotated at any time
+  file:/PATH           a line of JSON each, in a file of their own; it may be rotated at any time
   syslog://HOST:PORT   RFC 5424 over TLS
   otlp://HOST:PORT     OpenTelemetry over gRPC and TLS; headers such as API keys are taken from
                        OTEL_EXPORTER_OTLP_HEADERS

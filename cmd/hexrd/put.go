@@ -94,7 +94,7 @@ func showPut(o output, resp *hexrv1.PutResponse) error {
 }
 
 func addExpiresFlag(cmd *cobra.Command, after *time.Duration) {
-	cmd.Flags().Var(durationFlag{after}, "expires", "destroy this value after that time, such as 1h or 7d; that of a later put or rotation stays")
+	cmd.Flags().Var(durationFlag{after}, "expires", "destroy this version after that time, such as 1h or 7d; earlier and later ones stay readable")
 }
 
 func putOptions(labels []string, expected *uint64) (client.PutOptions, error) {

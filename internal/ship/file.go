@@ -28,7 +28,7 @@ func (f *file) Send(_ context.Context, rows []*hexrv1.AuditRow) (err error) {
 		}
 		lines.Write(append(line, '\n'))
 	}
-	out, err := os.OpenFile(f.path, os.O_CREATE|os.O_RDWR, 0o600)
+	out, err := os.OpenFile(f.path, os.O_CREATE|os.O_RDWR|os.O_APPEND, 0o600)
 	if err != nil {
 		return err
 	}
@@ -37,7 +37,7 @@ func (f *file) Send(_ context.Context, rows []*hexrv1.AuditRow) (err error) {
 	if err != nil {
 		return err
 	}
-	if _, err := out.WriteAt(lines.Bytes(), end); err != nil {
+	if _, err := out.Write(lines.Bytes()); err != nil {
 		return err
 	}
 	if err := out.Sync(); err != nil || end > 0 {
