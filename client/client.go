@@ -182,7 +182,7 @@ func attempt[R any](
 	late := time.AfterFunc(timeout, cancel)
 	resp, err := do(try, to)
 	err = fromStatus(err)
-	if !late.Stop() && ctx.Err() == nil && errors.Is(err, context.Canceled) {
+	if !late.Stop() && errors.Is(err, context.Canceled) && !errors.Is(ctx.Err(), context.Canceled) { // unless the caller did that
 		err = fromStatus(status.FromContextError(context.DeadlineExceeded).Err())
 	}
 	return resp, err
