@@ -135,6 +135,8 @@ var links = []struct {
 		if _, err := hexrv1.NewVaultClient(conn).WhoAmI(t.Context(), &hexrv1.WhoAmIRequest{}); err != nil {
 			t.Fatal(err)
 		}
+		// gRPC lets calls through before it reports the new state.
+		testcluster.Until(t, "the connection to be ready", func() bool { return conn.GetState() == connectivity.Ready })
 		return func() error {
 			if !conn.WaitForStateChange(t.Context(), connectivity.Ready) {
 				return errors.New("still connected")
