@@ -3,6 +3,8 @@ package cluster
 import (
 	"context"
 	"errors"
+	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -77,6 +79,22 @@ func peersAs(t *testing.T, name string, cluster [16]byte) *Peers {
 	p := NewPeers(PeersConfig{TLS: newTLS(name, longLived), Introduction: introduced(cluster)})
 	t.Cleanup(func() { _ = p.Close() })
 	return p
+}
+
+// TestMain sets a proxy where nothing listens. Go reads that variable only once in a process.
+func TestMain(m *testing.M) {
+	if errors.Join(os.Setenv("HTTPS_PROXY", "http://127.0.0.1:1"), os.Unsetenv("NO_PROXY"), os.Unsetenv("no_proxy")) != nil {
+		os.Exit(1)
+	}
+	m.Run()
+}
+
+// TestPeersUseNoProxy: nodes reach each other directly, also those that reach their KMS through a proxy.
+func TestPeersUseNoProxy(t *testing.T) {
+	addr := strings.Replace(serve(t, newMembers("n2")), "127.0.0.1", "0.0.0.0", 1) // this machine, but Go exempts only loopback from a proxy
+	if _, err := peersAs(t, "node/n2", testID).Status(t.Context(), "n1", addr); err != nil {
+		t.Error(err)
+	}
 }
 
 func TestPeerService(t *testing.T) {
