@@ -7,9 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net/url"
-	"slices"
 	"time"
+
+	"github.com/spiffe/go-spiffe/v2/svid/x509svid"
 
 	"github.com/hexrdev/hexrd/cluster"
 	"github.com/hexrdev/hexrd/cluster/clusterpb"
@@ -119,7 +119,7 @@ func (r *Recovery) AskLost(ctx context.Context) error {
 		case !errors.Is(a.Err, refusal.NotReached):
 			return fmt.Errorf("%s answers at %s, so it is not lost: start this node as usual; if the others have no quorum even then, stop "+
 				"all of them, and recover the most advanced one", id, addr)
-		case presents(ctx, addr, fsm.NodeSPIFFEID(r.identity.td.Name(), id)):
+		case presentedID(ctx, addr) == fsm.NodeSPIFFEID(r.identity.td.Name(), id):
 			return fmt.Errorf("%s runs at %s, so it is not lost, but it can't talk with this node: check that both certificates are "+
 				"valid, and that both trust bundles have the other's CA", id, addr)
 		}
@@ -127,18 +127,18 @@ func (r *Recovery) AskLost(ctx context.Context) error {
 	return nil
 }
 
-// presents reports whether a server shows a certificate with that SPIFFE ID. It does not verify it: a node runs on with a
+// presentedID returns the SPIFFE ID in a server's certificate, or "". It does not verify it: a node runs on with a
 // certificate that has expired, or whose CA this node doesn't know.
-func presents(ctx context.Context, addr, id string) bool {
+func presentedID(ctx context.Context, addr string) string {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	conn, err := (&tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true}}).DialContext(ctx, "tcp", addr)
 	if err != nil {
-		return false
+		return ""
 	}
 	defer func() { _ = conn.Close() }()
-	leaf := conn.(*tls.Conn).ConnectionState().PeerCertificates[0]
-	return slices.ContainsFunc(leaf.URIs, func(u *url.URL) bool { return u.String() == id })
+	id, _ := x509svid.IDFromCert(conn.(*tls.Conn).ConnectionState().PeerCertificates[0])
+	return id.String()
 }
 
 // Recover writes the beginning of a new epoch into the node's log. It asks the lost members first,

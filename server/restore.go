@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hexrdev/hexrd/cluster"
@@ -127,9 +128,14 @@ func refuseSurvivors(ctx context.Context, addrs []string, identity *nodeIdentity
 	for _, a := range cluster.AskAll(ctx, addrs, func(ctx context.Context, addr string) (*clusterpb.StatusResponse, error) {
 		return peers.Status(ctx, "", addr)
 	}) {
-		if errors.Is(a.Err, refusal.WrongCluster) { // members say so to a node without a cluster
+		const override = "To restore all the same, stop that node. For a drill, leave it out of the setting join"
+		switch {
+		case errors.Is(a.Err, refusal.WrongCluster): // members say so to a node without a cluster
 			return fmt.Errorf("a node with its disk runs at %s, and may hold later writes than the backup: `hexrd recover` there shows when "+
-				"its log ends. To restore all the same, stop that node; for a drill, leave out --join", a.Member)
+				"its log ends. %s", a.Member, override)
+		case errors.Is(a.Err, refusal.NotReached) && strings.HasPrefix(presentedID(ctx, a.Member), fsm.NodeSPIFFEID(identity.td.Name(), "")):
+			return fmt.Errorf("a node runs at %s, but can't tell this one whether it has its disk: check that both certificates are valid, "+
+				"and that both trust bundles have the other's CA. %s", a.Member, override)
 		}
 	}
 	return nil

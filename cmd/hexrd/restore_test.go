@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
@@ -74,6 +75,10 @@ func TestRestoreWhereANodeWaits(t *testing.T) {
 	beside.Join = []string{cfg.Bind, u.Addr()}
 	if _, err := server.Restore(ctx, beside, bytes.NewReader(backup), opener); err == nil || !strings.Contains(err.Error(), "runs at "+u.Addr()) {
 		t.Fatalf("a backup overrides a node that survived: %v", err)
+	}
+	beside.Identity, beside.Join = testcluster.NewAuthority(t).Files(t.TempDir(), "/hexr/node/r1", time.Hour), []string{u.Addr()}
+	if _, err := server.Restore(ctx, beside, bytes.NewReader(backup), opener); err == nil || !strings.Contains(err.Error(), "trust bundles") {
+		t.Fatalf("with a new CA, a backup overrides a node that survived: %v", err)
 	}
 	if st, err := u.Client("/hexr/operator/ann", "n1").Status(ctx); err != nil || st.GetWarning() != "" {
 		t.Errorf("the question has disturbed that node: %v, %v", st, err)
