@@ -181,11 +181,13 @@ func (r *rotation) finish(ctx context.Context) (Rotated, error) {
 		switch err := r.verifyStaged(ctx); {
 		case err == nil:
 			return r.commit(ctx)
-		case ctx.Err() != nil || !isUnusable(err):
+		case errors.Is(err, ErrVerify) && ctx.Err() == nil:
+			r.maybeInUse = false
+		case !errors.Is(err, ErrDenied) && !errors.Is(err, ErrNotFound): // else this rotator can't read it, and stages another
 			return Rotated{}, err
 		}
 	}
-	r.resumed, r.maybeInUse = false, false
+	r.resumed = false
 	value, err := r.o.Generate(ctx)
 	if err != nil {
 		return Rotated{}, fmt.Errorf("generate: %w", err)
@@ -194,7 +196,7 @@ func (r *rotation) finish(ctx context.Context) (Rotated, error) {
 	if err != nil {
 		return Rotated{}, err
 	}
-	r.pending = resp.GetPending()
+	r.pending, r.maybeInUse = resp.GetPending(), false
 	s := Secret{Path: resp.GetPath(), Value: NewValue(value), Version: r.pending, Scope: resp.GetScope(), Metadata: resp.GetMetadata()}
 	if err := r.verify(ctx, s); err != nil {
 		return Rotated{}, err
@@ -203,15 +205,8 @@ func (r *rotation) finish(ctx context.Context) (Rotated, error) {
 	return r.commit(ctx)
 }
 
-// isUnusable reports whether verifyStaged found that this rotator can't go on with the staged version.
-func isUnusable(err error) bool {
-	return errors.Is(err, ErrVerify) || errors.Is(err, ErrDenied) || errors.Is(err, ErrNotFound)
-}
-
 // isTemporary reports whether a step failed by an outage or a limit.
-func isTemporary(err error) bool {
-	return !errors.Is(err, ErrVerify) && (isThrottled(err) || retriable(err))
-}
+func isTemporary(err error) bool { return isThrottled(err) || retriable(err) }
 
 // verifyStaged tests the version that an earlier rotator staged.
 func (r *rotation) verifyStaged(ctx context.Context) error {
@@ -226,10 +221,11 @@ func (r *rotation) verify(ctx context.Context, s Secret) error {
 	if r.o.Verify == nil {
 		return nil
 	}
-	if err := r.o.Verify(ctx, s); err != nil {
-		return fmt.Errorf("%w: %w", ErrVerify, err)
+	err := r.o.Verify(ctx, s)
+	if err == nil || isTemporary(err) { // a call to hexrd inside the test failed, which is no verdict
+		return err
 	}
-	return nil
+	return fmt.Errorf("%w: %w", ErrVerify, err)
 }
 
 func (r *rotation) commit(ctx context.Context) (Rotated, error) {

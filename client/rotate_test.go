@@ -23,6 +23,10 @@ func (commitOutage) RotateBegin(context.Context, *hexrv1.RotateBeginRequest) (*h
 	return &hexrv1.RotateBeginResponse{Generation: 2, Pending: 2, Resumed: true}, nil
 }
 
+func (commitOutage) RotateStage(context.Context, *hexrv1.RotateStageRequest) (*hexrv1.RotateStageResponse, error) {
+	return &hexrv1.RotateStageResponse{Pending: 3}, nil
+}
+
 func (o commitOutage) RotateCommit(context.Context, *hexrv1.RotateCommitRequest) (*hexrv1.RotateCommitResponse, error) {
 	return nil, status.Error(o.code, "an outage")
 }
@@ -47,6 +51,9 @@ func TestRotatorMeetsAnOutage(t *testing.T) {
 		}})
 		if !errors.Is(err, want) {
 			t.Errorf("the rotation ended with %v", err)
+		}
+		if _, err := c.Rotate(t.Context(), "k", RotateOptions{Value: []byte("new")}); !errors.Is(err, want) {
+			t.Errorf("a rotation that staged its own value ended with %v", err)
 		}
 	}
 }

@@ -4,8 +4,11 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
+	"slices"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -36,9 +39,6 @@ With --every it only sets how often the secret is to be rotated; see list --over
 			o := outputOf(cmd)
 			schedule := given(cmd, "every", every)
 			opts := client.RotateOptions{Lease: lease, Grace: given(cmd, "grace", grace)}
-			if verify != "" {
-				opts.Verify = verifyBy(cmd, verify)
-			}
 			if schedule == nil {
 				if err := chooseValue(cmd, &opts, file, alphabet, length, keyBytes); err != nil {
 					return err
@@ -54,6 +54,11 @@ With --every it only sets how often the secret is to be rotated; see list --over
 						return err
 					}
 					return o.one(resp, "%s: due %s", resp.GetPath(), when(resp.GetRotationDueAt()))
+				}
+				ctx, interrupt := context.WithCancelCause(ctx)
+				defer interrupt(nil)
+				if verify != "" {
+					opts.Verify = verifyBy(cmd, verify, interrupt)
 				}
 				return rotate(ctx, c, o, args[0], opts)
 			})
@@ -115,12 +120,31 @@ func chooseValue(cmd *cobra.Command, o *client.RotateOptions, file, alphabet str
 	return err
 }
 
-// verifyBy runs a shell command with the value on its standard input. What it
-// prints goes to standard error.
-func verifyBy(cmd *cobra.Command, command string) func(context.Context, client.Secret) error {
+// verifyBy runs a shell command with the value on its standard input. What it prints goes to standard error.
+//
+// A command that was told to stop has given no verdict, and may have set the password already. Its signal can arrive before this
+// process's own, so verifyBy interrupts the rotation itself, which keeps the staged value.
+func verifyBy(cmd *cobra.Command, command string, interrupt context.CancelCauseFunc) func(context.Context, client.Secret) error {
 	return func(ctx context.Context, s client.Secret) error {
 		run := exec.CommandContext(ctx, "sh", "-c", command)
 		run.Stdin, run.Stdout, run.Stderr, run.Env = bytes.NewReader(s.Reveal()), cmd.ErrOrStderr(), cmd.ErrOrStderr(), os.Environ()
-		return run.Run()
+		err := run.Run()
+		if wasStopped(err) {
+			interrupt(fmt.Errorf("the test was interrupted (%w): the new version stays staged, and the next rotation tests it again", err))
+		}
+		return err
 	}
+}
+
+// wasStopped reports whether a signal to stop has ended a shell, or the command that it ran.
+func wasStopped(err error) bool {
+	var exit *exec.ExitError
+	if !errors.As(err, &exit) {
+		return false
+	}
+	signal := syscall.Signal(exit.ExitCode() - 128) // as shells report it
+	if status, ok := exit.Sys().(syscall.WaitStatus); ok && status.Signaled() {
+		signal = status.Signal()
+	}
+	return slices.Contains([]syscall.Signal{syscall.SIGHUP, syscall.SIGINT, syscall.SIGTERM, syscall.SIGKILL}, signal)
 }

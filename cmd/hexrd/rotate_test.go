@@ -260,3 +260,18 @@ func TestRotateStoresTheGivenValue(t *testing.T) {
 		t.Errorf("version %d is %q: %v", got.Version, got.Text(), err)
 	}
 }
+
+// TestInterruptedTestKeepsTheValue: the command may have set the password before it was stopped, and nothing else has that.
+func TestInterruptedTestKeepsTheValue(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t)
+	s := newScript(t, c.Dir)
+	for path, stopped := range map[string]string{"shell": "kill -TERM $$", "child": "sh -c 'kill -TERM $$'; exit $?"} {
+		s.input("old").run("acme/bot", 0, "put", path)
+		s.input("in use").says("acme/bot", exitFailed, "stays staged", "rotate", path, "--lease", "1s", "--verify", stopped)
+		testcluster.Until(t, "the lease to end", func() bool { return s.try("acme/bot", binary(t), "rotate", path, "--bytes", "32").code == 0 })
+		if got, err := c.Client("acme/bot").Get(t.Context(), path); err != nil || got.Text() != "in use" {
+			t.Errorf("%s: the value is lost: %v", path, err)
+		}
+	}
+}

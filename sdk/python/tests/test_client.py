@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import gc
+import math
+import pickle
 import re
 import runpy
 import socket
@@ -379,3 +381,15 @@ def test_more_values_than_one_answer_has_room_for(vault: VaultClient) -> None:
     for path, value in values.items():
         vault.put(path, value)
     assert vault.get_many(values) == values
+
+
+def test_bad_times(vault: VaultClient) -> None:
+    for bad in (math.inf, math.nan, [1]):
+        with pytest.raises(InvalidRequestError, match="finite"):
+            vault.put("K", "v", rotation=bad)  # type: ignore[arg-type]
+        with pytest.raises(InvalidRequestError, match="finite"):
+            VaultClient(timeout=bad)  # type: ignore[arg-type]
+
+
+def test_functions_can_go_to_another_process() -> None:
+    assert pickle.loads(pickle.dumps(functions.get)) is functions.get  # noqa: S301

@@ -10,6 +10,7 @@ import subprocess
 import sys
 import threading
 import time
+from collections.abc import Callable
 
 import pytest
 
@@ -116,6 +117,31 @@ def test_a_value_that_passed_outlasts_any_failure(vault: VaultClient, monkeypatc
         eventually(lambda: rotate("in use"))
     eventually(lambda: rotate("another"))
     assert vault.get("K") == "in use"
+
+
+def test_a_provisioners_staged_value_outlasts_a_failed_generator(
+    vault: VaultClient, become: Callable[..., str], agent: str
+) -> None:
+    vault.put("K", "old")
+    scope = vault.get_secret("K").scope
+    become(f"/hexr/provisioner/{agent.partition('/')[0]}/ci")
+    in_child(lambda: VaultClient().rotate("K", lambda: "in use", lambda _: os._exit(0), scope=scope, lease=1))
+
+    def rotate() -> None:
+        with contextlib.suppress(RotatingError):  # the lease of the dead
+            provisioner.rotate("K", lambda: str(1 / 0), scope=scope)
+
+    with VaultClient() as provisioner:
+        with pytest.raises(ZeroDivisionError):
+            eventually(rotate)
+        assert any(v.pending for v in provisioner.versions("K", scope=scope))
+
+
+def test_an_outage_inside_verify_is_no_verdict(vault: VaultClient) -> None:
+    vault.put("K", "old")
+    with VaultClient("127.0.0.1:9", timeout=0.1) as down, pytest.raises(UnavailableError):
+        vault.rotate("K", lambda: "in use", lambda _: down.get("admin"))
+    assert [v.version for v in vault.versions("K") if v.pending] == [2]
 
 
 ROTATOR = """

@@ -85,7 +85,7 @@ class Plan:
         """Stores the new value. The answer is the secret that is to be tested."""
 
         def staged(data: Mapping[str, Any]) -> Secret:
-            self.pending, self.resumed = int(data["pending"]), False
+            self.pending, self.resumed, self.maybe_in_use = int(data["pending"]), False, False
             secret.version, secret.scope, secret.metadata = self.pending, data["scope"], data["metadata"]
             return secret
 

@@ -74,6 +74,7 @@ def _of_this_process(method: Callable[Concatenate[VaultClient, P], R]) -> Callab
 
     signature = inspect.signature(method)
     shown: Any = function
+    shown.__module__, shown.__qualname__ = __name__, method.__name__  # where pickle finds it
     shown.__signature__ = signature.replace(parameters=[*signature.parameters.values()][1:])
     return function
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+from typing import cast
 
 from .. import _tasks
 from .._retry import transient
@@ -62,7 +63,6 @@ async def _finish(
     transport: AsyncTransport, plan: Plan, generate: AsyncGenerate, verify: AsyncVerify | None, lease: _Lease
 ) -> Rotated:
     if not (plan.resumed and await _staged_passes(transport, plan, verify)):
-        plan.maybe_in_use = False
         lease.check()
         secret = generated(plan.path, await _tasks.result(generate()))
         if isinstance(secret, HexrError):
@@ -78,17 +78,21 @@ async def _staged_passes(transport: AsyncTransport, plan: Plan, verify: AsyncVer
     """Tests the version that an earlier rotator staged. A provisioner can't read it, and makes a new one."""
     try:
         await _verify(verify, await transport.call(plan.staged_before()))
-    except (VerifyError, AccessDeniedError, NotFoundError):  # no other error says anything about that version
+    except VerifyError:
+        plan.maybe_in_use = False
+        return False
+    except (AccessDeniedError, NotFoundError):
         return False
     return True
 
 
 async def _verify(verify: AsyncVerify | None, secret: Secret) -> None:
-    failed: VerifyError | None = None
+    failed: HexrError | None = None
     if verify is not None:
         try:
             failed = unless_false(await _tasks.result(verify(secret)), secret.path)
         except Exception as err:
-            failed = rejected(err, secret.path)
+            outage = isinstance(err, HexrError) and transient(err)  # of a call to hexrd inside the test, which is no verdict
+            failed = cast(HexrError, err).with_traceback(None) if outage else rejected(err, secret.path)
     if failed is not None:
         raise failed

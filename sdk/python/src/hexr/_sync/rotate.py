@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import contextlib
+from typing import cast
 
 from .. import _threads
 from .._retry import transient
@@ -63,7 +64,6 @@ def _finish(
     transport: Transport, plan: Plan, generate: Generate, verify: Verify | None, lease: _Lease
 ) -> Rotated:
     if not (plan.resumed and _staged_passes(transport, plan, verify)):
-        plan.maybe_in_use = False
         lease.check()
         secret = generated(plan.path, _threads.result(generate()))
         if isinstance(secret, HexrError):
@@ -79,17 +79,21 @@ def _staged_passes(transport: Transport, plan: Plan, verify: Verify | None) -> b
     """Tests the version that an earlier rotator staged. A provisioner can't read it, and makes a new one."""
     try:
         _verify(verify, transport.call(plan.staged_before()))
-    except (VerifyError, AccessDeniedError, NotFoundError):  # no other error says anything about that version
+    except VerifyError:
+        plan.maybe_in_use = False
+        return False
+    except (AccessDeniedError, NotFoundError):
         return False
     return True
 
 
 def _verify(verify: Verify | None, secret: Secret) -> None:
-    failed: VerifyError | None = None
+    failed: HexrError | None = None
     if verify is not None:
         try:
             failed = unless_false(_threads.result(verify(secret)), secret.path)
         except Exception as err:
-            failed = rejected(err, secret.path)
+            outage = isinstance(err, HexrError) and transient(err)  # of a call to hexrd inside the test, which is no verdict
+            failed = cast(HexrError, err).with_traceback(None) if outage else rejected(err, secret.path)
     if failed is not None:
         raise failed
