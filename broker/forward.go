@@ -18,7 +18,7 @@ var unsent = []string{
 	"X-Http-Method-Override", "X-Http-Method", "X-Method-Override", "X-Original-Url", "X-Rewrite-Url",
 	"X-Original-Uri", "X-Forwarded-Uri", "X-Original-Method", "X-Forwarded-Method", "X-Forwarded-Prefix", "X-Envoy-Original-Path", "X-Host",
 	// These would make the service answer in pieces, or in an encoding that the mask can't read.
-	"Range", "If-Range", "Request-Range", "Accept-Charset", "Accept-Encoding", "Sec-Websocket-Extensions",
+	"Range", "If-Range", "Request-Range", "X-Ms-Range", "Accept-Charset", "Accept-Encoding", "Sec-Websocket-Extensions",
 }
 
 var errCompressed = &client.Error{Code: codes.PermissionDenied, Reason: "COMPRESSED",

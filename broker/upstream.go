@@ -107,7 +107,8 @@ func explainUpstream(ctx context.Context, err error) error {
 	case errors.As(err, &network) && network.Op == "dial":
 		return unavailable("UPSTREAM", "the broker can't connect to the service: is the network open there?")
 	case errors.As(err, &certificate):
-		return unavailable("UPSTREAM", "the service's certificate is not valid for its name: for a CA of your own start the broker with --upstream-ca")
+		return unavailable("UPSTREAM", "the service's certificate is not valid for its name: for a CA of your own start the broker with --upstream-ca, "+
+			"or a dev cluster with HEXRD_UPSTREAM_CA")
 	}
 	return unavailable("UPSTREAM", "the service gave no answer to the broker, and may have carried the request out")
 }

@@ -69,6 +69,9 @@ func (c Config) Validate() error {
 			return fmt.Errorf("address %q is not host:port", a)
 		}
 	}
+	if c.Timeout < 0 || c.AttemptTimeout < 0 {
+		return errors.New("a timeout can't be negative")
+	}
 	if td := c.trustDomain(); td != "" {
 		if _, err := spiffeid.TrustDomainFromString(td); err != nil {
 			return fmt.Errorf("%s=%s is no trust domain: write it as in spiffe://TRUST-DOMAIN/", TrustDomainEnv, td)

@@ -62,7 +62,7 @@ func (x *access) keepLease(r *record, op *fsmpb.RotateBegin) *fsmpb.Result {
 	return x.rotationState(r)
 }
 
-// holds: the caller has the lease of that generation.
+// holdsLease reports whether the caller has the lease of that generation.
 func (x *access) holdsLease(r *record, generation uint64) bool {
 	x.detail = "generation " + strconv.FormatUint(generation, 10)
 	rot := r.head.GetRotation()

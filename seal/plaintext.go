@@ -10,7 +10,7 @@ import (
 const redacted = "[redacted]"
 
 // Plaintext is a secret's value in memory. It prints as [redacted] under every
-// verb, does not marshal, and compares in constant time. Copies share the bytes.
+// verb, and does not marshal. Copies share the bytes.
 // The zero value is empty.
 type Plaintext struct{ box *box }
 

@@ -20,7 +20,7 @@ func newDeleteCommand() *cobra.Command {
 			if scope != "" {
 				undelete += " --scope '" + scope + "'"
 			}
-			return o.one(resp, "%s: deleted; `%s` takes it back", resp.GetPath(), undelete)
+			return o.one(resp, "%s: deleted; `%s` takes it back, as the same identity", resp.GetPath(), undelete)
 		})
 }
 

@@ -94,7 +94,7 @@ func showPut(o output, resp *hexrv1.PutResponse) error {
 }
 
 func addExpiresFlag(cmd *cobra.Command, after *time.Duration) {
-	cmd.Flags().Var(durationFlag{after}, "expires", "destroy this version after that time, such as 1h or 7d; earlier and later ones stay readable")
+	cmd.Flags().Var(durationFlag{after}, "expires", "destroy this version after that time, such as 1h or 7d; later ones stay, and earlier ones are still read by their number")
 }
 
 func putOptions(labels []string, expected *uint64) (client.PutOptions, error) {

@@ -25,7 +25,7 @@ func newTokenCommand() *cobra.Command {
 				return err
 			}
 			if t.GetNeedsReplace() {
-				create.PrintErrf("%s is or was a member: an empty disk can take its place only with a token of --replace\n", args[0])
+				create.PrintErrf("%s is or was a member: this token will not admit an empty disk in its place, that takes --replace\n", args[0])
 			}
 			return o.one(t, "%s", t.GetToken())
 		})

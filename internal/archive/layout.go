@@ -74,7 +74,7 @@ func unpackBundle(data []byte, width int) ([][]byte, error) {
 		items, data = append(items, data[2:2+n]), data[2+n:]
 	}
 	if len(data) != 0 || len(items) != width {
-		return nil, errors.New("a bundle has another length than its name says")
+		return nil, errors.New("the archive is damaged: a bundle has another length than its name says")
 	}
 	return items, nil
 }

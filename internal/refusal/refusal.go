@@ -36,7 +36,7 @@ func (e *Error) Is(other error) bool {
 // What any access may be refused with.
 var (
 	NoLeader = New(codes.Unavailable, "NO_LEADER",
-		"no quorum answers, nothing was applied: try again, or another node")
+		"no quorum answers, nothing was applied: try again, or another node. If it lasts, `hexrd status` shows what to do")
 	Overloaded = New(codes.Unavailable, "OVERLOADED", "too much is waiting, nothing was applied: try again")
 	Stopping   = New(codes.Unavailable, "STOPPING", "the node is stopping, nothing was applied: try another node")
 	// UnknownOutcome of an access is never turned into another refusal, and no node proposes that access again: the caller may,
