@@ -4,10 +4,14 @@ import (
 	"context"
 	"errors"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"google.golang.org/grpc/codes"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 	"github.com/hexrdev/hexrd/server"
@@ -36,6 +40,33 @@ func TestRotatorIsInterrupted(t *testing.T) {
 		t.Fatal(err)
 	}
 	node.reads(bot, "second", 0)
+}
+
+// TestUntestedValueStaysStaged: the service may have the value, so only a verdict or another value destroys it.
+func TestUntestedValueStaysStaged(t *testing.T) {
+	t.Parallel()
+	node := startNode(t)
+	node.put(node.Client(botPath), "k", "")
+	provisioner, scope := node.Client("/hexr/provisioner/acme/ci"), "spiffe://hexr.cloud/agent/acme/bot/*"
+	failure := errors.New("no value")
+	for _, step := range []struct {
+		o    client.RotateOptions
+		want error
+	}{
+		{client.RotateOptions{Generate: fixed("in use"), Verify: func(context.Context, client.Secret) error {
+			return &client.Error{Code: codes.Unavailable} // of a call inside the test
+		}}, client.ErrUnavailable},
+		{client.RotateOptions{Generate: func(context.Context) ([]byte, error) { return nil, failure }}, failure}, // it can't read the staged one
+	} {
+		step.o.Scope, step.o.Lease = scope, time.Second
+		if _, err := unlessRotating(t, func() (client.Rotated, error) { return provisioner.Rotate(t.Context(), "k", step.o) }); !errors.Is(err, step.want) {
+			t.Fatal(err)
+		}
+		all, err := provisioner.Versions(t.Context(), "k", scope)
+		if err != nil || !slices.ContainsFunc(all.GetVersions(), (*hexrv1.VersionInfo).GetPending) {
+			t.Fatalf("after %q the staged value is gone: %v", step.want, err)
+		}
+	}
 }
 
 // TestRotatorIsThrottled: other calls of the agent use up its rate before the value is staged.

@@ -36,8 +36,8 @@ type RotateOptions struct {
 	// Value is the new value, for a caller that has it already. Rotate discards what an earlier rotator staged.
 	Value []byte
 	// Verify tests the new version before anybody else reads it; nil: no test. Change the service's password here, not in
-	// Generate: only now has the cluster stored the value. An error destroys the value, so return none while the service may
-	// still hold it. The new version has the metadata of the current one.
+	// Generate: only now has the cluster stored the value. An error destroys the value, unless it is this package's for an outage. So
+	// return none while the service may still hold it. The new version has the metadata of the current one.
 	Verify func(context.Context, Secret) error
 	// Grace is how long the previous version stays readable by its number; nil: 24 h.
 	Grace *time.Duration
@@ -181,7 +181,9 @@ func (r *rotation) finish(ctx context.Context) (Rotated, error) {
 		switch err := r.verifyStaged(ctx); {
 		case err == nil:
 			return r.commit(ctx)
-		case errors.Is(err, ErrVerify) && ctx.Err() == nil:
+		case ctx.Err() != nil:
+			return Rotated{}, err
+		case errors.Is(err, ErrVerify):
 			r.maybeInUse = false
 		case !errors.Is(err, ErrDenied) && !errors.Is(err, ErrNotFound): // else this rotator can't read it, and stages another
 			return Rotated{}, err

@@ -29,9 +29,11 @@ everybody reads the old version, which stays readable by its number for --grace.
 
 The new value is random (--bytes, or --length and --alphabet), or read as put does.
 --verify runs a command with the new value on its standard input; when it fails,
-the new version is discarded. If a rotation was interrupted, the next one goes on
-with its value, unless that fails the test or you give another one. A provisioner
-reads no values, and so always begins anew.
+the new version is discarded. A command that has set the password and then can't
+tell exits with 75. That interrupts the rotation, and so do the signals HUP, INT,
+TERM and KILL. After --lease, an agent's next rotation with --bytes or --length
+tests that value again and goes on with it. Any other rotation replaces it: a
+provisioner reads no values.
 
 With --every it only sets how often the secret is to be rotated; see list --overdue.`,
 		Args: onePath,
@@ -129,15 +131,17 @@ func verifyBy(cmd *cobra.Command, command string, interrupt context.CancelCauseF
 		run := exec.CommandContext(ctx, "sh", "-c", command)
 		run.Stdin, run.Stdout, run.Stderr, run.Env = bytes.NewReader(s.Reveal()), cmd.ErrOrStderr(), cmd.ErrOrStderr(), os.Environ()
 		err := run.Run()
-		if wasStopped(err) {
-			interrupt(fmt.Errorf("the test was interrupted (%w): the new version stays staged, and the next rotation tests it again", err))
+		if gaveNoVerdict(err) {
+			interrupt(fmt.Errorf("the test gave no verdict (%w), so the new version stays staged. Once the lease has ended, an agent's "+
+				"rotation with --bytes or --length tests it again. Any other replaces it: make sure first that the service doesn't have it", err))
 		}
 		return err
 	}
 }
 
-// wasStopped reports whether a signal to stop has ended a shell, or the command that it ran.
-func wasStopped(err error) bool {
+// gaveNoVerdict reports whether a shell asks for another try, or a signal to stop has ended it or the command that it ran.
+func gaveNoVerdict(err error) bool {
+	const tryAgain = 75 // EX_TEMPFAIL of sysexits.h
 	var exit *exec.ExitError
 	if !errors.As(err, &exit) {
 		return false
@@ -146,5 +150,5 @@ func wasStopped(err error) bool {
 	if status, ok := exit.Sys().(syscall.WaitStatus); ok && status.Signaled() {
 		signal = status.Signal()
 	}
-	return slices.Contains([]syscall.Signal{syscall.SIGHUP, syscall.SIGINT, syscall.SIGTERM, syscall.SIGKILL}, signal)
+	return exit.ExitCode() == tryAgain || slices.Contains([]syscall.Signal{syscall.SIGHUP, syscall.SIGINT, syscall.SIGTERM, syscall.SIGKILL}, signal)
 }

@@ -266,7 +266,7 @@ func TestInterruptedTestKeepsTheValue(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)
 	s := newScript(t, c.Dir)
-	for path, stopped := range map[string]string{"shell": "kill -TERM $$", "child": "sh -c 'kill -TERM $$'; exit $?"} {
+	for path, stopped := range map[string]string{"shell": "kill -TERM $$", "child": "sh -c 'kill -TERM $$'; exit $?", "outage": "exit 75"} {
 		s.input("old").run("acme/bot", 0, "put", path)
 		s.input("in use").says("acme/bot", exitFailed, "stays staged", "rotate", path, "--lease", "1s", "--verify", stopped)
 		testcluster.Until(t, "the lease to end", func() bool { return s.try("acme/bot", binary(t), "rotate", path, "--bytes", "32").code == 0 })

@@ -10,6 +10,7 @@ import subprocess
 import sys
 import threading
 import time
+import traceback
 from collections.abc import Callable
 
 import pytest
@@ -27,7 +28,7 @@ from hexr.testing import DevCluster
 from hexr.vault import Rotated
 
 from .test_processes import in_child
-from .test_rotation import eventually, finish
+from .test_rotation import SENTINEL, eventually, finish
 
 
 def test_what_a_dead_rotator_left_is_finished(vault: VaultClient) -> None:
@@ -139,8 +140,16 @@ def test_a_provisioners_staged_value_outlasts_a_failed_generator(
 
 def test_an_outage_inside_verify_is_no_verdict(vault: VaultClient) -> None:
     vault.put("K", "old")
-    with VaultClient("127.0.0.1:9", timeout=0.1) as down, pytest.raises(UnavailableError):
-        vault.rotate("K", lambda: "in use", lambda _: down.get("admin"))
+
+    def verify(secret: Secret) -> None:
+        try:
+            raise ValueError(secret.reveal())
+        except ValueError:
+            down.get("admin")
+
+    with VaultClient("127.0.0.1:9", timeout=0.1) as down, pytest.raises(UnavailableError) as raised:
+        vault.rotate("K", lambda: SENTINEL, verify)
+    assert SENTINEL not in "".join(traceback.format_exception(raised.value))
     assert [v.version for v in vault.versions("K") if v.pending] == [2]
 
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import base64
 import json
-import math
 import os
 import re
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
@@ -148,7 +147,7 @@ def duration(given: Duration) -> str:
     if isinstance(given, str):
         return given
     seconds = given.total_seconds() if isinstance(given, timedelta) else given
-    if not isinstance(seconds, (int, float)) or not math.isfinite(seconds):  # pyright: ignore[reportUnnecessaryIsInstance]
+    if not isinstance(seconds, (int, float)) or not abs(seconds) < 1e15:  # pyright: ignore[reportUnnecessaryIsInstance]
         raise InvalidRequestError('a time is a finite number of seconds, a timedelta, or text such as "90d"')
     return f"{round(seconds * 1000)}ms"
 

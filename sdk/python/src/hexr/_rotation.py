@@ -11,8 +11,9 @@ from typing import Any
 
 from . import _api
 from ._api import Duration, Request, duration
+from ._retry import transient
 from ._secret import Secret
-from .errors import HexrError, InvalidRequestError, VerifyError
+from .errors import HexrError, InvalidRequestError, UnavailableError, VerifyError
 
 Generate = Callable[[], str | bytes]
 Verify = Callable[[Secret], object]
@@ -121,7 +122,15 @@ def generated(path: str, value: object) -> Secret | HexrError:
     return Secret(path, raw)
 
 
-def rejected(err: Exception, path: str) -> VerifyError:
+def verify_failure(err: Exception, path: str) -> HexrError:
+    """The error for what verify raised. An outage of hexrd is no verdict. It is a new error, since the context of err may quote the value."""
+    if isinstance(err, HexrError) and transient(err):
+        text = f"the new version stays staged, since its test could not reach hexrd ({err.reason or type(err).__name__}): rotate again"
+        return UnavailableError(text, code="UNAVAILABLE", path=path)
+    return _rejected(err, path)
+
+
+def _rejected(err: Exception, path: str) -> VerifyError:
     """Says that the test failed, and not what it said, which may quote the value."""
     kind = type(err).__name__
     return VerifyError(f"the new version did not pass its test ({kind}): the old one stays", path=path, kind=kind)
@@ -129,7 +138,7 @@ def rejected(err: Exception, path: str) -> VerifyError:
 
 def unless_false(verdict: object, path: str) -> VerifyError | None:
     """A test passes if it returns nothing, or something true. So a count of 0 rows fails it, as False does."""
-    return None if verdict is None or verdict else rejected(AssertionError(), path)
+    return None if verdict is None or verdict else _rejected(AssertionError(), path)
 
 
 def schedule(path: str, every: Duration, scope: str | None) -> Request[datetime | None]:

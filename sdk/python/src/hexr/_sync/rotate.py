@@ -4,11 +4,10 @@
 from __future__ import annotations
 
 import contextlib
-from typing import cast
 
 from .. import _threads
 from .._retry import transient
-from .._rotation import CLEAN, Generate, Verify, NotDue, Plan, Rotated, generated, rejected, unless_false
+from .._rotation import CLEAN, Generate, Verify, NotDue, Plan, Rotated, generated, unless_false, verify_failure
 from .._secret import Secret
 from ..errors import AccessDeniedError, HexrError, NotFoundError, RotatingError, VerifyError, VersionConflictError
 from .transport import Transport
@@ -93,7 +92,6 @@ def _verify(verify: Verify | None, secret: Secret) -> None:
         try:
             failed = unless_false(_threads.result(verify(secret)), secret.path)
         except Exception as err:
-            outage = isinstance(err, HexrError) and transient(err)  # of a call to hexrd inside the test, which is no verdict
-            failed = cast(HexrError, err).with_traceback(None) if outage else rejected(err, secret.path)
+            failed = verify_failure(err, secret.path)
     if failed is not None:
         raise failed
