@@ -33,6 +33,7 @@ class Provider:
     url: str = ""
     status: int = 200
     location: str = ""
+    broken: bool = False  # it answers 200 with an error, or with the beginning of a stream
     requests: list[Received] = field(default_factory=list)
     tunnels: list[str] = field(default_factory=list)
 
@@ -57,6 +58,8 @@ def provider(tls: ssl.SSLContext | None = None) -> Iterator[Provider]:
             elif body.get("stream"):
                 usage = [OPENAI_USAGE] if body.get("stream_options", {}).get("include_usage") else []
                 self.stream(ANTHROPIC_EVENTS if "messages" in self.path else [*OPENAI_CHUNKS, *usage])
+            elif state.broken:
+                self.answer(200, {"error": {"message": "overloaded"}})
             else:
                 self.answer(200, ANSWERS[next(end for end in ANSWERS if self.path.endswith(end))])
 
@@ -83,7 +86,7 @@ def provider(tls: ssl.SSLContext | None = None) -> Iterator[Provider]:
 
         def stream(self, events: list[dict[str, Any]]) -> None:
             payload = b""
-            for event in events:
+            for event in events[:1] if state.broken else events:
                 if "type" in event:
                     payload += f"event: {event['type']}\n".encode()
                 payload += f"data: {json.dumps(event)}\n\n".encode()

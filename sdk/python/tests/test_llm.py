@@ -220,6 +220,16 @@ def test_a_key_with_a_line_break_is_not_blamed_on_the_network(keys: None, server
         hexr_llm(provider="openai", model="m", prompt="p", secret="pasted", base_url=server.url)
 
 
+@pytest.mark.parametrize("name", ["openai", "anthropic"])
+def test_a_broken_answer_is_the_providers_failure(keys: None, server: Provider, name: str) -> None:
+    server.broken = True
+    given: Any = {"provider": name, "model": "m", "prompt": "Hi", "base_url": server.url}
+    with pytest.raises(ProviderError, match="no whole answer"):
+        hexr_llm(**given)
+    with pytest.raises(ProviderError, match="no whole answer"):
+        list(hexr_llm(**given, stream=True))
+
+
 def test_wrong_arguments(keys: None, server: Provider) -> None:
     for wrong in ({"provider": "other"}, {"model": None}, {"prompt": None}):
         with pytest.raises(InvalidRequestError):

@@ -125,6 +125,14 @@ def test_span(hexr_canary):
 def test_repr(hexr_canary):
     hexr_canary.watch(Leaky(hexr_canary.value))
 
+@pytest.fixture
+def careless(hexr_canary):
+    yield
+    print(hexr_canary.value)
+
+def test_teardown(careless):
+    pass
+
 def test_report(hexr_canary):
     assert hexr_canary.value == "x"
 """
@@ -133,7 +141,14 @@ def test_report(hexr_canary):
 def test_the_canary(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(LEAKS)
     result = pytester.runpytest_subprocess(*SESSION, "-vv", "--showlocals")
-    result.assert_outcomes(passed=1, failed=6)
-    for place in ("log of x", "captured stdout", "span s", "text of a Leaky", "report of the failure"):
+    result.assert_outcomes(passed=2, failed=6, errors=1)  # pytest counts a failed teardown beside its test
+    for place in (
+        "log of x",
+        "captured stdout call",
+        "captured stdout teardown",
+        "span s",
+        "text of a Leaky",
+        "report of the failure",
+    ):
         result.stdout.fnmatch_lines([f"*the secret is in*{place}*"])
     assert "canary-" not in result.stdout.str()

@@ -11,6 +11,7 @@ from typing import Generic, TypeVar
 from . import _fork
 from ._events import SILENCE, Change
 from ._secret import Secret
+from .errors import InvalidRequestError
 
 L = TypeVar("L")
 
@@ -26,6 +27,8 @@ class Cache(Generic[L]):
     threads; a forked child starts with nothing."""
 
     def __init__(self, ttl: float, lock: Callable[[], L]) -> None:
+        if not isinstance(ttl, (int, float)):  # pyright: ignore[reportUnnecessaryIsInstance]
+            raise InvalidRequestError("cache_ttl is a number of seconds; with 0 there is no cache")
         self.ttl = ttl
         self._new_lock = lock
         self._clear()

@@ -76,6 +76,10 @@ class OpenAI:
         """The text that a part of a stream adds."""
         return "".join(choice.delta.content or "" for choice in chunk.choices)
 
+    def completes(self, chunk: Any) -> bool:
+        """Whether that part of a stream says that the answer is whole."""
+        return any(choice.finish_reason for choice in chunk.choices)
+
 
 class Anthropic:
     """How the client library of Anthropic is used."""
@@ -108,6 +112,9 @@ class Anthropic:
     def piece(self, event: Any) -> str:
         return getattr(event.delta, "text", "") if event.type == "content_block_delta" else ""
 
+    def completes(self, event: Any) -> bool:
+        return bool(event.type == "message_stop")
+
 
 _PROVIDERS: dict[str, OpenAI | Anthropic] = {"openai": OpenAI(), "anthropic": Anthropic()}
 
@@ -127,6 +134,16 @@ class Question:
 
     def send(self, client: Any) -> Any:
         return self.provider.send(client, self.system, self.messages, dict(self.options))
+
+    def answer(self, raw: Any) -> Answer | ProviderError:
+        try:
+            return self.provider.answer(raw)
+        except (TypeError, AttributeError, LookupError):  # the libraries pass on whatever comes with the status 200
+            return self.incomplete()
+
+    def incomplete(self) -> ProviderError:
+        text = f"{self.provider.name} answered 200, but with no whole answer of a model: try again, and check the base URL"
+        return ProviderError(text, status=200, kind="IncompleteAnswer")
 
     def not_trusted(self, status: int) -> ProviderError:
         name = self.provider.name
@@ -180,6 +197,8 @@ def question(
         raise InvalidRequestError(f"provider is one of {', '.join(_PROVIDERS)}; others: hexr_llm(client)")
     if not model or not prompt:
         raise InvalidRequestError("hexr_llm needs a model and a prompt")
+    if not isinstance(prompt, str) and not all(isinstance(m, Mapping) for m in prompt):  # pyright: ignore[reportUnnecessaryIsInstance]
+        raise InvalidRequestError('a prompt is a text, or messages such as {"role": "user", "content": "Why?"}')
     url, stand_in = (base_url, "") if base_url else _route(chosen, secret)
     parts = urlsplit(url)
     encrypted = parts.scheme == "https" or (parts.scheme == "http" and on_this_machine(parts.hostname or ""))

@@ -125,6 +125,7 @@ class Canary(logging.Handler):
 
 
 _CANARY = pytest.StashKey[Canary]()
+_REPORTED = pytest.StashKey[set[str]]()
 
 
 @pytest.fixture
@@ -150,14 +151,16 @@ def hexr_canary(request: pytest.FixtureRequest) -> Generator[Canary]:
 def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestReport, pytest.TestReport]:
     report = yield
     canary = item.stash.get(_CANARY, None)
-    if canary is None or report.when != "call":
+    if canary is None:
         return report
     for name, text in report.sections:
         canary.look(name.lower(), text)
     canary.look("the report of the failure", report.longreprtext)
-    leaks = canary.leaks()
+    reported = item.stash.setdefault(_REPORTED, set())  # each phase's report repeats the output of those before
+    leaks = [place for place in canary.leaks() if place not in reported] if report.when != "setup" or report.failed else []
+    reported.update(leaks)
+    report.sections = [(name, canary.hide(text)) for name, text in report.sections]
     if leaks:
         report.outcome = "failed"
         report.longrepr = f"hexr_canary: the secret is in {', '.join(leaks)}"
-        report.sections = [(name, canary.hide(text)) for name, text in report.sections]
     return report

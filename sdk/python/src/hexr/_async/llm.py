@@ -76,7 +76,7 @@ def async_hexr_llm(
     secret: where the vault has the key. By default OPENAI_API_KEY or ANTHROPIC_API_KEY.
     base_url: https, or http on this machine. By default OPENAI_BASE_URL or ANTHROPIC_BASE_URL as it was when hexr was
         imported, else the provider's own.
-    options: others that the library takes, such as temperature.
+    options: others that the library takes, such as max_tokens.
 
     Raises ProviderError where the provider refuses or fails, and what AsyncVaultClient.get raises.
 
@@ -84,8 +84,8 @@ def async_hexr_llm(
     From then on each call to a model in this process is a span with its tokens and its cost, whatever makes it:
     LangChain's models, too. Set OpenTelemetry's tracer provider before.
     """
-    if isinstance(client, str):
-        raise InvalidRequestError("name the arguments: async_hexr_llm(provider=..., model=..., prompt=...)")
+    if isinstance(client, str) or (client is not None and prompt is not None):
+        raise InvalidRequestError("name the arguments, and no client: async_hexr_llm(provider=..., model=..., prompt=...)")
     _genai.observe(required=client is not None)
     if client is not None:
         return client
@@ -109,7 +109,7 @@ async def _ask(asked: Question, vault: AsyncVaultClient | None) -> Answer | Asyn
         library = _library(asked, await _key(asked, vault))
         response = await asked.send(library)
         streams = "stream" in asked.options
-        return _pieces(asked, library, response) if streams else asked.provider.answer(response)
+        return _pieces(asked, library, response) if streams else asked.answer(response)
     except HexrError as err:
         return err.with_traceback(None)
     except Exception as err:
@@ -148,7 +148,11 @@ async def _key(asked: Question, vault: AsyncVaultClient | None) -> dict[str, str
 
 def _http(asked: Question, url: str) -> Any:
     library: Any = import_module(asked.provider.name)
-    return library.DefaultAsyncHttpxClient(**http_options(url))
+    try:
+        return library.DefaultAsyncHttpxClient(**http_options(url))
+    except (ImportError, OSError, ValueError) as err:
+        kind = type(err).__name__  # its text may quote a proxy's password
+    raise InvalidRequestError(f"the environment's proxy or CA file can't be used ({kind}); a SOCKS proxy needs httpx[socks]")
 
 
 def _library(asked: Question, key: dict[str, str]) -> Any:
@@ -160,9 +164,11 @@ def _library(asked: Question, key: dict[str, str]) -> Any:
 
 
 async def _pieces(asked: Question, library: Any, response: Any) -> AsyncIterator[str]:
-    failed: HexrError | None = None
+    failed: HexrError | None = asked.incomplete()  # the libraries take any end of a stream for a good one
     try:
         async for part in response:
+            if asked.provider.completes(part):
+                failed = None
             text = asked.provider.piece(part)
             if text:
                 yield text

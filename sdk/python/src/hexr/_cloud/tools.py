@@ -7,6 +7,7 @@ from importlib import import_module
 from typing import Any
 
 from .. import _context
+from .._api import listed
 from ..errors import AccessDeniedError, InvalidRequestError, NotFoundError
 from .role import Tokens
 
@@ -64,7 +65,7 @@ def hexr_tool(name: str, region: str | None = None, role: str | None = None, **o
 def _check_declared(name: str) -> None:
     agent = _context.current()
     resources: Collection[str] | None = agent.metadata.get("resources") if agent else None
-    if resources is not None and name not in resources:
+    if resources is not None and name not in listed(resources):
         raise AccessDeniedError(f"{name} is not in the resources= that this program's @hexr_agent declares: add it there")
 
 

@@ -77,7 +77,7 @@ def hexr_llm(
     secret: where the vault has the key. By default OPENAI_API_KEY or ANTHROPIC_API_KEY.
     base_url: https, or http on this machine. By default OPENAI_BASE_URL or ANTHROPIC_BASE_URL as it was when hexr was
         imported, else the provider's own.
-    options: others that the library takes, such as temperature.
+    options: others that the library takes, such as max_tokens.
 
     Raises ProviderError where the provider refuses or fails, and what VaultClient.get raises.
 
@@ -85,8 +85,8 @@ def hexr_llm(
     From then on each call to a model in this process is a span with its tokens and its cost, whatever makes it:
     LangChain's models, too. Set OpenTelemetry's tracer provider before.
     """
-    if isinstance(client, str):
-        raise InvalidRequestError("name the arguments: hexr_llm(provider=..., model=..., prompt=...)")
+    if isinstance(client, str) or (client is not None and prompt is not None):
+        raise InvalidRequestError("name the arguments, and no client: hexr_llm(provider=..., model=..., prompt=...)")
     _genai.observe(required=client is not None)
     if client is not None:
         return client
@@ -110,7 +110,7 @@ def _ask(asked: Question, vault: VaultClient | None) -> Answer | Iterator[str] |
         library = _library(asked, _key(asked, vault))
         response = asked.send(library)
         streams = "stream" in asked.options
-        return _pieces(asked, library, response) if streams else asked.provider.answer(response)
+        return _pieces(asked, library, response) if streams else asked.answer(response)
     except HexrError as err:
         return err.with_traceback(None)
     except Exception as err:
@@ -149,7 +149,11 @@ def _key(asked: Question, vault: VaultClient | None) -> dict[str, str]:
 
 def _http(asked: Question, url: str) -> Any:
     library: Any = import_module(asked.provider.name)
-    return library.DefaultHttpxClient(**http_options(url))
+    try:
+        return library.DefaultHttpxClient(**http_options(url))
+    except (ImportError, OSError, ValueError) as err:
+        kind = type(err).__name__  # its text may quote a proxy's password
+    raise InvalidRequestError(f"the environment's proxy or CA file can't be used ({kind}); a SOCKS proxy needs httpx[socks]")
 
 
 def _library(asked: Question, key: dict[str, str]) -> Any:
@@ -161,9 +165,11 @@ def _library(asked: Question, key: dict[str, str]) -> Any:
 
 
 def _pieces(asked: Question, library: Any, response: Any) -> Iterator[str]:
-    failed: HexrError | None = None
+    failed: HexrError | None = asked.incomplete()  # the libraries take any end of a stream for a good one
     try:
         for part in response:
+            if asked.provider.completes(part):
+                failed = None
             text = asked.provider.piece(part)
             if text:
                 yield text
