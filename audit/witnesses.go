@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	tlognote "github.com/transparency-dev/formats/note"
@@ -29,6 +30,12 @@ func ParseWitnesses(policy string) (Witnesses, error) {
 	}
 	if p.Satisfied(nil) {
 		return Witnesses{}, errors.New("its quorum asks for no witness")
+	}
+	for line := range strings.Lines(policy) { // the library would count such a member twice
+		line, _, _ = strings.Cut(line, "#")
+		if f := strings.Fields(line); len(f) > 3 && f[0] == "group" && len(slices.Compact(slices.Sorted(slices.Values(f[3:])))) < len(f[3:]) {
+			return Witnesses{}, fmt.Errorf("the group %s names a member twice", f[1])
+		}
 	}
 	return Witnesses{p}, nil
 }

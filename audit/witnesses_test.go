@@ -55,6 +55,9 @@ func TestWitnesses(t *testing.T) {
 			t.Errorf("%s: %v", what, err)
 		}
 	}
+	if _, err := ParseWitnesses(lines + "group two 2 w0 w0\nquorum two\n"); err == nil {
+		t.Error("one witness makes a quorum of two")
+	}
 	same, err := ParseWitnesses(fmt.Sprintf("witness a %s https://a.example/\nwitness b %s https://b.example/\ngroup both all a b\nquorum both\n", keys[0], keys[0]))
 	if err != nil {
 		t.Fatal(err)

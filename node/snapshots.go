@@ -94,7 +94,7 @@ func (s *snapshots) List() ([]*raft.SnapshotMeta, error) {
 	}
 	var metas []*raft.SnapshotMeta
 	for _, e := range entries {
-		if strings.HasSuffix(e.Name(), partSuffix) {
+		if !e.IsDir() || strings.HasSuffix(e.Name(), partSuffix) { // a file is somebody else's, such as .DS_Store
 			continue
 		}
 		m, err := s.meta(e.Name())

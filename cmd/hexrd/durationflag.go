@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -23,6 +24,16 @@ func (f durationFlag) String() string {
 func (f durationFlag) Set(text string) (err error) {
 	*f.value, err = hexrv1.ParseDuration(text)
 	return err
+}
+
+// lifetimeFlag refuses zero, which the API takes for "never ends".
+type lifetimeFlag struct{ durationFlag }
+
+func (f lifetimeFlag) Set(text string) error {
+	if err := f.durationFlag.Set(text); err != nil || *f.value != 0 {
+		return err
+	}
+	return errors.New("name a time above zero, or leave the flag out for no end")
 }
 
 // given returns nil if the flag was not set, so that the caller can tell that from its zero value.

@@ -68,7 +68,7 @@ Later puts and rotations keep that, unless they say otherwise.`,
 	cmd.Flags().StringVar(&file, "file", "", "file with the value")
 	cmd.Flags().StringArrayVar(&labels, "label", nil, "metadata as NAME=VALUE; not secret; can be repeated")
 	cmd.Flags().Uint64Var(&expected, "expected-version", 0, "the version that must be the latest; 0: there is none")
-	cmd.Flags().Var(durationFlag{&rotation}, "rotation", "time between rotations, such as 90d; 0s: no schedule; none: as it was")
+	cmd.Flags().Var(durationFlag{&rotation}, "rotation", "time between rotations, such as 90d; 0s: no schedule; left out: as it was")
 	cmd.Flags().StringVar(&canary, "canary", "", "a trap that no agent needs: a read is refused; with --canary=block its SPIFFE ID is also blocked")
 	cmd.Flags().Lookup("canary").NoOptDefVal = "refuse"
 	return cmd
@@ -94,7 +94,7 @@ func showPut(o output, resp *hexrv1.PutResponse) error {
 }
 
 func addExpiresFlag(cmd *cobra.Command, after *time.Duration) {
-	cmd.Flags().Var(durationFlag{after}, "expires", "destroy this version after that time, such as 1h or 7d; later ones stay, and earlier ones are still read by their number")
+	cmd.Flags().Var(lifetimeFlag{durationFlag{after}}, "expires", "destroy this version after that time, such as 1h or 7d; later ones stay, and earlier ones are still read by their number")
 }
 
 func putOptions(labels []string, expected *uint64) (client.PutOptions, error) {

@@ -71,9 +71,11 @@ func TestTimeoutIsUnavailable(t *testing.T) {
 func TestFlagsThatUndoEachOther(t *testing.T) {
 	t.Parallel()
 	for args, want := range map[string]string{
-		"cloud put c --gcp-provider p --audience a":          "audience",
-		"audit ship --to file:/var/rows --state /var/./rows": "would overwrite the rows",
-		"audit ship --to file:rows --state ../hexrd/rows":    "would overwrite the rows",
+		"put k --expires 0s": "above zero",
+		"get k --addr x:1 --socket unix:///none --timeout -1s": "negative",
+		"cloud put c --gcp-provider p --audience a":            "audience",
+		"audit ship --to file:/var/rows --state /var/./rows":   "would overwrite the rows",
+		"audit ship --to file:rows --state ../hexrd/rows":      "would overwrite the rows",
 	} {
 		var said strings.Builder
 		if code := run(t.Context(), strings.Fields(args), strings.NewReader(""), &said, &said); code != exitUsage || !strings.Contains(said.String(), want) {

@@ -51,7 +51,7 @@ func TestBackupOpensWithKMS(t *testing.T) {
 		return io.ReadAll(b)
 	}
 	kms.away.Store(true)
-	if _, err := backUp(); !errors.Is(err, client.ErrPrecondition) {
+	if _, err := backUp(); !errors.Is(err, client.ErrPrecondition) || !strings.Contains(err.Error(), "unseal test") {
 		t.Errorf("nothing would open the backup, and it is made: %v", err)
 	}
 	kms.away.Store(false)

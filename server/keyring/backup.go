@@ -17,6 +17,9 @@ import (
 var errNothingOpens = refusal.New(codes.FailedPrecondition, "NO_RECOVERY_KEY",
 	"nothing would open a backup without this node's machine: run `hexrd recovery create` on any node's machine, or `hexrd unseal add` a KMS")
 
+var errNoKMS = refusal.New(codes.FailedPrecondition, "KMS_FAILED",
+	"the KMS did not wrap the backup's key: `hexrd unseal test` on a node's machine says why. With a recovery key, backups need no KMS")
+
 var backupAD = []byte("hexrd backup 1")
 
 // SealForBackup writes the cluster's keyring into a backup's header, under a key that is made for this
@@ -31,6 +34,7 @@ func (u *Unsealing) SealForBackup(ctx context.Context, h *nodepb.BackupHeader, r
 		return err
 	}
 	var wrapped []seal.WrappedKey
+	none := errNothingOpens
 	for _, name := range u.opensBackups() {
 		by, err := unseal.Parse(name)
 		if err != nil {
@@ -39,12 +43,13 @@ func (u *Unsealing) SealForBackup(ctx context.Context, h *nodepb.BackupHeader, r
 		w, err := wrap(ctx, by, key)
 		if err != nil {
 			u.Logger.Warn("an unsealer does not answer, and will not open this backup", "error", err)
+			none = errNoKMS
 			continue
 		}
 		wrapped = append(wrapped, w)
 	}
 	if len(wrapped) == 0 {
-		return errNothingOpens
+		return none
 	}
 	if err := ring.Merge(u.Keys.Ring()); err != nil {
 		return err
