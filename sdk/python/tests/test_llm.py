@@ -230,6 +230,15 @@ def test_a_broken_answer_is_the_providers_failure(keys: None, server: Provider, 
         list(hexr_llm(**given, stream=True))
 
 
+def test_an_answer_goes_into_the_next_prompt(keys: None, server: Provider) -> None:
+    given: Any = {"provider": "openai", "model": "m", "base_url": server.url}
+    said = hexr_llm(**given, prompt="Hi").raw.choices[0].message
+    hexr_llm(**given, prompt=(m for m in [said, {"role": "user", "content": "Why?"}]))
+    assert [m["content"] for m in server.requests[1].body["messages"]] == ["All is well.", "Why?"]
+    with pytest.raises(InvalidRequestError, match="messages such as"):
+        hexr_llm(**given, prompt=["Hi"])
+
+
 def test_wrong_arguments(keys: None, server: Provider) -> None:
     for wrong in ({"provider": "other"}, {"model": None}, {"prompt": None}):
         with pytest.raises(InvalidRequestError):

@@ -133,6 +133,17 @@ def careless(hexr_canary):
 def test_teardown(careless):
     pass
 
+@pytest.fixture
+def earlier():
+    held = Leaky("")
+    yield held
+    logging.getLogger("late").debug(vars(held).pop("kept"))
+    del held.value  # its repr fails from now on
+
+def test_earlier_fixture(earlier, hexr_canary):
+    earlier.kept = hexr_canary.value
+    hexr_canary.watch(earlier)
+
 def test_report(hexr_canary):
     assert hexr_canary.value == "x"
 """
@@ -141,9 +152,10 @@ def test_report(hexr_canary):
 def test_the_canary(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(LEAKS)
     result = pytester.runpytest_subprocess(*SESSION, "-vv", "--showlocals")
-    result.assert_outcomes(passed=2, failed=6, errors=1)  # pytest counts a failed teardown beside its test
+    result.assert_outcomes(passed=3, failed=6, errors=2)  # pytest counts a failed teardown beside its test
     for place in (
         "log of x",
+        "log of late",
         "captured stdout call",
         "captured stdout teardown",
         "span s",

@@ -197,12 +197,13 @@ def question(
         raise InvalidRequestError(f"provider is one of {', '.join(_PROVIDERS)}; others: hexr_llm(client)")
     if not model or not prompt:
         raise InvalidRequestError("hexr_llm needs a model and a prompt")
-    if not isinstance(prompt, str) and not all(isinstance(m, Mapping) for m in prompt):  # pyright: ignore[reportUnnecessaryIsInstance]
-        raise InvalidRequestError('a prompt is a text, or messages such as {"role": "user", "content": "Why?"}')
     url, stand_in = (base_url, "") if base_url else _route(chosen, secret)
     parts = urlsplit(url)
     encrypted = parts.scheme == "https" or (parts.scheme == "http" and on_this_machine(parts.hostname or ""))
     if not parts.hostname or parts.username or not encrypted:
         raise InvalidRequestError("the provider's base URL must be https, or http on this machine")
-    messages = [{"role": "user", "content": prompt}] if isinstance(prompt, str) else [dict(m) for m in prompt]
+    try:
+        messages = [{"role": "user", "content": prompt}] if isinstance(prompt, str) else [dict(m) for m in prompt]
+    except (TypeError, ValueError):
+        raise InvalidRequestError('a prompt is a text, or messages such as {"role": "user", "content": "Why?"}') from None
     return Question(chosen, stand_in, secret or chosen.secret, url, timeout, system, messages, {"model": model, **options})

@@ -125,7 +125,7 @@ def generated(path: str, value: object) -> Secret | HexrError:
 def verify_failure(err: Exception, path: str) -> HexrError:
     """The error for what verify raised. An outage of hexrd is no verdict. It is a new error, since the context of err may quote the value."""
     if isinstance(err, HexrError) and transient(err):
-        text = f"the new version stays staged, since its test could not reach hexrd ({err.reason or type(err).__name__}): rotate again"
+        text = f"the new version stays staged, since its test could not reach hexrd ({err.reason or type(err).__name__}): after the lease, an agent's rotation tests it again"
         return UnavailableError(text, code="UNAVAILABLE", path=path)
     return _rejected(err, path)
 

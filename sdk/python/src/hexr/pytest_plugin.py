@@ -92,11 +92,13 @@ class Canary(logging.Handler):
         if any(form in text for form in self._forms):
             self._seen.add(place)
 
-    def leaks(self) -> list[str]:
-        """Where the value was seen."""
+    def look_at_watched(self) -> None:
         for obj in self._watched:
             for text in (repr(obj), str(obj), f"{obj}"):
                 self.look(f"the text of a {type(obj).__qualname__}", text)
+
+    def leaks(self) -> list[str]:
+        """Where the value was seen."""
         return sorted(self._seen)
 
     def hide(self, text: str) -> str:
@@ -125,26 +127,25 @@ class Canary(logging.Handler):
 
 
 _CANARY = pytest.StashKey[Canary]()
+_LEVEL = pytest.StashKey[int]()  # of the root logger, before the test
 _REPORTED = pytest.StashKey[set[str]]()
 
 
 @pytest.fixture
-def hexr_canary(request: pytest.FixtureRequest) -> Generator[Canary]:
+def hexr_canary(request: pytest.FixtureRequest) -> Canary:
     """A value to put into the vault: the test fails where it is then seen in logs, captured
     output, spans, the report of a failure, or the text of what it watches."""
     canary = Canary()
     request.node.stash[_CANARY] = canary
     root = logging.getLogger()
-    level = root.level
+    request.node.stash[_LEVEL] = root.level
     root.addHandler(canary)
     root.setLevel(logging.DEBUG)
     trace = sys.modules.get("opentelemetry.trace")
     provider: Any = trace.get_tracer_provider() if trace is not None else None
     if hasattr(provider, "add_span_processor"):
         provider.add_span_processor(canary)
-    yield canary
-    root.removeHandler(canary)
-    root.setLevel(level)
+    return canary
 
 
 @pytest.hookimpl(wrapper=True)
@@ -153,14 +154,20 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestR
     canary = item.stash.get(_CANARY, None)
     if canary is None:
         return report
+    if report.when == "call":  # after the teardown they may be closed
+        canary.look_at_watched()
+    if report.when == "teardown":  # only now, since other fixtures may end after the canary's
+        logging.getLogger().removeHandler(canary)
+        logging.getLogger().setLevel(item.stash[_LEVEL])
     for name, text in report.sections:
         canary.look(name.lower(), text)
-    canary.look("the report of the failure", report.longreprtext)
-    reported = item.stash.setdefault(_REPORTED, set())  # each phase's report repeats the output of those before
-    leaks = [place for place in canary.leaks() if place not in reported] if report.when != "setup" or report.failed else []
-    reported.update(leaks)
     report.sections = [(name, canary.hide(text)) for name, text in report.sections]
-    if leaks:
+    canary.look(f"the report of the failure in the {report.when}", report.longreprtext)
+    if report.when == "setup" and report.passed:  # let the test run, and fail it afterwards
+        return report
+    reported = item.stash.setdefault(_REPORTED, set())  # each phase's report repeats the output of those before
+    if leaks := [place for place in canary.leaks() if place not in reported]:
+        reported.update(leaks)
         report.outcome = "failed"
         report.longrepr = f"hexr_canary: the secret is in {', '.join(leaks)}"
     return report
