@@ -31,10 +31,15 @@ func ParseWitnesses(policy string) (Witnesses, error) {
 	if p.Satisfied(nil) {
 		return Witnesses{}, errors.New("its quorum asks for no witness")
 	}
-	for line := range strings.Lines(policy) { // the library would count such a member twice
+	seen := map[string]bool{}
+	for line := range strings.Lines(policy) {
 		line, _, _ = strings.Cut(line, "#")
-		if f := strings.Fields(line); len(f) > 3 && f[0] == "group" && len(slices.Compact(slices.Sorted(slices.Values(f[3:])))) < len(f[3:]) {
-			return Witnesses{}, fmt.Errorf("the group %s names a member twice", f[1])
+		f := strings.Fields(line) // group NAME THRESHOLD MEMBER...
+		for i := 3; i < len(f) && f[0] == "group"; i++ {
+			if seen[f[i]] { // the library would count its signature twice
+				return Witnesses{}, fmt.Errorf("%s is a member twice: name it once, in one group", f[i])
+			}
+			seen[f[i]] = true
 		}
 	}
 	return Witnesses{p}, nil

@@ -55,8 +55,10 @@ func TestWitnesses(t *testing.T) {
 			t.Errorf("%s: %v", what, err)
 		}
 	}
-	if _, err := ParseWitnesses(lines + "group two 2 w0 w0\nquorum two\n"); err == nil {
-		t.Error("one witness makes a quorum of two")
+	for _, groups := range []string{"group two 2 w0 w0\n", "group a any w0\ngroup b any w0\ngroup two 2 a b\n"} {
+		if _, err := ParseWitnesses(lines + groups + "quorum two\n"); err == nil {
+			t.Errorf("one witness makes a quorum of two: %s", groups)
+		}
 	}
 	same, err := ParseWitnesses(fmt.Sprintf("witness a %s https://a.example/\nwitness b %s https://b.example/\ngroup both all a b\nquorum both\n", keys[0], keys[0]))
 	if err != nil {

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -26,14 +25,12 @@ func (f durationFlag) Set(text string) (err error) {
 	return err
 }
 
-// lifetimeFlag refuses zero, which the API takes for "never ends".
+// lifetimeFlag is a durationFlag that refuses zero.
 type lifetimeFlag struct{ durationFlag }
 
-func (f lifetimeFlag) Set(text string) error {
-	if err := f.durationFlag.Set(text); err != nil || *f.value != 0 {
-		return err
-	}
-	return errors.New("name a time above zero, or leave the flag out for no end")
+func (f lifetimeFlag) Set(text string) (err error) {
+	*f.value, err = hexrv1.ParseLifetime(text)
+	return err
 }
 
 // given returns nil if the flag was not set, so that the caller can tell that from its zero value.

@@ -67,7 +67,7 @@ func TestTimeoutIsUnavailable(t *testing.T) {
 	}
 }
 
-// TestFlagsThatUndoEachOther: no flag is dropped in silence, and none destroys what another one writes.
+// TestFlagsThatUndoEachOther: no flag is dropped or misread in silence, and none destroys what another one writes.
 func TestFlagsThatUndoEachOther(t *testing.T) {
 	t.Parallel()
 	for args, want := range map[string]string{

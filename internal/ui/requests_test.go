@@ -49,6 +49,10 @@ func TestRequestIsAnswered(t *testing.T) {
 	if status, body := provisioner.post("requests/approve", form); status != http.StatusBadRequest || !strings.Contains(body, "time until it is destroyed") {
 		t.Errorf("a time that is none answers %d:\n%s", status, body)
 	}
+	form.Set("expires", "0s")
+	if status, _ := provisioner.post("requests/approve", form); status != http.StatusBadRequest {
+		t.Errorf("no time at all is taken for no end: %d", status)
+	}
 	form.Set("expires", "1h")
 	if status, body := provisioner.post("requests/approve", form); status != http.StatusOK || !strings.Contains(body, "Approved.") {
 		t.Errorf("approve answers %d:\n%s", status, body)

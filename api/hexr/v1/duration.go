@@ -36,6 +36,15 @@ func ParseDuration(s string) (time.Duration, error) {
 	return time.Duration(n)*day + d, nil
 }
 
+// ParseLifetime is ParseDuration for the time until a value is destroyed. It refuses zero, which a put takes for "never".
+func ParseLifetime(s string) (time.Duration, error) {
+	d, err := ParseDuration(s)
+	if err == nil && d == 0 {
+		err = errors.New("name a time above zero, or leave it out for no end")
+	}
+	return d, err
+}
+
 // FormatDuration is what ParseDuration reads, as short as it can be.
 func FormatDuration(d time.Duration) string {
 	out := ""
