@@ -147,7 +147,7 @@ func (l *diskLog) GetLog(index uint64, entry *raft.Log) error {
 // StoreLog stores one entry durably.
 func (l *diskLog) StoreLog(entry *raft.Log) error { return l.StoreLogs([]*raft.Log{entry}) }
 
-// StoreLogs stores entries durably, and soon after that records where the log ends.
+// StoreLogs stores entries durably, and then records where the log ends.
 func (l *diskLog) StoreLogs(entries []*raft.Log) error {
 	l.writes.Add(1)
 	return l.watch("write", func() error {

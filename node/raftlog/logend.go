@@ -8,8 +8,6 @@ import (
 	"hash/crc32"
 	"io/fs"
 	"os"
-	"sync"
-	"time"
 
 	"github.com/hexrdev/hexrd/internal/durable"
 )
@@ -17,25 +15,16 @@ import (
 const (
 	endFile   = "end"
 	endFormat = 1
-	// writeDelay is how long a new end waits for later ones, so that one write records many entries.
-	// A kill leaves as much unrecorded.
-	writeDelay = 10 * time.Millisecond
 )
 
 // logEnd is a file beside the log that records how far the log reaches. raft-wal takes damage at the
 // end of a log for a write that a crash cut short, and goes on before it: entries that this node has
 // acknowledged would be lost without an error.
 //
-// It is written soon after the entries are durable and is not synced itself, so it never says more
-// than is stored. Before the end of the log is cut off, it is lowered and synced.
-type logEnd struct {
-	file *os.File
-
-	mu     sync.Mutex
-	last   uint64
-	timer  *time.Timer // writes last; nil: it is written
-	failed error       // of an earlier write
-}
+// It is written after the entries are durable, so it never says more than is stored. That happens before they are
+// acknowledged, so a kill leaves none unrecorded. A power cut may, since the file is not synced. Before the end of the log
+// is cut off, it is lowered and synced.
+type logEnd struct{ file *os.File }
 
 // openLogEnd compares the file with a log whose last index is last. It makes a file that is missing.
 func openLogEnd(path string, last uint64) (*logEnd, error) {
@@ -53,7 +42,7 @@ func openLogEnd(path string, last uint64) (*logEnd, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open the record of its end: %w", err)
 	}
-	return &logEnd{file: file, last: last}, nil
+	return &logEnd{file}, nil
 }
 
 // encodeEnd returns the file's content, all of it big-endian. It fits into a sector, because it is overwritten in place.
@@ -80,45 +69,17 @@ func checkEnd(data []byte, last uint64) error {
 	return nil
 }
 
-// raise records a later end within writeDelay. It returns the error of an earlier write.
-func (e *logEnd) raise(last uint64) error {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.last = last
-	if e.timer == nil && e.failed == nil {
-		e.timer = time.AfterFunc(writeDelay, func() {
-			e.mu.Lock()
-			defer e.mu.Unlock()
-			e.failed = errors.Join(e.failed, e.write())
-		})
-	}
-	return e.failed
-}
+// raise records a later end.
+func (e *logEnd) raise(last uint64) error { return e.write(last) }
 
 // lower records an earlier end durably.
-func (e *logEnd) lower(last uint64) error {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.last = last
-	return errors.Join(e.write(), e.file.Sync())
-}
+func (e *logEnd) lower(last uint64) error { return errors.Join(e.write(last), e.file.Sync()) }
 
-// write is called with mu held.
-func (e *logEnd) write() error {
-	e.timer = nil
-	if _, err := e.file.WriteAt(encodeEnd(endFormat, e.last), 0); err != nil {
+func (e *logEnd) write(last uint64) error {
+	if _, err := e.file.WriteAt(encodeEnd(endFormat, last), 0); err != nil {
 		return fmt.Errorf("write the record of the raft log's end: %w", err)
 	}
 	return nil
 }
 
-// close writes an end that still waits, and closes the file.
-func (e *logEnd) close() error {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if e.timer == nil {
-		return e.file.Close()
-	}
-	e.timer.Stop()
-	return errors.Join(e.write(), e.file.Close())
-}
+func (e *logEnd) close() error { return e.file.Close() }

@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -65,6 +64,16 @@ func (l *testLog) logFile() string {
 	return segments[len(segments)-1]
 }
 
+// A node that is killed right after a write has recorded that write, so damage to it is not taken for a torn one.
+func TestEndIsRecordedAtOnce(t *testing.T) {
+	l := newTestLog(t)
+	defer l.close()
+	l.store(1, 1)
+	if err := checkEnd(readFile(t, filepath.Join(l.dir, endFile)), 0); !errors.Is(err, ErrDamaged) {
+		t.Errorf("a log without that entry would open: %v", err)
+	}
+}
+
 // A log that lost its end is refused, whatever its library makes of it.
 func TestLostTailIsFound(t *testing.T) {
 	l := newTestLog(t)
@@ -112,19 +121,6 @@ func TestLogEndFollowsTheLog(t *testing.T) {
 	l.close()
 }
 
-// A kill must not leave the record behind what was stored long before.
-func TestLogEndIsWrittenSoon(t *testing.T) {
-	l := newTestLog(t)
-	defer l.close()
-	for _, last := range []uint64{3, 7} {
-		l.store(last-2, last)
-		until(t, "the file to say what was stored", func() bool {
-			return checkEnd(readFile(t, filepath.Join(l.dir, endFile)), last-1) != nil
-		})
-		l.store(last+1, last+1)
-	}
-}
-
 func TestDamagedLogEndIsFound(t *testing.T) {
 	l := newTestLog(t)
 	l.store(1, 5)
@@ -150,18 +146,4 @@ func readFile(t testing.TB, name string) []byte {
 		t.Fatal(err)
 	}
 	return data
-}
-
-// until waits for a condition, for at most two minutes.
-func until(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	limit, tick := time.After(2*time.Minute), time.NewTicker(10*time.Millisecond)
-	defer tick.Stop()
-	for !ok() {
-		select {
-		case <-tick.C:
-		case <-limit:
-			t.Fatalf("waited in vain for %s", what)
-		}
-	}
 }
