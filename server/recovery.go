@@ -95,10 +95,15 @@ func (r *Recovery) open(ctx context.Context, c Config) (err error) {
 	}
 	epoch := cluster.Epoch{Cluster: keys.Ring().ClusterID(), Number: r.Holdings.Epoch.GetNumber()}
 	copy(epoch.ID[:], r.Holdings.Epoch.GetId())
-	r.peers = cluster.NewPeers(cluster.PeersConfig{TLS: r.identity, Introduction: cluster.Introduction{
+	r.peers = commandPeers(r.identity, epoch, auditKey)
+	return nil
+}
+
+// commandPeers lets a command call other nodes with a node's identity, epoch and audit key.
+func commandPeers(identity *nodeIdentity, epoch cluster.Epoch, auditKey ed25519.PrivateKey) *cluster.Peers {
+	return cluster.NewPeers(cluster.PeersConfig{TLS: identity, Introduction: cluster.Introduction{
 		Epoch: func() cluster.Epoch { return epoch }, AuditKey: func() ed25519.PrivateKey { return auditKey },
 	}})
-	return nil
 }
 
 // NodeID is the node's, from its SVID.

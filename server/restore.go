@@ -121,9 +121,7 @@ func restore(ctx context.Context, c Config, identity *nodeIdentity, in io.Reader
 // refuseSurvivors fails if a member of a cluster runs at one of the addresses. It may hold later writes than the backup, and it would
 // be told to give them up once it meets the restored node.
 func refuseSurvivors(ctx context.Context, addrs []string, identity *nodeIdentity, auditKey ed25519.PrivateKey) (err error) {
-	peers := cluster.NewPeers(cluster.PeersConfig{TLS: identity, Introduction: cluster.Introduction{
-		Epoch: func() cluster.Epoch { return cluster.Epoch{} }, AuditKey: func() ed25519.PrivateKey { return auditKey },
-	}})
+	peers := commandPeers(identity, cluster.Epoch{}, auditKey)
 	defer func() { err = errors.Join(err, peers.Close()) }()
 	for _, a := range cluster.AskAll(ctx, addrs, func(ctx context.Context, addr string) (*clusterpb.StatusResponse, error) {
 		return peers.Status(ctx, "", addr)

@@ -122,9 +122,9 @@ func chooseValue(cmd *cobra.Command, o *client.RotateOptions, file, alphabet str
 	return err
 }
 
-// verifyBy runs a shell command with the value on its standard input. What it prints goes to standard error.
+// verifyBy runs a shell command with the value on its standard input. The command's output goes to standard error.
 //
-// A command that was told to stop has given no verdict, and may have set the password already. Its signal can arrive before this
+// A command that a signal stopped has given no verdict, and may have set the password already. Its signal can arrive before this
 // process's own, so verifyBy interrupts the rotation itself, which keeps the staged value.
 func verifyBy(cmd *cobra.Command, command string, interrupt context.CancelCauseFunc) func(context.Context, client.Secret) error {
 	return func(ctx context.Context, s client.Secret) error {

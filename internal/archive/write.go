@@ -275,12 +275,15 @@ func (w *writer) put(ctx context.Context, name string, text []byte) error {
 // tidy deletes the record of progress, and partial tiles and bundles once the full ones are there. Partial ones that a killed run
 // leaves behind do no harm.
 func (w *writer) tidy(ctx context.Context) error {
-	outdated := []string{progressFile}
+	prefixes := map[string]bool{} // each step of a long run names the same tiles again
 	for _, p := range w.partials {
-		if p.tile.Width(w.tree.Size()) < audit.TileWidth {
-			continue
+		if p.tile.Width(w.tree.Size()) == audit.TileWidth {
+			prefixes[fileName(p.folder, p.tile.Index, audit.TileWidth)+partial] = true
 		}
-		files, err := w.folder.List(ctx, fileName(p.folder, p.tile.Index, audit.TileWidth)+partial)
+	}
+	outdated := []string{progressFile}
+	for prefix := range prefixes {
+		files, err := w.folder.List(ctx, prefix)
 		if err != nil {
 			return fmt.Errorf("tidy the archive: %w", err)
 		}

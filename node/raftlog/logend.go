@@ -21,9 +21,9 @@ const (
 // end of a log for a write that a crash cut short, and goes on before it: entries that this node has
 // acknowledged would be lost without an error.
 //
-// It is written after the entries are durable, so it never says more than is stored. That happens before they are
-// acknowledged, so a kill leaves none unrecorded. A power cut may, since the file is not synced. Before the end of the log
-// is cut off, it is lowered and synced.
+// The node writes the file after the entries are durable, so it never says more than is stored. The node acknowledges them
+// only after that, so a kill leaves none unrecorded. A power cut may, since the node doesn't sync that write. Before the node
+// cuts off the end of the log, it lowers the record and syncs it.
 type logEnd struct{ file *os.File }
 
 // openLogEnd compares the file with a log whose last index is last. It makes a file that is missing.
