@@ -198,7 +198,14 @@ func (g *group) voters() {
 func (g *group) add(id string) {
 	g.t.Helper()
 	g.admit(id)
-	g.changed("promote "+id, func(leader *Node) error { return leader.AddVoter(g.t.Context(), id, g.addrs[id]) })
+	g.promote(id)
+}
+
+func (g *group) promote(id string) {
+	g.t.Helper()
+	g.changed("promote "+id, func(leader *Node) error {
+		return leader.AddVoter(g.t.Context(), id, g.addrs[id], leader.Store().State().Configuration.GetIndex())
+	})
 }
 
 // admit makes a node a member that does not vote, and waits until it has caught up.

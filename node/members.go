@@ -105,13 +105,14 @@ func (m *members) AddNonvoter(ctx context.Context, id, addr string) error {
 	return m.wait(ctx, r.AddNonvoter(raft.ServerID(id), raft.ServerAddress(addr), 0, configTimeout))
 }
 
-// AddVoter makes a member of raft's configuration a voter.
-func (m *members) AddVoter(ctx context.Context, id, addr string) error {
+// AddVoter makes a member of raft's configuration a voter. It fails if that configuration is no longer the one at configIndex:
+// raft would otherwise add a member again that was removed meanwhile.
+func (m *members) AddVoter(ctx context.Context, id, addr string, configIndex uint64) error {
 	r, err := m.asLeader()
 	if err != nil {
 		return err
 	}
-	return m.wait(ctx, r.AddVoter(raft.ServerID(id), raft.ServerAddress(addr), 0, configTimeout))
+	return m.wait(ctx, r.AddVoter(raft.ServerID(id), raft.ServerAddress(addr), configIndex, configTimeout))
 }
 
 // UpdateAddress changes the address of a member.

@@ -52,3 +52,17 @@ func lastCommand(t *testing.T, n *Node) uint64 {
 	}
 	return 0
 }
+
+// TestLatePromotion: a member is removed while the leader is about to promote it.
+func TestLatePromotion(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t)
+	g.start("n1", true, false)
+	g.start("n2", false, true)
+	g.admit("n2")
+	seen := g.leader().Store().State().Configuration.GetIndex()
+	g.changed("remove n2", func(leader *Node) error { return leader.RemoveServer(t.Context(), "n2") })
+	if err := g.node("n1").AddVoter(t.Context(), "n2", g.addrs["n2"], seen); err == nil || len(g.node("n1").Servers()) != 1 {
+		t.Errorf("%v: raft has %v", err, g.node("n1").Servers())
+	}
+}

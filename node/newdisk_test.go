@@ -25,7 +25,7 @@ func TestNewDiskStandsForNoElection(t *testing.T) {
 	copyDir(t, dir, early)
 	g.start("n1", false, false)
 	for _, id := range []string{"n2", "n3"} {
-		g.changed("promote "+id, func(leader *Node) error { return leader.AddVoter(t.Context(), id, g.addrs[id]) })
+		g.promote(id)
 	}
 	g.must(g.put(g.leader(), "acknowledged"))
 	g.joinedAfter = g.leader().Store().State().Index

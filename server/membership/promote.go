@@ -28,7 +28,7 @@ type Promotion struct {
 	Store   Store
 	Replica interface {
 		Leads() bool
-		AddVoter(ctx context.Context, id, addr string) error
+		AddVoter(ctx context.Context, id, addr string, configIndex uint64) error
 	}
 	Record func(ctx context.Context, nodeID string, a *fsmpb.Access) error // as in Config
 }
@@ -43,8 +43,9 @@ func (p Promotion) Run(ctx context.Context) {
 			clear(wrongClock)
 			continue
 		}
-		for _, srv := range p.Store.State().Configuration.GetServers() {
-			if srv.GetVoter() {
+		config := p.Store.State().Configuration
+		for _, srv := range config.GetServers() {
+			if srv.GetVoter() || p.Store.State().Configuration.GetIndex() != config.GetIndex() { // a change makes srv outdated
 				continue
 			}
 			caughtUp, clockError := p.look(ctx, srv)
@@ -59,7 +60,7 @@ func (p Promotion) Run(ctx context.Context) {
 				wrongClock[id] = true
 			default:
 				if looks[id]++; looks[id] >= steadyLooks {
-					p.promote(ctx, srv)
+					p.promote(ctx, srv, config.GetIndex())
 				}
 			}
 		}
@@ -79,11 +80,11 @@ func (p Promotion) look(ctx context.Context, srv *fsmpb.Server) (caughtUp bool, 
 	return true, fault.Now().Sub(time.Unix(0, status.GetNodeTime())).Abs()
 }
 
-func (p Promotion) promote(ctx context.Context, srv *fsmpb.Server) {
+func (p Promotion) promote(ctx context.Context, srv *fsmpb.Server, configIndex uint64) {
 	op := &fsmpb.Access{Op: &fsmpb.Access_MemberPromote{MemberPromote: &fsmpb.MemberPromote{NodeId: srv.GetId()}}}
 	err := p.Record(ctx, p.NodeID, op)
 	if err == nil {
-		err = p.Replica.AddVoter(ctx, srv.GetId(), srv.GetAddress())
+		err = p.Replica.AddVoter(ctx, srv.GetId(), srv.GetAddress(), configIndex)
 	}
 	if err != nil {
 		p.Logger.Warn("a node that has caught up was not promoted; it is tried again", "node", srv.GetId(), "error", fmt.Errorf("promote: %w", err))

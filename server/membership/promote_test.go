@@ -23,7 +23,7 @@ type leader struct {
 }
 
 func (leader) Leads() bool { return true }
-func (l leader) AddVoter(_ context.Context, id, _ string) error {
+func (l leader) AddVoter(_ context.Context, id, _ string, _ uint64) error {
 	*l.promoted = append(*l.promoted, id)
 	for _, s := range l.servers {
 		s.Voter = s.GetVoter() || s.GetId() == id
