@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"strings"
+
 	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
@@ -26,8 +28,17 @@ func (x *access) row(r *fsmpb.Result) audit.Row {
 		Index: r.GetRow(), Time: r.GetTime(), Node: a.GetNode(), Caller: a.GetCaller(), TakenFor: takenFor, SVID: audit.SVIDKind(a.GetSvid()),
 		TokenDigest: a.GetTokenDigest(), Operation: x.audited, Path: path, Scope: scope,
 		Outcome: audit.Outcome(r.GetOutcome()), Version: x.version, Peer: a.GetPeer(),
-		RequestID: id16(a.GetRequestId()), TraceID: id16(a.GetTraceId()), Detail: x.detail, Salt: id16(a.GetSalt()),
+		RequestID: id16(a.GetRequestId()), TraceID: id16(a.GetTraceId()), Detail: fitDetail(x.detail), Salt: id16(a.GetSalt()),
 	}
+}
+
+// fitDetail shortens a detail that a row has no room for. The store could not write such a row, and every node would stop.
+func fitDetail(detail string) string {
+	const more = " ..."
+	if len(detail) <= audit.MaxDetail {
+		return detail
+	}
+	return strings.ToValidUTF8(detail[:audit.MaxDetail-len(more)], "") + more
 }
 
 func id16(b []byte) (id [16]byte) {

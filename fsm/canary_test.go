@@ -2,9 +2,11 @@ package fsm_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/fsm/fsmtest"
 )
 
 // TestCanary: who reads a canary gets nothing, and is blocked where the canary says so: that process alone.
@@ -28,6 +30,9 @@ func TestCanary(t *testing.T) {
 	b.One(mainID, use("brokered", "api.own.io", "/v1"), sprung)
 	b.One(mainID, put("k", agentScope, "v"), ok) // it goes on
 	b.One(researID, get("loud", "", 0), sprung)
+	if detail := b.Machine.(*fsmtest.Model).Last.Detail; !strings.Contains(detail, "blocked") {
+		t.Errorf("the row doesn't tell of the block: %q", detail)
+	}
 	b.One(researID, get("k", "", 0), blocked)
 	b.One(mainID, get("k", "", 0), ok)
 	if n := b.State().CanaryReads; n != 4 {

@@ -1,12 +1,10 @@
 package fsm
 
 import (
-	"fmt"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/seal"
 )
@@ -59,21 +57,6 @@ func (x *access) recover(op *fsmpb.Recover) *fsmpb.Result {
 			Id: x.caller.Name, Address: restored.GetAddress(), AuditKey: restored.GetAuditKey(), JoinedRow: x.st.Size,
 		})
 	}
-	x.detail = recoveryDetail(op.GetReason(), lost)
+	x.detail = op.GetReason() + "; lost: " + strings.Join(lost, ", ")
 	return granted()
-}
-
-// recoveryDetail names as many of the lost members as a row has room for.
-func recoveryDetail(reason string, lost []string) string {
-	const room = audit.MaxDetail - len("; lost: , and 9999 more")
-	for n := len(lost); ; n-- {
-		names := strings.Join(lost[:n], ", ")
-		if len(reason)+len(names) > room {
-			continue
-		}
-		if n < len(lost) {
-			names += fmt.Sprintf(", and %d more", len(lost)-n)
-		}
-		return fmt.Sprintf("%s; lost: %s", reason, names)
-	}
 }

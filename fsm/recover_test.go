@@ -2,11 +2,13 @@ package fsm_test
 
 import (
 	"bytes"
+	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/fsm/fsmtest"
 )
 
 func join(key byte, token []byte) *fsmpb.Access {
@@ -106,6 +108,20 @@ func TestRecovery(t *testing.T) {
 		if m := b.State().Member(id); !bytes.Equal(m.GetAuditKey(), key) || !fsm.WasMember(m, b.State().Size) {
 			t.Errorf("%s was restored as %v", id, m)
 		}
+	}
+}
+
+// TestLongDetail: a row that has no room for all lost members is still written, and says that it is shortened.
+func TestLongDetail(t *testing.T) {
+	b := keyCluster(t)
+	for i := range 30 {
+		b.Join(fmt.Sprint(strings.Repeat("n", 60), i))
+	}
+	b.One(nodeID, &fsmpb.Access{Op: &fsmpb.Access_Recover{Recover: &fsmpb.Recover{
+		Epoch: &fsmpb.Epoch{Number: 1, Id: make([]byte, 16)}, Reason: "fire",
+	}}}, ok)
+	if detail := b.Machine.(*fsmtest.Model).Last.Detail; !strings.HasPrefix(detail, "fire; lost: n2, ") || !strings.HasSuffix(detail, " ...") {
+		t.Error(detail)
 	}
 }
 

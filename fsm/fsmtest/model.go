@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/seal"
@@ -15,6 +16,7 @@ import (
 // Model is a store in a few lines: a map of rows, by table and key.
 type Model struct {
 	Rows  map[string][]byte
+	Last  audit.Row // the audit's newest
 	keys  *seal.Keyring
 	state *fsm.State
 }
@@ -38,7 +40,12 @@ func (m *Model) Apply(index, term uint64, data []byte, capture bool) ([]*fsmpb.R
 	if err != nil {
 		return nil, err
 	}
-	state, results, _ := fsm.Apply(m.tx(), m.state, e, index, term, capture)
+	state, results, rows := fsm.Apply(m.tx(), m.state, e, index, term, capture)
+	for _, m.Last = range rows {
+		if _, err := audit.AppendRow(nil, &m.Last); err != nil {
+			return nil, err
+		}
+	}
 	m.state = state
 	return results, nil
 }
