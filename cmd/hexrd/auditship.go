@@ -57,6 +57,9 @@ that: their leaf hash tells. It takes an auditor's SVID; an auditor of one tenan
 
 // sameFile reports whether two paths lead to one file, which need not exist yet.
 func sameFile(a, b string) bool {
+	if target, err := filepath.EvalSymlinks(a); err == nil {
+		a = target
+	}
 	dirA, errA := os.Stat(filepath.Dir(a))
 	dirB, errB := os.Stat(filepath.Dir(b))
 	return errA == nil && errB == nil && os.SameFile(dirA, dirB) && filepath.Base(a) == filepath.Base(b)

@@ -3,6 +3,7 @@ package ship
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"io"
 	"os"
@@ -11,6 +12,9 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/internal/durable"
 )
+
+// maxLine is longer than any row's line.
+const maxLine = 128 << 10
 
 // file appends rows to a file, a line each. It opens the file each time, so that others can rotate it.
 type file struct {
@@ -48,23 +52,24 @@ func (f *file) Send(_ context.Context, rows []*hexrv1.AuditRow) (err error) {
 
 func (f *file) Close() error { return nil }
 
-// cutTornLine removes what a crash or a full disk left of a line, whose row is sent again. It returns the file's length.
+// cutTornLine removes what a crash or a full disk left of a line, whose row is sent again. Other text without a line break is
+// not a torn row, so it stays and gets one. cutTornLine returns the file's length.
 func cutTornLine(f *os.File) (int64, error) {
 	size, err := f.Seek(0, io.SeekEnd)
 	if err != nil {
 		return 0, err
 	}
-	end, tail := size, make([]byte, 1)
-	for ; end > 0; end-- {
-		if _, err := f.ReadAt(tail, end-1); err != nil {
-			return 0, err
-		}
-		if tail[0] == '\n' {
-			break
-		}
+	tail := make([]byte, min(size, maxLine))
+	if _, err := f.ReadAt(tail, size-int64(len(tail))); err != nil {
+		return 0, err
 	}
-	if end == size {
-		return end, nil
+	switch line := tail[bytes.LastIndexByte(tail, '\n')+1:]; {
+	case len(line) == 0:
+		return size, nil
+	case line[0] == '{' && !json.Valid(line):
+		size -= int64(len(line))
+		return size, f.Truncate(size)
 	}
-	return end, f.Truncate(end)
+	_, err = f.WriteString("\n")
+	return size, err
 }

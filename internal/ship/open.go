@@ -25,7 +25,7 @@ func Open(to string, o Options) (Receiver, error) {
 		return nil, fmt.Errorf("format %q: use json or ocsf", o.Format)
 	}
 	if path, ok := strings.CutPrefix(to, "file:"); ok {
-		if path == "" {
+		if path == "" || strings.HasPrefix(path, "//") && !strings.HasPrefix(path, "///") { // a file is on no host
 			return nil, errAddress
 		}
 		if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {

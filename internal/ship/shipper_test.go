@@ -244,3 +244,23 @@ func TestReplayIsNoFailure(t *testing.T) {
 		t.Errorf("it is shown as %v", event)
 	}
 }
+
+// TestOtherTextStays: --to names a file that somebody else wrote, by mistake.
+func TestOtherTextStays(t *testing.T) {
+	for _, text := range []string{"notes\nthe last one", `{"setting": 1}`} {
+		name := filepath.Join(t.TempDir(), "other")
+		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		to, err := Open("file:"+name, Options{Format: "json"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := to.Send(t.Context(), []*hexrv1.AuditRow{{}}); err != nil {
+			t.Fatal(err)
+		}
+		if now, err := os.ReadFile(name); err != nil || !strings.HasPrefix(string(now), text+"\n{") {
+			t.Errorf("%q became %q, %v", text, now, err)
+		}
+	}
+}
