@@ -29,16 +29,16 @@ const timeUsage = "a duration back from now (1h, 7d), local time (2026-11-01, 20
 const auditHead = "INDEX\tTIME\tNODE\tCALLER\tOPERATION\tPATH\tSCOPE\tOUTCOME\tVERSION\tDETAIL"
 
 func auditRow(t *table, r *hexrv1.AuditRow) {
-	t.row(r, r.GetIndex(), when(r.GetTime()), r.GetNode(), callerOf(r), r.GetOperation(), r.GetPath(),
+	t.row(r, r.GetIndex(), when(r.GetTime()), r.GetNode(), callerText(r.GetCaller(), r.GetTakenFor()), r.GetOperation(), r.GetPath(),
 		shortScope(r.GetScope()), r.GetOutcome(), r.GetVersion(), r.GetDetail())
 }
 
-// callerOf returns a row's caller, and the identity that a rule maps it to, if any.
-func callerOf(r *hexrv1.AuditRow) string {
-	if r.GetTakenFor() == "" {
-		return r.GetCaller()
+// callerText shows a caller with the identity that a rule gave it, if any.
+func callerText(caller, takenFor string) string {
+	if takenFor == "" {
+		return caller
 	}
-	return r.GetCaller() + " as " + r.GetTakenFor()
+	return caller + " as " + takenFor
 }
 
 func newAuditQueryCommand() *cobra.Command {

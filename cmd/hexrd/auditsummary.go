@@ -69,7 +69,7 @@ func showSummary(o output, s *auditreview.Summary, since time.Time, all bool) er
 		case u.New:
 			mark = "NEW"
 		}
-		t.line(u.Caller, cmp.Or(u.Path, "-"), cmp.Or(shortScope(u.Scope), "-"), u.Uses, u.Denied, u.NotFound, local(u.First), local(u.Last), mark)
+		t.line(callerText(u.Caller, u.TakenFor), cmp.Or(u.Path, "-"), cmp.Or(shortScope(u.Scope), "-"), u.Uses, u.Denied, u.NotFound, local(u.First), local(u.Last), mark)
 	}
 	if err := t.end(); err != nil || !all {
 		return err

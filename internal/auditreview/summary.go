@@ -25,7 +25,8 @@ type secretName struct {
 }
 
 type use struct {
-	Caller string `json:"caller"`
+	Caller   string `json:"caller"`
+	TakenFor string `json:"taken_for,omitempty"` // the identity that a rule gave the caller
 	secretName
 }
 
@@ -84,7 +85,7 @@ func (s *Summary) used(r *hexrv1.AuditRow, secret secretName, at time.Time, gran
 	if early && !granted {
 		return
 	}
-	key := use{r.GetCaller(), secret}
+	key := use{r.GetCaller(), r.GetTakenFor(), secret}
 	n := s.uses[key]
 	if n == nil && !granted {
 		if s.refused[key.Caller]++; s.refused[key.Caller] > maxRefusedPaths && r.GetOutcome() != audit.Canary.String() {
@@ -137,7 +138,7 @@ func (s *Summary) Used() []UsedSecret {
 		}
 	}
 	slices.SortFunc(used, func(a, b UsedSecret) int {
-		return cmp.Or(cmp.Compare(a.Caller, b.Caller), a.compare(b.secretName))
+		return cmp.Or(cmp.Compare(a.Caller, b.Caller), cmp.Compare(a.TakenFor, b.TakenFor), a.compare(b.secretName))
 	})
 	return used
 }

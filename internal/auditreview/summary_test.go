@@ -35,3 +35,14 @@ func TestExpiredIsNotUnused(t *testing.T) {
 		}
 	}
 }
+
+// TestMappedCaller: an ID that rules gave to two agents, one after the other, has a line for each.
+func TestMappedCaller(t *testing.T) {
+	s := NewSummary(time.Time{})
+	for _, agent := range []string{"b", "a", "b"} {
+		s.Add(&hexrv1.AuditRow{Operation: "get", Outcome: "granted", Path: "k", Caller: "pod", TakenFor: agent, Time: timestamppb.Now()})
+	}
+	if used := s.Used(); len(used) != 2 || used[0].TakenFor != "a" || used[1].Uses != 2 {
+		t.Errorf("%+v", used)
+	}
+}
