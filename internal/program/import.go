@@ -38,74 +38,110 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 	if err != nil {
 		return err
 	}
-	id := kept.devAgent
 	control, err := dev.Find(ctx, cfg.DevDir)
 	if err != nil {
 		return err
 	}
-	provisioner, err := control.Client(ctx, "/hexr/provisioner/"+id.Tenant+"/dev")
+	provisioner, err := control.Client(ctx, "/hexr/provisioner/"+kept.devAgent.Tenant+"/dev")
 	if err != nil {
 		return err
 	}
 	defer func() { _ = provisioner.Close() }()
-	var added, replaced, hidden, plain []string
+	i := &importer{Config: cfg, agent: agent, provisioner: provisioner, kept: kept, values: values}
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		value, before := values[name], kept.inherited[name]
-		if isOwnVariable(name) {
-			cfg.say("%s is left out, since `hexrd run` chooses the cluster and the agent", name)
-			continue
-		}
-		// Nobody can read a brokered key back. So a line that was blanked after the first import must not replace it.
-		if cmp.Or(before, kept.all[name].GetBinding()) != nil && (value == "" || strings.Contains(value, hexrv1.PlaceholderMark)) {
-			cfg.say("%s stays as it was, since the file has no key for it", name)
-			continue
-		}
-		o := client.PutOptions{Scope: id.Scope(), Binding: cfg.bindingFor(name, before, values)}
-		old, readable := kept.plain[name]
-		own := kept.all[name].GetScope() == id.Scope() && kept.all[name].GetExpiresAt() == nil
-		if readable && own && old == value && o.Binding == nil { // a new version would only push out an older one
-			continue
-		}
-		if before != nil && o.Binding == nil {
-			o.Binding = &hexrv1.Binding{} // only a provisioner makes it a plain secret
-		}
-		put, err := importVariable(ctx, agent, provisioner, name, value, o)
-		if o.Binding != nil && before == nil && errors.Is(err, client.ErrInvalid) { // no real key, such as "x"
-			if value != "" {
-				cfg.say("the program gets %s as it is, since it is no key that a broker can send", name)
-			}
-			o.Binding = nil
-			put, err = importVariable(ctx, agent, provisioner, name, value, o)
-		}
-		if err != nil {
+		if err := i.store(ctx, name); err != nil {
 			return fmt.Errorf("%s: %w; the variables before it in the alphabet were imported", name, err)
 		}
-		if kept.all[name] == nil {
-			added = append(added, name)
-		} else if value == "" && old != "" {
-			cfg.say("%s is empty now, as in the file. `hexrd dev exec %s/%s -- hexrd versions %[1]s` lists the values before", name, id.Tenant, id.Agent)
-		} else if !readable || old != value { // it can't compare brokered keys
-			replaced = append(replaced, name)
-		}
-		if put.GetBinding() != nil {
-			hidden = append(hidden, name)
-		} else {
-			plain = append(plain, name)
-		}
 	}
-	cfg.say("imported %s for the agent %s/%s", cfg.Import, id.Tenant, id.Agent)
-	if len(added) > 0 {
-		cfg.say("that added %s", strings.Join(added, ", "))
-	}
-	if len(replaced) > 0 {
-		cfg.say("that replaced its %s", strings.Join(replaced, ", "))
-	}
-	cfg.sayBrokered(hidden, values, kept)
-	if len(plain) > 0 { // by name, so that a misspelt key stands out
-		cfg.say("the program can read %s", strings.Join(plain, ", "))
-	}
-	cfg.say("now move %s to a safe place", cfg.Import)
+	i.report()
 	return nil
+}
+
+// importer stores the variables of one file, and remembers what became of each.
+type importer struct {
+	*Config
+	agent, provisioner *client.Client
+	kept               agentSecrets      // from before the import
+	values             map[string]string // of the file
+
+	added, replaced, hidden, plain []string
+}
+
+// store puts one variable, unless it is to be left out or the agent has that value already.
+func (i *importer) store(ctx context.Context, name string) error {
+	id, value, stored, before := i.kept.devAgent, i.values[name], i.kept.all[name], i.kept.inherited[name]
+	if isOwnVariable(name) {
+		i.say("%s is left out, since `hexrd run` chooses the cluster and the agent", name)
+		return nil
+	}
+	// Nobody can read a brokered key back. So a line that was blanked after the first import must not replace it.
+	if cmp.Or(before, stored.GetBinding()) != nil && (value == "" || strings.Contains(value, hexrv1.PlaceholderMark)) {
+		i.say("%s stays as it was, since the file has no key for it", name)
+		return nil
+	}
+	binding := i.bindingFor(name, before, i.values)
+	old, readable := i.kept.plain[name]
+	own := stored.GetScope() == id.Scope() && stored.GetExpiresAt() == nil
+	if readable && own && old == value && binding == nil { // a new version would only push out an older one
+		return nil
+	}
+	if before != nil && binding == nil {
+		binding = &hexrv1.Binding{} // only a provisioner makes it a plain secret
+	}
+	put, err := i.put(ctx, name, binding)
+	if binding != nil && before == nil && errors.Is(err, client.ErrInvalid) { // no real key, such as "x"
+		if value != "" {
+			i.say("the program gets %s as it is, since it is no key that a broker can send", name)
+		}
+		put, err = i.put(ctx, name, nil)
+	}
+	switch {
+	case err != nil:
+		return err
+	case stored == nil:
+		i.added = append(i.added, name)
+	case value == "" && old != "":
+		i.say("%s is empty now, as in the file. `hexrd dev exec %s/%s -- hexrd versions %[1]s` lists the values before", name, id.Tenant, id.Agent)
+	case !readable || old != value: // it can't compare brokered keys
+		i.replaced = append(i.replaced, name)
+	}
+	if put.GetBinding() != nil {
+		i.hidden = append(i.hidden, name)
+	} else {
+		i.plain = append(i.plain, name)
+	}
+	return nil
+}
+
+// put stores a value for brokers if it has a binding, or else for the agent itself.
+func (i *importer) put(ctx context.Context, name string, binding *hexrv1.Binding) (*hexrv1.PutResponse, error) {
+	value := []byte(i.values[name])
+	if binding == nil {
+		put, err := i.agent.Put(ctx, name, value, client.PutOptions{})
+		if errors.Is(err, client.ErrPrecondition) {
+			return nil, errors.New("the tenant or this process has a secret of that name, perhaps a deleted one, and it comes first: take the line out of the file")
+		}
+		if !errors.Is(err, client.ErrDenied) { // else a provisioner put the one before
+			return put, err
+		}
+	}
+	return i.provisioner.Put(ctx, name, value, client.PutOptions{Scope: i.kept.devAgent.Scope(), Binding: binding})
+}
+
+// report tells the user what the import changed.
+func (i *importer) report() {
+	i.say("imported %s for the agent %s/%s", i.Import, i.kept.devAgent.Tenant, i.kept.devAgent.Agent)
+	if len(i.added) > 0 {
+		i.say("that added %s", strings.Join(i.added, ", "))
+	}
+	if len(i.replaced) > 0 {
+		i.say("that replaced its %s", strings.Join(i.replaced, ", "))
+	}
+	i.sayBrokered()
+	if len(i.plain) > 0 { // by name, so that a misspelt key stands out
+		i.say("the program can read %s", strings.Join(i.plain, ", "))
+	}
+	i.say("now move %s to a safe place", i.Import)
 }
 
 // isOwnVariable reports whether a variable tells hexrd's clients where their cluster and identity are.
@@ -115,24 +151,23 @@ func isOwnVariable(name string) bool {
 	}, name)
 }
 
-// sayBrokered tells the user which of the imported variables are hidden, and where each of those can be sent. kept are
-// the secrets from before: a variable that was renamed in the file is still among them.
-func (cfg *Config) sayBrokered(hidden []string, values map[string]string, kept agentSecrets) {
-	all := maps.Clone(kept.plain)
-	maps.Copy(all, values)
-	for _, name := range hidden {
+// sayBrokered tells the user which of the imported variables are hidden, and where each of those can be sent.
+func (i *importer) sayBrokered() {
+	all := maps.Clone(i.kept.plain) // a variable that was renamed in the file is still among them
+	maps.Copy(all, i.values)
+	for _, name := range i.hidden {
 		where := ""
 		if p, known := broker.PresetOf(name); known && len(p.BaseVars) > 0 {
 			where = fmt.Sprintf(". If the key is not for %s, add %s to the file and import it again", p.Targets[0].GetHost(), p.BaseVars[0])
 		} else if known {
 			where = ". Its requests must follow HTTPS_PROXY, which aiohttp, as in LangChain's async tools, does only with trust_env=True"
 		}
-		cfg.say("the program uses %s without seeing the value, and hexrd never shows it again%s", name, where)
+		i.say("the program uses %s without seeing the value, and hexrd never shows it again%s", name, where)
 		for _, other := range slices.Sorted(maps.Keys(all)) {
-			if !slices.Contains(hidden, other) && strings.Contains(all[other], values[name]) {
-				cfg.say("but %s holds the same key, and the program can read that. If no agent needs it: "+
+			if !slices.Contains(i.hidden, other) && strings.Contains(all[other], i.values[name]) {
+				i.say("but %s holds the same key, and the program can read that. If no agent needs it: "+
 					"`hexrd dev exec /hexr/provisioner/%s/ann -- hexrd destroy %[1]s --all --scope '%[3]s'`",
-					other, kept.devAgent.Tenant, cmp.Or(kept.all[other].GetScope(), kept.devAgent.Scope()))
+					other, i.kept.devAgent.Tenant, cmp.Or(i.kept.all[other].GetScope(), i.kept.devAgent.Scope()))
 			}
 		}
 	}
@@ -172,20 +207,6 @@ func (cfg *Config) bindingFor(name string, before *hexrv1.Binding, file map[stri
 func behindProxy(p broker.Preset) bool {
 	proxy, err := http.ProxyFromEnvironment(&http.Request{URL: &url.URL{Scheme: "https", Host: p.Targets[0].GetHost()}})
 	return err == nil && proxy != nil
-}
-
-// importVariable puts a value for brokers, if o has a binding, or else for the agent itself.
-func importVariable(ctx context.Context, agent, provisioner *client.Client, name, value string, o client.PutOptions) (*hexrv1.PutResponse, error) {
-	if o.Binding == nil {
-		put, err := agent.Put(ctx, name, []byte(value), client.PutOptions{})
-		if errors.Is(err, client.ErrPrecondition) {
-			return nil, errors.New("the tenant or this process has a secret of that name, perhaps a deleted one, and it comes first: take the line out of the file")
-		}
-		if !errors.Is(err, client.ErrDenied) { // else a provisioner put the one before
-			return put, err
-		}
-	}
-	return provisioner.Put(ctx, name, []byte(value), o)
 }
 
 // offerImport compares a .env file here with what the program gets. It can't know which side is right. Without such a
