@@ -112,8 +112,9 @@ var reasonRefusals = map[fsmpb.Reason]*refusal.Error{
 	fsmpb.Reason_REASON_LIST_FULL:   errQuota.With("the cluster keeps no more of these: list them, and remove those that are not needed"),
 	fsmpb.Reason_REASON_NOT_BLOCKED: errNotFound.With("nobody is blocked under this name: `hexrd block list` shows the names to use"),
 	fsmpb.Reason_REASON_NO_RULE:     errNotFound.With("there is no rule that is written like this: `hexrd identity list` shows them"),
-	fsmpb.Reason_REASON_PATTERN_FITS: invalid("id: a pattern fits it, too, and would make it an agent that reads values. `hexrd block` it first, then remove the rule; " +
-		"`hexrd unblock` it if it is to be an agent"),
+	fsmpb.Reason_REASON_PATTERN_FITS: refusal.New(codes.FailedPrecondition, "PATTERN_FITS",
+		"a pattern fits this ID, too, and would make it an agent that reads values. `hexrd block` it first, then remove the rule; "+
+			"`hexrd unblock` it if it is to be an agent"),
 	fsmpb.Reason_REASON_NO_TOKEN: errNotFound.With("no join token has this id: `hexrd token list` shows them"),
 
 	fsmpb.Reason_REASON_OLD_CHECKPOINT: refusal.New(codes.Aborted, "OLD_CHECKPOINT",

@@ -190,7 +190,7 @@ func (s *snapshots) removeOld() {
 func (s *snapshots) verify(id string) error {
 	err := quiet.Guard("snapshot "+id, func() error { return store.Verify(context.Background(), s.content(id), s.keys) })
 	if err != nil {
-		s.log.Error("a snapshot is damaged and is not sent: a new one is made", "snapshot", id)
+		s.log.Error("a snapshot can't be verified and is not sent: a new one is made", "snapshot", id, "error", err)
 		s.damaged()
 		return fmt.Errorf("%w: %w", ErrSnapshot, err)
 	}

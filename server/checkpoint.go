@@ -66,9 +66,12 @@ func (b backend) CheckSigned(signed []byte) (uint64, error) {
 // CheckWitnessed is CheckSigned, and the cluster's witnesses signed the checkpoint, too.
 func (b backend) CheckWitnessed(signed []byte) (uint64, error) {
 	policy := b.node.Store().State().Settings.GetAuditWitnesses()
-	witnesses, err := audit.ParseWitnesses(policy)
-	if err != nil || policy == "" {
+	if policy == "" {
 		return 0, errNoWitnesses
+	}
+	witnesses, err := audit.ParseWitnesses(policy)
+	if err != nil {
+		return 0, errNoWitnesses.With("this node can't read the setting audit_witnesses: set it anew. " + err.Error())
 	}
 	size, err := b.CheckSigned(signed)
 	if err != nil {

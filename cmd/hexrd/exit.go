@@ -7,6 +7,7 @@ import (
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/program"
+	"github.com/hexrdev/hexrd/internal/unixsocket"
 )
 
 // Exit codes that scripts can use.
@@ -45,7 +46,7 @@ func exitCode(err error) int {
 		return exitDenied
 	case errors.Is(err, client.ErrConflict):
 		return exitConflict
-	case errors.Is(err, client.ErrUnavailable), errors.Is(err, context.DeadlineExceeded):
+	case errors.Is(err, client.ErrUnavailable), errors.Is(err, unixsocket.ErrNoAnswer), errors.Is(err, context.DeadlineExceeded):
 		return exitUnavailable
 	case errors.Is(err, client.ErrUnauthenticated):
 		return exitUnauthenticated
