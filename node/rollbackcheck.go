@@ -59,6 +59,9 @@ func newRollbackCheck(cfg Config, onDisk []*fsmpb.Server) *rollbackCheck {
 		}
 	}
 	c.needed = min(len(c.voters)/2, len(c.peers))
+	if len(c.voters) == 1 && !c.voters[cfg.ID] {
+		c.needed = 1 // the disk may be from before this node's promotion
+	}
 	if isMember || len(cfg.JoinPeers) == 0 {
 		return c
 	}

@@ -64,6 +64,35 @@ func olderCopy(t *testing.T, all bool) {
 	g.must(g.put(g.leader(), "goes-on"))
 }
 
+// TestCopyOfSecondNodeIsRefused: the copy is from the time when the first node was the only voter.
+func TestCopyOfSecondNodeIsRefused(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t)
+	dir, backup := filepath.Join(g.dir, "n2"), filepath.Join(g.dir, "backup")
+	g.start("n1", true, false)
+	g.start("n2", false, true)
+	g.admit("n2")
+	g.stop("n2")
+	copyDir(t, dir, backup)
+	n := g.start("n2", false, false)
+	g.until("n2 to take part", func() bool { return g.put(n, "k") == nil })
+	g.promote("n2")
+	for i := range 10 { // each tells n2's mark
+		g.must(g.put(n, fmt.Sprint("k", i)))
+	}
+	g.stop("n2")
+	g.must(errors.Join(os.RemoveAll(dir), os.Rename(backup, dir)))
+	n = g.start("n2", false, false)
+	select {
+	case <-n.Started():
+		t.Fatal("an older copy of a voter's disk took part")
+	case <-n.Done():
+	}
+	if !errors.Is(n.Err(), ErrRolledBack) {
+		t.Errorf("it ended with %v", n.Err())
+	}
+}
+
 // TestOneRemembers: of three nodes one was away while another one wrote what its disk then
 // loses, and the third, which knows that, starts last. The older copy waits for it.
 func TestOneRemembers(t *testing.T) {
