@@ -80,7 +80,8 @@ func (p *Peers) take(t target) (*link, error) {
 		return nil, refusal.NotReached.With("the node is closing")
 	}
 	l := p.links[t]
-	if l != nil && (l.due() || l.epoch != p.cfg.Introduction.Epoch()) {
+	// gRPC reports nothing more about a link that has failed, until it works again. A new link fails at once if the node is down.
+	if l != nil && (l.due() || l.epoch != p.cfg.Introduction.Epoch() || l.GetState() == connectivity.TransientFailure) {
 		p.retire(t)
 		l = nil
 	}
@@ -134,7 +135,6 @@ func (p *Peers) newLink(t target) (*link, error) {
 func ready(ctx context.Context, c *link) (clusterpb.PeerClient, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	tried := false
 	for {
 		state := c.GetState()
 		switch state {
@@ -142,15 +142,8 @@ func ready(ctx context.Context, c *link) (clusterpb.PeerClient, error) {
 			return clusterpb.NewPeerClient(c), nil
 		case connectivity.Idle:
 			c.Connect()
-		case connectivity.Connecting:
-			tried = true
-		case connectivity.TransientFailure:
-			if tried {
-				return nil, refusal.NotReached
-			}
-			tried = true
-			c.ResetConnectBackoff()
-		case connectivity.Shutdown:
+		case connectivity.Connecting: // wait
+		case connectivity.TransientFailure, connectivity.Shutdown:
 			return nil, refusal.NotReached
 		}
 		if !c.WaitForStateChange(ctx, state) {

@@ -97,6 +97,17 @@ func TestPeersUseNoProxy(t *testing.T) {
 	}
 }
 
+// TestNodeThatIsDown: each call to it fails at once, not only the first. Commands ask all members, and wait for the last.
+func TestNodeThatIsDown(t *testing.T) {
+	member := peersAs(t, "node/n2", testID)
+	for range 3 {
+		_, err := member.Status(t.Context(), "n1", "127.0.0.1:1")
+		if r := (*refusal.Error)(nil); !errors.As(err, &r) || *r != *refusal.NotReached { // after a wait it has another message
+			t.Fatal(err)
+		}
+	}
+}
+
 func TestPeerService(t *testing.T) {
 	addr := serve(t, newMembers("n2"))
 	ctx := t.Context()
