@@ -86,13 +86,10 @@ func (p *proposer) Do(ctx context.Context, accesses []*fsmpb.Access) ([]*fsmpb.R
 	p.complete(accesses)
 	begin := p.cfg.Now()
 	d := p.propose(ctx, accesses)
-	if d.err == nil && allStale(d.results) && p.cfg.Now().Sub(begin) < maxStaleRetry {
-		// The cluster was idle, so the accesses carried an old time; their entry has now advanced it. A call that has waited for
-		// longer is not retried: its client may have sent it to another node since, and the cluster may have applied it and forgotten
-		// its request id.
-		if err := p.store.WaitApplied(ctx, d.index); err != nil {
-			return d.results, d.index, nil
-		}
+	// If the cluster was idle, the accesses carried an old time, and their entry has now advanced it. A call that has waited for
+	// long is not retried: its client may have sent it to another node since, and the cluster may have applied it and forgotten
+	// its request id.
+	if d.err == nil && allStale(d.results) && p.store.WaitApplied(ctx, d.index) == nil && p.cfg.Now().Sub(begin) < maxStaleRetry {
 		d = p.proposeAgain(ctx, accesses)
 	}
 	if d = p.redecideLate(ctx, accesses, d); d.err != nil {
