@@ -37,6 +37,7 @@ type group struct {
 
 	joinedAfter uint64
 	auditKey    []byte
+	receives    func() // is called while a node receives a snapshot; nil: nothing is
 
 	mu       sync.Mutex
 	off      map[string]time.Duration                                  // by which a node's clock is wrong
@@ -115,6 +116,9 @@ func (g *group) config(id string, joining bool) Config {
 		Timers: g.timers, JoinedAfter: g.joinedAfter, AuditKey: g.auditKey,
 	}
 	c.Timers.LateAnswer = g.late
+	if g.receives != nil {
+		c.InstallKeys = func([]byte) error { g.receives(); return nil }
+	}
 	or(&c.Timers.RollbackWait, time.Second)
 	return c
 }

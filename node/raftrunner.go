@@ -78,7 +78,7 @@ func (s *raftRunner) start() error {
 		return followerAddress(started.Load(), id, term)
 	}
 	fault.Point("start.checked")
-	t := transport{network, stream, addressOf}
+	t := transport{network, stream, addressOf, s.raftLog.Hold}
 	r, err := s.newRaft(t)
 	started.Store(r)
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"net"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -21,6 +22,7 @@ type transport struct {
 	stream raft.StreamLayer
 	// addressOf returns where this node replicates to a follower. It is empty unless this node leads in that term and has that follower.
 	addressOf func(id raft.ServerID, term uint64) raft.ServerAddress
+	holdLog   func(index uint64) (release func()) // raftlog.Log.Hold
 }
 
 // SetHeartbeatHandler does not install the handler. Raft answers heartbeats on the
@@ -86,11 +88,28 @@ func (t transport) InstallSnapshot(
 		resp.Term, resp.Success = has.Term, true
 		return nil
 	}
-	snapshot := bufio.NewReader(data)
-	if _, err := snapshot.Peek(1); err != nil {
+	return t.holdingLog(args.LastLogIndex, func() error {
+		snapshot := bufio.NewReader(data)
+		if _, err := snapshot.Peek(1); err != nil {
+			return err
+		}
+		return t.NetworkTransport.InstallSnapshot(id, dialTarget(id, target), args, resp, snapshot)
+	})
+}
+
+// minCatchUp is the least time that a follower gets to fetch the entries after a snapshot. It may have to restart its raft first.
+const minCatchUp = 2 * time.Second
+
+// holdingLog keeps the entries after a snapshot while send runs, and then for as long again, so that the follower can fetch them.
+// A busy leader would otherwise drop them meanwhile, and send snapshot after snapshot.
+func (t transport) holdingLog(index uint64, send func() error) error {
+	release, begin := t.holdLog(index), time.Now()
+	if err := send(); err != nil {
+		release()
 		return err
 	}
-	return t.NetworkTransport.InstallSnapshot(id, dialTarget(id, target), args, resp, snapshot)
+	time.AfterFunc(max(time.Since(begin), minCatchUp), release)
+	return nil
 }
 
 // EncodePeer names the sender of a request by ID and address. Raft remembers by that name whom it has voted for. With the address

@@ -134,8 +134,7 @@ func (r *run) open(ctx context.Context) error {
 }
 
 // snapshots returns node flags for frequent snapshots and a short trailing log, so that a node that was away needs a
-// snapshot. The log must still hold what is written while a snapshot is installed, or no node ever catches up. On the
-// suite's disks that takes seconds.
+// snapshot. The suite's own disks are slow, and a follower lags further on them, so the log is longer there.
 func snapshots(slowDisks bool) []string {
 	trailing := "16"
 	if slowDisks {

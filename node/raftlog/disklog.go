@@ -32,6 +32,7 @@ type diskLog struct {
 	end      *logEnd
 	writes   atomic.Uint64
 	panicked atomic.Bool
+	holds    holds
 }
 
 // openDisk opens the entries in a directory, or makes an empty log.
@@ -154,11 +155,11 @@ func (l *diskLog) StoreLogs(entries []*raft.Log) error {
 		if err := l.call(func() error { return l.WAL.StoreLogs(entries) }); err != nil || len(entries) == 0 {
 			return err
 		}
-		return l.end.raise(entries[len(entries)-1].Index)
+		return l.end.write(entries[len(entries)-1].Index)
 	})
 }
 
-// DeleteRange removes the beginning or the end of the log.
+// DeleteRange removes the end of the log, or what no hold keeps of its beginning.
 func (l *diskLog) DeleteRange(first, last uint64) error {
 	return l.watch("truncate", func() error {
 		begin, err1 := l.FirstIndex()
@@ -174,6 +175,8 @@ func (l *diskLog) DeleteRange(first, last uint64) error {
 			if err := l.end.lower(left); err != nil { // first: it must never say more than is stored
 				return err
 			}
+		} else if last = l.holds.firstKept(last+1) - 1; last < first {
+			return nil
 		}
 		return l.call(func() error { return l.WAL.DeleteRange(first, last) })
 	})

@@ -69,12 +69,10 @@ func checkEnd(data []byte, last uint64) error {
 	return nil
 }
 
-// raise records a later end.
-func (e *logEnd) raise(last uint64) error { return e.write(last) }
-
 // lower records an earlier end durably.
 func (e *logEnd) lower(last uint64) error { return errors.Join(e.write(last), e.file.Sync()) }
 
+// write records an end without a sync, which is enough for a later one.
 func (e *logEnd) write(last uint64) error {
 	if _, err := e.file.WriteAt(encodeEnd(endFormat, last), 0); err != nil {
 		return fmt.Errorf("write the record of the raft log's end: %w", err)
