@@ -174,6 +174,30 @@ func TestRecoveryKey(t *testing.T) {
 	u.doesNotStart("n1", "this node's key does not open it")
 }
 
+// TestRecoveryEndsAStolenUnsealer: after `recovery open`, the earlier key file and a copy of the node's key open nothing.
+func TestRecoveryEndsAStolenUnsealer(t *testing.T) {
+	t.Parallel()
+	u, dir := startUnsealed(t, 1), t.TempDir()
+	shares, nodeKey := filepath.Join(dir, "shares"), filepath.Join(u.Config("n1").DataDir, "node-key")
+	err := os.WriteFile(shares, []byte(strings.Join(sharesOf(u.run("n1", 0, "recovery", "create")), "\n")), 0o600)
+	testcluster.Until(t, "the shares to open n1", func() bool { return strings.Contains(u.run("n1", 0, "unseal", "list"), "recovery:") })
+	u.Stop("n1")
+	stolen, unread := os.ReadFile(nodeKey)
+	if err := errors.Join(err, unread); err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{"mistyped.key", "new.key"} {
+		u.run("n1", 0, "recovery", "open", "--unseal", "file:"+filepath.Join(dir, name), "--shares", shares)
+	}
+	u.restart("n1")
+	u.restart("n1")
+	u.Stop("n1")
+	if err := os.WriteFile(nodeKey, stolen, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	u.doesNotStart("n1", "this node's key does not open it")
+}
+
 // TestReplacedRecoveryKeyStaysReplaced: a node that crashes soon after the change does not go back to the old shares.
 func TestReplacedRecoveryKeyStaysReplaced(t *testing.T) {
 	t.Parallel()

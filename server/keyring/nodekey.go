@@ -21,7 +21,7 @@ import (
 const NodeKeyName = "node-key"
 
 const (
-	// unsealTimeout bounds one question to a KMS or a TPM.
+	// unsealTimeout bounds one question to a KMS. The kernel bounds those to a TPM.
 	unsealTimeout  = 10 * time.Second
 	maxUnsealPause = 30 * time.Second
 )
@@ -208,22 +208,26 @@ func unwrap(ctx context.Context, u unseal.Unsealer, file seal.SealedNodeKey) (*s
 	return nil, fmt.Errorf("%s: %w", u.Name, err)
 }
 
-// Recover opens the node's key with shares of the recovery key. From then on unsealers of these
-// names open it, in place of those before.
+// Recover opens the node's key with shares of the recovery key, and replaces it with one that the unsealers of these names open.
+// The node seals its files with the new key when it next runs. From then on the earlier unsealers open nothing, not even with an old
+// copy of this file.
 func (f NodeKeyFile) Recover(ctx context.Context, shares []seal.Share, names []string) error {
 	file, err := f.load()
 	if err != nil {
 		return err
 	}
 	key, by, err := openWithShares(ctx, file, shares)
+	if err == nil && !key.Replaces() { // else the files still need the key before it, and a key remembers only one
+		key, err = key.Replacement()
+	}
 	if err != nil {
 		return err
 	}
-	keys, err := f.wrapAll(ctx, key, names)
+	keys, err := f.wrapAll(ctx, key, append(slices.Clip(names), by.Wrapper))
 	if err != nil {
 		return err
 	}
-	return f.save(key.WithWrapped(append(keys, by)))
+	return f.save(key.WithWrapped(keys))
 }
 
 // openWithShares also returns how the recovery key has wrapped the key.
