@@ -1,6 +1,7 @@
 package bucket
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"gocloud.dev/blob"
 	"gocloud.dev/gcerrors"
@@ -21,6 +23,8 @@ import (
 const (
 	contentType  = "application/octet-stream"
 	maxSmallFile = 16 << 20 // of Get; a bundle of the longest audit rows takes less
+	// requestTimeout ends a request to a bucket that hangs. Upload and Download may take any time.
+	requestTimeout = 2 * time.Minute
 )
 
 // UnfinishedSuffix ends the name of the local file that a process leaves if it is killed during Upload.
@@ -28,9 +32,10 @@ const UnfinishedSuffix = ".tmp"
 
 // Folder holds files by their names, which may have slashes. It is safe for concurrent use, as long as one goroutine writes a file.
 type Folder struct {
-	bucket *blob.Bucket
-	prefix string // in the bucket: empty, or with a slash at its end
-	dir    string // of a local folder; else empty
+	bucket  *blob.Bucket
+	prefix  string        // in the bucket: empty, or with a slash at its end
+	dir     string        // of a local folder; else empty
+	timeout time.Duration // what requestTimeout is in a test; 0: the same
 
 	mu   sync.Mutex
 	made map[string]bool // directories, in this process
@@ -39,9 +44,15 @@ type Folder struct {
 // Close ends the connection to a bucket.
 func (f *Folder) Close() error { return f.bucket.Close() }
 
+func (f *Folder) bounded(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(ctx, cmp.Or(f.timeout, requestTimeout))
+}
+
 // Put makes or replaces a small file. It is whole and durable when Put returns.
 func (f *Folder) Put(ctx context.Context, name string, data []byte) error {
 	if f.dir == "" {
+		ctx, cancel := f.bounded(ctx)
+		defer cancel()
 		return f.bucket.WriteAll(ctx, f.prefix+name, data, &blob.WriterOptions{ContentType: contentType})
 	}
 	file := filepath.Join(f.dir, filepath.FromSlash(name))
@@ -102,6 +113,8 @@ func (f *Folder) Download(ctx context.Context, name string) (io.ReadCloser, erro
 
 // Get is Download for a small file.
 func (f *Folder) Get(ctx context.Context, name string) ([]byte, error) {
+	ctx, cancel := f.bounded(ctx)
+	defer cancel()
 	r, err := f.Download(ctx, name)
 	if err != nil {
 		return nil, err
@@ -122,6 +135,8 @@ func (f *Folder) HasLocalFile(name string) bool {
 
 // List returns the sorted names of the files that begin with prefix, and have no further slash.
 func (f *Folder) List(ctx context.Context, prefix string) (names []string, err error) {
+	ctx, cancel := f.bounded(ctx)
+	defer cancel()
 	all := f.bucket.List(&blob.ListOptions{Prefix: f.prefix + prefix, Delimiter: "/"})
 	for {
 		o, err := all.Next(ctx)
@@ -141,7 +156,10 @@ func (f *Folder) List(ctx context.Context, prefix string) (names []string, err e
 // Delete deletes files. One that is gone already is no error.
 func (f *Folder) Delete(ctx context.Context, names ...string) error {
 	for _, name := range names {
-		if err := f.bucket.Delete(ctx, f.prefix+name); err != nil && gcerrors.Code(err) != gcerrors.NotFound {
+		within, cancel := f.bounded(ctx)
+		err := f.bucket.Delete(within, f.prefix+name)
+		cancel()
+		if err != nil && gcerrors.Code(err) != gcerrors.NotFound {
 			return fmt.Errorf("delete %s: %w", name, err)
 		}
 	}

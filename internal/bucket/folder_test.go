@@ -2,6 +2,7 @@ package bucket
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"io"
 	"io/fs"
@@ -12,6 +13,7 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+	"time"
 
 	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
@@ -93,5 +95,26 @@ func keepsFiles(t *testing.T, place string) {
 	}
 	if got, err := f.Get(ctx, "a3"); err != nil || !bytes.Equal(got, data) {
 		t.Errorf("%d bytes come back of %d: %v", len(got), len(data), err)
+	}
+}
+
+// TestSilentBucket: its server takes connections and never answers. The archiver must get an error, which it logs.
+func TestSilentBucket(t *testing.T) {
+	t.Setenv("AWS_ACCESS_KEY_ID", "test")
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "test")
+	server := httptest.NewUnstartedServer(nil)
+	defer server.Close()
+	f, err := OpenFolder(t.Context(), "s3://audit/?region=eu-west-1&use_path_style=true&endpoint=http://"+server.Listener.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = f.Close() }()
+	f.timeout = 50 * time.Millisecond
+	_, got := f.Get(t.Context(), "a")
+	_, listed := f.List(t.Context(), "")
+	for _, err := range []error{got, listed, f.Put(t.Context(), "a", nil), f.Delete(t.Context(), "a")} {
+		if !errors.Is(err, context.DeadlineExceeded) {
+			t.Error(err)
+		}
 	}
 }
