@@ -18,8 +18,12 @@ import (
 	"github.com/hexrdev/hexrd/internal/sleep"
 )
 
-// filesPause is how long Files waits before it reads again what it could not read.
-const filesPause = 5 * time.Second
+const (
+	// filesPause is how long Files waits before it reads again what it could not read.
+	filesPause = 5 * time.Second
+	// filesSilence is how long no node may answer before the user hears of it. A watch has an event every few seconds.
+	filesSilence = 15 * time.Second
+)
 
 // Files keeps files equal to secrets.
 type Files struct {
@@ -28,11 +32,15 @@ type Files struct {
 	byPath map[string][]string // files by the path of their secret
 	first  chan struct{}       // closed once all were read
 	read   bool                // all of them, since the watch began
+
+	required bool            // a secret that is missing at first is an error
+	made     map[string]bool // the files that were written
+	silence  time.Duration   // filesSilence, but for tests
 }
 
 // ParseFiles reads FILE=PATH: FILE gets the value of the secret at PATH. It is an absolute path on a file system in memory.
 func ParseFiles(args []string) (*Files, error) {
-	f := &Files{byPath: map[string][]string{}, first: make(chan struct{})}
+	f := &Files{byPath: map[string][]string{}, first: make(chan struct{}), made: map[string]bool{}, silence: filesSilence}
 	named := map[string]bool{}
 	for _, arg := range args {
 		file, path, ok := strings.Cut(arg, "=")
@@ -56,6 +64,7 @@ func ParseFiles(args []string) (*Files, error) {
 
 // start writes the files of a program that is about to run. It keeps them for the program's lifetime, and then removes them.
 func (f *Files) start(ctx context.Context, life *lifetime, c *client.Client, log io.Writer) error {
+	f.required = true
 	failed := make(chan error, 1)
 	life.run(func(ctx context.Context) {
 		defer f.remove()
@@ -63,9 +72,6 @@ func (f *Files) start(ctx context.Context, life *lifetime, c *client.Client, log
 	})
 	select {
 	case <-f.first:
-		if file := f.missing(); file != "" {
-			return fmt.Errorf("--file %s: the secret is %w. After = comes a path that `hexrd list` shows", file, client.ErrNotFound)
-		}
 		return nil
 	case err := <-failed:
 		return err
@@ -80,7 +86,7 @@ func (f *Files) Keep(ctx context.Context, c *client.Client, log io.Writer) error
 	f.client, f.log = c, log
 	for {
 		f.read = false
-		err := f.client.Watch(ctx, client.WatchOptions{}, func(e *hexrv1.WatchEvent) error { return f.follow(ctx, e) })
+		err := f.watch(ctx)
 		switch {
 		case ctx.Err() != nil:
 			return nil
@@ -92,6 +98,20 @@ func (f *Files) Keep(ctx context.Context, c *client.Client, log io.Writer) error
 			return nil
 		}
 	}
+}
+
+// watch follows the secrets until that fails. The client's watch outlasts an outage without a word, so watch tells the user of one.
+func (f *Files) watch(ctx context.Context) error {
+	silent := time.AfterFunc(f.silence, func() {
+		_, _ = fmt.Fprintln(f.log, "hexrd: the files stay as they are for now: no node answers")
+	})
+	defer silent.Stop()
+	return f.client.Watch(ctx, client.WatchOptions{}, func(e *hexrv1.WatchEvent) error {
+		if !silent.Reset(f.silence) {
+			_, _ = fmt.Fprintln(f.log, "hexrd: a node answers again")
+		}
+		return f.follow(ctx, e)
+	})
 }
 
 // follow reads everything after the watch's first event, and then what changes.
@@ -167,12 +187,16 @@ func (f *Files) renew(ctx context.Context, path string) error {
 		if err := durable.WriteFile(file, secret.Reveal()); err != nil {
 			return err
 		}
+		f.made[file] = true
 	}
 	return nil
 }
 
 // withdraw removes the files of a secret that the agent can't read now.
 func (f *Files) withdraw(files []string) error {
+	if f.required && !f.written() {
+		return fmt.Errorf("--file %s: the secret is %w. After = comes a path that `hexrd list` shows", files[0], client.ErrNotFound)
+	}
 	for _, file := range files {
 		_, _ = fmt.Fprintf(f.log, "hexrd: there is no secret for %s now\n", file)
 		if err := os.Remove(file); err != nil && !errors.Is(err, os.ErrNotExist) {
@@ -182,22 +206,8 @@ func (f *Files) withdraw(files []string) error {
 	return nil
 }
 
-// missing returns a file whose secret is not there, or "".
-func (f *Files) missing() string {
-	for _, files := range f.byPath {
-		for _, file := range files {
-			if _, err := os.Stat(file); err != nil {
-				return file
-			}
-		}
-	}
-	return ""
-}
-
 func (f *Files) remove() {
-	for _, files := range f.byPath {
-		for _, file := range files {
-			_ = os.Remove(file)
-		}
+	for file := range f.made {
+		_ = os.Remove(file)
 	}
 }

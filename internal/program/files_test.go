@@ -1,10 +1,13 @@
 package program
 
 import (
+	"errors"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker"
@@ -75,6 +78,42 @@ func TestFilesKeepAValueOutOfTheAudit(t *testing.T) {
 	if page, err := c.Operator.AuditPage(t.Context(), &hexrv1.QueryRequest{Path: value}); err != nil || len(page.GetRows()) > 0 {
 		t.Errorf("the audit has %v, %v", page.GetRows(), err)
 	}
+}
+
+// TestTypoLeavesTheFile: the path is mistyped, and a file of that name is there.
+func TestTypoLeavesTheFile(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(memoryDir(t), "key")
+	files, err := ParseFiles([]string{file + "=typo"})
+	if err := errors.Join(err, os.WriteFile(file, nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	life := newLifetime(t.Context())
+	err = files.start(t.Context(), life, testcluster.Start(t, 1).Client("/agent/acme/bot/main"), io.Discard)
+	life.close()
+	if _, gone := os.Stat(file); !errors.Is(err, client.ErrNotFound) || gone != nil {
+		t.Error(err, gone)
+	}
+}
+
+// TestFilesTellOfAnOutage: the files may be outdated from then on.
+func TestFilesTellOfAnOutage(t *testing.T) {
+	t.Parallel()
+	c, log := testcluster.Start(t, 1), &testcluster.Buffer{}
+	agent := c.Client("/agent/acme/bot/main")
+	_, err1 := agent.Put(t.Context(), "key", []byte("one"), client.PutOptions{})
+	files, err2 := ParseFiles([]string{filepath.Join(memoryDir(t), "key") + "=key"})
+	if err := errors.Join(err1, err2); err != nil {
+		t.Fatal(err)
+	}
+	files.silence = 5 * time.Second
+	life := newLifetime(t.Context())
+	defer life.close()
+	if err := files.start(t.Context(), life, agent, log); err != nil {
+		t.Fatal(err)
+	}
+	c.Stop("n1")
+	testcluster.Until(t, "the user to hear of it", func() bool { return strings.Contains(log.String(), "no node answers") })
 }
 
 func memoryDir(t *testing.T) string {
