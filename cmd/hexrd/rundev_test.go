@@ -7,12 +7,14 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/hexrdev/hexrd/broker"
+	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
 // TestRunWithoutConfiguration checks that `hexrd run` alone gives a program a cluster, the identity that it declares,
@@ -214,6 +216,26 @@ func TestDevClusterStartsOnce(t *testing.T) {
 			t.Errorf("without a cluster `hexrd dev %s` took %v: %s", verb, time.Since(began), out)
 		}
 	}
+}
+
+// TestDevClusterKeepsNoLock: `flock FILE hexrd run` starts the cluster, and the lock is free once the command has ended.
+func TestDevClusterKeepsNoLock(t *testing.T) {
+	t.Parallel()
+	home := t.TempDir()
+	lock, err := os.Create(filepath.Join(home, "lock"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	cmd := exec.CommandContext(t.Context(), binary(t), "run", "--", "true")
+	cmd.Dir, cmd.Env, cmd.ExtraFiles = home, homeEnvironment(home), []*os.File{9: lock}
+	defer func() { _, _ = inHome(t, home, "dev", "stop") }()
+	if err := errors.Join(syscall.Flock(int(lock.Fd()), syscall.LOCK_EX), cmd.Run(), lock.Close()); err != nil {
+		t.Fatal(err)
+	}
+	testcluster.Until(t, "the lock to be free", func() bool { // another test's child has it between fork and exec
+		next, err := os.Open(lock.Name())
+		return err == nil && errors.Join(syscall.Flock(int(next.Fd()), syscall.LOCK_EX|syscall.LOCK_NB), next.Close()) == nil
+	})
 }
 
 // inHome runs hexrd as a user who has configured nothing. Its error includes the output.

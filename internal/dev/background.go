@@ -50,6 +50,7 @@ func FindOrStart(ctx context.Context, dir string, progress io.Writer) (*Control,
 	defer func() { _ = log.Close() }()
 	cmd := exec.CommandContext(context.WithoutCancel(ctx), program, "dev", "--dir", dir, "--nodes", "1")
 	cmd.Stdout, cmd.Stderr = log, log
+	cmd.ExtraFiles = make([]*os.File, 253)               // nil closes a descriptor: the cluster must not keep a lock or a pipe of the user's shell
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // closing the terminal does not end it
 	if err := cmd.Start(); err != nil {
 		return nil, err
