@@ -68,14 +68,11 @@ func TestRotate(t *testing.T) {
 			return nil
 		},
 		Grace: &grace,
-		OnRotate: func(_ context.Context, r client.Rotated) error {
-			node.reads(reader, "second", 0)
-			return errors.New("told")
-		},
 	})
-	if err == nil || !strings.HasSuffix(err.Error(), "told") || done.Version != 2 || done.Previous != 1 || time.Until(done.PreviousUntil) < 50*time.Minute {
+	if err != nil || done.Version != 2 || done.Previous != 1 || time.Until(done.PreviousUntil) < 50*time.Minute {
 		t.Fatalf("%+v, %v", done, err)
 	}
+	node.reads(reader, "second", 0)
 	node.reads(reader, "first", 1)
 	if s, err := reader.Get(ctx, "k"); err != nil || s.Metadata["owner"] != "ann" {
 		t.Errorf("metadata %v, %v", s.Metadata, err)

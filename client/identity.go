@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -95,7 +96,7 @@ func tlsConfig(src source, trustDomain string) (*tls.Config, error) {
 		}
 	}
 	authorize := tlsconfig.AdaptMatcher(func(id spiffeid.ID) error {
-		if !id.MemberOf(td) || !strings.HasPrefix(id.Path(), "/hexr/node/") {
+		if !id.MemberOf(td) || path.Dir(id.Path()) != "/hexr/node" {
 			return errNotNode
 		}
 		return nil

@@ -41,9 +41,6 @@ type RotateOptions struct {
 	Verify func(context.Context, Secret) error
 	// Grace is how long the previous version stays readable by its number; nil: 24 h.
 	Grace *time.Duration
-	// OnRotate is called after the new version became current. Rotate returns its error, but the
-	// new version stays.
-	OnRotate func(context.Context, Rotated) error
 	// Lease is how long others wait after this process died; 0: 30 s. Rotate renews it for as
 	// long as it runs.
 	Lease time.Duration
@@ -85,11 +82,6 @@ func (c *Client) Rotate(ctx context.Context, path string, o RotateOptions) (Rota
 			r.abort(ctx)
 		}
 		return Rotated{}, err
-	}
-	if o.OnRotate != nil {
-		if err := o.OnRotate(ctx, done); err != nil {
-			return done, fmt.Errorf("rotated, but: %w", err)
-		}
 	}
 	return done, nil
 }
