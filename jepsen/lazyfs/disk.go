@@ -58,7 +58,7 @@ func Mount(ctx context.Context, c Config) (_ *Disk, err error) {
 	if err := d.start(); err != nil {
 		return nil, fmt.Errorf("mount %s: %w", c.Dir, err)
 	}
-	if err := d.await(ctx, nil); err != nil {
+	if err := d.await(ctx); err != nil {
 		return nil, errors.Join(fmt.Errorf("mount %s: %w", c.Dir, err), d.Close())
 	}
 	return d, nil
@@ -103,16 +103,13 @@ func (d *Disk) read(out io.Reader) {
 }
 
 // await waits for a reply.
-func (d *Disk) await(ctx context.Context, lost *Lost) error {
+func (d *Disk) await(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, replyTimeout)
 	defer cancel()
 	select {
 	case r := <-d.replies:
 		if r.Error != "" {
 			return errors.New(r.Error)
-		}
-		if lost != nil {
-			*lost = r.Lost
 		}
 		return nil
 	case <-d.exited:
@@ -123,14 +120,14 @@ func (d *Disk) await(ctx context.Context, lost *Lost) error {
 	}
 }
 
-func (d *Disk) call(r request, lost *Lost) error {
+func (d *Disk) call(r request) error {
 	if d.closed {
 		return os.ErrClosed
 	}
 	if err := json.NewEncoder(d.in).Encode(r); err != nil {
 		return fmt.Errorf("%w: %w", errServer, err)
 	}
-	return d.await(context.Background(), lost)
+	return d.await(context.Background())
 }
 
 // Set replaces the faults.
@@ -140,7 +137,7 @@ func (d *Disk) Set(f Faults) error {
 	if err := f.Validate(); err != nil {
 		return err
 	}
-	if err := d.call(request{Faults: &f}, nil); err != nil {
+	if err := d.call(request{Faults: &f}); err != nil {
 		return fmt.Errorf("set faults: %w", err)
 	}
 	return nil
@@ -148,13 +145,13 @@ func (d *Disk) Set(f Faults) error {
 
 // Cut simulates a power cut: the disk forgets what was never synced. With tear it keeps a random part of that. All
 // users of the disk must have ended. The faults stay set.
-func (d *Disk) Cut(tear bool) (lost Lost, err error) {
+func (d *Disk) Cut(tear bool) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if err := d.call(request{Forget: true, Tear: tear}, &lost); err != nil {
-		return lost, fmt.Errorf("power cut: %w", err)
+	if err := d.call(request{Forget: true, Tear: tear}); err != nil {
+		return fmt.Errorf("power cut: %w", err)
 	}
-	return lost, nil
+	return nil
 }
 
 // Close unmounts the disk. Processes that still use it get errors from then on.

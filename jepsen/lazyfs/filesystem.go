@@ -3,9 +3,11 @@ package lazyfs
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -122,17 +124,10 @@ func (f *filesystem) drop(o object, held string) bool {
 	return false
 }
 
-// Lost is what a power cut took.
-type Lost struct {
-	Files int   // whose content changed
-	Bytes int64 // that were written to them
-	Names int   // in directories
-}
-
 // forget simulates a power cut. Nobody may be using the mount.
-func (f *filesystem) forget(tear bool) (lost Lost, err error) {
+func (f *filesystem) forget(tear bool) (err error) {
 	if err := f.unmount(); err != nil {
-		return lost, err
+		return err
 	}
 	defer func() { err = errors.Join(err, f.mount()) }()
 	f.names.mu.Lock()
@@ -144,13 +139,9 @@ func (f *filesystem) forget(tear bool) (lost Lost, err error) {
 	if tear {
 		chance = rand.New(rand.NewPCG(f.seed, f.cuts))
 	}
-	for _, ino := range sortedKeys(f.contents) {
-		n, err := f.contents[ino].forget(chance)
-		if err != nil {
-			return lost, fmt.Errorf("forget content: %w", err)
-		}
-		if lost.Bytes += n; n > 0 {
-			lost.Files++
+	for _, ino := range slices.Sorted(maps.Keys(f.contents)) {
+		if err := f.contents[ino].forget(chance); err != nil {
+			return fmt.Errorf("forget content: %w", err)
 		}
 	}
 	if tear {
@@ -159,8 +150,8 @@ func (f *filesystem) forget(tear bool) (lost Lost, err error) {
 		f.mu.Lock()
 	}
 	f.contents = map[uint64]*content{}
-	if lost.Names, err = f.names.undo(); err != nil {
-		return lost, fmt.Errorf("forget names: %w", err)
+	if err := f.names.undo(); err != nil {
+		return fmt.Errorf("forget names: %w", err)
 	}
-	return lost, nil
+	return nil
 }

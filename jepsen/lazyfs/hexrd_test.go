@@ -102,7 +102,7 @@ func (r *rig) powerCut(ids []string, f fate) error {
 		if f == killed {
 			continue
 		}
-		if _, err := r.disks[id].Cut(f == torn); err != nil {
+		if err := r.disks[id].Cut(f == torn); err != nil {
 			return err
 		}
 	}

@@ -99,11 +99,9 @@ func (d disk) syncDir(name string) {
 	d.must(errors.Join(f.Sync(), f.Close()))
 }
 
-func (d disk) cut(tear bool) lazyfs.Lost {
+func (d disk) cut(tear bool) {
 	d.t.Helper()
-	lost, err := d.Cut(tear)
-	d.must(err)
-	return lost
+	d.must(d.Cut(tear))
 }
 
 // holds checks what a file holds; "-": it is not there.
@@ -137,13 +135,10 @@ func TestWhatIsNotSyncedIsForgotten(t *testing.T) {
 	d.must(os.Truncate(d.path("kept"), 2))
 	d.holds("over", "new content")
 	d.holds("kept", "sy")
-	lost := d.cut(false)
+	d.cut(false)
 	d.holds("over", "old content")
 	d.holds("kept", "synced")
 	d.holds("grown", "short")
-	if lost.Files != 2 || lost.Bytes != 10_003 {
-		t.Errorf("it says that it lost %+v", lost)
-	}
 	f, err = os.OpenFile(d.path("over"), os.O_RDWR, 0)
 	d.must(err)
 	_, err = f.WriteAt([]byte("new"), 0)
@@ -176,15 +171,12 @@ func TestNamesAreTheDirectorys(t *testing.T) {
 	d.must(os.Mkdir(d.path("made"), 0o700))
 	d.write("made/file", "file", true)
 	d.must(os.Symlink("removed", d.path("symlink")))
-	lost := d.cut(false)
+	d.cut(false)
 	for _, gone := range []string{"new", "link", "made/file", "dir/moved", "symlink"} {
 		d.holds(gone, "-")
 	}
 	for _, there := range []string{"removed", "renamed", "replaced", "moved"} {
 		d.holds(there, there)
-	}
-	if lost.Names == 0 {
-		t.Errorf("it says that it lost %+v", lost)
 	}
 
 	d.must(os.RemoveAll(d.path("dir"))) // and a tree comes back as a whole

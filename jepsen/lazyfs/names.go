@@ -165,8 +165,8 @@ func (n *names) release(done []rebinding) {
 	}
 }
 
-// undo reverts all pending changes. It returns how many names changed.
-func (n *names) undo() (int, error) {
+// undo reverts all pending changes.
+func (n *names) undo() error {
 	before := map[slot]object{}
 	for _, op := range slices.Backward(n.pending) { // the oldest change of a slot wins
 		for _, c := range op {
@@ -177,7 +177,7 @@ func (n *names) undo() (int, error) {
 	for s, was := range before { // clear all slots first: a directory may belong in another one
 		now, err := n.evict(s, was)
 		if err != nil {
-			return 0, err
+			return err
 		}
 		if now != was {
 			changed[s] = was
@@ -188,10 +188,10 @@ func (n *names) undo() (int, error) {
 			continue
 		}
 		if err := n.bind(s, was); err != nil {
-			return 0, err
+			return err
 		}
 	}
-	return len(changed), n.reset()
+	return n.reset()
 }
 
 // evict makes room at a slot, unless the right object is there.

@@ -6,10 +6,8 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"maps"
 	"os"
 	"os/signal"
-	"slices"
 	"syscall"
 )
 
@@ -32,7 +30,6 @@ type request struct {
 
 type reply struct {
 	Error string `json:",omitempty"`
-	Lost  Lost
 }
 
 // Main serves a mount and ends the process, in a process that Mount started; in
@@ -91,11 +88,10 @@ func (f *filesystem) do(r request) reply {
 	if !r.Forget {
 		return reply{}
 	}
-	lost, err := f.forget(r.Tear)
-	if err != nil {
+	if err := f.forget(r.Tear); err != nil {
 		return reply{Error: err.Error()}
 	}
-	return reply{Lost: lost}
+	return reply{}
 }
 
 // detach takes a mount out of the tree, also one that is in use or dead.
@@ -107,5 +103,3 @@ func detachDead(dir string) {
 		_ = detach(dir)
 	}
 }
-
-func sortedKeys(m map[uint64]*content) []uint64 { return slices.Sorted(maps.Keys(m)) }

@@ -4,22 +4,20 @@ import "math/rand/v2"
 
 const sectorSize = 512
 
-// forget restores the file to its last sync. If tear is not nil, it keeps a random part of the later changes. It
-// returns how many bytes were lost.
-func (c *content) forget(tear *rand.Rand) (lost int64, err error) {
+// forget restores the file to its last sync. If tear is not nil, it keeps a random part of the later changes.
+func (c *content) forget(tear *rand.Rand) (err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.file == nil {
-		return 0, nil
+		return nil
 	}
 	defer c.close()
 	kept := torn(c.changes, tear)
 	if tear != nil && tear.IntN(4) == 0 {
 		kept = within(kept, c.size)
 	}
-	lost = c.waiting
 	if err := c.file.Truncate(c.size); err != nil {
-		return 0, err
+		return err
 	}
 	zero := make([]byte, blockSize)
 	for b, block := range c.old {
@@ -29,7 +27,7 @@ func (c *content) forget(tear *rand.Rand) (lost int64, err error) {
 		off := b * blockSize
 		if n := min(c.size-off, blockSize); n > 0 {
 			if _, err := c.file.WriteAt(block[:n], off); err != nil {
-				return 0, err
+				return err
 			}
 		}
 	}
@@ -38,13 +36,12 @@ func (c *content) forget(tear *rand.Rand) (lost int64, err error) {
 			err = c.file.Truncate(ch.off)
 		} else {
 			_, err = c.file.WriteAt(ch.data, ch.off)
-			lost -= int64(len(ch.data))
 		}
 		if err != nil {
-			return 0, err
+			return err
 		}
 	}
-	return lost, nil
+	return nil
 }
 
 // torn is what a torn power cut keeps of a file's changes.

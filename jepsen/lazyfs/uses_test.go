@@ -129,7 +129,7 @@ func TestMappedFilesAreCoherent(t *testing.T) {
 			}
 		}
 	}
-	if _, err := d.Cut(false); err == nil {
+	if err := d.Cut(false); err == nil {
 		t.Error("the power went while the file was in use")
 	}
 	d.must(errors.Join(unix.Munmap(m), f.Close()))

@@ -115,8 +115,7 @@ func unplugged(most int, tear bool) func(context.Context, *Target, *rand.Rand) (
 		var errs []error
 		for _, n := range nodes {
 			if disk := t.Disks.of(n.ID); disk != nil {
-				_, err := disk.Cut(tear)
-				errs = append(errs, err)
+				errs = append(errs, disk.Cut(tear))
 			}
 		}
 		hold(ctx, r, down)
