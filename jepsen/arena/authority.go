@@ -12,6 +12,7 @@ import (
 	"github.com/spiffe/go-spiffe/v2/bundle/x509bundle"
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
 
+	"github.com/hexrdev/hexrd/internal/broadcast"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
@@ -26,11 +27,11 @@ type authority struct {
 	cas     []*dev.CA // of the bundle
 	signer  *dev.CA
 	silent  bool
-	changed chan struct{}
+	changed broadcast.Signal
 }
 
 func openAuthority(dir string, td spiffeid.TrustDomain) (*authority, error) {
-	a := &authority{dir: dir, td: td, changed: make(chan struct{})}
+	a := &authority{dir: dir, td: td}
 	err := a.prepare()
 	if err == nil {
 		a.signer = a.cas[0]
@@ -48,7 +49,7 @@ func (a *authority) prepare() error {
 		return err
 	}
 	a.cas = append(a.cas, ca)
-	a.tell()
+	a.changed.Fire()
 	return nil
 }
 
@@ -57,7 +58,7 @@ func (a *authority) activate() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.signer = a.cas[len(a.cas)-1]
-	a.tell()
+	a.changed.Fire()
 }
 
 // retire takes all CAs but the one that signs out of the bundle.
@@ -65,12 +66,7 @@ func (a *authority) retire() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.cas = []*dev.CA{a.signer}
-	a.tell()
-}
-
-func (a *authority) tell() {
-	close(a.changed)
-	a.changed = make(chan struct{})
+	a.changed.Fire()
 }
 
 func (a *authority) bundle() *x509bundle.Bundle {
@@ -99,7 +95,7 @@ func (a *authority) issue(id spiffeid.ID, ttl time.Duration) func(context.Contex
 			return dev.Issued{}, errSilent
 		}
 		issued, err := a.signer.Issue(id, ttl, false)
-		issued.X509, issued.Stale = a.bundle(), a.changed
+		issued.X509, issued.Stale = a.bundle(), a.changed.Next()
 		return issued, err
 	}
 }

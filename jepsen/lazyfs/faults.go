@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/hanwen/go-fuse/v2/fuse"
+
+	"github.com/hexrdev/hexrd/internal/broadcast"
 )
 
 // Faults of a disk; the zero value has none.
@@ -46,11 +48,11 @@ type gate struct {
 	faults  Faults
 	room    int64
 	chance  *rand.Rand
-	changed chan struct{} // closed when faults change
+	changed broadcast.Signal // of the faults
 }
 
 func newGate(seed uint64) *gate {
-	return &gate{chance: rand.New(rand.NewPCG(seed, 1)), changed: make(chan struct{})}
+	return &gate{chance: rand.New(rand.NewPCG(seed, 1))}
 }
 
 // set replaces the faults, and releases the calls that the old ones delay.
@@ -58,14 +60,13 @@ func (g *gate) set(f Faults) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.faults, g.room = f, f.Room
-	close(g.changed)
-	g.changed = make(chan struct{})
+	g.changed.Fire()
 }
 
 func (g *gate) now() (Faults, <-chan struct{}) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.faults, g.changed
+	return g.faults, g.changed.Next()
 }
 
 // fails decides at random whether a call fails. share picks the failure rate for its kind.

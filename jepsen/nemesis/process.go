@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -85,11 +86,7 @@ func paused(s span, leader bool) func(context.Context, *Target, *rand.Rand) (str
 // crashed makes a node die at a fault point. It first keeps the node down for a while, so that it has entries to catch
 // up with.
 func crashed(ctx context.Context, t *Target, r *rand.Rand) (string, error) {
-	points := make([]string, 0, len(crashPoints))
-	for p := range crashPoints {
-		points = append(points, p)
-	}
-	slices.Sort(points)
+	points := slices.Sorted(maps.Keys(crashPoints))
 	point := points[r.IntN(len(points))]
 	point = fmt.Sprintf("%s:%d", point, 1+r.IntN(crashPoints[point]))
 	n := some(t, r, 1)[0]

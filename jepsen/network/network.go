@@ -42,7 +42,6 @@ type Network struct {
 
 type port struct {
 	name      string
-	addr      netip.Addr
 	device    *os.File
 	namespace *os.File // nil: outside
 }
@@ -57,12 +56,11 @@ func Open(seed uint64) (*Network, error) {
 		prefix: prefix, ports: map[string]*port{}, hosts: map[byte]*port{}, rules: map[[2]string]Rule{},
 		random: rand.New(rand.NewPCG(seed, 1)),
 	}
-	addr := n.address(outsideHost)
-	device, err := openTUN("hxj%d", addr)
+	device, err := openTUN("hxj%d", n.address(outsideHost))
 	if err != nil {
 		return nil, err
 	}
-	n.attach(&port{name: Outside, addr: addr, device: device}, outsideHost)
+	n.attach(&port{name: Outside, device: device}, outsideHost)
 	return n, nil
 }
 
@@ -116,7 +114,7 @@ func (n *Network) Add(name string) (netip.Addr, *os.File, error) {
 	if err != nil {
 		return netip.Addr{}, nil, err
 	}
-	n.attach(&port{name: name, addr: addr, device: device, namespace: namespace}, host)
+	n.attach(&port{name: name, device: device, namespace: namespace}, host)
 	return addr, namespace, nil
 }
 
