@@ -22,7 +22,7 @@ type backend struct {
 	unsealing *keyring.Unsealing
 
 	*status            // Healthy, Status, Members
-	auditRoots         // VerifyHeader
+	auditRoots         // Root, VerifyHeader
 	membership.Changes // CheckRemoval, RemoveMember, Transfer
 }
 

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bytes"
 	"context"
 
 	"google.golang.org/grpc/codes"
@@ -53,11 +54,8 @@ func (b backend) CheckSigned(signed []byte) (uint64, error) {
 	if err != nil {
 		return 0, refusal.Invalid(err.Error())
 	}
-	if c.Size > b.node.Store().State().Size {
-		return 0, refusal.NotYet.With("this node has fewer audit rows yet: try again, or another node")
-	}
-	root, err := b.node.Store().Root(c.Size)
-	if err == nil && root != c.Root {
+	root, err := b.Root(c.Size)
+	if err == nil && !bytes.Equal(root, c.Root[:]) {
 		err = errOtherHistory
 	}
 	return c.Size, err
