@@ -55,13 +55,11 @@ func (w svidWatch) run(ctx context.Context) {
 			}
 			wait = time.Until(end)
 		}
-		timer := time.NewTimer(wait)
 		select {
 		case <-renewed:
-		case <-timer.C:
+		case <-time.After(wait):
 		case <-ctx.Done():
 		}
-		timer.Stop()
 		if ctx.Err() != nil {
 			return
 		}

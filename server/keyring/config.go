@@ -99,13 +99,11 @@ func (c Config) repeat(ctx context.Context, failure string, changed func() <-cha
 			}
 			pause = min(2*pause, maxJobPause)
 		}
-		timer := time.NewTimer(pause)
 		select {
 		case <-wake:
-		case <-timer.C:
+		case <-time.After(pause):
 		case <-ctx.Done():
 		}
-		timer.Stop()
 		if ctx.Err() != nil {
 			return
 		}
