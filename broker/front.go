@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/test/bufconn"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
@@ -64,6 +65,18 @@ func (f *Front) Serve(ctx context.Context, l net.Listener) error {
 	defer cancel()
 	defer f.broker.CloseIdleConnections()
 	return serve(ctx, l, f)
+}
+
+// ServeAgent serves the broker to one agent's programs on l, through a front in this process, until ctx ends. token is
+// FrontConfig.Token.
+func (b *Broker) ServeAgent(ctx context.Context, l net.Listener, token func(ctx context.Context, audience string) (string, error)) error {
+	between := bufconn.Listen(64 << 10)
+	var serving sync.WaitGroup
+	defer serving.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	serving.Go(func() { _ = b.Serve(ctx, between) })
+	return NewFront(FrontConfig{Dial: between.DialContext, Broker: b.cfg.ID, Token: token}).Serve(ctx, l)
 }
 
 var (

@@ -9,11 +9,9 @@ import (
 	"net/netip"
 	"os"
 	"strings"
-	"sync"
 
 	"github.com/spf13/cobra"
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
-	"google.golang.org/grpc/test/bufconn"
 
 	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/client"
@@ -129,19 +127,9 @@ func serveOneAgent(ctx context.Context, cmd *cobra.Command, b *broker.Broker, id
 	if err != nil {
 		return err
 	}
-	between := bufconn.Listen(64 << 10)
-	front := broker.NewFront(broker.FrontConfig{
-		Dial: between.DialContext, Broker: id,
-		Token: func(ctx context.Context, audience string) (string, error) {
-			return fetchJWT(ctx, cmd, audience, subject)
-		},
+	return b.ServeAgent(ctx, l, func(ctx context.Context, audience string) (string, error) {
+		return fetchJWT(ctx, cmd, audience, subject)
 	})
-	var serving sync.WaitGroup
-	defer serving.Wait()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	serving.Go(func() { _ = b.Serve(ctx, between) })
-	return front.Serve(ctx, l)
 }
 
 func upstreamOf(cmd *cobra.Command) (broker.Upstream, error) {

@@ -15,7 +15,6 @@ import (
 
 	"github.com/spiffe/go-spiffe/v2/svid/jwtsvid"
 	"github.com/spiffe/go-spiffe/v2/workloadapi"
-	"google.golang.org/grpc/test/bufconn"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker"
@@ -113,23 +112,18 @@ func serveBroker(ctx context.Context, cluster *dev.Control, vault *client.Client
 	if err != nil {
 		return "", nil, err
 	}
-	between := bufconn.Listen(64 << 10)
-	front := broker.NewFront(broker.FrontConfig{
-		Dial: between.DialContext,
-		Token: func(ctx context.Context, audience string) (string, error) {
-			svid, err := workloadapi.FetchJWTSVID(ctx, jwtsvid.Params{Audience: audience}, workloadapi.WithAddr(agent.Socket))
-			if err != nil {
-				return "", err
-			}
-			return svid.Marshal(), nil
-		},
-	})
+	token := func(ctx context.Context, audience string) (string, error) {
+		svid, err := workloadapi.FetchJWTSVID(ctx, jwtsvid.Params{Audience: audience}, workloadapi.WithAddr(agent.Socket))
+		if err != nil {
+			return "", err
+		}
+		return svid.Marshal(), nil
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	var serving sync.WaitGroup
 	serving.Go(func() {
-		_ = broker.New(broker.Config{Vault: vault, ID: who.GetSpiffeId(), Upstream: u}).Serve(ctx, between)
+		_ = broker.New(broker.Config{Vault: vault, ID: who.GetSpiffeId(), Upstream: u}).ServeAgent(ctx, l, token)
 	})
-	serving.Go(func() { _ = front.Serve(ctx, l) })
 	return "http://" + l.Addr().String(), func() { cancel(); serving.Wait() }, nil
 }
 
