@@ -41,7 +41,7 @@ func Measure(ctx context.Context, c Config) (Result, error) {
 		return Result{}, err
 	}
 	result, err := callers.measure(ctx)
-	return result, errors.Join(err, callers.close())
+	return result, errors.Join(err, callers.Close())
 }
 
 func (c *callers) measure(ctx context.Context) (Result, error) {

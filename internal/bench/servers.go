@@ -72,12 +72,8 @@ func LeaderOf(ctx context.Context, nodes []Node) (int, error) {
 
 // targets are the addresses to call.
 func (c Config) targets(ctx context.Context) ([]string, error) {
-	var addrs []string
 	if c.Target == All {
-		for _, n := range c.Nodes {
-			addrs = append(addrs, n.Addr)
-		}
-		return addrs, nil
+		return addrsOf(c.Nodes), nil
 	}
 	leader, err := LeaderOf(ctx, c.Nodes)
 	if err != nil {
@@ -90,4 +86,11 @@ func (c Config) targets(ctx context.Context) ([]string, error) {
 		return nil, errors.New("there is no follower")
 	}
 	return []string{c.Nodes[(leader+1)%len(c.Nodes)].Addr}, nil
+}
+
+func addrsOf(nodes []Node) (addrs []string) {
+	for _, n := range nodes {
+		addrs = append(addrs, n.Addr)
+	}
+	return addrs
 }

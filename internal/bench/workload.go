@@ -12,11 +12,11 @@ import (
 func (c *callers) operation(workload string) func(context.Context, int) error {
 	each, value := c.cfg.Each(), Value(c.cfg.ValueSize)
 	get := func(ctx context.Context, w int) error {
-		_, err := c.clients[w].Get(ctx, Path(rand.IntN(each)))
+		_, err := c.OfWorker[w].Get(ctx, Path(rand.IntN(each)))
 		return err
 	}
 	put := func(ctx context.Context, w int) error {
-		_, err := c.clients[w].Put(ctx, Path(rand.IntN(each)), value, client.PutOptions{})
+		_, err := c.OfWorker[w].Put(ctx, Path(rand.IntN(each)), value, client.PutOptions{})
 		return err
 	}
 	switch workload {
@@ -42,7 +42,7 @@ func (c *callers) operation(workload string) func(context.Context, int) error {
 // list reads one page.
 func (c *callers) list(ctx context.Context, w int) error {
 	n := 0
-	for _, err := range c.clients[w].List(ctx, client.ListOptions{Prefix: pathPrefix, PageSize: uint32(c.cfg.Batch)}) {
+	for _, err := range c.OfWorker[w].List(ctx, client.ListOptions{Prefix: pathPrefix, PageSize: uint32(c.cfg.Batch)}) {
 		if err != nil {
 			return err
 		}
@@ -59,7 +59,7 @@ func (c *callers) batchGet(ctx context.Context, w int) error {
 	for i := range paths {
 		paths[i] = Path((from + i) % c.cfg.Each())
 	}
-	results, err := c.clients[w].BatchGet(ctx, paths, "")
+	results, err := c.OfWorker[w].BatchGet(ctx, paths, "")
 	for _, r := range results {
 		if r.Err != nil {
 			return r.Err
@@ -75,10 +75,10 @@ var (
 
 // deniedPut puts into the scope of the caller's tenant, which agents only read.
 func (c *callers) deniedPut(value []byte) func(context.Context, int) error {
-	scopes := make([]string, len(c.clients))
+	scopes := make([]string, len(c.OfWorker))
 	return func(ctx context.Context, w int) error {
 		if scopes[w] == "" {
-			who, err := c.clients[w].WhoAmI(ctx)
+			who, err := c.OfWorker[w].WhoAmI(ctx)
 			if err != nil {
 				return err
 			}
@@ -87,7 +87,7 @@ func (c *callers) deniedPut(value []byte) func(context.Context, int) error {
 			}
 			scopes[w] = who.GetScopes()[len(who.GetScopes())-1]
 		}
-		_, err := c.clients[w].Put(ctx, Path(rand.IntN(c.cfg.Each())), value, client.PutOptions{Scope: scopes[w]})
+		_, err := c.OfWorker[w].Put(ctx, Path(rand.IntN(c.cfg.Each())), value, client.PutOptions{Scope: scopes[w]})
 		switch {
 		case err == nil:
 			return errStored

@@ -14,12 +14,10 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/spiffe/go-spiffe/v2/bundle/x509bundle"
-	"github.com/spiffe/go-spiffe/v2/spiffetls/tlsconfig"
-	"github.com/spiffe/go-spiffe/v2/svid/x509svid"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
+	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/bench"
 	"github.com/hexrdev/hexrd/internal/bench/subprocess"
 )
@@ -42,41 +40,27 @@ func main() {
 }
 
 func run(ctx context.Context) (err error) {
-	var f files
+	var id client.Config
 	dir := flag.String("dir", "", "directory of the members")
 	program := flag.String("etcd", "etcd", "the etcd program")
-	flag.StringVar(&f.cert, "cert", "", "certificate of members and clients, as PEM")
-	flag.StringVar(&f.key, "key", "", "its private key")
-	flag.StringVar(&f.bundle, "bundle", "", "the authorities")
+	flag.StringVar(&id.CertFile, "cert", "", "certificate of members and clients, as PEM")
+	flag.StringVar(&id.KeyFile, "key", "", "its private key")
+	flag.StringVar(&id.BundleFile, "bundle", "", "the authorities")
 	flag.Parse()
-	members, err := startMembers(ctx, *program, *dir, f)
+	members, err := startMembers(ctx, *program, *dir, id)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, members.stop()) }()
-	l := &load{members: members}
-	if l.tls, err = clientTLS(f); err != nil {
+	mtls, err := bench.LoadTLS(id)
+	if err != nil {
 		return err
 	}
+	l := &load{members: members, tls: mtls.Client}
 	if err := l.prepare(ctx); err != nil {
 		return err
 	}
 	return subprocess.Obey(ctx, os.Stdin, os.Stdout, "etcd", l.measure)
-}
-
-// clientTLS verifies members by their SPIFFE ID, as clients of hexrd do.
-func clientTLS(f files) (*tls.Config, error) {
-	svid, err := x509svid.Load(f.cert, f.key)
-	if err != nil {
-		return nil, err
-	}
-	bundle, err := x509bundle.Load(svid.ID.TrustDomain(), f.bundle)
-	if err != nil {
-		return nil, err
-	}
-	cfg := tlsconfig.MTLSClientConfig(svid, bundle, tlsconfig.AuthorizeMemberOf(svid.ID.TrustDomain()))
-	cfg.MinVersion = tls.VersionTLS13
-	return cfg, nil
 }
 
 // load is gets and puts through the Go client of etcd.
@@ -91,15 +75,7 @@ func (l *load) dial(endpoint string) (*clientv3.Client, error) {
 	})
 }
 
-func key(n int) string { return fmt.Sprintf("bench/%07d", n) }
-
-func value() string {
-	b := make([]byte, valueSize)
-	for i := range b {
-		b[i] = byte(rand.Uint32())
-	}
-	return string(b)
-}
+func value() string { return string(bench.Value(valueSize)) }
 
 // prepare writes the keys; it waits for a leader.
 func (l *load) prepare(ctx context.Context) error {
@@ -111,7 +87,7 @@ func (l *load) prepare(ctx context.Context) error {
 	}
 	defer func() { _ = c.Close() }()
 	for n := 0; n < keys; {
-		_, err := c.Put(ctx, key(n), value())
+		_, err := c.Put(ctx, bench.Path(n), value())
 		switch {
 		case err == nil:
 			n++
@@ -158,32 +134,22 @@ func (l *load) measure(ctx context.Context, o subprocess.Order) (bench.Rate, err
 	if err != nil {
 		return bench.Rate{}, err
 	}
-	type pair struct{ connection, endpoint int }
-	made := map[pair]*clientv3.Client{}
-	defer func() {
-		for _, c := range made {
-			_ = c.Close()
-		}
-	}()
-	clients := make([]*clientv3.Client, o.Workers)
-	for w := range clients {
-		p := pair{w % connections, w % len(endpoints)}
-		if made[p] == nil {
-			if made[p], err = l.dial(endpoints[p.endpoint]); err != nil {
-				return bench.Rate{}, err
-			}
-		}
-		clients[w] = made[p]
+	clients, err := bench.Connect(o.Workers, connections, endpoints, func(_ int, endpoint string) (*clientv3.Client, error) {
+		return l.dial(endpoint)
+	})
+	if err != nil {
+		return bench.Rate{}, err
 	}
+	defer func() { _ = clients.Close() }()
 	v := value()
 	drive := bench.Load{Workers: o.Workers, Duration: o.Duration, WarmUp: o.WarmUp}
 	return drive.Drive(ctx, func(ctx context.Context, w int) error {
-		k := key(rand.IntN(keys))
+		k := bench.Path(rand.IntN(keys))
 		if o.Workload == bench.Put {
-			_, err := clients[w].Put(ctx, k, v)
+			_, err := clients.OfWorker[w].Put(ctx, k, v)
 			return err
 		}
-		got, err := clients[w].Get(ctx, k)
+		got, err := clients.OfWorker[w].Get(ctx, k)
 		if err == nil && len(got.Kvs) != 1 {
 			return errors.New("the key is gone")
 		}

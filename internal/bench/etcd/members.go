@@ -4,13 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/dev"
 )
 
 const (
@@ -18,36 +20,33 @@ const (
 	stopWithin  = 10 * time.Second
 )
 
-// files are an SVID and its authorities as PEM.
-type files struct{ cert, key, bundle string }
-
 // members are three processes of etcd, with mutual TLS for clients and peers.
 type members struct {
 	clients   []string // host:port
 	processes []*exec.Cmd
 }
 
-func startMembers(ctx context.Context, program, dir string, f files) (*members, error) {
-	m := &members{}
+func startMembers(ctx context.Context, program, dir string, id client.Config) (*members, error) {
+	m, ports := &members{}, dev.NewPorts()
 	var peers, cluster []string
 	for i := range memberCount {
-		client, err1 := freeAddress(ctx)
-		peer, err2 := freeAddress(ctx)
+		addr, err1 := ports.Free(ctx)
+		peer, err2 := ports.Free(ctx)
 		if err := errors.Join(err1, err2); err != nil {
 			return nil, err
 		}
-		m.clients, peers = append(m.clients, client), append(peers, "https://"+peer)
+		m.clients, peers = append(m.clients, addr), append(peers, "https://"+peer)
 		cluster = append(cluster, fmt.Sprintf("m%d=https://%s", i+1, peer))
 	}
-	for i, client := range m.clients {
-		if err := m.start(program, dir, f, i, "https://"+client, peers[i], strings.Join(cluster, ",")); err != nil {
+	for i, addr := range m.clients {
+		if err := m.start(program, dir, id, i, "https://"+addr, peers[i], strings.Join(cluster, ",")); err != nil {
 			return nil, errors.Join(err, m.stop())
 		}
 	}
 	return m, nil
 }
 
-func (m *members) start(program, dir string, f files, i int, client, peer, cluster string) error {
+func (m *members) start(program, dir string, id client.Config, i int, url, peer, cluster string) error {
 	name := fmt.Sprintf("m%d", i+1)
 	log, err := os.Create(filepath.Join(dir, "etcd-"+name+".log"))
 	if err != nil {
@@ -55,11 +54,11 @@ func (m *members) start(program, dir string, f files, i int, client, peer, clust
 	}
 	defer func() { _ = log.Close() }()
 	cmd := exec.Command(program, "--name", name, "--data-dir", filepath.Join(dir, "etcd-"+name),
-		"--listen-client-urls", client, "--advertise-client-urls", client,
+		"--listen-client-urls", url, "--advertise-client-urls", url,
 		"--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
 		"--initial-cluster", cluster, "--initial-cluster-state", "new",
-		"--client-cert-auth", "--trusted-ca-file", f.bundle, "--cert-file", f.cert, "--key-file", f.key,
-		"--peer-client-cert-auth", "--peer-trusted-ca-file", f.bundle, "--peer-cert-file", f.cert, "--peer-key-file", f.key)
+		"--client-cert-auth", "--trusted-ca-file", id.BundleFile, "--cert-file", id.CertFile, "--key-file", id.KeyFile,
+		"--peer-client-cert-auth", "--peer-trusted-ca-file", id.BundleFile, "--peer-cert-file", id.CertFile, "--peer-key-file", id.KeyFile)
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGTERM}
 	if err := cmd.Start(); err != nil {
@@ -82,12 +81,4 @@ func (m *members) stop() error {
 		}
 	}
 	return errors.Join(errs...)
-}
-
-func freeAddress(ctx context.Context) (string, error) {
-	l, err := (&net.ListenConfig{}).Listen(ctx, "tcp", "127.0.0.1:0")
-	if err != nil {
-		return "", fmt.Errorf("find a free port: %w", err)
-	}
-	return l.Addr().String(), l.Close()
 }

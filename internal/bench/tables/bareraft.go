@@ -47,7 +47,7 @@ type bareConfig struct {
 
 // openBareRaft starts one of the servers.
 func openBareRaft(ctx context.Context, c bareConfig) (*bareRaft, error) {
-	id, err := load(c.Identity)
+	mtls, err := bench.LoadTLS(c.Identity)
 	if err != nil {
 		return nil, err
 	}
@@ -85,7 +85,7 @@ func openBareRaft(ctx context.Context, c bareConfig) (*bareRaft, error) {
 		return nil, fmt.Errorf("bootstrap: %w", err)
 	}
 	trans := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-		Stream: tlsStream{tls.NewListener(listener, id.server()), id}, MaxPool: 3, Timeout: raftTimeout, Logger: cfg.Logger,
+		Stream: tlsStream{tls.NewListener(listener, mtls.Server), mtls.Client}, MaxPool: 3, Timeout: raftTimeout, Logger: cfg.Logger,
 	})
 	b.raft, err = raft.NewRaft(cfg, nothing{}, cached, stable, snaps, trans)
 	return b, err
@@ -169,11 +169,11 @@ func (nothing) Release()                             {}
 // tlsStream is raft's stream layer, over mutual TLS.
 type tlsStream struct {
 	net.Listener
-	id loaded
+	client *tls.Config
 }
 
 func (s tlsStream) Dial(addr raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	return (&tls.Dialer{Config: s.id.client()}).DialContext(ctx, "tcp", string(addr))
+	return (&tls.Dialer{Config: s.client}).DialContext(ctx, "tcp", string(addr))
 }

@@ -28,11 +28,11 @@ func (r *standard) burst(ctx context.Context) ([]row, error) {
 		return nil, nil
 	}
 	n := r.nodes[0]
-	id, err := load(r.agents[0])
+	mtls, err := bench.LoadTLS(r.agents[0])
 	if err != nil {
 		return nil, err
 	}
-	cfg := id.client()
+	cfg := mtls.Client
 	cfg.NextProtos = []string{"h2"}
 	// Warm up first, so that what a node starts only once does not count as a leak.
 	if err := errors.Join(arrive(ctx, n.Addr, cfg, arrivalSources), sleep(ctx, settled)); err != nil {

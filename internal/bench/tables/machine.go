@@ -119,9 +119,7 @@ func (m *machine) raft(ctx context.Context, o subprocess.Order) (bench.Rate, err
 				return bench.Rate{}, fmt.Errorf("bare raft: %w", err)
 			}
 		}
-		select {
-		case <-time.After(raftLeaderPoll):
-		case <-ctx.Done():
+		if sleep(ctx, raftLeaderPoll) != nil {
 			return bench.Rate{}, errors.New("bare raft: no server leads")
 		}
 	}

@@ -1,0 +1,31 @@
+package bench
+
+import (
+	"crypto/tls"
+	"errors"
+
+	"github.com/spiffe/go-spiffe/v2/bundle/x509bundle"
+	"github.com/spiffe/go-spiffe/v2/spiffetls/tlsconfig"
+	"github.com/spiffe/go-spiffe/v2/svid/x509svid"
+
+	"github.com/hexrdev/hexrd/client"
+)
+
+// TLS is mutual TLS for what hexrd is compared with. Both ends verify a SPIFFE ID, as hexrd and its clients do.
+type TLS struct{ Client, Server *tls.Config }
+
+// LoadTLS reads the SVID and the bundle from the files that id names.
+func LoadTLS(id client.Config) (TLS, error) {
+	svid, err := x509svid.Load(id.CertFile, id.KeyFile)
+	if err != nil {
+		return TLS{}, errors.New("load SVID: not a pair of certificate and key")
+	}
+	bundle, err := x509bundle.Load(svid.ID.TrustDomain(), id.BundleFile)
+	if err != nil {
+		return TLS{}, errors.New("load the bundle: not PEM certificates")
+	}
+	members := tlsconfig.AuthorizeMemberOf(svid.ID.TrustDomain())
+	t := TLS{Client: tlsconfig.MTLSClientConfig(svid, bundle, members), Server: tlsconfig.MTLSServerConfig(svid, bundle, members)}
+	t.Client.MinVersion, t.Server.MinVersion = tls.VersionTLS13, tls.VersionTLS13
+	return t, nil
+}
