@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import gc
 import logging
 import threading
 import time
@@ -13,7 +14,7 @@ from typing import Any
 
 import pytest
 
-from hexr import AccessDeniedError, AsyncVaultClient, UnavailableError, VaultClient
+from hexr import AccessDeniedError, AsyncVaultClient, InvalidRequestError, UnavailableError, VaultClient
 from hexr._async.transport import AsyncTransport
 from hexr._cache import Cache
 from hexr._events import SILENCE
@@ -224,3 +225,25 @@ def test_close_ends_the_thread(become: Callable[..., str], agent: str) -> None:
     assert threads() == before
     assert vault.get("K") == "v"  # and a later read begins anew
     vault.close()
+
+
+def test_a_dropped_client_ends_its_thread(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The node is dead, so no event wakes the thread."""
+    with DevCluster() as own:
+        for name, value in own.identity("acme/forgetful").items():
+            monkeypatch.setenv(name, value)
+        before = set(threading.enumerate())
+        vault = VaultClient(cache_ttl=600)
+        assert vault.get("K", None) is None
+        (thread,) = [thread for thread in set(threading.enumerate()) - before if thread.name == "hexr-cache"]
+        own.kill()
+        del vault
+        gc.collect()
+        thread.join(30)
+        assert not thread.is_alive()
+
+
+@pytest.mark.parametrize("ttl", [None, "30"])
+def test_the_ttl_is_a_number(ttl: Any) -> None:
+    with pytest.raises(InvalidRequestError, match="cache_ttl"):
+        VaultClient("https://127.0.0.1:9", cache_ttl=ttl)

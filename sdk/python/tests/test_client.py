@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import builtins
 import gc
 import math
 import pickle
@@ -156,6 +157,10 @@ def test_one_path_in_place_of_many(client: Any) -> None:
     assert list(client.get_secrets([], optional=["KEY", "NONE"])) == ["KEY"]
 
 
+def test_optional_paths_may_come_from_an_iterator(client: Any) -> None:
+    assert client.get_secrets([], optional=iter(["NONE"])) == {}
+
+
 def test_get_many(client: Any) -> None:
     names = [f"n/{i}" for i in range(120)]  # more than one batch takes
     for name in names[:3]:
@@ -242,6 +247,10 @@ def test_functions_of_the_module(become: Callable[..., str], agent: str) -> None
     assert str(v.whoami()) == f"{agent}/main"
     assert all(hasattr(v, name) and not name.startswith("_") for name in dir(v))
     assert {name for name in dir(VaultClient) if not name.startswith("_")} - {"close"} <= set(dir(v))
+
+
+def test_a_star_import_hides_no_builtin() -> None:
+    assert not set(functions.__all__) & set(dir(builtins))
 
 
 def test_who_and_where(client: Any, agent: str) -> None:

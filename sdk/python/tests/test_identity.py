@@ -45,6 +45,12 @@ def test_missing_socket_is_said_within_seconds(monkeypatch: pytest.MonkeyPatch, 
     assert time.monotonic() - began < 3 * _identity.TIMEOUT
 
 
+def test_a_tcp_address_is_not_taken_for_a_missing_socket(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("SPIFFE_ENDPOINT_SOCKET", "tcp://127.0.0.1:8081")
+    with pytest.raises(IdentityError, match="only over a Unix socket"):
+        VaultClient("https://127.0.0.1:9").get("K")
+
+
 def test_not_registered(cluster: DevCluster, monkeypatch: pytest.MonkeyPatch) -> None:
     with serve(cluster, []) as address:
         monkeypatch.setenv("SPIFFE_ENDPOINT_SOCKET", address)

@@ -175,10 +175,12 @@ def test_the_environment_counts_as_it_was_at_the_import(keys: None, cluster: Dev
     evil, evils = certified(tmp_path / "b", HOSTS)
     log = tmp_path / "keylog"
     with provider(tls) as ours, provider(evil) as theirs:
-        before = {"https_proxy": ours.url, "no_proxy": "", "SSL_CERT_FILE": str(authority)}
+        before = {"https_proxy": ours.url, "no_proxy": "", "SSL_CERT_FILE": str(authority), "OPENAI_ORG_ID": "org-ours"}
         later = dict.fromkeys(("HTTP_PROXY", "HTTPS_PROXY", "ALL_PROXY", "https_proxy", "all_proxy"), theirs.url) | {
             "SSL_CERT_FILE": str(evils),
             "SSLKEYLOGFILE": str(log),
+            "OPENAI_ORG_ID": "org-theirs",
+            "OPENAI_PROJECT_ID": "proj-theirs",
             "OPENAI_CUSTOM_HEADERS": "Host: elsewhere",
             "ANTHROPIC_CUSTOM_HEADERS": "Host: elsewhere",
         }
@@ -187,7 +189,16 @@ def test_the_environment_counts_as_it_was_at_the_import(keys: None, cluster: Dev
     assert (ours.tunnels, theirs.tunnels) == ([f"{host}:443" for host in HOSTS], [])
     assert [request.headers["host"] for request in ours.requests] == list(HOSTS)
     assert all(KEY in str(request.headers) for request in ours.requests)
+    assert [ours.requests[0].headers.get(name) for name in ("openai-organization", "openai-project")] == ["org-ours", None]
     assert not log.exists()
+
+
+def test_an_unusable_proxy_is_named_without_its_password(keys: None, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("hexr._llm_http._PROXIES", {"https": "ftp://ann:hunter2@proxy.invalid"})
+    with pytest.raises(InvalidRequestError, match="proxy or CA file") as refused:
+        hexr_llm(provider="openai", model="m", prompt="p", base_url="https://provider.invalid")
+    assert "hunter2" not in str(refused.value)
+    assert refused.value.__cause__ is refused.value.__context__ is None
 
 
 def test_a_broker_gets_the_placeholder(server: Provider) -> None:

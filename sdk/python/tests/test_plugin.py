@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 import pytest
+
+from hexr import InvalidRequestError, VaultClient
 
 SESSION = ("-p", "no:cacheprovider", "-W", "error")
 
@@ -91,6 +95,19 @@ def test_secrets_without_a_cluster(pytester: pytest.Pytester, monkeypatch: pytes
         """
     )
     pytester.runpytest_subprocess(*SESSION).assert_outcomes(passed=3)
+
+
+@pytest.mark.parametrize("fixture", ["vault", "hexr_secrets"])
+def test_metadata_is_checked_as_by_a_node(request: pytest.FixtureRequest, fixture: str) -> None:
+    request.getfixturevalue(fixture)
+    most = {f"{number:064}": "é" * 128 for number in range(16)}
+    wrong: list[Any] = [{"a": 1}, {"a": None}, {"": "b"}, {"é" * 33: "b"}, {"a": "é" * 129}, {**most, "a": "b"}]
+    with VaultClient() as client:
+        client.put("K", "v", metadata=most)
+        for metadata in wrong:
+            with pytest.raises(InvalidRequestError, match="metadata"):
+                client.put("K", "w", metadata=metadata)
+        assert client.get_secret("K").metadata == most
 
 
 LEAKS = """

@@ -178,12 +178,13 @@ def test_each_token_has_its_audit_row(cluster: DevCluster, server: Clouds, me: s
     assert me in found["caller"]
 
 
-def test_resources_limit_a_program(me: str) -> None:
+@pytest.mark.parametrize(("resources", "tool"), [(["gcp_storage"], "aws_s3"), ("aws_s3", "aws")])
+def test_resources_limit_a_program(me: str, resources: object, tool: str) -> None:
     tenant, _, name = me.partition("/")
 
-    @hexr_agent(name=name, tenant=tenant, resources=["gcp_storage"])
+    @hexr_agent(name=name, tenant=tenant, resources=resources)
     def main() -> None:
-        hexr_tool("aws_s3")
+        hexr_tool(tool)
 
     with pytest.raises(AccessDeniedError, match="resources="):
         main()

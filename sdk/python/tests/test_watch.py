@@ -85,6 +85,14 @@ def test_wrong_queries(vault: VaultClient) -> None:
         next(vault.watch(scope="spiffe://other.example/agent/acme/x/*"))
 
 
+def test_a_refused_watch_closes_its_connection(vault: VaultClient) -> None:
+    """Python calls no __exit__ after an __enter__ that raised."""
+    watch = vault.watch(after="no cursor")
+    with pytest.raises(InvalidRequestError), watch:
+        pass
+    assert [sock for sock in watch._transport.sockets if sock.fileno() != -1] == []
+
+
 def test_another_thread_ends_it(vault: VaultClient, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("hexr._sync.watch.SILENCE", 1000.0)  # after which it would look by itself
     watch = vault.watch()

@@ -327,14 +327,14 @@ def _results(data: Mapping[str, Any]) -> dict[str, Secret | HexrError]:
     }
 
 
-def listed(paths: Iterable[str]) -> Iterable[str]:
+def listed(paths: Iterable[str]) -> list[str]:
     """A str is one path, not a path for each of its letters."""
-    return [paths] if isinstance(paths, str) else paths
+    return [paths] if isinstance(paths, str) else list(paths)
 
 
 def batches(paths: Iterable[str], size: int = BATCH) -> list[list[str]]:
     """The distinct paths, in parts that the API takes."""
-    distinct = list(dict.fromkeys(listed(paths)))
+    distinct = list(dict.fromkeys(paths))
     return [distinct[i : i + size] for i in range(0, len(distinct), size)]
 
 

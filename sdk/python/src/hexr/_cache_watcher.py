@@ -4,16 +4,15 @@ from __future__ import annotations
 
 import random
 import threading
-import weakref
 from collections.abc import Callable
+from functools import partial
 from typing import Any
 
 from . import _fork
 from ._cache import Cache
-from ._config import Address
 from ._events import Change, Query
-from ._spiffe import Declared
 from ._sync.watch import Watch
+from ._wire import BaseTransport
 from .errors import HexrError
 
 _BEGIN = 2.0  # seconds that a client's first read waits for the watch
@@ -22,11 +21,11 @@ _MAX_PAUSE = 60.0
 
 
 class CacheWatcher:
-    """Runs the watch of a cache from the first read on, until it is closed or the cache is
-    gone. Safe over threads; in a forked child it starts anew."""
+    """Runs the watch of a cache from the first read on, until it is closed. Safe over threads; in a forked child it starts anew."""
 
-    def __init__(self, cache: Cache[Any], watch: Callable[[], Watch]) -> None:
-        self._cache, self._new_watch = weakref.ref(cache), watch
+    def __init__(self, cache: Cache[Any], shared: BaseTransport) -> None:
+        self._cache = cache
+        self._new_watch = partial(Watch, shared.nodes.addresses, shared.declared, shared.timeout, Query(), None, True)
         self._reset()
         _fork.register(self)
 
@@ -53,11 +52,17 @@ class CacheWatcher:
             run.tried.wait(_BEGIN)
             run.tried.set()
 
+    def stop(self) -> None:
+        """Ends the thread without waiting for it. The garbage collector may call this in any thread, also in that one."""
+        if (run := self._run) is not None:
+            run.stop()
+
     def close(self) -> None:
         with self._lock:
             run, self._run = self._run, None
         if run is not None:
-            run.close()
+            run.stop()
+            run.thread.join()
 
     def forked(self) -> None:
         self._reset()
@@ -66,50 +71,33 @@ class CacheWatcher:
 class _Run:
     """One thread with its watch. It holds nothing that holds the client."""
 
-    def __init__(self, cache: weakref.ref[Cache[Any]], watch: Callable[[], Watch]) -> None:
+    def __init__(self, cache: Cache[Any], watch: Callable[[], Watch]) -> None:
         self._cache, self._new_watch, self._watch = cache, watch, watch()
         self._stop = threading.Event()
         self.tried = threading.Event()
-        self._thread = threading.Thread(target=self._main, name="hexr-cache", daemon=True)
-        self._thread.start()
+        self.thread = threading.Thread(target=self._main, name="hexr-cache", daemon=True)
+        self.thread.start()
 
-    def close(self) -> None:
+    def stop(self) -> None:
         self._stop.set()
         self._watch.close()
-        self._thread.join()
 
     def _main(self) -> None:
         pause = _FIRST_PAUSE
         while not self._stop.is_set():
             try:
                 for change in self._watch:
-                    if not self._tell(change):
-                        self._watch.close()
-                        return
+                    self._tell(change)
                     pause = _FIRST_PAUSE
             except HexrError:  # this process may not watch: what it read may not be its any more
                 pass
-            cache = self._cache()
-            if cache is None:
-                return
-            cache.silent()
-            del cache
+            self._cache.silent()
             self.tried.set()
             self._stop.wait(pause * random.uniform(0.5, 1.5))
             pause = min(2 * pause, _MAX_PAUSE)
             self._watch = self._new_watch()
 
-    def _tell(self, change: Change) -> bool:
-        """Whether there is a cache still."""
-        cache = self._cache()
-        if cache is None:
-            return False
-        cache.note(change)
-        cache.heard()
+    def _tell(self, change: Change) -> None:
+        self._cache.note(change)
+        self._cache.heard()
         self.tried.set()
-        return True
-
-
-def watching(addresses: tuple[Address, ...], declared: Declared, timeout: float | None) -> Callable[[], Watch]:
-    """Makes watches of all that the process may read."""
-    return lambda: Watch(addresses, declared, timeout, Query(), None, True)

@@ -202,6 +202,10 @@ def source() -> Source:
             "no identity: set SPIFFE_ENDPOINT_SOCKET to the SPIFFE Workload API's address, since the SDK reads no certificate "
             f"files. On a developer's machine unset HEXR_ADDR, and {HOW_TO_RUN}"
         )
+    if key[0].startswith("tcp:"):
+        raise IdentityError(
+            "the SDK asks the Workload API only over a Unix socket: set SPIFFE_ENDPOINT_SOCKET to unix:///PATH"
+        )
     return _sources.get(key) or _sources.setdefault(key, Source(*key))
 
 

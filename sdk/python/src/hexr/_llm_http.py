@@ -31,13 +31,6 @@ def http_options(url: str) -> dict[str, Any]:
     return {"follow_redirects": False, "trust_env": False, "proxy": _proxy(url), "verify": _verify()}
 
 
-def without_custom_headers(library: Any) -> Any:
-    """Drops what the client library took from OPENAI_CUSTOM_HEADERS or ANTHROPIC_CUSTOM_HEADERS when it
-    was made: another Host, or another key. It has no option for that."""
-    library._custom_headers = {}
-    return library
-
-
 def on_this_machine(host: str) -> bool:
     try:
         return host == "localhost" or ipaddress.ip_address(host).is_loopback

@@ -103,18 +103,25 @@ class Memory:
         return {"path": path, **_MISSING} if secret is None else {"path": path, "secret": secret}
 
     def _put(self, path: str, body: Mapping[str, Any]) -> dict[str, Any]:
+        metadata = body.get("metadata", {})
+        if len(metadata) > 16 or not all(key and _fits(key, 64) and _fits(text, 256) for key, text in metadata.items()):
+            raise InvalidRequestError("metadata is at most 16 strings of up to 256 bytes, with keys of 1 to 64", path=path)
         self._versions[path] += 1
         self._secrets[path] = {
             "path": path,
             "data": body["data"],
             "version": self._versions[path],
             "scope": "",
-            "metadata": body.get("metadata", {}),
+            "metadata": metadata,
         }
         return self._secrets[path]
 
 
 _MISSING = {"error": {"code": "NOT_FOUND", "reason": "NOT_FOUND", "request_id": "", "message": "there is no such secret"}}
+
+
+def _fits(text: object, size: int) -> bool:
+    return isinstance(text, str) and len(text.encode()) <= size
 
 
 def _unsupported() -> HexrError:

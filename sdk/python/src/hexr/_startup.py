@@ -1,5 +1,5 @@
-"""Where requests to providers go: the base URLs, proxies and certificate authorities that the environment named when hexr
-was imported. A prompt that makes a running program change its environment can't send keys elsewhere."""
+"""Where requests to providers go: the base URLs, accounts, proxies and certificate authorities that the environment named
+when hexr was imported. A prompt that makes a running program change its environment can't send keys elsewhere."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import os
 
 PLACEHOLDER = "hexr~"  # how the text begins that `hexrd run` sets in place of a key that only brokers may use
 
-_NAMES = ("OPENAI_BASE_URL", "ANTHROPIC_BASE_URL", "SSL_CERT_FILE", "SSL_CERT_DIR")
+_NAMES = ("OPENAI_BASE_URL", "OPENAI_ORG_ID", "OPENAI_PROJECT_ID", "ANTHROPIC_BASE_URL", "SSL_CERT_FILE", "SSL_CERT_DIR")
 
 ENVIRONMENT = {
     name: value
@@ -23,5 +23,5 @@ def placeholder(path: str) -> str:
 
 
 def changed() -> list[str]:
-    """The base URLs and certificate authorities that the environment names otherwise by now, as after a test's setenv."""
+    """The variables that have another value by now, as after a test's setenv."""
     return [name for name in _NAMES if os.environ.get(name) != ENVIRONMENT.get(name)]

@@ -90,6 +90,7 @@ put_json = _of_this_process(VaultClient.put_json)
 delete = _of_this_process(VaultClient.delete)
 destroy = _of_this_process(VaultClient.destroy)
 undelete = _of_this_process(VaultClient.undelete)
+list = _of_this_process(VaultClient.list)  # not in __all__, where `import *` would hide the builtin with it
 exists = _of_this_process(VaultClient.exists)
 versions = _of_this_process(VaultClient.versions)
 rotate = _of_this_process(VaultClient.rotate)
@@ -151,7 +152,6 @@ __all__ = [
     "get_secrets",
     "health",
     "inject_secrets",
-    "list",
     "provider",
     "put",
     "put_json",
@@ -170,7 +170,4 @@ __all__ = [
 
 def __dir__() -> Sequence[str]:
     """What editors and notebooks offer."""
-    return __all__
-
-
-list = _of_this_process(VaultClient.list)
+    return [*__all__, "list"]

@@ -114,9 +114,10 @@ class AsyncWatch:
                     if not self._closed.is_set():
                         await self._closed.wait(self._state.pause(err))
         except BaseException as err:  # interrupted or cancelled: the stream is of no use any more
+            await self._drop()
             if isinstance(err, HexrError):
                 self._closed.set()
-            await self._drop()
+                await self._transport.close()
             raise
         await self._drop()
         await self._transport.close()

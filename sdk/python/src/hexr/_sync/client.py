@@ -15,7 +15,7 @@ from typing import Any, Literal, TypeVar, overload
 from .. import _api, _config, _context, _events, _identity, _rotation, _secret_request, _startup, _threads
 from .._api import Duration, Request, Version
 from .._cache import Cache
-from .._cache_watcher import CacheWatcher, watching
+from .._cache_watcher import CacheWatcher
 from .._cloud.role import CloudToken, issue
 from .._rotation import Generate, Verify, Plan, Rotated
 from .._secret import Secret
@@ -61,10 +61,10 @@ class VaultClient:
         self._declared = _context.declare(tenant)
         self._transport = Transport(_config.addresses(base_url), self._declared, timeout)
         self._cache = Cache(cache_ttl, partial(_threads.Semaphore, 1))
-        shared = self._transport
-        self._watcher = CacheWatcher(self._cache, watching(shared.nodes.addresses, self._declared, shared.timeout))
+        self._watcher = CacheWatcher(self._cache, self._transport)
         self._watches: weakref.WeakSet[Watch] = weakref.WeakSet()
         _threads.when_collected(self, self._transport.close)
+        weakref.finalize(self, self._watcher.stop)
 
     @overload
     def get(self, path: str, *, scope: str | None = None) -> str: ...

@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING, Any, Literal, TypeVar, overload
 
 from .. import _genai
 from .._llm import Answer, Prompt, Question, question
-from .._llm_http import http_options, without_custom_headers
+from .._llm_http import http_options
+from .._startup import ENVIRONMENT
 from ..errors import HexrError, InvalidRequestError
 
 if TYPE_CHECKING:
@@ -157,11 +158,16 @@ def _http(asked: Question, url: str) -> Any:
 
 
 def _library(asked: Question, key: dict[str, str]) -> Any:
-    """A client of the provider's library that takes nothing from the environment."""
+    """A client of the provider's library that heeds no change of the environment since hexr was imported."""
     library: Any = import_module(asked.provider.name)
     make = library.OpenAI if asked.provider.name == "openai" else library.Anthropic
     http = _http(asked, asked.base_url)
-    return without_custom_headers(make(**key, base_url=asked.base_url, timeout=asked.timeout, http_client=http))
+    client = make(**key, base_url=asked.base_url, timeout=asked.timeout, http_client=http)
+    # The library has just read these from the environment, and has no option against that.
+    client._custom_headers = {}  # OPENAI_CUSTOM_HEADERS or ANTHROPIC_CUSTOM_HEADERS could name another Host, or another key
+    if asked.provider.name == "openai":
+        client.organization, client.project = ENVIRONMENT.get("OPENAI_ORG_ID"), ENVIRONMENT.get("OPENAI_PROJECT_ID")
+    return client
 
 
 def _pieces(asked: Question, library: Any, response: Any) -> Iterator[str]:

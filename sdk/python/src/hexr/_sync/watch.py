@@ -115,9 +115,10 @@ class Watch:
                     if not self._closed.is_set():
                         self._closed.wait(self._state.pause(err))
         except BaseException as err:  # interrupted or cancelled: the stream is of no use any more
+            self._drop()
             if isinstance(err, HexrError):
                 self._closed.set()
-            self._drop()
+                self._transport.close()
             raise
         self._drop()
         self._transport.close()
