@@ -74,7 +74,7 @@ def test_a_get_after_a_change_sees_it(become: Callable[..., str], agent: str, mo
     with VaultClient(cache_ttl=600) as vault, VaultClient() as writer:
         writer.put("K", "first")
         assert vault.get("K") == "first"
-        monkeypatch.setattr("hexr._cache_watcher._Run._tell", lambda *_: (vault._cache.heard(), True)[1])
+        monkeypatch.setattr("hexr._cache_watcher._Run._tell", lambda *_: vault._cache.watch_alive())
         writer.put("K", "second")
         with vault.watch(path="K") as changes:
             assert vault.get("K") == "second"
@@ -122,7 +122,7 @@ def test_entries_end_with_jitter(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("hexr._cache.time.monotonic", lambda: now[0])
     monkeypatch.setattr("hexr._cache.SILENCE", 1000.0)
     cache = Cache(10.0, threading.Lock)
-    cache.heard()
+    cache.watch_alive()
     for i in range(100):
         cache.put((str(i), None, None), Secret(str(i), "v"), cache.generation())
 
@@ -139,7 +139,7 @@ def test_entries_end_with_jitter(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def test_what_was_fetched_before_a_change_is_not_kept() -> None:
     cache = Cache(10.0, threading.Lock)
-    cache.heard()
+    cache.watch_alive()
     key = ("K", None, None)
     generation = cache.generation()
     cache.forget("K")
@@ -157,17 +157,17 @@ def test_without_a_watch_nothing_is_kept(monkeypatch: pytest.MonkeyPatch) -> Non
         cache.put(key, Secret("K", "v"), cache.generation())
         return cache.get(key) is not None
 
-    assert not keep()  # it was never heard of
-    cache.heard()
+    assert not keep()  # no watch has begun
+    cache.watch_alive()
     assert keep()
     now[0] += SILENCE - 0.1
     assert cache.get(key) is not None
     now[0] += 0.2
     assert cache.get(key) is None  # silent for too long
-    cache.heard()
+    cache.watch_alive()
     assert cache.get(key) is None  # what changed meanwhile is not known yet
     assert keep()
-    cache.silent()
+    cache.watch_lost()
     assert cache.get(key) is None and not keep()
 
 

@@ -89,7 +89,7 @@ def test_readers_see_no_error_while_nodes_die(shaky: DevCluster, monkeypatch: py
 
 
 def test_a_client_learns_where_the_other_nodes_are(shaky: DevCluster, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("hexr._retry._ASK_AFTER", 0.0)
+    monkeypatch.setattr("hexr._retry._REFRESH_AFTER", 0.0)
     given = shaky.nodes()[0]
     for name, value in shaky.identity("acme/learner").items():
         monkeypatch.setenv(name, value)
@@ -158,7 +158,7 @@ def test_a_node_that_takes_its_time_is_not_left(
     cluster: DevCluster, become: Callable[..., str], agent: str, calls: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """It answers once it was greeted, after each call's own handshake."""
-    monkeypatch.setattr("hexr._retry._ASK_AFTER", 1000.0)  # it counts handshakes
+    monkeypatch.setattr("hexr._retry._REFRESH_AFTER", 1000.0)  # it counts handshakes
     become(agent)
 
     def serve() -> AbstractContextManager[tlsserver.Server]:

@@ -22,7 +22,7 @@ _SIZE = 1000
 
 
 class Cache(Generic[L]):
-    """Secrets by path, scope and version, for about ttl seconds, while a watch is heard of.
+    """Secrets by path, scope and version, for about ttl seconds, while a watch is alive.
     lock makes the lock that lets one fetch a secret while the others wait for it. Safe over
     threads; a forked child starts with nothing."""
 
@@ -37,23 +37,23 @@ class Cache(Generic[L]):
     def _clear(self) -> None:
         self._lock = threading.Lock()
         self._entries: dict[Key, tuple[float, Secret]] = {}
-        self._flights: dict[Key, L] = {}
+        self._fetch_locks: dict[Key, L] = {}
         self._generation = 0
-        self._heard = float("-inf")
+        self._alive_at = float("-inf")  # when the watch last sent an event
 
-    def flight(self, key: Key) -> L:
+    def fetch_lock(self, key: Key) -> L:
         """The lock to hold while fetching that secret."""
         with self._lock:
-            if len(self._flights) > _SIZE:
-                self._flights.clear()  # at worst one is fetched twice
-            return self._flights.setdefault(key, self._new_lock())
+            if len(self._fetch_locks) > _SIZE:
+                self._fetch_locks.clear()  # at worst one is fetched twice
+            return self._fetch_locks.setdefault(key, self._new_lock())
 
     def get(self, key: Key) -> Secret | None:
         now, entry = time.monotonic(), self._entries.get(key)
         return entry[1] if entry is not None and now < entry[0] and self._trusted(now) else None
 
     def _trusted(self, now: float) -> bool:
-        return now - self._heard < SILENCE
+        return now - self._alive_at < SILENCE
 
     def generation(self) -> int:
         """To be taken before a fetch, and given to put."""
@@ -83,18 +83,18 @@ class Cache(Generic[L]):
         elif change.kind not in ("bookmark", "overdue"):
             self.forget(change.path)
 
-    def heard(self) -> None:
+    def watch_alive(self) -> None:
         """The watch is alive: what is kept is current. After a silence nothing is."""
         with self._lock:
             now = time.monotonic()
             if not self._trusted(now):
                 self._drop()
-            self._heard = now
+            self._alive_at = now
 
-    def silent(self) -> None:
+    def watch_lost(self) -> None:
         """The watch can't be relied upon: nothing is kept."""
         with self._lock:
-            self._heard = float("-inf")
+            self._alive_at = float("-inf")
             self._drop()
 
     def forget_all(self) -> None:

@@ -91,7 +91,7 @@ class _Run:
                     pause = _FIRST_PAUSE
             except HexrError:  # this process may not watch: what it read may not be its any more
                 pass
-            self._cache.silent()
+            self._cache.watch_lost()
             self.tried.set()
             self._stop.wait(pause * random.uniform(0.5, 1.5))
             pause = min(2 * pause, _MAX_PAUSE)
@@ -99,5 +99,5 @@ class _Run:
 
     def _tell(self, change: Change) -> None:
         self._cache.note(change)
-        self._cache.heard()
+        self._cache.watch_alive()
         self.tried.set()

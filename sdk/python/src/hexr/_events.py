@@ -75,7 +75,7 @@ class WatchState:
         self.cursor = after or ""  # of what was shown last
         self.begun = False  # an event came, from any node
         self._query, self._shared, self._bookmarks = query, shared, bookmarks
-        self._heard = False  # an event came from this node
+        self._node_answered = False  # an event came from this node
         self._tries: Tries | None = None
         self._pause = _FIRST_PAUSE
         self._node = shared.nodes.addresses[0]
@@ -89,7 +89,7 @@ class WatchState:
     def request(self) -> tuple[Request[None], Address]:
         """What to ask, and which node."""
         self.restart()
-        self._heard = False
+        self._node_answered = False
         if self._tries is None:
             self._tries = self._shared.tries()
         self._node = self._shared.nodes.addresses[0] if self.begun else self._tries.node
@@ -112,8 +112,8 @@ class WatchState:
             event = self._received.popleft()
             if isinstance(event, HexrError):
                 return event
-            moved = self.begun and not self._heard  # a bookmark that says so is no news
-            self.begun = self._heard = True
+            moved = self.begun and not self._node_answered  # a bookmark that says so is no news
+            self.begun = self._node_answered = True
             self.cursor = event.cursor
             if event.kind != "bookmark" or (self._bookmarks and not moved):
                 return event
@@ -126,7 +126,7 @@ class WatchState:
         if not _may_resume(err):
             raise err
         self._shared.nodes.failed(self._node)
-        self._pause = _FIRST_PAUSE if self._heard else min(2 * self._pause, _MAX_PAUSE)
+        self._pause = _FIRST_PAUSE if self._node_answered else min(2 * self._pause, _MAX_PAUSE)
         return self._pause * random.uniform(0.5, 1.5)
 
 

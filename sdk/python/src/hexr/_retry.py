@@ -15,8 +15,8 @@ _FIRST_PAUSE = 0.02
 _MAX_PAUSE = 0.5
 _BUDGET_RATE = 50.0  # retries a second and client; the rest wait for their turn
 _BUDGET_BURST = 100.0
-_ASK_AFTER = 1.0  # seconds in which a short program has ended
-_ASK_EVERY = 60.0
+_REFRESH_AFTER = 1.0  # seconds in which a short program has ended
+_REFRESH_EVERY = 60.0
 RETRY_FOR = 300.0  # seconds that the cluster surely knows a mutation's request id (RetryFor in api/hexr/v1)
 
 _NOT_APPLIED = (NOT_REACHED, "NO_LEADER", "OVERLOADED", "STOPPING", "STALE")  # reasons of an UnavailableError
@@ -73,21 +73,21 @@ class Nodes:
     def __init__(self, addresses: tuple[Address, ...]) -> None:
         self.given = addresses
         self.addresses = tuple(random.sample(addresses, len(addresses)))
-        self._ask_at = time.monotonic() + _ASK_AFTER
+        self._refresh_at = time.monotonic() + _REFRESH_AFTER
 
     def failed(self, node: Address) -> None:
         """The next call goes elsewhere, unless another moved on already."""
         first, *others = self.addresses
         if first == node:
             self.addresses = (*others, first)
-            self._ask_at = 0.0
+            self._refresh_at = 0.0
 
-    def to_ask(self) -> bool:
-        """Whether it is time to ask a node where the members are. Says so once."""
+    def begin_refresh(self) -> bool:
+        """Whether the caller is to ask a node where the members are: it is time, and no other call does."""
         now = time.monotonic()
-        if now < self._ask_at:
+        if now < self._refresh_at:
             return False
-        self._ask_at = now + _ASK_EVERY
+        self._refresh_at = now + _REFRESH_EVERY
         return True
 
     def learn(self, members: tuple[Address, ...]) -> None:

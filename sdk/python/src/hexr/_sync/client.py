@@ -116,8 +116,8 @@ class VaultClient:
         key = (path, scope, version)
         if (secret := self._cache.get(key)) is not None:
             return secret
-        flight, deadline = self._cache.flight(key), self._transport.tries().deadline
-        if not flight.acquire(timeout=max(0.0, deadline - time.monotonic())):
+        lock, deadline = self._cache.fetch_lock(key), self._transport.tries().deadline
+        if not lock.acquire(timeout=max(0.0, deadline - time.monotonic())):
             text = "no node answered in time the calls that were fetching this secret: try again"
             raise UnavailableError(text, code="UNAVAILABLE", reason=_api.NOT_REACHED, path=path)
         try:
@@ -127,7 +127,7 @@ class VaultClient:
                 self._cache.put(key, secret, generation)
             return secret
         finally:
-            flight.release()
+            lock.release()
 
     def provider(self, path: str, *, scope: str | None = None) -> Callable[[], str]:
         """A function that gets the newest value whenever it is called, for clients that take one as ``api_key``.

@@ -89,7 +89,7 @@ class Transport(BaseTransport):
 
     def _learn(self, node: Address, deadline: float = math.inf) -> None:
         """Asks a node that has just answered where the others are, now and then."""
-        if not self.nodes.to_ask():
+        if not self.nodes.begin_refresh():
             return
         with contextlib.suppress(HexrError):
             members = self._try(_api.members(), node, min(deadline, time.monotonic() + PROBE_AFTER))
