@@ -61,16 +61,12 @@ def _wrap(agent: Agent, function: Callable[..., Any], *, check: bool = True) -> 
 
     async def checked_async(call: Call) -> Call:
         if check:
-            await _check_async(agent)
+            from . import _tasks  # it brings asyncio
+
+            await _tasks.in_thread(_check, agent)
         return call
 
     return wrap(function, checked, checked_async, functools.partial(_as, agent))
-
-
-async def _check_async(agent: Agent) -> None:
-    import anyio.to_thread
-
-    await anyio.to_thread.run_sync(_check, agent)
 
 
 def _class(agent: Agent, cls: type[Any]) -> type[Any]:

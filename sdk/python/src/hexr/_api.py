@@ -211,14 +211,14 @@ def from_json(secret: Secret) -> Any | HexrError:
 
 
 def delete(path: str, scope: str | None) -> Request[None]:
-    return Request("DELETE", target(path, scope=scope), _nothing, request_id=new_id(), path=path)
+    return Request("DELETE", target(path, scope=scope), nothing, request_id=new_id(), path=path)
 
 
 def destroy(path: str, scope: str | None, version: int | Literal["all"]) -> Request[None]:
     if version != "all" and not (type(version) is int and version >= 1):  # a node takes 0, also as text, for all
         raise InvalidRequestError('version is a number from 1, or "all"', path=path)
     url = target(path, scope=scope, destroy="true", version=None if version == "all" else version)
-    return Request("DELETE", url, _nothing, request_id=new_id(), path=path)
+    return Request("DELETE", url, nothing, request_id=new_id(), path=path)
 
 
 def undelete(path: str, scope: str | None) -> Request[int]:
@@ -300,7 +300,8 @@ def _version(data: Mapping[str, Any]) -> int:
     return int(data["version"])
 
 
-def _nothing(data: Mapping[str, Any]) -> None:
+def nothing(data: Mapping[str, Any]) -> None:
+    """For an answer of which nothing is needed. It only has to be a node's."""
     data["path"]
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Generator, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar
@@ -36,11 +37,10 @@ def current() -> Agent | None:
 
 
 def declare(tenant: str | None = None) -> Declared:
-    """Who a client says that it is: the running agent, narrowed by what else is said."""
-    agent = current()
-    if agent is None:
-        return Declared.with_defaults(tenant)
-    return Declared.with_defaults(tenant or agent.tenant, agent.name, agent.role)
+    """Who a client says that it is: the running agent, narrowed by what else is said. HEXR_TENANT and HEXR_AGENT_NAME
+    count where the program does not say. They only narrow: an SVID decides who the process is."""
+    agent, env = current() or Agent("", ""), os.environ.get
+    return Declared(tenant or agent.tenant or env("HEXR_TENANT", ""), agent.name or env("HEXR_AGENT_NAME", ""), agent.role)
 
 
 def is_here(agent: Agent) -> bool:

@@ -53,19 +53,17 @@ class Query:
     path: str | None = None
     scope: str | None = None
 
+    def __post_init__(self) -> None:
+        if self.path is not None:
+            _api.check_path(self.path)
+            if self.prefix:
+                raise InvalidRequestError("a watch is of a prefix or of a path, not of both")
+        _api.check_scope(self.scope)
+
     def request(self, after: str) -> Request[None]:
         parts = {"prefix": self.prefix, "path": self.path, "scope": self.scope, "after": after}
         given = {name: value for name, value in parts.items() if value}
         return Request("GET", "/v1/watch" + (f"?{urlencode(given)}" if given else ""), _not_events, path=self.path or "")
-
-
-def query(prefix: str, path: str | None, scope: str | None) -> Query:
-    if path is not None:
-        _api.check_path(path)
-        if prefix:
-            raise InvalidRequestError("a watch is of a prefix or of a path, not of both")
-    _api.check_scope(scope)
-    return Query(prefix, path, scope)
 
 
 class WatchState:

@@ -96,7 +96,6 @@ class Source:
     def __init__(self, socket: str, cluster_domain: str) -> None:
         self._socket, self._cluster_domain = socket, cluster_domain
         self._fetched: _Fetched | None = None
-        self._known: dict[str, Svid] = {}
         self._fetching = threading.Lock()
         _fork.register(self)
 
@@ -143,14 +142,11 @@ class Source:
             self._fetched = replace(fetched, refused=True, taken_for={})
 
     def forked(self) -> None:
-        self._fetched, self._known = None, {}
+        self._fetched = None
         self._fetching = threading.Lock()
 
-    def _keep(self, fetched: _Fetched) -> None:
-        self._fetched, self._known = fetched, fetched.svids
-
     def _fetch(self, timeout: float) -> _Fetched | HexrError:
-        return _fetch(self._socket, timeout, self._cluster_domain, self._known)
+        return _fetch(self._socket, timeout, self._cluster_domain, self._fetched.svids if self._fetched else {})
 
     def _fetch_now(self, old: _Fetched | None, deadline: float) -> _Fetched:
         began, fetching = time.monotonic(), self._fetching
@@ -166,7 +162,7 @@ class Source:
                 if valid and not isinstance(result, _Fetched):
                     result = replace(valid, refused=False)
                 if isinstance(result, _Fetched):
-                    self._keep(result)
+                    self._fetched = result
                     return result
                 if time.monotonic() + _RETRY >= end:
                     raise _late(str(result)) if time.monotonic() >= deadline else result
@@ -179,7 +175,7 @@ class Source:
             try:
                 result = self._fetch(TIMEOUT)
                 if isinstance(result, _Fetched):
-                    self._keep(result)
+                    self._fetched = result
                 elif self._fetched is old:  # a later call tries again
                     self._fetched = replace(old, due=time.monotonic() + _RETRY_RENEWAL)
             finally:

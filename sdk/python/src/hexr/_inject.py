@@ -38,13 +38,14 @@ def secrets_batch(*paths: str | Iterable[str]) -> Callable[[Callable[..., R]], C
     if any(callable(given) for given in paths):
         raise TypeError('say which secrets: @secrets_batch("PATH")')
     flat = [path for given in paths for path in listed(given)]
-    return inject({re.sub(r"[/.-]", "_", path): path for path in flat}, len(flat))
-
-
-def inject(paths: Mapping[str, str], count: int | None = None) -> Callable[[Callable[..., R]], Callable[..., R]]:
-    """The decorator, by the names of the parameters."""
-    if count is not None and count != len(paths):
+    by_parameter = {re.sub(r"[/.-]", "_", path): path for path in flat}
+    if len(by_parameter) != len(flat):
         raise TypeError("two of the paths give the same parameter: use inject_secrets(name=path)")
+    return inject(by_parameter)
+
+
+def inject(paths: Mapping[str, str]) -> Callable[[Callable[..., R]], Callable[..., R]]:
+    """The decorator, by the names of the parameters."""
 
     def decorate(function: Callable[..., R]) -> Callable[..., R]:
         if not callable(function):

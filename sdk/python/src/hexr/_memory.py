@@ -39,15 +39,13 @@ class Memory:
     def install(self, replace: Callable[[Any, str, Any], object]) -> None:
         """Has every client of this process ask here, and every declared agent be this one."""
 
-        def call(_: object, request: Request[T] | HexrError, timeout: float | None = None, deadline: float = 0) -> T:
+        def call(_: object, request: Request[T] | HexrError, deadline: float = 0) -> T:
             return self._call(request)
 
         def open_(*_: object) -> HexrError:
             return _unsupported()
 
-        async def call_async(
-            _: object, request: Request[T] | HexrError, timeout: float | None = None, deadline: float = 0
-        ) -> T:
+        async def call_async(_: object, request: Request[T] | HexrError, deadline: float = 0) -> T:
             return self._call(request)
 
         async def open_async(*_: object) -> HexrError:

@@ -35,16 +35,6 @@ class Rotated:
     resumed: bool = False  # the version of a rotator that went away
 
 
-@dataclass(frozen=True)
-class Begun:
-    """The lease of a rotation."""
-
-    scope: str
-    generation: int
-    pending: int
-    resumed: bool
-
-
 class NotDue(Exception):
     """Another rotator was first."""
 
@@ -61,18 +51,20 @@ class Plan:
         self.resumed = False
         self.maybe_in_use = False  # verify may have given the staged value to its service, and has not rejected it
 
-    def begin(self) -> Request[Begun]:
+    def begin(self) -> Request[None]:
+        """Takes the lease."""
+
+        def begun(data: Mapping[str, Any]) -> None:
+            self._scope = data["scope"]  # from here on the same for reads and writes
+            self.generation, self.pending = int(data["generation"]), int(data["pending"])
+            self.maybe_in_use = self.resumed = bool(data["resumed"])
+
         more = {} if self._grace is None else {"grace": self._grace}
-        return self._step("rotateBegin", _begun, ttl=duration(self.lease), **more)
+        return self._step("rotateBegin", begun, ttl=duration(self.lease), **more)
 
-    def begun(self, lease: Begun) -> None:
-        self._scope = lease.scope  # from here on the same for reads and writes
-        self.generation, self.pending, self.resumed = lease.generation, lease.pending, lease.resumed
-        self.maybe_in_use = lease.resumed
-
-    def renew(self) -> Request[Begun]:
+    def renew(self) -> Request[None]:
         """Holds the lease for longer."""
-        return self._step("rotateBegin", _begun, ttl=duration(self.lease), generation=self.generation)
+        return self._step("rotateBegin", _api.nothing, ttl=duration(self.lease), generation=self.generation)
 
     def overdue(self) -> Request[bool]:
         target = _api.target(self.path, ":describe", scope=self._scope)
@@ -98,7 +90,7 @@ class Plan:
         return self._step("rotateCommit", self._rotated, generation=self.generation, version=self.pending)
 
     def abort(self) -> Request[None]:
-        return self._step("rotateAbort", _aborted, generation=self.generation)
+        return self._step("rotateAbort", _api.nothing, generation=self.generation)
 
     def _step(self, verb: str, parse: Any, **body: object) -> Request[Any]:
         body.update(_api.check_scope(self._scope))
@@ -145,14 +137,6 @@ def schedule(path: str, every: Duration, scope: str | None) -> Request[datetime 
     body = {"rotation": duration(every), **_api.check_scope(scope)}
     target = _api.target(path, ":rotation")
     return Request("POST", target, _due, json.dumps(body).encode(), _api.new_id(), path)
-
-
-def _begun(data: Mapping[str, Any]) -> Begun:
-    return Begun(data["scope"], int(data["generation"]), int(data["pending"]), bool(data["resumed"]))
-
-
-def _aborted(data: Mapping[str, Any]) -> None:
-    data["current"]
 
 
 def _due(data: Mapping[str, Any]) -> datetime | None:

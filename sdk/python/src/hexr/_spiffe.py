@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -66,14 +65,6 @@ class Declared:
     agent: str = ""
     process: str = ""
     spiffe_id: str = ""  # exactly this one, whatever it is taken for
-
-    @classmethod
-    def with_defaults(cls, tenant: str | None, agent: str | None = None, process: str | None = None) -> Declared:
-        """Takes HEXR_TENANT and HEXR_AGENT_NAME where the program does not say. They only
-        narrow: an SVID decides who the process is."""
-        return cls(
-            tenant or os.environ.get("HEXR_TENANT", ""), agent or os.environ.get("HEXR_AGENT_NAME", ""), process or ""
-        )
 
     def __str__(self) -> str:
         return "/".join(part or "*" for part in (self.tenant, self.agent, self.process))

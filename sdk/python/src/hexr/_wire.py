@@ -33,6 +33,8 @@ _TIMEOUT = 30.0  # of a call, where the caller says nothing
 _QUORUM_WAIT = 2.5  # and of that while no node leads; each node waits for a leader itself, for two seconds
 _AGENT = f"hexrd-python/{__version__}".encode()
 
+NO_ANSWER = (httpcore.NetworkError, httpcore.ProtocolError, httpcore.TimeoutException)  # what `failure` takes
+
 # When the current try ends: httpcore knows limits for each step alone.
 try_deadline: ContextVar[float] = ContextVar("hexr_try_deadline")
 
@@ -98,11 +100,10 @@ class BaseTransport:
         self.svid: Svid | None = None  # the newest: connections of others are not used again
         self.sockets: weakref.WeakSet[Any] = weakref.WeakSet()
 
-    def tries(self, timeout: float | None = None, mutation: bool = False) -> Tries:
-        given = self.timeout if timeout is None else timeout
-        if given is None:
+    def tries(self, mutation: bool = False) -> Tries:
+        if self.timeout is None:
             return Tries(self.nodes, self.budget, _TIMEOUT, mutation, _QUORUM_WAIT)
-        return Tries(self.nodes, self.budget, given, mutation)
+        return Tries(self.nodes, self.budget, self.timeout, mutation)
 
     def request(self, request: Request[Any], node: Address) -> httpcore.Request:
         host, port = node

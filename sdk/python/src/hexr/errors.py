@@ -47,10 +47,8 @@ class VerifyError(HexrError):
     """A rotation's new version did not pass its test, and was discarded. ``kind`` is the class
     of what the test raised; what that said might quote the value."""
 
-    def __init__(
-        self, message: str, *, code: str = "", reason: str = "", request_id: str = "", path: str = "", kind: str = ""
-    ) -> None:
-        super().__init__(message, code=code, reason=reason, request_id=request_id, path=path)
+    def __init__(self, message: str, *, kind: str = "", **fields: str) -> None:
+        super().__init__(message, **fields)
         self.kind = kind
 
 
@@ -74,18 +72,8 @@ class IdentityError(HexrError):
     difference.
     """
 
-    def __init__(
-        self,
-        message: str,
-        *,
-        code: str = "",
-        reason: str = "",
-        request_id: str = "",
-        path: str = "",
-        declared: str = "",
-        found: Sequence[str] = (),
-    ) -> None:
-        super().__init__(message, code=code, reason=reason, request_id=request_id, path=path)
+    def __init__(self, message: str, *, declared: str = "", found: Sequence[str] = (), **fields: str) -> None:
+        super().__init__(message, **fields)
         self.declared = declared
         self.found = tuple(found)
         if declared:
@@ -100,15 +88,12 @@ class BatchError(HexrError):
         self,
         message: str,
         *,
-        code: str = "",
-        reason: str = "",
-        request_id: str = "",
-        path: str = "",
         missing: Sequence[str] = (),
         denied: Sequence[str] = (),
         failed: Sequence[str] = (),
+        **fields: str,
     ) -> None:
-        super().__init__(message, code=code, reason=reason, request_id=request_id, path=path)
+        super().__init__(message, **fields)
         self.missing = tuple(missing)
         self.denied = tuple(denied)
         self.failed = tuple(failed)
@@ -129,18 +114,8 @@ class ProviderError(HexrError):
     """A model's provider refused or failed. ``status`` is its HTTP status, 0 without
     one; ``kind`` the class of its client library's exception."""
 
-    def __init__(
-        self,
-        message: str,
-        *,
-        code: str = "",
-        reason: str = "",
-        request_id: str = "",
-        path: str = "",
-        status: int = 0,
-        kind: str = "",
-    ) -> None:
-        super().__init__(message, code=code, reason=reason, request_id=request_id, path=path)
+    def __init__(self, message: str, *, status: int = 0, kind: str = "", **fields: str) -> None:
+        super().__init__(message, **fields)
         self.status = status
         self.kind = kind
 

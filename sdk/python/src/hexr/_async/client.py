@@ -298,7 +298,7 @@ class AsyncVaultClient:
                 async for change in changes:
                     print(change.kind, change.path)
         """
-        query = _events.query(prefix, path, scope)
+        query = _events.Query(prefix, path, scope)
         shared = self._transport
         watch = AsyncWatch(shared.nodes.addresses, self._declared, shared.timeout, query, after, bookmarks, self._cache)
         self._watches.add(watch)

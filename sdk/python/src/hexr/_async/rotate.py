@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import time
 
 from .. import _tasks
 from .._retry import transient
@@ -17,7 +18,7 @@ async def rotate(
 ) -> Rotated:
     """A whole rotation; with ``overdue``, it raises NotDue if the secret is no longer overdue once the lease is held.
     It finishes an interrupted rotation even then: the service may already have the staged value."""
-    plan.begun(await transport.call(plan.begin()))
+    await transport.call(plan.begin())
     try:
         if overdue and not plan.resumed and not await transport.call(plan.overdue()):
             raise NotDue
@@ -32,7 +33,7 @@ async def rotate(
         ):
             raise
         with _tasks.shielded(), contextlib.suppress(HexrError):  # so that nobody has to wait for the lease's end
-            await transport.call(plan.abort(), CLEAN)
+            await transport.call(plan.abort(), deadline=time.monotonic() + CLEAN)
         raise
 
 

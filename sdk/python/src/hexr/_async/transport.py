@@ -20,6 +20,7 @@ from .._wire import (
     CONNECT,
     CONNECTIONS,
     MAX_ANSWER,
+    NO_ANSWER,
     BaseTransport,
     awaited_node,
     busy,
@@ -58,13 +59,13 @@ class AsyncTransport(BaseTransport):
             self._home = here
             self._renew()
 
-    async def call(self, request: Request[T] | HexrError, timeout: float | None = None, deadline: float = math.inf) -> T:
-        """The answer of the first node that gives one, within the timeout, its own or the client's.
+    async def call(self, request: Request[T] | HexrError, deadline: float = math.inf) -> T:
+        """The answer of the first node that gives one, within the client's timeout.
         A call that is part of another one also ends at that one's deadline."""
         if isinstance(request, HexrError):
             raise request
         self._enter()
-        tries = self.tries(timeout, mutation=bool(request.request_id))
+        tries = self.tries(mutation=bool(request.request_id))
         tries.deadline = min(tries.deadline, deadline)
         while True:
             free = self._free
@@ -111,7 +112,7 @@ class AsyncTransport(BaseTransport):
                     raise
             self._idle.append(connection)
             return self.check_identity(request.answer(response.status, answer))
-        except (httpcore.NetworkError, httpcore.ProtocolError, httpcore.TimeoutException) as err:
+        except NO_ANSWER as err:
             return self.check_identity(failure(err, request.path))
 
     async def _identify(self, deadline: float) -> HexrError | None:
@@ -146,7 +147,7 @@ class AsyncTransport(BaseTransport):
                     return self.check_identity(request.answer(response.status, await _bounded(response.aiter_stream())))
                 finally:
                     await response.aclose()
-        except (httpcore.NetworkError, httpcore.ProtocolError, httpcore.TimeoutException) as err:
+        except NO_ANSWER as err:
             return self.check_identity(failure(err, request.path))
 
     async def _connection(self, node: Address) -> httpcore.AsyncHTTP11Connection:

@@ -15,7 +15,7 @@ from .._cache import Cache
 from .._config import Address
 from .._events import SILENCE, Change, Query, WatchState
 from .._spiffe import Declared
-from .._wire import failure, until
+from .._wire import NO_ANSWER, failure, until
 from ..errors import HexrError
 from .transport import AsyncTransport
 
@@ -135,7 +135,7 @@ class AsyncWatch:
         try:
             with until(time.monotonic() + SILENCE):
                 chunk = await anext(self._chunks, b"")
-        except (httpcore.NetworkError, httpcore.ProtocolError, httpcore.TimeoutException) as err:
+        except NO_ANSWER as err:
             return failure(err, "")
         return self._state.feed(chunk)
 
@@ -147,7 +147,7 @@ class AsyncWatch:
         if response is None or chunks is None:
             return
         with until(0.0), _tasks.shielded():
-            with contextlib.suppress(httpcore.NetworkError, httpcore.ProtocolError, httpcore.TimeoutException):
+            with contextlib.suppress(*NO_ANSWER):
                 async for _ in chunks:
                     pass
             await response.aclose()

@@ -299,7 +299,7 @@ class VaultClient:
                 for change in changes:
                     print(change.kind, change.path)
         """
-        query = _events.query(prefix, path, scope)
+        query = _events.Query(prefix, path, scope)
         shared = self._transport
         watch = Watch(shared.nodes.addresses, self._declared, shared.timeout, query, after, bookmarks, self._cache)
         self._watches.add(watch)

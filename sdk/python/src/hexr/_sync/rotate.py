@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import contextlib
+import time
 
 from .. import _threads
 from .._retry import transient
@@ -18,7 +19,7 @@ def rotate(
 ) -> Rotated:
     """A whole rotation; with ``overdue``, it raises NotDue if the secret is no longer overdue once the lease is held.
     It finishes an interrupted rotation even then: the service may already have the staged value."""
-    plan.begun(transport.call(plan.begin()))
+    transport.call(plan.begin())
     try:
         if overdue and not plan.resumed and not transport.call(plan.overdue()):
             raise NotDue
@@ -33,7 +34,7 @@ def rotate(
         ):
             raise
         with _threads.shielded(), contextlib.suppress(HexrError):  # so that nobody has to wait for the lease's end
-            transport.call(plan.abort(), CLEAN)
+            transport.call(plan.abort(), deadline=time.monotonic() + CLEAN)
         raise
 
 

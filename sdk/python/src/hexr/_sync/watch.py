@@ -16,7 +16,7 @@ from .._cache import Cache
 from .._config import Address
 from .._events import SILENCE, Change, Query, WatchState
 from .._spiffe import Declared
-from .._wire import failure, until
+from .._wire import NO_ANSWER, failure, until
 from ..errors import HexrError
 from .transport import Transport
 
@@ -136,7 +136,7 @@ class Watch:
         try:
             with until(time.monotonic() + SILENCE):
                 chunk = next(self._chunks, b"")
-        except (httpcore.NetworkError, httpcore.ProtocolError, httpcore.TimeoutException) as err:
+        except NO_ANSWER as err:
             return failure(err, "")
         return self._state.feed(chunk)
 
@@ -148,7 +148,7 @@ class Watch:
         if response is None or chunks is None:
             return
         with until(0.0), _threads.shielded():
-            with contextlib.suppress(httpcore.NetworkError, httpcore.ProtocolError, httpcore.TimeoutException):
+            with contextlib.suppress(*NO_ANSWER):
                 for _ in chunks:
                     pass
             response.close()
