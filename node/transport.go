@@ -7,6 +7,7 @@ import (
 	"net"
 	"strings"
 	"syscall"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -97,18 +98,24 @@ func (t transport) InstallSnapshot(
 	})
 }
 
-// minCatchUp is the least time that a follower gets to fetch the entries after a snapshot. It may have to restart its raft first.
-const minCatchUp = 2 * time.Second
+const (
+	// minCatchUp is the least time that a follower gets to fetch the entries after a snapshot. It may have to restart its raft first.
+	minCatchUp = 2 * time.Second
+	// maxHold bounds what a follower that hangs costs the leader's disk. Raft would wait hours for the answer to a large snapshot.
+	maxHold = 10 * time.Minute
+)
 
 // holdingLog keeps the entries after a snapshot while send runs, and then for as long again, so that the follower can fetch them.
 // A busy leader would otherwise drop them meanwhile, and send snapshot after snapshot.
 func (t transport) holdingLog(index uint64, send func() error) error {
-	release, begin := t.holdLog(index), time.Now()
+	release, begin := sync.OnceFunc(t.holdLog(index)), time.Now()
+	timer := time.AfterFunc(maxHold, release)
 	if err := send(); err != nil {
-		release()
+		timer.Reset(0)
 		return err
 	}
-	time.AfterFunc(max(time.Since(begin), minCatchUp), release)
+	took := time.Since(begin)
+	timer.Reset(min(max(took, minCatchUp), maxHold-took))
 	return nil
 }
 

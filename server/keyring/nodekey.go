@@ -210,7 +210,7 @@ func unwrap(ctx context.Context, u unseal.Unsealer, file seal.SealedNodeKey) (*s
 
 // Recover opens the node's key with shares of the recovery key, and replaces it with one that the unsealers of these names open.
 // The node seals its files with the new key when it next runs. From then on the earlier unsealers open nothing, not even with an old
-// copy of this file.
+// copy of this file. A key that is itself such a replacement stays.
 func (f NodeKeyFile) Recover(ctx context.Context, shares []seal.Share, names []string) error {
 	file, err := f.load()
 	if err != nil {
