@@ -243,6 +243,22 @@ def test_a_dropped_client_ends_its_thread(monkeypatch: pytest.MonkeyPatch) -> No
         assert not thread.is_alive()
 
 
+def test_a_collection_in_the_caches_own_thread(become: Callable[..., str], agent: str) -> None:
+    """The collector may end a dropped client while the thread holds the lock of an event."""
+    become(agent)
+    vault = VaultClient(cache_ttl=600)
+    assert vault.get("K", None) is None
+    run: Any = vault._watcher._run
+
+    def collect(_: object) -> None:
+        with run._wake._cond:
+            vault._watcher.stop()
+
+    run._tell = collect
+    run.thread.join(30)
+    assert not run.thread.is_alive()
+
+
 @pytest.mark.parametrize("ttl", [None, "30"])
 def test_the_ttl_is_a_number(ttl: Any) -> None:
     with pytest.raises(InvalidRequestError, match="cache_ttl"):

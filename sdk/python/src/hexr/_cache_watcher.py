@@ -73,27 +73,33 @@ class _Run:
 
     def __init__(self, cache: Cache[Any], watch: Callable[[], Watch]) -> None:
         self._cache, self._new_watch, self._watch = cache, watch, watch()
-        self._stop = threading.Event()
+        self._stopped = False
+        self._wake = threading.Event()
         self.tried = threading.Event()
         self.thread = threading.Thread(target=self._main, name="hexr-cache", daemon=True)
         self.thread.start()
 
     def stop(self) -> None:
-        self._stop.set()
-        self._watch.close()
+        self._stopped = True
+        if threading.get_ident() != self.thread.ident:  # a collection there may have interrupted it with these locks held
+            self._wake.set()
+            self._watch.close()
 
     def _main(self) -> None:
         pause = _FIRST_PAUSE
-        while not self._stop.is_set():
+        while not self._stopped:
             try:
                 for change in self._watch:
                     self._tell(change)
+                    if self._stopped:
+                        self._watch.close()
+                        return
                     pause = _FIRST_PAUSE
             except HexrError:  # this process may not watch: what it read may not be its any more
                 pass
             self._cache.watch_lost()
             self.tried.set()
-            self._stop.wait(pause * random.uniform(0.5, 1.5))
+            self._wake.wait(pause * random.uniform(0.5, 1.5))
             pause = min(2 * pause, _MAX_PAUSE)
             self._watch = self._new_watch()
 
