@@ -144,7 +144,7 @@ func attackPaths(t *testing.T, s *stage) {
 
 // attackFraming: each request is parsed and written anew, and agents share no connection to a service.
 func attackFraming(t *testing.T, s *stage) {
-	r := request(t, "POST", s.base+"/api.other.com/?_method=DELETE&.method=DELETE&_method%00=DELETE&page=1", "{}")
+	r := request(t, "POST", s.base+"/api.other.com/?_method=DELETE&_METHOD=DELETE&.method=DELETE&_method%00=DELETE&page=1", "{}")
 	r.Header.Set("Authorization", Placeholder("api-keys/other"))
 	changing := []string{"X-Http-Method-Override", "X-Http-Method", "X-Method-Override", "X_Http_Method_Override", "X.http.method.override", "X-Original-Url", "X-Original-Uri", "X-Forwarded-Uri", "X-Forwarded-Method", "X-Forwarded-Prefix", "X-Rewrite-Url", "Range", "Accept-Charset"}
 	for _, name := range changing {

@@ -139,7 +139,7 @@ func place(out *http.Request, target *hexrv1.Target, value string) {
 		name, _ = url.QueryUnescape(name) // parseDestination has tried it
 		name = fieldName(name)
 		taken := target.GetPlace() == hexrv1.Place_QUERY && strings.EqualFold(name, fieldName(target.GetName())) || isKeyField(target.GetHost(), name)
-		return field == "" || taken || len(secretsInField(field)) > 0 || name == "_method" // which Symfony and Laravel take for the method
+		return field == "" || taken || len(secretsInField(field)) > 0 || strings.EqualFold(name, "_method") // which Symfony and Laravel take for the method
 	})
 	switch target.GetPlace() {
 	case hexrv1.Place_BEARER:

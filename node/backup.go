@@ -80,6 +80,9 @@ func Unpack(ctx context.Context, dir string, in io.Reader, open func(*nodepb.Bac
 	if err != nil {
 		return fmt.Errorf("unpack backup: %w", err)
 	}
+	if n, _ := io.ReadFull(in, make([]byte, 1)); n > 0 {
+		return fmt.Errorf("unpack backup: %w: something follows its checksum", errArchive)
+	}
 	var meta store.CheckpointMeta
 	if err := quiet.Guard("the backup", func() (err error) {
 		if err := store.Verify(ctx, part, s.keys); err != nil {

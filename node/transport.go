@@ -6,8 +6,8 @@ import (
 	"io"
 	"net"
 	"strings"
-	"syscall"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/hashicorp/raft"

@@ -255,6 +255,7 @@ func TestBackupOpens(t *testing.T) {
 		"--shares of recovery:":     {good, "--unseal", u.Config("n1").Unseal[0]},
 		"there is no backup absent": {filepath.Join(dir, "absent"), "--shares", shares},
 		"no backup in this folder":  {dir, "--shares", shares},
+		"something follows":         {write("longer", append(bytes.Clone(data), 0)), "--shares", shares},
 		"its checksum is wrong":     {write("cut", data[:len(data)-1]), "--shares", shares},
 	} {
 		if out := u.operate(1, append([]string{"backup", "verify"}, args...)...); !strings.Contains(out, why) {
