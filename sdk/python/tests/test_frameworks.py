@@ -34,6 +34,21 @@ def test_langchain() -> None:
     assert made.invoke({"query": "q"}) == "q 3 7"
 
 
+def test_langchain_drops_a_hidden_argument() -> None:
+    """docs/python.md calls these tools safe from a model that guesses the name of a secret's parameter."""
+    tools = pytest.importorskip("langchain_core.tools")
+    schema = pytest.importorskip("pydantic").create_model("Arguments", query=(str, ...))
+
+    @secrets_batch("OPENAI_API_KEY")
+    def run(self: object, query: str, OPENAI_API_KEY: str) -> int:
+        return len(OPENAI_API_KEY)
+
+    subclass = type("Search", (tools.BaseTool,), {"_run": run, "__module__": __name__})
+    guessed = {"query": "q", "OPENAI_API_KEY": "x"}
+    assert subclass(name="search", description="Searches.", args_schema=schema).invoke(guessed) == 7
+    assert tools.tool(secrets_batch(["OPENAI_API_KEY"])(tool)).invoke(guessed) == "q 3 7"
+
+
 def test_autogen() -> None:
     core = pytest.importorskip("autogen_core")
     tools = pytest.importorskip("autogen_core.tools")
