@@ -9,7 +9,7 @@ var (
 	// votes would vote for anyone, so it must not start.
 	ErrEmpty = errors.New("the directory holds no node")
 	// ErrRemoved: the node was removed from the cluster.
-	ErrRemoved = errors.New("this node was removed from its cluster. If it is to come back, " + ComeBack)
+	ErrRemoved = errors.New("this node was removed from its cluster, or another disk has taken its place. If it is to come back, " + ComeBack)
 	// ErrLeftBehind: the cluster was recovered from a lost quorum without this node.
 	ErrLeftBehind = errors.New("the cluster was recovered without this node, and what only this node has is given up: " + ComeBack)
 	// ErrForeign: the nodes at the addresses that this node knows belong to another cluster.

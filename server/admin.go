@@ -45,7 +45,7 @@ func openAdmin(ctx context.Context, socket string, h http.Handler, log *slog.Log
 	return a, nil
 }
 
-func adminHandler(r *prometheus.Registry, leave func(context.Context) error, releaseFiles func(http.ResponseWriter), u *keyring.Unsealing) http.Handler {
+func adminHandler(r *prometheus.Registry, leave func(context.Context) error, releaseFiles http.HandlerFunc, u *keyring.Unsealing) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(r, promhttp.HandlerOpts{}))
 	mux.HandleFunc("GET /debug/pprof/", pprof.Index)
@@ -58,7 +58,7 @@ func adminHandler(r *prometheus.Registry, leave func(context.Context) error, rel
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		}
 	})
-	mux.HandleFunc("POST /release-files", func(w http.ResponseWriter, _ *http.Request) { releaseFiles(w) })
+	mux.Handle("POST /release-files", releaseFiles)
 	handleUnsealing(mux, u)
 	return mux
 }

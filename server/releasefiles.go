@@ -5,6 +5,10 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
+
+	"github.com/hexrdev/hexrd/server/keyring"
+	"github.com/hexrdev/hexrd/server/unseal"
 )
 
 // filesWanted is the error with which a node stops so that a local command, `hexrd recover`, can use its files. Run closes the
@@ -22,10 +26,15 @@ func (f *filesWanted) wait(ctx context.Context) {
 	_ = f.command.Close()
 }
 
-// releaseFiles ends this node for a command that asks on the admin socket, unless the cluster works.
-func (s *Server) releaseFiles(w http.ResponseWriter) {
+// releaseFiles ends this node for a command that asks on the admin socket, unless the cluster works, or the node could not start again.
+func (s *Server) releaseFiles(w http.ResponseWriter, r *http.Request) {
 	if leader, _ := s.node.Leader(); leader != "" {
 		http.Error(w, "the cluster has a quorum, so there is nothing to recover: "+leader+" leads", http.StatusConflict)
+		return
+	}
+	opens := func(t keyring.Tested) bool { return !t.Failed && !unseal.IsRecovery(t.Unsealer) }
+	if !slices.ContainsFunc(s.unsealing.Test(r.Context()), opens) { // its memory may hold the last copy of the keys
+		http.Error(w, "no unsealer would open this node again, as `hexrd unseal test` shows: keep it running, and `hexrd unseal add` one first", http.StatusConflict)
 		return
 	}
 	conn, _, err := http.NewResponseController(w).Hijack()

@@ -218,3 +218,23 @@ func TestRecoverWhileItRuns(t *testing.T) {
 		t.Errorf("n1 is %s", n.State)
 	}
 }
+
+// TestRecoverKeepsTheLastKeys: the survivor has lost its key file while it ran, and there is no recovery key.
+func TestRecoverKeepsTheLastKeys(t *testing.T) {
+	t.Parallel()
+	u := startUnsealed(t, 2)
+	u.Stop("n2")
+	lost := u.Config("n1").Unseal[0]
+	if err := os.Remove(strings.TrimPrefix(lost, "file:")); err != nil {
+		t.Fatal(err)
+	}
+	var out string
+	testcluster.Until(t, "n1 to miss its quorum", func() bool {
+		out = u.run("n1", exitFailed, "recover", "--yes", "--reason", "fire", "--unseal", lost, "--socket", u.Socket("/hexr/node/n1", time.Hour))
+		return !strings.Contains(out, "nothing to recover")
+	})
+	if !strings.Contains(out, "hexrd unseal add") {
+		t.Fatal(out)
+	}
+	u.run("n1", 0, "unseal", "add", "file:"+filepath.Join(t.TempDir(), "new.key"))
+}

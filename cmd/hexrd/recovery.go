@@ -67,6 +67,9 @@ and every node wraps its own key for it. Run it on a node's machine, as its user
 			if err := askAdmin(cmd, http.MethodPost, "/recovery", req, nil); err != nil {
 				return fmt.Errorf("the cluster has not confirmed this key, so keep all older shares: %w", err)
 			}
+			if replace {
+				cmd.PrintErrln("the older shares open a node for as long as its `hexrd unseal list` shows their key: look on each one")
+			}
 			return nil
 		},
 	}

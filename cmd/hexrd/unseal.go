@@ -46,7 +46,7 @@ func unsealChange(use, short, path string) *cobra.Command {
 			if err := askAdmin(cmd, http.MethodPost, path, server.UnsealRequest{Unsealers: args}, nil); err != nil {
 				return err
 			}
-			cmd.PrintErrln("done. These open the node now:")
+			cmd.PrintErrln("done. The node's unsealers are now:")
 			return unsealList(cmd, nil)
 		},
 	}
@@ -80,7 +80,7 @@ func unsealTest(cmd *cobra.Command, _ []string) error {
 		}
 	}
 	if failed {
-		return errors.New("not all of them open this node: repair or remove what does not")
+		return errors.New("not all of them open this node: keep it running, and repair what does not, or `hexrd unseal add` another and remove it")
 	}
 	return nil
 }
