@@ -105,8 +105,8 @@ const (
 	maxHold = 10 * time.Minute
 )
 
-// holdingLog keeps the entries after a snapshot while send runs, and then for as long again, so that the follower can fetch them.
-// A busy leader would otherwise drop them meanwhile, and send snapshot after snapshot.
+// holdingLog keeps the entries after a snapshot while send runs, and then for as long again, up to maxHold in all. The follower
+// needs them next. A busy leader would otherwise drop them meanwhile, and send snapshot after snapshot.
 func (t transport) holdingLog(index uint64, send func() error) error {
 	release, begin := sync.OnceFunc(t.holdLog(index)), time.Now()
 	timer := time.AfterFunc(maxHold, release)

@@ -139,7 +139,7 @@ func guarded(info os.FileInfo) error {
 	return nil
 }
 
-var errWrapperFile = errors.New("it does not hold a hexrd wrapper key (one line: hexrd-wrapper-key-1 and base64 of 32 bytes). If that key is lost for good, move the file away")
+var errWrapperFile = errors.New("it does not hold a hexrd wrapper key (one line: hexrd-wrapper-key-1 and base64 of 32 bytes). Repair it, or name a new path with `hexrd unseal add` or `hexrd recovery open`")
 
 func parseWrapperKey(data []byte) ([]byte, error) {
 	text, ok := strings.CutPrefix(string(bytes.TrimSuffix(data, []byte("\n"))), wrapperPrefix)

@@ -28,13 +28,16 @@ func (f *filesWanted) wait(ctx context.Context) {
 
 // releaseFiles ends this node for a command that asks on the admin socket, unless the cluster works, or the node could not start again.
 func (s *Server) releaseFiles(w http.ResponseWriter, r *http.Request) {
+	// A KMS may take long to answer, and a quorum may return meanwhile. So the test comes before the look for a leader.
+	opens := slices.ContainsFunc(s.unsealing.Test(r.Context()), func(t keyring.Tested) bool {
+		return !t.Failed && !unseal.IsRecovery(t.Unsealer)
+	})
 	if leader, _ := s.node.Leader(); leader != "" {
 		http.Error(w, "the cluster has a quorum, so there is nothing to recover: "+leader+" leads", http.StatusConflict)
 		return
 	}
-	opens := func(t keyring.Tested) bool { return !t.Failed && !unseal.IsRecovery(t.Unsealer) }
-	if !slices.ContainsFunc(s.unsealing.Test(r.Context()), opens) { // its memory may hold the last copy of the keys
-		http.Error(w, "no unsealer would open this node again, as `hexrd unseal test` shows: keep it running, and `hexrd unseal add` one first", http.StatusConflict)
+	if !opens { // its memory may hold the last copy of the keys
+		http.Error(w, "none of this node's unsealers passes `hexrd unseal test`, so it may not start again: keep it running, and `hexrd unseal add` one first", http.StatusConflict)
 		return
 	}
 	conn, _, err := http.NewResponseController(w).Hijack()

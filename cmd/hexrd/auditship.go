@@ -57,11 +57,6 @@ that: their leaf hash tells. It takes an auditor's SVID; an auditor of one tenan
 
 // sameFile reports whether two paths lead to one file, which need not exist yet.
 func sameFile(a, b string) bool {
-	if target, err := os.Readlink(a); err == nil && filepath.IsAbs(target) {
-		a = target
-	} else if err == nil {
-		a = filepath.Join(filepath.Dir(a), target)
-	}
 	dirA, errA := os.Stat(filepath.Dir(a))
 	dirB, errB := os.Stat(filepath.Dir(b))
 	return errA == nil && errB == nil && os.SameFile(dirA, dirB) && filepath.Base(a) == filepath.Base(b)

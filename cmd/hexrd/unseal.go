@@ -80,7 +80,7 @@ func unsealTest(cmd *cobra.Command, _ []string) error {
 		}
 	}
 	if failed {
-		return errors.New("not all of them open this node: keep it running, and repair what does not, or `hexrd unseal add` another and remove it")
+		return errors.New("not all of them open this node: keep it running, and repair what does not, or `hexrd unseal add` another and remove the broken one")
 	}
 	return nil
 }

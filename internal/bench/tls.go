@@ -2,7 +2,7 @@ package bench
 
 import (
 	"crypto/tls"
-	"errors"
+	"fmt"
 
 	"github.com/spiffe/go-spiffe/v2/bundle/x509bundle"
 	"github.com/spiffe/go-spiffe/v2/spiffetls/tlsconfig"
@@ -18,11 +18,11 @@ type TLS struct{ Client, Server *tls.Config }
 func LoadTLS(id client.Config) (TLS, error) {
 	svid, err := x509svid.Load(id.CertFile, id.KeyFile)
 	if err != nil {
-		return TLS{}, errors.New("load SVID: not a pair of certificate and key")
+		return TLS{}, fmt.Errorf("%s and %s can't be read as a certificate and its key", id.CertFile, id.KeyFile)
 	}
 	bundle, err := x509bundle.Load(svid.ID.TrustDomain(), id.BundleFile)
 	if err != nil {
-		return TLS{}, errors.New("load the bundle: not PEM certificates")
+		return TLS{}, fmt.Errorf("%s can't be read as PEM certificates", id.BundleFile)
 	}
 	members := tlsconfig.AuthorizeMemberOf(svid.ID.TrustDomain())
 	t := TLS{Client: tlsconfig.MTLSClientConfig(svid, bundle, members), Server: tlsconfig.MTLSServerConfig(svid, bundle, members)}

@@ -247,16 +247,19 @@ def test_a_collection_in_the_caches_own_thread(become: Callable[..., str], agent
     """The collector may end a dropped client while the thread holds the lock of an event."""
     become(agent)
     vault = VaultClient(cache_ttl=600)
-    assert vault.get("K", None) is None
+    vault.put("K", "v")
+    assert vault.get("K") == "v"
     run: Any = vault._watcher._run
 
     def collect(_: object) -> None:
+        vault._cache.watch_alive()
         with run._wake._cond:
             vault._watcher.stop()
 
     run._tell = collect
     run.thread.join(30)
     assert not run.thread.is_alive()
+    assert vault._cache.get(("K", None, None)) is None  # no watch keeps it current any more
 
 
 @pytest.mark.parametrize("ttl", [None, "30"])

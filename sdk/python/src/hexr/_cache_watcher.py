@@ -93,12 +93,14 @@ class _Run:
                     self._tell(change)
                     if self._stopped:
                         self._watch.close()
-                        return
+                        break
                     pause = _FIRST_PAUSE
             except HexrError:  # this process may not watch: what it read may not be its any more
                 pass
             self._cache.watch_lost()
             self.tried.set()
+            if self._stopped:
+                return
             self._wake.wait(pause * random.uniform(0.5, 1.5))
             pause = min(2 * pause, _MAX_PAUSE)
             self._watch = self._new_watch()
