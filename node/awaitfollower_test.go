@@ -29,6 +29,7 @@ func newReplicator(t *testing.T) *replicator {
 	}
 	r.transport = transport{
 		NetworkTransport: loopbackTransport(t), stream: raftTCP{},
+		holdLog: func(uint64) func() { return func() {} },
 		addressOf: func(id raft.ServerID, term uint64) raft.ServerAddress {
 			r.looks.Add(1)
 			switch {
