@@ -29,8 +29,8 @@ func (s *Store) QueryRows(ctx context.Context, q audit.Query) (audit.Page, error
 		return audit.Page{}, err
 	}
 	page := audit.Page{Next: to, Done: true}
-	if most := from + uint64(q.ScanMax/runLooks+1)*runRows; v.posted != nil && most < to {
-		to, page.Next, page.Done = most, most, false
+	if span := uint64(q.ScanMax/runLooks+1) * runRows; v.posted != nil && from < to && to-from > span {
+		to, page.Next, page.Done = from+span, from+span, false
 	}
 	if from == v.first {
 		page.Removed = v.first

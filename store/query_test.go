@@ -3,6 +3,7 @@ package store
 import (
 	"bytes"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"testing"
 
@@ -36,6 +37,10 @@ func (b *bench) fill(n int) {
 func TestQueries(t *testing.T) {
 	b := newCluster(t)
 	b.fill(runRows + 300)
+	beyond := audit.Query{Caller: mainID, From: math.MaxUint64, Size: b.State().Size, Limit: 1, ScanMax: 1}
+	if page, err := b.store.QueryRows(t.Context(), beyond); err != nil || !page.Done {
+		t.Errorf("a tail from beyond the last row would spin: %+v, %v", page, err)
+	}
 	queries := 100
 	if testing.Short() {
 		queries = 10
