@@ -133,23 +133,29 @@ func (s *snapshots) content(id string) string { return filepath.Join(s.dir, id, 
 
 // Open returns a stream of the snapshot with its exact size. The snapshot stays
 // until the stream is closed.
-func (s *snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
+func (s *snapshots) Open(id string) (_ *raft.SnapshotMeta, _ io.ReadCloser, err error) {
+	s.mu.Lock()
+	s.readers[id]++ // first, or removeOld could take the files away while they are listed
+	s.mu.Unlock()
+	defer func() {
+		if err != nil {
+			s.release(id)
+			err = fmt.Errorf("open snapshot: %w", err)
+		}
+	}()
 	meta, err := s.meta(id)
 	if err != nil {
-		return nil, nil, fmt.Errorf("open snapshot: %w", err)
+		return nil, nil, err
 	}
 	keys, err := s.exportKeys()
 	if err != nil {
-		return nil, nil, fmt.Errorf("open snapshot: %w", err)
+		return nil, nil, err
 	}
 	files, err := checkpointFiles(s.content(id))
 	if err != nil {
-		return nil, nil, fmt.Errorf("open snapshot: %w", err)
+		return nil, nil, err
 	}
 	meta.Size = archiveSize(keys, files)
-	s.mu.Lock()
-	s.readers[id]++
-	s.mu.Unlock()
 	return meta, &source{s: s, meta: meta, dir: s.content(id), keys: keys, files: files}, nil
 }
 

@@ -1,6 +1,8 @@
 package store
 
 import (
+	"io"
+
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/hexrdev/hexrd/internal/durable"
@@ -11,3 +13,10 @@ type files struct{ vfs.FS }
 
 func (f files) Remove(name string) error { return durable.Remove(name) }
 func (f files) Unwrap() vfs.FS           { return f.FS }
+
+// unlockedFiles is the file system of a checkpoint. Pebble locks a directory even to read it, but nothing writes to a
+// checkpoint, and a leader may send one to several followers at once.
+type unlockedFiles struct{ vfs.FS }
+
+func (unlockedFiles) Lock(string) (io.Closer, error) { return io.NopCloser(nil), nil }
+func (f unlockedFiles) Unwrap() vfs.FS               { return f.FS }

@@ -49,6 +49,9 @@ func openPebble(dir string, size int64, log *slog.Logger, failed func(error)) (*
 			},
 		},
 	}
+	if readOnly {
+		options.FS = unlockedFiles{vfs.Default}
+	}
 	for i := range options.Levels {
 		options.Levels[i].FilterPolicy = bloom.FilterPolicy(filterBits)
 		options.Levels[i].Compression = func() *sstable.CompressionProfile { return sstable.NoCompression } // what is sealed does not shrink
