@@ -81,6 +81,10 @@ func (r *replica) decide(ctx context.Context, a *fsmpb.Access) (*fsmpb.Result, u
 	return results[0], index, OutcomeError(results[0])
 }
 
+// applyTimeout is how long a call waits for this node's store. A follower that installs a snapshot may take minutes,
+// and another node can answer meanwhile.
+const applyTimeout = 10 * time.Second
+
 // decideAndApply is decide for what this node answers from its own store: it waits until the store
 // has the access's entry.
 func (r *replica) decideAndApply(ctx context.Context, a *fsmpb.Access) (*fsmpb.Result, uint64, error) {
@@ -88,6 +92,8 @@ func (r *replica) decideAndApply(ctx context.Context, a *fsmpb.Access) (*fsmpb.R
 	if err != nil {
 		return nil, 0, err
 	}
+	ctx, cancel := context.WithTimeout(ctx, applyTimeout)
+	defer cancel()
 	return result, index, r.Store().WaitApplied(ctx, index)
 }
 

@@ -47,7 +47,7 @@ type Config struct {
 	Timeout time.Duration
 	// AttemptTimeout bounds one try at one node; 0: 5 s.
 	AttemptTimeout time.Duration
-	// Retries bounds how often a call is tried again; 0: 20.
+	// Retries bounds how often a call is tried again; 0: 20 times, or for as long as a given Timeout.
 	Retries int
 
 	quorumWait time.Duration
@@ -120,9 +120,10 @@ func (c Config) trustDomain() string { return cmp.Or(c.TrustDomain, os.Getenv(Tr
 
 func (c Config) withDefaults() Config {
 	c.quorumWait = c.Timeout
+	c.Retries = cmp.Or(c.Retries, 20+int(c.Timeout/(maxPause/2))) // the shortest pauses must not use them up before Timeout
 	if c.Timeout == 0 {
 		c.Timeout, c.quorumWait = 15*time.Second, quorumWait
 	}
-	c.AttemptTimeout, c.Retries = cmp.Or(c.AttemptTimeout, 5*time.Second), cmp.Or(c.Retries, 20)
+	c.AttemptTimeout = cmp.Or(c.AttemptTimeout, 5*time.Second)
 	return c
 }

@@ -73,7 +73,7 @@ func collect(v reflect.Value, fields []field) ([]field, error) {
 		sf, fv := v.Type().Field(i), v.Field(i)
 		tag, tagged := sf.Tag.Lookup("hexr")
 		if !tagged {
-			if fv.Kind() == reflect.Struct && sf.IsExported() && fv.Type() != secretType {
+			if fv.Kind() == reflect.Struct && (sf.IsExported() || sf.Anonymous) && fv.Type() != secretType {
 				var err error
 				if fields, err = collect(fv, fields); err != nil {
 					return nil, err

@@ -17,8 +17,9 @@ func TestInjection(t *testing.T) {
 		B []byte `hexr:"b"`
 	}
 	type target struct {
-		A       client.Value `hexr:"a"`
-		Inner   inner
+		A     client.Value `hexr:"a"`
+		Inner inner
+		inner
 		Missing string `hexr:"missing,optional"`
 	}
 	ran := false
@@ -32,7 +33,7 @@ func TestInjection(t *testing.T) {
 		}
 	}
 	err = client.With(t.Context(), c, func(_ context.Context, got target) error {
-		if got.A.Text() != "value a" || string(got.Inner.B) != "value b" || got.Missing != "" {
+		if got.A.Text() != "value a" || string(got.Inner.B) != "value b" || string(got.B) != "value b" || got.Missing != "" {
 			t.Error("a field is not filled")
 		}
 		return nil

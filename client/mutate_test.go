@@ -125,6 +125,38 @@ func TestWatchAsksMostNodes(t *testing.T) {
 	}
 }
 
+// refusingWatch is a node whose every watch ends before its first event.
+type refusingWatch struct {
+	hexrv1.UnimplementedVaultServer
+}
+
+func (refusingWatch) Watch(*hexrv1.WatchRequest, grpc.ServerStreamingServer[hexrv1.WatchEvent]) error {
+	return status.Error(codes.Unavailable, "not now")
+}
+
+// TestWatchThatNeverBegins: its caller waits for the first event, so the retries have a budget, as those of a call do.
+func TestWatchThatNeverBegins(t *testing.T) {
+	n := serveNode(t, refusingWatch{}, func(*frames.Conn) {})
+	c := &Client{cfg: Config{Retries: 2}.withDefaults(), members: newMembers([]*node{n}, 0)}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	if err := c.Watch(ctx, WatchOptions{}, nil); !errors.Is(err, ErrUnavailable) {
+		t.Error(err)
+	}
+}
+
+// TestTimeoutIsWaitedFor: a script at boot names a timeout, and waits that long for nodes that refuse connections at once.
+func TestTimeoutIsWaitedFor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := &Client{cfg: Config{Timeout: 2 * time.Minute}.withDefaults(), members: newMembers(make([]*node, 3), 0)}
+		begin := time.Now()
+		_, err := call(t.Context(), c, func(context.Context, grpc.ClientConnInterface) (any, error) { return nil, unreachable{"refused"} })
+		if took := time.Since(begin); took < 119*time.Second || took > 2*time.Minute {
+			t.Errorf("after %s: %v", took, err)
+		}
+	})
+}
+
 // TestTriesEndInTime: a change is not sent again for longer than the cluster remembers it,
 // whatever its caller allows.
 func TestTriesEndInTime(t *testing.T) {

@@ -27,8 +27,8 @@ type WatchOptions struct {
 
 // Watch calls fn with each event, until ctx ends, fn fails, or the caller may not watch any more.
 // Each change comes once, in order: if a node stops, the client goes on at another, after the last
-// event that fn has seen. The first event is a BOOKMARK; if no node gives one, Watch ends as soon as
-// any call would. A caller that reads the secrets after it misses no change. RESYNC says that changes were lost,
+// event that fn has seen. The first event is a BOOKMARK; if no node gives one, Watch ends
+// when the quorum is lost or the retries are used up. A caller that reads the secrets after it misses no change. RESYNC says that changes were lost,
 // because the client was disconnected for too long: read the secrets again.
 func (c *Client) Watch(ctx context.Context, o WatchOptions, fn func(*hexrv1.WatchEvent) error) error {
 	req := &hexrv1.WatchRequest{Prefix: o.Prefix, Path: o.Path, Scope: o.Scope, After: o.After}
@@ -43,7 +43,9 @@ func (c *Client) Watch(ctx context.Context, o WatchOptions, fn func(*hexrv1.Watc
 			return w.fnErr
 		case ctx.Err() != nil:
 			return ctx.Err()
-		case !w.mayGoOn(err), !w.begun && c.lostQuorum(err, begin, pauses+1):
+		case !w.mayGoOn(err):
+			return err
+		case !w.begun && (c.lostQuorum(err, begin, pauses+1) || pauses >= c.cfg.Retries):
 			return err
 		}
 		c.members.leave(n)

@@ -25,7 +25,6 @@ const (
 	maxNodes       = 9
 	startTimeout   = 60 * time.Second
 	stopTimeout    = 15 * time.Second
-	initRetries    = 1000 // until the first node answers
 )
 
 // Config of a dev cluster.

@@ -78,7 +78,7 @@ func (c *Cluster) add(ctx context.Context) (*member, error) {
 func (c *Cluster) begin(ctx context.Context, n nodeState) error {
 	c.say("beginning a cluster there: hexrd init --addr %s", n.Address)
 	op, err := client.Dial(ctx, client.Config{
-		Addrs: []string{n.Address}, OnlyAddrs: true, Socket: c.operator.Address(), Timeout: startTimeout, Retries: initRetries,
+		Addrs: []string{n.Address}, OnlyAddrs: true, Socket: c.operator.Address(), Timeout: startTimeout,
 	})
 	if err != nil {
 		return err
@@ -106,7 +106,7 @@ func (c *Cluster) writeToken(ctx context.Context, nodeID string) error {
 }
 
 func (c *Cluster) asOperator(ctx context.Context, addrs []string) (*client.Client, error) {
-	return client.Dial(ctx, client.Config{Addrs: addrs, Socket: c.operator.Address(), Timeout: startTimeout, Retries: initRetries})
+	return client.Dial(ctx, client.Config{Addrs: addrs, Socket: c.operator.Address(), Timeout: startTimeout})
 }
 
 // launch runs the node's program with a Workload API of its own. The flags are the

@@ -3,10 +3,12 @@ package api
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/go-jose/go-jose/v4"
 	"github.com/go-jose/go-jose/v4/jwt"
+	"google.golang.org/protobuf/proto"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/fsm"
@@ -31,9 +33,38 @@ func (s laggingStore) State() *fsm.State  { return s.applied }
 func (n laggingNode) Store() Store        { return laggingStore{applied: n.applied} }
 func (n laggingNode) Keys() *seal.Keyring { return n.leader.Keys }
 
+func (laggingStore) WaitApplied(ctx context.Context, _ uint64) error {
+	<-ctx.Done()
+	return ctx.Err()
+}
+
 func (n laggingNode) Do(_ context.Context, accesses []*fsmpb.Access) ([]*fsmpb.Result, uint64, error) {
 	results := n.leader.Do(n.leader.Access(accesses[0].GetCaller(), &fsmpb.Access{Op: accesses[0].GetOp()}))
 	return results, n.leader.Index, nil
+}
+
+func (n laggingNode) call(t *testing.T, id, method string, req proto.Message) (proto.Message, error) {
+	t.Helper()
+	peer := Peer{ID: id, NotAfter: time.Now().Add(time.Hour)}
+	calls := newServer(t, peer, n).calls
+	permit, _, err := calls.beginCall(peer)
+	if err != nil {
+		t.Fatal(err)
+	}
+	resp, _, err := calls.invoke(t.Context(), peer, method, metadata{permit: permit}, req, calls.methods[method].handle.run)
+	return resp, err
+}
+
+// TestListAtALaggingNode: a caller without a deadline of its own is told to try again.
+func TestListAtALaggingNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := fsmtest.New(t, func(k *seal.Keyring) fsmtest.Machine { return fsmtest.NewModel(k) })
+		b.Begin(fsm.KeyReports(b.Keys)...)
+		_, err := laggingNode{leader: b, applied: b.State()}.call(t, fsmtest.Main, hexrv1.Vault_List_FullMethodName, &hexrv1.ListRequest{})
+		if refusalOf(err).Reason != "DEADLINE" {
+			t.Error(err)
+		}
+	})
 }
 
 // TestTokenOfALaggingNode: a token names the agent that the log decided for, even if its node still takes the caller for another.
@@ -61,13 +92,7 @@ func TestTokenOfALaggingNode(t *testing.T) {
 	node := laggingNode{leader: b, applied: b.State()}
 	addRule(&fsmpb.IdentityRule{Id: pod, Class: "agent", Tenant: "acme", Agent: "bot"})
 
-	peer, method := Peer{ID: pod, NotAfter: time.Now().Add(time.Hour)}, hexrv1.Vault_IssueToken_FullMethodName
-	calls := newServer(t, peer, node).calls
-	permit, _, err := calls.beginCall(peer)
-	if err != nil {
-		t.Fatal(err)
-	}
-	resp, _, err := calls.invoke(t.Context(), peer, method, metadata{permit: permit}, &hexrv1.IssueTokenRequest{Path: "cloud"}, calls.methods[method].handle.run)
+	resp, err := node.call(t, pod, hexrv1.Vault_IssueToken_FullMethodName, &hexrv1.IssueTokenRequest{Path: "cloud"})
 	if err != nil {
 		t.Fatal(err)
 	}
