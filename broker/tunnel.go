@@ -107,20 +107,31 @@ type bufferedConn struct {
 
 func (c *bufferedConn) Read(p []byte) (int, error) { return c.Reader.Read(p) }
 
-// join copies in both directions until one side ends, or ctx.
+// CloseWrite tells the program that no more comes.
+func (c *bufferedConn) CloseWrite() error { return closeWrite(c.Conn) }
+
+// closeWrite ends one direction of a connection, or both if it can't do less.
+func closeWrite(conn net.Conn) error {
+	if half, ok := conn.(interface{ CloseWrite() error }); ok {
+		return half.CloseWrite()
+	}
+	return conn.Close()
+}
+
+// join copies in both directions until both have ended, one fails, or ctx ends. A program may end its request by closing
+// its direction, and still wait for the answer.
 func join(ctx context.Context, a, b net.Conn) {
-	closeBoth := sync.OnceFunc(func() {
-		_ = a.Close()
-		_ = b.Close()
-	})
+	closeBoth := func() { _, _ = a.Close(), b.Close() }
+	defer closeBoth()
 	defer context.AfterFunc(ctx, closeBoth)()
+	pass := func(to, from net.Conn) {
+		if _, err := io.Copy(to, from); err != nil || closeWrite(to) != nil {
+			closeBoth()
+		}
+	}
 	var back sync.WaitGroup
-	back.Go(func() {
-		_, _ = io.Copy(a, b)
-		closeBoth()
-	})
-	_, _ = io.Copy(b, a)
-	closeBoth()
+	back.Go(func() { pass(a, b) })
+	pass(b, a)
 	back.Wait()
 }
 

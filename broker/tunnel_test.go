@@ -2,9 +2,13 @@ package broker
 
 import (
 	"bufio"
+	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/base64"
+	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
 	"strings"
@@ -95,5 +99,42 @@ func TestTunnels(t *testing.T) {
 	roots.AddCert(tunnels.ca.cert)
 	if _, err := leaf.Verify(x509.VerifyOptions{Roots: roots, DNSName: "api.other.com"}); err == nil {
 		t.Error("the CA vouches for a host that no secret is for")
+	}
+}
+
+// TestAnswerAfterHalfClose: a program ends its request to another host by closing its direction of the tunnel.
+func TestAnswerAfterHalfClose(t *testing.T) {
+	t.Parallel()
+	tunnels, err := NewTunnels([]string{"api.openai.com:443"}, false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	proxy := strings.TrimPrefix(newStage(t).startFront(t, agentPath, FrontConfig{Key: "KEY", Tunnels: tunnels}), "http://")
+	other := serveUntilEnd(t, "tcp", "127.0.0.1:0", func(_ context.Context, l net.Listener) error {
+		defer func() { _ = l.Close() }()
+		conn, err := l.Accept()
+		if err != nil {
+			return err
+		}
+		whole, _ := io.ReadAll(conn)
+		_, _ = conn.Write(whole)
+		return conn.Close()
+	})
+	conn, err := (&net.Dialer{}).DialContext(t.Context(), "tcp", proxy)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = conn.Close() }()
+	_, _ = fmt.Fprintf(conn, "CONNECT %s HTTP/1.1\r\nHost: %[1]s\r\nProxy-Authorization: Basic %s\r\n\r\n", other, base64.StdEncoding.EncodeToString([]byte("hexrd:KEY")))
+	answer := bufio.NewReader(conn)
+	if status, err := answer.ReadString('\n'); err != nil || !strings.Contains(status, "200") {
+		t.Fatalf("%s: %v", status, err)
+	}
+	_, _ = io.WriteString(conn, "ping")
+	if err := closeWrite(conn); err != nil {
+		t.Fatal(err)
+	}
+	if rest, err := io.ReadAll(answer); err != nil || string(rest) != "\r\nping" {
+		t.Errorf("%q: %v", rest, err)
 	}
 }

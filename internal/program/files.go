@@ -165,6 +165,9 @@ func (f *Files) written() bool {
 	}
 }
 
+// starting reports whether a program waits for the files. It must not start without one of them.
+func (f *Files) starting() bool { return f.required && !f.written() }
+
 // renew writes the files of one secret, or removes them where there is none, or none that the agent may read any more.
 func (f *Files) renew(ctx context.Context, path string) error {
 	files := f.byPath[path]
@@ -175,7 +178,7 @@ func (f *Files) renew(ctx context.Context, path string) error {
 	var refused *client.Error
 	switch {
 	case err == nil, errors.Is(err, client.ErrNotFound):
-	case f.written() && errors.As(err, &refused) && slices.Contains([]string{"BROKERED", "CLOUD_ROLE", "DENIED"}, refused.Reason):
+	case !f.starting() && errors.As(err, &refused) && slices.Contains([]string{"BROKERED", "CLOUD_ROLE", "DENIED"}, refused.Reason):
 		_, _ = fmt.Fprintf(f.log, "hexrd: %s: %v\n", path, err)
 	default:
 		return fmt.Errorf("%s: %w", path, err)
@@ -194,7 +197,7 @@ func (f *Files) renew(ctx context.Context, path string) error {
 
 // withdraw removes the files of a secret that the agent can't read now.
 func (f *Files) withdraw(files []string) error {
-	if f.required && !f.written() {
+	if f.starting() {
 		return fmt.Errorf("--file %s: the secret is %w. After = comes a path that `hexrd list` shows", files[0], client.ErrNotFound)
 	}
 	for _, file := range files {

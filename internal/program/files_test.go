@@ -1,6 +1,7 @@
 package program
 
 import (
+	"context"
 	"errors"
 	"io"
 	"os"
@@ -58,6 +59,31 @@ func TestFilesFollowAfterABlock(t *testing.T) {
 		_, err := os.Stat(file)
 		return os.IsNotExist(err)
 	})
+}
+
+// TestFilesStartAgain: while `hexrd files` did not run, one of its keys moved to the broker.
+func TestFilesStartAgain(t *testing.T) {
+	t.Parallel()
+	c, file := testcluster.Start(t, 1), filepath.Join(memoryDir(t), "key")
+	openai, _ := broker.FindPreset("openai")
+	o := client.PutOptions{Scope: "spiffe://hexr.cloud/agent/acme/bot/*", Binding: openai.Binding()}
+	_, err1 := c.Client("/hexr/provisioner/acme/ann").Put(t.Context(), "key", []byte("sk-real-1234567890"), o)
+	files, err2 := ParseFiles([]string{file + "=key"})
+	if err := errors.Join(err1, err2, os.WriteFile(file, []byte("the old key"), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	agent, ended := c.Client("/agent/acme/bot/main"), make(chan error, 1)
+	life := newLifetime(t.Context())
+	defer life.close()
+	life.run(func(ctx context.Context) { ended <- files.Keep(ctx, agent, io.Discard) })
+	select {
+	case err := <-ended:
+		t.Fatal(err)
+	case <-files.first:
+	}
+	if _, err := os.Stat(file); !os.IsNotExist(err) {
+		t.Errorf("the old key stays: %v", err)
+	}
 }
 
 // TestFilesKeepAValueOutOfTheAudit: somebody writes FILE=VALUE, as for Docker.

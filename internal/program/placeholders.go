@@ -3,6 +3,7 @@ package program
 import (
 	"cmp"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 
@@ -71,6 +72,11 @@ func (cfg *Config) presetVariables(preset broker.Preset, front, path string, pla
 		preset.BaseVars = nil
 	}
 	vars := preset.Variables(front, path)
+	for _, name := range preset.BaseVars { // the program builds its requests on the path that it had
+		if route, ok := routeOf(preset, cmp.Or(plain[name], os.Getenv(name))); ok {
+			vars[name] = front + route
+		}
+	}
 	for _, name := range preset.KeyVars {
 		if _, readable := plain[name]; readable { // such as GH_TOKEN beside GITHUB_TOKEN
 			cfg.say("%s is a key that the program can read, and not the brokered %s", name, path)
@@ -80,13 +86,22 @@ func (cfg *Config) presetVariables(preset broker.Preset, front, path string, pla
 	return vars
 }
 
-// ownBase names the variable that leads a service's clients to a gateway or a local model; empty: there is none. A URL that names
-// the service doesn't count. That is the service's own URL, or the one that an outer `hexrd run` set.
+// ownBase names the variable that leads a service's clients to a gateway or a local model; empty: there is none.
 func ownBase(p broker.Preset, getenv func(string) string) string {
 	for _, name := range p.BaseVars {
-		if base := getenv(name); base != "" && !strings.Contains(base+"/", "/"+p.Targets[0].GetHost()+"/") {
+		if _, toService := routeOf(p, getenv(name)); getenv(name) != "" && !toService {
 			return name
 		}
 	}
 	return ""
+}
+
+// routeOf returns /HOST/PATH of a base URL that names the service. That is the service's own URL, or the one that an outer
+// `hexrd run` set.
+func routeOf(p broker.Preset, base string) (route string, ok bool) {
+	i := strings.Index(base+"/", "/"+p.Targets[0].GetHost()+"/")
+	if i < 0 {
+		return "", false
+	}
+	return base[i:], true
 }

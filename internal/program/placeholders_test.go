@@ -1,0 +1,25 @@
+package program
+
+import (
+	"io"
+	"testing"
+
+	"github.com/hexrdev/hexrd/broker"
+)
+
+// TestBaseURLKeepsItsPath: a program that calls $GROQ_BASE_URL/models reaches the same path through the broker.
+func TestBaseURLKeepsItsPath(t *testing.T) {
+	t.Setenv("GROQ_BASE_URL", "")
+	groq, _ := broker.FindPreset("groq")
+	for had, want := range map[string]string{
+		"":                               "FRONT/api.groq.com",
+		"https://api.groq.com/openai/v1": "FRONT/api.groq.com/openai/v1",
+		"http://127.0.0.1:1/outer/api.groq.com/openai/": "FRONT/api.groq.com/openai/",
+		"https://api.groq.com.example/v1":               "", // another server: the program keeps that URL
+	} {
+		vars := (&Config{Log: io.Discard}).presetVariables(groq, "FRONT", "key", map[string]string{"GROQ_BASE_URL": had})
+		if got := vars["GROQ_BASE_URL"]; got != want {
+			t.Errorf("%q becomes %q", had, got)
+		}
+	}
+}
