@@ -60,6 +60,9 @@ func unambiguous(path string) bool {
 		if strings.Trim(s, ". ") == "" && (s != "" || i < len(segments)-1) { // "", ".", "..", ".. "; but a slash may end the path
 			return false
 		}
+		if end := strings.IndexAny(s, "?#"); end > 0 && strings.Trim(s[:end], ". ") == "" { // ".." to a server that decodes before it parses
+			return false
+		}
 		if strings.ContainsFunc(s, func(r rune) bool { return r < ' ' || r == 0x7f }) {
 			return false
 		}
