@@ -22,9 +22,9 @@ type Stored struct {
 }
 
 // Create stores a backup of the cluster, and tells the cluster so. If name is empty, the backup is named after the cluster and the
-// time. Create refuses to replace a local file, which may be the only backup from before an upgrade.
+// time. Create refuses to replace a file, which may be the only backup from before an upgrade.
 func Create(ctx context.Context, c *client.Client, f *bucket.Folder, name string) (Stored, error) {
-	if name != "" && f.HasLocalFile(name) {
+	if name != "" && f.Has(ctx, name) {
 		return Stored{}, fmt.Errorf("%s exists: use another name, or a folder, in which each backup gets a name of its own", name)
 	}
 	b, err := c.Backup(ctx)
@@ -33,7 +33,7 @@ func Create(ctx context.Context, c *client.Client, f *bucket.Folder, name string
 	}
 	defer func() { _ = b.Close() }()
 	s := Stored{Name: cmp.Or(name, ownerOf(b.ClusterID, b.Epoch).nameAt(b.Time)), Time: b.Time}
-	if f.HasLocalFile(s.Name) {
+	if f.Has(ctx, s.Name) {
 		return Stored{}, fmt.Errorf("%s exists, since another backup was made in this second: try again", s.Name)
 	}
 	if s.Size, err = f.Upload(ctx, s.Name, b); err != nil {

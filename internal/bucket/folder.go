@@ -127,10 +127,15 @@ func (f *Folder) Get(ctx context.Context, name string) ([]byte, error) {
 	return data, err
 }
 
-// HasLocalFile reports whether the folder is a local directory, and has a file of this name.
-func (f *Folder) HasLocalFile(name string) bool {
-	_, err := os.Lstat(filepath.Join(f.dir, name))
-	return f.dir != "" && err == nil
+// Has reports whether a file of this name is known to exist. It reports false if the bucket doesn't say: credentials
+// may allow writes alone.
+func (f *Folder) Has(ctx context.Context, name string) bool {
+	if f.dir != "" {
+		_, err := os.Lstat(filepath.Join(f.dir, name))
+		return err == nil
+	}
+	names, _ := f.List(ctx, name)
+	return slices.Contains(names, name)
 }
 
 // List returns the sorted names of the files that begin with prefix, and have no further slash.

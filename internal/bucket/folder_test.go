@@ -90,6 +90,9 @@ func keepsFiles(t *testing.T, place string) {
 	if left, err := f.List(ctx, "a"); err != nil || !slices.Equal(left, []string{"a1", "a3", "a4"}) {
 		t.Errorf("%q are left: %v", left, err)
 	}
+	if !f.Has(ctx, "a1") || f.Has(ctx, "a2") {
+		t.Error("a backup would replace another, or not be made")
+	}
 	if _, err := f.Get(ctx, "a2"); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("a deleted file: %v", err)
 	}
