@@ -19,6 +19,7 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/auditreview"
 	"github.com/hexrdev/hexrd/internal/dev"
+	"github.com/hexrdev/hexrd/internal/process"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
@@ -36,7 +37,9 @@ func TestMain(m *testing.M) {
 	if testing := len(os.Args) > 1 && strings.HasPrefix(os.Args[1], "-test."); os.Getenv(asProgram) != "" && !testing { // a fuzz worker has the variable, too
 		main()
 	}
-	if err := os.Setenv(asProgram, "1"); err != nil {
+	// Commands such as recover restart their process once, and tests run them in this one. If that happened later, all
+	// tests would begin again, and forget their failures and child processes.
+	if err := errors.Join(process.Reexec(), os.Setenv(asProgram, "1")); err != nil {
 		panic(err)
 	}
 	code := m.Run()
