@@ -33,7 +33,7 @@ func (s *Server) releaseFiles(w http.ResponseWriter, r *http.Request) {
 		return !t.Failed && !unseal.IsRecovery(t.Unsealer)
 	})
 	if leader, _ := s.node.Leader(); leader != "" {
-		http.Error(w, "the cluster has a quorum, so there is nothing to recover: "+leader+" leads", http.StatusConflict)
+		http.Error(w, "the cluster has a quorum, so there is nothing to recover: "+leader+" leads. If nodes were lost just now, try again in ten seconds", http.StatusConflict)
 		return
 	}
 	if !opens { // its memory may hold the last copy of the keys

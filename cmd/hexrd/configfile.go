@@ -66,6 +66,9 @@ func setFromYAML(flags *pflag.FlagSet, flag *pflag.Flag, node yaml.Node) error {
 	if node.Kind != yaml.ScalarNode {
 		return errors.New("not a single value")
 	}
+	if node.Tag == "!!null" { // else a file would be named "null" or "~"
+		node.Value = ""
+	}
 	return flags.Set(flag.Name, node.Value)
 }
 

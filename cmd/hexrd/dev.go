@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -62,7 +63,7 @@ func runDev(cmd *cobra.Command, cfg dev.Config, fresh bool) error {
 	defer stop()
 	out := cmd.OutOrStdout()
 	cfg.Progress = out
-	if err := dev.CheckDir(cfg.Dir); err != nil {
+	if err := cmp.Or(cfg.Validate(), dev.CheckDir(cfg.Dir)); err != nil { // before anything is removed
 		return usageError(err)
 	}
 	if fresh {

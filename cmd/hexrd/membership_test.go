@@ -249,6 +249,7 @@ func TestConfigurationFile(t *testing.T) {
 		{"join: {a: b}\n", "", `"join": not a single value`},
 		{"join: here\n", "", `"here" is not host:port`},
 		{"join: [node1:7443, here]\n", "", `"here" is not host:port`},
+		{"data_dir: null\n", "", "--data-dir"},
 		{"a: 1\n---\nb: 2\n", "", "more than one document"},
 		{"log_level: loud\n", "", "use debug, info, warn or error"},
 	} {

@@ -92,8 +92,12 @@ func rotate(ctx context.Context, c *client.Client, o output, path string, opts c
 		"path": done.Path, "scope": done.Scope, "version": done.Version, "previous": done.Previous,
 		"previous_until": done.PreviousUntil, "resumed": done.Resumed,
 	}
-	return o.one(result, "%s: version %d is current in %s; version %d is kept until %s",
-		done.Path, done.Version, done.Scope, done.Previous, done.PreviousUntil.Format(time.RFC3339))
+	resumed := ""
+	if done.Resumed {
+		resumed = ". The value is not new: an interrupted rotation had staged it"
+	}
+	return o.one(result, "%s: version %d is current in %s; version %d is kept until %s%s",
+		done.Path, done.Version, done.Scope, done.Previous, done.PreviousUntil.Format(time.RFC3339), resumed)
 }
 
 // rotationText is a secret's schedule for people.

@@ -1,6 +1,9 @@
 package main
 
 import (
+	"errors"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -81,5 +84,24 @@ func TestFlagsThatUndoEachOther(t *testing.T) {
 		if code := run(t.Context(), strings.Fields(args), strings.NewReader(""), &said, &said); code != exitUsage || !strings.Contains(said.String(), want) {
 			t.Errorf("hexrd %s: exit code %d, %s", args, code, &said)
 		}
+	}
+}
+
+// TestDevChecksFirst: a wrong flag costs no data, and a directory such as /tmp is not closed to its other users.
+func TestDevChecksFirst(t *testing.T) {
+	t.Parallel()
+	used, shared := t.TempDir(), t.TempDir()
+	ca := filepath.Join(used, "ca")
+	if err := errors.Join(os.WriteFile(filepath.Join(used, "dev.lock"), nil, 0o600), os.Mkdir(ca, 0o700), os.Chmod(shared, os.ModeSticky|0o777)); err != nil {
+		t.Fatal(err)
+	}
+	for _, args := range [][]string{{"dev", "--dir", used, "--fresh", "--nodes", "10"}, {"dev", "--dir", shared}} {
+		var said strings.Builder
+		if code := run(t.Context(), args, strings.NewReader(""), &said, &said); code != exitUsage {
+			t.Errorf("hexrd %s: exit code %d, %s", args, code, &said)
+		}
+	}
+	if _, err := os.Stat(ca); err != nil {
+		t.Error(err)
 	}
 }

@@ -51,8 +51,11 @@ func (l Layout) wasUsed() bool {
 	return err == nil
 }
 
-// CheckDir refuses a directory in which a cluster would take somebody else's files for its own.
+// CheckDir refuses a directory in which a cluster would take somebody else's files for its own, or one such as /tmp.
 func CheckDir(dir string) error {
+	if info, err := os.Stat(dir); err == nil && info.Mode()&os.ModeSticky != 0 {
+		return fmt.Errorf("%s is for all users, and a dev cluster closes its directory to the others: use a new directory in it", dir)
+	}
 	l := Layout{dir}
 	if l.wasUsed() {
 		return nil
