@@ -10,6 +10,8 @@ from collections.abc import AsyncGenerator, AsyncIterator, Generator, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
+import anyio
+import anyio.to_thread
 import pytest
 
 from hexr import (
@@ -182,6 +184,22 @@ def test_agent_on_classes(agent: str) -> None:
     assert Agent(1).run() == (1, True, "sk-open")
     assert asyncio.run(Agent(1).arun()) is True
     assert _context.current() is None
+
+
+def test_a_known_agent_needs_no_thread(agent: str) -> None:
+    @hexr_agent(**declared(agent))
+    async def answer() -> int:
+        return 1
+
+    async def main() -> None:
+        await answer()
+        threads = anyio.to_thread.current_default_thread_limiter()
+        threads.total_tokens = 1
+        await threads.acquire_on_behalf_of("a slow request")
+        with anyio.fail_after(30):
+            assert await answer() == 1
+
+    asyncio.run(main())
 
 
 def test_a_mixin_that_is_an_agent_keeps_the_order_of_constructors(agent: str) -> None:

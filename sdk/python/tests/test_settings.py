@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any, Literal
 
 import pytest
-from pydantic import AliasChoices, AliasPath, Field, SecretBytes, SecretStr, ValidationError
+from pydantic import AliasChoices, AliasPath, Field, Json, SecretBytes, SecretStr, ValidationError
 from pydantic_settings import BaseSettings
 
 from hexr import BatchError, UnavailableError, VaultClient
@@ -49,6 +49,18 @@ def test_errors_show_no_value(vault: VaultClient) -> None:
     with pytest.raises(ValidationError, match=r"(?s)port.*host") as raised:
         Incomplete()
     assert "sk-" not in str(raised.value) + str(raised.value.errors())
+
+
+def test_errors_show_no_parsed_value(vault: VaultClient) -> None:
+    """With the setting that docs/python.md asks for."""
+
+    class Parsed(FromVault, hide_input_in_errors=True):
+        db: Json[dict[str, int]] = Field(json_schema_extra={"hexr": "db"})
+
+    vault.put_json("db", {"password": "hunter2"})
+    with pytest.raises(ValidationError, match="db") as raised:
+        Parsed()
+    assert "hunter2" not in str(raised.value) + raised.value.json(include_input=False)
 
 
 def test_the_json_of_an_error_shows_no_secret_str(vault: VaultClient) -> None:

@@ -44,6 +44,13 @@ def _check(agent: Agent) -> None:
         _identity.source().svid(_context.declare())
 
 
+def _check_waits(agent: Agent) -> bool:
+    from . import _identity
+
+    with _context.entered(agent):
+        return not _identity.source().ready(_context.declare())
+
+
 def _has_one_identity() -> bool:
     """Only then may a new thread count as the agent that runs. With several, it could be working for any of them."""
     from . import _identity
@@ -60,10 +67,11 @@ def _wrap(agent: Agent, function: Callable[..., Any], *, check: bool = True) -> 
         return call
 
     async def checked_async(call: Call) -> Call:
-        if check:
-            from . import _tasks  # it brings asyncio
+        if not check or not _check_waits(agent):  # the threads may all be busy: FastAPI shares them
+            return checked(call)
+        from . import _tasks  # it brings asyncio
 
-            await _tasks.in_thread(_check, agent)
+        await _tasks.in_thread(_check, agent)
         return call
 
     return wrap(function, checked, checked_async, functools.partial(_as, agent))

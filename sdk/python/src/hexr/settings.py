@@ -1,6 +1,6 @@
 """A source for pydantic-settings (extra ``settings``): fields that name a secret.
 
-class Settings(BaseSettings):
+class Settings(BaseSettings, hide_input_in_errors=True):
     api_key: SecretStr = Field(json_schema_extra={"hexr": "api-keys/openai"})
     region: str = "eu"
 
