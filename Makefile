@@ -37,20 +37,21 @@ demo: build ## Build, and show the main job on a three-node cluster
 	$(TOOLS)/hexrd dev tour
 
 .PHONY: test
-test: ## Run what every change has to pass: a quarter of an hour on two cores
+test: ## Run what every change has to pass: 14 minutes on two cores
 	$(MAKE) -j2 build $(VENV)/installed
 	$(MAKE) vet lint
 	$(GO) build -race ./... # compile first, so that no compiler slows down the tests' clusters
 	@df -Pk "$${TMPDIR:-/tmp}" | awk 'NR == 2 && $$4 < $(ROOM_GIB) * 2^20 { print "the tests need $(ROOM_GIB) GiB free in TMPDIR, or their nodes refuse puts: make room, as with go clean -cache"; exit 1 }'
-	$(GO) test -race -short -p 2 -parallel 6 -timeout 20m ./... # more tests than cores, since clusters mostly wait
+	GORACE=atexit_sleep_ms=0 $(GO) test -race -short -vet=off -p 3 -parallel 4 -timeout 20m ./... # more tests than cores, since clusters mostly wait
 	$(BOUND) $(TOOLS)/hexrd dev tour > $(TOOLS)/tour.log || { cat $(TOOLS)/tour.log; exit 1; }
-	$(MAKE) -j3 test-python fuzz-short jepsen-short SEED=11
+	$(MAKE) -j2 test-python jepsen-short SEED=11
 
 .PHONY: test-release
 test-release: ## Run the slower checks, after make test
 	$(MAKE) check-python
 	$(MAKE) wheels
 	$(MAKE) test-long
+	$(MAKE) fuzz-short
 	$(MAKE) fuzz-http EXAMPLES=20
 	$(MAKE) test-tlog
 	$(MAKE) test-ui
@@ -91,7 +92,7 @@ $(TOOLS)/cyclonedx-gomod: Makefile
 
 .PHONY: test-long
 test-long: ## Run in full the tests that make test shortens or skips
-	$(GO) test -p 1 -parallel 6 -timeout 30m $$(grep -rl --include='*_test.go' 'testing\.Short()' . | xargs -n1 dirname | sort -u)
+	$(GO) test -p 1 -parallel 6 -timeout 30m $$(grep -rlE --include='*_test.go' 'testing\.Short\(|testcluster\.Long\(' . | xargs -n1 dirname | sort -u)
 
 .PHONY: test-python
 test-python: build $(VENV)/installed ## Build the Python SDK's wheel, and test it from a clean virtual environment

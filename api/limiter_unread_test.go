@@ -69,6 +69,7 @@ func TestUnreadAnswers(t *testing.T) {
 
 // TestReadAnswersDoNotCount: one connection carries more small calls than may be unread at a time.
 func TestReadAnswersDoNotCount(t *testing.T) {
+	testcluster.Long(t)
 	t.Parallel()
 	l := newLimited(t)
 	l.set("rate_burst", "10000")

@@ -25,9 +25,7 @@ import (
 // TestEveryNodeIsReplaced: a client that was given one address goes on after all nodes that there were
 // have been replaced.
 func TestEveryNodeIsReplaced(t *testing.T) {
-	if testing.Short() {
-		t.Skip("adds and removes three nodes")
-	}
+	testcluster.Long(t)
 	t.Parallel()
 	nodes := testcluster.Start(t, 3)
 	bot := nodes.Dial("/agent/acme/bot/main", client.Config{Addrs: nodes.Addresses("n1"), Timeout: time.Minute, Retries: 1000})

@@ -18,6 +18,7 @@ import (
 // TestArchiveAndRetention is the life of an audit row: an auditor archives it, all nodes remove it a week later, and
 // a stranger with the archive and the log's public key still checks it.
 func TestArchiveAndRetention(t *testing.T) {
+	testcluster.Long(t)
 	t.Parallel()
 	const ben, ann = "/hexr/auditor/ben", "/hexr/operator/ann"
 	dir := t.TempDir()

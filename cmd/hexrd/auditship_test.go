@@ -14,6 +14,7 @@ import (
 
 // TestKilledShipperMissesNothing kills the shipper again and again while agents work. In the end its file has every row.
 func TestKilledShipperMissesNothing(t *testing.T) {
+	testcluster.Long(t)
 	t.Parallel()
 	d := newDrill(t, startCluster(t))
 	w, err := d.Serve(t.Context(), "/hexr/auditor/ben")

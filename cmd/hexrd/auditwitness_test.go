@@ -16,6 +16,7 @@ import (
 // TestKilledWitnessing kills `hexrd audit witness` several times, once after a witness has signed but before its answer
 // arrives. Each new process must carry on. Then a third party checks a proof and an archive with the witness's key.
 func TestKilledWitnessing(t *testing.T) {
+	testcluster.Long(t)
 	t.Parallel()
 	const ben, ann = "/hexr/auditor/ben", "/hexr/operator/ann"
 	d := newDrill(t, startCluster(t))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hexrdev/hexrd/internal/bench"
 	"github.com/hexrdev/hexrd/internal/dev"
+	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
 const benchAuditor = "/hexr/auditor/bench"
@@ -15,6 +16,7 @@ const benchAuditor = "/hexr/auditor/bench"
 // TestBench checks that `hexrd bench` measures each workload on real processes, and reports the nodes' resources. It
 // does not check speed.
 func TestBench(t *testing.T) {
+	testcluster.Long(t)
 	t.Parallel()
 	s := newScript(t, startCluster(t).Dir)
 	s.run(operator, 0, "settings", "set", "rate_burst", "1000000") // so that no machine is fast enough to be throttled

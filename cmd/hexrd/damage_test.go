@@ -21,6 +21,7 @@ import (
 // put, or it ends, and says which part is damaged and how to come back. It never
 // answers anything else, and never panics.
 func TestFlippedBits(t *testing.T) {
+	testcluster.Long(t)
 	t.Parallel()
 	flippedBits(t, count(t, 16))
 }

@@ -24,6 +24,7 @@ import (
 // written to: first a follower's, then all. A node without room ends by itself and
 // says why; nothing acknowledged is lost; with room it starts again.
 func TestFullDisk(t *testing.T) {
+	testcluster.Long(t)
 	t.Parallel()
 	fullDisk(t)
 }

@@ -109,6 +109,7 @@ func (d disks) waits(id, why string) {
 // empty, or belongs to another node. The others go on. If a majority is rolled back, the one node that knows better
 // keeps them out.
 func TestDisksOfAnotherTime(t *testing.T) {
+	testcluster.Long(t)
 	t.Parallel()
 	c := startCluster(t)
 	dir := c.Dir

@@ -32,6 +32,7 @@ func after(t *testing.T, begin time.Time, what string, ok func() bool) {
 // TestNodesAreCutOff checks that a node stops taking part when its CA leaves the others' bundle, when its SVID expires,
 // and when it is removed. In the first two cases it comes back by itself once the cause is gone.
 func TestNodesAreCutOff(t *testing.T) {
+	testcluster.Long(t)
 	t.Parallel()
 	first, second := testcluster.NewAuthority(t), testcluster.NewAuthority(t)
 	b := newByHand(t, []*testcluster.Authority{first, second}, func(n *handNode) {
@@ -182,6 +183,7 @@ func (r *readers) count(which func(answer) bool) (n int) {
 // TestAccessesOfAPausedNode checks that reads which waited in a paused node are refused when it resumes, if the
 // caller's SVID has expired or the caller was blocked meanwhile.
 func TestAccessesOfAPausedNode(t *testing.T) {
+	testcluster.Long(t)
 	t.Parallel()
 	const waiting = 16
 	ca := testcluster.NewAuthority(t)
@@ -263,6 +265,7 @@ func TestAccessesOfAPausedNode(t *testing.T) {
 // TestRenewalUnderLoad checks that nodes answer every read while their SVIDs are renewed, although each connection ends
 // when its SVID expires.
 func TestRenewalUnderLoad(t *testing.T) {
+	testcluster.Long(t)
 	t.Parallel()
 	ca := testcluster.NewAuthority(t)
 	b := newByHand(t, []*testcluster.Authority{ca}, func(n *handNode) {

@@ -66,6 +66,7 @@ func (f faultyNodes) fault(variable string) {
 // of an apply and of a start, and comes back by a plain start with all that was
 // acknowledged.
 func TestCrashPoints(t *testing.T) {
+	testcluster.Long(t)
 	t.Parallel()
 	for name, points := range map[string][]string{
 		"install": {"snapshot.written", "snapshot.renamed", "restore.copied", "restore.moved", "restore.removed", "restore.loaded", "restore.restored"},
@@ -127,6 +128,7 @@ func crashAt(t *testing.T, points []string) {
 // ahead and behind. Calls go on, another node leads, and time in the log does not
 // jump.
 func TestClockJumpsWhileLeading(t *testing.T) {
+	testcluster.Long(t)
 	t.Parallel()
 	clocks := t.TempDir()
 	c, d := startFaulty(t, "HEXRD_FAULT_CLOCK="+filepath.Join(clocks, "all"))
@@ -200,6 +202,7 @@ func (f faultyNodes) dieJoining(id, point string) {
 // TestCrashWhileJoining: a node that was admitted dies before it knows of any
 // configuration, and comes back by a plain start: it knows who admitted it.
 func TestCrashWhileJoining(t *testing.T) {
+	testcluster.Long(t)
 	t.Parallel()
 	for _, point := range []string{"start.raft", "snapshot.written"} { // before it enters, and after
 		t.Run(point, func(t *testing.T) {
@@ -236,6 +239,7 @@ func TestCrashWhileJoining(t *testing.T) {
 // TestCrashWhileCatchingUp: a node that joins goes through the configurations that
 // are in the log. It dies at one whose members are all gone by now, and comes back.
 func TestCrashWhileCatchingUp(t *testing.T) {
+	testcluster.Long(t)
 	t.Parallel()
 	c, d := startFaulty(t, "")
 	old := c.Addresses()

@@ -199,9 +199,7 @@ var told = []string{"reads", "denials", "big batches", "large puts", "carried ca
 // TestFloods floods a node in every way from one caller. The node's goroutines, files and memory must stay bounded, the
 // caller must be refused, and neither the neighbour's calls nor raft's heartbeats may fail.
 func TestFloods(t *testing.T) {
-	if testing.Short() {
-		t.Skip("fifteen floods take their time")
-	}
+	testcluster.Long(t)
 	f := newFlooded(t)
 	before := f.metrics()
 	for kind := range floods {

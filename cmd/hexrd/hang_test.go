@@ -49,6 +49,7 @@ func shell(t *testing.T, name string, args ...string) {
 // TestHangingDisk freezes the leader's disk (hashicorp/raft#503). Another node must take over, and the old leader must
 // say why it ends. Once the disk works again, a plain start must bring it back.
 func TestHangingDisk(t *testing.T) {
+	testcluster.Long(t)
 	t.Parallel()
 	dir := t.TempDir()
 	data := filepath.Join(dir, "nodes", "n1", "data")

@@ -88,6 +88,7 @@ func releasesTo(t *testing.T, op *client.Client, node, key string) int {
 // TestRotationWithAFollowerAway rotates the value and storage keys under load while a follower is down. If it catches
 // up from the log, it gets the keys from a member. If it needs a snapshot, the keys come with that.
 func TestRotationWithAFollowerAway(t *testing.T) {
+	testcluster.Long(t)
 	t.Parallel()
 	for _, c := range []struct {
 		name     string
@@ -206,6 +207,7 @@ func checkValues(t *testing.T, c *testcluster.Processes, l *load, node string) {
 // TestRotationsAmongKills rotates both kinds, again and again, while nodes are
 // killed and started: in the middle of rotations, of rewraps, of sealing anew.
 func TestRotationsAmongKills(t *testing.T) {
+	testcluster.Long(t)
 	t.Parallel()
 	c := startCluster(t, "--snapshot-entries", "50", "--trailing-entries", "20", "--snapshot-interval", "200ms")
 	dir := c.Dir

@@ -124,6 +124,7 @@ func TestMembership(t *testing.T) {
 // TestAddressChange starts a member's directory at another address: it keeps its
 // ID, announces the address, and votes on.
 func TestAddressChange(t *testing.T) {
+	testcluster.Long(t)
 	t.Parallel()
 	c := startCluster(t)
 	dir := c.Dir

@@ -14,6 +14,7 @@ import (
 // TestAllNodesHaveMoved starts all three directories at new addresses. The nodes find each other by
 // those of --join, and elect a leader.
 func TestAllNodesHaveMoved(t *testing.T) {
+	testcluster.Long(t)
 	t.Parallel()
 	c := startCluster(t)
 	if _, err := c.Client("acme/bot").Put(t.Context(), "k", []byte("v"), client.PutOptions{}); err != nil {

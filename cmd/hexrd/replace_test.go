@@ -18,6 +18,7 @@ import (
 // quorum might need that one. Then the old machine hangs, with open connections and a valid SVID, and the same token works. The old
 // one ends when it wakes up, and never comes back in. The new one starts again, whatever the others knew of the old disk.
 func TestReplacedNode(t *testing.T) {
+	testcluster.Long(t)
 	t.Parallel()
 	c := startCluster(t)
 	ctx, op, agent := t.Context(), c.Client("/hexr/operator/ann"), c.Client("acme/bot", memberAddress(t, c, "n1"), memberAddress(t, c, "n3"))
@@ -94,6 +95,7 @@ func TestReplacedNode(t *testing.T) {
 // TestCrashAfterAReplacement: all machines crash soon after n2 got a new disk, and n1 stays down.
 // n3 must remember the new disk without a leader, or the two can't elect one.
 func TestCrashAfterAReplacement(t *testing.T) {
+	testcluster.Long(t)
 	t.Parallel()
 	c := startCluster(t)
 	ctx, op := t.Context(), c.Client("/hexr/operator/ann")

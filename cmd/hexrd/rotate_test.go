@@ -24,6 +24,7 @@ import (
 // same value for the same version; in the end exactly one version is current and
 // none is pending.
 func TestRotationUnderKills(t *testing.T) {
+	testcluster.Long(t)
 	t.Parallel()
 	c := startCluster(t)
 	w, err := c.Serve(t.Context(), "acme/bot")

@@ -167,6 +167,7 @@ func TestKillsLoseNothing(t *testing.T) {
 // TestKillsLoseNothingAmongSnapshots does the same with frequent snapshots and a very short log, so that a restarted
 // node needs a snapshot.
 func TestKillsLoseNothingAmongSnapshots(t *testing.T) {
+	testcluster.Long(t)
 	t.Parallel()
 	killsLoseNothing(t, count(t, 500), "--snapshot-entries", "20", "--trailing-entries", "3", "--snapshot-interval", "100ms")
 }

@@ -200,6 +200,7 @@ func TestRecoveryEndsAStolenUnsealer(t *testing.T) {
 
 // TestReplacedRecoveryKeyStaysReplaced: a node that crashes soon after the change does not go back to the old shares.
 func TestReplacedRecoveryKeyStaysReplaced(t *testing.T) {
+	testcluster.Long(t)
 	t.Parallel()
 	c := startCluster(t)
 	admin := func(args ...string) string {

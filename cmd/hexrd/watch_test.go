@@ -62,6 +62,7 @@ func (s *seen) count(path string) int {
 // TestWatchThroughKills: agents write while nodes are killed and started again;
 // watches that began at each of the nodes show every version once, in order.
 func TestWatchThroughKills(t *testing.T) {
+	testcluster.Long(t)
 	t.Parallel()
 	for name, nodeArgs := range map[string][]string{
 		"log": nil, "snapshots": {"--snapshot-entries", "20", "--trailing-entries", "3", "--snapshot-interval", "100ms"},
@@ -135,6 +136,7 @@ func watchThroughKills(t *testing.T, puts int, nodeArgs ...string) {
 // holders of the old one, at every node, have its event. The target is a second, or on a
 // slow machine as long as the rotation takes.
 func TestWatchIsPrompt(t *testing.T) {
+	testcluster.Long(t)
 	t.Parallel()
 	c := startCluster(t)
 	var watches []*seen

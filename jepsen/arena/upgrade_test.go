@@ -7,11 +7,14 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
 // TestUpgrade checks that nodes begin with the old binary, here a script that counts its starts. An upgraded node uses
 // the new binary, and so does one that joins after that.
 func TestUpgrade(t *testing.T) {
+	testcluster.Long(t)
 	dir := t.TempDir()
 	program, old, started := filepath.Join(dir, "hexrd"), filepath.Join(dir, "old"), filepath.Join(dir, "started")
 	if err := Build(t.Context(), program, ""); err != nil {

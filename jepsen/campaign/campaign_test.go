@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hexrdev/hexrd/internal/testcluster"
 	"github.com/hexrdev/hexrd/jepsen/arena"
 	"github.com/hexrdev/hexrd/jepsen/lazyfs"
 )
@@ -67,6 +68,7 @@ func TestReplayCommand(t *testing.T) {
 // TestRunOnLoopback does a whole run without namespaces. It must name the faults that it leaves out, find nothing, and
 // write a report.
 func TestRunOnLoopback(t *testing.T) {
+	testcluster.Long(t)
 	program := filepath.Join(t.TempDir(), "hexrd")
 	if err := arena.Build(t.Context(), program, ""); err != nil {
 		t.Fatal(err)

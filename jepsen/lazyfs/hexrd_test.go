@@ -242,6 +242,7 @@ func TestPowerCutsLoseNothing(t *testing.T) {
 // TestRestartAfterFailedSyncs: a node ends because a sync fails. When it starts again, it reads data that is only in
 // the kernel's cache. Nothing may be missing after a later power cut.
 func TestRestartAfterFailedSyncs(t *testing.T) {
+	testcluster.Long(t)
 	t.Parallel()
 	r := startRig(t, 1)
 	must := func(err error) {
@@ -265,6 +266,7 @@ func TestRestartAfterFailedSyncs(t *testing.T) {
 // TestSickDisks gives one node's disk each fault in turn: failing calls, no space, a hidden quota, slowness. The others
 // must go on. Once the disk is well, a plain start must bring the node back, even after a power cut.
 func TestSickDisks(t *testing.T) {
+	testcluster.Long(t)
 	t.Parallel()
 	rounds, seed := setting(t, "HEXRD_ROUNDS", 1), setting(t, "HEXRD_SEED", int(time.Now().UnixNano()%1e9))
 	ills := map[string]lazyfs.Faults{
