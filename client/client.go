@@ -137,7 +137,7 @@ func call[R any](ctx context.Context, c *Client, do func(context.Context, grpc.C
 		case reasonUnreachable:
 			err = cmp.Or(noLeader, err)
 		}
-		if !retriable(err) || c.closed.Load() || ctx.Err() != nil || try >= c.cfg.Retries || c.lostQuorum(err, begin, nodesTried) {
+		if !retriable(err) || c.closed.Load() || ctx.Err() != nil || try >= c.cfg.callRetries || c.lostQuorum(err, begin, nodesTried) {
 			return resp, err
 		}
 		// A node that lost its leader during the call soon knows the new one, while the next node

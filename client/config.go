@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"net"
 	"os"
 	"strings"
@@ -47,11 +48,12 @@ type Config struct {
 	Timeout time.Duration
 	// AttemptTimeout bounds one try at one node; 0: 5 s.
 	AttemptTimeout time.Duration
-	// Retries bounds how often a call is tried again; 0: 20 times, or for as long as a given Timeout.
+	// Retries bounds how often a call or a stream is tried again; 0: 20, but a Timeout that is set bounds a call alone.
 	Retries int
 
-	quorumWait time.Duration
-	resolver   *net.Resolver // nil: the system's
+	quorumWait  time.Duration
+	callRetries int           // Retries of a call that is no stream
+	resolver    *net.Resolver // nil: the system's
 }
 
 // quorumWait is how long a call is retried while no node knows a leader, or no node can be reached. It allows two tries in the
@@ -119,11 +121,10 @@ func (c Config) socket() string { return cmp.Or(c.Socket, os.Getenv(SocketEnv)) 
 func (c Config) trustDomain() string { return cmp.Or(c.TrustDomain, os.Getenv(TrustDomainEnv)) }
 
 func (c Config) withDefaults() Config {
-	c.quorumWait = c.Timeout
-	c.Retries = cmp.Or(c.Retries, 20+int(c.Timeout/(maxPause/2))) // the shortest pauses must not use them up before Timeout
+	c.quorumWait, c.callRetries = c.Timeout, cmp.Or(c.Retries, math.MaxInt)
+	c.AttemptTimeout, c.Retries = cmp.Or(c.AttemptTimeout, 5*time.Second), cmp.Or(c.Retries, 20)
 	if c.Timeout == 0 {
-		c.Timeout, c.quorumWait = 15*time.Second, quorumWait
+		c.Timeout, c.quorumWait, c.callRetries = 15*time.Second, quorumWait, c.Retries
 	}
-	c.AttemptTimeout = cmp.Or(c.AttemptTimeout, 5*time.Second)
 	return c
 }

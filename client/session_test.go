@@ -197,7 +197,7 @@ func TestSessionUnreachable(t *testing.T) {
 		}
 	}}
 	c := s.client(t)
-	c.cfg.Retries = 1
+	c.cfg.callRetries = 1
 	n := c.members.node()
 	dial, dials := n.dial, 0
 	n.dial = func(ctx context.Context) (net.Conn, error) {

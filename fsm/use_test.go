@@ -62,6 +62,7 @@ func TestUseIsForItsTargets(t *testing.T) {
 		{"POST", "api.own.io", 443, "/v1/%5c..%5cx", -1},
 		{"POST", "api.own.io", 443, "/v1/..%3fx", -1},
 		{"POST", "api.own.io", 443, "/v1/..%23", -1},
+		{"POST", "api.own.io", 443, "/v1/..%EF%BC%9Fx", -1},
 		{"POST", "api.own.io", 443, "/v1/%00", -1},
 		{"POST", "api.own.io", 443, "/v1/%ff", -1},
 		{"POST", "api.own.io", 443, "/v1/%zz", -1},

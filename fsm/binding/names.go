@@ -39,11 +39,12 @@ func isPrefix(s string) bool {
 	return s == "" || isPath(s) && !strings.HasSuffix(s, "/") && unambiguous(s)
 }
 
-// lookalikes replaces what Unicode's NFKC turns into a dot, a percent sign, or the end of a segment. They are listed, since Go's
+// lookalikes replaces what Unicode's NFKC turns into a dot, a percent sign, or the end of a segment or path. They are listed, since Go's
 // tables change between versions. A full-width semicolon is common in titles, so it only ends a segment and is not refused.
 var lookalikes = strings.NewReplacer(
 	"\u2024", ".", "\u2025", ".", "\u2026", ".", "\ufe19", ".", "\ufe30", ".", "\ufe52", ".", "\uff0e", ".",
 	"\ufe6a", "%", "\uff05", "%",
+	"\ufe16", "?", "\ufe56", "?", "\uff1f", "?", "\u2047", "?", "\u2048", "?", "\ufe5f", "#", "\uff03", "#",
 	"\uff0f", "/", "\uff3c", "/", "\ufe68", "/", "\u037e", "/", "\ufe14", "/", "\ufe54", "/", "\uff1b", "/",
 )
 

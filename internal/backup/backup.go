@@ -22,7 +22,7 @@ type Stored struct {
 }
 
 // Create stores a backup of the cluster, and tells the cluster so. If name is empty, the backup is named after the cluster and the
-// time. Create refuses to replace a file, which may be the only backup from before an upgrade.
+// time. Create refuses to replace a file that the folder lists, which may be the only backup from before an upgrade.
 func Create(ctx context.Context, c *client.Client, f *bucket.Folder, name string) (Stored, error) {
 	if name != "" && f.Has(ctx, name) {
 		return Stored{}, fmt.Errorf("%s exists: use another name, or a folder, in which each backup gets a name of its own", name)

@@ -90,7 +90,7 @@ func (f *Files) Keep(ctx context.Context, c *client.Client, log io.Writer) error
 		switch {
 		case ctx.Err() != nil:
 			return nil
-		case !f.written() && !errors.Is(err, client.ErrUnavailable):
+		case !f.written() && !errors.Is(err, client.ErrUnavailable) && !errors.Is(err, context.DeadlineExceeded):
 			return err
 		}
 		_, _ = fmt.Fprintln(f.log, "hexrd: the files stay as they are for now:", err)
