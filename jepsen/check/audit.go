@@ -98,7 +98,7 @@ func mostRows(o *history.Op) int {
 		return 1
 	case !o.Once():
 		return 1 << 20 // one for each try that was answered, or whose answer was lost
-	case o.End-o.Start >= late:
+	case o.End-o.Start >= late, o.Outcome == history.Unknown: // a paused node goes on after its client has given up
 		return lateTries
 	}
 	return 1

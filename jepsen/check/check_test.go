@@ -156,6 +156,10 @@ func TestDuplicateRow(t *testing.T) {
 	s.row(&s.e.Ops[3])
 	s.e.Ops[3].End += 4 * time.Second // a late answer is decided anew
 	clean(t, Audit(&s.e))
+	s = some()
+	s.row(&s.e.Ops[3])
+	s.e.Ops[3].Outcome = history.Unknown // also after the client has given up
+	clean(t, Audit(&s.e))
 }
 
 func TestRowOfNobody(t *testing.T) {
