@@ -65,7 +65,7 @@ var reasonRefusals = map[fsmpb.Reason]*refusal.Error{
 	fsmpb.Reason_REASON_PROVISIONED: errDenied.With("only a provisioner changes this secret, since a provisioner put it or its path is brokered: see `hexrd describe`. " +
 		"In a dev cluster, replace it with `hexrd run --import`, or be one: " + asProvisioner),
 	fsmpb.Reason_REASON_UNSENDABLE: invalid("value: brokers send this secret in a header, so it has 8 bytes to 8 KiB of ASCII in one line, " +
-		"with no space at either end: is it only a placeholder of `hexrd run`, too short, or does it have curly quotes or a line break? " +
+		"with no space at either end: is it only a placeholder of `hexrd run`, too short, or does it have a stray space, curly quotes or a line break? " +
 		"If it is the real key, `hexrd put --broker none` lets agents read it instead"),
 	fsmpb.Reason_REASON_DELETED: errNotFound.With("this secret is deleted: undelete it, or put it again. Until it is destroyed, it hides those of broader scopes"),
 	fsmpb.Reason_REASON_CURRENT_GONE: errNotFound.With("the current version was destroyed or has expired: put the secret again. " +

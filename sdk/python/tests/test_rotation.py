@@ -70,6 +70,8 @@ def test_rotate(vault: VaultClient) -> None:
     assert functions.rotate("K", generators.raw_key(16), grace=0).version == 3
     with pytest.raises(InvalidRequestError):
         vault.rotate("K", lambda: 1, lease=1)  # type: ignore[arg-type, return-value]
+    with pytest.raises(InvalidRequestError, match="`put`"):
+        vault.rotate("K", "a value")  # type: ignore[arg-type]
     with pytest.raises(NotFoundError):
         vault.rotate("none", generators.key())
 

@@ -9,7 +9,15 @@ from .. import _tasks
 from .._retry import transient
 from .._rotation import CLEAN, AsyncGenerate, AsyncVerify, NotDue, Plan, Rotated, generated, unless_false, verify_failure
 from .._secret import Secret
-from ..errors import AccessDeniedError, HexrError, NotFoundError, RotatingError, VerifyError, VersionConflictError
+from ..errors import (
+    AccessDeniedError,
+    HexrError,
+    InvalidRequestError,
+    NotFoundError,
+    RotatingError,
+    VerifyError,
+    VersionConflictError,
+)
 from .transport import AsyncTransport
 
 
@@ -18,6 +26,10 @@ async def rotate(
 ) -> Rotated:
     """A whole rotation; with ``overdue``, it raises NotDue if the secret is no longer overdue once the lease is held.
     It finishes an interrupted rotation even then: the service may already have the staged value."""
+    if not callable(generate):
+        raise InvalidRequestError(
+            "generate is a function that makes the value: `put` stores one that you have", path=plan.path
+        )
     await transport.call(plan.begin())
     try:
         if overdue and not plan.resumed and not await transport.call(plan.overdue()):

@@ -10,7 +10,15 @@ from .. import _threads
 from .._retry import transient
 from .._rotation import CLEAN, Generate, Verify, NotDue, Plan, Rotated, generated, unless_false, verify_failure
 from .._secret import Secret
-from ..errors import AccessDeniedError, HexrError, NotFoundError, RotatingError, VerifyError, VersionConflictError
+from ..errors import (
+    AccessDeniedError,
+    HexrError,
+    InvalidRequestError,
+    NotFoundError,
+    RotatingError,
+    VerifyError,
+    VersionConflictError,
+)
 from .transport import Transport
 
 
@@ -19,6 +27,10 @@ def rotate(
 ) -> Rotated:
     """A whole rotation; with ``overdue``, it raises NotDue if the secret is no longer overdue once the lease is held.
     It finishes an interrupted rotation even then: the service may already have the staged value."""
+    if not callable(generate):
+        raise InvalidRequestError(
+            "generate is a function that makes the value: `put` stores one that you have", path=plan.path
+        )
     transport.call(plan.begin())
     try:
         if overdue and not plan.resumed and not transport.call(plan.overdue()):
