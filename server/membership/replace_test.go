@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cluster"
 	"github.com/hexrdev/hexrd/cluster/clusterpb"
@@ -126,6 +127,22 @@ func TestLostQuorum(t *testing.T) {
 	if s, err := agent.Get(t.Context(), "k"); err != nil || s.Text() != "v" {
 		t.Fatal(err)
 	}
+}
+
+// TestRecoveredAtANewAddress: a replacement looks for the old disk at the address that the log has. With a stale one, it
+// would take a healthy node for dead.
+func TestRecoveredAtANewAddress(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, 1)
+	c.Stop("n1")
+	c.Config("n1").Bind = testcluster.FreeAddress(t)
+	c.Recover("n1")
+	c.StartNode("n1")
+	auditor := c.Client("/hexr/auditor/ben")
+	testcluster.Until(t, "the log to have the new address", func() bool {
+		page, err := auditor.AuditPage(t.Context(), &hexrv1.QueryRequest{Operation: "member.announce"})
+		return err == nil && len(page.GetRows()) == 1
+	})
 }
 
 // TestRecoveryIsRefused: a recovery makes no second cluster, and none that its only disk is no member of.

@@ -129,14 +129,10 @@ func (s Service) Change(ctx context.Context, from string, req *clusterpb.ChangeR
 	}
 }
 
-// move logs the address that a member announces and gives it to raft, unless raft has it already.
+// move gives the address that a member announces to the log and to raft, where they lack it. After a recovery only raft has it.
 func (s Service) move(ctx context.Context, id, addr string) error {
 	if !s.Replica.Leads() {
 		return refusal.NotLeader(s.Replica.Leader())
-	}
-	holder := s.memberAt(addr)
-	if holder == id {
-		return nil
 	}
 	if s.Store.State().Member(id).GetAddress() != addr {
 		announce := &fsmpb.MemberAnnounce{Address: addr}
@@ -145,7 +141,10 @@ func (s Service) move(ctx context.Context, id, addr string) error {
 		}
 		s.Logger.Info("a member has announced a new address", "node", id)
 	}
-	if holder == "" {
+	switch s.memberAt(addr) {
+	case id:
+		return nil
+	case "":
 		return s.Replica.UpdateAddress(ctx, id, addr)
 	}
 	// Raft refuses two members at one address, so two that swap theirs would wait for each other. Until the other one
