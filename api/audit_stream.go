@@ -44,15 +44,10 @@ func (a *auditService) tail(ctx context.Context, req *hexrv1.TailRequest, send f
 	if req.Epoch != nil {
 		from = min(from, st.SharedRows(req.GetEpoch()))
 	}
-	// The client learns at once where it is, so that it can go on elsewhere if this node ends before
-	// there is a row.
-	if err := send(&hexrv1.TailResponse{Next: from, Epoch: epoch}); err != nil {
-		return err
-	}
 	store, c := a.replica.Store(), callOf(ctx)
 	wait := newStreamWait(a.replica, c, a.stopping)
 	defer wait.stop()
-	for {
+	for first := true; ; first = false {
 		added, changed := store.RowsAdded(), store.Changed()
 		page, err := a.readRows(ctx, audit.Query{
 			Caller: r.GetAuditGrant().GetCaller(), TrustDomain: a.replica.trustDomain, Tenant: r.GetAuditGrant().GetTenant(), From: from, Size: store.State().Size, Limit: tailPage, ScanMax: 64 * tailPage,
@@ -67,7 +62,8 @@ func (a *auditService) tail(ctx context.Context, req *hexrv1.TailRequest, send f
 		if page.Removed > from {
 			return errRowsRemoved
 		}
-		if from = max(from, page.Next); len(page.Rows) > 0 {
+		// The first page goes out even if it is empty, so that the client knows where to go on if this node ends.
+		if from = max(from, page.Next); first || len(page.Rows) > 0 {
 			rows, err := hexrv1.ShowRows(page.Rows, c.caller.Class == fsm.ClassAgent)
 			if err != nil {
 				return err

@@ -235,6 +235,25 @@ func TestCanaryLooksLikeAnySecret(t *testing.T) {
 	}
 }
 
+// TestBlockingCanaryLooksLikeAnySecret: once it is unblocked, the agent can't find out which read had blocked it.
+func TestBlockingCanaryLooksLikeAnySecret(t *testing.T) {
+	t.Parallel()
+	c := startNode(t)
+	agent := c.Client("/agent/acme/bot/main")
+	o := client.PutOptions{Scope: "spiffe://hexr.cloud/agent/acme/*", Canary: "block"}
+	if _, err := c.Client("/hexr/provisioner/acme/ci").Put(t.Context(), "trap", []byte("x"), o); err != nil {
+		t.Fatal(err)
+	}
+	_, _ = agent.Get(t.Context(), "trap")
+	if err := c.Operator.Unblock(t.Context(), "spiffe://hexr.cloud/agent/acme/bot/main"); err != nil {
+		t.Fatal(err)
+	}
+	page, err := c.Client("/agent/acme/bot/main").AuditPage(t.Context(), &hexrv1.QueryRequest{Path: "trap", Operation: "get"})
+	if err != nil || len(page.GetRows()) == 0 || page.GetRows()[0].GetDetail() != "" {
+		t.Errorf("the agent sees %v: %v", page.GetRows(), err)
+	}
+}
+
 // TestQueryWithFarDates: people write the year 9999 for "no end", and nanoseconds overflow long before that.
 func TestQueryWithFarDates(t *testing.T) {
 	t.Parallel()

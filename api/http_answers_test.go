@@ -50,6 +50,7 @@ func TestHTTP(t *testing.T) {
 		{"put bytes", agent, "PUT", "/v1/secrets/raw", `{"data":"//79"}`, 200, `"version":1`},
 		{"get bytes", agent, "GET", "/v1/secrets/raw", "", 200, `"data":"//79"`},
 		{"compare and set", agent, "PUT", "/v1/secrets/raw", `{"value":"x","expected_version":7}`, 409, "VERSION_CONFLICT"},
+		{"half a character", agent, "PUT", "/v1/secrets/raw", `{"value":"a\udc80b"}`, 400, "INVALID_ARGUMENT"},
 		{"both kinds of value", agent, "PUT", "/v1/secrets/raw", `{"value":"x","data":"eA=="}`, 400, "INVALID_ARGUMENT"},
 		{"unknown field", agent, "PUT", "/v1/secrets/raw", `{"value":"x","ttl":1}`, 400, "INVALID_ARGUMENT"},
 		{"field in other letters", agent, "PUT", "/v1/secrets/raw", `{"Value":"x"}`, 400, "INVALID_ARGUMENT"},
@@ -329,6 +330,7 @@ func TestHTTPStreams(t *testing.T) {
 		}
 		return out
 	}
+	lines("/v1/audit/tail?caller=agent/acme/silent", 0) // the status comes without a row
 	rows := lines("/v1/audit/tail?from=0", 2)
 	if rows[0]["operation"] != "cluster.bootstrap" || rows[1]["operation"] != "audit.tail" {
 		t.Errorf("tail: %v", rows)

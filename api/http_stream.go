@@ -46,13 +46,16 @@ func (t *httpTransport) serveStream(w http.ResponseWriter, r *http.Request, peer
 	}
 }
 
-// jsonLines writes one JSON object a line, and flushes each.
+// jsonLines writes one JSON object a line.
 type jsonLines struct{ w http.ResponseWriter }
 
-func (l *jsonLines) write(v any) error {
+// write sends some lines at once. Without any, the caller still gets the status.
+func (l *jsonLines) write(lines ...any) error {
 	l.w.Header().Set("Content-Type", "application/x-ndjson")
-	if err := json.NewEncoder(l.w).Encode(v); err != nil {
-		return err
+	for _, line := range lines {
+		if err := json.NewEncoder(l.w).Encode(line); err != nil {
+			return err
+		}
 	}
 	return http.NewResponseController(l.w).Flush()
 }
@@ -116,12 +119,11 @@ func watchEvents(s services, ctx context.Context, req proto.Message, out *eventS
 
 func tailLines(s services, ctx context.Context, req proto.Message, out *jsonLines) error {
 	return s.audit.tail(ctx, req.(*hexrv1.TailRequest), func(resp *hexrv1.TailResponse) error {
+		var rows []any
 		for _, row := range resp.GetRows() {
-			if err := out.write(hexrv1.ToJSON(row)); err != nil {
-				return err
-			}
+			rows = append(rows, hexrv1.ToJSON(row))
 		}
-		return nil
+		return out.write(rows...)
 	})
 }
 

@@ -23,10 +23,11 @@ const (
 	MaxDetail = 1024
 )
 
-// Phrases in the Detail of a put's row: for a canary, and for a version with a TTL.
+// Phrases in a row's Detail.
 const (
-	DetailCanary = "canary"
-	DetailEnds   = "destroyed after " // and the time
+	DetailCanary  = "canary"                    // of the put of one
+	DetailEnds    = "destroyed after "          // and the time, of a put with a TTL
+	DetailBlocked = "the caller is blocked now" // at the end, of the read of a canary
 )
 
 // Row is the record of one decided attempt. What is not a field here can't get

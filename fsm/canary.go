@@ -3,6 +3,7 @@ package fsm
 import (
 	"strings"
 
+	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
 
@@ -15,7 +16,7 @@ func (x *access) readCanary(v *fsmpb.VersionMeta) *fsmpb.Result {
 	x.st.CanaryReads++
 	// Where the list of blocks is full, the read is refused all the same.
 	if v.GetCanary() == fsmpb.Canary_CANARY_BLOCK && x.st.block(x.caller.ID, maxCanaryBlocks) {
-		x.detail = strings.TrimPrefix(x.detail+", the caller is blocked now", ", ")
+		x.detail = strings.TrimPrefix(x.detail+", "+audit.DetailBlocked, ", ")
 	}
 	return outcome(fsmpb.Outcome_OUTCOME_CANARY)
 }

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/hexrdev/hexrd/internal/refusal"
@@ -121,10 +122,14 @@ func (b *Body) SecretValue() []byte {
 		b.Fail(`give exactly one of "value" (text) and "data" (base64)`)
 		return nil
 	}
-	if b.Has("value") {
-		return []byte(b.Text("value"))
+	if !b.Has("value") {
+		return Of[[]byte](b, "data")
 	}
-	return Of[[]byte](b, "data")
+	text := b.Text("value")
+	if strings.ContainsRune(text, utf8.RuneError) { // the decoder puts it in place of half a surrogate pair
+		b.Fail(`value: it has a broken character, or U+FFFD: send such bytes as "data" (base64)`)
+	}
+	return []byte(text)
 }
 
 // End returns the first error, or one if there are fields that nobody read.

@@ -39,6 +39,7 @@ func ShowRows(encoded [][]byte, hideCanaries bool) ([]*AuditRow, error) {
 		}
 		if hideCanaries && rows[i].Outcome == audit.Canary.String() {
 			rows[i].Outcome, rows[i].Version = audit.Denied.String(), 0
+			rows[i].Detail = strings.TrimSuffix(strings.TrimSuffix(rows[i].Detail, audit.DetailBlocked), ", ")
 		}
 	}
 	return rows, nil
