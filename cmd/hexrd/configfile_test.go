@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -33,6 +34,14 @@ func TestOneFileForAllCommandsOfANode(t *testing.T) {
 	}
 	shares := write("shares", hexrd("share 5 of 5", "recovery", "create"))
 	hexrd(cfg.Unseal[0], "unseal", "list")
+	printed, err := os.ReadFile(shares)
+	if err != nil {
+		t.Fatal(err)
+	}
+	share := slices.MaxFunc(strings.Fields(string(printed)), func(a, b string) int { return len(a) - len(b) })
+	if out := hexrd("--shares takes files", "recovery", "open", "--shares", share); strings.Contains(out, share) {
+		t.Error("an error prints a share")
+	}
 	hexrd("only voter", "leave")
 	hexrd("this node runs", "recovery", "open", "--shares", shares)
 	u.Stop("n1")

@@ -84,7 +84,8 @@ func compareSurvivors(out io.Writer, dirs []string) error {
 			return err
 		}
 	}
-	_, err = fmt.Fprintf(out, "no log goes further than that of %s: recover that one, and let the others join anew\n", dirs[best])
+	_, err = fmt.Fprintf(out, "no log goes further than that of %s: recover that one, and let the others join anew.\n"+
+		"This can't tell a disk from before an earlier recovery or restore: leave those out\n", dirs[best])
 	return err
 }
 

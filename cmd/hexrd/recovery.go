@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
 	"net/http"
 	"os"
@@ -117,8 +118,11 @@ start it as usual.`,
 // readShares reads files of one or more shares each.
 func readShares(files []string) ([]seal.Share, error) {
 	var shares []seal.Share
-	for _, name := range files {
+	for i, name := range files {
 		text, err := readShareFile(name)
+		if errors.Is(err, fs.ErrNotExist) { // the name may be a share itself, so the error leaves it out
+			return nil, fmt.Errorf("--shares takes files, or - for standard input, and its file number %d does not exist", i+1)
+		}
 		if err != nil {
 			return nil, err
 		}

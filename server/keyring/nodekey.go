@@ -238,7 +238,7 @@ func openWithShares(ctx context.Context, file seal.SealedNodeKey, shares []seal.
 	}
 	i := slices.IndexFunc(file.Keys, func(k seal.WrappedKey) bool { return k.Wrapper == unseal.Recovery(public) })
 	if i < 0 {
-		return nil, seal.WrappedKey{}, errors.New("the shares are of another recovery key: it is another cluster's, or `hexrd recovery create` has replaced the key")
+		return nil, seal.WrappedKey{}, errors.New("the shares are of another recovery key: it is another cluster's, or `hexrd recovery create` has replaced the key, or a restore has brought back the key of the backup's time")
 	}
 	key, err := file.Unwrap(ctx, opened, file.Keys[i])
 	if err != nil {
