@@ -235,7 +235,7 @@ func TestCanaryLooksLikeAnySecret(t *testing.T) {
 	}
 }
 
-// TestBlockingCanaryLooksLikeAnySecret: once it is unblocked, the agent can't find out which read had blocked it.
+// TestBlockingCanaryLooksLikeAnySecret: once it is unblocked, the agent finds no word of the block in that read's row.
 func TestBlockingCanaryLooksLikeAnySecret(t *testing.T) {
 	t.Parallel()
 	c := startNode(t)

@@ -51,6 +51,7 @@ func TestHTTP(t *testing.T) {
 		{"get bytes", agent, "GET", "/v1/secrets/raw", "", 200, `"data":"//79"`},
 		{"compare and set", agent, "PUT", "/v1/secrets/raw", `{"value":"x","expected_version":7}`, 409, "VERSION_CONFLICT"},
 		{"half a character", agent, "PUT", "/v1/secrets/raw", `{"value":"a\udc80b"}`, 400, "INVALID_ARGUMENT"},
+		{"a whole replacement character", agent, "PUT", "/v1/secrets/odd", `{"value":"a\ufffd\ud83d\ude00"}`, 200, `"version":1`},
 		{"both kinds of value", agent, "PUT", "/v1/secrets/raw", `{"value":"x","data":"eA=="}`, 400, "INVALID_ARGUMENT"},
 		{"unknown field", agent, "PUT", "/v1/secrets/raw", `{"value":"x","ttl":1}`, 400, "INVALID_ARGUMENT"},
 		{"field in other letters", agent, "PUT", "/v1/secrets/raw", `{"Value":"x"}`, 400, "INVALID_ARGUMENT"},
@@ -305,7 +306,7 @@ func TestHTTPStreams(t *testing.T) {
 	auditor := node.HTTP("/hexr/auditor/ben")
 	lines := func(path string, n int) []map[string]any {
 		t.Helper()
-		ctx, cancel := context.WithCancel(t.Context())
+		ctx, cancel := context.WithTimeout(t.Context(), patience)
 		defer cancel()
 		req, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+node.Addr()+path, nil)
 		if err != nil {

@@ -48,7 +48,8 @@ type Config struct {
 	Timeout time.Duration
 	// AttemptTimeout bounds one try at one node; 0: 5 s.
 	AttemptTimeout time.Duration
-	// Retries bounds how often a call or a stream is tried again; 0: 20, but a Timeout that is set bounds a call alone.
+	// Retries bounds how often a call, a stream or a throttled step of a rotation is tried again; 0: 20. If only Timeout
+	// is set, a call is tried until then.
 	Retries int
 
 	quorumWait  time.Duration

@@ -6,7 +6,9 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/cloudflare/circl/group"
 	"github.com/cloudflare/circl/secretsharing"
@@ -38,8 +40,14 @@ func (s Share) value() []byte        { return s[2+keyIDSize : shareSize-shareSum
 func (s Share) sum() (sum [4]byte)   { h := sha256.Sum256(s[:shareSize-shareSum]); return [4]byte(h[:]) }
 func (s Share) isWhole() bool        { return s.sum() == [4]byte(s[shareSize-shareSum:]) }
 
-// MentionsShare reports whether a text holds the beginning of a share, even a mistyped one.
-func MentionsShare(text string) bool { return strings.Contains(text, sharePrefix) }
+// MentionsShare reports whether a text holds the beginning of a share, even a mistyped one, or a share without that beginning.
+func MentionsShare(text string) bool {
+	words := strings.FieldsFunc(text, func(r rune) bool { return unicode.IsSpace(r) || r == ',' || r == '=' })
+	return strings.Contains(text, sharePrefix) || slices.ContainsFunc(words, func(word string) bool {
+		_, err := ParseShares(sharePrefix + word)
+		return err == nil
+	})
+}
 
 // ParseShares finds the shares in a text: each is a line of its own, and other lines are
 // ignored. Shares may also follow each other without a line break, as when cat joins files that lack one.

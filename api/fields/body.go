@@ -8,8 +8,10 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"strings"
 	"unicode/utf8"
+
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/hexrdev/hexrd/internal/refusal"
 )
@@ -89,6 +91,8 @@ func Of[T any](b *Body, name string) (v T) {
 	delete(b.fields, name)
 	if err := json.Unmarshal(raw, &v); err != nil || bytes.Equal(raw, []byte("null")) {
 		b.Fail(name + ": it has the wrong type")
+	} else if raw[0] == '"' && bytes.Contains(raw, []byte(`\u`)) && protojson.Unmarshal(raw, &wrapperspb.StringValue{}) != nil {
+		b.Fail(name + ": it has half a surrogate pair") // encoding/json would put U+FFFD in its place
 	}
 	return v
 }
@@ -122,14 +126,10 @@ func (b *Body) SecretValue() []byte {
 		b.Fail(`give exactly one of "value" (text) and "data" (base64)`)
 		return nil
 	}
-	if !b.Has("value") {
-		return Of[[]byte](b, "data")
+	if b.Has("value") {
+		return []byte(b.Text("value"))
 	}
-	text := b.Text("value")
-	if strings.ContainsRune(text, utf8.RuneError) { // the decoder puts it in place of half a surrogate pair
-		b.Fail(`value: it has a broken character, or U+FFFD: send such bytes as "data" (base64)`)
-	}
-	return []byte(text)
+	return Of[[]byte](b, "data")
 }
 
 // End returns the first error, or one if there are fields that nobody read.

@@ -39,7 +39,7 @@ func TestOneFileForAllCommandsOfANode(t *testing.T) {
 		t.Fatal(err)
 	}
 	share := slices.MaxFunc(strings.Fields(string(printed)), func(a, b string) int { return len(a) - len(b) })
-	if out := hexrd("--shares takes files", "recovery", "open", "--shares", share); strings.Contains(out, share) {
+	if out := hexrd("a recovery share", "recovery", "open", "--shares", share); strings.Contains(out, share) {
 		t.Error("an error prints a share")
 	}
 	hexrd("only voter", "leave")

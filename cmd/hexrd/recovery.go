@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"log/slog"
 	"net/http"
 	"os"
@@ -118,11 +117,8 @@ start it as usual.`,
 // readShares reads files of one or more shares each.
 func readShares(files []string) ([]seal.Share, error) {
 	var shares []seal.Share
-	for i, name := range files {
+	for _, name := range files {
 		text, err := readShareFile(name)
-		if errors.Is(err, fs.ErrNotExist) { // the name may be a share itself, so the error leaves it out
-			return nil, fmt.Errorf("--shares takes files, or - for standard input, and its file number %d does not exist", i+1)
-		}
 		if err != nil {
 			return nil, err
 		}

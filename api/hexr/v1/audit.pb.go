@@ -412,7 +412,7 @@ func (x *TailRequest) GetEpoch() string {
 
 type TailResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Rows          []*AuditRow            `protobuf:"bytes,1,rep,name=rows,proto3" json:"rows,omitempty"`   // empty in the first answer
+	Rows          []*AuditRow            `protobuf:"bytes,1,rep,name=rows,proto3" json:"rows,omitempty"`   // may be empty in the first answer
 	Next          uint64                 `protobuf:"varint,2,opt,name=next,proto3" json:"next,omitempty"`  // the from with which to resume after this answer
 	Epoch         string                 `protobuf:"bytes,3,opt,name=epoch,proto3" json:"epoch,omitempty"` // the epoch that rows and next belong to (see StatusResponse)
 	unknownFields protoimpl.UnknownFields

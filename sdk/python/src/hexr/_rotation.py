@@ -102,6 +102,12 @@ class Plan:
         return Rotated(data["path"], data["scope"], int(data["version"]), int(data["previous"]), until, self.resumed)
 
 
+def check_generator(generate: object, path: str) -> None:
+    """Refuses a value in place of a generator."""
+    if not callable(generate):
+        raise InvalidRequestError("generate is a function that makes the value: `put` stores one that you have", path=path)
+
+
 def generated(path: str, value: object) -> Secret | HexrError:
     """What a generator made, in a wrapper that no traceback shows. An error is returned: the
     frames of what is raised here would hold the value."""

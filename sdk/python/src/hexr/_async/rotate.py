@@ -7,17 +7,20 @@ import time
 
 from .. import _tasks
 from .._retry import transient
-from .._rotation import CLEAN, AsyncGenerate, AsyncVerify, NotDue, Plan, Rotated, generated, unless_false, verify_failure
-from .._secret import Secret
-from ..errors import (
-    AccessDeniedError,
-    HexrError,
-    InvalidRequestError,
-    NotFoundError,
-    RotatingError,
-    VerifyError,
-    VersionConflictError,
+from .._rotation import (
+    CLEAN,
+    AsyncGenerate,
+    AsyncVerify,
+    NotDue,
+    Plan,
+    Rotated,
+    check_generator,
+    generated,
+    unless_false,
+    verify_failure,
 )
+from .._secret import Secret
+from ..errors import AccessDeniedError, HexrError, NotFoundError, RotatingError, VerifyError, VersionConflictError
 from .transport import AsyncTransport
 
 
@@ -26,10 +29,7 @@ async def rotate(
 ) -> Rotated:
     """A whole rotation; with ``overdue``, it raises NotDue if the secret is no longer overdue once the lease is held.
     It finishes an interrupted rotation even then: the service may already have the staged value."""
-    if not callable(generate):
-        raise InvalidRequestError(
-            "generate is a function that makes the value: `put` stores one that you have", path=plan.path
-        )
+    check_generator(generate, plan.path)
     await transport.call(plan.begin())
     try:
         if overdue and not plan.resumed and not await transport.call(plan.overdue()):

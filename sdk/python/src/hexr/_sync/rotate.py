@@ -8,17 +8,20 @@ import time
 
 from .. import _threads
 from .._retry import transient
-from .._rotation import CLEAN, Generate, Verify, NotDue, Plan, Rotated, generated, unless_false, verify_failure
-from .._secret import Secret
-from ..errors import (
-    AccessDeniedError,
-    HexrError,
-    InvalidRequestError,
-    NotFoundError,
-    RotatingError,
-    VerifyError,
-    VersionConflictError,
+from .._rotation import (
+    CLEAN,
+    Generate,
+    Verify,
+    NotDue,
+    Plan,
+    Rotated,
+    check_generator,
+    generated,
+    unless_false,
+    verify_failure,
 )
+from .._secret import Secret
+from ..errors import AccessDeniedError, HexrError, NotFoundError, RotatingError, VerifyError, VersionConflictError
 from .transport import Transport
 
 
@@ -27,10 +30,7 @@ def rotate(
 ) -> Rotated:
     """A whole rotation; with ``overdue``, it raises NotDue if the secret is no longer overdue once the lease is held.
     It finishes an interrupted rotation even then: the service may already have the staged value."""
-    if not callable(generate):
-        raise InvalidRequestError(
-            "generate is a function that makes the value: `put` stores one that you have", path=plan.path
-        )
+    check_generator(generate, plan.path)
     transport.call(plan.begin())
     try:
         if overdue and not plan.resumed and not transport.call(plan.overdue()):
