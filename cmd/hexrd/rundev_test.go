@@ -32,7 +32,7 @@ func TestRunWithoutConfiguration(t *testing.T) {
 	}
 	for name, content := range map[string]string{
 		".env":     "OPENAI_API_KEY=sk-real-1234567890\nDATABASE_URL='postgres://db/1'\n",
-		"agent.py": "# @hexr_agent(name='old', tenant='acme')\n@hexr.hexr_agent(\n    name='researcher', tenant=\"acme\")\n",
+		"agent.py": "# @hexr_agent(name='old', tenant='acme')\n@hexr.hexr_agent(\n    name='researcher', tenant=\"acme\",\n    # tenant='staging',\n)\n",
 	} {
 		if err := os.WriteFile(filepath.Join(home, name), []byte(content), 0o600); err != nil {
 			t.Fatal(err)

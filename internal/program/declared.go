@@ -7,6 +7,7 @@ import (
 )
 
 var (
+	commentLine = regexp.MustCompile(`(?m)^[ \t]*#.*$`)
 	declaration = regexp.MustCompile(`(?m)^[ \t]*@(?:hexr\.)?hexr_agent\(([^)]*)\)`)
 	declared    = regexp.MustCompile(`\b(name|tenant|role)\s*=\s*["']([^"']+)["']`)
 	positional  = regexp.MustCompile(`^\s*["']([^"']+)["']\s*,?`)
@@ -29,7 +30,7 @@ func DeclaredAgent(command []string) string {
 	if arguments == nil {
 		return ""
 	}
-	say, rest := map[string]string{}, arguments[1]
+	say, rest := map[string]string{}, commentLine.ReplaceAll(arguments[1], nil)
 	for _, parameter := range []string{"name", "tenant", "role"} {
 		if a := positional.FindSubmatch(rest); a != nil {
 			say[parameter], rest = string(a[1]), rest[len(a[0]):]

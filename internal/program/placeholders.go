@@ -3,6 +3,7 @@ package program
 import (
 	"cmp"
 	"maps"
+	"net/url"
 	"os"
 	"slices"
 	"strings"
@@ -96,12 +97,20 @@ func ownBase(p broker.Preset, getenv func(string) string) string {
 	return ""
 }
 
-// routeOf returns /HOST/PATH of a base URL that names the service. That is the service's own URL, or the one that an outer
-// `hexrd run` set.
+// routeOf returns /HOST/PATH of a base URL that leads to the service. That is the service's own URL, or the one that an outer
+// `hexrd run` set. A gateway elsewhere may have the service's host in its path, too.
 func routeOf(p broker.Preset, base string) (route string, ok bool) {
-	i := strings.Index(base+"/", "/"+p.Targets[0].GetHost()+"/")
-	if i < 0 {
+	u, err := url.Parse(base)
+	if err != nil {
 		return "", false
 	}
-	return base[i:], true
+	host := p.Targets[0].GetHost()
+	if strings.TrimSuffix(u.Host, ":443") == host {
+		return "/" + host + u.EscapedPath(), true
+	}
+	i := strings.Index(u.EscapedPath()+"/", "/"+host+"/")
+	if i < 0 || u.Hostname() != "127.0.0.1" && u.Hostname() != "localhost" {
+		return "", false
+	}
+	return u.EscapedPath()[i:], true
 }

@@ -14,8 +14,9 @@ func TestBaseURLKeepsItsPath(t *testing.T) {
 	for had, want := range map[string]string{
 		"":                               "FRONT/api.groq.com",
 		"https://api.groq.com/openai/v1": "FRONT/api.groq.com/openai/v1",
-		"http://127.0.0.1:1/outer/api.groq.com/openai/": "FRONT/api.groq.com/openai/",
-		"https://api.groq.com.example/v1":               "", // another server: the program keeps that URL
+		"http://127.0.0.1:1/outer/api.groq.com/openai/":  "FRONT/api.groq.com/openai/",
+		"https://api.groq.com.example/v1":                "", // another server: the program keeps that URL
+		"https://gateway.example/to/api.groq.com/openai": "",
 	} {
 		vars := (&Config{Log: io.Discard}).presetVariables(groq, "FRONT", "key", map[string]string{"GROQ_BASE_URL": had})
 		if got := vars["GROQ_BASE_URL"]; got != want {
