@@ -42,7 +42,7 @@ test: ## Run what every change has to pass: 14 minutes on two cores
 	$(MAKE) vet lint
 	$(GO) build -race ./... # compile first, so that no compiler slows down the tests' clusters
 	@df -Pk "$${TMPDIR:-/tmp}" | awk 'NR == 2 && $$4 < $(ROOM_GIB) * 2^20 { print "the tests need $(ROOM_GIB) GiB free in TMPDIR, or their nodes refuse puts: make room, as with go clean -cache"; exit 1 }'
-	GORACE=atexit_sleep_ms=0 $(GO) test -race -short -vet=off -p 3 -parallel 4 -timeout 20m ./... # more tests than cores, since clusters mostly wait
+	GORACE=atexit_sleep_ms=0 $(GO) test -race -short -vet=off -p 2 -parallel 6 -timeout 20m ./... # more tests than cores, since clusters mostly wait
 	$(BOUND) $(TOOLS)/hexrd dev tour > $(TOOLS)/tour.log || { cat $(TOOLS)/tour.log; exit 1; }
 	$(MAKE) -j2 test-python jepsen-short SEED=11
 

@@ -52,6 +52,7 @@ func TestUnreadAnswers(t *testing.T) {
 		stream, err := unread.NewStream(t.Context(), &grpc.StreamDesc{ServerStreams: true}, hexrv1.Vault_Get_FullMethodName)
 		if err == nil {
 			_, _ = stream.SendMsg(&hexrv1.GetRequest{Path: "k"}), stream.CloseSend()
+			_, _ = stream.Header() // one get at a time: a slow node would fall behind, and answer all too late
 		}
 		return unread.GetState() != connectivity.Ready
 	})
