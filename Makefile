@@ -37,7 +37,7 @@ demo: build ## Build, and show the main job on a three-node cluster
 	$(TOOLS)/hexrd dev tour
 
 .PHONY: test
-test: ## Run what every change has to pass: 14 minutes on two cores
+test: ## Run what every change has to pass: a quarter of an hour on two cores
 	$(MAKE) -j2 build $(VENV)/installed
 	$(MAKE) vet lint
 	$(GO) build -race ./... # compile first, so that no compiler slows down the tests' clusters
