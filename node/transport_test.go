@@ -15,12 +15,12 @@ func TestVotesReachNewProcess(t *testing.T) {
 	asking := transport{NetworkTransport: loopbackTransport(t)}
 	first := loopbackTransport(t)
 	addr := first.LocalAddr()
+	request := func() error {
+		return asking.RequestVote("n2", addr, &raft.RequestVoteRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: 3}}, &raft.RequestVoteResponse{})
+	}
 	ask := func(to *raft.NetworkTransport) error {
 		sent := make(chan error, 1)
-		go func() {
-			resp := &raft.RequestVoteResponse{}
-			sent <- asking.RequestVote("n2", addr, &raft.RequestVoteRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: 3}}, resp)
-		}()
+		go func() { sent <- request() }()
 		select {
 		case rpc := <-to.Consumer():
 			rpc.Respond(&raft.RequestVoteResponse{Granted: true}, nil)
@@ -44,8 +44,9 @@ func TestVotesReachNewProcess(t *testing.T) {
 	if err := second.Close(); err != nil {
 		t.Fatal(err)
 	}
+	// Nobody may answer for second now: a closed transport of raft can still hand over one request.
 	began := time.Now()
-	if err := ask(second); err == nil || time.Since(began) > patience {
+	if err := request(); err == nil || time.Since(began) > patience {
 		t.Errorf("nobody listens: %v", err)
 	}
 }
