@@ -131,8 +131,8 @@ func (s Service) Change(ctx context.Context, from string, req *clusterpb.ChangeR
 
 // move gives the address that a member announces to the log and to raft, where they lack it. After a recovery only raft has it.
 func (s Service) move(ctx context.Context, id, addr string) error {
-	if !s.Replica.Leads() {
-		return refusal.NotLeader(s.Replica.Leader())
+	if err := s.Replica.CatchUp(ctx); err != nil { // a new leader may not have applied the address yet
+		return err
 	}
 	if s.Store.State().Member(id).GetAddress() != addr {
 		announce := &fsmpb.MemberAnnounce{Address: addr}
