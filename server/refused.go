@@ -7,14 +7,16 @@ import (
 	"time"
 
 	"github.com/hexrdev/hexrd/api"
-	"github.com/hexrdev/hexrd/api/ratelimit"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/refusal"
 	"github.com/hexrdev/hexrd/internal/sleep"
 	"github.com/hexrdev/hexrd/node"
 )
 
-const summaryInterval = 10 * time.Second
+const (
+	summaryInterval = 10 * time.Second
+	lastSummaryWait = 2 * time.Second // how long the last summary may hold up a stop
+)
 
 // refusedSummary records which callers this node turned away, by their limits or because no
 // identity rule is for them: every ten seconds one audit row for each caller, in place of one
@@ -28,14 +30,17 @@ type refusedSummary struct {
 
 func (t refusedSummary) run(ctx context.Context) {
 	for sleep.For(ctx, summaryInterval) {
-		if callers := t.api.TakeRefused(); len(callers) > 0 {
-			t.record(ctx, callers)
-		}
+		t.record(ctx, summaryInterval)
 	}
+	t.record(context.WithoutCancel(ctx), lastSummaryWait)
 }
 
-func (t refusedSummary) record(ctx context.Context, callers []ratelimit.Refused) {
-	ctx, cancel := context.WithTimeout(ctx, summaryInterval)
+func (t refusedSummary) record(ctx context.Context, timeout time.Duration) {
+	callers := t.api.TakeRefused()
+	if len(callers) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	accesses := make([]*fsmpb.Access, 0, len(callers))
 	for _, c := range callers {
