@@ -71,10 +71,13 @@ survives failures of nodes and of the bucket, and deletes old backups of this cl
 			if s.Every < time.Second || s.Keep < 1 {
 				return usageError(errors.New("--every is at least 1s, and --keep at least 1"))
 			}
+			var err error
+			if s.Cluster, err = clientConfig(cmd); err != nil {
+				return err
+			}
 			s.Log = serviceLogger(cmd)
 			ctx, stop := untilSignal(cmd)
 			defer stop()
-			s.Dial = func(ctx context.Context) (*client.Client, error) { return dial(ctx, cmd) }
 			s.Run(ctx)
 			return nil
 		},

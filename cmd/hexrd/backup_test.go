@@ -361,6 +361,33 @@ func TestBackupClockAhead(t *testing.T) {
 	}
 }
 
+// TestBackupFromTheFuture: a backup that a wrong clock has named neither stops the next ones, nor takes their place.
+func TestBackupFromTheFuture(t *testing.T) {
+	t.Parallel()
+	u := startUnsealed(t, 1)
+	u.run("n1", 0, "recovery", "create")
+	dir := t.TempDir()
+	args := []string{"--to", dir + "/", "--socket", u.Socket("/hexr/operator/ann", time.Hour), "--addr", u.Addr()}
+	var log testcluster.Buffer
+	run(t.Context(), append([]string{"backup", "create"}, args...), nil, &log, &log)
+	names, _ := filepath.Glob(filepath.Join(dir, "*"))
+	if len(names) != 1 {
+		t.Fatal(&log)
+	}
+	if err := os.Rename(names[0], regexp.MustCompile(`-\d{8}T`).ReplaceAllString(names[0], "-29990101T")); err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	defer running.Wait()
+	defer cancel()
+	running.Go(func() { run(ctx, append([]string{"backup", "run", "--keep", "1"}, args...), nil, &log, &log) })
+	testcluster.Until(t, "it to wait", func() bool { return strings.Contains(log.String(), "waiting for the next backup") })
+	if names, _ = filepath.Glob(filepath.Join(dir, "*")); len(names) != 2 {
+		t.Errorf("the folder has %q: %s", names, &log)
+	}
+}
+
 // TestBackupsOfAnotherUser: the service keeps its backups where the node's user can't look. That must not read as "there are none".
 func TestBackupsOfAnotherUser(t *testing.T) {
 	t.Parallel()

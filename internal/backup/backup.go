@@ -33,7 +33,7 @@ func Create(ctx context.Context, c *client.Client, f *bucket.Folder, name string
 	}
 	defer func() { _ = b.Close() }()
 	s := Stored{Name: cmp.Or(name, ownerOf(b.ClusterID, b.Epoch).nameAt(b.Time)), Time: b.Time}
-	if f.Has(ctx, s.Name) {
+	if name == "" && f.Has(ctx, s.Name) {
 		return Stored{}, fmt.Errorf("%s exists, since another backup was made in this second: try again", s.Name)
 	}
 	if s.Size, err = f.Upload(ctx, s.Name, b); err != nil {

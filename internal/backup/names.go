@@ -60,8 +60,8 @@ func (o owner) newest(ctx context.Context, f *bucket.Folder) (newest time.Time, 
 	return newest, err
 }
 
-// prune keeps the owner's newest backups. It deletes the older ones, and the unfinished uploads among them.
-func (o owner) prune(ctx context.Context, f *bucket.Folder, keep int) error {
+// prune keeps the owner's newest backups, counted from the one just made. It deletes the older ones, and the unfinished uploads among them.
+func (o owner) prune(ctx context.Context, f *bucket.Folder, made string, keep int) error {
 	names, err := f.List(ctx, o.prefix())
 	if err != nil {
 		return err
@@ -69,6 +69,7 @@ func (o owner) prune(ctx context.Context, f *bucket.Folder, keep int) error {
 	var old []string
 	for _, name := range slices.Backward(names) {
 		switch {
+		case name > made: // a wrong clock has named it
 		case keep > 0 && o.gave(name):
 			keep--
 		case keep <= 0 && (o.gave(name) || strings.HasSuffix(name, bucket.UnfinishedSuffix)):

@@ -32,7 +32,7 @@ func TestSharedFolder(t *testing.T) {
 		}
 	}
 
-	if err := a.prune(ctx, f, 2); err != nil {
+	if err := a.prune(ctx, f, a.nameAt(hour(5)), 2); err != nil {
 		t.Fatal(err)
 	}
 	if left, err := f.List(ctx, ""); err != nil || !slices.Equal(left, kept) {

@@ -20,11 +20,11 @@ const (
 
 // Schedule backs a cluster up again and again.
 type Schedule struct {
-	Where string // a folder, as bucket.Open takes it
-	Every time.Duration
-	Keep  int // how many of this cluster's backups stay
-	Dial  func(context.Context) (*client.Client, error)
-	Log   *slog.Logger
+	Where   string // a folder, as bucket.Open takes it
+	Every   time.Duration
+	Keep    int // how many of this cluster's backups stay
+	Cluster client.Config
+	Log     *slog.Logger
 }
 
 // Run goes on until ctx ends. It tries again after every failure, and after a restart it goes on with the backups
@@ -59,7 +59,7 @@ func (s Schedule) backUp(ctx context.Context) (next time.Time, err error) {
 		return next, err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
-	c, err := s.Dial(ctx)
+	c, err := client.Dial(ctx, s.Cluster)
 	if err != nil {
 		return next, err
 	}
@@ -70,7 +70,7 @@ func (s Schedule) backUp(ctx context.Context) (next time.Time, err error) {
 	}
 	owner := ownerOf(status.GetClusterId(), status.GetEpoch())
 	newest, err := owner.newest(ctx, f)
-	if err != nil || time.Since(newest) < s.Every {
+	if err != nil || time.Since(newest).Abs() < s.Every { // a clock that was wrong once must not stop the backups
 		return newest.Add(s.Every), err
 	}
 	// Count from this machine's clock, not from the backup's time. Otherwise a clock that is ahead of the cluster's would find every
@@ -81,7 +81,7 @@ func (s Schedule) backUp(ctx context.Context) (next time.Time, err error) {
 		return next, err
 	}
 	s.Log.Info("a backup is stored", "name", made.Name, "bytes", made.Size)
-	if err := owner.prune(ctx, f, s.Keep); err != nil && ctx.Err() == nil {
+	if err := owner.prune(ctx, f, made.Name, s.Keep); err != nil && ctx.Err() == nil {
 		s.Log.Error("old backups were not deleted: that is tried again after the next one", "error", err)
 	}
 	return next, nil
