@@ -17,7 +17,7 @@ type field struct {
 
 // Inject fills the fields of the struct that target points to and that have a
 // tag such as `hexr:"OPENAI_API_KEY"`, in one round trip. Fields are of type
-// Value, Secret, string or []byte; nested structs are filled too. A secret must
+// Value, Secret, string or []byte; nested structs are filled too, unless they are behind a pointer. A secret must
 // exist unless its tag ends with ",optional". If one is missing, Inject fills
 // nothing, and its error names the missing paths.
 func (c *Client) Inject(ctx context.Context, target any) error {

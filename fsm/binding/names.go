@@ -58,10 +58,11 @@ func unambiguous(path string) bool {
 	}
 	segments := strings.Split(decoded, "/")[1:]
 	for i, s := range segments {
-		if strings.Trim(s, ". ") == "" && (s != "" || i < len(segments)-1) { // "", ".", "..", ".. "; but a slash may end the path
-			return false
+		name := s
+		if end := strings.IndexAny(s, "?#"); end > 0 { // as a server reads it that decodes before it parses
+			name = s[:end]
 		}
-		if end := strings.IndexAny(s, "?#"); end > 0 && strings.Trim(s[:end], ". ") == "" { // ".." to a server that decodes before it parses
+		if strings.Trim(name, ". ") == "" && (s != "" || i < len(segments)-1) { // "", ".", "..", ".. "; but a slash may end the path
 			return false
 		}
 		if strings.ContainsFunc(s, func(r rune) bool { return r < ' ' || r == 0x7f }) {
