@@ -68,8 +68,14 @@ def test_secrets_without_a_cluster(pytester: pytest.Pytester, monkeypatch: pytes
         def agent(OPENAI_API_KEY, db_password, NONE=None):
             return OPENAI_API_KEY, db_password, str(VaultClient().whoami())
 
+        @hexr_agent(name="my-agent", tenant="acme")
+        @secrets_batch(["OPENAI_API_KEY"])
+        async def async_agent(OPENAI_API_KEY):
+            return OPENAI_API_KEY
+
         def test_decorators():
             assert agent() == ("x", "y", "acme/my-agent/writer")
+            assert asyncio.run(async_agent()) == "x"
 
         def test_clients():
             client = VaultClient()

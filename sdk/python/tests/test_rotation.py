@@ -43,7 +43,7 @@ def test_generators() -> None:
             wrong()
 
 
-@pytest.mark.parametrize(("name", "value"), [("grace", "1w"), ("grace", "120d"), ("lease", "1s")])
+@pytest.mark.parametrize(("name", "value"), [("grace", "1w"), ("grace", "120d"), ("lease", "1s"), ("lease", 0)])
 def test_a_bad_argument_is_refused_before_a_value_is_made(vault: VaultClient, name: str, value: Any) -> None:
     vault.put("K", "old")
     with pytest.raises(InvalidRequestError, match=name):

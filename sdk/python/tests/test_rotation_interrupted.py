@@ -19,6 +19,7 @@ from hexr import (
     IdentityError,
     RotatingError,
     Secret,
+    ThrottledError,
     UnavailableError,
     VaultClient,
     VersionConflictError,
@@ -150,6 +151,17 @@ def test_an_outage_inside_verify_is_no_verdict(vault: VaultClient) -> None:
     with VaultClient("127.0.0.1:9", timeout=0.1) as down, pytest.raises(UnavailableError) as raised:
         vault.rotate("K", lambda: SENTINEL, verify)
     assert SENTINEL not in "".join(traceback.format_exception(raised.value))
+    assert [v.version for v in vault.versions("K") if v.pending] == [2]
+
+
+def test_a_full_quota_inside_verify_is_no_verdict(vault: VaultClient) -> None:
+    vault.put("K", "old")
+
+    def verify(_: Secret) -> None:
+        raise ThrottledError("there is no room", reason="QUOTA")
+
+    with pytest.raises(UnavailableError):
+        vault.rotate("K", lambda: "new", verify)
     assert [v.version for v in vault.versions("K") if v.pending] == [2]
 
 

@@ -60,6 +60,10 @@ class Memory:
     def svid(self, declared: Declared) -> None:
         """Takes the place of an _identity.Source: hexr_agent asks whether there is such an SVID."""
 
+    def ready(self, declared: Declared) -> bool:
+        """As _identity.Source.ready: an asynchronous agent asks it first."""
+        return True
+
     def _call(self, request: Request[T] | HexrError) -> T:
         result = request if isinstance(request, HexrError) else request.answer(*self._answer(request))
         if isinstance(result, HexrError):

@@ -43,8 +43,8 @@ class Plan:
     """What one rotation asks for. It knows its lease once that is held."""
 
     def __init__(self, path: str, scope: str | None, grace: Duration | None, lease: float) -> None:
-        if not isinstance(lease, (int, float)):  # pyright: ignore[reportUnnecessaryIsInstance]
-            raise InvalidRequestError("lease is a number of seconds", path=path)
+        if not isinstance(lease, (int, float)) or not 1 <= lease <= 3600:  # pyright: ignore[reportUnnecessaryIsInstance]
+            raise InvalidRequestError("lease is a number of seconds, from 1 to 3600", path=path)
         self.path, self._scope, self.lease = path, scope, lease
         self._grace = None if grace is None else duration(grace)
         self.generation = self.pending = 0
@@ -122,7 +122,7 @@ def generated(path: str, value: object) -> Secret | HexrError:
 
 def verify_failure(err: Exception, path: str) -> HexrError:
     """The error for what verify raised. An outage of hexrd is no verdict. It is a new error, since the context of err may quote the value."""
-    if isinstance(err, HexrError) and transient(err):
+    if isinstance(err, HexrError) and (isinstance(err, UnavailableError) or transient(err)):
         text = f"the new version stays staged, since its test could not reach hexrd ({err.reason or type(err).__name__}): after the lease, an agent's rotation tests it again"
         return UnavailableError(text, code="UNAVAILABLE", path=path)
     return _rejected(err, path)
