@@ -75,7 +75,7 @@ func Unpack(ctx context.Context, dir string, in io.Reader, open func(*nodepb.Bac
 		return s.keys, keyErr
 	})
 	if keyErr == nil && (errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)) {
-		return fmt.Errorf("the backup is cut short: copy it again, or take an older one: %w", err)
+		return errors.New("the backup is cut short: copy it again, or take an older one")
 	}
 	if err != nil {
 		return fmt.Errorf("unpack backup: %w", err)

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"crypto/ed25519"
 	"errors"
 	"fmt"
 	"io"
@@ -37,6 +38,7 @@ type Backup struct {
 	TrustDomain string
 	Checkpoint  audit.Checkpoint // in the backup; it proves the rows up to its size
 	Signers     []string         // of the checkpoint
+	LogKey      string           // as `hexrd audit key` prints it; a forged backup has another
 }
 
 // VerifyBackup reads all of a backup, with the help of an empty directory.
@@ -73,6 +75,9 @@ func unpack(ctx context.Context, c node.Config, in io.Reader, opener keyring.Ope
 	}
 	if u.Holdings, err = u.survivor.Holdings(ctx); err == nil {
 		err = u.verifyAudit(ctx, u.survivor.Store(), header.GetCheckpoint())
+	}
+	if err == nil {
+		u.LogKey, err = audit.LogKey(u.ClusterID, u.keys.LogKey().Public().(ed25519.PublicKey))
 	}
 	if err != nil {
 		return u, errors.Join(err, u.survivor.Close())

@@ -184,8 +184,8 @@ func withBackup(cmd *cobra.Command, where string, shares, unsealers []string, do
 func showBackup(o output, b server.Backup) error {
 	result := map[string]any{
 		"cluster_id": fmt.Sprintf("%x", b.ClusterID), "time": b.LastTime.UTC(), "secrets": b.Secrets, "audit_rows": b.AuditRows,
-		"signed_rows": b.Checkpoint.Size, "signers": b.Signers,
+		"signed_rows": b.Checkpoint.Size, "signers": b.Signers, "audit_key": b.LogKey,
 	}
-	return o.one(result, "cluster   %x\ntime      %s\nholds     %d secrets and %d audit rows\nverified  %d rows, signed by %s",
-		b.ClusterID, b.LastTime.UTC().Format(time.RFC3339), b.Secrets, b.AuditRows, b.Checkpoint.Size, strings.Join(b.Signers, ", "))
+	return o.one(result, "cluster   %x\ntime      %s\nholds     %d secrets and %d audit rows\nverified  %d rows, signed by %s\naudit key %s",
+		b.ClusterID, b.LastTime.UTC().Format(time.RFC3339), b.Secrets, b.AuditRows, b.Checkpoint.Size, strings.Join(b.Signers, ", "), b.LogKey)
 }

@@ -66,12 +66,16 @@ func TestDrill(t *testing.T) {
 		Secrets    int    `json:"secrets"`
 		AuditRows  uint64 `json:"audit_rows"`
 		SignedRows uint64 `json:"signed_rows"`
+		AuditKey   string `json:"audit_key"`
 	}
 	if err := json.Unmarshal([]byte(d.run(oper, 0, "backup", "verify", file, "--shares", d.shares, "-o", "json").output()), &held); err != nil {
 		t.Fatal(err)
 	}
 	if held.Secrets < len(before) || held.SignedRows == 0 || held.AuditRows < held.SignedRows {
 		t.Errorf("%d secrets were there, and the backup holds %+v", len(before), held)
+	}
+	if key := d.run(oper, 0, "audit", "key").output(); key != held.AuditKey+"\n" {
+		t.Errorf("the cluster's audit key is %s, and the backup's %s", key, held.AuditKey)
 	}
 
 	addr := testcluster.FreeAddress(t)

@@ -46,7 +46,7 @@ does nothing else.`,
 			}
 			ctx, stop := untilSignal(cmd)
 			defer stop()
-			return recoverNode(ctx, cfg, cmd.OutOrStdout(), reason, func() bool { return yes || confirmed(cmd.InOrStdin()) })
+			return recoverNode(ctx, cfg, cmd.OutOrStdout(), reason, func() bool { return yes || confirmed(cmd) })
 		},
 	}
 	addNodeFlags(cmd.Flags())
@@ -68,9 +68,10 @@ func (d *directories) Set(dir string) error {
 	return d.Value.Set(dir)
 }
 
-func confirmed(in io.Reader) bool {
+func confirmed(cmd *cobra.Command) bool {
 	endBySignal()
-	line, _ := bufio.NewReader(in).ReadString('\n')
+	_, _ = fmt.Fprint(cmd.OutOrStdout(), "Type yes to go on: ")
+	line, _ := bufio.NewReader(cmd.InOrStdin()).ReadString('\n')
 	return strings.TrimSpace(line) == "yes"
 }
 
@@ -117,7 +118,7 @@ func recoverNode(ctx context.Context, cfg server.Config, out io.Writer, reason s
 	if _, err := fmt.Fprintf(out, "No other member answers. Writes that only they had are gone, also if their disks come back.\n"+
 		"That undoes all that was done after the end of this log, such as blocks, rotations and a new recovery key: do that again afterwards.\n"+
 		"If you have a backup from after that time, answer no: a restore loses less. Look into the backups' folder.\n"+
-		"%s becomes the only voter. Type yes to go on: ", r.NodeID()); err != nil {
+		"%s becomes the only voter.\n", r.NodeID()); err != nil {
 		return err
 	}
 	if !confirm() {
