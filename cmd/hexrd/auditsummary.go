@@ -60,7 +60,7 @@ func showSummary(o output, s *auditreview.Summary, since time.Time, all bool) er
 	if o.json {
 		return o.object(map[string]any{"since": since, "used": used, "unused": unused})
 	}
-	t := o.table("CALLER\tSECRET\tSCOPE\tUSES\tDENIED\tNOT FOUND\tFIRST\tLAST\t")
+	t := o.table("CALLER\tSECRET\tSCOPE\tUSES\tREADS\tDENIED\tNOT FOUND\tFIRST\tLAST\t")
 	for _, u := range used {
 		mark := ""
 		switch {
@@ -69,7 +69,7 @@ func showSummary(o output, s *auditreview.Summary, since time.Time, all bool) er
 		case u.New:
 			mark = "NEW"
 		}
-		t.line(callerText(u.Caller, u.TakenFor), cmp.Or(u.Path, "-"), cmp.Or(shortScope(u.Scope), "-"), u.Uses, u.Denied, u.NotFound, local(u.First), local(u.Last), mark)
+		t.line(callerText(u.Caller, u.TakenFor), cmp.Or(u.Path, "-"), cmp.Or(shortScope(u.Scope), "-"), u.Uses, u.Reads, u.Denied, u.NotFound, local(u.First), local(u.Last), mark)
 	}
 	if err := t.end(); err != nil || !all {
 		return err

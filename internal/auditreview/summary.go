@@ -32,6 +32,7 @@ type use struct {
 
 type useCount struct {
 	Uses     int       `json:"uses"`
+	Reads    int       `json:"reads"` // the uses in which the caller got the value, not a broker or a cloud
 	Denied   int       `json:"denied"`
 	NotFound int       `json:"not_found"`
 	First    time.Time `json:"first"` // of the period
@@ -105,6 +106,9 @@ func (s *Summary) used(r *hexrv1.AuditRow, secret secretName, at time.Time, gran
 	case granted:
 		n.New = !n.before
 		n.Uses++
+		if r.GetOperation() == audit.OpGet.String() {
+			n.Reads++
+		}
 	case r.GetOutcome() == audit.NotFound.String():
 		n.NotFound++
 	default:

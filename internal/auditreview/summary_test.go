@@ -36,6 +36,17 @@ func TestExpiredIsNotUnused(t *testing.T) {
 	}
 }
 
+// TestBrokeredUseIsNoRead: the summary tells whether an agent has ever seen a key.
+func TestBrokeredUseIsNoRead(t *testing.T) {
+	s := NewSummary(time.Time{})
+	for _, operation := range []string{"use", "get", "use"} {
+		s.Add(&hexrv1.AuditRow{Operation: operation, Outcome: "granted", Path: "k", Time: timestamppb.Now()})
+	}
+	if used := s.Used(); len(used) != 1 || used[0].Uses != 3 || used[0].Reads != 1 {
+		t.Errorf("%+v", used)
+	}
+}
+
 // TestMappedCaller: an ID that rules gave to two agents, one after the other, has a line for each.
 func TestMappedCaller(t *testing.T) {
 	s := NewSummary(time.Time{})
