@@ -41,7 +41,7 @@ var outcomeRefusals = map[fsmpb.Outcome]*refusal.Error{
 	fsmpb.Outcome_OUTCOME_NO_SPACE: refusal.New(codes.ResourceExhausted, "DISK_LOW",
 		"the disks of the cluster are nearly full, nothing was applied: destroy what is not needed, and tell an operator"),
 	fsmpb.Outcome_OUTCOME_BROKERED: refusal.New(codes.PermissionDenied, "BROKERED",
-		"only a broker may use this secret, so no program can get it. Pass on the placeholder that `hexrd run` puts into the environment "+
+		"only a broker may use this secret, so no program can get it. Pass on the placeholder that `hexrd run` puts into the environment when the program starts "+
 			"(for a service of your own, with --proxy --env NAME=PATH). The service's client finds that by itself, and so does Python's vault.provider"),
 	fsmpb.Outcome_OUTCOME_UNBOUND: refusal.New(codes.PermissionDenied, "UNBOUND",
 		"no broker may send this secret with that request: `hexrd describe` shows for which hosts, paths and methods it is. A path with `..`, `//`, `;` or `%25` fits none"),
@@ -86,7 +86,7 @@ var reasonRefusals = map[fsmpb.Reason]*refusal.Error{
 		"the request was answered or has ended, or it is for another path or scope; nothing was changed: see `hexrd request list`"),
 	fsmpb.Reason_REASON_APPROVAL_REPLACES: errConflict.With("the secret exists by now, and an approval replaces none: deny the request, or delete the secret first"),
 	fsmpb.Reason_REASON_HAS_SECRET: refusal.New(codes.Aborted, "HAS_SECRET",
-		"this identity can use a secret of that name already: read it, or describe it to see who may"),
+		"this identity can use a secret of that name already: `hexrd describe` shows whether it can read it, or needs a broker"),
 	fsmpb.Reason_REASON_TOO_MANY_REQUESTS: errQuota.With("this agent has 20 open requests, or its tenant 500: wait until a provisioner answers them"),
 
 	fsmpb.Reason_REASON_HAS_CLUSTER: refusal.New(codes.Aborted, "HAS_CLUSTER",

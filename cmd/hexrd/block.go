@@ -19,7 +19,7 @@ func newBlockCommand() *cobra.Command {
 			}
 			note := ""
 			if !o.json && madeNoCall(ctx, c, args[0]) {
-				note = ", but it made no call in the last 24 hours: is the name right?"
+				note = ", but it made no call in the last 24 hours: is the name right? (A broker's uses count for its agents.)"
 			}
 			return o.one(map[string]string{"subject": args[0]}, "blocked %s%s", args[0], note)
 		})

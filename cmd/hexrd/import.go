@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
-	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/dotenv"
 )
@@ -20,7 +19,7 @@ func newImportCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "import FILE",
 		Short: "Put every variable of a .env file as a secret",
-		Long: `Put every variable of a .env file as a secret that agents can read. One that was brokered
+		Long: `Put every variable of a .env file that has a value as a secret that agents can read. One that was brokered
 before stays so, and its line names the hosts. On your own machine use
 "hexrd run --import FILE -- true" instead: it also hides the keys of known services behind a broker.`,
 		Args: cobra.ExactArgs(1),
@@ -45,6 +44,10 @@ before stays so, and its line names the hosts. On your own machine use
 					return err
 				}
 				for _, name := range names {
+					if values[name] == "" { // a template's blank line must not replace a key
+						cmd.PrintErrf("hexrd: %s is left out, since the file has no value for it\n", name)
+						continue
+					}
 					resp, err := c.Put(ctx, prefix+name, []byte(values[name]), client.PutOptions{Scope: scope})
 					if err != nil {
 						return fmt.Errorf("%s: %w; the variables before it in the alphabet were imported", prefix+name, err)
@@ -52,10 +55,7 @@ before stays so, and its line names the hosts. On your own machine use
 					if err := showPut(outputOf(cmd), resp); err != nil {
 						return err
 					}
-					if service, known := broker.PresetOf(name); known && resp.GetBinding() == nil {
-						cmd.PrintErrf("hexrd: agents can read %s. `hexrd put --broker %s` hides it, "+
-							"and on your own machine `hexrd run --import`\n", resp.GetPath(), service.Name)
-					}
+					suggestBroker(cmd, name, resp)
 				}
 				return nil
 			})

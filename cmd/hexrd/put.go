@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/client"
 )
 
@@ -91,6 +92,13 @@ func showPut(o output, resp *hexrv1.PutResponse) error {
 		readers = "which brokers alone send to " + bindingText(resp.GetBinding(), " and ")
 	}
 	return o.one(resp, "%s: version %d in %s, %s", resp.GetPath(), resp.GetVersion(), resp.GetScope(), readers)
+}
+
+// suggestBroker tells whoever has put a known service's key as a plain secret that a broker could hide it.
+func suggestBroker(cmd *cobra.Command, variable string, resp *hexrv1.PutResponse) {
+	if service, known := broker.PresetOf(variable); known && resp.GetBinding() == nil {
+		cmd.PrintErrf("hexrd: agents can read %s. `hexrd put --broker %s` hides it, and on your own machine `hexrd run --import`\n", resp.GetPath(), service.Name)
+	}
 }
 
 func addExpiresFlag(cmd *cobra.Command, after *time.Duration) {

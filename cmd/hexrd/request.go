@@ -120,6 +120,7 @@ func newRequestApproveCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			suggestBroker(cmd, r.GetPath(), resp)
 			return showPut(o, resp)
 		})
 	cmd.Long = `Put the secret that an agent asked for into that agent's scope. The value is read as put does.
