@@ -2,11 +2,14 @@ package dev
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net"
 	"strconv"
 	"sync/atomic"
+	"syscall"
+	"time"
 )
 
 // The range ends below the ephemeral ports (Linux: 32768, RFC 6335: 49152), so that no outgoing connection takes the port of
@@ -26,18 +29,23 @@ func NewPorts() *Ports {
 	return p
 }
 
-// Free is the next address that nobody listens on.
+// Free returns the next address that nobody listens on.
+//
+// It connects to find that out. A trial listener could keep the port busy after its Close: a child process that starts
+// at that moment holds a copy of the socket until it has loaded its program.
 func (p *Ports) Free(ctx context.Context) (string, error) {
-	var last error
+	dialer := net.Dialer{Timeout: time.Second}
 	for range portsMany {
 		addr := net.JoinHostPort("127.0.0.1", strconv.Itoa(portsFrom+int(p.next.Add(1)%portsMany)))
-		l, err := (&net.ListenConfig{}).Listen(ctx, "tcp", addr)
-		if err == nil {
-			return addr, l.Close()
-		}
-		if last = err; ctx.Err() != nil {
-			break
+		conn, err := dialer.DialContext(ctx, "tcp", addr)
+		switch {
+		case err == nil:
+			_ = conn.Close()
+		case errors.Is(err, syscall.ECONNREFUSED):
+			return addr, nil
+		default:
+			return "", fmt.Errorf("find a free port: %w", err)
 		}
 	}
-	return "", fmt.Errorf("find a free port: %w", last)
+	return "", errors.New("find a free port: all are in use")
 }
