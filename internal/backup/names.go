@@ -49,11 +49,11 @@ func (o owner) gave(name string) bool {
 	return ok && name == o.nameAt(at)
 }
 
-// newest returns the time of the owner's newest backup; zero: it has none in the folder.
-func (o owner) newest(ctx context.Context, f *bucket.Folder) (newest time.Time, err error) {
+// newest returns the time of the owner's newest backup before limit; zero: it has none in the folder.
+func (o owner) newest(ctx context.Context, f *bucket.Folder, limit time.Time) (newest time.Time, err error) {
 	names, err := f.List(ctx, o.prefix())
 	for _, name := range names {
-		if o.gave(name) {
+		if o.gave(name) && name < o.nameAt(limit) {
 			newest, _ = timeOf(name)
 		}
 	}

@@ -38,8 +38,11 @@ func TestSharedFolder(t *testing.T) {
 	if left, err := f.List(ctx, ""); err != nil || !slices.Equal(left, kept) {
 		t.Errorf("%q are left, want %q: %v", left, kept, err)
 	}
-	if at, err := a.newest(ctx, f); err != nil || !at.Equal(hour(5)) {
+	if at, err := a.newest(ctx, f, hour(9)); err != nil || !at.Equal(hour(5)) {
 		t.Errorf("the newest one is of %s: %v", at, err)
+	}
+	if at, err := a.newest(ctx, f, hour(4)); err != nil || !at.Equal(hour(2)) {
+		t.Errorf("the newest one that is not from the future is of %s: %v", at, err)
 	}
 	newest := strings.Join([]string{recovered.nameAt(hour(1)), b.nameAt(hour(3)), a.nameAt(hour(5))}, "\n")
 	if _, err := Read(ctx, f, ""); err == nil || !strings.HasSuffix(err.Error(), "\n"+newest) {

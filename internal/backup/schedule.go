@@ -69,8 +69,8 @@ func (s Schedule) backUp(ctx context.Context) (next time.Time, err error) {
 		return next, err
 	}
 	owner := ownerOf(status.GetClusterId(), status.GetEpoch())
-	newest, err := owner.newest(ctx, f)
-	if err != nil || time.Since(newest).Abs() < s.Every { // a clock that was wrong once must not stop the backups
+	newest, err := owner.newest(ctx, f, time.Now().Add(s.Every)) // a clock that was wrong once must not stop the backups
+	if err != nil || time.Since(newest) < s.Every {
 		return newest.Add(s.Every), err
 	}
 	// Count from this machine's clock, not from the backup's time. Otherwise a clock that is ahead of the cluster's would find every
