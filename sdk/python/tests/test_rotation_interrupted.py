@@ -12,11 +12,13 @@ import threading
 import time
 import traceback
 from collections.abc import Callable
+from typing import Any
 
 import pytest
 
 from hexr import (
     IdentityError,
+    InvalidRequestError,
     RotatingError,
     Secret,
     ThrottledError,
@@ -53,6 +55,15 @@ def test_what_a_dead_rotator_left_is_finished(vault: VaultClient) -> None:
         eventually(again)
         assert (made[0].resumed, vault.get("K")) == ((True, "left") if good else (False, "new"))
         assert not any(v.pending for v in vault.versions("K"))
+
+
+@pytest.mark.parametrize("verify", ["1h", lambda: True])
+def test_a_verify_that_cannot_be_called_rejects_nothing(vault: VaultClient, verify: Any) -> None:
+    vault.put("K", "old")
+    in_child(lambda: vault.rotate("K", lambda: "left", lambda _: os._exit(0), lease=1))
+    with pytest.raises(InvalidRequestError, match="verify is a function"):
+        vault.rotate("K", lambda: "generated", verify)
+    assert vault.get_secret("K", version=2).reveal() == "left"
 
 
 def test_a_put_wins_over_a_resumed_rotation(vault: VaultClient) -> None:

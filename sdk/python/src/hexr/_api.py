@@ -139,7 +139,8 @@ def encode(value: object) -> bytes:
         raise InvalidRequestError("UTF-8 can't hold this value, since it has a lone surrogate: pass bytes")
     if isinstance(value, (bytes, bytearray)):
         return bytes(value)
-    raise InvalidRequestError(f"a value is bytes or a str, and this is a {type(value).__name__}: put_json takes other types")
+    hint = "pass its reveal_bytes()" if isinstance(value, Secret) else "put_json takes other types"
+    raise InvalidRequestError(f"a value is bytes or a str, and this is a {type(value).__name__}: {hint}")
 
 
 def duration(given: Duration) -> str:

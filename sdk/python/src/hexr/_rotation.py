@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import inspect
 import json
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field
@@ -102,10 +103,24 @@ class Plan:
         return Rotated(data["path"], data["scope"], int(data["version"]), int(data["previous"]), until, self.resumed)
 
 
-def check_generator(generate: object, path: str) -> None:
-    """Refuses a value in place of a generator."""
-    if not callable(generate):
-        raise InvalidRequestError("generate is a function that makes the value: `put` stores one that you have", path=path)
+def check_functions(generate: object, verify: object, path: str) -> None:
+    """Refuses what a rotation could not call. A TypeError from verify would count as a verdict, and destroy a staged value."""
+    if not _takes(generate):
+        text = "generate is a function without parameters that makes the value: `put` stores one that you have"
+        raise InvalidRequestError(text, path=path)
+    if verify is not None and not _takes(verify, None):
+        text = "verify is a function with one parameter, the new Secret: pass a grace period by name, as grace="
+        raise InvalidRequestError(text, path=path)
+
+
+def _takes(function: Any, *args: object) -> bool:
+    try:
+        inspect.signature(function, follow_wrapped=False).bind(*args)
+    except TypeError:
+        return False
+    except ValueError:  # a built-in function that doesn't tell
+        pass
+    return True
 
 
 def generated(path: str, value: object) -> Secret | HexrError:

@@ -15,7 +15,7 @@ from types import TracebackType
 from . import _fork, _threads
 from ._api import Duration
 from ._events import Change
-from ._rotation import Generate, NotDue, Plan, Rotated, Verify, check_generator
+from ._rotation import Generate, NotDue, Plan, Rotated, Verify, check_functions
 from ._sync.client import VaultClient
 from ._sync.watch import Watch
 from .errors import AccessDeniedError, HexrError, InvalidRequestError, NotFoundError, RotatingError
@@ -88,7 +88,7 @@ class Rotator:
         """Says how a secret is rotated, as VaultClient.rotate takes it; before the start."""
         if self._thread is not None:
             raise InvalidRequestError("add comes before the rotator's start", path=path)
-        check_generator(generate, path)
+        check_functions(generate, verify, path)
         self._jobs[path] = _Job(generate, verify, grace, lease)
         return self
 

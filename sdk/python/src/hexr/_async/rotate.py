@@ -14,7 +14,7 @@ from .._rotation import (
     NotDue,
     Plan,
     Rotated,
-    check_generator,
+    check_functions,
     generated,
     unless_false,
     verify_failure,
@@ -29,7 +29,7 @@ async def rotate(
 ) -> Rotated:
     """A whole rotation; with ``overdue``, it raises NotDue if the secret is no longer overdue once the lease is held.
     It finishes an interrupted rotation even then: the service may already have the staged value."""
-    check_generator(generate, plan.path)
+    check_functions(generate, verify, plan.path)
     await transport.call(plan.begin())
     try:
         if overdue and not plan.resumed and not await transport.call(plan.overdue()):

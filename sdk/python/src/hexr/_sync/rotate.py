@@ -15,7 +15,7 @@ from .._rotation import (
     NotDue,
     Plan,
     Rotated,
-    check_generator,
+    check_functions,
     generated,
     unless_false,
     verify_failure,
@@ -30,7 +30,7 @@ def rotate(
 ) -> Rotated:
     """A whole rotation; with ``overdue``, it raises NotDue if the secret is no longer overdue once the lease is held.
     It finishes an interrupted rotation even then: the service may already have the staged value."""
-    check_generator(generate, plan.path)
+    check_functions(generate, verify, plan.path)
     transport.call(plan.begin())
     try:
         if overdue and not plan.resumed and not transport.call(plan.overdue()):
