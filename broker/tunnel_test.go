@@ -110,8 +110,8 @@ func TestAnswerAfterHalfClose(t *testing.T) {
 		t.Fatal(err)
 	}
 	proxy := strings.TrimPrefix(newStage(t).startFront(t, agentPath, FrontConfig{Key: "KEY", Tunnels: tunnels}), "http://")
-	other := serveUntilEnd(t, "tcp", "127.0.0.1:0", func(_ context.Context, l net.Listener) error {
-		defer func() { _ = l.Close() }()
+	other := serveUntilEnd(t, "tcp", "127.0.0.1:0", func(ctx context.Context, l net.Listener) error {
+		context.AfterFunc(ctx, func() { _ = l.Close() })
 		conn, err := l.Accept()
 		if err != nil {
 			return err

@@ -121,7 +121,8 @@ func (x *access) dropPending(r *record) {
 }
 
 // rotateCommit makes the pending version current, where what it replaces still
-// is: a put in between wins.
+// is: a put in between wins. It doesn't repeat the other checks of rotateStage. The
+// service may already have the staged value, and a refusal now would lose it.
 func (x *access) rotateCommit(op *fsmpb.RotateCommit) *fsmpb.Result {
 	r, refused := x.undeletedRecord(op.GetPath(), op.GetScope())
 	if refused != nil {

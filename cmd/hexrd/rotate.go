@@ -68,7 +68,7 @@ With --every it only sets how often the secret is to be rotated; see list --over
 	}
 	addScopeFlags(cmd)
 	f := cmd.Flags()
-	f.Var(durationFlag{&grace}, "grace", "how long the previous version stays readable, such as 1h or 7d (default 24h)")
+	f.Var(durationFlag{&grace}, "grace", "how long the previous version stays readable, such as 1h or 7d; 0s: not at all (default 24h)")
 	f.StringVar(&file, "file", "", "file with the value")
 	f.IntVar(&keyBytes, "bytes", 0, "a random key of so many bytes, as URL-safe base64")
 	f.IntVar(&length, "length", 0, "a random password of so many characters")
