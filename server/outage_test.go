@@ -53,7 +53,11 @@ func TestTailFromItsBeginning(t *testing.T) {
 			return nil
 		})
 	}()
-	testcluster.Until(t, "the tail to begin", func() bool { return len(c.Granted("audit.tail")) > 0 })
+	atN2 := c.Client("/hexr/auditor/ben", "n2") // n2 may apply the tail's row later than the others
+	testcluster.Until(t, "the tail to begin", func() bool {
+		page, err := atN2.AuditPage(t.Context(), &hexrv1.QueryRequest{Operation: "audit.tail"})
+		return err == nil && len(page.GetRows()) > 0
+	})
 	c.Stop("n2") // it ends the stream before the put: the client goes on at n3
 	if _, err := c.Client("/agent/acme/bot/main", "n1").Put(t.Context(), "k", []byte("v"), client.PutOptions{}); err != nil {
 		t.Fatal(err)

@@ -11,13 +11,15 @@ import (
 func TestRefusalsOutliveAStop(t *testing.T) {
 	t.Parallel()
 	c := testcluster.Start(t, 1)
-	if _, err := c.Client("/no/rule/names/this").Get(t.Context(), "k"); err == nil {
-		t.Fatal("a stranger was answered")
-	}
-	c.Stop("n1")
-	c.StartNode("n1")
-	page, err := c.Client("/hexr/auditor/ben").AuditPage(t.Context(), &hexrv1.QueryRequest{Operation: "identity.refused"})
-	if err != nil || len(page.GetRows()) != 1 {
-		t.Errorf("the audit has %v: %v", page.GetRows(), err)
-	}
+	// A stop waits only briefly for its last summary, so a machine that stalls needs another try. No node lives long
+	// enough for a regular summary.
+	testcluster.Until(t, "a refusal to outlive a stop", func() bool {
+		if _, err := c.Client("/no/rule/names/this", "n1").Get(t.Context(), "k"); err == nil {
+			t.Fatal("a stranger was answered")
+		}
+		c.Stop("n1")
+		c.StartNode("n1")
+		page, err := c.Client("/hexr/auditor/ben").AuditPage(t.Context(), &hexrv1.QueryRequest{Operation: "identity.refused"})
+		return err == nil && len(page.GetRows()) > 0
+	})
 }

@@ -39,13 +39,13 @@ func (p *Ports) Free(ctx context.Context) (string, error) {
 		addr := net.JoinHostPort("127.0.0.1", strconv.Itoa(portsFrom+int(p.next.Add(1)%portsMany)))
 		conn, err := dialer.DialContext(ctx, "tcp", addr)
 		switch {
-		case err == nil:
-			_ = conn.Close()
 		case errors.Is(err, syscall.ECONNREFUSED):
 			return addr, nil
-		default:
+		case err == nil:
+			_ = conn.Close()
+		case ctx.Err() != nil:
 			return "", fmt.Errorf("find a free port: %w", err)
 		}
 	}
-	return "", errors.New("find a free port: all are in use")
+	return "", errors.New("find a free port: all of 127.0.0.1 are in use, or can't be reached")
 }
