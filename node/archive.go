@@ -118,16 +118,16 @@ func readArchive(in io.Reader, dir string, install func(keys []byte) (*seal.Keyr
 	sum := sha256.New()
 	r := io.TeeReader(in, sum)
 	head := make([]byte, len(archiveMagic)+4)
-	if _, err := io.ReadFull(r, head); err != nil || string(head[:len(archiveMagic)]) != archiveMagic {
-		return errArchive
+	if _, err := io.ReadFull(r, head); err != nil {
+		return readError(err)
 	}
 	n := binary.BigEndian.Uint32(head[len(archiveMagic):])
-	if n > maxArchiveKeys {
+	if string(head[:len(archiveMagic)]) != archiveMagic || n > maxArchiveKeys {
 		return errArchive
 	}
 	keys := make([]byte, n+4)
 	if _, err := io.ReadFull(r, keys); err != nil {
-		return errArchive
+		return readError(err)
 	}
 	count := binary.BigEndian.Uint32(keys[n:])
 	if count > maxFiles {
@@ -145,7 +145,10 @@ func readArchive(in io.Reader, dir string, install func(keys []byte) (*seal.Keyr
 	}
 	want := archiveChecksum(ring, sum)
 	got := make([]byte, sha256.Size)
-	if _, err := io.ReadFull(in, got); err != nil || !hmac.Equal(got, want) {
+	if _, err := io.ReadFull(in, got); err != nil {
+		return readError(err)
+	}
+	if !hmac.Equal(got, want) {
 		return fmt.Errorf("%w: its checksum is wrong", errArchive)
 	}
 	return durable.SyncDir(dir)
@@ -154,7 +157,7 @@ func readArchive(in io.Reader, dir string, install func(keys []byte) (*seal.Keyr
 func readArchiveFile(r io.Reader, dir string) error {
 	var short [2]byte
 	if _, err := io.ReadFull(r, short[:]); err != nil {
-		return errArchive
+		return readError(err)
 	}
 	n := int(binary.BigEndian.Uint16(short[:]))
 	if n == 0 || n > maxFileName {
@@ -162,7 +165,7 @@ func readArchiveFile(r io.Reader, dir string) error {
 	}
 	head := make([]byte, n+8)
 	if _, err := io.ReadFull(r, head); err != nil {
-		return errArchive
+		return readError(err)
 	}
 	name := string(head[:n])
 	if name != filepath.Base(name) || name == "." || name == ".." {
@@ -177,5 +180,13 @@ func readArchiveFile(r io.Reader, dir string) error {
 		return err
 	}
 	_, err = io.CopyN(f, r, size)
-	return errors.Join(err, f.Sync(), f.Close())
+	return errors.Join(readError(err), f.Sync(), f.Close())
+}
+
+// readError blames the archive only if it ends too early. A download that breaks says nothing about it.
+func readError(err error) error {
+	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+		return errArchive
+	}
+	return err
 }

@@ -3,9 +3,12 @@ package node
 import (
 	"bytes"
 	"errors"
+	"io"
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
+	"testing/iotest"
 
 	"github.com/hexrdev/hexrd/seal"
 )
@@ -52,8 +55,12 @@ func TestArchive(t *testing.T) {
 		if _, err := read(bad); err == nil {
 			t.Errorf("byte %d was changed, and it is accepted", i)
 		}
-		if _, err := read(stream[:i]); err == nil {
-			t.Errorf("it ends after %d bytes, and is accepted", i)
+		if _, err := read(stream[:i]); !errors.Is(err, errArchive) {
+			t.Errorf("it ends after %d bytes: %v", i, err)
+		}
+		download := io.MultiReader(bytes.NewReader(stream[:i]), iotest.ErrReader(syscall.ECONNRESET))
+		if err := readArchive(download, t.TempDir(), func([]byte) (*seal.Keyring, error) { return ring, nil }); !errors.Is(err, syscall.ECONNRESET) {
+			t.Errorf("its download breaks after %d bytes: %v", i, err)
 		}
 	}
 	refused := errors.New("refused")
