@@ -38,7 +38,11 @@ func attackHost(t *testing.T, s *stage) {
 	s.put(t, "api-keys/unverified", realKey, &hexrv1.Binding{Targets: []*hexrv1.Target{bearer("unverified.example", "")}})
 	r = request(t, "GET", s.base+"/unverified.example/", "")
 	r.Header.Set("Authorization", "Bearer "+Placeholder("api-keys/unverified"))
-	s.refused(t, "a certificate for another name", send(t, r), "UPSTREAM")
+	got := send(t, r)
+	s.refused(t, "a certificate for another name", got, "UPSTREAM")
+	if got.status != http.StatusBadGateway {
+		t.Errorf("a service that gave no answer has the status %d", got.status)
+	}
 }
 
 func attackOtherHost(t *testing.T, s *stage) {

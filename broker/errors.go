@@ -32,6 +32,9 @@ func writeError(w http.ResponseWriter, err error) {
 			status = s
 		}
 	}
+	if e.Reason == "UPSTREAM" { // without Retry-After, since the service may have carried the request out
+		status = http.StatusBadGateway
+	}
 	if status == http.StatusServiceUnavailable || status == http.StatusTooManyRequests {
 		w.Header().Set("Retry-After", "1")
 	}
