@@ -16,11 +16,15 @@ from hexr import (
     UnavailableError,
     VersionConflictError,
 )
-from hexr._retry import Budget, Nodes, Tries
+from hexr._retry import Budget, Nodes, Tries, backoff
 
 from .conftest import REPOSITORY
 
 NODES = (("a", 1), ("b", 2), ("c", 3))
+
+
+def test_a_pause_stays_bounded_after_days_of_failures() -> None:
+    assert 150 <= backoff(5000, first=1.0, longest=300.0) <= 450
 
 
 def test_the_budget_makes_retries_wait(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import functools
 import inspect
 import typing
 from collections.abc import AsyncIterator, Iterator
@@ -44,6 +45,15 @@ def test_several_arguments_and_kinds() -> None:
     assert (args, raw, rest) == ((1, 2), b"pw", {"x": 3})
     assert isinstance(wrapped, Secret)
     assert (wrapped.reveal(), wrapped.path) == ("sk-open", "OPENAI_API_KEY")
+
+
+def test_a_decorator_below_gets_its_arguments_by_position() -> None:
+    @secrets_batch("OPENAI_API_KEY")
+    @functools.singledispatch
+    def f(a: int, OPENAI_API_KEY: str, b: int) -> Any:
+        return a, OPENAI_API_KEY, b
+
+    assert f(1, 2) == (1, "sk-open", 2)
 
 
 def test_defaults_of_parameters() -> None:

@@ -38,7 +38,7 @@ BATCH = 100  # paths in one batch
 MAX_BODY = 2 << 20  # a node hangs up on a larger request, which looks like a broken connection
 NOT_A_NODE = "NOT_A_NODE"  # our own reason: the server is none of ours
 NOT_REACHED = "NOT_REACHED"  # our own: nothing was sent
-UNKNOWN = "OUTCOME_UNKNOWN"
+OUTCOME_UNKNOWN = "OUTCOME_UNKNOWN"
 
 _PATH = re.compile(r"[A-Za-z0-9._/-]{1,512}")
 
@@ -168,7 +168,7 @@ def put(
     expected_version: int | None,
     rotation: Duration | None = None,
 ) -> Request[int] | HexrError:
-    """An error is returned, for who drops the value before raising it."""
+    """Returns an error and does not raise it, so that the caller can drop the value first."""
     try:
         body: dict[str, object] = {"data": base64.b64encode(encode(value)).decode(), **check_scope(scope)}
         if metadata:

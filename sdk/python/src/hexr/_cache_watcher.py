@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import random
 import threading
 from collections.abc import Callable
 from functools import partial
@@ -11,13 +10,12 @@ from typing import Any
 from . import _fork
 from ._cache import Cache
 from ._events import Change, Query
+from ._retry import backoff
 from ._sync.watch import Watch
 from ._wire import BaseTransport
 from .errors import HexrError
 
 _BEGIN = 2.0  # seconds that a client's first read waits for the watch
-_FIRST_PAUSE = 1.0
-_MAX_PAUSE = 60.0
 
 
 class CacheWatcher:
@@ -39,8 +37,7 @@ class CacheWatcher:
         return run is not None and run.tried.is_set()
 
     def begin(self) -> None:
-        """Has the watch run. The first time it waits for it, for a short while; later reads go
-        without a cache where there is none."""
+        """Starts the watch. Only the first read waits for it, and briefly. While there is no watch, reads skip the cache."""
         with self._lock:
             if self._run is None:
                 try:
@@ -86,7 +83,7 @@ class _Run:
             self._watch.close()
 
     def _main(self) -> None:
-        pause = _FIRST_PAUSE
+        pauses = 0
         while not self._stopped:
             try:
                 for change in self._watch:
@@ -94,15 +91,15 @@ class _Run:
                     if self._stopped:
                         self._watch.close()
                         break
-                    pause = _FIRST_PAUSE
+                    pauses = 0
             except HexrError:  # this process may not watch: what it read may not be its any more
                 pass
             self._cache.watch_lost()
             self.tried.set()
             if self._stopped:
                 return
-            self._wake.wait(pause * random.uniform(0.5, 1.5))
-            pause = min(2 * pause, _MAX_PAUSE)
+            self._wake.wait(backoff(pauses, first=1.0, longest=60.0))
+            pauses += 1
             self._watch = self._new_watch()
 
     def _tell(self, change: Change) -> None:

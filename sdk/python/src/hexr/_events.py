@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import random
 from collections import deque
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -14,13 +13,11 @@ from urllib.parse import urlencode
 from . import _api
 from ._api import Request
 from ._config import Address
-from ._retry import Tries, transient
+from ._retry import Tries, backoff, transient
 from ._wire import BaseTransport
 from .errors import HexrError, IdentityError, InvalidRequestError, UnavailableError
 
 SILENCE = 7.0  # a node gives a bookmark every 2 s: after that long its watch is dead
-_FIRST_PAUSE = 0.02
-_MAX_PAUSE = 2.0
 _MAX_EVENT = 1 << 16
 
 _KINDS = ("bookmark", "resync", "put", "delete", "undelete", "destroy", "rotate", "overdue")
@@ -75,7 +72,7 @@ class WatchState:
         self._query, self._shared, self._bookmarks = query, shared, bookmarks
         self._node_answered = False  # an event came from this node
         self._tries: Tries | None = None
-        self._pause = _FIRST_PAUSE
+        self._pauses = 0  # since a node last answered
         self._node = shared.nodes.addresses[0]
         self.restart()
 
@@ -124,8 +121,8 @@ class WatchState:
         if not _may_resume(err):
             raise err
         self._shared.nodes.failed(self._node)
-        self._pause = _FIRST_PAUSE if self._node_answered else min(2 * self._pause, _MAX_PAUSE)
-        return self._pause * random.uniform(0.5, 1.5)
+        self._pauses = 0 if self._node_answered else self._pauses + 1
+        return backoff(self._pauses, first=0.02, longest=2.0)
 
 
 def _may_resume(err: HexrError) -> bool:

@@ -75,27 +75,18 @@ class _Injection:
             if parameter.default is not parameter.empty:
                 self.optional.add(name)
         self.visible = whole.replace(parameters=[p for p in whole.parameters.values() if p.name not in paths])
-        self.by_position = positional
+        secret = [p.name in paths and p.kind is p.POSITIONAL_OR_KEYWORD for p in whole.parameters.values()]
+        self.first_secret = secret.index(True) if any(secret) else None  # its position, unless all are keyword-only
         self.brokered = {path: Secret(path, text) for path in paths.values() if (text := placeholder(path))}
         self.kinds = {name: _kind(function, whole.parameters.get(name)) for name in paths}
 
     def bind(self, given: Call) -> Call:
-        """The call with its arguments by name: secrets may stand between. TypeError where they don't fit."""
-        passed = {name: value for name, value in given.kwargs.items() if name not in self.paths}
-        bound = self.visible.bind(*given.args, **passed)
-        if self.by_position:
+        """Passes by name the arguments that stand behind a secret. Raises TypeError if the arguments don't fit."""
+        self.visible.bind(*given.args, **{name: value for name, value in given.kwargs.items() if name not in self.paths})
+        if self.first_secret is None:
             return given
-        args: tuple[Any, ...] = ()
-        kwargs = {name: value for name, value in given.kwargs.items() if name in self.paths}
-        for name, value in bound.arguments.items():
-            kind = self.visible.parameters[name].kind
-            if kind is inspect.Parameter.POSITIONAL_ONLY:
-                args += (value,)
-            elif kind is inspect.Parameter.VAR_KEYWORD:
-                kwargs |= value
-            else:
-                kwargs[name] = value
-        return Call(self.function, args, kwargs)
+        named = [*zip(self.visible.parameters, given.args, strict=False)][self.first_secret :]
+        return Call(self.function, given.args[: self.first_secret], given.kwargs | dict(named))
 
     def missing(self, call: Call) -> tuple[list[str], list[str]]:
         """The paths of what the caller did not pass, and those of them that there may be no secret of."""

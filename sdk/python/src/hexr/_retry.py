@@ -7,12 +7,10 @@ import random
 import threading
 import time
 
-from ._api import NOT_A_NODE, NOT_REACHED, UNKNOWN
+from ._api import NOT_A_NODE, NOT_REACHED, OUTCOME_UNKNOWN
 from ._config import Address
 from .errors import AccessDeniedError, HexrError, IdentityError, ThrottledError, UnavailableError
 
-_FIRST_PAUSE = 0.02
-_MAX_PAUSE = 0.5
 _BUDGET_RATE = 50.0  # retries a second and client; the rest wait for their turn
 _BUDGET_BURST = 100.0
 _REFRESH_AFTER = 1.0  # seconds in which a short program has ended
@@ -21,6 +19,11 @@ RETRY_FOR = 300.0  # seconds that the cluster surely knows a mutation's request 
 
 _NOT_APPLIED = (NOT_REACHED, "NO_LEADER", "OVERLOADED", "STOPPING", "STALE")  # reasons of an UnavailableError
 _SAME_FOR_EACH_TRY = ("DENIED", "WRONG_CLASS", "QUOTA", "TOO_MANY_KEYS")
+
+
+def backoff(earlier: int, first: float, longest: float) -> float:
+    """The seconds to pause after so many earlier pauses. They double from first to longest, and vary by half."""
+    return min(longest, first * 2.0 ** min(earlier, 30)) * random.uniform(0.5, 1.5)
 
 
 def transient(err: HexrError) -> bool:
@@ -39,10 +42,10 @@ def _after_doubt(last: HexrError) -> HexrError:
     """The error of a change of which one try may have been applied. It is OUTCOME_UNKNOWN, unless the last error was decided in
     the log or holds for every try."""
     undecided = isinstance(last, (UnavailableError, AccessDeniedError, IdentityError))
-    if not undecided or last.reason in (UNKNOWN, *_SAME_FOR_EACH_TRY):
+    if not undecided or last.reason in (OUTCOME_UNKNOWN, *_SAME_FOR_EACH_TRY):
         return last
     text = f"the change may or may not have been applied; its last try ended so: {last}"
-    return UnavailableError(text, code="UNAVAILABLE", reason=UNKNOWN, request_id=last.request_id, path=last.path)
+    return UnavailableError(text, code="UNAVAILABLE", reason=OUTCOME_UNKNOWN, request_id=last.request_id, path=last.path)
 
 
 class Budget:
@@ -147,7 +150,7 @@ class Tries:
     def _choose_node(self, err: HexrError) -> None:
         """Moves on to the next node. A node that lost its leader during the call gets one more try: it is alive and will know
         the new leader, while the next node may be the lost one."""
-        self._stayed = err.reason == UNKNOWN and not self._stayed
+        self._stayed = err.reason == OUTCOME_UNKNOWN and not self._stayed
         if not self._stayed:
             self._nodes.failed(self.node)
             self.node = self._nodes.addresses[0]
@@ -167,7 +170,7 @@ class Tries:
     def _backoff(self) -> float:
         """No pause until each node had its try."""
         beyond = self._failed - len(self._nodes.addresses)
-        return 0.0 if beyond < 0 else min(_MAX_PAUSE, _FIRST_PAUSE * 2.0 ** min(beyond, 10)) * random.uniform(0.5, 1.5)
+        return 0.0 if beyond < 0 else backoff(beyond, first=0.02, longest=0.5)
 
     def _last(self, err: HexrError) -> HexrError:
         """The error of the call, whose last try ended with err."""

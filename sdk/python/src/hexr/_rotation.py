@@ -21,7 +21,7 @@ Verify = Callable[[Secret], object]
 AsyncGenerate = Callable[[], str | bytes | Awaitable[str | bytes]]
 AsyncVerify = Verify  # coroutine functions, too
 
-CLEAN = 5.0  # seconds to give a lease back; else it ends by itself
+ABORT_TIMEOUT = 5.0  # seconds to give a lease back; else it ends by itself
 
 
 @dataclass(frozen=True)

@@ -5,7 +5,6 @@ from __future__ import annotations
 import contextlib
 import contextvars
 import logging
-import random
 import threading
 import time
 from collections.abc import Callable
@@ -15,6 +14,7 @@ from types import TracebackType
 from . import _fork, _threads
 from ._api import Duration
 from ._events import Change
+from ._retry import backoff
 from ._rotation import Generate, NotDue, Plan, Rotated, Verify, check_functions
 from ._sync.client import VaultClient
 from ._sync.watch import Watch
@@ -23,8 +23,6 @@ from .errors import AccessDeniedError, HexrError, InvalidRequestError, NotFoundE
 _log = logging.getLogger("hexr")
 
 _TRIES = 8  # of a rotation, until the next time that it is looked for
-_FIRST_PAUSE = 1.0
-_MAX_PAUSE = 300.0
 _LOOK = 3600.0  # seconds between looks for what is overdue, beside its events
 
 
@@ -176,7 +174,7 @@ class Rotator:
             due.at = time.monotonic() + _pause(due.failed)
             if due.failed >= _TRIES:
                 del self._due[path]
-            if not isinstance(err, RotatingError):  # that one may be better off
+            if not isinstance(err, RotatingError):  # another rotator is at work, which is no failure
                 self._failed(err)
         else:
             del self._due[path]
@@ -196,4 +194,4 @@ class Rotator:
 
 
 def _pause(failed: int) -> float:
-    return min(_MAX_PAUSE, _FIRST_PAUSE * 2.0 ** (failed - 1)) * random.uniform(0.5, 1.5)
+    return backoff(failed - 1, first=1.0, longest=300.0)

@@ -50,6 +50,7 @@ def has_ended(loop: object) -> bool:
 
 
 def in_thread(function: Callable[..., T], *args: Any) -> T:
+    """Calls a function that blocks. A synchronous caller has its own thread for that."""
     return function(*args)
 
 

@@ -8,7 +8,7 @@ import time
 from .. import _tasks
 from .._retry import transient
 from .._rotation import (
-    CLEAN,
+    ABORT_TIMEOUT,
     AsyncGenerate,
     AsyncVerify,
     NotDue,
@@ -45,7 +45,7 @@ async def rotate(
         ):
             raise
         with _tasks.shielded(), contextlib.suppress(HexrError):  # so that nobody has to wait for the lease's end
-            await transport.call(plan.abort(), deadline=time.monotonic() + CLEAN)
+            await transport.call(plan.abort(), deadline=time.monotonic() + ABORT_TIMEOUT)
         raise
 
 

@@ -9,7 +9,7 @@ import time
 from .. import _threads
 from .._retry import transient
 from .._rotation import (
-    CLEAN,
+    ABORT_TIMEOUT,
     Generate,
     Verify,
     NotDue,
@@ -46,7 +46,7 @@ def rotate(
         ):
             raise
         with _threads.shielded(), contextlib.suppress(HexrError):  # so that nobody has to wait for the lease's end
-            transport.call(plan.abort(), deadline=time.monotonic() + CLEAN)
+            transport.call(plan.abort(), deadline=time.monotonic() + ABORT_TIMEOUT)
         raise
 
 
