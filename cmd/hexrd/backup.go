@@ -148,7 +148,7 @@ does not wait there already, and let others join: ` + "`hexrd token create NODE-
 				if err := showBackup(o, b); err != nil || o.json {
 					return err
 				}
-				_, err = fmt.Fprintln(o.w, "\nrestored: start this node with `hexrd start`, unless it runs already. It leads within seconds, and until then `hexrd status` may say that there is no quorum, or no cluster. Then let others join with empty directories, "+
+				_, err = fmt.Fprintln(o.w, "\nrestored: start this node as usual, unless it runs already. It leads within seconds, and until then `hexrd status` may say that there is no quorum, or no cluster. Then let others join with empty directories, "+
 					"and a token of `hexrd token create NODE-ID --replace` where nodes need one.\n"+
 					"All that was done after the backup is undone, such as blocks, rotations and a new recovery key: do that again")
 				return err

@@ -127,7 +127,7 @@ func recoverNode(ctx context.Context, cfg server.Config, out io.Writer, reason s
 	if err := r.Recover(ctx, reason); err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(out, "\nrecovered: start %s with `hexrd start`, unless it runs already. It leads within seconds, and until then `hexrd status` shows no quorum. "+
+	_, err = fmt.Fprintf(out, "\nrecovered: start %s as usual, unless it runs already. It leads within seconds, and until then `hexrd status` shows no quorum. "+
 		"Then let each lost node join with an empty directory, and a token of `hexrd token create NODE-ID --replace` where nodes need one\n", r.NodeID())
 	return err
 }

@@ -49,13 +49,16 @@ func newRequestCreateCommand() *cobra.Command {
 		if err := o.one(r, "request %d for %s is %s", r.GetId(), r.GetPath(), requestState(r)); err != nil {
 			return err
 		}
-		if r.GetState() == hexrv1.SecretRequest_DENIED {
+		switch {
+		case r.GetState() == hexrv1.SecretRequest_DENIED:
 			return fmt.Errorf("%w: a provisioner refused the request", client.ErrDenied)
+		case r.GetState() == hexrv1.SecretRequest_OPEN && wait > 0:
+			return fmt.Errorf("%w: nobody has answered yet: run this again to wait longer", client.ErrNotFound)
 		}
 		return nil
 	})
 	cmd.Flags().StringVar(&reason, "reason", "", "what the secret is for, in up to 400 bytes")
-	cmd.Flags().Var(durationFlag{&wait}, "wait", "wait for the answer for so long; then the request stays open")
+	cmd.Flags().Var(durationFlag{&wait}, "wait", "wait for the answer for so long; then exit with 3, and the request stays open")
 	return cmd
 }
 

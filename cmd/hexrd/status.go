@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -133,7 +134,7 @@ func problems(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) []string {
 		found = append(found, s.GetWarning())
 	}
 	if s.GetEpoch() != "" && m != nil && m.GetVoters() < 3 {
-		found = append(found, "the cluster was recovered or restored, and can't lose a node until it has three voters: let the others join")
+		found = append(found, "the cluster can't lose a node until it has three voters again: let others join")
 	}
 	for _, n := range m.GetMembers() {
 		switch {
@@ -163,7 +164,8 @@ func backupAge(s *hexrv1.StatusResponse) string {
 
 func showMembers(o output, m *hexrv1.MembersResponse) error {
 	t := o.table("NODE\tADDRESS\tSUFFRAGE\tSTATE\tAPPLIED\tLAG\tDISK\tVERSION")
-	for _, n := range m.GetMembers() {
+	byID := func(a, b *hexrv1.Member) int { return strings.Compare(a.GetId(), b.GetId()) }
+	for _, n := range slices.SortedFunc(slices.Values(m.GetMembers()), byID) {
 		reported := []any{n.GetApplied(), n.GetLag(), n.GetDisk(), n.GetVersion()}
 		if !n.Answered() { // a lag of 0 would say that it has caught up
 			reported = []any{"-", "-", "-", "-"}

@@ -69,7 +69,7 @@ func (cfg *Config) presetVariables(preset broker.Preset, front, path string, pla
 	}
 	if own := ownBase(preset, func(name string) string { return plain[name] }); own != "" {
 		cfg.say("the server in the agent's %s gets a placeholder for %s: that key is for %s alone. "+
-			"If that URL is old, import `%[1]s=` to empty it. Else import the key and the URL in one file", own, key, preset.Targets[0].GetHost())
+			"If that URL is old, delete that secret. Else import the key and the URL in one file", own, key, preset.Targets[0].GetHost())
 		preset.BaseVars = nil
 	}
 	vars := preset.Variables(front, path)
