@@ -186,7 +186,7 @@ func readArchiveFile(r io.Reader, dir string) error {
 // readError blames the archive only if it ends too early. A download that breaks says nothing about it.
 func readError(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return errArchive
+		return fmt.Errorf("%w: it ends too early", errArchive)
 	}
 	return err
 }

@@ -260,7 +260,7 @@ func TestBackupOpens(t *testing.T) {
 		"there is no backup absent": {filepath.Join(dir, "absent"), "--shares", shares},
 		"no backup in this folder":  {dir, "--shares", shares},
 		"something follows":         {write("longer", append(bytes.Clone(data), 0)), "--shares", shares},
-		"its checksum is wrong":     {write("cut", data[:len(data)-1]), "--shares", shares},
+		"it ends too early":         {write("cut", data[:len(data)-1]), "--shares", shares},
 	} {
 		if out := u.operate(1, append([]string{"backup", "verify"}, args...)...); !strings.Contains(out, why) {
 			t.Errorf("%v: %s, want %q", args, out, why)
