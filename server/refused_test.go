@@ -20,6 +20,9 @@ func TestRefusalsOutliveAStop(t *testing.T) {
 		c.Stop("n1")
 		c.StartNode("n1")
 		page, err := c.Client("/hexr/auditor/ben").AuditPage(t.Context(), &hexrv1.QueryRequest{Operation: "identity.refused"})
-		return err == nil && len(page.GetRows()) > 0
+		if err != nil || len(page.GetRows()) > 1 {
+			t.Fatalf("the audit has %v: %v", page.GetRows(), err)
+		}
+		return len(page.GetRows()) == 1
 	})
 }
