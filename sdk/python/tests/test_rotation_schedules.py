@@ -81,6 +81,11 @@ def test_the_rotator_reports_a_mistyped_path_and_goes_on(vault: VaultClient) -> 
     assert [type(err) for err in errors[:2]] == [NotFoundError, InvalidRequestError]
 
 
+def test_the_rotator_refuses_a_bad_lease_at_once(vault: VaultClient) -> None:
+    with pytest.raises(InvalidRequestError, match="lease is"):
+        Rotator(vault).add("K", generators.key(), lease=86400)
+
+
 def test_a_provisioner_runs_a_rotator(vault: VaultClient, become: Callable[..., str], agent: str) -> None:
     vault.put("K", "v", rotation="1s")
     scope = vault.get_secret("K").scope

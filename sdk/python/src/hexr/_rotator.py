@@ -87,6 +87,7 @@ class Rotator:
         if self._thread is not None:
             raise InvalidRequestError("add comes before the rotator's start", path=path)
         check_functions(generate, verify, path)
+        Plan(path, self._scope, grace, lease)  # raises for a bad lease now, and not when the secret is due
         self._jobs[path] = _Job(generate, verify, grace, lease)
         return self
 
