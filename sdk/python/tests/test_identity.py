@@ -169,6 +169,25 @@ def test_environment_is_checked_never_trusted(
 POD = "spiffe://hexr.cloud/ns/{tenant}/sa/{agent}"
 
 
+def test_a_client_stays_with_the_address_that_answers(become: Callable[..., str], agent: str) -> None:
+    """Behind a load balancer the members' own addresses are silent. Watches, and the question who a pod is, must not try them."""
+    become(agent)
+    with socket.create_server(("127.0.0.1", 0)) as silent, VaultClient(tenant=agent.partition("/")[0], timeout=60) as vault:
+        silent.setblocking(False)
+        vault.put("K", "v")
+        for _ in range(10):
+            vault._transport.nodes.learn((silent.getsockname(),))
+            with vault.watch():
+                pass
+        become("/ns/nobody/sa/knows-this")
+        for _ in range(10):
+            vault._transport.nodes.learn((silent.getsockname(),))
+            with pytest.raises(IdentityError, match="hexrd identity add"):
+                vault.get("K")
+        with pytest.raises(BlockingIOError):
+            silent.accept()
+
+
 def test_an_agent_is_what_a_node_takes_it_for(
     cluster: DevCluster, become: Callable[..., str], agent: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:

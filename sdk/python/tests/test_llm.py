@@ -216,7 +216,7 @@ def test_a_broker_gets_the_placeholder(server: Provider) -> None:
     assert server.requests[0].headers["authorization"] == "Bearer hexr~api-keys~openai"
     assert "hexr~claude" in str(server.requests[1].headers)
 
-    named = f"import hexr; hexr.hexr_llm(provider='openai', model='m', prompt='p', base_url={env['OPENAI_BASE_URL']!r})"
+    named = f"import hexr; hexr.hexr_llm(provider='openai', model='m', prompt='p', base_url='{env['OPENAI_BASE_URL']}/')"
     subprocess.run([sys.executable, "-c", named], env=env, timeout=240, check=True)
     assert server.requests[2].headers["authorization"] == "Bearer hexr~api-keys~openai"
 

@@ -12,6 +12,7 @@ import pytest
 
 from hexr import AccessDeniedError, AsyncVaultClient, InvalidRequestError, ThrottledError, VaultClient
 from hexr._events import Change, Query, WatchState
+from hexr._retry import Nodes
 from hexr._spiffe import Declared
 from hexr._wire import BaseTransport
 from hexr.errors import HexrError, UnavailableError
@@ -227,7 +228,7 @@ def test_a_blocked_agent_is_told(cluster: DevCluster, become: Callable[..., str]
 
 
 def state(after: str = "") -> WatchState:
-    return WatchState(Query(), BaseTransport((("a", 1), ("b", 2)), Declared(), 30.0), after, False)
+    return WatchState(Query(), BaseTransport(Nodes((("a", 1), ("b", 2))), Declared(), 30.0), after, False)
 
 
 def event(kind: str, cursor: str, path: str = "") -> bytes:

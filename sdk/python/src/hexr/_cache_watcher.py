@@ -23,7 +23,7 @@ class CacheWatcher:
 
     def __init__(self, cache: Cache[Any], shared: BaseTransport) -> None:
         self._cache = cache
-        self._new_watch = partial(Watch, shared.nodes.addresses, shared.declared, shared.timeout, Query(), None, True)
+        self._new_watch = partial(Watch, shared.nodes, shared.declared, shared.timeout, Query(), None, True)
         self._reset()
         _fork.register(self)
 

@@ -18,7 +18,8 @@ from typing import TYPE_CHECKING
 
 from . import _fork
 from ._api import NOT_REACHED, whoami
-from ._config import HOW_TO_RUN, Address, addresses
+from ._config import HOW_TO_RUN, addresses
+from ._retry import Nodes
 from ._spiffe import Declared, Identity, says_itself, trust_domain
 from .errors import HexrError, IdentityError, UnavailableError
 
@@ -68,7 +69,7 @@ class _Fetched:
     def is_current(self) -> bool:
         return not self.refused and time.time() < self.expires
 
-    def names(self, declared: Declared, nodes: tuple[Address, ...], deadline: float) -> Mapping[str, str]:
+    def names(self, declared: Declared, nodes: Nodes | None, deadline: float) -> Mapping[str, str]:
         """What each SVID is taken for, where that matters. Only the nodes know, unless its ID has
         hexrd's own form; they are asked again when the SVIDs are fetched again."""
         if not declared.names_agent():
@@ -99,7 +100,7 @@ class Source:
         self._fetching = threading.Lock()
         _fork.register(self)
 
-    def svid(self, declared: Declared, nodes: tuple[Address, ...] = (), deadline: float = math.inf) -> Svid:
+    def svid(self, declared: Declared, nodes: Nodes | None = None, deadline: float = math.inf) -> Svid:
         """The valid SVID that matches. Waits for one at most TIMEOUT; IdentityError then,
         and where the declared identity is another. The nodes, by default those of the
         environment, say what an SVID is taken for. UnavailableError at the deadline, which
@@ -220,11 +221,11 @@ def _late(why: str) -> HexrError:
     return UnavailableError(f"no SVID within the call's timeout: {why}", code="UNAVAILABLE", reason=NOT_REACHED)
 
 
-def _ask(spiffe_id: str, nodes: tuple[Address, ...], deadline: float) -> str:
+def _ask(spiffe_id: str, nodes: Nodes | None, deadline: float) -> str:
     """What a node takes an SVID of this process for."""
     from ._sync.transport import Transport
 
-    transport = Transport(nodes or addresses(None), Declared(spiffe_id=spiffe_id), None)
+    transport = Transport(nodes or Nodes(addresses(None)), Declared(spiffe_id=spiffe_id), None)
     try:
         return transport.call(whoami(), deadline=deadline).taken_for
     finally:

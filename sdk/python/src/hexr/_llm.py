@@ -197,7 +197,8 @@ def question(
         raise InvalidRequestError(f"provider is one of {', '.join(_PROVIDERS)}; others: hexr_llm(client)")
     if not model or not prompt:
         raise InvalidRequestError("hexr_llm needs a model and a prompt")
-    url, stand_in = (base_url, "") if base_url and base_url != chosen.base_url else _route(chosen, secret)
+    elsewhere = base_url if base_url and base_url.rstrip("/") != chosen.base_url.rstrip("/") else ""
+    url, stand_in = (elsewhere, "") if elsewhere else _route(chosen, secret)
     parts = urlsplit(url)
     encrypted = parts.scheme == "https" or (parts.scheme == "http" and on_this_machine(parts.hostname or ""))
     if not parts.hostname or parts.username or not encrypted:

@@ -11,8 +11,6 @@ from typing import Any
 from . import _api
 from ._api import Request
 
-MAX_PAUSE = 30.0  # seconds between two looks at a request
-
 
 @dataclass(frozen=True)
 class SecretRequest:

@@ -90,11 +90,10 @@ class BaseTransport:
     """What the blocking and the asynchronous transport have in common. A forked child starts with none of its
     parent's connections."""
 
-    def __init__(self, addresses: tuple[Address, ...], declared: Declared, timeout: float | None) -> None:
+    def __init__(self, nodes: Nodes, declared: Declared, timeout: float | None) -> None:
         if timeout is not None and not (isinstance(timeout, (int, float)) and 0 < timeout <= threading.TIMEOUT_MAX):  # pyright: ignore[reportUnnecessaryIsInstance]
             raise InvalidRequestError("timeout is a finite number of seconds above 0, or None for the default")
-        self.declared, self.timeout = declared, timeout
-        self.nodes = Nodes(addresses)
+        self.nodes, self.declared, self.timeout = nodes, declared, timeout
         self.budget = Budget()
         self.probes = Probes()
         self.svid: Svid | None = None  # the newest: connections of others are not used again

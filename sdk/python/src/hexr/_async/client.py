@@ -16,6 +16,7 @@ from .._api import Duration, Request, Version
 from .._cache import Cache
 from .._cache_watcher import CacheWatcher
 from .._cloud.role import CloudToken, issue
+from .._retry import Nodes, backoff
 from .._rotation import AsyncGenerate, AsyncVerify, Plan, Rotated
 from .._secret import Secret
 from .._secret_request import SecretRequest
@@ -58,7 +59,7 @@ class AsyncVaultClient:
         cache_ttl: float = 0.0,
     ) -> None:
         self._declared = _context.declare(tenant)
-        self._transport = AsyncTransport(_config.addresses(base_url), self._declared, timeout)
+        self._transport = AsyncTransport(Nodes(_config.addresses(base_url)), self._declared, timeout)
         self._cache = Cache(cache_ttl, partial(_tasks.Semaphore, 1))
         self._watcher = CacheWatcher(self._cache, self._transport)
         self._watches: weakref.WeakSet[AsyncWatch] = weakref.WeakSet()
@@ -300,7 +301,7 @@ class AsyncVaultClient:
         """
         query = _events.Query(prefix, path, scope)
         shared = self._transport
-        watch = AsyncWatch(shared.nodes.addresses, self._declared, shared.timeout, query, after, bookmarks, self._cache)
+        watch = AsyncWatch(shared.nodes, self._declared, shared.timeout, query, after, bookmarks, self._cache)
         self._watches.add(watch)
         return watch
 
@@ -324,11 +325,11 @@ class AsyncVaultClient:
         """
         if not isinstance(wait, (int, float)):  # pyright: ignore[reportUnnecessaryIsInstance]
             raise InvalidRequestError("wait is a number of seconds", path=path)
-        end, pause = time.monotonic() + wait, 1.0
+        end, pauses = time.monotonic() + wait, 0
         asked = await self._transport.call(_secret_request.create(path, reason))
         while asked.state == "open" and (left := end - time.monotonic()) > 0:
-            await _tasks.sleep(min(pause, left))
-            pause = min(2 * pause, _secret_request.MAX_PAUSE)
+            await _tasks.sleep(min(left, backoff(pauses, first=1.0, longest=20.0)))
+            pauses += 1
             with contextlib.suppress(UnavailableError):  # people take longer than a cluster that elects a leader
                 asked = await self._transport.call(_secret_request.status(asked))
         return asked

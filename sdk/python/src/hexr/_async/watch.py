@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import copy
 import time
 from collections.abc import AsyncIterator
 from types import TracebackType
@@ -12,8 +13,8 @@ import httpcore
 
 from .. import _fork, _tasks
 from .._cache import Cache
-from .._config import Address
 from .._events import SILENCE, Change, Query, WatchState
+from .._retry import Nodes
 from .._spiffe import Declared
 from .._wire import NO_ANSWER, failure, until
 from ..errors import HexrError
@@ -31,7 +32,7 @@ class AsyncWatch:
 
     def __init__(
         self,
-        addresses: tuple[Address, ...],
+        nodes: Nodes,
         declared: Declared,
         timeout: float | None,
         query: Query,
@@ -40,7 +41,8 @@ class AsyncWatch:
         cache: Cache[Any] | None = None,
     ) -> None:
         self._cache = cache  # invalidated from here too, since the cache's own watch may lag
-        self._transport = AsyncTransport(addresses, declared, timeout)
+        # The watch begins at the client's node. It takes a copy, so that the end of its stream doesn't move the client's calls.
+        self._transport = AsyncTransport(copy.copy(nodes), declared, timeout)
         self._state = WatchState(query, self._transport, after, bookmarks)
         self._closed = _tasks.Event()
         self._ahead: Change | None = None  # came while it was entered

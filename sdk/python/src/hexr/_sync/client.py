@@ -17,6 +17,7 @@ from .._api import Duration, Request, Version
 from .._cache import Cache
 from .._cache_watcher import CacheWatcher
 from .._cloud.role import CloudToken, issue
+from .._retry import Nodes, backoff
 from .._rotation import Generate, Verify, Plan, Rotated
 from .._secret import Secret
 from .._secret_request import SecretRequest
@@ -59,7 +60,7 @@ class VaultClient:
         cache_ttl: float = 0.0,
     ) -> None:
         self._declared = _context.declare(tenant)
-        self._transport = Transport(_config.addresses(base_url), self._declared, timeout)
+        self._transport = Transport(Nodes(_config.addresses(base_url)), self._declared, timeout)
         self._cache = Cache(cache_ttl, partial(_threads.Semaphore, 1))
         self._watcher = CacheWatcher(self._cache, self._transport)
         self._watches: weakref.WeakSet[Watch] = weakref.WeakSet()
@@ -301,7 +302,7 @@ class VaultClient:
         """
         query = _events.Query(prefix, path, scope)
         shared = self._transport
-        watch = Watch(shared.nodes.addresses, self._declared, shared.timeout, query, after, bookmarks, self._cache)
+        watch = Watch(shared.nodes, self._declared, shared.timeout, query, after, bookmarks, self._cache)
         self._watches.add(watch)
         return watch
 
@@ -325,11 +326,11 @@ class VaultClient:
         """
         if not isinstance(wait, (int, float)):  # pyright: ignore[reportUnnecessaryIsInstance]
             raise InvalidRequestError("wait is a number of seconds", path=path)
-        end, pause = time.monotonic() + wait, 1.0
+        end, pauses = time.monotonic() + wait, 0
         asked = self._transport.call(_secret_request.create(path, reason))
         while asked.state == "open" and (left := end - time.monotonic()) > 0:
-            _threads.sleep(min(pause, left))
-            pause = min(2 * pause, _secret_request.MAX_PAUSE)
+            _threads.sleep(min(left, backoff(pauses, first=1.0, longest=20.0)))
+            pauses += 1
             with contextlib.suppress(UnavailableError):  # people take longer than a cluster that elects a leader
                 asked = self._transport.call(_secret_request.status(asked))
         return asked

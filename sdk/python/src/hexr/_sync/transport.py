@@ -16,6 +16,7 @@ from .._api import Request
 from .._config import Address
 from .._identity import Svid
 from .._probe import PROBE_AFTER
+from .._retry import Nodes
 from .._spiffe import Declared
 from .._wire import (
     CONNECT,
@@ -41,8 +42,8 @@ T = TypeVar("T")
 class Transport(BaseTransport):
     """Safe over threads and fork. In another event loop it starts with new connections."""
 
-    def __init__(self, addresses: tuple[Address, ...], declared: Declared, timeout: float | None) -> None:
-        super().__init__(addresses, declared, timeout)
+    def __init__(self, nodes: Nodes, declared: Declared, timeout: float | None) -> None:
+        super().__init__(nodes, declared, timeout)
         self._home: object = None
         self._renew()
         _fork.register(self)
@@ -121,9 +122,9 @@ class Transport(BaseTransport):
         try:
             source = _identity.source()
             if source.ready(self.declared):
-                self.svid = source.svid(self.declared, self.nodes.addresses, deadline)
+                self.svid = source.svid(self.declared, self.nodes, deadline)
             else:
-                self.svid = _threads.in_thread(source.svid, self.declared, self.nodes.addresses, deadline)
+                self.svid = _threads.in_thread(source.svid, self.declared, self.nodes, deadline)
         except HexrError as err:
             return err.with_traceback(None)
         return None

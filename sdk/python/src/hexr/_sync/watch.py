@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import contextlib
+import copy
 import time
 from collections.abc import Iterator
 from types import TracebackType
@@ -13,8 +14,8 @@ import httpcore
 
 from .. import _fork, _threads
 from .._cache import Cache
-from .._config import Address
 from .._events import SILENCE, Change, Query, WatchState
+from .._retry import Nodes
 from .._spiffe import Declared
 from .._wire import NO_ANSWER, failure, until
 from ..errors import HexrError
@@ -32,7 +33,7 @@ class Watch:
 
     def __init__(
         self,
-        addresses: tuple[Address, ...],
+        nodes: Nodes,
         declared: Declared,
         timeout: float | None,
         query: Query,
@@ -41,7 +42,8 @@ class Watch:
         cache: Cache[Any] | None = None,
     ) -> None:
         self._cache = cache  # invalidated from here too, since the cache's own watch may lag
-        self._transport = Transport(addresses, declared, timeout)
+        # The watch begins at the client's node. It takes a copy, so that the end of its stream doesn't move the client's calls.
+        self._transport = Transport(copy.copy(nodes), declared, timeout)
         self._state = WatchState(query, self._transport, after, bookmarks)
         self._closed = _threads.Event()
         self._ahead: Change | None = None  # came while it was entered
