@@ -73,6 +73,9 @@ func (t *grpcTransport) unary(ctx context.Context, req any, info *grpc.UnaryServ
 	}
 	md := grpcMetadata(ctx)
 	admitted(ctx).messageArrived()
+	if !admitted(ctx).keepPermit() { // a get stays queued when its caller hangs up, and must still count as in flight
+		return nil, status.FromContextError(ctx.Err()).Err()
+	}
 	defer md.permit.Release()
 	md.requestID = requestIDIn(message)
 	run := func(ctx context.Context, req proto.Message) (proto.Message, error) {

@@ -30,6 +30,9 @@ const (
 type admittedCall struct {
 	permit  *ratelimit.Permit
 	arrival *time.Timer // cancels the call if its message doesn't come
+	// keepPermit leaves it to the handler to release the permit, which otherwise ends with the call's context. It reports false
+	// if that context has ended already.
+	keepPermit func() bool
 }
 
 type admittedKey struct{}
@@ -81,12 +84,12 @@ func (t *grpcTransport) beginCall(ctx context.Context, info *tap.Info) (_ contex
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	arrival := time.AfterFunc(arrivalTimeout, cancel)
-	context.AfterFunc(ctx, func() { // however the call ends, even if no handler ever sees it
+	keepPermit := context.AfterFunc(ctx, func() { // however the call ends, even if no handler ever sees it
 		cancel()
 		arrival.Stop()
 		p.Release()
 	})
-	return context.WithValue(ctx, admittedKey{}, admittedCall{p, arrival}), nil
+	return context.WithValue(ctx, admittedKey{}, admittedCall{p, arrival, keepPermit}), nil
 }
 
 // connectionStats tells the limiter when gRPC reads a message, and when a connection ends.

@@ -39,19 +39,7 @@ func TestPanics(t *testing.T) {
 	s := newServer(t, peer, bug{})
 	s.grpc.peer = func(context.Context) Peer { return peer } // which changes below
 	s.calls.log = slog.New(slog.NewTextHandler(&log, nil))
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	server := grpc.NewServer(s.GRPCOptions()...)
-	s.RegisterGRPC(server)
-	go func() { _ = server.Serve(l) }()
-	defer server.Stop()
-	conn, err := grpc.NewClient(l.Addr().String(), grpc.WithTransportCredentials(insecure.NewCredentials()))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = conn.Close() }()
+	server, conn := serveGRPC(t, s)
 	for range 2 { // it lives on
 		_, err1 := hexrv1.NewVaultClient(conn).Get(t.Context(), &hexrv1.GetRequest{Path: canary})
 		_, err2 := hexrv1.NewClusterClient(conn).Status(t.Context(), &hexrv1.StatusRequest{})
@@ -90,4 +78,23 @@ func TestPanics(t *testing.T) {
 			t.Errorf("the log does not say %q: %s", want, text)
 		}
 	}
+}
+
+// serveGRPC serves s without TLS until the test ends, and connects to it.
+func serveGRPC(t *testing.T, s *Server) (*grpc.Server, *grpc.ClientConn) {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	server := grpc.NewServer(s.GRPCOptions()...)
+	s.RegisterGRPC(server)
+	go func() { _ = server.Serve(l) }()
+	t.Cleanup(server.Stop)
+	conn, err := grpc.NewClient(l.Addr().String(), grpc.WithTransportCredentials(insecure.NewCredentials()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = conn.Close() })
+	return server, conn
 }

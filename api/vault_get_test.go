@@ -8,10 +8,13 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/fsm/settings"
 )
 
 // crowded is a node whose leader grants gets and leaves their values out, as it does in an entry that has released too much.
@@ -69,6 +72,37 @@ func TestHangingUpSavesNothing(t *testing.T) {
 			t.Errorf("%s cost nothing", method)
 		}
 	}
+}
+
+// stuckLeader is a node whose leader decides nothing. The caller hangs up as soon as its get is queued.
+type stuckLeader struct {
+	member
+	hangUp chan context.CancelFunc
+	end    <-chan struct{}
+}
+
+func (l stuckLeader) Do(context.Context, []*fsmpb.Access) ([]*fsmpb.Result, uint64, error) {
+	(<-l.hangUp)()
+	<-l.end
+	return nil, 0, context.Canceled
+}
+
+// TestHangingUpMakesNoRoom: a get stays in the node's queue after its caller has gone, so it still counts as in flight.
+func TestHangingUpMakesNoRoom(t *testing.T) {
+	peer := Peer{ID: "spiffe://hexr.cloud/agent/acme/bot/main", Kind: "x509", NotAfter: time.Now().Add(time.Hour)}
+	leader := stuckLeader{hangUp: make(chan context.CancelFunc, 1), end: t.Context().Done()}
+	_, conn := serveGRPC(t, newServer(t, peer, leader))
+	vault := hexrv1.NewVaultClient(conn)
+	for range settings.Effective(&fsmpb.Settings{}).GetInFlightMax() + 1 {
+		ctx, hangUp := context.WithCancel(t.Context())
+		leader.hangUp <- hangUp
+		if _, err := vault.Get(ctx, &hexrv1.GetRequest{Path: "k"}); status.Code(err) == codes.ResourceExhausted {
+			return
+		} else if status.Code(err) != codes.Canceled {
+			t.Fatal(err)
+		}
+	}
+	t.Error("one caller has queued more than its limit")
 }
 
 // TestDeleteHasNoBody: a version in a body would be ignored, and all versions destroyed. A chunked body has no length.
