@@ -78,7 +78,7 @@ func (v *viewer) accesses(f filter) accesses {
 		if len(a.Rows) < maxShown {
 			a.Rows = append(a.Rows, rows[i])
 		}
-		b := &a.Bars[min(timeBars-1, int(timeBars*rows[i].GetTime().AsTime().Sub(a.From)/last))]
+		b := &a.Bars[min(timeBars-1, int(rows[i].GetTime().AsTime().Sub(a.From)/(last/timeBars)))]
 		if rows[i].Refused() {
 			a.Refused++
 			b.Refused++

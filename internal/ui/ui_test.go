@@ -120,7 +120,7 @@ func TestEachSeesItsOwn(t *testing.T) {
 			"": {"n1 leads"}, "activity": {"acme/researcher", "api-keys/stripe"}, "secrets?tenant=acme": {"warehouse/password"},
 		},
 		"/hexr/auditor/ben": {
-			"": {"n1 leads"}, "activity": {"acme/researcher"}, "secrets?tenant=acme": {"You are an auditor"},
+			"": {"n1 leads"}, "activity": {"acme/researcher"}, "activity?last=2000d": {"acme/researcher"}, "secrets?tenant=acme": {"You are an auditor"},
 		},
 		"/hexr/provisioner/acme/ann": {
 			"": {"n1 leads"}, "activity": {"is for operators and auditors"}, "secrets?agent=researcher": {"warehouse/password", "api-keys/openai", "New secret"},
@@ -203,6 +203,20 @@ func TestSecretIsLookedAfter(t *testing.T) {
 			t.Errorf("%s answers %d:\n%s", step.change, status, body)
 		}
 		reads(step.reads)
+	}
+}
+
+// TestServiceKeyIsNotRandomised: no service would accept a random key, and nobody can read the brokered one back.
+func TestServiceKeyIsNotRandomised(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, 1)
+	fill(t, c)
+	v := visit(t, open(t, Config{Client: client.Config{Addrs: c.Addresses(), Socket: c.Socket("/hexr/provisioner/acme/ann", time.Hour)}}))
+	for path, want := range map[string]bool{"api-keys/openai": false, "api-keys/search": true} {
+		_, body := v.get("secret?" + url.Values{"path": {path}, "scope": {"spiffe://hexr.cloud/agent/acme/researcher/*"}}.Encode())
+		if !strings.Contains(body, "Rotate to this value") || strings.Contains(body, "Rotate to a random value") != want {
+			t.Errorf("the page of %s:\n%s", path, body)
+		}
 	}
 }
 
