@@ -1,7 +1,6 @@
 package identity
 
 import (
-	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
@@ -193,9 +192,6 @@ func TestAChainEndsWithItsFirstCertificate(t *testing.T) {
 	}
 	if !peer.NotAfter.Equal(soon) || !leaf.NotAfter.After(soon) {
 		t.Errorf("it is valid until %s, the authority until %s", peer.NotAfter, soon)
-	}
-	if peer.Digest != sha256.Sum256(leaf.Raw) {
-		t.Error("another leaf's digest")
 	}
 	if _, err := Authenticate(presented(leaf), ca.bundle(), Only(testDomain)); !errors.Is(err, ErrBadCertificate) {
 		t.Errorf("without the authority between: %v", err)

@@ -40,7 +40,7 @@ type Peer struct {
 	// an authority's if that comes first; or the token's end.
 	NotAfter time.Time
 	Kind     string            // KindX509 or KindJWT
-	Digest   [sha256.Size]byte // SHA-256 of the leaf's DER, or of the token
+	Digest   [sha256.Size]byte // SHA-256 of the token; zero for a certificate
 }
 
 // Trust says whether identities of a trust domain are accepted.
@@ -91,7 +91,7 @@ func verify(certs []*x509.Certificate, bundles x509bundle.Source, trust Trust, u
 	if err != nil {
 		return Peer{}, classify(err)
 	}
-	return Peer{ID: id, NotAfter: validUntil(chains), Kind: KindX509, Digest: sha256.Sum256(leaf.Raw)}, nil
+	return Peer{ID: id, NotAfter: validUntil(chains), Kind: KindX509}, nil
 }
 
 // issuedBelow returns the intermediates that chain up to the bundle. It works down from the roots, so it verifies signatures only with

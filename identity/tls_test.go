@@ -2,7 +2,6 @@ package identity
 
 import (
 	"context"
-	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -85,7 +84,7 @@ func TestBothEndsKnowEachOther(t *testing.T) {
 		t.Errorf("version %x, protocol %q", m.server.Version, m.server.NegotiatedProtocol)
 	}
 	peer, err := Authenticate(m.server, ca.bundle(), Only(testDomain))
-	if err != nil || peer.ID.String() != agent || peer.Digest != sha256.Sum256(svid.Certificates[0].Raw) {
+	if err != nil || peer.ID.String() != agent {
 		t.Errorf("the server sees %+v, %v", peer, err)
 	}
 	peer, err = Authenticate(m.client, ca.bundle(), Only(testDomain))
