@@ -61,7 +61,7 @@ func TestRestoreWhereANodeWaits(t *testing.T) {
 		t.Fatal(err)
 	}
 	waits("run it again")
-	if err := op.Init(ctx); err == nil || !strings.Contains(err.Error(), "run it again") {
+	if err := op.Init(ctx); !errors.Is(err, client.ErrPrecondition) || !strings.Contains(err.Error(), "run it again") { // a conflict would mean that there is a cluster
 		t.Errorf("a cluster begins on half of a backup: %v", err)
 	}
 	if _, err := server.Restore(ctx, *cfg, bytes.NewReader(backup[:len(backup)-1]), opener); err == nil {

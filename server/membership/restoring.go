@@ -16,4 +16,5 @@ func IsRestoring(dir string) bool {
 }
 
 // errRestoring is why a waiting node neither begins a cluster nor joins one.
-var errRestoring = errors.New("a backup is being restored here; if `hexrd restore` was ended, run it again")
+var errRestoring = errors.New("a backup is being restored here; if `hexrd restore` was ended, run it again. " +
+	"To join a cluster instead, stop this node, empty its data directory and start it")

@@ -136,7 +136,7 @@ func (w *WaitingNode) begin(ctx context.Context, a *fsmpb.Access) (admitted bool
 	w.beginning.Store(true)
 	defer func() { w.beginning.Store(err == nil) }()
 	if IsRestoring(w.local.DataDir) {
-		return false, refusal.New(codes.Aborted, "RESTORING", errRestoring.Error())
+		return false, refusal.New(codes.FailedPrecondition, "RESTORING", errRestoring.Error())
 	}
 	resp, err := w.joinAny(ctx)
 	if err != nil {
