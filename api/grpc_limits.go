@@ -84,7 +84,7 @@ func (t *grpcTransport) beginCall(ctx context.Context, info *tap.Info) (_ contex
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	arrival := time.AfterFunc(arrivalTimeout, cancel)
-	keepPermit := context.AfterFunc(ctx, func() { // however the call ends, even if no handler ever sees it
+	keepPermit := context.AfterFunc(ctx, func() { // for streams, and for calls that no handler ever sees
 		cancel()
 		arrival.Stop()
 		p.Release()

@@ -43,8 +43,10 @@ is renewed when the secret changes, and is gone when CMD ends.
 --cloud lets the program call AWS, Google Cloud, Azure or Anthropic without a key, by
 the cloud role at that path ("hexrd cloud put").
 
-What it sets replaces variables that are set already. To stop it from a script, send
-SIGTERM: in a terminal it passes no SIGINT on, since Ctrl-C reaches CMD by itself.`,
+hexrd run replaces variables that are set already.
+
+To stop CMD from a script, send SIGTERM to hexrd run. In a terminal, hexrd run passes no
+SIGINT on, since the terminal sends Ctrl-C to CMD itself.`,
 		Example: `  hexrd run --import .env -- python agent.py
   hexrd run -- python agent.py
   hexrd run --env DATABASE_URL=db/url -- python agent.py`,
