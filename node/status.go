@@ -8,8 +8,8 @@ import (
 
 // Status is where the replica stands. It needs no quorum.
 type Status struct {
-	Role, LeaderID  string
-	Term, LastIndex uint64
+	Role, LeaderID              string
+	Term, FirstIndex, LastIndex uint64
 }
 
 // Status of this node.
@@ -21,6 +21,7 @@ func (n *Node) Status() Status {
 	s := Status{Role: "shutdown"}
 	s.LeaderID, _ = n.Leader()
 	s.Term, s.LastIndex = r.CurrentTerm(), r.LastIndex()
+	s.FirstIndex, _ = n.raftLog.FirstIndex() // fails only once the log is closed
 	switch r.State() {
 	case raft.Leader:
 		s.Role = "leader"

@@ -61,6 +61,9 @@ func (m metrics) addRaft(n *node.Node) {
 		return bit(leader != "")
 	})
 	m.gauge("raft_term", "Term of raft.", func() float64 { return float64(n.Status().Term) })
+	m.gauge("raft_first_index", "First index of the raft log. A follower that is further behind needs a snapshot.", func() float64 {
+		return float64(n.Status().FirstIndex)
+	})
 	m.gauge("raft_last_index", "Last index of the raft log.", func() float64 { return float64(n.Status().LastIndex) })
 	m.counter("raft_log_syncs_total", "Syncs of the raft log's disk.", func() uint64 { return n.Counts().LogSyncs })
 	m.counter("snapshots_total", "Snapshots made or received.", func() uint64 { return n.Counts().Snapshots })

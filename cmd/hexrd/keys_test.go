@@ -14,6 +14,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/bench"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
@@ -90,19 +91,26 @@ func releasesTo(t *testing.T, op *client.Client, node, key string) int {
 func TestRotationWithAFollowerAway(t *testing.T) {
 	testcluster.Long(t)
 	t.Parallel()
-	for _, c := range []struct {
-		name     string
-		args     []string
-		releases int
-	}{
-		{"by log", nil, 1},
-		{"by snapshot", []string{"--snapshot-entries", "20", "--trailing-entries", "3", "--snapshot-interval", "100ms"}, 0},
-	} {
-		t.Run(c.name, func(t *testing.T) { rotateWithFollowerAway(t, c.releases, c.args...) })
+	t.Run("by log", func(t *testing.T) { rotateWithFollowerAway(t, false) })
+	t.Run("by snapshot", func(t *testing.T) {
+		rotateWithFollowerAway(t, true, "--snapshot-entries", "20", "--trailing-entries", "3", "--snapshot-interval", "100ms")
+	})
+}
+
+// awaitCompaction waits until no running node has the entry at an index in its log. Counting entries is not enough: a leader
+// that has just sent a snapshot keeps its log for some seconds.
+func awaitCompaction(t *testing.T, c *testcluster.Processes, index uint64) {
+	t.Helper()
+	running := slices.DeleteFunc(c.Nodes(t.Context()), func(n dev.NodeInfo) bool { return n.PID == 0 })
+	for _, n := range bench.DevNodes(running) {
+		testcluster.Until(t, n.ID+" to compact its log", func() bool {
+			metrics, err := n.Metrics(t.Context())
+			return err == nil && metrics["hexrd_raft_first_index"] > float64(index)
+		})
 	}
 }
 
-func rotateWithFollowerAway(t *testing.T, releases int, args ...string) {
+func rotateWithFollowerAway(t *testing.T, bySnapshot bool, args ...string) {
 	c := startCluster(t, args...)
 	dir, s := c.Dir, newScript(t, c.Dir)
 	op := c.Client("/hexr/operator/ann")
@@ -133,6 +141,11 @@ func rotateWithFollowerAway(t *testing.T, releases int, args ...string) {
 	}
 	if errs := s.run(operator, 5, "keys", "rotate", "value").stderr; !strings.Contains(errs, "hexrd keys status") {
 		t.Errorf("a second rotation: %s", errs)
+	}
+	releases := 1
+	if bySnapshot {
+		releases = 0
+		awaitCompaction(t, c, before.GetApplied())
 	}
 	startNodes(t, c, "n3")
 	began := time.Now()
