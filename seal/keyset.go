@@ -14,7 +14,6 @@ import (
 	"github.com/tink-crypto/tink-go/v2/insecurecleartextkeyset"
 	"github.com/tink-crypto/tink-go/v2/jwt"
 	"github.com/tink-crypto/tink-go/v2/keyset"
-	prfsubtle "github.com/tink-crypto/tink-go/v2/prf/subtle"
 	"github.com/tink-crypto/tink-go/v2/tink"
 	"google.golang.org/protobuf/proto"
 
@@ -22,6 +21,9 @@ import (
 
 	tinkpb "github.com/tink-crypto/tink-go/v2/proto/tink_go_proto"
 )
+
+// saltSize is the part of an XAES-256-GCM nonce from which Tink derives the key for one message.
+const saltSize = 12
 
 // keys is a Tink keyset. Value and storage keys are XAES-256-GCM keys (192-bit nonces: random
 // ones never run out); the AEAD picks the key by the ciphertext's prefix. Signing keys have
@@ -31,8 +33,6 @@ type keys struct {
 	tink.AEAD
 	ids     map[uint32]bool
 	active  uint32
-	prf     *prfsubtle.AESCMACPRF // of the active key
-	salts   *salts                // of the active key
 	signers map[uint32]jwt.Signer
 }
 
@@ -62,24 +62,7 @@ func fromHandle(h *keyset.Handle) (keys, error) {
 	if k.AEAD, err = aead.New(h); err != nil {
 		return keys{}, fmt.Errorf("open keyset: %w", err)
 	}
-	if k.prf, err = k.activePRF(); err != nil {
-		return keys{}, err
-	}
-	k.salts, err = newSalts()
-	return k, err
-}
-
-// activePRF derives the ciphers of salts from the active key.
-func (k keys) activePRF() (*prfsubtle.AESCMACPRF, error) {
-	key := k.key(k.active)
-	if key == nil {
-		return nil, fmt.Errorf("%w: no active key", ErrCorrupt)
-	}
-	value, err := keyValue(key)
-	if err != nil {
-		return nil, err
-	}
-	return prfsubtle.NewAESCMACPRF(value)
+	return k, nil
 }
 
 // material is the keys in clear.

@@ -1,5 +1,7 @@
 package seal
 
+import "fmt"
+
 const (
 	rowFormat = 1
 	maxRow    = 64 << 20
@@ -12,12 +14,11 @@ func (k *Keyring) SealRow(ad, plaintext []byte) ([]byte, error) {
 	if len(plaintext) > maxRow {
 		return nil, ErrTooLarge
 	}
-	s, err := k.RowSealer(nil)
+	ciphertext, err := k.keys(StorageKey).Encrypt(plaintext, ad)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("seal row: %w", err)
 	}
-	sealed := make([]byte, s.Size(len(plaintext)))
-	return sealed, s.Seal(sealed, ad, plaintext)
+	return append([]byte{rowFormat}, ciphertext...), nil
 }
 
 // OpenRow opens what SealRow made for the same place, or returns ErrCorrupt
@@ -29,7 +30,7 @@ func (k *Keyring) OpenRow(ad, sealed []byte) ([]byte, error) {
 	if sealed[0] != rowFormat {
 		return nil, ErrFormat
 	}
-	return k.keys(StorageKey).openRow(sealed[1:], ad)
+	return k.keys(StorageKey).open(sealed[1:], ad)
 }
 
 // RowKeyID is the storage key that sealed a row; false for what is no row.

@@ -104,6 +104,14 @@ func TestRowsRoundTrip(t *testing.T) {
 		if len(row) > 8 && bytes.Contains(sealed, row) {
 			t.Fatal("a row stands in clear")
 		}
+		if id, ok := RowKeyID(sealed); !ok || id != k.Active(StorageKey) {
+			t.Fatal("the row does not name its key")
+		}
+		at := rapid.IntRange(0, len(sealed)-1).Draw(t, "byte")
+		sealed[at] ^= 1
+		if _, err := k.OpenRow(ad, sealed); err == nil {
+			t.Fatalf("a row opens although byte %d was changed", at)
+		}
 	})
 }
 

@@ -11,7 +11,6 @@ import (
 
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
-	"github.com/hexrdev/hexrd/seal"
 )
 
 var deterministic = proto.MarshalOptions{Deterministic: true}
@@ -21,7 +20,6 @@ type cache struct {
 	current  currentVersions
 	rows     *rowCache
 	requests *requestFilter
-	sealer   *seal.RowSealer // of the last batch
 }
 
 func newCache(requests *requestFilter) *cache {
@@ -153,16 +151,11 @@ func (w *writer) commit(db *pebble.DB) error {
 	if w.failed != nil {
 		return w.failed
 	}
-	sealer, err := w.codec.keys.RowSealer(w.cache.sealer)
-	if err != nil {
-		return err
-	}
-	w.cache.sealer = sealer
 	batch := db.NewBatch()
 	defer func() { _ = batch.Close() }()
 	w.written = slices.Sorted(maps.Keys(w.pending)) // neighbours are found faster
 	for _, key := range w.written {
-		if err := w.stage(batch, sealer, key, w.pending[key]); err != nil {
+		if err := w.stage(batch, []byte(key), w.pending[key]); err != nil {
 			return err
 		}
 	}
@@ -186,17 +179,16 @@ func (w *writer) commit(db *pebble.DB) error {
 	return nil
 }
 
-// stage seals a row into the batch's own memory.
-func (w *writer) stage(batch *pebble.Batch, sealer *seal.RowSealer, key string, row []byte) error {
+// stage adds a sealed row to the batch, or its deletion if the row is nil.
+func (w *writer) stage(batch *pebble.Batch, key, row []byte) error {
 	if row == nil {
-		return batch.Delete([]byte(key), nil)
+		return batch.Delete(key, nil)
 	}
-	op := batch.SetDeferred(len(key), sealer.Size(len(row)))
-	copy(op.Key, key)
-	if err := sealer.Seal(op.Value, w.codec.ad(op.Key), row); err != nil {
-		return fmt.Errorf("seal row: %w", err)
+	sealed, err := w.codec.seal(key, row)
+	if err != nil {
+		return err
 	}
-	return op.Finish()
+	return batch.Set(key, sealed, nil)
 }
 
 var _ fsm.Tx = (*writer)(nil)
