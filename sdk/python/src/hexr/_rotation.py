@@ -17,9 +17,8 @@ from ._secret import Secret
 from .errors import HexrError, InvalidRequestError, UnavailableError, VerifyError
 
 Generate = Callable[[], str | bytes]
-Verify = Callable[[Secret], object]
+Verify = Callable[[Secret], object]  # coroutine functions, too
 AsyncGenerate = Callable[[], str | bytes | Awaitable[str | bytes]]
-AsyncVerify = Verify  # coroutine functions, too
 
 ABORT_TIMEOUT = 5.0  # seconds to give a lease back; else it ends by itself
 
@@ -41,12 +40,22 @@ class NotDue(Exception):
 
 
 class Plan:
-    """What one rotation asks for. It knows its lease once that is held."""
+    """One rotation: its checked arguments, its requests, and how far it has come."""
 
-    def __init__(self, path: str, scope: str | None, grace: Duration | None, lease: float) -> None:
+    def __init__(
+        self,
+        path: str,
+        scope: str | None,
+        generate: AsyncGenerate,
+        verify: Verify | None,
+        grace: Duration | None,
+        lease: float,
+    ) -> None:
+        _check_functions(generate, verify, path)
         if not isinstance(lease, (int, float)) or not 1 <= lease <= 3600:  # pyright: ignore[reportUnnecessaryIsInstance]
             raise InvalidRequestError("lease is a number of seconds, from 1 to 3600", path=path)
         self.path, self._scope, self.lease = path, scope, lease
+        self.generate, self.verify = generate, verify
         self._grace = None if grace is None else duration(grace)
         self.generation = self.pending = 0
         self.resumed = False
@@ -103,7 +112,7 @@ class Plan:
         return Rotated(data["path"], data["scope"], int(data["version"]), int(data["previous"]), until, self.resumed)
 
 
-def check_functions(generate: object, verify: object, path: str) -> None:
+def _check_functions(generate: object, verify: object, path: str) -> None:
     """Refuses what a rotation could not call. A TypeError from verify would count as a verdict, and destroy a staged value."""
     if not _takes(generate):
         text = "generate is a function without parameters that makes the value: `put` stores one that you have"

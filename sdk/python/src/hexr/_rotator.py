@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import contextvars
+import functools
 import logging
 import threading
 import time
@@ -15,7 +16,7 @@ from . import _fork, _threads
 from ._api import Duration
 from ._events import Change
 from ._retry import backoff
-from ._rotation import Generate, NotDue, Plan, Rotated, Verify, check_functions
+from ._rotation import Generate, NotDue, Plan, Rotated, Verify
 from ._sync.client import VaultClient
 from ._sync.watch import Watch
 from .errors import AccessDeniedError, HexrError, InvalidRequestError, NotFoundError, RotatingError
@@ -24,14 +25,6 @@ _log = logging.getLogger("hexr")
 
 _TRIES = 8  # of a rotation, until the next time that it is looked for
 _LOOK = 3600.0  # seconds between looks for what is overdue, beside its events
-
-
-@dataclass(frozen=True)
-class _Job:
-    generate: Generate
-    verify: Verify | None
-    grace: Duration | None
-    lease: float
 
 
 @dataclass
@@ -64,7 +57,7 @@ class Rotator:
                 "a Rotator works in a thread of its own: give it a VaultClient, also in an async program"
             )
         self._client, self._scope, self._on_rotate, self._on_error = client, scope, on_rotate, on_error
-        self._jobs: dict[str, _Job] = {}
+        self._plans: dict[str, Callable[[], Plan]] = {}  # each rotation needs a new one
         self._reset()
         _fork.register(self)
 
@@ -86,9 +79,9 @@ class Rotator:
         """Says how a secret is rotated, as VaultClient.rotate takes it; before the start."""
         if self._thread is not None:
             raise InvalidRequestError("add comes before the rotator's start", path=path)
-        check_functions(generate, verify, path)
-        Plan(path, self._scope, grace, lease)  # raises for a bad lease now, and not when the secret is due
-        self._jobs[path] = _Job(generate, verify, grace, lease)
+        plan = functools.partial(Plan, path, self._scope, generate, verify, grace, lease)
+        plan()  # raises for a bad argument now, and not when the secret is due
+        self._plans[path] = plan
         return self
 
     def start(self) -> Rotator:
@@ -150,24 +143,23 @@ class Rotator:
                 self._rotate(path)
 
     def _note(self, change: Change) -> None:
-        if change.kind == "overdue" and change.path in self._jobs:
+        if change.kind == "overdue" and change.path in self._plans:
             self._due[change.path] = _Due(0.0)
 
     def _look(self) -> None:
-        for path in self._jobs:
+        for path in self._plans:
             try:
                 self._client.versions(path, scope=self._scope)
             except (NotFoundError, AccessDeniedError, InvalidRequestError) as err:  # a mistyped path never becomes due
                 self._failed(err)
         for path in self._client.list(scope=self._scope, overdue=True):
-            if path in self._jobs:
+            if path in self._plans:
                 self._due[path] = _Due(0.0)
 
     def _rotate(self, path: str) -> None:
-        job, due = self._jobs[path], self._due[path]
+        due = self._due[path]
         try:
-            plan = Plan(path, self._scope, job.grace, job.lease)
-            rotated = self._client._rotate(plan, job.generate, job.verify, overdue=True)  # pyright: ignore[reportPrivateUsage]
+            rotated = self._client._rotate(self._plans[path](), overdue=True)  # pyright: ignore[reportPrivateUsage]
         except NotDue:
             del self._due[path]
         except Exception as err:

@@ -17,7 +17,7 @@ from .._cache import Cache
 from .._cache_watcher import CacheWatcher
 from .._cloud.role import CloudToken, issue
 from .._retry import Nodes, backoff
-from .._rotation import AsyncGenerate, AsyncVerify, Plan, Rotated
+from .._rotation import AsyncGenerate, Plan, Rotated, Verify
 from .._secret import Secret
 from .._secret_request import SecretRequest
 from .._spiffe import Identity
@@ -252,7 +252,7 @@ class AsyncVaultClient:
         self,
         path: str,
         generate: AsyncGenerate,
-        verify: AsyncVerify | None = None,
+        verify: Verify | None = None,
         grace: Duration | None = None,
         *,
         scope: str | None = None,
@@ -272,7 +272,7 @@ class AsyncVaultClient:
         It may be called by any number of processes: one works, the others get RotatingError, for
         at most ``lease`` seconds after a rotator died. VersionConflictError: somebody put in
         between; that stays. The three may be coroutine functions."""
-        rotated = await self._rotate(Plan(path, scope, grace, lease), generate, verify)
+        rotated = await self._rotate(Plan(path, scope, generate, verify, grace, lease))
         if on_rotate is not None:
             await _tasks.result(on_rotate(rotated))
         return rotated
@@ -357,12 +357,10 @@ class AsyncVaultClient:
         finally:
             self._cache.forget(path)
 
-    async def _rotate(
-        self, plan: Plan, generate: AsyncGenerate, verify: AsyncVerify | None, overdue: bool = False
-    ) -> Rotated:
+    async def _rotate(self, plan: Plan, overdue: bool = False) -> Rotated:
         """Rotates a secret. A Rotator passes overdue, so that it doesn't rotate what another one just has."""
         try:
-            return await rotate.rotate(self._transport, plan, generate, verify, overdue)
+            return await rotate.rotate(self._transport, plan, overdue)
         finally:
             self._cache.forget(plan.path)
 

@@ -7,36 +7,22 @@ import time
 
 from .. import _tasks
 from .._retry import transient
-from .._rotation import (
-    ABORT_TIMEOUT,
-    AsyncGenerate,
-    AsyncVerify,
-    NotDue,
-    Plan,
-    Rotated,
-    check_functions,
-    generated,
-    unless_false,
-    verify_failure,
-)
+from .._rotation import ABORT_TIMEOUT, NotDue, Plan, Rotated, Verify, generated, unless_false, verify_failure
 from .._secret import Secret
 from ..errors import AccessDeniedError, HexrError, NotFoundError, RotatingError, VerifyError, VersionConflictError
 from .transport import AsyncTransport
 
 
-async def rotate(
-    transport: AsyncTransport, plan: Plan, generate: AsyncGenerate, verify: AsyncVerify | None, overdue: bool = False
-) -> Rotated:
+async def rotate(transport: AsyncTransport, plan: Plan, overdue: bool = False) -> Rotated:
     """A whole rotation; with ``overdue``, it raises NotDue if the secret is no longer overdue once the lease is held.
     It finishes an interrupted rotation even then: the service may already have the staged value."""
-    check_functions(generate, verify, plan.path)
     await transport.call(plan.begin())
     try:
         if overdue and not plan.resumed and not await transport.call(plan.overdue()):
             raise NotDue
         lease = _Lease(transport, plan)
         async with _tasks.Background(lease.renew):
-            return await _finish(transport, plan, generate, verify, lease)
+            return await _finish(transport, plan, lease)
     except Exception as err:
         # An abort destroys the staged value. So leave it to the next rotation while the service may have that value, as a
         # cancellation or Ctrl-C does. In an outage an abort would only make the caller wait.
@@ -71,25 +57,23 @@ class _Lease:
             raise self._lost from None
 
 
-async def _finish(
-    transport: AsyncTransport, plan: Plan, generate: AsyncGenerate, verify: AsyncVerify | None, lease: _Lease
-) -> Rotated:
-    if not (plan.resumed and await _staged_passes(transport, plan, verify)):
+async def _finish(transport: AsyncTransport, plan: Plan, lease: _Lease) -> Rotated:
+    if not (plan.resumed and await _staged_passes(transport, plan)):
         lease.check()
-        secret = generated(plan.path, await _tasks.result(generate()))
+        secret = generated(plan.path, await _tasks.result(plan.generate()))
         if isinstance(secret, HexrError):
             raise secret
         lease.check()
-        await _verify(verify, await transport.call(plan.stage(secret)))
+        await _verify(plan.verify, await transport.call(plan.stage(secret)))
         plan.maybe_in_use = True
     lease.check()
     return await transport.call(plan.commit())
 
 
-async def _staged_passes(transport: AsyncTransport, plan: Plan, verify: AsyncVerify | None) -> bool:
+async def _staged_passes(transport: AsyncTransport, plan: Plan) -> bool:
     """Tests the version that an earlier rotator staged. A provisioner can't read it, and makes a new one."""
     try:
-        await _verify(verify, await transport.call(plan.staged_before()))
+        await _verify(plan.verify, await transport.call(plan.staged_before()))
     except VerifyError:
         plan.maybe_in_use = False
         return False
@@ -98,7 +82,7 @@ async def _staged_passes(transport: AsyncTransport, plan: Plan, verify: AsyncVer
     return True
 
 
-async def _verify(verify: AsyncVerify | None, secret: Secret) -> None:
+async def _verify(verify: Verify | None, secret: Secret) -> None:
     failed: HexrError | None = None
     if verify is not None:
         try:

@@ -18,7 +18,7 @@ from .._cache import Cache
 from .._cache_watcher import CacheWatcher
 from .._cloud.role import CloudToken, issue
 from .._retry import Nodes, backoff
-from .._rotation import Generate, Verify, Plan, Rotated
+from .._rotation import Generate, Plan, Rotated, Verify
 from .._secret import Secret
 from .._secret_request import SecretRequest
 from .._spiffe import Identity
@@ -273,7 +273,7 @@ class VaultClient:
         It may be called by any number of processes: one works, the others get RotatingError, for
         at most ``lease`` seconds after a rotator died. VersionConflictError: somebody put in
         between; that stays. The three may be coroutine functions."""
-        rotated = self._rotate(Plan(path, scope, grace, lease), generate, verify)
+        rotated = self._rotate(Plan(path, scope, generate, verify, grace, lease))
         if on_rotate is not None:
             _threads.result(on_rotate(rotated))
         return rotated
@@ -358,12 +358,10 @@ class VaultClient:
         finally:
             self._cache.forget(path)
 
-    def _rotate(
-        self, plan: Plan, generate: Generate, verify: Verify | None, overdue: bool = False
-    ) -> Rotated:
+    def _rotate(self, plan: Plan, overdue: bool = False) -> Rotated:
         """Rotates a secret. A Rotator passes overdue, so that it doesn't rotate what another one just has."""
         try:
-            return rotate.rotate(self._transport, plan, generate, verify, overdue)
+            return rotate.rotate(self._transport, plan, overdue)
         finally:
             self._cache.forget(plan.path)
 

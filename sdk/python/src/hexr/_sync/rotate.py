@@ -8,36 +8,22 @@ import time
 
 from .. import _threads
 from .._retry import transient
-from .._rotation import (
-    ABORT_TIMEOUT,
-    Generate,
-    Verify,
-    NotDue,
-    Plan,
-    Rotated,
-    check_functions,
-    generated,
-    unless_false,
-    verify_failure,
-)
+from .._rotation import ABORT_TIMEOUT, NotDue, Plan, Rotated, Verify, generated, unless_false, verify_failure
 from .._secret import Secret
 from ..errors import AccessDeniedError, HexrError, NotFoundError, RotatingError, VerifyError, VersionConflictError
 from .transport import Transport
 
 
-def rotate(
-    transport: Transport, plan: Plan, generate: Generate, verify: Verify | None, overdue: bool = False
-) -> Rotated:
+def rotate(transport: Transport, plan: Plan, overdue: bool = False) -> Rotated:
     """A whole rotation; with ``overdue``, it raises NotDue if the secret is no longer overdue once the lease is held.
     It finishes an interrupted rotation even then: the service may already have the staged value."""
-    check_functions(generate, verify, plan.path)
     transport.call(plan.begin())
     try:
         if overdue and not plan.resumed and not transport.call(plan.overdue()):
             raise NotDue
         lease = _Lease(transport, plan)
         with _threads.Background(lease.renew):
-            return _finish(transport, plan, generate, verify, lease)
+            return _finish(transport, plan, lease)
     except Exception as err:
         # An abort destroys the staged value. So leave it to the next rotation while the service may have that value, as a
         # cancellation or Ctrl-C does. In an outage an abort would only make the caller wait.
@@ -72,25 +58,23 @@ class _Lease:
             raise self._lost from None
 
 
-def _finish(
-    transport: Transport, plan: Plan, generate: Generate, verify: Verify | None, lease: _Lease
-) -> Rotated:
-    if not (plan.resumed and _staged_passes(transport, plan, verify)):
+def _finish(transport: Transport, plan: Plan, lease: _Lease) -> Rotated:
+    if not (plan.resumed and _staged_passes(transport, plan)):
         lease.check()
-        secret = generated(plan.path, _threads.result(generate()))
+        secret = generated(plan.path, _threads.result(plan.generate()))
         if isinstance(secret, HexrError):
             raise secret
         lease.check()
-        _verify(verify, transport.call(plan.stage(secret)))
+        _verify(plan.verify, transport.call(plan.stage(secret)))
         plan.maybe_in_use = True
     lease.check()
     return transport.call(plan.commit())
 
 
-def _staged_passes(transport: Transport, plan: Plan, verify: Verify | None) -> bool:
+def _staged_passes(transport: Transport, plan: Plan) -> bool:
     """Tests the version that an earlier rotator staged. A provisioner can't read it, and makes a new one."""
     try:
-        _verify(verify, transport.call(plan.staged_before()))
+        _verify(plan.verify, transport.call(plan.staged_before()))
     except VerifyError:
         plan.maybe_in_use = False
         return False
