@@ -3,6 +3,7 @@ package fsm_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/binding"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/fsm/fsmtest"
 	"github.com/hexrdev/hexrd/seal"
 )
 
@@ -141,6 +143,10 @@ func TestBrokersUseRoles(t *testing.T) {
 		if r.GetOutcome() != c.want || c.want == ok && (r.GetTokenGrant().GetKeyId() != 1 || r.GetTokenGrant().GetTarget().GetHost() != c.host) {
 			t.Errorf("%s for %s%s: %v", c.path, c.host, c.url, r)
 		}
+	}
+	b.One(mainID, use("key", "api.openai.com", "/v1/responses/1"), ok)
+	if detail := b.Machine.(*fsmtest.Model).Last.Detail; !strings.Contains(detail, ":443/v1/responses") || strings.Contains(detail, "/responses/1") {
+		t.Errorf("the row doesn't show the binding's prefix: %q", detail)
 	}
 }
 

@@ -26,14 +26,15 @@ func (x *access) use(op *fsmpb.Use) *fsmpb.Result {
 	if refused != nil {
 		return refused
 	}
-	target := binding.TargetFor(r.head.GetBinding(), op)
-	if v.GetRole() != nil && (target != nil || r.head.GetBinding() == nil) { // it stays within the binding of a key that it replaced
+	bound := binding.TargetFor(r.head.GetBinding(), op)
+	target := bound
+	if v.GetRole() != nil && (bound != nil || r.head.GetBinding() == nil) { // it stays within the binding of a key that it replaced
 		target = binding.TargetOfRole(v.GetRole(), op)
 	}
 	if target == nil {
 		return outcome(fsmpb.Outcome_OUTCOME_UNBOUND)
 	}
-	x.detail += target.GetPrefix() // never the whole path, which may hold private data
+	x.detail += max(bound.GetPrefix(), target.GetPrefix()) // the longer prefix; never the whole path, which may hold private data
 	if v.GetRole() != nil {
 		return x.grantToken(r, v, target)
 	}
