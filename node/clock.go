@@ -10,10 +10,10 @@ import (
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
 
-const (
-	maxClockOffset = 5 * time.Second
-	readingExpires = time.Minute
-)
+// MaxClockOffset is how far a node's clock may be from the others'.
+const MaxClockOffset = 5 * time.Second
+
+const readingExpires = time.Minute
 
 var (
 	errClockWrong   = errors.New("the clock is more than 5 s from the others'")
@@ -74,7 +74,7 @@ func (c *clock) check(others []*fsmpb.Server, majority int) (time.Time, error) {
 	if len(offsets) < majority {
 		return time.Time{}, errClockUnknown
 	}
-	if median := offsets[(len(offsets)-1)/2]; max(median, -median) > maxClockOffset {
+	if median := offsets[(len(offsets)-1)/2]; max(median, -median) > MaxClockOffset {
 		return time.Time{}, errClockWrong
 	}
 	return now, nil
@@ -83,7 +83,7 @@ func (c *clock) check(others []*fsmpb.Server, majority int) (time.Time, error) {
 // agree reports whether the clocks of a majority are known, and all known ones are close to each other.
 func (c *clock) agree(others []*fsmpb.Server, majority int) bool {
 	_, offsets := c.read(others)
-	return len(offsets) >= majority && offsets[len(offsets)-1]-offsets[0] <= maxClockOffset
+	return len(offsets) >= majority && offsets[len(offsets)-1]-offsets[0] <= MaxClockOffset
 }
 
 // leaderClock gives a leader the time to stamp.

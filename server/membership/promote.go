@@ -8,6 +8,7 @@ import (
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/fault"
 	"github.com/hexrdev/hexrd/internal/sleep"
+	"github.com/hexrdev/hexrd/node"
 )
 
 const (
@@ -17,8 +18,6 @@ const (
 	maxBehind = 16
 	// steadyLooks is how often in a row it must have been that close.
 	steadyLooks = 2
-	// maxClockError is how far its clock may be from the leader's.
-	maxClockError = 5 * time.Second
 )
 
 // Promotion makes voters of the non-voters that have caught up and whose clock is right: the
@@ -52,7 +51,7 @@ func (p Promotion) Run(ctx context.Context) {
 			switch id := srv.GetId(); {
 			case !caughtUp:
 				looks[id] = 0
-			case clockError > maxClockError:
+			case clockError > node.MaxClockOffset:
 				looks[id] = 0
 				if !wrongClock[id] {
 					p.Logger.Warn("a node has caught up, but its clock and the leader's are more than 5 s apart: it votes once they are set", "node", id)
