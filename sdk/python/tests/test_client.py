@@ -307,7 +307,9 @@ def test_nobody_there(become: Callable[..., str], agent: str) -> None:
             client.get("K", "d")
 
 
-@pytest.mark.parametrize("url", ["http://a:1", "https://", "a", "https://u@a:1", "https://a/x", "a:b", "https://a:1?x"])
+@pytest.mark.parametrize(
+    "url", ["http://a:1", "https://", "a", "https://u@a:1", "https://a/x", "a:b", "https://a:1?x", "a..b:1"]
+)
 def test_bad_addresses(url: str) -> None:
     with pytest.raises(InvalidRequestError, match="https://node"):
         VaultClient(url)

@@ -4,14 +4,18 @@ from __future__ import annotations
 
 import asyncio
 import gc
+import os
 import socket
 import struct
+import subprocess
+import sys
 import threading
 import time
 import warnings
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, contextmanager, suppress
+from pathlib import Path
 from typing import Any
 
 import httpcore
@@ -28,6 +32,7 @@ from hexr._wire import try_deadline
 from hexr.testing import DevCluster
 
 from . import tlsserver
+from .test_rotation import eventually
 
 ROUNDS = 3
 
@@ -89,18 +94,49 @@ def test_readers_see_no_error_while_nodes_die(shaky: DevCluster, monkeypatch: py
 
 
 def test_a_client_learns_where_the_other_nodes_are(shaky: DevCluster, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("hexr._retry._REFRESH_AFTER", 0.0)
+    """A program reads its keys and begins its watches at its start, and may then be idle for days."""
     given = shaky.nodes()[0]
     for name, value in shaky.identity("acme/learner").items():
         monkeypatch.setenv(name, value)
     monkeypatch.setenv("HEXR_ADDR", given["address"])
-    with VaultClient() as vault:
+    with VaultClient() as vault, VaultClient() as watcher, watcher.watch() as watch, ThreadPoolExecutor(1) as thread:
         vault.put("K", "v")
+        assert next(watch).version == 1
         shaky.kill(given["id"])
         try:
-            assert vault.get("K") == "v"
+            vault.put("K", "w")
+            assert thread.submit(next, watch).result(timeout=60).version == 2
         finally:
+            watch.close()
             shaky.start_node(given["id"])
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux has more loopback addresses than one")
+def test_a_name_for_all_nodes_leads_past_one_that_lost_its_disk(
+    cluster: DevCluster, become: Callable[..., str], agent: str, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    """Such a node accepts connections, but serves nothing and knows no members."""
+    port, resolve = int(cluster.nodes()[0]["address"].rpartition(":")[2]), socket.getaddrinfo
+
+    def with_name(host: str, *args: Any, **kwargs: Any) -> list[Any]:
+        hosts = ["127.0.0.2", "127.0.0.1"] if host == "hexrd.example" else [host]
+        return [record for one in hosts for record in resolve(one, *args, **kwargs)]
+
+    def listens() -> bool:
+        with socket.socket() as probe:
+            return probe.connect_ex(("127.0.0.2", port)) == 0
+
+    monkeypatch.setattr(socket, "getaddrinfo", with_name)
+    start = ["start", f"--bind=127.0.0.2:{port}", f"--data-dir={tmp_path}/data", f"--unseal=file:{tmp_path}/key"]
+    with subprocess.Popen([os.environ["HEXRD_BIN"], *start], env=cluster.identity("/hexr/node/empty")) as empty:
+        try:
+            eventually(listens)
+            become(agent)
+            with VaultClient(f"hexrd.example:{port}") as vault, vault.watch() as watch:
+                vault.put("K", "v")
+                assert next(watch).path == "K"
+        finally:
+            empty.kill()
 
 
 @pytest.fixture
@@ -158,7 +194,7 @@ def test_a_node_that_takes_its_time_is_not_left(
     cluster: DevCluster, become: Callable[..., str], agent: str, calls: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """It answers once it was greeted, after each call's own handshake."""
-    monkeypatch.setattr("hexr._retry._REFRESH_AFTER", 1000.0)  # it counts handshakes
+    monkeypatch.setattr("hexr._retry.Nodes.begin_refresh", lambda _: False)  # the server counts handshakes
     become(agent)
 
     def serve() -> AbstractContextManager[tlsserver.Server]:

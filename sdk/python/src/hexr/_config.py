@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import socket
 from urllib.parse import urlsplit
 
 from .errors import InvalidRequestError
@@ -28,6 +29,7 @@ def address(text: str) -> Address:
     try:
         url = urlsplit(text if "://" in text else f"hexr://{text}")
         host, port = url.hostname, url.port
+        (host or "").encode("idna")  # as the resolver will
     except ValueError:
         url, host, port = urlsplit(""), None, None
     if url.scheme == "https":
@@ -35,3 +37,8 @@ def address(text: str) -> Address:
     if url.scheme not in ("https", "hexr") or not host or not port or url.username or url.path.strip("/") or url.query:
         raise InvalidRequestError(f"the address of a node is not usable: {_USE}")
     return host, port
+
+
+def look_up(node: Address) -> tuple[Address, ...]:
+    """An address for each DNS record of a node's name."""
+    return tuple((str(record[4][0]), node[1]) for record in socket.getaddrinfo(*node, type=socket.SOCK_STREAM))

@@ -13,7 +13,6 @@ from .errors import AccessDeniedError, HexrError, IdentityError, ThrottledError,
 
 _BUDGET_RATE = 50.0  # retries a second and client; the rest wait for their turn
 _BUDGET_BURST = 100.0
-_REFRESH_AFTER = 1.0  # seconds in which a short program has ended
 _REFRESH_EVERY = 60.0
 RETRY_FOR = 300.0  # seconds that the cluster surely knows a mutation's request id (RetryFor in api/hexr/v1)
 
@@ -76,7 +75,13 @@ class Nodes:
     def __init__(self, addresses: tuple[Address, ...]) -> None:
         self.given = addresses
         self.addresses = tuple(random.sample(addresses, len(addresses)))
-        self._refresh_at = time.monotonic() + _REFRESH_AFTER
+        self._refresh_at = 0.0  # with the first call: the next one may come after this node has died
+
+    def copy(self) -> Nodes:
+        """Nodes that begin where these are, and from then on fail over and learn by themselves."""
+        other = Nodes(self.given)
+        other.addresses = self.addresses
+        return other
 
     def failed(self, node: Address) -> None:
         """The next call goes elsewhere, unless another moved on already."""

@@ -80,7 +80,7 @@ class Rotator:
         if self._thread is not None:
             raise InvalidRequestError("add comes before the rotator's start", path=path)
         plan = functools.partial(Plan, path, self._scope, generate, verify, grace, lease)
-        plan()  # raises for a bad argument now, and not when the secret is due
+        plan()  # raises for a bad function or lease now, and not when the secret is due
         self._plans[path] = plan
         return self
 

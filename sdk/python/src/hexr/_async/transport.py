@@ -12,7 +12,7 @@ import httpcore
 
 from .. import _api, _fork, _identity, _tasks
 from .._api import Request
-from .._config import Address
+from .._config import Address, look_up
 from .._identity import Svid
 from .._probe import PROBE_AFTER
 from .._retry import Nodes
@@ -78,8 +78,8 @@ class AsyncTransport(BaseTransport):
                     free.release()
             else:
                 result = busy(request.path)
+            await self._learn(tries.node, result, tries.deadline)
             if not isinstance(result, HexrError):
-                await self._learn(tries.node, tries.deadline)
                 return result
             try:
                 pause = tries.pause(result)
@@ -88,12 +88,18 @@ class AsyncTransport(BaseTransport):
                 raise
             await _tasks.sleep(pause)
 
-    async def _learn(self, node: Address, deadline: float = math.inf) -> None:
-        """Asks a node that has just answered where the others are, now and then."""
-        if not self.nodes.begin_refresh():
+    async def _learn(self, node: Address, answer: object, deadline: float = math.inf) -> None:
+        """Asks a node that has just answered where the others are, now and then. A node without a leader is asked only if the
+        client knows no other. If its disk is empty it knows none either, and each DNS record of its name is taken for one."""
+        alone = len(self.nodes.addresses) == 1
+        if (
+            isinstance(answer, HexrError) and not (alone and answer.reason == "NO_LEADER")
+        ) or not self.nodes.begin_refresh():
             return
-        with contextlib.suppress(HexrError):
+        with contextlib.suppress(HexrError, OSError):
             members = await self._try(_api.members(), node, min(deadline, time.monotonic() + PROBE_AFTER))
+            if members == () and alone:
+                members = await _tasks.in_thread(look_up, node)
             if members and not isinstance(members, HexrError):
                 self.nodes.learn(members)
 
@@ -140,14 +146,16 @@ class AsyncTransport(BaseTransport):
                 try:
                     response = await connection.handle_async_request(self.request(request, node))
                     if response.status == 200:
-                        await self._learn(node)
+                        await self._learn(node, response)
                         return response
                 finally:  # not before _learn, which would find it busy and close it
                     self._idle.append(connection)  # closed with the others; it is used again once it is idle
                 try:
-                    return self.check_identity(request.answer(response.status, await _bounded(response.aiter_stream())))
+                    refusal = request.answer(response.status, await _bounded(response.aiter_stream()))
                 finally:
                     await response.aclose()
+                await self._learn(node, refusal)
+                return self.check_identity(refusal)
         except NO_ANSWER as err:
             return self.check_identity(failure(err, request.path))
 

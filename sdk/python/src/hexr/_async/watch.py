@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-import copy
 import time
 from collections.abc import AsyncIterator
 from types import TracebackType
@@ -42,7 +41,7 @@ class AsyncWatch:
     ) -> None:
         self._cache = cache  # invalidated from here too, since the cache's own watch may lag
         # The watch begins at the client's node. It takes a copy, so that the end of its stream doesn't move the client's calls.
-        self._transport = AsyncTransport(copy.copy(nodes), declared, timeout)
+        self._transport = AsyncTransport(nodes.copy(), declared, timeout)
         self._state = WatchState(query, self._transport, after, bookmarks)
         self._closed = _tasks.Event()
         self._ahead: Change | None = None  # came while it was entered

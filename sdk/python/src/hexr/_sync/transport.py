@@ -13,7 +13,7 @@ import httpcore
 
 from .. import _api, _fork, _identity, _threads
 from .._api import Request
-from .._config import Address
+from .._config import Address, look_up
 from .._identity import Svid
 from .._probe import PROBE_AFTER
 from .._retry import Nodes
@@ -79,8 +79,8 @@ class Transport(BaseTransport):
                     free.release()
             else:
                 result = busy(request.path)
+            self._learn(tries.node, result, tries.deadline)
             if not isinstance(result, HexrError):
-                self._learn(tries.node, tries.deadline)
                 return result
             try:
                 pause = tries.pause(result)
@@ -89,12 +89,18 @@ class Transport(BaseTransport):
                 raise
             _threads.sleep(pause)
 
-    def _learn(self, node: Address, deadline: float = math.inf) -> None:
-        """Asks a node that has just answered where the others are, now and then."""
-        if not self.nodes.begin_refresh():
+    def _learn(self, node: Address, answer: object, deadline: float = math.inf) -> None:
+        """Asks a node that has just answered where the others are, now and then. A node without a leader is asked only if the
+        client knows no other. If its disk is empty it knows none either, and each DNS record of its name is taken for one."""
+        alone = len(self.nodes.addresses) == 1
+        if (
+            isinstance(answer, HexrError) and not (alone and answer.reason == "NO_LEADER")
+        ) or not self.nodes.begin_refresh():
             return
-        with contextlib.suppress(HexrError):
+        with contextlib.suppress(HexrError, OSError):
             members = self._try(_api.members(), node, min(deadline, time.monotonic() + PROBE_AFTER))
+            if members == () and alone:
+                members = _threads.in_thread(look_up, node)
             if members and not isinstance(members, HexrError):
                 self.nodes.learn(members)
 
@@ -141,14 +147,16 @@ class Transport(BaseTransport):
                 try:
                     response = connection.handle_request(self.request(request, node))
                     if response.status == 200:
-                        self._learn(node)
+                        self._learn(node, response)
                         return response
                 finally:  # not before _learn, which would find it busy and close it
                     self._idle.append(connection)  # closed with the others; it is used again once it is idle
                 try:
-                    return self.check_identity(request.answer(response.status, _bounded(response.iter_stream())))
+                    refusal = request.answer(response.status, _bounded(response.iter_stream()))
                 finally:
                     response.close()
+                self._learn(node, refusal)
+                return self.check_identity(refusal)
         except NO_ANSWER as err:
             return self.check_identity(failure(err, request.path))
 

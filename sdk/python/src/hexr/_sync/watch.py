@@ -4,7 +4,6 @@
 from __future__ import annotations
 
 import contextlib
-import copy
 import time
 from collections.abc import Iterator
 from types import TracebackType
@@ -43,7 +42,7 @@ class Watch:
     ) -> None:
         self._cache = cache  # invalidated from here too, since the cache's own watch may lag
         # The watch begins at the client's node. It takes a copy, so that the end of its stream doesn't move the client's calls.
-        self._transport = Transport(copy.copy(nodes), declared, timeout)
+        self._transport = Transport(nodes.copy(), declared, timeout)
         self._state = WatchState(query, self._transport, after, bookmarks)
         self._closed = _threads.Event()
         self._ahead: Change | None = None  # came while it was entered
