@@ -41,9 +41,9 @@ func (c *Client) AuditPage(ctx context.Context, req *hexrv1.QueryRequest) (*hexr
 	return c.audit().Query(ctx, req)
 }
 
-// AuditTail calls fn with rows as they are appended, until ctx ends or fn fails. If a node ends the stream, the client resumes at
-// another node without a gap. If the cluster was recovered meanwhile, it resumes at the first row that the recovery may have
-// changed.
+// AuditTail calls fn with rows as they are appended, until ctx ends, fn fails, or Config.Retries tries in a row have failed. If a node
+// ends the stream, the client resumes at another node without a gap. If the cluster was recovered meanwhile, it resumes at the first
+// row that the recovery may have changed.
 func (c *Client) AuditTail(ctx context.Context, req *hexrv1.TailRequest, fn func(*hexrv1.AuditRow) error) error {
 	return c.AuditTailPages(ctx, req, func(page *hexrv1.TailResponse) error {
 		for _, r := range page.GetRows() {

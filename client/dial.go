@@ -54,18 +54,13 @@ func (h *host) dialer(protocol string, cfg *tls.Config, src source) dialer {
 }
 
 func (h *host) dial(ctx context.Context, d tls.Dialer) (conn net.Conn, err error) {
-	name, port, err := net.SplitHostPort(h.addr)
+	records, err := lookUp(ctx, h.resolver, h.addr)
 	if err != nil {
 		return nil, err
 	}
-	ips, err := h.resolver.LookupHost(ctx, name)
-	if err != nil {
-		return nil, err
-	}
-	slices.Sort(ips) // DNS servers change their order
-	for range ips {
+	for range records {
 		record := h.record.Load()
-		conn, err = d.DialContext(ctx, "tcp", net.JoinHostPort(ips[int(record)%len(ips)], port))
+		conn, err = d.DialContext(ctx, "tcp", records[int(record)%len(records)])
 		if err == nil {
 			return conn, nil
 		}
@@ -75,4 +70,18 @@ func (h *host) dial(ctx context.Context, d tls.Dialer) (conn net.Conn, err error
 		}
 	}
 	return nil, err
+}
+
+// lookUp returns ip:port for each DNS record of host:port, always in the same order.
+func lookUp(ctx context.Context, resolver *net.Resolver, addr string) ([]string, error) {
+	name, port, err := net.SplitHostPort(addr)
+	if err != nil {
+		return nil, err
+	}
+	records, err := resolver.LookupHost(ctx, name)
+	for i, ip := range records {
+		records[i] = net.JoinHostPort(ip, port)
+	}
+	slices.Sort(records) // DNS servers change their order
+	return records, err
 }

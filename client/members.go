@@ -142,8 +142,8 @@ func (c *Client) followMembers(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		if who, err := c.WhoAmI(ctx); err == nil && len(who.GetNodes()) > 0 { // a node with an empty disk knows none
-			_ = c.members.learn(who.GetNodes(), c.openNode) // an address that is none is left out
+		if addrs := c.findMembers(ctx); len(addrs) > 0 {
+			_ = c.members.learn(addrs, c.openNode) // an address that is none is left out
 		}
 		select {
 		case <-c.members.ask: // for nodes that failed while it asked
@@ -151,4 +151,15 @@ func (c *Client) followMembers(ctx context.Context) {
 		}
 		again = time.After(askMembersEvery)
 	}
+}
+
+// findMembers asks a node where the members are. A node with an empty disk knows none, and a name for all nodes keeps leading to it.
+// So a client that has only this one address takes each of its DNS records for a member.
+func (c *Client) findMembers(ctx context.Context) []string {
+	who, err := c.WhoAmI(ctx)
+	if err != nil || len(who.GetNodes()) > 0 || c.members.count() > 1 {
+		return who.GetNodes()
+	}
+	records, _ := lookUp(ctx, c.cfg.resolver, c.members.node().addr) // calls report a name that doesn't resolve
+	return records
 }

@@ -11,6 +11,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -71,21 +72,9 @@ func TestCloseEndsCallsAndWatches(t *testing.T) {
 // TestNameWithSeveralRecords: where HEXR_ADDR is one name for all nodes, a call reaches one that runs.
 func TestNameWithSeveralRecords(t *testing.T) {
 	t.Parallel()
-	if runtime.GOOS != "linux" {
-		t.Skip("only Linux has more loopback addresses than one")
-	}
-	_, port, _ := net.SplitHostPort(testcluster.FreeAddress(t))
-	nodes := testcluster.Start(t, 3, func(id string, c *server.Config) {
-		c.Bind = net.JoinHostPort("127.0.0."+strings.TrimPrefix(id, "n"), port)
-	})
-	records := &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
-		here, there := net.Pipe()
-		go answerDNS(there, "127.0.0.1", "127.0.0.2", "127.0.0.3")
-		return here, nil
-	}}
-	bot := nodes.Dial("/agent/acme/bot/main", client.WithResolver(client.Config{
-		Addrs: []string{"hexrd.example:" + port}, OnlyAddrs: true, Timeout: time.Minute, Retries: 1000,
-	}, records))
+	nodes, cfg := startBehindName(t, 3)
+	cfg.OnlyAddrs, cfg.Timeout, cfg.Retries = true, time.Minute, 1000
+	bot := nodes.Dial("/agent/acme/bot/main", cfg)
 	for _, down := range []string{"n1", "n2", "n3"} {
 		nodes.Stop(down)
 		if _, err := bot.Put(t.Context(), "k", []byte("v"), client.PutOptions{}); err != nil {
@@ -93,6 +82,52 @@ func TestNameWithSeveralRecords(t *testing.T) {
 		}
 		nodes.StartNode(down)
 	}
+}
+
+// TestNameWithAWaitingNode: a node that lost its disk accepts connections, but serves nothing and knows no members. Clients that
+// meet it go on to the name's other records.
+func TestNameWithAWaitingNode(t *testing.T) {
+	t.Parallel()
+	nodes, cfg := startBehindName(t, 1)
+	_, port, _ := net.SplitHostPort(nodes.Addr())
+	waiting := nodes.Add("n2", func(_ string, c *server.Config) { c.Bind, c.Join = "127.0.0.2:"+port, nil })
+	ctx, cancel := context.WithCancel(t.Context())
+	var running, calls sync.WaitGroup
+	running.Go(func() { _, _ = server.Open(ctx, *waiting) })
+	defer running.Wait()
+	defer cancel()
+	if _, err := nodes.Client("/hexr/operator/ann", "n2").Status(ctx); err != nil {
+		t.Fatal(err)
+	}
+	cfg.Timeout, cfg.Retries = time.Minute, 1000
+	for i := range 12 { // each begins at a random record
+		bot := nodes.Dial(fmt.Sprintf("/agent/acme/bot%d/main", i), cfg)
+		calls.Go(func() {
+			if _, err := bot.Put(ctx, "k", []byte("v"), client.PutOptions{}); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	calls.Wait()
+}
+
+// startBehindName starts nodes on 127.0.0.1 and the addresses after it. It returns a configuration whose one address is a name for
+// the first three of those.
+func startBehindName(t *testing.T, count int) (*testcluster.Cluster, client.Config) {
+	t.Helper()
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux has more loopback addresses than one")
+	}
+	_, port, _ := net.SplitHostPort(testcluster.FreeAddress(t))
+	nodes := testcluster.Start(t, count, func(id string, c *server.Config) {
+		c.Bind = net.JoinHostPort("127.0.0."+strings.TrimPrefix(id, "n"), port)
+	})
+	records := &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
+		here, there := net.Pipe()
+		go answerDNS(there, "127.0.0.1", "127.0.0.2", "127.0.0.3")
+		return here, nil
+	}}
+	return nodes, client.WithResolver(client.Config{Addrs: []string{"hexrd.example:" + port}}, records)
 }
 
 // answerDNS answers one question over a stream with these addresses.
