@@ -228,8 +228,8 @@ func (n *Node) HandlePropose(ctx context.Context, from string, proposal []byte) 
 // Mark is how far another node's log reached and in which term, as far as this node knows; 0: unknown.
 func (n *Node) Mark(node string) (index, term uint64) {
 	index, term = n.store.State().Mark(node)
-	m := n.logMarks.get(node)
-	return max(index, m.GetIndex()), max(term, m.GetTerm())
+	logged, reported := n.logMarks.get(node), n.leader.marks.get(node) // a report waits for the next entry, which a quiet cluster makes late
+	return max(index, logged.GetIndex(), reported.GetIndex()), max(term, logged.GetTerm(), reported.GetTerm())
 }
 
 // replaceSnapshot takes a snapshot in place of a damaged one. An entry makes sure that there is something new

@@ -64,6 +64,28 @@ func olderCopy(t *testing.T, all bool) {
 	g.must(g.put(g.leader(), "goes-on"))
 }
 
+// TestOlderCopyIsRefusedInAQuietCluster: no entry has followed the follower's last report, so only the leader's memory has it.
+func TestOlderCopyIsRefusedInAQuietCluster(t *testing.T) {
+	t.Parallel()
+	g := three(t, Limits{IdleInterval: time.Hour})
+	dir, backup := filepath.Join(g.dir, "n3"), filepath.Join(g.dir, "backup")
+	g.stop("n3")
+	copyDir(t, dir, backup)
+	for i := range 5 {
+		g.must(g.put(g.leader(), fmt.Sprint("k", i)))
+	}
+	index := g.leader().Store().State().Index
+	g.start("n3", false, false)
+	g.until("the leader to know how far n3 has come", func() bool {
+		mark, _ := g.leader().Mark("n3")
+		return mark >= index
+	})
+	g.stop("n3")
+	g.must(errors.Join(os.RemoveAll(dir), os.Rename(backup, dir)))
+	n := g.start("n3", false, false)
+	g.until("the older copy to end", func() bool { return errors.Is(n.Err(), ErrRolledBack) })
+}
+
 // TestCopyOfSecondNodeIsRefused: the copy is from the time when the first node was the only voter.
 func TestCopyOfSecondNodeIsRefused(t *testing.T) {
 	t.Parallel()
