@@ -62,8 +62,7 @@ func Unpack(ctx context.Context, dir string, in io.Reader, open func(*nodepb.Bac
 	if err := durable.MakeDir(part); err != nil {
 		return fmt.Errorf("unpack backup: %w", err)
 	}
-	var keyErr error // a KMS that hangs up gives an EOF, too
-	err := readArchive(in, part, func(header []byte) (*seal.Keyring, error) {
+	err := readArchive(in, part, func(header []byte) (_ *seal.Keyring, err error) {
 		var h nodepb.BackupHeader
 		if err := proto.Unmarshal(header, &h); err != nil {
 			return nil, errArchive
@@ -71,12 +70,9 @@ func Unpack(ctx context.Context, dir string, in io.Reader, open func(*nodepb.Bac
 		if h.GetFormat() != backupFormat {
 			return nil, fmt.Errorf("%w: run a newer hexrd", fsm.ErrUnknownFormat)
 		}
-		s.keys, keyErr = open(&h)
-		return s.keys, keyErr
+		s.keys, err = open(&h)
+		return s.keys, err
 	})
-	if keyErr == nil && (errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)) {
-		return errors.New("the backup is cut short: copy it again, or take an older one")
-	}
 	if err != nil {
 		return fmt.Errorf("unpack backup: %w", err)
 	}

@@ -108,7 +108,20 @@ func (f *Folder) Download(ctx context.Context, name string) (io.ReadCloser, erro
 	case err != nil:
 		return nil, err
 	}
-	return r, nil
+	return download{r}, nil
+}
+
+// download tells a connection that breaks from a file that is cut short. Both would be io.ErrUnexpectedEOF to whoever parses the file.
+type download struct{ io.ReadCloser }
+
+var errBroke = errors.New("the download broke off, which says nothing about the file: try again")
+
+func (d download) Read(p []byte) (int, error) {
+	n, err := d.ReadCloser.Read(p)
+	if errors.Is(err, io.ErrUnexpectedEOF) {
+		return n, errBroke
+	}
+	return n, err
 }
 
 // Get is Download for a small file.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
@@ -119,5 +120,24 @@ func TestSilentBucket(t *testing.T) {
 		if !errors.Is(err, context.DeadlineExceeded) {
 			t.Error(err)
 		}
+	}
+}
+
+// TestBrokenDownload: it must not look like a file that ends early, or an operator gives up a good backup.
+func TestBrokenDownload(t *testing.T) {
+	t.Setenv("AWS_ACCESS_KEY_ID", "test")
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "test")
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Length", "1000")
+		_, _ = w.Write(make([]byte, 10))
+	}))
+	defer server.Close()
+	f, err := OpenFolder(t.Context(), "s3://backups/?region=eu-west-1&use_path_style=true&endpoint="+server.URL)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = f.Close() }()
+	if _, err := f.Get(t.Context(), "a"); !errors.Is(err, errBroke) || errors.Is(err, io.ErrUnexpectedEOF) {
+		t.Error(err)
 	}
 }
