@@ -187,7 +187,7 @@ func TestQueryForAnAgent(t *testing.T) {
 	if err != nil || len(page.GetRows()) != 2 {
 		t.Errorf("the ID that the pod's cloud tokens carry finds %d rows: %v", len(page.GetRows()), err)
 	}
-	for _, caller := range []string{"bot", "acme/bot", "agent/acme/", "agent/acme/bot/main", "spiffe://hexr.cloud/agent/acme/bot", "spiffe://hexr.cloud/agent/acme/bot/*"} {
+	for _, caller := range []string{"bot", "acme/bot", "agent/acme/", "agent//bot", "agent/acme/bot/main", "spiffe://hexr.cloud/agent/acme/bot", "spiffe://hexr.cloud/agent/acme/bot/*"} {
 		_, err := auditor.AuditPage(t.Context(), &hexrv1.QueryRequest{Caller: caller})
 		tail := auditor.AuditTail(t.Context(), &hexrv1.TailRequest{Caller: caller}, func(*hexrv1.AuditRow) error { return nil })
 		for _, err := range []error{err, tail} {

@@ -3,6 +3,7 @@ package audit
 import (
 	"cmp"
 	"errors"
+	"slices"
 	"strings"
 )
 
@@ -50,7 +51,7 @@ func CheckCaller(caller string) error {
 	switch {
 	case strings.Contains(caller, "*"):
 		return errCaller
-	case caller == "", parts[0] == "agent" && (len(parts) == 2 || len(parts) == 3) && parts[len(parts)-1] != "":
+	case caller == "", parts[0] == "agent" && (len(parts) == 2 || len(parts) == 3) && !slices.Contains(parts, ""):
 		return nil
 	case len(parts) < 4 || parts[0] != "spiffe:", parts[3] == "agent" && len(parts) != 7:
 		return errCaller
