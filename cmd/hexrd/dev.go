@@ -46,8 +46,8 @@ has the CA's key, and each node's wrapper key lies beside its data.`,
 const devHints = `
 In another terminal:
   hexrd ui        # see it in a browser
-  hexrd dev exec acme/my-agent -- hexrd put api-keys/openai
-  hexrd dev exec acme/my-agent -- hexrd get api-keys/openai
+  hexrd dev exec acme/my-agent -- hexrd put db/password
+  hexrd dev exec acme/my-agent -- hexrd get db/password
   hexrd dev exec /hexr/provisioner/acme/ann -- hexrd put my-key --broker openai --agent acme/my-agent
   hexrd dev exec acme/my-agent -- hexrd run -- python agent.py
   hexrd dev exec /hexr/operator/ann -- hexrd members

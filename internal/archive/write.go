@@ -86,7 +86,10 @@ func Write(ctx context.Context, c *client.Client, f *bucket.Folder, o Options) (
 	if err := w.tidy(ctx); err != nil {
 		return to, err
 	}
-	return to, c.AuditArchived(ctx, []byte(signed.GetCheckpoint()))
+	if err := c.AuditArchived(ctx, []byte(signed.GetCheckpoint())); err != nil {
+		return to, fmt.Errorf("the archive is written, but the cluster does not know of it: %w", err)
+	}
+	return to, nil
 }
 
 // position returns how far the archive has got. That needs no signature, because the rows that follow must lead to the root that
