@@ -100,33 +100,47 @@ def test_a_client_learns_where_the_other_nodes_are(shaky: DevCluster, monkeypatc
         monkeypatch.setenv(name, value)
     monkeypatch.setenv("HEXR_ADDR", given["address"])
     with VaultClient() as vault, VaultClient() as watcher, watcher.watch() as watch, ThreadPoolExecutor(1) as thread:
-        vault.put("K", "v")
-        assert next(watch).version == 1
+        assert not vault.exists("K")  # an answer, although the node refuses
         shaky.kill(given["id"])
         try:
-            vault.put("K", "w")
-            assert thread.submit(next, watch).result(timeout=60).version == 2
+            vault.put("K", "v")
+            assert thread.submit(next, watch).result(timeout=60).version == 1
         finally:
             watch.close()
             shaky.start_node(given["id"])
 
 
-@pytest.mark.skipif(sys.platform != "linux", reason="only Linux has more loopback addresses than one")
-def test_a_name_for_all_nodes_leads_past_one_that_lost_its_disk(
-    cluster: DevCluster, become: Callable[..., str], agent: str, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
-) -> None:
-    """Such a node accepts connections, but serves nothing and knows no members."""
-    port, resolve = int(cluster.nodes()[0]["address"].rpartition(":")[2]), socket.getaddrinfo
+@pytest.fixture
+def port_of_name(cluster: DevCluster, monkeypatch: pytest.MonkeyPatch) -> int:
+    """The name hexrd.example has two records: first 127.0.0.2, and then the cluster's node, whose port this is."""
+    if sys.platform != "linux":
+        pytest.skip("only Linux has more loopback addresses than one")
+    resolve = socket.getaddrinfo
 
     def with_name(host: str, *args: Any, **kwargs: Any) -> list[Any]:
         hosts = ["127.0.0.2", "127.0.0.1"] if host == "hexrd.example" else [host]
         return [record for one in hosts for record in resolve(one, *args, **kwargs)]
 
+    monkeypatch.setattr(socket, "getaddrinfo", with_name)
+    return int(cluster.nodes()[0]["address"].rpartition(":")[2])
+
+
+def test_a_name_for_all_nodes_leads_past_one_that_hangs(port_of_name: int, become: Callable[..., str], agent: str) -> None:
+    become(agent)
+    with socket.create_server(("127.0.0.2", port_of_name)), VaultClient(f"hexrd.example:{port_of_name}") as vault:
+        assert not vault.exists("K")
+
+
+def test_a_name_for_all_nodes_leads_past_one_that_lost_its_disk(
+    cluster: DevCluster, port_of_name: int, become: Callable[..., str], agent: str, tmp_path: Path
+) -> None:
+    """Such a node accepts connections, but serves nothing and knows no members."""
+    port = port_of_name
+
     def listens() -> bool:
         with socket.socket() as probe:
             return probe.connect_ex(("127.0.0.2", port)) == 0
 
-    monkeypatch.setattr(socket, "getaddrinfo", with_name)
     start = ["start", f"--bind=127.0.0.2:{port}", f"--data-dir={tmp_path}/data", f"--unseal=file:{tmp_path}/key"]
     with subprocess.Popen([os.environ["HEXRD_BIN"], *start], env=cluster.identity("/hexr/node/empty")) as empty:
         try:

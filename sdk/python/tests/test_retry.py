@@ -106,6 +106,20 @@ def test_a_node_that_is_cut_off_is_no_lost_quorum(monkeypatch: pytest.MonkeyPatc
     assert tries.node != cut_off
 
 
+def test_an_address_that_reset_one_connection_is_tried_again(monkeypatch: pytest.MonkeyPatch) -> None:
+    """It may be a load balancer, and the only address that is open."""
+    now = [100.0]
+    monkeypatch.setattr("hexr._retry.time.monotonic", lambda: now[0])
+    nodes = Nodes((("balancer", 443),))
+    nodes.learn(NODES)
+    tries = Tries(nodes, Budget(), 30.0, quorum_wait=2.5)
+    tries.pause(UnavailableError("reset"))
+    for _ in NODES:
+        now[0] += 2
+        tries.pause(UnavailableError("no", reason="NOT_REACHED"))
+    assert tries.node == ("balancer", 443)
+
+
 def test_silent_advertised_addresses_are_no_lost_quorum(monkeypatch: pytest.MonkeyPatch) -> None:
     """Behind a load balancer only its address is open."""
     now = [100.0]

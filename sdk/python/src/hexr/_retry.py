@@ -118,7 +118,7 @@ class Tries:
         self._quorum_wait = quorum_wait
         self._failed = 0
         self._moves = 0  # from one node to the next
-        self._tried_given = False  # the addresses that members advertise may be closed to this process
+        self._given_is_silent = False  # the addresses that members advertise may be closed to this process
         self._met_node = False  # then the trust bundle is right, whatever other addresses show
         self.begin()
         self._stayed = False
@@ -133,7 +133,7 @@ class Tries:
     def pause(self, err: HexrError) -> float:
         """The seconds to wait before the next try; raises err, or that it is not known, when there is none."""
         self._failed += 1
-        self._tried_given = self._tried_given or self.node in self._nodes.given
+        self._given_is_silent = self._given_is_silent or (self.node in self._nodes.given and err.reason == NOT_REACHED)
         self._in_doubt = self._in_doubt or (self._mutation and _may_be_applied(err))
         if err.reason == "NO_LEADER":
             self._no_leader = err
@@ -169,7 +169,9 @@ class Tries:
         # A node that is cut off says the same as one of a cluster without a quorum. So it takes most nodes to tell.
         most_failed = err.reason in ("NO_LEADER", NOT_REACHED) and self._moves > nodes // 2
         return (
-            most_failed and (self._tried_given or self._no_leader is not None) and time.monotonic() >= self._no_quorum_after
+            most_failed
+            and (self._given_is_silent or self._no_leader is not None)
+            and time.monotonic() >= self._no_quorum_after
         )
 
     def _backoff(self) -> float:

@@ -33,7 +33,7 @@ from .._wire import (
     remaining,
     until,
 )
-from ..errors import HexrError
+from ..errors import HexrError, NotFoundError
 from .tlsstream import TlsStream
 
 T = TypeVar("T")
@@ -90,19 +90,18 @@ class Transport(BaseTransport):
             _threads.sleep(pause)
 
     def _learn(self, node: Address, answer: object, deadline: float = math.inf) -> None:
-        """Asks a node that has just answered where the others are, now and then. A node without a leader is asked only if the
-        client knows no other. If its disk is empty it knows none either, and each DNS record of its name is taken for one."""
-        alone = len(self.nodes.addresses) == 1
-        if (
-            isinstance(answer, HexrError) and not (alone and answer.reason == "NO_LEADER")
-        ) or not self.nodes.begin_refresh():
-            return
+        """Finds the other nodes. A node that has just answered is asked for them, now and then. If the client's only address
+        serves nothing, each DNS record of its name is taken for a node: the resolver may put the same one first for good."""
         with contextlib.suppress(HexrError, OSError):
-            members = self._try(_api.members(), node, min(deadline, time.monotonic() + PROBE_AFTER))
-            if members == () and alone:
-                members = _threads.in_thread(look_up, node)
-            if members and not isinstance(members, HexrError):
-                self.nodes.learn(members)
+            if isinstance(answer, HexrError) and not isinstance(answer, NotFoundError):
+                if len(self.nodes.addresses) == 1 and answer.reason in ("NO_LEADER", _api.NOT_REACHED):
+                    records = _threads.in_thread(look_up, node)
+                    if len(records) > 1:
+                        self.nodes.learn(records)
+            elif self.nodes.begin_refresh():
+                members = self._try(_api.members(), node, min(deadline, time.monotonic() + PROBE_AFTER))
+                if members and not isinstance(members, HexrError):
+                    self.nodes.learn(members)
 
     def _try(self, request: Request[T], node: Address, deadline: float) -> T | HexrError:
         if (failed := self._identify(deadline)) is not None:
@@ -155,10 +154,10 @@ class Transport(BaseTransport):
                     refusal = request.answer(response.status, _bounded(response.iter_stream()))
                 finally:
                     response.close()
-                self._learn(node, refusal)
-                return self.check_identity(refusal)
         except NO_ANSWER as err:
-            return self.check_identity(failure(err, request.path))
+            refusal = failure(err, request.path)
+        self._learn(node, refusal)
+        return self.check_identity(refusal)
 
     def _connection(self, node: Address) -> httpcore.HTTP11Connection:
         """One that was used before, or a new one."""
