@@ -161,5 +161,8 @@ func (c *Client) findMembers(ctx context.Context) []string {
 		return who.GetNodes()
 	}
 	records, _ := lookUp(ctx, c.cfg.resolver, c.members.node().addr) // calls report a name that doesn't resolve
+	if len(records) == 1 {                                           // the client still knows one node, and must look again later
+		return nil
+	}
 	return records
 }

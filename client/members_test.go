@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -72,7 +73,7 @@ func TestCloseEndsCallsAndWatches(t *testing.T) {
 // TestNameWithSeveralRecords: where HEXR_ADDR is one name for all nodes, a call reaches one that runs.
 func TestNameWithSeveralRecords(t *testing.T) {
 	t.Parallel()
-	nodes, cfg := startBehindName(t, 3)
+	nodes, cfg := startBehindName(t, 3, func() []string { return []string{"127.0.0.1", "127.0.0.2", "127.0.0.3"} })
 	cfg.OnlyAddrs, cfg.Timeout, cfg.Retries = true, time.Minute, 1000
 	bot := nodes.Dial("/agent/acme/bot/main", cfg)
 	for _, down := range []string{"n1", "n2", "n3"} {
@@ -85,35 +86,40 @@ func TestNameWithSeveralRecords(t *testing.T) {
 }
 
 // TestNameWithAWaitingNode: a node that lost its disk accepts connections, but serves nothing and knows no members. Clients that
-// meet it go on to the name's other records.
+// meet it go on to the name's other records, also if those are added later.
 func TestNameWithAWaitingNode(t *testing.T) {
 	t.Parallel()
-	nodes, cfg := startBehindName(t, 1)
+	var added atomic.Bool
+	nodes, cfg := startBehindName(t, 1, func() []string {
+		if added.Load() {
+			return []string{"127.0.0.1", "127.0.0.2"}
+		}
+		return []string{"127.0.0.2"}
+	})
 	_, port, _ := net.SplitHostPort(nodes.Addr())
 	waiting := nodes.Add("n2", func(_ string, c *server.Config) { c.Bind, c.Join = "127.0.0.2:"+port, nil })
 	ctx, cancel := context.WithCancel(t.Context())
-	var running, calls sync.WaitGroup
+	var running sync.WaitGroup
 	running.Go(func() { _, _ = server.Open(ctx, *waiting) })
 	defer running.Wait()
 	defer cancel()
 	if _, err := nodes.Client("/hexr/operator/ann", "n2").Status(ctx); err != nil {
 		t.Fatal(err)
 	}
-	cfg.Timeout, cfg.Retries = time.Minute, 1000
-	for i := range 12 { // each begins at a random record
-		bot := nodes.Dial(fmt.Sprintf("/agent/acme/bot%d/main", i), cfg)
-		calls.Go(func() {
-			if _, err := bot.Put(ctx, "k", []byte("v"), client.PutOptions{}); err != nil {
-				t.Error(err)
-			}
-		})
+	bot := nodes.Dial("/agent/acme/bot/main", cfg)
+	if _, err := bot.Put(ctx, "k", []byte("v"), client.PutOptions{}); !errors.Is(err, client.ErrUnavailable) {
+		t.Fatalf("at the waiting node: %v", err)
 	}
-	calls.Wait()
+	added.Store(true)
+	testcluster.Until(t, "a put to reach the cluster", func() bool {
+		_, err := bot.Put(ctx, "k", []byte("v"), client.PutOptions{})
+		return err == nil
+	})
 }
 
-// startBehindName starts nodes on 127.0.0.1 and the addresses after it. It returns a configuration whose one address is a name for
-// the first three of those.
-func startBehindName(t *testing.T, count int) (*testcluster.Cluster, client.Config) {
+// startBehindName starts nodes on 127.0.0.1 and the addresses after it. It returns a configuration whose one address is a name with
+// the given records.
+func startBehindName(t *testing.T, count int, records func() []string) (*testcluster.Cluster, client.Config) {
 	t.Helper()
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux has more loopback addresses than one")
@@ -122,12 +128,12 @@ func startBehindName(t *testing.T, count int) (*testcluster.Cluster, client.Conf
 	nodes := testcluster.Start(t, count, func(id string, c *server.Config) {
 		c.Bind = net.JoinHostPort("127.0.0."+strings.TrimPrefix(id, "n"), port)
 	})
-	records := &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
+	resolver := &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
 		here, there := net.Pipe()
-		go answerDNS(there, "127.0.0.1", "127.0.0.2", "127.0.0.3")
+		go answerDNS(there, records()...)
 		return here, nil
 	}}
-	return nodes, client.WithResolver(client.Config{Addrs: []string{"hexrd.example:" + port}}, records)
+	return nodes, client.WithResolver(client.Config{Addrs: []string{"hexrd.example:" + port}}, resolver)
 }
 
 // answerDNS answers one question over a stream with these addresses.

@@ -29,7 +29,7 @@ func (c Changes) leave(ctx context.Context) error {
 		}
 	}
 	if err := c.RemoveMember(ctx, c.NodeID); err != nil {
-		return fmt.Errorf("the departure is recorded, but raft may still have this node: if it runs on, try again. Its removal from raft ended so: %w", err)
+		return fmt.Errorf("the departure is recorded, but raft may still have this node: if it runs on, try again. The request to raft failed: %w", err)
 	}
 	return nil
 }
