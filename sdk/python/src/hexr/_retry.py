@@ -104,6 +104,11 @@ class Nodes:
         first = self.addresses[0]
         self.addresses = (first, *(a for a in known if a != first)) if first in known else tuple(known)
 
+    def add_records(self, records: tuple[Address, ...]) -> None:
+        """Takes each DNS record of the only address for a node. The first one is tried last, since the name has led there."""
+        if len(self.addresses) == 1 and len(records) > 1:
+            self.addresses = (*self.addresses, *reversed(records))
+
 
 class Tries:
     """The tries of one call, within its deadline. What a mutation says of its outcome holds

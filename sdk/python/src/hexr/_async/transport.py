@@ -94,9 +94,7 @@ class AsyncTransport(BaseTransport):
         with contextlib.suppress(HexrError, OSError):
             if isinstance(answer, HexrError) and not isinstance(answer, NotFoundError):
                 if len(self.nodes.addresses) == 1 and answer.reason in ("NO_LEADER", _api.NOT_REACHED):
-                    records = await _tasks.in_thread(look_up, node)
-                    if len(records) > 1:
-                        self.nodes.learn(records)
+                    self.nodes.add_records(await _tasks.in_thread(look_up, node))
             elif self.nodes.begin_refresh():
                 members = await self._try(_api.members(), node, min(deadline, time.monotonic() + PROBE_AFTER))
                 if members and not isinstance(members, HexrError):

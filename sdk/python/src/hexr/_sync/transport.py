@@ -95,9 +95,7 @@ class Transport(BaseTransport):
         with contextlib.suppress(HexrError, OSError):
             if isinstance(answer, HexrError) and not isinstance(answer, NotFoundError):
                 if len(self.nodes.addresses) == 1 and answer.reason in ("NO_LEADER", _api.NOT_REACHED):
-                    records = _threads.in_thread(look_up, node)
-                    if len(records) > 1:
-                        self.nodes.learn(records)
+                    self.nodes.add_records(_threads.in_thread(look_up, node))
             elif self.nodes.begin_refresh():
                 members = self._try(_api.members(), node, min(deadline, time.monotonic() + PROBE_AFTER))
                 if members and not isinstance(members, HexrError):
