@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -9,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -30,6 +30,9 @@ const (
 	contentDir     = "checkpoint"
 	partSuffix     = ".part"
 )
+
+// snapshotID matches the name of a whole snapshot. Others are parts, or somebody else's, such as .DS_Store.
+var snapshotID = regexp.MustCompile(`^\d{20}-\d{20}-\d+$`)
 
 // snapshots keeps checkpoints of the store, each with its raft.SnapshotMeta (raft.SnapshotStore). A checkpoint
 // is made of hard links. It is packed into a stream while it is sent, and unpacked while it is received.
@@ -88,25 +91,31 @@ func (s *snapshots) Create(version raft.SnapshotVersion, index, term uint64, con
 
 // List returns the snapshots, the newest first.
 func (s *snapshots) List() ([]*raft.SnapshotMeta, error) {
+	ids, err := s.ids()
+	if err != nil {
+		return nil, err
+	}
+	metas := make([]*raft.SnapshotMeta, len(ids))
+	for i, id := range ids {
+		if metas[i], err = s.meta(id); err != nil {
+			return nil, fmt.Errorf("snapshot %s: %w", id, err)
+		}
+	}
+	return metas, nil
+}
+
+// ids names the snapshots, the newest first. Their names sort by index and term.
+func (s *snapshots) ids() (ids []string, err error) {
 	entries, err := os.ReadDir(s.dir)
 	if err != nil {
 		return nil, fmt.Errorf("list snapshots: %w", err)
 	}
-	var metas []*raft.SnapshotMeta
-	for _, e := range entries {
-		if !e.IsDir() || strings.HasSuffix(e.Name(), partSuffix) { // a file is somebody else's, such as .DS_Store
-			continue
+	for _, e := range slices.Backward(entries) {
+		if snapshotID.MatchString(e.Name()) {
+			ids = append(ids, e.Name())
 		}
-		m, err := s.meta(e.Name())
-		if err != nil {
-			return nil, fmt.Errorf("snapshot %s: %w", e.Name(), err)
-		}
-		metas = append(metas, m)
 	}
-	slices.SortFunc(metas, func(a, b *raft.SnapshotMeta) int {
-		return cmp.Or(cmp.Compare(b.Index, a.Index), cmp.Compare(b.Term, a.Term), cmp.Compare(b.ID, a.ID))
-	})
-	return metas, nil
+	return ids, nil
 }
 
 // meta reads a snapshot's meta file. That is JSON, as in raft's own snapshot store, but sealed.
@@ -170,19 +179,20 @@ func (s *snapshots) release(id string) {
 }
 
 // removeOld removes the snapshots that are older than the newest snapshotsKept, except those that are being read.
+// It opens none, so that a damaged one goes too.
 func (s *snapshots) removeOld() {
-	metas, err := s.List()
+	ids, err := s.ids()
 	if err != nil {
 		s.log.Warn("old snapshots were not removed: the list can't be read", "error", err)
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, m := range metas[min(len(metas), snapshotsKept):] {
-		if s.readers[m.ID] > 0 {
+	for _, id := range ids[min(len(ids), snapshotsKept):] {
+		if s.readers[id] > 0 {
 			continue
 		}
-		dir := filepath.Join(s.dir, m.ID)
+		dir := filepath.Join(s.dir, id)
 		if err := os.Rename(dir, dir+partSuffix); err == nil { // first: List must not see half of one
 			err = durable.RemoveAll(dir + partSuffix)
 			if err != nil {

@@ -1,0 +1,32 @@
+package node
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+// TestOldSnapshotsGo: a damaged snapshot is removed in its turn, or all later ones would fill the disk. A directory that somebody
+// else made stays, and takes no snapshot's place.
+func TestOldSnapshotsGo(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t)
+	n := g.start("n1", true, false)
+	g.leader()
+	snapshot := func() {
+		g.must(g.put(n, "k"))
+		g.must(n.raft.Load().Snapshot().Error())
+	}
+	snapshot()
+	snapshot()
+	metas, err := n.snapshots.List()
+	g.must(err)
+	g.must(os.WriteFile(filepath.Join(n.snapshots.dir, metas[len(metas)-1].ID, metaFile), []byte("damaged"), 0o600))
+	foreign := filepath.Join(n.snapshots.dir, "saved")
+	g.must(os.Mkdir(foreign, 0o700))
+	snapshot()
+	if left, err := n.snapshots.List(); err != nil || len(left) != snapshotsKept || left[1].ID != metas[0].ID {
+		t.Errorf("%d snapshots are left: %v", len(left), err)
+	}
+	g.must(os.Remove(foreign))
+}
