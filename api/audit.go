@@ -81,20 +81,20 @@ func (a *auditService) readRows(ctx context.Context, q audit.Query) (page audit.
 	return page, err
 }
 
-// Checkpoint collects the members' signatures of the audit tree as it was right after this access. A row can also be proved by
+// Checkpoint collects the members' signatures of the audit tree, which covers this access. A row can also be proved by
 // the newest checkpoint that witnesses signed.
 func (a *auditService) Checkpoint(ctx context.Context, req *hexrv1.CheckpointRequest) (*hexrv1.CheckpointResponse, error) {
 	if err := callOf(ctx).permit.Grow(askAllCost, a.replica.settings()); err != nil {
 		return nil, err
 	}
-	r, index, err := a.replica.decideAndApply(ctx, &fsmpb.Access{Op: &fsmpb.Access_AuditCheckpoint{AuditCheckpoint: &fsmpb.AuditCheckpoint{Prove: req.Prove}}})
+	r, _, err := a.replica.decideAndApply(ctx, &fsmpb.Access{Op: &fsmpb.Access_AuditCheckpoint{AuditCheckpoint: &fsmpb.AuditCheckpoint{Prove: req.Prove}}})
 	if err != nil {
 		return nil, err
 	}
 	if req.GetProve() > r.GetRow() {
 		return nil, invalid("prove: the audit has no such row yet")
 	}
-	return a.backend.Checkpoint(ctx, index, r.GetRow()+1, req.Prove)
+	return a.backend.Checkpoint(ctx, req.Prove)
 }
 
 // Archived records how many rows an archive holds, so that the nodes may remove those rows once they are old enough.

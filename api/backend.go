@@ -37,9 +37,9 @@ type AuditBackend interface {
 	// VerifyHeader returns what an auditor needs to verify the rows in [first, size). It includes every member's root at size and
 	// at each of the earlier sizes.
 	VerifyHeader(ctx context.Context, first, size uint64, earlier []uint64) (*hexrv1.VerifyHeader, error)
-	// Checkpoint has a majority sign the audit tree at size, which the tree reached with the log entry at index. If prove names a
-	// row, the response has its inclusion proof, against the witnessed checkpoint if that covers the row.
-	Checkpoint(ctx context.Context, index, size uint64, prove *uint64) (*hexrv1.CheckpointResponse, error)
+	// Checkpoint has a majority sign the audit tree as this node has it now. If prove names a row, the response has its inclusion
+	// proof, against the witnessed checkpoint if that covers the row.
+	Checkpoint(ctx context.Context, prove *uint64) (*hexrv1.CheckpointResponse, error)
 	// CheckSigned verifies a checkpoint of this audit, and returns its size. CheckWitnessed also wants the witnesses' signatures.
 	CheckSigned(signed []byte) (size uint64, err error)
 	CheckWitnessed(signed []byte) (size uint64, err error)

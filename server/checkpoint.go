@@ -19,11 +19,12 @@ var (
 			"else run `hexrd audit verify`")
 )
 
-// Checkpoint signs the audit tree of a size anew. A row that witnesses have signed already is proved by the checkpoint that
-// they signed: it convinces more people.
-func (b backend) Checkpoint(ctx context.Context, index, size uint64, prove *uint64) (*hexrv1.CheckpointResponse, error) {
+// Checkpoint takes the tree to sign and the witnessed checkpoint from one state, so that the witnessed one is never the newer.
+// A row that witnesses have signed already is proved by the checkpoint that they signed: it convinces more people.
+func (b backend) Checkpoint(ctx context.Context, prove *uint64) (*hexrv1.CheckpointResponse, error) {
 	store := b.node.Store()
 	st := store.State()
+	size := st.Size
 	resp := &hexrv1.CheckpointResponse{Witnessed: string(st.Witnessed.GetCheckpoint()), Witnesses: st.Settings.GetAuditWitnesses()}
 	var err error
 	if resp.Key, err = b.signing.LogKey(); err != nil {
@@ -32,7 +33,7 @@ func (b backend) Checkpoint(ctx context.Context, index, size uint64, prove *uint
 	if prove != nil && *prove < st.Witnessed.GetSize() {
 		resp.Checkpoint, size = resp.Witnessed, st.Witnessed.GetSize()
 	} else {
-		signed, err := b.signing.Checkpoint(ctx, index, size)
+		signed, err := b.signing.Checkpoint(ctx, st.Index, size)
 		if err != nil {
 			return nil, err
 		}
