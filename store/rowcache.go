@@ -15,8 +15,7 @@ const (
 )
 
 // rowCache is an LRU cache of the decrypted rows that the rules use. It also caches, as nil, that a row does not exist, since each get
-// probes three scopes. With 100,000 secrets a follower applies a get in 11 µs of processor time, and in 30 without the cache. Only
-// Apply uses it.
+// probes three scopes. `hexrd bench get` reaches about a third more gets with the cache. Only Apply uses it.
 type rowCache struct {
 	rows *simplelru.LRU[string, []byte]
 	size int
