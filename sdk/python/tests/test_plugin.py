@@ -117,7 +117,7 @@ def test_metadata_is_checked_as_by_a_node(request: pytest.FixtureRequest, fixtur
 
 
 LEAKS = """
-import base64, logging, pytest
+import base64, logging, sys, pytest
 from opentelemetry import trace
 from opentelemetry.sdk.trace import TracerProvider
 
@@ -167,6 +167,10 @@ def test_earlier_fixture(earlier, hexr_canary):
     earlier.kept = hexr_canary.value
     hexr_canary.watch(earlier)
 
+def test_subtest(hexr_canary, subtests):
+    with subtests.test():
+        print(hexr_canary.value, file=sys.stderr)
+
 def test_report(hexr_canary):
     assert hexr_canary.value == "x"
 """
@@ -175,15 +179,30 @@ def test_report(hexr_canary):
 def test_the_canary(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(LEAKS)
     result = pytester.runpytest_subprocess(*SESSION, "-vv", "--showlocals")
-    result.assert_outcomes(passed=3, failed=6, errors=2)  # pytest counts a failed teardown beside its test
+    result.assert_outcomes(passed=3, failed=7, errors=2)  # pytest counts a failed teardown beside its test
     for place in (
         "log of x",
         "log of late",
         "captured stdout call",
         "captured stdout teardown",
+        "captured stderr call",
         "span s",
         "text of a Leaky",
         "report of the failure",
     ):
         result.stdout.fnmatch_lines([f"*the secret is in*{place}*"])
     assert "canary-" not in result.stdout.str()
+
+
+def test_a_leak_is_no_expected_failure(pytester: pytest.Pytester) -> None:
+    pytester.makepyfile(
+        """
+        import pytest
+
+        @pytest.mark.xfail
+        def test_it(hexr_canary):
+            print(hexr_canary.value)
+            assert False
+        """
+    )
+    assert pytester.runpytest_subprocess(*SESSION).ret == pytest.ExitCode.TESTS_FAILED

@@ -101,6 +101,17 @@ class Canary(logging.Handler):
         """Where the value was seen."""
         return sorted(self._seen)
 
+    def look_at_output(self, report: pytest.TestReport) -> None:
+        """Looks at what pytest captured, and takes the value out of it."""
+        for name, text in report.sections:
+            self.look(name.lower(), text)
+        report.sections = [(name, self.hide(text)) for name, text in report.sections]
+
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
+        """A subtest's output is in no report before this hook."""
+        self.look_at_output(report)
+
     def hide(self, text: str) -> str:
         for form in self._forms:
             text = text.replace(form, REDACTED)
@@ -137,6 +148,7 @@ def hexr_canary(request: pytest.FixtureRequest) -> Canary:
     output, spans, the report of a failure, or the text of what it watches."""
     canary = Canary()
     request.node.stash[_CANARY] = canary
+    request.config.pluginmanager.register(canary, str(id(canary)))
     root = logging.getLogger()
     request.node.stash[_LEVEL] = root.level
     root.addHandler(canary)
@@ -157,11 +169,10 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestR
     if report.when == "call":  # after the teardown they may be closed
         canary.look_at_watched()
     if report.when == "teardown":  # only now, since other fixtures may end after the canary's
+        item.config.pluginmanager.unregister(canary)
         logging.getLogger().removeHandler(canary)
         logging.getLogger().setLevel(item.stash[_LEVEL])
-    for name, text in report.sections:
-        canary.look(name.lower(), text)
-    report.sections = [(name, canary.hide(text)) for name, text in report.sections]
+    canary.look_at_output(report)
     canary.look(f"the report of the failure in the {report.when}", report.longreprtext)
     if report.when == "setup" and report.passed:  # let the test run, and fail it afterwards
         return report
@@ -169,5 +180,6 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestR
     if leaks := [place for place in canary.leaks() if place not in reported]:
         reported.update(leaks)
         report.outcome = "failed"
+        vars(report).pop("wasxfail", None)  # or pytest would exit with 0
         report.longrepr = f"hexr_canary: the secret is in {', '.join(leaks)}"
     return report
