@@ -102,6 +102,21 @@ def test_openai(keys: None, agent: str, server: Provider, spans: Spans, monkeypa
     }
 
 
+def test_counts_that_have_no_price_are_no_error(server: Provider, spans: Spans, caplog: pytest.LogCaptureFixture) -> None:
+    """A framework's span may leave the cached tokens out of the input's."""
+    hexr_llm(openai.OpenAI(api_key=KEY, base_url=server.url)).close()
+    said = {
+        "gen_ai.operation.name": "chat",
+        "gen_ai.request.model": "gpt-4o",
+        "gen_ai.usage.input_tokens": 11,
+        "gen_ai.usage.cache_read.input_tokens": 500,
+    }
+    trace.get_tracer("framework").start_span("chat", kind=trace.SpanKind.CLIENT, attributes=said).end()
+    (span,) = spans()
+    assert "operation.cost" not in (span.attributes or {})
+    assert "ValueError" not in caplog.text  # newer versions of OpenTelemetry log it, and older ones raise it
+
+
 def test_anthropic(keys: None, server: Provider, spans: Spans) -> None:
     answer = hexr_llm(provider="anthropic", model="claude-sonnet-4-5", prompt="Hi", system="Be brief.", base_url=server.url)
     assert (answer.text, answer.finish_reason, answer.model) == ("All is well.", "end_turn", "claude-sonnet-4-5")

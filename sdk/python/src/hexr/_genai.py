@@ -75,7 +75,7 @@ class _Annotator:
             return float(
                 self._prices.calc_price(usage, model_ref=model, provider_id=said.get("gen_ai.provider.name")).total_price
             )
-        except LookupError:
+        except (LookupError, ValueError):  # no known price, or counts that don't add up: the call itself went well
             return None
 
     def on_end(self, span: object) -> None:
