@@ -325,6 +325,8 @@ class AsyncVaultClient:
         """
         if not isinstance(wait, (int, float)):  # pyright: ignore[reportUnnecessaryIsInstance]
             raise InvalidRequestError("wait is a number of seconds", path=path)
+        if not isinstance(reason, str):  # pyright: ignore[reportUnnecessaryIsInstance]
+            raise InvalidRequestError("reason is text that says what the secret is for", path=path)
         end, pauses = time.monotonic() + wait, 0
         asked = await self._transport.call(_secret_request.create(path, reason))
         while asked.state == "open" and (left := end - time.monotonic()) > 0:
