@@ -4,18 +4,14 @@ from __future__ import annotations
 
 import asyncio
 import gc
-import os
 import socket
 import struct
-import subprocess
-import sys
 import threading
 import time
 import warnings
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, contextmanager, suppress
-from pathlib import Path
 from typing import Any
 
 import httpcore
@@ -32,7 +28,6 @@ from hexr._wire import try_deadline
 from hexr.testing import DevCluster
 
 from . import tlsserver
-from .test_rotation import eventually
 
 ROUNDS = 3
 
@@ -104,53 +99,11 @@ def test_a_client_learns_where_the_other_nodes_are(shaky: DevCluster, monkeypatc
         shaky.kill(given["id"])
         try:
             vault.put("K", "v")
+            assert vault.get("K") == "v"
             assert thread.submit(next, watch).result(timeout=60).version == 1
         finally:
             watch.close()
             shaky.start_node(given["id"])
-
-
-@pytest.fixture
-def port_of_name(cluster: DevCluster, monkeypatch: pytest.MonkeyPatch) -> int:
-    """The name hexrd.example has two records: first 127.0.0.2, and then the cluster's node, whose port this is."""
-    if sys.platform != "linux":
-        pytest.skip("only Linux has more loopback addresses than one")
-    resolve = socket.getaddrinfo
-
-    def with_name(host: str, *args: Any, **kwargs: Any) -> list[Any]:
-        hosts = ["127.0.0.2", "127.0.0.1"] if host == "hexrd.example" else [host]
-        return [record for one in hosts for record in resolve(one, *args, **kwargs)]
-
-    monkeypatch.setattr(socket, "getaddrinfo", with_name)
-    return int(cluster.nodes()[0]["address"].rpartition(":")[2])
-
-
-def test_a_name_for_all_nodes_leads_past_one_that_hangs(port_of_name: int, become: Callable[..., str], agent: str) -> None:
-    become(agent)
-    with socket.create_server(("127.0.0.2", port_of_name)), VaultClient(f"hexrd.example:{port_of_name}") as vault:
-        assert not vault.exists("K")
-
-
-def test_a_name_for_all_nodes_leads_past_one_that_lost_its_disk(
-    cluster: DevCluster, port_of_name: int, become: Callable[..., str], agent: str, tmp_path: Path
-) -> None:
-    """Such a node accepts connections, but serves nothing and knows no members."""
-    port = port_of_name
-
-    def listens() -> bool:
-        with socket.socket() as probe:
-            return probe.connect_ex(("127.0.0.2", port)) == 0
-
-    start = ["start", f"--bind=127.0.0.2:{port}", f"--data-dir={tmp_path}/data", f"--unseal=file:{tmp_path}/key"]
-    with subprocess.Popen([os.environ["HEXRD_BIN"], *start], env=cluster.identity("/hexr/node/empty")) as empty:
-        try:
-            eventually(listens)
-            become(agent)
-            with VaultClient(f"hexrd.example:{port}") as vault, vault.watch() as watch:
-                vault.put("K", "v")
-                assert next(watch).path == "K"
-        finally:
-            empty.kill()
 
 
 @pytest.fixture

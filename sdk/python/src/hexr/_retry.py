@@ -106,7 +106,7 @@ class Nodes:
 
     def add_records(self, records: tuple[Address, ...]) -> None:
         """Takes each DNS record of the only address for a node. The first one is tried last, since the name has led there."""
-        if len(self.addresses) == 1 and len(records) > 1:
+        if len(self.addresses) == 1 and len(records) > 1:  # another call may have been faster
             self.addresses = (*self.addresses, *reversed(records))
 
 

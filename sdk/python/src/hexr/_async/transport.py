@@ -78,9 +78,11 @@ class AsyncTransport(BaseTransport):
                     free.release()
             else:
                 result = busy(request.path)
-            await self._learn(tries.node, result, tries.deadline)
+            if isinstance(result, NotFoundError) or not isinstance(result, HexrError):
+                await self._learn_members(tries.node, tries.deadline)
             if not isinstance(result, HexrError):
                 return result
+            await self._learn_records(tries.node, result)
             try:
                 pause = tries.pause(result)
             except HexrError as err:
@@ -88,17 +90,20 @@ class AsyncTransport(BaseTransport):
                 raise
             await _tasks.sleep(pause)
 
-    async def _learn(self, node: Address, answer: object, deadline: float = math.inf) -> None:
-        """Finds the other nodes. A node that has just answered is asked for them, now and then. If the client's only address
-        serves nothing, each DNS record of its name is taken for a node: the resolver may put the same one first for good."""
-        with contextlib.suppress(HexrError, OSError):
-            if isinstance(answer, HexrError) and not isinstance(answer, NotFoundError):
-                if len(self.nodes.addresses) == 1 and answer.reason in ("NO_LEADER", _api.NOT_REACHED):
-                    self.nodes.add_records(await _tasks.in_thread(look_up, node))
-            elif self.nodes.begin_refresh():
+    async def _learn_members(self, node: Address, deadline: float = math.inf) -> None:
+        """Asks a node that has just answered where the members are, now and then."""
+        if self.nodes.begin_refresh():
+            with contextlib.suppress(HexrError):
                 members = await self._try(_api.members(), node, min(deadline, time.monotonic() + PROBE_AFTER))
                 if members and not isinstance(members, HexrError):
                     self.nodes.learn(members)
+
+    async def _learn_records(self, node: Address, failed: HexrError) -> None:
+        """Takes each DNS record of the only address for a node, if that address serves nothing. The resolver may put the
+        same record first for good."""
+        if len(self.nodes.addresses) == 1 and failed.reason in ("NO_LEADER", _api.NOT_REACHED):
+            with contextlib.suppress(HexrError, OSError):
+                self.nodes.add_records(await _tasks.in_thread(look_up, node))
 
     async def _try(self, request: Request[T], node: Address, deadline: float) -> T | HexrError:
         if (failed := await self._identify(deadline)) is not None:
@@ -143,9 +148,9 @@ class AsyncTransport(BaseTransport):
                 try:
                     response = await connection.handle_async_request(self.request(request, node))
                     if response.status == 200:
-                        await self._learn(node, response)
+                        await self._learn_members(node)
                         return response
-                finally:  # not before _learn, which would find it busy and close it
+                finally:  # not before _learn_members, which would find it busy and close it
                     self._idle.append(connection)  # closed with the others; it is used again once it is idle
                 try:
                     refusal = request.answer(response.status, await _bounded(response.aiter_stream()))
@@ -153,7 +158,8 @@ class AsyncTransport(BaseTransport):
                     await response.aclose()
         except NO_ANSWER as err:
             refusal = failure(err, request.path)
-        await self._learn(node, refusal)
+        if isinstance(refusal, HexrError):
+            await self._learn_records(node, refusal)
         return self.check_identity(refusal)
 
     async def _connection(self, node: Address) -> httpcore.AsyncHTTP11Connection:

@@ -1,0 +1,61 @@
+"""A client has one DNS name for all nodes, and the name's first record serves nothing."""
+
+from __future__ import annotations
+
+import os
+import socket
+import subprocess
+import sys
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from hexr import VaultClient
+from hexr.testing import DevCluster
+
+from .test_rotation import eventually
+
+
+@pytest.fixture
+def port_of_name(cluster: DevCluster, monkeypatch: pytest.MonkeyPatch) -> int:
+    """The name hexrd.example has two records: first 127.0.0.2, and then the cluster's node, whose port this is."""
+    if sys.platform != "linux":
+        pytest.skip("only Linux has more loopback addresses than one")
+    resolve = socket.getaddrinfo
+
+    def with_name(host: str, *args: Any, **kwargs: Any) -> list[Any]:
+        hosts = ["127.0.0.2", "127.0.0.1"] if host == "hexrd.example" else [host]
+        return [record for one in hosts for record in resolve(one, *args, **kwargs)]
+
+    monkeypatch.setattr(socket, "getaddrinfo", with_name)
+    return int(cluster.nodes()[0]["address"].rpartition(":")[2])
+
+
+def test_a_name_for_all_nodes_leads_past_one_that_hangs(port_of_name: int, become: Callable[..., str], agent: str) -> None:
+    become(agent)
+    with socket.create_server(("127.0.0.2", port_of_name)), VaultClient(f"hexrd.example:{port_of_name}") as vault:
+        assert not vault.exists("K")
+
+
+def test_a_name_for_all_nodes_leads_past_one_that_lost_its_disk(
+    cluster: DevCluster, port_of_name: int, become: Callable[..., str], agent: str, tmp_path: Path
+) -> None:
+    """Such a node accepts connections, but serves nothing and knows no members."""
+    port = port_of_name
+
+    def listens() -> bool:
+        with socket.socket() as probe:
+            return probe.connect_ex(("127.0.0.2", port)) == 0
+
+    start = ["start", f"--bind=127.0.0.2:{port}", f"--data-dir={tmp_path}/data", f"--unseal=file:{tmp_path}/key"]
+    with subprocess.Popen([os.environ["HEXRD_BIN"], *start], env=cluster.identity("/hexr/node/empty")) as empty:
+        try:
+            eventually(listens)
+            become(agent)
+            with VaultClient(f"hexrd.example:{port}") as vault, vault.watch() as watch:
+                vault.put("K", "v")
+                assert next(watch).path == "K"
+        finally:
+            empty.kill()
