@@ -104,15 +104,9 @@ func keepsFiles(t *testing.T, place string) {
 
 // TestSilentBucket: its server takes connections and never answers. The archiver must get an error, which it logs.
 func TestSilentBucket(t *testing.T) {
-	t.Setenv("AWS_ACCESS_KEY_ID", "test")
-	t.Setenv("AWS_SECRET_ACCESS_KEY", "test")
 	server := httptest.NewUnstartedServer(nil)
 	defer server.Close()
-	f, err := OpenFolder(t.Context(), "s3://audit/?region=eu-west-1&use_path_style=true&endpoint=http://"+server.Listener.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = f.Close() }()
+	f := openS3(t, "audit/", "http://"+server.Listener.Addr().String())
 	f.timeout = 50 * time.Millisecond
 	_, got := f.Get(t.Context(), "a")
 	_, listed := f.List(t.Context(), "")
@@ -125,19 +119,24 @@ func TestSilentBucket(t *testing.T) {
 
 // TestBrokenDownload: it must not look like a file that ends early, or an operator gives up a good backup.
 func TestBrokenDownload(t *testing.T) {
-	t.Setenv("AWS_ACCESS_KEY_ID", "test")
-	t.Setenv("AWS_SECRET_ACCESS_KEY", "test")
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Length", "1000")
 		_, _ = w.Write(make([]byte, 10))
 	}))
 	defer server.Close()
-	f, err := OpenFolder(t.Context(), "s3://backups/?region=eu-west-1&use_path_style=true&endpoint="+server.URL)
+	if _, err := openS3(t, "backups/", server.URL).Get(t.Context(), "a"); !errors.Is(err, errBroke) || errors.Is(err, io.ErrUnexpectedEOF) {
+		t.Error(err)
+	}
+}
+
+// openS3 opens a folder at a local server, until the test ends.
+func openS3(t *testing.T, folder, endpoint string) *Folder {
+	t.Setenv("AWS_ACCESS_KEY_ID", "test")
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "test")
+	f, err := OpenFolder(t.Context(), "s3://"+folder+"?region=eu-west-1&use_path_style=true&endpoint="+endpoint)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer func() { _ = f.Close() }()
-	if _, err := f.Get(t.Context(), "a"); !errors.Is(err, errBroke) || errors.Is(err, io.ErrUnexpectedEOF) {
-		t.Error(err)
-	}
+	t.Cleanup(func() { _ = f.Close() })
+	return f
 }
