@@ -2,6 +2,7 @@ package store
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 
 	"github.com/hexrdev/hexrd/fsm"
@@ -9,6 +10,10 @@ import (
 	"github.com/hexrdev/hexrd/internal/fault"
 	"github.com/hexrdev/hexrd/store/storepb"
 )
+
+// errInterrupted is the store's failure while it applies an entry, so a panic leaves it failed. Raft goes on with the next
+// entries until it is stopped, and the store must not skip one.
+var errInterrupted = errors.New("an earlier entry was not applied to its end")
 
 // Apply decides the accesses of an entry and returns a result for each. It skips an index that is already applied, and returns nil
 // results. With capture, granted gets carry their sealed values; only the leader's results reach callers, so followers don't need
@@ -22,11 +27,13 @@ func (s *Store) Apply(index, term uint64, data []byte, capture bool) ([]*fsmpb.R
 	if index <= s.State().Index {
 		return nil, nil
 	}
+	s.failed = errInterrupted
 	results, err := s.applyEntry(index, term, data, capture)
 	if err != nil {
 		s.failed = fmt.Errorf("apply entry %d: %w", index, err)
 		return nil, s.failed
 	}
+	s.failed = nil
 	return results, nil
 }
 
@@ -118,6 +125,7 @@ func (s *Store) StoreConfiguration(index uint64, servers []*fsmpb.Server) error 
 		return nil
 	}
 	w := newWriter(reader{s.db, s.codec}, s.cache)
+	s.failed = errInterrupted
 	s.failed = s.commit(w, before.WithConfiguration(w, index, servers))
 	return s.failed
 }

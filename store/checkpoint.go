@@ -21,8 +21,14 @@ type CheckpointMeta struct {
 }
 
 // Checkpoint copies the store into dir, which must not exist, using hard links. Apply may run meanwhile. The copy holds at least the
-// entries that were applied before the call.
+// entries that were applied before the call. A store that has failed refuses, since raft would drop the entries that it lacks.
 func (s *Store) Checkpoint(dir string) error {
+	s.apply.Lock()
+	failed := s.failed
+	s.apply.Unlock()
+	if failed != nil {
+		return fmt.Errorf("checkpoint: %w", failed)
+	}
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if err := s.flush(); err != nil {

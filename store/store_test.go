@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"testing"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/internal/quiet"
 	"github.com/hexrdev/hexrd/seal"
 	"github.com/hexrdev/hexrd/store/storepb"
 )
@@ -99,6 +101,28 @@ func TestRefusedEntries(t *testing.T) {
 				t.Fatal("the store goes on after a fatal error")
 			}
 		})
+	}
+}
+
+// TestNoEntryIsSkippedAfterAPanic: the node catches the panic, and raft applies further entries before it stops. A restart must
+// come to that entry again.
+func TestNoEntryIsSkippedAfterAPanic(t *testing.T) {
+	b := newCluster(t)
+	cache := b.store.cache
+	b.store.cache = nil
+	err := quiet.Catch(slog.New(slog.DiscardHandler), func() error {
+		_, err := b.store.Apply(b.Index+1, 1, b.Entry(b.Access(mainID, put("k", agentScope, "v"))), false)
+		return err
+	})
+	if !errors.Is(err, quiet.ErrPanic) {
+		t.Fatal(err)
+	}
+	b.store.cache = cache
+	if _, err := b.store.Apply(b.Index+2, 1, b.Entry(), false); err == nil {
+		t.Error("the next entry is applied")
+	}
+	if b.store.Checkpoint(filepath.Join(t.TempDir(), "c")) == nil {
+		t.Error("a snapshot is made without the entry")
 	}
 }
 
