@@ -89,15 +89,17 @@ func (s *snapshots) Create(version raft.SnapshotVersion, index, term uint64, con
 	return k, nil
 }
 
-// List returns the snapshots, the newest first.
+// List returns the snapshots, the newest first. It leaves out an older one that can't be read, since the newest has all of it.
 func (s *snapshots) List() ([]*raft.SnapshotMeta, error) {
 	ids, err := s.ids()
 	if err != nil {
 		return nil, err
 	}
-	metas := make([]*raft.SnapshotMeta, len(ids))
+	var metas []*raft.SnapshotMeta
 	for i, id := range ids {
-		if metas[i], err = s.meta(id); err != nil {
+		if m, err := s.meta(id); err == nil {
+			metas = append(metas, m)
+		} else if i == 0 {
 			return nil, fmt.Errorf("snapshot %s: %w", id, err)
 		}
 	}

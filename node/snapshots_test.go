@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestOldSnapshotsGo: a damaged snapshot is removed in its turn, or all later ones would fill the disk. A directory that somebody
+// TestOldSnapshotsGo: an older snapshot that is damaged hides no newer one, and is removed in its turn. A directory that somebody
 // else made stays, and takes no snapshot's place.
 func TestOldSnapshotsGo(t *testing.T) {
 	t.Parallel()
@@ -22,6 +22,9 @@ func TestOldSnapshotsGo(t *testing.T) {
 	metas, err := n.snapshots.List()
 	g.must(err)
 	g.must(os.WriteFile(filepath.Join(n.snapshots.dir, metas[len(metas)-1].ID, metaFile), []byte("damaged"), 0o600))
+	if left, err := n.snapshots.List(); err != nil || left[0].ID != metas[0].ID {
+		t.Fatalf("raft finds no snapshot to send: %v", err)
+	}
 	foreign := filepath.Join(n.snapshots.dir, "saved")
 	g.must(os.Mkdir(foreign, 0o700))
 	snapshot()
@@ -29,4 +32,7 @@ func TestOldSnapshotsGo(t *testing.T) {
 		t.Errorf("%d snapshots are left: %v", len(left), err)
 	}
 	g.must(os.Remove(foreign))
+	if dirs, err := os.ReadDir(n.snapshots.dir); err != nil || len(dirs) != snapshotsKept {
+		t.Errorf("%d are on the disk: %v", len(dirs), err)
+	}
 }
