@@ -49,8 +49,8 @@ type AuditBackend interface {
 type ClusterBackend interface {
 	// Members needs no quorum.
 	Members(ctx context.Context) *hexrv1.MembersResponse
-	// Backup writes a backup of this node's store, with a checkpoint at that index and size.
-	Backup(ctx context.Context, index, size uint64, out io.Writer) error
+	// Backup writes a backup of this node's store, with a signed checkpoint of its audit.
+	Backup(ctx context.Context, out io.Writer) error
 	// KeyUses asks every member how much of its disk is still sealed with replaced storage keys, by
 	// key id. The members under 0 did not answer.
 	KeyUses(ctx context.Context) map[uint32][]*hexrv1.KeyUse

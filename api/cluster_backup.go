@@ -16,7 +16,7 @@ func (c *clusterService) Backup(_ *hexrv1.BackupRequest, stream grpc.ServerStrea
 	if c.replica.Status().GetRole() == "leader" && len(c.replica.state().Configuration.GetServers()) > 1 {
 		return errLeaderMakesNoBackup
 	}
-	r, index, err := c.replica.decideAndApply(ctx, &fsmpb.Access{Op: &fsmpb.Access_BackupCreate{BackupCreate: &fsmpb.BackupCreate{}}})
+	r, _, err := c.replica.decideAndApply(ctx, &fsmpb.Access{Op: &fsmpb.Access_BackupCreate{BackupCreate: &fsmpb.BackupCreate{}}})
 	if err != nil {
 		return err
 	}
@@ -24,7 +24,7 @@ func (c *clusterService) Backup(_ *hexrv1.BackupRequest, stream grpc.ServerStrea
 	if err := stream.Send(&hexrv1.BackupResponse{ClusterId: hex.EncodeToString(st.ClusterID[:]), Epoch: st.EpochName(), Time: timestamp(r.GetTime())}); err != nil {
 		return err
 	}
-	return c.backend.Backup(ctx, index, r.GetRow()+1, backupWriter{c.replica, callOf(ctx), stream})
+	return c.backend.Backup(ctx, backupWriter{c.replica, callOf(ctx), stream})
 }
 
 // backupWriter sends what is written, for as long as the caller's identity holds.

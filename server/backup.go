@@ -16,10 +16,10 @@ import (
 	"github.com/hexrdev/hexrd/store"
 )
 
-// Backup writes a backup of this node's store. It includes a checkpoint, signed by the members, of the audit as it was after the
-// entry at index. This node must have applied that entry.
-func (b backend) Backup(ctx context.Context, index, size uint64, out io.Writer) error {
-	signed, err := b.signing.Checkpoint(ctx, index, size)
+// Backup writes a backup of this node's store. It includes a checkpoint of the audit, signed by the members.
+func (b backend) Backup(ctx context.Context, out io.Writer) error {
+	st := b.node.Store().State()
+	signed, err := b.signing.Checkpoint(ctx, st.Index, st.Size)
 	if err != nil {
 		return err
 	}

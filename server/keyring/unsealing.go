@@ -224,14 +224,14 @@ func (u *Unsealing) follow(ctx context.Context) error {
 		}
 	}
 	all := u.Keys.nodeKey().Wrapped()
-	isOld := func(k seal.WrappedKey) bool { return unseal.IsRecovery(k.Wrapper) && k.Wrapper != name }
-	if !slices.ContainsFunc(all, isOld) {
+	isOutdated := func(k seal.WrappedKey) bool { return unseal.IsRecovery(k.Wrapper) && k.Wrapper != name }
+	if !slices.ContainsFunc(all, isOutdated) {
 		return nil
 	}
 	if time.Since(u.renewed) < maxJobPause {
 		return u.renewError
 	}
 	// Replace the node's key, so that the old shares and an old copy of the files can't open later files.
-	u.renewed, u.renewError = time.Now(), u.renewKey(ctx, slices.DeleteFunc(all, isOld))
+	u.renewed, u.renewError = time.Now(), u.renewKey(ctx, slices.DeleteFunc(all, isOutdated))
 	return errors.Join(u.renewError, u.finish())
 }
