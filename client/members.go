@@ -154,14 +154,14 @@ func (c *Client) followMembers(ctx context.Context) {
 }
 
 // findMembers asks a node where the members are. A node with an empty disk knows none, and a name for all nodes keeps leading to it.
-// So a client that has only this one address takes each of its DNS records for a member.
+// So a client that was given only this one address takes each of its DNS records for a member.
 func (c *Client) findMembers(ctx context.Context) []string {
 	who, err := c.WhoAmI(ctx)
-	if err != nil || len(who.GetNodes()) > 0 || c.members.count() > 1 {
+	if err != nil || len(who.GetNodes()) > 0 || len(c.members.given) > 1 {
 		return who.GetNodes()
 	}
-	records, _ := lookUp(ctx, c.cfg.resolver, c.members.node().addr) // calls report a name that doesn't resolve
-	if len(records) == 1 {                                           // the client still knows one node, and must look again later
+	records, _ := lookUp(ctx, c.cfg.resolver, c.members.given[0].addr) // calls report a name that doesn't resolve
+	if len(records) == 1 {                                             // the name leads there already
 		return nil
 	}
 	return records

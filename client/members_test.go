@@ -94,7 +94,7 @@ func TestNameWithAWaitingNode(t *testing.T) {
 		if added.Load() {
 			return []string{"127.0.0.1", "127.0.0.2"}
 		}
-		return []string{"127.0.0.2"}
+		return []string{"127.0.0.2", "127.0.0.3"} // nothing listens at the second
 	})
 	_, port, _ := net.SplitHostPort(nodes.Addr())
 	waiting := nodes.Add("n2", func(_ string, c *server.Config) { c.Bind, c.Join = "127.0.0.2:"+port, nil })
