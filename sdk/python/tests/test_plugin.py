@@ -206,3 +206,34 @@ def test_a_leak_is_no_expected_failure(pytester: pytest.Pytester) -> None:
         """
     )
     assert pytester.runpytest_subprocess(*SESSION).ret == pytest.ExitCode.TESTS_FAILED
+
+
+def test_the_canary_of_a_test_that_runs_again(pytester: pytest.Pytester) -> None:
+    """As plugins for flaky tests do it. The third run ends before it has a canary."""
+    pytester.makeconftest(
+        """
+        from _pytest.runner import runtestprotocol
+
+        def pytest_runtest_protocol(item):
+            for _ in range(3):
+                runtestprotocol(item)
+            return True
+        """
+    )
+    pytester.makepyfile(
+        """
+        import pytest
+
+        runs = iter(range(2))
+
+        @pytest.fixture
+        def twice():
+            next(runs)
+
+        def test_it(twice, hexr_canary):
+            print(hexr_canary.value)
+        """
+    )
+    result = pytester.runpytest_subprocess(*SESSION)
+    result.assert_outcomes(failed=2, errors=1)
+    assert result.ret == pytest.ExitCode.TESTS_FAILED

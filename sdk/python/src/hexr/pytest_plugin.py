@@ -81,6 +81,7 @@ class Canary(logging.Handler):
             *(base64.b64encode(b"-" * i + self.value.encode()).decode()[4:-4] for i in range(3)),
         )
         self._seen: set[str] = set()
+        self._reported: set[str] = set()
         self._watched: list[object] = []
 
     def watch(self, *objects: object) -> None:
@@ -112,6 +113,12 @@ class Canary(logging.Handler):
         """A subtest's output is in no report before this hook."""
         self.look_at_output(report)
 
+    def new_leaks(self) -> list[str]:
+        """The leaks since the last call: each phase's report repeats the output of those before."""
+        leaks = sorted(self._seen - self._reported)
+        self._reported.update(leaks)
+        return leaks
+
     def hide(self, text: str) -> str:
         for form in self._forms:
             text = text.replace(form, REDACTED)
@@ -139,7 +146,6 @@ class Canary(logging.Handler):
 
 _CANARY = pytest.StashKey[Canary]()
 _LEVEL = pytest.StashKey[int]()  # of the root logger, before the test
-_REPORTED = pytest.StashKey[set[str]]()
 
 
 @pytest.fixture
@@ -169,6 +175,7 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestR
     if report.when == "call":  # after the teardown they may be closed
         canary.look_at_watched()
     if report.when == "teardown":  # only now, since other fixtures may end after the canary's
+        del item.stash[_CANARY]  # a plugin may run the test again
         item.config.pluginmanager.unregister(canary)
         logging.getLogger().removeHandler(canary)
         logging.getLogger().setLevel(item.stash[_LEVEL])
@@ -176,9 +183,7 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestR
     canary.look(f"the report of the failure in the {report.when}", report.longreprtext)
     if report.when == "setup" and report.passed:  # let the test run, and fail it afterwards
         return report
-    reported = item.stash.setdefault(_REPORTED, set())  # each phase's report repeats the output of those before
-    if leaks := [place for place in canary.leaks() if place not in reported]:
-        reported.update(leaks)
+    if leaks := canary.new_leaks():
         report.outcome = "failed"
         vars(report).pop("wasxfail", None)  # or pytest would exit with 0
         report.longrepr = f"hexr_canary: the secret is in {', '.join(leaks)}"
