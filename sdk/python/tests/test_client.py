@@ -161,6 +161,11 @@ def test_optional_paths_may_come_from_an_iterator(client: Any) -> None:
     assert client.get_secrets([], optional=iter(["NONE"])) == {}
 
 
+def test_a_scope_that_is_no_text(client: Any) -> None:
+    with pytest.raises(InvalidRequestError, match="scope"):
+        client.get_many(["K"], scope=b"x")
+
+
 def test_get_many(client: Any) -> None:
     names = [f"n/{i}" for i in range(120)]  # more than one batch takes
     for name in names[:3]:

@@ -1,18 +1,20 @@
-"""A client has one DNS name for all nodes, and the name's first record serves nothing."""
+"""A client has one DNS name for all nodes, and that name leads to none that serves."""
 
 from __future__ import annotations
 
+import asyncio
 import os
 import socket
 import subprocess
 import sys
+import threading
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-from hexr import VaultClient
+from hexr import AsyncVaultClient, UnavailableError, VaultClient
 from hexr.testing import DevCluster
 
 from .test_rotation import eventually
@@ -59,3 +61,27 @@ def test_a_name_for_all_nodes_leads_past_one_that_lost_its_disk(
                 assert next(watch).path == "K"
         finally:
             empty.kill()
+
+
+def test_a_resolver_that_hangs_holds_no_task_beyond_its_timeout(
+    become: Callable[..., str], agent: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    become(agent)
+    answer, gave_up = threading.Event(), threading.Event()
+
+    def hang(*args: Any, **kwargs: Any) -> None:
+        if not answer.wait(20):
+            gave_up.set()
+        raise socket.gaierror
+
+    async def main() -> None:
+        async with AsyncVaultClient() as vault:
+            await vault.whoami()  # fetches the SVID
+        monkeypatch.setattr(socket, "getaddrinfo", hang)
+        async with AsyncVaultClient("hexrd.example:1", timeout=1) as vault:
+            with pytest.raises(UnavailableError):
+                await vault.get("K")
+        answer.set()
+
+    asyncio.run(main())
+    assert not gave_up.is_set()

@@ -279,8 +279,10 @@ def test_a_node_that_resets_before_the_handshake(
         monkeypatch.setattr(httpcore.SyncBackend, "connect_tcp", connect)
         with nothing_left_open():
             url = f"https://127.0.0.1:{listener.getsockname()[1]}"
-            with VaultClient(url, timeout=1) as vault, pytest.raises(UnavailableError):
-                vault.health()
+            with VaultClient(url, timeout=1) as vault, pytest.raises(UnavailableError) as failed:
+                vault.put("K", "v")
+            assert failed.value.reason == "NOT_REACHED"
+            del failed
 
 
 @pytest.mark.parametrize("late", [False, True], ids=["in the handshake", "before it"])

@@ -234,3 +234,13 @@ def test_a_change_without_an_answer_has_an_unknown_outcome() -> None:
         with pytest.raises(UnavailableError) as raised:
             Tries(Nodes(NODES), Budget(), 0.0, mutation).pause(UnavailableError("a node did not answer in time"))
         assert raised.value.reason == reason
+
+
+def test_the_record_that_answers_stays() -> None:
+    """The addresses that members advertise may be closed to this process, and the name may lead to a node that hangs."""
+    name, record = ("hexrd.example", 1), ("10.0.0.2", 1)
+    nodes = Nodes((name,))
+    nodes.add_records((("10.0.0.1", 1), record))
+    nodes.failed(name)
+    nodes.learn(NODES)
+    assert nodes.addresses[0] == record

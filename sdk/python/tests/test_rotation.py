@@ -87,7 +87,7 @@ def test_what_fails_its_test_is_discarded(vault: VaultClient, how: str) -> None:
 
     with pytest.raises(VerifyError) as failed:
         vault.rotate("K", lambda: SENTINEL, verify)
-    assert failed.value.kind == ("ConnectionError" if how == "raises" else "AssertionError")
+    assert failed.value.kind == ("ConnectionError" if how == "raises" else "")
     assert SENTINEL not in repr(failed.value) and failed.value.__context__ is None
     assert vault.get_secret("K").version == 1
     assert [v.version for v in vault.versions("K") if not v.destroyed] == [1]

@@ -117,6 +117,8 @@ def check_scope(scope: str | None) -> dict[str, str]:
     """The scope as a field of a request, if one is named."""
     if scope == "":  # as from a variable that is not set: a put would go to the whole agent
         raise InvalidRequestError("scope is empty: name one, or pass None for the default")
+    if not isinstance(scope, (str, type(None))):  # pyright: ignore[reportUnnecessaryIsInstance]
+        raise InvalidRequestError("scope is text, or None for the default")
     return {} if scope is None else {"scope": scope}
 
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import socket
 from urllib.parse import urlsplit
 
 from .errors import InvalidRequestError
@@ -37,8 +36,3 @@ def address(text: str) -> Address:
     if url.scheme not in ("https", "hexr") or not host or not port or url.username or url.path.strip("/") or url.query:
         raise InvalidRequestError(f"the address of a node is not usable: {_USE}")
     return host, port
-
-
-def look_up(node: Address) -> tuple[Address, ...]:
-    """An address for each DNS record of a node's name."""
-    return tuple((str(record[4][0]), node[1]) for record in socket.getaddrinfo(*node, type=socket.SOCK_STREAM))

@@ -64,14 +64,14 @@ class _Annotator:
         """In US dollars; None where the model has no known price."""
         if "gen_ai.usage.input_tokens" not in said:
             return None
-        usage = self._prices.Usage(
-            input_tokens=said["gen_ai.usage.input_tokens"],
-            output_tokens=said.get("gen_ai.usage.output_tokens"),
-            cache_read_tokens=said.get("gen_ai.usage.cache_read.input_tokens"),
-            cache_write_tokens=said.get("gen_ai.usage.cache_write.input_tokens"),
-        )
         model = said.get("gen_ai.response.model") or said.get("gen_ai.request.model", "")
         try:
+            usage = self._prices.Usage(
+                input_tokens=said["gen_ai.usage.input_tokens"],
+                output_tokens=said.get("gen_ai.usage.output_tokens"),
+                cache_read_tokens=said.get("gen_ai.usage.cache_read.input_tokens"),
+                cache_write_tokens=said.get("gen_ai.usage.cache_write.input_tokens"),
+            )
             return float(
                 self._prices.calc_price(usage, model_ref=model, provider_id=said.get("gen_ai.provider.name")).total_price
             )

@@ -99,10 +99,9 @@ class Nodes:
         return True
 
     def learn(self, members: tuple[Address, ...]) -> None:
-        """Takes over where the members are. Given addresses stay: a name may lead to other nodes later."""
-        known = dict.fromkeys((*random.sample(members, len(members)), *self.given))
-        first = self.addresses[0]
-        self.addresses = (first, *(a for a in known if a != first)) if first in known else tuple(known)
+        """Takes over where the members are. The node that calls go to stays, since it answers. So do the given
+        addresses: a name may lead to other nodes later."""
+        self.addresses = tuple(dict.fromkeys((self.addresses[0], *random.sample(members, len(members)), *self.given)))
 
     def add_records(self, records: tuple[Address, ...]) -> None:
         """Takes each DNS record of the only address for a node. The first one is tried last, since the name has led there."""

@@ -149,18 +149,18 @@ def verify_failure(err: Exception, path: str) -> HexrError:
     if isinstance(err, HexrError) and (isinstance(err, UnavailableError) or transient(err)):
         text = f"the new version stays staged, since its test could not reach hexrd ({err.reason or type(err).__name__}): after the lease, an agent's rotation tests it again"
         return UnavailableError(text, code="UNAVAILABLE", path=path)
-    return _rejected(err, path)
+    return _rejected(type(err).__name__, path)
 
 
-def _rejected(err: Exception, path: str) -> VerifyError:
+def _rejected(kind: str, path: str) -> VerifyError:
     """Says that the test failed, and not what it said, which may quote the value."""
-    kind = type(err).__name__
-    return VerifyError(f"the new version did not pass its test ({kind}): the old one stays", path=path, kind=kind)
+    how = kind or "it returned something false"
+    return VerifyError(f"the new version did not pass its test ({how}): the old one stays", path=path, kind=kind)
 
 
 def unless_false(verdict: object, path: str) -> VerifyError | None:
     """A test passes if it returns nothing, or something true. So a count of 0 rows fails it, as False does."""
-    return None if verdict is None or verdict else _rejected(AssertionError(), path)
+    return None if verdict is None or verdict else _rejected("", path)
 
 
 def schedule(path: str, every: Duration, scope: str | None) -> Request[datetime | None]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import asyncio
 import inspect
+import socket
 from collections.abc import Callable, Coroutine
 from typing import Any, TypeVar, cast
 
@@ -91,6 +92,12 @@ def has_ended(loop: object) -> bool:
 async def in_thread(function: Callable[..., T], *args: Any) -> T:
     """Calls a function that blocks."""
     return await anyio.to_thread.run_sync(function, *args)
+
+
+async def look_up(host: str, timeout: float) -> list[str]:
+    """The IP addresses of a name, or an OSError."""
+    with anyio.fail_after(timeout):
+        return [str(record[4][0]) for record in await anyio.getaddrinfo(host, None, type=socket.SOCK_STREAM)]
 
 
 async def result(given: Any) -> Any:

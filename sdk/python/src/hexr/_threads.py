@@ -54,6 +54,11 @@ def in_thread(function: Callable[..., T], *args: Any) -> T:
     return function(*args)
 
 
+def look_up(host: str, timeout: float) -> list[str]:
+    """The IP addresses of a name, or an OSError. A thread can't be interrupted, so the resolver's own timeout counts."""
+    return [str(record[4][0]) for record in socket.getaddrinfo(host, None, type=socket.SOCK_STREAM)]
+
+
 def result(given: Any) -> Any:
     """What a function of the user's returned. An awaitable runs in an event loop of its own."""
     if not inspect.isawaitable(given):

@@ -45,7 +45,7 @@ class RotatingError(VersionConflictError):
 
 class VerifyError(HexrError):
     """A rotation's new version did not pass its test, and was discarded. ``kind`` is the class
-    of what the test raised; what that said might quote the value."""
+    of what the test raised, or empty if it raised nothing; what that said might quote the value."""
 
     def __init__(self, message: str, *, kind: str = "", **fields: str) -> None:
         super().__init__(message, **fields)

@@ -26,13 +26,14 @@ class AsyncTlsStream(httpcore.AsyncNetworkStream):
         self._tls = context.wrap_bio(self._incoming, self._outgoing)
 
     async def handshake(self, timeout: float | None) -> None:
+        """Fails as a connect does, which tells the caller that nothing of a request was sent."""
         try:
             await self._exchange(self._tls.do_handshake, timeout)
         except ssl.SSLCertVerificationError:
             raise NotANode from None
-        except ssl.SSLError as err:
+        except (ssl.SSLError, httpcore.NetworkError) as err:
             raise httpcore.ConnectError(str(err)) from err
-        except httpcore.TimeoutException as err:  # nothing of a request was sent
+        except httpcore.TimeoutException as err:
             raise httpcore.ConnectTimeout from err
 
     async def _exchange(self, step: Callable[[], T], timeout: float | None) -> T:

@@ -12,7 +12,7 @@ import httpcore
 
 from .. import _api, _fork, _identity, _tasks
 from .._api import Request
-from .._config import Address, look_up
+from .._config import Address
 from .._identity import Svid
 from .._probe import PROBE_AFTER
 from .._retry import Nodes
@@ -82,7 +82,7 @@ class AsyncTransport(BaseTransport):
                 await self._learn_members(tries.node, tries.deadline)
             if not isinstance(result, HexrError):
                 return result
-            await self._learn_records(tries.node, result)
+            await self._learn_records(tries.node, result, tries.deadline)
             try:
                 pause = tries.pause(result)
             except HexrError as err:
@@ -98,12 +98,14 @@ class AsyncTransport(BaseTransport):
                 if members and not isinstance(members, HexrError):
                     self.nodes.learn(members)
 
-    async def _learn_records(self, node: Address, failed: HexrError) -> None:
+    async def _learn_records(self, node: Address, failed: HexrError, deadline: float = math.inf) -> None:
         """Takes each DNS record of the only address for a node, if that address serves nothing. The resolver may put the
         same record first for good."""
-        if len(self.nodes.addresses) == 1 and failed.reason in ("NO_LEADER", _api.NOT_REACHED):
-            with contextlib.suppress(HexrError, OSError):
-                self.nodes.add_records(await _tasks.in_thread(look_up, node))
+        host, port = node
+        timeout = min(CONNECT, deadline - time.monotonic())
+        if len(self.nodes.addresses) == 1 and failed.reason in ("NO_LEADER", _api.NOT_REACHED) and timeout > 0:
+            with contextlib.suppress(OSError):
+                self.nodes.add_records(tuple((ip, port) for ip in await _tasks.look_up(host, timeout)))
 
     async def _try(self, request: Request[T], node: Address, deadline: float) -> T | HexrError:
         if (failed := await self._identify(deadline)) is not None:
