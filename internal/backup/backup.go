@@ -52,7 +52,7 @@ func Read(ctx context.Context, f *bucket.Folder, name string) (io.ReadCloser, er
 	}
 	r, err := f.Download(ctx, name)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("there is no backup %s", name)
+		return nil, fmt.Errorf("there is no backup %s: to list those in a folder, end its name with a slash", name)
 	}
 	return r, err
 }

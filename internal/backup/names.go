@@ -87,7 +87,7 @@ func askForName(ctx context.Context, f *bucket.Folder) error {
 	}
 	names = slices.DeleteFunc(names, func(name string) bool { _, whole := timeOf(name); return !whole })
 	if len(names) == 0 {
-		return errors.New("no backup in this folder has a name that hexrd gave it: name the file")
+		return errors.New("no backup in this folder has a name that hexrd gave it: name the file, or the folder that has them")
 	}
 	newest := map[string]string{} // names sort by their time within an owner
 	for _, name := range names {

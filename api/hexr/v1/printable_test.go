@@ -16,6 +16,7 @@ func TestPrintable(t *testing.T) {
 		"\u202egnp.exe":          `\u202egnp.exe`,
 		"a\U000e0100\u3164":      `a\udb40\udd00\u3164`,
 		"\U000e0041":             `\udb40\udc41`,
+		"a\u2800":                `a\u2800`,
 	} {
 		if got := Printable(given); got != want {
 			t.Errorf("%q prints as %q", given, got)
