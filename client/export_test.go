@@ -1,6 +1,7 @@
 package client
 
 import (
+	"context"
 	"net"
 	"slices"
 )
@@ -16,7 +17,7 @@ func Known(c *Client) (addrs []string) {
 }
 
 // AskMembers has the client ask where the members are, as it does by itself each minute.
-func AskMembers(c *Client) { c.members.askSoon() }
+func AskMembers(ctx context.Context, c *Client) { c.refreshMembers(ctx) }
 
 // WithResolver has the client look host names up there.
 func WithResolver(c Config, r *net.Resolver) Config {

@@ -25,6 +25,7 @@ type members struct {
 	current atomic.Pointer[node]
 	ask     chan struct{} // holds one if the client is to ask where the members are
 	first   sync.Once     // call
+	named   atomic.Bool   // a node has said where the members are
 
 	mu      sync.Mutex
 	given   []*node // those of HEXR_ADDR, for good
@@ -142,9 +143,7 @@ func (c *Client) followMembers(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		if addrs := c.findMembers(ctx); len(addrs) > 0 {
-			_ = c.members.learn(addrs, c.openNode) // an address that is none is left out
-		}
+		c.refreshMembers(ctx)
 		select {
 		case <-c.members.ask: // for nodes that failed while it asked
 		default:
@@ -153,16 +152,17 @@ func (c *Client) followMembers(ctx context.Context) {
 	}
 }
 
-// findMembers asks a node where the members are. A node with an empty disk knows none, and a name for all nodes keeps leading to it.
-// So a client that was given only this one address takes each of its DNS records for a member.
-func (c *Client) findMembers(ctx context.Context) []string {
+// refreshMembers asks a node where the members are. A node with an empty disk knows none, and a name for all nodes keeps leading
+// to it. So until a node has named members, a client with only that address takes each of its DNS records for one.
+func (c *Client) refreshMembers(ctx context.Context) {
 	who, err := c.WhoAmI(ctx)
-	if err != nil || len(who.GetNodes()) > 0 || len(c.members.given) > 1 {
-		return who.GetNodes()
+	addrs := who.GetNodes()
+	if len(addrs) > 0 {
+		c.members.named.Store(true)
+	} else if err == nil && len(c.members.given) == 1 && !c.members.named.Load() {
+		addrs, _ = lookUp(ctx, c.cfg.resolver, c.members.given[0].addr) // calls report a name that doesn't resolve
 	}
-	records, _ := lookUp(ctx, c.cfg.resolver, c.members.given[0].addr) // calls report a name that doesn't resolve
-	if len(records) == 1 {                                             // the name leads there already
-		return nil
+	if len(addrs) > 0 {
+		_ = c.members.learn(addrs, c.openNode) // an address that is none is left out
 	}
-	return records
 }

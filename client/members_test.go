@@ -41,8 +41,8 @@ func TestEveryNodeIsReplaced(t *testing.T) {
 			m, err := nodes.Operator.Members(t.Context())
 			return err == nil && m.GetVoters() == 4
 		})
-		client.AskMembers(bot)
 		testcluster.Until(t, "the client to know "+next, func() bool {
+			client.AskMembers(t.Context(), bot)
 			return slices.Contains(client.Known(bot), nodes.Addresses(next)[0])
 		})
 		if err := nodes.Operator.RemoveMember(t.Context(), replaced); err != nil {
@@ -97,15 +97,8 @@ func TestNameWithAWaitingNode(t *testing.T) {
 		return []string{"127.0.0.2", "127.0.0.3"} // nothing listens at the second
 	})
 	_, port, _ := net.SplitHostPort(nodes.Addr())
-	waiting := nodes.Add("n2", func(_ string, c *server.Config) { c.Bind, c.Join = "127.0.0.2:"+port, nil })
-	ctx, cancel := context.WithCancel(t.Context())
-	var running sync.WaitGroup
-	running.Go(func() { _, _ = server.Open(ctx, *waiting) })
-	defer running.Wait()
-	defer cancel()
-	if _, err := nodes.Client("/hexr/operator/ann", "n2").Status(ctx); err != nil {
-		t.Fatal(err)
-	}
+	startWaiting(t, nodes, "127.0.0.2:"+port)
+	ctx := t.Context()
 	bot := nodes.Dial("/agent/acme/bot/main", cfg)
 	if _, err := bot.Put(ctx, "k", []byte("v"), client.PutOptions{}); !errors.Is(err, client.ErrUnavailable) {
 		t.Fatalf("at the waiting node: %v", err)
@@ -115,6 +108,32 @@ func TestNameWithAWaitingNode(t *testing.T) {
 		_, err := bot.Put(ctx, "k", []byte("v"), client.PutOptions{})
 		return err == nil
 	})
+}
+
+// TestWaitingNodeTakesNoMembersAway: an idle client asks for the members at a node that has lost its disk since.
+func TestWaitingNodeTakesNoMembersAway(t *testing.T) {
+	t.Parallel()
+	nodes, cfg := startBehindName(t, 3, func() []string { return []string{"127.0.0.1", "127.0.0.9"} })
+	bot := nodes.Dial("/agent/acme/bot/main", cfg)
+	client.AskMembers(t.Context(), bot)
+	nodes.Stop("n1")
+	startWaiting(t, nodes, nodes.Addr())
+	client.AskMembers(t.Context(), bot)
+	if known := client.Known(bot); !slices.Contains(known, nodes.Addresses("n2")[0]) {
+		t.Errorf("the client knows %v", known)
+	}
+}
+
+// startWaiting starts a node with an empty disk, which waits for a token until the test ends.
+func startWaiting(t *testing.T, nodes *testcluster.Cluster, addr string) {
+	t.Helper()
+	waiting := nodes.Add("waiting", func(_ string, c *server.Config) { c.Bind, c.Join = addr, nil })
+	var running sync.WaitGroup
+	running.Go(func() { _, _ = server.Open(t.Context(), *waiting) })
+	t.Cleanup(running.Wait)
+	if _, err := nodes.Client("/hexr/operator/ann", "waiting").Status(t.Context()); err != nil {
+		t.Fatal(err)
+	}
 }
 
 // startBehindName starts nodes on 127.0.0.1 and the addresses after it. It returns a configuration whose one address is a name with

@@ -61,6 +61,14 @@ func Open(c Config) (*Node, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
 	}
+	hasLog, err1 := HasState(c.Dir)
+	snapshots, err2 := snapshotIDs(filepath.Join(c.Dir, snapshotsDir))
+	if err := errors.Join(err1, err2); err != nil {
+		return nil, err
+	}
+	if !hasLog && len(snapshots) > 0 { // raft would go on from the snapshot, without the writes after it
+		return nil, ErrEmpty
+	}
 	return open(c)
 }
 

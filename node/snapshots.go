@@ -3,8 +3,10 @@ package node
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -91,7 +93,7 @@ func (s *snapshots) Create(version raft.SnapshotVersion, index, term uint64, con
 
 // List returns the snapshots, the newest first. It leaves out an older one that can't be read, since the newest has all of it.
 func (s *snapshots) List() ([]*raft.SnapshotMeta, error) {
-	ids, err := s.ids()
+	ids, err := snapshotIDs(s.dir)
 	if err != nil {
 		return nil, err
 	}
@@ -106,10 +108,10 @@ func (s *snapshots) List() ([]*raft.SnapshotMeta, error) {
 	return metas, nil
 }
 
-// ids names the snapshots, the newest first. Their names sort by index and term.
-func (s *snapshots) ids() (ids []string, err error) {
-	entries, err := os.ReadDir(s.dir)
-	if err != nil {
+// snapshotIDs names the snapshots in a directory, the newest first. Their names sort by index and term.
+func snapshotIDs(dir string) (ids []string, err error) {
+	entries, err := os.ReadDir(dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("list snapshots: %w", err)
 	}
 	for _, e := range slices.Backward(entries) {
@@ -183,7 +185,7 @@ func (s *snapshots) release(id string) {
 // removeOld removes the snapshots that are older than the newest snapshotsKept, except those that are being read.
 // It opens none, so that a damaged one goes too.
 func (s *snapshots) removeOld() {
-	ids, err := s.ids()
+	ids, err := snapshotIDs(s.dir)
 	if err != nil {
 		s.log.Warn("old snapshots were not removed: the list can't be read", "error", err)
 		return
@@ -195,11 +197,12 @@ func (s *snapshots) removeOld() {
 			continue
 		}
 		dir := filepath.Join(s.dir, id)
-		if err := os.Rename(dir, dir+partSuffix); err == nil { // first: List must not see half of one
+		err := os.Rename(dir, dir+partSuffix) // first: List must not see half of one
+		if err == nil {
 			err = durable.RemoveAll(dir + partSuffix)
-			if err != nil {
-				s.log.Warn("an old snapshot was not removed", "error", err)
-			}
+		}
+		if err != nil && !errors.Is(err, fs.ErrNotExist) { // another call may have been faster
+			s.log.Warn("an old snapshot was not removed", "error", err)
 		}
 	}
 }

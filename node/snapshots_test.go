@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -34,5 +35,25 @@ func TestOldSnapshotsGo(t *testing.T) {
 	g.must(os.Remove(foreign))
 	if dirs, err := os.ReadDir(n.snapshots.dir); err != nil || len(dirs) != snapshotsKept {
 		t.Errorf("%d are on the disk: %v", len(dirs), err)
+	}
+}
+
+// TestSnapshotWithoutItsLog: the only voter has nobody to ask whether its disk is whole. It must not go on without the writes after
+// its snapshot, not even at a second start.
+func TestSnapshotWithoutItsLog(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t)
+	n := g.start("n1", true, false)
+	g.leader()
+	g.must(n.raft.Load().Snapshot().Error())
+	g.must(g.put(n, "k"))
+	g.stop("n1")
+	c := g.config("n1", false)
+	g.must(os.RemoveAll(filepath.Join(c.Dir, raftDir)))
+	for range 2 {
+		if n, err := Open(c); !errors.Is(err, ErrEmpty) {
+			t.Errorf("it opens: %v", err)
+			g.must(n.Close())
+		}
 	}
 }

@@ -5,10 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -65,17 +62,14 @@ func EndOfLog(dir string) (LogEnd, error) {
 	if end.Index, end.Term, err = raftlog.LastEntry(filepath.Join(dir, raftDir)); err != nil {
 		return LogEnd{}, err
 	}
-	snapshots, err := os.ReadDir(filepath.Join(dir, snapshotsDir))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return LogEnd{}, fmt.Errorf("list snapshots: %w", err)
-	}
-	for _, s := range snapshots {
+	ids, err := snapshotIDs(filepath.Join(dir, snapshotsDir))
+	for _, id := range ids {
 		var inside LogEnd
-		if _, err := fmt.Sscanf(s.Name(), "%d-%d-", &inside.Index, &inside.Term); err == nil && !strings.HasSuffix(s.Name(), partSuffix) && end.Before(inside) {
+		if _, err := fmt.Sscanf(id, "%d-%d-", &inside.Index, &inside.Term); err == nil && end.Before(inside) {
 			end = inside
 		}
 	}
-	return end, nil
+	return end, err
 }
 
 // OpenSurvivor opens a node's files, and starts nothing. Of the Config it needs ID, Dir, Address,
