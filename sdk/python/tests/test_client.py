@@ -320,6 +320,11 @@ def test_bad_addresses(url: str) -> None:
         VaultClient(url)
 
 
+def test_a_list_of_addresses() -> None:
+    with pytest.raises(InvalidRequestError, match="one str"):
+        VaultClient(["a:1"])  # pyright: ignore[reportArgumentType]
+
+
 def test_outside_of_any_cluster() -> None:
     """The first error says what to do."""
 

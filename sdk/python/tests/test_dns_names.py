@@ -21,14 +21,20 @@ from .test_rotation import eventually
 
 
 @pytest.fixture
-def port_of_name(cluster: DevCluster, monkeypatch: pytest.MonkeyPatch) -> int:
-    """The name hexrd.example has two records: first 127.0.0.2, and then the cluster's node, whose port this is."""
+def records() -> list[str]:
+    """Those of the name hexrd.example. The cluster's node is at the second."""
+    return ["127.0.0.2", "127.0.0.1"]
+
+
+@pytest.fixture
+def port_of_name(cluster: DevCluster, records: list[str], monkeypatch: pytest.MonkeyPatch) -> int:
+    """Makes the name resolve, and returns the port of the cluster's node."""
     if sys.platform != "linux":
         pytest.skip("only Linux has more loopback addresses than one")
     resolve = socket.getaddrinfo
 
-    def with_name(host: str, *args: Any, **kwargs: Any) -> list[Any]:
-        hosts = ["127.0.0.2", "127.0.0.1"] if host == "hexrd.example" else [host]
+    def with_name(host: str | bytes, *args: Any, **kwargs: Any) -> list[Any]:
+        hosts = records if host in ("hexrd.example", b"hexrd.example") else [host]
         return [record for one in hosts for record in resolve(one, *args, **kwargs)]
 
     monkeypatch.setattr(socket, "getaddrinfo", with_name)
@@ -42,14 +48,22 @@ def test_a_name_for_all_nodes_leads_past_one_that_hangs(port_of_name: int, becom
 
 
 def test_a_name_for_all_nodes_leads_past_one_that_lost_its_disk(
-    cluster: DevCluster, port_of_name: int, become: Callable[..., str], agent: str, tmp_path: Path
+    cluster: DevCluster, port_of_name: int, records: list[str], become: Callable[..., str], agent: str, tmp_path: Path
 ) -> None:
-    """Such a node accepts connections, but serves nothing and knows no members."""
+    """Such a node accepts connections, but serves nothing and knows no members. The record of one that serves may come later."""
     port = port_of_name
 
     def listens() -> bool:
         with socket.socket() as probe:
             return probe.connect_ex(("127.0.0.2", port)) == 0
+
+    async def read_once_a_record_is_added() -> None:
+        records[1] = "127.0.0.3"  # nothing listens there
+        async with AsyncVaultClient(f"hexrd.example:{port}") as vault:
+            with pytest.raises(UnavailableError):
+                await vault.get("K")
+            records.append("127.0.0.1")
+            assert await vault.get("K") == "v"
 
     start = ["start", f"--bind=127.0.0.2:{port}", f"--data-dir={tmp_path}/data", f"--unseal=file:{tmp_path}/key"]
     with subprocess.Popen([os.environ["HEXRD_BIN"], *start], env=cluster.identity("/hexr/node/empty")) as empty:
@@ -59,6 +73,7 @@ def test_a_name_for_all_nodes_leads_past_one_that_lost_its_disk(
             with VaultClient(f"hexrd.example:{port}") as vault, vault.watch() as watch:
                 vault.put("K", "v")
                 assert next(watch).path == "K"
+            asyncio.run(read_once_a_record_is_added())
         finally:
             empty.kill()
 

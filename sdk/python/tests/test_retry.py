@@ -240,7 +240,7 @@ def test_the_record_that_answers_stays() -> None:
     """The addresses that members advertise may be closed to this process, and the name may lead to a node that hangs."""
     name, record = ("hexrd.example", 1), ("10.0.0.2", 1)
     nodes = Nodes((name,))
-    nodes.add_records((("10.0.0.1", 1), record))
+    nodes.take_records(name, (("10.0.0.1", 1), record))
     nodes.failed(name)
     nodes.learn(NODES)
     assert nodes.addresses[0] == record

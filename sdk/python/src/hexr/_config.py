@@ -17,6 +17,8 @@ _USE = "use https://node:7443, or node1:7443,node2:7443"
 def addresses(base_url: str | None) -> tuple[Address, ...]:
     """The nodes of base_url, else of HEXR_ADDR, else of HEXR_VAULT_URL: one URL, or
     host:port separated by commas."""
+    if not isinstance(base_url, (str, type(None))):  # pyright: ignore[reportUnnecessaryIsInstance]
+        raise InvalidRequestError("base_url is one str, as in node1:7443,node2:7443")
     given = base_url or os.environ.get("HEXR_ADDR") or os.environ.get("HEXR_VAULT_URL") or ""
     found = tuple(address(part.strip()) for part in given.split(",") if part.strip())
     if not found:

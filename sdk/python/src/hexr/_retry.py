@@ -75,12 +75,13 @@ class Nodes:
     def __init__(self, addresses: tuple[Address, ...]) -> None:
         self.given = addresses
         self.addresses = tuple(random.sample(addresses, len(addresses)))
+        self._knows_members = False
         self._refresh_at = 0.0  # with the first call: the next one may come after this node has died
 
     def copy(self) -> Nodes:
         """Nodes that begin where these are, and from then on fail over and learn by themselves."""
         other = Nodes(self.given)
-        other.addresses = self.addresses
+        other.addresses, other._knows_members = self.addresses, self._knows_members
         return other
 
     def failed(self, node: Address) -> None:
@@ -102,11 +103,17 @@ class Nodes:
         """Takes over where the members are. The node that calls go to stays, since it answers. So do the given
         addresses: a name may lead to other nodes later."""
         self.addresses = tuple(dict.fromkeys((self.addresses[0], *random.sample(members, len(members)), *self.given)))
+        self._knows_members = True
 
-    def add_records(self, records: tuple[Address, ...]) -> None:
-        """Takes each DNS record of the only address for a node. The first one is tried last, since the name has led there."""
-        if len(self.addresses) == 1 and len(records) > 1:  # another call may have been faster
-            self.addresses = (*self.addresses, *reversed(records))
+    def depends_on(self, node: Address) -> bool:
+        """Whether that is the only given address, and no node has said yet where the members are."""
+        return self.given == (node,) and not self._knows_members
+
+    def take_records(self, node: Address, records: tuple[Address, ...]) -> None:
+        """Takes each DNS record of that address for a node, in place of earlier ones. The first one is tried last, since the
+        name has led there."""
+        if self.depends_on(node):  # another call may have learned the members meanwhile
+            self.addresses = (node, *reversed(records)) if len(records) > 1 else (node,)
 
 
 class Tries:

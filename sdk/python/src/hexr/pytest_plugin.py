@@ -98,10 +98,6 @@ class Canary(logging.Handler):
             for text in (repr(obj), str(obj), f"{obj}"):
                 self.look(f"the text of a {type(obj).__qualname__}", text)
 
-    def leaks(self) -> list[str]:
-        """Where the value was seen."""
-        return sorted(self._seen)
-
     def look_at_output(self, report: pytest.TestReport) -> None:
         """Looks at what pytest captured, and takes the value out of it."""
         for name, text in report.sections:
@@ -114,7 +110,7 @@ class Canary(logging.Handler):
         self.look_at_output(report)
 
     def new_leaks(self) -> list[str]:
-        """The leaks since the last call: each phase's report repeats the output of those before."""
+        """Where the value was seen since the last call: each phase's report repeats the output of those before."""
         leaks = sorted(self._seen - self._reported)
         self._reported.update(leaks)
         return leaks

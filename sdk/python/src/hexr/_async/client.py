@@ -219,7 +219,8 @@ class AsyncVaultClient:
         return await self._change(path, _api.undelete(path, scope))
 
     async def destroy(self, path: str, version: int | Literal["all"], *, scope: str | None = None) -> None:
-        """Removes one version of a secret for good, or "all" of them. Nothing brings them back."""
+        """Removes one version of a secret for good, or "all" of them. Nothing brings them back.
+        In the agent's scope only its process ``main`` may."""
         await self._change(path, _api.destroy(path, scope, version))
 
     async def list(self, prefix: str = "", *, scope: str | None = None, overdue: bool = False) -> Paths:

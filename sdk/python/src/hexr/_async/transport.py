@@ -103,9 +103,9 @@ class AsyncTransport(BaseTransport):
         same record first for good."""
         host, port = node
         timeout = min(CONNECT, deadline - time.monotonic())
-        if len(self.nodes.addresses) == 1 and failed.reason in ("NO_LEADER", _api.NOT_REACHED) and timeout > 0:
+        if self.nodes.depends_on(node) and failed.reason in ("NO_LEADER", _api.NOT_REACHED) and timeout > 0:
             with contextlib.suppress(OSError):
-                self.nodes.add_records(tuple((ip, port) for ip in await _tasks.look_up(host, timeout)))
+                self.nodes.take_records(node, tuple((ip, port) for ip in await _tasks.look_up(host, timeout)))
 
     async def _try(self, request: Request[T], node: Address, deadline: float) -> T | HexrError:
         if (failed := await self._identify(deadline)) is not None:

@@ -104,9 +104,9 @@ class Transport(BaseTransport):
         same record first for good."""
         host, port = node
         timeout = min(CONNECT, deadline - time.monotonic())
-        if len(self.nodes.addresses) == 1 and failed.reason in ("NO_LEADER", _api.NOT_REACHED) and timeout > 0:
+        if self.nodes.depends_on(node) and failed.reason in ("NO_LEADER", _api.NOT_REACHED) and timeout > 0:
             with contextlib.suppress(OSError):
-                self.nodes.add_records(tuple((ip, port) for ip in _threads.look_up(host, timeout)))
+                self.nodes.take_records(node, tuple((ip, port) for ip in _threads.look_up(host, timeout)))
 
     def _try(self, request: Request[T], node: Address, deadline: float) -> T | HexrError:
         if (failed := self._identify(deadline)) is not None:
