@@ -46,7 +46,7 @@ var (
 		"an operator changed what this identity is taken for: try again, as what it is now")
 	errRowsRemoved = refusal.New(codes.NotFound, "ROWS_REMOVED",
 		"the nodes removed these audit rows, since an archive has them: read them there, as with `hexrd audit query --archive PLACE`")
-	errDenied = refusal.New(codes.PermissionDenied, "DENIED", "this identity may not do that there: check the scope, or whose audit rows it asks for. "+
+	errDenied = refusal.New(codes.PermissionDenied, "DENIED", "this identity may not do that there: check the scope and its tenant, or whose audit rows it asks for. "+
 		"An agent also hears this where only another of its processes has the secret, and when a process other than main destroys one of the agent's")
 	errBlocked = refusal.New(codes.PermissionDenied, "BLOCKED", "this identity is blocked: ask an operator")
 

@@ -13,8 +13,14 @@ import (
 type format func(*hexrv1.AuditRow) ([]byte, error)
 
 var formats = map[string]format{
-	"json": func(r *hexrv1.AuditRow) ([]byte, error) { return json.Marshal(hexrv1.ToJSON(r)) },
-	"ocsf": func(r *hexrv1.AuditRow) ([]byte, error) { return json.Marshal(toOCSF(r)) },
+	"json": func(r *hexrv1.AuditRow) ([]byte, error) { return encode(hexrv1.ToJSON(r)) },
+	"ocsf": func(r *hexrv1.AuditRow) ([]byte, error) { return encode(toOCSF(r)) },
+}
+
+// encode spells out invisible characters, since agents write some of a row's text, and people read the lines in terminals.
+func encode(event any) ([]byte, error) {
+	line, err := json.Marshal(event)
+	return []byte(hexrv1.Printable(string(line))), err
 }
 
 // OCSF's numbers, of its class API Activity.

@@ -237,6 +237,16 @@ func TestOCSF(t *testing.T) {
 	}
 }
 
+// TestLinesAreSafeInTerminals: an agent chooses the reason of its request.
+func TestLinesAreSafeInTerminals(t *testing.T) {
+	t.Parallel()
+	for name, encode := range formats {
+		if line, err := encode(&hexrv1.AuditRow{Detail: "\u009b2J"}); err != nil || !strings.Contains(string(line), `\u009b2J`) {
+			t.Errorf("%s: %q, %v", name, line, err)
+		}
+	}
+}
+
 // TestReplayIsNoFailure: a put that the client sent again after a failover must not alert anybody.
 func TestReplayIsNoFailure(t *testing.T) {
 	t.Parallel()
