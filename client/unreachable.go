@@ -48,7 +48,7 @@ func explainDial(err error, src source) unreachable {
 	case errors.Is(err, errNotNode):
 		return unreachable{errNotNode.Error()}
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
-		return unreachable{"its certificate has expired: look at what renews it on its machine, such as the SPIFFE Workload API's agent, and at both clocks"}
+		return unreachable{"its certificate has expired, or its CA has: look at what renews it on its machine, such as the SPIFFE Workload API's agent, and at both clocks"}
 	case isUnverified(err):
 		return unreachable{"its certificate is not one that this process's trust bundle verifies: is that the bundle of the cluster's trust domain?"}
 	case errors.As(err, &timeout) && timeout.Timeout():

@@ -22,18 +22,31 @@ func CheckOwn(src Source) error {
 }
 
 func checkOwn(svid *x509svid.SVID, src Source) error {
-	_, err := verify(svid.Certificates, src, Only(svid.ID.TrustDomain()), x509.ExtKeyUsageClientAuth)
+	_, err := verifyOwn(svid, src)
 	if errors.Is(err, ErrBadCertificate) {
 		return ErrOwnBundle
 	}
 	return err
 }
 
-// Life is the time in which the SVID of a source is valid.
+func verifyOwn(svid *x509svid.SVID, src Source) (Peer, error) {
+	return verify(svid.Certificates, src, Only(svid.ID.TrustDomain()), x509.ExtKeyUsageClientAuth)
+}
+
+// Life is the time in which peers accept the SVID of a source. It ends early if a CA above the SVID expires first. Once that CA has
+// expired, the end is now.
 func Life(src Source) (notBefore, notAfter time.Time, err error) {
 	svid, err := src.GetX509SVID()
 	if err != nil {
 		return notBefore, notAfter, err
 	}
-	return svid.Certificates[0].NotBefore, svid.Certificates[0].NotAfter, nil
+	leaf := svid.Certificates[0]
+	own, err := verifyOwn(svid, src)
+	switch now := time.Now(); {
+	case err == nil:
+		return leaf.NotBefore, own.NotAfter, nil
+	case errors.Is(err, ErrExpired) && now.After(leaf.NotBefore) && now.Before(leaf.NotAfter):
+		return leaf.NotBefore, now, nil
+	}
+	return leaf.NotBefore, leaf.NotAfter, nil
 }

@@ -64,7 +64,7 @@ func (s *status) Status() *hexrv1.StatusResponse {
 	if s.members.MeetsOtherEpoch() {
 		warning = otherEpoch
 	} else if overdue, end := s.svid.overdue(); overdue {
-		warning = "the certificate of " + s.nodeID + " expires at " + end.UTC().Format(time.RFC3339) + ": renew it, and check those of the other nodes"
+		warning = "the certificate of " + s.nodeID + " expires at " + end.UTC().Format(time.RFC3339) + ": renew it, or its CA if that ends then, and check those of the other nodes"
 	}
 	return &hexrv1.StatusResponse{
 		Warning:   warning,

@@ -15,10 +15,10 @@ type svidWatch struct {
 	log    *slog.Logger
 }
 
-// expired reports whether callers and other nodes refuse this node.
+// expired reports whether callers and other nodes refuse this node. It verifies no chain, since each use of a broker asks.
 func (w svidWatch) expired() bool {
-	_, end, err := identity.Life(w.source)
-	return err != nil || !time.Now().Before(end)
+	svid, err := w.source.GetX509SVID()
+	return err != nil || !time.Now().Before(svid.Certificates[0].NotAfter)
 }
 
 // overdue reports whether the SVID should have been renewed by now, and when it expires.
@@ -45,13 +45,13 @@ func (w svidWatch) run(ctx context.Context) {
 		case !now.Before(end):
 			if ended != end {
 				ended = end
-				w.log.Error("this node's SVID has expired: callers and other nodes refuse it; look at the SPIFFE Workload API's agent, or at what renews the files")
+				w.log.Error("this node's SVID has expired, or its CA has: callers and other nodes refuse it; look at the SPIFFE Workload API's agent, or at what renews the files")
 			}
 			wait = time.Hour
 		case !now.Before(last):
 			if warned != end {
 				warned = end
-				w.log.Warn("this node's SVID is about to expire, and was not renewed: look at the SPIFFE Workload API's agent, or at what renews the files", "expires", end)
+				w.log.Warn("this node's SVID or its CA is about to expire, and was not renewed: look at the SPIFFE Workload API's agent, or at what renews the files", "expires", end)
 			}
 			wait = time.Until(end)
 		}

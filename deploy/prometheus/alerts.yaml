@@ -40,7 +40,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: The SVID of {{ $labels.instance }} ends soon and was not renewed.
-          description: Look at the SPIRE agent on its machine, or renew its certificate files. Without a valid SVID the node talks to nobody.
+          description: Look at the SPIRE agent on its machine, or renew its certificate files, or the CA if that ends first. Without a valid SVID the node talks to nobody.
 
       - alert: HexrdDiskFills
         expr: hexrd_disk_state >= 1

@@ -54,7 +54,7 @@ tests:
           - exp_labels: {severity: page, job: hexrd, instance: a}
             exp_annotations:
               summary: The SVID of a ends soon and was not renewed.
-              description: Look at the SPIRE agent on its machine, or renew its certificate files. Without a valid SVID the node talks to nobody.
+              description: Look at the SPIRE agent on its machine, or renew its certificate files, or the CA if that ends first. Without a valid SVID the node talks to nobody.
       - {eval_time: 4m, alertname: HexrdNoLeader}
       - eval_time: 40m # the series above have ended: nobody answers
         alertname: HexrdNoLeader
