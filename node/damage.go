@@ -11,7 +11,7 @@ import (
 )
 
 // ComeBack is what to do with a node whose disk can't be trusted any more.
-const ComeBack = "move the data directory away, and start the node again with a token of `hexrd token create NODE-ID --replace`"
+const ComeBack = "move the data directory away, and start the node again with a token of `hexrd token create NODE-ID --replace`. If it was the only node, see `hexrd restore --help`"
 
 // advise says what to do about damage to this node's own files.
 func advise(err error) error {

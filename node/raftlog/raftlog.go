@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
 	"github.com/hexrdev/hexrd/seal"
 )
@@ -69,13 +70,9 @@ type Log struct {
 // Open opens the log in a directory, or makes an empty one.
 func Open(dir string, c Config) (*Log, error) {
 	c = c.withDefaults()
-	votes, err := openVotes(dir) // first: its lock tells of another process
+	votes, disk, err := openFiles(dir, c.Logger, watchdog{c.Hang, c.Failed})
 	if err != nil {
 		return nil, err
-	}
-	disk, err := openDisk(dir, c.Logger, watchdog{c.Hang, c.Failed})
-	if err != nil {
-		return nil, errors.Join(err, votes.Close())
 	}
 	// If a sync failed before this start, the kernel treats data as written that is only in memory. So write it again. Term and vote
 	// are already safe, because raft-boltdb commits a transaction whenever it opens them.
@@ -92,36 +89,51 @@ func Open(dir string, c Config) (*Log, error) {
 	return &Log{LogStore: newLogCache(sealedLog{disk, c.Keys, c.Halt}), StableStore: sealed, disk: disk, votes: sealed}, nil
 }
 
+// openFiles opens the file of term and vote, and then the entries, or makes them in that order. Raft stores a term only after both.
+// So a later one without an earlier one means that files were lost, and empty ones must not take their place.
+func openFiles(dir string, log *slog.Logger, w watchdog) (*raftboltdb.BoltStore, *diskLog, error) {
+	if isMissing(dir, votesFile) && !isMissing(dir, endFile) {
+		return nil, nil, fmt.Errorf("%w: it has entries, but its term and vote are gone", ErrDamaged)
+	}
+	votes, err := openVotes(dir) // its lock tells of another process
+	if err != nil {
+		return nil, nil, err
+	}
+	if hasTerm, _ := raft.HasExistingState(raft.NewInmemStore(), votes, raft.NewDiscardSnapshotStore()); hasTerm && isMissing(dir, endFile) {
+		return nil, nil, errors.Join(fmt.Errorf("%w: it has a term, but the record of its end is gone", ErrDamaged), votes.Close())
+	}
+	disk, err := openDisk(dir, log, w)
+	if err != nil {
+		return nil, nil, errors.Join(err, votes.Close())
+	}
+	return votes, disk, nil
+}
+
+func isMissing(dir, file string) bool {
+	_, err := os.Stat(filepath.Join(dir, file))
+	return errors.Is(err, fs.ErrNotExist)
+}
+
 // Exists reports whether a directory holds an entry, a term or a vote. It needs no keys.
 func Exists(dir string) (exists bool, err error) {
-	if _, err := os.Stat(filepath.Join(dir, votesFile)); errors.Is(err, fs.ErrNotExist) {
+	if isMissing(dir, votesFile) && isMissing(dir, endFile) {
 		return false, nil
 	}
-	votes, err := openVotes(dir)
+	votes, disk, err := openFiles(dir, slog.New(slog.DiscardHandler), watchdog{})
 	if err != nil {
 		return false, err
 	}
-	defer func() { err = errors.Join(err, votes.Close()) }()
-	disk, err := openDisk(dir, slog.New(slog.DiscardHandler), watchdog{})
-	if err != nil {
-		return false, err
-	}
-	defer func() { err = errors.Join(err, disk.Close()) }()
+	defer func() { err = errors.Join(err, disk.Close(), votes.Close()) }()
 	return raft.HasExistingState(disk, votes, raft.NewDiscardSnapshotStore())
 }
 
 // LastEntry returns where the log in a directory ends; zero if it is empty. It needs no keys.
 func LastEntry(dir string) (index, term uint64, err error) {
-	votes, err := openVotes(dir)
+	votes, disk, err := openFiles(dir, slog.New(slog.DiscardHandler), watchdog{})
 	if err != nil {
 		return 0, 0, err
 	}
-	defer func() { err = errors.Join(err, votes.Close()) }()
-	disk, err := openDisk(dir, slog.New(slog.DiscardHandler), watchdog{})
-	if err != nil {
-		return 0, 0, err
-	}
-	defer func() { err = errors.Join(err, disk.Close()) }()
+	defer func() { err = errors.Join(err, disk.Close(), votes.Close()) }()
 	if index, err = disk.LastIndex(); err != nil || index == 0 {
 		return 0, 0, err
 	}

@@ -155,6 +155,24 @@ func TestWatchdogSleeps(t *testing.T) {
 	must(t, w.watch("write", exec.Command("sh", "-c", "kill -STOP $PPID; sleep 2.5; kill -CONT $PPID").Run))
 }
 
+// TestLostFilesAreNotMadeAnew: the only voter has nobody who would tell it that it forgot entries or its term.
+func TestLostFilesAreNotMadeAnew(t *testing.T) {
+	for _, lost := range [][]string{{"wal"}, {"wal", endFile}, {votesFile}} {
+		dir, c := t.TempDir(), Config{Keys: newKeys(t)}
+		l := open(t, dir, c)
+		must(t, l.SetUint64([]byte("CurrentTerm"), 1))
+		store(t, l, 1, 3)
+		must(t, l.Close())
+		for _, name := range lost {
+			must(t, os.RemoveAll(filepath.Join(dir, name)))
+		}
+		_, looked := Exists(dir)
+		if _, opened := Open(dir, c); !errors.Is(looked, ErrDamaged) || !errors.Is(opened, ErrDamaged) {
+			t.Errorf("without %v: %v, and then %v", lost, looked, opened)
+		}
+	}
+}
+
 func newKeys(t *testing.T) *seal.Keyring {
 	t.Helper()
 	keys, err := seal.NewKeyring([16]byte{1})
