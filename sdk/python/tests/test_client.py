@@ -199,6 +199,8 @@ def test_bad_values(client: Any) -> None:
             client.put("K", value)
     with pytest.raises(InvalidRequestError):
         client.put("K", "v", metadata=3)
+    with pytest.raises(InvalidRequestError, match="JSON"):
+        client.put_json("K", float("nan"))
     with pytest.raises(InvalidRequestError):
         client.put("K", "x" * (2 << 20))
 

@@ -47,6 +47,16 @@ def test_a_name_for_all_nodes_leads_past_one_that_hangs(port_of_name: int, becom
         assert not vault.exists("K")
 
 
+def test_a_call_without_time_for_a_second_record_leads_the_next_one_there(
+    port_of_name: int, become: Callable[..., str], agent: str
+) -> None:
+    become(agent)
+    with socket.create_server(("127.0.0.2", port_of_name)), VaultClient(f"hexrd.example:{port_of_name}", timeout=2) as vault:
+        with pytest.raises(UnavailableError):
+            vault.exists("K")
+        assert not vault.exists("K")
+
+
 def test_a_name_for_all_nodes_leads_past_one_that_lost_its_disk(
     cluster: DevCluster, port_of_name: int, records: list[str], become: Callable[..., str], agent: str, tmp_path: Path
 ) -> None:

@@ -199,7 +199,7 @@ def put_json(
 ) -> Request[int] | HexrError:
     """As put."""
     try:
-        text = json.dumps(value)
+        text = json.dumps(value, allow_nan=False)
     except (TypeError, ValueError, RecursionError):
         return InvalidRequestError("the value can't be written as JSON", path=path)
     return put(path, text, scope, metadata, expected_version, rotation)

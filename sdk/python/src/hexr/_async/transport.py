@@ -37,6 +37,8 @@ from .tlsstream import AsyncTlsStream
 
 T = TypeVar("T")
 
+_LATE_LOOK_UP = 0.1  # seconds for DNS after a try that took all of its call's time, so that the next call goes elsewhere
+
 
 class AsyncTransport(BaseTransport):
     """Safe over threads and fork. In another event loop it starts with new connections."""
@@ -102,8 +104,8 @@ class AsyncTransport(BaseTransport):
         """Takes each DNS record of the only address for a node, if that address serves nothing. The resolver may put the
         same record first for good."""
         host, port = node
-        timeout = min(CONNECT, deadline - time.monotonic())
-        if self.nodes.depends_on(node) and failed.reason in ("NO_LEADER", _api.NOT_REACHED) and timeout > 0:
+        timeout = min(CONNECT, max(_LATE_LOOK_UP, deadline - time.monotonic()))
+        if self.nodes.depends_on(node) and failed.reason in ("NO_LEADER", _api.NOT_REACHED):
             with contextlib.suppress(OSError):
                 self.nodes.take_records(node, tuple((ip, port) for ip in await _tasks.look_up(host, timeout)))
 
