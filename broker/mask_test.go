@@ -57,7 +57,7 @@ func TestMaskWaitsForTheWholeValue(t *testing.T) {
 
 // TestMaskKnowsForms: a service repeats a value as its language escapes it.
 func TestMaskKnowsForms(t *testing.T) {
-	const value = `Ab/c+d=e"f&g<h\i`
+	const value = `Ab/c+d=e"f&g<h\i j`
 	inJSON, err := json.Marshal(value)
 	if err != nil {
 		t.Fatal(err)
@@ -66,7 +66,7 @@ func TestMaskKnowsForms(t *testing.T) {
 	for _, form := range []string{
 		value, string(inJSON[1 : len(inJSON)-1]), strings.ReplaceAll(value, "/", `\/`), html.EscapeString(value), url.QueryEscape(value), lower,
 		url.QueryEscape(url.QueryEscape(value)), // in a redirect to a login page
-
+		strings.ReplaceAll(url.QueryEscape(value), "+", "%20"),
 		"A\x00" + strings.Join(strings.Split(value[1:], ""), "\x00") + "\x00",
 	} {
 		text := []byte(form)

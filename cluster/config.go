@@ -70,7 +70,7 @@ type Limits struct {
 	// HandshakeRateAll is the same for all addresses together; 500 for each processor, about half of its time. When a node stops, all
 	// its clients reconnect to the others at once, and without this limit their handshakes would starve all other work.
 	HandshakeRateAll int
-	// Connections are open at once, not counting those of nodes; 4096, and at most half of the
+	// Connections are open at once, and only nodes may open more; 4096, and at most half of the
 	// process's file descriptors. Strangers without an identity may have a quarter of them.
 	Connections int
 	// ConnectionsPeer are open at once of one identity, or of one address without

@@ -15,7 +15,7 @@ type svidWatch struct {
 	log    *slog.Logger
 }
 
-// expired reports whether callers and other nodes refuse this node. It verifies no chain, since each use of a broker asks.
+// expired reports whether this node's own certificate has expired. It doesn't verify the chain, since each use of a broker asks.
 func (w svidWatch) expired() bool {
 	svid, err := w.source.GetX509SVID()
 	return err != nil || !time.Now().Before(svid.Certificates[0].NotAfter)

@@ -122,7 +122,9 @@ func (v *Verification) header(h *hexrv1.VerifyHeader) error {
 	v.Now = audit.Checkpoint{Cluster: [16]byte(h.GetClusterId()), Size: h.GetSize()}
 	for _, r := range h.GetRoots() {
 		if len(r.GetRoot()) != 32 {
-			v.Absent = append(v.Absent, r.GetNode())
+			if !slices.Contains(v.Absent, r.GetNode()) {
+				v.Absent = append(v.Absent, r.GetNode())
+			}
 			continue
 		}
 		v.verifier.Expect(r.GetNode(), r.GetSize(), [32]byte(r.GetRoot()))
