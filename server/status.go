@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/hex"
 	"slices"
+	"strings"
 	"time"
 
 	"google.golang.org/protobuf/types/known/timestamppb"
@@ -60,14 +61,16 @@ func (s *status) Status() *hexrv1.StatusResponse {
 	id := store.State().ClusterID
 	free, total := diskSpace(s.disk.dir)
 	ready, why := s.Healthy()
-	warning := ""
+	var warnings []string
 	if s.members.MeetsOtherEpoch() {
-		warning = otherEpoch
-	} else if overdue, end := s.svid.overdue(); overdue {
-		warning = "the certificate of " + s.nodeID + " expires at " + end.UTC().Format(time.RFC3339) + ": renew it, or its CA if that ends then, and check those of the other nodes"
+		warnings = append(warnings, otherEpoch)
+	}
+	if overdue, end := s.svid.overdue(); overdue {
+		warnings = append(warnings, "the certificate of "+s.nodeID+" expires at "+end.UTC().Format(time.RFC3339)+
+			": renew it, or its CA if that ends then, and check those of the other nodes")
 	}
 	return &hexrv1.StatusResponse{
-		Warning:   warning,
+		Warning:   strings.Join(warnings, "; also, "),
 		ClusterId: hex.EncodeToString(id[:]), Node: s.nodeID, Role: st.Role, Leader: st.LeaderID, Term: st.Term,
 		LastIndex: st.LastIndex, Applied: store.State().Index, Time: timestamppb.New(time.Unix(0, store.State().Time)),
 		AuditSize: store.State().Size, Version: s.version, Ready: ready, NotReady: why,

@@ -75,6 +75,13 @@ survives failures of nodes and of the bucket, and deletes old backups of this cl
 			if s.Cluster, err = clientConfig(cmd); err != nil {
 				return err
 			}
+			f, err := bucket.OpenFolder(cmd.Context(), s.Where) // a service that can never store anything must not look active
+			if err != nil {
+				return usageError(err)
+			}
+			if err := f.Close(); err != nil {
+				return err
+			}
 			s.Log = serviceLogger(cmd)
 			ctx, stop := untilSignal(cmd)
 			defer stop()

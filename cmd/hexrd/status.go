@@ -136,12 +136,13 @@ func problems(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) []string {
 	if s.GetEpoch() != "" && m != nil && m.GetVoters() < 3 {
 		found = append(found, "the cluster can't lose a node until it has three voters again: let others join")
 	}
+	ifItRuns := ". If it runs, look at its log: has its certificate expired, and do it and " + s.GetNode() + " trust each other's?"
 	for _, n := range m.GetMembers() {
 		switch {
 		case n.GetState() == "unreachable" && !hasQuorum(s, m): // no token can be made now
-			found = append(found, n.GetId()+" does not answer as a member: start it with its disk. An empty disk doesn't help until there is a quorum")
+			found = append(found, n.GetId()+" does not answer as a member: start it with its disk. An empty disk doesn't help until there is a quorum"+ifItRuns)
 		case n.GetState() == "unreachable":
-			found = append(found, n.GetId()+" does not answer: start it, or `hexrd token create "+n.GetId()+" --replace` if it lost its disk. If it runs, look at its log, and check that it and "+s.GetNode()+" trust each other's certificates")
+			found = append(found, n.GetId()+" does not answer: start it, or `hexrd token create "+n.GetId()+" --replace` if it lost its disk"+ifItRuns)
 		case n.GetState() == "joining":
 			found = append(found, n.GetId()+" has not finished joining: if that lasts, look at its log and start it again")
 		case n.GetDisk() != "ok":

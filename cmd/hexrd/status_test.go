@@ -46,6 +46,9 @@ func TestStatusAsNodesFail(t *testing.T) {
 			}
 		}
 	}
+	if _, out := hexrd(operator, "status"); !strings.Contains(out, "certificate expired") { // which looks the same from here
+		t.Errorf("status blames disks alone:\n%s", out)
+	}
 	if _, out := hexrd(operator, "members", "remove", "n3"); strings.Contains(out, "OUTCOME_UNKNOWN") || !strings.Contains(out, "nothing was applied") {
 		t.Errorf("a removal without a quorum: %s", out)
 	}

@@ -38,6 +38,7 @@ func TestUsageIsBlamedOnce(t *testing.T) {
 	t.Parallel()
 	for _, args := range []string{
 		"put a b", "get", "run", "rotate a b", "dev exec", "request approve", "audit query a", "put a --nothing", "backup create", "backup run --to . --addr nowhere",
+		"backup run --to s3://backups/no-slash?region=x --addr a:1 --socket unix:///none",
 		"audit query --caller agent/acme/*", "audit query --path /k", "audit query --since 1h --until 2h", // no rows would look like an answer
 	} {
 		var said strings.Builder

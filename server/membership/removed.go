@@ -37,8 +37,8 @@ func (s Self) WatchRemoval(ctx context.Context, m *Members) error {
 		if leaderless++; leader != "" {
 			leaderless = 0
 		} else if leaderless == warnLooks {
-			s.Logger.Warn("no leader reaches this node: if the other nodes have one, "+
-				"check --advertise, the firewall, and that all nodes have the same trust bundle", "advertise", s.Address)
+			s.Logger.Warn("no leader reaches this node: if the other nodes run, "+
+				"check --advertise, the firewall, that no certificate has expired, and that all nodes have the same trust bundle", "advertise", s.Address)
 		}
 		hasLeader := leader != "" && m.hasCaughtUp() // raft does not miss its leader while a new disk catches up
 		if hasLeader && time.Since(looked) < epochInterval {
