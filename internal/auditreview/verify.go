@@ -163,7 +163,7 @@ func (v *Verification) signed(members []*hexrv1.MemberKey) error {
 	v.Members = len(keys)
 	var err error
 	if _, v.Signers, err = audit.VerifyMembers(v.note, keys); err != nil {
-		return fmt.Errorf("%w. The checkpoint is of %d rows. %s", err, v.Before.Size, afterRecovery)
+		return fmt.Errorf("%w. The checkpoint is of %d rows, and may have been altered. %s", err, v.Before.Size, afterRecovery)
 	}
 	return nil
 }

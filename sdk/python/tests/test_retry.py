@@ -220,12 +220,13 @@ def test_what_a_mutation_says_holds_for_all_its_tries(last: HexrError, reason: s
     assert end(lost, last).reason == end(lost, unreached, last).reason == reason
 
 
-def test_a_lost_quorum_is_not_taken_for_a_broken_network() -> None:
+@pytest.mark.parametrize("last", ["NOT_REACHED", ""], ids=["silent", "cut off by the deadline"])
+def test_a_lost_quorum_is_not_taken_for_a_broken_network(last: str) -> None:
     tries = Tries(Nodes(NODES), Budget(), 30.0)
     tries.pause(UnavailableError("no", reason="NO_LEADER"))
     tries.deadline = 0.0
     with pytest.raises(UnavailableError) as raised:
-        tries.pause(UnavailableError("no", reason="NOT_REACHED"))
+        tries.pause(UnavailableError("no", reason=last))
     assert raised.value.reason == "NO_LEADER"
 
 

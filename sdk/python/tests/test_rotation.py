@@ -72,6 +72,8 @@ def test_rotate(vault: VaultClient) -> None:
         vault.rotate("K", lambda: 1, lease=1)  # type: ignore[arg-type, return-value]
     with pytest.raises(InvalidRequestError, match="`put`"):
         vault.rotate("K", "a value")  # type: ignore[arg-type]
+    with pytest.raises(InvalidRequestError, match="yield"):
+        vault.rotate("K", generators.key(), lambda secret: (yield False))
     with pytest.raises(NotFoundError):
         vault.rotate("none", generators.key())
 

@@ -192,6 +192,7 @@ class Tries:
 
     def _last(self, err: HexrError) -> HexrError:
         """The error of the call, whose last try ended with err."""
-        if err.reason == NOT_REACHED:  # a node that knows no leader tells more about an outage than one that is silent
+        # A node that knows no leader tells more about an outage than one that is silent.
+        if isinstance(err, UnavailableError) and err.reason in (NOT_REACHED, ""):
             err = self._no_leader or err
         return _after_doubt(err) if self._in_doubt else err

@@ -120,6 +120,8 @@ def _check_functions(generate: object, verify: object, path: str) -> None:
     if verify is not None and not _takes(verify, None):
         text = "verify is a function with one parameter, the new Secret: pass a grace period by name, as grace="
         raise InvalidRequestError(text, path=path)
+    if inspect.isgeneratorfunction(verify) or inspect.isasyncgenfunction(verify):
+        raise InvalidRequestError("verify has a yield, so a call would not run it: return its verdict", path=path)
 
 
 def _takes(function: Any, *args: object) -> bool:
