@@ -45,7 +45,7 @@ func (d *indexed) open(t rapid.TB) {
 
 // entry adds rows as Apply does.
 func (d *indexed) entry(t rapid.TB, rows []audit.Row) {
-	w := newWriter(d.r, newCache(&requestFilter{}))
+	w := newWriter(d.r, newCache(requestFilter{}))
 	first := uint64(len(d.rows))
 	block := &storepb.RowBlock{}
 	for i := range rows {

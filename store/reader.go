@@ -79,20 +79,12 @@ func (r reader) get(t fsm.Table, key []byte, m proto.Message) (bool, error) {
 }
 
 // first is the lowest key of a table; nil where it has no row.
-func (r reader) first(t fsm.Table) ([]byte, error) { return r.end(t, (*pebble.Iterator).First) }
-
-// last is the highest one.
-func (r reader) last(t fsm.Table) ([]byte, error) { return r.end(t, (*pebble.Iterator).Last) }
-
-func (r reader) end(t fsm.Table, seek func(*pebble.Iterator) bool) (key []byte, err error) {
-	it, err := r.iterate(tableBounds(t))
-	if err != nil {
-		return nil, err
-	}
-	if seek(it) {
+func (r reader) first(t fsm.Table) (key []byte, err error) {
+	err = r.scan(tableBounds(t), func(it *pebble.Iterator) (bool, error) {
 		key = slices.Clone(it.Key()[1:])
-	}
-	return key, scanned(it.Close())
+		return false, nil
+	})
+	return key, err
 }
 
 // iterate reads rows in the order of their keys. The caller closes the iterator.

@@ -166,7 +166,7 @@ func TestReplay(t *testing.T) {
 func (b *bench) forget(rt *rapid.T) {
 	b.store.cache.rows = newRowCache()
 	if rapid.Bool().Draw(rt, "forgotten") {
-		requests, err := newRequestFilter(reader{b.store.db, b.store.codec})
+		requests, err := loadRequestFilter(reader{b.store.db, b.store.codec})
 		if err != nil {
 			rt.Fatal(err)
 		}

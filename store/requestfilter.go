@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"maps"
 
+	"github.com/cockroachdb/pebble/v2"
+
 	"github.com/hexrdev/hexrd/fsm"
 )
 
@@ -17,18 +19,16 @@ const (
 // requestFilter is a Bloom filter for each span of requests. Nearly every change asks for a request that isn't there, which is what a
 // database answers most slowly: with the filter, three nodes take about a fifth more puts from 256 workers. It may say that a request
 // is there when it isn't, never the reverse, so nodes whose filters differ decide the same. Only Apply uses it.
-type requestFilter struct {
-	from  uint32 // spans before it may have rows from before the store was opened: they have no filter
-	spans map[uint32]*[requestBits / 64]uint64
-}
+type requestFilter map[uint32]*[requestBits / 64]uint64
 
-// newRequestFilter is for a store that was just opened.
-func newRequestFilter(r reader) (*requestFilter, error) {
-	f := &requestFilter{spans: map[uint32]*[requestBits / 64]uint64{}}
-	last, err := r.last(fsm.TableRequestID)
-	if last != nil {
-		f.from = binary.BigEndian.Uint32(last) + 1
-	}
+// loadRequestFilter reads the keys of all requests that the store remembers. A node that has just started or installed a snapshot has
+// to catch up, and never would if it applied changes more slowly than its leader.
+func loadRequestFilter(r reader) (requestFilter, error) {
+	f := requestFilter{}
+	err := r.scan(tableBounds(fsm.TableRequestID), func(it *pebble.Iterator) (bool, error) {
+		f.add(it.Key()[1:])
+		return true, nil
+	})
 	return f, err
 }
 
@@ -39,12 +39,8 @@ func requestBit(key []byte, i int) (word int, mask uint64) {
 }
 
 // mayContain is false where a row of table q certainly does not exist.
-func (f *requestFilter) mayContain(key []byte) bool {
-	span := binary.BigEndian.Uint32(key)
-	if span < f.from {
-		return true
-	}
-	bits := f.spans[span]
+func (f requestFilter) mayContain(key []byte) bool {
+	bits := f[binary.BigEndian.Uint32(key)]
 	if bits == nil {
 		return false
 	}
@@ -56,22 +52,19 @@ func (f *requestFilter) mayContain(key []byte) bool {
 	return true
 }
 
-func (f *requestFilter) add(key []byte) {
+func (f requestFilter) add(key []byte) {
 	span := binary.BigEndian.Uint32(key)
-	if span < f.from {
-		return
-	}
-	if f.spans[span] == nil {
-		f.spans[span] = new([requestBits / 64]uint64)
+	if f[span] == nil {
+		f[span] = new([requestBits / 64]uint64)
 	}
 	for i := range requestHashes {
 		word, mask := requestBit(key, i)
-		f.spans[span][word] |= mask
+		f[span][word] |= mask
 	}
 }
 
 // forget the spans before that of a key.
-func (f *requestFilter) forget(key []byte) {
+func (f requestFilter) forget(key []byte) {
 	oldest := binary.BigEndian.Uint32(key)
-	maps.DeleteFunc(f.spans, func(span uint32, _ *[requestBits / 64]uint64) bool { return span < oldest })
+	maps.DeleteFunc(f, func(span uint32, _ *[requestBits / 64]uint64) bool { return span < oldest })
 }

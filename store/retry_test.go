@@ -45,6 +45,39 @@ func TestRetriesAreAppliedOnce(t *testing.T) {
 	}
 }
 
+// TestRestoredStoreKeepsUp: a store that was just opened or restored has to catch up with its leader, so a change may cost it no more
+// lookups in the database than it costs the leader.
+func TestRestoredStoreKeepsUp(t *testing.T) {
+	const puts = 200
+	lookups := func(between func(*bench)) int64 {
+		b := newCluster(t)
+		change := func(times int) {
+			for range times {
+				b.One(mainID, put("k", agentScope, "v"), ok)
+			}
+		}
+		blocks := func() int64 {
+			cache := b.store.db.Metrics().BlockCache
+			return cache.Hits + cache.Misses
+		}
+		change(puts)
+		between(b)
+		change(puts) // fills the caches of rows
+		before := blocks()
+		change(puts)
+		return blocks() - before
+	}
+	running := lookups(func(b *bench) { b.checkpoint(t.TempDir() + "/flushed") })
+	for name, between := range map[string]func(*bench){
+		"reopened": func(b *bench) { b.reopen(nil) },
+		"restored": func(b *bench) { b.restore() },
+	} {
+		if n := lookups(between); n > running+puts/2 {
+			t.Errorf("%s: %d puts read %d blocks, and %d in a store that kept running", name, puts, n, running)
+		}
+	}
+}
+
 func (b *bench) stored(of fsm.Table) (n int) {
 	b.T.Helper()
 	it, err := b.store.db.NewIter(tableBounds(of))

@@ -18,16 +18,12 @@ func TestDamageIsNoEnd(t *testing.T) {
 	for n := range 200 {
 		b.One(mainID, put(fmt.Sprint("k", n), agentScope, "v"), ok)
 	}
-	last, err := reader{b.store.db, b.store.codec}.last(fsm.TableHead)
-	if err != nil {
-		t.Fatal(err)
+	it, err := b.store.db.NewIter(tableBounds(fsm.TableHead))
+	if err != nil || !it.Last() {
+		t.Fatal("no last record:", err)
 	}
-	sealed, closer, err := b.store.db.Get(fullKey(fsm.TableHead, last))
-	if err != nil {
-		t.Fatal(err)
-	}
-	row := bytes.Clone(sealed)
-	_ = closer.Close()
+	row := bytes.Clone(it.Value())
+	_ = it.Close()
 	if err := b.store.Close(); err != nil {
 		t.Fatal(err)
 	}

@@ -103,7 +103,7 @@ func (s *Store) load() (err error) {
 	if err != nil {
 		return errors.Join(err, db.Close())
 	}
-	requests, err := newRequestFilter(r)
+	requests, err := loadRequestFilter(r)
 	if err != nil {
 		return errors.Join(err, db.Close())
 	}

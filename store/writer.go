@@ -19,10 +19,10 @@ var deterministic = proto.MarshalOptions{Deterministic: true}
 type cache struct {
 	current  currentVersions
 	rows     *rowCache
-	requests *requestFilter
+	requests requestFilter
 }
 
-func newCache(requests *requestFilter) *cache {
+func newCache(requests requestFilter) *cache {
 	return &cache{current: currentVersions{}, rows: newRowCache(), requests: requests}
 }
 
