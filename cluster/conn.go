@@ -38,7 +38,8 @@ func (c *Conn) caller() bool { return !c.dialled && c.peer.Node == "" }
 
 // paused reports that this process was paused since the connection began. What a caller sent
 // before the pause, and what it was about to be answered, may be out of date.
-func (c *Conn) paused() bool { return c.caller() && (c.muted.Load() || c.pause.paused()) }
+// It asks the detector first, because the detector mutes the connection before it stops reporting the pause.
+func (c *Conn) paused() bool { return c.caller() && (c.pause.paused() || c.muted.Load()) }
 
 // Read drops data that arrived during a pause. The client has retried at another node since. If the cluster has already forgotten that
 // request id, the change would be applied twice.

@@ -36,10 +36,11 @@ func (p *pauseDetector) run(done <-chan struct{}, after func()) {
 	tick := time.NewTicker(beatEvery)
 	defer tick.Stop()
 	for {
+		now := time.Since(p.start) // before the check: a pause right after it must show in the next one
 		if p.paused() {
 			after()
 		}
-		p.last.Store(int64(time.Since(p.start)))
+		p.last.Store(int64(now))
 		select {
 		case <-tick.C:
 		case <-done:
