@@ -17,6 +17,7 @@ import (
 	"github.com/hexrdev/hexrd/internal/durable"
 	"github.com/hexrdev/hexrd/internal/quiet"
 	"github.com/hexrdev/hexrd/node/nodepb"
+	"github.com/hexrdev/hexrd/node/raftlog"
 	"github.com/hexrdev/hexrd/seal"
 	"github.com/hexrdev/hexrd/store"
 )
@@ -54,8 +55,8 @@ func (n *Node) Backup(ctx context.Context, header func(context.Context) (*nodepb
 	return writeArchive(out, n.cfg.Keys, keys, content, files)
 }
 
-// Unpack makes a backup the one snapshot in an empty directory, which OpenSurvivor opens then. open returns the
-// keyring that the header holds; nothing is written before that.
+// Unpack fills an empty directory as if a node had just installed the backup as a snapshot. OpenSurvivor opens it then.
+// open returns the keyring that the header holds; nothing is written before that.
 func Unpack(ctx context.Context, dir string, in io.Reader, open func(*nodepb.BackupHeader) (*seal.Keyring, error)) error {
 	s := &snapshots{dir: filepath.Join(dir, snapshotsDir), log: slog.New(slog.DiscardHandler)}
 	part := filepath.Join(s.dir, "backup"+partSuffix)
@@ -97,7 +98,14 @@ func Unpack(ctx context.Context, dir string, in io.Reader, open func(*nodepb.Bac
 	if err := os.Rename(part, s.content(sink.ID()+partSuffix)); err != nil {
 		return fmt.Errorf("unpack backup: %w", err)
 	}
-	return sink.Close()
+	if err := sink.Close(); err != nil {
+		return err
+	}
+	log, err := raftlog.Open(filepath.Join(dir, raftDir), raftlog.Config{Keys: s.keys})
+	if err != nil {
+		return err
+	}
+	return errors.Join(log.SetTerm(meta.Term), log.Close())
 }
 
 func fromServers(servers []*fsmpb.Server) (c raft.Configuration) {

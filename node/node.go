@@ -61,14 +61,6 @@ func Open(c Config) (*Node, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
 	}
-	hasLog, err1 := HasState(c.Dir)
-	snapshots, err2 := snapshotIDs(filepath.Join(c.Dir, snapshotsDir))
-	if err := errors.Join(err1, err2); err != nil {
-		return nil, err
-	}
-	if !hasLog && len(snapshots) > 0 { // raft would go on from the snapshot, without the writes after it
-		return nil, ErrEmpty
-	}
 	return open(c)
 }
 
@@ -85,12 +77,8 @@ func (n *Node) open() error {
 	if err := n.openFiles(); err != nil {
 		return err
 	}
-	var err error
-	if n.hadState, err = raft.HasExistingState(n.raftLog, n.raftLog, n.snapshots); err != nil {
-		return fmt.Errorf("read raft's state: %w", err)
-	}
-	if !n.hadState && !n.cfg.Joining && len(n.cfg.JoinPeers) == 0 {
-		return ErrEmpty
+	if err := n.checkEmptyLog(); err != nil {
+		return err
 	}
 	n.connectParts()
 	r := startup{keys: n.cfg.Keys, log: n.cfg.Logger, raftLog: n.raftLog, snapshots: n.snapshots, machine: n.machine, marks: &n.logMarks}
@@ -116,6 +104,22 @@ func (n *Node) openFiles() (err error) {
 		})
 		return err
 	})
+}
+
+// checkEmptyLog allows an empty log only on a node that has just been admitted. With a snapshot, the log was lost: raft would
+// go on from that snapshot, without the writes after it.
+func (n *Node) checkEmptyLog() error {
+	index, term, err1 := n.raftLog.End()
+	snapshots, err2 := snapshotIDs(n.snapshots.dir)
+	if err := errors.Join(err1, err2); err != nil {
+		return err
+	}
+	n.hadState = index > 0 || term > 0
+	admitted := n.cfg.Joining || len(n.cfg.JoinPeers) > 0
+	if !n.hadState && (!admitted || len(snapshots) > 0) {
+		return ErrEmpty
+	}
+	return nil
 }
 
 // connectParts gives each part of the node those that it calls.
@@ -174,8 +178,7 @@ func (n *Node) checkDisk(ctx context.Context, check *rollbackCheck) error {
 	return check.run(ctx, index, term)
 }
 
-// endOnDisk is the last index of log and snapshots, and raft's term. A node that was restored from a backup
-// has a snapshot, and no term of its own yet.
+// endOnDisk is the last index of log and snapshots, and raft's term.
 func (n *Node) endOnDisk() (index, term uint64, err error) {
 	index, term, err1 := n.raftLog.End()
 	metas, err2 := n.snapshots.List()
@@ -183,7 +186,7 @@ func (n *Node) endOnDisk() (index, term uint64, err error) {
 		return 0, 0, err
 	}
 	if len(metas) > 0 {
-		index, term = max(index, metas[0].Index), max(term, metas[0].Term)
+		index = max(index, metas[0].Index)
 	}
 	return index, term, nil
 }

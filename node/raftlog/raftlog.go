@@ -99,8 +99,12 @@ func openFiles(dir string, log *slog.Logger, w watchdog) (*raftboltdb.BoltStore,
 	if err != nil {
 		return nil, nil, err
 	}
-	if hasTerm, _ := raft.HasExistingState(raft.NewInmemStore(), votes, raft.NewDiscardSnapshotStore()); hasTerm && isMissing(dir, endFile) {
-		return nil, nil, errors.Join(fmt.Errorf("%w: it has a term, but the record of its end is gone", ErrDamaged), votes.Close())
+	hasTerm, err := raft.HasExistingState(raft.NewInmemStore(), votes, raft.NewDiscardSnapshotStore())
+	if hasTerm && isMissing(dir, endFile) {
+		err = fmt.Errorf("%w: it has a term, but the record of its end is gone", ErrDamaged)
+	}
+	if err != nil {
+		return nil, nil, errors.Join(err, votes.Close())
 	}
 	disk, err := openDisk(dir, log, w)
 	if err != nil {
