@@ -18,8 +18,7 @@ import (
 
 // Backup writes a backup of this node's store. It includes a checkpoint of the audit, signed by the members.
 func (b backend) Backup(ctx context.Context, out io.Writer) error {
-	st := b.node.Store().State()
-	signed, err := b.signing.Checkpoint(ctx, st.Index, st.Size)
+	signed, err := b.signing.Checkpoint(ctx, b.node.Store().State())
 	if err != nil {
 		return err
 	}

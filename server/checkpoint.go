@@ -33,7 +33,7 @@ func (b backend) Checkpoint(ctx context.Context, prove *uint64) (*hexrv1.Checkpo
 	if prove != nil && *prove < st.Witnessed.GetSize() {
 		resp.Checkpoint, size = resp.Witnessed, st.Witnessed.GetSize()
 	} else {
-		signed, err := b.signing.Checkpoint(ctx, st.Index, size)
+		signed, err := b.signing.Checkpoint(ctx, st)
 		if err != nil {
 			return nil, err
 		}

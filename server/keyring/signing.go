@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 
-	"github.com/hexrdev/hexrd/store"
-
 	"google.golang.org/grpc/codes"
 
 	"github.com/hexrdev/hexrd/audit"
@@ -16,6 +14,7 @@ import (
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/refusal"
+	"github.com/hexrdev/hexrd/store"
 )
 
 var errNoMajority = refusal.New(codes.Unavailable, "NO_MAJORITY",
@@ -70,16 +69,16 @@ func (s Signing) LogKey() (string, error) {
 	return audit.LogKey(s.Store.State().ClusterID, s.Keys.Ring().LogKey().Public().(ed25519.PublicKey))
 }
 
-// Checkpoint asks all members to sign the tree of a size, which it has after an entry that this node has
-// applied. It fails unless more than half of the members sign.
-func (s Signing) Checkpoint(ctx context.Context, index, size uint64) (SignedCheckpoint, error) {
-	c, err := s.checkpointOf(size)
+// Checkpoint asks all members to sign the tree of a state that this node has reached. It fails unless more than half of
+// the members sign.
+func (s Signing) Checkpoint(ctx context.Context, st *fsm.State) (SignedCheckpoint, error) {
+	c, err := s.checkpointOf(st.Size)
 	if err != nil {
 		return SignedCheckpoint{}, err
 	}
-	keys := AuditKeys(s.Store.State().EveryJoin(), size)
+	keys := AuditKeys(st.EveryJoin(), st.Size)
 	signed := SignedCheckpoint{Members: len(keys)}
-	if signed.Note, signed.Signers, err = c.Publish(s.signatures(ctx, index, c), keys, s.Keys.Ring().LogKey()); err != nil {
+	if signed.Note, signed.Signers, err = c.Publish(s.signatures(ctx, st.Index, c), keys, s.Keys.Ring().LogKey()); err != nil {
 		return SignedCheckpoint{}, fmt.Errorf("%w: %w", errNoMajority, err)
 	}
 	return signed, nil
