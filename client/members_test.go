@@ -89,25 +89,33 @@ func TestNameWithSeveralRecords(t *testing.T) {
 // meet it go on to the name's other records, also if those are added later.
 func TestNameWithAWaitingNode(t *testing.T) {
 	t.Parallel()
-	var added atomic.Bool
-	nodes, cfg := startBehindName(t, 1, func() []string {
-		if added.Load() {
-			return []string{"127.0.0.1", "127.0.0.2"}
-		}
-		return []string{"127.0.0.2", "127.0.0.3"} // nothing listens at the second
-	})
-	_, port, _ := net.SplitHostPort(nodes.Addr())
-	startWaiting(t, nodes, "127.0.0.2:"+port)
-	ctx := t.Context()
-	bot := nodes.Dial("/agent/acme/bot/main", cfg)
-	if _, err := bot.Put(ctx, "k", []byte("v"), client.PutOptions{}); !errors.Is(err, client.ErrUnavailable) {
-		t.Fatalf("at the waiting node: %v", err)
+	for name, first := range map[string][]string{
+		"its only record":      {"127.0.0.2"},
+		"beside a dead record": {"127.0.0.2", "127.0.0.3"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			var added atomic.Bool
+			nodes, cfg := startBehindName(t, 1, func() []string {
+				if added.Load() {
+					return []string{"127.0.0.1", "127.0.0.2"}
+				}
+				return first
+			})
+			_, port, _ := net.SplitHostPort(nodes.Addr())
+			startWaiting(t, nodes, "127.0.0.2:"+port)
+			ctx := t.Context()
+			bot := nodes.Dial("/agent/acme/bot/main", cfg)
+			if _, err := bot.Put(ctx, "k", []byte("v"), client.PutOptions{}); !errors.Is(err, client.ErrUnavailable) {
+				t.Fatalf("at the waiting node: %v", err)
+			}
+			added.Store(true)
+			testcluster.Until(t, "a put to reach the cluster", func() bool {
+				_, err := bot.Put(ctx, "k", []byte("v"), client.PutOptions{})
+				return err == nil
+			})
+		})
 	}
-	added.Store(true)
-	testcluster.Until(t, "a put to reach the cluster", func() bool {
-		_, err := bot.Put(ctx, "k", []byte("v"), client.PutOptions{})
-		return err == nil
-	})
 }
 
 // TestWaitingNodeTakesNoMembersAway: an idle client asks for the members at a node that has lost its disk since.

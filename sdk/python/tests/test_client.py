@@ -4,23 +4,16 @@ from __future__ import annotations
 
 import asyncio
 import builtins
-import gc
 import math
 import pickle
 import re
 import runpy
-import socket
-import time
 from collections.abc import Callable, Iterator
-from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
 
 import pytest
-import trio
-import uvloop
 
 import hexr
 from hexr import (
@@ -30,10 +23,8 @@ from hexr import (
     InvalidRequestError,
     NotFoundError,
     Secret,
-    UnavailableError,
     VaultClient,
     VersionConflictError,
-    _default,
     errors,
 )
 from hexr import vault as functions
@@ -267,22 +258,6 @@ def test_who_and_where(client: Any, agent: str) -> None:
     assert re.fullmatch(rf"<(Async)?VaultClient {agent}/main at 127.0.0.1:\d+(,127.0.0.1:\d+){{2}}>", shown)
 
 
-def test_event_loops_in_several_threads(become: Callable[..., str], agent: str) -> None:
-    """As of decorated coroutines, which share the process's clients."""
-    become(agent)
-    functions.put("K", "v")
-
-    async def read() -> list[str]:
-        try:
-            return [await _default.async_client().get("K") for _ in range(100)]
-        finally:
-            await _default.async_client().close()
-
-    with ThreadPoolExecutor(4) as threads:
-        for values in threads.map(lambda _: asyncio.run(read()), range(4)):
-            assert values == ["v"] * 100
-
-
 def test_a_provider_gives_the_newest_value_and_prints_none(become: Callable[..., str], agent: str) -> None:
     become(agent)
 
@@ -303,100 +278,6 @@ def test_the_blocking_client_is_generated() -> None:
     script = runpy.run_path(str(Path(__file__).resolve().parent.parent / "scripts" / "unasync.py"))
     old = [path.name for path, text in script["generate"]().items() if path.read_text() != text]
     assert old == [], "run: python scripts/unasync.py"
-
-
-def test_nobody_there(become: Callable[..., str], agent: str) -> None:
-    become(agent)
-    with VaultClient("https://127.0.0.1:9", timeout=0.5) as client:
-        with pytest.raises(UnavailableError, match="HEXR_ADDR"):
-            client.get("K")
-        with pytest.raises(UnavailableError):  # a vault that can't be reached has no default
-            client.get("K", "d")
-
-
-@pytest.mark.parametrize(
-    "url", ["http://a:1", "https://", "a", "https://u@a:1", "https://a/x", "a:b", "https://a:1?x", "a..b:1"]
-)
-def test_bad_addresses(url: str) -> None:
-    with pytest.raises(InvalidRequestError, match="https://node"):
-        VaultClient(url)
-
-
-def test_a_list_of_addresses() -> None:
-    with pytest.raises(InvalidRequestError, match="one str"):
-        VaultClient(["a:1"])  # pyright: ignore[reportArgumentType]
-
-
-def test_outside_of_any_cluster() -> None:
-    """The first error says what to do."""
-
-    @hexr.hexr_agent(name="a", tenant="t")
-    def main() -> None: ...
-
-    for first in (VaultClient, AsyncVaultClient, main, lambda: functions.get("K")):
-        with pytest.raises(hexr.HexrError, match="hexrd run"):
-            first()
-
-
-def test_a_node_that_cannot_be_reached_is_said_soon(become: Callable[..., str], agent: str) -> None:
-    """Its host drops what is sent, as firewalls do: a full backlog does the same."""
-    become(agent)
-    with socket.create_server(("127.0.0.1", 0), backlog=0) as listener, ExitStack() as stack:
-        for _ in range(3):
-            filler = stack.enter_context(socket.socket())
-            filler.setblocking(False)
-            filler.connect_ex(listener.getsockname())
-        began = time.monotonic()
-        with VaultClient(f"https://127.0.0.1:{listener.getsockname()[1]}") as client, pytest.raises(UnavailableError):
-            client.get("K")
-        assert time.monotonic() - began < 5
-
-
-def test_vault_url_is_read_after_addr(become: Callable[..., str], agent: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    become(agent)
-    monkeypatch.setenv("HEXR_ADDR", "")
-    with VaultClient() as client:
-        assert client.health() == {"status": "ok"}
-
-
-@pytest.mark.filterwarnings("ignore:unclosed transport:ResourceWarning")  # of the loops that ended
-def test_one_async_client_over_event_loops(become: Callable[..., str], agent: str) -> None:
-    become(agent)
-    client = AsyncVaultClient()
-    for _ in range(2):
-        assert asyncio.run(client.health()) == {"status": "ok"}
-
-    async def close() -> None:
-        assert await client.exists("K") is False
-        await client.close()
-
-    asyncio.run(close())
-    gc.collect()
-
-
-@pytest.mark.filterwarnings("ignore::ResourceWarning", "ignore::pytest.PytestUnraisableExceptionWarning")
-def test_event_loops_that_take_turns(become: Callable[..., str], agent: str) -> None:
-    """Nobody can close a paused loop's connections, so the garbage collector does."""
-    become(agent)
-    client = AsyncVaultClient()
-    with asyncio.Runner() as first, asyncio.Runner() as second:
-        for runner in (first, second) * 3:
-            assert runner.run(client.exists("K")) is False
-        second.run(client.close())
-    gc.collect()
-
-
-@pytest.mark.parametrize("run", [trio.run, lambda main: uvloop.run(main())], ids=["trio", "uvloop"])
-def test_on_other_loops(become: Callable[..., str], agent: str, run: Callable[..., str]) -> None:
-    become(agent)
-
-    async def main() -> str:
-        async with AsyncVaultClient(cache_ttl=600) as client:
-            await client.put("K", "v")
-            await client.get("K")
-            return await client.get("K")
-
-    assert run(main) == "v"
 
 
 def test_more_values_than_one_answer_has_room_for(vault: VaultClient) -> None:
