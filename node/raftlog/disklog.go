@@ -21,6 +21,8 @@ import (
 	"github.com/hexrdev/hexrd/internal/quiet"
 )
 
+const walDir = "wal"
+
 // diskLog stores entries with raft-wal. Damage that raft-wal would overlook or panic at becomes ErrDamaged, because a log that lost
 // acknowledged entries must not be used.
 type diskLog struct {
@@ -37,7 +39,7 @@ type diskLog struct {
 
 // openDisk opens the entries in a directory, or makes an empty log.
 func openDisk(dir string, log *slog.Logger, w watchdog) (*diskLog, error) {
-	path := filepath.Join(dir, "wal")
+	path := filepath.Join(dir, walDir)
 	if err := durable.MakeDir(path); err != nil {
 		return nil, fmt.Errorf("open raft log: %w", err)
 	}

@@ -92,7 +92,7 @@ func Open(dir string, c Config) (*Log, error) {
 // openFiles opens the file of term and vote, and then the entries, or makes them in that order. Raft stores a term only after both.
 // So a later one without an earlier one means that files were lost, and empty ones must not take their place.
 func openFiles(dir string, log *slog.Logger, w watchdog) (*raftboltdb.BoltStore, *diskLog, error) {
-	if isMissing(dir, votesFile) && !isMissing(dir, endFile) {
+	if isMissing(dir, votesFile) && !isNew(dir) {
 		return nil, nil, fmt.Errorf("%w: it has entries, but its term and vote are gone", ErrDamaged)
 	}
 	votes, err := openVotes(dir) // its lock tells of another process
@@ -113,6 +113,11 @@ func openFiles(dir string, log *slog.Logger, w watchdog) (*raftboltdb.BoltStore,
 	return votes, disk, nil
 }
 
+// isNew reports that a directory has none of the log's files.
+func isNew(dir string) bool {
+	return isMissing(dir, votesFile) && isMissing(dir, walDir) && isMissing(dir, endFile)
+}
+
 func isMissing(dir, file string) bool {
 	_, err := os.Stat(filepath.Join(dir, file))
 	return errors.Is(err, fs.ErrNotExist)
@@ -120,7 +125,7 @@ func isMissing(dir, file string) bool {
 
 // Exists reports whether a directory holds an entry, a term or a vote. It needs no keys.
 func Exists(dir string) (exists bool, err error) {
-	if isMissing(dir, votesFile) && isMissing(dir, endFile) {
+	if isNew(dir) {
 		return false, nil
 	}
 	votes, disk, err := openFiles(dir, slog.New(slog.DiscardHandler), watchdog{})

@@ -157,7 +157,7 @@ func TestWatchdogSleeps(t *testing.T) {
 
 // TestLostFilesAreNotMadeAnew: the only voter has nobody who would tell it that it forgot entries or its term.
 func TestLostFilesAreNotMadeAnew(t *testing.T) {
-	for _, lost := range [][]string{{"wal"}, {"wal", endFile}, {votesFile}} {
+	for _, lost := range [][]string{{walDir}, {walDir, endFile}, {votesFile}, {votesFile, endFile}} {
 		dir, c := t.TempDir(), Config{Keys: newKeys(t)}
 		l := open(t, dir, c)
 		must(t, l.SetUint64([]byte("CurrentTerm"), 1))
