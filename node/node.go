@@ -106,8 +106,8 @@ func (n *Node) openFiles() (err error) {
 	})
 }
 
-// checkEmptyLog allows an empty log only on a node that has just been admitted. With a snapshot, the log was lost: raft would
-// go on from that snapshot, without the writes after it.
+// checkEmptyLog sets hadState, and allows an empty log only on a node that a cluster has admitted. If there is a snapshot, the
+// log was lost: raft would go on from that snapshot, without the writes after it.
 func (n *Node) checkEmptyLog() error {
 	index, term, err1 := n.raftLog.End()
 	snapshots, err2 := snapshotIDs(n.snapshots.dir)

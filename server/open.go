@@ -82,12 +82,11 @@ func makeDataDir(dir string, log *slog.Logger) error {
 // keyring belongs to no cluster, and waits here until it does. admitted reports that a cluster has
 // let it in just now.
 func (s *Server) openKeys(ctx context.Context) (admitted bool, err error) {
-	hasLog, err := node.HasState(s.cfg.DataDir)
+	isNew, err := hasNoCluster(s.cfg.DataDir)
 	if err != nil {
 		return false, fmt.Errorf("look at data directory: %w", err)
 	}
 	file, nodeKey := keyring.File{Dir: s.cfg.DataDir}, keyring.NodeKeyFile{Dir: s.cfg.DataDir, Logger: s.log}
-	isNew := !file.Exists() && (!hasLog || membership.IsRestoring(s.cfg.DataDir))
 	if isNew && !nodeKey.Exists() {
 		file.Key, err = nodeKey.Create(ctx, s.cfg.Unseal)
 	} else {
@@ -111,6 +110,17 @@ func (s *Server) openKeys(ctx context.Context) (admitted bool, err error) {
 	s.nodeKey = nodeKey
 	s.keys, err = file.Open()
 	return admitted, err
+}
+
+// hasNoCluster reports that a data directory has neither a keyring nor a log. The log of an unfinished restore doesn't count, and
+// may be half deleted.
+func hasNoCluster(dir string) (bool, error) {
+	hasKeyring := keyring.File{Dir: dir}.Exists()
+	if !hasKeyring && membership.IsRestoring(dir) {
+		return true, nil
+	}
+	hasLog, err := node.HasState(dir)
+	return !hasKeyring && !hasLog, err
 }
 
 // local describes this node, once it has its audit key.

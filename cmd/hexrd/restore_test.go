@@ -100,3 +100,33 @@ func TestRestoreWhereANodeWaits(t *testing.T) {
 		t.Errorf("a backup over a cluster: %v", err)
 	}
 }
+
+// TestHalfDeletedRestore: a restore that failed was killed while it deleted its raft log. The node starts, and says what to do.
+func TestHalfDeletedRestore(t *testing.T) {
+	t.Parallel()
+	u := startUnsealed(t, 1)
+	cfg := u.Add("r1")
+	cfg.Join, cfg.TokenFile = nil, ""
+	err := errors.Join(os.MkdirAll(filepath.Join(cfg.DataDir, "raft", "wal"), 0o700),
+		os.WriteFile(filepath.Join(cfg.DataDir, membership.RestoringFile), nil, 0o600))
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	opened := make(chan error, 1)
+	go func() {
+		_, err := server.Open(ctx, *cfg)
+		opened <- err
+	}()
+	defer func() {
+		cancel()
+		if err := <-opened; !errors.Is(err, context.Canceled) {
+			t.Errorf("the node did not wait: %v", err)
+		}
+	}()
+	op := u.Client("/hexr/operator/ann", "r1")
+	testcluster.Until(t, "r1 to say what to do", func() bool {
+		st, err := op.Status(ctx)
+		return len(opened) > 0 || err == nil && strings.Contains(st.GetNotReady(), "run it again")
+	})
+}
