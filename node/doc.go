@@ -5,7 +5,7 @@ package node
 import "errors"
 
 var (
-	// ErrEmpty: the raft log is empty, and this node has snapshots or was never admitted. A node that has forgotten its
+	// ErrEmpty: the raft log is empty, and this node has had entries or was never admitted. A node that has forgotten its
 	// votes would vote for anyone, so it must not start.
 	ErrEmpty = errors.New("the directory holds no node")
 	// ErrRemoved: the node was removed from the cluster.

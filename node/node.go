@@ -106,8 +106,8 @@ func (n *Node) openFiles() (err error) {
 	})
 }
 
-// checkEmptyLog sets hadState, and allows an empty log only on a node that a cluster has admitted. If there is a snapshot, the
-// log was lost: raft would go on from that snapshot, without the writes after it.
+// checkEmptyLog sets hadState, and allows an empty log only on a node that a cluster has admitted. If the node has a snapshot
+// or has applied entries, the log was lost: raft would go on without the latest writes.
 func (n *Node) checkEmptyLog() error {
 	index, term, err1 := n.raftLog.End()
 	snapshots, err2 := snapshotIDs(n.snapshots.dir)
@@ -116,7 +116,7 @@ func (n *Node) checkEmptyLog() error {
 	}
 	n.hadState = index > 0 || term > 0
 	admitted := n.cfg.Joining || len(n.cfg.JoinPeers) > 0
-	if !n.hadState && (!admitted || len(snapshots) > 0) {
+	if !n.hadState && (!admitted || len(snapshots) > 0 || n.store.State().Index > 0) {
 		return ErrEmpty
 	}
 	return nil

@@ -57,3 +57,20 @@ func TestSnapshotWithoutItsLog(t *testing.T) {
 		}
 	}
 }
+
+// TestStoreWithoutItsLog: a node that joined may have an empty log, but not once its store has applied entries.
+func TestStoreWithoutItsLog(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t)
+	n := g.start("n1", true, false)
+	g.leader()
+	g.must(n.raft.Load().Snapshot().Error()) // writes the store to the disk
+	g.stop("n1")
+	c := g.config("n1", true)
+	g.must(os.RemoveAll(filepath.Join(c.Dir, raftDir)))
+	g.must(os.RemoveAll(filepath.Join(c.Dir, snapshotsDir)))
+	if n, err := Open(c); !errors.Is(err, ErrEmpty) {
+		t.Errorf("it opens: %v", err)
+		g.must(n.Close())
+	}
+}

@@ -93,7 +93,7 @@ func Open(dir string, c Config) (*Log, error) {
 // So a later one without an earlier one means that files were lost, and empty ones must not take their place.
 func openFiles(dir string, log *slog.Logger, w watchdog) (*raftboltdb.BoltStore, *diskLog, error) {
 	if isMissing(dir, votesFile) && !isNew(dir) {
-		return nil, nil, fmt.Errorf("%w: it has entries, but its term and vote are gone", ErrDamaged)
+		return nil, nil, fmt.Errorf("%w: its term and vote are gone", ErrDamaged)
 	}
 	votes, err := openVotes(dir) // its lock tells of another process
 	if err != nil {
