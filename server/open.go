@@ -8,12 +8,14 @@ import (
 	"log/slog"
 	"os"
 	"slices"
+	"time"
 
 	"github.com/hexrdev/hexrd/api"
 	"github.com/hexrdev/hexrd/cluster"
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/durable"
+	"github.com/hexrdev/hexrd/internal/sleep"
 	"github.com/hexrdev/hexrd/node"
 	"github.com/hexrdev/hexrd/server/keyring"
 	"github.com/hexrdev/hexrd/server/membership"
@@ -82,22 +84,13 @@ func makeDataDir(dir string, log *slog.Logger) error {
 // keyring belongs to no cluster, and waits here until it does. admitted reports that a cluster has
 // let it in just now.
 func (s *Server) openKeys(ctx context.Context) (admitted bool, err error) {
-	isNew, err := hasNoCluster(s.cfg.DataDir)
-	if err != nil {
-		return false, fmt.Errorf("look at data directory: %w", err)
-	}
-	file, nodeKey := keyring.File{Dir: s.cfg.DataDir}, keyring.NodeKeyFile{Dir: s.cfg.DataDir, Logger: s.log}
-	if isNew && !nodeKey.Exists() {
-		file.Key, err = nodeKey.Create(ctx, s.cfg.Unseal)
-	} else {
-		file.Key, err = nodeKey.Open(ctx, s.cfg.Unseal)
-	}
+	s.nodeKey = keyring.NodeKeyFile{Dir: s.cfg.DataDir, Logger: s.log}
+	own, isNew, err := s.openOwnKeys(ctx)
 	if err != nil {
 		return false, err
 	}
-	if s.auditKey, err = keyring.OpenAuditKey(s.cfg.DataDir, file.Key, s.NodeID()); err != nil {
-		return false, err
-	}
+	s.auditKey = own.Audit
+	file := keyring.File{Dir: s.cfg.DataDir, Key: own.Node}
 	switch {
 	case isNew:
 		admitted, err = s.awaitCluster(ctx, file)
@@ -107,20 +100,46 @@ func (s *Server) openKeys(ctx context.Context) (admitted bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	s.nodeKey = nodeKey
 	s.keys, err = file.Open()
 	return admitted, err
+}
+
+// openOwnKeys opens the node's key and its audit key, or makes them. It waits for a restore that is at work: one that fails
+// deletes the keys that it made, so the node must not use them before.
+func (s *Server) openOwnKeys(ctx context.Context) (own keyring.OwnKeys, isNew bool, err error) {
+	lock, err := durable.LockDir(s.cfg.DataDir)
+	if errors.Is(err, durable.ErrLocked) {
+		s.log.Warn("this node waits for `hexrd restore`, or for another hexrd that has locked the data directory")
+	}
+	for errors.Is(err, durable.ErrLocked) {
+		if !sleep.For(ctx, 100*time.Millisecond) {
+			return own, false, ctx.Err()
+		}
+		lock, err = durable.LockDir(s.cfg.DataDir)
+	}
+	if err != nil {
+		return own, false, fmt.Errorf("lock data directory: %w", err)
+	}
+	defer func() { err = errors.Join(err, lock.Close()) }()
+	if isNew, err = hasNoCluster(s.cfg.DataDir); err != nil {
+		return own, false, fmt.Errorf("look at data directory: %w", err)
+	}
+	open := keyring.OpenOwnKeys
+	if isNew {
+		open = keyring.MakeOwnKeys
+	}
+	own, err = open(ctx, s.nodeKey, s.cfg.Unseal, s.NodeID())
+	return own, isNew, err
 }
 
 // hasNoCluster reports that a data directory has neither a keyring nor a log. The log of an unfinished restore doesn't count, and
 // may be half deleted.
 func hasNoCluster(dir string) (bool, error) {
-	hasKeyring := keyring.File{Dir: dir}.Exists()
-	if !hasKeyring && membership.IsRestoring(dir) {
+	if isHalfRestored(dir) {
 		return true, nil
 	}
 	hasLog, err := node.HasState(dir)
-	return !hasKeyring && !hasLog, err
+	return !hasLog && !keyring.File{Dir: dir}.Exists(), err
 }
 
 // local describes this node, once it has its audit key.

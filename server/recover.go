@@ -19,9 +19,14 @@ import (
 	"github.com/hexrdev/hexrd/server/keyring"
 )
 
+var errHalfRestored = errors.New("it holds half of a backup: recover a node that survived, or run `hexrd restore` again")
+
 // CompareSurvivors says where the logs of stopped nodes end, and which one is the most advanced.
 func CompareSurvivors(dirs []string) (ends []node.LogEnd, best int, err error) {
 	for i, dir := range dirs {
+		if isHalfRestored(dir) {
+			return nil, 0, fmt.Errorf("%s: %w", dir, errHalfRestored)
+		}
 		end, err := node.EndOfLog(dir)
 		if err != nil {
 			return nil, 0, fmt.Errorf("%s: %w", dir, err)
@@ -53,6 +58,9 @@ func OpenRecovery(ctx context.Context, c Config) (*Recovery, error) {
 }
 
 func (r *Recovery) open(ctx context.Context, c Config) (err error) {
+	if isHalfRestored(c.DataDir) {
+		return fmt.Errorf("%s: %w", c.DataDir, errHalfRestored)
+	}
 	exists, err := node.HasState(c.DataDir)
 	if err != nil {
 		return fmt.Errorf("look at data directory: %w", err)
@@ -64,21 +72,17 @@ func (r *Recovery) open(ctx context.Context, c Config) (err error) {
 	if r.identity, err = openIdentity(ctx, c.Identity, c.logger()); err != nil {
 		return err
 	}
-	file := keyring.File{Dir: c.DataDir}
-	if file.Key, err = (keyring.NodeKeyFile{Dir: c.DataDir, Logger: c.logger()}).Open(ctx, c.Unseal); err != nil {
-		return err
-	}
-	auditKey, err := keyring.OpenAuditKey(c.DataDir, file.Key, r.NodeID())
+	own, err := keyring.OpenOwnKeys(ctx, keyring.NodeKeyFile{Dir: c.DataDir, Logger: c.logger()}, c.Unseal, r.NodeID())
 	if err != nil {
 		return err
 	}
-	keys, err := file.Open()
+	keys, err := keyring.File{Dir: c.DataDir, Key: own.Node}.Open()
 	if err != nil {
 		return err
 	}
 	r.survivor, err = node.OpenSurvivor(node.Config{
 		ID: r.NodeID(), Dir: c.DataDir, Address: c.advertise(), Keys: keys.Ring(), Logger: slog.New(slog.DiscardHandler),
-		AuditKey: auditKey.Public().(ed25519.PublicKey),
+		AuditKey: own.Audit.Public().(ed25519.PublicKey),
 	})
 	if errors.Is(err, node.ErrEmpty) {
 		return noNode
@@ -95,7 +99,7 @@ func (r *Recovery) open(ctx context.Context, c Config) (err error) {
 	}
 	epoch := cluster.Epoch{Cluster: keys.Ring().ClusterID(), Number: r.Holdings.Epoch.GetNumber()}
 	copy(epoch.ID[:], r.Holdings.Epoch.GetId())
-	r.peers = commandPeers(r.identity, epoch, auditKey)
+	r.peers = commandPeers(r.identity, epoch, own.Audit)
 	return nil
 }
 

@@ -35,70 +35,67 @@ func Restore(ctx context.Context, c Config, in io.Reader, opener keyring.Opener)
 	if err := makeDataDir(c.DataDir, c.logger()); err != nil {
 		return Backup{}, fmt.Errorf("make data directory: %w", err)
 	}
-	before, lock, err := beginRestore(c.DataDir)
+	lock, err := durable.LockDir(c.DataDir) // a node takes it to make its keys, and to begin or join a cluster
+	if errors.Is(err, durable.ErrLocked) {
+		return Backup{}, errors.New("another `hexrd restore` works in this directory, or a node is opening its keys there: try again when it is done")
+	}
+	if err != nil {
+		return Backup{}, fmt.Errorf("lock data directory: %w", err)
+	}
+	defer func() { err = errors.Join(err, lock.Close()) }()
+	stay, err := beginRestore(c.DataDir)
 	if err != nil {
 		return Backup{}, err
 	}
-	defer func() { err = errors.Join(err, lock.Close()) }()
+	unfinished := filepath.Join(c.DataDir, membership.RestoringFile)
 	if b, err = restore(ctx, c, identity, in, opener); err != nil {
-		if left := removeBut(c.DataDir, append(before, membership.RestoringFile)); left != nil {
+		if left := removeBut(c.DataDir, stay); left != nil {
 			return Backup{}, errors.Join(err, left)
 		}
-		// Remove the lock file last: while it exists, no node starts on the remaining files.
-		return Backup{}, errors.Join(err, durable.SyncDir(c.DataDir), os.Remove(lock.Name()))
+		// Remove this file last: while it exists, no node starts on the remaining files.
+		return Backup{}, errors.Join(err, durable.SyncDir(c.DataDir), os.Remove(unfinished))
 	}
-	return b, os.Remove(lock.Name())
+	return b, os.Remove(unfinished)
+}
+
+// isHalfRestored reports that a restore is at work in a directory, or was killed before it wrote the keyring.
+func isHalfRestored(dir string) bool {
+	return membership.IsRestoring(dir) && !keyring.File{Dir: dir}.Exists()
 }
 
 // waitingFiles are what a node has before it belongs to a cluster.
 var waitingFiles = []string{keyring.NodeKeyName, keyring.AuditKeyName}
 
-// beginRestore makes and locks membership.RestoringFile: from now on no node begins a cluster here, or joins one. It
-// removes what a killed restore has left, and returns the files that stay whatever happens.
-func beginRestore(dir string) (before []string, lock *os.File, err error) {
+// beginRestore makes membership.RestoringFile, and removes what a killed restore has left. It returns the files that are there
+// then: a failed restore must not remove them with the backup.
+func beginRestore(dir string) (stay []string, err error) {
 	names, err := filesIn(dir)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	for _, name := range names {
 		if slices.Contains(waitingFiles, name) {
-			before = append(before, name)
+			stay = append(stay, name)
 		}
 	}
-	wasKilled := membership.IsRestoring(dir) && !keyring.File{Dir: dir}.Exists()
-	if len(names) > len(before) && !wasKilled {
-		return nil, nil, fmt.Errorf("%s is not empty: name an empty directory. If it holds only a restore or an init that you don't want, stop the node, move it away, and start the node again. "+
+	if len(names) > len(stay) && !isHalfRestored(dir) {
+		return nil, fmt.Errorf("%s is not empty: name an empty directory. If it holds only a restore or an init that you don't want, stop the node, move it away, and start the node again. "+
 			"If it holds a node that survived, `hexrd recover` shows when its log ends: restore only a backup that is later than that", dir)
 	}
-	lock, err = durable.Lock(filepath.Join(dir, membership.RestoringFile))
-	if errors.Is(err, durable.ErrLocked) {
-		return nil, nil, errors.New("another `hexrd restore` works in this directory")
+	if err := errors.Join(os.WriteFile(filepath.Join(dir, membership.RestoringFile), nil, 0o600), durable.SyncDir(dir)); err != nil {
+		return nil, fmt.Errorf("restore: %w", err)
 	}
-	if err != nil {
-		return nil, nil, fmt.Errorf("restore: %w", err)
-	}
-	if err := errors.Join(durable.SyncDir(dir), removeBut(dir, append(slices.Clone(before), membership.RestoringFile))); err != nil {
-		return nil, nil, errors.Join(err, lock.Close())
-	}
-	return before, lock, nil
+	stay = append(stay, membership.RestoringFile)
+	return stay, removeBut(dir, stay)
 }
 
 func restore(ctx context.Context, c Config, identity *nodeIdentity, in io.Reader, opener keyring.Opener) (Backup, error) {
 	id, td := identity.nodeID, identity.td.Name()
-	file := keyring.NodeKeyFile{Dir: c.DataDir, Logger: c.logger()}
-	openKey := file.Create
-	if file.Exists() {
-		openKey = file.Open
-	}
-	key, err := openKey(ctx, c.Unseal)
+	own, err := keyring.MakeOwnKeys(ctx, keyring.NodeKeyFile{Dir: c.DataDir, Logger: c.logger()}, c.Unseal, id)
 	if err != nil {
 		return Backup{}, err
 	}
-	auditKey, err := keyring.OpenAuditKey(c.DataDir, key, id)
-	if err != nil {
-		return Backup{}, err
-	}
-	if err := refuseSurvivors(ctx, c.Join, identity, auditKey); err != nil {
+	if err := refuseSurvivors(ctx, c.Join, identity, own.Audit); err != nil {
 		return Backup{}, err
 	}
 	u, err := unpack(ctx, node.Config{ID: id, Dir: c.DataDir, Address: c.advertise()}, in, opener)
@@ -109,13 +106,13 @@ func restore(ctx context.Context, c Config, identity *nodeIdentity, in io.Reader
 		err = fmt.Errorf("the backup is of the trust domain %s, and this node's SVID of %s: it needs one of the backup's", u.TrustDomain, td)
 	} else {
 		err = u.survivor.Recover(u.Holdings, fsm.NodeSPIFFEID(td, id), "restored from the backup of "+u.LastTime.UTC().Format(time.RFC3339),
-			&fsmpb.Member{Id: id, Address: c.advertise(), AuditKey: auditKey.Public().(ed25519.PublicKey)})
+			&fsmpb.Member{Id: id, Address: c.advertise(), AuditKey: own.Audit.Public().(ed25519.PublicKey)})
 	}
 	if err := errors.Join(err, u.survivor.Close()); err != nil {
 		return Backup{}, fmt.Errorf("restore: %w", err)
 	}
 	// Last: a node does not start with a log and no keyring, so it never starts with half of a backup.
-	return u.Backup, keyring.File{Dir: c.DataDir, Key: key}.Save(u.keys)
+	return u.Backup, keyring.File{Dir: c.DataDir, Key: own.Node}.Save(u.keys)
 }
 
 // refuseSurvivors fails if a member of a cluster runs at one of the addresses. It may hold later writes than the backup, and it would

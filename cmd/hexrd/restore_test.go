@@ -4,9 +4,13 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"io"
+	"log/slog"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -101,7 +105,8 @@ func TestRestoreWhereANodeWaits(t *testing.T) {
 	}
 }
 
-// TestHalfDeletedRestore: a restore that failed was killed while it deleted its raft log. The node starts, and says what to do.
+// TestHalfDeletedRestore: a restore that failed was killed while it deleted its raft log. The node starts. It says what to do, and
+// so does `hexrd recover`.
 func TestHalfDeletedRestore(t *testing.T) {
 	t.Parallel()
 	u := startUnsealed(t, 1)
@@ -111,6 +116,12 @@ func TestHalfDeletedRestore(t *testing.T) {
 		os.WriteFile(filepath.Join(cfg.DataDir, membership.RestoringFile), nil, 0o600))
 	if err != nil {
 		t.Fatal(err)
+	}
+	if _, err := server.OpenRecovery(t.Context(), *cfg); err == nil || !strings.Contains(err.Error(), "`hexrd restore` again") {
+		t.Errorf("recover: %v", err)
+	}
+	if _, _, err := server.CompareSurvivors([]string{cfg.DataDir}); err == nil || !strings.Contains(err.Error(), "`hexrd restore` again") {
+		t.Errorf("recover compares: %v", err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	opened := make(chan error, 1)
@@ -129,4 +140,125 @@ func TestHalfDeletedRestore(t *testing.T) {
 		st, err := op.Status(ctx)
 		return len(opened) > 0 || err == nil && strings.Contains(st.GetNotReady(), "run it again")
 	})
+}
+
+// stallRestore starts a restore, and returns when it reads the backup. fail makes that download break off, and waits for the end.
+func stallRestore(t *testing.T, cfg server.Config) (fail func()) {
+	t.Helper()
+	cfg.Join, cfg.Logger = nil, nil
+	backup, download := io.Pipe()
+	restored := make(chan error, 1)
+	go func() {
+		_, err := server.Restore(t.Context(), cfg, backup, keyring.Opener{})
+		restored <- errors.Join(err, backup.Close())
+	}()
+	if _, err := download.Write([]byte{0}); err != nil {
+		t.Fatal(<-restored)
+	}
+	fail = sync.OnceFunc(func() {
+		if _ = download.Close(); <-restored == nil {
+			t.Error("one byte is restored")
+		}
+	})
+	t.Cleanup(fail)
+	return fail
+}
+
+// openBesideARestore starts a node. waits returns once the node has logged that a restore is at work, and opened once it belongs
+// to a cluster.
+func openBesideARestore(t *testing.T, cfg server.Config) (waits func(), opened func() *server.Server) {
+	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = log.Close() })
+	cfg.Logger = slog.New(slog.NewTextHandler(log, nil))
+	var s *server.Server
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		s, err = server.Open(t.Context(), cfg)
+		done <- err
+	}()
+	waits = func() {
+		testcluster.Until(t, "the node to wait for the restore", func() bool {
+			if len(done) > 0 {
+				t.Fatalf("the node did not wait: %v", <-done)
+			}
+			text, _ := os.ReadFile(log.Name())
+			return bytes.Contains(text, []byte("`hexrd restore`"))
+		})
+	}
+	return waits, func() *server.Server {
+		if err := <-done; err != nil {
+			t.Fatal(err)
+		}
+		return s
+	}
+}
+
+// TestNodeStartsDuringAFailingRestore: the restore deletes the keys that it made. A node that used them would accept writes that
+// it can't read after its next start.
+func TestNodeStartsDuringAFailingRestore(t *testing.T) {
+	t.Parallel()
+	u, ctx := startUnsealed(t, 1), t.Context()
+	cfg := u.Add("r1")
+	cfg.Join, cfg.TokenFile = nil, ""
+	fail := stallRestore(t, *cfg)
+	waits, opened := openBesideARestore(t, *cfg)
+	waits()
+	fail()
+	if err := u.Client("/hexr/operator/ann", "r1").Init(ctx); err != nil {
+		t.Fatal(err)
+	}
+	first := opened()
+	_, err := u.Client("/agent/acme/bot/main", "r1").Put(ctx, "k", []byte("v"), client.PutOptions{})
+	if err := errors.Join(err, first.Close(ctx)); err != nil {
+		t.Fatal(err)
+	}
+	u.restart("r1")
+}
+
+// TestNodeIsAdmittedDuringAFailingRestore: the restore begins while the node asks to join. It deletes all that came after it, so
+// the node must join only when it has ended.
+func TestNodeIsAdmittedDuringAFailingRestore(t *testing.T) {
+	t.Parallel()
+	u := startUnsealed(t, 1)
+	cfg := u.Add("r1")
+	u.Invite("r1")
+	asks, answer := make(chan struct{}), make(chan struct{})
+	cfg.Join = []string{slowWayTo(t, u.Addr(), sync.OnceFunc(func() { close(asks); <-answer }))}
+	waits, opened := openBesideARestore(t, *cfg)
+	<-asks
+	fail := stallRestore(t, *cfg)
+	close(answer)
+	waits()
+	fail()
+	if err := opened().Close(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	u.restart("r1")
+}
+
+// slowWayTo returns an address whose connections lead to another one, each after a call of hold.
+func slowWayTo(t *testing.T, addr string, hold func()) string {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = l.Close() })
+	pass := func(to, from net.Conn) {
+		_, _ = io.Copy(to, from)
+		_ = to.Close()
+	}
+	go func() {
+		for in, err := l.Accept(); err == nil; in, err = l.Accept() {
+			hold()
+			if out, err := net.Dial("tcp", addr); err == nil {
+				go pass(out, in)
+				go pass(in, out)
+			}
+		}
+	}()
+	return l.Addr().String()
 }

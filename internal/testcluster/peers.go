@@ -32,15 +32,11 @@ func (c *Cluster) auditKey(id string) ed25519.PrivateKey {
 		return key
 	}
 	file := keyring.NodeKeyFile{Dir: n.config.DataDir, Logger: slog.New(slog.DiscardHandler)}
-	nodeKey, err := file.Open(c.t.Context(), n.config.Unseal)
+	own, err := keyring.OpenOwnKeys(c.t.Context(), file, n.config.Unseal, id)
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	key, err := keyring.OpenAuditKey(n.config.DataDir, nodeKey, id)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	return key
+	return own.Audit
 }
 
 // PeersWithKey is Peers of a node that proves this audit key.

@@ -14,9 +14,9 @@ import (
 // AuditKeyName is the file in a node's data directory.
 const AuditKeyName = "audit-key"
 
-// OpenAuditKey returns this node's own Ed25519 key, which signs checkpoints of the audit. It is
+// openAuditKey returns this node's own Ed25519 key, which signs checkpoints of the audit. It is
 // made at the first start and kept in the data directory, sealed and bound to the node's ID.
-func OpenAuditKey(dir string, key *seal.NodeKey, nodeID string) (ed25519.PrivateKey, error) {
+func openAuditKey(dir string, key *seal.NodeKey, nodeID string) (ed25519.PrivateKey, error) {
 	file := filepath.Join(dir, AuditKeyName)
 	seed, err := key.LoadSealed(file, auditKeyAD(nodeID))
 	if errors.Is(err, fs.ErrNotExist) {

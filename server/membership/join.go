@@ -39,7 +39,10 @@ func (w *WaitingNode) askToJoin(ctx context.Context) (admitted bool, err error) 
 		w.explain(err)
 		return false, nil
 	}
-	return true, w.accept(resp)
+	if err = w.accept(resp); errors.Is(err, errRestoring) {
+		return false, nil
+	}
+	return true, err
 }
 
 // joinAny asks one node of --join after the other, until one admits this node or refuses. It
@@ -100,14 +103,16 @@ func (w *WaitingNode) ask(ctx context.Context, addr, token string) (*clusterpb.J
 // accept saves what the cluster that admitted this node has sent. The keyring comes last: a
 // node that has one belongs to its cluster, also after a crash.
 func (w *WaitingNode) accept(resp *clusterpb.JoinResponse) error {
-	if err := saveJoinPeers(w.local.DataDir, resp); err != nil {
-		return err
-	}
 	ring, err := seal.ImportKeyring(resp.GetKeyring())
 	if err != nil {
 		return fmt.Errorf("take over keyring: %w", err)
 	}
-	return w.keys.Save(ring)
+	return w.unlessRestored(func() error {
+		if err := saveJoinPeers(w.local.DataDir, resp); err != nil {
+			return err
+		}
+		return w.keys.Save(ring)
+	})
 }
 
 // joinToken is what the token's file holds. It is the zero value if there is no file.

@@ -2,8 +2,14 @@ package membership
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
+
+	"google.golang.org/grpc/codes"
+
+	"github.com/hexrdev/hexrd/internal/durable"
+	"github.com/hexrdev/hexrd/internal/refusal"
 )
 
 // RestoringFile is in the data directory while a backup is restored there, and after `hexrd restore` was killed.
@@ -16,5 +22,22 @@ func IsRestoring(dir string) bool {
 }
 
 // errRestoring is why a waiting node neither begins a cluster nor joins one.
-var errRestoring = errors.New("a backup is being restored here; if `hexrd restore` was ended, run it again. " +
-	"To join a cluster instead, stop this node, empty its data directory and start it")
+var errRestoring = refusal.New(codes.FailedPrecondition, "RESTORING", "a backup is being restored here; if `hexrd restore` was ended, "+
+	"run it again. To join a cluster instead, stop this node, empty its data directory and start it")
+
+// unlessRestored calls write with the data directory locked. It returns errRestoring instead if a restore has come first, which
+// can happen while this node asks others.
+func (w *WaitingNode) unlessRestored(write func() error) (err error) {
+	lock, err := durable.LockDir(w.local.DataDir)
+	if errors.Is(err, durable.ErrLocked) {
+		return errRestoring
+	}
+	if err != nil {
+		return fmt.Errorf("lock data directory: %w", err)
+	}
+	defer func() { err = errors.Join(err, lock.Close()) }()
+	if IsRestoring(w.local.DataDir) || w.keys.Exists() {
+		return errRestoring
+	}
+	return write()
+}

@@ -136,7 +136,7 @@ func (w *WaitingNode) begin(ctx context.Context, a *fsmpb.Access) (admitted bool
 	w.beginning.Store(true)
 	defer func() { w.beginning.Store(err == nil) }()
 	if IsRestoring(w.local.DataDir) {
-		return false, refusal.New(codes.FailedPrecondition, "RESTORING", errRestoring.Error())
+		return false, errRestoring
 	}
 	resp, err := w.joinAny(ctx)
 	if err != nil {
@@ -149,7 +149,12 @@ func (w *WaitingNode) begin(ctx context.Context, a *fsmpb.Access) (admitted bool
 		}
 		return true, refusal.New(codes.Aborted, "JOINS_CLUSTER", "the nodes of --join have a cluster, and have just admitted this node to it")
 	}
-	return false, w.keys.SaveFirst(w.ring, func() error {
+	return false, w.unlessRestored(func() error { return w.saveFirst(a) })
+}
+
+// saveFirst writes the keyring and the log of a cluster that begins here.
+func (w *WaitingNode) saveFirst(a *fsmpb.Access) error {
+	return w.keys.SaveFirst(w.ring, func() error {
 		w.local.FirstMember(a, w.ring)
 		if err := node.BeginCluster(node.Config{ID: w.local.NodeID, Dir: w.local.DataDir, Address: w.local.Address, Keys: w.ring}, a); err != nil {
 			return fmt.Errorf("begin the log: %w", err)

@@ -1,0 +1,36 @@
+package keyring
+
+import (
+	"context"
+	"crypto/ed25519"
+
+	"github.com/hexrdev/hexrd/seal"
+)
+
+// OwnKeys are the keys that a node shares with no other. It has them before it belongs to a cluster.
+type OwnKeys struct {
+	Node  *seal.NodeKey
+	Audit ed25519.PrivateKey
+}
+
+// OpenOwnKeys opens the keys of a node that has a cluster.
+func OpenOwnKeys(ctx context.Context, f NodeKeyFile, unsealers []string, nodeID string) (k OwnKeys, err error) {
+	if k.Node, err = f.Open(ctx, unsealers); err != nil {
+		return OwnKeys{}, err
+	}
+	k.Audit, err = openAuditKey(f.Dir, k.Node, nodeID)
+	return k, err
+}
+
+// MakeOwnKeys makes the keys of a new node, or opens them if they exist. The caller has locked the directory, so that no other
+// process makes them too.
+func MakeOwnKeys(ctx context.Context, f NodeKeyFile, unsealers []string, nodeID string) (k OwnKeys, err error) {
+	if f.Exists() {
+		return OpenOwnKeys(ctx, f, unsealers, nodeID)
+	}
+	if k.Node, err = f.Create(ctx, unsealers); err != nil {
+		return OwnKeys{}, err
+	}
+	k.Audit, err = openAuditKey(f.Dir, k.Node, nodeID)
+	return k, err
+}
