@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/durable"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 	"github.com/hexrdev/hexrd/server"
 	"github.com/hexrdev/hexrd/server/keyring"
@@ -60,11 +61,19 @@ func TestRestoreWhereANodeWaits(t *testing.T) {
 		})
 	}
 	waits("hexrd init")
-	half := filepath.Join(cfg.DataDir, "snapshots", "half")
-	if err := errors.Join(os.MkdirAll(half, 0o700), os.WriteFile(filepath.Join(cfg.DataDir, membership.RestoringFile), nil, 0o600)); err != nil {
+	lock, err := durable.LockDir(cfg.DataDir) // a restore has written the keyring, and can still fail
+	if err != nil {
+		t.Fatal(err)
+	}
+	half, ring := filepath.Join(cfg.DataDir, "snapshots", "half"), filepath.Join(cfg.DataDir, "keyring")
+	if err := errors.Join(os.MkdirAll(half, 0o700), os.WriteFile(ring, nil, 0o600),
+		os.WriteFile(filepath.Join(cfg.DataDir, membership.RestoringFile), nil, 0o600)); err != nil {
 		t.Fatal(err)
 	}
 	waits("run it again")
+	if err := errors.Join(os.Remove(ring), lock.Close()); err != nil { // it is killed while it cleans up
+		t.Fatal(err)
+	}
 	if err := op.Init(ctx); !errors.Is(err, client.ErrPrecondition) || !strings.Contains(err.Error(), "run it again") { // a conflict would mean that there is a cluster
 		t.Errorf("a cluster begins on half of a backup: %v", err)
 	}
@@ -164,9 +173,8 @@ func stallRestore(t *testing.T, cfg server.Config) (fail func()) {
 	return fail
 }
 
-// openBesideARestore starts a node. waits returns once the node has logged that a restore is at work, and opened once it belongs
-// to a cluster.
-func openBesideARestore(t *testing.T, cfg server.Config) (waits func(), opened func() *server.Server) {
+// openBesideARestore starts a node. waits returns once the node has logged a reason, and opened once it belongs to a cluster.
+func openBesideARestore(t *testing.T, cfg server.Config) (waits func(reason string), opened func() *server.Server) {
 	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	if err != nil {
 		t.Fatal(err)
@@ -180,13 +188,13 @@ func openBesideARestore(t *testing.T, cfg server.Config) (waits func(), opened f
 		s, err = server.Open(t.Context(), cfg)
 		done <- err
 	}()
-	waits = func() {
+	waits = func(reason string) {
 		testcluster.Until(t, "the node to wait for the restore", func() bool {
 			if len(done) > 0 {
 				t.Fatalf("the node did not wait: %v", <-done)
 			}
 			text, _ := os.ReadFile(log.Name())
-			return bytes.Contains(text, []byte("`hexrd restore`"))
+			return bytes.Contains(text, []byte(reason))
 		})
 	}
 	return waits, func() *server.Server {
@@ -206,7 +214,7 @@ func TestNodeStartsDuringAFailingRestore(t *testing.T) {
 	cfg.Join, cfg.TokenFile = nil, ""
 	fail := stallRestore(t, *cfg)
 	waits, opened := openBesideARestore(t, *cfg)
-	waits()
+	waits("waits for `hexrd restore`")
 	fail()
 	if err := u.Client("/hexr/operator/ann", "r1").Init(ctx); err != nil {
 		t.Fatal(err)
@@ -226,13 +234,13 @@ func TestNodeIsAdmittedDuringAFailingRestore(t *testing.T) {
 	u := startUnsealed(t, 1)
 	cfg := u.Add("r1")
 	u.Invite("r1")
-	asks, answer := make(chan struct{}), make(chan struct{})
-	cfg.Join = []string{slowWayTo(t, u.Addr(), sync.OnceFunc(func() { close(asks); <-answer }))}
+	asks, answer := make(chan struct{}, 1), make(chan struct{})
+	cfg.Join = []string{slowWayTo(t, u.Addr(), sync.OnceFunc(func() { asks <- struct{}{}; <-answer }))}
 	waits, opened := openBesideARestore(t, *cfg)
-	<-asks
+	testcluster.Until(t, "r1 to ask", func() bool { return len(asks) > 0 })
 	fail := stallRestore(t, *cfg)
 	close(answer)
-	waits()
+	waits("a backup is being restored here")
 	fail()
 	if err := opened().Close(t.Context()); err != nil {
 		t.Fatal(err)

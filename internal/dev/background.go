@@ -119,7 +119,7 @@ func isRunning(dir string) bool {
 }
 
 // awaitLock takes a lock once nobody else holds it.
-func awaitLock(ctx context.Context, file string) (*os.File, error) {
+func awaitLock(ctx context.Context, file string) (io.Closer, error) {
 	for {
 		lock, err := lockDir(file)
 		if !errors.Is(err, ErrRunning) || !sleep.For(ctx, pollInterval) {

@@ -69,7 +69,7 @@ type Cluster struct {
 	layout  Layout
 	td      spiffeid.TrustDomain
 	program string
-	lock    *os.File
+	lock    io.Closer
 	ca      *CA
 	health  *http.Client
 	ports   *Ports

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 
@@ -55,8 +56,8 @@ func (s clusterState) save(file string) error {
 // ErrRunning: another `hexrd dev` holds the directory.
 var ErrRunning = errors.New("a dev cluster runs in this directory already: end it with `hexrd dev stop`, or use another --dir")
 
-// lockDir keeps a second supervisor out for as long as the file is open.
-func lockDir(file string) (*os.File, error) {
+// lockDir keeps a second supervisor out until the lock is closed.
+func lockDir(file string) (io.Closer, error) {
 	f, err := durable.Lock(file)
 	if errors.Is(err, durable.ErrLocked) {
 		return nil, ErrRunning

@@ -25,6 +25,19 @@ func IsRestoring(dir string) bool {
 var errRestoring = refusal.New(codes.FailedPrecondition, "RESTORING", "a backup is being restored here; if `hexrd restore` was ended, "+
 	"run it again. To join a cluster instead, stop this node, empty its data directory and start it")
 
+// isRestored reports that a restore has put a backup here, and has ended. Until then it may still fail, and delete the keyring.
+func (w *WaitingNode) isRestored() bool {
+	if !w.keys.Exists() { // don't get in the way of a restore that is about to begin
+		return false
+	}
+	lock, err := durable.LockDir(w.local.DataDir)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = lock.Close() }()
+	return w.keys.Exists()
+}
+
 // unlessRestored calls write with the data directory locked. It returns errRestoring instead if a restore has come first, which
 // can happen while this node asks others.
 func (w *WaitingNode) unlessRestored(write func() error) (err error) {

@@ -94,7 +94,7 @@ func (w *WaitingNode) Run(ctx context.Context) (admitted bool, err error) {
 				return false, err
 			}
 		case <-tick.C:
-			if w.keys.Exists() { // a backup was restored here
+			if w.isRestored() {
 				return false, nil
 			}
 			if admitted, err := w.askToJoin(ctx); admitted || err != nil {
