@@ -8,14 +8,12 @@ import (
 	"log/slog"
 	"os"
 	"slices"
-	"time"
 
 	"github.com/hexrdev/hexrd/api"
 	"github.com/hexrdev/hexrd/cluster"
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/durable"
-	"github.com/hexrdev/hexrd/internal/sleep"
 	"github.com/hexrdev/hexrd/node"
 	"github.com/hexrdev/hexrd/server/keyring"
 	"github.com/hexrdev/hexrd/server/membership"
@@ -110,12 +108,7 @@ func (s *Server) openOwnKeys(ctx context.Context) (own keyring.OwnKeys, isNew bo
 	lock, err := durable.LockDir(s.cfg.DataDir)
 	if errors.Is(err, durable.ErrLocked) {
 		s.log.Warn("this node waits for `hexrd restore`, or for another hexrd that has locked the data directory")
-	}
-	for errors.Is(err, durable.ErrLocked) {
-		if !sleep.For(ctx, 100*time.Millisecond) {
-			return own, false, ctx.Err()
-		}
-		lock, err = durable.LockDir(s.cfg.DataDir)
+		lock, err = durable.Await(ctx, durable.LockDir, s.cfg.DataDir)
 	}
 	if err != nil {
 		return own, false, fmt.Errorf("lock data directory: %w", err)

@@ -38,7 +38,7 @@ func Restore(ctx context.Context, c Config, in io.Reader, opener keyring.Opener)
 	lock, err := durable.LockDir(c.DataDir) // a node takes it to make its keys, and to begin or join a cluster
 	if errors.Is(err, durable.ErrLocked) {
 		return Backup{}, errors.New("another `hexrd restore` works in this directory, or a node is opening its keys there: try again " +
-			"when it is done. If the node's log says that it waits for its KMS, stop it or correct its setting unseal")
+			"when it is done. If the node can't reach its KMS, stop it or correct its setting unseal")
 	}
 	if err != nil {
 		return Backup{}, fmt.Errorf("lock data directory: %w", err)

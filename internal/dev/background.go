@@ -17,7 +17,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/hexrdev/hexrd/internal/sleep"
+	"github.com/hexrdev/hexrd/internal/durable"
 )
 
 // FindOrStart returns the dev cluster of a directory. If none runs there, it starts one in the background, which keeps
@@ -120,10 +120,5 @@ func isRunning(dir string) bool {
 
 // awaitLock takes a lock once nobody else holds it.
 func awaitLock(ctx context.Context, file string) (io.Closer, error) {
-	for {
-		lock, err := lockDir(file)
-		if !errors.Is(err, ErrRunning) || !sleep.For(ctx, pollInterval) {
-			return lock, err
-		}
-	}
+	return explainLock(durable.Await(ctx, durable.Lock, file))
 }

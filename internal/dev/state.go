@@ -58,7 +58,11 @@ var ErrRunning = errors.New("a dev cluster runs in this directory already: end i
 
 // lockDir keeps a second supervisor out until the lock is closed.
 func lockDir(file string) (io.Closer, error) {
-	f, err := durable.Lock(file)
+	return explainLock(durable.Lock(file))
+}
+
+// explainLock says what a failure to lock means for a dev directory.
+func explainLock(f io.Closer, err error) (io.Closer, error) {
 	if errors.Is(err, durable.ErrLocked) {
 		return nil, ErrRunning
 	}

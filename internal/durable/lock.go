@@ -1,11 +1,15 @@
 package durable
 
 import (
+	"context"
 	"errors"
 	"io"
 	"os"
+	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/hexrdev/hexrd/internal/sleep"
 )
 
 // ErrLocked: another process has locked the file.
@@ -27,6 +31,19 @@ func LockDir(dir string) (io.Closer, error) {
 		return nil, err
 	}
 	return lock(f)
+}
+
+// Await calls Lock or LockDir until nobody else holds the lock, or ctx ends.
+func Await(ctx context.Context, take func(string) (io.Closer, error), name string) (io.Closer, error) {
+	for {
+		l, err := take(name)
+		if !errors.Is(err, ErrLocked) {
+			return l, err
+		}
+		if !sleep.For(ctx, 50*time.Millisecond) {
+			return nil, errors.Join(ctx.Err(), err)
+		}
+	}
 }
 
 func lock(f *os.File) (io.Closer, error) {
