@@ -17,6 +17,11 @@ ROOM_GIB := 6
 BOUND := timeout --foreground --signal=QUIT --kill-after=30 20m
 JEPSEN = $(GO) run ./jepsen -seed $(SEED) -python $(VENV)/bin/python
 
+# Released commits. test-compat compares with RELEASED, and converts the data of FIRST, which has an older format.
+RELEASED := bb61517f
+FIRST := 8f0e94c
+RELEASES := $(TOOLS)/releases
+
 # Versions of the tools that the checks run. They are not dependencies of the module.
 GOLANGCI_LINT := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.9.0
@@ -51,11 +56,25 @@ test-release: ## Run the slower checks, after make test
 	$(MAKE) check-python
 	$(MAKE) wheels
 	$(MAKE) test-long
+	$(MAKE) test-compat
 	$(MAKE) fuzz-short
 	$(MAKE) fuzz-http EXAMPLES=20
 	$(MAKE) test-tlog
 	$(MAKE) test-ui
 	$(MAKE) deploy-check
+
+.PHONY: test-compat
+test-compat: $(RELEASES)/$(RELEASED)/hexrd $(RELEASES)/$(FIRST)/hexrd build ## Check that released programs and data keep working, and upgrade a released cluster
+	HEXRD_BIN=$(TOOLS)/hexrd \
+	HEXRD_RELEASED=$(RELEASES)/$(RELEASED)/hexrd HEXRD_RELEASED_TREE=$(RELEASES)/$(RELEASED)/tree \
+	HEXRD_FIRST=$(RELEASES)/$(FIRST)/hexrd HEXRD_FIRST_TREE=$(RELEASES)/$(FIRST)/tree \
+	$(GO) test -tags compat -count=1 -timeout 20m ./test/compat/...
+
+# The source and the binary of a released commit. The tree is a module of its own, so ./... skips it.
+$(RELEASES)/%/hexrd:
+	@git cat-file -e '$*^{commit}' 2>/dev/null || { echo "the released commit $* is missing: use a git clone with its full history (git fetch --unshallow)"; exit 1; }
+	rm -rf $(@D) && mkdir -p $(@D)/tree && git archive $* | tar x -C $(@D)/tree
+	cd $(@D)/tree && $(GO) build -buildvcs=false -o $@ ./cmd/hexrd
 
 .PHONY: wheels
 wheels: ## Build the Python wheels, each with the program hexrd, for Linux and macOS, into bin/wheels
@@ -92,7 +111,7 @@ $(TOOLS)/cyclonedx-gomod: Makefile
 
 .PHONY: test-long
 test-long: ## Run in full the tests that make test shortens or skips
-	$(GO) test -p 1 -parallel 6 -timeout 30m $$(grep -rlE --include='*_test.go' 'testing\.Short\(|testcluster\.Long\(' . | xargs -n1 dirname | sort -u)
+	$(GO) test -p 1 -parallel 6 -timeout 30m $$(grep -rlE --exclude-dir=bin --include='*_test.go' 'testing\.Short\(|testcluster\.Long\(' . | xargs -n1 dirname | sort -u)
 
 .PHONY: test-python
 test-python: build $(VENV)/installed ## Build the Python SDK's wheel, and test it from a clean virtual environment
@@ -117,9 +136,9 @@ bench-python: ## Measure what the Python SDK costs, in the environment of test-p
 
 .PHONY: vet
 vet: ## Check the code without running it
-	$(GO) vet ./...
+	$(GO) vet -tags compat ./...
 	cd internal/bench/etcd && $(GO) vet ./... # a module of its own
-	@test -z "$$(gofmt -l .)" || { gofmt -l .; echo "run gofmt -w"; exit 1; }
+	@! gofmt -l $(filter-out bin/,$(wildcard */)) | grep . || { echo "run gofmt -w"; exit 1; }
 
 .PHONY: lint
 lint: $(TOOLS)/golangci-lint ## Run golangci-lint, which also knows which package may import which

@@ -24,7 +24,7 @@ run() { # package's directory, its binary, a target
 	fi
 }
 
-for pkg in $(grep -rl --include='*_test.go' '^func Fuzz' . | xargs -n1 dirname | sort -u); do
+for pkg in $(grep -rl --exclude-dir=bin --include='*_test.go' '^func Fuzz' . | xargs -n1 dirname | sort -u); do
 	targets=$(sed -n 's/^func \(Fuzz[A-Za-z0-9_]*\)(.*/\1/p' "$pkg"/*_test.go | grep -e "${1:-Fuzz}" || true)
 	[ -n "$targets" ] || continue
 	name=$(go list "$pkg")
