@@ -69,7 +69,7 @@ func Unpack(ctx context.Context, dir string, in io.Reader, open func(*nodepb.Bac
 			return nil, errArchive
 		}
 		if h.GetFormat() != backupFormat {
-			return nil, fmt.Errorf("%w: run a newer hexrd", fsm.ErrUnknownFormat)
+			return nil, fmt.Errorf("%w: the backup has format %d, and this hexrd reads format %d: run a newer hexrd", fsm.ErrUnknownFormat, h.GetFormat(), backupFormat)
 		}
 		s.keys, err = open(&h)
 		return s.keys, err

@@ -15,8 +15,8 @@ const ComeBack = "move the data directory away, and start the node again with a 
 
 // advise says what to do about damage to this node's own files.
 func advise(err error) error {
-	if err == nil {
-		return nil
+	if err == nil || errors.Is(err, fsm.ErrUnknownFormat) { // another version wrote good data
+		return err
 	}
 	for _, damage := range []error{
 		fsm.ErrCorrupt, store.ErrDiverged, raftlog.ErrDamaged, quiet.ErrDamaged, ErrSnapshot, ErrGap, ErrRolledBack,

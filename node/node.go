@@ -12,6 +12,7 @@ import (
 
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/internal/datadir"
 	"github.com/hexrdev/hexrd/internal/quiet"
 	"github.com/hexrdev/hexrd/internal/tasks"
 	"github.com/hexrdev/hexrd/node/raftlog"
@@ -52,6 +53,9 @@ type Node struct {
 
 // HasState reports whether a directory holds a node that has belonged to a cluster.
 func HasState(dir string) (bool, error) {
+	if err := datadir.CheckFormat(dir); err != nil {
+		return false, err
+	}
 	exists, err := raftlog.Exists(filepath.Join(dir, raftDir))
 	return exists, advise(err)
 }
@@ -74,6 +78,9 @@ func open(c Config) (*Node, error) {
 }
 
 func (n *Node) open() error {
+	if err := n.checkFormat(); err != nil {
+		return err
+	}
 	if err := n.openFiles(); err != nil {
 		return err
 	}
@@ -87,6 +94,11 @@ func (n *Node) open() error {
 	}
 	n.onDisk, n.logEpoch = r.servers, r.epoch
 	return nil
+}
+
+// checkFormat refuses a store that another version of hexrd wrote. It runs first, because opening the log or the store writes to them.
+func (n *Node) checkFormat() error {
+	return quiet.Guard("the store", func() error { return store.CheckFormat(filepath.Join(n.cfg.Dir, storeDir), n.cfg.Keys) })
 }
 
 func (n *Node) openFiles() (err error) {

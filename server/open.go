@@ -13,6 +13,7 @@ import (
 	"github.com/hexrdev/hexrd/cluster"
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/internal/datadir"
 	"github.com/hexrdev/hexrd/internal/durable"
 	"github.com/hexrdev/hexrd/node"
 	"github.com/hexrdev/hexrd/server/keyring"
@@ -21,6 +22,9 @@ import (
 
 // open opens the parts of a node, each with those that it needs.
 func (s *Server) open(ctx context.Context) (err error) {
+	if err := datadir.CheckFormat(s.cfg.DataDir); err != nil {
+		return err
+	}
 	if s.identity, err = openIdentity(ctx, s.cfg.Identity, s.log); err != nil {
 		return err
 	}
@@ -126,13 +130,16 @@ func (s *Server) openOwnKeys(ctx context.Context) (own keyring.OwnKeys, isNew bo
 }
 
 // hasNoCluster reports that a data directory has neither a keyring nor a log. The log of an unfinished restore doesn't count, and
-// may be half deleted.
+// may be half deleted. It opens the log only if there is no keyring: that writes to it, and the store's format is not checked yet.
 func hasNoCluster(dir string) (bool, error) {
 	if isHalfRestored(dir) {
 		return true, nil
 	}
+	if (keyring.File{Dir: dir}).Exists() {
+		return false, nil
+	}
 	hasLog, err := node.HasState(dir)
-	return !hasLog && !keyring.File{Dir: dir}.Exists(), err
+	return !hasLog, err
 }
 
 // local describes this node, once it has its audit key.

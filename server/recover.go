@@ -14,6 +14,7 @@ import (
 	"github.com/hexrdev/hexrd/cluster"
 	"github.com/hexrdev/hexrd/cluster/clusterpb"
 	"github.com/hexrdev/hexrd/fsm"
+	"github.com/hexrdev/hexrd/internal/datadir"
 	"github.com/hexrdev/hexrd/internal/refusal"
 	"github.com/hexrdev/hexrd/node"
 	"github.com/hexrdev/hexrd/server/keyring"
@@ -61,12 +62,15 @@ func (r *Recovery) open(ctx context.Context, c Config) (err error) {
 	if isHalfRestored(c.DataDir) {
 		return fmt.Errorf("%s: %w", c.DataDir, errHalfRestored)
 	}
-	exists, err := node.HasState(c.DataDir)
+	if err := datadir.CheckFormat(c.DataDir); err != nil {
+		return err
+	}
+	isEmpty, err := hasNoCluster(c.DataDir)
 	if err != nil {
 		return fmt.Errorf("look at data directory: %w", err)
 	}
 	noNode := fmt.Errorf("%s holds no node of a cluster: run this on a node that still has its disk, or set --data-dir", c.DataDir)
-	if !exists {
+	if isEmpty {
 		return noNode
 	}
 	if r.identity, err = openIdentity(ctx, c.Identity, c.logger()); err != nil {
@@ -86,6 +90,9 @@ func (r *Recovery) open(ctx context.Context, c Config) (err error) {
 	})
 	if errors.Is(err, node.ErrEmpty) {
 		return noNode
+	}
+	if errors.Is(err, fsm.ErrUnknownFormat) {
+		return err
 	}
 	if err != nil {
 		return fmt.Errorf("open node (is it stopped?): %w", err)

@@ -16,6 +16,7 @@ import (
 	"github.com/hexrdev/hexrd/cluster/clusterpb"
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/internal/datadir"
 	"github.com/hexrdev/hexrd/internal/durable"
 	"github.com/hexrdev/hexrd/internal/refusal"
 	"github.com/hexrdev/hexrd/node"
@@ -27,6 +28,9 @@ import (
 // recover`. The directory must be empty, or belong to a node that waits for a cluster; that node then starts from the backup. If
 // Restore fails, it leaves the directory as it was. If it is killed, the next Restore starts over.
 func Restore(ctx context.Context, c Config, in io.Reader, opener keyring.Opener) (b Backup, err error) {
+	if err := datadir.CheckFormat(c.DataDir); err != nil {
+		return Backup{}, err
+	}
 	identity, err := openIdentity(ctx, c.Identity, c.logger())
 	if err != nil {
 		return Backup{}, err

@@ -44,6 +44,9 @@ func (s *Store) Checkpoint(dir string) error {
 // Inspect says where the store in a checkpoint's directory stands, and that it
 // opens with these keys.
 func Inspect(dir string, keys *seal.Keyring) (CheckpointMeta, error) {
+	if err := checkPebbleFormat(dir); err != nil {
+		return CheckpointMeta{}, err
+	}
 	db, err := openPebble(dir, tableSize, slog.New(slog.DiscardHandler), nil)
 	if err != nil {
 		return CheckpointMeta{}, err
@@ -54,7 +57,9 @@ func Inspect(dir string, keys *seal.Keyring) (CheckpointMeta, error) {
 	if err == nil {
 		_, err = r.get(tableReseal, nil, &resealed)
 	}
-	if err := errors.Join(err, db.Close()); err != nil {
+	if err := errors.Join(err, db.Close()); errors.Is(err, fsm.ErrUnknownFormat) {
+		return CheckpointMeta{}, err
+	} else if err != nil {
 		return CheckpointMeta{}, fmt.Errorf("inspect checkpoint: %w", err)
 	}
 	return CheckpointMeta{Index: st.Index, Term: st.Term, Configuration: st.Configuration, Clean: resealed.GetClean()}, nil

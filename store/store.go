@@ -121,7 +121,7 @@ func loadState(r reader) (*fsm.State, *storepb.Header, error) {
 	case err != nil:
 		return nil, nil, err
 	case found && header.GetFormat() != storeFormat:
-		return nil, nil, fmt.Errorf("store: %w", fsm.ErrUnknownFormat)
+		return nil, nil, otherFormat(header.GetFormat())
 	case found && string(header.GetClusterId()) != string(id[:]):
 		return nil, nil, fmt.Errorf("store: %w", fsm.ErrWrongCluster)
 	}

@@ -23,7 +23,7 @@ import (
 // FindOrStart returns the dev cluster of a directory. If none runs there, it starts one in the background, which keeps
 // its data; a new one has a single node. It also starts the nodes of one that have all ended.
 func FindOrStart(ctx context.Context, dir string, progress io.Writer) (*Control, error) {
-	if err := cmp.Or(CheckDir(dir), os.MkdirAll(dir, 0o700)); err != nil {
+	if err := cmp.Or(CheckDir(dir), checkFormat(Layout{dir}), os.MkdirAll(dir, 0o700)); err != nil {
 		return nil, err
 	}
 	starting, err := awaitLock(ctx, Layout{dir}.startLock()) // of two terminals one starts it, and the other finds it

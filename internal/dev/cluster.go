@@ -119,6 +119,9 @@ func open(cfg Config) (*Cluster, error) {
 			return nil, fmt.Errorf("find the hexrd program: %w", err)
 		}
 	}
+	if err := checkFormat(c.layout); err != nil {
+		return nil, err
+	}
 	if err := os.MkdirAll(cfg.Dir, 0o700); err != nil {
 		return nil, fmt.Errorf("make the dev directory: %w", err)
 	}

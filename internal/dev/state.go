@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 
+	"github.com/hexrdev/hexrd/internal/datadir"
 	"github.com/hexrdev/hexrd/internal/durable"
 )
 
@@ -40,9 +41,23 @@ func loadState(file string) (clusterState, error) {
 		return clusterState{}, fmt.Errorf("%s is damaged: remove the directory to begin anew: %w", file, err)
 	}
 	if s.Format != stateFormat {
-		return clusterState{}, fmt.Errorf("%s has format %d, this hexrd reads %d", file, s.Format, stateFormat)
+		return clusterState{}, fmt.Errorf("%s has format %d, this hexrd reads %d: run the hexrd that wrote it, or use another --dir", file, s.Format, stateFormat)
 	}
 	return s, nil
+}
+
+// checkFormat refuses a dev directory that another version of hexrd wrote, before anything is written there.
+func checkFormat(l Layout) error {
+	s, err := loadState(l.state())
+	if err != nil {
+		return err
+	}
+	for _, n := range s.Nodes {
+		if err := datadir.CheckFormat(l.data(n.ID)); err != nil {
+			return fmt.Errorf("%w. For an empty dev cluster, use another --dir", err)
+		}
+	}
+	return nil
 }
 
 func (s clusterState) save(file string) error {

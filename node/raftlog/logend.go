@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io/fs"
+	"math"
 	"os"
 
 	"github.com/hexrdev/hexrd/internal/durable"
@@ -65,6 +66,15 @@ func checkEnd(data []byte, last uint64) error {
 		return fmt.Errorf("format %d of the record of the raft log's end is unknown: run a newer hexrd", format)
 	case stored > last:
 		return fmt.Errorf("%w: it ends at entry %d, and entry %d had been stored", ErrDamaged, last, stored)
+	}
+	return nil
+}
+
+// checkEndFormat fails only if the file is intact and has another format.
+func checkEndFormat(path string) error {
+	data, _ := os.ReadFile(path) // openLogEnd reports a failure
+	if err := checkEnd(data, math.MaxUint64); !errors.Is(err, ErrDamaged) {
+		return err
 	}
 	return nil
 }

@@ -92,6 +92,9 @@ func Open(dir string, c Config) (*Log, error) {
 // openFiles opens the file of term and vote, and then the entries, or makes them in that order. Raft stores a term only after both.
 // So a later one without an earlier one means that files were lost, and empty ones must not take their place.
 func openFiles(dir string, log *slog.Logger, w watchdog) (*raftboltdb.BoltStore, *diskLog, error) {
+	if err := checkEndFormat(filepath.Join(dir, endFile)); err != nil { // first: opening the other files writes to them
+		return nil, nil, err
+	}
 	if isMissing(dir, votesFile) && !isNew(dir) {
 		return nil, nil, fmt.Errorf("%w: its term and vote are gone", ErrDamaged)
 	}

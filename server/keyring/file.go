@@ -91,7 +91,7 @@ func (f File) Open() (*Keys, error) {
 	case errors.Is(err, seal.ErrCorrupt), errors.Is(err, seal.ErrWrongNodeKey):
 		return nil, fmt.Errorf("open keyring: %w: it is damaged: "+node.ComeBack, err)
 	case errors.Is(err, seal.ErrFormat):
-		return nil, fmt.Errorf("open keyring %s: %w: run a newer hexrd; where none has run here, it is damaged: "+node.ComeBack, f.path(), err)
+		return nil, fmt.Errorf("open keyring %s: %w: run a newer hexrd", f.path(), err)
 	case err != nil:
 		return nil, fmt.Errorf("open keyring: %w", err)
 	}

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hexrdev/hexrd/internal/datadir"
 	"github.com/hexrdev/hexrd/internal/sleep"
 	"github.com/hexrdev/hexrd/node"
 	"github.com/hexrdev/hexrd/seal"
@@ -136,6 +137,9 @@ func has(keys []seal.WrappedKey, name string) bool {
 }
 
 func (f NodeKeyFile) load() (seal.SealedNodeKey, error) {
+	if err := datadir.CheckFormat(f.Dir); err != nil {
+		return seal.SealedNodeKey{}, err
+	}
 	file, err := seal.LoadNodeKey(f.path())
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
