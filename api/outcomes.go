@@ -97,7 +97,7 @@ var reasonRefusals = map[fsmpb.Reason]*refusal.Error{
 	fsmpb.Reason_REASON_MEMBER_EXISTS: refusal.Denied.With("a member of this ID exists, with another disk or address. If its disk is lost, join with a token of " +
 		"`hexrd token create NODE-ID --replace` where nodes need one. If that member still runs, stop it, or give this node another ID"),
 	fsmpb.Reason_REASON_TOO_MANY_MEMBERS: refusal.Denied.With("the cluster has as many members as it may have: `hexrd members remove` those that are gone"),
-	fsmpb.Reason_REASON_TOKEN_NEEDED: refusal.Denied.With("it needs a token to join: put one of `hexrd token create NODE-ID` into the file of --token-file; " +
+	fsmpb.Reason_REASON_TOKEN_NEEDED: refusal.Denied.With("it needs a token to join: make one with `hexrd token create NODE-ID`, and give it to `hexrd join` or `hexrd start` in --token-file; " +
 		"add --replace for an ID that was a member before"),
 	fsmpb.Reason_REASON_TOKEN_INVALID: refusal.Denied.With("the token is not one for this node, or is used or expired, or the ID was removed or lost in a recovery: " +
 		"make a new one with `hexrd token create NODE-ID`, and add --replace for an ID that was a member before"),

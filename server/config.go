@@ -2,6 +2,7 @@ package server
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -36,6 +37,9 @@ type Config struct {
 	// TokenFile holds the join token; empty if the cluster needs none. It is read when the node
 	// asks to be admitted, and may be missing before and after that.
 	TokenFile string
+	// ReadToken, if set, replaces TokenFile with a source that can be read only once. Open calls it
+	// only if the node has yet to join, and fails if the cluster refuses that token.
+	ReadToken func(context.Context) (string, error)
 
 	Identity identity.Config
 

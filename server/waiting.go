@@ -25,7 +25,15 @@ func (s *Server) awaitCluster(ctx context.Context, file keyring.File) (admitted 
 	if err != nil {
 		return false, err
 	}
-	w := membership.NewWaitingNode(s.local(), membership.Join{Addresses: s.cfg.Join, TokenFile: s.cfg.TokenFile}, file, ring)
+	join := membership.Join{Addresses: s.cfg.Join, TokenFile: s.cfg.TokenFile}
+	if s.cfg.ReadToken != nil && len(join.Addresses) > 0 {
+		token, err := s.cfg.ReadToken(ctx)
+		if err != nil {
+			return false, err
+		}
+		join.Token = &token
+	}
+	w := membership.NewWaitingNode(s.local(), join, file, ring)
 	l, err := s.listen(ctx, noMembers{})
 	if err != nil {
 		return false, err

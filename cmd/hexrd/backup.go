@@ -138,8 +138,8 @@ is left, or only one that went down before the backup was made. Else ` + "`hexrd
 It takes the flags, the environment and the file of ` + "`hexrd start`" + `. What --unseal names opens
 the node from now on, and the backup, too, if that is a KMS key; else give --shares. The node
 becomes the only voter of a new epoch, under any ID and address. Start it after this, if it
-does not wait there already, and let others join: ` + "`hexrd token create NODE-ID`" + `, with
---replace for an ID of before.`,
+does not wait there already, and add the others with ` + "`hexrd join`" + ` and a token of
+` + "`hexrd token create NODE-ID`" + `. Use --replace when reusing a node ID.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o := outputOf(cmd)
@@ -155,7 +155,7 @@ does not wait there already, and let others join: ` + "`hexrd token create NODE-
 				if err := showBackup(o, b); err != nil || o.json {
 					return err
 				}
-				_, err = fmt.Fprintln(o.w, "\nrestored: start this node as usual, unless it runs already. It leads within seconds, and until then `hexrd status` may say that there is no quorum, or no cluster. Then let others join with empty directories, "+
+				_, err = fmt.Fprintln(o.w, "\nrestored: start this node as usual, unless it runs already. It leads within seconds, and until then `hexrd status` may say that there is no quorum, or no cluster. Then run `hexrd join` on the others, with empty directories "+
 					"and a token of `hexrd token create NODE-ID --replace` where nodes need one.\n"+
 					"All that was done after the backup is undone, such as blocks, rotations and a new recovery key: do that again")
 				return err

@@ -15,7 +15,7 @@ func newInitCommand() *cobra.Command {
 	cmd := clientCommand("init", "Make a node the first of a new cluster, once", cobra.NoArgs,
 		func(ctx context.Context, o output, c *client.Client, _ []string) error {
 			err := c.Init(ctx)
-			next := "let others join with `hexrd token create NODE-ID`"
+			next := "for each other node, run `hexrd token create NODE-ID` here and `hexrd join` there"
 			if withoutToken && (err == nil || errors.Is(err, client.ErrConflict)) {
 				_, err = c.SetSetting(ctx, "join_without_token", "true")
 				next = "others join by themselves"
@@ -40,7 +40,7 @@ func newInitCommand() *cobra.Command {
 	}
 	cmd.Long = `Make the node at --addr, which runs with an empty data directory, the first of a
 new cluster. This works from any machine that has an operator's SVID, and is
-needed once in a cluster's life: all other nodes join.
+needed once in a cluster's life: all other nodes use ` + "`hexrd join`" + `.
 
 Exit code 5 says that there is a cluster already, on this node or on those of its
 --join. While one of those does not answer, the exit code is 6: start it, and try again.`

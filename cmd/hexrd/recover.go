@@ -128,7 +128,7 @@ func recoverNode(ctx context.Context, cfg server.Config, out io.Writer, reason s
 		return err
 	}
 	_, err = fmt.Fprintf(out, "\nrecovered: start %s as usual, unless it runs already. It leads within seconds, and until then `hexrd status` shows no quorum. "+
-		"Then let each lost node join with an empty directory, and a token of `hexrd token create NODE-ID --replace` where nodes need one\n", r.NodeID())
+		"Then run `hexrd join` on each lost node, with an empty directory and a token of `hexrd token create NODE-ID --replace` where nodes need one\n", r.NodeID())
 	return err
 }
 

@@ -76,8 +76,8 @@ cluster's state does not allow it.`,
 	group("Who may call, and who did what:", newAuditCommand(), newUICommand(), newIdentityCommand(), newBlockCommand(), newUnblockCommand())
 	group("The cluster:", newStatusCommand(), newMembersCommand(), newTokenCommand(), newSettingsCommand(), newKeysCommand(), newIssuerCommand(),
 		newBackupCommand(), newBenchCommand())
-	group("The node on this machine:", newDevCommand(), newStartCommand(), newInitCommand(), newLeaveCommand(), newUnsealCommand(), newRecoveryCommand(),
-		newRecoverCommand(), newRestoreCommand())
+	group("The node on this machine:", newDevCommand(), newStartCommand(), newInitCommand(), newJoinCommand(), newLeaveCommand(), newUnsealCommand(),
+		newRecoveryCommand(), newRecoverCommand(), newRestoreCommand())
 	root.AddCommand(newVersionCommand())
 	blameUsage(root)
 	return root

@@ -28,7 +28,7 @@ of its life.
 
 With an empty data directory it belongs to no cluster yet, and waits:
   - the nodes of --join admit it, with the token of --token-file that an operator
-    made by ` + "`hexrd token create NODE-ID`" + `;
+    made by ` + "`hexrd token create NODE-ID`" + `. ` + "`hexrd join ADDR`" + ` does the same;
   - or an operator makes it the first node of a new cluster: ` + "`hexrd init --addr NODE`" + `.
 It never begins a cluster by itself. Later starts go on with what is on the disk.
 
@@ -58,7 +58,7 @@ func addNodeFlags(f *pflag.FlagSet) {
 	f.String("bind", server.DefaultBind, "host:port to listen on")
 	f.String("advertise", "", "host:port that other nodes and clients use (default: --bind)")
 	f.StringSlice("join", nil, "host:port of other nodes, comma-separated; this node's own may be among them")
-	f.String("token-file", "", "file with the join token; needed until the node has joined")
+	f.String("token-file", "", `file with the join token, or "-" for standard input; read only until the node has joined`)
 	f.Uint64("snapshot-entries", 8192, "log entries between snapshots")
 	f.Uint64("trailing-entries", 10240, "log entries kept behind a snapshot, for followers that lag; keep it above 64")
 	f.Duration("snapshot-interval", 30*time.Second, "how often the node checks whether a snapshot is due")
@@ -90,7 +90,14 @@ func nodeConfig(cmd *cobra.Command) (server.Config, error) {
 	}
 	cfg.Unseal, _ = cmd.Flags().GetStringSlice("unseal")
 	cfg.Join, _ = cmd.Flags().GetStringSlice("join")
-	cfg.TokenFile = get("token-file")
+	if file := get("token-file"); file != "-" {
+		cfg.TokenFile = file
+	} else {
+		cfg.ReadToken = func(ctx context.Context) (string, error) {
+			log.Info("reading the join token from standard input")
+			return readJoinToken(ctx, cmd.InOrStdin())
+		}
+	}
 	cfg.Snapshots.Entries, _ = cmd.Flags().GetUint64("snapshot-entries")
 	cfg.Snapshots.Trailing, _ = cmd.Flags().GetUint64("trailing-entries")
 	cfg.Snapshots.Interval, _ = cmd.Flags().GetDuration("snapshot-interval")

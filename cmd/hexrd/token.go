@@ -14,7 +14,7 @@ func newTokenCommand() *cobra.Command {
 	ttl := time.Hour
 	var replace bool
 	var create *cobra.Command
-	create = clientCommand("create NODE-ID", "Make a join token for a node ID; it is shown once", cobra.ExactArgs(1),
+	create = clientCommand("create NODE-ID", "Make the token that a node gives to `hexrd join`; it is shown once", cobra.ExactArgs(1),
 		func(ctx context.Context, o output, c *client.Client, args []string) error {
 			createToken := c.CreateToken
 			if replace {

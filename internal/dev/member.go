@@ -112,7 +112,11 @@ func (c *Cluster) asOperator(ctx context.Context, addrs []string) (*client.Clien
 // launch runs the node's program with a Workload API of its own. The flags are the
 // same for the first start and all later ones.
 func (c *Cluster) launch(ctx context.Context, n nodeState) (*member, error) {
-	c.say("starting %s on %s: hexrd start", n.ID, n.Address)
+	args := []string{"start"}
+	if members := c.addresses(); len(members) > 0 {
+		args = []string{"join", strings.Join(members, ",")}
+	}
+	c.say("starting %s on %s: hexrd %s", n.ID, n.Address, args[0])
 	m := c.nodes[n.ID]
 	if m == nil {
 		workload, err := c.serveIdentity(ctx, "/hexr/node/"+n.ID, n.ID+".sock", true)
@@ -126,12 +130,9 @@ func (c *Cluster) launch(ctx context.Context, n nodeState) (*member, error) {
 	if err != nil {
 		return nil, err
 	}
-	args := []string{"start", "--token-file", c.layout.token(n.ID),
+	args = append(args, "--token-file", c.layout.token(n.ID),
 		"--data-dir", c.layout.data(n.ID), "--unseal", "file:" + c.layout.wrapperKey(n.ID),
-		"--bind", n.Address, "--admin-socket", admin}
-	if others := c.addresses(); len(others) > 0 {
-		args = append(args, "--join", strings.Join(others, ","))
-	}
+		"--bind", n.Address, "--admin-socket", admin)
 	m.admin = admin
 	args = append(args, c.cfg.NodeArgs...)
 	env := []string{client.SocketEnv + "=" + m.workload.Address()}

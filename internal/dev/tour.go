@@ -200,7 +200,7 @@ func (t *tour) address(id string) string {
 func (t *tour) growth(ctx context.Context) error {
 	_, _ = fmt.Fprintf(t.out, "\nA fourth node joins, with a token that an operator made for it.\n"+
 		"  $ hexrd dev exec /hexr/operator/dev -- hexrd token create n4 > join-token\n"+
-		"  $ hexrd start --join %s --token-file join-token\n", strings.Join(t.cluster.Addresses(), ","))
+		"  $ hexrd join %s --token-file join-token\n", strings.Join(t.cluster.Addresses(), ","))
 	n, err := t.cluster.AddNode(ctx)
 	if err != nil {
 		return err

@@ -35,6 +35,9 @@ func (w *WaitingNode) askToJoin(ctx context.Context) (admitted bool, err error) 
 		return false, nil
 	}
 	resp, err := w.joinAny(ctx)
+	if w.join.Token != nil && isFinal(err) {
+		return false, fmt.Errorf("join: %w", err)
+	}
 	if resp == nil {
 		w.explain(err)
 		return false, nil
@@ -123,6 +126,9 @@ type joinToken struct {
 
 // token reads the file each time: it may appear after the start, and go once the node has joined.
 func (j Join) token() joinToken {
+	if j.Token != nil {
+		return joinToken{text: *j.Token}
+	}
 	var data []byte
 	f, err := os.Open(j.TokenFile)
 	if err == nil {

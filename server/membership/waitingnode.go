@@ -49,6 +49,7 @@ type WaitingNode struct {
 type Join struct {
 	Addresses []string // of nodes that may admit it; none: it waits for an operator
 	TokenFile string   // may be written later; empty: without a token
+	Token     *string  // if set, replaces TokenFile. It can't change, so the node stops waiting when it is refused
 }
 
 // KeyFile is where the keyring goes once there is a cluster (keyring.File).
@@ -196,7 +197,7 @@ func (w *WaitingNode) reason(why error) string {
 			"To begin a new one here, run `hexrd init --addr %s` on an operator's machine", strings.Join(w.join.Addresses, ", "), w.local.Address)
 	}
 	return fmt.Sprintf("not a member of any cluster yet: run `hexrd init --addr %s` on an operator's machine to begin one here, "+
-		"start this node with --join to join one, or `hexrd restore` a backup", w.local.Address)
+		"start this node with `hexrd join ADDR` to join one, or `hexrd restore` a backup", w.local.Address)
 }
 
 // explain records why the node still waits, and logs the reason if it is a new one.
