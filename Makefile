@@ -27,6 +27,8 @@ GOLANGCI_LINT := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.9.0
 CYCLONEDX := github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0
 TLOG_TOOLS := github.com/transparency-dev/tessera/cmd/fsck@v1.0.4 filippo.io/torchwood/cmd/litewitness@v0.6.1 filippo.io/torchwood/cmd/witnessctl@v0.6.1
+OASDIFF := github.com/oasdiff/oasdiff@v1.46.0
+GRIFFE := griffe==2.5.0
 PROTOVALIDATE := github.com/bufbuild/protovalidate@v1.2.2
 
 .PHONY: help
@@ -64,8 +66,8 @@ test-release: ## Run the slower checks, after make test
 	$(MAKE) deploy-check
 
 .PHONY: test-compat
-test-compat: $(RELEASES)/$(RELEASED)/hexrd $(RELEASES)/$(FIRST)/hexrd build ## Check that released programs and data keep working, and upgrade a released cluster
-	HEXRD_BIN=$(TOOLS)/hexrd \
+test-compat: $(RELEASES)/$(RELEASED)/hexrd $(RELEASES)/$(FIRST)/hexrd build $(TOOLS)/oasdiff $(TOOLS)/griffe/installed ## Check that released programs and data keep working, and upgrade a released cluster
+	HEXRD_BIN=$(TOOLS)/hexrd HEXRD_OASDIFF=$(TOOLS)/oasdiff HEXRD_GRIFFE_PYTHON=$(TOOLS)/griffe/bin/python \
 	HEXRD_RELEASED=$(RELEASES)/$(RELEASED)/hexrd HEXRD_RELEASED_TREE=$(RELEASES)/$(RELEASED)/tree \
 	HEXRD_FIRST=$(RELEASES)/$(FIRST)/hexrd HEXRD_FIRST_TREE=$(RELEASES)/$(FIRST)/tree \
 	$(GO) test -tags compat -count=1 -timeout 20m ./test/compat/...
@@ -75,6 +77,15 @@ $(RELEASES)/%/hexrd:
 	@git cat-file -e '$*^{commit}' 2>/dev/null || { echo "the released commit $* is missing: use a git clone with its full history (git fetch --unshallow)"; exit 1; }
 	rm -rf $(@D) && mkdir -p $(@D)/tree && git archive $* | tar x -C $(@D)/tree
 	cd $(@D)/tree && $(GO) build -buildvcs=false -o $@ ./cmd/hexrd
+
+$(TOOLS)/oasdiff: Makefile
+	GOBIN=$(TOOLS) $(GO) install $(OASDIFF)
+	touch $@
+
+$(TOOLS)/griffe/installed: Makefile
+	$(PYTHON) -m venv $(@D)
+	$(@D)/bin/pip install -q --disable-pip-version-check $(GRIFFE)
+	touch $@
 
 .PHONY: wheels
 wheels: ## Build the Python wheels, each with the program hexrd, for Linux and macOS, into bin/wheels

@@ -1,0 +1,140 @@
+//go:build compat
+
+package compat
+
+import (
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"filippo.io/age"
+
+	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/testcluster"
+)
+
+// TestDataDirectory kills a released node, so that today's binary reads its snapshot and store, and replays its log.
+func TestDataDirectory(t *testing.T) {
+	t.Parallel()
+	c, nodes := startReleased(t, 1)
+	c.fill("acme")
+	before := c.read("acme")
+	nodes[0].awaitSnapshot(nil)
+	nodes[0].kill()
+
+	nodes[0].start(current(t))
+	c.compare("acme", before)
+	c.resume("acme")
+}
+
+func TestDevDirectory(t *testing.T) {
+	t.Parallel()
+	dir := filepath.Join(t.TempDir(), "dev")
+	c, supervisor := startDev(t, released(t), dir)
+	c.fill("acme")
+	before := c.read("acme")
+	supervisor.Stop()
+
+	c, _ = startDev(t, current(t), dir)
+	c.compare("acme", before)
+	c.resume("acme")
+}
+
+func startDev(t *testing.T, program, dir string) (cluster, process) {
+	t.Helper()
+	supervisor := startProcess(t, nil, program, "dev", "--dir", dir, "--trust-domain", testcluster.Domain.Name())
+	supervisor.await("the dev cluster", func() bool {
+		_, err := try(t, nil, program, "dev", "--dir", dir, "nodes")
+		return err == nil
+	})
+	env := func(id, name string) string {
+		_, rest, _ := strings.Cut(run(t, nil, program, "dev", "--dir", dir, "env", id), name+"=")
+		value, _, _ := strings.Cut(rest, "\n")
+		return value
+	}
+	socket := cached(func(id string) string { return env(id, client.SocketEnv) })
+	return cluster{t, client.SplitAddrs(env(operator, client.AddrEnv)), socket}, supervisor
+}
+
+func TestBackup(t *testing.T) {
+	t.Parallel()
+	c, nodes := startReleased(t, 1)
+	c.fill("acme")
+	shares := writeFile(t, c.run(released(t), operator, "recovery", "create", "--admin-socket", filepath.Join(nodes[0].dir, "data", "admin.sock")))
+	before := c.read("acme")
+	backup := filepath.Join(t.TempDir(), "backup")
+	c.run(released(t), operator, "backup", "create", "--to", backup)
+	nodes[0].Stop()
+
+	sameReport(t, "backup", "verify", backup, "--shares", shares)
+	restored := newNode(t, nodes[0].ca, "r1")
+	run(t, restored.env, current(t), append([]string{"restore", backup, "--shares", shares}, restored.flags()...)...)
+	restored.start(current(t))
+	c = clusterOf(restored)
+	c.compare("acme", before)
+	c.resume("acme")
+}
+
+// TestAuditArchive verifies, queries and continues an archive with rows in clear, and one with rows sealed for a reader.
+func TestAuditArchive(t *testing.T) {
+	t.Parallel()
+	c, nodes := startReleased(t, 1)
+	c.fill("acme")
+	c.read("acme") // enough rows for a full tile
+	reader, err := age.GenerateX25519Identity()
+	check(t, err)
+	key := strings.TrimSpace(c.run(released(t), auditor, "audit", "key"))
+	checkpoint := writeFile(t, c.run(released(t), auditor, "audit", "checkpoint"))
+	plain, sealed := t.TempDir(), t.TempDir()
+	archives := []struct{ write, read []string }{
+		{[]string{"--to", plain}, []string{"--archive", plain, "--log-key", key}},
+		{[]string{"--to", sealed, "--reader", reader.Recipient().String()}, []string{"--archive", sealed, "--log-key", key, "--identity", writeFile(t, reader.String())}},
+	}
+	archiveWith := func(program string) {
+		for _, a := range archives {
+			size := decode[struct{ Rows int }](t, c.run(program, auditor, append([]string{"audit", "archive", "-o", "json"}, a.write...)...)).Rows
+			sameReport(t, append([]string{"audit", "verify", "--checkpoint", checkpoint}, a.read...)...)
+			archived := sameReport(t, append([]string{"audit", "query"}, a.read...)...)
+			live := slices.Collect(strings.Lines(c.run(released(t), auditor, "audit", "query", "-o", "json")))
+			if len(archived) != size || len(live) < size || !slices.Equal(archived, live[:size]) {
+				t.Fatalf("the archive has %d rows, want the first %d of the cluster's %d", len(archived), size, len(live))
+			}
+			t.Logf("compared %d audit rows", size)
+		}
+	}
+	archiveWith(released(t))
+	nodes[0].Stop()
+
+	nodes[0].start(current(t))
+	c.resume("acme")
+	archiveWith(current(t))
+	for _, a := range archives {
+		if run(t, nil, current(t), append([]string{"audit", "query", "-o", "json", "--path", "canary/block", "--operation", "get"}, a.read...)...) == "" {
+			t.Error("the archive lacks what happened after the upgrade")
+		}
+	}
+}
+
+// sameReport runs a command that needs no cluster with both binaries. Today's must print every JSON field that the
+// released one prints. It returns the released one's lines.
+func sameReport(t *testing.T, args ...string) []string {
+	t.Helper()
+	lines := func(program string) []string {
+		return slices.Collect(strings.Lines(run(t, nil, program, append(args, "-o", "json")...)))
+	}
+	before, now := lines(released(t)), lines(current(t))
+	if len(before) == 0 || len(now) != len(before) {
+		t.Fatalf("%v printed %d lines, and now prints %d", args, len(before), len(now))
+	}
+	for i := range before {
+		got := decode[map[string]any](t, now[i])
+		for name, want := range decode[map[string]any](t, before[i]) {
+			if !reflect.DeepEqual(got[name], want) {
+				t.Fatalf("%v: %s was %v, and is now %v", args, name, want, got[name])
+			}
+		}
+	}
+	return before
+}

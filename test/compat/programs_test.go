@@ -1,0 +1,73 @@
+//go:build compat
+
+package compat
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+// commandLimit leaves room for `go run` with an empty build cache.
+const commandLimit = 15 * time.Minute
+
+func released(t *testing.T) string     { return variable(t, "HEXRD_RELEASED") }
+func releasedTree(t *testing.T) string { return variable(t, "HEXRD_RELEASED_TREE") }
+func current(t *testing.T) string      { return variable(t, "HEXRD_BIN") }
+
+func currentTree(t *testing.T) string {
+	tree, err := filepath.Abs("../..")
+	check(t, err)
+	return tree
+}
+
+func variable(t *testing.T, name string) string {
+	t.Helper()
+	value := os.Getenv(name)
+	if value == "" {
+		t.Fatalf("%s is not set: run these tests with `make test-compat`", name)
+	}
+	return value
+}
+
+// try runs a program with further environment variables and returns its standard output. An error includes all output.
+func try(t *testing.T, env []string, program string, args ...string) (string, error) {
+	ctx, cancel := context.WithTimeout(t.Context(), commandLimit)
+	defer cancel()
+	var stdout, stderr bytes.Buffer
+	cmd := exec.CommandContext(ctx, program, args...)
+	cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), env...), &stdout, &stderr
+	if err := cmd.Run(); err != nil {
+		return "", fmt.Errorf("%s %s: %w\n%s%s", program, strings.Join(args, " "), err, &stdout, &stderr)
+	}
+	return stdout.String(), nil
+}
+
+// run is try for a program that must succeed.
+func run(t *testing.T, env []string, program string, args ...string) string {
+	t.Helper()
+	out, err := try(t, env, program, args...)
+	check(t, err)
+	return out
+}
+
+// writeFile returns the name of a new temporary file with this content.
+func writeFile(t *testing.T, content string) string {
+	t.Helper()
+	name := filepath.Join(t.TempDir(), "file")
+	check(t, os.WriteFile(name, []byte(content), 0o600))
+	return name
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

@@ -1,0 +1,25 @@
+"""Report what breaks in the public API of hexr. Usage: python_names.py RELEASED_SRC CURRENT_SRC"""
+
+import sys
+
+import griffe
+
+
+def load(source: str) -> griffe.Object | griffe.Alias:
+    return griffe.load("hexr", search_paths=[source], try_relative_path=False, allow_inspection=False, resolve_aliases=True)
+
+
+def main(released: str, current: str) -> int:
+    # For griffe an attribute's value is the source text of its assignment, which changes with __version__ and with any refactoring.
+    breakages = [
+        breakage
+        for breakage in griffe.find_breaking_changes(load(released), load(current))
+        if breakage.kind is not griffe.BreakageKind.ATTRIBUTE_CHANGED_VALUE
+    ]
+    for breakage in breakages:
+        print(f"{breakage.obj.path}: {breakage.explain()}")
+    return 1 if breakages else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main(*sys.argv[1:]))
