@@ -28,6 +28,7 @@ var (
 	errSessionMessage = invalid("a session takes messages of up to 32 KiB: make larger calls over gRPC or HTTP")
 	errNotACall       = invalid("the session takes messages of type hexr.v1.Call, each after its length: this is none")
 	errNotARequest    = invalid("request: it is not a message of the method's type, or has too many elements")
+	errUnknownField   = invalid("the request has a field that this node does not know: upgrade the node, or leave the field out")
 	errCallID         = invalid("id: it is 0, or the session has an unanswered call with the same one: count up from 1")
 	errInternal       = refusal.New(codes.Internal, "INTERNAL", "the node failed to answer; its log has more")
 	errCorrupt        = refusal.New(codes.Internal, "CORRUPT", "the stored data does not decrypt; an operator must look at the node's log")

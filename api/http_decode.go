@@ -90,7 +90,9 @@ func decodeWatch(_ string, r *http.Request, _ []byte) (proto.Message, error) {
 
 func decodeRotateStage(path string, r *http.Request, body []byte) (proto.Message, error) {
 	b := fields.BodyOf(r, body)
-	return &hexrv1.RotateStageRequest{Path: path, Scope: b.Text("scope"), Generation: b.Number("generation"), Value: b.SecretValue()}, b.End()
+	return &hexrv1.RotateStageRequest{
+		Path: path, Scope: b.Text("scope"), Generation: b.Number("generation"), Value: b.SecretValue(), Metadata: b.Texts("metadata"),
+	}, b.End()
 }
 
 func decodeSetRotation(path string, r *http.Request, body []byte) (proto.Message, error) {

@@ -17,6 +17,7 @@ import (
 	"github.com/hexrdev/hexrd/api/ratelimit"
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/internal/protofield"
 	"github.com/hexrdev/hexrd/internal/quiet"
 )
 
@@ -154,8 +155,12 @@ func (d *dispatcher) recordWrongClass(ctx context.Context, c *call, req proto.Me
 	_, _, _ = d.replica.decide(context.WithValue(ctx, callKey{}, c), &fsmpb.Access{Op: &fsmpb.Access_WrongClass{WrongClass: tried}})
 }
 
-// validate checks the rules in the proto.
+// validate checks the rules in the proto. It refuses a hexr.v1 request with unknown fields, since a newer client may have put a
+// restriction there. Calls between nodes may have such fields during an upgrade.
 func (d *dispatcher) validate(req proto.Message) error {
+	if m := req.ProtoReflect(); m.Descriptor().ParentFile().Package() == "hexr.v1" && protofield.HasUnknown(m) {
+		return errUnknownField
+	}
 	err := d.rules.Validate(req)
 	if err == nil {
 		return nil

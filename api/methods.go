@@ -99,6 +99,8 @@ func methodTable(s services) map[string]*method {
 		{hexrv1.Cluster_Members_FullMethodName, operatorsAndAuditors, 0, unary(s.cluster.Members)},
 		audited(hexrv1.Cluster_RemoveMember_FullMethodName, audit.OpMemberRemove, unary(s.cluster.RemoveMember)),
 		audited(hexrv1.Cluster_TransferLeadership_FullMethodName, audit.OpMemberTransfer, unary(s.cluster.TransferLeadership)),
+		audited(hexrv1.Cluster_FinishUpgrade_FullMethodName, audit.OpSettingsSet, unary(s.cluster.FinishUpgrade)),
+		{hexrv1.Cluster_RequireLevel_FullMethodName, allButScrapers, 0, unary(s.cluster.RequireLevel)},
 		audited(hexrv1.Cluster_CreateToken_FullMethodName, audit.OpTokenCreate, unary(s.cluster.CreateToken)),
 		audited(hexrv1.Cluster_ListTokens_FullMethodName, audit.OpTokenList, unary(s.cluster.ListTokens)),
 		audited(hexrv1.Cluster_RevokeToken_FullMethodName, audit.OpTokenRevoke, unary(s.cluster.RevokeToken)),

@@ -69,6 +69,7 @@ func TestChangesHaveRequestIDs(t *testing.T) {
 		hexrv1.Cluster_ListTokens_FullMethodName: "reads", hexrv1.Cluster_GetSettings_FullMethodName: "reads",
 		hexrv1.Cluster_ListBlocks_FullMethodName: "reads", hexrv1.Cluster_KeysStatus_FullMethodName: "reads",
 		hexrv1.Cluster_ListIdentities_FullMethodName: "reads", hexrv1.Cluster_TestIdentity_FullMethodName: "reads",
+		hexrv1.Cluster_RequireLevel_FullMethodName: "reads", hexrv1.Cluster_FinishUpgrade_FullMethodName: "changes nothing the second time",
 		hexrv1.Cluster_TransferLeadership_FullMethodName: "leaders change by themselves, too",
 		hexrv1.Cluster_CreateToken_FullMethodName:        "a token whose answer was lost is known to nobody",
 	}

@@ -261,6 +261,11 @@ paths:
                 generation: {type: integer, minimum: 1}
                 value: {type: string, description: The value as text; or data.}
                 data: {type: string, format: byte}
+                metadata:
+                  type: object
+                  description: The new version's metadata; by default that of the current version. Needs feature level 1.
+                  maxProperties: 16
+                  additionalProperties: {type: string, maxLength: 256}
       responses:
         "200":
           description: Staged.
@@ -271,7 +276,7 @@ paths:
                 additionalProperties: false
                 required: [path, scope, generation, current, pending, metadata, replayed]
                 properties:
-                  metadata: {type: object, description: The new version keeps that of the current one., additionalProperties: {type: string}}
+                  metadata: {type: object, description: That of the new version., additionalProperties: {type: string}}
                   path: {type: string}
                   scope: {type: string}
                   generation: {type: integer}
@@ -300,6 +305,7 @@ paths:
                 scope: {type: string}
                 generation: {type: integer, minimum: 1}
                 version: {type: integer, minimum: 1, description: The pending one.}
+                grace: {type: string, description: Overrides the grace of rotateBegin. Needs feature level 1., example: 1h}
       responses:
         "200":
           description: Committed.
@@ -598,6 +604,17 @@ paths:
     post:
       operationId: transfer
       requestBody: {content: {application/json: {schema: {type: object, additionalProperties: false, properties: {node_id: {type: string}}}}}}
+      responses: {"200": {$ref: "#/components/responses/Object"}, default: {$ref: "#/components/responses/Error"}}
+  /v1/cluster/upgrade:finish:
+    post:
+      operationId: finishUpgrade
+      description: Raises the cluster's feature level. Fails with UPGRADE_NEEDED while a member is older than the others, or does not answer.
+      responses: {"200": {$ref: "#/components/responses/Object"}, default: {$ref: "#/components/responses/Error"}}
+  /v1/cluster/level:require:
+    post:
+      operationId: requireLevel
+      description: Fails with UPGRADE_NEEDED if the cluster is below a feature level. Any caller may use it.
+      requestBody: {content: {application/json: {schema: {type: object, additionalProperties: false, properties: {level: {type: integer, minimum: 0}}}}}}
       responses: {"200": {$ref: "#/components/responses/Object"}, default: {$ref: "#/components/responses/Error"}}
   /v1/cluster/tokens:
     get: {operationId: listTokens, responses: {"200": {$ref: "#/components/responses/Object"}, default: {$ref: "#/components/responses/Error"}}}

@@ -16,6 +16,11 @@ type replica struct {
 	Backend
 	trustDomain string
 	noCluster   *fsm.State // as long as the node belongs to no cluster
+
+	// For cluster_level.go:
+	cluster     ClusterBackend
+	surveying   chan struct{}                              // holds a token while the members are asked
+	autoUpgrade func(context.Context, *fsmpb.Access) error // or nil
 }
 
 // state returns the cluster's state as this node has applied it.
@@ -72,6 +77,9 @@ func (r *replica) fromCaller(c *call, a *fsmpb.Access) *fsmpb.Access {
 // decide puts an access of the caller through the log. It returns the result and its raft index. Any
 // outcome but granted is also an error.
 func (r *replica) decide(ctx context.Context, a *fsmpb.Access) (*fsmpb.Result, uint64, error) {
+	if err := r.requireLevelOf(ctx, a); err != nil {
+		return nil, 0, err
+	}
 	c := callOf(ctx)
 	results, index, err := r.Do(ctx, []*fsmpb.Access{r.fromCaller(c, a)})
 	if err != nil {

@@ -32,6 +32,9 @@ type Config struct {
 	Tokens          Tokens                     // nil: no JWT-SVIDs
 	Registry        *prometheus.Registry       // nil: no metrics
 	Logger          *slog.Logger               // nil: no log
+	// AutoUpgrade, if not nil, puts an access through the log in the node's own name. The API then raises the feature level
+	// by itself when a call needs it.
+	AutoUpgrade func(context.Context, *fsmpb.Access) error
 	// Traced hears of each call whose caller traces it, once it has ended. parent is a W3C traceparent.
 	Traced func(method, answer, parent string, began time.Time)
 }
@@ -74,7 +77,7 @@ func New(c Config) (*Server, error) {
 		return nil, fmt.Errorf("api: %w", err)
 	}
 	r := &replica{
-		Backend: c.Backend, trustDomain: c.TrustDomain,
+		Backend: c.Backend, trustDomain: c.TrustDomain, cluster: c.Cluster, surveying: make(chan struct{}, 1), autoUpgrade: c.AutoUpgrade,
 		noCluster: &fsm.State{TrustDomain: c.TrustDomain, Settings: settings.Effective(&fsmpb.Settings{})},
 	}
 	s := &Server{stopping: make(chan struct{})}

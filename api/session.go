@@ -151,6 +151,8 @@ func (s *session) admit(in *hexrv1.Call) (c sessionCall, pause time.Duration, er
 	case in.GetMethod() == "":
 	case c.method == nil || c.method.handle == nil:
 		err = errUnknownMethod
+	case len(in.ProtoReflect().GetUnknown()) > 0:
+		err = errUnknownField
 	default:
 		c.ctx, err = s.register(in.GetId())
 	}

@@ -55,7 +55,7 @@ func (v *vaultService) RotateStage(ctx context.Context, req *hexrv1.RotateStageR
 	}
 	r, _, err := v.replica.decide(ctx, &fsmpb.Access{Op: &fsmpb.Access_RotateStage{RotateStage: &fsmpb.RotateStage{
 		Path: string(s.path), Scope: s.scope.String(), Generation: req.GetGeneration(), Sealed: sealed, Size: uint64(value.Len()),
-		Unsendable: !sendable(value),
+		Unsendable: !sendable(value), Labels: req.GetMetadata(),
 	}}})
 	if err != nil {
 		return nil, err
@@ -73,9 +73,11 @@ func (v *vaultService) RotateCommit(ctx context.Context, req *hexrv1.RotateCommi
 	if err != nil {
 		return nil, err
 	}
-	r, _, err := v.replica.decide(ctx, &fsmpb.Access{Op: &fsmpb.Access_RotateCommit{RotateCommit: &fsmpb.RotateCommit{
-		Path: string(s.path), Scope: s.scope.String(), Generation: req.GetGeneration(), Version: req.GetVersion(),
-	}}})
+	commit := &fsmpb.RotateCommit{Path: string(s.path), Scope: s.scope.String(), Generation: req.GetGeneration(), Version: req.GetVersion()}
+	if req.GetGrace() != nil {
+		commit.Grace = proto.Int64(int64(req.GetGrace().AsDuration()))
+	}
+	r, _, err := v.replica.decide(ctx, &fsmpb.Access{Op: &fsmpb.Access_RotateCommit{RotateCommit: commit}})
 	if err != nil {
 		return nil, err
 	}

@@ -37,13 +37,19 @@ type RotateOptions struct {
 	Value []byte
 	// Verify tests the new version before anybody else reads it; nil: no test. Change the service's password here, not in
 	// Generate: only now has the cluster stored the value. An error destroys the value, unless it is this package's for an outage. So
-	// return none while the service may still hold it. The new version has the metadata of the current one.
+	// return none while the service may still hold it.
 	Verify func(context.Context, Secret) error
 	// Grace is how long the previous version stays readable by its number; nil: 24 h.
 	Grace *time.Duration
 	// Lease is how long others wait after this process died; 0: 30 s. Rotate renews it for as
 	// long as it runs.
 	Lease time.Duration
+	// Metadata is that of the new version; empty: that of the current one. It needs feature level 1.
+	Metadata map[string]string
+	// OnRotate is called after the new version became current. Rotate returns its error together with the result.
+	//
+	// Deprecated: run that code after Rotate returns.
+	OnRotate func(context.Context, Rotated) error
 }
 
 // Rotated is the result of a rotation.
@@ -69,6 +75,11 @@ func (c *Client) Rotate(ctx context.Context, path string, o RotateOptions) (Rota
 	if o.Lease == 0 {
 		o.Lease = defaultLease
 	}
+	if len(o.Metadata) > 0 { // before Generate has made a key that a refusal would lose
+		if err := c.requireLevel(ctx, 1); err != nil {
+			return Rotated{}, err
+		}
+	}
 	r := &rotation{client: c, path: path, o: o}
 	if err := r.begin(ctx); err != nil {
 		return Rotated{}, err
@@ -83,7 +94,7 @@ func (c *Client) Rotate(ctx context.Context, path string, o RotateOptions) (Rota
 		}
 		return Rotated{}, err
 	}
-	return done, nil
+	return done, callOnRotate(ctx, o, done)
 }
 
 // rotation is a rotation whose lease this client holds.
@@ -186,7 +197,9 @@ func (r *rotation) finish(ctx context.Context) (Rotated, error) {
 	if err != nil {
 		return Rotated{}, fmt.Errorf("generate: %w", err)
 	}
-	resp, err := step(ctx, r, r.client.vault().RotateStage, &hexrv1.RotateStageRequest{Path: r.path, Scope: r.o.Scope, Generation: r.generation, Value: value})
+	resp, err := step(ctx, r, r.client.vault().RotateStage, &hexrv1.RotateStageRequest{
+		Path: r.path, Scope: r.o.Scope, Generation: r.generation, Value: value, Metadata: r.o.Metadata,
+	})
 	if err != nil {
 		return Rotated{}, err
 	}

@@ -7,15 +7,15 @@ import (
 	"github.com/hexrdev/hexrd/seal"
 )
 
-// FirstEntry is the log's first entry: the access with which an operator begins a
+// FirstEntry is the log's first entry: the access that initializes a
 // cluster on a node, stamped with the time. It is granted when it is applied.
 func FirstEntry(keys *seal.Keyring, time int64, a *fsmpb.Access) ([]byte, error) {
 	b := a.GetBootstrap()
 	if err := validateAccess(a, b.GetTrustDomain()); err != nil {
 		return nil, err
 	}
-	if who, err := ParseCaller(a.GetCaller(), b.GetTrustDomain()); err != nil || who.Class != ClassOperator {
-		return nil, refuse("only an operator begins a cluster")
+	if who, err := ParseCaller(a.GetCaller(), b.GetTrustDomain()); err != nil || !mayInitialize(who, b) {
+		return nil, refuse("only an operator or the first node initializes a cluster")
 	}
 	return loneEntry(keys, time, a)
 }
@@ -33,11 +33,16 @@ func loneEntry(keys *seal.Keyring, time int64, a *fsmpb.Access) ([]byte, error) 
 func (x *access) begin() *fsmpb.Result {
 	b := x.a.GetBootstrap()
 	who, err := ParseCaller(x.a.GetCaller(), b.GetTrustDomain())
-	if b == nil || err != nil || who.Class != ClassOperator {
+	if b == nil || err != nil || !mayInitialize(who, b) {
 		return invalid()
 	}
 	x.caller = who
 	return x.act()
+}
+
+// mayInitialize reports whether the caller is an operator or, from level 1, the cluster's first node.
+func mayInitialize(who Caller, b *fsmpb.Bootstrap) bool {
+	return who.Class == ClassOperator || b.GetLevel() >= 1 && who.Class == ClassNode && who.Name == b.GetMember().GetId()
 }
 
 // bootstrap begins a cluster: its trust domain, first member and first keys. A
@@ -48,7 +53,7 @@ func (x *access) bootstrap(op *fsmpb.Bootstrap) *fsmpb.Result {
 	if x.st.TrustDomain != "" {
 		return because(conflict(), fsmpb.Reason_REASON_HAS_CLUSTER)
 	}
-	x.st.TrustDomain = op.GetTrustDomain()
+	x.st.TrustDomain, x.st.Level = op.GetTrustDomain(), op.GetLevel()
 	x.st.setMember(&fsmpb.Member{Id: m.GetId(), Address: m.GetAddress(), AuditKey: m.GetAuditKey()})
 	for _, k := range op.GetKeys() {
 		x.st.addKey(&fsmpb.Key{

@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
@@ -23,7 +22,8 @@ func Decode(data []byte, st *State) (*fsmpb.Entry, error) {
 	if err := proto.Unmarshal(data, &e); err != nil {
 		return nil, fmt.Errorf("%w: entry does not decode", ErrCorrupt)
 	}
-	if e.GetFormat() != fsmpb.EntryFormat || hasUnknown(e.ProtoReflect()) {
+	needed, known := levelOf(&e)
+	if e.GetFormat() != fsmpb.EntryFormat || !known {
 		return nil, fmt.Errorf("entry: %w", ErrUnknownFormat)
 	}
 	if string(e.GetClusterId()) != string(st.ClusterID[:]) {
@@ -40,14 +40,20 @@ func Decode(data []byte, st *State) (*fsmpb.Entry, error) {
 			return nil, fmt.Errorf("%w: mark of an entry", ErrCorrupt)
 		}
 	}
-	trustDomain := st.TrustDomain
+	trustDomain, level := st.TrustDomain, st.Level
 	for _, a := range e.GetAccesses() {
 		if b := a.GetBootstrap(); b != nil && trustDomain == "" {
-			trustDomain = b.GetTrustDomain()
+			trustDomain, level = b.GetTrustDomain(), b.GetLevel()
+		}
+		if next := max(level, a.GetRaiseLevel().GetLevel()); next > maxLevel {
+			return nil, fmt.Errorf("%w: the cluster is at feature level %d, and this hexrd supports up to %d; upgrade it", ErrUnknownFormat, next, maxLevel)
 		}
 		if err := validateAccess(a, trustDomain); err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrCorrupt, err)
 		}
+	}
+	if needed > level {
+		return nil, fmt.Errorf("%w: an entry needs feature level %d, and the cluster is at %d", ErrCorrupt, needed, level)
 	}
 	return &e, nil
 }
@@ -60,25 +66,4 @@ func ReadEntry(data []byte) *fsmpb.Entry {
 		return &fsmpb.Entry{}
 	}
 	return &e
-}
-
-// hasUnknown reports fields that this version does not know, at any depth.
-func hasUnknown(m protoreflect.Message) bool {
-	if len(m.GetUnknown()) > 0 {
-		return true
-	}
-	found := false
-	m.Range(func(f protoreflect.FieldDescriptor, v protoreflect.Value) bool {
-		switch {
-		case f.IsMap() || f.Message() == nil:
-		case f.IsList():
-			for i := range v.List().Len() {
-				found = found || hasUnknown(v.List().Get(i).Message())
-			}
-		default:
-			found = hasUnknown(v.Message())
-		}
-		return !found
-	})
-	return found
 }

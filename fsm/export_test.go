@@ -11,3 +11,6 @@ func ChangeDirectory(t Tx, key []byte, path string, add bool) {
 
 // ScanDirectory is what a listing reads.
 var ScanDirectory = scan
+
+// Levels is the table of what came after level 0.
+var Levels = levels

@@ -24,7 +24,7 @@ var (
 	writers      = []Class{ClassAgent, ClassProvisioner}
 	listers      = []Class{ClassAgent, ClassProvisioner, ClassOperator}
 	operators    = []Class{ClassOperator}
-	activators   = []Class{ClassNode, ClassOperator} // which of them depends on the key
+	activators   = []Class{ClassNode, ClassOperator} // which of them depends on the key; only a dev cluster's nodes raise the level
 	auditors     = []Class{ClassOperator, ClassAuditor}
 	nodes        = []Class{ClassNode}
 	auditReaders = []Class{ClassAgent, ClassOperator, ClassAuditor, ClassTenantAuditor} // agents see their own rows
@@ -70,6 +70,7 @@ var operations = map[protoreflect.Name]operation{
 	"member_transfer": {audit.OpMemberTransfer, operators, false, validateTransfer, on((*fsmpb.Access).GetMemberTransfer, (*access).memberTransfer)},
 	"settings_get":    {audit.OpSettingsGet, operators, true, validateNothing, (*access).settingsGet},
 	"settings_set":    {audit.OpSettingsSet, operators, false, validateSetting, on((*fsmpb.Access).GetSettingsSet, (*access).settingsSet)},
+	"raise_level":     {audit.OpSettingsSet, activators, false, validateNothing, on((*fsmpb.Access).GetRaiseLevel, (*access).raiseLevel)},
 	"block":           {audit.OpBlock, operators, false, validateBlock, on((*fsmpb.Access).GetBlock, (*access).block)},
 	"unblock":         {audit.OpUnblock, operators, false, validateBlock, on((*fsmpb.Access).GetUnblock, (*access).unblock)},
 	"block_list":      {audit.OpBlockList, operators, true, validateNothing, (*access).blockList},

@@ -69,7 +69,7 @@ func (x *access) holdsLease(r *record, generation uint64) bool {
 	return rot.GetGeneration() == generation && rot.GetHolder() == x.caller.ID
 }
 
-// rotateStage makes the pending version, with the labels of the current one.
+// rotateStage makes the pending version. Unless the access has labels, it gets those of the current one.
 func (x *access) rotateStage(op *fsmpb.RotateStage) *fsmpb.Result {
 	r, refused := x.undeletedRecord(op.GetPath(), op.GetScope())
 	switch {
@@ -96,7 +96,10 @@ func (x *access) rotateStage(op *fsmpb.RotateStage) *fsmpb.Result {
 		return overQuota()
 	}
 	x.dropPending(r)
-	labels := r.labels(x.t, r.version(0))
+	labels := op.GetLabels()
+	if len(labels) == 0 {
+		labels = r.labels(x.t, r.version(0))
+	}
 	v := x.addVersion(r, op.GetSealed(), op.GetSize(), labels)
 	v.Pending = true
 	r.head.Current, r.head.Rotation.Pending = r.head.Rotation.GetBase(), r.head.Version
@@ -138,6 +141,9 @@ func (x *access) rotateCommit(op *fsmpb.RotateCommit) *fsmpb.Result {
 		return because(conflict(), fsmpb.Reason_REASON_PUT_MEANWHILE)
 	case rot.GetPending() != op.GetVersion() || !pending.GetPending():
 		return conflict()
+	}
+	if op.Grace != nil {
+		rot.Grace = op.GetGrace()
 	}
 	state := &fsmpb.RotationState{Path: r.path, Scope: r.scope.String(), Current: op.GetVersion()}
 	old := r.version(0)
@@ -203,20 +209,23 @@ func (x *access) rotationState(r *record) *fsmpb.Result {
 }
 
 func validateRotateBegin(a *fsmpb.Access, trustDomain string) error {
-	ttl, grace := a.GetRotateBegin().GetTtl(), a.GetRotateBegin().GetGrace()
+	ttl := a.GetRotateBegin().GetTtl()
 	return cmp.Or(
 		require(ttl > 0 && ttl <= maxLease, "time of the lease"),
-		require(grace >= 0 && grace <= maxPeriod, "grace"),
+		validGrace(a.GetRotateBegin().GetGrace()),
 		validateChange(a, trustDomain))
 }
 
+func validGrace(grace int64) error { return require(grace >= 0 && grace <= maxPeriod, "grace") }
+
 func validateRotateStage(a *fsmpb.Access, trustDomain string) error {
 	op := a.GetRotateStage()
-	return cmp.Or(validValue(op.GetSealed(), op.GetSize(), nil), validateChange(a, trustDomain))
+	return cmp.Or(validValue(op.GetSealed(), op.GetSize(), op.GetLabels()), validateChange(a, trustDomain))
 }
 
 func validateRotateCommit(a *fsmpb.Access, trustDomain string) error {
-	return cmp.Or(require(a.GetRotateCommit().GetVersion() != 0, "version"), validateChange(a, trustDomain))
+	op := a.GetRotateCommit()
+	return cmp.Or(require(op.GetVersion() != 0, "version"), validGrace(op.GetGrace()), validateChange(a, trustDomain))
 }
 
 func validateRotateSchedule(a *fsmpb.Access, trustDomain string) error {

@@ -35,6 +35,7 @@ type State struct {
 	RemovedRows   uint64 // the nodes don't have the audit rows before this one any more
 	CanaryReads   uint64 // ever
 	Witnessed     *fsmpb.Witnessed
+	Level         uint32 // the feature level; see level.go
 
 	chosen  *fsmpb.Settings // as they were set
 	changes uint32          // of records, by the last entry
@@ -49,7 +50,7 @@ func Load(r Rows, clusterID [16]byte) *State {
 		Size: meta.GetSize(), Marks: meta.GetMarks(), Uses: meta.GetValueKeyUses(), Configuration: meta.GetConfiguration(), Overdue: meta.GetOverdue(),
 		Epoch: meta.GetEpoch(), LastBackup: meta.GetLastBackup(), ArchivedRows: meta.GetArchivedRows(), ArchivedAt: meta.GetArchivedAt(), RemovedRows: meta.GetRemovedRows(), CanaryReads: meta.GetCanaryReads(),
 		Members: &fsmpb.Members{}, Keys: &fsmpb.Keys{}, Tokens: &fsmpb.Tokens{}, Blocked: &fsmpb.Blocked{}, chosen: &fsmpb.Settings{},
-		Identities: &fsmpb.IdentityRules{}, Witnessed: &fsmpb.Witnessed{},
+		Identities: &fsmpb.IdentityRules{}, Witnessed: &fsmpb.Witnessed{}, Level: meta.GetLevel(),
 	}
 	for _, row := range st.rows() {
 		r.Get(row.table, nil, row.message)
@@ -82,7 +83,7 @@ func (st *State) save(t Tx, before *State) {
 	t.Set(TableMeta, nil, &fsmpb.Meta{
 		TrustDomain: st.TrustDomain, Index: st.Index, Term: st.Term, Time: st.Time, Size: st.Size, Configuration: st.Configuration,
 		Marks: st.Marks, ValueKeyUses: st.Uses, Overdue: st.Overdue, Epoch: st.Epoch, LastBackup: st.LastBackup,
-		ArchivedRows: st.ArchivedRows, ArchivedAt: st.ArchivedAt, RemovedRows: st.RemovedRows, CanaryReads: st.CanaryReads,
+		ArchivedRows: st.ArchivedRows, ArchivedAt: st.ArchivedAt, RemovedRows: st.RemovedRows, CanaryReads: st.CanaryReads, Level: st.Level,
 	})
 }
 

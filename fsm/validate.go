@@ -24,8 +24,8 @@ const (
 // Validate is the leader's check, with Apply's own decoder, that an access may enter the log;
 // its error says why not, and the caller gets that text.
 func (st *State) Validate(a *fsmpb.Access) error {
-	if hasUnknown(a.ProtoReflect()) {
-		return refuse("it has fields that this node does not know")
+	if err := st.validateLevel(a); err != nil {
+		return err
 	}
 	if a.GetRecover() != nil {
 		return refuse("a node is recovered while it is stopped: `hexrd recover`")

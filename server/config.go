@@ -49,6 +49,10 @@ type Config struct {
 	// AdminSocket is a unix socket (0600) with metrics, profiles and leave; empty: none.
 	AdminSocket string
 
+	// AutoUpgrade raises the cluster's feature level when a call needs it and all members support it. It is meant for dev
+	// clusters: the call ends the possibility of a rollback, without an operator's decision.
+	AutoUpgrade bool
+
 	// Traced hears of each call whose caller traces it (api.Config); nil: nobody does.
 	Traced func(method, answer, parent string, began time.Time)
 

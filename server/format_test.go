@@ -24,7 +24,7 @@ import (
 func TestOtherFormats(t *testing.T) {
 	t.Parallel()
 	for want, rewrite := range map[string]func(*testing.T, server.Config){
-		"format 15, which is newer":           storeFormat(15),
+		"format 99, which is newer":           storeFormat(99),
 		"format 13, which is older":           storeFormat(13),
 		"Pebble's format 999, which is newer": writeFile("store/db/marker.format-version.999999.999", nil),
 		"format 2 of the record":              writeFile("raft/end", logEnd(2)),

@@ -216,7 +216,11 @@ func (s *Server) answer() (err error) {
 		node: s.node, status: s.status, auditRoots: roots, Members: s.members, Service: s.memberService,
 		Release: keyring.Release{Keys: s.keys, RecordFor: s.accesses().recordFor}, Reseal: reseal, Signing: signing,
 	}
-	s.front, err = s.serve(s.listener, api.Config{Backend: forCallers, Audit: forCallers, Cluster: forCallers, Registry: s.registry}, forNodes)
+	callers := api.Config{Backend: forCallers, Audit: forCallers, Cluster: forCallers, Registry: s.registry}
+	if s.cfg.AutoUpgrade {
+		callers.AutoUpgrade = s.keyring.Record
+	}
+	s.front, err = s.serve(s.listener, callers, forNodes)
 	if err == nil && s.cfg.AdminSocket != "" {
 		s.admin, err = openAdmin(s.tasks.Context(), s.cfg.AdminSocket, adminHandler(s.registry, s.Leave, s.releaseFiles, s.unsealing), s.log)
 	}

@@ -75,7 +75,7 @@ func (s *status) Status() *hexrv1.StatusResponse {
 		LastIndex: st.LastIndex, Applied: store.State().Index, Time: timestamppb.New(time.Unix(0, store.State().Time)),
 		AuditSize: store.State().Size, Version: s.version, Ready: ready, NotReady: why,
 		DiskFreeBytes: free, DiskTotalBytes: total, Disk: space(s.disk.own.Load()).String(), LastBackup: lastBackup(store.State()), Epoch: store.State().EpochName(),
-		RotationsOverdue: store.State().Overdue,
+		RotationsOverdue: store.State().Overdue, Level: store.State().Level, MaxLevel: fsm.MaxLevel(),
 	}
 }
 
@@ -93,7 +93,7 @@ func (s *status) forNodes(from string) *clusterpb.StatusResponse {
 		Id: s.nodeID, Role: st.Role, LastIndex: st.LastIndex, Applied: store.State().Index,
 		Version: s.version, NodeTime: fault.Now().UnixNano(),
 		ConfigurationIndex: store.State().Configuration.GetIndex(), Disk: s.disk.own.Load(),
-		Members: membership.MembersOf(store.State()),
+		Members: membership.MembersOf(store.State()), Level: store.State().Level, MaxLevel: fsm.MaxLevel(),
 	}
 	resp.Mark, resp.MarkTerm = s.node.Mark(from)
 	return resp
@@ -136,7 +136,7 @@ func (s *status) Members(ctx context.Context) *hexrv1.MembersResponse {
 	resp := &hexrv1.MembersResponse{Leader: leader}
 	var newest uint64
 	for _, a := range answers {
-		newest = max(newest, a.Value.GetApplied())
+		newest, resp.Level = max(newest, a.Value.GetApplied()), max(resp.Level, a.Value.GetLevel())
 	}
 	answering := uint32(0)
 	for _, a := range answers {
@@ -147,7 +147,7 @@ func (s *status) Members(ctx context.Context) *hexrv1.MembersResponse {
 		}
 		if a.Err == nil {
 			m.State, m.Applied, m.Version = a.Value.GetRole(), a.Value.GetApplied(), a.Value.GetVersion()
-			m.Lag, m.Disk = newest-m.Applied, space(a.Value.GetDisk()).String()
+			m.Lag, m.Disk, m.MaxLevel = newest-m.Applied, space(a.Value.GetDisk()).String(), a.Value.GetMaxLevel()
 			if a.Member.GetVoter() && !a.Value.RaftIsDown() {
 				answering++
 			}

@@ -10,6 +10,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/cluster"
 	"github.com/hexrdev/hexrd/cluster/clusterpb"
+	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/refusal"
 	"github.com/hexrdev/hexrd/seal"
@@ -73,7 +74,7 @@ func (b waitingBackend) Init(ctx context.Context, a *fsmpb.Access) (*fsmpb.Resul
 func (b waitingBackend) Status() *hexrv1.StatusResponse {
 	free, total := diskSpace(b.dataDir)
 	return &hexrv1.StatusResponse{
-		Node: b.nodeID, Role: "waiting", Version: b.version, NotReady: b.w.Reason(),
+		Node: b.nodeID, Role: "waiting", Version: b.version, NotReady: b.w.Reason(), MaxLevel: fsm.MaxLevel(),
 		DiskFreeBytes: free, DiskTotalBytes: total, Disk: spaceOK.after(free, total).String(),
 	}
 }

@@ -72,15 +72,16 @@ func (s *Store) applyEntry(index, term uint64, data []byte, capture bool) ([]*fs
 
 // commit writes what a transaction changed, and publishes the state after it.
 func (s *Store) commit(w *writer, st *fsm.State) error {
-	w.Set(tableHeader, nil, &storepb.Header{Format: storeFormat, ClusterId: st.ClusterID[:], Range: s.auditLog.tree.Hashes()})
+	w.Set(tableHeader, nil, &storepb.Header{Format: storeFormat + st.Level, ClusterId: st.ClusterID[:], Range: s.auditLog.tree.Hashes()})
 	w.noteErased(st.Index)
 	if err := w.commit(s.db); err != nil {
 		return err
 	}
 	// After a crash, a node replays its log only once there is a leader. So flush what it needs earlier: the members and their disks,
-	// to elect that leader, and the keys, so that it never goes back to a replaced recovery key.
+	// to elect that leader, and the keys, so that it never goes back to a replaced recovery key. A new level is flushed so that an
+	// older hexrd refuses the store when it starts.
 	before := s.State()
-	if st.Members != before.Members || st.Configuration != before.Configuration || st.Keys != before.Keys {
+	if st.Members != before.Members || st.Configuration != before.Configuration || st.Keys != before.Keys || st.Level != before.Level {
 		if err := s.flush(); err != nil {
 			return fmt.Errorf("flush store: %w", err)
 		}

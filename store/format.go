@@ -25,14 +25,17 @@ func CheckFormat(dir string, keys *seal.Keyring) error {
 	return nil
 }
 
-// otherFormat is the error for a store whose header names another format than storeFormat.
+// newestFormat is that of a store at the highest feature level.
+func newestFormat() uint32 { return storeFormat + fsm.MaxLevel() }
+
+// otherFormat is the error for a store whose header names a format that this version can't open.
 func otherFormat(format uint32) error {
 	age, advice := "newer", "run the hexrd that wrote it, or a later one"
 	if format < storeFormat {
 		age, advice = "older", "no release wrote that format, so run the build that did"
 	}
-	return fmt.Errorf("%w: the store has format %d, which is %s than this hexrd's format %d; %s",
-		fsm.ErrUnknownFormat, format, age, storeFormat, advice)
+	return fmt.Errorf("%w: the store has format %d, which is %s than this hexrd's formats %d to %d; %s",
+		fsm.ErrUnknownFormat, format, age, storeFormat, newestFormat(), advice)
 }
 
 // checkPebbleFormat refuses a database that a newer Pebble wrote. Pebble's own error for that can't be told from damage.

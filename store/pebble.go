@@ -17,6 +17,10 @@ import (
 )
 
 const (
+	// pebbleFormat is pinned. Pebble upgrades a database to this format when it opens it, so following the library's newest one
+	// would keep the previous hexrd from opening the store again.
+	pebbleFormat = pebble.FormatValueSeparation
+
 	memTableSize = 16 << 20
 	blockCache   = 64 << 20
 
@@ -35,7 +39,7 @@ func openPebble(dir string, size int64, log *slog.Logger, failed func(error)) (*
 	defer cache.Unref()
 	options := &pebble.Options{
 		L0CompactionThreshold: level0Tables, TargetFileSizes: [7]int64{size, size, size, size, size, size, size}, LBaseMaxBytes: 8 * size,
-		DisableWAL: true, FS: files{vfs.Default}, FormatMajorVersion: pebble.FormatNewest, MemTableSize: memTableSize, Cache: cache,
+		DisableWAL: true, FS: files{vfs.Default}, FormatMajorVersion: pebbleFormat, MemTableSize: memTableSize, Cache: cache,
 		Logger: quiet.Library{
 			Log: log, Message: "the store's database reports a failure: look at the disk",
 			Info: quiet.Never, Warn: slog.LevelWarn, Error: slog.LevelError,

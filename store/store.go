@@ -18,8 +18,8 @@ import (
 	"github.com/hexrdev/hexrd/store/storepb"
 )
 
-// storeFormat numbers what the tables, their keys and their rows mean. A store of any
-// other number is refused.
+// storeFormat numbers what the tables, their keys and their rows mean at feature level 0. Each level adds one, so that a
+// hexrd refuses the stores, snapshots and backups of levels that it does not support.
 const storeFormat = 14
 
 var (
@@ -120,7 +120,7 @@ func loadState(r reader) (*fsm.State, *storepb.Header, error) {
 	switch {
 	case err != nil:
 		return nil, nil, err
-	case found && header.GetFormat() != storeFormat:
+	case found && (header.GetFormat() < storeFormat || header.GetFormat() > newestFormat()):
 		return nil, nil, otherFormat(header.GetFormat())
 	case found && string(header.GetClusterId()) != string(id[:]):
 		return nil, nil, fmt.Errorf("store: %w", fsm.ErrWrongCluster)

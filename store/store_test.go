@@ -128,7 +128,7 @@ func TestNoEntryIsSkippedAfterAPanic(t *testing.T) {
 
 // TestStoreOfAnotherFormat: whatever its number, older or newer, the store is refused.
 func TestStoreOfAnotherFormat(t *testing.T) {
-	for _, format := range []uint32{0, storeFormat - 1, storeFormat + 1} {
+	for _, format := range []uint32{0, storeFormat - 1, newestFormat() + 1} {
 		b := newCluster(t)
 		var header storepb.Header
 		if found, err := (reader{b.store.db, b.store.codec}).get(tableHeader, nil, &header); err != nil || !found {

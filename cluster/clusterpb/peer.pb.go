@@ -229,7 +229,8 @@ func (x *ProposeResponse) GetReply() []byte {
 type JoinRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Address       string                 `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
-	Token         []byte                 `protobuf:"bytes,3,opt,name=token,proto3" json:"token,omitempty"` // as given by `hexrd token create`; may be empty
+	Token         []byte                 `protobuf:"bytes,3,opt,name=token,proto3" json:"token,omitempty"`                        // as given by `hexrd token create`; may be empty
+	MaxLevel      uint32                 `protobuf:"varint,4,opt,name=max_level,json=maxLevel,proto3" json:"max_level,omitempty"` // the highest feature level that the calling node supports
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -276,6 +277,13 @@ func (x *JoinRequest) GetToken() []byte {
 		return x.Token
 	}
 	return nil
+}
+
+func (x *JoinRequest) GetMaxLevel() uint32 {
+	if x != nil {
+		return x.MaxLevel
+	}
+	return 0
 }
 
 type JoinResponse struct {
@@ -620,7 +628,9 @@ type StatusResponse struct {
 	NodeTime           int64                  `protobuf:"varint,14,opt,name=node_time,json=nodeTime,proto3" json:"node_time,omitempty"`
 	ConfigurationIndex uint64                 `protobuf:"varint,15,opt,name=configuration_index,json=configurationIndex,proto3" json:"configuration_index,omitempty"`
 	MarkTerm           uint64                 `protobuf:"varint,16,opt,name=mark_term,json=markTerm,proto3" json:"mark_term,omitempty"`
-	Disk               uint32                 `protobuf:"varint,40,opt,name=disk,proto3" json:"disk,omitempty"` // 0 ok, 1 warning, 2 low, 3 very low, 4 critical
+	Disk               uint32                 `protobuf:"varint,40,opt,name=disk,proto3" json:"disk,omitempty"`                         // 0 ok, 1 warning, 2 low, 3 very low, 4 critical
+	Level              uint32                 `protobuf:"varint,41,opt,name=level,proto3" json:"level,omitempty"`                       // the cluster's feature level, as far as this node has applied the log
+	MaxLevel           uint32                 `protobuf:"varint,42,opt,name=max_level,json=maxLevel,proto3" json:"max_level,omitempty"` // the highest feature level that this node supports
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -728,6 +738,20 @@ func (x *StatusResponse) GetMarkTerm() uint64 {
 func (x *StatusResponse) GetDisk() uint32 {
 	if x != nil {
 		return x.Disk
+	}
+	return 0
+}
+
+func (x *StatusResponse) GetLevel() uint32 {
+	if x != nil {
+		return x.Level
+	}
+	return 0
+}
+
+func (x *StatusResponse) GetMaxLevel() uint32 {
+	if x != nil {
+		return x.MaxLevel
 	}
 	return 0
 }
@@ -1365,10 +1389,11 @@ const file_cluster_clusterpb_peer_proto_rawDesc = "" +
 	"\x0eProposeRequest\x12\x1a\n" +
 	"\bproposal\x18\x02 \x01(\fR\bproposal\"'\n" +
 	"\x0fProposeResponse\x12\x14\n" +
-	"\x05reply\x18\x01 \x01(\fR\x05reply\"=\n" +
+	"\x05reply\x18\x01 \x01(\fR\x05reply\"Z\n" +
 	"\vJoinRequest\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x14\n" +
-	"\x05token\x18\x03 \x01(\fR\x05token\"\x87\x01\n" +
+	"\x05token\x18\x03 \x01(\fR\x05token\x12\x1b\n" +
+	"\tmax_level\x18\x04 \x01(\rR\bmaxLevel\"\x87\x01\n" +
 	"\fJoinResponse\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\fR\x05epoch\x121\n" +
 	"\amembers\x18\x02 \x03(\v2\x17.hexr.cluster.v1.MemberR\amembers\x12\x18\n" +
@@ -1389,7 +1414,7 @@ const file_cluster_clusterpb_peer_proto_rawDesc = "" +
 	"\fEnterRequest\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\"\x0f\n" +
 	"\rEnterResponse\"\x0f\n" +
-	"\rStatusRequest\"\xcd\x02\n" +
+	"\rStatusRequest\"\x80\x03\n" +
 	"\x0eStatusResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x1d\n" +
@@ -1403,7 +1428,9 @@ const file_cluster_clusterpb_peer_proto_rawDesc = "" +
 	"\tnode_time\x18\x0e \x01(\x03R\bnodeTime\x12/\n" +
 	"\x13configuration_index\x18\x0f \x01(\x04R\x12configurationIndex\x12\x1b\n" +
 	"\tmark_term\x18\x10 \x01(\x04R\bmarkTerm\x12\x12\n" +
-	"\x04disk\x18( \x01(\rR\x04disk\"!\n" +
+	"\x04disk\x18( \x01(\rR\x04disk\x12\x14\n" +
+	"\x05level\x18) \x01(\rR\x05level\x12\x1b\n" +
+	"\tmax_level\x18* \x01(\rR\bmaxLevel\"!\n" +
 	"\vRootRequest\x12\x12\n" +
 	"\x04size\x18\x02 \x01(\x04R\x04size\"\"\n" +
 	"\fRootResponse\x12\x12\n" +

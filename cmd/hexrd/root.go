@@ -75,7 +75,7 @@ cluster's state does not allow it.`,
 		newWatchCommand(), newRotateCommand(), newRequestCommand(), newCloudCommand(), newDeleteCommand(), newUndeleteCommand(), newDestroyCommand())
 	group("Who may call, and who did what:", newAuditCommand(), newUICommand(), newIdentityCommand(), newBlockCommand(), newUnblockCommand())
 	group("The cluster:", newStatusCommand(), newMembersCommand(), newTokenCommand(), newSettingsCommand(), newKeysCommand(), newIssuerCommand(),
-		newBackupCommand(), newBenchCommand())
+		newBackupCommand(), newUpgradeCommand(), newBenchCommand())
 	group("The node on this machine:", newDevCommand(), newStartCommand(), newInitCommand(), newJoinCommand(), newLeaveCommand(), newUnsealCommand(),
 		newRecoveryCommand(), newRecoverCommand(), newRestoreCommand())
 	root.AddCommand(newVersionCommand())

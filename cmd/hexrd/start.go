@@ -63,6 +63,7 @@ func addNodeFlags(f *pflag.FlagSet) {
 	f.Uint64("trailing-entries", 10240, "log entries kept behind a snapshot, for followers that lag; keep it above 64")
 	f.Duration("snapshot-interval", 30*time.Second, "how often the node checks whether a snapshot is due")
 	f.String("admin-socket", "", "unix socket for metrics, profiles and commands on the node's machine (default: admin.sock in the data directory)")
+	f.Bool("auto-upgrade", false, "raise the cluster's feature level when a call needs it, without 'hexrd upgrade finish'; meant for dev clusters")
 	f.String("log-level", "info", "debug, info, warn or error")
 	f.String("log-format", "json", "json or text")
 }
@@ -98,6 +99,7 @@ func nodeConfig(cmd *cobra.Command) (server.Config, error) {
 			return readJoinToken(ctx, cmd.InOrStdin())
 		}
 	}
+	cfg.AutoUpgrade, _ = cmd.Flags().GetBool("auto-upgrade")
 	cfg.Snapshots.Entries, _ = cmd.Flags().GetUint64("snapshot-entries")
 	cfg.Snapshots.Trailing, _ = cmd.Flags().GetUint64("trailing-entries")
 	cfg.Snapshots.Interval, _ = cmd.Flags().GetDuration("snapshot-interval")

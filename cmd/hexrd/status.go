@@ -116,6 +116,7 @@ func describe(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) string {
 	}
 	say("disk", "%s, %d of %d MiB free at %s", s.GetDisk(), s.GetDiskFreeBytes()>>20, s.GetDiskTotalBytes()>>20, s.GetNode())
 	say("version", "%s", s.GetVersion())
+	say("level", "%s", describeLevel(s, m))
 	return strings.Join(lines, "\n")
 }
 
@@ -164,12 +165,12 @@ func backupAge(s *hexrv1.StatusResponse) string {
 }
 
 func showMembers(o output, m *hexrv1.MembersResponse) error {
-	t := o.table("NODE\tADDRESS\tSUFFRAGE\tSTATE\tAPPLIED\tLAG\tDISK\tVERSION")
+	t := o.table("NODE\tADDRESS\tSUFFRAGE\tSTATE\tAPPLIED\tLAG\tDISK\tVERSION\tMAX-LEVEL")
 	byID := func(a, b *hexrv1.Member) int { return strings.Compare(a.GetId(), b.GetId()) }
 	for _, n := range slices.SortedFunc(slices.Values(m.GetMembers()), byID) {
-		reported := []any{n.GetApplied(), n.GetLag(), n.GetDisk(), n.GetVersion()}
+		reported := []any{n.GetApplied(), n.GetLag(), n.GetDisk(), n.GetVersion(), n.GetMaxLevel()}
 		if !n.Answered() { // a lag of 0 would say that it has caught up
-			reported = []any{"-", "-", "-", "-"}
+			reported = []any{"-", "-", "-", "-", "-"}
 		}
 		t.row(n, append([]any{n.GetId(), n.GetAddress(), n.GetSuffrage(), n.GetState()}, reported...)...)
 	}

@@ -674,6 +674,7 @@ type Access struct {
 	//	*Access_AuditRemove
 	//	*Access_AuditWitnessed
 	//	*Access_WrongClass
+	//	*Access_RaiseLevel
 	Op            isAccess_Op `protobuf_oneof:"op"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1324,6 +1325,15 @@ func (x *Access) GetWrongClass() *WrongClass {
 	return nil
 }
 
+func (x *Access) GetRaiseLevel() *RaiseLevel {
+	if x != nil {
+		if x, ok := x.Op.(*Access_RaiseLevel); ok {
+			return x.RaiseLevel
+		}
+	}
+	return nil
+}
+
 type isAccess_Op interface {
 	isAccess_Op()
 }
@@ -1564,6 +1574,10 @@ type Access_WrongClass struct {
 	WrongClass *WrongClass `protobuf:"bytes,98,opt,name=wrong_class,json=wrongClass,proto3,oneof"`
 }
 
+type Access_RaiseLevel struct {
+	RaiseLevel *RaiseLevel `protobuf:"bytes,99,opt,name=raise_level,json=raiseLevel,proto3,oneof"`
+}
+
 func (*Access_Bootstrap) isAccess_Op() {}
 
 func (*Access_Get) isAccess_Op() {}
@@ -1681,6 +1695,8 @@ func (*Access_AuditRemove) isAccess_Op() {}
 func (*Access_AuditWitnessed) isAccess_Op() {}
 
 func (*Access_WrongClass) isAccess_Op() {}
+
+func (*Access_RaiseLevel) isAccess_Op() {}
 
 // Result is what became of one access.
 type Result struct {
@@ -2091,7 +2107,7 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\x04mark\x18\x05 \x01(\v2\x11.hexr.fsm.v1.MarkR\x04mark\"T\n" +
 	"\rProposalReply\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12-\n" +
-	"\aresults\x18\x03 \x03(\v2\x13.hexr.fsm.v1.ResultR\aresults\"\xe8\x1d\n" +
+	"\aresults\x18\x03 \x03(\v2\x13.hexr.fsm.v1.ResultR\aresults\"\xa4\x1e\n" +
 	"\x06Access\x12\x12\n" +
 	"\x04salt\x18\x01 \x01(\fR\x04salt\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12\x16\n" +
@@ -2173,7 +2189,9 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\faudit_remove\x18` \x01(\v2\x18.hexr.fsm.v1.AuditRemoveH\x00R\vauditRemove\x12F\n" +
 	"\x0faudit_witnessed\x18a \x01(\v2\x1b.hexr.fsm.v1.AuditWitnessedH\x00R\x0eauditWitnessed\x12:\n" +
 	"\vwrong_class\x18b \x01(\v2\x17.hexr.fsm.v1.WrongClassH\x00R\n" +
-	"wrongClassB\x04\n" +
+	"wrongClass\x12:\n" +
+	"\vraise_level\x18c \x01(\v2\x17.hexr.fsm.v1.RaiseLevelH\x00R\n" +
+	"raiseLevelB\x04\n" +
 	"\x02op\"\xb9\a\n" +
 	"\x06Result\x12.\n" +
 	"\aoutcome\x18\x01 \x01(\x0e2\x14.hexr.fsm.v1.OutcomeR\aoutcome\x12\x10\n" +
@@ -2357,20 +2375,21 @@ var file_fsm_fsmpb_entry_proto_goTypes = []any{
 	(*AuditRemove)(nil),     // 67: hexr.fsm.v1.AuditRemove
 	(*AuditWitnessed)(nil),  // 68: hexr.fsm.v1.AuditWitnessed
 	(*WrongClass)(nil),      // 69: hexr.fsm.v1.WrongClass
-	(*Secret)(nil),          // 70: hexr.fsm.v1.Secret
-	(*Written)(nil),         // 71: hexr.fsm.v1.Written
-	(*VersionList)(nil),     // 72: hexr.fsm.v1.VersionList
-	(*ListGrant)(nil),       // 73: hexr.fsm.v1.ListGrant
-	(*AuditGrant)(nil),      // 74: hexr.fsm.v1.AuditGrant
-	(*TokenSet)(nil),        // 75: hexr.fsm.v1.TokenSet
-	(*Settings)(nil),        // 76: hexr.fsm.v1.Settings
-	(*BlockSet)(nil),        // 77: hexr.fsm.v1.BlockSet
-	(*Swept)(nil),           // 78: hexr.fsm.v1.Swept
-	(*KeySet)(nil),          // 79: hexr.fsm.v1.KeySet
-	(*IdentityRules)(nil),   // 80: hexr.fsm.v1.IdentityRules
-	(*TokenGrant)(nil),      // 81: hexr.fsm.v1.TokenGrant
-	(*RotationState)(nil),   // 82: hexr.fsm.v1.RotationState
-	(*SecretRequest)(nil),   // 83: hexr.fsm.v1.SecretRequest
+	(*RaiseLevel)(nil),      // 70: hexr.fsm.v1.RaiseLevel
+	(*Secret)(nil),          // 71: hexr.fsm.v1.Secret
+	(*Written)(nil),         // 72: hexr.fsm.v1.Written
+	(*VersionList)(nil),     // 73: hexr.fsm.v1.VersionList
+	(*ListGrant)(nil),       // 74: hexr.fsm.v1.ListGrant
+	(*AuditGrant)(nil),      // 75: hexr.fsm.v1.AuditGrant
+	(*TokenSet)(nil),        // 76: hexr.fsm.v1.TokenSet
+	(*Settings)(nil),        // 77: hexr.fsm.v1.Settings
+	(*BlockSet)(nil),        // 78: hexr.fsm.v1.BlockSet
+	(*Swept)(nil),           // 79: hexr.fsm.v1.Swept
+	(*KeySet)(nil),          // 80: hexr.fsm.v1.KeySet
+	(*IdentityRules)(nil),   // 81: hexr.fsm.v1.IdentityRules
+	(*TokenGrant)(nil),      // 82: hexr.fsm.v1.TokenGrant
+	(*RotationState)(nil),   // 83: hexr.fsm.v1.RotationState
+	(*SecretRequest)(nil),   // 84: hexr.fsm.v1.SecretRequest
 }
 var file_fsm_fsmpb_entry_proto_depIdxs = []int32{
 	4,  // 0: hexr.fsm.v1.Entry.check:type_name -> hexr.fsm.v1.Check
@@ -2439,28 +2458,29 @@ var file_fsm_fsmpb_entry_proto_depIdxs = []int32{
 	67, // 63: hexr.fsm.v1.Access.audit_remove:type_name -> hexr.fsm.v1.AuditRemove
 	68, // 64: hexr.fsm.v1.Access.audit_witnessed:type_name -> hexr.fsm.v1.AuditWitnessed
 	69, // 65: hexr.fsm.v1.Access.wrong_class:type_name -> hexr.fsm.v1.WrongClass
-	1,  // 66: hexr.fsm.v1.Result.outcome:type_name -> hexr.fsm.v1.Outcome
-	2,  // 67: hexr.fsm.v1.Result.reason:type_name -> hexr.fsm.v1.Reason
-	70, // 68: hexr.fsm.v1.Result.secret:type_name -> hexr.fsm.v1.Secret
-	71, // 69: hexr.fsm.v1.Result.written:type_name -> hexr.fsm.v1.Written
-	72, // 70: hexr.fsm.v1.Result.version_list:type_name -> hexr.fsm.v1.VersionList
-	73, // 71: hexr.fsm.v1.Result.list_grant:type_name -> hexr.fsm.v1.ListGrant
-	74, // 72: hexr.fsm.v1.Result.audit_grant:type_name -> hexr.fsm.v1.AuditGrant
-	75, // 73: hexr.fsm.v1.Result.token_set:type_name -> hexr.fsm.v1.TokenSet
-	76, // 74: hexr.fsm.v1.Result.settings:type_name -> hexr.fsm.v1.Settings
-	77, // 75: hexr.fsm.v1.Result.block_set:type_name -> hexr.fsm.v1.BlockSet
-	78, // 76: hexr.fsm.v1.Result.swept:type_name -> hexr.fsm.v1.Swept
-	79, // 77: hexr.fsm.v1.Result.key_set:type_name -> hexr.fsm.v1.KeySet
-	80, // 78: hexr.fsm.v1.Result.identities:type_name -> hexr.fsm.v1.IdentityRules
-	81, // 79: hexr.fsm.v1.Result.token_grant:type_name -> hexr.fsm.v1.TokenGrant
-	82, // 80: hexr.fsm.v1.Result.rotation:type_name -> hexr.fsm.v1.RotationState
-	83, // 81: hexr.fsm.v1.Result.secret_request:type_name -> hexr.fsm.v1.SecretRequest
-	8,  // 82: hexr.fsm.v1.Remembered.result:type_name -> hexr.fsm.v1.Result
-	83, // [83:83] is the sub-list for method output_type
-	83, // [83:83] is the sub-list for method input_type
-	83, // [83:83] is the sub-list for extension type_name
-	83, // [83:83] is the sub-list for extension extendee
-	0,  // [0:83] is the sub-list for field type_name
+	70, // 66: hexr.fsm.v1.Access.raise_level:type_name -> hexr.fsm.v1.RaiseLevel
+	1,  // 67: hexr.fsm.v1.Result.outcome:type_name -> hexr.fsm.v1.Outcome
+	2,  // 68: hexr.fsm.v1.Result.reason:type_name -> hexr.fsm.v1.Reason
+	71, // 69: hexr.fsm.v1.Result.secret:type_name -> hexr.fsm.v1.Secret
+	72, // 70: hexr.fsm.v1.Result.written:type_name -> hexr.fsm.v1.Written
+	73, // 71: hexr.fsm.v1.Result.version_list:type_name -> hexr.fsm.v1.VersionList
+	74, // 72: hexr.fsm.v1.Result.list_grant:type_name -> hexr.fsm.v1.ListGrant
+	75, // 73: hexr.fsm.v1.Result.audit_grant:type_name -> hexr.fsm.v1.AuditGrant
+	76, // 74: hexr.fsm.v1.Result.token_set:type_name -> hexr.fsm.v1.TokenSet
+	77, // 75: hexr.fsm.v1.Result.settings:type_name -> hexr.fsm.v1.Settings
+	78, // 76: hexr.fsm.v1.Result.block_set:type_name -> hexr.fsm.v1.BlockSet
+	79, // 77: hexr.fsm.v1.Result.swept:type_name -> hexr.fsm.v1.Swept
+	80, // 78: hexr.fsm.v1.Result.key_set:type_name -> hexr.fsm.v1.KeySet
+	81, // 79: hexr.fsm.v1.Result.identities:type_name -> hexr.fsm.v1.IdentityRules
+	82, // 80: hexr.fsm.v1.Result.token_grant:type_name -> hexr.fsm.v1.TokenGrant
+	83, // 81: hexr.fsm.v1.Result.rotation:type_name -> hexr.fsm.v1.RotationState
+	84, // 82: hexr.fsm.v1.Result.secret_request:type_name -> hexr.fsm.v1.SecretRequest
+	8,  // 83: hexr.fsm.v1.Remembered.result:type_name -> hexr.fsm.v1.Result
+	84, // [84:84] is the sub-list for method output_type
+	84, // [84:84] is the sub-list for method input_type
+	84, // [84:84] is the sub-list for extension type_name
+	84, // [84:84] is the sub-list for extension extendee
+	0,  // [0:84] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_entry_proto_init() }
@@ -2530,6 +2550,7 @@ func file_fsm_fsmpb_entry_proto_init() {
 		(*Access_AuditRemove)(nil),
 		(*Access_AuditWitnessed)(nil),
 		(*Access_WrongClass)(nil),
+		(*Access_RaiseLevel)(nil),
 	}
 	file_fsm_fsmpb_entry_proto_msgTypes[5].OneofWrappers = []any{
 		(*Result_Secret)(nil),

@@ -21,12 +21,13 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// Bootstrap is the first access of a cluster: an operator's, and refused later.
+// Bootstrap is the first access of a cluster, and is refused later. Its caller is an operator, or from level 1 the first node.
 type Bootstrap struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	TrustDomain   string                 `protobuf:"bytes,1,opt,name=trust_domain,json=trustDomain,proto3" json:"trust_domain,omitempty"`
 	Member        *Member                `protobuf:"bytes,3,opt,name=member,proto3" json:"member,omitempty"`
 	Keys          []*KeyReport           `protobuf:"bytes,30,rep,name=keys,proto3" json:"keys,omitempty"`
+	Level         uint32                 `protobuf:"varint,31,opt,name=level,proto3" json:"level,omitempty"` // the feature level at which the cluster starts
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -82,6 +83,66 @@ func (x *Bootstrap) GetKeys() []*KeyReport {
 	return nil
 }
 
+func (x *Bootstrap) GetLevel() uint32 {
+	if x != nil {
+		return x.Level
+	}
+	return 0
+}
+
+// RaiseLevel raises the cluster's feature level. The entry node has checked that every member supports it.
+type RaiseLevel struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Level         uint32                 `protobuf:"varint,1,opt,name=level,proto3" json:"level,omitempty"`
+	Joins         uint32                 `protobuf:"varint,2,opt,name=joins,proto3" json:"joins,omitempty"` // how many joins the cluster had recorded at that check
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RaiseLevel) Reset() {
+	*x = RaiseLevel{}
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RaiseLevel) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RaiseLevel) ProtoMessage() {}
+
+func (x *RaiseLevel) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RaiseLevel.ProtoReflect.Descriptor instead.
+func (*RaiseLevel) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *RaiseLevel) GetLevel() uint32 {
+	if x != nil {
+		return x.Level
+	}
+	return 0
+}
+
+func (x *RaiseLevel) GetJoins() uint32 {
+	if x != nil {
+		return x.Joins
+	}
+	return 0
+}
+
 // Get reads the latest or a given version. Empty scope: resolve (agents only).
 type Get struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -94,7 +155,7 @@ type Get struct {
 
 func (x *Get) Reset() {
 	*x = Get{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[1]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -106,7 +167,7 @@ func (x *Get) String() string {
 func (*Get) ProtoMessage() {}
 
 func (x *Get) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[1]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -119,7 +180,7 @@ func (x *Get) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Get.ProtoReflect.Descriptor instead.
 func (*Get) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{1}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *Get) GetPath() string {
@@ -165,7 +226,7 @@ type Put struct {
 
 func (x *Put) Reset() {
 	*x = Put{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[2]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -177,7 +238,7 @@ func (x *Put) String() string {
 func (*Put) ProtoMessage() {}
 
 func (x *Put) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[2]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -190,7 +251,7 @@ func (x *Put) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Put.ProtoReflect.Descriptor instead.
 func (*Put) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{2}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Put) GetPath() string {
@@ -295,7 +356,7 @@ type RequestSecret struct {
 
 func (x *RequestSecret) Reset() {
 	*x = RequestSecret{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[3]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -307,7 +368,7 @@ func (x *RequestSecret) String() string {
 func (*RequestSecret) ProtoMessage() {}
 
 func (x *RequestSecret) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[3]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -320,7 +381,7 @@ func (x *RequestSecret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestSecret.ProtoReflect.Descriptor instead.
 func (*RequestSecret) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{3}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *RequestSecret) GetPath() string {
@@ -346,7 +407,7 @@ type ListRequests struct {
 
 func (x *ListRequests) Reset() {
 	*x = ListRequests{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[4]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -358,7 +419,7 @@ func (x *ListRequests) String() string {
 func (*ListRequests) ProtoMessage() {}
 
 func (x *ListRequests) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[4]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -371,7 +432,7 @@ func (x *ListRequests) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRequests.ProtoReflect.Descriptor instead.
 func (*ListRequests) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{4}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{5}
 }
 
 type DenyRequest struct {
@@ -386,7 +447,7 @@ type DenyRequest struct {
 
 func (x *DenyRequest) Reset() {
 	*x = DenyRequest{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[5]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -398,7 +459,7 @@ func (x *DenyRequest) String() string {
 func (*DenyRequest) ProtoMessage() {}
 
 func (x *DenyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[5]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -411,7 +472,7 @@ func (x *DenyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DenyRequest.ProtoReflect.Descriptor instead.
 func (*DenyRequest) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{5}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *DenyRequest) GetPath() string {
@@ -453,7 +514,7 @@ type IssueToken struct {
 
 func (x *IssueToken) Reset() {
 	*x = IssueToken{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[6]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -465,7 +526,7 @@ func (x *IssueToken) String() string {
 func (*IssueToken) ProtoMessage() {}
 
 func (x *IssueToken) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[6]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -478,7 +539,7 @@ func (x *IssueToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssueToken.ProtoReflect.Descriptor instead.
 func (*IssueToken) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{6}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *IssueToken) GetPath() string {
@@ -510,7 +571,7 @@ type Use struct {
 
 func (x *Use) Reset() {
 	*x = Use{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[7]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -522,7 +583,7 @@ func (x *Use) String() string {
 func (*Use) ProtoMessage() {}
 
 func (x *Use) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[7]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -535,7 +596,7 @@ func (x *Use) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Use.ProtoReflect.Descriptor instead.
 func (*Use) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{7}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Use) GetPath() string {
@@ -592,7 +653,7 @@ type List struct {
 
 func (x *List) Reset() {
 	*x = List{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[8]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -604,7 +665,7 @@ func (x *List) String() string {
 func (*List) ProtoMessage() {}
 
 func (x *List) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[8]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -617,7 +678,7 @@ func (x *List) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use List.ProtoReflect.Descriptor instead.
 func (*List) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{8}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *List) GetPrefix() string {
@@ -651,7 +712,7 @@ type Delete struct {
 
 func (x *Delete) Reset() {
 	*x = Delete{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[9]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -663,7 +724,7 @@ func (x *Delete) String() string {
 func (*Delete) ProtoMessage() {}
 
 func (x *Delete) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[9]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -676,7 +737,7 @@ func (x *Delete) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delete.ProtoReflect.Descriptor instead.
 func (*Delete) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{9}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Delete) GetPath() string {
@@ -703,7 +764,7 @@ type Undelete struct {
 
 func (x *Undelete) Reset() {
 	*x = Undelete{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[10]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -715,7 +776,7 @@ func (x *Undelete) String() string {
 func (*Undelete) ProtoMessage() {}
 
 func (x *Undelete) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[10]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -728,7 +789,7 @@ func (x *Undelete) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Undelete.ProtoReflect.Descriptor instead.
 func (*Undelete) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{10}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Undelete) GetPath() string {
@@ -757,7 +818,7 @@ type Destroy struct {
 
 func (x *Destroy) Reset() {
 	*x = Destroy{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[11]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -769,7 +830,7 @@ func (x *Destroy) String() string {
 func (*Destroy) ProtoMessage() {}
 
 func (x *Destroy) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[11]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -782,7 +843,7 @@ func (x *Destroy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Destroy.ProtoReflect.Descriptor instead.
 func (*Destroy) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{11}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Destroy) GetPath() string {
@@ -816,7 +877,7 @@ type Describe struct {
 
 func (x *Describe) Reset() {
 	*x = Describe{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[12]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -828,7 +889,7 @@ func (x *Describe) String() string {
 func (*Describe) ProtoMessage() {}
 
 func (x *Describe) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[12]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -841,7 +902,7 @@ func (x *Describe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Describe.ProtoReflect.Descriptor instead.
 func (*Describe) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{12}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Describe) GetPath() string {
@@ -868,7 +929,7 @@ type Versions struct {
 
 func (x *Versions) Reset() {
 	*x = Versions{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[13]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -880,7 +941,7 @@ func (x *Versions) String() string {
 func (*Versions) ProtoMessage() {}
 
 func (x *Versions) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[13]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -893,7 +954,7 @@ func (x *Versions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Versions.ProtoReflect.Descriptor instead.
 func (*Versions) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{13}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Versions) GetPath() string {
@@ -920,7 +981,7 @@ type AuditQuery struct {
 
 func (x *AuditQuery) Reset() {
 	*x = AuditQuery{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[14]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -932,7 +993,7 @@ func (x *AuditQuery) String() string {
 func (*AuditQuery) ProtoMessage() {}
 
 func (x *AuditQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[14]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -945,7 +1006,7 @@ func (x *AuditQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditQuery.ProtoReflect.Descriptor instead.
 func (*AuditQuery) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{14}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *AuditQuery) GetCaller() string {
@@ -971,7 +1032,7 @@ type AuditTail struct {
 
 func (x *AuditTail) Reset() {
 	*x = AuditTail{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[15]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -983,7 +1044,7 @@ func (x *AuditTail) String() string {
 func (*AuditTail) ProtoMessage() {}
 
 func (x *AuditTail) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[15]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -996,7 +1057,7 @@ func (x *AuditTail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditTail.ProtoReflect.Descriptor instead.
 func (*AuditTail) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{15}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *AuditTail) GetCaller() string {
@@ -1014,7 +1075,7 @@ type AuditVerify struct {
 
 func (x *AuditVerify) Reset() {
 	*x = AuditVerify{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[16]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1026,7 +1087,7 @@ func (x *AuditVerify) String() string {
 func (*AuditVerify) ProtoMessage() {}
 
 func (x *AuditVerify) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[16]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1039,7 +1100,7 @@ func (x *AuditVerify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditVerify.ProtoReflect.Descriptor instead.
 func (*AuditVerify) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{16}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{17}
 }
 
 // AuditArchived says that an archive has all audit rows before this one.
@@ -1052,7 +1113,7 @@ type AuditArchived struct {
 
 func (x *AuditArchived) Reset() {
 	*x = AuditArchived{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[17]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1064,7 +1125,7 @@ func (x *AuditArchived) String() string {
 func (*AuditArchived) ProtoMessage() {}
 
 func (x *AuditArchived) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[17]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1077,7 +1138,7 @@ func (x *AuditArchived) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditArchived.ProtoReflect.Descriptor instead.
 func (*AuditArchived) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{17}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *AuditArchived) GetRows() uint64 {
@@ -1098,7 +1159,7 @@ type AuditWitnessed struct {
 
 func (x *AuditWitnessed) Reset() {
 	*x = AuditWitnessed{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[18]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1110,7 +1171,7 @@ func (x *AuditWitnessed) String() string {
 func (*AuditWitnessed) ProtoMessage() {}
 
 func (x *AuditWitnessed) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[18]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1123,7 +1184,7 @@ func (x *AuditWitnessed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditWitnessed.ProtoReflect.Descriptor instead.
 func (*AuditWitnessed) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{18}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *AuditWitnessed) GetCheckpoint() []byte {
@@ -1151,7 +1212,7 @@ type AuditRemove struct {
 
 func (x *AuditRemove) Reset() {
 	*x = AuditRemove{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[19]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1163,7 +1224,7 @@ func (x *AuditRemove) String() string {
 func (*AuditRemove) ProtoMessage() {}
 
 func (x *AuditRemove) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[19]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1176,7 +1237,7 @@ func (x *AuditRemove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRemove.ProtoReflect.Descriptor instead.
 func (*AuditRemove) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{19}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *AuditRemove) GetRows() uint64 {
@@ -1205,7 +1266,7 @@ type TokenCreate struct {
 
 func (x *TokenCreate) Reset() {
 	*x = TokenCreate{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[20]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1217,7 +1278,7 @@ func (x *TokenCreate) String() string {
 func (*TokenCreate) ProtoMessage() {}
 
 func (x *TokenCreate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[20]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1230,7 +1291,7 @@ func (x *TokenCreate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenCreate.ProtoReflect.Descriptor instead.
 func (*TokenCreate) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{20}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *TokenCreate) GetHash() []byte {
@@ -1269,7 +1330,7 @@ type TokenList struct {
 
 func (x *TokenList) Reset() {
 	*x = TokenList{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[21]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1281,7 +1342,7 @@ func (x *TokenList) String() string {
 func (*TokenList) ProtoMessage() {}
 
 func (x *TokenList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[21]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1294,7 +1355,7 @@ func (x *TokenList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenList.ProtoReflect.Descriptor instead.
 func (*TokenList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{21}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{22}
 }
 
 type TokenRevoke struct {
@@ -1306,7 +1367,7 @@ type TokenRevoke struct {
 
 func (x *TokenRevoke) Reset() {
 	*x = TokenRevoke{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[22]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1318,7 +1379,7 @@ func (x *TokenRevoke) String() string {
 func (*TokenRevoke) ProtoMessage() {}
 
 func (x *TokenRevoke) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[22]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1331,7 +1392,7 @@ func (x *TokenRevoke) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenRevoke.ProtoReflect.Descriptor instead.
 func (*TokenRevoke) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{22}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *TokenRevoke) GetId() []byte {
@@ -1357,7 +1418,7 @@ type Join struct {
 
 func (x *Join) Reset() {
 	*x = Join{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[23]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1369,7 +1430,7 @@ func (x *Join) String() string {
 func (*Join) ProtoMessage() {}
 
 func (x *Join) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[23]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1382,7 +1443,7 @@ func (x *Join) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Join.ProtoReflect.Descriptor instead.
 func (*Join) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{23}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Join) GetAddress() string {
@@ -1427,7 +1488,7 @@ type Recover struct {
 
 func (x *Recover) Reset() {
 	*x = Recover{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[24]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1439,7 +1500,7 @@ func (x *Recover) String() string {
 func (*Recover) ProtoMessage() {}
 
 func (x *Recover) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[24]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1452,7 +1513,7 @@ func (x *Recover) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Recover.ProtoReflect.Descriptor instead.
 func (*Recover) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{24}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Recover) GetEpoch() *Epoch {
@@ -1492,7 +1553,7 @@ type BackupCreate struct {
 
 func (x *BackupCreate) Reset() {
 	*x = BackupCreate{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[25]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1504,7 +1565,7 @@ func (x *BackupCreate) String() string {
 func (*BackupCreate) ProtoMessage() {}
 
 func (x *BackupCreate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[25]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1517,7 +1578,7 @@ func (x *BackupCreate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupCreate.ProtoReflect.Descriptor instead.
 func (*BackupCreate) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{25}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{26}
 }
 
 // BackupStored says that a backup is complete where it was put.
@@ -1530,7 +1591,7 @@ type BackupStored struct {
 
 func (x *BackupStored) Reset() {
 	*x = BackupStored{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[26]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1542,7 +1603,7 @@ func (x *BackupStored) String() string {
 func (*BackupStored) ProtoMessage() {}
 
 func (x *BackupStored) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[26]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1555,7 +1616,7 @@ func (x *BackupStored) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupStored.ProtoReflect.Descriptor instead.
 func (*BackupStored) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{26}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *BackupStored) GetTime() int64 {
@@ -1578,7 +1639,7 @@ type KeyRelease struct {
 
 func (x *KeyRelease) Reset() {
 	*x = KeyRelease{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[27]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1590,7 +1651,7 @@ func (x *KeyRelease) String() string {
 func (*KeyRelease) ProtoMessage() {}
 
 func (x *KeyRelease) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[27]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1603,7 +1664,7 @@ func (x *KeyRelease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyRelease.ProtoReflect.Descriptor instead.
 func (*KeyRelease) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{27}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *KeyRelease) GetKind() Key_Kind {
@@ -1638,7 +1699,7 @@ type KeyAdd struct {
 
 func (x *KeyAdd) Reset() {
 	*x = KeyAdd{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[28]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1650,7 +1711,7 @@ func (x *KeyAdd) String() string {
 func (*KeyAdd) ProtoMessage() {}
 
 func (x *KeyAdd) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[28]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1663,7 +1724,7 @@ func (x *KeyAdd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyAdd.ProtoReflect.Descriptor instead.
 func (*KeyAdd) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{28}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *KeyAdd) GetKeys() []*NewKey {
@@ -1683,7 +1744,7 @@ type NewKey struct {
 
 func (x *NewKey) Reset() {
 	*x = NewKey{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[29]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1695,7 +1756,7 @@ func (x *NewKey) String() string {
 func (*NewKey) ProtoMessage() {}
 
 func (x *NewKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[29]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1708,7 +1769,7 @@ func (x *NewKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewKey.ProtoReflect.Descriptor instead.
 func (*NewKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{29}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *NewKey) GetKind() Key_Kind {
@@ -1736,7 +1797,7 @@ type KeyDurable struct {
 
 func (x *KeyDurable) Reset() {
 	*x = KeyDurable{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[30]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1748,7 +1809,7 @@ func (x *KeyDurable) String() string {
 func (*KeyDurable) ProtoMessage() {}
 
 func (x *KeyDurable) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[30]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1761,7 +1822,7 @@ func (x *KeyDurable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyDurable.ProtoReflect.Descriptor instead.
 func (*KeyDurable) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{30}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *KeyDurable) GetKeys() []*KeyReport {
@@ -1782,7 +1843,7 @@ type KeyReport struct {
 
 func (x *KeyReport) Reset() {
 	*x = KeyReport{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[31]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1794,7 +1855,7 @@ func (x *KeyReport) String() string {
 func (*KeyReport) ProtoMessage() {}
 
 func (x *KeyReport) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[31]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1807,7 +1868,7 @@ func (x *KeyReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyReport.ProtoReflect.Descriptor instead.
 func (*KeyReport) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{31}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *KeyReport) GetKind() Key_Kind {
@@ -1843,7 +1904,7 @@ type KeyActivate struct {
 
 func (x *KeyActivate) Reset() {
 	*x = KeyActivate{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[32]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1855,7 +1916,7 @@ func (x *KeyActivate) String() string {
 func (*KeyActivate) ProtoMessage() {}
 
 func (x *KeyActivate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[32]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1868,7 +1929,7 @@ func (x *KeyActivate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyActivate.ProtoReflect.Descriptor instead.
 func (*KeyActivate) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{32}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *KeyActivate) GetKind() Key_Kind {
@@ -1903,7 +1964,7 @@ type KeyRewrap struct {
 
 func (x *KeyRewrap) Reset() {
 	*x = KeyRewrap{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[33]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1915,7 +1976,7 @@ func (x *KeyRewrap) String() string {
 func (*KeyRewrap) ProtoMessage() {}
 
 func (x *KeyRewrap) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[33]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1928,7 +1989,7 @@ func (x *KeyRewrap) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyRewrap.ProtoReflect.Descriptor instead.
 func (*KeyRewrap) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{33}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *KeyRewrap) GetKeyId() uint32 {
@@ -1957,7 +2018,7 @@ type Rewrap struct {
 
 func (x *Rewrap) Reset() {
 	*x = Rewrap{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[34]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1969,7 +2030,7 @@ func (x *Rewrap) String() string {
 func (*Rewrap) ProtoMessage() {}
 
 func (x *Rewrap) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[34]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1982,7 +2043,7 @@ func (x *Rewrap) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rewrap.ProtoReflect.Descriptor instead.
 func (*Rewrap) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{34}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Rewrap) GetRecord() []byte {
@@ -2024,7 +2085,7 @@ type KeyUse struct {
 
 func (x *KeyUse) Reset() {
 	*x = KeyUse{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[35]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2036,7 +2097,7 @@ func (x *KeyUse) String() string {
 func (*KeyUse) ProtoMessage() {}
 
 func (x *KeyUse) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[35]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2049,7 +2110,7 @@ func (x *KeyUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyUse.ProtoReflect.Descriptor instead.
 func (*KeyUse) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{35}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *KeyUse) GetKeyId() uint32 {
@@ -2074,7 +2135,7 @@ type KeysGet struct {
 
 func (x *KeysGet) Reset() {
 	*x = KeysGet{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[36]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2086,7 +2147,7 @@ func (x *KeysGet) String() string {
 func (*KeysGet) ProtoMessage() {}
 
 func (x *KeysGet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[36]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2099,7 +2160,7 @@ func (x *KeysGet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeysGet.ProtoReflect.Descriptor instead.
 func (*KeysGet) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{36}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{37}
 }
 
 // RecoveryCreate gives the cluster a recovery key.
@@ -2115,7 +2176,7 @@ type RecoveryCreate struct {
 
 func (x *RecoveryCreate) Reset() {
 	*x = RecoveryCreate{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[37]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2127,7 +2188,7 @@ func (x *RecoveryCreate) String() string {
 func (*RecoveryCreate) ProtoMessage() {}
 
 func (x *RecoveryCreate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[37]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2140,7 +2201,7 @@ func (x *RecoveryCreate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoveryCreate.ProtoReflect.Descriptor instead.
 func (*RecoveryCreate) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{37}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *RecoveryCreate) GetPublicKey() []byte {
@@ -2181,7 +2242,7 @@ type AuditCheckpoint struct {
 
 func (x *AuditCheckpoint) Reset() {
 	*x = AuditCheckpoint{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[38]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2193,7 +2254,7 @@ func (x *AuditCheckpoint) String() string {
 func (*AuditCheckpoint) ProtoMessage() {}
 
 func (x *AuditCheckpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[38]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2206,7 +2267,7 @@ func (x *AuditCheckpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditCheckpoint.ProtoReflect.Descriptor instead.
 func (*AuditCheckpoint) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{38}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *AuditCheckpoint) GetProve() uint64 {
@@ -2225,7 +2286,7 @@ type MemberPromote struct {
 
 func (x *MemberPromote) Reset() {
 	*x = MemberPromote{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[39]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2237,7 +2298,7 @@ func (x *MemberPromote) String() string {
 func (*MemberPromote) ProtoMessage() {}
 
 func (x *MemberPromote) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[39]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2250,7 +2311,7 @@ func (x *MemberPromote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberPromote.ProtoReflect.Descriptor instead.
 func (*MemberPromote) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{39}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *MemberPromote) GetNodeId() string {
@@ -2273,7 +2334,7 @@ type MemberRemove struct {
 
 func (x *MemberRemove) Reset() {
 	*x = MemberRemove{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[40]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2285,7 +2346,7 @@ func (x *MemberRemove) String() string {
 func (*MemberRemove) ProtoMessage() {}
 
 func (x *MemberRemove) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[40]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2298,7 +2359,7 @@ func (x *MemberRemove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberRemove.ProtoReflect.Descriptor instead.
 func (*MemberRemove) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{40}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *MemberRemove) GetNodeId() string {
@@ -2324,7 +2385,7 @@ type MemberTransfer struct {
 
 func (x *MemberTransfer) Reset() {
 	*x = MemberTransfer{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[41]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2336,7 +2397,7 @@ func (x *MemberTransfer) String() string {
 func (*MemberTransfer) ProtoMessage() {}
 
 func (x *MemberTransfer) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[41]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2349,7 +2410,7 @@ func (x *MemberTransfer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberTransfer.ProtoReflect.Descriptor instead.
 func (*MemberTransfer) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{41}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *MemberTransfer) GetNodeId() string {
@@ -2369,7 +2430,7 @@ type MemberLeave struct {
 
 func (x *MemberLeave) Reset() {
 	*x = MemberLeave{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[42]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2381,7 +2442,7 @@ func (x *MemberLeave) String() string {
 func (*MemberLeave) ProtoMessage() {}
 
 func (x *MemberLeave) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[42]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2394,7 +2455,7 @@ func (x *MemberLeave) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberLeave.ProtoReflect.Descriptor instead.
 func (*MemberLeave) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{42}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *MemberLeave) GetRemoved() uint64 {
@@ -2414,7 +2475,7 @@ type MemberAnnounce struct {
 
 func (x *MemberAnnounce) Reset() {
 	*x = MemberAnnounce{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[43]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2426,7 +2487,7 @@ func (x *MemberAnnounce) String() string {
 func (*MemberAnnounce) ProtoMessage() {}
 
 func (x *MemberAnnounce) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[43]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2439,7 +2500,7 @@ func (x *MemberAnnounce) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberAnnounce.ProtoReflect.Descriptor instead.
 func (*MemberAnnounce) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{43}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *MemberAnnounce) GetAddress() string {
@@ -2457,7 +2518,7 @@ type SettingsGet struct {
 
 func (x *SettingsGet) Reset() {
 	*x = SettingsGet{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[44]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2469,7 +2530,7 @@ func (x *SettingsGet) String() string {
 func (*SettingsGet) ProtoMessage() {}
 
 func (x *SettingsGet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[44]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2482,7 +2543,7 @@ func (x *SettingsGet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsGet.ProtoReflect.Descriptor instead.
 func (*SettingsGet) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{44}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{45}
 }
 
 type SettingsSet struct {
@@ -2495,7 +2556,7 @@ type SettingsSet struct {
 
 func (x *SettingsSet) Reset() {
 	*x = SettingsSet{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[45]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2507,7 +2568,7 @@ func (x *SettingsSet) String() string {
 func (*SettingsSet) ProtoMessage() {}
 
 func (x *SettingsSet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[45]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2520,7 +2581,7 @@ func (x *SettingsSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsSet.ProtoReflect.Descriptor instead.
 func (*SettingsSet) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{45}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *SettingsSet) GetName() string {
@@ -2548,7 +2609,7 @@ type Block struct {
 
 func (x *Block) Reset() {
 	*x = Block{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[46]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2560,7 +2621,7 @@ func (x *Block) String() string {
 func (*Block) ProtoMessage() {}
 
 func (x *Block) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[46]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2573,7 +2634,7 @@ func (x *Block) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Block.ProtoReflect.Descriptor instead.
 func (*Block) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{46}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Block) GetSubject() string {
@@ -2592,7 +2653,7 @@ type Unblock struct {
 
 func (x *Unblock) Reset() {
 	*x = Unblock{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[47]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2604,7 +2665,7 @@ func (x *Unblock) String() string {
 func (*Unblock) ProtoMessage() {}
 
 func (x *Unblock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[47]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2617,7 +2678,7 @@ func (x *Unblock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unblock.ProtoReflect.Descriptor instead.
 func (*Unblock) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{47}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Unblock) GetSubject() string {
@@ -2635,7 +2696,7 @@ type BlockList struct {
 
 func (x *BlockList) Reset() {
 	*x = BlockList{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[48]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2647,7 +2708,7 @@ func (x *BlockList) String() string {
 func (*BlockList) ProtoMessage() {}
 
 func (x *BlockList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[48]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2660,7 +2721,7 @@ func (x *BlockList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockList.ProtoReflect.Descriptor instead.
 func (*BlockList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{48}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{49}
 }
 
 // Sweep destroys up to limit things that time has ended.
@@ -2673,7 +2734,7 @@ type Sweep struct {
 
 func (x *Sweep) Reset() {
 	*x = Sweep{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[49]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2685,7 +2746,7 @@ func (x *Sweep) String() string {
 func (*Sweep) ProtoMessage() {}
 
 func (x *Sweep) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[49]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2698,7 +2759,7 @@ func (x *Sweep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sweep.ProtoReflect.Descriptor instead.
 func (*Sweep) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{49}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Sweep) GetLimit() uint32 {
@@ -2720,7 +2781,7 @@ type WrongClass struct {
 
 func (x *WrongClass) Reset() {
 	*x = WrongClass{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[50]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2732,7 +2793,7 @@ func (x *WrongClass) String() string {
 func (*WrongClass) ProtoMessage() {}
 
 func (x *WrongClass) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[50]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2745,7 +2806,7 @@ func (x *WrongClass) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WrongClass.ProtoReflect.Descriptor instead.
 func (*WrongClass) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{50}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *WrongClass) GetOperation() uint32 {
@@ -2780,7 +2841,7 @@ type ThrottleSummary struct {
 
 func (x *ThrottleSummary) Reset() {
 	*x = ThrottleSummary{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[51]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2792,7 +2853,7 @@ func (x *ThrottleSummary) String() string {
 func (*ThrottleSummary) ProtoMessage() {}
 
 func (x *ThrottleSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[51]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2805,7 +2866,7 @@ func (x *ThrottleSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ThrottleSummary.ProtoReflect.Descriptor instead.
 func (*ThrottleSummary) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{51}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *ThrottleSummary) GetSubject() string {
@@ -2835,7 +2896,7 @@ type Watch struct {
 
 func (x *Watch) Reset() {
 	*x = Watch{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[52]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2847,7 +2908,7 @@ func (x *Watch) String() string {
 func (*Watch) ProtoMessage() {}
 
 func (x *Watch) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[52]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2860,7 +2921,7 @@ func (x *Watch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watch.ProtoReflect.Descriptor instead.
 func (*Watch) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{52}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Watch) GetPrefix() string {
@@ -2899,7 +2960,7 @@ type RotateBegin struct {
 
 func (x *RotateBegin) Reset() {
 	*x = RotateBegin{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[53]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2911,7 +2972,7 @@ func (x *RotateBegin) String() string {
 func (*RotateBegin) ProtoMessage() {}
 
 func (x *RotateBegin) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[53]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2924,7 +2985,7 @@ func (x *RotateBegin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateBegin.ProtoReflect.Descriptor instead.
 func (*RotateBegin) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{53}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *RotateBegin) GetPath() string {
@@ -2970,14 +3031,15 @@ type RotateStage struct {
 	Generation    uint64                 `protobuf:"varint,3,opt,name=generation,proto3" json:"generation,omitempty"`
 	Sealed        []byte                 `protobuf:"bytes,4,opt,name=sealed,proto3" json:"sealed,omitempty"`
 	Size          uint64                 `protobuf:"varint,5,opt,name=size,proto3" json:"size,omitempty"`
-	Unsendable    bool                   `protobuf:"varint,7,opt,name=unsendable,proto3" json:"unsendable,omitempty"` // as in Put
+	Labels        map[string]string      `protobuf:"bytes,6,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // empty: those of the current version
+	Unsendable    bool                   `protobuf:"varint,7,opt,name=unsendable,proto3" json:"unsendable,omitempty"`                                                                  // as in Put
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RotateStage) Reset() {
 	*x = RotateStage{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[54]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2989,7 +3051,7 @@ func (x *RotateStage) String() string {
 func (*RotateStage) ProtoMessage() {}
 
 func (x *RotateStage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[54]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3002,7 +3064,7 @@ func (x *RotateStage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateStage.ProtoReflect.Descriptor instead.
 func (*RotateStage) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{54}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *RotateStage) GetPath() string {
@@ -3040,6 +3102,13 @@ func (x *RotateStage) GetSize() uint64 {
 	return 0
 }
 
+func (x *RotateStage) GetLabels() map[string]string {
+	if x != nil {
+		return x.Labels
+	}
+	return nil
+}
+
 func (x *RotateStage) GetUnsendable() bool {
 	if x != nil {
 		return x.Unsendable
@@ -3053,14 +3122,15 @@ type RotateCommit struct {
 	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
 	Scope         string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
 	Generation    uint64                 `protobuf:"varint,3,opt,name=generation,proto3" json:"generation,omitempty"`
-	Version       uint64                 `protobuf:"varint,4,opt,name=version,proto3" json:"version,omitempty"` // the pending one
+	Version       uint64                 `protobuf:"varint,4,opt,name=version,proto3" json:"version,omitempty"`   // the pending one
+	Grace         *int64                 `protobuf:"varint,5,opt,name=grace,proto3,oneof" json:"grace,omitempty"` // nanoseconds; unset: as RotateBegin said
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RotateCommit) Reset() {
 	*x = RotateCommit{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[55]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3072,7 +3142,7 @@ func (x *RotateCommit) String() string {
 func (*RotateCommit) ProtoMessage() {}
 
 func (x *RotateCommit) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[55]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3085,7 +3155,7 @@ func (x *RotateCommit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateCommit.ProtoReflect.Descriptor instead.
 func (*RotateCommit) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{55}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *RotateCommit) GetPath() string {
@@ -3116,6 +3186,13 @@ func (x *RotateCommit) GetVersion() uint64 {
 	return 0
 }
 
+func (x *RotateCommit) GetGrace() int64 {
+	if x != nil && x.Grace != nil {
+		return *x.Grace
+	}
+	return 0
+}
+
 // RotateAbort destroys the pending version and gives the lease back.
 type RotateAbort struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3128,7 +3205,7 @@ type RotateAbort struct {
 
 func (x *RotateAbort) Reset() {
 	*x = RotateAbort{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[56]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3140,7 +3217,7 @@ func (x *RotateAbort) String() string {
 func (*RotateAbort) ProtoMessage() {}
 
 func (x *RotateAbort) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[56]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3153,7 +3230,7 @@ func (x *RotateAbort) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateAbort.ProtoReflect.Descriptor instead.
 func (*RotateAbort) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{56}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *RotateAbort) GetPath() string {
@@ -3188,7 +3265,7 @@ type RotateSchedule struct {
 
 func (x *RotateSchedule) Reset() {
 	*x = RotateSchedule{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[57]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3200,7 +3277,7 @@ func (x *RotateSchedule) String() string {
 func (*RotateSchedule) ProtoMessage() {}
 
 func (x *RotateSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[57]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3213,7 +3290,7 @@ func (x *RotateSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateSchedule.ProtoReflect.Descriptor instead.
 func (*RotateSchedule) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{57}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *RotateSchedule) GetPath() string {
@@ -3249,7 +3326,7 @@ type RotationState struct {
 	Resumed       bool                   `protobuf:"varint,7,opt,name=resumed,proto3" json:"resumed,omitempty"`                                                                         // the pending version is another rotator's, that went away
 	Previous      uint64                 `protobuf:"varint,8,opt,name=previous,proto3" json:"previous,omitempty"`                                                                       // commit: what was current
 	PreviousUntil int64                  `protobuf:"varint,9,opt,name=previous_until,json=previousUntil,proto3" json:"previous_until,omitempty"`                                        // commit: it is readable until then
-	Labels        map[string]string      `protobuf:"bytes,10,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // stage: those of the current version, which the pending one has too
+	Labels        map[string]string      `protobuf:"bytes,10,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // stage: those of the pending version
 	Period        int64                  `protobuf:"varint,11,opt,name=period,proto3" json:"period,omitempty"`                                                                          // schedule
 	DueAt         int64                  `protobuf:"varint,12,opt,name=due_at,json=dueAt,proto3" json:"due_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -3258,7 +3335,7 @@ type RotationState struct {
 
 func (x *RotationState) Reset() {
 	*x = RotationState{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[58]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3270,7 +3347,7 @@ func (x *RotationState) String() string {
 func (*RotationState) ProtoMessage() {}
 
 func (x *RotationState) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[58]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3283,7 +3360,7 @@ func (x *RotationState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotationState.ProtoReflect.Descriptor instead.
 func (*RotationState) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{58}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *RotationState) GetPath() string {
@@ -3397,7 +3474,7 @@ type Secret struct {
 
 func (x *Secret) Reset() {
 	*x = Secret{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[59]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3409,7 +3486,7 @@ func (x *Secret) String() string {
 func (*Secret) ProtoMessage() {}
 
 func (x *Secret) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[59]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3422,7 +3499,7 @@ func (x *Secret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Secret.ProtoReflect.Descriptor instead.
 func (*Secret) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{59}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Secret) GetPath() string {
@@ -3574,7 +3651,7 @@ type TokenGrant struct {
 
 func (x *TokenGrant) Reset() {
 	*x = TokenGrant{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[60]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3586,7 +3663,7 @@ func (x *TokenGrant) String() string {
 func (*TokenGrant) ProtoMessage() {}
 
 func (x *TokenGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[60]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3599,7 +3676,7 @@ func (x *TokenGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenGrant.ProtoReflect.Descriptor instead.
 func (*TokenGrant) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{60}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *TokenGrant) GetPath() string {
@@ -3664,7 +3741,7 @@ type Written struct {
 
 func (x *Written) Reset() {
 	*x = Written{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[61]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3676,7 +3753,7 @@ func (x *Written) String() string {
 func (*Written) ProtoMessage() {}
 
 func (x *Written) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[61]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3689,7 +3766,7 @@ func (x *Written) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Written.ProtoReflect.Descriptor instead.
 func (*Written) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{61}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Written) GetPath() string {
@@ -3738,7 +3815,7 @@ type VersionList struct {
 
 func (x *VersionList) Reset() {
 	*x = VersionList{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[62]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3750,7 +3827,7 @@ func (x *VersionList) String() string {
 func (*VersionList) ProtoMessage() {}
 
 func (x *VersionList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[62]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3763,7 +3840,7 @@ func (x *VersionList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VersionList.ProtoReflect.Descriptor instead.
 func (*VersionList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{62}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *VersionList) GetPath() string {
@@ -3803,7 +3880,7 @@ type VersionInfo struct {
 
 func (x *VersionInfo) Reset() {
 	*x = VersionInfo{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[63]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3815,7 +3892,7 @@ func (x *VersionInfo) String() string {
 func (*VersionInfo) ProtoMessage() {}
 
 func (x *VersionInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[63]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3828,7 +3905,7 @@ func (x *VersionInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VersionInfo.ProtoReflect.Descriptor instead.
 func (*VersionInfo) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{63}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *VersionInfo) GetVersion() uint64 {
@@ -3896,7 +3973,7 @@ type ListGrant struct {
 
 func (x *ListGrant) Reset() {
 	*x = ListGrant{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[64]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3908,7 +3985,7 @@ func (x *ListGrant) String() string {
 func (*ListGrant) ProtoMessage() {}
 
 func (x *ListGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[64]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3921,7 +3998,7 @@ func (x *ListGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGrant.ProtoReflect.Descriptor instead.
 func (*ListGrant) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{64}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *ListGrant) GetScopes() []string {
@@ -3942,7 +4019,7 @@ type AuditGrant struct {
 
 func (x *AuditGrant) Reset() {
 	*x = AuditGrant{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[65]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3954,7 +4031,7 @@ func (x *AuditGrant) String() string {
 func (*AuditGrant) ProtoMessage() {}
 
 func (x *AuditGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[65]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3967,7 +4044,7 @@ func (x *AuditGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditGrant.ProtoReflect.Descriptor instead.
 func (*AuditGrant) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{65}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *AuditGrant) GetSize() uint64 {
@@ -4000,7 +4077,7 @@ type TokenSet struct {
 
 func (x *TokenSet) Reset() {
 	*x = TokenSet{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[66]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4012,7 +4089,7 @@ func (x *TokenSet) String() string {
 func (*TokenSet) ProtoMessage() {}
 
 func (x *TokenSet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[66]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4025,7 +4102,7 @@ func (x *TokenSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenSet.ProtoReflect.Descriptor instead.
 func (*TokenSet) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{66}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *TokenSet) GetTokens() []*Token {
@@ -4045,7 +4122,7 @@ type KeySet struct {
 
 func (x *KeySet) Reset() {
 	*x = KeySet{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[67]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4057,7 +4134,7 @@ func (x *KeySet) String() string {
 func (*KeySet) ProtoMessage() {}
 
 func (x *KeySet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[67]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4070,7 +4147,7 @@ func (x *KeySet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeySet.ProtoReflect.Descriptor instead.
 func (*KeySet) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{67}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *KeySet) GetKeys() []*Key {
@@ -4096,7 +4173,7 @@ type BlockSet struct {
 
 func (x *BlockSet) Reset() {
 	*x = BlockSet{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[68]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4108,7 +4185,7 @@ func (x *BlockSet) String() string {
 func (*BlockSet) ProtoMessage() {}
 
 func (x *BlockSet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[68]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4121,7 +4198,7 @@ func (x *BlockSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockSet.ProtoReflect.Descriptor instead.
 func (*BlockSet) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{68}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *BlockSet) GetSubjects() []string {
@@ -4140,7 +4217,7 @@ type Swept struct {
 
 func (x *Swept) Reset() {
 	*x = Swept{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[69]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4152,7 +4229,7 @@ func (x *Swept) String() string {
 func (*Swept) ProtoMessage() {}
 
 func (x *Swept) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[69]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4165,7 +4242,7 @@ func (x *Swept) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Swept.ProtoReflect.Descriptor instead.
 func (*Swept) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{69}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Swept) GetMore() bool {
@@ -4185,7 +4262,7 @@ type IdentityAdd struct {
 
 func (x *IdentityAdd) Reset() {
 	*x = IdentityAdd{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[70]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4197,7 +4274,7 @@ func (x *IdentityAdd) String() string {
 func (*IdentityAdd) ProtoMessage() {}
 
 func (x *IdentityAdd) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[70]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4210,7 +4287,7 @@ func (x *IdentityAdd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentityAdd.ProtoReflect.Descriptor instead.
 func (*IdentityAdd) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{70}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *IdentityAdd) GetRule() *IdentityRule {
@@ -4229,7 +4306,7 @@ type IdentityRemove struct {
 
 func (x *IdentityRemove) Reset() {
 	*x = IdentityRemove{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[71]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4241,7 +4318,7 @@ func (x *IdentityRemove) String() string {
 func (*IdentityRemove) ProtoMessage() {}
 
 func (x *IdentityRemove) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[71]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4254,7 +4331,7 @@ func (x *IdentityRemove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentityRemove.ProtoReflect.Descriptor instead.
 func (*IdentityRemove) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{71}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *IdentityRemove) GetId() string {
@@ -4272,7 +4349,7 @@ type IdentitiesGet struct {
 
 func (x *IdentitiesGet) Reset() {
 	*x = IdentitiesGet{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[72]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4284,7 +4361,7 @@ func (x *IdentitiesGet) String() string {
 func (*IdentitiesGet) ProtoMessage() {}
 
 func (x *IdentitiesGet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[72]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4297,7 +4374,7 @@ func (x *IdentitiesGet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentitiesGet.ProtoReflect.Descriptor instead.
 func (*IdentitiesGet) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{72}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{73}
 }
 
 // IdentityRefused is a node's summary of what it refused for an ID that no rule is for.
@@ -4311,7 +4388,7 @@ type IdentityRefused struct {
 
 func (x *IdentityRefused) Reset() {
 	*x = IdentityRefused{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[73]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4323,7 +4400,7 @@ func (x *IdentityRefused) String() string {
 func (*IdentityRefused) ProtoMessage() {}
 
 func (x *IdentityRefused) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[73]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4336,7 +4413,7 @@ func (x *IdentityRefused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentityRefused.ProtoReflect.Descriptor instead.
 func (*IdentityRefused) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{73}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *IdentityRefused) GetId() string {
@@ -4357,11 +4434,16 @@ var File_fsm_fsmpb_ops_proto protoreflect.FileDescriptor
 
 const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\n" +
-	"\x13fsm/fsmpb/ops.proto\x12\vhexr.fsm.v1\x1a\x15fsm/fsmpb/state.proto\"\x87\x01\n" +
+	"\x13fsm/fsmpb/ops.proto\x12\vhexr.fsm.v1\x1a\x15fsm/fsmpb/state.proto\"\x9d\x01\n" +
 	"\tBootstrap\x12!\n" +
 	"\ftrust_domain\x18\x01 \x01(\tR\vtrustDomain\x12+\n" +
 	"\x06member\x18\x03 \x01(\v2\x13.hexr.fsm.v1.MemberR\x06member\x12*\n" +
-	"\x04keys\x18\x1e \x03(\v2\x16.hexr.fsm.v1.KeyReportR\x04keys\"I\n" +
+	"\x04keys\x18\x1e \x03(\v2\x16.hexr.fsm.v1.KeyReportR\x04keys\x12\x14\n" +
+	"\x05level\x18\x1f \x01(\rR\x05level\"8\n" +
+	"\n" +
+	"RaiseLevel\x12\x14\n" +
+	"\x05level\x18\x01 \x01(\rR\x05level\x12\x14\n" +
+	"\x05joins\x18\x02 \x01(\rR\x05joins\"I\n" +
 	"\x03Get\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x18\n" +
@@ -4551,7 +4633,7 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\n" +
 	"generation\x18\x04 \x01(\x04R\n" +
 	"generation\x12\x14\n" +
-	"\x05grace\x18\x05 \x01(\x03R\x05grace\"\xa3\x01\n" +
+	"\x05grace\x18\x05 \x01(\x03R\x05grace\"\x9c\x02\n" +
 	"\vRotateStage\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x1e\n" +
@@ -4559,17 +4641,23 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"generation\x18\x03 \x01(\x04R\n" +
 	"generation\x12\x16\n" +
 	"\x06sealed\x18\x04 \x01(\fR\x06sealed\x12\x12\n" +
-	"\x04size\x18\x05 \x01(\x04R\x04size\x12\x1e\n" +
+	"\x04size\x18\x05 \x01(\x04R\x04size\x12<\n" +
+	"\x06labels\x18\x06 \x03(\v2$.hexr.fsm.v1.RotateStage.LabelsEntryR\x06labels\x12\x1e\n" +
 	"\n" +
 	"unsendable\x18\a \x01(\bR\n" +
-	"unsendable\"r\n" +
+	"unsendable\x1a9\n" +
+	"\vLabelsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x97\x01\n" +
 	"\fRotateCommit\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x03 \x01(\x04R\n" +
 	"generation\x12\x18\n" +
-	"\aversion\x18\x04 \x01(\x04R\aversion\"W\n" +
+	"\aversion\x18\x04 \x01(\x04R\aversion\x12\x19\n" +
+	"\x05grace\x18\x05 \x01(\x03H\x00R\x05grace\x88\x01\x01B\b\n" +
+	"\x06_grace\"W\n" +
 	"\vRotateAbort\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x1e\n" +
@@ -4695,130 +4783,133 @@ func file_fsm_fsmpb_ops_proto_rawDescGZIP() []byte {
 	return file_fsm_fsmpb_ops_proto_rawDescData
 }
 
-var file_fsm_fsmpb_ops_proto_msgTypes = make([]protoimpl.MessageInfo, 77)
+var file_fsm_fsmpb_ops_proto_msgTypes = make([]protoimpl.MessageInfo, 79)
 var file_fsm_fsmpb_ops_proto_goTypes = []any{
 	(*Bootstrap)(nil),       // 0: hexr.fsm.v1.Bootstrap
-	(*Get)(nil),             // 1: hexr.fsm.v1.Get
-	(*Put)(nil),             // 2: hexr.fsm.v1.Put
-	(*RequestSecret)(nil),   // 3: hexr.fsm.v1.RequestSecret
-	(*ListRequests)(nil),    // 4: hexr.fsm.v1.ListRequests
-	(*DenyRequest)(nil),     // 5: hexr.fsm.v1.DenyRequest
-	(*IssueToken)(nil),      // 6: hexr.fsm.v1.IssueToken
-	(*Use)(nil),             // 7: hexr.fsm.v1.Use
-	(*List)(nil),            // 8: hexr.fsm.v1.List
-	(*Delete)(nil),          // 9: hexr.fsm.v1.Delete
-	(*Undelete)(nil),        // 10: hexr.fsm.v1.Undelete
-	(*Destroy)(nil),         // 11: hexr.fsm.v1.Destroy
-	(*Describe)(nil),        // 12: hexr.fsm.v1.Describe
-	(*Versions)(nil),        // 13: hexr.fsm.v1.Versions
-	(*AuditQuery)(nil),      // 14: hexr.fsm.v1.AuditQuery
-	(*AuditTail)(nil),       // 15: hexr.fsm.v1.AuditTail
-	(*AuditVerify)(nil),     // 16: hexr.fsm.v1.AuditVerify
-	(*AuditArchived)(nil),   // 17: hexr.fsm.v1.AuditArchived
-	(*AuditWitnessed)(nil),  // 18: hexr.fsm.v1.AuditWitnessed
-	(*AuditRemove)(nil),     // 19: hexr.fsm.v1.AuditRemove
-	(*TokenCreate)(nil),     // 20: hexr.fsm.v1.TokenCreate
-	(*TokenList)(nil),       // 21: hexr.fsm.v1.TokenList
-	(*TokenRevoke)(nil),     // 22: hexr.fsm.v1.TokenRevoke
-	(*Join)(nil),            // 23: hexr.fsm.v1.Join
-	(*Recover)(nil),         // 24: hexr.fsm.v1.Recover
-	(*BackupCreate)(nil),    // 25: hexr.fsm.v1.BackupCreate
-	(*BackupStored)(nil),    // 26: hexr.fsm.v1.BackupStored
-	(*KeyRelease)(nil),      // 27: hexr.fsm.v1.KeyRelease
-	(*KeyAdd)(nil),          // 28: hexr.fsm.v1.KeyAdd
-	(*NewKey)(nil),          // 29: hexr.fsm.v1.NewKey
-	(*KeyDurable)(nil),      // 30: hexr.fsm.v1.KeyDurable
-	(*KeyReport)(nil),       // 31: hexr.fsm.v1.KeyReport
-	(*KeyActivate)(nil),     // 32: hexr.fsm.v1.KeyActivate
-	(*KeyRewrap)(nil),       // 33: hexr.fsm.v1.KeyRewrap
-	(*Rewrap)(nil),          // 34: hexr.fsm.v1.Rewrap
-	(*KeyUse)(nil),          // 35: hexr.fsm.v1.KeyUse
-	(*KeysGet)(nil),         // 36: hexr.fsm.v1.KeysGet
-	(*RecoveryCreate)(nil),  // 37: hexr.fsm.v1.RecoveryCreate
-	(*AuditCheckpoint)(nil), // 38: hexr.fsm.v1.AuditCheckpoint
-	(*MemberPromote)(nil),   // 39: hexr.fsm.v1.MemberPromote
-	(*MemberRemove)(nil),    // 40: hexr.fsm.v1.MemberRemove
-	(*MemberTransfer)(nil),  // 41: hexr.fsm.v1.MemberTransfer
-	(*MemberLeave)(nil),     // 42: hexr.fsm.v1.MemberLeave
-	(*MemberAnnounce)(nil),  // 43: hexr.fsm.v1.MemberAnnounce
-	(*SettingsGet)(nil),     // 44: hexr.fsm.v1.SettingsGet
-	(*SettingsSet)(nil),     // 45: hexr.fsm.v1.SettingsSet
-	(*Block)(nil),           // 46: hexr.fsm.v1.Block
-	(*Unblock)(nil),         // 47: hexr.fsm.v1.Unblock
-	(*BlockList)(nil),       // 48: hexr.fsm.v1.BlockList
-	(*Sweep)(nil),           // 49: hexr.fsm.v1.Sweep
-	(*WrongClass)(nil),      // 50: hexr.fsm.v1.WrongClass
-	(*ThrottleSummary)(nil), // 51: hexr.fsm.v1.ThrottleSummary
-	(*Watch)(nil),           // 52: hexr.fsm.v1.Watch
-	(*RotateBegin)(nil),     // 53: hexr.fsm.v1.RotateBegin
-	(*RotateStage)(nil),     // 54: hexr.fsm.v1.RotateStage
-	(*RotateCommit)(nil),    // 55: hexr.fsm.v1.RotateCommit
-	(*RotateAbort)(nil),     // 56: hexr.fsm.v1.RotateAbort
-	(*RotateSchedule)(nil),  // 57: hexr.fsm.v1.RotateSchedule
-	(*RotationState)(nil),   // 58: hexr.fsm.v1.RotationState
-	(*Secret)(nil),          // 59: hexr.fsm.v1.Secret
-	(*TokenGrant)(nil),      // 60: hexr.fsm.v1.TokenGrant
-	(*Written)(nil),         // 61: hexr.fsm.v1.Written
-	(*VersionList)(nil),     // 62: hexr.fsm.v1.VersionList
-	(*VersionInfo)(nil),     // 63: hexr.fsm.v1.VersionInfo
-	(*ListGrant)(nil),       // 64: hexr.fsm.v1.ListGrant
-	(*AuditGrant)(nil),      // 65: hexr.fsm.v1.AuditGrant
-	(*TokenSet)(nil),        // 66: hexr.fsm.v1.TokenSet
-	(*KeySet)(nil),          // 67: hexr.fsm.v1.KeySet
-	(*BlockSet)(nil),        // 68: hexr.fsm.v1.BlockSet
-	(*Swept)(nil),           // 69: hexr.fsm.v1.Swept
-	(*IdentityAdd)(nil),     // 70: hexr.fsm.v1.IdentityAdd
-	(*IdentityRemove)(nil),  // 71: hexr.fsm.v1.IdentityRemove
-	(*IdentitiesGet)(nil),   // 72: hexr.fsm.v1.IdentitiesGet
-	(*IdentityRefused)(nil), // 73: hexr.fsm.v1.IdentityRefused
-	nil,                     // 74: hexr.fsm.v1.Put.LabelsEntry
-	nil,                     // 75: hexr.fsm.v1.RotationState.LabelsEntry
-	nil,                     // 76: hexr.fsm.v1.Secret.LabelsEntry
-	(*Member)(nil),          // 77: hexr.fsm.v1.Member
-	(*Binding)(nil),         // 78: hexr.fsm.v1.Binding
-	(*CloudRole)(nil),       // 79: hexr.fsm.v1.CloudRole
-	(Canary)(0),             // 80: hexr.fsm.v1.Canary
-	(*Epoch)(nil),           // 81: hexr.fsm.v1.Epoch
-	(Key_Kind)(0),           // 82: hexr.fsm.v1.Key.Kind
-	(*Target)(nil),          // 83: hexr.fsm.v1.Target
-	(*Token)(nil),           // 84: hexr.fsm.v1.Token
-	(*Key)(nil),             // 85: hexr.fsm.v1.Key
-	(*KeyUses)(nil),         // 86: hexr.fsm.v1.KeyUses
-	(*IdentityRule)(nil),    // 87: hexr.fsm.v1.IdentityRule
+	(*RaiseLevel)(nil),      // 1: hexr.fsm.v1.RaiseLevel
+	(*Get)(nil),             // 2: hexr.fsm.v1.Get
+	(*Put)(nil),             // 3: hexr.fsm.v1.Put
+	(*RequestSecret)(nil),   // 4: hexr.fsm.v1.RequestSecret
+	(*ListRequests)(nil),    // 5: hexr.fsm.v1.ListRequests
+	(*DenyRequest)(nil),     // 6: hexr.fsm.v1.DenyRequest
+	(*IssueToken)(nil),      // 7: hexr.fsm.v1.IssueToken
+	(*Use)(nil),             // 8: hexr.fsm.v1.Use
+	(*List)(nil),            // 9: hexr.fsm.v1.List
+	(*Delete)(nil),          // 10: hexr.fsm.v1.Delete
+	(*Undelete)(nil),        // 11: hexr.fsm.v1.Undelete
+	(*Destroy)(nil),         // 12: hexr.fsm.v1.Destroy
+	(*Describe)(nil),        // 13: hexr.fsm.v1.Describe
+	(*Versions)(nil),        // 14: hexr.fsm.v1.Versions
+	(*AuditQuery)(nil),      // 15: hexr.fsm.v1.AuditQuery
+	(*AuditTail)(nil),       // 16: hexr.fsm.v1.AuditTail
+	(*AuditVerify)(nil),     // 17: hexr.fsm.v1.AuditVerify
+	(*AuditArchived)(nil),   // 18: hexr.fsm.v1.AuditArchived
+	(*AuditWitnessed)(nil),  // 19: hexr.fsm.v1.AuditWitnessed
+	(*AuditRemove)(nil),     // 20: hexr.fsm.v1.AuditRemove
+	(*TokenCreate)(nil),     // 21: hexr.fsm.v1.TokenCreate
+	(*TokenList)(nil),       // 22: hexr.fsm.v1.TokenList
+	(*TokenRevoke)(nil),     // 23: hexr.fsm.v1.TokenRevoke
+	(*Join)(nil),            // 24: hexr.fsm.v1.Join
+	(*Recover)(nil),         // 25: hexr.fsm.v1.Recover
+	(*BackupCreate)(nil),    // 26: hexr.fsm.v1.BackupCreate
+	(*BackupStored)(nil),    // 27: hexr.fsm.v1.BackupStored
+	(*KeyRelease)(nil),      // 28: hexr.fsm.v1.KeyRelease
+	(*KeyAdd)(nil),          // 29: hexr.fsm.v1.KeyAdd
+	(*NewKey)(nil),          // 30: hexr.fsm.v1.NewKey
+	(*KeyDurable)(nil),      // 31: hexr.fsm.v1.KeyDurable
+	(*KeyReport)(nil),       // 32: hexr.fsm.v1.KeyReport
+	(*KeyActivate)(nil),     // 33: hexr.fsm.v1.KeyActivate
+	(*KeyRewrap)(nil),       // 34: hexr.fsm.v1.KeyRewrap
+	(*Rewrap)(nil),          // 35: hexr.fsm.v1.Rewrap
+	(*KeyUse)(nil),          // 36: hexr.fsm.v1.KeyUse
+	(*KeysGet)(nil),         // 37: hexr.fsm.v1.KeysGet
+	(*RecoveryCreate)(nil),  // 38: hexr.fsm.v1.RecoveryCreate
+	(*AuditCheckpoint)(nil), // 39: hexr.fsm.v1.AuditCheckpoint
+	(*MemberPromote)(nil),   // 40: hexr.fsm.v1.MemberPromote
+	(*MemberRemove)(nil),    // 41: hexr.fsm.v1.MemberRemove
+	(*MemberTransfer)(nil),  // 42: hexr.fsm.v1.MemberTransfer
+	(*MemberLeave)(nil),     // 43: hexr.fsm.v1.MemberLeave
+	(*MemberAnnounce)(nil),  // 44: hexr.fsm.v1.MemberAnnounce
+	(*SettingsGet)(nil),     // 45: hexr.fsm.v1.SettingsGet
+	(*SettingsSet)(nil),     // 46: hexr.fsm.v1.SettingsSet
+	(*Block)(nil),           // 47: hexr.fsm.v1.Block
+	(*Unblock)(nil),         // 48: hexr.fsm.v1.Unblock
+	(*BlockList)(nil),       // 49: hexr.fsm.v1.BlockList
+	(*Sweep)(nil),           // 50: hexr.fsm.v1.Sweep
+	(*WrongClass)(nil),      // 51: hexr.fsm.v1.WrongClass
+	(*ThrottleSummary)(nil), // 52: hexr.fsm.v1.ThrottleSummary
+	(*Watch)(nil),           // 53: hexr.fsm.v1.Watch
+	(*RotateBegin)(nil),     // 54: hexr.fsm.v1.RotateBegin
+	(*RotateStage)(nil),     // 55: hexr.fsm.v1.RotateStage
+	(*RotateCommit)(nil),    // 56: hexr.fsm.v1.RotateCommit
+	(*RotateAbort)(nil),     // 57: hexr.fsm.v1.RotateAbort
+	(*RotateSchedule)(nil),  // 58: hexr.fsm.v1.RotateSchedule
+	(*RotationState)(nil),   // 59: hexr.fsm.v1.RotationState
+	(*Secret)(nil),          // 60: hexr.fsm.v1.Secret
+	(*TokenGrant)(nil),      // 61: hexr.fsm.v1.TokenGrant
+	(*Written)(nil),         // 62: hexr.fsm.v1.Written
+	(*VersionList)(nil),     // 63: hexr.fsm.v1.VersionList
+	(*VersionInfo)(nil),     // 64: hexr.fsm.v1.VersionInfo
+	(*ListGrant)(nil),       // 65: hexr.fsm.v1.ListGrant
+	(*AuditGrant)(nil),      // 66: hexr.fsm.v1.AuditGrant
+	(*TokenSet)(nil),        // 67: hexr.fsm.v1.TokenSet
+	(*KeySet)(nil),          // 68: hexr.fsm.v1.KeySet
+	(*BlockSet)(nil),        // 69: hexr.fsm.v1.BlockSet
+	(*Swept)(nil),           // 70: hexr.fsm.v1.Swept
+	(*IdentityAdd)(nil),     // 71: hexr.fsm.v1.IdentityAdd
+	(*IdentityRemove)(nil),  // 72: hexr.fsm.v1.IdentityRemove
+	(*IdentitiesGet)(nil),   // 73: hexr.fsm.v1.IdentitiesGet
+	(*IdentityRefused)(nil), // 74: hexr.fsm.v1.IdentityRefused
+	nil,                     // 75: hexr.fsm.v1.Put.LabelsEntry
+	nil,                     // 76: hexr.fsm.v1.RotateStage.LabelsEntry
+	nil,                     // 77: hexr.fsm.v1.RotationState.LabelsEntry
+	nil,                     // 78: hexr.fsm.v1.Secret.LabelsEntry
+	(*Member)(nil),          // 79: hexr.fsm.v1.Member
+	(*Binding)(nil),         // 80: hexr.fsm.v1.Binding
+	(*CloudRole)(nil),       // 81: hexr.fsm.v1.CloudRole
+	(Canary)(0),             // 82: hexr.fsm.v1.Canary
+	(*Epoch)(nil),           // 83: hexr.fsm.v1.Epoch
+	(Key_Kind)(0),           // 84: hexr.fsm.v1.Key.Kind
+	(*Target)(nil),          // 85: hexr.fsm.v1.Target
+	(*Token)(nil),           // 86: hexr.fsm.v1.Token
+	(*Key)(nil),             // 87: hexr.fsm.v1.Key
+	(*KeyUses)(nil),         // 88: hexr.fsm.v1.KeyUses
+	(*IdentityRule)(nil),    // 89: hexr.fsm.v1.IdentityRule
 }
 var file_fsm_fsmpb_ops_proto_depIdxs = []int32{
-	77, // 0: hexr.fsm.v1.Bootstrap.member:type_name -> hexr.fsm.v1.Member
-	31, // 1: hexr.fsm.v1.Bootstrap.keys:type_name -> hexr.fsm.v1.KeyReport
-	74, // 2: hexr.fsm.v1.Put.labels:type_name -> hexr.fsm.v1.Put.LabelsEntry
-	78, // 3: hexr.fsm.v1.Put.binding:type_name -> hexr.fsm.v1.Binding
-	79, // 4: hexr.fsm.v1.Put.role:type_name -> hexr.fsm.v1.CloudRole
-	80, // 5: hexr.fsm.v1.Put.canary:type_name -> hexr.fsm.v1.Canary
-	81, // 6: hexr.fsm.v1.Recover.epoch:type_name -> hexr.fsm.v1.Epoch
-	77, // 7: hexr.fsm.v1.Recover.member:type_name -> hexr.fsm.v1.Member
-	82, // 8: hexr.fsm.v1.KeyRelease.kind:type_name -> hexr.fsm.v1.Key.Kind
-	29, // 9: hexr.fsm.v1.KeyAdd.keys:type_name -> hexr.fsm.v1.NewKey
-	82, // 10: hexr.fsm.v1.NewKey.kind:type_name -> hexr.fsm.v1.Key.Kind
-	31, // 11: hexr.fsm.v1.KeyDurable.keys:type_name -> hexr.fsm.v1.KeyReport
-	82, // 12: hexr.fsm.v1.KeyReport.kind:type_name -> hexr.fsm.v1.Key.Kind
-	82, // 13: hexr.fsm.v1.KeyActivate.kind:type_name -> hexr.fsm.v1.Key.Kind
-	34, // 14: hexr.fsm.v1.KeyRewrap.items:type_name -> hexr.fsm.v1.Rewrap
-	75, // 15: hexr.fsm.v1.RotationState.labels:type_name -> hexr.fsm.v1.RotationState.LabelsEntry
-	76, // 16: hexr.fsm.v1.Secret.labels:type_name -> hexr.fsm.v1.Secret.LabelsEntry
-	78, // 17: hexr.fsm.v1.Secret.binding:type_name -> hexr.fsm.v1.Binding
-	79, // 18: hexr.fsm.v1.Secret.role:type_name -> hexr.fsm.v1.CloudRole
-	79, // 19: hexr.fsm.v1.TokenGrant.role:type_name -> hexr.fsm.v1.CloudRole
-	83, // 20: hexr.fsm.v1.TokenGrant.target:type_name -> hexr.fsm.v1.Target
-	78, // 21: hexr.fsm.v1.Written.binding:type_name -> hexr.fsm.v1.Binding
-	63, // 22: hexr.fsm.v1.VersionList.versions:type_name -> hexr.fsm.v1.VersionInfo
-	84, // 23: hexr.fsm.v1.TokenSet.tokens:type_name -> hexr.fsm.v1.Token
-	85, // 24: hexr.fsm.v1.KeySet.keys:type_name -> hexr.fsm.v1.Key
-	86, // 25: hexr.fsm.v1.KeySet.uses:type_name -> hexr.fsm.v1.KeyUses
-	87, // 26: hexr.fsm.v1.IdentityAdd.rule:type_name -> hexr.fsm.v1.IdentityRule
-	27, // [27:27] is the sub-list for method output_type
-	27, // [27:27] is the sub-list for method input_type
-	27, // [27:27] is the sub-list for extension type_name
-	27, // [27:27] is the sub-list for extension extendee
-	0,  // [0:27] is the sub-list for field type_name
+	79, // 0: hexr.fsm.v1.Bootstrap.member:type_name -> hexr.fsm.v1.Member
+	32, // 1: hexr.fsm.v1.Bootstrap.keys:type_name -> hexr.fsm.v1.KeyReport
+	75, // 2: hexr.fsm.v1.Put.labels:type_name -> hexr.fsm.v1.Put.LabelsEntry
+	80, // 3: hexr.fsm.v1.Put.binding:type_name -> hexr.fsm.v1.Binding
+	81, // 4: hexr.fsm.v1.Put.role:type_name -> hexr.fsm.v1.CloudRole
+	82, // 5: hexr.fsm.v1.Put.canary:type_name -> hexr.fsm.v1.Canary
+	83, // 6: hexr.fsm.v1.Recover.epoch:type_name -> hexr.fsm.v1.Epoch
+	79, // 7: hexr.fsm.v1.Recover.member:type_name -> hexr.fsm.v1.Member
+	84, // 8: hexr.fsm.v1.KeyRelease.kind:type_name -> hexr.fsm.v1.Key.Kind
+	30, // 9: hexr.fsm.v1.KeyAdd.keys:type_name -> hexr.fsm.v1.NewKey
+	84, // 10: hexr.fsm.v1.NewKey.kind:type_name -> hexr.fsm.v1.Key.Kind
+	32, // 11: hexr.fsm.v1.KeyDurable.keys:type_name -> hexr.fsm.v1.KeyReport
+	84, // 12: hexr.fsm.v1.KeyReport.kind:type_name -> hexr.fsm.v1.Key.Kind
+	84, // 13: hexr.fsm.v1.KeyActivate.kind:type_name -> hexr.fsm.v1.Key.Kind
+	35, // 14: hexr.fsm.v1.KeyRewrap.items:type_name -> hexr.fsm.v1.Rewrap
+	76, // 15: hexr.fsm.v1.RotateStage.labels:type_name -> hexr.fsm.v1.RotateStage.LabelsEntry
+	77, // 16: hexr.fsm.v1.RotationState.labels:type_name -> hexr.fsm.v1.RotationState.LabelsEntry
+	78, // 17: hexr.fsm.v1.Secret.labels:type_name -> hexr.fsm.v1.Secret.LabelsEntry
+	80, // 18: hexr.fsm.v1.Secret.binding:type_name -> hexr.fsm.v1.Binding
+	81, // 19: hexr.fsm.v1.Secret.role:type_name -> hexr.fsm.v1.CloudRole
+	81, // 20: hexr.fsm.v1.TokenGrant.role:type_name -> hexr.fsm.v1.CloudRole
+	85, // 21: hexr.fsm.v1.TokenGrant.target:type_name -> hexr.fsm.v1.Target
+	80, // 22: hexr.fsm.v1.Written.binding:type_name -> hexr.fsm.v1.Binding
+	64, // 23: hexr.fsm.v1.VersionList.versions:type_name -> hexr.fsm.v1.VersionInfo
+	86, // 24: hexr.fsm.v1.TokenSet.tokens:type_name -> hexr.fsm.v1.Token
+	87, // 25: hexr.fsm.v1.KeySet.keys:type_name -> hexr.fsm.v1.Key
+	88, // 26: hexr.fsm.v1.KeySet.uses:type_name -> hexr.fsm.v1.KeyUses
+	89, // 27: hexr.fsm.v1.IdentityAdd.rule:type_name -> hexr.fsm.v1.IdentityRule
+	28, // [28:28] is the sub-list for method output_type
+	28, // [28:28] is the sub-list for method input_type
+	28, // [28:28] is the sub-list for extension type_name
+	28, // [28:28] is the sub-list for extension extendee
+	0,  // [0:28] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_ops_proto_init() }
@@ -4827,15 +4918,16 @@ func file_fsm_fsmpb_ops_proto_init() {
 		return
 	}
 	file_fsm_fsmpb_state_proto_init()
-	file_fsm_fsmpb_ops_proto_msgTypes[2].OneofWrappers = []any{}
-	file_fsm_fsmpb_ops_proto_msgTypes[38].OneofWrappers = []any{}
+	file_fsm_fsmpb_ops_proto_msgTypes[3].OneofWrappers = []any{}
+	file_fsm_fsmpb_ops_proto_msgTypes[39].OneofWrappers = []any{}
+	file_fsm_fsmpb_ops_proto_msgTypes[56].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_fsmpb_ops_proto_rawDesc), len(file_fsm_fsmpb_ops_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   77,
+			NumMessages:   79,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

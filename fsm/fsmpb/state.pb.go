@@ -427,6 +427,7 @@ type Meta struct {
 	RemovedRows   uint64                 `protobuf:"varint,31,opt,name=removed_rows,json=removedRows,proto3" json:"removed_rows,omitempty"`     // the nodes don't have the audit rows before this one any more
 	CanaryReads   uint64                 `protobuf:"varint,32,opt,name=canary_reads,json=canaryReads,proto3" json:"canary_reads,omitempty"`     // ever
 	ArchivedAt    int64                  `protobuf:"varint,33,opt,name=archived_at,json=archivedAt,proto3" json:"archived_at,omitempty"`        // when an archive last had more rows than before; 0: there is none
+	Level         uint32                 `protobuf:"varint,34,opt,name=level,proto3" json:"level,omitempty"`                                    // the cluster's feature level
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -562,6 +563,13 @@ func (x *Meta) GetCanaryReads() uint64 {
 func (x *Meta) GetArchivedAt() int64 {
 	if x != nil {
 		return x.ArchivedAt
+	}
+	return 0
+}
+
+func (x *Meta) GetLevel() uint32 {
+	if x != nil {
+		return x.Level
 	}
 	return 0
 }
@@ -3091,7 +3099,7 @@ var File_fsm_fsmpb_state_proto protoreflect.FileDescriptor
 
 const file_fsm_fsmpb_state_proto_rawDesc = "" +
 	"\n" +
-	"\x15fsm/fsmpb/state.proto\x12\vhexr.fsm.v1\"\x93\x04\n" +
+	"\x15fsm/fsmpb/state.proto\x12\vhexr.fsm.v1\"\xa9\x04\n" +
 	"\x04Meta\x12!\n" +
 	"\ftrust_domain\x18\x03 \x01(\tR\vtrustDomain\x12\x14\n" +
 	"\x05index\x18\x04 \x01(\x04R\x05index\x12\x12\n" +
@@ -3110,7 +3118,8 @@ const file_fsm_fsmpb_state_proto_rawDesc = "" +
 	"\fremoved_rows\x18\x1f \x01(\x04R\vremovedRows\x12!\n" +
 	"\fcanary_reads\x18  \x01(\x04R\vcanaryReads\x12\x1f\n" +
 	"\varchived_at\x18! \x01(\x03R\n" +
-	"archivedAt\"|\n" +
+	"archivedAt\x12\x14\n" +
+	"\x05level\x18\" \x01(\rR\x05level\"|\n" +
 	"\x05Epoch\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\fR\x02id\x12\x1f\n" +

@@ -15,6 +15,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/cluster/clusterpb"
+	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/refusal"
 )
@@ -60,7 +61,7 @@ func (a *attack) joined(as string, try joinAttempt) (*clusterpb.JoinResponse, er
 func joinRequest(token, addr string, key byte) joinAttempt {
 	seed := make([]byte, ed25519.SeedSize)
 	seed[0] = key
-	return joinAttempt{&clusterpb.JoinRequest{Token: []byte(token), Address: addr}, ed25519.NewKeyFromSeed(seed)}
+	return joinAttempt{&clusterpb.JoinRequest{Token: []byte(token), Address: addr, MaxLevel: fsm.MaxLevel()}, ed25519.NewKeyFromSeed(seed)}
 }
 
 func (a *attack) join() {

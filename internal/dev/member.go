@@ -131,8 +131,8 @@ func (c *Cluster) launch(ctx context.Context, n nodeState) (*member, error) {
 		return nil, err
 	}
 	args = append(args, "--token-file", c.layout.token(n.ID),
-		"--data-dir", c.layout.data(n.ID), "--unseal", "file:" + c.layout.wrapperKey(n.ID),
-		"--bind", n.Address, "--admin-socket", admin)
+		"--data-dir", c.layout.data(n.ID), "--unseal", "file:"+c.layout.wrapperKey(n.ID),
+		"--bind", n.Address, "--admin-socket", admin, "--auto-upgrade")
 	m.admin = admin
 	args = append(args, c.cfg.NodeArgs...)
 	env := []string{client.SocketEnv + "=" + m.workload.Address()}

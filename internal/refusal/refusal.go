@@ -39,6 +39,8 @@ var (
 		"no quorum answers, nothing was applied: try again, or another node. If it lasts, `hexrd status` shows what to do")
 	Overloaded = New(codes.Unavailable, "OVERLOADED", "too much is waiting, nothing was applied: try again")
 	Stopping   = New(codes.Unavailable, "STOPPING", "the node is stopping, nothing was applied: try another node")
+	// UpgradeNeeded refuses a call that needs a higher feature level than the cluster's, and a node that is too old for it.
+	UpgradeNeeded = New(codes.FailedPrecondition, "UPGRADE_NEEDED", "the cluster's feature level is too low")
 	// UnknownOutcome of an access is never turned into another refusal, and no node proposes that access again: the caller may,
 	// with the same request id.
 	UnknownOutcome = New(codes.Unavailable, "OUTCOME_UNKNOWN",

@@ -14,6 +14,7 @@ import (
 	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cluster/clusterpb"
+	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/internal/refusal"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
@@ -69,7 +70,8 @@ func TestRemovedNodeGetsNothing(t *testing.T) {
 			t.Errorf("enter at %s: %v", to, err)
 		}
 		resp, err := n3.Join(t.Context(), addr, &clusterpb.JoinRequest{
-			Address: "127.0.0.1:3", Token: []byte(token.GetToken()),
+			MaxLevel: fsm.MaxLevel(),
+			Address:  "127.0.0.1:3", Token: []byte(token.GetToken()),
 		})
 		if !errors.Is(err, refusal.Denied) || len(resp.GetKeyring()) > 0 {
 			t.Errorf("join at %s with a new token: %v", to, err)

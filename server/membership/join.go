@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/hexrdev/hexrd/cluster/clusterpb"
+	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/internal/refusal"
 	"github.com/hexrdev/hexrd/seal"
 )
@@ -94,7 +95,7 @@ func whyNotReached(ctx context.Context, addr string) error {
 func (w *WaitingNode) ask(ctx context.Context, addr, token string) (*clusterpb.JoinResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, admitTimeout)
 	defer cancel()
-	req := &clusterpb.JoinRequest{Address: w.local.Address, Token: []byte(token)}
+	req := &clusterpb.JoinRequest{Address: w.local.Address, Token: []byte(token), MaxLevel: fsm.MaxLevel()}
 	var resp *clusterpb.JoinResponse
 	err := followLeader("", addr, func(_, addr string) (err error) {
 		resp, err = w.local.Peers.Join(ctx, addr, req)

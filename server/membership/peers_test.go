@@ -10,6 +10,7 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cluster"
 	"github.com/hexrdev/hexrd/cluster/clusterpb"
+	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/internal/refusal"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 	"github.com/hexrdev/hexrd/seal"
@@ -26,7 +27,7 @@ func TestJoinAnswers(t *testing.T) {
 	}
 	n4, n5 := f.Peers("/hexr/node/n4", [16]byte{}), f.Peers("/hexr/node/n5", [16]byte{})
 	join := func(p *cluster.Peers, change func(*clusterpb.JoinRequest)) (*clusterpb.JoinResponse, error) {
-		req := &clusterpb.JoinRequest{Address: "127.0.0.1:4", Token: []byte(token.GetToken())}
+		req := &clusterpb.JoinRequest{Address: "127.0.0.1:4", Token: []byte(token.GetToken()), MaxLevel: fsm.MaxLevel()}
 		if change != nil {
 			change(req)
 		}

@@ -28,6 +28,9 @@ type Service struct {
 // Join admits the node that calls. The log decides it, and consumes the node's token; the
 // release of the keyring is on record before the keyring leaves.
 func (s Service) Join(ctx context.Context, from cluster.Peer, req *clusterpb.JoinRequest) (*clusterpb.JoinResponse, error) {
+	if err := s.checkLevel(req); err != nil {
+		return nil, err
+	}
 	join := &fsmpb.Join{Address: req.GetAddress(), AuditKey: from.AuditKey}
 	if len(req.GetToken()) > 0 {
 		hash, err := s.TokenHash(string(req.GetToken()))
@@ -49,6 +52,9 @@ func (s Service) Join(ctx context.Context, from cluster.Peer, req *clusterpb.Joi
 	if err := s.RecordFor(ctx, from, &fsmpb.Access{Op: &fsmpb.Access_Join{Join: join}}); err != nil {
 		return nil, err
 	}
+	if err := s.checkLevel(req); err != nil { // again, now that this node has applied all that came before the join
+		return nil, err
+	}
 	if err := s.RecordFor(ctx, from, &fsmpb.Access{Op: &fsmpb.Access_KeyRelease{KeyRelease: &fsmpb.KeyRelease{AuditKey: from.AuditKey}}}); err != nil {
 		return nil, err
 	}
@@ -58,6 +64,15 @@ func (s Service) Join(ctx context.Context, from cluster.Peer, req *clusterpb.Joi
 	}
 	st := s.Store.State()
 	return &clusterpb.JoinResponse{Epoch: s.Epoch().Bytes(), Keyring: keys, Members: MembersOf(st), Index: st.Index}, nil
+}
+
+// checkLevel refuses a node that could not apply the cluster's log.
+func (s Service) checkLevel(req *clusterpb.JoinRequest) error {
+	if level := s.Store.State().Level; req.GetMaxLevel() < level {
+		return refusal.UpgradeNeeded.With(fmt.Sprintf(
+			"the cluster is at feature level %d, and the joining node supports up to %d: upgrade hexrd on it", level, req.GetMaxLevel()))
+	}
+	return nil
 }
 
 // resolve fails if this node could not dial that address.

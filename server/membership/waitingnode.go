@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"github.com/hexrdev/hexrd/cluster"
+	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/refusal"
 	"github.com/hexrdev/hexrd/node"
@@ -157,6 +158,7 @@ func (w *WaitingNode) begin(ctx context.Context, a *fsmpb.Access) (admitted bool
 func (w *WaitingNode) saveFirst(a *fsmpb.Access) error {
 	return w.keys.SaveFirst(w.ring, func() error {
 		w.local.FirstMember(a, w.ring)
+		a.GetBootstrap().Level = fsm.MaxLevel()
 		if err := node.BeginCluster(node.Config{ID: w.local.NodeID, Dir: w.local.DataDir, Address: w.local.Address, Keys: w.ring}, a); err != nil {
 			return fmt.Errorf("begin the log: %w", err)
 		}

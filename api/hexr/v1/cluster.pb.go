@@ -161,6 +161,8 @@ type StatusResponse struct {
 	RotationsOverdue uint64                 `protobuf:"varint,46,opt,name=rotations_overdue,json=rotationsOverdue,proto3" json:"rotations_overdue,omitempty"` // secrets whose rotation is overdue
 	LastBackup       *timestamppb.Timestamp `protobuf:"bytes,50,opt,name=last_backup,json=lastBackup,proto3" json:"last_backup,omitempty"`                    // the time of the newest backup; unset: there is none
 	Epoch            string                 `protobuf:"bytes,51,opt,name=epoch,proto3" json:"epoch,omitempty"`                                                // 8 hexadecimal digits that change with each recovery or restore; empty before the first one
+	Level            uint32                 `protobuf:"varint,52,opt,name=level,proto3" json:"level,omitempty"`                                               // the cluster's feature level
+	MaxLevel         uint32                 `protobuf:"varint,53,opt,name=max_level,json=maxLevel,proto3" json:"max_level,omitempty"`                         // the highest feature level that this node supports
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -328,6 +330,20 @@ func (x *StatusResponse) GetEpoch() string {
 	return ""
 }
 
+func (x *StatusResponse) GetLevel() uint32 {
+	if x != nil {
+		return x.Level
+	}
+	return 0
+}
+
+func (x *StatusResponse) GetMaxLevel() uint32 {
+	if x != nil {
+		return x.MaxLevel
+	}
+	return 0
+}
+
 type MembersRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -370,6 +386,7 @@ type MembersResponse struct {
 	Voters        uint32                 `protobuf:"varint,2,opt,name=voters,proto3" json:"voters,omitempty"`
 	FailuresBorne uint32                 `protobuf:"varint,3,opt,name=failures_borne,json=failuresBorne,proto3" json:"failures_borne,omitempty"` // how many more voters may fail, given who answers now
 	Leader        string                 `protobuf:"bytes,4,opt,name=leader,proto3" json:"leader,omitempty"`
+	Level         uint32                 `protobuf:"varint,5,opt,name=level,proto3" json:"level,omitempty"` // the cluster's feature level: the highest one that a member has applied
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -432,6 +449,13 @@ func (x *MembersResponse) GetLeader() string {
 	return ""
 }
 
+func (x *MembersResponse) GetLevel() uint32 {
+	if x != nil {
+		return x.Level
+	}
+	return 0
+}
+
 type Member struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -441,7 +465,8 @@ type Member struct {
 	Applied       uint64                 `protobuf:"varint,5,opt,name=applied,proto3" json:"applied,omitempty"`
 	Lag           uint64                 `protobuf:"varint,6,opt,name=lag,proto3" json:"lag,omitempty"` // entries behind the most advanced member
 	Version       string                 `protobuf:"bytes,7,opt,name=version,proto3" json:"version,omitempty"`
-	Disk          string                 `protobuf:"bytes,40,opt,name=disk,proto3" json:"disk,omitempty"` // as in StatusResponse; empty if the member does not answer
+	Disk          string                 `protobuf:"bytes,40,opt,name=disk,proto3" json:"disk,omitempty"`                          // as in StatusResponse; empty if the member does not answer
+	MaxLevel      uint32                 `protobuf:"varint,41,opt,name=max_level,json=maxLevel,proto3" json:"max_level,omitempty"` // the highest feature level that the member supports; 0 if it does not answer
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -530,6 +555,13 @@ func (x *Member) GetDisk() string {
 		return x.Disk
 	}
 	return ""
+}
+
+func (x *Member) GetMaxLevel() uint32 {
+	if x != nil {
+		return x.MaxLevel
+	}
+	return 0
 }
 
 type RemoveMemberRequest struct {
@@ -708,6 +740,174 @@ func (x *TransferLeadershipResponse) GetLeader() string {
 	return ""
 }
 
+type FinishUpgradeRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FinishUpgradeRequest) Reset() {
+	*x = FinishUpgradeRequest{}
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FinishUpgradeRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FinishUpgradeRequest) ProtoMessage() {}
+
+func (x *FinishUpgradeRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FinishUpgradeRequest.ProtoReflect.Descriptor instead.
+func (*FinishUpgradeRequest) Descriptor() ([]byte, []int) {
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{11}
+}
+
+type FinishUpgradeResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Level         uint32                 `protobuf:"varint,1,opt,name=level,proto3" json:"level,omitempty"`                                      // the cluster's feature level now
+	PreviousLevel uint32                 `protobuf:"varint,2,opt,name=previous_level,json=previousLevel,proto3" json:"previous_level,omitempty"` // equal to level if there was nothing to do
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FinishUpgradeResponse) Reset() {
+	*x = FinishUpgradeResponse{}
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FinishUpgradeResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FinishUpgradeResponse) ProtoMessage() {}
+
+func (x *FinishUpgradeResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FinishUpgradeResponse.ProtoReflect.Descriptor instead.
+func (*FinishUpgradeResponse) Descriptor() ([]byte, []int) {
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *FinishUpgradeResponse) GetLevel() uint32 {
+	if x != nil {
+		return x.Level
+	}
+	return 0
+}
+
+func (x *FinishUpgradeResponse) GetPreviousLevel() uint32 {
+	if x != nil {
+		return x.PreviousLevel
+	}
+	return 0
+}
+
+type RequireLevelRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Level         uint32                 `protobuf:"varint,1,opt,name=level,proto3" json:"level,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RequireLevelRequest) Reset() {
+	*x = RequireLevelRequest{}
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RequireLevelRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RequireLevelRequest) ProtoMessage() {}
+
+func (x *RequireLevelRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RequireLevelRequest.ProtoReflect.Descriptor instead.
+func (*RequireLevelRequest) Descriptor() ([]byte, []int) {
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *RequireLevelRequest) GetLevel() uint32 {
+	if x != nil {
+		return x.Level
+	}
+	return 0
+}
+
+type RequireLevelResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RequireLevelResponse) Reset() {
+	*x = RequireLevelResponse{}
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RequireLevelResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RequireLevelResponse) ProtoMessage() {}
+
+func (x *RequireLevelResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RequireLevelResponse.ProtoReflect.Descriptor instead.
+func (*RequireLevelResponse) Descriptor() ([]byte, []int) {
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{14}
+}
+
 // CreateTokenRequest has no request_id. A retry makes another token, which is harmless: nobody knows the one whose
 // answer was lost.
 type CreateTokenRequest struct {
@@ -721,7 +921,7 @@ type CreateTokenRequest struct {
 
 func (x *CreateTokenRequest) Reset() {
 	*x = CreateTokenRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[11]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -733,7 +933,7 @@ func (x *CreateTokenRequest) String() string {
 func (*CreateTokenRequest) ProtoMessage() {}
 
 func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[11]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -746,7 +946,7 @@ func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenRequest.ProtoReflect.Descriptor instead.
 func (*CreateTokenRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{11}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *CreateTokenRequest) GetNodeId() string {
@@ -783,7 +983,7 @@ type CreateTokenResponse struct {
 
 func (x *CreateTokenResponse) Reset() {
 	*x = CreateTokenResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[12]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -795,7 +995,7 @@ func (x *CreateTokenResponse) String() string {
 func (*CreateTokenResponse) ProtoMessage() {}
 
 func (x *CreateTokenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[12]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -808,7 +1008,7 @@ func (x *CreateTokenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenResponse.ProtoReflect.Descriptor instead.
 func (*CreateTokenResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{12}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *CreateTokenResponse) GetToken() string {
@@ -854,7 +1054,7 @@ type ListTokensRequest struct {
 
 func (x *ListTokensRequest) Reset() {
 	*x = ListTokensRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[13]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -866,7 +1066,7 @@ func (x *ListTokensRequest) String() string {
 func (*ListTokensRequest) ProtoMessage() {}
 
 func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[13]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -879,7 +1079,7 @@ func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{13}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{17}
 }
 
 type ListTokensResponse struct {
@@ -891,7 +1091,7 @@ type ListTokensResponse struct {
 
 func (x *ListTokensResponse) Reset() {
 	*x = ListTokensResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[14]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -903,7 +1103,7 @@ func (x *ListTokensResponse) String() string {
 func (*ListTokensResponse) ProtoMessage() {}
 
 func (x *ListTokensResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[14]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -916,7 +1116,7 @@ func (x *ListTokensResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensResponse.ProtoReflect.Descriptor instead.
 func (*ListTokensResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{14}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ListTokensResponse) GetTokens() []*Token {
@@ -940,7 +1140,7 @@ type Token struct {
 
 func (x *Token) Reset() {
 	*x = Token{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[15]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -952,7 +1152,7 @@ func (x *Token) String() string {
 func (*Token) ProtoMessage() {}
 
 func (x *Token) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[15]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -965,7 +1165,7 @@ func (x *Token) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Token.ProtoReflect.Descriptor instead.
 func (*Token) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{15}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Token) GetId() string {
@@ -1020,7 +1220,7 @@ type RevokeTokenRequest struct {
 
 func (x *RevokeTokenRequest) Reset() {
 	*x = RevokeTokenRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[16]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1032,7 +1232,7 @@ func (x *RevokeTokenRequest) String() string {
 func (*RevokeTokenRequest) ProtoMessage() {}
 
 func (x *RevokeTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[16]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1045,7 +1245,7 @@ func (x *RevokeTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeTokenRequest.ProtoReflect.Descriptor instead.
 func (*RevokeTokenRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{16}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *RevokeTokenRequest) GetId() string {
@@ -1070,7 +1270,7 @@ type RevokeTokenResponse struct {
 
 func (x *RevokeTokenResponse) Reset() {
 	*x = RevokeTokenResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[17]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1082,7 +1282,7 @@ func (x *RevokeTokenResponse) String() string {
 func (*RevokeTokenResponse) ProtoMessage() {}
 
 func (x *RevokeTokenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[17]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1095,7 +1295,7 @@ func (x *RevokeTokenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeTokenResponse.ProtoReflect.Descriptor instead.
 func (*RevokeTokenResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{17}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{21}
 }
 
 type GetSettingsRequest struct {
@@ -1106,7 +1306,7 @@ type GetSettingsRequest struct {
 
 func (x *GetSettingsRequest) Reset() {
 	*x = GetSettingsRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[18]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1118,7 +1318,7 @@ func (x *GetSettingsRequest) String() string {
 func (*GetSettingsRequest) ProtoMessage() {}
 
 func (x *GetSettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[18]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1131,7 +1331,7 @@ func (x *GetSettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSettingsRequest.ProtoReflect.Descriptor instead.
 func (*GetSettingsRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{18}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{22}
 }
 
 type GetSettingsResponse struct {
@@ -1143,7 +1343,7 @@ type GetSettingsResponse struct {
 
 func (x *GetSettingsResponse) Reset() {
 	*x = GetSettingsResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[19]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1155,7 +1355,7 @@ func (x *GetSettingsResponse) String() string {
 func (*GetSettingsResponse) ProtoMessage() {}
 
 func (x *GetSettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[19]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1168,7 +1368,7 @@ func (x *GetSettingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSettingsResponse.ProtoReflect.Descriptor instead.
 func (*GetSettingsResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{19}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *GetSettingsResponse) GetSettings() map[string]string {
@@ -1189,7 +1389,7 @@ type SetSettingRequest struct {
 
 func (x *SetSettingRequest) Reset() {
 	*x = SetSettingRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[20]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1201,7 +1401,7 @@ func (x *SetSettingRequest) String() string {
 func (*SetSettingRequest) ProtoMessage() {}
 
 func (x *SetSettingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[20]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1214,7 +1414,7 @@ func (x *SetSettingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSettingRequest.ProtoReflect.Descriptor instead.
 func (*SetSettingRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{20}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SetSettingRequest) GetName() string {
@@ -1247,7 +1447,7 @@ type SetSettingResponse struct {
 
 func (x *SetSettingResponse) Reset() {
 	*x = SetSettingResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[21]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1259,7 +1459,7 @@ func (x *SetSettingResponse) String() string {
 func (*SetSettingResponse) ProtoMessage() {}
 
 func (x *SetSettingResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[21]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1272,7 +1472,7 @@ func (x *SetSettingResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSettingResponse.ProtoReflect.Descriptor instead.
 func (*SetSettingResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{21}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *SetSettingResponse) GetSettings() map[string]string {
@@ -1292,7 +1492,7 @@ type BlockRequest struct {
 
 func (x *BlockRequest) Reset() {
 	*x = BlockRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[22]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1304,7 +1504,7 @@ func (x *BlockRequest) String() string {
 func (*BlockRequest) ProtoMessage() {}
 
 func (x *BlockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[22]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1317,7 +1517,7 @@ func (x *BlockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockRequest.ProtoReflect.Descriptor instead.
 func (*BlockRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{22}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *BlockRequest) GetSubject() string {
@@ -1342,7 +1542,7 @@ type BlockResponse struct {
 
 func (x *BlockResponse) Reset() {
 	*x = BlockResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[23]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1354,7 +1554,7 @@ func (x *BlockResponse) String() string {
 func (*BlockResponse) ProtoMessage() {}
 
 func (x *BlockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[23]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1367,7 +1567,7 @@ func (x *BlockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockResponse.ProtoReflect.Descriptor instead.
 func (*BlockResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{23}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{27}
 }
 
 type UnblockRequest struct {
@@ -1380,7 +1580,7 @@ type UnblockRequest struct {
 
 func (x *UnblockRequest) Reset() {
 	*x = UnblockRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[24]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1392,7 +1592,7 @@ func (x *UnblockRequest) String() string {
 func (*UnblockRequest) ProtoMessage() {}
 
 func (x *UnblockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[24]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1405,7 +1605,7 @@ func (x *UnblockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnblockRequest.ProtoReflect.Descriptor instead.
 func (*UnblockRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{24}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *UnblockRequest) GetSubject() string {
@@ -1430,7 +1630,7 @@ type UnblockResponse struct {
 
 func (x *UnblockResponse) Reset() {
 	*x = UnblockResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[25]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1442,7 +1642,7 @@ func (x *UnblockResponse) String() string {
 func (*UnblockResponse) ProtoMessage() {}
 
 func (x *UnblockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[25]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1455,7 +1655,7 @@ func (x *UnblockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnblockResponse.ProtoReflect.Descriptor instead.
 func (*UnblockResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{25}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{29}
 }
 
 type ListBlocksRequest struct {
@@ -1466,7 +1666,7 @@ type ListBlocksRequest struct {
 
 func (x *ListBlocksRequest) Reset() {
 	*x = ListBlocksRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[26]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1478,7 +1678,7 @@ func (x *ListBlocksRequest) String() string {
 func (*ListBlocksRequest) ProtoMessage() {}
 
 func (x *ListBlocksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[26]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1491,7 +1691,7 @@ func (x *ListBlocksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBlocksRequest.ProtoReflect.Descriptor instead.
 func (*ListBlocksRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{26}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{30}
 }
 
 type ListBlocksResponse struct {
@@ -1503,7 +1703,7 @@ type ListBlocksResponse struct {
 
 func (x *ListBlocksResponse) Reset() {
 	*x = ListBlocksResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[27]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1515,7 +1715,7 @@ func (x *ListBlocksResponse) String() string {
 func (*ListBlocksResponse) ProtoMessage() {}
 
 func (x *ListBlocksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[27]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1528,7 +1728,7 @@ func (x *ListBlocksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBlocksResponse.ProtoReflect.Descriptor instead.
 func (*ListBlocksResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{27}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ListBlocksResponse) GetSubjects() []string {
@@ -1557,7 +1757,7 @@ type IdentityRule struct {
 
 func (x *IdentityRule) Reset() {
 	*x = IdentityRule{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[28]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1569,7 +1769,7 @@ func (x *IdentityRule) String() string {
 func (*IdentityRule) ProtoMessage() {}
 
 func (x *IdentityRule) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[28]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1582,7 +1782,7 @@ func (x *IdentityRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentityRule.ProtoReflect.Descriptor instead.
 func (*IdentityRule) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{28}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *IdentityRule) GetNumber() uint32 {
@@ -1651,7 +1851,7 @@ type AddIdentityRequest struct {
 
 func (x *AddIdentityRequest) Reset() {
 	*x = AddIdentityRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[29]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1663,7 +1863,7 @@ func (x *AddIdentityRequest) String() string {
 func (*AddIdentityRequest) ProtoMessage() {}
 
 func (x *AddIdentityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[29]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1676,7 +1876,7 @@ func (x *AddIdentityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddIdentityRequest.ProtoReflect.Descriptor instead.
 func (*AddIdentityRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{29}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *AddIdentityRequest) GetRule() *IdentityRule {
@@ -1702,7 +1902,7 @@ type AddIdentityResponse struct {
 
 func (x *AddIdentityResponse) Reset() {
 	*x = AddIdentityResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[30]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1714,7 +1914,7 @@ func (x *AddIdentityResponse) String() string {
 func (*AddIdentityResponse) ProtoMessage() {}
 
 func (x *AddIdentityResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[30]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1727,7 +1927,7 @@ func (x *AddIdentityResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddIdentityResponse.ProtoReflect.Descriptor instead.
 func (*AddIdentityResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{30}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *AddIdentityResponse) GetRule() *IdentityRule {
@@ -1747,7 +1947,7 @@ type RemoveIdentityRequest struct {
 
 func (x *RemoveIdentityRequest) Reset() {
 	*x = RemoveIdentityRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[31]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1759,7 +1959,7 @@ func (x *RemoveIdentityRequest) String() string {
 func (*RemoveIdentityRequest) ProtoMessage() {}
 
 func (x *RemoveIdentityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[31]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1772,7 +1972,7 @@ func (x *RemoveIdentityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveIdentityRequest.ProtoReflect.Descriptor instead.
 func (*RemoveIdentityRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{31}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *RemoveIdentityRequest) GetId() string {
@@ -1797,7 +1997,7 @@ type RemoveIdentityResponse struct {
 
 func (x *RemoveIdentityResponse) Reset() {
 	*x = RemoveIdentityResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[32]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1809,7 +2009,7 @@ func (x *RemoveIdentityResponse) String() string {
 func (*RemoveIdentityResponse) ProtoMessage() {}
 
 func (x *RemoveIdentityResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[32]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1822,7 +2022,7 @@ func (x *RemoveIdentityResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveIdentityResponse.ProtoReflect.Descriptor instead.
 func (*RemoveIdentityResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{32}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{36}
 }
 
 type ListIdentitiesRequest struct {
@@ -1833,7 +2033,7 @@ type ListIdentitiesRequest struct {
 
 func (x *ListIdentitiesRequest) Reset() {
 	*x = ListIdentitiesRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[33]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1845,7 +2045,7 @@ func (x *ListIdentitiesRequest) String() string {
 func (*ListIdentitiesRequest) ProtoMessage() {}
 
 func (x *ListIdentitiesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[33]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1858,7 +2058,7 @@ func (x *ListIdentitiesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListIdentitiesRequest.ProtoReflect.Descriptor instead.
 func (*ListIdentitiesRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{33}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{37}
 }
 
 type ListIdentitiesResponse struct {
@@ -1871,7 +2071,7 @@ type ListIdentitiesResponse struct {
 
 func (x *ListIdentitiesResponse) Reset() {
 	*x = ListIdentitiesResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[34]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1883,7 +2083,7 @@ func (x *ListIdentitiesResponse) String() string {
 func (*ListIdentitiesResponse) ProtoMessage() {}
 
 func (x *ListIdentitiesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[34]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1896,7 +2096,7 @@ func (x *ListIdentitiesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListIdentitiesResponse.ProtoReflect.Descriptor instead.
 func (*ListIdentitiesResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{34}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ListIdentitiesResponse) GetRules() []*IdentityRule {
@@ -1924,7 +2124,7 @@ type RefusedIdentity struct {
 
 func (x *RefusedIdentity) Reset() {
 	*x = RefusedIdentity{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[35]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1936,7 +2136,7 @@ func (x *RefusedIdentity) String() string {
 func (*RefusedIdentity) ProtoMessage() {}
 
 func (x *RefusedIdentity) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[35]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1949,7 +2149,7 @@ func (x *RefusedIdentity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefusedIdentity.ProtoReflect.Descriptor instead.
 func (*RefusedIdentity) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{35}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *RefusedIdentity) GetId() string {
@@ -1982,7 +2182,7 @@ type TestIdentityRequest struct {
 
 func (x *TestIdentityRequest) Reset() {
 	*x = TestIdentityRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[36]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1994,7 +2194,7 @@ func (x *TestIdentityRequest) String() string {
 func (*TestIdentityRequest) ProtoMessage() {}
 
 func (x *TestIdentityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[36]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2007,7 +2207,7 @@ func (x *TestIdentityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestIdentityRequest.ProtoReflect.Descriptor instead.
 func (*TestIdentityRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{36}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *TestIdentityRequest) GetId() string {
@@ -2032,7 +2232,7 @@ type TestIdentityResponse struct {
 
 func (x *TestIdentityResponse) Reset() {
 	*x = TestIdentityResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[37]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2044,7 +2244,7 @@ func (x *TestIdentityResponse) String() string {
 func (*TestIdentityResponse) ProtoMessage() {}
 
 func (x *TestIdentityResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[37]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2057,7 +2257,7 @@ func (x *TestIdentityResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestIdentityResponse.ProtoReflect.Descriptor instead.
 func (*TestIdentityResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{37}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *TestIdentityResponse) GetClass() string {
@@ -2117,7 +2317,7 @@ type KeysStatusRequest struct {
 
 func (x *KeysStatusRequest) Reset() {
 	*x = KeysStatusRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[38]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2129,7 +2329,7 @@ func (x *KeysStatusRequest) String() string {
 func (*KeysStatusRequest) ProtoMessage() {}
 
 func (x *KeysStatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[38]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2142,7 +2342,7 @@ func (x *KeysStatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeysStatusRequest.ProtoReflect.Descriptor instead.
 func (*KeysStatusRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{38}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{42}
 }
 
 type KeysStatusResponse struct {
@@ -2154,7 +2354,7 @@ type KeysStatusResponse struct {
 
 func (x *KeysStatusResponse) Reset() {
 	*x = KeysStatusResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[39]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2166,7 +2366,7 @@ func (x *KeysStatusResponse) String() string {
 func (*KeysStatusResponse) ProtoMessage() {}
 
 func (x *KeysStatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[39]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2179,7 +2379,7 @@ func (x *KeysStatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeysStatusResponse.ProtoReflect.Descriptor instead.
 func (*KeysStatusResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{39}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *KeysStatusResponse) GetKeys() []*Key {
@@ -2208,7 +2408,7 @@ type Key struct {
 
 func (x *Key) Reset() {
 	*x = Key{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[40]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2220,7 +2420,7 @@ func (x *Key) String() string {
 func (*Key) ProtoMessage() {}
 
 func (x *Key) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[40]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2233,7 +2433,7 @@ func (x *Key) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Key.ProtoReflect.Descriptor instead.
 func (*Key) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{40}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Key) GetKind() string {
@@ -2326,7 +2526,7 @@ type KeyUse struct {
 
 func (x *KeyUse) Reset() {
 	*x = KeyUse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[41]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2338,7 +2538,7 @@ func (x *KeyUse) String() string {
 func (*KeyUse) ProtoMessage() {}
 
 func (x *KeyUse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[41]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2351,7 +2551,7 @@ func (x *KeyUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyUse.ProtoReflect.Descriptor instead.
 func (*KeyUse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{41}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *KeyUse) GetNode() string {
@@ -2399,7 +2599,7 @@ type RotateKeysRequest struct {
 
 func (x *RotateKeysRequest) Reset() {
 	*x = RotateKeysRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[42]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2411,7 +2611,7 @@ func (x *RotateKeysRequest) String() string {
 func (*RotateKeysRequest) ProtoMessage() {}
 
 func (x *RotateKeysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[42]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2424,7 +2624,7 @@ func (x *RotateKeysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateKeysRequest.ProtoReflect.Descriptor instead.
 func (*RotateKeysRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{42}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *RotateKeysRequest) GetKind() string {
@@ -2450,7 +2650,7 @@ type RotateKeysResponse struct {
 
 func (x *RotateKeysResponse) Reset() {
 	*x = RotateKeysResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[43]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2462,7 +2662,7 @@ func (x *RotateKeysResponse) String() string {
 func (*RotateKeysResponse) ProtoMessage() {}
 
 func (x *RotateKeysResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[43]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2475,7 +2675,7 @@ func (x *RotateKeysResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateKeysResponse.ProtoReflect.Descriptor instead.
 func (*RotateKeysResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{43}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *RotateKeysResponse) GetKeys() []*Key {
@@ -2498,7 +2698,7 @@ type ActivateKeyRequest struct {
 
 func (x *ActivateKeyRequest) Reset() {
 	*x = ActivateKeyRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[44]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2510,7 +2710,7 @@ func (x *ActivateKeyRequest) String() string {
 func (*ActivateKeyRequest) ProtoMessage() {}
 
 func (x *ActivateKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[44]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2523,7 +2723,7 @@ func (x *ActivateKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivateKeyRequest.ProtoReflect.Descriptor instead.
 func (*ActivateKeyRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{44}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *ActivateKeyRequest) GetId() string {
@@ -2556,7 +2756,7 @@ type ActivateKeyResponse struct {
 
 func (x *ActivateKeyResponse) Reset() {
 	*x = ActivateKeyResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[45]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2568,7 +2768,7 @@ func (x *ActivateKeyResponse) String() string {
 func (*ActivateKeyResponse) ProtoMessage() {}
 
 func (x *ActivateKeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[45]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2581,7 +2781,7 @@ func (x *ActivateKeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivateKeyResponse.ProtoReflect.Descriptor instead.
 func (*ActivateKeyResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{45}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *ActivateKeyResponse) GetKey() *Key {
@@ -2599,7 +2799,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[46]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2611,7 +2811,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[46]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2624,7 +2824,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{46}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{50}
 }
 
 // BackupResponse is a part of a backup. The first one has no data.
@@ -2640,7 +2840,7 @@ type BackupResponse struct {
 
 func (x *BackupResponse) Reset() {
 	*x = BackupResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[47]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2652,7 +2852,7 @@ func (x *BackupResponse) String() string {
 func (*BackupResponse) ProtoMessage() {}
 
 func (x *BackupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[47]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2665,7 +2865,7 @@ func (x *BackupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupResponse.ProtoReflect.Descriptor instead.
 func (*BackupResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{47}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *BackupResponse) GetClusterId() string {
@@ -2706,7 +2906,7 @@ type BackupStoredRequest struct {
 
 func (x *BackupStoredRequest) Reset() {
 	*x = BackupStoredRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[48]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2718,7 +2918,7 @@ func (x *BackupStoredRequest) String() string {
 func (*BackupStoredRequest) ProtoMessage() {}
 
 func (x *BackupStoredRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[48]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2731,7 +2931,7 @@ func (x *BackupStoredRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupStoredRequest.ProtoReflect.Descriptor instead.
 func (*BackupStoredRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{48}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *BackupStoredRequest) GetTime() *timestamppb.Timestamp {
@@ -2756,7 +2956,7 @@ type BackupStoredResponse struct {
 
 func (x *BackupStoredResponse) Reset() {
 	*x = BackupStoredResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[49]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2768,7 +2968,7 @@ func (x *BackupStoredResponse) String() string {
 func (*BackupStoredResponse) ProtoMessage() {}
 
 func (x *BackupStoredResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[49]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2781,7 +2981,7 @@ func (x *BackupStoredResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupStoredResponse.ProtoReflect.Descriptor instead.
 func (*BackupStoredResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{49}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{53}
 }
 
 var File_api_hexr_v1_cluster_proto protoreflect.FileDescriptor
@@ -2793,7 +2993,7 @@ const file_api_hexr_v1_cluster_proto_rawDesc = "" +
 	"\n" +
 	"request_id\x18\x01 \x01(\fR\trequestId\"\x0e\n" +
 	"\fInitResponse\"\x0f\n" +
-	"\rStatusRequest\"\xd8\x04\n" +
+	"\rStatusRequest\"\x8b\x05\n" +
 	"\x0eStatusResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x12\n" +
@@ -2818,13 +3018,16 @@ const file_api_hexr_v1_cluster_proto_rawDesc = "" +
 	"\x11rotations_overdue\x18. \x01(\x04R\x10rotationsOverdue\x12;\n" +
 	"\vlast_backup\x182 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
 	"lastBackup\x12\x14\n" +
-	"\x05epoch\x183 \x01(\tR\x05epoch\"\x10\n" +
-	"\x0eMembersRequest\"\x93\x01\n" +
+	"\x05epoch\x183 \x01(\tR\x05epoch\x12\x14\n" +
+	"\x05level\x184 \x01(\rR\x05level\x12\x1b\n" +
+	"\tmax_level\x185 \x01(\rR\bmaxLevel\"\x10\n" +
+	"\x0eMembersRequest\"\xa9\x01\n" +
 	"\x0fMembersResponse\x12)\n" +
 	"\amembers\x18\x01 \x03(\v2\x0f.hexr.v1.MemberR\amembers\x12\x16\n" +
 	"\x06voters\x18\x02 \x01(\rR\x06voters\x12%\n" +
 	"\x0efailures_borne\x18\x03 \x01(\rR\rfailuresBorne\x12\x16\n" +
-	"\x06leader\x18\x04 \x01(\tR\x06leader\"\xbe\x01\n" +
+	"\x06leader\x18\x04 \x01(\tR\x06leader\x12\x14\n" +
+	"\x05level\x18\x05 \x01(\rR\x05level\"\xdb\x01\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x1a\n" +
@@ -2833,7 +3036,8 @@ const file_api_hexr_v1_cluster_proto_rawDesc = "" +
 	"\aapplied\x18\x05 \x01(\x04R\aapplied\x12\x10\n" +
 	"\x03lag\x18\x06 \x01(\x04R\x03lag\x12\x18\n" +
 	"\aversion\x18\a \x01(\tR\aversion\x12\x12\n" +
-	"\x04disk\x18( \x01(\tR\x04disk\"X\n" +
+	"\x04disk\x18( \x01(\tR\x04disk\x12\x1b\n" +
+	"\tmax_level\x18) \x01(\rR\bmaxLevel\"X\n" +
 	"\x13RemoveMemberRequest\x12\"\n" +
 	"\anode_id\x18\x01 \x01(\tB\t\xbaH\x06r\x04 \x01(?R\x06nodeId\x12\x1d\n" +
 	"\n" +
@@ -2842,7 +3046,14 @@ const file_api_hexr_v1_cluster_proto_rawDesc = "" +
 	"\x19TransferLeadershipRequest\x12 \n" +
 	"\anode_id\x18\x01 \x01(\tB\a\xbaH\x04r\x02(?R\x06nodeId\"4\n" +
 	"\x1aTransferLeadershipResponse\x12\x16\n" +
-	"\x06leader\x18\x01 \x01(\tR\x06leader\"\x7f\n" +
+	"\x06leader\x18\x01 \x01(\tR\x06leader\"\x16\n" +
+	"\x14FinishUpgradeRequest\"T\n" +
+	"\x15FinishUpgradeResponse\x12\x14\n" +
+	"\x05level\x18\x01 \x01(\rR\x05level\x12%\n" +
+	"\x0eprevious_level\x18\x02 \x01(\rR\rpreviousLevel\"+\n" +
+	"\x13RequireLevelRequest\x12\x14\n" +
+	"\x05level\x18\x01 \x01(\rR\x05level\"\x16\n" +
+	"\x14RequireLevelResponse\"\x7f\n" +
 	"\x12CreateTokenRequest\x12\"\n" +
 	"\anode_id\x18\x01 \x01(\tB\t\xbaH\x06r\x04 \x01(?R\x06nodeId\x12+\n" +
 	"\x03ttl\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x12\x18\n" +
@@ -2994,13 +3205,15 @@ const file_api_hexr_v1_cluster_proto_rawDesc = "" +
 	"\x04time\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampB\x06\xbaH\x03\xc8\x01\x01R\x04time\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x02 \x01(\fR\trequestId\"\x16\n" +
-	"\x14BackupStoredResponse2\xab\f\n" +
+	"\x14BackupStoredResponse2\xc8\r\n" +
 	"\aCluster\x123\n" +
 	"\x04Init\x12\x14.hexr.v1.InitRequest\x1a\x15.hexr.v1.InitResponse\x129\n" +
 	"\x06Status\x12\x16.hexr.v1.StatusRequest\x1a\x17.hexr.v1.StatusResponse\x12<\n" +
 	"\aMembers\x12\x17.hexr.v1.MembersRequest\x1a\x18.hexr.v1.MembersResponse\x12K\n" +
 	"\fRemoveMember\x12\x1c.hexr.v1.RemoveMemberRequest\x1a\x1d.hexr.v1.RemoveMemberResponse\x12]\n" +
-	"\x12TransferLeadership\x12\".hexr.v1.TransferLeadershipRequest\x1a#.hexr.v1.TransferLeadershipResponse\x12H\n" +
+	"\x12TransferLeadership\x12\".hexr.v1.TransferLeadershipRequest\x1a#.hexr.v1.TransferLeadershipResponse\x12N\n" +
+	"\rFinishUpgrade\x12\x1d.hexr.v1.FinishUpgradeRequest\x1a\x1e.hexr.v1.FinishUpgradeResponse\x12K\n" +
+	"\fRequireLevel\x12\x1c.hexr.v1.RequireLevelRequest\x1a\x1d.hexr.v1.RequireLevelResponse\x12H\n" +
 	"\vCreateToken\x12\x1b.hexr.v1.CreateTokenRequest\x1a\x1c.hexr.v1.CreateTokenResponse\x12E\n" +
 	"\n" +
 	"ListTokens\x12\x1a.hexr.v1.ListTokensRequest\x1a\x1b.hexr.v1.ListTokensResponse\x12H\n" +
@@ -3036,7 +3249,7 @@ func file_api_hexr_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_api_hexr_v1_cluster_proto_rawDescData
 }
 
-var file_api_hexr_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 52)
+var file_api_hexr_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 56)
 var file_api_hexr_v1_cluster_proto_goTypes = []any{
 	(*InitRequest)(nil),                // 0: hexr.v1.InitRequest
 	(*InitResponse)(nil),               // 1: hexr.v1.InitResponse
@@ -3049,122 +3262,130 @@ var file_api_hexr_v1_cluster_proto_goTypes = []any{
 	(*RemoveMemberResponse)(nil),       // 8: hexr.v1.RemoveMemberResponse
 	(*TransferLeadershipRequest)(nil),  // 9: hexr.v1.TransferLeadershipRequest
 	(*TransferLeadershipResponse)(nil), // 10: hexr.v1.TransferLeadershipResponse
-	(*CreateTokenRequest)(nil),         // 11: hexr.v1.CreateTokenRequest
-	(*CreateTokenResponse)(nil),        // 12: hexr.v1.CreateTokenResponse
-	(*ListTokensRequest)(nil),          // 13: hexr.v1.ListTokensRequest
-	(*ListTokensResponse)(nil),         // 14: hexr.v1.ListTokensResponse
-	(*Token)(nil),                      // 15: hexr.v1.Token
-	(*RevokeTokenRequest)(nil),         // 16: hexr.v1.RevokeTokenRequest
-	(*RevokeTokenResponse)(nil),        // 17: hexr.v1.RevokeTokenResponse
-	(*GetSettingsRequest)(nil),         // 18: hexr.v1.GetSettingsRequest
-	(*GetSettingsResponse)(nil),        // 19: hexr.v1.GetSettingsResponse
-	(*SetSettingRequest)(nil),          // 20: hexr.v1.SetSettingRequest
-	(*SetSettingResponse)(nil),         // 21: hexr.v1.SetSettingResponse
-	(*BlockRequest)(nil),               // 22: hexr.v1.BlockRequest
-	(*BlockResponse)(nil),              // 23: hexr.v1.BlockResponse
-	(*UnblockRequest)(nil),             // 24: hexr.v1.UnblockRequest
-	(*UnblockResponse)(nil),            // 25: hexr.v1.UnblockResponse
-	(*ListBlocksRequest)(nil),          // 26: hexr.v1.ListBlocksRequest
-	(*ListBlocksResponse)(nil),         // 27: hexr.v1.ListBlocksResponse
-	(*IdentityRule)(nil),               // 28: hexr.v1.IdentityRule
-	(*AddIdentityRequest)(nil),         // 29: hexr.v1.AddIdentityRequest
-	(*AddIdentityResponse)(nil),        // 30: hexr.v1.AddIdentityResponse
-	(*RemoveIdentityRequest)(nil),      // 31: hexr.v1.RemoveIdentityRequest
-	(*RemoveIdentityResponse)(nil),     // 32: hexr.v1.RemoveIdentityResponse
-	(*ListIdentitiesRequest)(nil),      // 33: hexr.v1.ListIdentitiesRequest
-	(*ListIdentitiesResponse)(nil),     // 34: hexr.v1.ListIdentitiesResponse
-	(*RefusedIdentity)(nil),            // 35: hexr.v1.RefusedIdentity
-	(*TestIdentityRequest)(nil),        // 36: hexr.v1.TestIdentityRequest
-	(*TestIdentityResponse)(nil),       // 37: hexr.v1.TestIdentityResponse
-	(*KeysStatusRequest)(nil),          // 38: hexr.v1.KeysStatusRequest
-	(*KeysStatusResponse)(nil),         // 39: hexr.v1.KeysStatusResponse
-	(*Key)(nil),                        // 40: hexr.v1.Key
-	(*KeyUse)(nil),                     // 41: hexr.v1.KeyUse
-	(*RotateKeysRequest)(nil),          // 42: hexr.v1.RotateKeysRequest
-	(*RotateKeysResponse)(nil),         // 43: hexr.v1.RotateKeysResponse
-	(*ActivateKeyRequest)(nil),         // 44: hexr.v1.ActivateKeyRequest
-	(*ActivateKeyResponse)(nil),        // 45: hexr.v1.ActivateKeyResponse
-	(*BackupRequest)(nil),              // 46: hexr.v1.BackupRequest
-	(*BackupResponse)(nil),             // 47: hexr.v1.BackupResponse
-	(*BackupStoredRequest)(nil),        // 48: hexr.v1.BackupStoredRequest
-	(*BackupStoredResponse)(nil),       // 49: hexr.v1.BackupStoredResponse
-	nil,                                // 50: hexr.v1.GetSettingsResponse.SettingsEntry
-	nil,                                // 51: hexr.v1.SetSettingResponse.SettingsEntry
-	(*timestamppb.Timestamp)(nil),      // 52: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),        // 53: google.protobuf.Duration
+	(*FinishUpgradeRequest)(nil),       // 11: hexr.v1.FinishUpgradeRequest
+	(*FinishUpgradeResponse)(nil),      // 12: hexr.v1.FinishUpgradeResponse
+	(*RequireLevelRequest)(nil),        // 13: hexr.v1.RequireLevelRequest
+	(*RequireLevelResponse)(nil),       // 14: hexr.v1.RequireLevelResponse
+	(*CreateTokenRequest)(nil),         // 15: hexr.v1.CreateTokenRequest
+	(*CreateTokenResponse)(nil),        // 16: hexr.v1.CreateTokenResponse
+	(*ListTokensRequest)(nil),          // 17: hexr.v1.ListTokensRequest
+	(*ListTokensResponse)(nil),         // 18: hexr.v1.ListTokensResponse
+	(*Token)(nil),                      // 19: hexr.v1.Token
+	(*RevokeTokenRequest)(nil),         // 20: hexr.v1.RevokeTokenRequest
+	(*RevokeTokenResponse)(nil),        // 21: hexr.v1.RevokeTokenResponse
+	(*GetSettingsRequest)(nil),         // 22: hexr.v1.GetSettingsRequest
+	(*GetSettingsResponse)(nil),        // 23: hexr.v1.GetSettingsResponse
+	(*SetSettingRequest)(nil),          // 24: hexr.v1.SetSettingRequest
+	(*SetSettingResponse)(nil),         // 25: hexr.v1.SetSettingResponse
+	(*BlockRequest)(nil),               // 26: hexr.v1.BlockRequest
+	(*BlockResponse)(nil),              // 27: hexr.v1.BlockResponse
+	(*UnblockRequest)(nil),             // 28: hexr.v1.UnblockRequest
+	(*UnblockResponse)(nil),            // 29: hexr.v1.UnblockResponse
+	(*ListBlocksRequest)(nil),          // 30: hexr.v1.ListBlocksRequest
+	(*ListBlocksResponse)(nil),         // 31: hexr.v1.ListBlocksResponse
+	(*IdentityRule)(nil),               // 32: hexr.v1.IdentityRule
+	(*AddIdentityRequest)(nil),         // 33: hexr.v1.AddIdentityRequest
+	(*AddIdentityResponse)(nil),        // 34: hexr.v1.AddIdentityResponse
+	(*RemoveIdentityRequest)(nil),      // 35: hexr.v1.RemoveIdentityRequest
+	(*RemoveIdentityResponse)(nil),     // 36: hexr.v1.RemoveIdentityResponse
+	(*ListIdentitiesRequest)(nil),      // 37: hexr.v1.ListIdentitiesRequest
+	(*ListIdentitiesResponse)(nil),     // 38: hexr.v1.ListIdentitiesResponse
+	(*RefusedIdentity)(nil),            // 39: hexr.v1.RefusedIdentity
+	(*TestIdentityRequest)(nil),        // 40: hexr.v1.TestIdentityRequest
+	(*TestIdentityResponse)(nil),       // 41: hexr.v1.TestIdentityResponse
+	(*KeysStatusRequest)(nil),          // 42: hexr.v1.KeysStatusRequest
+	(*KeysStatusResponse)(nil),         // 43: hexr.v1.KeysStatusResponse
+	(*Key)(nil),                        // 44: hexr.v1.Key
+	(*KeyUse)(nil),                     // 45: hexr.v1.KeyUse
+	(*RotateKeysRequest)(nil),          // 46: hexr.v1.RotateKeysRequest
+	(*RotateKeysResponse)(nil),         // 47: hexr.v1.RotateKeysResponse
+	(*ActivateKeyRequest)(nil),         // 48: hexr.v1.ActivateKeyRequest
+	(*ActivateKeyResponse)(nil),        // 49: hexr.v1.ActivateKeyResponse
+	(*BackupRequest)(nil),              // 50: hexr.v1.BackupRequest
+	(*BackupResponse)(nil),             // 51: hexr.v1.BackupResponse
+	(*BackupStoredRequest)(nil),        // 52: hexr.v1.BackupStoredRequest
+	(*BackupStoredResponse)(nil),       // 53: hexr.v1.BackupStoredResponse
+	nil,                                // 54: hexr.v1.GetSettingsResponse.SettingsEntry
+	nil,                                // 55: hexr.v1.SetSettingResponse.SettingsEntry
+	(*timestamppb.Timestamp)(nil),      // 56: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),        // 57: google.protobuf.Duration
 }
 var file_api_hexr_v1_cluster_proto_depIdxs = []int32{
-	52, // 0: hexr.v1.StatusResponse.time:type_name -> google.protobuf.Timestamp
-	52, // 1: hexr.v1.StatusResponse.last_backup:type_name -> google.protobuf.Timestamp
+	56, // 0: hexr.v1.StatusResponse.time:type_name -> google.protobuf.Timestamp
+	56, // 1: hexr.v1.StatusResponse.last_backup:type_name -> google.protobuf.Timestamp
 	6,  // 2: hexr.v1.MembersResponse.members:type_name -> hexr.v1.Member
-	53, // 3: hexr.v1.CreateTokenRequest.ttl:type_name -> google.protobuf.Duration
-	52, // 4: hexr.v1.CreateTokenResponse.expires_at:type_name -> google.protobuf.Timestamp
-	15, // 5: hexr.v1.ListTokensResponse.tokens:type_name -> hexr.v1.Token
-	52, // 6: hexr.v1.Token.created_at:type_name -> google.protobuf.Timestamp
-	52, // 7: hexr.v1.Token.expires_at:type_name -> google.protobuf.Timestamp
-	50, // 8: hexr.v1.GetSettingsResponse.settings:type_name -> hexr.v1.GetSettingsResponse.SettingsEntry
-	51, // 9: hexr.v1.SetSettingResponse.settings:type_name -> hexr.v1.SetSettingResponse.SettingsEntry
-	52, // 10: hexr.v1.IdentityRule.created_at:type_name -> google.protobuf.Timestamp
-	28, // 11: hexr.v1.AddIdentityRequest.rule:type_name -> hexr.v1.IdentityRule
-	28, // 12: hexr.v1.AddIdentityResponse.rule:type_name -> hexr.v1.IdentityRule
-	28, // 13: hexr.v1.ListIdentitiesResponse.rules:type_name -> hexr.v1.IdentityRule
-	35, // 14: hexr.v1.ListIdentitiesResponse.refused:type_name -> hexr.v1.RefusedIdentity
-	52, // 15: hexr.v1.RefusedIdentity.time:type_name -> google.protobuf.Timestamp
-	40, // 16: hexr.v1.KeysStatusResponse.keys:type_name -> hexr.v1.Key
-	52, // 17: hexr.v1.Key.created_at:type_name -> google.protobuf.Timestamp
-	52, // 18: hexr.v1.Key.activated_at:type_name -> google.protobuf.Timestamp
-	52, // 19: hexr.v1.Key.retired_at:type_name -> google.protobuf.Timestamp
-	41, // 20: hexr.v1.Key.nodes:type_name -> hexr.v1.KeyUse
-	40, // 21: hexr.v1.RotateKeysResponse.keys:type_name -> hexr.v1.Key
-	40, // 22: hexr.v1.ActivateKeyResponse.key:type_name -> hexr.v1.Key
-	52, // 23: hexr.v1.BackupResponse.time:type_name -> google.protobuf.Timestamp
-	52, // 24: hexr.v1.BackupStoredRequest.time:type_name -> google.protobuf.Timestamp
+	57, // 3: hexr.v1.CreateTokenRequest.ttl:type_name -> google.protobuf.Duration
+	56, // 4: hexr.v1.CreateTokenResponse.expires_at:type_name -> google.protobuf.Timestamp
+	19, // 5: hexr.v1.ListTokensResponse.tokens:type_name -> hexr.v1.Token
+	56, // 6: hexr.v1.Token.created_at:type_name -> google.protobuf.Timestamp
+	56, // 7: hexr.v1.Token.expires_at:type_name -> google.protobuf.Timestamp
+	54, // 8: hexr.v1.GetSettingsResponse.settings:type_name -> hexr.v1.GetSettingsResponse.SettingsEntry
+	55, // 9: hexr.v1.SetSettingResponse.settings:type_name -> hexr.v1.SetSettingResponse.SettingsEntry
+	56, // 10: hexr.v1.IdentityRule.created_at:type_name -> google.protobuf.Timestamp
+	32, // 11: hexr.v1.AddIdentityRequest.rule:type_name -> hexr.v1.IdentityRule
+	32, // 12: hexr.v1.AddIdentityResponse.rule:type_name -> hexr.v1.IdentityRule
+	32, // 13: hexr.v1.ListIdentitiesResponse.rules:type_name -> hexr.v1.IdentityRule
+	39, // 14: hexr.v1.ListIdentitiesResponse.refused:type_name -> hexr.v1.RefusedIdentity
+	56, // 15: hexr.v1.RefusedIdentity.time:type_name -> google.protobuf.Timestamp
+	44, // 16: hexr.v1.KeysStatusResponse.keys:type_name -> hexr.v1.Key
+	56, // 17: hexr.v1.Key.created_at:type_name -> google.protobuf.Timestamp
+	56, // 18: hexr.v1.Key.activated_at:type_name -> google.protobuf.Timestamp
+	56, // 19: hexr.v1.Key.retired_at:type_name -> google.protobuf.Timestamp
+	45, // 20: hexr.v1.Key.nodes:type_name -> hexr.v1.KeyUse
+	44, // 21: hexr.v1.RotateKeysResponse.keys:type_name -> hexr.v1.Key
+	44, // 22: hexr.v1.ActivateKeyResponse.key:type_name -> hexr.v1.Key
+	56, // 23: hexr.v1.BackupResponse.time:type_name -> google.protobuf.Timestamp
+	56, // 24: hexr.v1.BackupStoredRequest.time:type_name -> google.protobuf.Timestamp
 	0,  // 25: hexr.v1.Cluster.Init:input_type -> hexr.v1.InitRequest
 	2,  // 26: hexr.v1.Cluster.Status:input_type -> hexr.v1.StatusRequest
 	4,  // 27: hexr.v1.Cluster.Members:input_type -> hexr.v1.MembersRequest
 	7,  // 28: hexr.v1.Cluster.RemoveMember:input_type -> hexr.v1.RemoveMemberRequest
 	9,  // 29: hexr.v1.Cluster.TransferLeadership:input_type -> hexr.v1.TransferLeadershipRequest
-	11, // 30: hexr.v1.Cluster.CreateToken:input_type -> hexr.v1.CreateTokenRequest
-	13, // 31: hexr.v1.Cluster.ListTokens:input_type -> hexr.v1.ListTokensRequest
-	16, // 32: hexr.v1.Cluster.RevokeToken:input_type -> hexr.v1.RevokeTokenRequest
-	18, // 33: hexr.v1.Cluster.GetSettings:input_type -> hexr.v1.GetSettingsRequest
-	20, // 34: hexr.v1.Cluster.SetSetting:input_type -> hexr.v1.SetSettingRequest
-	22, // 35: hexr.v1.Cluster.Block:input_type -> hexr.v1.BlockRequest
-	24, // 36: hexr.v1.Cluster.Unblock:input_type -> hexr.v1.UnblockRequest
-	26, // 37: hexr.v1.Cluster.ListBlocks:input_type -> hexr.v1.ListBlocksRequest
-	29, // 38: hexr.v1.Cluster.AddIdentity:input_type -> hexr.v1.AddIdentityRequest
-	31, // 39: hexr.v1.Cluster.RemoveIdentity:input_type -> hexr.v1.RemoveIdentityRequest
-	33, // 40: hexr.v1.Cluster.ListIdentities:input_type -> hexr.v1.ListIdentitiesRequest
-	36, // 41: hexr.v1.Cluster.TestIdentity:input_type -> hexr.v1.TestIdentityRequest
-	38, // 42: hexr.v1.Cluster.KeysStatus:input_type -> hexr.v1.KeysStatusRequest
-	42, // 43: hexr.v1.Cluster.RotateKeys:input_type -> hexr.v1.RotateKeysRequest
-	44, // 44: hexr.v1.Cluster.ActivateKey:input_type -> hexr.v1.ActivateKeyRequest
-	46, // 45: hexr.v1.Cluster.Backup:input_type -> hexr.v1.BackupRequest
-	48, // 46: hexr.v1.Cluster.BackupStored:input_type -> hexr.v1.BackupStoredRequest
-	1,  // 47: hexr.v1.Cluster.Init:output_type -> hexr.v1.InitResponse
-	3,  // 48: hexr.v1.Cluster.Status:output_type -> hexr.v1.StatusResponse
-	5,  // 49: hexr.v1.Cluster.Members:output_type -> hexr.v1.MembersResponse
-	8,  // 50: hexr.v1.Cluster.RemoveMember:output_type -> hexr.v1.RemoveMemberResponse
-	10, // 51: hexr.v1.Cluster.TransferLeadership:output_type -> hexr.v1.TransferLeadershipResponse
-	12, // 52: hexr.v1.Cluster.CreateToken:output_type -> hexr.v1.CreateTokenResponse
-	14, // 53: hexr.v1.Cluster.ListTokens:output_type -> hexr.v1.ListTokensResponse
-	17, // 54: hexr.v1.Cluster.RevokeToken:output_type -> hexr.v1.RevokeTokenResponse
-	19, // 55: hexr.v1.Cluster.GetSettings:output_type -> hexr.v1.GetSettingsResponse
-	21, // 56: hexr.v1.Cluster.SetSetting:output_type -> hexr.v1.SetSettingResponse
-	23, // 57: hexr.v1.Cluster.Block:output_type -> hexr.v1.BlockResponse
-	25, // 58: hexr.v1.Cluster.Unblock:output_type -> hexr.v1.UnblockResponse
-	27, // 59: hexr.v1.Cluster.ListBlocks:output_type -> hexr.v1.ListBlocksResponse
-	30, // 60: hexr.v1.Cluster.AddIdentity:output_type -> hexr.v1.AddIdentityResponse
-	32, // 61: hexr.v1.Cluster.RemoveIdentity:output_type -> hexr.v1.RemoveIdentityResponse
-	34, // 62: hexr.v1.Cluster.ListIdentities:output_type -> hexr.v1.ListIdentitiesResponse
-	37, // 63: hexr.v1.Cluster.TestIdentity:output_type -> hexr.v1.TestIdentityResponse
-	39, // 64: hexr.v1.Cluster.KeysStatus:output_type -> hexr.v1.KeysStatusResponse
-	43, // 65: hexr.v1.Cluster.RotateKeys:output_type -> hexr.v1.RotateKeysResponse
-	45, // 66: hexr.v1.Cluster.ActivateKey:output_type -> hexr.v1.ActivateKeyResponse
-	47, // 67: hexr.v1.Cluster.Backup:output_type -> hexr.v1.BackupResponse
-	49, // 68: hexr.v1.Cluster.BackupStored:output_type -> hexr.v1.BackupStoredResponse
-	47, // [47:69] is the sub-list for method output_type
-	25, // [25:47] is the sub-list for method input_type
+	11, // 30: hexr.v1.Cluster.FinishUpgrade:input_type -> hexr.v1.FinishUpgradeRequest
+	13, // 31: hexr.v1.Cluster.RequireLevel:input_type -> hexr.v1.RequireLevelRequest
+	15, // 32: hexr.v1.Cluster.CreateToken:input_type -> hexr.v1.CreateTokenRequest
+	17, // 33: hexr.v1.Cluster.ListTokens:input_type -> hexr.v1.ListTokensRequest
+	20, // 34: hexr.v1.Cluster.RevokeToken:input_type -> hexr.v1.RevokeTokenRequest
+	22, // 35: hexr.v1.Cluster.GetSettings:input_type -> hexr.v1.GetSettingsRequest
+	24, // 36: hexr.v1.Cluster.SetSetting:input_type -> hexr.v1.SetSettingRequest
+	26, // 37: hexr.v1.Cluster.Block:input_type -> hexr.v1.BlockRequest
+	28, // 38: hexr.v1.Cluster.Unblock:input_type -> hexr.v1.UnblockRequest
+	30, // 39: hexr.v1.Cluster.ListBlocks:input_type -> hexr.v1.ListBlocksRequest
+	33, // 40: hexr.v1.Cluster.AddIdentity:input_type -> hexr.v1.AddIdentityRequest
+	35, // 41: hexr.v1.Cluster.RemoveIdentity:input_type -> hexr.v1.RemoveIdentityRequest
+	37, // 42: hexr.v1.Cluster.ListIdentities:input_type -> hexr.v1.ListIdentitiesRequest
+	40, // 43: hexr.v1.Cluster.TestIdentity:input_type -> hexr.v1.TestIdentityRequest
+	42, // 44: hexr.v1.Cluster.KeysStatus:input_type -> hexr.v1.KeysStatusRequest
+	46, // 45: hexr.v1.Cluster.RotateKeys:input_type -> hexr.v1.RotateKeysRequest
+	48, // 46: hexr.v1.Cluster.ActivateKey:input_type -> hexr.v1.ActivateKeyRequest
+	50, // 47: hexr.v1.Cluster.Backup:input_type -> hexr.v1.BackupRequest
+	52, // 48: hexr.v1.Cluster.BackupStored:input_type -> hexr.v1.BackupStoredRequest
+	1,  // 49: hexr.v1.Cluster.Init:output_type -> hexr.v1.InitResponse
+	3,  // 50: hexr.v1.Cluster.Status:output_type -> hexr.v1.StatusResponse
+	5,  // 51: hexr.v1.Cluster.Members:output_type -> hexr.v1.MembersResponse
+	8,  // 52: hexr.v1.Cluster.RemoveMember:output_type -> hexr.v1.RemoveMemberResponse
+	10, // 53: hexr.v1.Cluster.TransferLeadership:output_type -> hexr.v1.TransferLeadershipResponse
+	12, // 54: hexr.v1.Cluster.FinishUpgrade:output_type -> hexr.v1.FinishUpgradeResponse
+	14, // 55: hexr.v1.Cluster.RequireLevel:output_type -> hexr.v1.RequireLevelResponse
+	16, // 56: hexr.v1.Cluster.CreateToken:output_type -> hexr.v1.CreateTokenResponse
+	18, // 57: hexr.v1.Cluster.ListTokens:output_type -> hexr.v1.ListTokensResponse
+	21, // 58: hexr.v1.Cluster.RevokeToken:output_type -> hexr.v1.RevokeTokenResponse
+	23, // 59: hexr.v1.Cluster.GetSettings:output_type -> hexr.v1.GetSettingsResponse
+	25, // 60: hexr.v1.Cluster.SetSetting:output_type -> hexr.v1.SetSettingResponse
+	27, // 61: hexr.v1.Cluster.Block:output_type -> hexr.v1.BlockResponse
+	29, // 62: hexr.v1.Cluster.Unblock:output_type -> hexr.v1.UnblockResponse
+	31, // 63: hexr.v1.Cluster.ListBlocks:output_type -> hexr.v1.ListBlocksResponse
+	34, // 64: hexr.v1.Cluster.AddIdentity:output_type -> hexr.v1.AddIdentityResponse
+	36, // 65: hexr.v1.Cluster.RemoveIdentity:output_type -> hexr.v1.RemoveIdentityResponse
+	38, // 66: hexr.v1.Cluster.ListIdentities:output_type -> hexr.v1.ListIdentitiesResponse
+	41, // 67: hexr.v1.Cluster.TestIdentity:output_type -> hexr.v1.TestIdentityResponse
+	43, // 68: hexr.v1.Cluster.KeysStatus:output_type -> hexr.v1.KeysStatusResponse
+	47, // 69: hexr.v1.Cluster.RotateKeys:output_type -> hexr.v1.RotateKeysResponse
+	49, // 70: hexr.v1.Cluster.ActivateKey:output_type -> hexr.v1.ActivateKeyResponse
+	51, // 71: hexr.v1.Cluster.Backup:output_type -> hexr.v1.BackupResponse
+	53, // 72: hexr.v1.Cluster.BackupStored:output_type -> hexr.v1.BackupStoredResponse
+	49, // [49:73] is the sub-list for method output_type
+	25, // [25:49] is the sub-list for method input_type
 	25, // [25:25] is the sub-list for extension type_name
 	25, // [25:25] is the sub-list for extension extendee
 	0,  // [0:25] is the sub-list for field type_name
@@ -3181,7 +3402,7 @@ func file_api_hexr_v1_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_api_hexr_v1_cluster_proto_rawDesc), len(file_api_hexr_v1_cluster_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   52,
+			NumMessages:   56,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

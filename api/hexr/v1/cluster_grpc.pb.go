@@ -24,6 +24,8 @@ const (
 	Cluster_Members_FullMethodName            = "/hexr.v1.Cluster/Members"
 	Cluster_RemoveMember_FullMethodName       = "/hexr.v1.Cluster/RemoveMember"
 	Cluster_TransferLeadership_FullMethodName = "/hexr.v1.Cluster/TransferLeadership"
+	Cluster_FinishUpgrade_FullMethodName      = "/hexr.v1.Cluster/FinishUpgrade"
+	Cluster_RequireLevel_FullMethodName       = "/hexr.v1.Cluster/RequireLevel"
 	Cluster_CreateToken_FullMethodName        = "/hexr.v1.Cluster/CreateToken"
 	Cluster_ListTokens_FullMethodName         = "/hexr.v1.Cluster/ListTokens"
 	Cluster_RevokeToken_FullMethodName        = "/hexr.v1.Cluster/RevokeToken"
@@ -56,6 +58,13 @@ type ClusterClient interface {
 	Members(ctx context.Context, in *MembersRequest, opts ...grpc.CallOption) (*MembersResponse, error)
 	RemoveMember(ctx context.Context, in *RemoveMemberRequest, opts ...grpc.CallOption) (*RemoveMemberResponse, error)
 	TransferLeadership(ctx context.Context, in *TransferLeadershipRequest, opts ...grpc.CallOption) (*TransferLeadershipResponse, error)
+	// FinishUpgrade raises the cluster's feature level to the highest one that its members support. It fails with the reason
+	// UPGRADE_NEEDED while a member runs an older version than the others, or does not answer.
+	FinishUpgrade(ctx context.Context, in *FinishUpgradeRequest, opts ...grpc.CallOption) (*FinishUpgradeResponse, error)
+	// RequireLevel fails with the reason UPGRADE_NEEDED if the cluster is below a feature level. Any caller may use it. A client
+	// calls it before it sends a field that needs a level, because nodes of 0.1.0 silently drop unknown fields. Those nodes
+	// answer UNIMPLEMENTED.
+	RequireLevel(ctx context.Context, in *RequireLevelRequest, opts ...grpc.CallOption) (*RequireLevelResponse, error)
 	CreateToken(ctx context.Context, in *CreateTokenRequest, opts ...grpc.CallOption) (*CreateTokenResponse, error)
 	ListTokens(ctx context.Context, in *ListTokensRequest, opts ...grpc.CallOption) (*ListTokensResponse, error)
 	RevokeToken(ctx context.Context, in *RevokeTokenRequest, opts ...grpc.CallOption) (*RevokeTokenResponse, error)
@@ -135,6 +144,26 @@ func (c *clusterClient) TransferLeadership(ctx context.Context, in *TransferLead
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(TransferLeadershipResponse)
 	err := c.cc.Invoke(ctx, Cluster_TransferLeadership_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *clusterClient) FinishUpgrade(ctx context.Context, in *FinishUpgradeRequest, opts ...grpc.CallOption) (*FinishUpgradeResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(FinishUpgradeResponse)
+	err := c.cc.Invoke(ctx, Cluster_FinishUpgrade_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *clusterClient) RequireLevel(ctx context.Context, in *RequireLevelRequest, opts ...grpc.CallOption) (*RequireLevelResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RequireLevelResponse)
+	err := c.cc.Invoke(ctx, Cluster_RequireLevel_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -333,6 +362,13 @@ type ClusterServer interface {
 	Members(context.Context, *MembersRequest) (*MembersResponse, error)
 	RemoveMember(context.Context, *RemoveMemberRequest) (*RemoveMemberResponse, error)
 	TransferLeadership(context.Context, *TransferLeadershipRequest) (*TransferLeadershipResponse, error)
+	// FinishUpgrade raises the cluster's feature level to the highest one that its members support. It fails with the reason
+	// UPGRADE_NEEDED while a member runs an older version than the others, or does not answer.
+	FinishUpgrade(context.Context, *FinishUpgradeRequest) (*FinishUpgradeResponse, error)
+	// RequireLevel fails with the reason UPGRADE_NEEDED if the cluster is below a feature level. Any caller may use it. A client
+	// calls it before it sends a field that needs a level, because nodes of 0.1.0 silently drop unknown fields. Those nodes
+	// answer UNIMPLEMENTED.
+	RequireLevel(context.Context, *RequireLevelRequest) (*RequireLevelResponse, error)
 	CreateToken(context.Context, *CreateTokenRequest) (*CreateTokenResponse, error)
 	ListTokens(context.Context, *ListTokensRequest) (*ListTokensResponse, error)
 	RevokeToken(context.Context, *RevokeTokenRequest) (*RevokeTokenResponse, error)
@@ -382,6 +418,12 @@ func (UnimplementedClusterServer) RemoveMember(context.Context, *RemoveMemberReq
 }
 func (UnimplementedClusterServer) TransferLeadership(context.Context, *TransferLeadershipRequest) (*TransferLeadershipResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method TransferLeadership not implemented")
+}
+func (UnimplementedClusterServer) FinishUpgrade(context.Context, *FinishUpgradeRequest) (*FinishUpgradeResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method FinishUpgrade not implemented")
+}
+func (UnimplementedClusterServer) RequireLevel(context.Context, *RequireLevelRequest) (*RequireLevelResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method RequireLevel not implemented")
 }
 func (UnimplementedClusterServer) CreateToken(context.Context, *CreateTokenRequest) (*CreateTokenResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method CreateToken not implemented")
@@ -541,6 +583,42 @@ func _Cluster_TransferLeadership_Handler(srv interface{}, ctx context.Context, d
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(ClusterServer).TransferLeadership(ctx, req.(*TransferLeadershipRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Cluster_FinishUpgrade_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(FinishUpgradeRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServer).FinishUpgrade(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Cluster_FinishUpgrade_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServer).FinishUpgrade(ctx, req.(*FinishUpgradeRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Cluster_RequireLevel_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RequireLevelRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServer).RequireLevel(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Cluster_RequireLevel_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServer).RequireLevel(ctx, req.(*RequireLevelRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -870,6 +948,14 @@ var Cluster_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "TransferLeadership",
 			Handler:    _Cluster_TransferLeadership_Handler,
+		},
+		{
+			MethodName: "FinishUpgrade",
+			Handler:    _Cluster_FinishUpgrade_Handler,
+		},
+		{
+			MethodName: "RequireLevel",
+			Handler:    _Cluster_RequireLevel_Handler,
 		},
 		{
 			MethodName: "CreateToken",

@@ -2525,12 +2525,14 @@ func (x *RotateBeginResponse) GetReplayed() bool {
 }
 
 type RotateStageRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
-	Scope         string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
-	RequestId     []byte                 `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	Generation    uint64                 `protobuf:"varint,4,opt,name=generation,proto3" json:"generation,omitempty"`
-	Value         []byte                 `protobuf:"bytes,5,opt,name=value,proto3" json:"value,omitempty"`
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Path       string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
+	Scope      string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
+	RequestId  []byte                 `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	Generation uint64                 `protobuf:"varint,4,opt,name=generation,proto3" json:"generation,omitempty"`
+	Value      []byte                 `protobuf:"bytes,5,opt,name=value,proto3" json:"value,omitempty"`
+	// The new version's metadata; empty: that of the current version. Needs feature level 1.
+	Metadata      map[string]string `protobuf:"bytes,6,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2600,6 +2602,13 @@ func (x *RotateStageRequest) GetValue() []byte {
 	return nil
 }
 
+func (x *RotateStageRequest) GetMetadata() map[string]string {
+	if x != nil {
+		return x.Metadata
+	}
+	return nil
+}
+
 type RotateStageResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
@@ -2608,7 +2617,7 @@ type RotateStageResponse struct {
 	Current       uint64                 `protobuf:"varint,4,opt,name=current,proto3" json:"current,omitempty"`
 	Pending       uint64                 `protobuf:"varint,5,opt,name=pending,proto3" json:"pending,omitempty"`
 	Replayed      bool                   `protobuf:"varint,6,opt,name=replayed,proto3" json:"replayed,omitempty"`
-	Metadata      map[string]string      `protobuf:"bytes,7,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // the new version keeps that of the current one
+	Metadata      map[string]string      `protobuf:"bytes,7,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // of the new version
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2693,12 +2702,14 @@ func (x *RotateStageResponse) GetMetadata() map[string]string {
 }
 
 type RotateCommitRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
-	Scope         string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
-	RequestId     []byte                 `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	Generation    uint64                 `protobuf:"varint,4,opt,name=generation,proto3" json:"generation,omitempty"`
-	Version       uint64                 `protobuf:"varint,5,opt,name=version,proto3" json:"version,omitempty"` // the pending one
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Path       string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
+	Scope      string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
+	RequestId  []byte                 `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	Generation uint64                 `protobuf:"varint,4,opt,name=generation,proto3" json:"generation,omitempty"`
+	Version    uint64                 `protobuf:"varint,5,opt,name=version,proto3" json:"version,omitempty"` // the pending one
+	// Overrides the grace of RotateBeginRequest, which is the better place for it. Needs feature level 1.
+	Grace         *durationpb.Duration `protobuf:"bytes,6,opt,name=grace,proto3" json:"grace,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2766,6 +2777,13 @@ func (x *RotateCommitRequest) GetVersion() uint64 {
 		return x.Version
 	}
 	return 0
+}
+
+func (x *RotateCommitRequest) GetGrace() *durationpb.Duration {
+	if x != nil {
+		return x.Grace
+	}
+	return nil
 }
 
 type RotateCommitResponse struct {
@@ -4054,7 +4072,7 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\vlease_until\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
 	"leaseUntil\x12\x18\n" +
 	"\aresumed\x18\a \x01(\bR\aresumed\x12\x1a\n" +
-	"\breplayed\x18\b \x01(\bR\breplayed\"\x9c\x02\n" +
+	"\breplayed\x18\b \x01(\bR\breplayed\"\xb9\x03\n" +
 	"\x12RotateStageRequest\x12\x1e\n" +
 	"\x04path\x18\x01 \x01(\tB\n" +
 	"\xbaH\ar\x05 \x01(\x80\x04R\x04path\x12\x1e\n" +
@@ -4066,7 +4084,11 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\n" +
 	"generation\x18\x04 \x01(\x04B\a\xbaH\x042\x02 \x00R\n" +
 	"generation\x12\x1f\n" +
-	"\x05value\x18\x05 \x01(\fB\t\xbaH\x06z\x04\x18\x80\x80@R\x05value\"\xb4\x02\n" +
+	"\x05value\x18\x05 \x01(\fB\t\xbaH\x06z\x04\x18\x80\x80@R\x05value\x12^\n" +
+	"\bmetadata\x18\x06 \x03(\v2).hexr.v1.RotateStageRequest.MetadataEntryB\x17\xbaH\x14\x9a\x01\x11\x10\x10\"\x06r\x04 \x01(@*\x05r\x03(\x80\x02R\bmetadata\x1a;\n" +
+	"\rMetadataEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb4\x02\n" +
 	"\x13RotateStageResponse\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x1e\n" +
@@ -4079,7 +4101,7 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\bmetadata\x18\a \x03(\v2*.hexr.v1.RotateStageResponse.MetadataEntryR\bmetadata\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x9f\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xe1\x02\n" +
 	"\x13RotateCommitRequest\x12\x1e\n" +
 	"\x04path\x18\x01 \x01(\tB\n" +
 	"\xbaH\ar\x05 \x01(\x80\x04R\x04path\x12\x1e\n" +
@@ -4091,7 +4113,8 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\n" +
 	"generation\x18\x04 \x01(\x04B\a\xbaH\x042\x02 \x00R\n" +
 	"generation\x12!\n" +
-	"\aversion\x18\x05 \x01(\x04B\a\xbaH\x042\x02 \x00R\aversion\"\xd5\x01\n" +
+	"\aversion\x18\x05 \x01(\x04B\a\xbaH\x042\x02 \x00R\aversion\x12@\n" +
+	"\x05grace\x18\x06 \x01(\v2\x19.google.protobuf.DurationB\x0f\xbaH\f\xaa\x01\t\"\x05\b\x80\xce\xda\x032\x00R\x05grace\"\xd5\x01\n" +
 	"\x14RotateCommitResponse\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x18\n" +
@@ -4247,7 +4270,7 @@ func file_api_hexr_v1_vault_proto_rawDescGZIP() []byte {
 }
 
 var file_api_hexr_v1_vault_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_api_hexr_v1_vault_proto_msgTypes = make([]protoimpl.MessageInfo, 55)
+var file_api_hexr_v1_vault_proto_msgTypes = make([]protoimpl.MessageInfo, 56)
 var file_api_hexr_v1_vault_proto_goTypes = []any{
 	(Place)(0),                    // 0: hexr.v1.Place
 	(WatchEvent_Type)(0),          // 1: hexr.v1.WatchEvent.Type
@@ -4306,107 +4329,110 @@ var file_api_hexr_v1_vault_proto_goTypes = []any{
 	nil,                           // 54: hexr.v1.CloudRole.SettingsEntry
 	nil,                           // 55: hexr.v1.GetResponse.MetadataEntry
 	nil,                           // 56: hexr.v1.SecretInfo.MetadataEntry
-	nil,                           // 57: hexr.v1.RotateStageResponse.MetadataEntry
-	(*durationpb.Duration)(nil),   // 58: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 59: google.protobuf.Timestamp
+	nil,                           // 57: hexr.v1.RotateStageRequest.MetadataEntry
+	nil,                           // 58: hexr.v1.RotateStageResponse.MetadataEntry
+	(*durationpb.Duration)(nil),   // 59: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil), // 60: google.protobuf.Timestamp
 }
 var file_api_hexr_v1_vault_proto_depIdxs = []int32{
 	53, // 0: hexr.v1.PutRequest.metadata:type_name -> hexr.v1.PutRequest.MetadataEntry
-	58, // 1: hexr.v1.PutRequest.rotation:type_name -> google.protobuf.Duration
+	59, // 1: hexr.v1.PutRequest.rotation:type_name -> google.protobuf.Duration
 	5,  // 2: hexr.v1.PutRequest.binding:type_name -> hexr.v1.Binding
 	4,  // 3: hexr.v1.PutRequest.role:type_name -> hexr.v1.CloudRole
-	58, // 4: hexr.v1.PutRequest.expires_in:type_name -> google.protobuf.Duration
+	59, // 4: hexr.v1.PutRequest.expires_in:type_name -> google.protobuf.Duration
 	54, // 5: hexr.v1.CloudRole.settings:type_name -> hexr.v1.CloudRole.SettingsEntry
 	6,  // 6: hexr.v1.Binding.targets:type_name -> hexr.v1.Target
 	0,  // 7: hexr.v1.Target.place:type_name -> hexr.v1.Place
-	59, // 8: hexr.v1.PutResponse.created_at:type_name -> google.protobuf.Timestamp
+	60, // 8: hexr.v1.PutResponse.created_at:type_name -> google.protobuf.Timestamp
 	5,  // 9: hexr.v1.PutResponse.binding:type_name -> hexr.v1.Binding
 	55, // 10: hexr.v1.GetResponse.metadata:type_name -> hexr.v1.GetResponse.MetadataEntry
-	59, // 11: hexr.v1.GetResponse.created_at:type_name -> google.protobuf.Timestamp
+	60, // 11: hexr.v1.GetResponse.created_at:type_name -> google.protobuf.Timestamp
 	12, // 12: hexr.v1.BatchGetResponse.results:type_name -> hexr.v1.BatchGetResult
 	9,  // 13: hexr.v1.BatchGetResult.secret:type_name -> hexr.v1.GetResponse
 	13, // 14: hexr.v1.BatchGetResult.error:type_name -> hexr.v1.Error
 	16, // 15: hexr.v1.ListResponse.secrets:type_name -> hexr.v1.SecretInfo
 	56, // 16: hexr.v1.SecretInfo.metadata:type_name -> hexr.v1.SecretInfo.MetadataEntry
-	59, // 17: hexr.v1.SecretInfo.created_at:type_name -> google.protobuf.Timestamp
-	59, // 18: hexr.v1.SecretInfo.deleted_at:type_name -> google.protobuf.Timestamp
-	58, // 19: hexr.v1.SecretInfo.rotation:type_name -> google.protobuf.Duration
-	59, // 20: hexr.v1.SecretInfo.rotation_due_at:type_name -> google.protobuf.Timestamp
+	60, // 17: hexr.v1.SecretInfo.created_at:type_name -> google.protobuf.Timestamp
+	60, // 18: hexr.v1.SecretInfo.deleted_at:type_name -> google.protobuf.Timestamp
+	59, // 19: hexr.v1.SecretInfo.rotation:type_name -> google.protobuf.Duration
+	60, // 20: hexr.v1.SecretInfo.rotation_due_at:type_name -> google.protobuf.Timestamp
 	5,  // 21: hexr.v1.SecretInfo.binding:type_name -> hexr.v1.Binding
 	4,  // 22: hexr.v1.SecretInfo.role:type_name -> hexr.v1.CloudRole
-	59, // 23: hexr.v1.SecretInfo.expires_at:type_name -> google.protobuf.Timestamp
+	60, // 23: hexr.v1.SecretInfo.expires_at:type_name -> google.protobuf.Timestamp
 	16, // 24: hexr.v1.DescribeResponse.secret:type_name -> hexr.v1.SecretInfo
 	27, // 25: hexr.v1.VersionsResponse.versions:type_name -> hexr.v1.VersionInfo
-	59, // 26: hexr.v1.VersionInfo.created_at:type_name -> google.protobuf.Timestamp
-	59, // 27: hexr.v1.VersionInfo.expires_at:type_name -> google.protobuf.Timestamp
-	59, // 28: hexr.v1.WhoAmIResponse.expires_at:type_name -> google.protobuf.Timestamp
+	60, // 26: hexr.v1.VersionInfo.created_at:type_name -> google.protobuf.Timestamp
+	60, // 27: hexr.v1.VersionInfo.expires_at:type_name -> google.protobuf.Timestamp
+	60, // 28: hexr.v1.WhoAmIResponse.expires_at:type_name -> google.protobuf.Timestamp
 	1,  // 29: hexr.v1.WatchEvent.type:type_name -> hexr.v1.WatchEvent.Type
-	59, // 30: hexr.v1.WatchEvent.time:type_name -> google.protobuf.Timestamp
-	58, // 31: hexr.v1.RotateBeginRequest.ttl:type_name -> google.protobuf.Duration
-	58, // 32: hexr.v1.RotateBeginRequest.grace:type_name -> google.protobuf.Duration
-	59, // 33: hexr.v1.RotateBeginResponse.lease_until:type_name -> google.protobuf.Timestamp
-	57, // 34: hexr.v1.RotateStageResponse.metadata:type_name -> hexr.v1.RotateStageResponse.MetadataEntry
-	59, // 35: hexr.v1.RotateCommitResponse.previous_until:type_name -> google.protobuf.Timestamp
-	58, // 36: hexr.v1.SetRotationRequest.rotation:type_name -> google.protobuf.Duration
-	58, // 37: hexr.v1.SetRotationResponse.rotation:type_name -> google.protobuf.Duration
-	59, // 38: hexr.v1.SetRotationResponse.rotation_due_at:type_name -> google.protobuf.Timestamp
-	6,  // 39: hexr.v1.UseResponse.target:type_name -> hexr.v1.Target
-	4,  // 40: hexr.v1.UseResponse.role:type_name -> hexr.v1.CloudRole
-	59, // 41: hexr.v1.IssueTokenResponse.expires_at:type_name -> google.protobuf.Timestamp
-	4,  // 42: hexr.v1.IssueTokenResponse.role:type_name -> hexr.v1.CloudRole
-	2,  // 43: hexr.v1.SecretRequest.state:type_name -> hexr.v1.SecretRequest.State
-	59, // 44: hexr.v1.SecretRequest.created_at:type_name -> google.protobuf.Timestamp
-	59, // 45: hexr.v1.SecretRequest.ends_at:type_name -> google.protobuf.Timestamp
-	49, // 46: hexr.v1.ListRequestsResponse.requests:type_name -> hexr.v1.SecretRequest
-	3,  // 47: hexr.v1.Vault.Put:input_type -> hexr.v1.PutRequest
-	8,  // 48: hexr.v1.Vault.Get:input_type -> hexr.v1.GetRequest
-	10, // 49: hexr.v1.Vault.BatchGet:input_type -> hexr.v1.BatchGetRequest
-	14, // 50: hexr.v1.Vault.List:input_type -> hexr.v1.ListRequest
-	17, // 51: hexr.v1.Vault.Delete:input_type -> hexr.v1.DeleteRequest
-	19, // 52: hexr.v1.Vault.Undelete:input_type -> hexr.v1.UndeleteRequest
-	21, // 53: hexr.v1.Vault.Destroy:input_type -> hexr.v1.DestroyRequest
-	23, // 54: hexr.v1.Vault.Describe:input_type -> hexr.v1.DescribeRequest
-	25, // 55: hexr.v1.Vault.Versions:input_type -> hexr.v1.VersionsRequest
-	28, // 56: hexr.v1.Vault.WhoAmI:input_type -> hexr.v1.WhoAmIRequest
-	30, // 57: hexr.v1.Vault.Watch:input_type -> hexr.v1.WatchRequest
-	32, // 58: hexr.v1.Vault.RotateBegin:input_type -> hexr.v1.RotateBeginRequest
-	34, // 59: hexr.v1.Vault.RotateStage:input_type -> hexr.v1.RotateStageRequest
-	36, // 60: hexr.v1.Vault.RotateCommit:input_type -> hexr.v1.RotateCommitRequest
-	38, // 61: hexr.v1.Vault.RotateAbort:input_type -> hexr.v1.RotateAbortRequest
-	40, // 62: hexr.v1.Vault.SetRotation:input_type -> hexr.v1.SetRotationRequest
-	42, // 63: hexr.v1.Vault.Use:input_type -> hexr.v1.UseRequest
-	44, // 64: hexr.v1.Vault.CheckUse:input_type -> hexr.v1.CheckUseRequest
-	46, // 65: hexr.v1.Vault.IssueToken:input_type -> hexr.v1.IssueTokenRequest
-	48, // 66: hexr.v1.Vault.RequestSecret:input_type -> hexr.v1.RequestSecretRequest
-	50, // 67: hexr.v1.Vault.ListRequests:input_type -> hexr.v1.ListRequestsRequest
-	52, // 68: hexr.v1.Vault.DenyRequest:input_type -> hexr.v1.DenyRequestRequest
-	7,  // 69: hexr.v1.Vault.Put:output_type -> hexr.v1.PutResponse
-	9,  // 70: hexr.v1.Vault.Get:output_type -> hexr.v1.GetResponse
-	11, // 71: hexr.v1.Vault.BatchGet:output_type -> hexr.v1.BatchGetResponse
-	15, // 72: hexr.v1.Vault.List:output_type -> hexr.v1.ListResponse
-	18, // 73: hexr.v1.Vault.Delete:output_type -> hexr.v1.DeleteResponse
-	20, // 74: hexr.v1.Vault.Undelete:output_type -> hexr.v1.UndeleteResponse
-	22, // 75: hexr.v1.Vault.Destroy:output_type -> hexr.v1.DestroyResponse
-	24, // 76: hexr.v1.Vault.Describe:output_type -> hexr.v1.DescribeResponse
-	26, // 77: hexr.v1.Vault.Versions:output_type -> hexr.v1.VersionsResponse
-	29, // 78: hexr.v1.Vault.WhoAmI:output_type -> hexr.v1.WhoAmIResponse
-	31, // 79: hexr.v1.Vault.Watch:output_type -> hexr.v1.WatchEvent
-	33, // 80: hexr.v1.Vault.RotateBegin:output_type -> hexr.v1.RotateBeginResponse
-	35, // 81: hexr.v1.Vault.RotateStage:output_type -> hexr.v1.RotateStageResponse
-	37, // 82: hexr.v1.Vault.RotateCommit:output_type -> hexr.v1.RotateCommitResponse
-	39, // 83: hexr.v1.Vault.RotateAbort:output_type -> hexr.v1.RotateAbortResponse
-	41, // 84: hexr.v1.Vault.SetRotation:output_type -> hexr.v1.SetRotationResponse
-	43, // 85: hexr.v1.Vault.Use:output_type -> hexr.v1.UseResponse
-	45, // 86: hexr.v1.Vault.CheckUse:output_type -> hexr.v1.CheckUseResponse
-	47, // 87: hexr.v1.Vault.IssueToken:output_type -> hexr.v1.IssueTokenResponse
-	49, // 88: hexr.v1.Vault.RequestSecret:output_type -> hexr.v1.SecretRequest
-	51, // 89: hexr.v1.Vault.ListRequests:output_type -> hexr.v1.ListRequestsResponse
-	49, // 90: hexr.v1.Vault.DenyRequest:output_type -> hexr.v1.SecretRequest
-	69, // [69:91] is the sub-list for method output_type
-	47, // [47:69] is the sub-list for method input_type
-	47, // [47:47] is the sub-list for extension type_name
-	47, // [47:47] is the sub-list for extension extendee
-	0,  // [0:47] is the sub-list for field type_name
+	60, // 30: hexr.v1.WatchEvent.time:type_name -> google.protobuf.Timestamp
+	59, // 31: hexr.v1.RotateBeginRequest.ttl:type_name -> google.protobuf.Duration
+	59, // 32: hexr.v1.RotateBeginRequest.grace:type_name -> google.protobuf.Duration
+	60, // 33: hexr.v1.RotateBeginResponse.lease_until:type_name -> google.protobuf.Timestamp
+	57, // 34: hexr.v1.RotateStageRequest.metadata:type_name -> hexr.v1.RotateStageRequest.MetadataEntry
+	58, // 35: hexr.v1.RotateStageResponse.metadata:type_name -> hexr.v1.RotateStageResponse.MetadataEntry
+	59, // 36: hexr.v1.RotateCommitRequest.grace:type_name -> google.protobuf.Duration
+	60, // 37: hexr.v1.RotateCommitResponse.previous_until:type_name -> google.protobuf.Timestamp
+	59, // 38: hexr.v1.SetRotationRequest.rotation:type_name -> google.protobuf.Duration
+	59, // 39: hexr.v1.SetRotationResponse.rotation:type_name -> google.protobuf.Duration
+	60, // 40: hexr.v1.SetRotationResponse.rotation_due_at:type_name -> google.protobuf.Timestamp
+	6,  // 41: hexr.v1.UseResponse.target:type_name -> hexr.v1.Target
+	4,  // 42: hexr.v1.UseResponse.role:type_name -> hexr.v1.CloudRole
+	60, // 43: hexr.v1.IssueTokenResponse.expires_at:type_name -> google.protobuf.Timestamp
+	4,  // 44: hexr.v1.IssueTokenResponse.role:type_name -> hexr.v1.CloudRole
+	2,  // 45: hexr.v1.SecretRequest.state:type_name -> hexr.v1.SecretRequest.State
+	60, // 46: hexr.v1.SecretRequest.created_at:type_name -> google.protobuf.Timestamp
+	60, // 47: hexr.v1.SecretRequest.ends_at:type_name -> google.protobuf.Timestamp
+	49, // 48: hexr.v1.ListRequestsResponse.requests:type_name -> hexr.v1.SecretRequest
+	3,  // 49: hexr.v1.Vault.Put:input_type -> hexr.v1.PutRequest
+	8,  // 50: hexr.v1.Vault.Get:input_type -> hexr.v1.GetRequest
+	10, // 51: hexr.v1.Vault.BatchGet:input_type -> hexr.v1.BatchGetRequest
+	14, // 52: hexr.v1.Vault.List:input_type -> hexr.v1.ListRequest
+	17, // 53: hexr.v1.Vault.Delete:input_type -> hexr.v1.DeleteRequest
+	19, // 54: hexr.v1.Vault.Undelete:input_type -> hexr.v1.UndeleteRequest
+	21, // 55: hexr.v1.Vault.Destroy:input_type -> hexr.v1.DestroyRequest
+	23, // 56: hexr.v1.Vault.Describe:input_type -> hexr.v1.DescribeRequest
+	25, // 57: hexr.v1.Vault.Versions:input_type -> hexr.v1.VersionsRequest
+	28, // 58: hexr.v1.Vault.WhoAmI:input_type -> hexr.v1.WhoAmIRequest
+	30, // 59: hexr.v1.Vault.Watch:input_type -> hexr.v1.WatchRequest
+	32, // 60: hexr.v1.Vault.RotateBegin:input_type -> hexr.v1.RotateBeginRequest
+	34, // 61: hexr.v1.Vault.RotateStage:input_type -> hexr.v1.RotateStageRequest
+	36, // 62: hexr.v1.Vault.RotateCommit:input_type -> hexr.v1.RotateCommitRequest
+	38, // 63: hexr.v1.Vault.RotateAbort:input_type -> hexr.v1.RotateAbortRequest
+	40, // 64: hexr.v1.Vault.SetRotation:input_type -> hexr.v1.SetRotationRequest
+	42, // 65: hexr.v1.Vault.Use:input_type -> hexr.v1.UseRequest
+	44, // 66: hexr.v1.Vault.CheckUse:input_type -> hexr.v1.CheckUseRequest
+	46, // 67: hexr.v1.Vault.IssueToken:input_type -> hexr.v1.IssueTokenRequest
+	48, // 68: hexr.v1.Vault.RequestSecret:input_type -> hexr.v1.RequestSecretRequest
+	50, // 69: hexr.v1.Vault.ListRequests:input_type -> hexr.v1.ListRequestsRequest
+	52, // 70: hexr.v1.Vault.DenyRequest:input_type -> hexr.v1.DenyRequestRequest
+	7,  // 71: hexr.v1.Vault.Put:output_type -> hexr.v1.PutResponse
+	9,  // 72: hexr.v1.Vault.Get:output_type -> hexr.v1.GetResponse
+	11, // 73: hexr.v1.Vault.BatchGet:output_type -> hexr.v1.BatchGetResponse
+	15, // 74: hexr.v1.Vault.List:output_type -> hexr.v1.ListResponse
+	18, // 75: hexr.v1.Vault.Delete:output_type -> hexr.v1.DeleteResponse
+	20, // 76: hexr.v1.Vault.Undelete:output_type -> hexr.v1.UndeleteResponse
+	22, // 77: hexr.v1.Vault.Destroy:output_type -> hexr.v1.DestroyResponse
+	24, // 78: hexr.v1.Vault.Describe:output_type -> hexr.v1.DescribeResponse
+	26, // 79: hexr.v1.Vault.Versions:output_type -> hexr.v1.VersionsResponse
+	29, // 80: hexr.v1.Vault.WhoAmI:output_type -> hexr.v1.WhoAmIResponse
+	31, // 81: hexr.v1.Vault.Watch:output_type -> hexr.v1.WatchEvent
+	33, // 82: hexr.v1.Vault.RotateBegin:output_type -> hexr.v1.RotateBeginResponse
+	35, // 83: hexr.v1.Vault.RotateStage:output_type -> hexr.v1.RotateStageResponse
+	37, // 84: hexr.v1.Vault.RotateCommit:output_type -> hexr.v1.RotateCommitResponse
+	39, // 85: hexr.v1.Vault.RotateAbort:output_type -> hexr.v1.RotateAbortResponse
+	41, // 86: hexr.v1.Vault.SetRotation:output_type -> hexr.v1.SetRotationResponse
+	43, // 87: hexr.v1.Vault.Use:output_type -> hexr.v1.UseResponse
+	45, // 88: hexr.v1.Vault.CheckUse:output_type -> hexr.v1.CheckUseResponse
+	47, // 89: hexr.v1.Vault.IssueToken:output_type -> hexr.v1.IssueTokenResponse
+	49, // 90: hexr.v1.Vault.RequestSecret:output_type -> hexr.v1.SecretRequest
+	51, // 91: hexr.v1.Vault.ListRequests:output_type -> hexr.v1.ListRequestsResponse
+	49, // 92: hexr.v1.Vault.DenyRequest:output_type -> hexr.v1.SecretRequest
+	71, // [71:93] is the sub-list for method output_type
+	49, // [49:71] is the sub-list for method input_type
+	49, // [49:49] is the sub-list for extension type_name
+	49, // [49:49] is the sub-list for extension extendee
+	0,  // [0:49] is the sub-list for field type_name
 }
 
 func init() { file_api_hexr_v1_vault_proto_init() }
@@ -4425,7 +4451,7 @@ func file_api_hexr_v1_vault_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_api_hexr_v1_vault_proto_rawDesc), len(file_api_hexr_v1_vault_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   55,
+			NumMessages:   56,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

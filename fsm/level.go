@@ -1,0 +1,78 @@
+package fsm
+
+import (
+	"fmt"
+
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/internal/protofield"
+)
+
+// A cluster's feature level says which rules all its members know. At each level, a node accepts, decides and records exactly
+// what the first release with that level did, so that old and new nodes can run side by side. DESIGN.md says how to add one.
+const maxLevel = 1
+
+// MaxLevel returns the highest feature level that this version supports.
+func MaxLevel() uint32 { return maxLevel }
+
+// levels has the feature level of everything that was added to package fsmpb after level 0: fields, which include operations
+// and settings, and enum values. An access that uses one of them enters the log only at that level or above.
+var levels = map[protoreflect.FullName]uint32{
+	// These enter the log below the level that they set, once every member supports that level.
+	"hexr.fsm.v1.Access.raise_level": 0,
+	"hexr.fsm.v1.RaiseLevel.level":   0,
+	"hexr.fsm.v1.RaiseLevel.joins":   0,
+
+	"hexr.fsm.v1.Meta.level":         1,
+	"hexr.fsm.v1.Bootstrap.level":    1,
+	"hexr.fsm.v1.RotateStage.labels": 1,
+	"hexr.fsm.v1.RotateCommit.grace": 1,
+}
+
+// LevelOf returns the feature level that an access needs.
+func LevelOf(a *fsmpb.Access) uint32 {
+	level, _ := levelOf(a)
+	return level
+}
+
+// levelOf returns the feature level that an access or an entry needs, and whether this version knows all its fields.
+func levelOf(m proto.Message) (level uint32, known bool) {
+	known = protofield.Walk(m.ProtoReflect(), func(f protoreflect.FieldDescriptor, v protoreflect.Value) {
+		level = max(level, levels[f.FullName()])
+		switch {
+		case f.FullName() == "hexr.fsm.v1.SettingsSet.name":
+			level = max(level, levels["hexr.fsm.v1.Settings."+protoreflect.FullName(v.String())])
+		case f.Enum() != nil && !f.IsList():
+			if value := f.Enum().Values().ByNumber(v.Enum()); value != nil {
+				level = max(level, levels[value.FullName()])
+			}
+		}
+	})
+	return level, known
+}
+
+// validateLevel keeps out of the log what a member might not understand. Apply can't refuse such an access, because an older
+// node stops as soon as it reads the entry.
+func (st *State) validateLevel(a *fsmpb.Access) error {
+	needed, known := levelOf(a)
+	raise := a.GetRaiseLevel()
+	switch {
+	case !known, raise.GetLevel() > maxLevel:
+		return refuse("it has fields that this node does not know")
+	case needed > st.Level:
+		return refuse(fmt.Sprintf("it needs feature level %d, and the cluster is at %d", needed, st.Level))
+	case raise != nil && int(raise.GetJoins()) != len(st.EveryJoin()):
+		return refuse("a node joined while the members' versions were checked; try again")
+	}
+	return nil
+}
+
+// raiseLevel never lowers the level. The audit shows it as a change of a setting, because the audit tools of level 0 refuse
+// a row with an operation that they don't know.
+func (x *access) raiseLevel(op *fsmpb.RaiseLevel) *fsmpb.Result {
+	x.st.Level = max(x.st.Level, op.GetLevel())
+	x.detail = fmt.Sprintf("feature_level=%d", x.st.Level)
+	return granted()
+}
