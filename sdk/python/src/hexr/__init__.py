@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any
 
 __version__ = "0.1.0"
 
-from . import _lazy
+from . import _deprecated, _lazy
 from . import _startup as _startup  # it keeps what the environment says now
 from ._secret import Secret
 from .errors import (
@@ -45,6 +45,8 @@ if TYPE_CHECKING:
     from ._cloud.tools import hexr_tool
     from ._sync.client import VaultClient
     from ._sync.llm import hexr_llm
+
+_deprecated.secret(Secret)
 
 _load = _lazy.names(
     __name__,

@@ -12,6 +12,7 @@ from typing import Any
 
 from . import _api
 from ._api import Duration, Request, duration
+from ._deprecated import RotationOptions
 from ._retry import transient
 from ._secret import Secret
 from .errors import HexrError, InvalidRequestError, UnavailableError, VerifyError
@@ -46,16 +47,21 @@ class Plan:
         self,
         path: str,
         scope: str | None,
-        generate: AsyncGenerate,
+        generate: AsyncGenerate | RotationOptions,
         verify: Verify | None,
         grace: Duration | None,
         lease: float,
     ) -> None:
+        self._metadata: Mapping[str, str] = {}  # of the new version; if empty, it keeps that of the current one
+        if isinstance(generate, RotationOptions):
+            self._metadata, scope = generate.metadata, generate.scope or scope
+            generate = generate.generate
         _check_functions(generate, verify, path)
         if not isinstance(lease, (int, float)) or not 1 <= lease <= 3600:  # pyright: ignore[reportUnnecessaryIsInstance]
             raise InvalidRequestError("lease is a number of seconds, from 1 to 3600", path=path)
         self.path, self._scope, self.lease = path, scope, lease
-        self.generate, self.verify = generate, verify
+        self.generate: AsyncGenerate = generate
+        self.verify = verify
         self._grace = None if grace is None else duration(grace)
         self.generation = self.pending = 0
         self.resumed = False
@@ -92,8 +98,9 @@ class Plan:
             secret.version, secret.scope, secret.metadata = self.pending, data["scope"], data["metadata"]
             return secret
 
+        more = {"metadata": self._metadata} if self._metadata else {}
         return self._step(
-            "rotateStage", staged, generation=self.generation, data=base64.b64encode(secret.reveal_bytes()).decode()
+            "rotateStage", staged, generation=self.generation, data=base64.b64encode(secret.reveal_bytes()).decode(), **more
         )
 
     def commit(self) -> Request[Rotated]:

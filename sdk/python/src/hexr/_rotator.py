@@ -12,7 +12,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from types import TracebackType
 
-from . import _fork, _threads
+from . import _deprecated, _fork, _threads
 from ._api import Duration
 from ._events import Change
 from ._retry import backoff
@@ -67,6 +67,7 @@ class Rotator:
         self._thread: threading.Thread | None = None
         self._watch: Watch | None = None
 
+    @_deprecated.rotator_add
     def add(
         self,
         path: str,

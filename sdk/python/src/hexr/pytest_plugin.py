@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from . import _deprecated
 from ._secret import REDACTED
 
 if TYPE_CHECKING:
@@ -69,6 +70,7 @@ def hexr_vault(
         yield client
 
 
+@_deprecated.canary
 class Canary(logging.Handler):
     """A value that must not be seen. ``watch`` names objects whose reprs must not have it."""
 

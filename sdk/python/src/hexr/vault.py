@@ -7,7 +7,7 @@ import inspect
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, TypeVar
 
-from . import _lazy, _startup, generators
+from . import _deprecated, _lazy, _startup, generators
 from ._api import Version
 from ._call import Call
 from ._cloud.role import CloudToken
@@ -44,7 +44,7 @@ if TYPE_CHECKING:
     from ._inject import secrets_batch
     from ._rotator import Rotator
 
-__getattr__ = _lazy.names(
+_load = _lazy.names(
     __name__,
     {
         "AsyncVaultClient": "_async.client",
@@ -57,6 +57,7 @@ __getattr__ = _lazy.names(
         "with_vault": "_decorators",
     },
 )
+__getattr__ = _deprecated.vault(__name__, _load)
 
 P = ParamSpec("P")
 R = TypeVar("R")

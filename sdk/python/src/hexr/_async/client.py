@@ -11,7 +11,7 @@ from functools import partial
 from types import TracebackType
 from typing import Any, Literal, TypeVar, overload
 
-from .. import _api, _config, _context, _events, _identity, _rotation, _secret_request, _startup, _tasks
+from .. import _api, _config, _context, _deprecated, _events, _identity, _rotation, _secret_request, _startup, _tasks
 from .._api import Duration, Request, Version
 from .._cache import Cache
 from .._cache_watcher import CacheWatcher
@@ -32,6 +32,7 @@ Paths = list[str]  # the client has a method of that name
 _RAISE: Any = object()  # in place of a default: there is none
 
 
+@_deprecated.client
 class AsyncVaultClient:
     """Reads and writes secrets, as who this process is.
 
@@ -147,14 +148,8 @@ class AsyncVaultClient:
 
         Raises BatchError, with the paths of all that are missing or denied.
         """
-        results: dict[str, Secret | HexrError] = {}
         optional = _api.listed(optional)
-        parts = _api.batches([*_api.listed(paths), *optional])
-        while parts:
-            answer = await self._transport.call(_api.batch(parts.pop(0), scope))
-            results.update(answer)
-            left = [path for path, r in answer.items() if isinstance(r, HexrError) and r.reason == "BATCH_TOO_LARGE"]
-            parts += _api.batches(left, max(1, len(answer) - len(left)))  # as many as fitted: each counts for the rate again
+        results = await self._get_each([*_api.listed(paths), *optional], scope)
         secrets = _api.all_or_error(results, set(optional))
         if isinstance(secrets, HexrError):
             self._transport.name_identity(secrets)
@@ -352,6 +347,17 @@ class AsyncVaultClient:
         with _tasks.shielded():
             await _tasks.in_thread(self._watcher.close)
         await self._transport.close()
+
+    async def _get_each(self, paths: Iterable[str], scope: str | None = None) -> dict[str, Secret | HexrError]:
+        """For each path its secret, or its error."""
+        results: dict[str, Secret | HexrError] = {}
+        parts = _api.batches(_api.listed(paths))
+        while parts:
+            answer = await self._transport.call(_api.batch(parts.pop(0), scope))
+            results.update(answer)
+            left = [path for path, r in answer.items() if isinstance(r, HexrError) and r.reason == "BATCH_TOO_LARGE"]
+            parts += _api.batches(left, max(1, len(answer) - len(left)))  # as many as fitted: each counts for the rate again
+        return results
 
     async def _change(self, path: str, request: Request[T] | HexrError) -> T:
         """Sends a mutation; an error in place of it is raised."""

@@ -6,7 +6,7 @@ from collections.abc import AsyncIterator
 from importlib import import_module
 from typing import TYPE_CHECKING, Any, Literal, TypeVar, overload
 
-from .. import _genai
+from .. import _deprecated, _genai
 from .._llm import Answer, Prompt, Question, question
 from .._llm_http import http_options
 from .._startup import ENVIRONMENT
@@ -48,6 +48,7 @@ async def async_hexr_llm(
     vault: AsyncVaultClient | None = None,
     **options: Any,
 ) -> AsyncIterator[str]: ...
+@_deprecated.llm
 def async_hexr_llm(
     client: Any = None,
     *,

@@ -12,7 +12,7 @@ from functools import partial
 from types import TracebackType
 from typing import Any, Literal, TypeVar, overload
 
-from .. import _api, _config, _context, _events, _identity, _rotation, _secret_request, _startup, _threads
+from .. import _api, _config, _context, _deprecated, _events, _identity, _rotation, _secret_request, _startup, _threads
 from .._api import Duration, Request, Version
 from .._cache import Cache
 from .._cache_watcher import CacheWatcher
@@ -33,6 +33,7 @@ Paths = list[str]  # the client has a method of that name
 _RAISE: Any = object()  # in place of a default: there is none
 
 
+@_deprecated.client
 class VaultClient:
     """Reads and writes secrets, as who this process is.
 
@@ -148,14 +149,8 @@ class VaultClient:
 
         Raises BatchError, with the paths of all that are missing or denied.
         """
-        results: dict[str, Secret | HexrError] = {}
         optional = _api.listed(optional)
-        parts = _api.batches([*_api.listed(paths), *optional])
-        while parts:
-            answer = self._transport.call(_api.batch(parts.pop(0), scope))
-            results.update(answer)
-            left = [path for path, r in answer.items() if isinstance(r, HexrError) and r.reason == "BATCH_TOO_LARGE"]
-            parts += _api.batches(left, max(1, len(answer) - len(left)))  # as many as fitted: each counts for the rate again
+        results = self._get_each([*_api.listed(paths), *optional], scope)
         secrets = _api.all_or_error(results, set(optional))
         if isinstance(secrets, HexrError):
             self._transport.name_identity(secrets)
@@ -353,6 +348,17 @@ class VaultClient:
         with _threads.shielded():
             _threads.in_thread(self._watcher.close)
         self._transport.close()
+
+    def _get_each(self, paths: Iterable[str], scope: str | None = None) -> dict[str, Secret | HexrError]:
+        """For each path its secret, or its error."""
+        results: dict[str, Secret | HexrError] = {}
+        parts = _api.batches(_api.listed(paths))
+        while parts:
+            answer = self._transport.call(_api.batch(parts.pop(0), scope))
+            results.update(answer)
+            left = [path for path, r in answer.items() if isinstance(r, HexrError) and r.reason == "BATCH_TOO_LARGE"]
+            parts += _api.batches(left, max(1, len(answer) - len(left)))  # as many as fitted: each counts for the rate again
+        return results
 
     def _change(self, path: str, request: Request[T] | HexrError) -> T:
         """Sends a mutation; an error in place of it is raised."""

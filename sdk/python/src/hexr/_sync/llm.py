@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from importlib import import_module
 from typing import TYPE_CHECKING, Any, Literal, TypeVar, overload
 
-from .. import _genai
+from .. import _deprecated, _genai
 from .._llm import Answer, Prompt, Question, question
 from .._llm_http import http_options
 from .._startup import ENVIRONMENT
@@ -49,6 +49,7 @@ def hexr_llm(
     vault: VaultClient | None = None,
     **options: Any,
 ) -> Iterator[str]: ...
+@_deprecated.llm
 def hexr_llm(
     client: Any = None,
     *,
