@@ -61,7 +61,7 @@ func (r *standard) burst(ctx context.Context) ([]row, error) {
 		}
 	}
 	r.say("burst of %d: %+.0f goroutines, %+.0f bytes", r.arrivals, stayed, heap)
-	what := fmt.Sprintf(" left after %d connections came and went", r.arrivals)
+	what := fmt.Sprintf(" retained after %d closed connections", r.arrivals)
 	return []row{
 		row{Name: "goroutines" + what, Value: max(0, stayed)}.atMost(0),
 		// The goal leaves room for what the node allocates for its own work meanwhile.

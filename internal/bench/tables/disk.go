@@ -36,8 +36,8 @@ func newDiskCommand() *cobra.Command {
 				return err
 			}
 			return o.write(report{section: "disk", rows: rows, text: fmt.Sprintf(
-				"%s; %d gets a day by %d agents. An auditor archives each day's rows, and `audit_keep` is 7d. The nodes' clocks jump from day to day.",
-				machineName(), diskRows, diskAgents)})
+				"%s. %d agents make %d gets a day in total. An auditor archives each day's rows, and `audit_keep` is 7d.",
+				machineName(), diskAgents, diskRows)})
 		},
 	}
 	o.add(cmd, diskStep)

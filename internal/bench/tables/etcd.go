@@ -44,7 +44,7 @@ func (r *run) besideEtcd(ctx context.Context, program string, args ...string) (r
 	for _, c := range loads {
 		rows = append(rows, r.besideTheirs(c))
 	}
-	return append(rows, row{Name: "errors of both", Value: float64(r.errors)}.atMost(0)), nil
+	return append(rows, row{Name: "client errors, hexrd and etcd", Value: float64(r.errors)}.atMost(0)), nil
 }
 
 // loadEtcd puts the same load on etcd. etcd has no denied puts, so it gets ordinary ones.
@@ -75,7 +75,7 @@ func (r *run) besideTheirs(c bench.Config) row {
 	name := loadName(c)
 	if c.Workers == 1 {
 		theirs := "etcd " + name + " p50"
-		row := r.micros("median of a "+name, name+" p50").
+		row := r.micros(fmt.Sprintf("p50 %s at the %s, 1 worker", c.Workload, c.Target), name+" p50").
 			against(fmt.Sprintf("etcd: %s us", number(median(r.seen[theirs]))), r.ratios(name+" p50", theirs)...)
 		if c.Workload == bench.Get && c.Target == bench.Leader {
 			row = row.atMost(1)
@@ -84,9 +84,9 @@ func (r *run) besideTheirs(c bench.Config) row {
 	}
 	theirs, whose := "etcd "+name, "etcd"
 	if c.Workload == bench.Denied {
-		whose += ", which stores it"
+		whose += " put"
 	}
-	row := r.rate(name, name).against(fmt.Sprintf("%s: %s /s", whose, number(median(r.seen[theirs]))), r.ratios(name, theirs)...)
+	row := r.rate(fmt.Sprintf("%s, %d workers", c.Workload, c.Workers), name).against(fmt.Sprintf("%s: %s /s", whose, number(median(r.seen[theirs]))), r.ratios(name, theirs)...)
 	switch {
 	case c.Workload == bench.Put:
 		return row.atLeast(1.1)

@@ -34,8 +34,8 @@ func (r *standard) failover(ctx context.Context) ([]row, error) {
 	var rows []row
 	resume := func(ctx context.Context, id string) error { return r.signal(ctx, id, "CONT") }
 	for _, l := range []loss{
-		{"from SIGKILL of the leader to a put", "KILL", r.startNode, 1},
-		{"from SIGSTOP of the leader to a put of every caller", "STOP", resume, failoverLoad},
+		{"leader SIGKILL until a put succeeds", "KILL", r.startNode, 1},
+		{"leader SIGSTOP until every client's put succeeds", "STOP", resume, failoverLoad},
 	} {
 		var took []float64
 		for i := range r.failovers {
@@ -49,7 +49,7 @@ func (r *standard) failover(ctx context.Context) ([]row, error) {
 		rows = append(rows, row{Name: fmt.Sprintf("%s, median of %d", l.row, r.failovers), Value: median(took), Unit: "s", Rounds: took})
 	}
 	rows[0] = rows[0].atMost(0.2)
-	return append(rows, row{Name: "errors that callers saw meanwhile", Value: float64(failed)}.atMost(0)), nil
+	return append(rows, row{Name: "client errors during failovers", Value: float64(failed)}.atMost(0)), nil
 }
 
 // losses is what the callers of one failover see.

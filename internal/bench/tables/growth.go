@@ -58,9 +58,9 @@ func (r *growth) cost(ctx context.Context, c bench.Config) (float64, error) {
 // add makes a row for the cost at each size, compared with the cost at the first size. The goal is logarithmic growth.
 func (r *growth) add(what, unit string, costs []float64, sizes []int, of string) {
 	for i, cost := range costs {
-		row := row{Name: fmt.Sprintf("%s with %d %s", what, sizes[i], of), Value: cost, Unit: unit}
+		row := row{Name: fmt.Sprintf("%s, %d %s", what, sizes[i], of), Value: cost, Unit: unit}
 		if i > 0 && costs[0] > 0 {
-			row = row.against(fmt.Sprintf("with %d", sizes[0]), cost/costs[0]).
+			row = row.against(fmt.Sprintf("at %d", sizes[0]), cost/costs[0]).
 				atMost(math.Round(noise*math.Log(float64(sizes[i]))/math.Log(float64(sizes[0]))*100) / 100)
 		}
 		r.say("%s: %s %s", row.Name, number(cost), unit)
@@ -109,9 +109,9 @@ func (r *growth) secrets(ctx context.Context) error {
 	for _, workload := range []string{bench.Get, bench.Put} {
 		r.add(workload, "us", costs[workload], sizes, "secrets")
 	}
-	r.add(fmt.Sprintf("list that shows up to %d, for each that it shows,", growthShown), "us", costs[bench.List], sizes, "secrets")
-	r.add("snapshot, median of all nodes' under one worker's puts,", "ms", costs["snapshot"], sizes, "secrets")
-	r.add(fmt.Sprintf("restart to the first answer, the least of %d,", restarts), "ms", costs["restart"], sizes, "secrets")
+	r.add(fmt.Sprintf("list of up to %d, per item", growthShown), "us", costs[bench.List], sizes, "secrets")
+	r.add("snapshot", "ms", costs["snapshot"], sizes, "secrets")
+	r.add(fmt.Sprintf("restart, best of %d", restarts), "ms", costs["restart"], sizes, "secrets")
 	return nil
 }
 
@@ -209,8 +209,8 @@ func (r *growth) versions(ctx context.Context) error {
 			*costs = append(*costs, cost)
 		}
 	}
-	r.add(bench.Get, "us", gets, sizes, "versions of each secret")
-	r.add(bench.Put, "us", puts, sizes, "versions of each secret")
+	r.add(bench.Get, "us", gets, sizes, "versions")
+	r.add(bench.Put, "us", puts, sizes, "versions")
 	return r.set(ctx, map[string]string{"versions_kept": "10"})
 }
 
@@ -249,7 +249,7 @@ func (r *growth) auditRows(ctx context.Context) error {
 		gets = append(gets, cost)
 	}
 	r.add(bench.Get, "us", gets, sizes, "audit rows")
-	r.add(fmt.Sprintf("audit query that returns %d rows of a caller", growthShown), "us", queries, sizes, "audit rows")
+	r.add(fmt.Sprintf("audit query for %d rows", growthShown), "us", queries, sizes, "audit rows")
 	return nil
 }
 

@@ -27,7 +27,7 @@ func (r *standard) large(ctx context.Context) ([]row, error) {
 	if err := r.fill(ctx, r.secrets, r.auditRows); err != nil {
 		return nil, err
 	}
-	with := fmt.Sprintf(" with %d secrets and %d audit rows", r.secrets, r.auditRows)
+	with := fmt.Sprintf(" %d secrets, %d audit rows", r.secrets, r.auditRows)
 	c := r.config(bench.Get, 64, bench.All)
 	c.Secrets = r.secrets
 	rows, err := r.besideEmpty(ctx, c, with)
@@ -68,10 +68,10 @@ func (r *standard) besideEmpty(ctx context.Context, c bench.Config, with string)
 		slices.Reverse(turns)
 	}
 	r.errors += empty.errors
-	const beside = "the same with an empty store, in turns"
+	const beside = "nearly empty store"
 	return []row{
-		r.rate("get over all nodes, 64 workers,"+with, "get large").against(beside, r.ratios("get large", "get empty")...).atLeast(0.9),
-		r.rate(fmt.Sprintf("get of %d secrets over all nodes, 64 workers,", few.Secrets)+with, "get few of large").against(beside, r.ratios("get few of large", "get empty")...),
+		r.rate("get, 64 workers,"+with, "get large").against(beside, r.ratios("get large", "get empty")...).atLeast(0.9),
+		r.rate(fmt.Sprintf("get of only %d of the secrets, 64 workers,", few.Secrets)+with, "get few of large").against(beside, r.ratios("get few of large", "get empty")...),
 	}, nil
 }
 
@@ -120,7 +120,7 @@ func (r *standard) snapshotStall(ctx context.Context, c bench.Config) (row, erro
 		gaps = append(gaps, float64(gap)/1000)
 		r.say("longest time without an answer around a snapshot: %s", micro(gap))
 	}
-	name := fmt.Sprintf("longest time without an answer while the leader makes a snapshot, median of %d,", r.rounds)
+	name := fmt.Sprintf("longest stall during a leader's snapshot, median of %d,", r.rounds)
 	return row{Name: name, Value: median(gaps), Unit: "ms", Rounds: gaps}.atMost(50), nil
 }
 
@@ -187,7 +187,7 @@ func (r *run) restart(ctx context.Context, c bench.Config) (row, error) {
 			return row{}, fmt.Errorf("restart: %w", err)
 		}
 	}
-	return row{Name: "restart of a node to its first answer, after SIGKILL,", Value: median(took), Unit: "s", Rounds: took}.atMost(3), nil
+	return row{Name: "restart after SIGKILL until the first response,", Value: median(took), Unit: "s", Rounds: took}.atMost(3), nil
 }
 
 func awaitAnswer(ctx context.Context, id client.Config, addr string) error {
@@ -218,5 +218,5 @@ func (r *standard) resident(ctx context.Context, c bench.Config) (row, error) {
 	if err != nil {
 		return row{}, err
 	}
-	return row{Name: "resident memory of the largest node, under load,", Value: result.Servers.Resident / (1 << 20), Unit: "MiB"}.atMost(500), nil
+	return row{Name: "largest node RSS under load,", Value: result.Servers.Resident / (1 << 20), Unit: "MiB"}.atMost(500), nil
 }

@@ -84,7 +84,7 @@ func newStandardCommand() *cobra.Command {
 				return err
 			}
 			return o.write(report{section: "standard", rows: rows, text: fmt.Sprintf(
-				"%s; three nodes and the load on one machine, a snapshot every 2,048 entries, %d identities with raised limits; medians of %d measurements of %s; the run took %s.",
+				"%s. Nodes take a snapshot every 2,048 entries, and %d identities call them. Results are medians of %d rounds of %s. The run took %s.",
 				machineName(), identities, o.rounds, o.duration, time.Since(began).Round(time.Second))})
 		},
 	}
@@ -124,7 +124,7 @@ func newEtcdCommand() *cobra.Command {
 				return err
 			}
 			return o.write(report{section: "etcd", rows: rows, text: fmt.Sprintf(
-				"%s; etcd %s, linearizable reads, no audit and values in clear; values of 1 KiB over as many connections; medians of %d measurements of %s.",
+				"%s, etcd %s. Results are medians of %d rounds of %s.",
 				machineName(), version, o.rounds, o.duration)})
 		},
 	}
@@ -153,7 +153,7 @@ func newGrowthCommand() *cobra.Command {
 				return err
 			}
 			return o.write(report{section: "growth", rows: g.rows, text: fmt.Sprintf(
-				"%s; microseconds are CPU of all three nodes for an operation, 64 workers, measured for %s.", machineName(), o.duration)})
+				"%s. Results in microseconds are the CPU time of all three nodes per operation, measured for %s with 64 workers (8 for audit queries).", machineName(), o.duration)})
 		},
 	}
 	o.add(cmd, 3*time.Second)

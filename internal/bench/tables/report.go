@@ -53,7 +53,7 @@ func (r row) spread() string {
 	if len(r.Rounds) < 2 {
 		return ""
 	}
-	return fmt.Sprintf(" (%s to %s)", number(slices.Min(r.Rounds)), number(slices.Max(r.Rounds)))
+	return fmt.Sprintf(" (%s–%s)", number(slices.Min(r.Rounds)), number(slices.Max(r.Rounds)))
 }
 
 // number formats a figure with about three significant digits.
@@ -104,21 +104,18 @@ func (r report) writePage(file string) error {
 	return os.WriteFile(file, []byte(before+begin+r.markdown()+end+after), reportMode)
 }
 
-// markdown is the report as a table.
+// markdown is the report as a table. Goals are for developers, so only the JSON has them.
 func (r report) markdown() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "Commit %s. %s\n\n| what | measured | compared with | ratio | goal | met |\n|---|---|---|---|---|---|\n", r.commit, r.text)
+	fmt.Fprintf(&b, "Commit %s. %s\n\n| measurement | result | baseline | ratio |\n|---|---|---|---|\n", r.commit, r.text)
 	for _, row := range r.rows {
-		measured, ratio, met := number(row.Value)+" "+row.Unit, "", ""
+		measured, ratio := strings.TrimSpace(number(row.Value)+" "+row.Unit), ""
 		if row.Ratio != nil {
 			ratio = number(*row.Ratio) + row.spread()
 		} else {
 			measured += row.spread()
 		}
-		if row.Met != nil {
-			met = map[bool]string{true: "yes", false: "**no**"}[*row.Met]
-		}
-		fmt.Fprintf(&b, "| %s | %s | %s | %s | %s | %s |\n", row.Name, measured, row.Compared, ratio, row.Goal, met)
+		fmt.Fprintf(&b, "| %s | %s | %s | %s |\n", row.Name, measured, row.Compared, ratio)
 	}
 	return b.String()
 }

@@ -39,30 +39,30 @@ func (r *standard) measureAll(ctx context.Context) (rows []row, err error) {
 		}
 		rows = append(rows, some...)
 	}
-	return append(rows, row{Name: "errors that callers saw under all these loads", Value: float64(r.errors)}.atMost(0)), nil
+	return append(rows, row{Name: "client errors under all loads", Value: float64(r.errors)}.atMost(0)), nil
 }
 
 func (r *standard) rows() []row {
 	return []row{
 		r.rate("echo, 64 workers", "echo 64"),
 		r.rate("echo, 256 workers", "echo 256"),
-		r.rate("bare raft append, 1 in flight", "raft 1"),
-		r.rate("bare raft append, 64 in flight", "raft 64"),
-		r.rate("syncs of the disk", "disk"),
-		r.rate("get over all nodes, 64 workers", "get 64").against("echo, 64 workers", r.ratios("get 64", "echo 64")...).atLeast(0.38),
-		r.rate("get over all nodes, 256 workers", "get 256").against("echo, 256 workers", r.ratios("get 256", "echo 256")...).atLeast(0.50),
-		r.rate("get through a follower, 64 workers", "follower").against("get through the leader", r.ratios("follower", "leader")...).atLeast(0.9),
-		r.rate("get through the leader, 64 workers", "leader"),
-		r.rate("put over all nodes, 64 workers", "put 64").against("get over all nodes, 64 workers", r.ratios("put 64", "get 64")...).atLeast(0.8),
-		r.rate("put that is denied, and so not stored, over all nodes, 64 workers", "denied 64").against("get over all nodes, 64 workers", r.ratios("denied 64", "get 64")...),
-		r.micros("median of a get at the leader, 1 worker", "get 1 p50").against("bare raft append, 1 in flight", r.ratios("get 1 p50", "raft 1 p50")...).atMost(1.7),
-		r.micros("median of a get at the leader, 1 worker, beside its parts", "get 1 p50").against("an echo and a bare raft append, one after the other", r.ratios("get 1 p50", "echo 1 p50", "raft 1 p50")...),
-		r.micros("median of a get at a follower, 1 worker", "get 1 follower p50").against("bare raft append, 1 in flight", r.ratios("get 1 follower p50", "raft 1 p50")...),
-		r.micros("median of a bare raft append, 1 in flight", "raft 1 p50"),
-		r.micros("median of an echo, 1 worker", "echo 1 p50"),
-		r.micros("p99 of a get, 64 workers", "get 64 p99"),
-		row{Name: "syncs of the leader's log for a get, 64 workers", Value: median(r.seen["get 64 syncs"])}.atMost(0.1),
-		{Name: "CPU of all nodes for 1,000 gets, 64 workers", Value: median(r.seen["get 64 cpu"]), Unit: "s"},
-		{Name: "allocated by all nodes for a get, 64 workers", Value: median(r.seen["get 64 alloc"]) / 1000 / 1024, Unit: "KiB"},
+		r.rate("bare Raft append, 1 in flight", "raft 1"),
+		r.rate("bare Raft append, 64 in flight", "raft 64"),
+		r.rate("disk syncs", "disk"),
+		r.rate("get, 64 workers", "get 64").against("echo, 64 workers", r.ratios("get 64", "echo 64")...).atLeast(0.38),
+		r.rate("get, 256 workers", "get 256").against("echo, 256 workers", r.ratios("get 256", "echo 256")...).atLeast(0.50),
+		r.rate("get at a follower, 64 workers", "follower").against("get at the leader", r.ratios("follower", "leader")...).atLeast(0.9),
+		r.rate("get at the leader, 64 workers", "leader"),
+		r.rate("put, 64 workers", "put 64").against("get, 64 workers", r.ratios("put 64", "get 64")...).atLeast(0.8),
+		r.rate("denied put, 64 workers", "denied 64").against("get, 64 workers", r.ratios("denied 64", "get 64")...),
+		r.micros("p50 get at the leader, 1 worker", "get 1 p50").against("bare Raft append, 1 in flight", r.ratios("get 1 p50", "raft 1 p50")...).atMost(1.7),
+		r.micros("p50 get at the leader, 1 worker", "get 1 p50").against("echo plus bare Raft append", r.ratios("get 1 p50", "echo 1 p50", "raft 1 p50")...),
+		r.micros("p50 get at a follower, 1 worker", "get 1 follower p50").against("bare Raft append, 1 in flight", r.ratios("get 1 follower p50", "raft 1 p50")...),
+		r.micros("p50 bare Raft append, 1 in flight", "raft 1 p50"),
+		r.micros("p50 echo, 1 worker", "echo 1 p50"),
+		r.micros("p99 get, 64 workers", "get 64 p99"),
+		row{Name: "leader's log syncs per get, 64 workers", Value: median(r.seen["get 64 syncs"])}.atMost(0.1),
+		{Name: "cluster CPU time per 1,000 gets, 64 workers", Value: median(r.seen["get 64 cpu"]), Unit: "s"},
+		{Name: "cluster allocations per get, 64 workers", Value: median(r.seen["get 64 alloc"]) / 1000 / 1024, Unit: "KiB"},
 	}
 }
