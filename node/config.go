@@ -55,6 +55,8 @@ type Config struct {
 	// AuditKey is the public key by which the log tells this disk from others of the same node.
 	AuditKey []byte
 
+	// OnStep, if not nil, is told each step of Open as it begins.
+	OnStep func(step string)
 	// Refuse, if not nil, is called on the leader before an access enters the log. Any outcome but 0 refuses that one access, without
 	// an audit row.
 	Refuse func(*fsmpb.Access) fsmpb.Outcome
@@ -111,6 +113,9 @@ func (c Config) withDefaults() Config {
 	or(&c.Limits.IdleInterval, 30*time.Second)
 	if c.Now == nil {
 		c.Now = fault.Now
+	}
+	if c.OnStep == nil {
+		c.OnStep = func(string) {}
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)

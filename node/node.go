@@ -78,6 +78,7 @@ func open(c Config) (*Node, error) {
 }
 
 func (n *Node) open() error {
+	n.cfg.OnStep("checking the store's format")
 	if err := n.checkFormat(); err != nil {
 		return err
 	}
@@ -88,6 +89,7 @@ func (n *Node) open() error {
 		return err
 	}
 	n.connectParts()
+	n.cfg.OnStep("reading the newest snapshot and the raft log")
 	r := startup{keys: n.cfg.Keys, log: n.cfg.Logger, raftLog: n.raftLog, snapshots: n.snapshots, machine: n.machine, marks: &n.logMarks}
 	if err := r.run(); err != nil {
 		return err
@@ -102,14 +104,17 @@ func (n *Node) checkFormat() error {
 }
 
 func (n *Node) openFiles() (err error) {
+	n.cfg.OnStep("opening the raft log")
 	if n.raftLog, err = raftlog.Open(filepath.Join(n.cfg.Dir, raftDir), raftlog.Config{ // first: its lock tells of another process
 		Keys: n.cfg.Keys, Logger: n.cfg.Logger, Hang: n.cfg.Timers.Hang, Failed: n.tasks.Fail, Halt: n.halt,
 	}); err != nil {
 		return err
 	}
+	n.cfg.OnStep("opening the snapshots")
 	if n.snapshots, err = openSnapshots(filepath.Join(n.cfg.Dir, snapshotsDir), n.cfg); err != nil {
 		return err
 	}
+	n.cfg.OnStep("opening the store")
 	return quiet.Guard("the store", func() (err error) {
 		n.store, err = store.Open(store.Config{
 			Dir: filepath.Join(n.cfg.Dir, storeDir), Keys: n.cfg.Keys, Logger: n.cfg.Logger, Failed: n.storeFailed,

@@ -22,12 +22,17 @@ import (
 
 // open opens the parts of a node, each with those that it needs.
 func (s *Server) open(ctx context.Context) (err error) {
+	s.start = watchStart(s.log)
+	defer s.start.stop()
+	s.start.enter("checking the data directory")
 	if err := datadir.CheckFormat(s.cfg.DataDir); err != nil {
 		return err
 	}
+	s.start.enter("getting its SVID")
 	if s.identity, err = openIdentity(ctx, s.cfg.Identity, s.log); err != nil {
 		return err
 	}
+	s.start.enter("opening its keys")
 	if err := makeDataDir(s.cfg.DataDir, s.log); err != nil {
 		return fmt.Errorf("make data directory: %w", err)
 	}
@@ -36,6 +41,7 @@ func (s *Server) open(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	s.start.enter("opening its port")
 	joined, err := membership.LoadJoinPeers(s.cfg.DataDir)
 	if err != nil {
 		return err
@@ -52,14 +58,17 @@ func (s *Server) open(ctx context.Context) (err error) {
 	if err := s.openNode(admitted, admittedBy, joined.GetIndex()); err != nil {
 		return err
 	}
+	s.start.enter("starting its API")
 	if err := s.answer(); err != nil {
 		return err
 	}
 	if len(admittedBy) > 0 && len(s.node.Servers()) == 0 { // admitted, and not in raft's configuration yet for all it knows
+		s.start.enter("asking the leader to add it to raft")
 		if err := (membership.Self{Config: s.membership}).Enter(ctx, slices.Concat(admittedBy, s.cfg.Join)); err != nil {
 			return err
 		}
 	}
+	s.start.enter("starting raft")
 	if err := s.node.Start(); err != nil {
 		return fmt.Errorf("start node: %w", err)
 	}
@@ -95,6 +104,7 @@ func (s *Server) openKeys(ctx context.Context) (admitted bool, err error) {
 	file := keyring.File{Dir: s.cfg.DataDir, Key: own.Node}
 	switch {
 	case isNew:
+		s.start.enter("waiting to join or initialize a cluster")
 		admitted, err = s.awaitCluster(ctx, file)
 	case !file.Exists():
 		err = file.FinishFirst()
@@ -171,7 +181,7 @@ func (s *Server) openNode(admitted bool, admittedBy []string, joinedAfter uint64
 		Stream: cluster.NewStreamLayer(s.listener, s.locator.Locate),
 		Peers:  newNodePeers(s.peers, s.registry), Logger: s.log,
 		Joining: admitted, AskAlso: s.cfg.Join, JoinPeers: admittedBy, JoinedAfter: joinedAfter, AuditKey: s.local().AuditKey,
-		Refuse: s.disk.refuse,
+		Refuse: s.disk.refuse, OnStep: s.start.enter,
 		Limits: node.Limits{
 			SnapshotEntries: s.cfg.Snapshots.Entries, TrailingEntries: s.cfg.Snapshots.Trailing, SnapshotInterval: s.cfg.Snapshots.Interval,
 		},

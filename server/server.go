@@ -28,6 +28,7 @@ type Server struct {
 	registry *prometheus.Registry
 	tasks    *tasks.Group
 
+	start         *startWatch
 	identity      *nodeIdentity
 	peers         *cluster.Peers
 	auditKey      ed25519.PrivateKey

@@ -6,7 +6,9 @@ import (
 	"os"
 	"os/exec"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/dev"
@@ -87,6 +89,19 @@ func withSocket(t *testing.T, ctx context.Context, w *dev.WorkloadServer, args .
 	cmd, out := exec.CommandContext(ctx, binary(t), args...), &testcluster.Buffer{}
 	cmd.Stdout, cmd.Stderr = out, out
 	cmd.Env = append(os.Environ(), client.SocketEnv+"="+w.Address())
+	cmd.Cancel = func() error {
+		if !t.Failed() {
+			return cmd.Process.Kill()
+		}
+		return cmd.Process.Signal(syscall.SIGQUIT) // the node may be stuck: have it print its stacks
+	}
+	cmd.WaitDelay = time.Minute
+	t.Cleanup(func() {
+		if t.Failed() && cmd.Process != nil {
+			_, _ = cmd.Process.Wait() // ctx has ended with the test
+			t.Logf("hexrd %s:\n%s", args[0], out)
+		}
+	})
 	return cmd, out
 }
 

@@ -184,7 +184,7 @@ func (c *Cluster) startNodes(ctx context.Context) error {
 		}
 	}
 	for _, m := range c.nodes {
-		if err := c.await(ctx, m); err != nil {
+		if err := c.await(ctx, m, c.quorate); err != nil {
 			return err
 		}
 	}

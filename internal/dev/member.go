@@ -66,7 +66,7 @@ func (c *Cluster) add(ctx context.Context) (*member, error) {
 			return nil, err
 		}
 	}
-	if err := c.await(ctx, m); err != nil {
+	if err := c.await(ctx, m, c.quorate); err != nil {
 		return nil, err
 	}
 	_ = os.Remove(c.layout.token(n.ID)) // consumed
@@ -140,13 +140,34 @@ func (c *Cluster) launch(ctx context.Context, n nodeState) (*member, error) {
 	return m, err
 }
 
-func (c *Cluster) await(ctx context.Context, m *member) error {
-	ctx, cancel := context.WithTimeout(ctx, startTimeout)
+var errStalled = errors.New("it did not start in time, and was stopped with SIGQUIT")
+
+// await waits until a node is healthy. A node that takes too long is stopped, and leaves its stacks in its log. But it keeps
+// running while quorate reports that it has too few others to become healthy.
+func (c *Cluster) await(ctx context.Context, m *member, quorate func() bool) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, startTimeout, errStalled)
 	defer cancel()
-	if err := m.process.await(ctx, func() bool { return Healthy(ctx, c.health, m.Address) }); err != nil {
-		return fmt.Errorf("node %s: %w; its log is %s", m.ID, err, c.layout.log(m.ID))
+	p := m.process
+	err := p.await(ctx, func() bool { return Healthy(ctx, c.health, m.Address) })
+	if err == nil {
+		return nil
 	}
-	return nil
+	if errors.Is(context.Cause(ctx), errStalled) && quorate() {
+		p.Quit()
+		err = errStalled
+	}
+	return fmt.Errorf("node %s: %w; its log is %s", m.ID, err, c.layout.log(m.ID))
+}
+
+// quorate reports whether a majority of the nodes has a process. The caller holds mu.
+func (c *Cluster) quorate() bool {
+	running := 0
+	for _, m := range c.nodes {
+		if m.process != nil && m.process.Running() {
+			running++
+		}
+	}
+	return running > len(c.nodes)/2
 }
 
 // StartNode starts a node that is not running and waits until it is healthy.
@@ -156,7 +177,12 @@ func (c *Cluster) StartNode(ctx context.Context, id string) (NodeInfo, error) {
 	if err != nil {
 		return NodeInfo{}, err
 	}
-	if err := c.await(ctx, m); err != nil {
+	quorate := func() bool {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		return c.quorate()
+	}
+	if err := c.await(ctx, m, quorate); err != nil {
 		return NodeInfo{}, err
 	}
 	c.mu.Lock()

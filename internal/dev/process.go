@@ -129,12 +129,18 @@ func (p *Process) status() string {
 }
 
 // Stop ends the process in good order, and by force when that takes too long.
-func (p *Process) Stop() {
+func (p *Process) Stop() { p.end(syscall.SIGTERM) }
+
+// Quit ends the process with SIGQUIT, which makes hexrd write the stacks of its goroutines to its log.
+func (p *Process) Quit() { p.end(syscall.SIGQUIT) }
+
+// end sends a signal and waits until the process exits. It kills a process that takes too long.
+func (p *Process) end(sig syscall.Signal) {
 	if !p.Running() {
 		return
 	}
+	_ = p.Signal(sig) // first, so that a paused process handles it where it stands
 	_ = p.Signal(syscall.SIGCONT)
-	_ = p.Signal(syscall.SIGTERM)
 	select {
 	case <-p.exited:
 	case <-time.After(stopTimeout):

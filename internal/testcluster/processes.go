@@ -1,6 +1,7 @@
 package testcluster
 
 import (
+	"bytes"
 	"os"
 	"path/filepath"
 	"testing"
@@ -18,7 +19,7 @@ type Processes struct {
 }
 
 // StartProcesses starts the nodes of a configuration. An empty directory is one of the
-// test's. When the test fails it shows the end of their logs.
+// test's. When the test fails it shows the end of their logs, with the stacks of a node that did not start in time.
 func StartProcesses(t testing.TB, cfg dev.Config) *Processes {
 	t.Helper()
 	if cfg.Dir == "" {
@@ -47,7 +48,11 @@ func (p *Processes) showLogs() {
 	files, _ := filepath.Glob(filepath.Join(p.Dir, "nodes", "*", "node.log"))
 	for _, f := range files {
 		data, _ := os.ReadFile(f)
-		p.t.Logf("%s:\n%s", f, data[max(0, len(data)-8000):])
+		end := len(data)
+		if stacks := bytes.LastIndex(data, []byte("the stacks of all goroutines")); stacks >= 0 {
+			end = stacks
+		}
+		p.t.Logf("%s:\n%s", f, data[max(0, end-8000):])
 	}
 }
 

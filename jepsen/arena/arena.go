@@ -85,7 +85,10 @@ func Start(ctx context.Context, cfg Config) (*Cluster, error) {
 		return nil, fmt.Errorf("make a directory for sockets: %w", err)
 	}
 	for range cfg.Nodes {
-		if _, err := c.Join(ctx, "", 0); err != nil {
+		if n, err := c.Join(ctx, "", 0); err != nil {
+			if n != nil && errors.Is(err, context.DeadlineExceeded) {
+				n.end((*dev.Process).Quit)
+			}
 			return nil, errors.Join(err, c.Close())
 		}
 	}

@@ -30,5 +30,5 @@ func (c *Cluster) recoverAlone(ctx context.Context, n *Node) error {
 	if err := n.Start(); err != nil {
 		return err
 	}
-	return n.WaitHealthy(ctx)
+	return n.awaitStart(ctx)
 }

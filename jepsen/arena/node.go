@@ -129,6 +129,16 @@ func (n *Node) WaitHealthy(ctx context.Context) error {
 	return nil
 }
 
+// awaitStart is WaitHealthy for a node that no fault holds back. If the deadline passes, it stops the node with SIGQUIT, so that
+// the node's log has its stacks.
+func (n *Node) awaitStart(ctx context.Context) error {
+	err := n.WaitHealthy(ctx)
+	if errors.Is(err, context.DeadlineExceeded) {
+		n.end((*dev.Process).Quit)
+	}
+	return err
+}
+
 // Disown turns off the automatic restart of the node.
 func (n *Node) Disown() {
 	n.mu.Lock()
@@ -173,12 +183,14 @@ func (n *Node) close() {
 }
 
 // Stop ends the process in good order, and by force when that takes too long.
-func (n *Node) Stop() {
+func (n *Node) Stop() { n.end((*dev.Process).Stop) }
+
+func (n *Node) end(how func(*dev.Process)) {
 	n.mu.Lock()
 	n.wanted = false
 	p := n.process
 	n.mu.Unlock()
 	if p != nil {
-		p.Stop()
+		how(p)
 	}
 }

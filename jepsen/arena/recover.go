@@ -21,7 +21,7 @@ func (c *Cluster) Recover(ctx context.Context) error {
 		}
 	}
 	for _, n := range c.Members() {
-		if err := n.WaitHealthy(ctx); err != nil && !errors.Is(err, errRetired) {
+		if err := n.awaitStart(ctx); err != nil && !errors.Is(err, errRetired) {
 			return err
 		}
 	}

@@ -83,7 +83,7 @@ func (c *Cluster) restore(ctx context.Context) error {
 	if err := n.Start(); err != nil {
 		return err
 	}
-	return n.WaitHealthy(ctx)
+	return n.awaitStart(ctx)
 }
 
 // run runs a command of the binary under test with an identity.
