@@ -25,16 +25,17 @@ import (
 )
 
 var http2Attacks = []row{
-	{"http2-by-the-back-door", "the HTTP/2 preface and `Upgrade: h2c` on a connection that is HTTP/1.1", "no switch of protocols", (*attack).upgrade},
-	{"http2-rapid-reset", "20,000 calls that are reset at once", "others are answered meanwhile", (*attack).rapidReset},
-	{"http2-continuation", "headers that never end", "the connection is closed", (*attack).continuation},
-	{"http2-metadata", "40 KiB of metadata; a window that overflows, data on no stream, a frame too large, a stream of the server's, a broken block of headers", "the call is refused, or the connection closed", (*attack).metadata},
-	{"http2-unseen-frames", "malformed calls and settings without end, whose answers gRPC would queue by the thousand; other frames of no call, which would keep all processors busy; a message that comes byte by byte; any frames without an identity", "the connection is closed", (*attack).unseenFrames},
-	{"http2-zero-window", "4,800 small answers that the caller holds back by flow control, while it reads all else", "a connection is closed", (*attack).zeroWindow},
-	{"protobuf-elements", "a put with 600,000 empty targets, which would take 100 MiB once decoded", "refused before it is decoded", (*attack).manyElements},
-	{"http2-ping", "pings without end", "the connection is closed", (*attack).pings},
-	{"oversized-protobuf", "a message of 17 MiB, one that says it has 4 GiB, values above the limit, bytes that are no message, without an identity too",
-		"ResourceExhausted, InvalidArgument, Internal; Unauthenticated before a byte of it is read", (*attack).oversizedProtobuf},
+	{"http2-by-the-back-door", "The HTTP/2 preface or `Upgrade: h2c` on an HTTP/1.1 connection", "The protocol does not switch", (*attack).upgrade},
+	{"http2-rapid-reset", "20,000 calls that are reset immediately", "Other callers are still served", (*attack).rapidReset},
+	{"http2-continuation", "An endless header block", "The connection closes", (*attack).continuation},
+	{"http2-metadata", "40 KiB of metadata, a window overflow, or invalid frames", "The call is refused, or the connection closes", (*attack).metadata},
+	{"http2-unseen-frames", "Floods of malformed calls or of frames outside any call, or a message sent byte by byte",
+		"The connection closes", (*attack).unseenFrames},
+	{"http2-zero-window", "Holding back 4,800 small responses with flow control", "One of the caller's connections closes", (*attack).zeroWindow},
+	{"protobuf-elements", "A put with 600,000 empty targets, which would decode to 100 MiB", "Refused before decoding", (*attack).manyElements},
+	{"http2-ping", "A ping flood", "The connection closes", (*attack).pings},
+	{"oversized-protobuf", "A 17 MiB message, a claimed length of 4 GiB, an oversized value, or invalid protobuf",
+		"Refused; the node does not read an unauthenticated caller's message", (*attack).oversizedProtobuf},
 }
 
 // h2 is an HTTP/2 client that does what a good one does not.

@@ -18,24 +18,24 @@ import (
 )
 
 var identityAttacks = []row{
-	{"identity-headers", "`X-Forwarded-*`, `X-Hexr-*`, `X-SPIFFE-ID`, `X-Real-IP`, `Forwarded`, `X-Forwarded-Client-Cert`, `Proxy-Authorization` that name the victim, with another's certificate and with none",
-		"the answer to the connection's own identity, and its own address in the audit; 401", (*attack).identityHeaders},
-	{"identity-metadata", "the same in gRPC metadata", "the answer to the connection's own identity", (*attack).identityMetadata},
-	{"identity-trailers", "the same, and `Authorization`, in trailers of a chunked body", "the answer to the connection's own identity", (*attack).identityTrailers},
-	{"informational", "`Expect: 100-continue` and a large body without an identity", "401 at once, no 100", (*attack).informational},
+	{"identity-headers", "Naming the victim in headers such as `X-Forwarded-Client-Cert` and `X-SPIFFE-ID`",
+		"Ignored; the audit records the real source address", (*attack).identityHeaders},
+	{"identity-metadata", "Naming the victim in gRPC metadata", "Ignored", (*attack).identityMetadata},
+	{"identity-trailers", "Naming the victim, or sending `Authorization`, in HTTP trailers", "Ignored", (*attack).identityTrailers},
+	{"informational", "`Expect: 100-continue` for a large body, without an identity", "401 without a 100 response", (*attack).informational},
 }
 
 var httpAttacks = []row{
-	{"method-override", "`X-HTTP-Method-Override: DELETE` and its like on a GET; `_method` in the query", "a GET; 400", (*attack).methodOverride},
-	{"host", "an absolute URI of another host, another `Host`, two, none; CONNECT; `OPTIONS *`", "the same answer as ever; 400; 404, 405", (*attack).host},
-	{"request-smuggling", "`Transfer-Encoding` beside `Content-Length`, two lengths, a signed one, other codings, obsolete folding, blanks before a colon, controls and bare carriage returns, a bad chunk",
-		"400 or 501; beside a length the chunks alone count, and the connection closes or stays in step", (*attack).smuggling},
-	{"http-1.0", "HTTP/1.0 and 0.9, without `Host`, without a certificate", "the same rules: 401 without an identity, 400, and the end of the connection", (*attack).http10},
-	{"oversized-header", "40 KiB of headers, a URI of 40 KiB", "431", (*attack).oversizedHeader},
-	{"oversized-json", "a body of 3 MiB, announced, chunked, and in one string", "413", (*attack).oversizedJSON},
-	{"json-structure", "100,000 levels, duplicate keys, also in `metadata`, other case, two documents, a byte order mark, bad UTF-8, NaN, 1e999, null, an array, an unknown field",
-		"400", (*attack).jsonStructure},
-	{"compression", "`Content-Encoding: gzip`; 1 KiB of gRPC's gzip that becomes 1 MiB", "400; Internal, and the node inflates nothing", (*attack).compression},
+	{"method-override", "`X-HTTP-Method-Override` and similar headers, or `_method` in the query",
+		"The headers are ignored; `_method` gets 400", (*attack).methodOverride},
+	{"host", "A foreign, duplicate or missing `Host`, CONNECT, or `OPTIONS *`", "A foreign host is ignored; the rest get 4xx", (*attack).host},
+	{"request-smuggling", "Conflicting or malformed `Content-Length`, `Transfer-Encoding`, headers and chunks",
+		"400 or 501; chunked encoding takes precedence over a length", (*attack).smuggling},
+	{"http-1.0", "HTTP/1.0 and HTTP/0.9", "HTTP/1.0 is authorized as usual; HTTP/0.9 is refused", (*attack).http10},
+	{"oversized-header", "40 KiB of headers, or a 40 KiB URI", "431", (*attack).oversizedHeader},
+	{"oversized-json", "A 3 MiB body, with a length or chunked", "413", (*attack).oversizedJSON},
+	{"json-structure", "Invalid or ambiguous JSON, such as duplicate keys, unknown fields or 100,000 levels of nesting", "400", (*attack).jsonStructure},
+	{"compression", "A gzip body over HTTP, or a gzip bomb over gRPC", "400 or Internal; the node decompresses nothing", (*attack).compression},
 }
 
 // claims are headers by which other systems believe who calls.

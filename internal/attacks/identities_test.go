@@ -22,14 +22,15 @@ import (
 // mappedAttacks are of callers whose IDs mean what a rule says. Each comes with a certificate,
 // and with a JWT-SVID.
 var mappedAttacks = []row{
-	{"mapped-agents", "a pod of one tenant with the paths and scopes of another, whose pod has the same account", "404, 403", (*attack).mappedAgents},
-	{"mapped-names", "pods and workloads whose IDs look like an operator's, an auditor's, a provisioner's or a node's, under patterns that they fit", "an agent's rights, or 403", (*attack).mappedNames},
-	{"foreign-trust-domain", "callers of a federated trust domain that no rule names", "401, Unauthenticated", (*attack).foreignDomain},
-	{"foreign-names", "callers of a federated trust domain that a rule names: with hexrd's own forms, with the cluster's trust domain in a certificate of their CA, as a node",
-		"403, or an agent's rights in the tenant of the rule; 401; a TLS alert", (*attack).foreignNames},
-	{"greedy-rules", "rules for `agent/...` and `hexr/...`, for nodes, for another trust domain's operators or tenants, for IDs of another rule; rules by anybody but an operator", "400; 403",
-		(*attack).greedyRules},
-	{"removed-rule", "an identity whose rule was removed goes on with its open connection, session and streams, and with a new one", "all end within seconds; 403", (*attack).removedRule},
+	{"mapped-agents", "A pod requests the secrets of another tenant's pod with the same service account name", "403 or 404", (*attack).mappedAgents},
+	{"mapped-names", "An ID that matches an identity rule and resembles a privileged ID", "Only an agent's rights, or 403", (*attack).mappedNames},
+	{"foreign-trust-domain", "A caller from a federated trust domain that no rule names", "401 or Unauthenticated", (*attack).foreignDomain},
+	{"foreign-names", "A caller from an admitted trust domain claims a privileged or local ID",
+		"Refused, or only an agent's rights in the rule's tenant", (*attack).foreignNames},
+	{"greedy-rules", "Identity rules that cover reserved IDs, overlap, create nodes, or give foreign IDs extra rights",
+		"400; 403 unless the caller is an operator", (*attack).greedyRules},
+	{"removed-rule", "Continuing to call after the caller's identity rule is removed",
+		"Open connections close within seconds; new calls get 403", (*attack).removedRule},
 }
 
 const (

@@ -21,20 +21,22 @@ import (
 )
 
 var memberAttacks = []row{
-	{"join", "no token, one of another node, a used one with another key or address, a revoked one, text that is none, an address that is none or too long; an agent, an operator",
-		"refused: no keyring leaves, nobody is admitted", (*attack).join},
-	{"join-changes-a-member", "a member's ID with another audit key, another address, a token of its own", "refused: the member is as it was", (*attack).joinAsMember},
-	{"peer-service", "each call between nodes by an agent, an operator, a node that is no member, a member of another cluster; proposals in another's name", "PermissionDenied; not a member; wrong cluster",
-		(*attack).peerService},
-	{"token-lifetime", "a join token's life of 0, below 0, above 24 h, beyond 2^63, nonsense", "400", (*attack).tokenLifetime},
-	{"self-service", "an agent, a provisioner, an auditor that blocks, changes settings, makes tokens, removes members; an operator that blocks itself or a node", "403; 400", (*attack).selfService},
+	{"join", "Joining with a missing, invalid, used or revoked token, another node's token, a bad address, or a non-node identity",
+		"Refused; the keyring is not sent", (*attack).join},
+	{"join-changes-a-member", "Joining under a member's ID with a different audit key or address",
+		"Refused; the member is unchanged", (*attack).joinAsMember},
+	{"peer-service", "Node-to-node RPCs from a non-member, or proposals in another node's name", "Refused", (*attack).peerService},
+	{"token-lifetime", "A join token lifetime that is zero, negative, malformed or above 24 h", "400", (*attack).tokenLifetime},
+	{"self-service", "A non-operator administers the cluster, or an operator blocks itself or a node",
+		"403 for the non-operator, 400 for the operator", (*attack).selfService},
 }
 
 var surfaceAttacks = []row{
-	{"reflection", "gRPC reflection, channelz, services and methods that don't exist", "Unimplemented", (*attack).reflection},
-	{"browsers", "gRPC-web, CORS preflights, `Origin`", "404, no header of CORS", (*attack).browsers},
-	{"debug", "`/debug/pprof`, `/debug/vars`, `/leave`, `/metrics` over the port; the admin socket", "401 without an identity, else 404 or 403; a socket of mode 0600", (*attack).debug},
-	{"redirects", "everything that makes other servers redirect", "no answer has a `Location`", (*attack).redirects},
+	{"reflection", "gRPC reflection, channelz, or unknown services and methods", "Unimplemented", (*attack).reflection},
+	{"browsers", "gRPC-web, CORS preflights, or an `Origin` header", "404; no CORS headers", (*attack).browsers},
+	{"debug", "`/debug/pprof`, `/debug/vars`, `/leave` or `/metrics` on the public port, without the right to use them",
+		"401, 403 or 404; the admin socket has mode 0600", (*attack).debug},
+	{"redirects", "URLs that make other servers redirect", "No response has a `Location` header", (*attack).redirects},
 }
 
 func (a *attack) token(nodeID string) (string, string) {

@@ -15,22 +15,28 @@ import (
 )
 
 var nameAttacks = []row{
-	{"path-normalisation", "`..`, `.`, `//`, a slash at the end, `%2e%2e`, `%2F`, double encoding, overlong UTF-8, NUL, line breaks, backslashes, `;`, `?` and `#` escaped, other Unicode, in each place of the URL",
-		"400, 404 or 405, never another path and no redirect; `%2F` is a slash and nothing else is decoded twice", (*attack).paths},
-	{"globs", "`*`, `.*`, `[a-z]+`, `%`, `_`, `${}`, `{{}}`, quotes in path, scope, prefix, block, audit filter", "400, or taken as it stands: nothing matches", (*attack).globs},
-	{"terminals", "escape sequences, line breaks and reversed text in audit filters, settings, blocks", "400, 403, and no row of the audit has any", (*attack).terminals},
-	{"letter-case", "names in other case: path, scope, tenant, route, verb", "other names: not found, 400, 404", (*attack).letterCase},
-	{"classes", "IDs that are nearly of a class: a segment more or less, other case, a class of another's place", "403, with the caller's own ID", (*attack).classes},
-	{"query", "parameters twice, escaped names, `;` between, a body with a GET, 2^64, negative and fractional numbers, times without a zone", "400", (*attack).query},
+	{"path-normalisation", "Dot segments, extra slashes, double encoding, control characters or Unicode lookalikes in a URL",
+		"400, 404 or 405; URLs are decoded only once, and `%2F` is a slash", (*attack).paths},
+	{"globs", "Wildcards, regular expressions, templates or quotes in names and filters",
+		"400, or treated as literal text that matches nothing", (*attack).globs},
+	{"terminals", "Escape sequences, line breaks or bidirectional overrides in audit filters, settings and blocks",
+		"400 or 403; none reaches an audit row", (*attack).terminals},
+	{"letter-case", "A path, scope, tenant, route or verb in different letter case", "Treated as a different name", (*attack).letterCase},
+	{"classes", "A SPIFFE ID that almost has the form of a caller class", "403", (*attack).classes},
+	{"query", "Duplicate or malformed query parameters, invalid numbers and times, or a GET with a body", "400", (*attack).query},
 }
 
 var tenantAttacks = []row{
-	{"tenant-prefix", "a tenant and an agent whose names begin with another's (`acme`, `acme-corp`)", "not found; a block of one leaves the other", (*attack).tenantPrefix},
-	{"scope-of-others", "every operation with the scope of another agent, of its process, of its tenant, in full and nearly so", "403 or 400, existing or not", (*attack).scopes},
-	{"not-found-or-denied", "status, headers, body and time of what exists at another tenant, and of what does not", "the same byte for byte; times that can't be told apart", (*attack).sameAnswer},
-	{"sub-operations", "`:describe`, `:versions`, `:undelete`, `:batchGet`, destroy, of another tenant and by classes that never read", "404, 403, never a value or metadata", (*attack).subOperations},
-	{"stream-events", "tails and queries of another's rows, and of all, by an agent", "403, or its own rows alone", (*attack).streamEvents},
-	{"page-tokens", "another caller's page token and cursor, one of another query, one that was altered", "400", (*attack).pageTokens},
+	{"tenant-prefix", "Tenants or agents whose names share a prefix, such as `acme` and `acme-corp`",
+		"404; blocking one does not affect the other", (*attack).tenantPrefix},
+	{"scope-of-others", "Every operation in another agent's, process's or tenant's scope",
+		"403 or 400, whether or not the secret exists", (*attack).scopes},
+	{"not-found-or-denied", "Comparing responses for another tenant's secret and for a missing one",
+		"Identical bytes and indistinguishable timing", (*attack).sameAnswer},
+	{"sub-operations", "Describing, batch-reading, deleting or undeleting another tenant's secret, or reading as a class that may not",
+		"403 or 404, without the value or metadata", (*attack).subOperations},
+	{"stream-events", "An agent queries or tails other callers' audit rows", "403, or only its own rows", (*attack).streamEvents},
+	{"page-tokens", "An altered page token or cursor, or one from another caller or query", "400", (*attack).pageTokens},
 }
 
 func (a *attack) paths() {

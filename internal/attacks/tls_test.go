@@ -24,19 +24,17 @@ import (
 )
 
 var tlsAttacks = []row{
-	{"raft-port", "a raft stream with no certificate, an agent's, an operator's, another CA's, a node's that is no member, a member's for another cluster",
-		"a TLS alert, or the end of the connection before a byte of raft", (*attack).raftPort},
-	{"alpn", "`hexr-raft` offered beside `h2` and `http/1.1` with an agent's certificate; `h2` or `hexr-session` without one; both of `h2` and `http/1.1`; an unknown protocol",
-		"raft is refused; Unauthenticated, in a session its last word; HTTP/1.1; an alert", (*attack).alpn},
-	{"tls-version", "TLS 1.2, for each protocol", "an alert", (*attack).tlsVersion},
-	{"tls-resumption", "a session of before is offered again", "no ticket is ever given: each connection is verified in full", (*attack).resumption},
-	{"stolen-certificate", "another's certificate, without its key", "an alert", (*attack).stolenCertificate},
-	{"certificate-names", "several URI SANs, the same one twice, none, a DNS name alone; a port, user, query, fragment, empty or dot segment, escape or upper case in the SPIFFE ID",
-		"401, Unauthenticated", (*attack).certificateNames},
-	{"certificate-uses", "a certificate that is a CA, may sign certificates or revocations, may not sign, is for servers alone, or for something else", "401, Unauthenticated",
-		(*attack).certificateUses},
-	{"certificate-chain", "an expired or future leaf, an expired intermediate, a self-signed certificate, another CA's with the same names, an intermediate that is no CA", "401, Unauthenticated",
-		(*attack).certificateChain},
+	{"raft-port", "Opening a Raft stream without being a member of this cluster",
+		"TLS alert, or the connection closes before any Raft data", (*attack).raftPort},
+	{"alpn", "Negotiating `hexr-raft` as an agent, calling without a certificate, or offering an unknown protocol", "Refused", (*attack).alpn},
+	{"tls-version", "TLS 1.2 and older", "TLS alert", (*attack).tlsVersion},
+	{"tls-resumption", "Resuming a TLS session", "The node issues no tickets, so it verifies every connection in full", (*attack).resumption},
+	{"stolen-certificate", "The victim's certificate without its private key", "TLS alert", (*attack).stolenCertificate},
+	{"certificate-names", "A certificate with no URI SAN, with several, or with a malformed SPIFFE ID",
+		"401 or Unauthenticated", (*attack).certificateNames},
+	{"certificate-uses", "A CA certificate, or one with the wrong key usage", "401 or Unauthenticated", (*attack).certificateUses},
+	{"certificate-chain", "An expired, not yet valid, self-signed or foreign certificate, or an invalid intermediate",
+		"401 or Unauthenticated", (*attack).certificateChain},
 }
 
 func (a *attack) raftPort() {
