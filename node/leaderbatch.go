@@ -81,6 +81,8 @@ func (b *leaderBatcher) ready() (time.Time, error) {
 
 // catchUp waits, once in each term, until this node's store holds everything that was committed before it
 // led. It validates accesses with that state, and goes on from its time.
+//
+// A former leader must fail here, with an error that is retried. Later checks could refuse its queue with DISK_LOW, which is final.
 func (b *leaderBatcher) catchUp() error {
 	r := b.members.raft.Load()
 	term := r.CurrentTerm()

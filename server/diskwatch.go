@@ -110,6 +110,7 @@ func (d *diskWatch) votersSpace(self string, own space, answers []memberStatus) 
 		case a.Err == nil:
 			d.voters[id] = space(min(a.Value.GetDisk(), math.MaxUint8))
 		}
+		// A voter that has never reported counts as having room. Otherwise a leader that has just started would refuse puts.
 		state := d.voters[id]
 		if state < best && a.Err == nil {
 			best, roomiest = state, id

@@ -12,7 +12,7 @@ import (
 )
 
 // filesWanted is the error with which a node stops so that a local command, `hexrd recover`, can use its files. Run closes the
-// node, calls wait, and opens the node again.
+// node, calls wait, and opens the node again. This exists for pods, where an operator cannot stop the node first.
 type filesWanted struct{ command net.Conn }
 
 func (*filesWanted) Error() string { return "a command on this machine works with the node's files" }
