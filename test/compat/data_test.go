@@ -40,6 +40,11 @@ func TestDevDirectory(t *testing.T) {
 	c, _ = startDev(t, current(t), dir)
 	c.compare("acme", before)
 	c.resume("acme")
+
+	// A dev cluster raises its own feature level when a call needs it.
+	c.put(c.client(rotator), "key", 1, client.PutOptions{})
+	check(t, c.rotateWithLabels())
+	c.wantKey(2, newLabels)
 }
 
 func startDev(t *testing.T, program, dir string) (cluster, process) {
@@ -75,6 +80,10 @@ func TestBackup(t *testing.T) {
 	c = clusterOf(restored)
 	c.compare("acme", before)
 	c.resume("acme")
+
+	// The restored cluster is still at level 0, so the released binary can read its backups.
+	c.run(current(t), operator, "backup", "create", "--to", backup+"-2")
+	sameReport(t, "backup", "verify", backup+"-2", "--shares", shares)
 }
 
 // TestAuditArchive verifies, queries and continues an archive with rows in clear, and one with rows sealed for a reader.

@@ -33,7 +33,9 @@ type load struct {
 func loadPath(writer int, n uint64) string { return fmt.Sprintf("load/%d/%d", writer, n) }
 
 func startLoad(c cluster) *load {
-	c.succeeds()(c.client(operator).SetSetting(c.t.Context(), "agent_secrets_max", "1000000"))
+	for _, limit := range []string{"agent_secrets_max", "rate_per_second"} {
+		c.succeeds()(c.client(operator).SetSetting(c.t.Context(), limit, "1000000"))
+	}
 	l := &load{c: c, client: c.client(agent("load", "bot/main"))}
 	running, cancel := context.WithCancel(context.Background())
 	pace := rate.NewLimiter(putsPerSecond, 1)
@@ -98,7 +100,6 @@ func (l *load) verify() {
 			audited[row.Path]++
 		}
 	}
-	l.c.succeeds()(l.c.client(operator).SetSetting(t.Context(), "rate_per_second", "1000000"))
 	total := 0
 	for w := range writers {
 		for n := range l.acked[w].Load() {

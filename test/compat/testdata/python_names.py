@@ -17,7 +17,7 @@ def main(released: str, current: str) -> int:
         if breakage.kind is not griffe.BreakageKind.ATTRIBUTE_CHANGED_VALUE
     ]
     for breakage in breakages:
-        print(f"{breakage.obj.path}: {breakage.explain()}")
+        print(breakage.explain(griffe.ExplanationStyle.MARKDOWN))  # the other styles are in colour
     return 1 if breakages else 0
 
 
