@@ -50,7 +50,7 @@ func (t *httpTransport) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}()
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set("X-Content-Type-Options", "nosniff")
-	if path := r.URL.EscapedPath(); path == livePath || path == readyPath {
+	if path := r.URL.EscapedPath(); path == livePath || path == readyPath || path == healthPath {
 		closeAfterAnswer(w)
 		t.serveHealth(w, r, path)
 		return
@@ -169,8 +169,9 @@ func readBody(w http.ResponseWriter, r *http.Request, limit int64) ([]byte, erro
 // Supervisors ask these without a certificate. A node is live as long as it answers at all, since a
 // restart doesn't help a node without a leader. It is ready while it serves callers.
 const (
-	livePath  = "/health/live"
-	readyPath = "/health/ready"
+	livePath   = "/health/live"
+	readyPath  = "/health/ready"
+	healthPath = "/health" // answers as readyPath does
 )
 
 func (t *httpTransport) serveHealth(w http.ResponseWriter, r *http.Request, path string) {
@@ -178,7 +179,7 @@ func (t *httpTransport) serveHealth(w http.ResponseWriter, r *http.Request, path
 		writeError(w, methodNotAllowed(w.Header(), http.MethodGet), nil)
 		return
 	}
-	if ok, why := t.calls.replica.Healthy(); !ok && path == readyPath {
+	if ok, why := t.calls.replica.Healthy(); !ok && path != livePath {
 		writeJSON(w, http.StatusServiceUnavailable, map[string]any{"status": "unavailable", "reason": why})
 		return
 	}

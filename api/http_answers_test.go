@@ -41,6 +41,7 @@ func TestHTTP(t *testing.T) {
 		status       int
 		reason       string // of an error, or a piece of the answer
 	}{
+		{"plain health needs no certificate", nobody, "GET", "/health", "", 200, `{"status":"ok"}`},
 		{"health needs no certificate", nobody, "GET", "/health/ready", "", 200, `"ok"`},
 		{"all else does", nobody, "GET", "/v1/whoami", "", 401, "NO_IDENTITY"},
 		{"nothing there", agent, "GET", "/v1/secrets/k", "", 404, "NOT_FOUND"},

@@ -3,10 +3,17 @@ info:
   title: hexrd
   version: v1
   description: >-
-    Secrets for AI agents. TLS 1.3 with an X.509-SVID of the cluster's trust domain; only /health/live and /health/ready answer without one.
+    Secrets for AI agents. TLS 1.3 with an X.509-SVID of the cluster's trust domain; only /health, /health/live and /health/ready answer without one.
 servers:
   - url: /
 paths:
+  /health:
+    get:
+      operationId: health
+      description: The same as /health/ready.
+      responses:
+        "200": {description: The node serves callers., content: {application/json: {schema: {$ref: "#/components/schemas/Health"}}}}
+        "503": {description: It does not, content: {application/json: {schema: {$ref: "#/components/schemas/Health"}}}}
   /health/live:
     get:
       operationId: live

@@ -45,12 +45,17 @@ func openAdmin(ctx context.Context, socket string, h http.Handler, log *slog.Log
 	return a, nil
 }
 
-func adminHandler(r *prometheus.Registry, leave func(context.Context) error, releaseFiles http.HandlerFunc, u *keyring.Unsealing) http.Handler {
+func adminHandler(r *prometheus.Registry, healthy func() (bool, string), leave func(context.Context) error, releaseFiles http.HandlerFunc, u *keyring.Unsealing) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(r, promhttp.HandlerOpts{}))
 	mux.HandleFunc("GET /debug/pprof/", pprof.Index)
 	mux.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
 	mux.HandleFunc("GET /debug/pprof/trace", pprof.Trace)
+	mux.HandleFunc("GET /health", func(w http.ResponseWriter, _ *http.Request) {
+		if ok, why := healthy(); !ok {
+			http.Error(w, why, http.StatusServiceUnavailable)
+		}
+	})
 	mux.HandleFunc("POST /leave", func(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithTimeout(r.Context(), leaveTimeout)
 		defer cancel()

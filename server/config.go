@@ -40,6 +40,9 @@ type Config struct {
 	// ReadToken, if set, replaces TokenFile with a source that can be read only once. Open calls it
 	// only if the node has yet to join, and fails if the cluster refuses that token.
 	ReadToken func(context.Context) (string, error)
+	// Bootstrap makes a node with an empty data directory initialize a cluster in its own name, unless a
+	// member has used its key file before. It requires a key file in Unseal, in a writable directory, and no Join.
+	Bootstrap bool
 
 	Identity identity.Config
 
@@ -92,7 +95,7 @@ func (c Config) Validate() error {
 	if host, _, _ := net.SplitHostPort(c.advertise()); net.ParseIP(host).IsUnspecified() || host == "" {
 		return fmt.Errorf("address %q is not one that others can dial: set --advertise to host:port", c.advertise())
 	}
-	return c.Identity.Validate()
+	return cmp.Or(c.validateBootstrap(), c.Identity.Validate())
 }
 
 func validAddress(a string) error {

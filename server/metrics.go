@@ -53,6 +53,13 @@ func (m metrics) addNode(healthy func() (bool, string), source identity.Source) 
 		}
 		return time.Until(end).Seconds() / end.Sub(begin).Seconds()
 	})
+	m.gauge("svid_expiry_seconds", "When this node's SVID expires, in Unix seconds; 0 if it has none.", func() float64 {
+		_, end, err := identity.Life(source)
+		if err != nil {
+			return 0
+		}
+		return float64(end.Unix())
+	})
 }
 
 func (m metrics) addRaft(n *node.Node) {

@@ -41,6 +41,7 @@ func (s *Server) open(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	s.markMember(ctx)
 	s.start.enter("opening its port")
 	joined, err := membership.LoadJoinPeers(s.cfg.DataDir)
 	if err != nil {
@@ -232,7 +233,7 @@ func (s *Server) answer() (err error) {
 	}
 	s.front, err = s.serve(s.listener, callers, forNodes)
 	if err == nil && s.cfg.AdminSocket != "" {
-		s.admin, err = openAdmin(s.tasks.Context(), s.cfg.AdminSocket, adminHandler(s.registry, s.Leave, s.releaseFiles, s.unsealing), s.log)
+		s.admin, err = openAdmin(s.tasks.Context(), s.cfg.AdminSocket, adminHandler(s.registry, forCallers.Healthy, s.Leave, s.releaseFiles, s.unsealing), s.log)
 	}
 	return err
 }

@@ -119,7 +119,7 @@ func TestOwnSVIDExpires(t *testing.T) {
 	}
 	cfg := c.TLS("")
 	cfg.InsecureSkipVerify = true // as supervisors do
-	for path, want := range map[string]int{"/health/live": 200, "/health/ready": 503} {
+	for path, want := range map[string]int{"/health/live": 200, "/health/ready": 503, "/health": 503} {
 		resp, err := testcluster.HTTPWith(cfg).Get("https://" + c.Addr() + path)
 		if err == nil {
 			_ = resp.Body.Close()

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 
@@ -22,12 +21,7 @@ func besideNode(cmd *cobra.Command, alsoShown ...string) *cobra.Command {
 	addNodeFlags(&node)
 	node.VisitAll(func(f *pflag.Flag) { f.Hidden = !slices.Contains(shown, f.Name) })
 	cmd.Flags().AddFlagSet(&node)
-	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
-		if err := fillFlags(cmd.Flags(), os.Environ()); err != nil {
-			return usageError(err)
-		}
-		return nil
-	}
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error { return fillNodeFlags(cmd) }
 	return cmd
 }
 

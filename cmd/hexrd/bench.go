@@ -33,10 +33,13 @@ It writes the secrets that it reads under bench/ in its agents' scopes; they sta
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			ctx, stop := untilSignal(cmd)
 			defer stop()
-			if isConfigured(cmd) && calledDevDir(cmd) == "" {
+			switch {
+			case namesOldBenchCluster(cmd):
+				err = benchOldCluster(ctx, cmd, &cfg, identities)
+			case isConfigured(cmd) && calledDevDir(cmd) == "":
 				err = benchConfigured(cmd, &cfg)
-			} else {
-				err = benchDev(ctx, cmd, &cfg, identities)
+			default:
+				err = benchDev(ctx, cmd, &cfg, devDir(), identities)
 			}
 			if err != nil {
 				return err
@@ -63,6 +66,7 @@ It writes the secrets that it reads under bench/ in its agents' scopes; they sta
 	f.IntVar(&cfg.Secrets, "secrets", 1024, "secrets in all")
 	f.IntVar(&cfg.Batch, "batch", 10, "paths of a batch-get, and secrets that a list shows")
 	f.StringVar(&cfg.Target, "target", bench.All, "leader, follower or all")
+	f.BoolVar(&cfg.Skip, "no-prepare", false, "reuse the secrets that an earlier run wrote")
 	f.IntVar(&identities, "identities", 64, "agents that call, on a dev cluster; at most 500")
 	cmd.AddCommand(newBenchBrokerCommand())
 	return cmd
@@ -82,11 +86,11 @@ func benchConfigured(cmd *cobra.Command, cfg *bench.Config) error {
 }
 
 // benchDev sets up a load on the dev cluster, from agents of its own.
-func benchDev(ctx context.Context, cmd *cobra.Command, cfg *bench.Config, identities int) error {
+func benchDev(ctx context.Context, cmd *cobra.Command, cfg *bench.Config, dir string, identities int) error {
 	if identities > 500 { // the dev cluster serves 1,000 in all, and keeps them until it ends
 		return usageError(errors.New("--identities is at most 500"))
 	}
-	control, err := find(cmd, devDir())
+	control, err := find(cmd, dir)
 	if err != nil {
 		return err
 	}

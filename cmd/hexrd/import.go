@@ -16,6 +16,7 @@ import (
 
 func newImportCommand() *cobra.Command {
 	var prefix string
+	var dryRun bool
 	cmd := &cobra.Command{
 		Use:   "import FILE",
 		Short: "Put every variable of a .env file as a secret",
@@ -48,6 +49,12 @@ before stays so, and its line names the hosts. On your own machine use
 						cmd.PrintErrf("hexrd: %s is left out, since the file has no value for it\n", name)
 						continue
 					}
+					if dryRun {
+						if err := outputOf(cmd).one(map[string]any{"path": prefix + name, "dry_run": true}, "%s: would be put", prefix+name); err != nil {
+							return err
+						}
+						continue
+					}
 					resp, err := c.Put(ctx, prefix+name, []byte(values[name]), client.PutOptions{Scope: scope})
 					if err != nil {
 						return fmt.Errorf("%s: %w; the variables before it in the alphabet were imported", prefix+name, err)
@@ -63,5 +70,6 @@ before stays so, and its line names the hosts. On your own machine use
 	}
 	addScopeFlags(cmd)
 	cmd.Flags().StringVar(&prefix, "prefix", "", "put before each name, e.g. prod/")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "list the paths that would be put, and change nothing")
 	return cmd
 }

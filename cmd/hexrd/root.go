@@ -79,6 +79,7 @@ cluster's state does not allow it.`,
 	group("The node on this machine:", newDevCommand(), newStartCommand(), newInitCommand(), newJoinCommand(), newLeaveCommand(), newUnsealCommand(),
 		newRecoveryCommand(), newRecoverCommand(), newRestoreCommand())
 	root.AddCommand(newVersionCommand())
+	addDeprecated(root)
 	blameUsage(root)
 	return root
 }

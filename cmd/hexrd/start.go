@@ -68,13 +68,25 @@ func addNodeFlags(f *pflag.FlagSet) {
 	f.String("log-format", "json", "json or text")
 }
 
+// fillNodeFlags completes the flags of addNodeFlags from the environment and the config file.
+func fillNodeFlags(cmd *cobra.Command) error {
+	err := fillFlags(cmd.Flags(), os.Environ())
+	if err == nil {
+		err = translateOldNodeFlags(cmd)
+	}
+	if err != nil {
+		return usageError(err)
+	}
+	return nil
+}
+
 // nodeConfig reads flags, environment and file, in that order of precedence.
 func nodeConfig(cmd *cobra.Command) (server.Config, error) {
 	if err := process.Reexec(); err != nil { // before standard input is read
 		return server.Config{}, err
 	}
-	if err := fillFlags(cmd.Flags(), os.Environ()); err != nil {
-		return server.Config{}, usageError(err)
+	if err := fillNodeFlags(cmd); err != nil {
+		return server.Config{}, err
 	}
 	get := func(name string) string { return cmd.Flag(name).Value.String() }
 	log, err := newLogger(cmd.ErrOrStderr(), get("log-level"), get("log-format"))
@@ -83,7 +95,7 @@ func nodeConfig(cmd *cobra.Command) (server.Config, error) {
 	}
 	cfg := server.Config{
 		DataDir: get("data-dir"), Bind: get("bind"), Advertise: get("advertise"),
-		AdminSocket: adminSocket(cmd), Logger: log, Version: version(),
+		AdminSocket: adminSocket(cmd), Logger: log, Version: version(), Bootstrap: wantsBootstrap(cmd),
 		Identity: identity.Config{
 			Socket: get("socket"), CertFile: get("cert"), KeyFile: get("key"), BundleFile: get("bundle"), JWTBundleFile: get("jwt-bundle"),
 			Timeout: 15 * time.Second, // after a reboot SPIRE's agent may start later than this node

@@ -62,11 +62,9 @@ func OpenCA(dir string, td spiffeid.TrustDomain) (*CA, error) {
 	if ca.key, err = readKey(filepath.Join(dir, caKey)); err != nil {
 		return nil, fmt.Errorf("open CA: %w", err)
 	}
-	signer, err := readKey(filepath.Join(dir, jwtKey))
-	if err != nil {
+	if ca.jwt, err = openJWTKeys(dir); err != nil {
 		return nil, fmt.Errorf("open CA: %w", err)
 	}
-	ca.jwt = &jwtKeys{keys: []crypto.Signer{signer}}
 	if len(ca.cert.URIs) != 1 || ca.cert.URIs[0].String() != td.IDString() {
 		return nil, fmt.Errorf("the CA in %s is of another trust domain", dir)
 	}

@@ -75,6 +75,9 @@ func serveControl(ctx context.Context, socket string, c *Cluster) (*control, err
 	mux.HandleFunc("POST /identity", answer(func(ctx context.Context, r identityRequest) (Access, error) {
 		return c.Access(ctx, r.ID, r.TTL)
 	}))
+	mux.HandleFunc("POST /rotate-jwt", answer(func(context.Context, struct{}) (struct{}, error) {
+		return struct{}{}, c.RotateJWTKey()
+	}))
 	mux.HandleFunc("POST /stop", answer(func(context.Context, struct{}) (struct{}, error) {
 		c.stop()
 		return struct{}{}, nil
@@ -183,6 +186,11 @@ func (c *Control) Broker(ctx context.Context, tenant string) (string, error) {
 func (c *Control) Access(ctx context.Context, ids string, ttl time.Duration) (Access, error) {
 	var access Access
 	return access, c.call(ctx, http.MethodPost, "/identity", identityRequest{ID: ids, TTL: ttl}, &access)
+}
+
+// RotateJWTKey is Cluster.RotateJWTKey.
+func (c *Control) RotateJWTKey(ctx context.Context) error {
+	return c.call(ctx, http.MethodPost, "/rotate-jwt", struct{}{}, &struct{}{})
 }
 
 // Client calls the cluster with an identity (see ParseID).

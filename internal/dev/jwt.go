@@ -2,13 +2,12 @@ package dev
 
 import (
 	"crypto"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/sha256"
 	"crypto/x509"
 	"encoding/hex"
 	"errors"
+	"io/fs"
+	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -22,16 +21,34 @@ import (
 )
 
 const (
-	jwtKey     = "jwt-key.pem"
-	maxJWTLife = 5 * time.Minute // as SPIRE's default
+	jwtKey      = "jwt-key.pem"
+	jwtPrevious = "jwt-key-previous.pem"
+	maxJWTLife  = 5 * time.Minute // as SPIRE's default
 )
 
 // jwtKeys are the CA's keys for JWT-SVIDs: the one that signs, and the one
 // before it, whose tokens still count. Safe for concurrent use.
 type jwtKeys struct {
+	dir string
+
 	mu      sync.Mutex
 	keys    []crypto.Signer  // the one that signs first
 	changed broadcast.Signal // there are newer bundles
+}
+
+func openJWTKeys(dir string) (*jwtKeys, error) {
+	k := &jwtKeys{dir: dir}
+	for _, name := range []string{jwtKey, jwtPrevious} {
+		key, err := readKey(filepath.Join(dir, name))
+		if errors.Is(err, fs.ErrNotExist) && name == jwtPrevious {
+			break
+		}
+		if err != nil {
+			return nil, err
+		}
+		k.keys = append(k.keys, key)
+	}
+	return k, nil
 }
 
 func (k *jwtKeys) signer() crypto.Signer {
@@ -50,15 +67,22 @@ func keyID(key crypto.PublicKey) (string, error) {
 	return hex.EncodeToString(sum[:8]), nil
 }
 
-// RotateJWTKey makes a new key for JWT-SVIDs, in memory only: it is for tests. Tokens of the key until now count until they end;
+// RotateJWTKey makes a new key for JWT-SVIDs. Tokens of the key until now count until they end;
 // those of the key before it no more.
 func (ca *CA) RotateJWTKey() error {
-	next, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	ca.jwt.mu.Lock()
+	defer ca.jwt.mu.Unlock()
+	current, err := x509.MarshalPKCS8PrivateKey(ca.jwt.keys[0])
 	if err != nil {
 		return err
 	}
-	ca.jwt.mu.Lock()
-	defer ca.jwt.mu.Unlock()
+	if err := writePEM(filepath.Join(ca.jwt.dir, jwtPrevious), "PRIVATE KEY", current); err != nil {
+		return err
+	}
+	next, err := newKey(filepath.Join(ca.jwt.dir, jwtKey))
+	if err != nil {
+		return err
+	}
 	ca.jwt.keys = []crypto.Signer{next, ca.jwt.keys[0]}
 	ca.jwt.changed.Fire()
 	return nil

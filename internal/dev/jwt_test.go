@@ -158,7 +158,11 @@ func TestJWTKeysRotate(t *testing.T) {
 			t.Fatal(err)
 		}
 		seen := w.next(t)
-		kept, err := ca.JWTBundle()
+		reopened, err := OpenCA(ca.jwt.dir, ca.td)
+		if err != nil {
+			t.Fatal(err)
+		}
+		kept, err := reopened.JWTBundle()
 		if err != nil || !kept.Equal(seen) || len(seen.JWTAuthorities()) != 2 {
 			t.Fatalf("turn %d: %v, %d keys", turn, err, len(seen.JWTAuthorities()))
 		}
