@@ -58,6 +58,12 @@ linters:
           allow: [github.com/hexrdev/hexrd/node/, github.com/hexrdev/hexrd/store, github.com/hexrdev/hexrd/fsm, github.com/hexrdev/hexrd/audit, github.com/hexrdev/hexrd/seal, github.com/hexrdev/hexrd/internal/]
           deny:
             - {pkg: github.com/hexrdev/hexrd, desc: "node imports store, fsm, audit and seal; server connects it to the rest"}
+        raftfix:
+          files: ["**/node/internal/raftfix/*.go"]
+          list-mode: lax
+          allow: [github.com/hexrdev/hexrd/node/raftlog, github.com/hexrdev/hexrd/internal/]
+          deny:
+            - {pkg: github.com/hexrdev/hexrd, desc: "raftfix imports raftlog, and knows nothing about what the log contains"}
         raftlog:
           files: ["**/node/raftlog/*.go"]
           list-mode: lax

@@ -2,11 +2,12 @@ package node
 
 import (
 	"errors"
-	"net"
 	"testing"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/hexrdev/hexrd/node/internal/raftfix"
 )
 
 // hangingDisk is a log whose writes never end once it hangs.
@@ -69,30 +70,7 @@ func TestCloseWithoutAnswers(t *testing.T) {
 	go func() { _ = g.put(leader, "k") }()
 	g.until("an entry to be under way", func() bool { return leader.machine.pending.Load() > 0 })
 	began := time.Now()
-	if err := leader.Close(); err != nil || time.Since(began) > rpcTimeout/2 {
+	if err := leader.Close(); err != nil || time.Since(began) > raftfix.RPCTimeout/2 {
 		t.Errorf("%v, after %s", err, time.Since(began))
-	}
-}
-
-// neverDialled fails the test when it is dialled.
-type neverDialled struct {
-	StreamLayer
-	t *testing.T
-}
-
-func (d neverDialled) Accept() (net.Conn, error) { return nil, net.ErrClosed }
-
-func (d neverDialled) Dial(string, string, time.Duration) (net.Conn, error) {
-	d.t.Error("it dials after its end")
-	return nil, net.ErrClosed
-}
-
-// TestNoDialAfterTheEnd: raft calls other nodes again before it looks whether it shall end. If each such call
-// dialled, Close would wait for several that are slow to answer.
-func TestNoDialAfterTheEnd(t *testing.T) {
-	s := newStreams(neverDialled{t: t}, "n1")
-	s.stop()
-	if _, err := s.session().Dial(dialTarget("n2", "other:1"), time.Second); !errors.Is(err, net.ErrClosed) {
-		t.Error(err)
 	}
 }

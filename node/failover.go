@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/hexrdev/hexrd/internal/sleep"
+	"github.com/hexrdev/hexrd/node/internal/raftfix"
 )
 
 const (
@@ -47,7 +48,7 @@ func (f *failover) run(ctx context.Context, streamEnded <-chan struct{}) {
 			return
 		}
 		// Raft forgets the leader as soon as another node asks for a vote.
-		last := f.members.raft.Load().lastLeader.Load()
+		last := f.members.raft.Load().LastLeader()
 		if last != nil && string(last.LeaderID) != f.members.self && f.hasEnded(ctx, string(last.LeaderID), string(last.LeaderAddr)) {
 			f.standInTurn(ctx, string(last.LeaderID))
 		}
@@ -101,7 +102,7 @@ func (f *failover) standInTurn(ctx context.Context, lost string) {
 		}
 		if !time.Now().Before(turn) {
 			f.log.Info("the leader's process has ended: this node stands for election")
-			if err := r.startElection(f.members.self, f.address); err != nil {
+			if err := r.StartElection(f.members.self, f.address); err != nil {
 				f.log.Warn("this node could not stand for election at once: it does after a timeout", "error", err)
 			}
 			return
@@ -113,9 +114,9 @@ func (f *failover) standInTurn(ctx context.Context, lost string) {
 }
 
 // refusesVote reports that this node does not vote for a term's candidate, because its own log is longer.
-func (f *failover) refusesVote(r *instance, term uint64) bool {
+func (f *failover) refusesVote(r *raftfix.Instance, term uint64) bool {
 	var last raft.Log
-	request := r.lastCandidate.Load()
+	request := r.LastCandidate()
 	return request != nil && request.Term == term && f.entries.GetLog(r.LastIndex(), &last) == nil && isBehind(request, &last)
 }
 

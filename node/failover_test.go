@@ -2,6 +2,7 @@ package node
 
 import (
 	"errors"
+	"io"
 	"net"
 	"os"
 	"slices"
@@ -99,7 +100,7 @@ func TestLongerLogStands(t *testing.T) {
 	}
 	began, ends := time.Now(), g.node(first)
 	g.must(g.lis[first].Close())
-	ends.streams.stop() // it need not wait for answers, as a process that is killed
+	ends.streams.Stop() // it need not wait for answers, as a process that is killed
 	g.stop(first)
 	err := g.get(g.leader(), "k")
 	if took := time.Since(began); err != nil || took > patience {
@@ -140,4 +141,47 @@ func (g *group) patient(timers Timers) string {
 		return true
 	})
 	return first
+}
+
+// TestOneVoteForTwoNodesAtOneAddress: a member stands for election at the address that another candidate had in the same
+// term. If it got the votes that the other one has, both would lead in that term.
+func TestOneVoteForTwoNodesAtOneAddress(t *testing.T) {
+	t.Parallel()
+	g := three(t, Limits{})
+	g.until("n1 to know that n3 votes", func() bool { return g.node("n1").find("n3").GetVoter() })
+	term := g.leader().Status().Term + 100
+	for _, self := range []raft.ServerID{"n2", "n3"} {
+		via := g.node(string(self)).raft.Load().Transport
+		var vote raft.RequestVoteResponse
+		g.must(via.RequestVote("n1", raft.ServerAddress(g.addrs["n1"]), &raft.RequestVoteRequest{
+			RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(self), Addr: via.EncodePeer(self, "same:7443")},
+			Term:      term, LastLogTerm: term - 1, LeadershipTransfer: true,
+		}, &vote))
+		if vote.Granted != (self == "n2") {
+			t.Errorf("%s got the vote: %v", self, vote.Granted)
+		}
+	}
+}
+
+// TestLeaderHangsInASnapshot: a leader sends a snapshot, and then hangs or is cut off. Who waits for the rest takes part in
+// the next election all the same.
+func TestLeaderHangsInASnapshot(t *testing.T) {
+	g := newGroup(t)
+	n := g.start("n1", true, false)
+	hangs := g.plainTransport()
+	rest, _ := io.Pipe()
+	sent := make(chan error, 1)
+	go func() {
+		sent <- hangs.InstallSnapshot("n1", raft.ServerAddress(g.addrs["n1"]), &raft.InstallSnapshotRequest{
+			RPCHeader:       raft.RPCHeader{ProtocolVersion: 3, ID: []byte("n2"), Addr: []byte(hangs.LocalAddr())},
+			SnapshotVersion: 1, Term: 99, LastLogIndex: 1000, LastLogTerm: 98, Size: 1 << 30,
+			Configuration: raft.EncodeConfiguration(raft.Configuration{}),
+		}, &raft.InstallSnapshotResponse{}, rest)
+	}()
+	g.until("n1 to follow", func() bool { id, _ := n.Leader(); return id == "n2" })
+	g.until("n1 to lead again", n.Leads)
+	_ = rest.Close()
+	if err := <-sent; err == nil {
+		t.Error("n1 took a part of a snapshot for a whole one")
+	}
 }

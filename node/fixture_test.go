@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -51,7 +50,7 @@ type group struct {
 	disk     func(id string, logs raft.LogStore) raft.LogStore         // what a node's log is written to; nil: as it is
 	nodes    map[string]*Node
 	addrs    map[string]string
-	lis      map[string]net.Listener
+	lis      map[string]*wires
 }
 
 func newGroup(t *testing.T) *group {
@@ -60,7 +59,7 @@ func newGroup(t *testing.T) *group {
 	if err != nil {
 		t.Fatal(err)
 	}
-	g := &group{t: t, keys: keys, log: &record{}, dir: t.TempDir(), off: map[string]time.Duration{}, nodes: map[string]*Node{}, addrs: map[string]string{}, lis: map[string]net.Listener{}}
+	g := &group{t: t, keys: keys, log: &record{}, dir: t.TempDir(), off: map[string]time.Duration{}, nodes: map[string]*Node{}, addrs: map[string]string{}, lis: map[string]*wires{}}
 	t.Cleanup(func() {
 		for _, l := range g.lis {
 			_ = l.Close() // raft waits for who connects to a node that ended, and is in its backlog
@@ -99,19 +98,11 @@ func (g *group) node(id string) *Node {
 }
 
 func (g *group) config(id string, joining bool) Config {
-	addr := g.addrs[id]
-	if addr == "" {
-		addr = "127.0.0.1:0"
-	}
-	l, err := net.Listen("tcp", addr)
-	if err != nil {
-		g.t.Fatal(err)
-	}
-	g.addrs[id], g.lis[id] = l.Addr().String(), l
+	w := g.listen(id)
 	c := Config{
 		ID: id, Dir: filepath.Join(g.dir, id), Address: g.addrs[id], Keys: g.keys,
 		InstallKeys: func([]byte) error { return nil }, ExportKeys: g.keys.Export,
-		Stream: wires{tcp{l}, link{g, id}}, Peers: link{g, id}, Logger: slog.New(slog.NewTextHandler(g.log, nil)), Joining: joining, Limits: g.limit,
+		Stream: w, Peers: link{g, id}, Logger: slog.New(slog.NewTextHandler(g.log, nil)), Joining: joining, Limits: g.limit,
 		Now: func() time.Time { return time.Now().Add(g.offset(id)) }, Refuse: g.refuse,
 		Timers: g.timers, JoinedAfter: g.joinedAfter, AuditKey: g.auditKey,
 	}

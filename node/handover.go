@@ -10,6 +10,7 @@ import (
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/refusal"
 	"github.com/hexrdev/hexrd/internal/sleep"
+	"github.com/hexrdev/hexrd/node/internal/raftfix"
 )
 
 const (
@@ -105,11 +106,11 @@ func (h *handover) awaitLog(ctx context.Context, timeout time.Duration, to *fsmp
 
 // handOver makes a node a candidate, and waits until this one no longer leads, or leads again: another one may hand
 // leadership back within moments.
-func (h *handover) handOver(ctx context.Context, r *instance, to *fsmpb.Server) error {
+func (h *handover) handOver(ctx context.Context, r *raftfix.Instance, to *fsmpb.Server) error {
 	ctx, cancel := context.WithTimeout(ctx, handOverTimeout/2)
 	defer cancel()
 	asked, term := make(chan error, 1), r.CurrentTerm()
-	go func() { asked <- r.startElection(to.GetId(), to.GetAddress()) }() // ends with its connection, or after rpcTimeout
+	go func() { asked <- r.StartElection(to.GetId(), to.GetAddress()) }() // ends with its connection, or after raftfix.RPCTimeout
 	for r.State() == raft.Leader && r.CurrentTerm() == term {
 		select {
 		case err := <-asked:

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"google.golang.org/protobuf/proto"
+
+	"github.com/hexrdev/hexrd/node/internal/raftfix"
 )
 
 // keepTime makes an idle leader append an empty entry now and then, to advance the cluster's time. Accesses carry the cluster's time
@@ -43,5 +45,5 @@ func (b *leaderBatcher) appendEmpty() {
 	if err != nil {
 		return
 	}
-	_ = wait(b.tasks.Context(), b.members.raft.Load().Apply(data, enqueueTimeout)) // the next round tries again
+	_ = raftfix.Wait(b.tasks.Context(), b.members.raft.Load().Apply(data, enqueueTimeout)) // the next round tries again
 }

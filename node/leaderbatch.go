@@ -13,6 +13,7 @@ import (
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/refusal"
 	"github.com/hexrdev/hexrd/internal/tasks"
+	"github.com/hexrdev/hexrd/node/internal/raftfix"
 	"github.com/hexrdev/hexrd/store"
 )
 
@@ -35,9 +36,9 @@ type leaderBatcher struct {
 
 	handingOver atomic.Bool
 	// Only run uses these.
-	lastTime   int64     // of the last entry
-	clockWrong bool      // the clock's error has been logged
-	raft       *instance // the instance and term in which catchUp last succeeded
+	lastTime   int64             // of the last entry
+	clockWrong bool              // the clock's error has been logged
+	raft       *raftfix.Instance // the instance and term in which catchUp last succeeded
 	term       uint64
 }
 
@@ -89,7 +90,7 @@ func (b *leaderBatcher) catchUp() error {
 	if r == b.raft && term == b.term && r.State() == raft.Leader { // a leader that steps down keeps its term for a while
 		return nil
 	}
-	if err := wait(b.tasks.Context(), r.Barrier(enqueueTimeout)); err != nil {
+	if err := raftfix.Wait(b.tasks.Context(), r.Barrier(enqueueTimeout)); err != nil {
 		return refusal.NotLeader(b.members.Leader())
 	}
 	if r.State() != raft.Leader || r.CurrentTerm() != term {
@@ -169,7 +170,7 @@ func (b *leaderBatcher) refuse(a *fsmpb.Access) *fsmpb.Result {
 // outcome waits for raft's answer. It maps an error to a refusal if the entry certainly was not appended, and to UnknownOutcome
 // otherwise.
 func (b *leaderBatcher) outcome(f raft.ApplyFuture, accesses int) decision {
-	err := wait(b.tasks.Context(), f)
+	err := raftfix.Wait(b.tasks.Context(), f)
 	switch {
 	case err == nil:
 		r, ok := f.Response().(applied)

@@ -3,8 +3,11 @@ package node
 import (
 	"context"
 	"fmt"
+	"io"
 	"net"
 	"strings"
+	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -13,20 +16,6 @@ import (
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/refusal"
 )
-
-// tcp is a plain stream layer on loopback: TLS is package cluster's.
-type tcp struct{ net.Listener }
-
-func (t tcp) Dial(_, addr string, timeout time.Duration) (net.Conn, error) {
-	return net.DialTimeout("tcp", addr, timeout)
-}
-
-// raftTCP is the same for raft's own transport. It dials an address, or a dialTarget.
-type raftTCP struct{ net.Listener }
-
-func (raftTCP) Dial(target raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
-	return net.DialTimeout("tcp", string(target[strings.Index(string(target), "@")+1:]), timeout)
-}
 
 // lossy loses what one node writes to another while lose says so.
 type lossy struct {
@@ -41,18 +30,95 @@ func (c lossy) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// wires is a node's stream layer in a group.
+// hostPort is a node's address in a group. It stays the same across restarts, while the TCP port behind it changes: a test that
+// runs in parallel may take the port of a stopped node.
+type hostPort string
+
+func (hostPort) Network() string  { return "tcp" }
+func (a hostPort) String() string { return string(a) }
+
+// wires is a node's stream layer in a group: plain TCP on loopback. TLS is package cluster's.
 type wires struct {
-	tcp
+	net.Listener
 	link
+	addr     hostPort
+	closed   atomic.Bool
+	accepted []net.Conn // guarded by group.mu
 }
 
-func (w wires) Dial(id, addr string, timeout time.Duration) (net.Conn, error) {
-	conn, err := w.tcp.Dial(id, addr, timeout)
+func (w *wires) Addr() net.Addr { return w.addr }
+
+func (w *wires) Accept() (net.Conn, error) {
+	conn, err := w.Listener.Accept()
+	if err == nil {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.accepted = append(w.accepted, conn)
+	}
+	return conn, err
+}
+
+func (w *wires) Close() error {
+	w.closed.Store(true)
+	return w.Listener.Close()
+}
+
+func (w *wires) Dial(_, addr string, timeout time.Duration) (net.Conn, error) {
+	conn, err := w.dial(addr, timeout)
 	if err != nil {
 		return nil, err
 	}
 	return lossy{conn, func() bool { return w.lost(w.from, addr) }}, nil
+}
+
+// listen opens a new port for a node.
+func (g *group) listen(id string) *wires {
+	g.t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	g.must(err)
+	w := &wires{Listener: l, link: link{g, id}, addr: hostPort(id + ".test:7443")}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.addrs[id], g.lis[id] = w.addr.String(), w
+	return w
+}
+
+// dial connects to the node of this group that listens at a hostPort.
+func (g *group) dial(addr string, timeout time.Duration) (net.Conn, error) {
+	id, _, _ := strings.Cut(addr, ".")
+	g.mu.Lock()
+	w := g.lis[id]
+	g.mu.Unlock()
+	if w == nil || w.closed.Load() {
+		return nil, &net.OpError{Op: "dial", Net: "tcp", Addr: hostPort(addr), Err: syscall.ECONNREFUSED}
+	}
+	return net.DialTimeout("tcp", w.Listener.Addr().String(), timeout)
+}
+
+// disconnect closes the connections that a node has accepted.
+func (g *group) disconnect(id string) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, conn := range g.lis[id].accepted {
+		_ = conn.Close()
+	}
+}
+
+// plainWires is wires for raft's own transport.
+type plainWires struct{ *wires }
+
+func (w plainWires) Dial(addr raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
+	return w.dial(string(addr), timeout)
+}
+
+// plainTransport is raft's own transport, without the workarounds of raftfix. Nobody can call it.
+func (g *group) plainTransport() *raft.NetworkTransport {
+	g.t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	g.must(err)
+	t := raft.NewNetworkTransport(plainWires{&wires{Listener: l, link: link{group: g}, addr: "plain.test:7443"}}, 1, patience, io.Discard)
+	g.t.Cleanup(func() { _ = t.Close() })
+	return t
 }
 
 // link is a node's way to the others.

@@ -12,6 +12,7 @@ import (
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/broadcast"
 	"github.com/hexrdev/hexrd/internal/refusal"
+	"github.com/hexrdev/hexrd/node/internal/raftfix"
 )
 
 const configTimeout = 10 * time.Second
@@ -19,7 +20,7 @@ const configTimeout = 10 * time.Second
 // members is what raft knows of the cluster: who belongs to it and who leads. The leader changes it.
 type members struct {
 	self          string // this node's ID
-	raft          atomic.Pointer[instance]
+	raft          atomic.Pointer[raftfix.Instance]
 	onDisk        []*fsmpb.Server // until raft runs: the configuration in its log and snapshots
 	leaderChanged broadcast.Signal
 }
@@ -44,7 +45,7 @@ func (m *members) Leads() bool {
 }
 
 // asLeader returns raft if this node leads, and refusal.NotLeader otherwise.
-func (m *members) asLeader() (*instance, error) {
+func (m *members) asLeader() (*raftfix.Instance, error) {
 	if id, addr := m.Leader(); id != m.self {
 		return nil, refusal.NotLeader(id, addr)
 	}
@@ -155,7 +156,7 @@ func (m *members) CatchUp(ctx context.Context) error {
 
 // wait waits for a change of the configuration, or a barrier.
 func (m *members) wait(ctx context.Context, f raft.Future) error {
-	err := wait(ctx, f)
+	err := raftfix.Wait(ctx, f)
 	switch {
 	case err == nil:
 		return nil

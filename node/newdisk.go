@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/hexrdev/hexrd/internal/sleep"
+	"github.com/hexrdev/hexrd/node/internal/raftfix"
 )
 
 // A node with a new disk replays the log from the start, or from a snapshot. Old configurations may list the node as a voter, even as
@@ -20,7 +21,7 @@ const (
 )
 
 // allowElections gives raft its usual timeouts once its log reaches the entry at which this disk joined.
-func (s *raftRunner) allowElections(ctx context.Context, i *instance) {
+func (s *raftRunner) allowElections(ctx context.Context, i *raftfix.Instance) {
 	for i.LastIndex() < s.cfg.JoinedAfter {
 		if !sleep.For(ctx, newDiskInterval) || s.members.raft.Load() != i {
 			return

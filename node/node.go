@@ -15,6 +15,7 @@ import (
 	"github.com/hexrdev/hexrd/internal/datadir"
 	"github.com/hexrdev/hexrd/internal/quiet"
 	"github.com/hexrdev/hexrd/internal/tasks"
+	"github.com/hexrdev/hexrd/node/internal/raftfix"
 	"github.com/hexrdev/hexrd/node/raftlog"
 	"github.com/hexrdev/hexrd/store"
 )
@@ -39,7 +40,7 @@ type Node struct {
 	snapshots *snapshots
 	store     *store.Store
 	machine   *machine
-	streams   *streams // nil until Start
+	streams   *raftfix.Streams // nil until Start
 	runner    *raftRunner
 	leader    *leaderBatcher
 	follower  *followerBatcher
@@ -169,7 +170,7 @@ func (n *Node) connectParts() {
 // older than what they know of it. That goes on in the background, and an error ends the node. Other nodes ask
 // this one the same, and must be answered from now on.
 func (n *Node) Start() error {
-	n.streams = newStreams(n.cfg.Stream, n.cfg.ID)
+	n.streams = raftfix.NewStreams(n.cfg.Stream, n.cfg.ID)
 	n.runner.streams = n.streams
 	check := newRollbackCheck(n.cfg, n.onDisk)
 	if !n.hadState && n.cfg.Joining || check.needed == 0 {
@@ -220,7 +221,7 @@ func (n *Node) takePart() error {
 	eraser := eraser{store: n.store, takeSnapshot: n.runner.takeSnapshot, interval: n.cfg.Limits.IdleInterval / 2, log: n.cfg.Logger}
 	for _, task := range []func(context.Context){
 		n.runner.run, n.leader.run, n.leader.keepTime, n.follower.run, n.follower.report, expiry.run, expiry.runAudit, eraser.run,
-		func(ctx context.Context) { failover.run(ctx, n.streams.ended) },
+		func(ctx context.Context) { failover.run(ctx, n.streams.Ended()) },
 	} {
 		n.tasks.Go(task)
 	}
@@ -291,7 +292,7 @@ func (n *Node) halt(err error) {
 // stopRaft ends this node's part in raft at once. It does not wait: the disk may hang.
 func (n *Node) stopRaft() {
 	if n.streams != nil {
-		n.streams.stop() // or raft would wait for answers that may never come
+		n.streams.Stop() // or raft would wait for answers that may never come
 	}
 	if r := n.raft.Load(); r != nil {
 		r.Shutdown()

@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"log/slog"
-	"net"
 	"os"
 	"path/filepath"
 	"testing"
@@ -126,68 +124,6 @@ func conflict(t *testing.T, g *group, id string, until uint64) {
 	g.must(logs.StoreLogs(entries))
 	g.must(logs.Close())
 }
-
-// TestHeartbeatsGoThroughTheMainLoop is hashicorp/raft#695: raft must not be able
-// to install its fast path, and must find all else that it looks for.
-func TestHeartbeatsGoThroughTheMainLoop(t *testing.T) {
-	g := newGroup(t)
-	n := g.start("n1", true, false)
-	_ = n
-	l := tcp{g.lis["n1"]}
-	inner := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{Stream: newStreams(l, "n1").session(), MaxPool: 1, Timeout: patience, Logger: raftLines(silent).HCLog()})
-	defer func() { _ = inner.Close() }()
-	var trans raft.Transport = transport{NetworkTransport: inner}
-	if _, ok := trans.(raft.WithPreVote); !ok {
-		t.Error("pre-vote is lost")
-	}
-	if _, ok := trans.(raft.WithClose); !ok {
-		t.Error("Close is lost")
-	}
-	trans.SetHeartbeatHandler(func(raft.RPC) { t.Error("a heartbeat took the fast path") })
-	heartbeat(t, inner)
-}
-
-// loopbackTransport is raft's own over plain TCP.
-func loopbackTransport(t *testing.T) *raft.NetworkTransport {
-	t.Helper()
-	return transportAt(t, "127.0.0.1:0")
-}
-
-func transportAt(t *testing.T, addr string) *raft.NetworkTransport {
-	t.Helper()
-	l, err := net.Listen("tcp", addr)
-	if err != nil {
-		t.Fatal(err)
-	}
-	trans := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{Stream: raftTCP{l}, MaxPool: 1, Timeout: patience, Logger: raftLines(silent).HCLog()})
-	t.Cleanup(func() { _ = trans.Close() })
-	return trans
-}
-
-// heartbeat sends one to a transport, and expects it in the consumer's channel.
-func heartbeat(t *testing.T, trans *raft.NetworkTransport) {
-	t.Helper()
-	server := loopbackTransport(t)
-	wrapped := transport{NetworkTransport: server}
-	wrapped.SetHeartbeatHandler(func(raft.RPC) { t.Error("a heartbeat took the fast path") })
-	sent := make(chan error, 1)
-	go func() {
-		sent <- trans.AppendEntries("n2", dialTarget("n2", server.LocalAddr()), &raft.AppendEntriesRequest{
-			RPCHeader: raft.RPCHeader{ProtocolVersion: 3, ID: []byte("n1"), Addr: []byte("x")}, Term: 3,
-		}, &raft.AppendEntriesResponse{})
-	}()
-	select {
-	case rpc := <-wrapped.Consumer():
-		rpc.Respond(&raft.AppendEntriesResponse{}, nil)
-	case <-time.After(patience):
-		t.Fatal("the heartbeat did not come through the main loop")
-	}
-	if err := <-sent; err != nil {
-		t.Fatal(err)
-	}
-}
-
-var silent = slog.New(slog.DiscardHandler)
 
 func TestNothingReadableInTheLog(t *testing.T) {
 	g := newGroup(t)

@@ -30,7 +30,7 @@ func newestSnapshot(g *group, leader *Node) (*raft.InstallSnapshotRequest, io.Re
 	r := leader.raft.Load()
 	return &raft.InstallSnapshotRequest{
 		RPCHeader: raft.RPCHeader{
-			ProtocolVersion: raft.ProtocolVersionMax, ID: []byte("n1"), Addr: r.transport.EncodePeer("n1", raft.ServerAddress(g.addrs["n1"])),
+			ProtocolVersion: raft.ProtocolVersionMax, ID: []byte("n1"), Addr: r.Transport.EncodePeer("n1", raft.ServerAddress(g.addrs["n1"])),
 		},
 		SnapshotVersion: meta.Version, Term: r.CurrentTerm(), LastLogIndex: meta.Index, LastLogTerm: meta.Term, Size: meta.Size,
 		Configuration: raft.EncodeConfiguration(meta.Configuration), ConfigurationIndex: meta.ConfigurationIndex,
@@ -45,7 +45,7 @@ func TestFollowerNeedsNoSnapshot(t *testing.T) {
 	leader, follower := leaderAndFollower(g)
 	req, data := newestSnapshot(g, leader)
 	var resp raft.InstallSnapshotResponse
-	if err := leader.raft.Load().transport.InstallSnapshot("n2", raft.ServerAddress(g.addrs["n2"]), req, &resp, data); err != nil || !resp.Success {
+	if err := leader.raft.Load().Transport.InstallSnapshot("n2", raft.ServerAddress(g.addrs["n2"]), req, &resp, data); err != nil || !resp.Success {
 		t.Errorf("the leader will send it again: %v", err)
 	}
 	if follower.snapshots.made.Load() != 0 {
@@ -61,8 +61,8 @@ func TestOldSnapshotTakesNothingBack(t *testing.T) {
 	leader, follower := leaderAndFollower(g)
 	g.must(follower.runner.takeSnapshot(t.Context()))
 	req, data := newestSnapshot(g, leader)
-	before, network := follower.raft.Load(), leader.raft.Load().transport.(transport).NetworkTransport
-	_ = network.InstallSnapshot("n2", dialTarget("n2", raft.ServerAddress(g.addrs["n2"])), req, &raft.InstallSnapshotResponse{}, data)
+	before, network := follower.raft.Load(), g.plainTransport()
+	_ = network.InstallSnapshot("n2", raft.ServerAddress(g.addrs["n2"]), req, &raft.InstallSnapshotResponse{}, data)
 	g.until("raft to start again", func() bool { return follower.raft.Load() != before })
 	g.must(g.put(leader, "later"))
 	g.until("the follower to catch up", func() bool {

@@ -2,15 +2,14 @@ package node
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/hexrdev/hexrd/internal/fault"
 	"github.com/hexrdev/hexrd/internal/tasks"
+	"github.com/hexrdev/hexrd/node/internal/raftfix"
 	"github.com/hexrdev/hexrd/node/raftlog"
 )
 
@@ -22,7 +21,7 @@ type raftRunner struct {
 	raftLog       *raftlog.Log
 	snapshots     *snapshots
 	machine       *machine
-	streams       *streams
+	streams       *raftfix.Streams
 	leaderContext *leaderContext
 	restart       chan *raft.SnapshotMeta // a snapshot has replaced the store, and raft must start again
 }
@@ -30,7 +29,6 @@ type raftRunner struct {
 func (s *raftRunner) config() *raft.Config {
 	c := raft.DefaultConfig()
 	c.LocalID = raft.ServerID(s.cfg.ID)
-	c.Logger = raftLines(s.cfg.Logger).HCLog()
 	c.HeartbeatTimeout, c.ElectionTimeout = s.cfg.Timers.Heartbeat, s.cfg.Timers.Election
 	c.LeaderLeaseTimeout = s.cfg.Timers.Lease
 	c.CommitTimeout = 25 * time.Millisecond // how late a follower of an idle leader learns of a commit
@@ -44,7 +42,7 @@ func (s *raftRunner) config() *raft.Config {
 
 // newRaft returns why the node has failed where raft panics for that: it does so when it can't
 // store its term.
-func (s *raftRunner) newRaft(t raft.Transport) (r *raft.Raft, err error) {
+func (s *raftRunner) newRaft() (i *raftfix.Instance, err error) {
 	last, err := s.raftLog.LastIndex()
 	if err != nil {
 		return nil, err
@@ -60,36 +58,21 @@ func (s *raftRunner) newRaft(t raft.Transport) (r *raft.Raft, err error) {
 			}
 		}
 	}()
-	return raft.NewRaft(c, s.machine, logAfterSnapshot{s.raftLog, s.snapshots}, s.raftLog, s.snapshots, t)
+	return raftfix.Start(raftfix.Config{
+		Raft: *c, FSM: s.machine, Log: s.raftLog, Snapshots: s.snapshots, Streams: s.streams, Logger: s.cfg.Logger,
+	})
 }
 
 // start starts raft.
 func (s *raftRunner) start() error {
-	stream := s.streams.session()
-	network := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-		Logger: raftLines(s.cfg.Logger).HCLog(), Stream: stream, MaxPool: maxPool, Timeout: rpcTimeout,
-		MsgpackUseNewTimeFormat: true,
-		// No pipeline. Raft's can hang once a follower refuses an entry: that follower gets heartbeats and no entries
-		// until the leader ends. It would gain nothing, since leaderBatcher stores one entry at a time.
-		MaxRPCsInFlight: 1,
-	})
-	var started atomic.Pointer[raft.Raft]
-	addressOf := func(id raft.ServerID, term uint64) raft.ServerAddress {
-		return followerAddress(started.Load(), id, term)
-	}
 	fault.Point("start.checked")
-	t := transport{network, stream, addressOf, s.raftLog.Hold}
-	r, err := s.newRaft(t)
-	started.Store(r)
+	i, err := s.newRaft()
 	if err != nil {
-		return errors.Join(fmt.Errorf("open raft: %w", err), network.Close())
+		return fmt.Errorf("open raft: %w", err)
 	}
 	fault.Point("start.raft")
-	i := &instance{Raft: r, transport: t}
-	observations := make(chan raft.Observation, 16)
-	r.RegisterObserver(raft.NewObserver(observations, false, i.filter))
 	s.members.raft.Store(i)
-	s.tasks.Go(func(ctx context.Context) { s.followLeader(ctx, i, observations) })
+	s.tasks.Go(func(ctx context.Context) { s.followLeader(ctx, i) })
 	s.tasks.Go(func(ctx context.Context) { s.allowElections(ctx, i) })
 	if s.tasks.Ended() { // Close or Fail may not have seen this instance
 		return s.shutdown(context.Background(), i)
@@ -98,10 +81,10 @@ func (s *raftRunner) start() error {
 }
 
 // followLeader wakes calls that wait for a leader, and ends proposals to the one before.
-func (s *raftRunner) followLeader(ctx context.Context, i *instance, observations <-chan raft.Observation) {
+func (s *raftRunner) followLeader(ctx context.Context, i *raftfix.Instance) {
 	for last := ""; ; {
 		select {
-		case <-observations:
+		case <-i.LeaderChanges():
 			id, _ := s.members.Leader()
 			switch id {
 			case last:
@@ -180,14 +163,14 @@ func (s *raftRunner) startAgain(ctx context.Context, meta *raft.SnapshotMeta) er
 }
 
 func (s *raftRunner) takeSnapshot(ctx context.Context) error {
-	return wait(ctx, s.members.raft.Load().Snapshot())
+	return raftfix.Wait(ctx, s.members.raft.Load().Snapshot())
 }
 
 // shutdown waits for raft to end, for at most Timers.Hang: its disk may hang.
-func (s *raftRunner) shutdown(ctx context.Context, i *instance) error {
+func (s *raftRunner) shutdown(ctx context.Context, i *raftfix.Instance) error {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timers.Hang)
 	defer cancel()
-	if err := wait(ctx, i.Shutdown()); err != nil {
+	if err := raftfix.Wait(ctx, i.Shutdown()); err != nil {
 		return fmt.Errorf("raft did not stop: %w", err)
 	}
 	return nil

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/hexrdev/hexrd/node/internal/raftfix"
 )
 
 // faultyDisk refuses every few writes.
@@ -45,7 +47,7 @@ func TestRefusedAppend(t *testing.T) {
 	for range 8 {
 		all.Go(func() {
 			for range 100 {
-				if err := wait(t.Context(), leader.raft.Load().Barrier(time.Minute)); err != nil {
+				if err := raftfix.Wait(t.Context(), leader.raft.Load().Barrier(time.Minute)); err != nil {
 					t.Error(err)
 					return
 				}

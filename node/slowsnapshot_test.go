@@ -5,7 +5,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 )
 
 // TestSlowSnapshotIsEnough: while a follower receives a snapshot, the leader writes far more than its trailing entries, and
@@ -44,16 +43,5 @@ func TestSlowSnapshotIsEnough(t *testing.T) {
 		g.must(compact(1))
 		first, err := leader.raftLog.FirstIndex()
 		return err == nil && first+20 > leader.raft.Load().LastIndex()
-	})
-}
-
-// TestHungFollowerHoldsNoLog: it has taken a snapshot, and never answers.
-func TestHungFollowerHoldsNoLog(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		released := make(chan struct{})
-		leader := transport{holdLog: func(uint64) func() { return func() { close(released) } }}
-		if err := leader.holdingLog(7, func() error { <-released; return nil }); err != nil {
-			t.Fatal(err)
-		}
 	})
 }

@@ -1,4 +1,4 @@
-package node
+package raftfix
 
 import (
 	"net"
@@ -9,11 +9,18 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// streams owns raft's connections, both accepted and dialled. Raft is restarted after some snapshots, so streams hands new connections
+// StreamLayer connects this node's raft with that of other nodes.
+type StreamLayer interface {
+	net.Listener
+	// Dial fails unless the node with this ID answers.
+	Dial(id, addr string, timeout time.Duration) (net.Conn, error)
+}
+
+// Streams owns raft's connections, both accepted and dialled. Raft is restarted after some snapshots, so Streams hands new connections
 // to the running instance, never to the old one's transport. It can also close all connections at once: until then, a leader whose
 // disk hangs keeps sending heartbeats.
-type streams struct {
-	StreamLayer
+type Streams struct {
+	layer StreamLayer
 	self  string        // this node's ID
 	conns chan net.Conn // accepted
 	ended chan struct{} // gets a value after a stream has ended that another node had opened
@@ -28,7 +35,7 @@ type streams struct {
 // stream is an open connection.
 type stream struct {
 	net.Conn
-	streams  *streams
+	streams  *Streams
 	accepted bool
 	begun    bool // a request has begun to come in, and has no answer yet
 }
@@ -38,7 +45,7 @@ type stream struct {
 // new one.
 func (c *stream) Read(b []byte) (int, error) {
 	if c.begun {
-		_ = c.SetReadDeadline(time.Now().Add(rpcTimeout))
+		_ = c.SetReadDeadline(time.Now().Add(RPCTimeout))
 	}
 	n, err := c.Conn.Read(b)
 	c.begun = c.accepted
@@ -57,7 +64,7 @@ func (c *stream) Read(b []byte) (int, error) {
 func (c *stream) Write(b []byte) (int, error) {
 	switch {
 	case !c.accepted:
-		_ = c.SetWriteDeadline(time.Now().Add(rpcTimeout))
+		_ = c.SetWriteDeadline(time.Now().Add(RPCTimeout))
 	case c.begun: // this is the answer, and the next request may come at any time
 		c.begun = false
 		_ = c.SetReadDeadline(time.Time{})
@@ -72,19 +79,19 @@ func (c *stream) Close() error {
 	return c.Conn.Close()
 }
 
-// newStreams takes this node's ID. Its goroutine ends with the stream layer.
-func newStreams(s StreamLayer, self string) *streams {
-	out := &streams{
-		StreamLayer: s, self: self, conns: make(chan net.Conn), ended: make(chan struct{}, 1),
+// NewStreams takes this node's ID. Its goroutine ends with the stream layer.
+func NewStreams(s StreamLayer, self string) *Streams {
+	out := &Streams{
+		layer: s, self: self, conns: make(chan net.Conn), ended: make(chan struct{}, 1),
 		done: make(chan struct{}), open: map[*stream]struct{}{},
 	}
 	go out.accept()
 	return out
 }
 
-func (s *streams) accept() {
+func (s *Streams) accept() {
 	for {
-		conn, err := s.StreamLayer.Accept() //nolint:staticcheck // a session embeds streams and has an Accept of its own
+		conn, err := s.layer.Accept()
 		if err != nil {
 			return
 		}
@@ -100,8 +107,8 @@ func (s *streams) accept() {
 	}
 }
 
-// track keeps a connection until it is closed. After stop it closes it and returns net.ErrClosed.
-func (s *streams) track(conn net.Conn, accepted bool) (net.Conn, error) {
+// track keeps a connection until it is closed. After Stop it closes it and returns net.ErrClosed.
+func (s *Streams) track(conn net.Conn, accepted bool) (net.Conn, error) {
 	c := &stream{Conn: conn, streams: s, accepted: accepted}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -113,8 +120,11 @@ func (s *streams) track(conn net.Conn, accepted bool) (net.Conn, error) {
 	return c, nil
 }
 
-// stop closes all connections, and ends all sessions.
-func (s *streams) stop() {
+// Ended receives a value after a connection that another node opened has closed.
+func (s *Streams) Ended() <-chan struct{} { return s.ended }
+
+// Stop closes all connections, and ends all sessions.
+func (s *Streams) Stop() {
 	s.once.Do(func() {
 		close(s.done)
 		s.mu.Lock()
@@ -129,12 +139,14 @@ func (s *streams) stop() {
 
 // session is the stream layer of one raft instance.
 type session struct {
-	*streams
+	*Streams
 	closed chan struct{}
 	end    *sync.Once
 }
 
-func (s *streams) session() session { return session{s, make(chan struct{}), &sync.Once{}} }
+func (s *Streams) session() session { return session{s, make(chan struct{}), &sync.Once{}} }
+
+func (s session) Addr() net.Addr { return s.layer.Addr() }
 
 func (s session) Accept() (net.Conn, error) {
 	select {
@@ -147,7 +159,7 @@ func (s session) Accept() (net.Conn, error) {
 	}
 }
 
-// maxDial is shorter than Close waits for raft, which does not end a dial that is under way.
+// maxDial is shorter than Node.Close waits for raft, which does not end a dial that is under way.
 const maxDial = 5 * time.Second
 
 // dialTarget is what raft's own transport gets in place of a node's address. It dials and keeps connections by that alone.
@@ -167,14 +179,14 @@ func (s session) Dial(target raft.ServerAddress, timeout time.Duration) (net.Con
 		return nil, net.ErrClosed
 	default:
 	}
-	conn, err := s.StreamLayer.Dial(id, addr, min(timeout, maxDial))
+	conn, err := s.layer.Dial(id, addr, min(timeout, maxDial))
 	if err != nil {
 		return nil, err
 	}
 	return s.track(conn, false)
 }
 
-// dialSelf connects this node with itself in memory: see instance.startElection.
+// dialSelf connects this node with itself in memory: see Instance.StartElection.
 func (s session) dialSelf(timeout time.Duration) (net.Conn, error) {
 	here, there := net.Pipe()
 	limit := time.NewTimer(timeout)

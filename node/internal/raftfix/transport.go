@@ -1,4 +1,4 @@
-package node
+package raftfix
 
 import (
 	"bufio"
@@ -13,8 +13,12 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// maxPool is how many connections to a node raft keeps for later.
-const maxPool = 3
+const (
+	// RPCTimeout is how long raft waits for another node to read or answer a call.
+	RPCTimeout = 10 * time.Second
+	// maxPool is how many connections to a node raft keeps for later.
+	maxPool = 3
+)
 
 // transport changes how raft's own transport calls other nodes. It embeds the real type: raft looks for
 // pre-vote and Close by type assertion, and would not find them in a plain wrapper.
@@ -32,7 +36,7 @@ type transport struct {
 func (transport) SetHeartbeatHandler(func(raft.RPC)) {}
 
 // maxAppend is how many bytes of entries one call takes, unless the first entry has more. All of it has to be sent and stored
-// within rpcTimeout, also by a slow disk behind a slow link.
+// within RPCTimeout, also by a slow disk behind a slow link.
 const maxAppend = 2 << 20
 
 // AppendEntries sends at most maxAppend bytes of entries; raft continues after the last one sent. If the call fails and is no
@@ -67,7 +71,7 @@ func (t transport) AppendEntries(
 }
 
 // InstallSnapshot first asks whether the follower has the snapshot's last entry. It may, if its answers were lost. Such a follower
-// needs no snapshot, and would never acknowledge one: see raftRunner.restored.
+// needs no snapshot, and would never acknowledge one: see raftRunner.restored in package node.
 //
 // If the follower is unreachable, InstallSnapshot closes the snapshot so that it can be removed, waits for the follower, and returns
 // an error; raft then retries with the newest snapshot. The request goes out only once the snapshot's first byte is ready, because

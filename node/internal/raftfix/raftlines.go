@@ -1,4 +1,4 @@
-package node
+package raftfix
 
 import (
 	"log/slog"
@@ -8,7 +8,7 @@ import (
 )
 
 // raftLines passes on what raft logs, without its data. Raft warns of things that it handles itself, such as elections, and
-// three times a second of a peer that is away. So all but its errors is for debugging, and followLeader logs the leader.
+// three times a second of a peer that is away. So all but its errors is for debugging, and package node logs the leader.
 func raftLines(log *slog.Logger) quiet.Library {
 	return quiet.Library{
 		Log: log, Message: "raft", Info: slog.LevelDebug, Warn: slog.LevelDebug, Error: slog.LevelWarn, Events: slices.Concat(raftEvents, peerEvents),

@@ -1,9 +1,11 @@
-package node
+package raftfix
 
 import (
+	"errors"
 	"net"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -69,7 +71,7 @@ func (d *dialledIDs) Dial(id, addr string, timeout time.Duration) (net.Conn, err
 func TestConnectionsAreKeptByNode(t *testing.T) {
 	dials, to := &dialledIDs{}, loopbackTransport(t)
 	asking := transport{NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-		Stream: newStreams(dials, "n1").session(), MaxPool: maxPool, Timeout: patience, Logger: raftLines(silent).HCLog(),
+		Stream: NewStreams(dials, "n1").session(), MaxPool: maxPool, Timeout: patience, Logger: raftLines(silent).HCLog(),
 	})}
 	defer func() { _ = asking.Close() }()
 	for _, id := range []raft.ServerID{"n2", "n2", "n3"} {
@@ -86,22 +88,49 @@ func TestConnectionsAreKeptByNode(t *testing.T) {
 	}
 }
 
-// TestOneVoteForTwoNodesAtOneAddress: a member stands for election at the address that another candidate had in the same
-// term. If it got the votes that the other one has, both would lead in that term.
-func TestOneVoteForTwoNodesAtOneAddress(t *testing.T) {
-	t.Parallel()
-	g := three(t, Limits{})
-	g.until("n1 to know that n3 votes", func() bool { return g.node("n1").find("n3").GetVoter() })
-	term := g.leader().Status().Term + 100
-	for _, self := range []raft.ServerID{"n2", "n3"} {
-		via := g.node(string(self)).raft.Load().transport
-		var vote raft.RequestVoteResponse
-		g.must(via.RequestVote("n1", raft.ServerAddress(g.addrs["n1"]), &raft.RequestVoteRequest{
-			RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(self), Addr: via.EncodePeer(self, "same:7443")},
-			Term:      term, LastLogTerm: term - 1, LeadershipTransfer: true,
-		}, &vote))
-		if vote.Granted != (self == "n2") {
-			t.Errorf("%s got the vote: %v", self, vote.Granted)
-		}
+// TestHeartbeatsGoThroughTheMainLoop is hashicorp/raft#695: raft must not be able
+// to install its fast path, and must find all else that it looks for.
+func TestHeartbeatsGoThroughTheMainLoop(t *testing.T) {
+	var server raft.Transport = transport{NetworkTransport: loopbackTransport(t)}
+	if _, ok := server.(raft.WithPreVote); !ok {
+		t.Error("pre-vote is lost")
 	}
+	if _, ok := server.(raft.WithClose); !ok {
+		t.Error("Close is lost")
+	}
+	server.SetHeartbeatHandler(func(raft.RPC) { t.Error("a heartbeat took the fast path") })
+	leader, sent := loopbackTransport(t), make(chan error, 1)
+	go func() {
+		sent <- leader.AppendEntries("n2", server.LocalAddr(), &raft.AppendEntriesRequest{
+			RPCHeader: raft.RPCHeader{ProtocolVersion: 3, ID: []byte("n1"), Addr: []byte("x")}, Term: 3,
+		}, &raft.AppendEntriesResponse{})
+	}()
+	select {
+	case rpc := <-server.Consumer():
+		rpc.Respond(&raft.AppendEntriesResponse{}, nil)
+	case <-time.After(patience):
+		t.Fatal("the heartbeat did not come through the main loop")
+	}
+	if err := <-sent; err != nil {
+		t.Fatal(err)
+	}
+}
+
+// TestPlaceholderIsNotSent: a follower would store it in place of the real entry.
+func TestPlaceholderIsNotSent(t *testing.T) {
+	args := &raft.AppendEntriesRequest{PrevLogEntry: 6, Entries: []*raft.Log{{Index: 7, Type: placeholder}, {Index: 8}}}
+	if err := (transport{}).AppendEntries("n2", "n2:7443", args, &raft.AppendEntriesResponse{}); !errors.Is(err, raft.ErrLogNotFound) {
+		t.Fatal(err)
+	}
+}
+
+// TestHungFollowerHoldsNoLog: it has taken a snapshot, and never answers.
+func TestHungFollowerHoldsNoLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		released := make(chan struct{})
+		leader := transport{holdLog: func(uint64) func() { return func() { close(released) } }}
+		if err := leader.holdingLog(7, func() error { <-released; return nil }); err != nil {
+			t.Fatal(err)
+		}
+	})
 }

@@ -1,4 +1,4 @@
-package node
+package raftfix
 
 import (
 	"errors"
@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/iotest"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -14,16 +15,17 @@ import (
 // replicator is a leader's transport, to a follower that is away.
 type replicator struct {
 	transport
-	peer  raft.ServerAddress
-	looks atomic.Int64 // how often it was asked whether there is a reason to go on
-	ended atomic.Bool  // it leads no more
-	moved atomic.Bool  // the follower has a new address
+	peer    raft.ServerAddress
+	looks   atomic.Int64  // how often it was asked whether there is a reason to go on
+	retried chan struct{} // closed after some of those looks
+	ended   atomic.Bool   // it leads no more
+	moved   atomic.Bool   // the follower has a new address
 }
 
 func newReplicator(t *testing.T) *replicator {
 	t.Helper()
 	away := loopbackTransport(t)
-	r := &replicator{peer: away.LocalAddr()}
+	r := &replicator{peer: away.LocalAddr(), retried: make(chan struct{})}
 	if err := away.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -31,7 +33,9 @@ func newReplicator(t *testing.T) *replicator {
 		NetworkTransport: loopbackTransport(t), stream: raftTCP{},
 		holdLog: func(uint64) func() { return func() {} },
 		addressOf: func(id raft.ServerID, term uint64) raft.ServerAddress {
-			r.looks.Add(1)
+			if r.looks.Add(1) == 4 {
+				close(r.retried)
+			}
 			switch {
 			case id != "n2" || term != 3 || r.ended.Load():
 				return ""
@@ -42,6 +46,15 @@ func newReplicator(t *testing.T) *replicator {
 		},
 	}
 	return r
+}
+
+func (r *replicator) awaitRetries(t *testing.T) {
+	t.Helper()
+	select {
+	case <-r.retried:
+	case <-time.After(patience):
+		t.Fatal("the leader does not wait for the follower")
+	}
 }
 
 func (r *replicator) entries() error {
@@ -65,7 +78,7 @@ func TestReplicationAwaitsFollower(t *testing.T) {
 	r := newReplicator(t)
 	sent := make(chan error, 1)
 	go func() { sent <- r.entries() }()
-	until(t, "some tries", func() bool { return r.looks.Load() > 3 })
+	r.awaitRetries(t)
 	rpc := <-transportAt(t, string(r.peer)).Consumer()
 	rpc.Respond(&raft.AppendEntriesResponse{Success: true}, nil)
 	if err := <-sent; err != nil {
@@ -78,7 +91,7 @@ func TestWhoLeadsNoMoreDoesNotWait(t *testing.T) {
 	r := newReplicator(t)
 	sent := make(chan error, 1)
 	go func() { sent <- r.entries() }()
-	until(t, "some tries", func() bool { return r.looks.Load() > 3 })
+	r.awaitRetries(t)
 	r.ended.Store(true)
 	if err := <-sent; err == nil {
 		t.Error("it reached nobody")
@@ -116,7 +129,7 @@ func TestNoSnapshotWaitsForAFollower(t *testing.T) {
 	r, old := newReplicator(t), &openSnapshot{Reader: strings.NewReader("x")}
 	sent := make(chan error, 1)
 	go func() { sent <- r.snapshot(old) }()
-	until(t, "some tries", func() bool { return r.looks.Load() > 3 })
+	r.awaitRetries(t)
 	if !old.closed.Load() {
 		t.Error("the old snapshot waits, too")
 	}
@@ -139,7 +152,8 @@ func TestSnapshotIsReadFirst(t *testing.T) {
 	r := newReplicator(t)
 	follower := transportAt(t, string(r.peer))
 	go func() { lacksEntry(<-follower.Consumer()) }()
-	if err := r.snapshot(iotest.ErrReader(ErrSnapshot)); !errors.Is(err, ErrSnapshot) {
+	damaged := errors.New("the snapshot is damaged")
+	if err := r.snapshot(iotest.ErrReader(damaged)); !errors.Is(err, damaged) {
 		t.Error(err)
 	}
 	select {

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"errors"
 	"sync"
 	"testing"
 
@@ -28,14 +27,7 @@ func TestAnswerIsLostAfterASnapshot(t *testing.T) {
 	leader := g.start("n1", true, false)
 	g.must(g.put(leader, "before"))
 	g.must(leader.runner.takeSnapshot(t.Context()))
-	disconnect := sync.OnceFunc(func() {
-		s := g.node("n2").streams
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		for c := range s.open {
-			_ = c.Conn.Close()
-		}
-	})
+	disconnect := sync.OnceFunc(func() { g.disconnect("n2") })
 	g.disk = func(_ string, logs raft.LogStore) raft.LogStore { return notifyingDisk{logs, disconnect} }
 	follower := g.start("n2", false, true)
 	g.must(leader.AddNonvoter(t.Context(), "n2", g.addrs["n2"]))
@@ -48,12 +40,4 @@ func TestAnswerIsLostAfterASnapshot(t *testing.T) {
 		return follower.Store().State().Index >= want
 	})
 	g.agree()
-}
-
-// TestPlaceholderIsNotSent: a follower would store it in place of the real entry.
-func TestPlaceholderIsNotSent(t *testing.T) {
-	args := &raft.AppendEntriesRequest{PrevLogEntry: 6, Entries: []*raft.Log{{Index: 7, Type: placeholder}, {Index: 8}}}
-	if err := (transport{}).AppendEntries("n2", "n2:7443", args, &raft.AppendEntriesResponse{}); !errors.Is(err, raft.ErrLogNotFound) {
-		t.Fatal(err)
-	}
 }

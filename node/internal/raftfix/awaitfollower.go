@@ -1,4 +1,4 @@
-package node
+package raftfix
 
 import (
 	"time"
@@ -17,7 +17,7 @@ const (
 // part of a majority.
 func (t transport) awaitFollower(id raft.ServerID, target raft.ServerAddress, term uint64) bool {
 	for pause := dialPause; t.addressOf(id, term) == target; pause = min(2*pause, maxDialPause) {
-		if conn, err := t.stream.Dial(dialTarget(id, target), rpcTimeout); err == nil {
+		if conn, err := t.stream.Dial(dialTarget(id, target), RPCTimeout); err == nil {
 			_ = conn.Close()
 			return true
 		}

@@ -1,4 +1,4 @@
-package node
+package raftfix
 
 import (
 	"errors"
@@ -17,7 +17,7 @@ const placeholder raft.LogType = math.MaxUint8
 // first entries twice, the follower would refuse them, and get the same snapshot again and again.
 type logAfterSnapshot struct {
 	*raftlog.Log
-	snapshots *snapshots
+	snapshots raft.SnapshotStore
 }
 
 // GetLog returns a placeholder for the entry just before the log, if a snapshot ends with that entry.
