@@ -13,6 +13,7 @@ import (
 
 // TestDialledConnectionsEnd: what this node dialled ends as what it accepted.
 func TestDialledConnectionsEnd(t *testing.T) {
+	t.Parallel()
 	dial := func(t *testing.T, server, own *plainTLS, adm *members, limits Limits) net.Conn {
 		t.Helper()
 		l := listen(t, server, newMembers("n2"), Limits{})
@@ -26,24 +27,29 @@ func TestDialledConnectionsEnd(t *testing.T) {
 	}
 	own := newTLS("node/n2", longLived)
 	t.Run("with the server's SVID", func(t *testing.T) {
+		t.Parallel()
 		gone(t, dial(t, newTLS("node/n1", 2*time.Second), own, newMembers("n1"), Limits{}), "the server's SVID has ended")
 	})
 	t.Run("with the bundle", func(t *testing.T) {
+		t.Parallel()
 		own := newTLS("node/n2", longLived)
 		conn := dial(t, newTLS("node/n1", longLived), own, newMembers("n1"), Limits{})
 		own.refuse()
 		gone(t, conn, "the bundle has changed")
 	})
 	t.Run("with a removal", func(t *testing.T) {
+		t.Parallel()
 		adm := newMembers("n1")
 		conn := dial(t, newTLS("node/n1", longLived), own, adm, Limits{})
 		adm.change(func() { delete(adm.ids, "n1") })
 		gone(t, conn, "the server was removed")
 	})
 	t.Run("with age", func(t *testing.T) {
+		t.Parallel()
 		gone(t, dial(t, newTLS("node/n1", longLived), own, newMembers("n1"), Limits{MaxAge: 50 * time.Millisecond}), "it is too old")
 	})
 	t.Run("of calls, with the bundle", func(t *testing.T) {
+		t.Parallel()
 		addr, own := serve(t, newMembers("n2")), newTLS("node/n2", longLived)
 		p := NewPeers(PeersConfig{TLS: own, Introduction: introduced(testID)})
 		defer func() { _ = p.Close() }()
@@ -70,12 +76,14 @@ func TestDialledConnectionsEnd(t *testing.T) {
 // TestChangeDuringHandshake: a peer that was verified just before a change is
 // looked at again.
 func TestChangeDuringHandshake(t *testing.T) {
+	t.Parallel()
 	for name, change := range map[string]func(*plainTLS, *members){
 		"bundle":  func(id *plainTLS, _ *members) { id.refuse() },
 		"block":   func(_ *plainTLS, adm *members) { adm.change(func() { adm.blocked["node/n2"] = true }) },
 		"removal": func(_ *plainTLS, adm *members) { adm.change(func() { delete(adm.ids, "n2") }) },
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			id, adm := newTLS("node/n1", longLived), newMembers("n2")
 			conns := newConnections(id, adm, introduced(testID), Limits{}.withDefaults())
 			defer conns.close()
@@ -102,6 +110,7 @@ func TestChangeDuringHandshake(t *testing.T) {
 // TestRoom: strangers push each other out, an identity its own oldest, and nodes
 // always get in.
 func TestRoom(t *testing.T) {
+	t.Parallel()
 	l := listen(t, newTLS("node/n1", longLived), newMembers("n2"), Limits{Connections: 8, ConnectionsPeer: 3})
 	open := func(as *plainTLS, alpn string) net.Conn {
 		t.Helper()
@@ -176,6 +185,7 @@ func madeOn(l *Listener) uint64 {
 // TestRenewalKeepsCalls: when this node's SVID is renewed, calls that are under
 // way are answered, and the next ones are made with the new SVID.
 func TestRenewalKeepsCalls(t *testing.T) {
+	t.Parallel()
 	l := listen(t, newTLS("node/n1", longLived), newMembers("n2"), Limits{})
 	b := slow{backend{newMembers("n2")}, make(chan struct{}), make(chan struct{})}
 	serveOn(t, l, b)

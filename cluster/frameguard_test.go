@@ -13,6 +13,7 @@ import (
 
 // TestCallsWaitForAnUnreadAnswer: a caller that reads nothing begins no further calls.
 func TestCallsWaitForAnUnreadAnswer(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		caller, node := net.Pipe()
 		defer func() { _ = caller.Close() }()
@@ -40,6 +41,7 @@ func TestCallsWaitForAnUnreadAnswer(t *testing.T) {
 
 // TestControlFramesOfALongConnection: a client that resets its calls, or acknowledges what it reads, may do so for ever.
 func TestControlFramesOfALongConnection(t *testing.T) {
+	t.Parallel()
 	for name, round := range map[string]func(*Conn, *http2.Framer){
 		"calls that are reset": func(c *Conn, f *http2.Framer) {
 			_ = f.WriteHeaders(http2.HeadersFrameParam{StreamID: 1, EndHeaders: true})

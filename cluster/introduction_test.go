@@ -13,6 +13,7 @@ import (
 // TestIntroductionIsBoundToItsConnection: a node refuses an introduction that was made for
 // another connection, or by the side that was dialled.
 func TestIntroductionIsBoundToItsConnection(t *testing.T) {
+	t.Parallel()
 	l := listen(t, newTLS("node/n1", longLived), newMembers("n2"), Limits{})
 	n2, own := newTLS("node/n2", longLived), introduced(testID)
 	dial := func() *tls.Conn {
@@ -50,6 +51,7 @@ func TestIntroductionIsBoundToItsConnection(t *testing.T) {
 
 // TestEpochs: a node refuses those of other epochs, and tells who was left behind.
 func TestEpochs(t *testing.T) {
+	t.Parallel()
 	own := Epoch{Cluster: testID, Number: 2, ID: [16]byte{2}}
 	for theirs, want := range map[Epoch]error{
 		own: nil,

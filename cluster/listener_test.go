@@ -218,6 +218,7 @@ func gone(t *testing.T, c net.Conn, why string) {
 }
 
 func TestLongHandshake(t *testing.T) {
+	t.Parallel()
 	l := listen(t, newTLS("node/n1", longLived), newMembers(), Limits{})
 	if conn, err := dialTLS(t, l, newTLS(strings.Repeat("a", 100_000), longLived)); err == nil {
 		gone(t, conn, "its certificate has 100 kB")
@@ -225,6 +226,7 @@ func TestLongHandshake(t *testing.T) {
 }
 
 func TestProtocolsByALPN(t *testing.T) {
+	t.Parallel()
 	l := listen(t, newTLS("node/n1", longLived), newMembers("n2"), Limits{})
 	agent := newTLS("agent/a", longLived)
 	for _, c := range []struct {
@@ -262,6 +264,7 @@ func TestProtocolsByALPN(t *testing.T) {
 }
 
 func TestRaftStreams(t *testing.T) {
+	t.Parallel()
 	adm := newMembers("n1", "n2")
 	n1, n2 := newTLS("node/n1", longLived), newTLS("node/n2", longLived)
 	l := listen(t, n1, adm, Limits{})
@@ -302,6 +305,7 @@ func TestRaftStreams(t *testing.T) {
 }
 
 func TestConnectionsEnd(t *testing.T) {
+	t.Parallel()
 	open := func(t *testing.T, l *Listener, as *plainTLS) net.Conn {
 		t.Helper()
 		conn, err := dialTLS(t, l, as, "h2")
@@ -314,22 +318,26 @@ func TestConnectionsEnd(t *testing.T) {
 		return conn
 	}
 	t.Run("with the SVID", func(t *testing.T) {
+		t.Parallel()
 		l := listen(t, newTLS("node/n1", longLived), newMembers(), Limits{})
 		gone(t, open(t, l, newTLS("agent/a", 2*time.Second)), "the SVID has ended")
 	})
 	t.Run("with the bundle", func(t *testing.T) {
+		t.Parallel()
 		id := newTLS("node/n1", longLived)
 		conn := open(t, listen(t, id, newMembers(), Limits{}), newTLS("agent/a", longLived))
 		id.refuse()
 		gone(t, conn, "the bundle has changed")
 	})
 	t.Run("with a block", func(t *testing.T) {
+		t.Parallel()
 		adm := newMembers()
 		conn := open(t, listen(t, newTLS("node/n1", longLived), adm, Limits{}), newTLS("agent/a", longLived))
 		adm.change(func() { adm.blocked["agent/a"] = true })
 		gone(t, conn, "the caller was blocked")
 	})
 	t.Run("not while it is told why it is refused", func(t *testing.T) {
+		t.Parallel()
 		adm := newMembers()
 		adm.change(func() { adm.blocked["agent/a"] = true })
 		l := listen(t, newTLS("node/n1", longLived), adm, Limits{})
@@ -342,6 +350,7 @@ func TestConnectionsEnd(t *testing.T) {
 		}
 	})
 	t.Run("with age", func(t *testing.T) {
+		t.Parallel()
 		l := listen(t, newTLS("node/n1", longLived), newMembers(), Limits{MaxAge: 50 * time.Millisecond})
 		gone(t, open(t, l, newTLS("agent/a", longLived)), "it is too old")
 	})

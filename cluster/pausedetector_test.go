@@ -11,6 +11,7 @@ import (
 // a caller does not leave it, whoever runs first when it goes on; and what the caller
 // had sent is not carried out.
 func TestNothingIsSaidAfterAPause(t *testing.T) {
+	t.Parallel()
 	l := listen(t, newTLS("node/n1", longLived), newMembers("n2"), Limits{})
 	open := func(as *plainTLS, queue net.Listener) (*Conn, net.Conn) {
 		t.Helper()

@@ -91,6 +91,7 @@ func TestMain(m *testing.M) {
 
 // TestPeersUseNoProxy: nodes reach each other directly, also those that reach their KMS through a proxy.
 func TestPeersUseNoProxy(t *testing.T) {
+	t.Parallel()
 	addr := strings.Replace(serve(t, newMembers("n2")), "127.0.0.1", "0.0.0.0", 1) // this machine, but Go exempts only loopback from a proxy
 	if _, err := peersAs(t, "node/n2", testID).Status(t.Context(), "n1", addr); err != nil {
 		t.Error(err)
@@ -99,6 +100,7 @@ func TestPeersUseNoProxy(t *testing.T) {
 
 // TestNodeThatIsDown: each call to it fails at once, not only the first. Commands ask all members, and wait for the last.
 func TestNodeThatIsDown(t *testing.T) {
+	t.Parallel()
 	member := peersAs(t, "node/n2", testID)
 	for range 3 {
 		_, err := member.Status(t.Context(), "n1", "127.0.0.1:1")
@@ -109,6 +111,7 @@ func TestNodeThatIsDown(t *testing.T) {
 }
 
 func TestPeerService(t *testing.T) {
+	t.Parallel()
 	addr := serve(t, newMembers("n2"))
 	ctx := t.Context()
 	member := peersAs(t, "node/n2", testID)
@@ -153,6 +156,7 @@ func TestPeerService(t *testing.T) {
 // TestProposalOfABrokenConnection is of unknown outcome at once, and the next one goes
 // over a new connection.
 func TestProposalOfABrokenConnection(t *testing.T) {
+	t.Parallel()
 	l := listen(t, newTLS("node/n1", longLived), newMembers("n2"), Limits{})
 	b := slow{backend{newMembers("n2")}, make(chan struct{}, 2), make(chan struct{})}
 	serveOn(t, l, b)
@@ -175,6 +179,7 @@ func TestProposalOfABrokenConnection(t *testing.T) {
 
 // TestPeerServiceIsForNodes calls every method as an agent.
 func TestPeerServiceIsForNodes(t *testing.T) {
+	t.Parallel()
 	addr := serve(t, newMembers("n2"))
 	agent := peersAs(t, "agent/a", testID)
 	conn, err := agent.take(target{"n1", addr})

@@ -41,6 +41,7 @@ func archived(t testing.TB) ([]byte, *seal.Keyring) {
 }
 
 func TestArchive(t *testing.T) {
+	t.Parallel()
 	stream, ring := archived(t)
 	read := func(b []byte) (string, error) {
 		keys := ""

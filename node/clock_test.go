@@ -10,6 +10,7 @@ import (
 )
 
 func TestClock(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		offsets  []int64 // of the others, in seconds
 		majority int
@@ -41,6 +42,7 @@ func TestClock(t *testing.T) {
 
 // TestClockJumps: what others said stays true when this node's clock jumps.
 func TestClockJumps(t *testing.T) {
+	t.Parallel()
 	var off time.Duration
 	k := newClock(func() time.Time { return time.Now().Add(off) })
 	k.record("a", time.Now().UnixNano())
@@ -62,8 +64,10 @@ const tenYears = 10 * 365 * 24 * time.Hour
 // it led, ahead or behind. Nothing it says reaches the log, and another node
 // leads.
 func TestLeaderWithAWrongClock(t *testing.T) {
+	t.Parallel()
 	for _, off := range []time.Duration{tenYears, -tenYears} {
 		t.Run(off.String(), func(t *testing.T) {
+			t.Parallel()
 			g := three(t, Limits{})
 			g.must(g.put(g.leader(), "k"))
 			wrong := g.leader()
@@ -74,7 +78,7 @@ func TestLeaderWithAWrongClock(t *testing.T) {
 			if id := g.leader().cfg.ID; id == wrong.cfg.ID {
 				t.Errorf("%s still leads", id)
 			}
-			g.must(g.leader().Transfer(t.Context(), wrong.cfg.ID)) // elected with a wrong clock
+			g.changed("an election with a wrong clock", func(leader *Node) error { return leader.Transfer(t.Context(), wrong.cfg.ID) })
 			for i := range 3 {
 				g.must(g.put(g.node(fmt.Sprintf("n%d", i%3+1)), fmt.Sprint("again", i)))
 			}
@@ -88,6 +92,7 @@ func TestLeaderWithAWrongClock(t *testing.T) {
 // TestClockSteps: the leader's clock is right when it is compared with the others', and
 // ten years ahead at the next reading. That one must not be stamped.
 func TestClockSteps(t *testing.T) {
+	t.Parallel()
 	g := three(t, Limits{})
 	leader, follower := g.leader(), g.follower()
 	g.must(g.put(follower, "k"))
@@ -105,6 +110,7 @@ func TestClockSteps(t *testing.T) {
 
 // TestLearnersClockDoesNotCount: a node joins a cluster of one, and its clock is slow.
 func TestLearnersClockDoesNotCount(t *testing.T) {
+	t.Parallel()
 	g := newGroup(t)
 	first := g.start("n1", true, false)
 	g.shift(-time.Hour, "n2")
@@ -119,6 +125,7 @@ func TestLearnersClockDoesNotCount(t *testing.T) {
 // TestTwoClocksDisagree: with one of three nodes away nobody can tell who is
 // right. Time must not jump ahead.
 func TestTwoClocksDisagree(t *testing.T) {
+	t.Parallel()
 	g := three(t, Limits{})
 	leader := g.leader()
 	g.must(g.put(leader, "k"))

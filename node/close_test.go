@@ -30,6 +30,7 @@ func (d hangingDisk) StoreLogs(logs []*raft.Log) error {
 // TestCloseOfAHangingLeader: what was proposed to it never gets an answer, and Close does
 // not wait for that.
 func TestCloseOfAHangingLeader(t *testing.T) {
+	// Not parallel: every sync must take less than Timers.Hang.
 	g := newGroup(t)
 	g.timers.Hang = time.Second
 	disks := map[string]chan struct{}{}
@@ -37,7 +38,7 @@ func TestCloseOfAHangingLeader(t *testing.T) {
 		disks[id] = make(chan struct{})
 		return hangingDisk{logs, disks[id]}
 	}
-	g.voters()
+	g.steady()
 	leader := g.leader()
 	g.must(g.put(leader, "k"))
 	close(disks[leader.cfg.ID])
@@ -62,7 +63,8 @@ func TestCloseOfAHangingLeader(t *testing.T) {
 
 // TestCloseWithoutAnswers: the others are gone without a word, and raft's calls to them wait.
 func TestCloseWithoutAnswers(t *testing.T) {
-	g := three(t, Limits{})
+	// Not parallel: it measures how long Close takes.
+	g := newGroup(t).steady()
 	leader := g.leader()
 	g.mu.Lock()
 	g.loses = func(from, _ string) bool { return from == leader.cfg.ID }

@@ -12,6 +12,7 @@ import (
 // TestSweepKeepsUp: many secrets that were deleted reach their end together, more than
 // one sweep takes. All are destroyed.
 func TestSweepKeepsUp(t *testing.T) {
+	t.Parallel()
 	const secrets = 3 * expiryLimit
 	g := newGroup(t)
 	n := g.start("n1", true, false)

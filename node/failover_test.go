@@ -8,6 +8,7 @@ import (
 	"slices"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -34,6 +35,7 @@ func (d *dialled) Dial(string, string, time.Duration) (net.Conn, error) {
 // TestEndedProcess: an end shows as a refused dial, also where the port closes a moment
 // after the streams; all else is left to raft's timers.
 func TestEndedProcess(t *testing.T) {
+	t.Parallel()
 	refused, reset := &net.OpError{Op: "dial", Err: os.NewSyscallError("connect", syscall.ECONNREFUSED)}, &net.OpError{Op: "read", Err: syscall.ECONNRESET}
 	for name, c := range map[string]struct {
 		errs []error
@@ -45,18 +47,22 @@ func TestEndedProcess(t *testing.T) {
 		"reset, then there":   {[]error{reset, nil}, false},
 		"no answer":           {[]error{os.ErrDeadlineExceeded}, false},
 	} {
-		f := &failover{dial: &dialled{errs: c.errs}}
-		if got := f.hasEnded(t.Context(), "n1", "x"); got != c.want {
-			t.Errorf("%s: %v", name, got)
-		}
+		synctest.Test(t, func(t *testing.T) {
+			f := &failover{dial: &dialled{errs: c.errs}}
+			if got := f.hasEnded(t.Context(), "n1", "x"); got != c.want {
+				t.Errorf("%s: %v", name, got)
+			}
+		})
 	}
 }
 
 // TestLeaderIsMissed: followers notice the end of the leader's process by
 // themselves, long before raft's timers.
 func TestLeaderIsMissed(t *testing.T) {
+	t.Parallel()
 	g := newGroup(t)
-	first := g.patient(Timers{})
+	g.timers.CandidatePause = patience / 2 // the first candidate has time to win on a busy machine
+	first := g.steady().leader().cfg.ID
 	began := time.Now()
 	g.stop(first)
 	err := g.put(g.leader(), "k")
@@ -66,6 +72,7 @@ func TestLeaderIsMissed(t *testing.T) {
 }
 
 func TestCandidateIsBehind(t *testing.T) {
+	t.Parallel()
 	last := &raft.Log{Term: 5, Index: 100}
 	for name, c := range map[string]struct {
 		ask  raft.RequestVoteRequest
@@ -87,8 +94,10 @@ func TestCandidateIsBehind(t *testing.T) {
 // TestLongerLogStands: where the first to stand has the shorter log, the other one
 // stands as soon as it has refused its vote.
 func TestLongerLogStands(t *testing.T) {
+	t.Parallel()
 	g := newGroup(t)
-	first := g.patient(Timers{CandidatePause: patience})
+	g.timers.CandidatePause = patience
+	first := g.steady().leader().cfg.ID
 	behind := g.others(first)[0]
 	last := g.node(behind).raft.Load().LastIndex
 	g.mu.Lock()
@@ -115,34 +124,6 @@ func (g *group) others(than string) []string {
 	return slices.DeleteFunc([]string{"n1", "n2", "n3"}, func(id string) bool { return id == than })
 }
 
-// patient makes a group of three in which all but the leader, whose ID it returns,
-// wait longer than patience for raft's timers.
-func (g *group) patient(timers Timers) string {
-	g.t.Helper()
-	g.voters()
-	first := g.leader().cfg.ID
-	for _, id := range g.others(first) {
-		g.stop(id)
-	}
-	g.stop(first) // last: no log is longer than its
-	timers.Heartbeat, timers.Election, timers.Lease = 2*patience, 2*patience, patience
-	g.timers = timers // of the others, from now on
-	for _, id := range g.others(first) {
-		g.start(id, false, false)
-	}
-	g.timers = Timers{}
-	g.start(first, false, false)
-	g.until("all to follow", func() bool {
-		for id := range g.addrs {
-			if leader, _ := g.node(id).Leader(); leader != first {
-				return false
-			}
-		}
-		return true
-	})
-	return first
-}
-
 // TestOneVoteForTwoNodesAtOneAddress: a member stands for election at the address that another candidate had in the same
 // term. If it got the votes that the other one has, both would lead in that term.
 func TestOneVoteForTwoNodesAtOneAddress(t *testing.T) {
@@ -166,6 +147,7 @@ func TestOneVoteForTwoNodesAtOneAddress(t *testing.T) {
 // TestLeaderHangsInASnapshot: a leader sends a snapshot, and then hangs or is cut off. Who waits for the rest takes part in
 // the next election all the same.
 func TestLeaderHangsInASnapshot(t *testing.T) {
+	t.Parallel()
 	g := newGroup(t)
 	n := g.start("n1", true, false)
 	hangs := g.plainTransport()

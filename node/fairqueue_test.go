@@ -9,6 +9,7 @@ import (
 // TestFairQueue: callers take turns, in the order of their own items, and nothing
 // is lost or taken beyond the bound.
 func TestFairQueue(t *testing.T) {
+	t.Parallel()
 	q := newFairQueue(6)
 	names := map[*call]string{}
 	push := func(caller string, n int) bool {

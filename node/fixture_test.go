@@ -152,7 +152,8 @@ func (g *group) start(id string, bootstrap, joining bool) *Node {
 		g.t.Fatal(err)
 	}
 	if bootstrap {
-		g.until("the cluster to begin", func() bool { return n.Store().State().TrustDomain != "" })
+		g.must(n.raft.Load().StartElection(id, c.Address)) // raft would wait for its timer
+		g.until("the cluster to begin", func() bool { return n.Leads() && n.Store().State().TrustDomain != "" })
 	}
 	return n
 }
@@ -176,6 +177,18 @@ func three(t *testing.T, limit Limits) *group {
 	g := newGroup(t)
 	g.limit = limit
 	g.voters()
+	return g
+}
+
+// steady starts three voters whose raft timers outlast patience, so n1 stays the leader even on a busy machine.
+func (g *group) steady() *group {
+	g.t.Helper()
+	g.timers.Heartbeat, g.timers.Election, g.timers.Lease = 2*patience, 2*patience, 2*patience
+	g.voters()
+	g.until("all nodes to have the whole log", func() bool {
+		last := g.node("n1").Status().LastIndex
+		return g.node("n2").Status().LastIndex >= last && g.node("n3").Status().LastIndex >= last
+	})
 	return g
 }
 

@@ -7,6 +7,7 @@ import (
 
 // TestTransferToWhoIsDown: the leader says so, as often as it is asked, and goes on leading.
 func TestTransferToWhoIsDown(t *testing.T) {
+	// Not parallel: the last transfer must take less than handOverTimeout.
 	g := three(t, Limits{})
 	leader, away := g.leader(), g.follower().cfg.ID
 	g.stop(away)
@@ -26,7 +27,8 @@ func TestTransferToWhoIsDown(t *testing.T) {
 // TestSuccessorDies: nothing that the leader sends reaches a node, from the moment that it
 // has said where it stands. The leader goes on, and does not wait for that node's answer.
 func TestSuccessorDies(t *testing.T) {
-	g := three(t, Limits{})
+	t.Parallel()
+	g := newGroup(t).steady()
 	leader, dies := g.leader(), g.follower()
 	g.must(g.put(leader, "k"))
 	g.until("the successor to have all", func() bool { return dies.Status().LastIndex == leader.Status().LastIndex })

@@ -11,14 +11,16 @@ import (
 // TestLateAnswers: a get that was granted before its caller was blocked, and whose
 // answer comes long after, is decided anew. A change keeps its answer.
 func TestLateAnswers(t *testing.T) {
+	// Not parallel: the repeated read must take less than Timers.LateAnswer.
 	const late = 600 * time.Millisecond
 	g := newGroup(t)
 	g.late = late
-	g.voters()
+	g.steady()
 	leader := g.leader()
 	n := g.follower()
 	g.must(g.put(leader, "k"))
 	var after atomic.Pointer[func()] // runs between a decision for n and its answer
+	g.mu.Lock()
 	g.answered = func(from string, _ []byte) {
 		if from != n.cfg.ID {
 			return
@@ -27,6 +29,7 @@ func TestLateAnswers(t *testing.T) {
 			(*run)()
 		}
 	}
+	g.mu.Unlock()
 	do := func(on *Node, caller string, a *fsmpb.Access) (fsmpb.Outcome, error) {
 		a.Caller, a.Svid, a.Expires = caller, fsmpb.SVIDKind_SVID_KIND_X509, time.Now().Add(time.Hour).UnixNano()
 		result, err := g.decide(on, a)

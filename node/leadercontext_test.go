@@ -13,6 +13,7 @@ import (
 // TestProposalsEndWithTheirLeader: a follower gives up a proposal to a silent leader as soon
 // as another node leads. It does not wait for the proposal's timeout.
 func TestProposalsEndWithTheirLeader(t *testing.T) {
+	// Not parallel: the transfer must take less than proposalTimeout.
 	g := newGroup(t)
 	var hanging atomic.Bool
 	held, ended := make(chan struct{}), make(chan error, 1)
@@ -49,6 +50,7 @@ func TestProposalsEndWithTheirLeader(t *testing.T) {
 // TestSilentLeader: a proposal that the leader leaves unanswered is given up, also where
 // no other node comes to lead.
 func TestSilentLeader(t *testing.T) {
+	t.Parallel()
 	g := newGroup(t)
 	var silent atomic.Bool
 	ended := make(chan struct{})
@@ -61,7 +63,7 @@ func TestSilentLeader(t *testing.T) {
 			close(ended)
 		}
 	}
-	g.voters()
+	g.steady()
 	silent.Store(true)
 	g.must(g.put(g.follower(), "k"))
 	if <-ended; !bounded {
@@ -70,6 +72,7 @@ func TestSilentLeader(t *testing.T) {
 }
 
 func TestLeaderContext(t *testing.T) {
+	t.Parallel()
 	var l leaderContext
 	parent := t.Context()
 	if l.get(parent, "n1") != parent {

@@ -137,19 +137,22 @@ func (l link) Propose(ctx context.Context, id, _ string, proposal []byte) ([]byt
 	if err := proto.Unmarshal(proposal, &p); err != nil {
 		return nil, err
 	}
-	if l.turned != nil {
-		if err := l.turned(&p); err != nil {
+	l.mu.Lock()
+	turned, hold, answered := l.turned, l.hold, l.answered
+	l.mu.Unlock()
+	if turned != nil {
+		if err := turned(&p); err != nil {
 			return nil, err
 		}
 	}
-	if l.hold != nil {
-		if l.hold(ctx, l.from, &p); ctx.Err() != nil {
+	if hold != nil {
+		if hold(ctx, l.from, &p); ctx.Err() != nil {
 			return nil, fmt.Errorf("%w: %w", refusal.UnknownOutcome, ctx.Err())
 		}
 	}
 	reply, err := n.HandlePropose(ctx, l.from, proposal)
-	if l.answered != nil {
-		l.answered(l.from, reply)
+	if answered != nil {
+		answered(l.from, reply)
 	}
 	return reply, err
 }
@@ -160,8 +163,11 @@ func (l link) Status(_ context.Context, id, _ string) (PeerStatus, error) {
 	if n == nil {
 		return PeerStatus{}, refusal.NoLeader
 	}
-	if l.asked != nil {
-		if err := l.asked(l.from); err != nil {
+	l.mu.Lock()
+	asked := l.asked
+	l.mu.Unlock()
+	if asked != nil {
+		if err := asked(l.from); err != nil {
 			return PeerStatus{}, err
 		}
 	}

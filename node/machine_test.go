@@ -17,6 +17,7 @@ import (
 // TestPanicsEndTheNode: a panic while an entry is applied, or in a goroutine of
 // the node, ends it with an error; the log holds nothing of the value.
 func TestPanicsEndTheNode(t *testing.T) {
+	t.Parallel()
 	const canary = "canary-7f3a"
 	var log bytes.Buffer
 	logger := slog.New(slog.NewTextHandler(&log, nil))

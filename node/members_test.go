@@ -12,8 +12,9 @@ import (
 // TestCatchUp: a leader decides about members with all that was committed before in its
 // store; a follower refuses to.
 func TestCatchUp(t *testing.T) {
+	t.Parallel()
 	g := newGroup(t)
-	g.voters()
+	g.steady()
 	leader := g.leader()
 	for range 10 {
 		go func() { _ = g.put(leader, "k") }()

@@ -20,6 +20,7 @@ import (
 )
 
 func TestThreeNodesAgree(t *testing.T) {
+	t.Parallel()
 	g := three(t, Limits{})
 	for i := range 20 {
 		g.must(g.put(g.node(fmt.Sprintf("n%d", i%3+1)), fmt.Sprint("k", i)))
@@ -43,7 +44,10 @@ func TestThreeNodesAgree(t *testing.T) {
 // TestFollowerComesBackBySnapshot: a follower that was away for longer than the
 // log reaches gets a snapshot, also over a log that it holds.
 func TestFollowerComesBackBySnapshot(t *testing.T) {
-	g := three(t, Limits{TrailingEntries: 5})
+	t.Parallel()
+	g := newGroup(t)
+	g.limit.TrailingEntries = 5
+	g.steady()
 	g.must(g.put(g.leader(), "before"))
 	away := "n3"
 	if g.leader().cfg.ID == away {
@@ -77,6 +81,7 @@ func TestFollowerComesBackBySnapshot(t *testing.T) {
 // TestConflictingLogUnderASnapshot is hashicorp/raft#697: a follower whose log
 // reaches beyond the snapshot that it is sent, with entries of another history.
 func TestConflictingLogUnderASnapshot(t *testing.T) {
+	t.Parallel()
 	g := three(t, Limits{TrailingEntries: 1})
 	g.must(g.put(g.leader(), "before"))
 	away := "n3"
@@ -126,6 +131,7 @@ func conflict(t *testing.T, g *group, id string, until uint64) {
 }
 
 func TestNothingReadableInTheLog(t *testing.T) {
+	t.Parallel()
 	g := newGroup(t)
 	n := g.start("n1", true, false)
 	for i := range 20 {
@@ -151,13 +157,16 @@ func TestNothingReadableInTheLog(t *testing.T) {
 }
 
 func TestStartOrder(t *testing.T) {
+	t.Parallel()
 	t.Run("an empty directory", func(t *testing.T) {
+		t.Parallel()
 		g := newGroup(t)
 		if _, err := Open(g.config("n1", false)); !errors.Is(err, ErrEmpty) {
 			t.Fatalf("error %v", err)
 		}
 	})
 	t.Run("a store behind the snapshot is restored", func(t *testing.T) {
+		t.Parallel()
 		g := newGroup(t)
 		g.limit = Limits{TrailingEntries: 1}
 		n := g.start("n1", true, false)
@@ -172,6 +181,7 @@ func TestStartOrder(t *testing.T) {
 		g.must(g.get(n, "k19"))
 	})
 	t.Run("a gap stops the node", func(t *testing.T) {
+		t.Parallel()
 		g := newGroup(t)
 		g.limit = Limits{TrailingEntries: 1}
 		n := g.start("n1", true, false)
@@ -188,6 +198,7 @@ func TestStartOrder(t *testing.T) {
 }
 
 func TestBadAccessIsRefusedAlone(t *testing.T) {
+	t.Parallel()
 	g := newGroup(t)
 	n := g.start("n1", true, false)
 	good := &fsmpb.Access{
@@ -219,6 +230,7 @@ func TestBadAccessIsRefusedAlone(t *testing.T) {
 	}
 	g.stop("n1")
 	n = g.start("n1", false, false)
+	g.leader()
 	size = n.Store().State().Size
 	full := proto.Clone(good).(*fsmpb.Access)
 	full.GetGet().Path, good.Salt = "full", nil
@@ -253,6 +265,7 @@ func TestFormerLeaderRefusesNothing(t *testing.T) {
 }
 
 func TestNoQuorum(t *testing.T) {
+	t.Parallel()
 	g := three(t, Limits{})
 	g.must(g.put(g.leader(), "k"))
 	g.stop("n2")

@@ -31,13 +31,14 @@ func (d *faultyDisk) StoreLogs(logs []*raft.Log) error {
 // TestRefusedAppend: the disk of the only follower refuses entries now and then. The leader sends them again.
 // Where raft sends an entry before the last one is answered, one refusal can end its replication to that follower.
 func TestRefusedAppend(t *testing.T) {
+	t.Parallel()
 	g := newGroup(t)
 	faulty := map[string]*atomic.Bool{}
 	g.disk = func(id string, logs raft.LogStore) raft.LogStore {
 		faulty[id] = &atomic.Bool{}
 		return &faultyDisk{LogStore: logs, faulty: faulty[id]}
 	}
-	g.voters()
+	g.steady()
 	leader := g.leader()
 	g.stop(map[string]string{"n1": "n2", "n2": "n3", "n3": "n1"}[leader.cfg.ID])
 	for id := range faulty {

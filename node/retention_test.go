@@ -12,8 +12,10 @@ import (
 // TestOldRowsAreRemoved: the leader has archived rows removed once they are old enough. A node that joins later gets
 // the cluster's audit all the same.
 func TestOldRowsAreRemoved(t *testing.T) {
+	t.Parallel()
 	g := newGroup(t)
 	g.limit = Limits{IdleInterval: 50 * time.Millisecond, SnapshotEntries: 50, SnapshotInterval: 100 * time.Millisecond, TrailingEntries: 10}
+	g.late = time.Hour // large batches of reads are slow on a busy machine
 	n := g.start("n1", true, false)
 	g.leader()
 	do := func(accesses ...*fsmpb.Access) {

@@ -26,11 +26,13 @@ func copyDir(t *testing.T, from, to string) {
 // again, whether the others ran on or all start anew, with stores behind their
 // logs.
 func TestOlderCopyIsRefused(t *testing.T) {
+	t.Parallel()
 	t.Run("among others that run", func(t *testing.T) { olderCopy(t, false) })
 	t.Run("when all start", func(t *testing.T) { olderCopy(t, true) })
 }
 
 func olderCopy(t *testing.T, all bool) {
+	t.Parallel()
 	g := three(t, Limits{})
 	dir, backup := filepath.Join(g.dir, "n3"), filepath.Join(g.dir, "backup")
 	g.must(g.put(g.node("n3"), "before"))
@@ -118,6 +120,7 @@ func TestCopyOfSecondNodeIsRefused(t *testing.T) {
 // TestOneRemembers: of three nodes one was away while another one wrote what its disk then
 // loses, and the third, which knows that, starts last. The older copy waits for it.
 func TestOneRemembers(t *testing.T) {
+	t.Parallel()
 	g := newGroup(t)
 	g.timers.RollbackWait = time.Hour
 	g.voters()
@@ -159,20 +162,24 @@ func TestOneRemembers(t *testing.T) {
 // TestNobodyKnowsIt: a node that was removed, or whose directory is another
 // cluster's, ends and says so.
 func TestNobodyKnowsIt(t *testing.T) {
+	t.Parallel()
 	for refused, why := range map[*refusal.Error]error{refusal.NotMember: ErrRemoved, refusal.WrongCluster: ErrForeign, refusal.NewerEpoch: ErrLeftBehind} {
 		t.Run(refused.Reason, func(t *testing.T) {
-			g := three(t, Limits{})
+			t.Parallel()
+			g := newGroup(t).steady()
 			away := "n3"
 			if g.leader().cfg.ID == away {
 				away = "n2"
 			}
 			g.stop(away)
+			g.mu.Lock()
 			g.asked = func(from string) error {
 				if from == away {
 					return refused
 				}
 				return nil
 			}
+			g.mu.Unlock()
 			n := g.start(away, false, false)
 			<-n.Done()
 			if !errors.Is(n.Err(), why) {
@@ -185,6 +192,7 @@ func TestNobodyKnowsIt(t *testing.T) {
 // TestRestartWithoutOthers: a node that nobody answers waits, says what for, and
 // takes part once a majority is there, whoever starts first.
 func TestRestartWithoutOthers(t *testing.T) {
+	t.Parallel()
 	g := three(t, Limits{})
 	g.must(g.put(g.leader(), "k"))
 	for _, id := range []string{"n1", "n2", "n3"} {
@@ -204,7 +212,8 @@ func TestRestartWithoutOthers(t *testing.T) {
 // TestReports: a proposal without accesses tells the leader a mark, which is in
 // the next entry; one in another node's name is refused.
 func TestReports(t *testing.T) {
-	g := three(t, Limits{})
+	t.Parallel()
+	g := newGroup(t).steady()
 	leader := g.leader()
 	report := func(from string, mark *fsmpb.Mark) error {
 		data, err := proto.Marshal(&fsmpb.Proposal{Format: proposalFormat, Mark: mark})
@@ -236,7 +245,8 @@ func TestReports(t *testing.T) {
 // made while the leader applied more reports no more than its log and snapshots
 // hold: it would be refused at its next start for what it never had.
 func TestMarkIsWhatTheLogHolds(t *testing.T) {
-	g := three(t, Limits{})
+	t.Parallel()
+	g := newGroup(t).steady()
 	g.must(g.put(g.leader(), "k"))
 	n := g.follower()
 	id := g.keys.ClusterID()

@@ -10,6 +10,7 @@ import (
 // TestKeyUse: a node tells which storage keys sealed its log entries and snapshots. It starts again
 // after term and vote have moved to the active key.
 func TestKeyUse(t *testing.T) {
+	t.Parallel()
 	g := newGroup(t)
 	g.limit.TrailingEntries = 5
 	n := g.start("n1", true, false)

@@ -13,6 +13,7 @@ import (
 // TestLogFitsASnapshot: whatever a crash leaves of a log beside a snapshot, what
 // follows the snapshot can be appended, and is there.
 func TestLogFitsASnapshot(t *testing.T) {
+	t.Parallel()
 	const snapshot, term = 20, 2
 	keys, err := seal.NewKeyring([16]byte{1})
 	if err != nil {
@@ -22,6 +23,7 @@ func TestLogFitsASnapshot(t *testing.T) {
 		"none": {}, "ends before it": {1, 12}, "reaches it": {5, 20}, "goes on": {5, 25},
 	} {
 		t.Run(what, func(t *testing.T) {
+			t.Parallel()
 			dir := t.TempDir()
 			l, err := raftlog.Open(dir, raftlog.Config{Keys: keys})
 			if err != nil {

@@ -18,16 +18,19 @@ import (
 // TestStraggler: a put was on its way for so long that its second try, which was
 // applied, is forgotten. It is not applied as well.
 func TestStraggler(t *testing.T) {
-	g := three(t, Limits{})
+	t.Parallel()
+	g := newGroup(t).steady()
 	leader := g.leader()
 	slow := g.follower()
 	sent := make(chan []byte, 1)
+	g.mu.Lock()
 	g.hold = func(ctx context.Context, from string, p *fsmpb.Proposal) {
 		if data, err := proto.Marshal(p); from == slow.cfg.ID && len(p.GetAccesses()) > 0 && err == nil {
 			sent <- data
 			<-ctx.Done()
 		}
 	}
+	g.mu.Unlock()
 	put := func() *fsmpb.Access {
 		digest := sha256.Sum256([]byte("k"))
 		return &fsmpb.Access{
@@ -71,6 +74,7 @@ func TestStraggler(t *testing.T) {
 // TestRequestIDsOutlive: what a request id stands for is remembered past a delete,
 // by the next leader, and by a node that has it from a snapshot alone.
 func TestRequestIDsOutlive(t *testing.T) {
+	t.Parallel()
 	g := three(t, Limits{TrailingEntries: 1})
 	try := func(n *Node, caller, content string) *fsmpb.Result {
 		t.Helper()
@@ -132,8 +136,10 @@ func TestRequestIDsOutlive(t *testing.T) {
 // TestLeaderWithAnotherDisk: who led was started with an empty directory, or another
 // cluster's. Until the others have a new leader they must not tell their callers of that.
 func TestLeaderWithAnotherDisk(t *testing.T) {
-	g := three(t, Limits{})
+	t.Parallel()
+	g := newGroup(t).steady()
 	var says atomic.Pointer[refusal.Error]
+	g.mu.Lock()
 	g.turned = func(p *fsmpb.Proposal) error {
 		if len(p.GetAccesses()) > 0 {
 			if r := says.Swap(nil); r != nil {
@@ -142,6 +148,7 @@ func TestLeaderWithAnotherDisk(t *testing.T) {
 		}
 		return nil
 	}
+	g.mu.Unlock()
 	for _, r := range []*refusal.Error{refusal.NoCluster, refusal.WrongCluster} {
 		says.Store(r)
 		if err := g.put(g.follower(), "k"); err != nil || says.Load() != nil {

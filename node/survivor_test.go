@@ -13,6 +13,7 @@ import (
 // TestRecoverBehindASnapshot: the last that a survivor got was a snapshot, which was made while the leader applied more. Its
 // store is ahead of its log, and takes no entry that it should have. The recovery's comes after those.
 func TestRecoverBehindASnapshot(t *testing.T) {
+	t.Parallel()
 	g := newGroup(t)
 	n := g.start("n1", true, false)
 	g.must(g.put(n, "k"))

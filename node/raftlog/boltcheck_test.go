@@ -55,6 +55,7 @@ func storedVotes(t testing.TB) (dir, file string, data []byte) {
 // TestOpenStoresTheVoteAgain: the sync of the last vote may have failed, and only the kernel's memory has it. bbolt's
 // next transaction makes it durable, and must come before raft votes again.
 func TestOpenStoresTheVoteAgain(t *testing.T) {
+	t.Parallel()
 	dir, file, _ := storedVotes(t)
 	newest := func() (tx uint64) {
 		f, err := os.Open(file)
@@ -78,6 +79,7 @@ func TestOpenStoresTheVoteAgain(t *testing.T) {
 
 // Where bbolt would go on from the other meta page, a vote would be forgotten.
 func TestDamagedMetaPageIsFound(t *testing.T) {
+	t.Parallel()
 	dir, file, good := storedVotes(t)
 	for _, at := range []int{boltHeader + 16, os.Getpagesize() + boltHeader + boltSumAt} {
 		bad := bytes.Clone(good)
@@ -94,6 +96,7 @@ func TestDamagedMetaPageIsFound(t *testing.T) {
 // Whatever bit flips in what a database holds: it opens with all that was stored, or
 // says that it is damaged. bbolt alone panics in a goroutine of its own, or never returns.
 func TestFlippedBitsOfTheVotes(t *testing.T) {
+	t.Parallel()
 	dir, file, good := storedVotes(t)
 	found := 0
 	for at := range good {
@@ -130,6 +133,7 @@ func TestFlippedBitsOfTheVotes(t *testing.T) {
 // A bit that flips in raft-wal's list of segments costs no entry: the log has all of them, or says that
 // it is damaged.
 func TestFlippedBitsOfTheSegmentList(t *testing.T) {
+	t.Parallel()
 	l := newTestLog(t)
 	l.store(1, 9)
 	l.close()

@@ -18,6 +18,7 @@ func openTestDisk(dir string) (*diskLog, error) {
 
 // The log keeps what was stored, and can be opened again in the same process.
 func TestLogStoresReopen(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	l, err := openTestDisk(dir)
 	if err != nil {
@@ -47,6 +48,7 @@ func TestLogStoresReopen(t *testing.T) {
 // A log whose end was cut off, as raft does with entries that were never committed,
 // is read as it was after a restart (hashicorp/raft-wal#31), however often.
 func TestLogStoresTruncated(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	l, err := openTestDisk(dir)
 	if err != nil {

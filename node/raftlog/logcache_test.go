@@ -11,6 +11,7 @@ import (
 // What is cached is the entry alone: raft's leader stores entries that are parts of
 // futures, which hold the results.
 func TestLogCacheKeepsNoFutures(t *testing.T) {
+	// Not parallel: it depends on the garbage collector.
 	type future struct {
 		log    raft.Log
 		result []byte

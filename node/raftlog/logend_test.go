@@ -66,6 +66,7 @@ func (l *testLog) logFile() string {
 
 // A node that is killed right after a write has recorded that write, so damage to it is not taken for a torn one.
 func TestEndIsRecordedAtOnce(t *testing.T) {
+	t.Parallel()
 	l := newTestLog(t)
 	defer l.close()
 	l.store(1, 1)
@@ -76,6 +77,7 @@ func TestEndIsRecordedAtOnce(t *testing.T) {
 
 // A log that lost its end is refused, whatever its library makes of it.
 func TestLostTailIsFound(t *testing.T) {
+	t.Parallel()
 	l := newTestLog(t)
 	l.store(1, 5)
 	l.close()
@@ -100,6 +102,7 @@ func TestLostTailIsFound(t *testing.T) {
 // Whoever cuts the log off lowers the record of its end first, and the next entries raise
 // it again.
 func TestLogEndFollowsTheLog(t *testing.T) {
+	t.Parallel()
 	l := newTestLog(t)
 	l.store(1, 9)
 	for _, cut := range []struct{ first, last, from, to uint64 }{
@@ -122,6 +125,7 @@ func TestLogEndFollowsTheLog(t *testing.T) {
 }
 
 func TestDamagedLogEndIsFound(t *testing.T) {
+	t.Parallel()
 	l := newTestLog(t)
 	l.store(1, 5)
 	l.close()

@@ -19,6 +19,7 @@ import (
 // TestKeyUse: entries are counted by the storage key that sealed them, and term and vote move to the
 // key that seals now. They are the same after that, also in another process.
 func TestKeyUse(t *testing.T) {
+	t.Parallel()
 	keys := newKeys(t)
 	first := keys.Active(seal.StorageKey)
 	dir := t.TempDir()
@@ -59,6 +60,7 @@ func TestKeyUse(t *testing.T) {
 // TestHalfAVoteIsNone: raft stores the term of its vote, and then the candidate. A node that is killed in between has
 // its last vote, and none of the new term for the old candidate.
 func TestHalfAVoteIsNone(t *testing.T) {
+	t.Parallel()
 	keys, dir := newKeys(t), t.TempDir()
 	l := open(t, dir, Config{Keys: keys})
 	voteTerm, candidate := []byte("LastVoteTerm"), []byte("LastVoteCand")
@@ -77,6 +79,7 @@ func TestHalfAVoteIsNone(t *testing.T) {
 // TestEntriesAreBoundToTheirPlace: the disk holds no entry in clear, and an entry that was
 // copied to another index does not decrypt.
 func TestEntriesAreBoundToTheirPlace(t *testing.T) {
+	t.Parallel()
 	var halted error
 	l := open(t, t.TempDir(), Config{Keys: newKeys(t), Halt: func(err error) { halted = err }})
 	defer func() { must(t, l.Close()) }()
@@ -102,6 +105,7 @@ func TestEntriesAreBoundToTheirPlace(t *testing.T) {
 // TestOnlyOpenStoresAgain: a log that raft goes on with is stored once more, since a sync may have failed before. Who only
 // looks at it writes none of its entries.
 func TestOnlyOpenStoresAgain(t *testing.T) {
+	t.Parallel()
 	keys, dir := newKeys(t), t.TempDir()
 	l := open(t, dir, Config{Keys: keys})
 	store(t, l, 1, 5)
@@ -134,6 +138,7 @@ func TestOnlyOpenStoresAgain(t *testing.T) {
 
 // TestWatchdog: a disk that fails is reported, and one that hangs is while it does.
 func TestWatchdog(t *testing.T) {
+	t.Parallel()
 	failed := make(chan error, 2)
 	w := watchdog{time.Hour, func(err error) { failed <- err }}
 	if err := w.watch("write", func() error { return errors.New("no space") }); !errors.Is(err, ErrDisk) || !errors.Is(<-failed, ErrDisk) {
@@ -151,12 +156,14 @@ func TestWatchdog(t *testing.T) {
 
 // TestWatchdogSleeps: a disk is not to blame where this whole process stood still.
 func TestWatchdogSleeps(t *testing.T) {
+	// Not parallel: it stops the whole process.
 	w := watchdog{2 * time.Second, func(err error) { t.Error(err) }}
 	must(t, w.watch("write", exec.Command("sh", "-c", "kill -STOP $PPID; sleep 2.5; kill -CONT $PPID").Run))
 }
 
 // TestLostFilesAreNotMadeAnew: the only voter has nobody who would tell it that it forgot entries or its term.
 func TestLostFilesAreNotMadeAnew(t *testing.T) {
+	t.Parallel()
 	for _, lost := range [][]string{{walDir}, {walDir, endFile}, {votesFile}, {votesFile, endFile}} {
 		dir, c := t.TempDir(), Config{Keys: newKeys(t)}
 		l := open(t, dir, c)
@@ -182,6 +189,7 @@ func newKeys(t *testing.T) *seal.Keyring {
 
 func open(t *testing.T, dir string, c Config) *Log {
 	t.Helper()
+	c.Hang = time.Hour // other tests keep the disk busy
 	l, err := Open(dir, c)
 	must(t, err)
 	return l

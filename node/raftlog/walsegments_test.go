@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/hashicorp/raft"
 	wal "github.com/hashicorp/raft-wal"
@@ -19,6 +18,7 @@ import (
 // Deleted segments are gone once the log is closed, however many they are; one that is
 // deleted after that stays for the next open.
 func TestOldSegmentsAreRemoved(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	s := openSegments(dir, segment.NewFiler(dir, walfs.New()), silent)
 	write := func(id uint64) string {
@@ -60,6 +60,7 @@ func TestOldSegmentsAreRemoved(t *testing.T) {
 // A log that a snapshot made needless leaves no files, nor does one whose process died
 // before it came to them.
 func TestNeedlessSegmentsGo(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	l, err := openTestDisk(dir)
 	if err != nil {
@@ -109,9 +110,11 @@ func TestNeedlessSegmentsGo(t *testing.T) {
 
 // TestCrashWhenASegmentIsFull: the process ends after the write that fills a segment, and before raft-wal has begun the next one.
 func TestCrashWhenASegmentIsFull(t *testing.T) {
+	t.Parallel()
 	for name, lost := range map[string]uint64{"the write is complete": 0, "a power cut has torn the write": 1} {
 		t.Run(name, func(t *testing.T) {
-			dir, c := t.TempDir(), Config{Keys: newKeys(t), Hang: time.Hour}
+			t.Parallel()
+			dir, c := t.TempDir(), Config{Keys: newKeys(t)}
 			list, end := filepath.Join(dir, "wal", metadb.FileName), filepath.Join(dir, endFile)
 			l := open(t, dir, c)
 			store(t, l, 1, 2)

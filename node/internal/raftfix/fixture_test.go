@@ -10,6 +10,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
+// These tests run serially: some free a port and listen on it again, and none waits for long.
+
 // patience bounds a wait that normally takes a moment.
 const patience = 30 * time.Second
 

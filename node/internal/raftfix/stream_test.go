@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"errors"
 	"net"
+	"os"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -13,33 +15,28 @@ import (
 // TestFollowerIsLostInASnapshot: the machine of a follower takes no more of a snapshot. The leader gives up soon, so that the
 // follower gets one when it is back.
 func TestFollowerIsLostInASnapshot(t *testing.T) {
-	t.Parallel()
-	listen := func() net.Listener {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		leader := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
+			Stream: NewStreams(unread{}, "n1").session(), Timeout: RPCTimeout, Logger: raftLines(silent).HCLog(),
+		})
+		defer func() { _ = leader.Close() }()
+		began := time.Now()
+		err := leader.InstallSnapshot("n2", dialTarget("n2", "n2:7443"), &raft.InstallSnapshotRequest{Size: 1 << 30},
+			&raft.InstallSnapshotResponse{}, bytes.NewReader(make([]byte, 1<<20)))
+		if took := time.Since(began); !errors.Is(err, os.ErrDeadlineExceeded) || took > patience {
+			t.Errorf("nobody reads the snapshot: %v, after %s", err, took)
 		}
-		t.Cleanup(func() { _ = l.Close() })
-		return l
-	}
-	follower := listen()
-	leader := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-		Stream: NewStreams(tcp{listen()}, "n1").session(), Timeout: RPCTimeout, Logger: raftLines(silent).HCLog(),
 	})
-	defer func() { _ = leader.Close() }()
-	sent := make(chan error, 1)
-	go func() {
-		sent <- leader.InstallSnapshot("n2", dialTarget("n2", raft.ServerAddress(follower.Addr().String())), &raft.InstallSnapshotRequest{Size: 1 << 30},
-			&raft.InstallSnapshotResponse{}, bytes.NewReader(make([]byte, 64<<20)))
-	}()
-	select {
-	case err := <-sent:
-		if err == nil {
-			t.Error("nobody took the snapshot, and it was sent")
-		}
-	case <-time.After(patience):
-		t.Error("the leader still sends")
-	}
+}
+
+// unread dials connections that nobody reads from.
+type unread struct{ StreamLayer }
+
+func (unread) Accept() (net.Conn, error) { return nil, net.ErrClosed }
+
+func (unread) Dial(string, string, time.Duration) (net.Conn, error) {
+	conn, _ := net.Pipe()
+	return conn, nil
 }
 
 // neverDialled fails the test when it is dialled.
