@@ -94,10 +94,21 @@ linters:
           allow: [github.com/hexrdev/hexrd/api/hexr/v1, github.com/hexrdev/hexrd/internal/frames, github.com/hexrdev/hexrd/internal/sleep]
           deny:
             - {pkg: github.com/hexrdev/hexrd, desc: "the client imports api/hexr/v1 and internal/frames"}
-        beside a cluster:
-          files: ["**/broker/*.go", "**/jepsen/**/*.go", "**/internal/bench/**/*.go", "**/internal/ui/*.go", "**/internal/program/*.go", "**/internal/auditreview/*.go", "**/internal/backup/*.go", "**/internal/bucket/*.go", "!$test"]
+        server:
+          files: ["**/server/*.go", "!$test"]
+          deny:
+            - {pkg: github.com/hexrdev/hexrd/client, desc: "a node is not a client"}
+            - {pkg: github.com/hexrdev/hexrd/broker, desc: "a node is not a client"}
+        helpers:
+          files: ["**/internal/broadcast/*.go", "**/internal/datadir/*.go", "**/internal/durable/*.go", "**/internal/fault/*.go", "**/internal/protofield/*.go", "**/internal/quiet/*.go", "**/internal/sleep/*.go", "**/internal/tasks/*.go", "**/internal/unixsocket/*.go", "!$test"]
           list-mode: lax
-          allow: [github.com/hexrdev/hexrd/api/hexr/v1, github.com/hexrdev/hexrd/client, github.com/hexrdev/hexrd/broker, github.com/hexrdev/hexrd/audit, github.com/hexrdev/hexrd/jepsen/, github.com/hexrdev/hexrd/internal/]
+          allow: [github.com/hexrdev/hexrd/internal/quiet, github.com/hexrdev/hexrd/internal/sleep]
+          deny:
+            - {pkg: github.com/hexrdev/hexrd, desc: "anything may import a helper, so it imports only quiet and sleep"}
+        beside a cluster:
+          files: ["**/broker/*.go", "**/jepsen/*.go", "**/jepsen/**/*.go", "**/test/bench/**/*.go", "**/internal/bench/*.go", "**/internal/dev/*.go", "**/internal/issuer/*.go", "**/cmd/hexrd/internal/**/*.go", "!$test"]
+          list-mode: lax
+          allow: [github.com/hexrdev/hexrd/api/hexr/v1, github.com/hexrdev/hexrd/client, github.com/hexrdev/hexrd/broker, github.com/hexrdev/hexrd/audit, github.com/hexrdev/hexrd/jepsen/, github.com/hexrdev/hexrd/test/bench/internal/, github.com/hexrdev/hexrd/cmd/hexrd/internal/, github.com/hexrdev/hexrd/internal/]
           deny:
             - {pkg: github.com/hexrdev/hexrd, desc: "they see what clients see"}
   exclusions:

@@ -148,7 +148,7 @@ bench-python: ## Measure what the Python SDK costs, in the environment of test-p
 .PHONY: vet
 vet: ## Check the code without running it
 	$(GO) vet -tags compat ./...
-	cd internal/bench/etcd && $(GO) vet ./... # a module of its own
+	cd test/bench/etcd && $(GO) vet ./... # a module of its own
 	@! gofmt -l $(filter-out bin/,$(wildcard */)) | grep . || { echo "run gofmt -w"; exit 1; }
 
 .PHONY: lint
@@ -175,13 +175,13 @@ fuzz-http: $(SCHEMATHESIS) ## Fuzz three nodes with schemathesis, for some minut
 test-tlog: ## Check an audit archive with tools that others wrote for transparency logs
 	mkdir -p $(TOOLS)/tlog
 	for tool in $(TLOG_TOOLS); do GOBIN=$(TOOLS)/tlog $(GO) install $$tool || exit 1; done
-	HEXRD_TLOG_TOOLS=$(TOOLS)/tlog $(GO) test ./internal/archive -run 'Fsck|Witness' -count=1 -v
+	HEXRD_TLOG_TOOLS=$(TOOLS)/tlog $(GO) test ./cmd/hexrd/internal/archive -run 'Fsck|Witness' -count=1 -v
 
 .PHONY: test-ui
 test-ui: build ## Use the pages of hexrd ui in Chromium, and put pictures of them into bin/ui (installs Debian's chromium)
 	command -v chromium || { apt-get update -q && apt-get install -q -y --no-install-recommends chromium fonts-dejavu-core; }
 	mkdir -p $(TOOLS)/ui
-	HEXRD_BIN=$(TOOLS)/hexrd HEXRD_SCREENSHOTS=$(TOOLS)/ui $(GO) test -tags browser -run TestInABrowser -count=1 ./internal/ui
+	HEXRD_BIN=$(TOOLS)/hexrd HEXRD_SCREENSHOTS=$(TOOLS)/ui $(GO) test -tags browser -run TestInABrowser -count=1 ./cmd/hexrd/internal/ui
 
 .PHONY: fuzz-short
 fuzz-short: ## Fuzz every decoder, and a node, for a second each
@@ -223,7 +223,7 @@ jepsen-mutants: ## Put deliberate bugs into copies of the tree: the suite must f
 
 .PHONY: bench-tables
 bench-tables: build
-	$(GO) build -o $(TOOLS)/bench-tables ./internal/bench/tables
+	$(GO) build -o $(TOOLS)/bench-tables ./test/bench/tables
 
 .PHONY: bench
 bench: bench-tables ## Measure the standard table into docs/performance.md and OUT (FULL=1: the large store)
@@ -232,7 +232,7 @@ bench: bench-tables ## Measure the standard table into docs/performance.md and O
 .PHONY: bench-etcd
 bench-etcd: bench-tables ## Measure etcd beside hexrd into docs/performance.md (installs Debian's etcd-server)
 	command -v etcd || apt-get install -y --no-install-recommends etcd-server
-	cd internal/bench/etcd && $(GO) build -o $(TOOLS)/bench-etcd .
+	cd test/bench/etcd && $(GO) build -o $(TOOLS)/bench-etcd .
 	$(TOOLS)/bench-tables etcd --driver $(TOOLS)/bench-etcd --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-etcd.json
 
 .PHONY: bench-growth

@@ -13,7 +13,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/internal/archive"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/archive"
 )
 
 func newAuditKeyCommand() *cobra.Command {

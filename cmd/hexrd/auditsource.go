@@ -13,9 +13,9 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/internal/archive"
-	"github.com/hexrdev/hexrd/internal/auditreview"
-	"github.com/hexrdev/hexrd/internal/bucket"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/archive"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auditreview"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/bucket"
 )
 
 // archiveFlags name an archive to read from, in place of a cluster.

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/internal/auditreview"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auditreview"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 

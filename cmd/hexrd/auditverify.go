@@ -12,8 +12,8 @@ import (
 
 	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/internal/archive"
-	"github.com/hexrdev/hexrd/internal/auditreview"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/archive"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auditreview"
 )
 
 func newAuditVerifyCommand() *cobra.Command {

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hexrdev/hexrd/audit"
-	"github.com/hexrdev/hexrd/internal/witness"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/witness"
 )
 
 func newAuditWitnessCommand() *cobra.Command {

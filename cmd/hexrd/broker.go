@@ -15,8 +15,8 @@ import (
 
 	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/process"
 	"github.com/hexrdev/hexrd/internal/dev"
-	"github.com/hexrdev/hexrd/internal/process"
 	"github.com/hexrdev/hexrd/internal/quiet"
 	"github.com/hexrdev/hexrd/internal/unixsocket"
 )

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/program"
 	"github.com/hexrdev/hexrd/internal/dev"
-	"github.com/hexrdev/hexrd/internal/program"
 )
 
 // findTimeout is how long the other dev verbs wait for a cluster that starts.

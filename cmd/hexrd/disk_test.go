@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/internal/auditreview"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auditreview"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )

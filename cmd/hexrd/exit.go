@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/internal/program"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/program"
 	"github.com/hexrdev/hexrd/internal/unixsocket"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/hexrdev/hexrd/internal/process"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/process"
 	"github.com/hexrdev/hexrd/internal/unixsocket"
 	"github.com/hexrdev/hexrd/seal"
 	"github.com/hexrdev/hexrd/server"

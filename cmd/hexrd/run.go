@@ -14,7 +14,7 @@ import (
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
 
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/internal/program"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/program"
 )
 
 func newRunCommand() *cobra.Command {

@@ -17,9 +17,9 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/internal/auditreview"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auditreview"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/process"
 	"github.com/hexrdev/hexrd/internal/dev"
-	"github.com/hexrdev/hexrd/internal/process"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 

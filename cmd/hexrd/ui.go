@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/hexrdev/hexrd/internal/ui"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ui"
 )
 
 // devOperator is the viewer of a dev cluster's pages, until the user picks another identity there.

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/internal/program"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/program"
 )
 
 // TestHelpNamesValues: pflag takes what stands in backquotes for the name of a flag's value, so the help would show a

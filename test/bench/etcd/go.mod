@@ -1,4 +1,4 @@
-module github.com/hexrdev/hexrd/internal/bench/etcd
+module github.com/hexrdev/hexrd/test/bench/etcd
 
 go 1.26.0
 

@@ -13,7 +13,7 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/hexrdev/hexrd/internal/bucket"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/bucket"
 )
 
 // sealedPrefix begins what age has sealed. No bundle in clear does: its first row would be longer than a row can be.

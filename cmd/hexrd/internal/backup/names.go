@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/hexrdev/hexrd/internal/bucket"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/bucket"
 )
 
 // In a folder, a backup is named hexrd-OWNER-TIME.backup.

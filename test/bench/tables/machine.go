@@ -14,8 +14,8 @@ import (
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/bench"
-	"github.com/hexrdev/hexrd/internal/bench/subprocess"
 	"github.com/hexrdev/hexrd/internal/dev"
+	"github.com/hexrdev/hexrd/test/bench/internal/subprocess"
 )
 
 // machine runs the baselines beside the cluster: three echo servers and three bare raft servers, each in its own

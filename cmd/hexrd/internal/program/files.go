@@ -13,8 +13,8 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/process"
 	"github.com/hexrdev/hexrd/internal/durable"
-	"github.com/hexrdev/hexrd/internal/process"
 	"github.com/hexrdev/hexrd/internal/sleep"
 )
 

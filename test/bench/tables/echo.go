@@ -14,7 +14,7 @@ import (
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/bench"
-	"github.com/hexrdev/hexrd/internal/bench/subprocess"
+	"github.com/hexrdev/hexrd/test/bench/internal/subprocess"
 )
 
 // The echo is a gRPC call over mutual TLS that returns a fixed value. It shows the most that this machine can do with

@@ -12,8 +12,8 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/witness"
 	"github.com/hexrdev/hexrd/internal/testcluster"
-	"github.com/hexrdev/hexrd/internal/witness"
 )
 
 // stage is a cluster with witnesses, of which two must sign.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/internal/bucket"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/bucket"
 	"github.com/hexrdev/hexrd/internal/sleep"
 )
 

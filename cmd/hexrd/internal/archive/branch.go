@@ -13,7 +13,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/internal/bucket"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/bucket"
 )
 
 // branch starts a new archive with the rows that an old archive and the cluster have in common. After a recovery or a restore,

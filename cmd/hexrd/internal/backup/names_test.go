@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hexrdev/hexrd/internal/bucket"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/bucket"
 )
 
 // TestSharedFolder: a cluster deletes only its own old backups, and neither an unfinished upload nor an operator's copy counts as one.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/internal/bucket"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/bucket"
 )
 
 // Stored is a backup that is complete in its folder.

@@ -15,7 +15,7 @@ import (
 
 	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/internal/bucket"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/bucket"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 

@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"github.com/hexrdev/hexrd/internal/bench"
-	"github.com/hexrdev/hexrd/internal/bench/subprocess"
+	"github.com/hexrdev/hexrd/test/bench/internal/subprocess"
 )
 
 // besideEtcd puts the same loads on hexrd and etcd in turns. program is the child process that drives etcd.

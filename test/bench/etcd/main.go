@@ -19,7 +19,7 @@ import (
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/bench"
-	"github.com/hexrdev/hexrd/internal/bench/subprocess"
+	"github.com/hexrdev/hexrd/test/bench/internal/subprocess"
 )
 
 const (

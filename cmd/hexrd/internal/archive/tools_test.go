@@ -18,8 +18,8 @@ import (
 	"golang.org/x/crypto/ssh/agent"
 
 	"github.com/hexrdev/hexrd/audit"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/witness"
 	"github.com/hexrdev/hexrd/internal/testcluster"
-	"github.com/hexrdev/hexrd/internal/witness"
 )
 
 // tool is a program that others wrote for transparency logs; `make test-tlog` builds them.

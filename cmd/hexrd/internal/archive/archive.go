@@ -12,7 +12,7 @@ import (
 	lru "github.com/hashicorp/golang-lru/v2"
 
 	"github.com/hexrdev/hexrd/audit"
-	"github.com/hexrdev/hexrd/internal/bucket"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/bucket"
 )
 
 // Archive reads an archive, and trusts nothing in it but the log's signature. It shows the archive as it was when it was opened,

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/hexrdev/hexrd/internal/bench"
-	"github.com/hexrdev/hexrd/internal/bench/subprocess"
+	"github.com/hexrdev/hexrd/test/bench/internal/subprocess"
 )
 
 // round takes each measurement once. Those that are compared run next to each other, in reverse order in every other

@@ -17,8 +17,8 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/dotenv"
 	"github.com/hexrdev/hexrd/internal/dev"
-	"github.com/hexrdev/hexrd/internal/dotenv"
 )
 
 // importVariables stores the variables of a .env file as secrets of this agent. A service's key becomes a brokered secret if the
