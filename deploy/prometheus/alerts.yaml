@@ -1,5 +1,5 @@
 # Alerts for a cluster whose nodes are scraped as the job "hexrd", each at /metrics on its port
-# (README.md says how). What to do: docs/operations.md.
+# (README.md says how). What to do: docs/operations.md and docs/disaster-recovery.md.
 groups:
   - name: hexrd
     rules:
@@ -9,7 +9,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: No node answers and knows a leader, so no secret can be read.
-          description: Bring back a majority of the nodes. If their disks are lost, see "Most nodes lost their disks". If `hexrd status` is well, look at the scraper's certificate.
+          description: Bring back a majority of the nodes. If their disks are lost, see docs/disaster-recovery.md. If `hexrd status` is well, look at the scraper's certificate.
 
       - alert: HexrdNodeDown
         expr: up{job="hexrd"} == 0

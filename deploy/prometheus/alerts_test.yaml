@@ -62,14 +62,14 @@ tests:
           - exp_labels: {severity: page, job: hexrd}
             exp_annotations:
               summary: No node answers and knows a leader, so no secret can be read.
-              description: Bring back a majority of the nodes. If their disks are lost, see "Most nodes lost their disks". If `hexrd status` is well, look at the scraper's certificate.
+              description: Bring back a majority of the nodes. If their disks are lost, see docs/disaster-recovery.md. If `hexrd status` is well, look at the scraper's certificate.
       - eval_time: 8m
         alertname: HexrdNoLeader
         exp_alerts:
           - exp_labels: {severity: page, job: hexrd}
             exp_annotations:
               summary: No node answers and knows a leader, so no secret can be read.
-              description: Bring back a majority of the nodes. If their disks are lost, see "Most nodes lost their disks". If `hexrd status` is well, look at the scraper's certificate.
+              description: Bring back a majority of the nodes. If their disks are lost, see docs/disaster-recovery.md. If `hexrd status` is well, look at the scraper's certificate.
       - eval_time: 15m
         alertname: HexrdNodeLags
         exp_alerts:

@@ -9,7 +9,7 @@ import (
 
 func upgradeFaults() []Fault { return []Fault{{"upgrade-one", Upgrade, 1, upgraded}} }
 
-// upgraded restarts one node with the new binary, the leader last (docs/operations.md). It stops or kills the node, at
+// upgraded restarts one node with the new binary, the leader last (docs/upgrading.md). It stops or kills the node, at
 // random, and then waits up to upLimit until it is healthy.
 func upgraded(ctx context.Context, t *Target, r *rand.Rand) (string, error) {
 	n := nextOutdated(ctx, t)
