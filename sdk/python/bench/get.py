@@ -23,7 +23,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
 
 import httpcore
 
-from hexr import VaultClient, _identity
+from hexr import VaultClient, _identity, _whoami
 from hexr._spiffe import Declared
 from hexr.testing import DevCluster
 from tests import tlsserver
@@ -32,7 +32,7 @@ ROUNDS, CALLS = 20, 50
 
 
 def bare(port: int) -> Callable[[], object]:
-    tls = _identity.source().svid(Declared()).tls
+    tls = _identity.source().svid(Declared(), _whoami.ask).tls
     connection = http.client.HTTPSConnection("127.0.0.1", port, context=tls)
 
     def get() -> object:
@@ -44,7 +44,7 @@ def bare(port: int) -> Callable[[], object]:
 
 def bare_httpcore(port: int) -> Callable[[], object]:
     """What stands under the SDK (and under httpx), with nothing around it."""
-    pool = httpcore.ConnectionPool(ssl_context=_identity.source().svid(Declared()).tls)
+    pool = httpcore.ConnectionPool(ssl_context=_identity.source().svid(Declared(), _whoami.ask).tls)
 
     def get() -> object:
         url = f"https://127.0.0.1:{port}/v1/secrets/K"

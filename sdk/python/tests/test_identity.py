@@ -12,7 +12,16 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from hexr import AccessDeniedError, AsyncVaultClient, IdentityError, UnavailableError, VaultClient, _identity, hexr_agent
+from hexr import (
+    AccessDeniedError,
+    AsyncVaultClient,
+    IdentityError,
+    UnavailableError,
+    VaultClient,
+    _identity,
+    _whoami,
+    hexr_agent,
+)
 from hexr._spiffe import Declared, is_node
 from hexr.testing import DevCluster
 
@@ -128,8 +137,8 @@ def test_an_svid_that_the_cluster_does_not_know_is_asked_for_once(
 ) -> None:
     """A pod in a mesh has such a one beside its agent's."""
     asked: list[str] = []
-    ask = _identity._ask
-    monkeypatch.setattr(_identity, "_ask", lambda spiffe_id, *rest: (asked.append(spiffe_id), ask(spiffe_id, *rest))[1])
+    ask = _whoami.ask
+    monkeypatch.setattr(_whoami, "ask", lambda spiffe_id, *rest: (asked.append(spiffe_id), ask(spiffe_id, *rest))[1])
     with serve(cluster, [agent, "/mesh/sidecar"]) as address:
         monkeypatch.setenv("SPIFFE_ENDPOINT_SOCKET", address)
         monkeypatch.setenv("HEXR_ADDR", addresses(cluster))

@@ -38,10 +38,10 @@ def hexr_agent(name: str, tenant: str, role: str | None = None, **metadata: Any)
 
 
 def _check(agent: Agent) -> None:
-    from . import _identity
+    from . import _identity, _whoami
 
     with _context.entered(agent):
-        _identity.source().svid(_context.declare())
+        _identity.source().svid(_context.declare(), _whoami.ask)
 
 
 def _check_waits(agent: Agent) -> bool:

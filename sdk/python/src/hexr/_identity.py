@@ -12,14 +12,13 @@ import math
 import os
 import threading
 import time
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
 from . import _fork
-from ._api import NOT_REACHED, whoami
-from ._config import HOW_TO_RUN, addresses
-from ._retry import Nodes
+from ._api import NOT_REACHED
+from ._config import HOW_TO_RUN
 from ._spiffe import Declared, Identity, says_itself, trust_domain
 from .errors import HexrError, IdentityError, UnavailableError
 
@@ -34,6 +33,8 @@ _RETRY = 0.1  # while nothing else can be done
 _RETRY_RENEWAL = 1.0
 
 ANYBODY = Declared()
+
+Ask = Callable[[str, float], str]  # asks a node, before a deadline, which identity it maps a SPIFFE ID to
 
 _SAID = {
     "MISSING": "there is no SPIFFE Workload API at SPIFFE_ENDPOINT_SOCKET: is its agent (SPIRE) running, and is the socket "
@@ -69,7 +70,7 @@ class _Fetched:
     def is_current(self) -> bool:
         return not self.refused and time.time() < self.expires
 
-    def names(self, declared: Declared, nodes: Nodes | None, deadline: float) -> Mapping[str, str]:
+    def names(self, declared: Declared, ask: Ask, deadline: float) -> Mapping[str, str]:
         """What each SVID is taken for, where that matters. Only the nodes know, unless its ID has
         hexrd's own form; they are asked again when the SVIDs are fetched again."""
         if not declared.names_agent():
@@ -80,7 +81,7 @@ class _Fetched:
                 continue
             try:
                 known = says_itself(spiffe_id, svid.cluster_domain)
-                self.taken_for[spiffe_id] = spiffe_id if known else _ask(spiffe_id, nodes, deadline)
+                self.taken_for[spiffe_id] = spiffe_id if known else ask(spiffe_id, deadline)
             except IdentityError as err:
                 unknown = err.with_traceback(None)  # perhaps another SVID is the declared one
         if unknown is not None and not any(declared.matches(name) for name in self.taken_for.values()):
@@ -100,18 +101,18 @@ class Source:
         self._fetching = threading.Lock()
         _fork.register(self)
 
-    def svid(self, declared: Declared, nodes: Nodes | None = None, deadline: float = math.inf) -> Svid:
+    def svid(self, declared: Declared, ask: Ask, deadline: float = math.inf) -> Svid:
         """The valid SVID that matches. Waits for one at most TIMEOUT; IdentityError then,
-        and where the declared identity is another. The nodes, by default those of the
-        environment, say what an SVID is taken for. UnavailableError at the deadline, which
-        is on the monotonic clock."""
+        and where the declared identity is another. ask is called for the SVIDs whose
+        identity only the nodes know. UnavailableError at the deadline, which is on the
+        monotonic clock."""
         fetched = self._fetched
         if fetched is None or not fetched.is_current():
             fetched = self._fetch_now(fetched, deadline)
         elif time.monotonic() >= fetched.due and self._fetching.acquire(blocking=False):
             self._fetch_in_background(fetched)
         try:
-            return fetched.svids[declared.choose(fetched.names(declared, nodes, deadline))]
+            return fetched.svids[declared.choose(fetched.names(declared, ask, deadline))]
         except IdentityError:  # a new SVID or identity rule may help, so the next call asks again
             self.refused()
             raise
@@ -219,17 +220,6 @@ def _key() -> tuple[str, str]:
 def _late(why: str) -> HexrError:
     """The error of a call whose time ended before it had an SVID. It has sent nothing."""
     return UnavailableError(f"no SVID within the call's timeout: {why}", code="UNAVAILABLE", reason=NOT_REACHED)
-
-
-def _ask(spiffe_id: str, nodes: Nodes | None, deadline: float) -> str:
-    """What a node takes an SVID of this process for."""
-    from ._sync.transport import Transport
-
-    transport = Transport(nodes or Nodes(addresses(None)), Declared(spiffe_id=spiffe_id), None)
-    try:
-        return transport.call(whoami(), deadline=deadline).taken_for
-    finally:
-        transport.close()
 
 
 def _fetch(socket: str, timeout: float, cluster_domain: str, known: Mapping[str, Svid]) -> _Fetched | HexrError:

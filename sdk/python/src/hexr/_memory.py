@@ -57,7 +57,7 @@ class Memory:
         replace(AsyncTransport, "open", open_async)
         replace(_identity, "source", lambda: self)
 
-    def svid(self, declared: Declared) -> None:
+    def svid(self, declared: Declared, ask: _identity.Ask) -> None:
         """Takes the place of an _identity.Source: hexr_agent asks whether there is such an SVID."""
 
     def ready(self, declared: Declared) -> bool:

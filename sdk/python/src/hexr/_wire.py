@@ -110,7 +110,7 @@ class BaseTransport:
         return httpcore.Request(request.method, url, headers=headers(request, host, port), content=request.body)
 
     def check_identity(self, result: T | HexrError) -> T | HexrError:
-        """Has the SVID fetched again where it may be what is wrong. Not for the calls of `_identity._ask`, which expects refusals."""
+        """Has the SVID fetched again where it may be what is wrong. Not for the calls of `_whoami.ask`, which expects refusals."""
         if isinstance(result, HexrError) and result.reason in _IDENTITY and not self.declared.spiffe_id:
             source().refused()
         return result

@@ -11,7 +11,19 @@ from functools import partial
 from types import TracebackType
 from typing import Any, Literal, TypeVar, overload
 
-from .. import _api, _config, _context, _deprecated, _events, _identity, _rotation, _secret_request, _startup, _tasks
+from .. import (
+    _api,
+    _config,
+    _context,
+    _deprecated,
+    _events,
+    _identity,
+    _rotation,
+    _secret_request,
+    _startup,
+    _tasks,
+    _whoami,
+)
 from .._api import Duration, Request, Version
 from .._cache import Cache
 from .._cache_watcher import CacheWatcher
@@ -60,7 +72,7 @@ class AsyncVaultClient:
         cache_ttl: float = 0.0,
     ) -> None:
         self._declared = _context.declare(tenant)
-        self._transport = AsyncTransport(Nodes(_config.addresses(base_url)), self._declared, timeout)
+        self._transport = AsyncTransport(Nodes(_config.addresses(base_url)), self._declared, timeout, _whoami.ask)
         self._cache = Cache(cache_ttl, partial(_tasks.Semaphore, 1))
         self._watcher = CacheWatcher(self._cache, self._transport)
         self._watches: weakref.WeakSet[AsyncWatch] = weakref.WeakSet()

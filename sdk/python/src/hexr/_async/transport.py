@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import math
 import time
-from collections.abc import AsyncIterable
+from collections.abc import AsyncIterable, Callable
 from typing import Any, TypeVar
 
 import httpcore
@@ -43,8 +43,12 @@ _LATE_LOOK_UP = 0.1  # seconds for DNS after a try that took all of its call's t
 class AsyncTransport(BaseTransport):
     """Safe over threads and fork. In another event loop it starts with new connections."""
 
-    def __init__(self, nodes: Nodes, declared: Declared, timeout: float | None) -> None:
+    def __init__(
+        self, nodes: Nodes, declared: Declared, timeout: float | None, ask: Callable[[str, float, Nodes], str]
+    ) -> None:
+        """ask is `_whoami.ask`."""
         super().__init__(nodes, declared, timeout)
+        self._ask: _identity.Ask = lambda spiffe_id, deadline: ask(spiffe_id, deadline, nodes)
         self._home: object = None
         self._renew()
         _fork.register(self)
@@ -133,9 +137,9 @@ class AsyncTransport(BaseTransport):
         try:
             source = _identity.source()
             if source.ready(self.declared):
-                self.svid = source.svid(self.declared, self.nodes, deadline)
+                self.svid = source.svid(self.declared, self._ask, deadline)
             else:
-                self.svid = await _tasks.in_thread(source.svid, self.declared, self.nodes, deadline)
+                self.svid = await _tasks.in_thread(source.svid, self.declared, self._ask, deadline)
         except HexrError as err:
             return err.with_traceback(None)
         return None

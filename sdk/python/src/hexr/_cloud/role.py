@@ -4,14 +4,11 @@ from __future__ import annotations
 
 import json
 import time
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from .._api import Request, check_path, check_scope
-
-if TYPE_CHECKING:
-    from .._sync.client import VaultClient
 
 _AGE = 300.0  # seconds for which a token is used again; it lasts 900, also while a laptop sleeps
 
@@ -45,8 +42,8 @@ def _token(data: Mapping[str, Any]) -> CloudToken:
 class Tokens:
     """Gives a cloud's library a token whenever it wants to exchange one."""
 
-    def __init__(self, vault: VaultClient, path: str) -> None:
-        self._vault, self._path = vault, path
+    def __init__(self, fetch: Callable[[], CloudToken]) -> None:
+        self._fetch = fetch
         self.role = self._renew()
 
     def __call__(self) -> str:
@@ -56,6 +53,6 @@ class Tokens:
 
     def _renew(self) -> CloudToken:
         issued = time.time()
-        role = self._vault.cloud_token(self._path)
+        role = self._fetch()
         self._last = role.token, issued
         return role

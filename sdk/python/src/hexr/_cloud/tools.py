@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection
+from functools import partial
 from importlib import import_module
 from typing import Any
 
@@ -73,7 +74,7 @@ def _tokens(provider: str, path: str) -> Tokens:
     from .._default import client
 
     try:
-        tokens = Tokens(client(), path)
+        tokens = Tokens(partial(client().cloud_token, path))
     except (AccessDeniedError, NotFoundError) as err:
         if err.reason not in ("DENIED", "NOT_FOUND"):
             raise

@@ -12,7 +12,19 @@ from functools import partial
 from types import TracebackType
 from typing import Any, Literal, TypeVar, overload
 
-from .. import _api, _config, _context, _deprecated, _events, _identity, _rotation, _secret_request, _startup, _threads
+from .. import (
+    _api,
+    _config,
+    _context,
+    _deprecated,
+    _events,
+    _identity,
+    _rotation,
+    _secret_request,
+    _startup,
+    _threads,
+    _whoami,
+)
 from .._api import Duration, Request, Version
 from .._cache import Cache
 from .._cache_watcher import CacheWatcher
@@ -61,7 +73,7 @@ class VaultClient:
         cache_ttl: float = 0.0,
     ) -> None:
         self._declared = _context.declare(tenant)
-        self._transport = Transport(Nodes(_config.addresses(base_url)), self._declared, timeout)
+        self._transport = Transport(Nodes(_config.addresses(base_url)), self._declared, timeout, _whoami.ask)
         self._cache = Cache(cache_ttl, partial(_threads.Semaphore, 1))
         self._watcher = CacheWatcher(self._cache, self._transport)
         self._watches: weakref.WeakSet[Watch] = weakref.WeakSet()

@@ -11,7 +11,7 @@ from typing import Any
 
 import httpcore
 
-from .. import _fork, _threads
+from .. import _fork, _threads, _whoami
 from .._cache import Cache
 from .._events import SILENCE, Change, Query, WatchState
 from .._retry import Nodes
@@ -42,7 +42,7 @@ class Watch:
     ) -> None:
         self._cache = cache  # invalidated from here too, since the cache's own watch may lag
         # The watch begins at the client's node. It takes a copy, so that the end of its stream doesn't move the client's calls.
-        self._transport = Transport(nodes.copy(), declared, timeout)
+        self._transport = Transport(nodes.copy(), declared, timeout, _whoami.ask)
         self._state = WatchState(query, self._transport, after, bookmarks)
         self._closed = _threads.Event()
         self._ahead: Change | None = None  # came while it was entered
