@@ -103,6 +103,15 @@ def test_secrets_without_a_cluster(pytester: pytest.Pytester, monkeypatch: pytes
     pytester.runpytest_subprocess(*SESSION).assert_outcomes(passed=3)
 
 
+def test_a_client_of_a_real_cluster_is_redirected(vault: VaultClient, request: pytest.FixtureRequest) -> None:
+    """A module may have made it before the fixture ran."""
+    vault.put("K", "real")
+    request.getfixturevalue("hexr_secrets")(K="fake")
+    assert vault.get("K") == "fake"
+    with pytest.raises(InvalidRequestError, match="hexr_vault"):
+        next(vault.watch())
+
+
 @pytest.mark.parametrize("fixture", ["vault", "hexr_secrets"])
 def test_metadata_is_checked_as_by_a_node(request: pytest.FixtureRequest, fixture: str) -> None:
     request.getfixturevalue(fixture)

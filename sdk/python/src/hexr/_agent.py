@@ -38,17 +38,18 @@ def hexr_agent(name: str, tenant: str, role: str | None = None, **metadata: Any)
 
 
 def _check(agent: Agent) -> None:
-    from . import _identity, _whoami
+    from . import _identity, _whoami, _wire
 
-    with _context.entered(agent):
-        _identity.source().svid(_context.declare(), _whoami.ask)
+    if _wire.local is None:
+        with _context.entered(agent):
+            _identity.source().svid(_context.declare(), _whoami.ask)
 
 
 def _check_waits(agent: Agent) -> bool:
-    from . import _identity
+    from . import _identity, _wire
 
     with _context.entered(agent):
-        return not _identity.source().ready(_context.declare())
+        return _wire.local is None and not _identity.source().ready(_context.declare())
 
 
 def _has_one_identity() -> bool:

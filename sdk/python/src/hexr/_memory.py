@@ -4,16 +4,13 @@ from __future__ import annotations
 
 import json
 from collections import Counter
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from typing import Any, TypeVar
 from urllib.parse import parse_qs, urlsplit
 
-from . import _api, _context, _identity
+from . import _api, _context
 from ._api import Request
-from ._async.transport import AsyncTransport
-from ._spiffe import Declared
 from ._startup import placeholder
-from ._sync.transport import Transport
 from .errors import HexrError, InvalidRequestError
 
 T = TypeVar("T")
@@ -21,8 +18,8 @@ T = TypeVar("T")
 NODE = "hexr-secrets.invalid"  # nobody asks for its address
 
 
-class Memory:
-    """What one agent may read and write. It answers as a node does, in JSON."""
+class MemoryTransport:
+    """A `_wire.LocalTransport` with the secrets of one agent. It answers as a node does, in JSON."""
 
     def __init__(self) -> None:
         self._secrets: dict[str, dict[str, Any]] = {}
@@ -34,41 +31,16 @@ class Memory:
                 raise InvalidRequestError(
                     "hexr_secrets can't replace a brokered key: run pytest without `hexrd run`", path=path
                 )
-            self._call(_api.put(path, value, None, None, None))
+            request = _api.put(path, value, None, None, None)
+            result = request if isinstance(request, HexrError) else self.send(request)
+            if isinstance(result, HexrError):
+                raise result
 
-    def install(self, replace: Callable[[Any, str, Any], object]) -> None:
-        """Has every client of this process ask here, and every declared agent be this one."""
-
-        def call(_: object, request: Request[T] | HexrError, deadline: float = 0) -> T:
-            return self._call(request)
-
-        def open_(*_: object) -> HexrError:
-            return _unsupported()
-
-        async def call_async(_: object, request: Request[T] | HexrError, deadline: float = 0) -> T:
-            return self._call(request)
-
-        async def open_async(*_: object) -> HexrError:
-            return _unsupported()
-
-        replace(Transport, "call", call)
-        replace(Transport, "open", open_)
-        replace(AsyncTransport, "call", call_async)
-        replace(AsyncTransport, "open", open_async)
-        replace(_identity, "source", lambda: self)
-
-    def svid(self, declared: Declared, ask: _identity.Ask) -> None:
-        """Takes the place of an _identity.Source: hexr_agent asks whether there is such an SVID."""
-
-    def ready(self, declared: Declared) -> bool:
-        """As _identity.Source.ready: an asynchronous agent asks it first."""
-        return True
-
-    def _call(self, request: Request[T] | HexrError) -> T:
-        result = request if isinstance(request, HexrError) else request.answer(*self._answer(request))
-        if isinstance(result, HexrError):
-            raise result
-        return result
+    def send(self, request: Request[T]) -> T | HexrError:
+        try:
+            return request.answer(*self._answer(request))
+        except HexrError as err:
+            return err.with_traceback(None)  # its frames hold the request's body
 
     def _answer(self, request: Request[Any]) -> tuple[int, bytes]:
         """The HTTP status and body for a request of docs/api.md."""
@@ -76,7 +48,7 @@ class Memory:
         path, _, verb = url.path.removeprefix("/v1/secrets").removeprefix("/").partition(":")
         query = parse_qs(url.query)
         body: dict[str, Any] = json.loads(request.body or b"{}")
-        if {"version", "expected_version", "scope", "rotation", "overdue"} & {*query, *body}:
+        if url.path == "/v1/watch" or {"version", "expected_version", "scope", "rotation", "overdue"} & {*query, *body}:
             raise _unsupported()
         match request.method, verb:
             case "GET", "" if url.path == "/health/ready":

@@ -9,7 +9,7 @@ import time
 import weakref
 from collections.abc import Generator
 from contextvars import ContextVar
-from typing import Any, TypeVar
+from typing import Any, Protocol, TypeVar
 
 import httpcore
 
@@ -43,6 +43,17 @@ _IDENTITY = (NOT_A_NODE, "SVID_EXPIRED", "UNKNOWN_IDENTITY", "IDENTITY_CHANGED")
 
 # The node whose answer is waited for; None where its silence says nothing.
 awaited_node: ContextVar[Address | None] = ContextVar("hexr_awaited_node", default=None)
+
+
+class LocalTransport(Protocol):
+    """Answers requests in this process, without a network or an SVID."""
+
+    def send(self, request: Request[T]) -> T | HexrError: ...
+
+
+# While it is set, every request goes there. That includes those of clients that were made earlier, which would otherwise
+# let a test write to a real cluster.
+local: LocalTransport | None = None
 
 
 class NotANode(httpcore.ConnectError):

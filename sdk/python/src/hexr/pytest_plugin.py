@@ -37,10 +37,10 @@ def hexr_secrets(monkeypatch: pytest.MonkeyPatch) -> Callable[..., None]:
 
     What the test puts, it gets. Scopes, watches, versions and rotations need a cluster: ``hexr_vault``.
     """
-    from . import _memory
+    from . import _memory, _wire
 
-    memory = _memory.Memory()
-    memory.install(monkeypatch.setattr)
+    memory = _memory.MemoryTransport()
+    monkeypatch.setattr(_wire, "local", memory)
     monkeypatch.setenv("HEXR_ADDR", f"{_memory.NODE}:{next(_numbers)}")  # the process's own clients are new, too
     return memory.add
 

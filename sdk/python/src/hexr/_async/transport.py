@@ -10,7 +10,7 @@ from typing import Any, TypeVar
 
 import httpcore
 
-from .. import _api, _fork, _identity, _tasks
+from .. import _api, _fork, _identity, _tasks, _wire
 from .._api import Request
 from .._config import Address
 from .._identity import Svid
@@ -114,6 +114,8 @@ class AsyncTransport(BaseTransport):
                 self.nodes.take_records(node, tuple((ip, port) for ip in await _tasks.look_up(host, timeout)))
 
     async def _try(self, request: Request[T], node: Address, deadline: float) -> T | HexrError:
+        if (local := _wire.local) is not None:
+            return local.send(request)
         if (failed := await self._identify(deadline)) is not None:
             return failed
         try:
@@ -147,6 +149,8 @@ class AsyncTransport(BaseTransport):
     async def open(self, request: Request[Any], node: Address, silence: float) -> httpcore.Response | HexrError:
         """The answer of a node that goes on, to be read and closed by the caller; each read
         waits at most silence, within ends."""
+        if (local := _wire.local) is not None:
+            return local.send(request)
         self._enter()
         if (failed := await self._identify(self.tries().deadline)) is not None:
             return failed

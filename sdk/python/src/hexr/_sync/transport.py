@@ -11,7 +11,7 @@ from typing import Any, TypeVar
 
 import httpcore
 
-from .. import _api, _fork, _identity, _threads
+from .. import _api, _fork, _identity, _threads, _wire
 from .._api import Request
 from .._config import Address
 from .._identity import Svid
@@ -115,6 +115,8 @@ class Transport(BaseTransport):
                 self.nodes.take_records(node, tuple((ip, port) for ip in _threads.look_up(host, timeout)))
 
     def _try(self, request: Request[T], node: Address, deadline: float) -> T | HexrError:
+        if (local := _wire.local) is not None:
+            return local.send(request)
         if (failed := self._identify(deadline)) is not None:
             return failed
         try:
@@ -148,6 +150,8 @@ class Transport(BaseTransport):
     def open(self, request: Request[Any], node: Address, silence: float) -> httpcore.Response | HexrError:
         """The answer of a node that goes on, to be read and closed by the caller; each read
         waits at most silence, within ends."""
+        if (local := _wire.local) is not None:
+            return local.send(request)
         self._enter()
         if (failed := self._identify(self.tries().deadline)) is not None:
             return failed
