@@ -196,6 +196,15 @@ def test_a_script_sees_the_warning_by_default(tmp_path: Any) -> None:
     assert said.startswith(f"{script}:2: DeprecationWarning: hexr: `value` is deprecated; use Secret.reveal()")
 
 
+def test_a_rotation_with_metadata(old: tuple[Any, Done], vault: VaultClient) -> None:
+    client, done = old
+    tested: list[Secret] = []
+    vault.put("K", "old", metadata={"owner": "ann"})
+    with warns("rotate(metadata=)"):
+        assert done(client.rotate("K", lambda: "new", tested.append, "1h", metadata={"owner": "ben"})).version == 2
+    assert tested[0].metadata == vault.get_secret("K").metadata == {"owner": "ben"}
+
+
 @pytest.mark.parametrize("metadata", [{"owner": "x" * 1000}, {"owner": 3}, 3], ids=["by the node", "no text", "no dict"])
 def test_refused_metadata_leaves_no_rotation_open(old: tuple[Any, Done], vault: VaultClient, metadata: Any) -> None:
     client, done = old
@@ -212,13 +221,14 @@ def test_refused_metadata_leaves_no_rotation_open(old: tuple[Any, Done], vault: 
 def test_a_rotator_with_a_scope_for_one_secret(vault: VaultClient) -> None:
     rotated: queue.Queue[Rotated] = queue.Queue()
     vault.put("K", "old", scope="main", rotation="1s")
-    with warns("add(scope=)"):
-        rotator = Rotator(vault, on_rotate=rotated.put).add("K", lambda: "new", scope="main")
+    with warns("add(scope=)", "add(metadata=)"):
+        rotator = Rotator(vault, on_rotate=rotated.put).add("K", lambda: "new", scope="main", metadata={"by": "rotator"})
         with pytest.raises(InvalidRequestError, match="another scope"):
             Rotator(vault, scope="other").add("K", lambda: "new", scope="main")
     with rotator:
         assert rotated.get(timeout=120).scope.endswith("/main")
-    assert vault.get("K", scope="main") == "new"
+    secret = vault.get_secret("K", scope="main")
+    assert (secret.reveal(), secret.metadata) == ("new", {"by": "rotator"})
 
 
 def test_messages_for_a_model(vault: VaultClient) -> None:
