@@ -39,6 +39,10 @@ help: ## List the targets
 build: ## Build bin/hexrd
 	$(GO) build -o $(TOOLS)/hexrd ./cmd/hexrd
 
+.PHONY: exporter
+exporter: build ## Build bin/hexrd and bin/hexrd-export, which convert a cluster of 8f0e94c (docs/convert.md)
+	GO=$(GO) cmd/hexrd-export/build.sh $(TOOLS)/hexrd-export
+
 .PHONY: demo
 demo: build ## Build, and show the main job on a three-node cluster
 	$(TOOLS)/hexrd dev tour

@@ -14,10 +14,15 @@ func (x *access) delete(op *fsmpb.Delete) *fsmpb.Result {
 	r.head.DeletedAt = x.st.Time
 	x.unscheduleRotation(r)
 	x.save(r)
-	x.expire(x.st.Time+x.st.Settings.GetUndeleteWindow(), &fsmpb.Expiry{
-		Kind: fsmpb.Expiry_KIND_DELETED, Key: r.key, DeletedAt: r.head.GetDeletedAt(),
-	})
+	x.schedulePurge(r)
 	x.version = r.current()
 	x.logChange(r, fsmpb.Change_KIND_DELETE, x.version)
 	return x.written(r, x.version)
+}
+
+// schedulePurge queues a deleted record for the sweep, at the end of its undelete window.
+func (x *access) schedulePurge(r *record) {
+	x.expire(r.head.GetDeletedAt()+x.st.Settings.GetUndeleteWindow(), &fsmpb.Expiry{
+		Kind: fsmpb.Expiry_KIND_DELETED, Key: r.key, DeletedAt: r.head.GetDeletedAt(),
+	})
 }

@@ -229,17 +229,22 @@ func (x *access) save(r *record) {
 
 // addVersion gives the record its next version; its bytes are charged.
 func (x *access) addVersion(r *record, sealed []byte, size uint64, labels map[string]string) *fsmpb.VersionMeta {
-	wrapped, _ := seal.ValueKeyID(sealed)
 	r.head.Version++
-	v := &fsmpb.VersionMeta{Version: r.head.Version, CreatedAt: x.st.Time, Size: size, Labelled: len(labels) > 0, ValueKey: wrapped, Brokered: r.head.GetBinding() != nil}
+	v := &fsmpb.VersionMeta{Version: r.head.Version, CreatedAt: x.st.Time, Size: size, Brokered: r.head.GetBinding() != nil}
 	r.head.Versions = append(r.head.Versions, v)
-	if v.Labelled {
+	x.storeVersion(r, v, sealed, x.a.GetRequestId(), labels)
+	return v
+}
+
+// storeVersion writes a version's value and labels, and counts the value towards its key and the quota.
+func (x *access) storeVersion(r *record, v *fsmpb.VersionMeta, sealed, requestID []byte, labels map[string]string) {
+	v.ValueKey, _ = seal.ValueKeyID(sealed)
+	if v.Labelled = len(labels) > 0; v.Labelled {
 		x.t.Set(TableLabels, valueKey(r.key, v.Version), &fsmpb.Labels{Labels: labels})
 	}
-	x.st.countVersions(wrapped, 1)
-	x.setValue(r, v.Version, sealed, x.a.GetRequestId())
-	r.owed.bytes += int64(size)
-	return v
+	x.st.countVersions(v.ValueKey, 1)
+	x.setValue(r, v.Version, sealed, requestID)
+	r.owed.bytes += int64(v.Size)
 }
 
 // dropVersion deletes a version's value and refunds its bytes to the quota. remove is Tx.Erase for a destroyed version, and Tx.Delete

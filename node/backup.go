@@ -101,11 +101,16 @@ func Unpack(ctx context.Context, dir string, in io.Reader, open func(*nodepb.Bac
 	if err := sink.Close(); err != nil {
 		return err
 	}
-	log, err := raftlog.Open(filepath.Join(dir, raftDir), raftlog.Config{Keys: s.keys})
+	return makeLog(dir, s.keys, meta.Term)
+}
+
+// makeLog creates the empty log that follows a snapshot of that term.
+func makeLog(dir string, keys *seal.Keyring, term uint64) error {
+	log, err := raftlog.Open(filepath.Join(dir, raftDir), raftlog.Config{Keys: keys})
 	if err != nil {
 		return err
 	}
-	return errors.Join(log.SetTerm(meta.Term), log.Close())
+	return errors.Join(log.SetTerm(term), log.Close())
 }
 
 func fromServers(servers []*fsmpb.Server) (c raft.Configuration) {

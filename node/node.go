@@ -101,7 +101,11 @@ func (n *Node) open() error {
 
 // checkFormat refuses a store that another version of hexrd wrote. It runs first, because opening the log or the store writes to them.
 func (n *Node) checkFormat() error {
-	return quiet.Guard("the store", func() error { return store.CheckFormat(filepath.Join(n.cfg.Dir, storeDir), n.cfg.Keys) })
+	err := quiet.Guard("the store", func() error { return store.CheckFormat(filepath.Join(n.cfg.Dir, storeDir), n.cfg.Keys) })
+	if errors.Is(err, quiet.ErrDamaged) { // nothing is locked yet, so a running node may have changed the files: openFiles will tell
+		return nil
+	}
+	return err
 }
 
 func (n *Node) openFiles() (err error) {

@@ -28,39 +28,52 @@ import (
 // recover`. The directory must be empty, or belong to a node that waits for a cluster; that node then starts from the backup. If
 // Restore fails, it leaves the directory as it was. If it is killed, the next Restore starts over.
 func Restore(ctx context.Context, c Config, in io.Reader, opener keyring.Opener) (b Backup, err error) {
-	if err := datadir.CheckFormat(c.DataDir); err != nil {
+	err = fillDataDir(ctx, c, func(identity *nodeIdentity) (err error) {
+		b, err = restore(ctx, c, identity, in, opener)
+		return err
+	})
+	if err != nil {
 		return Backup{}, err
+	}
+	return b, nil
+}
+
+// fillDataDir locks an empty data directory, marks it as unfinished and calls fill, which must write the keyring last. If fill
+// fails, its files are removed.
+func fillDataDir(ctx context.Context, c Config, fill func(*nodeIdentity) error) (err error) {
+	if err := datadir.CheckFormat(c.DataDir); err != nil {
+		return err
 	}
 	identity, err := openIdentity(ctx, c.Identity, c.logger())
 	if err != nil {
-		return Backup{}, err
+		return err
 	}
 	defer func() { err = errors.Join(err, identity.source.Close()) }()
 	if err := makeDataDir(c.DataDir, c.logger()); err != nil {
-		return Backup{}, fmt.Errorf("make data directory: %w", err)
+		return fmt.Errorf("make data directory: %w", err)
 	}
 	lock, err := durable.LockDir(c.DataDir) // a node takes it to make its keys, and to begin or join a cluster
 	if errors.Is(err, durable.ErrLocked) {
-		return Backup{}, errors.New("another `hexrd restore` works in this directory, or a node is opening its keys there: try again " +
+		return errors.New("another `hexrd restore` or `hexrd convert` works in this directory, or a node is opening its keys there: try again " +
 			"when it is done. If the node can't reach its KMS, stop it or correct its setting unseal")
 	}
 	if err != nil {
-		return Backup{}, fmt.Errorf("lock data directory: %w", err)
+		return fmt.Errorf("lock data directory: %w", err)
 	}
 	defer func() { err = errors.Join(err, lock.Close()) }()
 	stay, err := beginRestore(c.DataDir)
 	if err != nil {
-		return Backup{}, err
+		return err
 	}
 	unfinished := filepath.Join(c.DataDir, membership.RestoringFile)
-	if b, err = restore(ctx, c, identity, in, opener); err != nil {
+	if err := fill(identity); err != nil {
 		if left := removeBut(c.DataDir, stay); left != nil {
-			return Backup{}, errors.Join(err, left)
+			return errors.Join(err, left)
 		}
 		// Remove this file last: while it exists, no node starts on the remaining files.
-		return Backup{}, errors.Join(err, durable.SyncDir(c.DataDir), os.Remove(unfinished))
+		return errors.Join(err, durable.SyncDir(c.DataDir), os.Remove(unfinished))
 	}
-	return b, os.Remove(unfinished)
+	return os.Remove(unfinished)
 }
 
 // isHalfRestored reports that a restore is at work in a directory, or was killed before it wrote the keyring.

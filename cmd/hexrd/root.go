@@ -77,7 +77,7 @@ cluster's state does not allow it.`,
 	group("The cluster:", newStatusCommand(), newMembersCommand(), newTokenCommand(), newSettingsCommand(), newKeysCommand(), newIssuerCommand(),
 		newBackupCommand(), newUpgradeCommand(), newBenchCommand())
 	group("The node on this machine:", newDevCommand(), newStartCommand(), newInitCommand(), newJoinCommand(), newLeaveCommand(), newUnsealCommand(),
-		newRecoveryCommand(), newRecoverCommand(), newRestoreCommand())
+		newRecoveryCommand(), newRecoverCommand(), newRestoreCommand(), newConvertCommand())
 	root.AddCommand(newVersionCommand())
 	addDeprecated(root)
 	blameUsage(root)

@@ -15,5 +15,5 @@ func CheckFormat(dir string) error {
 		return nil
 	}
 	return fmt.Errorf("%s has the data format of hexrd 8f0e94c, which this version cannot open; nothing was changed. "+
-		"Stop all nodes, keep their directories and wrapper keys, and run `hexrd convert`: see docs/convert.md", dir)
+		"Stop all nodes, keep their directories and wrapper keys, and run `hexrd convert` with a new --data-dir: see docs/convert.md", dir)
 }

@@ -22,7 +22,7 @@ func IsRestoring(dir string) bool {
 }
 
 // errRestoring is why a waiting node neither begins a cluster nor joins one.
-var errRestoring = refusal.New(codes.FailedPrecondition, "RESTORING", "a backup is being restored here; if `hexrd restore` was ended, "+
+var errRestoring = refusal.New(codes.FailedPrecondition, "RESTORING", "a backup is being restored here, or a cluster converted; if `hexrd restore` or `hexrd convert` was ended, "+
 	"run it again. To join a cluster instead, stop this node, empty its data directory and start it")
 
 // isRestored reports that a restore has put a backup here, and has ended. Until then it may still fail, and delete the keyring.
