@@ -67,7 +67,7 @@ func TestBackup(t *testing.T) {
 	t.Parallel()
 	c, nodes := startReleased(t, 1)
 	c.fill("acme")
-	shares := writeFile(t, c.run(released(t), operator, "recovery", "create", "--admin-socket", filepath.Join(nodes[0].dir, "data", "admin.sock")))
+	shares := writeFile(t, c.run(released(t), operator, "recovery", "create", "--admin-socket", nodes[0].adminSocket()))
 	before := c.read("acme")
 	backup := filepath.Join(t.TempDir(), "backup")
 	c.run(released(t), operator, "backup", "create", "--to", backup)

@@ -16,6 +16,7 @@ import (
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/sleep"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/unixsocket"
 )
 
 const (
@@ -63,11 +64,7 @@ func (p process) await(what string, done func() bool) {
 			p.t.Fatalf("waiting for %s: the process exited (%v):\n%s", what, p.Err(), p.output())
 		}
 		if !sleep.For(ctx, 50*time.Millisecond) {
-			_ = p.Signal(syscall.SIGQUIT)
-			select {
-			case <-p.Exited():
-			case <-time.After(10 * time.Second):
-			}
+			p.Quit()
 			p.t.Fatalf("timed out waiting for %s:\n%s", what, p.output())
 		}
 	}
@@ -116,6 +113,20 @@ func (n *node) start(program string) {
 }
 
 func (n *node) ready() bool { return dev.Healthy(n.t.Context(), n.ca.HTTP(""), n.addr) }
+
+func (n *node) adminSocket() string { return filepath.Join(n.dir, "data", "admin.sock") }
+
+// firstIndex is where the node's raft log begins.
+func (n *node) firstIndex() uint64 {
+	n.t.Helper()
+	metrics, err := unixsocket.Get(n.t.Context(), n.adminSocket(), "/metrics")
+	check(n.t, err)
+	_, rest, _ := strings.Cut(string(metrics), "\nhexrd_raft_first_index ")
+	var index float64
+	_, err = fmt.Sscan(rest, &index)
+	check(n.t, err)
+	return uint64(index)
+}
 
 // snapshots names the complete snapshots on the node's disk.
 func (n *node) snapshots() []string {

@@ -19,9 +19,11 @@ func TestRollingUpgrade(t *testing.T) {
 		t.Helper()
 		c.lead(leader)
 		n.Stop()
-		load.progress(trailingEntries)
-		leader.awaitSnapshot(leader.snapshots())
-		leader.awaitSnapshot(leader.snapshots()) // the first one may have begun earlier
+		status, err := c.client(operator).NodeStatus(t.Context(), leader.addr)
+		check(t, err)
+		for _, other := range nodes {
+			testcluster.Until(t, other.id+" to compact its log", func() bool { return other == n || other.firstIndex() > status.GetLastIndex()+1 })
+		}
 		n.start(program)
 		load.progress(5)
 		c.auditRows()
