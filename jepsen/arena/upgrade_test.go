@@ -16,10 +16,7 @@ import (
 func TestUpgrade(t *testing.T) {
 	testcluster.Long(t)
 	dir := t.TempDir()
-	program, old, started := filepath.Join(dir, "hexrd"), filepath.Join(dir, "old"), filepath.Join(dir, "started")
-	if err := Build(t.Context(), program, ""); err != nil {
-		t.Fatal(err)
-	}
+	program, old, started := testcluster.Program(t), filepath.Join(dir, "old"), filepath.Join(dir, "started")
 	script := "#!/bin/sh\necho >> " + started + "\nexec " + program + ` "$@"` + "\n"
 	if err := os.WriteFile(old, []byte(script), 0o700); err != nil {
 		t.Fatal(err)

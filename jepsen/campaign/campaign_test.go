@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/hexrdev/hexrd/internal/testcluster"
-	"github.com/hexrdev/hexrd/jepsen/arena"
 	"github.com/hexrdev/hexrd/jepsen/lazyfs"
 )
 
@@ -69,10 +68,7 @@ func TestReplayCommand(t *testing.T) {
 // write a report.
 func TestRunOnLoopback(t *testing.T) {
 	testcluster.Long(t)
-	program := filepath.Join(t.TempDir(), "hexrd")
-	if err := arena.Build(t.Context(), program, ""); err != nil {
-		t.Fatal(err)
-	}
+	program := testcluster.Program(t)
 	out := t.TempDir()
 	var said bytes.Buffer
 	err := Run(t.Context(), Config{

@@ -45,23 +45,13 @@ type rig struct {
 
 var nodes = []string{"n1", "n2", "n3"}
 
-func buildHexrd(t *testing.T) string {
-	t.Helper()
-	program := filepath.Join(t.TempDir(), "hexrd")
-	out, err := exec.CommandContext(t.Context(), "go", "build", "-o", program, "github.com/hexrdev/hexrd/cmd/hexrd").CombinedOutput()
-	if err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
-	return program
-}
-
 func startRig(t *testing.T, seed uint64, args ...string) *rig {
 	t.Helper()
 	if err := lazyfs.Available(); err != nil {
 		t.Skip(err)
 	}
 	dir := t.TempDir()
-	r := &rig{t: t, program: buildHexrd(t), disks: map[string]*lazyfs.Disk{}, chance: rand.New(rand.NewPCG(seed, 0))}
+	r := &rig{t: t, program: testcluster.Program(t), disks: map[string]*lazyfs.Disk{}, chance: rand.New(rand.NewPCG(seed, 0))}
 	for i, id := range nodes {
 		at := filepath.Join(dir, "nodes", id, "data")
 		if err := os.MkdirAll(at, 0o700); err != nil {
