@@ -173,7 +173,7 @@ fuzz: ## Fuzz every decoder, and a node, for a minute each (FUZZTIME)
 
 .PHONY: fuzz-http
 fuzz-http: $(SCHEMATHESIS) ## Fuzz three nodes with schemathesis, for some minutes (EXAMPLES)
-	HEXRD_SCHEMATHESIS=$(SCHEMATHESIS) HEXRD_EXAMPLES=$(EXAMPLES) $(GO) test ./cmd/hexrd -run TestSchemaFuzzer -count=1 -timeout 60m -v
+	HEXRD_SCHEMATHESIS=$(SCHEMATHESIS) HEXRD_EXAMPLES=$(EXAMPLES) $(GO) test ./test/system -run TestSchemaFuzzer -count=1 -timeout 60m -v
 
 .PHONY: test-tlog
 test-tlog: ## Check an audit archive with tools that others wrote for transparency logs
@@ -192,15 +192,15 @@ fuzz-short: ## Fuzz every decoder, and a node, for a second each
 	FUZZBUILD=plain FUZZTIME=1s $(BOUND) ./fuzz.sh
 
 # Install schemathesis into a virtual environment of its own.
-$(SCHEMATHESIS): cmd/hexrd/testdata/schemathesis.txt
+$(SCHEMATHESIS): test/system/testdata/schemathesis.txt
 	rm -rf $(TOOLS)/schemathesis
 	python3 -m venv $(TOOLS)/schemathesis
-	$(TOOLS)/schemathesis/bin/pip install --quiet --disable-pip-version-check -r cmd/hexrd/testdata/schemathesis.txt
+	$(TOOLS)/schemathesis/bin/pip install --quiet --disable-pip-version-check -r test/system/testdata/schemathesis.txt
 	touch $@
 
 .PHONY: drill
 drill: ## Back up a cluster under load, restore it at other addresses, and compare every secret and audit row (SECRETS)
-	HEXRD_OPERATIONS=$(SECRETS) $(GO) test ./cmd/hexrd -run TestDrill -count=1 -timeout 60m -v
+	HEXRD_OPERATIONS=$(SECRETS) $(GO) test ./test/system -run TestDrill -count=1 -timeout 60m -v
 
 .PHONY: jepsen
 jepsen: ## Run real nodes under faults, for TIME (30m), from SEED, with further FLAGS

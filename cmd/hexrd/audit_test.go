@@ -1,8 +1,18 @@
 package main
 
 import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"io"
+	"slices"
+	"strings"
 	"testing"
 	"time"
+
+	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auditreview"
+	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
 // TestParseTime: --since and --until take a day, and a time as tables show it, both in this machine's time zone.
@@ -20,5 +30,67 @@ func TestParseTime(t *testing.T) {
 	}
 	if _, err := parseTime("November"); err == nil {
 		t.Error("November is taken for a time")
+	}
+}
+
+// TestSummaryFollowsChanges: whoever cleans up by the list of unused secrets revokes none that is used, and misses none that works.
+func TestSummaryFollowsChanges(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, 1)
+	as := func(id, input, command string) string {
+		t.Helper()
+		var out strings.Builder
+		args := append(strings.Fields(command), "--addr", c.Addr(), "--socket", c.Socket(id, time.Hour))
+		if code := run(t.Context(), args, strings.NewReader(input), &out, &out); code != 0 {
+			t.Fatalf("hexrd %s: %s", command, &out)
+		}
+		return out.String()
+	}
+	for command := range strings.SplitSeq("put back; get back; delete back; undelete back; put again; get again; delete again; put again; "+
+		"put deleted; delete deleted; put destroyed; destroy destroyed --version 1; put pruned; put pruned; destroy pruned --version 1; "+
+		"put yearly --expires 365d; put kept --expires 1h; rotate kept; destroy kept --version 1", "; ") {
+		as("/agent/acme/bot/main", "value", command)
+	}
+	var got struct{ Unused []auditreview.UnusedSecret }
+	if err := json.Unmarshal([]byte(as("/hexr/auditor/ben", "", "audit summary -o json")), &got); err != nil {
+		t.Fatal(err)
+	}
+	var unused []string
+	for _, u := range got.Unused {
+		unused = append(unused, u.Path)
+	}
+	if !slices.Equal(unused, []string{"kept", "pruned", "yearly"}) {
+		t.Errorf("it shows these as unused: %v", unused)
+	}
+}
+
+// TestTail: each row is a line, as soon as it is there.
+func TestTail(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, 1)
+	bot, socket := c.Client("/agent/acme/bot/main"), c.Socket("/hexr/auditor/ben", time.Hour)
+	for range 3 {
+		if _, err := bot.Put(t.Context(), "k", []byte("v"), client.PutOptions{}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	ctx, end := context.WithCancel(t.Context())
+	lines, out := io.Pipe()
+	ended := make(chan int, 1)
+	go func() {
+		ended <- run(ctx, []string{"audit", "tail", "--from", "0", "--socket", socket, "--addr", c.Addr()}, nil, out, out)
+		_ = out.Close()
+	}()
+	shown := bufio.NewScanner(lines)
+	for _, begin := range []string{"INDEX", "0 ", "1 ", "2 "} {
+		if !shown.Scan() || !strings.HasPrefix(shown.Text(), begin) {
+			t.Errorf("in place of the line %s it shows %q", begin, shown.Text())
+		}
+	}
+	end()
+	for shown.Scan() { // drain the remaining output
+	}
+	if code := <-ended; code != 0 {
+		t.Errorf("exit code %d", code)
 	}
 }

@@ -60,40 +60,6 @@ func TestBackupSchedule(t *testing.T) {
 	}
 }
 
-// TestBackupClockAhead: a machine whose clock is ahead of the cluster's waits between backups too. New ones would push out all others.
-func TestBackupClockAhead(t *testing.T) {
-	t.Parallel()
-	const oper = "/hexr/operator/ann"
-	clock := filepath.Join(t.TempDir(), "clock")
-	if err := os.WriteFile(clock, []byte("-2m"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	c, _ := startFaulty(t, "HEXRD_FAULT_CLOCK="+clock)
-	d := newDrill(t, c)
-	d.run(oper, 0, "recovery", "create", "--admin-socket", d.Nodes(t.Context())[0].Admin)
-	var log testcluster.Buffer
-	ctx, cancel := context.WithCancel(t.Context())
-	var running sync.WaitGroup
-	defer running.Wait()
-	defer cancel()
-	operator, err := d.Serve(ctx, oper)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = operator.Close() }()
-	running.Go(func() {
-		run(ctx, []string{"backup", "run", "--every", "1m", "--to", d.dir + "/", "--socket", operator.Address(), "--addr", d.Addresses()[0]}, nil, &log, &log)
-	})
-	var due []string
-	testcluster.Until(t, "a backup", func() bool {
-		due = regexp.MustCompile(`next backup\W+due\W+([-0-9:T]+Z)`).FindStringSubmatch(log.String())
-		return due != nil
-	})
-	if at, err := time.Parse(time.RFC3339, due[1]); err != nil || at.Before(time.Now()) {
-		t.Errorf("the next backup is due at once: %s", &log)
-	}
-}
-
 // TestBackupFromTheFuture: a backup that a wrong clock has named neither stops the next ones, nor takes their place.
 func TestBackupFromTheFuture(t *testing.T) {
 	t.Parallel()

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -50,4 +51,26 @@ func TestOneFileForAllCommandsOfANode(t *testing.T) {
 	}
 	hexrd("open: ", "recovery", "open", "--shares", shares)
 	u.StartNode("n1")
+}
+
+// TestDeployedConfiguration reads the file that deploy/README.md has people write.
+func TestDeployedConfiguration(t *testing.T) {
+	t.Parallel()
+	page, err := os.ReadFile("../../deploy/README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, text, _ := strings.Cut(string(page), "/etc/hexrd/hexrd.yaml <<EOF\n")
+	text, _, _ = strings.Cut(text, "    EOF\n")
+	file := filepath.Join(t.TempDir(), "hexrd.yaml")
+	if err := os.WriteFile(file, []byte(strings.ReplaceAll(text, "\n    ", "\n")[4:]), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	start, _, err := newRootCommand().Find([]string{"start"})
+	if err := errors.Join(err, start.ParseFlags([]string{"--config", file}), fillFlags(start.Flags(), nil)); err != nil {
+		t.Fatal(err)
+	}
+	if join, err := start.Flags().GetStringSlice("join"); err != nil || len(join) != 3 || start.Flag("socket").Value.String() == "" {
+		t.Errorf("join %q, %v, socket %q", join, err, start.Flag("socket").Value)
+	}
 }

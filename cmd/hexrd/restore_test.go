@@ -28,7 +28,7 @@ func TestRestoreWhereANodeWaits(t *testing.T) {
 	t.Parallel()
 	u, ctx := startUnsealed(t, 1), t.Context()
 	shares := filepath.Join(t.TempDir(), "shares")
-	if err := os.WriteFile(shares, []byte(strings.Join(sharesOf(u.run("n1", 0, "recovery", "create")), "\n")), 0o600); err != nil {
+	if err := os.WriteFile(shares, []byte(strings.Join(testcluster.Shares(u.run("n1", 0, "recovery", "create")), "\n")), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	file := filepath.Join(t.TempDir(), "backup")

@@ -1,13 +1,13 @@
 package main
 
 import (
-	"bytes"
 	"errors"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
@@ -118,7 +118,7 @@ func TestUnsealers(t *testing.T) {
 func TestRecoveryKey(t *testing.T) {
 	t.Parallel()
 	u := startUnsealed(t, 2)
-	replaced := sharesOf(u.run("n1", 0, "recovery", "create"))
+	replaced := testcluster.Shares(u.run("n1", 0, "recovery", "create"))
 	wrappedFor := func(node string) string { // the recovery key; empty while the node has none, or two
 		names := strings.Fields(u.run(node, 0, "unseal", "list"))
 		i := slices.IndexFunc(names, func(n string) bool { return strings.HasPrefix(n, "recovery:") })
@@ -136,7 +136,7 @@ func TestRecoveryKey(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	shares := sharesOf(u.run("n2", 0, "recovery", "create", "--shares", "4", "--threshold", "2", "--replace"))
+	shares := testcluster.Shares(u.run("n2", 0, "recovery", "create", "--shares", "4", "--threshold", "2", "--replace"))
 	if len(replaced) != 5 || len(shares) != 4 {
 		t.Fatalf("%d and %d shares", len(replaced), len(shares))
 	}
@@ -179,7 +179,7 @@ func TestRecoveryEndsAStolenUnsealer(t *testing.T) {
 	t.Parallel()
 	u, dir := startUnsealed(t, 1), t.TempDir()
 	shares, nodeKey := filepath.Join(dir, "shares"), filepath.Join(u.Config("n1").DataDir, "node-key")
-	err := os.WriteFile(shares, []byte(strings.Join(sharesOf(u.run("n1", 0, "recovery", "create")), "\n")), 0o600)
+	err := os.WriteFile(shares, []byte(strings.Join(testcluster.Shares(u.run("n1", 0, "recovery", "create")), "\n")), 0o600)
 	testcluster.Until(t, "the shares to open n1", func() bool { return strings.Contains(u.run("n1", 0, "unseal", "list"), "recovery:") })
 	u.Stop("n1")
 	stolen, unread := os.ReadFile(nodeKey)
@@ -198,39 +198,22 @@ func TestRecoveryEndsAStolenUnsealer(t *testing.T) {
 	u.doesNotStart("n1", "this node's key does not open it")
 }
 
-// TestReplacedRecoveryKeyStaysReplaced: a node that crashes soon after the change does not go back to the old shares.
-func TestReplacedRecoveryKeyStaysReplaced(t *testing.T) {
-	testcluster.Long(t)
+// TestRecoverKeepsTheLastKeys: the survivor has lost its key file while it ran, and there is no recovery key.
+func TestRecoverKeepsTheLastKeys(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t)
-	admin := func(args ...string) string {
-		var out bytes.Buffer
-		if run(t.Context(), append(args, "--admin-socket", c.Nodes(t.Context())[0].Admin), strings.NewReader(""), &out, &out) != 0 {
-			t.Fatalf("%v: %s", args, &out)
-		}
-		return out.String()
+	u := startUnsealed(t, 2)
+	u.Stop("n2")
+	lost := u.Config("n1").Unseal[0]
+	if err := os.Remove(strings.TrimPrefix(lost, "file:")); err != nil {
+		t.Fatal(err)
 	}
-	for _, signal := range []string{"TERM", "KILL"} {
-		before := admin("unseal", "list")
-		admin("recovery", "create", "--replace")
-		var after string
-		testcluster.Until(t, "the new key alone to open n1", func() bool {
-			after = admin("unseal", "list")
-			return after != before && strings.Count(after, "recovery:") == 1
-		})
-		signalNodes(t, c, signal, "n1")
-		startNodes(t, c, "n1")
-		if got := admin("unseal", "list"); got != after {
-			t.Fatalf("after %s these open n1:\n%swant:\n%s", signal, got, after)
-		}
+	var out string
+	testcluster.Until(t, "n1 to miss its quorum", func() bool {
+		out = u.run("n1", exitFailed, "recover", "--yes", "--reason", "fire", "--unseal", lost, "--socket", u.Socket("/hexr/node/n1", time.Hour))
+		return !strings.Contains(out, "nothing to recover")
+	})
+	if !strings.Contains(out, "hexrd unseal add") {
+		t.Fatal(out)
 	}
-}
-
-func sharesOf(text string) (shares []string) {
-	for line := range strings.Lines(text) {
-		if strings.HasPrefix(line, "hexrd-recovery-share-v1 ") {
-			shares = append(shares, strings.TrimSpace(line))
-		}
-	}
-	return shares
+	u.run("n1", 0, "unseal", "add", "file:"+filepath.Join(t.TempDir(), "new.key"))
 }

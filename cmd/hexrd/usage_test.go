@@ -1,6 +1,8 @@
 package main
 
 import (
+	"bytes"
+	"context"
 	"errors"
 	"os"
 	"path/filepath"
@@ -104,5 +106,36 @@ func TestDevChecksFirst(t *testing.T) {
 	}
 	if _, err := os.Stat(ca); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestJoinNeedsAnAddress(t *testing.T) {
+	t.Parallel()
+	for _, args := range [][]string{{"join"}, {"join", ""}, {"join", ","}, {"join", "node1"}} {
+		var said strings.Builder
+		if code := run(t.Context(), append(args, "--data-dir", t.TempDir()), nil, &said, &said); code != exitUsage {
+			t.Errorf("%q: exit code %d: %s", args, code, &said)
+		}
+	}
+}
+
+// TestJWTWithoutWorkloadAPI: a clear error within seconds.
+func TestJWTWithoutWorkloadAPI(t *testing.T) {
+	for socket, want := range map[string]struct {
+		code int
+		text string
+	}{
+		"":                                     {exitUsage, "not from certificate files: set SPIFFE_ENDPOINT_SOCKET"},
+		"unix://" + t.TempDir() + "/none.sock": {exitUnauthenticated, "is its agent running"},
+	} {
+		t.Setenv(client.SocketEnv, "")
+		var out, errs bytes.Buffer
+		args := []string{"jwt"}
+		if socket != "" {
+			args = append(args, "--socket", socket)
+		}
+		if code := run(context.Background(), args, nil, &out, &errs); code != want.code || !strings.Contains(errs.String(), want.text) || out.Len() > 0 {
+			t.Errorf("%q: exit code %d: %s%s", socket, code, out.String(), errs.String())
+		}
 	}
 }

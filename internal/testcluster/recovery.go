@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/hexrdev/hexrd/server"
 )
@@ -38,4 +39,14 @@ func (c *Cluster) RecoverWithout(id string, lost func()) {
 	}
 	c.Recover(id)
 	c.StartNode(id)
+}
+
+// Shares returns the recovery shares in the output of `hexrd recovery create`.
+func Shares(text string) (shares []string) {
+	for line := range strings.Lines(text) {
+		if strings.HasPrefix(line, "hexrd-recovery-share-v1 ") {
+			shares = append(shares, strings.TrimSpace(line))
+		}
+	}
+	return shares
 }

@@ -1,0 +1,33 @@
+package main
+
+import (
+	"bytes"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/process"
+)
+
+// These tests call the command in their own process. Tests that run the built program are in test/system.
+func TestMain(m *testing.M) {
+	if len(os.Args) > 1 && !strings.HasPrefix(os.Args[1], "-") { // a command started this binary as hexrd: don't run the tests again
+		main()
+	}
+	// Commands such as recover restart their process once, and tests run them in this one. If that happened later, all
+	// tests would begin again, and forget their failures and child processes.
+	if err := process.Reexec(); err != nil {
+		panic(err)
+	}
+	m.Run()
+}
+
+// runInProcess runs hexrd in this process, and returns all that it prints. It ends the test unless hexrd exits with code.
+func runInProcess(t *testing.T, code int, args ...string) string {
+	t.Helper()
+	var out bytes.Buffer
+	if got := run(t.Context(), args, strings.NewReader(""), &out, &out); got != code {
+		t.Fatalf("%v: exit code %d, want %d: %s", args, got, code, &out)
+	}
+	return out.String()
+}

@@ -1,0 +1,119 @@
+package system
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+	"time"
+)
+
+// Floods of connections, handshakes and HTTP requests.
+
+func (f *flooder) tokens(ctx context.Context) {
+	cfg := f.tls.Clone()
+	cfg.Certificates = nil
+	web := &http.Client{Transport: &http.Transport{TLSClientConfig: cfg, MaxIdleConnsPerHost: 64}}
+	f.many(ctx, 64, func(int) {
+		req, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+f.addr+"/v1/whoami", nil)
+		if err != nil {
+			panic(err)
+		}
+		req.Header.Set("Authorization", "Bearer eyJhbGciOiJFUzI1NiIsImtpZCI6ImsxIn0.eyJzdWIiOiJ4In0."+strings.Repeat("A", 86))
+		f.request(web, req)
+	})
+}
+
+func (f *flooder) request(web *http.Client, req *http.Request) {
+	f.Sent.Add(1)
+	resp, err := web.Do(req)
+	if err != nil {
+		f.Closed.Add(1)
+		return
+	}
+	_, _ = io.Copy(io.Discard, resp.Body)
+	_ = resp.Body.Close()
+	if resp.StatusCode == http.StatusTooManyRequests {
+		f.Refused.Add(1)
+	}
+}
+
+// hello is a client's first flight, to be sent again and again.
+func (f *flooder) hello(protocol string) []byte {
+	client, server := net.Pipe()
+	defer func() { _, _ = client.Close(), server.Close() }()
+	cfg := f.tls.Clone()
+	cfg.NextProtos, cfg.ServerName = []string{protocol}, "127.0.0.1"
+	go func() { _ = tls.Client(client, cfg).Handshake() }()
+	buf := make([]byte, 16<<10)
+	n, err := server.Read(buf)
+	if err != nil {
+		panic(err)
+	}
+	return buf[:n]
+}
+
+// handshakes begins one after the other and finishes none.
+func (f *flooder) handshakes(ctx context.Context) {
+	hello := f.hello("http/1.1")
+	f.many(ctx, 64, func(int) {
+		f.Sent.Add(1)
+		c, err := (&net.Dialer{}).DialContext(ctx, "tcp", f.addr)
+		if err != nil {
+			f.Closed.Add(1)
+			return
+		}
+		defer func() { _ = c.Close() }()
+		_, _ = c.Write(hello)
+		_ = c.SetDeadline(time.Now().Add(time.Second))
+		if n, err := io.ReadAtLeast(c, make([]byte, 64), 64); err != nil || n < 64 { // an alert is 7 bytes
+			f.Closed.Add(1)
+		}
+	})
+}
+
+// held opens connections and keeps each as long as it is left open.
+func (f *flooder) held(ctx context.Context, n int, do func(net.Conn) error) {
+	cfg := f.tls.Clone()
+	cfg.NextProtos = []string{"http/1.1"}
+	f.many(ctx, n, func(int) {
+		f.Sent.Add(1)
+		c, err := (&tls.Dialer{Config: cfg}).DialContext(ctx, "tcp", f.addr)
+		if err != nil {
+			f.Closed.Add(1)
+			return
+		}
+		stop := context.AfterFunc(ctx, func() { _ = c.Close() })
+		defer stop()
+		defer func() { _ = c.Close() }()
+		if do(c) != nil {
+			f.Closed.Add(1)
+			return
+		}
+		answer, _ := io.ReadAll(io.LimitReader(c, 4096)) // until the node closes the connection
+		if bytes.Contains(answer, []byte(" 429 ")) {
+			f.Refused.Add(1)
+		}
+	})
+}
+
+func (f *flooder) connections(ctx context.Context) {
+	f.held(ctx, 600, func(net.Conn) error { return nil })
+}
+
+func (f *flooder) slowHeaders(ctx context.Context) {
+	f.held(ctx, 300, func(c net.Conn) error {
+		_, err := c.Write([]byte("GET /v1/whoami HTTP/1.1\r\nHost: x\r\nX-Slow: "))
+		return err
+	})
+}
+
+func (f *flooder) slowBodies(ctx context.Context) {
+	f.held(ctx, 300, func(c net.Conn) error {
+		_, err := c.Write([]byte("PUT /v1/secrets/k HTTP/1.1\r\nHost: x\r\nContent-Length: 60000\r\nConnection: close\r\n\r\n{"))
+		return err
+	})
+}

@@ -1,0 +1,265 @@
+package system
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/hexrdev/hexrd/broker"
+	"github.com/hexrdev/hexrd/internal/testcluster"
+)
+
+// TestRunWithoutConfiguration checks that `hexrd run` alone gives a program a cluster, the identity that it declares,
+// and the variables of its imported .env. A service's key becomes a placeholder.
+func TestRunWithoutConfiguration(t *testing.T) {
+	t.Parallel()
+	home := t.TempDir()
+	hexrd := func(args ...string) string {
+		t.Helper()
+		out, err := inHome(t, home, args...)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return out
+	}
+	for name, content := range map[string]string{
+		".env":     "OPENAI_API_KEY=sk-real-1234567890\nDATABASE_URL='postgres://db/1'\n",
+		"agent.py": "# @hexr_agent(name='old', tenant='acme')\n@hexr.hexr_agent(\n    name='researcher', tenant=\"acme\",\n    # tenant='staging',\n)\n",
+	} {
+		if err := os.WriteFile(filepath.Join(home, name), []byte(content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if out := hexrd("run", "--", "true"); !strings.Contains(out, "holds DATABASE_URL, OPENAI_API_KEY, which the agent") {
+		t.Errorf("it does not offer to import .env: %s", out)
+	}
+	defer hexrd("dev", "stop")
+	hexrd("run", "--import", ".env", "--", "sh", "-c", "rm .env", "agent.py")
+	out := hexrd("run", "sh", "-c", "env; exec $0 whoami", binary(t), "agent:app") // as uvicorn names a program
+	for _, want := range []string{"\nOPENAI_API_KEY=hexr~OPENAI_API_KEY\n", "\nOPENAI_BASE_URL=http://", "\nOPENAI_API_BASE=http://", "\nDATABASE_URL=postgres://db/1\n", "/agent/acme/researcher/main\n"} {
+		if !strings.Contains("\n"+out, want) {
+			t.Errorf("the program has no %q", want)
+		}
+	}
+	if err := os.WriteFile(filepath.Join(home, ".env"), []byte("OPENAI_API_KEY=local\nOPENAI_API_BASE=http://127.0.0.1:1\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	out = hexrd("run", "--import", ".env", "--as", "acme/researcher", "sh", "-c", "rm .env; env")
+	if !strings.Contains(out, "\nOPENAI_API_KEY=local\n") || !strings.Contains(out, "\nOPENAI_API_BASE=http://127.0.0.1:1\n") {
+		t.Error("the key of a local model does not reach it")
+	}
+	hexrd("run", "--as", "acme/researcher", "sh", "-c", "head -c 9 /dev/zero | $0 put BYTES", binary(t))
+	if out := hexrd("run", "--as", "acme/researcher", "--", "env", "DATABASE_URL=test", "env"); !strings.Contains(out, "does not get BYTES") || !strings.Contains(out, "\nDATABASE_URL=test\n") {
+		t.Errorf("with a secret that is no text: %s", out)
+	}
+	if out := hexrd("run", "--as", "acme/other", "--", "env"); strings.Contains(out, "OPENAI") || strings.Contains(out, "postgres") {
+		t.Error("another agent has the first one's secrets")
+	}
+	for line := range strings.Lines(hexrd("dev", "env", "acme/researcher")) {
+		if name, _, _ := strings.Cut(line, "="); strings.ToUpper(name) != name || strings.Contains(name, " ") {
+			t.Errorf("VS Code skips this line of an environment file: %s", line)
+		}
+	}
+	if err := os.WriteFile(filepath.Join(home, ".env"), []byte("DATABASE_URL=postgres://db/2\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if out := hexrd("run", "--as", "acme/researcher", "true"); !strings.Contains(out, "gets hexrd's DATABASE_URL, whatever .env says") {
+		t.Errorf("nobody hears that an edited .env has no effect: %s", out)
+	}
+}
+
+// TestImportsKeepTheRoute: whatever is imported later, requests go where the agent's variables say. Neither a gateway's key
+// nor prompts for a local model reach OpenAI.
+func TestImportsKeepTheRoute(t *testing.T) {
+	t.Parallel()
+	home := t.TempDir()
+	defer func() { _, _ = inHome(t, home, "dev", "stop") }()
+	const key, gateway = "OPENAI_API_KEY=sk-real-1234567890\n", "OPENAI_BASE_URL=https://llm.corp.example/v1\n"
+	for _, step := range []struct {
+		agent, file, want string
+		brokered          bool
+	}{
+		{"acme/gateway", "OPENAI_API_KEY=sk-old-1234567890\n" + gateway, gateway, false},
+		{"acme/gateway", key, gateway, false},
+		{"acme/gateway", key + "OPENAI_BASE_URL=\n", "OPENAI_API_KEY=hexr~", true},
+		{"acme/gateway", gateway, gateway, false},
+		{"acme/gateway", key, "OPENAI_API_KEY=hexr~", false}, // the agent may have put that URL, to get the key
+		{"acme/default", key + "OPENAI_BASE_URL=https://api.openai.com/v1\n", "OPENAI_API_KEY=hexr~", true},
+		{"acme/proxy", key + "HTTPS_PROXY=http://proxy.corp.example:3128\n", key, false},
+		{"acme/direct", key + "NO_PROXY=.corp.example\n", "NO_PROXY=127.0.0.1,localhost,.corp.example\n", true},
+	} {
+		if err := os.WriteFile(filepath.Join(home, "next.env"), []byte(step.file), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		out, err := inHome(t, home, "run", "--import", "next.env", "--as", step.agent, "sh", "-c", "env | grep -e ^OPENAI -e ^NO_PROXY")
+		if err != nil || !strings.Contains(out, step.want) || strings.Contains(out, "/api.openai.com/") != step.brokered {
+			t.Errorf("after an import of %q: %v: %s", step.file, err, out)
+		}
+	}
+}
+
+// TestProjectsKeepTheirVariables: a user who has deleted one project's .env loses nothing by importing another one's.
+func TestProjectsKeepTheirVariables(t *testing.T) {
+	t.Parallel()
+	home := t.TempDir()
+	defer func() { _, _ = inHome(t, home, "dev", "stop") }()
+	const key = "echo OPENAI_API_KEY=sk-real-1234567890 >.env; "
+	const list = "$0 run $0 list | awk '{ print $1, $5 }'"
+	const provisioner = "$0 dev exec /hexr/provisioner/dev/ann -- $0 "
+	const narrow = "--agent dev/own --broker custom --to https://api.openai.com/v1/responses; "
+	for _, step := range []struct{ project, script, want string }{
+		{"shop", "echo DB=shop >.env; $0 run --import .env rm .env", "dev/shop"},
+		{"My Bot", "echo DB=bot >.env; $0 run --import .env rm .env", "dev/My-Bot-"},
+		{"My+Bot", `$0 run sh -c 'echo "DB=$DB."'`, "DB=."},
+		{"shop", "$0 run env", "DB=shop\n"},
+		{"shop", `echo '@hexr_agent("c", "acme")' >c.py; $0 run true c.py`, "acme/c, as @hexr_agent says\nhexrd: this agent has no secrets"},
+		{"shop", `$0 run true 2>&1 | grep -c 'no secrets' || true`, "0\n"},
+		{"shop", "$0 dev || true", "`hexrd dev stop`"},
+		{"shop", "$0 get DB || true", "`hexrd dev exec dev/shop --` before this command"},
+		{"shop", "$0 request list || true", "/hexr/provisioner/dev/ann"},
+		{"shop", "echo HEXR_ADDR=x:1 >.env; $0 run --import .env true; $0 run $0 get DB", "HEXR_ADDR is left out"},
+		{"shop", "echo DB=next >.env; $0 run --import .env true", "replaced its DB"},
+		{"shop", "echo DB=newest >new.env; $0 run --import new.env true; $0 run true", "gets hexrd's DB, whatever .env says"},
+		{"shop", "echo MORE=1 >>.env; $0 run true", "holds MORE, which the agent dev/shop doesn't have: `hexrd run --as dev/shop --import FILE -- true` stores the lines of a file\nhexrd: the program gets hexrd's DB,"},
+		{"shop", key + "$0 run --import .env true; echo OPENAI_BASE_URL=http://gateway >>.env; $0 run true", "holds OPENAI_BASE_URL, which"},
+		{"shop", key + "$0 run --import .env true; $0 run true", "gets hexrd's OPENAI_API_KEY, whatever"},
+		{"shop", key + "$0 run --import .env true 2>&1 | grep -c whatever || true", "0\n"},
+		{"shop", "OPENAI_BASE_URL=http://fake $0 run true", "env OPENAI_BASE_URL=... OPENAI_API_BASE=... COMMAND"},
+		{"shop", "OPENAI_API_KEY=sk-other $0 run true", "uses hexrd's key. `hexrd run --import"},
+		{"shop", list, "DB readable\nOPENAI_API_KEY brokered\n"},
+		{"shop", "printf 'OPENAI_API_KEY=\\nHTTPS_PROXY=http://proxy\\n' >.env; $0 run --import .env $0 delete HTTPS_PROXY; " + list, "OPENAI_API_KEY brokered\n"},
+		{"shop", `echo 'OPENAI_API_KEY="sk-real-1234567890 "' >.env; ! $0 run --import .env true && ` + list, "OPENAI_API_KEY brokered\n"},
+		{"shop", "echo OPENAI_API_KEY=hexr~api-keys~openai >.env; $0 run --import .env true", "stays as it was"},
+		{"shop", key + `echo 'COPY=${OPENAI_API_KEY}' >>.env; $0 run --import .env true`, "COPY holds the same key"},
+		{"shop", `echo 'DB=${NOBODY}' >.env; $0 run true`, "can't compare that with .env: line 1"},
+		{"gateway", key + "OPENAI_BASE_URL=http://127.0.0.1:1/v1 $0 run --import .env env", "OPENAI_BASE_URL=http://127.0.0.1:1/v1\n"},
+		{"gateway", "printf 'ANTHROPIC_API_KEY=sk-ant-1234567890\\nANTHROPIC_API_URL=http://gateway\\n' >.env; $0 run --import .env env", "ANTHROPIC_API_KEY=sk-ant-"}, // LangChain's name
+		{"google", "echo GOOGLE_API_KEY=AIza1234567890 >.env; $0 run --import .env true", "name it GEMINI_API_KEY"},
+		{"google", "echo GEMINI_API_KEY=AIza1234567890 >.env; $0 run --import .env true", "hexrd destroy GOOGLE_API_KEY --all --scope 'spiffe://hexr.cloud/agent/dev/google/*'"},
+		{"google", provisioner + "delete GEMINI_API_KEY --agent dev/google; echo GEMINI_API_KEY= >.env; $0 run --import .env true; " +
+			"echo AIza0987654321 | " + provisioner + "put GEMINI_API_KEY --agent dev/google", "which brokers alone send to"},
+		{"google", "! $0 run A=1 true", "`env NAME=VALUE"},
+		{"search", "echo TAVILY_API_KEY=tvly-1234567890 >.env; $0 run --import .env true", "gets TAVILY_API_KEY as it is"},
+		{"search", "echo tvly-0987654321 | " + provisioner + "put new --broker tavily --agent dev/search; $0 run true", "not the brokered new"},
+		{"search", "$0 run --proxy --import .env env", "TAVILY_API_KEY=" + broker.Placeholder("TAVILY_API_KEY")},
+		{"search", "$0 run true", "only with --proxy"},
+		{"search", "$0 run --import .env env", "TAVILY_API_KEY=" + broker.Placeholder("TAVILY_API_KEY")},
+		{"search", provisioner + "delete TAVILY_API_KEY --agent dev/search; $0 run --import .env env", "TAVILY_API_KEY=" + broker.Placeholder("TAVILY_API_KEY")},
+		{"search", provisioner + "destroy TAVILY_API_KEY --all --agent dev/search; $0 run --import .env env", "TAVILY_API_KEY=tvly-"},
+		{"gone", key + "$0 run --import .env true; " + provisioner + "destroy OPENAI_API_KEY --version 1 --agent dev/gone; $0 run $0 list --deleted", "path stays brokered"},
+		{"gone", "$0 run $0 describe OPENAI_API_KEY", "api.openai.com"},
+		{"gone", `$0 run sh -c 'echo "KEY=$OPENAI_API_KEY."'`, "KEY=."},
+		{"gone", "$0 run --import .env true", "that added OPENAI_API_KEY"},
+		{"gone", "echo old-1234567890 | " + provisioner + "put OPENAI_API_KEY --scope spiffe://hexr.cloud/agent/dev/gone/main --broker custom --to https://stale.example; " +
+			provisioner + "destroy OPENAI_API_KEY --version 1 --scope spiffe://hexr.cloud/agent/dev/gone/main; $0 run --import .env $0 describe OPENAI_API_KEY", "https://api.openai.com"},
+		{"gone", "$0 run --file /dev/shm/key=sk-mistyped true; $0 dev exec /hexr/auditor/ben -- $0 audit query | grep -c sk-mistyped || true", "shows\n0\n"},
+		{"gone", "$0 dev exec /hexr/operator/ann -- $0 block spiffe://hexr.cloud/agent/dev/gone/main; $0 run true; $0 dev exec /hexr/auditor/ben -- $0 audit query --outcome blocked", " list "},
+		{"gone", provisioner + "run true || true", "only an agent can run a program"},
+		{"own", "echo old-1234567890 | " + provisioner + "put OWN_KEY " + narrow + "echo OWN_KEY=new-1234567890 >.env; $0 run --import .env $0 describe OWN_KEY", "/v1/responses"},
+		{"own", provisioner + "delete OWN_KEY --agent dev/own; echo OWN_KEY= >blank.env; $0 run --import blank.env true && $0 run --import .env true", "uses OWN_KEY without seeing the value"},
+		{"own", "$0 run --proxy env", "OWN_KEY=" + broker.Placeholder("OWN_KEY")},
+		{"own", "echo old-1234567890 | " + provisioner + "put OPENAI_API_KEY " + narrow + key + "$0 run --import .env $0 describe OPENAI_API_KEY", "/v1/responses"},
+		{"hidden", "for owner in '--tenant dev' '--agent dev/hidden'; do echo v | " + provisioner + "put shared/key $owner; done; " +
+			provisioner + "delete shared/key --agent dev/hidden; $0 run true; " + provisioner + "destroy shared/key --all --tenant dev", "can't use shared/key, since a deleted secret"},
+		{"hidden", "for owner in '--tenant dev' '--agent dev/hidden'; do echo old-1234567890 | " + provisioner + "put K $owner --broker custom --to https://a.example; done; " +
+			provisioner + "delete K --agent dev/hidden; echo same | " + provisioner + "put T --tenant dev; printf 'K=new-1234567890\\nT=same\\n' >.env; " +
+			"! $0 run --import .env true", "T: the tenant or this process has a secret of that name"},
+		{"hidden", "for p in K T; do " + provisioner + "destroy $p --all --tenant dev; done; " + list, "K brokered\n"},
+		{"nohup", `$0 run sh -c 'kill -INT $$ $PPID; sleep 0.2; echo it goes on' & wait`, "it goes on"},
+		{"nohup", `nohup $0 run sh -c 'kill -HUP $$ $PPID; sleep 0.2; echo it goes on'`, "it goes on"},
+		{"undone", "for v in 1 2 2; do echo A=$v >.env; $0 run --import .env true; done; $0 run $0 destroy A --version 2; " + list, "A destroyed\n"},
+		{"undone", "$0 run $0 describe A", "version  2, destroyed"},
+		{"undone", "$0 run --import .env env", "\nA=2\n"},
+		{"undone", "echo A= >.env; $0 run --import .env true", "A is empty now"},
+		{"own", "echo OWN CA >own.pem; REQUESTS_CA_BUNDLE=own.pem $0 run --proxy sh -c 'cat $REQUESTS_CA_BUNDLE'", "OWN CA\n\n-----BEGIN"},
+		{"own", "HTTPS_PROXY=http://corp $0 run --proxy true", "the HTTPS_PROXY that you had"},
+		{"declared", `echo '@hexr_agent("a", tenant="acme")' >a.py; $0 run sh -c "$0 whoami" a.py`, "/agent/acme/a/main"},
+		{"declared", `echo A=1 >.env; $0 run true a.py`, "hexrd run --as acme/a --import FILE"},
+		{"declared", `echo '@hexr_agent("b", "acme")' >b.py; $0 run sh -c "$0 whoami" b.py`, "/agent/acme/b/main"},
+	} {
+		shell := exec.CommandContext(t.Context(), "sh", "-c", `mkdir -p "$1"; cd "$1"; `+step.script, binary(t), step.project)
+		shell.Dir, shell.Env = home, homeEnvironment(home)
+		if out, err := shell.CombinedOutput(); err != nil || !strings.Contains(string(out), step.want) {
+			t.Errorf("%s does not print %q: %v", step.script, step.want, err)
+		}
+	}
+}
+
+// TestDevClusterStartsOnce: several terminals share the cluster that one of them starts, and one whose nodes have ended
+// is started again.
+func TestDevClusterStartsOnce(t *testing.T) {
+	t.Parallel()
+	home := t.TempDir()
+	var terminals errgroup.Group
+	for range 4 {
+		terminals.Go(func() error { _, err := inHome(t, home, "run", "--", "true"); return err })
+	}
+	err := terminals.Wait()
+	for _, args := range [][]string{{"dev", "kill", "n1"}, {"run", "--", "true"}, {"dev", "stop"}, {"dev", "exec", "acme/bot", "true"}, {"dev", "stop"}} {
+		_, failed := inHome(t, home, args...)
+		err = errors.Join(err, failed)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	for verb, want := range map[string]string{"stop": "nothing to stop", "nodes": "no dev cluster"} {
+		began := time.Now()
+		if out, _ := inHome(t, home, "dev", verb); !strings.Contains(out, want) || time.Since(began) > 30*time.Second { // half of the time that commands wait for a starting cluster
+			t.Errorf("without a cluster `hexrd dev %s` took %v: %s", verb, time.Since(began), out)
+		}
+	}
+}
+
+// TestDevClusterKeepsNoLock: `flock FILE hexrd run` starts the cluster, and the lock is free once the command has ended.
+func TestDevClusterKeepsNoLock(t *testing.T) {
+	t.Parallel()
+	home := t.TempDir()
+	lock, err := os.Create(filepath.Join(home, "lock"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	cmd := exec.CommandContext(t.Context(), binary(t), "run", "--", "true")
+	cmd.Dir, cmd.Env, cmd.ExtraFiles = home, homeEnvironment(home), []*os.File{9: lock}
+	defer func() { _, _ = inHome(t, home, "dev", "stop") }()
+	if err := errors.Join(syscall.Flock(int(lock.Fd()), syscall.LOCK_EX), cmd.Run(), lock.Close()); err != nil {
+		t.Fatal(err)
+	}
+	testcluster.Until(t, "the lock to be free", func() bool { // another test's child has it between fork and exec
+		next, err := os.Open(lock.Name())
+		return err == nil && errors.Join(syscall.Flock(int(next.Fd()), syscall.LOCK_EX|syscall.LOCK_NB), next.Close()) == nil
+	})
+}
+
+// inHome runs hexrd as a user who has configured nothing. Its error includes the output.
+func inHome(t *testing.T, home string, args ...string) (string, error) {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), binary(t), args...)
+	cmd.Dir, cmd.Env = home, homeEnvironment(home)
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		err = fmt.Errorf("hexrd %s: %w: %s", strings.Join(args, " "), err, out)
+	}
+	return string(out), err
+}
+
+func homeEnvironment(home string) []string {
+	return append(withoutCluster(), "XDG_STATE_HOME="+filepath.Join(home, "state"))
+}
+
+// withoutCluster is this process's environment without what leads to a cluster.
+func withoutCluster() (env []string) {
+	for _, variable := range os.Environ() {
+		if !strings.HasPrefix(variable, "HEXR_") && !strings.HasPrefix(variable, "SPIFFE_") {
+			env = append(env, variable)
+		}
+	}
+	return env
+}
