@@ -182,10 +182,10 @@ test-tlog: ## Check an audit archive with tools that others wrote for transparen
 	HEXRD_TLOG_TOOLS=$(TOOLS)/tlog $(GO) test ./cmd/hexrd/internal/archive -run 'Fsck|Witness' -count=1 -v
 
 .PHONY: test-ui
-test-ui: build ## Use the pages of hexrd ui in Chromium, and put pictures of them into bin/ui (installs Debian's chromium)
+test-ui: ## Use the pages of hexrd ui in Chromium, and put pictures of them into bin/ui (installs Debian's chromium)
 	command -v chromium || { apt-get update -q && apt-get install -q -y --no-install-recommends chromium fonts-dejavu-core; }
 	mkdir -p $(TOOLS)/ui
-	HEXRD_BIN=$(TOOLS)/hexrd HEXRD_SCREENSHOTS=$(TOOLS)/ui $(GO) test -tags browser -run TestInABrowser -count=1 ./cmd/hexrd/internal/ui
+	HEXRD_SCREENSHOTS=$(TOOLS)/ui $(GO) test -tags browser -run TestInABrowser -count=1 ./cmd/hexrd/internal/ui
 
 .PHONY: fuzz-short
 fuzz-short: ## Fuzz every decoder, and a node, for a second each

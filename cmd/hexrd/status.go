@@ -12,6 +12,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/health"
 )
 
 func newStatusCommand() *cobra.Command {
@@ -37,7 +38,7 @@ func newStatusCommand() *cobra.Command {
 		if err == nil && !o.json && m != nil {
 			err = showMembers(o, m)
 		}
-		if err == nil && !hasQuorum(s, m) {
+		if err == nil && !health.Of(s, m).HasQuorum() {
 			return exitError(exitUnavailable)
 		}
 		return err
@@ -49,40 +50,12 @@ The exit code is 6 while there is no quorum, or no cluster yet. Other warnings l
 	return cmd
 }
 
-// hasQuorum reports whether there is a leader and a majority of voters answers. A leader takes a moment to notice that
-// it is alone, so its word is enough only if m is nil.
-func hasQuorum(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) bool {
-	return leaderOf(s, m) != "" && (m == nil || answering(m) >= majority(m))
-}
-
-func majority(m *hexrv1.MembersResponse) uint32 { return m.GetVoters()/2 + 1 }
-
-// answering counts the voters that answer.
-func answering(m *hexrv1.MembersResponse) (voters uint32) {
-	for _, n := range m.GetMembers() {
-		if n.GetSuffrage() == "voter" && n.Answered() {
-			voters++
-		}
-	}
-	return voters
-}
-
 // margin says how far the cluster is from losing its quorum.
 func margin(m *hexrv1.MembersResponse) string {
-	if answering(m) < majority(m) {
-		return fmt.Sprintf("only %d of %d answer, and %d are needed", answering(m), m.GetVoters(), majority(m))
+	if v := health.Of(nil, m); v.TooFewVoters() {
+		return fmt.Sprintf("only %d of %d answer, and %d are needed", v.Answering, v.Voters, v.Majority())
 	}
 	return fmt.Sprintf("can lose %d more of %d", m.GetFailuresBorne(), m.GetVoters())
-}
-
-// leaderOf also takes a member's own word that it leads, since the node that answers may be cut off from it.
-func leaderOf(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) string {
-	for _, n := range m.GetMembers() {
-		if s.GetLeader() == "" && n.GetState() == "leader" {
-			return n.GetId()
-		}
-	}
-	return s.GetLeader()
 }
 
 // describe formats the status, with warnings first. m is nil if the caller may not list the members.
@@ -103,13 +76,13 @@ func describe(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) string {
 	} else {
 		say("voters", "%s", margin(m))
 	}
-	if leader := leaderOf(s, m); leader != "" {
+	if leader := health.Of(s, m).Leader; leader != "" {
 		say("leader", "%s, in term %d", leader, s.GetTerm())
 	} else {
 		say("leader", "nobody")
 	}
 	say("audit", "%d rows, as of %s", s.GetAuditSize(), when(s.GetTime()))
-	if hasQuorum(s, m) {
+	if health.Of(s, m).HasQuorum() {
 		say("backup", "%s", backupAge(s))
 	} else { // this node may have missed backups, and an operator who trusts the age would recover where a restore loses less
 		say("backup", "not known without a quorum: look into the backups' folder")
@@ -123,10 +96,11 @@ func describe(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) string {
 // problems are what an operator has to look at, the worst first.
 func problems(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) []string {
 	var found []string
+	quorum := health.Of(s, m).HasQuorum()
 	switch {
-	case m == nil && !hasQuorum(s, m):
+	case m == nil && !quorum:
 		found = append(found, s.GetNode()+" knows no leader, so it answers no reads: an operator's `hexrd status` shows why")
-	case !hasQuorum(s, m):
+	case !quorum:
 		found = append(found, "no quorum, so no secret can be read: bring back a majority of the voters. If their disks are lost, see `hexrd recover --help`")
 	case s.GetLeader() == "":
 		found = append(found, s.GetNode()+" does not hear from the leader: if that lasts, check its --advertise and the firewall")
@@ -140,7 +114,7 @@ func problems(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) []string {
 	ifItRuns := ". If it runs, look at its log: has its certificate expired, and do it and " + s.GetNode() + " trust each other's?"
 	for _, n := range m.GetMembers() {
 		switch {
-		case n.GetState() == "unreachable" && !hasQuorum(s, m): // no token can be made now
+		case n.GetState() == "unreachable" && !quorum: // no token can be made now
 			found = append(found, n.GetId()+" does not answer as a member: start it with its disk. An empty disk doesn't help until there is a quorum"+ifItRuns)
 		case n.GetState() == "unreachable":
 			found = append(found, n.GetId()+" does not answer: start it, or `hexrd token create "+n.GetId()+" --replace` if it lost its disk"+ifItRuns)

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/health"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
@@ -81,7 +82,7 @@ func TestStatusOfACutOffNode(t *testing.T) {
 		{Id: "n2", Suffrage: "voter", State: "follower", Disk: "ok"},
 		{Id: "n3", Suffrage: "voter", State: "candidate", Disk: "ok"},
 	}}
-	if out := describe(s, m); !hasQuorum(s, m) || !strings.Contains(out, "n3 does not hear from the leader") || !strings.Contains(out, "leader    n1") {
+	if out := describe(s, m); !health.Of(s, m).HasQuorum() || !strings.Contains(out, "n3 does not hear from the leader") || !strings.Contains(out, "leader    n1") {
 		t.Errorf("status says:\n%s", out)
 	}
 }

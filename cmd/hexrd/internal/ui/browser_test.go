@@ -177,11 +177,7 @@ const unusable = `[
 
 // startDev starts three nodes that can be killed, with what a team would have in them.
 func startDev(t *testing.T) *dev.Control {
-	program := os.Getenv("HEXRD_BIN")
-	if program == "" {
-		t.Fatal("HEXRD_BIN names the program hexrd: `make test-ui` builds it")
-	}
-	cluster := testcluster.StartProcesses(t, dev.Config{Program: program})
+	cluster := testcluster.StartProcesses(t, dev.Config{Program: testcluster.Program(t)})
 	fill(t, cluster)
 	bots := []*client.Client{cluster.Client("acme/researcher"), cluster.Client("acme/summariser"), cluster.Client("acme/billing")}
 	var working sync.WaitGroup

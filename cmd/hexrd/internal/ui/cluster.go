@@ -10,7 +10,9 @@ import (
 	"sync"
 	"time"
 
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/health"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
@@ -23,7 +25,7 @@ type clusterView struct {
 	Leader string
 	Term   uint64
 	Up     int
-	Needed int // how many nodes a majority is
+	Quorum health.Verdict
 	Best   client.NodeStatus
 	Dev    bool
 	Err    error         // of what a button asked for
@@ -110,12 +112,28 @@ func (s *Server) cluster(ctx context.Context) *clusterView {
 	for i, addr := range addrs {
 		asked.Go(func() { view.Nodes[i] = v.node(ctx, addr) })
 	}
+	members := v.members(ctx)
 	asked.Wait()
 	if view.Dev {
 		s.addProcesses(ctx, view)
 	}
 	view.summarise()
+	view.Quorum = health.Of(&hexrv1.StatusResponse{Leader: view.Leader}, members)
 	return view
+}
+
+// members returns nil if the viewer may not list the members, or gets no answer in time.
+func (v *viewer) members(ctx context.Context) *hexrv1.MembersResponse {
+	if class := v.class(); class != "operator" && class != "auditor" {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
+	defer cancel()
+	m, err := v.client.Members(ctx)
+	if err != nil {
+		return nil
+	}
+	return m
 }
 
 func (v *viewer) node(ctx context.Context, addr string) nodeView {
@@ -156,7 +174,6 @@ func (s *Server) addProcesses(ctx context.Context, view *clusterView) {
 // summarise finds out who leads from the newest term that a node knows, and places the nodes in the picture.
 func (c *clusterView) summarise() {
 	slices.SortFunc(c.Nodes, func(a, b nodeView) int { return strings.Compare(a.Name(), b.Name()) })
-	c.Needed = len(c.Nodes)/2 + 1
 	for i := range c.Nodes {
 		n := &c.Nodes[i]
 		angle := 2*math.Pi*float64(i)/float64(len(c.Nodes)) - math.Pi/2
@@ -185,25 +202,31 @@ func (c *clusterView) summarise() {
 
 // Headline says in a sentence how the cluster is.
 func (c *clusterView) Headline() string {
-	switch {
-	case c.Up < c.Needed:
-		return fmt.Sprintf("%d of %d nodes answer. Secrets can be read and written again once %d do.", c.Up, len(c.Nodes), c.Needed)
-	case c.Leader == "":
-		return "The nodes elect a leader."
-	case len(c.Nodes) == 1:
-		return c.Leader + " leads. It is the only node, so it may not fail."
-	case c.Up == len(c.Nodes) && c.Up == c.Needed:
-		return fmt.Sprintf("%s leads. All %d nodes are needed: none may fail.", c.Leader, c.Up)
+	q, voters := c.Quorum, "nodes"
+	if int(q.Voters) != len(c.Nodes) {
+		voters = "voters"
 	}
-	return fmt.Sprintf("%s leads. %d of %d nodes answer, and %d are enough.", c.Leader, c.Up, len(c.Nodes), c.Needed)
+	switch {
+	case q.TooFewVoters():
+		return fmt.Sprintf("No quorum: %d of %d %s answer. Reads and writes resume once %d do.", q.Answering, q.Voters, voters, q.Majority())
+	case q.Leader == "":
+		return fmt.Sprintf("No leader; waiting for an election. %d of %d nodes answer.", c.Up, len(c.Nodes))
+	case len(c.Nodes) == 1:
+		return q.Leader + " leads. This is a single node: if it fails, the cluster is unavailable."
+	case q.Voters == 0:
+		return fmt.Sprintf("%s leads. %d of %d nodes answer.", q.Leader, c.Up, len(c.Nodes))
+	case q.Voters == q.Majority():
+		return fmt.Sprintf("%s leads. %d of %d %s answer, and the cluster cannot tolerate a failure.", q.Leader, q.Answering, q.Voters, voters)
+	}
+	return fmt.Sprintf("%s leads. %d of %d %s answer, and %d are enough.", q.Leader, q.Answering, q.Voters, voters, q.Majority())
 }
 
 // Health is good, or warn where a node is missing, or bad where the cluster does not answer.
 func (c *clusterView) Health() string {
 	switch {
-	case c.Leader == "" || c.Up < c.Needed:
+	case !c.Quorum.HasQuorum():
 		return "bad"
-	case c.Up < len(c.Nodes):
+	case c.Up < len(c.Nodes) || c.Quorum.Answering < c.Quorum.Voters:
 		return "warn"
 	}
 	return "good"

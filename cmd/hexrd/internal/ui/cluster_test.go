@@ -1,0 +1,53 @@
+package ui
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/testcluster"
+)
+
+// TestNonVoterIsNotPartOfTheQuorum: n2 joins with an address where nothing listens, so it never gets a vote. The only
+// voter keeps serving, and the page shows a warning, not an outage. That also holds for viewers who may not list members.
+func TestNonVoterIsNotPartOfTheQuorum(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, 1)
+	c.Add("n2").Advertise = testcluster.FreeAddress(t)
+	c.Invite("n2")
+	c.StartNode("n2")
+	if _, err := c.Client("/agent/acme/bot/main", "n1").Put(t.Context(), "k", []byte("v"), client.PutOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	for _, id := range []string{"/hexr/operator/ann", "/agent/acme/bot/main"} {
+		s := open(t, Config{Client: client.Config{Addrs: c.Addresses("n1"), Socket: c.Socket(id, time.Hour)}})
+		var view *clusterView
+		testcluster.Until(t, "the page to show both nodes", func() bool {
+			view = s.cluster(t.Context())
+			return len(view.Nodes) == 2 && view.Leader == "n1"
+		})
+		if view.Health() != "warn" || !strings.Contains(view.Headline(), "n1 leads") {
+			t.Errorf("%s sees %s: %s", id, view.Health(), view.Headline())
+		}
+	}
+}
+
+// TestPageAsVotersFail: one voter of three may fail, and the second one costs the quorum.
+func TestPageAsVotersFail(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, 3)
+	s := open(t, Config{Client: client.Config{Addrs: c.Addresses(), Socket: c.Socket("/hexr/auditor/ben", time.Hour)}})
+	shows := func(health, headline string) {
+		t.Helper()
+		testcluster.Until(t, "the page to say "+headline, func() bool {
+			view := s.cluster(t.Context())
+			return view.Health() == health && strings.Contains(view.Headline(), headline)
+		})
+	}
+	shows("good", "3 of 3 nodes answer, and 2 are enough")
+	c.Stop("n3")
+	shows("warn", "2 of 3 nodes answer, and 2 are enough")
+	c.Stop("n2")
+	shows("bad", "No quorum: 1 of 3 nodes answer")
+}
