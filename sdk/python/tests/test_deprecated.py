@@ -32,6 +32,7 @@ from hexr.pytest_plugin import Canary
 from hexr.testing import DevCluster
 from hexr.vault import Rotated, Rotator
 
+from . import tlsserver
 from .fakes import provider
 from .test_leaks import SENTINEL, dump
 
@@ -216,6 +217,18 @@ def test_refused_metadata_leaves_no_rotation_open(old: tuple[Any, Done], vault: 
         assert [(v.version, v.current) for v in vault.versions("K")] == [(1, True)]
         assert not done(client.rotate("K", generate=lambda: "new", metadata=None)).resumed
     assert vault.get_secret("K").metadata == {"owner": "ann"}
+
+
+def test_metadata_is_refused_by_an_old_node_before_a_value_is_made(cluster: DevCluster, vault: VaultClient) -> None:
+    body = b'{"error":{"code":"UNIMPLEMENTED","reason":"UNKNOWN_METHOD","message":"unknown","request_id":""}}'
+    answer = b"HTTP/1.1 404 Not Found\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body)
+    with tlsserver.serve(tlsserver.context(cluster, "/hexr/node/fake"), answer) as server:
+        client: Any
+        with VaultClient(f"https://127.0.0.1:{server.port}") as client, warns("rotate(metadata=)"):
+            with pytest.raises(InvalidRequestError, match="hexrd upgrade finish") as refused:
+                client.rotate("K", pytest.fail, metadata={"owner": "ben"})
+    assert refused.value.reason == "UPGRADE_NEEDED"
+    assert b"rotateBegin" not in server.received
 
 
 def test_a_rotator_with_a_scope_for_one_secret(vault: VaultClient) -> None:

@@ -261,6 +261,11 @@ def whoami() -> Request[Identity]:
     return Request("GET", "/v1/whoami", lambda data: Identity(str(data["spiffe_id"]), str(data["taken_for"])))
 
 
+def require_level(level: int) -> Request[None]:
+    """Fails if the cluster is below a feature level."""
+    return Request("POST", "/v1/cluster/level:require", lambda _: None, json.dumps({"level": level}).encode())
+
+
 def members() -> Request[tuple[Address, ...]]:
     """Where the members of the cluster are, as a node says it."""
     return Request("GET", "/v1/whoami", lambda data: tuple(address(str(node)) for node in data["nodes"]))

@@ -56,6 +56,7 @@ class Plan:
         if isinstance(generate, RotationOptions):
             self._metadata, scope = generate.metadata, generate.scope or scope
             generate = generate.generate
+        self.level = 1 if self._metadata else 0  # the feature level that it needs
         _check_functions(generate, verify, path)
         if not isinstance(lease, (int, float)) or not 1 <= lease <= 3600:  # pyright: ignore[reportUnnecessaryIsInstance]
             raise InvalidRequestError("lease is a number of seconds, from 1 to 3600", path=path)

@@ -56,10 +56,10 @@ class DevCluster:
         return self
 
     def _await(self, process: subprocess.Popen[bytes]) -> None:
-        end = time.monotonic() + 60
+        end = time.monotonic() + 90  # after 60 s, hexrd dev has a node that does not start print its stacks
         while b"It runs" not in self.log.read_bytes():
             if process.poll() is not None or time.monotonic() > end:
-                raise RuntimeError(f"hexrd dev: {self.log.read_text()}")
+                raise RuntimeError(f"hexrd dev: {self._logs()}")
             time.sleep(0.05)
 
     def stop(self) -> None:
@@ -112,9 +112,14 @@ class DevCluster:
     def _verb(self, *args: str) -> str:
         done = subprocess.run(self._command(*args), capture_output=True, text=True, timeout=120, check=False)
         if done.returncode != 0:
-            log = self.log.read_text() if self.log.exists() else ""
-            raise RuntimeError(f"hexrd dev {args[0]}: {done.stderr}{log}")
+            raise RuntimeError(f"hexrd dev {args[0]}: {done.stderr}{self._logs()}")
         return done.stdout
+
+    def _logs(self) -> str:
+        """The cluster's log, and the logs of nodes that printed their stacks. stop() deletes the files."""
+        nodes = [file.read_text() for file in sorted(Path(self._directory).glob("cluster/nodes/*/node.log"))]
+        stalled = [text for text in nodes if "the stacks of all goroutines" in text]
+        return "".join([self.log.read_text() if self.log.exists() else "", *stalled])
 
     def __enter__(self) -> DevCluster:
         return self.start()
