@@ -312,7 +312,7 @@ paths:
                 scope: {type: string}
                 generation: {type: integer, minimum: 1}
                 version: {type: integer, minimum: 1, description: The pending one.}
-                grace: {type: string, description: Overrides the grace of rotateBegin. Needs feature level 1., example: 1h}
+                grace: {type: string, description: Overrides the grace of rotateBegin. Ignored below feature level 1., example: 1h}
       responses:
         "200":
           description: Committed.

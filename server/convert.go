@@ -100,6 +100,7 @@ func firstAccess(c node.Config, old export.Cluster) *fsmpb.Access {
 		Seen: max(time.Now().UnixNano(), old.Time),
 		Op: &fsmpb.Access_Bootstrap{Bootstrap: &fsmpb.Bootstrap{
 			TrustDomain: old.TrustDomain, Member: &fsmpb.Member{Id: c.ID, Address: c.Address, AuditKey: c.AuditKey}, Keys: fsm.KeyReports(c.Keys),
+			Level: fsm.MaxLevel(),
 		}},
 	}
 }

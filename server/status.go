@@ -131,6 +131,7 @@ func askMembers(
 
 // Members is where every member stands.
 func (s *status) Members(ctx context.Context) *hexrv1.MembersResponse {
+	before := s.node.Store().State() // a node that enters raft while the others are asked must still be listed
 	answers := s.askAll(ctx)
 	leader, _ := s.node.Leader()
 	resp := &hexrv1.MembersResponse{Leader: leader}
@@ -154,7 +155,7 @@ func (s *status) Members(ctx context.Context) *hexrv1.MembersResponse {
 		}
 		resp.Members = append(resp.Members, m)
 	}
-	resp.Members = append(resp.Members, s.joining(resp.Members)...)
+	resp.Members = append(resp.Members, joining(before, resp.Members)...)
 	if quorum := resp.Voters/2 + 1; answering > quorum {
 		resp.FailuresBorne = answering - quorum
 	}
@@ -163,8 +164,7 @@ func (s *status) Members(ctx context.Context) *hexrv1.MembersResponse {
 
 // joining returns the nodes that the log has admitted, and that raft does not have yet. They hold the keyring, and count towards
 // the majority that signs a checkpoint. So an operator must see one that never finishes.
-func (s *status) joining(inRaft []*hexrv1.Member) (members []*hexrv1.Member) {
-	st := s.node.Store().State()
+func joining(st *fsm.State, inRaft []*hexrv1.Member) (members []*hexrv1.Member) {
 	for _, m := range st.Members.GetMembers() {
 		listed := slices.ContainsFunc(inRaft, func(r *hexrv1.Member) bool { return r.GetId() == m.GetId() })
 		if !m.GetRemoved() && !st.InRaft(m.GetId()) && !listed {

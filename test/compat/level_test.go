@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
@@ -64,6 +65,7 @@ func TestFeatureLevel(t *testing.T) {
 	c.wantLevel(0)
 	c.wantKey(1, nil)
 	c.useReleasedCommands("level-0")
+	c.rotateWithFirstRelease("first-at-0", 24*time.Hour)
 	testcluster.Until(t, "the upgrade to finish", func() bool { return c.finishUpgrade() == nil }) // the others must reconnect to n3
 	highest := decode[struct {
 		MaxLevel int `json:"max_level"`
@@ -72,6 +74,7 @@ func TestFeatureLevel(t *testing.T) {
 	check(t, c.rotateWithLabels())
 	c.wantKey(2, newLabels)
 	c.useReleasedCommands("highest-level")
+	c.rotateWithFirstRelease("first-at-highest", time.Hour)
 
 	t.Log("the released binary refuses a member's directory, after a clean stop and after a crash")
 	n2.Stop()
@@ -181,6 +184,24 @@ func (c cluster) useReleasedCommands(path string) {
 	c.run(old, auditor, "audit", "query")
 	c.run(old, auditor, "audit", "archive", "--to", archive)
 	c.run(old, auditor, "audit", "verify", "--archive", archive, "--log-key", strings.TrimSpace(c.run(old, auditor, "audit", "key")))
+}
+
+// rotateWithFirstRelease rotates with the command of 8f0e94c, which sends a grace of an hour in its commit. The commit must succeed at
+// every level: after a refusal, that client destroys a value that its service may already use.
+func (c cluster) rotateWithFirstRelease(path string, wantGrace time.Duration) {
+	c.t.Helper()
+	first := variable(c.t, "HEXRD_FIRST")
+	c.run(first, rotator, "put", path, "--file", writeFile(c.t, "first"))
+	c.run(first, rotator, "rotate", path, "--file", writeFile(c.t, "second"), "--grace", "1h")
+	if got := c.run(first, rotator, "get", path); strings.TrimSpace(got) != "second" {
+		c.t.Errorf("after the rotation: %q", got)
+	}
+	resp, err := c.client(rotator).Versions(c.t.Context(), path, "")
+	check(c.t, err)
+	versions := resp.GetVersions()
+	if got := versions[0].GetExpiresAt().AsTime().Sub(versions[1].GetCreatedAt().AsTime()); got.Truncate(time.Hour) != wantGrace {
+		c.t.Errorf("the previous version stays for %v, want %v", got, wantGrace)
+	}
 }
 
 // wantStartRefused starts the released binary on a stopped member. It must fail without serving, and leave the directory usable.

@@ -2708,7 +2708,7 @@ type RotateCommitRequest struct {
 	RequestId  []byte                 `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	Generation uint64                 `protobuf:"varint,4,opt,name=generation,proto3" json:"generation,omitempty"`
 	Version    uint64                 `protobuf:"varint,5,opt,name=version,proto3" json:"version,omitempty"` // the pending one
-	// Overrides the grace of RotateBeginRequest, which is the better place for it. Needs feature level 1.
+	// Overrides the grace of RotateBeginRequest, which is the better place for it. Ignored below feature level 1.
 	Grace         *durationpb.Duration `protobuf:"bytes,6,opt,name=grace,proto3" json:"grace,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -62,11 +62,11 @@ func testAllNodes(t *testing.T, old *oldCluster) {
 		t.Errorf("output: %s", out)
 	}
 	searchFiles(t, root, marker)
-	m1.startNew(t, "HEXRD_BIN")
+	m1.startNew(t)
 	compare(t, old.state, dump(t, m1))
 
 	m2 := newNode(t, old.n1.ca, root, "m2")
-	m2.startNew(t, "HEXRD_BIN", "--join", m1.addr, "--token-file", m1.invite(t, m2))
+	m2.startNew(t, "--join", m1.addr, "--token-file", m1.invite(t, m2))
 	m1.awaitVoters(t, 2)
 	testcluster.Until(t, "m2 to lead", func() bool { // the leader's store provides the values
 		_, _ = m1.as(t, operator).TransferLeadership(t.Context(), &hexrv1.TransferLeadershipRequest{NodeId: "m2"})
@@ -86,21 +86,24 @@ func testAllNodes(t *testing.T, old *oldCluster) {
 	}
 }
 
-// testFromSnapshot converts n2 without its store, and runs the result with bb61517f, which knows only feature level 0.
+// testFromSnapshot converts n2 without its store. The first release's rotations need the level of a new cluster.
 func testFromSnapshot(t *testing.T, old *oldCluster) {
 	m1, copied := old.target(t), filepath.Join(t.TempDir(), "n2")
 	succeed(t, "cp", "-a", old.n2.dir, copied)
 	succeed(t, "rm", "-r", filepath.Join(copied, "store"))
 	succeed(t, program(t, "HEXRD_BIN"), m1.convertArgs(old.keys(), copied, old.n1.dir)...)
-	m1.startNew(t, "HEXRD_RELEASED")
+	m1.startNew(t)
 	compare(t, old.state, dump(t, m1))
+	if s := m1.status(t); s.GetLevel() != s.GetMaxLevel() {
+		t.Errorf("the converted cluster is at level %d of %d", s.GetLevel(), s.GetMaxLevel())
+	}
 	checkAccess(t, m1)
 }
 
 func testMinority(t *testing.T, old *oldCluster) {
 	m1 := old.target(t)
 	succeed(t, program(t, "HEXRD_BIN"), m1.convertArgs(old.n3.key, old.n3.dir, "--allow-minority")...)
-	m1.startNew(t, "HEXRD_BIN")
+	m1.startNew(t)
 	compare(t, old.state, dump(t, m1))
 }
 

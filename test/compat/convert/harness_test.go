@@ -84,8 +84,8 @@ func (n *node) startOld(t *testing.T, args ...string) {
 	n.start(t, program(t, "HEXRD_FIRST"), slices.Concat(args, n.flags(), []string{"--wrapper-key", n.key}))
 }
 
-func (n *node) startNew(t *testing.T, variable string, args ...string) {
-	n.start(t, program(t, variable), slices.Concat([]string{"start"}, args, n.newFlags()))
+func (n *node) startNew(t *testing.T, args ...string) {
+	n.start(t, program(t, "HEXRD_BIN"), slices.Concat([]string{"start"}, args, n.newFlags()))
 }
 
 func (n *node) start(t *testing.T, program string, args []string) {

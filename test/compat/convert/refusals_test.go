@@ -82,13 +82,13 @@ func testKilled(t *testing.T, old *oldCluster) {
 	kill(m1.process)
 	searchFiles(t, filepath.Dir(m1.dir), marker)
 
-	m1.startNew(t, "HEXRD_BIN")
+	m1.startNew(t)
 	if s := m1.status(t); s.GetRole() != "waiting" {
 		t.Fatalf("a node started from half a conversion: %v", s)
 	}
 	kill(m1.process)
 	succeed(t, program(t, "HEXRD_BIN"), args...)
-	m1.startNew(t, "HEXRD_BIN")
+	m1.startNew(t)
 	compare(t, old.state, dump(t, m1))
 }
 

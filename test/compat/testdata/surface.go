@@ -34,7 +34,7 @@ func surfaceOfCommand(cmd *cobra.Command) {
 		fmt.Println("alias", alias, "of", path)
 	}
 	flag := func(f *pflag.Flag) {
-		fmt.Printf("flag %s --%s: %s, without a value %q\n", path, f.Name, f.Value.Type(), f.NoOptDefVal)
+		fmt.Printf("flag %s --%s: %s, default %q, without a value %q\n", path, f.Name, f.Value.Type(), f.DefValue, f.NoOptDefVal)
 		if f.Shorthand != "" {
 			fmt.Printf("flag %s -%s: --%s\n", path, f.Shorthand, f.Name)
 		}
