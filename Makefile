@@ -17,6 +17,13 @@ ROOM_GIB := 6
 BOUND := timeout --foreground --signal=QUIT --kill-after=30 20m
 JEPSEN = $(GO) run ./jepsen -seed $(SEED) -python $(VENV)/bin/python
 
+HEXRD_TEST_BIN := $(TOOLS)/test/hexrd
+# More tests run at once than there are cores, since clusters mostly wait. golangci-lint runs go vet.
+GO_TEST = HEXRD_TEST_BIN=$(HEXRD_TEST_BIN) GORACE=atexit_sleep_ms=0 $(GO) test -vet=off -parallel 6 -timeout 20m
+# The packages whose tests start clusters, and all others.
+CLUSTERS = $(shell $(GO) list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... | grep -E '/internal/testcluster\b|/hexrd/(node|cluster) ' | cut -d' ' -f1)
+UNITS = $(filter-out $(CLUSTERS),$(shell $(GO) list ./...))
+
 # Released commits. test-compat compares with RELEASED, and converts the data of FIRST, which has an older format.
 RELEASED := bb61517f
 FIRST := 8f0e94c
@@ -48,17 +55,39 @@ demo: build ## Build, and show the main job on a three-node cluster
 	$(TOOLS)/hexrd dev tour
 
 .PHONY: test
-test: ## Run what every change has to pass: a quarter of an hour on two cores
-	$(MAKE) -j2 build $(VENV)/installed
-	$(MAKE) vet lint
-	$(GO) build -race ./... # compile first, so that no compiler slows down the tests' clusters
+test: ## Run what every change has to pass: five minutes on two cores
 	@df -Pk "$${TMPDIR:-/tmp}" | awk 'NR == 2 && $$4 < $(ROOM_GIB) * 2^20 { print "the tests need $(ROOM_GIB) GiB free in TMPDIR, or their nodes refuse puts: make room, as with go clean -cache"; exit 1 }'
-	GORACE=atexit_sleep_ms=0 $(GO) test -race -short -vet=off -p 2 -parallel 6 -timeout 20m ./... # more tests than cores, since clusters mostly wait
+	$(MAKE) -j2 compile $(VENV)/installed
+	$(MAKE) lint
+	$(MAKE) -j3 --output-sync test-clusters test-python test-units test-tour
+
+# Compile first, so that no compiler slows down the tests' clusters. Tests run bin/test/hexrd, which has the fault points.
+.PHONY: compile
+compile: build
+	$(GO) build -tags hexrdfault -buildvcs=false -o $(HEXRD_TEST_BIN) ./cmd/hexrd
+	$(GO) build -race $(UNITS)
+
+.PHONY: test-clusters
+test-clusters: compile
+	$(GO_TEST) -short -p 3 $(CLUSTERS)
+
+.PHONY: test-units
+test-units: compile
+	$(GO_TEST) -short -p 1 -race $(UNITS)
+
+.PHONY: test-tour
+test-tour: build
 	$(BOUND) $(TOOLS)/hexrd dev tour > $(TOOLS)/tour.log || { cat $(TOOLS)/tour.log; exit 1; }
-	$(MAKE) -j2 test-python jepsen-short SEED=11
+
+.PHONY: test-race
+test-race: compile ## Run the tests that start clusters under the race detector
+	$(GO) build -race $(CLUSTERS)
+	$(GO_TEST) -short -p 2 -race $(CLUSTERS)
 
 .PHONY: test-release
 test-release: ## Run the slower checks, after make test
+	$(MAKE) test-race
+	$(MAKE) jepsen-short SEED=11
 	$(MAKE) check-python
 	$(MAKE) wheels
 	$(MAKE) test-long
@@ -125,19 +154,29 @@ $(TOOLS)/cyclonedx-gomod: Makefile
 	touch $@
 
 .PHONY: test-long
-test-long: ## Run in full the tests that make test shortens or skips
-	$(GO) test -p 1 -parallel 6 -timeout 30m $$(grep -rlE --exclude-dir=bin --include='*_test.go' 'testing\.Short\(|testcluster\.Long\(' . | xargs -n1 dirname | sort -u)
+test-long: compile ## Run in full the tests that make test shortens or skips
+	$(GO_TEST) -p 1 -timeout 30m $$(grep -rlE --exclude-dir=bin --include='*_test.go' 'testing\.Short\(|testcluster\.Long\(' . | xargs -n1 dirname | sort -u)
 
 .PHONY: test-python
 test-python: build $(VENV)/installed ## Build the Python SDK's wheel, and test it from a clean virtual environment
 	cd sdk/python && $(VENV)/bin/mypy && HEXRD_BIN=$(TOOLS)/hexrd $(BOUND) $(VENV)/bin/python -m pytest -q -n 3 --dist worksteal
 
-$(VENV)/installed: sdk/python/pyproject.toml $(shell find sdk/python/src -type f -not -name '*.pyc')
-	rm -rf $(VENV) $(TOOLS)/wheel
+# An edit of the SDK replaces only the SDK in the environment.
+$(VENV)/installed: $(VENV)/dependencies $(TOOLS)/wheel/built
+	$(VENV)/bin/pip install -q --force-reinstall --no-deps $(TOOLS)/wheel/*.whl
+	touch $@
+
+$(VENV)/dependencies: sdk/python/pyproject.toml | $(TOOLS)/wheel/built
+	rm -rf $(VENV)
 	$(PYTHON) -m venv $(VENV)
 	$(VENV)/bin/pip install -q --upgrade pip
-	$(VENV)/bin/pip wheel -q --no-deps -w $(TOOLS)/wheel ./sdk/python
 	cd sdk/python && $(VENV)/bin/pip install -q $$(ls $(TOOLS)/wheel/*.whl)[$(EXTRAS)] --group test
+	touch $@
+
+# With -trimpath, this build shares its compiled packages with those of the wheels and the image.
+$(TOOLS)/wheel/built: sdk/python/pyproject.toml $(shell find sdk/python/src -type f -not -name '*.pyc')
+	rm -rf $(@D)
+	GOFLAGS=-trimpath $(PYTHON) -m pip wheel -q --no-deps -w $(@D) ./sdk/python
 	touch $@
 
 .PHONY: check-python
@@ -150,14 +189,13 @@ bench-python: ## Measure what the Python SDK costs, in the environment of test-p
 	HEXRD_BIN=$(TOOLS)/hexrd $(VENV)/bin/python sdk/python/bench/get.py
 
 .PHONY: vet
-vet: ## Check the code without running it
-	$(GO) vet -tags compat ./...
-	cd test/bench/etcd && $(GO) vet ./... # a module of its own
-	@! gofmt -l $(filter-out bin/,$(wildcard */)) | grep . || { echo "run gofmt -w"; exit 1; }
+vet: lint
 
 .PHONY: lint
-lint: $(TOOLS)/golangci-lint ## Run golangci-lint, which also knows which package may import which
+lint: $(TOOLS)/golangci-lint ## Run golangci-lint: go vet, gofmt, which package may import which, and more
 	$(TOOLS)/golangci-lint run --allow-serial-runners
+	cd test/bench/etcd && $(GO) vet ./... # a module of its own
+	@! gofmt -l $(filter-out bin/,$(wildcard */)) | grep . || { echo "run gofmt -w"; exit 1; } # also the files that the linter's build leaves out
 
 $(TOOLS)/golangci-lint: Makefile
 	GOBIN=$(TOOLS) $(GO) install $(GOLANGCI_LINT)
