@@ -34,7 +34,7 @@ func askAdmin(cmd *cobra.Command, method, path string, in, out any) error {
 	socket := adminSocket(cmd)
 	err := unixsocket.Call(cmd.Context(), socket, method, path, in, out)
 	if errors.Is(err, unixsocket.ErrNoAnswer) {
-		return fmt.Errorf("is the node running, with the admin socket %s? Run this on its machine, as its user, and with its --config or --data-dir: %w", socket, err)
+		return fmt.Errorf("cannot reach the node's admin socket %s; check that the node is running, and run this on its machine, as its user, with its --config or --data-dir: %w", socket, err)
 	}
 	return err
 }

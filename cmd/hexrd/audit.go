@@ -15,7 +15,7 @@ import (
 )
 
 func newAuditCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "audit", Short: "Look at and verify the record of every access"}
+	cmd := &cobra.Command{Use: "audit", Short: "Query, verify and export the audit log"}
 	cmd.AddCommand(newAuditQueryCommand(), newAuditTailCommand(), newAuditSummaryCommand(), newAuditShipCommand(),
 		newAuditVerifyCommand(), newAuditCheckpointCommand(),
 		newAuditArchiveCommand(), newAuditWitnessCommand(), newAuditProveCommand(), newAuditVerifyProofCommand(), newAuditKeyCommand())
@@ -24,7 +24,7 @@ func newAuditCommand() *cobra.Command {
 
 const callerUsage = "agent/TENANT/AGENT, agent/TENANT, or a SPIFFE ID"
 
-const timeUsage = "a duration back from now (1h, 7d), local time (2026-11-01, 2026-11-01 14:30:00) or RFC 3339"
+const timeUsage = "a duration before now (1h, 7d), local time (2026-11-01, 2026-11-01 14:30:00) or RFC 3339"
 
 const auditHead = "INDEX\tTIME\tNODE\tCALLER\tOPERATION\tPATH\tSCOPE\tOUTCOME\tVERSION\tDETAIL"
 
@@ -64,10 +64,10 @@ func newAuditQueryCommand() *cobra.Command {
 	f.StringVar(&since, "since", "", timeUsage)
 	f.StringVar(&until, "until", "", timeUsage)
 	f.StringVar(&req.Caller, "caller", "", callerUsage)
-	f.StringVar(&req.Path, "path", "", "the whole path of a secret, such as api-keys/openai; a prefix finds only the lists of that prefix")
+	f.StringVar(&req.Path, "path", "", "full path of a secret, such as api-keys/openai; a prefix matches only list calls for that prefix")
 	f.StringVar(&req.Outcome, "outcome", "", "granted, denied, not_found, ...")
 	f.StringVar(&req.Operation, "operation", "", "get, put, member.join, ...")
-	f.IntVar(&limit, "limit", 0, "rows at most, the oldest first; 0: all")
+	f.IntVar(&limit, "limit", 0, "maximum number of rows, oldest first; 0 means no limit")
 	return cmd
 }
 
@@ -126,13 +126,13 @@ func newAuditTailCommand() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&req.Caller, "caller", "", callerUsage)
-	cmd.Flags().Int64Var(&from, "from", -1, "first row; default: only new ones")
+	cmd.Flags().Int64Var(&from, "from", -1, "index of the first row to show (default: only new rows)")
 	return cmd
 }
 
 func newAuditCheckpointCommand() *cobra.Command {
 	var witnessed bool
-	cmd := clientCommand("checkpoint", "Print a checkpoint of the audit, signed by a majority of the members", cobra.NoArgs,
+	cmd := clientCommand("checkpoint", "Print an audit checkpoint signed by a majority of the members", cobra.NoArgs,
 		func(ctx context.Context, o output, c *client.Client, _ []string) error {
 			resp, err := c.AuditCheckpoint(ctx, &hexrv1.CheckpointRequest{})
 			if err != nil {
@@ -146,15 +146,15 @@ func newAuditCheckpointCommand() *cobra.Command {
 				return err
 			}
 			if resp.GetWitnessed() == "" {
-				return errors.New("no witness has signed the audit yet: `hexrd audit witness` asks them")
+				return errors.New("no witness has signed the audit log yet: run `hexrd audit witness`")
 			}
 			_, err = fmt.Fprint(o.w, resp.GetWitnessed())
 			return err
 		})
-	cmd.Flags().BoolVar(&witnessed, "witnessed", false, "print the newest one that witnesses signed, too")
-	cmd.Long = `Print a checkpoint: how many audit rows there are and the root of their tree, with
-the signatures of more than half of the members. Keep it where the nodes can't
-reach it; ` + "`hexrd audit verify --checkpoint FILE`" + ` proves later that nothing before
-it was changed or lost.`
+	cmd.Flags().BoolVar(&witnessed, "witnessed", false, "print the latest checkpoint that witnesses have cosigned")
+	cmd.Long = `Print a checkpoint: the number of audit rows and their Merkle root, signed by a
+majority of the members. Store it where the nodes cannot reach it. Later,
+` + "`hexrd audit verify --checkpoint FILE`" + ` proves that no row up to the checkpoint was
+changed or lost.`
 	return cmd
 }

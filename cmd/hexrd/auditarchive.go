@@ -17,18 +17,18 @@ func newAuditArchiveCommand() *cobra.Command {
 	var o archive.Options
 	var every schedule
 	cmd := &cobra.Command{
-		Use: "archive", Short: "Copy the audit into a folder or bucket, where it needs no node", Args: cobra.NoArgs,
-		Long: `Copy what is new of the audit into a folder or bucket, where it needs no node. It takes an
-auditor's SVID. Run it again at any time, or with --every as a service: it goes on where it
-was. Once the setting audit_keep is set, nodes remove old rows that are archived.
+		Use: "archive", Short: "Archive the audit log to a directory or bucket", Args: cobra.NoArgs,
+		Long: `Copy new audit rows to a directory or bucket, where they can be read without a node.
+Requires an auditor's SVID. Each run resumes where the last one stopped; use --every to run
+it as a service. If the audit_keep setting is set, nodes delete old rows once they are archived.
 
-Standard tools for transparency logs check the archive (C2SP tlog-tiles). The tree in it can
-be public. The rows say who used what: with --reader they are sealed, and only the owners of
-those keys read them.
+Standard transparency log tools can verify the archive (C2SP tlog-tiles). Its Merkle tree is
+safe to publish, but the rows show who used which secret. With --reader, the rows are
+encrypted, and only the holders of those keys can read them.
 
 ` + placesHelp,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return every.run(cmd, "the archive is not complete: it is tried again", func(ctx context.Context, log *slog.Logger, out output) error {
+			return every.run(cmd, "archiving failed; will retry", func(ctx context.Context, log *slog.Logger, out output) error {
 				o.Log = log
 				made, err := archiveOnce(ctx, cmd, to, from, o)
 				if err != nil {
@@ -38,9 +38,9 @@ those keys read them.
 			})
 		},
 	}
-	cmd.Flags().StringVar(&to, "to", "", "a folder, or a bucket")
-	cmd.Flags().StringVar(&from, "from", "", "begin a new archive with the rows of this one, for after a recovery or a restore")
-	cmd.Flags().StringArrayVar(&o.Readers, "reader", nil, "an age public key (age1...) that opens the rows; may be repeated, and later runs need it, too")
+	cmd.Flags().StringVar(&to, "to", "", "destination directory or bucket")
+	cmd.Flags().StringVar(&from, "from", "", "start a new archive with the rows of this existing one, after a recovery or restore")
+	cmd.Flags().StringArrayVar(&o.Readers, "reader", nil, "age public key (age1...) to encrypt the rows for; can be repeated; pass it on every run")
 	every.add(cmd)
 	_ = cmd.MarkFlagRequired("to")
 	return cmd

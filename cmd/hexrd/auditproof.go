@@ -25,22 +25,23 @@ func newAuditKeyCommand() *cobra.Command {
 			}
 			return o.one(map[string]string{"key": resp.GetKey()}, "%s", resp.GetKey())
 		})
-	cmd.Long = `Print the public key that verifies checkpoints, archives and proofs. It never changes. Give it to
-whoever is to check the audit, on a way that does not go through the archive.`
+	cmd.Long = `Print the public key that verifies checkpoints, archives and proofs. The key never changes.
+Give it to whoever verifies the audit log, through a channel other than the archive.`
 	return cmd
 }
 
 func newAuditProveCommand() *cobra.Command {
 	var from archiveFlags
 	cmd := &cobra.Command{
-		Use: "prove ROW", Short: "Print a proof that an access happened, for somebody who sees no more than that", Args: cobra.ExactArgs(1),
-		Long: `Print a proof that an access happened: its audit row, a signed checkpoint, and the hashes between
-them (C2SP tlog-proof). ROW is its index, as ` + "`hexrd audit query`" + ` shows it. The proof tells nothing of
-other rows. Its recipient runs ` + "`hexrd audit verify-proof`" + `, without any access to the cluster.`,
+		Use: "prove ROW", Short: "Print an inclusion proof for one access, without revealing other rows", Args: cobra.ExactArgs(1),
+		Long: `Print an inclusion proof for one access: its audit row, a signed checkpoint, and the hashes that
+link them (C2SP tlog-proof). ROW is the index shown by ` + "`hexrd audit query`" + `. The proof reveals nothing
+about other rows. The recipient checks it with ` + "`hexrd audit verify-proof`" + ` and needs no access
+to the cluster.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			index, err := strconv.ParseUint(args[0], 10, 64)
 			if err != nil {
-				return usageError(errors.New("ROW is the index of an audit row, such as 1234"))
+				return usageError(errors.New("ROW must be the index of an audit row, such as 1234"))
 			}
 			show := func(p audit.Proof) error {
 				text, err := p.Marshal()
@@ -53,7 +54,7 @@ other rows. Its recipient runs ` + "`hexrd audit verify-proof`" + `, without any
 			if from.place != "" {
 				return from.read(cmd, func(ctx context.Context, whole, a *archive.Archive) error {
 					if index >= a.Size && index < whole.Size {
-						return errors.New("the witnesses have not signed this row yet: ask again later")
+						return errors.New("the witnesses have not signed this row yet: try again later")
 					}
 					p, err := a.Prove(ctx, index)
 					if err != nil {
@@ -68,7 +69,7 @@ other rows. Its recipient runs ` + "`hexrd audit verify-proof`" + `, without any
 					return err
 				}
 				if resp.GetWitnesses() != "" && resp.GetCheckpoint() != resp.GetWitnessed() {
-					cmd.PrintErrln("no witness has signed this row yet: for a proof with their signatures, ask again later")
+					cmd.PrintErrln("no witness has signed this row yet: try again later for a proof with their signatures")
 				}
 				return show(audit.Proof{Row: resp.GetRow(), Hashes: resp.GetProof(), Checkpoint: []byte(resp.GetCheckpoint())})
 			})
@@ -82,10 +83,10 @@ func newAuditVerifyProofCommand() *cobra.Command {
 	var key string
 	var by witnessFlag
 	cmd := &cobra.Command{
-		Use: "verify-proof FILE", Short: "Check a proof of `hexrd audit prove`, and show the access", Args: cobra.ExactArgs(1),
-		Long: `Check a proof of ` + "`hexrd audit prove`" + `, and show the access. It asks nobody: all it takes is the log's
-public key, which ` + "`hexrd audit key`" + ` prints. With --witnesses it also asks for
-their signatures: then no node can have made the proof up later.`,
+		Use: "verify-proof FILE", Short: "Verify a proof from `hexrd audit prove`, and show the access", Args: cobra.ExactArgs(1),
+		Long: `Verify a proof from ` + "`hexrd audit prove`" + ` and show the access. This works offline and needs only
+the log's public key, from ` + "`hexrd audit key`" + `. With --witnesses, the proof must also carry
+the witnesses' signatures, which shows that no node forged it later.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o := outputOf(cmd)
 			text, err := os.ReadFile(args[0])
@@ -107,9 +108,9 @@ their signatures: then no node can have made the proof up later.`,
 			if !o.json {
 				who := c.Origin() + " has signed"
 				if by.file != "" {
-					who += ", and so have the witnesses"
+					who += " and the witnesses have cosigned"
 				}
-				if _, err := fmt.Fprintf(o.w, "this access is one of the %d that %s. It was at %s\n",
+				if _, err := fmt.Fprintf(o.w, "this access is one of the %d that %s. It happened at %s\n",
 					c.Size, who, shown.GetTime().AsTime().Format(time.RFC3339)); err != nil {
 					return err
 				}
@@ -119,8 +120,8 @@ their signatures: then no node can have made the proof up later.`,
 			return t.end()
 		},
 	}
-	cmd.Flags().StringVar(&key, "log-key", "", "the log's public key, as 'hexrd audit key' prints it")
-	cmd.Flags().Var(&by, "witnesses", "a file that names witnesses and a quorum, who must have signed it, too")
+	cmd.Flags().StringVar(&key, "log-key", "", "the log's public key, from 'hexrd audit key'")
+	cmd.Flags().Var(&by, "witnesses", "policy file that lists witnesses and a quorum; their signatures are required")
 	_ = cmd.MarkFlagRequired("log-key")
 	return cmd
 }

@@ -17,20 +17,22 @@ func newAuditShipCommand() *cobra.Command {
 	var to, state string
 	var o ship.Options
 	cmd := &cobra.Command{
-		Use: "ship", Short: "Send audit rows to where logs are collected, until SIGTERM", Args: cobra.NoArgs,
-		Long: `Send audit rows to where logs are collected, as they are appended, until SIGTERM. --to is one of
+		Use: "ship", Short: "Stream audit rows to a log collector, until SIGTERM", Args: cobra.NoArgs,
+		Long: `Stream audit rows to a log collector until SIGTERM. --to is one of:
 
-  file:/PATH           a line of JSON each, in a file of their own; it may be rotated at any time
+  file:/PATH           JSON lines, in a dedicated file that can be rotated at any time
   syslog://HOST:PORT   RFC 5424 over TLS
-  otlp://HOST:PORT     OpenTelemetry over gRPC and TLS; headers such as API keys are taken from
+  otlp://HOST:PORT     OpenTelemetry over gRPC and TLS; headers such as API keys are read from
                        OTEL_EXPORTER_OTLP_HEADERS
 
-The file --state says which rows the receiver has. The first run makes it, and begins with the oldest
-row. No row is missed while the cluster, the receiver or this command fails. Rows may come twice after
-that: their leaf hash tells. It takes an auditor's SVID; an auditor of one tenant sends that tenant's rows.`,
+The --state file records which rows were delivered. The first run creates it and starts with the
+oldest row. Delivery is at least once: if the cluster, the receiver or this command fails, no row is
+lost, but some may be sent twice. Deduplicate them by leaf hash.
+
+Requires an auditor's SVID. A tenant's auditor sends only that tenant's rows.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if file, ok := strings.CutPrefix(to, "file:"); ok && sameFile(file, state) {
-				return usageError(errors.New("--state would overwrite the rows: name another file than in --to"))
+				return usageError(errors.New("--state would overwrite the rows: use different files for --state and --to"))
 			}
 			receiver, err := ship.Open(to, o)
 			if err != nil {
@@ -45,11 +47,11 @@ that: their leaf hash tells. It takes an auditor's SVID; an auditor of one tenan
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&to, "to", "", "where rows are sent")
-	f.StringVar(&state, "state", "", "the file that remembers which rows were sent")
-	f.StringVar(&o.Format, "format", "json", "json, as the API has it, or ocsf")
-	f.StringVar(&o.CA, "ca", "", "a PEM file with the CAs that the receiver's certificate is from; default: the system's")
-	f.BoolVar(&o.Plain, "plain", false, "send without TLS, also to another machine")
+	f.StringVar(&to, "to", "", "destination of the rows")
+	f.StringVar(&state, "state", "", "file that records which rows were sent")
+	f.StringVar(&o.Format, "format", "json", "row format: json (as in the API) or ocsf")
+	f.StringVar(&o.CA, "ca", "", "PEM file with the CAs that verify the receiver's certificate (default: system roots)")
+	f.BoolVar(&o.Plain, "plain", false, "send without TLS, even to another machine")
 	_ = cmd.MarkFlagRequired("to")
 	_ = cmd.MarkFlagRequired("state")
 	return cmd

@@ -26,14 +26,14 @@ type archiveFlags struct {
 }
 
 func (a *archiveFlags) add(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&a.place, "archive", "", "read this folder or bucket of 'hexrd audit archive', and no node")
-	cmd.Flags().StringVar(&a.key, "log-key", "", "with --archive: the log's public key, as 'hexrd audit key' prints it")
-	cmd.Flags().StringArrayVar(&a.identities, "identity", nil, "with --archive: a file with an age identity that opens the rows; may be repeated")
-	cmd.Flags().Var(&a.witnesses, "witnesses", "with --archive: a file that names witnesses and a quorum; only rows that they signed count")
+	cmd.Flags().StringVar(&a.place, "archive", "", "read from this archive (a directory or bucket written by 'hexrd audit archive') instead of a node")
+	cmd.Flags().StringVar(&a.key, "log-key", "", "with --archive: the log's public key, from 'hexrd audit key'")
+	cmd.Flags().StringArrayVar(&a.identities, "identity", nil, "with --archive: age identity file that decrypts the rows; can be repeated")
+	cmd.Flags().Var(&a.witnesses, "witnesses", "with --archive: policy file that lists witnesses and a quorum; only rows that they signed are used")
 	cmd.MarkFlagsRequiredTogether("archive", "log-key")
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		if a.witnesses.file != "" && a.place == "" {
-			return usageError(errors.New("--witnesses goes with --archive"))
+			return usageError(errors.New("--witnesses requires --archive"))
 		}
 		return nil
 	}
@@ -51,7 +51,7 @@ func (a *archiveFlags) read(cmd *cobra.Command, fn func(ctx context.Context, who
 		}
 		more, err := age.ParseIdentities(file)
 		if err := errors.Join(err, file.Close()); err != nil {
-			return usageError(fmt.Errorf("%s: it holds no age identity: %w", name, err))
+			return usageError(fmt.Errorf("%s contains no age identity: %w", name, err))
 		}
 		identities = append(identities, more...)
 	}
@@ -88,7 +88,7 @@ func (a *archiveFlags) query(cmd *cobra.Command, req *hexrv1.QueryRequest, show 
 					return err
 				}
 			}
-			cmd.PrintErrf("%s ends with row %d, of %s\n", what, last.Index, time.Unix(0, last.Time).Format(time.DateTime))
+			cmd.PrintErrf("%s ends with row %d, recorded at %s\n", what, last.Index, time.Unix(0, last.Time).Format(time.DateTime))
 			return show(from.Query(ctx, req))
 		})
 	}
@@ -98,7 +98,7 @@ func (a *archiveFlags) query(cmd *cobra.Command, req *hexrv1.QueryRequest, show 
 			return err
 		}
 		if status.GetEpoch() != "" {
-			cmd.PrintErrln("this cluster was recovered or restored, as its row cluster.recover says: rows that it lost then are only in an archive from before, if you kept one")
+			cmd.PrintErrln("this cluster was recovered or restored (see its cluster.recover row): any rows lost then exist only in an earlier archive, if you kept one")
 		}
 		return show(clusterRows(ctx, cmd, c, req))
 	})

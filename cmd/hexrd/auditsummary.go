@@ -18,13 +18,12 @@ func newAuditSummaryCommand() *cobra.Command {
 	var archived archiveFlags
 	cmd := &cobra.Command{
 		Use: "summary", Short: "Show who used which secrets, and which ones nobody used", Args: cobra.NoArgs,
-		Long: `Show who used which secrets in the last days, how often, when first and last, and what was
-refused. NEW marks an agent that had never used the secret before. Then it lists the secrets
-that nobody used.
+		Long: `Show which agents used which secrets in recent days: how often, first and last use, and what
+was denied. NEW marks an agent's first use of a secret. Unused secrets are listed at the end.
 
-It reads all audit rows that the nodes have, or all of an archive, since older rows tell what is
-new and what lies unused. With --caller it reads that agent's rows alone, and with
---until none after that time. It can't tell then what nobody used.`,
+The command reads all audit rows on the nodes, or in an archive, because it needs older rows to
+tell what is new or unused. --caller reads only that agent's rows, and --until skips rows after
+that time. With either flag, it cannot report unused secrets.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			from, err1 := parseTime(since)
 			to, err2 := parseTime(until)

@@ -23,13 +23,15 @@ func newAuditVerifyCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "verify",
 		Short: "Recompute the audit tree and compare the roots of all nodes",
-		Long: `Recompute the audit tree here, from all rows, and compare it with the root that
-each node claims. With --checkpoint, a file that ` + "`hexrd audit checkpoint`" + ` wrote
-before, it proves that nothing up to there was changed or lost: a majority of the
-members of that time must have signed it. It fails on any difference. With --archive it
-checks all rows of an archive, and asks no node: it then knows the log's signature, and
-not the members'. With --witnesses it fails unless those have signed a row of the last
-two hours (--witnessed-after).`,
+		Long: `Recompute the audit log's Merkle tree locally from all rows, and compare its root with the
+root that each node reports. Any difference is a failure.
+
+--checkpoint takes a file saved from ` + "`hexrd audit checkpoint`" + ` and proves that no row up to
+it was changed or lost. A majority of the members at that time must have signed it.
+
+--archive verifies all rows of an archive without contacting a node. It checks the log's
+signature, but not the members' signatures. With --witnesses, it fails unless the witnesses
+have signed a row from the last two hours (see --witnessed-after).`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			o := outputOf(cmd)
@@ -38,7 +40,7 @@ two hours (--witnessed-after).`,
 				return usageError(err)
 			}
 			if after == nil || cmd.Flags().Changed("witnessed-after") && archived.witnesses.file == "" {
-				return usageError(errors.New("--witnessed-after takes a time, and goes with --witnesses"))
+				return usageError(errors.New("--witnessed-after takes a time and requires --witnesses"))
 			}
 			v := &auditreview.Verification{AllowMissing: missing}
 			if seen != "" {
@@ -59,8 +61,8 @@ two hours (--witnessed-after).`,
 						return err
 					}
 					if until.Before(after.AsTime()) { // a forger could keep an old signature, and rewrite or drop all that came later
-						return fmt.Errorf("witnesses vouch for the archive only up to %s: find out why they or the archiver stopped. "+
-							"For an archive that is meant to be old, say --witnessed-after", local(until))
+						return fmt.Errorf("witnesses have signed the archive only up to %s: check why they or the "+
+							"archiver stopped. To verify an old archive, set --witnessed-after", local(until))
 					}
 					return showVerifiedArchive(o, whole, v.Before, until)
 				})
@@ -73,9 +75,9 @@ two hours (--witnessed-after).`,
 		},
 	}
 	archived.add(cmd)
-	cmd.Flags().StringVar(&witnessedAfter, "witnessed-after", "2h", "with --witnesses: they must have signed a row from after this time; "+timeUsage)
-	cmd.Flags().StringVar(&seen, "checkpoint", "", "a signed checkpoint that was kept")
-	cmd.Flags().BoolVar(&missing, "allow-missing", false, "a node that gives no root is no failure")
+	cmd.Flags().StringVar(&witnessedAfter, "witnessed-after", "2h", "with --witnesses: require a signed row newer than this time; "+timeUsage)
+	cmd.Flags().StringVar(&seen, "checkpoint", "", "file with a signed checkpoint that you saved earlier")
+	cmd.Flags().BoolVar(&missing, "allow-missing", false, "do not fail if a node reports no root")
 	return cmd
 }
 
@@ -89,13 +91,13 @@ func showVerified(o output, v *auditreview.Verification) error {
 		})
 	}
 	if v.Before != nil {
-		if _, err := fmt.Fprintf(o.w, "the checkpoint of %d rows, signed by %d of %d members %s, is their beginning\n",
+		if _, err := fmt.Fprintf(o.w, "the checkpoint of %d rows, signed by %d of %d members %s, matches the log\n",
 			v.Before.Size, len(v.Signers), v.Members, v.Signers); err != nil {
 			return err
 		}
 	}
 	if v.First > 0 {
-		if _, err := fmt.Fprintf(o.w, "the nodes removed the rows before %d, which an archive has\n", v.First); err != nil {
+		if _, err := fmt.Fprintf(o.w, "the nodes removed the rows before %d; they are in an archive\n", v.First); err != nil {
 			return err
 		}
 	}
@@ -119,7 +121,7 @@ func showVerifiedArchive(o output, a *archive.Archive, before *audit.Checkpoint,
 		}
 	}
 	if before != nil {
-		if _, err := fmt.Fprintf(o.w, "the checkpoint of %d rows is their beginning\n", before.Size); err != nil {
+		if _, err := fmt.Fprintf(o.w, "the checkpoint of %d rows matches the log\n", before.Size); err != nil {
 			return err
 		}
 	}

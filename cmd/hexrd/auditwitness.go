@@ -16,19 +16,19 @@ import (
 func newAuditWitnessCommand() *cobra.Command {
 	var every schedule
 	cmd := &cobra.Command{
-		Use: "witness", Short: "Have witnesses sign the audit, so that nobody can rewrite it unseen", Args: cobra.NoArgs,
-		Long: `Take the audit's size and root to witnesses, and their signatures back to the nodes. A witness signs
-only what goes on from what it has seen before. So people who trust none of the nodes still know that
-the history is the same for all of them, and was never rewritten.
+		Use: "witness", Short: "Have witnesses cosign the audit log, so that rewrites are detectable", Args: cobra.NoArgs,
+		Long: `Send the audit log's size and root to witnesses, and store their signatures in the cluster. A witness
+signs only a log that extends the one it saw before. So people who trust none of the nodes can still
+verify that everyone sees the same history, and that it was never rewritten.
 
-An operator names the witnesses, and how many must sign:
+An operator configures the witnesses and how many must sign:
 
     hexrd settings set audit_witnesses "$(cat POLICY)"
 
-Run this with --every as a service, on any one machine that reaches both the nodes and the witnesses. It
-takes an SVID of the class witness, which can do nothing else.`,
+Run this command as a service with --every, on one machine that can reach both the nodes and the
+witnesses. It requires an SVID of class witness, which has no other permissions.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return every.run(cmd, "the audit's witnesses did not sign: they are asked again", func(ctx context.Context, log *slog.Logger, out output) error {
+			return every.run(cmd, "witnessing failed; will retry", func(ctx context.Context, log *slog.Logger, out output) error {
 				signed, err := witnessOnce(ctx, cmd, log)
 				if err != nil {
 					return err
@@ -68,10 +68,10 @@ func (w *witnessFlag) Set(file string) error {
 	}
 	witnesses, err := audit.ParseWitnesses(string(text))
 	if err == nil && len(witnesses.Keys()) == 0 {
-		err = errors.New("it names nobody")
+		err = errors.New("it lists no witnesses")
 	}
 	if err != nil {
-		return fmt.Errorf("it is no list of witnesses, each with its URL, and a quorum: %w", err)
+		return fmt.Errorf("expected a list of witnesses, each with a URL, and a quorum: %w", err)
 	}
 	w.Witnesses, w.file = witnesses, file
 	return nil

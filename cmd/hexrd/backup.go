@@ -18,18 +18,18 @@ import (
 	"github.com/hexrdev/hexrd/server/keyring"
 )
 
-const placesHelp = `A place is a path, or file:/PATH, s3://BUCKET/NAME, gs://BUCKET/NAME or azblob://CONTAINER/NAME,
-with the credentials that the cloud's own tools would find. With a slash at its end it is a
-folder. What the cloud's client has to know goes behind a question mark:
+const placesHelp = `A location is a path, file:/PATH, s3://BUCKET/NAME, gs://BUCKET/NAME or azblob://CONTAINER/NAME.
+A trailing slash makes it a directory. Credentials are found the same way as by the cloud's own
+tools. Pass options for the cloud's client as query parameters:
 s3://backups/?region=eu-central-1.`
 
 func newBackupCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "backup",
-		Short: "Back up the running cluster, for the day when all nodes are gone",
-		Long: `Back up the running cluster, for the day when all nodes are gone: ` + "`hexrd restore`" + ` begins
-a cluster with a backup. It is sealed. Shares of the recovery key open it, or a KMS key that
-unseals the cluster, and nothing else.
+		Short: "Create and verify backups for disaster recovery",
+		Long: `Back up the running cluster. If all nodes are lost, ` + "`hexrd restore`" + ` initializes a cluster
+from a backup. Backups are encrypted. Only shares of the recovery key, or a KMS key that
+unseals the cluster, can decrypt them.
 
 ` + placesHelp,
 	}
@@ -39,7 +39,7 @@ unseals the cluster, and nothing else.
 
 func newBackupCreateCommand() *cobra.Command {
 	var to string
-	cmd := clientCommand("create", "Back up the cluster now, while it works", cobra.NoArgs,
+	cmd := clientCommand("create", "Back up the running cluster now", cobra.NoArgs,
 		func(ctx context.Context, o output, c *client.Client, _ []string) error {
 			f, name, err := bucket.Open(ctx, to)
 			if err != nil {
@@ -51,8 +51,8 @@ func newBackupCreateCommand() *cobra.Command {
 			}
 			return o.one(made, "%s: %d bytes, as of %s", made.Name, made.Size, made.Time.UTC().Format(time.RFC3339))
 		})
-	cmd.Long = "Back up the cluster now, while it works. It takes an operator's SVID. In a folder, each\nbackup is named after its second.\n\n" + placesHelp
-	cmd.Flags().StringVar(&to, "to", "", "a file, or a place in a bucket")
+	cmd.Long = "Back up the running cluster now. Requires an operator's SVID. If --to is a directory, the\nbackup is named after the current time, to the second.\n\n" + placesHelp
+	cmd.Flags().StringVar(&to, "to", "", "destination file, directory or bucket location")
 	_ = cmd.MarkFlagRequired("to")
 	return cmd
 }
@@ -62,14 +62,14 @@ func newBackupRunCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "run",
 		Short: "Back up the cluster on a schedule, until SIGTERM",
-		Long: `Back up the cluster on a schedule, until SIGTERM. Run it on any machine as a service. It
-survives failures of nodes and of the bucket, and deletes old backups of this cluster alone.
+		Long: `Back up the cluster on a schedule, until SIGTERM. Run it as a service on any machine. It
+keeps running if nodes or the bucket fail. It deletes old backups, but only this cluster's.
 
 ` + placesHelp,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if s.Every < time.Second || s.Keep < 1 {
-				return usageError(errors.New("--every is at least 1s, and --keep at least 1"))
+				return usageError(errors.New("--every must be at least 1s, and --keep at least 1"))
 			}
 			var err error
 			if s.Cluster, err = clientConfig(cmd); err != nil {
@@ -89,10 +89,10 @@ survives failures of nodes and of the bucket, and deletes old backups of this cl
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&s.Where, "to", "", "a folder, or a bucket")
+	cmd.Flags().StringVar(&s.Where, "to", "", "destination directory or bucket")
 	s.Every = time.Hour
 	cmd.Flags().Var(durationFlag{&s.Every}, "every", "time between backups")
-	cmd.Flags().IntVar(&s.Keep, "keep", 48, "how many of this cluster's backups stay")
+	cmd.Flags().IntVar(&s.Keep, "keep", 48, "number of this cluster's backups to keep")
 	_ = cmd.MarkFlagRequired("to")
 	return cmd
 }
@@ -101,9 +101,10 @@ func newBackupVerifyCommand() *cobra.Command {
 	var shares, unsealers []string
 	cmd := &cobra.Command{
 		Use:   "verify PLACE",
-		Short: "Read all of a backup, verify its audit, and say what it holds",
-		Long: `Read all of a backup, verify its audit against the checkpoint in it, which a majority of the
-members signed, and say what it holds. This needs no cluster, and room for the backup in TMPDIR.`,
+		Short: "Verify a backup and its audit log, and show what it contains",
+		Long: `Read a whole backup and show what it contains. Its audit log is verified against the included
+checkpoint, which a majority of the members signed. This needs no cluster, but TMPDIR must have
+room for the backup.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o := outputOf(cmd)
@@ -121,7 +122,7 @@ members signed, and say what it holds. This needs no cluster, and room for the b
 			})
 		},
 	}
-	cmd.Flags().StringSliceVar(&shares, "shares", nil, "files with shares of the recovery key, comma-separated; - is standard input")
+	cmd.Flags().StringSliceVar(&shares, "shares", nil, "files with recovery key shares, comma-separated; - reads standard input")
 	cmd.Flags().StringSliceVar(&unsealers, "unseal", nil, "a KMS key that unseals the cluster, such as awskms:ARN")
 	cmd.MarkFlagsOneRequired("shares", "unseal")
 	return cmd
@@ -131,15 +132,17 @@ func newRestoreCommand() *cobra.Command {
 	var shares []string
 	cmd := &cobra.Command{
 		Use:   "restore PLACE",
-		Short: "Begin a cluster with a backup, in an empty data directory",
-		Long: `Begin a cluster with a backup, in an empty data directory. This is for the day when no node
-is left, or only one that went down before the backup was made. Else ` + "`hexrd recover`" + ` loses less.
+		Short: "Initialize a cluster from a backup, in an empty data directory",
+		Long: `Initialize a cluster from a backup, in an empty data directory. Use this when no node is left,
+or only one that went down before the backup was taken. Otherwise ` + "`hexrd recover`" + ` loses less data.
 
-It takes the flags, the environment and the file of ` + "`hexrd start`" + `. What --unseal names opens
-the node from now on, and the backup, too, if that is a KMS key; else give --shares. The node
-becomes the only voter of a new epoch, under any ID and address. Start it after this, if it
-does not wait there already, and add the others with ` + "`hexrd join`" + ` and a token of
-` + "`hexrd token create NODE-ID`" + `. Use --replace when reusing a node ID.`,
+The command takes the same flags, environment variables and config file as ` + "`hexrd start`" + `.
+--unseal sets the node's unsealers from now on. A KMS key there also decrypts the backup;
+otherwise pass --shares. The node becomes the only voter of a new epoch, and can have any ID
+and address.
+
+Afterwards, start the node unless it is already running. Add the other nodes with ` + "`hexrd join`" + `
+and a token from ` + "`hexrd token create NODE-ID`" + `. Use --replace when reusing a node ID.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o := outputOf(cmd)
@@ -155,15 +158,17 @@ does not wait there already, and add the others with ` + "`hexrd join`" + ` and 
 				if err := showBackup(o, b); err != nil || o.json {
 					return err
 				}
-				_, err = fmt.Fprintln(o.w, "\nrestored: start this node as usual, unless it runs already. It leads within seconds, and until then `hexrd status` may say that there is no quorum, or no cluster. Then run `hexrd join` on the others, with empty directories "+
-					"and a token of `hexrd token create NODE-ID --replace` where nodes need one.\n"+
-					"All that was done after the backup is undone, such as blocks, rotations and a new recovery key: do that again")
+				_, err = fmt.Fprintln(o.w, "\nrestored: start this node as usual, unless it is already running. It becomes leader within seconds; until then "+
+					"`hexrd status` may report no quorum or no cluster.\n"+
+					"Then run `hexrd join` on each other node, with an empty data directory and, if tokens are required, one from "+
+					"`hexrd token create NODE-ID --replace`.\n"+
+					"All changes made after the backup are lost, including blocks, rotations and a new recovery key: repeat them")
 				return err
 			})
 		},
 	}
 	addNodeFlags(cmd.Flags())
-	cmd.Flags().StringSliceVar(&shares, "shares", nil, "files with shares of the recovery key, comma-separated; - is standard input")
+	cmd.Flags().StringSliceVar(&shares, "shares", nil, "files with recovery key shares, comma-separated; - reads standard input")
 	return cmd
 }
 

@@ -19,16 +19,16 @@ func newBenchCommand() *cobra.Command {
 	var identities int
 	cmd := &cobra.Command{
 		Use:   "bench " + strings.Join(bench.Workloads, "|"),
-		Short: "Measure a cluster",
-		Long: `Put a load on a cluster, with the Go client, and show what it reached: operations
-a second, latencies, and errors by reason.
+		Short: "Benchmark a cluster",
+		Long: `Generate load on a cluster with the Go client, and report throughput, latencies, and
+errors by reason.
 
-On the cluster of "hexrd dev" the load comes from as many agents as --identities
-says, and it also shows what the nodes spent. Elsewhere it comes from this agent.
-A node lets each identity have 1,000 calls a second, and 256 at a time; an operator
-raises that with ` + "`hexrd settings set rate_per_second N`" + `, and rate_burst.
+On a "hexrd dev" cluster, --identities sets how many agents send the load, and the report
+includes the nodes' resource usage. On other clusters, all load comes from your identity.
+A node limits each identity to 1,000 calls per second and 256 concurrent calls. An operator
+can raise that with ` + "`hexrd settings set rate_per_second N`" + ` and rate_burst.
 
-It writes the secrets that it reads under bench/ in its agents' scopes; they stay.`,
+The benchmark writes its secrets under bench/ in its agents' scopes, and does not delete them.`,
 		Args: cobra.MatchAll(cobra.ExactArgs(1), cobra.OnlyValidArgs), ValidArgs: bench.Workloads,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			ctx, stop := untilSignal(cmd)
@@ -59,15 +59,15 @@ It writes the secrets that it reads under bench/ in its agents' scopes; they sta
 		},
 	}
 	f := cmd.Flags()
-	f.IntVar(&cfg.Workers, "workers", 64, "calls at a time")
-	f.DurationVar(&cfg.Duration, "duration", 10*time.Second, "how long it is measured")
-	f.DurationVar(&cfg.WarmUp, "warm-up", 3*time.Second, "how long before that")
-	f.IntVar(&cfg.ValueSize, "value-size", 1024, "bytes of a value")
-	f.IntVar(&cfg.Secrets, "secrets", 1024, "secrets in all")
-	f.IntVar(&cfg.Batch, "batch", 10, "paths of a batch-get, and secrets that a list shows")
-	f.StringVar(&cfg.Target, "target", bench.All, "leader, follower or all")
+	f.IntVar(&cfg.Workers, "workers", 64, "number of concurrent calls")
+	f.DurationVar(&cfg.Duration, "duration", 10*time.Second, "how long to measure")
+	f.DurationVar(&cfg.WarmUp, "warm-up", 3*time.Second, "how long to run before measuring")
+	f.IntVar(&cfg.ValueSize, "value-size", 1024, "size of each value in bytes")
+	f.IntVar(&cfg.Secrets, "secrets", 1024, "total number of secrets")
+	f.IntVar(&cfg.Batch, "batch", 10, "number of paths per batch-get, and of secrets per list")
+	f.StringVar(&cfg.Target, "target", bench.All, "nodes to call: leader, follower or all")
 	f.BoolVar(&cfg.Skip, "no-prepare", false, "reuse the secrets that an earlier run wrote")
-	f.IntVar(&identities, "identities", 64, "agents that call, on a dev cluster; at most 500")
+	f.IntVar(&identities, "identities", 64, "number of calling agents on a dev cluster; at most 500")
 	cmd.AddCommand(newBenchBrokerCommand())
 	return cmd
 }
@@ -88,7 +88,7 @@ func benchConfigured(cmd *cobra.Command, cfg *bench.Config) error {
 // benchDev sets up a load on the dev cluster, from agents of its own.
 func benchDev(ctx context.Context, cmd *cobra.Command, cfg *bench.Config, dir string, identities int) error {
 	if identities > 500 { // the dev cluster serves 1,000 in all, and keeps them until it ends
-		return usageError(errors.New("--identities is at most 500"))
+		return usageError(errors.New("--identities must be at most 500"))
 	}
 	control, err := find(cmd, dir)
 	if err != nil {

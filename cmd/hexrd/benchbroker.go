@@ -13,15 +13,15 @@ func newBenchBrokerCommand() *cobra.Command {
 	var load bench.Load
 	cmd := &cobra.Command{
 		Use:   "broker",
-		Short: "Measure a request through a broker, beside the same one sent directly",
-		Long: `Measure a request through a broker, beside the same one sent directly. The service,
-the broker and the agent are in this process, the nodes are those of "hexrd dev".`,
+		Short: "Compare requests through a broker with direct requests",
+		Long: `Compare requests through a broker with the same requests sent directly. The service,
+the broker and the agent run in this process and use the "hexrd dev" cluster.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, stop := untilSignal(cmd)
 			defer stop()
 			if load.Workers < 1 || load.Duration <= 0 || load.WarmUp < 0 {
-				return usageError(errors.New("--workers and --duration must be positive, and --warm-up not negative"))
+				return usageError(errors.New("--workers and --duration must be positive, and --warm-up must not be negative"))
 			}
 			cluster, err := find(cmd, devDir())
 			if err != nil {
@@ -39,8 +39,8 @@ the broker and the agent are in this process, the nodes are those of "hexrd dev"
 		},
 	}
 	f := cmd.Flags()
-	f.IntVar(&load.Workers, "workers", 1, "requests at a time")
-	f.DurationVar(&load.Duration, "duration", 5*time.Second, "how long each way is measured")
-	f.DurationVar(&load.WarmUp, "warm-up", time.Second, "how long before that")
+	f.IntVar(&load.Workers, "workers", 1, "number of concurrent requests")
+	f.DurationVar(&load.Duration, "duration", 5*time.Second, "how long to measure each route")
+	f.DurationVar(&load.WarmUp, "warm-up", time.Second, "how long to run before measuring")
 	return cmd
 }

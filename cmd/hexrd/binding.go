@@ -20,12 +20,12 @@ const (
 
 func addBindingFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.String("broker", "", "let only brokers use the value: for the service PRESET, or custom with --to; none: agents read it")
-	f.StringArray("to", nil, "https://HOST[:PORT][/PATH] that may get the value; can be repeated")
-	f.StringSlice("methods", nil, "methods that may be used there, such as GET,POST (default: all)")
-	f.String("header", "", "the header that holds the value, such as 'X-Key: {}' (default: 'Authorization: Bearer {}')")
-	f.String("basic", "", "the user of Basic authentication, whose password the value is")
-	f.String("query", "", "the parameter of the URL that holds the value")
+	f.String("broker", "", "let only brokers use the value: a service PRESET, or custom with --to; none lets agents read it")
+	f.StringArray("to", nil, "https://HOST[:PORT][/PATH] that the broker may send the value to; can be repeated")
+	f.StringSlice("methods", nil, "allowed HTTP methods, such as GET,POST (default: all)")
+	f.String("header", "", "header that carries the value, such as 'X-Key: {}' (default: 'Authorization: Bearer {}')")
+	f.String("basic", "", "send the value as the Basic authentication password of this user")
+	f.String("query", "", "send the value in this URL query parameter")
 	cmd.MarkFlagsMutuallyExclusive("header", "basic", "query")
 }
 
@@ -35,7 +35,7 @@ func bindingOf(cmd *cobra.Command) (*hexrv1.Binding, error) {
 	if service != brokerCustom {
 		for _, name := range []string{"to", "methods", "header", "basic", "query"} {
 			if cmd.Flags().Changed(name) {
-				return nil, usageError(fmt.Errorf("--%s: it goes with --broker %s", name, brokerCustom))
+				return nil, usageError(fmt.Errorf("--%s requires --broker %s", name, brokerCustom))
 			}
 		}
 	}
@@ -88,7 +88,7 @@ func parseTarget(text string) (*hexrv1.Target, error) {
 	if u.Port() != "" {
 		port, err := strconv.ParseUint(u.Port(), 10, 16)
 		if err != nil || port == 0 {
-			return nil, errors.New("--to: the port is 1 to 65535")
+			return nil, errors.New("--to: the port must be between 1 and 65535")
 		}
 		t.Port = uint32(port)
 	}
@@ -118,7 +118,7 @@ func placeValue(cmd *cobra.Command, t *hexrv1.Target) error {
 // bindingText shows people where the value may go.
 func bindingText(b *hexrv1.Binding, between string) string {
 	if b == nil {
-		return "none: agents get it themselves"
+		return "none: agents read it directly"
 	}
 	var lines []string
 	for _, t := range b.GetTargets() {

@@ -12,18 +12,18 @@ import (
 )
 
 func newBlockCommand() *cobra.Command {
-	cmd := clientCommand("block SUBJECT", "Refuse a SPIFFE ID, agent/TENANT/AGENT or agent/TENANT from now on", cobra.ExactArgs(1),
+	cmd := clientCommand("block SUBJECT", "Deny all calls from a SPIFFE ID, agent/TENANT/AGENT or agent/TENANT", cobra.ExactArgs(1),
 		func(ctx context.Context, o output, c *client.Client, args []string) error {
 			if err := c.Block(ctx, args[0]); err != nil {
 				return err
 			}
 			note := ""
 			if !o.json && madeNoCall(ctx, c, args[0]) {
-				note = ", but it made no call in the last 24 hours: is the name right? (A broker's uses count for its agents.)"
+				note = ", but it made no call in the last 24 hours: check the name. (A broker's calls count as calls of its agents.)"
 			}
 			return o.one(map[string]string{"subject": args[0]}, "blocked %s%s", args[0], note)
 		})
-	cmd.AddCommand(clientCommand("list", "List who is blocked", cobra.NoArgs,
+	cmd.AddCommand(clientCommand("list", "List blocked identities", cobra.NoArgs,
 		func(ctx context.Context, o output, c *client.Client, _ []string) error {
 			subjects, err := c.Blocks(ctx)
 			if err != nil {
@@ -51,7 +51,7 @@ func madeNoCall(ctx context.Context, c *client.Client, subject string) bool {
 }
 
 func newUnblockCommand() *cobra.Command {
-	return clientCommand("unblock SUBJECT", "Take a block back", cobra.ExactArgs(1),
+	return clientCommand("unblock SUBJECT", "Remove a block", cobra.ExactArgs(1),
 		func(ctx context.Context, _ output, c *client.Client, args []string) error {
 			return c.Unblock(ctx, args[0])
 		})

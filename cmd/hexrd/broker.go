@@ -27,19 +27,19 @@ const brokerIDs = "/hexr/broker/"
 func newBrokerCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "broker",
-		Short: "Use secrets for agents that never see them",
-		Long: `Run a broker until SIGTERM. It puts secrets into the requests of agents, for the
-services that the secrets are bound to ("hexrd put --broker").
+		Short: "Run a broker, which lets agents use secrets without seeing them",
+		Long: `Run a broker until SIGTERM. The broker injects secrets into agents' requests, but only
+for the services that each secret is bound to ("hexrd put --broker").
 
-Its SVID is spiffe://TRUST-DOMAIN/hexr/broker/TENANT/NAME, and it runs as a user of
-its own, or in a container of its own: whoever can read its memory reads the values.
-Agents of the tenant reach it by "hexrd run", at the unix socket of --listen.
+Its SVID must be spiffe://TRUST-DOMAIN/hexr/broker/TENANT/NAME. Run it as a separate user
+or in a separate container: anyone who can read its memory can read the values. The
+tenant's agents connect with "hexrd run", through the unix socket set by --listen.
 
-In a pod, --agent names the one agent that it works for, and --listen the loopback
-address for its programs. The Workload API then gives this process both identities,
-and the agent's container needs none.
+As a sidecar in a pod, set --agent to the one agent that it serves, and --listen to a
+loopback address for that agent's programs. The Workload API must then issue both
+identities to the broker; the agent's container needs none.
 
-Each flag can also be set by an environment variable: HEXRD_CONNECT_TO for
+Each flag can also be set by an environment variable, such as HEXRD_CONNECT_TO for
 --connect-to.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -50,11 +50,11 @@ Each flag can also be set by an environment variable: HEXRD_CONNECT_TO for
 		},
 	}
 	f := cmd.Flags()
-	f.String("listen", "/run/hexrd-broker/broker.sock", "unix socket for 'hexrd run' of agents; with --agent a loopback host:port")
-	f.String("agent", "", "TENANT/AGENT/PROCESS or a SPIFFE ID: the one agent that it works for")
-	f.StringSlice("connect-to", nil, "HOST:PORT=ADDRESS:PORT: where a service is reached; its certificate is still for HOST")
-	f.String("upstream-ca", "", "PEM file with further CAs of services")
-	f.StringSlice("private", nil, "CIDR of services' addresses that are not public")
+	f.String("listen", "/run/hexrd-broker/broker.sock", "unix socket that agents' 'hexrd run' connects to; with --agent, a loopback host:port")
+	f.String("agent", "", "serve only this agent: TENANT/AGENT/PROCESS or a SPIFFE ID")
+	f.StringSlice("connect-to", nil, "HOST:PORT=ADDRESS:PORT: connect to a service at another address; its certificate must still match HOST")
+	f.String("upstream-ca", "", "PEM file with additional CAs to trust for services")
+	f.StringSlice("private", nil, "non-public address range (CIDR) in which services may be reached")
 	return cmd
 }
 
@@ -86,7 +86,7 @@ func runBroker(cmd *cobra.Command) error {
 		return err
 	}
 	if who.GetClass() != "broker" {
-		return usageError(fmt.Errorf("this process is %s, and no broker: register it as spiffe://TRUST-DOMAIN%sTENANT/NAME", who.GetSpiffeId(), brokerIDs))
+		return usageError(fmt.Errorf("this process has the identity %s, which is not a broker: register it as spiffe://TRUST-DOMAIN%sTENANT/NAME", who.GetSpiffeId(), brokerIDs))
 	}
 	b := broker.New(broker.Config{Vault: c, ID: who.GetSpiffeId(), Upstream: upstream})
 	listen, agent := cmd.Flag("listen").Value.String(), cmd.Flag("agent").Value.String()
@@ -104,7 +104,7 @@ func runBroker(cmd *cobra.Command) error {
 // listenForAgents opens a socket that every user of the machine may connect to: agents prove themselves with their tokens.
 func listenForAgents(ctx context.Context, socket string) (net.Listener, error) {
 	if !strings.Contains(socket, "/") {
-		return nil, usageError(errors.New("--listen: use the path of a unix socket; a host:port goes with --agent"))
+		return nil, usageError(errors.New("--listen: use the path of a unix socket; host:port requires --agent"))
 	}
 	return unixsocket.Listen(ctx, socket, 0o666)
 }
@@ -148,7 +148,7 @@ func upstreamOf(cmd *cobra.Command) (broker.Upstream, error) {
 	for _, block := range blocks {
 		prefix, err := netip.ParsePrefix(block)
 		if err != nil {
-			return u, fmt.Errorf("--private %q: use a block of addresses, such as 10.0.0.0/8", block)
+			return u, fmt.Errorf("--private %q: use CIDR notation, such as 10.0.0.0/8", block)
 		}
 		u.Private = append(u.Private, prefix)
 	}
@@ -164,7 +164,7 @@ func upstreamOf(cmd *cobra.Command) (broker.Upstream, error) {
 		u.CAs = x509.NewCertPool()
 	}
 	if !u.CAs.AppendCertsFromPEM(data) {
-		return u, fmt.Errorf("--upstream-ca %s: it holds no PEM certificate", file)
+		return u, fmt.Errorf("--upstream-ca %s contains no PEM certificate", file)
 	}
 	return u, nil
 }

@@ -10,7 +10,7 @@ import (
 )
 
 func newDeleteCommand() *cobra.Command {
-	return scopedCommand("delete PATH", "Delete a secret; it can be undeleted for a while", onePath,
+	return scopedCommand("delete PATH", "Delete a secret; it can be undeleted for a limited time", onePath,
 		func(ctx context.Context, o output, c *client.Client, scope string, args []string) error {
 			resp, err := c.Delete(ctx, args[0], scope)
 			if err != nil {
@@ -20,28 +20,28 @@ func newDeleteCommand() *cobra.Command {
 			if scope != "" {
 				undelete += " --scope '" + scope + "'"
 			}
-			return o.one(resp, "%s: deleted; `%s` takes it back, as the same identity", resp.GetPath(), undelete)
+			return o.one(resp, "%s: deleted; to restore it, run `%s` as the same identity", resp.GetPath(), undelete)
 		})
 }
 
 func newUndeleteCommand() *cobra.Command {
-	return scopedCommand("undelete PATH", "Take a delete back", onePath,
+	return scopedCommand("undelete PATH", "Restore a deleted secret", onePath,
 		func(ctx context.Context, o output, c *client.Client, scope string, args []string) error {
 			resp, err := c.Undelete(ctx, args[0], scope)
 			if err != nil {
 				return err
 			}
-			return o.one(resp, "%s: version %d is back", resp.GetPath(), resp.GetVersion())
+			return o.one(resp, "%s: version %d restored", resp.GetPath(), resp.GetVersion())
 		})
 }
 
 func newDestroyCommand() *cobra.Command {
 	var version uint64
 	var all bool
-	cmd := scopedCommand("destroy PATH", "Make a version, or all, unreadable for good", onePath,
+	cmd := scopedCommand("destroy PATH", "Permanently destroy one version of a secret, or all", onePath,
 		func(ctx context.Context, o output, c *client.Client, scope string, args []string) error {
 			if all == (version != 0) {
-				return usageError(errors.New("say --version N or --all"))
+				return usageError(errors.New("specify --version N or --all"))
 			}
 			resp, err := c.Destroy(ctx, args[0], scope, version)
 			if err != nil {

@@ -21,7 +21,7 @@ var cloudFlags = []struct {
 	{"aws", [][3]string{
 		{"role", "role_arn", "aws: ARN of the role"},
 		{"region", "region", "aws: region, such as eu-west-1"},
-		{"session-seconds", "session_seconds", "aws: how long a session lasts, 900 to 43200 (default 1200)"},
+		{"session-seconds", "session_seconds", "aws: session duration in seconds, 900 to 43200 (default 1200)"},
 	}},
 	{"gcp", [][3]string{
 		{"gcp-provider", "", "gcp: projects/NUMBER/locations/global/workloadIdentityPools/POOL/providers/PROVIDER"},
@@ -37,7 +37,7 @@ var cloudFlags = []struct {
 	{"anthropic", [][3]string{
 		{"federation-rule", "federation_rule_id", "anthropic: ID of the federation rule (fdrl_...)"},
 		{"organization", "organization_id", "anthropic: ID of the organization"},
-		{"workspace", "workspace_id", "anthropic: ID of the workspace (wrkspc_...), where the rule is for several"},
+		{"workspace", "workspace_id", "anthropic: ID of the workspace (wrkspc_...), if the rule covers several"},
 	}},
 }
 
@@ -45,16 +45,16 @@ var cloudFlags = []struct {
 var serviceAccount = map[string]string{"gcp": "service_account", "openai": "service_account_id", "anthropic": "service_account_id"}
 
 func newCloudCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "cloud", Short: "Cloud roles: agents get short-lived tokens in place of keys"}
+	cmd := &cobra.Command{Use: "cloud", Short: "Give agents short-lived tokens for cloud roles instead of keys"}
 	cmd.AddCommand(newCloudPutCommand(), newCloudTokenCommand())
 	return cmd
 }
 
 func newCloudPutCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "put PATH", Short: "Say which role agents get tokens for", Args: onePath,
-		Long: `Put a cloud role, as a provisioner. Agents that may read the path get tokens for it,
-which the cloud takes in place of a key. Nothing in it is secret:
+		Use: "put PATH", Short: "Store a cloud role that agents can get tokens for", Args: onePath,
+		Long: `Store a cloud role. Requires a provisioner's SVID. Agents that can read the path get tokens
+for the role, which the cloud accepts instead of a key. A role contains nothing secret:
 
   hexrd cloud put cloud/aws --role arn:aws:iam::123456789012:role/reports --region eu-west-1 \
       --agent acme-corp/reporter
@@ -65,8 +65,8 @@ which the cloud takes in place of a key. Nothing in it is secret:
   hexrd cloud put api-keys/anthropic --federation-rule fdrl_... --organization ID --service-account svac_... \
       --tenant acme-corp
 
-In place of a brokered key, a role is for brokers alone, and agents get no tokens.
-The cloud has to trust the cluster's issuer: docs/operations.md says how to publish its keys.`,
+If the role replaces a brokered key, only brokers get its tokens; agents do not.
+The cloud must trust the cluster's issuer: "hexrd issuer --help" explains how to publish its keys.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			role, err := roleOf(cmd)
 			if err != nil {
@@ -92,8 +92,8 @@ The cloud has to trust the cluster's issuer: docs/operations.md says how to publ
 			cmd.Flags().String(f[0], "", f[2])
 		}
 	}
-	cmd.Flags().String("service-account", "", "gcp: account to act as; openai, anthropic: ID of the account that the token is for")
-	cmd.Flags().String("audience", "", "who takes the tokens (default: aws the role's ARN, others as the provider documents)")
+	cmd.Flags().String("service-account", "", "gcp: service account to impersonate; openai, anthropic: ID of the account that the token is for")
+	cmd.Flags().String("audience", "", "audience of the tokens (default: the role's ARN for aws, otherwise the provider's documented value)")
 	cmd.MarkFlagsMutuallyExclusive("audience", "gcp-provider") // the provider is the audience
 	return cmd
 }
@@ -112,10 +112,10 @@ func roleOf(cmd *cobra.Command) (*hexrv1.CloudRole, error) {
 	}
 	switch len(chosen) {
 	case 0:
-		return nil, usageError(errors.New("name the role with one of " + strings.Join(choices, ", ")))
+		return nil, usageError(errors.New("specify the role with one of " + strings.Join(choices, ", ")))
 	case 1:
 	default:
-		return nil, usageError(errors.New(strings.Join(chosen, " and ") + ": a role is of one provider"))
+		return nil, usageError(errors.New(strings.Join(chosen, " and ") + ": a role belongs to only one provider"))
 	}
 	for _, p := range cloudFlags {
 		for _, f := range p.flags {
@@ -123,7 +123,7 @@ func roleOf(cmd *cobra.Command) (*hexrv1.CloudRole, error) {
 			switch {
 			case value == "":
 			case p.provider != role.Provider:
-				return nil, usageError(fmt.Errorf("--%s: it goes with --%s", f[0], p.flags[0][0]))
+				return nil, usageError(fmt.Errorf("--%s requires --%s", f[0], p.flags[0][0]))
 			case f[1] == "":
 				role.Audience = "//iam.googleapis.com/" + value
 			default:
@@ -134,7 +134,7 @@ func roleOf(cmd *cobra.Command) (*hexrv1.CloudRole, error) {
 	if account := flag("service-account"); account != "" {
 		setting := serviceAccount[role.Provider]
 		if setting == "" {
-			return nil, usageError(fmt.Errorf("--service-account: %s has none", role.Provider))
+			return nil, usageError(fmt.Errorf("--service-account does not apply to %s", role.Provider))
 		}
 		role.Settings[setting] = account
 	}
@@ -143,9 +143,10 @@ func roleOf(cmd *cobra.Command) (*hexrv1.CloudRole, error) {
 
 func newCloudTokenCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "token PATH", Short: "Print a token for a cloud role, good for 15 minutes", Args: onePath,
-		Long: `Print a token for a cloud role, as an agent. Whoever holds it can take up the role:
-keep it out of logs and arguments. "hexrd run --cloud" gives programs one that stays fresh.`,
+		Use: "token PATH", Short: "Print a token for a cloud role, valid for 15 minutes", Args: onePath,
+		Long: `Print a token for a cloud role. Requires an agent's SVID. Anyone who holds the token can assume
+the role, so keep it out of logs and command lines. "hexrd run --cloud" gives a program a token
+and renews it automatically.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return withClient(cmd, func(ctx context.Context, c *client.Client) error {
 				o := outputOf(cmd)
@@ -157,7 +158,7 @@ keep it out of logs and arguments. "hexrd run --cloud" gives programs one that s
 			})
 		},
 	}
-	cmd.Flags().String("scope", "", "a process of the agent, or a full scope")
+	cmd.Flags().String("scope", "", "scope to use: one of the agent's processes, or a full scope")
 	return cmd
 }
 

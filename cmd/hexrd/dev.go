@@ -21,23 +21,23 @@ func newDevCommand() *cobra.Command {
 	var fresh bool
 	cmd := &cobra.Command{
 		Use:   "dev",
-		Short: "Run a cluster on this machine to try hexrd out",
-		Long: `Run a cluster on this machine, on loopback, until Ctrl-C: node processes, a small
-CA and a SPIFFE Workload API for them. Its data is there again the next time.
+		Short: "Run a local development cluster",
+		Long: `Run a local cluster on loopback until Ctrl-C: node processes, a small CA and a SPIFFE
+Workload API. Its data is kept between runs.
 
-It isolates nothing between processes of one user: whoever can read the directory
-has the CA's key, and each node's wrapper key lies beside its data.`,
+A dev cluster does not isolate processes of the same user. Anyone who can read its
+directory has the CA's key, and each node's wrapper key is stored next to its data.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return runDev(cmd, cfg, fresh)
 		},
 	}
-	cmd.PersistentFlags().StringVar(&cfg.Dir, "dir", devDir(), "directory of the dev cluster; "+dev.DirEnv+" sets it, too")
-	cmd.Flags().IntVar(&cfg.Nodes, "nodes", 3, "how many nodes")
-	cmd.Flags().BoolVar(&fresh, "fresh", false, "remove the last cluster's data and CA")
+	cmd.PersistentFlags().StringVar(&cfg.Dir, "dir", devDir(), "directory of the dev cluster; "+dev.DirEnv+" also sets it")
+	cmd.Flags().IntVar(&cfg.Nodes, "nodes", 3, "number of nodes")
+	cmd.Flags().BoolVar(&fresh, "fresh", false, "delete the previous cluster's data and CA first")
 	cmd.Flags().StringVar(&cfg.TrustDomain, "trust-domain", "", "SPIFFE trust domain (default hexr.cloud)")
 	cfg.SVIDTTL = time.Hour
-	cmd.Flags().Var(durationFlag{&cfg.SVIDTTL}, "svid-ttl", "how long SVIDs live")
+	cmd.Flags().Var(durationFlag{&cfg.SVIDTTL}, "svid-ttl", "lifetime of SVIDs")
 	cmd.AddCommand(newDevExecCommand(&cfg.Dir), newDevEnvCommand(&cfg.Dir), newDevNodesCommand(&cfg.Dir), newDevKillCommand(&cfg.Dir),
 		newDevStartCommand(&cfg.Dir), newDevStopCommand(&cfg.Dir), newDevTourCommand())
 	return cmd
@@ -55,7 +55,7 @@ In another terminal:
   hexrd dev nodes
   hexrd dev kill leader
 
-Ctrl-C ends it.
+Press Ctrl-C to stop.
 `
 
 func runDev(cmd *cobra.Command, cfg dev.Config, fresh bool) error {
@@ -80,7 +80,7 @@ func runDev(cmd *cobra.Command, cfg dev.Config, fresh bool) error {
 		hints = strings.ReplaceAll(hints, "hexrd dev ", "hexrd dev --dir "+cfg.Dir+" ")
 		hints = strings.Replace(hints, "hexrd ui ", dev.DirEnv+"="+cfg.Dir+" hexrd ui ", 1)
 	}
-	_, _ = fmt.Fprintf(out, "\nIt runs: %s, of the trust domain %s.\nData, CA and logs are in %s. Nothing is isolated between processes of one user.\n%s",
+	_, _ = fmt.Fprintf(out, "\nIt runs: %s, in trust domain %s.\nData, CA and logs are in %s. Processes of the same user are not isolated from each other.\n%s",
 		strings.Join(cluster.Addresses(), ", "), cluster.TrustDomain(), cfg.Dir, hints)
 	select {
 	case <-ctx.Done():
@@ -94,13 +94,13 @@ func newDevExecCommand(dir *string) *cobra.Command {
 	var ttl time.Duration
 	cmd := &cobra.Command{
 		Use:   "exec ID -- CMD [ARG...]",
-		Short: "Run a program with an identity",
-		Long: `Run a program with an identity of the dev cluster. ID is TENANT/AGENT[/PROCESS], or
-the path of a SPIFFE ID such as /hexr/operator/ann, /hexr/provisioner/acme/ci or a
-pod's, /ns/acme/sa/researcher (see "hexrd identity"). A program with several roles gets
-all of them, with commas between.
+		Short: "Run a program with an identity from the dev cluster",
+		Long: `Run a program with an identity from the dev cluster. ID is TENANT/AGENT[/PROCESS], or
+the path of a SPIFFE ID, such as /hexr/operator/ann, /hexr/provisioner/acme/ci, or
+/ns/acme/sa/researcher for a pod (see "hexrd identity"). To give a program several
+identities, separate them with commas.
 
-It sets SPIFFE_ENDPOINT_SOCKET, HEXR_ADDR, HEXR_VAULT_URL, HEXR_CA_FILE and HEXR_DEV_DIR.`,
+The command sets SPIFFE_ENDPOINT_SOCKET, HEXR_ADDR, HEXR_VAULT_URL, HEXR_CA_FILE and HEXR_DEV_DIR.`,
 		Args: cobra.MinimumNArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			access, err := devAccess(cmd, *dir, args[0], ttl)
@@ -110,7 +110,7 @@ It sets SPIFFE_ENDPOINT_SOCKET, HEXR_ADDR, HEXR_VAULT_URL, HEXR_CA_FILE and HEXR
 			return runToEnd(args[1:], access.Environment())
 		},
 	}
-	cmd.Flags().Var(durationFlag{&ttl}, "svid-ttl", "how long its SVIDs live (default: the cluster's)")
+	cmd.Flags().Var(durationFlag{&ttl}, "svid-ttl", "lifetime of the program's SVIDs (default: the cluster's)")
 	return cmd
 }
 
@@ -125,10 +125,9 @@ func runToEnd(command, env []string) error {
 
 func newDevEnvCommand(dir *string) *cobra.Command {
 	return &cobra.Command{
-		Use: "env ID", Short: "Print the variables with which an IDE calls the cluster", Args: cobra.ExactArgs(1),
-		Long: `Print the variables with which a program calls the cluster with an identity, as
-"hexrd dev exec" sets them, for the .env file of an IDE. They stay valid while the
-cluster runs:
+		Use: "env ID", Short: "Print an identity's environment variables, for an IDE", Args: cobra.ExactArgs(1),
+		Long: `Print the environment variables that "hexrd dev exec" sets for an identity, for use in
+an IDE's .env file. They stay valid while the cluster is running:
 
   hexrd dev env acme/my-agent > ide.env`,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -191,7 +190,7 @@ func newDevKillCommand(dir *string) *cobra.Command {
 }
 
 func newDevStartCommand(dir *string) *cobra.Command {
-	return devNodesCommand(dir, "start NODE", "Start a node that does not run", 1,
+	return devNodesCommand(dir, "start NODE", "Start a stopped node", 1,
 		func(ctx context.Context, c *dev.Control, args []string) ([]dev.NodeInfo, error) {
 			n, err := c.StartNode(ctx, args[0])
 			return []dev.NodeInfo{n}, err
@@ -200,7 +199,7 @@ func newDevStartCommand(dir *string) *cobra.Command {
 
 func newDevStopCommand(dir *string) *cobra.Command {
 	return &cobra.Command{
-		Use: "stop", Short: "End the dev cluster; its data stays", Args: cobra.NoArgs,
+		Use: "stop", Short: "Stop the dev cluster and keep its data", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, cancel := context.WithTimeout(cmd.Context(), findTimeout)
 			defer cancel()
@@ -211,7 +210,7 @@ func newDevStopCommand(dir *string) *cobra.Command {
 
 func newDevTourCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "tour", Short: "Show what hexrd does, on a cluster of its own", Args: cobra.NoArgs,
+		Use: "tour", Short: "Run a guided demo on a temporary cluster", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, stop := untilSignal(cmd)
 			defer stop()

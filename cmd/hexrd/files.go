@@ -12,13 +12,13 @@ import (
 func newFilesCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "files FILE=PATH...",
-		Short: "Keep files equal to secrets, for programs that read files",
-		Long: `Keep files equal to secrets until SIGTERM, for programs that read files. FILE gets the value of the
-secret at PATH, again whenever it changes, and goes when the secret does.
+		Short: "Sync secrets to files, for programs that read files",
+		Long: `Sync secrets to files until SIGTERM. FILE holds the value of the secret at PATH. It is updated
+when the secret changes, and removed when the secret is deleted.
 
-Files lie in memory (a tmpfs), and belong to this user alone. They are replaced as a whole, so that
-no program reads half a value. In a pod run this as a container beside the program, as the same user:
-the files stay if it starts again.`,
+Files must be in memory (on a tmpfs), and only this user can read them. Updates are atomic, so a
+program never reads a partial value. In a pod, run this as a sidecar with the same user as the
+program. The files survive a restart of the sidecar.`,
 		Example: `  hexrd files /run/secrets/openai=api-keys/openai`,
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -15,19 +15,19 @@ import (
 
 func newIdentityCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "identity", Short: "Rules that say what callers' SPIFFE IDs are taken for",
-		Long: `Rules that say what callers' SPIFFE IDs are taken for.
+		Use: "identity", Short: "Manage the rules that map SPIFFE IDs to callers",
+		Long: `Manage the rules that map callers' SPIFFE IDs to agents, operators and other classes.
 
 IDs of the forms spiffe://TRUST-DOMAIN/agent/TENANT/AGENT/PROCESS and
 spiffe://TRUST-DOMAIN/hexr/... need no rule.`,
 	}
 	cmd.AddCommand(newIdentityAddCommand(), newIdentityListCommand(),
-		clientCommand("remove ID", "Remove a rule, written as it was added: its callers are shut out within seconds", cobra.ExactArgs(1),
+		clientCommand("remove ID", "Remove a rule, given exactly as it was added; its callers lose access within seconds", cobra.ExactArgs(1),
 			func(ctx context.Context, _ output, c *client.Client, args []string) error {
 				return c.RemoveIdentity(ctx, args[0])
 			}),
-		clientCommand("test SPIFFE-ID", "Say what a SPIFFE ID is taken for", cobra.ExactArgs(1), testIdentity),
-		clientCommand("refused", "List identities that were refused because no rule is for them, the newest first", cobra.NoArgs, refusedIdentities),
+		clientCommand("test SPIFFE-ID", "Show what a SPIFFE ID is mapped to", cobra.ExactArgs(1), testIdentity),
+		clientCommand("refused", "List identities that were refused because no rule matches them, newest first", cobra.NoArgs, refusedIdentities),
 	)
 	return cmd
 }
@@ -35,7 +35,7 @@ spiffe://TRUST-DOMAIN/hexr/... need no rule.`,
 func newIdentityAddCommand() *cobra.Command {
 	rule := &hexrv1.IdentityRule{}
 	var provisioner, broker, operator, auditor, scraper, witness string
-	cmd := clientCommand("add ID", "Say what a SPIFFE ID is taken for, or all IDs of a form", cobra.ExactArgs(1),
+	cmd := clientCommand("add ID", "Add a rule that maps a SPIFFE ID or a pattern of IDs", cobra.ExactArgs(1),
 		func(ctx context.Context, o output, c *client.Client, args []string) error {
 			rule.Id, rule.Class = args[0], "agent"
 			switch {
@@ -52,7 +52,7 @@ func newIdentityAddCommand() *cobra.Command {
 				rule.Name = auditor
 				if tenant, name, found := strings.Cut(auditor, "/"); found {
 					if tenant == "" || rule.Tenant != "" { // an unset $TENANT must not make an auditor of all tenants
-						return usageError(errors.New("--auditor: name the tenant before the slash, and only there"))
+						return usageError(errors.New("--auditor: use NAME or TENANT/NAME, and do not combine TENANT/NAME with --tenant"))
 					}
 					rule.Tenant, rule.Name = tenant, name
 				}
@@ -70,19 +70,20 @@ func newIdentityAddCommand() *cobra.Command {
 	cmd.Example = `  hexrd identity add 'spiffe://prod.example/ns/{tenant}/sa/{agent}'
   hexrd identity add 'spiffe://partner.example/ns/{agent}/sa/*' --tenant partner
   hexrd identity add spiffe://prod.example/ns/ci/sa/deployer --provisioner acme/ci`
-	cmd.Long = `Say what a SPIFFE ID is taken for. Without a flag for another class that is an agent.
+	cmd.Long = `Add a rule that maps a SPIFFE ID, or a pattern of IDs. By default, the ID is mapped to an
+agent; use a flag such as --operator for another class.
 
-A segment of an agent's ID may be * (any one), {tenant}, {agent} or {process}. What the
-ID doesn't say the flags do; without a process it is main.`
+In an agent's ID, a segment can be * (any one segment), {tenant}, {agent} or {process}.
+Use flags for the parts that the ID does not contain. The default process is main.`
 	cmd.Flags().StringVar(&rule.Tenant, "tenant", "", "tenant of the agents")
 	cmd.Flags().StringVar(&rule.Agent, "agent", "", "name of the agent")
 	cmd.Flags().StringVar(&rule.Process, "process", "", "process of the agents (default main)")
-	cmd.Flags().StringVar(&provisioner, "provisioner", "", "make it a provisioner: TENANT/NAME")
-	cmd.Flags().StringVar(&broker, "broker", "", "make it a broker of brokered secrets: TENANT/NAME")
-	cmd.Flags().StringVar(&operator, "operator", "", "make it an operator of that name")
-	cmd.Flags().StringVar(&auditor, "auditor", "", "make it an auditor of that name, or of one tenant: TENANT/NAME")
-	cmd.Flags().StringVar(&scraper, "scraper", "", "make it a scraper of metrics of that name")
-	cmd.Flags().StringVar(&witness, "witness", "", "make it one that takes the audit to witnesses, of that name")
+	cmd.Flags().StringVar(&provisioner, "provisioner", "", "map to a provisioner: TENANT/NAME")
+	cmd.Flags().StringVar(&broker, "broker", "", "map to a broker: TENANT/NAME")
+	cmd.Flags().StringVar(&operator, "operator", "", "map to an operator with this name")
+	cmd.Flags().StringVar(&auditor, "auditor", "", "map to an auditor: NAME for all tenants, or TENANT/NAME for one")
+	cmd.Flags().StringVar(&scraper, "scraper", "", "map to a metrics scraper with this name")
+	cmd.Flags().StringVar(&witness, "witness", "", "map to a caller of 'hexrd audit witness' with this name")
 	cmd.MarkFlagsMutuallyExclusive("provisioner", "broker", "operator", "auditor", "scraper", "witness", "agent")
 	cmd.MarkFlagsMutuallyExclusive("provisioner", "broker", "tenant")
 	return cmd
@@ -136,9 +137,9 @@ func testIdentity(ctx context.Context, o output, c *client.Client, args []string
 		return err
 	}
 	if id.GetClass() == "" {
-		return o.one(id, "nobody: %s", id.GetHint())
+		return o.one(id, "not mapped: %s", id.GetHint())
 	}
-	by := "by its own form"
+	by := "by the built-in mapping"
 	if id.GetRule() != 0 {
 		by = fmt.Sprintf("by rule %d", id.GetRule())
 	}

@@ -19,15 +19,15 @@ func newImportCommand() *cobra.Command {
 	var dryRun bool
 	cmd := &cobra.Command{
 		Use:   "import FILE",
-		Short: "Put every variable of a .env file as a secret",
-		Long: `Put every variable of a .env file that has a value as a secret that agents can read. One that was brokered
-before stays so, and its line names the hosts. On your own machine use
+		Short: "Import the variables of a .env file as secrets",
+		Long: `Store each non-empty variable of a .env file as a secret that agents can read. A secret that
+is already brokered stays brokered, and the output lists its hosts. On your own machine, use
 "hexrd run --import FILE -- true" instead: it also hides the keys of known services behind a broker.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if !isConfigured(cmd) {
-				return usageError(fmt.Errorf("no cluster is named. On your own machine use `hexrd run --import %s -- true`, which also hides the keys of known services. "+
-					"For another cluster set %s and %s", args[0], client.AddrEnv, client.SocketEnv))
+				return usageError(fmt.Errorf("no cluster is configured. On your own machine use `hexrd run --import %s -- true`, "+
+					"which also hides the keys of known services; for another cluster set %s and %s", args[0], client.AddrEnv, client.SocketEnv))
 			}
 			values, err := dotenv.Read(args[0])
 			if err != nil {
@@ -36,7 +36,7 @@ before stays so, and its line names the hosts. On your own machine use
 			names := slices.Sorted(maps.Keys(values))
 			for _, name := range names {
 				if strings.Contains(values[name], hexrv1.PlaceholderMark) {
-					return usageError(fmt.Errorf("%s holds a placeholder of `hexrd run`, not a key: take the line out. Nothing was imported", name))
+					return usageError(fmt.Errorf("%s contains a `hexrd run` placeholder, not a key: remove that line. Nothing was imported", name))
 				}
 			}
 			return withClient(cmd, func(ctx context.Context, c *client.Client) error {
@@ -46,18 +46,18 @@ before stays so, and its line names the hosts. On your own machine use
 				}
 				for _, name := range names {
 					if values[name] == "" { // a template's blank line must not replace a key
-						cmd.PrintErrf("hexrd: %s is left out, since the file has no value for it\n", name)
+						cmd.PrintErrf("hexrd: skipped %s: it has no value in the file\n", name)
 						continue
 					}
 					if dryRun {
-						if err := outputOf(cmd).one(map[string]any{"path": prefix + name, "dry_run": true}, "%s: would be put", prefix+name); err != nil {
+						if err := outputOf(cmd).one(map[string]any{"path": prefix + name, "dry_run": true}, "%s: would be stored", prefix+name); err != nil {
 							return err
 						}
 						continue
 					}
 					resp, err := c.Put(ctx, prefix+name, []byte(values[name]), client.PutOptions{Scope: scope})
 					if err != nil {
-						return fmt.Errorf("%s: %w; the variables before it in the alphabet were imported", prefix+name, err)
+						return fmt.Errorf("%s: %w; the variables before it in alphabetical order were imported", prefix+name, err)
 					}
 					if err := showPut(outputOf(cmd), resp); err != nil {
 						return err
@@ -69,7 +69,7 @@ before stays so, and its line names the hosts. On your own machine use
 		},
 	}
 	addScopeFlags(cmd)
-	cmd.Flags().StringVar(&prefix, "prefix", "", "put before each name, e.g. prod/")
-	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "list the paths that would be put, and change nothing")
+	cmd.Flags().StringVar(&prefix, "prefix", "", "prefix for each path, such as prod/")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "list the paths that would be written, and change nothing")
 	return cmd
 }

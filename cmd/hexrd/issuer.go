@@ -18,25 +18,25 @@ const issuerTimeout = 10 * time.Second
 
 func newIssuerCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "issuer", Short: "What clouds need to verify the cluster's tokens",
-		Long: `The cluster signs tokens for cloud roles, and clouds fetch the public keys from the
-issuer's URL. Nodes serve nothing there: you put two files where clouds find them.
+		Use: "issuer", Short: "Publish the keys that clouds use to verify the cluster's tokens",
+		Long: `The cluster signs tokens for cloud roles, and clouds fetch its public keys from the
+issuer URL. Nodes do not serve that URL: you publish two files there.
 
   hexrd settings set issuer https://tokens.example.com
-  hexrd keys rotate signing          # the first key signs as soon as all members have it
+  hexrd keys rotate signing          # the first key is active once all members have it
   hexrd issuer export DIR            # then serve DIR at the URL, over https on port 443
 
-To replace the key, rotate and export again, and then:
+To replace the key, rotate and export again, then run:
 
-  hexrd issuer activate              # looks at the URL; the new key signs 24 hours later`,
+  hexrd issuer activate              # checks the URL; the new key is active 24 hours later`,
 	}
-	export := clientCommand("export DIR", "Write the files that the issuer's URL has to serve", cobra.ExactArgs(1), exportIssuer)
+	export := clientCommand("export DIR", "Write the files to serve at the issuer URL", cobra.ExactArgs(1), exportIssuer)
 	var now bool
-	activate := clientCommand("activate", "Let a new signing key, which is published, replace the one before it", cobra.NoArgs,
+	activate := clientCommand("activate", "Switch to a new signing key after publishing it", cobra.NoArgs,
 		func(ctx context.Context, o output, c *client.Client, _ []string) error {
 			return activateKey(ctx, o, c, now)
 		})
-	activate.Flags().BoolVar(&now, "now", false, "the old key leaked: sign with the new one at once, and stop publishing the old one")
+	activate.Flags().BoolVar(&now, "now", false, "if the old key leaked: sign with the new key immediately, and stop publishing the old one")
 	cmd.AddCommand(export, activate)
 	return cmd
 }
@@ -49,7 +49,7 @@ func exportIssuer(ctx context.Context, o output, c *client.Client, args []string
 	if err := documents.Write(args[0]); err != nil {
 		return err
 	}
-	return o.one(map[string]any{"issuer": documents.URL, "keys": len(documents.Keys)}, "%d keys: serve what is in %s at %s", len(documents.Keys), args[0], documents.URL)
+	return o.one(map[string]any{"issuer": documents.URL, "keys": len(documents.Keys)}, "%d keys: serve the contents of %s at %s", len(documents.Keys), args[0], documents.URL)
 }
 
 func activateKey(ctx context.Context, o output, c *client.Client, now bool) error {
@@ -64,7 +64,7 @@ func activateKey(ctx context.Context, o output, c *client.Client, now bool) erro
 		}
 	}
 	if next == nil {
-		return errors.New("no new key is ready: `hexrd keys rotate signing` makes one, `hexrd keys status` shows which members lack it")
+		return errors.New("no new key is ready: create one with `hexrd keys rotate signing`, or see which members lack it with `hexrd keys status`")
 	}
 	if err := documents.CheckServed(ctx, &http.Client{Timeout: issuerTimeout}, next); err != nil {
 		return err
@@ -74,7 +74,7 @@ func activateKey(ctx context.Context, o output, c *client.Client, now bool) erro
 		return err
 	}
 	if now {
-		return o.one(activated, "signing key %s signs: export and publish again, without the old key", activated.GetId())
+		return o.one(activated, "signing key %s is active: export and publish again to remove the old key", activated.GetId())
 	}
-	return o.one(activated, "signing key %s signs from %s on", activated.GetId(), when(activated.GetActivatedAt()))
+	return o.one(activated, "signing key %s becomes active at %s", activated.GetId(), when(activated.GetActivatedAt()))
 }

@@ -21,8 +21,8 @@ func newJoinCommand() *cobra.Command {
 	cmd := newStartCommand()
 	cmd.Use, cmd.Args = "join ADDR[,ADDR...]", cobra.MinimumNArgs(1)
 	cmd.Short = "Join this machine to a cluster, and run its node"
-	cmd.Long = `Join the cluster that answers at one of the addresses, then run the node until
-SIGTERM. Any member will do.
+	cmd.Long = `Join the cluster at one of the addresses, then run the node until SIGTERM. The address
+of any member works.
 
 An operator creates the token for this node's ID with ` + "`hexrd token create NODE-ID`" + `.
 If --token-file is missing or its token is refused, the node waits for a new one

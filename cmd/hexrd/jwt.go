@@ -24,13 +24,13 @@ func newJWTCommand() *cobra.Command {
 		Use:   "jwt",
 		Short: "Print a JWT-SVID of this process, for HTTP clients without a certificate",
 		Long: `Fetch a JWT-SVID from the SPIFFE Workload API and print it, for HTTP clients that
-can present no certificate:
+cannot present a certificate:
 
   printf 'header = "Authorization: Bearer %s"' "$(hexrd jwt)" |
     curl --config - --cacert "$HEXR_CA_FILE" "$HEXR_VAULT_URL/v1/secrets/k"
 
-Whoever holds it is this agent until it ends: keep it out of files, logs and
-arguments, which every user of the machine sees.`,
+Anyone who holds the token can act as this agent until it expires. Keep it out of files,
+logs and command lines, which every user of the machine can see.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			token, err := fetchJWT(cmd.Context(), cmd, audience, spiffeid.ID{})
@@ -41,7 +41,7 @@ arguments, which every user of the machine sees.`,
 			return err
 		},
 	}
-	cmd.Flags().StringVar(&audience, "audience", identity.Audience, "who the token is for")
+	cmd.Flags().StringVar(&audience, "audience", identity.Audience, "audience of the token")
 	return cmd
 }
 
@@ -49,7 +49,7 @@ arguments, which every user of the machine sees.`,
 func fetchJWT(ctx context.Context, cmd *cobra.Command, audience string, subject spiffeid.ID) (string, error) {
 	socket := cmd.Flag("socket").Value.String()
 	if socket == "" && os.Getenv(client.SocketEnv) == "" {
-		return "", usageError(fmt.Errorf("a JWT-SVID comes from a SPIFFE Workload API, and not from certificate files: set %s", client.SocketEnv))
+		return "", usageError(fmt.Errorf("a JWT-SVID requires a SPIFFE Workload API, not certificate files: set %s", client.SocketEnv))
 	}
 	cfg := identity.Config{Socket: socket}
 	if err := cfg.Validate(); err != nil {
@@ -63,7 +63,7 @@ func fetchJWT(ctx context.Context, cmd *cobra.Command, audience string, subject 
 	}
 	svid, err := workloadapi.FetchJWTSVID(ctx, jwtsvid.Params{Audience: audience, Subject: subject}, options...)
 	if err != nil { // its text may quote the identity
-		return "", fmt.Errorf("%w: the SPIFFE Workload API gives no JWT-SVID: is its agent running, and is this process registered?", client.ErrUnauthenticated)
+		return "", fmt.Errorf("%w: the SPIFFE Workload API returned no JWT-SVID; check that its agent is running and this process is registered", client.ErrUnauthenticated)
 	}
 	return svid.Marshal(), nil
 }

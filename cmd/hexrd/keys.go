@@ -12,8 +12,8 @@ import (
 )
 
 func newKeysCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "keys", Short: "The cluster's keyring: what seals, and what is sealed with it"}
-	rotate := clientCommand("rotate value|storage|both|signing", "Begin a rotation; it completes by itself",
+	cmd := &cobra.Command{Use: "keys", Short: "Rotate and inspect the cluster's encryption and signing keys"}
+	rotate := clientCommand("rotate value|storage|both|signing", "Start a key rotation, which completes in the background",
 		cobra.MatchAll(cobra.ExactArgs(1), cobra.OnlyValidArgs),
 		func(ctx context.Context, o output, c *client.Client, args []string) error {
 			keys, err := c.RotateKeys(ctx, args[0])
@@ -21,19 +21,22 @@ func newKeysCommand() *cobra.Command {
 				return err
 			}
 			for _, k := range keys {
-				if err := o.one(k, "%s key %s is pending: `hexrd keys status` shows how far it is", k.GetKind(), k.GetId()); err != nil {
+				if err := o.one(k, "%s key %s is pending: `hexrd keys status` shows the progress", k.GetKind(), k.GetId()); err != nil {
 					return err
 				}
 			}
 			return nil
 		})
 	rotate.ValidArgs = []string{"value", "storage", "both", "signing"}
-	rotate.Long = `Begin a rotation. The leader makes the key, every member gets it over mTLS and makes
-it durable, and only then it seals. Value keys: every version's data key is then
-put under it, at the cluster's rewrap_per_second. Storage keys: every node seals
-its own rows anew; the raft log and snapshots follow as they are replaced. Signing
-keys sign tokens for clouds: each but the first waits for "hexrd issuer activate".`
-	cmd.AddCommand(clientCommand("status", "Show every key: who holds it, what is still sealed with it", cobra.NoArgs, keysStatus), rotate)
+	rotate.Long = `Start a key rotation. The leader generates the key and sends it to every member over mTLS.
+The key is used only after every member has stored it durably.
+
+  value     Every version's data key is rewrapped, at the rate of the rewrap_per_second setting.
+  storage   Every node re-encrypts its own rows. The Raft log and snapshots switch to the new
+            key as they are replaced.
+  both      Rotates the value key and the storage key.
+  signing   Signs tokens for clouds. Every key after the first needs "hexrd issuer activate".`
+	cmd.AddCommand(clientCommand("status", "Show each key, which members hold it, and what it still encrypts", cobra.NoArgs, keysStatus), rotate)
 	return cmd
 }
 
@@ -61,11 +64,11 @@ func keysStatus(ctx context.Context, o output, c *client.Client, _ []string) err
 func sealedWith(k *hexrv1.Key) string {
 	switch {
 	case k.GetKind() == "signing":
-		return "nothing, it signs"
+		return "nothing (signing key)"
 	case k.GetKind() == "value":
 		return fmt.Sprintf("%d versions", k.GetVersions())
 	case k.GetState() == "active":
-		return "all that is new"
+		return "all new data"
 	case k.GetState() != "replaced":
 		return "-"
 	}
@@ -88,24 +91,24 @@ func keyNotes(keys []*hexrv1.Key) []string {
 			}
 		}
 		if k.GetState() == "pending" && k.GetJwk() != "" && len(k.GetWaitingFor()) == 0 {
-			notes = append(notes, fmt.Sprintf("signing key %s is to be published: `hexrd issuer export`, then `hexrd issuer activate`", k.GetId()))
+			notes = append(notes, fmt.Sprintf("signing key %s needs publishing: run `hexrd issuer export`, then `hexrd issuer activate`", k.GetId()))
 		} else if k.GetState() == "pending" && len(k.GetWaitingFor()) > 0 {
-			notes = append(notes, fmt.Sprintf("%s key %s waits for %s: if one is down, start it or `hexrd members remove` it",
+			notes = append(notes, fmt.Sprintf("%s key %s is waiting for %s: if a node is down, start it or remove it with `hexrd members remove`",
 				k.GetKind(), k.GetId(), strings.Join(k.GetWaitingFor(), ", ")))
 		}
 		for _, n := range k.GetNodes() {
 			if !n.GetAnswered() {
-				notes = append(notes, fmt.Sprintf("%s does not answer: what it has sealed with storage key %s is not known", n.GetNode(), k.GetId()))
+				notes = append(notes, fmt.Sprintf("%s is unreachable: it may still have data encrypted with storage key %s", n.GetNode(), k.GetId()))
 				continue
 			}
 			if n.GetRows()+n.GetLogEntries()+uint64(n.GetSnapshots()) > 0 {
-				notes = append(notes, fmt.Sprintf("%s has %d rows, %d log entries and %d snapshots sealed with storage key %s",
+				notes = append(notes, fmt.Sprintf("%s has %d rows, %d log entries and %d snapshots encrypted with storage key %s",
 					n.GetNode(), n.GetRows(), n.GetLogEntries(), n.GetSnapshots(), k.GetId()))
 			}
 		}
 	}
 	if all > done {
-		notes = append(notes, fmt.Sprintf("%d of %d versions are under the active value key (%d %%)", done, all, 100*done/all))
+		notes = append(notes, fmt.Sprintf("%d of %d versions use the active value key (%d %%)", done, all, 100*done/all))
 	}
 	return notes
 }

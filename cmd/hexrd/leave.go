@@ -9,19 +9,19 @@ import (
 func newLeaveCommand() *cobra.Command {
 	return besideNode(&cobra.Command{
 		Use:   "leave",
-		Short: "Take the node of this machine out of its cluster, for good",
-		Long: `Take the node that runs on this machine out of its cluster, for good.
+		Short: "Permanently remove this machine's node from its cluster",
+		Long: `Permanently remove the node running on this machine from its cluster.
 
-The departure is recorded in the audit, leadership moves on, and raft
-forgets the node; its process ends then. Its ID never gets the keyring again: a
-machine that comes back does so with an empty directory, and a new node ID or a token of
-` + "`hexrd token create NODE-ID --replace`" + `.`,
+The cluster records the removal in the audit log, transfers leadership if needed, and
+removes the node from Raft. The node's process then exits, and its ID no longer receives
+the keyring. To rejoin, the machine needs an empty data directory, and either a new node ID
+or a token from ` + "`hexrd token create NODE-ID --replace`" + `.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := askAdmin(cmd, http.MethodPost, "/leave", nil, nil); err != nil {
 				return err
 			}
-			cmd.PrintErrln("the node has left: `hexrd status` shows how many failures the others can bear")
+			cmd.PrintErrln("the node has left: `hexrd status` shows how many failures the cluster can now tolerate")
 			return nil
 		},
 	})

@@ -11,7 +11,7 @@ import (
 )
 
 func newMembersCommand() *cobra.Command {
-	cmd := clientCommand("members", "List the members: who leads, who lags, how many failures can be borne", cobra.NoArgs,
+	cmd := clientCommand("members", "List the members, with the leader, replication lag and failure tolerance", cobra.NoArgs,
 		func(ctx context.Context, o output, c *client.Client, _ []string) error {
 			m, err := c.Members(ctx)
 			if err != nil {
@@ -20,18 +20,18 @@ func newMembersCommand() *cobra.Command {
 			if err := showMembers(o, m); err != nil || o.json {
 				return err
 			}
-			_, err = fmt.Fprintf(o.w, "%s leads; voters: %s\n", cmp.Or(m.GetLeader(), "nobody"), margin(m))
+			_, err = fmt.Fprintf(o.w, "%s is the leader; voters: %s\n", cmp.Or(m.GetLeader(), "nobody"), margin(m))
 			return err
 		})
 	cmd.AddCommand(
-		clientCommand("remove NODE-ID", "Take a node out of the cluster for good", cobra.ExactArgs(1),
+		clientCommand("remove NODE-ID", "Permanently remove a node from the cluster", cobra.ExactArgs(1),
 			func(ctx context.Context, o output, c *client.Client, args []string) error {
 				if err := c.RemoveMember(ctx, args[0]); err != nil {
 					return err
 				}
-				return o.one(map[string]string{"removed": args[0]}, "%s is removed: `hexrd status` shows how many failures the others can bear", args[0])
+				return o.one(map[string]string{"removed": args[0]}, "%s is removed: `hexrd status` shows how many failures the cluster can now tolerate", args[0])
 			}),
-		clientCommand("transfer [NODE-ID]", "Move leadership to a voter, or to the most up to date one", cobra.MaximumNArgs(1),
+		clientCommand("transfer [NODE-ID]", "Transfer leadership to the given voter, or to the most up-to-date one", cobra.MaximumNArgs(1),
 			func(ctx context.Context, o output, c *client.Client, args []string) error {
 				to := ""
 				if len(args) == 1 {
@@ -41,7 +41,7 @@ func newMembersCommand() *cobra.Command {
 				if err != nil {
 					return err
 				}
-				return o.one(map[string]string{"leader": leader}, "%s leads", leader)
+				return o.one(map[string]string{"leader": leader}, "%s is the leader", leader)
 			}),
 	)
 	return cmd

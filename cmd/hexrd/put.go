@@ -21,13 +21,13 @@ func newPutCommand() *cobra.Command {
 	var canary string
 	cmd := &cobra.Command{
 		Use:   "put PATH",
-		Short: "Write the next version of a secret",
-		Long: `Write the next version of a secret. The value is read from --file, from standard
-input, or on a terminal from a prompt that does not echo: never from an argument,
-which other users could see. The newline at the end of a single line of text is left out.
+		Short: "Write a new version of a secret",
+		Long: `Write a new version of a secret. The value is read from --file, from standard input, or
+from a hidden prompt on a terminal. It is never an argument, because other users could see
+that. If the value is a single line of text, its trailing newline is removed.
 
-With --broker, no agent can read the value: "hexrd run" starts programs that use it.
-A provisioner says so, and for which service, together with the value:
+With --broker, no agent can read the value; programs started with "hexrd run" use it through
+a broker. A provisioner sets this, and the service, when writing the value:
 
   hexrd put api-keys/openai --broker openai --agent acme/my-agent < key
   hexrd put api-keys/jira --broker custom --to https://acme.atlassian.net/rest \
@@ -35,7 +35,7 @@ A provisioner says so, and for which service, together with the value:
   hexrd put api-keys/own --broker custom --to https://api.own.io/v2 --methods GET,POST \
       --header 'X-Key: {}' --tenant acme < key
 
-Later puts and rotations keep that, unless they say otherwise.`,
+Later puts and rotations keep this binding unless they specify another.`,
 		Args: onePath,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o := outputOf(cmd)
@@ -66,11 +66,11 @@ Later puts and rotations keep that, unless they say otherwise.`,
 	addScopeFlags(cmd)
 	addBindingFlags(cmd)
 	addExpiresFlag(cmd, &expires)
-	cmd.Flags().StringVar(&file, "file", "", "file with the value")
+	cmd.Flags().StringVar(&file, "file", "", "read the value from this file")
 	cmd.Flags().StringArrayVar(&labels, "label", nil, "metadata as NAME=VALUE; not secret; can be repeated")
-	cmd.Flags().Uint64Var(&expected, "expected-version", 0, "the version that must be the latest; 0: there is none")
-	cmd.Flags().Var(durationFlag{&rotation}, "rotation", "time between rotations, such as 90d; 0s: no schedule; left out: as it was")
-	cmd.Flags().StringVar(&canary, "canary", "", "a trap that no agent needs: a read is refused; with --canary=block its SPIFFE ID is also blocked")
+	cmd.Flags().Uint64Var(&expected, "expected-version", 0, "write only if this is the latest version; 0 means the secret must not exist")
+	cmd.Flags().Var(durationFlag{&rotation}, "rotation", "rotation interval, such as 90d; 0s removes the schedule (default: unchanged)")
+	cmd.Flags().StringVar(&canary, "canary", "", "make this a decoy secret: reads are refused, and --canary=block also blocks the reader's SPIFFE ID")
 	cmd.Flags().Lookup("canary").NoOptDefVal = "refuse"
 	return cmd
 }
@@ -78,9 +78,9 @@ Later puts and rotations keep that, unless they say otherwise.`,
 func onePath(_ *cobra.Command, args []string) error {
 	switch {
 	case len(args) == 0:
-		return errors.New("name the secret's path")
+		return errors.New("specify the secret's path")
 	case len(args) > 1 || strings.Contains(args[0], "="):
-		return errors.New("one path only, and a value is never an argument: put and rotate take it from --file or standard input")
+		return errors.New("expected one path, and a value is never an argument: put and rotate read it from --file or standard input")
 	}
 	return nil
 }
@@ -89,7 +89,7 @@ func onePath(_ *cobra.Command, args []string) error {
 func showPut(o output, resp *hexrv1.PutResponse) error {
 	readers := "not brokered"
 	if resp.GetBinding() != nil {
-		readers = "which brokers alone send to " + bindingText(resp.GetBinding(), " and ")
+		readers = "brokered for " + bindingText(resp.GetBinding(), " and ")
 	}
 	return o.one(resp, "%s: version %d in %s, %s", resp.GetPath(), resp.GetVersion(), resp.GetScope(), readers)
 }
@@ -97,12 +97,12 @@ func showPut(o output, resp *hexrv1.PutResponse) error {
 // suggestBroker tells whoever has put a known service's key as a plain secret that a broker could hide it.
 func suggestBroker(cmd *cobra.Command, variable string, resp *hexrv1.PutResponse) {
 	if service, known := broker.PresetOf(variable); known && resp.GetBinding() == nil {
-		cmd.PrintErrf("hexrd: agents can read %s. `hexrd put --broker %s` hides it, and on your own machine `hexrd run --import`\n", resp.GetPath(), service.Name)
+		cmd.PrintErrf("hexrd: agents can read %s. To hide it, use `hexrd put --broker %s`, or `hexrd run --import` on your own machine\n", resp.GetPath(), service.Name)
 	}
 }
 
 func addExpiresFlag(cmd *cobra.Command, after *time.Duration) {
-	cmd.Flags().Var(lifetimeFlag{durationFlag{after}}, "expires", "destroy this version after that time, such as 1h or 7d; later ones stay, and earlier ones are still read by their number")
+	cmd.Flags().Var(lifetimeFlag{durationFlag{after}}, "expires", "destroy this version after this long, such as 1h or 7d; later versions are unaffected, and earlier ones stay readable by number")
 }
 
 func putOptions(labels []string, expected *uint64) (client.PutOptions, error) {

@@ -43,8 +43,8 @@ func newGetCommand() *cobra.Command {
 			})
 		},
 	}
-	cmd.Flags().String("scope", "", "a process of the agent, or a full scope")
-	cmd.Flags().Uint64Var(&version, "version", 0, "a version; 0: the latest")
+	cmd.Flags().String("scope", "", "scope to use: one of the agent's processes, or a full scope")
+	cmd.Flags().Uint64Var(&version, "version", 0, "version to read; 0 means the latest")
 	return cmd
 }
 
@@ -61,7 +61,7 @@ func secretObject(s client.Secret) map[string]any {
 
 func newListCommand() *cobra.Command {
 	var deleted, overdue bool
-	cmd := scopedCommand("list [PREFIX]", "List secrets, never their values", cobra.MaximumNArgs(1),
+	cmd := scopedCommand("list [PREFIX]", "List secrets, without their values", cobra.MaximumNArgs(1),
 		func(ctx context.Context, o output, c *client.Client, scope string, args []string) error {
 			t := o.table("PATH\tVERSION\tCREATED\tVALUE\tSCOPE")
 			for s, err := range c.List(ctx, client.ListOptions{
@@ -74,8 +74,8 @@ func newListCommand() *cobra.Command {
 			}
 			return t.end()
 		})
-	cmd.Flags().BoolVar(&deleted, "deleted", false, "also those that can be undeleted, and bindings that have outlived their secret")
-	cmd.Flags().BoolVar(&overdue, "overdue", false, "only those whose rotation is overdue")
+	cmd.Flags().BoolVar(&deleted, "deleted", false, "include secrets that can be undeleted, and bindings whose secret is gone")
+	cmd.Flags().BoolVar(&overdue, "overdue", false, "list only secrets whose rotation is overdue")
 	return cmd
 }
 
@@ -121,7 +121,7 @@ func pairsText(pairs map[string]string) string {
 }
 
 func newVersionsCommand() *cobra.Command {
-	return scopedCommand("versions PATH", "List the versions that are kept", onePath,
+	return scopedCommand("versions PATH", "List the retained versions of a secret", onePath,
 		func(ctx context.Context, o output, c *client.Client, scope string, args []string) error {
 			resp, err := c.Versions(ctx, args[0], scope)
 			if err != nil {
@@ -152,7 +152,7 @@ func versionState(v *hexrv1.VersionInfo) string {
 }
 
 func newWhoAmICommand() *cobra.Command {
-	return clientCommand("whoami", "Show who the cluster takes this process for", cobra.NoArgs,
+	return clientCommand("whoami", "Show this process's identity, class and scopes", cobra.NoArgs,
 		func(ctx context.Context, o output, c *client.Client, _ []string) error {
 			w, err := c.WhoAmI(ctx)
 			if err != nil {

@@ -23,18 +23,19 @@ func newRecoverCommand() *cobra.Command {
 	dirs := &directories{}
 	cmd := &cobra.Command{
 		Use:   "recover",
-		Short: "Make a node the only voter, after the quorum was lost for good",
-		Long: `Make a node the only voter of its cluster. This is for the day when most
-voters have lost their disks: with their disks they need no more than a start.
+		Short: "Recover from permanent quorum loss by making one node the only voter",
+		Long: `Make a node the only voter of its cluster. Use this when a majority of the voters have lost
+their disks. If their disks are intact, just restart them.
 
-Writes that only the lost nodes had are gone. The command shows what this node
-holds, asks the lost nodes at their last addresses, and refuses if one has its disk.
-It takes the flags, the environment and the file of ` + "`hexrd start`" + `. A node that runs
-meanwhile closes its files for it, and starts again after it. Let the others join anew then:
-` + "`hexrd token create NODE-ID --replace`" + `.
+Writes that only the lost nodes had are lost. The command shows what this node holds, contacts
+the lost nodes at their last addresses, and refuses to continue if one still has its disk.
 
-Several nodes survived? Give --data-dir for each, and it says which one to recover, and
-does nothing else.`,
+It takes the same flags, environment variables and config file as ` + "`hexrd start`" + `. If the node is
+running, it closes its files during the recovery and restarts afterwards. Then rejoin the other
+nodes with tokens from ` + "`hexrd token create NODE-ID --replace`" + `.
+
+If several nodes survived, pass --data-dir once for each. The command then only reports which
+one to recover.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if len(dirs.given) > 1 {
@@ -52,8 +53,8 @@ does nothing else.`,
 	addNodeFlags(cmd.Flags())
 	dir := cmd.Flags().Lookup("data-dir")
 	dirs.Value, dir.Value = dir.Value, dirs
-	cmd.Flags().StringVar(&reason, "reason", "the quorum was lost", "goes into the audit")
-	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask")
+	cmd.Flags().StringVar(&reason, "reason", "the quorum was lost", "reason to record in the audit log")
+	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	return cmd
 }
 
@@ -70,7 +71,7 @@ func (d *directories) Set(dir string) error {
 
 func confirmed(cmd *cobra.Command) bool {
 	endBySignal()
-	_, _ = fmt.Fprint(cmd.OutOrStdout(), "Type yes to go on: ")
+	_, _ = fmt.Fprint(cmd.OutOrStdout(), "Type yes to continue: ")
 	line, _ := bufio.NewReader(cmd.InOrStdin()).ReadString('\n')
 	return strings.TrimSpace(line) == "yes"
 }
@@ -85,8 +86,8 @@ func compareSurvivors(out io.Writer, dirs []string) error {
 			return err
 		}
 	}
-	_, err = fmt.Fprintf(out, "no log goes further than that of %s: recover that one, and let the others join anew.\n"+
-		"This can't tell a disk from before an earlier recovery or restore: leave those out\n", dirs[best])
+	_, err = fmt.Fprintf(out, "%s has the most recent log: recover that node, then rejoin the others.\n"+
+		"This comparison cannot detect disks from before an earlier recovery or restore: leave those out\n", dirs[best])
 	return err
 }
 
@@ -94,7 +95,7 @@ func recoverNode(ctx context.Context, cfg server.Config, out io.Writer, reason s
 	if unixsocket.Listens(ctx, cfg.AdminSocket) {
 		released, err := unixsocket.Open(ctx, cfg.AdminSocket, http.MethodPost, "/release-files", nil)
 		if errors.Is(err, unixsocket.ErrNoAnswer) {
-			return fmt.Errorf("the running node does not release its files, so stop it: %w", err)
+			return fmt.Errorf("the running node did not release its files; stop it and try again: %w", err)
 		}
 		if err != nil {
 			return err
@@ -109,16 +110,15 @@ func recoverNode(ctx context.Context, cfg server.Config, out io.Writer, reason s
 	if err := showHoldings(out, r); err != nil {
 		return err
 	}
-	if _, err := fmt.Fprintln(out, "\nAsking the other members. That takes a while if they are silent."); err != nil {
+	if _, err := fmt.Fprintln(out, "\nContacting the other members. This takes a while if they are unreachable."); err != nil {
 		return err
 	}
 	if err := r.AskLost(ctx); err != nil {
 		return err
 	}
-	if _, err := fmt.Fprintf(out, "No other member answers. Writes that only they had are gone, also if their disks come back.\n"+
-		"That undoes all that was done after the end of this log, such as blocks, rotations and a new recovery key: do that again afterwards.\n"+
-		"If you have a backup from after that time, answer no: a restore loses less. Look into the backups' folder.\n"+
-		"%s becomes the only voter.\n", r.NodeID()); err != nil {
+	if _, err := fmt.Fprintf(out, "No other member answers. Writes that only they had will be lost, even if their disks come back.\n"+
+		"That includes all blocks, rotations and recovery key changes after the end of this log: repeat them afterwards.\n"+
+		"Check your backups first. If one is newer than this log, answer no: a restore loses less data.\n%s becomes the only voter.\n", r.NodeID()); err != nil {
 		return err
 	}
 	if !confirm() {
@@ -127,17 +127,19 @@ func recoverNode(ctx context.Context, cfg server.Config, out io.Writer, reason s
 	if err := r.Recover(ctx, reason); err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(out, "\nrecovered: start %s as usual, unless it runs already. It leads within seconds, and until then `hexrd status` shows no quorum. "+
-		"Then run `hexrd join` on each lost node, with an empty directory and a token of `hexrd token create NODE-ID --replace` where nodes need one\n", r.NodeID())
+	_, err = fmt.Fprintf(out, "\nrecovered: start %s as usual, unless it is already running. It becomes leader within seconds; until "+
+		"then `hexrd status` shows no quorum.\n"+
+		"Then run `hexrd join` on each lost node, with an empty data directory and, if tokens are required, one "+
+		"from `hexrd token create NODE-ID --replace`\n", r.NodeID())
 	return err
 }
 
 func showHoldings(out io.Writer, r *server.Recovery) error {
 	h := r.Holdings
-	_, err := fmt.Fprintf(out, "node      %s\nlog       ends at entry %d, of %s\nholds     %d secrets and %d audit rows\n",
+	_, err := fmt.Fprintf(out, "node      %s\nlog       ends at entry %d, written %s\nholds     %d secrets and %d audit rows\n",
 		r.NodeID(), h.LastIndex, h.LastTime.UTC().Format(time.RFC3339), h.Secrets, h.AuditRows)
 	for _, m := range h.Members {
-		heard := "unknown: its log does not go back so far"
+		heard := "unknown: the log does not go back that far"
 		if !m.At.IsZero() {
 			heard = m.At.UTC().Format(time.RFC3339)
 		}

@@ -24,7 +24,7 @@ const maxSharesFile = 1 << 20
 func newRecoveryCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "recovery",
-		Short: "The recovery key: its shares open a node when nothing else does",
+		Short: "Manage the recovery key, whose shares unseal a node as a last resort",
 	}
 	cmd.AddCommand(newRecoveryCreateCommand(), newRecoveryOpenCommand())
 	return cmd
@@ -35,13 +35,12 @@ func newRecoveryCreateCommand() *cobra.Command {
 	var replace bool
 	cmd := &cobra.Command{
 		Use:   "create",
-		Short: "Make the cluster's recovery key, and show its shares once",
-		Long: `Make the cluster's recovery key, and show its shares once. Give each to
-somebody else: any --threshold of them open every node of the cluster, and fewer
-tell nothing.
+		Short: "Generate the cluster's recovery key and print its shares once",
+		Long: `Generate the cluster's recovery key and print its shares once. Give each share to a
+different person. Any --threshold of them can unseal every node; fewer reveal nothing.
 
-The key is made and split in this process. The cluster gets its public half alone,
-and every node wraps its own key for it. Run it on a node's machine, as its user.`,
+This process generates and splits the key. The cluster receives only the public key, and
+each node wraps its own key with it. Run this on a node's machine, as the node's user.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			public, parts, err := seal.NewRecoveryKey(shares, threshold)
@@ -53,7 +52,7 @@ and every node wraps its own key for it. Run it on a node's machine, as its user
 				return err
 			}
 			if !replace && slices.ContainsFunc(names, unseal.IsRecovery) {
-				return errors.New("the cluster has a recovery key, and people keep its shares: with --replace those open nothing that is made from then on")
+				return errors.New("the cluster already has a recovery key. Use --replace to replace it; the old shares will not decrypt anything created after that")
 			}
 			// Print the shares first. Otherwise a connection that breaks here could leave a key whose shares nobody
 			// has.
@@ -68,14 +67,14 @@ and every node wraps its own key for it. Run it on a node's machine, as its user
 				return fmt.Errorf("the cluster has not confirmed this key, so keep all older shares: %w", err)
 			}
 			if replace {
-				cmd.PrintErrln("the older shares open a node for as long as its `hexrd unseal list` shows their key: look on each one")
+				cmd.PrintErrln("the old shares can still unseal a node while its `hexrd unseal list` shows their key: check every node")
 			}
 			return nil
 		},
 	}
-	cmd.Flags().IntVar(&shares, "shares", 5, "how many shares there are")
-	cmd.Flags().IntVar(&threshold, "threshold", 3, "how many of them are needed")
-	cmd.Flags().BoolVar(&replace, "replace", false, "in place of the recovery key that there is: its shares open nothing new from then on")
+	cmd.Flags().IntVar(&shares, "shares", 5, "number of shares to generate")
+	cmd.Flags().IntVar(&threshold, "threshold", 3, "number of shares required to unseal")
+	cmd.Flags().BoolVar(&replace, "replace", false, "replace the existing recovery key; its shares will not decrypt anything created afterwards")
 	return besideNode(cmd)
 }
 
@@ -83,10 +82,9 @@ func newRecoveryOpenCommand() *cobra.Command {
 	var files []string
 	cmd := &cobra.Command{
 		Use:   "open",
-		Short: "Open a stopped node's data directory with shares, when nothing else does",
-		Long: `Open a stopped node's data directory with shares of the recovery key. What --unseal
-or the file of --config names opens the node from then on, in place of all before:
-start it as usual.`,
+		Short: "Unseal a stopped node's data directory with recovery key shares",
+		Long: `Unseal a stopped node's data directory with recovery key shares. The unsealers given by
+--unseal or in the --config file replace all previous ones. Then start the node as usual.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			log := slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))
@@ -99,17 +97,17 @@ start it as usual.`,
 				return usageError(err)
 			}
 			if unixsocket.Listens(cmd.Context(), adminSocket(cmd)) {
-				return errors.New("this node runs: use `hexrd unseal add`")
+				return errors.New("this node is running: use `hexrd unseal add`")
 			}
 			names, _ := cmd.Flags().GetStringSlice("unseal")
 			if err := (keyring.NodeKeyFile{Dir: dir, Logger: log}).Recover(cmd.Context(), shares, names); err != nil {
 				return err
 			}
-			_, err = fmt.Fprintln(cmd.OutOrStdout(), "open: restart the node")
+			_, err = fmt.Fprintln(cmd.OutOrStdout(), "unsealed: restart the node")
 			return err
 		},
 	}
-	cmd.Flags().StringSliceVar(&files, "shares", nil, "files with shares, comma-separated; - is standard input")
+	cmd.Flags().StringSliceVar(&files, "shares", nil, "files with recovery key shares, comma-separated; - reads standard input")
 	_ = cmd.MarkFlagRequired("shares")
 	return besideNode(cmd, "unseal")
 }

@@ -17,16 +17,16 @@ import (
 
 func newRequestCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "request", Short: "Agents ask for secrets that they lack, and provisioners answer",
-		Long: `An agent asks for a secret that it lacks, and a provisioner of its tenant puts it, or says no:
+		Use: "request", Short: "Request secrets, and approve or deny requests",
+		Long: `An agent requests a secret that it lacks, and a provisioner of its tenant approves or denies it:
 
   hexrd request create api-keys/stripe --reason "refund order 4711"     # as the agent
   hexrd request list                                                    # as a provisioner
   hexrd request approve 812 --expires 1h < key
   hexrd request deny 812 --reason "use the test account"
 
-A request ends after 7 days without an answer. The reason is text that a model may have written:
-it proves nothing, so look at which agent asks for what, and at what it did before.`,
+An unanswered request expires after 7 days. A model may have written the reason, so do not
+trust it. Check which agent is asking for which secret, and what that agent did before.`,
 	}
 	cmd.AddCommand(newRequestCreateCommand(), newRequestListCommand(), newRequestApproveCommand(), newRequestDenyCommand())
 	return cmd
@@ -35,7 +35,7 @@ it proves nothing, so look at which agent asks for what, and at what it did befo
 func newRequestCreateCommand() *cobra.Command {
 	var reason string
 	var wait time.Duration
-	cmd := clientCommand("create PATH", "Ask for a secret, as the agent that lacks it", onePath, func(ctx context.Context, o output, c *client.Client, args []string) error {
+	cmd := clientCommand("create PATH", "Request a secret, as the agent that needs it", onePath, func(ctx context.Context, o output, c *client.Client, args []string) error {
 		if reason == "" {
 			return usageError(errors.New("--reason: say what the secret is for, so that a provisioner can decide"))
 		}
@@ -51,14 +51,14 @@ func newRequestCreateCommand() *cobra.Command {
 		}
 		switch {
 		case r.GetState() == hexrv1.SecretRequest_DENIED:
-			return fmt.Errorf("%w: a provisioner refused the request", client.ErrDenied)
+			return fmt.Errorf("%w: a provisioner denied the request", client.ErrDenied)
 		case r.GetState() == hexrv1.SecretRequest_OPEN && wait > 0:
-			return fmt.Errorf("%w: nobody has answered yet: run this again to wait longer", client.ErrNotFound)
+			return fmt.Errorf("%w: the request is still open; run this again to keep waiting", client.ErrNotFound)
 		}
 		return nil
 	})
 	cmd.Flags().StringVar(&reason, "reason", "", "what the secret is for, in up to 400 bytes")
-	cmd.Flags().Var(durationFlag{&wait}, "wait", "wait for the answer for so long; then exit with 3, and the request stays open")
+	cmd.Flags().Var(durationFlag{&wait}, "wait", "how long to wait for an answer; on timeout, exit with code 3 and leave the request open")
 	return cmd
 }
 
@@ -82,7 +82,7 @@ func requestState(r *hexrv1.SecretRequest) string {
 
 func newRequestListCommand() *cobra.Command {
 	var all bool
-	cmd := clientCommand("list", "List open requests: an agent its own, a provisioner those of its tenant", cobra.NoArgs,
+	cmd := clientCommand("list", "List open requests: an agent sees its own, a provisioner sees its tenant's", cobra.NoArgs,
 		func(ctx context.Context, o output, c *client.Client, _ []string) error {
 			requests, err := c.Requests(ctx)
 			if err != nil {
@@ -97,7 +97,7 @@ func newRequestListCommand() *cobra.Command {
 			}
 			return t.end()
 		})
-	cmd.Flags().BoolVar(&all, "all", false, "also those that were answered in the last 7 days")
+	cmd.Flags().BoolVar(&all, "all", false, "include requests answered in the last 7 days")
 	return cmd
 }
 
@@ -109,7 +109,7 @@ func shortScope(scope string) string {
 func newRequestApproveCommand() *cobra.Command {
 	var file string
 	var opts client.PutOptions
-	cmd := answerCommand("approve ID", "Put the secret that an agent asked for",
+	cmd := answerCommand("approve ID", "Approve a request by storing the secret",
 		func(ctx context.Context, cmd *cobra.Command, o output, c *client.Client, r *hexrv1.SecretRequest) error {
 			var err error
 			if opts.Binding, err = bindingOf(cmd); err != nil {
@@ -126,17 +126,17 @@ func newRequestApproveCommand() *cobra.Command {
 			suggestBroker(cmd, r.GetPath(), resp)
 			return showPut(o, resp)
 		})
-	cmd.Long = `Put the secret that an agent asked for into that agent's scope. The value is read as put does.
-With --broker, the agent uses the key and never sees it: "hexrd put --help" has more on that.`
+	cmd.Long = `Approve a request by storing the secret in the agent's scope. The value is read as for "hexrd put".
+With --broker, the agent can use the key but never sees it; see "hexrd put --help".`
 	addBindingFlags(cmd)
-	cmd.Flags().StringVar(&file, "file", "", "file with the value")
+	cmd.Flags().StringVar(&file, "file", "", "read the value from this file")
 	addExpiresFlag(cmd, &opts.ExpiresIn)
 	return cmd
 }
 
 func newRequestDenyCommand() *cobra.Command {
 	var reason string
-	cmd := answerCommand("deny ID", "Refuse a request",
+	cmd := answerCommand("deny ID", "Deny a request",
 		func(ctx context.Context, _ *cobra.Command, o output, c *client.Client, r *hexrv1.SecretRequest) error {
 			denied, err := c.DenyRequest(ctx, r, reason)
 			if err != nil {
@@ -144,7 +144,7 @@ func newRequestDenyCommand() *cobra.Command {
 			}
 			return o.one(denied, "request %d is denied", denied.GetId())
 		})
-	cmd.Flags().StringVar(&reason, "reason", "", "why, for the agent to read")
+	cmd.Flags().StringVar(&reason, "reason", "", "reason to show to the agent")
 	return cmd
 }
 
@@ -154,7 +154,7 @@ func answerCommand(use, short string, do func(context.Context, *cobra.Command, o
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		id, err := strconv.ParseUint(args[0], 10, 64)
 		if err != nil {
-			return usageError(errors.New("name the request by its ID: `hexrd request list` shows it"))
+			return usageError(errors.New("specify the request's ID, as shown by `hexrd request list`"))
 		}
 		return withClient(cmd, func(ctx context.Context, c *client.Client) error {
 			o := outputOf(cmd)

@@ -19,7 +19,7 @@ import (
 	"github.com/hexrdev/hexrd/seal"
 )
 
-var errPastedShare = usageError(errors.New("an argument holds a recovery share: give it in a file or on standard input, and remove it from your shell's history"))
+var errPastedShare = usageError(errors.New("an argument contains a recovery share: pass it in a file or on standard input, and remove it from your shell's history"))
 
 // run is main without the process: it returns the exit code.
 func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
@@ -43,26 +43,26 @@ func newRootCommand() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "hexrd",
 		Short: "A Raft-replicated, SPIFFE-scoped secret store for AI agents",
-		Long: `hexrd keeps secrets for agents: replicated, encrypted, and with an audit row for
-every access. Who the caller is comes from its X.509-SVID.
+		Long: `hexrd stores secrets for agents: replicated, encrypted, and with an audit row for
+every access. Callers authenticate with their X.509-SVID.
 
-Exit codes: 0 done; 1 failed; 2 wrong usage; 3 not found; 4 denied; 5 conflict, as
-somebody else was first; 6 unavailable; 7 not authenticated; 8 throttled; 9 the
-cluster's state does not allow it.`,
+Exit codes: 0 success; 1 failure; 2 usage error; 3 not found; 4 denied; 5 conflict with
+another change; 6 unavailable; 7 not authenticated; 8 throttled; 9 not allowed in the
+cluster's current state.`,
 		SilenceUsage: true, SilenceErrors: true,
 	}
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		return usageError(fmt.Errorf("%w: see `%s --help`", err, cmd.CommandPath()))
 	})
 	f := root.PersistentFlags()
-	f.String("addr", "", "nodes' host:port, comma-separated (default: HEXR_ADDR)")
-	f.String("socket", "", "SPIFFE Workload API (default: SPIFFE_ENDPOINT_SOCKET)")
-	f.String("cert", "", "SVID as PEM, in place of a Workload API")
-	f.String("key", "", "its private key as PEM")
-	f.String("bundle", "", "trust bundle as PEM")
+	f.String("addr", "", "host:port of the nodes, comma-separated (default: HEXR_ADDR)")
+	f.String("socket", "", "address of the SPIFFE Workload API (default: SPIFFE_ENDPOINT_SOCKET)")
+	f.String("cert", "", "PEM file with an X.509-SVID, to use instead of a Workload API")
+	f.String("key", "", "PEM file with the private key for --cert")
+	f.String("bundle", "", "PEM file with the trust bundle")
 	format := outputFormat("human")
-	f.VarP(&format, "output", "o", "human or json")
-	f.Duration("timeout", 15*time.Second, "how long a call may take")
+	f.VarP(&format, "output", "o", "output format: human or json")
+	f.Duration("timeout", 15*time.Second, "timeout for each call")
 	group := func(title string, commands ...*cobra.Command) {
 		root.AddGroup(&cobra.Group{ID: title, Title: title})
 		for _, c := range commands {
@@ -73,7 +73,7 @@ cluster's state does not allow it.`,
 	group("Programs that need secrets:", newRunCommand(), newFilesCommand(), newBrokerCommand(), newJWTCommand(), newWhoAmICommand())
 	group("Secrets:", newPutCommand(), newGetCommand(), newListCommand(), newDescribeCommand(), newVersionsCommand(), newImportCommand(),
 		newWatchCommand(), newRotateCommand(), newRequestCommand(), newCloudCommand(), newDeleteCommand(), newUndeleteCommand(), newDestroyCommand())
-	group("Who may call, and who did what:", newAuditCommand(), newUICommand(), newIdentityCommand(), newBlockCommand(), newUnblockCommand())
+	group("Access control and audit:", newAuditCommand(), newUICommand(), newIdentityCommand(), newBlockCommand(), newUnblockCommand())
 	group("The cluster:", newStatusCommand(), newMembersCommand(), newTokenCommand(), newSettingsCommand(), newKeysCommand(), newIssuerCommand(),
 		newBackupCommand(), newUpgradeCommand(), newBenchCommand())
 	group("The node on this machine:", newDevCommand(), newStartCommand(), newInitCommand(), newJoinCommand(), newLeaveCommand(), newUnsealCommand(),
@@ -142,15 +142,16 @@ func clientConfig(cmd *cobra.Command) (client.Config, error) {
 	}
 	if addr := get("addr"); addr != "" {
 		if cfg.Addrs = client.SplitAddrs(addr); len(cfg.Addrs) == 0 { // the client would take HEXR_ADDR, which may be another cluster
-			return cfg, usageError(errors.New("--addr names no node: write host:port"))
+			return cfg, usageError(errors.New("--addr contains no address: use host:port"))
 		}
 	}
 	if cmd.Flags().Changed("timeout") { // by default a call gives up sooner if there is no quorum
 		cfg.Timeout, _ = cmd.Flags().GetDuration("timeout")
 	}
 	if !isConfigured(cmd) {
-		return cfg, usageError(fmt.Errorf("no cluster is named: set %s and %s. For the cluster on this machine, write `hexrd dev exec %s --` before this command. "+
-			"In place of that agent you can name the one that `hexrd run` printed, /hexr/provisioner/dev/ann, /hexr/operator/ann or /hexr/auditor/ben",
+		return cfg, usageError(fmt.Errorf("no cluster is configured: set %s and %s, or use the dev cluster by putting `hexrd dev exec "+
+			"%s --` before this command. Other identities to use there are the agent that `hexrd run` "+
+			"printed, /hexr/provisioner/dev/ann, /hexr/operator/ann and /hexr/auditor/ben",
 			client.AddrEnv, client.SocketEnv, directoryAgent()))
 	}
 	if err := cfg.Validate(); err != nil {

@@ -23,19 +23,20 @@ func newRotateCommand() *cobra.Command {
 	var grace, every, lease time.Duration
 	cmd := &cobra.Command{
 		Use:   "rotate PATH",
-		Short: "Make a new version of a secret, test it, and make it the current one",
-		Long: `Make a new version of a secret, test it, and make it the current one: until then
-everybody reads the old version, which stays readable by its number for --grace.
+		Short: "Stage a new version of a secret, test it, and make it current",
+		Long: `Stage a new version of a secret, test it, and make it current. Until then, readers get the
+old version. Afterwards, the old version stays readable by number for the --grace period.
 
-The new value is random (--bytes, or --length and --alphabet), or read as put does.
---verify runs a command with the new value on its standard input; when it fails,
-the new version is discarded. A command that has set the password and then can't
-tell exits with 75. That interrupts the rotation, and so do the signals HUP, INT,
-TERM and KILL. After --lease, an agent's next rotation with --bytes or --length
-tests that value again and goes on with it. Any other rotation replaces it: a
-provisioner reads no values.
+The new value is random (--bytes, or --length and --alphabet), or is read as for "hexrd put".
+--verify runs a command with the new value on its standard input. If the command fails, the
+new version is discarded.
 
-With --every it only sets how often the secret is to be rotated; see list --overdue.`,
+If the command has set the password but cannot confirm that it works, it should exit with 75.
+That interrupts the rotation, as do the signals HUP, INT, TERM and KILL. After --lease expires,
+an agent's next rotation with --bytes or --length tests the staged value again and continues
+with it. Any other rotation replaces it, because provisioners cannot read values.
+
+With --every, the command only sets the rotation interval; see "hexrd list --overdue".`,
 		Args: onePath,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o := outputOf(cmd)
@@ -68,14 +69,14 @@ With --every it only sets how often the secret is to be rotated; see list --over
 	}
 	addScopeFlags(cmd)
 	f := cmd.Flags()
-	f.Var(durationFlag{&grace}, "grace", "how long the previous version stays readable, such as 1h or 7d; 0s: not at all (default 24h)")
-	f.StringVar(&file, "file", "", "file with the value")
-	f.IntVar(&keyBytes, "bytes", 0, "a random key of so many bytes, as URL-safe base64")
-	f.IntVar(&length, "length", 0, "a random password of so many characters")
-	f.StringVar(&alphabet, "alphabet", "", "characters of the password (default letters and digits)")
+	f.Var(durationFlag{&grace}, "grace", "how long the previous version stays readable, such as 1h or 7d; 0s for no grace period (default 24h)")
+	f.StringVar(&file, "file", "", "read the value from this file")
+	f.IntVar(&keyBytes, "bytes", 0, "generate a random key of this many bytes, as URL-safe base64")
+	f.IntVar(&length, "length", 0, "generate a random password of this length")
+	f.StringVar(&alphabet, "alphabet", "", "characters to use in the password (default letters and digits)")
 	f.StringVar(&verify, "verify", "", "shell command that tests the value on its standard input")
-	f.DurationVar(&lease, "lease", 30*time.Second, "how long others wait when this one goes away in between; from 1s")
-	f.Var(durationFlag{&every}, "every", "only set the time between rotations, such as 90d; 0s: no schedule")
+	f.DurationVar(&lease, "lease", 30*time.Second, "how long other rotations must wait if this one is interrupted; at least 1s")
+	f.Var(durationFlag{&every}, "every", "only set the rotation interval, such as 90d; 0s removes the schedule")
 	cmd.MarkFlagsMutuallyExclusive("file", "bytes", "length", "every")
 	for _, other := range []string{"verify", "grace", "lease", "alphabet"} {
 		cmd.MarkFlagsMutuallyExclusive("every", other)
@@ -115,7 +116,7 @@ func rotationText(s *hexrv1.SecretInfo) string {
 func chooseValue(cmd *cobra.Command, o *client.RotateOptions, file, alphabet string, length, keyBytes int) (err error) {
 	switch {
 	case alphabet != "" && length == 0:
-		return usageError(errors.New("--alphabet goes with --length"))
+		return usageError(errors.New("--alphabet requires --length"))
 	case keyBytes != 0:
 		o.Generate = client.Key(keyBytes)
 	case length != 0:
@@ -136,8 +137,8 @@ func verifyBy(cmd *cobra.Command, command string, interrupt context.CancelCauseF
 		run.Stdin, run.Stdout, run.Stderr, run.Env = bytes.NewReader(s.Reveal()), cmd.ErrOrStderr(), cmd.ErrOrStderr(), os.Environ()
 		err := run.Run()
 		if gaveNoVerdict(err) {
-			interrupt(fmt.Errorf("the test gave no verdict (%w), so the new version stays staged. Once the lease has ended, an agent's "+
-				"rotation with --bytes or --length tests it again. Any other replaces it: make sure first that the service doesn't have it", err))
+			interrupt(fmt.Errorf("the test gave no verdict (%w), so the new version stays staged. After the lease expires, an agent's rotation with --bytes "+
+				"or --length tests it again; any other rotation replaces it, so first check that the service is not using it", err))
 		}
 		return err
 	}

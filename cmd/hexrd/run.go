@@ -22,37 +22,36 @@ func newRunCommand() *cobra.Command {
 	var as string
 	cmd := &cobra.Command{
 		Use:   "run [flags] -- CMD [ARG...]",
-		Short: "Run a program with the secrets that it may use",
+		Short: "Run a program with the agent's secrets",
 		Long: `Run a program as this agent, with its secrets in environment variables.
 
-On your own machine, where neither HEXR_ADDR nor SPIFFE_ENDPOINT_SOCKET is set, it
-uses the dev cluster, and starts that if necessary. There the program gets every secret
-whose path is a variable's name, and --import first copies a .env file into the cluster.
-With any other cluster the program gets only the plain secrets that --env or --file name.
+If neither HEXR_ADDR nor SPIFFE_ENDPOINT_SOCKET is set, hexrd run uses the dev cluster, and
+starts it if necessary. There, the program gets every secret whose path is a valid variable
+name, and --import first copies a .env file into the cluster. With any other cluster, the
+program gets only the plain secrets named by --env or --file.
 
-A secret that only brokers may use ("hexrd put --broker") is there as a placeholder,
-and the base URL of its service leads through the broker, which puts the value into
-each request. So the program works, and never has the key. With --proxy that also
-works for programs that read no base URL.
+For a brokered secret ("hexrd put --broker"), the program gets a placeholder, and the service's
+base URL points to the broker. The broker injects the value into each request, so the program
+never has the key. Use --proxy for programs that do not read a base URL.
 
---env sets a further variable: to a placeholder, or for a plain secret to its value.
-An environment is seen by every process of the same user and by root, and is
-inherited by what CMD starts. --file writes a secret to a file in memory instead, which
-is renewed when the secret changes, and is gone when CMD ends.
+--env sets an additional variable to a placeholder, or to the value of a plain secret. Root and
+all processes of the same user can read an environment, and CMD's children inherit it. --file
+writes a secret to an in-memory file instead. The file is updated when the secret changes, and
+removed when CMD exits.
 
---cloud lets the program call AWS, Google Cloud, Azure or Anthropic without a key, by
+--cloud lets the program call AWS, Google Cloud, Azure or Anthropic without a key, using
 the cloud role at that path ("hexrd cloud put").
 
-hexrd run replaces variables that are set already.
+hexrd run overrides variables that are already set.
 
-To stop CMD from a script, send SIGTERM to hexrd run. In a terminal, hexrd run passes no
-SIGINT on, since the terminal sends Ctrl-C to CMD itself.`,
+To stop CMD from a script, send SIGTERM to hexrd run. In a terminal, hexrd run does not forward
+SIGINT, because the terminal sends Ctrl-C to CMD directly.`,
 		Example: `  hexrd run --import .env -- python agent.py
   hexrd run -- python agent.py
   hexrd run --env DATABASE_URL=db/url -- python agent.py`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return errors.New("say which program to run, after --; to import alone, end with `-- true`")
+				return errors.New("specify the program to run after --; to only import, end with `-- true`")
 			}
 			return nil
 		},
@@ -65,15 +64,15 @@ SIGINT on, since the terminal sends Ctrl-C to CMD itself.`,
 	}
 	f := cmd.Flags()
 	f.SetInterspersed(false) // flags after the program's name are the program's, even without --
-	f.StringArrayVar(&wanted.Env, "env", nil, "NAME=PATH; can be repeated")
-	f.StringArrayVar(&wanted.Files, "file", nil, "FILE=PATH, with FILE on a tmpfs; can be repeated")
+	f.StringArrayVar(&wanted.Env, "env", nil, "set a variable from a secret: NAME=PATH; can be repeated")
+	f.StringArrayVar(&wanted.Files, "file", nil, "write a secret to a file on a tmpfs: FILE=PATH; can be repeated")
 	f.StringArrayVar(&wanted.Clouds, "cloud", nil, "path of a cloud role; can be repeated")
 	f.StringVar(&wanted.Broker, "broker", "", "the broker's unix socket (default: "+program.BrokerEnv+", or the dev cluster's)")
-	f.StringVar(&wanted.BrokerID, "broker-id", "", "its SPIFFE ID, if an identity rule makes it a broker")
-	f.StringVar(&as, "as", "", "TENANT/AGENT[/PROCESS] of the dev cluster to be; for several roles in one program with commas between (default: what @hexr_agent says, or dev/DIRECTORY)")
-	f.StringVar(&wanted.Import, "import", "", "a .env file to put into the dev cluster first")
-	f.BoolVar(&wanted.Proxy, "proxy", false, "be the program's HTTPS proxy, too")
-	f.String("others", "allow", "allow or deny what --proxy gets without a placeholder")
+	f.StringVar(&wanted.BrokerID, "broker-id", "", "the broker's SPIFFE ID, if an identity rule maps it to a broker")
+	f.StringVar(&as, "as", "", "dev cluster identity to run as: TENANT/AGENT[/PROCESS], comma-separated for several (default: from @hexr_agent, or dev/DIRECTORY)")
+	f.StringVar(&wanted.Import, "import", "", "import this .env file into the dev cluster first")
+	f.BoolVar(&wanted.Proxy, "proxy", false, "also act as the program's HTTPS proxy")
+	f.String("others", "allow", "with --proxy: allow or deny requests that contain no placeholder")
 	return cmd
 }
 
@@ -83,7 +82,7 @@ func runProgram(cmd *cobra.Command, wanted program.Config, command []string) err
 		return usageError(errors.New("--others: use allow or deny, with --proxy"))
 	}
 	if _, err := exec.LookPath(command[0]); err != nil {
-		return usageError(fmt.Errorf("%w. No shell reads the command: write `python agent.py` for a script, and `env NAME=VALUE ...` for a variable", err))
+		return usageError(fmt.Errorf("%w. The command is not run by a shell: use `python agent.py` for a script, and `env NAME=VALUE ...` to set a variable", err))
 	}
 	wanted.DenyOthers = others == "deny"
 	wanted.DevDir, wanted.Broker = calledDevDir(cmd), cmp.Or(wanted.Broker, os.Getenv(program.BrokerEnv))

@@ -41,14 +41,14 @@ func enterDev(cmd *cobra.Command, as string, command []string) error {
 	case configured && as == "":
 		return nil
 	case configured && calledDevDir(cmd) == "":
-		return usageError(errors.New("--as: only the dev cluster gives out identities; here the SPIFFE Workload API says who a program is"))
+		return usageError(errors.New("--as works only with the dev cluster; here the SPIFFE Workload API determines the program's identity"))
 	}
 	if as == "" {
-		why := "as @hexr_agent says"
+		why := "as declared by @hexr_agent"
 		if as = program.DeclaredAgent(command); as == "" {
 			as, why = directoryAgent(), "named after this directory"
 		}
-		cmd.PrintErrf("hexrd: the program is the agent %s, %s\n", as, why)
+		cmd.PrintErrf("hexrd: running as agent %s, %s\n", as, why)
 	}
 	access, err := devAccess(cmd, devDir(), as, 0)
 	if err != nil {

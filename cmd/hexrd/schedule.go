@@ -15,7 +15,7 @@ import (
 type schedule struct{ every time.Duration }
 
 func (s *schedule) add(cmd *cobra.Command) {
-	cmd.Flags().Var(durationFlag{&s.every}, "every", "go on until SIGTERM, and do it at each full multiple of that time: with 10m at :00, :10, ...")
+	cmd.Flags().Var(durationFlag{&s.every}, "every", "repeat until SIGTERM, at each multiple of this interval: 10m runs at :00, :10, ...")
 }
 
 // run does the work once. With --every it repeats it at each full multiple of that duration, however long the work
@@ -24,7 +24,7 @@ func (s *schedule) run(cmd *cobra.Command, failed string, work func(context.Cont
 	ctx, stop := untilSignal(cmd)
 	defer stop()
 	if s.every != 0 && s.every < time.Second {
-		return usageError(errors.New("--every is at least 1s"))
+		return usageError(errors.New("--every must be at least 1s"))
 	}
 	out := outputOf(cmd)
 	if s.every == 0 {

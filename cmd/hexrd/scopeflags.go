@@ -14,9 +14,9 @@ import (
 // addScopeFlags adds --scope, and its short forms for provisioners and operators: --agent TENANT/AGENT and --tenant
 // TENANT.
 func addScopeFlags(cmd *cobra.Command) {
-	cmd.Flags().String("scope", "", "a process of the agent, or a full scope")
-	cmd.Flags().String("agent", "", "TENANT/AGENT: the agent's scope")
-	cmd.Flags().String("tenant", "", "TENANT: the whole tenant's scope")
+	cmd.Flags().String("scope", "", "scope to use: one of the agent's processes, or a full scope")
+	cmd.Flags().String("agent", "", "use this agent's scope: TENANT/AGENT")
+	cmd.Flags().String("tenant", "", "use this tenant's shared scope")
 	cmd.MarkFlagsMutuallyExclusive("scope", "agent", "tenant")
 }
 
@@ -24,7 +24,7 @@ func scopeOf(ctx context.Context, cmd *cobra.Command, c *client.Client) (string,
 	get := func(name string) string { return cmd.Flag(name).Value.String() }
 	short := get("tenant")
 	if strings.Contains(short, "/") {
-		return "", usageError(errors.New("--tenant: name a tenant alone; TENANT/AGENT goes with --agent"))
+		return "", usageError(errors.New("--tenant takes only a tenant name; use --agent for TENANT/AGENT"))
 	}
 	if a := get("agent"); a != "" {
 		if strings.Count(a, "/") != 1 {

@@ -9,7 +9,7 @@ import (
 )
 
 func newSettingsCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "settings", Short: "The cluster's settings"}
+	cmd := &cobra.Command{Use: "settings", Short: "Show and change cluster settings"}
 	cmd.AddCommand(
 		clientCommand("get", "Show all settings", cobra.NoArgs,
 			func(ctx context.Context, o output, c *client.Client, _ []string) error {

@@ -23,20 +23,19 @@ func newStartCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "start",
 		Short: "Run a node on this machine",
-		Long: `Run a node on this machine until SIGTERM. The same flags are right for every start
-of its life.
+		Long: `Run a node on this machine until SIGTERM. Use the same flags for the first start and
+for every restart.
 
-With an empty data directory it belongs to no cluster yet, and waits:
-  - the nodes of --join admit it, with the token of --token-file that an operator
-    made by ` + "`hexrd token create NODE-ID`" + `. ` + "`hexrd join ADDR`" + ` does the same;
-  - or an operator makes it the first node of a new cluster: ` + "`hexrd init --addr NODE`" + `.
-It never begins a cluster by itself. Later starts go on with what is on the disk.
+With an empty data directory, the node waits until one of these happens:
+  - It joins the nodes in --join, using the token in --token-file. An operator creates the
+    token with ` + "`hexrd token create NODE-ID`" + `. ` + "`hexrd join ADDR`" + ` does the same.
+  - An operator initializes a new cluster on it: ` + "`hexrd init --addr NODE`" + `.
+A node never initializes a cluster by itself. On restart, it resumes from its data directory.
 
-The node's ID is that of its SVID: spiffe://TRUST-DOMAIN/hexr/node/NODE-ID.
+The node ID comes from its SVID: spiffe://TRUST-DOMAIN/hexr/node/NODE-ID.
 
-Each flag can also be set by an environment variable (HEXRD_DATA_DIR for
---data-dir) or in the YAML file of --config (data_dir); flags come first, then
-the environment, then the file.`,
+Each flag can also be set by an environment variable (HEXRD_DATA_DIR for --data-dir) or in
+the --config YAML file (data_dir). Flags override the environment, which overrides the file.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cfg, err := nodeConfig(cmd)
@@ -52,20 +51,20 @@ the environment, then the file.`,
 
 func addNodeFlags(f *pflag.FlagSet) {
 	f.String("config", "", "YAML file with the node's settings")
-	f.String("data-dir", "/var/lib/hexrd", "directory of the raft log, the store and snapshots")
-	f.StringSlice("unseal", []string{defaultUnsealer}, "what opens this node's keys, comma-separated; any one of them is enough. See 'hexrd unseal'")
-	f.String("jwt-bundle", "", "with --bundle: the trust domain's keys of JWT-SVIDs as JWKS, for agents that call with these or through brokers")
+	f.String("data-dir", "/var/lib/hexrd", "directory for the Raft log, the store and snapshots")
+	f.StringSlice("unseal", []string{defaultUnsealer}, "unsealers for this node's keys, comma-separated; any one is enough (see 'hexrd unseal')")
+	f.String("jwt-bundle", "", "with --bundle: JWKS file with the trust domain's JWT-SVID keys, for agents that use JWT-SVIDs or brokers")
 	f.String("bind", server.DefaultBind, "host:port to listen on")
 	f.String("advertise", "", "host:port that other nodes and clients use (default: --bind)")
-	f.StringSlice("join", nil, "host:port of other nodes, comma-separated; this node's own may be among them")
+	f.StringSlice("join", nil, "host:port of other nodes, comma-separated; may include this node")
 	f.String("token-file", "", `file with the join token, or "-" for standard input; read only until the node has joined`)
 	f.Uint64("snapshot-entries", 8192, "log entries between snapshots")
-	f.Uint64("trailing-entries", 10240, "log entries kept behind a snapshot, for followers that lag; keep it above 64")
+	f.Uint64("trailing-entries", 10240, "log entries to keep after a snapshot, for lagging followers; keep it above 64")
 	f.Duration("snapshot-interval", 30*time.Second, "how often the node checks whether a snapshot is due")
-	f.String("admin-socket", "", "unix socket for metrics, profiles and commands on the node's machine (default: admin.sock in the data directory)")
+	f.String("admin-socket", "", "unix socket for metrics, profiles and local commands (default: admin.sock in the data directory)")
 	f.Bool("auto-upgrade", false, "raise the cluster's feature level when a call needs it, without 'hexrd upgrade finish'; meant for dev clusters")
-	f.String("log-level", "info", "debug, info, warn or error")
-	f.String("log-format", "json", "json or text")
+	f.String("log-level", "info", "log level: debug, info, warn or error")
+	f.String("log-format", "json", "log format: json or text")
 }
 
 // fillNodeFlags completes the flags of addNodeFlags from the environment and the config file.

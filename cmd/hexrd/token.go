@@ -10,11 +10,11 @@ import (
 )
 
 func newTokenCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "token", Short: "Tokens that let new nodes join"}
+	cmd := &cobra.Command{Use: "token", Short: "Manage join tokens for new nodes"}
 	ttl := time.Hour
 	var replace bool
 	var create *cobra.Command
-	create = clientCommand("create NODE-ID", "Make the token that a node gives to `hexrd join`; it is shown once", cobra.ExactArgs(1),
+	create = clientCommand("create NODE-ID", "Create a token for `hexrd join`; it is shown only once", cobra.ExactArgs(1),
 		func(ctx context.Context, o output, c *client.Client, args []string) error {
 			createToken := c.CreateToken
 			if replace {
@@ -25,14 +25,14 @@ func newTokenCommand() *cobra.Command {
 				return err
 			}
 			if t.GetNeedsReplace() {
-				create.PrintErrf("%s is or was a member: this token will not admit an empty disk in its place, that takes --replace\n", args[0])
+				create.PrintErrf("%s is or was a member: to rejoin it with an empty disk, create the token with --replace\n", args[0])
 			}
 			return o.one(t, "%s", t.GetToken())
 		})
-	create.Flags().Var(durationFlag{&ttl}, "ttl", "how long it may be used, at most 24h")
-	create.Flags().BoolVar(&replace, "replace", false, "the node takes the place of the member of this ID, whose disk is lost")
+	create.Flags().Var(durationFlag{&ttl}, "ttl", "lifetime of the token, at most 24h")
+	create.Flags().BoolVar(&replace, "replace", false, "let the node replace the member with this ID, whose disk is lost")
 	cmd.AddCommand(create,
-		clientCommand("list", "List join tokens, without their secret", cobra.NoArgs,
+		clientCommand("list", "List join tokens, without their secrets", cobra.NoArgs,
 			func(ctx context.Context, o output, c *client.Client, _ []string) error {
 				tokens, err := c.ListTokens(ctx)
 				if err != nil {
@@ -44,7 +44,7 @@ func newTokenCommand() *cobra.Command {
 				}
 				return t.end()
 			}),
-		clientCommand("revoke ID", "Make a join token useless", cobra.ExactArgs(1),
+		clientCommand("revoke ID", "Revoke a join token", cobra.ExactArgs(1),
 			func(ctx context.Context, _ output, c *client.Client, args []string) error {
 				return c.RevokeToken(ctx, args[0])
 			}),

@@ -16,13 +16,14 @@ const devOperator = "/hexr/operator/ann"
 func newUICommand() *cobra.Command {
 	var port uint16
 	cmd := &cobra.Command{
-		Use: "ui", Short: "Show the cluster, its accesses and its secrets in a browser on this machine", Args: cobra.NoArgs,
-		Long: `Show the cluster, its accesses and its secrets in a browser on this machine, with
-the rights of whoever runs this. The page ends with Ctrl-C, or after 15 minutes
-without a click. It never shows a value. The address that it prints works once.
+		Use: "ui", Short: "Serve a web console on this machine", Args: cobra.NoArgs,
+		Long: `Serve a web console on this machine that shows the cluster, its audit log and its secrets.
+The console has the permissions of the identity that runs this command, and never shows a
+secret's value. The printed URL works once. The session ends on Ctrl-C, or after 15 minutes
+of inactivity.
 
-Without any configuration it shows this machine's dev cluster, where the page can
-kill and start nodes, and you can be anybody.`,
+With no configuration, the console shows this machine's dev cluster. There you can also kill
+and start nodes, and switch to any identity.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, stop := untilSignal(cmd)
 			defer stop()
@@ -53,9 +54,9 @@ func runUI(ctx context.Context, cmd *cobra.Command, port uint16) error {
 	if err != nil {
 		return err
 	}
-	_, _ = fmt.Fprintf(cmd.OutOrStdout(), "Open this address in a browser on this machine. It works once:\n\n  %s\n\nCtrl-C ends it.\n", s.Address())
+	_, _ = fmt.Fprintf(cmd.OutOrStdout(), "Open this address in a browser on this machine. It works once:\n\n  %s\n\nPress Ctrl-C to stop.\n", s.Address())
 	err = s.Wait(ctx, func() {
-		_, _ = fmt.Fprintln(cmd.OutOrStdout(), "Nobody used the page for 15 minutes: it has ended. Close its tab, then press Ctrl-C.")
+		_, _ = fmt.Fprintln(cmd.OutOrStdout(), "The session expired after 15 minutes of inactivity. Close the browser tab, then press Ctrl-C.")
 	})
 	return errors.Join(err, s.Close())
 }

@@ -15,23 +15,23 @@ const defaultUnsealer = "file:/etc/hexrd/wrapper.key"
 func newUnsealCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "unseal",
-		Short: "What opens the keys of this machine's node when it starts",
-		Long: `What opens the keys of this machine's node when it starts. Any one of them is enough:
+		Short: "Manage the unsealers that decrypt this node's keys at startup",
+		Long: `Manage the unsealers that decrypt this node's keys at startup. Any one of them is enough:
 
-  file:/PATH           a key file, outside the data directory; made if there is none
+  file:/PATH           a key file outside the data directory; created if missing
   tpm:                 this machine's TPM 2.0
-  awskms:ARN           a key of AWS KMS
-  gcpkms:NAME          a key of Google Cloud KMS, by its resource name
-  azurekeyvault:URL    a key of an Azure Key Vault
+  awskms:ARN           an AWS KMS key
+  gcpkms:NAME          a Google Cloud KMS key, by its resource name
+  azurekeyvault:URL    an Azure Key Vault key
 
-Each node has its own. A new node takes them from ` + "`hexrd start --unseal`" + `. These commands
-change them while it runs, over its admin socket: run them on its machine, as its user.`,
+Each node has its own unsealers. A new node gets them from ` + "`hexrd start --unseal`" + `. These commands
+change them on a running node, through its admin socket. Run them on the node's machine, as its user.`,
 	}
 	cmd.AddCommand(
-		unsealChange("add UNSEALER...", "Let more open this node", "/unseal/add"),
-		unsealChange("remove UNSEALER...", "Take away what opens this node, and seal its keys anew", "/unseal/remove"),
-		&cobra.Command{Use: "list", Short: "Show what opens this node", Args: cobra.NoArgs, RunE: unsealList},
-		&cobra.Command{Use: "test", Short: "Have each open this node's key now; exit code 1 if one can't", Args: cobra.NoArgs, RunE: unsealTest},
+		unsealChange("add UNSEALER...", "Add unsealers to this node", "/unseal/add"),
+		unsealChange("remove UNSEALER...", "Remove unsealers from this node, and re-encrypt its keys", "/unseal/remove"),
+		&cobra.Command{Use: "list", Short: "List this node's unsealers", Args: cobra.NoArgs, RunE: unsealList},
+		&cobra.Command{Use: "test", Short: "Test each of this node's unsealers; exit code 1 if one fails", Args: cobra.NoArgs, RunE: unsealTest},
 	)
 	for _, sub := range cmd.Commands() {
 		besideNode(sub)
@@ -80,7 +80,7 @@ func unsealTest(cmd *cobra.Command, _ []string) error {
 		}
 	}
 	if failed {
-		return errors.New("not all of them open this node: keep it running, and repair what does not, or `hexrd unseal add` another and remove the broken one")
+		return errors.New("at least one unsealer failed. Keep the node running, and either repair that unsealer or replace it with `hexrd unseal add` and `hexrd unseal remove`")
 	}
 	return nil
 }

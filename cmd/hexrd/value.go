@@ -22,11 +22,11 @@ func readValue(cmd *cobra.Command, file string) ([]byte, error) {
 	endBySignal()
 	in := cmd.InOrStdin()
 	if f, ok := in.(*os.File); ok && file == "" && term.IsTerminal(int(f.Fd())) {
-		_, _ = fmt.Fprint(cmd.ErrOrStderr(), "Value, not shown (one line; --file takes more): ")
+		_, _ = fmt.Fprint(cmd.ErrOrStderr(), "Value (hidden; one line, use --file for more): ")
 		value, err := readHidden(int(f.Fd()))
 		_, _ = fmt.Fprintln(cmd.ErrOrStderr())
 		if err == nil && len(value) == 0 {
-			err = usageError(errors.New("nothing was typed, and nothing was changed"))
+			err = usageError(errors.New("no value was entered, so nothing was changed"))
 		}
 		return value, err
 	}
@@ -46,7 +46,7 @@ func readValue(cmd *cobra.Command, file string) ([]byte, error) {
 		return nil, usageError(fmt.Errorf("the value is larger than %d bytes", maxValue))
 	}
 	if value = client.WithoutNewline(value); len(value) == 0 && file != os.DevNull {
-		return nil, usageError(errors.New("the value is empty, and nothing was changed: check what feeds the command, or say --file " + os.DevNull + " for an empty one"))
+		return nil, usageError(errors.New("the value is empty, so nothing was changed: check the command's input, or use --file " + os.DevNull + " to store an empty value"))
 	}
 	return value, nil
 }

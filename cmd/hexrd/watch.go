@@ -14,7 +14,7 @@ import (
 func newWatchCommand() *cobra.Command {
 	var path, after string
 	var bookmarks bool
-	cmd := scopedCommand("watch [PREFIX]", "Show what changes, never values, until it is interrupted", cobra.MaximumNArgs(1),
+	cmd := scopedCommand("watch [PREFIX]", "Stream changes to secrets, without their values", cobra.MaximumNArgs(1),
 		func(ctx context.Context, o output, c *client.Client, scope string, args []string) error {
 			opts := client.WatchOptions{Prefix: strings.Join(args, ""), Path: path, Scope: scope, After: after}
 			err := c.Watch(ctx, opts, func(e *hexrv1.WatchEvent) error {
@@ -30,12 +30,12 @@ func newWatchCommand() *cobra.Command {
 			}
 			return err
 		})
-	cmd.Long = `Show what changes in the scopes that the caller may read, never values, until it
-is interrupted. When a node goes away it goes on at another, without a gap. With
---after CURSOR it begins behind an event seen before; "resync" says that what lies
-behind it is not kept any more.`
-	cmd.Flags().StringVar(&path, "path", "", "exactly this path, in place of a prefix")
-	cmd.Flags().StringVar(&after, "after", "", "the cursor of an event seen before; none: from now on")
-	cmd.Flags().BoolVar(&bookmarks, "bookmarks", false, "also show how far it has come, every 2 s")
+	cmd.Long = `Stream changes in the scopes that the caller can read, until interrupted. Values are never
+shown. If a node fails, the watch continues on another without missing an event.
+--after CURSOR resumes after an earlier event. A "resync" event means that the history
+after that cursor is no longer available.`
+	cmd.Flags().StringVar(&path, "path", "", "watch exactly this path instead of a prefix")
+	cmd.Flags().StringVar(&after, "after", "", "resume after the event with this cursor (default: only new events)")
+	cmd.Flags().BoolVar(&bookmarks, "bookmarks", false, "also print a progress bookmark every 2 s")
 	return cmd
 }

@@ -160,6 +160,6 @@ func ShowBroker(w io.Writer, r BrokerResult) error {
 			return err
 		}
 	}
-	_, err := fmt.Fprintf(w, "A broker adds %s at p50, with %d requests at a time.\n", micro(r.Broker.Latency.P50-r.Direct.Latency.P50), r.Workers)
+	_, err := fmt.Fprintf(w, "A broker adds %s at p50, with %d concurrent requests.\n", micro(r.Broker.Latency.P50-r.Direct.Latency.P50), r.Workers)
 	return err
 }

@@ -59,7 +59,7 @@ func (c Config) Validate() error {
 	case c.Workers < 1 || c.Workers > 10_000:
 		return errors.New("workers: use 1 to 10000")
 	case c.Duration <= 0 || c.WarmUp < 0:
-		return errors.New("the duration must be positive, and the warm-up not negative")
+		return errors.New("the duration must be positive, and the warm-up must not be negative")
 	case c.ValueSize < 1 || c.ValueSize > 1<<20:
 		return errors.New("value size: use 1 to 1048576 bytes")
 	case c.Batch < 1 || c.Batch > 100:
@@ -67,13 +67,13 @@ func (c Config) Validate() error {
 	case len(c.Identities) == 0:
 		return errors.New("no identity to call with")
 	case c.Secrets < len(c.Identities):
-		return fmt.Errorf("%d secrets are fewer than one for each of %d identities", c.Secrets, len(c.Identities))
+		return fmt.Errorf("%d secrets are too few for %d identities: each needs at least one", c.Secrets, len(c.Identities))
 	case len(c.Nodes) == 0:
 		return errors.New("no node to call")
 	case c.Target != Leader && c.Target != Follower && c.Target != All:
 		return fmt.Errorf("target %q: use leader, follower or all", c.Target)
 	case c.Target != All && c.Nodes[0].Admin == "":
-		return errors.New("who leads is only known of a dev cluster: use the target all")
+		return errors.New("targeting the leader or a follower requires a dev cluster: use --target all")
 	}
 	return nil
 }

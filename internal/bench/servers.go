@@ -65,7 +65,7 @@ func LeaderOf(ctx context.Context, nodes []Node) (int, error) {
 			}
 		}
 		if !sleep.For(ctx, leaderPoll) {
-			return 0, errors.New("no node leads")
+			return 0, errors.New("no leader")
 		}
 	}
 }

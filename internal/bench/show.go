@@ -24,8 +24,8 @@ func Show(w io.Writer, r Result) error {
 		fmt.Fprintf(&b, "errors      %d %s\n", r.Errors[why], why)
 	}
 	if s := r.Servers; s != nil {
-		fmt.Fprintf(&b, "servers     %.3f s CPU and %.1f MiB allocated for 1,000 operations, %.0f MiB resident at most\n", s.CPU, s.Alloc/(1<<20), s.Resident/(1<<20))
-		fmt.Fprintf(&b, "            %.0f allocations, %.3f log syncs of the leader and %.3f log entries for an operation\n", s.Mallocs, s.Syncs, s.Entries)
+		fmt.Fprintf(&b, "servers     %.3f s CPU and %.1f MiB allocated per 1,000 operations, %.0f MiB peak resident\n", s.CPU, s.Alloc/(1<<20), s.Resident/(1<<20))
+		fmt.Fprintf(&b, "            %.0f allocations, %.3f leader log syncs and %.3f log entries per operation\n", s.Mallocs, s.Syncs, s.Entries)
 	}
 	_, err := io.WriteString(w, b.String())
 	return err

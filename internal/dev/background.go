@@ -38,7 +38,7 @@ func FindOrStart(ctx context.Context, dir string, progress io.Writer) (*Control,
 		}
 		return c, c.revive(ctx)
 	}
-	_, _ = fmt.Fprintln(progress, "hexrd: starting a cluster on this machine; `hexrd dev stop` ends it")
+	_, _ = fmt.Fprintln(progress, "hexrd: starting a cluster on this machine; stop it with `hexrd dev stop`")
 	program, err := os.Executable()
 	if err != nil {
 		return nil, err
@@ -82,7 +82,7 @@ func awaitStarted(ctx context.Context, p *os.Process, dir, log string) (*Control
 		if ended, _ := syscall.Wait4(p.Pid, nil, syscall.WNOHANG, nil); ended == p.Pid || ctx.Err() != nil {
 			said, _ := os.ReadFile(log)
 			lines := strings.Split(strings.TrimSpace(string(said)), "\n")
-			return nil, fmt.Errorf("no dev cluster starts; the end of %s is: %s", log, lines[len(lines)-1])
+			return nil, fmt.Errorf("the dev cluster did not start; %s ends with: %s", log, lines[len(lines)-1])
 		}
 	}
 }
@@ -90,7 +90,7 @@ func awaitStarted(ctx context.Context, p *os.Process, dir, log string) (*Control
 // Stop ends the dev cluster of a directory, and waits until it has ended.
 func Stop(ctx context.Context, dir string) error {
 	if !isRunning(dir) {
-		return fmt.Errorf("nothing to stop: no dev cluster runs in %s", dir)
+		return fmt.Errorf("nothing to stop: no dev cluster is running in %s", dir)
 	}
 	c, err := Find(ctx, dir)
 	if err == nil {

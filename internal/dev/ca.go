@@ -51,7 +51,7 @@ func OpenCA(dir string, td spiffeid.TrustDomain) (*CA, error) {
 	}
 	if _, err := os.Stat(filepath.Join(dir, caCert)); errors.Is(err, os.ErrNotExist) {
 		if err := createCA(dir, td); err != nil {
-			return nil, fmt.Errorf("make CA: %w", err)
+			return nil, fmt.Errorf("create CA: %w", err)
 		}
 	}
 	ca := &CA{td: td}
@@ -66,7 +66,7 @@ func OpenCA(dir string, td spiffeid.TrustDomain) (*CA, error) {
 		return nil, fmt.Errorf("open CA: %w", err)
 	}
 	if len(ca.cert.URIs) != 1 || ca.cert.URIs[0].String() != td.IDString() {
-		return nil, fmt.Errorf("the CA in %s is of another trust domain", dir)
+		return nil, fmt.Errorf("the CA in %s belongs to another trust domain", dir)
 	}
 	return ca, nil
 }
@@ -116,7 +116,7 @@ func readPEM(file, kind string) ([]byte, error) {
 	}
 	block, _ := pem.Decode(data)
 	if block == nil || block.Type != kind {
-		return nil, fmt.Errorf("%s holds no %s", file, kind)
+		return nil, fmt.Errorf("%s contains no %s", file, kind)
 	}
 	return block.Bytes, nil
 }
@@ -140,7 +140,7 @@ func readKey(file string) (crypto.Signer, error) {
 	}
 	signer, ok := key.(crypto.Signer)
 	if !ok {
-		return nil, fmt.Errorf("%s holds no signing key", file)
+		return nil, fmt.Errorf("%s contains no signing key", file)
 	}
 	return signer, nil
 }

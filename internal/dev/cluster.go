@@ -123,7 +123,7 @@ func open(cfg Config) (*Cluster, error) {
 		return nil, err
 	}
 	if err := os.MkdirAll(cfg.Dir, 0o700); err != nil {
-		return nil, fmt.Errorf("make the dev directory: %w", err)
+		return nil, fmt.Errorf("create the dev directory: %w", err)
 	}
 	if err := os.Chmod(cfg.Dir, 0o700); err != nil {
 		return nil, fmt.Errorf("protect the dev directory: %w", err)
@@ -146,7 +146,7 @@ func (c *Cluster) load() (err error) {
 		c.state.TrustDomain = c.cfg.trustDomain()
 	}
 	if c.cfg.TrustDomain != "" && c.cfg.TrustDomain != c.state.TrustDomain {
-		return fmt.Errorf("dev: this directory is of trust domain %s", c.state.TrustDomain)
+		return fmt.Errorf("dev: this directory belongs to trust domain %s", c.state.TrustDomain)
 	}
 	if c.td, err = spiffeid.TrustDomainFromString(c.state.TrustDomain); err != nil {
 		return err
@@ -276,7 +276,7 @@ func (c *Cluster) say(format string, args ...any) {
 // startProcess runs a node or a broker. pip puts the program into a project's venv, which the cluster may outlive.
 func (c *Cluster) startProcess(cmd Command) (*Process, error) {
 	if _, err := os.Stat(c.program); errors.Is(err, os.ErrNotExist) {
-		return nil, fmt.Errorf("the dev cluster was started with %s, which is gone: run `hexrd dev stop`, then try again. Your secrets stay", c.program)
+		return nil, fmt.Errorf("the dev cluster was started with %s, which no longer exists: run `hexrd dev stop`, then try again. Your secrets are kept", c.program)
 	}
 	cmd.Program = c.program
 	return StartProcess(cmd)

@@ -108,7 +108,7 @@ func answer[Req, Resp any](do func(context.Context, Req) (Resp, error)) http.Han
 			dec := json.NewDecoder(http.MaxBytesReader(w, r.Body, controlBody))
 			dec.DisallowUnknownFields()
 			if err := dec.Decode(&req); err != nil {
-				http.Error(w, "the request is not the JSON that is expected", http.StatusBadRequest)
+				http.Error(w, "the request body is not the expected JSON", http.StatusBadRequest)
 				return
 			}
 		}
@@ -147,7 +147,7 @@ func await(ctx context.Context, dir string) (*Control, error) {
 			return c, nil
 		}
 		if !sleep.For(ctx, pollInterval) {
-			return nil, fmt.Errorf("the dev cluster in %s does not become ready: see nodes/*/node.log there", dir)
+			return nil, fmt.Errorf("the dev cluster in %s did not become ready: see nodes/*/node.log there", dir)
 		}
 	}
 }

@@ -64,7 +64,7 @@ func (c *Cluster) Access(ctx context.Context, ids string, ttl time.Duration) (Ac
 	api := c.identities[name]
 	if api == nil {
 		if len(c.identities) == maxIdentities {
-			return Access{}, fmt.Errorf("this dev cluster serves %d identities already: start it again", maxIdentities)
+			return Access{}, fmt.Errorf("this dev cluster has reached its limit of %d identities: restart it", maxIdentities)
 		}
 		if api, err = c.serveIdentities(ctx, parsed, name, ttl, false); err != nil {
 			return Access{}, err
@@ -101,7 +101,7 @@ func (c *Cluster) parseIDs(ids []string) (parsed []spiffeid.ID, err error) {
 func (c *Cluster) life(asked time.Duration) (time.Duration, error) {
 	switch {
 	case asked < 0 || asked > maxSVIDTTL:
-		return 0, fmt.Errorf("a dev SVID lives at most %s", maxSVIDTTL)
+		return 0, fmt.Errorf("the lifetime of a dev SVID is at most %s", maxSVIDTTL)
 	case asked == 0:
 		return c.cfg.ttl(), nil
 	}

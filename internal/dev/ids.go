@@ -19,7 +19,7 @@ func ParseID(td spiffeid.TrustDomain, s string) (spiffeid.ID, error) {
 			return spiffeid.ID{}, fmt.Errorf("identity %q: %w", s, err)
 		}
 		if !id.MemberOf(td) {
-			return spiffeid.ID{}, fmt.Errorf("identity %q is not of the trust domain %s", s, td)
+			return spiffeid.ID{}, fmt.Errorf("identity %q is not in the trust domain %s", s, td)
 		}
 		return id, nil
 	case strings.HasPrefix(s, "/"):

@@ -18,7 +18,7 @@ func (c *Cluster) beginIssuer(ctx context.Context, op *client.Client) error {
 		return fmt.Errorf("set the issuer: %w", err)
 	}
 	if _, err := op.RotateKeys(ctx, "signing"); err != nil {
-		return fmt.Errorf("make a signing key: %w", err)
+		return fmt.Errorf("create a signing key: %w", err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()

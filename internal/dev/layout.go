@@ -54,7 +54,7 @@ func (l Layout) wasUsed() bool {
 // CheckDir refuses a directory in which a cluster would take somebody else's files for its own, or one such as /tmp.
 func CheckDir(dir string) error {
 	if info, err := os.Stat(dir); err == nil && info.Mode()&os.ModeSticky != 0 {
-		return fmt.Errorf("%s is for all users, and a dev cluster closes its directory to the others: use a new directory in it", dir)
+		return fmt.Errorf("%s is shared by all users, but a dev cluster needs a private directory: use a new subdirectory", dir)
 	}
 	l := Layout{dir}
 	if l.wasUsed() {

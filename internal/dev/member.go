@@ -49,7 +49,7 @@ func (c *Cluster) add(ctx context.Context) (*member, error) {
 	}
 	n := nodeState{ID: fmt.Sprintf("n%d", len(c.state.Nodes)+1), Address: addr}
 	if err := os.MkdirAll(c.layout.node(n.ID), 0o700); err != nil {
-		return nil, fmt.Errorf("make node directory: %w", err)
+		return nil, fmt.Errorf("create node directory: %w", err)
 	}
 	first := len(c.state.Nodes) == 0
 	if !first {
@@ -76,7 +76,7 @@ func (c *Cluster) add(ctx context.Context) (*member, error) {
 
 // begin makes a node the first of the cluster, as its operator.
 func (c *Cluster) begin(ctx context.Context, n nodeState) error {
-	c.say("beginning a cluster there: hexrd init --addr %s", n.Address)
+	c.say("initializing the cluster: hexrd init --addr %s", n.Address)
 	op, err := client.Dial(ctx, client.Config{
 		Addrs: []string{n.Address}, OnlyAddrs: true, Socket: c.operator.Address(), Timeout: startTimeout,
 	})
@@ -86,7 +86,7 @@ func (c *Cluster) begin(ctx context.Context, n nodeState) error {
 	defer func() { _ = op.Close() }()
 	err = op.Init(ctx)
 	if err != nil && !errors.Is(err, client.ErrConflict) { // it has begun where a start before was cut off
-		return fmt.Errorf("begin a cluster on %s: %w; its log is %s", n.ID, err, c.layout.log(n.ID))
+		return fmt.Errorf("initialize a cluster on %s: %w; its log is %s", n.ID, err, c.layout.log(n.ID))
 	}
 	return nil
 }
@@ -204,7 +204,7 @@ func (c *Cluster) startAgain(ctx context.Context, id string) (*member, error) {
 	return m, err
 }
 
-var errNoLeader = errors.New("no node leads now: try again in a moment")
+var errNoLeader = errors.New("there is no leader right now: try again in a moment")
 
 // Signal sends a signal to a node, or to the one that leads. After one that ends
 // the process it waits until it is gone.

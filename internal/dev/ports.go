@@ -47,5 +47,5 @@ func (p *Ports) Free(ctx context.Context) (string, error) {
 			return "", fmt.Errorf("find a free port: %w", err)
 		}
 	}
-	return "", errors.New("find a free port: all of 127.0.0.1 are in use, or can't be reached")
+	return "", errors.New("find a free port: all ports on 127.0.0.1 are in use or unreachable")
 }

@@ -106,10 +106,10 @@ const pollInterval = 50 * time.Millisecond
 func (p *Process) await(ctx context.Context, ready func() bool) error {
 	for !ready() {
 		if !p.Running() {
-			return errors.New("it has ended")
+			return errors.New("the process exited")
 		}
 		if !sleep.For(ctx, pollInterval) {
-			return errors.New("it does not answer in time")
+			return errors.New("it did not respond in time")
 		}
 	}
 	return nil

@@ -27,7 +27,7 @@ func socketPath(dir, name string) (string, error) {
 	}
 	elsewhere := filepath.Join(os.TempDir(), socketDirName(dir))
 	if err := os.Mkdir(elsewhere, 0o700); err != nil && !errors.Is(err, os.ErrExist) {
-		return "", fmt.Errorf("make a directory for sockets: %w", err)
+		return "", fmt.Errorf("create a directory for sockets: %w", err)
 	}
 	if err := private(elsewhere); err != nil {
 		return "", err
@@ -63,7 +63,7 @@ func private(dir string) error {
 	}
 	st, ok := info.Sys().(*syscall.Stat_t)
 	if !ok || !info.IsDir() || info.Mode().Perm() != 0o700 || int(st.Uid) != os.Getuid() {
-		return fmt.Errorf("%s is not a directory of this user alone: remove it", dir)
+		return fmt.Errorf("%s is not a private directory of this user: remove it", dir)
 	}
 	return nil
 }

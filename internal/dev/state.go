@@ -38,7 +38,7 @@ func loadState(file string) (clusterState, error) {
 	}
 	var s clusterState
 	if err := json.Unmarshal(data, &s); err != nil {
-		return clusterState{}, fmt.Errorf("%s is damaged: remove the directory to begin anew: %w", file, err)
+		return clusterState{}, fmt.Errorf("%s is damaged; remove the directory to start over: %w", file, err)
 	}
 	if s.Format != stateFormat {
 		return clusterState{}, fmt.Errorf("%s has format %d, this hexrd reads %d: run the hexrd that wrote it, or use another --dir", file, s.Format, stateFormat)
@@ -69,7 +69,7 @@ func (s clusterState) save(file string) error {
 }
 
 // ErrRunning: another `hexrd dev` holds the directory.
-var ErrRunning = errors.New("a dev cluster runs in this directory already: end it with `hexrd dev stop`, or use another --dir")
+var ErrRunning = errors.New("a dev cluster is already running in this directory: stop it with `hexrd dev stop`, or use another --dir")
 
 // lockDir keeps a second supervisor out until the lock is closed.
 func lockDir(file string) (io.Closer, error) {

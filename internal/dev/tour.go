@@ -50,7 +50,7 @@ func Tour(ctx context.Context, out io.Writer) (err error) {
 			return fmt.Errorf("the tour ended early: %w", err)
 		}
 	}
-	_, _ = fmt.Fprintln(out, "\nThat was all: `hexrd dev` keeps such a cluster running for you.")
+	_, _ = fmt.Fprintln(out, "\nThat was the tour. Run `hexrd dev` to keep a cluster like this running.")
 	return nil
 }
 
@@ -94,7 +94,7 @@ func (t *tour) run(ctx context.Context, s step) (string, error) {
 		return text, fmt.Errorf("exit code %d, not %d", code, s.code)
 	}
 	if !strings.Contains(text, s.want) {
-		return text, fmt.Errorf("the answer does not hold %q", s.want)
+		return text, fmt.Errorf("the output does not contain %q", s.want)
 	}
 	return text, nil
 }
@@ -134,7 +134,7 @@ func (t *tour) secrets(ctx context.Context) error {
 			args: []string{"put", "api-keys/openai", "--addr", addrs[0]}, want: "version 1"},
 		step{say: "... and another process of the agent gets it through another node.", as: tourResearch,
 			args: []string{"get", "api-keys/openai", "--addr", addrs[1]}, want: tourValue},
-		step{say: "The researcher keeps a secret for itself alone ...", as: tourResearch, stdin: "for my eyes",
+		step{say: "The researcher stores a secret in its own private scope ...", as: tourResearch, stdin: "for my eyes",
 			args: []string{"put", "notes", "--scope", "researcher", "--addr", addrs[2]}, want: "version 1"},
 		step{say: "... and its sibling, the writer, is denied.", as: tourWriter,
 			args: []string{"get", "notes", "--addr", addrs[0]}, code: 4, want: "DENIED"},
@@ -164,13 +164,13 @@ func (t *tour) broker(ctx context.Context) error {
 		return nil
 	}
 	return t.all(ctx,
-		step{say: "A key that no agent may see: it is for OpenAI alone.", as: "/hexr/provisioner/acme/ann", stdin: tourKey,
+		step{say: "A provisioner stores a key that no agent may see. It can only be sent to OpenAI.", as: "/hexr/provisioner/acme/ann", stdin: tourKey,
 			args: []string{"put", "openai", "--broker", "openai", "--agent", tourAgent}, want: "version 1"},
-		step{say: "The agent's program has a placeholder ...", as: tourAgent,
+		step{say: "The agent's program gets a placeholder ...", as: tourAgent,
 			args: []string{"run", "--", "sh", "-c", "echo $OPENAI_API_KEY"}, want: "hexr~openai"},
-		step{say: "... with which it calls OpenAI, here a stand-in. A broker puts the key in, and masks it in the answer.", as: tourAgent,
+		step{say: "... and uses it to call OpenAI (a mock here). The broker injects the key, and masks it in the response.", as: tourAgent,
 			args: []string{"run", "--", "sh", "-c", request}, want: `the right key: true; I got "Bearer ***`},
-		step{say: "It can't read the key.", as: tourAgent, args: []string{"get", "openai"}, code: 4, want: "BROKERED"},
+		step{say: "The agent can't read the key.", as: tourAgent, args: []string{"get", "openai"}, code: 4, want: "BROKERED"},
 	)
 }
 
@@ -178,12 +178,12 @@ func (t *tour) failure(ctx context.Context) error {
 	leader := t.cluster.leader(ctx)
 	return t.all(ctx,
 		step{say: "The leader is killed with SIGKILL ...", args: []string{"kill", "leader"}, want: "exited"},
-		step{say: "... and the get still answers, from another node.", as: tourAgent,
+		step{say: "... and a get still succeeds, on another node.", as: tourAgent,
 			args: []string{"get", "api-keys/openai"}, want: tourValue},
 		step{say: "So does a put.", as: tourAgent, stdin: "sk-demo-5678",
 			args: []string{"put", "api-keys/openai"}, want: "version 2"},
-		step{say: "The node comes back, and catches up.", args: []string{"start", leader}, want: "running"},
-		step{say: "It answers with what was written while it was away.", as: tourAgent,
+		step{say: "The node restarts and catches up.", args: []string{"start", leader}, want: "running"},
+		step{say: "It returns the value that was written while it was down.", as: tourAgent,
 			args: []string{"get", "api-keys/openai", "--addr", t.address(leader)}, want: "sk-demo-5678"},
 	)
 }
@@ -207,27 +207,27 @@ func (t *tour) growth(ctx context.Context) error {
 	}
 	_, _ = fmt.Fprintf(t.out, "    %s is a member at %s\n", n.ID, n.Address)
 	return t.all(ctx,
-		step{say: "Four members now: one may fail.", as: "/hexr/operator/ann", args: []string{"members"}, want: "can lose 1 more of 4"},
+		step{say: "The cluster now has four members, and tolerates one failure.", as: "/hexr/operator/ann", args: []string{"members"}, want: "can lose 1 more of 4"},
 		step{say: "The new node answers too.", as: tourAgent,
 			args: []string{"get", "api-keys/openai", "--addr", n.Address}, want: "sk-demo-5678"},
 	)
 }
 
 func (t *tour) audit(ctx context.Context) error {
-	rows, err := t.run(ctx, step{say: "Every access of this tour has its row in the audit.", as: "/hexr/auditor/ben",
+	rows, err := t.run(ctx, step{say: "Every access in this tour has a row in the audit log.", as: "/hexr/auditor/ben",
 		args: []string{"audit", "query"}, want: "denied"})
 	if err != nil {
 		return err
 	}
 	for _, op := range []string{"cluster.bootstrap", "token.create", "member.join", "key.release", "put", "get"} {
 		if !strings.Contains(rows, op) {
-			return fmt.Errorf("the audit has no row of %s", op)
+			return fmt.Errorf("the audit log has no row for %s", op)
 		}
 	}
 	if strings.Contains(rows, tourValue) || strings.Contains(rows, tourKey) {
-		return errors.New("the audit holds a value")
+		return errors.New("the audit log contains a secret value")
 	}
-	if err := t.all(ctx, step{say: "The hash tree over all rows is recomputed, and all four nodes hold its root.", as: "/hexr/auditor/ben",
+	if err := t.all(ctx, step{say: "The auditor recomputes the Merkle tree over all rows. All four nodes have the same root.", as: "/hexr/auditor/ben",
 		args: []string{"audit", "verify"}, want: "4 nodes agree"}); err != nil {
 		return err
 	}
@@ -237,7 +237,7 @@ func (t *tour) audit(ctx context.Context) error {
 // nothingReadable looks for what was written in every file of every node.
 func (t *tour) nothingReadable() error {
 	secrets := []string{tourValue, tourKey, "sk-demo-5678", "for my eyes", "api-keys/openai", "agent/acme/my-agent"}
-	_, _ = fmt.Fprintf(t.out, "\nNo value, no path and no agent stands readable in any file or log of the nodes.\n  $ grep -ra ... nodes/\n")
+	_, _ = fmt.Fprintf(t.out, "\nNo value, path or agent name appears in clear text in the nodes' files or logs.\n  $ grep -ra ... nodes/\n")
 	files := 0
 	err := filepath.WalkDir(filepath.Join(t.dir, "nodes"), func(path string, d os.DirEntry, err error) error {
 		if err != nil || !d.Type().IsRegular() {
@@ -253,7 +253,7 @@ func (t *tour) nothingReadable() error {
 		files++
 		for _, s := range secrets {
 			if bytes.Contains(data, []byte(s)) {
-				return fmt.Errorf("%s stands in clear in %s", s, path)
+				return fmt.Errorf("%s appears in clear text in %s", s, path)
 			}
 		}
 		return nil

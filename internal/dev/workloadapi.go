@@ -147,7 +147,7 @@ func stream[R any](s *WorkloadServer, out grpc.ServerStreamingServer[R], make fu
 		issued, changed := s.next()
 		resp, err := make(issued)
 		if err != nil {
-			return status.Error(codes.Internal, "the SVID does not marshal")
+			return status.Error(codes.Internal, "cannot marshal the SVID")
 		}
 		if err := out.Send(resp); err != nil {
 			return err

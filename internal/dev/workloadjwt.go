@@ -29,7 +29,7 @@ func (s *WorkloadServer) FetchJWTSVID(ctx context.Context, req *workload.JWTSVID
 		}
 		token, err := one.Token(ctx, req.GetAudience())
 		if err != nil {
-			return nil, status.Error(codes.Unavailable, "no JWT-SVID was made: does the dev cluster run?")
+			return nil, status.Error(codes.Unavailable, "could not issue a JWT-SVID: check that the dev cluster is running")
 		}
 		resp.Svids = append(resp.Svids, &workload.JWTSVID{SpiffeId: id, Svid: token})
 	}
@@ -65,7 +65,7 @@ func (s *WorkloadServer) ValidateJWTSVID(ctx context.Context, req *workload.Vali
 	}
 	issued, err := s.issue(ctx)
 	if err != nil {
-		return nil, status.Error(codes.Unavailable, "the bundle is not to be had: does the dev cluster run?")
+		return nil, status.Error(codes.Unavailable, "the bundle is unavailable: check that the dev cluster is running")
 	}
 	svid, err := jwtsvid.ParseAndValidate(req.GetSvid(), issued.JWT, []string{req.GetAudience()})
 	if err != nil {
@@ -73,7 +73,7 @@ func (s *WorkloadServer) ValidateJWTSVID(ctx context.Context, req *workload.Vali
 	}
 	claims, err := structpb.NewStruct(svid.Claims)
 	if err != nil {
-		return nil, status.Error(codes.InvalidArgument, "the token's claims are no JSON object")
+		return nil, status.Error(codes.InvalidArgument, "the token's claims are not a JSON object")
 	}
 	return &workload.ValidateJWTSVIDResponse{SpiffeId: svid.ID.String(), Claims: claims}, nil
 }

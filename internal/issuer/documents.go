@@ -29,7 +29,7 @@ type Documents struct {
 	Keys []*hexrv1.Key // those that are published
 }
 
-var errNoIssuer = errors.New("the cluster has no issuer: `hexrd settings set issuer https://...`, with a URL below which you can serve two files")
+var errNoIssuer = errors.New("the cluster has no issuer: run `hexrd settings set issuer https://...` with a URL where you can serve two files")
 
 const (
 	// keyTimeout is how long Get waits for a new key. All members get one within a second, unless one is down.
@@ -61,7 +61,7 @@ func Get(ctx context.Context, c *client.Client) (Documents, error) {
 		}
 	}
 	if len(d.Keys) == 0 {
-		return d, errors.New("there is no signing key that all members hold: `hexrd keys rotate signing` makes one, `hexrd keys status` shows it")
+		return d, errors.New("there is no signing key that all members hold: create one with `hexrd keys rotate signing`, and check it with `hexrd keys status`")
 	}
 	return d, nil
 }
@@ -92,7 +92,7 @@ func (d Documents) Write(dir string) error {
 		set.Keys = append(set.Keys, json.RawMessage(k.GetJwk()))
 	}
 	if err := os.MkdirAll(filepath.Join(dir, filepath.Dir(keysPath)), 0o755); err != nil { //nolint:gosec // web servers read it
-		return fmt.Errorf("make directory: %w", err)
+		return fmt.Errorf("create directory: %w", err)
 	}
 	if err := write(filepath.Join(dir, keysPath), set); err != nil {
 		return err

@@ -20,7 +20,7 @@ func (d Documents) CheckServed(ctx context.Context, web *http.Client, k *hexrv1.
 		return err
 	}
 	if found.Issuer != d.URL {
-		return fmt.Errorf("%s/%s names another issuer than the cluster's: export the files again", d.URL, discoveryPath)
+		return fmt.Errorf("%s/%s names a different issuer than the cluster's: export the files again", d.URL, discoveryPath)
 	}
 	var served keySet
 	if err := fetch(ctx, web, found.KeysURL, &served); err != nil {
@@ -31,7 +31,7 @@ func (d Documents) CheckServed(ctx context.Context, web *http.Client, k *hexrv1.
 			return nil
 		}
 	}
-	return fmt.Errorf("signing key %s is not at %s yet: `hexrd issuer export DIR`, put the files there, then try again", k.GetId(), found.KeysURL)
+	return fmt.Errorf("signing key %s is not at %s yet: run `hexrd issuer export DIR`, publish the files there, then try again", k.GetId(), found.KeysURL)
 }
 
 func sameKey(a, b []byte) bool {
@@ -42,19 +42,19 @@ func sameKey(a, b []byte) bool {
 func fetch(ctx context.Context, web *http.Client, url string, into any) error {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
-		return fmt.Errorf("look at the issuer's URL: %w", err)
+		return fmt.Errorf("fetch the issuer URL: %w", err)
 	}
 	resp, err := web.Do(req)
 	if err != nil {
-		return fmt.Errorf("look at the issuer's URL: %w", err)
+		return fmt.Errorf("fetch the issuer URL: %w", err)
 	}
 	defer func() { _ = resp.Body.Close() }()
 	if resp.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s answers %s: put the files of `hexrd issuer export DIR` there", url, resp.Status)
+		return fmt.Errorf("%s returned %s: publish the files from `hexrd issuer export DIR` there", url, resp.Status)
 	}
 	text, err := io.ReadAll(io.LimitReader(resp.Body, maxDocument))
 	if err == nil && json.Unmarshal(text, into) != nil {
-		err = errors.New("it is no JSON document")
+		err = errors.New("it is not a JSON document")
 	}
 	if err != nil {
 		return fmt.Errorf("read %s: %w", url, err)

@@ -42,7 +42,7 @@ func Open(ctx context.Context, f *bucket.Folder, key string, identities []age.Id
 	}
 	note, err := f.Get(ctx, checkpointFile)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, errors.New("there is no archive: `hexrd audit archive --to PLACE` makes one")
+		return nil, errors.New("no archive found: create one with `hexrd audit archive --to PLACE`")
 	}
 	if err != nil {
 		return nil, err
@@ -63,10 +63,10 @@ func Open(ctx context.Context, f *bucket.Folder, key string, identities []age.Id
 // the rows after that one.
 func (a *Archive) OnlyWitnessed(witnesses audit.Witnesses) (*Archive, error) {
 	if a.Witnessed.Note == nil {
-		return nil, errors.New("the archive has nothing that witnesses signed: run `hexrd audit witness`, and then `hexrd audit archive`")
+		return nil, errors.New("the archive has no witnessed checkpoint: run `hexrd audit witness`, then `hexrd audit archive`")
 	}
 	if err := witnesses.Check(a.Witnessed.Note); err != nil {
-		return nil, fmt.Errorf("what witnesses signed last of the archive: %w", err)
+		return nil, fmt.Errorf("the archive's latest witnessed checkpoint: %w", err)
 	}
 	part := *a
 	part.Checkpoint, part.Note = a.Witnessed.Checkpoint, a.Witnessed.Note
@@ -129,12 +129,12 @@ func (t tiles) witnessed(note []byte, key string) (s SignedNote, err error) {
 		return s, fmt.Errorf("the archive's file %s: %w", witnessedFile, err)
 	}
 	if s.Size > t.size {
-		return s, fmt.Errorf("%w: witnesses signed %d rows, and the archive has %d: find out who put an older checkpoint there",
+		return s, fmt.Errorf("%w: witnesses signed %d rows, but the archive has %d: find out who replaced its checkpoint with an older one",
 			audit.ErrMismatch, s.Size, t.size)
 	}
 	root, err := audit.RootAt(s.Size, t)
 	if err == nil && root != s.Root {
-		err = fmt.Errorf("%w: witnesses signed another history than the archive has", audit.ErrMismatch)
+		err = fmt.Errorf("%w: the history that witnesses signed differs from the archive", audit.ErrMismatch)
 	}
 	return s, err
 }
@@ -175,7 +175,7 @@ func (a *Archive) bundle(ctx context.Context, index uint64) ([][]byte, error) {
 // Prove returns a row with its proof: from what witnesses signed, if that has the row.
 func (a *Archive) Prove(ctx context.Context, index uint64) (audit.Proof, error) {
 	if index >= a.Size {
-		return audit.Proof{}, fmt.Errorf("the archive has the rows before %d", a.Size)
+		return audit.Proof{}, fmt.Errorf("the archive has only the rows before %d", a.Size)
 	}
 	rows, err := a.bundle(ctx, index/audit.TileWidth)
 	if err != nil {

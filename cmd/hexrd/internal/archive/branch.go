@@ -24,14 +24,14 @@ import (
 func branch(ctx context.Context, c *client.Client, old, f *bucket.Folder, to audit.Checkpoint) error {
 	note, err := old.Get(ctx, checkpointFile)
 	if err != nil {
-		return fmt.Errorf("read the archive to begin with: %w", err)
+		return fmt.Errorf("read the --from archive: %w", err)
 	}
 	was, err := audit.ReadCheckpoint(note)
 	if err != nil {
-		return fmt.Errorf("the archive to begin with: %w", err)
+		return fmt.Errorf("the --from archive: %w", err)
 	}
 	if was.Cluster != to.Cluster {
-		return errors.New("the archive to begin with is of another cluster")
+		return errors.New("the --from archive belongs to another cluster")
 	}
 	t, err := readTiles(ctx, old, was.Size)
 	if err != nil {
@@ -42,7 +42,7 @@ func branch(ctx context.Context, c *client.Client, old, f *bucket.Folder, to aud
 		return err
 	}
 	if err := copyFiles(ctx, old, f, t, shared); err != nil {
-		return fmt.Errorf("copy the archive to begin with: %w", err)
+		return fmt.Errorf("copy the --from archive: %w", err)
 	}
 	root, err := audit.RootAt(shared, t)
 	if err != nil {

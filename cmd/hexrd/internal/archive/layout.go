@@ -50,7 +50,7 @@ func packTile(hashes [][32]byte) []byte {
 
 func unpackTile(data []byte, width int) ([][32]byte, error) {
 	if len(data) != width*32 {
-		return nil, errors.New("a tile has another length than its name says")
+		return nil, errors.New("a tile's length does not match its name")
 	}
 	hashes := make([][32]byte, width)
 	for i := range hashes {
@@ -74,7 +74,7 @@ func unpackBundle(data []byte, width int) ([][]byte, error) {
 		items, data = append(items, data[2:2+n]), data[2+n:]
 	}
 	if len(data) != 0 || len(items) != width {
-		return nil, errors.New("the archive is damaged: a bundle has another length than its name says")
+		return nil, errors.New("the archive is damaged: a bundle's length does not match its name")
 	}
 	return items, nil
 }

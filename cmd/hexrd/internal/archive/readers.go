@@ -19,7 +19,7 @@ import (
 // sealedPrefix begins what age has sealed. No bundle in clear does: its first row would be longer than a row can be.
 var sealedPrefix = []byte("age-encryption.org/")
 
-var errNoReaders = errors.New("this archive's rows are sealed: say for whom with --reader, in every run")
+var errNoReaders = errors.New("this archive's rows are encrypted: pass --reader on every run")
 
 // readersOf returns the recipients that rows are encrypted for; with none, rows are written in clear. It records them in the
 // archive, so that a later run can't write in clear by mistake. It never reads the recipients from the archive: anyone who can
@@ -31,7 +31,7 @@ func readersOf(ctx context.Context, f *bucket.Folder, rows uint64, o Options) ([
 	text := []byte(strings.Join(o.Readers, "\n"))
 	readers, err := age.ParseRecipients(bytes.NewReader(text))
 	if err != nil {
-		return nil, fmt.Errorf("a reader is an age public key, which begins with age1, as age-keygen prints it: %w", err)
+		return nil, fmt.Errorf("--reader must be an age public key (age1...), as printed by age-keygen: %w", err)
 	}
 	hasRows := f
 	if rows == 0 {
@@ -50,11 +50,11 @@ func warnOfOtherReaders(ctx context.Context, f *bucket.Folder, readers []byte, l
 	}
 	switch before, err := f.Get(ctx, readersFile); {
 	case errors.Is(err, fs.ErrNotExist):
-		log.Warn("the rows that were archived before stay in clear text, so don't publish this archive")
+		log.Warn("previously archived rows stay in clear text, so don't publish this archive")
 	case err != nil:
 		return err
 	case !bytes.Equal(before, readers):
-		log.Warn("the readers have changed: the rows that were archived before still need the earlier readers' keys, so keep those")
+		log.Warn("the readers have changed; keep the earlier readers' keys to decrypt previously archived rows")
 	}
 	return nil
 }
@@ -93,14 +93,14 @@ func openRows(data []byte, identities []age.Identity) ([]byte, error) {
 		return data, nil
 	}
 	if len(identities) == 0 {
-		return nil, errors.New("the rows are sealed: name the file with your age identity (--identity)")
+		return nil, errors.New("the rows are encrypted: pass your age identity file with --identity")
 	}
 	r, err := age.Decrypt(bytes.NewReader(data), identities...)
 	if noMatch := (*age.NoIdentityMatchError)(nil); errors.As(err, &noMatch) {
-		return nil, errors.New("some rows are sealed for another reader: if the readers have changed, name the earlier keys too, each with --identity")
+		return nil, errors.New("some rows are encrypted for another reader: if the readers have changed, also pass each earlier key with --identity")
 	}
 	if err != nil {
-		return nil, fmt.Errorf("open rows: %w", err)
+		return nil, fmt.Errorf("decrypt rows: %w", err)
 	}
 	return io.ReadAll(r)
 }

@@ -25,7 +25,7 @@ const (
 )
 
 // errOtherHistory is of an archive that has rows which the cluster lost, or never had.
-var errOtherHistory = errors.New("the cluster's audit does not go on from this archive: it is of another cluster, or the cluster was recovered or restored since. Keep this archive: it has rows that are nowhere else. Go on in a new folder, with --from this one")
+var errOtherHistory = errors.New("the cluster's audit log does not extend this archive: the archive belongs to another cluster, or predates a recovery or restore. Keep it, because it has rows that exist nowhere else, and start a new archive with --from pointing to it")
 
 // Options of an archive.
 type Options struct {
@@ -87,7 +87,7 @@ func Write(ctx context.Context, c *client.Client, f *bucket.Folder, o Options) (
 		return to, err
 	}
 	if err := c.AuditArchived(ctx, []byte(signed.GetCheckpoint())); err != nil {
-		return to, fmt.Errorf("the archive is written, but the cluster does not know of it: %w", err)
+		return to, fmt.Errorf("the archive was written, but could not be recorded in the cluster: %w", err)
 	}
 	return to, nil
 }
@@ -184,7 +184,7 @@ func (w *writer) copyRows(ctx context.Context, c *client.Client, to audit.Checkp
 	var next uint64 // row that the node sends
 	err := c.AuditVerify(ctx, &hexrv1.VerifyRequest{From: w.tree.Size(), Size: to.Size}, func(h *hexrv1.VerifyHeader) error {
 		if next = h.GetFirst(); next > w.tree.Size() {
-			return fmt.Errorf("%w: this archive lacks those from %d to before %d; begin a new one with --from an archive that has them",
+			return fmt.Errorf("%w: this archive lacks the rows from %d to before %d; start a new one with --from an archive that has them",
 				audit.ErrRemoved, w.tree.Size(), next)
 		}
 		if next == w.tree.Size() && !slices.EqualFunc(h.GetRange(), w.tree.Hashes(), bytes.Equal) { // before anything is written
@@ -239,7 +239,7 @@ func (w *writer) bundle() error {
 	width := id.Width(w.tree.Size())
 	sealed, err := sealRows(w.rows, w.readers)
 	if err != nil {
-		return fmt.Errorf("seal rows: %w", err)
+		return fmt.Errorf("encrypt rows: %w", err)
 	}
 	w.files = append(w.files, file{fileName(rowBundles, id.Index, width), sealed}, file{fileName(entryBundles, id.Index, width), w.entries})
 	w.rows, w.entries = nil, nil
@@ -288,12 +288,12 @@ func (w *writer) tidy(ctx context.Context) error {
 	for prefix := range prefixes {
 		files, err := w.folder.List(ctx, prefix)
 		if err != nil {
-			return fmt.Errorf("tidy the archive: %w", err)
+			return fmt.Errorf("clean up the archive: %w", err)
 		}
 		outdated = append(outdated, files...)
 	}
 	if err := w.folder.Delete(ctx, outdated...); err != nil {
-		return fmt.Errorf("tidy the archive: %w", err)
+		return fmt.Errorf("clean up the archive: %w", err)
 	}
 	return nil
 }

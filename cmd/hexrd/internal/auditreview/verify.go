@@ -60,17 +60,17 @@ func (v *Verification) VerifyCluster(ctx context.Context, c *client.Client) erro
 	}
 	v.Now.Root = root
 	if v.First+v.verifier.Rows != v.Now.Size {
-		return fmt.Errorf("%d rows came, %d were promised", v.verifier.Rows, v.Now.Size-v.First)
+		return fmt.Errorf("received %d rows, expected %d", v.verifier.Rows, v.Now.Size-v.First)
 	}
 	if len(v.Absent) > 0 && !v.AllowMissing {
-		return fmt.Errorf("no root from %q: is the node down? (--allow-missing goes on without)", v.Absent)
+		return fmt.Errorf("no root from %q: check whether the node is down, or skip it with --allow-missing", v.Absent)
 	}
 	return nil
 }
 
 // afterRecovery is the advice for a genuine checkpoint that doesn't verify.
-const afterRecovery = "If the cluster was restored or recovered since, it may have lost the checkpoint's last rows: " +
-	"verify the checkpoint with --archive PLACE, against the archive from before"
+const afterRecovery = "If a restore or recovery has dropped the checkpoint's last rows, " +
+	"verify it against the earlier archive with --archive PLACE"
 
 // VerifyArchive takes the rows of an archive, and asks no node. key is the log's.
 func (v *Verification) VerifyArchive(ctx context.Context, a *archive.Archive, key string) error {
@@ -81,10 +81,10 @@ func (v *Verification) VerifyArchive(ctx context.Context, a *archive.Archive, ke
 			return err
 		}
 		if v.Before.Size > a.Size {
-			return fmt.Errorf("the archive has %d rows, and the checkpoint %d: the archive is behind, or was cut short. "+
-				"Verify again after the next run of `hexrd audit archive`. %s", a.Size, v.Before.Size, afterRecovery)
+			return fmt.Errorf("the archive has %d rows, but the checkpoint has %d: the archive is behind or was "+
+				"truncated, so verify again after the next `hexrd audit archive`. %s", a.Size, v.Before.Size, afterRecovery)
 		}
-		v.verifier.Expect("the checkpoint that was kept", v.Before.Size, v.Before.Root)
+		v.verifier.Expect("the saved checkpoint", v.Before.Size, v.Before.Root)
 	}
 	for row, err := range a.Rows(ctx, audit.Query{}) {
 		if err == nil {
@@ -117,7 +117,7 @@ func (v *Verification) header(h *hexrv1.VerifyHeader) error {
 	}
 	v.verifier, v.First, v.Agree, v.Absent = audit.NewVerifier(tree), h.GetFirst(), nil, nil
 	if len(h.GetClusterId()) != 16 {
-		return errors.New("the node names no cluster")
+		return errors.New("the node reported no cluster ID")
 	}
 	v.Now = audit.Checkpoint{Cluster: [16]byte(h.GetClusterId()), Size: h.GetSize()}
 	for _, r := range h.GetRoots() {
@@ -136,16 +136,16 @@ func (v *Verification) header(h *hexrv1.VerifyHeader) error {
 		return nil
 	}
 	if v.Before.Cluster != v.Now.Cluster {
-		return errors.New("the checkpoint is of another cluster")
+		return errors.New("the checkpoint belongs to another cluster")
 	}
 	if v.Before.Size > v.Now.Size {
-		return fmt.Errorf("%d rows were seen before, the cluster has %d: rows are lost. %s", v.Before.Size, v.Now.Size, afterRecovery)
+		return fmt.Errorf("the checkpoint has %d rows, but the cluster has %d: rows are lost. %s", v.Before.Size, v.Now.Size, afterRecovery)
 	}
 	if err := v.signed(h.GetMembers()); err != nil {
 		return err
 	}
 	if v.Before.Size < v.First {
-		return fmt.Errorf("the checkpoint is of %d rows, and the nodes removed those before %d: verify it with --archive PLACE", v.Before.Size, v.First)
+		return fmt.Errorf("the checkpoint has %d rows, but the nodes removed those before %d: verify it with --archive PLACE", v.Before.Size, v.First)
 	}
 	v.verifier.Expect("the checkpoint", v.Before.Size, v.Before.Root)
 	return nil
@@ -163,7 +163,7 @@ func (v *Verification) signed(members []*hexrv1.MemberKey) error {
 	v.Members = len(keys)
 	var err error
 	if _, v.Signers, err = audit.VerifyMembers(v.note, keys); err != nil {
-		return fmt.Errorf("%w. The checkpoint is of %d rows, and may have been altered. %s", err, v.Before.Size, afterRecovery)
+		return fmt.Errorf("%w; the checkpoint has %d rows and may have been altered. %s", err, v.Before.Size, afterRecovery)
 	}
 	return nil
 }

@@ -25,7 +25,7 @@ type Stored struct {
 // time. Create refuses to replace a file that the folder lists, which may be the only backup from before an upgrade.
 func Create(ctx context.Context, c *client.Client, f *bucket.Folder, name string) (Stored, error) {
 	if name != "" && f.Has(ctx, name) {
-		return Stored{}, fmt.Errorf("%s exists: use another name, or a folder, in which each backup gets a name of its own", name)
+		return Stored{}, fmt.Errorf("%s exists: use another name, or a directory, where each backup gets a unique name", name)
 	}
 	b, err := c.Backup(ctx)
 	if err != nil {
@@ -34,13 +34,13 @@ func Create(ctx context.Context, c *client.Client, f *bucket.Folder, name string
 	defer func() { _ = b.Close() }()
 	s := Stored{Name: cmp.Or(name, ownerOf(b.ClusterID, b.Epoch).nameAt(b.Time)), Time: b.Time}
 	if name == "" && f.Has(ctx, s.Name) {
-		return Stored{}, fmt.Errorf("%s exists, since another backup was made in this second: try again", s.Name)
+		return Stored{}, fmt.Errorf("%s exists because another backup was created in the same second: try again", s.Name)
 	}
 	if s.Size, err = f.Upload(ctx, s.Name, b); err != nil {
 		return Stored{}, fmt.Errorf("store the backup: %w", err)
 	}
 	if err := c.BackupStored(ctx, b.Time); err != nil {
-		return s, fmt.Errorf("the backup is stored as %s, but the cluster does not know of it: %w", s.Name, err)
+		return s, fmt.Errorf("the backup was stored as %s, but could not be recorded in the cluster: %w", s.Name, err)
 	}
 	return s, nil
 }
@@ -52,7 +52,7 @@ func Read(ctx context.Context, f *bucket.Folder, name string) (io.ReadCloser, er
 	}
 	r, err := f.Download(ctx, name)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("there is no backup %s: to list those in a folder, end its name with a slash", name)
+		return nil, fmt.Errorf("there is no backup %s: to list the backups in a directory, add a trailing slash", name)
 	}
 	return r, err
 }

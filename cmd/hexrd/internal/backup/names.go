@@ -87,7 +87,7 @@ func askForName(ctx context.Context, f *bucket.Folder) error {
 	}
 	names = slices.DeleteFunc(names, func(name string) bool { _, whole := timeOf(name); return !whole })
 	if len(names) == 0 {
-		return errors.New("no backup in this folder has a name that hexrd gave it: name the file, or the folder that has them")
+		return errors.New("this directory has no backup named by hexrd: specify the backup file, or the directory that contains the backups")
 	}
 	newest := map[string]string{} // names sort by their time within an owner
 	for _, name := range names {
@@ -99,6 +99,6 @@ func askForName(ctx context.Context, f *bucket.Folder) error {
 		atB, _ := timeOf(b)
 		return atA.Compare(atB)
 	})
-	return fmt.Errorf("this is a folder: name a backup in it. These are the last of each cluster and epoch, and the newest comes last. "+
-		"Backups that you named yourself are not listed, and may be newer:\n%s", strings.Join(names, "\n"))
+	return fmt.Errorf("this is a directory: specify a backup in it. These are the latest of each cluster and epoch, "+
+		"newest last (backups that you named yourself are not listed, and may be newer):\n%s", strings.Join(names, "\n"))
 }

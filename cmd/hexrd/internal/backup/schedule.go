@@ -39,7 +39,7 @@ func (s Schedule) Run(ctx context.Context) {
 			return
 		case err != nil:
 			pause, retry = min(retry, s.Every), min(2*retry, maxPause)
-			s.Log.Error("a backup failed: it is tried again", "error", err, "pause", pause.String())
+			s.Log.Error("backup failed; will retry", "error", err, "pause", pause.String())
 		default:
 			retry = firstPause
 			s.Log.Info("waiting for the next backup", "due", next.UTC().Format(time.RFC3339))
@@ -82,7 +82,7 @@ func (s Schedule) backUp(ctx context.Context) (next time.Time, err error) {
 	}
 	s.Log.Info("a backup is stored", "name", made.Name, "bytes", made.Size)
 	if err := owner.prune(ctx, f, made.Name, s.Keep); err != nil && ctx.Err() == nil {
-		s.Log.Error("old backups were not deleted: that is tried again after the next one", "error", err)
+		s.Log.Error("could not delete old backups; will retry after the next backup", "error", err)
 	}
 	return next, nil
 }

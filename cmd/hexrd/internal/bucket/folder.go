@@ -114,7 +114,7 @@ func (f *Folder) Download(ctx context.Context, name string) (io.ReadCloser, erro
 // download tells a connection that breaks from a file that is cut short. Both would be io.ErrUnexpectedEOF to whoever parses the file.
 type download struct{ io.ReadCloser }
 
-var errBroke = errors.New("the download broke off, which says nothing about the file: try again")
+var errBroke = errors.New("the download was interrupted, so the file may still be intact: try again")
 
 func (d download) Read(p []byte) (int, error) {
 	n, err := d.ReadCloser.Read(p)
@@ -135,7 +135,7 @@ func (f *Folder) Get(ctx context.Context, name string) ([]byte, error) {
 	defer func() { _ = r.Close() }()
 	data, err := io.ReadAll(io.LimitReader(r, maxSmallFile+1))
 	if len(data) > maxSmallFile {
-		return nil, fmt.Errorf("%s is larger than any that hexrd writes there", name)
+		return nil, fmt.Errorf("%s is larger than any file that hexrd writes there", name)
 	}
 	return data, err
 }
@@ -163,7 +163,7 @@ func (f *Folder) List(ctx context.Context, prefix string) (names []string, err e
 			return names, nil
 		}
 		if err != nil {
-			return nil, fmt.Errorf("list the folder: %w", err)
+			return nil, fmt.Errorf("list the directory: %w", err)
 		}
 		if !o.IsDir {
 			names = append(names, strings.TrimPrefix(o.Key, f.prefix))

@@ -30,11 +30,11 @@ func Open(ctx context.Context, place string) (f *Folder, name string, err error)
 	case !isURL || strings.Contains(scheme, "/"):
 		return openLocal(place)
 	case scheme == "file" && strings.HasPrefix(rest, "//") && !strings.HasPrefix(rest, "///"):
-		return nil, "", errors.New("a file is on no host: write file:/PATH")
+		return nil, "", errors.New("a file URL cannot have a host: use file:/PATH")
 	case scheme == "file":
 		return openLocal(rest)
 	case !slices.Contains([]string{"s3", "gs", "azblob"}, scheme):
-		return nil, "", fmt.Errorf("%s: names no kind of place: use a path, or file:, s3:, gs: or azblob: before one", scheme)
+		return nil, "", fmt.Errorf("%s: unknown kind of location; use a path, or a file:, s3:, gs: or azblob: URL", scheme)
 	}
 	u, err := url.Parse(place)
 	if err != nil {
@@ -52,7 +52,7 @@ func Open(ctx context.Context, place string) (f *Folder, name string, err error)
 func OpenFolder(ctx context.Context, place string) (*Folder, error) {
 	f, name, err := Open(ctx, place)
 	if err == nil && name != "" {
-		return nil, errors.Join(fmt.Errorf("%s is no folder: name a directory that exists; in a bucket, write a slash at the end", place), f.Close())
+		return nil, errors.Join(fmt.Errorf("%s is not a directory: specify an existing directory, or add a trailing slash for a bucket", place), f.Close())
 	}
 	return f, err
 }
@@ -72,7 +72,7 @@ func openRemote(ctx context.Context, u url.URL) (*blob.Bucket, error) {
 
 func openLocal(file string) (*Folder, string, error) {
 	if file == "" {
-		return nil, "", errors.New("the path is empty: write . for this directory")
+		return nil, "", errors.New("the path is empty: use . for the current directory")
 	}
 	dir, name := filepath.Split(file)
 	if info, err := os.Stat(file); err == nil && info.IsDir() {
@@ -89,7 +89,7 @@ func openLocal(file string) (*Folder, string, error) {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, "", fmt.Errorf("there is no directory %s", dir)
 	case errors.Is(err, fs.ErrPermission):
-		return nil, "", fmt.Errorf("this user may not read the directory %s: use one that it may, and copy there what it needs", dir)
+		return nil, "", fmt.Errorf("this user cannot read the directory %s: copy the files to a directory that it can read", dir)
 	}
 	b, err := fileblob.OpenBucket(dir, &fileblob.Options{NoTempDir: true, Metadata: fileblob.MetadataDontWrite})
 	if err != nil {

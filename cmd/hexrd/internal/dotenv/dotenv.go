@@ -28,7 +28,7 @@ var (
 )
 
 // ErrUnset refuses a reference that python-dotenv would replace with "".
-var ErrUnset = errors.New("uses a ${NAME} that neither this file nor the shell sets, and stored variables are not used: set it above that line, or write ${NAME:-} if it may be empty")
+var ErrUnset = errors.New("uses a ${NAME} that neither this file nor the shell sets (stored secrets are not expanded): set it above that line, or write ${NAME:-} if it may be empty")
 
 // Read parses the file at a path.
 func Read(path string) (map[string]string, error) {
@@ -60,11 +60,11 @@ func Parse(file []byte) (map[string]string, error) {
 		line := 1 + strings.Count(text[:len(text)-len(left)], "\n")
 		found := name.FindStringSubmatch(left)
 		if found == nil {
-			return nil, fmt.Errorf("line %d is not NAME=VALUE: it needs a =, a name has only letters, digits and _, and a value of several lines needs quotes around it", line)
+			return nil, fmt.Errorf("line %d is not NAME=VALUE: a name has only letters, digits and _, and a multi-line value needs quotes", line)
 		}
 		value, length := parseValue(left[len(found[0]):])
 		if length < 0 {
-			return nil, fmt.Errorf("line %d has a quote that is not closed, or text behind the closing one", line)
+			return nil, fmt.Errorf("line %d has an unclosed quote, or text after the closing quote", line)
 		}
 		value, complete := expand(value, values)
 		if !complete {

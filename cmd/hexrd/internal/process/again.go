@@ -27,7 +27,7 @@ func Reexec() error {
 		err = syscall.Exec(self, os.Args, env)
 	}
 	if quieter {
-		return fmt.Errorf("unset %s, and start again: %w", traceback, err)
+		return fmt.Errorf("unset %s and restart: %w", traceback, err)
 	}
 	return nil // it runs as well, but wakes up more often
 }

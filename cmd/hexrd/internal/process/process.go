@@ -42,7 +42,7 @@ func CheckUser(dir string) error {
 	if u, err := user.LookupId(owner); err == nil {
 		owner = u.Username
 	}
-	return fmt.Errorf("%s belongs to the user %s, who could not read what root writes there: run this as `sudo -u %[2]s hexrd ...`", dir, owner)
+	return fmt.Errorf("%s belongs to the user %s, who could not read files that root writes there: run this as `sudo -u %[2]s hexrd ...`", dir, owner)
 }
 
 const (

@@ -47,7 +47,7 @@ func openCloud(ctx context.Context, life *lifetime, c *client.Client, paths []st
 		}
 		provider := token.Role.GetProvider()
 		if other := providers[provider]; other != "" {
-			return nil, usageError(fmt.Errorf("--cloud: %s and %s are both roles of %s, and a program can have one", other, path, provider))
+			return nil, usageError(fmt.Errorf("--cloud: %s and %s are both %s roles, but a program can have only one per provider", other, path, provider))
 		}
 		providers[provider] = path
 		a.files[path] = filepath.Join(a.dir, provider+"-token")
@@ -62,7 +62,7 @@ func openCloud(ctx context.Context, life *lifetime, c *client.Client, paths []st
 func (a *cloudAccess) introduce(role *hexrv1.CloudRole, token string) error {
 	library, ok := cloudLibraries[role.GetProvider()]
 	if !ok {
-		return usageError(fmt.Errorf("--cloud: the libraries of %s read no token from a file: use hexr_llm, or a broker", role.GetProvider()))
+		return usageError(fmt.Errorf("--cloud: the %s libraries cannot read a token from a file: use hexr_llm or a broker", role.GetProvider()))
 	}
 	vars, err := library.variables(role, a.dir, token)
 	maps.Copy(a.vars, vars)
@@ -85,7 +85,7 @@ func (a *cloudAccess) renew(ctx context.Context, interval time.Duration, log io.
 	for pause := interval; sleep.For(ctx, pause); {
 		err := a.renewAll(ctx)
 		if err != nil && !told && ctx.Err() == nil {
-			_, _ = fmt.Fprintf(log, "hexrd: no new token, so the program's cloud access ends in some minutes: %v\n", err)
+			_, _ = fmt.Fprintf(log, "hexrd: could not renew the token, so the program's cloud access expires in a few minutes: %v\n", err)
 		}
 		pause, told = interval, err != nil
 		if told {

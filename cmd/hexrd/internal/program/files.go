@@ -48,14 +48,14 @@ func ParseFiles(args []string) (*Files, error) {
 			return nil, usageError(fmt.Errorf("%q: use FILE=PATH, with the absolute path of the file", arg))
 		}
 		if file = filepath.Clean(file); named[file] {
-			return nil, usageError(fmt.Errorf("%s is named twice: a file holds one secret", file))
+			return nil, usageError(fmt.Errorf("%s is specified twice: a file holds one secret", file))
 		}
 		named[file] = true
 		dir := filepath.Dir(file)
 		if inMemory, err := process.InMemory(dir); err != nil {
 			return nil, usageError(fmt.Errorf("%s: %w", dir, err))
 		} else if !inMemory {
-			return nil, usageError(fmt.Errorf("%s is on a disk, which keeps what is deleted: use a tmpfs, such as one below /run or /dev/shm", dir))
+			return nil, usageError(fmt.Errorf("%s is on a disk, where deleted data can be recovered: use a tmpfs, such as /run or /dev/shm", dir))
 		}
 		f.byPath[path] = append(f.byPath[path], file)
 	}
@@ -93,7 +93,7 @@ func (f *Files) Keep(ctx context.Context, c *client.Client, log io.Writer) error
 		case !f.written() && !errors.Is(err, client.ErrUnavailable) && !errors.Is(err, context.DeadlineExceeded):
 			return err
 		}
-		_, _ = fmt.Fprintln(f.log, "hexrd: the files stay as they are for now:", err)
+		_, _ = fmt.Fprintln(f.log, "hexrd: cannot update the files for now:", err)
 		if !sleep.For(ctx, filesPause) {
 			return nil
 		}
@@ -103,12 +103,12 @@ func (f *Files) Keep(ctx context.Context, c *client.Client, log io.Writer) error
 // watch follows the secrets until that fails. The client's watch outlasts an outage without a word, so watch tells the user of one.
 func (f *Files) watch(ctx context.Context) error {
 	silent := time.AfterFunc(f.silence, func() {
-		_, _ = fmt.Fprintln(f.log, "hexrd: the files stay as they are for now: no node answers")
+		_, _ = fmt.Fprintln(f.log, "hexrd: cannot update the files for now: no node answers")
 	})
 	defer silent.Stop()
 	return f.client.Watch(ctx, client.WatchOptions{}, func(e *hexrv1.WatchEvent) error {
 		if !silent.Reset(f.silence) {
-			_, _ = fmt.Fprintln(f.log, "hexrd: a node answers again")
+			_, _ = fmt.Fprintln(f.log, "hexrd: reconnected to the cluster")
 		}
 		return f.follow(ctx, e)
 	})
@@ -198,10 +198,10 @@ func (f *Files) renew(ctx context.Context, path string) error {
 // withdraw removes the files of a secret that the agent can't read now.
 func (f *Files) withdraw(files []string) error {
 	if f.starting() {
-		return fmt.Errorf("--file %s: the secret is %w. After = comes a path that `hexrd list` shows", files[0], client.ErrNotFound)
+		return fmt.Errorf("--file %s: the secret is %w. Use a path from `hexrd list` after the =", files[0], client.ErrNotFound)
 	}
 	for _, file := range files {
-		_, _ = fmt.Fprintf(f.log, "hexrd: there is no secret for %s now\n", file)
+		_, _ = fmt.Fprintf(f.log, "hexrd: the secret for %s no longer exists\n", file)
 		if err := os.Remove(file); err != nil && !errors.Is(err, os.ErrNotExist) {
 			return err
 		}

@@ -78,7 +78,7 @@ func (a *Access) startFront(ctx context.Context, cfg *Config, socket string, sec
 			return errors.Join(err, l.Close())
 		}
 		if cmp.Or(os.Getenv("HTTPS_PROXY"), os.Getenv("https_proxy"), secrets.plain["HTTPS_PROXY"], secrets.plain["https_proxy"]) != "" {
-			cfg.say("with --proxy, the HTTPS_PROXY that you had is not used, nor is your NO_PROXY")
+			cfg.say("with --proxy, your existing HTTPS_PROXY and NO_PROXY are ignored")
 		}
 	} else if before := cmp.Or(secrets.plain["no_proxy"], secrets.plain["NO_PROXY"], os.Getenv("no_proxy"), os.Getenv("NO_PROXY")); before == "*" {
 		direct = before // curl understands it only alone

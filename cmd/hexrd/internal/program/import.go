@@ -25,7 +25,7 @@ import (
 // service's clients can be routed through a broker.
 func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) error {
 	if cfg.DevDir == "" {
-		return usageError(errors.New("--import: only in the dev cluster; elsewhere use `hexrd import`, and as a provisioner `hexrd put --broker`"))
+		return usageError(errors.New("--import works only with the dev cluster; elsewhere use `hexrd import`, or `hexrd put --broker` as a provisioner"))
 	}
 	if cfg.Import == "--" {
 		return usageError(errors.New("--import needs a file, such as .env"))
@@ -50,7 +50,7 @@ func (cfg *Config) importVariables(ctx context.Context, agent *client.Client) er
 	i := &importer{Config: cfg, agent: agent, provisioner: provisioner, kept: kept, values: values}
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		if err := i.store(ctx, name); err != nil {
-			return fmt.Errorf("%s: %w; the variables before it in the alphabet were imported", name, err)
+			return fmt.Errorf("%s: %w; the variables before it in alphabetical order were imported", name, err)
 		}
 	}
 	i.report()
@@ -71,12 +71,12 @@ type importer struct {
 func (i *importer) store(ctx context.Context, name string) error {
 	id, value, stored, before := i.kept.devAgent, i.values[name], i.kept.all[name], i.kept.inherited[name]
 	if isOwnVariable(name) {
-		i.say("%s is left out, since `hexrd run` chooses the cluster and the agent", name)
+		i.say("skipped %s: `hexrd run` chooses the cluster and the agent", name)
 		return nil
 	}
 	// Nobody can read a brokered key back. So a line that was blanked after the first import must not replace it.
 	if cmp.Or(before, stored.GetBinding()) != nil && (value == "" || strings.Contains(value, hexrv1.PlaceholderMark)) {
-		i.say("%s stays as it was, since the file has no key for it", name)
+		i.say("%s is unchanged: the file has no key for it", name)
 		return nil
 	}
 	binding := i.bindingFor(name, before, i.values)
@@ -91,7 +91,7 @@ func (i *importer) store(ctx context.Context, name string) error {
 	put, err := i.put(ctx, name, binding)
 	if binding != nil && before == nil && errors.Is(err, client.ErrInvalid) { // no real key, such as "x"
 		if value != "" {
-			i.say("the program gets %s as it is, since it is no key that a broker can send", name)
+			i.say("the program can read %s: it is not a key that a broker can send", name)
 		}
 		put, err = i.put(ctx, name, nil)
 	}
@@ -101,7 +101,7 @@ func (i *importer) store(ctx context.Context, name string) error {
 	case stored == nil:
 		i.added = append(i.added, name)
 	case value == "" && old != "":
-		i.say("%s is empty now, as in the file. `hexrd dev exec %s/%s -- hexrd versions %[1]s` lists the values before", name, id.Tenant, id.Agent)
+		i.say("%s is now empty, as in the file. `hexrd dev exec %s/%s -- hexrd versions %[1]s` lists its earlier versions", name, id.Tenant, id.Agent)
 	case !readable || old != value: // it can't compare brokered keys
 		i.replaced = append(i.replaced, name)
 	}
@@ -119,7 +119,7 @@ func (i *importer) put(ctx context.Context, name string, binding *hexrv1.Binding
 	if binding == nil {
 		put, err := i.agent.Put(ctx, name, value, client.PutOptions{})
 		if errors.Is(err, client.ErrPrecondition) {
-			return nil, errors.New("the tenant or this process has a secret of that name, perhaps a deleted one, and it comes first: take the line out of the file")
+			return nil, errors.New("a secret with that name, possibly a deleted one, takes precedence in the tenant's or this process's scope: remove the line from the file")
 		}
 		if !errors.Is(err, client.ErrDenied) { // else a provisioner put the one before
 			return put, err
@@ -132,10 +132,10 @@ func (i *importer) put(ctx context.Context, name string, binding *hexrv1.Binding
 func (i *importer) report() {
 	i.say("imported %s for the agent %s/%s", i.Import, i.kept.devAgent.Tenant, i.kept.devAgent.Agent)
 	if len(i.added) > 0 {
-		i.say("that added %s", strings.Join(i.added, ", "))
+		i.say("added %s", strings.Join(i.added, ", "))
 	}
 	if len(i.replaced) > 0 {
-		i.say("that replaced its %s", strings.Join(i.replaced, ", "))
+		i.say("replaced %s", strings.Join(i.replaced, ", "))
 	}
 	i.sayBrokered()
 	if len(i.plain) > 0 { // by name, so that a misspelt key stands out
@@ -160,13 +160,13 @@ func (i *importer) sayBrokered() {
 		if p, known := broker.PresetOf(name); known && len(p.BaseVars) > 0 {
 			where = fmt.Sprintf(". If the key is not for %s, add %s to the file and import it again", p.Targets[0].GetHost(), p.BaseVars[0])
 		} else if known {
-			where = ". Its requests must follow HTTPS_PROXY, which aiohttp, as in LangChain's async tools, does only with trust_env=True"
+			where = ". Its requests must honor HTTPS_PROXY; aiohttp, which LangChain's async tools use, needs trust_env=True for that"
 		}
 		i.say("the program uses %s without seeing the value, and hexrd never shows it again%s", name, where)
 		for _, other := range slices.Sorted(maps.Keys(all)) {
 			if !slices.Contains(i.hidden, other) && strings.Contains(all[other], i.values[name]) {
-				i.say("but %s holds the same key, and the program can read that. If no agent needs it: "+
-					"`hexrd dev exec /hexr/provisioner/%s/ann -- hexrd destroy %[1]s --all --scope '%[3]s'`",
+				i.say("but %s holds the same key, and the program can read that. If no agent needs it, run `hexrd "+
+					"dev exec /hexr/provisioner/%s/ann -- hexrd destroy %[1]s --all --scope '%[3]s'`",
 					other, i.kept.devAgent.Tenant, cmp.Or(i.kept.all[other].GetScope(), i.kept.devAgent.Scope()))
 			}
 		}
@@ -180,7 +180,7 @@ func (i *importer) sayBrokered() {
 func (cfg *Config) bindingFor(name string, before *hexrv1.Binding, file map[string]string) *hexrv1.Binding {
 	p, known := broker.PresetOf(name)
 	if name == "GOOGLE_API_KEY" && before == nil { // LangChain prefers that name, but Maps and Search use it too
-		cfg.say("the program gets %s as it is. If it is for Gemini, name it GEMINI_API_KEY to hide it", name)
+		cfg.say("the program gets %s in clear text. If it is for Gemini, name it GEMINI_API_KEY to hide it", name)
 	}
 	if !known {
 		return before
@@ -192,11 +192,11 @@ func (cfg *Config) bindingFor(name string, before *hexrv1.Binding, file map[stri
 	}
 	switch {
 	case proxied:
-		cfg.say("the program gets %s as it is, since the broker can't use its HTTPS_PROXY", name)
+		cfg.say("the program gets %s in clear text, because the broker can't use its HTTPS_PROXY", name)
 	case len(p.BaseVars) == 0 && !cfg.Proxy && before == nil:
-		cfg.say("the program gets %s as it is. To hide it, import and run with --proxy", name)
+		cfg.say("the program gets %s in clear text. To hide it, import and run with --proxy", name)
 	case base != "":
-		cfg.say("the program gets %s as it is, for the server in its %s", name, base)
+		cfg.say("the program gets %s in clear text, for the server in its %s", name, base)
 	default:
 		return cmp.Or(before, p.Binding())
 	}
@@ -217,13 +217,13 @@ func (cfg *Config) offerImport(given map[string]string, secrets agentSecrets) {
 	}
 	values, err := dotenv.Read(".env")
 	if errors.Is(err, dotenv.ErrUnset) { // only --import complains about a missing or broken file
-		cfg.say("the program gets what hexrd has, and hexrd can't compare that with %v", err)
+		cfg.say("the program gets the stored values, which hexrd can't compare with %v", err)
 	}
 	agent := secrets.devAgent.Tenant + "/" + secrets.devAgent.Agent
 	importFor := "`hexrd run --as " + agent + " --import FILE -- true`" // without --as, `true` would be the directory's agent
 	if len(values) == 0 && len(secrets.all) == 0 {
-		cfg.say("this agent has no secrets yet. If you imported yours in another directory, be its agent: say --as dev/DIRECTORY, "+
-			"or name it in your @hexr_agent. Otherwise %s gives this one some", importFor)
+		cfg.say("this agent has no secrets yet. If you imported them in another directory, select that "+
+			"agent with --as dev/DIRECTORY or @hexr_agent; otherwise import them with %s", importFor)
 	}
 	var missing, replaced []string
 	for _, name := range slices.Sorted(maps.Keys(values)) {
@@ -236,9 +236,9 @@ func (cfg *Config) offerImport(given map[string]string, secrets agentSecrets) {
 		}
 	}
 	if len(missing) > 0 {
-		cfg.say(".env holds %s, which the agent %s doesn't have: %s stores the lines of a file", strings.Join(missing, ", "), agent, importFor)
+		cfg.say(".env contains %s, which the agent %s doesn't have: import the file with %s", strings.Join(missing, ", "), agent, importFor)
 	}
 	if len(replaced) > 0 {
-		cfg.say("the program gets hexrd's %s, whatever .env says, unless it loads that with override. Move the file away, or replace what hexrd has with %s", strings.Join(replaced, ", "), importFor)
+		cfg.say("the program gets hexrd's %s, not the value in .env, unless it loads .env with override. Move the file away, or replace the stored value with %s", strings.Join(replaced, ", "), importFor)
 	}
 }

@@ -68,8 +68,8 @@ func (cfg *Config) presetVariables(preset broker.Preset, front, path string, pla
 		cfg.say("%s is a placeholder, and clients of %s reach the broker only with --proxy", key, preset.Name)
 	}
 	if own := ownBase(preset, func(name string) string { return plain[name] }); own != "" {
-		cfg.say("the server in the agent's %s gets a placeholder for %s: that key is for %s alone. "+
-			"If that URL is old, delete that secret. Else import the key and the URL in one file", own, key, preset.Targets[0].GetHost())
+		cfg.say("the server in the agent's %s gets a placeholder for %s, because that key is only for %s. If the "+
+			"URL is outdated, delete that secret; otherwise import the key and the URL from one file", own, key, preset.Targets[0].GetHost())
 		preset.BaseVars = nil
 	}
 	vars := preset.Variables(front, path)

@@ -39,7 +39,7 @@ func (cfg *Config) sayReplaced(name, value string) {
 		return
 	}
 	if strings.HasPrefix(value, hexrv1.PlaceholderMark) { // another key would still be sent to the broker
-		cfg.say("%s was set to something else, and the program uses hexrd's key. `hexrd run --import FILE -- true` changes that one", name)
+		cfg.say("%s was already set, but the program uses the key stored in hexrd. To change that key, use `hexrd run --import FILE -- true`", name)
 		return
 	}
 	names := []string{name}
@@ -48,7 +48,7 @@ func (cfg *Config) sayReplaced(name, value string) {
 			names = p.BaseVars
 		}
 	}
-	cfg.say("%s was set to something else, and the program gets what hexrd has. `hexrd run -- env %s=... COMMAND` sets another value", name, strings.Join(names, "=... "))
+	cfg.say("%s was already set, but the program gets the value stored in hexrd. To override it, use `hexrd run -- env %s=... COMMAND`", name, strings.Join(names, "=... "))
 }
 
 // list fills all, undeleted and inherited.
@@ -62,7 +62,7 @@ func (s *agentSecrets) list(ctx context.Context, c *client.Client) error {
 	}
 	for info, err := range c.List(ctx, client.ListOptions{PageSize: 1000, IncludeDeleted: true}) {
 		if errors.Is(err, client.ErrInvalid) { // all other classes must name a scope
-			return usageError(errors.New("only an agent can run a program: `hexrd whoami` shows who this is"))
+			return usageError(errors.New("only an agent can run a program: check your identity with `hexrd whoami`"))
 		}
 		if err != nil {
 			return err
@@ -103,8 +103,8 @@ func (cfg *Config) readSecrets(ctx context.Context, c *client.Client) (agentSecr
 		info := s.all[path]
 		if info.GetDeletedAt() != nil {
 			if s.undeleted[path] != nil {
-				cfg.say("the program can't use %s, since a deleted secret hides it. Whoever deleted that removes it with "+
-					"`hexrd destroy %[1]s --all --scope '%s'`", path, info.GetScope())
+				cfg.say("the program can't use %s, because a deleted secret hides it. Whoever deleted that "+
+					"secret can remove it with `hexrd destroy %[1]s --all --scope '%s'`", path, info.GetScope())
 			}
 			delete(s.all, path)
 			continue
@@ -119,11 +119,11 @@ func (cfg *Config) readSecrets(ctx context.Context, c *client.Client) (agentSecr
 	for _, e := range cfg.Env {
 		name, path, ok := strings.Cut(e, "=")
 		if !ok || name == "" || path == "" {
-			return s, usageError(errors.New("--env: use NAME=PATH; a .env file goes with --import"))
+			return s, usageError(errors.New("--env: use NAME=PATH; for a .env file, use --import"))
 		}
 		if s.all[path] == nil { // it may be a key, written as for Docker: a get would put that into the audit for good
-			return s, fmt.Errorf("--env %s: the secret is %w. After = comes a path that `hexrd list` shows; "+
-				"`hexrd run -- env %[1]s=VALUE COMMAND` sets a value", name, client.ErrNotFound)
+			return s, fmt.Errorf("--env %s: the secret is %w. Use a path from `hexrd list` after the =, or "+
+				"set a literal value with `hexrd run -- env %[1]s=VALUE COMMAND`", name, client.ErrNotFound)
 		}
 		paths[name] = path
 	}
@@ -158,7 +158,7 @@ func (cfg *Config) readValues(ctx context.Context, c *client.Client, paths, valu
 		name := names[i]
 		named := slices.Contains(cfg.Env, name+"="+paths[name])
 		if errors.Is(r.Err, client.ErrNotFound) && !named {
-			cfg.say("the current version of %s was destroyed: the program may get what this shell has instead", name)
+			cfg.say("the current version of %s was destroyed: the program may inherit this shell's value instead", name)
 			continue
 		}
 		if r.Err != nil {
@@ -170,9 +170,9 @@ func (cfg *Config) readValues(ctx context.Context, c *client.Client, paths, valu
 			values[name] = text
 			cfg.sayReplaced(name, text)
 		case named:
-			return fmt.Errorf("%s: no environment has room for a zero byte, or for a value of 128 KiB: use --file", name)
+			return fmt.Errorf("%s: an environment variable cannot hold a zero byte or a value of 128 KiB: use --file", name)
 		default:
-			cfg.say("the program does not get %s as a variable, since no environment has room for a zero byte, or for 128 KiB. It can read it with hexr.vault", name)
+			cfg.say("the program does not get %s, because an environment variable cannot hold a zero byte or 128 KiB. It can read the secret with hexr.vault", name)
 		}
 	}
 	return nil

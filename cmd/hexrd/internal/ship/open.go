@@ -29,7 +29,7 @@ func Open(to string, o Options) (Receiver, error) {
 			return nil, errAddress
 		}
 		if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
-			return nil, fmt.Errorf("%s is not a regular file: name one, or use `hexrd audit tail -o json` for a pipe", path)
+			return nil, fmt.Errorf("%s is not a regular file: specify one, or use `hexrd audit tail -o json` for a pipe", path)
 		}
 		return &file{path, encode}, nil
 	}
@@ -66,7 +66,7 @@ func (o Options) tls(host string) (*tls.Config, error) {
 		return nil, err
 	}
 	if c.RootCAs = x509.NewCertPool(); !c.RootCAs.AppendCertsFromPEM(pem) {
-		return nil, fmt.Errorf("%s: it holds no certificate as PEM", o.CA)
+		return nil, fmt.Errorf("%s contains no PEM certificate", o.CA)
 	}
 	return c, nil
 }

@@ -44,7 +44,7 @@ func openOTLP(addr string, secure *tls.Config, encode format) (Receiver, error) 
 		name, value, ok := strings.Cut(pair, "=")
 		value, err := url.PathUnescape(strings.TrimSpace(value))
 		if !ok || err != nil {
-			return nil, fmt.Errorf("%s: use NAME=VALUE, with commas between them", headersVariable)
+			return nil, fmt.Errorf("%s: use comma-separated NAME=VALUE pairs", headersVariable)
 		}
 		headers.Append(strings.TrimSpace(name), value)
 	}

@@ -61,7 +61,7 @@ func (s *Shipper) Run(ctx context.Context) error {
 		default:
 			pause = min(2*pause, maxPause)
 		}
-		s.Log.Error("audit rows wait to be sent: it is tried again", "error", err, "pause", pause.String())
+		s.Log.Error("could not send audit rows; will retry", "error", err, "pause", pause.String())
 		if !sleep.For(ctx, pause) {
 			return nil
 		}
@@ -95,7 +95,7 @@ func (s *Shipper) follow(ctx context.Context) (sent bool, err error) {
 		return s.save(at)
 	})
 	if errors.Is(err, client.ErrNotFound) {
-		return sent, fmt.Errorf("%w %s: the nodes removed rows from %d on before they were sent; an archive has them. Remove the file to go on with the oldest row that the nodes have", errState, s.State, at.Next)
+		return sent, fmt.Errorf("%w %s: the nodes removed rows starting at %d before they were sent; an archive has them. Delete the file to continue with the oldest row on the nodes", errState, s.State, at.Next)
 	}
 	return sent, err
 }
@@ -125,7 +125,7 @@ func (s *Shipper) resume(ctx context.Context) (at state, err error) {
 		return at, fmt.Errorf("%w %s was not written by this command: %w", errState, s.State, err)
 	}
 	if at.Cluster != cluster.GetClusterId() {
-		return at, fmt.Errorf("%w %s is of another cluster, %s: use one for each", errState, s.State, at.Cluster)
+		return at, fmt.Errorf("%w %s belongs to another cluster, %s: use a separate file for each cluster", errState, s.State, at.Cluster)
 	}
 	return at, nil
 }

@@ -85,7 +85,7 @@ func checkOpen(conn net.Conn, wait time.Duration) error {
 		return err
 	}
 	if _, err := io.Copy(io.Discard, conn); !errors.Is(err, os.ErrDeadlineExceeded) {
-		return cmp.Or(err, errors.New("the syslog server hung up before the batch had ended"))
+		return cmp.Or(err, errors.New("the syslog server closed the connection in the middle of a batch"))
 	}
 	return conn.SetReadDeadline(time.Time{})
 }

@@ -20,7 +20,7 @@ func (s *Server) showAccess(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
-	s.fail(w, http.StatusNotFound, fmt.Errorf("this page keeps the newest %d accesses, and number %s is not among them: `hexrd audit query` reads all",
+	s.fail(w, http.StatusNotFound, fmt.Errorf("the console keeps only the newest %d accesses, and row %s is not among them: use `hexrd audit query`",
 		maxRows, r.PathValue("index")))
 }
 

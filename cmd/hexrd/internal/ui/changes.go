@@ -21,20 +21,20 @@ const (
 // done says what a change did. The page's address names it, so it can't say anything else.
 var done = map[string]string{
 	"put":      "Stored.",
-	"rotate":   "Rotated. The version before is kept for a day.",
-	"random":   "Rotated to a random value. The version before is kept for a day.",
+	"rotate":   "Rotated. The previous version is kept for a day.",
+	"random":   "Rotated to a random value. The previous version is kept for a day.",
 	"delete":   "Deleted. Agents can't read it any more.",
-	"undelete": "It is back.",
+	"undelete": "Restored.",
 
-	"ask":      "Asked. The provisioners of your tenant see it now.",
-	"answered": "That request has its answer below. To ask again, give another reason.",
-	"approve":  "Approved. The agent can use the secret from now on.",
-	"deny":     "Denied. The agent is told.",
+	"ask":      "Request sent to your tenant's provisioners.",
+	"answered": "That request was already answered; see below. To ask again, give another reason.",
+	"approve":  "Approved. The agent can now use the secret.",
+	"deny":     "Denied. The agent can see your answer.",
 }
 
 var errNoValue = fmt.Errorf("%w: the value is empty, so paste it into the field", client.ErrInvalid)
 
-var errNoChange = fmt.Errorf("%w: no page has such a form", client.ErrNotFound)
+var errNoChange = fmt.Errorf("%w: unknown form", client.ErrNotFound)
 
 // change does what a form asks for in the viewer's name, and leads the browser to the page that do returns.
 func (s *Server) change(do func(ctx context.Context, v *viewer, change string, form url.Values) (page string, err error)) http.HandlerFunc {
@@ -43,7 +43,7 @@ func (s *Server) change(do func(ctx context.Context, v *viewer, change string, f
 		defer cancel()
 		r.Body = http.MaxBytesReader(w, r.Body, maxForm)
 		if r.ParseForm() != nil {
-			s.fail(w, http.StatusBadRequest, errors.New("the form can't be read: a value has at most 1 MiB"))
+			s.fail(w, http.StatusBadRequest, errors.New("cannot read the form: a value can be at most 1 MiB"))
 			return
 		}
 		page, err := do(ctx, s.current(), r.PathValue("change"), r.PostForm)
@@ -89,7 +89,7 @@ func (v *viewer) put(ctx context.Context, form url.Values) (string, error) {
 	if every := form.Get("rotation"); every != "" {
 		d, err := hexrv1.ParseDuration(every)
 		if err != nil {
-			return "", fmt.Errorf("%w: time between rotations: %w", client.ErrInvalid, err)
+			return "", fmt.Errorf("%w: rotation interval: %w", client.ErrInvalid, err)
 		}
 		o.Rotation = &d
 	}

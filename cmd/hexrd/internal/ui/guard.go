@@ -59,9 +59,9 @@ func (g *guard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h.Set("Cache-Control", "no-store")
 	switch {
 	case !g.isLoopback(r.Host): // a name that an attacker points at this machine
-		http.Error(w, "This page answers to 127.0.0.1 and localhost alone.", http.StatusMisdirectedRequest)
+		http.Error(w, "The console is served only on 127.0.0.1 and localhost.", http.StatusMisdirectedRequest)
 	case g.ended.Load():
-		http.Error(w, "This page has ended. Close this tab, and run `hexrd ui` again.", http.StatusGone)
+		http.Error(w, "This session has ended. Close this tab, and run `hexrd ui` again.", http.StatusGone)
 	case !strings.HasPrefix(r.URL.Path, g.path):
 		http.NotFound(w, r)
 	case g.hasCookie(r):
@@ -79,7 +79,7 @@ func (g *guard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		enter(w)
 	default:
 		http.Error(w, "The address that `hexrd ui` printed works once, in one browser.\n"+
-			"If that was not you, somebody else has opened it: end `hexrd ui` with Ctrl-C. It prints a new address when it starts again.", http.StatusForbidden)
+			"If you did not open it, someone else did: stop `hexrd ui` with Ctrl-C, and restart it to get a new address.", http.StatusForbidden)
 	}
 }
 

@@ -77,7 +77,7 @@ func (v *viewer) approve(ctx context.Context, request *hexrv1.SecretRequest, for
 	o := client.PutOptions{Binding: bindingOf(form)}
 	if after := form.Get("expires"); after != "" {
 		if o.ExpiresIn, err = hexrv1.ParseLifetime(after); err != nil {
-			return fmt.Errorf("%w: time until it is destroyed: %w", client.ErrInvalid, err)
+			return fmt.Errorf("%w: expiry: %w", client.ErrInvalid, err)
 		}
 	}
 	_, err = v.client.ApproveRequest(ctx, request, value, o)

@@ -144,9 +144,9 @@ func usedBy(s *hexrv1.SecretInfo) string {
 	targets := s.GetBinding().GetTargets()
 	switch {
 	case s.GetRole() != nil && len(targets) > 0:
-		return "There is none: only brokers get tokens for a role at " + s.GetRole().GetProvider()
+		return "No stored value: only brokers get tokens for a role at " + s.GetRole().GetProvider()
 	case s.GetRole() != nil:
-		return "There is none: agents get tokens for a role at " + s.GetRole().GetProvider()
+		return "No stored value: agents get tokens for a role at " + s.GetRole().GetProvider()
 	case len(targets) == 0:
 		return "Agents read it"
 	}

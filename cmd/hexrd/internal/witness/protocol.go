@@ -32,7 +32,7 @@ type submission struct {
 // sawOther is the answer of a witness that has seen a tree of another size last.
 type sawOther struct{ size uint64 }
 
-func (s sawOther) Error() string { return fmt.Sprintf("it has seen %d rows", s.size) }
+func (s sawOther) Error() string { return fmt.Sprintf("the witness has seen %d rows", s.size) }
 
 // ask returns the line with a witness's signature. It begins without a proof, as for a new witness. One that has
 // signed before answers with the size that it saw, and gets the proof from there.
@@ -43,7 +43,7 @@ func (s submission) ask(ctx context.Context, url string, key note.Verifier) ([]b
 		return line, err
 	}
 	if other.size > s.checkpoint.Size {
-		return nil, fmt.Errorf("%w, and there are %d: the cluster was restored from an older backup, or `hexrd audit witness` runs twice", err, s.checkpoint.Size)
+		return nil, fmt.Errorf("%w, but the log has %d: the cluster was restored from an older backup, or `hexrd audit witness` is running twice", err, s.checkpoint.Size)
 	}
 	return s.submit(ctx, url, key, other.size)
 }
@@ -55,7 +55,7 @@ func (s submission) submit(ctx context.Context, url string, key note.Verifier, s
 	if seen > 0 {
 		proof, err := s.prove(ctx, seen, s.checkpoint.Size)
 		if err != nil {
-			return nil, fmt.Errorf("prove that the audit goes on from the %d rows that it has seen: %w", seen, err)
+			return nil, fmt.Errorf("prove that the audit log extends the %d rows that the witness has seen: %w", seen, err)
 		}
 		for _, hash := range proof {
 			body = append(base64.StdEncoding.AppendEncode(body, hash), '\n')
@@ -83,17 +83,17 @@ func (s submission) read(resp *http.Response, answer []byte, key note.Verifier) 
 	case http.StatusOK:
 		n, err := note.Open(append(bytes.Clone(s.signed), answer...), note.VerifierList(key))
 		if err != nil {
-			return nil, errors.New("it did not sign with the key that the setting `audit_witnesses` has")
+			return nil, errors.New("the witness did not sign with its key from the `audit_witnesses` setting")
 		}
 		return fmt.Appendf(nil, "\u2014 %s %s\n", n.Sigs[0].Name, n.Sigs[0].Base64), nil
 	case http.StatusConflict:
 		size, err := strconv.ParseUint(strings.TrimSpace(string(answer)), 10, 64)
 		if err != nil {
-			return nil, errors.New("it does not say which tree it has seen")
+			return nil, errors.New("the witness did not report which tree it has seen")
 		}
 		return nil, sawOther{size}
 	case http.StatusUnprocessableEntity:
-		return nil, errors.New("the audit does not go on from what it has seen: the history was rewritten, or the cluster was restored from an older backup")
+		return nil, errors.New("the audit log does not extend what the witness has seen: the history was rewritten, or the cluster was restored from an older backup")
 	}
-	return nil, fmt.Errorf("it answers %s: does it know the log %s and its key (`hexrd audit key`)?", resp.Status, s.checkpoint.Origin())
+	return nil, fmt.Errorf("the witness returned %s: check that it knows the log %s and its key (`hexrd audit key`)", resp.Status, s.checkpoint.Origin())
 }

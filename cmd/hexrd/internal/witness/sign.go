@@ -15,7 +15,7 @@ import (
 )
 
 // ErrTooFew is of a checkpoint that fewer witnesses signed than the cluster asks for.
-var ErrTooFew = errors.New("too few of the witnesses signed: the nodes keep the checkpoint that they have")
+var ErrTooFew = errors.New("too few of the witnesses signed, so the nodes keep their previous checkpoint")
 
 // Sign has the cluster's witnesses sign the audit as it is now, and gives the nodes what they signed. It logs which of them
 // did not sign; ErrTooFew says that too few did. If it is killed on the way, the next run begins anew with a newer checkpoint.
