@@ -126,7 +126,7 @@ func newAuditTailCommand() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&req.Caller, "caller", "", callerUsage)
-	cmd.Flags().Int64Var(&from, "from", -1, "index of the first row to show (default: only new rows)")
+	cmd.Flags().Int64Var(&from, "from", -1, "index of the first row to show; -1 shows only new rows")
 	return cmd
 }
 

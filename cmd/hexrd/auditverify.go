@@ -75,7 +75,7 @@ have signed a row from the last two hours (see --witnessed-after).`,
 		},
 	}
 	archived.add(cmd)
-	cmd.Flags().StringVar(&witnessedAfter, "witnessed-after", "2h", "with --witnesses: require a signed row newer than this time; "+timeUsage)
+	cmd.Flags().StringVar(&witnessedAfter, "witnessed-after", "2h", "with --witnesses: require a signed row newer than this time: "+timeUsage)
 	cmd.Flags().StringVar(&seen, "checkpoint", "", "file with a signed checkpoint that you saved earlier")
 	cmd.Flags().BoolVar(&missing, "allow-missing", false, "do not fail if a node reports no root")
 	return cmd

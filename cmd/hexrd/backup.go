@@ -18,7 +18,7 @@ import (
 	"github.com/hexrdev/hexrd/server/keyring"
 )
 
-const placesHelp = `A location is a path, file:/PATH, s3://BUCKET/NAME, gs://BUCKET/NAME or azblob://CONTAINER/NAME.
+const placesHelp = `A location (PLACE) is a path, file:/PATH, s3://BUCKET/NAME, gs://BUCKET/NAME or azblob://CONTAINER/NAME.
 A trailing slash makes it a directory. Credentials are found the same way as by the cloud's own
 tools. Pass options for the cloud's client as query parameters:
 s3://backups/?region=eu-central-1.`

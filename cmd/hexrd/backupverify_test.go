@@ -38,12 +38,12 @@ func TestBackupOpens(t *testing.T) {
 		t.Error("the backup names a tenant in clear")
 	}
 	for why, args := range map[string][]string{
-		"has replaced the key":      {good, "--shares", replaced},
-		"--shares of recovery:":     {good, "--unseal", u.Config("n1").Unseal[0]},
-		"there is no backup absent": {filepath.Join(dir, "absent"), "--shares", shares},
-		"no backup in this folder":  {dir, "--shares", shares},
-		"something follows":         {write("longer", append(bytes.Clone(data), 0)), "--shares", shares},
-		"it ends too early":         {write("cut", data[:len(data)-1]), "--shares", shares},
+		"has replaced the key":         {good, "--shares", replaced},
+		"--shares of recovery:":        {good, "--unseal", u.Config("n1").Unseal[0]},
+		"there is no backup absent":    {filepath.Join(dir, "absent"), "--shares", shares},
+		"this directory has no backup": {dir, "--shares", shares},
+		"something follows":            {write("longer", append(bytes.Clone(data), 0)), "--shares", shares},
+		"it ends too early":            {write("cut", data[:len(data)-1]), "--shares", shares},
 	} {
 		if out := u.operate(1, append([]string{"backup", "verify"}, args...)...); !strings.Contains(out, why) {
 			t.Errorf("%v: %s, want %q", args, out, why)

@@ -25,11 +25,11 @@ func TestRoleFlags(t *testing.T) {
 		{"--federation-rule f --organization o --service-account s", &hexrv1.CloudRole{Provider: "anthropic", Settings: map[string]string{
 			"federation_rule_id": "f", "organization_id": "o", "service_account_id": "s",
 		}}, ""},
-		{"", nil, "name the role"},
-		{"--region r", nil, "name the role with one of --role, "},
-		{"--role arn --client-id c", nil, "--client-id: it goes with --azure-tenant"},
+		{"", nil, "specify the role"},
+		{"--region r", nil, "specify the role with one of --role, "},
+		{"--role arn --client-id c", nil, "--client-id requires --azure-tenant"},
 		{"--role arn --azure-tenant t", nil, "--role and --azure-tenant"},
-		{"--role arn --service-account s", nil, "aws has none"},
+		{"--role arn --service-account s", nil, "does not apply to aws"},
 	} {
 		cmd := newCloudPutCommand()
 		if err := cmd.ParseFlags(strings.Fields(c.flags)); err != nil {

@@ -44,12 +44,12 @@ func TestOneFileForAllCommandsOfANode(t *testing.T) {
 		t.Error("an error prints a share")
 	}
 	hexrd("only voter", "leave")
-	hexrd("this node runs", "recovery", "open", "--shares", shares)
+	hexrd("this node is running", "recovery", "open", "--shares", shares)
 	u.Stop("n1")
 	if err := os.Remove(strings.TrimPrefix(cfg.Unseal[0], "file:")); err != nil {
 		t.Fatal(err)
 	}
-	hexrd("open: ", "recovery", "open", "--shares", shares)
+	hexrd("unsealed: ", "recovery", "open", "--shares", shares)
 	u.StartNode("n1")
 }
 

@@ -9,11 +9,11 @@ import (
 func TestSlipsAreRefused(t *testing.T) {
 	t.Parallel()
 	for want, args := range map[string][]string{
-		"--broker is empty":    {"put", "k", "--broker", ""},
-		"--methods is empty":   {"put", "k", "--broker", "custom", "--to", "https://api.own.io", "--methods", ""},
-		"--verify is empty":    {"rotate", "k", "--verify", ""},
-		"--addr names no node": {"list", "--addr", ","},
-		"a recovery share":     {"recovery", "open", "--shares", "hexrd-recovery-share-v1", "sentinel"},
+		"--broker is empty":          {"put", "k", "--broker", ""},
+		"--methods is empty":         {"put", "k", "--broker", "custom", "--to", "https://api.own.io", "--methods", ""},
+		"--verify is empty":          {"rotate", "k", "--verify", ""},
+		"--addr contains no address": {"list", "--addr", ","},
+		"a recovery share":           {"recovery", "open", "--shares", "hexrd-recovery-share-v1", "sentinel"},
 	} {
 		var out strings.Builder
 		code := run(t.Context(), args, strings.NewReader(""), &out, &out)

@@ -28,7 +28,7 @@ for every restart.
 
 With an empty data directory, the node waits until one of these happens:
   - It joins the nodes in --join, using the token in --token-file. An operator creates the
-    token with ` + "`hexrd token create NODE-ID`" + `. ` + "`hexrd join ADDR`" + ` does the same.
+    token with ` + "`hexrd token create NODE-ID`" + `. ` + "`hexrd join ADDR`" + ` is another way to do this.
   - An operator initializes a new cluster on it: ` + "`hexrd init --addr NODE`" + `.
 A node never initializes a cluster by itself. On restart, it resumes from its data directory.
 

@@ -16,7 +16,7 @@ import (
 )
 
 func newStatusCommand() *cobra.Command {
-	cmd := clientCommand("status", "Show how the cluster is", cobra.NoArgs, func(ctx context.Context, o output, c *client.Client, _ []string) error {
+	cmd := clientCommand("status", "Show the cluster's health", cobra.NoArgs, func(ctx context.Context, o output, c *client.Client, _ []string) error {
 		s, err := c.Status(ctx)
 		if err != nil {
 			return err
@@ -43,10 +43,11 @@ func newStatusCommand() *cobra.Command {
 		}
 		return err
 	})
-	cmd.Long = `Show how the cluster is: whether something is to be done, and to operators and auditors where each
-node stands. This works without a quorum. With -o json it shows the node that answers; "hexrd members" has the others.
+	cmd.Long = `Show the cluster's health, and warn about anything that needs attention. Operators and auditors
+also see the state of each node. This works without a quorum. With -o json, the output covers only
+the node that answers; use "hexrd members" for the others.
 
-The exit code is 6 while there is no quorum, or no cluster yet. Other warnings leave it 0.`
+The exit code is 6 if there is no quorum or the cluster is not initialized. With other warnings it is 0.`
 	return cmd
 }
 
@@ -85,7 +86,7 @@ func describe(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) string {
 	if health.Of(s, m).HasQuorum() {
 		say("backup", "%s", backupAge(s))
 	} else { // this node may have missed backups, and an operator who trusts the age would recover where a restore loses less
-		say("backup", "not known without a quorum: look into the backups' folder")
+		say("backup", "not known without a quorum: check the backup location")
 	}
 	say("disk", "%s, %d of %d MiB free at %s", s.GetDisk(), s.GetDiskFreeBytes()>>20, s.GetDiskTotalBytes()>>20, s.GetNode())
 	say("version", "%s", s.GetVersion())
@@ -99,33 +100,33 @@ func problems(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) []string {
 	quorum := health.Of(s, m).HasQuorum()
 	switch {
 	case m == nil && !quorum:
-		found = append(found, s.GetNode()+" knows no leader, so it answers no reads: an operator's `hexrd status` shows why")
+		found = append(found, s.GetNode()+" has no leader, so it cannot serve reads: run `hexrd status` as an operator to see why")
 	case !quorum:
 		found = append(found, "no quorum, so no secret can be read: bring back a majority of the voters. If their disks are lost, see `hexrd recover --help`")
 	case s.GetLeader() == "":
-		found = append(found, s.GetNode()+" does not hear from the leader: if that lasts, check its --advertise and the firewall")
+		found = append(found, s.GetNode()+" has no contact with the leader: if this persists, check its --advertise and the firewall")
 	}
 	if s.GetWarning() != "" {
 		found = append(found, s.GetWarning())
 	}
 	if s.GetEpoch() != "" && m != nil && m.GetVoters() < 3 {
-		found = append(found, "the cluster can't lose a node until it has three voters again: let others join")
+		found = append(found, "the cluster can't lose a node until it has three voters again: join more nodes")
 	}
-	ifItRuns := ". If it runs, look at its log: has its certificate expired, and do it and " + s.GetNode() + " trust each other's?"
+	ifItRuns := ". If it is running, check its log for an expired certificate, and check that it and " + s.GetNode() + " trust each other's CA"
 	for _, n := range m.GetMembers() {
 		switch {
 		case n.GetState() == "unreachable" && !quorum: // no token can be made now
-			found = append(found, n.GetId()+" does not answer as a member: start it with its disk. An empty disk doesn't help until there is a quorum"+ifItRuns)
+			found = append(found, n.GetId()+" does not answer as a member: start it with its original disk, because an empty one cannot rejoin without a quorum"+ifItRuns)
 		case n.GetState() == "unreachable":
-			found = append(found, n.GetId()+" does not answer: start it, or `hexrd token create "+n.GetId()+" --replace` if it lost its disk"+ifItRuns)
+			found = append(found, n.GetId()+" does not answer: start it, or run `hexrd token create "+n.GetId()+" --replace` if it lost its disk"+ifItRuns)
 		case n.GetState() == "joining":
-			found = append(found, n.GetId()+" has not finished joining: if that lasts, look at its log and start it again")
+			found = append(found, n.GetId()+" has not finished joining: if this persists, check its log and restart it")
 		case n.GetDisk() != "ok":
-			found = append(found, "the disk of "+n.GetId()+" fills up ("+n.GetDisk()+"): make room")
+			found = append(found, "the disk of "+n.GetId()+" is filling up ("+n.GetDisk()+"): free some space")
 		}
 	}
 	if n := s.GetRotationsOverdue(); n > 0 {
-		found = append(found, fmt.Sprintf("%d rotations are overdue: `hexrd list --overdue` shows an agent its own, and an operator all", n))
+		found = append(found, fmt.Sprintf("%d rotations are overdue: `hexrd list --overdue` lists them (agents see only their own)", n))
 	}
 	return found
 }
@@ -133,7 +134,7 @@ func problems(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) []string {
 // backupAge says how old the newest backup is, by this machine's clock.
 func backupAge(s *hexrv1.StatusResponse) string {
 	if s.GetLastBackup() == nil {
-		return "none: `hexrd backup --help` says how to make them, and which key that takes"
+		return "none: `hexrd backup --help` explains how to create backups, and which key they need"
 	}
 	return max(0, time.Since(s.GetLastBackup().AsTime())).Round(time.Second).String() + " old"
 }

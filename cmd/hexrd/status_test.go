@@ -47,7 +47,7 @@ func TestStatusAsNodesFail(t *testing.T) {
 			}
 		}
 	}
-	if _, out := hexrd(operator, "status"); !strings.Contains(out, "certificate expired") { // which looks the same from here
+	if _, out := hexrd(operator, "status"); !strings.Contains(out, "expired certificate") { // which looks the same from here
 		t.Errorf("status blames disks alone:\n%s", out)
 	}
 	if _, out := hexrd(operator, "members", "remove", "n3"); strings.Contains(out, "OUTCOME_UNKNOWN") || !strings.Contains(out, "nothing was applied") {
@@ -82,7 +82,7 @@ func TestStatusOfACutOffNode(t *testing.T) {
 		{Id: "n2", Suffrage: "voter", State: "follower", Disk: "ok"},
 		{Id: "n3", Suffrage: "voter", State: "candidate", Disk: "ok"},
 	}}
-	if out := describe(s, m); !health.Of(s, m).HasQuorum() || !strings.Contains(out, "n3 does not hear from the leader") || !strings.Contains(out, "leader    n1") {
+	if out := describe(s, m); !health.Of(s, m).HasQuorum() || !strings.Contains(out, "n3 has no contact with the leader") || !strings.Contains(out, "leader    n1") {
 		t.Errorf("status says:\n%s", out)
 	}
 }

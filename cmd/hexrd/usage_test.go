@@ -125,8 +125,8 @@ func TestJWTWithoutWorkloadAPI(t *testing.T) {
 		code int
 		text string
 	}{
-		"":                                     {exitUsage, "not from certificate files: set SPIFFE_ENDPOINT_SOCKET"},
-		"unix://" + t.TempDir() + "/none.sock": {exitUnauthenticated, "is its agent running"},
+		"":                                     {exitUsage, "not certificate files: set SPIFFE_ENDPOINT_SOCKET"},
+		"unix://" + t.TempDir() + "/none.sock": {exitUnauthenticated, "check that its agent is running"},
 	} {
 		t.Setenv(client.SocketEnv, "")
 		var out, errs bytes.Buffer

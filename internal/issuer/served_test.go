@@ -37,7 +37,7 @@ func TestCheckServed(t *testing.T) {
 	}
 	check("nothing is there", "404 Not Found")
 	write(Documents{URL: "https://other.example", Keys: d.Keys})
-	check("another issuer's files", "names another issuer")
+	check("another issuer's files", "names a different issuer")
 	write(Documents{URL: web.URL, Keys: []*hexrv1.Key{old}})
 	check("the old key alone", "signing key 2 is not at")
 	write(Documents{URL: web.URL, Keys: []*hexrv1.Key{old, key("2", "another")}})
@@ -47,7 +47,7 @@ func TestCheckServed(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, keysPath), []byte("<html>"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	check("a page for people", "no JSON document")
+	check("a page for people", "not a JSON document")
 	web.Close()
-	check("nobody answers", "look at the issuer's URL")
+	check("nobody answers", "fetch the issuer URL")
 }

@@ -58,7 +58,7 @@ func TestKilledWitnessing(t *testing.T) {
 	}
 
 	seen := d.file("seen", []string{d.run(ben, 0, "audit", "checkpoint", "--witnessed").output()})
-	d.says(ben, 0, "is their beginning", "audit", "verify", "--checkpoint", seen)
+	d.says(ben, 0, "matches the log", "audit", "verify", "--checkpoint", seen)
 	proof := d.file("proof", []string{d.run(ben, 0, "audit", "prove", "1").output()})
 	signed, strange := d.file("witnesses", []string{policy}), d.file("strange", []string{other.Line + "quorum w1\n"})
 	archive := filepath.Join(d.dir, "archive")
@@ -70,8 +70,8 @@ func TestKilledWitnessing(t *testing.T) {
 	newer := d.file("newer", []string{d.run(ben, 0, "audit", "checkpoint").output()})
 	d.says(ben, exitFailed, "the archive is behind", "audit", "verify", "--archive", archive, "--log-key", key, "--checkpoint", newer)
 	for want, args := range map[string][]string{
-		"witnesses vouch for the archive only": {"verify", "--witnessed-after", "1ms", "--witnesses", signed},
-		"have not signed this row":             {"prove", fmt.Sprint(kept()), "--witnesses", signed},
+		"witnesses have signed the archive only": {"verify", "--witnessed-after", "1ms", "--witnesses", signed},
+		"have not signed this row":               {"prove", fmt.Sprint(kept()), "--witnesses", signed},
 	} {
 		d.says(ben, exitFailed, want, append(append([]string{"audit"}, args...), "--archive", archive, "--log-key", key)...)
 	}

@@ -242,7 +242,7 @@ func TestBackupsOfAnotherUser(t *testing.T) {
 	}
 	cmd := exec.CommandContext(t.Context(), program, "backup", "verify", closed+"/", "--unseal", "file:/none")
 	cmd.SysProcAttr = as(nodeUser)
-	if out, err := cmd.CombinedOutput(); err == nil || !strings.Contains(string(out), "may not read the directory") {
+	if out, err := cmd.CombinedOutput(); err == nil || !strings.Contains(string(out), "cannot read the directory") {
 		t.Errorf("%v: %s", err, out)
 	}
 }

@@ -51,7 +51,7 @@ func TestCloudCommands(t *testing.T) {
 		t.Errorf("before it is published: %s", out)
 	}
 	s.run(operator, 0, "issuer", "export", published)
-	if out, code := activate(); code != 0 || !strings.Contains(out, "signs from ") {
+	if out, code := activate(); code != 0 || !strings.Contains(out, "becomes active at ") {
 		t.Errorf("after that: %s", out)
 	}
 }

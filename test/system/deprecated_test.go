@@ -45,7 +45,7 @@ func TestOldClientCommands(t *testing.T) {
 	s.run("acme/bot", exitNotFound, "exec", "--env", "A=missing", "--", "true")
 	s.run("acme/bot", exitUsage, "exec", "--env", "A", "--", "true")
 
-	if r := s.run("acme/bot", 0, "import", env, "--prefix", "p/", "--dry-run"); r.stdout != "p/NEW: would be put\n" || r.stderr != "" {
+	if r := s.run("acme/bot", 0, "import", env, "--prefix", "p/", "--dry-run"); r.stdout != "p/NEW: would be stored\n" || r.stderr != "" {
 		t.Errorf("--dry-run: %s", r.output())
 	}
 	s.run("acme/bot", exitNotFound, "get", "p/NEW")

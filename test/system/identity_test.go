@@ -36,7 +36,7 @@ func TestPodReadsItsSecret(t *testing.T) {
 		return strings.Contains(out, id)
 	})
 	out := s.run(op, 0, "identity", "test", id).stdout
-	says("nobody: ", out)
+	says("not mapped: ", out)
 
 	s.run(op, 0, "identity", "add", rule)
 	out = s.run(op, 0, "identity", "test", id).stdout

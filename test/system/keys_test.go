@@ -136,7 +136,7 @@ func rotateWithFollowerAway(t *testing.T, bySnapshot bool, args ...string) {
 		}
 	}
 	out := s.run(operator, 0, "keys", "status").stdout
-	if strings.Count(out, "waits for n3: ") != 2 || strings.Count(out, "pending") != 2 {
+	if strings.Count(out, "is waiting for n3: ") != 2 || strings.Count(out, "pending") != 2 {
 		t.Errorf("keys status prints %s", out)
 	}
 	if errs := s.run(operator, 5, "keys", "rotate", "value").stderr; !strings.Contains(errs, "hexrd keys status") {
@@ -309,7 +309,7 @@ func TestCheckpoints(t *testing.T) {
 	signed := s.run(aud, 0, "audit", "checkpoint").stdout
 	keep(signed)
 	out := s.run(op, 0, "audit", "verify", "--checkpoint", seen).stdout
-	if !strings.Contains(out, "of 3 members") || !strings.Contains(out, "is their beginning") {
+	if !strings.Contains(out, "of 3 members") || !strings.Contains(out, "matches the log") {
 		t.Errorf("verify prints %q", out)
 	}
 	s.run("acme/bot", 4, "audit", "checkpoint")

@@ -286,7 +286,7 @@ func TestCommandLine(t *testing.T) {
 	if err := os.WriteFile(env, []byte("B_KEY=\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	s.says(bot, 0, "B_KEY is left out", "import", env, "--prefix", "env/")
+	s.says(bot, 0, "skipped B_KEY", "import", env, "--prefix", "env/")
 	got := s.run(bot, 0, "run", "--env", "OPENAI=api/openai", "--env", "B=env/B_KEY", "--", "sh", "-c", "echo $OPENAI $B").stdout
 	if got != "sk-1 two\n" {
 		t.Errorf("run prints %q", got)

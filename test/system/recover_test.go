@@ -119,7 +119,7 @@ func TestRecoverFromALostQuorum(t *testing.T) {
 	}
 	data := func(id string) string { return filepath.Join(c.Dir, "nodes", id, "data") }
 	out, err := exec.CommandContext(ctx, binary(t), "recover", "--data-dir", data("n1"), "--data-dir", data("n2")).CombinedOutput()
-	if err != nil || !bytes.Contains(out, []byte("no log goes further than")) {
+	if err != nil || !bytes.Contains(out, []byte("has the most recent log")) {
 		t.Fatalf("two survivors: %v: %s", err, out)
 	}
 	// n3's disk comes back later.
@@ -180,7 +180,7 @@ func TestRecoverFromALostQuorum(t *testing.T) {
 	if found != "a fire; lost: n2, n3|" {
 		t.Errorf("the audit has %q", found)
 	}
-	newScript(t, c.Dir).says("/hexr/auditor/ben", 0, "only in an archive from before", "audit", "query", "--caller", "agent/acme/bot")
+	newScript(t, c.Dir).says("/hexr/auditor/ben", 0, "only in an earlier archive", "audit", "query", "--caller", "agent/acme/bot")
 	testcluster.Until(t, "the old checkpoint to verify on all nodes", func() bool {
 		nodes, _ := verifiedNodes(t, c, "--checkpoint", file)
 		return nodes == 3

@@ -25,7 +25,7 @@ func TestRequestCommands(t *testing.T) {
 		return id
 	}
 	first := id("crm/key")
-	s.says(agent, exitNotFound, "nobody has answered", "request", "create", "crm/key", "--reason", reason, "--wait", "1s")
+	s.says(agent, exitNotFound, "is still open", "request", "create", "crm/key", "--reason", reason, "--wait", "1s")
 	for _, output := range []string{"human", "json"} {
 		list := s.run(provisioner, 0, "request", "list", "-o", output).output()
 		if !strings.Contains(list, first) || !strings.Contains(list, `\u001b[2Jrefund \u202e4711`) || strings.ContainsAny(list, "\x1b\u202e") {

@@ -21,8 +21,8 @@ func TestRunWithCloudRoles(t *testing.T) {
 	s.run(agent, 0, "run", "--", "env", "-u", dev.DirEnv, // no broker is known, and the role for OpenAI needs none
 		binary(t), "run", "--cloud", "cloud/azure", "--cloud", "cloud/aws", "--", "sh", "-c", both)
 	for want, args := range map[string][]string{
-		"both roles of azure": {"--cloud", "cloud/azure", "--cloud", "cloud/other"},
-		"hexr_llm":            {"--cloud", "openai"},
+		"both azure roles": {"--cloud", "cloud/azure", "--cloud", "cloud/other"},
+		"hexr_llm":         {"--cloud", "openai"},
 	} {
 		s.says(agent, exitUsage, want, append(append([]string{"run"}, args...), "--", "true")...)
 	}

@@ -71,7 +71,7 @@ func TestRunWithoutConfiguration(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(home, ".env"), []byte("DATABASE_URL=postgres://db/2\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if out := hexrd("run", "--as", "acme/researcher", "true"); !strings.Contains(out, "gets hexrd's DATABASE_URL, whatever .env says") {
+	if out := hexrd("run", "--as", "acme/researcher", "true"); !strings.Contains(out, "gets hexrd's DATABASE_URL, not the value in .env") {
 		t.Errorf("nobody hears that an edited .env has no effect: %s", out)
 	}
 }
@@ -120,34 +120,34 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 		{"My Bot", "echo DB=bot >.env; $0 run --import .env rm .env", "dev/My-Bot-"},
 		{"My+Bot", `$0 run sh -c 'echo "DB=$DB."'`, "DB=."},
 		{"shop", "$0 run env", "DB=shop\n"},
-		{"shop", `echo '@hexr_agent("c", "acme")' >c.py; $0 run true c.py`, "acme/c, as @hexr_agent says\nhexrd: this agent has no secrets"},
+		{"shop", `echo '@hexr_agent("c", "acme")' >c.py; $0 run true c.py`, "acme/c, as declared by @hexr_agent\nhexrd: this agent has no secrets"},
 		{"shop", `$0 run true 2>&1 | grep -c 'no secrets' || true`, "0\n"},
 		{"shop", "$0 dev || true", "`hexrd dev stop`"},
 		{"shop", "$0 get DB || true", "`hexrd dev exec dev/shop --` before this command"},
 		{"shop", "$0 request list || true", "/hexr/provisioner/dev/ann"},
-		{"shop", "echo HEXR_ADDR=x:1 >.env; $0 run --import .env true; $0 run $0 get DB", "HEXR_ADDR is left out"},
-		{"shop", "echo DB=next >.env; $0 run --import .env true", "replaced its DB"},
-		{"shop", "echo DB=newest >new.env; $0 run --import new.env true; $0 run true", "gets hexrd's DB, whatever .env says"},
-		{"shop", "echo MORE=1 >>.env; $0 run true", "holds MORE, which the agent dev/shop doesn't have: `hexrd run --as dev/shop --import FILE -- true` stores the lines of a file\nhexrd: the program gets hexrd's DB,"},
-		{"shop", key + "$0 run --import .env true; echo OPENAI_BASE_URL=http://gateway >>.env; $0 run true", "holds OPENAI_BASE_URL, which"},
-		{"shop", key + "$0 run --import .env true; $0 run true", "gets hexrd's OPENAI_API_KEY, whatever"},
-		{"shop", key + "$0 run --import .env true 2>&1 | grep -c whatever || true", "0\n"},
+		{"shop", "echo HEXR_ADDR=x:1 >.env; $0 run --import .env true; $0 run $0 get DB", "skipped HEXR_ADDR"},
+		{"shop", "echo DB=next >.env; $0 run --import .env true", "replaced DB"},
+		{"shop", "echo DB=newest >new.env; $0 run --import new.env true; $0 run true", "gets hexrd's DB, not the value in .env"},
+		{"shop", "echo MORE=1 >>.env; $0 run true", "contains MORE, which the agent dev/shop doesn't have: import the file with `hexrd run --as dev/shop --import FILE -- true`\nhexrd: the program gets hexrd's DB,"},
+		{"shop", key + "$0 run --import .env true; echo OPENAI_BASE_URL=http://gateway >>.env; $0 run true", "contains OPENAI_BASE_URL, which"},
+		{"shop", key + "$0 run --import .env true; $0 run true", "gets hexrd's OPENAI_API_KEY, not the value"},
+		{"shop", key + "$0 run --import .env true 2>&1 | grep -c 'not the value in .env' || true", "0\n"},
 		{"shop", "OPENAI_BASE_URL=http://fake $0 run true", "env OPENAI_BASE_URL=... OPENAI_API_BASE=... COMMAND"},
-		{"shop", "OPENAI_API_KEY=sk-other $0 run true", "uses hexrd's key. `hexrd run --import"},
+		{"shop", "OPENAI_API_KEY=sk-other $0 run true", "uses the key stored in hexrd. To change that key, use `hexrd run --import"},
 		{"shop", list, "DB readable\nOPENAI_API_KEY brokered\n"},
 		{"shop", "printf 'OPENAI_API_KEY=\\nHTTPS_PROXY=http://proxy\\n' >.env; $0 run --import .env $0 delete HTTPS_PROXY; " + list, "OPENAI_API_KEY brokered\n"},
 		{"shop", `echo 'OPENAI_API_KEY="sk-real-1234567890 "' >.env; ! $0 run --import .env true && ` + list, "OPENAI_API_KEY brokered\n"},
-		{"shop", "echo OPENAI_API_KEY=hexr~api-keys~openai >.env; $0 run --import .env true", "stays as it was"},
+		{"shop", "echo OPENAI_API_KEY=hexr~api-keys~openai >.env; $0 run --import .env true", "is unchanged"},
 		{"shop", key + `echo 'COPY=${OPENAI_API_KEY}' >>.env; $0 run --import .env true`, "COPY holds the same key"},
-		{"shop", `echo 'DB=${NOBODY}' >.env; $0 run true`, "can't compare that with .env: line 1"},
+		{"shop", `echo 'DB=${NOBODY}' >.env; $0 run true`, "can't compare with .env: line 1"},
 		{"gateway", key + "OPENAI_BASE_URL=http://127.0.0.1:1/v1 $0 run --import .env env", "OPENAI_BASE_URL=http://127.0.0.1:1/v1\n"},
 		{"gateway", "printf 'ANTHROPIC_API_KEY=sk-ant-1234567890\\nANTHROPIC_API_URL=http://gateway\\n' >.env; $0 run --import .env env", "ANTHROPIC_API_KEY=sk-ant-"}, // LangChain's name
 		{"google", "echo GOOGLE_API_KEY=AIza1234567890 >.env; $0 run --import .env true", "name it GEMINI_API_KEY"},
 		{"google", "echo GEMINI_API_KEY=AIza1234567890 >.env; $0 run --import .env true", "hexrd destroy GOOGLE_API_KEY --all --scope 'spiffe://hexr.cloud/agent/dev/google/*'"},
 		{"google", provisioner + "delete GEMINI_API_KEY --agent dev/google; echo GEMINI_API_KEY= >.env; $0 run --import .env true; " +
-			"echo AIza0987654321 | " + provisioner + "put GEMINI_API_KEY --agent dev/google", "which brokers alone send to"},
+			"echo AIza0987654321 | " + provisioner + "put GEMINI_API_KEY --agent dev/google", "brokered for"},
 		{"google", "! $0 run A=1 true", "`env NAME=VALUE"},
-		{"search", "echo TAVILY_API_KEY=tvly-1234567890 >.env; $0 run --import .env true", "gets TAVILY_API_KEY as it is"},
+		{"search", "echo TAVILY_API_KEY=tvly-1234567890 >.env; $0 run --import .env true", "gets TAVILY_API_KEY in clear text"},
 		{"search", "echo tvly-0987654321 | " + provisioner + "put new --broker tavily --agent dev/search; $0 run true", "not the brokered new"},
 		{"search", "$0 run --proxy --import .env env", "TAVILY_API_KEY=" + broker.Placeholder("TAVILY_API_KEY")},
 		{"search", "$0 run true", "only with --proxy"},
@@ -157,10 +157,10 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 		{"gone", key + "$0 run --import .env true; " + provisioner + "destroy OPENAI_API_KEY --version 1 --agent dev/gone; $0 run $0 list --deleted", "path stays brokered"},
 		{"gone", "$0 run $0 describe OPENAI_API_KEY", "api.openai.com"},
 		{"gone", `$0 run sh -c 'echo "KEY=$OPENAI_API_KEY."'`, "KEY=."},
-		{"gone", "$0 run --import .env true", "that added OPENAI_API_KEY"},
+		{"gone", "$0 run --import .env true", "hexrd: added OPENAI_API_KEY"},
 		{"gone", "echo old-1234567890 | " + provisioner + "put OPENAI_API_KEY --scope spiffe://hexr.cloud/agent/dev/gone/main --broker custom --to https://stale.example; " +
 			provisioner + "destroy OPENAI_API_KEY --version 1 --scope spiffe://hexr.cloud/agent/dev/gone/main; $0 run --import .env $0 describe OPENAI_API_KEY", "https://api.openai.com"},
-		{"gone", "$0 run --file /dev/shm/key=sk-mistyped true; $0 dev exec /hexr/auditor/ben -- $0 audit query | grep -c sk-mistyped || true", "shows\n0\n"},
+		{"gone", "$0 run --file /dev/shm/key=sk-mistyped true; $0 dev exec /hexr/auditor/ben -- $0 audit query | grep -c sk-mistyped || true", "after the =\n0\n"},
 		{"gone", "$0 dev exec /hexr/operator/ann -- $0 block spiffe://hexr.cloud/agent/dev/gone/main; $0 run true; $0 dev exec /hexr/auditor/ben -- $0 audit query --outcome blocked", " list "},
 		{"gone", provisioner + "run true || true", "only an agent can run a program"},
 		{"own", "echo old-1234567890 | " + provisioner + "put OWN_KEY " + narrow + "echo OWN_KEY=new-1234567890 >.env; $0 run --import .env $0 describe OWN_KEY", "/v1/responses"},
@@ -168,19 +168,19 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 		{"own", "$0 run --proxy env", "OWN_KEY=" + broker.Placeholder("OWN_KEY")},
 		{"own", "echo old-1234567890 | " + provisioner + "put OPENAI_API_KEY " + narrow + key + "$0 run --import .env $0 describe OPENAI_API_KEY", "/v1/responses"},
 		{"hidden", "for owner in '--tenant dev' '--agent dev/hidden'; do echo v | " + provisioner + "put shared/key $owner; done; " +
-			provisioner + "delete shared/key --agent dev/hidden; $0 run true; " + provisioner + "destroy shared/key --all --tenant dev", "can't use shared/key, since a deleted secret"},
+			provisioner + "delete shared/key --agent dev/hidden; $0 run true; " + provisioner + "destroy shared/key --all --tenant dev", "can't use shared/key, because a deleted secret"},
 		{"hidden", "for owner in '--tenant dev' '--agent dev/hidden'; do echo old-1234567890 | " + provisioner + "put K $owner --broker custom --to https://a.example; done; " +
 			provisioner + "delete K --agent dev/hidden; echo same | " + provisioner + "put T --tenant dev; printf 'K=new-1234567890\\nT=same\\n' >.env; " +
-			"! $0 run --import .env true", "T: the tenant or this process has a secret of that name"},
+			"! $0 run --import .env true", "T: a secret with that name, possibly a deleted one, takes precedence"},
 		{"hidden", "for p in K T; do " + provisioner + "destroy $p --all --tenant dev; done; " + list, "K brokered\n"},
 		{"nohup", `$0 run sh -c 'kill -INT $$ $PPID; sleep 0.2; echo it goes on' & wait`, "it goes on"},
 		{"nohup", `nohup $0 run sh -c 'kill -HUP $$ $PPID; sleep 0.2; echo it goes on'`, "it goes on"},
 		{"undone", "for v in 1 2 2; do echo A=$v >.env; $0 run --import .env true; done; $0 run $0 destroy A --version 2; " + list, "A destroyed\n"},
 		{"undone", "$0 run $0 describe A", "version  2, destroyed"},
 		{"undone", "$0 run --import .env env", "\nA=2\n"},
-		{"undone", "echo A= >.env; $0 run --import .env true", "A is empty now"},
+		{"undone", "echo A= >.env; $0 run --import .env true", "A is now empty"},
 		{"own", "echo OWN CA >own.pem; REQUESTS_CA_BUNDLE=own.pem $0 run --proxy sh -c 'cat $REQUESTS_CA_BUNDLE'", "OWN CA\n\n-----BEGIN"},
-		{"own", "HTTPS_PROXY=http://corp $0 run --proxy true", "the HTTPS_PROXY that you had"},
+		{"own", "HTTPS_PROXY=http://corp $0 run --proxy true", "your existing HTTPS_PROXY"},
 		{"declared", `echo '@hexr_agent("a", tenant="acme")' >a.py; $0 run sh -c "$0 whoami" a.py`, "/agent/acme/a/main"},
 		{"declared", `echo A=1 >.env; $0 run true a.py`, "hexrd run --as acme/a --import FILE"},
 		{"declared", `echo '@hexr_agent("b", "acme")' >b.py; $0 run sh -c "$0 whoami" b.py`, "/agent/acme/b/main"},

@@ -65,7 +65,7 @@ func TestSettingsAndBlocks(t *testing.T) {
 		s.run(op, exitNotFound, "unblock", subject)
 		s.run(bot, 0, "get", "k")
 	}
-	if out := s.run(op, 0, "block", "agent/acme/bto").stdout; !strings.Contains(out, "is the name right?") {
+	if out := s.run(op, 0, "block", "agent/acme/bto").stdout; !strings.Contains(out, "check the name") {
 		t.Errorf("a mistyped block: %q", out)
 	}
 }

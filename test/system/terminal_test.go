@@ -55,7 +55,7 @@ func TestNothingTyped(t *testing.T) {
 	if err = errors.Join(err, cmd.Start(), slave.Close()); err != nil {
 		t.Fatal(err)
 	}
-	if _ = cmd.Wait(); cmd.ProcessState.ExitCode() != exitUsage || !strings.Contains(said.String(), "nothing was typed") {
+	if _ = cmd.Wait(); cmd.ProcessState.ExitCode() != exitUsage || !strings.Contains(said.String(), "no value was entered") {
 		t.Errorf("%v: %s", cmd.ProcessState, said)
 	}
 }

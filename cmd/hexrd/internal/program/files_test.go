@@ -43,7 +43,7 @@ func TestFilesFollowAfterABlock(t *testing.T) {
 	if err := c.Operator.Block(t.Context(), "agent/acme/bot"); err != nil {
 		t.Fatal(err)
 	}
-	testcluster.Until(t, "the user to hear of the block", func() bool { return strings.Contains(log.String(), "the files stay as they are") })
+	testcluster.Until(t, "the user to hear of the block", func() bool { return strings.Contains(log.String(), "cannot update the files") })
 	put("two", nil)
 	if err := c.Operator.Unblock(t.Context(), "agent/acme/bot"); err != nil {
 		t.Fatal(err)

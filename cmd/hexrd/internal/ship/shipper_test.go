@@ -182,7 +182,7 @@ func TestFile(t *testing.T) {
 func TestStateThatDoesNotFit(t *testing.T) {
 	t.Parallel()
 	s := start(t)
-	for text, want := range map[string]string{"{": "was not written by this command", `{"cluster": "00", "next": 7}`: "is of another cluster"} {
+	for text, want := range map[string]string{"{": "was not written by this command", `{"cluster": "00", "next": 7}`: "belongs to another cluster"} {
 		if err := os.WriteFile(s.state, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}

@@ -212,13 +212,13 @@ func (c *clusterView) Headline() string {
 	case q.Leader == "":
 		return fmt.Sprintf("No leader; waiting for an election. %d of %d nodes answer.", c.Up, len(c.Nodes))
 	case len(c.Nodes) == 1:
-		return q.Leader + " leads. This is a single node: if it fails, the cluster is unavailable."
+		return q.Leader + " is the leader. This is a single node: if it fails, the cluster is unavailable."
 	case q.Voters == 0:
-		return fmt.Sprintf("%s leads. %d of %d nodes answer.", q.Leader, c.Up, len(c.Nodes))
+		return fmt.Sprintf("%s is the leader. %d of %d nodes answer.", q.Leader, c.Up, len(c.Nodes))
 	case q.Voters == q.Majority():
-		return fmt.Sprintf("%s leads. %d of %d %s answer, and the cluster cannot tolerate a failure.", q.Leader, q.Answering, q.Voters, voters)
+		return fmt.Sprintf("%s is the leader. %d of %d %s answer, and the cluster cannot tolerate a failure.", q.Leader, q.Answering, q.Voters, voters)
 	}
-	return fmt.Sprintf("%s leads. %d of %d %s answer, and %d are enough.", q.Leader, q.Answering, q.Voters, voters, q.Majority())
+	return fmt.Sprintf("%s is the leader. %d of %d %s answer, and %d are enough.", q.Leader, q.Answering, q.Voters, voters, q.Majority())
 }
 
 // Health is good, or warn where a node is missing, or bad where the cluster does not answer.

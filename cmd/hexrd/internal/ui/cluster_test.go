@@ -27,7 +27,7 @@ func TestNonVoterIsNotPartOfTheQuorum(t *testing.T) {
 			view = s.cluster(t.Context())
 			return len(view.Nodes) == 2 && view.Leader == "n1"
 		})
-		if view.Health() != "warn" || !strings.Contains(view.Headline(), "n1 leads") {
+		if view.Health() != "warn" || !strings.Contains(view.Headline(), "n1 is the leader") {
 			t.Errorf("%s sees %s: %s", id, view.Health(), view.Headline())
 		}
 	}

@@ -31,8 +31,8 @@ func TestRequestIsAnswered(t *testing.T) {
 			}
 		}
 	}
-	sees(provisioner, "requests", "No request is open.")
-	if status, body := agent.post("requests/ask", url.Values{"path": {"crm/key"}, "reason": {"<script>alert(1)</script>\x1b\u202e"}}); status != http.StatusOK || !strings.Contains(body, "Asked.") {
+	sees(provisioner, "requests", "No open requests.")
+	if status, body := agent.post("requests/ask", url.Values{"path": {"crm/key"}, "reason": {"<script>alert(1)</script>\x1b\u202e"}}); status != http.StatusOK || !strings.Contains(body, "Request sent") {
 		t.Fatalf("the agent can't ask: %d\n%s", status, body)
 	}
 	sees(agent, "live/requests", ">1<")
@@ -46,7 +46,7 @@ func TestRequestIsAnswered(t *testing.T) {
 	form := url.Values{
 		"id": {strconv.FormatUint(asked[0].GetId(), 10)}, "path": {"crm/key"}, "scope": {asked[0].GetScope()}, "value": {secretValue}, "expires": {"soon"},
 	}
-	if status, body := provisioner.post("requests/approve", form); status != http.StatusBadRequest || !strings.Contains(body, "time until it is destroyed") {
+	if status, body := provisioner.post("requests/approve", form); status != http.StatusBadRequest || !strings.Contains(body, "expiry: ") {
 		t.Errorf("a time that is none answers %d:\n%s", status, body)
 	}
 	form.Set("expires", "0s")
@@ -63,11 +63,11 @@ func TestRequestIsAnswered(t *testing.T) {
 	if got, err := bot.Get(t.Context(), "crm/key"); err != nil || got.Text() != secretValue {
 		t.Errorf("the agent reads something else: %v", err)
 	}
-	if _, body := agent.post("requests/ask", url.Values{"path": {"crm/key"}, "reason": {asked[0].GetReason()}}); !strings.Contains(body, "has its answer") {
+	if _, body := agent.post("requests/ask", url.Values{"path": {"crm/key"}, "reason": {asked[0].GetReason()}}); !strings.Contains(body, "was already answered") {
 		t.Errorf("the same request again answers:\n%s", body)
 	}
-	sees(agent, "requests", "No request is open.", "approved")
-	sees(provisioner, "secret?"+url.Values{"path": {"crm/key"}, "scope": {asked[0].GetScope()}}.Encode(), "it is destroyed on")
+	sees(agent, "requests", "No open requests.", "approved")
+	sees(provisioner, "secret?"+url.Values{"path": {"crm/key"}, "scope": {asked[0].GetScope()}}.Encode(), "will be destroyed on")
 }
 
 // TestRenewalKeepsTheBinding: the key that follows an expired, brokered one is readable only if the provisioner says so.

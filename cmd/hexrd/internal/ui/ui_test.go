@@ -117,17 +117,17 @@ func TestEachSeesItsOwn(t *testing.T) {
 	fill(t, cluster)
 	for id, want := range map[string]map[string][]string{
 		"/hexr/operator/ann": {
-			"": {"n1 leads"}, "activity": {"acme/researcher", "api-keys/stripe"}, "secrets?tenant=acme": {"warehouse/password"},
+			"": {"n1 is the leader"}, "activity": {"acme/researcher", "api-keys/stripe"}, "secrets?tenant=acme": {"warehouse/password"},
 		},
 		"/hexr/auditor/ben": {
-			"": {"n1 leads"}, "activity": {"acme/researcher"}, "activity?last=2000d": {"acme/researcher"}, "secrets?tenant=acme": {"You are an auditor"},
+			"": {"n1 is the leader"}, "activity": {"acme/researcher"}, "activity?last=2000d": {"acme/researcher"}, "secrets?tenant=acme": {"You are an auditor"},
 		},
 		"/hexr/provisioner/acme/ann": {
-			"": {"n1 leads"}, "activity": {"is for operators and auditors"}, "secrets?agent=researcher": {"warehouse/password", "api-keys/openai", "New secret"},
+			"": {"n1 is the leader"}, "activity": {"Only operators and auditors"}, "secrets?agent=researcher": {"warehouse/password", "api-keys/openai", "New secret"},
 		},
-		"/hexr/provisioner/other/eve": {"secrets?tenant=acme": {"There are none"}},
+		"/hexr/provisioner/other/eve": {"secrets?tenant=acme": {"No secrets."}},
 		"/agent/acme/researcher/main": {
-			"": {"n1 leads"}, "activity": {"An agent sees its own accesses"}, "secrets": {"warehouse/password", "api-keys/openai"},
+			"": {"n1 is the leader"}, "activity": {"An agent sees its own accesses"}, "secrets": {"warehouse/password", "api-keys/openai"},
 		},
 	} {
 		t.Run(id, func(t *testing.T) {
@@ -193,11 +193,11 @@ func TestSecretIsLookedAfter(t *testing.T) {
 		reads  string
 	}{
 		{"put", with("value", "-----BEGIN-----\r\n"+secretValue+"\r\n"), http.StatusOK, "Stored.", "-----BEGIN-----\n" + secretValue + "\n"},
-		{"put", with("value", "another"), http.StatusConflict, "That did not work", "-----BEGIN-----\n" + secretValue + "\n"},
+		{"put", with("value", "another"), http.StatusConflict, "Request failed", "-----BEGIN-----\n" + secretValue + "\n"},
 		{"rotate", with("value", ""), http.StatusBadRequest, "the value is empty", "-----BEGIN-----\n" + secretValue + "\n"},
 		{"rotate", with("value", "second\r\n"), http.StatusOK, "Rotated.", "second"},
 		{"delete", secret, http.StatusOK, "Deleted.", ""},
-		{"undelete", secret, http.StatusOK, "It is back.", "second"},
+		{"undelete", secret, http.StatusOK, "Restored.", "second"},
 	} {
 		if status, body := v.post("secret/"+step.change, step.form); status != step.status || !strings.Contains(body, step.says) {
 			t.Errorf("%s answers %d:\n%s", step.change, status, body)
