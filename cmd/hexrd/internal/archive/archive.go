@@ -129,7 +129,7 @@ func (t tiles) witnessed(note []byte, key string) (s SignedNote, err error) {
 		return s, fmt.Errorf("the archive's file %s: %w", witnessedFile, err)
 	}
 	if s.Size > t.size {
-		return s, fmt.Errorf("%w: witnesses signed %d rows, but the archive has %d: find out who replaced its checkpoint with an older one",
+		return s, fmt.Errorf("%w: witnesses signed %d rows, but the archive has %d: find out who put an older checkpoint there",
 			audit.ErrMismatch, s.Size, t.size)
 	}
 	root, err := audit.RootAt(s.Size, t)
