@@ -11,65 +11,70 @@ import (
 	"google.golang.org/grpc/connectivity"
 )
 
+// dialStream opens a raft stream to a new listener.
+func dialStream(t *testing.T, server, own *plainTLS, adm *members, limits Limits) net.Conn {
+	t.Helper()
+	l := listen(t, server, newMembers("n2"), Limits{})
+	streams := NewStreamLayer(listen(t, own, adm, limits), notMoved)
+	conn, err := streams.Dial("n1", l.Addr().String(), patience)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = conn.SetDeadline(time.Now().Add(patience))
+	return conn
+}
+
+func TestDialledConnectionEndsWithTheSVID(t *testing.T) {
+	conn := dialStream(t, newTLS("node/n1", 2*time.Second), newTLS("node/n2", longLived), newMembers("n1"), Limits{})
+	t.Parallel() // only now: the handshake must finish before the SVID expires
+	gone(t, conn, "the server's SVID has ended")
+}
+
+func TestConnectionOfCallsEndsWithTheBundle(t *testing.T) {
+	// Not parallel: a dial must take less than dialTimeout.
+	addr, own := serve(t, newMembers("n2")), newTLS("node/n2", longLived)
+	p := NewPeers(PeersConfig{TLS: own, Introduction: introduced(testID)})
+	defer func() { _ = p.Close() }()
+	if _, err := p.Status(t.Context(), "n1", addr); err != nil {
+		t.Fatal(err)
+	}
+	l, err := p.take(target{"n1", addr})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer p.give(l)
+	own.refuse()
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	if !l.WaitForStateChange(ctx, connectivity.Ready) {
+		t.Error("the bundle has changed: the connection is still open")
+	}
+	if _, err := p.Status(t.Context(), "n1", addr); err == nil {
+		t.Error("a call to who is not verified any more")
+	}
+}
+
 // TestDialledConnectionsEnd: what this node dialled ends as what it accepted.
 func TestDialledConnectionsEnd(t *testing.T) {
 	t.Parallel()
-	dial := func(t *testing.T, server, own *plainTLS, adm *members, limits Limits) net.Conn {
-		t.Helper()
-		l := listen(t, server, newMembers("n2"), Limits{})
-		streams := NewStreamLayer(listen(t, own, adm, limits), notMoved)
-		conn, err := streams.Dial("n1", l.Addr().String(), patience)
-		if err != nil {
-			t.Fatal(err)
-		}
-		_ = conn.SetDeadline(time.Now().Add(patience))
-		return conn
-	}
 	own := newTLS("node/n2", longLived)
-	t.Run("with the server's SVID", func(t *testing.T) {
-		t.Parallel()
-		gone(t, dial(t, newTLS("node/n1", 2*time.Second), own, newMembers("n1"), Limits{}), "the server's SVID has ended")
-	})
 	t.Run("with the bundle", func(t *testing.T) {
 		t.Parallel()
 		own := newTLS("node/n2", longLived)
-		conn := dial(t, newTLS("node/n1", longLived), own, newMembers("n1"), Limits{})
+		conn := dialStream(t, newTLS("node/n1", longLived), own, newMembers("n1"), Limits{})
 		own.refuse()
 		gone(t, conn, "the bundle has changed")
 	})
 	t.Run("with a removal", func(t *testing.T) {
 		t.Parallel()
 		adm := newMembers("n1")
-		conn := dial(t, newTLS("node/n1", longLived), own, adm, Limits{})
+		conn := dialStream(t, newTLS("node/n1", longLived), own, adm, Limits{})
 		adm.change(func() { delete(adm.ids, "n1") })
 		gone(t, conn, "the server was removed")
 	})
 	t.Run("with age", func(t *testing.T) {
 		t.Parallel()
-		gone(t, dial(t, newTLS("node/n1", longLived), own, newMembers("n1"), Limits{MaxAge: 50 * time.Millisecond}), "it is too old")
-	})
-	t.Run("of calls, with the bundle", func(t *testing.T) {
-		t.Parallel()
-		addr, own := serve(t, newMembers("n2")), newTLS("node/n2", longLived)
-		p := NewPeers(PeersConfig{TLS: own, Introduction: introduced(testID)})
-		defer func() { _ = p.Close() }()
-		if _, err := p.Status(t.Context(), "n1", addr); err != nil {
-			t.Fatal(err)
-		}
-		l, err := p.take(target{"n1", addr})
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer p.give(l)
-		own.refuse()
-		ctx, cancel := context.WithTimeout(t.Context(), patience)
-		defer cancel()
-		if !l.WaitForStateChange(ctx, connectivity.Ready) {
-			t.Error("the bundle has changed: the connection is still open")
-		}
-		if _, err := p.Status(t.Context(), "n1", addr); err == nil {
-			t.Error("a call to who is not verified any more")
-		}
+		gone(t, dialStream(t, newTLS("node/n1", longLived), own, newMembers("n1"), Limits{MaxAge: 50 * time.Millisecond}), "it is too old")
 	})
 }
 
@@ -185,7 +190,7 @@ func madeOn(l *Listener) uint64 {
 // TestRenewalKeepsCalls: when this node's SVID is renewed, calls that are under
 // way are answered, and the next ones are made with the new SVID.
 func TestRenewalKeepsCalls(t *testing.T) {
-	t.Parallel()
+	// Not parallel: a dial must take less than dialTimeout.
 	l := listen(t, newTLS("node/n1", longLived), newMembers("n2"), Limits{})
 	b := slow{backend{newMembers("n2")}, make(chan struct{}), make(chan struct{})}
 	serveOn(t, l, b)

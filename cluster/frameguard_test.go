@@ -41,7 +41,7 @@ func TestCallsWaitForAnUnreadAnswer(t *testing.T) {
 
 // TestControlFramesOfALongConnection: a client that resets its calls, or acknowledges what it reads, may do so for ever.
 func TestControlFramesOfALongConnection(t *testing.T) {
-	t.Parallel()
+	// Not parallel: it only computes, and would slow the handshakes of other tests.
 	for name, round := range map[string]func(*Conn, *http2.Framer){
 		"calls that are reset": func(c *Conn, f *http2.Framer) {
 			_ = f.WriteHeaders(http2.HeadersFrameParam{StreamID: 1, EndHeaders: true})

@@ -13,7 +13,7 @@ import (
 // TestHandshakeRate: beyond its rate an address waits for its turn, and is refused no
 // earlier than when its time is over. Its raft streams, and others, don't wait.
 func TestHandshakeRate(t *testing.T) {
-	t.Parallel()
+	// Not parallel: it only computes, and would slow the handshakes of other tests.
 	synctest.Test(t, func(t *testing.T) {
 		h, err := newHandshakes(Limits{HandshakeRateAll: 1 << 30}.withDefaults())
 		if err != nil {
@@ -61,7 +61,7 @@ func TestHandshakeRate(t *testing.T) {
 
 // TestHandshakeRateOfAll: a thousand addresses that come at once don't compute at once.
 func TestHandshakeRateOfAll(t *testing.T) {
-	t.Parallel()
+	// Not parallel: it only computes, and would slow the handshakes of other tests.
 	synctest.Test(t, func(t *testing.T) {
 		h, err := newHandshakes(Limits{HandshakeRateAll: 500}.withDefaults())
 		if err != nil {
@@ -90,7 +90,7 @@ func TestHandshakeRateOfAll(t *testing.T) {
 // TestHandshakeFlood: half-open connections of one address push each other out, and
 // nobody else.
 func TestHandshakeFlood(t *testing.T) {
-	t.Parallel()
+	// Not parallel: it must take less than handshakeTimeout.
 	l := listen(t, newTLS("node/n1", longLived), newMembers(), Limits{Handshakes: 8})
 	dial := func(from string) net.Conn {
 		t.Helper()

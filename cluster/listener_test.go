@@ -304,35 +304,38 @@ func TestRaftStreams(t *testing.T) {
 	gone(t, conn, "a member was removed")
 }
 
+// openGRPC returns a connection that the listener has accepted.
+func openGRPC(t *testing.T, l *Listener, as *plainTLS) net.Conn {
+	t.Helper()
+	conn, err := dialTLS(t, l, as, "h2")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := l.GRPC().Accept(); err != nil {
+		t.Fatal(err)
+	}
+	return conn
+}
+
+func TestConnectionEndsWithTheSVID(t *testing.T) {
+	conn := openGRPC(t, listen(t, newTLS("node/n1", longLived), newMembers(), Limits{}), newTLS("agent/a", 2*time.Second))
+	t.Parallel() // only now: the handshake must finish before the SVID expires
+	gone(t, conn, "the SVID has ended")
+}
+
 func TestConnectionsEnd(t *testing.T) {
 	t.Parallel()
-	open := func(t *testing.T, l *Listener, as *plainTLS) net.Conn {
-		t.Helper()
-		conn, err := dialTLS(t, l, as, "h2")
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := l.GRPC().Accept(); err != nil {
-			t.Fatal(err)
-		}
-		return conn
-	}
-	t.Run("with the SVID", func(t *testing.T) {
-		t.Parallel()
-		l := listen(t, newTLS("node/n1", longLived), newMembers(), Limits{})
-		gone(t, open(t, l, newTLS("agent/a", 2*time.Second)), "the SVID has ended")
-	})
 	t.Run("with the bundle", func(t *testing.T) {
 		t.Parallel()
 		id := newTLS("node/n1", longLived)
-		conn := open(t, listen(t, id, newMembers(), Limits{}), newTLS("agent/a", longLived))
+		conn := openGRPC(t, listen(t, id, newMembers(), Limits{}), newTLS("agent/a", longLived))
 		id.refuse()
 		gone(t, conn, "the bundle has changed")
 	})
 	t.Run("with a block", func(t *testing.T) {
 		t.Parallel()
 		adm := newMembers()
-		conn := open(t, listen(t, newTLS("node/n1", longLived), adm, Limits{}), newTLS("agent/a", longLived))
+		conn := openGRPC(t, listen(t, newTLS("node/n1", longLived), adm, Limits{}), newTLS("agent/a", longLived))
 		adm.change(func() { adm.blocked["agent/a"] = true })
 		gone(t, conn, "the caller was blocked")
 	})
@@ -341,7 +344,7 @@ func TestConnectionsEnd(t *testing.T) {
 		adm := newMembers()
 		adm.change(func() { adm.blocked["agent/a"] = true })
 		l := listen(t, newTLS("node/n1", longLived), adm, Limits{})
-		told, other := open(t, l, newTLS("agent/a", longLived)), open(t, l, newTLS("agent/b", longLived))
+		told, other := openGRPC(t, l, newTLS("agent/a", longLived)), openGRPC(t, l, newTLS("agent/b", longLived))
 		adm.change(func() { adm.blocked["agent/b"] = true })
 		gone(t, other, "it was blocked, and all connections were checked")
 		_ = told.SetReadDeadline(time.Now().Add(10 * time.Millisecond))
@@ -352,6 +355,6 @@ func TestConnectionsEnd(t *testing.T) {
 	t.Run("with age", func(t *testing.T) {
 		t.Parallel()
 		l := listen(t, newTLS("node/n1", longLived), newMembers(), Limits{MaxAge: 50 * time.Millisecond})
-		gone(t, open(t, l, newTLS("agent/a", longLived)), "it is too old")
+		gone(t, openGRPC(t, l, newTLS("agent/a", longLived)), "it is too old")
 	})
 }

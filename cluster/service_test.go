@@ -91,7 +91,7 @@ func TestMain(m *testing.M) {
 
 // TestPeersUseNoProxy: nodes reach each other directly, also those that reach their KMS through a proxy.
 func TestPeersUseNoProxy(t *testing.T) {
-	t.Parallel()
+	// Not parallel: a dial must take less than dialTimeout.
 	addr := strings.Replace(serve(t, newMembers("n2")), "127.0.0.1", "0.0.0.0", 1) // this machine, but Go exempts only loopback from a proxy
 	if _, err := peersAs(t, "node/n2", testID).Status(t.Context(), "n1", addr); err != nil {
 		t.Error(err)
@@ -100,7 +100,7 @@ func TestPeersUseNoProxy(t *testing.T) {
 
 // TestNodeThatIsDown: each call to it fails at once, not only the first. Commands ask all members, and wait for the last.
 func TestNodeThatIsDown(t *testing.T) {
-	t.Parallel()
+	// Not parallel: a dial must take less than dialTimeout.
 	member := peersAs(t, "node/n2", testID)
 	for range 3 {
 		_, err := member.Status(t.Context(), "n1", "127.0.0.1:1")
@@ -111,7 +111,7 @@ func TestNodeThatIsDown(t *testing.T) {
 }
 
 func TestPeerService(t *testing.T) {
-	t.Parallel()
+	// Not parallel: a dial must take less than dialTimeout.
 	addr := serve(t, newMembers("n2"))
 	ctx := t.Context()
 	member := peersAs(t, "node/n2", testID)
@@ -156,7 +156,7 @@ func TestPeerService(t *testing.T) {
 // TestProposalOfABrokenConnection is of unknown outcome at once, and the next one goes
 // over a new connection.
 func TestProposalOfABrokenConnection(t *testing.T) {
-	t.Parallel()
+	// Not parallel: a dial must take less than dialTimeout.
 	l := listen(t, newTLS("node/n1", longLived), newMembers("n2"), Limits{})
 	b := slow{backend{newMembers("n2")}, make(chan struct{}, 2), make(chan struct{})}
 	serveOn(t, l, b)
@@ -166,7 +166,11 @@ func TestProposalOfABrokenConnection(t *testing.T) {
 		_, err := p.Propose(t.Context(), "n1", l.Addr().String(), nil)
 		failed <- err
 	}()
-	<-b.came
+	select {
+	case <-b.came:
+	case err := <-failed:
+		t.Fatal(err)
+	}
 	_ = l.conns.all()[0].NetConn().Close()
 	if err := <-failed; !errors.Is(err, refusal.UnknownOutcome) {
 		t.Errorf("its connection broke: %v", err)
@@ -179,7 +183,7 @@ func TestProposalOfABrokenConnection(t *testing.T) {
 
 // TestPeerServiceIsForNodes calls every method as an agent.
 func TestPeerServiceIsForNodes(t *testing.T) {
-	t.Parallel()
+	// Not parallel: a dial must take less than dialTimeout.
 	addr := serve(t, newMembers("n2"))
 	agent := peersAs(t, "agent/a", testID)
 	conn, err := agent.take(target{"n1", addr})
