@@ -9,20 +9,22 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/hexrdev/hexrd/internal/sleep"
 	"github.com/hexrdev/hexrd/node/internal/raftfix"
 )
 
 // faultyDisk refuses every few writes.
 type faultyDisk struct {
 	raft.LogStore
-	faulty *atomic.Bool
-	writes atomic.Int64
+	beforeRefusal *atomic.Pointer[func()] // nil: it refuses nothing
+	writes        atomic.Int64
 }
 
 func (d *faultyDisk) StoreLog(l *raft.Log) error { return d.StoreLogs([]*raft.Log{l}) }
 
 func (d *faultyDisk) StoreLogs(logs []*raft.Log) error {
-	if d.faulty.Load() && d.writes.Add(1)%4 == 0 {
+	if before := d.beforeRefusal.Load(); before != nil && d.writes.Add(1)%4 == 0 {
+		(*before)()
 		return errors.New("no space left on device")
 	}
 	return d.LogStore.StoreLogs(logs)
@@ -33,17 +35,27 @@ func (d *faultyDisk) StoreLogs(logs []*raft.Log) error {
 func TestRefusedAppend(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t)
-	faulty := map[string]*atomic.Bool{}
+	faulty := map[string]*atomic.Pointer[func()]{}
 	g.disk = func(id string, logs raft.LogStore) raft.LogStore {
-		faulty[id] = &atomic.Bool{}
-		return &faultyDisk{LogStore: logs, faulty: faulty[id]}
+		faulty[id] = &atomic.Pointer[func()]{}
+		return &faultyDisk{LogStore: logs, beforeRefusal: faulty[id]}
 	}
 	g.steady()
 	leader := g.leader()
-	g.stop(map[string]string{"n1": "n2", "n2": "n3", "n3": "n1"}[leader.cfg.ID])
-	for id := range faulty {
-		faulty[id].Store(id != leader.cfg.ID)
+	g.stop("n2")
+	appendMore := func() { // so that a pipeline would be full when the refusal arrives
+		r := leader.raft.Load()
+		for range 3 {
+			last := r.LastIndex()
+			r.Barrier(time.Minute)
+			for r.LastIndex() == last {
+				if !sleep.For(t.Context(), time.Millisecond) {
+					return
+				}
+			}
+		}
 	}
+	faulty["n3"].Store(&appendMore)
 	var all sync.WaitGroup
 	for range 8 {
 		all.Go(func() {
