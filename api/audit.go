@@ -92,7 +92,7 @@ func (a *auditService) Checkpoint(ctx context.Context, req *hexrv1.CheckpointReq
 		return nil, err
 	}
 	if req.GetProve() > r.GetRow() {
-		return nil, invalid("prove: the audit has no such row yet")
+		return nil, invalid("prove: this audit row does not exist yet")
 	}
 	return a.backend.Checkpoint(ctx, req.Prove)
 }
@@ -109,10 +109,10 @@ func (a *auditService) Archived(ctx context.Context, req *hexrv1.ArchivedRequest
 // Consistency proves to witnesses that the audit only grew. Hashes say nothing of the rows.
 func (a *auditService) Consistency(_ context.Context, req *hexrv1.ConsistencyRequest) (*hexrv1.ConsistencyResponse, error) {
 	if req.GetFrom() > req.GetTo() {
-		return nil, invalid("from: it is beyond to")
+		return nil, invalid("from: must not be greater than to")
 	}
 	if req.GetTo() > a.replica.state().Size {
-		return nil, refusal.NotYet.With("this node has fewer audit rows yet: try again, or another node")
+		return nil, refusal.NotYet.With("this node's audit log has not caught up yet: retry, or try another node")
 	}
 	proof, err := a.replica.Store().Consistency(req.GetFrom(), req.GetTo())
 	return &hexrv1.ConsistencyResponse{Proof: proof}, err

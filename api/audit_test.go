@@ -151,7 +151,7 @@ func TestAuditorOfOneTenant(t *testing.T) {
 			t.Errorf("%s: %v", what, err)
 		}
 	}
-	if err := auditor.AuditArchived(t.Context(), nil); err == nil || !strings.Contains(err.Error(), "not for the class auditor of one tenant, but for auditor") {
+	if err := auditor.AuditArchived(t.Context(), nil); err == nil || !strings.Contains(err.Error(), "callers of class tenant auditor cannot use this method; it requires auditor") {
 		t.Errorf("it says: %v", err)
 	}
 }

@@ -14,7 +14,7 @@ func (c *clusterService) Block(ctx context.Context, req *hexrv1.BlockRequest) (*
 		return nil, invalid("subject: " + err.Error())
 	}
 	if req.GetSubject() == caller.ID || req.GetSubject() == caller.TakenFor() {
-		return nil, invalid("subject: you would block yourself; another operator can")
+		return nil, invalid("subject: you cannot block yourself; ask another operator")
 	}
 	_, _, err := c.replica.decide(ctx, &fsmpb.Access{
 		Op: &fsmpb.Access_Block{Block: &fsmpb.Block{Subject: req.GetSubject()}},

@@ -19,7 +19,7 @@ import (
 // errUnknownIdentity tells a caller that no rule is for its ID, and how to get one. Operators see the ID
 // in `hexrd identity refused`.
 func errUnknownIdentity(id, trustDomain string) error {
-	return refusal.New(codes.PermissionDenied, "UNKNOWN_IDENTITY", "this cluster doesn't know "+id+": "+howToAdmit(id, trustDomain))
+	return refusal.New(codes.PermissionDenied, "UNKNOWN_IDENTITY", "no identity rule matches "+id+": "+howToAdmit(id, trustDomain))
 }
 
 // maxAgentName is the longest agent name that a pattern may take from a SPIFFE ID. Kubernetes service account names can be
@@ -35,11 +35,11 @@ func howToAdmit(id, trustDomain string) string {
 	const ask = "ask an operator to run `hexrd identity add "
 	switch {
 	case len(id) > fsm.MaxID:
-		return "it is longer than " + strconv.Itoa(fsm.MaxID) + " bytes, register the workload with a shorter one"
+		return "it is longer than " + strconv.Itoa(fsm.MaxID) + " bytes; register the workload with a shorter ID"
 	case own && segments[0] == "agent":
-		return "IDs that begin like this have the form spiffe://" + trust + "/agent/TENANT/AGENT/PROCESS, register the workload with one"
+		return "agent IDs must have the form spiffe://" + trust + "/agent/TENANT/AGENT/PROCESS; register the workload with such an ID"
 	case own && segments[0] == "hexr":
-		return "IDs that begin like this end with /operator/NAME, /auditor/NAME, /auditor/TENANT/NAME, /provisioner/TENANT/NAME, /broker/TENANT/NAME, /scraper/NAME, /witness/NAME or /node/NODE-ID, register the workload with one"
+		return "IDs under /hexr must end with /operator/NAME, /auditor/NAME, /auditor/TENANT/NAME, /provisioner/TENANT/NAME, /broker/TENANT/NAME, /scraper/NAME, /witness/NAME or /node/NODE-ID; register the workload with such an ID"
 	case pod && !own:
 		return ask + "'spiffe://" + trust + "/ns/{agent}/sa/*' --tenant TENANT`"
 	case pod && len(segments[3]) <= maxAgentName:

@@ -22,7 +22,7 @@ const (
 
 var tokenText = base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567").WithPadding(base32.NoPadding)
 
-var errToken = errors.New("not a join token: it begins with " + tokenPrefix + "; make one with `hexrd token create NODE-ID`")
+var errToken = errors.New("not a join token: it must start with " + tokenPrefix + "; create one with `hexrd token create NODE-ID`")
 
 // newToken makes a join token of 256 random bits. Only its hash is kept.
 func newToken() string {
@@ -83,7 +83,7 @@ func (c *clusterService) ListTokens(ctx context.Context, _ *hexrv1.ListTokensReq
 func (c *clusterService) RevokeToken(ctx context.Context, req *hexrv1.RevokeTokenRequest) (*hexrv1.RevokeTokenResponse, error) {
 	id, err := hex.DecodeString(req.GetId())
 	if err != nil || len(id) != 8 {
-		return nil, invalid("id: 16 hexadecimal digits, as `hexrd token list` shows")
+		return nil, invalid("id: must be 16 hexadecimal digits, as shown by `hexrd token list`")
 	}
 	_, _, err = c.replica.decide(ctx, &fsmpb.Access{
 		Op: &fsmpb.Access_TokenRevoke{TokenRevoke: &fsmpb.TokenRevoke{Id: id}},

@@ -91,7 +91,7 @@ func (c *clusterService) RotateKeys(ctx context.Context, req *hexrv1.RotateKeysR
 func (c *clusterService) ActivateKey(ctx context.Context, req *hexrv1.ActivateKeyRequest) (*hexrv1.ActivateKeyResponse, error) {
 	id, err := strconv.ParseUint(req.GetId(), 16, 32)
 	if err != nil || id == 0 {
-		return nil, invalid("id: use the one that `hexrd keys status` shows")
+		return nil, invalid("id: use the key ID shown by `hexrd keys status`")
 	}
 	r, _, err := c.replica.decide(ctx, &fsmpb.Access{Op: &fsmpb.Access_KeyActivate{KeyActivate: &fsmpb.KeyActivate{
 		Kind: fsmpb.Key_KIND_SIGNING, KeyId: uint32(id), Now: req.GetNow(),

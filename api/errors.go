@@ -21,40 +21,39 @@ import (
 // The API's own refusals. Package refusal has those that nodes also make to each other.
 var (
 	errUnauthenticated = refusal.New(codes.Unauthenticated, "NO_IDENTITY",
-		"a valid SVID is required: is yours missing, expired, or of a CA that the nodes don't trust? "+
-			"Those of another trust domain count once an identity rule names it (`hexrd identity add`)")
-	errExpired        = refusal.New(codes.Unauthenticated, "SVID_EXPIRED", "the SVID has expired: call again with a renewed one")
-	errUnknownMethod  = refusal.New(codes.Unimplemented, "UNKNOWN_METHOD", "this node does not know the method")
-	errSessionMessage = invalid("a session takes messages of up to 32 KiB: make larger calls over gRPC or HTTP")
-	errNotACall       = invalid("the session takes messages of type hexr.v1.Call, each after its length: this is none")
-	errNotARequest    = invalid("request: it is not a message of the method's type, or has too many elements")
+		"a valid SVID is required: check that yours is present, has not expired, and was issued by a CA that the nodes trust. "+
+			"An SVID from another trust domain also needs an identity rule (`hexrd identity add`)")
+	errExpired        = refusal.New(codes.Unauthenticated, "SVID_EXPIRED", "the SVID has expired: renew it and retry")
+	errUnknownMethod  = refusal.New(codes.Unimplemented, "UNKNOWN_METHOD", "this node does not support the method")
+	errSessionMessage = invalid("session messages are limited to 32 KiB: make larger calls over gRPC or HTTP")
+	errNotACall       = invalid("malformed session message: send a length-prefixed hexr.v1.Call")
+	errNotARequest    = invalid("request: not a valid message for this method, or it has too many elements")
 	errUnknownField   = invalid("the request has a field that this node does not know: upgrade the node, or leave the field out")
-	errCallID         = invalid("id: it is 0, or the session has an unanswered call with the same one: count up from 1")
-	errInternal       = refusal.New(codes.Internal, "INTERNAL", "the node failed to answer; its log has more")
-	errCorrupt        = refusal.New(codes.Internal, "CORRUPT", "the stored data does not decrypt; an operator must look at the node's log")
-	errNotSent        = refusal.New(codes.Unavailable, "VALUE_NOT_SENT", "too many large values were read at once, and this one was left out: try again")
+	errCallID         = invalid("id: must not be 0 or in use by a pending call in this session; count up from 1")
+	errInternal       = refusal.New(codes.Internal, "INTERNAL", "internal error: see the node's log")
+	errCorrupt        = refusal.New(codes.Internal, "CORRUPT", "the stored data cannot be decrypted: ask an operator to check the node's log")
+	errNotSent        = refusal.New(codes.Unavailable, "VALUE_NOT_SENT", "this value was omitted because too many large values were read at once: retry the request")
 	errConfiguration  = refusal.New(codes.Unavailable, "CONFIGURATION_NOT_CHANGED",
-		"the change is in the log, but raft did not carry it out in time: try again")
+		"the membership change was recorded, but the raft configuration was not updated in time: retry the request")
 	errWaiting = refusal.NoLeader.With(
-		"this node belongs to no cluster yet, nothing was applied: try another node; `hexrd status` says what this one waits for")
+		"this node is not a member of a cluster yet, and nothing was applied: try another node. `hexrd status` shows what this node is waiting for")
 	errNoKey = refusal.New(codes.Unavailable, "KEY_MISSING",
-		"this node lacks a key of the keyring and is getting it from the others: try another node")
+		"this node is still fetching an encryption key from its peers: try another node")
 	errLeaderMakesNoBackup = refusal.New(codes.Unavailable, "LEADS",
-		"this node leads, and others make backups: name all nodes in --addr or HEXR_ADDR")
+		"this node is the leader, and backups are taken from followers: list all nodes in --addr or HEXR_ADDR")
 	errSlowConsumer = refusal.New(codes.ResourceExhausted, "SLOW_CONSUMER",
-		"the stream ended, because its client did not read the events in time: go on after the last one that you saw")
+		"the stream was closed because the client read events too slowly: resume after the last event you received")
 	errIdentityChanged = refusal.New(codes.Unavailable, "IDENTITY_CHANGED",
-		"an operator changed what this identity is taken for: try again, as what it is now")
+		"an operator changed this identity's mapping; retry the request")
 	errRowsRemoved = refusal.New(codes.NotFound, "ROWS_REMOVED",
-		"the nodes removed these audit rows, since an archive has them: read them there, as with `hexrd audit query --archive PLACE`")
-	errDenied = refusal.New(codes.PermissionDenied, "DENIED", "this identity may not do that there: check the scope and its tenant, or whose audit rows it asks for. "+
-		"An agent also hears this where only another of its processes has the secret, and when a process other than main destroys one of the agent's")
-	errBlocked = refusal.New(codes.PermissionDenied, "BLOCKED", "this identity is blocked: ask an operator")
+		"these audit rows were archived and removed from the nodes: read them with `hexrd audit query --archive PLACE`")
+	errDenied  = refusal.New(codes.PermissionDenied, "DENIED", "permission denied: check the scope and its tenant against this identity (`hexrd whoami`)")
+	errBlocked = refusal.New(codes.PermissionDenied, "BLOCKED", "this identity is blocked: ask an operator to unblock it")
 
-	errNotFound = refusal.New(codes.NotFound, "NOT_FOUND", "this identity sees no such secret or version: `hexrd list` shows the paths")
-	errQuota    = refusal.New(codes.ResourceExhausted, "QUOTA", "the agent's or the tenant's quota is used up: destroy what is not needed, or ask an operator. "+
-		"Old versions count, and so does what other processes put, and what only `hexrd list --deleted` shows")
-	errConflict = refusal.New(codes.Aborted, "VERSION_CONFLICT", "the present state is not the expected one: read it again, then decide")
+	errNotFound = refusal.New(codes.NotFound, "NOT_FOUND", "no such secret or version is visible to this identity: `hexrd list` shows the available paths")
+	errQuota    = refusal.New(codes.ResourceExhausted, "QUOTA", "the agent's or the tenant's quota is exceeded: destroy unused secrets, or ask an operator to raise it. "+
+		"Old versions, other processes' secrets and deleted secrets (`hexrd list --deleted`) count too")
+	errConflict = refusal.New(codes.Aborted, "VERSION_CONFLICT", "the current version or state is not the expected one: read it again before you retry")
 )
 
 func invalid(message string) *refusal.Error { return refusal.Invalid(message) }
@@ -69,9 +68,9 @@ func refusalOf(err error) *refusal.Error {
 	case errors.Is(err, audit.ErrRemoved):
 		return errRowsRemoved
 	case errors.Is(err, context.DeadlineExceeded):
-		return refusal.New(codes.DeadlineExceeded, "DEADLINE", "there was no answer in time: try again with the same request id")
+		return refusal.New(codes.DeadlineExceeded, "DEADLINE", "the request timed out: retry with the same request id")
 	case errors.Is(err, context.Canceled):
-		return refusal.New(codes.Canceled, "CANCELED", "the caller gave up")
+		return refusal.New(codes.Canceled, "CANCELED", "the caller canceled the request")
 	}
 	return errInternal
 }
@@ -138,12 +137,12 @@ func wrongClass(caller fsm.Class, may []fsm.Class) error {
 	for _, c := range may {
 		names = append(names, nameClass(c))
 	}
-	return refusal.New(codes.PermissionDenied, "WRONG_CLASS", fmt.Sprintf("not for the class %s, but for %s", nameClass(caller), strings.Join(names, ", ")))
+	return refusal.New(codes.PermissionDenied, "WRONG_CLASS", fmt.Sprintf("callers of class %s cannot use this method; it requires %s", nameClass(caller), strings.Join(names, " or ")))
 }
 
 func nameClass(c fsm.Class) string {
 	if c == fsm.ClassTenantAuditor {
-		return "auditor of one tenant"
+		return "tenant auditor"
 	}
 	return c.String()
 }

@@ -150,7 +150,7 @@ func bodyLimit(settings *fsmpb.Settings) int64 {
 func readBody(w http.ResponseWriter, r *http.Request, limit int64) ([]byte, error) {
 	if r.Method == http.MethodGet || r.Method == http.MethodDelete {
 		if _, err := io.ReadFull(r.Body, make([]byte, 1)); !errors.Is(err, io.EOF) { // a chunked body has no length, and may be empty
-			return nil, invalid("a " + r.Method + " request has no body")
+			return nil, invalid("a " + r.Method + " request must not have a body")
 		}
 		return nil, nil
 	}
@@ -158,10 +158,10 @@ func readBody(w http.ResponseWriter, r *http.Request, limit int64) ([]byte, erro
 	var tooLarge *http.MaxBytesError
 	if errors.As(err, &tooLarge) {
 		return body, refusal.New(codes.InvalidArgument, "BODY_TOO_LARGE",
-			"the request's body is larger than any value needs: send less. A value has at most as many bytes as the setting value_max_bytes says, 65536 by default")
+			"the request body is too large: send less. Values are limited by the value_max_bytes setting (65536 by default)")
 	}
 	if err != nil {
-		return body, invalid("the request's body ended early")
+		return body, invalid("the request body is truncated")
 	}
 	return body, nil
 }

@@ -131,7 +131,7 @@ func TestHTTP(t *testing.T) {
 		{"describe with a binding", agent, "GET", "/v1/secrets/key:describe", "", 200, `"place":"bearer"`},
 		{"put for brokers by an agent", agent, "PUT", "/v1/secrets/raw", `{"value":"sk-1234567890","binding":{"targets":[{"host":"api.openai.com","place":"bearer"}]}}`, 403, "DENIED"},
 		{"binding without a place", agent, "PUT", "/v1/secrets/raw", `{"value":"sk-1234567890","binding":{"targets":[{"host":"api.openai.com"}]}}`, 400, "BEARER, HEADER"},
-		{"binding with a field of nobody", agent, "PUT", "/v1/secrets/raw", `{"value":"sk-1234567890","binding":{"targets":[{"url":"x"}]}}`, 400, "one of its targets"},
+		{"binding with a field of nobody", agent, "PUT", "/v1/secrets/raw", `{"value":"sk-1234567890","binding":{"targets":[{"url":"x"}]}}`, 400, "a target has an unknown field, or a field of the wrong type"},
 		{"binding of another type", agent, "PUT", "/v1/secrets/raw", `{"value":"sk-1234567890","binding":["api.openai.com"]}`, 400, "INVALID_ARGUMENT"},
 		{"put of a role", provisioner, "PUT", "/v1/secrets/cloud/aws", `{"scope":"spiffe://hexr.cloud/agent/acme/bot/*",` +
 			`"role":{"provider":"aws","settings":{"role_arn":"arn:aws:iam::1:role/r"}}}`, 200, `"version":1`},

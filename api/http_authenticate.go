@@ -20,13 +20,13 @@ type Tokens interface {
 
 var (
 	errTokensOff = refusal.New(codes.Unauthenticated, "JWT_SVID_OFF",
-		"this cluster accepts no JWT-SVIDs: present an X.509-SVID, or ask an operator to `hexrd settings set jwt_svid true`")
+		"JWT-SVIDs are disabled in this cluster: present an X.509-SVID, or ask an operator to run `hexrd settings set jwt_svid true`")
 	errBadToken = refusal.New(codes.Unauthenticated, "BAD_TOKEN",
-		"not a valid JWT-SVID: fetch one whose only audience is hexr-vault, and which expires within an hour; nodes that run with --bundle need --jwt-bundle, too")
+		"not a valid JWT-SVID: fetch one whose only audience is hexr-vault and that expires within an hour. Nodes that run with --bundle also need --jwt-bundle")
 	errTokenClass = refusal.New(codes.Unauthenticated, "JWT_SVID_NOT_FOR_THIS_CLASS",
 		"only agents may use JWT-SVIDs: present an X.509-SVID")
 	errTwoIdentities = refusal.New(codes.Unauthenticated, "TWO_IDENTITIES",
-		"the JWT-SVID and the certificate of the connection are not of one identity: present one of them")
+		"the JWT-SVID and the client certificate have different SPIFFE IDs: present only one of them")
 )
 
 // authenticate returns who made an HTTP request: the peer of the connection, or whom a JWT-SVID names,

@@ -38,7 +38,7 @@ func decodeDestroy(path string, r *http.Request, _ []byte) (proto.Message, error
 	q := fields.QueryOf(r)
 	req := &hexrv1.DestroyRequest{Path: path, Scope: q.Text("scope"), Version: q.Number("version")}
 	if !q.Flag("destroy") {
-		q.Fail("destroy: leave it out, or say true")
+		q.Fail("destroy: must be true or omitted")
 	}
 	return req, q.End()
 }
@@ -98,7 +98,7 @@ func decodeRotateStage(path string, r *http.Request, body []byte) (proto.Message
 func decodeSetRotation(path string, r *http.Request, body []byte) (proto.Message, error) {
 	b := fields.BodyOf(r, body)
 	if !b.Has("rotation") {
-		b.Fail("rotation: say how often, e.g. 90d, or 0s for no schedule")
+		b.Fail("rotation: give an interval such as 90d, or 0s for no schedule")
 	}
 	return &hexrv1.SetRotationRequest{Path: path, Scope: b.Text("scope"), Rotation: fields.Duration(b, "rotation")}, b.End()
 }

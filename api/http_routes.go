@@ -114,11 +114,11 @@ func findRoute(answer http.Header, r *http.Request) (*route, error) {
 		}
 		secret, err := url.PathUnescape(rest)
 		if err != nil {
-			return nil, invalid("path: it is not well escaped")
+			return nil, invalid("path: invalid percent-encoding")
 		}
 		methods, ok := secretRoutes[verb]
 		if !ok {
-			return nil, invalid("path: it ends with an unknown verb, use :describe, :versions, :undelete, :request, :deny, :rotateBegin, :rotateStage, :rotateCommit, :rotateAbort or :rotation")
+			return nil, invalid("path: unknown verb; use :describe, :versions, :undelete, :request, :deny, :rotateBegin, :rotateStage, :rotateCommit, :rotateAbort or :rotation")
 		}
 		rt, err := forMethod(answer, methods, r, secret)
 		if err == nil && rt.method == hexrv1.Vault_Delete_FullMethodName && r.URL.Query().Has("destroy") {
@@ -130,7 +130,7 @@ func findRoute(answer http.Header, r *http.Request) (*route, error) {
 		if rest, ok := strings.CutPrefix(path, prefix); ok {
 			v, err := url.PathUnescape(rest)
 			if err != nil || v == "" {
-				return nil, invalid("path: it is not well escaped")
+				return nil, invalid("path: invalid percent-encoding")
 			}
 			return forMethod(answer, methods, r, v)
 		}
@@ -145,7 +145,7 @@ func forMethod(answer http.Header, methods map[string]route, r *http.Request, va
 		return nil, methodNotAllowed(answer, slices.Sorted(maps.Keys(methods))...)
 	}
 	if !utf8.ValidString(variable) {
-		return nil, invalid("path: it is not UTF-8")
+		return nil, invalid("path: not valid UTF-8")
 	}
 	rt.variable = variable
 	return &rt, nil

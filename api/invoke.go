@@ -181,7 +181,7 @@ func (d *dispatcher) logFailure(method string, err error) {
 	}
 	var network *net.OpError
 	if _, fromGRPC := status.FromError(err); !fromGRPC && !errors.As(err, &network) {
-		d.failed.Do(func() { d.log.Error("a call failed in this node", "method", method, "error", err) })
+		d.failed.Do(func() { d.log.Error("request failed with an internal error", "method", method, "error", err) })
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"google.golang.org/grpc/codes"
 
+	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/refusal"
 )
@@ -20,6 +21,37 @@ func OutcomeError(r *fsmpb.Result) error {
 	return cmp.Or(reasonRefusals[r.GetReason()], outcomeRefusals[r.GetOutcome()], errInternal)
 }
 
+// outcomeError is OutcomeError with a denial worded for the call. The wording depends only on the method, so a canary reads
+// like any other denial.
+func (c *call) outcomeError(r *fsmpb.Result) error {
+	err := OutcomeError(r)
+	if err != nil && refusalOf(err) == errDenied {
+		return cmp.Or(denials[c.method.audited], errDenied)
+	}
+	return err
+}
+
+var (
+	errReadDenied = errDenied.With("permission denied: this identity cannot access the secret. " +
+		"Check the scope, and whether the secret belongs to another of the agent's processes")
+	errAuditDenied = errDenied.With("permission denied: agents can read only their own audit rows, and tenant auditors only their tenant's. " +
+		"Remove or change the caller filter")
+)
+
+// denials replace errDenied for operations that have more specific advice.
+var denials = map[audit.Operation]*refusal.Error{
+	audit.OpGet:        errReadDenied,
+	audit.OpDescribe:   errReadDenied,
+	audit.OpVersions:   errReadDenied,
+	audit.OpIssueToken: errReadDenied,
+	audit.OpUse: errDenied.With("permission denied: the agent cannot use the secret through this broker. " +
+		"Check that both are in the same tenant, and whether the secret belongs to another of the agent's processes"),
+	audit.OpDestroy: errDenied.With("permission denied: this identity cannot destroy secrets in that scope. " +
+		"Check the scope; an agent-wide secret can be destroyed only by the agent's main process or a provisioner"),
+	audit.OpAuditQuery: errAuditDenied,
+	audit.OpAuditTail:  errAuditDenied,
+}
+
 // outcomeRefusals are the answers to what the log decided, other than granted and replayed.
 var outcomeRefusals = map[fsmpb.Outcome]*refusal.Error{
 	fsmpb.Outcome_OUTCOME_DENIED:    errDenied,
@@ -27,33 +59,33 @@ var outcomeRefusals = map[fsmpb.Outcome]*refusal.Error{
 	fsmpb.Outcome_OUTCOME_NOT_FOUND: errNotFound,
 	fsmpb.Outcome_OUTCOME_CONFLICT:  errConflict,
 	fsmpb.Outcome_OUTCOME_SHADOWED: refusal.New(codes.FailedPrecondition, "SHADOWED",
-		"another secret of this path would be read instead, which a provisioner put or which is in the process's own scope. "+
-			"One that was deleted counts, too: use another path, or destroy that secret"),
+		"this path is shadowed by a provisioned or process-scoped secret, which would be read instead. "+
+			"Use another path, or destroy that secret (deleting it is not enough)"),
 	fsmpb.Outcome_OUTCOME_EXPIRED: errExpired,
 	fsmpb.Outcome_OUTCOME_BLOCKED: errBlocked,
 	fsmpb.Outcome_OUTCOME_QUOTA:   errQuota,
 	fsmpb.Outcome_OUTCOME_MISMATCH: refusal.New(codes.InvalidArgument, "REQUEST_ID_REUSED",
-		"this request id was used for another request: make a new one for each"),
+		"this request id was already used for a different request: use a new id for each request"),
 	fsmpb.Outcome_OUTCOME_GONE: refusal.New(codes.FailedPrecondition, "DESTROYED",
-		"it was destroyed and can't come back: put it again"),
+		"the secret or version was destroyed and cannot be restored: put it again"),
 	fsmpb.Outcome_OUTCOME_STALE: refusal.New(codes.Unavailable, "STALE",
-		"the request was held up for too long and was not applied: try again"),
+		"the request was delayed too long and was not applied: retry it"),
 	fsmpb.Outcome_OUTCOME_NO_SPACE: refusal.New(codes.ResourceExhausted, "DISK_LOW",
-		"the disks of the cluster are nearly full, nothing was applied: destroy what is not needed, and tell an operator"),
+		"the cluster's disks are nearly full, and nothing was applied: destroy unused secrets, and tell an operator"),
 	fsmpb.Outcome_OUTCOME_BROKERED: refusal.New(codes.PermissionDenied, "BROKERED",
-		"only a broker may use this secret, so no program can get it. Pass on the placeholder that `hexrd run` puts into the environment when the program starts "+
-			"(for a service of your own, with --proxy --env NAME=PATH). The service's client finds that by itself, and so does Python's vault.provider"),
+		"this secret is brokered, so programs cannot read it. Use the placeholder that `hexrd run` sets in the environment instead "+
+			"(Python's vault.provider finds it; for your own service, add --proxy --env NAME=PATH)"),
 	fsmpb.Outcome_OUTCOME_UNBOUND: refusal.New(codes.PermissionDenied, "UNBOUND",
-		"no broker may send this secret with that request: `hexrd describe` shows for which hosts, paths and methods it is. A path with `..`, `//`, `;` or `%25` fits none"),
+		"the secret's binding does not allow this request: `hexrd describe` shows the allowed hosts, paths and methods. Paths with `..`, `//`, `;` or `%25` never match"),
 	fsmpb.Outcome_OUTCOME_CLOUD_ROLE: refusal.New(codes.FailedPrecondition, "CLOUD_ROLE",
-		"this is a cloud role, which has no value: ask for a token (`hexrd cloud token`), or run the program with `hexrd run --cloud`"),
+		"this secret is a cloud role and has no value: get a token with `hexrd cloud token`, or start the program with `hexrd run --cloud`"),
 	fsmpb.Outcome_OUTCOME_NO_CLOUD_ROLE: refusal.New(codes.FailedPrecondition, "NO_CLOUD_ROLE",
-		"this secret is no cloud role: read its value, or have a provisioner put a role there (`hexrd cloud put`)"),
+		"this secret is not a cloud role: read its value, or ask a provisioner to store a role with `hexrd cloud put`"),
 	fsmpb.Outcome_OUTCOME_NO_ISSUER: refusal.New(codes.FailedPrecondition, "NO_ISSUER",
-		"the cluster can't sign tokens yet: an operator sets its URL (`hexrd settings set issuer`) and makes a key (`hexrd keys rotate signing`)"),
+		"the cluster cannot sign tokens yet: an operator must set the issuer URL (`hexrd settings set issuer`) and create a signing key (`hexrd keys rotate signing`)"),
 	fsmpb.Outcome_OUTCOME_LONG_SUBJECT: refusal.New(codes.FailedPrecondition, "SUBJECT_TOO_LONG",
-		"clouds take SPIFFE IDs of up to 255 bytes, and this one is longer: use shorter names for tenant, agent or process"),
-	fsmpb.Outcome_OUTCOME_INVALID: invalid("the cluster refused the request: check sizes, and name a scope where the identity is no agent"),
+		"this SPIFFE ID exceeds the 255 bytes that cloud providers accept: use a shorter tenant, agent or process name"),
+	fsmpb.Outcome_OUTCOME_INVALID: invalid("the cluster rejected the request as invalid: check the size limits, and specify a scope if the caller is not an agent"),
 }
 
 const asProvisioner = "`hexrd dev exec /hexr/provisioner/TENANT/ann -- hexrd ... --agent TENANT/AGENT`"
@@ -61,62 +93,62 @@ const asProvisioner = "`hexrd dev exec /hexr/provisioner/TENANT/ann -- hexrd ...
 // reasonRefusals come before outcomeRefusals, where the log has given a reason.
 var reasonRefusals = map[fsmpb.Reason]*refusal.Error{
 	fsmpb.Reason_REASON_PROVISIONERS_ONLY: errDenied.With(
-		"only a provisioner puts a cloud role or a canary, approves a request, or says where brokers may send a value. In a dev cluster, be one: " + asProvisioner),
-	fsmpb.Reason_REASON_PROVISIONED: errDenied.With("only a provisioner changes this secret, since a provisioner put it or its path is brokered: see `hexrd describe`. " +
-		"In a dev cluster, replace it with `hexrd run --import`, or be one: " + asProvisioner),
-	fsmpb.Reason_REASON_UNSENDABLE: invalid("value: brokers send this secret in a header, so it has 8 bytes to 8 KiB of ASCII in one line, " +
-		"with no space at either end: is it only a placeholder of `hexrd run`, too short, or does it have a stray space, curly quotes or a line break? " +
-		"If it is the real key, `hexrd put --broker none` lets agents read it instead"),
-	fsmpb.Reason_REASON_DELETED: errNotFound.With("this secret is deleted: undelete it, or put it again. Until it is destroyed, it hides those of broader scopes"),
+		"only a provisioner can store a cloud role or a canary, approve a request, or set a broker binding. In a dev cluster, run " + asProvisioner),
+	fsmpb.Reason_REASON_PROVISIONED: errDenied.With("only a provisioner can change this secret, because it is provisioned or its path is brokered (see `hexrd describe`). " +
+		"In a dev cluster, replace it with `hexrd run --import`, or run " + asProvisioner),
+	fsmpb.Reason_REASON_UNSENDABLE: invalid("value: a brokered secret must be one line of ASCII, 8 bytes to 8 KiB, without surrounding spaces, " +
+		"and not a `hexrd run` placeholder. Check for a stray space, curly quotes or a line break, " +
+		"or use `hexrd put --broker none` to let agents read it directly"),
+	fsmpb.Reason_REASON_DELETED: errNotFound.With("this secret is deleted: undelete it, or put it again. Until it is destroyed, it shadows the same path in broader scopes"),
 	fsmpb.Reason_REASON_CURRENT_GONE: errNotFound.With("the current version was destroyed or has expired: put the secret again. " +
-		"While earlier versions are left, it hides those of broader scopes: `hexrd versions` shows them"),
-	fsmpb.Reason_REASON_NOT_DELETED: errConflict.With("this secret is not deleted, and a destroyed version can't come back: put the value again"),
-	fsmpb.Reason_REASON_NOT_IN_SCOPE: errNotFound.With("the scope has no such secret: a change looks only in the scope that it names, by default the agent's. " +
+		"While earlier versions remain (`hexrd versions`), it shadows the same path in broader scopes"),
+	fsmpb.Reason_REASON_NOT_DELETED: errConflict.With("this secret is not deleted, and destroyed versions cannot be restored: put the value again"),
+	fsmpb.Reason_REASON_NOT_IN_SCOPE: errNotFound.With("no such secret in this scope: a write applies only to the scope it names, by default the agent's. " +
 		"`hexrd list` shows paths and scopes"),
 	fsmpb.Reason_REASON_LOSES_BINDING: refusal.New(codes.PermissionDenied, "BROKERED",
-		"an agent wrote this secret at the path of a brokered one, and could read what a rotation stores: use `hexrd put`, which keeps it brokered"),
+		"an agent wrote this secret at a brokered path and could read the rotated value: use `hexrd put`, which keeps it brokered"),
 	fsmpb.Reason_REASON_LEASE_HELD: refusal.New(codes.Aborted, "ROTATION_UNDER_WAY",
-		"another rotator is at work on this secret: wait for its new version, or for its lease to end"),
+		"another rotation of this secret is in progress: wait for it to finish, or for its lease to expire"),
 	fsmpb.Reason_REASON_LEASE_LOST: refusal.New(codes.Aborted, "ROTATION_LOST",
-		"this rotation is over, or another rotator took it over: begin again"),
-	fsmpb.Reason_REASON_PUT_MEANWHILE: errConflict.With("somebody put a version during this rotation, and that one stays current. " +
-		"If the rotation has changed the key at its service already, rotate again"),
+		"this rotation has finished, or another rotator took over its lease: start a new rotation"),
+	fsmpb.Reason_REASON_PUT_MEANWHILE: errConflict.With("another version was written during this rotation and remains current. " +
+		"If the rotation already changed the key at its service, rotate again"),
 
 	fsmpb.Reason_REASON_REQUEST_NOT_OPEN: refusal.New(codes.Aborted, "REQUEST_NOT_OPEN",
-		"the request was answered or has ended, or it is for another path or scope; nothing was changed: see `hexrd request list`"),
-	fsmpb.Reason_REASON_APPROVAL_REPLACES: errConflict.With("the secret exists by now, and an approval replaces none: deny the request, or delete the secret first"),
+		"the request is already answered, has expired, or is for another path or scope, so nothing was changed: see `hexrd request list`"),
+	fsmpb.Reason_REASON_APPROVAL_REPLACES: errConflict.With("the secret already exists, and an approval cannot replace it: deny the request, or delete the secret first"),
 	fsmpb.Reason_REASON_HAS_SECRET: refusal.New(codes.Aborted, "HAS_SECRET",
-		"this identity can use a secret of that name already: `hexrd describe` shows whether it can read it, or needs a broker"),
-	fsmpb.Reason_REASON_TOO_MANY_REQUESTS: errQuota.With("this agent has 20 open requests, or its tenant 500: wait until a provisioner answers them"),
+		"this identity already has a secret at that path: `hexrd describe` shows whether it is readable or brokered"),
+	fsmpb.Reason_REASON_TOO_MANY_REQUESTS: errQuota.With("too many open requests (20 per agent, 500 per tenant): wait until a provisioner answers some"),
 
 	fsmpb.Reason_REASON_HAS_CLUSTER: refusal.New(codes.Aborted, "HAS_CLUSTER",
-		"this node belongs to a cluster, nothing was changed: `hexrd status` shows it; only a node with an empty data directory can begin one"),
+		"this node already belongs to a cluster (see `hexrd status`), so nothing was changed. Only a node with an empty data directory can initialize one"),
 	fsmpb.Reason_REASON_NO_MEMBER: errNotFound.With("no member has this ID: `hexrd members` lists them"),
 	fsmpb.Reason_REASON_MEMBERS_CHANGED: refusal.New(codes.Aborted, "MEMBERS_CHANGED",
-		"another member was removed at the same time, nothing was changed: see `hexrd members`, then try again"),
-	fsmpb.Reason_REASON_MEMBER_EXISTS: refusal.Denied.With("a member of this ID exists, with another disk or address. If its disk is lost, join with a token of " +
-		"`hexrd token create NODE-ID --replace` where nodes need one. If that member still runs, stop it, or give this node another ID"),
-	fsmpb.Reason_REASON_TOO_MANY_MEMBERS: refusal.Denied.With("the cluster has as many members as it may have: `hexrd members remove` those that are gone"),
-	fsmpb.Reason_REASON_TOKEN_NEEDED: refusal.Denied.With("it needs a token to join: make one with `hexrd token create NODE-ID`, and give it to `hexrd join` or `hexrd start` in --token-file; " +
-		"add --replace for an ID that was a member before"),
-	fsmpb.Reason_REASON_TOKEN_INVALID: refusal.Denied.With("the token is not one for this node, or is used or expired, or the ID was removed or lost in a recovery: " +
-		"make a new one with `hexrd token create NODE-ID`, and add --replace for an ID that was a member before"),
+		"another member was removed concurrently, so nothing was changed: check `hexrd members`, then retry"),
+	fsmpb.Reason_REASON_MEMBER_EXISTS: refusal.Denied.With("a member with this ID already exists with a different disk or address. If its disk is lost, join with a token from " +
+		"`hexrd token create NODE-ID --replace`; if it is still running, stop it or give this node another ID"),
+	fsmpb.Reason_REASON_TOO_MANY_MEMBERS: refusal.Denied.With("the cluster has reached its member limit: remove dead members with `hexrd members remove`"),
+	fsmpb.Reason_REASON_TOKEN_NEEDED: refusal.Denied.With("a join token is required: create one with `hexrd token create NODE-ID`, and pass it to `hexrd join` or `hexrd start` with --token-file. " +
+		"Use --replace when reusing a node ID"),
+	fsmpb.Reason_REASON_TOKEN_INVALID: refusal.Denied.With("the join token is used, expired, or not valid for this node ID: create a new one with `hexrd token create NODE-ID`. " +
+		"Use --replace when reusing a node ID, including one that was removed or lost in a recovery"),
 
 	fsmpb.Reason_REASON_KEY_PENDING: refusal.New(codes.Aborted, "ROTATION_PENDING",
-		"a rotation of this kind is under way: `hexrd keys status` shows which members it waits for"),
+		"a rotation of this key is already in progress: `hexrd keys status` shows which members it is waiting for"),
 	fsmpb.Reason_REASON_KEY_NOT_READY: refusal.New(codes.FailedPrecondition, "KEY_NOT_READY",
-		"only a pending signing key that all members hold can replace the one before it: see `hexrd keys status`"),
-	fsmpb.Reason_REASON_TOO_MANY_KEYS:    refusal.New(codes.ResourceExhausted, "TOO_MANY_KEYS", "the cluster has had as many keys as it can keep"),
-	fsmpb.Reason_REASON_HAS_RECOVERY_KEY: refusal.Denied.With("the cluster has another recovery key, and that one stays: discard the shares that were just shown"),
+		"only a pending signing key that all members hold can be activated: see `hexrd keys status`"),
+	fsmpb.Reason_REASON_TOO_MANY_KEYS:    refusal.New(codes.ResourceExhausted, "TOO_MANY_KEYS", "the cluster has reached its lifetime limit of keys"),
+	fsmpb.Reason_REASON_HAS_RECOVERY_KEY: refusal.Denied.With("the cluster already has a recovery key, which stays in effect: discard the shares that were just shown"),
 
-	fsmpb.Reason_REASON_LIST_FULL:   errQuota.With("the cluster keeps no more of these: list them, and remove those that are not needed"),
-	fsmpb.Reason_REASON_NOT_BLOCKED: errNotFound.With("nobody is blocked under this name: `hexrd block list` shows the names to use"),
-	fsmpb.Reason_REASON_NO_RULE:     errNotFound.With("there is no rule that is written like this: `hexrd identity list` shows them"),
+	fsmpb.Reason_REASON_LIST_FULL:   errQuota.With("the cluster has reached its limit for entries of this kind: list them, and remove those you no longer need"),
+	fsmpb.Reason_REASON_NOT_BLOCKED: errNotFound.With("no block has this name: `hexrd block list` shows the exact names"),
+	fsmpb.Reason_REASON_NO_RULE:     errNotFound.With("no such identity rule: `hexrd identity list` shows the exact rules"),
 	fsmpb.Reason_REASON_PATTERN_FITS: refusal.New(codes.FailedPrecondition, "PATTERN_FITS",
-		"a pattern fits this ID, too, and would make it an agent that reads values. `hexrd block` it first, then remove the rule; "+
-			"`hexrd unblock` it if it is to be an agent"),
+		"a pattern also matches this ID, so removing the rule would make it an agent that can read secrets. Run `hexrd block` on it first, "+
+			"then remove the rule, and run `hexrd unblock` only if it should be an agent"),
 	fsmpb.Reason_REASON_NO_TOKEN: errNotFound.With("no join token has this id: `hexrd token list` shows them"),
 
 	fsmpb.Reason_REASON_OLD_CHECKPOINT: refusal.New(codes.Aborted, "OLD_CHECKPOINT",
-		"the nodes have a newer checkpoint that witnesses signed: take a new one to them"),
+		"the cluster already has a newer witnessed checkpoint: have the witnesses sign a new one"),
 }

@@ -50,4 +50,4 @@ func (p pageTokens) open(token string) (string, error) {
 	return string(next), nil
 }
 
-var errPageToken = invalid("page_token, or cursor: use the one of the page before, with the same request")
+var errPageToken = invalid("invalid page_token or cursor: use the one from the previous page, with the same request")

@@ -57,7 +57,7 @@ func (r *replica) refuseIdentity(why error) error {
 	if ready, _ := r.Healthy(); ready || !f.Final() {
 		return f
 	}
-	return refusal.NoLeader.With("this node is not ready, and may lack the rule or setting that admits the caller: try another node. As far as it knows, " + f.Message)
+	return refusal.NoLeader.With("this node is not ready and may lack the latest identity rules or settings: try another node. Based on its local state: " + f.Message)
 }
 
 // fromCaller adds the caller's identity and the request's ids to an access.
@@ -86,7 +86,7 @@ func (r *replica) decide(ctx context.Context, a *fsmpb.Access) (*fsmpb.Result, u
 		return nil, 0, err
 	}
 	c.decided = index
-	return results[0], index, OutcomeError(results[0])
+	return results[0], index, c.outcomeError(results[0])
 }
 
 // applyTimeout is how long a call waits for this node's store. A follower that installs a snapshot may take minutes,

@@ -21,7 +21,7 @@ func (v *vaultService) Get(ctx context.Context, req *hexrv1.GetRequest) (*hexrv1
 	}
 	decided, err := v.decideGets(ctx, []*fsmpb.Access{v.replica.fromCaller(c, a)})
 	if err == nil {
-		err = OutcomeError(decided[0])
+		err = c.outcomeError(decided[0])
 	}
 	if err != nil {
 		return nil, err
@@ -59,7 +59,7 @@ func getAccess(c *call, path, scope string, version uint64) (*fsmpb.Access, erro
 const maxBatchBytes = 4 << 20
 
 var errBatchTooLarge = refusal.New(codes.ResourceExhausted, "BATCH_TOO_LARGE",
-	"the answer has 4 MiB of values already: ask for this path in another request")
+	"the response reached its 4 MiB limit: get this path in another request")
 
 // BatchGet puts the reads of all paths through the log at once. Each has an audit row and a result of
 // its own.
@@ -90,7 +90,7 @@ func (v *vaultService) BatchGet(ctx context.Context, req *hexrv1.BatchGetRequest
 	}
 	size := 0
 	for i, r := range decided {
-		secret, err := (*hexrv1.GetResponse)(nil), OutcomeError(r)
+		secret, err := (*hexrv1.GetResponse)(nil), c.outcomeError(r)
 		if err == nil {
 			if size += int(r.GetSecret().GetSize()); size > maxBatchBytes {
 				err = errBatchTooLarge

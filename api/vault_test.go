@@ -143,7 +143,7 @@ func TestRefusalSaysWhy(t *testing.T) {
 	if _, err := node.Client(provisionerPath).Put(t.Context(), "k", []byte("v"), client.PutOptions{Scope: botScope}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := agent.Delete(t.Context(), "k", ""); !errors.Is(err, client.ErrDenied) || !strings.Contains(err.Error(), "a provisioner put") {
+	if _, err := agent.Delete(t.Context(), "k", ""); !errors.Is(err, client.ErrDenied) || !strings.Contains(err.Error(), "because it is provisioned") {
 		t.Errorf("a delete of what a provisioner put: %v", err)
 	}
 	for range 2 {

@@ -56,7 +56,7 @@ func parseRole(req *hexrv1.PutRequest) (*fsmpb.CloudRole, error) {
 		return nil, nil
 	}
 	if len(req.GetValue()) > 0 || req.GetBinding() != nil {
-		return nil, invalid("role: a cloud role has no value and no binding")
+		return nil, invalid("role: a cloud role cannot have a value or a binding")
 	}
 	role := binding.CompleteRole(&fsmpb.CloudRole{Provider: given.GetProvider(), Audience: given.GetAudience(), Settings: given.GetSettings()})
 	if err := binding.CheckRole(role); err != nil {

@@ -27,7 +27,7 @@ func (v values) checkSize(value seal.Plaintext) error {
 	if limit := v.replica.settings().GetValueMaxBytes(); uint64(value.Len()) > limit {
 		return refusal.New(codes.InvalidArgument, "VALUE_TOO_LARGE",
 			"the value is larger than the cluster's limit of "+strconv.FormatUint(limit, 10)+
-				" bytes: split it, or ask an operator to `hexrd settings set value_max_bytes`")
+				" bytes: split it, or ask an operator to raise the limit with `hexrd settings set value_max_bytes`")
 	}
 	return nil
 }
@@ -54,7 +54,7 @@ func (v values) open(c *call, secret *fsmpb.Secret) (*hexrv1.GetResponse, error)
 	}
 	digest := seal.Digest(secret.GetSealed())
 	if subtle.ConstantTimeCompare(digest[:], secret.GetDigest()) != 1 || len(secret.GetRequestId()) != 16 {
-		v.log.Error("a granted value is not the one that the log decided on: look at the leader's disk")
+		v.log.Error("stored value does not match its digest; check the leader's disk")
 		return nil, errCorrupt
 	}
 	keys := v.replica.Keys()
@@ -63,11 +63,11 @@ func (v values) open(c *call, secret *fsmpb.Secret) (*hexrv1.GetResponse, error)
 		Cluster: keys.ClusterID(), Record: record[:], RequestID: [16]byte(secret.GetRequestId()),
 	}, secret.GetSealed())
 	if errors.Is(err, seal.ErrNoKey) {
-		v.log.Error("a granted value is sealed with a key that this node lacks: it is fetched from the others")
+		v.log.Error("stored value is encrypted with a key that this node lacks; fetching it from peers")
 		return nil, errNoKey
 	}
 	if err != nil {
-		v.log.Error("a granted value does not open: look at the leader's disk, and at this node's keyring")
+		v.log.Error("stored value cannot be decrypted; check the leader's disk and this node's keyring")
 		return nil, errCorrupt
 	}
 	return &hexrv1.GetResponse{

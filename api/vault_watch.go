@@ -117,7 +117,7 @@ func (w *watch) access() (*fsmpb.Watch, error) {
 	}
 	if op.Path != "" {
 		if op.Prefix != "" {
-			return nil, invalid("path: give a prefix or a path")
+			return nil, invalid("path: give either a prefix or a path, not both")
 		}
 		if _, err := parsePath(op.Path); err != nil {
 			return nil, err

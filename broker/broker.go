@@ -63,9 +63,9 @@ func (b *Broker) Serve(ctx context.Context, l net.Listener) error {
 }
 
 var (
-	errMethod = &client.Error{Code: codes.InvalidArgument, Reason: "METHOD", Message: "the broker forwards neither CONNECT nor TRACE"}
+	errMethod = &client.Error{Code: codes.InvalidArgument, Reason: "METHOD", Message: "the broker does not forward CONNECT or TRACE requests"}
 	errToken  = &client.Error{Code: codes.Unauthenticated, Reason: "NO_AGENT",
-		Message: "the request has no token of an agent: send it through `hexrd run`, or through a broker that was started with --agent"}
+		Message: "the request has no agent token: send it through `hexrd run`, or through a broker started with --agent"}
 )
 
 // ServeHTTP sends one request on: the cluster decides, and only then the body is read.

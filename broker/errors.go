@@ -20,7 +20,7 @@ const errorHeader = "Hexr-Broker"
 func writeError(w http.ResponseWriter, err error) {
 	var e *client.Error
 	if !errors.As(err, &e) {
-		e = &client.Error{Code: codes.Unavailable, Reason: "UNAVAILABLE", Message: "the cluster gave no answer in time: try again"}
+		e = &client.Error{Code: codes.Unavailable, Reason: "UNAVAILABLE", Message: "the request to the cluster timed out: retry it"}
 	}
 	status := http.StatusServiceUnavailable
 	for sentinel, s := range map[error]int{

@@ -72,7 +72,7 @@ func (b *Broker) accessToken(ctx context.Context, agent spiffeid.ID, path string
 	}
 	issued, err := parseToken(used.Value.Text())
 	if err != nil {
-		return client.Value{}, unavailable("EXCHANGE", "this broker can't read the cluster's token: use a newer hexrd for it")
+		return client.Value{}, unavailable("EXCHANGE", "this broker cannot parse the cluster's token: upgrade hexrd on the broker")
 	}
 	key := accessKey{agent, issued.ID, path, string(role)}
 	kept, _ := b.access.Get(key)
@@ -94,7 +94,7 @@ func (b *Broker) accessToken(ctx context.Context, agent spiffeid.ID, path string
 func (b *Broker) exchangeToken(ctx context.Context, used client.Used) (accessToken, error) {
 	how, ok := exchanges[used.Role.GetProvider()]
 	if !ok {
-		return accessToken{}, unavailable("EXCHANGE", "this broker knows no exchange for the cloud role's provider: use a newer hexrd for it")
+		return accessToken{}, unavailable("EXCHANGE", "this broker does not support the cloud role's provider: upgrade hexrd on the broker")
 	}
 	body := maps.Clone(how.constants)
 	maps.Copy(body, used.Role.GetSettings())
@@ -135,16 +135,16 @@ func readAccessToken(resp *http.Response, asked time.Time) (accessToken, error) 
 		return accessToken{client.NewValue([]byte(answer.AccessToken)), asked.Add(life / 2), asked.Add(life)}, nil
 	}
 	if resp.StatusCode >= http.StatusInternalServerError || resp.StatusCode == http.StatusTooManyRequests {
-		return accessToken{}, unavailable("EXCHANGE", "the service can't exchange tokens now: try again")
+		return accessToken{}, unavailable("EXCHANGE", "the provider's token exchange is unavailable: retry later")
 	}
 	return accessToken{}, &client.Error{Code: codes.PermissionDenied, Reason: "EXCHANGE",
-		Message: "the service refused the cluster's token (" + errorCode(answer.Error) + "): does it trust the issuer, and this agent, with the IDs in the cloud role?"}
+		Message: "the provider rejected the cluster's token (" + errorCode(answer.Error) + "): check that it trusts the issuer and this agent, and that the cloud role's IDs are correct"}
 }
 
 func errorCode(field json.RawMessage) string {
 	var code string
 	if json.Unmarshal(field, &code) != nil || len(code) > 64 || strings.Trim(code, "abcdefghijklmnopqrstuvwxyz_") != "" || code == "" {
-		return "without a code"
+		return "no error code"
 	}
 	return code
 }

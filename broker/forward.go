@@ -22,7 +22,7 @@ var unsent = []string{
 }
 
 var errCompressed = &client.Error{Code: codes.PermissionDenied, Reason: "COMPRESSED",
-	Message: "the service compressed its answer although the broker asked it not to, so the key can't be masked there: the request was made, and its answer is kept back"}
+	Message: "the request was sent, but its response is withheld: the service compressed it despite being asked not to, so the broker cannot mask the key in it"}
 
 // forward sends a request with the value in it, and brings the answer back without the value.
 func (b *Broker) forward(w http.ResponseWriter, r *http.Request, to destination, used client.Used) {

@@ -81,10 +81,10 @@ func (b *Broker) ServeAgent(ctx context.Context, l net.Listener, token func(ctx 
 
 var (
 	errStranger = &client.Error{Code: codes.PermissionDenied, Reason: "WRONG_KEY",
-		Message: "this address belongs to a program that `hexrd run` started: use the base URL in its environment, or CONNECT with its HTTPS_PROXY, and no browser"}
-	errNotABroker = unavailable("NO_BROKER", "the broker has a SPIFFE ID that an identity rule explains: name it with `hexrd run --broker-id`")
-	errNoBroker   = unavailable("NO_BROKER", "the broker doesn't answer. On your own machine, `hexrd run -- true` starts it again. "+
-		"Elsewhere: does `hexrd broker` run, may this user open its socket, and has it fewer than 512 requests there?")
+		Message: "this address is reserved for a program started by `hexrd run`, and browsers are refused: use the base URL or HTTPS_PROXY from that program's environment"}
+	errNotABroker = unavailable("NO_BROKER", "the broker's SPIFFE ID is mapped by an identity rule: pass it with `hexrd run --broker-id`")
+	errNoBroker   = unavailable("NO_BROKER", "the broker is not responding: on a dev machine, restart it with `hexrd run -- true`. "+
+		"Otherwise check that `hexrd broker` is running, that this user can open its socket, and that the user has fewer than 512 requests in flight")
 )
 
 func (f *Front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -251,7 +251,7 @@ func (t *agentToken) get(ctx context.Context) (string, error) {
 	}
 	svid, err := parseToken(token)
 	if err != nil {
-		return "", &client.Error{Code: codes.Unauthenticated, Reason: "NO_TOKEN", Message: "the SPIFFE Workload API gave no readable JWT-SVID"}
+		return "", &client.Error{Code: codes.Unauthenticated, Reason: "NO_TOKEN", Message: "the SPIFFE Workload API returned no usable JWT-SVID"}
 	}
 	t.current, t.renew, t.end = token, svid.Expiry.Add(-max(0, time.Until(svid.Expiry))/2), svid.Expiry
 	return token, nil

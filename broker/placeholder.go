@@ -51,12 +51,12 @@ func secretsInField(field string) []string {
 
 var (
 	errNoPlaceholder = &client.Error{Code: codes.InvalidArgument, Reason: "NO_PLACEHOLDER",
-		Message: "no header and no query field names a secret: send the variable that `hexrd run` sets in place of the key, such as $OPENAI_API_KEY. " +
-			"Has the program replaced it with the value in a .env file?"}
+		Message: "the request has no placeholder in a header or query parameter: send the variable that `hexrd run` sets, such as $OPENAI_API_KEY, as the key. " +
+			"Check that a .env file does not override it"}
 	// errNoCredentials makes git try again with its credentials. After a second 401 it would erase those that it has stored.
 	errNoCredentials = &client.Error{Code: codes.Unauthenticated, Reason: errNoPlaceholder.Reason, Message: errNoPlaceholder.Message}
 	errTwoSecrets    = &client.Error{Code: codes.InvalidArgument, Reason: "TWO_SECRETS",
-		Message: "the request names two secrets, and a request has room for one: send one placeholder"}
+		Message: "the request has placeholders for two secrets: send only one"}
 )
 
 // secretsOf returns the paths that the headers and the query of a request name, each once. It never

@@ -43,10 +43,10 @@ func NewTunnels(services []string, denyOthers bool) (*Tunnels, error) {
 func (t *Tunnels) Certificate() []byte { return t.ca.pem }
 
 var (
-	errNoTunnels   = &client.Error{Code: codes.InvalidArgument, Reason: "METHOD", Message: "this front is no proxy: start the program with `hexrd run --proxy`"}
-	errOtherHost   = &client.Error{Code: codes.PermissionDenied, Reason: "OTHER_HOST", Message: "`hexrd run --others deny` lets this program reach only the services of its secrets"}
-	errHostDiffers = &client.Error{Code: codes.InvalidArgument, Reason: "HOST", Message: "the request's Host is not the one that the tunnel was opened to"}
-	errOtherDown   = unavailable("OTHER_HOST", "the host can't be reached")
+	errNoTunnels   = &client.Error{Code: codes.InvalidArgument, Reason: "METHOD", Message: "proxy mode is off: start the program with `hexrd run --proxy`"}
+	errOtherHost   = &client.Error{Code: codes.PermissionDenied, Reason: "OTHER_HOST", Message: "host not allowed: with `hexrd run --others deny`, this program can reach only the services its secrets are bound to"}
+	errHostDiffers = &client.Error{Code: codes.InvalidArgument, Reason: "HOST", Message: "the request's Host header does not match the tunnel's host"}
+	errOtherDown   = unavailable("OTHER_HOST", "the host is unreachable")
 )
 
 // tunnel answers CONNECT HOST:PORT.

@@ -101,14 +101,14 @@ func explainUpstream(ctx context.Context, err error) error {
 		return ended
 	case errors.Is(err, errPrivate):
 		return &client.Error{Code: codes.PermissionDenied, Reason: "PRIVATE_ADDRESS",
-			Message: "the service's name leads to an address that is not public: the broker calls such ones with --private alone"}
+			Message: "the service's host name resolves to a private address: start the broker with --private to allow that"}
 	case errors.As(err, &dns):
-		return unavailable("UPSTREAM", "the service's host name is unknown to the broker: is its machine online, and does DNS work there?")
+		return unavailable("UPSTREAM", "the broker cannot resolve the service's host name: check the network and DNS on the broker's machine")
 	case errors.As(err, &network) && network.Op == "dial":
-		return unavailable("UPSTREAM", "the broker can't connect to the service: is the network open there?")
+		return unavailable("UPSTREAM", "the broker cannot connect to the service: check the network and firewall on the broker's machine")
 	case errors.As(err, &certificate):
-		return unavailable("UPSTREAM", "the service's certificate is not valid for its name: for a CA of your own start the broker with --upstream-ca, "+
+		return unavailable("UPSTREAM", "the service's TLS certificate failed verification: to trust a private CA, start the broker with --upstream-ca, "+
 			"or a dev cluster with HEXRD_UPSTREAM_CA")
 	}
-	return unavailable("UPSTREAM", "the service gave no answer to the broker, and may have carried the request out")
+	return unavailable("UPSTREAM", "the service did not respond to the broker, but may have processed the request")
 }

@@ -65,7 +65,7 @@ const quorumWait = 3600 * time.Millisecond
 // Validate says what is missing.
 func (c Config) Validate() error {
 	if len(c.addrs()) == 0 {
-		return fmt.Errorf("no address of a node: set %s, e.g. %s=node1:7443,node2:7443", AddrEnv, AddrEnv)
+		return fmt.Errorf("no node address: set %s, e.g. %s=node1:7443,node2:7443", AddrEnv, AddrEnv)
 	}
 	for _, a := range c.addrs() {
 		if _, _, err := net.SplitHostPort(a); err != nil {
@@ -73,11 +73,11 @@ func (c Config) Validate() error {
 		}
 	}
 	if c.Timeout < 0 || c.AttemptTimeout < 0 {
-		return errors.New("a timeout can't be negative")
+		return errors.New("the timeout must not be negative")
 	}
 	if td := c.trustDomain(); td != "" {
 		if _, err := spiffeid.TrustDomainFromString(td); err != nil {
-			return fmt.Errorf("%s=%s is no trust domain: write it as in spiffe://TRUST-DOMAIN/", TrustDomainEnv, td)
+			return fmt.Errorf("%s=%s is not a valid trust domain: use the TRUST-DOMAIN part of spiffe://TRUST-DOMAIN/", TrustDomainEnv, td)
 		}
 	}
 	files := 0
@@ -88,12 +88,12 @@ func (c Config) Validate() error {
 	}
 	switch {
 	case files != 0 && files != 3:
-		return errors.New("certificate, key and bundle files go together")
+		return errors.New("certificate, key and bundle files must be given together")
 	case files == 0 && c.socket() == "":
-		return fmt.Errorf("no identity: set %s to the SPIFFE Workload API's address, e.g. unix:///run/spire/agent.sock, or name a certificate, key and bundle file", SocketEnv)
+		return fmt.Errorf("no identity: set %s to the SPIFFE Workload API's address, e.g. unix:///run/spire/agent.sock, or give certificate, key and bundle files", SocketEnv)
 	case files == 0:
 		if _, err := workloadapi.TargetFromAddress(c.socket()); err != nil {
-			return fmt.Errorf("%s=%s is no address of the SPIFFE Workload API: write it like unix:///run/spire/agent.sock", SocketEnv, c.socket())
+			return fmt.Errorf("%s=%s is not a valid SPIFFE Workload API address: use the form unix:///run/spire/agent.sock", SocketEnv, c.socket())
 		}
 	}
 	return nil

@@ -92,7 +92,7 @@ func fromStatus(err error) error {
 	}
 	var u unreachable
 	if errors.As(err, &u) {
-		return &Error{Code: codes.Unavailable, Reason: reasonUnreachable, Message: "no node can be reached; the last one: " + u.why}
+		return &Error{Code: codes.Unavailable, Reason: reasonUnreachable, Message: "no node is reachable; last error: " + u.why}
 	}
 	st, ok := status.FromError(err)
 	if !ok {
@@ -107,9 +107,9 @@ func fromStatus(err error) error {
 	switch {
 	case e.Reason != "":
 	case e.Code == codes.Unavailable:
-		e.Message = "the connection to the node broke" // grpc's text may quote an identity
+		e.Message = "the connection to the node was lost" // grpc's text may quote an identity
 	case e.Code == codes.DeadlineExceeded:
-		e.Message = "no node answered in time: `hexrd status` shows how the cluster is"
+		e.Message = "no node responded in time: check the cluster with `hexrd status`"
 	}
 	return e
 }

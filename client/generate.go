@@ -31,7 +31,7 @@ func Password(length int, alphabet string) Generator {
 			return nil, err
 		}
 		if length < minPassword || length > maxRandom {
-			return nil, fmt.Errorf("%w: a password has from %d to %d characters", ErrInvalid, minPassword, maxRandom)
+			return nil, fmt.Errorf("%w: a password must have %d to %d characters", ErrInvalid, minPassword, maxRandom)
 		}
 		out := make([]byte, 0, length)
 		for range length {
@@ -49,7 +49,7 @@ func checkAlphabet(letters []rune) error {
 	seen := map[rune]bool{}
 	for _, r := range letters {
 		if seen[r] {
-			return fmt.Errorf("%w: a character stands twice in the alphabet", ErrInvalid)
+			return fmt.Errorf("%w: the alphabet has a duplicate character", ErrInvalid)
 		}
 		seen[r] = true
 	}
@@ -74,7 +74,7 @@ func Key(bytes int) Generator {
 func RawKey(bytes int) Generator {
 	return func(context.Context) ([]byte, error) {
 		if bytes < minKey || bytes > maxRandom {
-			return nil, fmt.Errorf("%w: a key has from %d to %d bytes", ErrInvalid, minKey, maxRandom)
+			return nil, fmt.Errorf("%w: a key must have %d to %d bytes", ErrInvalid, minKey, maxRandom)
 		}
 		raw := make([]byte, bytes)
 		rand.Read(raw)

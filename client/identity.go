@@ -44,8 +44,8 @@ func openSource(ctx context.Context, c Config) (source, error) {
 	src, err := workloadapi.NewX509Source(ctx, workloadapi.WithClientOptions(workloadapi.WithAddr(c.socket())),
 		workloadapi.WithDefaultX509SVIDPicker(pick))
 	if err != nil {
-		return nil, errors.New("the SPIFFE Workload API gives no SVID within 5 s: " +
-			"is its agent running, and is this process registered?")
+		return nil, errors.New("the SPIFFE Workload API returned no SVID within 5 s: " +
+			"check that the SPIRE agent is running and that this process is registered")
 	}
 	return src, nil
 }
@@ -57,7 +57,7 @@ func (f files) GetX509SVID() (*x509svid.SVID, error) {
 	svid, err := x509svid.Load(f.c.CertFile, f.c.KeyFile)
 	if err != nil {
 		return nil, fmt.Errorf("load SVID from %s and %s: %w", f.c.CertFile, f.c.KeyFile,
-			whyNotLoaded(err, "the key belongs to another certificate or is not in PKCS#8, or this is no X.509-SVID, which needs one spiffe:// URI, CA:FALSE and the key usage digitalSignature"))
+			whyNotLoaded(err, "the key does not match the certificate or is not PKCS#8, or the certificate is not an X.509-SVID (one spiffe:// URI, CA:FALSE, key usage digitalSignature)"))
 	}
 	return svid, nil
 }
@@ -80,7 +80,7 @@ func whyNotLoaded(err error, content string) error {
 
 func (files) Close() error { return nil }
 
-var errNotNode = errors.New("the server is not a hexrd node of the trust domain: callers of another one set HEXR_TRUST_DOMAIN to the cluster's")
+var errNotNode = errors.New("the server is not a hexrd node in the expected trust domain: if the cluster is in another one, set HEXR_TRUST_DOMAIN to it")
 
 // tlsConfig accepts nodes of one trust domain, verified with that domain's authorities alone:
 // the one that is given, or with none the one of the client's own SVID.

@@ -61,6 +61,6 @@ func staysUncertain(err error) error {
 	}
 	return &Error{
 		Code: codes.Unavailable, Reason: reasonUnknown, RequestID: e.RequestID,
-		Message: "a try before may or may not have been applied; the last one was not: " + e.Error(),
+		Message: "an earlier attempt may or may not have been applied; the last attempt was not: " + e.Error(),
 	}
 }

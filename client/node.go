@@ -142,7 +142,7 @@ func (n *node) callInSession(ctx context.Context, method string, req, reply prot
 	}
 	var err error
 	if call.Request, err = proto.Marshal(req); err != nil {
-		return status.Error(codes.Internal, "the request does not encode")
+		return status.Error(codes.Internal, "the request cannot be encoded")
 	}
 	s := n.openSession()
 	if s == nil {
@@ -156,7 +156,7 @@ func (n *node) callInSession(ctx context.Context, method string, req, reply prot
 		return fromMessage(e)
 	}
 	if err := proto.Unmarshal(a.GetResponse(), reply); err != nil {
-		return status.Error(codes.Internal, "the answer does not decode")
+		return status.Error(codes.Internal, "the response cannot be decoded")
 	}
 	return nil
 }

@@ -50,7 +50,7 @@ func (s *session) nextProbe() *hexrv1.Call {
 	return nil
 }
 
-var errHangs = status.Error(codes.Unavailable, "the node hangs")
+var errHangs = status.Error(codes.Unavailable, "the node is unresponsive")
 
 // callOverGRPC makes a gRPC call. gRPC's own pings are at least ten seconds apart, so if the call
 // takes long, the client probes the node in its session.

@@ -37,7 +37,7 @@ func (c *Client) AwaitAnswer(ctx context.Context, r *hexrv1.SecretRequest) (*hex
 		case err != nil && !retriable(err) && !errors.Is(err, ErrThrottled): // an answer takes hours, and a limit passes
 			return nil, err
 		case err == nil && i < 0:
-			return nil, fmt.Errorf("%w: request %d has ended, and nobody answered", ErrNotFound, r.GetId())
+			return nil, fmt.Errorf("%w: request %d expired without an answer", ErrNotFound, r.GetId())
 		case err == nil && all[i].GetState() != hexrv1.SecretRequest_OPEN:
 			return all[i], nil
 		}

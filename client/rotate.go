@@ -67,7 +67,7 @@ type Rotated struct {
 // somebody put a version meanwhile; that one stays current.
 func (c *Client) Rotate(ctx context.Context, path string, o RotateOptions) (Rotated, error) {
 	if (o.Generate == nil) == (o.Value == nil) {
-		return Rotated{}, fmt.Errorf("%w: rotate needs either a value, or something that generates one", ErrInvalid)
+		return Rotated{}, fmt.Errorf("%w: rotate needs either a value or a generator", ErrInvalid)
 	}
 	if o.Value != nil {
 		o.Generate = func(context.Context) ([]byte, error) { return o.Value, nil }

@@ -35,7 +35,7 @@ func (v Value) String() string       { return redacted }
 func (v Value) GoString() string     { return redacted }
 func (v Value) LogValue() slog.Value { return slog.StringValue(redacted) }
 
-var errMarshal = errors.New("a secret value does not marshal: use Reveal")
+var errMarshal = errors.New("a secret value cannot be marshaled: use Reveal")
 
 func (v Value) MarshalJSON() ([]byte, error)   { return nil, errMarshal }
 func (v Value) MarshalText() ([]byte, error)   { return nil, errMarshal }

@@ -41,7 +41,7 @@ func TestConfigSaysWhatIsMissing(t *testing.T) {
 		{Config{}, AddrEnv},
 		{Config{Addrs: []string{"node"}}, "host:port"},
 		{Config{Addrs: []string{"node:1"}}, SocketEnv},
-		{Config{Addrs: []string{"node:1"}, CertFile: "x"}, "go together"},
+		{Config{Addrs: []string{"node:1"}, CertFile: "x"}, "must be given together"},
 	} {
 		if err := c.cfg.Validate(); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%+v: %v", c.cfg, err)

@@ -71,9 +71,9 @@ func (s *session) run(ctx context.Context, conn net.Conn) error {
 		err := s.conn.Read(a)
 		switch {
 		case errors.Is(err, io.EOF):
-			return status.Error(codes.Unavailable, "the node ended the session")
+			return status.Error(codes.Unavailable, "the node closed the session")
 		case err != nil:
-			return status.Error(codes.Unavailable, "the connection to the node broke")
+			return status.Error(codes.Unavailable, "the connection to the node was lost")
 		case a.GetId() == 0: // why the node ends the session
 			return fromMessage(a.GetError())
 		}

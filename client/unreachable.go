@@ -22,12 +22,12 @@ func (u unreachable) GRPCStatus() *status.Status { return status.New(codes.Unava
 // asUnreachable keeps what explainDial said. Of any other error it says only that the connection
 // broke.
 func asUnreachable(err error) unreachable {
-	u := unreachable{"the connection breaks: is a hexrd node at its address?"}
+	u := unreachable{"the connection failed: check that the address is a hexrd node's"}
 	_ = errors.As(err, &u)
 	return u
 }
 
-const checkRenewal = "look at the SPIFFE Workload API's agent, or at what renews its certificate file"
+const checkRenewal = "check the SPIRE agent, or whatever renews the certificate file"
 
 // explainDial says why a connection failed, and what to check. It leaves out the texts of TLS
 // errors, which may quote identities.
@@ -38,21 +38,21 @@ func explainDial(err error, src source) unreachable {
 	svid, noSVID := src.GetX509SVID()
 	switch {
 	case noSVID != nil:
-		return unreachable{"this process has no SVID any more: " + checkRenewal}
+		return unreachable{"this process no longer has an SVID: " + checkRenewal}
 	case time.Now().After(svid.Certificates[0].NotAfter):
 		return unreachable{"this process's own SVID has expired: " + checkRenewal}
 	case errors.As(err, &dns):
-		return unreachable{"its host name is unknown: is the address right?"}
+		return unreachable{"unknown host name: check the address"}
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return unreachable{"nothing listens at its address: does the node run?"}
+		return unreachable{"connection refused: check that the node is running"}
 	case errors.Is(err, errNotNode):
 		return unreachable{errNotNode.Error()}
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
-		return unreachable{"its certificate has expired, or its CA has: look at what renews it on its machine, such as the SPIFFE Workload API's agent, and at both clocks"}
+		return unreachable{"the node's certificate or its CA has expired: check certificate renewal on that node (such as its SPIRE agent) and both clocks"}
 	case isUnverified(err):
-		return unreachable{"its certificate is not one that this process's trust bundle verifies: is that the bundle of the cluster's trust domain?"}
+		return unreachable{"the node's certificate is not signed by a CA in this process's trust bundle: use the bundle of the cluster's trust domain"}
 	case errors.As(err, &timeout) && timeout.Timeout():
-		return unreachable{"it does not answer in time: is the address right, and the network open?"}
+		return unreachable{"the connection timed out: check the address and the firewall"}
 	}
 	return asUnreachable(err)
 }

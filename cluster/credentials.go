@@ -27,7 +27,7 @@ func (AuthInfo) AuthType() string { return "hexr-tls" }
 func (accepted) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	c, ok := raw.(*Conn)
 	if !ok {
-		return nil, nil, errors.New("cluster: not a connection of this listener")
+		return nil, nil, errors.New("cluster: the connection did not come from this listener")
 	}
 	if c.caller() {
 		raw = newFrameGuard(c)
@@ -36,7 +36,7 @@ func (accepted) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, e
 }
 
 func (accepted) ClientHandshake(context.Context, string, net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	return nil, nil, errors.New("cluster: these credentials are a server's")
+	return nil, nil, errors.New("cluster: these credentials are only for servers")
 }
 
 func (accepted) Info() credentials.ProtocolInfo {

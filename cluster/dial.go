@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc/credentials"
 )
 
-var errNotKept = errors.New("the connection was closed: its peer was refused meanwhile, or this node is closing")
+var errNotKept = errors.New("the connection was closed: the peer is no longer admitted, or this node is shutting down")
 
 // dial connects to a node.
 func (s *connections) dial(ctx context.Context, addr, nodeID, alpn string) (*Conn, error) {
@@ -39,7 +39,7 @@ func (s *connections) connect(ctx context.Context, raw net.Conn, nodeID, alpn st
 	}
 	if state.NegotiatedProtocol != alpn {
 		_ = raw.Close()
-		return nil, errors.New("the server does not speak the protocol that is wanted")
+		return nil, errors.New("the server does not support the requested protocol")
 	}
 	if err := s.introduce(ctx, c); err != nil {
 		_ = raw.Close()
@@ -90,7 +90,7 @@ func (d dialCredentials) ClientHandshake(ctx context.Context, _ string, raw net.
 }
 
 func (d dialCredentials) ServerHandshake(net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	return nil, nil, errors.New("cluster: these credentials are a client's")
+	return nil, nil, errors.New("cluster: these credentials are only for clients")
 }
 
 func (d dialCredentials) Clone() credentials.TransportCredentials { return d }

@@ -21,7 +21,7 @@ const (
 	controlFrameSize = 16
 )
 
-var errFrameFlood = errors.New("the caller floods the connection with HTTP/2 frames")
+var errFrameFlood = errors.New("the caller sent too many HTTP/2 frames")
 
 // frameGuard ends a caller's gRPC connection when it has sent too many frames that no rate limit sees:
 //

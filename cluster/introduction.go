@@ -28,7 +28,7 @@ func (e Epoch) Bytes() []byte {
 // ParseEpoch is the inverse of Bytes.
 func ParseEpoch(b []byte) (Epoch, error) {
 	if len(b) != epochSize {
-		return Epoch{}, errors.New("not an epoch of a cluster")
+		return Epoch{}, errors.New("invalid cluster epoch")
 	}
 	return Epoch{Cluster: [16]byte(b), Number: binary.BigEndian.Uint64(b[16:]), ID: [16]byte(b[24:])}, nil
 }

@@ -77,7 +77,7 @@ func (p *Peers) take(t target) (*link, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.closed {
-		return nil, refusal.NotReached.With("the node is closing")
+		return nil, refusal.NotReached.With("the node is shutting down")
 	}
 	l := p.links[t]
 	// gRPC reports nothing more about a link that has failed, until it works again. A new link fails at once if the node is down.
@@ -147,7 +147,7 @@ func ready(ctx context.Context, c *link) (clusterpb.PeerClient, error) {
 			return nil, refusal.NotReached
 		}
 		if !c.WaitForStateChange(ctx, state) {
-			return nil, refusal.NotReached.With("the node does not answer in time")
+			return nil, refusal.NotReached.With("the node did not respond in time")
 		}
 	}
 }

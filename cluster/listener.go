@@ -41,7 +41,7 @@ func Listen(ctx context.Context, c Config) (*Listener, error) {
 	}
 	tcp, err := (&net.ListenConfig{}).Listen(ctx, "tcp", c.Bind)
 	if errors.Is(err, syscall.EADDRINUSE) {
-		return nil, fmt.Errorf("another process listens on %s: end it, or set --bind to another port", c.Bind)
+		return nil, fmt.Errorf("another process is listening on %s: stop it, or set --bind to another port", c.Bind)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("listen on %s: %w", c.Bind, err)

@@ -11,7 +11,7 @@ const (
 	pauseLimit = 3 * time.Second
 )
 
-var errPaused = errors.New("the process was paused: what it was about to say may not hold any more")
+var errPaused = errors.New("the process was paused, so its pending message may be stale")
 
 // pauseDetector notices that this process was paused: stopped, or without a processor for long.
 // What it was about to answer was decided before the pause. The caller may have been blocked

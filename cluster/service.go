@@ -50,7 +50,7 @@ func (s *service) node(ctx context.Context) (Peer, error) {
 		return Peer{}, status.Error(codes.Unauthenticated, "a valid X.509-SVID is required")
 	}
 	if p.Node == "" || p.AuditKey == nil {
-		return Peer{}, status.Error(codes.PermissionDenied, "only nodes call this, and introduce themselves")
+		return Peer{}, status.Error(codes.PermissionDenied, "only nodes that have introduced themselves can use this method")
 	}
 	return p, nil
 }

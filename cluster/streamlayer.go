@@ -35,8 +35,8 @@ func (a advertised) Network() string { return "tcp" }
 func (a advertised) String() string  { return string(a) }
 
 var (
-	errRefused   = errors.New("the peer did not accept the raft stream: is this node a member of its cluster?")
-	errOtherDisk = errors.New("the node at that address is not the member: its disk was replaced, or it is of another epoch")
+	errRefused   = errors.New("the peer rejected the raft stream: check that this node is a member of its cluster")
+	errOtherDisk = errors.New("the node at that address is not the expected member: its disk was replaced, or it belongs to another recovery epoch")
 )
 
 // Dial opens a stream to a member. No other node may answer.

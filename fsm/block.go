@@ -16,8 +16,8 @@ const (
 	maxCanaryBlocks = 1000
 )
 
-var errSubject = errors.New("use a whole SPIFFE ID, agent/TENANT/AGENT or agent/TENANT; nodes are removed, not blocked")
-var errStranger = errors.New("nobody of that trust domain can call: it isn't the cluster's, and no identity rule names it")
+var errSubject = errors.New("use a full SPIFFE ID, agent/TENANT/AGENT or agent/TENANT; nodes are removed, not blocked")
+var errStranger = errors.New("that trust domain has no access to block: it is not the cluster's, and no identity rule names it")
 
 // CheckSubject says what is wrong with the subject of a block before it is
 // proposed: it is an ID that somebody could have here, agent/TENANT/AGENT or

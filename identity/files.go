@@ -112,7 +112,7 @@ func (s *fileSource) refresh(p *part) {
 	changed, err := p.load()
 	if err != nil {
 		if p.failure != err.Error() {
-			s.cfg.Logger.Warn("renewed identity files are unusable; keeping the previous ones; check what renews them", "part", p.name, "error", err)
+			s.cfg.Logger.Warn("renewed identity files are unusable; keeping the previous ones; check the process that renews them", "part", p.name, "error", err)
 		}
 		p.failure = err.Error()
 		return
@@ -123,7 +123,7 @@ func (s *fileSource) refresh(p *part) {
 	}
 	s.cfg.Logger.Info("identity files reloaded", "part", p.name)
 	if errors.Is(CheckOwn(s), ErrOwnBundle) {
-		s.cfg.Logger.Warn("the renewed bundle does not verify this node's certificate: renew that, or put its CA back into the bundle")
+		s.cfg.Logger.Warn("the renewed bundle does not verify this node's certificate; renew the certificate, or restore its CA to the bundle")
 	}
 }
 
@@ -144,7 +144,7 @@ func (s *fileSource) applySVID(files [][]byte) error {
 	}
 	switch {
 	case !s.id.IsZero() && svid.ID != s.id:
-		return errors.New("certificate file: the SVID has another SPIFFE ID than before")
+		return errors.New("certificate file: the SVID's SPIFFE ID has changed")
 	case time.Now().After(svid.Certificates[0].NotAfter):
 		return fmt.Errorf("certificate file: %w", ErrExpired)
 	}
@@ -184,7 +184,7 @@ func explainSVID(cert, key []byte) error {
 	case !holdsPEM(key, "PRIVATE KEY"):
 		return errors.New("key file: no PEM block PRIVATE KEY (PKCS#8)")
 	}
-	return errors.New("certificate and key files: the key belongs to another certificate, or this is no X.509-SVID, which needs one spiffe:// URI, CA:FALSE and the key usage digitalSignature")
+	return errors.New("certificate and key files: the key does not match the certificate, or the certificate is not an X.509-SVID (one spiffe:// URI, CA:FALSE, key usage digitalSignature)")
 }
 
 func holdsPEM(data []byte, kind string) bool {

@@ -68,7 +68,7 @@ func Authenticate(state tls.ConnectionState, bundles x509bundle.Source, trust Tr
 func verify(certs []*x509.Certificate, bundles x509bundle.Source, trust Trust, use x509.ExtKeyUsage) (Peer, error) {
 	leaf := certs[0]
 	if len(certs) > maxChain {
-		return Peer{}, fmt.Errorf("%w: chain of more than %d", ErrBadCertificate, maxChain)
+		return Peer{}, fmt.Errorf("%w: chain is longer than %d certificates", ErrBadCertificate, maxChain)
 	}
 	id, err := leafID(leaf)
 	if err != nil {
@@ -81,7 +81,7 @@ func verify(certs []*x509.Certificate, bundles x509bundle.Source, trust Trust, u
 		return Peer{}, fmt.Errorf("%w: key usage lacks digitalSignature", ErrBadCertificate)
 	}
 	if !usableFor(leaf, use) {
-		return Peer{}, fmt.Errorf("%w: it is not for this side of a connection", ErrBadCertificate)
+		return Peer{}, fmt.Errorf("%w: its extended key usage does not allow this side of a connection", ErrBadCertificate)
 	}
 	bundle, err := bundles.GetX509BundleForTrustDomain(id.TrustDomain())
 	if err != nil {
@@ -159,7 +159,7 @@ func classify(err error) error {
 	}
 	var unknown x509.UnknownAuthorityError
 	if errors.As(err, &unknown) {
-		return fmt.Errorf("%w: signed by no authority of the bundle", ErrBadCertificate)
+		return fmt.Errorf("%w: not signed by a CA in the trust bundle", ErrBadCertificate)
 	}
 	return ErrBadCertificate
 }

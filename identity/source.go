@@ -92,7 +92,7 @@ func (c Config) Validate() error {
 	socket := c.socket()
 	if socket == "" {
 		return errors.New("identity: no source: set SPIFFE_ENDPOINT_SOCKET (unix:///path/to/agent.sock), " +
-			"or name certificate, key and bundle files")
+			"or give certificate, key and bundle files")
 	}
 	target, err := workloadapi.TargetFromAddress(socket)
 	if err != nil {
@@ -112,7 +112,7 @@ func (c Config) validateFiles() error {
 		{"certificate", c.CertFile}, {"key", c.KeyFile}, {"bundle", c.BundleFile},
 	} {
 		if f.path == "" {
-			return fmt.Errorf("identity: %s file is missing: certificate, key and bundle files go together", f.name)
+			return fmt.Errorf("identity: %s file is missing: certificate, key and bundle files must be given together", f.name)
 		}
 	}
 	return nil

@@ -53,7 +53,7 @@ func openWorkload(ctx context.Context, cfg Config) (*workloadSource, error) {
 		BaseDelay: retryFirst, Multiplier: 1.6, Jitter: 0.2, MaxDelay: retryMost}}
 	client, err := workloadapi.New(ctx,
 		workloadapi.WithAddr(cfg.socket()),
-		workloadapi.WithLogger(quiet.Noise(cfg.Logger, "go-spiffe reports a problem")),
+		workloadapi.WithLogger(quiet.Noise(cfg.Logger, "go-spiffe reported a problem")),
 		workloadapi.WithBackoffStrategy(retries{}),
 		workloadapi.WithDialOptions(grpc.WithConnectParams(connect)))
 	if err != nil {
@@ -161,11 +161,11 @@ func (w x509Watcher) OnX509ContextWatchError(err error) {
 	switch code {
 	case codes.Canceled: // Close, or the agent's stop
 	case codes.PermissionDenied:
-		w.failed(fmt.Errorf("%w: is it registered?", ErrNoIdentity), code)
+		w.failed(fmt.Errorf("%w: check that it has a registration entry", ErrNoIdentity), code)
 	case codes.Unavailable:
-		w.failed(fmt.Errorf("%w: is the agent running, and the address right?", ErrUnreachable), code)
+		w.failed(fmt.Errorf("%w: check the address, and that the SPIRE agent is running", ErrUnreachable), code)
 	default:
-		w.failed(fmt.Errorf("the SPIFFE Workload API's answer is an error or unusable (%s)", code), code)
+		w.failed(fmt.Errorf("the SPIFFE Workload API returned an error or an unusable response (%s)", code), code)
 	}
 }
 
@@ -176,7 +176,7 @@ func (s *workloadSource) failed(why error, code codes.Code) {
 	s.failing, s.lastErr = true, why
 	s.mu.Unlock()
 	if _, err := s.GetX509SVID(); first && err == nil {
-		s.cfg.Logger.Warn("workload api gives no svid; keeping the current one until it expires; check the spire agent",
+		s.cfg.Logger.Warn("workload api returned no svid; keeping the current one until it expires; check the spire agent",
 			slog.String("code", code.String()))
 	}
 }

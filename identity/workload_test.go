@@ -18,7 +18,7 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-const keepsCurrent = "workload api gives no svid"
+const keepsCurrent = "workload api returned no svid"
 
 // offer is what a Workload API answers: SVIDs and bundles, or an error.
 type offer struct {

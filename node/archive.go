@@ -31,7 +31,7 @@ const (
 	maxFiles       = 1 << 20
 )
 
-var errArchive = errors.New("the snapshot or backup is damaged or cut short")
+var errArchive = errors.New("the snapshot or backup is damaged or truncated")
 
 type archiveFile struct {
 	name string
@@ -107,7 +107,7 @@ func writeArchiveFile(w io.Writer, dir string, f archiveFile) error {
 	defer func() { _ = in.Close() }()
 	n, err := io.Copy(w, io.LimitReader(in, f.size))
 	if err == nil && n != f.size {
-		err = fmt.Errorf("%w: %s is shorter than it was", errArchive, f.name)
+		err = fmt.Errorf("%w: %s shrank while it was read", errArchive, f.name)
 	}
 	return err
 }
@@ -149,7 +149,7 @@ func readArchive(in io.Reader, dir string, install func(keys []byte) (*seal.Keyr
 		return readError(err)
 	}
 	if !hmac.Equal(got, want) {
-		return fmt.Errorf("%w: its checksum is wrong", errArchive)
+		return fmt.Errorf("%w: checksum mismatch", errArchive)
 	}
 	return durable.SyncDir(dir)
 }
@@ -186,7 +186,7 @@ func readArchiveFile(r io.Reader, dir string) error {
 // readError blames the archive only if it ends too early. A download that breaks says nothing about it.
 func readError(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return fmt.Errorf("%w: it ends too early", errArchive)
+		return fmt.Errorf("%w: unexpected end of data", errArchive)
 	}
 	return err
 }

@@ -78,7 +78,7 @@ func Unpack(ctx context.Context, dir string, in io.Reader, open func(*nodepb.Bac
 		return fmt.Errorf("unpack backup: %w", err)
 	}
 	if n, _ := io.ReadFull(in, make([]byte, 1)); n > 0 {
-		return fmt.Errorf("unpack backup: %w: something follows its checksum", errArchive)
+		return fmt.Errorf("unpack backup: %w: trailing data after the checksum", errArchive)
 	}
 	var meta store.CheckpointMeta
 	if err := quiet.Guard("the backup", func() (err error) {

@@ -31,7 +31,7 @@ func BeginCluster(c Config, first *fsmpb.Access) (err error) {
 	}
 	defer func() { err = errors.Join(err, log.Close()) }()
 	if last, err := log.LastIndex(); err != nil || last > 0 {
-		return errors.Join(errors.New("the directory holds a raft log"), err)
+		return errors.Join(errors.New("the data directory already contains a raft log"), err)
 	}
 	configuration := raft.Configuration{Servers: []raft.Server{{
 		ID: raft.ServerID(c.ID), Address: raft.ServerAddress(c.Address), Suffrage: raft.Voter,

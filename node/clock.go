@@ -16,8 +16,8 @@ const MaxClockOffset = 5 * time.Second
 const readingExpires = time.Minute
 
 var (
-	errClockWrong   = errors.New("the clock is more than 5 s from the others'")
-	errClockUnknown = errors.New("too few members said what time they have")
+	errClockWrong   = errors.New("the clock differs from the other members' by more than 5 s")
+	errClockUnknown = errors.New("too few members reported their time")
 )
 
 // clock compares this node's clock with those of the other voters. A leader whose clock is far from the median must not stamp entries.

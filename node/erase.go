@@ -36,10 +36,10 @@ func (e eraser) erase(ctx context.Context) {
 		return
 	}
 	if err := e.store.Erase(ctx); err != nil {
-		e.log.Warn("the store was not compacted after a destroy; it is tried again", "error", err)
+		e.log.Warn("store compaction after a destroy failed; will retry", "error", err)
 		return
 	}
 	if err := e.takeSnapshot(ctx); err != nil {
-		e.log.Info("no snapshot was taken after a destroy; the next one is", "error", err)
+		e.log.Info("snapshot after a destroy failed; waiting for the next snapshot", "error", err)
 	}
 }

@@ -101,9 +101,9 @@ func (f *failover) standInTurn(ctx context.Context, lost string) {
 			}
 		}
 		if !time.Now().Before(turn) {
-			f.log.Info("the leader's process has ended: this node stands for election")
+			f.log.Info("the leader's process exited; starting an election")
 			if err := r.StartElection(f.members.self, f.address); err != nil {
-				f.log.Warn("this node could not stand for election at once: it does after a timeout", "error", err)
+				f.log.Warn("could not start an election immediately; waiting for the election timeout", "error", err)
 			}
 			return
 		}

@@ -69,7 +69,7 @@ func (b *followerBatcher) propose(ctx context.Context, batch []*call) (*fsmpb.Pr
 	}
 	data, err := b.encode(accesses)
 	if err != nil {
-		return nil, invalidProposal("it does not encode")
+		return nil, invalidProposal("it cannot be encoded")
 	}
 	ctx, cancel := context.WithTimeout(b.leader.get(ctx, id), proposalTimeout)
 	defer cancel()
@@ -79,7 +79,7 @@ func (b *followerBatcher) propose(ctx context.Context, batch []*call) (*fsmpb.Pr
 	}
 	var reply fsmpb.ProposalReply
 	if err := proto.Unmarshal(answer, &reply); err != nil || len(reply.GetResults()) != len(accesses) {
-		return nil, fmt.Errorf("%w: the leader's answer does not decode", refusal.UnknownOutcome)
+		return nil, fmt.Errorf("%w: the leader's response cannot be decoded", refusal.UnknownOutcome)
 	}
 	return &reply, nil
 }

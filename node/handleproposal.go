@@ -49,7 +49,7 @@ func invalidProposal(why string) error {
 func (b *leaderBatcher) decodeProposal(from string, data []byte) (*fsmpb.Proposal, error) {
 	var p fsmpb.Proposal
 	if len(data) > maxProposal || proto.Unmarshal(data, &p) != nil {
-		return nil, invalidProposal("it does not decode")
+		return nil, invalidProposal("it cannot be decoded")
 	}
 	switch {
 	case p.GetFormat() != proposalFormat:
@@ -58,11 +58,11 @@ func (b *leaderBatcher) decodeProposal(from string, data []byte) (*fsmpb.Proposa
 		return nil, invalidProposal(fmt.Sprintf("it has %d accesses", len(p.GetAccesses())))
 	}
 	if m := p.GetMark(); m != nil && m.GetNode() != from {
-		return nil, invalidProposal("its mark is another node's")
+		return nil, invalidProposal("it carries another node's mark")
 	}
 	for _, a := range p.GetAccesses() {
 		if a.GetNode() != from {
-			return nil, invalidProposal("it is in another node's name")
+			return nil, invalidProposal("it was made on behalf of another node")
 		}
 	}
 	return &p, nil

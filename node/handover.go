@@ -22,7 +22,7 @@ const (
 	handOverPause   = 10 * time.Millisecond
 )
 
-var errNotHandedOver = refusal.New(codes.FailedPrecondition, "NOT_HANDED_OVER", "leadership was not handed over")
+var errNotHandedOver = refusal.New(codes.FailedPrecondition, "NOT_HANDED_OVER", "leadership transfer failed")
 
 // notHandedOver: leadership stays where it is. why also says what to do.
 func notHandedOver(why string) error {
@@ -54,7 +54,7 @@ func (h *handover) Transfer(ctx context.Context, id string) error {
 		return err
 	}
 	if !h.appends.lock(ctx) {
-		return notHandedOver("the time was over: try again")
+		return notHandedOver("timed out; try again")
 	}
 	defer h.appends.unlock()
 	if err := h.awaitLog(ctx, handOverTimeout/2, to, r.LastIndex()); err != nil {
@@ -67,7 +67,7 @@ func (h *handover) Transfer(ctx context.Context, id string) error {
 func (h *handover) successor(ctx context.Context, id string) (to *fsmpb.Server, err error) {
 	if id != "" {
 		if to = h.members.find(id); !to.GetVoter() {
-			return nil, notHandedOver(id + " is not a voter: `hexrd members` shows who is")
+			return nil, notHandedOver(id + " is not a voter; `hexrd members` lists the voters")
 		}
 		return to, nil
 	}
@@ -80,7 +80,7 @@ func (h *handover) successor(ctx context.Context, id string) (to *fsmpb.Server, 
 		return false
 	})
 	if longest == 0 {
-		return nil, notHandedOver("no other voter answers")
+		return nil, notHandedOver("no other voter is reachable")
 	}
 	return to, nil
 }
@@ -89,14 +89,14 @@ func (h *handover) successor(ctx context.Context, id string) (to *fsmpb.Server, 
 func (h *handover) awaitLog(ctx context.Context, timeout time.Duration, to *fsmpb.Server, index uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	why := "does not answer: start it, or name another voter"
+	why := "is unreachable; start it, or choose another voter"
 	for {
 		status, err := h.peers.Status(ctx, to.GetId(), to.GetAddress())
 		if err == nil && status.LastIndex >= index {
 			return nil
 		}
 		if err == nil {
-			why = "lags behind: try again once `hexrd members` shows that it has caught up"
+			why = "is lagging; try again once `hexrd members` shows that it has caught up"
 		}
 		if err != nil || !sleep.For(ctx, handOverPause) {
 			return notHandedOver(to.GetId() + " " + why)
@@ -115,11 +115,11 @@ func (h *handover) handOver(ctx context.Context, r *raftfix.Instance, to *fsmpb.
 		select {
 		case err := <-asked:
 			if err != nil {
-				return notHandedOver(to.GetId() + " does not answer any more: start it, or name another voter")
+				return notHandedOver(to.GetId() + " stopped responding; start it, or choose another voter")
 			}
 		case <-time.After(handOverPause):
 		case <-ctx.Done():
-			return notHandedOver(to.GetId() + " did not take over in time: try again, or name another voter")
+			return notHandedOver(to.GetId() + " did not take over in time; try again, or choose another voter")
 		}
 	}
 	return nil

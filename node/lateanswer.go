@@ -23,7 +23,7 @@ func (p *proposer) redecideLate(ctx context.Context, accesses []*fsmpb.Access, d
 		d = p.proposeAgain(ctx, accesses)
 	}
 	if d.err == nil && p.isLate(d) {
-		d.err = fmt.Errorf("%w: the answers come too late", refusal.UnknownOutcome)
+		d.err = fmt.Errorf("%w: the responses arrived too late", refusal.UnknownOutcome)
 	}
 	return d
 }

@@ -111,9 +111,9 @@ func (b *leaderBatcher) checkClock() (time.Time, error) {
 	if !b.clockWrong {
 		b.clockWrong = true
 		if errors.Is(err, errClockWrong) {
-			b.cfg.Logger.Error("this node's clock is more than 5 s from the others': it hands leadership on; set its clock")
+			b.cfg.Logger.Error("this node's clock is more than 5 s off from the other members'; transferring leadership; fix its clock")
 		} else {
-			b.cfg.Logger.Warn("this node leads, but too few members answer what time they have: nothing is stamped until they do")
+			b.cfg.Logger.Warn("too few members reported their time to this leader; requests are on hold until they do")
 		}
 	}
 	if errors.Is(err, errClockWrong) && b.handingOver.CompareAndSwap(false, true) {

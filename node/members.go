@@ -101,7 +101,7 @@ func (m *members) AddNonvoter(ctx context.Context, id, addr string) error {
 		if s.GetAddress() == addr {
 			return nil
 		}
-		return refusal.Denied.With("a member of this ID exists with another address")
+		return refusal.Denied.With("a member with this ID already exists at another address")
 	}
 	return m.wait(ctx, r.AddNonvoter(raft.ServerID(id), raft.ServerAddress(addr), 0, configTimeout))
 }

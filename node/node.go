@@ -271,7 +271,7 @@ func (n *Node) replaceSnapshot() {
 	n.tasks.Go(func(ctx context.Context) {
 		n.leader.appendEmpty()
 		if err := n.runner.takeSnapshot(ctx); err != nil {
-			n.cfg.Logger.Warn("no snapshot was taken in place of a damaged one; the next one is", "error", err)
+			n.cfg.Logger.Warn("could not replace a damaged snapshot; waiting for the next snapshot", "error", err)
 		}
 	})
 }

@@ -107,7 +107,7 @@ func TestConflictingLogUnderASnapshot(t *testing.T) {
 	g.until("the follower to apply what came after", func() bool {
 		return n.Store().State().Index >= leader.Store().State().Index
 	})
-	if !g.log.holds("raft is started again") {
+	if !g.log.holds("restarting raft after a snapshot") {
 		t.Error("raft was not started again over the snapshot")
 	}
 	if err := n.Err(); err != nil {

@@ -60,7 +60,7 @@ func (c *call) await(node *tasks.Group) decision {
 	case <-node.Failed():
 		return decision{err: fmt.Errorf("%w: the node failed", refusal.UnknownOutcome)}
 	case <-node.Context().Done():
-		return decision{err: fmt.Errorf("%w: the node is closing", refusal.UnknownOutcome)}
+		return decision{err: fmt.Errorf("%w: the node is shutting down", refusal.UnknownOutcome)}
 	}
 }
 
@@ -116,7 +116,7 @@ func (p *proposer) awaitState(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
 	if err := p.store.WaitApplied(ctx, 1); err != nil {
-		return fmt.Errorf("%w: this node waits for the cluster's state", refusal.NoLeader)
+		return fmt.Errorf("%w: this node is waiting for the cluster's state", refusal.NoLeader)
 	}
 	return nil
 }

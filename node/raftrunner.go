@@ -89,9 +89,9 @@ func (s *raftRunner) followLeader(ctx context.Context, i *raftfix.Instance) {
 			switch id {
 			case last:
 			case "":
-				s.cfg.Logger.Info("nobody leads: a majority of the voters elects a leader")
+				s.cfg.Logger.Info("no leader; waiting for an election")
 			default:
-				s.cfg.Logger.Info("there is a leader", "leader", id)
+				s.cfg.Logger.Info("leader elected", "leader", id)
 			}
 			last = id
 			s.leaderContext.setLeader(ctx, id)
@@ -137,7 +137,7 @@ func (s *raftRunner) run(ctx context.Context) {
 		select {
 		case meta := <-s.restart:
 			if err := s.startAgain(ctx, meta); err != nil && ctx.Err() == nil {
-				s.tasks.Fail(fmt.Errorf("start raft again after a snapshot: %w", err))
+				s.tasks.Fail(fmt.Errorf("restart raft after a snapshot: %w", err))
 				return
 			}
 		case <-ctx.Done():
@@ -158,7 +158,7 @@ func (s *raftRunner) startAgain(ctx context.Context, meta *raft.SnapshotMeta) er
 		return err
 	}
 	fault.Point("reopen.fitted")
-	s.cfg.Logger.Info("raft is started again after a snapshot replaced its log")
+	s.cfg.Logger.Info("restarting raft after a snapshot replaced its log")
 	return s.start()
 }
 

@@ -12,7 +12,7 @@ import (
 func (e expiry) runAudit(ctx context.Context) {
 	for sleep.For(ctx, e.cfg.Limits.IdleInterval) {
 		if err := e.removeRows(ctx); err != nil && ctx.Err() == nil {
-			e.cfg.Logger.Info("no archived audit rows were removed; it is tried again", "error", err)
+			e.cfg.Logger.Info("could not remove archived audit rows; will retry", "error", err)
 		}
 	}
 }

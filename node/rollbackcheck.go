@@ -103,18 +103,18 @@ func (c *rollbackCheck) askMembers(ctx context.Context) error {
 		if majority {
 			logMajority.Do(func() {
 				timeout = time.After(c.cfg.Timers.RollbackWait)
-				c.cfg.Logger.Info("waiting a little for more members to say what they know of this node's disk")
+				c.cfg.Logger.Info("waiting briefly for more members to confirm that this node's disk was not rolled back")
 			})
 		} else {
 			logNoMajority.Do(func() {
-				c.cfg.Logger.Warn("waiting for a majority of the members to say what they know of this node's disk; " +
-					"if their addresses have changed, start it with --join and the address of one of them; if their disks are lost, see `hexrd recover --help`")
+				c.cfg.Logger.Warn("waiting for a majority of members to confirm that this node's disk was not rolled back; " +
+					"if their addresses changed, restart it with --join and a current address; if their disks are lost, see `hexrd recover --help`")
 			})
 		}
 		select {
 		case <-time.After(askPause):
 		case <-timeout:
-			c.cfg.Logger.Warn("this node takes part, although members are down that may know more of its disk")
+			c.cfg.Logger.Warn("continuing without a full rollback check of this node's disk because some members are down")
 			return nil
 		case <-ctx.Done():
 			return ctx.Err()

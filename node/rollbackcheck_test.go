@@ -146,7 +146,7 @@ func TestOneRemembers(t *testing.T) {
 			t.Fatal("an older copy of a voter's disk took part")
 		default:
 		}
-		return g.log.holds("for more members to say")
+		return g.log.holds("for more members to confirm")
 	})
 	if role := n.Status().Role; role != "starting" {
 		t.Errorf("the node that waits says that it is %s", role)

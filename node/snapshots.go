@@ -130,7 +130,7 @@ func (s *snapshots) meta(id string) (*raft.SnapshotMeta, error) {
 	}
 	plaintext, err := s.keys.OpenRow(s.metaAD(id), data)
 	if err != nil {
-		return nil, fmt.Errorf("%w: its meta does not open in its place", ErrSnapshot)
+		return nil, fmt.Errorf("%w: its metadata cannot be decrypted", ErrSnapshot)
 	}
 	meta := &raft.SnapshotMeta{}
 	return meta, json.Unmarshal(plaintext, meta)
@@ -187,7 +187,7 @@ func (s *snapshots) release(id string) {
 func (s *snapshots) removeOld() {
 	ids, err := snapshotIDs(s.dir)
 	if err != nil {
-		s.log.Warn("old snapshots were not removed: the list can't be read", "error", err)
+		s.log.Warn("could not list old snapshots to remove them", "error", err)
 		return
 	}
 	s.mu.Lock()
@@ -202,7 +202,7 @@ func (s *snapshots) removeOld() {
 			err = durable.RemoveAll(dir + partSuffix)
 		}
 		if err != nil && !errors.Is(err, fs.ErrNotExist) { // another call may have been faster
-			s.log.Warn("an old snapshot was not removed", "error", err)
+			s.log.Warn("could not remove an old snapshot", "error", err)
 		}
 	}
 }
@@ -211,7 +211,7 @@ func (s *snapshots) removeOld() {
 func (s *snapshots) verify(id string) error {
 	err := quiet.Guard("snapshot "+id, func() error { return store.Verify(context.Background(), s.content(id), s.keys) })
 	if err != nil {
-		s.log.Error("a snapshot can't be verified and is not sent: a new one is made", "snapshot", id, "error", err)
+		s.log.Error("snapshot failed verification and was not sent; taking a new one", "snapshot", id, "error", err)
 		s.damaged()
 		return fmt.Errorf("%w: %w", ErrSnapshot, err)
 	}

@@ -61,7 +61,7 @@ func (k *sink) Write(p []byte) (int, error) {
 }
 
 // errAfterEnd is for bytes after the end of a complete stream.
-var errAfterEnd = fmt.Errorf("%w: it goes on after its end", errArchive)
+var errAfterEnd = fmt.Errorf("%w: trailing data after its end", errArchive)
 
 // Close makes the snapshot durable, and List returns it from now on.
 func (k *sink) Close() error {
@@ -117,7 +117,7 @@ func (k *sink) Cancel() error {
 	if k.pipe != nil {
 		_ = k.pipe.CloseWithError(errArchive)
 		if err := <-k.result; err != nil {
-			k.s.log.Debug("a snapshot that was being received is dropped")
+			k.s.log.Debug("discarding a partially received snapshot")
 		}
 	}
 	return durable.RemoveAll(k.dir)

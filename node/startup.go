@@ -71,7 +71,7 @@ func (s *startup) restoreNewest(newest *raft.SnapshotMeta) error {
 		return fmt.Errorf("%w: the newest one: %w", ErrSnapshot, err)
 	}
 	if applied := s.machine.store.State().Index; applied < content.Index {
-		s.log.Info("the store is behind the newest snapshot and is restored from it", "applied", applied, "snapshot", content.Index)
+		s.log.Info("the store is behind the newest snapshot; restoring from the snapshot", "applied", applied, "snapshot", content.Index)
 		return s.machine.restore(newest)
 	}
 	return nil

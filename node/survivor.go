@@ -143,7 +143,7 @@ func (s *Survivor) replay(read func(*fsmpb.Entry), look func(*store.Store) error
 	first, err1 := s.n.raftLog.FirstIndex()
 	last, err2 := s.n.raftLog.LastIndex()
 	if err := errors.Join(err1, err2); err != nil {
-		return fmt.Errorf("look at raft log: %w", err)
+		return fmt.Errorf("inspect raft log: %w", err)
 	}
 	for i := max(first, 1); i <= last; i++ {
 		var entry raft.Log

@@ -17,7 +17,7 @@ import (
 func (k *Keyring) NewCandidate(kind KeyKind, id uint32) error {
 	return k.change(kind, func(set keys, candidates map[name]keys) (_ keys, err error) {
 		if id == 0 || set.ids[id] {
-			return set, fmt.Errorf("%s key %08x is taken", kind, id)
+			return set, fmt.Errorf("%s key ID %08x is already in use", kind, id)
 		}
 		candidates[name{kind, id}], err = newKey(kind, id)
 		return set, err
@@ -38,7 +38,7 @@ func (k *Keyring) Promote(kind KeyKind, id uint32) error {
 	return k.change(kind, func(set keys, candidates map[name]keys) (keys, error) {
 		candidate, ok := candidates[name{kind, id}]
 		if !ok {
-			return set, fmt.Errorf("there is no %s key %08x to take up", kind, id)
+			return set, fmt.Errorf("there is no %s key %08x to activate", kind, id)
 		}
 		delete(candidates, name{kind, id})
 		return set.merge(candidate)
@@ -73,7 +73,7 @@ func (k *Keyring) ImportKey(kind KeyKind, id uint32, exported []byte, fingerprin
 		return err
 	}
 	if got, ok := k.fingerprint(kind, id, key); !ok || key.active != id || got != fingerprint {
-		return fmt.Errorf("%w: not the key that was asked for", ErrCorrupt)
+		return fmt.Errorf("%w: not the requested key", ErrCorrupt)
 	}
 	return k.add(kind, key)
 }

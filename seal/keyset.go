@@ -127,7 +127,7 @@ func (k keys) merge(other keys) (keys, error) {
 	for _, set := range []*tinkpb.Keyset{ours, theirs} {
 		for _, key := range set.GetKey() {
 			if has := union[key.GetKeyId()]; has != nil && !sameKey(has, key) {
-				return keys{}, fmt.Errorf("%w: two keys of one ID", ErrCorrupt)
+				return keys{}, fmt.Errorf("%w: duplicate key ID", ErrCorrupt)
 			}
 			union[key.GetKeyId()] = key
 		}
@@ -178,7 +178,7 @@ func (k keys) without(id uint32) (keys, error) {
 	set := k.material()
 	set.Key = slices.DeleteFunc(set.Key, func(key *tinkpb.Keyset_Key) bool { return key.GetKeyId() == id })
 	if set.GetPrimaryKeyId() == id && k.AEAD != nil {
-		return keys{}, errors.New("the key that seals can't be dropped")
+		return keys{}, errors.New("the active key cannot be dropped")
 	}
 	if set.GetPrimaryKeyId() == id && len(set.Key) > 0 {
 		set.PrimaryKeyId = set.Key[0].GetKeyId()
@@ -190,7 +190,7 @@ func (k keys) without(id uint32) (keys, error) {
 func (k keys) single() ([]byte, error) {
 	set := k.material()
 	if len(set.GetKey()) != 1 {
-		return nil, fmt.Errorf("%w: not one key", ErrCorrupt)
+		return nil, fmt.Errorf("%w: expected exactly one key", ErrCorrupt)
 	}
 	return keyValue(set.GetKey()[0])
 }

@@ -41,7 +41,7 @@ func (p Plaintext) String() string       { return redacted }
 func (p Plaintext) GoString() string     { return redacted }
 func (p Plaintext) LogValue() slog.Value { return slog.StringValue(redacted) }
 
-var errMarshal = errors.New("a plaintext does not marshal")
+var errMarshal = errors.New("a plaintext cannot be marshaled")
 
 func (p Plaintext) MarshalJSON() ([]byte, error)   { return nil, errMarshal }
 func (p Plaintext) MarshalText() ([]byte, error)   { return nil, errMarshal }

@@ -25,13 +25,13 @@ const RecoveryKeySize = 32
 // the shares unwrap, see JoinShares.
 type RecoveryKey [RecoveryKeySize]byte
 
-var errNeedsShares = errors.New("a recovery key opens nothing without its shares: use `hexrd recovery open`")
+var errNeedsShares = errors.New("a recovery key cannot unseal without its shares: use `hexrd recovery open`")
 
 // NewRecoveryKey makes a recovery key, and splits it: any threshold of the shares are the key.
 // Nothing else is left of its private half.
 func NewRecoveryKey(shares, threshold int) (RecoveryKey, []Share, error) {
 	if threshold < 2 || shares < threshold || shares > maxShares {
-		return RecoveryKey{}, nil, fmt.Errorf("%d shares of which %d are needed: use 2 to %d shares, and a threshold from 2 to as many", shares, threshold, maxShares)
+		return RecoveryKey{}, nil, fmt.Errorf("invalid split of %d shares with threshold %d: use 2 to %d shares, and a threshold from 2 to the number of shares", shares, threshold, maxShares)
 	}
 	secret := group.Ristretto255.RandomNonZeroScalar(rand.Reader)
 	public, _, err := recoveryKeyOf(secret)
@@ -46,7 +46,7 @@ func NewRecoveryKey(shares, threshold int) (RecoveryKey, []Share, error) {
 func ParseRecoveryKey(s string) (RecoveryKey, error) {
 	b, err := base64.RawURLEncoding.Strict().DecodeString(s)
 	if err != nil || len(b) != RecoveryKeySize {
-		return RecoveryKey{}, errors.New("this is not a recovery key: `hexrd recovery create` makes one")
+		return RecoveryKey{}, errors.New("not a recovery key: create one with `hexrd recovery create`")
 	}
 	return RecoveryKey(b), nil
 }
@@ -102,7 +102,7 @@ func JoinShares(shares []Share) (RecoveryKey, Wrapper, error) {
 		return RecoveryKey{}, nil, err
 	}
 	if !bytes.Equal(public[:keyIDSize], want[:]) {
-		return RecoveryKey{}, nil, errors.New("the shares are not of one recovery key")
+		return RecoveryKey{}, nil, errors.New("the shares do not belong to the same recovery key")
 	}
 	return public, openedRecoveryKey{public, private}, nil
 }

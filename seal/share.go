@@ -62,13 +62,13 @@ func ParseShares(text string) ([]Share, error) {
 		for one := range strings.SplitSeq(encoded, sharePrefix) {
 			b, err := base64.RawURLEncoding.Strict().DecodeString(strings.TrimSpace(one))
 			if err != nil || len(b) != shareSize || !Share(b).isWhole() {
-				return nil, fmt.Errorf("share number %d of this text is not as it was handed out: a character is missing or wrong", len(shares)+1)
+				return nil, fmt.Errorf("share number %d in the input is corrupt: check it for a missing or wrong character", len(shares)+1)
 			}
 			shares = append(shares, Share(b))
 		}
 	}
 	if len(shares) == 0 {
-		return nil, fmt.Errorf("there is no share: it is a line that begins with %q", strings.TrimSpace(sharePrefix))
+		return nil, fmt.Errorf("no share found: a share is a line that starts with %q", strings.TrimSpace(sharePrefix))
 	}
 	return shares, nil
 }
@@ -99,12 +99,12 @@ func join(shares []Share) (group.Scalar, [keyIDSize]byte, error) {
 	byNumber := map[byte]Share{}
 	for _, s := range shares {
 		if s.key() != shares[0].key() {
-			return nil, [keyIDSize]byte{}, errors.New("the shares are of different recovery keys: `hexrd recovery create` was run more than once")
+			return nil, [keyIDSize]byte{}, errors.New("the shares belong to different recovery keys: use shares from a single run of `hexrd recovery create`")
 		}
 		byNumber[s.number()] = s
 	}
 	if len(byNumber) < shares[0].threshold() {
-		return nil, [keyIDSize]byte{}, fmt.Errorf("%d different shares: at least %d are needed", len(byNumber), shares[0].threshold())
+		return nil, [keyIDSize]byte{}, fmt.Errorf("got %d distinct shares, but at least %d are needed", len(byNumber), shares[0].threshold())
 	}
 	var parts []secretsharing.Share
 	for number, s := range byNumber {

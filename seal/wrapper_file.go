@@ -134,12 +134,12 @@ func guarded(info os.FileInfo) error {
 		allowed |= 0o040
 	}
 	if info.Mode().Perm()&^allowed != 0 {
-		return fmt.Errorf("its mode is %04o and lets others at the key: chmod 600 it", info.Mode().Perm())
+		return fmt.Errorf("its mode %04o gives other users access to the key: run chmod 600 on it", info.Mode().Perm())
 	}
 	return nil
 }
 
-var errWrapperFile = errors.New("it does not hold a hexrd wrapper key (one line: hexrd-wrapper-key-1 and base64 of 32 bytes). Repair it, or name a new path with `hexrd unseal add` or `hexrd recovery open`")
+var errWrapperFile = errors.New("not a hexrd wrapper key (one line: hexrd-wrapper-key-1, then 32 bytes in base64). Repair the file, or set up a new one with `hexrd unseal add` or `hexrd recovery open`")
 
 func parseWrapperKey(data []byte) ([]byte, error) {
 	text, ok := strings.CutPrefix(string(bytes.TrimSuffix(data, []byte("\n"))), wrapperPrefix)
@@ -165,7 +165,7 @@ func RefuseInside(keyFile, dataDir string) error {
 		return err
 	}
 	if rel, err := filepath.Rel(dir, key); err == nil && rel != ".." && !strings.HasPrefix(rel, ".."+string(filepath.Separator)) {
-		return fmt.Errorf("the wrapper key %s lies inside the data directory: a copy of the data would hold its key; put it elsewhere", keyFile)
+		return fmt.Errorf("the wrapper key %s is inside the data directory, so a copy of the data would include its key: move it elsewhere", keyFile)
 	}
 	return nil
 }

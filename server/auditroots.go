@@ -25,7 +25,7 @@ type auditRoots struct {
 // Root is the root of this node's tree when it had that many rows.
 func (r auditRoots) Root(size uint64) ([]byte, error) {
 	if size > r.node.Store().State().Size {
-		return nil, refusal.NotYet.With("this node has fewer audit rows yet: try again, or another node")
+		return nil, refusal.NotYet.With("this node's audit log has not caught up yet: retry, or try another node")
 	}
 	root, err := r.node.Store().Root(size)
 	if err != nil {

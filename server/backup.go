@@ -93,34 +93,34 @@ func (b *Backup) verifyAudit(ctx context.Context, s *store.Store, signed []byte)
 		return err
 	}
 	if b.Checkpoint.Cluster != st.ClusterID {
-		return errors.New("the checkpoint in the backup is of another cluster")
+		return errors.New("the checkpoint in the backup belongs to another cluster")
 	}
 	if _, b.Signers, err = audit.VerifyMembers(signed, keyring.AuditKeys(st.EveryJoin(), b.Checkpoint.Size)); err != nil {
 		return fmt.Errorf("the checkpoint in the backup: %w", err)
 	}
 	tree, err := s.Tree(st.RemovedRows)
 	if err != nil {
-		return fmt.Errorf("read the audit: %w", err)
+		return fmt.Errorf("read the audit log: %w", err)
 	}
 	v := audit.NewVerifier(tree)
 	v.Expect("the signed checkpoint", b.Checkpoint.Size, b.Checkpoint.Root)
 	for from := st.RemovedRows; from < st.Size; {
 		rows, err := s.Rows(ctx, from, int(min(page, st.Size-from)))
 		if err != nil {
-			return fmt.Errorf("read the audit: %w", err)
+			return fmt.Errorf("read the audit log: %w", err)
 		}
 		if len(rows) == 0 {
-			return fmt.Errorf("the audit has %d of %d rows", from, st.Size)
+			return fmt.Errorf("the audit log has %d of %d rows", from, st.Size)
 		}
 		for _, row := range rows {
 			if err := v.Add(row); err != nil {
-				return fmt.Errorf("verify the audit: %w", err)
+				return fmt.Errorf("verify the audit log: %w", err)
 			}
 		}
 		from += uint64(len(rows))
 	}
 	if _, err := v.Finish(); err != nil {
-		return fmt.Errorf("verify the audit: %w", err)
+		return fmt.Errorf("verify the audit log: %w", err)
 	}
 	return nil
 }

@@ -13,10 +13,10 @@ import (
 
 var (
 	errNoWitnesses = refusal.New(codes.FailedPrecondition, "NO_WITNESSES",
-		"the cluster has no witnesses: an operator names them with `hexrd settings set audit_witnesses`")
+		"the cluster has no witnesses: an operator must configure them with `hexrd settings set audit_witnesses`")
 	errOtherHistory = refusal.New(codes.FailedPrecondition, "OTHER_HISTORY",
-		"the checkpoint is of another history of the audit than this node has: if the cluster was recovered or restored since, take a new one; "+
-			"else run `hexrd audit verify`")
+		"the checkpoint does not match this node's audit history. If the cluster was recovered or restored since, take a new checkpoint; "+
+			"otherwise run `hexrd audit verify`")
 )
 
 // Checkpoint takes the tree to sign and the witnessed checkpoint from one state, so that the witnessed one is never the newer.
@@ -70,7 +70,7 @@ func (b backend) CheckWitnessed(signed []byte) (uint64, error) {
 	}
 	witnesses, err := audit.ParseWitnesses(policy)
 	if err != nil {
-		return 0, errNoWitnesses.With("this node can't read the setting audit_witnesses: set it anew. " + err.Error())
+		return 0, errNoWitnesses.With("this node cannot parse the audit_witnesses setting, so set it again: " + err.Error())
 	}
 	size, err := b.CheckSigned(signed)
 	if err != nil {

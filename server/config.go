@@ -77,7 +77,7 @@ func (c Config) Validate() error {
 		return errors.New("no data directory: set --data-dir")
 	}
 	if len(c.Unseal) == 0 {
-		return errors.New("nothing opens this node: set --unseal to file:/PATH, outside the data directory")
+		return errors.New("no unseal method is configured: set --unseal to file:/PATH, outside the data directory")
 	}
 	for _, name := range c.Unseal {
 		if _, err := unseal.ParseFor(name, c.DataDir); err != nil {
@@ -93,7 +93,7 @@ func (c Config) Validate() error {
 		}
 	}
 	if host, _, _ := net.SplitHostPort(c.advertise()); net.ParseIP(host).IsUnspecified() || host == "" {
-		return fmt.Errorf("address %q is not one that others can dial: set --advertise to host:port", c.advertise())
+		return fmt.Errorf("other nodes cannot dial address %q: set --advertise to host:port", c.advertise())
 	}
 	return cmp.Or(c.validateBootstrap(), c.Identity.Validate())
 }

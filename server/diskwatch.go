@@ -57,9 +57,9 @@ func (d *diskWatch) run(ctx context.Context, st *status, transfer func(ctx conte
 			states, roomiest := d.votersSpace(st.nodeID, verdict, st.askAll(ctx))
 			majority := majorityOf(states)
 			if verdict >= spaceLow && majority < verdict && roomiest != "" {
-				d.log.Warn("this node's disk has less room than others': it hands leadership on")
+				d.log.Warn("this node has less free disk space than other members; transferring leadership")
 				if err := transfer(ctx, roomiest); err != nil {
-					d.log.Warn("leadership did not move from a node whose disk is low; it is tried again", "error", err)
+					d.log.Warn("could not transfer leadership away from a node that is low on disk space; will retry", "error", err)
 				}
 			}
 			// One follower's full disk costs the cluster that follower, not its writes.
@@ -81,16 +81,16 @@ func (d *diskWatch) look() space {
 	now := was.after(free, total)
 	d.own.Store(uint32(now))
 	text := map[space]string{
-		spaceWarning:  "the data directory's disk fills up: make room, before puts are refused",
-		spaceLow:      "the data directory's disk is nearly full: puts are refused where that is the leader's, or a majority's; make room",
-		spaceVeryLow:  "the data directory's disk is nearly full: soon reads are refused, too; make room",
-		spaceCritical: "the data directory's disk is full: all but deletes is refused where that is the leader's, or a majority's; make room",
+		spaceWarning:  "the data disk is filling up; free some space before puts are refused",
+		spaceLow:      "the data disk is nearly full; puts are refused if this affects the leader or a majority; free some space",
+		spaceVeryLow:  "the data disk is nearly full; reads will soon be refused too; free some space",
+		spaceCritical: "the data disk is full; everything but deletes is refused if this affects the leader or a majority; free some space",
 	}[now]
 	switch {
 	case now > was:
 		d.log.Warn(text, "free_bytes", free, "total_bytes", total)
 	case now < was:
-		d.log.Info("the data directory's disk has more room again", "state", now.String(), "free_bytes", free)
+		d.log.Info("the data disk has more free space again", "state", now.String(), "free_bytes", free)
 	}
 	return now
 }

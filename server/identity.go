@@ -55,8 +55,8 @@ func openIdentity(ctx context.Context, c identity.Config, log *slog.Logger) (*no
 	}
 	i.td = svid.ID.TrustDomain()
 	if i.nodeID = i.nodeOf(svid.ID); i.nodeID == "" {
-		return i, fmt.Errorf("this process's SVID is not one of a node: register it as spiffe://%s/hexr/node/NODE-ID, with up to 63 of a-z, 0-9 and -. "+
-			"Or leave out --cert, if the node's file names the right certificate (%w)", i.td.Name(), identity.ErrNotNode)
+		return i, fmt.Errorf("this process's SVID is not a node identity: register it as spiffe://%s/hexr/node/NODE-ID (up to 63 characters of a-z, 0-9 and -). "+
+			"If the node's config file names the right certificate, omit --cert (%w)", i.td.Name(), identity.ErrNotNode)
 	}
 	if err := identity.CheckOwn(source); err != nil {
 		return i, fmt.Errorf("open identity: %w", err)

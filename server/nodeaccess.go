@@ -53,7 +53,7 @@ func nodeRefusal(a *fsmpb.Access, r *fsmpb.Result) error {
 	case r.GetReason() != fsmpb.Reason_REASON_NONE:
 		return refusal.Denied.With(err.Error())
 	}
-	return refusal.Denied.With(fmt.Sprintf("the cluster refused %s: see whether `hexrd members` still lists the node", fsm.OperationOf(a)))
+	return refusal.Denied.With(fmt.Sprintf("the cluster refused %s: check that `hexrd members` still lists the node", fsm.OperationOf(a)))
 }
 
 var denials = []fsmpb.Outcome{

@@ -34,7 +34,7 @@ func (s *Server) open(ctx context.Context) (err error) {
 	}
 	s.start.enter("opening its keys")
 	if err := makeDataDir(s.cfg.DataDir, s.log); err != nil {
-		return fmt.Errorf("make data directory: %w", err)
+		return fmt.Errorf("create data directory: %w", err)
 	}
 	s.peers = cluster.NewPeers(cluster.PeersConfig{TLS: s.identity, Introduction: s.introduction(), Locate: s.locator.Locate})
 	admitted, err := s.openKeys(ctx)
@@ -87,7 +87,7 @@ func makeDataDir(dir string, log *slog.Logger) error {
 		return err
 	}
 	if os.Chmod(dir, 0o700) != nil { // a mount of somebody else's, say
-		log.Warn("the data directory is open to other users of this machine: make it 0700")
+		log.Warn("the data directory is accessible to other users; set its mode to 0700")
 	}
 	return nil
 }
@@ -122,7 +122,7 @@ func (s *Server) openKeys(ctx context.Context) (admitted bool, err error) {
 func (s *Server) openOwnKeys(ctx context.Context) (own keyring.OwnKeys, isNew bool, err error) {
 	lock, err := durable.LockDir(s.cfg.DataDir)
 	if errors.Is(err, durable.ErrLocked) {
-		s.log.Warn("this node waits for `hexrd restore`, or for another hexrd that has locked the data directory")
+		s.log.Warn("waiting for `hexrd restore` or another hexrd process to unlock the data directory")
 		lock, err = durable.Await(ctx, durable.LockDir, s.cfg.DataDir)
 	}
 	if err != nil {
@@ -130,7 +130,7 @@ func (s *Server) openOwnKeys(ctx context.Context) (own keyring.OwnKeys, isNew bo
 	}
 	defer func() { err = errors.Join(err, lock.Close()) }()
 	if isNew, err = hasNoCluster(s.cfg.DataDir); err != nil {
-		return own, false, fmt.Errorf("look at data directory: %w", err)
+		return own, false, fmt.Errorf("inspect data directory: %w", err)
 	}
 	open := keyring.OpenOwnKeys
 	if isNew {
@@ -188,7 +188,7 @@ func (s *Server) openNode(admitted bool, admittedBy []string, joinedAfter uint64
 		},
 	})
 	if errors.Is(err, node.ErrEmpty) {
-		return errors.New("the data directory holds a keyring but no raft log: is all of it mounted? Else " + node.ComeBack)
+		return errors.New("the data directory has a keyring but no raft log: check that it is fully mounted; otherwise " + node.ComeBack)
 	}
 	if err != nil {
 		return fmt.Errorf("open node: %w", err)

@@ -92,7 +92,7 @@ func TestTailLeavesANodeAlone(t *testing.T) {
 	for err == nil {
 		_, err = stream.Recv()
 	}
-	if !strings.Contains(err.Error(), "no quorum") {
+	if !strings.Contains(err.Error(), "no leader is available") {
 		t.Errorf("it ends with %v", err)
 	}
 }
@@ -113,7 +113,7 @@ func TestOwnSVIDExpires(t *testing.T) {
 		s, _ := operator.Status(t.Context())
 		return strings.Contains(s.GetWarning(), "the certificate of n1 expires")
 	})
-	testcluster.Until(t, "the end of the SVID to be logged", func() bool { return strings.Contains(log.String(), "SVID has expired") })
+	testcluster.Until(t, "the end of the SVID to be logged", func() bool { return strings.Contains(log.String(), "SVID or its CA has expired") })
 	if !strings.Contains(log.String(), "about to expire") {
 		t.Error("it did not warn before")
 	}

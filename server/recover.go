@@ -20,7 +20,7 @@ import (
 	"github.com/hexrdev/hexrd/server/keyring"
 )
 
-var errHalfRestored = errors.New("it holds half of a backup: recover a node that survived, or run `hexrd restore` again")
+var errHalfRestored = errors.New("it contains a partially restored backup: recover a surviving node, or run `hexrd restore` again")
 
 // CompareSurvivors says where the logs of stopped nodes end, and which one is the most advanced.
 func CompareSurvivors(dirs []string) (ends []node.LogEnd, best int, err error) {
@@ -67,9 +67,9 @@ func (r *Recovery) open(ctx context.Context, c Config) (err error) {
 	}
 	isEmpty, err := hasNoCluster(c.DataDir)
 	if err != nil {
-		return fmt.Errorf("look at data directory: %w", err)
+		return fmt.Errorf("inspect data directory: %w", err)
 	}
-	noNode := fmt.Errorf("%s holds no node of a cluster: run this on a node that still has its disk, or set --data-dir", c.DataDir)
+	noNode := fmt.Errorf("%s contains no cluster data: run this on a node that still has its disk, or set --data-dir", c.DataDir)
 	if isEmpty {
 		return noNode
 	}
@@ -101,8 +101,8 @@ func (r *Recovery) open(ctx context.Context, c Config) (err error) {
 		return err
 	}
 	if !r.Holdings.IsMember {
-		return errors.New("this node was removed from its cluster, or had not finished joining, so the cluster can't go on with it: " +
-			"recover another one, or restore a backup")
+		return errors.New("this node was removed from its cluster or had not finished joining, so the cluster cannot be recovered from it: " +
+			"recover another node, or restore a backup")
 	}
 	epoch := cluster.Epoch{Cluster: keys.Ring().ClusterID(), Number: r.Holdings.Epoch.GetNumber()}
 	copy(epoch.ID[:], r.Holdings.Epoch.GetId())
@@ -130,13 +130,13 @@ func (r *Recovery) AskLost(ctx context.Context) error {
 		switch {
 		case errors.Is(a.Err, refusal.NoCluster):
 		case errors.Is(a.Err, refusal.NewerEpoch):
-			return fmt.Errorf("%s at %s was recovered or restored since. If it has what you need, let this node join it with an empty disk. "+
+			return fmt.Errorf("%s at %s has already been recovered or restored: if it has the data you need, join this node to it with an empty disk. "+
 				"If this node has more, stop that cluster's nodes, move their directories away, and recover again", id, addr)
 		case !errors.Is(a.Err, refusal.NotReached):
-			return fmt.Errorf("%s answers at %s, so it is not lost: start this node as usual; if the others have no quorum even then, stop "+
-				"all of them, and recover the most advanced one", id, addr)
+			return fmt.Errorf("%s is responding at %s, so it is not lost: start this node normally. If there is still no quorum, stop "+
+				"all nodes and recover the most up-to-date one", id, addr)
 		case presentedID(ctx, addr) == fsm.NodeSPIFFEID(r.identity.td.Name(), id):
-			return fmt.Errorf("%s runs at %s, so it is not lost, but it can't talk with this node: check that both certificates are "+
+			return fmt.Errorf("%s is running at %s, so it is not lost, but it cannot connect to this node: check that both certificates are "+
 				"valid, and that both trust bundles have the other's CA", id, addr)
 		}
 	}

@@ -89,7 +89,7 @@ func TestNoRecoveryBesideARunningNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = r.Close() }()
-	if err := r.AskLost(t.Context()); err == nil || !strings.Contains(err.Error(), "n1 runs") {
+	if err := r.AskLost(t.Context()); err == nil || !strings.Contains(err.Error(), "n1 is running") {
 		t.Errorf("while n1 runs: %v", err)
 	}
 	c.Stop("n1")

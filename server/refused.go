@@ -58,7 +58,7 @@ func (t refusedSummary) record(ctx context.Context, timeout time.Duration) {
 		return
 	}
 	if err != nil {
-		t.log.Warn("the audit may lack a summary of refused callers", "error", err)
+		t.log.Warn("could not record a summary of refused callers; the audit log may lack it", "error", err)
 		if !errors.Is(err, refusal.UnknownOutcome) {
 			t.api.ReturnRefused(callers)
 		}

@@ -15,7 +15,7 @@ import (
 // node, calls wait, and opens the node again. This exists for pods, where an operator cannot stop the node first.
 type filesWanted struct{ command net.Conn }
 
-func (*filesWanted) Error() string { return "a command on this machine works with the node's files" }
+func (*filesWanted) Error() string { return "a local command is using the node's files" }
 
 // wait tells the command that the files are closed, and returns once it has ended, or ctx has.
 func (f *filesWanted) wait(ctx context.Context) {
@@ -33,11 +33,11 @@ func (s *Server) releaseFiles(w http.ResponseWriter, r *http.Request) {
 		return !t.Failed && !unseal.IsRecovery(t.Unsealer)
 	})
 	if leader, _ := s.node.Leader(); leader != "" {
-		http.Error(w, "the cluster has a quorum, so there is nothing to recover: "+leader+" leads. If nodes were lost just now, try again in ten seconds", http.StatusConflict)
+		http.Error(w, "the cluster has a quorum, so there is nothing to recover: "+leader+" is the leader. If nodes were lost just now, try again in ten seconds", http.StatusConflict)
 		return
 	}
 	if !opens { // its memory may hold the last copy of the keys
-		http.Error(w, "none of this node's unsealers passes `hexrd unseal test`, so it may not start again: keep it running, and `hexrd unseal add` one first", http.StatusConflict)
+		http.Error(w, "none of this node's unsealers passes `hexrd unseal test`, so it might not restart: keep it running, and add one with `hexrd unseal add` first", http.StatusConflict)
 		return
 	}
 	conn, _, err := http.NewResponseController(w).Hijack()

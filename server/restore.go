@@ -50,12 +50,12 @@ func fillDataDir(ctx context.Context, c Config, fill func(*nodeIdentity) error) 
 	}
 	defer func() { err = errors.Join(err, identity.source.Close()) }()
 	if err := makeDataDir(c.DataDir, c.logger()); err != nil {
-		return fmt.Errorf("make data directory: %w", err)
+		return fmt.Errorf("create data directory: %w", err)
 	}
 	lock, err := durable.LockDir(c.DataDir) // a node takes it to make its keys, and to begin or join a cluster
 	if errors.Is(err, durable.ErrLocked) {
-		return errors.New("another `hexrd restore` or `hexrd convert` works in this directory, or a node is opening its keys there: try again " +
-			"when it is done. If the node can't reach its KMS, stop it or correct its setting unseal")
+		return errors.New("another `hexrd restore` or `hexrd convert` is using this directory, or a node is unsealing there: try again " +
+			"when it is done. If the node can't reach its KMS, stop it or correct its unseal setting")
 	}
 	if err != nil {
 		return fmt.Errorf("lock data directory: %w", err)
@@ -97,8 +97,8 @@ func beginRestore(dir string) (stay []string, err error) {
 		}
 	}
 	if len(names) > len(stay) && !isHalfRestored(dir) {
-		return nil, fmt.Errorf("%s is not empty: name an empty directory. If it holds only a restore or an init that you don't want, stop the node, move it away, and start the node again. "+
-			"If it holds a node that survived, `hexrd recover` shows when its log ends: restore only a backup that is later than that", dir)
+		return nil, fmt.Errorf("%s is not empty: use an empty directory, or stop the node, move an unwanted restore or init away, and restart it. "+
+			"If it holds a surviving node, restore only a backup newer than the end of its log, which `hexrd recover` shows", dir)
 	}
 	if err := errors.Join(os.WriteFile(filepath.Join(dir, membership.RestoringFile), nil, 0o600), durable.SyncDir(dir)); err != nil {
 		return nil, fmt.Errorf("restore: %w", err)
@@ -121,7 +121,7 @@ func restore(ctx context.Context, c Config, identity *nodeIdentity, in io.Reader
 		return Backup{}, err
 	}
 	if u.TrustDomain != td {
-		err = fmt.Errorf("the backup is of the trust domain %s, and this node's SVID of %s: it needs one of the backup's", u.TrustDomain, td)
+		err = fmt.Errorf("the backup is from trust domain %s, but this node's SVID is from %s: use an SVID from the backup's trust domain", u.TrustDomain, td)
 	} else {
 		err = u.survivor.Recover(u.Holdings, fsm.NodeSPIFFEID(td, id), "restored from the backup of "+u.LastTime.UTC().Format(time.RFC3339),
 			&fsmpb.Member{Id: id, Address: c.advertise(), AuditKey: own.Audit.Public().(ed25519.PublicKey)})
@@ -141,13 +141,13 @@ func refuseSurvivors(ctx context.Context, addrs []string, identity *nodeIdentity
 	for _, a := range cluster.AskAll(ctx, addrs, func(ctx context.Context, addr string) (*clusterpb.StatusResponse, error) {
 		return peers.Status(ctx, "", addr)
 	}) {
-		const override = "To restore all the same, stop that node. For a drill, leave it out of the setting join"
+		const override = "To restore anyway, stop that node; for a drill, remove it from the join setting"
 		switch {
 		case errors.Is(a.Err, refusal.WrongCluster): // members say so to a node without a cluster
-			return fmt.Errorf("a node with its disk runs at %s, and may hold later writes than the backup: `hexrd recover` there shows when "+
-				"its log ends. %s", a.Member, override)
+			return fmt.Errorf("a node with its data is running at %s and may have writes newer than the backup (`hexrd recover` there shows when "+
+				"its log ends). %s", a.Member, override)
 		case errors.Is(a.Err, refusal.NotReached) && strings.HasPrefix(presentedID(ctx, a.Member), fsm.NodeSPIFFEID(identity.td.Name(), "")):
-			return fmt.Errorf("a node runs at %s, but can't tell this one whether it has its disk: check that both certificates are valid, "+
+			return fmt.Errorf("a node is running at %s, but cannot be asked whether it has data: check that both certificates are valid, "+
 				"and that both trust bundles have the other's CA. %s", a.Member, override)
 		}
 	}

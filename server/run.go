@@ -31,7 +31,7 @@ func Run(ctx context.Context, cfg Config) error {
 		if !errors.As(err, &command) {
 			return err
 		}
-		cfg.logger().Info("a command on this machine works with the node's files: the node starts again after it")
+		cfg.logger().Info("a local command is using the node's files; the node restarts when it finishes")
 		command.wait(ctx)
 	}
 }
@@ -47,7 +47,7 @@ func runOnce(ctx context.Context, cfg Config) error {
 	cfg.logger().Info("node runs", "node", s.NodeID(), "address", s.Addr(), "advertise", cfg.advertise())
 	err = s.Wait(ctx)
 	if command := (*filesWanted)(nil); err != nil && !errors.As(err, &command) {
-		cfg.logger().Error("node ended by itself", "error", err)
+		cfg.logger().Error("node stopped on its own", "error", err)
 	}
 	if errors.Is(err, node.ErrRemoved) { // no failure: systemd must not start it again
 		err = nil
@@ -65,6 +65,6 @@ func (s *Server) closeInTime(ctx context.Context) error {
 	case err := <-closed:
 		return err
 	case <-time.After(stopTimeout + forceAfter):
-		return errors.New("the node did not stop in time, and is ended: a restart is safe")
+		return errors.New("the node did not stop in time and was terminated: it is safe to restart")
 	}
 }

@@ -69,7 +69,7 @@ func (s *Server) serve(l *cluster.Listener, callers api.Config, peers cluster.Ba
 		IdleTimeout:    idleTimeout,
 		MaxHeaderBytes: maxHeader, ConnContext: withPeer,
 		DisableGeneralOptionsHandler: true, // it would answer OPTIONS * past all limits
-		ErrorLog:                     quiet.Noise(s.log, "the HTTP server reports a problem with a connection").Std(),
+		ErrorLog:                     quiet.Noise(s.log, "http connection error").Std(),
 	}
 	f.sessions = newSessionServer(l.Sessions())
 	for _, serve := range []func() error{

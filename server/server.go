@@ -91,7 +91,7 @@ func (s *Server) Leave(ctx context.Context) error {
 	if err := s.changes.Leave(ctx); err != nil {
 		return err
 	}
-	s.log.Info("this node has left its cluster for good, and ends")
+	s.log.Info("this node has permanently left its cluster; exiting")
 	s.tasks.Fail(errLeft)
 	return nil
 }
@@ -138,6 +138,6 @@ func (s *Server) handOver(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, handOverTimeout)
 	defer cancel()
 	if err := s.node.Transfer(ctx, ""); err != nil {
-		s.log.Warn("leadership did not move before the stop: the others elect after a timeout", "error", err)
+		s.log.Warn("could not transfer leadership before stopping; the other nodes will elect a leader after a timeout", "error", err)
 	}
 }

@@ -52,8 +52,8 @@ func (s *status) Healthy() (ok bool, why string) {
 }
 
 // otherEpoch is what an operator must know of nodes that a recovery left behind. This node can't tell whether they have a quorum.
-const otherEpoch = "a node from the other side of a recovery has run within the last minute. If it ends by itself, give it an empty disk. " +
-	"If it goes on, a second cluster with this one's ID may run: stop the nodes that agents should not use, and join them anew"
+const otherEpoch = "a node from another recovery epoch was seen in the last minute: if it exits on its own, give it an empty disk. " +
+	"If it keeps running, a second cluster with the same ID may exist: stop the nodes that agents should not use, and rejoin them"
 
 // Status is for callers.
 func (s *status) Status() *hexrv1.StatusResponse {
@@ -67,7 +67,7 @@ func (s *status) Status() *hexrv1.StatusResponse {
 	}
 	if overdue, end := s.svid.overdue(); overdue {
 		warnings = append(warnings, "the certificate of "+s.nodeID+" expires at "+end.UTC().Format(time.RFC3339)+
-			": renew it, or its CA if that ends then, and check those of the other nodes")
+			": renew it (or its CA, if that is what expires), and check the other nodes' certificates")
 	}
 	return &hexrv1.StatusResponse{
 		Warning:   strings.Join(warnings, "; also, "),

@@ -44,7 +44,7 @@ func OpenTraces(ctx context.Context, log *slog.Logger, options ...otlptracehttp.
 		return nil, errors.Join(fmt.Errorf("OTEL_RESOURCE_ATTRIBUTES: %w", err), exporter.Shutdown(ctx))
 	}
 	otel.SetErrorHandler(otel.ErrorHandlerFunc(func(error) {
-		log.Warn("spans can't be sent, and are dropped: is there an OTLP collector for HTTP at OTEL_EXPORTER_OTLP_ENDPOINT?")
+		log.Warn("cannot export spans, dropping them; check that an OTLP/HTTP collector listens at OTEL_EXPORTER_OTLP_ENDPOINT")
 	}))
 	p := sdktrace.NewTracerProvider(sdktrace.WithBatcher(exporter), sdktrace.WithResource(about), sdktrace.WithSampler(sdktrace.ParentBased(sdktrace.NeverSample())))
 	return &Traces{provider: p, tracer: p.Tracer("github.com/hexrdev/hexrd")}, nil

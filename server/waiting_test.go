@@ -35,7 +35,7 @@ func TestWaitingNodeIsNoticed(t *testing.T) {
 		}
 		return s.GetNotReady()
 	}
-	testcluster.Until(t, "n2 to say that it needs a token", func() bool { return strings.Contains(why(), "it needs a token to join") })
+	testcluster.Until(t, "n2 to say that it needs a token", func() bool { return strings.Contains(why(), "a join token is required") })
 
 	resp, err := c.HTTP("/hexr/scraper/prometheus").Get("https://" + waiting.Bind + "/metrics")
 	if err != nil {

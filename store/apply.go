@@ -13,7 +13,7 @@ import (
 
 // errInterrupted is the store's failure while it applies an entry, so a panic leaves it failed. Raft goes on with the next
 // entries until it is stopped, and the store must not skip one.
-var errInterrupted = errors.New("an earlier entry was not applied to its end")
+var errInterrupted = errors.New("an earlier entry was only partially applied")
 
 // Apply decides the accesses of an entry and returns a result for each. It skips an index that is already applied, and returns nil
 // results. With capture, granted gets carry their sealed values; only the leader's results reach callers, so followers don't need

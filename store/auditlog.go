@@ -190,7 +190,7 @@ func rebuildAuditLog(r reader, removed, size uint64, compactRange [][]byte) (*au
 	}
 	kept, err := tree.Root()
 	if err != nil || kept != root {
-		return nil, fmt.Errorf("%w: the audit rows do not give the root that was kept", fsm.ErrCorrupt)
+		return nil, fmt.Errorf("%w: the audit rows do not match the stored root hash", fsm.ErrCorrupt)
 	}
 	a.note(size, root)
 	return a, nil

@@ -30,7 +30,7 @@ func (b *broken) isSet() bool {
 func (s *Store) noteError(err error) {
 	var errno syscall.Errno
 	if !errors.As(err, &errno) && !errors.Is(err, fsm.ErrCorrupt) {
-		s.log.Error("the store's database reported an error: look at the disk")
+		s.log.Error("the store's database reported an error; check the disk")
 		return
 	}
 	s.broken.once.Do(func() {

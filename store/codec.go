@@ -38,7 +38,7 @@ func (c codec) open(key, sealed []byte) ([]byte, error) {
 		return nil, fmt.Errorf("row: %w", fsm.ErrUnknownFormat)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%w: a row does not open in its place", fsm.ErrCorrupt)
+		return nil, fmt.Errorf("%w: a row cannot be decrypted", fsm.ErrCorrupt)
 	}
 	return plaintext, nil
 }

@@ -41,7 +41,7 @@ func openPebble(dir string, size int64, log *slog.Logger, failed func(error)) (*
 		L0CompactionThreshold: level0Tables, TargetFileSizes: [7]int64{size, size, size, size, size, size, size}, LBaseMaxBytes: 8 * size,
 		DisableWAL: true, FS: files{vfs.Default}, FormatMajorVersion: pebbleFormat, MemTableSize: memTableSize, Cache: cache,
 		Logger: quiet.Library{
-			Log: log, Message: "the store's database reports a failure: look at the disk",
+			Log: log, Message: "the store's database reported a failure; check the disk",
 			Info: quiet.Never, Warn: slog.LevelWarn, Error: slog.LevelError,
 		},
 		ReadOnly: readOnly, ErrorIfNotExists: readOnly, EventListener: &pebble.EventListener{

@@ -150,7 +150,7 @@ func (r *fsmRows) Get(t fsm.Table, key []byte, m proto.Message) bool {
 	return err == nil && row != nil
 }
 
-var errRow = fmt.Errorf("%w: a row does not decode", fsm.ErrCorrupt)
+var errRow = fmt.Errorf("%w: a row cannot be decoded", fsm.ErrCorrupt)
 
 func decode(plaintext []byte, m proto.Message) error {
 	if err := proto.Unmarshal(plaintext, m); err != nil {

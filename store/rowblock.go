@@ -38,7 +38,7 @@ func (p rowPacker) rowsOf(block *storepb.RowBlock) ([][]byte, error) {
 	}
 	plain, err := p.unzip.DecodeAll(block.GetPacked(), nil)
 	if err != nil {
-		return nil, fmt.Errorf("%w: a block of audit rows does not unpack", fsm.ErrCorrupt)
+		return nil, fmt.Errorf("%w: a block of audit rows cannot be unpacked", fsm.ErrCorrupt)
 	}
 	var inside storepb.RowBlock
 	err = decode(plain, &inside)

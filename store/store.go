@@ -175,7 +175,7 @@ func (s *Store) Close() error {
 	close(s.closed)
 	if s.failed == nil {
 		if err := s.flush(); err != nil {
-			s.log.Warn("the store was not flushed before it was closed: the raft log has the rest", "error", err)
+			s.log.Warn("could not flush the store before closing; the raft log will be replayed at the next start", "error", err)
 		}
 	}
 	err := s.db.Close()

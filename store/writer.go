@@ -103,7 +103,7 @@ func (w *writer) Current(record []byte) *fsmpb.Head {
 func (w *writer) Set(t fsm.Table, key []byte, m proto.Message) {
 	row, err := deterministic.MarshalAppend([]byte{}, m)
 	if err != nil {
-		w.fail(fmt.Errorf("%w: a row does not encode", fsm.ErrCorrupt))
+		w.fail(fmt.Errorf("%w: a row cannot be encoded", fsm.ErrCorrupt))
 		return
 	}
 	if h, ok := m.(*fsmpb.Head); ok {

@@ -26,7 +26,7 @@ func (b *Body) Binding(name string) *hexrv1.Binding {
 			Place: hexrv1.Place(hexrv1.Place_value[strings.ToUpper(t.Text("place"))]), Name: t.Text("name"), Before: t.Text("before"),
 		})
 		if t.End() != nil {
-			given.Fail("one of its targets has a field of the wrong type, or one that targets don't have")
+			given.Fail("a target has an unknown field, or a field of the wrong type")
 		}
 	}
 	b.inner(name, given)

@@ -16,7 +16,7 @@ import (
 	"github.com/hexrdev/hexrd/internal/refusal"
 )
 
-var errJSON = refusal.Invalid("the body is not one JSON object without duplicate keys")
+var errJSON = refusal.Invalid("the body must be a single JSON object without duplicate keys")
 
 // Body reads the fields of a JSON object one by one. Names must match exactly, and duplicate or
 // unknown fields are errors. End returns the first error.
@@ -90,9 +90,9 @@ func Of[T any](b *Body, name string) (v T) {
 	raw := b.fields[name]
 	delete(b.fields, name)
 	if err := json.Unmarshal(raw, &v); err != nil || bytes.Equal(raw, []byte("null")) {
-		b.Fail(name + ": it has the wrong type")
+		b.Fail(name + ": wrong type")
 	} else if raw[0] == '"' && bytes.Contains(raw, []byte(`\u`)) && protojson.Unmarshal(raw, &wrapperspb.StringValue{}) != nil {
-		b.Fail(name + ": it has half a surrogate pair") // encoding/json would put U+FFFD in its place
+		b.Fail(name + ": contains an unpaired surrogate") // encoding/json would put U+FFFD in its place
 	}
 	return v
 }
@@ -115,7 +115,7 @@ func (b *Body) Texts(name string) map[string]string {
 		texts[key] = inner.Text(key)
 	}
 	if inner.err != nil {
-		b.Fail(name + ": it must be an object of strings, without duplicate keys")
+		b.Fail(name + ": must be an object of strings, without duplicate keys")
 	}
 	return texts
 }
@@ -135,7 +135,7 @@ func (b *Body) SecretValue() []byte {
 // End returns the first error, or one if there are fields that nobody read.
 func (b *Body) End() error {
 	if len(b.fields) > 0 {
-		b.Fail("the body has a field that this method does not know")
+		b.Fail("the body has an unknown field")
 	}
 	return b.err
 }

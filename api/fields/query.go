@@ -20,7 +20,7 @@ type Query struct {
 func QueryOf(r *http.Request) *Query {
 	v, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
-		return &Query{nil, refusal.Invalid("the query is not well escaped")}
+		return &Query{nil, refusal.Invalid("the query string has invalid percent-encoding")}
 	}
 	return &Query{v, nil}
 }
@@ -40,13 +40,13 @@ func (q *Query) Text(name string) string {
 	v := q.values[name]
 	delete(q.values, name)
 	if len(v) > 1 {
-		q.Fail(name + ": it is given twice")
+		q.Fail(name + ": given more than once")
 	}
 	if len(v) == 0 {
 		return ""
 	}
 	if !utf8.ValidString(v[0]) {
-		q.Fail(name + ": it is not UTF-8")
+		q.Fail(name + ": not valid UTF-8")
 	}
 	return v[0]
 }
@@ -57,7 +57,7 @@ func (q *Query) typed(name string) (string, bool) {
 	given := q.Has(name)
 	s := q.Text(name)
 	if given && s == "" {
-		q.Fail(name + ": it is empty: leave it out, or give a value")
+		q.Fail(name + ": must not be empty; omit it or give a value")
 	}
 	return s, s != ""
 }
@@ -70,7 +70,7 @@ func (q *Query) Number(name string) uint64 {
 	}
 	n, err := strconv.ParseUint(s, 10, 64)
 	if err != nil {
-		q.Fail(name + ": it is not a number")
+		q.Fail(name + ": not a number")
 	}
 	return n
 }
@@ -91,7 +91,7 @@ func (q *Query) Flag(name string) bool {
 // End returns the first error, or one if there are parameters that nobody read.
 func (q *Query) End() error {
 	if len(q.values) > 0 {
-		q.Fail("the query has a parameter that this method does not know")
+		q.Fail("the query has an unknown parameter")
 	}
 	return q.err
 }

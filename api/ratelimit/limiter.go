@@ -26,8 +26,8 @@ const (
 )
 
 var (
-	errRateLimited    = refusal.New(codes.ResourceExhausted, "RATE_LIMITED", "too many requests of this identity: wait, then try again")
-	errInFlight       = refusal.New(codes.ResourceExhausted, "TOO_MANY_IN_FLIGHT", "too many requests of this identity are under way: wait until some are answered")
+	errRateLimited    = refusal.New(codes.ResourceExhausted, "RATE_LIMITED", "rate limit exceeded for this identity: wait, then retry")
+	errInFlight       = refusal.New(codes.ResourceExhausted, "TOO_MANY_IN_FLIGHT", "this identity has too many requests in flight: wait for some to finish")
 	errTooManyStreams = refusal.New(codes.ResourceExhausted, "TOO_MANY_STREAMS", "this identity has too many streams open: close some")
 )
 

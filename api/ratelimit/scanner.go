@@ -21,7 +21,7 @@ const (
 )
 
 var errTooManyScans = refusal.New(codes.ResourceExhausted, "TOO_MANY_IN_FLIGHT",
-	"too many listings and audit queries are under way: try again in a while")
+	"too many listings and audit queries are in progress: retry later")
 
 // Scanner runs reads of many rows: one at a time for each caller, and on half of the processors, so
 // that gets go on beside them.

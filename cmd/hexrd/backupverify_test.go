@@ -38,12 +38,12 @@ func TestBackupOpens(t *testing.T) {
 		t.Error("the backup names a tenant in clear")
 	}
 	for why, args := range map[string][]string{
-		"has replaced the key":         {good, "--shares", replaced},
-		"--shares of recovery:":        {good, "--unseal", u.Config("n1").Unseal[0]},
-		"there is no backup absent":    {filepath.Join(dir, "absent"), "--shares", shares},
-		"this directory has no backup": {dir, "--shares", shares},
-		"something follows":            {write("longer", append(bytes.Clone(data), 0)), "--shares", shares},
-		"it ends too early":            {write("cut", data[:len(data)-1]), "--shares", shares},
+		"belong to a different recovery key": {good, "--shares", replaced},
+		"--shares of recovery:":              {good, "--unseal", u.Config("n1").Unseal[0]},
+		"there is no backup absent":          {filepath.Join(dir, "absent"), "--shares", shares},
+		"this directory has no backup":       {dir, "--shares", shares},
+		"trailing data after the checksum":   {write("longer", append(bytes.Clone(data), 0)), "--shares", shares},
+		"unexpected end of data":             {write("cut", data[:len(data)-1]), "--shares", shares},
 	} {
 		if out := u.operate(1, append([]string{"backup", "verify"}, args...)...); !strings.Contains(out, why) {
 			t.Errorf("%v: %s, want %q", args, out, why)
@@ -52,7 +52,7 @@ func TestBackupOpens(t *testing.T) {
 	// Anyone who can write to the bucket can change the store's files, and compute a hash of the result.
 	altered := bytes.Replace(data[:len(data)-sha256.Size], []byte("OPTIONS-"), []byte("IGNORED-"), 1)
 	sum := sha256.Sum256(altered)
-	if out := u.operate(1, "backup", "verify", write("altered", append(altered, sum[:]...)), "--shares", shares); !strings.Contains(out, "its checksum is wrong") {
+	if out := u.operate(1, "backup", "verify", write("altered", append(altered, sum[:]...)), "--shares", shares); !strings.Contains(out, "checksum mismatch") {
 		t.Errorf("an altered backup with a fitting SHA-256: %s", out)
 	}
 	for at := 0; at < len(data); at += 1 + len(data)/20 {

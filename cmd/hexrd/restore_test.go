@@ -86,7 +86,7 @@ func TestRestoreWhereANodeWaits(t *testing.T) {
 	waits("hexrd init")
 	beside := *cfg
 	beside.Join = []string{cfg.Bind, u.Addr()}
-	if _, err := server.Restore(ctx, beside, bytes.NewReader(backup), opener); err == nil || !strings.Contains(err.Error(), "runs at "+u.Addr()) {
+	if _, err := server.Restore(ctx, beside, bytes.NewReader(backup), opener); err == nil || !strings.Contains(err.Error(), "is running at "+u.Addr()) {
 		t.Fatalf("a backup overrides a node that survived: %v", err)
 	}
 	beside.Identity, beside.Join = testcluster.NewAuthority(t).Files(t.TempDir(), "/hexr/node/r1", time.Hour), []string{u.Addr()}
@@ -214,7 +214,7 @@ func TestNodeStartsDuringAFailingRestore(t *testing.T) {
 	cfg.Join, cfg.TokenFile = nil, ""
 	fail := stallRestore(t, *cfg)
 	waits, opened := openBesideARestore(t, *cfg)
-	waits("waits for `hexrd restore`")
+	waits("waiting for `hexrd restore`")
 	fail()
 	if err := u.Client("/hexr/operator/ann", "r1").Init(ctx); err != nil {
 		t.Fatal(err)

@@ -71,7 +71,7 @@ func TestUnsealers(t *testing.T) {
 	if got := u.run("n1", 0, "unseal", "list"); got != first+"\n" {
 		t.Errorf("at first %q", got)
 	}
-	if got := u.run("n1", 1, "unseal", "remove", first); !strings.Contains(got, "nothing would be left") {
+	if got := u.run("n1", 1, "unseal", "remove", first); !strings.Contains(got, "would have no way to unseal") {
 		t.Errorf("the last one: %s", got)
 	}
 	for bad, why := range map[string]string{
@@ -92,7 +92,7 @@ func TestUnsealers(t *testing.T) {
 	if err := os.Rename(strings.TrimPrefix(second, "file:"), filepath.Join(dir, "away")); err != nil {
 		t.Fatal(err)
 	}
-	if got := u.run("n1", 1, "unseal", "test"); !strings.Contains(got, second+" does not open this node") || !strings.Contains(got, first+" opens") {
+	if got := u.run("n1", 1, "unseal", "test"); !strings.Contains(got, second+" cannot unseal this node") || !strings.Contains(got, first+" opens") {
 		t.Errorf("one key is away: %s", got)
 	}
 	if got := u.run("n1", 1, "unseal", "remove", first); !strings.Contains(got, "nothing was removed") {
@@ -160,7 +160,7 @@ func TestRecoveryKey(t *testing.T) {
 	if got := u.run("n2", 1, "recovery", "open", "--unseal", "file:"+own, "--shares", file("one", shares[0])); !strings.Contains(got, "at least 2") {
 		t.Errorf("one share: %s", got)
 	}
-	if got := u.run("n2", 1, "recovery", "open", "--unseal", "file:"+own, "--shares", file("old", replaced...)); !strings.Contains(got, "has replaced the key") {
+	if got := u.run("n2", 1, "recovery", "open", "--unseal", "file:"+own, "--shares", file("old", replaced...)); !strings.Contains(got, "belong to a different recovery key") {
 		t.Errorf("shares of the key before: %s", got)
 	}
 	u.run("n2", 0, "recovery", "open", "--unseal", "file:"+own, "--shares", file("one", shares[3])+","+file("two", shares[1]))

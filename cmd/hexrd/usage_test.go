@@ -77,7 +77,7 @@ func TestTimeoutIsUnavailable(t *testing.T) {
 func TestFlagsThatUndoEachOther(t *testing.T) {
 	t.Parallel()
 	for args, want := range map[string]string{
-		"put k --expires 0s": "above zero",
+		"put k --expires 0s": "positive duration",
 		"get k --addr x:1 --socket unix:///none --timeout -1s": "negative",
 		"cloud put c --gcp-provider p --audience a":            "audience",
 		"audit ship --to file:/var/rows --state /var/./rows":   "would overwrite the rows",

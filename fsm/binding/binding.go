@@ -44,7 +44,7 @@ func Check(b *fsmpb.Binding) error {
 	case b.GetService() != "" && (len(b.GetService()) > maxService || !isWord(b.GetService())):
 		return errors.New("service: use up to 63 letters, digits, dots, dashes and underscores")
 	case len(b.GetTargets()) == 0 || len(b.GetTargets()) > MaxTargets:
-		return fmt.Errorf("targets: name 1 to %d", MaxTargets)
+		return fmt.Errorf("targets: give 1 to %d", MaxTargets)
 	}
 	for i, t := range b.GetTargets() {
 		if err := checkTarget(t); err != nil {
@@ -52,7 +52,7 @@ func Check(b *fsmpb.Binding) error {
 		}
 	}
 	if proto.Size(b) > maxBinding || len(Describe(b)) > maxDescribed {
-		return fmt.Errorf("targets: they have more than %d bytes together, or their addresses more than %d: use fewer", maxBinding, maxDescribed)
+		return fmt.Errorf("targets: they exceed %d bytes in total, or their addresses exceed %d; use fewer", maxBinding, maxDescribed)
 	}
 	return nil
 }
@@ -60,15 +60,15 @@ func Check(b *fsmpb.Binding) error {
 func checkTarget(t *fsmpb.Target) error {
 	switch {
 	case !isHost(t.GetHost()):
-		return errors.New("host: use a whole DNS name in lower case, such as api.example.com; no IP address and no wildcard")
+		return errors.New("host: use a full DNS name in lower case, such as api.example.com, not an IP address or a wildcard")
 	case t.GetPort() > maxPort:
 		return errors.New("port: use 1 to 65535, or 0 for 443")
 	case !isPrefix(t.GetPrefix()):
-		return errors.New("prefix: write whole segments without a slash at the end, such as /v1, or nothing for every path")
+		return errors.New("prefix: use whole path segments without a trailing slash, such as /v1, or leave it empty for all paths")
 	}
 	for _, m := range t.GetMethods() {
 		if !methodName.MatchString(m) || neverSent(m) {
-			return errors.New("methods: write them in upper case, such as POST; never TRACE or CONNECT")
+			return errors.New("methods: use upper case, such as POST; TRACE and CONNECT are not allowed")
 		}
 	}
 	return checkPlace(t)
@@ -78,27 +78,27 @@ func checkTarget(t *fsmpb.Target) error {
 func checkPlace(t *fsmpb.Target) error {
 	name, before := t.GetName(), t.GetBefore()
 	if before != "" && t.GetPlace() != fsmpb.Target_PLACE_HEADER {
-		return errors.New("before: only a header has text before the value")
+		return errors.New("before: only a header can have text before the value")
 	}
 	switch t.GetPlace() {
 	case fsmpb.Target_PLACE_BEARER:
 		if name != "" {
-			return errors.New("name: a bearer token is in the header Authorization")
+			return errors.New("name: a bearer token always goes in the Authorization header")
 		}
 	case fsmpb.Target_PLACE_HEADER:
 		if !headerName.MatchString(name) || !mayHoldValue(name) {
-			return errors.New("name: use the header that the service documents for its keys; not one that servers log, or that the connection needs")
+			return errors.New("name: use the service's API key header; headers that servers log or that control the connection are not allowed")
 		}
 		if !printable(before) {
 			return errors.New("before: use printable ASCII")
 		}
 	case fsmpb.Target_PLACE_BASIC:
 		if !printable(name) || strings.Contains(name, ":") {
-			return errors.New("name: a user has printable ASCII without a colon")
+			return errors.New("name: a user name must be printable ASCII without a colon")
 		}
 	case fsmpb.Target_PLACE_QUERY:
 		if !isWord(name) {
-			return errors.New("name: a parameter has letters, digits, dots, dashes and underscores")
+			return errors.New("name: a parameter name may contain only letters, digits, dots, dashes and underscores")
 		}
 	default:
 		return errors.New("place: say where the value goes: BEARER, HEADER, BASIC or QUERY")

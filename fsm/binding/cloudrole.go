@@ -138,5 +138,5 @@ func CheckIssuer(issuer string) error {
 	if issuer == "" || https && len(issuer) <= maxIssuer && isHost(host) && (!below || isPrefix("/"+path)) {
 		return nil
 	}
-	return errors.New("use https:// and a public DNS name, without port, query and slash at the end, such as https://tokens.example.com/hexrd; or nothing for no issuer")
+	return errors.New("use https:// and a public DNS name, without a port, query or trailing slash, such as https://tokens.example.com/hexrd; leave it empty for no issuer")
 }

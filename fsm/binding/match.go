@@ -47,7 +47,7 @@ func under(prefix, path string) bool {
 func CheckUse(op *fsmpb.Use) error {
 	switch {
 	case !methodName.MatchString(op.GetMethod()):
-		return errors.New("method: write it in upper case, such as POST")
+		return errors.New("method: use upper case, such as POST")
 	case op.GetHost() == "" || len(op.GetHost()) > maxHost || strings.Trim(op.GetHost(), "abcdefghijklmnopqrstuvwxyz0123456789.-_:[]") != "":
 		return errors.New("host: use a DNS name, in lower case and without the port")
 	case op.GetPort() == 0 || op.GetPort() > maxPort:

@@ -76,7 +76,7 @@ func With(s *fsmpb.Settings, name, value string) (*fsmpb.Settings, error) {
 	m := out.ProtoReflect()
 	f := m.Descriptor().Fields().ByName(protoreflect.Name(name))
 	if f == nil {
-		return nil, errors.New("refused: unknown name: `hexrd settings get` lists them")
+		return nil, errors.New("refused: unknown setting; `hexrd settings get` lists them")
 	}
 	v, err := parse(f, value)
 	if err != nil {
@@ -91,7 +91,7 @@ func parse(f protoreflect.FieldDescriptor, value string) (protoreflect.Value, er
 	case protoreflect.BoolKind:
 		b, err := strconv.ParseBool(value)
 		if err != nil {
-			err = fmt.Errorf("%s is true or false", f.Name())
+			err = fmt.Errorf("%s must be true or false", f.Name())
 		}
 		return protoreflect.ValueOfBool(b), err
 	case protoreflect.StringKind:
@@ -115,14 +115,14 @@ func (d setting) parse(value string) (int64, error) {
 	if d.duration {
 		n, err := time.ParseDuration(value)
 		if err != nil || int64(n) != d.value && (int64(n) < d.least || int64(n) > d.max) {
-			return 0, fmt.Errorf("%s is a duration from %s to %s, such as 200h, or %s", d.name,
+			return 0, fmt.Errorf("%s must be a duration from %s to %s, such as 200h, or %s", d.name,
 				time.Duration(d.least), time.Duration(d.max), time.Duration(d.value))
 		}
 		return int64(n), nil
 	}
 	n, err := strconv.ParseInt(value, 10, 64)
 	if err != nil || n < d.least || n > d.max {
-		return 0, fmt.Errorf("%s is a number from %d to %d", d.name, d.least, d.max)
+		return 0, fmt.Errorf("%s must be a number from %d to %d", d.name, d.least, d.max)
 	}
 	return n, nil
 }

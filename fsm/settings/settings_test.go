@@ -21,10 +21,10 @@ func TestWhatShowsCanBeSet(t *testing.T) {
 // TestRefusedSettings: the error says what can be set.
 func TestRefusedSettings(t *testing.T) {
 	for _, c := range []struct{ name, value, want string }{
-		{"versions_kept", "101", "versions_kept is a number from 1 to 100"},
-		{"versions_kept", "many", "versions_kept is a number from 1 to 100"},
-		{"undelete_window", "1ms", "undelete_window is a duration from 1s to 2160h0m0s"},
-		{"jwt_svid", "perhaps", "jwt_svid is true or false"},
+		{"versions_kept", "101", "versions_kept must be a number from 1 to 100"},
+		{"versions_kept", "many", "versions_kept must be a number from 1 to 100"},
+		{"undelete_window", "1ms", "undelete_window must be a duration from 1s to 2160h0m0s"},
+		{"jwt_svid", "perhaps", "jwt_svid must be true or false"},
 		{"issuer", "http://example.com", "issuer: use https://"},
 		{"colour", "red", "hexrd settings get"},
 	} {

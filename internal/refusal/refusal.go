@@ -36,32 +36,32 @@ func (e *Error) Is(other error) bool {
 // What any access may be refused with.
 var (
 	NoLeader = New(codes.Unavailable, "NO_LEADER",
-		"no quorum answers, nothing was applied: try again, or another node. If it lasts, `hexrd status` shows what to do")
-	Overloaded = New(codes.Unavailable, "OVERLOADED", "too much is waiting, nothing was applied: try again")
-	Stopping   = New(codes.Unavailable, "STOPPING", "the node is stopping, nothing was applied: try another node")
+		"no leader is available, and nothing was applied: retry, or try another node. If this persists, run `hexrd status`")
+	Overloaded = New(codes.Unavailable, "OVERLOADED", "the node is overloaded, and nothing was applied: retry later")
+	Stopping   = New(codes.Unavailable, "STOPPING", "the node is shutting down, and nothing was applied: try another node")
 	// UpgradeNeeded refuses a call that needs a higher feature level than the cluster's, and a node that is too old for it.
 	UpgradeNeeded = New(codes.FailedPrecondition, "UPGRADE_NEEDED", "the cluster's feature level is too low")
 	// UnknownOutcome of an access is never turned into another refusal, and no node proposes that access again: the caller may,
 	// with the same request id.
 	UnknownOutcome = New(codes.Unavailable, "OUTCOME_UNKNOWN",
-		"the request may or may not have been applied: try again with the same request id")
+		"the request may or may not have been applied: retry with the same request id")
 )
 
 // What nodes refuse each other.
 var (
-	NotReached   = New(codes.Unavailable, "NOT_REACHED", "the node does not answer")
-	NotYet       = New(codes.Unavailable, "NOT_YET", "the node can't do that yet")
-	NoCluster    = New(codes.Unavailable, "NO_CLUSTER", "the node belongs to no cluster yet")
-	WrongCluster = New(codes.FailedPrecondition, "WRONG_CLUSTER", "the node is of another cluster")
+	NotReached   = New(codes.Unavailable, "NOT_REACHED", "the node is unreachable")
+	NotYet       = New(codes.Unavailable, "NOT_YET", "the node is not ready for this request yet")
+	NoCluster    = New(codes.Unavailable, "NO_CLUSTER", "the node is not a member of a cluster yet")
+	WrongCluster = New(codes.FailedPrecondition, "WRONG_CLUSTER", "the node belongs to another cluster")
 	// NewerEpoch is of a node whose cluster was recovered from a lost quorum without the one that
 	// calls. OtherEpoch is of one that was left behind itself, or was recovered apart from it.
 	NewerEpoch = New(codes.FailedPrecondition, "NEWER_EPOCH", "the cluster was recovered without the calling node")
-	OtherEpoch = New(codes.FailedPrecondition, "OTHER_EPOCH", "the calling node is of another epoch of this cluster")
+	OtherEpoch = New(codes.FailedPrecondition, "OTHER_EPOCH", "the calling node belongs to another recovery epoch of this cluster")
 	NotMember  = New(codes.FailedPrecondition, "NOT_MEMBER", "the calling node is not a member of the cluster")
 	// InvalidProposal is of a node with a bug, or with another version.
-	InvalidProposal = New(codes.Internal, "INVALID_PROPOSAL", "the leader does not take what this node proposes")
+	InvalidProposal = New(codes.Internal, "INVALID_PROPOSAL", "the leader rejected this node's proposal")
 	// Denied is what the log has decided against a node.
-	Denied = New(codes.PermissionDenied, "DENIED", "the cluster does not allow that to this node")
+	Denied = New(codes.PermissionDenied, "DENIED", "the cluster denied this node's request")
 )
 
 // NotLeader is NoLeader of a node that follows another one; both may be empty.

@@ -266,7 +266,7 @@ func TestLogs(t *testing.T) {
 			t.Errorf("%s: %v", text, r.Problems)
 		}
 	}
-	stop := "panic: hexrd: the store's database reports a failure: look at the disk\n\ngoroutine 1 [running]:\n"
+	stop := "panic: hexrd: the store's database reported a failure; check the disk\n\ngoroutine 1 [running]:\n"
 	for text, right := range map[string]bool{stop: true, stop + "goroutine 2 [running]:\n": false} {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)

@@ -15,7 +15,7 @@ var running = regexp.MustCompile(`^goroutine \d+ \[running\]:$`)
 
 // crashStop matches the panic with which a node ends when Pebble can't write its manifest. Pebble does not allow that
 // callback to return. A stack trace follows.
-var crashStop = regexp.MustCompile(`^panic: hexrd: the store's database reports a failure: look at the disk$`)
+var crashStop = regexp.MustCompile(`^panic: hexrd: the store's database reported a failure; check the disk$`)
 
 // Logs looks for alarming lines in the nodes' logs. With diskFaults it allows the crashStop panic.
 func Logs(files map[string]string, diskFaults bool) Result {

@@ -65,7 +65,7 @@ func checkBolt(path string, content boltContent) error {
 		err = checkBoltPages(f, newest, content)
 	}
 	if errors.Is(err, io.EOF) {
-		err = fmt.Errorf("%w: %s is cut short", ErrDamaged, path)
+		err = fmt.Errorf("%w: %s is truncated", ErrDamaged, path)
 	}
 	return err
 }

@@ -112,7 +112,7 @@ func openError(what string, err error) error {
 	wrongList := errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrExist)
 	switch {
 	case errors.Is(err, bbolt.ErrTimeout):
-		return fmt.Errorf("%s: another process uses this directory: first stop the node that runs on it, or a `hexrd recover` that waits for its answer. If the node is just starting, try again", what)
+		return fmt.Errorf("%s: another process is using this directory: stop the node that runs on it, or a `hexrd recover` that is waiting for confirmation. If the node is still starting, try again", what)
 	case errors.As(err, &errno) && !wrongList, errors.Is(err, ErrDamaged):
 		return fmt.Errorf("%s: %w", what, err)
 	}

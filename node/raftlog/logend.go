@@ -37,11 +37,11 @@ func openLogEnd(path string, last uint64) (*logEnd, error) {
 		err = checkEnd(data, last)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("open the record of its end: %w", err)
+		return nil, fmt.Errorf("open the end-of-log record: %w", err)
 	}
 	file, err := os.OpenFile(path, os.O_WRONLY, 0)
 	if err != nil {
-		return nil, fmt.Errorf("open the record of its end: %w", err)
+		return nil, fmt.Errorf("open the end-of-log record: %w", err)
 	}
 	return &logEnd{file}, nil
 }
@@ -61,11 +61,11 @@ func checkEnd(data []byte, last uint64) error {
 	format, stored := binary.BigEndian.Uint32(fields[:4]), binary.BigEndian.Uint64(fields[4:])
 	switch {
 	case !bytes.Equal(data, encodeEnd(format, stored)):
-		return fmt.Errorf("%w: the record of its end can't be read", ErrDamaged)
+		return fmt.Errorf("%w: the end-of-log record is unreadable", ErrDamaged)
 	case format != endFormat:
 		return fmt.Errorf("format %d of the record of the raft log's end is unknown: run a newer hexrd", format)
 	case stored > last:
-		return fmt.Errorf("%w: it ends at entry %d, and entry %d had been stored", ErrDamaged, last, stored)
+		return fmt.Errorf("%w: it ends at entry %d, but entry %d had been stored", ErrDamaged, last, stored)
 	}
 	return nil
 }
@@ -85,7 +85,7 @@ func (e *logEnd) lower(last uint64) error { return errors.Join(e.write(last), e.
 // write records an end without a sync, which is enough for a later one.
 func (e *logEnd) write(last uint64) error {
 	if _, err := e.file.WriteAt(encodeEnd(endFormat, last), 0); err != nil {
-		return fmt.Errorf("write the record of the raft log's end: %w", err)
+		return fmt.Errorf("write the raft end-of-log record: %w", err)
 	}
 	return nil
 }

@@ -77,11 +77,11 @@ func Open(dir string, c Config) (*Log, error) {
 	// If a sync failed before this start, the kernel treats data as written that is only in memory. So write it again. Term and vote
 	// are already safe, because raft-boltdb commits a transaction whenever it opens them.
 	if err := disk.storeAgain(); err != nil {
-		return nil, errors.Join(fmt.Errorf("store the end of the raft log once more: %w", err), votes.Close(), disk.Close())
+		return nil, errors.Join(fmt.Errorf("rewrite the end of the raft log: %w", err), votes.Close(), disk.Close())
 	}
 	if disk.segments.full {
 		if err := errors.Join(disk.beginSegment(), disk.Close(), votes.Close()); err != nil {
-			return nil, fmt.Errorf("begin the next segment of the raft log: %w", err)
+			return nil, fmt.Errorf("start the next raft log segment: %w", err)
 		}
 		return Open(dir, c)
 	}
@@ -96,7 +96,7 @@ func openFiles(dir string, log *slog.Logger, w watchdog) (*raftboltdb.BoltStore,
 		return nil, nil, err
 	}
 	if isMissing(dir, votesFile) && !isNew(dir) {
-		return nil, nil, fmt.Errorf("%w: its term and vote are gone", ErrDamaged)
+		return nil, nil, fmt.Errorf("%w: its term and vote are missing", ErrDamaged)
 	}
 	votes, err := openVotes(dir) // its lock tells of another process
 	if err != nil {
@@ -104,7 +104,7 @@ func openFiles(dir string, log *slog.Logger, w watchdog) (*raftboltdb.BoltStore,
 	}
 	hasTerm, err := raft.HasExistingState(raft.NewInmemStore(), votes, raft.NewDiscardSnapshotStore())
 	if hasTerm && isMissing(dir, endFile) {
-		err = fmt.Errorf("%w: it has a term, but the record of its end is gone", ErrDamaged)
+		err = fmt.Errorf("%w: it has a term, but its end-of-log record is missing", ErrDamaged)
 	}
 	if err != nil {
 		return nil, nil, errors.Join(err, votes.Close())

@@ -62,7 +62,7 @@ func (s sealedLog) GetLog(index uint64, l *raft.Log) error {
 		err = seal.ErrCorrupt
 	}
 	if err != nil {
-		err = fmt.Errorf("%w: entry %d does not open in its place: %w", ErrDamaged, index, err)
+		err = fmt.Errorf("%w: entry %d cannot be decrypted at its index: %w", ErrDamaged, index, err)
 		s.halt(err)
 		return err
 	}

@@ -174,7 +174,7 @@ func (v *sealedVotes) GetUint64(key []byte) (uint64, error) {
 		return 0, err
 	}
 	if len(val) != 8 {
-		return 0, fmt.Errorf("%w: term or vote in %s is no number", ErrDamaged, votesFile)
+		return 0, fmt.Errorf("%w: term or vote in %s is not a number", ErrDamaged, votesFile)
 	}
 	return binary.BigEndian.Uint64(val), nil
 }

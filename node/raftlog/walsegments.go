@@ -82,7 +82,7 @@ func (s *walSegments) Delete(baseIndex, id uint64) error {
 
 func (s *walSegments) remove(name string) {
 	if err := durable.Remove(name); err != nil {
-		s.log.Warn("an old segment of the raft log was not removed: the node tries again when it starts")
+		s.log.Warn("could not remove an old raft log segment; will retry at the next start")
 	}
 }
 

@@ -22,7 +22,7 @@ func (w watchdog) watch(what string, write func() error) error {
 		select {
 		case <-ended:
 		case <-time.After(w.hang / 2):
-			w.failed(fmt.Errorf("%w: a %s takes longer than %s", ErrDisk, what, w.hang))
+			w.failed(fmt.Errorf("%w: a %s took longer than %s", ErrDisk, what, w.hang))
 		}
 	})
 	defer timer.Stop()

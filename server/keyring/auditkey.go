@@ -22,12 +22,12 @@ func openAuditKey(dir string, key *seal.NodeKey, nodeID string) (ed25519.Private
 	if errors.Is(err, fs.ErrNotExist) {
 		_, auditKey, err := ed25519.GenerateKey(nil)
 		if err != nil {
-			return nil, fmt.Errorf("make audit key: %w", err)
+			return nil, fmt.Errorf("create audit key: %w", err)
 		}
 		return auditKey, saveAuditKey(dir, key, nodeID, auditKey)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("open audit key %s: %w. The certificate is of the node %s: if the data directory is another node's, correct one of them. Else "+
+		return nil, fmt.Errorf("open audit key %s: %w. The certificate is for node %s: if the data directory belongs to another node, correct one of them; otherwise "+
 			node.ComeBack, file, err, nodeID)
 	}
 	if len(seed) != ed25519.SeedSize {

@@ -66,7 +66,7 @@ func TestBackupOpensWithKMS(t *testing.T) {
 	if err := verify("awskms:" + awsKey); err != nil {
 		t.Error(err)
 	}
-	if err := verify(file); err == nil || !strings.Contains(err.Error(), "opens with --unseal awskms:"+awsKey) {
+	if err := verify(file); err == nil || !strings.Contains(err.Error(), "can be decrypted with --unseal awskms:"+awsKey) {
 		t.Errorf("with the node's key file: %v", err)
 	}
 }
@@ -204,7 +204,7 @@ func TestKMSThatOnlyEncrypts(t *testing.T) {
 		_, err := f.Create(t.Context(), []string{"awskms:" + awsKey})
 		created <- err
 	}()
-	testcluster.Until(t, "it to begin or complain", func() bool { return f.Exists() || strings.Contains(log.String(), "does not open this node") })
+	testcluster.Until(t, "it to begin or complain", func() bool { return f.Exists() || strings.Contains(log.String(), "cannot unseal this node") })
 	if f.Exists() {
 		t.Error("the node begins with a key that its KMS has never opened")
 	}

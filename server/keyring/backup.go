@@ -15,10 +15,10 @@ import (
 )
 
 var errNothingOpens = refusal.New(codes.FailedPrecondition, "NO_RECOVERY_KEY",
-	"nothing would open a backup without this node's machine: run `hexrd recovery create` on any node's machine, or `hexrd unseal add` a KMS")
+	"a backup could not be decrypted without this node's machine: run `hexrd recovery create` on any node, or add a KMS with `hexrd unseal add`")
 
 var errNoKMS = refusal.New(codes.FailedPrecondition, "KMS_FAILED",
-	"the KMS did not wrap the backup's key: `hexrd unseal test` on a node's machine says why. With a recovery key, backups need no KMS")
+	"the KMS failed to wrap the backup's key: run `hexrd unseal test` on a node to see why. With a recovery key, backups do not need a KMS")
 
 var backupAD = []byte("hexrd backup 1")
 
@@ -42,7 +42,7 @@ func (u *Unsealing) SealForBackup(ctx context.Context, h *nodepb.BackupHeader, r
 		}
 		w, err := wrap(ctx, by, key)
 		if err != nil {
-			u.Logger.Warn("an unsealer does not answer, and will not open this backup", "error", err)
+			u.Logger.Warn("an unsealer is not responding and will not be able to decrypt this backup", "error", err)
 			none = errNoKMS
 			continue
 		}
@@ -98,7 +98,7 @@ func (o Opener) Open(ctx context.Context, h *nodepb.BackupHeader) (*seal.Keyring
 		key, err = openWithAny(ctx, sealed, o.Unsealers)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%w; this backup opens with %s", err, describe(sealed.Keys))
+		return nil, fmt.Errorf("%w; this backup can be decrypted with %s", err, describe(sealed.Keys))
 	}
 	exported, err := key.Open(h.GetKeyring(), backupAD)
 	if err != nil {
@@ -109,7 +109,7 @@ func (o Opener) Open(ctx context.Context, h *nodepb.BackupHeader) (*seal.Keyring
 }
 
 func openWithAny(ctx context.Context, sealed seal.SealedNodeKey, names []string) (*seal.NodeKey, error) {
-	errs := []error{errors.New("it needs --shares, or a KMS key in --unseal that opens it")}
+	errs := []error{errors.New("pass --shares, or a KMS key in --unseal that can decrypt the backup")}
 	for _, name := range names {
 		by, err := unseal.Parse(name)
 		if err == nil && by.Remote {

@@ -27,7 +27,7 @@ func New() (*seal.Keyring, error) {
 	rand.Read(id[:])
 	ring, err := seal.NewKeyring(id)
 	if err != nil {
-		return nil, fmt.Errorf("make keyring: %w", err)
+		return nil, fmt.Errorf("create keyring: %w", err)
 	}
 	return ring, nil
 }
@@ -73,7 +73,7 @@ func (f File) SaveFirst(ring *seal.Keyring, beginLog func() error) error {
 func (f File) FinishFirst() error {
 	err := os.Rename(filepath.Join(f.Dir, firstName), f.path())
 	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("the data directory holds a raft log but no keyring, and can't be read without it: %s", node.ComeBack)
+		return fmt.Errorf("the data directory has a raft log but no keyring to decrypt it: %s", node.ComeBack)
 	}
 	if err == nil {
 		err = durable.SyncDir(f.Dir)

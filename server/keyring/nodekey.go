@@ -95,7 +95,7 @@ func (f NodeKeyFile) check(ctx context.Context, key *seal.NodeKey, k seal.Wrappe
 		return err
 	}
 	if err := key.IsIn(ctx, by, k); err != nil {
-		return fmt.Errorf("%s does not open this node: %w", k.Wrapper, err)
+		return fmt.Errorf("%s cannot unseal this node: %w", k.Wrapper, err)
 	}
 	return nil
 }
@@ -116,7 +116,7 @@ func (f NodeKeyFile) Open(ctx context.Context, names []string) (*seal.NodeKey, e
 	}
 	for _, name := range names {
 		if !has(file.Keys, name) {
-			f.Logger.Warn("--unseal names one that `hexrd unseal list` lacks: `hexrd unseal add` it there, or take it out here", "unsealer", name)
+			f.Logger.Warn("--unseal names an unsealer that is not in `hexrd unseal list`; add it with `hexrd unseal add`, or remove it from --unseal", "unsealer", name)
 		}
 	}
 	for _, k := range file.Keys {
@@ -143,7 +143,7 @@ func (f NodeKeyFile) load() (seal.SealedNodeKey, error) {
 	file, err := seal.LoadNodeKey(f.path())
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		err = fmt.Errorf("the data directory holds a node's files but no %s, and can't be read without it: %s", NodeKeyName, node.ComeBack)
+		err = fmt.Errorf("the data directory has a node's files but no %s to decrypt them: %s", NodeKeyName, node.ComeBack)
 	case errors.Is(err, seal.ErrCorrupt):
 		err = fmt.Errorf("open node key: %w: it is damaged: "+node.ComeBack, err)
 	case errors.Is(err, seal.ErrFormat):
@@ -154,7 +154,7 @@ func (f NodeKeyFile) load() (seal.SealedNodeKey, error) {
 
 // try asks each unsealer once. later reports that one may open the key another time.
 func (f NodeKeyFile) try(ctx context.Context, file seal.SealedNodeKey, names []string) (key *seal.NodeKey, later bool, err error) {
-	errs := []error{errors.New("nothing opens this node's key")}
+	errs := []error{errors.New("cannot unseal this node")}
 	for _, name := range names {
 		u, err := unseal.ParseFor(name, f.Dir)
 		if err == nil {
@@ -166,7 +166,7 @@ func (f NodeKeyFile) try(ctx context.Context, file seal.SealedNodeKey, names []s
 		errs, later = append(errs, err), later || u.Remote
 	}
 	if !later {
-		errs = append(errs, errors.New("bring back one of these, or the shares of the recovery key: `hexrd recovery open`"))
+		errs = append(errs, errors.New("restore one of these unsealers, or run `hexrd recovery open` with the recovery key's shares"))
 	}
 	return nil, later, errors.Join(errs...)
 }
@@ -178,7 +178,7 @@ func (f NodeKeyFile) retry(ctx context.Context, try func() (later bool, err erro
 		if err == nil || !later {
 			return err
 		}
-		f.Logger.Warn("this node can't start before its key is open: it asks again", "error", err, "pause", pause.String())
+		f.Logger.Warn("cannot unseal this node yet; will retry", "error", err, "pause", pause.String())
 		if !sleep.For(ctx, pause) {
 			return errors.Join(ctx.Err(), err)
 		}
@@ -199,7 +199,7 @@ func wrap(ctx context.Context, u unseal.Unsealer, key *seal.NodeKey) (seal.Wrapp
 func unwrap(ctx context.Context, u unseal.Unsealer, file seal.SealedNodeKey) (*seal.NodeKey, error) {
 	ctx, cancel := context.WithTimeout(ctx, unsealTimeout)
 	defer cancel()
-	err := errors.New("it is not among those that open this node")
+	err := errors.New("not one of this node's unsealers")
 	for _, k := range file.Keys {
 		if !unseal.SameKind(k.Wrapper, u.Name) {
 			continue
@@ -242,7 +242,7 @@ func openWithShares(ctx context.Context, file seal.SealedNodeKey, shares []seal.
 	}
 	i := slices.IndexFunc(file.Keys, func(k seal.WrappedKey) bool { return k.Wrapper == unseal.Recovery(public) })
 	if i < 0 {
-		return nil, seal.WrappedKey{}, errors.New("the shares are of another recovery key: it is another cluster's, or `hexrd recovery create` has replaced the key, or a restore has brought back the key of the backup's time")
+		return nil, seal.WrappedKey{}, errors.New("the shares belong to a different recovery key: use this cluster's shares from the latest `hexrd recovery create`, or after a restore, those from the time of the backup")
 	}
 	key, err := file.Unwrap(ctx, opened, file.Keys[i])
 	if err != nil {

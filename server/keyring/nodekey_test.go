@@ -63,7 +63,7 @@ func unsealsWith(t *testing.T, kms *testKMS, name string) {
 		opened <- err
 	}()
 	testcluster.Until(t, "it to say that it waits", func() bool {
-		return strings.Contains(log.String(), "can't start before its key is open") && strings.Contains(log.String(), name)
+		return strings.Contains(log.String(), "cannot unseal this node yet") && strings.Contains(log.String(), name)
 	})
 	select {
 	case err := <-opened:

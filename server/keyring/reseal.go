@@ -27,7 +27,7 @@ type Reseal struct{ Config }
 // Run works until ctx ends.
 func (r Reseal) Run(ctx context.Context) {
 	var looked time.Time
-	r.repeat(ctx, "rows could not be sealed with the new storage key, or it could not be logged: it is tried again", nil, func(ctx context.Context) error {
+	r.repeat(ctx, "could not re-encrypt rows with the new storage key, or record that; will retry", nil, func(ctx context.Context) error {
 		if err := errors.Join(r.resealRows(ctx), r.Replica.ResealVote()); err != nil {
 			return err
 		}

@@ -24,7 +24,7 @@ type Rewrap struct{ Config }
 
 // Run works until ctx ends, while this node leads.
 func (r Rewrap) Run(ctx context.Context) {
-	r.repeat(ctx, "versions could not be put under the new value key: it is tried again", nil, r.rewrapAll)
+	r.repeat(ctx, "could not rewrap versions with the new value key; will retry", nil, r.rewrapAll)
 }
 
 // activeKey is the active value key. stale reports versions under another one.
@@ -72,7 +72,7 @@ func (r Rewrap) rewrapAll(ctx context.Context) error {
 		}
 	}
 	if failed > 0 {
-		return fmt.Errorf("%d versions do not open: look at the disks, and at `hexrd keys status`", failed)
+		return fmt.Errorf("%d versions cannot be decrypted: check the disks and `hexrd keys status`", failed)
 	}
 	return nil
 }

@@ -22,7 +22,7 @@ type Rotation struct{ Config }
 
 // Run brings this node's keyring in line with the log until ctx ends.
 func (r Rotation) Run(ctx context.Context) {
-	r.repeat(ctx, "a key of the keyring is not in place on this node yet: it is tried until it is", r.Store.Changed, r.followLog)
+	r.repeat(ctx, "a keyring key is not installed on this node yet; will retry", r.Store.Changed, r.followLog)
 }
 
 func (r Rotation) followLog(ctx context.Context) error {
@@ -68,7 +68,7 @@ func (r Rotation) followKey(ctx context.Context, k *fsmpb.Key) (held bool, err e
 		if err := r.Keys.change(func(ring *seal.Keyring) error { return ring.Activate(kind, id) }); err != nil {
 			return true, fmt.Errorf("activate key: %w", err)
 		}
-		r.Logger.Info("a new key seals from now on", "kind", kind)
+		r.Logger.Info("new encryption key is active", "kind", kind)
 	}
 	st := r.Store.State()
 	if k.GetState() == fsmpb.Key_STATE_PENDING && r.Replica.Leads() && !st.ActivatedByOperator(k.GetKind()) && len(st.MembersNotIn(k.GetHolders())) == 0 {
@@ -103,7 +103,7 @@ func (r Rotation) makeKey(ctx context.Context, k *fsmpb.Key) error {
 	fingerprint, made := r.Keys.Ring().CandidateFingerprint(kind, id)
 	if !made {
 		if err := r.Keys.change(func(ring *seal.Keyring) error { return ring.NewCandidate(kind, id) }); err != nil {
-			return fmt.Errorf("make key: %w", err)
+			return fmt.Errorf("create key: %w", err)
 		}
 		fingerprint, _ = r.Keys.Ring().CandidateFingerprint(kind, id)
 	}
@@ -121,7 +121,7 @@ func (r Rotation) fetchKey(ctx context.Context, k *fsmpb.Key) error {
 	if got, ok := r.Keys.Ring().CandidateFingerprint(kind, id); ok && got == want {
 		return r.Keys.change(func(ring *seal.Keyring) error { return ring.Promote(kind, id) })
 	}
-	errs := []error{errors.New("no member that holds the key answers")}
+	errs := []error{errors.New("no member that holds the key is reachable")}
 	for _, srv := range r.Replica.Servers() {
 		if srv.GetId() == r.NodeID || !slices.Contains(k.GetHolders(), srv.GetId()) {
 			continue

@@ -18,7 +18,7 @@ import (
 )
 
 var errNoMajority = refusal.New(codes.Unavailable, "NO_MAJORITY",
-	"no majority of the members signed: see `hexrd members` for who does not answer or lags, then try again")
+	"a majority of members did not sign: check `hexrd members` for unreachable or lagging nodes, then retry")
 
 // Signing makes checkpoints of the audit: the size and the root of its tree. More than half of the members sign
 // one, each with its own key, before the log's key signs it.
@@ -45,8 +45,8 @@ func (s Signing) Sign(ctx context.Context, req *clusterpb.SignRequest) ([]byte, 
 		return nil, fmt.Errorf("sign checkpoint: %w", err)
 	}
 	if string(c.Root[:]) != string(req.GetRoot()) {
-		s.Logger.Error("a member asks for the signature of a checkpoint that this node's audit tree does not have: run `hexrd audit verify`")
-		return nil, refusal.Denied.With("this node's audit tree is another")
+		s.Logger.Error("a member asked this node to sign a checkpoint that does not match its audit tree; run `hexrd audit verify`")
+		return nil, refusal.Denied.With("this node's audit tree does not match the checkpoint")
 	}
 	return c.Sign(s.NodeID, s.AuditKey)
 }

@@ -76,16 +76,16 @@ func (u *Unsealing) Add(ctx context.Context, name string) error {
 	key := u.Keys.nodeKey()
 	switch {
 	case unseal.IsRecovery(name):
-		return errors.New("`hexrd recovery create` makes a recovery key, and adds it on every node")
+		return errors.New("use `hexrd recovery create` to create a recovery key and add it to every node")
 	case has(key.Wrapped(), name):
-		return fmt.Errorf("%s is listed already: if it is broken, add another one, and then remove it", name)
+		return fmt.Errorf("%s is already listed: if it is broken, add another unsealer, then remove it", name)
 	}
 	wrapped, err := u.file.wrapAndCheck(ctx, by, key)
 	if err == nil {
 		err = u.use(key.WithWrapped(append(key.Wrapped(), wrapped)))
 	}
 	if err == nil {
-		u.Logger.Info("one more opens this node", "unsealer", name)
+		u.Logger.Info("unsealer added", "unsealer", name)
 	}
 	return err
 }
@@ -102,19 +102,19 @@ func (u *Unsealing) Remove(ctx context.Context, names []string) error {
 	for _, name := range names {
 		switch {
 		case unseal.IsRecovery(name):
-			return errors.New("a recovery key is every node's: `hexrd recovery create` replaces it")
+			return errors.New("the recovery key is shared by all nodes: replace it with `hexrd recovery create`")
 		case !has(key.Wrapped(), name):
-			return fmt.Errorf("%s does not open this node: `hexrd unseal list` shows what does", name)
+			return fmt.Errorf("%s is not one of this node's unsealers: see `hexrd unseal list`", name)
 		}
 	}
 	rest := slices.DeleteFunc(key.Wrapped(), func(k seal.WrappedKey) bool { return slices.Contains(names, k.Wrapper) })
 	if !slices.ContainsFunc(rest, func(k seal.WrappedKey) bool { return !unseal.IsRecovery(k.Wrapper) }) {
-		return errors.New("nothing would be left that opens this node when it starts: `hexrd unseal add` another one first")
+		return errors.New("this node would have no way to unseal at startup: add another unsealer with `hexrd unseal add` first")
 	}
 	if err := u.renewKey(ctx, rest); err != nil {
-		return fmt.Errorf("nothing was removed. What stays must open this node: repair it, or remove it as well: %w", err)
+		return fmt.Errorf("nothing was removed, because a remaining unsealer failed; repair it, or remove it too: %w", err)
 	}
-	u.Logger.Info("these do not open this node any more", "unsealers", strings.Join(names, ", "))
+	u.Logger.Info("unsealers removed", "unsealers", strings.Join(names, ", "))
 	return u.finish()
 }
 
@@ -194,7 +194,7 @@ func (u *Unsealing) SetRecoveryKey(ctx context.Context, op *fsmpb.RecoveryCreate
 // Run keeps the node's key wrapped for the cluster's current recovery key and for no older one, until ctx ends. It also completes
 // a key replacement that a crash interrupted.
 func (u *Unsealing) Run(ctx context.Context) {
-	u.repeat(ctx, "shares of the recovery key may not open this node yet, or those of an older one still do: it is tried again", u.Store.Changed, u.follow)
+	u.repeat(ctx, "the recovery key is not installed on this node yet, so older shares may still unseal it; will retry", u.Store.Changed, u.follow)
 }
 
 func (u *Unsealing) follow(ctx context.Context) error {

@@ -85,7 +85,7 @@ func TestInit(t *testing.T) {
 		t.Errorf("status: %v, %v", st, err)
 	}
 	agent := c.Dial("/agent/acme/bot/main", client.Config{Retries: 1})
-	if _, err := agent.Get(t.Context(), "k"); !errors.Is(err, client.ErrUnavailable) || !strings.Contains(err.Error(), "no cluster") {
+	if _, err := agent.Get(t.Context(), "k"); !errors.Is(err, client.ErrUnavailable) || !strings.Contains(err.Error(), "not a member of a cluster yet") {
 		t.Errorf("get: %v", err)
 	}
 	if err := agent.Init(t.Context()); !errors.Is(err, client.ErrDenied) {
@@ -127,7 +127,7 @@ func TestUnreadableToken(t *testing.T) {
 	c := testcluster.Start(t, 1)
 	cfg := c.Add("n2")
 	cfg.Join, cfg.TokenFile = c.Addresses("n1"), t.TempDir() // not even root can read a directory
-	open(t, c, "n2").says("can't read its join token")
+	open(t, c, "n2").says("cannot read the join token")
 }
 
 // TestSameFlagsForLife: three nodes have the same list of peers. Operators who make
@@ -174,7 +174,7 @@ func TestSameFlagsForLife(t *testing.T) {
 	c.Operator = op
 	for id, n := range nodes {
 		if id != first {
-			n.says("it needs a token to join")
+			n.says("a join token is required")
 			c.Invite(id)
 		}
 		<-n.done
@@ -193,8 +193,8 @@ func TestSameFlagsForLife(t *testing.T) {
 		t.Fatal(err)
 	}
 	again := open(t, c, first)
-	again.says("a member of this ID exists")
-	if err := op.Init(t.Context()); !errors.Is(err, client.ErrConflict) || !strings.Contains(err.Error(), "a member of this ID exists") {
+	again.says("a member with this ID already exists")
+	if err := op.Init(t.Context()); !errors.Is(err, client.ErrConflict) || !strings.Contains(err.Error(), "a member with this ID already exists") {
 		t.Errorf("init of a node that lost its disk: %v", err)
 	}
 	if _, err := os.Stat(filepath.Join(lost.cfg.DataDir, "keyring")); err == nil {

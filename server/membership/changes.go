@@ -71,7 +71,7 @@ func (c Changes) Transfer(ctx context.Context, id string) (leader string, err er
 			return leader, nil
 		}
 		if !sleep.For(ctx, 20*time.Millisecond) {
-			return "", errors.New("leadership did not move: try again")
+			return "", errors.New("leadership transfer failed: try again")
 		}
 	}
 }

@@ -27,7 +27,7 @@ func (s Service) FinishRemovals(ctx context.Context) {
 				continue
 			}
 			if err := s.finishRemoval(ctx, srv.GetId()); err != nil && !errors.Is(err, refusal.NoLeader) { // the next leader goes on
-				s.Logger.Warn("a removed node is still in raft's configuration; the leader tries again", "node", srv.GetId(), "error", err)
+				s.Logger.Warn("a removed node is still in the raft configuration; will retry", "node", srv.GetId(), "error", err)
 			}
 		}
 	}

@@ -23,7 +23,7 @@ const (
 	reachTimeout = 2 * time.Second
 )
 
-var errNoQuorum = refusal.NoLeader.With("no quorum answers, so nobody can admit this node. If that lasts, start the other members. " +
+var errNoQuorum = refusal.NoLeader.With("the cluster has no quorum and cannot admit this node: if this persists, start the other members. " +
 	"If most of them have lost their disks, see `hexrd recover --help`")
 
 // askToJoin asks to be admitted, unless the same token was refused a short while ago.
@@ -61,14 +61,14 @@ func (w *WaitingNode) joinAny(ctx context.Context) (*clusterpb.JoinResponse, err
 		case err == nil:
 			return resp, nil
 		case errors.Is(err, refusal.UnknownOutcome): // its text may quote an identity
-			why = fmt.Errorf("%s did not answer", addr)
+			why = fmt.Errorf("%s did not respond", addr)
 		case errors.Is(err, refusal.NoCluster):
 		case isFinal(err):
 			w.refused, w.refusedAt = token, time.Now()
 			if token.unreadable != "" {
-				return nil, fmt.Errorf("this node can't read its join token, so let its user do that: %s; without it %s refuses: %w", token.unreadable, addr, err)
+				return nil, fmt.Errorf("cannot read the join token, so make it readable by this node's user: %s; without it %s refused: %w", token.unreadable, addr, err)
 			}
-			return nil, fmt.Errorf("%s refuses: %w", addr, err)
+			return nil, fmt.Errorf("%s refused: %w", addr, err)
 		case errors.Is(err, refusal.NotReached):
 			why = fmt.Errorf("%s: %w", addr, refusal.NotReached.With(whyNotReached(ctx, addr).Error()))
 		case errors.Is(err, refusal.NotYet): // it says what to do, so no other node's error may hide it
@@ -89,7 +89,7 @@ func whyNotReached(ctx context.Context, addr string) error {
 		return err
 	}
 	_ = conn.Close()
-	return errors.New("what listens there does not answer as a hexrd node of this trust domain, or is still starting")
+	return errors.New("the server there is not a hexrd node in this trust domain, or is still starting")
 }
 
 func (w *WaitingNode) ask(ctx context.Context, addr, token string) (*clusterpb.JoinResponse, error) {
@@ -109,7 +109,7 @@ func (w *WaitingNode) ask(ctx context.Context, addr, token string) (*clusterpb.J
 func (w *WaitingNode) accept(resp *clusterpb.JoinResponse) error {
 	ring, err := seal.ImportKeyring(resp.GetKeyring())
 	if err != nil {
-		return fmt.Errorf("take over keyring: %w", err)
+		return fmt.Errorf("import keyring: %w", err)
 	}
 	return w.unlessRestored(func() error {
 		if err := saveJoinPeers(w.local.DataDir, resp); err != nil {

@@ -29,7 +29,7 @@ func (c Changes) leave(ctx context.Context) error {
 		}
 	}
 	if err := c.RemoveMember(ctx, c.NodeID); err != nil {
-		return fmt.Errorf("the departure is recorded, but raft may still have this node: if it runs on, try again. The request to raft failed: %w", err)
+		return fmt.Errorf("the departure is recorded, but this node may still be in the raft configuration: if it keeps running, try again. The raft request failed: %w", err)
 	}
 	return nil
 }

@@ -181,7 +181,7 @@ func TestTransferIsRefused(t *testing.T) {
 	f.Stop("n3")
 	for range 2 {
 		_, err := f.Operator.TransferLeadership(t.Context(), "n3")
-		if !errors.Is(err, client.ErrPrecondition) || !strings.Contains(err.Error(), "n3 does not answer: start it") {
+		if !errors.Is(err, client.ErrPrecondition) || !strings.Contains(err.Error(), "n3 is unreachable; start it") {
 			t.Fatalf("a transfer to a node that is down: %v", err)
 		}
 	}

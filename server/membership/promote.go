@@ -54,7 +54,7 @@ func (p Promotion) Run(ctx context.Context) {
 			case clockError > node.MaxClockOffset:
 				looks[id] = 0
 				if !wrongClock[id] {
-					p.Logger.Warn("a node has caught up, but its clock and the leader's are more than 5 s apart: it votes once they are set", "node", id)
+					p.Logger.Warn("a node has caught up, but its clock is more than 5 s off from the leader's; it becomes a voter once that is fixed", "node", id)
 				}
 				wrongClock[id] = true
 			default:
@@ -86,8 +86,8 @@ func (p Promotion) promote(ctx context.Context, srv *fsmpb.Server, configIndex u
 		err = p.Replica.AddVoter(ctx, srv.GetId(), srv.GetAddress(), configIndex)
 	}
 	if err != nil {
-		p.Logger.Warn("a node that has caught up was not promoted; it is tried again", "node", srv.GetId(), "error", fmt.Errorf("promote: %w", err))
+		p.Logger.Warn("could not promote a caught-up node to voter; will retry", "node", srv.GetId(), "error", fmt.Errorf("promote: %w", err))
 		return
 	}
-	p.Logger.Info("a node has caught up and votes now", "node", srv.GetId())
+	p.Logger.Info("promoted a caught-up node to voter", "node", srv.GetId())
 }

@@ -31,7 +31,7 @@ func (s Service) CheckRemoval(ctx context.Context, id string) (removed uint64, e
 		return removed, nil
 	}
 	if len(inTheEnd) == 0 {
-		return removed, noQuorumLeft(id + " is the only voter, and the cluster ends with it: let another node join first, or stop this one to end the cluster")
+		return removed, noQuorumLeft(id + " is the only voter and cannot be removed: join another node first, or stop this one to shut down the cluster")
 	}
 	next := slices.DeleteFunc(votersOf(st), func(srv *fsmpb.Server) bool { return srv.GetId() == id })
 	down := s.unreachable(ctx, next)
@@ -48,8 +48,8 @@ func checkQuorum(id string, left []*fsmpb.Server, down []string) error {
 	}
 	if quorum := len(left)/2 + 1; len(left)-len(missing) < quorum {
 		return noQuorumLeft(fmt.Sprintf(
-			"without %s the cluster would stop: %d of the %d voters left must answer, and %s can't be reached: start what is down, or remove that first; "+
-				"`hexrd recover` is for a quorum that is lost for good",
+			"removing %s would lose quorum: %d of the %d remaining voters must be up, and %s can't be reached. Start or remove those first; "+
+				"if quorum is permanently lost, use `hexrd recover`",
 			id, quorum, len(left), strings.Join(missing, ", ")))
 	}
 	return nil

@@ -29,7 +29,7 @@ func (s Service) checkReplacement(ctx context.Context, id string) (auditKey []by
 	}
 	others, _ := st.Without(id)
 	if len(others)-len(s.unreachable(ctx, others)) <= len(votersOf(st))/2 {
-		return nil, refusal.NotYet.With("the quorum needs the old disk of " + id + ": see `hexrd members`, and start what is down")
+		return nil, refusal.NotYet.With("quorum still depends on the old disk of " + id + ": check `hexrd members`, and start the nodes that are down")
 	}
 	return old.GetAuditKey(), nil
 }

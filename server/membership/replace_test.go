@@ -47,7 +47,7 @@ func TestLostVolume(t *testing.T) {
 	other.DataDir, other.Bind, other.AdminSocket = filepath.Join(t.TempDir(), "data"), testcluster.FreeAddress(t), ""
 	other.Join = c.Addresses()
 	twin := openConfig(t, c, other)
-	twin.says("a member of this ID exists")
+	twin.says("a member with this ID already exists")
 	twin.stop()
 	if _, err := os.Stat(filepath.Join(other.DataDir, "keyring")); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("the second n3 has the keyring: %v", err)

@@ -40,7 +40,7 @@ func (s Service) Join(ctx context.Context, from cluster.Peer, req *clusterpb.Joi
 		join.TokenHash = hash[:]
 	}
 	if err := resolve(ctx, req.GetAddress()); err != nil {
-		return nil, refusal.Denied.With("the address to join with can't be resolved here: set --advertise")
+		return nil, refusal.Denied.With("the cluster cannot resolve the joining node's address: set --advertise")
 	}
 	if err := s.checkAddressFree(from.Node, req.GetAddress()); err != nil { // else it would be a member that never enters raft
 		return nil, err
@@ -118,7 +118,7 @@ func (s Service) Enter(ctx context.Context, from cluster.Peer, req *clusterpb.En
 // checkAddressFree refuses a node that has another member's address. The node tries again, so it gets in once that member is removed.
 func (s Service) checkAddressFree(id, addr string) error {
 	if other := s.memberAt(addr); other != "" && other != id {
-		return refusal.NotYet.With(fmt.Sprintf("the member %s has this node's address: if it is gone, run `hexrd members remove %[1]s`; else set --advertise", other))
+		return refusal.NotYet.With(fmt.Sprintf("member %s already has this node's address: if it is gone, run `hexrd members remove %[1]s`; otherwise set --advertise", other))
 	}
 	return nil
 }

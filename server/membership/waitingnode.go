@@ -149,7 +149,7 @@ func (w *WaitingNode) begin(ctx context.Context, a *fsmpb.Access) (admitted bool
 		if err := w.accept(resp); err != nil {
 			return false, err
 		}
-		return true, refusal.New(codes.Aborted, "JOINS_CLUSTER", "the nodes of --join have a cluster, and have just admitted this node to it")
+		return true, refusal.New(codes.Aborted, "JOINS_CLUSTER", "the --join nodes already have a cluster, and have just admitted this node to it")
 	}
 	return false, w.unlessRestored(func() error { return w.saveFirst(a) })
 }
@@ -177,7 +177,7 @@ func (w *WaitingNode) saveFirst(a *fsmpb.Access) error {
 		w.local.FirstMember(a, w.ring)
 		a.GetBootstrap().Level = fsm.MaxLevel()
 		if err := node.BeginCluster(node.Config{ID: w.local.NodeID, Dir: w.local.DataDir, Address: w.local.Address, Keys: w.ring}, a); err != nil {
-			return fmt.Errorf("begin the log: %w", err)
+			return fmt.Errorf("initialize the raft log: %w", err)
 		}
 		return nil
 	})
@@ -187,16 +187,16 @@ func (w *WaitingNode) saveFirst(a *fsmpb.Access) error {
 // exists, so it is one only after an answer that members alone give.
 func refuseInit(why error) error {
 	if isFinal(why) || errors.Is(why, refusal.NoLeader) {
-		return refusal.New(codes.Aborted, "JOINS_CLUSTER", "the nodes of --join have a cluster, and this node is to join it: "+why.Error())
+		return refusal.New(codes.Aborted, "JOINS_CLUSTER", "the --join nodes already have a cluster, so this node must join it: "+why.Error())
 	}
-	return refusal.NotReached.With("this node begins a cluster only once each node of its --join answers that it has none: " + why.Error())
+	return refusal.NotReached.With("this node can initialize a cluster only after every --join node confirms that it has none: " + why.Error())
 }
 
 // AnswerJoin refuses a node that asks this one to admit it. It says whether that node may
 // begin a cluster.
 func (w *WaitingNode) AnswerJoin(from cluster.Peer) error {
 	if w.beginning.Load() && from.Node != w.local.NodeID {
-		return refusal.NotYet.With("an operator is making it the first node of a cluster")
+		return refusal.NotYet.With("an operator is initializing a cluster on it")
 	}
 	return refusal.NoCluster
 }
@@ -222,6 +222,6 @@ func (w *WaitingNode) reason(why error) string {
 // explain records why the node still waits, and logs the reason if it is a new one.
 func (w *WaitingNode) explain(why error) {
 	if old := w.why.Swap(&why); old == nil || w.reason(*old) != w.reason(why) {
-		w.local.Logger.Warn("this node waits", "reason", w.reason(why))
+		w.local.Logger.Warn("waiting to become a cluster member", "reason", w.reason(why))
 	}
 }

@@ -63,7 +63,7 @@ func TestInitBesideALostQuorum(t *testing.T) {
 	c := testcluster.Start(t, 2)
 	c.Stop("n2")
 	c.Add("n3").Join = c.Addresses("n1")
-	open(t, c, "n3").says("no quorum answers")
+	open(t, c, "n3").says("the cluster has no quorum")
 	if err := c.Client("/hexr/operator/ann", "n3").Init(t.Context()); !errors.Is(err, client.ErrConflict) {
 		t.Errorf("init: %v", err)
 	}

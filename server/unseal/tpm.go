@@ -61,7 +61,7 @@ func (d tpmDevice) Unwrap(_ context.Context, wrapped []byte) (key []byte, err er
 	err = d.withRootKey(func(t transport.TPM, root tpm2.AuthHandle, encrypted func(tpm2.AuthOption) tpm2.Session) error {
 		loaded, err := tpm2.Load{ParentHandle: root, InPrivate: *private, InPublic: *public}.Execute(t)
 		if errors.Is(err, tpm2.TPMRCIntegrity) {
-			return fmt.Errorf("%w: another machine's TPM has sealed it, or this one was cleared", seal.ErrWrongWrapper)
+			return fmt.Errorf("%w: it was sealed by another machine's TPM, or this TPM was cleared", seal.ErrWrongWrapper)
 		}
 		if err != nil {
 			return err
@@ -83,7 +83,7 @@ func (d tpmDevice) Unwrap(_ context.Context, wrapped []byte) (key []byte, err er
 func (d tpmDevice) withRootKey(do func(transport.TPM, tpm2.AuthHandle, func(tpm2.AuthOption) tpm2.Session) error) error {
 	t, err := d.open()
 	if err != nil {
-		return fmt.Errorf("open the TPM (is there one, and is the node's user in the group tss?): %w", err)
+		return fmt.Errorf("open the TPM (check that it exists and that the node's user is in group tss): %w", err)
 	}
 	defer func() { _ = t.Close() }()
 	root, err := tpm2.CreatePrimary{PrimaryHandle: tpm2.TPMRHOwner, InPublic: tpm2.New2B(tpm2.ECCSRKTemplate)}.Execute(t)

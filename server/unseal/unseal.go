@@ -42,7 +42,7 @@ const usage = "use file:/PATH, tpm:, awskms:ARN, gcpkms:NAME or azurekeyvault:UR
 func Parse(name string) (Unsealer, error) {
 	kind, rest, ok := strings.Cut(name, ":")
 	if !ok {
-		return Unsealer{}, fmt.Errorf("%q can't open a node: %s", name, usage)
+		return Unsealer{}, fmt.Errorf("%q is not a valid unsealer: %s", name, usage)
 	}
 	u := Unsealer{Name: name}
 	var err error
@@ -72,7 +72,7 @@ func Parse(name string) (Unsealer, error) {
 		err = errors.New(usage)
 	}
 	if err != nil {
-		return Unsealer{}, fmt.Errorf("%q can't open a node: %w", name, err)
+		return Unsealer{}, fmt.Errorf("%q is not a valid unsealer: %w", name, err)
 	}
 	return u, nil
 }

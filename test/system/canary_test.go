@@ -380,7 +380,7 @@ func (r *canaryRun) joining(addr string) {
 		if err := cmd.Start(); err != nil {
 			r.t.Fatal(err)
 		}
-		testcluster.Until(r.t, "it to be refused", func() bool { return strings.Contains(out.String(), "refuses: ") })
+		testcluster.Until(r.t, "it to be refused", func() bool { return strings.Contains(out.String(), "refused: ") })
 		if err := errors.Join(cmd.Process.Signal(syscall.SIGTERM), cmd.Wait()); err != nil {
 			r.t.Errorf("a node that waits does not stop in good order: %v", err)
 		}

@@ -146,7 +146,7 @@ func TestDisksOfAnotherTime(t *testing.T) {
 	d.refuses("n3", "older than what the cluster knows", "--replace")
 	put(all, 2)
 	d.replace("n3", "")
-	d.waits("n3", "a member of this ID exists")
+	d.waits("n3", "a member with this ID already exists")
 	put(all, 2)
 
 	other, err := os.ReadFile(d.wrapper("n2"))
@@ -158,7 +158,7 @@ func TestDisksOfAnotherTime(t *testing.T) {
 	if err := os.WriteFile(d.wrapper("n3"), other, 0o600); err != nil { // with the key that opens it
 		t.Fatal(err)
 	}
-	d.refuses("n3", "if the data directory is another node's")
+	d.refuses("n3", "if the data directory belongs to another node")
 	if err := os.WriteFile(d.wrapper("n3"), wrapper, 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -154,7 +154,7 @@ func TestTokenOnStandardInput(t *testing.T) {
 	n1.call(operator, "", "init")
 	other := strings.TrimSpace(n1.call(operator, "", "token", "create", "n3"))
 	for input, want := range map[string]string{
-		"": "needs a token", other: "not one for this node", strings.Repeat("x", 4096+1): "too long",
+		"": "a join token is required", other: "not valid for this node ID", strings.Repeat("x", 4096+1): "too long",
 	} {
 		n2.launch(strings.NewReader(input), "join", n1.addr, "--token-file", "-")
 		if code, said := n2.exitCode(), n2.stderr.String(); code != exitFailed || !strings.Contains(said, want) || strings.Contains(said, other) {

@@ -186,14 +186,14 @@ func TestJoinIsRefused(t *testing.T) {
 	if err := op.RevokeToken(t.Context(), revoked.GetId()); err != nil {
 		t.Fatal(err)
 	}
-	const badToken = "refuses: the token is not one for this node"
+	const badToken = "refused: the join token is used, expired, or not valid for this node ID"
 	for _, j := range []struct{ name, as, token, why string }{
-		{"no token", "/hexr/node/n8", "", "refuses: it needs a token to join"},
-		{"a token that is none", "/hexr/node/n8", "hexr-join-what", "refuses: "},
+		{"no token", "/hexr/node/n8", "", "refused: a join token is required"},
+		{"a token that is none", "/hexr/node/n8", "hexr-join-what", "refused: "},
 		{"another node's token", "/hexr/node/n8", token("n7"), badToken},
 		{"a revoked token", "/hexr/node/n8", revoked.GetToken(), badToken},
-		{"a member's ID at another address", "/hexr/node/n2", token("n2"), "refuses: a member of this ID exists"},
-		{"an agent", "acme/bot", token("n8"), "not one of a node"},
+		{"a member's ID at another address", "/hexr/node/n2", token("n2"), "refused: a member with this ID already exists"},
+		{"an agent", "acme/bot", token("n8"), "not a node identity"},
 	} {
 		t.Run(j.name, func(t *testing.T) {
 			w, err := c.Serve(t.Context(), j.as)

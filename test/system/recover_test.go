@@ -106,7 +106,7 @@ func TestRecoverFromALostQuorum(t *testing.T) {
 	if err := os.WriteFile(file, []byte(checkpoint.GetCheckpoint()), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if out, err := recoverN1(t, c, "--yes"); err == nil || !strings.Contains(out, "another process uses this directory") {
+	if out, err := recoverN1(t, c, "--yes"); err == nil || !strings.Contains(out, "another process is using this directory") {
 		t.Fatalf("a node that runs is recovered: %v: %s", err, out)
 	}
 	signalNodes(t, c, "KILL", "n1")

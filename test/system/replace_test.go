@@ -39,7 +39,7 @@ func TestReplacedNode(t *testing.T) {
 	if err := os.WriteFile(file, []byte(token.GetToken()), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	isRefused := func(log string) bool { return strings.Contains(log, "a member of this ID exists") }
+	isRefused := func(log string) bool { return strings.Contains(log, "a member with this ID already exists") }
 	votes := func(string) bool {
 		m := memberOf(t, op, "n2")
 		return m.GetAddress() == addr && m.GetState() == "follower" && m.GetSuffrage() == "voter"

@@ -81,7 +81,7 @@ func TestRun(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.says(provisioner, exitUsage, "contains a `hexrd run` placeholder", "import", env, "--tenant", tenant)
-	s.input("Bearer hexr~other").says(provisioner, exitFailed, "a placeholder", "put", "jira", "--tenant", tenant)
+	s.input("Bearer hexr~other").says(provisioner, exitFailed, "not a `hexrd run` placeholder", "put", "jira", "--tenant", tenant)
 	runWithoutBroker(t, s, agent)
 	runSignals(t, s, agent)
 }

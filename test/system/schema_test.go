@@ -79,7 +79,7 @@ func elections(t *testing.T, c *testcluster.Processes) (n int) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		n += bytes.Count(log, []byte("nobody leads"))
+		n += bytes.Count(log, []byte("no leader; waiting for an election"))
 	}
 	return n
 }

@@ -15,11 +15,11 @@ func TestSettingsAndBlocks(t *testing.T) {
 	const op, bot = "/hexr/operator/ann", "acme/bot"
 	for _, b := range []struct{ say, args string }{
 		{"hexrd settings get", "settings set colour blue"},
-		{"versions_kept is a number from 1 to 100", "settings set versions_kept 0"},
-		{"versions_kept is a number from 1 to 100", "settings set versions_kept many"},
-		{"value_max_bytes is a number from 1 to 1048576", "settings set value_max_bytes 1048577"},
-		{"undelete_window is a duration from 1s", "settings set undelete_window 3"},
-		{"jwt_svid is true or false", "settings set jwt_svid maybe"},
+		{"versions_kept must be a number from 1 to 100", "settings set versions_kept 0"},
+		{"versions_kept must be a number from 1 to 100", "settings set versions_kept many"},
+		{"value_max_bytes must be a number from 1 to 1048576", "settings set value_max_bytes 1048577"},
+		{"undelete_window must be a duration from 1s", "settings set undelete_window 3"},
+		{"jwt_svid must be true or false", "settings set jwt_svid maybe"},
 		{"agent/TENANT", "block acme/bot"},
 		{"agent/TENANT", "block agent/acme/bot/main"},
 		{"no identity rule names it", "block spiffe://elsewhere.cloud/agent/acme/bot/main"},

@@ -66,7 +66,7 @@ func (r *QueryRequest) Query() (q audit.Query, err error) {
 		return q, err
 	}
 	if strings.HasPrefix(r.GetPath(), "/") || strings.Contains(r.GetPath(), "*") {
-		return q, errors.New("path: name one whole path, without a first slash or a *")
+		return q, errors.New("path: give one full path, without a leading slash or a *")
 	}
 	q.Caller, q.Path = r.GetCaller(), r.GetPath()
 	if r.GetSince() != nil {

@@ -12,7 +12,7 @@ const (
 	maxDays = 36500
 )
 
-var errDuration = errors.New("use a time such as 90d, 1d12h or 1h30m")
+var errDuration = errors.New("use a duration such as 90d, 1d12h or 1h30m")
 
 // ParseDuration reads a Go duration that may begin with days: 90d, 1d12h, 30s.
 func ParseDuration(s string) (time.Duration, error) {
@@ -40,7 +40,7 @@ func ParseDuration(s string) (time.Duration, error) {
 func ParseLifetime(s string) (time.Duration, error) {
 	d, err := ParseDuration(s)
 	if err == nil && d == 0 {
-		err = errors.New("name a time above zero, or leave it out for no end")
+		err = errors.New("use a positive duration, or omit it for no expiry")
 	}
 	return d, err
 }

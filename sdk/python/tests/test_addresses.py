@@ -37,7 +37,7 @@ def test_bad_addresses(url: str) -> None:
 
 
 def test_a_list_of_addresses() -> None:
-    with pytest.raises(InvalidRequestError, match="one str"):
+    with pytest.raises(InvalidRequestError, match="a single str"):
         VaultClient(["a:1"])  # pyright: ignore[reportArgumentType]
 
 

@@ -216,7 +216,7 @@ def test_scopes(cluster: DevCluster, become: Callable[..., str], agent: str) -> 
             writer.get_many(["SHARED", "OWN", "NONE"])
         assert (batch.value.denied, batch.value.missing) == (("OWN",), ("NONE",))
         assert isinstance(batch.value, AccessDeniedError)
-        with pytest.raises(BatchError, match="check the scope") as batch:
+        with pytest.raises(BatchError, match="Check the scope") as batch:
             writer.get_many(["NONE", "OWN"])
         assert batch.value.reason == "DENIED"
         with pytest.raises(AccessDeniedError):

@@ -97,7 +97,7 @@ def test_with_vault() -> None:
 
     assert inspect.iscoroutinefunction(tool)  # frameworks await nothing else
     assert asyncio.run(tool("OPENAI_API_KEY")) == "sk-open"
-    with pytest.raises(TypeError, match="no method"):
+    with pytest.raises(TypeError, match="cannot decorate a method"):
         with_vault(lambda self, vault: None)
 
 

@@ -39,7 +39,7 @@ def addresses(cluster: DevCluster) -> str:
 
 
 def test_no_socket_is_said_at_once() -> None:
-    with pytest.raises(IdentityError, match="set SPIFFE_ENDPOINT_SOCKET .* no certificate files"):
+    with pytest.raises(IdentityError, match="set SPIFFE_ENDPOINT_SOCKET .* does not read certificate files"):
         VaultClient("https://127.0.0.1:9").get("K")
 
 
@@ -63,14 +63,14 @@ def test_a_tcp_address_is_not_taken_for_a_missing_socket(monkeypatch: pytest.Mon
 def test_not_registered(cluster: DevCluster, monkeypatch: pytest.MonkeyPatch) -> None:
     with serve(cluster, []) as address:
         monkeypatch.setenv("SPIFFE_ENDPOINT_SOCKET", address)
-        with pytest.raises(IdentityError, match="is it registered"):
+        with pytest.raises(IdentityError, match="check that it is registered"):
             VaultClient("https://127.0.0.1:9").get("K")
 
 
 def test_silent_workload_api(cluster: DevCluster, monkeypatch: pytest.MonkeyPatch) -> None:
     with serve(cluster, [], silent=True) as address:
         monkeypatch.setenv("SPIFFE_ENDPOINT_SOCKET", address)
-        with pytest.raises(IdentityError, match="did not answer"):
+        with pytest.raises(IdentityError, match="did not respond"):
             VaultClient("https://127.0.0.1:9").get("K")
 
 
@@ -91,7 +91,7 @@ def test_timeout_bounds_the_wait_for_an_svid(cluster: DevCluster, monkeypatch: p
     monkeypatch.setattr(_identity, "TIMEOUT", 60.0)
     with serve(cluster, [], silent=True) as address:
         monkeypatch.setenv("SPIFFE_ENDPOINT_SOCKET", address)
-        with pytest.raises(UnavailableError, match="no SVID within .* did not answer"):
+        with pytest.raises(UnavailableError, match="no SVID within .* did not respond"):
             get_in_a_second("https://127.0.0.1:9", kind)
         with _identity.source()._fetching, pytest.raises(UnavailableError, match="another call"):
             get_in_a_second("https://127.0.0.1:9", kind)
@@ -123,10 +123,10 @@ def test_the_declared_svid_is_chosen_not_the_first(cluster: DevCluster, monkeypa
         assert scope(name="first", tenant="other") == "spiffe://hexr.cloud/agent/other/first/*"
         assert scope(name="first", tenant="acme") == "spiffe://hexr.cloud/agent/acme/first/*"
         assert scope(name="second", tenant="acme", role="b") == "spiffe://hexr.cloud/agent/acme/second/*"
-        with pytest.raises(IdentityError, match="several SVIDs") as several:
+        with pytest.raises(IdentityError, match="several matching SVIDs") as several:
             scope(name="second", tenant="acme")
         assert [i.rpartition("/")[2] for i in several.value.found] == ["a", "b"]
-        with pytest.raises(IdentityError, match="several SVIDs"):
+        with pytest.raises(IdentityError, match="several matching SVIDs"):
             VaultClient().get("WHO")
         with pytest.raises(IdentityError, match="not the agent that it declares"):
             VaultClient(tenant="nobody").get("WHO")
@@ -257,7 +257,7 @@ def test_nodes_of_another_trust_domain(cluster: DevCluster, partner: DevCluster,
             VaultClient(timeout=1).health()
         monkeypatch.setenv("HEXR_TRUST_DOMAIN", "hexr.cloud")
         assert VaultClient().health() == {"status": "ok"}
-        with pytest.raises(IdentityError, match="an identity rule names it"):  # the cluster federates with nobody
+        with pytest.raises(IdentityError, match="needs an identity rule"):  # the cluster federates with nobody
             VaultClient().get("K")
         with pytest.raises(IdentityError, match="set HEXR_TRUST_DOMAIN"):  # its own is no more trusted
             VaultClient(addresses(partner), timeout=1).health()

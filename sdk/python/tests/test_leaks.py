@@ -97,7 +97,7 @@ def test_a_secret_is_not_serialised(secret: Secret) -> None:
     with pytest.raises(TypeError):
         json.dumps(secret, default=vars)
     for protocol in range(pickle.HIGHEST_PROTOCOL + 1):
-        with pytest.raises(TypeError, match="not pickled"):
+        with pytest.raises(TypeError, match="cannot be pickled"):
             pickle.dumps([secret], protocol)
     assert copy.deepcopy([secret])[0] is secret
     assert secret == copy.copy(secret)

@@ -160,7 +160,7 @@ def test_errors_quote_nothing(keys: None, server: Provider, spans: Spans, name: 
 
 
 def test_arguments_are_named() -> None:
-    with pytest.raises(InvalidRequestError, match="name the arguments"):
+    with pytest.raises(InvalidRequestError, match="pass keyword arguments"):
         hexr_llm(KEY, model="m", prompt="p")  # type: ignore[call-overload]
 
 
@@ -254,9 +254,9 @@ def test_a_key_with_a_line_break_is_not_blamed_on_the_network(keys: None, server
 def test_a_broken_answer_is_the_providers_failure(keys: None, server: Provider, name: str) -> None:
     server.broken = True
     given: Any = {"provider": name, "model": "m", "prompt": "Hi", "base_url": server.url}
-    with pytest.raises(ProviderError, match="no whole answer"):
+    with pytest.raises(ProviderError, match="without a complete model response"):
         hexr_llm(**given)
-    with pytest.raises(ProviderError, match="no whole answer"):
+    with pytest.raises(ProviderError, match="without a complete model response"):
         list(hexr_llm(**given, stream=True))
 
 

@@ -61,7 +61,7 @@ def test_what_a_dead_rotator_left_is_finished(vault: VaultClient) -> None:
 def test_a_verify_that_cannot_be_called_rejects_nothing(vault: VaultClient, verify: Any) -> None:
     vault.put("K", "old")
     in_child(lambda: vault.rotate("K", lambda: "left", lambda _: os._exit(0), lease=1))
-    with pytest.raises(InvalidRequestError, match="verify is a function"):
+    with pytest.raises(InvalidRequestError, match="verify must be a function"):
         vault.rotate("K", lambda: "generated", verify)
     assert vault.get_secret("K", version=2).reveal() == "left"
 

@@ -82,7 +82,7 @@ def test_the_rotator_reports_a_mistyped_path_and_goes_on(vault: VaultClient) -> 
 
 
 def test_the_rotator_refuses_a_bad_lease_at_once(vault: VaultClient) -> None:
-    with pytest.raises(InvalidRequestError, match="lease is"):
+    with pytest.raises(InvalidRequestError, match="lease must be"):
         Rotator(vault).add("K", generators.key(), lease=86400)
 
 

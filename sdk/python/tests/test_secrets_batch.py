@@ -173,7 +173,7 @@ def test_wrong_use_is_said_at_once() -> None:
     with pytest.raises(TypeError, match="same parameter"):
         secrets_batch(["a/b", "a-b"])
     no_path: Any = lambda KEY: None  # noqa: E731
-    with pytest.raises(TypeError, match="say which secrets"):
+    with pytest.raises(TypeError, match="specify at least one secret"):
         secrets_batch(no_path)
     tool: Any = object()
     with pytest.raises(TypeError, match="below @tool"):

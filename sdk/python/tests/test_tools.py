@@ -149,7 +149,7 @@ def test_who_has_no_role_is_told_what_to_do(cluster: DevCluster, server: Clouds,
     with pytest.raises(HexrError, match="NO_CLOUD_ROLE"):
         hexr_tool("aws_s3", role="a-key")
     grant(cluster, me, "cloud/gcp")
-    with pytest.raises(InvalidRequestError, match="gcp, and not of aws"):
+    with pytest.raises(InvalidRequestError, match="is for gcp, not aws"):
         hexr_tool("aws_s3", role="cloud/gcp")
 
 
@@ -284,7 +284,7 @@ def test_a_role_takes_the_place_of_a_key(cluster: DevCluster, server: Clouds, ag
     assert [claims["role"] for claims in server.exchanged[exchanged:]] == [path, path]
     grant(cluster, agent, path, "--audience", "https://elsewhere.example")
     done = cluster.run(agent, sys.executable, "-c", ASK, provider, env=server.environment)
-    assert "does it trust the cluster's issuer" in done.stderr
+    assert "check that it trusts the cluster's issuer" in done.stderr
     assert server.refused[-1] == "InvalidAudienceError"
 
 

@@ -66,8 +66,8 @@ class Request(Generic[T]):
             return err.with_traceback(None)
         except (ValueError, LookupError, TypeError, AttributeError):
             if status >= 500:
-                return UnavailableError("the node or something before it failed", path=self.path)
-            return HexrError("the answer is not one that this SDK knows: do SDK and server fit together?", path=self.path)
+                return UnavailableError("the node or a proxy in front of it failed", path=self.path)
+            return HexrError("unrecognized response: check that the SDK and server versions are compatible", path=self.path)
 
 
 _KINDS: dict[str, type[HexrError]] = {
@@ -105,10 +105,10 @@ def error(data: Mapping[str, str], path: str) -> HexrError:
 
 def check_path(path: object) -> str:
     if not isinstance(path, str):
-        raise InvalidRequestError(f"a path is a str, and this is a {type(path).__name__}")
+        raise InvalidRequestError(f"path must be a str, not {type(path).__name__}")
     if not _PATH.fullmatch(path) or any(part in ("", ".", "..") for part in path.split("/")):
         raise InvalidRequestError(
-            "a path is 1 to 512 of A-Z a-z 0-9 . _ - and /, without empty, . or .. segments", path=path
+            "path must be 1 to 512 characters of A-Z a-z 0-9 . _ - and /, without empty, . or .. segments", path=path
         )
     return path
 
@@ -118,7 +118,7 @@ def check_scope(scope: str | None) -> dict[str, str]:
     if scope == "":  # as from a variable that is not set: a put would go to the whole agent
         raise InvalidRequestError("scope is empty: name one, or pass None for the default")
     if not isinstance(scope, (str, type(None))):  # pyright: ignore[reportUnnecessaryIsInstance]
-        raise InvalidRequestError("scope is text, or None for the default")
+        raise InvalidRequestError("scope must be a str, or None for the default")
     return {} if scope is None else {"scope": scope}
 
 
@@ -138,11 +138,11 @@ def encode(value: object) -> bytes:
             return value.encode()
         except UnicodeEncodeError:
             pass  # its text would quote the value
-        raise InvalidRequestError("UTF-8 can't hold this value, since it has a lone surrogate: pass bytes")
+        raise InvalidRequestError("the value has a lone surrogate and cannot be encoded as UTF-8: pass bytes")
     if isinstance(value, (bytes, bytearray)):
         return bytes(value)
     hint = "pass its reveal_bytes()" if isinstance(value, Secret) else "put_json takes other types"
-    raise InvalidRequestError(f"a value is bytes or a str, and this is a {type(value).__name__}: {hint}")
+    raise InvalidRequestError(f"value must be bytes or a str, not {type(value).__name__}: {hint}")
 
 
 def duration(given: Duration) -> str:
@@ -151,7 +151,7 @@ def duration(given: Duration) -> str:
         return given
     seconds = given.total_seconds() if isinstance(given, timedelta) else given
     if not isinstance(seconds, (int, float)) or not abs(seconds) < 1e15:  # pyright: ignore[reportUnnecessaryIsInstance]
-        raise InvalidRequestError('a time is a finite number of seconds, a timedelta, or text such as "90d"')
+        raise InvalidRequestError('a duration must be a finite number of seconds, a timedelta, or a string such as "90d"')
     return f"{round(seconds * 1000)}ms"
 
 
@@ -181,12 +181,16 @@ def put(
             body["rotation"] = duration(rotation)
         data = json.dumps(body).encode()
         if len(data) > MAX_BODY:
-            return InvalidRequestError("the value is larger than any cluster takes", reason="BODY_TOO_LARGE", path=path)
+            return InvalidRequestError(
+                "the value exceeds the maximum size that a cluster can accept", reason="BODY_TOO_LARGE", path=path
+            )
         return Request("PUT", target(path), _version, data, new_id(), path)
     except HexrError as err:
         return err.with_traceback(None)
     except (TypeError, ValueError, AttributeError):
-        return InvalidRequestError("metadata is a dict of strings, expected_version a number, rotation a time", path=path)
+        return InvalidRequestError(
+            "metadata must be a dict of strings, expected_version a number, and rotation a duration", path=path
+        )
 
 
 def put_json(
@@ -219,7 +223,7 @@ def delete(path: str, scope: str | None) -> Request[None]:
 
 def destroy(path: str, scope: str | None, version: int | Literal["all"]) -> Request[None]:
     if version != "all" and not (type(version) is int and version >= 1):  # a node takes 0, also as text, for all
-        raise InvalidRequestError('version is a number from 1, or "all"', path=path)
+        raise InvalidRequestError('version must be a positive integer, or "all"', path=path)
     url = target(path, scope=scope, destroy="true", version=None if version == "all" else version)
     return Request("DELETE", url, nothing, request_id=new_id(), path=path)
 
@@ -364,7 +368,7 @@ def all_or_error(results: Mapping[str, Secret | HexrError], optional: Collection
     return kind(
         str(first)
         if len(errors) == 1
-        else f"several secrets can't be had: {len(missing)} not found, {len(denied)} denied, {len(failed)} failed. One of them: {first}",
+        else f"could not get all secrets: {len(missing)} not found, {len(denied)} denied, {len(failed)} failed. First error: {first}",
         code=first.code,
         reason=first.reason,
         request_id=first.request_id,

@@ -28,7 +28,7 @@ class Cache(Generic[L]):
 
     def __init__(self, ttl: float, lock: Callable[[], L]) -> None:
         if not isinstance(ttl, (int, float)):  # pyright: ignore[reportUnnecessaryIsInstance]
-            raise InvalidRequestError("cache_ttl is a number of seconds; with 0 there is no cache")
+            raise InvalidRequestError("cache_ttl must be a number of seconds; 0 disables the cache")
         self.ttl = ttl
         self._new_lock = lock
         self._clear()

@@ -10,7 +10,7 @@ from .errors import InvalidRequestError
 Address = tuple[str, int]
 
 # What to do outside of any cluster.
-HOW_TO_RUN = "run the program with `hexrd run -- python agent.py` (a test takes the fixture hexr_secrets, and makes its client after that)"
+HOW_TO_RUN = "run the program with `hexrd run -- python agent.py` (in a test, use the hexr_secrets fixture before creating the client)"
 _USE = "use https://node:7443, or node1:7443,node2:7443"
 
 
@@ -18,7 +18,7 @@ def addresses(base_url: str | None) -> tuple[Address, ...]:
     """The nodes of base_url, else of HEXR_ADDR, else of HEXR_VAULT_URL: one URL, or
     host:port separated by commas."""
     if not isinstance(base_url, (str, type(None))):  # pyright: ignore[reportUnnecessaryIsInstance]
-        raise InvalidRequestError("base_url is one str, as in node1:7443,node2:7443")
+        raise InvalidRequestError("base_url must be a single str, such as node1:7443,node2:7443")
     given = base_url or os.environ.get("HEXR_ADDR") or os.environ.get("HEXR_VAULT_URL") or ""
     found = tuple(address(part.strip()) for part in given.split(",") if part.strip())
     if not found:
@@ -36,5 +36,5 @@ def address(text: str) -> Address:
     if url.scheme == "https":
         port = port or 443
     if url.scheme not in ("https", "hexr") or not host or not port or url.username or url.path.strip("/") or url.query:
-        raise InvalidRequestError(f"the address of a node is not usable: {_USE}")
+        raise InvalidRequestError(f"invalid node address: {_USE}")
     return host, port

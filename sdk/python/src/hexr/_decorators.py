@@ -85,7 +85,7 @@ class SecretProperty:
         return found.reveal()
 
     def __set__(self, obj: object, value: object) -> None:
-        raise AttributeError("a SecretProperty can't be set: put the secret into the vault")
+        raise AttributeError("a SecretProperty can't be set: store the secret with put()")
 
     def invalidate_cache(self, obj: object) -> None:
         """Has the object ask again."""
@@ -96,7 +96,9 @@ def with_vault(function: Callable[Concatenate[VaultClient, P], R]) -> Callable[P
     """Gives a function the process's VaultClient as its first argument."""
     signature = inspect.signature(function)
     if next(iter(signature.parameters), "") in ("self", "cls"):
-        raise TypeError("@with_vault fills the first parameter, so it takes no method: call hexr.vault.get in its body")
+        raise TypeError(
+            "@with_vault fills the first parameter, so it cannot decorate a method: call hexr.vault.get in its body"
+        )
 
     def prepare(call: Call) -> Call:
         return Call(function, (client(), *call.args), call.kwargs)

@@ -152,7 +152,7 @@ class RotationOptions:
         except (TypeError, ValueError):
             labels = None
         if labels is None or not all(isinstance(text, str) for text in (*labels, *labels.values())):
-            raise InvalidRequestError("metadata is a dict of strings")
+            raise InvalidRequestError("metadata must be a dict of strings")
         self.generate, self.scope = generate, scope
         self.metadata: dict[str, str] = labels
 

@@ -54,7 +54,7 @@ class Query:
         if self.path is not None:
             _api.check_path(self.path)
             if self.prefix:
-                raise InvalidRequestError("a watch is of a prefix or of a path, not of both")
+                raise InvalidRequestError("watch either a prefix or a path, not both")
         _api.check_scope(self.scope)
 
     def request(self, after: str) -> Request[None]:
@@ -93,7 +93,7 @@ class WatchState:
     def feed(self, chunk: bytes) -> HexrError | None:
         """Takes what a node sent; none is the end of its stream."""
         if not chunk:
-            return UnavailableError("a node ended the watch", code="UNAVAILABLE")
+            return UnavailableError("the node closed the watch", code="UNAVAILABLE")
         *blocks, self._rest = (self._rest + chunk).split(b"\n\n")
         if len(self._rest) > _MAX_EVENT:
             return UnavailableError("a node sent no events", code="UNAVAILABLE")
@@ -139,7 +139,7 @@ def _event(block: bytes) -> Change | HexrError:
             return _api.error(data["error"], "")
         return _change(data)
     except (ValueError, LookupError, TypeError):
-        return HexrError("the event is not one that this SDK knows: do SDK and server fit together?")
+        return HexrError("unrecognized event: check that the SDK and server versions are compatible")
 
 
 def _change(data: Mapping[str, Any]) -> Change:

@@ -27,7 +27,7 @@ def observe(*, required: bool) -> None:
         from opentelemetry.instrumentation.genai.openai import OpenAIInstrumentor  # pyright: ignore[reportMissingTypeStubs]
     except ImportError:
         if required:
-            raise InvalidRequestError("spans of models need more packages: pip install 'hexr[otel]'") from None
+            raise InvalidRequestError("tracing model calls needs extra packages: pip install 'hexr[otel]'") from None
         return
     _observed.append(provider)
     provider.add_span_processor(_Annotator(genai_prices))

@@ -37,14 +37,14 @@ ANYBODY = Declared()
 Ask = Callable[[str, float], str]  # asks a node, before a deadline, which identity it maps a SPIFFE ID to
 
 _SAID = {
-    "MISSING": "there is no SPIFFE Workload API at SPIFFE_ENDPOINT_SOCKET: is its agent (SPIRE) running, and is the socket "
-    f"mounted here? On a developer's machine {HOW_TO_RUN}",
-    "DENIED": "the SPIFFE Workload API has no SVID for this process: is it registered (selectors, user, container)?",
-    "SILENT": "the SPIFFE Workload API did not answer in time: is its agent (SPIRE) healthy?",
-    "UNUSABLE": "the SPIFFE Workload API gave an SVID or a bundle that does not load",
-    "NOT_FEDERATED": "the SPIFFE Workload API has no bundle of the trust domain in HEXR_TRUST_DOMAIN: does this process's "
-    "trust domain federate with it, and does its registration entry say so (-federatesWith)?",
-    "EXPIRED": "the SPIFFE Workload API gives expired SVIDs only: are the clocks right?",
+    "MISSING": "no SPIFFE Workload API at SPIFFE_ENDPOINT_SOCKET: check that the SPIRE agent is running and its socket is "
+    f"mounted. On a developer's machine, {HOW_TO_RUN}",
+    "DENIED": "the SPIFFE Workload API has no SVID for this process: check that it is registered (selectors, user, container)",
+    "SILENT": "the SPIFFE Workload API did not respond in time: check that the SPIRE agent is healthy",
+    "UNUSABLE": "the SPIFFE Workload API returned an invalid SVID or bundle",
+    "NOT_FEDERATED": "the SPIFFE Workload API has no bundle for the trust domain in HEXR_TRUST_DOMAIN: check that this process's "
+    "trust domain federates with it, and that its registration entry has -federatesWith",
+    "EXPIRED": "the SPIFFE Workload API returned only expired SVIDs: check the clocks",
 }
 
 
@@ -155,7 +155,7 @@ class Source:
         valid = old if old is not None and time.time() < old.expires else None
         end = min(deadline, began + (_RETRY_RENEWAL if valid else TIMEOUT))
         if not fetching.acquire(timeout=min(max(deadline - began, 0.0), threading.TIMEOUT_MAX)):
-            raise _late("another call is still asking the SPIFFE Workload API")
+            raise _late("another call is still waiting for the SPIFFE Workload API")
         try:
             if (newer := self._fetched) is not None and newer is not old and newer.is_current():
                 return newer  # another thread was first
@@ -197,12 +197,12 @@ def source() -> Source:
     key = _key()
     if not key[0]:
         raise IdentityError(
-            "no identity: set SPIFFE_ENDPOINT_SOCKET to the SPIFFE Workload API's address, since the SDK reads no certificate "
+            "no identity: set SPIFFE_ENDPOINT_SOCKET to the SPIFFE Workload API's address, since the SDK does not read certificate "
             f"files. On a developer's machine unset HEXR_ADDR, and {HOW_TO_RUN}"
         )
     if key[0].startswith("tcp:"):
         raise IdentityError(
-            "the SDK asks the Workload API only over a Unix socket: set SPIFFE_ENDPOINT_SOCKET to unix:///PATH"
+            "the SDK supports the Workload API only over a Unix socket: set SPIFFE_ENDPOINT_SOCKET to unix:///PATH"
         )
     return _sources.get(key) or _sources.setdefault(key, Source(*key))
 

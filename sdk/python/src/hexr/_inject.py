@@ -36,11 +36,11 @@ def secrets_batch(*paths: str | Iterable[str]) -> Callable[[Callable[..., R]], C
     Raises BatchError, with the paths of all that are missing or denied.
     """
     if any(callable(given) for given in paths):
-        raise TypeError('say which secrets: @secrets_batch("PATH")')
+        raise TypeError('specify at least one secret: @secrets_batch("PATH")')
     flat = [path for given in paths for path in listed(given)]
     by_parameter = {re.sub(r"[/.-]", "_", path): path for path in flat}
     if len(by_parameter) != len(flat):
-        raise TypeError("two of the paths give the same parameter: use inject_secrets(name=path)")
+        raise TypeError("two paths map to the same parameter name: use inject_secrets(name=path)")
     return inject(by_parameter)
 
 
@@ -71,7 +71,7 @@ class _Injection:
                     raise TypeError(f"the function has no parameter {name} for its secret")
                 continue
             if parameter.kind is parameter.POSITIONAL_ONLY or (positional and parameter.kind is not parameter.KEYWORD_ONLY):
-                raise TypeError(f"make the parameter {name} keyword-only: put it behind `*`")
+                raise TypeError(f"make the parameter {name} keyword-only: put it after `*`")
             if parameter.default is not parameter.empty:
                 self.optional.add(name)
         self.visible = whole.replace(parameters=[p for p in whole.parameters.values() if p.name not in paths])

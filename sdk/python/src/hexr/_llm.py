@@ -142,12 +142,12 @@ class Question:
             return self.incomplete()
 
     def incomplete(self) -> ProviderError:
-        text = f"{self.provider.name} answered 200, but with no whole answer of a model: try again, and check the base URL"
+        text = f"{self.provider.name} returned 200 without a complete model response: try again, and check the base URL"
         return ProviderError(text, status=200, kind="IncompleteAnswer")
 
     def not_trusted(self, status: int) -> ProviderError:
         name = self.provider.name
-        text = f"{name} answered {status} to the token for this role: does it trust the cluster's issuer, and this agent?"
+        text = f"{name} returned {status} for this role's token: check that it trusts the cluster's issuer and this agent"
         return ProviderError(text, status=status, kind="TokenExchange", path=self.secret)
 
     def failed(self, err: Exception) -> HexrError:
@@ -159,12 +159,12 @@ class Question:
         if isinstance(err, ImportError):
             return InvalidRequestError(f"the client library is missing: pip install 'hexr[{name}]'")
         if isinstance(err, TypeError):
-            return InvalidRequestError("the client library does not take these arguments")
+            return InvalidRequestError("the client library does not accept these arguments")
         kind, status = type(err).__qualname__, getattr(err, "status_code", 0)
         request_id = str(getattr(err, "request_id", "") or "")
         ignored = "".join(f"; {variable} changed after hexr was imported, and is not used" for variable in changed())
         return ProviderError(
-            f"{name} {f'answered {status}' if status else 'did not answer'} ({kind}){ignored}",
+            f"{name} {f'returned {status}' if status else 'did not respond'} ({kind}){ignored}",
             status=status,
             kind=kind,
             request_id=request_id if re.fullmatch(r"[A-Za-z0-9_-]{1,64}", request_id) else "",
@@ -194,7 +194,7 @@ def question(
     """InvalidRequestError where that is none, or would send a key in clear."""
     chosen = _PROVIDERS.get(provider or "")
     if chosen is None:
-        raise InvalidRequestError(f"provider is one of {', '.join(_PROVIDERS)}; others: hexr_llm(client)")
+        raise InvalidRequestError(f"provider must be one of {', '.join(_PROVIDERS)}; for others, use hexr_llm(client)")
     if not model or not prompt:
         raise InvalidRequestError("hexr_llm needs a model and a prompt")
     elsewhere = base_url if base_url and base_url.rstrip("/") != chosen.base_url.rstrip("/") else ""
@@ -206,5 +206,5 @@ def question(
     try:
         messages = [{"role": "user", "content": prompt}] if isinstance(prompt, str) else [dict(m) for m in prompt]
     except (TypeError, ValueError):
-        raise InvalidRequestError('a prompt is a text, or messages such as {"role": "user", "content": "Why?"}') from None
+        raise InvalidRequestError('prompt must be a str, or messages such as {"role": "user", "content": "Why?"}') from None
     return Question(chosen, stand_in, secret or chosen.secret, url, timeout, system, messages, {"model": model, **options})

@@ -79,7 +79,9 @@ class MemoryTransport:
     def _put(self, path: str, body: Mapping[str, Any]) -> dict[str, Any]:
         metadata = body.get("metadata", {})
         if len(metadata) > 16 or not all(key and _fits(key, 64) and _fits(text, 256) for key, text in metadata.items()):
-            raise InvalidRequestError("metadata is at most 16 strings of up to 256 bytes, with keys of 1 to 64", path=path)
+            raise InvalidRequestError(
+                "metadata is limited to 16 strings of up to 256 bytes, with keys of 1 to 64 bytes", path=path
+            )
         self._versions[path] += 1
         self._secrets[path] = {
             "path": path,

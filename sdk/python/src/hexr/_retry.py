@@ -43,7 +43,7 @@ def _after_doubt(last: HexrError) -> HexrError:
     undecided = isinstance(last, (UnavailableError, AccessDeniedError, IdentityError))
     if not undecided or last.reason in (OUTCOME_UNKNOWN, *_SAME_FOR_EACH_TRY):
         return last
-    text = f"the change may or may not have been applied; its last try ended so: {last}"
+    text = f"the change may or may not have been applied; the last attempt failed with: {last}"
     return UnavailableError(text, code="UNAVAILABLE", reason=OUTCOME_UNKNOWN, request_id=last.request_id, path=last.path)
 
 

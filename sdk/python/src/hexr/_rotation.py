@@ -59,7 +59,7 @@ class Plan:
         self.level = 1 if self._metadata else 0  # the feature level that it needs
         _check_functions(generate, verify, path)
         if not isinstance(lease, (int, float)) or not 1 <= lease <= 3600:  # pyright: ignore[reportUnnecessaryIsInstance]
-            raise InvalidRequestError("lease is a number of seconds, from 1 to 3600", path=path)
+            raise InvalidRequestError("lease must be a number of seconds from 1 to 3600", path=path)
         self.path, self._scope, self.lease = path, scope, lease
         self.generate: AsyncGenerate = generate
         self.verify = verify
@@ -123,13 +123,15 @@ class Plan:
 def _check_functions(generate: object, verify: object, path: str) -> None:
     """Refuses what a rotation could not call. A TypeError from verify would count as a verdict, and destroy a staged value."""
     if not _takes(generate):
-        text = "generate is a function without parameters that makes the value: `put` stores one that you have"
+        text = "generate must be a function without parameters that returns the value: use `put` to store an existing value"
         raise InvalidRequestError(text, path=path)
     if verify is not None and not _takes(verify, None):
-        text = "verify is a function with one parameter, the new Secret: pass a grace period by name, as grace="
+        text = "verify must be a function with one parameter, the new Secret: pass a grace period by name, as grace="
         raise InvalidRequestError(text, path=path)
     if inspect.isgeneratorfunction(verify) or inspect.isasyncgenfunction(verify):
-        raise InvalidRequestError("verify has a yield, so a call would not run it: return its verdict", path=path)
+        raise InvalidRequestError(
+            "verify is a generator, so calling it would not run it: use return instead of yield", path=path
+        )
 
 
 def _takes(function: Any, *args: object) -> bool:
@@ -146,7 +148,7 @@ def generated(path: str, value: object) -> Secret | HexrError:
     """What a generator made, in a wrapper that no traceback shows. An error is returned: the
     frames of what is raised here would hold the value."""
     if not isinstance(value, (str, bytes, bytearray)):
-        return InvalidRequestError(f"a generator returns bytes or a str, and this one a {type(value).__name__}", path=path)
+        return InvalidRequestError(f"generate must return bytes or a str, not {type(value).__name__}", path=path)
     try:
         raw = _api.encode(value)
     except HexrError as err:
@@ -157,15 +159,17 @@ def generated(path: str, value: object) -> Secret | HexrError:
 def verify_failure(err: Exception, path: str) -> HexrError:
     """The error for what verify raised. An outage of hexrd is no verdict. It is a new error, since the context of err may quote the value."""
     if isinstance(err, HexrError) and (isinstance(err, UnavailableError) or transient(err)):
-        text = f"the new version stays staged, since its test could not reach hexrd ({err.reason or type(err).__name__}): after the lease, an agent's rotation tests it again"
+        text = f"the new version stays staged, since its test could not reach hexrd ({err.reason or type(err).__name__}): an agent's rotation tests it again after the lease expires"
         return UnavailableError(text, code="UNAVAILABLE", path=path)
     return _rejected(type(err).__name__, path)
 
 
 def _rejected(kind: str, path: str) -> VerifyError:
     """Says that the test failed, and not what it said, which may quote the value."""
-    how = kind or "it returned something false"
-    return VerifyError(f"the new version did not pass its test ({how}): the old one stays", path=path, kind=kind)
+    how = kind or "it returned a false value"
+    return VerifyError(
+        f"the new version did not pass its test ({how}): the old version remains current", path=path, kind=kind
+    )
 
 
 def unless_false(verdict: object, path: str) -> VerifyError | None:

@@ -53,9 +53,7 @@ class Rotator:
         on_error: Callable[[Exception], object] | None = None,
     ) -> None:
         if not isinstance(client, VaultClient):  # pyright: ignore[reportUnnecessaryIsInstance]
-            raise InvalidRequestError(
-                "a Rotator works in a thread of its own: give it a VaultClient, also in an async program"
-            )
+            raise InvalidRequestError("a Rotator runs in its own thread: pass it a VaultClient, even in an async program")
         self._client, self._scope, self._on_rotate, self._on_error = client, scope, on_rotate, on_error
         self._plans: dict[str, Callable[[], Plan]] = {}  # each rotation needs a new one
         self._reset()
@@ -79,7 +77,7 @@ class Rotator:
     ) -> Rotator:
         """Says how a secret is rotated, as VaultClient.rotate takes it; before the start."""
         if self._thread is not None:
-            raise InvalidRequestError("add comes before the rotator's start", path=path)
+            raise InvalidRequestError("call add() before starting the rotator", path=path)
         plan = functools.partial(Plan, path, self._scope, generate, verify, grace, lease)
         plan()  # raises for a bad function or lease now, and not when the secret is due
         self._plans[path] = plan
@@ -181,7 +179,7 @@ class Rotator:
     def _failed(self, err: Exception) -> None:
         """Neither path nor value is in the line; an error's text might quote them."""
         reason = err.reason if isinstance(err, HexrError) else ""
-        _log.warning("a rotation or its watch failed, and is tried again: %s", reason or type(err).__name__)
+        _log.warning("a rotation or its watch failed and will be retried: %s", reason or type(err).__name__)
         if self._on_error is not None:
             with contextlib.suppress(Exception):
                 _threads.result(self._on_error(err))

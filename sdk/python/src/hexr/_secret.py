@@ -67,7 +67,7 @@ class Secret:
         return self
 
     def __reduce_ex__(self, protocol: object) -> NoReturn:
-        raise TypeError("a Secret is not pickled: send its path, and get it there")
+        raise TypeError("a Secret cannot be pickled: send its path, and get it in the other process")
 
     def __getstate__(self) -> NoReturn:
-        raise TypeError("a Secret has no state to hand out")
+        raise TypeError("a Secret does not expose its state")

@@ -91,15 +91,15 @@ class Declared:
             return next(i for i, name in taken_for.items() if name == matching[0])
         if matching:
             raise IdentityError(
-                "this process has several SVIDs that could be meant: declare the agent with @hexr_agent(name=, tenant=, "
-                "role=), and make clients inside it. A new thread, a property and an inherited method need their own declaration",
+                "this process has several matching SVIDs: declare the agent with @hexr_agent(name=, tenant=, "
+                "role=), and create clients inside it. New threads, properties and inherited methods need their own declaration",
                 declared=str(self),
                 found=matching,
             )
         raise IdentityError(
-            "this process is not the agent that it declares: start it with `hexrd run --as TENANT/AGENT`, in a test use "
-            "@pytest.mark.hexr(identity=), in production register it for that agent (`hexrd identity test` shows what an SVID "
-            "is taken for), or correct what it declares (@hexr_agent, VaultClient(tenant=), HEXR_TENANT, HEXR_AGENT_NAME)",
+            "this process is not the agent that it declares: start it with `hexrd run --as TENANT/AGENT` (in a test, use "
+            "@pytest.mark.hexr(identity=); in production, register it as that agent and check with `hexrd identity test`). "
+            "Or correct the declaration (@hexr_agent, VaultClient(tenant=), HEXR_TENANT, HEXR_AGENT_NAME)",
             declared=str(self),
             found=found,
         )

@@ -103,7 +103,7 @@ class BaseTransport:
 
     def __init__(self, nodes: Nodes, declared: Declared, timeout: float | None) -> None:
         if timeout is not None and not (isinstance(timeout, (int, float)) and 0 < timeout <= threading.TIMEOUT_MAX):  # pyright: ignore[reportUnnecessaryIsInstance]
-            raise InvalidRequestError("timeout is a finite number of seconds above 0, or None for the default")
+            raise InvalidRequestError("timeout must be a finite number of seconds above 0, or None for the default")
         self.nodes, self.declared, self.timeout = nodes, declared, timeout
         self.budget = Budget()
         self.probes = Probes()
@@ -159,7 +159,7 @@ def headers(request: Request[Any], host: str, port: int) -> list[tuple[bytes, by
 
 def busy(path: str) -> HexrError:
     """A call that got no connection in its time."""
-    text = f"the client had {CONNECTIONS} other calls under way: give this one more time, or make fewer at once"
+    text = f"the client had {CONNECTIONS} other calls in flight: raise the timeout, or make fewer concurrent calls"
     return UnavailableError(text, code="UNAVAILABLE", reason=NOT_REACHED, path=path)
 
 
@@ -167,15 +167,15 @@ def failure(err: Exception, path: str) -> HexrError:
     """An exchange that gave no answer, in our words: httpcore's may quote what was sent."""
     if isinstance(err, NotANode):
         return IdentityError(
-            "the server is not a hexrd node of this process's trust domain: are the addresses right, has its SVID expired, and is the trust "
-            "bundle of the Workload API the cluster's? For a cluster of another trust domain set HEXR_TRUST_DOMAIN to that",
+            "the server is not a hexrd node in this process's trust domain: check the addresses, the node's SVID expiry and the trust "
+            "bundle. If the cluster is in another trust domain, set HEXR_TRUST_DOMAIN to it",
             reason=NOT_A_NODE,
             path=path,
         )
-    what = "did not answer in time" if isinstance(err, httpcore.TimeoutException) else "can't be reached"
+    what = "did not respond in time" if isinstance(err, httpcore.TimeoutException) else "can't be reached"
     unsent = isinstance(err, (httpcore.ConnectError, httpcore.ConnectTimeout))
     return UnavailableError(
-        f"a node {what}: are the addresses in HEXR_ADDR right, and do the nodes run?",
+        f"a node {what}: check the addresses in HEXR_ADDR, and that the nodes are running",
         code="UNAVAILABLE",
         reason=NOT_REACHED if unsent else "",
         path=path,

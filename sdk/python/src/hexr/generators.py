@@ -23,9 +23,9 @@ _MAX = 1 << 16
 def password(length: int = 32, alphabet: str = ALPHANUMERIC) -> Callable[[], str]:
     """Passwords of so many characters, each drawn evenly from the alphabet."""
     if not _MIN_PASSWORD <= length <= _MAX:
-        raise InvalidRequestError(f"a password has from {_MIN_PASSWORD} to {_MAX} characters")
+        raise InvalidRequestError(f"a password must have {_MIN_PASSWORD} to {_MAX} characters")
     if len(alphabet) < 2 or len(set(alphabet)) != len(alphabet):
-        raise InvalidRequestError("an alphabet has 2 characters or more, and none twice")
+        raise InvalidRequestError("an alphabet must have at least 2 characters and no duplicates")
     return lambda: "".join(secrets.choice(alphabet) for _ in range(length))
 
 
@@ -43,7 +43,7 @@ def raw_key(size: int = 32) -> Callable[[], bytes]:
 
 def _check(size: int) -> None:
     if not _MIN_KEY <= size <= _MAX:
-        raise InvalidRequestError(f"a key has from {_MIN_KEY} to {_MAX} bytes")
+        raise InvalidRequestError(f"a key must have {_MIN_KEY} to {_MAX} bytes")
 
 
 __all__ = ["ALPHANUMERIC", "key", "password", "raw_key"]

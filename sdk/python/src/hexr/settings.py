@@ -76,4 +76,4 @@ class HexrSettingsSource(PydanticBaseSettingsSource):
         for choice in alias.choices if isinstance(alias, AliasChoices) else [alias]:
             if isinstance(choice, str):
                 return choice
-        raise TypeError(f"{name}: a field with a secret has a name as its alias, not an AliasPath")
+        raise TypeError(f"{name}: a secret field's alias must be a str, not an AliasPath")

@@ -25,7 +25,7 @@ def find_hexrd() -> str:
         os.environ.get("HEXRD_BIN") or shutil.which("hexrd") or shutil.which("hexrd", path=sysconfig.get_path("scripts"))
     )
     if not program or not Path(program).exists():
-        raise FileNotFoundError("no hexrd program: put it on the PATH, or set HEXRD_BIN to it")
+        raise FileNotFoundError("hexrd not found: put it on the PATH, or set HEXRD_BIN to its location")
     return program
 
 

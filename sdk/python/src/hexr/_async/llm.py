@@ -87,7 +87,9 @@ def async_hexr_llm(
     LangChain's models, too. Set OpenTelemetry's tracer provider before.
     """
     if isinstance(client, str) or (client is not None and prompt is not None):
-        raise InvalidRequestError("name the arguments, and no client: async_hexr_llm(provider=..., model=..., prompt=...)")
+        raise InvalidRequestError(
+            "pass keyword arguments and no client: async_hexr_llm(provider=..., model=..., prompt=...)"
+        )
     _genai.observe(required=client is not None)
     if client is not None:
         return client
@@ -138,7 +140,7 @@ async def _key(asked: Question, vault: AsyncVaultClient | None) -> dict[str, str
         if key.isascii() and key.isprintable() and key == key.strip():
             return {"api_key": key}
         raise InvalidRequestError(
-            "no header can hold this key: put it without a line break or spaces around it", path=asked.secret
+            "the key is not a valid HTTP header value: store it without line breaks or surrounding spaces", path=asked.secret
         )
     url, body = asked.provider.exchange(await vault.cloud_token(asked.secret), asked.base_url)
     async with _http(asked, url) as http:  # the library's own exchange would heed the environment

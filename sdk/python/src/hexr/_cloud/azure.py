@@ -36,5 +36,5 @@ def client(service: str, tokens: Tokens, region: str | None, options: dict[str, 
 
 def _said(url: str | None, example: str) -> str:
     if not url:
-        raise InvalidRequestError(f"say which account: {example}")
+        raise InvalidRequestError(f"specify the account: {example}")
     return url

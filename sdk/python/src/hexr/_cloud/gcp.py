@@ -46,7 +46,7 @@ def client(service: str, tokens: Tokens, region: str | None, options: dict[str, 
         return library.PublisherClient(**given)
     given.setdefault("project", tokens.role.settings.get("project") or os.environ.get("GOOGLE_CLOUD_PROJECT"))
     if not given["project"]:
-        raise InvalidRequestError("say which project: with project=, or with --project in `hexrd cloud put`")
+        raise InvalidRequestError("specify the project with project=, or with --project in `hexrd cloud put`")
     if service == "vertexai":
         given["vertexai"] = True
     if region and service != "storage":

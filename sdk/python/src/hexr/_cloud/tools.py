@@ -51,11 +51,11 @@ def hexr_tool(name: str, region: str | None = None, role: str | None = None, **o
     to change. Later a call of the client raises them, for an agent that was blocked or lost its role.
     """
     if name not in _TOOLS:
-        raise InvalidRequestError(f"hexr_tool has {', '.join(_TOOLS)}")
+        raise InvalidRequestError(f"unknown tool: hexr_tool supports {', '.join(_TOOLS)}")
     _check_declared(name)
     provider, service = _TOOLS[name]
     if options and not service:
-        raise InvalidRequestError(f"{name} takes no options: give them to the clients that you make with it")
+        raise InvalidRequestError(f"{name} takes no options: pass them to the clients that you create with it")
     try:
         module = import_module(f".{provider}", __package__)
         return module.client(service, _tokens(provider, role or f"cloud/{provider}"), region, options)
@@ -78,8 +78,8 @@ def _tokens(provider: str, path: str) -> Tokens:
     except (AccessDeniedError, NotFoundError) as err:
         if err.reason not in ("DENIED", "NOT_FOUND"):
             raise
-        text = f"this agent has no such cloud role: a provisioner gives it one with `hexrd cloud put` ({err.reason}, request {err.request_id})"
+        text = f"this agent has no such cloud role: ask a provisioner to add one with `hexrd cloud put` ({err.reason}, request {err.request_id})"
         raise type(err)(text, code=err.code, reason=err.reason, request_id=err.request_id, path=path) from err
     if tokens.role.provider != provider:
-        raise InvalidRequestError(f"this is a role of {tokens.role.provider}, and not of {provider}", path=path)
+        raise InvalidRequestError(f"this cloud role is for {tokens.role.provider}, not {provider}", path=path)
     return tokens

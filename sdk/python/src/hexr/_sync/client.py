@@ -132,7 +132,7 @@ class VaultClient:
             return secret
         lock, deadline = self._cache.fetch_lock(key), self._transport.tries().deadline
         if not lock.acquire(timeout=max(0.0, deadline - time.monotonic())):
-            text = "no node answered in time the calls that were fetching this secret: try again"
+            text = "timed out waiting for concurrent calls that were fetching this secret: try again"
             raise UnavailableError(text, code="UNAVAILABLE", reason=_api.NOT_REACHED, path=path)
         try:
             if (secret := self._cache.get(key)) is None:
@@ -333,9 +333,9 @@ class VaultClient:
         where it has 20 open requests.
         """
         if not isinstance(wait, (int, float)):  # pyright: ignore[reportUnnecessaryIsInstance]
-            raise InvalidRequestError("wait is a number of seconds", path=path)
+            raise InvalidRequestError("wait must be a number of seconds", path=path)
         if not isinstance(reason, str):  # pyright: ignore[reportUnnecessaryIsInstance]
-            raise InvalidRequestError("reason is text that says what the secret is for", path=path)
+            raise InvalidRequestError("reason must be a str that says what the secret is for", path=path)
         end, pauses = time.monotonic() + wait, 0
         asked = self._transport.call(_secret_request.create(path, reason))
         while asked.state == "open" and (left := end - time.monotonic()) > 0:
