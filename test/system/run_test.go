@@ -76,7 +76,7 @@ func TestRun(t *testing.T) {
 	if err := os.WriteFile(env, []byte("jira=jira-0987654321\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	s.says(provisioner, 0, "send to https://acme.atlassian.net", "import", env, "--tenant", tenant) // the binding is inherited
+	s.says(provisioner, 0, "brokered for https://acme.atlassian.net", "import", env, "--tenant", tenant) // the binding is inherited
 	if err := os.WriteFile(env, []byte("jira=hexr~jira\n"), 0o600); err != nil {                    // as `hexrd run -- env` prints it
 		t.Fatal(err)
 	}
