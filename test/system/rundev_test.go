@@ -38,7 +38,7 @@ func TestRunWithoutConfiguration(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if out := hexrd("run", "--", "true"); !strings.Contains(out, "holds DATABASE_URL, OPENAI_API_KEY, which the agent") {
+	if out := hexrd("run", "--", "true"); !strings.Contains(out, "contains DATABASE_URL, OPENAI_API_KEY, which the agent") {
 		t.Errorf("it does not offer to import .env: %s", out)
 	}
 	defer hexrd("dev", "stop")
