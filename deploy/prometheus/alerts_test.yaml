@@ -28,8 +28,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page, job: hexrd}
             exp_annotations:
-              summary: An agent read a canary, a secret that nobody needs.
-              description: "`hexrd audit query --outcome canary --since 1h` says who it was. Look at what that agent was told to do."
+              summary: An agent tried to read a canary (a decoy secret).
+              description: "`hexrd audit query --outcome canary --since 1h` shows which agent. Review the prompts and inputs that it received."
       - {eval_time: 150m, alertname: HexrdCanaryRead}
       - {eval_time: 120m, alertname: HexrdArchiveOld}
       - eval_time: 130m
@@ -37,46 +37,46 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: hexrd}
             exp_annotations:
-              summary: The audit was not archived for two hours.
-              description: Look at `hexrd audit archive`. Nodes keep what no archive has, and their disks fill.
+              summary: The audit log has not been archived for two hours.
+              description: Check the log of `hexrd audit archive`. Nodes keep audit rows until they are archived, so their disks will fill up.
       - {eval_time: 140m, alertname: HexrdWitnessesSilent}
       - eval_time: 160m
         alertname: HexrdWitnessesSilent
         exp_alerts:
           - exp_labels: {severity: ticket, job: hexrd}
             exp_annotations:
-              summary: Witnesses did not sign the audit for two hours.
-              description: "`hexrd audit witness` logs which of them refuse, and why. If one says that the history was rewritten, keep the directories of all nodes."
+              summary: Witnesses have not signed the audit log for two hours.
+              description: "`hexrd audit witness` logs which witnesses refuse, and why. If one reports a rewritten history, preserve every node's data directory."
       - {eval_time: 4m, alertname: HexrdSVIDEnds}
       - eval_time: 5m
         alertname: HexrdSVIDEnds
         exp_alerts:
           - exp_labels: {severity: page, job: hexrd, instance: a}
             exp_annotations:
-              summary: The SVID of a ends soon and was not renewed.
-              description: Look at the SPIRE agent on its machine, or renew its certificate files, or the CA if that ends first. Without a valid SVID the node talks to nobody.
+              summary: The SVID of a expires soon and has not been renewed.
+              description: Check the SPIRE agent on its machine, or renew its certificate files. If the CA expires first, renew the CA. Without a valid SVID, the node cannot reach peers or serve clients.
       - {eval_time: 4m, alertname: HexrdNoLeader}
       - eval_time: 40m # the series above have ended: nobody answers
         alertname: HexrdNoLeader
         exp_alerts:
           - exp_labels: {severity: page, job: hexrd}
             exp_annotations:
-              summary: No node answers and knows a leader, so no secret can be read.
-              description: Bring back a majority of the nodes. If their disks are lost, see docs/disaster-recovery.md. If `hexrd status` is well, look at the scraper's certificate.
+              summary: No reachable node reports a leader, so secrets cannot be read.
+              description: Bring back a majority of the nodes. If their disks are lost, see docs/disaster-recovery.md. If `hexrd status` shows a healthy cluster, check the scraper's certificate.
       - eval_time: 8m
         alertname: HexrdNoLeader
         exp_alerts:
           - exp_labels: {severity: page, job: hexrd}
             exp_annotations:
-              summary: No node answers and knows a leader, so no secret can be read.
-              description: Bring back a majority of the nodes. If their disks are lost, see docs/disaster-recovery.md. If `hexrd status` is well, look at the scraper's certificate.
+              summary: No reachable node reports a leader, so secrets cannot be read.
+              description: Bring back a majority of the nodes. If their disks are lost, see docs/disaster-recovery.md. If `hexrd status` shows a healthy cluster, check the scraper's certificate.
       - eval_time: 15m
         alertname: HexrdNodeLags
         exp_alerts:
           - exp_labels: {severity: ticket, job: hexrd, instance: b}
             exp_annotations:
-              summary: b does not catch up.
-              description: Its disk or network is too slow, or it is sent snapshot after snapshot.
+              summary: b is lagging behind the cluster.
+              description: Its disk or network is too slow, or it keeps receiving snapshots without catching up.
       - {eval_time: 60m, alertname: HexrdBackupOld}
       - {eval_time: 80m, alertname: HexrdDenialsRise}
       - eval_time: 120m
@@ -84,9 +84,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: hexrd}
             exp_annotations:
-              summary: Callers are refused more often than an hour ago.
-              description: "`hexrd audit query --outcome denied --since 1h` says who asks for what."
+              summary: More requests are being denied than an hour ago.
+              description: "`hexrd audit query --outcome denied --since 1h` shows the callers and what they requested."
           - exp_labels: {severity: ticket, job: first denials}
             exp_annotations:
-              summary: Callers are refused more often than an hour ago.
-              description: "`hexrd audit query --outcome denied --since 1h` says who asks for what."
+              summary: More requests are being denied than an hour ago.
+              description: "`hexrd audit query --outcome denied --since 1h` shows the callers and what they requested."
