@@ -102,11 +102,11 @@ var reasonRefusals = map[fsmpb.Reason]*refusal.Error{
 	fsmpb.Reason_REASON_DELETED: errNotFound.With("this secret is deleted: undelete it, or put it again. Until it is destroyed, it shadows the same path in broader scopes"),
 	fsmpb.Reason_REASON_CURRENT_GONE: errNotFound.With("the current version was destroyed or has expired: put the secret again. " +
 		"While earlier versions remain (`hexrd versions`), it shadows the same path in broader scopes"),
-	fsmpb.Reason_REASON_NOT_DELETED: errConflict.With("this secret is not deleted, and destroyed versions cannot be restored: put the value again"),
+	fsmpb.Reason_REASON_NOT_DELETED: errConflict.With("this secret is not deleted, so there is nothing to undelete. If a version was destroyed, put the value again"),
 	fsmpb.Reason_REASON_NOT_IN_SCOPE: errNotFound.With("no such secret in this scope: a write applies only to the scope it names, by default the agent's. " +
 		"`hexrd list` shows paths and scopes"),
 	fsmpb.Reason_REASON_LOSES_BINDING: refusal.New(codes.PermissionDenied, "BROKERED",
-		"an agent wrote this secret at a brokered path and could read the rotated value: use `hexrd put`, which keeps it brokered"),
+		"this secret is at a brokered path but has no binding, so agents could read a rotated value: use `hexrd put`, which keeps it brokered"),
 	fsmpb.Reason_REASON_LEASE_HELD: refusal.New(codes.Aborted, "ROTATION_UNDER_WAY",
 		"another rotation of this secret is in progress: wait for it to finish, or for its lease to expire"),
 	fsmpb.Reason_REASON_LEASE_LOST: refusal.New(codes.Aborted, "ROTATION_LOST",
