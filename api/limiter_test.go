@@ -266,7 +266,7 @@ func TestLimits(t *testing.T) {
 			vault, padded := hexrv1.NewVaultClient(l.GRPC(bot)), &hexrv1.WhoAmIRequest{}
 			unknownField := protowire.AppendTag(nil, 999, protowire.BytesType)
 			padded.ProtoReflect().SetUnknown(protowire.AppendBytes(unknownField, make([]byte, 400<<10))) // counts for 201
-			if _, err := vault.WhoAmI(l.t.Context(), padded); err != nil {
+			if _, err := vault.WhoAmI(l.t.Context(), padded); status.Code(err) != codes.InvalidArgument {
 				l.t.Fatal(err)
 			}
 			l.refuse(429, "RATE_LIMITED", "wait", bot, "GET", "/v1/whoami", nil)
