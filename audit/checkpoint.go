@@ -41,7 +41,7 @@ func ParseCheckpoint(text string) (Checkpoint, error) {
 	id, ok := strings.CutPrefix(body.Origin, originPrefix)
 	cluster, err := hex.DecodeString(id)
 	if !ok || err != nil || len(cluster) != len(c.Cluster) {
-		return c, fmt.Errorf("%w: its origin is no hexrd cluster", ErrCheckpoint)
+		return c, fmt.Errorf("%w: its origin is not a hexrd cluster", ErrCheckpoint)
 	}
 	if len(body.Hash) != len(c.Root) {
 		return c, fmt.Errorf("%w: root", ErrCheckpoint)

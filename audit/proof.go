@@ -22,7 +22,7 @@ func (p Proof) Marshal() ([]byte, error) {
 	out := proof.TLogProof{Index: row.Index, Checkpoint: p.Checkpoint, ExtraData: p.Row}
 	for _, h := range p.Hashes {
 		if len(h) != 32 {
-			return nil, fmt.Errorf("%w: a hash has another length", ErrProof)
+			return nil, fmt.Errorf("%w: a hash has the wrong length", ErrProof)
 		}
 		out.Hashes = append(out.Hashes, [32]byte(h))
 	}
@@ -55,7 +55,7 @@ func VerifyProof(text []byte, key string, witnesses Witnesses) (Row, Checkpoint,
 	}
 	row, err := DecodeRow(p.ExtraData)
 	if err == nil && row.Index != p.Index {
-		err = fmt.Errorf("%w: row %d stands where %d should", ErrMismatch, row.Index, p.Index)
+		err = fmt.Errorf("%w: found row %d instead of row %d", ErrMismatch, row.Index, p.Index)
 	}
 	return row, c, err
 }

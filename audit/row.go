@@ -100,7 +100,7 @@ func (r *Row) check() error {
 	case r.Time < 0:
 		return fmt.Errorf("%w: time before 1970", ErrRow)
 	case !r.SVID.Valid() || !r.Operation.Valid() || !r.Outcome.Valid():
-		return fmt.Errorf("%w: a number without meaning", ErrRow)
+		return fmt.Errorf("%w: unknown SVID kind, operation or outcome", ErrRow)
 	case len(r.TokenDigest) != 0 && len(r.TokenDigest) != tokenDigest:
 		return fmt.Errorf("%w: token digest", ErrRow)
 	}

@@ -24,11 +24,11 @@ func LogKey(cluster [16]byte, key ed25519.PublicKey) (string, error) {
 func OpenCheckpoint(signed []byte, key string) (Checkpoint, error) {
 	v, err := note.NewVerifier(key)
 	if err != nil {
-		return Checkpoint{}, fmt.Errorf("%w: %q is no public key of a log: `hexrd audit key` prints it", ErrCheckpoint, key)
+		return Checkpoint{}, fmt.Errorf("%w: %q is not a log's public key: `hexrd audit key` prints it", ErrCheckpoint, key)
 	}
 	c, _, err := open(signed, "the log with this key", v)
 	if err == nil && c.Origin() != v.Name() {
-		err = fmt.Errorf("%w: the key is of another log", ErrCheckpoint)
+		err = fmt.Errorf("%w: the key belongs to another log", ErrCheckpoint)
 	}
 	return c, err
 }
@@ -44,11 +44,11 @@ func open(signed []byte, who string, keys ...note.Verifier) (Checkpoint, *note.N
 	var forged *note.InvalidSignatureError
 	switch {
 	case errors.As(err, &unknown):
-		return Checkpoint{}, nil, fmt.Errorf("%w: it has no signature of %s", ErrCheckpoint, who)
+		return Checkpoint{}, nil, fmt.Errorf("%w: it has no signature from %s", ErrCheckpoint, who)
 	case errors.As(err, &forged):
-		return Checkpoint{}, nil, fmt.Errorf("%w: a signature is not of what it says: it was tampered with", ErrCheckpoint)
+		return Checkpoint{}, nil, fmt.Errorf("%w: a signature does not match its text: it was tampered with", ErrCheckpoint)
 	case err != nil:
-		return Checkpoint{}, nil, fmt.Errorf("%w: it is no signed note", ErrCheckpoint)
+		return Checkpoint{}, nil, fmt.Errorf("%w: it is not a signed note", ErrCheckpoint)
 	}
 	return c, n, nil
 }
@@ -120,7 +120,7 @@ func majority(sigs []note.Signature, members int) (signers []string, err error) 
 	}
 	slices.Sort(signers)
 	if need := members/2 + 1; len(signers) < need {
-		return signers, fmt.Errorf("%w: %d of the %d members' signatures that it takes", ErrCheckpoint, len(signers), need)
+		return signers, fmt.Errorf("%w: it has %d of the %d required member signatures", ErrCheckpoint, len(signers), need)
 	}
 	return signers, nil
 }

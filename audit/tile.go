@@ -126,7 +126,7 @@ func VerifyInclusion(index, size uint64, leaf [32]byte, p [][]byte, root [32]byt
 // VerifyConsistency checks a consistency proof; ErrMismatch when it does not hold.
 func VerifyConsistency(from, to uint64, p [][]byte, rootFrom, rootTo [32]byte) error {
 	if proof.VerifyConsistency(rfc6962.DefaultHasher, from, to, p, rootFrom[:], rootTo[:]) != nil {
-		return fmt.Errorf("%w: the tree of %d rows does not go on from that of %d", ErrMismatch, to, from)
+		return fmt.Errorf("%w: the tree of %d rows does not extend the tree of %d", ErrMismatch, to, from)
 	}
 	return nil
 }

@@ -48,7 +48,7 @@ func (v *Verifier) Add(encoded []byte) error {
 		return err
 	}
 	if row.Index != v.tree.Size() {
-		return fmt.Errorf("%w: row %d stands where %d should", ErrMismatch, row.Index, v.tree.Size())
+		return fmt.Errorf("%w: found row %d instead of row %d", ErrMismatch, row.Index, v.tree.Size())
 	}
 	if row.Time < v.time {
 		return fmt.Errorf("%w: time runs backwards at row %d", ErrMismatch, row.Index)

@@ -133,6 +133,7 @@ func (x *access) identityAdd(op *fsmpb.IdentityAdd) *fsmpb.Result {
 	r := proto.Clone(op.GetRule()).(*fsmpb.IdentityRule)
 	x.detail = r.GetId()
 	if err := x.st.checkRule(r); err != nil {
+		// The result is stored for retries, so rewording these errors needs a feature level.
 		return &fsmpb.Result{Outcome: fsmpb.Outcome_OUTCOME_INVALID, Invalid: "rule: " + err.Error()}
 	}
 	x.detail += " as " + describeRule(r)

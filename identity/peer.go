@@ -28,7 +28,7 @@ var (
 	// ErrBadCertificate: it is no X.509-SVID, or no authority of the bundle signed it.
 	ErrBadCertificate = errors.New("peer certificate is not a valid X.509-SVID")
 	// ErrWrongTrustDomain: it is of another trust domain.
-	ErrWrongTrustDomain = errors.New("peer certificate is of another trust domain")
+	ErrWrongTrustDomain = errors.New("peer certificate belongs to another trust domain")
 	// ErrExpired: the time is outside the validity of the SVID, or of its chain.
 	ErrExpired = errors.New("SVID has expired or is not yet valid")
 )

@@ -13,7 +13,7 @@ import (
 var (
 	// ErrCorrupt: what was to be opened was altered, or belongs elsewhere (another
 	// cluster, record, row or request).
-	ErrCorrupt = errors.New("sealed data is corrupt or out of its place")
+	ErrCorrupt = errors.New("sealed data is corrupt or misplaced")
 	// ErrNoKey: it was sealed with a key that this keyring lacks. It is ErrCorrupt,
 	// too: nobody can tell it from what was altered.
 	ErrNoKey = fmt.Errorf("%w, or sealed with a key that is not in the keyring", ErrCorrupt)
@@ -22,9 +22,9 @@ var (
 	// ErrTooLarge: the plaintext is beyond what is sealed at once.
 	ErrTooLarge = errors.New("too large to seal")
 	// ErrWrongWrapper: the wrapper does not open this node's key.
-	ErrWrongWrapper = errors.New("it does not open this node's key: is it the wrapper key that this was made with?")
+	ErrWrongWrapper = errors.New("it cannot unseal this node's key: use the unsealer that the node was created with")
 	// ErrWrongNodeKey: a file is sealed with another node key, or was altered.
-	ErrWrongNodeKey = errors.New("this node's key does not open it: it is damaged, or of another node")
+	ErrWrongNodeKey = errors.New("this node's key cannot decrypt it: it is damaged, or belongs to another node")
 	// ErrWrongCluster: a keyring is of another cluster.
-	ErrWrongCluster = errors.New("the keyring is of another cluster")
+	ErrWrongCluster = errors.New("the keyring belongs to another cluster")
 )

@@ -111,7 +111,7 @@ func TestUnsealers(t *testing.T) {
 	if err := os.WriteFile(nodeKey, old, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	u.doesNotStart("n1", "this node's key does not open it")
+	u.doesNotStart("n1", "this node's key cannot decrypt it")
 }
 
 // TestRecoveryKey: three of five shares open each node of the cluster when its own key is gone.
@@ -171,7 +171,7 @@ func TestRecoveryKey(t *testing.T) {
 		t.Fatal(err)
 	}
 	u.run("n1", 0, "recovery", "open", "--unseal", u.Config("n1").Unseal[0], "--shares", file("old", replaced...))
-	u.doesNotStart("n1", "this node's key does not open it")
+	u.doesNotStart("n1", "this node's key cannot decrypt it")
 }
 
 // TestRecoveryEndsAStolenUnsealer: after `recovery open`, the earlier key file and a copy of the node's key open nothing.
@@ -195,7 +195,7 @@ func TestRecoveryEndsAStolenUnsealer(t *testing.T) {
 	if err := os.WriteFile(nodeKey, stolen, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	u.doesNotStart("n1", "this node's key does not open it")
+	u.doesNotStart("n1", "this node's key cannot decrypt it")
 }
 
 // TestRecoverKeepsTheLastKeys: the survivor has lost its key file while it ran, and there is no recovery key.

@@ -63,6 +63,9 @@ func (c *Cluster) add(ctx context.Context) (*member, error) {
 	}
 	if first {
 		if err := c.begin(ctx, n); err != nil {
+			if ctx.Err() == nil && (errors.Is(err, client.ErrUnavailable) || errors.Is(err, context.DeadlineExceeded)) {
+				m.process.Quit() // as in await
+			}
 			return nil, err
 		}
 	}

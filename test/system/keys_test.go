@@ -328,11 +328,11 @@ func TestCheckpoints(t *testing.T) {
 	for name, bad := range map[string]struct{ text, says string }{
 		"another root":      {note(with(2, strings.Repeat("A", 43)+"="), sigs...), "tampered with"},
 		"another size":      {note(with(1, "1"), sigs...), "tampered with"},
-		"one signature":     {note(lines, sigs[0]), "1 of the 2 members' signatures"},
-		"one of them twice": {note(lines, sigs[0], sigs[0]), "1 of the 2 members' signatures"},
+		"one signature":     {note(lines, sigs[0]), "1 of the 2 required member signatures"},
+		"one of them twice": {note(lines, sigs[0], sigs[0]), "1 of the 2 required member signatures"},
 		"no signature":      {body + "\n", "not signed"},
 		"another cluster":   {theirs, "another cluster"},
-		"their signature":   {note(lines, theirs[strings.Index(theirs, "\n\n")+2:]), "no signature of a member"},
+		"their signature":   {note(lines, theirs[strings.Index(theirs, "\n\n")+2:]), "no signature from a member"},
 		"nothing":           {"", "not signed"},
 		"noise":             {"\x00\n\n\x00", "checkpoint"},
 	} {

@@ -19,6 +19,9 @@ import (
 // nodeTimeout is how long a page waits for one node: the others have answered by then.
 const nodeTimeout = 1500 * time.Millisecond
 
+// membersTimeout is longer, because the node that lists the members waits 2 s for one that hangs.
+const membersTimeout = 3 * time.Second
+
 // clusterView is what the nodes say, and where the picture has them.
 type clusterView struct {
 	Nodes  []nodeView
@@ -127,7 +130,7 @@ func (v *viewer) members(ctx context.Context) *hexrv1.MembersResponse {
 	if class := v.class(); class != "operator" && class != "auditor" {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, membersTimeout)
 	defer cancel()
 	m, err := v.client.Members(ctx)
 	if err != nil {
@@ -210,7 +213,7 @@ func (c *clusterView) Headline() string {
 	case q.TooFewVoters():
 		return fmt.Sprintf("No quorum: %d of %d %s answer. Reads and writes resume once %d do.", q.Answering, q.Voters, voters, q.Majority())
 	case q.Leader == "":
-		return fmt.Sprintf("No leader; waiting for an election. %d of %d nodes answer.", c.Up, len(c.Nodes))
+		return fmt.Sprintf("No leader; waiting for an election, which needs a majority of the voters. %d of %d nodes answer.", c.Up, len(c.Nodes))
 	case len(c.Nodes) == 1:
 		return q.Leader + " is the leader. This is a single node: if it fails, the cluster is unavailable."
 	case q.Voters == 0:

@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"net"
 	"strings"
 	"testing"
 	"time"
@@ -50,4 +51,15 @@ func TestPageAsVotersFail(t *testing.T) {
 	shows("warn", "2 of 3 nodes answer, and 2 are enough")
 	c.Stop("n2")
 	shows("bad", "No quorum: 1 of 3 nodes answer")
+
+	hanging, err := net.Listen("tcp", c.Config("n2").Bind) // it accepts no connection, like a paused process
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = hanging.Close() }()
+	testcluster.Until(t, "the verdict to wait for the hanging member", func() bool {
+		began := time.Now()
+		verdict := s.cluster(t.Context()).Quorum
+		return verdict.TooFewVoters() && time.Since(began) >= 2*time.Second
+	})
 }

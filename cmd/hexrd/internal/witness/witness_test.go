@@ -154,7 +154,7 @@ func TestNodesRefuse(t *testing.T) {
 		"an older one":               {older, "a newer checkpoint"},
 		"one that no witness signed": {newer.GetCheckpoint(), "too few of the witnesses"},
 		"a forged signature":         {string(forged), "witness.example/"},
-		"another log":                {other.checkpoint(other.auditor, nil).GetWitnessed(), "no signature of the log"},
+		"another log":                {other.checkpoint(other.auditor, nil).GetWitnessed(), "no signature from the log"},
 		"no checkpoint":              {"hello", "not signed"},
 	} {
 		if err := s.carrier.AuditWitnessed(t.Context(), []byte(refused.checkpoint)); err == nil || !strings.Contains(err.Error(), refused.reason) {
