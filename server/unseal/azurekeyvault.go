@@ -49,7 +49,7 @@ func (k azureKey) Wrap(ctx context.Context, key []byte) ([]byte, error) {
 		return nil, err
 	}
 	if resp.KID == nil {
-		return nil, errors.New("Azure Key Vault did not return the key version it used")
+		return nil, errors.New("the key vault did not return the key version it used")
 	}
 	return append([]byte(resp.KID.Version()+"\n"), resp.Result...), nil
 }

@@ -152,7 +152,7 @@ func checkLastWords(t *testing.T, file, words string) {
 			return
 		}
 	}
-	for _, advice := range []string{"move the data directory away", "wrapper key", "is damaged"} {
+	for _, advice := range []string{"move the data directory away", "use the unsealer", "is damaged"} {
 		if strings.Contains(words, advice) {
 			return
 		}

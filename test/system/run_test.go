@@ -77,7 +77,7 @@ func TestRun(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.says(provisioner, 0, "brokered for https://acme.atlassian.net", "import", env, "--tenant", tenant) // the binding is inherited
-	if err := os.WriteFile(env, []byte("jira=hexr~jira\n"), 0o600); err != nil {                    // as `hexrd run -- env` prints it
+	if err := os.WriteFile(env, []byte("jira=hexr~jira\n"), 0o600); err != nil {                         // as `hexrd run -- env` prints it
 		t.Fatal(err)
 	}
 	s.says(provisioner, exitUsage, "contains a `hexrd run` placeholder", "import", env, "--tenant", tenant)

@@ -37,8 +37,8 @@ var (
 
 func value(text string) []byte { return []byte(marker + "\x00\xff" + text) }
 
-func (c caller) put(t *testing.T, path, scope, text string, labels map[string]string) uint64 {
-	return must(c.Put(t.Context(), &hexrv1.PutRequest{Path: path, Scope: scope, Value: value(text), Metadata: labels})).GetVersion()
+func (c caller) put(t *testing.T, path, scope, text string, labels map[string]string) {
+	must(c.Put(t.Context(), &hexrv1.PutRequest{Path: path, Scope: scope, Value: value(text), Metadata: labels}))
 }
 
 func (c caller) begin(t *testing.T, path string) (generation uint64) {
