@@ -273,7 +273,7 @@ func (a *attack) redirects() {
 	} {
 		for _, as := range []string{"", victim} {
 			got := a.ask(as, "GET", path, "")
-			if got.header.Get("Location") != "" || got.status >= 300 && got.status < 400 || got.status < 300 && path != "/v1/secrets/" {
+			if got.header.Get("Location") != "" || got.status >= 300 && got.status < 400 || got.status < 300 && path != "/v1/secrets/" && path != "/health" {
 				a.t.Errorf("%s: %s", path, got)
 			}
 		}

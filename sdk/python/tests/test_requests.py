@@ -36,7 +36,7 @@ def test_the_secret_comes_with_the_answer(vault: VaultClient, cluster: DevCluste
         vault.request("crm/key", "again")
     with pytest.raises(InvalidRequestError, match="seconds"):
         vault.request("crm/other", "soon", wait="10m")  # pyright: ignore[reportArgumentType]
-    with pytest.raises(InvalidRequestError, match="text"):
+    with pytest.raises(InvalidRequestError, match="must be a str"):
         vault.request("crm/other", b"soon")  # pyright: ignore[reportArgumentType]
 
 

@@ -151,7 +151,7 @@ func TestNodesRefuse(t *testing.T) {
 	other := start(t, 1)
 	other.signs()
 	for what, refused := range map[string]struct{ checkpoint, reason string }{
-		"an older one":               {older, "a newer checkpoint"},
+		"an older one":               {older, "a newer witnessed checkpoint"},
 		"one that no witness signed": {newer.GetCheckpoint(), "too few of the witnesses"},
 		"a forged signature":         {string(forged), "witness.example/"},
 		"another log":                {other.checkpoint(other.auditor, nil).GetWitnessed(), "no signature from the log"},
