@@ -20,8 +20,8 @@ JEPSEN = $(GO) run ./jepsen -seed $(SEED) -python $(VENV)/bin/python
 HEXRD_TEST_BIN := $(TOOLS)/test/hexrd
 # More tests run at once than there are cores, since clusters mostly wait. golangci-lint runs go vet.
 GO_TEST = HEXRD_TEST_BIN=$(HEXRD_TEST_BIN) GORACE=atexit_sleep_ms=0 $(GO) test -vet=off -parallel 6 -timeout 20m
-# The packages whose tests start clusters, and all others.
-CLUSTERS = $(shell $(GO) list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... | grep -E '/internal/testcluster\b|/hexrd/(node|cluster) ' | cut -d' ' -f1)
+# The packages whose tests start clusters or fill a store, and all others.
+CLUSTERS = $(shell $(GO) list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... | grep -E '/internal/testcluster\b|^\S*/hexrd/(node|cluster|store) ' | cut -d' ' -f1)
 UNITS = $(filter-out $(CLUSTERS),$(shell $(GO) list ./...))
 
 # Released commits. test-compat compares with RELEASED, and converts the data of FIRST, which has an older format.
@@ -67,9 +67,10 @@ compile: build
 	$(GO) build -tags hexrdfault -buildvcs=false -o $(HEXRD_TEST_BIN) ./cmd/hexrd
 	$(GO) build -race $(UNITS)
 
+# These are built like a release, without cgo: they share its compiled packages, and link in two thirds of the time.
 .PHONY: test-clusters
 test-clusters: compile
-	$(GO_TEST) -short -p 3 $(CLUSTERS)
+	CGO_ENABLED=0 $(GO_TEST) -short -p 4 -trimpath $(CLUSTERS)
 
 .PHONY: test-units
 test-units: compile
@@ -80,7 +81,7 @@ test-tour: build
 	$(BOUND) $(TOOLS)/hexrd dev tour > $(TOOLS)/tour.log || { cat $(TOOLS)/tour.log; exit 1; }
 
 .PHONY: test-race
-test-race: compile ## Run the tests that start clusters under the race detector
+test-race: compile ## Run the tests of clusters and of the store under the race detector
 	$(GO) build -race $(CLUSTERS)
 	$(GO_TEST) -short -p 2 -race $(CLUSTERS)
 
