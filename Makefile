@@ -20,8 +20,8 @@ JEPSEN = $(GO) run ./jepsen -seed $(SEED) -python $(VENV)/bin/python
 HEXRD_TEST_BIN := $(TOOLS)/test/hexrd
 # More tests run at once than there are cores, since clusters mostly wait. golangci-lint runs go vet.
 GO_TEST = HEXRD_TEST_BIN=$(HEXRD_TEST_BIN) GORACE=atexit_sleep_ms=0 $(GO) test -vet=off -parallel 6 -timeout 20m
-# The packages whose tests start clusters or fill a store, and all others.
-CLUSTERS = $(shell $(GO) list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... | grep -E '/internal/testcluster\b|^\S*/hexrd/(node|cluster|store) ' | cut -d' ' -f1)
+# The packages whose tests start clusters or fill a store, the slow ones first, and all others.
+CLUSTERS = $(shell $(GO) list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./test/... ./server/... ./jepsen/... ./api ./client ./... | grep -E '/internal/testcluster\b|^\S*/hexrd/(node|cluster|store) ' | cut -d' ' -f1)
 UNITS = $(filter-out $(CLUSTERS),$(shell $(GO) list ./...))
 
 # Released commits. test-compat compares with RELEASED, and converts the data of FIRST, which has an older format.
