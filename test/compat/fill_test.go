@@ -87,9 +87,11 @@ func (c cluster) fillSecrets(tenant string) {
 	ok(bot.Destroy(ctx, "destroyed", "", 0))
 	c.put(bot, "expiring", 1, client.PutOptions{ExpiresIn: 30 * day})
 	c.put(bot, "expired", 1, client.PutOptions{ExpiresIn: time.Second})
-	testcluster.Until(c.t, "a version to expire", func() bool {
-		_, err := bot.Get(ctx, "expired")
-		return errors.Is(err, client.ErrNotFound)
+	testcluster.Until(c.t, "an expired version to be swept", func() bool { // it is listed until then
+		for range bot.List(ctx, client.ListOptions{Prefix: "expired", IncludeDeleted: true}) {
+			return false
+		}
+		return true
 	})
 }
 
