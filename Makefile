@@ -82,7 +82,7 @@ test-tour: build
 
 .PHONY: test-race
 test-race: compile ## Run the tests of clusters and of the store under the race detector
-	$(GO) build -race $(CLUSTERS)
+	$(GO) build -race ./...
 	$(GO_TEST) -short -p 2 -race $(CLUSTERS)
 
 .PHONY: test-release

@@ -224,9 +224,12 @@ def test_metadata_is_refused_by_an_old_node_before_a_value_is_made(cluster: DevC
     answer = b"HTTP/1.1 404 Not Found\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body)
     with tlsserver.serve(tlsserver.context(cluster, "/hexr/node/fake"), answer) as server:
         client: Any
-        with VaultClient(f"https://127.0.0.1:{server.port}") as client, warns("rotate(metadata=)"):
-            with pytest.raises(InvalidRequestError, match="hexrd upgrade finish") as refused:
-                client.rotate("K", pytest.fail, metadata={"owner": "ben"})
+        with (
+            VaultClient(f"https://127.0.0.1:{server.port}") as client,
+            warns("rotate(metadata=)"),
+            pytest.raises(InvalidRequestError, match="hexrd upgrade finish") as refused,
+        ):
+            client.rotate("K", pytest.fail, metadata={"owner": "ben"})
     assert refused.value.reason == "UPGRADE_NEEDED"
     assert b"rotateBegin" not in server.received
 

@@ -243,7 +243,7 @@ func TestInABrowser(t *testing.T) {
 	}
 	next := read[string](b, `document.querySelector(".picture .leads .name").textContent`)
 	b.act("kill", next)
-	b.see("p", "again once 2 do")
+	b.see("p", "resume once 2 do")
 	b.act("start", next)
 	b.see("p", "2 of 3 nodes answer")
 	b.act("start", leader)
