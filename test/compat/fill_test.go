@@ -88,10 +88,12 @@ func (c cluster) fillSecrets(tenant string) {
 	c.put(bot, "expiring", 1, client.PutOptions{ExpiresIn: 30 * day})
 	c.put(bot, "expired", 1, client.PutOptions{ExpiresIn: time.Second})
 	testcluster.Until(c.t, "an expired version to be swept", func() bool { // it is listed until then
-		for range bot.List(ctx, client.ListOptions{Prefix: "expired", IncludeDeleted: true}) {
-			return false
+		listed := false
+		for _, err := range bot.List(ctx, client.ListOptions{Prefix: "expired", IncludeDeleted: true}) {
+			check(c.t, err)
+			listed = true
 		}
-		return true
+		return !listed
 	})
 }
 
