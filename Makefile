@@ -299,3 +299,6 @@ proto: ## Generate the code of all protos (needs protoc)
 		PATH=$(TOOLS):$$PATH protoc -I . -I $$rules --go_out=. --go_opt=paths=source_relative \
 			--go-grpc_out=. --go-grpc_opt=paths=source_relative $$dir/*.proto || exit 1; \
 	done
+
+# Checks that install outside programs or libraries.
+include $(wildcard test/*.mk)
