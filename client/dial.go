@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -19,6 +20,9 @@ const (
 // dialTimeout leaves time for three tries within the five seconds after which a call says that no node
 // answers. A first packet that is lost is sent again after a second.
 const dialTimeout = 1500 * time.Millisecond
+
+// headStart is how long a DNS record may take before the next one is dialled too.
+const headStart = 250 * time.Millisecond
 
 // dialer makes a connection to a node.
 type dialer func(context.Context) (net.Conn, error)
@@ -53,23 +57,49 @@ func (h *host) dialer(protocol string, cfg *tls.Config, src source) dialer {
 	}
 }
 
-func (h *host) dial(ctx context.Context, d tls.Dialer) (conn net.Conn, err error) {
+// dial returns the first connection that one of the name's records accepts. DNS may still name a deleted pod, which never
+// responds, so each record has only a head start before the next one is dialled too (RFC 8305).
+func (h *host) dial(ctx context.Context, d tls.Dialer) (net.Conn, error) {
 	records, err := lookUp(ctx, h.resolver, h.addr)
 	if err != nil {
 		return nil, err
 	}
-	for range records {
-		record := h.record.Load()
-		conn, err = d.DialContext(ctx, "tcp", records[int(record)%len(records)])
-		if err == nil {
-			return conn, nil
-		}
-		h.record.CompareAndSwap(record, record+1)
-		if ctx.Err() != nil {
-			break
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var (
+		dials  sync.WaitGroup
+		winner atomic.Pointer[net.Conn]
+		failed = make(chan struct{}, len(records))
+		errs   = make([]error, len(records))
+	)
+	first := h.record.Load()
+	for i := range records {
+		record := first + uint32(i)
+		dials.Go(func() {
+			conn, err := d.DialContext(ctx, "tcp", records[int(record)%len(records)])
+			switch {
+			case err != nil:
+				errs[i] = err
+				failed <- struct{}{}
+			case winner.CompareAndSwap(nil, &conn):
+				h.record.Store(record)
+				cancel()
+			default:
+				_ = conn.Close()
+			}
+		})
+		select {
+		case <-failed:
+		case <-time.After(min(headStart, dialTimeout/time.Duration(len(records)+1))):
+		case <-ctx.Done(): // the remaining dials fail at once
 		}
 	}
-	return nil, err
+	dials.Wait()
+	if conn := winner.Load(); conn != nil {
+		return *conn, nil
+	}
+	h.record.CompareAndSwap(first, first+1)
+	return nil, errs[0]
 }
 
 // lookUp returns ip:port for each DNS record of host:port, always in the same order.
