@@ -47,6 +47,21 @@ def test_a_name_for_all_nodes_leads_past_one_that_hangs(port_of_name: int, becom
         assert not vault.exists("K")
 
 
+def test_one_try_leads_past_the_records_of_deleted_pods(
+    port_of_name: int, records: list[str], become: Callable[..., str], agent: str
+) -> None:
+    """A full accept queue drops packets, like an address that nobody has. Two seconds for each would exceed the timeout."""
+    become(agent)
+    records[:1] = ["127.0.0.2"] * 5
+    dead = ("127.0.0.2", port_of_name)
+    with (
+        socket.create_server(dead, backlog=0),
+        socket.create_connection(dead),
+        VaultClient(f"hexrd.example:{port_of_name}", timeout=10) as vault,
+    ):
+        assert not vault.exists("K")
+
+
 def test_a_call_without_time_for_a_second_record_leads_the_next_one_there(
     port_of_name: int, become: Callable[..., str], agent: str
 ) -> None:

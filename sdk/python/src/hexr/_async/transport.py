@@ -37,6 +37,7 @@ from .tlsstream import AsyncTlsStream
 
 T = TypeVar("T")
 
+_FIRST_ROUND = 0.3  # seconds for each DNS record
 _LATE_LOOK_UP = 0.1  # seconds for DNS after a try that took all of its call's time, so that the next call goes elsewhere
 
 
@@ -192,9 +193,7 @@ class AsyncTransport(BaseTransport):
         """Shakes hands with a node, which has to be one."""
         svid = self.svid
         assert svid is not None
-        host, port = node
-        tcp = await _tasks.backend().connect_tcp(host, port, remaining(CONNECT, httpcore.ConnectTimeout))
-        stream = AsyncTlsStream(_Stream(tcp, self, svid), svid.tls)
+        stream = AsyncTlsStream(_Stream(await _connect_tcp(node), self, svid), svid.tls)
         try:
             await stream.handshake(CONNECT)
             check_node(stream, svid)
@@ -222,6 +221,15 @@ class AsyncTransport(BaseTransport):
     def forked(self) -> None:
         self.drop()
         self._renew()
+
+
+async def _connect_tcp(node: Address) -> httpcore.AsyncNetworkStream:
+    """DNS may still name a deleted pod, which never responds. A blocking socket waits its whole timeout for each record in
+    turn, so the first round is short. The second one is for slow networks."""
+    host, port = node
+    with contextlib.suppress(httpcore.ConnectTimeout):
+        return await _tasks.backend().connect_tcp(host, port, remaining(_FIRST_ROUND, httpcore.ConnectTimeout))
+    return await _tasks.backend().connect_tcp(host, port, remaining(CONNECT - _FIRST_ROUND, httpcore.ConnectTimeout))
 
 
 async def _bounded(chunks: AsyncIterable[bytes]) -> bytes:

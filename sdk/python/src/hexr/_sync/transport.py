@@ -38,6 +38,7 @@ from .tlsstream import TlsStream
 
 T = TypeVar("T")
 
+_FIRST_ROUND = 0.3  # seconds for each DNS record
 _LATE_LOOK_UP = 0.1  # seconds for DNS after a try that took all of its call's time, so that the next call goes elsewhere
 
 
@@ -193,9 +194,7 @@ class Transport(BaseTransport):
         """Shakes hands with a node, which has to be one."""
         svid = self.svid
         assert svid is not None
-        host, port = node
-        tcp = _threads.backend().connect_tcp(host, port, remaining(CONNECT, httpcore.ConnectTimeout))
-        stream = TlsStream(_Stream(tcp, self, svid), svid.tls)
+        stream = TlsStream(_Stream(_connect_tcp(node), self, svid), svid.tls)
         try:
             stream.handshake(CONNECT)
             check_node(stream, svid)
@@ -223,6 +222,15 @@ class Transport(BaseTransport):
     def forked(self) -> None:
         self.drop()
         self._renew()
+
+
+def _connect_tcp(node: Address) -> httpcore.NetworkStream:
+    """DNS may still name a deleted pod, which never responds. A blocking socket waits its whole timeout for each record in
+    turn, so the first round is short. The second one is for slow networks."""
+    host, port = node
+    with contextlib.suppress(httpcore.ConnectTimeout):
+        return _threads.backend().connect_tcp(host, port, remaining(_FIRST_ROUND, httpcore.ConnectTimeout))
+    return _threads.backend().connect_tcp(host, port, remaining(CONNECT - _FIRST_ROUND, httpcore.ConnectTimeout))
 
 
 def _bounded(chunks: Iterable[bytes]) -> bytes:
