@@ -16,6 +16,7 @@ type connections struct {
 	pause     *pauseDetector
 	// introduction is sent on the connections that this node dials.
 	introduction Introduction
+	tcp          tcpDialer
 
 	mu     sync.Mutex
 	open   map[*Conn]struct{}

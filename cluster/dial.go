@@ -14,7 +14,7 @@ var errNotKept = errors.New("the connection was closed: the peer is no longer ad
 
 // dial connects to a node.
 func (s *connections) dial(ctx context.Context, addr, nodeID, alpn string) (*Conn, error) {
-	raw, err := (&net.Dialer{}).DialContext(ctx, "tcp", addr)
+	raw, err := s.tcp.dial(ctx, addr)
 	if err != nil {
 		return nil, err
 	}

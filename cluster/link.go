@@ -113,6 +113,7 @@ func (p *Peers) give(l *link) {
 func (p *Peers) newLink(t target) (*link, error) {
 	l := &link{epoch: p.cfg.Introduction.Epoch()}
 	c, err := grpc.NewClient("passthrough:///"+t.addr,
+		grpc.WithContextDialer(p.conns.tcp.dial),
 		grpc.WithTransportCredentials(dialCredentials{conns: p.conns, nodeID: t.id, connected: l.connected}),
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 1.6, MaxDelay: time.Second},

@@ -97,6 +97,17 @@ func call[Req, Resp any](ctx context.Context, p *Peers, t target,
 	return resp, fromStatus(err)
 }
 
+// Reach returns an error unless something accepts TCP connections at addr.
+func (p *Peers) Reach(ctx context.Context, addr string) error {
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	conn, err := p.conns.tcp.dial(ctx, addr)
+	if err != nil {
+		return err
+	}
+	return conn.Close()
+}
+
 // Propose hands a proposal to a node that should lead.
 func (p *Peers) Propose(ctx context.Context, id, addr string, proposal []byte) ([]byte, error) {
 	resp, err := call(ctx, p, target{id, addr}, clusterpb.PeerClient.Propose, &clusterpb.ProposeRequest{Proposal: proposal})
