@@ -91,7 +91,7 @@ linters:
         client:
           files: ["**/client/*.go", "!$test"]
           list-mode: lax
-          allow: [github.com/hexrdev/hexrd/api/hexr/v1, github.com/hexrdev/hexrd/internal/frames, github.com/hexrdev/hexrd/internal/sleep]
+          allow: [github.com/hexrdev/hexrd/api/hexr/v1, github.com/hexrdev/hexrd/internal/frames, github.com/hexrdev/hexrd/internal/sleep, github.com/hexrdev/hexrd/internal/textfile]
           deny:
             - {pkg: github.com/hexrdev/hexrd, desc: "the client imports api/hexr/v1 and internal/frames"}
         server:
@@ -100,7 +100,7 @@ linters:
             - {pkg: github.com/hexrdev/hexrd/client, desc: "a node is not a client"}
             - {pkg: github.com/hexrdev/hexrd/broker, desc: "a node is not a client"}
         helpers:
-          files: ["**/internal/broadcast/*.go", "**/internal/datadir/*.go", "**/internal/durable/*.go", "**/internal/fault/*.go", "**/internal/protofield/*.go", "**/internal/quiet/*.go", "**/internal/sleep/*.go", "**/internal/tasks/*.go", "**/internal/unixsocket/*.go", "!$test"]
+          files: ["**/internal/broadcast/*.go", "**/internal/datadir/*.go", "**/internal/durable/*.go", "**/internal/fault/*.go", "**/internal/protofield/*.go", "**/internal/quiet/*.go", "**/internal/sleep/*.go", "**/internal/tasks/*.go", "**/internal/textfile/*.go", "**/internal/unixsocket/*.go", "!$test"]
           list-mode: lax
           allow: [github.com/hexrdev/hexrd/internal/quiet, github.com/hexrdev/hexrd/internal/sleep]
           deny:
