@@ -1,4 +1,4 @@
-package dev
+package workload
 
 import (
 	"context"
@@ -13,7 +13,7 @@ import (
 )
 
 // FetchJWTSVID makes a token for the audiences that are asked for, of each identity or of one.
-func (s *WorkloadServer) FetchJWTSVID(ctx context.Context, req *workload.JWTSVIDRequest) (*workload.JWTSVIDResponse, error) {
+func (s *Server) FetchJWTSVID(ctx context.Context, req *workload.JWTSVIDRequest) (*workload.JWTSVIDResponse, error) {
 	if err := fromWorkload(ctx); err != nil {
 		return nil, err
 	}
@@ -29,7 +29,7 @@ func (s *WorkloadServer) FetchJWTSVID(ctx context.Context, req *workload.JWTSVID
 		}
 		token, err := one.Token(ctx, req.GetAudience())
 		if err != nil {
-			return nil, status.Error(codes.Unavailable, "could not issue a JWT-SVID: check that the dev cluster is running")
+			return nil, status.Error(codes.Unavailable, "could not issue a JWT-SVID: check that the cluster is running")
 		}
 		resp.Svids = append(resp.Svids, &workload.JWTSVID{SpiffeId: id, Svid: token})
 	}
@@ -40,7 +40,7 @@ func (s *WorkloadServer) FetchJWTSVID(ctx context.Context, req *workload.JWTSVID
 }
 
 // FetchJWTBundles streams the JWT bundle.
-func (s *WorkloadServer) FetchJWTBundles(_ *workload.JWTBundlesRequest, out grpc.ServerStreamingServer[workload.JWTBundlesResponse]) error {
+func (s *Server) FetchJWTBundles(_ *workload.JWTBundlesRequest, out grpc.ServerStreamingServer[workload.JWTBundlesResponse]) error {
 	return stream(s, out, func(i Issued) (*workload.JWTBundlesResponse, error) {
 		all := []*jwtbundle.Bundle{i.JWT}
 		for _, b := range i.Federated {
@@ -59,13 +59,13 @@ func (s *WorkloadServer) FetchJWTBundles(_ *workload.JWTBundlesRequest, out grpc
 }
 
 // ValidateJWTSVID verifies a token with the bundle as it is now.
-func (s *WorkloadServer) ValidateJWTSVID(ctx context.Context, req *workload.ValidateJWTSVIDRequest) (*workload.ValidateJWTSVIDResponse, error) {
+func (s *Server) ValidateJWTSVID(ctx context.Context, req *workload.ValidateJWTSVIDRequest) (*workload.ValidateJWTSVIDResponse, error) {
 	if err := fromWorkload(ctx); err != nil {
 		return nil, err
 	}
 	issued, err := s.issue(ctx)
 	if err != nil {
-		return nil, status.Error(codes.Unavailable, "the bundle is unavailable: check that the dev cluster is running")
+		return nil, status.Error(codes.Unavailable, "the bundle is unavailable: check that the cluster is running")
 	}
 	svid, err := jwtsvid.ParseAndValidate(req.GetSvid(), issued.JWT, []string{req.GetAudience()})
 	if err != nil {
