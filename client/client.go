@@ -41,7 +41,7 @@ func Dial(ctx context.Context, cfg Config) (*Client, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	cfg = cfg.withDefaults()
+	cfg = cfg.withIdentity().withDefaults()
 	src, err := openSource(ctx, cfg)
 	if err != nil {
 		return nil, err

@@ -20,6 +20,12 @@ const (
 	SocketEnv = "SPIFFE_ENDPOINT_SOCKET"
 	// TrustDomainEnv names the cluster's trust domain, for callers of another one.
 	TrustDomainEnv = "HEXR_TRUST_DOMAIN"
+	// CertFileEnv, KeyFileEnv and CAFileEnv are the defaults of CertFile, KeyFile and BundleFile.
+	CertFileEnv = "HEXR_CERT_FILE"
+	KeyFileEnv  = "HEXR_KEY_FILE"
+	CAFileEnv   = "HEXR_CA_FILE"
+	// TokenFileEnv is the default of TokenFile.
+	TokenFileEnv = "HEXR_OIDC_TOKEN_FILE"
 )
 
 // Config of a Client. The zero value takes everything from the environment.
@@ -37,7 +43,7 @@ type Config struct {
 	CertFile, KeyFile, BundleFile string
 
 	// IDPrefix picks the SVID to call with where the Workload API has several: the first whose SPIFFE
-	// ID has a path that begins so, such as /hexr/broker/.
+	// ID has a path that begins so, such as /hexr/broker/. An exact match wins.
 	IDPrefix string
 
 	// TrustDomain is the nodes' trust domain; empty: HEXR_TRUST_DOMAIN, or else the client's own.
@@ -80,21 +86,33 @@ func (c Config) Validate() error {
 			return fmt.Errorf("%s=%s is not a valid trust domain: use the TRUST-DOMAIN part of spiffe://TRUST-DOMAIN/", TrustDomainEnv, td)
 		}
 	}
-	files := 0
-	for _, f := range []string{c.CertFile, c.KeyFile, c.BundleFile} {
-		if f != "" {
-			files++
+	return c.withIdentity().validateIdentity()
+}
+
+// withIdentity chooses the source of the client's identity, and completes its fields from the environment.
+func (c Config) withIdentity() Config {
+	if c.CertFile == "" && c.KeyFile == "" {
+		if c.Socket = cmp.Or(c.Socket, os.Getenv(SocketEnv)); c.Socket != "" {
+			return c
 		}
 	}
+	c.Socket, c.BundleFile = "", cmp.Or(c.BundleFile, os.Getenv(CAFileEnv))
+	c.CertFile, c.KeyFile = cmp.Or(c.CertFile, os.Getenv(CertFileEnv)), cmp.Or(c.KeyFile, os.Getenv(KeyFileEnv))
+	return c
+}
+
+func (c Config) validateIdentity() error {
 	switch {
-	case files != 0 && files != 3:
-		return errors.New("certificate, key and bundle files must be given together")
-	case files == 0 && c.socket() == "":
-		return fmt.Errorf("no identity: set %s to the SPIFFE Workload API's address, e.g. unix:///run/spire/agent.sock, or give certificate, key and bundle files", SocketEnv)
-	case files == 0:
-		if _, err := workloadapi.TargetFromAddress(c.socket()); err != nil {
-			return fmt.Errorf("%s=%s is not a valid SPIFFE Workload API address: use the form unix:///run/spire/agent.sock", SocketEnv, c.socket())
+	case c.CertFile != "" || c.KeyFile != "" || c.Socket != "" && c.BundleFile != "":
+		if c.CertFile == "" || c.KeyFile == "" || c.BundleFile == "" {
+			return fmt.Errorf("certificate, key and bundle files must be given together (%s, %s, %s)", CertFileEnv, KeyFileEnv, CAFileEnv)
 		}
+	case c.Socket != "":
+		if _, err := workloadapi.TargetFromAddress(c.Socket); err != nil {
+			return fmt.Errorf("%s=%s is not a valid SPIFFE Workload API address: use the form unix:///run/spire/agent.sock", SocketEnv, c.Socket)
+		}
+	default:
+		return fmt.Errorf("no identity: set %s to the SPIFFE Workload API's address, e.g. unix:///run/spire/agent.sock, or give certificate, key and bundle files", SocketEnv)
 	}
 	return nil
 }
@@ -116,8 +134,6 @@ func SplitAddrs(list string) []string {
 	}
 	return addrs
 }
-
-func (c Config) socket() string { return cmp.Or(c.Socket, os.Getenv(SocketEnv)) }
 
 func (c Config) trustDomain() string { return cmp.Or(c.TrustDomain, os.Getenv(TrustDomainEnv)) }
 

@@ -7,9 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
-	"slices"
-	"strings"
-	"time"
 
 	"github.com/spiffe/go-spiffe/v2/bundle/x509bundle"
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
@@ -17,8 +14,6 @@ import (
 	"github.com/spiffe/go-spiffe/v2/svid/x509svid"
 	"github.com/spiffe/go-spiffe/v2/workloadapi"
 )
-
-const identityTimeout = 5 * time.Second
 
 // source provides this process's SVID and trust bundles.
 type source interface {
@@ -36,18 +31,7 @@ func openSource(ctx context.Context, c Config) (source, error) {
 		}
 		return f, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, identityTimeout)
-	defer cancel()
-	pick := func(svids []*x509svid.SVID) *x509svid.SVID {
-		return svids[max(0, slices.IndexFunc(svids, func(s *x509svid.SVID) bool { return strings.HasPrefix(s.ID.Path(), c.IDPrefix) }))]
-	}
-	src, err := workloadapi.NewX509Source(ctx, workloadapi.WithClientOptions(workloadapi.WithAddr(c.socket())),
-		workloadapi.WithDefaultX509SVIDPicker(pick))
-	if err != nil {
-		return nil, errors.New("the SPIFFE Workload API returned no SVID within 5 s: " +
-			"check that the SPIRE agent is running and that this process is registered")
-	}
-	return src, nil
+	return openWorkload(ctx, c.IDPrefix, workloadapi.WithAddr(c.Socket))
 }
 
 // files reads SVID and bundle anew for each connection, so that it uses renewed ones.

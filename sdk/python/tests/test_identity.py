@@ -32,6 +32,7 @@ from .workload import serve
 def no_sources(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(_identity, "_sources", {})
     monkeypatch.setattr(_identity, "TIMEOUT", 2.0)
+    monkeypatch.setattr(_identity, "FIRST_TIMEOUT", 2.0)
 
 
 def addresses(cluster: DevCluster) -> str:
@@ -39,7 +40,7 @@ def addresses(cluster: DevCluster) -> str:
 
 
 def test_no_socket_is_said_at_once() -> None:
-    with pytest.raises(IdentityError, match="set SPIFFE_ENDPOINT_SOCKET .* does not read certificate files"):
+    with pytest.raises(IdentityError, match="set SPIFFE_ENDPOINT_SOCKET .* HEXR_CERT_FILE"):
         VaultClient("https://127.0.0.1:9").get("K")
 
 
@@ -65,6 +66,15 @@ def test_not_registered(cluster: DevCluster, monkeypatch: pytest.MonkeyPatch) ->
         monkeypatch.setenv("SPIFFE_ENDPOINT_SOCKET", address)
         with pytest.raises(IdentityError, match="check that it is registered"):
             VaultClient("https://127.0.0.1:9").get("K")
+
+
+def test_a_new_pod_waits_for_its_registration(cluster: DevCluster, agent: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(_identity, "TIMEOUT", 0.1)
+    monkeypatch.setattr(_identity, "FIRST_TIMEOUT", 30.0)
+    with serve(cluster, [agent], denials=2) as address:
+        monkeypatch.setenv("SPIFFE_ENDPOINT_SOCKET", address)
+        with VaultClient(addresses(cluster)) as vault:
+            assert not vault.exists("K")
 
 
 def test_silent_workload_api(cluster: DevCluster, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 import shutil
 import tempfile
 import threading
@@ -51,10 +52,16 @@ def _svid(cluster: DevCluster, identity: str) -> bytes:
 
 @contextmanager
 def serve(
-    cluster: DevCluster, identities: Sequence[str], *, silent: bool = False, federated: Sequence[DevCluster] = ()
+    cluster: DevCluster,
+    identities: Sequence[str],
+    *,
+    silent: bool = False,
+    federated: Sequence[DevCluster] = (),
+    denials: int = 0,
 ) -> Iterator[str]:
     """The address of the socket. Without identities it says that there is none; silent
-    ones never answer. It also has the bundles of federated clusters."""
+    ones never answer. It also has the bundles of federated clusters. It denies the first `denials` requests."""
+    requests = itertools.count()
     response = b"".join([*(_svid(cluster, identity) for identity in identities), *map(_federated, federated)])
 
     def fetch_x509_svid(request: bytes, context: grpc.ServicerContext) -> Iterator[bytes]:
@@ -65,7 +72,7 @@ def serve(
         if silent:
             gone.wait()
             return
-        if not identities:
+        if not identities or next(requests) < denials:
             context.abort(grpc.StatusCode.PERMISSION_DENIED, "no identity issued")
         yield response
         gone.wait()  # the stream stays open, as the real one's does

@@ -1,4 +1,4 @@
-"""The SVIDs of this process, from the SPIFFE Workload API.
+"""The SVIDs of this process, from the SPIFFE Workload API or from certificate files.
 
 Behind an idle Source there is no thread and no open connection: it fetches when
 it is asked and what it has is old. So a fork finds nothing to inherit, a renewal
@@ -14,7 +14,7 @@ import threading
 import time
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from . import _fork
 from ._api import NOT_REACHED
@@ -28,6 +28,7 @@ if TYPE_CHECKING:
     from ._workload import Raw
 
 TIMEOUT = 5.0  # for an SVID that can't be done without
+FIRST_TIMEOUT = 30.0  # for the first one, if the Workload API listens: SPIRE can need 10 s for a new pod
 _MAX_AGE = 60.0  # a bundle may change without the SVID
 _RETRY = 0.1  # while nothing else can be done
 _RETRY_RENEWAL = 1.0
@@ -46,6 +47,20 @@ _SAID = {
     "trust domain federates with it, and that its registration entry has -federatesWith",
     "EXPIRED": "the SPIFFE Workload API returned only expired SVIDs: check the clocks",
 }
+_NOT_YET = (_SAID["DENIED"], _SAID["SILENT"])
+_SAID_OF_FILES = {
+    "UNUSABLE": "the key in HEXR_KEY_FILE does not match HEXR_CERT_FILE, or a certificate is damaged",
+    "EXPIRED": "the certificate in HEXR_CERT_FILE has expired: renew it with `hexrd cert renew`",
+}
+
+
+class _Files(NamedTuple):
+    cert: str
+    key: str
+    ca: str
+
+
+_Origin = str | _Files  # a str is the address of a Workload API
 
 
 @dataclass(frozen=True)
@@ -93,16 +108,16 @@ class _Fetched:
 
 
 class Source:
-    """The SVIDs that one Workload API gives to this process. Safe over threads and fork."""
+    """The SVIDs that one Workload API or set of files gives to this process. Safe over threads and fork."""
 
-    def __init__(self, socket: str, cluster_domain: str) -> None:
-        self._socket, self._cluster_domain = socket, cluster_domain
+    def __init__(self, origin: _Origin, cluster_domain: str) -> None:
+        self._origin, self._cluster_domain = origin, cluster_domain
         self._fetched: _Fetched | None = None
         self._fetching = threading.Lock()
         _fork.register(self)
 
     def svid(self, declared: Declared, ask: Ask, deadline: float = math.inf) -> Svid:
-        """The valid SVID that matches. Waits for one at most TIMEOUT; IdentityError then,
+        """The valid SVID that matches. Waits for one at most TIMEOUT or FIRST_TIMEOUT; IdentityError then,
         and where the declared identity is another. ask is called for the SVIDs whose
         identity only the nodes know. UnavailableError at the deadline, which is on the
         monotonic clock."""
@@ -148,7 +163,7 @@ class Source:
         self._fetching = threading.Lock()
 
     def _fetch(self, timeout: float) -> _Fetched | HexrError:
-        return _fetch(self._socket, timeout, self._cluster_domain, self._fetched.svids if self._fetched else {})
+        return _fetch(self._origin, timeout, self._cluster_domain, self._fetched.svids if self._fetched else {})
 
     def _fetch_now(self, old: _Fetched | None, deadline: float) -> _Fetched:
         began, fetching = time.monotonic(), self._fetching
@@ -166,9 +181,12 @@ class Source:
                 if isinstance(result, _Fetched):
                     self._fetched = result
                     return result
-                if time.monotonic() + _RETRY >= end:
-                    raise _late(str(result)) if time.monotonic() >= deadline else result
-                time.sleep(_RETRY)
+                if old is None and str(result) in _NOT_YET:
+                    end = min(deadline, began + FIRST_TIMEOUT)
+                now = time.monotonic()
+                if now + _RETRY >= end:
+                    raise _late(str(result)) if deadline <= min(now, began + TIMEOUT) else result
+                time.sleep(_RETRY if now < began + TIMEOUT else min(_RETRY_RENEWAL, end - now - _RETRY))
         finally:
             fetching.release()
 
@@ -189,18 +207,19 @@ class Source:
             self._fetching.release()
 
 
-_sources: dict[tuple[str, str], Source] = {}
+_sources: dict[tuple[_Origin, str], Source] = {}
 
 
 def source() -> Source:
-    """The process's Source for SPIFFE_ENDPOINT_SOCKET, and for nodes of HEXR_TRUST_DOMAIN."""
+    """The process's Source for SPIFFE_ENDPOINT_SOCKET or else HEXR_CERT_FILE, and for nodes of HEXR_TRUST_DOMAIN."""
     key = _key()
     if not key[0]:
         raise IdentityError(
-            "no identity: set SPIFFE_ENDPOINT_SOCKET to the SPIFFE Workload API's address, since the SDK does not read certificate "
-            f"files. On a developer's machine unset HEXR_ADDR, and {HOW_TO_RUN}"
+            "no identity: set SPIFFE_ENDPOINT_SOCKET to the SPIFFE Workload API's address, or set HEXR_CERT_FILE, HEXR_KEY_FILE "
+            "and HEXR_CA_FILE. To log in with an OIDC token, start the program with `hexrd run`. "
+            f"On a developer's machine unset HEXR_ADDR, and {HOW_TO_RUN}"
         )
-    if key[0].startswith("tcp:"):
+    if isinstance(key[0], str) and key[0].startswith("tcp:"):
         raise IdentityError(
             "the SDK supports the Workload API only over a Unix socket: set SPIFFE_ENDPOINT_SOCKET to unix:///PATH"
         )
@@ -213,8 +232,11 @@ def known(declared: Declared) -> Identity | None:
     return known_source.known(declared) if known_source else None
 
 
-def _key() -> tuple[str, str]:
-    return os.environ.get("SPIFFE_ENDPOINT_SOCKET", ""), trust_domain(os.environ.get("HEXR_TRUST_DOMAIN", ""))
+def _key() -> tuple[_Origin, str]:
+    origin: _Origin = os.environ.get("SPIFFE_ENDPOINT_SOCKET", "")
+    if not origin and (cert := os.environ.get("HEXR_CERT_FILE")):
+        origin = _Files(cert, os.environ.get("HEXR_KEY_FILE", ""), os.environ.get("HEXR_CA_FILE", ""))
+    return origin, trust_domain(os.environ.get("HEXR_TRUST_DOMAIN", ""))
 
 
 def _late(why: str) -> HexrError:
@@ -222,28 +244,32 @@ def _late(why: str) -> HexrError:
     return UnavailableError(f"no SVID within the call's timeout: {why}", code="UNAVAILABLE", reason=NOT_REACHED)
 
 
-def _fetch(socket: str, timeout: float, cluster_domain: str, known: Mapping[str, Svid]) -> _Fetched | HexrError:
+def _fetch(origin: _Origin, timeout: float, cluster_domain: str, known: Mapping[str, Svid]) -> _Fetched | HexrError:
     """What did not change keeps its Svid, and with it its connections. The error is
     returned, not raised: what was raised below has keys in its frames."""
+    from ._certfiles import load
     from ._workload import Failure, fetch
 
-    raws = fetch(socket, timeout, cluster_domain)
+    said = _SAID if isinstance(origin, str) else _SAID_OF_FILES
+    raws = fetch(origin, timeout, cluster_domain) if isinstance(origin, str) else load(*origin, cluster_domain)
     if isinstance(raws, Failure):
-        return IdentityError(_SAID[raws.name])
+        return IdentityError(said[raws.name])
+    if isinstance(raws, IdentityError):
+        return raws
     try:
-        return _usable([_svid(raw, known) for raw in raws])
+        return _usable([_svid(raw, known) for raw in raws]) or IdentityError(said["EXPIRED"])
     except (OSError, ValueError):  # ssl.SSLError is an OSError
-        return IdentityError(_SAID["UNUSABLE"])
+        return IdentityError(said["UNUSABLE"])
 
 
-def _usable(svids: list[Svid]) -> _Fetched | HexrError:
+def _usable(svids: list[Svid]) -> _Fetched | None:
     now = time.time()
     usable: dict[str, Svid] = {}
     for svid in sorted(svids, key=lambda svid: svid.expires):  # of the same ID the one that lives longest
         if svid.expires > now:
             usable[svid.spiffe_id] = svid
     if not usable:
-        return IdentityError(_SAID["EXPIRED"])
+        return None
     expires = min(svid.expires for svid in usable.values())
     return _Fetched(usable, expires, time.monotonic() + min(_MAX_AGE, (expires - now) / 2))
 

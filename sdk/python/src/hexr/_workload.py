@@ -28,7 +28,8 @@ _HEADERS = [
 _EMPTY = b"\0\0\0\0\0"  # a message without fields: not compressed, of no bytes
 _PERMISSION_DENIED = b"7"
 _MAX = 4 << 20
-_SEQUENCE, _UTC_TIME = 0x30, 0x17  # tags of DER
+_SEQUENCE, _UTC_TIME, _URI = 0x30, 0x17, 0x86  # tags of DER
+_SUBJECT_ALT_NAME = b"\x55\x1d\x11"  # OID 2.5.29.17
 _VALIDITY = 4  # its place among the signed fields of a certificate
 _SVID, _FEDERATED = 1, 3  # fields of an X509SVIDResponse; of its SVIDs the fourth is the bundle
 
@@ -106,23 +107,33 @@ def _parse(message: bytes, cluster_domain: str = "") -> list[Raw] | Failure:
                 if not found:
                     return Failure.NOT_FEDERATED
                 svid[4] = found[0]
-            raws.append(_raw(svid, cluster_domain or own))
+            raws.append(raw_svid(svid[1].decode(), svid[2], svid[3], svid[4], cluster_domain or own))
     except (LookupError, ValueError):
         return Failure.UNUSABLE
     return raws or Failure.DENIED
 
 
-def _raw(parts: dict[int, bytes], cluster_domain: str) -> Raw:
-    """ValueError or LookupError where these are no certificates. What is in the SVID the nodes verify."""
-    chain = _certificates(parts[2])
+def raw_svid(own_id: str, certificates: bytes, key: bytes, authorities: bytes, cluster_domain: str) -> Raw:
+    """Takes DER. Raises ValueError or LookupError for malformed certificates; the nodes verify their content."""
+    chain = _certificates(certificates)
     return Raw(
-        parts[1].decode(),
+        own_id,
         cluster_domain,
         _expires(chain[0]),
         b"".join(_pem("CERTIFICATE", der) for der in chain),
-        _pem("PRIVATE KEY", parts[3]),
-        b"".join(sorted(_certificates(parts[4]))),
+        _pem("PRIVATE KEY", key),
+        b"".join(sorted(_certificates(authorities))),
     )
+
+
+def spiffe_id(chain: bytes) -> str:
+    """The SPIFFE ID of the first certificate. Raises ValueError or LookupError unless that names one workload."""
+    extensions = map(_contents, _contents(_contents(_signed_fields(chain)[-1])[0]))
+    (names,) = (extension[-1] for extension in extensions if extension[0] == _SUBJECT_ALT_NAME)
+    (uri,) = (name.decode() for tag, name, _ in _elements(_contents(names)[0]) if tag == _URI)
+    if not uri.startswith(f"spiffe://{trust_domain(uri)}/"):
+        raise ValueError
+    return uri
 
 
 def _certificates(joined: bytes) -> list[bytes]:
@@ -135,12 +146,17 @@ def _certificates(joined: bytes) -> list[bytes]:
 
 def _expires(certificate: bytes) -> float:
     """The Unix time of its notAfter. Libraries for certificates take longer to load than a first get does."""
-    _, fields, _ = list(_elements(certificate))[0]
-    _, signed, _ = list(_elements(fields))[0]
-    _, validity, _ = list(_elements(signed))[_VALIDITY]
-    _, (tag, text, _) = _elements(validity)
+    _, (tag, text, _) = _elements(_signed_fields(certificate)[_VALIDITY])
     moment = ("20" if tag == _UTC_TIME else "") + text.decode()
     return datetime.fromisoformat(f"{moment[:8]}T{moment[8:]}").timestamp()
+
+
+def _signed_fields(certificate: bytes) -> list[bytes]:
+    return _contents(_contents(_contents(certificate)[0])[0])
+
+
+def _contents(der: bytes) -> list[bytes]:
+    return [content for _, content, _ in _elements(der)]
 
 
 def _elements(der: bytes) -> Iterator[tuple[int, bytes, bytes]]:
