@@ -3,8 +3,6 @@ package broker
 import (
 	"context"
 	"crypto/subtle"
-	"encoding/json"
-	"io"
 	"net"
 	"net/http"
 	"net/http/httputil"
@@ -13,12 +11,10 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/test/bufconn"
 
-	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 )
 
@@ -35,6 +31,11 @@ type FrontConfig struct {
 	Key string
 	// Tunnels makes the front an HTTPS proxy; nil: it is none.
 	Tunnels *Tunnels
+	// Allow refuses a request for the secret at path by returning a *client.Error. If it is nil, only the cluster decides.
+	Allow func(path string) error
+	// Roles are the program's other identities, by tag. A request whose placeholder ends in ~~TAG uses that entry's Dial, Broker,
+	// Token and Allow.
+	Roles map[string]FrontConfig
 }
 
 // Front takes an agent's requests on a loopback address and sends them to the broker, with the agent's
@@ -43,7 +44,8 @@ type Front struct {
 	cfg     FrontConfig
 	broker  *http.Transport
 	token   agentToken
-	running atomic.Int64 // requests
+	running atomic.Int64      // requests
+	roles   map[string]*Front // by tag
 }
 
 // NewFront makes a front. Serve runs it.
@@ -53,6 +55,10 @@ func NewFront(c FrontConfig) *Front {
 		MaxIdleConnsPerHost: 64, IdleConnTimeout: frontIdle, DisableCompression: true,
 	}}
 	f.token.fetch = f.fetchToken
+	f.roles = map[string]*Front{}
+	for tag, role := range c.Roles {
+		f.roles[tag] = NewFront(role)
+	}
 	return f
 }
 
@@ -61,6 +67,12 @@ func (f *Front) Serve(ctx context.Context, l net.Listener) error {
 	ctx, cancel := context.WithCancel(ctx)
 	var renewing sync.WaitGroup
 	renewing.Go(func() { f.renewToken(ctx) })
+	for _, role := range f.roles {
+		renewing.Go(func() {
+			defer role.broker.CloseIdleConnections()
+			role.renewToken(ctx)
+		})
+	}
 	defer renewing.Wait()
 	defer cancel()
 	defer f.broker.CloseIdleConnections()
@@ -141,6 +153,16 @@ func (f *Front) forward(w http.ResponseWriter, r *http.Request, uri string) {
 		return
 	}
 	to.Scheme, to.Host = "http", "broker"
+	sender, err := f.sender(r)
+	if err != nil {
+		writeError(w, err)
+		return
+	}
+	sender.send(w, r, to)
+}
+
+// send passes a request to the broker, with this front's token.
+func (f *Front) send(w http.ResponseWriter, r *http.Request, to *url.URL) {
 	token, err := f.token.get(r.Context())
 	if err != nil {
 		writeError(w, err)
@@ -163,96 +185,4 @@ func (f *Front) forward(w http.ResponseWriter, r *http.Request, uri string) {
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) { writeError(w, errNoBroker) },
 	}
 	proxy.ServeHTTP(w, r)
-}
-
-// fetchToken asks the broker who it is, and the Workload API for a token that only this broker can use.
-func (f *Front) fetchToken(ctx context.Context) (string, error) {
-	broker := hello{f.cfg.Broker}
-	if broker.ID == "" {
-		if err := f.ask(ctx, http.MethodGet, "", &broker); err != nil {
-			return "", err
-		}
-		// Whoever answers in the broker's place must not get a token that is good for anything else.
-		if !strings.HasPrefix(hexrv1.SplitID(broker.ID).Path, "/hexr/broker/") {
-			return "", errNotABroker
-		}
-	}
-	token, err := f.cfg.Token(ctx, broker.ID)
-	if err != nil {
-		return "", &client.Error{Code: codes.Unauthenticated, Reason: "NO_TOKEN", Message: err.Error()}
-	}
-	return token, nil
-}
-
-// ask speaks with the broker itself.
-func (f *Front) ask(ctx context.Context, method, token string, answer *hello) error {
-	r, err := http.NewRequestWithContext(ctx, method, "http://broker/", nil)
-	if err != nil {
-		return err
-	}
-	r.Header.Set(agentHeader, token)
-	resp, err := f.broker.RoundTrip(r)
-	if err != nil {
-		return errNoBroker
-	}
-	defer func() { _ = resp.Body.Close() }()
-	if resp.StatusCode != http.StatusOK || json.NewDecoder(io.LimitReader(resp.Body, 4<<10)).Decode(answer) != nil {
-		return errNoBroker
-	}
-	return nil
-}
-
-// renewToken gives the broker a newer token while requests run, since a request may outlive its own.
-func (f *Front) renewToken(ctx context.Context) {
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
-	for told := ""; ; {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
-		}
-		if f.running.Load() == 0 {
-			continue
-		}
-		token, err := f.token.get(ctx)
-		if err == nil && token != told && f.ask(ctx, http.MethodPost, token, &hello{}) == nil {
-			told = token
-		}
-	}
-}
-
-// tokenPause is the time between two tries to fetch an agent's next token.
-const tokenPause = 5 * time.Second
-
-// agentToken caches the agent's token, and fetches a new one halfway through its life. If that fails, as when SPIRE's agent
-// restarts, the old token is used until it expires.
-type agentToken struct {
-	fetch func(context.Context) (string, error)
-
-	mu         sync.Mutex
-	current    string
-	renew, end time.Time // without a monotonic reading, which stands still while a laptop sleeps
-}
-
-func (t *agentToken) get(ctx context.Context) (string, error) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if time.Now().Before(t.renew) {
-		return t.current, nil
-	}
-	token, err := t.fetch(ctx)
-	if left := time.Until(t.end); err != nil && left > 0 {
-		t.renew = time.Now().Round(0).Add(min(left, tokenPause))
-		return t.current, nil
-	}
-	if err != nil {
-		return "", err
-	}
-	svid, err := parseToken(token)
-	if err != nil {
-		return "", &client.Error{Code: codes.Unauthenticated, Reason: "NO_TOKEN", Message: "the SPIFFE Workload API returned no usable JWT-SVID"}
-	}
-	t.current, t.renew, t.end = token, svid.Expiry.Add(-max(0, time.Until(svid.Expiry))/2), svid.Expiry
-	return token, nil
 }

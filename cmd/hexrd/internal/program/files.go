@@ -33,9 +33,10 @@ type Files struct {
 	first  chan struct{}       // closed once all were read
 	read   bool                // all of them, since the watch began
 
-	required bool            // a secret that is missing at first is an error
-	made     map[string]bool // the files that were written
-	silence  time.Duration   // filesSilence, but for tests
+	required bool              // a secret that is missing at first is an error
+	made     map[string]bool   // the files that were written
+	scopes   map[string]string // with several roles: the scope in which they share each path
+	silence  time.Duration     // filesSilence, but for tests
 }
 
 // ParseFiles reads FILE=PATH: FILE gets the value of the secret at PATH. It is an absolute path on a file system in memory.
@@ -134,12 +135,15 @@ func (f *Files) follow(ctx context.Context, e *hexrv1.WatchEvent) error {
 
 // renewAll gets only the paths that a list shows. Another one may be a value, which a get would put into the audit for good.
 func (f *Files) renewAll(ctx context.Context) error {
+	infos, err := listAll(ctx, f.client)
+	if err != nil {
+		return err
+	}
 	listed := map[string]bool{}
-	for info, err := range f.client.List(ctx, client.ListOptions{PageSize: 1000}) {
-		if err != nil {
-			return err
+	for _, info := range infos {
+		if info.GetDeletedAt() == nil && !info.GetOnlyBinding() {
+			listed[info.GetPath()] = true
 		}
-		listed[info.GetPath()] = true
 	}
 	for path, files := range f.byPath {
 		var err error
@@ -174,7 +178,10 @@ func (f *Files) renew(ctx context.Context, path string) error {
 	if len(files) == 0 {
 		return nil
 	}
-	secret, err := f.client.Get(ctx, path)
+	secret, err := getOne(ctx, f.client, path)
+	if err == nil && f.scopes != nil && secret.Scope != f.scopes[path] { // one role has got its own secret since the start
+		err = client.ErrNotFound
+	}
 	var refused *client.Error
 	switch {
 	case err == nil, errors.Is(err, client.ErrNotFound):

@@ -21,30 +21,34 @@ import (
 const BrokerEnv = "HEXR_BROKER"
 
 // openFront leads the program through the broker, if there are secrets or a proxy for it.
-func (a *Access) openFront(ctx context.Context, cfg *Config, secrets agentSecrets) error {
-	if len(secrets.brokered) == 0 && !cfg.Proxy {
+func (a *Access) openFront(ctx context.Context, cfg *Config) error {
+	if len(a.roles.brokered()) == 0 && !cfg.Proxy {
 		return nil
 	}
 	if cfg.Broker == "" && cfg.DevDir == "" {
-		return cfg.withoutBroker(secrets)
+		return cfg.withoutBroker(a.roles)
 	}
-	socket, err := cfg.brokerSocket(ctx, secrets.devAgent.Tenant)
+	l, err := (&net.ListenConfig{}).Listen(ctx, "tcp", "127.0.0.1:0")
 	if err != nil {
 		return err
 	}
-	return a.startFront(ctx, cfg, socket, secrets)
+	if err := a.startFront(ctx, cfg, l); err != nil {
+		return errors.Join(err, l.Close())
+	}
+	return nil
 }
 
 // withoutBroker refuses a run that asks for a broker. Any other run only gets a warning: a provisioner who puts a brokered key for a
 // whole tenant must not stop the programs that never use it.
-func (cfg *Config) withoutBroker(secrets agentSecrets) error {
+func (cfg *Config) withoutBroker(rs roles) error {
 	const remedy = "set " + BrokerEnv + " to the socket of `hexrd broker`"
-	if cfg.Proxy || len(secrets.chosen) > 0 {
+	if cfg.Proxy || slices.ContainsFunc(rs, func(r *role) bool { return len(r.secrets.chosen) > 0 }) {
 		return usageError(errors.New("--proxy, and --env with a brokered key, need a broker: " + remedy))
 	}
+	keys := rs.brokered()
 	// A cloud role is of use without a broker too, since hexr_llm exchanges its tokens itself.
-	if i := slices.IndexFunc(secrets.brokered, func(s *hexrv1.SecretInfo) bool { return s.GetRole() == nil }); i >= 0 {
-		cfg.say("the program can't use brokered keys such as %s: %s", secrets.brokered[i].GetPath(), remedy)
+	if i := slices.IndexFunc(keys, func(s *hexrv1.SecretInfo) bool { return s.GetRole() == nil }); i >= 0 {
+		cfg.say("the program can't use brokered keys such as %s: %s", keys[i].GetPath(), remedy)
 	}
 	return nil
 }
@@ -61,21 +65,36 @@ func (cfg *Config) brokerSocket(ctx context.Context, tenant string) (string, err
 	return control.Broker(ctx, tenant)
 }
 
-// startFront serves the program on a loopback port, and sets the variables that lead there.
-func (a *Access) startFront(ctx context.Context, cfg *Config, socket string, secrets agentSecrets) error {
+// frontFor says how the front sends a role's requests to its broker.
+func (cfg *Config) frontFor(ctx context.Context, r *role) (broker.FrontConfig, error) {
+	socket, err := cfg.brokerSocket(ctx, r.secrets.devAgent.Tenant)
 	front := broker.FrontConfig{
-		Key: strings.ToLower(rand.Text()), Broker: cfg.BrokerID, Token: cfg.Token,
+		Broker: cfg.BrokerID, Token: r.token,
 		Dial: func(ctx context.Context) (net.Conn, error) { return unixsocket.Dial(ctx, socket) },
 	}
-	l, err := (&net.ListenConfig{}).Listen(ctx, "tcp", "127.0.0.1:0")
+	if len(cfg.Only) > 0 {
+		front.Allow = r.secrets.allowListed
+	}
+	return front, err
+}
+
+// startFront serves the program on l, and sets the variables that lead there.
+func (a *Access) startFront(ctx context.Context, cfg *Config, l net.Listener) error {
+	front, err := cfg.frontFor(ctx, cmp.Or(a.roles.main(), a.roles[0]))
 	if err != nil {
 		return err
 	}
-	maps.Copy(a.vars, cfg.brokerVariables("http://"+l.Addr().String()+"/"+front.Key, secrets))
+	front.Key = strings.ToLower(rand.Text())
+	base, secrets := "http://"+l.Addr().String()+"/"+front.Key, a.roles[0].secrets
+	if len(a.roles) == 1 {
+		maps.Copy(a.vars, cfg.brokerVariables(base, secrets))
+	} else if err := a.routeRoles(ctx, cfg, &front, base); err != nil {
+		return err
+	}
 	direct := "127.0.0.1,localhost" // the front itself needs no proxy
 	if cfg.Proxy {
-		if front.Tunnels, err = a.becomeProxy(l.Addr().String(), front.Key, secrets.brokered, cfg.DenyOthers); err != nil {
-			return errors.Join(err, l.Close())
+		if front.Tunnels, err = a.becomeProxy(l.Addr().String(), front.Key, a.roles.brokered(), cfg.DenyOthers); err != nil {
+			return err
 		}
 		if cmp.Or(os.Getenv("HTTPS_PROXY"), os.Getenv("https_proxy"), secrets.plain["HTTPS_PROXY"], secrets.plain["https_proxy"]) != "" {
 			cfg.say("with --proxy, your existing HTTPS_PROXY and NO_PROXY are ignored")

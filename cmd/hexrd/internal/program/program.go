@@ -3,6 +3,7 @@
 package program
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,6 +23,7 @@ type Config struct {
 	Env    []string // NAME=PATH: a variable with the value of a secret, or with a placeholder if only brokers may read it
 	Files  []string // FILE=PATH: see ParseFiles
 	Clouds []string // paths of cloud roles
+	Only   []string // the only secrets that the program gets, besides those above; it then gets no identity
 	Import string   // a .env file to put into the dev cluster first; empty: none
 
 	Proxy      bool // be the program's HTTPS proxy, too
@@ -34,6 +36,9 @@ type Config struct {
 	Dial  func(context.Context) (*client.Client, error)              // as the program's agent
 	Token func(ctx context.Context, audience string) (string, error) // a JWT-SVID of the agent, for the broker
 	Log   io.Writer                                                  // what the user should know, a line each
+
+	// Identities returns the process's identities other than that of Dial and Token. It may be nil.
+	Identities func(context.Context) ([]Identity, error)
 }
 
 // say tells the user something that is no error.
@@ -43,9 +48,10 @@ func (cfg *Config) say(format string, args ...any) {
 
 // Access is what a program has while it runs.
 type Access struct {
-	vars   map[string]string
-	life   *lifetime
-	client *client.Client // nil once nothing needs it
+	vars     map[string]string
+	life     *lifetime
+	roles    roles // nil once nothing needs their clients
+	withheld []string
 }
 
 // Open reads the secrets, and starts what has to go on beside the program until Close. ctx bounds Open alone.
@@ -58,13 +64,14 @@ func Open(ctx context.Context, cfg Config) (*Access, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := &Access{life: newLifetime(ctx), client: c}
+	a := &Access{life: newLifetime(ctx), roles: roles{{client: c, token: cfg.Token}}}
 	if err := a.open(ctx, &cfg, c, files); err != nil {
 		a.Close()
 		return nil, err
 	}
 	if len(cfg.Files)+len(cfg.Clouds) == 0 { // only these are renewed while the program runs
-		_, a.client = c.Close(), nil
+		a.roles.close()
+		a.roles = nil
 	}
 	return a, nil
 }
@@ -75,15 +82,35 @@ func (a *Access) open(ctx context.Context, cfg *Config, c *client.Client, files 
 			return err
 		}
 	}
-	secrets, err := cfg.readSecrets(ctx, c)
-	if err != nil {
+	if err := a.addRoles(ctx, cfg); err != nil {
 		return err
 	}
-	a.vars = maps.Clone(secrets.plain)
-	if err := a.openFront(ctx, cfg, secrets); err != nil {
+	if err := cfg.readRoles(ctx, a.roles); err != nil {
 		return err
 	}
-	cfg.offerImport(a.vars, secrets)
+	if err := cfg.checkShared(a.roles, files); err != nil {
+		return err
+	}
+	a.vars = maps.Clone(a.roles[0].secrets.plain)
+	disinherit(rolesEnv) // an outer run's placeholders do not work at this run's front
+	if err := a.openFront(ctx, cfg); err != nil {
+		return err
+	}
+	if len(cfg.Only) > 0 {
+		a.withheld = identityVariables()
+	} else {
+		cfg.offerImport(a.vars, a.roles[0].secrets)
+	}
+	if err := a.openRenewed(ctx, cfg, files); err != nil {
+		return err
+	}
+	a.listVariables()
+	return nil
+}
+
+// openRenewed writes the files and cloud tokens, and keeps them current while the program runs.
+func (a *Access) openRenewed(ctx context.Context, cfg *Config, files *Files) error {
+	c := cmp.Or(a.roles.main(), a.roles[0]).client
 	if len(cfg.Files) > 0 {
 		if err := files.start(ctx, a.life, c, cfg.Log); err != nil {
 			return err
@@ -109,10 +136,11 @@ func (a *Access) Environment() []string {
 	return env
 }
 
+// Withheld returns the names of variables that this process still needs, but that the program must not inherit.
+func (a *Access) Withheld() []string { return a.withheld }
+
 // Close takes away what Open gave, once the program has ended.
 func (a *Access) Close() {
 	a.life.close()
-	if a.client != nil {
-		_ = a.client.Close()
-	}
+	a.roles.close()
 }

@@ -1,6 +1,7 @@
 package program
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -60,13 +61,14 @@ func (s *agentSecrets) list(ctx context.Context, c *client.Client) error {
 			found[info.GetPath()] = info
 		}
 	}
-	for info, err := range c.List(ctx, client.ListOptions{PageSize: 1000, IncludeDeleted: true}) {
-		if errors.Is(err, client.ErrInvalid) { // all other classes must name a scope
-			return usageError(errors.New("only an agent can run a program: check your identity with `hexrd whoami`"))
-		}
-		if err != nil {
-			return err
-		}
+	infos, err := listAll(ctx, c)
+	if errors.Is(err, client.ErrInvalid) { // all other classes must name a scope
+		return usageError(errors.New("only an agent can run a program: check your identity with `hexrd whoami`"))
+	}
+	if err != nil {
+		return err
+	}
+	for _, info := range infos {
 		if preset, ok := broker.FindPreset(info.GetRole().GetProvider()); ok { // a cloud role in place of a key
 			info.Binding = preset.Binding()
 		}
@@ -87,48 +89,103 @@ func (s *agentSecrets) list(ctx context.Context, c *client.Client) error {
 
 // readSecrets lists the agent's secrets, and reads the plain ones that the program gets as variables.
 func (cfg *Config) readSecrets(ctx context.Context, c *client.Client) (agentSecrets, error) {
-	s := agentSecrets{plain: map[string]string{}, chosen: map[string]string{}}
+	r := &role{client: c}
+	err := cfg.readRoles(ctx, roles{r})
+	return r.secrets, err
+}
+
+// readRoles fills in the secrets of each role. All roles get the same plain variables.
+func (cfg *Config) readRoles(ctx context.Context, rs roles) (err error) {
+	plain := map[string]string{}
+	for _, r := range rs {
+		if r.secrets, err = cfg.listSecrets(ctx, r.client); err != nil {
+			return err
+		}
+		r.secrets.plain = plain
+	}
+	if err := cfg.checkEnv(rs); err != nil {
+		return err
+	}
+	if len(cfg.Only) > 0 {
+		if err := cfg.restrict(rs); err != nil {
+			return err
+		}
+	}
+	paths, err := cfg.sharedVariables(rs)
+	if err != nil {
+		return err
+	}
+	return cfg.readValues(ctx, cmp.Or(rs.main(), rs[0]).client, paths, plain)
+}
+
+// listSecrets finds out which secrets an identity has. It reads no values.
+func (cfg *Config) listSecrets(ctx context.Context, c *client.Client) (agentSecrets, error) {
+	s := agentSecrets{chosen: map[string]string{}}
 	if err := s.list(ctx, c); err != nil {
 		return s, err
 	}
 	if cfg.DevDir != "" { // after the list, which gives a refused agent its audit row
-		who, err := c.WhoAmI(ctx)
+		who, err := whoAmI(ctx, c)
 		if err != nil {
 			return s, err
 		}
 		s.devAgent = hexrv1.SplitID(who.GetTakenFor())
 	}
-	paths := map[string]string{} // by variable
 	for _, path := range slices.Sorted(maps.Keys(s.all)) {
-		info := s.all[path]
-		if info.GetDeletedAt() != nil {
+		if info := s.all[path]; info.GetDeletedAt() != nil {
 			if s.undeleted[path] != nil {
 				cfg.say("the program can't use %s, because a deleted secret hides it. Whoever deleted that "+
 					"secret can remove it with `hexrd destroy %[1]s --all --scope '%s'`", path, info.GetScope())
 			}
 			delete(s.all, path)
-			continue
-		}
-		if info.GetBinding() != nil {
-			s.brokered = append(s.brokered, info)
-		}
-		if cfg.DevDir != "" && info.GetRole() == nil && variableName.MatchString(path) { // a role has no value
-			paths[path] = path
 		}
 	}
+	return s, nil
+}
+
+// checkEnv checks that each entry of Config.Env names a variable and a secret.
+func (cfg *Config) checkEnv(rs roles) error {
 	for _, e := range cfg.Env {
 		name, path, ok := strings.Cut(e, "=")
 		if !ok || name == "" || path == "" {
-			return s, usageError(errors.New("--env: use NAME=PATH; for a .env file, use --import"))
+			return usageError(errors.New("--env: use NAME=PATH; for a .env file, use --import"))
 		}
-		if s.all[path] == nil { // it may be a key, written as for Docker: a get would put that into the audit for good
-			return s, fmt.Errorf("--env %s: the secret is %w. Use a path from `hexrd list` after the =, or "+
+		if !rs.have(path) { // it may be a key, written as for Docker: a get would put that into the audit for good
+			return fmt.Errorf("--env %s: the secret is %w. Use a path from `hexrd list` after the =, or "+
 				"set a literal value with `hexrd run -- env %[1]s=VALUE COMMAND`", name, client.ErrNotFound)
 		}
+	}
+	return nil
+}
+
+// namedVariables returns the paths of Config.Env, by variable.
+func (cfg *Config) namedVariables() map[string]string {
+	paths := map[string]string{}
+	for _, e := range cfg.Env {
+		name, path, _ := strings.Cut(e, "=")
 		paths[name] = path
 	}
+	return paths
+}
+
+// chooseVariables fills s.brokered and s.chosen, and returns the paths of the plain secrets, by variable.
+func (cfg *Config) chooseVariables(s *agentSecrets) map[string]string {
+	paths := map[string]string{}
+	for _, path := range slices.Sorted(maps.Keys(s.all)) {
+		info := s.all[path]
+		if info.GetBinding() != nil {
+			s.brokered = append(s.brokered, info)
+		}
+		if cfg.DevDir != "" && info.GetRole() == nil && variableName.MatchString(path) { // a cloud role has no value
+			paths[path] = path
+		}
+	}
+	maps.Copy(paths, cfg.namedVariables())
 	for name, path := range paths {
-		if key := s.all[path]; key.GetBinding() != nil {
+		switch key := s.all[path]; {
+		case key == nil: // only another role has it
+			delete(paths, name)
+		case key.GetBinding() != nil:
 			if key.GetDestroyed() {
 				cfg.say("requests with %s will fail, since its current version was destroyed", name)
 			}
@@ -136,7 +193,7 @@ func (cfg *Config) readSecrets(ctx context.Context, c *client.Client) (agentSecr
 			delete(paths, name)
 		}
 	}
-	return s, cfg.readValues(ctx, c, paths, s.plain)
+	return paths
 }
 
 // readValues reads the secret of each variable in paths into values. A variable that the user did not name is left out if the
@@ -150,7 +207,7 @@ func (cfg *Config) readValues(ctx context.Context, c *client.Client, paths, valu
 	for _, name := range names {
 		asked = append(asked, paths[name])
 	}
-	results, err := c.BatchGet(ctx, asked, "")
+	results, err := getAll(ctx, c, asked)
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,108 @@
+package broker
+
+import (
+	"context"
+	"encoding/json"
+	"io"
+	"net/http"
+	"strings"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc/codes"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/client"
+)
+
+// fetchToken asks the broker who it is, and the Workload API for a token that only this broker can use.
+func (f *Front) fetchToken(ctx context.Context) (string, error) {
+	broker := hello{f.cfg.Broker}
+	if broker.ID == "" {
+		if err := f.ask(ctx, http.MethodGet, "", &broker); err != nil {
+			return "", err
+		}
+		// Whoever answers in the broker's place must not get a token that is good for anything else.
+		if !strings.HasPrefix(hexrv1.SplitID(broker.ID).Path, "/hexr/broker/") {
+			return "", errNotABroker
+		}
+	}
+	token, err := f.cfg.Token(ctx, broker.ID)
+	if err != nil {
+		return "", &client.Error{Code: codes.Unauthenticated, Reason: "NO_TOKEN", Message: err.Error()}
+	}
+	return token, nil
+}
+
+// ask speaks with the broker itself.
+func (f *Front) ask(ctx context.Context, method, token string, answer *hello) error {
+	r, err := http.NewRequestWithContext(ctx, method, "http://broker/", nil)
+	if err != nil {
+		return err
+	}
+	r.Header.Set(agentHeader, token)
+	resp, err := f.broker.RoundTrip(r)
+	if err != nil {
+		return errNoBroker
+	}
+	defer func() { _ = resp.Body.Close() }()
+	if resp.StatusCode != http.StatusOK || json.NewDecoder(io.LimitReader(resp.Body, 4<<10)).Decode(answer) != nil {
+		return errNoBroker
+	}
+	return nil
+}
+
+// renewToken gives the broker a newer token while requests run, since a request may outlive its own.
+func (f *Front) renewToken(ctx context.Context) {
+	tick := time.NewTicker(time.Second)
+	defer tick.Stop()
+	for told := ""; ; {
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return
+		}
+		if f.running.Load() == 0 {
+			continue
+		}
+		token, err := f.token.get(ctx)
+		if err == nil && token != told && f.ask(ctx, http.MethodPost, token, &hello{}) == nil {
+			told = token
+		}
+	}
+}
+
+// tokenPause is the time between two tries to fetch an agent's next token.
+const tokenPause = 5 * time.Second
+
+// agentToken caches the agent's token, and fetches a new one halfway through its life. If that fails, as when SPIRE's agent
+// restarts, the old token is used until it expires.
+type agentToken struct {
+	fetch func(context.Context) (string, error)
+
+	mu         sync.Mutex
+	current    string
+	renew, end time.Time // without a monotonic reading, which stands still while a laptop sleeps
+}
+
+func (t *agentToken) get(ctx context.Context) (string, error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if time.Now().Before(t.renew) {
+		return t.current, nil
+	}
+	token, err := t.fetch(ctx)
+	if left := time.Until(t.end); err != nil && left > 0 {
+		t.renew = time.Now().Round(0).Add(min(left, tokenPause))
+		return t.current, nil
+	}
+	if err != nil {
+		return "", err
+	}
+	svid, err := parseToken(token)
+	if err != nil {
+		return "", &client.Error{Code: codes.Unauthenticated, Reason: "NO_TOKEN", Message: "the SPIFFE Workload API returned no usable JWT-SVID"}
+	}
+	t.current, t.renew, t.end = token, svid.Expiry.Add(-max(0, time.Until(svid.Expiry))/2), svid.Expiry
+	return token, nil
+}

@@ -1,0 +1,128 @@
+package program
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	"google.golang.org/grpc/codes"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/broker"
+	"github.com/hexrdev/hexrd/client"
+)
+
+// variablesEnv lists the variables that `hexrd run` has set, separated by commas. A nested run with --only removes them, as when
+// a coding agent starts an MCP server.
+const variablesEnv = "HEXR_VARIABLES"
+
+var errNotNamed = &client.Error{Code: codes.PermissionDenied, Reason: "OTHER_SECRET",
+	Message: "this program may use only the secrets named in `hexrd run --only`"}
+
+// restrict applies Config.Only. It turns each name into an entry of Config.Env, forgets the secrets that no entry names, and
+// keeps the program from inheriting them.
+func (cfg *Config) restrict(rs roles) error {
+	if len(rs) > 1 {
+		return usageError(errors.New("--only gives the program no identity, so it cannot have several roles: choose one with --as"))
+	}
+	all := rs[0].secrets.all
+	named := cfg.namedVariables()
+	for i, name := range cfg.Only {
+		if named[name] != "" {
+			continue
+		}
+		variable, path, err := findVariable(all, name)
+		if err != nil { // the name may be a pasted key, so the message gives its position
+			return fmt.Errorf("--only, name %d: %w", i+1, err)
+		}
+		if other := named[variable]; other != "" && other != path {
+			return usageError(fmt.Errorf("--only: two secrets would set %s; give one another variable with --env NAME=PATH", variable))
+		}
+		named[variable], cfg.Env = path, append(slices.Clip(cfg.Env), variable+"="+path)
+	}
+	paths := slices.Collect(maps.Values(named))
+	for path := range all {
+		if !slices.Contains(paths, path) {
+			delete(all, path)
+			disinherit(path)
+		}
+	}
+	disinherit(strings.Split(os.Getenv(variablesEnv), ",")...)
+	disinherit(variablesEnv)
+	return nil
+}
+
+// findVariable resolves a name of --only. That is a secret's path, or the variable in which a service's clients expect its key.
+func findVariable(all map[string]*hexrv1.SecretInfo, name string) (variable, path string, _ error) {
+	if info := all[name]; info != nil {
+		if variableName.MatchString(name) {
+			return name, name, nil
+		}
+		if preset, ok := broker.FindPreset(info.GetBinding().GetService()); ok {
+			return preset.KeyVars[0], name, nil
+		}
+		return "", "", usageError(fmt.Errorf("%s is not a variable name: use --only NAME --env NAME=%[1]s", name))
+	}
+	var keys []string
+	preset, known := broker.PresetOf(name)
+	for _, path := range slices.Sorted(maps.Keys(all)) {
+		if known && all[path].GetBinding().GetService() == preset.Name {
+			keys = append(keys, path)
+		}
+	}
+	switch len(keys) {
+	case 0:
+		return "", "", fmt.Errorf("the secret is %w. Use a name from `hexrd list`", client.ErrNotFound)
+	case 1:
+		return name, keys[0], nil
+	}
+	return "", "", usageError(fmt.Errorf("%s could be %s: choose with --env %[1]s=PATH", name, strings.Join(keys, " or ")))
+}
+
+// allowListed is the front's check under --only.
+func (s *agentSecrets) allowListed(path string) error {
+	if s.all[path] == nil {
+		return errNotNamed
+	}
+	return nil
+}
+
+// disinherit removes variables from this process's environment, which the program inherits. It keeps those that hold no secret,
+// and that hexrd or the program need in order to work.
+func disinherit(names ...string) {
+	for _, name := range names {
+		if !slices.Contains(caVariables, name) && !slices.Contains([]string{"PATH", "HOME", "NO_PROXY", "no_proxy", client.AddrEnv, client.SocketEnv}, name) {
+			_ = os.Unsetenv(name)
+		}
+	}
+}
+
+// listVariables sets variablesEnv. A list that is too long for a variable omits the secrets that are stored under their
+// variable's name, which a nested run of the same agent finds by itself.
+func (a *Access) listVariables() {
+	if len(a.vars) == 0 {
+		return
+	}
+	names := slices.AppendSeq(strings.FieldsFunc(os.Getenv(variablesEnv), func(r rune) bool { return r == ',' }), maps.Keys(a.vars))
+	slices.Sort(names)
+	names = slices.Compact(names)
+	if len(variablesEnv)+len(strings.Join(names, ",")) >= maxVariable {
+		names = slices.DeleteFunc(names, a.roles.have)
+	}
+	a.vars[variablesEnv] = strings.Join(names, ",")
+}
+
+// identityVariables returns the names of this process's variables that lead to an identity. HEXR_ADDR is not among them: without
+// it, a hexrd command in the program would fall back to the dev cluster and get an identity there.
+func identityVariables() []string {
+	names := []string{client.SocketEnv}
+	for _, variable := range os.Environ() {
+		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "HEXR_") && name != client.AddrEnv {
+			names = append(names, name)
+		}
+	}
+	return names
+}

@@ -1,0 +1,86 @@
+package program
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"google.golang.org/grpc/codes"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/broker"
+	"github.com/hexrdev/hexrd/client"
+)
+
+// rolesEnv names a JSON file with each role's placeholders, by SPIFFE ID and variable. The Python SDK reads it. They are not in
+// the environment, where a tool that prints it would show them to another role's model.
+const rolesEnv = "HEXR_ROLES"
+
+var errNoRole = &client.Error{Code: codes.PermissionDenied, Reason: "NO_ROLE",
+	Message: "this program has several roles, and a placeholder from the environment belongs to none of them. Inside @hexr_agent(role=...), " +
+		"pass api_key=hexr.vault.provider(NAME)(). To use a shared key outside the roles, add TENANT/AGENT/main to `hexrd run --as`"}
+
+// routeRoles gives each role placeholders with a random tag, which tells the front whose token to send. A placeholder without
+// a tag works only for a key that all roles share, and only if there is a main role to attribute the request to.
+func (a *Access) routeRoles(ctx context.Context, cfg *Config, front *broker.FrontConfig, base string) (err error) {
+	rs := a.roles
+	front.Roles = map[string]broker.FrontConfig{}
+	front.Allow = func(path string) error {
+		if rs.main() == nil || !rs.share(path) {
+			return errNoRole
+		}
+		return nil
+	}
+	all := cfg.roleVariables(rs, base)
+	placeholders := map[string]map[string]string{}
+	for i, r := range rs {
+		tag, own := strings.ToLower(rand.Text()), map[string]string{}
+		if front.Roles[tag], err = cfg.frontFor(ctx, r); err != nil {
+			return err
+		}
+		placeholders["spiffe://"+r.id.TrustDomain+r.id.Path] = own
+		for name, value := range all[i] {
+			if strings.HasPrefix(value, hexrv1.PlaceholderMark) {
+				own[name] = value + "~~" + tag
+			}
+			if own[name] != "" && slices.ContainsFunc(all, func(other map[string]string) bool { return other[name] != value }) {
+				disinherit(name)
+			} else {
+				a.vars[name] = value
+			}
+		}
+	}
+	return a.writePlaceholders(placeholders)
+}
+
+// roleVariables returns the brokerVariables of each role. It prints a warning once, even if it applies to several roles.
+func (cfg *Config) roleVariables(rs roles, base string) (all []map[string]string) {
+	var warnings strings.Builder
+	buffered := *cfg
+	buffered.Log = &warnings
+	for _, r := range rs {
+		all = append(all, buffered.brokerVariables(base, r.secrets))
+	}
+	for _, line := range slices.Compact(slices.Sorted(strings.Lines(warnings.String()))) {
+		_, _ = io.WriteString(cfg.Log, line)
+	}
+	return all
+}
+
+func (a *Access) writePlaceholders(placeholders map[string]map[string]string) error {
+	dir, err := a.life.privateDir()
+	if err != nil {
+		return err
+	}
+	data, err := json.Marshal(placeholders)
+	if err != nil {
+		return err
+	}
+	a.vars[rolesEnv] = filepath.Join(dir, "roles.json")
+	return os.WriteFile(a.vars[rolesEnv], data, 0o600)
+}

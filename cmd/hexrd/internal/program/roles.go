@@ -1,0 +1,156 @@
+package program
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/client"
+)
+
+// Identity is one of the SVIDs that the Workload API issues to this process.
+type Identity struct {
+	Dial  func(context.Context) (*client.Client, error)
+	Token func(ctx context.Context, audience string) (string, error)
+}
+
+// role is an identity under which the program uses secrets.
+type role struct {
+	id      hexrv1.ID // after identity rules; set only if the process has several SVIDs
+	client  *client.Client
+	token   func(ctx context.Context, audience string) (string, error)
+	secrets agentSecrets
+}
+
+// roles are all roles of a program. Most programs have one.
+type roles []*role
+
+// addRoles adds the process's other identities to its first. In the dev cluster the user chose them, so every agent counts.
+// Elsewhere only the roles of the same agent do, because a pod often has unrelated SVIDs.
+func (a *Access) addRoles(ctx context.Context, cfg *Config) error {
+	if cfg.Identities == nil {
+		return nil
+	}
+	others, err := cfg.Identities(ctx)
+	if err != nil || len(others) == 0 {
+		return err
+	}
+	first := a.roles[0]
+	if err := first.identify(ctx); err != nil {
+		return err
+	}
+	for _, identity := range others {
+		r := &role{token: identity.Token}
+		if r.client, err = identity.Dial(ctx); err != nil {
+			return err
+		}
+		err := r.identify(ctx)
+		known := slices.ContainsFunc(a.roles, func(other *role) bool { return other.id == r.id })
+		if r.id.Agent != "" && !known && (cfg.DevDir != "" || r.id.Scope() == first.id.Scope()) {
+			a.roles = append(a.roles, r)
+			continue
+		}
+		_ = r.client.Close()
+		if err != nil && refusalReason(err) != "UNKNOWN_IDENTITY" {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *role) identify(ctx context.Context) error {
+	who, err := whoAmI(ctx, r.client)
+	r.id = hexrv1.SplitID(who.GetTakenFor())
+	return err
+}
+
+// main returns the role for calls that name none: the only role, or else the only one named main. It may be nil.
+func (rs roles) main() *role {
+	if len(rs) > 1 {
+		rs = slices.DeleteFunc(slices.Clone(rs), func(r *role) bool { return !strings.HasSuffix(r.id.Path, "/main") })
+	}
+	if len(rs) != 1 {
+		return nil
+	}
+	return rs[0]
+}
+
+// have reports whether any role has a secret at path.
+func (rs roles) have(path string) bool {
+	return slices.ContainsFunc(rs, func(r *role) bool { return r.secrets.all[path] != nil })
+}
+
+// share reports whether all roles find the same secret at path.
+func (rs roles) share(path string) bool {
+	first := rs[0].secrets.all[path]
+	return first != nil && !slices.ContainsFunc(rs, func(r *role) bool { return r.secrets.all[path].GetScope() != first.GetScope() })
+}
+
+// brokered returns the brokered keys of all roles.
+func (rs roles) brokered() (keys []*hexrv1.SecretInfo) {
+	for _, r := range rs {
+		keys = append(keys, r.secrets.brokered...)
+	}
+	return keys
+}
+
+func (rs roles) close() {
+	for _, r := range rs {
+		_ = r.client.Close()
+	}
+}
+
+// errNotShared explains why an option cannot give a role's secret to the whole process.
+func errNotShared(option, name string) error {
+	return usageError(fmt.Errorf("%s %s: the program's roles do not share this secret. Read it with hexr.vault "+
+		"inside its role, or run each role as a separate process", option, name))
+}
+
+// sharedVariables returns the paths of the plain secrets that the program gets, by variable. All roles can read the environment,
+// so it holds only secrets that they share.
+func (cfg *Config) sharedVariables(rs roles) (map[string]string, error) {
+	shared, private := map[string]string{}, map[string]bool{}
+	for _, r := range rs {
+		for name, path := range cfg.chooseVariables(&r.secrets) {
+			switch {
+			case rs.share(path):
+				shared[name] = path
+			case slices.Contains(cfg.Env, name+"="+path):
+				return nil, errNotShared("variable", name)
+			default:
+				private[name] = true
+				disinherit(name)
+			}
+		}
+	}
+	if len(private) > 0 {
+		cfg.say("not in the environment, because the roles do not share them: %s. A role reads its own secrets with hexr.vault",
+			strings.Join(slices.Sorted(maps.Keys(private)), ", "))
+	}
+	return shared, nil
+}
+
+// checkShared applies the rule for variables to files and cloud tokens, which all roles can read too.
+func (cfg *Config) checkShared(rs roles, files *Files) error {
+	if len(rs) == 1 {
+		return nil
+	}
+	files.scopes = map[string]string{}
+	for path, names := range files.byPath {
+		if rs.have(path) && !rs.share(path) {
+			return errNotShared("--file", names[0])
+		}
+		files.scopes[path] = rs[0].secrets.all[path].GetScope()
+	}
+	for _, path := range cfg.Clouds {
+		if rs.main() == nil || rs.have(path) && !rs.share(path) {
+			return usageError(errors.New("--cloud would give one role's token to all roles: call hexr_tool inside each role, " +
+				"or run each role as a separate process"))
+		}
+	}
+	return nil
+}
