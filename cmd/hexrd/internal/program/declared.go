@@ -1,46 +1,87 @@
 package program
 
 import (
+	"cmp"
 	"os"
-	"regexp"
+	"path/filepath"
+	"slices"
 	"strings"
+
+	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
-var (
-	commentLine = regexp.MustCompile(`(?m)^[ \t]*#.*$`)
-	declaration = regexp.MustCompile(`(?m)^[ \t]*@(?:hexr\.)?hexr_agent\(([^)]*)\)`)
-	declared    = regexp.MustCompile(`\b(name|tenant|role)\s*=\s*["']([^"']+)["']`)
-	positional  = regexp.MustCompile(`^\s*["']([^"']+)["']\s*,?`)
-)
+// maxModules bounds the files that DeclaredAgent reads.
+const maxModules = 500
 
-// DeclaredAgent is the agent that @hexr_agent declares in a Python program, as TENANT/AGENT[/ROLE]; or empty.
+// DeclaredAgent returns the identities that hexr_agent declares in a Python program, in the form that --as takes, or "". They are
+// all the roles of one agent: the first that the program's own file declares, or else the first with a role in a module that it
+// imports from the project.
 func DeclaredAgent(command []string) string {
-	var arguments [][]byte
-	for _, arg := range command {
-		// agent.py, or the module of `python -m agent` or `uvicorn agent:app`
-		module, _, _ := strings.Cut(strings.ReplaceAll(arg, ".", "/"), ":")
-		for _, file := range []string{arg, module + ".py", module + "/__main__.py"} {
-			if !strings.HasSuffix(file, ".py") || arguments != nil {
-				continue
+	var agent string
+	var all []declaration
+	entries := entryFiles(command)
+	for i, m := range readModules(entries) {
+		for _, d := range m.declarations {
+			if agent == "" && (i < len(entries) || d.role != "") {
+				agent = d.agent
 			}
-			program, _ := os.ReadFile(file) // the program's own error says more
-			arguments = declaration.FindSubmatch(program)
+			all = append(all, d)
 		}
 	}
-	if arguments == nil {
-		return ""
-	}
-	say, rest := map[string]string{}, commentLine.ReplaceAll(arguments[1], nil)
-	for _, parameter := range []string{"name", "tenant", "role"} {
-		if a := positional.FindSubmatch(rest); a != nil {
-			say[parameter], rest = string(a[1]), rest[len(a[0]):]
+	var ids []string
+	for _, d := range all {
+		id := agent
+		if d.role != "" && d.role != "main" {
+			id += "/" + d.role
+		}
+		if d.agent == agent && !d.computedRole && !slices.Contains(ids, id) {
+			ids = append(ids, id)
 		}
 	}
-	for _, a := range declared.FindAllSubmatch(rest, -1) {
-		say[string(a[1])] = string(a[2])
+	return cmp.Or(strings.Join(ids, ","), agent)
+}
+
+// entryFiles returns the files that a command names: agent.py, or the module of `python -m agent` or `uvicorn agent:app`.
+func entryFiles(command []string) (files []string) {
+	for _, arg := range command {
+		module, _, _ := strings.Cut(strings.ReplaceAll(arg, ".", "/"), ":")
+		files = appendSources(files, arg, module+".py", module+"/__main__.py")
 	}
-	if say["name"] == "" || say["tenant"] == "" {
-		return ""
+	return files
+}
+
+// readModules parses files, and then the modules that they import from their own directories, the working directory or src.
+func readModules(files []string) (modules []pythonModule) {
+	roots := []string{".", "src"}
+	for _, file := range files {
+		roots = append(roots, filepath.Dir(file))
 	}
-	return strings.TrimSuffix(say["tenant"]+"/"+say["name"]+"/"+say["role"], "/")
+	for i := 0; i < min(len(files), maxModules); i++ {
+		source, _ := textfile.ReadRegular(files[i]) // Python's own error says more
+		modules = append(modules, parsePython(string(source)))
+		for _, imported := range modules[i].imports {
+			name, dirs := strings.TrimLeft(imported, "."), roots
+			if dots := len(imported) - len(name); dots > 0 {
+				dirs = []string{filepath.Join(files[i], strings.Repeat("../", dots))}
+			}
+			for _, dir := range dirs {
+				module := filepath.Join(dir, strings.ReplaceAll(name, ".", "/"))
+				files = appendSources(files, module+".py", module+"/__init__.py")
+			}
+		}
+	}
+	return modules
+}
+
+// appendSources appends the candidates that are Python files and not in files yet.
+func appendSources(files []string, candidates ...string) []string {
+	for _, file := range candidates {
+		if file = filepath.Clean(file); !strings.HasSuffix(file, ".py") || slices.Contains(files, file) {
+			continue
+		}
+		if _, err := os.Stat(file); err == nil {
+			files = append(files, file)
+		}
+	}
+	return files
 }

@@ -24,6 +24,7 @@ type Config struct {
 	Files  []string // FILE=PATH: see ParseFiles
 	Clouds []string // paths of cloud roles
 	Only   []string // the only secrets that the program gets, besides those above; it then gets no identity
+	Dotenv *Dotenv  // what to put into the dev cluster first; nil: nothing
 	Import string   // a .env file to put into the dev cluster first; empty: none
 
 	Proxy      bool // be the program's HTTPS proxy, too
@@ -77,7 +78,7 @@ func Open(ctx context.Context, cfg Config) (*Access, error) {
 }
 
 func (a *Access) open(ctx context.Context, cfg *Config, c *client.Client, files *Files) error {
-	if cfg.Import != "" {
+	if cfg.Import != "" || cfg.Dotenv != nil {
 		if err := cfg.importVariables(ctx, c); err != nil {
 			return err
 		}

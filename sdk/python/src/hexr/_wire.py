@@ -39,7 +39,7 @@ NO_ANSWER = (httpcore.NetworkError, httpcore.ProtocolError, httpcore.TimeoutExce
 try_deadline: ContextVar[float] = ContextVar("hexr_try_deadline")
 
 # Reasons for which the SVID, or what it was taken for, may be old.
-_IDENTITY = (NOT_A_NODE, "SVID_EXPIRED", "UNKNOWN_IDENTITY", "IDENTITY_CHANGED")
+_IDENTITY = ("LOGIN_ENDED", NOT_A_NODE, "SVID_EXPIRED", "UNKNOWN_IDENTITY", "IDENTITY_CHANGED")
 
 # The node whose answer is waited for; None where its silence says nothing.
 awaited_node: ContextVar[Address | None] = ContextVar("hexr_awaited_node", default=None)
