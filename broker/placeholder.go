@@ -84,7 +84,8 @@ func secretOf(r *http.Request) (string, error) {
 		}
 		return "", errNoPlaceholder
 	case 1:
-		return paths[0], nil
+		path, _, _ := strings.Cut(paths[0], "//") // the rest told the front which role sent the request
+		return path, nil
 	}
 	return "", errTwoSecrets
 }

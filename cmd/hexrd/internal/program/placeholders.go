@@ -22,7 +22,10 @@ func (cfg *Config) brokerVariables(front string, secrets agentSecrets) map[strin
 	}
 	for name, path := range secrets.chosen {
 		vars[name] = broker.Placeholder(path)
-		if _, preset := broker.FindPreset(secrets.all[path].GetBinding().GetService()); !preset && !cfg.Proxy {
+		bound := secrets.all[path].GetBinding()
+		routed := endpointVariables(front, name, bound, secrets.plain)
+		maps.Copy(vars, routed)
+		if _, preset := broker.FindPreset(bound.GetService()); !preset && len(routed) == 0 && !cfg.Proxy {
 			cfg.say("%s is a placeholder, and requests with it reach the broker only with --proxy", name)
 		}
 	}

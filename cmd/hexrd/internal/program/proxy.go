@@ -11,6 +11,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker"
+	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
 // caVariables name a file with all CAs that a program trusts. Each belongs to some libraries: OpenSSL and
@@ -59,7 +60,7 @@ func (a *Access) becomeProxy(address, key string, brokered []*hexrv1.SecretInfo,
 func (a *Access) trustedBefore(name string) []byte {
 	given := func(name string) string { return cmp.Or(a.vars[name], os.Getenv(name)) }
 	for _, file := range append([]string{given(name), given("SSL_CERT_FILE")}, systemCAs...) {
-		if pem, err := os.ReadFile(file); err == nil {
+		if pem, err := textfile.ReadRegular(file); err == nil {
 			return pem
 		}
 	}
