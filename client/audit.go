@@ -70,6 +70,7 @@ func (c *Client) AuditTailPages(ctx context.Context, req *hexrv1.TailRequest, fn
 			req.From, req.Epoch = proto.Uint64(resp.GetNext()), proto.String(resp.GetEpoch())
 			return nil
 		})
+		err = c.logInAgain(ctx, c.cfg.Timeout, err)
 		if ctx.Err() != nil || !c.mayResume(err, begun) || tries >= c.cfg.Retries {
 			return err
 		}

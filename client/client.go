@@ -35,8 +35,8 @@ type Client struct {
 
 var errClosed = fmt.Errorf("%w: the client is closed", ErrInvalid)
 
-// Dial gets an identity and prepares the client. It connects with the first call. ctx bounds Dial,
-// not the client's life.
+// Dial gets an identity and prepares the client. Unless it has to log in, it connects with the first call.
+// ctx bounds Dial, not the client's life.
 func Dial(ctx context.Context, cfg Config) (*Client, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
@@ -46,6 +46,11 @@ func Dial(ctx context.Context, cfg Config) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	return newClient(ctx, cfg, src)
+}
+
+// newClient takes ownership of src.
+func newClient(ctx context.Context, cfg Config, src source) (_ *Client, err error) {
 	c := &Client{cfg: cfg, source: src}
 	if c.tls, err = tlsConfig(src, cfg.trustDomain()); err != nil {
 		return nil, errors.Join(err, src.Close())
@@ -61,6 +66,9 @@ func Dial(ctx context.Context, cfg Config) (*Client, error) {
 		given = append(given, n)
 	}
 	c.members = newMembers(given, mathrand.IntN(len(given)))
+	if l, ok := src.(*login); ok {
+		c.running.Go(func() { l.keepFresh(c.ctx) })
+	}
 	if !cfg.OnlyAddrs {
 		c.running.Go(func() { c.followMembers(c.ctx) })
 	}
@@ -131,6 +139,9 @@ func call[R any](ctx context.Context, c *Client, do func(context.Context, grpc.C
 	for try := 0; ; try++ {
 		n := c.members.node()
 		resp, err := attempt(ctx, min(c.cfg.AttemptTimeout, time.Until(end)), n, do)
+		if err != nil {
+			err = c.logInAgain(ctx, time.Until(end), err)
+		}
 		switch reasonOf(err) { // a node that knows no leader tells more about an outage than one that is silent
 		case reasonNoLeader:
 			noLeader = err

@@ -25,10 +25,13 @@ const (
 	KeyFileEnv  = "HEXR_KEY_FILE"
 	CAFileEnv   = "HEXR_CA_FILE"
 	// TokenFileEnv is the default of TokenFile.
-	TokenFileEnv = "HEXR_OIDC_TOKEN_FILE"
+	TokenFileEnv = "HEXR_OIDC_TOKEN_FILE" //nolint:gosec // a variable's name
 )
 
 // Config of a Client. The zero value takes everything from the environment.
+//
+// If no field names an identity, the client uses the first of these that it finds: SPIFFE_ENDPOINT_SOCKET, HEXR_CERT_FILE,
+// HEXR_OIDC_TOKEN_FILE, and the token service of a GitHub Actions job.
 type Config struct {
 	// Addrs are host:port of nodes; empty: HEXR_ADDR. A name may have several DNS records. One that
 	// answers is enough: the client learns from it where the other members are.
@@ -41,6 +44,9 @@ type Config struct {
 	// CertFile, KeyFile and BundleFile are PEM files to use instead of a Workload API. The client
 	// reads them again for each connection.
 	CertFile, KeyFile, BundleFile string
+	// TokenFile holds an OIDC ID token to log in with, and needs BundleFile. The client renews its login, and reads the
+	// file again each time.
+	TokenFile string
 
 	// IDPrefix picks the SVID to call with where the Workload API has several: the first whose SPIFFE
 	// ID has a path that begins so, such as /hexr/broker/. An exact match wins.
@@ -58,6 +64,7 @@ type Config struct {
 	// is set, a call is tried until then.
 	Retries int
 
+	keySyncWait time.Duration
 	quorumWait  time.Duration
 	callRetries int           // Retries of a call that is no stream
 	resolver    *net.Resolver // nil: the system's
@@ -91,13 +98,16 @@ func (c Config) Validate() error {
 
 // withIdentity chooses the source of the client's identity, and completes its fields from the environment.
 func (c Config) withIdentity() Config {
-	if c.CertFile == "" && c.KeyFile == "" {
+	if c.CertFile == "" && c.KeyFile == "" && c.TokenFile == "" {
 		if c.Socket = cmp.Or(c.Socket, os.Getenv(SocketEnv)); c.Socket != "" {
 			return c
 		}
 	}
 	c.Socket, c.BundleFile = "", cmp.Or(c.BundleFile, os.Getenv(CAFileEnv))
-	c.CertFile, c.KeyFile = cmp.Or(c.CertFile, os.Getenv(CertFileEnv)), cmp.Or(c.KeyFile, os.Getenv(KeyFileEnv))
+	if c.TokenFile == "" {
+		c.CertFile, c.KeyFile = cmp.Or(c.CertFile, os.Getenv(CertFileEnv)), cmp.Or(c.KeyFile, os.Getenv(KeyFileEnv))
+		c.TokenFile = os.Getenv(TokenFileEnv)
+	}
 	return c
 }
 
@@ -111,8 +121,11 @@ func (c Config) validateIdentity() error {
 		if _, err := workloadapi.TargetFromAddress(c.Socket); err != nil {
 			return fmt.Errorf("%s=%s is not a valid SPIFFE Workload API address: use the form unix:///run/spire/agent.sock", SocketEnv, c.Socket)
 		}
-	default:
-		return fmt.Errorf("no identity: set %s to the SPIFFE Workload API's address, e.g. unix:///run/spire/agent.sock, or give certificate, key and bundle files", SocketEnv)
+	case c.TokenFile == "" && os.Getenv(githubURLEnv) == "":
+		return fmt.Errorf("no identity: set %s to the SPIFFE Workload API's address, e.g. unix:///run/spire/agent.sock, or set %s or %s. "+
+			"In GitHub Actions, give the job the permission `id-token: write`", SocketEnv, CertFileEnv, TokenFileEnv)
+	case c.BundleFile == "":
+		return fmt.Errorf("a login needs the cluster's CA certificate to verify the nodes: set %s, or use a Workload API with %s", CAFileEnv, SocketEnv)
 	}
 	return nil
 }
@@ -142,6 +155,7 @@ func (c Config) withDefaults() Config {
 	c.AttemptTimeout, c.Retries = cmp.Or(c.AttemptTimeout, 5*time.Second), cmp.Or(c.Retries, 20)
 	if c.Timeout == 0 {
 		c.Timeout, c.quorumWait, c.callRetries = 15*time.Second, quorumWait, c.Retries
+		c.keySyncWait = keySyncWait
 	}
 	return c
 }

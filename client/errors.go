@@ -124,7 +124,7 @@ func retriable(err error) bool {
 	case codes.Unavailable, codes.DeadlineExceeded, codes.Canceled:
 		return true
 	}
-	return e.Reason == "SVID_EXPIRED" // the next connection has the renewed one
+	return e.Reason == "SVID_EXPIRED" || e.Reason == reasonLoginEnded // the next connection has the renewed one
 }
 
 // isThrottled reports whether the caller was beyond a limit that frees itself, unlike a quota or a disk. A single call fails then,
@@ -149,6 +149,7 @@ func reasonOf(err error) string {
 // Reasons that the client acts on.
 const (
 	reasonNoLeader    = "NO_LEADER"
+	reasonLoginEnded  = "LOGIN_ENDED"
 	reasonUnreachable = "NOT_REACHED"     // the call was never sent
 	reasonUnknown     = "OUTCOME_UNKNOWN" // the call may have been applied, or may yet be
 )

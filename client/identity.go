@@ -1,18 +1,21 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"io/fs"
 	"path"
+	"strings"
 
 	"github.com/spiffe/go-spiffe/v2/bundle/x509bundle"
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
 	"github.com/spiffe/go-spiffe/v2/spiffetls/tlsconfig"
 	"github.com/spiffe/go-spiffe/v2/svid/x509svid"
 	"github.com/spiffe/go-spiffe/v2/workloadapi"
+
+	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
 // source provides this process's SVID and trust bundles.
@@ -31,35 +34,56 @@ func openSource(ctx context.Context, c Config) (source, error) {
 		}
 		return f, err
 	}
+	if c.Socket == "" {
+		return openLogin(ctx, c)
+	}
 	return openWorkload(ctx, c.IDPrefix, workloadapi.WithAddr(c.Socket))
+}
+
+// SVID returns the client's current X.509-SVID, with its private key, and the bundle of that SVID's trust domain.
+func (c *Client) SVID() (*x509svid.SVID, *x509bundle.Bundle, error) {
+	svid, err := c.source.GetX509SVID()
+	if err != nil {
+		return nil, nil, err
+	}
+	bundle, err := c.source.GetX509BundleForTrustDomain(svid.ID.TrustDomain())
+	return svid, bundle, err
 }
 
 // files reads SVID and bundle anew for each connection, so that it uses renewed ones.
 type files struct{ c Config }
 
 func (f files) GetX509SVID() (*x509svid.SVID, error) {
-	svid, err := x509svid.Load(f.c.CertFile, f.c.KeyFile)
-	if err != nil {
-		return nil, fmt.Errorf("load SVID from %s and %s: %w", f.c.CertFile, f.c.KeyFile,
-			whyNotLoaded(err, "the key does not match the certificate or is not PKCS#8, or the certificate is not an X.509-SVID (one spiffe:// URI, CA:FALSE, key usage digitalSignature)"))
+	cert, certErr := readPEM(f.c.CertFile)
+	key, keyErr := readPEM(f.c.KeyFile)
+	if err := cmp.Or(certErr, keyErr); err != nil {
+		return nil, fmt.Errorf("load SVID: %w", err)
+	}
+	svid, err := x509svid.Parse(cert, key)
+	if err != nil { // its text may quote the file
+		return nil, fmt.Errorf("load SVID from %s and %s: the key does not match the certificate or is not PKCS#8, "+
+			"or the certificate is not an X.509-SVID (one spiffe:// URI, CA:FALSE, key usage digitalSignature)", f.c.CertFile, f.c.KeyFile)
 	}
 	return svid, nil
 }
 
 func (f files) GetX509BundleForTrustDomain(td spiffeid.TrustDomain) (*x509bundle.Bundle, error) {
-	b, err := x509bundle.Load(td, f.c.BundleFile)
+	text, err := readPEM(f.c.BundleFile)
 	if err != nil {
-		return nil, fmt.Errorf("load bundle from %s: %w", f.c.BundleFile, whyNotLoaded(err, "not PEM certificates"))
+		return nil, fmt.Errorf("load bundle: %w", err)
+	}
+	b, err := x509bundle.Parse(td, text)
+	if err != nil {
+		return nil, fmt.Errorf("load bundle from %s: not PEM certificates", f.c.BundleFile)
 	}
 	return b, nil
 }
 
-// whyNotLoaded is the file system's error, or else what the content should be. A parser's error may quote the file.
-func whyNotLoaded(err error, content string) error {
-	if unread := (*fs.PathError)(nil); errors.As(err, &unread) {
-		return unread
+func readPEM(file string) ([]byte, error) {
+	if strings.Contains(file, "-----BEGIN") { // the file system's error would print the key
+		return nil, errors.New("got PEM text instead of the name of a file")
 	}
-	return errors.New(content)
+	return textfile.Read(file)
 }
 
 func (files) Close() error { return nil }

@@ -39,7 +39,7 @@ func explainDial(err error, src source) unreachable {
 	switch {
 	case noSVID != nil:
 		return unreachable{"this process no longer has an SVID: " + checkRenewal}
-	case time.Now().After(svid.Certificates[0].NotAfter):
+	case len(svid.Certificates) > 0 && time.Now().After(svid.Certificates[0].NotAfter):
 		return unreachable{"this process's own SVID has expired: " + checkRenewal}
 	case errors.As(err, &dns):
 		return unreachable{"unknown host name: check the address"}

@@ -30,3 +30,10 @@ func (c *Client) CheckUse(ctx context.Context, agentToken string) error {
 	_, err := c.vault().CheckUse(ctx, &hexrv1.CheckUseRequest{AgentToken: agentToken})
 	return err
 }
+
+// BrokerToken asks the cluster for this agent's JWT-SVID for a broker of its tenant, given by its SPIFFE ID. It is for
+// agents that have no Workload API. Each call has an audit row, so reuse the token.
+func (c *Client) BrokerToken(ctx context.Context, broker string) (string, error) {
+	resp, err := c.auth().BrokerToken(ctx, &hexrv1.BrokerTokenRequest{Audience: broker})
+	return resp.GetToken(), err
+}

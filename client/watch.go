@@ -37,7 +37,7 @@ func (c *Client) Watch(ctx context.Context, o WatchOptions, fn func(*hexrv1.Watc
 	for pauses := 0; ; pauses++ {
 		w.heard = false
 		n := c.members.node()
-		err := w.follow(ctx, n)
+		err := c.logInAgain(ctx, c.cfg.Timeout, w.follow(ctx, n))
 		switch {
 		case w.fnErr != nil:
 			return w.fnErr

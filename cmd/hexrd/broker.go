@@ -18,6 +18,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/process"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/quiet"
+	"github.com/hexrdev/hexrd/internal/textfile"
 	"github.com/hexrdev/hexrd/internal/unixsocket"
 )
 
@@ -31,7 +32,8 @@ func newBrokerCommand() *cobra.Command {
 		Long: `Run a broker until SIGTERM. The broker injects secrets into agents' requests, but only
 for the services that each secret is bound to ("hexrd put --broker").
 
-Its SVID must be spiffe://TRUST-DOMAIN/hexr/broker/TENANT/NAME. Run it as a separate user
+Its SVID must be spiffe://TRUST-DOMAIN/hexr/broker/TENANT/NAME, or be mapped to that by an
+identity rule. It can come from SPIRE, certificate files or a login. Run it as a separate user
 or in a separate container: anyone who can read its memory can read the values. The
 tenant's agents connect with "hexrd run", through the unix socket set by --listen.
 
@@ -75,6 +77,9 @@ func runBroker(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
+	if cmd.Flag("agent").Changed && workloadSocket(cmd) == "" {
+		return usageError(errors.New("--agent needs a Workload API that issues both identities; with certificate files or a login, start the agent with `hexrd run`"))
+	}
 	cfg.IDPrefix = brokerIDs
 	c, err := client.Dial(ctx, cfg)
 	if err != nil {
@@ -86,7 +91,7 @@ func runBroker(cmd *cobra.Command) error {
 		return err
 	}
 	if who.GetClass() != "broker" {
-		return usageError(fmt.Errorf("this process has the identity %s, which is not a broker: register it as spiffe://TRUST-DOMAIN%sTENANT/NAME", who.GetSpiffeId(), brokerIDs))
+		return usageError(fmt.Errorf("this process has the identity %s, which is not a broker: register it as spiffe://TRUST-DOMAIN%sTENANT/NAME, or map it with `hexrd identity add --broker`", who.GetSpiffeId(), brokerIDs))
 	}
 	b := broker.New(broker.Config{Vault: c, ID: who.GetSpiffeId(), Upstream: upstream})
 	listen, agent := cmd.Flag("listen").Value.String(), cmd.Flag("agent").Value.String()
@@ -152,19 +157,27 @@ func upstreamOf(cmd *cobra.Command) (broker.Upstream, error) {
 		}
 		u.Private = append(u.Private, prefix)
 	}
-	file := cmd.Flag("upstream-ca").Value.String()
+	var err error
+	u.CAs, err = extraCAs(cmd, "upstream-ca")
+	return u, err
+}
+
+// extraCAs returns the system's CAs plus those in the file that a flag names, or nil if the flag is not set.
+func extraCAs(cmd *cobra.Command, flag string) (*x509.CertPool, error) {
+	file := cmd.Flag(flag).Value.String()
 	if file == "" {
-		return u, nil
+		return nil, nil
 	}
-	data, err := os.ReadFile(file)
+	data, err := textfile.Read(file)
 	if err != nil {
-		return u, fmt.Errorf("--upstream-ca: %w", err)
+		return nil, fmt.Errorf("--%s: %w", flag, err)
 	}
-	if u.CAs, err = x509.SystemCertPool(); err != nil {
-		u.CAs = x509.NewCertPool()
+	pool, err := x509.SystemCertPool()
+	if err != nil {
+		pool = x509.NewCertPool()
 	}
-	if !u.CAs.AppendCertsFromPEM(data) {
-		return u, fmt.Errorf("--upstream-ca %s contains no PEM certificate", file)
+	if !pool.AppendCertsFromPEM(data) {
+		return nil, fmt.Errorf("--%s %s contains no PEM certificate", flag, file)
 	}
-	return u, nil
+	return pool, nil
 }

@@ -2,21 +2,29 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"os"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
 	"github.com/spiffe/go-spiffe/v2/svid/jwtsvid"
 	"github.com/spiffe/go-spiffe/v2/workloadapi"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/identity"
+	"github.com/hexrdev/hexrd/internal/sleep"
+	"github.com/hexrdev/hexrd/internal/workload"
 )
 
-// jwtTimeout bounds the wait for a Workload API.
-const jwtTimeout = 5 * time.Second
+// jwtTimeout bounds the wait for a Workload API that listens. SPIRE can need 10 s for a new pod, and `hexrd run` may have
+// to wait for an election.
+const jwtTimeout = 30 * time.Second
+
+var errNotRegistered = fmt.Errorf("%w: the SPIFFE Workload API has no JWT-SVID for this process; check that it is registered", client.ErrUnauthenticated)
 
 func newJWTCommand() *cobra.Command {
 	var audience string
@@ -33,7 +41,10 @@ Anyone who holds the token can act as this agent until it expires. Keep it out o
 logs and command lines, which every user of the machine can see.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			token, err := fetchJWT(cmd.Context(), cmd, audience, spiffeid.ID{})
+			if workloadSocket(cmd) == "" && audience == identity.Audience {
+				return usageError(fmt.Errorf("a JWT-SVID for the HTTP API requires a SPIFFE Workload API, not certificate files: set %s", client.SocketEnv))
+			}
+			token, err := awaitJWT(cmd, audience)
 			if err != nil {
 				return err
 			}
@@ -45,25 +56,52 @@ logs and command lines, which every user of the machine can see.`,
 	return cmd
 }
 
-// fetchJWT gets a JWT-SVID for subject from the Workload API. A zero subject means this process's first identity.
-func fetchJWT(ctx context.Context, cmd *cobra.Command, audience string, subject spiffeid.ID) (string, error) {
-	socket := cmd.Flag("socket").Value.String()
-	if socket == "" && os.Getenv(client.SocketEnv) == "" {
-		return "", usageError(fmt.Errorf("a JWT-SVID requires a SPIFFE Workload API, not certificate files: set %s", client.SocketEnv))
+// awaitJWT is fetchJWT for a process that SPIRE may not know yet.
+func awaitJWT(cmd *cobra.Command, audience string) (string, error) {
+	for end := time.Now().Add(jwtTimeout); ; {
+		token, err := fetchJWT(cmd.Context(), cmd, audience, spiffeid.ID{})
+		if !errors.Is(err, errNotRegistered) || time.Now().After(end) || !sleep.For(cmd.Context(), time.Second) {
+			return token, err
+		}
 	}
-	cfg := identity.Config{Socket: socket}
-	if err := cfg.Validate(); err != nil {
+}
+
+// fetchJWT gets a JWT-SVID for subject from the Workload API, or from the cluster if there is none. A zero subject means
+// this process's first identity.
+func fetchJWT(ctx context.Context, cmd *cobra.Command, audience string, subject spiffeid.ID) (string, error) {
+	socket := workloadSocket(cmd)
+	if socket == "" {
+		return brokerToken(ctx, cmd, audience, subject)
+	}
+	if err := (identity.Config{Socket: socket}).Validate(); err != nil {
 		return "", usageError(err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, jwtTimeout)
 	defer cancel()
-	var options []workloadapi.ClientOption
-	if socket != "" { // otherwise the library reads SPIFFE_ENDPOINT_SOCKET
-		options = append(options, workloadapi.WithAddr(socket))
+	svid, err := workloadapi.FetchJWTSVID(ctx, jwtsvid.Params{Audience: audience, Subject: subject}, workloadapi.WithAddr(socket))
+	switch refusal := status.Convert(err); {
+	case err == nil:
+		return svid.Marshal(), nil
+	case refusal.Code() == codes.PermissionDenied:
+		return "", errNotRegistered
+	case strings.HasPrefix(refusal.Message(), workload.NoToken): // the text of other servers may quote the identity
+		return "", fmt.Errorf("%w: %s", client.ErrUnauthenticated, refusal.Message())
 	}
-	svid, err := workloadapi.FetchJWTSVID(ctx, jwtsvid.Params{Audience: audience, Subject: subject}, options...)
-	if err != nil { // its text may quote the identity
-		return "", fmt.Errorf("%w: the SPIFFE Workload API returned no JWT-SVID; check that its agent is running and this process is registered", client.ErrUnauthenticated)
+	return "", fmt.Errorf("%w: the SPIFFE Workload API returned no JWT-SVID; check that its agent is running and this process is registered", client.ErrUnauthenticated)
+}
+
+func brokerToken(ctx context.Context, cmd *cobra.Command, broker string, subject spiffeid.ID) (string, error) {
+	c, err := dial(ctx, cmd)
+	if err != nil {
+		return "", err
 	}
-	return svid.Marshal(), nil
+	defer func() { _ = c.Close() }()
+	own, _, err := c.SVID()
+	if err != nil {
+		return "", err
+	}
+	if !subject.IsZero() && subject != own.ID {
+		return "", fmt.Errorf("%w: without a Workload API, this process can act only as %s", client.ErrUnauthenticated, own.ID)
+	}
+	return c.BrokerToken(ctx, broker)
 }

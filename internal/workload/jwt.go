@@ -12,6 +12,9 @@ import (
 	"google.golang.org/protobuf/types/known/structpb"
 )
 
+// NoToken starts the message of an error that Issued.Token returned.
+const NoToken = "hexrd issued no JWT-SVID: " //nolint:gosec // not a credential
+
 // FetchJWTSVID makes a token for the audiences that are asked for, of each identity or of one.
 func (s *Server) FetchJWTSVID(ctx context.Context, req *workload.JWTSVIDRequest) (*workload.JWTSVIDResponse, error) {
 	if err := fromWorkload(ctx); err != nil {
@@ -29,7 +32,7 @@ func (s *Server) FetchJWTSVID(ctx context.Context, req *workload.JWTSVIDRequest)
 		}
 		token, err := one.Token(ctx, req.GetAudience())
 		if err != nil {
-			return nil, status.Error(codes.Unavailable, "could not issue a JWT-SVID: check that the cluster is running")
+			return nil, status.Error(codes.Unavailable, NoToken+err.Error())
 		}
 		resp.Svids = append(resp.Svids, &workload.JWTSVID{SpiffeId: id, Svid: token})
 	}

@@ -47,6 +47,9 @@ type Issued struct {
 	Token func(ctx context.Context, audience []string) (string, error)
 	// Stale is closed when a newer bundle is to be had; nil: that is not told.
 	Stale <-chan struct{}
+	// Revocable makes the server call issue again after each request for the SVID, since programs ask when a node has
+	// refused theirs.
+	Revocable bool
 }
 
 // Server is a SPIFFE Workload API that serves one program's identities on a unix
@@ -56,6 +59,7 @@ type Server struct {
 	socket string
 	issue  func(context.Context) (Issued, error)
 	grpc   *grpc.Server
+	asked  chan struct{} // holds one after a request for a revocable SVID
 
 	mu      sync.Mutex
 	current Issued
@@ -68,7 +72,7 @@ type Server struct {
 // Serve serves what issue gives. ctx bounds the first issue alone.
 func Serve(ctx context.Context, socket string, issue func(context.Context) (Issued, error)) (*Server, error) {
 	if len(socket) > maxSocketName {
-		return nil, fmt.Errorf("the socket's name %s is longer than %d bytes", socket, maxSocketName)
+		return nil, fmt.Errorf("the socket's name %s is longer than %d bytes: set TMPDIR to a shorter path", socket, maxSocketName)
 	}
 	first, err := issue(ctx)
 	if err != nil {
@@ -80,7 +84,7 @@ func Serve(ctx context.Context, socket string, issue func(context.Context) (Issu
 	}
 	run, cancel := context.WithCancel(context.Background())
 	s := &Server{
-		socket: socket, issue: issue, grpc: grpc.NewServer(), current: first, cancel: cancel,
+		socket: socket, issue: issue, grpc: grpc.NewServer(), current: first, cancel: cancel, asked: make(chan struct{}, 1),
 	}
 	workload.RegisterSpiffeWorkloadAPIServer(s.grpc, s)
 	s.wg.Go(func() { _ = s.grpc.Serve(l) })
@@ -110,20 +114,20 @@ func (s *Server) renew(ctx context.Context) {
 				continue
 			}
 		case <-issued.Stale:
+		case <-s.asked:
 		case <-ctx.Done():
 			return
 		}
 		next, err := s.issue(ctx)
-		if err != nil {
-			if !sleep.For(ctx, renewRetry) {
-				return
-			}
-			continue
+		if err == nil {
+			s.mu.Lock()
+			s.current = next
+			s.changed.Fire()
+			s.mu.Unlock()
 		}
-		s.mu.Lock()
-		s.current = next
-		s.changed.Fire()
-		s.mu.Unlock()
+		if (err != nil || next.SVID == issued.SVID) && !sleep.For(ctx, renewRetry) {
+			return
+		}
 	}
 }
 
@@ -167,6 +171,12 @@ func stream[R any](s *Server, out grpc.ServerStreamingServer[R], make func(Issue
 
 // FetchX509SVID streams the SVIDs with their keys.
 func (s *Server) FetchX509SVID(_ *workload.X509SVIDRequest, out grpc.ServerStreamingServer[workload.X509SVIDResponse]) error {
+	if issued, _ := s.next(); issued.Revocable {
+		select {
+		case s.asked <- struct{}{}:
+		default:
+		}
+	}
 	return stream(s, out, func(i Issued) (*workload.X509SVIDResponse, error) {
 		resp := &workload.X509SVIDResponse{FederatedBundles: federated(i)}
 		for _, one := range append([]Issued{i}, i.Others...) {

@@ -1,0 +1,181 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/x509"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/spiffe/go-spiffe/v2/spiffeid"
+	"github.com/spiffe/go-spiffe/v2/svid/x509svid"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/internal/sleep"
+)
+
+const (
+	// loginPause is the shortest time between two logins. All calls that a revocation hits therefore share one.
+	loginPause = time.Second
+	// renewalCheck is how often the client checks whether a renewal is due, and retries one that failed.
+	renewalCheck = 10 * time.Second
+	// keySyncWait is how long Dial waits for `hexrd oidc sync` to bring an issuer's new key, which it does every minute.
+	keySyncWait = 70 * time.Second
+)
+
+// login is the source of a client that exchanges OIDC tokens for SVIDs. Its private keys are only in memory.
+type login struct {
+	files    // the bundle
+	exchange func(context.Context) (*x509svid.SVID, error)
+	svid     atomic.Pointer[x509svid.SVID]
+
+	turn    chan struct{} // a lock that can be awaited with a context; it guards exchange and the fields below
+	lastAt  time.Time
+	lastErr error
+}
+
+func openLogin(ctx context.Context, cfg Config) (source, error) {
+	td, err := clusterDomain(cfg)
+	if err != nil {
+		return nil, err
+	}
+	cfg.TrustDomain = td.Name()
+	e := &exchanger{cfg: cfg}
+	l := &login{files: files{cfg}, exchange: e.exchange, turn: make(chan struct{}, 1)}
+	for end := time.Now().Add(cfg.keySyncWait); ; {
+		err := l.renew(ctx)
+		if reasonOf(err) != "UNKNOWN_ISSUER_KEY" || time.Now().After(end) || !sleep.For(ctx, loginPause) {
+			return l, err
+		}
+	}
+}
+
+func (l *login) GetX509SVID() (*x509svid.SVID, error) { return l.svid.Load(), nil }
+
+// renew logs in, unless that was just tried. After a failure the previous SVID stays in use.
+func (l *login) renew(ctx context.Context) error {
+	select {
+	case l.turn <- struct{}{}:
+		defer func() { <-l.turn }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if time.Since(l.lastAt) < loginPause {
+		return l.lastErr
+	}
+	svid, err := l.exchange(ctx)
+	if err == nil {
+		l.svid.Store(svid)
+	} else {
+		err = fmt.Errorf("log in: %w", err)
+	}
+	if ctx.Err() == nil { // one caller's deadline must not fail the others
+		l.lastAt, l.lastErr = time.Now(), err
+	}
+	return err
+}
+
+// keepFresh renews the SVID halfway through its life, until ctx is done.
+func (l *login) keepFresh(ctx context.Context) {
+	for sleep.For(ctx, renewalCheck) {
+		if leaf := l.svid.Load().Certificates[0]; time.Until(leaf.NotAfter) < leaf.NotAfter.Sub(leaf.NotBefore)/2 {
+			_ = l.renew(ctx) // if the SVID does expire, the next call reports why
+		}
+	}
+}
+
+// logInAgain gets a new SVID if err says that the login was revoked or has expired. It returns err, which is retriable,
+// or the reason why there is no new SVID.
+func (c *Client) logInAgain(ctx context.Context, limit time.Duration, err error) error {
+	if reasonOf(err) != reasonLoginEnded {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	switch src := c.source.(type) {
+	case *login:
+		return cmp.Or(src.renew(ctx), err)
+	case workloadSource: // a fetch makes `hexrd run` check its login, and it then pushes the new SVID
+		_, _ = src.api.FetchX509SVID(ctx)
+	}
+	return err
+}
+
+// exchanger makes the Login calls. It is not safe for concurrent use.
+type exchanger struct {
+	cfg     Config
+	members []string // as of the last login, in case the configured nodes are down at the next
+}
+
+func (e *exchanger) exchange(ctx context.Context) (*x509svid.SVID, error) {
+	token, err := idToken(ctx, e.cfg)
+	if err != nil {
+		return nil, err
+	}
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return nil, err
+	}
+	csr, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{}, key)
+	if err != nil {
+		return nil, err
+	}
+	resp, err := e.send(ctx, &hexrv1.LoginRequest{Token: token, Csr: csr})
+	if err != nil {
+		return nil, err
+	}
+	cert, err := x509.ParseCertificate(resp.GetCertificate())
+	if err != nil {
+		return nil, err
+	}
+	id, err := x509svid.IDFromCert(cert)
+	return &x509svid.SVID{ID: id, Certificates: []*x509.Certificate{cert}, PrivateKey: key}, err
+}
+
+// send uses a short-lived client without a certificate, so a login fails over like any other call.
+func (e *exchanger) send(ctx context.Context, req *hexrv1.LoginRequest) (*hexrv1.LoginResponse, error) {
+	cfg := e.cfg
+	cfg.OnlyAddrs = true
+	c, err := newClient(ctx, cfg, anonymous{files{cfg}})
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = c.Close() }()
+	_ = c.members.learn(e.members, c.openNode) // it skips invalid addresses
+	resp, err := c.auth().Login(ctx, req)
+	if err == nil && !e.cfg.OnlyAddrs {
+		e.members = resp.GetNodes()
+	}
+	return resp, err
+}
+
+// anonymous is a source with a bundle, whose SVID has no certificate.
+type anonymous struct{ files }
+
+func (anonymous) GetX509SVID() (*x509svid.SVID, error) { return &x509svid.SVID{}, nil }
+
+// clusterDomain returns the configured trust domain, or else the one that the bundle's CAs name.
+func clusterDomain(cfg Config) (spiffeid.TrustDomain, error) {
+	bundle, err := files{cfg}.GetX509BundleForTrustDomain(spiffeid.TrustDomain{})
+	if err != nil {
+		return spiffeid.TrustDomain{}, err
+	}
+	if name := cfg.trustDomain(); name != "" {
+		return spiffeid.TrustDomainFromString(name)
+	}
+	var named []spiffeid.TrustDomain
+	for _, ca := range bundle.X509Authorities() {
+		if id, err := x509svid.IDFromCert(ca); err == nil {
+			named = append(named, id.TrustDomain())
+		}
+	}
+	if len(slices.Compact(named)) != 1 {
+		return spiffeid.TrustDomain{}, fmt.Errorf("%s does not name exactly one trust domain: set %s to the cluster's", cfg.BundleFile, TrustDomainEnv)
+	}
+	return named[0], nil
+}
