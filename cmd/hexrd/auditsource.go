@@ -1,11 +1,11 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"iter"
-	"os"
 	"time"
 
 	"filippo.io/age"
@@ -16,6 +16,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/archive"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auditreview"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/bucket"
+	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
 // archiveFlags name an archive to read from, in place of a cluster.
@@ -45,12 +46,12 @@ func (a *archiveFlags) read(cmd *cobra.Command, fn func(ctx context.Context, who
 	defer stop()
 	var identities []age.Identity
 	for _, name := range a.identities {
-		file, err := os.Open(name)
+		text, err := textfile.Read(name)
 		if err != nil {
 			return usageError(err)
 		}
-		more, err := age.ParseIdentities(file)
-		if err := errors.Join(err, file.Close()); err != nil {
+		more, err := age.ParseIdentities(bytes.NewReader(text))
+		if err != nil {
 			return usageError(fmt.Errorf("%s contains no age identity: %w", name, err))
 		}
 		identities = append(identities, more...)

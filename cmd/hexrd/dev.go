@@ -115,8 +115,8 @@ The command sets SPIFFE_ENDPOINT_SOCKET, HEXR_ADDR, HEXR_VAULT_URL, HEXR_CA_FILE
 }
 
 // runToEnd runs a program with further variables, and fails with its exit code.
-func runToEnd(command, env []string) error {
-	code, err := program.Run(command, env)
+func runToEnd(command, env []string, withheld ...string) error {
+	code, err := program.Run(command, env, withheld)
 	if err == nil && code != 0 {
 		err = exitError(code)
 	}

@@ -20,6 +20,7 @@ import (
 func newRunCommand() *cobra.Command {
 	var wanted program.Config
 	var as string
+	var imports, allowedHosts []string
 	cmd := &cobra.Command{
 		Use:   "run [flags] -- CMD [ARG...]",
 		Short: "Run a program with the agent's secrets",
@@ -42,6 +43,9 @@ removed when CMD exits.
 --cloud lets the program call AWS, Google Cloud, Azure or Anthropic without a key, using
 the cloud role at that path ("hexrd cloud put").
 
+--only limits the program to the secrets that it, --env, --file and --cloud name. The program
+gets no Workload API, and requests with other placeholders are refused.
+
 hexrd run overrides variables that are already set.
 
 To stop CMD from a script, send SIGTERM to hexrd run. In a terminal, hexrd run does not forward
@@ -55,7 +59,13 @@ SIGINT, because the terminal sends Ctrl-C to CMD directly.`,
 			}
 			return nil
 		},
-		RunE: func(cmd *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if wanted.Dotenv, err = program.ReadDotenv(imports, allowedHosts); err != nil {
+				return err
+			}
+			if len(imports) > 0 {
+				wanted.Import = imports[len(imports)-1]
+			}
 			if err := enterDev(cmd, as, args); err != nil {
 				return err
 			}
@@ -70,7 +80,9 @@ SIGINT, because the terminal sends Ctrl-C to CMD directly.`,
 	f.StringVar(&wanted.Broker, "broker", "", "the broker's unix socket (default: "+program.BrokerEnv+", or the dev cluster's)")
 	f.StringVar(&wanted.BrokerID, "broker-id", "", "the broker's SPIFFE ID, if an identity rule maps it to a broker")
 	f.StringVar(&as, "as", "", "dev cluster identity to run as: TENANT/AGENT[/PROCESS], comma-separated for several (default: from @hexr_agent, or dev/DIRECTORY)")
-	f.StringVar(&wanted.Import, "import", "", "import this .env file into the dev cluster first")
+	f.StringArrayVar(&imports, "import", nil, "import this .env file into the dev cluster first; can be repeated, and later files win")
+	f.StringSliceVar(&allowedHosts, "allow-host", nil, "with --import: let the file bind keys to this host, such as a gateway; can be repeated")
+	f.StringSliceVar(&wanted.Only, "only", nil, "give the program only these secrets, and no SPIFFE identity; comma-separated or repeated")
 	f.BoolVar(&wanted.Proxy, "proxy", false, "also act as the program's HTTPS proxy")
 	f.String("others", "allow", "with --proxy: allow or deny requests that contain no placeholder")
 	return cmd
@@ -91,16 +103,25 @@ func runProgram(cmd *cobra.Command, wanted program.Config, command []string) err
 	wanted.Token = func(ctx context.Context, audience string) (string, error) {
 		return fetchJWT(ctx, cmd, audience, spiffeid.ID{})
 	}
+	wanted.Identities = workloadIdentities(cmd)
 	ending := []os.Signal{syscall.SIGTERM}
 	if !signal.Ignored(os.Interrupt) { // a handler would undo that for the program, too
 		ending = append(ending, os.Interrupt)
 	}
 	ctx, stop := signal.NotifyContext(cmd.Context(), ending...)
+	defer stop()
+	unshare, err := shareIdentity(ctx, cmd)
+	if err != nil {
+		return err
+	}
+	if unshare != nil {
+		defer unshare()
+	}
 	access, err := program.Open(ctx, wanted)
 	stop() // from here on signals are for the program
 	if err != nil {
 		return err
 	}
 	defer access.Close()
-	return runToEnd(command, access.Environment())
+	return runToEnd(command, access.Environment(), access.Withheld()...)
 }

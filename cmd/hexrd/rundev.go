@@ -89,5 +89,6 @@ func calledDevDir(cmd *cobra.Command) string {
 // isConfigured reports whether the environment or a flag says which cluster to call, or as whom.
 func isConfigured(cmd *cobra.Command) bool {
 	return os.Getenv(client.AddrEnv) != "" || os.Getenv(client.SocketEnv) != "" ||
+		os.Getenv(client.CertFileEnv) != "" || os.Getenv(client.TokenFileEnv) != "" ||
 		cmd.Flag("addr").Changed || cmd.Flag("socket").Changed || cmd.Flag("cert").Changed
 }
