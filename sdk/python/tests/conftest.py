@@ -18,6 +18,16 @@ os.environ.setdefault("HEXRD_BIN", str(REPOSITORY / "bin" / "hexrd"))
 for name in ("HEXR_ADDR", "HEXR_VAULT_URL", "HEXR_TRUST_DOMAIN", "HEXR_TENANT", "HEXR_AGENT_NAME", "SPIFFE_ENDPOINT_SOCKET"):
     os.environ.pop(name, None)
 
+# CrewAI and its dependencies must not call home.
+NO_TELEMETRY = {
+    "CREWAI_DISABLE_TELEMETRY": "true",
+    "CREWAI_DISABLE_TRACKING": "true",
+    "CREWAI_DISABLE_VERSION_CHECK": "true",
+    "CREWAI_TRACING_ENABLED": "false",
+    "ANONYMIZED_TELEMETRY": "false",
+}
+os.environ.update(NO_TELEMETRY)
+
 pytest_plugins = ["pytester"]
 
 BecomeFn = Callable[..., str]

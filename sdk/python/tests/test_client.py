@@ -97,6 +97,7 @@ def test_destroy(client: Any) -> None:
     client.put("K", "wrong")
     client.destroy("K", version=2)
     assert not client.exists("K")
+    assert client.list() == []
     assert client.get_secret("K", version=1).reveal() == "right"
     for none in (0, "0", None):
         with pytest.raises(InvalidRequestError):
@@ -117,6 +118,16 @@ def test_delete_and_undelete(client: Any) -> None:
         client.get("K")
     assert client.undelete("K") == 1
     assert client.get("K") == "a"
+
+
+def test_list_shows_what_a_get_finds(client: Any) -> None:
+    """The narrowest secret decides, even if it has no value."""
+    for path in ("deleted", "destroyed", "live"):
+        for scope in (None, None, "main", "main"):
+            client.put(path, "x", scope=scope)
+    client.delete("deleted", scope="main")
+    client.destroy("destroyed", version=2, scope="main")
+    assert client.list() == [path for path in ("deleted", "destroyed", "live") if client.get(path, None)] == ["live"]
 
 
 def test_list_has_all_pages(client: Any) -> None:

@@ -13,6 +13,7 @@ from typing import Any, Generic, Literal, TypeVar
 from urllib.parse import urlencode
 
 from ._config import Address, address
+from ._listing import Entry
 from ._secret import Secret
 from ._spiffe import Identity
 from .errors import (
@@ -245,11 +246,22 @@ def versions(path: str, scope: str | None) -> Request[list[Version]]:
     return Request("GET", target(path, ":versions", scope=scope), _versions, path=path)
 
 
-def page(prefix: str, scope: str | None, token: str, overdue: bool = False) -> Request[tuple[list[str], str]]:
-    parts = {"prefix": prefix, "page_token": token, "overdue": "true" if overdue else "", **check_scope(scope)}
+def page(prefix: str, scope: str | None, token: str, overdue: bool = False) -> Request[tuple[list[Entry], str]]:
+    parts = {
+        "prefix": prefix,
+        "page_token": token,
+        "overdue" if overdue else "include_deleted": "true",
+        **check_scope(scope),
+    }
     query = {name: value for name, value in parts.items() if value}
     where = "/v1/secrets" + (f"?{urlencode(query)}" if query else "")
-    return Request("GET", where, lambda data: (list(data["paths"]), str(data["next_page_token"])))
+    return Request("GET", where, _page)
+
+
+def _page(data: Mapping[str, Any]) -> tuple[list[Entry], str]:
+    secrets = [info for info in data["secrets"] if not info.get("only_binding")]  # a binding alone hides no other secret
+    entries = [Entry(str(info["path"]), bool(info.get("by_provisioner")), _is_live(info)) for info in secrets]
+    return entries, str(data["next_page_token"])
 
 
 def batch(paths: Sequence[str], scope: str | None) -> Request[dict[str, Secret | HexrError]]:

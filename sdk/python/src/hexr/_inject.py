@@ -12,8 +12,8 @@ from typing import Any, TypeVar, cast
 
 from ._api import listed
 from ._call import Call, wrap
+from ._placeholders import placeholder
 from ._secret import Secret
-from ._startup import placeholder
 
 R = TypeVar("R")
 
@@ -77,7 +77,6 @@ class _Injection:
         self.visible = whole.replace(parameters=[p for p in whole.parameters.values() if p.name not in paths])
         secret = [p.name in paths and p.kind is p.POSITIONAL_OR_KEYWORD for p in whole.parameters.values()]
         self.first_secret = secret.index(True) if any(secret) else None  # its position, unless all are keyword-only
-        self.brokered = {path: Secret(path, text) for path in paths.values() if (text := placeholder(path))}
         self.kinds = {name: _kind(function, whole.parameters.get(name)) for name in paths}
 
     def bind(self, given: Call) -> Call:
@@ -87,6 +86,10 @@ class _Injection:
             return given
         named = [*zip(self.visible.parameters, given.args, strict=False)][self.first_secret :]
         return Call(self.function, given.args[: self.first_secret], given.kwargs | dict(named))
+
+    def brokered(self) -> dict[str, Secret]:
+        """The placeholders of the running role, by path."""
+        return {path: Secret(path, text) for path in self.paths.values() if (text := placeholder(path))}
 
     def missing(self, call: Call) -> tuple[list[str], list[str]]:
         """The paths of what the caller did not pass, and those of them that there may be no secret of."""
@@ -105,12 +108,12 @@ class _Injection:
         from ._default import async_client, client
 
         def prepare(given: Call) -> Call:
-            call = self.fill(self.bind(given), self.brokered)
+            call = self.fill(self.bind(given), self.brokered())
             paths, optional = self.missing(call)
             return self.fill(call, client().get_secrets(paths, optional=optional)) if paths else call
 
         async def prepare_async(given: Call) -> Call:
-            call = self.fill(self.bind(given), self.brokered)
+            call = self.fill(self.bind(given), self.brokered())
             paths, optional = self.missing(call)
             return self.fill(call, await async_client().get_secrets(paths, optional=optional)) if paths else call
 

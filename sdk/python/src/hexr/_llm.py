@@ -11,7 +11,9 @@ from urllib.parse import urlsplit
 from ._api import error
 from ._cloud.role import CloudToken
 from ._llm_http import on_this_machine
-from ._startup import ENVIRONMENT, PLACEHOLDER, changed, placeholder
+from ._placeholders import any_role_has, placeholder, variables
+from ._spiffe import Declared
+from ._startup import ENVIRONMENT, changed
 from .errors import HexrError, InvalidRequestError, ProviderError
 
 Prompt = str | Sequence[Mapping[str, Any]]  # a text, or messages
@@ -33,19 +35,12 @@ class Answer:
         return self.text
 
 
-def _placeholder(variable: str) -> str:
-    """What `hexrd run` set in place of a key that only brokers may use; the base URL leads to one then."""
-    value = ENVIRONMENT.get(variable, "")
-    return value if value.startswith(PLACEHOLDER) else ""
-
-
 class OpenAI:
     """How the client library of OpenAI is used."""
 
     name, secret = "openai", "OPENAI_API_KEY"
     own_url = "https://api.openai.com/v1"
     base_url = ENVIRONMENT.get("OPENAI_BASE_URL") or own_url
-    placeholder = _placeholder("OPENAI_API_KEY")
 
     def send(self, client: Any, system: str | None, messages: list[Any], options: dict[str, Any]) -> Any:
         if system is not None:
@@ -87,7 +82,6 @@ class Anthropic:
     name, secret = "anthropic", "ANTHROPIC_API_KEY"
     own_url = "https://api.anthropic.com"
     base_url = ENVIRONMENT.get("ANTHROPIC_BASE_URL") or own_url
-    placeholder = _placeholder("ANTHROPIC_API_KEY")
 
     def send(self, client: Any, system: str | None, messages: list[Any], options: dict[str, Any]) -> Any:
         if system is not None:
@@ -171,14 +165,11 @@ class Question:
         )
 
 
-def _route(provider: OpenAI | Anthropic, secret: str | None) -> tuple[str, str]:
+def _route(provider: OpenAI | Anthropic, secret: str | None, declared: Declared | None) -> tuple[str, str]:
     """The base URL for that key, and its placeholder if it has one. A plain key goes past the broker, which takes none."""
-    if not secret:
-        return provider.base_url, provider.placeholder
-    is_broker = provider.placeholder and provider.base_url.endswith(provider.own_url.removeprefix("https:/"))
-    if is_broker and not placeholder(secret):
-        return provider.own_url, ""
-    return provider.base_url, placeholder(secret)
+    text = placeholder(secret, declared) if secret else variables(declared).get(provider.secret, "")
+    is_broker = any_role_has(provider.secret) and provider.base_url.endswith(provider.own_url.removeprefix("https:/"))
+    return provider.own_url if is_broker and not text else provider.base_url, text
 
 
 def question(
@@ -190,6 +181,7 @@ def question(
     base_url: str | None,
     timeout: float,
     options: dict[str, Any],
+    declared: Declared | None = None,
 ) -> Question:
     """InvalidRequestError where that is none, or would send a key in clear."""
     chosen = _PROVIDERS.get(provider or "")
@@ -198,7 +190,7 @@ def question(
     if not model or not prompt:
         raise InvalidRequestError("hexr_llm needs a model and a prompt")
     elsewhere = base_url if base_url and base_url.rstrip("/") != chosen.base_url.rstrip("/") else ""
-    url, stand_in = (elsewhere, "") if elsewhere else _route(chosen, secret)
+    url, stand_in = (elsewhere, "") if elsewhere else _route(chosen, secret, declared)
     parts = urlsplit(url)
     encrypted = parts.scheme == "https" or (parts.scheme == "http" and on_this_machine(parts.hostname or ""))
     if not parts.hostname or parts.username or not encrypted:

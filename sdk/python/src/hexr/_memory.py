@@ -10,7 +10,7 @@ from urllib.parse import parse_qs, urlsplit
 
 from . import _api, _context
 from ._api import Request
-from ._startup import placeholder
+from ._placeholders import placeholder
 from .errors import HexrError, InvalidRequestError
 
 T = TypeVar("T")
@@ -59,7 +59,8 @@ class MemoryTransport:
                 answer = {"spiffe_id": name, "taken_for": name}
             case "GET", "" if not path:
                 prefix = query.get("prefix", [""])[0]
-                answer = {"paths": [path for path in self._secrets if path.startswith(prefix)], "next_page_token": ""}
+                listed = [{"path": path} for path in self._secrets if path.startswith(prefix)]
+                answer = {"secrets": listed, "next_page_token": ""}
             case "POST", "batchGet":
                 answer = {"results": [self._one(path) for path in body["paths"]]}
             case "GET", "" | "describe":

@@ -16,10 +16,17 @@ ENVIRONMENT = {
 }
 
 
-def placeholder(path: str) -> str:
-    """What a client sends in place of that secret, if `hexrd run` gave the program a placeholder for it; or empty."""
-    text = PLACEHOLDER + path.replace("/", "~")
-    return text if text in ENVIRONMENT.values() else ""
+def _read_roles() -> dict[str, dict[str, str]]:
+    try:
+        with open(os.environ["HEXR_ROLES"], "rb") as file:
+            import json  # only programs with several roles pay for this import
+
+            return dict(json.load(file))
+    except (KeyError, OSError):  # a child process may outlive the run, or belong to another user
+        return {}
+
+
+ROLES = _read_roles()  # each role's placeholders, by SPIFFE ID and variable
 
 
 def changed() -> list[str]:

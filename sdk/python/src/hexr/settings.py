@@ -18,8 +18,8 @@ from pydantic.fields import FieldInfo
 from pydantic_settings import BaseSettings, PydanticBaseSettingsSource
 
 from ._default import client
+from ._placeholders import placeholder
 from ._secret import REDACTED, Secret
-from ._startup import placeholder
 from ._sync.client import VaultClient
 
 
@@ -48,11 +48,12 @@ class HexrSettingsSource(PydanticBaseSettingsSource):
         found: dict[str, Any] = {}
         paths: dict[str, str] = {}
         keys: dict[str, str] = {}
+        declared = self._vault._declared if self._vault else None  # pyright: ignore[reportPrivateUsage]
         for name, field in self.settings_cls.model_fields.items():
             path, _, _ = self.get_field_value(field, name)
             if not path or (key := self._key(name, field)) in self.current_state:  # an earlier source wins anyway
                 continue
-            if text := placeholder(str(path)):
+            if text := placeholder(str(path), declared):
                 found[key] = text
             else:
                 paths[name], keys[name] = str(path), key

@@ -7,7 +7,7 @@ import inspect
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, TypeVar
 
-from . import _deprecated, _lazy, _startup, generators
+from . import _deprecated, _lazy, _placeholders, generators
 from ._api import Version
 from ._call import Call
 from ._cloud.role import CloudToken
@@ -106,8 +106,11 @@ health = _of_this_process(VaultClient.health)
 def provider(path: str, *, scope: str | None = None) -> Callable[[], str]:
     """As VaultClient.provider. It takes a cluster when it is called, and none before: modules make
     their clients when they are imported."""
-    placeholder = _startup.placeholder(path)
-    return functools.partial(str, placeholder) if placeholder else functools.partial(get, path, scope=scope)
+    return functools.partial(_provide, path, scope=scope)
+
+
+def _provide(path: str, *, scope: str | None) -> str:
+    return _placeholders.placeholder(path) or get(path, scope=scope)
 
 
 __all__ = [

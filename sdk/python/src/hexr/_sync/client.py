@@ -19,9 +19,10 @@ from .. import (
     _deprecated,
     _events,
     _identity,
+    _listing,
+    _placeholders,
     _rotation,
     _secret_request,
-    _startup,
     _threads,
     _whoami,
 )
@@ -151,7 +152,7 @@ class VaultClient:
 
         Of a key that only brokers may use it gives the placeholder that `hexrd run` set.
         """
-        placeholder = _startup.placeholder(path)
+        placeholder = _placeholders.placeholder(path, self._declared)
         return partial(_threads.result, placeholder) if placeholder else partial(self.get, path, scope=scope)
 
     def get_secrets(
@@ -232,19 +233,20 @@ class VaultClient:
         self._change(path, _api.destroy(path, scope, version))
 
     def list(self, prefix: str = "", *, scope: str | None = None, overdue: bool = False) -> Paths:
-        """The paths that this process may read, sorted. Never values.
+        """The paths that this process may read, sorted. Never values. Like exists, it omits a secret that is deleted,
+        or whose current version is destroyed.
 
             vault.list("db/")
 
-        overdue: only those whose rotation is.
+        overdue: only those whose rotation is, even without a current value: a rotation gives them one.
         """
-        found: set[str] = set()
+        found: list[_listing.Entry] = []
         token = ""
         while True:
-            paths, token = self._transport.call(_api.page(prefix, scope, token, overdue))
-            found.update(paths)
+            entries, token = self._transport.call(_api.page(prefix, scope, token, overdue))
+            found += entries
             if not token:
-                return sorted(found)
+                return sorted({entry.path for entry in found}) if overdue else _listing.live_paths(found)
 
     def exists(self, path: str, *, scope: str | None = None) -> bool:
         """Whether there is such a secret. Its value is not fetched. AccessDeniedError where this process may not read it."""

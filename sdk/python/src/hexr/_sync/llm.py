@@ -96,7 +96,8 @@ def hexr_llm(
         return client
     if stream:
         options["stream"] = True
-    return _answer(question(provider, model, prompt, system, secret, base_url, timeout, options), vault)
+    declared = vault._declared if vault else None  # pyright: ignore[reportPrivateUsage]
+    return _answer(question(provider, model, prompt, system, secret, base_url, timeout, options, declared), vault)
 
 
 def _answer(asked: Question, vault: VaultClient | None) -> Answer | Iterator[str]:

@@ -1,0 +1,35 @@
+"""The placeholders that `hexrd run` gave this program for its brokered keys.
+
+With one identity they are in the environment. With several roles, each role has its own in the file that HEXR_ROLES names.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from . import _context, _startup
+from ._spiffe import Declared
+from .errors import IdentityError
+
+
+def variables(declared: Declared | None = None) -> Mapping[str, str]:
+    """The variables with the placeholders of a role, by default of the running one."""
+    if not _startup.ROLES:
+        return _startup.ENVIRONMENT
+    try:
+        return _startup.ROLES[(declared or _context.declare()).choose({role: role for role in _startup.ROLES})]
+    except IdentityError:  # outside the roles, `hexrd run` decides whether the environment's placeholders work
+        return _startup.ENVIRONMENT
+
+
+def placeholder(path: str, declared: Declared | None = None) -> str:
+    """What a client sends instead of the secret at path, or "" if the role has no placeholder for it."""
+    untagged = _startup.PLACEHOLDER + path.replace("/", "~")
+    return next((text for text in variables(declared).values() if text.partition("~~")[0] == untagged), "")
+
+
+def any_role_has(name: str) -> bool:
+    """Whether the variable is a placeholder for any role. The service's base URL then leads to the broker."""
+    return any(
+        its.get(name, "").startswith(_startup.PLACEHOLDER) for its in (_startup.ENVIRONMENT, *_startup.ROLES.values())
+    )

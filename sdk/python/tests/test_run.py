@@ -1,0 +1,117 @@
+"""What `hexrd run` withholds from a program: the secrets of other roles, and those that --only does not name."""
+
+from __future__ import annotations
+
+import json
+import re
+import sys
+from collections.abc import Iterator
+
+import pytest
+
+from .laptop import Laptop, open_laptop
+
+# Sends each argument as a key, and prints the broker's verdict.
+SEND = """
+import os, sys, urllib.error, urllib.request
+
+def send(key):
+    request = urllib.request.Request(os.environ["OPENAI_BASE_URL"] + "/chat/completions", b"{}", {"Authorization": f"Bearer {key}"})
+    try:
+        return urllib.request.urlopen(request).status
+    except urllib.error.HTTPError as err:
+        return err.headers["Hexr-Broker"]
+
+if __name__ == "__main__":
+    print(*map(send, sys.argv[1:]))
+"""
+
+CREW = """
+import json, os
+from hexr import VaultClient, hexr_agent, hexr_llm, vault
+from send import send
+
+key = vault.provider("OPENAI_API_KEY")
+
+@vault.secrets_batch("OPENAI_API_KEY")
+def work(OPENAI_API_KEY):
+    hexr_llm(provider="openai", model="gpt-4o", prompt="Why?")
+    assert send(key()) == 200 and key() == OPENAI_API_KEY and key() not in str(os.environ)
+    return VaultClient(), key()
+
+first, its_key = hexr_agent("crew", "dev", "writer2")(work)()
+hexr_agent("crew", "dev", "writer")(work)()
+assert first.provider("OPENAI_API_KEY")() == its_key
+hexr_llm(provider="openai", model="gpt-4o", prompt="Why?", vault=first)
+print(json.dumps(dict(os.environ)))
+"""
+
+ROLES = "hexrd run --as dev/crew/writer2,dev/crew/writer"  # one name is a prefix of the other
+OUTSIDE_DEV = "env -u HEXR_DEV_DIR HEXR_BROKER=/nonexistent hexrd run"
+
+
+@pytest.fixture(scope="module")
+def laptop(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Laptop]:
+    with open_laptop(tmp_path_factory.mktemp("home")) as opened:
+        (opened.home / "send.py").write_text(SEND)
+        (opened.home / "crew.py").write_text(CREW)
+        for role in ("writer", "writer2"):
+            opened.put(f"crew/{role}", "OPENAI_API_KEY", f"sk-key-of-{role}", "--broker openai")
+            opened.put(f"crew/{role}", "NOTES", f"private-to-{role}")
+        opened.put("crew/writer2", "DRAFTS", "private-drafts")
+        opened.put("crew/writer", "keys/github", "ghp-key-of-writer", "--broker github")
+        opened.put("crew/*", "REGION", "eu")
+        opened.put("crew/*", "SPARE", "sk-key-of-all", "--broker openai")
+        yield opened
+
+
+def test_declared_roles_use_their_own_keys(laptop: Laptop) -> None:
+    done = laptop.sh("DRAFTS=private-in-the-shell hexrd run -- python crew.py")
+    assert json.loads(done.stdout)["REGION"] == "eu"
+    assert not re.search("private-|key-of|hexr~keys~github", done.stdout)
+    assert "do not share them: DRAFTS, NOTES" in done.stderr
+    order = ["writer2", "writer2", "writer", "writer", "writer2"]
+    assert [key for key, _ in laptop.received[-5:]] == [f"sk-key-of-{role}" for role in order]
+    assert laptop.users()[-5:] == [f"crew/{role}" for role in order]
+
+
+def test_a_call_without_a_role_needs_main_and_a_shared_key(laptop: Laptop) -> None:
+    send = "python send.py hexr~SPARE hexr~OPENAI_API_KEY hexr~OPENAI_API_KEY~~writer"
+    assert laptop.sh(f"{ROLES} {send}").stdout == "NO_ROLE NO_ROLE NO_ROLE\n"
+    assert laptop.sh(f"{ROLES},dev/crew/main {send}").stdout == "200 NO_ROLE NO_ROLE\n"
+    assert laptop.users()[-1] == "crew/main"
+
+
+def test_no_flag_shares_a_roles_secret(laptop: Laptop) -> None:
+    flags = ["--env X=DRAFTS", "--env X=NOTES", "--only REGION", "--cloud aws"]
+    for flag in flags + ["--file /dev/shm/hexrd-drafts=DRAFTS"] * (sys.platform == "linux"):
+        assert "roles" in laptop.sh(f"{ROLES} {flag} true", status=2).stderr.splitlines()[-1]
+
+
+def test_outside_the_dev_cluster_only_the_same_agent_counts(laptop: Laptop) -> None:
+    run = f"-- {OUTSIDE_DEV} --env X=DRAFTS printenv X"
+    assert "do not share" in laptop.sh(f"hexrd dev exec dev/crew/writer2,dev/crew/writer {run}", status=2).stderr
+    assert laptop.sh(f"hexrd dev exec dev/crew/writer2,dev/other,/ns/mesh {run}").stdout == "private-drafts\n"
+
+
+@pytest.mark.parametrize(
+    "run",
+    [
+        "NOTES=private-in-the-shell hexrd run --as dev/crew/writer",
+        "hexrd run --as dev/crew/writer2 --proxy --env X=DRAFTS -- hexrd run --as dev/crew/writer",
+        f"hexrd dev exec dev/crew/writer -- {OUTSIDE_DEV}",
+    ],
+)
+def test_only_withholds_the_rest(laptop: Laptop, run: str) -> None:
+    env = laptop.sh(f"EDITOR=vi {run} --only REGION,GH_TOKEN env").stdout
+    assert {"REGION=eu", "GH_TOKEN=hexr~keys~github", "EDITOR=vi"} <= set(env.splitlines())
+    assert not re.search("private-|OPENAI|SPARE|SPIFFE|HTTPS_PROXY|HEXR_DEV_DIR|HEXR_BROKER", env)
+
+
+def test_only_refuses_other_secrets(laptop: Laptop) -> None:
+    only = "hexrd run --as dev/crew/writer --only"
+    sent = laptop.sh(f"{only} OPENAI_API_KEY python send.py hexr~OPENAI_API_KEY hexr~SPARE hexr~SPARE~~ 'hexr~SPARE hexr~A'")
+    assert sent.stdout == "200 OTHER_SECRET NO_ROLE TWO_SECRETS\n"
+    assert "no identity" in laptop.sh(f"{only} REGION hexrd get NOTES", status=2).stderr
+    assert "sk-pasted" not in laptop.sh(f"{only} sk-pasted true", status=3).stderr
+    laptop.sh(f"{only} '' true", status=2)
