@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"crypto/x509"
 	"io"
 	"time"
 
@@ -85,6 +86,10 @@ type Peer struct {
 	Addr     string
 	// Presented says that the connection has a certificate, verified or not.
 	Presented bool
+	// Rejected is the certificate of a peer without an ID, if it presented one.
+	Rejected *x509.Certificate
+	// Signers are the login keys and the OIDC issuer that the SVID depends on, if a node signed it.
+	Signers []uint64
 	// TokenDigest is the SHA-256 of a JWT-SVID.
 	TokenDigest []byte
 	// Close ends the connection.

@@ -18,8 +18,8 @@ import (
 
 // errUnknownIdentity tells a caller that no rule is for its ID, and how to get one. Operators see the ID
 // in `hexrd identity refused`.
-func errUnknownIdentity(id, trustDomain string) error {
-	return refusal.New(codes.PermissionDenied, "UNKNOWN_IDENTITY", "no identity rule matches "+id+": "+howToAdmit(id, trustDomain))
+func errUnknownIdentity(id string, st *fsm.State) error {
+	return refusal.New(codes.PermissionDenied, "UNKNOWN_IDENTITY", "no identity rule matches "+id+": "+howToAdmit(id, st))
 }
 
 // maxAgentName is the longest agent name that a pattern may take from a SPIFFE ID. Kubernetes service account names can be
@@ -28,9 +28,9 @@ const maxAgentName = 63
 
 // howToAdmit says what would admit an ID. For an ID in the form that SPIRE gives to pods, that is one
 // pattern for all pods.
-func howToAdmit(id, trustDomain string) string {
+func howToAdmit(id string, st *fsm.State) string {
 	trust, path, _ := strings.Cut(strings.TrimPrefix(id, "spiffe://"), "/")
-	own, segments := trust == trustDomain, strings.Split(path, "/")
+	own, segments := trust == st.TrustDomain, strings.Split(path, "/")
 	pod := len(segments) == 4 && segments[0] == "ns" && segments[2] == "sa"
 	const ask = "ask an operator to run `hexrd identity add "
 	switch {
@@ -38,8 +38,12 @@ func howToAdmit(id, trustDomain string) string {
 		return "it is longer than " + strconv.Itoa(fsm.MaxID) + " bytes; register the workload with a shorter ID"
 	case own && segments[0] == "agent":
 		return "agent IDs must have the form spiffe://" + trust + "/agent/TENANT/AGENT/PROCESS; register the workload with such an ID"
+	case own && strings.HasPrefix(path, "hexr/keysync/") && st.Level == 0:
+		return "the class keysync needs feature level 1; ask an operator to run `hexrd upgrade finish`"
+	case st.OIDCIssuerOf(id).GetKind() == "kubernetes" && len(segments[len(segments)-1]) <= maxAgentName:
+		return ask + "'spiffe://" + trust + "/oidc/" + segments[1] + "/ns/{tenant}/sa/{agent}'`"
 	case own && segments[0] == "hexr":
-		return "IDs under /hexr must end with /operator/NAME, /auditor/NAME, /auditor/TENANT/NAME, /provisioner/TENANT/NAME, /broker/TENANT/NAME, /scraper/NAME, /witness/NAME or /node/NODE-ID; register the workload with such an ID"
+		return "IDs under /hexr must end with /operator/NAME, /auditor/NAME, /auditor/TENANT/NAME, /provisioner/TENANT/NAME, /broker/TENANT/NAME, /scraper/NAME, /witness/NAME, /keysync/NAME or /node/NODE-ID; register the workload with such an ID"
 	case pod && !own:
 		return ask + "'spiffe://" + trust + "/ns/{agent}/sa/*' --tenant TENANT`"
 	case pod && len(segments[3]) <= maxAgentName:
@@ -58,17 +62,17 @@ func (c *clusterService) AddIdentity(ctx context.Context, req *hexrv1.AddIdentit
 	if err != nil {
 		return nil, err
 	}
-	c.awaitMembers(ctx, index)
+	c.replica.awaitMembers(ctx, index)
 	return &hexrv1.AddIdentityResponse{Rule: identityRule(r.GetIdentities().GetRules()[0])}, nil
 }
 
 // awaitMembers waits until every reachable member has applied the entry at index, so that a caller admitted by a new rule can use
 // any node at once. It gives up after two seconds, since a member may be far behind.
-func (c *clusterService) awaitMembers(ctx context.Context, index uint64) {
+func (r *replica) awaitMembers(ctx context.Context, index uint64) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	lags := func(m *hexrv1.Member) bool { return m.Answered() && m.GetApplied() < index }
-	for slices.ContainsFunc(c.backend.Members(ctx).GetMembers(), lags) {
+	for slices.ContainsFunc(r.cluster.Members(ctx).GetMembers(), lags) {
 		if !sleep.For(ctx, 20*time.Millisecond) {
 			return
 		}
@@ -113,7 +117,7 @@ func (c *clusterService) TestIdentity(ctx context.Context, req *hexrv1.TestIdent
 	}
 	caller, err := c.replica.state().Caller(req.GetId())
 	if err != nil {
-		return &hexrv1.TestIdentityResponse{Hint: howToAdmit(req.GetId(), c.replica.trustDomain)}, nil
+		return &hexrv1.TestIdentityResponse{Hint: howToAdmit(req.GetId(), c.replica.state())}, nil
 	}
 	return &hexrv1.TestIdentityResponse{
 		Class: caller.Class.String(), Tenant: caller.Tenant, Agent: caller.Agent, Process: caller.Process, Name: caller.Name, Rule: caller.Rule,

@@ -3,6 +3,8 @@ package api
 import (
 	"strings"
 	"testing"
+
+	"github.com/hexrdev/hexrd/fsm"
 )
 
 // TestHowToAdmit: the rule that an error names admits the ID. A pattern fits no agent with a longer name than hexrd's.
@@ -14,7 +16,7 @@ func TestHowToAdmit(t *testing.T) {
 		"spiffe://partner.example/ns/acme/sa/" + long: "add 'spiffe://partner.example/ns/{agent}/sa/*' --tenant TENANT`",
 		"spiffe://hexr.cloud/vm/bot":                  "add spiffe://hexr.cloud/vm/bot --tenant TENANT --agent AGENT`",
 	} {
-		if got := howToAdmit(id, "hexr.cloud"); !strings.Contains(got, want) {
+		if got := howToAdmit(id, &fsm.State{TrustDomain: "hexr.cloud"}); !strings.Contains(got, want) {
 			t.Errorf("%s: %s", id, got)
 		}
 	}

@@ -61,6 +61,7 @@ func (noGzip) Do(io.Reader) ([]byte, error) { return nil, errors.New("send the r
 
 func registerGRPC(r grpc.ServiceRegistrar, s services) {
 	hexrv1.RegisterVaultServer(r, s.vault)
+	hexrv1.RegisterAuthServer(r, s.auth)
 	hexrv1.RegisterAuditServer(r, s.audit)
 	hexrv1.RegisterClusterServer(r, s.cluster)
 	healthpb.RegisterHealthServer(r, healthService{replica: s.cluster.replica})
@@ -157,7 +158,7 @@ type healthService struct {
 }
 
 func (h healthService) Check(_ context.Context, req *healthpb.HealthCheckRequest) (*healthpb.HealthCheckResponse, error) {
-	services := []string{"", hexrv1.Vault_ServiceDesc.ServiceName, hexrv1.Audit_ServiceDesc.ServiceName, hexrv1.Cluster_ServiceDesc.ServiceName}
+	services := []string{"", hexrv1.Vault_ServiceDesc.ServiceName, hexrv1.Auth_ServiceDesc.ServiceName, hexrv1.Audit_ServiceDesc.ServiceName, hexrv1.Cluster_ServiceDesc.ServiceName}
 	if !slices.Contains(services, req.GetService()) {
 		return nil, errUnknownMethod
 	}

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"errors"
 	"sync/atomic"
 	"time"
 
@@ -66,11 +67,21 @@ func (t *grpcTransport) beginCall(ctx context.Context, info *tap.Info) (_ contex
 	var p *ratelimit.Permit
 	var refused error
 	pause, limit := ratelimit.RefusalPause, maxUnauthenticatedCalls
-	if peer.ID == "" {
-		refused = t.calls.replica.refuseIdentity(errUnauthenticated)
-	} else {
+	switch {
+	case peer.ID != "":
 		p, pause, refused = t.calls.beginCall(peer)
 		limit = maxRefusedCalls
+	case isLogin(info.FullMethodName):
+		p, pause, refused = t.calls.beginLogin(peer)
+	default:
+		why := t.calls.replica.noIdentity(peer)
+		if errors.Is(why, errLoginEnded) || errors.Is(why, errLoginTooNew) {
+			limit = 2 // the retry needs a new handshake
+		}
+		if !errors.Is(why, errUnauthenticated) {
+			closeSoon(peer)
+		}
+		refused = t.calls.replica.refuseIdentity(why)
 	}
 	if refused != nil {
 		t.calls.metrics.answered(t.calls.metricName(info.FullMethodName), refused, 0)

@@ -24,6 +24,8 @@ import (
 const (
 	// maxBody bounds a request's body: the largest value as base64, and its labels.
 	maxBody = 2 << 20
+	// maxLoginBody has room for the largest ID token and certificate request.
+	maxLoginBody = 32 << 10
 	// maxEscaped is the longest form of a byte in JSON: \u0000.
 	maxEscaped = 6
 	// besideValue is room for labels, scope and paths.
@@ -68,7 +70,12 @@ func (t *httpTransport) serve(w http.ResponseWriter, r *http.Request) error {
 		closeAfterAnswer(w)
 		return t.calls.replica.refuseIdentity(err)
 	}
-	p, pause, err := t.calls.beginCall(peer)
+	begin := t.calls.beginCall
+	if peer.ID == "" { // authenticate allows that only for a login
+		closeAfterAnswer(w)
+		begin, r.Body = t.calls.beginLogin, http.MaxBytesReader(w, r.Body, maxLoginBody)
+	}
+	p, pause, err := begin(peer)
 	if err != nil {
 		sleep.For(r.Context(), pause)
 		return err

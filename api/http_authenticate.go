@@ -37,10 +37,12 @@ func (t *httpTransport) authenticate(r *http.Request) (Peer, error) {
 	peer := peerOf(r.Context())
 	accepted := t.acceptsTokens()
 	switch {
+	case r.URL.EscapedPath() == loginPath:
+		return peer, nil
 	case peer.ID != "" && (len(given) == 0 || !accepted):
 		return peer, nil
 	case len(given) == 0:
-		return Peer{}, errUnauthenticated
+		return Peer{}, t.calls.replica.noIdentity(peer)
 	case !accepted:
 		return Peer{}, errTokensOff
 	}

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"encoding/base64"
 	"net/http"
 
 	"google.golang.org/protobuf/proto"
@@ -32,6 +33,16 @@ func decodeAs[M any, P interface {
 		fields.Fill(m, src, inPath)
 		return m.Interface(), src.End()
 	}
+}
+
+func decodeLogin(_ string, r *http.Request, body []byte) (proto.Message, error) {
+	b := fields.BodyOf(r, body)
+	csr, err := base64.StdEncoding.DecodeString(b.Text("csr"))
+	if err != nil {
+		b.Fail("csr: must be DER in base64")
+	}
+	req := &hexrv1.LoginRequest{Token: b.Text("token"), Csr: csr}
+	return req, b.End()
 }
 
 func decodeDestroy(path string, r *http.Request, _ []byte) (proto.Message, error) {

@@ -28,6 +28,8 @@ type route struct {
 	classes []fsm.Class // that may see the page; the method table has those of methods
 }
 
+const loginPath = "/v1/login"
+
 // fixedRoutes have no variable: by path, then HTTP method.
 var fixedRoutes = map[string]map[string]route{
 	"/v1/secrets":                {"GET": {method: hexrv1.Vault_List_FullMethodName, decode: decodeAs[hexrv1.ListRequest]("")}},
@@ -67,6 +69,9 @@ var fixedRoutes = map[string]map[string]route{
 		"DELETE": {method: hexrv1.Cluster_RemoveIdentity_FullMethodName, decode: decodeAs[hexrv1.RemoveIdentityRequest]("")},
 	},
 	"/v1/cluster/identities:test": {"GET": {method: hexrv1.Cluster_TestIdentity_FullMethodName, decode: decodeAs[hexrv1.TestIdentityRequest]("")}},
+	loginPath:                     {"POST": {method: hexrv1.Auth_Login_FullMethodName, decode: decodeLogin}},
+	"/v1/broker-tokens":           {"POST": {method: hexrv1.Auth_BrokerToken_FullMethodName, decode: decodeAs[hexrv1.BrokerTokenRequest]("")}},
+	"/v1/cluster/oidc":            {"GET": {method: hexrv1.Auth_ListOIDCIssuers_FullMethodName, decode: decodeAs[hexrv1.ListOIDCIssuersRequest]("")}},
 	"/metrics":                    {"GET": {page: metricsPage, classes: append([]fsm.Class{fsm.ClassScraper}, operatorsAndAuditors...)}},
 	"/v1/openapi.yaml":            {"GET": {page: openAPIPage, classes: allButScrapers}},
 }
@@ -75,6 +80,7 @@ var fixedRoutes = map[string]map[string]route{
 var variableRoutes = map[string]map[string]route{
 	"/v1/cluster/members/":  {"DELETE": {method: hexrv1.Cluster_RemoveMember_FullMethodName, decode: decodeAs[hexrv1.RemoveMemberRequest]("node_id")}},
 	"/v1/cluster/tokens/":   {"DELETE": {method: hexrv1.Cluster_RevokeToken_FullMethodName, decode: decodeAs[hexrv1.RevokeTokenRequest]("id")}},
+	"/v1/cluster/oidc/":     {"DELETE": {method: hexrv1.Auth_RemoveOIDCIssuer_FullMethodName, decode: decodeAs[hexrv1.RemoveOIDCIssuerRequest]("name")}},
 	"/v1/cluster/settings/": {"PUT": {method: hexrv1.Cluster_SetSetting_FullMethodName, decode: decodeAs[hexrv1.SetSettingRequest]("name")}},
 }
 

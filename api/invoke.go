@@ -28,6 +28,7 @@ type dispatcher struct {
 	methods map[string]*method
 	rules   protovalidate.Validator
 	limits  *ratelimit.Limiter
+	logins  *ratelimit.Limiter // see beginLogin
 	metrics *metrics
 	traced  func(method, answer, parent string, began time.Time) // or nil
 	log     *slog.Logger
@@ -110,6 +111,10 @@ func (d *dispatcher) authorise(ctx context.Context, peer Peer, name string, md m
 	if m == nil {
 		return nil, errUnknownMethod
 	}
+	if isLogin(name) {
+		id, err := requestID(md.requestID)
+		return &call{peer: peer, method: m, requestID: id, traceID: traceID(md.traceParent), permit: md.permit}, err
+	}
 	if peer.ID == "" {
 		return nil, errUnauthenticated
 	}
@@ -127,6 +132,9 @@ func (d *dispatcher) authorise(ctx context.Context, peer Peer, name string, md m
 		return c, wrongClass(caller.Class, m.classes)
 	case !peer.NotAfter.After(time.Now()):
 		return c, errExpired
+	case !d.replica.state().Signers.Has(peer.Signers):
+		closeSoon(peer) // the listener keeps the connection of a caller that was already refused
+		return c, errSignerChanged
 	case d.replica.Store() == nil && m.needsCluster():
 		return c, errWaiting
 	case m.audited == 0: // for audited methods, the state machine checks for blocks

@@ -61,3 +61,13 @@ func (d *dispatcher) beginCall(peer Peer) (p *ratelimit.Permit, pause time.Durat
 	}
 	return p, pause, err
 }
+
+// loginLimits are for one connection without an identity. The listener bounds those connections, and their handshakes.
+var loginLimits = &fsmpb.Settings{RatePerSecond: 10, RateBurst: 20, InFlightMax: 1}
+
+// beginLogin is beginCall for a login without an identity. It counts by connection, so that bad tokens don't use up the limits
+// of others behind the same address. The limiter is a separate one, whose refusals never reach the audit log.
+func (d *dispatcher) beginLogin(peer Peer) (*ratelimit.Permit, time.Duration, error) {
+	p, _, err := d.logins.Begin(peer.Addr, loginLimits)
+	return p, ratelimit.RefusalPause, err
+}

@@ -31,6 +31,9 @@ func (m *method) needsCluster() bool {
 	return strings.HasPrefix(m.name, "/hexr.v1.")
 }
 
+// isLogin reports whether a method takes its caller from the request's ID token, and not from the connection.
+func isLogin(method string) bool { return method == hexrv1.Auth_Login_FullMethodName }
+
 // handler calls a service's method with messages whose type is not known until the call.
 type handler struct {
 	newRequest func() proto.Message
@@ -56,7 +59,7 @@ var (
 	signers              = fsm.Callers(audit.OpAuditCheckpoint)
 	nodes                = []fsm.Class{fsm.ClassNode}
 	brokers              = []fsm.Class{fsm.ClassBroker}
-	allButScrapers       = []fsm.Class{fsm.ClassAgent, fsm.ClassProvisioner, fsm.ClassOperator, fsm.ClassAuditor, fsm.ClassTenantAuditor, fsm.ClassNode, fsm.ClassBroker, fsm.ClassWitness}
+	allButScrapers       = []fsm.Class{fsm.ClassAgent, fsm.ClassProvisioner, fsm.ClassOperator, fsm.ClassAuditor, fsm.ClassTenantAuditor, fsm.ClassNode, fsm.ClassBroker, fsm.ClassWitness, fsm.ClassKeysync}
 )
 
 // methodTable has all methods that a node answers.
@@ -85,6 +88,12 @@ func methodTable(s services) map[string]*method {
 		audited(hexrv1.Vault_ListRequests_FullMethodName, audit.OpRequestList, unary(s.vault.ListRequests)),
 		audited(hexrv1.Vault_DenyRequest_FullMethodName, audit.OpRequestDeny, unary(s.vault.DenyRequest)),
 		{hexrv1.Vault_WhoAmI_FullMethodName, allButScrapers, 0, unary(s.vault.WhoAmI)},
+
+		{hexrv1.Auth_Login_FullMethodName, nil, audit.OpIssueToken, unary(s.auth.Login)}, // in the log, the caller is the token's holder
+		audited(hexrv1.Auth_BrokerToken_FullMethodName, audit.OpIssueToken, unary(s.auth.BrokerToken)),
+		{hexrv1.Auth_ListOIDCIssuers_FullMethodName, []fsm.Class{fsm.ClassOperator, fsm.ClassAuditor, fsm.ClassKeysync}, 0, unary(s.auth.ListOIDCIssuers)},
+		audited(hexrv1.Auth_RemoveOIDCIssuer_FullMethodName, audit.OpIdentityRemove, unary(s.auth.RemoveOIDCIssuer)),
+		{hexrv1.Auth_SetOIDCKeys_FullMethodName, []fsm.Class{fsm.ClassKeysync}, audit.OpIdentityAdd, unary(s.auth.SetOIDCKeys)},
 
 		audited(hexrv1.Audit_Query_FullMethodName, audit.OpAuditQuery, unary(s.audit.Query)),
 		audited(hexrv1.Audit_Tail_FullMethodName, audit.OpAuditTail, nil),

@@ -16,6 +16,7 @@ func TestMethodTable(t *testing.T) {
 	found := map[string]bool{"/grpc.health.v1.Health/Check": true}
 	for _, file := range []protoreflect.FileDescriptor{
 		hexrv1.File_api_hexr_v1_vault_proto, hexrv1.File_api_hexr_v1_audit_proto, hexrv1.File_api_hexr_v1_cluster_proto, hexrv1.File_api_hexr_v1_session_proto,
+		hexrv1.File_api_hexr_v1_auth_proto,
 	} {
 		for i := range file.Services().Len() {
 			service := file.Services().Get(i)
@@ -42,7 +43,7 @@ func TestMethodTable(t *testing.T) {
 		if !found[name] {
 			t.Errorf("%s is in the method table, and is no RPC", name)
 		}
-		if len(line.classes) == 0 {
+		if len(line.classes) == 0 && !isLogin(name) {
 			t.Errorf("%s has no class", name)
 		}
 	}
@@ -63,6 +64,7 @@ func TestChangesHaveRequestIDs(t *testing.T) {
 		hexrv1.Vault_Get_FullMethodName: "reads", hexrv1.Vault_BatchGet_FullMethodName: "reads", hexrv1.Vault_List_FullMethodName: "reads",
 		hexrv1.Vault_Describe_FullMethodName: "reads", hexrv1.Vault_Versions_FullMethodName: "reads", hexrv1.Vault_WhoAmI_FullMethodName: "reads",
 		hexrv1.Vault_Use_FullMethodName: "reads", hexrv1.Vault_CheckUse_FullMethodName: "reads", hexrv1.Vault_IssueToken_FullMethodName: "reads",
+		hexrv1.Auth_Login_FullMethodName: "reads", hexrv1.Auth_BrokerToken_FullMethodName: "reads", hexrv1.Auth_ListOIDCIssuers_FullMethodName: "reads",
 		hexrv1.Vault_ListRequests_FullMethodName: "reads",
 		hexrv1.Audit_Query_FullMethodName:        "reads", hexrv1.Audit_Checkpoint_FullMethodName: "reads", hexrv1.Audit_Consistency_FullMethodName: "reads",
 		hexrv1.Cluster_Status_FullMethodName: "reads", hexrv1.Cluster_Members_FullMethodName: "reads",

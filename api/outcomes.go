@@ -149,6 +149,13 @@ var reasonRefusals = map[fsmpb.Reason]*refusal.Error{
 			"then remove the rule, and run `hexrd unblock` only if it should be an agent"),
 	fsmpb.Reason_REASON_NO_TOKEN: errNotFound.With("no join token has this id: `hexrd token list` shows them"),
 
+	fsmpb.Reason_REASON_SIGNER_CHANGED:  errSignerChanged,
+	fsmpb.Reason_REASON_NOT_OWN_BROKER:  errDenied.With("the audience is not the SPIFFE ID of a broker in this agent's tenant: check it with `hexrd identity test`"),
+	fsmpb.Reason_REASON_NO_OIDC_ISSUER:  errNotFound.With("no such OIDC issuer: `hexrd oidc list` shows the names and URLs"),
+	fsmpb.Reason_REASON_ISSUER_EXISTS:   errConflict.With("an OIDC issuer with this name has other settings: use --replace to change them"),
+	fsmpb.Reason_REASON_ISSUER_OVERLAPS: errConflict.With("another OIDC issuer already accepts these tokens (see `hexrd oidc list`): use a different --audience"),
+	fsmpb.Reason_REASON_STATIC_KEYS:     errDenied.With("this issuer's keys came from a file: change them on a node with `hexrd oidc add --replace`"),
+
 	fsmpb.Reason_REASON_OLD_CHECKPOINT: refusal.New(codes.Aborted, "OLD_CHECKPOINT",
 		"the cluster already has a newer witnessed checkpoint: have the witnesses sign a new one"),
 }

@@ -35,12 +35,20 @@ func (r *replica) state() *fsm.State {
 
 func (r *replica) settings() *fsmpb.Settings { return r.state().Settings }
 
+// addresses returns where the members are, as far as this node knows.
+func (r *replica) addresses() (all []string) {
+	for _, member := range r.state().Configuration.GetServers() {
+		all = append(all, member.GetAddress())
+	}
+	return all
+}
+
 // identify says what a SPIFFE ID is taken for. If no rule is for it, the error says how to get one, and the limiter counts
 // the refusal for the audit.
 func (r *replica) identify(limiter *ratelimit.Limiter, id string) (fsm.Caller, error) {
 	caller, err := r.state().Caller(id)
 	if err != nil {
-		err = r.refuseIdentity(errUnknownIdentity(id, r.trustDomain))
+		err = r.refuseIdentity(errUnknownIdentity(id, r.state()))
 		if refusalOf(err).Final() && len(id) <= fsm.MaxID { // the audit has no room for longer ones
 			limiter.CountRefused(ratelimit.Refused{Caller: id, Unknown: true, Count: 1})
 		}
@@ -67,6 +75,7 @@ func (r *replica) fromCaller(c *call, a *fsmpb.Access) *fsmpb.Access {
 		a.Svid, a.TokenDigest = fsmpb.SVIDKind_SVID_KIND_JWT, c.peer.TokenDigest
 	}
 	a.Peer, a.RequestId, a.RequestDigest, a.TraceId = c.peer.Addr, c.requestID[:], c.digest, c.traceID
+	a.Signers = c.peer.Signers
 	a.Seen = r.state().Time // before the node would stamp it, so that the wait for a leader counts towards STALE
 	if fsm.OperationOf(a) != c.method.audited {
 		panic("api: a method proposes an operation that is not the one of its line in the method table")
@@ -100,9 +109,13 @@ func (r *replica) decideAndApply(ctx context.Context, a *fsmpb.Access) (*fsmpb.R
 	if err != nil {
 		return nil, 0, err
 	}
+	return result, index, r.awaitApplied(ctx, index)
+}
+
+func (r *replica) awaitApplied(ctx context.Context, index uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, applyTimeout)
 	defer cancel()
-	return result, index, r.Store().WaitApplied(ctx, index)
+	return r.Store().WaitApplied(ctx, index)
 }
 
 func replayed(r *fsmpb.Result) bool { return r.GetOutcome() == fsmpb.Outcome_OUTCOME_REPLAYED }
@@ -121,6 +134,9 @@ func (r *replica) checkCaller(c *call) error {
 	st := r.state()
 	if st.Index < c.decided {
 		return nil
+	}
+	if !st.Signers.Has(c.peer.Signers) {
+		return errSignerChanged
 	}
 	if c.caller.Rule != 0 {
 		if now, err := st.Caller(c.caller.ID); err != nil || now != c.caller {

@@ -19,6 +19,7 @@ import (
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/fsm/settings"
+	"github.com/hexrdev/hexrd/internal/loginkey"
 )
 
 // Config of a Server. Without a verified identity, the peers of its functions have no ID.
@@ -53,6 +54,7 @@ type Server struct {
 // services answer the methods, whatever transport a call came over.
 type services struct {
 	vault   *vaultService
+	auth    *authService
 	audit   *auditService
 	cluster *clusterService
 }
@@ -72,8 +74,11 @@ func New(c Config) (*Server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("api: validation rules: %w", err)
 	}
-	limits, err := ratelimit.New()
-	if err != nil {
+	limits, limitsErr := ratelimit.New()
+	logins, loginsErr := ratelimit.New()
+	key, keyErr := loginkey.New()
+	ownTokens, tokensErr := loginkey.NewTokens()
+	if err := errors.Join(limitsErr, loginsErr, keyErr, tokensErr); err != nil {
 		return nil, fmt.Errorf("api: %w", err)
 	}
 	r := &replica{
@@ -82,14 +87,17 @@ func New(c Config) (*Server, error) {
 	}
 	s := &Server{stopping: make(chan struct{})}
 	scans := ratelimit.NewScanner()
+	tokens := &brokerTokens{replica: r, bundle: c.Tokens, own: ownTokens, asking: make(chan struct{}, 1)}
+	c.Registry.MustRegister(oidcKeysAge(r))
 	s.services = services{
-		vault:   &vaultService{replica: r, values: values{r, c.Logger}, tokens: c.Tokens, limits: limits, scans: scans, stopping: s.stopping},
+		vault:   &vaultService{replica: r, values: values{r, c.Logger}, tokens: tokens, limits: limits, scans: scans, stopping: s.stopping},
+		auth:    &authService{replica: r, limits: limits, key: key, verifying: make(chan struct{}, 1)},
 		audit:   &auditService{replica: r, backend: c.Audit, scans: scans, stopping: s.stopping},
 		cluster: &clusterService{replica: r, backend: c.Cluster},
 	}
 	methods := methodTable(s.services)
 	s.calls = &dispatcher{
-		replica: r, methods: methods, rules: rules, limits: limits, metrics: newMetrics(c.Registry, methods), traced: c.Traced, log: c.Logger,
+		replica: r, methods: methods, rules: rules, limits: limits, logins: logins, metrics: newMetrics(c.Registry, methods), traced: c.Traced, log: c.Logger,
 		failed: rate.Sometimes{Interval: time.Second},
 	}
 	s.grpc = &grpcTransport{calls: s.calls, peer: c.PeerFromContext}
@@ -102,7 +110,7 @@ func New(c Config) (*Server, error) {
 // method table.
 func (s *Server) GRPCOptions() []grpc.ServerOption { return s.grpc.options() }
 
-// RegisterGRPC serves Vault, Audit, Cluster and grpc.health.v1.
+// RegisterGRPC serves Vault, Auth, Audit, Cluster and grpc.health.v1.
 func (s *Server) RegisterGRPC(r grpc.ServiceRegistrar) { registerGRPC(r, s.services) }
 
 // HTTPHandler serves HTTP/JSON.

@@ -100,7 +100,7 @@ func (s *session) read() (err error) {
 		}
 	}()
 	if s.peer.ID == "" {
-		return s.calls.replica.refuseIdentity(errUnauthenticated)
+		return s.calls.replica.refuseIdentity(s.calls.replica.noIdentity(s.peer))
 	}
 	for {
 		in := &hexrv1.Call{}

@@ -15,7 +15,7 @@ type vaultService struct {
 	hexrv1.UnsafeVaultServer // a method that is missing does not compile
 	replica                  *replica
 	values                   values
-	tokens                   Tokens // nil: no JWT-SVIDs
+	tokens                   *brokerTokens
 	limits                   *ratelimit.Limiter
 	scans                    ratelimit.Scanner
 	stopping                 <-chan struct{}
@@ -27,13 +27,10 @@ func (v *vaultService) WhoAmI(ctx context.Context, _ *hexrv1.WhoAmIRequest) (*he
 	c := callOf(ctx)
 	resp := &hexrv1.WhoAmIResponse{
 		SpiffeId: c.caller.ID, Class: c.caller.Class.String(), Svid: c.peer.Kind,
-		ExpiresAt: timestamppb.New(c.peer.NotAfter), Node: v.replica.NodeID(), TakenFor: c.caller.TakenFor(),
+		ExpiresAt: timestamppb.New(c.peer.NotAfter), Node: v.replica.NodeID(), TakenFor: c.caller.TakenFor(), Nodes: v.replica.addresses(),
 	}
 	for _, scope := range fsm.ReadScopes(c.caller) {
 		resp.Scopes = append(resp.Scopes, scope.String())
-	}
-	for _, member := range v.replica.state().Configuration.GetServers() {
-		resp.Nodes = append(resp.Nodes, member.GetAddress())
 	}
 	return resp, nil
 }

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"slices"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/proto"
@@ -16,13 +17,13 @@ import (
 
 var errAgentToken = refusal.New(codes.Unauthenticated, "BAD_AGENT_TOKEN",
 	"not a valid agent JWT-SVID for this broker: fetch one whose only audience is the broker's SPIFFE ID and that expires within an hour. "+
-		"Nodes that run with --bundle also need --jwt-bundle")
+		"For tokens from SPIRE, nodes that run with --bundle also need --jwt-bundle")
 
 // Use puts the use through the log in the agent's name, and opens the value that the log grants. Both the broker and the agent
 // must still be admitted at that point. The call counts against the agent's limits, so that one agent can't exhaust the broker's.
 func (v *vaultService) Use(ctx context.Context, req *hexrv1.UseRequest) (*hexrv1.UseResponse, error) {
 	broker := callOf(ctx)
-	agent, err := v.agentBehind(broker, req.GetAgentToken())
+	agent, err := v.agentBehind(ctx, broker, req.GetAgentToken())
 	if err != nil {
 		return nil, err
 	}
@@ -71,7 +72,7 @@ func (v *vaultService) Use(ctx context.Context, req *hexrv1.UseRequest) (*hexrv1
 // may have missed a block.
 func (v *vaultService) CheckUse(ctx context.Context, req *hexrv1.CheckUseRequest) (*hexrv1.CheckUseResponse, error) {
 	broker := callOf(ctx)
-	agent, err := v.agentBehind(broker, req.GetAgentToken())
+	agent, err := v.agentBehind(ctx, broker, req.GetAgentToken())
 	if err != nil {
 		return nil, err
 	}
@@ -89,13 +90,10 @@ func (v *vaultService) CheckUse(ctx context.Context, req *hexrv1.CheckUseRequest
 
 // agentBehind returns a copy of the broker's call whose caller is the agent that the token names. The copy expires with the
 // broker's SVID or with the token, whichever comes first.
-func (v *vaultService) agentBehind(broker *call, token string) (*call, error) {
-	if v.tokens == nil {
-		return nil, v.replica.refuseIdentity(errAgentToken)
-	}
-	holder, err := v.tokens.VerifyFor(broker.caller.ID, token)
+func (v *vaultService) agentBehind(ctx context.Context, broker *call, token string) (*call, error) {
+	holder, err := v.tokens.verify(ctx, broker.caller.ID, token)
 	if err != nil {
-		return nil, v.replica.refuseIdentity(errAgentToken)
+		return nil, err
 	}
 	caller, err := v.replica.identify(v.limits, holder.ID)
 	switch {
@@ -106,13 +104,9 @@ func (v *vaultService) agentBehind(broker *call, token string) (*call, error) {
 	}
 	agent := *broker
 	agent.caller, agent.peer = caller, holder
-	agent.peer.Addr = broker.peer.Addr
+	agent.peer.Addr, agent.peer.Signers = broker.peer.Addr, slices.Concat(holder.Signers, broker.peer.Signers)
 	if broker.peer.NotAfter.Before(holder.NotAfter) {
 		agent.peer.NotAfter = broker.peer.NotAfter
-	}
-	agent.peer.Admitted = func() bool {
-		_, err := v.tokens.VerifyFor(broker.caller.ID, token)
-		return err == nil
 	}
 	return &agent, nil
 }

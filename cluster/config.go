@@ -16,6 +16,7 @@ type Peer struct {
 	NotAfter time.Time
 	Kind     string
 	Addr     string
+	Signers  []uint64 // that its SVID depends on, if it logged in
 
 	// A node proves these when it introduces itself. They are empty for callers.
 

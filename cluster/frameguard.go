@@ -8,8 +8,9 @@ import (
 )
 
 const (
-	maxUnseenCalls    = 8   // that gRPC refused by itself
-	maxStrangerFrames = 200 // enough to be told ten times that an identity is missing
+	maxUnseenCalls    = 8         // that gRPC refused by itself
+	maxStrangerFrames = 200       // enough to be told ten times that an identity is missing
+	maxStrangerBytes  = 256 << 10 // bounds the memory of logins, the only requests that a node reads from strangers
 
 	// A caller may send maxSpareFrames more small DATA frames than its traffic explains, and as many control frames. Each call
 	// explains framesPerCall of both. A large DATA frame explains one small one, and the bytes that the node sends explain control
@@ -38,7 +39,7 @@ type frameGuard struct {
 	headerRead int
 	remaining  int // bytes before the next header
 
-	frames             int
+	frames, bytes      int
 	smallData, control int    // spare frames
 	written            uint64 // by the node, at the last control frame
 }
@@ -72,6 +73,7 @@ func (g *frameGuard) Read(p []byte) (int, error) {
 func (g *frameGuard) admitFrame() bool {
 	g.headerRead, g.remaining = 0, int(g.header[0])<<16|int(g.header[1])<<8|int(g.header[2])
 	g.frames++
+	g.bytes += g.remaining
 	switch http2.FrameType(g.header[3]) {
 	case http2.FrameHeaders:
 		g.writing <- struct{}{} // a new call waits for a Write that blocks
@@ -93,7 +95,7 @@ func (g *frameGuard) admitFrame() bool {
 		g.written = written
 	}
 	return g.caller.unseenCalls <= maxUnseenCalls && max(g.smallData, g.control) <= maxSpareFrames &&
-		(g.caller.peer.ID != "" || g.frames <= maxStrangerFrames)
+		(g.caller.peer.ID != "" || g.frames <= maxStrangerFrames && g.bytes <= maxStrangerBytes)
 }
 
 // CallSeen records that a gRPC call has reached the rate limiter, so that frameGuard does not count it as malformed. The goroutine

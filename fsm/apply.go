@@ -68,7 +68,7 @@ func because(refusal *fsmpb.Result, reason fsmpb.Reason) *fsmpb.Result {
 	return refusal
 }
 
-// result runs the checks that all accesses share, in this order: stale, expired, blocked, class. They depend on the caller's current
+// result runs the checks that all accesses share, in this order: stale, expired, revoked, blocked, class. They depend on the caller's current
 // state, so their refusals are not remembered for retries. If all pass, the operation decides.
 func (x *access) result() *fsmpb.Result {
 	if x.st.TrustDomain == "" {
@@ -83,9 +83,11 @@ func (x *access) result() *fsmpb.Result {
 		return outcome(fsmpb.Outcome_OUTCOME_STALE)
 	case x.a.GetExpires() != 0 && x.a.GetExpires() <= x.st.Time:
 		return outcome(fsmpb.Outcome_OUTCOME_EXPIRED)
+	case !x.st.Signers.Has(x.a.GetSigners()):
+		return signerChanged()
 	case x.st.Blocks(x.caller):
 		return outcome(fsmpb.Outcome_OUTCOME_BLOCKED)
-	case x.a.GetSvid() == fsmpb.SVIDKind_SVID_KIND_JWT && !x.mayUseToken():
+	case x.a.GetSvid() == fsmpb.SVIDKind_SVID_KIND_JWT && x.a.GetLogin() == nil && !x.mayUseToken():
 		return denied()
 	case !x.allowed():
 		return denied()

@@ -24,7 +24,7 @@ var errStranger = errors.New("that trust domain has no access to block: it is no
 // agent/TENANT. Nodes are removed, not blocked.
 func (st *State) CheckSubject(s string) error {
 	if validID(s) {
-		c, err := ParseCaller(s, st.TrustDomain)
+		c, err := st.parseCaller(s)
 		switch {
 		case err == nil && c.Class == ClassNode, err != nil && reserved(s, st.TrustDomain):
 			return errSubject

@@ -16,6 +16,7 @@ const (
 	ClassBroker
 	ClassScraper
 	ClassWitness // takes checkpoints to witnesses
+	ClassKeysync // fetches the OIDC issuers' keys
 )
 
 func (c Class) String() string {
@@ -36,6 +37,8 @@ func (c Class) String() string {
 		return "scraper"
 	case ClassWitness:
 		return "witness"
+	case ClassKeysync:
+		return "keysync"
 	}
 	return "unknown"
 }
@@ -108,6 +111,8 @@ func ParseCaller(id, trustDomain string) (Caller, error) {
 		c.Class, c.Name = ClassScraper, parts[2]
 	case len(parts) == 3 && parts[0] == "hexr" && parts[1] == "witness":
 		c.Class, c.Name = ClassWitness, parts[2]
+	case len(parts) == 3 && parts[0] == "hexr" && parts[1] == "keysync":
+		c.Class, c.Name = ClassKeysync, parts[2]
 	case len(parts) == 3 && parts[0] == "hexr" && parts[1] == "node" && ValidNodeID(parts[2]):
 		c.Class, c.Name = ClassNode, parts[2]
 	default:

@@ -15,7 +15,7 @@ const (
 	processSegment = "{process}"
 )
 
-// ruleClasses are the classes that a rule can give: never a node's.
+// ruleClasses are the classes that a rule can give: never node or keysync.
 var ruleClasses = map[string]Class{
 	"agent": ClassAgent, "provisioner": ClassProvisioner, "operator": ClassOperator, "auditor": ClassAuditor,
 	"broker": ClassBroker, "scraper": ClassScraper, "witness": ClassWitness,
@@ -24,7 +24,7 @@ var ruleClasses = map[string]Class{
 // Caller maps a SPIFFE ID to a caller. It tries hexrd's own ID forms, then a rule for exactly this ID, then the one pattern that
 // matches. It returns ErrCaller if none applies.
 func (st *State) Caller(id string) (Caller, error) {
-	c, err := ParseCaller(id, st.TrustDomain)
+	c, err := st.parseCaller(id)
 	if err == nil || reserved(id, st.TrustDomain) || len(id) > MaxID {
 		return c, err
 	}
@@ -35,12 +35,21 @@ func (st *State) Caller(id string) (Caller, error) {
 		rules = patternsFor(id, rules)
 	}
 	for _, r := range rules {
-		if c, fits := takenFor(id, r); fits {
+		if c, fits := takenFor(id, r); fits && st.checkIssuerRule(id, r) == nil {
 			c.TrustDomain = st.TrustDomain
 			return c, nil
 		}
 	}
 	return Caller{}, ErrCaller
+}
+
+// parseCaller is ParseCaller for the classes of the cluster's feature level.
+func (st *State) parseCaller(id string) (Caller, error) {
+	c, err := ParseCaller(id, st.TrustDomain)
+	if c.Class == ClassKeysync && st.Level < 1 {
+		return Caller{}, ErrCaller
+	}
+	return c, err
 }
 
 // Trusts reports whether callers of a trust domain can be known at all: it is the cluster's

@@ -42,6 +42,9 @@ func (st *State) checkRule(r *fsmpb.IdentityRule) error {
 	if err := checkParts(r, class, segments); err != nil {
 		return err
 	}
+	if err := st.checkIssuerRule(r.GetId(), r); err != nil {
+		return err
+	}
 	return st.checkOverlap(segments)
 }
 

@@ -47,7 +47,7 @@ func TestEverythingNewHasALevel(t *testing.T) {
 		released["hexr.fsm.v1."+words[0]] = words[1:]
 	}
 	unused := maps.Clone(fsm.Levels)
-	for _, file := range []protoreflect.FileDescriptor{fsmpb.File_fsm_fsmpb_entry_proto, fsmpb.File_fsm_fsmpb_ops_proto, fsmpb.File_fsm_fsmpb_state_proto} {
+	for _, file := range []protoreflect.FileDescriptor{fsmpb.File_fsm_fsmpb_entry_proto, fsmpb.File_fsm_fsmpb_ops_proto, fsmpb.File_fsm_fsmpb_state_proto, fsmpb.File_fsm_fsmpb_login_proto} {
 		for _, d := range fieldsAndValues(file.Messages(), file.Enums()) {
 			level, listed := fsm.Levels[d.FullName()]
 			if old := slices.Contains(released[string(d.Parent().FullName())], string(d.Name())); old == listed || level > fsm.MaxLevel() {

@@ -28,6 +28,8 @@ var (
 	auditors     = []Class{ClassOperator, ClassAuditor}
 	nodes        = []Class{ClassNode}
 	auditReaders = []Class{ClassAgent, ClassOperator, ClassAuditor, ClassTenantAuditor} // agents see their own rows
+	// mapped are the classes that an identity rule can give.
+	mapped = []Class{ClassAgent, ClassProvisioner, ClassOperator, ClassAuditor, ClassTenantAuditor, ClassBroker, ClassScraper, ClassWitness}
 )
 
 // operations has one line for each field of fsmpb.Access.op, by its name, except for wrong_class.
@@ -82,6 +84,13 @@ var operations = map[protoreflect.Name]operation{
 	"backup_create":   {audit.OpBackupCreate, operators, true, validateNothing, (*access).backupCreate},
 	"backup_stored":   {audit.OpBackupStored, operators, false, validateBackupStored, on((*fsmpb.Access).GetBackupStored, (*access).backupStored)},
 
+	// Released audit tools refuse new operations, so these share older ones. Their rows' details tell them apart.
+	"login":         {audit.OpIssueToken, mapped, true, validateLogin, on((*fsmpb.Access).GetLogin, (*access).login)},
+	"broker_token":  {audit.OpIssueToken, agents, true, validateBrokerToken, on((*fsmpb.Access).GetBrokerToken, (*access).brokerToken)},
+	"oidc_add":      {audit.OpIdentityAdd, nodes, false, validateOIDCAdd, on((*fsmpb.Access).GetOidcAdd, (*access).oidcAdd)},
+	"oidc_remove":   {audit.OpIdentityRemove, operators, false, validateOIDCRemove, on((*fsmpb.Access).GetOidcRemove, (*access).oidcRemove)},
+	"oidc_set_keys": {audit.OpIdentityAdd, []Class{ClassKeysync}, false, validateOIDCSetKeys, on((*fsmpb.Access).GetOidcSetKeys, (*access).oidcSetKeys)},
+
 	"join":             {audit.OpMemberJoin, nodes, false, validateJoin, on((*fsmpb.Access).GetJoin, (*access).join)},
 	"key_release":      {audit.OpKeyRelease, nodes, false, validateKeyRelease, on((*fsmpb.Access).GetKeyRelease, (*access).keyRelease)},
 	"member_promote":   {audit.OpMemberPromote, nodes, false, validatePromote, on((*fsmpb.Access).GetMemberPromote, (*access).memberPromote)},
@@ -132,5 +141,5 @@ func Callers(audited audit.Operation) []Class {
 }
 
 // ReadOnly reports whether an access is a read. A read adds an audit row and changes no secret. Reading a canary is also counted, and
-// may block the caller.
+// may block the caller. Granting an SVID also records the login key.
 func ReadOnly(a *fsmpb.Access) bool { return operationOf(a).reads }

@@ -35,6 +35,7 @@ type State struct {
 	RemovedRows   uint64 // the nodes don't have the audit rows before this one any more
 	CanaryReads   uint64 // ever
 	Witnessed     *fsmpb.Witnessed
+	Signers       *fsmpb.Signers
 	Level         uint32 // the feature level; see level.go
 
 	chosen  *fsmpb.Settings // as they were set
@@ -50,7 +51,7 @@ func Load(r Rows, clusterID [16]byte) *State {
 		Size: meta.GetSize(), Marks: meta.GetMarks(), Uses: meta.GetValueKeyUses(), Configuration: meta.GetConfiguration(), Overdue: meta.GetOverdue(),
 		Epoch: meta.GetEpoch(), LastBackup: meta.GetLastBackup(), ArchivedRows: meta.GetArchivedRows(), ArchivedAt: meta.GetArchivedAt(), RemovedRows: meta.GetRemovedRows(), CanaryReads: meta.GetCanaryReads(),
 		Members: &fsmpb.Members{}, Keys: &fsmpb.Keys{}, Tokens: &fsmpb.Tokens{}, Blocked: &fsmpb.Blocked{}, chosen: &fsmpb.Settings{},
-		Identities: &fsmpb.IdentityRules{}, Witnessed: &fsmpb.Witnessed{}, Level: meta.GetLevel(),
+		Identities: &fsmpb.IdentityRules{}, Witnessed: &fsmpb.Witnessed{}, Signers: &fsmpb.Signers{}, Level: meta.GetLevel(),
 	}
 	for _, row := range st.rows() {
 		r.Get(row.table, nil, row.message)
@@ -68,7 +69,7 @@ type stateRow struct {
 func (st *State) rows() []stateRow {
 	return []stateRow{
 		{TableSettings, st.chosen}, {TableMembers, st.Members}, {TableTokens, st.Tokens}, {TableBlocked, st.Blocked}, {TableKeys, st.Keys},
-		{TableIdentity, st.Identities}, {TableWitnessed, st.Witnessed},
+		{TableIdentity, st.Identities}, {TableWitnessed, st.Witnessed}, {TableSigners, st.Signers},
 	}
 }
 
@@ -87,11 +88,11 @@ func (st *State) save(t Tx, before *State) {
 	})
 }
 
-// Differs reports whether members, settings, identity rules, tokens, blocks, keys or raft's configuration are
+// Differs reports whether members, settings, identity rules, tokens, blocks, keys, signers or raft's configuration are
 // not what they were.
 func (st *State) Differs(before *State) bool {
 	return st.chosen != before.chosen || st.Identities != before.Identities || st.Members != before.Members || st.Tokens != before.Tokens || st.Blocked != before.Blocked ||
-		st.Keys != before.Keys || st.Configuration != before.Configuration
+		st.Keys != before.Keys || st.Signers != before.Signers || st.Configuration != before.Configuration
 }
 
 // WithConfiguration is the state once raft has committed a configuration.

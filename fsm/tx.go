@@ -20,6 +20,7 @@ const (
 	TableIdentity       Table = 'i' // one row: fsmpb.IdentityRules
 	TableKeys           Table = 'k' // one row: fsmpb.Keys
 	TableWitnessed      Table = 'w' // one row: fsmpb.Witnessed
+	TableSigners        Table = 'o' // one row: fsmpb.Signers
 	TableHead           Table = 'R' // record key -> fsmpb.Head
 	TableValue          Table = 'V' // record key + version -> fsmpb.Value
 	TableLabels         Table = 'M' // record key + version -> fsmpb.Labels

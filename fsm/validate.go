@@ -62,6 +62,8 @@ func validateAccess(a *fsmpb.Access, trustDomain string) error {
 		return refuse("kind of SVID")
 	case (a.GetSvid() == fsmpb.SVIDKind_SVID_KIND_JWT) != (len(a.GetTokenDigest()) > 0):
 		return refuse("a JWT-SVID and its digest go together")
+	case len(a.GetSigners()) > maxSigners:
+		return refuse("signers")
 	case a.GetExpires() < 0, a.GetSeen() < 0:
 		return refuse("time")
 	case a.GetExpires() == 0 && (a.GetSvid() != fsmpb.SVIDKind_SVID_KIND_NONE || caller.Class != ClassNode):

@@ -22,7 +22,7 @@ const (
 	adminGrace = 5 * time.Second
 )
 
-// admin serves whoever runs this machine: metrics, profiles, leave, recover, and what opens the
+// admin serves whoever runs this machine: metrics, profiles, leave, recover, OIDC issuers, and what opens the
 // node, over a unix socket of mode 0600.
 type admin struct {
 	server *http.Server
@@ -45,7 +45,7 @@ func openAdmin(ctx context.Context, socket string, h http.Handler, log *slog.Log
 	return a, nil
 }
 
-func adminHandler(r *prometheus.Registry, healthy func() (bool, string), leave func(context.Context) error, releaseFiles http.HandlerFunc, u *keyring.Unsealing) http.Handler {
+func adminHandler(r *prometheus.Registry, healthy func() (bool, string), leave func(context.Context) error, releaseFiles, addIssuer http.HandlerFunc, u *keyring.Unsealing) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(r, promhttp.HandlerOpts{}))
 	mux.HandleFunc("GET /debug/pprof/", pprof.Index)
@@ -64,6 +64,7 @@ func adminHandler(r *prometheus.Registry, healthy func() (bool, string), leave f
 		}
 	})
 	mux.Handle("POST /release-files", releaseFiles)
+	mux.Handle("POST /oidc", addIssuer)
 	handleUnsealing(mux, u)
 	return mux
 }

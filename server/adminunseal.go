@@ -10,7 +10,7 @@ import (
 	"github.com/hexrdev/hexrd/server/keyring"
 )
 
-const maxAdminRequest = 64 << 10
+const maxAdminRequest = 512 << 10 // the largest JWKS, in base64
 
 // UnsealRequest names what `hexrd unseal add` and `remove` are about.
 type UnsealRequest struct {

@@ -13,6 +13,7 @@ import (
 	"github.com/hexrdev/hexrd/cluster"
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/identity"
+	"github.com/hexrdev/hexrd/internal/loginkey"
 	"github.com/hexrdev/hexrd/store"
 )
 
@@ -32,14 +33,15 @@ func (i *nodeIdentity) trusts(td spiffeid.TrustDomain) bool {
 	return td == i.td || store != nil && store.State().Trusts(td.Name())
 }
 
-// Refused reports whether a caller may be connected no longer: an operator has blocked it, or no identity rule is for it any more.
+// Refused reports whether a caller may be connected no longer: an operator has blocked it, no identity rule is for it any more,
+// or its login is revoked.
 func (i *nodeIdentity) Refused(p cluster.Peer) bool {
 	store := i.store.Load()
 	if store == nil || p.ID == "" || store.State().TrustDomain == "" {
 		return false
 	}
 	caller, err := store.State().Caller(p.ID)
-	return err != nil || store.State().Blocks(caller)
+	return err != nil || store.State().Blocks(caller) || !store.State().Signers.Has(p.Signers)
 }
 
 func openIdentity(ctx context.Context, c identity.Config, log *slog.Logger) (*nodeIdentity, error) {
@@ -81,6 +83,11 @@ func (i *nodeIdentity) Client(nodeID string, alpn ...string) *tls.Config {
 }
 
 func (i *nodeIdentity) Authenticate(state tls.ConnectionState) (cluster.Peer, error) {
+	if store := i.store.Load(); store != nil && len(state.PeerCertificates) > 0 {
+		if svid, err := loginkey.VerifyCertificate(store.State(), state.PeerCertificates[0]); err == nil {
+			return cluster.Peer{ID: svid.ID, NotAfter: svid.Expires, Kind: identity.KindX509, Signers: svid.Signers}, nil
+		}
+	}
 	peer, err := identity.Authenticate(state, i.source, i.trusts)
 	if err != nil {
 		return cluster.Peer{}, err

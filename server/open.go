@@ -233,7 +233,7 @@ func (s *Server) answer() (err error) {
 	}
 	s.front, err = s.serve(s.listener, callers, forNodes)
 	if err == nil && s.cfg.AdminSocket != "" {
-		s.admin, err = openAdmin(s.tasks.Context(), s.cfg.AdminSocket, adminHandler(s.registry, forCallers.Healthy, s.Leave, s.releaseFiles, s.unsealing), s.log)
+		s.admin, err = openAdmin(s.tasks.Context(), s.cfg.AdminSocket, adminHandler(s.registry, forCallers.Healthy, s.Leave, s.releaseFiles, change(s.addOIDCIssuer), s.unsealing), s.log)
 	}
 	return err
 }

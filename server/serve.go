@@ -167,9 +167,16 @@ func peerFromConn(c net.Conn) api.Peer {
 		return api.Peer{}
 	}
 	p := conn.Peer()
-	return api.Peer{
+	peer := api.Peer{
 		ID: p.ID, Kind: p.Kind, NotAfter: p.NotAfter, Addr: p.Addr, Close: func() { _ = conn.Close() }, Written: conn.Written, CallSeen: conn.CallSeen,
+		Signers: p.Signers,
 	}
+	if p.ID == "" {
+		if chain := conn.ConnectionState().PeerCertificates; len(chain) > 0 {
+			peer.Rejected = chain[0]
+		}
+	}
+	return peer
 }
 
 // withPeer gives the requests of an HTTP connection its verified peer.

@@ -73,7 +73,7 @@ func (x ChangeRequest_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ChangeRequest_Kind.Descriptor instead.
 func (ChangeRequest_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{13, 0}
+	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{14, 0}
 }
 
 // Refusal is a refusal.Error, as a detail of a call's error status. It is meant for whoever the calling node acts for, and reaches
@@ -628,9 +628,10 @@ type StatusResponse struct {
 	NodeTime           int64                  `protobuf:"varint,14,opt,name=node_time,json=nodeTime,proto3" json:"node_time,omitempty"`
 	ConfigurationIndex uint64                 `protobuf:"varint,15,opt,name=configuration_index,json=configurationIndex,proto3" json:"configuration_index,omitempty"`
 	MarkTerm           uint64                 `protobuf:"varint,16,opt,name=mark_term,json=markTerm,proto3" json:"mark_term,omitempty"`
-	Disk               uint32                 `protobuf:"varint,40,opt,name=disk,proto3" json:"disk,omitempty"`                         // 0 ok, 1 warning, 2 low, 3 very low, 4 critical
-	Level              uint32                 `protobuf:"varint,41,opt,name=level,proto3" json:"level,omitempty"`                       // the cluster's feature level, as far as this node has applied the log
-	MaxLevel           uint32                 `protobuf:"varint,42,opt,name=max_level,json=maxLevel,proto3" json:"max_level,omitempty"` // the highest feature level that this node supports
+	Disk               uint32                 `protobuf:"varint,40,opt,name=disk,proto3" json:"disk,omitempty"`                                                                                          // 0 ok, 1 warning, 2 low, 3 very low, 4 critical
+	Level              uint32                 `protobuf:"varint,41,opt,name=level,proto3" json:"level,omitempty"`                                                                                        // the cluster's feature level, as far as this node has applied the log
+	MaxLevel           uint32                 `protobuf:"varint,42,opt,name=max_level,json=maxLevel,proto3" json:"max_level,omitempty"`                                                                  // the highest feature level that this node supports
+	Certificates       map[string]*Validity   `protobuf:"bytes,43,rep,name=certificates,proto3" json:"certificates,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // by SPIFFE ID: the long-lived certificates that this node knows
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -756,6 +757,66 @@ func (x *StatusResponse) GetMaxLevel() uint32 {
 	return 0
 }
 
+func (x *StatusResponse) GetCertificates() map[string]*Validity {
+	if x != nil {
+		return x.Certificates
+	}
+	return nil
+}
+
+// Validity is in Unix seconds.
+type Validity struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	NotBefore     int64                  `protobuf:"varint,1,opt,name=not_before,json=notBefore,proto3" json:"not_before,omitempty"`
+	NotAfter      int64                  `protobuf:"varint,2,opt,name=not_after,json=notAfter,proto3" json:"not_after,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Validity) Reset() {
+	*x = Validity{}
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Validity) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Validity) ProtoMessage() {}
+
+func (x *Validity) ProtoReflect() protoreflect.Message {
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Validity.ProtoReflect.Descriptor instead.
+func (*Validity) Descriptor() ([]byte, []int) {
+	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *Validity) GetNotBefore() int64 {
+	if x != nil {
+		return x.NotBefore
+	}
+	return 0
+}
+
+func (x *Validity) GetNotAfter() int64 {
+	if x != nil {
+		return x.NotAfter
+	}
+	return 0
+}
+
 type RootRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Size          uint64                 `protobuf:"varint,2,opt,name=size,proto3" json:"size,omitempty"`
@@ -765,7 +826,7 @@ type RootRequest struct {
 
 func (x *RootRequest) Reset() {
 	*x = RootRequest{}
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[11]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -777,7 +838,7 @@ func (x *RootRequest) String() string {
 func (*RootRequest) ProtoMessage() {}
 
 func (x *RootRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[11]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -790,7 +851,7 @@ func (x *RootRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RootRequest.ProtoReflect.Descriptor instead.
 func (*RootRequest) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{11}
+	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *RootRequest) GetSize() uint64 {
@@ -809,7 +870,7 @@ type RootResponse struct {
 
 func (x *RootResponse) Reset() {
 	*x = RootResponse{}
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[12]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -821,7 +882,7 @@ func (x *RootResponse) String() string {
 func (*RootResponse) ProtoMessage() {}
 
 func (x *RootResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[12]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -834,7 +895,7 @@ func (x *RootResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RootResponse.ProtoReflect.Descriptor instead.
 func (*RootResponse) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{12}
+	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *RootResponse) GetRoot() []byte {
@@ -855,7 +916,7 @@ type ChangeRequest struct {
 
 func (x *ChangeRequest) Reset() {
 	*x = ChangeRequest{}
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[13]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -867,7 +928,7 @@ func (x *ChangeRequest) String() string {
 func (*ChangeRequest) ProtoMessage() {}
 
 func (x *ChangeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[13]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -880,7 +941,7 @@ func (x *ChangeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeRequest.ProtoReflect.Descriptor instead.
 func (*ChangeRequest) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{13}
+	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ChangeRequest) GetKind() ChangeRequest_Kind {
@@ -912,7 +973,7 @@ type ChangeResponse struct {
 
 func (x *ChangeResponse) Reset() {
 	*x = ChangeResponse{}
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[14]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -924,7 +985,7 @@ func (x *ChangeResponse) String() string {
 func (*ChangeResponse) ProtoMessage() {}
 
 func (x *ChangeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[14]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -937,7 +998,7 @@ func (x *ChangeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeResponse.ProtoReflect.Descriptor instead.
 func (*ChangeResponse) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{14}
+	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{15}
 }
 
 type CheckRemovalRequest struct {
@@ -949,7 +1010,7 @@ type CheckRemovalRequest struct {
 
 func (x *CheckRemovalRequest) Reset() {
 	*x = CheckRemovalRequest{}
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[15]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -961,7 +1022,7 @@ func (x *CheckRemovalRequest) String() string {
 func (*CheckRemovalRequest) ProtoMessage() {}
 
 func (x *CheckRemovalRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[15]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -974,7 +1035,7 @@ func (x *CheckRemovalRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckRemovalRequest.ProtoReflect.Descriptor instead.
 func (*CheckRemovalRequest) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{15}
+	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *CheckRemovalRequest) GetNodeId() string {
@@ -993,7 +1054,7 @@ type CheckRemovalResponse struct {
 
 func (x *CheckRemovalResponse) Reset() {
 	*x = CheckRemovalResponse{}
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[16]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1005,7 +1066,7 @@ func (x *CheckRemovalResponse) String() string {
 func (*CheckRemovalResponse) ProtoMessage() {}
 
 func (x *CheckRemovalResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[16]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1018,7 +1079,7 @@ func (x *CheckRemovalResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckRemovalResponse.ProtoReflect.Descriptor instead.
 func (*CheckRemovalResponse) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{16}
+	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *CheckRemovalResponse) GetRemoved() uint64 {
@@ -1038,7 +1099,7 @@ type KeyRequest struct {
 
 func (x *KeyRequest) Reset() {
 	*x = KeyRequest{}
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[17]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1050,7 +1111,7 @@ func (x *KeyRequest) String() string {
 func (*KeyRequest) ProtoMessage() {}
 
 func (x *KeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[17]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1063,7 +1124,7 @@ func (x *KeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyRequest.ProtoReflect.Descriptor instead.
 func (*KeyRequest) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{17}
+	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *KeyRequest) GetKind() string {
@@ -1089,7 +1150,7 @@ type KeyResponse struct {
 
 func (x *KeyResponse) Reset() {
 	*x = KeyResponse{}
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[18]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1101,7 +1162,7 @@ func (x *KeyResponse) String() string {
 func (*KeyResponse) ProtoMessage() {}
 
 func (x *KeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[18]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1114,7 +1175,7 @@ func (x *KeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyResponse.ProtoReflect.Descriptor instead.
 func (*KeyResponse) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{18}
+	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *KeyResponse) GetKey() []byte {
@@ -1132,7 +1193,7 @@ type KeyUseRequest struct {
 
 func (x *KeyUseRequest) Reset() {
 	*x = KeyUseRequest{}
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[19]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1144,7 +1205,7 @@ func (x *KeyUseRequest) String() string {
 func (*KeyUseRequest) ProtoMessage() {}
 
 func (x *KeyUseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[19]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1157,7 +1218,7 @@ func (x *KeyUseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyUseRequest.ProtoReflect.Descriptor instead.
 func (*KeyUseRequest) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{19}
+	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{20}
 }
 
 type KeyUseResponse struct {
@@ -1169,7 +1230,7 @@ type KeyUseResponse struct {
 
 func (x *KeyUseResponse) Reset() {
 	*x = KeyUseResponse{}
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[20]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1181,7 +1242,7 @@ func (x *KeyUseResponse) String() string {
 func (*KeyUseResponse) ProtoMessage() {}
 
 func (x *KeyUseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[20]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1194,7 +1255,7 @@ func (x *KeyUseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyUseResponse.ProtoReflect.Descriptor instead.
 func (*KeyUseResponse) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{20}
+	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *KeyUseResponse) GetKeys() []*StorageKeyUse {
@@ -1217,7 +1278,7 @@ type StorageKeyUse struct {
 
 func (x *StorageKeyUse) Reset() {
 	*x = StorageKeyUse{}
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[21]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1229,7 +1290,7 @@ func (x *StorageKeyUse) String() string {
 func (*StorageKeyUse) ProtoMessage() {}
 
 func (x *StorageKeyUse) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[21]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1242,7 +1303,7 @@ func (x *StorageKeyUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StorageKeyUse.ProtoReflect.Descriptor instead.
 func (*StorageKeyUse) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{21}
+	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *StorageKeyUse) GetKeyId() uint32 {
@@ -1284,7 +1345,7 @@ type SignRequest struct {
 
 func (x *SignRequest) Reset() {
 	*x = SignRequest{}
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[22]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1296,7 +1357,7 @@ func (x *SignRequest) String() string {
 func (*SignRequest) ProtoMessage() {}
 
 func (x *SignRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[22]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1309,7 +1370,7 @@ func (x *SignRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignRequest.ProtoReflect.Descriptor instead.
 func (*SignRequest) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{22}
+	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *SignRequest) GetRaftIndex() uint64 {
@@ -1342,7 +1403,7 @@ type SignResponse struct {
 
 func (x *SignResponse) Reset() {
 	*x = SignResponse{}
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[23]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1354,7 +1415,7 @@ func (x *SignResponse) String() string {
 func (*SignResponse) ProtoMessage() {}
 
 func (x *SignResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[23]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1367,7 +1428,7 @@ func (x *SignResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignResponse.ProtoReflect.Descriptor instead.
 func (*SignResponse) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{23}
+	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SignResponse) GetNote() []byte {
@@ -1414,7 +1475,7 @@ const file_cluster_clusterpb_peer_proto_rawDesc = "" +
 	"\fEnterRequest\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\"\x0f\n" +
 	"\rEnterResponse\"\x0f\n" +
-	"\rStatusRequest\"\x80\x03\n" +
+	"\rStatusRequest\"\xb3\x04\n" +
 	"\x0eStatusResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x1d\n" +
@@ -1430,7 +1491,15 @@ const file_cluster_clusterpb_peer_proto_rawDesc = "" +
 	"\tmark_term\x18\x10 \x01(\x04R\bmarkTerm\x12\x12\n" +
 	"\x04disk\x18( \x01(\rR\x04disk\x12\x14\n" +
 	"\x05level\x18) \x01(\rR\x05level\x12\x1b\n" +
-	"\tmax_level\x18* \x01(\rR\bmaxLevel\"!\n" +
+	"\tmax_level\x18* \x01(\rR\bmaxLevel\x12U\n" +
+	"\fcertificates\x18+ \x03(\v21.hexr.cluster.v1.StatusResponse.CertificatesEntryR\fcertificates\x1aZ\n" +
+	"\x11CertificatesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12/\n" +
+	"\x05value\x18\x02 \x01(\v2\x19.hexr.cluster.v1.ValidityR\x05value:\x028\x01\"F\n" +
+	"\bValidity\x12\x1d\n" +
+	"\n" +
+	"not_before\x18\x01 \x01(\x03R\tnotBefore\x12\x1b\n" +
+	"\tnot_after\x18\x02 \x01(\x03R\bnotAfter\"!\n" +
 	"\vRootRequest\x12\x12\n" +
 	"\x04size\x18\x02 \x01(\x04R\x04size\"\"\n" +
 	"\fRootResponse\x12\x12\n" +
@@ -1496,7 +1565,7 @@ func file_cluster_clusterpb_peer_proto_rawDescGZIP() []byte {
 }
 
 var file_cluster_clusterpb_peer_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_cluster_clusterpb_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
+var file_cluster_clusterpb_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
 var file_cluster_clusterpb_peer_proto_goTypes = []any{
 	(ChangeRequest_Kind)(0),      // 0: hexr.cluster.v1.ChangeRequest.Kind
 	(*Refusal)(nil),              // 1: hexr.cluster.v1.Refusal
@@ -1510,51 +1579,55 @@ var file_cluster_clusterpb_peer_proto_goTypes = []any{
 	(*EnterResponse)(nil),        // 9: hexr.cluster.v1.EnterResponse
 	(*StatusRequest)(nil),        // 10: hexr.cluster.v1.StatusRequest
 	(*StatusResponse)(nil),       // 11: hexr.cluster.v1.StatusResponse
-	(*RootRequest)(nil),          // 12: hexr.cluster.v1.RootRequest
-	(*RootResponse)(nil),         // 13: hexr.cluster.v1.RootResponse
-	(*ChangeRequest)(nil),        // 14: hexr.cluster.v1.ChangeRequest
-	(*ChangeResponse)(nil),       // 15: hexr.cluster.v1.ChangeResponse
-	(*CheckRemovalRequest)(nil),  // 16: hexr.cluster.v1.CheckRemovalRequest
-	(*CheckRemovalResponse)(nil), // 17: hexr.cluster.v1.CheckRemovalResponse
-	(*KeyRequest)(nil),           // 18: hexr.cluster.v1.KeyRequest
-	(*KeyResponse)(nil),          // 19: hexr.cluster.v1.KeyResponse
-	(*KeyUseRequest)(nil),        // 20: hexr.cluster.v1.KeyUseRequest
-	(*KeyUseResponse)(nil),       // 21: hexr.cluster.v1.KeyUseResponse
-	(*StorageKeyUse)(nil),        // 22: hexr.cluster.v1.StorageKeyUse
-	(*SignRequest)(nil),          // 23: hexr.cluster.v1.SignRequest
-	(*SignResponse)(nil),         // 24: hexr.cluster.v1.SignResponse
+	(*Validity)(nil),             // 12: hexr.cluster.v1.Validity
+	(*RootRequest)(nil),          // 13: hexr.cluster.v1.RootRequest
+	(*RootResponse)(nil),         // 14: hexr.cluster.v1.RootResponse
+	(*ChangeRequest)(nil),        // 15: hexr.cluster.v1.ChangeRequest
+	(*ChangeResponse)(nil),       // 16: hexr.cluster.v1.ChangeResponse
+	(*CheckRemovalRequest)(nil),  // 17: hexr.cluster.v1.CheckRemovalRequest
+	(*CheckRemovalResponse)(nil), // 18: hexr.cluster.v1.CheckRemovalResponse
+	(*KeyRequest)(nil),           // 19: hexr.cluster.v1.KeyRequest
+	(*KeyResponse)(nil),          // 20: hexr.cluster.v1.KeyResponse
+	(*KeyUseRequest)(nil),        // 21: hexr.cluster.v1.KeyUseRequest
+	(*KeyUseResponse)(nil),       // 22: hexr.cluster.v1.KeyUseResponse
+	(*StorageKeyUse)(nil),        // 23: hexr.cluster.v1.StorageKeyUse
+	(*SignRequest)(nil),          // 24: hexr.cluster.v1.SignRequest
+	(*SignResponse)(nil),         // 25: hexr.cluster.v1.SignResponse
+	nil,                          // 26: hexr.cluster.v1.StatusResponse.CertificatesEntry
 }
 var file_cluster_clusterpb_peer_proto_depIdxs = []int32{
 	6,  // 0: hexr.cluster.v1.JoinResponse.members:type_name -> hexr.cluster.v1.Member
 	6,  // 1: hexr.cluster.v1.JoinPeers.members:type_name -> hexr.cluster.v1.Member
 	6,  // 2: hexr.cluster.v1.StatusResponse.members:type_name -> hexr.cluster.v1.Member
-	0,  // 3: hexr.cluster.v1.ChangeRequest.kind:type_name -> hexr.cluster.v1.ChangeRequest.Kind
-	22, // 4: hexr.cluster.v1.KeyUseResponse.keys:type_name -> hexr.cluster.v1.StorageKeyUse
-	2,  // 5: hexr.cluster.v1.Peer.Propose:input_type -> hexr.cluster.v1.ProposeRequest
-	4,  // 6: hexr.cluster.v1.Peer.Join:input_type -> hexr.cluster.v1.JoinRequest
-	8,  // 7: hexr.cluster.v1.Peer.Enter:input_type -> hexr.cluster.v1.EnterRequest
-	10, // 8: hexr.cluster.v1.Peer.Status:input_type -> hexr.cluster.v1.StatusRequest
-	12, // 9: hexr.cluster.v1.Peer.Root:input_type -> hexr.cluster.v1.RootRequest
-	14, // 10: hexr.cluster.v1.Peer.Change:input_type -> hexr.cluster.v1.ChangeRequest
-	16, // 11: hexr.cluster.v1.Peer.CheckRemoval:input_type -> hexr.cluster.v1.CheckRemovalRequest
-	18, // 12: hexr.cluster.v1.Peer.Key:input_type -> hexr.cluster.v1.KeyRequest
-	20, // 13: hexr.cluster.v1.Peer.KeyUse:input_type -> hexr.cluster.v1.KeyUseRequest
-	23, // 14: hexr.cluster.v1.Peer.Sign:input_type -> hexr.cluster.v1.SignRequest
-	3,  // 15: hexr.cluster.v1.Peer.Propose:output_type -> hexr.cluster.v1.ProposeResponse
-	5,  // 16: hexr.cluster.v1.Peer.Join:output_type -> hexr.cluster.v1.JoinResponse
-	9,  // 17: hexr.cluster.v1.Peer.Enter:output_type -> hexr.cluster.v1.EnterResponse
-	11, // 18: hexr.cluster.v1.Peer.Status:output_type -> hexr.cluster.v1.StatusResponse
-	13, // 19: hexr.cluster.v1.Peer.Root:output_type -> hexr.cluster.v1.RootResponse
-	15, // 20: hexr.cluster.v1.Peer.Change:output_type -> hexr.cluster.v1.ChangeResponse
-	17, // 21: hexr.cluster.v1.Peer.CheckRemoval:output_type -> hexr.cluster.v1.CheckRemovalResponse
-	19, // 22: hexr.cluster.v1.Peer.Key:output_type -> hexr.cluster.v1.KeyResponse
-	21, // 23: hexr.cluster.v1.Peer.KeyUse:output_type -> hexr.cluster.v1.KeyUseResponse
-	24, // 24: hexr.cluster.v1.Peer.Sign:output_type -> hexr.cluster.v1.SignResponse
-	15, // [15:25] is the sub-list for method output_type
-	5,  // [5:15] is the sub-list for method input_type
-	5,  // [5:5] is the sub-list for extension type_name
-	5,  // [5:5] is the sub-list for extension extendee
-	0,  // [0:5] is the sub-list for field type_name
+	26, // 3: hexr.cluster.v1.StatusResponse.certificates:type_name -> hexr.cluster.v1.StatusResponse.CertificatesEntry
+	0,  // 4: hexr.cluster.v1.ChangeRequest.kind:type_name -> hexr.cluster.v1.ChangeRequest.Kind
+	23, // 5: hexr.cluster.v1.KeyUseResponse.keys:type_name -> hexr.cluster.v1.StorageKeyUse
+	12, // 6: hexr.cluster.v1.StatusResponse.CertificatesEntry.value:type_name -> hexr.cluster.v1.Validity
+	2,  // 7: hexr.cluster.v1.Peer.Propose:input_type -> hexr.cluster.v1.ProposeRequest
+	4,  // 8: hexr.cluster.v1.Peer.Join:input_type -> hexr.cluster.v1.JoinRequest
+	8,  // 9: hexr.cluster.v1.Peer.Enter:input_type -> hexr.cluster.v1.EnterRequest
+	10, // 10: hexr.cluster.v1.Peer.Status:input_type -> hexr.cluster.v1.StatusRequest
+	13, // 11: hexr.cluster.v1.Peer.Root:input_type -> hexr.cluster.v1.RootRequest
+	15, // 12: hexr.cluster.v1.Peer.Change:input_type -> hexr.cluster.v1.ChangeRequest
+	17, // 13: hexr.cluster.v1.Peer.CheckRemoval:input_type -> hexr.cluster.v1.CheckRemovalRequest
+	19, // 14: hexr.cluster.v1.Peer.Key:input_type -> hexr.cluster.v1.KeyRequest
+	21, // 15: hexr.cluster.v1.Peer.KeyUse:input_type -> hexr.cluster.v1.KeyUseRequest
+	24, // 16: hexr.cluster.v1.Peer.Sign:input_type -> hexr.cluster.v1.SignRequest
+	3,  // 17: hexr.cluster.v1.Peer.Propose:output_type -> hexr.cluster.v1.ProposeResponse
+	5,  // 18: hexr.cluster.v1.Peer.Join:output_type -> hexr.cluster.v1.JoinResponse
+	9,  // 19: hexr.cluster.v1.Peer.Enter:output_type -> hexr.cluster.v1.EnterResponse
+	11, // 20: hexr.cluster.v1.Peer.Status:output_type -> hexr.cluster.v1.StatusResponse
+	14, // 21: hexr.cluster.v1.Peer.Root:output_type -> hexr.cluster.v1.RootResponse
+	16, // 22: hexr.cluster.v1.Peer.Change:output_type -> hexr.cluster.v1.ChangeResponse
+	18, // 23: hexr.cluster.v1.Peer.CheckRemoval:output_type -> hexr.cluster.v1.CheckRemovalResponse
+	20, // 24: hexr.cluster.v1.Peer.Key:output_type -> hexr.cluster.v1.KeyResponse
+	22, // 25: hexr.cluster.v1.Peer.KeyUse:output_type -> hexr.cluster.v1.KeyUseResponse
+	25, // 26: hexr.cluster.v1.Peer.Sign:output_type -> hexr.cluster.v1.SignResponse
+	17, // [17:27] is the sub-list for method output_type
+	7,  // [7:17] is the sub-list for method input_type
+	7,  // [7:7] is the sub-list for extension type_name
+	7,  // [7:7] is the sub-list for extension extendee
+	0,  // [0:7] is the sub-list for field type_name
 }
 
 func init() { file_cluster_clusterpb_peer_proto_init() }
@@ -1568,7 +1641,7 @@ func file_cluster_clusterpb_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_cluster_clusterpb_peer_proto_rawDesc), len(file_cluster_clusterpb_peer_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   24,
+			NumMessages:   26,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

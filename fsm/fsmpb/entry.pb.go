@@ -227,6 +227,13 @@ const (
 	Reason_REASON_PATTERN_FITS   Reason = 43 // without its rule, a pattern would take the ID for an agent
 	Reason_REASON_NO_TOKEN       Reason = 44
 	Reason_REASON_OLD_CHECKPOINT Reason = 50
+	// Logins
+	Reason_REASON_SIGNER_CHANGED  Reason = 60 // the entry node accepted a credential that the log does not
+	Reason_REASON_NOT_OWN_BROKER  Reason = 61
+	Reason_REASON_NO_OIDC_ISSUER  Reason = 62
+	Reason_REASON_ISSUER_EXISTS   Reason = 63
+	Reason_REASON_ISSUER_OVERLAPS Reason = 64
+	Reason_REASON_STATIC_KEYS     Reason = 65
 )
 
 // Enum value maps for Reason.
@@ -265,6 +272,12 @@ var (
 		43: "REASON_PATTERN_FITS",
 		44: "REASON_NO_TOKEN",
 		50: "REASON_OLD_CHECKPOINT",
+		60: "REASON_SIGNER_CHANGED",
+		61: "REASON_NOT_OWN_BROKER",
+		62: "REASON_NO_OIDC_ISSUER",
+		63: "REASON_ISSUER_EXISTS",
+		64: "REASON_ISSUER_OVERLAPS",
+		65: "REASON_STATIC_KEYS",
 	}
 	Reason_value = map[string]int32{
 		"REASON_NONE":              0,
@@ -300,6 +313,12 @@ var (
 		"REASON_PATTERN_FITS":      43,
 		"REASON_NO_TOKEN":          44,
 		"REASON_OLD_CHECKPOINT":    50,
+		"REASON_SIGNER_CHANGED":    60,
+		"REASON_NOT_OWN_BROKER":    61,
+		"REASON_NO_OIDC_ISSUER":    62,
+		"REASON_ISSUER_EXISTS":     63,
+		"REASON_ISSUER_OVERLAPS":   64,
+		"REASON_STATIC_KEYS":       65,
 	}
 )
 
@@ -613,6 +632,7 @@ type Access struct {
 	TraceId       []byte                 `protobuf:"bytes,9,opt,name=trace_id,json=traceId,proto3" json:"trace_id,omitempty"`                    // 16 bytes or empty
 	Seen          int64                  `protobuf:"varint,10,opt,name=seen,proto3" json:"seen,omitempty"`                                       // FSM time that the entry node last saw, unix nanoseconds
 	RequestDigest []byte                 `protobuf:"bytes,11,opt,name=request_digest,json=requestDigest,proto3" json:"request_digest,omitempty"` // 32 bytes: keyed digest of a mutation's content, else empty
+	Signers       []uint64               `protobuf:"varint,12,rep,packed,name=signers,proto3" json:"signers,omitempty"`                          // that the caller's SVID depends on, if a login key signed it
 	// Types that are valid to be assigned to Op:
 	//
 	//	*Access_Bootstrap
@@ -675,6 +695,11 @@ type Access struct {
 	//	*Access_AuditWitnessed
 	//	*Access_WrongClass
 	//	*Access_RaiseLevel
+	//	*Access_Login
+	//	*Access_BrokerToken
+	//	*Access_OidcAdd
+	//	*Access_OidcRemove
+	//	*Access_OidcSetKeys
 	Op            isAccess_Op `protobuf_oneof:"op"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -783,6 +808,13 @@ func (x *Access) GetSeen() int64 {
 func (x *Access) GetRequestDigest() []byte {
 	if x != nil {
 		return x.RequestDigest
+	}
+	return nil
+}
+
+func (x *Access) GetSigners() []uint64 {
+	if x != nil {
+		return x.Signers
 	}
 	return nil
 }
@@ -1334,6 +1366,51 @@ func (x *Access) GetRaiseLevel() *RaiseLevel {
 	return nil
 }
 
+func (x *Access) GetLogin() *Login {
+	if x != nil {
+		if x, ok := x.Op.(*Access_Login); ok {
+			return x.Login
+		}
+	}
+	return nil
+}
+
+func (x *Access) GetBrokerToken() *BrokerToken {
+	if x != nil {
+		if x, ok := x.Op.(*Access_BrokerToken); ok {
+			return x.BrokerToken
+		}
+	}
+	return nil
+}
+
+func (x *Access) GetOidcAdd() *OIDCAdd {
+	if x != nil {
+		if x, ok := x.Op.(*Access_OidcAdd); ok {
+			return x.OidcAdd
+		}
+	}
+	return nil
+}
+
+func (x *Access) GetOidcRemove() *OIDCRemove {
+	if x != nil {
+		if x, ok := x.Op.(*Access_OidcRemove); ok {
+			return x.OidcRemove
+		}
+	}
+	return nil
+}
+
+func (x *Access) GetOidcSetKeys() *OIDCSetKeys {
+	if x != nil {
+		if x, ok := x.Op.(*Access_OidcSetKeys); ok {
+			return x.OidcSetKeys
+		}
+	}
+	return nil
+}
+
 type isAccess_Op interface {
 	isAccess_Op()
 }
@@ -1578,6 +1655,26 @@ type Access_RaiseLevel struct {
 	RaiseLevel *RaiseLevel `protobuf:"bytes,99,opt,name=raise_level,json=raiseLevel,proto3,oneof"`
 }
 
+type Access_Login struct {
+	Login *Login `protobuf:"bytes,100,opt,name=login,proto3,oneof"`
+}
+
+type Access_BrokerToken struct {
+	BrokerToken *BrokerToken `protobuf:"bytes,101,opt,name=broker_token,json=brokerToken,proto3,oneof"`
+}
+
+type Access_OidcAdd struct {
+	OidcAdd *OIDCAdd `protobuf:"bytes,102,opt,name=oidc_add,json=oidcAdd,proto3,oneof"`
+}
+
+type Access_OidcRemove struct {
+	OidcRemove *OIDCRemove `protobuf:"bytes,103,opt,name=oidc_remove,json=oidcRemove,proto3,oneof"`
+}
+
+type Access_OidcSetKeys struct {
+	OidcSetKeys *OIDCSetKeys `protobuf:"bytes,104,opt,name=oidc_set_keys,json=oidcSetKeys,proto3,oneof"`
+}
+
 func (*Access_Bootstrap) isAccess_Op() {}
 
 func (*Access_Get) isAccess_Op() {}
@@ -1698,6 +1795,16 @@ func (*Access_WrongClass) isAccess_Op() {}
 
 func (*Access_RaiseLevel) isAccess_Op() {}
 
+func (*Access_Login) isAccess_Op() {}
+
+func (*Access_BrokerToken) isAccess_Op() {}
+
+func (*Access_OidcAdd) isAccess_Op() {}
+
+func (*Access_OidcRemove) isAccess_Op() {}
+
+func (*Access_OidcSetKeys) isAccess_Op() {}
+
 // Result is what became of one access.
 type Result struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
@@ -1722,6 +1829,7 @@ type Result struct {
 	//	*Result_TokenGrant
 	//	*Result_Rotation
 	//	*Result_SecretRequest
+	//	*Result_SvidGrant
 	Value         isResult_Value `protobuf_oneof:"value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1925,6 +2033,15 @@ func (x *Result) GetSecretRequest() *SecretRequest {
 	return nil
 }
 
+func (x *Result) GetSvidGrant() *SVIDGrant {
+	if x != nil {
+		if x, ok := x.Value.(*Result_SvidGrant); ok {
+			return x.SvidGrant
+		}
+	}
+	return nil
+}
+
 type isResult_Value interface {
 	isResult_Value()
 }
@@ -1985,6 +2102,10 @@ type Result_SecretRequest struct {
 	SecretRequest *SecretRequest `protobuf:"bytes,42,opt,name=secret_request,json=secretRequest,proto3,oneof"` // request_secret, deny_request
 }
 
+type Result_SvidGrant struct {
+	SvidGrant *SVIDGrant `protobuf:"bytes,43,opt,name=svid_grant,json=svidGrant,proto3,oneof"` // login, broker_token
+}
+
 func (*Result_Secret) isResult_Value() {}
 
 func (*Result_Written) isResult_Value() {}
@@ -2012,6 +2133,8 @@ func (*Result_TokenGrant) isResult_Value() {}
 func (*Result_Rotation) isResult_Value() {}
 
 func (*Result_SecretRequest) isResult_Value() {}
+
+func (*Result_SvidGrant) isResult_Value() {}
 
 // Remembered is a row of the store: what came of a change. Who asks for the same change
 // again, under the same request id, gets that.
@@ -2087,7 +2210,7 @@ var File_fsm_fsmpb_entry_proto protoreflect.FileDescriptor
 
 const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\n" +
-	"\x15fsm/fsmpb/entry.proto\x12\vhexr.fsm.v1\x1a\x13fsm/fsmpb/ops.proto\x1a\x15fsm/fsmpb/state.proto\"\xee\x01\n" +
+	"\x15fsm/fsmpb/entry.proto\x12\vhexr.fsm.v1\x1a\x15fsm/fsmpb/login.proto\x1a\x13fsm/fsmpb/ops.proto\x1a\x15fsm/fsmpb/state.proto\"\xee\x01\n" +
 	"\x05Entry\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x12\n" +
 	"\x04time\x18\x02 \x01(\x03R\x04time\x12\x1d\n" +
@@ -2107,7 +2230,7 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\x04mark\x18\x05 \x01(\v2\x11.hexr.fsm.v1.MarkR\x04mark\"T\n" +
 	"\rProposalReply\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12-\n" +
-	"\aresults\x18\x03 \x03(\v2\x13.hexr.fsm.v1.ResultR\aresults\"\xa4\x1e\n" +
+	"\aresults\x18\x03 \x03(\v2\x13.hexr.fsm.v1.ResultR\aresults\"\xd8 \n" +
 	"\x06Access\x12\x12\n" +
 	"\x04salt\x18\x01 \x01(\fR\x04salt\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12\x16\n" +
@@ -2121,7 +2244,8 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\btrace_id\x18\t \x01(\fR\atraceId\x12\x12\n" +
 	"\x04seen\x18\n" +
 	" \x01(\x03R\x04seen\x12%\n" +
-	"\x0erequest_digest\x18\v \x01(\fR\rrequestDigest\x126\n" +
+	"\x0erequest_digest\x18\v \x01(\fR\rrequestDigest\x12\x18\n" +
+	"\asigners\x18\f \x03(\x04R\asigners\x126\n" +
 	"\tbootstrap\x18\x14 \x01(\v2\x16.hexr.fsm.v1.BootstrapH\x00R\tbootstrap\x12$\n" +
 	"\x03get\x18\x15 \x01(\v2\x10.hexr.fsm.v1.GetH\x00R\x03get\x12$\n" +
 	"\x03put\x18\x16 \x01(\v2\x10.hexr.fsm.v1.PutH\x00R\x03put\x12'\n" +
@@ -2191,8 +2315,14 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\vwrong_class\x18b \x01(\v2\x17.hexr.fsm.v1.WrongClassH\x00R\n" +
 	"wrongClass\x12:\n" +
 	"\vraise_level\x18c \x01(\v2\x17.hexr.fsm.v1.RaiseLevelH\x00R\n" +
-	"raiseLevelB\x04\n" +
-	"\x02op\"\xb9\a\n" +
+	"raiseLevel\x12*\n" +
+	"\x05login\x18d \x01(\v2\x12.hexr.fsm.v1.LoginH\x00R\x05login\x12=\n" +
+	"\fbroker_token\x18e \x01(\v2\x18.hexr.fsm.v1.BrokerTokenH\x00R\vbrokerToken\x121\n" +
+	"\boidc_add\x18f \x01(\v2\x14.hexr.fsm.v1.OIDCAddH\x00R\aoidcAdd\x12:\n" +
+	"\voidc_remove\x18g \x01(\v2\x17.hexr.fsm.v1.OIDCRemoveH\x00R\n" +
+	"oidcRemove\x12>\n" +
+	"\roidc_set_keys\x18h \x01(\v2\x18.hexr.fsm.v1.OIDCSetKeysH\x00R\voidcSetKeysB\x04\n" +
+	"\x02op\"\xf2\a\n" +
 	"\x06Result\x12.\n" +
 	"\aoutcome\x18\x01 \x01(\x0e2\x14.hexr.fsm.v1.OutcomeR\aoutcome\x12\x10\n" +
 	"\x03row\x18\x02 \x01(\x04R\x03row\x12\x12\n" +
@@ -2217,7 +2347,9 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\vtoken_grant\x18! \x01(\v2\x17.hexr.fsm.v1.TokenGrantH\x00R\n" +
 	"tokenGrant\x128\n" +
 	"\brotation\x18) \x01(\v2\x1a.hexr.fsm.v1.RotationStateH\x00R\brotation\x12C\n" +
-	"\x0esecret_request\x18* \x01(\v2\x1a.hexr.fsm.v1.SecretRequestH\x00R\rsecretRequestB\a\n" +
+	"\x0esecret_request\x18* \x01(\v2\x1a.hexr.fsm.v1.SecretRequestH\x00R\rsecretRequest\x127\n" +
+	"\n" +
+	"svid_grant\x18+ \x01(\v2\x16.hexr.fsm.v1.SVIDGrantH\x00R\tsvidGrantB\a\n" +
 	"\x05value\"\x83\x01\n" +
 	"\n" +
 	"Remembered\x12\x16\n" +
@@ -2253,7 +2385,7 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\x11OUTCOME_NO_ISSUER\x10\x12\x12\x18\n" +
 	"\x14OUTCOME_LONG_SUBJECT\x10\x13\x12\x12\n" +
 	"\x0eOUTCOME_CANARY\x10\x14\x12\x14\n" +
-	"\x10OUTCOME_NO_SPACE\x10(*\xbe\x06\n" +
+	"\x10OUTCOME_NO_SPACE\x10(*\xdd\a\n" +
 	"\x06Reason\x12\x0f\n" +
 	"\vREASON_NONE\x10\x00\x12\x1c\n" +
 	"\x18REASON_PROVISIONERS_ONLY\x10\x01\x12\x16\n" +
@@ -2288,7 +2420,13 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\x0eREASON_NO_RULE\x10*\x12\x17\n" +
 	"\x13REASON_PATTERN_FITS\x10+\x12\x13\n" +
 	"\x0fREASON_NO_TOKEN\x10,\x12\x19\n" +
-	"\x15REASON_OLD_CHECKPOINT\x102B$Z\"github.com/hexrdev/hexrd/fsm/fsmpbb\x06proto3"
+	"\x15REASON_OLD_CHECKPOINT\x102\x12\x19\n" +
+	"\x15REASON_SIGNER_CHANGED\x10<\x12\x19\n" +
+	"\x15REASON_NOT_OWN_BROKER\x10=\x12\x19\n" +
+	"\x15REASON_NO_OIDC_ISSUER\x10>\x12\x18\n" +
+	"\x14REASON_ISSUER_EXISTS\x10?\x12\x1a\n" +
+	"\x16REASON_ISSUER_OVERLAPS\x10@\x12\x16\n" +
+	"\x12REASON_STATIC_KEYS\x10AB$Z\"github.com/hexrdev/hexrd/fsm/fsmpbb\x06proto3"
 
 var (
 	file_fsm_fsmpb_entry_proto_rawDescOnce sync.Once
@@ -2376,20 +2514,26 @@ var file_fsm_fsmpb_entry_proto_goTypes = []any{
 	(*AuditWitnessed)(nil),  // 68: hexr.fsm.v1.AuditWitnessed
 	(*WrongClass)(nil),      // 69: hexr.fsm.v1.WrongClass
 	(*RaiseLevel)(nil),      // 70: hexr.fsm.v1.RaiseLevel
-	(*Secret)(nil),          // 71: hexr.fsm.v1.Secret
-	(*Written)(nil),         // 72: hexr.fsm.v1.Written
-	(*VersionList)(nil),     // 73: hexr.fsm.v1.VersionList
-	(*ListGrant)(nil),       // 74: hexr.fsm.v1.ListGrant
-	(*AuditGrant)(nil),      // 75: hexr.fsm.v1.AuditGrant
-	(*TokenSet)(nil),        // 76: hexr.fsm.v1.TokenSet
-	(*Settings)(nil),        // 77: hexr.fsm.v1.Settings
-	(*BlockSet)(nil),        // 78: hexr.fsm.v1.BlockSet
-	(*Swept)(nil),           // 79: hexr.fsm.v1.Swept
-	(*KeySet)(nil),          // 80: hexr.fsm.v1.KeySet
-	(*IdentityRules)(nil),   // 81: hexr.fsm.v1.IdentityRules
-	(*TokenGrant)(nil),      // 82: hexr.fsm.v1.TokenGrant
-	(*RotationState)(nil),   // 83: hexr.fsm.v1.RotationState
-	(*SecretRequest)(nil),   // 84: hexr.fsm.v1.SecretRequest
+	(*Login)(nil),           // 71: hexr.fsm.v1.Login
+	(*BrokerToken)(nil),     // 72: hexr.fsm.v1.BrokerToken
+	(*OIDCAdd)(nil),         // 73: hexr.fsm.v1.OIDCAdd
+	(*OIDCRemove)(nil),      // 74: hexr.fsm.v1.OIDCRemove
+	(*OIDCSetKeys)(nil),     // 75: hexr.fsm.v1.OIDCSetKeys
+	(*Secret)(nil),          // 76: hexr.fsm.v1.Secret
+	(*Written)(nil),         // 77: hexr.fsm.v1.Written
+	(*VersionList)(nil),     // 78: hexr.fsm.v1.VersionList
+	(*ListGrant)(nil),       // 79: hexr.fsm.v1.ListGrant
+	(*AuditGrant)(nil),      // 80: hexr.fsm.v1.AuditGrant
+	(*TokenSet)(nil),        // 81: hexr.fsm.v1.TokenSet
+	(*Settings)(nil),        // 82: hexr.fsm.v1.Settings
+	(*BlockSet)(nil),        // 83: hexr.fsm.v1.BlockSet
+	(*Swept)(nil),           // 84: hexr.fsm.v1.Swept
+	(*KeySet)(nil),          // 85: hexr.fsm.v1.KeySet
+	(*IdentityRules)(nil),   // 86: hexr.fsm.v1.IdentityRules
+	(*TokenGrant)(nil),      // 87: hexr.fsm.v1.TokenGrant
+	(*RotationState)(nil),   // 88: hexr.fsm.v1.RotationState
+	(*SecretRequest)(nil),   // 89: hexr.fsm.v1.SecretRequest
+	(*SVIDGrant)(nil),       // 90: hexr.fsm.v1.SVIDGrant
 }
 var file_fsm_fsmpb_entry_proto_depIdxs = []int32{
 	4,  // 0: hexr.fsm.v1.Entry.check:type_name -> hexr.fsm.v1.Check
@@ -2459,28 +2603,34 @@ var file_fsm_fsmpb_entry_proto_depIdxs = []int32{
 	68, // 64: hexr.fsm.v1.Access.audit_witnessed:type_name -> hexr.fsm.v1.AuditWitnessed
 	69, // 65: hexr.fsm.v1.Access.wrong_class:type_name -> hexr.fsm.v1.WrongClass
 	70, // 66: hexr.fsm.v1.Access.raise_level:type_name -> hexr.fsm.v1.RaiseLevel
-	1,  // 67: hexr.fsm.v1.Result.outcome:type_name -> hexr.fsm.v1.Outcome
-	2,  // 68: hexr.fsm.v1.Result.reason:type_name -> hexr.fsm.v1.Reason
-	71, // 69: hexr.fsm.v1.Result.secret:type_name -> hexr.fsm.v1.Secret
-	72, // 70: hexr.fsm.v1.Result.written:type_name -> hexr.fsm.v1.Written
-	73, // 71: hexr.fsm.v1.Result.version_list:type_name -> hexr.fsm.v1.VersionList
-	74, // 72: hexr.fsm.v1.Result.list_grant:type_name -> hexr.fsm.v1.ListGrant
-	75, // 73: hexr.fsm.v1.Result.audit_grant:type_name -> hexr.fsm.v1.AuditGrant
-	76, // 74: hexr.fsm.v1.Result.token_set:type_name -> hexr.fsm.v1.TokenSet
-	77, // 75: hexr.fsm.v1.Result.settings:type_name -> hexr.fsm.v1.Settings
-	78, // 76: hexr.fsm.v1.Result.block_set:type_name -> hexr.fsm.v1.BlockSet
-	79, // 77: hexr.fsm.v1.Result.swept:type_name -> hexr.fsm.v1.Swept
-	80, // 78: hexr.fsm.v1.Result.key_set:type_name -> hexr.fsm.v1.KeySet
-	81, // 79: hexr.fsm.v1.Result.identities:type_name -> hexr.fsm.v1.IdentityRules
-	82, // 80: hexr.fsm.v1.Result.token_grant:type_name -> hexr.fsm.v1.TokenGrant
-	83, // 81: hexr.fsm.v1.Result.rotation:type_name -> hexr.fsm.v1.RotationState
-	84, // 82: hexr.fsm.v1.Result.secret_request:type_name -> hexr.fsm.v1.SecretRequest
-	8,  // 83: hexr.fsm.v1.Remembered.result:type_name -> hexr.fsm.v1.Result
-	84, // [84:84] is the sub-list for method output_type
-	84, // [84:84] is the sub-list for method input_type
-	84, // [84:84] is the sub-list for extension type_name
-	84, // [84:84] is the sub-list for extension extendee
-	0,  // [0:84] is the sub-list for field type_name
+	71, // 67: hexr.fsm.v1.Access.login:type_name -> hexr.fsm.v1.Login
+	72, // 68: hexr.fsm.v1.Access.broker_token:type_name -> hexr.fsm.v1.BrokerToken
+	73, // 69: hexr.fsm.v1.Access.oidc_add:type_name -> hexr.fsm.v1.OIDCAdd
+	74, // 70: hexr.fsm.v1.Access.oidc_remove:type_name -> hexr.fsm.v1.OIDCRemove
+	75, // 71: hexr.fsm.v1.Access.oidc_set_keys:type_name -> hexr.fsm.v1.OIDCSetKeys
+	1,  // 72: hexr.fsm.v1.Result.outcome:type_name -> hexr.fsm.v1.Outcome
+	2,  // 73: hexr.fsm.v1.Result.reason:type_name -> hexr.fsm.v1.Reason
+	76, // 74: hexr.fsm.v1.Result.secret:type_name -> hexr.fsm.v1.Secret
+	77, // 75: hexr.fsm.v1.Result.written:type_name -> hexr.fsm.v1.Written
+	78, // 76: hexr.fsm.v1.Result.version_list:type_name -> hexr.fsm.v1.VersionList
+	79, // 77: hexr.fsm.v1.Result.list_grant:type_name -> hexr.fsm.v1.ListGrant
+	80, // 78: hexr.fsm.v1.Result.audit_grant:type_name -> hexr.fsm.v1.AuditGrant
+	81, // 79: hexr.fsm.v1.Result.token_set:type_name -> hexr.fsm.v1.TokenSet
+	82, // 80: hexr.fsm.v1.Result.settings:type_name -> hexr.fsm.v1.Settings
+	83, // 81: hexr.fsm.v1.Result.block_set:type_name -> hexr.fsm.v1.BlockSet
+	84, // 82: hexr.fsm.v1.Result.swept:type_name -> hexr.fsm.v1.Swept
+	85, // 83: hexr.fsm.v1.Result.key_set:type_name -> hexr.fsm.v1.KeySet
+	86, // 84: hexr.fsm.v1.Result.identities:type_name -> hexr.fsm.v1.IdentityRules
+	87, // 85: hexr.fsm.v1.Result.token_grant:type_name -> hexr.fsm.v1.TokenGrant
+	88, // 86: hexr.fsm.v1.Result.rotation:type_name -> hexr.fsm.v1.RotationState
+	89, // 87: hexr.fsm.v1.Result.secret_request:type_name -> hexr.fsm.v1.SecretRequest
+	90, // 88: hexr.fsm.v1.Result.svid_grant:type_name -> hexr.fsm.v1.SVIDGrant
+	8,  // 89: hexr.fsm.v1.Remembered.result:type_name -> hexr.fsm.v1.Result
+	90, // [90:90] is the sub-list for method output_type
+	90, // [90:90] is the sub-list for method input_type
+	90, // [90:90] is the sub-list for extension type_name
+	90, // [90:90] is the sub-list for extension extendee
+	0,  // [0:90] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_entry_proto_init() }
@@ -2488,6 +2638,7 @@ func file_fsm_fsmpb_entry_proto_init() {
 	if File_fsm_fsmpb_entry_proto != nil {
 		return
 	}
+	file_fsm_fsmpb_login_proto_init()
 	file_fsm_fsmpb_ops_proto_init()
 	file_fsm_fsmpb_state_proto_init()
 	file_fsm_fsmpb_entry_proto_msgTypes[4].OneofWrappers = []any{
@@ -2551,6 +2702,11 @@ func file_fsm_fsmpb_entry_proto_init() {
 		(*Access_AuditWitnessed)(nil),
 		(*Access_WrongClass)(nil),
 		(*Access_RaiseLevel)(nil),
+		(*Access_Login)(nil),
+		(*Access_BrokerToken)(nil),
+		(*Access_OidcAdd)(nil),
+		(*Access_OidcRemove)(nil),
+		(*Access_OidcSetKeys)(nil),
 	}
 	file_fsm_fsmpb_entry_proto_msgTypes[5].OneofWrappers = []any{
 		(*Result_Secret)(nil),
@@ -2567,6 +2723,7 @@ func file_fsm_fsmpb_entry_proto_init() {
 		(*Result_TokenGrant)(nil),
 		(*Result_Rotation)(nil),
 		(*Result_SecretRequest)(nil),
+		(*Result_SvidGrant)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

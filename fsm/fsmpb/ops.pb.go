@@ -23,13 +23,16 @@ const (
 
 // Bootstrap is the first access of a cluster, and is refused later. Its caller is an operator, or from level 1 the first node.
 type Bootstrap struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	TrustDomain   string                 `protobuf:"bytes,1,opt,name=trust_domain,json=trustDomain,proto3" json:"trust_domain,omitempty"`
-	Member        *Member                `protobuf:"bytes,3,opt,name=member,proto3" json:"member,omitempty"`
-	Keys          []*KeyReport           `protobuf:"bytes,30,rep,name=keys,proto3" json:"keys,omitempty"`
-	Level         uint32                 `protobuf:"varint,31,opt,name=level,proto3" json:"level,omitempty"` // the feature level at which the cluster starts
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	TrustDomain string                 `protobuf:"bytes,1,opt,name=trust_domain,json=trustDomain,proto3" json:"trust_domain,omitempty"`
+	Member      *Member                `protobuf:"bytes,3,opt,name=member,proto3" json:"member,omitempty"`
+	Keys        []*KeyReport           `protobuf:"bytes,30,rep,name=keys,proto3" json:"keys,omitempty"`
+	Level       uint32                 `protobuf:"varint,31,opt,name=level,proto3" json:"level,omitempty"` // the feature level at which the cluster starts
+	// FirstEntry turns these into accesses of their own, so they never reach the log.
+	JoinWithoutToken bool           `protobuf:"varint,32,opt,name=join_without_token,json=joinWithoutToken,proto3" json:"join_without_token,omitempty"`
+	Tokens           []*TokenCreate `protobuf:"bytes,33,rep,name=tokens,proto3" json:"tokens,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *Bootstrap) Reset() {
@@ -88,6 +91,20 @@ func (x *Bootstrap) GetLevel() uint32 {
 		return x.Level
 	}
 	return 0
+}
+
+func (x *Bootstrap) GetJoinWithoutToken() bool {
+	if x != nil {
+		return x.JoinWithoutToken
+	}
+	return false
+}
+
+func (x *Bootstrap) GetTokens() []*TokenCreate {
+	if x != nil {
+		return x.Tokens
+	}
+	return nil
 }
 
 // RaiseLevel raises the cluster's feature level. The entry node has checked that every member supports it.
@@ -4434,12 +4451,14 @@ var File_fsm_fsmpb_ops_proto protoreflect.FileDescriptor
 
 const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\n" +
-	"\x13fsm/fsmpb/ops.proto\x12\vhexr.fsm.v1\x1a\x15fsm/fsmpb/state.proto\"\x9d\x01\n" +
+	"\x13fsm/fsmpb/ops.proto\x12\vhexr.fsm.v1\x1a\x15fsm/fsmpb/state.proto\"\xfd\x01\n" +
 	"\tBootstrap\x12!\n" +
 	"\ftrust_domain\x18\x01 \x01(\tR\vtrustDomain\x12+\n" +
 	"\x06member\x18\x03 \x01(\v2\x13.hexr.fsm.v1.MemberR\x06member\x12*\n" +
 	"\x04keys\x18\x1e \x03(\v2\x16.hexr.fsm.v1.KeyReportR\x04keys\x12\x14\n" +
-	"\x05level\x18\x1f \x01(\rR\x05level\"8\n" +
+	"\x05level\x18\x1f \x01(\rR\x05level\x12,\n" +
+	"\x12join_without_token\x18  \x01(\bR\x10joinWithoutToken\x120\n" +
+	"\x06tokens\x18! \x03(\v2\x18.hexr.fsm.v1.TokenCreateR\x06tokens\"8\n" +
 	"\n" +
 	"RaiseLevel\x12\x14\n" +
 	"\x05level\x18\x01 \x01(\rR\x05level\x12\x14\n" +
@@ -4879,37 +4898,38 @@ var file_fsm_fsmpb_ops_proto_goTypes = []any{
 var file_fsm_fsmpb_ops_proto_depIdxs = []int32{
 	79, // 0: hexr.fsm.v1.Bootstrap.member:type_name -> hexr.fsm.v1.Member
 	32, // 1: hexr.fsm.v1.Bootstrap.keys:type_name -> hexr.fsm.v1.KeyReport
-	75, // 2: hexr.fsm.v1.Put.labels:type_name -> hexr.fsm.v1.Put.LabelsEntry
-	80, // 3: hexr.fsm.v1.Put.binding:type_name -> hexr.fsm.v1.Binding
-	81, // 4: hexr.fsm.v1.Put.role:type_name -> hexr.fsm.v1.CloudRole
-	82, // 5: hexr.fsm.v1.Put.canary:type_name -> hexr.fsm.v1.Canary
-	83, // 6: hexr.fsm.v1.Recover.epoch:type_name -> hexr.fsm.v1.Epoch
-	79, // 7: hexr.fsm.v1.Recover.member:type_name -> hexr.fsm.v1.Member
-	84, // 8: hexr.fsm.v1.KeyRelease.kind:type_name -> hexr.fsm.v1.Key.Kind
-	30, // 9: hexr.fsm.v1.KeyAdd.keys:type_name -> hexr.fsm.v1.NewKey
-	84, // 10: hexr.fsm.v1.NewKey.kind:type_name -> hexr.fsm.v1.Key.Kind
-	32, // 11: hexr.fsm.v1.KeyDurable.keys:type_name -> hexr.fsm.v1.KeyReport
-	84, // 12: hexr.fsm.v1.KeyReport.kind:type_name -> hexr.fsm.v1.Key.Kind
-	84, // 13: hexr.fsm.v1.KeyActivate.kind:type_name -> hexr.fsm.v1.Key.Kind
-	35, // 14: hexr.fsm.v1.KeyRewrap.items:type_name -> hexr.fsm.v1.Rewrap
-	76, // 15: hexr.fsm.v1.RotateStage.labels:type_name -> hexr.fsm.v1.RotateStage.LabelsEntry
-	77, // 16: hexr.fsm.v1.RotationState.labels:type_name -> hexr.fsm.v1.RotationState.LabelsEntry
-	78, // 17: hexr.fsm.v1.Secret.labels:type_name -> hexr.fsm.v1.Secret.LabelsEntry
-	80, // 18: hexr.fsm.v1.Secret.binding:type_name -> hexr.fsm.v1.Binding
-	81, // 19: hexr.fsm.v1.Secret.role:type_name -> hexr.fsm.v1.CloudRole
-	81, // 20: hexr.fsm.v1.TokenGrant.role:type_name -> hexr.fsm.v1.CloudRole
-	85, // 21: hexr.fsm.v1.TokenGrant.target:type_name -> hexr.fsm.v1.Target
-	80, // 22: hexr.fsm.v1.Written.binding:type_name -> hexr.fsm.v1.Binding
-	64, // 23: hexr.fsm.v1.VersionList.versions:type_name -> hexr.fsm.v1.VersionInfo
-	86, // 24: hexr.fsm.v1.TokenSet.tokens:type_name -> hexr.fsm.v1.Token
-	87, // 25: hexr.fsm.v1.KeySet.keys:type_name -> hexr.fsm.v1.Key
-	88, // 26: hexr.fsm.v1.KeySet.uses:type_name -> hexr.fsm.v1.KeyUses
-	89, // 27: hexr.fsm.v1.IdentityAdd.rule:type_name -> hexr.fsm.v1.IdentityRule
-	28, // [28:28] is the sub-list for method output_type
-	28, // [28:28] is the sub-list for method input_type
-	28, // [28:28] is the sub-list for extension type_name
-	28, // [28:28] is the sub-list for extension extendee
-	0,  // [0:28] is the sub-list for field type_name
+	21, // 2: hexr.fsm.v1.Bootstrap.tokens:type_name -> hexr.fsm.v1.TokenCreate
+	75, // 3: hexr.fsm.v1.Put.labels:type_name -> hexr.fsm.v1.Put.LabelsEntry
+	80, // 4: hexr.fsm.v1.Put.binding:type_name -> hexr.fsm.v1.Binding
+	81, // 5: hexr.fsm.v1.Put.role:type_name -> hexr.fsm.v1.CloudRole
+	82, // 6: hexr.fsm.v1.Put.canary:type_name -> hexr.fsm.v1.Canary
+	83, // 7: hexr.fsm.v1.Recover.epoch:type_name -> hexr.fsm.v1.Epoch
+	79, // 8: hexr.fsm.v1.Recover.member:type_name -> hexr.fsm.v1.Member
+	84, // 9: hexr.fsm.v1.KeyRelease.kind:type_name -> hexr.fsm.v1.Key.Kind
+	30, // 10: hexr.fsm.v1.KeyAdd.keys:type_name -> hexr.fsm.v1.NewKey
+	84, // 11: hexr.fsm.v1.NewKey.kind:type_name -> hexr.fsm.v1.Key.Kind
+	32, // 12: hexr.fsm.v1.KeyDurable.keys:type_name -> hexr.fsm.v1.KeyReport
+	84, // 13: hexr.fsm.v1.KeyReport.kind:type_name -> hexr.fsm.v1.Key.Kind
+	84, // 14: hexr.fsm.v1.KeyActivate.kind:type_name -> hexr.fsm.v1.Key.Kind
+	35, // 15: hexr.fsm.v1.KeyRewrap.items:type_name -> hexr.fsm.v1.Rewrap
+	76, // 16: hexr.fsm.v1.RotateStage.labels:type_name -> hexr.fsm.v1.RotateStage.LabelsEntry
+	77, // 17: hexr.fsm.v1.RotationState.labels:type_name -> hexr.fsm.v1.RotationState.LabelsEntry
+	78, // 18: hexr.fsm.v1.Secret.labels:type_name -> hexr.fsm.v1.Secret.LabelsEntry
+	80, // 19: hexr.fsm.v1.Secret.binding:type_name -> hexr.fsm.v1.Binding
+	81, // 20: hexr.fsm.v1.Secret.role:type_name -> hexr.fsm.v1.CloudRole
+	81, // 21: hexr.fsm.v1.TokenGrant.role:type_name -> hexr.fsm.v1.CloudRole
+	85, // 22: hexr.fsm.v1.TokenGrant.target:type_name -> hexr.fsm.v1.Target
+	80, // 23: hexr.fsm.v1.Written.binding:type_name -> hexr.fsm.v1.Binding
+	64, // 24: hexr.fsm.v1.VersionList.versions:type_name -> hexr.fsm.v1.VersionInfo
+	86, // 25: hexr.fsm.v1.TokenSet.tokens:type_name -> hexr.fsm.v1.Token
+	87, // 26: hexr.fsm.v1.KeySet.keys:type_name -> hexr.fsm.v1.Key
+	88, // 27: hexr.fsm.v1.KeySet.uses:type_name -> hexr.fsm.v1.KeyUses
+	89, // 28: hexr.fsm.v1.IdentityAdd.rule:type_name -> hexr.fsm.v1.IdentityRule
+	29, // [29:29] is the sub-list for method output_type
+	29, // [29:29] is the sub-list for method input_type
+	29, // [29:29] is the sub-list for extension type_name
+	29, // [29:29] is the sub-list for extension extendee
+	0,  // [0:29] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_ops_proto_init() }

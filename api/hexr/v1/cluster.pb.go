@@ -25,8 +25,11 @@ const (
 )
 
 type InitRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	RequestId     []byte                 `protobuf:"bytes,1,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	state            protoimpl.MessageState `protogen:"open.v1"`
+	RequestId        []byte                 `protobuf:"bytes,1,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	JoinWithoutToken bool                   `protobuf:"varint,2,opt,name=join_without_token,json=joinWithoutToken,proto3" json:"join_without_token,omitempty"` // the cluster starts with this setting on
+	// Join tokens that are valid from the start, for 24 hours.
+	Tokens        []*InitialToken `protobuf:"bytes,3,rep,name=tokens,proto3" json:"tokens,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -68,6 +71,72 @@ func (x *InitRequest) GetRequestId() []byte {
 	return nil
 }
 
+func (x *InitRequest) GetJoinWithoutToken() bool {
+	if x != nil {
+		return x.JoinWithoutToken
+	}
+	return false
+}
+
+func (x *InitRequest) GetTokens() []*InitialToken {
+	if x != nil {
+		return x.Tokens
+	}
+	return nil
+}
+
+type InitialToken struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	NodeId        string                 `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
+	Hash          []byte                 `protobuf:"bytes,2,opt,name=hash,proto3" json:"hash,omitempty"` // SHA-256 of the token
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *InitialToken) Reset() {
+	*x = InitialToken{}
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *InitialToken) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*InitialToken) ProtoMessage() {}
+
+func (x *InitialToken) ProtoReflect() protoreflect.Message {
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use InitialToken.ProtoReflect.Descriptor instead.
+func (*InitialToken) Descriptor() ([]byte, []int) {
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *InitialToken) GetNodeId() string {
+	if x != nil {
+		return x.NodeId
+	}
+	return ""
+}
+
+func (x *InitialToken) GetHash() []byte {
+	if x != nil {
+		return x.Hash
+	}
+	return nil
+}
+
 type InitResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -76,7 +145,7 @@ type InitResponse struct {
 
 func (x *InitResponse) Reset() {
 	*x = InitResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[1]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -88,7 +157,7 @@ func (x *InitResponse) String() string {
 func (*InitResponse) ProtoMessage() {}
 
 func (x *InitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[1]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -101,7 +170,7 @@ func (x *InitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InitResponse.ProtoReflect.Descriptor instead.
 func (*InitResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{1}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{2}
 }
 
 type StatusRequest struct {
@@ -112,7 +181,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[2]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -124,7 +193,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[2]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -137,7 +206,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{2}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{3}
 }
 
 type StatusResponse struct {
@@ -169,7 +238,7 @@ type StatusResponse struct {
 
 func (x *StatusResponse) Reset() {
 	*x = StatusResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[3]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -181,7 +250,7 @@ func (x *StatusResponse) String() string {
 func (*StatusResponse) ProtoMessage() {}
 
 func (x *StatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[3]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -194,7 +263,7 @@ func (x *StatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusResponse.ProtoReflect.Descriptor instead.
 func (*StatusResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{3}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *StatusResponse) GetClusterId() string {
@@ -352,7 +421,7 @@ type MembersRequest struct {
 
 func (x *MembersRequest) Reset() {
 	*x = MembersRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[4]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -364,7 +433,7 @@ func (x *MembersRequest) String() string {
 func (*MembersRequest) ProtoMessage() {}
 
 func (x *MembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[4]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -377,23 +446,24 @@ func (x *MembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersRequest.ProtoReflect.Descriptor instead.
 func (*MembersRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{4}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{5}
 }
 
 type MembersResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Members       []*Member              `protobuf:"bytes,1,rep,name=members,proto3" json:"members,omitempty"`
-	Voters        uint32                 `protobuf:"varint,2,opt,name=voters,proto3" json:"voters,omitempty"`
-	FailuresBorne uint32                 `protobuf:"varint,3,opt,name=failures_borne,json=failuresBorne,proto3" json:"failures_borne,omitempty"` // how many more voters may fail, given who answers now
-	Leader        string                 `protobuf:"bytes,4,opt,name=leader,proto3" json:"leader,omitempty"`
-	Level         uint32                 `protobuf:"varint,5,opt,name=level,proto3" json:"level,omitempty"` // the cluster's feature level: the highest one that a member has applied
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state                protoimpl.MessageState `protogen:"open.v1"`
+	Members              []*Member              `protobuf:"bytes,1,rep,name=members,proto3" json:"members,omitempty"`
+	Voters               uint32                 `protobuf:"varint,2,opt,name=voters,proto3" json:"voters,omitempty"`
+	FailuresBorne        uint32                 `protobuf:"varint,3,opt,name=failures_borne,json=failuresBorne,proto3" json:"failures_borne,omitempty"` // how many more voters may fail, given who answers now
+	Leader               string                 `protobuf:"bytes,4,opt,name=leader,proto3" json:"leader,omitempty"`
+	Level                uint32                 `protobuf:"varint,5,opt,name=level,proto3" json:"level,omitempty"`                                                          // the cluster's feature level: the highest one that a member has applied
+	ExpiringCertificates []*ExpiringCertificate `protobuf:"bytes,6,rep,name=expiring_certificates,json=expiringCertificates,proto3" json:"expiring_certificates,omitempty"` // of nodes, operators and services; the earliest first
+	unknownFields        protoimpl.UnknownFields
+	sizeCache            protoimpl.SizeCache
 }
 
 func (x *MembersResponse) Reset() {
 	*x = MembersResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[5]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -405,7 +475,7 @@ func (x *MembersResponse) String() string {
 func (*MembersResponse) ProtoMessage() {}
 
 func (x *MembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[5]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -418,7 +488,7 @@ func (x *MembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersResponse.ProtoReflect.Descriptor instead.
 func (*MembersResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{5}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *MembersResponse) GetMembers() []*Member {
@@ -456,6 +526,65 @@ func (x *MembersResponse) GetLevel() uint32 {
 	return 0
 }
 
+func (x *MembersResponse) GetExpiringCertificates() []*ExpiringCertificate {
+	if x != nil {
+		return x.ExpiringCertificates
+	}
+	return nil
+}
+
+type ExpiringCertificate struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	SpiffeId      string                 `protobuf:"bytes,1,opt,name=spiffe_id,json=spiffeId,proto3" json:"spiffe_id,omitempty"`
+	ExpiresAt     *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExpiringCertificate) Reset() {
+	*x = ExpiringCertificate{}
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExpiringCertificate) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExpiringCertificate) ProtoMessage() {}
+
+func (x *ExpiringCertificate) ProtoReflect() protoreflect.Message {
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExpiringCertificate.ProtoReflect.Descriptor instead.
+func (*ExpiringCertificate) Descriptor() ([]byte, []int) {
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *ExpiringCertificate) GetSpiffeId() string {
+	if x != nil {
+		return x.SpiffeId
+	}
+	return ""
+}
+
+func (x *ExpiringCertificate) GetExpiresAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.ExpiresAt
+	}
+	return nil
+}
+
 type Member struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -473,7 +602,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[6]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -485,7 +614,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[6]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -498,7 +627,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{6}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Member) GetId() string {
@@ -574,7 +703,7 @@ type RemoveMemberRequest struct {
 
 func (x *RemoveMemberRequest) Reset() {
 	*x = RemoveMemberRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[7]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -586,7 +715,7 @@ func (x *RemoveMemberRequest) String() string {
 func (*RemoveMemberRequest) ProtoMessage() {}
 
 func (x *RemoveMemberRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[7]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -599,7 +728,7 @@ func (x *RemoveMemberRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMemberRequest.ProtoReflect.Descriptor instead.
 func (*RemoveMemberRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{7}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *RemoveMemberRequest) GetNodeId() string {
@@ -624,7 +753,7 @@ type RemoveMemberResponse struct {
 
 func (x *RemoveMemberResponse) Reset() {
 	*x = RemoveMemberResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[8]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -636,7 +765,7 @@ func (x *RemoveMemberResponse) String() string {
 func (*RemoveMemberResponse) ProtoMessage() {}
 
 func (x *RemoveMemberResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[8]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -649,7 +778,7 @@ func (x *RemoveMemberResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMemberResponse.ProtoReflect.Descriptor instead.
 func (*RemoveMemberResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{8}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{10}
 }
 
 type TransferLeadershipRequest struct {
@@ -661,7 +790,7 @@ type TransferLeadershipRequest struct {
 
 func (x *TransferLeadershipRequest) Reset() {
 	*x = TransferLeadershipRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[9]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -673,7 +802,7 @@ func (x *TransferLeadershipRequest) String() string {
 func (*TransferLeadershipRequest) ProtoMessage() {}
 
 func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[9]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -686,7 +815,7 @@ func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{9}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *TransferLeadershipRequest) GetNodeId() string {
@@ -705,7 +834,7 @@ type TransferLeadershipResponse struct {
 
 func (x *TransferLeadershipResponse) Reset() {
 	*x = TransferLeadershipResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[10]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -717,7 +846,7 @@ func (x *TransferLeadershipResponse) String() string {
 func (*TransferLeadershipResponse) ProtoMessage() {}
 
 func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[10]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -730,7 +859,7 @@ func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipResponse.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{10}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *TransferLeadershipResponse) GetLeader() string {
@@ -748,7 +877,7 @@ type FinishUpgradeRequest struct {
 
 func (x *FinishUpgradeRequest) Reset() {
 	*x = FinishUpgradeRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[11]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -760,7 +889,7 @@ func (x *FinishUpgradeRequest) String() string {
 func (*FinishUpgradeRequest) ProtoMessage() {}
 
 func (x *FinishUpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[11]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -773,7 +902,7 @@ func (x *FinishUpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishUpgradeRequest.ProtoReflect.Descriptor instead.
 func (*FinishUpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{11}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{13}
 }
 
 type FinishUpgradeResponse struct {
@@ -786,7 +915,7 @@ type FinishUpgradeResponse struct {
 
 func (x *FinishUpgradeResponse) Reset() {
 	*x = FinishUpgradeResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[12]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -798,7 +927,7 @@ func (x *FinishUpgradeResponse) String() string {
 func (*FinishUpgradeResponse) ProtoMessage() {}
 
 func (x *FinishUpgradeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[12]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -811,7 +940,7 @@ func (x *FinishUpgradeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishUpgradeResponse.ProtoReflect.Descriptor instead.
 func (*FinishUpgradeResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{12}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *FinishUpgradeResponse) GetLevel() uint32 {
@@ -837,7 +966,7 @@ type RequireLevelRequest struct {
 
 func (x *RequireLevelRequest) Reset() {
 	*x = RequireLevelRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[13]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -849,7 +978,7 @@ func (x *RequireLevelRequest) String() string {
 func (*RequireLevelRequest) ProtoMessage() {}
 
 func (x *RequireLevelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[13]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -862,7 +991,7 @@ func (x *RequireLevelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequireLevelRequest.ProtoReflect.Descriptor instead.
 func (*RequireLevelRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{13}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *RequireLevelRequest) GetLevel() uint32 {
@@ -880,7 +1009,7 @@ type RequireLevelResponse struct {
 
 func (x *RequireLevelResponse) Reset() {
 	*x = RequireLevelResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[14]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -892,7 +1021,7 @@ func (x *RequireLevelResponse) String() string {
 func (*RequireLevelResponse) ProtoMessage() {}
 
 func (x *RequireLevelResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[14]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -905,7 +1034,7 @@ func (x *RequireLevelResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequireLevelResponse.ProtoReflect.Descriptor instead.
 func (*RequireLevelResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{14}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{16}
 }
 
 // CreateTokenRequest has no request_id. A retry makes another token, which is harmless: nobody knows the one whose
@@ -921,7 +1050,7 @@ type CreateTokenRequest struct {
 
 func (x *CreateTokenRequest) Reset() {
 	*x = CreateTokenRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[15]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -933,7 +1062,7 @@ func (x *CreateTokenRequest) String() string {
 func (*CreateTokenRequest) ProtoMessage() {}
 
 func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[15]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -946,7 +1075,7 @@ func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenRequest.ProtoReflect.Descriptor instead.
 func (*CreateTokenRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{15}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *CreateTokenRequest) GetNodeId() string {
@@ -983,7 +1112,7 @@ type CreateTokenResponse struct {
 
 func (x *CreateTokenResponse) Reset() {
 	*x = CreateTokenResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[16]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -995,7 +1124,7 @@ func (x *CreateTokenResponse) String() string {
 func (*CreateTokenResponse) ProtoMessage() {}
 
 func (x *CreateTokenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[16]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1008,7 +1137,7 @@ func (x *CreateTokenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenResponse.ProtoReflect.Descriptor instead.
 func (*CreateTokenResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{16}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *CreateTokenResponse) GetToken() string {
@@ -1054,7 +1183,7 @@ type ListTokensRequest struct {
 
 func (x *ListTokensRequest) Reset() {
 	*x = ListTokensRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[17]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1066,7 +1195,7 @@ func (x *ListTokensRequest) String() string {
 func (*ListTokensRequest) ProtoMessage() {}
 
 func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[17]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1079,7 +1208,7 @@ func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{17}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{19}
 }
 
 type ListTokensResponse struct {
@@ -1091,7 +1220,7 @@ type ListTokensResponse struct {
 
 func (x *ListTokensResponse) Reset() {
 	*x = ListTokensResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[18]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1103,7 +1232,7 @@ func (x *ListTokensResponse) String() string {
 func (*ListTokensResponse) ProtoMessage() {}
 
 func (x *ListTokensResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[18]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1116,7 +1245,7 @@ func (x *ListTokensResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensResponse.ProtoReflect.Descriptor instead.
 func (*ListTokensResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{18}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ListTokensResponse) GetTokens() []*Token {
@@ -1140,7 +1269,7 @@ type Token struct {
 
 func (x *Token) Reset() {
 	*x = Token{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[19]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1152,7 +1281,7 @@ func (x *Token) String() string {
 func (*Token) ProtoMessage() {}
 
 func (x *Token) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[19]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1165,7 +1294,7 @@ func (x *Token) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Token.ProtoReflect.Descriptor instead.
 func (*Token) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{19}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Token) GetId() string {
@@ -1220,7 +1349,7 @@ type RevokeTokenRequest struct {
 
 func (x *RevokeTokenRequest) Reset() {
 	*x = RevokeTokenRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[20]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1232,7 +1361,7 @@ func (x *RevokeTokenRequest) String() string {
 func (*RevokeTokenRequest) ProtoMessage() {}
 
 func (x *RevokeTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[20]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1245,7 +1374,7 @@ func (x *RevokeTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeTokenRequest.ProtoReflect.Descriptor instead.
 func (*RevokeTokenRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{20}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *RevokeTokenRequest) GetId() string {
@@ -1270,7 +1399,7 @@ type RevokeTokenResponse struct {
 
 func (x *RevokeTokenResponse) Reset() {
 	*x = RevokeTokenResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[21]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1282,7 +1411,7 @@ func (x *RevokeTokenResponse) String() string {
 func (*RevokeTokenResponse) ProtoMessage() {}
 
 func (x *RevokeTokenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[21]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1295,7 +1424,7 @@ func (x *RevokeTokenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeTokenResponse.ProtoReflect.Descriptor instead.
 func (*RevokeTokenResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{21}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{23}
 }
 
 type GetSettingsRequest struct {
@@ -1306,7 +1435,7 @@ type GetSettingsRequest struct {
 
 func (x *GetSettingsRequest) Reset() {
 	*x = GetSettingsRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[22]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1318,7 +1447,7 @@ func (x *GetSettingsRequest) String() string {
 func (*GetSettingsRequest) ProtoMessage() {}
 
 func (x *GetSettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[22]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1331,7 +1460,7 @@ func (x *GetSettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSettingsRequest.ProtoReflect.Descriptor instead.
 func (*GetSettingsRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{22}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{24}
 }
 
 type GetSettingsResponse struct {
@@ -1343,7 +1472,7 @@ type GetSettingsResponse struct {
 
 func (x *GetSettingsResponse) Reset() {
 	*x = GetSettingsResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[23]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1355,7 +1484,7 @@ func (x *GetSettingsResponse) String() string {
 func (*GetSettingsResponse) ProtoMessage() {}
 
 func (x *GetSettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[23]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1368,7 +1497,7 @@ func (x *GetSettingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSettingsResponse.ProtoReflect.Descriptor instead.
 func (*GetSettingsResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{23}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *GetSettingsResponse) GetSettings() map[string]string {
@@ -1389,7 +1518,7 @@ type SetSettingRequest struct {
 
 func (x *SetSettingRequest) Reset() {
 	*x = SetSettingRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[24]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1401,7 +1530,7 @@ func (x *SetSettingRequest) String() string {
 func (*SetSettingRequest) ProtoMessage() {}
 
 func (x *SetSettingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[24]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1414,7 +1543,7 @@ func (x *SetSettingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSettingRequest.ProtoReflect.Descriptor instead.
 func (*SetSettingRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{24}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *SetSettingRequest) GetName() string {
@@ -1447,7 +1576,7 @@ type SetSettingResponse struct {
 
 func (x *SetSettingResponse) Reset() {
 	*x = SetSettingResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[25]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1459,7 +1588,7 @@ func (x *SetSettingResponse) String() string {
 func (*SetSettingResponse) ProtoMessage() {}
 
 func (x *SetSettingResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[25]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1472,7 +1601,7 @@ func (x *SetSettingResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSettingResponse.ProtoReflect.Descriptor instead.
 func (*SetSettingResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{25}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *SetSettingResponse) GetSettings() map[string]string {
@@ -1492,7 +1621,7 @@ type BlockRequest struct {
 
 func (x *BlockRequest) Reset() {
 	*x = BlockRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[26]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1504,7 +1633,7 @@ func (x *BlockRequest) String() string {
 func (*BlockRequest) ProtoMessage() {}
 
 func (x *BlockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[26]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1517,7 +1646,7 @@ func (x *BlockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockRequest.ProtoReflect.Descriptor instead.
 func (*BlockRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{26}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *BlockRequest) GetSubject() string {
@@ -1542,7 +1671,7 @@ type BlockResponse struct {
 
 func (x *BlockResponse) Reset() {
 	*x = BlockResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[27]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1554,7 +1683,7 @@ func (x *BlockResponse) String() string {
 func (*BlockResponse) ProtoMessage() {}
 
 func (x *BlockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[27]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1567,7 +1696,7 @@ func (x *BlockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockResponse.ProtoReflect.Descriptor instead.
 func (*BlockResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{27}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{29}
 }
 
 type UnblockRequest struct {
@@ -1580,7 +1709,7 @@ type UnblockRequest struct {
 
 func (x *UnblockRequest) Reset() {
 	*x = UnblockRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[28]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1592,7 +1721,7 @@ func (x *UnblockRequest) String() string {
 func (*UnblockRequest) ProtoMessage() {}
 
 func (x *UnblockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[28]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1605,7 +1734,7 @@ func (x *UnblockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnblockRequest.ProtoReflect.Descriptor instead.
 func (*UnblockRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{28}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *UnblockRequest) GetSubject() string {
@@ -1630,7 +1759,7 @@ type UnblockResponse struct {
 
 func (x *UnblockResponse) Reset() {
 	*x = UnblockResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[29]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1642,7 +1771,7 @@ func (x *UnblockResponse) String() string {
 func (*UnblockResponse) ProtoMessage() {}
 
 func (x *UnblockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[29]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1655,7 +1784,7 @@ func (x *UnblockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnblockResponse.ProtoReflect.Descriptor instead.
 func (*UnblockResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{29}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{31}
 }
 
 type ListBlocksRequest struct {
@@ -1666,7 +1795,7 @@ type ListBlocksRequest struct {
 
 func (x *ListBlocksRequest) Reset() {
 	*x = ListBlocksRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[30]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1678,7 +1807,7 @@ func (x *ListBlocksRequest) String() string {
 func (*ListBlocksRequest) ProtoMessage() {}
 
 func (x *ListBlocksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[30]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1691,7 +1820,7 @@ func (x *ListBlocksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBlocksRequest.ProtoReflect.Descriptor instead.
 func (*ListBlocksRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{30}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{32}
 }
 
 type ListBlocksResponse struct {
@@ -1703,7 +1832,7 @@ type ListBlocksResponse struct {
 
 func (x *ListBlocksResponse) Reset() {
 	*x = ListBlocksResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[31]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1715,7 +1844,7 @@ func (x *ListBlocksResponse) String() string {
 func (*ListBlocksResponse) ProtoMessage() {}
 
 func (x *ListBlocksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[31]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1728,7 +1857,7 @@ func (x *ListBlocksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBlocksResponse.ProtoReflect.Descriptor instead.
 func (*ListBlocksResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{31}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ListBlocksResponse) GetSubjects() []string {
@@ -1757,7 +1886,7 @@ type IdentityRule struct {
 
 func (x *IdentityRule) Reset() {
 	*x = IdentityRule{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[32]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1769,7 +1898,7 @@ func (x *IdentityRule) String() string {
 func (*IdentityRule) ProtoMessage() {}
 
 func (x *IdentityRule) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[32]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1782,7 +1911,7 @@ func (x *IdentityRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentityRule.ProtoReflect.Descriptor instead.
 func (*IdentityRule) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{32}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *IdentityRule) GetNumber() uint32 {
@@ -1851,7 +1980,7 @@ type AddIdentityRequest struct {
 
 func (x *AddIdentityRequest) Reset() {
 	*x = AddIdentityRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[33]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1863,7 +1992,7 @@ func (x *AddIdentityRequest) String() string {
 func (*AddIdentityRequest) ProtoMessage() {}
 
 func (x *AddIdentityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[33]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1876,7 +2005,7 @@ func (x *AddIdentityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddIdentityRequest.ProtoReflect.Descriptor instead.
 func (*AddIdentityRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{33}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *AddIdentityRequest) GetRule() *IdentityRule {
@@ -1902,7 +2031,7 @@ type AddIdentityResponse struct {
 
 func (x *AddIdentityResponse) Reset() {
 	*x = AddIdentityResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[34]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1914,7 +2043,7 @@ func (x *AddIdentityResponse) String() string {
 func (*AddIdentityResponse) ProtoMessage() {}
 
 func (x *AddIdentityResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[34]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1927,7 +2056,7 @@ func (x *AddIdentityResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddIdentityResponse.ProtoReflect.Descriptor instead.
 func (*AddIdentityResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{34}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *AddIdentityResponse) GetRule() *IdentityRule {
@@ -1947,7 +2076,7 @@ type RemoveIdentityRequest struct {
 
 func (x *RemoveIdentityRequest) Reset() {
 	*x = RemoveIdentityRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[35]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1959,7 +2088,7 @@ func (x *RemoveIdentityRequest) String() string {
 func (*RemoveIdentityRequest) ProtoMessage() {}
 
 func (x *RemoveIdentityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[35]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1972,7 +2101,7 @@ func (x *RemoveIdentityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveIdentityRequest.ProtoReflect.Descriptor instead.
 func (*RemoveIdentityRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{35}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *RemoveIdentityRequest) GetId() string {
@@ -1997,7 +2126,7 @@ type RemoveIdentityResponse struct {
 
 func (x *RemoveIdentityResponse) Reset() {
 	*x = RemoveIdentityResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[36]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2009,7 +2138,7 @@ func (x *RemoveIdentityResponse) String() string {
 func (*RemoveIdentityResponse) ProtoMessage() {}
 
 func (x *RemoveIdentityResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[36]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2022,7 +2151,7 @@ func (x *RemoveIdentityResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveIdentityResponse.ProtoReflect.Descriptor instead.
 func (*RemoveIdentityResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{36}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{38}
 }
 
 type ListIdentitiesRequest struct {
@@ -2033,7 +2162,7 @@ type ListIdentitiesRequest struct {
 
 func (x *ListIdentitiesRequest) Reset() {
 	*x = ListIdentitiesRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[37]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2045,7 +2174,7 @@ func (x *ListIdentitiesRequest) String() string {
 func (*ListIdentitiesRequest) ProtoMessage() {}
 
 func (x *ListIdentitiesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[37]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2058,7 +2187,7 @@ func (x *ListIdentitiesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListIdentitiesRequest.ProtoReflect.Descriptor instead.
 func (*ListIdentitiesRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{37}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{39}
 }
 
 type ListIdentitiesResponse struct {
@@ -2071,7 +2200,7 @@ type ListIdentitiesResponse struct {
 
 func (x *ListIdentitiesResponse) Reset() {
 	*x = ListIdentitiesResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[38]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2083,7 +2212,7 @@ func (x *ListIdentitiesResponse) String() string {
 func (*ListIdentitiesResponse) ProtoMessage() {}
 
 func (x *ListIdentitiesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[38]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2096,7 +2225,7 @@ func (x *ListIdentitiesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListIdentitiesResponse.ProtoReflect.Descriptor instead.
 func (*ListIdentitiesResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{38}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ListIdentitiesResponse) GetRules() []*IdentityRule {
@@ -2124,7 +2253,7 @@ type RefusedIdentity struct {
 
 func (x *RefusedIdentity) Reset() {
 	*x = RefusedIdentity{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[39]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2136,7 +2265,7 @@ func (x *RefusedIdentity) String() string {
 func (*RefusedIdentity) ProtoMessage() {}
 
 func (x *RefusedIdentity) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[39]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2149,7 +2278,7 @@ func (x *RefusedIdentity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefusedIdentity.ProtoReflect.Descriptor instead.
 func (*RefusedIdentity) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{39}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *RefusedIdentity) GetId() string {
@@ -2182,7 +2311,7 @@ type TestIdentityRequest struct {
 
 func (x *TestIdentityRequest) Reset() {
 	*x = TestIdentityRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[40]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2194,7 +2323,7 @@ func (x *TestIdentityRequest) String() string {
 func (*TestIdentityRequest) ProtoMessage() {}
 
 func (x *TestIdentityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[40]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2207,7 +2336,7 @@ func (x *TestIdentityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestIdentityRequest.ProtoReflect.Descriptor instead.
 func (*TestIdentityRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{40}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *TestIdentityRequest) GetId() string {
@@ -2232,7 +2361,7 @@ type TestIdentityResponse struct {
 
 func (x *TestIdentityResponse) Reset() {
 	*x = TestIdentityResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[41]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2244,7 +2373,7 @@ func (x *TestIdentityResponse) String() string {
 func (*TestIdentityResponse) ProtoMessage() {}
 
 func (x *TestIdentityResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[41]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2257,7 +2386,7 @@ func (x *TestIdentityResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestIdentityResponse.ProtoReflect.Descriptor instead.
 func (*TestIdentityResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{41}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *TestIdentityResponse) GetClass() string {
@@ -2317,7 +2446,7 @@ type KeysStatusRequest struct {
 
 func (x *KeysStatusRequest) Reset() {
 	*x = KeysStatusRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[42]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2329,7 +2458,7 @@ func (x *KeysStatusRequest) String() string {
 func (*KeysStatusRequest) ProtoMessage() {}
 
 func (x *KeysStatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[42]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2342,7 +2471,7 @@ func (x *KeysStatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeysStatusRequest.ProtoReflect.Descriptor instead.
 func (*KeysStatusRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{42}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{44}
 }
 
 type KeysStatusResponse struct {
@@ -2354,7 +2483,7 @@ type KeysStatusResponse struct {
 
 func (x *KeysStatusResponse) Reset() {
 	*x = KeysStatusResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[43]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2366,7 +2495,7 @@ func (x *KeysStatusResponse) String() string {
 func (*KeysStatusResponse) ProtoMessage() {}
 
 func (x *KeysStatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[43]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2379,7 +2508,7 @@ func (x *KeysStatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeysStatusResponse.ProtoReflect.Descriptor instead.
 func (*KeysStatusResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{43}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *KeysStatusResponse) GetKeys() []*Key {
@@ -2408,7 +2537,7 @@ type Key struct {
 
 func (x *Key) Reset() {
 	*x = Key{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[44]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2420,7 +2549,7 @@ func (x *Key) String() string {
 func (*Key) ProtoMessage() {}
 
 func (x *Key) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[44]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2433,7 +2562,7 @@ func (x *Key) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Key.ProtoReflect.Descriptor instead.
 func (*Key) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{44}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Key) GetKind() string {
@@ -2526,7 +2655,7 @@ type KeyUse struct {
 
 func (x *KeyUse) Reset() {
 	*x = KeyUse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[45]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2538,7 +2667,7 @@ func (x *KeyUse) String() string {
 func (*KeyUse) ProtoMessage() {}
 
 func (x *KeyUse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[45]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2551,7 +2680,7 @@ func (x *KeyUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyUse.ProtoReflect.Descriptor instead.
 func (*KeyUse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{45}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *KeyUse) GetNode() string {
@@ -2599,7 +2728,7 @@ type RotateKeysRequest struct {
 
 func (x *RotateKeysRequest) Reset() {
 	*x = RotateKeysRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[46]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2611,7 +2740,7 @@ func (x *RotateKeysRequest) String() string {
 func (*RotateKeysRequest) ProtoMessage() {}
 
 func (x *RotateKeysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[46]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2624,7 +2753,7 @@ func (x *RotateKeysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateKeysRequest.ProtoReflect.Descriptor instead.
 func (*RotateKeysRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{46}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *RotateKeysRequest) GetKind() string {
@@ -2650,7 +2779,7 @@ type RotateKeysResponse struct {
 
 func (x *RotateKeysResponse) Reset() {
 	*x = RotateKeysResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[47]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2662,7 +2791,7 @@ func (x *RotateKeysResponse) String() string {
 func (*RotateKeysResponse) ProtoMessage() {}
 
 func (x *RotateKeysResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[47]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2675,7 +2804,7 @@ func (x *RotateKeysResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateKeysResponse.ProtoReflect.Descriptor instead.
 func (*RotateKeysResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{47}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *RotateKeysResponse) GetKeys() []*Key {
@@ -2698,7 +2827,7 @@ type ActivateKeyRequest struct {
 
 func (x *ActivateKeyRequest) Reset() {
 	*x = ActivateKeyRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[48]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2710,7 +2839,7 @@ func (x *ActivateKeyRequest) String() string {
 func (*ActivateKeyRequest) ProtoMessage() {}
 
 func (x *ActivateKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[48]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2723,7 +2852,7 @@ func (x *ActivateKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivateKeyRequest.ProtoReflect.Descriptor instead.
 func (*ActivateKeyRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{48}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *ActivateKeyRequest) GetId() string {
@@ -2756,7 +2885,7 @@ type ActivateKeyResponse struct {
 
 func (x *ActivateKeyResponse) Reset() {
 	*x = ActivateKeyResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[49]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2768,7 +2897,7 @@ func (x *ActivateKeyResponse) String() string {
 func (*ActivateKeyResponse) ProtoMessage() {}
 
 func (x *ActivateKeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[49]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2781,7 +2910,7 @@ func (x *ActivateKeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivateKeyResponse.ProtoReflect.Descriptor instead.
 func (*ActivateKeyResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{49}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ActivateKeyResponse) GetKey() *Key {
@@ -2799,7 +2928,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[50]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2811,7 +2940,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[50]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2824,7 +2953,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{50}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{52}
 }
 
 // BackupResponse is a part of a backup. The first one has no data.
@@ -2840,7 +2969,7 @@ type BackupResponse struct {
 
 func (x *BackupResponse) Reset() {
 	*x = BackupResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[51]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2852,7 +2981,7 @@ func (x *BackupResponse) String() string {
 func (*BackupResponse) ProtoMessage() {}
 
 func (x *BackupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[51]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2865,7 +2994,7 @@ func (x *BackupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupResponse.ProtoReflect.Descriptor instead.
 func (*BackupResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{51}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *BackupResponse) GetClusterId() string {
@@ -2906,7 +3035,7 @@ type BackupStoredRequest struct {
 
 func (x *BackupStoredRequest) Reset() {
 	*x = BackupStoredRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[52]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2918,7 +3047,7 @@ func (x *BackupStoredRequest) String() string {
 func (*BackupStoredRequest) ProtoMessage() {}
 
 func (x *BackupStoredRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[52]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2931,7 +3060,7 @@ func (x *BackupStoredRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupStoredRequest.ProtoReflect.Descriptor instead.
 func (*BackupStoredRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{52}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *BackupStoredRequest) GetTime() *timestamppb.Timestamp {
@@ -2956,7 +3085,7 @@ type BackupStoredResponse struct {
 
 func (x *BackupStoredResponse) Reset() {
 	*x = BackupStoredResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[53]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2968,7 +3097,7 @@ func (x *BackupStoredResponse) String() string {
 func (*BackupStoredResponse) ProtoMessage() {}
 
 func (x *BackupStoredResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[53]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2981,17 +3110,22 @@ func (x *BackupStoredResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupStoredResponse.ProtoReflect.Descriptor instead.
 func (*BackupStoredResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{53}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{55}
 }
 
 var File_api_hexr_v1_cluster_proto protoreflect.FileDescriptor
 
 const file_api_hexr_v1_cluster_proto_rawDesc = "" +
 	"\n" +
-	"\x19api/hexr/v1/cluster.proto\x12\ahexr.v1\x1a\x1bbuf/validate/validate.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\",\n" +
+	"\x19api/hexr/v1/cluster.proto\x12\ahexr.v1\x1a\x1bbuf/validate/validate.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x93\x01\n" +
 	"\vInitRequest\x12\x1d\n" +
 	"\n" +
-	"request_id\x18\x01 \x01(\fR\trequestId\"\x0e\n" +
+	"request_id\x18\x01 \x01(\fR\trequestId\x12,\n" +
+	"\x12join_without_token\x18\x02 \x01(\bR\x10joinWithoutToken\x127\n" +
+	"\x06tokens\x18\x03 \x03(\v2\x15.hexr.v1.InitialTokenB\b\xbaH\x05\x92\x01\x02\x10\x10R\x06tokens\"O\n" +
+	"\fInitialToken\x12\"\n" +
+	"\anode_id\x18\x01 \x01(\tB\t\xbaH\x06r\x04 \x01(?R\x06nodeId\x12\x1b\n" +
+	"\x04hash\x18\x02 \x01(\fB\a\xbaH\x04z\x02h R\x04hash\"\x0e\n" +
 	"\fInitResponse\"\x0f\n" +
 	"\rStatusRequest\"\x8b\x05\n" +
 	"\x0eStatusResponse\x12\x1d\n" +
@@ -3021,13 +3155,18 @@ const file_api_hexr_v1_cluster_proto_rawDesc = "" +
 	"\x05epoch\x183 \x01(\tR\x05epoch\x12\x14\n" +
 	"\x05level\x184 \x01(\rR\x05level\x12\x1b\n" +
 	"\tmax_level\x185 \x01(\rR\bmaxLevel\"\x10\n" +
-	"\x0eMembersRequest\"\xa9\x01\n" +
+	"\x0eMembersRequest\"\xfc\x01\n" +
 	"\x0fMembersResponse\x12)\n" +
 	"\amembers\x18\x01 \x03(\v2\x0f.hexr.v1.MemberR\amembers\x12\x16\n" +
 	"\x06voters\x18\x02 \x01(\rR\x06voters\x12%\n" +
 	"\x0efailures_borne\x18\x03 \x01(\rR\rfailuresBorne\x12\x16\n" +
 	"\x06leader\x18\x04 \x01(\tR\x06leader\x12\x14\n" +
-	"\x05level\x18\x05 \x01(\rR\x05level\"\xdb\x01\n" +
+	"\x05level\x18\x05 \x01(\rR\x05level\x12Q\n" +
+	"\x15expiring_certificates\x18\x06 \x03(\v2\x1c.hexr.v1.ExpiringCertificateR\x14expiringCertificates\"m\n" +
+	"\x13ExpiringCertificate\x12\x1b\n" +
+	"\tspiffe_id\x18\x01 \x01(\tR\bspiffeId\x129\n" +
+	"\n" +
+	"expires_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt\"\xdb\x01\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x1a\n" +
@@ -3249,146 +3388,151 @@ func file_api_hexr_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_api_hexr_v1_cluster_proto_rawDescData
 }
 
-var file_api_hexr_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 56)
+var file_api_hexr_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 58)
 var file_api_hexr_v1_cluster_proto_goTypes = []any{
 	(*InitRequest)(nil),                // 0: hexr.v1.InitRequest
-	(*InitResponse)(nil),               // 1: hexr.v1.InitResponse
-	(*StatusRequest)(nil),              // 2: hexr.v1.StatusRequest
-	(*StatusResponse)(nil),             // 3: hexr.v1.StatusResponse
-	(*MembersRequest)(nil),             // 4: hexr.v1.MembersRequest
-	(*MembersResponse)(nil),            // 5: hexr.v1.MembersResponse
-	(*Member)(nil),                     // 6: hexr.v1.Member
-	(*RemoveMemberRequest)(nil),        // 7: hexr.v1.RemoveMemberRequest
-	(*RemoveMemberResponse)(nil),       // 8: hexr.v1.RemoveMemberResponse
-	(*TransferLeadershipRequest)(nil),  // 9: hexr.v1.TransferLeadershipRequest
-	(*TransferLeadershipResponse)(nil), // 10: hexr.v1.TransferLeadershipResponse
-	(*FinishUpgradeRequest)(nil),       // 11: hexr.v1.FinishUpgradeRequest
-	(*FinishUpgradeResponse)(nil),      // 12: hexr.v1.FinishUpgradeResponse
-	(*RequireLevelRequest)(nil),        // 13: hexr.v1.RequireLevelRequest
-	(*RequireLevelResponse)(nil),       // 14: hexr.v1.RequireLevelResponse
-	(*CreateTokenRequest)(nil),         // 15: hexr.v1.CreateTokenRequest
-	(*CreateTokenResponse)(nil),        // 16: hexr.v1.CreateTokenResponse
-	(*ListTokensRequest)(nil),          // 17: hexr.v1.ListTokensRequest
-	(*ListTokensResponse)(nil),         // 18: hexr.v1.ListTokensResponse
-	(*Token)(nil),                      // 19: hexr.v1.Token
-	(*RevokeTokenRequest)(nil),         // 20: hexr.v1.RevokeTokenRequest
-	(*RevokeTokenResponse)(nil),        // 21: hexr.v1.RevokeTokenResponse
-	(*GetSettingsRequest)(nil),         // 22: hexr.v1.GetSettingsRequest
-	(*GetSettingsResponse)(nil),        // 23: hexr.v1.GetSettingsResponse
-	(*SetSettingRequest)(nil),          // 24: hexr.v1.SetSettingRequest
-	(*SetSettingResponse)(nil),         // 25: hexr.v1.SetSettingResponse
-	(*BlockRequest)(nil),               // 26: hexr.v1.BlockRequest
-	(*BlockResponse)(nil),              // 27: hexr.v1.BlockResponse
-	(*UnblockRequest)(nil),             // 28: hexr.v1.UnblockRequest
-	(*UnblockResponse)(nil),            // 29: hexr.v1.UnblockResponse
-	(*ListBlocksRequest)(nil),          // 30: hexr.v1.ListBlocksRequest
-	(*ListBlocksResponse)(nil),         // 31: hexr.v1.ListBlocksResponse
-	(*IdentityRule)(nil),               // 32: hexr.v1.IdentityRule
-	(*AddIdentityRequest)(nil),         // 33: hexr.v1.AddIdentityRequest
-	(*AddIdentityResponse)(nil),        // 34: hexr.v1.AddIdentityResponse
-	(*RemoveIdentityRequest)(nil),      // 35: hexr.v1.RemoveIdentityRequest
-	(*RemoveIdentityResponse)(nil),     // 36: hexr.v1.RemoveIdentityResponse
-	(*ListIdentitiesRequest)(nil),      // 37: hexr.v1.ListIdentitiesRequest
-	(*ListIdentitiesResponse)(nil),     // 38: hexr.v1.ListIdentitiesResponse
-	(*RefusedIdentity)(nil),            // 39: hexr.v1.RefusedIdentity
-	(*TestIdentityRequest)(nil),        // 40: hexr.v1.TestIdentityRequest
-	(*TestIdentityResponse)(nil),       // 41: hexr.v1.TestIdentityResponse
-	(*KeysStatusRequest)(nil),          // 42: hexr.v1.KeysStatusRequest
-	(*KeysStatusResponse)(nil),         // 43: hexr.v1.KeysStatusResponse
-	(*Key)(nil),                        // 44: hexr.v1.Key
-	(*KeyUse)(nil),                     // 45: hexr.v1.KeyUse
-	(*RotateKeysRequest)(nil),          // 46: hexr.v1.RotateKeysRequest
-	(*RotateKeysResponse)(nil),         // 47: hexr.v1.RotateKeysResponse
-	(*ActivateKeyRequest)(nil),         // 48: hexr.v1.ActivateKeyRequest
-	(*ActivateKeyResponse)(nil),        // 49: hexr.v1.ActivateKeyResponse
-	(*BackupRequest)(nil),              // 50: hexr.v1.BackupRequest
-	(*BackupResponse)(nil),             // 51: hexr.v1.BackupResponse
-	(*BackupStoredRequest)(nil),        // 52: hexr.v1.BackupStoredRequest
-	(*BackupStoredResponse)(nil),       // 53: hexr.v1.BackupStoredResponse
-	nil,                                // 54: hexr.v1.GetSettingsResponse.SettingsEntry
-	nil,                                // 55: hexr.v1.SetSettingResponse.SettingsEntry
-	(*timestamppb.Timestamp)(nil),      // 56: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),        // 57: google.protobuf.Duration
+	(*InitialToken)(nil),               // 1: hexr.v1.InitialToken
+	(*InitResponse)(nil),               // 2: hexr.v1.InitResponse
+	(*StatusRequest)(nil),              // 3: hexr.v1.StatusRequest
+	(*StatusResponse)(nil),             // 4: hexr.v1.StatusResponse
+	(*MembersRequest)(nil),             // 5: hexr.v1.MembersRequest
+	(*MembersResponse)(nil),            // 6: hexr.v1.MembersResponse
+	(*ExpiringCertificate)(nil),        // 7: hexr.v1.ExpiringCertificate
+	(*Member)(nil),                     // 8: hexr.v1.Member
+	(*RemoveMemberRequest)(nil),        // 9: hexr.v1.RemoveMemberRequest
+	(*RemoveMemberResponse)(nil),       // 10: hexr.v1.RemoveMemberResponse
+	(*TransferLeadershipRequest)(nil),  // 11: hexr.v1.TransferLeadershipRequest
+	(*TransferLeadershipResponse)(nil), // 12: hexr.v1.TransferLeadershipResponse
+	(*FinishUpgradeRequest)(nil),       // 13: hexr.v1.FinishUpgradeRequest
+	(*FinishUpgradeResponse)(nil),      // 14: hexr.v1.FinishUpgradeResponse
+	(*RequireLevelRequest)(nil),        // 15: hexr.v1.RequireLevelRequest
+	(*RequireLevelResponse)(nil),       // 16: hexr.v1.RequireLevelResponse
+	(*CreateTokenRequest)(nil),         // 17: hexr.v1.CreateTokenRequest
+	(*CreateTokenResponse)(nil),        // 18: hexr.v1.CreateTokenResponse
+	(*ListTokensRequest)(nil),          // 19: hexr.v1.ListTokensRequest
+	(*ListTokensResponse)(nil),         // 20: hexr.v1.ListTokensResponse
+	(*Token)(nil),                      // 21: hexr.v1.Token
+	(*RevokeTokenRequest)(nil),         // 22: hexr.v1.RevokeTokenRequest
+	(*RevokeTokenResponse)(nil),        // 23: hexr.v1.RevokeTokenResponse
+	(*GetSettingsRequest)(nil),         // 24: hexr.v1.GetSettingsRequest
+	(*GetSettingsResponse)(nil),        // 25: hexr.v1.GetSettingsResponse
+	(*SetSettingRequest)(nil),          // 26: hexr.v1.SetSettingRequest
+	(*SetSettingResponse)(nil),         // 27: hexr.v1.SetSettingResponse
+	(*BlockRequest)(nil),               // 28: hexr.v1.BlockRequest
+	(*BlockResponse)(nil),              // 29: hexr.v1.BlockResponse
+	(*UnblockRequest)(nil),             // 30: hexr.v1.UnblockRequest
+	(*UnblockResponse)(nil),            // 31: hexr.v1.UnblockResponse
+	(*ListBlocksRequest)(nil),          // 32: hexr.v1.ListBlocksRequest
+	(*ListBlocksResponse)(nil),         // 33: hexr.v1.ListBlocksResponse
+	(*IdentityRule)(nil),               // 34: hexr.v1.IdentityRule
+	(*AddIdentityRequest)(nil),         // 35: hexr.v1.AddIdentityRequest
+	(*AddIdentityResponse)(nil),        // 36: hexr.v1.AddIdentityResponse
+	(*RemoveIdentityRequest)(nil),      // 37: hexr.v1.RemoveIdentityRequest
+	(*RemoveIdentityResponse)(nil),     // 38: hexr.v1.RemoveIdentityResponse
+	(*ListIdentitiesRequest)(nil),      // 39: hexr.v1.ListIdentitiesRequest
+	(*ListIdentitiesResponse)(nil),     // 40: hexr.v1.ListIdentitiesResponse
+	(*RefusedIdentity)(nil),            // 41: hexr.v1.RefusedIdentity
+	(*TestIdentityRequest)(nil),        // 42: hexr.v1.TestIdentityRequest
+	(*TestIdentityResponse)(nil),       // 43: hexr.v1.TestIdentityResponse
+	(*KeysStatusRequest)(nil),          // 44: hexr.v1.KeysStatusRequest
+	(*KeysStatusResponse)(nil),         // 45: hexr.v1.KeysStatusResponse
+	(*Key)(nil),                        // 46: hexr.v1.Key
+	(*KeyUse)(nil),                     // 47: hexr.v1.KeyUse
+	(*RotateKeysRequest)(nil),          // 48: hexr.v1.RotateKeysRequest
+	(*RotateKeysResponse)(nil),         // 49: hexr.v1.RotateKeysResponse
+	(*ActivateKeyRequest)(nil),         // 50: hexr.v1.ActivateKeyRequest
+	(*ActivateKeyResponse)(nil),        // 51: hexr.v1.ActivateKeyResponse
+	(*BackupRequest)(nil),              // 52: hexr.v1.BackupRequest
+	(*BackupResponse)(nil),             // 53: hexr.v1.BackupResponse
+	(*BackupStoredRequest)(nil),        // 54: hexr.v1.BackupStoredRequest
+	(*BackupStoredResponse)(nil),       // 55: hexr.v1.BackupStoredResponse
+	nil,                                // 56: hexr.v1.GetSettingsResponse.SettingsEntry
+	nil,                                // 57: hexr.v1.SetSettingResponse.SettingsEntry
+	(*timestamppb.Timestamp)(nil),      // 58: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),        // 59: google.protobuf.Duration
 }
 var file_api_hexr_v1_cluster_proto_depIdxs = []int32{
-	56, // 0: hexr.v1.StatusResponse.time:type_name -> google.protobuf.Timestamp
-	56, // 1: hexr.v1.StatusResponse.last_backup:type_name -> google.protobuf.Timestamp
-	6,  // 2: hexr.v1.MembersResponse.members:type_name -> hexr.v1.Member
-	57, // 3: hexr.v1.CreateTokenRequest.ttl:type_name -> google.protobuf.Duration
-	56, // 4: hexr.v1.CreateTokenResponse.expires_at:type_name -> google.protobuf.Timestamp
-	19, // 5: hexr.v1.ListTokensResponse.tokens:type_name -> hexr.v1.Token
-	56, // 6: hexr.v1.Token.created_at:type_name -> google.protobuf.Timestamp
-	56, // 7: hexr.v1.Token.expires_at:type_name -> google.protobuf.Timestamp
-	54, // 8: hexr.v1.GetSettingsResponse.settings:type_name -> hexr.v1.GetSettingsResponse.SettingsEntry
-	55, // 9: hexr.v1.SetSettingResponse.settings:type_name -> hexr.v1.SetSettingResponse.SettingsEntry
-	56, // 10: hexr.v1.IdentityRule.created_at:type_name -> google.protobuf.Timestamp
-	32, // 11: hexr.v1.AddIdentityRequest.rule:type_name -> hexr.v1.IdentityRule
-	32, // 12: hexr.v1.AddIdentityResponse.rule:type_name -> hexr.v1.IdentityRule
-	32, // 13: hexr.v1.ListIdentitiesResponse.rules:type_name -> hexr.v1.IdentityRule
-	39, // 14: hexr.v1.ListIdentitiesResponse.refused:type_name -> hexr.v1.RefusedIdentity
-	56, // 15: hexr.v1.RefusedIdentity.time:type_name -> google.protobuf.Timestamp
-	44, // 16: hexr.v1.KeysStatusResponse.keys:type_name -> hexr.v1.Key
-	56, // 17: hexr.v1.Key.created_at:type_name -> google.protobuf.Timestamp
-	56, // 18: hexr.v1.Key.activated_at:type_name -> google.protobuf.Timestamp
-	56, // 19: hexr.v1.Key.retired_at:type_name -> google.protobuf.Timestamp
-	45, // 20: hexr.v1.Key.nodes:type_name -> hexr.v1.KeyUse
-	44, // 21: hexr.v1.RotateKeysResponse.keys:type_name -> hexr.v1.Key
-	44, // 22: hexr.v1.ActivateKeyResponse.key:type_name -> hexr.v1.Key
-	56, // 23: hexr.v1.BackupResponse.time:type_name -> google.protobuf.Timestamp
-	56, // 24: hexr.v1.BackupStoredRequest.time:type_name -> google.protobuf.Timestamp
-	0,  // 25: hexr.v1.Cluster.Init:input_type -> hexr.v1.InitRequest
-	2,  // 26: hexr.v1.Cluster.Status:input_type -> hexr.v1.StatusRequest
-	4,  // 27: hexr.v1.Cluster.Members:input_type -> hexr.v1.MembersRequest
-	7,  // 28: hexr.v1.Cluster.RemoveMember:input_type -> hexr.v1.RemoveMemberRequest
-	9,  // 29: hexr.v1.Cluster.TransferLeadership:input_type -> hexr.v1.TransferLeadershipRequest
-	11, // 30: hexr.v1.Cluster.FinishUpgrade:input_type -> hexr.v1.FinishUpgradeRequest
-	13, // 31: hexr.v1.Cluster.RequireLevel:input_type -> hexr.v1.RequireLevelRequest
-	15, // 32: hexr.v1.Cluster.CreateToken:input_type -> hexr.v1.CreateTokenRequest
-	17, // 33: hexr.v1.Cluster.ListTokens:input_type -> hexr.v1.ListTokensRequest
-	20, // 34: hexr.v1.Cluster.RevokeToken:input_type -> hexr.v1.RevokeTokenRequest
-	22, // 35: hexr.v1.Cluster.GetSettings:input_type -> hexr.v1.GetSettingsRequest
-	24, // 36: hexr.v1.Cluster.SetSetting:input_type -> hexr.v1.SetSettingRequest
-	26, // 37: hexr.v1.Cluster.Block:input_type -> hexr.v1.BlockRequest
-	28, // 38: hexr.v1.Cluster.Unblock:input_type -> hexr.v1.UnblockRequest
-	30, // 39: hexr.v1.Cluster.ListBlocks:input_type -> hexr.v1.ListBlocksRequest
-	33, // 40: hexr.v1.Cluster.AddIdentity:input_type -> hexr.v1.AddIdentityRequest
-	35, // 41: hexr.v1.Cluster.RemoveIdentity:input_type -> hexr.v1.RemoveIdentityRequest
-	37, // 42: hexr.v1.Cluster.ListIdentities:input_type -> hexr.v1.ListIdentitiesRequest
-	40, // 43: hexr.v1.Cluster.TestIdentity:input_type -> hexr.v1.TestIdentityRequest
-	42, // 44: hexr.v1.Cluster.KeysStatus:input_type -> hexr.v1.KeysStatusRequest
-	46, // 45: hexr.v1.Cluster.RotateKeys:input_type -> hexr.v1.RotateKeysRequest
-	48, // 46: hexr.v1.Cluster.ActivateKey:input_type -> hexr.v1.ActivateKeyRequest
-	50, // 47: hexr.v1.Cluster.Backup:input_type -> hexr.v1.BackupRequest
-	52, // 48: hexr.v1.Cluster.BackupStored:input_type -> hexr.v1.BackupStoredRequest
-	1,  // 49: hexr.v1.Cluster.Init:output_type -> hexr.v1.InitResponse
-	3,  // 50: hexr.v1.Cluster.Status:output_type -> hexr.v1.StatusResponse
-	5,  // 51: hexr.v1.Cluster.Members:output_type -> hexr.v1.MembersResponse
-	8,  // 52: hexr.v1.Cluster.RemoveMember:output_type -> hexr.v1.RemoveMemberResponse
-	10, // 53: hexr.v1.Cluster.TransferLeadership:output_type -> hexr.v1.TransferLeadershipResponse
-	12, // 54: hexr.v1.Cluster.FinishUpgrade:output_type -> hexr.v1.FinishUpgradeResponse
-	14, // 55: hexr.v1.Cluster.RequireLevel:output_type -> hexr.v1.RequireLevelResponse
-	16, // 56: hexr.v1.Cluster.CreateToken:output_type -> hexr.v1.CreateTokenResponse
-	18, // 57: hexr.v1.Cluster.ListTokens:output_type -> hexr.v1.ListTokensResponse
-	21, // 58: hexr.v1.Cluster.RevokeToken:output_type -> hexr.v1.RevokeTokenResponse
-	23, // 59: hexr.v1.Cluster.GetSettings:output_type -> hexr.v1.GetSettingsResponse
-	25, // 60: hexr.v1.Cluster.SetSetting:output_type -> hexr.v1.SetSettingResponse
-	27, // 61: hexr.v1.Cluster.Block:output_type -> hexr.v1.BlockResponse
-	29, // 62: hexr.v1.Cluster.Unblock:output_type -> hexr.v1.UnblockResponse
-	31, // 63: hexr.v1.Cluster.ListBlocks:output_type -> hexr.v1.ListBlocksResponse
-	34, // 64: hexr.v1.Cluster.AddIdentity:output_type -> hexr.v1.AddIdentityResponse
-	36, // 65: hexr.v1.Cluster.RemoveIdentity:output_type -> hexr.v1.RemoveIdentityResponse
-	38, // 66: hexr.v1.Cluster.ListIdentities:output_type -> hexr.v1.ListIdentitiesResponse
-	41, // 67: hexr.v1.Cluster.TestIdentity:output_type -> hexr.v1.TestIdentityResponse
-	43, // 68: hexr.v1.Cluster.KeysStatus:output_type -> hexr.v1.KeysStatusResponse
-	47, // 69: hexr.v1.Cluster.RotateKeys:output_type -> hexr.v1.RotateKeysResponse
-	49, // 70: hexr.v1.Cluster.ActivateKey:output_type -> hexr.v1.ActivateKeyResponse
-	51, // 71: hexr.v1.Cluster.Backup:output_type -> hexr.v1.BackupResponse
-	53, // 72: hexr.v1.Cluster.BackupStored:output_type -> hexr.v1.BackupStoredResponse
-	49, // [49:73] is the sub-list for method output_type
-	25, // [25:49] is the sub-list for method input_type
-	25, // [25:25] is the sub-list for extension type_name
-	25, // [25:25] is the sub-list for extension extendee
-	0,  // [0:25] is the sub-list for field type_name
+	1,  // 0: hexr.v1.InitRequest.tokens:type_name -> hexr.v1.InitialToken
+	58, // 1: hexr.v1.StatusResponse.time:type_name -> google.protobuf.Timestamp
+	58, // 2: hexr.v1.StatusResponse.last_backup:type_name -> google.protobuf.Timestamp
+	8,  // 3: hexr.v1.MembersResponse.members:type_name -> hexr.v1.Member
+	7,  // 4: hexr.v1.MembersResponse.expiring_certificates:type_name -> hexr.v1.ExpiringCertificate
+	58, // 5: hexr.v1.ExpiringCertificate.expires_at:type_name -> google.protobuf.Timestamp
+	59, // 6: hexr.v1.CreateTokenRequest.ttl:type_name -> google.protobuf.Duration
+	58, // 7: hexr.v1.CreateTokenResponse.expires_at:type_name -> google.protobuf.Timestamp
+	21, // 8: hexr.v1.ListTokensResponse.tokens:type_name -> hexr.v1.Token
+	58, // 9: hexr.v1.Token.created_at:type_name -> google.protobuf.Timestamp
+	58, // 10: hexr.v1.Token.expires_at:type_name -> google.protobuf.Timestamp
+	56, // 11: hexr.v1.GetSettingsResponse.settings:type_name -> hexr.v1.GetSettingsResponse.SettingsEntry
+	57, // 12: hexr.v1.SetSettingResponse.settings:type_name -> hexr.v1.SetSettingResponse.SettingsEntry
+	58, // 13: hexr.v1.IdentityRule.created_at:type_name -> google.protobuf.Timestamp
+	34, // 14: hexr.v1.AddIdentityRequest.rule:type_name -> hexr.v1.IdentityRule
+	34, // 15: hexr.v1.AddIdentityResponse.rule:type_name -> hexr.v1.IdentityRule
+	34, // 16: hexr.v1.ListIdentitiesResponse.rules:type_name -> hexr.v1.IdentityRule
+	41, // 17: hexr.v1.ListIdentitiesResponse.refused:type_name -> hexr.v1.RefusedIdentity
+	58, // 18: hexr.v1.RefusedIdentity.time:type_name -> google.protobuf.Timestamp
+	46, // 19: hexr.v1.KeysStatusResponse.keys:type_name -> hexr.v1.Key
+	58, // 20: hexr.v1.Key.created_at:type_name -> google.protobuf.Timestamp
+	58, // 21: hexr.v1.Key.activated_at:type_name -> google.protobuf.Timestamp
+	58, // 22: hexr.v1.Key.retired_at:type_name -> google.protobuf.Timestamp
+	47, // 23: hexr.v1.Key.nodes:type_name -> hexr.v1.KeyUse
+	46, // 24: hexr.v1.RotateKeysResponse.keys:type_name -> hexr.v1.Key
+	46, // 25: hexr.v1.ActivateKeyResponse.key:type_name -> hexr.v1.Key
+	58, // 26: hexr.v1.BackupResponse.time:type_name -> google.protobuf.Timestamp
+	58, // 27: hexr.v1.BackupStoredRequest.time:type_name -> google.protobuf.Timestamp
+	0,  // 28: hexr.v1.Cluster.Init:input_type -> hexr.v1.InitRequest
+	3,  // 29: hexr.v1.Cluster.Status:input_type -> hexr.v1.StatusRequest
+	5,  // 30: hexr.v1.Cluster.Members:input_type -> hexr.v1.MembersRequest
+	9,  // 31: hexr.v1.Cluster.RemoveMember:input_type -> hexr.v1.RemoveMemberRequest
+	11, // 32: hexr.v1.Cluster.TransferLeadership:input_type -> hexr.v1.TransferLeadershipRequest
+	13, // 33: hexr.v1.Cluster.FinishUpgrade:input_type -> hexr.v1.FinishUpgradeRequest
+	15, // 34: hexr.v1.Cluster.RequireLevel:input_type -> hexr.v1.RequireLevelRequest
+	17, // 35: hexr.v1.Cluster.CreateToken:input_type -> hexr.v1.CreateTokenRequest
+	19, // 36: hexr.v1.Cluster.ListTokens:input_type -> hexr.v1.ListTokensRequest
+	22, // 37: hexr.v1.Cluster.RevokeToken:input_type -> hexr.v1.RevokeTokenRequest
+	24, // 38: hexr.v1.Cluster.GetSettings:input_type -> hexr.v1.GetSettingsRequest
+	26, // 39: hexr.v1.Cluster.SetSetting:input_type -> hexr.v1.SetSettingRequest
+	28, // 40: hexr.v1.Cluster.Block:input_type -> hexr.v1.BlockRequest
+	30, // 41: hexr.v1.Cluster.Unblock:input_type -> hexr.v1.UnblockRequest
+	32, // 42: hexr.v1.Cluster.ListBlocks:input_type -> hexr.v1.ListBlocksRequest
+	35, // 43: hexr.v1.Cluster.AddIdentity:input_type -> hexr.v1.AddIdentityRequest
+	37, // 44: hexr.v1.Cluster.RemoveIdentity:input_type -> hexr.v1.RemoveIdentityRequest
+	39, // 45: hexr.v1.Cluster.ListIdentities:input_type -> hexr.v1.ListIdentitiesRequest
+	42, // 46: hexr.v1.Cluster.TestIdentity:input_type -> hexr.v1.TestIdentityRequest
+	44, // 47: hexr.v1.Cluster.KeysStatus:input_type -> hexr.v1.KeysStatusRequest
+	48, // 48: hexr.v1.Cluster.RotateKeys:input_type -> hexr.v1.RotateKeysRequest
+	50, // 49: hexr.v1.Cluster.ActivateKey:input_type -> hexr.v1.ActivateKeyRequest
+	52, // 50: hexr.v1.Cluster.Backup:input_type -> hexr.v1.BackupRequest
+	54, // 51: hexr.v1.Cluster.BackupStored:input_type -> hexr.v1.BackupStoredRequest
+	2,  // 52: hexr.v1.Cluster.Init:output_type -> hexr.v1.InitResponse
+	4,  // 53: hexr.v1.Cluster.Status:output_type -> hexr.v1.StatusResponse
+	6,  // 54: hexr.v1.Cluster.Members:output_type -> hexr.v1.MembersResponse
+	10, // 55: hexr.v1.Cluster.RemoveMember:output_type -> hexr.v1.RemoveMemberResponse
+	12, // 56: hexr.v1.Cluster.TransferLeadership:output_type -> hexr.v1.TransferLeadershipResponse
+	14, // 57: hexr.v1.Cluster.FinishUpgrade:output_type -> hexr.v1.FinishUpgradeResponse
+	16, // 58: hexr.v1.Cluster.RequireLevel:output_type -> hexr.v1.RequireLevelResponse
+	18, // 59: hexr.v1.Cluster.CreateToken:output_type -> hexr.v1.CreateTokenResponse
+	20, // 60: hexr.v1.Cluster.ListTokens:output_type -> hexr.v1.ListTokensResponse
+	23, // 61: hexr.v1.Cluster.RevokeToken:output_type -> hexr.v1.RevokeTokenResponse
+	25, // 62: hexr.v1.Cluster.GetSettings:output_type -> hexr.v1.GetSettingsResponse
+	27, // 63: hexr.v1.Cluster.SetSetting:output_type -> hexr.v1.SetSettingResponse
+	29, // 64: hexr.v1.Cluster.Block:output_type -> hexr.v1.BlockResponse
+	31, // 65: hexr.v1.Cluster.Unblock:output_type -> hexr.v1.UnblockResponse
+	33, // 66: hexr.v1.Cluster.ListBlocks:output_type -> hexr.v1.ListBlocksResponse
+	36, // 67: hexr.v1.Cluster.AddIdentity:output_type -> hexr.v1.AddIdentityResponse
+	38, // 68: hexr.v1.Cluster.RemoveIdentity:output_type -> hexr.v1.RemoveIdentityResponse
+	40, // 69: hexr.v1.Cluster.ListIdentities:output_type -> hexr.v1.ListIdentitiesResponse
+	43, // 70: hexr.v1.Cluster.TestIdentity:output_type -> hexr.v1.TestIdentityResponse
+	45, // 71: hexr.v1.Cluster.KeysStatus:output_type -> hexr.v1.KeysStatusResponse
+	49, // 72: hexr.v1.Cluster.RotateKeys:output_type -> hexr.v1.RotateKeysResponse
+	51, // 73: hexr.v1.Cluster.ActivateKey:output_type -> hexr.v1.ActivateKeyResponse
+	53, // 74: hexr.v1.Cluster.Backup:output_type -> hexr.v1.BackupResponse
+	55, // 75: hexr.v1.Cluster.BackupStored:output_type -> hexr.v1.BackupStoredResponse
+	52, // [52:76] is the sub-list for method output_type
+	28, // [28:52] is the sub-list for method input_type
+	28, // [28:28] is the sub-list for extension type_name
+	28, // [28:28] is the sub-list for extension extendee
+	0,  // [0:28] is the sub-list for field type_name
 }
 
 func init() { file_api_hexr_v1_cluster_proto_init() }
@@ -3402,7 +3546,7 @@ func file_api_hexr_v1_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_api_hexr_v1_cluster_proto_rawDesc), len(file_api_hexr_v1_cluster_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   56,
+			NumMessages:   58,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

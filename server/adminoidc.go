@@ -1,0 +1,35 @@
+package server
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/hexrdev/hexrd/fsm/fsmpb"
+)
+
+// OIDCRequest is what `hexrd oidc add` sends to the admin socket.
+type OIDCRequest struct {
+	Name     string   `json:"name"`
+	Kind     string   `json:"kind"`
+	URLs     []string `json:"urls"`     // default: the public service of the kinds github and gitlab
+	Audience string   `json:"audience"` // default: hexrd://TRUST-DOMAIN
+	OwnerID  string   `json:"owner_id"`
+	JWKS     []byte   `json:"jwks"` // nil: keysync fetches the keys
+	Replace  bool     `json:"replace"`
+}
+
+var publicIssuers = map[string][]string{"github": {"https://token.actions.githubusercontent.com"}, "gitlab": {"https://gitlab.com"}}
+
+// addOIDCIssuer has no RPC on purpose: an operator could invent an issuer, log in as an agent, and read values.
+func (s *Server) addOIDCIssuer(ctx context.Context, req OIDCRequest) error {
+	issuer := &fsmpb.OIDCIssuer{
+		Name: req.Name, Kind: req.Kind, Audience: cmp.Or(req.Audience, "hexrd://"+s.identity.td.Name()), OwnerId: req.OwnerID, StaticKeys: req.JWKS != nil,
+	}
+	if len(req.URLs) == 0 {
+		req.URLs = publicIssuers[req.Kind]
+	}
+	for _, url := range req.URLs {
+		issuer.KeySets = append(issuer.KeySets, &fsmpb.OIDCKeySet{Url: url})
+	}
+	return s.front.api.AddOIDCIssuer(ctx, &fsmpb.OIDCAdd{Issuer: issuer, Replace: req.Replace}, req.JWKS, s.keyring.Record)
+}
