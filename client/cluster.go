@@ -16,6 +16,12 @@ func (c *Client) Init(ctx context.Context) error {
 	return err
 }
 
+// InitWith is Init for a cluster that starts with join tokens or with join_without_token. Nodes of 0.1.0 ignore both.
+func (c *Client) InitWith(ctx context.Context, req *hexrv1.InitRequest) error {
+	_, err := c.cluster().Init(ctx, req)
+	return err
+}
+
 // Status is how the cluster is, as the node that answers sees it. One that has none of a cluster's log yet, and so
 // an AuditSize of 0, answers only where no other does.
 func (c *Client) Status(ctx context.Context) (s *hexrv1.StatusResponse, err error) {

@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
@@ -48,6 +49,9 @@ Each flag can also be set by an environment variable, such as HEXRD_CONNECT_TO f
 			if err := fillFlags(cmd.Flags(), os.Environ()); err != nil {
 				return usageError(err)
 			}
+			if check, _ := cmd.Flags().GetBool("check"); check {
+				return checkBroker(cmd.Context(), cmd.Flag("listen").Value.String())
+			}
 			return runBroker(cmd)
 		},
 	}
@@ -57,7 +61,20 @@ Each flag can also be set by an environment variable, such as HEXRD_CONNECT_TO f
 	f.StringSlice("connect-to", nil, "HOST:PORT=ADDRESS:PORT: connect to a service at another address; its certificate must still match HOST")
 	f.String("upstream-ca", "", "PEM file with additional CAs to trust for services")
 	f.StringSlice("private", nil, "non-public address range (CIDR) in which services may be reached")
+	f.Bool("check", false, "only check that a broker accepts connections at --listen, as a startup probe")
 	return cmd
+}
+
+func checkBroker(ctx context.Context, address string) error {
+	network := "tcp"
+	if strings.Contains(address, "/") {
+		network = "unix"
+	}
+	conn, err := (&net.Dialer{Timeout: 5 * time.Second}).DialContext(ctx, network, address)
+	if err != nil {
+		return fmt.Errorf("the broker is %w: %w", client.ErrUnavailable, err)
+	}
+	return conn.Close()
 }
 
 func runBroker(cmd *cobra.Command) error {
