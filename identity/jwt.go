@@ -17,9 +17,13 @@ const (
 	// Audience is the one audience of a JWT-SVID for hexrd.
 	Audience = "hexr-vault"
 
-	maxToken      = 8 << 10
-	maxTokenAhead = time.Hour
-	verifiedKept  = 4096
+	maxToken     = 8 << 10
+	verifiedKept = 4096
+
+	// SPIRE's Helm chart issues tokens for exactly one hour, and its clock may be ahead of ours.
+	maxTokenAhead = time.Hour + clockSkew
+	// clockSkew is also what go-spiffe allows for the iat and nbf claims.
+	clockSkew = time.Minute
 )
 
 // ErrBadToken: it is no JWT-SVID for that audience, of this trust domain, signed by a key
