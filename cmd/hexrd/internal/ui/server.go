@@ -23,7 +23,9 @@ const (
 
 // Config of a Server.
 type Config struct {
-	Client client.Config // whose rights the page has
+	// Project is the agent, as TENANT/AGENT, whose secrets the console opens on. Optional.
+	Project string
+	Client  client.Config // whose rights the page has
 	// Dev is the dev cluster that Client calls: its nodes can be killed and started from the page, and the
 	// viewer can be somebody else. nil: it is not one.
 	Dev  *dev.Control
