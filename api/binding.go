@@ -2,6 +2,9 @@ package api
 
 import (
 	"bytes"
+	"cmp"
+	"strconv"
+	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/fsm/binding"
@@ -44,6 +47,26 @@ func targetInfo(t *fsmpb.Target) *hexrv1.Target {
 		Host: t.GetHost(), Port: t.GetPort(), Prefix: t.GetPrefix(), Methods: t.GetMethods(),
 		Place: hexrv1.Place(t.GetPlace()), Name: t.GetName(), Before: t.GetBefore(),
 	}
+}
+
+// explainUnbound adds to the refusal of a use what the secret's binding allows. It returns other errors unchanged.
+func explainUnbound(r *fsmpb.Result, err error) error {
+	if r.GetOutcome() != fsmpb.Outcome_OUTCOME_UNBOUND || r.GetSecret() == nil { // feature level 0 omits the binding
+		return err
+	}
+	var allowed []string
+	for _, t := range r.GetSecret().GetBinding().GetTargets() {
+		host := t.GetHost()
+		if t.GetPort() != 0 {
+			host += ":" + strconv.Itoa(int(t.GetPort()))
+		}
+		allowed = append(allowed, cmp.Or(strings.Join(t.GetMethods(), ","), "any method")+" under https://"+host+t.GetPrefix())
+	}
+	if len(allowed) == 0 {
+		return refusalOf(err).With("the secret has no binding, so a broker cannot send it: store it with `hexrd put --broker`")
+	}
+	return refusalOf(err).With("the secret's binding allows only " + strings.Join(allowed, "; ") +
+		". Paths with `..`, `//`, `;` or `%25` match no prefix. To change the binding, store the key again with `hexrd put --broker`")
 }
 
 // sendable reports whether a broker can put the value into an HTTP header unchanged. A value under 8 bytes is too easy to guess,

@@ -26,13 +26,15 @@ func (x *access) use(op *fsmpb.Use) *fsmpb.Result {
 	if refused != nil {
 		return refused
 	}
-	bound := binding.TargetFor(r.head.GetBinding(), op)
+	match, allowed := binding.Matcher{EncodedDots: x.st.Level >= 1}, r.head.GetBinding()
+	bound := match.TargetFor(allowed, op)
 	target := bound
-	if v.GetRole() != nil && (bound != nil || r.head.GetBinding() == nil) { // it stays within the binding of a key that it replaced
-		target = binding.TargetOfRole(v.GetRole(), op)
+	if v.GetRole() != nil && (bound != nil || allowed == nil) { // it stays within the binding of a key that it replaced
+		allowed = binding.OfRole(v.GetRole())
+		target = match.TargetFor(allowed, op)
 	}
 	if target == nil {
-		return outcome(fsmpb.Outcome_OUTCOME_UNBOUND)
+		return x.unbound(allowed)
 	}
 	x.detail += max(bound.GetPrefix(), target.GetPrefix()) // the longer prefix; never the whole path, which may hold private data
 	if v.GetRole() != nil {
@@ -41,6 +43,15 @@ func (x *access) use(op *fsmpb.Use) *fsmpb.Result {
 	res := x.release(r, v)
 	if secret := res.GetSecret(); secret != nil {
 		secret.Binding = &fsmpb.Binding{Service: r.head.GetBinding().GetService(), Targets: []*fsmpb.Target{target}}
+	}
+	return res
+}
+
+// unbound refuses a use. The result carries the binding that the request did not match, so that the error can list its targets.
+func (x *access) unbound(allowed *fsmpb.Binding) *fsmpb.Result {
+	res := outcome(fsmpb.Outcome_OUTCOME_UNBOUND)
+	if x.st.Level >= 1 {
+		res.Value = &fsmpb.Result_Secret{Secret: &fsmpb.Secret{Binding: allowed}}
 	}
 	return res
 }

@@ -127,7 +127,12 @@ func DescribeRole(role *fsmpb.CloudRole) string {
 // TargetOfRole returns the target for a request to the role's own service, and nil for any other request. A broker may send the
 // credential that it got for a token only to that service.
 func TargetOfRole(role *fsmpb.CloudRole, request *fsmpb.Use) *fsmpb.Target {
-	return TargetFor(&fsmpb.Binding{Targets: cloudProviders[role.GetProvider()].targets}, request)
+	return TargetFor(OfRole(role), request)
+}
+
+// OfRole returns the targets of a role's own service. The caller must not change them.
+func OfRole(role *fsmpb.CloudRole) *fsmpb.Binding {
+	return &fsmpb.Binding{Targets: cloudProviders[role.GetProvider()].targets}
 }
 
 // CheckIssuer says what is wrong with the URL that tokens are issued under. Clouds fetch what is below it from port 443,

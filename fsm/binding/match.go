@@ -13,12 +13,21 @@ const (
 	httpsPort  = 443
 )
 
-// TargetFor is the first target that allows a request; nil: none does.
-func TargetFor(b *fsmpb.Binding, op *fsmpb.Use) *fsmpb.Target {
+// Matcher compares requests with targets. Its zero value applies the rules of feature level 0.
+type Matcher struct {
+	// EncodedDots allows %2E inside a name below the prefix, as in main%2Epy. A segment of only dots never matches.
+	EncodedDots bool
+}
+
+// TargetFor is the first target that allows a request at feature level 0; nil: none does.
+func TargetFor(b *fsmpb.Binding, op *fsmpb.Use) *fsmpb.Target { return Matcher{}.TargetFor(b, op) }
+
+// TargetFor returns the first target that allows a request, or nil.
+func (m Matcher) TargetFor(b *fsmpb.Binding, op *fsmpb.Use) *fsmpb.Target {
 	for _, t := range b.GetTargets() {
 		if t.GetHost() == op.GetHost() && portOf(t) == op.GetPort() &&
 			(len(t.GetMethods()) == 0 || slices.Contains(t.GetMethods(), op.GetMethod())) &&
-			!neverSent(op.GetMethod()) && under(t.GetPrefix(), op.GetUrlPath()) {
+			!neverSent(op.GetMethod()) && m.under(t.GetPrefix(), op.GetUrlPath()) {
 			return t
 		}
 	}
@@ -38,9 +47,9 @@ func neverSent(method string) bool {
 }
 
 // under reports whether a path is below a prefix, by whole segments, for every server.
-func under(prefix, path string) bool {
+func (m Matcher) under(prefix, path string) bool {
 	rest, found := strings.CutPrefix(path, prefix)
-	return prefix == "" || found && (rest == "" || rest[0] == '/') && unambiguous(path)
+	return prefix == "" || found && (rest == "" || rest[0] == '/') && unambiguous(path) && (m.EncodedDots || !hasEncodedDot(path))
 }
 
 // CheckUse says what is wrong with a request that no broker can send.

@@ -36,8 +36,10 @@ func isPath(s string) bool {
 
 // isPrefix: whole segments of a path, or nothing.
 func isPrefix(s string) bool {
-	return s == "" || isPath(s) && !strings.HasSuffix(s, "/") && unambiguous(s)
+	return s == "" || isPath(s) && !strings.HasSuffix(s, "/") && unambiguous(s) && !hasEncodedDot(s)
 }
+
+func hasEncodedDot(path string) bool { return strings.Contains(strings.ToLower(path), "%2e") }
 
 // lookalikes replaces what Unicode's NFKC turns into a dot, a percent sign, or the end of a segment or path. They are listed, since Go's
 // tables change between versions. A full-width semicolon is common in titles, so it only ends a segment and is not refused.
@@ -53,7 +55,7 @@ var lookalikes = strings.NewReplacer(
 func unambiguous(path string) bool {
 	decoded, err := url.PathUnescape(path)
 	decoded = lookalikes.Replace(decoded)
-	if err != nil || !utf8.ValidString(decoded) || strings.ContainsAny(decoded, `%;\`) || strings.Contains(strings.ToLower(path), "%2e") {
+	if err != nil || !utf8.ValidString(decoded) || strings.ContainsAny(decoded, `%;\`) {
 		return false
 	}
 	segments := strings.Split(decoded, "/")[1:]

@@ -10,11 +10,11 @@ import (
 // FuzzPrefix: a path that counts as below a prefix is below it however a server reads it: decoded once or
 // twice, cleaned before that or after it.
 func FuzzPrefix(f *testing.F) {
-	for _, p := range []string{"/v1", "/v1/a%2Fb", "/v1/%2e%2e/x", "/v1/%252e%252e/x", "/v1/..;/x", `/v1/..\x`, "/v10", "/v1//../x"} {
+	for _, p := range []string{"/v1", "/v1/a%2Fb", "/v1/%2e%2e/x", "/v1/%252e%252e/x", "/v1/..;/x", `/v1/..\x`, "/v10", "/v1/a%2Eb", "/v1//../x"} {
 		f.Add("/v1", p)
 	}
 	f.Fuzz(func(t *testing.T, prefix, sent string) {
-		if prefix == "" || !isPrefix(prefix) || !under(prefix, sent) {
+		if prefix == "" || !isPrefix(prefix) || !(Matcher{EncodedDots: true}).under(prefix, sent) {
 			return
 		}
 		decode := func(s string) string {
