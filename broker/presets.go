@@ -1,7 +1,12 @@
 package broker
 
 import (
+	"bytes"
+	_ "embed" // for presets.yaml
 	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 )
@@ -15,37 +20,64 @@ type Preset struct {
 	BaseVars []string
 	BasePath string
 	Targets  []*hexrv1.Target
+	// Aliases are other names under which people keep the key. PresetOf recognizes them, but Variables does not set them.
+	Aliases []string
 }
 
-func bearer(host, prefix string) *hexrv1.Target {
-	return &hexrv1.Target{Host: host, Prefix: prefix, Place: hexrv1.Place_BEARER}
+//go:embed presets.yaml
+var presetFile []byte
+
+// Presets are all well-known services, sorted by name.
+var Presets = loadPresets()
+
+// presetEntry is a service in presets.yaml, which explains the fields.
+type presetEntry struct {
+	Name          string
+	Keys, Aliases []string
+	Base          struct {
+		Variables []string
+		Path      string
+	}
+	Targets []targetEntry
+	Source  string
 }
 
-func inHeader(name, host, prefix string) *hexrv1.Target {
-	return &hexrv1.Target{Host: host, Prefix: prefix, Place: hexrv1.Place_HEADER, Name: name}
+type targetEntry struct {
+	To                           string
+	Methods                      []string
+	Header, Before, Basic, Query string
 }
 
-func basic(user, host string) *hexrv1.Target {
-	return &hexrv1.Target{Host: host, Place: hexrv1.Place_BASIC, Name: user}
+// loadPresets panics if the embedded file is malformed, which fails every test of this package.
+func loadPresets() (presets []Preset) {
+	var entries []presetEntry
+	file := yaml.NewDecoder(bytes.NewReader(presetFile))
+	file.KnownFields(true)
+	if err := file.Decode(&entries); err != nil {
+		panic("presets.yaml: " + err.Error())
+	}
+	for _, e := range entries {
+		p := Preset{Name: e.Name, KeyVars: e.Keys, Aliases: e.Aliases, BaseVars: e.Base.Variables, BasePath: e.Base.Path}
+		for _, t := range e.Targets {
+			p.Targets = append(p.Targets, t.target())
+		}
+		presets = append(presets, p)
+	}
+	return presets
 }
 
-// Presets are all of them, by name. GROQ_API_BASE is left out, since LiteLLM and LangChain expect different paths in it.
-var Presets = []Preset{
-	{"anthropic", []string{"ANTHROPIC_API_KEY"}, []string{"ANTHROPIC_BASE_URL", "ANTHROPIC_API_URL"}, "", []*hexrv1.Target{inHeader("x-api-key", "api.anthropic.com", "/v1")}},
-	{"brave", []string{"BRAVE_API_KEY"}, nil, "", []*hexrv1.Target{inHeader("X-Subscription-Token", "api.search.brave.com", "/res")}},
-	{"gemini", []string{"GEMINI_API_KEY"}, []string{"GOOGLE_GEMINI_BASE_URL"}, "", []*hexrv1.Target{inHeader("x-goog-api-key", "generativelanguage.googleapis.com", "")}},
-	{"github", []string{"GITHUB_TOKEN", "GH_TOKEN"}, nil, "", []*hexrv1.Target{bearer("api.github.com", ""), basic("x-access-token", "github.com")}},
-	{"gitlab", []string{"GITLAB_TOKEN"}, nil, "", []*hexrv1.Target{inHeader("PRIVATE-TOKEN", "gitlab.com", "/api/v4")}},
-	{"groq", []string{"GROQ_API_KEY"}, []string{"GROQ_BASE_URL"}, "", []*hexrv1.Target{bearer("api.groq.com", "")}},
-	{"huggingface", []string{"HF_TOKEN"}, nil, "", []*hexrv1.Target{bearer("huggingface.co", ""), bearer("router.huggingface.co", "")}},
-	{"linear", []string{"LINEAR_API_KEY"}, nil, "", []*hexrv1.Target{inHeader("Authorization", "api.linear.app", "/graphql")}},
-	{"mistral", []string{"MISTRAL_API_KEY"}, nil, "", []*hexrv1.Target{bearer("api.mistral.ai", "/v1")}},
-	{"notion", []string{"NOTION_TOKEN"}, nil, "", []*hexrv1.Target{bearer("api.notion.com", "/v1")}},
-	{"openai", []string{"OPENAI_API_KEY"}, []string{"OPENAI_BASE_URL", "OPENAI_API_BASE"}, "/v1", []*hexrv1.Target{bearer("api.openai.com", "/v1")}},
-	{"openrouter", []string{"OPENROUTER_API_KEY"}, nil, "", []*hexrv1.Target{bearer("openrouter.ai", "/api/v1")}},
-	{"slack", []string{"SLACK_BOT_TOKEN"}, nil, "", []*hexrv1.Target{bearer("slack.com", "/api")}},
-	{"stripe", []string{"STRIPE_API_KEY"}, nil, "", []*hexrv1.Target{bearer("api.stripe.com", "/v1")}},
-	{"tavily", []string{"TAVILY_API_KEY"}, nil, "", []*hexrv1.Target{bearer("api.tavily.com", "")}},
+func (e targetEntry) target() *hexrv1.Target {
+	host, _, _ := strings.Cut(e.To, "/")
+	t := &hexrv1.Target{Host: host, Prefix: e.To[len(host):], Methods: e.Methods, Place: hexrv1.Place_BEARER, Before: e.Before}
+	switch {
+	case e.Header != "":
+		t.Place, t.Name = hexrv1.Place_HEADER, e.Header
+	case e.Basic != "":
+		t.Place, t.Name = hexrv1.Place_BASIC, e.Basic
+	case e.Query != "":
+		t.Place, t.Name = hexrv1.Place_QUERY, e.Query
+	}
+	return t
 }
 
 // FindPreset returns the preset of a name.
@@ -59,7 +91,9 @@ func FindPreset(name string) (Preset, bool) {
 
 // PresetOf returns the preset whose key a variable holds.
 func PresetOf(variable string) (Preset, bool) {
-	i := slices.IndexFunc(Presets, func(p Preset) bool { return slices.Contains(p.KeyVars, variable) })
+	i := slices.IndexFunc(Presets, func(p Preset) bool {
+		return slices.Contains(p.KeyVars, variable) || slices.Contains(p.Aliases, variable)
+	})
 	if i < 0 {
 		return Preset{}, false
 	}

@@ -234,3 +234,15 @@ func (s *stage) refused(t *testing.T, what string, got reply, reason string) {
 		t.Errorf("%s: the service got %v", what, seen)
 	}
 }
+
+func bearer(host, prefix string) *hexrv1.Target {
+	return &hexrv1.Target{Host: host, Prefix: prefix, Place: hexrv1.Place_BEARER}
+}
+
+func inHeader(name, host, prefix string) *hexrv1.Target {
+	return &hexrv1.Target{Host: host, Prefix: prefix, Place: hexrv1.Place_HEADER, Name: name}
+}
+
+func basic(user, host string) *hexrv1.Target {
+	return &hexrv1.Target{Host: host, Place: hexrv1.Place_BASIC, Name: user}
+}

@@ -1,0 +1,268 @@
+# The services that `hexrd put --broker NAME` and `hexrd run --import` know, sorted by name.
+#
+#   keys     variables that `hexrd run` sets to the key's placeholder
+#   aliases  other variables that an import recognizes as this service's key
+#   base     variables that `hexrd run` points at the broker, and the path they have after the first target's host.
+#            Without them, programs need `hexrd run --proxy`
+#   targets  where the key may go; the first match decides. The key is a bearer token, unless the target names a
+#            header (with optional text before the key), a user for basic authentication, or a query parameter
+#   source   the client code or documentation that the targets come from
+#
+# A put copies the targets into the secret's binding, so a stored key gets new ones only with its next put. Only append to them.
+# Changes to keys and base affect stored keys at once.
+
+- name: airtable
+  keys: [AIRTABLE_API_KEY]
+  aliases: [AIRTABLE_TOKEN, AIRTABLE_PERSONAL_ACCESS_TOKEN]
+  targets:
+    - {to: api.airtable.com/v0}
+    - {to: content.airtable.com/v0}
+  source: PyPI pyairtable 3.5.1, api/api.py and api/table.py
+
+- name: anthropic
+  keys: [ANTHROPIC_API_KEY]
+  aliases: [CLAUDE_API_KEY]
+  base: {variables: [ANTHROPIC_BASE_URL, ANTHROPIC_API_URL]}
+  targets: [{to: api.anthropic.com/v1, header: x-api-key}]
+  source: github.com/vercel/ai, packages/anthropic/src/anthropic-provider.ts
+
+- name: apify
+  keys: [APIFY_TOKEN, APIFY_API_TOKEN]
+  targets: [{to: api.apify.com}]
+  source: PyPI apify-client 3.4.0, _consts.py and http_clients/_base.py
+
+- name: assemblyai
+  keys: [ASSEMBLYAI_API_KEY]
+  targets: [{to: api.assemblyai.com, header: Authorization}]
+  source: github.com/vercel/ai, packages/assemblyai/src/assemblyai-provider.ts
+
+- name: brave
+  keys: [BRAVE_API_KEY]
+  aliases: [BRAVE_SEARCH_API_KEY]
+  targets: [{to: api.search.brave.com/res, header: X-Subscription-Token}]
+  source: github.com/langchain-ai/langchain-community, utilities/brave_search.py
+
+- name: cerebras
+  keys: [CEREBRAS_API_KEY]
+  targets: [{to: api.cerebras.ai/v1}]
+  source: github.com/vercel/ai, packages/cerebras/src/cerebras-provider.ts
+
+- name: cohere
+  keys: [COHERE_API_KEY, CO_API_KEY]
+  targets: [{to: api.cohere.com}]
+  source: PyPI cohere 7.4.0, client.py, environment.py and core/client_wrapper.py
+
+- name: deepgram
+  keys: [DEEPGRAM_API_KEY]
+  targets: [{to: api.deepgram.com, header: Authorization, before: "Token "}]
+  source: github.com/vercel/ai, packages/deepgram/src/deepgram-provider.ts
+
+- name: deepinfra
+  keys: [DEEPINFRA_API_KEY]
+  aliases: [DEEPINFRA_API_TOKEN]
+  targets: [{to: api.deepinfra.com/v1}]
+  source: github.com/vercel/ai, packages/deepinfra/src/deepinfra-provider.ts
+
+- name: deepseek
+  keys: [DEEPSEEK_API_KEY]
+  targets: [{to: api.deepseek.com}]
+  source: github.com/vercel/ai, packages/deepseek/src/deepseek-provider.ts
+
+- name: elevenlabs
+  keys: [ELEVENLABS_API_KEY]
+  aliases: [ELEVEN_API_KEY]
+  targets: [{to: api.elevenlabs.io, header: xi-api-key}]
+  source: github.com/vercel/ai, packages/elevenlabs/src/elevenlabs-provider.ts
+
+- name: exa
+  keys: [EXA_API_KEY]
+  targets: [{to: api.exa.ai, header: x-api-key}]
+  source: github.com/exa-labs/exa-py, exa_py/api.py
+
+- name: fal
+  keys: [FAL_KEY]
+  aliases: [FAL_API_KEY]
+  targets:
+    - {to: fal.run, header: Authorization, before: "Key "}
+    - {to: queue.fal.run, header: Authorization, before: "Key "}
+    - {to: rest.fal.ai, header: Authorization, before: "Key "}
+  source: PyPI fal-client 1.0.3, auth.py and client.py; github.com/vercel/ai, packages/fal/src/fal-provider.ts
+
+- name: firecrawl
+  keys: [FIRECRAWL_API_KEY]
+  targets: [{to: api.firecrawl.dev}]
+  source: PyPI firecrawl-py 4.55.0, v2/client.py and v2/utils/http_client.py
+
+- name: fireworks
+  keys: [FIREWORKS_API_KEY]
+  aliases: [FIREWORKS_AI_API_KEY]
+  targets: [{to: api.fireworks.ai}]
+  source: github.com/vercel/ai, packages/fireworks/src/fireworks-provider.ts
+
+- name: gemini
+  keys: [GEMINI_API_KEY]
+  aliases: [GOOGLE_GENERATIVE_AI_API_KEY] # not GOOGLE_API_KEY, which Maps and Search use too
+  base: {variables: [GOOGLE_GEMINI_BASE_URL]}
+  targets: [{to: generativelanguage.googleapis.com, header: x-goog-api-key}]
+  source: PyPI google-genai 3.12.0, _api_client.py; github.com/vercel/ai, packages/google/src/google-provider.ts
+
+- name: github
+  keys: [GITHUB_TOKEN, GH_TOKEN]
+  aliases: [GITHUB_PERSONAL_ACCESS_TOKEN, GITHUB_ACCESS_TOKEN, GITHUB_PAT]
+  targets:
+    - {to: api.github.com}
+    - {to: github.com, basic: x-access-token}
+    - {to: uploads.github.com}
+  source: npm @octokit/rest 22.0.1, in its packages endpoint, auth-token and plugin-rest-endpoint-methods
+
+- name: gitlab
+  keys: [GITLAB_TOKEN]
+  aliases: [GITLAB_PERSONAL_ACCESS_TOKEN, GITLAB_PRIVATE_TOKEN, GITLAB_ACCESS_TOKEN, GL_TOKEN]
+  targets:
+    - {to: gitlab.com/api/v4, header: PRIVATE-TOKEN}
+    - {to: gitlab.com/api/graphql}
+    - {to: gitlab.com, basic: oauth2, methods: [GET, POST]}
+  source: PyPI python-gitlab 9.1.0, client.py; docs.gitlab.com/user/profile/personal_access_tokens
+
+- name: groq
+  keys: [GROQ_API_KEY]
+  base: {variables: [GROQ_BASE_URL]} # not GROQ_API_BASE, in which LiteLLM and LangChain expect different paths
+  targets: [{to: api.groq.com}]
+  source: PyPI groq 1.7.0, _client.py
+
+- name: huggingface
+  keys: [HF_TOKEN]
+  aliases: [HUGGING_FACE_HUB_TOKEN, HUGGINGFACEHUB_API_TOKEN, HUGGINGFACE_API_KEY]
+  targets:
+    - {to: huggingface.co}
+    - {to: router.huggingface.co}
+    - {to: datasets-server.huggingface.co}
+    - {to: api-inference.huggingface.co}
+    - {to: api.endpoints.huggingface.cloud/v2}
+    - {to: endpoints.huggingface.co/api}
+  source: PyPI huggingface-hub 2.8.0, constants.py and utils/_auth.py
+
+- name: jina
+  keys: [JINA_API_KEY]
+  aliases: [JINA_AUTH_TOKEN]
+  targets:
+    - {to: api.jina.ai}
+    - {to: s.jina.ai}
+    - {to: r.jina.ai}
+  source: github.com/langchain-ai/langchain-community, embeddings/jina.py and utilities/jina_search.py; github.com/jina-ai/reader, README.md
+
+- name: linear
+  keys: [LINEAR_API_KEY]
+  targets: [{to: api.linear.app/graphql, header: Authorization}]
+  source: npm @linear/sdk 104.2.0, dist/index.mjs
+
+- name: mistral
+  keys: [MISTRAL_API_KEY]
+  targets:
+    - {to: api.mistral.ai/v1}
+    - {to: api.mistral.ai/v2}
+  source: PyPI mistralai 3.14.0, client/; github.com/vercel/ai, packages/mistral/src/mistral-provider.ts
+
+- name: moonshot
+  keys: [MOONSHOT_API_KEY]
+  targets: [{to: api.moonshot.ai}]
+  source: github.com/vercel/ai, packages/moonshotai/src/moonshotai-provider.ts
+
+- name: notion
+  keys: [NOTION_TOKEN]
+  aliases: [NOTION_API_KEY, NOTION_INTEGRATION_TOKEN]
+  targets: [{to: api.notion.com/v1}]
+  source: PyPI notion-client 3.1.0, client.py and constants.py
+
+- name: openai
+  keys: [OPENAI_API_KEY]
+  base: {variables: [OPENAI_BASE_URL, OPENAI_API_BASE], path: /v1}
+  targets: [{to: api.openai.com/v1}]
+  source: github.com/vercel/ai, packages/openai/src/openai-provider.ts
+
+- name: openrouter
+  keys: [OPENROUTER_API_KEY]
+  aliases: [OPEN_ROUTER_API_KEY]
+  targets: [{to: openrouter.ai/api/v1}]
+  source: github.com/OpenRouterTeam/ai-sdk-provider, src/provider.ts
+
+- name: perplexity
+  keys: [PERPLEXITY_API_KEY]
+  aliases: [PPLX_API_KEY, PERPLEXITYAI_API_KEY]
+  targets: [{to: api.perplexity.ai}]
+  source: github.com/vercel/ai, packages/perplexity/src/perplexity-provider.ts
+
+- name: replicate
+  keys: [REPLICATE_API_TOKEN]
+  aliases: [REPLICATE_API_KEY]
+  targets: [{to: api.replicate.com/v1}]
+  source: github.com/vercel/ai, packages/replicate/src/replicate-provider.ts
+
+- name: resend
+  keys: [RESEND_API_KEY]
+  targets: [{to: api.resend.com}]
+  source: PyPI resend 2.61.2, __init__.py and request.py
+
+- name: sendgrid
+  keys: [SENDGRID_API_KEY]
+  targets:
+    - {to: api.sendgrid.com}
+    - {to: api.eu.sendgrid.com}
+  source: PyPI sendgrid 6.12.5, sendgrid.py and base_interface.py
+
+- name: serpapi
+  keys: [SERPAPI_API_KEY]
+  aliases: [SERPAPI_KEY]
+  targets: [{to: serpapi.com, query: api_key}]
+  source: github.com/serpapi/serpapi-python, serpapi/http.py
+
+- name: serper
+  keys: [SERPER_API_KEY]
+  targets: [{to: google.serper.dev, header: X-API-KEY}]
+  source: github.com/langchain-ai/langchain-community, utilities/google_serper.py
+
+- name: slack
+  keys: [SLACK_BOT_TOKEN]
+  aliases: [SLACK_TOKEN, SLACK_API_TOKEN]
+  targets: [{to: slack.com/api}]
+  source: PyPI slack-sdk 3.53.0, web/base_client.py
+
+- name: stripe
+  keys: [STRIPE_API_KEY]
+  aliases: [STRIPE_SECRET_KEY]
+  targets:
+    - {to: api.stripe.com/v1}
+    - {to: api.stripe.com/v2}
+    - {to: files.stripe.com/v1}
+    - {to: connect.stripe.com/oauth}
+    - {to: meter-events.stripe.com/v2}
+  source: PyPI stripe 17.2.0, __init__.py and _oauth.py
+
+- name: tavily
+  keys: [TAVILY_API_KEY]
+  targets: [{to: api.tavily.com}]
+  source: PyPI tavily-python 0.8.5, tavily.py
+
+- name: together
+  keys: [TOGETHER_API_KEY]
+  aliases: [TOGETHER_AI_API_KEY, TOGETHERAI_API_KEY]
+  targets:
+    - {to: api.together.ai}
+    - {to: api.together.xyz}
+  source: PyPI together 3.7.0, _client.py; github.com/vercel/ai, packages/togetherai/src/togetherai-provider.ts
+
+- name: vercel-ai-gateway
+  keys: [AI_GATEWAY_API_KEY]
+  targets: [{to: ai-gateway.vercel.sh}]
+  source: github.com/vercel/ai, packages/gateway/src/gateway-provider.ts
+
+- name: voyage
+  keys: [VOYAGE_API_KEY]
+  aliases: [VOYAGEAI_API_KEY]
+  targets: [{to: api.voyageai.com/v1}]
+  source: github.com/vercel/ai, packages/voyage/src/voyage-provider.ts
+
+- name: xai
+  keys: [XAI_API_KEY]
+  targets: [{to: api.x.ai/v1}]
+  source: github.com/vercel/ai, packages/xai/src/xai-provider.ts
