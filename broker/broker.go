@@ -90,6 +90,11 @@ func (b *Broker) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		writeError(w, err)
 		return
 	}
+	part, err := parseRange(r)
+	if err != nil {
+		writeError(w, err)
+		return
+	}
 	if token == "" || !utf8.ValidString(token) { // gRPC could not send it
 		writeError(w, errToken)
 		return
@@ -101,7 +106,7 @@ func (b *Broker) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		if !countedForAgent(err) || r.Context().Err() != nil {
 			pause(r)
 		}
-		writeError(w, err)
+		writeError(w, nameRequest(err, r.Method, to))
 		return
 	}
 	agent, err := parseToken(token)
@@ -117,7 +122,7 @@ func (b *Broker) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
-	b.forward(w, r.WithContext(ctx), to, used)
+	b.forward(w, r.WithContext(ctx), to, part, used)
 }
 
 // countedForAgent reports whether a use that the cluster refused has surely counted against an agent's limits. A node says

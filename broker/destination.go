@@ -17,7 +17,7 @@ import (
 type destination struct {
 	host string
 	port uint32
-	path string // as it came, and as it is sent: judged byte for byte
+	path string // as it is sent: judged byte for byte
 }
 
 func badURL(message string) error {
@@ -28,6 +28,10 @@ var errRawPath = badURL("the URL's path has characters that must be percent-enco
 
 // hostAndPort bounds what goes to the cluster. ToLower makes three bytes of each that is no UTF-8, and the broker pays for those.
 var hostAndPort = regexp.MustCompile(`^[A-Za-z0-9._-]{1,253}(:[^/]{0,5})?$`)
+
+// unversioned matches Anthropic's endpoints without their /v1. Anthropic's SDKs append that to ANTHROPIC_BASE_URL, but Vercel's
+// expects it in the variable, so no value suits both. The broker adds it before the cluster checks the path.
+var unversioned = regexp.MustCompile(`^/(messages|models|files|skills)(/|$)`)
 
 // parseDestination reads /HOST[:PORT]/PATH[?QUERY].
 func parseDestination(uri string) (destination, error) {
@@ -50,6 +54,9 @@ func parseDestination(uri string) (destination, error) {
 			return destination{}, badURL("the port after the host must be 1 to 65535")
 		}
 		to.host, to.port = name, uint32(n)
+	}
+	if to.host == "api.anthropic.com" && unversioned.MatchString(to.path) {
+		to.path = "/v1" + to.path
 	}
 	if u, err := to.url(); err != nil || u.EscapedPath() != to.path {
 		return destination{}, errRawPath

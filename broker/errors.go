@@ -50,6 +50,18 @@ func writeError(w http.ResponseWriter, err error) {
 	})})
 }
 
+// nameRequest adds the refused method and URL, without its query, to an UNBOUND error. Only the program that sent them sees it.
+func nameRequest(err error, method string, to destination) error {
+	var e *client.Error
+	if !errors.As(err, &e) || e.Reason != "UNBOUND" {
+		return err
+	}
+	u, _ := to.url() // parseDestination has tried it
+	named := *e
+	named.Message = method + " " + u.String() + " was refused: " + e.Message
+	return &named
+}
+
 func writeJSON(w http.ResponseWriter, status int, v any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)

@@ -25,7 +25,7 @@ var errCompressed = &client.Error{Code: codes.PermissionDenied, Reason: "COMPRES
 	Message: "the request was sent, but its response is withheld: the service compressed it despite being asked not to, so the broker cannot mask the key in it"}
 
 // forward sends a request with the value in it, and brings the answer back without the value.
-func (b *Broker) forward(w http.ResponseWriter, r *http.Request, to destination, used client.Used) {
+func (b *Broker) forward(w http.ResponseWriter, r *http.Request, to destination, part *byteRange, used client.Used) {
 	sent := [][]byte{used.Value.Reveal()}
 	if used.Target.GetPlace() == hexrv1.Place_BASIC { // the service gets the value in base64, and may encode that again
 		sent = append(sent, base64.StdEncoding.AppendEncode(nil, []byte(used.Target.GetName()+":"+used.Value.Text())))
@@ -60,7 +60,7 @@ func (b *Broker) forward(w http.ResponseWriter, r *http.Request, to destination,
 			hide.header(resp.Header)
 			hide.header(resp.Trailer) // their names come first
 			resp.Body = hide.body(resp)
-			return nil
+			return part.cut(resp)
 		},
 		FlushInterval: -1,
 		ErrorHandler: func(w http.ResponseWriter, r *http.Request, err error) {

@@ -75,6 +75,19 @@ func secretsOf(r *http.Request) []string {
 	return slices.Compact(paths)
 }
 
+// useDefault removes a leading /PLACEHOLDER from the URI of a request to the front. The request uses that secret unless it names
+// another. Such a base URL serves libraries that prefer some other variable to the one with the placeholder.
+func useDefault(r *http.Request, uri string) string {
+	first, rest, _ := strings.Cut(strings.TrimPrefix(uri, "/"), "/")
+	if !strings.HasPrefix(first, hexrv1.PlaceholderMark) {
+		return uri
+	}
+	if len(secretsOf(r)) == 0 {
+		r.Header.Set("Authorization", first)
+	}
+	return "/" + rest
+}
+
 // secretOf returns the path of the one secret that a request names.
 func secretOf(r *http.Request) (string, error) {
 	switch paths := secretsOf(r); len(paths) {

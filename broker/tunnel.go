@@ -38,7 +38,7 @@ func NewTunnels(services []string, denyOthers bool) (*Tunnels, error) {
 	return t, err
 }
 
-// Certificate of the CA that programs have to trust, as PEM. It can sign for the services alone, and its
+// Certificate of the CA that programs have to trust, as PEM. It can sign only for the services and 127.0.0.1, and its
 // key never leaves this process.
 func (t *Tunnels) Certificate() []byte { return t.ca.pem }
 
@@ -135,13 +135,19 @@ func join(ctx context.Context, a, b net.Conn) {
 	back.Wait()
 }
 
+// challengeHeader asks the front to answer 401 itself if a request has no credentials. `hexrd run` makes git send it. Git would
+// otherwise try the service anonymously first, which fails in a network where only the broker can reach it.
+const challengeHeader = "Hexr-Challenge"
+
 // serveTunnel reads the requests of a tunnel to a service. Those that name a secret go to the broker. All
-// others go on as the program sent them, such as git's first one, which has no credentials.
+// others go on as the program sent them.
 func (f *Front) serveTunnel(ctx context.Context, conn net.Conn, to string) {
 	name, _, _ := strings.Cut(to, ":")
 	host := strings.TrimSuffix(to, ":443")
 	l := &oneConn{conn: tls.Server(conn, f.cfg.Tunnels.ca.config(name)), closed: make(chan struct{})}
 	_ = serve(ctx, l, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		challenge := r.Header.Get(challengeHeader) != "" && r.Header.Get("Authorization") == ""
+		r.Header.Del(challengeHeader)
 		switch hasPlaceholder := len(secretsOf(r)) > 0; {
 		case strings.TrimSuffix(strings.ToLower(r.Host), ":443") != host:
 			writeError(w, errHostDiffers)
@@ -149,6 +155,8 @@ func (f *Front) serveTunnel(ctx context.Context, conn net.Conn, to string) {
 			writeError(w, errStranger)
 		case hasPlaceholder || f.cfg.Tunnels.denyOthers:
 			f.forward(w, r, "/"+to+r.RequestURI)
+		case challenge:
+			writeError(w, errNoCredentials)
 		default:
 			direct := httputil.ReverseProxy{
 				Rewrite: func(p *httputil.ProxyRequest) {

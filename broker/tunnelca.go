@@ -31,12 +31,12 @@ func newTunnelCA(names []string) (*tunnelCA, error) {
 		return nil, err
 	}
 	ca := &tunnelCA{key: key}
-	everyIP := []*net.IPNet{{IP: net.IPv4zero.To4(), Mask: net.CIDRMask(0, 32)}, {IP: net.IPv6zero, Mask: net.CIDRMask(0, 128)}}
+	front := []*net.IPNet{{IP: net.ParseIP(frontIP).To4(), Mask: net.CIDRMask(32, 32)}}
 	template := &x509.Certificate{
 		Subject:   pkix.Name{CommonName: "hexrd run"},
 		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(tunnelCALife),
 		IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign,
-		PermittedDNSDomainsCritical: true, PermittedDNSDomains: names, ExcludedIPRanges: everyIP,
+		PermittedDNSDomainsCritical: true, PermittedDNSDomains: names, PermittedIPRanges: front,
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	if err != nil {
@@ -50,11 +50,15 @@ func newTunnelCA(names []string) (*tunnelCA, error) {
 // config presents a certificate for one name, whichever the program asks for.
 func (ca *tunnelCA) config(name string) *tls.Config {
 	return &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
-		der, err := x509.CreateCertificate(rand.Reader, &x509.Certificate{
+		leaf := &x509.Certificate{
 			Subject: pkix.Name{CommonName: name}, DNSNames: []string{name},
 			NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(tunnelLeafLife),
 			KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
-		}, ca.cert, ca.key.Public(), ca.key)
+		}
+		if name == frontIP { // OpenSSL would check a common name with dots against the CA's DNS names
+			leaf.Subject.CommonName, leaf.DNSNames, leaf.IPAddresses = "hexrd front", nil, []net.IP{net.ParseIP(name)}
+		}
+		der, err := x509.CreateCertificate(rand.Reader, leaf, ca.cert, ca.key.Public(), ca.key)
 		return &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: ca.key}, err
 	}}
 }

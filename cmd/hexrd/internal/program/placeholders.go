@@ -17,7 +17,7 @@ func (cfg *Config) brokerVariables(front string, secrets agentSecrets) map[strin
 	vars := map[string]string{}
 	for _, preset := range broker.Presets {
 		if path := cfg.chooseKey(preset, secrets); path != "" {
-			maps.Copy(vars, cfg.presetVariables(preset, front, path, secrets.plain))
+			maps.Copy(vars, cfg.presetVariables(preset, front+cfg.defaultKey(preset, path, secrets), path, secrets.plain))
 		}
 	}
 	for name, path := range secrets.chosen {
@@ -33,6 +33,17 @@ func (cfg *Config) brokerVariables(front string, secrets agentSecrets) map[strin
 		cfg.sayReplaced(name, vars[name])
 	}
 	return vars
+}
+
+// defaultKey returns a segment for a service's base URL that makes the front use the key at path, whatever key a request carries.
+// Only Gemini needs one: Google's SDKs prefer GOOGLE_API_KEY, which must keep its value because it may be for Maps or Search.
+func (cfg *Config) defaultKey(preset broker.Preset, path string, secrets agentSecrets) string {
+	const preferred = "GOOGLE_API_KEY"
+	if preset.Name != "gemini" || secrets.chosen[preferred] != "" || cmp.Or(secrets.plain[preferred], os.Getenv(preferred)) == "" {
+		return ""
+	}
+	cfg.say("requests to Gemini use the brokered %s instead of %s, which the program can read", path, preferred)
+	return "/" + broker.Placeholder(path)
 }
 
 // chooseKey returns the path of the brokered key that the program uses for a service; empty: none. If the agent has several,
@@ -54,7 +65,8 @@ func (cfg *Config) chooseKey(preset broker.Preset, secrets agentSecrets) string 
 	}
 	chosen := cmp.Or(secrets.chosen[name], keys[0])
 	for _, other := range keys {
-		if other != chosen && !slices.Contains(cfg.Env, name+"="+chosen) {
+		bothNamed := secrets.chosen[name] != "" && secrets.chosen[other] == other // each is in the variable of its own name
+		if other != chosen && !bothNamed && !slices.Contains(cfg.Env, name+"="+chosen) {
 			cfg.say("%s comes from the secret %s, and not from %s: choose with --env %[1]s=PATH", name, chosen, other)
 		}
 	}
@@ -68,7 +80,7 @@ func (cfg *Config) chooseKey(preset broker.Preset, secrets agentSecrets) string 
 func (cfg *Config) presetVariables(preset broker.Preset, front, path string, plain map[string]string) map[string]string {
 	key := preset.KeyVars[0]
 	if cfg.DevDir != "" && len(preset.BaseVars) == 0 && !cfg.Proxy {
-		cfg.say("%s is a placeholder, and clients of %s reach the broker only with --proxy", key, preset.Name)
+		cfg.say("%s is a placeholder, and API clients of %s reach the broker only with --proxy", key, preset.Name)
 	}
 	if own := ownBase(preset, func(name string) string { return plain[name] }); own != "" {
 		cfg.say("the server in the agent's %s gets a placeholder for %s, because that key is only for %s. If the "+

@@ -1,0 +1,82 @@
+package program
+
+import (
+	"slices"
+	"strings"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/broker"
+)
+
+// gitConfigEnv is how `git -c` passes settings to the commands that it starts. The alternative, GIT_CONFIG_COUNT, makes every
+// git command fail under a tool that removes variables with KEY in their names.
+const gitConfigEnv = "GIT_CONFIG_PARAMETERS"
+
+// gitLogin is a server at which git authenticates with a brokered token.
+type gitLogin struct {
+	target      *hexrv1.Target
+	placeholder string
+}
+
+// gitLogins finds the program's GitHub and GitLab tokens, and returns those of their targets that use basic authentication.
+// If several tokens are for one server, the one in the service's usual variable comes first.
+func (a *Access) gitLogins() (logins []gitLogin) {
+	bindings := map[string]*hexrv1.Binding{}
+	for _, key := range a.roles.brokered() {
+		bindings[broker.Placeholder(key.GetPath())] = key.GetBinding()
+	}
+	for _, service := range []string{"github", "gitlab"} {
+		preset, _ := broker.FindPreset(service)
+		for _, name := range slices.Concat(preset.KeyVars, preset.Aliases) {
+			for _, t := range bindings[a.vars[name]].GetTargets() {
+				if t.GetPlace() == hexrv1.Place_BASIC {
+					logins = append(logins, gitLogin{t, a.vars[name]})
+				}
+			}
+		}
+	}
+	return slices.Compact(logins)
+}
+
+// routeGit makes the front at address git's proxy for the servers of the program's tokens, also without --proxy. Rewriting URLs
+// with insteadOf would need no CA, but would put the front's URL into `git remote -v` and into merge commits.
+func (a *Access) routeGit(cfg *Config, front *broker.FrontConfig, address string) (err error) {
+	logins := a.gitLogins()
+	if len(logins) == 0 {
+		return nil
+	}
+	ca := a.vars[gitCAEnv]
+	if !cfg.Proxy {
+		if front.Tunnels, err = newTunnels(a.roles.brokered(), false); err != nil {
+			return err
+		}
+		if ca, err = a.writeCAs(gitCAEnv, front.Tunnels); err != nil { // the program may need neither git nor a writable directory
+			cfg.say("git cannot use the brokered token: %v", err)
+			return nil
+		}
+	}
+	if a.given(gitCAEnv) != "" { // it overrides the setting below
+		a.vars[gitCAEnv] = ca
+	}
+	// An empty helper turns off the user's own helpers, which would store the proxy's password and the placeholder.
+	settings := []string{"credential.http://" + address + ".helper="}
+	for _, login := range slices.Backward(logins) { // the last setting wins
+		server := "https://" + hostPort(login.target) + login.target.GetPrefix()
+		settings = append(settings,
+			"http."+server+".proxy="+proxyURL(address, front.Key),
+			"http."+server+".proxyAuthMethod=basic",
+			"http."+server+".sslCAInfo="+ca,
+			"http."+server+".extraHeader=Hexr-Challenge: basic",
+			"credential."+server+".helper=",
+			"credential."+server+".helper=!f() { echo username=hexrd; echo password="+shellQuote(login.placeholder)+"; }; f",
+		)
+	}
+	all := a.given(gitConfigEnv)
+	for _, setting := range settings {
+		all += " " + shellQuote(setting)
+	}
+	a.vars[gitConfigEnv] = strings.TrimSpace(all)
+	return nil
+}
+
+func shellQuote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }
