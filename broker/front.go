@@ -22,7 +22,7 @@ import (
 type FrontConfig struct {
 	// Dial connects to the broker.
 	Dial func(context.Context) (net.Conn, error)
-	// Broker is its SPIFFE ID; empty: it says so itself, and must have one of a broker's own form.
+	// Broker is its SPIFFE ID; empty: it says so itself, and must have a broker's or a login's form.
 	Broker string
 	// Token fetches a JWT-SVID of the agent for an audience.
 	Token func(ctx context.Context, audience string) (string, error)
@@ -76,7 +76,7 @@ func (f *Front) Serve(ctx context.Context, l net.Listener) error {
 	defer renewing.Wait()
 	defer cancel()
 	defer f.broker.CloseIdleConnections()
-	return serve(ctx, l, f)
+	return serve(ctx, f.cfg.Tunnels.alsoTLS(l), f)
 }
 
 // ServeAgent serves the broker to one agent's programs on l, through a front in this process, until ctx ends. token is
@@ -114,7 +114,7 @@ func (f *Front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	r.Header.Del("Origin") // of a WebSocket library that made it from the base URL
-	f.forward(w, r, uri)
+	f.forward(w, r, useDefault(r, uri))
 }
 
 func (f *Front) isKey(key string) bool {
@@ -181,7 +181,7 @@ func (f *Front) send(w http.ResponseWriter, r *http.Request, to *url.URL) {
 			}
 			return nil
 		},
-		Transport: f.broker, FlushInterval: -1, ErrorLog: noLog,
+		Transport: resender{f.broker, &f.token}, FlushInterval: -1, ErrorLog: noLog,
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) { writeError(w, errNoBroker) },
 	}
 	proxy.ServeHTTP(w, r)

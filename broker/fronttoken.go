@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"io"
 	"net/http"
 	"strings"
@@ -22,12 +23,16 @@ func (f *Front) fetchToken(ctx context.Context) (string, error) {
 		if err := f.ask(ctx, http.MethodGet, "", &broker); err != nil {
 			return "", err
 		}
-		// Whoever answers in the broker's place must not get a token that is good for anything else.
-		if !strings.HasPrefix(hexrv1.SplitID(broker.ID).Path, "/hexr/broker/") {
+		// Whoever answers in the broker's place must not get a token that is good for anything else. Only hexrd
+		// uses these two forms.
+		if path := hexrv1.SplitID(broker.ID).Path; !strings.HasPrefix(path, "/hexr/broker/") && !strings.HasPrefix(path, "/oidc/") {
 			return "", errNotABroker
 		}
 	}
 	token, err := f.cfg.Token(ctx, broker.ID)
+	if errors.Is(err, client.ErrUnavailable) {
+		return "", unavailable("NO_TOKEN", err.Error())
+	}
 	if err != nil {
 		return "", &client.Error{Code: codes.Unauthenticated, Reason: "NO_TOKEN", Message: err.Error()}
 	}
@@ -83,6 +88,7 @@ type agentToken struct {
 	mu         sync.Mutex
 	current    string
 	renew, end time.Time // without a monotonic reading, which stands still while a laptop sleeps
+	dropped    time.Time // when refused last took effect
 }
 
 func (t *agentToken) get(ctx context.Context) (string, error) {

@@ -85,7 +85,7 @@ func fetchJWT(ctx context.Context, cmd *cobra.Command, audience string, subject 
 	case refusal.Code() == codes.PermissionDenied:
 		return "", errNotRegistered
 	case strings.HasPrefix(refusal.Message(), workload.NoToken): // the text of other servers may quote the identity
-		return "", fmt.Errorf("%w: %s", client.ErrUnauthenticated, refusal.Message())
+		return "", &client.Error{Code: refusal.Code(), Message: refusal.Message()}
 	}
 	return "", fmt.Errorf("%w: the SPIFFE Workload API returned no JWT-SVID; check that its agent is running and this process is registered", client.ErrUnauthenticated)
 }

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/protobuf/types/known/structpb"
 )
 
-// NoToken starts the message of an error that Issued.Token returned.
+// NoToken starts the message of an error that Issued.Token returned. A gRPC status keeps its code.
 const NoToken = "hexrd issued no JWT-SVID: " //nolint:gosec // not a credential
 
 // FetchJWTSVID makes a token for the audiences that are asked for, of each identity or of one.
@@ -32,7 +32,7 @@ func (s *Server) FetchJWTSVID(ctx context.Context, req *workload.JWTSVIDRequest)
 		}
 		token, err := one.Token(ctx, req.GetAudience())
 		if err != nil {
-			return nil, status.Error(codes.Unavailable, NoToken+err.Error())
+			return nil, status.Error(status.Code(err), NoToken+status.Convert(err).Message())
 		}
 		resp.Svids = append(resp.Svids, &workload.JWTSVID{SpiffeId: id, Svid: token})
 	}

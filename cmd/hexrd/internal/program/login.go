@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 
 	"github.com/spiffe/go-spiffe/v2/bundle/jwtbundle"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/workload"
@@ -71,5 +73,9 @@ func (l *Login) token(ctx context.Context, audience []string) (string, error) {
 	if len(audience) != 1 {
 		return "", errors.New("a JWT-SVID of a login has one audience: the broker's SPIFFE ID")
 	}
-	return l.client.BrokerToken(ctx, audience[0])
+	token, err := l.client.BrokerToken(ctx, audience[0])
+	if errors.Is(err, client.ErrUnavailable) {
+		return "", status.Error(codes.Unavailable, err.Error())
+	}
+	return token, err
 }
