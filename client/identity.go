@@ -110,6 +110,9 @@ func tlsConfig(src source, trustDomain string) (*tls.Config, error) {
 		return nil
 	})
 	cfg := tlsconfig.MTLSClientConfig(src, src, authorize)
+	if _, ok := src.(anonymous); ok {
+		cfg.GetClientCertificate = nil
+	}
 	cfg.MinVersion = tls.VersionTLS13
 	return cfg, nil
 }
