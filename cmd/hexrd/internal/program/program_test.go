@@ -1,0 +1,77 @@
+package program
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/testcluster"
+)
+
+func dialAs(c *testcluster.Cluster, id string) func(context.Context) (*client.Client, error) {
+	return func(context.Context) (*client.Client, error) { return c.Client(id), nil }
+}
+
+// TestOpenReadsManyVariables checks a run that exceeds both the burst of the rate limit and the size of a batch.
+func TestOpenReadsManyVariables(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, 1)
+	values := map[string]string{"small": "1", "large": strings.Repeat("x", 60<<10)}
+	for path, value := range values {
+		if _, err := c.Client("/agent/acme/bot/setup").Put(t.Context(), path, []byte(value), client.PutOptions{}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	cfg := Config{Dial: dialAs(c, "/agent/acme/bot/main"), Log: io.Discard}
+	for path, count := range map[string]int{"small": 2500, "large": 70} {
+		for i := range count {
+			cfg.Env = append(cfg.Env, fmt.Sprintf("%s_%d=%[1]s", path, i))
+		}
+	}
+	access, err := Open(t.Context(), cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer access.Close()
+	for name, path := range cfg.namedVariables() {
+		if access.vars[name] != values[path] {
+			t.Fatalf("%s has %d bytes", name, len(access.vars[name]))
+		}
+	}
+}
+
+// TestSharedFileNeverGetsARolesSecret gives one role its own secret at a shared file's path while the program runs.
+func TestSharedFileNeverGetsARolesSecret(t *testing.T) {
+	t.Parallel()
+	c, file := testcluster.Start(t, 1), filepath.Join(memoryDir(t), "key")
+	put := func(value, scope string) {
+		t.Helper()
+		if _, err := c.Client("/agent/acme/crew/main").Put(t.Context(), "key", []byte(value), client.PutOptions{Scope: scope}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	put("shared", "")
+	access, err := Open(t.Context(), Config{
+		Files: []string{file + "=key"}, Dial: dialAs(c, "/agent/acme/crew/researcher"), Log: io.Discard,
+		Identities: func(context.Context) ([]Identity, error) {
+			return []Identity{{Dial: dialAs(c, "/agent/acme/crew/writer")}}, nil
+		},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer access.Close()
+	if value, err := os.ReadFile(file); string(value) != "shared" {
+		t.Fatalf("the file holds %q: %v", value, err)
+	}
+	put("private", "researcher")
+	testcluster.Until(t, "the file to be removed", func() bool {
+		_, err := os.Stat(file)
+		return os.IsNotExist(err)
+	})
+}
