@@ -7,8 +7,6 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"slices"
 	"sync"
 	"time"
@@ -19,9 +17,8 @@ import (
 	"github.com/spiffe/go-spiffe/v2/svid/x509svid"
 
 	"github.com/hexrdev/hexrd/internal/sleep"
+	"github.com/hexrdev/hexrd/internal/textfile"
 )
-
-const maxFile = 1 << 20
 
 // fileSource serves an identity from files that something else renews. One
 // goroutine polls them, ended and awaited by Close.
@@ -200,7 +197,7 @@ func holdsPEM(data []byte, kind string) bool {
 func (p *part) load() (changed bool, err error) {
 	contents := make([][]byte, len(p.paths))
 	for i, path := range p.paths {
-		if contents[i], err = readFile(path); err != nil {
+		if contents[i], err = textfile.ReadRegular(path); err != nil {
 			return false, fmt.Errorf("identity file: %w", err)
 		}
 	}
@@ -213,24 +210,4 @@ func (p *part) load() (changed bool, err error) {
 	}
 	p.applied = sum
 	return true, nil
-}
-
-func readFile(path string) ([]byte, error) {
-	info, err := os.Stat(path) // before opening: a FIFO would block
-	if err != nil {
-		return nil, err
-	}
-	if !info.Mode().IsRegular() || info.Size() > maxFile {
-		return nil, fmt.Errorf("%s is not a regular file of at most %d bytes", path, maxFile)
-	}
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	data, err := io.ReadAll(io.LimitReader(f, maxFile+1)) // the file may have grown since Stat
-	if len(data) > maxFile {
-		return nil, fmt.Errorf("%s is longer than %d bytes", path, maxFile)
-	}
-	return data, err
 }

@@ -15,6 +15,8 @@ import (
 	"github.com/spiffe/go-spiffe/v2/bundle/jwtbundle"
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
 	"github.com/spiffe/go-spiffe/v2/svid/x509svid"
+
+	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
 const unusable = "renewed identity files are unusable"
@@ -112,7 +114,7 @@ func TestUnusableFilesKeepTheOldSVID(t *testing.T) {
 		"another domain's":   pair(foreign),
 		"another CA's pair":  pair(newTestCA(t).leaf([]string{agent}, nil)),
 		"an expired pair":    pair(expired),
-		"a file too long":    func(t *testing.T, cfg Config) { replace(t, cfg.CertFile, make([]byte, maxFile+1)) },
+		"a file too long":    func(t *testing.T, cfg Config) { replace(t, cfg.CertFile, make([]byte, textfile.MaxSize+1)) },
 		"no file": func(t *testing.T, cfg Config) {
 			if err := os.Remove(cfg.KeyFile); err != nil {
 				t.Fatal(err)
@@ -306,5 +308,20 @@ func TestFilesThatNeverCome(t *testing.T) {
 	cfg.CertFile += ".absent"
 	if _, err := Open(ctx, cfg); !errors.Is(err, context.Canceled) {
 		t.Errorf("a caller that gave up: %v", err)
+	}
+}
+
+func TestFilesSavedOnWindows(t *testing.T) {
+	ca := newTestCA(t)
+	svid := ca.leaf([]string{agent}, nil)
+	cert, key := pairPEM(t, svid)
+	src, _, _ := opened(within(t), t, ca, svid, func(cfg *Config) {
+		cfg.JWTBundleFile = cfg.BundleFile + ".jwks"
+		for file, text := range map[string][]byte{cfg.CertFile: cert, cfg.KeyFile: key, cfg.BundleFile: certPEM(ca), cfg.JWTBundleFile: jwksPEM(t, testDomain, "k")} {
+			replace(t, file, append([]byte("\ufeff"), text...))
+		}
+	})
+	if err := CheckOwn(src); err != nil {
+		t.Error(err)
 	}
 }

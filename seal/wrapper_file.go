@@ -17,6 +17,7 @@ import (
 	"github.com/tink-crypto/tink-go/v2/tink"
 
 	"github.com/hexrdev/hexrd/internal/durable"
+	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
 const (
@@ -142,7 +143,12 @@ func guarded(info os.FileInfo) error {
 var errWrapperFile = errors.New("not a hexrd wrapper key (one line: hexrd-wrapper-key-1, then 32 bytes in base64). Repair the file, or set up a new one with `hexrd unseal add` or `hexrd recovery open`")
 
 func parseWrapperKey(data []byte) ([]byte, error) {
-	text, ok := strings.CutPrefix(string(bytes.TrimSuffix(data, []byte("\n"))), wrapperPrefix)
+	line, err := textfile.Decode(data)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", errWrapperFile, err)
+	}
+	defer clear(line)
+	text, ok := strings.CutPrefix(string(bytes.TrimSpace(line)), wrapperPrefix)
 	if !ok || len(data) > maxWrapperFile {
 		return nil, errWrapperFile
 	}

@@ -6,15 +6,14 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v3"
-)
 
-const maxConfigFile = 1 << 20
+	"github.com/hexrdev/hexrd/internal/textfile"
+)
 
 // fillFlags sets the flags that were not given: first from the environment (HEXRD_*), then from the YAML file of
 // --config. An unknown key in the file is an error.
@@ -25,7 +24,7 @@ func fillFlags(flags *pflag.FlagSet, environ []string) error {
 			env[name] = value
 		}
 	}
-	if err := fillFromEnvironment(flags, env); err != nil {
+	if err := errors.Join(fillFromEnvironment(flags, env), expandHome(flags)); err != nil {
 		return err
 	}
 	config := flags.Lookup("config")
@@ -50,7 +49,7 @@ func fillFlags(flags *pflag.FlagSet, environ []string) error {
 			return fmt.Errorf("config %s: key %q: %w", file, key, err)
 		}
 	}
-	return nil
+	return expandHome(flags)
 }
 
 // setFromYAML sets a flag to a single value, or to a list if the flag takes one.
@@ -88,17 +87,9 @@ func fillFromEnvironment(flags *pflag.FlagSet, env map[string]string) error {
 }
 
 func readConfigFile(file string) (map[string]yaml.Node, error) {
-	f, err := os.Open(file)
+	data, err := textfile.Read(file)
 	if err != nil {
 		return nil, fmt.Errorf("read config: %w", err)
-	}
-	defer func() { _ = f.Close() }()
-	data, err := io.ReadAll(io.LimitReader(f, maxConfigFile+1))
-	if err != nil {
-		return nil, fmt.Errorf("read config: %w", err)
-	}
-	if len(data) > maxConfigFile {
-		return nil, fmt.Errorf("config %s is larger than %d bytes", file, maxConfigFile)
 	}
 	values, err := parseConfig(data)
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/process"
+	"github.com/hexrdev/hexrd/internal/textfile"
 	"github.com/hexrdev/hexrd/internal/unixsocket"
 	"github.com/hexrdev/hexrd/seal"
 	"github.com/hexrdev/hexrd/server"
@@ -140,6 +141,6 @@ func readShareFile(name string) (string, error) {
 		}
 		defer func() { _ = f.Close() }()
 	}
-	text, err := io.ReadAll(io.LimitReader(f, maxSharesFile))
+	text, err := textfile.ReadAll(io.LimitReader(f, maxSharesFile))
 	return string(text), err
 }

@@ -1,15 +1,18 @@
 package main
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
 const maxValue = 1 << 20
@@ -45,8 +48,24 @@ func readValue(cmd *cobra.Command, file string) ([]byte, error) {
 	if len(value) > maxValue {
 		return nil, usageError(fmt.Errorf("the value is larger than %d bytes", maxValue))
 	}
+	if value = withoutMark(value); textfile.HasMark(value) {
+		cmd.PrintErrln("hexrd: the value starts with a byte order mark, and is stored with it. If it is text, save it as UTF-8 without a BOM and store it again")
+	} else if _, err := textfile.Decode(value); err != nil && asciiLine.Match(bytes.ReplaceAll(value, []byte{0}, nil)) {
+		cmd.PrintErrln("hexrd: the value looks like UTF-16, and is stored as it is. If it is text, save it as UTF-8 and store it again")
+	}
 	if value = client.WithoutNewline(value); len(value) == 0 && file != os.DevNull {
 		return nil, usageError(errors.New("the value is empty, so nothing was changed: check the command's input, or use --file " + os.DevNull + " to store an empty value"))
 	}
 	return value, nil
+}
+
+var asciiLine = regexp.MustCompile(`^[ -~]*\r?\n?$`)
+
+// withoutMark decodes a key that an editor or PowerShell saved with a byte order mark. Anything but a line of ASCII stays as it
+// is: a random key can start with the same bytes, and the reader of a document may need them.
+func withoutMark(value []byte) []byte {
+	if text, err := textfile.Decode(value); textfile.HasMark(value) && err == nil && asciiLine.Match(text) {
+		return text
+	}
+	return value
 }

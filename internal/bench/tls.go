@@ -2,6 +2,7 @@ package bench
 
 import (
 	"crypto/tls"
+	"errors"
 	"fmt"
 
 	"github.com/spiffe/go-spiffe/v2/bundle/x509bundle"
@@ -9,6 +10,7 @@ import (
 	"github.com/spiffe/go-spiffe/v2/svid/x509svid"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
 // TLS is mutual TLS for what hexrd is compared with. Both ends verify a SPIFFE ID, as hexrd and its clients do.
@@ -16,11 +18,17 @@ type TLS struct{ Client, Server *tls.Config }
 
 // LoadTLS reads the SVID and the bundle from the files that id names.
 func LoadTLS(id client.Config) (TLS, error) {
-	svid, err := x509svid.Load(id.CertFile, id.KeyFile)
+	cert, certErr := textfile.Read(id.CertFile)
+	key, keyErr := textfile.Read(id.KeyFile)
+	authorities, bundleErr := textfile.Read(id.BundleFile)
+	if err := errors.Join(certErr, keyErr, bundleErr); err != nil {
+		return TLS{}, err
+	}
+	svid, err := x509svid.Parse(cert, key)
 	if err != nil {
 		return TLS{}, fmt.Errorf("%s and %s can't be read as a certificate and its key", id.CertFile, id.KeyFile)
 	}
-	bundle, err := x509bundle.Load(svid.ID.TrustDomain(), id.BundleFile)
+	bundle, err := x509bundle.Parse(svid.ID.TrustDomain(), authorities)
 	if err != nil {
 		return TLS{}, fmt.Errorf("%s can't be read as PEM certificates", id.BundleFile)
 	}

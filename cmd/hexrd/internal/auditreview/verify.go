@@ -5,7 +5,6 @@ import (
 	"crypto/ed25519"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/archive"
+	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
 // Verification recomputes the audit tree from all rows, and compares it with what others say of it.
@@ -33,7 +33,7 @@ type Verification struct {
 
 // Load reads a signed checkpoint that somebody kept. The audit must still begin with the rows that it signed.
 func (v *Verification) Load(file string) error {
-	note, err := os.ReadFile(file)
+	note, err := textfile.Read(file)
 	if err != nil {
 		return fmt.Errorf("read checkpoint: %w", err)
 	}

@@ -1,0 +1,62 @@
+package textfile
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+)
+
+func TestDecode(t *testing.T) {
+	for saved, want := range map[string]string{
+		"":                                 "",
+		"a\r\nb\rc\n":                      "a\nb\nc\n",
+		"\ufeffa\r\n\ufeffb":               "a\nb",
+		"# caf\xe9\n":                      "# caf\xe9\n",
+		"\xff\xfea\x00\r\x00\n\x00":        "a\n",
+		"\xfe\xff\x00\xe9\xd8\x3d\xdd\x11": "é🔑",
+	} {
+		if got, err := Decode([]byte(saved)); err != nil || string(got) != want {
+			t.Errorf("%q gives %q, %v", saved, got, err)
+		}
+	}
+}
+
+func TestErrorsNameTheEncoding(t *testing.T) {
+	for saved, want := range map[string]string{
+		"A\x00=\x001\x00":                    "line 1 is binary, or UTF-16",
+		"A=1\r\nB\x00=\x002\x00\r\x00\n\x00": "line 2 is binary, or UTF-16",
+		"\xff\xfeA\x00\n\x00B=2\n":           "starts as UTF-16",
+		"\xff\xfeA\x00=":                     "starts as UTF-16",
+		"\xfe\xff\xd8\x3d":                   "starts as UTF-16",
+		"\xff\xfe\x00\x00A\x00\x00\x00":      "UTF-32",
+	} {
+		if _, err := Decode([]byte(saved)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q gives %v", saved, err)
+		}
+	}
+}
+
+func TestReadIsBounded(t *testing.T) {
+	large, pipe := filepath.Join(t.TempDir(), "large"), filepath.Join(t.TempDir(), "pipe")
+	if err := errors.Join(os.WriteFile(large, nil, 0o600), os.Truncate(large, 1<<30), syscall.Mkfifo(pipe, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	for path, want := range map[string]string{large: "the file is larger than 4 MiB", pipe: "not a regular file"} {
+		if _, err := ReadRegular(path); err == nil || !strings.Contains(err.Error(), path+": "+want) {
+			t.Errorf("%s gives %v", path, err)
+		}
+	}
+}
+
+func FuzzDecode(f *testing.F) {
+	f.Add([]byte("\xff\xfea\x00\r\x00\n\x00"))
+	f.Fuzz(func(t *testing.T, data []byte) {
+		if text, _ := Decode(data); bytes.ContainsRune(text, '\r') {
+			t.Fatal("a carriage return is left")
+		}
+	})
+}
