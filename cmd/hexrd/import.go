@@ -1,10 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -12,6 +11,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/dotenv"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/program"
 )
 
 func newImportCommand() *cobra.Command {
@@ -29,40 +29,22 @@ is already brokered stays brokered, and the output lists its hosts. On your own 
 				return usageError(fmt.Errorf("no cluster is configured. On your own machine use `hexrd run --import %s -- true`, "+
 					"which also hides the keys of known services; for another cluster set %s and %s", args[0], client.AddrEnv, client.SocketEnv))
 			}
-			values, err := dotenv.Read(args[0])
+			variables, err := readVariables(cmd, args[0])
 			if err != nil {
 				return usageError(fmt.Errorf("%w. Nothing was imported", err))
-			}
-			names := slices.Sorted(maps.Keys(values))
-			for _, name := range names {
-				if strings.Contains(values[name], hexrv1.PlaceholderMark) {
-					return usageError(fmt.Errorf("%s contains a `hexrd run` placeholder, not a key: remove that line. Nothing was imported", name))
-				}
 			}
 			return withClient(cmd, func(ctx context.Context, c *client.Client) error {
 				scope, err := scopeOf(ctx, cmd, c)
 				if err != nil {
 					return err
 				}
-				for _, name := range names {
-					if values[name] == "" { // a template's blank line must not replace a key
-						cmd.PrintErrf("hexrd: skipped %s: it has no value in the file\n", name)
-						continue
-					}
-					if dryRun {
-						if err := outputOf(cmd).one(map[string]any{"path": prefix + name, "dry_run": true}, "%s: would be stored", prefix+name); err != nil {
-							return err
-						}
-						continue
-					}
-					resp, err := c.Put(ctx, prefix+name, []byte(values[name]), client.PutOptions{Scope: scope})
-					if err != nil {
-						return fmt.Errorf("%s: %w; the variables before it in alphabetical order were imported", prefix+name, err)
-					}
-					if err := showPut(outputOf(cmd), resp); err != nil {
+				if !dryRun {
+					return putVariables(ctx, cmd, c, scope, prefix, variables)
+				}
+				for _, v := range variables {
+					if err := outputOf(cmd).one(map[string]any{"path": prefix + v.Name, "dry_run": true}, "%s: would be stored", prefix+v.Name); err != nil {
 						return err
 					}
-					suggestBroker(cmd, name, resp)
 				}
 				return nil
 			})
@@ -72,4 +54,86 @@ is already brokered stays brokered, and the output lists its hosts. On your own 
 	cmd.Flags().StringVar(&prefix, "prefix", "", "prefix for each path, such as prod/")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "list the paths that would be written, and change nothing")
 	return cmd
+}
+
+// readVariables returns the variables of a file that have a value, and prints the warnings.
+func readVariables(cmd *cobra.Command, file string) (variables []dotenv.Variable, _ error) {
+	env, err := dotenv.Read(file)
+	if err != nil {
+		return nil, err
+	}
+	for _, warning := range env.Warnings {
+		cmd.PrintErrln("hexrd:", warning)
+	}
+	for _, v := range env.Variables() {
+		switch {
+		case strings.Contains(v.Value, hexrv1.PlaceholderMark):
+			return nil, fmt.Errorf("%s: %s contains a `hexrd run` placeholder, not a key: remove that line", v.At, v.Name)
+		case v.Value == "": // a template's blank line must not replace a key
+			cmd.PrintErrf("hexrd: skipped %s: it has no value in the file\n", v.Name)
+			continue
+		case v.Flags != "":
+			cmd.PrintErrf("hexrd: %s: only `hexrd run --import` reads the comment above %s. To hide the key here, use `hexrd put --broker custom`\n", v.At, v.Name)
+		}
+		variables = append(variables, v)
+	}
+	return variables, nil
+}
+
+// putVariables stores variables, except those whose value the caller can tell is unchanged.
+func putVariables(ctx context.Context, cmd *cobra.Command, c *client.Client, scope, prefix string, variables []dotenv.Variable) error {
+	own, err := program.Patiently(ctx, func() (map[string]*hexrv1.SecretInfo, error) { return ownSecrets(ctx, c, scope, prefix) })
+	if err != nil {
+		return err
+	}
+	for _, v := range variables {
+		path := prefix + v.Name
+		if s := own[path]; s != nil && holds(ctx, c, s, v.Value) {
+			same := &hexrv1.PutResponse{Path: path, Version: s.GetVersion(), Scope: s.GetScope(), CreatedAt: s.GetCreatedAt()}
+			if err := outputOf(cmd).one(same, "%s: version %d in %s, unchanged", path, s.GetVersion(), s.GetScope()); err != nil {
+				return err
+			}
+			continue
+		}
+		resp, err := program.Patiently(ctx, func() (*hexrv1.PutResponse, error) {
+			return c.Put(ctx, path, []byte(v.Value), client.PutOptions{Scope: scope})
+		})
+		if err != nil {
+			return fmt.Errorf("%s: %s: %w; the variables before it in alphabetical order were imported", v.At, path, err)
+		}
+		if err := showPut(outputOf(cmd), resp); err != nil {
+			return err
+		}
+		suggestBroker(cmd, v.Name, resp)
+	}
+	return nil
+}
+
+// ownSecrets returns the lasting secrets that a calling agent has put itself, by path. Those are safe to read for a comparison,
+// since none is a canary. Provisioners can't read values, so they have none.
+func ownSecrets(ctx context.Context, c *client.Client, scope, prefix string) (map[string]*hexrv1.SecretInfo, error) {
+	who, err := c.WhoAmI(ctx)
+	if err != nil || who.GetClass() != "agent" {
+		return nil, err
+	}
+	own := map[string]*hexrv1.SecretInfo{}
+	scope = cmp.Or(scope, hexrv1.SplitID(who.GetTakenFor()).Scope())
+	for s, err := range c.List(ctx, client.ListOptions{Scope: scope, Prefix: prefix, PageSize: 1000}) {
+		if err != nil {
+			return nil, err
+		}
+		if !s.GetByProvisioner() && s.GetExpiresAt() == nil {
+			own[s.GetPath()] = s
+		}
+	}
+	return own, nil
+}
+
+// holds reports whether a secret has that value. If the read fails, the put that follows reports why.
+func holds(ctx context.Context, c *client.Client, s *hexrv1.SecretInfo, value string) bool {
+	if s.GetSize() != uint64(len(value)) {
+		return false
+	}
+	stored, err := program.Patiently(ctx, func() (client.Secret, error) { return c.Get(ctx, s.GetPath(), client.At{Scope: s.GetScope()}) })
+	return err == nil && stored.Text() == value
 }

@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 	"errors"
+	"path"
+	"slices"
 	"strings"
 	"time"
 
@@ -11,6 +13,8 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/targets"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/visibility"
 )
 
 func newPutCommand() *cobra.Command {
@@ -24,7 +28,7 @@ func newPutCommand() *cobra.Command {
 		Short: "Write a new version of a secret",
 		Long: `Write a new version of a secret. The value is read from --file, from standard input, or
 from a hidden prompt on a terminal. It is never an argument, because other users could see
-that. If the value is a single line of text, its trailing newline is removed.
+that. If the value is a single line of text, its trailing newline and byte order mark are removed.
 
 With --broker, no agent can read the value; programs started with "hexrd run" use it through
 a broker. A provisioner sets this, and the service, when writing the value:
@@ -35,7 +39,8 @@ a broker. A provisioner sets this, and the service, when writing the value:
   hexrd put api-keys/own --broker custom --to https://api.own.io/v2 --methods GET,POST \
       --header 'X-Key: {}' --tenant acme < key
 
-Later puts and rotations keep this binding unless they specify another.`,
+Later puts and rotations keep this binding unless they specify another. Nothing reveals a brokered
+value: to let agents read it, put it again with --broker none.`,
 		Args: onePath,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o := outputOf(cmd)
@@ -55,9 +60,15 @@ Later puts and rotations keep this binding unless they specify another.`,
 				if opts.Scope, err = scopeOf(ctx, cmd, c); err != nil {
 					return err
 				}
+				if opts.Metadata == nil && opts.Binding == nil && calledDevDir(cmd) != "" && visibility.IsSetting(args[0], string(value)) {
+					opts.Metadata = visibility.SettingLabels() // as an import does
+				}
 				resp, err := c.Put(ctx, args[0], value, opts)
 				if err != nil {
 					return err
+				}
+				if opts.Scope != "" {
+					noteFirstSecret(ctx, cmd, c, resp)
 				}
 				return showPut(o, resp)
 			})
@@ -89,9 +100,28 @@ func onePath(_ *cobra.Command, args []string) error {
 func showPut(o output, resp *hexrv1.PutResponse) error {
 	readers := "not brokered"
 	if resp.GetBinding() != nil {
-		readers = "brokered for " + bindingText(resp.GetBinding(), " and ")
+		readers = "brokered for " + targets.Text(resp.GetBinding(), " and ")
 	}
 	return o.one(resp, "%s: version %d in %s, %s", resp.GetPath(), resp.GetVersion(), resp.GetScope(), readers)
+}
+
+// noteFirstSecret says so if an agent has only the secret that was just put. Nobody registers agents, so a put for a mistyped
+// name succeeds.
+func noteFirstSecret(ctx context.Context, cmd *cobra.Command, c *client.Client, put *hexrv1.PutResponse) {
+	_, owner, _ := strings.Cut(put.GetScope(), "/agent/")
+	if put.GetVersion() != 1 || strings.Count(owner, "/") != 2 { // a tenant's scope is TENANT/*
+		return
+	}
+	agentScope := strings.TrimSuffix(put.GetScope(), path.Base(owner)) + "*"
+	for _, scope := range slices.Compact([]string{agentScope, put.GetScope()}) {
+		for s, err := range c.List(ctx, client.ListOptions{Scope: scope, PageSize: 2, IncludeDeleted: true}) {
+			if err != nil || s.GetPath() != put.GetPath() || s.GetScope() != put.GetScope() { // an error doesn't undo the put
+				return
+			}
+		}
+	}
+	cmd.PrintErrf("hexrd: the agent %s has no other secret. If its name is mistyped, run `hexrd destroy %s --all --scope '%s'`\n",
+		path.Dir(owner), put.GetPath(), put.GetScope())
 }
 
 // suggestBroker tells whoever has put a known service's key as a plain secret that a broker could hide it.

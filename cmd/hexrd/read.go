@@ -14,6 +14,8 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/targets"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/visibility"
 )
 
 func newGetCommand() *cobra.Command {
@@ -70,32 +72,13 @@ func newListCommand() *cobra.Command {
 				if err != nil {
 					return err
 				}
-				t.row(s, s.GetPath(), s.GetVersion(), when(s.GetCreatedAt()), valueKind(s), s.GetScope())
+				t.row(s, s.GetPath(), s.GetVersion(), when(s.GetCreatedAt()), visibility.Of(s), s.GetScope())
 			}
 			return t.end()
 		})
 	cmd.Flags().BoolVar(&deleted, "deleted", false, "include secrets that can be undeleted, and bindings whose secret is gone")
 	cmd.Flags().BoolVar(&overdue, "overdue", false, "list only secrets whose rotation is overdue")
 	return cmd
-}
-
-// valueKind says whether agents get a secret's value.
-func valueKind(s *hexrv1.SecretInfo) string {
-	switch {
-	case s.GetDeletedAt() != nil:
-		return "deleted"
-	case s.GetOnlyBinding():
-		return "gone, path stays brokered"
-	case s.GetDestroyed():
-		return "destroyed"
-	case s.GetRole() != nil && s.GetBinding() != nil:
-		return "brokered role"
-	case s.GetRole() != nil:
-		return "cloud role"
-	case s.GetBinding() != nil:
-		return "brokered"
-	}
-	return "readable"
 }
 
 func newDescribeCommand() *cobra.Command {
@@ -106,8 +89,8 @@ func newDescribeCommand() *cobra.Command {
 				return err
 			}
 			return o.one(s, "path     %s\nscope    %s\nversion  %d, %s\ncreated  %s\ndeleted  %s\nsize     %d bytes\nlabels   %s\nrotation %s\nexpires  %s\nbroker   %s\nrole     %s",
-				s.GetPath(), s.GetScope(), s.GetVersion(), valueKind(s), when(s.GetCreatedAt()), when(s.GetDeletedAt()), s.GetSize(), pairsText(s.GetMetadata()),
-				rotationText(s), when(s.GetExpiresAt()), bindingText(s.GetBinding(), "\n         "), roleText(s.GetRole()))
+				s.GetPath(), s.GetScope(), s.GetVersion(), visibility.Of(s), when(s.GetCreatedAt()), when(s.GetDeletedAt()), s.GetSize(), pairsText(s.GetMetadata()),
+				rotationText(s), when(s.GetExpiresAt()), targets.Text(s.GetBinding(), "\n         "), roleText(s.GetRole()))
 		})
 }
 

@@ -1,114 +1,183 @@
-// Package dotenv reads .env files as python-dotenv does: a program that moves its file into hexrd finds the same
-// values as before. Go's own libraries take the `$5` out of a password, or what follows its `#`.
+// Package dotenv reads .env files. Values are those of python-dotenv. A line gets a warning if Node's dotenv or Docker Compose
+// reads it differently, or if it looks like a mistake. Errors and warnings name the line and never quote a value.
+//
+// Go's own libraries take the `$5` out of a password, or what follows its `#`.
 package dotenv
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
-	"unicode/utf8"
+
+	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
-var (
-	blank    = regexp.MustCompile(`^(?:\s|#.*)*`)
-	name     = regexp.MustCompile(`^(?:export[ \t]+)?([A-Za-z_][A-Za-z0-9_]*)[ \t]*=`)
-	single   = regexp.MustCompile(`^'((?:\\'|[^'])*)'`)
-	double   = regexp.MustCompile(`^"((?:\\"|[^"])*)"`)
-	rest     = regexp.MustCompile(`^[ \t]*(?:#.*)?(?:\n|$)`) // of a line, behind a quoted value
-	comment  = regexp.MustCompile(`\s#.*`)                   // behind an unquoted one
-	variable = regexp.MustCompile(`\$\{([^}:]*)(?::-([^}]*))?\}`)
+const (
+	maxValue      = 1 << 20          // the most that a cluster can be set to store
+	maxTotal      = textfile.MaxSize // of all values, after expansion
+	maxStatements = 100_000
 )
 
-var (
-	inSingle = strings.NewReplacer(`\\`, `\`, `\'`, `'`)
-	inDouble = strings.NewReplacer(`\\`, `\`, `\'`, `'`, `\"`, `"`, `\a`, "\a", `\b`, "\b", `\f`, "\f", `\n`, "\n", `\r`, "\r", `\t`, "\t", `\v`, "\v")
-	newlines = strings.NewReplacer("\r\n", "\n", "\r", "\n")
-)
-
-// ErrUnset refuses a reference that python-dotenv would replace with "".
+// ErrUnset refuses a reference that python-dotenv would replace with "". An import would store that over a good value.
 var ErrUnset = errors.New("uses a ${NAME} that neither this file nor the shell sets (stored secrets are not expanded): set it above that line, or write ${NAME:-} if it may be empty")
 
-// Read parses the file at a path.
-func Read(path string) (map[string]string, error) {
-	text, err := os.ReadFile(path)
+var (
+	errValueSize = fmt.Errorf("has a value larger than %d MiB", maxValue>>20)
+	errTotalSize = fmt.Errorf("brings the values to more than %d MiB in total", maxTotal>>20)
+	errCount     = fmt.Errorf("exceeds the limit of %d variables", maxStatements)
+
+	variableName = regexp.MustCompile(`^[A-Za-z_]\w*$`)
+	expansion    = regexp.MustCompile(`\$\{([^}:]*)(:-[^}]*)?\}`)
+)
+
+// Position is a line of a file.
+type Position struct {
+	File string
+	Line int
+}
+
+func (p Position) String() string { return fmt.Sprintf("%s: line %d", p.File, p.Line) }
+
+// Variable is the last assignment to a name.
+type Variable struct {
+	At          Position
+	Name, Value string
+	Flags       string // from a `# hexrd:` comment above this assignment, or else above an earlier one
+}
+
+// Warning says why a line may not have the result that the user expects.
+type Warning struct {
+	At   Position
+	Text string
+}
+
+func (w Warning) String() string { return w.At.String() + ": " + w.Text }
+
+// Env is the content of one or more files. The zero value is empty.
+type Env struct {
+	Warnings []Warning
+
+	assigned         map[string]Variable // with the names that are left out, since ${NAME} can use them
+	size, statements int
+}
+
+// Read parses files, of which the later ones win. It refuses values that another tool has to resolve or decrypt first.
+func Read(paths ...string) (*Env, error) {
+	env := &Env{}
+	for _, path := range paths {
+		text, err := textfile.Read(path)
+		if err != nil {
+			return nil, err
+		}
+		if err := env.Parse(path, text); err != nil {
+			return nil, err
+		}
+	}
+	for _, v := range env.Variables() {
+		if err := v.CheckResolved(); err != nil {
+			return nil, err
+		}
+	}
+	return env, nil
+}
+
+// Variables returns the variables, sorted by name.
+func (e *Env) Variables() (variables []Variable) {
+	for _, name := range slices.Sorted(maps.Keys(e.assigned)) {
+		if variableName.MatchString(name) {
+			variables = append(variables, e.assigned[name])
+		}
+	}
+	return variables
+}
+
+// Lookup returns the value of a variable, and whether a file sets it.
+func (e *Env) Lookup(name string) (string, bool) {
+	v, ok := e.assigned[name]
+	return v.Value, ok
+}
+
+// Get returns the value of a variable, or "".
+func (e *Env) Get(name string) string { return e.assigned[name].Value }
+
+// Parse adds the variables of a file, whose text comes from package textfile.
+func (e *Env) Parse(file string, text []byte) error {
+	if err := checkReadable(file, string(text)); err != nil {
+		return err
+	}
+	if e.assigned == nil {
+		e.assigned = map[string]Variable{}
+	}
+	s := &scanner{left: string(text), at: Position{file, 1}, warn: e.warn}
+	for flags := s.comments(); s.left != ""; flags = s.comments() {
+		at := s.at
+		next, err := s.statement()
+		if err == nil {
+			err = e.assign(at, next, flags)
+		}
+		if err != nil {
+			return fmt.Errorf("%s %w", at, err)
+		}
+	}
+	return nil
+}
+
+func (e *Env) warn(at Position, text string) { e.Warnings = append(e.Warnings, Warning{at, text}) }
+
+func (e *Env) assign(at Position, s statement, flags string) error {
+	if e.statements++; e.statements > maxStatements {
+		return errCount
+	}
+	if s.bare { // its name may be the end of a key, so the warning omits it
+		e.warn(at, "left out, because it has no =. If it continues the line above, join the two")
+		return nil
+	}
+	value, err := e.expand(s.unescaped())
 	if err != nil {
-		return nil, err
+		return err
 	}
-	values, err := Parse(text)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
+	if e.size += len(value); e.size > maxTotal {
+		return errTotalSize
 	}
-	return values, nil
+	e.assigned[s.name] = Variable{At: at, Name: s.name, Value: value, Flags: cmp.Or(flags, e.assigned[s.name].Flags)}
+	if !variableName.MatchString(s.name) {
+		e.warn(at, "left out, because a variable's name has only ASCII letters, digits and _, and starts with no digit. "+
+			"Store the value with `hexrd put PATH`, and pass it with `hexrd run --env NAME=PATH`")
+	} else if doubt := cmp.Or(s.mistake(), s.dialect()); doubt != "" {
+		e.warn(at, s.name+" "+doubt)
+	}
+	return nil
 }
 
-// Parse returns the variables of a file. ${NAME} is replaced by a variable that stands above it, or else by one of
-// this process. If there is none, Parse fails where python-dotenv takes "", since an import would store that over a good
-// value. An error names the line, and never what is in it.
-func Parse(file []byte) (map[string]string, error) {
-	if !utf8.Valid(file) {
-		return nil, errors.New("the file is not UTF-8: save it in that encoding")
+// expand replaces ${NAME} and ${NAME:-DEFAULT} with an earlier variable, or else with one of this process.
+func (e *Env) expand(text string) (string, error) {
+	var value strings.Builder
+	for text != "" && value.Len() <= maxValue {
+		at := expansion.FindStringSubmatchIndex(text)
+		if at == nil {
+			value.WriteString(text)
+			break
+		}
+		name := text[at[2]:at[3]]
+		replacement, set := e.Lookup(name)
+		if !set {
+			replacement, set = os.LookupEnv(name)
+		}
+		if !set && at[4] < 0 {
+			return "", ErrUnset
+		} else if !set {
+			replacement = text[at[4]+len(":-") : at[5]]
+		}
+		value.WriteString(text[:at[0]] + replacement)
+		text = text[at[1]:]
 	}
-	text := newlines.Replace(strings.TrimPrefix(string(file), "\ufeff"))
-	values := map[string]string{}
-	for left := text; ; {
-		left = left[len(blank.FindString(left)):]
-		if left == "" {
-			return values, nil
-		}
-		line := 1 + strings.Count(text[:len(text)-len(left)], "\n")
-		found := name.FindStringSubmatch(left)
-		if found == nil {
-			return nil, fmt.Errorf("line %d is not NAME=VALUE: a name has only letters, digits and _, and a multi-line value needs quotes", line)
-		}
-		value, length := parseValue(left[len(found[0]):])
-		if length < 0 {
-			return nil, fmt.Errorf("line %d has an unclosed quote, or text after the closing quote", line)
-		}
-		value, complete := expand(value, values)
-		if !complete {
-			return nil, fmt.Errorf("line %d %w", line, ErrUnset)
-		}
-		values[found[1]] = value
-		left = left[len(found[0])+length:]
+	if value.Len() > maxValue {
+		return "", errValueSize
 	}
-}
-
-// parseValue returns the value that stands behind a `=`, and how long it is there with the rest of its line; or -1.
-func parseValue(text string) (value string, length int) {
-	line, _, _ := strings.Cut(text, "\n")
-	start := strings.TrimLeft(text, " \t")
-	quoted, escapes := double.FindStringSubmatch(start), inDouble
-	switch {
-	case strings.HasPrefix(start, "'"):
-		quoted, escapes = single.FindStringSubmatch(start), inSingle
-	case !strings.HasPrefix(start, `"`):
-		return strings.TrimSpace(comment.ReplaceAllString(line, "")), len(line)
-	}
-	if quoted == nil {
-		return "", -1
-	}
-	end := rest.FindStringIndex(start[len(quoted[0]):])
-	if end == nil {
-		return "", -1
-	}
-	return escapes.Replace(quoted[1]), len(text) - len(start) + len(quoted[0]) + end[1]
-}
-
-// expand replaces the references in a value. complete is false if one has neither a value nor a default.
-func expand(value string, above map[string]string) (_ string, complete bool) {
-	complete = true
-	value = variable.ReplaceAllStringFunc(value, func(reference string) string {
-		parts := variable.FindStringSubmatch(reference)
-		if v, ok := above[parts[1]]; ok {
-			return v
-		}
-		if v, ok := os.LookupEnv(parts[1]); ok {
-			return v
-		}
-		complete = complete && strings.Contains(reference, ":-")
-		return parts[2]
-	})
-	return value, complete
+	return value.String(), nil
 }

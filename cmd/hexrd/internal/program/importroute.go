@@ -3,12 +3,14 @@ package program
 import (
 	"cmp"
 	"net/url"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/targets"
 )
 
 // azureOpenAI is not among the presets, because each customer has a host of their own in one of azureDomains.
@@ -60,3 +62,42 @@ func endpointVariables(front, variable string, bound *hexrv1.Binding, plain map[
 	}
 	return vars
 }
+
+var keyName = regexp.MustCompile(`^(\w+?)(_API|_ACCESS|_PERSONAL_ACCESS)?_(KEY|TOKEN)$`)
+
+// namedBase finds a key's server by the names of the variables, such as ACME_BASE_URL for ACME_API_KEY. It returns "" if there
+// is none, or if that server is the service's own.
+func namedBase(service broker.Preset, key string, getenv func(string) string) string {
+	stem := keyName.FindStringSubmatch(key)
+	if stem == nil {
+		return ""
+	}
+	for _, suffix := range []string{"_BASE_URL", "_API_BASE", "_API_URL", "_ENDPOINT"} {
+		name := stem[1] + suffix
+		if u, err := url.Parse(getenv(name)); err == nil && u.Host != "" && !belongsTo(service, u.Hostname()) && !slices.Contains(service.BaseVars, name) {
+			return name
+		}
+	}
+	return ""
+}
+
+// endpointBinding binds a service's key to the server at a base URL, in the header that the service uses. It returns nil if no
+// broker sends keys there.
+func endpointBinding(service broker.Preset, base string) *hexrv1.Binding {
+	base, _, _ = strings.Cut(base, "?") // Azure's portal shows endpoints with an api-version
+	t, err := targets.ParseURL(base)
+	if err != nil || !targets.IsHost(t.GetHost()) {
+		return nil
+	}
+	t.Place = hexrv1.Place_BEARER
+	if len(service.Targets) > 0 {
+		usual := service.Targets[0]
+		t.Place, t.Name, t.Before = usual.GetPlace(), usual.GetName(), usual.GetBefore()
+	}
+	if service.Name == azureOpenAI.Name && belongsTo(service, t.GetHost()) {
+		t.Prefix = "" // the key is for all deployments of the resource
+	}
+	return &hexrv1.Binding{Targets: []*hexrv1.Target{t}}
+}
+
+func firstHost(b *hexrv1.Binding) string { return b.GetTargets()[0].GetHost() }

@@ -42,7 +42,8 @@ func Of(s *hexrv1.SecretInfo) string {
 func SettingLabels() map[string]string { return map[string]string{kindLabel: settingKind} }
 
 var (
-	secretName = regexp.MustCompile(`(?i)KEY|SECRET|PASS|PWD|CRED|PRIVATE|BEARER|COOKIE|HOOK|MNEMONIC|AUTHORIZATION|` +
+	variableName = regexp.MustCompile(`^[A-Z][A-Z\d_]*$`)
+	secretName   = regexp.MustCompile(`(?i)KEY|SECRET|PASS|PWD|CRED|PRIVATE|BEARER|COOKIE|HOOK|MNEMONIC|AUTHORIZATION|` +
 		`(TOKEN|AUTH)(_|\d|$)|(^|_)(PAT|PIN|PW|PSK|SK|DSN|SALT|PEPPER|SEED|JWT|T?OTP|HEADERS?)(_|\d|$)`)
 	// Words, numbers, paths, and URLs without a user or a query.
 	plainValue = regexp.MustCompile(`^[\pL\d ,.:/\\_~*-]{0,200}$`)
@@ -52,5 +53,6 @@ var (
 
 // IsSetting reports whether neither the name nor the value of a variable looks like a credential. In doubt it says no.
 func IsSetting(name, value string) bool {
-	return value == "" || !secretName.MatchString(name) && plainValue.MatchString(value) && !randomPart.MatchString(value)
+	return variableName.MatchString(name) &&
+		(value == "" || !secretName.MatchString(name) && plainValue.MatchString(value) && !randomPart.MatchString(value))
 }

@@ -1,0 +1,78 @@
+package dotenv
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"unicode/utf8"
+)
+
+// foreign is text that stands for a secret which another tool holds.
+type foreign struct {
+	pattern *regexp.Regexp
+	what    string
+	command string // resolves it; FILE and NAME are filled in
+}
+
+func importOf(command string) string { return "hexrd run --import <(" + command + ") -- true" }
+func putOf(command string) string    { return command + " | hexrd put NAME" }
+
+var foreignValues = []foreign{
+	{regexp.MustCompile("^[`“‘]?op://|\\{\\{ *op://"), "a 1Password reference", importOf("op inject -i FILE")},
+	{regexp.MustCompile(`^encrypted:[A-Za-z\d+/]{8}`), "encrypted by dotenvx", importOf("dotenvx decrypt -f FILE --stdout")},
+	{regexp.MustCompile(`^ENC\[AES256_GCM,`), "encrypted by SOPS", importOf("sops -d --input-type dotenv --output-type dotenv FILE")},
+	{regexp.MustCompile(`^(secret)?ref\+\w+://`), "a vals reference", putOf("vals get REFERENCE")},
+	{regexp.MustCompile(`^vault:v\d+:`), "encrypted by Vault", putOf("vault write -field=plaintext transit/decrypt/KEY ciphertext=VALUE | base64 -d")},
+	{regexp.MustCompile(`^vault:(//|[\w./-]+#)`), "a Vault reference", putOf("vault kv get -field=FIELD PATH")},
+	{regexp.MustCompile(`^(berglas|sm)://`), "a Berglas or Secret Manager reference", putOf("berglas access REFERENCE")},
+	{regexp.MustCompile(`^keeper://`), "a Keeper reference", putOf("ksm secret notation REFERENCE")},
+	{regexp.MustCompile(`^@Microsoft\.KeyVault\(`), "an Azure Key Vault reference", putOf("az keyvault secret show --id URL --query value -o tsv")},
+	{regexp.MustCompile(`\{\{resolve:secretsmanager:`), "an AWS Secrets Manager reference",
+		putOf("aws secretsmanager get-secret-value --secret-id ID --query SecretString --output text")},
+	{regexp.MustCompile(`\{\{resolve:ssm`), "an AWS Parameter Store reference",
+		putOf("aws ssm get-parameter --name ID --with-decryption --query Parameter.Value --output text")},
+}
+
+var foreignFiles = []foreign{
+	{regexp.MustCompile(`^\$ANSIBLE_VAULT;`), "encrypted by Ansible Vault", importOf("ansible-vault view FILE")},
+	{regexp.MustCompile(`^(age-encryption\.org/|-----BEGIN AGE ENCRYPTED)`), "encrypted by age", importOf("age -d -i KEY FILE")},
+	{regexp.MustCompile(`^-----BEGIN PGP MESSAGE`), "encrypted by GnuPG", importOf("gpg -d FILE")},
+	{regexp.MustCompile(`^\x00GITCRYPT`), "encrypted by git-crypt", "git-crypt unlock"},
+}
+
+// CheckResolved fails if the value is another tool's reference or ciphertext. An import would store that over a working key.
+func (v Variable) CheckResolved() error {
+	for _, f := range foreignValues {
+		if f.pattern.MatchString(v.Value) {
+			command := strings.NewReplacer("FILE", ShellWord(v.At.File), "NAME", v.Name).Replace(f.command)
+			return fmt.Errorf("%s: %s is %s. Import the real value with `%s`", v.At, v.Name, f.what, command)
+		}
+	}
+	return nil
+}
+
+// checkReadable fails if a whole file is encrypted, or is not UTF-8.
+func checkReadable(file, text string) error {
+	for _, f := range foreignFiles {
+		if f.pattern.MatchString(text) {
+			return fmt.Errorf("%s is %s: use `%s`", file, f.what, strings.Replace(f.command, "FILE", ShellWord(file), 1))
+		}
+	}
+	at := Position{File: file}
+	for line := range strings.Lines(text) {
+		if at.Line++; !utf8.ValidString(line) || strings.Contains(line, "\x00") {
+			return fmt.Errorf("%s is not UTF-8 text, but perhaps Windows-1252 or binary: save the file as UTF-8", at)
+		}
+	}
+	return nil
+}
+
+var safeInShell = regexp.MustCompile(`^[\w./:-]+$`)
+
+// ShellWord quotes text for a command that the user may paste.
+func ShellWord(text string) string {
+	if safeInShell.MatchString(text) {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+}

@@ -1,0 +1,229 @@
+package program
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/broker"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/dotenv"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/targets"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/visibility"
+)
+
+// entry is a variable, and what the import does with it.
+type entry struct {
+	dotenv.Variable
+	binding *hexrv1.Binding // nil: the program gets the value
+	advice  string          // without a binding: the command that hides the value, or why none does
+	blanked bool            // the file has no value for a hidden key, which stays as it is
+}
+
+func (e *entry) group() string {
+	switch {
+	case e.binding != nil:
+		return visibility.Hidden
+	case visibility.IsSetting(e.Name, e.Value):
+		return visibility.Setting
+	}
+	return visibility.Readable
+}
+
+// planner decides where each key may go. An agent or a cloned template may have written the file. So only --allow-host lets it
+// change a binding or send a known service's key elsewhere, and nothing lets it remove a binding. The agent's stored variables
+// never choose a host, since it can write them.
+type planner struct {
+	*Dotenv
+	proxy bool
+	kept  agentSecrets
+	say   func(format string, args ...any)
+}
+
+func (p planner) plan() (entries []*entry, _ error) {
+	for _, v := range p.env.Variables() {
+		if isOwnVariable(v.Name) {
+			p.say("skipped %s: `hexrd run` chooses the cluster and the agent", v.Name)
+			continue
+		}
+		e := &entry{Variable: v}
+		if err := p.decide(e); err != nil {
+			return nil, fmt.Errorf("%s: %s %w", v.At, v.Name, err)
+		}
+		entries = append(entries, e)
+	}
+	return entries, nil
+}
+
+func (p planner) decide(e *entry) (err error) {
+	before, commented := p.kept.inherited[e.Name], p.commented[e.Name]
+	hidden := cmp.Or(before, p.kept.all[e.Name].GetBinding())
+	switch {
+	case hidden != nil && (e.Value == "" || strings.Contains(e.Value, hexrv1.PlaceholderMark)):
+		p.say("%s is unchanged: the file has no key for it", e.Name)
+		e.binding, e.blanked = hidden, true
+	case e.Value != "" && !isSendable(e.Value) && cmp.Or(before, commented) != nil:
+		return fmt.Errorf("can't be hidden: %s. To let the program read it, use `hexrd put %s --broker none`", sendableRule, e.Name)
+	case !isSendable(e.Value):
+		e.advice = "(" + sendableRule + ")"
+	case commented != nil:
+		e.binding, err = p.bindCommented(e.Variable, commented, before)
+	case before != nil:
+		e.binding, err = p.bindAgain(e.Name, before)
+	default:
+		e.binding, e.advice = p.bindNew(e.Variable)
+	}
+	return err
+}
+
+const sendableRule = "a hidden key is one line of ASCII, 8 bytes to 8 KiB, without surrounding spaces"
+
+var headerValue = regexp.MustCompile(`^[!-~][ -~]{6,}[!-~]$`)
+
+// isSendable predicts whether a node accepts a value for brokers.
+func isSendable(value string) bool {
+	return len(value) <= 8<<10 && headerValue.MatchString(value) && !strings.Contains(value, hexrv1.PlaceholderMark)
+}
+
+// bindCommented checks the binding that a comment asks for.
+func (p planner) bindCommented(v dotenv.Variable, wanted, before *hexrv1.Binding) (*hexrv1.Binding, error) {
+	if proto.Equal(wanted, &hexrv1.Binding{Targets: before.GetTargets()}) {
+		return before, nil
+	}
+	preset, _ := broker.PresetOf(v.Name)
+	binding := &hexrv1.Binding{Service: preset.Name, Targets: wanted.GetTargets()}
+	for _, t := range wanted.GetTargets() {
+		if !belongsTo(preset, t.GetHost()) {
+			binding.Service = "" // or the program's base URL would lead to the service
+		}
+		if p.allows(t.GetHost()) {
+			continue
+		}
+		if before != nil {
+			return nil, bindingChanged(before, "its comment", t.GetHost())
+		}
+		for _, service := range p.servicesIn(v.Value) {
+			if !belongsTo(service, t.GetHost()) {
+				return nil, fmt.Errorf("holds a key for %s, but its comment sends it to %s. If you trust that host, add --allow-host %[2]s", service.Name, t.GetHost())
+			}
+		}
+	}
+	return binding, nil
+}
+
+// servicesIn returns the services whose keys a value contains. It goes by value, since COPY=${OPENAI_API_KEY} is the same key.
+func (p planner) servicesIn(value string) []broker.Preset {
+	contains := func(key string) bool { return isSendable(key) && strings.Contains(value, key) }
+	return slices.DeleteFunc(append([]broker.Preset{azureOpenAI}, broker.Presets...), func(service broker.Preset) bool {
+		return !slices.ContainsFunc(slices.Concat(service.KeyVars, service.Aliases), func(name string) bool { return contains(p.env.Get(name)) || contains(os.Getenv(name)) })
+	})
+}
+
+func bindingChanged(before *hexrv1.Binding, by, host string) error {
+	return fmt.Errorf("is hidden and bound to %s, but %s changes that binding. If you trust %s, add --allow-host %[3]s", targets.Text(before, " and "), by, host)
+}
+
+// bindAgain returns the binding for a new value of a hidden key. If the file names another server, the value is probably that
+// server's key, and must not silently replace the working one.
+func (p planner) bindAgain(name string, before *hexrv1.Binding) (*hexrv1.Binding, error) {
+	service, known := serviceOf(name)
+	if !known {
+		return before, nil
+	}
+	if p.setsProxy() {
+		p.say("%s stays hidden, and the broker ignores the file's HTTPS_PROXY. To let the program send it, use `hexrd put %[1]s --broker none`", name)
+	}
+	base := ownBase(service, p.env.Get)
+	wanted := endpointBinding(service, p.env.Get(base))
+	if base == "" {
+		if base, wanted = p.leftGateway(service, before), service.Binding(); base == "" {
+			return before, nil
+		}
+	}
+	switch {
+	case wanted != nil && p.allows(firstHost(wanted)):
+		return wanted, nil
+	case reaches(before, p.env.Get(base)):
+		return before, nil
+	case wanted != nil:
+		return nil, bindingChanged(before, base, firstHost(wanted))
+	}
+	return nil, errors.New("is hidden, but the broker can't send it to the server in " + base + ". To let the program read it, first run `hexrd put " + name + " --broker none`")
+}
+
+// leftGateway returns the base URL variable with which the file switches from a key's gateway back to the service, or "".
+func (p planner) leftGateway(service broker.Preset, before *hexrv1.Binding) string {
+	base := ownBase(service, func(name string) string { return p.kept.plain[name] })
+	if _, reset := p.env.Lookup(base); reset && service.Name != azureOpenAI.Name && reaches(before, p.kept.plain[base]) {
+		return base
+	}
+	return ""
+}
+
+// bindNew returns the binding for a key that is not hidden yet, or else advice.
+func (p planner) bindNew(v dotenv.Variable) (_ *hexrv1.Binding, advice string) {
+	service, known := serviceOf(v.Name)
+	if v.Name == googleKey && v.Value == p.env.Get(geminiKey) {
+		service, known = serviceOf(geminiKey)
+	}
+	base := cmp.Or(ownBase(service, p.env.Get), namedBase(service, v.Name, p.env.Get))
+	switch {
+	case !known && base == "":
+		return nil, adviceFor(v)
+	case p.setsProxy() || known && behindProxy(service):
+		return nil, "(the broker can't use your HTTPS_PROXY)"
+	case base != "":
+		return p.bindEndpoint(service, base)
+	case service.Name == azureOpenAI.Name:
+		return nil, "add " + service.BaseVars[0] + " to the file, then: " + p.command(p.proxy)
+	case ownBase(service, os.Getenv) != "":
+		return nil, "move " + ownBase(service, os.Getenv) + " from your shell to the file, then: " + p.command(p.proxy)
+	case !p.proxy && (len(service.BaseVars) == 0 || slices.Contains(service.Aliases, v.Name)): // its readers know no base URL
+		return nil, p.command(true)
+	}
+	return service.Binding(), ""
+}
+
+// bindEndpoint binds a new key to the server in the file's variable base.
+func (p planner) bindEndpoint(service broker.Preset, base string) (_ *hexrv1.Binding, advice string) {
+	binding := endpointBinding(service, p.env.Get(base))
+	if binding == nil {
+		return nil, "(the broker needs https and a DNS name in " + base + ")"
+	}
+	host, needsProxy := firstHost(binding), !slices.Contains(service.BaseVars, base)
+	if !p.allows(host) && !belongsTo(service, host) || needsProxy && !p.proxy {
+		return nil, p.command(p.proxy || needsProxy, host)
+	}
+	return binding, ""
+}
+
+// command returns the command that repeats this import.
+func (p planner) command(proxy bool, allowedHosts ...string) string {
+	words := []string{"hexrd run --as", p.kept.devAgent.Tenant + "/" + p.kept.devAgent.Agent}
+	for _, path := range p.paths {
+		words = append(words, "--import", dotenv.ShellWord(path))
+	}
+	if proxy {
+		words = append(words, "--proxy")
+	}
+	for _, host := range allowedHosts {
+		words = append(words, "--allow-host", host)
+	}
+	return strings.Join(words, " ") + " -- true"
+}
+
+func (p planner) setsProxy() bool { return p.env.Get("HTTPS_PROXY")+p.env.Get("https_proxy") != "" }
+
+// behindProxy reports whether this process reaches a service through a proxy. The broker connects to services itself.
+func behindProxy(p broker.Preset) bool {
+	proxy, err := http.ProxyFromEnvironment(&http.Request{URL: &url.URL{Scheme: "https", Host: p.Targets[0].GetHost()}})
+	return err == nil && proxy != nil
+}

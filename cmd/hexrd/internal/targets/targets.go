@@ -1,0 +1,101 @@
+// Package targets reads and prints the targets of a binding. `hexrd put` and the comments of a .env file use the same flags.
+package targets
+
+import (
+	"errors"
+	"fmt"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+)
+
+// AddFlags defines the flags that FromFlags reads.
+func AddFlags(f *pflag.FlagSet) {
+	f.StringArray("to", nil, "https://HOST[:PORT][/PATH] that the broker may send the value to; can be repeated")
+	f.StringSlice("methods", nil, "allowed HTTP methods, such as GET,POST (default: all)")
+	f.String("header", "", "header that carries the value, such as 'X-Key: {}' (default: 'Authorization: Bearer {}')")
+	f.String("basic", "", "send the value as the Basic authentication password of this user")
+	f.String("query", "", "send the value in this URL query parameter")
+}
+
+// FromFlags returns the binding that the flags describe.
+func FromFlags(f *pflag.FlagSet) (*hexrv1.Binding, error) {
+	urls, _ := f.GetStringArray("to")
+	if len(urls) == 0 {
+		return nil, errors.New("name the service with --to https://HOST/PATH")
+	}
+	b := &hexrv1.Binding{}
+	for _, u := range urls {
+		t, err := ParseURL(u)
+		if err != nil {
+			return nil, err
+		}
+		if err := placeValue(f, t); err != nil {
+			return nil, err
+		}
+		t.Methods, _ = f.GetStringSlice("methods")
+		b.Targets = append(b.Targets, t)
+	}
+	return b, nil
+}
+
+// ParseURL reads the URL of a service. The node validates its parts.
+func ParseURL(text string) (*hexrv1.Target, error) {
+	u, err := url.Parse(text)
+	if err != nil || u.Scheme != "https" || u.Host == "" || u.User != nil || u.RawQuery != "" || u.Fragment != "" {
+		return nil, errors.New("--to: use https://HOST[:PORT][/PATH], without user and query")
+	}
+	t := &hexrv1.Target{Host: strings.ToLower(u.Hostname()), Prefix: strings.TrimSuffix(u.EscapedPath(), "/")}
+	if u.Port() != "" {
+		port, err := strconv.ParseUint(u.Port(), 10, 16)
+		if err != nil || port == 0 {
+			return nil, errors.New("--to: the port must be between 1 and 65535")
+		}
+		t.Port = uint32(port)
+	}
+	return t, nil
+}
+
+// placeValue sets where in a request the broker puts the value.
+func placeValue(f *pflag.FlagSet, t *hexrv1.Target) error {
+	t.Place = hexrv1.Place_BEARER
+	if header := f.Lookup("header").Value.String(); header != "" {
+		name, text, ok := strings.Cut(header, ":")
+		before, found := strings.CutSuffix(strings.TrimSpace(text), "{}")
+		if !ok || !found {
+			return errors.New("--header: use 'NAME: {}', where {} stands for the value; text may come before it")
+		}
+		t.Place, t.Name, t.Before = hexrv1.Place_HEADER, strings.TrimSpace(name), before
+	}
+	if user := f.Lookup("basic").Value.String(); user != "" {
+		t.Place, t.Name = hexrv1.Place_BASIC, user
+	}
+	if parameter := f.Lookup("query").Value.String(); parameter != "" {
+		t.Place, t.Name = hexrv1.Place_QUERY, parameter
+	}
+	return nil
+}
+
+// Text shows people where the value may go.
+func Text(b *hexrv1.Binding, between string) string {
+	if b == nil {
+		return "none: agents read it directly"
+	}
+	var lines []string
+	for _, t := range b.GetTargets() {
+		line := "https://" + t.GetHost()
+		if t.GetPort() != 0 {
+			line += fmt.Sprint(":", t.GetPort())
+		}
+		line += t.GetPrefix()
+		if len(t.GetMethods()) > 0 {
+			line += " " + strings.Join(t.GetMethods(), ",")
+		}
+		lines = append(lines, line)
+	}
+	return strings.Join(lines, between)
+}

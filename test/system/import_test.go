@@ -1,0 +1,145 @@
+package system
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/hexrdev/hexrd/internal/dev"
+)
+
+// importStep saves file as .env, unless it is empty, and runs a script whose output must match want. Spaces in the output are
+// collapsed. In the script, `import` imports .env and `run` is `hexrd run`.
+type importStep struct{ file, script, want string }
+
+const importFunctions = `hexrd=$0 agent=dev/$1
+run() { "$hexrd" run --as $agent "$@"; }
+import() { run --import .env "$@" -- true; echo "exit $?"; }
+agent() { "$hexrd" dev exec $agent -- "$hexrd" "$@"; }
+provisioner() { "$hexrd" dev exec /hexr/provisioner/dev/ann -- "$hexrd" "$@" --agent $agent; }
+`
+
+const (
+	importedKey  = "OPENAI_API_KEY=sk-real-openai\n"
+	gatewayURL   = "OPENAI_BASE_URL=https://llm.corp.example:8443/v1\n"
+	otherComment = "# hexrd: --to https://other.example\n"
+)
+
+var importStories = map[string][]importStep{
+	"table": {
+		{
+			importedKey + "TAVILY_API_KEY=tvly-real-key\nACME_KEY=acme-real-key\nDATABASE_URL=postgres://a:b@db\nPORT=80\n", "import",
+			`hidden from the program sent only to OPENAI_API_KEY https://api.openai.com/v1 .*secret but readable to hide it ` +
+				`ACME_KEY hexrd put ACME_KEY --broker custom --to https://HOST DATABASE_URL \(not an HTTP key.*\) ` +
+				`TAVILY_API_KEY hexrd run --as dev/table --import .env --proxy -- true plain settings PORT .*exit 0`,
+		},
+		{"", "agent list", `ACME_KEY [\d :-]+ secret but readable .* OPENAI_API_KEY [\d :-]+ hidden from the program .* PORT [\d :-]+ plain setting`},
+		{"", "import --proxy", `0 added, 1 replaced, 4 unchanged .* TAVILY_API_KEY https://api.tavily.com`},
+		{"", "echo sk-real-other | provisioner put OPENAI_API_KEY; import", `replaced OPENAI_API_KEY hexrd`},
+		{"OPENAI_API_KEY=op://dev/openai/credential", "import; agent describe OPENAI_API_KEY", `op inject -i .env.* exit 2 .* version 3, hidden`},
+	},
+	"azure": {
+		{"AZURE_OPENAI_API_KEY=azure-real-key\nAZURE_OPENAI_ENDPOINT=https://shop.openai.azure.com/", "import", `sent only to AZURE_OPENAI_API_KEY https://shop.openai.azure.com `},
+		{"", `run sh -c 'curl -sS --proto =http -H "api-key: $AZURE_OPENAI_API_KEY" ${AZURE_OPENAI_ENDPOINT}openai/models'`, `accepted /openai/models`},
+		{"AZURE_OPENAI_API_KEY=azure-real-key\nAZURE_OPENAI_ENDPOINT=https://other.openai.azure.com/", "import", `--allow-host other.openai.azure.com.* exit 2`},
+		{"AZURE_API_KEY=azure-real-two\nAZURE_API_BASE=https://openai.azure.com.example", "import", `hidden from the program none`},
+	},
+	"gateway": {
+		{importedKey + gatewayURL, "import", `to hide it OPENAI_API_KEY hexrd run .* --allow-host llm.corp.example -- true`},
+		{"", "import --allow-host llm.corp.example; import", `2 unchanged .* sent only to OPENAI_API_KEY https://llm.corp.example:8443/v1 `},
+		{"", `run sh -c 'curl -sS --proto =http --oauth2-bearer $OPENAI_API_KEY $OPENAI_BASE_URL/models'`, `accepted /v1/models`},
+		{importedKey + "OPENAI_BASE_URL=", "import; import --allow-host api.openai.com", `exit 2 .* sent only to OPENAI_API_KEY https://api.openai.com/v1`},
+		{"LLM_API_KEY=llm-real-key\nLLM_BASE_URL=https://llm.corp.example", "import; import --proxy --allow-host llm.corp.example", `program none .* sent only to LLM_API_KEY`},
+	},
+	"comment": {
+		{"# hexrd: --to https://api.acme.example --header 'X-Key: {}'\nACME=acme-real-key", "provisioner import .env", `reads the comment above ACME.* not brokered`},
+		{"", "import --proxy; import --proxy", `1 unchanged .* sent only to ACME https://api.acme.example `},
+		{"", `run --proxy sh -c 'echo $ACME; curl -sS -x $HTTPS_PROXY -H "X-Key: $ACME" https://api.acme.example/a'`, `hexr~ACME accepted /a`},
+		{otherComment + "ACME=acme-real-key", "import; import --allow-host other.example", `line 2: ACME is hidden .* exit 2 .* ACME https://other.example `},
+		{otherComment + "SHORT=abc", "import", `SHORT can't be hidden.* exit 2`},
+	},
+	"template": {
+		{"A=1\n" + otherComment + importedKey, "import; agent list", `--allow-host other.example. Nothing was imported exit 2 PATH .* SCOPE$`},
+		{importedKey + otherComment + "COPY=${OPENAI_API_KEY}", "import", `COPY holds a key for openai.* exit 2`},
+		{importedKey, "import", `exit 0`},
+		{importedKey + gatewayURL, "import --allow-host other.example", `--allow-host llm.corp.example.* exit 2`},
+		{importedKey + "HTTPS_PROXY=http://127.0.0.1:1", "import; run printenv OPENAI_API_KEY", `stays hidden.* hexr~OPENAI_API_KEY$`},
+		{"OPENAI_API_KEY=local-model\nOPENAI_BASE_URL=http://127.0.0.1:1", "import", `--broker none.* exit 2`},
+		{"", "echo x | provisioner put OPENAI_API_KEY --broker none; import; run printenv OPENAI_API_KEY", `exit 0 .*local-model$`},
+	},
+	"files": {
+		{"A=1\nB=1\nmy-key=1", "echo B=2 | run --import .env --import /dev/stdin sh -c 'echo $A$B'", `line 3: left out.* 12$`},
+		{"", "agent import .env", `A: version 1 in \S+ unchanged B: version 2`},
+		{"A=xxxxxxxx\n" + strings.Repeat("A=${A}${A}\n", 27), "import; run echo ran", `line 19 .* 1 MiB.* exit 2 .*ran$`},
+		{"", "rm .env; mkfifo .env; run echo ran", `ran$`},
+	},
+	"put": {
+		{"\ufeffsk-12345678\r\n", "provisioner put A <.env; agent get A", `dev/put has no other secret.* sk-12345678$`},
+		{"\xff\xfek\x00\r\x00\n\x00", "provisioner put B <.env; agent get B", `^B: version 1 .* k$`},
+		{"\xff\xfe\x81\x93", "agent put C <.env; agent get C | cmp - .env && echo same", `byte order mark.* same$`},
+	},
+}
+
+// TestImport follows users through the import of their .env files. Each story has an agent of its own in one dev cluster.
+func TestImport(t *testing.T) {
+	t.Parallel()
+	home := t.TempDir()
+	defer func() { _, _ = inHome(t, home, "dev", "stop") }()
+	env := append(homeEnvironment(home), serveImportedKeys(t)...)
+	tell := func(agent string, steps ...importStep) {
+		dir := t.TempDir()
+		for _, step := range steps {
+			if step.file != "" {
+				if err := os.WriteFile(filepath.Join(dir, ".env"), []byte(step.file), 0o600); err != nil {
+					t.Fatal(err)
+				}
+			}
+			shell := exec.CommandContext(t.Context(), "sh", "-c", importFunctions+step.script, binary(t), agent)
+			shell.Dir, shell.Env = dir, env
+			out, err := shell.CombinedOutput()
+			if text := strings.Join(strings.Fields(string(out)), " "); err != nil || !regexp.MustCompile(step.want).MatchString(text) || strings.Contains(text, "-real-") {
+				t.Errorf("%s: %s shows a key, or does not print %q: %v\n%s", agent, step.script, step.want, err, out)
+			}
+		}
+	}
+	for agent, steps := range importStories {
+		tell(agent, steps...)
+	}
+	if !testing.Short() {
+		var many strings.Builder
+		for i := range 2500 { // more than an agent's burst
+			fmt.Fprintf(&many, "MANY_%d=1\n", i)
+		}
+		tell("many", importStep{many.String(), "import; import; agent import .env | grep -c unchanged; run env | grep -c ^MANY_", `2500 added.* 2500 unchanged.* exit 0 2500 2500$`})
+	}
+}
+
+// serveImportedKeys starts a stand-in for the services of importStories, and returns the variables that lead a broker to it.
+func serveImportedKeys(t *testing.T) []string {
+	t.Helper()
+	wanted := map[string]struct{ header, value string }{
+		"shop.openai.azure.com": {"Api-Key", "azure-real-key"},
+		"llm.corp.example:8443": {"Authorization", "Bearer sk-real-openai"},
+		"api.acme.example":      {"X-Key", "acme-real-key"},
+	}
+	service, err := dev.ServeHTTPS(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if key, ok := wanted[r.Host]; ok && r.Header.Get(key.header) == key.value {
+			_, _ = fmt.Fprintln(w, "accepted", r.URL.Path)
+		}
+	}), "shop.openai.azure.com", "llm.corp.example", "api.acme.example")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = service.Close() })
+	ca := filepath.Join(t.TempDir(), "ca.pem")
+	if err := os.WriteFile(ca, service.Certificate, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	routes := fmt.Sprintf("shop.openai.azure.com:443=%s,llm.corp.example:8443=%[1]s,api.acme.example:443=%[1]s", service.Address)
+	return []string{"HEXRD_CONNECT_TO=" + routes, "HEXRD_UPSTREAM_CA=" + ca, "HEXRD_PRIVATE=127.0.0.0/8"}
+}
