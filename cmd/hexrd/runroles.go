@@ -24,7 +24,7 @@ func workloadIdentities(cmd *cobra.Command) func(context.Context) ([]program.Ide
 	return func(ctx context.Context) (others []program.Identity, _ error) {
 		cfg, err := clientConfig(cmd)
 		socket := cmp.Or(cfg.Socket, os.Getenv(client.SocketEnv))
-		if err != nil || cfg.CertFile != "" || socket == "" {
+		if err != nil || cfg.CertFile != "" || cfg.TokenFile != "" || socket == "" {
 			return nil, err
 		}
 		ctx, cancel := context.WithTimeout(ctx, identitiesTimeout)

@@ -9,7 +9,7 @@ container or a user for each role, registered with SPIRE under that user or imag
 
 When this is a boundary: where the roles run as different users or in different containers and
 their registrations tell them apart. When not: roles of one process share its memory and its
-SVID, whatever a framework calls them, and processes of one user can read each other's memory
+SVIDs, whatever a framework calls them, and processes of one user can read each other's memory
 and sockets (`hexrd dev` is of that kind). Then scopes keep order, not out.
 """
 

@@ -100,9 +100,8 @@ class Clouds:
 
 
 def aws(state: Clouds, _: str, form: dict[str, str]) -> str:
-    claims = state.take(form["WebIdentityToken"], form["RoleArn"])  # as the role's trust policy says
-    longest = claims.get("https://aws.amazon.com/session_duration", 3600)
-    seconds = min(longest, int(form.get("DurationSeconds", 3600)), state.lifetime)
+    state.take(form["WebIdentityToken"], form["RoleArn"])  # as the role's trust policy says
+    seconds = min(int(form.get("DurationSeconds", 3600)), state.lifetime)
     ends = datetime.fromtimestamp(time.time() + seconds, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
     return f"""<AssumeRoleWithWebIdentityResponse xmlns="https://sts.amazonaws.com/doc/2011-06-15/">
       <AssumeRoleWithWebIdentityResult><Credentials><AccessKeyId>{state.give(seconds)}</AccessKeyId>

@@ -1,7 +1,6 @@
 """The schemas that frameworks make of tools never show a secret.
 
-LangChain's is tested in CI's environment, AutoGen's in one of its own: it asks for an older
-protobuf. CrewAI brings a hundred packages and is not installed in CI.
+CrewAI brings a hundred packages, so only `make test-frameworks` installs it.
 """
 
 from __future__ import annotations

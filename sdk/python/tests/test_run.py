@@ -115,3 +115,9 @@ def test_only_refuses_other_secrets(laptop: Laptop) -> None:
     assert "no identity" in laptop.sh(f"{only} REGION hexrd get NOTES", status=2).stderr
     assert "sk-pasted" not in laptop.sh(f"{only} sk-pasted true", status=3).stderr
     laptop.sh(f"{only} '' true", status=2)
+
+
+def test_only_warns_of_a_key_without_its_server(laptop: Laptop) -> None:
+    laptop.put("gateway/*", "OPENAI_API_KEY", "sk-of-the-gateway")
+    laptop.put("gateway/*", "OPENAI_BASE_URL", "http://127.0.0.1/v1")
+    assert "without OPENAI_BASE_URL" in laptop.sh("hexrd run --as dev/gateway --only OPENAI_API_KEY true").stderr

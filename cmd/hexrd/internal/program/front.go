@@ -105,8 +105,10 @@ func (a *Access) startFront(ctx context.Context, cfg *Config, l net.Listener) er
 		direct += "," + before
 	}
 	a.vars["NO_PROXY"], a.vars["no_proxy"] = direct, direct
-	if err := a.routeGit(cfg, &front, l.Addr().String()); err != nil {
-		return err
+	if a.roles.main() != nil { // git names no role
+		if err := a.routeGit(cfg, &front, l.Addr().String()); err != nil {
+			return err
+		}
 	}
 	a.life.run(func(ctx context.Context) { _ = broker.NewFront(front).Serve(ctx, l) })
 	return nil

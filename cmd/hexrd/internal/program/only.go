@@ -43,6 +43,7 @@ func (cfg *Config) restrict(rs roles) error {
 		}
 		named[variable], cfg.Env = path, append(slices.Clip(cfg.Env), variable+"="+path)
 	}
+	cfg.warnOfBaseURLs(all, named)
 	paths := slices.Collect(maps.Values(named))
 	for path := range all {
 		if !slices.Contains(paths, path) {
@@ -53,6 +54,19 @@ func (cfg *Config) restrict(rs roles) error {
 	disinherit(strings.Split(os.Getenv(variablesEnv), ",")...)
 	disinherit(variablesEnv)
 	return nil
+}
+
+// warnOfBaseURLs warns if the program gets a key without the base URL that is stored beside it. Its client would then send
+// a gateway's key to the public service.
+func (cfg *Config) warnOfBaseURLs(all map[string]*hexrv1.SecretInfo, named map[string]string) {
+	for _, name := range slices.Sorted(maps.Keys(named)) {
+		preset, _ := broker.PresetOf(name)
+		for _, base := range preset.BaseVars {
+			if all[base] != nil && named[base] == "" {
+				cfg.say("the program gets %s without %s: add that to --only if the key is for that server", name, base)
+			}
+		}
+	}
 }
 
 // findVariable resolves a name of --only. That is a secret's path, or the variable in which a service's clients expect its key.
