@@ -3,13 +3,14 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/program"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/launch"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
@@ -36,6 +37,8 @@ directory has the CA's key, and each node's wrapper key is stored next to its da
 	cmd.Flags().IntVar(&cfg.Nodes, "nodes", 3, "number of nodes")
 	cmd.Flags().BoolVar(&fresh, "fresh", false, "delete the previous cluster's data and CA first")
 	cmd.Flags().StringVar(&cfg.TrustDomain, "trust-domain", "", "SPIFFE trust domain (default hexr.cloud)")
+	cmd.Flags().Bool("background", false, "another command is starting this cluster, and waits for it")
+	cmd.Flag("background").Hidden = true
 	cfg.SVIDTTL = time.Hour
 	cmd.Flags().Var(durationFlag{&cfg.SVIDTTL}, "svid-ttl", "lifetime of SVIDs")
 	cmd.AddCommand(newDevExecCommand(&cfg.Dir), newDevEnvCommand(&cfg.Dir), newDevNodesCommand(&cfg.Dir), newDevKillCommand(&cfg.Dir),
@@ -72,22 +75,47 @@ func runDev(cmd *cobra.Command, cfg dev.Config, fresh bool) error {
 		}
 	}
 	cluster, err := dev.Start(ctx, cfg)
+	if errors.Is(err, dev.ErrRunning) && !cmd.Flag("background").Changed && !dev.IsReady(ctx, cfg.Dir) {
+		return adoptDev(ctx, cmd, cfg)
+	}
 	if err != nil {
 		return err
 	}
-	hints := devHints
-	if cfg.Dir != dev.DefaultDir() {
-		hints = strings.ReplaceAll(hints, "hexrd dev ", "hexrd dev --dir "+cfg.Dir+" ")
-		hints = strings.Replace(hints, "hexrd ui ", dev.DirEnv+"="+cfg.Dir+" hexrd ui ", 1)
-	}
-	_, _ = fmt.Fprintf(out, "\nIt runs: %s, in trust domain %s.\nData, CA and logs are in %s. Processes of the same user are not isolated from each other.\n%s",
-		strings.Join(cluster.Addresses(), ", "), cluster.TrustDomain(), cfg.Dir, hints)
+	showDev(cmd, cfg.Dir, cluster.Summary())
 	select {
 	case <-ctx.Done():
 	case <-cluster.Stopped():
 	}
 	_, _ = fmt.Fprintln(out, "stopping")
 	return cluster.Close()
+}
+
+// adoptDev is `hexrd dev` for a cluster that another command started at the same moment. It adds the missing nodes, and
+// stops the cluster when ctx ends.
+func adoptDev(ctx context.Context, cmd *cobra.Command, cfg dev.Config) error {
+	cmd.PrintErrln("hexrd: another command is starting this cluster; using that one")
+	control, err := dev.Find(ctx, cfg.Dir)
+	if err == nil {
+		var cluster dev.Summary
+		if cluster, err = control.Adopt(ctx, cfg); err == nil {
+			showDev(cmd, cfg.Dir, cluster)
+			err = dev.AwaitStop(ctx, cfg.Dir)
+		}
+	}
+	if ctx.Err() == nil {
+		return err
+	}
+	return stopDev(cmd, cfg.Dir)
+}
+
+func showDev(cmd *cobra.Command, dir string, cluster dev.Summary) {
+	hints := devHints
+	if dir != dev.DefaultDir() {
+		hints = strings.ReplaceAll(hints, "hexrd dev ", "hexrd dev --dir "+dir+" ")
+		hints = strings.Replace(hints, "hexrd ui ", dev.DirEnv+"="+dir+" hexrd ui ", 1)
+	}
+	_, _ = fmt.Fprintf(cmd.OutOrStdout(), "\nIt runs: %s, in trust domain %s.\nData, CA and logs are in %s. Processes of the same user are not isolated from each other.\n%s",
+		strings.Join(cluster.Addresses, ", "), cluster.TrustDomain, dir, hints)
 }
 
 func newDevExecCommand(dir *string) *cobra.Command {
@@ -103,24 +131,25 @@ identities, separate them with commas.
 The command sets SPIFFE_ENDPOINT_SOCKET, HEXR_ADDR, HEXR_VAULT_URL, HEXR_CA_FILE and HEXR_DEV_DIR.`,
 		Args: cobra.MinimumNArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			access, err := devAccess(cmd, *dir, args[0], ttl)
+			prepare := func(context.Context) (launch.Prepared, error) {
+				access, err := devAccess(cmd, *dir, args[0], ttl)
+				if err != nil {
+					return launch.Prepared{}, err
+				}
+				return launch.Prepared{Env: launch.Environment(access.Environment(), nil)}, nil
+			}
+			if launch.InSidecar() || !dev.IsRunning(*dir) { // a cluster that this process started would be the program's child
+				return launchProgram(cmd, args[1:], prepare)
+			}
+			prepared, err := prepare(cmd.Context())
 			if err != nil {
 				return err
 			}
-			return runToEnd(args[1:], access.Environment())
+			return exitWith(launch.Exec(args[1:], prepared.Env))
 		},
 	}
 	cmd.Flags().Var(durationFlag{&ttl}, "svid-ttl", "lifetime of the program's SVIDs (default: the cluster's)")
 	return cmd
-}
-
-// runToEnd runs a program with further variables, and fails with its exit code.
-func runToEnd(command, env []string, withheld ...string) error {
-	code, err := program.Run(command, env, withheld)
-	if err == nil && code != 0 {
-		err = exitError(code)
-	}
-	return err
 }
 
 func newDevEnvCommand(dir *string) *cobra.Command {
@@ -200,12 +229,14 @@ func newDevStartCommand(dir *string) *cobra.Command {
 func newDevStopCommand(dir *string) *cobra.Command {
 	return &cobra.Command{
 		Use: "stop", Short: "Stop the dev cluster and keep its data", Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			ctx, cancel := context.WithTimeout(cmd.Context(), findTimeout)
-			defer cancel()
-			return dev.Stop(ctx, *dir)
-		},
+		RunE: func(cmd *cobra.Command, _ []string) error { return stopDev(cmd, *dir) },
 	}
+}
+
+func stopDev(cmd *cobra.Command, dir string) error {
+	ctx, cancel := context.WithTimeout(cmd.Context(), findTimeout)
+	defer cancel()
+	return dev.Stop(ctx, dir)
 }
 
 func newDevTourCommand() *cobra.Command {

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/launch"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/program"
 	"github.com/hexrdev/hexrd/internal/unixsocket"
 )
@@ -21,6 +23,9 @@ const (
 	exitUnauthenticated
 	exitThrottled
 	exitPrecondition
+
+	exitNotExecutable = 126
+	exitNoCommand     = 127
 )
 
 func usageError(err error) error { return fmt.Errorf("%w: %w", program.ErrUsage, err) }
@@ -31,6 +36,23 @@ type exitError int
 
 func (e exitError) Error() string { return fmt.Sprintf("exit code %d", int(e)) }
 
+// exitWith returns err, or else an error that makes hexrd exit with code.
+func exitWith(code int, err error) error {
+	if err == nil && code != 0 {
+		return exitError(code)
+	}
+	return err
+}
+
+// report prints a command's error, if it has a message, and returns its exit code.
+func report(stderr io.Writer, err error) int {
+	var code exitError
+	if err != nil && !errors.As(err, &code) {
+		_, _ = fmt.Fprintln(stderr, "hexrd:", err)
+	}
+	return exitCode(err)
+}
+
 func exitCode(err error) int {
 	var code exitError
 	switch {
@@ -38,6 +60,10 @@ func exitCode(err error) int {
 		return 0
 	case errors.As(err, &code):
 		return int(code)
+	case errors.Is(err, launch.ErrNotExecutable):
+		return exitNotExecutable
+	case errors.Is(err, launch.ErrNotFound):
+		return exitNoCommand
 	case errors.Is(err, program.ErrUsage):
 		return exitUsage
 	case errors.Is(err, client.ErrNotFound):

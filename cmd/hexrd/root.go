@@ -32,11 +32,7 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	if !seal.MentionsShare(strings.Join(args, " ")) { // other errors would print it
 		err = cmd.ExecuteContext(ctx)
 	}
-	var code exitError
-	if err != nil && !errors.As(err, &code) {
-		_, _ = fmt.Fprintln(stderr, "hexrd:", err)
-	}
-	return exitCode(err)
+	return report(stderr, err)
 }
 
 func newRootCommand() *cobra.Command {

@@ -4,22 +4,21 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"os"
-	"os/exec"
-	"os/signal"
-	"syscall"
 
 	"github.com/spf13/cobra"
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/launch"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/program"
 )
 
+var errOthers = usageError(errors.New("--others: use allow or deny, with --proxy"))
+
 func newRunCommand() *cobra.Command {
 	var wanted program.Config
-	var as string
+	var as, others string
 	var imports, allowedHosts []string
 	cmd := &cobra.Command{
 		Use:   "run [flags] -- CMD [ARG...]",
@@ -48,8 +47,8 @@ gets no Workload API, and requests with other placeholders are refused.
 
 hexrd run overrides variables that are already set.
 
-To stop CMD from a script, send SIGTERM to hexrd run. In a terminal, hexrd run does not forward
-SIGINT, because the terminal sends Ctrl-C to CMD directly.`,
+As with env(1), CMD replaces hexrd run and keeps its process ID, so signals and the exit status
+are CMD's own. The exit code is 127 if CMD is not found, and 126 if it cannot be executed.`,
 		Example: `  hexrd run --import .env -- python agent.py
   hexrd run -- python agent.py
   hexrd run --env DATABASE_URL=db/url -- python agent.py`,
@@ -59,17 +58,23 @@ SIGINT, because the terminal sends Ctrl-C to CMD directly.`,
 			}
 			return nil
 		},
-		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			if wanted.Dotenv, err = program.ReadDotenv(imports, allowedHosts); err != nil {
-				return err
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if others != "allow" && others != "deny" {
+				return errOthers
 			}
-			if len(imports) > 0 {
-				wanted.Import = imports[len(imports)-1]
-			}
-			if err := enterDev(cmd, as, args); err != nil {
-				return err
-			}
-			return runProgram(cmd, wanted, args)
+			wanted.DenyOthers = others == "deny"
+			return launchProgram(cmd, args, func(ctx context.Context) (_ launch.Prepared, err error) {
+				if wanted.Dotenv, err = program.ReadDotenv(imports, allowedHosts); err != nil {
+					return launch.Prepared{}, err
+				}
+				if len(imports) > 0 {
+					wanted.Import = imports[len(imports)-1]
+				}
+				if err := enterDev(cmd, as, args); err != nil {
+					return launch.Prepared{}, err
+				}
+				return openAccess(ctx, cmd, wanted)
+			})
 		},
 	}
 	f := cmd.Flags()
@@ -84,19 +89,27 @@ SIGINT, because the terminal sends Ctrl-C to CMD directly.`,
 	f.StringSliceVar(&allowedHosts, "allow-host", nil, "with --import: let the file bind keys to this host, such as a gateway; can be repeated")
 	f.StringSliceVar(&wanted.Only, "only", nil, "give the program only these secrets, and no SPIFFE identity; comma-separated or repeated")
 	f.BoolVar(&wanted.Proxy, "proxy", false, "also act as the program's HTTPS proxy")
-	f.String("others", "allow", "with --proxy: allow or deny requests that contain no placeholder")
+	f.StringVar(&others, "others", "allow", "with --proxy: allow or deny requests that contain no placeholder")
 	return cmd
 }
 
-func runProgram(cmd *cobra.Command, wanted program.Config, command []string) error {
-	others := cmd.Flag("others").Value.String()
-	if others != "allow" && others != "deny" || others == "deny" && !wanted.Proxy {
-		return usageError(errors.New("--others: use allow or deny, with --proxy"))
+// launchProgram replaces this process with a program, after a sidecar has prepared it.
+func launchProgram(cmd *cobra.Command, command []string, prepare func(context.Context) (launch.Prepared, error)) error {
+	return exitWith(launch.Program{
+		Command: command,
+		Prepare: func(ctx context.Context) (launch.Prepared, error) {
+			cmd.SetContext(ctx)
+			return prepare(ctx)
+		},
+		Report: func(err error) int { return report(cmd.ErrOrStderr(), err) },
+	}.Run(cmd.Context()))
+}
+
+// openAccess reads the program's secrets, and starts what must run beside it.
+func openAccess(ctx context.Context, cmd *cobra.Command, wanted program.Config) (launch.Prepared, error) {
+	if wanted.DenyOthers && !wanted.Proxy {
+		return launch.Prepared{}, errOthers
 	}
-	if _, err := exec.LookPath(command[0]); err != nil {
-		return usageError(fmt.Errorf("%w. The command is not run by a shell: use `python agent.py` for a script, and `env NAME=VALUE ...` to set a variable", err))
-	}
-	wanted.DenyOthers = others == "deny"
 	wanted.DevDir, wanted.Broker = calledDevDir(cmd), cmp.Or(wanted.Broker, os.Getenv(program.BrokerEnv))
 	wanted.Log = cmd.ErrOrStderr()
 	wanted.Dial = func(ctx context.Context) (*client.Client, error) { return dial(ctx, cmd) }
@@ -104,24 +117,24 @@ func runProgram(cmd *cobra.Command, wanted program.Config, command []string) err
 		return fetchJWT(ctx, cmd, audience, spiffeid.ID{})
 	}
 	wanted.Identities = workloadIdentities(cmd)
-	ending := []os.Signal{syscall.SIGTERM}
-	if !signal.Ignored(os.Interrupt) { // a handler would undo that for the program, too
-		ending = append(ending, os.Interrupt)
-	}
-	ctx, stop := signal.NotifyContext(cmd.Context(), ending...)
-	defer stop()
 	unshare, err := shareIdentity(ctx, cmd)
 	if err != nil {
-		return err
-	}
-	if unshare != nil {
-		defer unshare()
+		return launch.Prepared{}, err
 	}
 	access, err := program.Open(ctx, wanted)
-	stop() // from here on signals are for the program
 	if err != nil {
-		return err
+		if unshare != nil {
+			unshare()
+		}
+		return launch.Prepared{}, err
 	}
-	defer access.Close()
-	return runToEnd(command, access.Environment(), access.Withheld()...)
+	serve := func(ctx context.Context) {
+		if unshare != nil { // the program needs its Workload API until it exits
+			defer unshare()
+			<-ctx.Done()
+		}
+		access.Wait(ctx)
+		access.Close()
+	}
+	return launch.Prepared{Env: launch.Environment(access.Environment(), access.Withheld()), Serve: serve}, nil
 }

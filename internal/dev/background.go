@@ -13,11 +13,11 @@ import (
 	"slices"
 	"strings"
 	"syscall"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/hexrdev/hexrd/internal/durable"
+	"github.com/hexrdev/hexrd/internal/sleep"
 )
 
 // FindOrStart returns the dev cluster of a directory. If none runs there, it starts one in the background, which keeps
@@ -26,17 +26,16 @@ func FindOrStart(ctx context.Context, dir string, progress io.Writer) (*Control,
 	if err := cmp.Or(CheckDir(dir), checkFormat(Layout{dir}), os.MkdirAll(dir, 0o700)); err != nil {
 		return nil, err
 	}
-	starting, err := awaitLock(ctx, Layout{dir}.startLock()) // of two terminals one starts it, and the other finds it
+	starting, err := durable.Await(ctx, durable.Lock, Layout{dir}.startLock()) // of two terminals one starts it, and the other finds it
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("wait for the command that is starting the dev cluster: %w", err)
 	}
 	defer func() { _ = starting.Close() }()
-	if isRunning(dir) {
-		c, err := Find(ctx, dir)
-		if err != nil {
-			return nil, err
-		}
+	switch c, err := Find(ctx, dir); {
+	case err == nil:
 		return c, c.revive(ctx)
+	case !errors.Is(err, ErrNotRunning):
+		return nil, err
 	}
 	_, _ = fmt.Fprintln(progress, "hexrd: starting a cluster on this machine; stop it with `hexrd dev stop`")
 	program, err := os.Executable()
@@ -48,7 +47,7 @@ func FindOrStart(ctx context.Context, dir string, progress io.Writer) (*Control,
 		return nil, err
 	}
 	defer func() { _ = log.Close() }()
-	cmd := exec.CommandContext(context.WithoutCancel(ctx), program, "dev", "--dir", dir, "--nodes", "1")
+	cmd := exec.CommandContext(context.WithoutCancel(ctx), program, "dev", "--dir", dir, "--nodes", "1", "--background")
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.ExtraFiles = make([]*os.File, 253)               // nil closes a descriptor: the cluster must not keep a lock or a pipe of the user's shell
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // closing the terminal does not end it
@@ -71,15 +70,15 @@ func (c *Control) revive(ctx context.Context) error {
 	return starting.Wait()
 }
 
+// awaitStarted waits for the cluster of the supervisor p. If p loses the directory to a `hexrd dev`, it waits for that one's.
 func awaitStarted(ctx context.Context, p *os.Process, dir, log string) (*Control, error) {
+	defer func() { _ = p.Release() }()
 	for {
-		try, cancel := context.WithTimeout(ctx, time.Second)
-		c, err := await(try, dir)
-		cancel()
-		if err == nil {
-			return c, p.Release()
+		exited, _ := syscall.Wait4(p.Pid, nil, syscall.WNOHANG, nil)
+		if c, err := Find(ctx, dir); !errors.Is(err, ErrNotRunning) {
+			return c, err
 		}
-		if ended, _ := syscall.Wait4(p.Pid, nil, syscall.WNOHANG, nil); ended == p.Pid || ctx.Err() != nil {
+		if exited == p.Pid || !sleep.For(ctx, pollInterval) {
 			said, _ := os.ReadFile(log)
 			lines := strings.Split(strings.TrimSpace(string(said)), "\n")
 			return nil, fmt.Errorf("the dev cluster did not start; %s ends with: %s", log, lines[len(lines)-1])
@@ -89,7 +88,7 @@ func awaitStarted(ctx context.Context, p *os.Process, dir, log string) (*Control
 
 // Stop ends the dev cluster of a directory, and waits until it has ended.
 func Stop(ctx context.Context, dir string) error {
-	if !isRunning(dir) {
+	if !IsRunning(dir) {
 		return fmt.Errorf("nothing to stop: no dev cluster is running in %s", dir)
 	}
 	c, err := Find(ctx, dir)
@@ -99,26 +98,5 @@ func Stop(ctx context.Context, dir string) error {
 	if err != nil {
 		return err
 	}
-	lock, err := awaitLock(ctx, Layout{dir}.lock())
-	if err != nil {
-		return err
-	}
-	return lock.Close()
-}
-
-// isRunning reports whether a supervisor holds the directory.
-func isRunning(dir string) bool {
-	if !(Layout{dir}).wasUsed() { // locking would create the file
-		return false
-	}
-	lock, err := lockDir(Layout{dir}.lock())
-	if err == nil {
-		_ = lock.Close()
-	}
-	return errors.Is(err, ErrRunning)
-}
-
-// awaitLock takes a lock once nobody else holds it.
-func awaitLock(ctx context.Context, file string) (io.Closer, error) {
-	return explainLock(durable.Await(ctx, durable.Lock, file))
+	return AwaitStop(ctx, dir)
 }

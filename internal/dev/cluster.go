@@ -60,6 +60,8 @@ func (c Config) Validate() error {
 
 func (c Config) trustDomain() string { return cmp.Or(c.TrustDomain, "hexr.cloud") }
 
+func (c Config) nodes() int { return cmp.Or(c.Nodes, 3) }
+
 func (c Config) ttl() time.Duration { return cmp.Or(c.SVIDTTL, defaultSVIDTTL) }
 
 // Cluster is a cluster of node processes on this machine, with its CA. It
@@ -128,7 +130,7 @@ func open(cfg Config) (*Cluster, error) {
 	if err := os.Chmod(cfg.Dir, 0o700); err != nil {
 		return nil, fmt.Errorf("protect the dev directory: %w", err)
 	}
-	if c.lock, err = lockDir(c.layout.lock()); err != nil {
+	if c.lock, err = lockDir(cfg.Dir); err != nil {
 		return nil, err
 	}
 	if err := c.load(); err != nil {
@@ -188,7 +190,12 @@ func (c *Cluster) startNodes(ctx context.Context) error {
 			return err
 		}
 	}
-	for len(c.state.Nodes) < cmp.Or(c.cfg.Nodes, 3) {
+	return c.grow(ctx, c.cfg.nodes())
+}
+
+// grow adds nodes until the cluster has that many. The caller holds c.mu.
+func (c *Cluster) grow(ctx context.Context, nodes int) error {
+	for len(c.state.Nodes) < nodes {
 		if _, err := c.add(ctx); err != nil {
 			return err
 		}

@@ -78,6 +78,7 @@ func serveControl(ctx context.Context, socket string, c *Cluster) (*control, err
 	mux.HandleFunc("POST /rotate-jwt", answer(func(context.Context, struct{}) (struct{}, error) {
 		return struct{}{}, c.RotateJWTKey()
 	}))
+	mux.HandleFunc("POST /adopt", answer(c.adopt))
 	mux.HandleFunc("POST /stop", answer(func(context.Context, struct{}) (struct{}, error) {
 		c.stop()
 		return struct{}{}, nil
@@ -129,27 +130,34 @@ var ErrNotRunning = errors.New("no dev cluster answers: run `hexrd dev` first (w
 
 // Find returns the dev cluster that runs in a directory, once it is ready. ErrNotRunning.
 func Find(ctx context.Context, dir string) (*Control, error) {
-	if !isRunning(dir) {
-		return nil, ErrNotRunning
-	}
-	return await(ctx, dir)
-}
-
-// await waits until a dev cluster of that directory is ready, or ctx ends.
-func await(ctx context.Context, dir string) (*Control, error) {
-	socket, err := socketPath(dir, controlSocket)
-	if err != nil {
-		return nil, err
-	}
-	c := &Control{socket}
-	for {
-		if _, err := c.Processes(ctx); err == nil {
-			return c, nil
+	for IsRunning(dir) {
+		if c, err := ready(ctx, dir); c != nil || err != nil {
+			return c, err
 		}
 		if !sleep.For(ctx, pollInterval) {
 			return nil, fmt.Errorf("the dev cluster in %s did not become ready: see nodes/*/node.log there", dir)
 		}
 	}
+	return nil, ErrNotRunning
+}
+
+// IsReady reports whether a dev cluster has finished starting in a directory.
+func IsReady(ctx context.Context, dir string) bool {
+	c, _ := ready(ctx, dir)
+	return c != nil
+}
+
+// ready returns the directory's dev cluster, or nil if none answers now.
+func ready(ctx context.Context, dir string) (*Control, error) {
+	socket, err := socketPath(dir, controlSocket)
+	if err != nil {
+		return nil, err
+	}
+	c := &Control{socket}
+	if _, err := c.Processes(ctx); err != nil {
+		return nil, nil
+	}
+	return c, nil
 }
 
 // Processes lists the cluster's nodes without their roles, which costs nothing.

@@ -57,11 +57,8 @@ func CheckDir(dir string) error {
 		return fmt.Errorf("%s is shared by all users, but a dev cluster needs a private directory: use a new subdirectory", dir)
 	}
 	l := Layout{dir}
-	if l.wasUsed() {
-		return nil
-	}
 	for _, name := range l.contents() {
-		if _, err := os.Lstat(name); err == nil {
+		if _, err := os.Lstat(name); err == nil && !l.wasUsed() { // in this order, since a cluster may be starting
 			return fmt.Errorf("%s is not the directory of a dev cluster, and already holds %q: use another --dir", dir, filepath.Base(name))
 		}
 	}
@@ -74,7 +71,7 @@ func Remove(dir string) error {
 	if !l.wasUsed() {
 		return CheckDir(dir)
 	}
-	lock, err := lockDir(l.lock())
+	lock, err := lockDir(dir)
 	if err != nil {
 		return err
 	}

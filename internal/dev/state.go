@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 
@@ -66,23 +65,4 @@ func (s clusterState) save(file string) error {
 		return err
 	}
 	return durable.WriteFile(file, append(data, '\n'))
-}
-
-// ErrRunning: another `hexrd dev` holds the directory.
-var ErrRunning = errors.New("a dev cluster is already running in this directory: stop it with `hexrd dev stop`, or use another --dir")
-
-// lockDir keeps a second supervisor out until the lock is closed.
-func lockDir(file string) (io.Closer, error) {
-	return explainLock(durable.Lock(file))
-}
-
-// explainLock says what a failure to lock means for a dev directory.
-func explainLock(f io.Closer, err error) (io.Closer, error) {
-	if errors.Is(err, durable.ErrLocked) {
-		return nil, ErrRunning
-	}
-	if err != nil {
-		return nil, fmt.Errorf("lock the dev directory: %w", err)
-	}
-	return f, nil
 }

@@ -54,11 +54,8 @@ func TestRun(t *testing.T) {
 	s.input("ghp-1234567890").run(provisioner, 0, "put", "api-keys/github", "--broker", "github", "--agent", agent)
 	s.says(agent, 0, "plain value", "run", "--env", "GH_TOKEN=plain", "--", "printenv", "GH_TOKEN")
 	s.run(provisioner, 0, "destroy", "api-keys/github", "--all", "--agent", agent)
-	for line, want := range map[string]int{"exit 7": 7, "kill -TERM $$": 128 + int(syscall.SIGTERM)} {
-		s.run(agent, want, "run", "--", "sh", "-c", line)
-	}
 	for _, args := range [][]string{
-		{"run", "--env", "X", "--", "true"}, {"run", "--", "no-such-program"}, {"run", "--others", "deny", "--", "true"}, {"put", "k", "--broker", "nobody"}, {"put", "k", "--to", "https://a.example"},
+		{"run", "--env", "X", "--", "true"}, {"run", "--others", "deny", "--", "true"}, {"put", "k", "--broker", "nobody"}, {"put", "k", "--to", "https://a.example"},
 		{"put", "k", "--broker", "custom"}, {"put", "k", "--broker", "custom", "--to", "http://a.example"},
 		{"put", "k", "--broker", "custom", "--to", "https://a.example", "--header", "X-Key"},
 	} {

@@ -173,8 +173,8 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 			provisioner + "delete K --agent dev/hidden; echo same | " + provisioner + "put T --tenant dev; printf 'K=new-1234567890\\nT=same\\n' >.env; " +
 			"! $0 run --import .env true", "T: a secret with that name, possibly a deleted one, takes precedence"},
 		{"hidden", "for p in K T; do " + provisioner + "destroy $p --all --tenant dev; done; " + list, "K brokered\n"},
-		{"nohup", `$0 run sh -c 'kill -INT $$ $PPID; sleep 0.2; echo it goes on' & wait`, "it goes on"},
-		{"nohup", `nohup $0 run sh -c 'kill -HUP $$ $PPID; sleep 0.2; echo it goes on'`, "it goes on"},
+		{"nohup", `$0 run sh -c 'kill -INT $$; echo it goes on' & wait`, "it goes on"},
+		{"nohup", `nohup $0 run sh -c 'kill -HUP $$; echo it goes on'`, "it goes on"},
 		{"undone", "for v in 1 2 2; do echo A=$v >.env; $0 run --import .env true; done; $0 run $0 destroy A --version 2; " + list, "A destroyed\n"},
 		{"undone", "$0 run $0 describe A", "version  2, destroyed"},
 		{"undone", "$0 run --import .env env", "\nA=2\n"},

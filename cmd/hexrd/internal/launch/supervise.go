@@ -1,0 +1,69 @@
+package launch
+
+import (
+	"fmt"
+	"os"
+	"os/signal"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+// isInit reports whether this is a container's first process. A program must not replace that one: the kernel drops every
+// signal for which it has no handler, so `docker stop` would not stop a plain Python program.
+func isInit() bool { return os.Getpid() == 1 }
+
+// supervise runs a program as a child, forwards signals to it, and reaps orphans. It returns the program's exit code, or 128
+// plus the signal that killed it.
+func supervise(command, env []string) (int, error) {
+	signals, exits := make(chan os.Signal, 8), make(chan os.Signal, 1)
+	for _, sig := range endingSignals {
+		if !signal.Ignored(sig) { // a handler would undo that for the program, too
+			signal.Notify(signals, sig)
+		}
+	}
+	signal.Notify(exits, syscall.SIGCHLD)
+	var child int
+	err := search(command, env, func(file string, argv, env []string) (err error) {
+		child, err = syscall.ForkExec(file, argv, &syscall.ProcAttr{Env: env, Files: []uintptr{0, 1, 2}})
+		return err
+	})
+	if err != nil {
+		return 0, err
+	}
+	for {
+		var status syscall.WaitStatus
+		switch pid, err := syscall.Wait4(-1, &status, syscall.WNOHANG, nil); {
+		case err != nil:
+			return 0, fmt.Errorf("wait for the program: %w", err)
+		case pid == child && status.Signaled():
+			return 128 + int(status.Signal()), nil
+		case pid == child:
+			return status.ExitStatus(), nil
+		case pid != 0: // an orphan, and there may be more
+			continue
+		}
+		select {
+		case <-exits:
+		case sig := <-signals:
+			if !fromTerminal(sig) {
+				_ = syscall.Kill(child, sig.(syscall.Signal))
+			}
+		}
+	}
+}
+
+// fromTerminal reports whether the program already has the signal. A terminal sends Ctrl-C to all its foreground processes,
+// and many programs skip their cleanup on a second one.
+func fromTerminal(sig os.Signal) bool {
+	if sig != syscall.SIGINT && sig != syscall.SIGQUIT {
+		return false
+	}
+	terminal, err := os.Open("/dev/tty")
+	if err != nil {
+		return false
+	}
+	defer func() { _ = terminal.Close() }()
+	foreground, err := unix.IoctlGetInt(int(terminal.Fd()), unix.TIOCGPGRP)
+	return err == nil && foreground == unix.Getpgrp()
+}
