@@ -69,7 +69,7 @@ cluster's current state.`,
 	group("Programs that need secrets:", newRunCommand(), newFilesCommand(), newBrokerCommand(), newJWTCommand(), newWhoAmICommand())
 	group("Secrets:", newPutCommand(), newGetCommand(), newListCommand(), newDescribeCommand(), newVersionsCommand(), newImportCommand(),
 		newWatchCommand(), newRotateCommand(), newRequestCommand(), newCloudCommand(), newDeleteCommand(), newUndeleteCommand(), newDestroyCommand())
-	group("Access control and audit:", newAuditCommand(), newUICommand(), newIdentityCommand(), newBlockCommand(), newUnblockCommand())
+	group("Access control and audit:", newAuditCommand(), newUICommand(), newIdentityCommand(), newOIDCCommand(), newBlockCommand(), newUnblockCommand())
 	group("The cluster:", newStatusCommand(), newMembersCommand(), newTokenCommand(), newSettingsCommand(), newKeysCommand(), newIssuerCommand(),
 		newBackupCommand(), newUpgradeCommand(), newBenchCommand())
 	group("The node on this machine:", newDevCommand(), newStartCommand(), newInitCommand(), newJoinCommand(), newLeaveCommand(), newUnsealCommand(),
@@ -90,7 +90,7 @@ func blameUsage(cmd *cobra.Command) {
 	cmd.SuggestionsMinimumDistance = 2
 	if check := cmd.Args; check != nil {
 		cmd.Args = func(cmd *cobra.Command, args []string) error {
-			err := errors.Join(check(cmd, args), cmd.ValidateRequiredFlags(), cmd.ValidateFlagGroups(), refuseEmptyFlags(cmd))
+			err := errors.Join(check(cmd, args), cmd.ValidateRequiredFlags(), cmd.ValidateFlagGroups(), refuseEmptyFlags(cmd), expandHome(cmd.Flags()))
 			switch {
 			case err == nil:
 				return nil

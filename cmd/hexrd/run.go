@@ -67,13 +67,10 @@ are CMD's own. The exit code is 127 if CMD is not found, and 126 if it cannot be
 				if wanted.Dotenv, err = program.ReadDotenv(imports, allowedHosts); err != nil {
 					return launch.Prepared{}, err
 				}
-				if len(imports) > 0 {
-					wanted.Import = imports[len(imports)-1]
-				}
 				if err := enterDev(cmd, as, args); err != nil {
 					return launch.Prepared{}, err
 				}
-				return openAccess(ctx, cmd, wanted)
+				return openAccess(ctx, cmd, wanted, args)
 			})
 		},
 	}
@@ -106,7 +103,7 @@ func launchProgram(cmd *cobra.Command, command []string, prepare func(context.Co
 }
 
 // openAccess reads the program's secrets, and starts what must run beside it.
-func openAccess(ctx context.Context, cmd *cobra.Command, wanted program.Config) (launch.Prepared, error) {
+func openAccess(ctx context.Context, cmd *cobra.Command, wanted program.Config, command []string) (launch.Prepared, error) {
 	if wanted.DenyOthers && !wanted.Proxy {
 		return launch.Prepared{}, errOthers
 	}
@@ -128,6 +125,7 @@ func openAccess(ctx context.Context, cmd *cobra.Command, wanted program.Config) 
 		}
 		return launch.Prepared{}, err
 	}
+	wanted.WarnOfBypasses(ctx, access, command)
 	serve := func(ctx context.Context) {
 		if unshare != nil { // the program needs its Workload API until it exits
 			defer unshare()

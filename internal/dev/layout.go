@@ -42,7 +42,7 @@ func (l Layout) token(id string) string         { return filepath.Join(l.node(id
 
 // contents are what a cluster keeps from one run to the next.
 func (l Layout) contents() []string {
-	return []string{l.ca(), l.Bundle(), l.state(), l.issuer(), l.node("")}
+	return []string{l.ca(), l.Bundle(), l.state(), l.issuer(), l.node(""), filepath.Join(l.Dir, "imported")}
 }
 
 // wasUsed reports whether a cluster has ever run in the directory. Only a cluster creates its lock file.

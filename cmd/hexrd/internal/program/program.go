@@ -25,7 +25,6 @@ type Config struct {
 	Clouds []string // paths of cloud roles
 	Only   []string // the only secrets that the program gets, besides those above; it then gets no identity
 	Dotenv *Dotenv  // what to put into the dev cluster first; nil: nothing
-	Import string   // a .env file to put into the dev cluster first; empty: none
 
 	Proxy      bool // be the program's HTTPS proxy, too
 	DenyOthers bool // the proxy refuses requests without a placeholder
@@ -78,7 +77,7 @@ func Open(ctx context.Context, cfg Config) (*Access, error) {
 }
 
 func (a *Access) open(ctx context.Context, cfg *Config, c *client.Client, files *Files) error {
-	if cfg.Import != "" || cfg.Dotenv != nil {
+	if cfg.Dotenv != nil {
 		if err := cfg.importVariables(ctx, c); err != nil {
 			return err
 		}
