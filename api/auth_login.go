@@ -23,6 +23,8 @@ import (
 const (
 	// refusedLoginPause delays a refusal. A connection carries one login at a time, so this bounds its bad tokens.
 	refusedLoginPause = 250 * time.Millisecond
+	// accessesPerSVID is what the signatures cost a caller's rate.
+	accessesPerSVID = 4
 	// closeDelay lets an answer leave before its gRPC connection closes.
 	closeDelay = time.Second
 )
@@ -50,8 +52,8 @@ func (s *authService) Login(ctx context.Context, req *hexrv1.LoginRequest) (*hex
 	stranger := callOf(ctx)
 	c, login, err := s.authenticate(ctx, *stranger, strings.TrimSpace(req.GetToken()))
 	if err != nil {
-		sleep.For(ctx, refusedLoginPause)
-		if stranger.peer.ID == "" {
+		if stranger.peer.ID == "" && refusalOf(err).Final() {
+			sleep.For(ctx, refusedLoginPause)
 			closeSoon(stranger.peer)
 		}
 		return nil, err
@@ -110,7 +112,7 @@ func (s *authService) grant(ctx context.Context, a *fsmpb.Access) (loginkey.SVID
 	if err != nil {
 		return loginkey.SVID{}, err
 	}
-	c.permit.Charge(accessesPerToken)
+	c.permit.Charge(accessesPerSVID)
 	expires := time.Unix(0, grant.GetExpires()).Truncate(time.Second)
 	return loginkey.SVID{ID: c.caller.ID, Expires: expires, Signers: grant.GetSigners()}, s.replica.checkCaller(c)
 }

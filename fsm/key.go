@@ -177,7 +177,7 @@ func (st *State) settle(k *fsmpb.Key, unused bool) {
 }
 
 // forgetHolder takes a removed node off the lists of all keys. The node may know a pending key, so that key is abandoned and the
-// rotation starts over with a new one.
+// rotation starts over with a new one. Whatever the node's login keys signed is revoked.
 func (x *access) forgetHolder(node string) {
 	x.st.dropLoginKeys(func(k *fsmpb.LoginKey) bool { return k.GetNode() == node })
 	if len(x.st.Keys.GetKeys()) == 0 {
