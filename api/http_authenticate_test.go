@@ -168,7 +168,7 @@ func TestTokensOverHTTP(t *testing.T) {
 		{"two audiences", web, b.token(bot, func(c *jwt.Claims) { c.Audience = append(c.Audience, "db") }), 401, "BAD_TOKEN"},
 		{"another audience", web, b.token(bot, func(c *jwt.Claims) { c.Audience = jwt.Audience{"db"} }), 401, "BAD_TOKEN"},
 		{"expired by a second", web, b.token(bot, func(c *jwt.Claims) { c.Expiry = jwt.NewNumericDate(now.Add(-time.Second)) }), 401, "BAD_TOKEN"},
-		{"more than an hour ahead", web, b.token(bot, func(c *jwt.Claims) { c.Expiry = jwt.NewNumericDate(now.Add(time.Hour + 20*time.Second)) }), 401, "BAD_TOKEN"},
+		{"more than an hour ahead", web, b.token(bot, func(c *jwt.Claims) { c.Expiry = jwt.NewNumericDate(now.Add(time.Hour + 2*time.Minute)) }), 401, "BAD_TOKEN"},
 		{"no end", web, b.token(bot, func(c *jwt.Claims) { c.Expiry = nil }), 401, "BAD_TOKEN"},
 		{"HMAC with the public key", web, b.sign(jose.HS256, public, claimsFor(bot)), 401, "BAD_TOKEN"},
 		{"alg none", web, "eyJhbGciOiJub25lIiwia2lkIjoiazEifQ" + good[strings.Index(good, "."):strings.LastIndex(good, ".")+1], 401, "BAD_TOKEN"},

@@ -29,6 +29,7 @@ var levels = map[protoreflect.FullName]uint32{
 	"hexr.fsm.v1.Bootstrap.level":              1,
 	"hexr.fsm.v1.Bootstrap.join_without_token": 1,
 	"hexr.fsm.v1.Bootstrap.tokens":             1,
+	"hexr.fsm.v1.Head.purge_at":                1,
 	"hexr.fsm.v1.RotateStage.labels":           1,
 	"hexr.fsm.v1.RotateCommit.grace":           1,
 

@@ -2047,7 +2047,7 @@ type isResult_Value interface {
 }
 
 type Result_Secret struct {
-	Secret *Secret `protobuf:"bytes,20,opt,name=secret,proto3,oneof"` // get, use; describe (without sealed)
+	Secret *Secret `protobuf:"bytes,20,opt,name=secret,proto3,oneof"` // get, use; describe (without sealed); an unbound use (only binding)
 }
 
 type Result_Written struct {

@@ -1500,6 +1500,7 @@ type Head struct {
 	Overdue       bool                   `protobuf:"varint,26,opt,name=overdue,proto3" json:"overdue,omitempty"`                                 // a sweep has said so
 	Binding       *Binding               `protobuf:"bytes,27,opt,name=binding,proto3" json:"binding,omitempty"`                                  // of the current version; unset: a plain one
 	Previous      uint64                 `protobuf:"varint,28,opt,name=previous,proto3" json:"previous,omitempty"`                               // the version that the last rotation replaced; 0: none
+	PurgeAt       int64                  `protobuf:"varint,29,opt,name=purge_at,json=purgeAt,proto3" json:"purge_at,omitempty"`                  // while deleted: when the undelete window ends; 0: deleted at level 0
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1635,6 +1636,13 @@ func (x *Head) GetBinding() *Binding {
 func (x *Head) GetPrevious() uint64 {
 	if x != nil {
 		return x.Previous
+	}
+	return 0
+}
+
+func (x *Head) GetPurgeAt() int64 {
+	if x != nil {
+		return x.PurgeAt
 	}
 	return 0
 }
@@ -3206,7 +3214,7 @@ const file_fsm_fsmpb_state_proto_rawDesc = "" +
 	"\n" +
 	"expires_at\x18\x05 \x01(\x03R\texpiresAt\x12\x12\n" +
 	"\x04used\x18\x06 \x01(\bR\x04used\x12\x18\n" +
-	"\areplace\x18\a \x01(\bR\areplace\"\xed\x03\n" +
+	"\areplace\x18\a \x01(\bR\areplace\"\x88\x04\n" +
 	"\x04Head\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x18\n" +
@@ -3225,7 +3233,8 @@ const file_fsm_fsmpb_state_proto_rawDesc = "" +
 	"\x06due_at\x18\x19 \x01(\x03R\x05dueAt\x12\x18\n" +
 	"\aoverdue\x18\x1a \x01(\bR\aoverdue\x12.\n" +
 	"\abinding\x18\x1b \x01(\v2\x14.hexr.fsm.v1.BindingR\abinding\x12\x1a\n" +
-	"\bprevious\x18\x1c \x01(\x04R\bprevious\"R\n" +
+	"\bprevious\x18\x1c \x01(\x04R\bprevious\x12\x19\n" +
+	"\bpurge_at\x18\x1d \x01(\x03R\apurgeAt\"R\n" +
 	"\aBinding\x12\x18\n" +
 	"\aservice\x18\x01 \x01(\tR\aservice\x12-\n" +
 	"\atargets\x18\x02 \x03(\v2\x13.hexr.fsm.v1.TargetR\atargets\"\xa5\x02\n" +
