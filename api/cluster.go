@@ -19,9 +19,13 @@ type clusterService struct {
 
 // Init begins a cluster on this node. The log remembers who asked for it: a retry gets the same
 // answer, and anybody else hears that the node has a cluster.
-func (c *clusterService) Init(ctx context.Context, _ *hexrv1.InitRequest) (*hexrv1.InitResponse, error) {
+func (c *clusterService) Init(ctx context.Context, req *hexrv1.InitRequest) (*hexrv1.InitResponse, error) {
+	bootstrap, err := c.bootstrapOf(req)
+	if err != nil {
+		return nil, err
+	}
 	r, err := c.replica.Init(ctx, c.replica.fromCaller(callOf(ctx), &fsmpb.Access{
-		Op: &fsmpb.Access_Bootstrap{Bootstrap: &fsmpb.Bootstrap{TrustDomain: c.replica.trustDomain}},
+		Op: &fsmpb.Access_Bootstrap{Bootstrap: bootstrap},
 	}))
 	if err != nil {
 		return nil, err

@@ -2,48 +2,42 @@ package api
 
 import (
 	"context"
-	"crypto/rand"
-	"crypto/sha256"
-	"encoding/base32"
 	"encoding/hex"
-	"errors"
-	"strings"
 	"time"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/internal/jointoken"
 )
 
 const (
-	tokenPrefix     = "hexr-join-"
-	tokenBytes      = 32
 	defaultTokenTTL = time.Hour
+	initialTokenTTL = 24 * time.Hour
 )
 
-var tokenText = base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567").WithPadding(base32.NoPadding)
-
-var errToken = errors.New("not a join token: it must start with " + tokenPrefix + "; create one with `hexrd token create NODE-ID`")
-
-// newToken makes a join token of 256 random bits. Only its hash is kept.
-func newToken() string {
-	b := make([]byte, tokenBytes)
-	rand.Read(b)
-	return tokenPrefix + tokenText.EncodeToString(b)
-}
-
 // TokenHash returns the hash by which the cluster knows a join token.
-func TokenHash(token string) ([32]byte, error) {
-	text, ok := strings.CutPrefix(token, tokenPrefix)
-	b, err := tokenText.DecodeString(text)
-	if !ok || err != nil || len(b) != tokenBytes {
-		return [32]byte{}, errToken
+func TokenHash(token string) ([32]byte, error) { return jointoken.Hash(token) }
+
+// bootstrapOf returns the operation for an Init. An existing cluster only records a conflict, which must work at every feature level.
+func (c *clusterService) bootstrapOf(req *hexrv1.InitRequest) (*fsmpb.Bootstrap, error) {
+	b := &fsmpb.Bootstrap{TrustDomain: c.replica.trustDomain}
+	if c.replica.Store() != nil {
+		return b, nil
 	}
-	return sha256.Sum256([]byte(token)), nil
+	b.JoinWithoutToken = req.GetJoinWithoutToken()
+	for _, t := range req.GetTokens() {
+		if !fsm.ValidNodeID(t.GetNodeId()) {
+			return nil, invalid("tokens: a node ID has up to 63 characters of a-z, 0-9 and -")
+		}
+		b.Tokens = append(b.Tokens, &fsmpb.TokenCreate{NodeId: t.GetNodeId(), Hash: t.GetHash(), Ttl: int64(initialTokenTTL)})
+	}
+	return b, nil
 }
 
 // CreateToken makes a token with which one node may join. Only the caller ever sees it.
 func (c *clusterService) CreateToken(ctx context.Context, req *hexrv1.CreateTokenRequest) (*hexrv1.CreateTokenResponse, error) {
-	token := newToken()
+	token := jointoken.New()
 	hash, err := TokenHash(token)
 	if err != nil {
 		return nil, err

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/hexrdev/hexrd/fsm"
+	"github.com/hexrdev/hexrd/internal/jointoken"
 	"github.com/hexrdev/hexrd/seal"
 )
 
@@ -129,7 +130,7 @@ func FuzzPageToken(f *testing.F) {
 }
 
 func FuzzTokens(f *testing.F) {
-	token := newToken()
+	token := jointoken.New()
 	f.Add(token, "4bf92f35-77b3-4da6-a3ce-929d0e0e4736", "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01")
 	f.Fuzz(func(t *testing.T, token, key, parent string) {
 		_, _ = TokenHash(token)

@@ -2,6 +2,9 @@ package fsm
 
 import (
 	"cmp"
+	"crypto/sha256"
+
+	"google.golang.org/protobuf/proto"
 
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/seal"
@@ -17,14 +20,44 @@ func FirstEntry(keys *seal.Keyring, time int64, a *fsmpb.Access) ([]byte, error)
 	if who, err := ParseCaller(a.GetCaller(), b.GetTrustDomain()); err != nil || !mayInitialize(who, b) {
 		return nil, refuse("only an operator or the first node initializes a cluster")
 	}
-	return loneEntry(keys, time, a)
+	accesses := splitBootstrap(a, time)
+	for _, next := range accesses[1:] {
+		if err := validateAccess(next, b.GetTrustDomain()); err != nil {
+			return nil, err
+		}
+	}
+	return loneEntry(keys, time, accesses...)
+}
+
+// splitBootstrap turns a bootstrap's setting and join tokens into accesses of their own, so that each gets its usual audit row.
+// They share the first entry, so no node can ask to join before they apply.
+func splitBootstrap(a *fsmpb.Access, time int64) []*fsmpb.Access {
+	b, first := a.GetBootstrap(), proto.CloneOf(a)
+	first.GetBootstrap().JoinWithoutToken, first.GetBootstrap().Tokens = false, nil
+	accesses := []*fsmpb.Access{first}
+	add := func() *fsmpb.Access {
+		next := proto.CloneOf(accesses[len(accesses)-1])
+		salt := sha256.Sum256(next.GetSalt())
+		next.Salt, next.Seen, next.RequestDigest = salt[:idSize], time, nil
+		accesses = append(accesses, next)
+		return next
+	}
+	if b.GetJoinWithoutToken() {
+		add().Op = &fsmpb.Access_SettingsSet{SettingsSet: &fsmpb.SettingsSet{Name: "join_without_token", Value: "true"}}
+	}
+	for _, token := range b.GetTokens() {
+		if token.GetNodeId() != b.GetMember().GetId() {
+			add().Op = &fsmpb.Access_TokenCreate{TokenCreate: token}
+		}
+	}
+	return accesses
 }
 
 // loneEntry is an entry that no leader made: the node is alone.
-func loneEntry(keys *seal.Keyring, time int64, a *fsmpb.Access) ([]byte, error) {
+func loneEntry(keys *seal.Keyring, time int64, accesses ...*fsmpb.Access) ([]byte, error) {
 	id := keys.ClusterID()
 	return deterministic.Marshal(&fsmpb.Entry{
-		Format: fsmpb.EntryFormat, Time: time, ClusterId: id[:], Leader: a.GetNode(), Accesses: []*fsmpb.Access{a},
+		Format: fsmpb.EntryFormat, Time: time, ClusterId: id[:], Leader: accesses[0].GetNode(), Accesses: accesses,
 	})
 }
 

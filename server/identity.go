@@ -23,6 +23,7 @@ type nodeIdentity struct {
 	source identity.Source
 	td     spiffeid.TrustDomain
 	nodeID string
+	certs  certWatch
 	store  atomic.Pointer[store.Store] // has the identity rules; nil: not open yet
 }
 
@@ -92,6 +93,7 @@ func (i *nodeIdentity) Authenticate(state tls.ConnectionState) (cluster.Peer, er
 	if err != nil {
 		return cluster.Peer{}, err
 	}
+	i.noteCertificate(peer.ID.String(), state.PeerCertificates[0].NotBefore, peer.NotAfter)
 	return cluster.Peer{ID: peer.ID.String(), Node: i.nodeOf(peer.ID), NotAfter: peer.NotAfter, Kind: peer.Kind}, nil
 }
 

@@ -205,7 +205,10 @@ func (s *Server) openNode(admitted bool, admittedBy []string, joinedAfter uint64
 		NodeID: s.NodeID(), Keys: s.keys, AuditKey: s.auditKey, Store: s.node.Store(), Replica: s.node, Peers: s.peers, Logger: s.log,
 		Record: func(ctx context.Context, a *fsmpb.Access) error { return log.record(ctx, s.NodeID(), a) },
 	}
-	s.status = &status{nodeID: s.NodeID(), version: s.cfg.Version, node: s.node, peers: s.peers, disk: s.disk, members: s.members, svid: svidWatch{s.identity.source, s.log}}
+	s.status = &status{
+		nodeID: s.NodeID(), version: s.cfg.Version, node: s.node, peers: s.peers, disk: s.disk, members: s.members,
+		svid: svidWatch{source: s.identity.source, log: s.log}, certs: &s.identity.certs,
+	}
 	return nil
 }
 
@@ -251,6 +254,7 @@ func (s *Server) startJobs() {
 		s.unsealing.Run,
 		refused.run,
 		s.status.svid.run,
+		s.status.exchangeCertificates,
 		func(ctx context.Context) { s.disk.run(ctx, s.status, s.node.Transfer) },
 		func(ctx context.Context) {
 			if err := (membership.Self{Config: s.membership}).WatchRemoval(ctx, s.members); err != nil {

@@ -25,6 +25,7 @@ type status struct {
 	peers           *cluster.Peers
 	disk            *diskWatch
 	svid            svidWatch
+	certs           *certWatch
 	members         *membership.Members
 }
 
@@ -34,7 +35,7 @@ func (s *status) Healthy() (ok bool, why string) {
 		return false, "failed"
 	}
 	if s.svid.expired() {
-		return false, "its SVID has expired"
+		return false, "its SVID has expired, or its CA has"
 	}
 	leader, _ := s.node.Leader()
 	switch empty := s.node.Store().State().TrustDomain == ""; {
@@ -92,7 +93,7 @@ func (s *status) forNodes(from string) *clusterpb.StatusResponse {
 	resp := &clusterpb.StatusResponse{
 		Id: s.nodeID, Role: st.Role, LastIndex: st.LastIndex, Applied: store.State().Index,
 		Version: s.version, NodeTime: fault.Now().UnixNano(),
-		ConfigurationIndex: store.State().Configuration.GetIndex(), Disk: s.disk.own.Load(),
+		ConfigurationIndex: store.State().Configuration.GetIndex(), Disk: s.disk.own.Load(), Certificates: s.certificates(),
 		Members: membership.MembersOf(store.State()), Level: store.State().Level, MaxLevel: fsm.MaxLevel(),
 	}
 	resp.Mark, resp.MarkTerm = s.node.Mark(from)
@@ -104,7 +105,9 @@ func (s *status) askAll(ctx context.Context) []memberStatus {
 		if m.GetId() == s.nodeID {
 			return s.forNodes(""), nil
 		}
-		return s.peers.Status(ctx, m.GetId(), m.GetAddress())
+		resp, err := s.peers.Status(ctx, m.GetId(), m.GetAddress())
+		s.certs.merge(s.node.Store().State(), resp.GetCertificates())
+		return resp, err
 	})
 }
 
@@ -134,7 +137,7 @@ func (s *status) Members(ctx context.Context) *hexrv1.MembersResponse {
 	before := s.node.Store().State() // a node that enters raft while the others are asked must still be listed
 	answers := s.askAll(ctx)
 	leader, _ := s.node.Leader()
-	resp := &hexrv1.MembersResponse{Leader: leader}
+	resp := &hexrv1.MembersResponse{Leader: leader, ExpiringCertificates: s.certs.expiring(before)}
 	var newest uint64
 	for _, a := range answers {
 		newest, resp.Level = max(newest, a.Value.GetApplied()), max(resp.Level, a.Value.GetLevel())

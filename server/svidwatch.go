@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"github.com/hexrdev/hexrd/identity"
@@ -13,25 +14,53 @@ import (
 type svidWatch struct {
 	source identity.Source
 	log    *slog.Logger
+	cached atomic.Pointer[svidLife]
 }
 
-// expired reports whether this node's own certificate has expired. It doesn't verify the chain, since each use of a broker asks.
-func (w svidWatch) expired() bool {
-	svid, err := w.source.GetX509SVID()
-	return err != nil || !time.Now().Before(svid.Certificates[0].NotAfter)
+// svidLife is the time in which an SVID and its CA are both valid.
+type svidLife struct {
+	begin, end time.Time
+	outdated   <-chan struct{}
+}
+
+// life returns nil if there is no SVID. It verifies the chain only after the source has changed, since each use of a broker asks.
+func (w *svidWatch) life() *svidLife {
+	if life := w.cached.Load(); life != nil {
+		select {
+		case <-life.outdated:
+		default:
+			return life
+		}
+	}
+	outdated := w.source.Updated()
+	begin, end, err := identity.Life(w.source)
+	if err != nil {
+		return nil
+	}
+	life := &svidLife{begin, end, outdated}
+	if time.Now().Before(end) { // a chain that is invalid now may become valid when the clock is corrected
+		w.cached.Store(life)
+	}
+	return life
+}
+
+// expired reports whether this node's own certificate or its CA has expired.
+func (w *svidWatch) expired() bool {
+	life := w.life()
+	return life == nil || !time.Now().Before(life.end)
 }
 
 // overdue reports whether the SVID should have been renewed by now, and when it expires.
-func (w svidWatch) overdue() (bool, time.Time) {
+func (w *svidWatch) overdue() (bool, time.Time) {
 	begin, end, err := identity.Life(w.source)
-	return err == nil && !time.Now().Before(lastQuarter(begin, end)), end
+	return err == nil && !time.Now().Before(renewBy(begin, end)), end
 }
 
-func lastQuarter(begin, end time.Time) time.Time { return end.Add(-end.Sub(begin) / 4) }
+// renewBy returns when a quarter of a certificate's life is left, or 30 days if that is less. SPIRE renews at half of it.
+func renewBy(begin, end time.Time) time.Time { return end.Add(-min(end.Sub(begin)/4, 30*24*time.Hour)) }
 
-// run warns once when a quarter of an SVID's life is left, and once when it has ended. SPIRE
-// renews at half of it.
-func (w svidWatch) run(ctx context.Context) {
+// run warns once when an SVID's renewal is overdue, and once when it has expired.
+func (w *svidWatch) run(ctx context.Context) {
 	var warned, ended time.Time // ends of the SVIDs that were logged
 	for {
 		renewed := w.source.Updated()
@@ -39,7 +68,7 @@ func (w svidWatch) run(ctx context.Context) {
 		if err != nil {
 			return // it is closing
 		}
-		last := lastQuarter(begin, end)
+		last := renewBy(begin, end)
 		wait := time.Until(last)
 		switch now := time.Now(); {
 		case !now.Before(end):

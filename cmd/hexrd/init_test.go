@@ -47,8 +47,14 @@ func TestInitWithoutTokens(t *testing.T) {
 		m, err := op.Members(t.Context())
 		return err == nil && m.GetVoters() == 3
 	})
+	if _, err := op.SetSetting(t.Context(), "join_without_token", "false"); err != nil {
+		t.Fatal(err)
+	}
 	if code := begin("--join-without-token"); code != 0 {
 		t.Errorf("again: exit code %d", code)
+	}
+	if settings, err := op.Settings(t.Context()); settings["join_without_token"] != "false" {
+		t.Errorf("a second init changed the setting: %v", err)
 	}
 	if code := begin(); code != exitConflict {
 		t.Errorf("without the flag: exit code %d", code)

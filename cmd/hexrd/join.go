@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
 // maxTokenInput is how many bytes of standard input a join token may take.
@@ -65,5 +66,6 @@ func readJoinToken(ctx context.Context, stdin io.Reader) (string, error) {
 	if err := words.Err(); err != nil {
 		return "", fmt.Errorf("read the join token from standard input: %w", err)
 	}
-	return words.Text(), nil
+	text, err := textfile.Decode(words.Bytes())
+	return string(text), err
 }

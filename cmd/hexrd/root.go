@@ -70,7 +70,7 @@ cluster's current state.`,
 	group("Secrets:", newPutCommand(), newGetCommand(), newListCommand(), newDescribeCommand(), newVersionsCommand(), newImportCommand(),
 		newWatchCommand(), newRotateCommand(), newRequestCommand(), newCloudCommand(), newDeleteCommand(), newUndeleteCommand(), newDestroyCommand())
 	group("Access control and audit:", newAuditCommand(), newUICommand(), newIdentityCommand(), newOIDCCommand(), newBlockCommand(), newUnblockCommand())
-	group("The cluster:", newStatusCommand(), newMembersCommand(), newTokenCommand(), newSettingsCommand(), newKeysCommand(), newIssuerCommand(),
+	group("The cluster:", newStatusCommand(), newMembersCommand(), newTokenCommand(), newCertCommand(), newSettingsCommand(), newKeysCommand(), newIssuerCommand(),
 		newBackupCommand(), newUpgradeCommand(), newBenchCommand())
 	group("The node on this machine:", newDevCommand(), newStartCommand(), newInitCommand(), newJoinCommand(), newLeaveCommand(), newUnsealCommand(),
 		newRecoveryCommand(), newRecoverCommand(), newRestoreCommand(), newConvertCommand())

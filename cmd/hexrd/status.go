@@ -125,6 +125,11 @@ func problems(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) []string {
 			found = append(found, "the disk of "+n.GetId()+" is filling up ("+n.GetDisk()+"): free some space")
 		}
 	}
+	for _, c := range m.GetExpiringCertificates() {
+		if !strings.HasSuffix(c.GetSpiffeId(), "/hexr/node/"+s.GetNode()) { // the node's own warning covers that one
+			found = append(found, "the certificate of "+c.GetSpiffeId()+" expires at "+when(c.GetExpiresAt())+": see `hexrd cert renew --help`")
+		}
+	}
 	if n := s.GetRotationsOverdue(); n > 0 {
 		found = append(found, fmt.Sprintf("%d rotations are overdue: `hexrd list --overdue` lists them (agents see only their own)", n))
 	}

@@ -36,11 +36,27 @@ groups:
           description: Its disk or network is too slow, or it keeps receiving snapshots without catching up.
 
       - alert: HexrdSVIDEnds
-        expr: hexrd_svid_life_left < 0.25 # SPIRE renews at half of it
+        expr: hexrd_svid_life_left < 0.25 unless hexrd_svid_expiry_seconds - time() > 30 * 86400 # SPIRE renews at 0.5
         labels: {severity: page}
         annotations:
           summary: The SVID of {{ $labels.instance }} expires soon and has not been renewed.
           description: Check the SPIRE agent on its machine, or renew its certificate files. If the CA expires first, renew the CA. Without a valid SVID, the node cannot reach peers or serve clients.
+
+      - alert: HexrdCertificatesExpire
+        expr: max by (job) (hexrd_certificates_expiring) > 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: The certificate of a node, an operator or a service expires within 30 days.
+          description: "`hexrd status` lists the certificates, and `hexrd cert renew --help` says how to renew them."
+
+      - alert: HexrdIssuerKeysStale
+        expr: min by (job) (hexrd_oidc_keys_age_seconds) > 3 * 3600 # a lagging node overstates the age
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: The keys of an OIDC issuer have not been confirmed for three hours.
+          description: Check `hexrd oidc list` and the log of `hexrd oidc sync`. Logins fail once the issuer changes its key, or after seven days.
 
       - alert: HexrdDiskFills
         expr: hexrd_disk_state >= 1

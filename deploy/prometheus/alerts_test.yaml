@@ -90,3 +90,28 @@ tests:
             exp_annotations:
               summary: More requests are being denied than an hour ago.
               description: "`hexrd audit query --outcome denied --since 1h` shows the callers and what they requested."
+  - name: without SPIRE
+    interval: 1m
+    input_series:
+      - {series: 'hexrd_svid_life_left{job="hexrd", instance="a"}', values: 0.2x30}
+      - {series: 'hexrd_svid_expiry_seconds{job="hexrd", instance="a"}', values: 6307200x30} # 73 days of a year are left
+      - {series: 'hexrd_certificates_expiring{job="hexrd", instance="a"}', values: 0x10 1x20}
+      - {series: 'hexrd_oidc_keys_age_seconds{job="hexrd", instance="a"}', values: 10200+60x30}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: HexrdSVIDEnds}
+      - {eval_time: 10m, alertname: HexrdCertificatesExpire}
+      - {eval_time: 10m, alertname: HexrdIssuerKeysStale}
+      - eval_time: 20m
+        alertname: HexrdCertificatesExpire
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: hexrd}
+            exp_annotations:
+              summary: The certificate of a node, an operator or a service expires within 30 days.
+              description: "`hexrd status` lists the certificates, and `hexrd cert renew --help` says how to renew them."
+      - eval_time: 20m
+        alertname: HexrdIssuerKeysStale
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: hexrd}
+            exp_annotations:
+              summary: The keys of an OIDC issuer have not been confirmed for three hours.
+              description: Check `hexrd oidc list` and the log of `hexrd oidc sync`. Logins fail once the issuer changes its key, or after seven days.

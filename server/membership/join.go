@@ -7,14 +7,15 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"net"
 	"os"
 	"strings"
 	"time"
 
+	"github.com/hexrdev/hexrd/cluster"
 	"github.com/hexrdev/hexrd/cluster/clusterpb"
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/internal/refusal"
+	"github.com/hexrdev/hexrd/internal/textfile"
 	"github.com/hexrdev/hexrd/seal"
 )
 
@@ -70,7 +71,7 @@ func (w *WaitingNode) joinAny(ctx context.Context) (*clusterpb.JoinResponse, err
 			}
 			return nil, fmt.Errorf("%s refused: %w", addr, err)
 		case errors.Is(err, refusal.NotReached):
-			why = fmt.Errorf("%s: %w", addr, refusal.NotReached.With(whyNotReached(ctx, addr).Error()))
+			why = fmt.Errorf("%s: %w", addr, refusal.NotReached.With(w.whyNotReached(ctx, addr).Error()))
 		case errors.Is(err, refusal.NotYet): // it says what to do, so no other node's error may hide it
 			advice = fmt.Errorf("%s: %w", addr, err)
 		case errors.Is(err, refusal.NoLeader): // a member, so --join is right
@@ -83,12 +84,16 @@ func (w *WaitingNode) joinAny(ctx context.Context) (*clusterpb.JoinResponse, err
 }
 
 // whyNotReached tells a wrong address, where nothing listens, from a server that is no node.
-func whyNotReached(ctx context.Context, addr string) error {
-	conn, err := (&net.Dialer{Timeout: reachTimeout}).DialContext(ctx, "tcp", addr)
-	if err != nil {
+func (w *WaitingNode) whyNotReached(ctx context.Context, addr string) error {
+	peers, ok := w.local.Peers.(*cluster.Peers)
+	if !ok {
+		return refusal.NotReached
+	}
+	ctx, cancel := context.WithTimeout(ctx, reachTimeout)
+	defer cancel()
+	if err := peers.Reach(ctx, addr); err != nil {
 		return err
 	}
-	_ = conn.Close()
 	return errors.New("the server there is not a hexrd node in this trust domain, or is still starting")
 }
 
@@ -133,7 +138,7 @@ func (j Join) token() joinToken {
 	var data []byte
 	f, err := os.Open(j.TokenFile)
 	if err == nil {
-		data, err = io.ReadAll(io.LimitReader(f, maxToken))
+		data, err = textfile.ReadAll(io.LimitReader(f, maxToken))
 		_ = f.Close()
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {

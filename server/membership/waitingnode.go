@@ -213,7 +213,8 @@ func (w *WaitingNode) reason(why error) string {
 		return fmt.Sprintf("not a member of any cluster yet: %v", why)
 	case len(w.join.Addresses) > 0:
 		return fmt.Sprintf("not a member of any cluster yet, and neither are %s. If there was one, `hexrd restore` a backup. "+
-			"To begin a new one here, run `hexrd init --addr %s` on an operator's machine", strings.Join(w.join.Addresses, ", "), w.local.Address)
+			"To begin a new one here, run `hexrd init --addr %s` on an operator's machine. "+
+			"The others then join by themselves if you add --from or --join-without-token, as the Helm chart's init Job does", strings.Join(w.join.Addresses, ", "), w.local.Address)
 	}
 	return fmt.Sprintf("not a member of any cluster yet: run `hexrd init --addr %s` on an operator's machine to begin one here, "+
 		"start this node with `hexrd join ADDR` to join one, or `hexrd restore` a backup", w.local.Address)

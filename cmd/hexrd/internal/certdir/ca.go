@@ -1,0 +1,166 @@
+// Package certdir manages the directory of `hexrd cert`: a CA that stays outside the cluster, and the certificates that it issued.
+//
+//	ca.pem, ca.key
+//	NAME/cert.pem, key.pem, ca.pem    one directory for each identity
+//	NAME/hexrd.yaml, join-token       only for nodes
+package certdir
+
+import (
+	"crypto"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/url"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/spiffe/go-spiffe/v2/spiffeid"
+
+	"github.com/hexrdev/hexrd/internal/durable"
+	"github.com/hexrdev/hexrd/internal/textfile"
+)
+
+// The names of the files.
+const (
+	BundleFile = "ca.pem"
+	CAKeyFile  = "ca.key"
+	CertFile   = "cert.pem"
+	KeyFile    = "key.pem"
+	configFile = "hexrd.yaml"
+	tokenFile  = "join-token"
+)
+
+const (
+	// DefaultTTL is the lifetime of a certificate.
+	DefaultTTL = 365 * 24 * time.Hour
+	caTTL      = 10 * DefaultTTL
+	backdate   = 5 * time.Minute // for machines whose clocks are behind
+)
+
+// CA issues certificates into its directory.
+type CA struct {
+	TrustDomain spiffeid.TrustDomain
+
+	dir    string
+	bundle []byte // the CA's certificate comes first; others may follow while a CA is being replaced
+	pair   tls.Certificate
+}
+
+// Create writes a new CA and its first certificates. It writes nothing if that would replace a file.
+func Create(dir, keyFile string, td spiffeid.TrustDomain, first []Request) ([]Certificate, error) {
+	paths := []string{filepath.Join(dir, BundleFile), keyFile}
+	for _, r := range first {
+		paths = append(paths, filepath.Join(dir, r.Name))
+	}
+	if err := requireUnused(paths...); err != nil {
+		return nil, err
+	}
+	key, keyPEM, err := newKey()
+	if err != nil {
+		return nil, err
+	}
+	now := time.Now()
+	template := &x509.Certificate{
+		Subject:   pkix.Name{CommonName: "hexrd CA", SerialNumber: rand.Text()},
+		NotBefore: now.Add(-backdate), NotAfter: now.Add(caTTL), URIs: []*url.URL{td.ID().URL()},
+		BasicConstraintsValid: true, IsCA: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
+	}
+	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	if err != nil {
+		return nil, err
+	}
+	if err := durable.MakeDir(dir); err != nil {
+		return nil, err
+	}
+	if err := durable.WriteFile(keyFile, keyPEM); err != nil {
+		return nil, err
+	}
+	if err := durable.WriteFile(filepath.Join(dir, BundleFile), certPEM(der)); err != nil {
+		return nil, err
+	}
+	ca, err := Open(dir, keyFile)
+	if err != nil {
+		return nil, err
+	}
+	return ca.Issue(first...)
+}
+
+// Open reads the CA of a directory.
+func Open(dir, keyFile string) (*CA, error) {
+	bundle, err := textfile.Read(filepath.Join(dir, BundleFile))
+	if err != nil {
+		return nil, fmt.Errorf("%w: set --dir to the directory of `hexrd cert init`", err)
+	}
+	key, err := textfile.Read(keyFile)
+	if err != nil {
+		return nil, fmt.Errorf("%w: if the CA's key is stored elsewhere, set --ca-key", err)
+	}
+	ca := &CA{dir: dir, bundle: bundle}
+	if ca.pair, err = tls.X509KeyPair(bundle, key); err != nil {
+		return nil, fmt.Errorf("%s is not the key of the first certificate in %s: %w", keyFile, BundleFile, err)
+	}
+	switch cert := ca.pair.Leaf; {
+	case !cert.IsCA || len(cert.URIs) != 1:
+		return nil, fmt.Errorf("%s is not a CA with a spiffe:// URI", BundleFile)
+	case time.Now().After(cert.NotAfter):
+		return nil, errors.New("the CA has expired: create a new one with `hexrd cert init`")
+	}
+	ca.TrustDomain, err = spiffeid.TrustDomainFromURI(ca.pair.Leaf.URIs[0])
+	return ca, err
+}
+
+// sign returns an X.509-SVID with the key and the alternative names of subject. It expires no later than the CA.
+func (ca *CA) sign(subject *x509.Certificate, ttl time.Duration) ([]byte, error) {
+	now := time.Now()
+	template := &x509.Certificate{
+		Subject:   pkix.Name{Organization: []string{"hexrd"}},
+		NotBefore: now.Add(-backdate), NotAfter: now.Add(min(ttl, ca.pair.Leaf.NotAfter.Sub(now))),
+		URIs: subject.URIs, DNSNames: subject.DNSNames, IPAddresses: subject.IPAddresses,
+		BasicConstraintsValid: true, KeyUsage: x509.KeyUsageDigitalSignature,
+		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth, x509.ExtKeyUsageServerAuth},
+	}
+	der, err := x509.CreateCertificate(rand.Reader, template, ca.pair.Leaf, subject.PublicKey, ca.pair.PrivateKey)
+	return certPEM(der), err
+}
+
+// trusts reports whether a CA in the bundle signed a certificate, which may have expired.
+func (ca *CA) trusts(cert *x509.Certificate) bool {
+	for _, der := range ca.pair.Certificate {
+		if issuer, err := x509.ParseCertificate(der); err == nil && cert.CheckSignatureFrom(issuer) == nil {
+			return true
+		}
+	}
+	return false
+}
+
+func newKey() (key crypto.Signer, encoded []byte, err error) {
+	if key, err = ecdsa.GenerateKey(elliptic.P256(), rand.Reader); err != nil {
+		return nil, nil, err
+	}
+	der, err := x509.MarshalPKCS8PrivateKey(key)
+	return key, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), err
+}
+
+func certPEM(der []byte) []byte {
+	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
+}
+
+// requireUnused returns fs.ErrExist if a path exists or appears twice.
+func requireUnused(paths ...string) error {
+	seen := map[string]bool{}
+	for _, path := range paths {
+		if _, err := os.Lstat(path); err == nil || seen[path] {
+			return fmt.Errorf("%s: %w", path, fs.ErrExist)
+		}
+		seen[path] = true
+	}
+	return nil
+}

@@ -1,0 +1,120 @@
+package certdir
+
+import (
+	"encoding/base64"
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"time"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/hexrdev/hexrd/internal/textfile"
+)
+
+const maxNodes = 9
+
+var dnsLabel = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`)
+
+// Release is an installation of the Helm chart. The names in this file must match the chart's.
+type Release struct {
+	Namespace, Name string
+	Nodes           int
+}
+
+// Validate says what is wrong.
+func (r Release) Validate() error {
+	for _, name := range []string{r.Namespace, r.Name} {
+		if !dnsLabel.MatchString(name) {
+			return fmt.Errorf("%q is not a Kubernetes name: use a-z, 0-9 and -", name)
+		}
+	}
+	if r.Nodes < 1 || r.Nodes > maxNodes {
+		return fmt.Errorf("a release has 1 to %d nodes", maxNodes)
+	}
+	return nil
+}
+
+// Manifest returns the objects that the chart needs, as YAML. It first issues the certificates that the directory lacks.
+func (ca *CA) Manifest(release Release, ttl time.Duration) ([]byte, error) {
+	requests, err := ca.requestsFor(release, ttl)
+	if err != nil {
+		return nil, err
+	}
+	certificates, tokens := secretData{}, secretData{}
+	for _, r := range requests {
+		dir := filepath.Join(ca.dir, r.Name)
+		if err := ca.issueOnce(dir, r); err != nil {
+			return nil, err
+		}
+		err := certificates.add(r.Name+".pem", dir, CertFile)
+		if err == nil {
+			err = certificates.add(r.Name+".key", dir, KeyFile)
+		}
+		if err == nil && r.token {
+			err = tokens.add(r.Name, dir, tokenFile)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	type object = map[string]any
+	inRelease := func(kind, suffix string, data any) object {
+		return object{"apiVersion": "v1", "kind": kind, "metadata": object{"namespace": release.Namespace, "name": release.Name + suffix}, "data": data}
+	}
+	return yaml.Marshal(object{"apiVersion": "v1", "kind": "List", "items": []object{
+		{"apiVersion": "v1", "kind": "Namespace", "metadata": object{"name": release.Namespace}},
+		inRelease("ConfigMap", "-ca", object{BundleFile: string(ca.bundle), "trust-domain": ca.TrustDomain.Name()}),
+		inRelease("Secret", "-certificates", certificates),
+		inRelease("Secret", "-join-tokens", tokens),
+	}})
+}
+
+func (ca *CA) requestsFor(release Release, ttl time.Duration) (requests []Request, err error) {
+	existing := holding(ca.dir, CertFile)
+	for i := range maxNodes {
+		r, err := NewRequest(ca.TrustDomain, fmt.Sprintf("/hexr/node/%s-%d", release.Name, i), ttl)
+		if err != nil {
+			return nil, err
+		}
+		if i >= release.Nodes && !slices.Contains(existing, r.Name) { // a forgotten --nodes must not take a running node's certificate away
+			continue
+		}
+		for _, service := range []string{r.Name, release.Name, r.Name + "." + release.Name + "-nodes"} {
+			r.hosts = append(r.hosts, service+"."+release.Namespace+".svc")
+		}
+		r.token = true
+		requests = append(requests, r)
+	}
+	for _, class := range []string{"operator", "keysync", "auditor", "witness"} {
+		r, err := NewRequest(ca.TrustDomain, "/hexr/"+class+"/"+release.Name+"-"+class, ttl)
+		if err != nil {
+			return nil, err
+		}
+		requests = append(requests, r)
+	}
+	return requests, nil
+}
+
+// issueOnce issues r unless its directory exists. An existing certificate must match r.
+func (ca *CA) issueOnce(dir string, r Request) error {
+	if requireUnused(dir) == nil {
+		_, err := ca.Issue(r)
+		return err
+	}
+	c, err := read(dir)
+	if err == nil && (c.ID != r.caller.ID || len(r.hosts) > 0 && c.leaf.VerifyHostname(r.hosts[0]) != nil) {
+		return fmt.Errorf("the certificate in %s is for another namespace or identity: check --namespace, and give each cluster its own CA", dir)
+	}
+	return err
+}
+
+// secretData is the data field of a Secret.
+type secretData map[string]string
+
+func (s secretData) add(key, dir, file string) error {
+	data, err := textfile.ReadRegular(filepath.Join(dir, file))
+	s[key] = base64.StdEncoding.EncodeToString(data)
+	return err
+}

@@ -1,0 +1,107 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/cluster/clusterpb"
+	"github.com/hexrdev/hexrd/fsm"
+	"github.com/hexrdev/hexrd/internal/sleep"
+)
+
+const (
+	// minWatchedLife leaves out certificates that software renews, which also expire whenever their workload stops.
+	minWatchedLife = 7 * 24 * time.Hour
+	maxWatched     = 256
+)
+
+// certWatch remembers when the long-lived certificates of nodes, operators and services expire. It lives in memory. Members
+// exchange what they know with their status, so a renewal that one node has seen clears the warning on all, and a node that restarts
+// learns the rest again. The zero value is ready to use.
+type certWatch struct {
+	mu     sync.Mutex
+	latest map[string]*clusterpb.Validity // by SPIFFE ID: the certificate that expires last
+}
+
+// note records a verified certificate.
+func (w *certWatch) note(st *fsm.State, id string, notBefore, notAfter time.Time) {
+	if notAfter.Sub(notBefore) < minWatchedLife || !isWatched(st, id) {
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.latest == nil {
+		w.latest = map[string]*clusterpb.Validity{}
+	}
+	if old, known := w.latest[id]; notAfter.Unix() > old.GetNotAfter() && (known || len(w.latest) < maxWatched) {
+		w.latest[id] = &clusterpb.Validity{NotBefore: notBefore.Unix(), NotAfter: notAfter.Unix()}
+	}
+}
+
+// merge records what another member knows.
+func (w *certWatch) merge(st *fsm.State, known map[string]*clusterpb.Validity) {
+	for id, v := range known {
+		w.note(st, id, time.Unix(v.GetNotBefore(), 0), time.Unix(v.GetNotAfter(), 0))
+	}
+}
+
+// isWatched leaves out agents, which may be thousands, and identities that an operator has retired.
+func isWatched(st *fsm.State, id string) bool {
+	caller, err := st.Caller(id)
+	return err == nil && caller.Class != fsm.ClassAgent && !st.Blocks(caller) && (caller.Class != fsm.ClassNode || st.IsMember(caller.Name))
+}
+
+// known returns the certificates that are still valid and watched, and forgets the others.
+func (w *certWatch) known(st *fsm.State) map[string]*clusterpb.Validity {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	maps.DeleteFunc(w.latest, func(id string, v *clusterpb.Validity) bool {
+		return v.GetNotAfter() < time.Now().Unix() || st.TrustDomain != "" && !isWatched(st, id)
+	})
+	return maps.Clone(w.latest)
+}
+
+// expiring returns the certificates that are due for renewal, the earliest first.
+func (w *certWatch) expiring(st *fsm.State) (due []*hexrv1.ExpiringCertificate) {
+	for id, v := range w.known(st) {
+		if end := time.Unix(v.GetNotAfter(), 0); time.Now().After(renewBy(time.Unix(v.GetNotBefore(), 0), end)) {
+			due = append(due, &hexrv1.ExpiringCertificate{SpiffeId: id, ExpiresAt: timestamppb.New(end)})
+		}
+	}
+	slices.SortFunc(due, func(a, b *hexrv1.ExpiringCertificate) int {
+		return cmp.Or(cmp.Compare(a.GetExpiresAt().GetSeconds(), b.GetExpiresAt().GetSeconds()), cmp.Compare(a.GetSpiffeId(), b.GetSpiffeId()))
+	})
+	return due
+}
+
+// noteCertificate records a verified certificate, also that of the operator who initializes the cluster.
+func (i *nodeIdentity) noteCertificate(id string, notBefore, notAfter time.Time) {
+	if store := i.store.Load(); store != nil && store.State().TrustDomain != "" {
+		i.certs.note(store.State(), id, notBefore, notAfter)
+	} else {
+		i.certs.note(&fsm.State{TrustDomain: i.td.Name()}, id, notBefore, notAfter)
+	}
+}
+
+// certificates returns what this node tells other members. It adds its own certificate, since a renewal causes no new handshake.
+func (s *status) certificates() map[string]*clusterpb.Validity {
+	st := s.node.Store().State()
+	if life := s.svid.life(); life != nil {
+		s.certs.note(st, fsm.NodeSPIFFEID(st.TrustDomain, s.nodeID), life.begin, life.end)
+	}
+	return s.certs.known(st)
+}
+
+// exchangeCertificates asks the other members at the start, and then every minute.
+func (s *status) exchangeCertificates(ctx context.Context) {
+	for running := true; running; running = sleep.For(ctx, time.Minute) {
+		s.askAll(ctx)
+	}
+}
