@@ -44,6 +44,12 @@ func TestHTTP(t *testing.T) {
 		{"plain health needs no certificate", nobody, "GET", "/health", "", 200, `{"status":"ok"}`},
 		{"health needs no certificate", nobody, "GET", "/health/ready", "", 200, `"ok"`},
 		{"all else does", nobody, "GET", "/v1/whoami", "", 401, "NO_IDENTITY"},
+		{"a login needs a token", nobody, "POST", "/v1/login", `{"token":"a","csr":"YQ=="}`, 401, "BAD_ID_TOKEN"},
+		{"and base64", nobody, "POST", "/v1/login", `{"token":"a","csr":"-"}`, 400, "csr"},
+		{"and is small", nobody, "POST", "/v1/login", strings.Repeat(" ", 33<<10), 413, "BODY_TOO_LARGE"},
+		{"broker token", agent, "POST", "/v1/broker-tokens", `{"audience":"spiffe://hexr.cloud/hexr/broker/acme/b"}`, 200, `"token":"ey`},
+		{"no issuers", operator, "GET", "/v1/cluster/oidc", "", 200, `"issuers":[]`},
+		{"no such issuer", operator, "DELETE", "/v1/cluster/oidc/k8s", "", 404, "hexrd oidc list"},
 		{"nothing there", agent, "GET", "/v1/secrets/k", "", 404, "NOT_FOUND"},
 		{"put", agent, "PUT", "/v1/secrets/api-keys/openai", `{"value":"sk-1","metadata":{"a":"b"}}`, 200, `"version":1`},
 		{"get", agent, "GET", "/v1/secrets/api-keys/openai", "", 200, `"value":"sk-1"`},
@@ -297,7 +303,7 @@ func templateOf(path string) string {
 		return "/v1/secrets/{path}" + verb
 	}
 	for prefix, v := range map[string]string{
-		"/v1/cluster/members/": "{node_id}", "/v1/cluster/tokens/": "{id}", "/v1/cluster/settings/": "{name}",
+		"/v1/cluster/members/": "{node_id}", "/v1/cluster/tokens/": "{id}", "/v1/cluster/settings/": "{name}", "/v1/cluster/oidc/": "{name}",
 	} {
 		if strings.HasPrefix(path, prefix) {
 			return prefix + v

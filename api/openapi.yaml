@@ -3,7 +3,7 @@ info:
   title: hexrd
   version: v1
   description: >-
-    A secret store for AI agents. Requests use TLS 1.3 and need an X.509-SVID from the cluster's trust domain, except for /health, /health/live and /health/ready.
+    A secret store for AI agents. Requests use TLS 1.3 and need an X.509-SVID from the cluster's trust domain, except for /v1/login, /health, /health/live and /health/ready.
 servers:
   - url: /
 paths:
@@ -462,6 +462,63 @@ paths:
       responses:
         "200": {description: The request., content: {application/json: {schema: {$ref: "#/components/schemas/SecretRequest"}}}}
         default: {$ref: "#/components/responses/Error"}
+  /v1/login:
+    post:
+      operationId: login
+      description: Exchanges an OIDC ID token for an X.509-SVID that lasts 30 minutes. It needs no client certificate.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [token, csr]
+              properties:
+                token: {type: string}
+                csr: {type: string, format: byte, description: "A PKCS #10 request in DER, for a P-256, P-384 or RSA key."}
+      responses:
+        "200":
+          description: The SVID.
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                required: [certificate, spiffe_id, expires_at, nodes]
+                properties:
+                  certificate: {type: string, format: byte, description: In DER.}
+                  spiffe_id: {type: string}
+                  expires_at: {type: string, format: date-time}
+                  nodes: {type: array, items: {type: string}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/broker-tokens:
+    post:
+      operationId: brokerToken
+      description: Gives an agent with an X.509-SVID a JWT-SVID for a broker of its tenant.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [audience]
+              properties:
+                audience: {type: string, description: "The broker's SPIFFE ID."}
+      responses:
+        "200":
+          description: The token.
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                required: [token, expires_at]
+                properties:
+                  token: {type: string}
+                  expires_at: {type: string, format: date-time}
+        default: {$ref: "#/components/responses/Error"}
   /v1/cloud-tokens:
     post:
       operationId: issueToken
@@ -524,7 +581,7 @@ paths:
                 properties:
                   spiffe_id: {type: string}
                   taken_for: {type: string, description: "The identity that a rule maps the SPIFFE ID to, or the ID itself if no rule applies."}
-                  class: {type: string, enum: [agent, provisioner, operator, auditor, node, broker, witness]}
+                  class: {type: string, enum: [agent, provisioner, operator, auditor, node, broker, witness, keysync]}
                   svid: {type: string}
                   expires_at: {type: string, format: date-time}
                   node: {type: string}
@@ -641,6 +698,12 @@ paths:
     delete:
       operationId: revokeToken
       parameters: [{name: id, in: path, required: true, schema: {type: string}}, {$ref: "#/components/parameters/idempotencyKey"}]
+      responses: {"200": {$ref: "#/components/responses/Object"}, default: {$ref: "#/components/responses/Error"}}
+  /v1/cluster/oidc: {get: {operationId: listOIDCIssuers, responses: {"200": {$ref: "#/components/responses/Object"}, default: {$ref: "#/components/responses/Error"}}}}
+  /v1/cluster/oidc/{name}:
+    delete:
+      operationId: removeOIDCIssuer
+      parameters: [{name: name, in: path, required: true, schema: {type: string}}, {$ref: "#/components/parameters/idempotencyKey"}]
       responses: {"200": {$ref: "#/components/responses/Object"}, default: {$ref: "#/components/responses/Error"}}
   /v1/cluster/settings: {get: {operationId: settings, responses: {"200": {$ref: "#/components/responses/Object"}, default: {$ref: "#/components/responses/Error"}}}}
   /v1/cluster/settings/{name}:

@@ -182,16 +182,17 @@ func TestLoginsNeedLevel1(t *testing.T) {
 	}
 }
 
-// fillSigners adds as many login keys and issuers as the state holds, each as large as possible.
-func (b bench) fillSigners() {
+// TestLargestSigners adds as many login keys and issuers as the state holds, each as large as possible.
+func TestLargestSigners(t *testing.T) {
+	b := newCluster(t)
 	long := func(n, size int) string { return fmt.Sprintf("1%0*d", size-1, n) }
-	b.One(operID, raise(1, uint32(len(b.State().EveryJoin()))), ok)
+	b.One(operID, raise(1, 1), ok)
 	var all []*fsmpb.Access
 	for i := range 300 {
 		all = append(all, b.Access(mainID, brokerToken(brokerID, []byte(long(i, 600)))))
 	}
 	if b.All(ok, all...); len(b.State().Signers.GetKeys()) != 256 {
-		b.T.Errorf("%d login keys", len(b.State().Signers.GetKeys()))
+		t.Errorf("%d login keys", len(b.State().Signers.GetKeys()))
 	}
 	keys := slices.Repeat([]*fsmpb.OIDCKey{{Id: long(0, 256), PublicKey: make([]byte, 600), Thumbprint: long(0, 63)}}, 100)
 	all = nil
@@ -205,4 +206,7 @@ func (b bench) fillSigners() {
 		b.All(ok, entry...)
 	}
 	b.One(nodeID, oidcAdd("x", "generic", "", false, issuerURL), full)
+	if size, most := b.largest()[fsm.TableSigners], designedBounds(t)[fsm.TableSigners]; size > most || size < most/2 {
+		t.Errorf("the row has %d bytes; DESIGN.md allows %d", size, most)
+	}
 }

@@ -9,6 +9,8 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"strings"
 	"testing"
@@ -139,7 +141,9 @@ func TestIDTokenSignatures(t *testing.T) {
 	check(t, trusting("generic", es384), es384.Token(claims), time.Now(), "/1089")
 
 	payload := strings.Split(rs256.Token(claims), ".")[1]
-	ownKey := new(jose.SignerOptions).WithHeader("jwk", es384.Key.Public()).WithHeader("jku", "https://keys.invalid")
+	keys := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("a key URL was fetched") }))
+	defer keys.Close()
+	ownKey := new(jose.SignerOptions).WithHeader("jwk", es384.Key.Public()).WithHeader("jku", keys.URL)
 	signed := must(must(jose.NewSigner(jose.SigningKey{Algorithm: jose.ES384, Key: es384.Key}, ownKey)).Sign(must(base64.RawURLEncoding.DecodeString(payload))))
 	unsigned := base64.RawURLEncoding.EncodeToString([]byte(`{"alg":"none","kid":"k"}`)) + "." + payload + "."
 	for token, want := range map[string]string{

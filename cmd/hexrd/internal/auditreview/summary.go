@@ -60,7 +60,7 @@ func (s *Summary) Add(r *hexrv1.AuditRow) {
 	granted := r.GetOutcome() == audit.Granted.String()
 	s.now = at
 	switch op := r.GetOperation(); {
-	case op == audit.OpGet.String(), op == audit.OpUse.String(), op == audit.OpIssueToken.String():
+	case op == audit.OpGet.String(), op == audit.OpUse.String(), op == audit.OpIssueToken.String() && r.GetPath() != "": // a login has no path
 		s.used(r, secret, at, granted)
 	case granted:
 		if op == audit.OpPut.String() && s.secrets[secret] == nil {

@@ -47,6 +47,14 @@ func TestBrokeredUseIsNoRead(t *testing.T) {
 	}
 }
 
+func TestLoginIsNoUse(t *testing.T) {
+	s := NewSummary(time.Time{})
+	s.Add(&hexrv1.AuditRow{Operation: "token.issue", Outcome: "granted", Detail: "login", Time: timestamppb.Now()})
+	if used := s.Used(); len(used) != 0 {
+		t.Errorf("%+v", used)
+	}
+}
+
 // TestMappedCaller: an ID that rules gave to two agents, one after the other, has a line for each.
 func TestMappedCaller(t *testing.T) {
 	s := NewSummary(time.Time{})
