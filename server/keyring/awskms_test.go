@@ -28,6 +28,8 @@ import (
 const (
 	awsKey    = "arn:aws:kms:eu-central-1:111122223333:key/1234abcd-12ab-34cd-56ef-1234567890ab"
 	awsRegion = "eu-central-1"
+	// awsContext is the encryption context of every released version.
+	awsContext = "map[associatedData:6865787264206e6f6465206b6579]"
 )
 
 var awsCredentials = aws.Credentials{AccessKeyID: "AKIATEST", SecretAccessKey: "test secret"}
@@ -122,7 +124,11 @@ func TestBackupWhileAKeyIsRotated(t *testing.T) {
 
 func startAWS(t *testing.T) *testKMS {
 	t.Helper()
-	kms := startKMS(t, answerAWS)
+	return useAsAWS(t, startKMS(t, answerAWS))
+}
+
+func useAsAWS(t *testing.T, kms *testKMS) *testKMS {
+	t.Helper()
 	for name, value := range map[string]string{
 		"AWS_ENDPOINT_URL_KMS": kms.URL, "AWS_CA_BUNDLE": kms.bundle(t), "AWS_EC2_METADATA_DISABLED": "true",
 		"AWS_ACCESS_KEY_ID": awsCredentials.AccessKeyID, "AWS_SECRET_ACCESS_KEY": awsCredentials.SecretAccessKey,
@@ -145,7 +151,7 @@ func answerAWS(k *testKMS, w http.ResponseWriter, r *http.Request, body []byte) 
 	if err := json.Unmarshal(body, &req); err != nil {
 		return err
 	}
-	if req.KeyID != awsKey || len(req.EncryptionContext) == 0 {
+	if req.KeyID != awsKey || fmt.Sprint(req.EncryptionContext) != awsContext {
 		return fmt.Errorf("key %q, context %v", req.KeyID, req.EncryptionContext)
 	}
 	answer, ad := map[string]any{"KeyId": awsKey}, fmt.Sprint(req.EncryptionContext)

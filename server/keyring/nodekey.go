@@ -79,6 +79,10 @@ func (f NodeKeyFile) wrapAll(ctx context.Context, key *seal.NodeKey, names []str
 // wrapAndCheck has a new unsealer wrap the key and open it again, since a KMS may allow encryption and refuse decryption.
 // It can't check a recovery key, which needs its shares.
 func (f NodeKeyFile) wrapAndCheck(ctx context.Context, u unseal.Unsealer, key *seal.NodeKey) (seal.WrappedKey, error) {
+	u, err := resolve(ctx, u)
+	if err != nil {
+		return seal.WrappedKey{}, err
+	}
 	wrapped, err := wrap(ctx, u, key)
 	if err != nil || unseal.IsRecovery(u.Name) {
 		return wrapped, err
@@ -115,7 +119,7 @@ func (f NodeKeyFile) Open(ctx context.Context, names []string) (*seal.NodeKey, e
 		return nil, err
 	}
 	for _, name := range names {
-		if !has(file.Keys, name) {
+		if !has(file.Keys, name) && !hasKeyOfAlias(file.Keys, name) {
 			f.Logger.Warn("--unseal names an unsealer that is not in `hexrd unseal list`; add it with `hexrd unseal add`, or remove it from --unseal", "unsealer", name)
 		}
 	}

@@ -70,9 +70,13 @@ func (u *Unsealing) Add(ctx context.Context, name string) error {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	by, err := unseal.ParseFor(name, u.file.Dir)
+	if err == nil {
+		by, err = resolve(ctx, by)
+	}
 	if err != nil {
 		return err
 	}
+	name = by.Name
 	key := u.Keys.nodeKey()
 	switch {
 	case unseal.IsRecovery(name):
@@ -99,6 +103,10 @@ func (u *Unsealing) Remove(ctx context.Context, names []string) error {
 		return err
 	}
 	key := u.Keys.nodeKey()
+	names, err := listedNames(ctx, key.Wrapped(), names)
+	if err != nil {
+		return err
+	}
 	for _, name := range names {
 		switch {
 		case unseal.IsRecovery(name):
