@@ -25,6 +25,10 @@ const (
 	maxSmallFile = 16 << 20 // of Get; a bundle of the longest audit rows takes less
 	// requestTimeout ends a request to a bucket that hangs. Upload and Download may take any time.
 	requestTimeout = 2 * time.Minute
+
+	// S3 takes 10,000 parts, so a file can have 625 GiB. An upload holds up to partsAtOnce+2 parts in memory.
+	partSize    = 64 << 20
+	partsAtOnce = 1
 )
 
 // UnfinishedSuffix ends the name of the local file that a process leaves if it is killed during Upload.
@@ -32,10 +36,12 @@ const UnfinishedSuffix = ".tmp"
 
 // Folder holds files by their names, which may have slashes. It is safe for concurrent use, as long as one goroutine writes a file.
 type Folder struct {
-	bucket  *blob.Bucket
-	prefix  string        // in the bucket: empty, or with a slash at its end
-	dir     string        // of a local folder; else empty
-	timeout time.Duration // what requestTimeout is in a test; 0: the same
+	bucket   *blob.Bucket
+	name     string        // of the bucket
+	prefix   string        // in the bucket: empty, or with a slash at its end
+	dir      string        // of a local folder; else empty
+	timeout  time.Duration // what requestTimeout is in a test; 0: the same
+	partSize int           // likewise
 
 	mu   sync.Mutex
 	made map[string]bool // directories, in this process
@@ -73,13 +79,19 @@ func (f *Folder) makeDir(dir string) error {
 	return err
 }
 
-// Upload is Put for a file of any size, whose name has no slash. The file gets its name only once it is complete.
+// Upload is Put for a large file, whose name has no slash. The file gets its name only once it is complete.
 func (f *Folder) Upload(ctx context.Context, name string, in io.Reader) (size int64, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var local *os.File
 	w, err := f.bucket.NewWriter(ctx, f.prefix+name, &blob.WriterOptions{
-		ContentType: contentType, BeforeWrite: func(as func(any) bool) error { as(&local); return nil },
+		ContentType: contentType, BufferSize: cmp.Or(f.partSize, partSize), MaxConcurrency: partsAtOnce,
+		BeforeWrite: func(as func(any) bool) error {
+			if as(&local) {
+				return local.Chmod(0o600)
+			}
+			return nil
+		},
 	})
 	if err != nil {
 		return 0, err
@@ -90,10 +102,11 @@ func (f *Folder) Upload(ctx context.Context, name string, in io.Reader) (size in
 	}
 	if err != nil {
 		cancel() // nothing is stored then
-		_ = w.Close()
-		return 0, err
 	}
-	if err = w.Close(); err == nil && f.dir != "" {
+	if closed := w.Close(); err != nil || closed != nil {
+		return 0, errors.Join(cmp.Or(err, closed), f.abortS3(ctx, name, closed))
+	}
+	if f.dir != "" {
 		err = durable.SyncDir(f.dir)
 	}
 	return size, err

@@ -65,6 +65,23 @@ func TestFileIsAPath(t *testing.T) {
 	}
 }
 
+func TestLocalFilesArePrivate(t *testing.T) {
+	dir := t.TempDir()
+	f, err := OpenFolder(t.Context(), dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = f.Upload(t.Context(), "backup", strings.NewReader("sealed"))
+	if err := errors.Join(err, f.Put(t.Context(), "rows", nil), f.Close()); err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{"backup", "rows"} {
+		if info, err := os.Stat(filepath.Join(dir, name)); err != nil || info.Mode() != 0o600 {
+			t.Errorf("%s: %v, %v", name, info, err)
+		}
+	}
+}
+
 func keepsFiles(t *testing.T, place string) {
 	ctx := t.Context()
 	f, err := OpenFolder(ctx, place)

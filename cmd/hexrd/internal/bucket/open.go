@@ -40,7 +40,7 @@ func Open(ctx context.Context, place string) (f *Folder, name string, err error)
 	if err != nil {
 		return nil, "", err
 	}
-	f = &Folder{}
+	f = &Folder{name: u.Host}
 	f.prefix, name = path.Split(strings.TrimPrefix(u.Path, "/"))
 	if f.bucket, err = openRemote(ctx, *u); err != nil {
 		return nil, "", fmt.Errorf("open %s://%s: %w", scheme, u.Host, err)
