@@ -27,7 +27,8 @@ func newAuditShipCommand() *cobra.Command {
 
 The --state file records which rows were delivered. The first run creates it and starts with the
 oldest row. Delivery is at least once: if the cluster, the receiver or this command fails, no row is
-lost, but some may be sent twice. Deduplicate them by leaf hash.
+lost, but some may be sent twice. Deduplicate them by leaf hash. Rows that an OTLP collector drops
+in a partial success are not sent again: the log has an error with the range of their batch.
 
 Requires an auditor's SVID. A tenant's auditor sends only that tenant's rows.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -72,6 +72,9 @@ func toOCSF(r *hexrv1.AuditRow) object {
 		"src_endpoint": source, "dst_endpoint": object{"name": r.GetNode()},
 		"unmapped": object{"detail": r.GetDetail(), "taken_for": r.GetTakenFor(), "trace_id": r.GetTraceId(), "svid": r.GetSvid()},
 	}
+	if activity == ocsfOther { // the schema then requires the source's own name
+		event["activity_name"] = r.GetOperation()
+	}
 	if r.GetPath() != "" {
 		event["resources"] = []object{{"type": "secret", "name": r.GetPath(), "namespace": r.GetScope(), "version": strconv.FormatUint(r.GetVersion(), 10)}}
 	}

@@ -9,6 +9,8 @@ import (
 	"net/url"
 	"os"
 	"strings"
+
+	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
 // Options say how rows are sent.
@@ -61,7 +63,7 @@ func (o Options) tls(host string) (*tls.Config, error) {
 	if o.CA == "" {
 		return c, nil
 	}
-	pem, err := os.ReadFile(o.CA)
+	pem, err := textfile.Read(o.CA)
 	if err != nil {
 		return nil, err
 	}

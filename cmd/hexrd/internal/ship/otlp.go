@@ -61,8 +61,7 @@ func openOTLP(addr string, secure *tls.Config, encode format) (Receiver, error) 
 
 func (o *otlp) Close() error { return o.conn.Close() }
 
-// Send returns when the receiver has taken all rows. Rows that it rejects are an error, and sent again: an audit has no
-// rows that may be dropped.
+// Send returns errRejected for a partial success, which OTLP forbids a client to retry.
 func (o *otlp) Send(ctx context.Context, rows []*hexrv1.AuditRow) error {
 	scope := &logs.ScopeLogs{Scope: &common.InstrumentationScope{Name: "hexrd.audit"}}
 	for _, r := range rows {
@@ -83,7 +82,7 @@ func (o *otlp) Send(ctx context.Context, rows []*hexrv1.AuditRow) error {
 		return err
 	}
 	if n := resp.GetPartialSuccess().GetRejectedLogRecords(); n > 0 {
-		return fmt.Errorf("it rejected %d of %d rows: %s", n, len(rows), resp.GetPartialSuccess().GetErrorMessage())
+		return fmt.Errorf("%w: %d of %d: %s", errRejected, n, len(rows), resp.GetPartialSuccess().GetErrorMessage())
 	}
 	return nil
 }

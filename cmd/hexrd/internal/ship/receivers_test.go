@@ -10,6 +10,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 
@@ -124,18 +125,23 @@ func TestSyslogServerHangsUp(t *testing.T) {
 // collectorServer is an OTLP receiver with OpenTelemetry's own service.
 type collectorServer struct {
 	collector.UnimplementedLogsServiceServer
-	t   *testing.T
-	got *arrivals
+	t       *testing.T
+	got     *arrivals
+	partial *collector.ExportLogsPartialSuccess // of every response; nil: the first calls fail instead
 }
 
 func listenOTLP(t *testing.T, got *arrivals) Receiver {
+	return serveOTLP(t, &collectorServer{t: t, got: got})
+}
+
+func serveOTLP(t *testing.T, service *collectorServer) Receiver {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	s := grpc.NewServer()
-	collector.RegisterLogsServiceServer(s, &collectorServer{t: t, got: got})
+	collector.RegisterLogsServiceServer(s, service)
 	go func() { _ = s.Serve(l) }()
 	t.Cleanup(s.Stop)
 	to, err := Open("otlp://"+l.Addr().String(), Options{Format: "json"})
@@ -146,11 +152,8 @@ func listenOTLP(t *testing.T, got *arrivals) Receiver {
 }
 
 func (s *collectorServer) Export(_ context.Context, req *collector.ExportLogsServiceRequest) (*collector.ExportLogsServiceResponse, error) {
-	switch call := s.got.call(); {
-	case call == 1:
+	if s.partial == nil && s.got.call() <= failures {
 		return nil, status.Error(codes.Unavailable, "not now")
-	case call <= failures:
-		return &collector.ExportLogsServiceResponse{PartialSuccess: &collector.ExportLogsPartialSuccess{RejectedLogRecords: 1}}, nil
 	}
 	for _, r := range req.GetResourceLogs() {
 		for _, scope := range r.GetScopeLogs() {
@@ -159,5 +162,19 @@ func (s *collectorServer) Export(_ context.Context, req *collector.ExportLogsSer
 			}
 		}
 	}
-	return &collector.ExportLogsServiceResponse{}, nil
+	return &collector.ExportLogsServiceResponse{PartialSuccess: s.partial}, nil
+}
+
+// TestPartialSuccessIsNotRetried: later rows still arrive, and the log says which batch lost some.
+func TestPartialSuccessIsNotRetried(t *testing.T) {
+	t.Parallel()
+	s, got := start(t), &arrivals{}
+	to := serveOTLP(t, &collectorServer{t: t, got: got, partial: &collector.ExportLogsPartialSuccess{RejectedLogRecords: 1, ErrorMessage: "too old"}})
+	defer func() { _ = to.Close() }()
+	s.ship(to, got.has)
+	got.mu.Lock()
+	defer got.mu.Unlock()
+	if log := s.log.String(); got.rows[0] != 1 || !strings.Contains(log, `too old" first=0 last=`) {
+		t.Errorf("the first row came %d times, and the log has:\n%s", got.rows[0], log)
+	}
 }

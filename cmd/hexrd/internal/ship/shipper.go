@@ -28,6 +28,9 @@ type Receiver interface {
 	Close() error
 }
 
+// errRejected means that the receiver has processed the batch, and will never accept some of its rows.
+var errRejected = errors.New("rows were rejected")
+
 // Shipper sends a cluster's audit rows to a receiver, in order, and misses none. A row that was sent while the shipper
 // or the receiver failed may come again, with the same leaf hash. Its index alone does not tell: after a recovery from a
 // lost quorum or a backup, the rows from there on have indexes that others had before.
@@ -48,6 +51,14 @@ type state struct {
 // Run sends rows until ctx ends. It waits and tries again when the cluster or the receiver fails. It returns an error
 // only where somebody has to do something first.
 func (s *Shipper) Run(ctx context.Context) error {
+	lock, err := durable.Lock(s.State + ".lock") // not the file itself, which every save replaces
+	if errors.Is(err, durable.ErrLocked) {
+		return fmt.Errorf("%w %s is in use by another shipper: stop that one, or use a separate file", errState, s.State)
+	}
+	if err != nil {
+		return fmt.Errorf("%w: %w", errState, err)
+	}
+	defer func() { _ = lock.Close() }()
 	var pause time.Duration
 	for {
 		sent, err := s.follow(ctx)
@@ -87,7 +98,10 @@ func (s *Shipper) follow(ctx context.Context) (sent bool, err error) {
 		return false, err
 	}
 	err = s.Client.AuditTailPages(ctx, &hexrv1.TailRequest{From: new(at.Next), Epoch: new(at.Epoch)}, func(page *hexrv1.TailResponse) error {
-		if err := s.To.Send(ctx, page.GetRows()); err != nil {
+		switch err := s.To.Send(ctx, page.GetRows()); {
+		case errors.Is(err, errRejected):
+			s.Log.Error("the receiver dropped audit rows; read them with `hexrd audit query`", "error", err, "first", at.Next, "last", page.GetNext()-1)
+		case err != nil:
 			return fmt.Errorf("the receiver: %w", err)
 		}
 		sent = true

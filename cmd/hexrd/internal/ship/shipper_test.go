@@ -66,12 +66,13 @@ type stage struct {
 	t              *testing.T
 	agent, auditor *client.Client
 	state          string
+	log            *testcluster.Buffer
 }
 
 func start(t *testing.T) *stage {
 	t.Helper()
 	c := testcluster.Start(t, 1)
-	return &stage{c, t, c.Client("/agent/acme/bot/main"), c.Client("/hexr/auditor/ben"), filepath.Join(t.TempDir(), "state")}
+	return &stage{c, t, c.Client("/agent/acme/bot/main"), c.Client("/hexr/auditor/ben"), filepath.Join(t.TempDir(), "state"), &testcluster.Buffer{}}
 }
 
 // grow adds a few hundred rows, and returns how many there are.
@@ -99,7 +100,7 @@ func (s *stage) ship(to Receiver, has func(uint64) bool) {
 	ctx, stop := context.WithCancel(s.t.Context())
 	ended := make(chan error, 1)
 	go func() {
-		shipper := Shipper{Client: s.auditor, To: to, State: s.state, Log: slog.New(slog.DiscardHandler)}
+		shipper := Shipper{Client: s.auditor, To: to, State: s.state, Log: slog.New(slog.NewTextHandler(s.log, nil))}
 		ended <- shipper.Run(ctx)
 	}()
 	size := s.grow()
@@ -193,6 +194,23 @@ func TestStateThatDoesNotFit(t *testing.T) {
 	}
 }
 
+// TestStateHasOneShipper: two shippers with one state file would skip each other's rows after a restart.
+func TestStateHasOneShipper(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	to := &file{filepath.Join(t.TempDir(), "rows"), formats["json"]}
+	s.ship(to, func(uint64) bool {
+		if _, err := os.Stat(to.path); err != nil {
+			return false
+		}
+		second := Shipper{State: s.state}
+		if err := second.Run(t.Context()); err == nil || !strings.Contains(err.Error(), "in use by another shipper") {
+			t.Errorf("the second shipper returns %v", err)
+		}
+		return true
+	})
+}
+
 // TestNodesWithoutACluster: while nodes wait for a restore, the shipper waits, too. It does not blame its state file.
 func TestNodesWithoutACluster(t *testing.T) {
 	t.Parallel()
@@ -234,6 +252,9 @@ func TestOCSF(t *testing.T) {
 	}
 	if event["type_uid"] != 600302.0 || event["status_id"] != 2.0 || event["severity_id"] != 4.0 {
 		t.Errorf("the read of a canary is shown as %s", line)
+	}
+	if other := toOCSF(&hexrv1.AuditRow{Operation: "block"}); other["activity_id"] != 99 || other["activity_name"] != "block" {
+		t.Errorf("a block is shown as %v", other)
 	}
 }
 
