@@ -19,7 +19,7 @@ import (
 type Witnesses struct{ policy witness.Group }
 
 // ParseWitnesses reads who the witnesses are, and how many of them must sign: a policy as Sigsum's, Tessera's and
-// torchwood's tools take it.
+// torchwood's tools take it. Every witness needs a URL.
 func ParseWitnesses(policy string) (Witnesses, error) {
 	if policy == "" {
 		return Witnesses{}, nil
@@ -43,6 +43,19 @@ func ParseWitnesses(policy string) (Witnesses, error) {
 		}
 	}
 	return Witnesses{p}, nil
+}
+
+// ParseOfflineWitnesses is ParseWitnesses for a verifier, which contacts no witness. URLs are optional (C2SP tlog-policy) and
+// ignored, so Keys has placeholders for them.
+func ParseOfflineWitnesses(policy string) (Witnesses, error) {
+	lines := strings.Split(policy, "\n")
+	for i, line := range lines {
+		line, _, _ = strings.Cut(line, "#")
+		if f := strings.Fields(line); (len(f) == 3 || len(f) == 4) && f[0] == "witness" { // witness NAME KEY [URL]
+			lines[i] = fmt.Sprintf("witness %s %s line-%d", f[1], f[2], i+1) // the library tells witnesses apart by URL
+		}
+	}
+	return ParseWitnesses(strings.Join(lines, "\n"))
 }
 
 // Keys are the witnesses' keys, by the URL that takes checkpoints.

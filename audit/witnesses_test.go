@@ -14,6 +14,20 @@ import (
 
 // TestWitnesses: a checkpoint needs as many signatures as the policy says, and each witness counts once.
 func TestWitnesses(t *testing.T) {
+	t.Run("with URLs", func(t *testing.T) { testWitnesses(t, ParseWitnesses) })
+	t.Run("offline with URLs", func(t *testing.T) { testWitnesses(t, ParseOfflineWitnesses) })
+	t.Run("offline without URLs", func(t *testing.T) {
+		testWitnesses(t, func(policy string) (Witnesses, error) {
+			policy = strings.ReplaceAll(policy, "https://", "# ")
+			if _, err := ParseWitnesses(policy); err == nil {
+				t.Error("a cluster would accept witnesses that nobody can ask")
+			}
+			return ParseOfflineWitnesses(policy)
+		})
+	})
+}
+
+func testWitnesses(t *testing.T, parse func(string) (Witnesses, error)) {
 	text, lines := Checkpoint{Size: 7}.Text(), ""
 	var signers []note.Signer
 	var keys []string
@@ -36,7 +50,7 @@ func TestWitnesses(t *testing.T) {
 		}
 		return n
 	}
-	two, err := ParseWitnesses(lines + "group two 2 w0 w1 w2\nquorum two\n")
+	two, err := parse(lines + "group two 2 w0 w1 w2\nquorum two\n")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -56,11 +70,11 @@ func TestWitnesses(t *testing.T) {
 		}
 	}
 	for _, groups := range []string{"group two 2 w0 w0\n", "group a any w0\ngroup b any w0\ngroup two 2 a b\n"} {
-		if _, err := ParseWitnesses(lines + groups + "quorum two\n"); err == nil {
+		if _, err := parse(lines + groups + "quorum two\n"); err == nil {
 			t.Errorf("one witness makes a quorum of two: %s", groups)
 		}
 	}
-	same, err := ParseWitnesses(fmt.Sprintf("witness a %s https://a.example/\nwitness b %s https://b.example/\ngroup both all a b\nquorum both\n", keys[0], keys[0]))
+	same, err := parse(fmt.Sprintf("witness a %s https://a.example/\nwitness b %s https://b.example/\ngroup both all a b\nquorum both\n", keys[0], keys[0]))
 	if err != nil {
 		t.Fatal(err)
 	}

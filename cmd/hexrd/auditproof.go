@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"strconv"
 	"time"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/archive"
+	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
 func newAuditKeyCommand() *cobra.Command {
@@ -89,7 +89,7 @@ the log's public key, from ` + "`hexrd audit key`" + `. With --witnesses, the pr
 the witnesses' signatures, which shows that no node forged it later.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o := outputOf(cmd)
-			text, err := os.ReadFile(args[0])
+			text, err := textfile.Read(args[0])
 			if err != nil {
 				return usageError(err)
 			}

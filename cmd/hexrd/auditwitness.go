@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 
 	"github.com/spf13/cobra"
 
 	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/witness"
+	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
 func newAuditWitnessCommand() *cobra.Command {
@@ -62,16 +62,16 @@ func (w *witnessFlag) Type() string   { return "file" }
 
 // Set reads the file. An empty name, as from a variable that is not set, is an error and doesn't switch the check off.
 func (w *witnessFlag) Set(file string) error {
-	text, err := os.ReadFile(file)
+	text, err := textfile.Read(file)
 	if err != nil {
 		return err
 	}
-	witnesses, err := audit.ParseWitnesses(string(text))
+	witnesses, err := audit.ParseOfflineWitnesses(string(text))
 	if err == nil && len(witnesses.Keys()) == 0 {
 		err = errors.New("it lists no witnesses")
 	}
 	if err != nil {
-		return fmt.Errorf("expected a list of witnesses, each with a URL, and a quorum: %w", err)
+		return fmt.Errorf("expected a list of witnesses and a quorum: %w", err)
 	}
 	w.Witnesses, w.file = witnesses, file
 	return nil

@@ -81,6 +81,8 @@ func TestKilledWitnessing(t *testing.T) {
 	}
 	d.run(ben, exitUsage, append(query, "--witnesses", "")...)
 	d.run(ben, exitUsage, "audit", "verify", "--checkpoint", "")
+	withoutURLs := "\ufeff" + strings.NewReplacer(" http", " # http", "\n", "\r\n").Replace(policy) // as Notepad saves it
+	d.says(ben, 0, "witnesses have cosigned", "audit", "verify-proof", proof, "--log-key", key, "--witnesses", d.file("offline", []string{withoutURLs}))
 	d.end() // from here on there is no cluster
 	for _, args := range [][]string{{"verify-proof", proof, "--log-key", key}, {"verify", "--archive", archive, "--log-key", key}} {
 		out, err := exec.CommandContext(t.Context(), binary(t), append([]string{"audit"}, append(args, "--witnesses", signed)...)...).CombinedOutput()
