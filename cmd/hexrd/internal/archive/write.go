@@ -40,6 +40,9 @@ type Options struct {
 // It verifies the rows against that checkpoint, which it stores last. If it is killed, the next run resumes close to where it
 // stopped.
 func Write(ctx context.Context, c *client.Client, f *bucket.Folder, o Options) (audit.Checkpoint, error) {
+	if err := requireAuditor(ctx, c); err != nil {
+		return audit.Checkpoint{}, err
+	}
 	signed, err := c.AuditCheckpoint(ctx, &hexrv1.CheckpointRequest{})
 	if err != nil {
 		return audit.Checkpoint{}, err
