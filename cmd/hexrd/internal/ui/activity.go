@@ -52,12 +52,15 @@ func (s *Server) showAccesses(w http.ResponseWriter, r *http.Request) {
 func filterOf(q url.Values) filter {
 	return filter{
 		Agent: q.Get("agent"), Path: q.Get("path"), Outcome: q.Get("outcome"), Last: cmp.Or(q.Get("last"), defaultLast),
-		Live: q.Get("paused") == "",
+		Live: q.Get("paused") == "", Own: q.Get("own") != "",
 	}
 }
 
 func (f filter) query() string {
 	q := url.Values{"agent": {f.Agent}, "path": {f.Path}, "outcome": {f.Outcome}, "last": {f.Last}}
+	if f.Own {
+		q.Set("own", "1")
+	}
 	return q.Encode()
 }
 
@@ -71,7 +74,7 @@ func (v *viewer) accesses(f filter) accesses {
 	now := time.Now()
 	a := accesses{Filter: f, Query: f.query(), Err: err, From: now.Add(-last), Bars: make([]bar, timeBars)}
 	for i := len(rows) - 1; i >= 0 && rows[i].GetTime().AsTime().After(a.From); i-- {
-		if !f.matches(rows[i]) {
+		if !f.matches(rows[i]) || !f.Own && v.isOwn(rows[i]) {
 			continue
 		}
 		a.Found++

@@ -230,6 +230,7 @@ func TestInABrowser(t *testing.T) {
 	b.do(chromedp.Navigate(s.Address()))
 
 	b.see("p", "3 of 3 nodes answer")
+	b.click("button", "Start the probe")
 	b.until("the probe draws a line", `Number(document.querySelector(".legend b").textContent) >= 50`)
 	b.look("cluster")
 	leader := read[string](b, `document.querySelector(".picture .leads .name").textContent`)
@@ -260,14 +261,20 @@ func TestInABrowser(t *testing.T) {
 	b.see("h1", "acme/summariser: get")
 	b.look("access")
 
+	b.click("a", "Secrets")
+	b.see("a", "acme/billing")
+	b.look("agents")
+
 	b.click("summary", "You are")
 	b.show("viewer")
 	b.click("button", "/hexr/provisioner/acme/ann")
 	b.see("span", "/hexr/provisioner/acme/ann")
 	b.click("a", "Secrets")
 	b.see("h1", "Secrets")
-	b.typeInto(`.filter input[name=agent]`, "researcher")
+	b.typeInto(`.filter input[name=agent]`, "billing")
 	b.click("button", "Show")
+	b.see("a", "api-keys/stripe")
+	b.click("a", "acme/researcher")
 	b.see("a", "api-keys/openai")
 	b.look("secrets")
 	b.click("summary", "New secret")
@@ -297,6 +304,8 @@ func TestInABrowser(t *testing.T) {
 
 	b.click("a", "Cluster")
 	b.see("h2", "Reads and writes")
+	b.click("button", "Stop the probe")
+	b.see("button", "Start the probe")
 	b.offline.Store(true)
 	if err := s.http.Close(); err != nil {
 		t.Fatal(err)

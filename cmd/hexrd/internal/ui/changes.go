@@ -46,7 +46,7 @@ func (s *Server) change(do func(ctx context.Context, v *viewer, change string, f
 			s.fail(w, http.StatusBadRequest, errors.New("cannot read the form: a value can be at most 1 MiB"))
 			return
 		}
-		page, err := do(ctx, s.current(), r.PathValue("change"), r.PostForm)
+		page, err := do(ctx, s.current().onSecrets(), r.PathValue("change"), r.PostForm)
 		if err != nil {
 			s.fail(w, statusOf(err), err)
 			return

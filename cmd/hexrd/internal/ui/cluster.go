@@ -97,7 +97,7 @@ func (s *Server) actOnNode(w http.ResponseWriter, r *http.Request) {
 	case withoutScripts && err != nil:
 		s.fail(w, http.StatusConflict, err)
 	case withoutScripts:
-		s.goTo(w, "")
+		s.goTo(w, "cluster")
 	default:
 		view := s.cluster(r.Context())
 		view.Err = err

@@ -122,6 +122,7 @@ type filter struct {
 	Outcome     string // granted, refused, or empty for both
 	Last        string // how far back, as hexrv1.ParseDuration reads it
 	Live        bool
+	Own         bool // include the console's own calls
 }
 
 func (f filter) matches(r *hexrv1.AuditRow) bool {

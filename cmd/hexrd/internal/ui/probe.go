@@ -19,7 +19,7 @@ const (
 	probeWatched = 5 * time.Second // after the page asked last, the probe rests
 )
 
-// probe writes a secret of its own and reads it again, five times a second, for as long as somebody looks. It
+// probe writes a secret of its own and reads it again, five times a second, from a click on and while somebody looks. It
 // shows what an agent notices of a node that dies: a slower call, and never an old value.
 type probe struct {
 	client  *client.Client
@@ -27,6 +27,7 @@ type probe struct {
 	running sync.WaitGroup
 
 	mu       sync.Mutex
+	on       bool      // the viewer has started it
 	events   []event   // of the last minute, the oldest first
 	watched  time.Time // when the page asked last
 	samples  []sample  // of the last minute, the oldest first
@@ -50,7 +51,7 @@ type event struct {
 	Text string
 }
 
-func startProbe(ctx context.Context, control *dev.Control) (*probe, error) {
+func openProbe(ctx context.Context, control *dev.Control) (*probe, error) {
 	c, err := control.Client(ctx, probeAgent)
 	if err != nil {
 		return nil, err
@@ -65,6 +66,12 @@ func (p *probe) close() error {
 	p.cancel()
 	p.running.Wait()
 	return p.client.Close()
+}
+
+func (p *probe) set(on bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.on = on
 }
 
 func (p *probe) run(ctx context.Context) {
@@ -82,11 +89,11 @@ func (p *probe) run(ctx context.Context) {
 	}
 }
 
-// begin reports whether somebody looks.
+// begin reports whether the probe is on and somebody looks.
 func (p *probe) begin() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if time.Since(p.watched) > probeWatched {
+	if !p.on || time.Since(p.watched) > probeWatched {
 		return false
 	}
 	p.began = time.Now()

@@ -18,6 +18,7 @@ const (
 
 // probeChart is the live line: the slowest write and read of each second.
 type probeChart struct {
+	On                  bool
 	Write, Read         string // points of the two lines
 	Failures, Marks     []float64
 	Events              []event
@@ -31,13 +32,19 @@ func (s *Server) showProbe(w http.ResponseWriter, _ *http.Request) {
 	s.render(w, http.StatusOK, "cluster", "probe", s.probe.chart())
 }
 
+// switchProbe starts or stops the probe. It never starts by itself, because its calls stay in the audit log.
+func (s *Server) switchProbe(w http.ResponseWriter, r *http.Request) {
+	s.probe.set(r.FormValue("on") != "")
+	s.goTo(w, "cluster")
+}
+
 // chart draws the last minute, and keeps the probe running.
 func (p *probe) chart() *probeChart {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := time.Now()
 	p.watched = now
-	c := &probeChart{Done: p.done, Failed: p.failed, Stale: p.stale, LastFailure: p.lastFail}
+	c := &probeChart{On: p.on, Done: p.done, Failed: p.failed, Stale: p.stale, LastFailure: p.lastFail}
 	var write, read strings.Builder
 	for i := 0; i < len(p.samples); {
 		slowest := p.samples[i]

@@ -27,18 +27,19 @@ var (
 
 // page is what the layout shows around every page.
 type page struct {
-	Base    string // of all links
-	Name    string
-	Class   string // of the viewer
-	Viewer  string // its SPIFFE ID's path
-	Expires *timestamppb.Timestamp
-	Dev     bool
-	Choices []string // who the viewer can be in a dev cluster
-	Data    any
+	Base     string // of all links
+	Name     string
+	Class    string // of the viewer
+	Viewer   string // its SPIFFE ID's path
+	Expires  *timestamppb.Timestamp
+	Dev      bool
+	Requests bool     // the menu has that page
+	Choices  []string // who the viewer can be in a dev cluster
+	Data     any
 }
 
 // choices are the identities of the commands that `hexrd dev` prints, and a provisioner of the tenant that `hexrd run` uses.
-var choices = []string{"/hexr/operator/ann", "/hexr/auditor/ben", "/hexr/provisioner/acme/ann", "acme/my-agent", "/hexr/provisioner/dev/ann"}
+var choices = []string{"/hexr/operator/ann", devAuditor, "/hexr/provisioner/acme/ann", "acme/my-agent", "/hexr/provisioner/dev/ann"}
 
 // templates are the pages by name, each with the layout around it.
 var templates = parseTemplates("cluster", "activity", "access", "secrets", "secret", "requests", "error")
@@ -48,6 +49,7 @@ func parseTemplates(names ...string) map[string]*template.Template {
 		"clock": clock, "date": date, "exact": exact, "listed": listed, "span": span, "who": who, "mayNot": mayNot, "mayWrite": mayWrite, "readers": readers, "usedBy": usedBy,
 		"ms": func(d time.Duration) int64 { return d.Milliseconds() }, "until": func(t time.Time) string { return span(time.Until(t)) },
 		"gib": func(n uint64) string { return fmt.Sprintf("%.1f", float64(n)/(1<<30)) }, "every": every, "printable": hexrv1.Printable,
+		"sightOf": sightOf, "sightIn": sightIn, "sentTo": sentTo,
 	}).ParseFS(templateFiles, "templates/layout.html"))
 	pages := map[string]*template.Template{}
 	for _, name := range names {
@@ -60,9 +62,12 @@ func parseTemplates(names ...string) map[string]*template.Template {
 func (s *Server) render(w http.ResponseWriter, status int, name, block string, data any) {
 	if block == "page" {
 		v := s.current()
+		if name != "cluster" && name != "activity" && name != "access" {
+			v = v.onSecrets()
+		}
 		data = page{
 			Base: s.guard.path, Name: name, Class: v.class(), Viewer: v.id().Path, Expires: v.identity().GetExpiresAt(),
-			Dev: s.cfg.Dev != nil, Choices: choices, Data: data,
+			Requests: mayWrite(v.onSecrets().class()), Dev: s.cfg.Dev != nil, Choices: choices, Data: data,
 		}
 	}
 	var out bytes.Buffer

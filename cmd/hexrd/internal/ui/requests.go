@@ -21,14 +21,14 @@ type requestsView struct {
 }
 
 func (s *Server) showRequests(w http.ResponseWriter, r *http.Request) {
-	view := s.current().requests(r.Context())
+	view := s.current().onSecrets().requests(r.Context())
 	view.Done = done[r.FormValue("done")]
 	s.render(w, http.StatusOK, "requests", "page", view)
 }
 
 // countRequests is the number beside the menu's word. Each page asks for it once, after it is there: so no page waits for it.
 func (s *Server) countRequests(w http.ResponseWriter, r *http.Request) {
-	s.render(w, http.StatusOK, "requests", "count", len(s.current().requests(r.Context()).Open))
+	s.render(w, http.StatusOK, "requests", "count", len(s.current().onSecrets().requests(r.Context()).Open))
 }
 
 func (v *viewer) requests(ctx context.Context) requestsView {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -16,8 +15,9 @@ import (
 )
 
 const (
-	maxListed = 500 // secrets of one scope
-	maxUses   = 20  // accesses beside a secret
+	maxListed    = 500 // secrets of one scope
+	maxProcesses = 20  // of one agent
+	maxUses      = 20  // accesses beside a secret
 )
 
 // secretsView is the secrets of a tenant, and of one of its agents.
@@ -25,8 +25,8 @@ type secretsView struct {
 	Tenant, Agent string
 	OwnTenant     bool // the viewer belongs to it, and sees no other
 	MayWrite      bool
-	MayBind       bool     // to brokers
-	Agents        []string // that the viewer can pick
+	MayBind       bool        // to brokers
+	Agents        []hexrv1.ID // that the viewer can pick
 	Groups        []scopeView
 	Presets       []broker.Preset
 }
@@ -39,31 +39,50 @@ type scopeView struct {
 	Err     error
 }
 
+// Shared reports whether the scope is a whole tenant.
+func (g scopeView) Shared() bool { return hexrv1.SplitID(g.Scope).Agent == "" }
+
 func (s *Server) showSecrets(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), callTimeout)
 	defer cancel()
-	v := s.current()
-	view := secretsView{
-		Tenant: v.id().Tenant, OwnTenant: v.id().Tenant != "", Agent: r.FormValue("agent"), Presets: broker.Presets,
-		MayWrite: mayWrite(v.class()), MayBind: v.class() == "provisioner",
+	current := s.current()
+	v := current.onSecrets()
+	view := secretsView{OwnTenant: v.id().Tenant != "", Presets: broker.Presets, MayWrite: mayWrite(v.class()), MayBind: v.class() == "provisioner"}
+	view.Tenant, view.Agent = cmp.Or(v.id().Tenant, r.FormValue("tenant")), r.FormValue("agent")
+	if tenant, agent, _ := strings.Cut(s.cfg.Project, "/"); r.URL.RawQuery == "" && cmp.Or(view.Tenant, tenant) == tenant {
+		view.Tenant, view.Agent = tenant, agent
 	}
-	if !view.OwnTenant {
-		view.Tenant = r.FormValue("tenant")
-	}
-	switch {
-	case v.class() == "agent": // it reads several scopes at once
+	switch v.class() {
+	case "agent": // it reads several scopes at once
 		view.Agent = v.id().Agent
 		for _, scope := range v.identity().GetScopes() {
 			view.Groups = append(view.Groups, v.list(ctx, scope))
 		}
-	case view.Tenant != "" && v.class() != "auditor":
-		if view.Agent != "" {
-			view.Groups = append(view.Groups, v.list(ctx, v.scope(view.Tenant, view.Agent)))
-		}
-		view.Groups = append(view.Groups, v.list(ctx, v.scope(view.Tenant, "")))
+	case "operator", "provisioner":
+		known := s.knownScopes(ctx, current)
+		view.Agents, view.Groups = offered(known, view.Tenant), v.groups(ctx, view.Tenant, view.Agent, known)
 	}
-	view.Agents = v.agentsOf(view.Tenant)
 	s.render(w, http.StatusOK, "secrets", "page", view)
+}
+
+// groups lists the secrets of an agent, of its processes among the known scopes, and of its tenant. It leaves out the empty
+// ones, except the first.
+func (v *viewer) groups(ctx context.Context, tenant, agent string, known []string) []scopeView {
+	if tenant == "" {
+		return nil
+	}
+	first := v.scope(tenant, agent)
+	groups := []scopeView{v.list(ctx, first)}
+	if agent == "" {
+		return groups
+	}
+	processes := slices.DeleteFunc(slices.Clone(known), func(scope string) bool { return scope == first || hexrv1.SplitID(scope).Scope() != first })
+	for _, scope := range append(processes[:min(len(processes), maxProcesses)], v.scope(tenant, "")) {
+		if g := v.list(ctx, scope); g.Err != nil || len(g.Secrets) > 0 {
+			groups = append(groups, g)
+		}
+	}
+	return groups
 }
 
 func mayWrite(class string) bool { return class == "provisioner" || class == "agent" }
@@ -86,19 +105,8 @@ func (v *viewer) list(ctx context.Context, scope string) scopeView {
 		}
 		view.Secrets = append(view.Secrets, secret)
 	}
+	slices.SortStableFunc(view.Secrets, func(a, b *hexrv1.SecretInfo) int { return cmp.Compare(sightOf(a).rank, sightOf(b).rank) })
 	return view
-}
-
-// agentsOf are the agents of a tenant in the accesses that the viewer sees: no call lists them.
-func (v *viewer) agentsOf(tenant string) []string {
-	rows, _ := v.feed.newest()
-	seen := map[string]bool{}
-	for _, r := range rows {
-		if id := hexrv1.SplitID(cmp.Or(r.GetTakenFor(), r.GetCaller())); id.Agent != "" && id.Tenant == tenant {
-			seen[id.Agent] = true
-		}
-	}
-	return slices.Sorted(maps.Keys(seen))
 }
 
 // secretView is all about one secret, but its value.
@@ -114,7 +122,8 @@ type secretView struct {
 func (s *Server) showSecret(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), callTimeout)
 	defer cancel()
-	v := s.current()
+	current := s.current()
+	v := current.onSecrets()
 	path, scope := r.FormValue("path"), r.FormValue("scope")
 	info, err := v.client.Describe(ctx, path, scope)
 	if err != nil {
@@ -127,12 +136,12 @@ func (s *Server) showSecret(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	view := secretView{
-		SecretInfo: info, Versions: versions.GetVersions(), MayWrite: mayWrite(v.class()), MaySeeUses: maySeeAudit(v.class()), Done: done[r.FormValue("done")],
+		SecretInfo: info, Versions: versions.GetVersions(), MayWrite: mayWrite(v.class()), MaySeeUses: maySeeAudit(current.class()), Done: done[r.FormValue("done")],
 	}
 	slices.Reverse(view.Versions)
-	rows, _ := v.feed.newest()
+	rows, _ := current.feed.newest()
 	for i := len(rows) - 1; i >= 0 && len(view.Uses) < maxUses; i-- {
-		if rows[i].GetPath() == info.GetPath() && rows[i].GetScope() == info.GetScope() {
+		if rows[i].GetPath() == info.GetPath() && rows[i].GetScope() == info.GetScope() && !current.isOwn(rows[i]) {
 			view.Uses = append(view.Uses, rows[i])
 		}
 	}

@@ -23,14 +23,14 @@ const (
 
 // Config of a Server.
 type Config struct {
-	// Project is the agent, as TENANT/AGENT, whose secrets the console opens on. Optional.
-	Project string
-	Client  client.Config // whose rights the page has
+	Client client.Config // whose rights the page has
 	// Dev is the dev cluster that Client calls: its nodes can be killed and started from the page, and the
 	// viewer can be somebody else. nil: it is not one.
-	Dev  *dev.Control
-	Port uint16        // on loopback; 0: any
-	Idle time.Duration // after which it ends; 0: 15 min
+	Dev *dev.Control
+	// Project is the agent of Dev, as TENANT/AGENT, whose secrets the console opens on. Optional.
+	Project string
+	Port    uint16        // on loopback; 0: any
+	Idle    time.Duration // after which it ends; 0: 15 min
 }
 
 // Server serves the page to one browser of this machine.
@@ -40,6 +40,7 @@ type Server struct {
 	http   *http.Server
 	served chan error
 	probe  *probe // nil: not a dev cluster
+	scopes scopeIndex
 
 	mu     sync.Mutex
 	viewer *viewer
@@ -51,6 +52,7 @@ func Open(ctx context.Context, cfg Config) (*Server, error) {
 		cfg.Idle = defaultIdle
 	}
 	s := &Server{cfg: cfg, served: make(chan error, 1)}
+	ctx = markOwn(ctx)
 	var err error
 	if s.viewer, err = newViewer(ctx, cfg.Client, cfg.Dev != nil); err != nil {
 		return nil, err
@@ -60,7 +62,7 @@ func Open(ctx context.Context, cfg Config) (*Server, error) {
 		return nil, errors.Join(fmt.Errorf("listen for the browser: %w", err), s.viewer.close())
 	}
 	if cfg.Dev != nil {
-		if s.probe, err = startProbe(ctx, cfg.Dev); err != nil {
+		if err := s.openDev(ctx); err != nil {
 			return nil, errors.Join(err, l.Close(), s.viewer.close())
 		}
 	}
@@ -68,7 +70,8 @@ func Open(ctx context.Context, cfg Config) (*Server, error) {
 	s.guard = newGuard(port, s.routes())
 	s.http = &http.Server{
 		Handler: s.guard, ReadHeaderTimeout: 5 * time.Second, MaxHeaderBytes: 64 << 10,
-		ErrorLog: log.New(io.Discard, "", 0), // what it says quotes requests
+		ErrorLog:    log.New(io.Discard, "", 0), // what it says quotes requests
+		BaseContext: func(net.Listener) context.Context { return context.WithoutCancel(ctx) },
 	}
 	go func() { s.served <- s.http.Serve(l) }()
 	return s, nil
@@ -126,10 +129,19 @@ func (s *Server) current() *viewer {
 	return s.viewer
 }
 
+func (s *Server) showStart(w http.ResponseWriter, r *http.Request) {
+	if s.cfg.Project != "" {
+		s.showSecrets(w, r)
+		return
+	}
+	s.showCluster(w, r)
+}
+
 func (s *Server) routes() http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET /assets/", http.FileServerFS(assets))
-	mux.HandleFunc("GET /{$}", s.showCluster)
+	mux.HandleFunc("GET /{$}", s.showStart)
+	mux.HandleFunc("GET /cluster", s.showCluster)
 	mux.HandleFunc("GET /"+livePrefix+"nodes", s.showNodes)
 	mux.HandleFunc("GET /activity", s.showActivity)
 	mux.HandleFunc("GET /"+livePrefix+"activity", s.showAccesses)
@@ -143,6 +155,7 @@ func (s *Server) routes() http.Handler {
 	mux.HandleFunc("POST /requests/{change}", s.change(changeRequest))
 	if s.cfg.Dev != nil {
 		mux.HandleFunc("GET /"+livePrefix+"probe", s.showProbe)
+		mux.HandleFunc("POST /probe", s.switchProbe)
 		mux.HandleFunc("POST /nodes/{id}/{act}", s.actOnNode)
 		mux.HandleFunc("POST /viewer", s.changeViewer)
 	}

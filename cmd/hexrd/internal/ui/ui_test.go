@@ -125,7 +125,7 @@ func TestEachSeesItsOwn(t *testing.T) {
 		"/hexr/provisioner/acme/ann": {
 			"": {"n1 is the leader"}, "activity": {"Only operators and auditors"}, "secrets?agent=researcher": {"warehouse/password", "api-keys/openai", "New secret"},
 		},
-		"/hexr/provisioner/other/eve": {"secrets?tenant=acme": {"No secrets."}},
+		"/hexr/provisioner/other/eve": {"secrets?tenant=acme": {"No shared secrets."}},
 		"/agent/acme/researcher/main": {
 			"": {"n1 is the leader"}, "activity": {"An agent sees its own accesses"}, "secrets": {"warehouse/password", "api-keys/openai"},
 		},

@@ -1,9 +1,9 @@
 package ui
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"net/http"
 	"sync"
 	"time"
 
@@ -19,6 +19,8 @@ type viewer struct {
 	client *client.Client
 	feed   feed     // empty where the viewer may see no accesses
 	names  sync.Map // of nodes, by address
+	// provisioner lets the operator of a project change its secrets without switching identity. Elsewhere it is nil.
+	provisioner *viewer
 
 	mu  sync.Mutex
 	who *hexrv1.WhoAmIResponse // as a node said last
@@ -43,9 +45,12 @@ func newViewer(ctx context.Context, cfg client.Config, dev bool) (*viewer, error
 // maySeeAudit: of the classes that look at a page, provisioners and brokers see no accesses.
 func maySeeAudit(class string) bool { return class != "provisioner" && class != "broker" }
 
-func (v *viewer) close() error {
+func (v *viewer) close() (err error) {
+	if v.provisioner != nil {
+		err = v.provisioner.close()
+	}
 	v.feed.close()
-	return v.client.Close()
+	return errors.Join(err, v.client.Close())
 }
 
 // refresh asks who the viewer is now, and where the nodes are. Without an answer the last one counts.
@@ -72,31 +77,5 @@ func (v *viewer) identity() *hexrv1.WhoAmIResponse {
 // id is the identity that decides the viewer's rights. Only agents and provisioners have a tenant in it.
 func (v *viewer) id() hexrv1.ID { return hexrv1.SplitID(v.identity().GetTakenFor()) }
 
-// changeViewer makes the viewer of a dev cluster somebody else.
-func (s *Server) changeViewer(w http.ResponseWriter, r *http.Request) {
-	ctx, cancel := context.WithTimeout(r.Context(), callTimeout)
-	defer cancel()
-	access, err := s.cfg.Dev.Access(ctx, r.FormValue("id"), 0)
-	var next *viewer
-	if err == nil {
-		next, err = newViewer(ctx, client.Config{Addrs: access.Addrs, Socket: access.Socket, Timeout: s.cfg.Client.Timeout}, true)
-	}
-	if err != nil {
-		s.fail(w, http.StatusBadRequest, err)
-		return
-	}
-	s.mu.Lock()
-	before := s.viewer
-	s.viewer = next
-	s.mu.Unlock()
-	_ = before.close()
-	s.goTo(w, backTo(r.FormValue("back")))
-}
-
-// backTo is the page that the viewer was on: one of four names, never an address.
-func backTo(page string) string {
-	if page == "activity" || page == "secrets" || page == "requests" {
-		return page
-	}
-	return ""
-}
+// onSecrets returns the viewer of the pages about secrets and requests.
+func (v *viewer) onSecrets() *viewer { return cmp.Or(v.provisioner, v) }

@@ -1,0 +1,92 @@
+package ui
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"sync"
+
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/audit"
+	"github.com/hexrdev/hexrd/client"
+)
+
+const (
+	indexPages    = 10 // of the audit log, for one page load
+	indexPageSize = 1000
+	maxScopes     = 10_000
+	maxOffered    = 60 // agents on the page
+)
+
+// scopeIndex finds the scopes that secrets were stored in. No call lists them, so it reads the puts in the audit log. Each
+// update continues where the last one stopped.
+type scopeIndex struct {
+	mu     sync.Mutex
+	found  map[string]bool
+	since  *timestamppb.Timestamp // of the query that cursor belongs to
+	cursor string
+	latest *timestamppb.Timestamp // of the puts so far
+}
+
+// update returns the scopes found so far. A failure only shortens the list, since the viewer can still type a name.
+func (x *scopeIndex) update(ctx context.Context, c *client.Client) []string {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.found == nil {
+		x.found = map[string]bool{}
+	}
+	for i := 0; i < indexPages && len(x.found) < maxScopes; i++ {
+		page, err := c.AuditPage(ctx, &hexrv1.QueryRequest{
+			Operation: audit.OpPut.String(), Outcome: audit.Granted.String(), Since: x.since, Cursor: x.cursor, PageSize: indexPageSize,
+		})
+		for _, r := range page.GetRows() {
+			x.found[r.GetScope()], x.latest = true, r.GetTime()
+		}
+		if x.cursor = page.GetNextCursor(); err != nil || x.cursor == "" {
+			x.since = x.latest
+			break
+		}
+	}
+	return slices.Collect(maps.Keys(x.found))
+}
+
+// knownScopes returns the sorted scopes that secrets were stored in, and those of the agents that called recently. Outside a
+// dev cluster a provisioner gets none, because it cannot read the audit log.
+func (s *Server) knownScopes(ctx context.Context, v *viewer) (scopes []string) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout/2) // the page still has to list the secrets
+	defer cancel()
+	if s.cfg.Dev == nil && v.class() == "operator" {
+		scopes = s.scopes.update(ctx, v.client)
+	} else if s.cfg.Dev != nil {
+		if auditor, err := s.cfg.Dev.Client(ctx, devAuditor); err == nil {
+			scopes = slices.DeleteFunc(s.scopes.update(ctx, auditor), func(scope string) bool { return readers(scope) == probeAgent })
+			_ = auditor.Close()
+		}
+	}
+	rows, _ := v.feed.newest()
+	for _, r := range rows {
+		if id := hexrv1.SplitID(cmp.Or(r.GetTakenFor(), r.GetCaller())); id.Agent != "" {
+			scopes = append(scopes, id.Scope())
+		}
+		if r.GetPath() != "" && !r.Refused() {
+			scopes = append(scopes, r.GetScope())
+		}
+	}
+	slices.Sort(scopes)
+	return slices.Compact(scopes)
+}
+
+// offered returns one ID for each agent or tenant among sorted scopes. An empty tenant selects all.
+func offered(scopes []string, tenant string) (ids []hexrv1.ID) {
+	for _, scope := range scopes {
+		if id := hexrv1.SplitID(scope); id.Tenant != "" && (tenant == "" || id.Tenant == tenant) {
+			id.Path = ""
+			ids = append(ids, id)
+		}
+	}
+	ids = slices.Compact(ids)
+	return ids[:min(len(ids), maxOffered)]
+}

@@ -1,0 +1,180 @@
+//go:build browser
+
+package ui
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+
+	"github.com/hexrdev/hexrd/internal/dev"
+	"github.com/hexrdev/hexrd/internal/testcluster"
+)
+
+// services are the project's six services by host. A variable's key is secretValue followed by its name.
+var services = map[string]struct{ variable, path, header, prefix string }{
+	"api.openai.com":        {"OPENAI_API_KEY", "/v1/chat/completions", "Authorization", "Bearer "},
+	"shop.openai.azure.com": {"AZURE_OPENAI_API_KEY", "/openai/deployments/gpt/chat/completions", "Api-Key", ""},
+	"api.github.com":        {"GITHUB_TOKEN", "/graphql", "Authorization", "Bearer "},
+	"api.tavily.com":        {"TAVILY_API_KEY", "/search", "Authorization", "Bearer "},
+	"openrouter.ai":         {"OPENROUTER_API_KEY", "/api/v1/chat/completions", "Authorization", "Bearer "},
+	"api.acme.io":           {"ACME_KEY", "/orders", "X-Key", ""},
+}
+
+// agentProgram calls a service only with a placeholder and through the proxy, so no request can leave this machine.
+const agentProgram = `import os, urllib.request
+assert os.environ["HTTPS_PROXY"] and "` + secretValue + `" not in str(os.environ), "the program can read a key"
+def call(url, header, prefix, variable):
+    request = urllib.request.Request(url, b"{}", {header: prefix + os.environ[variable]})
+    print(urllib.request.urlopen(request).read().decode())
+`
+
+// project is a directory with a .env and a program, on a laptop where hexrd has never run.
+type project struct {
+	t   *testing.T
+	dir string
+	env []string
+}
+
+func newProject(t *testing.T) *project {
+	hosts := slices.Sorted(maps.Keys(services))
+	standIn, err := dev.ServeHTTPS(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if s := services[r.Host]; r.Header.Get(s.header) == s.prefix+secretValue+s.variable {
+			_, _ = io.WriteString(w, "the right key")
+		}
+	}), hosts...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = standIn.Close() })
+	dotenv, program := "AZURE_OPENAI_ENDPOINT=https://shop.openai.azure.com\nDATABASE_URL=postgres://shop:hunter2@db/shop\nLOG_LEVEL=debug\n", agentProgram
+	var routes []string
+	for _, host := range hosts {
+		s := services[host]
+		if s.variable == "ACME_KEY" {
+			dotenv += "# hexrd: --to https://api.acme.io --header 'X-Key: {}'\n"
+		}
+		dotenv += s.variable + "=" + secretValue + s.variable + "\n"
+		program += fmt.Sprintf("call(%q, %q, %q, %q)\n", "https://"+host+s.path, s.header, s.prefix, s.variable)
+		routes = append(routes, host+":443="+standIn.Address)
+	}
+	home := t.TempDir()
+	p := &project{t, filepath.Join(home, "shop"), []string{
+		"PATH=" + os.Getenv("PATH"), "HOME=" + home, dev.DirEnv + "=" + filepath.Join(home, "dev"),
+		"HEXRD_CONNECT_TO=" + strings.Join(routes, ","), "HEXRD_PRIVATE=127.0.0.1/32", "HEXRD_UPSTREAM_CA=" + filepath.Join(home, "ca.pem"),
+	}}
+	if err := os.Mkdir(p.dir, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	for name, text := range map[string]string{"shop/.env": dotenv, "shop/agent.py": program, "ca.pem": string(standIn.Certificate)} {
+		if err := os.WriteFile(filepath.Join(home, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	t.Cleanup(func() { _ = p.command(context.WithoutCancel(t.Context()), "dev stop").Run() })
+	return p
+}
+
+func (p *project) command(ctx context.Context, args string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, testcluster.Program(p.t), strings.Fields(args)...)
+	cmd.Dir, cmd.Env = p.dir, p.env
+	return cmd
+}
+
+// hexrd runs a command, which must succeed, print want, and print no key.
+func (p *project) hexrd(args, stdin, want string) string {
+	p.t.Helper()
+	cmd := p.command(p.t.Context(), args)
+	cmd.Stdin = strings.NewReader(stdin)
+	out, err := cmd.CombinedOutput()
+	if err != nil || !strings.Contains(string(out), want) || strings.Contains(string(out), secretValue) {
+		p.t.Fatalf("hexrd %s: %v; want %q and no key in:\n%s", args, err, want, out)
+	}
+	return string(out)
+}
+
+// console starts `hexrd ui` and returns the address that it prints.
+func (p *project) console() string {
+	cmd := p.command(p.t.Context(), "ui")
+	cmd.Stderr = p.t.Output()
+	out, err := cmd.StdoutPipe()
+	if err == nil {
+		err = cmd.Start()
+	}
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	p.t.Cleanup(func() { _ = cmd.Wait() })
+	for lines := bufio.NewScanner(out); lines.Scan(); {
+		if line := strings.TrimSpace(lines.Text()); strings.HasPrefix(line, "http://") {
+			return line
+		}
+	}
+	p.t.Fatal("hexrd ui printed no address")
+	return ""
+}
+
+// seeRow waits for a table row that has both texts as whole cells.
+func (b *browser) seeRow(cell, other string) {
+	b.t.Helper()
+	b.see(fmt.Sprintf("tr[*[.=%q] and *[.=%q]]", cell, other), cell)
+}
+
+// TestInABrowserInAProject runs a developer's first six commands, and then uses the console that the last one opens.
+func TestInABrowserInAProject(t *testing.T) {
+	p := newProject(t)
+	p.hexrd("run --import .env --proxy -- python3 agent.py", "", strings.Repeat("the right key\n", len(services)))
+	p.hexrd("list", "", "hidden from the program")
+	p.hexrd("put OPENAI_API_KEY", secretValue+"-next", "api.openai.com")
+	p.hexrd("delete TAVILY_API_KEY", "", "TAVILY_API_KEY")
+	p.hexrd("audit summary", "", "OPENROUTER_API_KEY")
+	b := openBrowser(t)
+	b.do(chromedp.Navigate(p.console()))
+
+	b.see("h2", "For dev/shop")
+	b.see("th", "Can the agent see it?")
+	for _, name := range []string{"OPENAI_API_KEY", "AZURE_OPENAI_API_KEY", "GITHUB_TOKEN", "OPENROUTER_API_KEY", "ACME_KEY"} {
+		b.seeRow(name, "No, hidden from the program")
+	}
+	b.seeRow("TAVILY_API_KEY", "deleted")
+	b.seeRow("DATABASE_URL", "Yes, secret but readable")
+	b.seeRow("LOG_LEVEL", "Yes, plain setting")
+	b.look("project")
+	b.click("a", "TAVILY_API_KEY")
+	b.see("h1", "TAVILY_API_KEY")
+	b.click("button", "Restore")
+	b.see("dd", "No, hidden from the program")
+	b.seeRow("dev/shop", "used, not seen")
+	b.look("project-secret")
+
+	b.click("a", "Cluster")
+	b.see("button", "Start the probe")
+	b.look("project-cluster")
+
+	b.click("a", "Activity")
+	b.seeRow("TAVILY_API_KEY", "undelete")
+	b.seeRow("DATABASE_URL", "seen")
+	for _, s := range services {
+		b.seeRow(s.variable, "used, not seen")
+	}
+	if read[bool](b, `/audit\.tail|request\.list/.test(document.body.textContent)`) {
+		t.Error("Activity shows the console's own calls")
+	}
+	b.look("project-activity")
+	b.click("label", "own calls")
+	b.see("td", "request.list")
+	if rows := p.hexrd("dev exec "+devAuditor+" -- "+testcluster.Program(t)+" audit query --operation put", "", "ACME_KEY"); strings.Contains(rows, probeAgent) {
+		t.Errorf("the probe ran without a click:\n%s", rows)
+	}
+}
