@@ -30,7 +30,7 @@ func (x *access) endDue(key []byte) bool {
 		x.dropToken(e.GetKey())
 	case fsmpb.Expiry_KIND_DELETED:
 		r := x.recordOf(e.GetKey())
-		if r == nil || r.head.GetDeletedAt() != e.GetDeletedAt() {
+		if r == nil || r.head.GetDeletedAt() != e.GetDeletedAt() || r.head.GetPurgeAt() > x.st.Time { // two deletions can share a time
 			return false
 		}
 		x.purge(r)

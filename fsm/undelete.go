@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"cmp"
+
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
 
@@ -17,7 +19,7 @@ func (x *access) undelete(op *fsmpb.Undelete) *fsmpb.Result {
 		return gone()
 	case r.head.GetDeletedAt() == 0:
 		return because(conflict(), fsmpb.Reason_REASON_NOT_DELETED)
-	case x.st.Time-r.head.GetDeletedAt() > x.st.Settings.GetUndeleteWindow():
+	case x.st.Time > cmp.Or(r.head.GetPurgeAt(), r.head.GetDeletedAt()+x.st.Settings.GetUndeleteWindow()):
 		return gone()
 	}
 	r.head.DeletedAt = 0
