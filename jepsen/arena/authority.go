@@ -14,6 +14,7 @@ import (
 
 	"github.com/hexrdev/hexrd/internal/broadcast"
 	"github.com/hexrdev/hexrd/internal/dev"
+	"github.com/hexrdev/hexrd/internal/durable"
 )
 
 // authority is the trust domain's set of CAs. The bundle holds all of them, and one signs. It is safe for concurrent
@@ -49,8 +50,7 @@ func (a *authority) prepare() error {
 		return err
 	}
 	a.cas = append(a.cas, ca)
-	a.changed.Fire()
-	return nil
+	return a.publish()
 }
 
 // activate lets the newest CA sign.
@@ -62,11 +62,24 @@ func (a *authority) activate() {
 }
 
 // retire takes all CAs but the one that signs out of the bundle.
-func (a *authority) retire() {
+func (a *authority) retire() error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.cas = []*dev.CA{a.signer}
+	return a.publish()
+}
+
+// bundleFile is the bundle for callers who log in.
+func (a *authority) bundleFile() string { return filepath.Join(a.dir, "bundle.pem") }
+
+// publish gives a changed bundle to the Workload APIs and to bundleFile.
+func (a *authority) publish() error {
 	a.changed.Fire()
+	text, err := a.bundle().Marshal()
+	if err != nil {
+		return err
+	}
+	return durable.WriteFile(a.bundleFile(), text)
 }
 
 func (a *authority) bundle() *x509bundle.Bundle {
@@ -115,7 +128,7 @@ func (c *Cluster) PrepareCA() error { return c.authority.prepare() }
 func (c *Cluster) ActivateCA() { c.authority.activate() }
 
 // RetireCA takes the previous CA out of the bundle.
-func (c *Cluster) RetireCA() { c.authority.retire() }
+func (c *Cluster) RetireCA() { _ = c.authority.retire() } // a stale bundle file still verifies the nodes
 
 // SilenceCA lets no SVID be issued or renewed until it is called with false.
 func (c *Cluster) SilenceCA(silent bool) { c.authority.silence(silent) }

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"encoding/hex"
 	"strings"
 	"time"
@@ -23,16 +24,19 @@ func Audit(e *Evidence) Result {
 	rows := map[string][]*audit.Row{}
 	for i := range e.Rows {
 		row := &e.Rows[i]
+		if isLogin(row) {
+			continue
+		}
 		trace := hex.EncodeToString(row.TraceID[:])
-		o := ops[trace]
+		o, caller := ops[trace], cmp.Or(row.TakenFor, row.Caller)
 		if o == nil {
-			if strings.Contains(row.Caller, "/agent/") {
+			if strings.Contains(caller, "/agent/") {
 				r.problem("row %d (%s, %s) is of no call that an agent made", row.Index, row.Operation, row.Outcome)
 			}
 			continue
 		}
 		kind, _, _ := strings.Cut(row.Operation.String(), ".")
-		if kind != o.Kind || row.Caller != o.Caller || row.Path != o.Path {
+		if kind != o.Kind || caller != o.Caller || row.Path != o.Path {
 			r.problem("row %d is not what %s asked for", row.Index, name(o))
 		}
 		rows[trace] = append(rows[trace], row)
@@ -42,6 +46,9 @@ func Audit(e *Evidence) Result {
 	}
 	return r
 }
+
+// isLogin reports whether the row records a login, which a client makes by itself.
+func isLogin(row *audit.Row) bool { return row.Operation.String() == "token.issue" && row.Path == "" }
 
 // accounted checks the rows of one operation.
 func accounted(r *Result, o *history.Op, rows []*audit.Row) {

@@ -15,7 +15,7 @@ func Replay(e *Evidence) Result {
 	p := replay{result: &r, secrets: map[string]model.Secret{}, answered: map[string]bool{}, refused: map[string]bool{}, wrong: map[string]model.Secret{}}
 	ops := e.byTrace()
 	for i := range e.Rows {
-		if o := ops[hex.EncodeToString(e.Rows[i].TraceID[:])]; o != nil && replayable(o, &e.Rows[i]) {
+		if o := ops[hex.EncodeToString(e.Rows[i].TraceID[:])]; o != nil && !isLogin(&e.Rows[i]) && replayable(o, &e.Rows[i]) {
 			r.Checked++
 			p.row(o, &e.Rows[i])
 		}

@@ -96,7 +96,7 @@ var fullLabels = func() map[string]string {
 // connect opens a plain gRPC connection to a random member, because the Go client does not expose the single steps of a
 // rotation.
 func (w *Greedy) connect(ctx context.Context, r *rand.Rand) (*grpc.ClientConn, error) {
-	source, err := workloadapi.NewX509Source(ctx, workloadapi.WithClientOptions(workloadapi.WithAddr(w.Sessions[0].socket)))
+	source, err := workloadapi.NewX509Source(ctx, workloadapi.WithClientOptions(workloadapi.WithAddr(w.Sessions[0].identity.Socket)))
 	if err != nil {
 		return nil, err
 	}

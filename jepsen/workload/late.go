@@ -50,7 +50,7 @@ func (w *Late) round(ctx context.Context, r *rand.Rand, o history.Op) {
 	}
 	defer way.close()
 	c, err := client.Dial(ctx, client.Config{ // the detour twice, so that the client takes it for two nodes
-		Addrs: []string{way.address(), way.address()}, OnlyAddrs: true, Socket: w.Session.socket, AttemptTimeout: attemptLimit, Timeout: callLimit, Retries: 40,
+		Addrs: []string{way.address(), way.address()}, OnlyAddrs: true, Socket: w.Session.identity.Socket, AttemptTimeout: attemptLimit, Timeout: callLimit, Retries: 40,
 	})
 	if err != nil {
 		return

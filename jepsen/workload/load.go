@@ -75,13 +75,13 @@ func (l *Load) Prepare(ctx context.Context) error {
 }
 
 func names() []string {
-	return []string{"register", "scope", "list", "versions", "late", "greedy", "python"}
+	return []string{"register", "scope", "list", "versions", "late", "greedy", "python", "login"}
 }
 
 func (l *Load) add(ctx context.Context, name string) error {
 	callers := map[string][]string{
 		"register": {"/agent/acme/register/main"}, "scope": scopeCallers, "list": {"/agent/acme/lister/main"}, "versions": {"/agent/acme/versions/main"},
-		"late": {"/agent/acme/late/main"}, "greedy": {"/agent/acme/greedy/main", "/agent/acme/greedy/other"},
+		"late": {"/agent/acme/late/main"}, "greedy": {"/agent/acme/greedy/main", "/agent/acme/greedy/other"}, "login": {arena.LoginAgent},
 	}
 	var s []*Session
 	for _, path := range callers[name] {
@@ -103,6 +103,8 @@ func (l *Load) add(ctx context.Context, name string) error {
 		l.employ(&Python{Interpreter: l.Python, Cluster: l.Cluster, Recorder: l.Recorder}, 1)
 	case "versions":
 		l.employ(&Versioned{Session: s[0], Cluster: l.Cluster, Pause: 100 * time.Millisecond}, 3)
+	case "login":
+		return l.addLogin(ctx, s[0])
 	case "late":
 		l.employ(&Late{Session: s[0], Cluster: l.Cluster, Pause: 100 * time.Millisecond}, 3)
 	case "greedy":

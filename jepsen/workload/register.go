@@ -27,6 +27,7 @@ type Register struct {
 	Cluster *arena.Cluster
 	Pause   time.Duration // between calls of a worker
 
+	prefix string // of its paths
 	values atomic.Uint64
 	latest [registerKeys]atomic.Uint64 // a version that somebody saw, to compare with
 }
@@ -34,16 +35,20 @@ type Register struct {
 // Run works until ctx ends. It is called once for each worker.
 func (w *Register) Run(ctx context.Context, worker int, r *rand.Rand) {
 	for ctx.Err() == nil {
-		key := r.IntN(registerKeys)
-		age := w.Session.recorder.Now() / registerAge
-		o := history.Op{Workload: "register", Worker: worker, Path: fmt.Sprintf("register/%d/%d", age, key)}
-		w.choose(r, key, &o)
-		o = w.Session.Do(ctx, r, pick(r, w.Cluster.Members()), o)
-		if o.Outcome == history.OK {
-			w.latest[key].Store(o.Version)
-		}
-		rest(ctx, r, w.Pause)
+		w.step(ctx, w.Session, worker, r)
 	}
+}
+
+func (w *Register) step(ctx context.Context, s *Session, worker int, r *rand.Rand) {
+	key := r.IntN(registerKeys)
+	age := w.Session.recorder.Now() / registerAge
+	o := history.Op{Workload: "register", Worker: worker, Path: w.prefix + fmt.Sprintf("register/%d/%d", age, key)}
+	w.choose(r, key, &o)
+	o = s.Do(ctx, r, pick(r, w.Cluster.Members()), o)
+	if o.Outcome == history.OK {
+		w.latest[key].Store(o.Version)
+	}
+	rest(ctx, r, w.Pause)
 }
 
 func (w *Register) choose(r *rand.Rand, key int, o *history.Op) {
@@ -82,7 +87,7 @@ func (w *Register) Last(ctx context.Context, r *rand.Rand) {
 	for age := range now + 1 {
 		for key := range registerKeys {
 			members := w.Cluster.Members()
-			o := history.Op{Workload: "register", Worker: history.LastWorker, Kind: history.Get, Path: fmt.Sprintf("register/%d/%d", age, key)}
+			o := history.Op{Workload: "register", Worker: history.LastWorker, Kind: history.Get, Path: w.prefix + fmt.Sprintf("register/%d/%d", age, key)}
 			w.Session.insist(ctx, r, members[(int(age)+key)%len(members)], o)
 		}
 	}

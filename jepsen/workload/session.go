@@ -31,7 +31,7 @@ type Session struct {
 
 	cluster  *arena.Cluster
 	recorder *history.Recorder
-	socket   string
+	identity client.Config
 
 	mu    sync.Mutex
 	nodes map[string]*client.Client
@@ -45,9 +45,19 @@ func Open(ctx context.Context, c *arena.Cluster, r *history.Recorder, path strin
 	if err != nil {
 		return nil, err
 	}
+	return newSession(c, r, path, client.Config{Socket: socket}), nil
+}
+
+func newSession(c *arena.Cluster, r *history.Recorder, path string, identity client.Config) *Session {
 	return &Session{
-		Caller: "spiffe://" + arena.TrustDomain + path, cluster: c, recorder: r, socket: socket, nodes: map[string]*client.Client{},
-	}, nil
+		Caller: "spiffe://" + arena.TrustDomain + path, cluster: c, recorder: r, identity: identity, nodes: map[string]*client.Client{},
+	}
+}
+
+// dial adds the session's identity to cfg.
+func (s *Session) dial(ctx context.Context, cfg client.Config) (*client.Client, error) {
+	cfg.Socket, cfg.TokenFile, cfg.BundleFile = s.identity.Socket, s.identity.TokenFile, s.identity.BundleFile
+	return client.Dial(ctx, cfg)
 }
 
 // Close ends all connections.
@@ -71,8 +81,8 @@ func (s *Session) one(ctx context.Context, n *arena.Node) (*client.Client, error
 	if c := s.nodes[n.ID]; c != nil {
 		return c, nil
 	}
-	c, err := client.Dial(ctx, client.Config{
-		Addrs: []string{n.Address}, OnlyAddrs: true, Socket: s.socket, AttemptTimeout: attemptLimit, Timeout: attemptLimit, Retries: once,
+	c, err := s.dial(ctx, client.Config{
+		Addrs: []string{n.Address}, OnlyAddrs: true, AttemptTimeout: attemptLimit, Timeout: attemptLimit, Retries: once,
 	})
 	if err == nil {
 		s.nodes[n.ID] = c
@@ -89,8 +99,8 @@ func (s *Session) any(ctx context.Context) (*client.Client, error) {
 	if s.all != nil && slices.Equal(s.known, members) {
 		return s.all, nil
 	}
-	c, err := client.Dial(ctx, client.Config{
-		Addrs: members, Socket: s.socket, AttemptTimeout: attemptLimit, Timeout: callLimit, Retries: 40,
+	c, err := s.dial(ctx, client.Config{
+		Addrs: members, AttemptTimeout: attemptLimit, Timeout: callLimit, Retries: 40,
 	})
 	if err != nil {
 		return nil, err
