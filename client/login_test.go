@@ -1,0 +1,71 @@
+package client_test
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/oidctest"
+	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/unixsocket"
+)
+
+// TestLoginOutlivesItsNode: the clients know one address, and that member signs their SVIDs and is then removed.
+func TestLoginOutlivesItsNode(t *testing.T) {
+	t.Parallel()
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	ctx, nodes := t.Context(), testcluster.Start(t, 3)
+	issuer := oidctest.New("https://issuer.invalid", "hexrd://hexr.cloud")
+	must(unixsocket.Call(ctx, nodes.Config("n3").AdminSocket, http.MethodPost, "/oidc",
+		map[string]any{"name": "k8s", "kind": "kubernetes", "urls": []string{issuer.URL}, "jwks": issuer.JWKS()}, nil))
+	_, err := nodes.Operator.AddIdentity(ctx, &hexrv1.IdentityRule{Id: "spiffe://hexr.cloud/oidc/k8s/ns/{tenant}/sa/{agent}", Class: "agent"})
+	must(err)
+	bundle := filepath.Join(t.TempDir(), "ca.pem")
+	testcluster.WriteBundle(t, bundle, nodes.Authority)
+	logIn := func() (*client.Client, string) {
+		file := filepath.Join(t.TempDir(), "token")
+		must(os.WriteFile(file, fmt.Appendf(nil, "\ufeff%s\r\n", issuer.Token(oidctest.ServiceAccount("acme", "bot"))), 0o600))
+		c := testcluster.Dial(t, client.Config{Addrs: nodes.Addresses("n3"), TokenFile: file, BundleFile: bundle, Timeout: time.Minute})
+		client.AskMembers(ctx, c)
+		return c, file
+	}
+	writer, _ := logIn()
+	watcher, _ := logIn()
+	stranded, file := logIn()
+	must(os.Remove(file))
+
+	removed, sawPut := false, false
+	err = watcher.Watch(ctx, client.WatchOptions{}, func(e *hexrv1.WatchEvent) error {
+		switch {
+		case !removed:
+			removed = true
+			must(nodes.Operator.RemoveMember(ctx, "n3"))
+			nodes.Stop("n3")
+			testcluster.Until(t, "the client without a token to be refused", func() bool {
+				_, err := stranded.WhoAmI(ctx)
+				return errors.Is(err, client.ErrUnauthenticated) && strings.Contains(err.Error(), client.TokenFileEnv)
+			})
+			_, err := writer.Put(ctx, "k", []byte("v"), client.PutOptions{})
+			must(err)
+		case e.GetPath() == "k":
+			sawPut = true
+			must(nodes.Operator.RemoveOIDCIssuer(ctx, "k8s"))
+		}
+		return nil
+	})
+	if !sawPut || !errors.Is(err, client.ErrDenied) {
+		t.Errorf("the watch saw the put: %t, and returned %v", sawPut, err)
+	}
+}
