@@ -116,7 +116,12 @@ func newAuditTailCommand() *cobra.Command {
 				t := outputOf(cmd).table(auditHead)
 				err := t.end() // prints the header at once
 				if err == nil {
-					err = c.AuditTail(ctx, req, func(r *hexrv1.AuditRow) error { auditRow(t, r); return t.end() })
+					err = c.AuditTail(ctx, req, func(r *hexrv1.AuditRow) error {
+						if showsRow(cmd, r) {
+							auditRow(t, r)
+						}
+						return t.end()
+					})
 				}
 				if ctx.Err() != nil {
 					return nil // Ctrl-C is how it ends

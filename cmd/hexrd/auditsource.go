@@ -119,7 +119,7 @@ func clusterRows(ctx context.Context, cmd *cobra.Command, c *client.Client, req 
 				cmd.PrintErrf("the nodes removed the rows before %d: add --archive PLACE to search them\n", n)
 			}
 			for _, r := range page.GetRows() {
-				if !yield(r, nil) {
+				if showsRow(cmd, r) && !yield(r, nil) {
 					return
 				}
 			}

@@ -10,18 +10,23 @@ import (
 )
 
 func newDeleteCommand() *cobra.Command {
-	return scopedCommand("delete PATH", "Delete a secret; it can be undeleted for a limited time", onePath,
+	var cmd *cobra.Command
+	cmd = scopedCommand("delete PATH", "Delete a secret; it can be undeleted for a limited time", onePath,
 		func(ctx context.Context, o output, c *client.Client, scope string, args []string) error {
 			resp, err := c.Delete(ctx, args[0], scope)
 			if err != nil {
 				return err
 			}
 			undelete := "hexrd undelete " + resp.GetPath()
+			if shortScope(resp.GetScope()) == projectOf(cmd) {
+				return o.one(resp, "%s: deleted; to restore it, run `%s`", resp.GetPath(), undelete)
+			}
 			if scope != "" {
 				undelete += " --scope '" + scope + "'"
 			}
 			return o.one(resp, "%s: deleted; to restore it, run `%s` as the same identity", resp.GetPath(), undelete)
 		})
+	return cmd
 }
 
 func newUndeleteCommand() *cobra.Command {

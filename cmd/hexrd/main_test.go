@@ -2,11 +2,13 @@ package main
 
 import (
 	"bytes"
+	"errors"
 	"os"
 	"strings"
 	"testing"
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/process"
+	"github.com/hexrdev/hexrd/internal/dev"
 )
 
 // These tests call the command in their own process. Tests that run the built program are in test/system.
@@ -19,6 +21,12 @@ func TestMain(m *testing.M) {
 	if err := process.Reexec(); err != nil {
 		panic(err)
 	}
+	// The clone may lie in a project that the developer's own dev cluster remembers.
+	state, err := os.MkdirTemp("", "hexrd-")
+	if err = errors.Join(err, os.Setenv(dev.DirEnv, state)); err != nil {
+		panic(err)
+	}
+	defer func() { _ = os.RemoveAll(state) }()
 	m.Run()
 }
 

@@ -144,6 +144,9 @@ func clientConfig(cmd *cobra.Command) (client.Config, error) {
 	if cmd.Flags().Changed("timeout") { // by default a call gives up sooner if there is no quorum
 		cfg.Timeout, _ = cmd.Flags().GetDuration("timeout")
 	}
+	if err := enterProject(cmd); err != nil {
+		return cfg, err
+	}
 	if !isConfigured(cmd) {
 		return cfg, usageError(fmt.Errorf("no cluster is configured: set %s and %s, or use the dev cluster by putting `hexrd dev exec "+
 			"%s --` before this command. Other identities to use there are the agent that `hexrd run` "+

@@ -30,6 +30,9 @@ starts it if necessary. There, the program gets every secret whose path is a val
 name, and --import first copies a .env file into the cluster. With any other cluster, the
 program gets only the plain secrets named by --env or --file.
 
+An import remembers the directory's agent and --proxy. In that directory and below it, later
+runs use both, and commands such as "hexrd list" and "hexrd put" need no configuration.
+
 For a brokered secret ("hexrd put --broker"), the program gets a placeholder, and the service's
 base URL points to the broker. The broker injects the value into each request, so the program
 never has the key. Use --proxy for programs that do not read a base URL.
@@ -67,10 +70,15 @@ are CMD's own. The exit code is 127 if CMD is not found, and 126 if it cannot be
 				if wanted.Dotenv, err = program.ReadDotenv(imports, allowedHosts); err != nil {
 					return launch.Prepared{}, err
 				}
-				if err := enterDev(cmd, as, args); err != nil {
+				local := &devRun{cmd: cmd, as: as, wanted: &wanted}
+				if err := local.enter(ctx, args); err != nil {
 					return launch.Prepared{}, err
 				}
-				return openAccess(ctx, cmd, wanted, args)
+				prepared, err := openAccess(ctx, cmd, wanted, args)
+				if err != nil {
+					err = errors.Join(err, local.abandon(ctx))
+				}
+				return prepared, err
 			})
 		},
 	}
@@ -81,11 +89,11 @@ are CMD's own. The exit code is 127 if CMD is not found, and 126 if it cannot be
 	f.StringArrayVar(&wanted.Clouds, "cloud", nil, "path of a cloud role; can be repeated")
 	f.StringVar(&wanted.Broker, "broker", "", "the broker's unix socket (default: "+program.BrokerEnv+", or the dev cluster's)")
 	f.StringVar(&wanted.BrokerID, "broker-id", "", "the broker's SPIFFE ID, if an identity rule maps it to a broker")
-	f.StringVar(&as, "as", "", "dev cluster identity to run as: TENANT/AGENT[/PROCESS], comma-separated for several (default: from @hexr_agent, or dev/DIRECTORY)")
+	f.StringVar(&as, "as", "", "dev cluster identity to run as: TENANT/AGENT[/PROCESS], comma-separated for several (default: from @hexr_agent, the project's, or dev/DIRECTORY)")
 	f.StringArrayVar(&imports, "import", nil, "import this .env file into the dev cluster first; can be repeated, and later files win")
 	f.StringSliceVar(&allowedHosts, "allow-host", nil, "with --import: let the file bind keys to this host, such as a gateway; can be repeated")
 	f.StringSliceVar(&wanted.Only, "only", nil, "give the program only these secrets, and no SPIFFE identity; comma-separated or repeated")
-	f.BoolVar(&wanted.Proxy, "proxy", false, "also act as the program's HTTPS proxy")
+	f.BoolVar(&wanted.Proxy, "proxy", false, "also act as the program's HTTPS proxy (default: as the project was imported)")
 	f.StringVar(&others, "others", "allow", "with --proxy: allow or deny requests that contain no placeholder")
 	return cmd
 }

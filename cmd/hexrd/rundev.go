@@ -4,52 +4,18 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"hash/crc32"
 	"os"
-	"path/filepath"
-	"regexp"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/program"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
-var notInNames = regexp.MustCompile(`[^A-Za-z0-9._-]`)
-
-// directoryAgent returns the dev cluster's agent for a program that declares none. It is named after the working
-// directory, so that two projects don't overwrite each other's variables. A name that had to be changed or shortened
-// gets a checksum, which keeps such names apart and fits an agent's 63 characters.
-func directoryAgent() string {
-	dir, _ := os.Getwd()
-	name := filepath.Base("/" + dir)
-	if valid := fmt.Sprintf("%.54s", notInNames.ReplaceAllString(name, "-")); valid != name {
-		name = fmt.Sprintf("%s-%08x", valid, crc32.ChecksumIEEE([]byte(name)))
-	}
-	return "dev/" + name
-}
-
-// enterDev makes this process an agent of this machine's dev cluster, if --as asks for one, or nothing says which
-// cluster to call.
-func enterDev(cmd *cobra.Command, as string, command []string) error {
-	configured := isConfigured(cmd)
-	switch {
-	case configured && as == "":
-		return nil
-	case configured && calledDevDir(cmd) == "":
-		return usageError(errors.New("--as works only with the dev cluster; here the SPIFFE Workload API determines the program's identity"))
-	}
-	if as == "" {
-		why := "as declared by @hexr_agent"
-		if as = program.DeclaredAgent(command); as == "" {
-			as, why = directoryAgent(), "named after this directory"
-		}
-		cmd.PrintErrf("hexrd: running as agent %s, %s\n", as, why)
-	}
+// enterDev gives this process an identity of this machine's dev cluster.
+func enterDev(cmd *cobra.Command, as string) error {
 	access, err := devAccess(cmd, devDir(), as, 0)
 	if err != nil {
 		return err
@@ -63,13 +29,17 @@ func enterDev(cmd *cobra.Command, as string, command []string) error {
 
 // devAccess returns an identity of the dev cluster in dir. It starts the cluster if necessary.
 func devAccess(cmd *cobra.Command, dir, id string, ttl time.Duration) (dev.Access, error) {
-	ctx, cancel := context.WithTimeout(cmd.Context(), findTimeout)
-	defer cancel()
-	control, err := dev.FindOrStart(ctx, dir, cmd.ErrOrStderr())
+	control, err := findOrStart(cmd, dir)
 	if err != nil {
 		return dev.Access{}, err
 	}
-	return control.Access(ctx, id, ttl)
+	return control.Access(cmd.Context(), id, ttl)
+}
+
+func findOrStart(cmd *cobra.Command, dir string) (*dev.Control, error) {
+	ctx, cancel := context.WithTimeout(cmd.Context(), findTimeout)
+	defer cancel()
+	return dev.FindOrStart(ctx, dir, cmd.ErrOrStderr())
 }
 
 // devDir returns the dev cluster's directory, unless --dir names another.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -32,12 +33,24 @@ func scopeOf(ctx context.Context, cmd *cobra.Command, c *client.Client) (string,
 		}
 		short = a
 	}
-	if short == "" {
-		return get("scope"), nil
+	scope, project := get("scope"), projectOf(cmd)
+	switch {
+	case short != "":
+		return fullScope(ctx, c, short+"/*")
+	case project == "" || strings.Contains(scope, "/"):
+		return scope, nil
 	}
+	if who, err := c.WhoAmI(ctx); err != nil || who.GetClass() == "agent" {
+		return scope, err
+	}
+	return fullScope(ctx, c, project+"/"+cmp.Or(scope, "*")) // the project's provisioner has no default scope
+}
+
+// fullScope expands TENANT/*, TENANT/AGENT/* or TENANT/AGENT/PROCESS.
+func fullScope(ctx context.Context, c *client.Client, short string) (string, error) {
 	who, err := c.WhoAmI(ctx)
 	if err != nil {
 		return "", err
 	}
-	return "spiffe://" + hexrv1.SplitID(who.GetTakenFor()).TrustDomain + "/agent/" + short + "/*", nil
+	return "spiffe://" + hexrv1.SplitID(who.GetTakenFor()).TrustDomain + "/agent/" + short, nil
 }

@@ -23,12 +23,16 @@ secret's value. The printed URL works once. The session ends on Ctrl-C, or after
 of inactivity.
 
 With no configuration, the console shows this machine's dev cluster. There you can also kill
-and start nodes, and switch to any identity.`,
+and start nodes, and switch to any identity. In a project's directory, it opens on that
+project's secrets.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, stop := untilSignal(cmd)
 			defer stop()
+			if err := enterProject(cmd); err != nil {
+				return err
+			}
 			if !isConfigured(cmd) {
-				if err := enterDev(cmd, devOperator, nil); err != nil {
+				if err := enterDev(cmd, devOperator); err != nil {
 					return err
 				}
 			}
@@ -40,7 +44,7 @@ and start nodes, and switch to any identity.`,
 }
 
 func runUI(ctx context.Context, cmd *cobra.Command, port uint16) error {
-	cfg := ui.Config{Port: port}
+	cfg := ui.Config{Port: port, Project: projectOf(cmd)}
 	var err error
 	if cfg.Client, err = clientConfig(cmd); err != nil {
 		return err

@@ -27,6 +27,9 @@ func (l Layout) lock() string      { return filepath.Join(l.Dir, "dev.lock") }
 func (l Layout) startLock() string { return filepath.Join(l.Dir, "start.lock") }
 func (l Layout) Bundle() string    { return filepath.Join(l.Dir, "ca.pem") }
 
+func (l Layout) projects() string     { return filepath.Join(l.Dir, "projects.json") }
+func (l Layout) projectsLock() string { return filepath.Join(l.Dir, "projects.lock") }
+
 // issuer has what clouds would find at the issuer's URL.
 func (l Layout) issuer() string { return filepath.Join(l.Dir, "issuer") }
 
@@ -42,7 +45,7 @@ func (l Layout) token(id string) string         { return filepath.Join(l.node(id
 
 // contents are what a cluster keeps from one run to the next.
 func (l Layout) contents() []string {
-	return []string{l.ca(), l.Bundle(), l.state(), l.issuer(), l.node(""), filepath.Join(l.Dir, "imported")}
+	return []string{l.ca(), l.Bundle(), l.state(), l.issuer(), l.node(""), l.projects(), filepath.Join(l.Dir, "imported")}
 }
 
 // wasUsed reports whether a cluster has ever run in the directory. Only a cluster creates its lock file.

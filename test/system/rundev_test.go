@@ -52,6 +52,7 @@ func TestRunWithoutConfiguration(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(home, ".env"), []byte("OPENAI_API_KEY=local\nOPENAI_API_BASE=http://127.0.0.1:1\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	hexrd("dev", "exec", "/hexr/provisioner/acme/ann", "--", "sh", "-c", "echo x | $0 put OPENAI_API_KEY --agent acme/researcher --broker none", binary(t))
 	out = hexrd("run", "--import", ".env", "--as", "acme/researcher", "sh", "-c", "rm .env; env")
 	if !strings.Contains(out, "\nOPENAI_API_KEY=local\n") || !strings.Contains(out, "\nOPENAI_API_BASE=http://127.0.0.1:1\n") {
 		t.Error("the key of a local model does not reach it")
@@ -100,7 +101,7 @@ func TestImportsKeepTheRoute(t *testing.T) {
 			t.Fatal(err)
 		}
 		out, err := inHome(t, home, "run", "--import", "next.env", "--as", step.agent, "sh", "-c", "env | grep -e ^OPENAI -e ^NO_PROXY")
-		if err != nil || !strings.Contains(out, step.want) || strings.Contains(out, "/api.openai.com/") != step.brokered {
+		if err != nil || !strings.Contains(out, step.want) || strings.Contains(out, "OPENAI_BASE_URL=http://127.0.0.1") != step.brokered {
 			t.Errorf("after an import of %q: %v: %s", step.file, err, out)
 		}
 	}
@@ -123,8 +124,8 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 		{"shop", `echo '@hexr_agent("c", "acme")' >c.py; $0 run true c.py`, "acme/c, as declared by @hexr_agent\nhexrd: this agent has no secrets"},
 		{"shop", `$0 run true 2>&1 | grep -c 'no secrets' || true`, "0\n"},
 		{"shop", "$0 dev || true", "`hexrd dev stop`"},
-		{"shop", "$0 get DB || true", "`hexrd dev exec dev/shop --` before this command"},
-		{"shop", "$0 request list || true", "/hexr/provisioner/dev/ann"},
+		{"new", "$0 get DB || true", "`hexrd dev exec dev/new --` before this command"},
+		{"new", "$0 request list || true", "/hexr/provisioner/dev/ann"},
 		{"shop", "echo HEXR_ADDR=x:1 >.env; $0 run --import .env true; $0 run $0 get DB", "skipped HEXR_ADDR"},
 		{"shop", "echo DB=next >.env; $0 run --import .env true", "replaced DB"},
 		{"shop", "echo DB=newest >new.env; $0 run --import new.env true; $0 run true", "gets hexrd's DB, not the value in .env"},
@@ -134,37 +135,37 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 		{"shop", key + "$0 run --import .env true 2>&1 | grep -c 'not the value in .env' || true", "0\n"},
 		{"shop", "OPENAI_BASE_URL=http://fake $0 run true", "env OPENAI_BASE_URL=... OPENAI_API_BASE=... COMMAND"},
 		{"shop", "OPENAI_API_KEY=sk-other $0 run true", "uses the key stored in hexrd. To change that key, use `hexrd run --import"},
-		{"shop", list, "DB readable\nOPENAI_API_KEY brokered\n"},
-		{"shop", "printf 'OPENAI_API_KEY=\\nHTTPS_PROXY=http://proxy\\n' >.env; $0 run --import .env $0 delete HTTPS_PROXY; " + list, "OPENAI_API_KEY brokered\n"},
-		{"shop", `echo 'OPENAI_API_KEY="sk-real-1234567890 "' >.env; ! $0 run --import .env true && ` + list, "OPENAI_API_KEY brokered\n"},
+		{"shop", list, "DB plain\nOPENAI_API_KEY hidden\n"},
+		{"shop", "printf 'OPENAI_API_KEY=\\nHTTPS_PROXY=http://proxy\\n' >.env; $0 run --import .env $0 delete HTTPS_PROXY; " + list, "OPENAI_API_KEY hidden\n"},
+		{"shop", `echo 'OPENAI_API_KEY="sk-real-1234567890 "' >.env; ! $0 run --import .env true && ` + list, "OPENAI_API_KEY hidden\n"},
 		{"shop", "echo OPENAI_API_KEY=hexr~api-keys~openai >.env; $0 run --import .env true", "is unchanged"},
 		{"shop", key + `echo 'COPY=${OPENAI_API_KEY}' >>.env; $0 run --import .env true`, "COPY holds the same key"},
 		{"shop", `echo 'DB=${NOBODY}' >.env; $0 run true`, "can't compare with .env: line 1"},
 		{"gateway", key + "OPENAI_BASE_URL=http://127.0.0.1:1/v1 $0 run --import .env env", "OPENAI_BASE_URL=http://127.0.0.1:1/v1\n"},
 		{"gateway", "printf 'ANTHROPIC_API_KEY=sk-ant-1234567890\\nANTHROPIC_API_URL=http://gateway\\n' >.env; $0 run --import .env env", "ANTHROPIC_API_KEY=sk-ant-"}, // LangChain's name
-		{"google", "echo GOOGLE_API_KEY=AIza1234567890 >.env; $0 run --import .env true", "name it GEMINI_API_KEY"},
+		{"google", "echo GOOGLE_API_KEY=AIza1234567890 >.env; $0 run --import .env true", "hexrd put GOOGLE_API_KEY --broker gemini"},
 		{"google", "echo GEMINI_API_KEY=AIza1234567890 >.env; $0 run --import .env true", "hexrd destroy GOOGLE_API_KEY --all --scope 'spiffe://hexr.cloud/agent/dev/google/*'"},
 		{"google", provisioner + "delete GEMINI_API_KEY --agent dev/google; echo GEMINI_API_KEY= >.env; $0 run --import .env true; " +
 			"echo AIza0987654321 | " + provisioner + "put GEMINI_API_KEY --agent dev/google", "brokered for"},
 		{"google", "! $0 run A=1 true", "`env NAME=VALUE"},
-		{"search", "echo TAVILY_API_KEY=tvly-1234567890 >.env; $0 run --import .env true", "gets TAVILY_API_KEY in clear text"},
+		{"search", "echo TAVILY_API_KEY=tvly-1234567890 >.env; $0 run --import .env true", "--import .env --proxy -- true"},
 		{"search", "echo tvly-0987654321 | " + provisioner + "put new --broker tavily --agent dev/search; $0 run true", "not the brokered new"},
 		{"search", "$0 run --proxy --import .env env", "TAVILY_API_KEY=" + broker.Placeholder("TAVILY_API_KEY")},
-		{"search", "$0 run true", "only with --proxy"},
+		{"search", "$0 run --proxy=false true", "only with --proxy"},
 		{"search", "$0 run --import .env env", "TAVILY_API_KEY=" + broker.Placeholder("TAVILY_API_KEY")},
 		{"search", provisioner + "delete TAVILY_API_KEY --agent dev/search; $0 run --import .env env", "TAVILY_API_KEY=" + broker.Placeholder("TAVILY_API_KEY")},
 		{"search", provisioner + "destroy TAVILY_API_KEY --all --agent dev/search; $0 run --import .env env", "TAVILY_API_KEY=tvly-"},
 		{"gone", key + "$0 run --import .env true; " + provisioner + "destroy OPENAI_API_KEY --version 1 --agent dev/gone; $0 run $0 list --deleted", "path stays brokered"},
 		{"gone", "$0 run $0 describe OPENAI_API_KEY", "api.openai.com"},
 		{"gone", `$0 run sh -c 'echo "KEY=$OPENAI_API_KEY."'`, "KEY=."},
-		{"gone", "$0 run --import .env true", "hexrd: added OPENAI_API_KEY"},
+		{"gone", "$0 run --import .env true", "1 added"},
 		{"gone", "echo old-1234567890 | " + provisioner + "put OPENAI_API_KEY --scope spiffe://hexr.cloud/agent/dev/gone/main --broker custom --to https://stale.example; " +
 			provisioner + "destroy OPENAI_API_KEY --version 1 --scope spiffe://hexr.cloud/agent/dev/gone/main; $0 run --import .env $0 describe OPENAI_API_KEY", "https://api.openai.com"},
 		{"gone", "$0 run --file /dev/shm/key=sk-mistyped true; $0 dev exec /hexr/auditor/ben -- $0 audit query | grep -c sk-mistyped || true", "after the =\n0\n"},
 		{"gone", "$0 dev exec /hexr/operator/ann -- $0 block spiffe://hexr.cloud/agent/dev/gone/main; $0 run true; $0 dev exec /hexr/auditor/ben -- $0 audit query --outcome blocked", " list "},
 		{"gone", provisioner + "run true || true", "only an agent can run a program"},
 		{"own", "echo old-1234567890 | " + provisioner + "put OWN_KEY " + narrow + "echo OWN_KEY=new-1234567890 >.env; $0 run --import .env $0 describe OWN_KEY", "/v1/responses"},
-		{"own", provisioner + "delete OWN_KEY --agent dev/own; echo OWN_KEY= >blank.env; $0 run --import blank.env true && $0 run --import .env true", "uses OWN_KEY without seeing the value"},
+		{"own", provisioner + "delete OWN_KEY --agent dev/own; echo OWN_KEY= >blank.env; $0 run --import blank.env true && $0 run --import .env true", "https://api.openai.com/v1/responses"},
 		{"own", "$0 run --proxy env", "OWN_KEY=" + broker.Placeholder("OWN_KEY")},
 		{"own", "echo old-1234567890 | " + provisioner + "put OPENAI_API_KEY " + narrow + key + "$0 run --import .env $0 describe OPENAI_API_KEY", "/v1/responses"},
 		{"hidden", "for owner in '--tenant dev' '--agent dev/hidden'; do echo v | " + provisioner + "put shared/key $owner; done; " +
@@ -172,7 +173,7 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 		{"hidden", "for owner in '--tenant dev' '--agent dev/hidden'; do echo old-1234567890 | " + provisioner + "put K $owner --broker custom --to https://a.example; done; " +
 			provisioner + "delete K --agent dev/hidden; echo same | " + provisioner + "put T --tenant dev; printf 'K=new-1234567890\\nT=same\\n' >.env; " +
 			"! $0 run --import .env true", "T: a secret with that name, possibly a deleted one, takes precedence"},
-		{"hidden", "for p in K T; do " + provisioner + "destroy $p --all --tenant dev; done; " + list, "K brokered\n"},
+		{"hidden", "for p in K T; do " + provisioner + "destroy $p --all --tenant dev; done; " + list, "K hidden\n"},
 		{"nohup", `$0 run sh -c 'kill -INT $$; echo it goes on' & wait`, "it goes on"},
 		{"nohup", `nohup $0 run sh -c 'kill -HUP $$; echo it goes on'`, "it goes on"},
 		{"undone", "for v in 1 2 2; do echo A=$v >.env; $0 run --import .env true; done; $0 run $0 destroy A --version 2; " + list, "A destroyed\n"},
@@ -188,7 +189,7 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 		shell := exec.CommandContext(t.Context(), "sh", "-c", `mkdir -p "$1"; cd "$1"; `+step.script, binary(t), step.project)
 		shell.Dir, shell.Env = home, homeEnvironment(home)
 		if out, err := shell.CombinedOutput(); err != nil || !strings.Contains(string(out), step.want) {
-			t.Errorf("%s does not print %q: %v", step.script, step.want, err)
+			t.Errorf("%s does not print %q: %v: %.1000s", step.script, step.want, err, out)
 		}
 	}
 }

@@ -32,12 +32,12 @@ var likeEnv = []struct{ name, script, want string }{
 	{"script without #! in a relative PATH", `mkdir bin; touch a; echo 'echo $0 $1' >bin/a; chmod +x bin/a; PATH=:bin:$PATH $RUN a b`, "bin/a b\n"},
 	{"no PATH", `export -n PATH; $RUN sh -c 'echo $0'`, "sh\n"},
 
-	{"descriptors", `echo in | $RUN sh -c 'cat; cat <&3; ls /proc/$$/fd' 3<<<three 300</dev/null | xargs`, "in three 0 1 2 3 "},
+	{"descriptors", `echo in | $RUN sh -c 'cat - /dev/fd/3 /dev/fd/300; ls /proc/$$/fd' 3<<<low 300<<<high`, "in\nlow\nhigh\n0\n1\n"},
 	{"closed pipe", `$RUN sh -c 'exec >&- 5>&-; read x <ready' 5>&1 | { cat; echo EOF; echo >ready; }`, "EOF\n"},
 	{"broken pipe", `$RUN yes | head -1; echo ${PIPESTATUS[0]}`, "y\n141\n"},
 
 	{"Ctrl-C in a loop", `for i in 1 2 3; do $RUN sh -c 'exec cat /dev/fd/3 -' 3<<<^C; done; echo continued`, "^C\nsignal: interrupt"},
-	{"Ctrl-Z and fg", `exec 2>/dev/tty; set -m; { $RUN sh -c 'echo ^Z; read x <ready; exit 3'; } 2>/dev/null; echo $?; (echo >ready &); fg >/dev/null`, "148\nexit status 3"},
+	{"Ctrl-Z and fg", `export RUN; HISTFILE= bash --norc -ic '$RUN sh -c "echo ^Z; read x <ready; exit 3"; echo $?; echo >ready & fg %1 >/dev/null' 2>/dev/tty`, "148\nexit status 3"},
 	{"SIGTERM to the group", `set -m; $RUN bash -c 'trap "echo TERM; echo >seen" TERM; trap "exit 4" ALRM; echo >ready; while :; do read -t 0.05 <>idle; done' &
 		read <ready; kill -TERM -$!; read <seen; kill -ALRM $!; wait $!`, "TERM\nexit status 4"},
 	{"SIGKILL", `$RUN sh -c 'echo $$ >ready; exec sleep 600' & read pid <ready; kill -KILL $!; wait $!; echo $?; kill -0 $pid`, "137\nexit status 1"},
@@ -75,15 +75,19 @@ func inTerminal(t *testing.T, env []string, script string) (outcome, stderr stri
 	cmd := exec.CommandContext(ctx, "env", "--default-signal", "bash", "-c", "mkfifo ready seen idle; "+script, binary(t))
 	cmd.Dir, cmd.Env, cmd.Stdin, cmd.Stderr = t.TempDir(), env, slave, &said
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
+	cmd.WaitDelay = time.Minute
 	stdout, err := cmd.StdoutPipe()
 	if err = errors.Join(err, cmd.Start(), slave.Close()); err != nil {
 		t.Fatal(err)
 	}
+	defer context.AfterFunc(ctx, func() { _ = stdout.Close() })()
 	for lines := bufio.NewScanner(stdout); lines.Scan(); {
 		fmt.Fprintln(&out, lines.Text())
 		_, _ = io.WriteString(master, map[string]string{"^C": "\x03", "^Z": "\x1a"}[lines.Text()])
 	}
-	_ = cmd.Wait()
+	if errors.Is(cmd.Wait(), exec.ErrWaitDelay) {
+		t.Error("a sidecar outlived its program")
+	}
 	return out.String() + cmd.ProcessState.String(), said.String()
 }
 

@@ -1,0 +1,109 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"hash/crc32"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/dev"
+)
+
+// workplace decides which agent of the dev cluster the working directory has.
+type workplace struct {
+	dir      string // without symbolic links; empty if it was removed
+	projects dev.Projects
+	control  *dev.Control // nil until a command needs the cluster
+}
+
+func loadWorkplace() (w workplace, err error) {
+	w.dir, _ = syscall.Getwd() // os.Getwd prefers $PWD, which has many spellings
+	w.projects, err = dev.LoadProjects(devDir())
+	return w, err
+}
+
+// nearest returns the projects that apply in the working directory.
+func (w workplace) nearest() dev.Projects { return w.projects.Nearest(w.dir) }
+
+// defaultAgent returns the agent for a command that names none, and why. It is the first of projects, or else the
+// directory's own.
+func (w workplace) defaultAgent(ctx context.Context, projects dev.Projects) (agent, why string, err error) {
+	const named = "named after this directory"
+	agent = directoryAgent()
+	owner, claimed := w.projects.Of(agent)
+	if !claimed {
+		if len(projects) == 0 {
+			return agent, named, nil
+		}
+		// Earlier releases remembered no projects. A later import in a parent directory must not hide their secrets.
+		if inUse, err := w.hasSecrets(ctx, agent); inUse || err != nil {
+			return agent, named, err
+		}
+	}
+	if len(projects) > 0 {
+		return projects[0].Agent, "remembered for " + hexrv1.Printable(projects[0].Dir), nil
+	}
+	for claimed {
+		agent = fmt.Sprintf("%.58s-%08x", owner.Agent, crc32.ChecksumIEEE([]byte(w.dir+agent)))
+		_, claimed = w.projects.Of(agent)
+	}
+	return agent, fmt.Sprintf("because %s belongs to %s. If this is the same project, use --as %[1]s", owner.Agent, hexrv1.Printable(owner.Dir)), nil
+}
+
+// checkDeclared refuses the identities that a program declares, if one belongs to another directory.
+func (w workplace) checkDeclared(ids string) error {
+	for id := range strings.SplitSeq(ids, ",") {
+		owner, claimed := w.projects.Of(agentOf(id))
+		if _, own := w.nearest().Of(owner.Agent); claimed && !own {
+			return usageError(fmt.Errorf("the program declares the agent %s, which belongs to %s. To give it that project's secrets, add --as %s",
+				owner.Agent, hexrv1.Printable(owner.Dir), hexrv1.Printable(ids)))
+		}
+	}
+	return nil
+}
+
+// hasSecrets asks as an operator, so that the agent's audit rows show only what the agent did.
+func (w workplace) hasSecrets(ctx context.Context, agent string) (bool, error) {
+	c, err := w.control.Client(ctx, projectOperator)
+	if err != nil {
+		return false, err
+	}
+	defer func() { _ = c.Close() }()
+	scope, err := fullScope(ctx, c, agent+"/*")
+	if err != nil {
+		return false, err
+	}
+	for _, err := range c.List(ctx, client.ListOptions{Scope: scope, PageSize: 1, IncludeDeleted: true}) {
+		return err == nil, err
+	}
+	return false, nil
+}
+
+var agentID = regexp.MustCompile(`^(?:(?:spiffe://[^/]+)?/agent/)?([^/,]+/[^/,]+)`)
+
+// agentOf returns TENANT/AGENT of a scope, or of an identity in any form that --as takes. It is "" for other classes.
+func agentOf(id string) string {
+	if match := agentID.FindStringSubmatch(id); match != nil {
+		return match[1]
+	}
+	return ""
+}
+
+var notInNames = regexp.MustCompile(`[^A-Za-z0-9._-]`)
+
+// directoryAgent returns the agent that is named after the working directory. A name that had to be changed or shortened
+// gets a checksum, which keeps such names apart and fits an agent's 63 characters.
+func directoryAgent() string {
+	dir, _ := os.Getwd()
+	name := filepath.Base("/" + dir)
+	if valid := fmt.Sprintf("%.54s", notInNames.ReplaceAllString(name, "-")); valid != name {
+		name = fmt.Sprintf("%s-%08x", valid, crc32.ChecksumIEEE([]byte(name)))
+	}
+	return "dev/" + name
+}
