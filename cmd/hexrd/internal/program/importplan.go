@@ -73,7 +73,7 @@ func (p planner) decide(e *entry) (err error) {
 	case e.Value != "" && !isSendable(e.Value) && cmp.Or(before, commented) != nil:
 		return fmt.Errorf("can't be hidden: %s. To let the program read it, use `hexrd put %s --broker none`", sendableRule, e.Name)
 	case !isSendable(e.Value):
-		e.advice = "(" + sendableRule + ")"
+		e.advice = "(not an HTTP key: too short, or not one line of ASCII)"
 	case commented != nil:
 		e.binding, err = p.bindCommented(e.Variable, commented, before)
 	case before != nil:

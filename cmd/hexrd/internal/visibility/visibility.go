@@ -46,7 +46,7 @@ var (
 	secretName   = regexp.MustCompile(`(?i)KEY|SECRET|PASS|PWD|CRED|PRIVATE|BEARER|COOKIE|HOOK|MNEMONIC|AUTHORIZATION|` +
 		`(TOKEN|AUTH)(_|\d|$)|(^|_)(PAT|PIN|PW|PSK|SK|DSN|SALT|PEPPER|SEED|JWT|T?OTP|HEADERS?)(_|\d|$)`)
 	// Words, numbers, paths, and URLs without a user or a query.
-	plainValue = regexp.MustCompile(`^[\pL\d ,.:/\\_~*-]{0,200}$`)
+	plainValue = regexp.MustCompile(`^[\pL\d ,.:/\\_~*#-]{0,200}$`)
 	// What a random generator writes: a long run, letters and digits that alternate, or a UUID.
 	randomPart = regexp.MustCompile(`[A-Za-z\d]{20}|\d{10}|([A-Za-z]+\d+){3}|([a-z]+[A-Z]+){4}|[[:xdigit:]]{8}-[[:xdigit:]]{4}-|^[sp]k[-_]`)
 )
