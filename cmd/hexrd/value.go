@@ -48,13 +48,11 @@ func readValue(cmd *cobra.Command, file string) ([]byte, error) {
 	if len(value) > maxValue {
 		return nil, usageError(fmt.Errorf("the value is larger than %d bytes", maxValue))
 	}
-	if value = withoutMark(value); textfile.HasMark(value) {
-		cmd.PrintErrln("hexrd: the value starts with a byte order mark, and is stored with it. If it is text, save it as UTF-8 without a BOM and store it again")
-	} else if _, err := textfile.Decode(value); err != nil && asciiLine.Match(bytes.ReplaceAll(value, []byte{0}, nil)) {
-		cmd.PrintErrln("hexrd: the value looks like UTF-16, and is stored as it is. If it is text, save it as UTF-8 and store it again")
-	}
-	if value = client.WithoutNewline(value); len(value) == 0 && file != os.DevNull {
+	if value = client.WithoutNewline(withoutMark(value)); len(value) == 0 && file != os.DevNull {
 		return nil, usageError(errors.New("the value is empty, so nothing was changed: check the command's input, or use --file " + os.DevNull + " to store an empty value"))
+	}
+	if doubt := doubtAbout(value); doubt != "" {
+		cmd.PrintErrf("hexrd: the value %s. hexrd does not change that; if it is a mistake, store the value again\n", doubt)
 	}
 	return value, nil
 }
@@ -68,4 +66,18 @@ func withoutMark(value []byte) []byte {
 		return text
 	}
 	return value
+}
+
+// doubtAbout names what an editor or a paste may have added to a value, or returns "".
+func doubtAbout(value []byte) string {
+	_, wide := textfile.Decode(value)
+	switch trimmed := bytes.TrimSpace(value); {
+	case textfile.HasMark(value):
+		return "starts with a byte order mark (BOM)"
+	case wide != nil && asciiLine.Match(bytes.ReplaceAll(value, []byte{0}, nil)):
+		return "looks like UTF-16"
+	case len(trimmed) < len(value) && asciiLine.Match(trimmed):
+		return "has spaces or blank lines around it"
+	}
+	return ""
 }

@@ -53,6 +53,16 @@ func ReadRegular(path string) ([]byte, error) {
 	return Read(path)
 }
 
+// ReadTrimmed is Read for formats that allow no stray white space, such as signed notes. It removes what pasting adds around
+// lines and around the whole text, and ends every line.
+func ReadTrimmed(path string) (trimmed []byte, _ error) {
+	text, err := Read(path)
+	for line := range bytes.Lines(bytes.TrimSpace(text)) {
+		trimmed = append(append(trimmed, bytes.TrimSpace(line)...), '\n')
+	}
+	return trimmed, err
+}
+
 // ReadAll returns the text of a stream, such as standard input.
 func ReadAll(r io.Reader) ([]byte, error) {
 	data, err := io.ReadAll(io.LimitReader(r, MaxSize+1))

@@ -52,6 +52,18 @@ func TestReadIsBounded(t *testing.T) {
 	}
 }
 
+func TestReadTrimmed(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "note")
+	for _, saved := range []string{"a b\n\nc", "\n  a b \r\n \r\n  c\t\r\n\r\n"} {
+		if err := os.WriteFile(path, []byte(saved), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := ReadTrimmed(path); err != nil || string(got) != "a b\n\nc\n" {
+			t.Errorf("%q gives %q, %v", saved, got, err)
+		}
+	}
+}
+
 func FuzzDecode(f *testing.F) {
 	f.Add([]byte("\xff\xfea\x00\r\x00\n\x00"))
 	f.Fuzz(func(t *testing.T, data []byte) {

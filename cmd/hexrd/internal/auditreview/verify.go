@@ -33,7 +33,7 @@ type Verification struct {
 
 // Load reads a signed checkpoint that somebody kept. The audit must still begin with the rows that it signed.
 func (v *Verification) Load(file string) error {
-	note, err := textfile.Read(file)
+	note, err := textfile.ReadTrimmed(file)
 	if err != nil {
 		return fmt.Errorf("read checkpoint: %w", err)
 	}
