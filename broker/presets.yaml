@@ -33,8 +33,11 @@
 
 - name: assemblyai
   keys: [ASSEMBLYAI_API_KEY]
-  targets: [{to: api.assemblyai.com, header: Authorization}]
-  source: github.com/vercel/ai, packages/assemblyai/src/assemblyai-provider.ts
+  targets:
+    - {to: api.assemblyai.com, header: Authorization}
+    - {to: streaming.assemblyai.com, header: Authorization}
+    - {to: llm-gateway.assemblyai.com, header: Authorization}
+  source: PyPI assemblyai 1.8.2, types.py and streaming/v3/models.py; github.com/vercel/ai, packages/assemblyai/src/assemblyai-provider.ts
 
 - name: brave
   keys: [BRAVE_API_KEY]
@@ -54,8 +57,10 @@
 
 - name: deepgram
   keys: [DEEPGRAM_API_KEY]
-  targets: [{to: api.deepgram.com, header: Authorization, before: "Token "}]
-  source: github.com/vercel/ai, packages/deepgram/src/deepgram-provider.ts
+  targets:
+    - {to: api.deepgram.com, header: Authorization, before: "Token "}
+    - {to: agent.deepgram.com, header: Authorization, before: "Token "}
+  source: PyPI deepgram-sdk 7.17.0, environment.py; github.com/vercel/ai, packages/deepgram/src/deepgram-provider.ts
 
 - name: deepinfra
   keys: [DEEPINFRA_API_KEY]

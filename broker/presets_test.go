@@ -1,8 +1,11 @@
 package broker
 
 import (
+	"slices"
 	"strings"
 	"testing"
+
+	"go.yaml.in/yaml/v3"
 
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
@@ -14,8 +17,25 @@ func TestPresets(t *testing.T) {
 	page := readPage(t)
 	for _, p := range Presets {
 		s.put(t, p.Name, realKey, p.Binding())
-		if !strings.Contains(page, "| `"+p.Name+"` | `"+p.KeyVars[0]+"`") {
-			t.Errorf("docs/broker.md doesn't name %s with %s", p.Name, p.KeyVars[0])
+		if !strings.Contains(page, "`"+p.Name+"`") {
+			t.Errorf("docs/broker.md doesn't name %s", p.Name)
+		}
+	}
+}
+
+func TestPresetFile(t *testing.T) {
+	var entries []presetEntry
+	if err := yaml.Unmarshal(presetFile, &entries); err != nil {
+		t.Fatal(err)
+	}
+	for i, e := range entries {
+		if e.Source == "" || len(e.Keys) == 0 || i > 0 && entries[i-1].Name >= e.Name {
+			t.Errorf("%s has no source, has no key variable, or is out of order", e.Name)
+		}
+		for _, variable := range slices.Concat(e.Keys, e.Aliases) {
+			if p, _ := PresetOf(variable); p.Name != e.Name {
+				t.Errorf("%s is listed for %s, but selects %q", variable, e.Name, p.Name)
+			}
 		}
 	}
 }

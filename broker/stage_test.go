@@ -45,7 +45,7 @@ type stage struct {
 
 func newStage(t *testing.T) *stage {
 	t.Helper()
-	s := &stage{Cluster: testcluster.Start(t, 1), services: startServices(t, "api.openai.com", "api.other.com", "translation.googleapis.com")}
+	s := &stage{Cluster: testcluster.Start(t, 1), services: startServices(t, "api.openai.com", "api.anthropic.com", "api.other.com", "translation.googleapis.com")}
 	s.put(t, "api-keys/openai", realKey, &hexrv1.Binding{Service: "openai", Targets: []*hexrv1.Target{bearer("api.openai.com", "/v1")}})
 	s.put(t, "api-keys/other", otherKey, &hexrv1.Binding{Targets: []*hexrv1.Target{inHeader("X-Key", "api.other.com", "")}})
 	s.upstream = s.services.upstream()

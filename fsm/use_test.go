@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
 	"github.com/hexrdev/hexrd/fsm"
@@ -15,7 +16,16 @@ import (
 // TestUseIsForItsTargets: the log releases a value for the requests that its binding allows, and refuses
 // those that a server could understand otherwise.
 func TestUseIsForItsTargets(t *testing.T) {
-	b := newCluster(t)
+	t.Run("level 0", func(t *testing.T) { useIsForItsTargets(t, 0) })
+	t.Run("level 1", func(t *testing.T) { useIsForItsTargets(t, 1) })
+}
+
+func useIsForItsTargets(t *testing.T, level uint32) {
+	b, encodedDot := newCluster(t), -1
+	if level > 0 {
+		b.All(ok, b.Access(operID, raise(level, 1)))
+		encodedDot = 0
+	}
 	binding := &fsmpb.Binding{Service: "own", Targets: []*fsmpb.Target{
 		{Host: "api.own.io", Prefix: "/v1", Place: fsmpb.Target_PLACE_BEARER},
 		{Host: "api.own.io", Port: 8443, Methods: []string{"GET", "HEAD"}, Place: fsmpb.Target_PLACE_HEADER, Name: "X-Key"},
@@ -53,6 +63,13 @@ func TestUseIsForItsTargets(t *testing.T) {
 		{"POST", "api.own.io", 443, "/v1//x", -1},
 		{"POST", "api.own.io", 443, "/v1/../x", -1},
 		{"POST", "api.own.io", 443, "/v1/..", -1},
+		{"POST", "api.own.io", 443, "/v1/src%2Fmain%2Epy/raw", encodedDot},
+		{"POST", "api.own.io", 443, "/v1/%2egitignore", encodedDot},
+		{"POST", "api.own.io", 443, "/v1/%2E", -1},
+		{"POST", "api.own.io", 443, "/v1/a%2F%2E%2E%2Fx", -1},
+		{"POST", "api.own.io", 443, "/v1/%2E%2E%20/x", -1},
+		{"POST", "api.own.io", 443, "/v1/%2E%2E%3Fx", -1},
+		{"POST", "api.own.io", 443, "/v1/main%252Epy", -1},
 		{"POST", "api.own.io", 443, "/v1/.%2E/x", -1},
 		{"POST", "api.own.io", 443, "/v1/%2e%2e/x", -1},
 		{"POST", "api.own.io", 443, "/v1/%252e%252e/x", -1},
@@ -75,7 +92,11 @@ func TestUseIsForItsTargets(t *testing.T) {
 		}
 		r := b.Do(b.Access(mainID, a))[0]
 		if c.target < 0 {
-			if r.GetOutcome() != unbound || r.GetSecret() != nil {
+			var want *fsmpb.Secret
+			if level > 0 {
+				want = &fsmpb.Secret{Binding: binding}
+			}
+			if r.GetOutcome() != unbound || !proto.Equal(r.GetSecret(), want) {
 				t.Errorf("%s %s:%d%s: %v", c.method, c.host, c.port, c.path, r)
 			}
 			continue

@@ -37,7 +37,7 @@ var bypasses = []bypass{
 		advice: "@ai-sdk/groq reaches the broker only with --proxy"},
 	{key: "GEMINI_API_KEY", call: `["']@google/genai[\s\S]*\.files\.upload\(`, unless: "GOOGLE_GEMINI_BASE_URL", evenProxy: true,
 		advice: "uploads with @google/genai need --proxy, and `delete process.env.GOOGLE_GEMINI_BASE_URL` before the client is created"},
-	{key: "STRIPE_API_KEY", call: `(?m)^\s*(from stripe\b|import stripe\s*$)`, unless: "ca_bundle_path", evenProxy: true,
+	{key: "STRIPE_API_KEY", call: `(?m)^\s*(from stripe\b|import (\w+, *)*stripe\s*(,|$))`, unless: "ca_bundle_path", evenProxy: true,
 		advice: "Stripe's Python library needs --proxy, and `stripe.ca_bundle_path = os.environ[\"SSL_CERT_FILE\"]` to trust it"},
 }
 

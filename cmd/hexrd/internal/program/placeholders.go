@@ -15,10 +15,17 @@ import (
 // clients of well-known services to the front.
 func (cfg *Config) brokerVariables(front string, secrets agentSecrets) map[string]string {
 	vars := map[string]string{}
+	var needProxy []string
 	for _, preset := range broker.Presets {
 		if path := cfg.chooseKey(preset, secrets); path != "" {
 			maps.Copy(vars, cfg.presetVariables(preset, front+cfg.defaultKey(preset, path, secrets), path, secrets.plain))
+			if len(preset.BaseVars) == 0 {
+				needProxy = append(needProxy, preset.Name)
+			}
 		}
+	}
+	if cfg.DevDir != "" && len(needProxy) > 0 && !cfg.Proxy {
+		cfg.say("the API clients of %s get placeholders, and reach the broker only with --proxy", strings.Join(needProxy, ", "))
 	}
 	for name, path := range secrets.chosen {
 		vars[name] = broker.Placeholder(path)
@@ -29,8 +36,11 @@ func (cfg *Config) brokerVariables(front string, secrets agentSecrets) map[strin
 			cfg.say("%s is a placeholder, and requests with it reach the broker only with --proxy", name)
 		}
 	}
+	outer := strings.Split(os.Getenv(variablesEnv), ",") // set by an outer `hexrd run`, not by the user
 	for _, name := range slices.Sorted(maps.Keys(vars)) {
-		cfg.sayReplaced(name, vars[name])
+		if !slices.Contains(outer, name) {
+			cfg.sayReplaced(name, vars[name])
+		}
 	}
 	return vars
 }
@@ -79,9 +89,6 @@ func (cfg *Config) chooseKey(preset broker.Preset, secrets agentSecrets) string 
 // presetVariables returns a service's variables for the key at path. It leaves alone those that the program has from plain secrets.
 func (cfg *Config) presetVariables(preset broker.Preset, front, path string, plain map[string]string) map[string]string {
 	key := preset.KeyVars[0]
-	if cfg.DevDir != "" && len(preset.BaseVars) == 0 && !cfg.Proxy {
-		cfg.say("%s is a placeholder, and API clients of %s reach the broker only with --proxy", key, preset.Name)
-	}
 	if own := ownBase(preset, func(name string) string { return plain[name] }); own != "" {
 		cfg.say("the server in the agent's %s gets a placeholder for %s, because that key is only for %s. If the "+
 			"URL is outdated, delete that secret; otherwise import the key and the URL from one file", own, key, preset.Targets[0].GetHost())

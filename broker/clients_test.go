@@ -1,0 +1,89 @@
+package broker
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"net/http"
+	"net/url"
+	"strings"
+	"testing"
+)
+
+// TestClientRequests sends what client libraries send. test/clients runs the libraries themselves.
+func TestClientRequests(t *testing.T) {
+	t.Parallel()
+	s := newStage(t)
+	for name, test := range map[string]func(*testing.T, *stage){
+		"ranges": testRanges, "paths": testPaths, "unbound": testUnbound, "default key": testDefaultKey, "with tunnels": testWithTunnels,
+	} {
+		t.Run(name, func(t *testing.T) {
+			s.services.take()
+			test(t, s)
+		})
+	}
+}
+
+func testPaths(t *testing.T, s *stage) {
+	anthropic, _ := FindPreset("anthropic")
+	s.put(t, "anthropic", realKey, anthropic.Binding())
+	for sent, want := range map[string]string{
+		"/v1/messages": "/v1/messages", "/messages?beta=true": "/v1/messages?beta=true", "/v1/files/main%2Epy": "/v1/files/main%2Epy",
+		"/messages/%2E%2E/%2E%2E/admin": "", "/admin": "",
+	} {
+		r := request(t, "POST", s.base+"/api.anthropic.com"+sent, "")
+		r.Header.Set("Authorization", Placeholder("anthropic"))
+		if got := send(t, r); want == "" {
+			s.refused(t, sent, got, "UNBOUND")
+		} else if seen := s.services.take(); len(seen) != 1 || seen[0].URI != want {
+			t.Errorf("%s arrived as %v: %s", sent, seen, got.body)
+		}
+	}
+}
+
+func testUnbound(t *testing.T, s *stage) {
+	const want = "DELETE https://api.openai.com/v2/x was refused: the secret's binding allows only any method under https://api.openai.com/v1."
+	if got := send(t, request(t, "DELETE", s.base+"/api.openai.com/v2/x?private=1", "")); !strings.Contains(got.body, want) {
+		t.Error(got.body)
+	}
+	s.put(t, "plain", realKey, nil)
+	r := request(t, "GET", s.base+"/api.openai.com/v1", "")
+	r.Header.Set("Authorization", Placeholder("plain"))
+	if got := send(t, r); !strings.Contains(got.body, "has no binding") {
+		t.Error(got.body)
+	}
+}
+
+func testDefaultKey(t *testing.T, s *stage) {
+	r := request(t, "GET", s.base+"/"+placeholder+"/api.openai.com/v1/models", "")
+	r.Header = http.Header{"X-Goog-Api-Key": {"for-maps"}}
+	got := send(t, r)
+	if seen := s.services.take(); len(seen) != 1 || seen[0].Header.Get("Authorization") != "Bearer "+realKey || strings.Contains(got.body, "for-maps") {
+		t.Errorf("the service got %v: %s", seen, got.body)
+	}
+	r.Header.Set("X-Goog-Api-Key", Placeholder("api-keys/other"))
+	s.refused(t, "the request's own placeholder", send(t, r), "UNBOUND")
+}
+
+// testWithTunnels checks that the front accepts TLS at its base URL, and asks git for credentials itself.
+func testWithTunnels(t *testing.T, s *stage) {
+	service := strings.Replace(s.services.address, "127.0.0.1", "localhost", 1)
+	tunnels, err := NewTunnels([]string{service}, false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	address := strings.TrimPrefix(s.startFront(t, agentPath, FrontConfig{Key: "KEY", Tunnels: tunnels}), "http://")
+	transport := &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: x509.NewCertPool()}}
+	transport.TLSClientConfig.RootCAs.AppendCertsFromPEM(tunnels.Certificate())
+	for _, scheme := range []string{"http://", "https://"} {
+		if got := sendBy(t, &http.Client{Transport: transport}, request(t, "GET", scheme+address+"/KEY/api.openai.com/v1", "")); got.status != http.StatusOK {
+			t.Errorf("%s: %d %s", scheme, got.status, got.body)
+		}
+	}
+	proxied := transport.Clone()
+	proxied.Proxy = http.ProxyURL(&url.URL{Scheme: "http", User: url.UserPassword("hexrd", "KEY"), Host: address})
+	r := request(t, "GET", "https://"+service+"/acme/shop.git/info/refs", "")
+	r.Header = http.Header{challengeHeader: {"basic"}}
+	if got := sendBy(t, &http.Client{Transport: proxied}, r); got.status != http.StatusUnauthorized || got.header.Get("WWW-Authenticate") == "" {
+		t.Errorf("git's first request: %d %s", got.status, got.body)
+	}
+}
