@@ -89,7 +89,7 @@ the log's public key, from ` + "`hexrd audit key`" + `. With --witnesses, the pr
 the witnesses' signatures, which shows that no node forged it later.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o := outputOf(cmd)
-			text, err := textfile.Read(args[0])
+			text, err := textfile.ReadTrimmed(args[0])
 			if err != nil {
 				return usageError(err)
 			}
