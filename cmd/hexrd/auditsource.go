@@ -46,7 +46,7 @@ func (a *archiveFlags) read(cmd *cobra.Command, fn func(ctx context.Context, who
 	defer stop()
 	var identities []age.Identity
 	for _, name := range a.identities {
-		text, err := textfile.Read(name)
+		text, err := textfile.ReadTrimmed(name)
 		if err != nil {
 			return usageError(err)
 		}

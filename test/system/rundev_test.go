@@ -152,9 +152,9 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 		{"search", "echo tvly-0987654321 | " + provisioner + "put new --broker tavily --agent dev/search; $0 run true", "not the brokered new"},
 		{"search", "$0 run --proxy --import .env env", "TAVILY_API_KEY=" + broker.Placeholder("TAVILY_API_KEY")},
 		{"search", "$0 run --proxy=false true", "only with --proxy"},
-		{"search", "$0 run --import .env env", "TAVILY_API_KEY=" + broker.Placeholder("TAVILY_API_KEY")},
+		{"search", "$0 run --proxy=false --import .env env", "TAVILY_API_KEY=" + broker.Placeholder("TAVILY_API_KEY")},
 		{"search", provisioner + "delete TAVILY_API_KEY --agent dev/search; $0 run --import .env env", "TAVILY_API_KEY=" + broker.Placeholder("TAVILY_API_KEY")},
-		{"search", provisioner + "destroy TAVILY_API_KEY --all --agent dev/search; $0 run --import .env env", "TAVILY_API_KEY=tvly-"},
+		{"search", provisioner + "destroy TAVILY_API_KEY --all --agent dev/search; $0 run --proxy=false --import .env env", "TAVILY_API_KEY=tvly-"},
 		{"gone", key + "$0 run --import .env true; " + provisioner + "destroy OPENAI_API_KEY --version 1 --agent dev/gone; $0 run $0 list --deleted", "path stays brokered"},
 		{"gone", "$0 run $0 describe OPENAI_API_KEY", "api.openai.com"},
 		{"gone", `$0 run sh -c 'echo "KEY=$OPENAI_API_KEY."'`, "KEY=."},
@@ -189,7 +189,7 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 		shell := exec.CommandContext(t.Context(), "sh", "-c", `mkdir -p "$1"; cd "$1"; `+step.script, binary(t), step.project)
 		shell.Dir, shell.Env = home, homeEnvironment(home)
 		if out, err := shell.CombinedOutput(); err != nil || !strings.Contains(string(out), step.want) {
-			t.Errorf("%s does not print %q: %v: %.1000s", step.script, step.want, err, out)
+			t.Errorf("%s does not print %q: %v", step.script, step.want, err)
 		}
 	}
 }
