@@ -33,15 +33,15 @@ type Files struct {
 	first  chan struct{}       // closed once all were read
 	read   bool                // all of them, since the watch began
 
-	required bool              // a secret that is missing at first is an error
-	made     map[string]bool   // the files that were written
-	scopes   map[string]string // with several roles: the scope in which they share each path
-	silence  time.Duration     // filesSilence, but for tests
+	required bool                   // a secret that is missing at first is an error
+	made     map[string]os.FileInfo // the files that were written
+	scopes   map[string]string      // with several roles: the scope in which they share each path
+	silence  time.Duration          // filesSilence, but for tests
 }
 
 // ParseFiles reads FILE=PATH: FILE gets the value of the secret at PATH. It is an absolute path on a file system in memory.
 func ParseFiles(args []string) (*Files, error) {
-	f := &Files{byPath: map[string][]string{}, first: make(chan struct{}), made: map[string]bool{}, silence: filesSilence}
+	f := &Files{byPath: map[string][]string{}, first: make(chan struct{}), made: map[string]os.FileInfo{}, silence: filesSilence}
 	named := map[string]bool{}
 	for _, arg := range args {
 		file, path, ok := strings.Cut(arg, "=")
@@ -197,7 +197,7 @@ func (f *Files) renew(ctx context.Context, path string) error {
 		if err := durable.WriteFile(file, secret.Reveal()); err != nil {
 			return err
 		}
-		f.made[file] = true
+		f.made[file], _ = os.Stat(file) // nil if the program has removed it already
 	}
 	return nil
 }
@@ -216,8 +216,11 @@ func (f *Files) withdraw(files []string) error {
 	return nil
 }
 
+// remove deletes the files, except those that the program's next run has replaced meanwhile.
 func (f *Files) remove() {
-	for file := range f.made {
-		_ = os.Remove(file)
+	for file, written := range f.made {
+		if now, err := os.Stat(file); err == nil && os.SameFile(now, written) {
+			_ = os.Remove(file)
+		}
 	}
 }

@@ -2,6 +2,7 @@ package program
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -74,4 +75,26 @@ func TestSharedFileNeverGetsARolesSecret(t *testing.T) {
 		_, err := os.Stat(file)
 		return os.IsNotExist(err)
 	})
+}
+
+// TestCloseKeepsTheNextRunsFile restarts a program before its last run has cleaned up.
+func TestCloseKeepsTheNextRunsFile(t *testing.T) {
+	t.Parallel()
+	const agent = "/agent/acme/bot/main"
+	c, file := testcluster.Start(t, 1), filepath.Join(memoryDir(t), "key")
+	_, putErr := c.Client(agent).Put(t.Context(), "key", []byte("value"), client.PutOptions{})
+	cfg := Config{Files: []string{file + "=key"}, Dial: dialAs(c, agent), Log: io.Discard}
+	last, lastErr := Open(t.Context(), cfg)
+	next, nextErr := Open(t.Context(), cfg)
+	if err := errors.Join(putErr, lastErr, nextErr); err != nil {
+		t.Fatal(err)
+	}
+	last.Close()
+	if _, err := os.Stat(file); err != nil {
+		t.Error(err)
+	}
+	next.Close()
+	if _, err := os.Stat(file); !os.IsNotExist(err) {
+		t.Errorf("the file outlives its run: %v", err)
+	}
 }
