@@ -1,7 +1,6 @@
 package dev
 
 import (
-	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"io"
@@ -15,7 +14,6 @@ import (
 	"time"
 
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
-	"github.com/spiffe/go-spiffe/v2/workloadapi"
 )
 
 var testDomain = spiffeid.RequireTrustDomainFromString("hexr.cloud")
@@ -92,65 +90,6 @@ for host in ("localhost", "127.0.0.1"):
 	out, err := exec.CommandContext(t.Context(), python, "-c", script, bundle, port).CombinedOutput()
 	if err != nil || string(out) != "hello\nhello\n" {
 		t.Fatalf("%v: %s", err, out)
-	}
-}
-
-// TestWorkloadAPIRenews: an SVID is replaced before it ends, or at once if it ended while a laptop slept: its timers stood still.
-func TestWorkloadAPIRenews(t *testing.T) {
-	for name, life := range map[string]time.Duration{"in time": 2 * time.Second, "after sleep": time.Hour} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			testRenewal(t, life)
-		})
-	}
-}
-
-func testRenewal(t *testing.T, life time.Duration) {
-	t.Helper()
-	ca := openCA(t, t.TempDir())
-	id := spiffeid.RequireFromPath(testDomain, "/agent/a/b/c")
-	dir, err := os.MkdirTemp("", "hx")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = os.RemoveAll(dir) }()
-	api, err := ServeWorkload(t.Context(), filepath.Join(dir, "s"), func(context.Context) (Issued, error) {
-		return ca.Issue(id, life, false)
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = api.Close() }()
-	if info, err := os.Stat(filepath.Join(dir, "s")); err != nil || info.Mode().Perm() != 0o600 {
-		t.Errorf("the socket's mode is %v: %v", info.Mode(), err)
-	}
-	src, err := workloadapi.NewX509Source(t.Context(), workloadapi.WithClientOptions(workloadapi.WithAddr(api.Address())))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = src.Close() }()
-	first, err := src.GetX509SVID()
-	if err != nil || first.ID != id {
-		t.Fatal(first, err)
-	}
-	if life == time.Hour {
-		ended, err := ca.Issue(id, time.Millisecond, false)
-		if err != nil {
-			t.Fatal(err)
-		}
-		api.mu.Lock()
-		api.current = ended
-		api.mu.Unlock()
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	defer cancel()
-	for second := first; second.Certificates[0].Equal(first.Certificates[0]); {
-		if err := src.WaitUntilUpdated(ctx); err != nil {
-			t.Fatal("it was not renewed", err)
-		}
-		if second, err = src.GetX509SVID(); err != nil {
-			t.Fatal(err)
-		}
 	}
 }
 

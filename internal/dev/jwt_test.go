@@ -5,6 +5,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -100,7 +101,7 @@ func TestWorkloadAPIWantsItsHeader(t *testing.T) {
 	server := serveBot(t, openCA(t, t.TempDir()))
 	conn, err := grpc.NewClient("passthrough:api", grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
-			return (&net.Dialer{}).DialContext(ctx, "unix", server.socket)
+			return (&net.Dialer{}).DialContext(ctx, "unix", strings.TrimPrefix(server.Address(), "unix://"))
 		}))
 	if err != nil {
 		t.Fatal(err)
