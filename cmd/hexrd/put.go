@@ -70,6 +70,9 @@ value: to let agents read it, put it again with --broker none.`,
 				if opts.Scope != "" {
 					noteFirstSecret(ctx, cmd, c, resp)
 				}
+				if projectOf(cmd) != "" && opts.Binding == nil {
+					suggestBroker(cmd, args[0], resp)
+				}
 				return showPut(o, resp)
 			})
 		},
@@ -127,7 +130,7 @@ func noteFirstSecret(ctx context.Context, cmd *cobra.Command, c *client.Client, 
 // suggestBroker tells whoever has put a known service's key as a plain secret that a broker could hide it.
 func suggestBroker(cmd *cobra.Command, variable string, resp *hexrv1.PutResponse) {
 	if service, known := broker.PresetOf(variable); known && resp.GetBinding() == nil {
-		cmd.PrintErrf("hexrd: agents can read %s. To hide it, use `hexrd put --broker %s`, or `hexrd run --import` on your own machine\n", resp.GetPath(), service.Name)
+		cmd.PrintErrf("hexrd: agents can read %s. To hide it, use `hexrd put %[1]s --broker %[2]s`, or `hexrd run --import` on your own machine\n", resp.GetPath(), service.Name)
 	}
 }
 
