@@ -22,7 +22,9 @@ import (
 
 const (
 	// refusedLoginPause delays a refusal. A connection carries one login at a time, so this bounds its bad tokens.
-	refusedLoginPause = 250 * time.Millisecond
+	refusedLoginPause = 500 * time.Millisecond
+	// refusedLoginLinger keeps the connection open for a client that retries: its next handshake costs far more than a bad token.
+	refusedLoginLinger = 5 * time.Second
 	// accessesPerSVID is what the signatures cost a caller's rate.
 	accessesPerSVID = 4
 	// closeDelay lets an answer leave before its gRPC connection closes.
@@ -54,7 +56,7 @@ func (s *authService) Login(ctx context.Context, req *hexrv1.LoginRequest) (*hex
 	if err != nil {
 		if stranger.peer.ID == "" && refusalOf(err).Final() {
 			sleep.For(ctx, refusedLoginPause)
-			closeSoon(stranger.peer)
+			closeAfter(refusedLoginLinger, stranger.peer)
 		}
 		return nil, err
 	}
@@ -134,8 +136,8 @@ func (r *replica) noIdentity(p Peer) error {
 	return errLoginEnded
 }
 
-func closeSoon(p Peer) {
+func closeAfter(delay time.Duration, p Peer) {
 	if p.Close != nil {
-		time.AfterFunc(closeDelay, p.Close)
+		time.AfterFunc(delay, p.Close)
 	}
 }

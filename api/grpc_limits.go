@@ -79,7 +79,7 @@ func (t *grpcTransport) beginCall(ctx context.Context, info *tap.Info) (_ contex
 			limit = 2 // the retry needs a new handshake
 		}
 		if !errors.Is(why, errUnauthenticated) {
-			closeSoon(peer)
+			closeAfter(closeDelay, peer)
 		}
 		refused = t.calls.replica.refuseIdentity(why)
 	}

@@ -133,7 +133,7 @@ func (d *dispatcher) authorise(ctx context.Context, peer Peer, name string, md m
 	case !peer.NotAfter.After(time.Now()):
 		return c, errExpired
 	case !d.replica.state().Signers.Has(peer.Signers):
-		closeSoon(peer) // the listener keeps the connection of a caller that was already refused
+		closeAfter(closeDelay, peer) // the listener keeps the connection of a caller that was already refused
 		return c, errSignerChanged
 	case d.replica.Store() == nil && m.needsCluster():
 		return c, errWaiting

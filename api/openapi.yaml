@@ -656,7 +656,7 @@ paths:
       responses:
         "200": {description: "Each node's root hash, followed by every row.", content: {application/x-ndjson: {schema: {type: string}}}}
         default: {$ref: "#/components/responses/Error"}
-  /v1/cluster/init: {post: {operationId: init, description: Initializes a new cluster on a node that does not belong to one., responses: {"200": {$ref: "#/components/responses/Object"}, default: {$ref: "#/components/responses/Error"}}}}
+  /v1/cluster/init: {post: {operationId: init, description: Initializes a new cluster on a node that does not belong to one., requestBody: {content: {application/json: {schema: {type: object, additionalProperties: false, properties: {join_without_token: {type: boolean}}}}}}, responses: {"200": {$ref: "#/components/responses/Object"}, default: {$ref: "#/components/responses/Error"}}}}
   /v1/cluster/status: {get: {operationId: status, responses: {"200": {$ref: "#/components/responses/Object"}, default: {$ref: "#/components/responses/Error"}}}}
   /v1/cluster/members: {get: {operationId: members, responses: {"200": {$ref: "#/components/responses/Object"}, default: {$ref: "#/components/responses/Error"}}}}
   /v1/cluster/members/{node_id}:
