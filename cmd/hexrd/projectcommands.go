@@ -35,7 +35,7 @@ func (p *projectCall) identityChooser() func(context.Context) (string, error) {
 		return p.lister
 	case "put", "rotate", "delete", "undelete", "destroy":
 		return p.writer
-	case "import", "cloud put", "request list", "request approve", "request deny":
+	case "cloud put", "request list", "request approve", "request deny":
 		return p.provisioner
 	case "audit query", "audit tail", "audit summary", "audit verify", "audit checkpoint", "audit prove", "audit key", "audit archive", "audit ship":
 		return always(projectAuditor)
