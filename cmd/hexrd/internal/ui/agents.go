@@ -18,7 +18,6 @@ const (
 	indexPages    = 10 // of the audit log, for one page load
 	indexPageSize = 1000
 	maxScopes     = 10_000
-	maxOffered    = 60 // agents on the page
 )
 
 // scopeIndex finds the scopes that secrets were stored in. No call lists them, so it reads the puts in the audit log. Each
@@ -87,6 +86,5 @@ func offered(scopes []string, tenant string) (ids []hexrv1.ID) {
 			ids = append(ids, id)
 		}
 	}
-	ids = slices.Compact(ids)
-	return ids[:min(len(ids), maxOffered)]
+	return slices.Compact(ids)
 }

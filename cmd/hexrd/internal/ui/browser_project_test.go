@@ -133,10 +133,10 @@ func (b *browser) seeRow(cell, other string) {
 
 // TestInABrowserInAProject runs a developer's first six commands, and then uses the console that the last one opens.
 func TestInABrowserInAProject(t *testing.T) {
-	p := newProject(t)
-	p.hexrd("run --import .env --proxy -- python3 agent.py", "", strings.Repeat("the right key\n", len(services)))
+	p, allRight := newProject(t), strings.Repeat("the right key\n", len(services))
+	p.hexrd("run --import .env --proxy -- python3 agent.py", "", allRight)
 	p.hexrd("list", "", "hidden from the program")
-	p.hexrd("put OPENAI_API_KEY", secretValue+"-next", "api.openai.com")
+	p.hexrd("put OPENAI_API_KEY", secretValue+"OPENAI_API_KEY", "api.openai.com")
 	p.hexrd("delete TAVILY_API_KEY", "", "TAVILY_API_KEY")
 	p.hexrd("audit summary", "", "OPENROUTER_API_KEY")
 	b := openBrowser(t)
@@ -162,7 +162,12 @@ func TestInABrowserInAProject(t *testing.T) {
 	b.see("button", "Start the probe")
 	b.look("project-cluster")
 
+	p.hexrd("run -- python3 agent.py", "", allRight)
+	if p.command(t.Context(), "get OPENAI_API_KEY").Run() == nil {
+		t.Error("the agent can read a hidden key")
+	}
 	b.click("a", "Activity")
+	b.see(`tr[@class="refused"]`, "OPENAI_API_KEY")
 	b.seeRow("TAVILY_API_KEY", "undelete")
 	b.seeRow("DATABASE_URL", "seen")
 	for _, s := range services {
@@ -174,6 +179,17 @@ func TestInABrowserInAProject(t *testing.T) {
 	b.look("project-activity")
 	b.click("label", "own calls")
 	b.see("td", "request.list")
+
+	b.click("a", "Secrets")
+	b.see("h2", "For dev/shop")
+	b.click("a", "DATABASE_URL")
+	b.see("h1", "DATABASE_URL")
+	b.click("summary", "Rotate")
+	b.typeInto("#value", "postgres://shop:rotated@db/shop")
+	b.click("button", "Rotate to this value")
+	b.see("p", "Rotated.")
+	p.hexrd("run -- printenv DATABASE_URL", "", "shop:rotated@")
+	p.hexrd("run --import .env -- printenv DATABASE_URL", "", "shop:hunter2@")
 	if rows := p.hexrd("dev exec "+devAuditor+" -- "+testcluster.Program(t)+" audit query --operation put", "", "ACME_KEY"); strings.Contains(rows, probeAgent) {
 		t.Errorf("the probe ran without a click:\n%s", rows)
 	}

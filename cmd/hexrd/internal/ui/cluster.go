@@ -181,6 +181,9 @@ func (c *clusterView) summarise() {
 		n := &c.Nodes[i]
 		angle := 2*math.Pi*float64(i)/float64(len(c.Nodes)) - math.Pi/2
 		n.X, n.Y = 200+130*math.Cos(angle), 130+82*math.Sin(angle)
+		if len(c.Nodes) == 1 {
+			n.Y = 115
+		}
 		if !n.Up {
 			continue
 		}
