@@ -34,7 +34,7 @@ type Config struct {
 	BrokerID string // its SPIFFE ID, if an identity rule makes it a broker
 
 	Dial  func(context.Context) (*client.Client, error)              // as the program's agent
-	Token func(ctx context.Context, audience string) (string, error) // a JWT-SVID of the agent, for the broker
+	Token func(ctx context.Context, audience string) (string, error) // a JWT-SVID of the agent, for the broker; nil: the cluster issues it
 	Log   io.Writer                                                  // what the user should know, a line each
 
 	// Identities returns the process's identities other than that of Dial and Token. It may be nil.
@@ -64,12 +64,16 @@ func Open(ctx context.Context, cfg Config) (*Access, error) {
 	if err != nil {
 		return nil, err
 	}
+	renews := len(cfg.Files)+len(cfg.Clouds) > 0 // whether anything needs the client while the program runs
+	if cfg.Token == nil {
+		cfg.Token, renews = c.BrokerToken, renews || cfg.Broker != ""
+	}
 	a := &Access{life: newLifetime(ctx), roles: roles{{client: c, token: cfg.Token}}}
 	if err := a.open(ctx, &cfg, c, files); err != nil {
 		a.Close()
 		return nil, err
 	}
-	if len(cfg.Files)+len(cfg.Clouds) == 0 { // only these are renewed while the program runs
+	if !renews {
 		a.roles.close()
 		a.roles = nil
 	}
