@@ -139,7 +139,8 @@ func call[R any](ctx context.Context, c *Client, do func(context.Context, grpc.C
 	for try := 0; ; try++ {
 		n := c.members.node()
 		resp, err := attempt(ctx, min(c.cfg.AttemptTimeout, time.Until(end)), n, do)
-		if err != nil {
+		if reasonOf(err) == reasonLoginEnded {
+			begin, nodesTried, noLeader = time.Now(), 0, nil // only a node with a leader says so
 			err = c.logInAgain(ctx, time.Until(end), err)
 		}
 		switch reasonOf(err) { // a node that knows no leader tells more about an outage than one that is silent

@@ -22,7 +22,7 @@ func TestLoginRenewsItself(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var logins atomic.Int32
 		begin := time.Now()
-		l := &login{turn: make(chan struct{}, 1), exchange: func(context.Context) (*x509svid.SVID, error) {
+		l := &login{turn: make(chan struct{}, 1), exchange: func(context.Context, string) (*x509svid.SVID, error) {
 			if time.Since(begin)%(25*time.Minute) >= 15*time.Minute {
 				return nil, ErrUnavailable
 			}
@@ -30,7 +30,7 @@ func TestLoginRenewsItself(t *testing.T) {
 			return &x509svid.SVID{Certificates: []*x509.Certificate{{NotBefore: time.Now(), NotAfter: time.Now().Add(30 * time.Minute)}}}, nil
 		}}
 		for range 100 {
-			go func() { _ = l.renew(t.Context()) }()
+			go func() { _ = l.renew(t.Context(), "") }()
 		}
 		if synctest.Wait(); logins.Load() != 1 {
 			t.Fatalf("concurrent calls made %d logins", logins.Load())

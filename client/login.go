@@ -31,7 +31,7 @@ const (
 // login is the source of a client that exchanges OIDC tokens for SVIDs. Its private keys are only in memory.
 type login struct {
 	files    // the bundle
-	exchange func(context.Context) (*x509svid.SVID, error)
+	exchange func(ctx context.Context, first string) (*x509svid.SVID, error)
 	svid     atomic.Pointer[x509svid.SVID]
 
 	turn    chan struct{} // a lock that can be awaited with a context; it guards exchange and the fields below
@@ -48,7 +48,7 @@ func openLogin(ctx context.Context, cfg Config) (source, error) {
 	e := &exchanger{cfg: cfg}
 	l := &login{files: files{cfg}, exchange: e.exchange, turn: make(chan struct{}, 1)}
 	for end := time.Now().Add(cfg.keySyncWait); ; {
-		err := l.renew(ctx)
+		err := l.renew(ctx, "")
 		if reasonOf(err) != "UNKNOWN_ISSUER_KEY" || time.Now().After(end) || !sleep.For(ctx, loginPause) {
 			return l, err
 		}
@@ -58,7 +58,8 @@ func openLogin(ctx context.Context, cfg Config) (source, error) {
 func (l *login) GetX509SVID() (*x509svid.SVID, error) { return l.svid.Load(), nil }
 
 // renew logs in, unless that was just tried. After a failure the previous SVID stays in use.
-func (l *login) renew(ctx context.Context) error {
+// first is the address of a node that is known to work, or empty.
+func (l *login) renew(ctx context.Context, first string) error {
 	select {
 	case l.turn <- struct{}{}:
 		defer func() { <-l.turn }()
@@ -68,7 +69,7 @@ func (l *login) renew(ctx context.Context) error {
 	if time.Since(l.lastAt) < loginPause {
 		return l.lastErr
 	}
-	svid, err := l.exchange(ctx)
+	svid, err := l.exchange(ctx, first)
 	if err == nil {
 		l.svid.Store(svid)
 	} else {
@@ -84,7 +85,7 @@ func (l *login) renew(ctx context.Context) error {
 func (l *login) keepFresh(ctx context.Context) {
 	for sleep.For(ctx, renewalCheck) {
 		if leaf := l.svid.Load().Certificates[0]; time.Until(leaf.NotAfter) < leaf.NotAfter.Sub(leaf.NotBefore)/2 {
-			_ = l.renew(ctx) // if the SVID does expire, the next call reports why
+			_ = l.renew(ctx, "") // if the SVID does expire, the next call reports why
 		}
 	}
 }
@@ -99,9 +100,10 @@ func (c *Client) logInAgain(ctx context.Context, limit time.Duration, err error)
 	defer cancel()
 	switch src := c.source.(type) {
 	case *login:
-		return cmp.Or(src.renew(ctx), err)
+		return cmp.Or(src.renew(ctx, c.members.node().addr), err)
 	case workloadSource: // a fetch makes `hexrd run` check its login, and it then pushes the new SVID
 		_, _ = src.api.FetchX509SVID(ctx)
+		sleep.For(ctx, loginPause)
 	}
 	return err
 }
@@ -112,7 +114,7 @@ type exchanger struct {
 	members []string // as of the last login, in case the configured nodes are down at the next
 }
 
-func (e *exchanger) exchange(ctx context.Context) (*x509svid.SVID, error) {
+func (e *exchanger) exchange(ctx context.Context, first string) (*x509svid.SVID, error) {
 	token, err := idToken(ctx, e.cfg)
 	if err != nil {
 		return nil, err
@@ -125,7 +127,7 @@ func (e *exchanger) exchange(ctx context.Context) (*x509svid.SVID, error) {
 	if err != nil {
 		return nil, err
 	}
-	resp, err := e.send(ctx, &hexrv1.LoginRequest{Token: token, Csr: csr})
+	resp, err := e.send(ctx, first, &hexrv1.LoginRequest{Token: token, Csr: csr})
 	if err != nil {
 		return nil, err
 	}
@@ -138,15 +140,18 @@ func (e *exchanger) exchange(ctx context.Context) (*x509svid.SVID, error) {
 }
 
 // send uses a short-lived client without a certificate, so a login fails over like any other call.
-func (e *exchanger) send(ctx context.Context, req *hexrv1.LoginRequest) (*hexrv1.LoginResponse, error) {
+func (e *exchanger) send(ctx context.Context, first string, req *hexrv1.LoginRequest) (*hexrv1.LoginResponse, error) {
 	cfg := e.cfg
 	cfg.OnlyAddrs = true
+	if first != "" {
+		cfg.Addrs = []string{first}
+	}
 	c, err := newClient(ctx, cfg, anonymous{files{cfg}})
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = c.Close() }()
-	_ = c.members.learn(e.members, c.openNode) // it skips invalid addresses
+	_ = c.members.learn(slices.Concat(e.members, e.cfg.addrs()), c.openNode) // it skips invalid addresses
 	resp, err := c.auth().Login(ctx, req)
 	if err == nil && !e.cfg.OnlyAddrs {
 		e.members = resp.GetNodes()

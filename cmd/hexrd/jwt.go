@@ -44,7 +44,11 @@ logs and command lines, which every user of the machine can see.`,
 			if workloadSocket(cmd) == "" && audience == identity.Audience {
 				return usageError(fmt.Errorf("a JWT-SVID for the HTTP API requires a SPIFFE Workload API, not certificate files: set %s", client.SocketEnv))
 			}
-			token, err := awaitJWT(cmd, audience)
+			get := awaitJWT
+			if workloadSocket(cmd) == "" {
+				get = brokerToken
+			}
+			token, err := get(cmd, audience)
 			if err != nil {
 				return err
 			}
@@ -66,13 +70,9 @@ func awaitJWT(cmd *cobra.Command, audience string) (string, error) {
 	}
 }
 
-// fetchJWT gets a JWT-SVID for subject from the Workload API, or from the cluster if there is none. A zero subject means
-// this process's first identity.
+// fetchJWT gets a JWT-SVID for subject from the Workload API. A zero subject means this process's first identity.
 func fetchJWT(ctx context.Context, cmd *cobra.Command, audience string, subject spiffeid.ID) (string, error) {
 	socket := workloadSocket(cmd)
-	if socket == "" {
-		return brokerToken(ctx, cmd, audience, subject)
-	}
 	if err := (identity.Config{Socket: socket}).Validate(); err != nil {
 		return "", usageError(err)
 	}
@@ -90,18 +90,11 @@ func fetchJWT(ctx context.Context, cmd *cobra.Command, audience string, subject 
 	return "", fmt.Errorf("%w: the SPIFFE Workload API returned no JWT-SVID; check that its agent is running and this process is registered", client.ErrUnauthenticated)
 }
 
-func brokerToken(ctx context.Context, cmd *cobra.Command, broker string, subject spiffeid.ID) (string, error) {
-	c, err := dial(ctx, cmd)
-	if err != nil {
-		return "", err
-	}
-	defer func() { _ = c.Close() }()
-	own, _, err := c.SVID()
-	if err != nil {
-		return "", err
-	}
-	if !subject.IsZero() && subject != own.ID {
-		return "", fmt.Errorf("%w: without a Workload API, this process can act only as %s", client.ErrUnauthenticated, own.ID)
-	}
-	return c.BrokerToken(ctx, broker)
+// brokerToken gets a JWT-SVID from the cluster, which issues them only for brokers.
+func brokerToken(cmd *cobra.Command, broker string) (token string, err error) {
+	err = withClient(cmd, func(ctx context.Context, c *client.Client) (err error) {
+		token, err = c.BrokerToken(ctx, broker)
+		return err
+	})
+	return token, err
 }

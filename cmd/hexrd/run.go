@@ -118,13 +118,15 @@ func openAccess(ctx context.Context, cmd *cobra.Command, wanted program.Config, 
 	wanted.DevDir, wanted.Broker = calledDevDir(cmd), cmp.Or(wanted.Broker, os.Getenv(program.BrokerEnv))
 	wanted.Log = cmd.ErrOrStderr()
 	wanted.Dial = func(ctx context.Context) (*client.Client, error) { return dial(ctx, cmd) }
-	wanted.Token = func(ctx context.Context, audience string) (string, error) {
-		return fetchJWT(ctx, cmd, audience, spiffeid.ID{})
-	}
 	wanted.Identities = workloadIdentities(cmd)
 	unshare, err := shareIdentity(ctx, cmd)
 	if err != nil {
 		return launch.Prepared{}, err
+	}
+	if workloadSocket(cmd) != "" {
+		wanted.Token = func(ctx context.Context, audience string) (string, error) {
+			return fetchJWT(ctx, cmd, audience, spiffeid.ID{})
+		}
 	}
 	access, err := program.Open(ctx, wanted)
 	if err != nil {
