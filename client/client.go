@@ -140,7 +140,7 @@ func call[R any](ctx context.Context, c *Client, do func(context.Context, grpc.C
 		n := c.members.node()
 		resp, err := attempt(ctx, min(c.cfg.AttemptTimeout, time.Until(end)), n, do)
 		if reasonOf(err) == reasonLoginEnded {
-			begin, nodesTried, noLeader = time.Now(), 0, nil // only a node with a leader says so
+			begin = end // the node has a leader, so the call gets all its time: others may not know the new login at once
 			err = c.logInAgain(ctx, time.Until(end), err)
 		}
 		switch reasonOf(err) { // a node that knows no leader tells more about an outage than one that is silent

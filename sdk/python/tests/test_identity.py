@@ -22,7 +22,9 @@ from hexr import (
     _whoami,
     hexr_agent,
 )
+from hexr._retry import Nodes
 from hexr._spiffe import Declared, is_node
+from hexr._wire import BaseTransport
 from hexr.testing import DevCluster
 
 from .workload import serve
@@ -75,6 +77,14 @@ def test_a_new_pod_waits_for_its_registration(cluster: DevCluster, agent: str, m
         monkeypatch.setenv("SPIFFE_ENDPOINT_SOCKET", address)
         with VaultClient(addresses(cluster)) as vault:
             assert not vault.exists("K")
+
+
+@pytest.mark.parametrize(("reason", "kept"), [("LOGIN_ENDED", False), ("SVID_EXPIRED", False), ("UNKNOWN_IDENTITY", True)])
+def test_asking_who_we_are_replaces_a_dead_svid(vault: VaultClient, reason: str, kept: bool) -> None:
+    vault.exists("K")
+    asking = BaseTransport(Nodes(()), Declared(spiffe_id="spiffe://hexr.cloud/pod"), None)
+    asking.check_identity(IdentityError("refused", reason=reason))
+    assert _identity.source().ready() == kept
 
 
 def test_silent_workload_api(cluster: DevCluster, monkeypatch: pytest.MonkeyPatch) -> None:

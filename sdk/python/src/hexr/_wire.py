@@ -39,7 +39,8 @@ NO_ANSWER = (httpcore.NetworkError, httpcore.ProtocolError, httpcore.TimeoutExce
 try_deadline: ContextVar[float] = ContextVar("hexr_try_deadline")
 
 # Reasons for which the SVID, or what it was taken for, may be old.
-_IDENTITY = ("LOGIN_ENDED", NOT_A_NODE, "SVID_EXPIRED", "UNKNOWN_IDENTITY", "IDENTITY_CHANGED")
+_DEAD_SVID = ("LOGIN_ENDED", "SVID_EXPIRED")
+_IDENTITY = (*_DEAD_SVID, NOT_A_NODE, "UNKNOWN_IDENTITY", "IDENTITY_CHANGED")
 
 # The node whose answer is waited for; None where its silence says nothing.
 awaited_node: ContextVar[Address | None] = ContextVar("hexr_awaited_node", default=None)
@@ -121,8 +122,9 @@ class BaseTransport:
         return httpcore.Request(request.method, url, headers=headers(request, host, port), content=request.body)
 
     def check_identity(self, result: T | HexrError) -> T | HexrError:
-        """Has the SVID fetched again where it may be what is wrong. Not for the calls of `_whoami.ask`, which expects refusals."""
-        if isinstance(result, HexrError) and result.reason in _IDENTITY and not self.declared.spiffe_id:
+        """Has the SVID fetched again if it may be what is wrong. `_whoami.ask` expects other refusals, but it too would retry
+        a dead SVID until its deadline."""
+        if isinstance(result, HexrError) and result.reason in (_DEAD_SVID if self.declared.spiffe_id else _IDENTITY):
             source().refused()
         return result
 
