@@ -32,7 +32,8 @@ kubectl get --raw /readyz >/dev/null || { tail "$dir/etcd.log" "$dir/api.log"; e
 kubectl apply -f clusterspiffeid.yaml
 kubectl wait --for condition=established crd/clusterspiffeids.spire.spiffe.io
 kubectl create namespace acme
-kubectl apply --server-side -f ../kubernetes
+kubectl label namespace acme pod-security.kubernetes.io/warn=restricted
+kubectl apply --server-side --warnings-as-errors -f ../kubernetes
 # A second release for the same SPIRE is refused: its pods would be operators and nodes of the first.
 helm install hexrd ../helm/hexrd --namespace first --create-namespace >/dev/null
 helm install other ../helm/hexrd --namespace second --create-namespace 2>&1 | grep 'ClusterSPIFFEID.*invalid ownership'
@@ -46,6 +47,9 @@ for values in values/*.yaml; do
 	kubectl create namespace "$name"
 	kubectl apply --server-side --validate=strict --namespace "$name" -f "$dir/objects.yaml"
 done
+# The release "cloud" shows that this SPIRE uses a class.
+helm install other ../helm/hexrd --namespace second 2>&1 | grep -e '--set spireClass=spire-server-spire'
+[ "$(kubectl get statefulset/hexrd --namespace builtin --output json | grep -cE 'azure.workload.identity/use|"registry"|HEXRD_LOG_LEVEL')" = 3 ]
 # Only the nodes' service account has the role that may use the KMS key.
 test "$(kubectl get serviceaccounts --namespace cloud --output json | grep -c role/hexrd-node)" = 1
 # A release that was tried out can move to a KMS.

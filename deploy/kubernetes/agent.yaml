@@ -1,4 +1,4 @@
-# An agent that uses keys which it never sees (docs/broker.md). Copy this, and change what is in capitals. The label gives
+# With SPIRE: an agent that uses keys which it never sees (docs/broker.md). Copy this, and change what is in capitals. The label gives
 # the container `broker` two identities, its own and the agent's. The agent's container has none, so it can read
 # no plain secret from hexrd (vault.get, secrets_batch). Its code names the key by this path: vault.provider("api-keys/openai").
 #
@@ -15,14 +15,20 @@ spec:
       labels: {app: researcher, hexrd: brokered-agent}
     spec:
       serviceAccountName: researcher # the agent's name
+      securityContext: {seccompProfile: {type: RuntimeDefault}}
       initContainers:
       - name: broker
         image: REGISTRY/hexrd:VERSION
         restartPolicy: Always # a sidecar: it starts before the agent, and ends after it
         args: [broker, --agent, acme/researcher/main, --listen, "127.0.0.1:8642"]
+        startupProbe: # the agent waits for this
+          exec: {command: [hexrd, broker, --check, --listen, "127.0.0.1:8642"]}
+          periodSeconds: 1
+          timeoutSeconds: 5
+          failureThreshold: 120
         env:
         - {name: SPIFFE_ENDPOINT_SOCKET, value: "unix:///run/spire/spire-agent.sock"}
-        - {name: HEXR_ADDR, value: "hexrd.hexrd.svc:7443"} # SERVICE.NAMESPACE of the chart's release
+        - {name: HEXR_ADDR, value: "hexrd-0.hexrd.svc:7443,hexrd-1.hexrd.svc:7443,hexrd-2.hexrd.svc:7443"}
         securityContext: # a user of its own: the agent can't read its memory
           runAsNonRoot: true
           runAsUser: 65532
@@ -37,7 +43,7 @@ spec:
         env: # a placeholder, and a way through the broker
         - {name: OPENAI_API_KEY, value: "hexr~api-keys~openai"}
         - {name: OPENAI_BASE_URL, value: "http://127.0.0.1:8642/api.openai.com/v1"}
-        securityContext: {runAsNonRoot: true, runAsUser: 1000, allowPrivilegeEscalation: false}
+        securityContext: {runAsNonRoot: true, runAsUser: 1000, allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
       volumes:
       - {name: spire, csi: {driver: csi.spiffe.io, readOnly: true}}
 ---

@@ -2,6 +2,6 @@ apiVersion: v2
 name: hexrd
 description: Keeps the credentials of AI agents
 type: application
-version: 0.1.0
+version: 0.2.0
 kubeVersion: ">=1.29.0-0" # the example's sidecar starts before its agent
 home: https://github.com/hexrdev/hexrd

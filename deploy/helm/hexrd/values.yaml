@@ -1,5 +1,15 @@
 # The image that `make image` builds, where your cluster can pull it.
 image: hexrd:latest
+imagePullSecrets: [] # such as [{name: registry}]
+
+# Where identities come from. Choose when you install.
+#   builtin: the chart's pods use the certificates of `hexrd cert manifest`, and agents log in with their service account tokens.
+#   spire:   SPIRE issues all identities. Set spireClass too.
+identity: spire
+
+# With builtin: the issuer URLs that are this cluster's API server. The key sync authenticates there with its service account.
+# Public issuers, such as those of EKS, GKE and AKS, don't belong here.
+apiServerIssuers: ["https://kubernetes.default.svc.cluster.local", "https://kubernetes.default.svc"]
 
 # How many nodes: 3 go on without one of them, 5 without two.
 nodes: 3
@@ -17,6 +27,15 @@ serviceAccountAnnotations:
   node: {} # uses the KMS key, and reads backups to restore one
   operator: {} # writes and deletes backups
   auditor: {} # reads and writes the archive
+
+# Extra labels for pods, such as {azure.workload.identity/use: "true"}.
+podLabels: {node: {}, operator: {}, auditor: {}, witness: {}, keysync: {}}
+
+# Extra environment variables, such as [{name: HEXRD_LOG_LEVEL, value: debug}].
+extraEnv: {node: [], operator: [], auditor: [], witness: [], keysync: []}
+
+# Lets `helm upgrade` proceed although restarting a node would cost the quorum.
+forceUpgrade: false
 
 # Size and class of each node's volume. An empty class is the cluster's default.
 storage: {size: 10Gi, class: ""}

@@ -5,14 +5,23 @@ app.kubernetes.io/name: hexrd
 app.kubernetes.io/instance: {{ .Release.Name }}
 {{- end }}
 
-{{- /* Where clients find the nodes that are ready: one name with an address for each. */ -}}
-{{- define "hexrd.clients" -}}
-{{ .Release.Name }}.{{ .Release.Namespace }}.svc:7443
+{{- /* Not empty if SPIRE issues the identities. `helm upgrade --reuse-values` leaves out the values that an older chart lacked. */ -}}
+{{- define "hexrd.spire" -}}
+{{ if eq (.Values.identity | default "spire") "spire" }}true{{ end }}
 {{- end }}
 
-{{- /* Where each node is, also before it is ready. */ -}}
+{{- /* The address of each node's own Service. */ -}}
 {{- define "hexrd.nodes" -}}
-{{ range $i := until (int .Values.nodes) }}{{ if $i }},{{ end }}{{ $.Release.Name }}-{{ $i }}.{{ $.Release.Name }}-nodes.{{ $.Release.Namespace }}.svc:7443{{ end }}
+{{ range $i := until (int .Values.nodes) }}{{ if $i }},{{ end }}{{ $.Release.Name }}-{{ $i }}.{{ $.Release.Namespace }}.svc:7443{{ end }}
+{{- end }}
+
+{{- /* Not empty while an init Job from an earlier revision has yet to succeed. */ -}}
+{{- define "hexrd.initPending" -}}
+{{- if .Release.IsUpgrade }}
+{{- range (lookup "batch/v1" "Job" .Release.Namespace "").items }}
+{{- if and (regexMatch (printf "^%s-init(-[0-9]+)?$" $.Release.Name) .metadata.name) (not .status.succeeded) }}true{{ end }}
+{{- end }}
+{{- end }}
 {{- end }}
 
 {{- /* The claim of a volume: of the release and a size. */ -}}
@@ -24,13 +33,19 @@ storageClassName: {{ . }}
 resources: {requests: {storage: {{ index . 1 }}}}
 {{- end }}
 
-{{- define "hexrd.podSecurity" -}}
-runAsNonRoot: true
-runAsUser: 65532
-runAsGroup: 65532
-fsGroup: 65532
-fsGroupChangePolicy: OnRootMismatch # only an empty volume is opened to the group
-seccompProfile: {type: RuntimeDefault}
+{{- /* What every pod's spec contains. */ -}}
+{{- define "hexrd.pod" -}}
+enableServiceLinks: false
+{{- with .Values.imagePullSecrets }}
+imagePullSecrets: {{ toJson . }}
+{{- end }}
+securityContext:
+  runAsNonRoot: true
+  runAsUser: 65532
+  runAsGroup: 65532
+  fsGroup: 65532
+  fsGroupChangePolicy: OnRootMismatch # only an empty volume is opened to the group
+  seccompProfile: {type: RuntimeDefault}
 {{- end }}
 
 {{- define "hexrd.containerSecurity" -}}
@@ -39,17 +54,66 @@ readOnlyRootFilesystem: true
 capabilities: {drop: [ALL]}
 {{- end }}
 
-{{- /* SPIRE's socket, by its CSI driver: a volume, where it is mounted, and the variable that names it. */ -}}
-{{- define "hexrd.spireVolume" -}}
-{name: spire, csi: {driver: csi.spiffe.io, readOnly: true}}
+{{- define "hexrd.identityMount" -}}
+{name: identity, mountPath: /run/{{ if include "hexrd.spire" . }}spire{{ else }}hexrd{{ end }}, readOnly: true}
 {{- end }}
 
-{{- define "hexrd.spireMount" -}}
-{name: spire, mountPath: /run/spire, readOnly: true}
+{{- /* The next three take the release and a component: node, agent, or the class of a service. */ -}}
+{{- define "hexrd.podLabels" -}}
+{{- $root := index . 0 }}{{ $component := index . 1 -}}
+{{ include "hexrd.labels" $root }}
+app.kubernetes.io/component: {{ $component }}
+{{- range $name, $value := dig $component dict ($root.Values.podLabels | default dict) }}
+{{ $name }}: {{ quote $value }}
+{{- end }}
 {{- end }}
 
-{{- define "hexrd.spireVariable" -}}
-{name: SPIFFE_ENDPOINT_SOCKET, value: "unix:///run/spire/spire-agent.sock"}
+{{- /* A pod gets only its own component's keys. */ -}}
+{{- define "hexrd.identityVolume" -}}
+{{- $root := index . 0 }}{{ $component := index . 1 }}{{ $release := $root.Release.Name -}}
+- name: identity
+  {{- if include "hexrd.spire" $root }}
+  csi: {driver: csi.spiffe.io, readOnly: true}
+  {{- else }}
+  projected:
+    defaultMode: 0440
+    sources:
+    - configMap: {name: {{ $release }}-ca}
+    {{- if eq $component "agent" }}
+    {{- $ca := lookup "v1" "ConfigMap" $root.Release.Namespace (print $release "-ca") }}
+    - serviceAccountToken: {path: token, expirationSeconds: 600, audience: "hexrd://{{ dig "data" "trust-domain" "TRUST-DOMAIN" $ca }}"}
+    {{- else }}
+    - secret:
+        name: {{ $release }}-certificates
+        items:
+        {{- range eq $component "node" | ternary (until (int $root.Values.nodes)) (list $component) }}
+        - {key: {{ $release }}-{{ . }}.pem, path: {{ $release }}-{{ . }}.pem}
+        - {key: {{ $release }}-{{ . }}.key, path: {{ $release }}-{{ . }}.key}
+        {{- end }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+
+{{- define "hexrd.env" -}}
+{{- $root := index . 0 }}{{ $component := index . 1 -}}
+- {name: {{ eq $component "node" | ternary "HEXRD_JOIN" "HEXR_ADDR" }}, value: "{{ include "hexrd.nodes" $root }}"}
+{{- if include "hexrd.spire" $root }}
+- {name: SPIFFE_ENDPOINT_SOCKET, value: "unix:///run/spire/spire-agent.sock"}
+{{- else if eq $component "node" }}
+- {name: HEXRD_BUNDLE, value: /run/hexrd/ca.pem}
+- {name: HEXRD_CERT, value: /run/hexrd/$(POD).pem}
+- {name: HEXRD_KEY, value: /run/hexrd/$(POD).key}
+{{- else if eq $component "agent" }}
+- {name: HEXR_CA_FILE, value: /run/hexrd/ca.pem}
+- {name: HEXR_OIDC_TOKEN_FILE, value: /run/hexrd/token}
+{{- else }}
+- {name: HEXR_CA_FILE, value: /run/hexrd/ca.pem}
+- {name: HEXR_CERT_FILE, value: /run/hexrd/{{ $root.Release.Name }}-{{ $component }}.pem}
+- {name: HEXR_KEY_FILE, value: /run/hexrd/{{ $root.Release.Name }}-{{ $component }}.key}
+{{- end }}
+{{- range dig $component list ($root.Values.extraEnv | default dict) }}
+- {{ toJson . }}
+{{- end }}
 {{- end }}
 
 {{- /* How a ClusterSPIFFEID begins: of a release and a name. All releases for one SPIRE use the same names, so that Helm refuses

@@ -12,20 +12,19 @@ spec:
     spec:
       serviceAccountName: {{ .Release.Name }}-example
       automountServiceAccountToken: false
-      securityContext: {{- include "hexrd.podSecurity" . | nindent 8 }}
+      {{- include "hexrd.pod" . | nindent 6 }}
       containers:
       - name: hexrd
         image: {{ .Values.image }}
         args: [files, /run/secrets/greeting=greeting]
         env:
-        - {{ include "hexrd.spireVariable" . }}
-        - {name: HEXR_ADDR, value: "{{ include "hexrd.clients" . }}"}
+        {{- include "hexrd.env" (list . "agent") | nindent 8 }}
         securityContext: {{- include "hexrd.containerSecurity" . | nindent 10 }}
         volumeMounts:
-        - {{ include "hexrd.spireMount" . }}
+        - {{ include "hexrd.identityMount" . }}
         - {name: secrets, mountPath: /run/secrets}
       volumes:
-      - {{ include "hexrd.spireVolume" . }}
+      {{- include "hexrd.identityVolume" (list . "agent") | nindent 6 }}
       - {name: secrets, emptyDir: {medium: Memory}}
 ---
 apiVersion: v1

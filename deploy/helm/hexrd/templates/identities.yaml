@@ -1,11 +1,13 @@
 {{- /* Who is who. Nodes and operators are pods of this namespace: whoever may create pods here may be one. Agents are
        pods of any namespace with a label that says so. Their namespace is their tenant. */ -}}
 
+{{- if include "hexrd.spire" . }}
 {{ include "hexrd.identity" (list . "node") }}
   spiffeIDTemplate: {{ `"spiffe://{{ .TrustDomain }}/hexr/node/{{ .PodMeta.Name }}"` }}
   dnsNameTemplates: # for callers over HTTP, which check the name
   - {{ .Release.Name }}.{{ .Release.Namespace }}.svc
   - {{ `"{{ .PodMeta.Name }}` }}.{{ .Release.Name }}-nodes.{{ .Release.Namespace }}.svc"
+  - {{ `"{{ .PodMeta.Name }}` }}.{{ .Release.Namespace }}.svc"
   namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: {{ .Release.Namespace }}}}
   podSelector:
     matchLabels:
@@ -35,3 +37,4 @@
   spiffeIDTemplate: {{ `"spiffe://{{ .TrustDomain }}/hexr/broker/{{ .PodMeta.Namespace }}/{{ .PodSpec.ServiceAccountName }}"` }}
   workloadSelectorTemplates: ["k8s:container-name:broker"]
   podSelector: {matchLabels: {hexrd: brokered-agent}}
+{{- end }}

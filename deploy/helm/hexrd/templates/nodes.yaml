@@ -9,18 +9,20 @@ spec:
   serviceName: {{ .Release.Name }}-nodes
   replicas: {{ .Values.nodes }}
   podManagementPolicy: Parallel
+  minReadySeconds: 20 # an upgrade must outlast DNS caches, or the headless Service resolves only to deleted pods
   selector:
     matchLabels: &node
       {{- include "hexrd.labels" . | nindent 6 }}
       app.kubernetes.io/component: node
   template:
     metadata:
-      labels: *node
+      labels:
+        {{- include "hexrd.podLabels" (list . "node") | nindent 8 }}
     spec:
       serviceAccountName: {{ .Release.Name }}
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 45 # it hands leadership over first
-      securityContext: {{- include "hexrd.podSecurity" . | nindent 8 }}
+      {{- include "hexrd.pod" . | nindent 6 }}
       {{- with .Values.spread }}
       affinity:
         podAntiAffinity:
@@ -33,11 +35,11 @@ spec:
         image: {{ .Values.image }}
         args: [start]
         env:
-        - {{ include "hexrd.spireVariable" . }}
         - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
         - {name: HEXRD_BIND, value: ":7443"}
-        - {name: HEXRD_ADVERTISE, value: "$(POD).{{ .Release.Name }}-nodes.{{ .Release.Namespace }}.svc:7443"}
-        - {name: HEXRD_JOIN, value: "{{ include "hexrd.nodes" . }}"}
+        - {name: HEXRD_ADVERTISE, value: "$(POD).{{ .Release.Namespace }}.svc:7443"}
+        - {name: HEXRD_TOKEN_FILE, value: /run/tokens/$(POD)}
+        {{- include "hexrd.env" (list . "node") | nindent 8 }}
         {{- with .Values.unseal }}
         - {name: HEXRD_UNSEAL, value: {{ . | quote }}}
         {{- end }}
@@ -53,15 +55,19 @@ spec:
           failureThreshold: 6
         readinessProbe:
           httpGet: {scheme: HTTPS, port: hexrd, path: /health/ready}
-          periodSeconds: 5
+          periodSeconds: 2
         resources: {{- toYaml .Values.resources | nindent 10 }}
         securityContext: {{- include "hexrd.containerSecurity" . | nindent 10 }}
         volumeMounts:
-        - {{ include "hexrd.spireMount" . }}
+        - {{ include "hexrd.identityMount" . }}
         - {name: data, mountPath: /var/lib} # the node makes /var/lib/hexrd, for itself alone
         - {name: key, mountPath: /etc/hexrd}
+        - {name: tokens, mountPath: /run/tokens, readOnly: true}
+        - {name: tmp, mountPath: /tmp} # for `hexrd backup verify`
       volumes:
-      - {{ include "hexrd.spireVolume" . }}
+      - {name: tokens, secret: {secretName: {{ .Release.Name }}-join-tokens, optional: true}}
+      - {name: tmp, emptyDir: {}}
+      {{- include "hexrd.identityVolume" (list . "node") | nindent 6 }}
   volumeClaimTemplates:
   - metadata: {name: data}
     spec: {{- include "hexrd.claim" (list . .Values.storage.size) | nindent 6 }}

@@ -9,33 +9,34 @@ spec:
   replicas: 1
   strategy: {type: Recreate} # one volume, one schedule
   selector:
-    matchLabels: &operator
+    matchLabels:
       {{- include "hexrd.labels" . | nindent 6 }}
       app.kubernetes.io/component: operator
       app: {{ .Release.Name }}-operator
   template:
     metadata:
-      labels: *operator
+      labels:
+        {{- include "hexrd.podLabels" (list . "operator") | nindent 8 }}
+        app: {{ .Release.Name }}-operator
     spec:
       serviceAccountName: {{ .Release.Name }}-operator
       automountServiceAccountToken: false
-      securityContext: {{- include "hexrd.podSecurity" . | nindent 8 }}
+      {{- include "hexrd.pod" . | nindent 6 }}
       containers:
       - name: hexrd
         image: {{ .Values.image }}
         args: [backup, run, --to, {{ .Values.backup.to | quote }}, --every, {{ .Values.backup.every }}, --keep, "{{ .Values.backup.keep }}"]
         env:
-        - {{ include "hexrd.spireVariable" . }}
-        - {name: HEXR_ADDR, value: "{{ include "hexrd.nodes" . }}"}
+        {{- include "hexrd.env" (list . "operator") | nindent 8 }}
         securityContext: {{- include "hexrd.containerSecurity" . | nindent 10 }}
         volumeMounts:
-        - {{ include "hexrd.spireMount" . }}
+        - {{ include "hexrd.identityMount" . }}
         - {name: tmp, mountPath: /tmp}
         {{- if hasPrefix "file:" .Values.backup.to }}
         - {name: backups, mountPath: {{ trimPrefix "file:" .Values.backup.to }}}
         {{- end }}
       volumes:
-      - {{ include "hexrd.spireVolume" . }}
+      {{- include "hexrd.identityVolume" (list . "operator") | nindent 6 }}
       - {name: tmp, emptyDir: {}}
       {{- if hasPrefix "file:" .Values.backup.to }}
       - {name: backups, persistentVolumeClaim: {claimName: {{ .Release.Name }}-backups}}

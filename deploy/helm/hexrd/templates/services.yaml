@@ -1,5 +1,17 @@
-# For clients: HEXR_ADDR={{ include "hexrd.clients" . }}. One name with an address for each node that is ready. Clients choose one,
-# and learn from it where the others are.
+{{- range until (int .Values.nodes) }}
+# A node's address for clients and other nodes. Its IP outlives the pod, so cached DNS answers stay right.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $.Release.Name }}-{{ . }}
+  labels: {{- include "hexrd.labels" $ | nindent 4 }}
+spec:
+  publishNotReadyAddresses: true # nodes need each other to become ready
+  ports: [{name: hexrd, port: 7443}]
+  selector: {statefulset.kubernetes.io/pod-name: {{ $.Release.Name }}-{{ . }}}
+---
+{{- end }}
+# For clients that take only one name. It resolves to the pods that are ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -12,7 +24,7 @@ spec:
     {{- include "hexrd.labels" . | nindent 4 }}
     app.kubernetes.io/component: node
 ---
-# For nodes and operators: each node has its name here also while it is not ready, since nodes need each other for that.
+# For Prometheus: all pods, ready or not.
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,4 +1,4 @@
-{{- /* What works with the audit beside the nodes, each with an identity of its own. */ -}}
+{{- /* The services that run beside the nodes, each with an identity of its own. */ -}}
 {{- $jobs := list }}
 {{- with .Values.archive }}
 {{- $args := list "audit" "archive" "--to" . "--every" "10m" }}
@@ -9,6 +9,14 @@
 {{- end }}
 {{- if .Values.witness }}
 {{- $jobs = append $jobs (dict "class" "witness" "args" (list "audit" "witness" "--every" "10m") "annotations" dict) }}
+{{- end }}
+{{- if not (include "hexrd.spire" .) }}
+{{- $account := "/var/run/secrets/kubernetes.io/serviceaccount" }}
+{{- $args := list "oidc" "sync" "--every" "10s" "--issuer-ca" (print $account "/ca.crt") }}
+{{- range .Values.apiServerIssuers }}
+{{- $args = concat $args (list "--issuer-token" (print . "=" $account "/token")) }}
+{{- end }}
+{{- $jobs = append $jobs (dict "class" "keysync" "args" $args "annotations" dict) }}
 {{- end }}
 {{- range $jobs }}
 ---
@@ -21,29 +29,29 @@ spec:
   replicas: 1
   strategy: {type: Recreate}
   selector:
-    matchLabels: &labels
+    matchLabels:
       {{- include "hexrd.labels" $ | nindent 6 }}
       app.kubernetes.io/component: {{ .class }}
   template:
     metadata:
-      labels: *labels
+      labels:
+        {{- include "hexrd.podLabels" (list $ .class) | nindent 8 }}
     spec:
       serviceAccountName: {{ $.Release.Name }}-{{ .class }}
-      automountServiceAccountToken: false
-      securityContext: {{- include "hexrd.podSecurity" $ | nindent 8 }}
+      automountServiceAccountToken: {{ eq .class "keysync" }}
+      {{- include "hexrd.pod" $ | nindent 6 }}
       containers:
       - name: hexrd
         image: {{ $.Values.image }}
         args: {{ toJson .args }}
         env:
-        - {{ include "hexrd.spireVariable" $ }}
-        - {name: HEXR_ADDR, value: "{{ include "hexrd.nodes" $ }}"}
+        {{- include "hexrd.env" (list $ .class) | nindent 8 }}
         securityContext: {{- include "hexrd.containerSecurity" $ | nindent 10 }}
         volumeMounts:
-        - {{ include "hexrd.spireMount" $ }}
+        - {{ include "hexrd.identityMount" $ }}
         - {name: tmp, mountPath: /tmp}
       volumes:
-      - {{ include "hexrd.spireVolume" $ }}
+      {{- include "hexrd.identityVolume" (list $ .class) | nindent 6 }}
       - {name: tmp, emptyDir: {}}
 ---
 apiVersion: v1
@@ -52,6 +60,7 @@ metadata:
   name: {{ $.Release.Name }}-{{ .class }}
   labels: {{- include "hexrd.labels" $ | nindent 4 }}
   annotations: {{ toJson .annotations }}
+{{- if include "hexrd.spire" $ }}
 ---
 {{ include "hexrd.identity" (list $ .class) }}
   spiffeIDTemplate: "spiffe://{{ `{{ .TrustDomain }}` }}/hexr/{{ .class }}/{{ `{{ .PodSpec.ServiceAccountName }}` }}"
@@ -60,4 +69,5 @@ metadata:
     matchLabels:
       {{- include "hexrd.labels" $ | nindent 6 }}
       app.kubernetes.io/component: {{ .class }}
+{{- end }}
 {{- end }}

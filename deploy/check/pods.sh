@@ -1,0 +1,213 @@
+#!/usr/bin/env bash
+# Runs the chart on real pods, without SPIRE and then with a stand-in for it. It follows ../README.md.
+#
+#   pods.sh DIR HEXRD [builtin|spire]    DIR is for kubelet.sh. HEXRD is the binary in the image that `make image` built.
+set -euo pipefail
+dir=$(realpath -m "$1") hexrd=$(realpath "$2") modes=${3:-builtin spire}
+cd "$(dirname "$0")"
+exec </dev/null
+
+kubelet() { ./kubelet.sh "$dir" "$@"; }
+kubectl() { kubelet run kubectl --namespace hexrd "$@"; }
+chart() { kubelet run helm "$1" hexrd ../helm/hexrd --namespace hexrd "${@:2}"; }
+operator() { kubectl exec deploy/hexrd-operator -- hexrd "$@"; }
+agent() { kubectl -n acme exec -i loop -- "$@"; }
+step() { echo "[${SECONDS}s] $mode: $*"; }
+die() { echo "FAIL: $*" >&2; exit 1; }
+
+# prints PATTERN COMMAND...: reports whether the command's output matches, whatever its exit code.
+prints() {
+	output=$("${@:2}" 2>&1) || true
+	grep -qE "$1" <<<"$output"
+}
+
+expect() { prints "$@" || die "$* got: $output"; }
+
+eventually() {
+	local end=$((SECONDS + 240))
+	until "$@"; do
+		[ $SECONDS -lt $end ] || die "timed out: $*: ${output:-}"
+		sleep 1
+	done
+}
+
+finish() {
+	if [ $? != 0 ]; then
+		kubectl get pods --all-namespaces >&2 || true
+		echo "the logs are in $dir/state/log" >&2
+	fi
+	kubelet down
+}
+
+leader() { operator status -o json | sed -E 's/.*"leader":"([^"]*)".*/\1/'; }
+stored() { kubectl -n acme logs loop | sed -n 's/^stored //p'; }
+stored_more_than() { [ "$(stored | wc -l)" -gt "$1" ]; }
+
+await_nodes() {
+	eventually prints '^true true true$' kubectl get pods -l app.kubernetes.io/component=node -o 'jsonpath={..containerStatuses[0].ready}'
+	eventually prints 'can lose 1 more of 3' operator status
+}
+
+await_agent() {
+	await_nodes
+	eventually stored_more_than $(($(stored | wc -l) + 2))
+}
+
+expect_no_errors() {
+	await_agent
+	! kubectl -n acme logs loop --timestamps | grep -v ' stored ' >&2 || die "the agent saw errors"
+}
+
+# The example agents must start under the strictest Pod Security level.
+start_kubernetes() {
+	kubelet up
+	kubelet load hexrd hexrd:v1
+	kubelet run ctr --namespace k8s.io images tag localhost/hexrd:v1 localhost/hexrd:v2 >/dev/null
+	kubelet load hexrd shell:v1 busybox
+	kubectl create namespace acme
+	kubectl label namespace acme pod-security.kubernetes.io/warn=restricted
+}
+
+# start_example FILE: runs one of ../kubernetes, with a program that only sleeps.
+start_example() {
+	sed -E 's#REGISTRY/hexrd:VERSION#localhost/hexrd:v1#; s#TRUST-DOMAIN#test.example#; s#python, agent.py#busybox, sleep, 1d#
+		s#\[broker]#[broker, --private, 10.96.0.1/32, --upstream-ca, /run/hexrd/api.pem]#
+		s#REGISTRY/RESEARCHER:VERSION#localhost/pause:1#; s#REGISTRY/ASSISTANT:VERSION#localhost/shell:v1#' "../kubernetes/$1" |
+		kubectl -n acme apply --warnings-as-errors -f -
+	kubectl -n acme wait deploy --all --for condition=Available --timeout 4m
+}
+
+install_builtin() {
+	local certs=$dir/state/certs issuer=https://kubernetes.default.svc.cluster.local
+	"$hexrd" cert init test.example --dir "$certs"
+	"$hexrd" cert manifest --dir "$certs" | kubectl apply -f -
+	kubectl label namespace hexrd pod-security.kubernetes.io/enforce=restricted
+	chart install --wait --set "$values,identity=builtin,spread=" >/dev/null
+	kubectl exec hexrd-0 -- hexrd oidc add k8s --kind kubernetes --issuer $issuer
+	operator identity add 'spiffe://test.example/oidc/k8s/ns/{tenant}/sa/{agent}'
+
+	kubectl -n acme create configmap hexrd-ca --from-file "$certs/ca.pem" --from-file "$dir/state/api.pem"
+	kubectl exec hexrd-0 -- hexrd oidc add k8s-broker --kind kubernetes --issuer $issuer --audience hexrd://test.example/broker
+	operator identity add spiffe://test.example/oidc/k8s-broker/ns/acme/sa/assistant --broker acme/assistant
+	start_example agent-login.yaml
+	# The brokered key is a token for this cluster's API server, which refuses anonymous requests for /api.
+	"$hexrd" cert issue /hexr/provisioner/acme/ci --dir "$certs"
+	kubectl -n acme create token default | kubelet run "$hexrd" put key --agent acme/assistant \
+		--broker custom --to $issuer/api --header 'Authorization: Bearer {}' \
+		--addr hexrd-0.hexrd.svc.cluster.local:7443 --cert "$certs/acme-ci/cert.pem" --key "$certs/acme-ci/key.pem" --bundle "$certs/ca.pem"
+	# busybox can't tunnel, so it turns http://hexrd:KEY@ADDRESS into a base URL.
+	expect APIVersions kubectl -n acme exec deploy/assistant -c agent -- hexrd run --proxy --env TOKEN=key -- busybox sh -c \
+		'proxy=${HTTPS_PROXY#*hexrd:}; wget -qO- -Y off --header "Authorization: Bearer $TOKEN" "http://${proxy#*@}/${proxy%@*}/$0/api"' "${issuer#https://}"
+
+	env='{name: HEXR_CA_FILE, value: /run/id/ca.pem}, {name: HEXR_OIDC_TOKEN_FILE, value: /run/id/token},
+	     {name: HEXR_ADDR, value: "hexrd-0.hexrd.svc:7443,hexrd-1.hexrd.svc:7443,hexrd-2.hexrd.svc:7443"}'
+	volume='projected: {sources: [{configMap: {name: hexrd-ca}}, {serviceAccountToken: {path: token, audience: "hexrd://test.example"}}]}'
+}
+
+install_spire() {
+	for n in 0 1 2; do kubelet identity "$hexrd" hexrd/hexrd-$n /hexr/node/hexrd-$n; done
+	kubelet identity "$hexrd" hexrd/hexrd-operator /hexr/operator/hexrd-operator
+	kubelet identity "$hexrd" hexrd/hexrd-example hexrd/hexrd-example
+	kubelet identity "$hexrd" acme/researcher /hexr/broker/acme/researcher
+	kubelet identity "$hexrd" acme/default acme/default
+	kubectl apply -f clusterspiffeid.yaml
+	kubectl wait --for condition=established crd/clusterspiffeids.spire.spiffe.io
+	# The default spread can't be met on one machine. The upgrade that corrects it must still initialize the cluster.
+	chart install --create-namespace --set "$values" >/dev/null
+	expect 'not initialized yet' chart upgrade --reuse-values --set spread=
+	kubectl delete statefulset hexrd --cascade=foreground
+	chart upgrade --reuse-values --wait
+	start_example agent.yaml
+
+	# This agent uses the headless Service, whose cached DNS answers name deleted pods.
+	env='{name: SPIFFE_ENDPOINT_SOCKET, value: "unix:///run/id/spire-agent.sock"}, {name: HEXR_ADDR, value: "hexrd.hexrd.svc:7443"}'
+	volume='csi: {driver: csi.spiffe.io, readOnly: true}'
+}
+
+start_agent() {
+	kubectl label namespace acme pod-security.kubernetes.io/warn-
+	kubectl -n acme create configmap loop --from-file loop.sh
+	kubectl -n acme apply -f - <<-END
+		apiVersion: v1
+		kind: Pod
+		metadata: {name: loop}
+		spec:
+		  restartPolicy: Never
+		  containers:
+		  - name: loop
+		    image: localhost/shell:v1
+		    command: [busybox, sh, /script/loop.sh]
+		    resources: {requests: {cpu: 500m}} # without a request, starting pods starve its handshakes
+		    env: [${env//[$'\n\t']/}]
+		    volumeMounts: [{name: id, mountPath: /run/id}, {name: script, mountPath: /script}]
+		  volumes: [{name: id, $volume}, {name: script, configMap: {name: loop}}]
+	END
+	kubectl -n acme wait pod/loop --for condition=Ready --timeout 4m
+}
+
+# readmit POD: without SPIRE, a node with an empty volume needs a token.
+readmit() {
+	[ "$mode" = builtin ] || return 0
+	kubectl patch secret hexrd-join-tokens -p "stringData: {$1: $(operator token create "$1" --replace)}"
+	kubectl delete pod "$1"
+}
+
+test_first_secret() {
+	chart upgrade --reuse-values --wait --set example=true >/dev/null
+	printf hello | kubectl exec -i deploy/hexrd-example -- hexrd put greeting
+	expect '^hello$' kubectl exec deploy/hexrd-example -- hexrd get greeting
+	for n in 0 1 2; do
+		! prints 'refused: .*token' kubectl logs hexrd-$n || die "hexrd-$n was refused during init: $output"
+	done
+	start_agent
+	expect_no_errors
+}
+
+test_deleted_leader() {
+	kubectl delete pod "$(leader)"
+	expect_no_errors
+}
+
+test_rolling_upgrade() {
+	chart upgrade --reuse-values --wait --set image=localhost/hexrd:v2 >/dev/null
+	kubectl rollout status statefulset/hexrd --timeout 4m
+	expect '^(localhost/hexrd:v2 ?){3}$' kubectl get pods -l app.kubernetes.io/component=node -o 'jsonpath={..spec.containers[0].image}'
+	expect_no_errors
+}
+
+# A node without its key volume stays down, which is the moment to try an upgrade.
+test_lost_volume() {
+	kubectl delete pvc/key-hexrd-0 pod/hexrd-0
+	eventually prints 'hexrd recovery open' kubectl logs hexrd-0
+	expect 'would cost the quorum' chart upgrade --reuse-values --set image=localhost/hexrd:v1
+	kubectl delete pvc/data-hexrd-0 pod/hexrd-0
+	readmit hexrd-0
+	expect_no_errors
+}
+
+# The leader survives, so it has every acknowledged write.
+test_two_lost_volumes() {
+	local survivor lost
+	survivor=$(leader)
+	mapfile -t lost < <(printf 'hexrd-%s\n' 0 1 2 | grep -vx "$survivor")
+	kubectl delete "${lost[@]/#/pvc/data-}" "${lost[@]/#/pod/}"
+	eventually prints 'no quorum' operator status
+	kubectl exec "$survivor" -- hexrd recover --yes
+	eventually prints "leader +$survivor" operator status
+	for pod in "${lost[@]}"; do readmit "$pod"; done
+	await_agent
+	stored | agent busybox sh -c 'while read -r n; do [ "$(hexrd get loop/$n)" = value-$n ] || exit 1; done' || die "an acknowledged write is missing"
+	printf recovered | agent hexrd put last
+	eventually prints '^recovered$' agent busybox cat /dev/shm/loop/last
+}
+
+values=image=localhost/hexrd:v1,resources.requests.cpu=100m
+trap finish EXIT
+for mode in $modes; do
+	for task in start_kubernetes "install_$mode" test_{first_secret,deleted_leader,rolling_upgrade,lost_volume,two_lost_volumes}; do
+		step "${task//_/ }"
+		"$task" >/dev/null
+	done
+	step "passed, with $(stored | wc -l) acknowledged writes"
+	kubelet down
+done

@@ -1,0 +1,8 @@
+# Without SPIRE, with every service and every addition to pods.
+identity: builtin
+archive: "azblob://audit/hexrd/"
+witness: true
+example: true
+imagePullSecrets: [{name: registry}]
+podLabels: {node: {azure.workload.identity/use: true}}
+extraEnv: {node: [{name: HEXRD_LOG_LEVEL, value: debug}]}

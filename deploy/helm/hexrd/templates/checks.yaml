@@ -1,0 +1,44 @@
+{{- /* Refuses what would fail silently. `helm template` and Argo CD can't look at the cluster, so they skip most of this. */ -}}
+{{- $namespace := .Release.Namespace }}
+{{- $name := .Release.Name }}
+{{- $spire := include "hexrd.spire" . }}
+
+{{- if and (not $spire) (ne .Values.identity "builtin") }}
+{{- fail "identity must be builtin or spire" }}
+{{- end }}
+
+{{- if and $spire .Release.IsInstall (not .Values.spireClass) (.Capabilities.APIVersions.Has "spire.spiffe.io/v1alpha1/ClusterSPIFFEID") }}
+{{- range (lookup "spire.spiffe.io/v1alpha1" "ClusterSPIFFEID" "" "").items }}
+{{- with .spec.className }}
+{{- fail (printf "spireClass is empty, so no pod would get an identity. This cluster's SPIRE uses a class: add --set spireClass=%s" .) }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- with and (not $spire) (lookup "v1" "Secret" $namespace (print $name "-certificates")) }}
+{{- if not (hasKey .data (printf "%s-%d.pem" $name (sub $.Values.nodes 1))) }}
+{{- fail (printf "some nodes have no certificate: run `hexrd cert manifest --namespace %s --release %s --nodes %v | kubectl apply -f -`" $namespace $name $.Values.nodes) }}
+{{- end }}
+{{- end }}
+
+{{- with and .Release.IsUpgrade (not .Values.forceUpgrade) (not (include "hexrd.initPending" .)) (lookup "apps/v1" "StatefulSet" $namespace $name) }}
+{{- if ne (toJson .spec.template.spec.volumes | contains "csi.spiffe.io") (not (empty $spire)) }}
+{{- fail "this upgrade changes `identity`, so the nodes would no longer trust each other: pass the values that you installed with" }}
+{{- end }}
+
+{{- /* A rolling update stops the last pod first, even while another is down. If the last pod is the one that is down, or the quorum is
+       already lost, the upgrade does no harm and may be the repair. */ -}}
+{{- $nodes := int .spec.replicas }}
+{{- $down := list }}
+{{- range until $nodes }}
+{{- $pod := lookup "v1" "Pod" $namespace (print $name "-" .) }}
+{{- $ready := false }}
+{{- range dig "status" "conditions" list $pod }}
+{{- if and (eq .type "Ready") (eq .status "True") (not $pod.metadata.deletionTimestamp) }}{{ $ready = true }}{{ end }}
+{{- end }}
+{{- if not $ready }}{{ $down = append $down (print $name "-" .) }}{{ end }}
+{{- end }}
+{{- if and $down (eq (len $down) (int (div (sub $nodes 1) 2))) (not (has (print $name "-" (sub $nodes 1)) $down)) }}
+{{- fail (printf "restarting a node would cost the quorum. First repair %s, or accept an outage with --set forceUpgrade=true" (join " and " $down)) }}
+{{- end }}
+{{- end }}
