@@ -64,5 +64,5 @@ resources:
 # The class of your SPIRE controller manager, which SPIRE's chart always sets: `kubectl get clusterspiffeids -o yaml | grep className`.
 spireClass: ""
 
-# Runs an agent to try it with: NOTES.txt says how.
+# Runs an agent to try it with: NOTES.txt says how. With builtin, this needs Helm itself, not `helm template`.
 example: false
