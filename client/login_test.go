@@ -10,12 +10,32 @@ import (
 	"testing"
 	"time"
 
+	"github.com/spiffe/go-spiffe/v2/svid/jwtsvid"
+
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/oidctest"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 	"github.com/hexrdev/hexrd/internal/unixsocket"
 )
+
+func TestBrokerTokenFollowsARenewal(t *testing.T) {
+	t.Parallel()
+	const agent = "/agent/acme/bot/main"
+	nodes, dir := testcluster.Start(t, 1), t.TempDir()
+	id := nodes.Files(dir, agent, time.Hour)
+	c := testcluster.Dial(t, client.Config{Addrs: nodes.Addresses(), CertFile: id.CertFile, KeyFile: id.KeyFile, BundleFile: id.BundleFile})
+	for _, life := range []time.Duration{5 * time.Minute, 10 * time.Minute} {
+		expires := nodes.WriteSVID(dir, agent, life)
+		token, err := c.BrokerToken(t.Context(), "spiffe://hexr.cloud/hexr/broker/acme/b1")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if svid, err := jwtsvid.ParseInsecure(token, nil); err != nil || !svid.Expiry.Equal(expires) {
+			t.Errorf("the token does not expire with the certificate of %s: %v", life, err)
+		}
+	}
+}
 
 // TestLoginOutlivesItsNode: the clients know one address, and that member signs their SVIDs and is then removed.
 func TestLoginOutlivesItsNode(t *testing.T) {

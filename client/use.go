@@ -3,6 +3,8 @@ package client
 import (
 	"context"
 
+	"google.golang.org/grpc"
+
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 )
 
@@ -34,6 +36,14 @@ func (c *Client) CheckUse(ctx context.Context, agentToken string) error {
 // BrokerToken asks the cluster for this agent's JWT-SVID for a broker of its tenant, given by its SPIFFE ID. It is for
 // agents that have no Workload API. Each call has an audit row, so reuse the token.
 func (c *Client) BrokerToken(ctx context.Context, broker string) (string, error) {
-	resp, err := c.auth().BrokerToken(ctx, &hexrv1.BrokerTokenRequest{Audience: broker})
+	resp, err := call(ctx, c, func(ctx context.Context, n grpc.ClientConnInterface) (*hexrv1.BrokerTokenResponse, error) {
+		// The token expires with the connection's SVID, and an open connection may predate a renewal.
+		fresh, err := c.openNode(n.(*node).addr)
+		if err != nil {
+			return nil, err
+		}
+		defer func() { _ = fresh.Close() }()
+		return hexrv1.NewAuthClient(fresh).BrokerToken(ctx, &hexrv1.BrokerTokenRequest{Audience: broker})
+	})
 	return resp.GetToken(), err
 }
