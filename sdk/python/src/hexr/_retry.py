@@ -146,6 +146,8 @@ class Tries:
         self._failed += 1
         self._given_is_silent = self._given_is_silent or (self.node in self._nodes.given and err.reason == NOT_REACHED)
         self._in_doubt = self._in_doubt or (self._mutation and _may_be_applied(err))
+        if err.reason == "LOGIN_ENDED":  # that node has a leader, and the others may not know the new login at once
+            self._no_quorum_after = math.inf
         if err.reason == "NO_LEADER":
             self._no_leader = err
         if not transient(err):
