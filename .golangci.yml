@@ -1,7 +1,7 @@
 version: "2"
 run:
   timeout: 10m
-  build-tags: [compat]
+  build-tags: [clients, compat]
 linters:
   default: standard
   enable:
@@ -77,7 +77,7 @@ linters:
           deny:
             - {pkg: github.com/hexrdev/hexrd, desc: "commands are opaque bytes in cluster; server connects it to the rest"}
         api:
-          files: ["**/api/*.go", "**/api/fields/*.go", "**/api/ratelimit/*.go", "!$test"]
+          files: ["**/api/*.go", "**/api/fields/*.go", "**/api/internal/**/*.go", "**/api/ratelimit/*.go", "!$test"]
           list-mode: lax
           allow: [github.com/hexrdev/hexrd/api/, github.com/hexrdev/hexrd/fsm, github.com/hexrdev/hexrd/audit, github.com/hexrdev/hexrd/seal, github.com/hexrdev/hexrd/internal/]
           deny:
@@ -106,16 +106,25 @@ linters:
           deny:
             - {pkg: github.com/hexrdev/hexrd, desc: "anything may import a helper, so it imports only quiet and sleep"}
         beside a cluster:
-          files: ["**/broker/*.go", "**/jepsen/*.go", "**/jepsen/**/*.go", "**/test/bench/**/*.go", "**/internal/bench/*.go", "**/internal/dev/*.go", "**/internal/issuer/*.go", "**/cmd/hexrd/internal/**/*.go", "!$test"]
+          files: ["**/broker/*.go", "**/broker/internal/**/*.go", "**/jepsen/*.go", "**/jepsen/**/*.go", "**/test/bench/**/*.go", "**/internal/bench/*.go", "**/internal/dev/*.go", "**/internal/issuer/*.go", "**/cmd/hexrd/internal/**/*.go", "!**/certdir/*.go", "!$test"]
           list-mode: lax
           allow: [github.com/hexrdev/hexrd/api/hexr/v1, github.com/hexrdev/hexrd/client, github.com/hexrdev/hexrd/broker, github.com/hexrdev/hexrd/audit, github.com/hexrdev/hexrd/jepsen/, github.com/hexrdev/hexrd/test/bench/internal/, github.com/hexrdev/hexrd/cmd/hexrd/internal/, github.com/hexrdev/hexrd/internal/]
           deny:
             - {pkg: github.com/hexrdev/hexrd, desc: "they see what clients see"}
+        certdir:
+          files: ["**/certdir/*.go", "!$test"]
+          list-mode: lax
+          allow: [github.com/hexrdev/hexrd/fsm$, github.com/hexrdev/hexrd/internal/]
+          deny:
+            - {pkg: github.com/hexrdev/hexrd, desc: "certdir works without a cluster, and asks fsm which IDs a cluster accepts"}
   exclusions:
     generated: lax
     rules:
       - {path: _test\.go, linters: [gosec, noctx]}
-      - {path: internal/(program/run|dev/process)\.go, linters: [noctx], text: CommandContext} # they end their children themselves
+      - {path: internal/dev/process\.go, linters: [noctx], text: CommandContext} # it ends its children itself
     presets: [std-error-handling]
 formatters:
   enable: [gofmt, goimports]
+issues:
+  max-same-issues: 0
+  max-issues-per-linter: 0

@@ -97,7 +97,12 @@ test-release: ## Run the slower checks, after make test
 	$(MAKE) fuzz-http EXAMPLES=20
 	$(MAKE) test-tlog
 	$(MAKE) test-ui
+	$(MAKE) test-dotenv
+	$(MAKE) test-clients
+	$(MAKE) test-frameworks
+	$(MAKE) test-login
 	$(MAKE) deploy-check
+	$(MAKE) test-kubernetes
 
 .PHONY: test-compat
 test-compat: $(RELEASES)/$(RELEASED)/hexrd $(RELEASES)/$(FIRST)/hexrd build $(TOOLS)/oasdiff $(TOOLS)/griffe/installed ## Check that released programs and data keep working, and upgrade a released cluster
@@ -181,9 +186,10 @@ $(TOOLS)/wheel/built: sdk/python/pyproject.toml $(shell find sdk/python/src -typ
 	touch $@
 
 .PHONY: check-python
-check-python: ## Run pyright and ruff on the Python SDK, in the environment of test-python
+check-python: ## Run pyright and ruff on the Python SDK, and ruff on test/, in the environment of test-python
 	$(VENV)/bin/pip install -q 'pyright[nodejs]>=1.1.400,<2' 'ruff>=0.12,<1'
 	cd sdk/python && $(VENV)/bin/ruff check && $(VENV)/bin/ruff format --check && $(VENV)/bin/pyright --pythonpath $(VENV)/bin/python
+	$(VENV)/bin/ruff check test && $(VENV)/bin/ruff format --check test
 
 .PHONY: bench-python
 bench-python: ## Measure what the Python SDK costs, in the environment of test-python

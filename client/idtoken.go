@@ -22,7 +22,7 @@ import (
 const (
 	// GitHub's runner sets these in a job that has the permission id-token: write.
 	githubURLEnv    = "ACTIONS_ID_TOKEN_REQUEST_URL"
-	githubBearerEnv = "ACTIONS_ID_TOKEN_REQUEST_TOKEN" //nolint:gosec // a variable's name
+	githubBearerEnv = "ACTIONS_ID_TOKEN_REQUEST_TOKEN"
 	// audienceEnv overrides the audience that the client asks GitHub for.
 	audienceEnv = "HEXR_OIDC_AUDIENCE"
 

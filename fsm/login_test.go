@@ -34,8 +34,8 @@ func oidcRemove() *fsmpb.Access {
 	return &fsmpb.Access{Op: &fsmpb.Access_OidcRemove{OidcRemove: &fsmpb.OIDCRemove{Name: "x"}}}
 }
 
-func brokerToken(broker string, loginKey []byte, signers ...uint64) *fsmpb.Access {
-	return &fsmpb.Access{Signers: signers, Op: &fsmpb.Access_BrokerToken{BrokerToken: &fsmpb.BrokerToken{LoginKey: loginKey, Broker: broker}}}
+func brokerToken(loginKey []byte, signers ...uint64) *fsmpb.Access {
+	return &fsmpb.Access{Signers: signers, Op: &fsmpb.Access_BrokerToken{BrokerToken: &fsmpb.BrokerToken{LoginKey: loginKey, Broker: brokerID}}}
 }
 
 func (b bench) admit(r *fsmpb.IdentityRule, want fsmpb.Outcome) {
@@ -82,7 +82,7 @@ func TestLogRevokesLogins(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b := loginCluster(t)
 			late, svid := b.login(), b.Do(b.login())[0].GetSvidGrant()
-			token := b.One(loggedIn, brokerToken(brokerID, []byte{1}, svid.GetSigners()...), ok).GetSvidGrant() // from n1
+			token := b.One(loggedIn, brokerToken([]byte{1}, svid.GetSigners()...), ok).GetSvidGrant() // from n1
 			c.change(b)
 			b.All(c.login, late)
 			for _, grant := range []*fsmpb.SVIDGrant{svid, token} {
@@ -113,7 +113,7 @@ func TestLoginTimes(t *testing.T) {
 	last := b.Do(b.login())[0].GetSvidGrant().GetSigners()
 	for i, want := range []bool{true, true, false} {
 		b.Now += int64(29 * time.Minute)
-		b.One(mainID, brokerToken(brokerID, []byte{byte(i)}), ok) // a new key clears out old ones
+		b.One(mainID, brokerToken([]byte{byte(i)}), ok) // a new key clears out old ones
 		if b.State().Signers.Has(last) != want || !slices.Equal(last, first.GetSvidGrant().GetSigners()) {
 			t.Errorf("after %d minutes the key of %v should be kept: %t", 29*(i+1), last, want)
 		}
@@ -172,7 +172,7 @@ func TestWhoChangesIssuers(t *testing.T) {
 
 func TestLoginsNeedLevel1(t *testing.T) {
 	b := keyCluster(t)
-	for _, a := range []*fsmpb.Access{b.login(), brokerToken(brokerID, []byte{1}), oidcAdd("x", "generic", "", false, issuerURL), oidcKeys("k"), oidcRemove()} {
+	for _, a := range []*fsmpb.Access{b.login(), brokerToken([]byte{1}), oidcAdd("x", "generic", "", false, issuerURL), oidcKeys("k"), oidcRemove()} {
 		if err := b.State().Validate(b.Access(nodeID, a)); !strings.Contains(fmt.Sprint(err), "feature level 1") {
 			t.Errorf("%T: %v", a.GetOp(), err)
 		}
@@ -189,7 +189,7 @@ func TestLargestSigners(t *testing.T) {
 	b.One(operID, raise(1, 1), ok)
 	var all []*fsmpb.Access
 	for i := range 300 {
-		all = append(all, b.Access(mainID, brokerToken(brokerID, []byte(long(i, 600)))))
+		all = append(all, b.Access(mainID, brokerToken([]byte(long(i, 600)))))
 	}
 	if b.All(ok, all...); len(b.State().Signers.GetKeys()) != 256 {
 		t.Errorf("%d login keys", len(b.State().Signers.GetKeys()))

@@ -63,7 +63,7 @@ func (m *pythonModule) read(s []string, topLevel bool) {
 	case topLevel && s[n-2] == "=" && (n == 3 || s[1] == ":"):
 		m.constants[s[0]] = m.value(s[n-1:])
 	default:
-		i := slices.IndexFunc(s, func(token string) bool { return token == "hexr_agent" || token == "hexr.hexr_agent" })
+		i := slices.IndexFunc(s, func(name string) bool { return name == "hexr_agent" || name == "hexr.hexr_agent" })
 		if i >= 0 && i+1 < n && s[i+1] == "(" {
 			m.declare(splitItems(s[i+2:]))
 		}
