@@ -83,6 +83,8 @@ func methodTable(s services) map[string]*method {
 		audited(hexrv1.Vault_SetRotation_FullMethodName, audit.OpRotateSchedule, unary(s.vault.SetRotation)),
 		{hexrv1.Vault_Use_FullMethodName, brokers, audit.OpUse, unary(s.vault.Use)}, // in the log, the caller is the agent
 		{hexrv1.Vault_CheckUse_FullMethodName, brokers, 0, unary(s.vault.CheckUse)},
+		{hexrv1.Vault_RenewBegin_FullMethodName, brokers, audit.OpRotateBegin, unary(s.vault.RenewBegin)}, // in the log, the caller is the agent
+		{hexrv1.Vault_RenewCommit_FullMethodName, brokers, audit.OpRotateCommit, unary(s.vault.RenewCommit)},
 		audited(hexrv1.Vault_IssueToken_FullMethodName, audit.OpIssueToken, unary(s.vault.IssueToken)),
 		audited(hexrv1.Vault_RequestSecret_FullMethodName, audit.OpRequestCreate, unary(s.vault.RequestSecret)),
 		audited(hexrv1.Vault_ListRequests_FullMethodName, audit.OpRequestList, unary(s.vault.ListRequests)),

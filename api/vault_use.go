@@ -23,25 +23,19 @@ var errAgentToken = refusal.New(codes.Unauthenticated, "BAD_AGENT_TOKEN",
 // must still be admitted at that point. The call counts against the agent's limits, so that one agent can't exhaust the broker's.
 func (v *vaultService) Use(ctx context.Context, req *hexrv1.UseRequest) (*hexrv1.UseResponse, error) {
 	broker := callOf(ctx)
-	agent, err := v.agentBehind(ctx, broker, req.GetAgentToken())
+	agent, err := v.admitAgent(ctx, broker, req.GetAgentToken())
 	if err != nil {
 		return nil, err
 	}
-	permit, pause, err := v.replica.admit(v.limits, agent.caller.ID)
-	if err != nil {
-		sleep.For(ctx, pause)
-		return nil, err
-	}
-	defer permit.Release()
-	agent.permit = permit
-	permit.ChargeBytes(proto.Size(req)) // as much as the broker has paid for it
+	defer agent.permit.Release()
+	agent.permit.ChargeBytes(proto.Size(req)) // as much as the broker has paid for it
 	path, err := parsePath(req.GetPath())
 	if err != nil {
 		return nil, err
 	}
 	use := &fsmpb.Use{
 		Path: string(path), Broker: broker.caller.ID,
-		Method: req.GetMethod(), Host: req.GetHost(), Port: req.GetPort(), UrlPath: req.GetUrlPath(),
+		Method: req.GetMethod(), Host: req.GetHost(), Port: req.GetPort(), UrlPath: req.GetUrlPath(), Database: req.GetDatabase(),
 	}
 	if err := binding.CheckUse(use); err != nil {
 		return nil, invalid(err.Error())
@@ -62,10 +56,30 @@ func (v *vaultService) Use(ctx context.Context, req *hexrv1.UseRequest) (*hexrv1
 	if err != nil {
 		return nil, err
 	}
-	permit.ChargeBytes(len(secret.GetValue()))
-	return &hexrv1.UseResponse{
-		Value: secret.GetValue(), Version: secret.GetVersion(), Target: targetInfo(r.GetSecret().GetBinding().GetTargets()[0]),
-	}, nil
+	agent.permit.ChargeBytes(len(secret.GetValue()))
+	bound := bindingInfo(r.GetSecret().GetBinding())
+	resp := &hexrv1.UseResponse{Version: secret.GetVersion(), Scope: secret.GetScope(), Target: bound.GetTargets()[0], Exchange: bound.GetExchange()}
+	if resp.Exchange != nil { // a broker that knows no exchanges would send value to the target
+		resp.ExchangeSecret = secret.GetValue()
+	} else {
+		resp.Value = secret.GetValue()
+	}
+	return resp, nil
+}
+
+// admitAgent is agentBehind within the agent's own limits. The caller must release the returned call's permit.
+func (v *vaultService) admitAgent(ctx context.Context, broker *call, token string) (*call, error) {
+	agent, err := v.agentBehind(ctx, broker, token)
+	if err != nil {
+		return nil, err
+	}
+	permit, pause, err := v.replica.admit(v.limits, agent.caller.ID)
+	if err != nil {
+		sleep.For(ctx, pause)
+		return nil, err
+	}
+	agent.permit = permit
+	return agent, nil
 }
 
 // CheckUse says from this node's state whether the agent's requests may go on. Without a leader the node

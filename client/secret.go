@@ -50,6 +50,7 @@ type Secret struct {
 	Scope     string
 	Metadata  map[string]string
 	CreatedAt time.Time
+	Object    bool // the value is a JSON object of fields; see PutOptions
 }
 
 // Reveal returns the value's bytes.

@@ -15,6 +15,10 @@ type Used struct {
 	Target  *hexrv1.Target // what allowed the request: it says where in it the value goes
 	// Role is set for a cloud role: the value is a token, and what its service gives for it goes into the request.
 	Role *hexrv1.CloudRole
+	// Exchange is set if the broker must exchange ExchangeSecret for an access token. Value is empty then.
+	Exchange       *hexrv1.Exchange
+	ExchangeSecret Value
+	Scope          string // of the secret; empty for a cloud role
 }
 
 // Use asks, as a broker, for a value to put into one request of the agent that the token names. If the
@@ -24,7 +28,25 @@ func (c *Client) Use(ctx context.Context, req *hexrv1.UseRequest) (Used, error) 
 	if err != nil {
 		return Used{}, err
 	}
-	return Used{Value: NewValue(resp.GetValue()), Version: resp.GetVersion(), Target: resp.GetTarget(), Role: resp.GetRole()}, nil
+	return Used{
+		Value: NewValue(resp.GetValue()), Version: resp.GetVersion(), Target: resp.GetTarget(), Role: resp.GetRole(),
+		Exchange: resp.GetExchange(), ExchangeSecret: NewValue(resp.GetExchangeSecret()), Scope: resp.GetScope(),
+	}, nil
+}
+
+// RenewBegin takes, as a broker, the lease to refresh the OAuth grant that Use returned with this scope and version. The lease
+// lasts 60 seconds; count them from before the call. An ErrConflict has the reason ROTATION_UNDER_WAY while another broker has the
+// lease, and VERSION_CONFLICT if Use would now return another grant.
+func (c *Client) RenewBegin(ctx context.Context, agentToken, path, scope string, version uint64) (generation uint64, err error) {
+	resp, err := c.vault().RenewBegin(ctx, &hexrv1.RenewBeginRequest{AgentToken: agentToken, Path: path, Scope: scope, Version: version})
+	return resp.GetGeneration(), err
+}
+
+// RenewCommit stores the refreshed grant and releases the lease. It is safe to call again after any error. An ErrConflict means that
+// the lease is gone: an earlier call succeeded, a provisioner replaced the secret, or another broker took the expired lease.
+func (c *Client) RenewCommit(ctx context.Context, path, scope string, generation uint64, grant Value) (version uint64, err error) {
+	resp, err := c.vault().RenewCommit(ctx, &hexrv1.RenewCommitRequest{Path: path, Scope: scope, Generation: generation, ExchangeSecret: grant.Reveal()})
+	return resp.GetVersion(), err
 }
 
 // CheckUse asks, as a broker, whether running requests of the agent that the token names may go on.

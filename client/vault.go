@@ -24,6 +24,9 @@ type PutOptions struct {
 
 	ExpiresIn time.Duration // after which the cluster destroys this version; 0: it stays
 	Request   uint64        // the id of the request that this approves; see ApproveRequest
+
+	// Object marks the value as a JSON object whose fields Vault clients see one by one. It needs feature level 1.
+	Object bool
 }
 
 // At selects a scope and a version to read. The zero value finds the latest version.
@@ -39,10 +42,19 @@ func at(opts []At) At {
 	return opts[0]
 }
 
-// Put writes the next version of a secret.
+// Put writes the next version of a secret. If the binding has an exchange, value is the secret for that exchange.
 func (c *Client) Put(ctx context.Context, path string, value []byte, o PutOptions) (*hexrv1.PutResponse, error) {
 	req := &hexrv1.PutRequest{
 		Path: path, Value: value, Scope: o.Scope, ExpectedVersion: o.Expected, Metadata: o.Metadata, Binding: o.Binding, Role: o.Role, Canary: o.Canary, Request: o.Request,
+		Object: o.Object,
+	}
+	if o.Binding.GetExchange() != nil {
+		req.Value, req.ExchangeSecret = nil, value
+	}
+	if o.Object || o.Binding.GetExchange() != nil || slices.ContainsFunc(o.Binding.GetTargets(), isPostgres) {
+		if err := c.requireLevel(ctx, 1); err != nil {
+			return nil, err
+		}
 	}
 	if o.ExpiresIn != 0 {
 		req.ExpiresIn = durationpb.New(o.ExpiresIn)
@@ -52,6 +64,8 @@ func (c *Client) Put(ctx context.Context, path string, value []byte, o PutOption
 	}
 	return c.vault().Put(ctx, req)
 }
+
+func isPostgres(t *hexrv1.Target) bool { return t.GetPlace() == hexrv1.Place_POSTGRES }
 
 // Get reads a secret.
 func (c *Client) Get(ctx context.Context, path string, opts ...At) (Secret, error) {
@@ -66,7 +80,7 @@ func (c *Client) Get(ctx context.Context, path string, opts ...At) (Secret, erro
 func toSecret(r *hexrv1.GetResponse) Secret {
 	return Secret{
 		Path: r.GetPath(), Value: NewValue(r.GetValue()), Version: r.GetVersion(), Scope: r.GetScope(),
-		Metadata: r.GetMetadata(), CreatedAt: r.GetCreatedAt().AsTime(),
+		Metadata: r.GetMetadata(), CreatedAt: r.GetCreatedAt().AsTime(), Object: r.GetObject(),
 	}
 }
 

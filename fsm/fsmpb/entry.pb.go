@@ -32,6 +32,7 @@ const (
 	SVIDKind_SVID_KIND_NONE        SVIDKind = 1 // hexrd itself
 	SVIDKind_SVID_KIND_X509        SVIDKind = 2
 	SVIDKind_SVID_KIND_JWT         SVIDKind = 3
+	SVIDKind_SVID_KIND_VAULT_TOKEN SVIDKind = 4 // the audit shows it as a JWT
 )
 
 // Enum value maps for SVIDKind.
@@ -41,12 +42,14 @@ var (
 		1: "SVID_KIND_NONE",
 		2: "SVID_KIND_X509",
 		3: "SVID_KIND_JWT",
+		4: "SVID_KIND_VAULT_TOKEN",
 	}
 	SVIDKind_value = map[string]int32{
 		"SVID_KIND_UNSPECIFIED": 0,
 		"SVID_KIND_NONE":        1,
 		"SVID_KIND_X509":        2,
 		"SVID_KIND_JWT":         3,
+		"SVID_KIND_VAULT_TOKEN": 4,
 	}
 )
 
@@ -234,6 +237,16 @@ const (
 	Reason_REASON_ISSUER_EXISTS   Reason = 63
 	Reason_REASON_ISSUER_OVERLAPS Reason = 64
 	Reason_REASON_STATIC_KEYS     Reason = 65
+	Reason_REASON_VAULT_API_OFF   Reason = 66
+	Reason_REASON_NO_VAULT_CLASS  Reason = 67 // only agents and provisioners get Vault tokens
+	Reason_REASON_TOKEN_CHAIN     Reason = 68 // the new token would depend on too many signers
+	// Values that don't fit their binding
+	Reason_REASON_BROKERED_OBJECT    Reason = 70
+	Reason_REASON_NEEDS_PRIVATE_KEY  Reason = 71
+	Reason_REASON_NEEDS_GRANT        Reason = 72
+	Reason_REASON_NEEDS_EXCHANGE     Reason = 73 // a broker would send a private key or a grant as it is
+	Reason_REASON_ROLE_WITH_EXCHANGE Reason = 74
+	Reason_REASON_NOT_RENEWABLE      Reason = 75
 )
 
 // Enum value maps for Reason.
@@ -278,47 +291,65 @@ var (
 		63: "REASON_ISSUER_EXISTS",
 		64: "REASON_ISSUER_OVERLAPS",
 		65: "REASON_STATIC_KEYS",
+		66: "REASON_VAULT_API_OFF",
+		67: "REASON_NO_VAULT_CLASS",
+		68: "REASON_TOKEN_CHAIN",
+		70: "REASON_BROKERED_OBJECT",
+		71: "REASON_NEEDS_PRIVATE_KEY",
+		72: "REASON_NEEDS_GRANT",
+		73: "REASON_NEEDS_EXCHANGE",
+		74: "REASON_ROLE_WITH_EXCHANGE",
+		75: "REASON_NOT_RENEWABLE",
 	}
 	Reason_value = map[string]int32{
-		"REASON_NONE":              0,
-		"REASON_PROVISIONERS_ONLY": 1,
-		"REASON_PROVISIONED":       2,
-		"REASON_UNSENDABLE":        5,
-		"REASON_LOSES_BINDING":     6,
-		"REASON_LEASE_HELD":        7,
-		"REASON_LEASE_LOST":        8,
-		"REASON_PUT_MEANWHILE":     15,
-		"REASON_DELETED":           11,
-		"REASON_NOT_DELETED":       12,
-		"REASON_NOT_IN_SCOPE":      13,
-		"REASON_CURRENT_GONE":      14,
-		"REASON_REQUEST_NOT_OPEN":  3,
-		"REASON_APPROVAL_REPLACES": 4,
-		"REASON_HAS_SECRET":        9,
-		"REASON_TOO_MANY_REQUESTS": 10,
-		"REASON_HAS_CLUSTER":       20,
-		"REASON_NO_MEMBER":         21,
-		"REASON_MEMBERS_CHANGED":   22,
-		"REASON_MEMBER_EXISTS":     23,
-		"REASON_TOO_MANY_MEMBERS":  24,
-		"REASON_TOKEN_NEEDED":      25,
-		"REASON_TOKEN_INVALID":     26,
-		"REASON_KEY_PENDING":       30,
-		"REASON_KEY_NOT_READY":     31,
-		"REASON_TOO_MANY_KEYS":     32,
-		"REASON_HAS_RECOVERY_KEY":  33,
-		"REASON_LIST_FULL":         40,
-		"REASON_NOT_BLOCKED":       41,
-		"REASON_NO_RULE":           42,
-		"REASON_PATTERN_FITS":      43,
-		"REASON_NO_TOKEN":          44,
-		"REASON_OLD_CHECKPOINT":    50,
-		"REASON_SIGNER_CHANGED":    60,
-		"REASON_NOT_OWN_BROKER":    61,
-		"REASON_NO_OIDC_ISSUER":    62,
-		"REASON_ISSUER_EXISTS":     63,
-		"REASON_ISSUER_OVERLAPS":   64,
-		"REASON_STATIC_KEYS":       65,
+		"REASON_NONE":               0,
+		"REASON_PROVISIONERS_ONLY":  1,
+		"REASON_PROVISIONED":        2,
+		"REASON_UNSENDABLE":         5,
+		"REASON_LOSES_BINDING":      6,
+		"REASON_LEASE_HELD":         7,
+		"REASON_LEASE_LOST":         8,
+		"REASON_PUT_MEANWHILE":      15,
+		"REASON_DELETED":            11,
+		"REASON_NOT_DELETED":        12,
+		"REASON_NOT_IN_SCOPE":       13,
+		"REASON_CURRENT_GONE":       14,
+		"REASON_REQUEST_NOT_OPEN":   3,
+		"REASON_APPROVAL_REPLACES":  4,
+		"REASON_HAS_SECRET":         9,
+		"REASON_TOO_MANY_REQUESTS":  10,
+		"REASON_HAS_CLUSTER":        20,
+		"REASON_NO_MEMBER":          21,
+		"REASON_MEMBERS_CHANGED":    22,
+		"REASON_MEMBER_EXISTS":      23,
+		"REASON_TOO_MANY_MEMBERS":   24,
+		"REASON_TOKEN_NEEDED":       25,
+		"REASON_TOKEN_INVALID":      26,
+		"REASON_KEY_PENDING":        30,
+		"REASON_KEY_NOT_READY":      31,
+		"REASON_TOO_MANY_KEYS":      32,
+		"REASON_HAS_RECOVERY_KEY":   33,
+		"REASON_LIST_FULL":          40,
+		"REASON_NOT_BLOCKED":        41,
+		"REASON_NO_RULE":            42,
+		"REASON_PATTERN_FITS":       43,
+		"REASON_NO_TOKEN":           44,
+		"REASON_OLD_CHECKPOINT":     50,
+		"REASON_SIGNER_CHANGED":     60,
+		"REASON_NOT_OWN_BROKER":     61,
+		"REASON_NO_OIDC_ISSUER":     62,
+		"REASON_ISSUER_EXISTS":      63,
+		"REASON_ISSUER_OVERLAPS":    64,
+		"REASON_STATIC_KEYS":        65,
+		"REASON_VAULT_API_OFF":      66,
+		"REASON_NO_VAULT_CLASS":     67,
+		"REASON_TOKEN_CHAIN":        68,
+		"REASON_BROKERED_OBJECT":    70,
+		"REASON_NEEDS_PRIVATE_KEY":  71,
+		"REASON_NEEDS_GRANT":        72,
+		"REASON_NEEDS_EXCHANGE":     73,
+		"REASON_ROLE_WITH_EXCHANGE": 74,
+		"REASON_NOT_RENEWABLE":      75,
 	}
 )
 
@@ -700,6 +731,9 @@ type Access struct {
 	//	*Access_OidcAdd
 	//	*Access_OidcRemove
 	//	*Access_OidcSetKeys
+	//	*Access_VaultToken
+	//	*Access_RenewBegin
+	//	*Access_RenewCommit
 	Op            isAccess_Op `protobuf_oneof:"op"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1411,6 +1445,33 @@ func (x *Access) GetOidcSetKeys() *OIDCSetKeys {
 	return nil
 }
 
+func (x *Access) GetVaultToken() *VaultToken {
+	if x != nil {
+		if x, ok := x.Op.(*Access_VaultToken); ok {
+			return x.VaultToken
+		}
+	}
+	return nil
+}
+
+func (x *Access) GetRenewBegin() *RenewBegin {
+	if x != nil {
+		if x, ok := x.Op.(*Access_RenewBegin); ok {
+			return x.RenewBegin
+		}
+	}
+	return nil
+}
+
+func (x *Access) GetRenewCommit() *RenewCommit {
+	if x != nil {
+		if x, ok := x.Op.(*Access_RenewCommit); ok {
+			return x.RenewCommit
+		}
+	}
+	return nil
+}
+
 type isAccess_Op interface {
 	isAccess_Op()
 }
@@ -1675,6 +1736,18 @@ type Access_OidcSetKeys struct {
 	OidcSetKeys *OIDCSetKeys `protobuf:"bytes,104,opt,name=oidc_set_keys,json=oidcSetKeys,proto3,oneof"`
 }
 
+type Access_VaultToken struct {
+	VaultToken *VaultToken `protobuf:"bytes,105,opt,name=vault_token,json=vaultToken,proto3,oneof"`
+}
+
+type Access_RenewBegin struct {
+	RenewBegin *RenewBegin `protobuf:"bytes,106,opt,name=renew_begin,json=renewBegin,proto3,oneof"`
+}
+
+type Access_RenewCommit struct {
+	RenewCommit *RenewCommit `protobuf:"bytes,107,opt,name=renew_commit,json=renewCommit,proto3,oneof"`
+}
+
 func (*Access_Bootstrap) isAccess_Op() {}
 
 func (*Access_Get) isAccess_Op() {}
@@ -1804,6 +1877,12 @@ func (*Access_OidcAdd) isAccess_Op() {}
 func (*Access_OidcRemove) isAccess_Op() {}
 
 func (*Access_OidcSetKeys) isAccess_Op() {}
+
+func (*Access_VaultToken) isAccess_Op() {}
+
+func (*Access_RenewBegin) isAccess_Op() {}
+
+func (*Access_RenewCommit) isAccess_Op() {}
 
 // Result is what became of one access.
 type Result struct {
@@ -2051,7 +2130,7 @@ type Result_Secret struct {
 }
 
 type Result_Written struct {
-	Written *Written `protobuf:"bytes,21,opt,name=written,proto3,oneof"` // put, delete, undelete, destroy
+	Written *Written `protobuf:"bytes,21,opt,name=written,proto3,oneof"` // put, delete, undelete, destroy, renew_commit
 }
 
 type Result_VersionList struct {
@@ -2095,7 +2174,7 @@ type Result_TokenGrant struct {
 }
 
 type Result_Rotation struct {
-	Rotation *RotationState `protobuf:"bytes,41,opt,name=rotation,proto3,oneof"` // rotate_begin to rotate_schedule
+	Rotation *RotationState `protobuf:"bytes,41,opt,name=rotation,proto3,oneof"` // rotate_begin to rotate_schedule, renew_begin
 }
 
 type Result_SecretRequest struct {
@@ -2103,7 +2182,7 @@ type Result_SecretRequest struct {
 }
 
 type Result_SvidGrant struct {
-	SvidGrant *SVIDGrant `protobuf:"bytes,43,opt,name=svid_grant,json=svidGrant,proto3,oneof"` // login, broker_token
+	SvidGrant *SVIDGrant `protobuf:"bytes,43,opt,name=svid_grant,json=svidGrant,proto3,oneof"` // login, broker_token, vault_token
 }
 
 func (*Result_Secret) isResult_Value() {}
@@ -2230,7 +2309,7 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\x04mark\x18\x05 \x01(\v2\x11.hexr.fsm.v1.MarkR\x04mark\"T\n" +
 	"\rProposalReply\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12-\n" +
-	"\aresults\x18\x03 \x03(\v2\x13.hexr.fsm.v1.ResultR\aresults\"\xd8 \n" +
+	"\aresults\x18\x03 \x03(\v2\x13.hexr.fsm.v1.ResultR\aresults\"\x8f\"\n" +
 	"\x06Access\x12\x12\n" +
 	"\x04salt\x18\x01 \x01(\fR\x04salt\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12\x16\n" +
@@ -2321,7 +2400,12 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\boidc_add\x18f \x01(\v2\x14.hexr.fsm.v1.OIDCAddH\x00R\aoidcAdd\x12:\n" +
 	"\voidc_remove\x18g \x01(\v2\x17.hexr.fsm.v1.OIDCRemoveH\x00R\n" +
 	"oidcRemove\x12>\n" +
-	"\roidc_set_keys\x18h \x01(\v2\x18.hexr.fsm.v1.OIDCSetKeysH\x00R\voidcSetKeysB\x04\n" +
+	"\roidc_set_keys\x18h \x01(\v2\x18.hexr.fsm.v1.OIDCSetKeysH\x00R\voidcSetKeys\x12:\n" +
+	"\vvault_token\x18i \x01(\v2\x17.hexr.fsm.v1.VaultTokenH\x00R\n" +
+	"vaultToken\x12:\n" +
+	"\vrenew_begin\x18j \x01(\v2\x17.hexr.fsm.v1.RenewBeginH\x00R\n" +
+	"renewBegin\x12=\n" +
+	"\frenew_commit\x18k \x01(\v2\x18.hexr.fsm.v1.RenewCommitH\x00R\vrenewCommitB\x04\n" +
 	"\x02op\"\xf2\a\n" +
 	"\x06Result\x12.\n" +
 	"\aoutcome\x18\x01 \x01(\x0e2\x14.hexr.fsm.v1.OutcomeR\aoutcome\x12\x10\n" +
@@ -2356,12 +2440,13 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\x06digest\x18\x01 \x01(\fR\x06digest\x12+\n" +
 	"\x06result\x18\x02 \x01(\v2\x13.hexr.fsm.v1.ResultR\x06result\x12\x18\n" +
 	"\aversion\x18\x03 \x01(\x04R\aversion\x12\x16\n" +
-	"\x06detail\x18\x04 \x01(\tR\x06detail*`\n" +
+	"\x06detail\x18\x04 \x01(\tR\x06detail*{\n" +
 	"\bSVIDKind\x12\x19\n" +
 	"\x15SVID_KIND_UNSPECIFIED\x10\x00\x12\x12\n" +
 	"\x0eSVID_KIND_NONE\x10\x01\x12\x12\n" +
 	"\x0eSVID_KIND_X509\x10\x02\x12\x11\n" +
-	"\rSVID_KIND_JWT\x10\x03*\xea\x03\n" +
+	"\rSVID_KIND_JWT\x10\x03\x12\x19\n" +
+	"\x15SVID_KIND_VAULT_TOKEN\x10\x04*\xea\x03\n" +
 	"\aOutcome\x12\x17\n" +
 	"\x13OUTCOME_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fOUTCOME_GRANTED\x10\x01\x12\x12\n" +
@@ -2385,7 +2470,7 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\x11OUTCOME_NO_ISSUER\x10\x12\x12\x18\n" +
 	"\x14OUTCOME_LONG_SUBJECT\x10\x13\x12\x12\n" +
 	"\x0eOUTCOME_CANARY\x10\x14\x12\x14\n" +
-	"\x10OUTCOME_NO_SPACE\x10(*\xdd\a\n" +
+	"\x10OUTCOME_NO_SPACE\x10(*\xd0\t\n" +
 	"\x06Reason\x12\x0f\n" +
 	"\vREASON_NONE\x10\x00\x12\x1c\n" +
 	"\x18REASON_PROVISIONERS_ONLY\x10\x01\x12\x16\n" +
@@ -2426,7 +2511,16 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\x15REASON_NO_OIDC_ISSUER\x10>\x12\x18\n" +
 	"\x14REASON_ISSUER_EXISTS\x10?\x12\x1a\n" +
 	"\x16REASON_ISSUER_OVERLAPS\x10@\x12\x16\n" +
-	"\x12REASON_STATIC_KEYS\x10AB$Z\"github.com/hexrdev/hexrd/fsm/fsmpbb\x06proto3"
+	"\x12REASON_STATIC_KEYS\x10A\x12\x18\n" +
+	"\x14REASON_VAULT_API_OFF\x10B\x12\x19\n" +
+	"\x15REASON_NO_VAULT_CLASS\x10C\x12\x16\n" +
+	"\x12REASON_TOKEN_CHAIN\x10D\x12\x1a\n" +
+	"\x16REASON_BROKERED_OBJECT\x10F\x12\x1c\n" +
+	"\x18REASON_NEEDS_PRIVATE_KEY\x10G\x12\x16\n" +
+	"\x12REASON_NEEDS_GRANT\x10H\x12\x19\n" +
+	"\x15REASON_NEEDS_EXCHANGE\x10I\x12\x1d\n" +
+	"\x19REASON_ROLE_WITH_EXCHANGE\x10J\x12\x18\n" +
+	"\x14REASON_NOT_RENEWABLE\x10KB$Z\"github.com/hexrdev/hexrd/fsm/fsmpbb\x06proto3"
 
 var (
 	file_fsm_fsmpb_entry_proto_rawDescOnce sync.Once
@@ -2519,21 +2613,24 @@ var file_fsm_fsmpb_entry_proto_goTypes = []any{
 	(*OIDCAdd)(nil),         // 73: hexr.fsm.v1.OIDCAdd
 	(*OIDCRemove)(nil),      // 74: hexr.fsm.v1.OIDCRemove
 	(*OIDCSetKeys)(nil),     // 75: hexr.fsm.v1.OIDCSetKeys
-	(*Secret)(nil),          // 76: hexr.fsm.v1.Secret
-	(*Written)(nil),         // 77: hexr.fsm.v1.Written
-	(*VersionList)(nil),     // 78: hexr.fsm.v1.VersionList
-	(*ListGrant)(nil),       // 79: hexr.fsm.v1.ListGrant
-	(*AuditGrant)(nil),      // 80: hexr.fsm.v1.AuditGrant
-	(*TokenSet)(nil),        // 81: hexr.fsm.v1.TokenSet
-	(*Settings)(nil),        // 82: hexr.fsm.v1.Settings
-	(*BlockSet)(nil),        // 83: hexr.fsm.v1.BlockSet
-	(*Swept)(nil),           // 84: hexr.fsm.v1.Swept
-	(*KeySet)(nil),          // 85: hexr.fsm.v1.KeySet
-	(*IdentityRules)(nil),   // 86: hexr.fsm.v1.IdentityRules
-	(*TokenGrant)(nil),      // 87: hexr.fsm.v1.TokenGrant
-	(*RotationState)(nil),   // 88: hexr.fsm.v1.RotationState
-	(*SecretRequest)(nil),   // 89: hexr.fsm.v1.SecretRequest
-	(*SVIDGrant)(nil),       // 90: hexr.fsm.v1.SVIDGrant
+	(*VaultToken)(nil),      // 76: hexr.fsm.v1.VaultToken
+	(*RenewBegin)(nil),      // 77: hexr.fsm.v1.RenewBegin
+	(*RenewCommit)(nil),     // 78: hexr.fsm.v1.RenewCommit
+	(*Secret)(nil),          // 79: hexr.fsm.v1.Secret
+	(*Written)(nil),         // 80: hexr.fsm.v1.Written
+	(*VersionList)(nil),     // 81: hexr.fsm.v1.VersionList
+	(*ListGrant)(nil),       // 82: hexr.fsm.v1.ListGrant
+	(*AuditGrant)(nil),      // 83: hexr.fsm.v1.AuditGrant
+	(*TokenSet)(nil),        // 84: hexr.fsm.v1.TokenSet
+	(*Settings)(nil),        // 85: hexr.fsm.v1.Settings
+	(*BlockSet)(nil),        // 86: hexr.fsm.v1.BlockSet
+	(*Swept)(nil),           // 87: hexr.fsm.v1.Swept
+	(*KeySet)(nil),          // 88: hexr.fsm.v1.KeySet
+	(*IdentityRules)(nil),   // 89: hexr.fsm.v1.IdentityRules
+	(*TokenGrant)(nil),      // 90: hexr.fsm.v1.TokenGrant
+	(*RotationState)(nil),   // 91: hexr.fsm.v1.RotationState
+	(*SecretRequest)(nil),   // 92: hexr.fsm.v1.SecretRequest
+	(*SVIDGrant)(nil),       // 93: hexr.fsm.v1.SVIDGrant
 }
 var file_fsm_fsmpb_entry_proto_depIdxs = []int32{
 	4,  // 0: hexr.fsm.v1.Entry.check:type_name -> hexr.fsm.v1.Check
@@ -2608,29 +2705,32 @@ var file_fsm_fsmpb_entry_proto_depIdxs = []int32{
 	73, // 69: hexr.fsm.v1.Access.oidc_add:type_name -> hexr.fsm.v1.OIDCAdd
 	74, // 70: hexr.fsm.v1.Access.oidc_remove:type_name -> hexr.fsm.v1.OIDCRemove
 	75, // 71: hexr.fsm.v1.Access.oidc_set_keys:type_name -> hexr.fsm.v1.OIDCSetKeys
-	1,  // 72: hexr.fsm.v1.Result.outcome:type_name -> hexr.fsm.v1.Outcome
-	2,  // 73: hexr.fsm.v1.Result.reason:type_name -> hexr.fsm.v1.Reason
-	76, // 74: hexr.fsm.v1.Result.secret:type_name -> hexr.fsm.v1.Secret
-	77, // 75: hexr.fsm.v1.Result.written:type_name -> hexr.fsm.v1.Written
-	78, // 76: hexr.fsm.v1.Result.version_list:type_name -> hexr.fsm.v1.VersionList
-	79, // 77: hexr.fsm.v1.Result.list_grant:type_name -> hexr.fsm.v1.ListGrant
-	80, // 78: hexr.fsm.v1.Result.audit_grant:type_name -> hexr.fsm.v1.AuditGrant
-	81, // 79: hexr.fsm.v1.Result.token_set:type_name -> hexr.fsm.v1.TokenSet
-	82, // 80: hexr.fsm.v1.Result.settings:type_name -> hexr.fsm.v1.Settings
-	83, // 81: hexr.fsm.v1.Result.block_set:type_name -> hexr.fsm.v1.BlockSet
-	84, // 82: hexr.fsm.v1.Result.swept:type_name -> hexr.fsm.v1.Swept
-	85, // 83: hexr.fsm.v1.Result.key_set:type_name -> hexr.fsm.v1.KeySet
-	86, // 84: hexr.fsm.v1.Result.identities:type_name -> hexr.fsm.v1.IdentityRules
-	87, // 85: hexr.fsm.v1.Result.token_grant:type_name -> hexr.fsm.v1.TokenGrant
-	88, // 86: hexr.fsm.v1.Result.rotation:type_name -> hexr.fsm.v1.RotationState
-	89, // 87: hexr.fsm.v1.Result.secret_request:type_name -> hexr.fsm.v1.SecretRequest
-	90, // 88: hexr.fsm.v1.Result.svid_grant:type_name -> hexr.fsm.v1.SVIDGrant
-	8,  // 89: hexr.fsm.v1.Remembered.result:type_name -> hexr.fsm.v1.Result
-	90, // [90:90] is the sub-list for method output_type
-	90, // [90:90] is the sub-list for method input_type
-	90, // [90:90] is the sub-list for extension type_name
-	90, // [90:90] is the sub-list for extension extendee
-	0,  // [0:90] is the sub-list for field type_name
+	76, // 72: hexr.fsm.v1.Access.vault_token:type_name -> hexr.fsm.v1.VaultToken
+	77, // 73: hexr.fsm.v1.Access.renew_begin:type_name -> hexr.fsm.v1.RenewBegin
+	78, // 74: hexr.fsm.v1.Access.renew_commit:type_name -> hexr.fsm.v1.RenewCommit
+	1,  // 75: hexr.fsm.v1.Result.outcome:type_name -> hexr.fsm.v1.Outcome
+	2,  // 76: hexr.fsm.v1.Result.reason:type_name -> hexr.fsm.v1.Reason
+	79, // 77: hexr.fsm.v1.Result.secret:type_name -> hexr.fsm.v1.Secret
+	80, // 78: hexr.fsm.v1.Result.written:type_name -> hexr.fsm.v1.Written
+	81, // 79: hexr.fsm.v1.Result.version_list:type_name -> hexr.fsm.v1.VersionList
+	82, // 80: hexr.fsm.v1.Result.list_grant:type_name -> hexr.fsm.v1.ListGrant
+	83, // 81: hexr.fsm.v1.Result.audit_grant:type_name -> hexr.fsm.v1.AuditGrant
+	84, // 82: hexr.fsm.v1.Result.token_set:type_name -> hexr.fsm.v1.TokenSet
+	85, // 83: hexr.fsm.v1.Result.settings:type_name -> hexr.fsm.v1.Settings
+	86, // 84: hexr.fsm.v1.Result.block_set:type_name -> hexr.fsm.v1.BlockSet
+	87, // 85: hexr.fsm.v1.Result.swept:type_name -> hexr.fsm.v1.Swept
+	88, // 86: hexr.fsm.v1.Result.key_set:type_name -> hexr.fsm.v1.KeySet
+	89, // 87: hexr.fsm.v1.Result.identities:type_name -> hexr.fsm.v1.IdentityRules
+	90, // 88: hexr.fsm.v1.Result.token_grant:type_name -> hexr.fsm.v1.TokenGrant
+	91, // 89: hexr.fsm.v1.Result.rotation:type_name -> hexr.fsm.v1.RotationState
+	92, // 90: hexr.fsm.v1.Result.secret_request:type_name -> hexr.fsm.v1.SecretRequest
+	93, // 91: hexr.fsm.v1.Result.svid_grant:type_name -> hexr.fsm.v1.SVIDGrant
+	8,  // 92: hexr.fsm.v1.Remembered.result:type_name -> hexr.fsm.v1.Result
+	93, // [93:93] is the sub-list for method output_type
+	93, // [93:93] is the sub-list for method input_type
+	93, // [93:93] is the sub-list for extension type_name
+	93, // [93:93] is the sub-list for extension extendee
+	0,  // [0:93] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_entry_proto_init() }
@@ -2707,6 +2807,9 @@ func file_fsm_fsmpb_entry_proto_init() {
 		(*Access_OidcAdd)(nil),
 		(*Access_OidcRemove)(nil),
 		(*Access_OidcSetKeys)(nil),
+		(*Access_VaultToken)(nil),
+		(*Access_RenewBegin)(nil),
+		(*Access_RenewCommit)(nil),
 	}
 	file_fsm_fsmpb_entry_proto_msgTypes[5].OneofWrappers = []any{
 		(*Result_Secret)(nil),

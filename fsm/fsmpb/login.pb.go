@@ -520,8 +520,9 @@ type Login struct {
 	LoginKey      []byte                 `protobuf:"bytes,1,opt,name=login_key,json=loginKey,proto3" json:"login_key,omitempty"` // of the entry node, PKIX
 	Issuer        uint64                 `protobuf:"varint,2,opt,name=issuer,proto3" json:"issuer,omitempty"`                    // its number
 	Url           string                 `protobuf:"bytes,3,opt,name=url,proto3" json:"url,omitempty"`
-	Thumbprint    string                 `protobuf:"bytes,4,opt,name=thumbprint,proto3" json:"thumbprint,omitempty"`                 // of the key that signed the token
-	NotBefore     int64                  `protobuf:"varint,5,opt,name=not_before,json=notBefore,proto3" json:"not_before,omitempty"` // the later of nbf and iat
+	Thumbprint    string                 `protobuf:"bytes,4,opt,name=thumbprint,proto3" json:"thumbprint,omitempty"`                    // of the key that signed the token
+	NotBefore     int64                  `protobuf:"varint,5,opt,name=not_before,json=notBefore,proto3" json:"not_before,omitempty"`    // the later of nbf and iat
+	VaultToken    bool                   `protobuf:"varint,6,opt,name=vault_token,json=vaultToken,proto3" json:"vault_token,omitempty"` // the node signs a Vault token instead of an X.509-SVID
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -591,6 +592,13 @@ func (x *Login) GetNotBefore() int64 {
 	return 0
 }
 
+func (x *Login) GetVaultToken() bool {
+	if x != nil {
+		return x.VaultToken
+	}
+	return false
+}
+
 type BrokerToken struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	LoginKey      []byte                 `protobuf:"bytes,1,opt,name=login_key,json=loginKey,proto3" json:"login_key,omitempty"` // of the entry node, PKIX
@@ -643,6 +651,59 @@ func (x *BrokerToken) GetBroker() string {
 	return ""
 }
 
+// VaultToken asks for a token for the Vault-compatible routes, which expires no later than the caller's credential.
+type VaultToken struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	LoginKey      []byte                 `protobuf:"bytes,1,opt,name=login_key,json=loginKey,proto3" json:"login_key,omitempty"` // of the entry node, PKIX
+	Ttl           int64                  `protobuf:"varint,2,opt,name=ttl,proto3" json:"ttl,omitempty"`                          // 0: as long as possible
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *VaultToken) Reset() {
+	*x = VaultToken{}
+	mi := &file_fsm_fsmpb_login_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *VaultToken) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*VaultToken) ProtoMessage() {}
+
+func (x *VaultToken) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_login_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use VaultToken.ProtoReflect.Descriptor instead.
+func (*VaultToken) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_login_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *VaultToken) GetLoginKey() []byte {
+	if x != nil {
+		return x.LoginKey
+	}
+	return nil
+}
+
+func (x *VaultToken) GetTtl() int64 {
+	if x != nil {
+		return x.Ttl
+	}
+	return 0
+}
+
 // SVIDGrant lets the entry node sign an SVID for the caller.
 type SVIDGrant struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -654,7 +715,7 @@ type SVIDGrant struct {
 
 func (x *SVIDGrant) Reset() {
 	*x = SVIDGrant{}
-	mi := &file_fsm_fsmpb_login_proto_msgTypes[10]
+	mi := &file_fsm_fsmpb_login_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -666,7 +727,7 @@ func (x *SVIDGrant) String() string {
 func (*SVIDGrant) ProtoMessage() {}
 
 func (x *SVIDGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_login_proto_msgTypes[10]
+	mi := &file_fsm_fsmpb_login_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -679,7 +740,7 @@ func (x *SVIDGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SVIDGrant.ProtoReflect.Descriptor instead.
 func (*SVIDGrant) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_login_proto_rawDescGZIP(), []int{10}
+	return file_fsm_fsmpb_login_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *SVIDGrant) GetSigners() []uint64 {
@@ -742,7 +803,7 @@ const file_fsm_fsmpb_login_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"S\n" +
 	"\vOIDCSetKeys\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x120\n" +
-	"\akey_set\x18\x02 \x01(\v2\x17.hexr.fsm.v1.OIDCKeySetR\x06keySet\"\x8d\x01\n" +
+	"\akey_set\x18\x02 \x01(\v2\x17.hexr.fsm.v1.OIDCKeySetR\x06keySet\"\xae\x01\n" +
 	"\x05Login\x12\x1b\n" +
 	"\tlogin_key\x18\x01 \x01(\fR\bloginKey\x12\x16\n" +
 	"\x06issuer\x18\x02 \x01(\x04R\x06issuer\x12\x10\n" +
@@ -751,10 +812,16 @@ const file_fsm_fsmpb_login_proto_rawDesc = "" +
 	"thumbprint\x18\x04 \x01(\tR\n" +
 	"thumbprint\x12\x1d\n" +
 	"\n" +
-	"not_before\x18\x05 \x01(\x03R\tnotBefore\"B\n" +
+	"not_before\x18\x05 \x01(\x03R\tnotBefore\x12\x1f\n" +
+	"\vvault_token\x18\x06 \x01(\bR\n" +
+	"vaultToken\"B\n" +
 	"\vBrokerToken\x12\x1b\n" +
 	"\tlogin_key\x18\x01 \x01(\fR\bloginKey\x12\x16\n" +
-	"\x06broker\x18\x02 \x01(\tR\x06broker\"?\n" +
+	"\x06broker\x18\x02 \x01(\tR\x06broker\";\n" +
+	"\n" +
+	"VaultToken\x12\x1b\n" +
+	"\tlogin_key\x18\x01 \x01(\fR\bloginKey\x12\x10\n" +
+	"\x03ttl\x18\x02 \x01(\x03R\x03ttl\"?\n" +
 	"\tSVIDGrant\x12\x18\n" +
 	"\asigners\x18\x01 \x03(\x04R\asigners\x12\x18\n" +
 	"\aexpires\x18\x02 \x01(\x03R\aexpiresB$Z\"github.com/hexrdev/hexrd/fsm/fsmpbb\x06proto3"
@@ -771,7 +838,7 @@ func file_fsm_fsmpb_login_proto_rawDescGZIP() []byte {
 	return file_fsm_fsmpb_login_proto_rawDescData
 }
 
-var file_fsm_fsmpb_login_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
+var file_fsm_fsmpb_login_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
 var file_fsm_fsmpb_login_proto_goTypes = []any{
 	(*Signers)(nil),     // 0: hexr.fsm.v1.Signers
 	(*LoginKey)(nil),    // 1: hexr.fsm.v1.LoginKey
@@ -783,7 +850,8 @@ var file_fsm_fsmpb_login_proto_goTypes = []any{
 	(*OIDCSetKeys)(nil), // 7: hexr.fsm.v1.OIDCSetKeys
 	(*Login)(nil),       // 8: hexr.fsm.v1.Login
 	(*BrokerToken)(nil), // 9: hexr.fsm.v1.BrokerToken
-	(*SVIDGrant)(nil),   // 10: hexr.fsm.v1.SVIDGrant
+	(*VaultToken)(nil),  // 10: hexr.fsm.v1.VaultToken
+	(*SVIDGrant)(nil),   // 11: hexr.fsm.v1.SVIDGrant
 }
 var file_fsm_fsmpb_login_proto_depIdxs = []int32{
 	2, // 0: hexr.fsm.v1.Signers.issuers:type_name -> hexr.fsm.v1.OIDCIssuer
@@ -810,7 +878,7 @@ func file_fsm_fsmpb_login_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_fsmpb_login_proto_rawDesc), len(file_fsm_fsmpb_login_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   11,
+			NumMessages:   12,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -21,6 +21,59 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+// Form says what a sealed value is. Only the entry node sees the value, and only the log knows the binding that it must fit.
+type Form int32
+
+const (
+	Form_FORM_OTHER       Form = 0
+	Form_FORM_OBJECT      Form = 1 // the caller declared it a JSON object of fields
+	Form_FORM_PRIVATE_KEY Form = 2 // in PEM
+	Form_FORM_OAUTH_GRANT Form = 3 // JSON with a refresh token
+)
+
+// Enum value maps for Form.
+var (
+	Form_name = map[int32]string{
+		0: "FORM_OTHER",
+		1: "FORM_OBJECT",
+		2: "FORM_PRIVATE_KEY",
+		3: "FORM_OAUTH_GRANT",
+	}
+	Form_value = map[string]int32{
+		"FORM_OTHER":       0,
+		"FORM_OBJECT":      1,
+		"FORM_PRIVATE_KEY": 2,
+		"FORM_OAUTH_GRANT": 3,
+	}
+)
+
+func (x Form) Enum() *Form {
+	p := new(Form)
+	*p = x
+	return p
+}
+
+func (x Form) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (Form) Descriptor() protoreflect.EnumDescriptor {
+	return file_fsm_fsmpb_ops_proto_enumTypes[0].Descriptor()
+}
+
+func (Form) Type() protoreflect.EnumType {
+	return &file_fsm_fsmpb_ops_proto_enumTypes[0]
+}
+
+func (x Form) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use Form.Descriptor instead.
+func (Form) EnumDescriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{0}
+}
+
 // Bootstrap is the first access of a cluster, and is refused later. Its caller is an operator, or from level 1 the first node.
 type Bootstrap struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
@@ -237,6 +290,8 @@ type Put struct {
 	Canary          Canary                 `protobuf:"varint,24,opt,name=canary,proto3,enum=hexr.fsm.v1.Canary" json:"canary,omitempty"` // of this version
 	Ttl             int64                  `protobuf:"varint,25,opt,name=ttl,proto3" json:"ttl,omitempty"`                               // nanoseconds after which this version is destroyed; 0: it stays
 	Request         uint64                 `protobuf:"varint,26,opt,name=request,proto3" json:"request,omitempty"`                       // SecretRequest.id that this approves; 0: none
+	Form            Form                   `protobuf:"varint,27,opt,name=form,proto3,enum=hexr.fsm.v1.Form" json:"form,omitempty"`
+	KeepLabels      bool                   `protobuf:"varint,28,opt,name=keep_labels,json=keepLabels,proto3" json:"keep_labels,omitempty"` // copy the current version's labels
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -360,6 +415,20 @@ func (x *Put) GetRequest() uint64 {
 		return x.Request
 	}
 	return 0
+}
+
+func (x *Put) GetForm() Form {
+	if x != nil {
+		return x.Form
+	}
+	return Form_FORM_OTHER
+}
+
+func (x *Put) GetKeepLabels() bool {
+	if x != nil {
+		return x.KeepLabels
+	}
+	return false
 }
 
 // RequestSecret asks provisioners for a secret in the scope of the calling agent.
@@ -582,6 +651,7 @@ type Use struct {
 	Host          string                 `protobuf:"bytes,4,opt,name=host,proto3" json:"host,omitempty"`
 	Port          uint32                 `protobuf:"varint,5,opt,name=port,proto3" json:"port,omitempty"`
 	UrlPath       string                 `protobuf:"bytes,6,opt,name=url_path,json=urlPath,proto3" json:"url_path,omitempty"` // as it is sent, without the query
+	Database      string                 `protobuf:"bytes,7,opt,name=database,proto3" json:"database,omitempty"`              // PostgreSQL, instead of the four fields above
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -658,6 +728,159 @@ func (x *Use) GetUrlPath() string {
 	return ""
 }
 
+func (x *Use) GetDatabase() string {
+	if x != nil {
+		return x.Database
+	}
+	return ""
+}
+
+// RenewBegin gives a broker the rotation lease of an OAuth grant that the calling agent may use.
+type RenewBegin struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
+	Scope         string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
+	Version       uint64                 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"` // that the broker read
+	Broker        string                 `protobuf:"bytes,4,opt,name=broker,proto3" json:"broker,omitempty"`    // SPIFFE ID that the connection proved
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RenewBegin) Reset() {
+	*x = RenewBegin{}
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RenewBegin) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RenewBegin) ProtoMessage() {}
+
+func (x *RenewBegin) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RenewBegin.ProtoReflect.Descriptor instead.
+func (*RenewBegin) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *RenewBegin) GetPath() string {
+	if x != nil {
+		return x.Path
+	}
+	return ""
+}
+
+func (x *RenewBegin) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
+func (x *RenewBegin) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *RenewBegin) GetBroker() string {
+	if x != nil {
+		return x.Broker
+	}
+	return ""
+}
+
+// RenewCommit replaces an OAuth grant. Its caller is the broker that has the lease.
+type RenewCommit struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
+	Scope         string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
+	Generation    uint64                 `protobuf:"varint,3,opt,name=generation,proto3" json:"generation,omitempty"`
+	Sealed        []byte                 `protobuf:"bytes,4,opt,name=sealed,proto3" json:"sealed,omitempty"`
+	Size          uint64                 `protobuf:"varint,5,opt,name=size,proto3" json:"size,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RenewCommit) Reset() {
+	*x = RenewCommit{}
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RenewCommit) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RenewCommit) ProtoMessage() {}
+
+func (x *RenewCommit) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RenewCommit.ProtoReflect.Descriptor instead.
+func (*RenewCommit) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *RenewCommit) GetPath() string {
+	if x != nil {
+		return x.Path
+	}
+	return ""
+}
+
+func (x *RenewCommit) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
+func (x *RenewCommit) GetGeneration() uint64 {
+	if x != nil {
+		return x.Generation
+	}
+	return 0
+}
+
+func (x *RenewCommit) GetSealed() []byte {
+	if x != nil {
+		return x.Sealed
+	}
+	return nil
+}
+
+func (x *RenewCommit) GetSize() uint64 {
+	if x != nil {
+		return x.Size
+	}
+	return 0
+}
+
 // List grants the entry node to list what the caller may see.
 type List struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -670,7 +893,7 @@ type List struct {
 
 func (x *List) Reset() {
 	*x = List{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[9]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -682,7 +905,7 @@ func (x *List) String() string {
 func (*List) ProtoMessage() {}
 
 func (x *List) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[9]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -695,7 +918,7 @@ func (x *List) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use List.ProtoReflect.Descriptor instead.
 func (*List) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{9}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *List) GetPrefix() string {
@@ -729,7 +952,7 @@ type Delete struct {
 
 func (x *Delete) Reset() {
 	*x = Delete{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[10]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -741,7 +964,7 @@ func (x *Delete) String() string {
 func (*Delete) ProtoMessage() {}
 
 func (x *Delete) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[10]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -754,7 +977,7 @@ func (x *Delete) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delete.ProtoReflect.Descriptor instead.
 func (*Delete) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{10}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Delete) GetPath() string {
@@ -781,7 +1004,7 @@ type Undelete struct {
 
 func (x *Undelete) Reset() {
 	*x = Undelete{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[11]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -793,7 +1016,7 @@ func (x *Undelete) String() string {
 func (*Undelete) ProtoMessage() {}
 
 func (x *Undelete) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[11]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -806,7 +1029,7 @@ func (x *Undelete) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Undelete.ProtoReflect.Descriptor instead.
 func (*Undelete) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{11}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Undelete) GetPath() string {
@@ -829,13 +1052,14 @@ type Destroy struct {
 	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
 	Scope         string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
 	Version       uint64                 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"`
+	KeepBinding   bool                   `protobuf:"varint,4,opt,name=keep_binding,json=keepBinding,proto3" json:"keep_binding,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Destroy) Reset() {
 	*x = Destroy{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[12]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -847,7 +1071,7 @@ func (x *Destroy) String() string {
 func (*Destroy) ProtoMessage() {}
 
 func (x *Destroy) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[12]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -860,7 +1084,7 @@ func (x *Destroy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Destroy.ProtoReflect.Descriptor instead.
 func (*Destroy) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{12}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Destroy) GetPath() string {
@@ -884,6 +1108,13 @@ func (x *Destroy) GetVersion() uint64 {
 	return 0
 }
 
+func (x *Destroy) GetKeepBinding() bool {
+	if x != nil {
+		return x.KeepBinding
+	}
+	return false
+}
+
 type Describe struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
@@ -894,7 +1125,7 @@ type Describe struct {
 
 func (x *Describe) Reset() {
 	*x = Describe{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[13]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -906,7 +1137,7 @@ func (x *Describe) String() string {
 func (*Describe) ProtoMessage() {}
 
 func (x *Describe) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[13]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -919,7 +1150,7 @@ func (x *Describe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Describe.ProtoReflect.Descriptor instead.
 func (*Describe) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{13}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Describe) GetPath() string {
@@ -946,7 +1177,7 @@ type Versions struct {
 
 func (x *Versions) Reset() {
 	*x = Versions{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[14]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -958,7 +1189,7 @@ func (x *Versions) String() string {
 func (*Versions) ProtoMessage() {}
 
 func (x *Versions) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[14]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -971,7 +1202,7 @@ func (x *Versions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Versions.ProtoReflect.Descriptor instead.
 func (*Versions) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{14}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Versions) GetPath() string {
@@ -998,7 +1229,7 @@ type AuditQuery struct {
 
 func (x *AuditQuery) Reset() {
 	*x = AuditQuery{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[15]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1010,7 +1241,7 @@ func (x *AuditQuery) String() string {
 func (*AuditQuery) ProtoMessage() {}
 
 func (x *AuditQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[15]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1023,7 +1254,7 @@ func (x *AuditQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditQuery.ProtoReflect.Descriptor instead.
 func (*AuditQuery) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{15}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *AuditQuery) GetCaller() string {
@@ -1049,7 +1280,7 @@ type AuditTail struct {
 
 func (x *AuditTail) Reset() {
 	*x = AuditTail{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[16]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1061,7 +1292,7 @@ func (x *AuditTail) String() string {
 func (*AuditTail) ProtoMessage() {}
 
 func (x *AuditTail) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[16]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1074,7 +1305,7 @@ func (x *AuditTail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditTail.ProtoReflect.Descriptor instead.
 func (*AuditTail) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{16}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *AuditTail) GetCaller() string {
@@ -1092,7 +1323,7 @@ type AuditVerify struct {
 
 func (x *AuditVerify) Reset() {
 	*x = AuditVerify{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[17]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1104,7 +1335,7 @@ func (x *AuditVerify) String() string {
 func (*AuditVerify) ProtoMessage() {}
 
 func (x *AuditVerify) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[17]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1117,7 +1348,7 @@ func (x *AuditVerify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditVerify.ProtoReflect.Descriptor instead.
 func (*AuditVerify) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{17}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{19}
 }
 
 // AuditArchived says that an archive has all audit rows before this one.
@@ -1130,7 +1361,7 @@ type AuditArchived struct {
 
 func (x *AuditArchived) Reset() {
 	*x = AuditArchived{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[18]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1142,7 +1373,7 @@ func (x *AuditArchived) String() string {
 func (*AuditArchived) ProtoMessage() {}
 
 func (x *AuditArchived) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[18]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1155,7 +1386,7 @@ func (x *AuditArchived) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditArchived.ProtoReflect.Descriptor instead.
 func (*AuditArchived) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{18}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *AuditArchived) GetRows() uint64 {
@@ -1176,7 +1407,7 @@ type AuditWitnessed struct {
 
 func (x *AuditWitnessed) Reset() {
 	*x = AuditWitnessed{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[19]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1188,7 +1419,7 @@ func (x *AuditWitnessed) String() string {
 func (*AuditWitnessed) ProtoMessage() {}
 
 func (x *AuditWitnessed) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[19]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1201,7 +1432,7 @@ func (x *AuditWitnessed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditWitnessed.ProtoReflect.Descriptor instead.
 func (*AuditWitnessed) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{19}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *AuditWitnessed) GetCheckpoint() []byte {
@@ -1229,7 +1460,7 @@ type AuditRemove struct {
 
 func (x *AuditRemove) Reset() {
 	*x = AuditRemove{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[20]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1241,7 +1472,7 @@ func (x *AuditRemove) String() string {
 func (*AuditRemove) ProtoMessage() {}
 
 func (x *AuditRemove) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[20]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1254,7 +1485,7 @@ func (x *AuditRemove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRemove.ProtoReflect.Descriptor instead.
 func (*AuditRemove) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{20}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *AuditRemove) GetRows() uint64 {
@@ -1283,7 +1514,7 @@ type TokenCreate struct {
 
 func (x *TokenCreate) Reset() {
 	*x = TokenCreate{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[21]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1295,7 +1526,7 @@ func (x *TokenCreate) String() string {
 func (*TokenCreate) ProtoMessage() {}
 
 func (x *TokenCreate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[21]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1308,7 +1539,7 @@ func (x *TokenCreate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenCreate.ProtoReflect.Descriptor instead.
 func (*TokenCreate) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{21}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *TokenCreate) GetHash() []byte {
@@ -1347,7 +1578,7 @@ type TokenList struct {
 
 func (x *TokenList) Reset() {
 	*x = TokenList{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[22]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1359,7 +1590,7 @@ func (x *TokenList) String() string {
 func (*TokenList) ProtoMessage() {}
 
 func (x *TokenList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[22]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1372,7 +1603,7 @@ func (x *TokenList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenList.ProtoReflect.Descriptor instead.
 func (*TokenList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{22}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{24}
 }
 
 type TokenRevoke struct {
@@ -1384,7 +1615,7 @@ type TokenRevoke struct {
 
 func (x *TokenRevoke) Reset() {
 	*x = TokenRevoke{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[23]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1396,7 +1627,7 @@ func (x *TokenRevoke) String() string {
 func (*TokenRevoke) ProtoMessage() {}
 
 func (x *TokenRevoke) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[23]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1409,7 +1640,7 @@ func (x *TokenRevoke) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenRevoke.ProtoReflect.Descriptor instead.
 func (*TokenRevoke) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{23}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *TokenRevoke) GetId() []byte {
@@ -1435,7 +1666,7 @@ type Join struct {
 
 func (x *Join) Reset() {
 	*x = Join{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[24]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1447,7 +1678,7 @@ func (x *Join) String() string {
 func (*Join) ProtoMessage() {}
 
 func (x *Join) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[24]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1460,7 +1691,7 @@ func (x *Join) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Join.ProtoReflect.Descriptor instead.
 func (*Join) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{24}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Join) GetAddress() string {
@@ -1505,7 +1736,7 @@ type Recover struct {
 
 func (x *Recover) Reset() {
 	*x = Recover{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[25]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1517,7 +1748,7 @@ func (x *Recover) String() string {
 func (*Recover) ProtoMessage() {}
 
 func (x *Recover) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[25]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1530,7 +1761,7 @@ func (x *Recover) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Recover.ProtoReflect.Descriptor instead.
 func (*Recover) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{25}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Recover) GetEpoch() *Epoch {
@@ -1570,7 +1801,7 @@ type BackupCreate struct {
 
 func (x *BackupCreate) Reset() {
 	*x = BackupCreate{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[26]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1582,7 +1813,7 @@ func (x *BackupCreate) String() string {
 func (*BackupCreate) ProtoMessage() {}
 
 func (x *BackupCreate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[26]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1595,7 +1826,7 @@ func (x *BackupCreate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupCreate.ProtoReflect.Descriptor instead.
 func (*BackupCreate) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{26}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{28}
 }
 
 // BackupStored says that a backup is complete where it was put.
@@ -1608,7 +1839,7 @@ type BackupStored struct {
 
 func (x *BackupStored) Reset() {
 	*x = BackupStored{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[27]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1620,7 +1851,7 @@ func (x *BackupStored) String() string {
 func (*BackupStored) ProtoMessage() {}
 
 func (x *BackupStored) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[27]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1633,7 +1864,7 @@ func (x *BackupStored) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupStored.ProtoReflect.Descriptor instead.
 func (*BackupStored) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{27}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *BackupStored) GetTime() int64 {
@@ -1656,7 +1887,7 @@ type KeyRelease struct {
 
 func (x *KeyRelease) Reset() {
 	*x = KeyRelease{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[28]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1668,7 +1899,7 @@ func (x *KeyRelease) String() string {
 func (*KeyRelease) ProtoMessage() {}
 
 func (x *KeyRelease) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[28]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1681,7 +1912,7 @@ func (x *KeyRelease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyRelease.ProtoReflect.Descriptor instead.
 func (*KeyRelease) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{28}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *KeyRelease) GetKind() Key_Kind {
@@ -1716,7 +1947,7 @@ type KeyAdd struct {
 
 func (x *KeyAdd) Reset() {
 	*x = KeyAdd{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[29]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1728,7 +1959,7 @@ func (x *KeyAdd) String() string {
 func (*KeyAdd) ProtoMessage() {}
 
 func (x *KeyAdd) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[29]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1741,7 +1972,7 @@ func (x *KeyAdd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyAdd.ProtoReflect.Descriptor instead.
 func (*KeyAdd) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{29}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *KeyAdd) GetKeys() []*NewKey {
@@ -1761,7 +1992,7 @@ type NewKey struct {
 
 func (x *NewKey) Reset() {
 	*x = NewKey{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[30]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1773,7 +2004,7 @@ func (x *NewKey) String() string {
 func (*NewKey) ProtoMessage() {}
 
 func (x *NewKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[30]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1786,7 +2017,7 @@ func (x *NewKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewKey.ProtoReflect.Descriptor instead.
 func (*NewKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{30}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *NewKey) GetKind() Key_Kind {
@@ -1814,7 +2045,7 @@ type KeyDurable struct {
 
 func (x *KeyDurable) Reset() {
 	*x = KeyDurable{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[31]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1826,7 +2057,7 @@ func (x *KeyDurable) String() string {
 func (*KeyDurable) ProtoMessage() {}
 
 func (x *KeyDurable) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[31]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1839,7 +2070,7 @@ func (x *KeyDurable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyDurable.ProtoReflect.Descriptor instead.
 func (*KeyDurable) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{31}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *KeyDurable) GetKeys() []*KeyReport {
@@ -1860,7 +2091,7 @@ type KeyReport struct {
 
 func (x *KeyReport) Reset() {
 	*x = KeyReport{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[32]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1872,7 +2103,7 @@ func (x *KeyReport) String() string {
 func (*KeyReport) ProtoMessage() {}
 
 func (x *KeyReport) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[32]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1885,7 +2116,7 @@ func (x *KeyReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyReport.ProtoReflect.Descriptor instead.
 func (*KeyReport) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{32}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *KeyReport) GetKind() Key_Kind {
@@ -1921,7 +2152,7 @@ type KeyActivate struct {
 
 func (x *KeyActivate) Reset() {
 	*x = KeyActivate{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[33]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1933,7 +2164,7 @@ func (x *KeyActivate) String() string {
 func (*KeyActivate) ProtoMessage() {}
 
 func (x *KeyActivate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[33]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1946,7 +2177,7 @@ func (x *KeyActivate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyActivate.ProtoReflect.Descriptor instead.
 func (*KeyActivate) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{33}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *KeyActivate) GetKind() Key_Kind {
@@ -1981,7 +2212,7 @@ type KeyRewrap struct {
 
 func (x *KeyRewrap) Reset() {
 	*x = KeyRewrap{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[34]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1993,7 +2224,7 @@ func (x *KeyRewrap) String() string {
 func (*KeyRewrap) ProtoMessage() {}
 
 func (x *KeyRewrap) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[34]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2006,7 +2237,7 @@ func (x *KeyRewrap) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyRewrap.ProtoReflect.Descriptor instead.
 func (*KeyRewrap) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{34}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *KeyRewrap) GetKeyId() uint32 {
@@ -2035,7 +2266,7 @@ type Rewrap struct {
 
 func (x *Rewrap) Reset() {
 	*x = Rewrap{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[35]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2047,7 +2278,7 @@ func (x *Rewrap) String() string {
 func (*Rewrap) ProtoMessage() {}
 
 func (x *Rewrap) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[35]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2060,7 +2291,7 @@ func (x *Rewrap) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rewrap.ProtoReflect.Descriptor instead.
 func (*Rewrap) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{35}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Rewrap) GetRecord() []byte {
@@ -2102,7 +2333,7 @@ type KeyUse struct {
 
 func (x *KeyUse) Reset() {
 	*x = KeyUse{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[36]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2114,7 +2345,7 @@ func (x *KeyUse) String() string {
 func (*KeyUse) ProtoMessage() {}
 
 func (x *KeyUse) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[36]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2127,7 +2358,7 @@ func (x *KeyUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyUse.ProtoReflect.Descriptor instead.
 func (*KeyUse) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{36}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *KeyUse) GetKeyId() uint32 {
@@ -2152,7 +2383,7 @@ type KeysGet struct {
 
 func (x *KeysGet) Reset() {
 	*x = KeysGet{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[37]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2164,7 +2395,7 @@ func (x *KeysGet) String() string {
 func (*KeysGet) ProtoMessage() {}
 
 func (x *KeysGet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[37]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2177,7 +2408,7 @@ func (x *KeysGet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeysGet.ProtoReflect.Descriptor instead.
 func (*KeysGet) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{37}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{39}
 }
 
 // RecoveryCreate gives the cluster a recovery key.
@@ -2193,7 +2424,7 @@ type RecoveryCreate struct {
 
 func (x *RecoveryCreate) Reset() {
 	*x = RecoveryCreate{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[38]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2205,7 +2436,7 @@ func (x *RecoveryCreate) String() string {
 func (*RecoveryCreate) ProtoMessage() {}
 
 func (x *RecoveryCreate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[38]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2218,7 +2449,7 @@ func (x *RecoveryCreate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoveryCreate.ProtoReflect.Descriptor instead.
 func (*RecoveryCreate) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{38}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *RecoveryCreate) GetPublicKey() []byte {
@@ -2259,7 +2490,7 @@ type AuditCheckpoint struct {
 
 func (x *AuditCheckpoint) Reset() {
 	*x = AuditCheckpoint{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[39]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2271,7 +2502,7 @@ func (x *AuditCheckpoint) String() string {
 func (*AuditCheckpoint) ProtoMessage() {}
 
 func (x *AuditCheckpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[39]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2284,7 +2515,7 @@ func (x *AuditCheckpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditCheckpoint.ProtoReflect.Descriptor instead.
 func (*AuditCheckpoint) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{39}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *AuditCheckpoint) GetProve() uint64 {
@@ -2303,7 +2534,7 @@ type MemberPromote struct {
 
 func (x *MemberPromote) Reset() {
 	*x = MemberPromote{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[40]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2315,7 +2546,7 @@ func (x *MemberPromote) String() string {
 func (*MemberPromote) ProtoMessage() {}
 
 func (x *MemberPromote) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[40]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2328,7 +2559,7 @@ func (x *MemberPromote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberPromote.ProtoReflect.Descriptor instead.
 func (*MemberPromote) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{40}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *MemberPromote) GetNodeId() string {
@@ -2351,7 +2582,7 @@ type MemberRemove struct {
 
 func (x *MemberRemove) Reset() {
 	*x = MemberRemove{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[41]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2363,7 +2594,7 @@ func (x *MemberRemove) String() string {
 func (*MemberRemove) ProtoMessage() {}
 
 func (x *MemberRemove) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[41]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2376,7 +2607,7 @@ func (x *MemberRemove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberRemove.ProtoReflect.Descriptor instead.
 func (*MemberRemove) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{41}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *MemberRemove) GetNodeId() string {
@@ -2402,7 +2633,7 @@ type MemberTransfer struct {
 
 func (x *MemberTransfer) Reset() {
 	*x = MemberTransfer{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[42]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2414,7 +2645,7 @@ func (x *MemberTransfer) String() string {
 func (*MemberTransfer) ProtoMessage() {}
 
 func (x *MemberTransfer) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[42]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2427,7 +2658,7 @@ func (x *MemberTransfer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberTransfer.ProtoReflect.Descriptor instead.
 func (*MemberTransfer) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{42}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *MemberTransfer) GetNodeId() string {
@@ -2447,7 +2678,7 @@ type MemberLeave struct {
 
 func (x *MemberLeave) Reset() {
 	*x = MemberLeave{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[43]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2459,7 +2690,7 @@ func (x *MemberLeave) String() string {
 func (*MemberLeave) ProtoMessage() {}
 
 func (x *MemberLeave) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[43]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2472,7 +2703,7 @@ func (x *MemberLeave) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberLeave.ProtoReflect.Descriptor instead.
 func (*MemberLeave) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{43}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *MemberLeave) GetRemoved() uint64 {
@@ -2492,7 +2723,7 @@ type MemberAnnounce struct {
 
 func (x *MemberAnnounce) Reset() {
 	*x = MemberAnnounce{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[44]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2504,7 +2735,7 @@ func (x *MemberAnnounce) String() string {
 func (*MemberAnnounce) ProtoMessage() {}
 
 func (x *MemberAnnounce) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[44]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2517,7 +2748,7 @@ func (x *MemberAnnounce) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberAnnounce.ProtoReflect.Descriptor instead.
 func (*MemberAnnounce) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{44}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *MemberAnnounce) GetAddress() string {
@@ -2535,7 +2766,7 @@ type SettingsGet struct {
 
 func (x *SettingsGet) Reset() {
 	*x = SettingsGet{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[45]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2547,7 +2778,7 @@ func (x *SettingsGet) String() string {
 func (*SettingsGet) ProtoMessage() {}
 
 func (x *SettingsGet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[45]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2560,7 +2791,7 @@ func (x *SettingsGet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsGet.ProtoReflect.Descriptor instead.
 func (*SettingsGet) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{45}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{47}
 }
 
 type SettingsSet struct {
@@ -2573,7 +2804,7 @@ type SettingsSet struct {
 
 func (x *SettingsSet) Reset() {
 	*x = SettingsSet{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[46]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2585,7 +2816,7 @@ func (x *SettingsSet) String() string {
 func (*SettingsSet) ProtoMessage() {}
 
 func (x *SettingsSet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[46]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2598,7 +2829,7 @@ func (x *SettingsSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsSet.ProtoReflect.Descriptor instead.
 func (*SettingsSet) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{46}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *SettingsSet) GetName() string {
@@ -2626,7 +2857,7 @@ type Block struct {
 
 func (x *Block) Reset() {
 	*x = Block{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[47]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2638,7 +2869,7 @@ func (x *Block) String() string {
 func (*Block) ProtoMessage() {}
 
 func (x *Block) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[47]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2651,7 +2882,7 @@ func (x *Block) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Block.ProtoReflect.Descriptor instead.
 func (*Block) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{47}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Block) GetSubject() string {
@@ -2670,7 +2901,7 @@ type Unblock struct {
 
 func (x *Unblock) Reset() {
 	*x = Unblock{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[48]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2682,7 +2913,7 @@ func (x *Unblock) String() string {
 func (*Unblock) ProtoMessage() {}
 
 func (x *Unblock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[48]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2695,7 +2926,7 @@ func (x *Unblock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unblock.ProtoReflect.Descriptor instead.
 func (*Unblock) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{48}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Unblock) GetSubject() string {
@@ -2713,7 +2944,7 @@ type BlockList struct {
 
 func (x *BlockList) Reset() {
 	*x = BlockList{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[49]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2725,7 +2956,7 @@ func (x *BlockList) String() string {
 func (*BlockList) ProtoMessage() {}
 
 func (x *BlockList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[49]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2738,7 +2969,7 @@ func (x *BlockList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockList.ProtoReflect.Descriptor instead.
 func (*BlockList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{49}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{51}
 }
 
 // Sweep destroys up to limit things that time has ended.
@@ -2751,7 +2982,7 @@ type Sweep struct {
 
 func (x *Sweep) Reset() {
 	*x = Sweep{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[50]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2763,7 +2994,7 @@ func (x *Sweep) String() string {
 func (*Sweep) ProtoMessage() {}
 
 func (x *Sweep) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[50]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2776,7 +3007,7 @@ func (x *Sweep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sweep.ProtoReflect.Descriptor instead.
 func (*Sweep) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{50}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Sweep) GetLimit() uint32 {
@@ -2798,7 +3029,7 @@ type WrongClass struct {
 
 func (x *WrongClass) Reset() {
 	*x = WrongClass{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[51]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2810,7 +3041,7 @@ func (x *WrongClass) String() string {
 func (*WrongClass) ProtoMessage() {}
 
 func (x *WrongClass) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[51]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2823,7 +3054,7 @@ func (x *WrongClass) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WrongClass.ProtoReflect.Descriptor instead.
 func (*WrongClass) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{51}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *WrongClass) GetOperation() uint32 {
@@ -2858,7 +3089,7 @@ type ThrottleSummary struct {
 
 func (x *ThrottleSummary) Reset() {
 	*x = ThrottleSummary{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[52]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2870,7 +3101,7 @@ func (x *ThrottleSummary) String() string {
 func (*ThrottleSummary) ProtoMessage() {}
 
 func (x *ThrottleSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[52]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2883,7 +3114,7 @@ func (x *ThrottleSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ThrottleSummary.ProtoReflect.Descriptor instead.
 func (*ThrottleSummary) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{52}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *ThrottleSummary) GetSubject() string {
@@ -2913,7 +3144,7 @@ type Watch struct {
 
 func (x *Watch) Reset() {
 	*x = Watch{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[53]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2925,7 +3156,7 @@ func (x *Watch) String() string {
 func (*Watch) ProtoMessage() {}
 
 func (x *Watch) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[53]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2938,7 +3169,7 @@ func (x *Watch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watch.ProtoReflect.Descriptor instead.
 func (*Watch) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{53}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Watch) GetPrefix() string {
@@ -2977,7 +3208,7 @@ type RotateBegin struct {
 
 func (x *RotateBegin) Reset() {
 	*x = RotateBegin{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[54]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2989,7 +3220,7 @@ func (x *RotateBegin) String() string {
 func (*RotateBegin) ProtoMessage() {}
 
 func (x *RotateBegin) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[54]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3002,7 +3233,7 @@ func (x *RotateBegin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateBegin.ProtoReflect.Descriptor instead.
 func (*RotateBegin) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{54}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *RotateBegin) GetPath() string {
@@ -3050,13 +3281,14 @@ type RotateStage struct {
 	Size          uint64                 `protobuf:"varint,5,opt,name=size,proto3" json:"size,omitempty"`
 	Labels        map[string]string      `protobuf:"bytes,6,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // empty: those of the current version
 	Unsendable    bool                   `protobuf:"varint,7,opt,name=unsendable,proto3" json:"unsendable,omitempty"`                                                                  // as in Put
+	Form          Form                   `protobuf:"varint,8,opt,name=form,proto3,enum=hexr.fsm.v1.Form" json:"form,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RotateStage) Reset() {
 	*x = RotateStage{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[55]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3068,7 +3300,7 @@ func (x *RotateStage) String() string {
 func (*RotateStage) ProtoMessage() {}
 
 func (x *RotateStage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[55]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3081,7 +3313,7 @@ func (x *RotateStage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateStage.ProtoReflect.Descriptor instead.
 func (*RotateStage) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{55}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *RotateStage) GetPath() string {
@@ -3133,6 +3365,13 @@ func (x *RotateStage) GetUnsendable() bool {
 	return false
 }
 
+func (x *RotateStage) GetForm() Form {
+	if x != nil {
+		return x.Form
+	}
+	return Form_FORM_OTHER
+}
+
 // RotateCommit makes the pending version the current one.
 type RotateCommit struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3147,7 +3386,7 @@ type RotateCommit struct {
 
 func (x *RotateCommit) Reset() {
 	*x = RotateCommit{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[56]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3159,7 +3398,7 @@ func (x *RotateCommit) String() string {
 func (*RotateCommit) ProtoMessage() {}
 
 func (x *RotateCommit) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[56]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3172,7 +3411,7 @@ func (x *RotateCommit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateCommit.ProtoReflect.Descriptor instead.
 func (*RotateCommit) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{56}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *RotateCommit) GetPath() string {
@@ -3222,7 +3461,7 @@ type RotateAbort struct {
 
 func (x *RotateAbort) Reset() {
 	*x = RotateAbort{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[57]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3234,7 +3473,7 @@ func (x *RotateAbort) String() string {
 func (*RotateAbort) ProtoMessage() {}
 
 func (x *RotateAbort) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[57]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3247,7 +3486,7 @@ func (x *RotateAbort) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateAbort.ProtoReflect.Descriptor instead.
 func (*RotateAbort) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{57}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *RotateAbort) GetPath() string {
@@ -3282,7 +3521,7 @@ type RotateSchedule struct {
 
 func (x *RotateSchedule) Reset() {
 	*x = RotateSchedule{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[58]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3294,7 +3533,7 @@ func (x *RotateSchedule) String() string {
 func (*RotateSchedule) ProtoMessage() {}
 
 func (x *RotateSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[58]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3307,7 +3546,7 @@ func (x *RotateSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateSchedule.ProtoReflect.Descriptor instead.
 func (*RotateSchedule) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{58}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *RotateSchedule) GetPath() string {
@@ -3352,7 +3591,7 @@ type RotationState struct {
 
 func (x *RotationState) Reset() {
 	*x = RotationState{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[59]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3364,7 +3603,7 @@ func (x *RotationState) String() string {
 func (*RotationState) ProtoMessage() {}
 
 func (x *RotationState) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[59]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3377,7 +3616,7 @@ func (x *RotationState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotationState.ProtoReflect.Descriptor instead.
 func (*RotationState) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{59}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *RotationState) GetPath() string {
@@ -3485,13 +3724,14 @@ type Secret struct {
 	ExpiresAt     int64                  `protobuf:"varint,25,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`       // this version is destroyed then; 0: it stays
 	Destroyed     bool                   `protobuf:"varint,26,opt,name=destroyed,proto3" json:"destroyed,omitempty"`                        // list and describe: this version has no value any more
 	OnlyBinding   bool                   `protobuf:"varint,27,opt,name=only_binding,json=onlyBinding,proto3" json:"only_binding,omitempty"` // list and describe: all versions are gone, and the binding is left
+	Object        bool                   `protobuf:"varint,28,opt,name=object,proto3" json:"object,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Secret) Reset() {
 	*x = Secret{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[60]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3503,7 +3743,7 @@ func (x *Secret) String() string {
 func (*Secret) ProtoMessage() {}
 
 func (x *Secret) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[60]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3516,7 +3756,7 @@ func (x *Secret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Secret.ProtoReflect.Descriptor instead.
 func (*Secret) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{60}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Secret) GetPath() string {
@@ -3652,6 +3892,13 @@ func (x *Secret) GetOnlyBinding() bool {
 	return false
 }
 
+func (x *Secret) GetObject() bool {
+	if x != nil {
+		return x.Object
+	}
+	return false
+}
+
 // TokenGrant is what the entry node puts into a token. Time and audit row are the result's.
 type TokenGrant struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3668,7 +3915,7 @@ type TokenGrant struct {
 
 func (x *TokenGrant) Reset() {
 	*x = TokenGrant{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[61]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3680,7 +3927,7 @@ func (x *TokenGrant) String() string {
 func (*TokenGrant) ProtoMessage() {}
 
 func (x *TokenGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[61]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3693,7 +3940,7 @@ func (x *TokenGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenGrant.ProtoReflect.Descriptor instead.
 func (*TokenGrant) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{61}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *TokenGrant) GetPath() string {
@@ -3752,13 +3999,14 @@ type Written struct {
 	Version       uint64                 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"` // put: the new one; delete, undelete: the latest; destroy: as asked
 	Time          int64                  `protobuf:"varint,4,opt,name=time,proto3" json:"time,omitempty"`
 	Binding       *Binding               `protobuf:"bytes,5,opt,name=binding,proto3" json:"binding,omitempty"`
+	Labels        map[string]string      `protobuf:"bytes,6,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // that keep_labels copied
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Written) Reset() {
 	*x = Written{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[62]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3770,7 +4018,7 @@ func (x *Written) String() string {
 func (*Written) ProtoMessage() {}
 
 func (x *Written) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[62]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3783,7 +4031,7 @@ func (x *Written) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Written.ProtoReflect.Descriptor instead.
 func (*Written) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{62}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Written) GetPath() string {
@@ -3821,6 +4069,13 @@ func (x *Written) GetBinding() *Binding {
 	return nil
 }
 
+func (x *Written) GetLabels() map[string]string {
+	if x != nil {
+		return x.Labels
+	}
+	return nil
+}
+
 type VersionList struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
@@ -3832,7 +4087,7 @@ type VersionList struct {
 
 func (x *VersionList) Reset() {
 	*x = VersionList{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[63]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3844,7 +4099,7 @@ func (x *VersionList) String() string {
 func (*VersionList) ProtoMessage() {}
 
 func (x *VersionList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[63]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3857,7 +4112,7 @@ func (x *VersionList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VersionList.ProtoReflect.Descriptor instead.
 func (*VersionList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{63}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *VersionList) GetPath() string {
@@ -3897,7 +4152,7 @@ type VersionInfo struct {
 
 func (x *VersionInfo) Reset() {
 	*x = VersionInfo{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[64]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3909,7 +4164,7 @@ func (x *VersionInfo) String() string {
 func (*VersionInfo) ProtoMessage() {}
 
 func (x *VersionInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[64]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3922,7 +4177,7 @@ func (x *VersionInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VersionInfo.ProtoReflect.Descriptor instead.
 func (*VersionInfo) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{64}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *VersionInfo) GetVersion() uint64 {
@@ -3990,7 +4245,7 @@ type ListGrant struct {
 
 func (x *ListGrant) Reset() {
 	*x = ListGrant{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[65]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4002,7 +4257,7 @@ func (x *ListGrant) String() string {
 func (*ListGrant) ProtoMessage() {}
 
 func (x *ListGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[65]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4015,7 +4270,7 @@ func (x *ListGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGrant.ProtoReflect.Descriptor instead.
 func (*ListGrant) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{65}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *ListGrant) GetScopes() []string {
@@ -4036,7 +4291,7 @@ type AuditGrant struct {
 
 func (x *AuditGrant) Reset() {
 	*x = AuditGrant{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[66]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4048,7 +4303,7 @@ func (x *AuditGrant) String() string {
 func (*AuditGrant) ProtoMessage() {}
 
 func (x *AuditGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[66]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4061,7 +4316,7 @@ func (x *AuditGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditGrant.ProtoReflect.Descriptor instead.
 func (*AuditGrant) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{66}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *AuditGrant) GetSize() uint64 {
@@ -4094,7 +4349,7 @@ type TokenSet struct {
 
 func (x *TokenSet) Reset() {
 	*x = TokenSet{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[67]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4106,7 +4361,7 @@ func (x *TokenSet) String() string {
 func (*TokenSet) ProtoMessage() {}
 
 func (x *TokenSet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[67]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4119,7 +4374,7 @@ func (x *TokenSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenSet.ProtoReflect.Descriptor instead.
 func (*TokenSet) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{67}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *TokenSet) GetTokens() []*Token {
@@ -4139,7 +4394,7 @@ type KeySet struct {
 
 func (x *KeySet) Reset() {
 	*x = KeySet{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[68]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4151,7 +4406,7 @@ func (x *KeySet) String() string {
 func (*KeySet) ProtoMessage() {}
 
 func (x *KeySet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[68]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4164,7 +4419,7 @@ func (x *KeySet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeySet.ProtoReflect.Descriptor instead.
 func (*KeySet) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{68}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *KeySet) GetKeys() []*Key {
@@ -4190,7 +4445,7 @@ type BlockSet struct {
 
 func (x *BlockSet) Reset() {
 	*x = BlockSet{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[69]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4202,7 +4457,7 @@ func (x *BlockSet) String() string {
 func (*BlockSet) ProtoMessage() {}
 
 func (x *BlockSet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[69]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4215,7 +4470,7 @@ func (x *BlockSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockSet.ProtoReflect.Descriptor instead.
 func (*BlockSet) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{69}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *BlockSet) GetSubjects() []string {
@@ -4234,7 +4489,7 @@ type Swept struct {
 
 func (x *Swept) Reset() {
 	*x = Swept{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[70]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4246,7 +4501,7 @@ func (x *Swept) String() string {
 func (*Swept) ProtoMessage() {}
 
 func (x *Swept) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[70]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4259,7 +4514,7 @@ func (x *Swept) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Swept.ProtoReflect.Descriptor instead.
 func (*Swept) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{70}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Swept) GetMore() bool {
@@ -4279,7 +4534,7 @@ type IdentityAdd struct {
 
 func (x *IdentityAdd) Reset() {
 	*x = IdentityAdd{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[71]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4291,7 +4546,7 @@ func (x *IdentityAdd) String() string {
 func (*IdentityAdd) ProtoMessage() {}
 
 func (x *IdentityAdd) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[71]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4304,7 +4559,7 @@ func (x *IdentityAdd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentityAdd.ProtoReflect.Descriptor instead.
 func (*IdentityAdd) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{71}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *IdentityAdd) GetRule() *IdentityRule {
@@ -4323,7 +4578,7 @@ type IdentityRemove struct {
 
 func (x *IdentityRemove) Reset() {
 	*x = IdentityRemove{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[72]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4335,7 +4590,7 @@ func (x *IdentityRemove) String() string {
 func (*IdentityRemove) ProtoMessage() {}
 
 func (x *IdentityRemove) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[72]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4348,7 +4603,7 @@ func (x *IdentityRemove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentityRemove.ProtoReflect.Descriptor instead.
 func (*IdentityRemove) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{72}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *IdentityRemove) GetId() string {
@@ -4366,7 +4621,7 @@ type IdentitiesGet struct {
 
 func (x *IdentitiesGet) Reset() {
 	*x = IdentitiesGet{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[73]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4378,7 +4633,7 @@ func (x *IdentitiesGet) String() string {
 func (*IdentitiesGet) ProtoMessage() {}
 
 func (x *IdentitiesGet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[73]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4391,7 +4646,7 @@ func (x *IdentitiesGet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentitiesGet.ProtoReflect.Descriptor instead.
 func (*IdentitiesGet) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{73}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{75}
 }
 
 // IdentityRefused is a node's summary of what it refused for an ID that no rule is for.
@@ -4405,7 +4660,7 @@ type IdentityRefused struct {
 
 func (x *IdentityRefused) Reset() {
 	*x = IdentityRefused{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[74]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4417,7 +4672,7 @@ func (x *IdentityRefused) String() string {
 func (*IdentityRefused) ProtoMessage() {}
 
 func (x *IdentityRefused) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[74]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4430,7 +4685,7 @@ func (x *IdentityRefused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentityRefused.ProtoReflect.Descriptor instead.
 func (*IdentityRefused) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{74}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *IdentityRefused) GetId() string {
@@ -4466,7 +4721,7 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\x03Get\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x18\n" +
-	"\aversion\x18\x03 \x01(\x04R\aversion\"\x94\x04\n" +
+	"\aversion\x18\x03 \x01(\x04R\aversion\"\xdc\x04\n" +
 	"\x03Put\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x16\n" +
@@ -4482,7 +4737,10 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\x04role\x18\x17 \x01(\v2\x16.hexr.fsm.v1.CloudRoleR\x04role\x12+\n" +
 	"\x06canary\x18\x18 \x01(\x0e2\x13.hexr.fsm.v1.CanaryR\x06canary\x12\x10\n" +
 	"\x03ttl\x18\x19 \x01(\x03R\x03ttl\x12\x18\n" +
-	"\arequest\x18\x1a \x01(\x04R\arequest\x1a9\n" +
+	"\arequest\x18\x1a \x01(\x04R\arequest\x12%\n" +
+	"\x04form\x18\x1b \x01(\x0e2\x11.hexr.fsm.v1.FormR\x04form\x12\x1f\n" +
+	"\vkeep_labels\x18\x1c \x01(\bR\n" +
+	"keepLabels\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\x13\n" +
@@ -4500,14 +4758,29 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\n" +
 	"IssueToken\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
-	"\x05scope\x18\x02 \x01(\tR\x05scope\"\x8c\x01\n" +
+	"\x05scope\x18\x02 \x01(\tR\x05scope\"\xa8\x01\n" +
 	"\x03Use\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x16\n" +
 	"\x06broker\x18\x02 \x01(\tR\x06broker\x12\x16\n" +
 	"\x06method\x18\x03 \x01(\tR\x06method\x12\x12\n" +
 	"\x04host\x18\x04 \x01(\tR\x04host\x12\x12\n" +
 	"\x04port\x18\x05 \x01(\rR\x04port\x12\x19\n" +
-	"\burl_path\x18\x06 \x01(\tR\aurlPath\"U\n" +
+	"\burl_path\x18\x06 \x01(\tR\aurlPath\x12\x1a\n" +
+	"\bdatabase\x18\a \x01(\tR\bdatabase\"h\n" +
+	"\n" +
+	"RenewBegin\x12\x12\n" +
+	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
+	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x18\n" +
+	"\aversion\x18\x03 \x01(\x04R\aversion\x12\x16\n" +
+	"\x06broker\x18\x04 \x01(\tR\x06broker\"\x83\x01\n" +
+	"\vRenewCommit\x12\x12\n" +
+	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
+	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x1e\n" +
+	"\n" +
+	"generation\x18\x03 \x01(\x04R\n" +
+	"generation\x12\x16\n" +
+	"\x06sealed\x18\x04 \x01(\fR\x06sealed\x12\x12\n" +
+	"\x04size\x18\x05 \x01(\x04R\x04size\"U\n" +
 	"\x04List\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x1f\n" +
@@ -4518,11 +4791,12 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\"4\n" +
 	"\bUndelete\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
-	"\x05scope\x18\x02 \x01(\tR\x05scope\"M\n" +
+	"\x05scope\x18\x02 \x01(\tR\x05scope\"p\n" +
 	"\aDestroy\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x18\n" +
-	"\aversion\x18\x03 \x01(\x04R\aversion\"4\n" +
+	"\aversion\x18\x03 \x01(\x04R\aversion\x12!\n" +
+	"\fkeep_binding\x18\x04 \x01(\bR\vkeepBinding\"4\n" +
 	"\bDescribe\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\"4\n" +
@@ -4652,7 +4926,7 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\n" +
 	"generation\x18\x04 \x01(\x04R\n" +
 	"generation\x12\x14\n" +
-	"\x05grace\x18\x05 \x01(\x03R\x05grace\"\x9c\x02\n" +
+	"\x05grace\x18\x05 \x01(\x03R\x05grace\"\xc3\x02\n" +
 	"\vRotateStage\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x1e\n" +
@@ -4664,7 +4938,8 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\x06labels\x18\x06 \x03(\v2$.hexr.fsm.v1.RotateStage.LabelsEntryR\x06labels\x12\x1e\n" +
 	"\n" +
 	"unsendable\x18\a \x01(\bR\n" +
-	"unsendable\x1a9\n" +
+	"unsendable\x12%\n" +
+	"\x04form\x18\b \x01(\x0e2\x11.hexr.fsm.v1.FormR\x04form\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x97\x01\n" +
@@ -4706,7 +4981,7 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\x06due_at\x18\f \x01(\x03R\x05dueAt\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x9d\x05\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb5\x05\n" +
 	"\x06Secret\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x18\n" +
@@ -4731,7 +5006,8 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\n" +
 	"expires_at\x18\x19 \x01(\x03R\texpiresAt\x12\x1c\n" +
 	"\tdestroyed\x18\x1a \x01(\bR\tdestroyed\x12!\n" +
-	"\fonly_binding\x18\x1b \x01(\bR\vonlyBinding\x1a9\n" +
+	"\fonly_binding\x18\x1b \x01(\bR\vonlyBinding\x12\x16\n" +
+	"\x06object\x18\x1c \x01(\bR\x06object\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xdc\x01\n" +
@@ -4743,13 +5019,17 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\x06issuer\x18\x04 \x01(\tR\x06issuer\x12\x15\n" +
 	"\x06key_id\x18\x05 \x01(\aR\x05keyId\x12+\n" +
 	"\x06target\x18\x06 \x01(\v2\x13.hexr.fsm.v1.TargetR\x06target\x12\x18\n" +
-	"\asubject\x18\a \x01(\tR\asubject\"\x91\x01\n" +
+	"\asubject\x18\a \x01(\tR\asubject\"\x86\x02\n" +
 	"\aWritten\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x18\n" +
 	"\aversion\x18\x03 \x01(\x04R\aversion\x12\x12\n" +
 	"\x04time\x18\x04 \x01(\x03R\x04time\x12.\n" +
-	"\abinding\x18\x05 \x01(\v2\x14.hexr.fsm.v1.BindingR\abinding\"m\n" +
+	"\abinding\x18\x05 \x01(\v2\x14.hexr.fsm.v1.BindingR\abinding\x128\n" +
+	"\x06labels\x18\x06 \x03(\v2 .hexr.fsm.v1.Written.LabelsEntryR\x06labels\x1a9\n" +
+	"\vLabelsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"m\n" +
 	"\vVersionList\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x124\n" +
@@ -4788,7 +5068,13 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\rIdentitiesGet\"7\n" +
 	"\x0fIdentityRefused\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
-	"\x05count\x18\x02 \x01(\x04R\x05countB$Z\"github.com/hexrdev/hexrd/fsm/fsmpbb\x06proto3"
+	"\x05count\x18\x02 \x01(\x04R\x05count*S\n" +
+	"\x04Form\x12\x0e\n" +
+	"\n" +
+	"FORM_OTHER\x10\x00\x12\x0f\n" +
+	"\vFORM_OBJECT\x10\x01\x12\x14\n" +
+	"\x10FORM_PRIVATE_KEY\x10\x02\x12\x14\n" +
+	"\x10FORM_OAUTH_GRANT\x10\x03B$Z\"github.com/hexrdev/hexrd/fsm/fsmpbb\x06proto3"
 
 var (
 	file_fsm_fsmpb_ops_proto_rawDescOnce sync.Once
@@ -4802,134 +5088,142 @@ func file_fsm_fsmpb_ops_proto_rawDescGZIP() []byte {
 	return file_fsm_fsmpb_ops_proto_rawDescData
 }
 
-var file_fsm_fsmpb_ops_proto_msgTypes = make([]protoimpl.MessageInfo, 79)
+var file_fsm_fsmpb_ops_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
+var file_fsm_fsmpb_ops_proto_msgTypes = make([]protoimpl.MessageInfo, 82)
 var file_fsm_fsmpb_ops_proto_goTypes = []any{
-	(*Bootstrap)(nil),       // 0: hexr.fsm.v1.Bootstrap
-	(*RaiseLevel)(nil),      // 1: hexr.fsm.v1.RaiseLevel
-	(*Get)(nil),             // 2: hexr.fsm.v1.Get
-	(*Put)(nil),             // 3: hexr.fsm.v1.Put
-	(*RequestSecret)(nil),   // 4: hexr.fsm.v1.RequestSecret
-	(*ListRequests)(nil),    // 5: hexr.fsm.v1.ListRequests
-	(*DenyRequest)(nil),     // 6: hexr.fsm.v1.DenyRequest
-	(*IssueToken)(nil),      // 7: hexr.fsm.v1.IssueToken
-	(*Use)(nil),             // 8: hexr.fsm.v1.Use
-	(*List)(nil),            // 9: hexr.fsm.v1.List
-	(*Delete)(nil),          // 10: hexr.fsm.v1.Delete
-	(*Undelete)(nil),        // 11: hexr.fsm.v1.Undelete
-	(*Destroy)(nil),         // 12: hexr.fsm.v1.Destroy
-	(*Describe)(nil),        // 13: hexr.fsm.v1.Describe
-	(*Versions)(nil),        // 14: hexr.fsm.v1.Versions
-	(*AuditQuery)(nil),      // 15: hexr.fsm.v1.AuditQuery
-	(*AuditTail)(nil),       // 16: hexr.fsm.v1.AuditTail
-	(*AuditVerify)(nil),     // 17: hexr.fsm.v1.AuditVerify
-	(*AuditArchived)(nil),   // 18: hexr.fsm.v1.AuditArchived
-	(*AuditWitnessed)(nil),  // 19: hexr.fsm.v1.AuditWitnessed
-	(*AuditRemove)(nil),     // 20: hexr.fsm.v1.AuditRemove
-	(*TokenCreate)(nil),     // 21: hexr.fsm.v1.TokenCreate
-	(*TokenList)(nil),       // 22: hexr.fsm.v1.TokenList
-	(*TokenRevoke)(nil),     // 23: hexr.fsm.v1.TokenRevoke
-	(*Join)(nil),            // 24: hexr.fsm.v1.Join
-	(*Recover)(nil),         // 25: hexr.fsm.v1.Recover
-	(*BackupCreate)(nil),    // 26: hexr.fsm.v1.BackupCreate
-	(*BackupStored)(nil),    // 27: hexr.fsm.v1.BackupStored
-	(*KeyRelease)(nil),      // 28: hexr.fsm.v1.KeyRelease
-	(*KeyAdd)(nil),          // 29: hexr.fsm.v1.KeyAdd
-	(*NewKey)(nil),          // 30: hexr.fsm.v1.NewKey
-	(*KeyDurable)(nil),      // 31: hexr.fsm.v1.KeyDurable
-	(*KeyReport)(nil),       // 32: hexr.fsm.v1.KeyReport
-	(*KeyActivate)(nil),     // 33: hexr.fsm.v1.KeyActivate
-	(*KeyRewrap)(nil),       // 34: hexr.fsm.v1.KeyRewrap
-	(*Rewrap)(nil),          // 35: hexr.fsm.v1.Rewrap
-	(*KeyUse)(nil),          // 36: hexr.fsm.v1.KeyUse
-	(*KeysGet)(nil),         // 37: hexr.fsm.v1.KeysGet
-	(*RecoveryCreate)(nil),  // 38: hexr.fsm.v1.RecoveryCreate
-	(*AuditCheckpoint)(nil), // 39: hexr.fsm.v1.AuditCheckpoint
-	(*MemberPromote)(nil),   // 40: hexr.fsm.v1.MemberPromote
-	(*MemberRemove)(nil),    // 41: hexr.fsm.v1.MemberRemove
-	(*MemberTransfer)(nil),  // 42: hexr.fsm.v1.MemberTransfer
-	(*MemberLeave)(nil),     // 43: hexr.fsm.v1.MemberLeave
-	(*MemberAnnounce)(nil),  // 44: hexr.fsm.v1.MemberAnnounce
-	(*SettingsGet)(nil),     // 45: hexr.fsm.v1.SettingsGet
-	(*SettingsSet)(nil),     // 46: hexr.fsm.v1.SettingsSet
-	(*Block)(nil),           // 47: hexr.fsm.v1.Block
-	(*Unblock)(nil),         // 48: hexr.fsm.v1.Unblock
-	(*BlockList)(nil),       // 49: hexr.fsm.v1.BlockList
-	(*Sweep)(nil),           // 50: hexr.fsm.v1.Sweep
-	(*WrongClass)(nil),      // 51: hexr.fsm.v1.WrongClass
-	(*ThrottleSummary)(nil), // 52: hexr.fsm.v1.ThrottleSummary
-	(*Watch)(nil),           // 53: hexr.fsm.v1.Watch
-	(*RotateBegin)(nil),     // 54: hexr.fsm.v1.RotateBegin
-	(*RotateStage)(nil),     // 55: hexr.fsm.v1.RotateStage
-	(*RotateCommit)(nil),    // 56: hexr.fsm.v1.RotateCommit
-	(*RotateAbort)(nil),     // 57: hexr.fsm.v1.RotateAbort
-	(*RotateSchedule)(nil),  // 58: hexr.fsm.v1.RotateSchedule
-	(*RotationState)(nil),   // 59: hexr.fsm.v1.RotationState
-	(*Secret)(nil),          // 60: hexr.fsm.v1.Secret
-	(*TokenGrant)(nil),      // 61: hexr.fsm.v1.TokenGrant
-	(*Written)(nil),         // 62: hexr.fsm.v1.Written
-	(*VersionList)(nil),     // 63: hexr.fsm.v1.VersionList
-	(*VersionInfo)(nil),     // 64: hexr.fsm.v1.VersionInfo
-	(*ListGrant)(nil),       // 65: hexr.fsm.v1.ListGrant
-	(*AuditGrant)(nil),      // 66: hexr.fsm.v1.AuditGrant
-	(*TokenSet)(nil),        // 67: hexr.fsm.v1.TokenSet
-	(*KeySet)(nil),          // 68: hexr.fsm.v1.KeySet
-	(*BlockSet)(nil),        // 69: hexr.fsm.v1.BlockSet
-	(*Swept)(nil),           // 70: hexr.fsm.v1.Swept
-	(*IdentityAdd)(nil),     // 71: hexr.fsm.v1.IdentityAdd
-	(*IdentityRemove)(nil),  // 72: hexr.fsm.v1.IdentityRemove
-	(*IdentitiesGet)(nil),   // 73: hexr.fsm.v1.IdentitiesGet
-	(*IdentityRefused)(nil), // 74: hexr.fsm.v1.IdentityRefused
-	nil,                     // 75: hexr.fsm.v1.Put.LabelsEntry
-	nil,                     // 76: hexr.fsm.v1.RotateStage.LabelsEntry
-	nil,                     // 77: hexr.fsm.v1.RotationState.LabelsEntry
-	nil,                     // 78: hexr.fsm.v1.Secret.LabelsEntry
-	(*Member)(nil),          // 79: hexr.fsm.v1.Member
-	(*Binding)(nil),         // 80: hexr.fsm.v1.Binding
-	(*CloudRole)(nil),       // 81: hexr.fsm.v1.CloudRole
-	(Canary)(0),             // 82: hexr.fsm.v1.Canary
-	(*Epoch)(nil),           // 83: hexr.fsm.v1.Epoch
-	(Key_Kind)(0),           // 84: hexr.fsm.v1.Key.Kind
-	(*Target)(nil),          // 85: hexr.fsm.v1.Target
-	(*Token)(nil),           // 86: hexr.fsm.v1.Token
-	(*Key)(nil),             // 87: hexr.fsm.v1.Key
-	(*KeyUses)(nil),         // 88: hexr.fsm.v1.KeyUses
-	(*IdentityRule)(nil),    // 89: hexr.fsm.v1.IdentityRule
+	(Form)(0),               // 0: hexr.fsm.v1.Form
+	(*Bootstrap)(nil),       // 1: hexr.fsm.v1.Bootstrap
+	(*RaiseLevel)(nil),      // 2: hexr.fsm.v1.RaiseLevel
+	(*Get)(nil),             // 3: hexr.fsm.v1.Get
+	(*Put)(nil),             // 4: hexr.fsm.v1.Put
+	(*RequestSecret)(nil),   // 5: hexr.fsm.v1.RequestSecret
+	(*ListRequests)(nil),    // 6: hexr.fsm.v1.ListRequests
+	(*DenyRequest)(nil),     // 7: hexr.fsm.v1.DenyRequest
+	(*IssueToken)(nil),      // 8: hexr.fsm.v1.IssueToken
+	(*Use)(nil),             // 9: hexr.fsm.v1.Use
+	(*RenewBegin)(nil),      // 10: hexr.fsm.v1.RenewBegin
+	(*RenewCommit)(nil),     // 11: hexr.fsm.v1.RenewCommit
+	(*List)(nil),            // 12: hexr.fsm.v1.List
+	(*Delete)(nil),          // 13: hexr.fsm.v1.Delete
+	(*Undelete)(nil),        // 14: hexr.fsm.v1.Undelete
+	(*Destroy)(nil),         // 15: hexr.fsm.v1.Destroy
+	(*Describe)(nil),        // 16: hexr.fsm.v1.Describe
+	(*Versions)(nil),        // 17: hexr.fsm.v1.Versions
+	(*AuditQuery)(nil),      // 18: hexr.fsm.v1.AuditQuery
+	(*AuditTail)(nil),       // 19: hexr.fsm.v1.AuditTail
+	(*AuditVerify)(nil),     // 20: hexr.fsm.v1.AuditVerify
+	(*AuditArchived)(nil),   // 21: hexr.fsm.v1.AuditArchived
+	(*AuditWitnessed)(nil),  // 22: hexr.fsm.v1.AuditWitnessed
+	(*AuditRemove)(nil),     // 23: hexr.fsm.v1.AuditRemove
+	(*TokenCreate)(nil),     // 24: hexr.fsm.v1.TokenCreate
+	(*TokenList)(nil),       // 25: hexr.fsm.v1.TokenList
+	(*TokenRevoke)(nil),     // 26: hexr.fsm.v1.TokenRevoke
+	(*Join)(nil),            // 27: hexr.fsm.v1.Join
+	(*Recover)(nil),         // 28: hexr.fsm.v1.Recover
+	(*BackupCreate)(nil),    // 29: hexr.fsm.v1.BackupCreate
+	(*BackupStored)(nil),    // 30: hexr.fsm.v1.BackupStored
+	(*KeyRelease)(nil),      // 31: hexr.fsm.v1.KeyRelease
+	(*KeyAdd)(nil),          // 32: hexr.fsm.v1.KeyAdd
+	(*NewKey)(nil),          // 33: hexr.fsm.v1.NewKey
+	(*KeyDurable)(nil),      // 34: hexr.fsm.v1.KeyDurable
+	(*KeyReport)(nil),       // 35: hexr.fsm.v1.KeyReport
+	(*KeyActivate)(nil),     // 36: hexr.fsm.v1.KeyActivate
+	(*KeyRewrap)(nil),       // 37: hexr.fsm.v1.KeyRewrap
+	(*Rewrap)(nil),          // 38: hexr.fsm.v1.Rewrap
+	(*KeyUse)(nil),          // 39: hexr.fsm.v1.KeyUse
+	(*KeysGet)(nil),         // 40: hexr.fsm.v1.KeysGet
+	(*RecoveryCreate)(nil),  // 41: hexr.fsm.v1.RecoveryCreate
+	(*AuditCheckpoint)(nil), // 42: hexr.fsm.v1.AuditCheckpoint
+	(*MemberPromote)(nil),   // 43: hexr.fsm.v1.MemberPromote
+	(*MemberRemove)(nil),    // 44: hexr.fsm.v1.MemberRemove
+	(*MemberTransfer)(nil),  // 45: hexr.fsm.v1.MemberTransfer
+	(*MemberLeave)(nil),     // 46: hexr.fsm.v1.MemberLeave
+	(*MemberAnnounce)(nil),  // 47: hexr.fsm.v1.MemberAnnounce
+	(*SettingsGet)(nil),     // 48: hexr.fsm.v1.SettingsGet
+	(*SettingsSet)(nil),     // 49: hexr.fsm.v1.SettingsSet
+	(*Block)(nil),           // 50: hexr.fsm.v1.Block
+	(*Unblock)(nil),         // 51: hexr.fsm.v1.Unblock
+	(*BlockList)(nil),       // 52: hexr.fsm.v1.BlockList
+	(*Sweep)(nil),           // 53: hexr.fsm.v1.Sweep
+	(*WrongClass)(nil),      // 54: hexr.fsm.v1.WrongClass
+	(*ThrottleSummary)(nil), // 55: hexr.fsm.v1.ThrottleSummary
+	(*Watch)(nil),           // 56: hexr.fsm.v1.Watch
+	(*RotateBegin)(nil),     // 57: hexr.fsm.v1.RotateBegin
+	(*RotateStage)(nil),     // 58: hexr.fsm.v1.RotateStage
+	(*RotateCommit)(nil),    // 59: hexr.fsm.v1.RotateCommit
+	(*RotateAbort)(nil),     // 60: hexr.fsm.v1.RotateAbort
+	(*RotateSchedule)(nil),  // 61: hexr.fsm.v1.RotateSchedule
+	(*RotationState)(nil),   // 62: hexr.fsm.v1.RotationState
+	(*Secret)(nil),          // 63: hexr.fsm.v1.Secret
+	(*TokenGrant)(nil),      // 64: hexr.fsm.v1.TokenGrant
+	(*Written)(nil),         // 65: hexr.fsm.v1.Written
+	(*VersionList)(nil),     // 66: hexr.fsm.v1.VersionList
+	(*VersionInfo)(nil),     // 67: hexr.fsm.v1.VersionInfo
+	(*ListGrant)(nil),       // 68: hexr.fsm.v1.ListGrant
+	(*AuditGrant)(nil),      // 69: hexr.fsm.v1.AuditGrant
+	(*TokenSet)(nil),        // 70: hexr.fsm.v1.TokenSet
+	(*KeySet)(nil),          // 71: hexr.fsm.v1.KeySet
+	(*BlockSet)(nil),        // 72: hexr.fsm.v1.BlockSet
+	(*Swept)(nil),           // 73: hexr.fsm.v1.Swept
+	(*IdentityAdd)(nil),     // 74: hexr.fsm.v1.IdentityAdd
+	(*IdentityRemove)(nil),  // 75: hexr.fsm.v1.IdentityRemove
+	(*IdentitiesGet)(nil),   // 76: hexr.fsm.v1.IdentitiesGet
+	(*IdentityRefused)(nil), // 77: hexr.fsm.v1.IdentityRefused
+	nil,                     // 78: hexr.fsm.v1.Put.LabelsEntry
+	nil,                     // 79: hexr.fsm.v1.RotateStage.LabelsEntry
+	nil,                     // 80: hexr.fsm.v1.RotationState.LabelsEntry
+	nil,                     // 81: hexr.fsm.v1.Secret.LabelsEntry
+	nil,                     // 82: hexr.fsm.v1.Written.LabelsEntry
+	(*Member)(nil),          // 83: hexr.fsm.v1.Member
+	(*Binding)(nil),         // 84: hexr.fsm.v1.Binding
+	(*CloudRole)(nil),       // 85: hexr.fsm.v1.CloudRole
+	(Canary)(0),             // 86: hexr.fsm.v1.Canary
+	(*Epoch)(nil),           // 87: hexr.fsm.v1.Epoch
+	(Key_Kind)(0),           // 88: hexr.fsm.v1.Key.Kind
+	(*Target)(nil),          // 89: hexr.fsm.v1.Target
+	(*Token)(nil),           // 90: hexr.fsm.v1.Token
+	(*Key)(nil),             // 91: hexr.fsm.v1.Key
+	(*KeyUses)(nil),         // 92: hexr.fsm.v1.KeyUses
+	(*IdentityRule)(nil),    // 93: hexr.fsm.v1.IdentityRule
 }
 var file_fsm_fsmpb_ops_proto_depIdxs = []int32{
-	79, // 0: hexr.fsm.v1.Bootstrap.member:type_name -> hexr.fsm.v1.Member
-	32, // 1: hexr.fsm.v1.Bootstrap.keys:type_name -> hexr.fsm.v1.KeyReport
-	21, // 2: hexr.fsm.v1.Bootstrap.tokens:type_name -> hexr.fsm.v1.TokenCreate
-	75, // 3: hexr.fsm.v1.Put.labels:type_name -> hexr.fsm.v1.Put.LabelsEntry
-	80, // 4: hexr.fsm.v1.Put.binding:type_name -> hexr.fsm.v1.Binding
-	81, // 5: hexr.fsm.v1.Put.role:type_name -> hexr.fsm.v1.CloudRole
-	82, // 6: hexr.fsm.v1.Put.canary:type_name -> hexr.fsm.v1.Canary
-	83, // 7: hexr.fsm.v1.Recover.epoch:type_name -> hexr.fsm.v1.Epoch
-	79, // 8: hexr.fsm.v1.Recover.member:type_name -> hexr.fsm.v1.Member
-	84, // 9: hexr.fsm.v1.KeyRelease.kind:type_name -> hexr.fsm.v1.Key.Kind
-	30, // 10: hexr.fsm.v1.KeyAdd.keys:type_name -> hexr.fsm.v1.NewKey
-	84, // 11: hexr.fsm.v1.NewKey.kind:type_name -> hexr.fsm.v1.Key.Kind
-	32, // 12: hexr.fsm.v1.KeyDurable.keys:type_name -> hexr.fsm.v1.KeyReport
-	84, // 13: hexr.fsm.v1.KeyReport.kind:type_name -> hexr.fsm.v1.Key.Kind
-	84, // 14: hexr.fsm.v1.KeyActivate.kind:type_name -> hexr.fsm.v1.Key.Kind
-	35, // 15: hexr.fsm.v1.KeyRewrap.items:type_name -> hexr.fsm.v1.Rewrap
-	76, // 16: hexr.fsm.v1.RotateStage.labels:type_name -> hexr.fsm.v1.RotateStage.LabelsEntry
-	77, // 17: hexr.fsm.v1.RotationState.labels:type_name -> hexr.fsm.v1.RotationState.LabelsEntry
-	78, // 18: hexr.fsm.v1.Secret.labels:type_name -> hexr.fsm.v1.Secret.LabelsEntry
-	80, // 19: hexr.fsm.v1.Secret.binding:type_name -> hexr.fsm.v1.Binding
-	81, // 20: hexr.fsm.v1.Secret.role:type_name -> hexr.fsm.v1.CloudRole
-	81, // 21: hexr.fsm.v1.TokenGrant.role:type_name -> hexr.fsm.v1.CloudRole
-	85, // 22: hexr.fsm.v1.TokenGrant.target:type_name -> hexr.fsm.v1.Target
-	80, // 23: hexr.fsm.v1.Written.binding:type_name -> hexr.fsm.v1.Binding
-	64, // 24: hexr.fsm.v1.VersionList.versions:type_name -> hexr.fsm.v1.VersionInfo
-	86, // 25: hexr.fsm.v1.TokenSet.tokens:type_name -> hexr.fsm.v1.Token
-	87, // 26: hexr.fsm.v1.KeySet.keys:type_name -> hexr.fsm.v1.Key
-	88, // 27: hexr.fsm.v1.KeySet.uses:type_name -> hexr.fsm.v1.KeyUses
-	89, // 28: hexr.fsm.v1.IdentityAdd.rule:type_name -> hexr.fsm.v1.IdentityRule
-	29, // [29:29] is the sub-list for method output_type
-	29, // [29:29] is the sub-list for method input_type
-	29, // [29:29] is the sub-list for extension type_name
-	29, // [29:29] is the sub-list for extension extendee
-	0,  // [0:29] is the sub-list for field type_name
+	83, // 0: hexr.fsm.v1.Bootstrap.member:type_name -> hexr.fsm.v1.Member
+	35, // 1: hexr.fsm.v1.Bootstrap.keys:type_name -> hexr.fsm.v1.KeyReport
+	24, // 2: hexr.fsm.v1.Bootstrap.tokens:type_name -> hexr.fsm.v1.TokenCreate
+	78, // 3: hexr.fsm.v1.Put.labels:type_name -> hexr.fsm.v1.Put.LabelsEntry
+	84, // 4: hexr.fsm.v1.Put.binding:type_name -> hexr.fsm.v1.Binding
+	85, // 5: hexr.fsm.v1.Put.role:type_name -> hexr.fsm.v1.CloudRole
+	86, // 6: hexr.fsm.v1.Put.canary:type_name -> hexr.fsm.v1.Canary
+	0,  // 7: hexr.fsm.v1.Put.form:type_name -> hexr.fsm.v1.Form
+	87, // 8: hexr.fsm.v1.Recover.epoch:type_name -> hexr.fsm.v1.Epoch
+	83, // 9: hexr.fsm.v1.Recover.member:type_name -> hexr.fsm.v1.Member
+	88, // 10: hexr.fsm.v1.KeyRelease.kind:type_name -> hexr.fsm.v1.Key.Kind
+	33, // 11: hexr.fsm.v1.KeyAdd.keys:type_name -> hexr.fsm.v1.NewKey
+	88, // 12: hexr.fsm.v1.NewKey.kind:type_name -> hexr.fsm.v1.Key.Kind
+	35, // 13: hexr.fsm.v1.KeyDurable.keys:type_name -> hexr.fsm.v1.KeyReport
+	88, // 14: hexr.fsm.v1.KeyReport.kind:type_name -> hexr.fsm.v1.Key.Kind
+	88, // 15: hexr.fsm.v1.KeyActivate.kind:type_name -> hexr.fsm.v1.Key.Kind
+	38, // 16: hexr.fsm.v1.KeyRewrap.items:type_name -> hexr.fsm.v1.Rewrap
+	79, // 17: hexr.fsm.v1.RotateStage.labels:type_name -> hexr.fsm.v1.RotateStage.LabelsEntry
+	0,  // 18: hexr.fsm.v1.RotateStage.form:type_name -> hexr.fsm.v1.Form
+	80, // 19: hexr.fsm.v1.RotationState.labels:type_name -> hexr.fsm.v1.RotationState.LabelsEntry
+	81, // 20: hexr.fsm.v1.Secret.labels:type_name -> hexr.fsm.v1.Secret.LabelsEntry
+	84, // 21: hexr.fsm.v1.Secret.binding:type_name -> hexr.fsm.v1.Binding
+	85, // 22: hexr.fsm.v1.Secret.role:type_name -> hexr.fsm.v1.CloudRole
+	85, // 23: hexr.fsm.v1.TokenGrant.role:type_name -> hexr.fsm.v1.CloudRole
+	89, // 24: hexr.fsm.v1.TokenGrant.target:type_name -> hexr.fsm.v1.Target
+	84, // 25: hexr.fsm.v1.Written.binding:type_name -> hexr.fsm.v1.Binding
+	82, // 26: hexr.fsm.v1.Written.labels:type_name -> hexr.fsm.v1.Written.LabelsEntry
+	67, // 27: hexr.fsm.v1.VersionList.versions:type_name -> hexr.fsm.v1.VersionInfo
+	90, // 28: hexr.fsm.v1.TokenSet.tokens:type_name -> hexr.fsm.v1.Token
+	91, // 29: hexr.fsm.v1.KeySet.keys:type_name -> hexr.fsm.v1.Key
+	92, // 30: hexr.fsm.v1.KeySet.uses:type_name -> hexr.fsm.v1.KeyUses
+	93, // 31: hexr.fsm.v1.IdentityAdd.rule:type_name -> hexr.fsm.v1.IdentityRule
+	32, // [32:32] is the sub-list for method output_type
+	32, // [32:32] is the sub-list for method input_type
+	32, // [32:32] is the sub-list for extension type_name
+	32, // [32:32] is the sub-list for extension extendee
+	0,  // [0:32] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_ops_proto_init() }
@@ -4939,20 +5233,21 @@ func file_fsm_fsmpb_ops_proto_init() {
 	}
 	file_fsm_fsmpb_state_proto_init()
 	file_fsm_fsmpb_ops_proto_msgTypes[3].OneofWrappers = []any{}
-	file_fsm_fsmpb_ops_proto_msgTypes[39].OneofWrappers = []any{}
-	file_fsm_fsmpb_ops_proto_msgTypes[56].OneofWrappers = []any{}
+	file_fsm_fsmpb_ops_proto_msgTypes[41].OneofWrappers = []any{}
+	file_fsm_fsmpb_ops_proto_msgTypes[58].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_fsmpb_ops_proto_rawDesc), len(file_fsm_fsmpb_ops_proto_rawDesc)),
-			NumEnums:      0,
-			NumMessages:   79,
+			NumEnums:      1,
+			NumMessages:   82,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
 		GoTypes:           file_fsm_fsmpb_ops_proto_goTypes,
 		DependencyIndexes: file_fsm_fsmpb_ops_proto_depIdxs,
+		EnumInfos:         file_fsm_fsmpb_ops_proto_enumTypes,
 		MessageInfos:      file_fsm_fsmpb_ops_proto_msgTypes,
 	}.Build()
 	File_fsm_fsmpb_ops_proto = out.File

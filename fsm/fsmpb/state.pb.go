@@ -73,6 +73,58 @@ func (Canary) EnumDescriptor() ([]byte, []int) {
 	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{0}
 }
 
+type Exchange_Kind int32
+
+const (
+	Exchange_KIND_UNSPECIFIED        Exchange_Kind = 0
+	Exchange_KIND_CLIENT_CREDENTIALS Exchange_Kind = 1
+	Exchange_KIND_REFRESH_TOKEN      Exchange_Kind = 2
+	Exchange_KIND_GITHUB_APP         Exchange_Kind = 3
+)
+
+// Enum value maps for Exchange_Kind.
+var (
+	Exchange_Kind_name = map[int32]string{
+		0: "KIND_UNSPECIFIED",
+		1: "KIND_CLIENT_CREDENTIALS",
+		2: "KIND_REFRESH_TOKEN",
+		3: "KIND_GITHUB_APP",
+	}
+	Exchange_Kind_value = map[string]int32{
+		"KIND_UNSPECIFIED":        0,
+		"KIND_CLIENT_CREDENTIALS": 1,
+		"KIND_REFRESH_TOKEN":      2,
+		"KIND_GITHUB_APP":         3,
+	}
+)
+
+func (x Exchange_Kind) Enum() *Exchange_Kind {
+	p := new(Exchange_Kind)
+	*p = x
+	return p
+}
+
+func (x Exchange_Kind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (Exchange_Kind) Descriptor() protoreflect.EnumDescriptor {
+	return file_fsm_fsmpb_state_proto_enumTypes[1].Descriptor()
+}
+
+func (Exchange_Kind) Type() protoreflect.EnumType {
+	return &file_fsm_fsmpb_state_proto_enumTypes[1]
+}
+
+func (x Exchange_Kind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use Exchange_Kind.Descriptor instead.
+func (Exchange_Kind) EnumDescriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{14, 0}
+}
+
 // Place has the numbers of hexr.v1.Place.
 type Target_Place int32
 
@@ -82,6 +134,7 @@ const (
 	Target_PLACE_HEADER      Target_Place = 2
 	Target_PLACE_BASIC       Target_Place = 3
 	Target_PLACE_QUERY       Target_Place = 4
+	Target_PLACE_POSTGRES    Target_Place = 5
 )
 
 // Enum value maps for Target_Place.
@@ -92,6 +145,7 @@ var (
 		2: "PLACE_HEADER",
 		3: "PLACE_BASIC",
 		4: "PLACE_QUERY",
+		5: "PLACE_POSTGRES",
 	}
 	Target_Place_value = map[string]int32{
 		"PLACE_UNSPECIFIED": 0,
@@ -99,6 +153,7 @@ var (
 		"PLACE_HEADER":      2,
 		"PLACE_BASIC":       3,
 		"PLACE_QUERY":       4,
+		"PLACE_POSTGRES":    5,
 	}
 )
 
@@ -113,11 +168,11 @@ func (x Target_Place) String() string {
 }
 
 func (Target_Place) Descriptor() protoreflect.EnumDescriptor {
-	return file_fsm_fsmpb_state_proto_enumTypes[1].Descriptor()
+	return file_fsm_fsmpb_state_proto_enumTypes[2].Descriptor()
 }
 
 func (Target_Place) Type() protoreflect.EnumType {
-	return &file_fsm_fsmpb_state_proto_enumTypes[1]
+	return &file_fsm_fsmpb_state_proto_enumTypes[2]
 }
 
 func (x Target_Place) Number() protoreflect.EnumNumber {
@@ -126,7 +181,7 @@ func (x Target_Place) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Target_Place.Descriptor instead.
 func (Target_Place) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{14, 0}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{15, 0}
 }
 
 // State has the numbers of hexr.v1.SecretRequest.State.
@@ -166,11 +221,11 @@ func (x SecretRequest_State) String() string {
 }
 
 func (SecretRequest_State) Descriptor() protoreflect.EnumDescriptor {
-	return file_fsm_fsmpb_state_proto_enumTypes[2].Descriptor()
+	return file_fsm_fsmpb_state_proto_enumTypes[3].Descriptor()
 }
 
 func (SecretRequest_State) Type() protoreflect.EnumType {
-	return &file_fsm_fsmpb_state_proto_enumTypes[2]
+	return &file_fsm_fsmpb_state_proto_enumTypes[3]
 }
 
 func (x SecretRequest_State) Number() protoreflect.EnumNumber {
@@ -179,7 +234,7 @@ func (x SecretRequest_State) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use SecretRequest_State.Descriptor instead.
 func (SecretRequest_State) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{24, 0}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{25, 0}
 }
 
 type Expiry_Kind int32
@@ -221,11 +276,11 @@ func (x Expiry_Kind) String() string {
 }
 
 func (Expiry_Kind) Descriptor() protoreflect.EnumDescriptor {
-	return file_fsm_fsmpb_state_proto_enumTypes[3].Descriptor()
+	return file_fsm_fsmpb_state_proto_enumTypes[4].Descriptor()
 }
 
 func (Expiry_Kind) Type() protoreflect.EnumType {
-	return &file_fsm_fsmpb_state_proto_enumTypes[3]
+	return &file_fsm_fsmpb_state_proto_enumTypes[4]
 }
 
 func (x Expiry_Kind) Number() protoreflect.EnumNumber {
@@ -234,7 +289,7 @@ func (x Expiry_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Expiry_Kind.Descriptor instead.
 func (Expiry_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{25, 0}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{26, 0}
 }
 
 type Key_Kind int32
@@ -273,11 +328,11 @@ func (x Key_Kind) String() string {
 }
 
 func (Key_Kind) Descriptor() protoreflect.EnumDescriptor {
-	return file_fsm_fsmpb_state_proto_enumTypes[4].Descriptor()
+	return file_fsm_fsmpb_state_proto_enumTypes[5].Descriptor()
 }
 
 func (Key_Kind) Type() protoreflect.EnumType {
-	return &file_fsm_fsmpb_state_proto_enumTypes[4]
+	return &file_fsm_fsmpb_state_proto_enumTypes[5]
 }
 
 func (x Key_Kind) Number() protoreflect.EnumNumber {
@@ -286,7 +341,7 @@ func (x Key_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Key_Kind.Descriptor instead.
 func (Key_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{26, 0}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{27, 0}
 }
 
 type Key_State int32
@@ -331,11 +386,11 @@ func (x Key_State) String() string {
 }
 
 func (Key_State) Descriptor() protoreflect.EnumDescriptor {
-	return file_fsm_fsmpb_state_proto_enumTypes[5].Descriptor()
+	return file_fsm_fsmpb_state_proto_enumTypes[6].Descriptor()
 }
 
 func (Key_State) Type() protoreflect.EnumType {
-	return &file_fsm_fsmpb_state_proto_enumTypes[5]
+	return &file_fsm_fsmpb_state_proto_enumTypes[6]
 }
 
 func (x Key_State) Number() protoreflect.EnumNumber {
@@ -344,7 +399,7 @@ func (x Key_State) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Key_State.Descriptor instead.
 func (Key_State) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{26, 1}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{27, 1}
 }
 
 type Change_Kind int32
@@ -392,11 +447,11 @@ func (x Change_Kind) String() string {
 }
 
 func (Change_Kind) Descriptor() protoreflect.EnumDescriptor {
-	return file_fsm_fsmpb_state_proto_enumTypes[6].Descriptor()
+	return file_fsm_fsmpb_state_proto_enumTypes[7].Descriptor()
 }
 
 func (Change_Kind) Type() protoreflect.EnumType {
-	return &file_fsm_fsmpb_state_proto_enumTypes[6]
+	return &file_fsm_fsmpb_state_proto_enumTypes[7]
 }
 
 func (x Change_Kind) Number() protoreflect.EnumNumber {
@@ -405,7 +460,7 @@ func (x Change_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Change_Kind.Descriptor instead.
 func (Change_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{31, 0}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{32, 0}
 }
 
 // Meta is the one row that says where the state stands. It is written with
@@ -840,6 +895,7 @@ type Settings struct {
 	ChangesKept      uint64                 `protobuf:"varint,50,opt,name=changes_kept,json=changesKept,proto3" json:"changes_kept,omitempty"`         // of a scope, for watches
 	AuditKeep        int64                  `protobuf:"varint,60,opt,name=audit_keep,json=auditKeep,proto3" json:"audit_keep,omitempty"`               // how long nodes keep audit rows that are archived; 0: for ever
 	AuditWitnesses   string                 `protobuf:"bytes,61,opt,name=audit_witnesses,json=auditWitnesses,proto3" json:"audit_witnesses,omitempty"` // who signs checkpoints beside the log, as audit.ParseWitnesses reads it; empty: nobody
+	VaultApi         bool                   `protobuf:"varint,62,opt,name=vault_api,json=vaultApi,proto3" json:"vault_api,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -1005,6 +1061,13 @@ func (x *Settings) GetAuditWitnesses() string {
 		return x.AuditWitnesses
 	}
 	return ""
+}
+
+func (x *Settings) GetVaultApi() bool {
+	if x != nil {
+		return x.VaultApi
+	}
+	return false
 }
 
 // Witnessed is the newest checkpoint of the audit that the cluster's witnesses signed.
@@ -1650,8 +1713,9 @@ func (x *Head) GetPurgeAt() int64 {
 // Binding says which requests brokers may put a value into.
 type Binding struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Service       string                 `protobuf:"bytes,1,opt,name=service,proto3" json:"service,omitempty"` // name of a preset, or empty
-	Targets       []*Target              `protobuf:"bytes,2,rep,name=targets,proto3" json:"targets,omitempty"` // the first that fits a request decides
+	Service       string                 `protobuf:"bytes,1,opt,name=service,proto3" json:"service,omitempty"`   // name of a preset, or empty
+	Targets       []*Target              `protobuf:"bytes,2,rep,name=targets,proto3" json:"targets,omitempty"`   // the first that fits a request decides
+	Exchange      *Exchange              `protobuf:"bytes,3,opt,name=exchange,proto3" json:"exchange,omitempty"` // unset: the targets get the value itself
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1700,6 +1764,90 @@ func (x *Binding) GetTargets() []*Target {
 	return nil
 }
 
+func (x *Binding) GetExchange() *Exchange {
+	if x != nil {
+		return x.Exchange
+	}
+	return nil
+}
+
+// Exchange has the fields and numbers of hexr.v1.Exchange.
+type Exchange struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Kind          Exchange_Kind          `protobuf:"varint,1,opt,name=kind,proto3,enum=hexr.fsm.v1.Exchange_Kind" json:"kind,omitempty"`
+	Url           string                 `protobuf:"bytes,2,opt,name=url,proto3" json:"url,omitempty"`
+	ClientId      string                 `protobuf:"bytes,3,opt,name=client_id,json=clientId,proto3" json:"client_id,omitempty"`
+	Basic         bool                   `protobuf:"varint,4,opt,name=basic,proto3" json:"basic,omitempty"`
+	Params        map[string]string      `protobuf:"bytes,5,rep,name=params,proto3" json:"params,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Exchange) Reset() {
+	*x = Exchange{}
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Exchange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Exchange) ProtoMessage() {}
+
+func (x *Exchange) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Exchange.ProtoReflect.Descriptor instead.
+func (*Exchange) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *Exchange) GetKind() Exchange_Kind {
+	if x != nil {
+		return x.Kind
+	}
+	return Exchange_KIND_UNSPECIFIED
+}
+
+func (x *Exchange) GetUrl() string {
+	if x != nil {
+		return x.Url
+	}
+	return ""
+}
+
+func (x *Exchange) GetClientId() string {
+	if x != nil {
+		return x.ClientId
+	}
+	return ""
+}
+
+func (x *Exchange) GetBasic() bool {
+	if x != nil {
+		return x.Basic
+	}
+	return false
+}
+
+func (x *Exchange) GetParams() map[string]string {
+	if x != nil {
+		return x.Params
+	}
+	return nil
+}
+
 type Target struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Host          string                 `protobuf:"bytes,1,opt,name=host,proto3" json:"host,omitempty"`
@@ -1707,15 +1855,16 @@ type Target struct {
 	Prefix        string                 `protobuf:"bytes,3,opt,name=prefix,proto3" json:"prefix,omitempty"`   // of the path, by whole segments; empty: every path
 	Methods       []string               `protobuf:"bytes,4,rep,name=methods,proto3" json:"methods,omitempty"` // none: every one
 	Place         Target_Place           `protobuf:"varint,5,opt,name=place,proto3,enum=hexr.fsm.v1.Target_Place" json:"place,omitempty"`
-	Name          string                 `protobuf:"bytes,6,opt,name=name,proto3" json:"name,omitempty"`     // of the header or parameter; of basic authentication the user
-	Before        string                 `protobuf:"bytes,7,opt,name=before,proto3" json:"before,omitempty"` // text before the value in a header
+	Name          string                 `protobuf:"bytes,6,opt,name=name,proto3" json:"name,omitempty"`         // of the header or parameter; of basic authentication the user
+	Before        string                 `protobuf:"bytes,7,opt,name=before,proto3" json:"before,omitempty"`     // text before the value in a header
+	Database      string                 `protobuf:"bytes,8,opt,name=database,proto3" json:"database,omitempty"` // PostgreSQL; name is the role
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Target) Reset() {
 	*x = Target{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[14]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1727,7 +1876,7 @@ func (x *Target) String() string {
 func (*Target) ProtoMessage() {}
 
 func (x *Target) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[14]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1740,7 +1889,7 @@ func (x *Target) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Target.ProtoReflect.Descriptor instead.
 func (*Target) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{14}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Target) GetHost() string {
@@ -1792,6 +1941,13 @@ func (x *Target) GetBefore() string {
 	return ""
 }
 
+func (x *Target) GetDatabase() string {
+	if x != nil {
+		return x.Database
+	}
+	return ""
+}
+
 // Rotation is one that is under way. Its generation is the fencing token.
 type Rotation struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1808,7 +1964,7 @@ type Rotation struct {
 
 func (x *Rotation) Reset() {
 	*x = Rotation{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[15]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1820,7 +1976,7 @@ func (x *Rotation) String() string {
 func (*Rotation) ProtoMessage() {}
 
 func (x *Rotation) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[15]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1833,7 +1989,7 @@ func (x *Rotation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rotation.ProtoReflect.Descriptor instead.
 func (*Rotation) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{15}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Rotation) GetHolder() string {
@@ -1898,13 +2054,14 @@ type VersionMeta struct {
 	Brokered      bool                   `protobuf:"varint,9,opt,name=brokered,proto3" json:"brokered,omitempty"`                    // never readable: for brokers alone
 	Role          *CloudRole             `protobuf:"bytes,10,opt,name=role,proto3" json:"role,omitempty"`                            // set: it has no value, and agents get tokens for it
 	Canary        Canary                 `protobuf:"varint,11,opt,name=canary,proto3,enum=hexr.fsm.v1.Canary" json:"canary,omitempty"`
+	Object        bool                   `protobuf:"varint,12,opt,name=object,proto3" json:"object,omitempty"` // the value is a JSON object of fields
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *VersionMeta) Reset() {
 	*x = VersionMeta{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[16]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1916,7 +2073,7 @@ func (x *VersionMeta) String() string {
 func (*VersionMeta) ProtoMessage() {}
 
 func (x *VersionMeta) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[16]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1929,7 +2086,7 @@ func (x *VersionMeta) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VersionMeta.ProtoReflect.Descriptor instead.
 func (*VersionMeta) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{16}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *VersionMeta) GetVersion() uint64 {
@@ -2009,6 +2166,13 @@ func (x *VersionMeta) GetCanary() Canary {
 	return Canary_CANARY_NONE
 }
 
+func (x *VersionMeta) GetObject() bool {
+	if x != nil {
+		return x.Object
+	}
+	return false
+}
+
 type Labels struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Labels        map[string]string      `protobuf:"bytes,1,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
@@ -2018,7 +2182,7 @@ type Labels struct {
 
 func (x *Labels) Reset() {
 	*x = Labels{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[17]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2030,7 +2194,7 @@ func (x *Labels) String() string {
 func (*Labels) ProtoMessage() {}
 
 func (x *Labels) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[17]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2043,7 +2207,7 @@ func (x *Labels) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Labels.ProtoReflect.Descriptor instead.
 func (*Labels) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{17}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Labels) GetLabels() map[string]string {
@@ -2065,7 +2229,7 @@ type CloudRole struct {
 
 func (x *CloudRole) Reset() {
 	*x = CloudRole{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[18]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2077,7 +2241,7 @@ func (x *CloudRole) String() string {
 func (*CloudRole) ProtoMessage() {}
 
 func (x *CloudRole) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[18]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2090,7 +2254,7 @@ func (x *CloudRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloudRole.ProtoReflect.Descriptor instead.
 func (*CloudRole) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{18}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *CloudRole) GetProvider() string {
@@ -2126,7 +2290,7 @@ type Value struct {
 
 func (x *Value) Reset() {
 	*x = Value{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[19]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2138,7 +2302,7 @@ func (x *Value) String() string {
 func (*Value) ProtoMessage() {}
 
 func (x *Value) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[19]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2151,7 +2315,7 @@ func (x *Value) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Value.ProtoReflect.Descriptor instead.
 func (*Value) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{19}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Value) GetSealed() []byte {
@@ -2185,7 +2349,7 @@ type Siblings struct {
 
 func (x *Siblings) Reset() {
 	*x = Siblings{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[20]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2197,7 +2361,7 @@ func (x *Siblings) String() string {
 func (*Siblings) ProtoMessage() {}
 
 func (x *Siblings) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[20]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2210,7 +2374,7 @@ func (x *Siblings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Siblings.ProtoReflect.Descriptor instead.
 func (*Siblings) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{20}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Siblings) GetScopes() uint64 {
@@ -2234,7 +2398,7 @@ type Page struct {
 
 func (x *Page) Reset() {
 	*x = Page{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[21]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2246,7 +2410,7 @@ func (x *Page) String() string {
 func (*Page) ProtoMessage() {}
 
 func (x *Page) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[21]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2259,7 +2423,7 @@ func (x *Page) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Page.ProtoReflect.Descriptor instead.
 func (*Page) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{21}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Page) GetPaths() []string {
@@ -2293,7 +2457,7 @@ type Usage struct {
 
 func (x *Usage) Reset() {
 	*x = Usage{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[22]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2305,7 +2469,7 @@ func (x *Usage) String() string {
 func (*Usage) ProtoMessage() {}
 
 func (x *Usage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[22]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2318,7 +2482,7 @@ func (x *Usage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Usage.ProtoReflect.Descriptor instead.
 func (*Usage) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{22}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Usage) GetSecrets() uint64 {
@@ -2345,7 +2509,7 @@ type SecretRequests struct {
 
 func (x *SecretRequests) Reset() {
 	*x = SecretRequests{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[23]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2357,7 +2521,7 @@ func (x *SecretRequests) String() string {
 func (*SecretRequests) ProtoMessage() {}
 
 func (x *SecretRequests) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[23]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2370,7 +2534,7 @@ func (x *SecretRequests) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretRequests.ProtoReflect.Descriptor instead.
 func (*SecretRequests) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{23}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SecretRequests) GetRequests() []*SecretRequest {
@@ -2397,7 +2561,7 @@ type SecretRequest struct {
 
 func (x *SecretRequest) Reset() {
 	*x = SecretRequest{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[24]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2409,7 +2573,7 @@ func (x *SecretRequest) String() string {
 func (*SecretRequest) ProtoMessage() {}
 
 func (x *SecretRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[24]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2422,7 +2586,7 @@ func (x *SecretRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretRequest.ProtoReflect.Descriptor instead.
 func (*SecretRequest) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{24}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *SecretRequest) GetId() uint64 {
@@ -2493,7 +2657,7 @@ type Expiry struct {
 
 func (x *Expiry) Reset() {
 	*x = Expiry{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[25]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2505,7 +2669,7 @@ func (x *Expiry) String() string {
 func (*Expiry) ProtoMessage() {}
 
 func (x *Expiry) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[25]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2518,7 +2682,7 @@ func (x *Expiry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expiry.ProtoReflect.Descriptor instead.
 func (*Expiry) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{25}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Expiry) GetKind() Expiry_Kind {
@@ -2560,7 +2724,7 @@ type Key struct {
 
 func (x *Key) Reset() {
 	*x = Key{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[26]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2572,7 +2736,7 @@ func (x *Key) String() string {
 func (*Key) ProtoMessage() {}
 
 func (x *Key) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[26]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2585,7 +2749,7 @@ func (x *Key) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Key.ProtoReflect.Descriptor instead.
 func (*Key) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{26}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Key) GetKind() Key_Kind {
@@ -2661,7 +2825,7 @@ type Keys struct {
 
 func (x *Keys) Reset() {
 	*x = Keys{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[27]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2673,7 +2837,7 @@ func (x *Keys) String() string {
 func (*Keys) ProtoMessage() {}
 
 func (x *Keys) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[27]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2686,7 +2850,7 @@ func (x *Keys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Keys.ProtoReflect.Descriptor instead.
 func (*Keys) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{27}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Keys) GetKeys() []*Key {
@@ -2714,7 +2878,7 @@ type KeyUses struct {
 
 func (x *KeyUses) Reset() {
 	*x = KeyUses{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[28]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2726,7 +2890,7 @@ func (x *KeyUses) String() string {
 func (*KeyUses) ProtoMessage() {}
 
 func (x *KeyUses) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[28]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2739,7 +2903,7 @@ func (x *KeyUses) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyUses.ProtoReflect.Descriptor instead.
 func (*KeyUses) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{28}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *KeyUses) GetKeyId() uint32 {
@@ -2769,7 +2933,7 @@ type ChangeLog struct {
 
 func (x *ChangeLog) Reset() {
 	*x = ChangeLog{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[29]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2781,7 +2945,7 @@ func (x *ChangeLog) String() string {
 func (*ChangeLog) ProtoMessage() {}
 
 func (x *ChangeLog) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[29]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2794,7 +2958,7 @@ func (x *ChangeLog) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeLog.ProtoReflect.Descriptor instead.
 func (*ChangeLog) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{29}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ChangeLog) GetFirst() uint64 {
@@ -2836,7 +3000,7 @@ type Position struct {
 
 func (x *Position) Reset() {
 	*x = Position{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[30]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2848,7 +3012,7 @@ func (x *Position) String() string {
 func (*Position) ProtoMessage() {}
 
 func (x *Position) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[30]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2861,7 +3025,7 @@ func (x *Position) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Position.ProtoReflect.Descriptor instead.
 func (*Position) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{30}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Position) GetIndex() uint64 {
@@ -2893,7 +3057,7 @@ type Change struct {
 
 func (x *Change) Reset() {
 	*x = Change{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[31]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2905,7 +3069,7 @@ func (x *Change) String() string {
 func (*Change) ProtoMessage() {}
 
 func (x *Change) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[31]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2918,7 +3082,7 @@ func (x *Change) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Change.ProtoReflect.Descriptor instead.
 func (*Change) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{31}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Change) GetPosition() *Position {
@@ -2972,7 +3136,7 @@ type Blocked struct {
 
 func (x *Blocked) Reset() {
 	*x = Blocked{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[32]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2984,7 +3148,7 @@ func (x *Blocked) String() string {
 func (*Blocked) ProtoMessage() {}
 
 func (x *Blocked) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[32]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2997,7 +3161,7 @@ func (x *Blocked) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Blocked.ProtoReflect.Descriptor instead.
 func (*Blocked) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{32}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Blocked) GetSubjects() []string {
@@ -3017,7 +3181,7 @@ type Members struct {
 
 func (x *Members) Reset() {
 	*x = Members{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[33]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3029,7 +3193,7 @@ func (x *Members) String() string {
 func (*Members) ProtoMessage() {}
 
 func (x *Members) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[33]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3042,7 +3206,7 @@ func (x *Members) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Members.ProtoReflect.Descriptor instead.
 func (*Members) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{33}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Members) GetMembers() []*Member {
@@ -3068,7 +3232,7 @@ type Tokens struct {
 
 func (x *Tokens) Reset() {
 	*x = Tokens{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[34]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3080,7 +3244,7 @@ func (x *Tokens) String() string {
 func (*Tokens) ProtoMessage() {}
 
 func (x *Tokens) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[34]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3093,7 +3257,7 @@ func (x *Tokens) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tokens.ProtoReflect.Descriptor instead.
 func (*Tokens) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{34}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Tokens) GetTokens() []*Token {
@@ -3144,7 +3308,7 @@ const file_fsm_fsmpb_state_proto_rawDesc = "" +
 	"\x06Server\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x14\n" +
-	"\x05voter\x18\x03 \x01(\bR\x05voter\"\xd6\x05\n" +
+	"\x05voter\x18\x03 \x01(\bR\x05voter\"\xf3\x05\n" +
 	"\bSettings\x12,\n" +
 	"\x12join_without_token\x18\x01 \x01(\bR\x10joinWithoutToken\x12\x19\n" +
 	"\bjwt_svid\x18\x02 \x01(\bR\ajwtSvid\x12&\n" +
@@ -3168,7 +3332,8 @@ const file_fsm_fsmpb_state_proto_rawDesc = "" +
 	"\fchanges_kept\x182 \x01(\x04R\vchangesKept\x12\x1d\n" +
 	"\n" +
 	"audit_keep\x18< \x01(\x03R\tauditKeep\x12'\n" +
-	"\x0faudit_witnesses\x18= \x01(\tR\x0eauditWitnesses\"S\n" +
+	"\x0faudit_witnesses\x18= \x01(\tR\x0eauditWitnesses\x12\x1b\n" +
+	"\tvault_api\x18> \x01(\bR\bvaultApi\"S\n" +
 	"\tWitnessed\x12\x1e\n" +
 	"\n" +
 	"checkpoint\x18\x01 \x01(\fR\n" +
@@ -3234,10 +3399,25 @@ const file_fsm_fsmpb_state_proto_rawDesc = "" +
 	"\aoverdue\x18\x1a \x01(\bR\aoverdue\x12.\n" +
 	"\abinding\x18\x1b \x01(\v2\x14.hexr.fsm.v1.BindingR\abinding\x12\x1a\n" +
 	"\bprevious\x18\x1c \x01(\x04R\bprevious\x12\x19\n" +
-	"\bpurge_at\x18\x1d \x01(\x03R\apurgeAt\"R\n" +
+	"\bpurge_at\x18\x1d \x01(\x03R\apurgeAt\"\x85\x01\n" +
 	"\aBinding\x12\x18\n" +
 	"\aservice\x18\x01 \x01(\tR\aservice\x12-\n" +
-	"\atargets\x18\x02 \x03(\v2\x13.hexr.fsm.v1.TargetR\atargets\"\xa5\x02\n" +
+	"\atargets\x18\x02 \x03(\v2\x13.hexr.fsm.v1.TargetR\atargets\x121\n" +
+	"\bexchange\x18\x03 \x01(\v2\x15.hexr.fsm.v1.ExchangeR\bexchange\"\xdd\x02\n" +
+	"\bExchange\x12.\n" +
+	"\x04kind\x18\x01 \x01(\x0e2\x1a.hexr.fsm.v1.Exchange.KindR\x04kind\x12\x10\n" +
+	"\x03url\x18\x02 \x01(\tR\x03url\x12\x1b\n" +
+	"\tclient_id\x18\x03 \x01(\tR\bclientId\x12\x14\n" +
+	"\x05basic\x18\x04 \x01(\bR\x05basic\x129\n" +
+	"\x06params\x18\x05 \x03(\v2!.hexr.fsm.v1.Exchange.ParamsEntryR\x06params\x1a9\n" +
+	"\vParamsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"f\n" +
+	"\x04Kind\x12\x14\n" +
+	"\x10KIND_UNSPECIFIED\x10\x00\x12\x1b\n" +
+	"\x17KIND_CLIENT_CREDENTIALS\x10\x01\x12\x16\n" +
+	"\x12KIND_REFRESH_TOKEN\x10\x02\x12\x13\n" +
+	"\x0fKIND_GITHUB_APP\x10\x03\"\xd5\x02\n" +
 	"\x06Target\x12\x12\n" +
 	"\x04host\x18\x01 \x01(\tR\x04host\x12\x12\n" +
 	"\x04port\x18\x02 \x01(\rR\x04port\x12\x16\n" +
@@ -3245,13 +3425,15 @@ const file_fsm_fsmpb_state_proto_rawDesc = "" +
 	"\amethods\x18\x04 \x03(\tR\amethods\x12/\n" +
 	"\x05place\x18\x05 \x01(\x0e2\x19.hexr.fsm.v1.Target.PlaceR\x05place\x12\x12\n" +
 	"\x04name\x18\x06 \x01(\tR\x04name\x12\x16\n" +
-	"\x06before\x18\a \x01(\tR\x06before\"d\n" +
+	"\x06before\x18\a \x01(\tR\x06before\x12\x1a\n" +
+	"\bdatabase\x18\b \x01(\tR\bdatabase\"x\n" +
 	"\x05Place\x12\x15\n" +
 	"\x11PLACE_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fPLACE_BEARER\x10\x01\x12\x10\n" +
 	"\fPLACE_HEADER\x10\x02\x12\x0f\n" +
 	"\vPLACE_BASIC\x10\x03\x12\x0f\n" +
-	"\vPLACE_QUERY\x10\x04\"\xce\x01\n" +
+	"\vPLACE_QUERY\x10\x04\x12\x12\n" +
+	"\x0ePLACE_POSTGRES\x10\x05\"\xce\x01\n" +
 	"\bRotation\x12\x16\n" +
 	"\x06holder\x18\x01 \x01(\tR\x06holder\x12\x1e\n" +
 	"\n" +
@@ -3262,7 +3444,7 @@ const file_fsm_fsmpb_state_proto_rawDesc = "" +
 	"\apending\x18\x04 \x01(\x04R\apending\x12\x12\n" +
 	"\x04base\x18\x05 \x01(\x04R\x04base\x12%\n" +
 	"\x0eby_provisioner\x18\x06 \x01(\bR\rbyProvisioner\x12\x14\n" +
-	"\x05grace\x18\a \x01(\x03R\x05grace\"\xdf\x02\n" +
+	"\x05grace\x18\a \x01(\x03R\x05grace\"\xf7\x02\n" +
 	"\vVersionMeta\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\x12\x1d\n" +
 	"\n" +
@@ -3277,7 +3459,8 @@ const file_fsm_fsmpb_state_proto_rawDesc = "" +
 	"\bbrokered\x18\t \x01(\bR\bbrokered\x12*\n" +
 	"\x04role\x18\n" +
 	" \x01(\v2\x16.hexr.fsm.v1.CloudRoleR\x04role\x12+\n" +
-	"\x06canary\x18\v \x01(\x0e2\x13.hexr.fsm.v1.CanaryR\x06canary\"|\n" +
+	"\x06canary\x18\v \x01(\x0e2\x13.hexr.fsm.v1.CanaryR\x06canary\x12\x16\n" +
+	"\x06object\x18\f \x01(\bR\x06object\"|\n" +
 	"\x06Labels\x127\n" +
 	"\x06labels\x18\x01 \x03(\v2\x1f.hexr.fsm.v1.Labels.LabelsEntryR\x06labels\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
@@ -3413,90 +3596,96 @@ func file_fsm_fsmpb_state_proto_rawDescGZIP() []byte {
 	return file_fsm_fsmpb_state_proto_rawDescData
 }
 
-var file_fsm_fsmpb_state_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
-var file_fsm_fsmpb_state_proto_msgTypes = make([]protoimpl.MessageInfo, 37)
+var file_fsm_fsmpb_state_proto_enumTypes = make([]protoimpl.EnumInfo, 8)
+var file_fsm_fsmpb_state_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
 var file_fsm_fsmpb_state_proto_goTypes = []any{
 	(Canary)(0),              // 0: hexr.fsm.v1.Canary
-	(Target_Place)(0),        // 1: hexr.fsm.v1.Target.Place
-	(SecretRequest_State)(0), // 2: hexr.fsm.v1.SecretRequest.State
-	(Expiry_Kind)(0),         // 3: hexr.fsm.v1.Expiry.Kind
-	(Key_Kind)(0),            // 4: hexr.fsm.v1.Key.Kind
-	(Key_State)(0),           // 5: hexr.fsm.v1.Key.State
-	(Change_Kind)(0),         // 6: hexr.fsm.v1.Change.Kind
-	(*Meta)(nil),             // 7: hexr.fsm.v1.Meta
-	(*Epoch)(nil),            // 8: hexr.fsm.v1.Epoch
-	(*Mark)(nil),             // 9: hexr.fsm.v1.Mark
-	(*Configuration)(nil),    // 10: hexr.fsm.v1.Configuration
-	(*Server)(nil),           // 11: hexr.fsm.v1.Server
-	(*Settings)(nil),         // 12: hexr.fsm.v1.Settings
-	(*Witnessed)(nil),        // 13: hexr.fsm.v1.Witnessed
-	(*IdentityRule)(nil),     // 14: hexr.fsm.v1.IdentityRule
-	(*IdentityRules)(nil),    // 15: hexr.fsm.v1.IdentityRules
-	(*RefusedIdentity)(nil),  // 16: hexr.fsm.v1.RefusedIdentity
-	(*Member)(nil),           // 17: hexr.fsm.v1.Member
-	(*Token)(nil),            // 18: hexr.fsm.v1.Token
-	(*Head)(nil),             // 19: hexr.fsm.v1.Head
-	(*Binding)(nil),          // 20: hexr.fsm.v1.Binding
-	(*Target)(nil),           // 21: hexr.fsm.v1.Target
-	(*Rotation)(nil),         // 22: hexr.fsm.v1.Rotation
-	(*VersionMeta)(nil),      // 23: hexr.fsm.v1.VersionMeta
-	(*Labels)(nil),           // 24: hexr.fsm.v1.Labels
-	(*CloudRole)(nil),        // 25: hexr.fsm.v1.CloudRole
-	(*Value)(nil),            // 26: hexr.fsm.v1.Value
-	(*Siblings)(nil),         // 27: hexr.fsm.v1.Siblings
-	(*Page)(nil),             // 28: hexr.fsm.v1.Page
-	(*Usage)(nil),            // 29: hexr.fsm.v1.Usage
-	(*SecretRequests)(nil),   // 30: hexr.fsm.v1.SecretRequests
-	(*SecretRequest)(nil),    // 31: hexr.fsm.v1.SecretRequest
-	(*Expiry)(nil),           // 32: hexr.fsm.v1.Expiry
-	(*Key)(nil),              // 33: hexr.fsm.v1.Key
-	(*Keys)(nil),             // 34: hexr.fsm.v1.Keys
-	(*KeyUses)(nil),          // 35: hexr.fsm.v1.KeyUses
-	(*ChangeLog)(nil),        // 36: hexr.fsm.v1.ChangeLog
-	(*Position)(nil),         // 37: hexr.fsm.v1.Position
-	(*Change)(nil),           // 38: hexr.fsm.v1.Change
-	(*Blocked)(nil),          // 39: hexr.fsm.v1.Blocked
-	(*Members)(nil),          // 40: hexr.fsm.v1.Members
-	(*Tokens)(nil),           // 41: hexr.fsm.v1.Tokens
-	nil,                      // 42: hexr.fsm.v1.Labels.LabelsEntry
-	nil,                      // 43: hexr.fsm.v1.CloudRole.SettingsEntry
+	(Exchange_Kind)(0),       // 1: hexr.fsm.v1.Exchange.Kind
+	(Target_Place)(0),        // 2: hexr.fsm.v1.Target.Place
+	(SecretRequest_State)(0), // 3: hexr.fsm.v1.SecretRequest.State
+	(Expiry_Kind)(0),         // 4: hexr.fsm.v1.Expiry.Kind
+	(Key_Kind)(0),            // 5: hexr.fsm.v1.Key.Kind
+	(Key_State)(0),           // 6: hexr.fsm.v1.Key.State
+	(Change_Kind)(0),         // 7: hexr.fsm.v1.Change.Kind
+	(*Meta)(nil),             // 8: hexr.fsm.v1.Meta
+	(*Epoch)(nil),            // 9: hexr.fsm.v1.Epoch
+	(*Mark)(nil),             // 10: hexr.fsm.v1.Mark
+	(*Configuration)(nil),    // 11: hexr.fsm.v1.Configuration
+	(*Server)(nil),           // 12: hexr.fsm.v1.Server
+	(*Settings)(nil),         // 13: hexr.fsm.v1.Settings
+	(*Witnessed)(nil),        // 14: hexr.fsm.v1.Witnessed
+	(*IdentityRule)(nil),     // 15: hexr.fsm.v1.IdentityRule
+	(*IdentityRules)(nil),    // 16: hexr.fsm.v1.IdentityRules
+	(*RefusedIdentity)(nil),  // 17: hexr.fsm.v1.RefusedIdentity
+	(*Member)(nil),           // 18: hexr.fsm.v1.Member
+	(*Token)(nil),            // 19: hexr.fsm.v1.Token
+	(*Head)(nil),             // 20: hexr.fsm.v1.Head
+	(*Binding)(nil),          // 21: hexr.fsm.v1.Binding
+	(*Exchange)(nil),         // 22: hexr.fsm.v1.Exchange
+	(*Target)(nil),           // 23: hexr.fsm.v1.Target
+	(*Rotation)(nil),         // 24: hexr.fsm.v1.Rotation
+	(*VersionMeta)(nil),      // 25: hexr.fsm.v1.VersionMeta
+	(*Labels)(nil),           // 26: hexr.fsm.v1.Labels
+	(*CloudRole)(nil),        // 27: hexr.fsm.v1.CloudRole
+	(*Value)(nil),            // 28: hexr.fsm.v1.Value
+	(*Siblings)(nil),         // 29: hexr.fsm.v1.Siblings
+	(*Page)(nil),             // 30: hexr.fsm.v1.Page
+	(*Usage)(nil),            // 31: hexr.fsm.v1.Usage
+	(*SecretRequests)(nil),   // 32: hexr.fsm.v1.SecretRequests
+	(*SecretRequest)(nil),    // 33: hexr.fsm.v1.SecretRequest
+	(*Expiry)(nil),           // 34: hexr.fsm.v1.Expiry
+	(*Key)(nil),              // 35: hexr.fsm.v1.Key
+	(*Keys)(nil),             // 36: hexr.fsm.v1.Keys
+	(*KeyUses)(nil),          // 37: hexr.fsm.v1.KeyUses
+	(*ChangeLog)(nil),        // 38: hexr.fsm.v1.ChangeLog
+	(*Position)(nil),         // 39: hexr.fsm.v1.Position
+	(*Change)(nil),           // 40: hexr.fsm.v1.Change
+	(*Blocked)(nil),          // 41: hexr.fsm.v1.Blocked
+	(*Members)(nil),          // 42: hexr.fsm.v1.Members
+	(*Tokens)(nil),           // 43: hexr.fsm.v1.Tokens
+	nil,                      // 44: hexr.fsm.v1.Exchange.ParamsEntry
+	nil,                      // 45: hexr.fsm.v1.Labels.LabelsEntry
+	nil,                      // 46: hexr.fsm.v1.CloudRole.SettingsEntry
 }
 var file_fsm_fsmpb_state_proto_depIdxs = []int32{
-	10, // 0: hexr.fsm.v1.Meta.configuration:type_name -> hexr.fsm.v1.Configuration
-	9,  // 1: hexr.fsm.v1.Meta.marks:type_name -> hexr.fsm.v1.Mark
-	35, // 2: hexr.fsm.v1.Meta.value_key_uses:type_name -> hexr.fsm.v1.KeyUses
-	8,  // 3: hexr.fsm.v1.Meta.epoch:type_name -> hexr.fsm.v1.Epoch
-	8,  // 4: hexr.fsm.v1.Epoch.before:type_name -> hexr.fsm.v1.Epoch
-	11, // 5: hexr.fsm.v1.Configuration.servers:type_name -> hexr.fsm.v1.Server
-	14, // 6: hexr.fsm.v1.IdentityRules.rules:type_name -> hexr.fsm.v1.IdentityRule
-	16, // 7: hexr.fsm.v1.IdentityRules.refused:type_name -> hexr.fsm.v1.RefusedIdentity
-	23, // 8: hexr.fsm.v1.Head.versions:type_name -> hexr.fsm.v1.VersionMeta
-	22, // 9: hexr.fsm.v1.Head.rotation:type_name -> hexr.fsm.v1.Rotation
-	20, // 10: hexr.fsm.v1.Head.binding:type_name -> hexr.fsm.v1.Binding
-	21, // 11: hexr.fsm.v1.Binding.targets:type_name -> hexr.fsm.v1.Target
-	1,  // 12: hexr.fsm.v1.Target.place:type_name -> hexr.fsm.v1.Target.Place
-	25, // 13: hexr.fsm.v1.VersionMeta.role:type_name -> hexr.fsm.v1.CloudRole
-	0,  // 14: hexr.fsm.v1.VersionMeta.canary:type_name -> hexr.fsm.v1.Canary
-	42, // 15: hexr.fsm.v1.Labels.labels:type_name -> hexr.fsm.v1.Labels.LabelsEntry
-	43, // 16: hexr.fsm.v1.CloudRole.settings:type_name -> hexr.fsm.v1.CloudRole.SettingsEntry
-	31, // 17: hexr.fsm.v1.SecretRequests.requests:type_name -> hexr.fsm.v1.SecretRequest
-	2,  // 18: hexr.fsm.v1.SecretRequest.state:type_name -> hexr.fsm.v1.SecretRequest.State
-	3,  // 19: hexr.fsm.v1.Expiry.kind:type_name -> hexr.fsm.v1.Expiry.Kind
-	4,  // 20: hexr.fsm.v1.Key.kind:type_name -> hexr.fsm.v1.Key.Kind
-	5,  // 21: hexr.fsm.v1.Key.state:type_name -> hexr.fsm.v1.Key.State
-	33, // 22: hexr.fsm.v1.Keys.keys:type_name -> hexr.fsm.v1.Key
-	37, // 23: hexr.fsm.v1.ChangeLog.last:type_name -> hexr.fsm.v1.Position
-	37, // 24: hexr.fsm.v1.ChangeLog.trimmed:type_name -> hexr.fsm.v1.Position
-	37, // 25: hexr.fsm.v1.Change.position:type_name -> hexr.fsm.v1.Position
-	6,  // 26: hexr.fsm.v1.Change.kind:type_name -> hexr.fsm.v1.Change.Kind
-	17, // 27: hexr.fsm.v1.Members.members:type_name -> hexr.fsm.v1.Member
-	17, // 28: hexr.fsm.v1.Members.replaced:type_name -> hexr.fsm.v1.Member
-	18, // 29: hexr.fsm.v1.Tokens.tokens:type_name -> hexr.fsm.v1.Token
-	30, // [30:30] is the sub-list for method output_type
-	30, // [30:30] is the sub-list for method input_type
-	30, // [30:30] is the sub-list for extension type_name
-	30, // [30:30] is the sub-list for extension extendee
-	0,  // [0:30] is the sub-list for field type_name
+	11, // 0: hexr.fsm.v1.Meta.configuration:type_name -> hexr.fsm.v1.Configuration
+	10, // 1: hexr.fsm.v1.Meta.marks:type_name -> hexr.fsm.v1.Mark
+	37, // 2: hexr.fsm.v1.Meta.value_key_uses:type_name -> hexr.fsm.v1.KeyUses
+	9,  // 3: hexr.fsm.v1.Meta.epoch:type_name -> hexr.fsm.v1.Epoch
+	9,  // 4: hexr.fsm.v1.Epoch.before:type_name -> hexr.fsm.v1.Epoch
+	12, // 5: hexr.fsm.v1.Configuration.servers:type_name -> hexr.fsm.v1.Server
+	15, // 6: hexr.fsm.v1.IdentityRules.rules:type_name -> hexr.fsm.v1.IdentityRule
+	17, // 7: hexr.fsm.v1.IdentityRules.refused:type_name -> hexr.fsm.v1.RefusedIdentity
+	25, // 8: hexr.fsm.v1.Head.versions:type_name -> hexr.fsm.v1.VersionMeta
+	24, // 9: hexr.fsm.v1.Head.rotation:type_name -> hexr.fsm.v1.Rotation
+	21, // 10: hexr.fsm.v1.Head.binding:type_name -> hexr.fsm.v1.Binding
+	23, // 11: hexr.fsm.v1.Binding.targets:type_name -> hexr.fsm.v1.Target
+	22, // 12: hexr.fsm.v1.Binding.exchange:type_name -> hexr.fsm.v1.Exchange
+	1,  // 13: hexr.fsm.v1.Exchange.kind:type_name -> hexr.fsm.v1.Exchange.Kind
+	44, // 14: hexr.fsm.v1.Exchange.params:type_name -> hexr.fsm.v1.Exchange.ParamsEntry
+	2,  // 15: hexr.fsm.v1.Target.place:type_name -> hexr.fsm.v1.Target.Place
+	27, // 16: hexr.fsm.v1.VersionMeta.role:type_name -> hexr.fsm.v1.CloudRole
+	0,  // 17: hexr.fsm.v1.VersionMeta.canary:type_name -> hexr.fsm.v1.Canary
+	45, // 18: hexr.fsm.v1.Labels.labels:type_name -> hexr.fsm.v1.Labels.LabelsEntry
+	46, // 19: hexr.fsm.v1.CloudRole.settings:type_name -> hexr.fsm.v1.CloudRole.SettingsEntry
+	33, // 20: hexr.fsm.v1.SecretRequests.requests:type_name -> hexr.fsm.v1.SecretRequest
+	3,  // 21: hexr.fsm.v1.SecretRequest.state:type_name -> hexr.fsm.v1.SecretRequest.State
+	4,  // 22: hexr.fsm.v1.Expiry.kind:type_name -> hexr.fsm.v1.Expiry.Kind
+	5,  // 23: hexr.fsm.v1.Key.kind:type_name -> hexr.fsm.v1.Key.Kind
+	6,  // 24: hexr.fsm.v1.Key.state:type_name -> hexr.fsm.v1.Key.State
+	35, // 25: hexr.fsm.v1.Keys.keys:type_name -> hexr.fsm.v1.Key
+	39, // 26: hexr.fsm.v1.ChangeLog.last:type_name -> hexr.fsm.v1.Position
+	39, // 27: hexr.fsm.v1.ChangeLog.trimmed:type_name -> hexr.fsm.v1.Position
+	39, // 28: hexr.fsm.v1.Change.position:type_name -> hexr.fsm.v1.Position
+	7,  // 29: hexr.fsm.v1.Change.kind:type_name -> hexr.fsm.v1.Change.Kind
+	18, // 30: hexr.fsm.v1.Members.members:type_name -> hexr.fsm.v1.Member
+	18, // 31: hexr.fsm.v1.Members.replaced:type_name -> hexr.fsm.v1.Member
+	19, // 32: hexr.fsm.v1.Tokens.tokens:type_name -> hexr.fsm.v1.Token
+	33, // [33:33] is the sub-list for method output_type
+	33, // [33:33] is the sub-list for method input_type
+	33, // [33:33] is the sub-list for extension type_name
+	33, // [33:33] is the sub-list for extension extendee
+	0,  // [0:33] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_state_proto_init() }
@@ -3509,8 +3698,8 @@ func file_fsm_fsmpb_state_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_fsmpb_state_proto_rawDesc), len(file_fsm_fsmpb_state_proto_rawDesc)),
-			NumEnums:      7,
-			NumMessages:   37,
+			NumEnums:      8,
+			NumMessages:   39,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

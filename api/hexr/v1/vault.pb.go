@@ -33,6 +33,7 @@ const (
 	Place_HEADER            Place = 2
 	Place_BASIC             Place = 3 // the password
 	Place_QUERY             Place = 4
+	Place_POSTGRES          Place = 5 // the password of a PostgreSQL login; needs feature level 1
 )
 
 // Enum value maps for Place.
@@ -43,6 +44,7 @@ var (
 		2: "HEADER",
 		3: "BASIC",
 		4: "QUERY",
+		5: "POSTGRES",
 	}
 	Place_value = map[string]int32{
 		"PLACE_UNSPECIFIED": 0,
@@ -50,6 +52,7 @@ var (
 		"HEADER":            2,
 		"BASIC":             3,
 		"QUERY":             4,
+		"POSTGRES":          5,
 	}
 )
 
@@ -78,6 +81,58 @@ func (x Place) Number() protoreflect.EnumNumber {
 // Deprecated: Use Place.Descriptor instead.
 func (Place) EnumDescriptor() ([]byte, []int) {
 	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{0}
+}
+
+type Exchange_Kind int32
+
+const (
+	Exchange_KIND_UNSPECIFIED   Exchange_Kind = 0
+	Exchange_CLIENT_CREDENTIALS Exchange_Kind = 1 // the secret is the OAuth client secret
+	Exchange_REFRESH_TOKEN      Exchange_Kind = 2 // the secret is an OAuth grant: a JSON object with refresh_token, which brokers keep up to date
+	Exchange_GITHUB_APP         Exchange_Kind = 3 // the secret is the app's private key in PEM
+)
+
+// Enum value maps for Exchange_Kind.
+var (
+	Exchange_Kind_name = map[int32]string{
+		0: "KIND_UNSPECIFIED",
+		1: "CLIENT_CREDENTIALS",
+		2: "REFRESH_TOKEN",
+		3: "GITHUB_APP",
+	}
+	Exchange_Kind_value = map[string]int32{
+		"KIND_UNSPECIFIED":   0,
+		"CLIENT_CREDENTIALS": 1,
+		"REFRESH_TOKEN":      2,
+		"GITHUB_APP":         3,
+	}
+)
+
+func (x Exchange_Kind) Enum() *Exchange_Kind {
+	p := new(Exchange_Kind)
+	*p = x
+	return p
+}
+
+func (x Exchange_Kind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (Exchange_Kind) Descriptor() protoreflect.EnumDescriptor {
+	return file_api_hexr_v1_vault_proto_enumTypes[1].Descriptor()
+}
+
+func (Exchange_Kind) Type() protoreflect.EnumType {
+	return &file_api_hexr_v1_vault_proto_enumTypes[1]
+}
+
+func (x Exchange_Kind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use Exchange_Kind.Descriptor instead.
+func (Exchange_Kind) EnumDescriptor() ([]byte, []int) {
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{3, 0}
 }
 
 type WatchEvent_Type int32
@@ -131,11 +186,11 @@ func (x WatchEvent_Type) String() string {
 }
 
 func (WatchEvent_Type) Descriptor() protoreflect.EnumDescriptor {
-	return file_api_hexr_v1_vault_proto_enumTypes[1].Descriptor()
+	return file_api_hexr_v1_vault_proto_enumTypes[2].Descriptor()
 }
 
 func (WatchEvent_Type) Type() protoreflect.EnumType {
-	return &file_api_hexr_v1_vault_proto_enumTypes[1]
+	return &file_api_hexr_v1_vault_proto_enumTypes[2]
 }
 
 func (x WatchEvent_Type) Number() protoreflect.EnumNumber {
@@ -144,7 +199,7 @@ func (x WatchEvent_Type) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use WatchEvent_Type.Descriptor instead.
 func (WatchEvent_Type) EnumDescriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{28, 0}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{29, 0}
 }
 
 type SecretRequest_State int32
@@ -183,11 +238,11 @@ func (x SecretRequest_State) String() string {
 }
 
 func (SecretRequest_State) Descriptor() protoreflect.EnumDescriptor {
-	return file_api_hexr_v1_vault_proto_enumTypes[2].Descriptor()
+	return file_api_hexr_v1_vault_proto_enumTypes[3].Descriptor()
 }
 
 func (SecretRequest_State) Type() protoreflect.EnumType {
-	return &file_api_hexr_v1_vault_proto_enumTypes[2]
+	return &file_api_hexr_v1_vault_proto_enumTypes[3]
 }
 
 func (x SecretRequest_State) Number() protoreflect.EnumNumber {
@@ -196,7 +251,7 @@ func (x SecretRequest_State) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use SecretRequest_State.Descriptor instead.
 func (SecretRequest_State) EnumDescriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{46, 0}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{51, 0}
 }
 
 type PutRequest struct {
@@ -223,7 +278,13 @@ type PutRequest struct {
 	// Destroy this version after this time; unset: never.
 	ExpiresIn *durationpb.Duration `protobuf:"bytes,11,opt,name=expires_in,json=expiresIn,proto3" json:"expires_in,omitempty"`
 	// For provisioners: the id of the open request that this put approves. Path and scope must be the request's.
-	Request       uint64 `protobuf:"varint,12,opt,name=request,proto3" json:"request,omitempty"`
+	Request uint64 `protobuf:"varint,12,opt,name=request,proto3" json:"request,omitempty"`
+	// Replaces value if this request's binding has an exchange. A node that knows no exchanges then refuses the put.
+	ExchangeSecret []byte `protobuf:"bytes,13,opt,name=exchange_secret,json=exchangeSecret,proto3" json:"exchange_secret,omitempty"`
+	// The value is a JSON object whose fields Vault clients see one by one. A brokered secret can't be an object.
+	Object bool `protobuf:"varint,14,opt,name=object,proto3" json:"object,omitempty"`
+	// Copy the current version's metadata; metadata must be empty.
+	KeepMetadata  bool `protobuf:"varint,15,opt,name=keep_metadata,json=keepMetadata,proto3" json:"keep_metadata,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -342,6 +403,27 @@ func (x *PutRequest) GetRequest() uint64 {
 	return 0
 }
 
+func (x *PutRequest) GetExchangeSecret() []byte {
+	if x != nil {
+		return x.ExchangeSecret
+	}
+	return nil
+}
+
+func (x *PutRequest) GetObject() bool {
+	if x != nil {
+		return x.Object
+	}
+	return false
+}
+
+func (x *PutRequest) GetKeepMetadata() bool {
+	if x != nil {
+		return x.KeepMetadata
+	}
+	return false
+}
+
 // CloudRole is a role that an agent may assume at a cloud or another service. Nothing in it is secret.
 type CloudRole struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
@@ -415,8 +497,9 @@ func (x *CloudRole) GetSettings() map[string]string {
 // Binding says where a broker may send a value that agents can't read.
 type Binding struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Service       string                 `protobuf:"bytes,1,opt,name=service,proto3" json:"service,omitempty"` // the name of a preset, or empty; it tells `hexrd run` which variables to set
-	Targets       []*Target              `protobuf:"bytes,2,rep,name=targets,proto3" json:"targets,omitempty"` // up to 8; the first that fits a request decides
+	Service       string                 `protobuf:"bytes,1,opt,name=service,proto3" json:"service,omitempty"`   // the name of a preset, or empty; it tells `hexrd run` which variables to set
+	Targets       []*Target              `protobuf:"bytes,2,rep,name=targets,proto3" json:"targets,omitempty"`   // up to 8; the first that fits a request decides
+	Exchange      *Exchange              `protobuf:"bytes,3,opt,name=exchange,proto3" json:"exchange,omitempty"` // unset: the targets get the value itself. Needs feature level 1
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -465,23 +548,109 @@ func (x *Binding) GetTargets() []*Target {
 	return nil
 }
 
-// Target is a service on the internet that gets the value, always over https.
+func (x *Binding) GetExchange() *Exchange {
+	if x != nil {
+		return x.Exchange
+	}
+	return nil
+}
+
+// Exchange says how a broker obtains access tokens with the secret. The targets get only those tokens. Nothing in it is secret.
+type Exchange struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Kind     Exchange_Kind          `protobuf:"varint,1,opt,name=kind,proto3,enum=hexr.v1.Exchange_Kind" json:"kind,omitempty"`
+	Url      string                 `protobuf:"bytes,2,opt,name=url,proto3" json:"url,omitempty"`                           // the https token endpoint; for a GitHub App it ends in /app/installations/ID/access_tokens
+	ClientId string                 `protobuf:"bytes,3,opt,name=client_id,json=clientId,proto3" json:"client_id,omitempty"` // or the app's ID
+	Basic    bool                   `protobuf:"varint,4,opt,name=basic,proto3" json:"basic,omitempty"`                      // the client authenticates with HTTP Basic instead of form fields
+	// OAuth: more form fields, such as scope and resource. A GitHub App needs exactly repositories and permissions.
+	Params        map[string]string `protobuf:"bytes,5,rep,name=params,proto3" json:"params,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Exchange) Reset() {
+	*x = Exchange{}
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Exchange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Exchange) ProtoMessage() {}
+
+func (x *Exchange) ProtoReflect() protoreflect.Message {
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Exchange.ProtoReflect.Descriptor instead.
+func (*Exchange) Descriptor() ([]byte, []int) {
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *Exchange) GetKind() Exchange_Kind {
+	if x != nil {
+		return x.Kind
+	}
+	return Exchange_KIND_UNSPECIFIED
+}
+
+func (x *Exchange) GetUrl() string {
+	if x != nil {
+		return x.Url
+	}
+	return ""
+}
+
+func (x *Exchange) GetClientId() string {
+	if x != nil {
+		return x.ClientId
+	}
+	return ""
+}
+
+func (x *Exchange) GetBasic() bool {
+	if x != nil {
+		return x.Basic
+	}
+	return false
+}
+
+func (x *Exchange) GetParams() map[string]string {
+	if x != nil {
+		return x.Params
+	}
+	return nil
+}
+
+// Target is an HTTPS service or a PostgreSQL database that gets the value.
 type Target struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Host          string                 `protobuf:"bytes,1,opt,name=host,proto3" json:"host,omitempty"`       // a DNS name with a dot, in lower case
-	Port          uint32                 `protobuf:"varint,2,opt,name=port,proto3" json:"port,omitempty"`      // 0: 443
+	Port          uint32                 `protobuf:"varint,2,opt,name=port,proto3" json:"port,omitempty"`      // 0: 443, or 5432 for POSTGRES
 	Prefix        string                 `protobuf:"bytes,3,opt,name=prefix,proto3" json:"prefix,omitempty"`   // of the path, by whole segments: /v1 covers /v1/x, not /v10; empty: every path
 	Methods       []string               `protobuf:"bytes,4,rep,name=methods,proto3" json:"methods,omitempty"` // in upper case; none: every method
 	Place         Place                  `protobuf:"varint,5,opt,name=place,proto3,enum=hexr.v1.Place" json:"place,omitempty"`
-	Name          string                 `protobuf:"bytes,6,opt,name=name,proto3" json:"name,omitempty"`     // the name of the header or parameter; for BASIC the user name
-	Before        string                 `protobuf:"bytes,7,opt,name=before,proto3" json:"before,omitempty"` // text before the value in a header, such as "Bot "
+	Name          string                 `protobuf:"bytes,6,opt,name=name,proto3" json:"name,omitempty"`         // the name of the header or parameter; for BASIC the user name; for POSTGRES the role
+	Before        string                 `protobuf:"bytes,7,opt,name=before,proto3" json:"before,omitempty"`     // text before the value in a header, such as "Bot "
+	Database      string                 `protobuf:"bytes,8,opt,name=database,proto3" json:"database,omitempty"` // for POSTGRES
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Target) Reset() {
 	*x = Target{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[3]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -493,7 +662,7 @@ func (x *Target) String() string {
 func (*Target) ProtoMessage() {}
 
 func (x *Target) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[3]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -506,7 +675,7 @@ func (x *Target) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Target.ProtoReflect.Descriptor instead.
 func (*Target) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{3}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Target) GetHost() string {
@@ -558,6 +727,13 @@ func (x *Target) GetBefore() string {
 	return ""
 }
 
+func (x *Target) GetDatabase() string {
+	if x != nil {
+		return x.Database
+	}
+	return ""
+}
+
 type PutResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
@@ -565,14 +741,15 @@ type PutResponse struct {
 	Scope         string                 `protobuf:"bytes,3,opt,name=scope,proto3" json:"scope,omitempty"`
 	Replayed      bool                   `protobuf:"varint,4,opt,name=replayed,proto3" json:"replayed,omitempty"` // an earlier request with this request_id had already made the change
 	CreatedAt     *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
-	Binding       *Binding               `protobuf:"bytes,6,opt,name=binding,proto3" json:"binding,omitempty"` // which the put may have inherited; unset: agents can read this version
+	Binding       *Binding               `protobuf:"bytes,6,opt,name=binding,proto3" json:"binding,omitempty"`                                                                             // which the put may have inherited; unset: agents can read this version
+	Metadata      map[string]string      `protobuf:"bytes,7,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // what keep_metadata copied
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PutResponse) Reset() {
 	*x = PutResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[4]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -584,7 +761,7 @@ func (x *PutResponse) String() string {
 func (*PutResponse) ProtoMessage() {}
 
 func (x *PutResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[4]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -597,7 +774,7 @@ func (x *PutResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutResponse.ProtoReflect.Descriptor instead.
 func (*PutResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{4}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *PutResponse) GetPath() string {
@@ -642,6 +819,13 @@ func (x *PutResponse) GetBinding() *Binding {
 	return nil
 }
 
+func (x *PutResponse) GetMetadata() map[string]string {
+	if x != nil {
+		return x.Metadata
+	}
+	return nil
+}
+
 type GetRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
@@ -653,7 +837,7 @@ type GetRequest struct {
 
 func (x *GetRequest) Reset() {
 	*x = GetRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[5]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -665,7 +849,7 @@ func (x *GetRequest) String() string {
 func (*GetRequest) ProtoMessage() {}
 
 func (x *GetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[5]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -678,7 +862,7 @@ func (x *GetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRequest.ProtoReflect.Descriptor instead.
 func (*GetRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{5}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *GetRequest) GetPath() string {
@@ -710,13 +894,14 @@ type GetResponse struct {
 	Scope         string                 `protobuf:"bytes,4,opt,name=scope,proto3" json:"scope,omitempty"`
 	Metadata      map[string]string      `protobuf:"bytes,5,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	CreatedAt     *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
+	Object        bool                   `protobuf:"varint,7,opt,name=object,proto3" json:"object,omitempty"` // see PutRequest
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *GetResponse) Reset() {
 	*x = GetResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[6]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -728,7 +913,7 @@ func (x *GetResponse) String() string {
 func (*GetResponse) ProtoMessage() {}
 
 func (x *GetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[6]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -741,7 +926,7 @@ func (x *GetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetResponse.ProtoReflect.Descriptor instead.
 func (*GetResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{6}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *GetResponse) GetPath() string {
@@ -786,6 +971,13 @@ func (x *GetResponse) GetCreatedAt() *timestamppb.Timestamp {
 	return nil
 }
 
+func (x *GetResponse) GetObject() bool {
+	if x != nil {
+		return x.Object
+	}
+	return false
+}
+
 type BatchGetRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Paths         []string               `protobuf:"bytes,1,rep,name=paths,proto3" json:"paths,omitempty"`
@@ -796,7 +988,7 @@ type BatchGetRequest struct {
 
 func (x *BatchGetRequest) Reset() {
 	*x = BatchGetRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[7]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -808,7 +1000,7 @@ func (x *BatchGetRequest) String() string {
 func (*BatchGetRequest) ProtoMessage() {}
 
 func (x *BatchGetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[7]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -821,7 +1013,7 @@ func (x *BatchGetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchGetRequest.ProtoReflect.Descriptor instead.
 func (*BatchGetRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{7}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *BatchGetRequest) GetPaths() []string {
@@ -847,7 +1039,7 @@ type BatchGetResponse struct {
 
 func (x *BatchGetResponse) Reset() {
 	*x = BatchGetResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[8]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -859,7 +1051,7 @@ func (x *BatchGetResponse) String() string {
 func (*BatchGetResponse) ProtoMessage() {}
 
 func (x *BatchGetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[8]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -872,7 +1064,7 @@ func (x *BatchGetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchGetResponse.ProtoReflect.Descriptor instead.
 func (*BatchGetResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{8}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *BatchGetResponse) GetResults() []*BatchGetResult {
@@ -896,7 +1088,7 @@ type BatchGetResult struct {
 
 func (x *BatchGetResult) Reset() {
 	*x = BatchGetResult{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[9]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -908,7 +1100,7 @@ func (x *BatchGetResult) String() string {
 func (*BatchGetResult) ProtoMessage() {}
 
 func (x *BatchGetResult) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[9]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -921,7 +1113,7 @@ func (x *BatchGetResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchGetResult.ProtoReflect.Descriptor instead.
 func (*BatchGetResult) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{9}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *BatchGetResult) GetPath() string {
@@ -985,7 +1177,7 @@ type Error struct {
 
 func (x *Error) Reset() {
 	*x = Error{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[10]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -997,7 +1189,7 @@ func (x *Error) String() string {
 func (*Error) ProtoMessage() {}
 
 func (x *Error) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[10]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1010,7 +1202,7 @@ func (x *Error) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Error.ProtoReflect.Descriptor instead.
 func (*Error) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{10}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Error) GetCode() string {
@@ -1049,13 +1241,14 @@ type ListRequest struct {
 	PageToken      string                 `protobuf:"bytes,4,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	IncludeDeleted bool                   `protobuf:"varint,5,opt,name=include_deleted,json=includeDeleted,proto3" json:"include_deleted,omitempty"` // also those that can be undeleted, and paths of which only the binding is left
 	Overdue        bool                   `protobuf:"varint,6,opt,name=overdue,proto3" json:"overdue,omitempty"`                                     // only those whose rotation is overdue; an operator who names no scope gets those of all scopes
+	Folders        bool                   `protobuf:"varint,7,opt,name=folders,proto3" json:"folders,omitempty"`                                     // paths with a slash after the prefix appear only as their folder
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ListRequest) Reset() {
 	*x = ListRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[11]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1067,7 +1260,7 @@ func (x *ListRequest) String() string {
 func (*ListRequest) ProtoMessage() {}
 
 func (x *ListRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[11]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1080,7 +1273,7 @@ func (x *ListRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRequest.ProtoReflect.Descriptor instead.
 func (*ListRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{11}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ListRequest) GetPrefix() string {
@@ -1125,17 +1318,25 @@ func (x *ListRequest) GetOverdue() bool {
 	return false
 }
 
+func (x *ListRequest) GetFolders() bool {
+	if x != nil {
+		return x.Folders
+	}
+	return false
+}
+
 type ListResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Secrets       []*SecretInfo          `protobuf:"bytes,1,rep,name=secrets,proto3" json:"secrets,omitempty"`
 	NextPageToken string                 `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"` // empty: no more
+	Folders       []string               `protobuf:"bytes,3,rep,name=folders,proto3" json:"folders,omitempty"`                                    // if requested: sorted, each with the prefix and a final slash. They count towards page_size
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListResponse) Reset() {
 	*x = ListResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[12]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1147,7 +1348,7 @@ func (x *ListResponse) String() string {
 func (*ListResponse) ProtoMessage() {}
 
 func (x *ListResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[12]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1160,7 +1361,7 @@ func (x *ListResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListResponse.ProtoReflect.Descriptor instead.
 func (*ListResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{12}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ListResponse) GetSecrets() []*SecretInfo {
@@ -1175,6 +1376,13 @@ func (x *ListResponse) GetNextPageToken() string {
 		return x.NextPageToken
 	}
 	return ""
+}
+
+func (x *ListResponse) GetFolders() []string {
+	if x != nil {
+		return x.Folders
+	}
+	return nil
 }
 
 // SecretInfo is metadata; it never holds a value.
@@ -1196,13 +1404,14 @@ type SecretInfo struct {
 	ExpiresAt     *timestamppb.Timestamp `protobuf:"bytes,14,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`        // the version is destroyed then; unset: it stays
 	Destroyed     bool                   `protobuf:"varint,15,opt,name=destroyed,proto3" json:"destroyed,omitempty"`                        // the current version was destroyed, so a get finds nothing
 	OnlyBinding   bool                   `protobuf:"varint,16,opt,name=only_binding,json=onlyBinding,proto3" json:"only_binding,omitempty"` // all versions are gone. The next put inherits the binding, unless a destroy of all versions comes first
+	Object        bool                   `protobuf:"varint,17,opt,name=object,proto3" json:"object,omitempty"`                              // see PutRequest
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SecretInfo) Reset() {
 	*x = SecretInfo{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[13]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1214,7 +1423,7 @@ func (x *SecretInfo) String() string {
 func (*SecretInfo) ProtoMessage() {}
 
 func (x *SecretInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[13]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1227,7 +1436,7 @@ func (x *SecretInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretInfo.ProtoReflect.Descriptor instead.
 func (*SecretInfo) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{13}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *SecretInfo) GetPath() string {
@@ -1342,6 +1551,13 @@ func (x *SecretInfo) GetOnlyBinding() bool {
 	return false
 }
 
+func (x *SecretInfo) GetObject() bool {
+	if x != nil {
+		return x.Object
+	}
+	return false
+}
+
 type DeleteRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
@@ -1353,7 +1569,7 @@ type DeleteRequest struct {
 
 func (x *DeleteRequest) Reset() {
 	*x = DeleteRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[14]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1365,7 +1581,7 @@ func (x *DeleteRequest) String() string {
 func (*DeleteRequest) ProtoMessage() {}
 
 func (x *DeleteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[14]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1378,7 +1594,7 @@ func (x *DeleteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRequest.ProtoReflect.Descriptor instead.
 func (*DeleteRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{14}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *DeleteRequest) GetPath() string {
@@ -1414,7 +1630,7 @@ type DeleteResponse struct {
 
 func (x *DeleteResponse) Reset() {
 	*x = DeleteResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[15]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1426,7 +1642,7 @@ func (x *DeleteResponse) String() string {
 func (*DeleteResponse) ProtoMessage() {}
 
 func (x *DeleteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[15]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1439,7 +1655,7 @@ func (x *DeleteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteResponse.ProtoReflect.Descriptor instead.
 func (*DeleteResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{15}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *DeleteResponse) GetPath() string {
@@ -1481,7 +1697,7 @@ type UndeleteRequest struct {
 
 func (x *UndeleteRequest) Reset() {
 	*x = UndeleteRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[16]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1493,7 +1709,7 @@ func (x *UndeleteRequest) String() string {
 func (*UndeleteRequest) ProtoMessage() {}
 
 func (x *UndeleteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[16]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1506,7 +1722,7 @@ func (x *UndeleteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndeleteRequest.ProtoReflect.Descriptor instead.
 func (*UndeleteRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{16}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *UndeleteRequest) GetPath() string {
@@ -1542,7 +1758,7 @@ type UndeleteResponse struct {
 
 func (x *UndeleteResponse) Reset() {
 	*x = UndeleteResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[17]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1554,7 +1770,7 @@ func (x *UndeleteResponse) String() string {
 func (*UndeleteResponse) ProtoMessage() {}
 
 func (x *UndeleteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[17]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1567,7 +1783,7 @@ func (x *UndeleteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndeleteResponse.ProtoReflect.Descriptor instead.
 func (*UndeleteResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{17}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *UndeleteResponse) GetPath() string {
@@ -1604,13 +1820,14 @@ type DestroyRequest struct {
 	Scope         string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
 	Version       uint64                 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"` // 0: all versions
 	RequestId     []byte                 `protobuf:"bytes,4,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	KeepBinding   bool                   `protobuf:"varint,5,opt,name=keep_binding,json=keepBinding,proto3" json:"keep_binding,omitempty"` // when destroying all versions: the next put is still brokered. Needs feature level 1
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DestroyRequest) Reset() {
 	*x = DestroyRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[18]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1622,7 +1839,7 @@ func (x *DestroyRequest) String() string {
 func (*DestroyRequest) ProtoMessage() {}
 
 func (x *DestroyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[18]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1635,7 +1852,7 @@ func (x *DestroyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DestroyRequest.ProtoReflect.Descriptor instead.
 func (*DestroyRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{18}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *DestroyRequest) GetPath() string {
@@ -1666,6 +1883,13 @@ func (x *DestroyRequest) GetRequestId() []byte {
 	return nil
 }
 
+func (x *DestroyRequest) GetKeepBinding() bool {
+	if x != nil {
+		return x.KeepBinding
+	}
+	return false
+}
+
 type DestroyResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
@@ -1678,7 +1902,7 @@ type DestroyResponse struct {
 
 func (x *DestroyResponse) Reset() {
 	*x = DestroyResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[19]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1690,7 +1914,7 @@ func (x *DestroyResponse) String() string {
 func (*DestroyResponse) ProtoMessage() {}
 
 func (x *DestroyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[19]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1703,7 +1927,7 @@ func (x *DestroyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DestroyResponse.ProtoReflect.Descriptor instead.
 func (*DestroyResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{19}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *DestroyResponse) GetPath() string {
@@ -1744,7 +1968,7 @@ type DescribeRequest struct {
 
 func (x *DescribeRequest) Reset() {
 	*x = DescribeRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[20]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1756,7 +1980,7 @@ func (x *DescribeRequest) String() string {
 func (*DescribeRequest) ProtoMessage() {}
 
 func (x *DescribeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[20]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1769,7 +1993,7 @@ func (x *DescribeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeRequest.ProtoReflect.Descriptor instead.
 func (*DescribeRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{20}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *DescribeRequest) GetPath() string {
@@ -1795,7 +2019,7 @@ type DescribeResponse struct {
 
 func (x *DescribeResponse) Reset() {
 	*x = DescribeResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[21]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1807,7 +2031,7 @@ func (x *DescribeResponse) String() string {
 func (*DescribeResponse) ProtoMessage() {}
 
 func (x *DescribeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[21]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1820,7 +2044,7 @@ func (x *DescribeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeResponse.ProtoReflect.Descriptor instead.
 func (*DescribeResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{21}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *DescribeResponse) GetSecret() *SecretInfo {
@@ -1840,7 +2064,7 @@ type VersionsRequest struct {
 
 func (x *VersionsRequest) Reset() {
 	*x = VersionsRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[22]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1852,7 +2076,7 @@ func (x *VersionsRequest) String() string {
 func (*VersionsRequest) ProtoMessage() {}
 
 func (x *VersionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[22]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1865,7 +2089,7 @@ func (x *VersionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VersionsRequest.ProtoReflect.Descriptor instead.
 func (*VersionsRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{22}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *VersionsRequest) GetPath() string {
@@ -1893,7 +2117,7 @@ type VersionsResponse struct {
 
 func (x *VersionsResponse) Reset() {
 	*x = VersionsResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[23]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1905,7 +2129,7 @@ func (x *VersionsResponse) String() string {
 func (*VersionsResponse) ProtoMessage() {}
 
 func (x *VersionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[23]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1918,7 +2142,7 @@ func (x *VersionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VersionsResponse.ProtoReflect.Descriptor instead.
 func (*VersionsResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{23}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *VersionsResponse) GetPath() string {
@@ -1958,7 +2182,7 @@ type VersionInfo struct {
 
 func (x *VersionInfo) Reset() {
 	*x = VersionInfo{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[24]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1970,7 +2194,7 @@ func (x *VersionInfo) String() string {
 func (*VersionInfo) ProtoMessage() {}
 
 func (x *VersionInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[24]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1983,7 +2207,7 @@ func (x *VersionInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VersionInfo.ProtoReflect.Descriptor instead.
 func (*VersionInfo) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{24}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *VersionInfo) GetVersion() uint64 {
@@ -2050,7 +2274,7 @@ type WhoAmIRequest struct {
 
 func (x *WhoAmIRequest) Reset() {
 	*x = WhoAmIRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[25]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2062,7 +2286,7 @@ func (x *WhoAmIRequest) String() string {
 func (*WhoAmIRequest) ProtoMessage() {}
 
 func (x *WhoAmIRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[25]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2075,7 +2299,7 @@ func (x *WhoAmIRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhoAmIRequest.ProtoReflect.Descriptor instead.
 func (*WhoAmIRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{25}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{26}
 }
 
 type WhoAmIResponse struct {
@@ -2094,7 +2318,7 @@ type WhoAmIResponse struct {
 
 func (x *WhoAmIResponse) Reset() {
 	*x = WhoAmIResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[26]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2106,7 +2330,7 @@ func (x *WhoAmIResponse) String() string {
 func (*WhoAmIResponse) ProtoMessage() {}
 
 func (x *WhoAmIResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[26]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2119,7 +2343,7 @@ func (x *WhoAmIResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhoAmIResponse.ProtoReflect.Descriptor instead.
 func (*WhoAmIResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{26}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *WhoAmIResponse) GetSpiffeId() string {
@@ -2190,7 +2414,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[27]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2202,7 +2426,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[27]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2215,7 +2439,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{27}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *WatchRequest) GetPrefix() string {
@@ -2262,7 +2486,7 @@ type WatchEvent struct {
 
 func (x *WatchEvent) Reset() {
 	*x = WatchEvent{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[28]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2274,7 +2498,7 @@ func (x *WatchEvent) String() string {
 func (*WatchEvent) ProtoMessage() {}
 
 func (x *WatchEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[28]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2287,7 +2511,7 @@ func (x *WatchEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEvent.ProtoReflect.Descriptor instead.
 func (*WatchEvent) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{28}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *WatchEvent) GetType() WatchEvent_Type {
@@ -2354,7 +2578,7 @@ type RotateBeginRequest struct {
 
 func (x *RotateBeginRequest) Reset() {
 	*x = RotateBeginRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[29]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2366,7 +2590,7 @@ func (x *RotateBeginRequest) String() string {
 func (*RotateBeginRequest) ProtoMessage() {}
 
 func (x *RotateBeginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[29]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2379,7 +2603,7 @@ func (x *RotateBeginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateBeginRequest.ProtoReflect.Descriptor instead.
 func (*RotateBeginRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{29}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *RotateBeginRequest) GetPath() string {
@@ -2440,7 +2664,7 @@ type RotateBeginResponse struct {
 
 func (x *RotateBeginResponse) Reset() {
 	*x = RotateBeginResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[30]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2452,7 +2676,7 @@ func (x *RotateBeginResponse) String() string {
 func (*RotateBeginResponse) ProtoMessage() {}
 
 func (x *RotateBeginResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[30]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2465,7 +2689,7 @@ func (x *RotateBeginResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateBeginResponse.ProtoReflect.Descriptor instead.
 func (*RotateBeginResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{30}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *RotateBeginResponse) GetPath() string {
@@ -2539,7 +2763,7 @@ type RotateStageRequest struct {
 
 func (x *RotateStageRequest) Reset() {
 	*x = RotateStageRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[31]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2551,7 +2775,7 @@ func (x *RotateStageRequest) String() string {
 func (*RotateStageRequest) ProtoMessage() {}
 
 func (x *RotateStageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[31]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2564,7 +2788,7 @@ func (x *RotateStageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateStageRequest.ProtoReflect.Descriptor instead.
 func (*RotateStageRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{31}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *RotateStageRequest) GetPath() string {
@@ -2624,7 +2848,7 @@ type RotateStageResponse struct {
 
 func (x *RotateStageResponse) Reset() {
 	*x = RotateStageResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[32]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2636,7 +2860,7 @@ func (x *RotateStageResponse) String() string {
 func (*RotateStageResponse) ProtoMessage() {}
 
 func (x *RotateStageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[32]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2649,7 +2873,7 @@ func (x *RotateStageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateStageResponse.ProtoReflect.Descriptor instead.
 func (*RotateStageResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{32}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *RotateStageResponse) GetPath() string {
@@ -2716,7 +2940,7 @@ type RotateCommitRequest struct {
 
 func (x *RotateCommitRequest) Reset() {
 	*x = RotateCommitRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[33]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2728,7 +2952,7 @@ func (x *RotateCommitRequest) String() string {
 func (*RotateCommitRequest) ProtoMessage() {}
 
 func (x *RotateCommitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[33]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2741,7 +2965,7 @@ func (x *RotateCommitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateCommitRequest.ProtoReflect.Descriptor instead.
 func (*RotateCommitRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{33}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *RotateCommitRequest) GetPath() string {
@@ -2800,7 +3024,7 @@ type RotateCommitResponse struct {
 
 func (x *RotateCommitResponse) Reset() {
 	*x = RotateCommitResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[34]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2812,7 +3036,7 @@ func (x *RotateCommitResponse) String() string {
 func (*RotateCommitResponse) ProtoMessage() {}
 
 func (x *RotateCommitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[34]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2825,7 +3049,7 @@ func (x *RotateCommitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateCommitResponse.ProtoReflect.Descriptor instead.
 func (*RotateCommitResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{34}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *RotateCommitResponse) GetPath() string {
@@ -2882,7 +3106,7 @@ type RotateAbortRequest struct {
 
 func (x *RotateAbortRequest) Reset() {
 	*x = RotateAbortRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[35]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2894,7 +3118,7 @@ func (x *RotateAbortRequest) String() string {
 func (*RotateAbortRequest) ProtoMessage() {}
 
 func (x *RotateAbortRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[35]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2907,7 +3131,7 @@ func (x *RotateAbortRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateAbortRequest.ProtoReflect.Descriptor instead.
 func (*RotateAbortRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{35}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *RotateAbortRequest) GetPath() string {
@@ -2950,7 +3174,7 @@ type RotateAbortResponse struct {
 
 func (x *RotateAbortResponse) Reset() {
 	*x = RotateAbortResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[36]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2962,7 +3186,7 @@ func (x *RotateAbortResponse) String() string {
 func (*RotateAbortResponse) ProtoMessage() {}
 
 func (x *RotateAbortResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[36]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2975,7 +3199,7 @@ func (x *RotateAbortResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateAbortResponse.ProtoReflect.Descriptor instead.
 func (*RotateAbortResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{36}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *RotateAbortResponse) GetPath() string {
@@ -3018,7 +3242,7 @@ type SetRotationRequest struct {
 
 func (x *SetRotationRequest) Reset() {
 	*x = SetRotationRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[37]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3030,7 +3254,7 @@ func (x *SetRotationRequest) String() string {
 func (*SetRotationRequest) ProtoMessage() {}
 
 func (x *SetRotationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[37]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3043,7 +3267,7 @@ func (x *SetRotationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRotationRequest.ProtoReflect.Descriptor instead.
 func (*SetRotationRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{37}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *SetRotationRequest) GetPath() string {
@@ -3087,7 +3311,7 @@ type SetRotationResponse struct {
 
 func (x *SetRotationResponse) Reset() {
 	*x = SetRotationResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[38]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3099,7 +3323,7 @@ func (x *SetRotationResponse) String() string {
 func (*SetRotationResponse) ProtoMessage() {}
 
 func (x *SetRotationResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[38]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3112,7 +3336,7 @@ func (x *SetRotationResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRotationResponse.ProtoReflect.Descriptor instead.
 func (*SetRotationResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{38}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *SetRotationResponse) GetPath() string {
@@ -3152,20 +3376,22 @@ func (x *SetRotationResponse) GetReplayed() bool {
 
 // UseRequest names the secret, and the request that it is for.
 type UseRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	AgentToken    string                 `protobuf:"bytes,1,opt,name=agent_token,json=agentToken,proto3" json:"agent_token,omitempty"` // the agent's JWT-SVID for this broker
-	Path          string                 `protobuf:"bytes,2,opt,name=path,proto3" json:"path,omitempty"`
-	Method        string                 `protobuf:"bytes,3,opt,name=method,proto3" json:"method,omitempty"`
-	Host          string                 `protobuf:"bytes,4,opt,name=host,proto3" json:"host,omitempty"`
-	Port          uint32                 `protobuf:"varint,5,opt,name=port,proto3" json:"port,omitempty"`
-	UrlPath       string                 `protobuf:"bytes,6,opt,name=url_path,json=urlPath,proto3" json:"url_path,omitempty"` // as it is sent, without the query
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	AgentToken string                 `protobuf:"bytes,1,opt,name=agent_token,json=agentToken,proto3" json:"agent_token,omitempty"` // the agent's JWT-SVID for this broker
+	Path       string                 `protobuf:"bytes,2,opt,name=path,proto3" json:"path,omitempty"`
+	Method     string                 `protobuf:"bytes,3,opt,name=method,proto3" json:"method,omitempty"`
+	Host       string                 `protobuf:"bytes,4,opt,name=host,proto3" json:"host,omitempty"`
+	Port       uint32                 `protobuf:"varint,5,opt,name=port,proto3" json:"port,omitempty"`
+	UrlPath    string                 `protobuf:"bytes,6,opt,name=url_path,json=urlPath,proto3" json:"url_path,omitempty"` // as it is sent, without the query
+	// For a PostgreSQL connection, instead of method, host, port and url_path. Needs feature level 1.
+	Database      string `protobuf:"bytes,7,opt,name=database,proto3" json:"database,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *UseRequest) Reset() {
 	*x = UseRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[39]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3177,7 +3403,7 @@ func (x *UseRequest) String() string {
 func (*UseRequest) ProtoMessage() {}
 
 func (x *UseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[39]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3190,7 +3416,7 @@ func (x *UseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UseRequest.ProtoReflect.Descriptor instead.
 func (*UseRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{39}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *UseRequest) GetAgentToken() string {
@@ -3235,19 +3461,30 @@ func (x *UseRequest) GetUrlPath() string {
 	return ""
 }
 
+func (x *UseRequest) GetDatabase() string {
+	if x != nil {
+		return x.Database
+	}
+	return ""
+}
+
 type UseResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Value         []byte                 `protobuf:"bytes,1,opt,name=value,proto3" json:"value,omitempty"`
-	Version       uint64                 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
-	Target        *Target                `protobuf:"bytes,3,opt,name=target,proto3" json:"target,omitempty"` // the target that matched; it says where in the request the value goes
-	Role          *CloudRole             `protobuf:"bytes,4,opt,name=role,proto3" json:"role,omitempty"`     // if set, value is a token, which the broker exchanges for the credential
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Value   []byte                 `protobuf:"bytes,1,opt,name=value,proto3" json:"value,omitempty"`
+	Version uint64                 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
+	Target  *Target                `protobuf:"bytes,3,opt,name=target,proto3" json:"target,omitempty"` // the target that matched; it says where in the request the value goes
+	Role    *CloudRole             `protobuf:"bytes,4,opt,name=role,proto3" json:"role,omitempty"`     // if set, value is a token, which the broker exchanges for the credential
+	// If set, value is empty, and the broker exchanges exchange_secret for the credential.
+	Exchange       *Exchange `protobuf:"bytes,5,opt,name=exchange,proto3" json:"exchange,omitempty"`
+	ExchangeSecret []byte    `protobuf:"bytes,6,opt,name=exchange_secret,json=exchangeSecret,proto3" json:"exchange_secret,omitempty"`
+	Scope          string    `protobuf:"bytes,7,opt,name=scope,proto3" json:"scope,omitempty"` // of the secret; empty for a cloud role
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *UseResponse) Reset() {
 	*x = UseResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[40]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3259,7 +3496,7 @@ func (x *UseResponse) String() string {
 func (*UseResponse) ProtoMessage() {}
 
 func (x *UseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[40]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3272,7 +3509,7 @@ func (x *UseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UseResponse.ProtoReflect.Descriptor instead.
 func (*UseResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{40}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *UseResponse) GetValue() []byte {
@@ -3303,6 +3540,27 @@ func (x *UseResponse) GetRole() *CloudRole {
 	return nil
 }
 
+func (x *UseResponse) GetExchange() *Exchange {
+	if x != nil {
+		return x.Exchange
+	}
+	return nil
+}
+
+func (x *UseResponse) GetExchangeSecret() []byte {
+	if x != nil {
+		return x.ExchangeSecret
+	}
+	return nil
+}
+
+func (x *UseResponse) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
 type CheckUseRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	AgentToken    string                 `protobuf:"bytes,1,opt,name=agent_token,json=agentToken,proto3" json:"agent_token,omitempty"`
@@ -3312,7 +3570,7 @@ type CheckUseRequest struct {
 
 func (x *CheckUseRequest) Reset() {
 	*x = CheckUseRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[41]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3324,7 +3582,7 @@ func (x *CheckUseRequest) String() string {
 func (*CheckUseRequest) ProtoMessage() {}
 
 func (x *CheckUseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[41]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3337,7 +3595,7 @@ func (x *CheckUseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckUseRequest.ProtoReflect.Descriptor instead.
 func (*CheckUseRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{41}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *CheckUseRequest) GetAgentToken() string {
@@ -3355,7 +3613,7 @@ type CheckUseResponse struct {
 
 func (x *CheckUseResponse) Reset() {
 	*x = CheckUseResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[42]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3367,7 +3625,7 @@ func (x *CheckUseResponse) String() string {
 func (*CheckUseResponse) ProtoMessage() {}
 
 func (x *CheckUseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[42]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3380,7 +3638,256 @@ func (x *CheckUseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckUseResponse.ProtoReflect.Descriptor instead.
 func (*CheckUseResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{42}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{43}
+}
+
+type RenewBeginRequest struct {
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	AgentToken string                 `protobuf:"bytes,1,opt,name=agent_token,json=agentToken,proto3" json:"agent_token,omitempty"`
+	Path       string                 `protobuf:"bytes,2,opt,name=path,proto3" json:"path,omitempty"`
+	// Scope and version are those of the UseResponse that had the grant.
+	Scope         string `protobuf:"bytes,3,opt,name=scope,proto3" json:"scope,omitempty"`
+	Version       uint64 `protobuf:"varint,4,opt,name=version,proto3" json:"version,omitempty"`
+	RequestId     []byte `protobuf:"bytes,5,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RenewBeginRequest) Reset() {
+	*x = RenewBeginRequest{}
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[44]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RenewBeginRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RenewBeginRequest) ProtoMessage() {}
+
+func (x *RenewBeginRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[44]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RenewBeginRequest.ProtoReflect.Descriptor instead.
+func (*RenewBeginRequest) Descriptor() ([]byte, []int) {
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{44}
+}
+
+func (x *RenewBeginRequest) GetAgentToken() string {
+	if x != nil {
+		return x.AgentToken
+	}
+	return ""
+}
+
+func (x *RenewBeginRequest) GetPath() string {
+	if x != nil {
+		return x.Path
+	}
+	return ""
+}
+
+func (x *RenewBeginRequest) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
+func (x *RenewBeginRequest) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *RenewBeginRequest) GetRequestId() []byte {
+	if x != nil {
+		return x.RequestId
+	}
+	return nil
+}
+
+type RenewBeginResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Generation    uint64                 `protobuf:"varint,1,opt,name=generation,proto3" json:"generation,omitempty"` // names the lease
+	LeaseUntil    *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=lease_until,json=leaseUntil,proto3" json:"lease_until,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RenewBeginResponse) Reset() {
+	*x = RenewBeginResponse{}
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[45]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RenewBeginResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RenewBeginResponse) ProtoMessage() {}
+
+func (x *RenewBeginResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[45]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RenewBeginResponse.ProtoReflect.Descriptor instead.
+func (*RenewBeginResponse) Descriptor() ([]byte, []int) {
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{45}
+}
+
+func (x *RenewBeginResponse) GetGeneration() uint64 {
+	if x != nil {
+		return x.Generation
+	}
+	return 0
+}
+
+func (x *RenewBeginResponse) GetLeaseUntil() *timestamppb.Timestamp {
+	if x != nil {
+		return x.LeaseUntil
+	}
+	return nil
+}
+
+type RenewCommitRequest struct {
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Path           string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
+	Scope          string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
+	Generation     uint64                 `protobuf:"varint,3,opt,name=generation,proto3" json:"generation,omitempty"`
+	ExchangeSecret []byte                 `protobuf:"bytes,4,opt,name=exchange_secret,json=exchangeSecret,proto3" json:"exchange_secret,omitempty"`
+	RequestId      []byte                 `protobuf:"bytes,5,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *RenewCommitRequest) Reset() {
+	*x = RenewCommitRequest{}
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[46]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RenewCommitRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RenewCommitRequest) ProtoMessage() {}
+
+func (x *RenewCommitRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[46]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RenewCommitRequest.ProtoReflect.Descriptor instead.
+func (*RenewCommitRequest) Descriptor() ([]byte, []int) {
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{46}
+}
+
+func (x *RenewCommitRequest) GetPath() string {
+	if x != nil {
+		return x.Path
+	}
+	return ""
+}
+
+func (x *RenewCommitRequest) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
+func (x *RenewCommitRequest) GetGeneration() uint64 {
+	if x != nil {
+		return x.Generation
+	}
+	return 0
+}
+
+func (x *RenewCommitRequest) GetExchangeSecret() []byte {
+	if x != nil {
+		return x.ExchangeSecret
+	}
+	return nil
+}
+
+func (x *RenewCommitRequest) GetRequestId() []byte {
+	if x != nil {
+		return x.RequestId
+	}
+	return nil
+}
+
+type RenewCommitResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Version       uint64                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RenewCommitResponse) Reset() {
+	*x = RenewCommitResponse{}
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[47]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RenewCommitResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RenewCommitResponse) ProtoMessage() {}
+
+func (x *RenewCommitResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[47]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RenewCommitResponse.ProtoReflect.Descriptor instead.
+func (*RenewCommitResponse) Descriptor() ([]byte, []int) {
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{47}
+}
+
+func (x *RenewCommitResponse) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
 }
 
 type IssueTokenRequest struct {
@@ -3393,7 +3900,7 @@ type IssueTokenRequest struct {
 
 func (x *IssueTokenRequest) Reset() {
 	*x = IssueTokenRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[43]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3405,7 +3912,7 @@ func (x *IssueTokenRequest) String() string {
 func (*IssueTokenRequest) ProtoMessage() {}
 
 func (x *IssueTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[43]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3418,7 +3925,7 @@ func (x *IssueTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssueTokenRequest.ProtoReflect.Descriptor instead.
 func (*IssueTokenRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{43}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *IssueTokenRequest) GetPath() string {
@@ -3447,7 +3954,7 @@ type IssueTokenResponse struct {
 
 func (x *IssueTokenResponse) Reset() {
 	*x = IssueTokenResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[44]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3459,7 +3966,7 @@ func (x *IssueTokenResponse) String() string {
 func (*IssueTokenResponse) ProtoMessage() {}
 
 func (x *IssueTokenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[44]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3472,7 +3979,7 @@ func (x *IssueTokenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssueTokenResponse.ProtoReflect.Descriptor instead.
 func (*IssueTokenResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{44}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *IssueTokenResponse) GetToken() string {
@@ -3514,7 +4021,7 @@ type RequestSecretRequest struct {
 
 func (x *RequestSecretRequest) Reset() {
 	*x = RequestSecretRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[45]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3526,7 +4033,7 @@ func (x *RequestSecretRequest) String() string {
 func (*RequestSecretRequest) ProtoMessage() {}
 
 func (x *RequestSecretRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[45]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3539,7 +4046,7 @@ func (x *RequestSecretRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestSecretRequest.ProtoReflect.Descriptor instead.
 func (*RequestSecretRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{45}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *RequestSecretRequest) GetPath() string {
@@ -3580,7 +4087,7 @@ type SecretRequest struct {
 
 func (x *SecretRequest) Reset() {
 	*x = SecretRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[46]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3592,7 +4099,7 @@ func (x *SecretRequest) String() string {
 func (*SecretRequest) ProtoMessage() {}
 
 func (x *SecretRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[46]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3605,7 +4112,7 @@ func (x *SecretRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretRequest.ProtoReflect.Descriptor instead.
 func (*SecretRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{46}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *SecretRequest) GetId() uint64 {
@@ -3672,7 +4179,7 @@ type ListRequestsRequest struct {
 
 func (x *ListRequestsRequest) Reset() {
 	*x = ListRequestsRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[47]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3684,7 +4191,7 @@ func (x *ListRequestsRequest) String() string {
 func (*ListRequestsRequest) ProtoMessage() {}
 
 func (x *ListRequestsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[47]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3697,7 +4204,7 @@ func (x *ListRequestsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRequestsRequest.ProtoReflect.Descriptor instead.
 func (*ListRequestsRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{47}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{52}
 }
 
 type ListRequestsResponse struct {
@@ -3709,7 +4216,7 @@ type ListRequestsResponse struct {
 
 func (x *ListRequestsResponse) Reset() {
 	*x = ListRequestsResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[48]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3721,7 +4228,7 @@ func (x *ListRequestsResponse) String() string {
 func (*ListRequestsResponse) ProtoMessage() {}
 
 func (x *ListRequestsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[48]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3734,7 +4241,7 @@ func (x *ListRequestsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRequestsResponse.ProtoReflect.Descriptor instead.
 func (*ListRequestsResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{48}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *ListRequestsResponse) GetRequests() []*SecretRequest {
@@ -3757,7 +4264,7 @@ type DenyRequestRequest struct {
 
 func (x *DenyRequestRequest) Reset() {
 	*x = DenyRequestRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[49]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3769,7 +4276,7 @@ func (x *DenyRequestRequest) String() string {
 func (*DenyRequestRequest) ProtoMessage() {}
 
 func (x *DenyRequestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[49]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3782,7 +4289,7 @@ func (x *DenyRequestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DenyRequestRequest.ProtoReflect.Descriptor instead.
 func (*DenyRequestRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{49}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *DenyRequestRequest) GetPath() string {
@@ -3824,7 +4331,7 @@ var File_api_hexr_v1_vault_proto protoreflect.FileDescriptor
 
 const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\n" +
-	"\x17api/hexr/v1/vault.proto\x12\ahexr.v1\x1a\x1bbuf/validate/validate.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xef\x05\n" +
+	"\x17api/hexr/v1/vault.proto\x12\ahexr.v1\x1a\x1bbuf/validate/validate.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xd5\x06\n" +
 	"\n" +
 	"PutRequest\x12\x1e\n" +
 	"\x04path\x18\x01 \x01(\tB\n" +
@@ -3845,7 +4352,10 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	" \x01(\tB\x16\xbaH\x13r\x11R\x00R\x06refuseR\x05blockR\x06canary\x12L\n" +
 	"\n" +
 	"expires_in\x18\v \x01(\v2\x19.google.protobuf.DurationB\x12\xbaH\x0f\xaa\x01\f\"\x06\b\x80\x86\xb0\x96\x012\x02\b\x01R\texpiresIn\x12\x18\n" +
-	"\arequest\x18\f \x01(\x04R\arequest\x1a;\n" +
+	"\arequest\x18\f \x01(\x04R\arequest\x12'\n" +
+	"\x0fexchange_secret\x18\r \x01(\fR\x0eexchangeSecret\x12\x16\n" +
+	"\x06object\x18\x0e \x01(\bR\x06object\x12#\n" +
+	"\rkeep_metadata\x18\x0f \x01(\bR\fkeepMetadata\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\x13\n" +
@@ -3856,10 +4366,26 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\bsettings\x18\x03 \x03(\v2 .hexr.v1.CloudRole.SettingsEntryR\bsettings\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"N\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"}\n" +
 	"\aBinding\x12\x18\n" +
 	"\aservice\x18\x01 \x01(\tR\aservice\x12)\n" +
-	"\atargets\x18\x02 \x03(\v2\x0f.hexr.v1.TargetR\atargets\"\xb4\x01\n" +
+	"\atargets\x18\x02 \x03(\v2\x0f.hexr.v1.TargetR\atargets\x12-\n" +
+	"\bexchange\x18\x03 \x01(\v2\x11.hexr.v1.ExchangeR\bexchange\"\xc6\x02\n" +
+	"\bExchange\x12*\n" +
+	"\x04kind\x18\x01 \x01(\x0e2\x16.hexr.v1.Exchange.KindR\x04kind\x12\x10\n" +
+	"\x03url\x18\x02 \x01(\tR\x03url\x12\x1b\n" +
+	"\tclient_id\x18\x03 \x01(\tR\bclientId\x12\x14\n" +
+	"\x05basic\x18\x04 \x01(\bR\x05basic\x125\n" +
+	"\x06params\x18\x05 \x03(\v2\x1d.hexr.v1.Exchange.ParamsEntryR\x06params\x1a9\n" +
+	"\vParamsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"W\n" +
+	"\x04Kind\x12\x14\n" +
+	"\x10KIND_UNSPECIFIED\x10\x00\x12\x16\n" +
+	"\x12CLIENT_CREDENTIALS\x10\x01\x12\x11\n" +
+	"\rREFRESH_TOKEN\x10\x02\x12\x0e\n" +
+	"\n" +
+	"GITHUB_APP\x10\x03\"\xd0\x01\n" +
 	"\x06Target\x12\x12\n" +
 	"\x04host\x18\x01 \x01(\tR\x04host\x12\x12\n" +
 	"\x04port\x18\x02 \x01(\rR\x04port\x12\x16\n" +
@@ -3867,7 +4393,8 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\amethods\x18\x04 \x03(\tR\amethods\x12$\n" +
 	"\x05place\x18\x05 \x01(\x0e2\x0e.hexr.v1.PlaceR\x05place\x12\x12\n" +
 	"\x04name\x18\x06 \x01(\tR\x04name\x12\x16\n" +
-	"\x06before\x18\a \x01(\tR\x06before\"\xd4\x01\n" +
+	"\x06before\x18\a \x01(\tR\x06before\x12\x1a\n" +
+	"\bdatabase\x18\b \x01(\tR\bdatabase\"\xd1\x02\n" +
 	"\vPutResponse\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x14\n" +
@@ -3875,13 +4402,17 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\breplayed\x18\x04 \x01(\bR\breplayed\x129\n" +
 	"\n" +
 	"created_at\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\tcreatedAt\x12*\n" +
-	"\abinding\x18\x06 \x01(\v2\x10.hexr.v1.BindingR\abinding\"f\n" +
+	"\abinding\x18\x06 \x01(\v2\x10.hexr.v1.BindingR\abinding\x12>\n" +
+	"\bmetadata\x18\a \x03(\v2\".hexr.v1.PutResponse.MetadataEntryR\bmetadata\x1a;\n" +
+	"\rMetadataEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"f\n" +
 	"\n" +
 	"GetRequest\x12\x1e\n" +
 	"\x04path\x18\x01 \x01(\tB\n" +
 	"\xbaH\ar\x05 \x01(\x80\x04R\x04path\x12\x1e\n" +
 	"\x05scope\x18\x02 \x01(\tB\b\xbaH\x05r\x03(\x80\x04R\x05scope\x12\x18\n" +
-	"\aversion\x18\x03 \x01(\x04R\aversion\"\x9f\x02\n" +
+	"\aversion\x18\x03 \x01(\x04R\aversion\"\xb7\x02\n" +
 	"\vGetResponse\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x18\n" +
@@ -3889,7 +4420,8 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\x05scope\x18\x04 \x01(\tR\x05scope\x12>\n" +
 	"\bmetadata\x18\x05 \x03(\v2\".hexr.v1.GetResponse.MetadataEntryR\bmetadata\x129\n" +
 	"\n" +
-	"created_at\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\tcreatedAt\x1a;\n" +
+	"created_at\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\tcreatedAt\x12\x16\n" +
+	"\x06object\x18\a \x01(\bR\x06object\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\\\n" +
@@ -3908,7 +4440,7 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x18\n" +
 	"\amessage\x18\x03 \x01(\tR\amessage\x12\x1d\n" +
 	"\n" +
-	"request_id\x18\x04 \x01(\tR\trequestId\"\xd8\x01\n" +
+	"request_id\x18\x04 \x01(\tR\trequestId\"\xf2\x01\n" +
 	"\vListRequest\x12 \n" +
 	"\x06prefix\x18\x01 \x01(\tB\b\xbaH\x05r\x03(\x80\x04R\x06prefix\x12\x1e\n" +
 	"\x05scope\x18\x02 \x01(\tB\b\xbaH\x05r\x03(\x80\x04R\x05scope\x12\x1b\n" +
@@ -3916,10 +4448,12 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\n" +
 	"page_token\x18\x04 \x01(\tB\b\xbaH\x05r\x03(\x80\x10R\tpageToken\x12'\n" +
 	"\x0finclude_deleted\x18\x05 \x01(\bR\x0eincludeDeleted\x12\x18\n" +
-	"\aoverdue\x18\x06 \x01(\bR\aoverdue\"e\n" +
+	"\aoverdue\x18\x06 \x01(\bR\aoverdue\x12\x18\n" +
+	"\afolders\x18\a \x01(\bR\afolders\"\x7f\n" +
 	"\fListResponse\x12-\n" +
 	"\asecrets\x18\x01 \x03(\v2\x13.hexr.v1.SecretInfoR\asecrets\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xe2\x05\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x18\n" +
+	"\afolders\x18\x03 \x03(\tR\afolders\"\xfa\x05\n" +
 	"\n" +
 	"SecretInfo\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
@@ -3941,7 +4475,8 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\n" +
 	"expires_at\x18\x0e \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt\x12\x1c\n" +
 	"\tdestroyed\x18\x0f \x01(\bR\tdestroyed\x12!\n" +
-	"\fonly_binding\x18\x10 \x01(\bR\vonlyBinding\x1a;\n" +
+	"\fonly_binding\x18\x10 \x01(\bR\vonlyBinding\x12\x16\n" +
+	"\x06object\x18\x11 \x01(\bR\x06object\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xcd\x01\n" +
@@ -3970,7 +4505,7 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x14\n" +
 	"\x05scope\x18\x03 \x01(\tR\x05scope\x12\x1a\n" +
-	"\breplayed\x18\x04 \x01(\bR\breplayed\"\xe8\x01\n" +
+	"\breplayed\x18\x04 \x01(\bR\breplayed\"\x8b\x02\n" +
 	"\x0eDestroyRequest\x12\x1e\n" +
 	"\x04path\x18\x01 \x01(\tB\n" +
 	"\xbaH\ar\x05 \x01(\x80\x04R\x04path\x12\x1e\n" +
@@ -3979,7 +4514,8 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\n" +
 	"request_id\x18\x04 \x01(\fB]\xbaHZ\xba\x01W\n" +
 	"\n" +
-	"request_id\x12$request_id must be empty or 16 bytes\x1a#size(this) == 0 || size(this) == 16R\trequestId\"q\n" +
+	"request_id\x12$request_id must be empty or 16 bytes\x1a#size(this) == 0 || size(this) == 16R\trequestId\x12!\n" +
+	"\fkeep_binding\x18\x05 \x01(\bR\vkeepBinding\"q\n" +
 	"\x0fDestroyResponse\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x14\n" +
@@ -4153,29 +4689,62 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x125\n" +
 	"\brotation\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\brotation\x12B\n" +
 	"\x0frotation_due_at\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\rrotationDueAt\x12\x1a\n" +
-	"\breplayed\x18\x05 \x01(\bR\breplayed\"\xe2\x01\n" +
+	"\breplayed\x18\x05 \x01(\bR\breplayed\"\x81\x02\n" +
 	"\n" +
 	"UseRequest\x12+\n" +
 	"\vagent_token\x18\x01 \x01(\tB\n" +
 	"\xbaH\ar\x05 \x01(\x80@R\n" +
 	"agentToken\x12\x1e\n" +
 	"\x04path\x18\x02 \x01(\tB\n" +
-	"\xbaH\ar\x05 \x01(\x80\x04R\x04path\x12!\n" +
-	"\x06method\x18\x03 \x01(\tB\t\xbaH\x06r\x04 \x01( R\x06method\x12\x1e\n" +
-	"\x04host\x18\x04 \x01(\tB\n" +
-	"\xbaH\ar\x05 \x01(\xfd\x01R\x04host\x12\x1f\n" +
-	"\x04port\x18\x05 \x01(\rB\v\xbaH\b*\x06\x18\xff\xff\x03(\x01R\x04port\x12#\n" +
-	"\burl_path\x18\x06 \x01(\tB\b\xbaH\x05r\x03(\x80@R\aurlPath\"\x8e\x01\n" +
+	"\xbaH\ar\x05 \x01(\x80\x04R\x04path\x12\x1f\n" +
+	"\x06method\x18\x03 \x01(\tB\a\xbaH\x04r\x02( R\x06method\x12\x1c\n" +
+	"\x04host\x18\x04 \x01(\tB\b\xbaH\x05r\x03(\xfd\x01R\x04host\x12\x1d\n" +
+	"\x04port\x18\x05 \x01(\rB\t\xbaH\x06*\x04\x18\xff\xff\x03R\x04port\x12#\n" +
+	"\burl_path\x18\x06 \x01(\tB\b\xbaH\x05r\x03(\x80@R\aurlPath\x12#\n" +
+	"\bdatabase\x18\a \x01(\tB\a\xbaH\x04r\x02(?R\bdatabase\"\xfc\x01\n" +
 	"\vUseResponse\x12\x14\n" +
 	"\x05value\x18\x01 \x01(\fR\x05value\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12'\n" +
 	"\x06target\x18\x03 \x01(\v2\x0f.hexr.v1.TargetR\x06target\x12&\n" +
-	"\x04role\x18\x04 \x01(\v2\x12.hexr.v1.CloudRoleR\x04role\">\n" +
+	"\x04role\x18\x04 \x01(\v2\x12.hexr.v1.CloudRoleR\x04role\x12-\n" +
+	"\bexchange\x18\x05 \x01(\v2\x11.hexr.v1.ExchangeR\bexchange\x12'\n" +
+	"\x0fexchange_secret\x18\x06 \x01(\fR\x0eexchangeSecret\x12\x14\n" +
+	"\x05scope\x18\a \x01(\tR\x05scope\">\n" +
 	"\x0fCheckUseRequest\x12+\n" +
 	"\vagent_token\x18\x01 \x01(\tB\n" +
 	"\xbaH\ar\x05 \x01(\x80@R\n" +
 	"agentToken\"\x12\n" +
-	"\x10CheckUseResponse\"S\n" +
+	"\x10CheckUseResponse\"\xc4\x01\n" +
+	"\x11RenewBeginRequest\x12+\n" +
+	"\vagent_token\x18\x01 \x01(\tB\n" +
+	"\xbaH\ar\x05 \x01(\x80@R\n" +
+	"agentToken\x12\x1e\n" +
+	"\x04path\x18\x02 \x01(\tB\n" +
+	"\xbaH\ar\x05 \x01(\x80\x04R\x04path\x12 \n" +
+	"\x05scope\x18\x03 \x01(\tB\n" +
+	"\xbaH\ar\x05 \x01(\x80\x04R\x05scope\x12!\n" +
+	"\aversion\x18\x04 \x01(\x04B\a\xbaH\x042\x02 \x00R\aversion\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x05 \x01(\fR\trequestId\"q\n" +
+	"\x12RenewBeginResponse\x12\x1e\n" +
+	"\n" +
+	"generation\x18\x01 \x01(\x04R\n" +
+	"generation\x12;\n" +
+	"\vlease_until\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
+	"leaseUntil\"\xd2\x01\n" +
+	"\x12RenewCommitRequest\x12\x1e\n" +
+	"\x04path\x18\x01 \x01(\tB\n" +
+	"\xbaH\ar\x05 \x01(\x80\x04R\x04path\x12 \n" +
+	"\x05scope\x18\x02 \x01(\tB\n" +
+	"\xbaH\ar\x05 \x01(\x80\x04R\x05scope\x12'\n" +
+	"\n" +
+	"generation\x18\x03 \x01(\x04B\a\xbaH\x042\x02 \x00R\n" +
+	"generation\x122\n" +
+	"\x0fexchange_secret\x18\x04 \x01(\fB\t\xbaH\x06z\x04\x18\x80\x80\x04R\x0eexchangeSecret\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x05 \x01(\fR\trequestId\"/\n" +
+	"\x13RenewCommitResponse\x12\x18\n" +
+	"\aversion\x18\x01 \x01(\x04R\aversion\"S\n" +
 	"\x11IssueTokenRequest\x12\x1e\n" +
 	"\x04path\x18\x01 \x01(\tB\n" +
 	"\xbaH\ar\x05 \x01(\x80\x04R\x04path\x12\x1e\n" +
@@ -4223,7 +4792,7 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\n" +
 	"request_id\x18\x05 \x01(\fB]\xbaHZ\xba\x01W\n" +
 	"\n" +
-	"request_id\x12$request_id must be empty or 16 bytes\x1a#size(this) == 0 || size(this) == 16R\trequestId*L\n" +
+	"request_id\x12$request_id must be empty or 16 bytes\x1a#size(this) == 0 || size(this) == 16R\trequestId*Z\n" +
 	"\x05Place\x12\x15\n" +
 	"\x11PLACE_UNSPECIFIED\x10\x00\x12\n" +
 	"\n" +
@@ -4231,7 +4800,8 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\n" +
 	"\x06HEADER\x10\x02\x12\t\n" +
 	"\x05BASIC\x10\x03\x12\t\n" +
-	"\x05QUERY\x10\x042\x97\v\n" +
+	"\x05QUERY\x10\x04\x12\f\n" +
+	"\bPOSTGRES\x10\x052\xa8\f\n" +
 	"\x05Vault\x120\n" +
 	"\x03Put\x12\x13.hexr.v1.PutRequest\x1a\x14.hexr.v1.PutResponse\x120\n" +
 	"\x03Get\x12\x13.hexr.v1.GetRequest\x1a\x14.hexr.v1.GetResponse\x12?\n" +
@@ -4252,6 +4822,9 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\x03Use\x12\x13.hexr.v1.UseRequest\x1a\x14.hexr.v1.UseResponse\x12?\n" +
 	"\bCheckUse\x12\x18.hexr.v1.CheckUseRequest\x1a\x19.hexr.v1.CheckUseResponse\x12E\n" +
 	"\n" +
+	"RenewBegin\x12\x1a.hexr.v1.RenewBeginRequest\x1a\x1b.hexr.v1.RenewBeginResponse\x12H\n" +
+	"\vRenewCommit\x12\x1b.hexr.v1.RenewCommitRequest\x1a\x1c.hexr.v1.RenewCommitResponse\x12E\n" +
+	"\n" +
 	"IssueToken\x12\x1a.hexr.v1.IssueTokenRequest\x1a\x1b.hexr.v1.IssueTokenResponse\x12F\n" +
 	"\rRequestSecret\x12\x1d.hexr.v1.RequestSecretRequest\x1a\x16.hexr.v1.SecretRequest\x12K\n" +
 	"\fListRequests\x12\x1c.hexr.v1.ListRequestsRequest\x1a\x1d.hexr.v1.ListRequestsResponse\x12B\n" +
@@ -4269,170 +4842,188 @@ func file_api_hexr_v1_vault_proto_rawDescGZIP() []byte {
 	return file_api_hexr_v1_vault_proto_rawDescData
 }
 
-var file_api_hexr_v1_vault_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_api_hexr_v1_vault_proto_msgTypes = make([]protoimpl.MessageInfo, 56)
+var file_api_hexr_v1_vault_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
+var file_api_hexr_v1_vault_proto_msgTypes = make([]protoimpl.MessageInfo, 63)
 var file_api_hexr_v1_vault_proto_goTypes = []any{
 	(Place)(0),                    // 0: hexr.v1.Place
-	(WatchEvent_Type)(0),          // 1: hexr.v1.WatchEvent.Type
-	(SecretRequest_State)(0),      // 2: hexr.v1.SecretRequest.State
-	(*PutRequest)(nil),            // 3: hexr.v1.PutRequest
-	(*CloudRole)(nil),             // 4: hexr.v1.CloudRole
-	(*Binding)(nil),               // 5: hexr.v1.Binding
-	(*Target)(nil),                // 6: hexr.v1.Target
-	(*PutResponse)(nil),           // 7: hexr.v1.PutResponse
-	(*GetRequest)(nil),            // 8: hexr.v1.GetRequest
-	(*GetResponse)(nil),           // 9: hexr.v1.GetResponse
-	(*BatchGetRequest)(nil),       // 10: hexr.v1.BatchGetRequest
-	(*BatchGetResponse)(nil),      // 11: hexr.v1.BatchGetResponse
-	(*BatchGetResult)(nil),        // 12: hexr.v1.BatchGetResult
-	(*Error)(nil),                 // 13: hexr.v1.Error
-	(*ListRequest)(nil),           // 14: hexr.v1.ListRequest
-	(*ListResponse)(nil),          // 15: hexr.v1.ListResponse
-	(*SecretInfo)(nil),            // 16: hexr.v1.SecretInfo
-	(*DeleteRequest)(nil),         // 17: hexr.v1.DeleteRequest
-	(*DeleteResponse)(nil),        // 18: hexr.v1.DeleteResponse
-	(*UndeleteRequest)(nil),       // 19: hexr.v1.UndeleteRequest
-	(*UndeleteResponse)(nil),      // 20: hexr.v1.UndeleteResponse
-	(*DestroyRequest)(nil),        // 21: hexr.v1.DestroyRequest
-	(*DestroyResponse)(nil),       // 22: hexr.v1.DestroyResponse
-	(*DescribeRequest)(nil),       // 23: hexr.v1.DescribeRequest
-	(*DescribeResponse)(nil),      // 24: hexr.v1.DescribeResponse
-	(*VersionsRequest)(nil),       // 25: hexr.v1.VersionsRequest
-	(*VersionsResponse)(nil),      // 26: hexr.v1.VersionsResponse
-	(*VersionInfo)(nil),           // 27: hexr.v1.VersionInfo
-	(*WhoAmIRequest)(nil),         // 28: hexr.v1.WhoAmIRequest
-	(*WhoAmIResponse)(nil),        // 29: hexr.v1.WhoAmIResponse
-	(*WatchRequest)(nil),          // 30: hexr.v1.WatchRequest
-	(*WatchEvent)(nil),            // 31: hexr.v1.WatchEvent
-	(*RotateBeginRequest)(nil),    // 32: hexr.v1.RotateBeginRequest
-	(*RotateBeginResponse)(nil),   // 33: hexr.v1.RotateBeginResponse
-	(*RotateStageRequest)(nil),    // 34: hexr.v1.RotateStageRequest
-	(*RotateStageResponse)(nil),   // 35: hexr.v1.RotateStageResponse
-	(*RotateCommitRequest)(nil),   // 36: hexr.v1.RotateCommitRequest
-	(*RotateCommitResponse)(nil),  // 37: hexr.v1.RotateCommitResponse
-	(*RotateAbortRequest)(nil),    // 38: hexr.v1.RotateAbortRequest
-	(*RotateAbortResponse)(nil),   // 39: hexr.v1.RotateAbortResponse
-	(*SetRotationRequest)(nil),    // 40: hexr.v1.SetRotationRequest
-	(*SetRotationResponse)(nil),   // 41: hexr.v1.SetRotationResponse
-	(*UseRequest)(nil),            // 42: hexr.v1.UseRequest
-	(*UseResponse)(nil),           // 43: hexr.v1.UseResponse
-	(*CheckUseRequest)(nil),       // 44: hexr.v1.CheckUseRequest
-	(*CheckUseResponse)(nil),      // 45: hexr.v1.CheckUseResponse
-	(*IssueTokenRequest)(nil),     // 46: hexr.v1.IssueTokenRequest
-	(*IssueTokenResponse)(nil),    // 47: hexr.v1.IssueTokenResponse
-	(*RequestSecretRequest)(nil),  // 48: hexr.v1.RequestSecretRequest
-	(*SecretRequest)(nil),         // 49: hexr.v1.SecretRequest
-	(*ListRequestsRequest)(nil),   // 50: hexr.v1.ListRequestsRequest
-	(*ListRequestsResponse)(nil),  // 51: hexr.v1.ListRequestsResponse
-	(*DenyRequestRequest)(nil),    // 52: hexr.v1.DenyRequestRequest
-	nil,                           // 53: hexr.v1.PutRequest.MetadataEntry
-	nil,                           // 54: hexr.v1.CloudRole.SettingsEntry
-	nil,                           // 55: hexr.v1.GetResponse.MetadataEntry
-	nil,                           // 56: hexr.v1.SecretInfo.MetadataEntry
-	nil,                           // 57: hexr.v1.RotateStageRequest.MetadataEntry
-	nil,                           // 58: hexr.v1.RotateStageResponse.MetadataEntry
-	(*durationpb.Duration)(nil),   // 59: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 60: google.protobuf.Timestamp
+	(Exchange_Kind)(0),            // 1: hexr.v1.Exchange.Kind
+	(WatchEvent_Type)(0),          // 2: hexr.v1.WatchEvent.Type
+	(SecretRequest_State)(0),      // 3: hexr.v1.SecretRequest.State
+	(*PutRequest)(nil),            // 4: hexr.v1.PutRequest
+	(*CloudRole)(nil),             // 5: hexr.v1.CloudRole
+	(*Binding)(nil),               // 6: hexr.v1.Binding
+	(*Exchange)(nil),              // 7: hexr.v1.Exchange
+	(*Target)(nil),                // 8: hexr.v1.Target
+	(*PutResponse)(nil),           // 9: hexr.v1.PutResponse
+	(*GetRequest)(nil),            // 10: hexr.v1.GetRequest
+	(*GetResponse)(nil),           // 11: hexr.v1.GetResponse
+	(*BatchGetRequest)(nil),       // 12: hexr.v1.BatchGetRequest
+	(*BatchGetResponse)(nil),      // 13: hexr.v1.BatchGetResponse
+	(*BatchGetResult)(nil),        // 14: hexr.v1.BatchGetResult
+	(*Error)(nil),                 // 15: hexr.v1.Error
+	(*ListRequest)(nil),           // 16: hexr.v1.ListRequest
+	(*ListResponse)(nil),          // 17: hexr.v1.ListResponse
+	(*SecretInfo)(nil),            // 18: hexr.v1.SecretInfo
+	(*DeleteRequest)(nil),         // 19: hexr.v1.DeleteRequest
+	(*DeleteResponse)(nil),        // 20: hexr.v1.DeleteResponse
+	(*UndeleteRequest)(nil),       // 21: hexr.v1.UndeleteRequest
+	(*UndeleteResponse)(nil),      // 22: hexr.v1.UndeleteResponse
+	(*DestroyRequest)(nil),        // 23: hexr.v1.DestroyRequest
+	(*DestroyResponse)(nil),       // 24: hexr.v1.DestroyResponse
+	(*DescribeRequest)(nil),       // 25: hexr.v1.DescribeRequest
+	(*DescribeResponse)(nil),      // 26: hexr.v1.DescribeResponse
+	(*VersionsRequest)(nil),       // 27: hexr.v1.VersionsRequest
+	(*VersionsResponse)(nil),      // 28: hexr.v1.VersionsResponse
+	(*VersionInfo)(nil),           // 29: hexr.v1.VersionInfo
+	(*WhoAmIRequest)(nil),         // 30: hexr.v1.WhoAmIRequest
+	(*WhoAmIResponse)(nil),        // 31: hexr.v1.WhoAmIResponse
+	(*WatchRequest)(nil),          // 32: hexr.v1.WatchRequest
+	(*WatchEvent)(nil),            // 33: hexr.v1.WatchEvent
+	(*RotateBeginRequest)(nil),    // 34: hexr.v1.RotateBeginRequest
+	(*RotateBeginResponse)(nil),   // 35: hexr.v1.RotateBeginResponse
+	(*RotateStageRequest)(nil),    // 36: hexr.v1.RotateStageRequest
+	(*RotateStageResponse)(nil),   // 37: hexr.v1.RotateStageResponse
+	(*RotateCommitRequest)(nil),   // 38: hexr.v1.RotateCommitRequest
+	(*RotateCommitResponse)(nil),  // 39: hexr.v1.RotateCommitResponse
+	(*RotateAbortRequest)(nil),    // 40: hexr.v1.RotateAbortRequest
+	(*RotateAbortResponse)(nil),   // 41: hexr.v1.RotateAbortResponse
+	(*SetRotationRequest)(nil),    // 42: hexr.v1.SetRotationRequest
+	(*SetRotationResponse)(nil),   // 43: hexr.v1.SetRotationResponse
+	(*UseRequest)(nil),            // 44: hexr.v1.UseRequest
+	(*UseResponse)(nil),           // 45: hexr.v1.UseResponse
+	(*CheckUseRequest)(nil),       // 46: hexr.v1.CheckUseRequest
+	(*CheckUseResponse)(nil),      // 47: hexr.v1.CheckUseResponse
+	(*RenewBeginRequest)(nil),     // 48: hexr.v1.RenewBeginRequest
+	(*RenewBeginResponse)(nil),    // 49: hexr.v1.RenewBeginResponse
+	(*RenewCommitRequest)(nil),    // 50: hexr.v1.RenewCommitRequest
+	(*RenewCommitResponse)(nil),   // 51: hexr.v1.RenewCommitResponse
+	(*IssueTokenRequest)(nil),     // 52: hexr.v1.IssueTokenRequest
+	(*IssueTokenResponse)(nil),    // 53: hexr.v1.IssueTokenResponse
+	(*RequestSecretRequest)(nil),  // 54: hexr.v1.RequestSecretRequest
+	(*SecretRequest)(nil),         // 55: hexr.v1.SecretRequest
+	(*ListRequestsRequest)(nil),   // 56: hexr.v1.ListRequestsRequest
+	(*ListRequestsResponse)(nil),  // 57: hexr.v1.ListRequestsResponse
+	(*DenyRequestRequest)(nil),    // 58: hexr.v1.DenyRequestRequest
+	nil,                           // 59: hexr.v1.PutRequest.MetadataEntry
+	nil,                           // 60: hexr.v1.CloudRole.SettingsEntry
+	nil,                           // 61: hexr.v1.Exchange.ParamsEntry
+	nil,                           // 62: hexr.v1.PutResponse.MetadataEntry
+	nil,                           // 63: hexr.v1.GetResponse.MetadataEntry
+	nil,                           // 64: hexr.v1.SecretInfo.MetadataEntry
+	nil,                           // 65: hexr.v1.RotateStageRequest.MetadataEntry
+	nil,                           // 66: hexr.v1.RotateStageResponse.MetadataEntry
+	(*durationpb.Duration)(nil),   // 67: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil), // 68: google.protobuf.Timestamp
 }
 var file_api_hexr_v1_vault_proto_depIdxs = []int32{
-	53, // 0: hexr.v1.PutRequest.metadata:type_name -> hexr.v1.PutRequest.MetadataEntry
-	59, // 1: hexr.v1.PutRequest.rotation:type_name -> google.protobuf.Duration
-	5,  // 2: hexr.v1.PutRequest.binding:type_name -> hexr.v1.Binding
-	4,  // 3: hexr.v1.PutRequest.role:type_name -> hexr.v1.CloudRole
-	59, // 4: hexr.v1.PutRequest.expires_in:type_name -> google.protobuf.Duration
-	54, // 5: hexr.v1.CloudRole.settings:type_name -> hexr.v1.CloudRole.SettingsEntry
-	6,  // 6: hexr.v1.Binding.targets:type_name -> hexr.v1.Target
-	0,  // 7: hexr.v1.Target.place:type_name -> hexr.v1.Place
-	60, // 8: hexr.v1.PutResponse.created_at:type_name -> google.protobuf.Timestamp
-	5,  // 9: hexr.v1.PutResponse.binding:type_name -> hexr.v1.Binding
-	55, // 10: hexr.v1.GetResponse.metadata:type_name -> hexr.v1.GetResponse.MetadataEntry
-	60, // 11: hexr.v1.GetResponse.created_at:type_name -> google.protobuf.Timestamp
-	12, // 12: hexr.v1.BatchGetResponse.results:type_name -> hexr.v1.BatchGetResult
-	9,  // 13: hexr.v1.BatchGetResult.secret:type_name -> hexr.v1.GetResponse
-	13, // 14: hexr.v1.BatchGetResult.error:type_name -> hexr.v1.Error
-	16, // 15: hexr.v1.ListResponse.secrets:type_name -> hexr.v1.SecretInfo
-	56, // 16: hexr.v1.SecretInfo.metadata:type_name -> hexr.v1.SecretInfo.MetadataEntry
-	60, // 17: hexr.v1.SecretInfo.created_at:type_name -> google.protobuf.Timestamp
-	60, // 18: hexr.v1.SecretInfo.deleted_at:type_name -> google.protobuf.Timestamp
-	59, // 19: hexr.v1.SecretInfo.rotation:type_name -> google.protobuf.Duration
-	60, // 20: hexr.v1.SecretInfo.rotation_due_at:type_name -> google.protobuf.Timestamp
-	5,  // 21: hexr.v1.SecretInfo.binding:type_name -> hexr.v1.Binding
-	4,  // 22: hexr.v1.SecretInfo.role:type_name -> hexr.v1.CloudRole
-	60, // 23: hexr.v1.SecretInfo.expires_at:type_name -> google.protobuf.Timestamp
-	16, // 24: hexr.v1.DescribeResponse.secret:type_name -> hexr.v1.SecretInfo
-	27, // 25: hexr.v1.VersionsResponse.versions:type_name -> hexr.v1.VersionInfo
-	60, // 26: hexr.v1.VersionInfo.created_at:type_name -> google.protobuf.Timestamp
-	60, // 27: hexr.v1.VersionInfo.expires_at:type_name -> google.protobuf.Timestamp
-	60, // 28: hexr.v1.WhoAmIResponse.expires_at:type_name -> google.protobuf.Timestamp
-	1,  // 29: hexr.v1.WatchEvent.type:type_name -> hexr.v1.WatchEvent.Type
-	60, // 30: hexr.v1.WatchEvent.time:type_name -> google.protobuf.Timestamp
-	59, // 31: hexr.v1.RotateBeginRequest.ttl:type_name -> google.protobuf.Duration
-	59, // 32: hexr.v1.RotateBeginRequest.grace:type_name -> google.protobuf.Duration
-	60, // 33: hexr.v1.RotateBeginResponse.lease_until:type_name -> google.protobuf.Timestamp
-	57, // 34: hexr.v1.RotateStageRequest.metadata:type_name -> hexr.v1.RotateStageRequest.MetadataEntry
-	58, // 35: hexr.v1.RotateStageResponse.metadata:type_name -> hexr.v1.RotateStageResponse.MetadataEntry
-	59, // 36: hexr.v1.RotateCommitRequest.grace:type_name -> google.protobuf.Duration
-	60, // 37: hexr.v1.RotateCommitResponse.previous_until:type_name -> google.protobuf.Timestamp
-	59, // 38: hexr.v1.SetRotationRequest.rotation:type_name -> google.protobuf.Duration
-	59, // 39: hexr.v1.SetRotationResponse.rotation:type_name -> google.protobuf.Duration
-	60, // 40: hexr.v1.SetRotationResponse.rotation_due_at:type_name -> google.protobuf.Timestamp
-	6,  // 41: hexr.v1.UseResponse.target:type_name -> hexr.v1.Target
-	4,  // 42: hexr.v1.UseResponse.role:type_name -> hexr.v1.CloudRole
-	60, // 43: hexr.v1.IssueTokenResponse.expires_at:type_name -> google.protobuf.Timestamp
-	4,  // 44: hexr.v1.IssueTokenResponse.role:type_name -> hexr.v1.CloudRole
-	2,  // 45: hexr.v1.SecretRequest.state:type_name -> hexr.v1.SecretRequest.State
-	60, // 46: hexr.v1.SecretRequest.created_at:type_name -> google.protobuf.Timestamp
-	60, // 47: hexr.v1.SecretRequest.ends_at:type_name -> google.protobuf.Timestamp
-	49, // 48: hexr.v1.ListRequestsResponse.requests:type_name -> hexr.v1.SecretRequest
-	3,  // 49: hexr.v1.Vault.Put:input_type -> hexr.v1.PutRequest
-	8,  // 50: hexr.v1.Vault.Get:input_type -> hexr.v1.GetRequest
-	10, // 51: hexr.v1.Vault.BatchGet:input_type -> hexr.v1.BatchGetRequest
-	14, // 52: hexr.v1.Vault.List:input_type -> hexr.v1.ListRequest
-	17, // 53: hexr.v1.Vault.Delete:input_type -> hexr.v1.DeleteRequest
-	19, // 54: hexr.v1.Vault.Undelete:input_type -> hexr.v1.UndeleteRequest
-	21, // 55: hexr.v1.Vault.Destroy:input_type -> hexr.v1.DestroyRequest
-	23, // 56: hexr.v1.Vault.Describe:input_type -> hexr.v1.DescribeRequest
-	25, // 57: hexr.v1.Vault.Versions:input_type -> hexr.v1.VersionsRequest
-	28, // 58: hexr.v1.Vault.WhoAmI:input_type -> hexr.v1.WhoAmIRequest
-	30, // 59: hexr.v1.Vault.Watch:input_type -> hexr.v1.WatchRequest
-	32, // 60: hexr.v1.Vault.RotateBegin:input_type -> hexr.v1.RotateBeginRequest
-	34, // 61: hexr.v1.Vault.RotateStage:input_type -> hexr.v1.RotateStageRequest
-	36, // 62: hexr.v1.Vault.RotateCommit:input_type -> hexr.v1.RotateCommitRequest
-	38, // 63: hexr.v1.Vault.RotateAbort:input_type -> hexr.v1.RotateAbortRequest
-	40, // 64: hexr.v1.Vault.SetRotation:input_type -> hexr.v1.SetRotationRequest
-	42, // 65: hexr.v1.Vault.Use:input_type -> hexr.v1.UseRequest
-	44, // 66: hexr.v1.Vault.CheckUse:input_type -> hexr.v1.CheckUseRequest
-	46, // 67: hexr.v1.Vault.IssueToken:input_type -> hexr.v1.IssueTokenRequest
-	48, // 68: hexr.v1.Vault.RequestSecret:input_type -> hexr.v1.RequestSecretRequest
-	50, // 69: hexr.v1.Vault.ListRequests:input_type -> hexr.v1.ListRequestsRequest
-	52, // 70: hexr.v1.Vault.DenyRequest:input_type -> hexr.v1.DenyRequestRequest
-	7,  // 71: hexr.v1.Vault.Put:output_type -> hexr.v1.PutResponse
-	9,  // 72: hexr.v1.Vault.Get:output_type -> hexr.v1.GetResponse
-	11, // 73: hexr.v1.Vault.BatchGet:output_type -> hexr.v1.BatchGetResponse
-	15, // 74: hexr.v1.Vault.List:output_type -> hexr.v1.ListResponse
-	18, // 75: hexr.v1.Vault.Delete:output_type -> hexr.v1.DeleteResponse
-	20, // 76: hexr.v1.Vault.Undelete:output_type -> hexr.v1.UndeleteResponse
-	22, // 77: hexr.v1.Vault.Destroy:output_type -> hexr.v1.DestroyResponse
-	24, // 78: hexr.v1.Vault.Describe:output_type -> hexr.v1.DescribeResponse
-	26, // 79: hexr.v1.Vault.Versions:output_type -> hexr.v1.VersionsResponse
-	29, // 80: hexr.v1.Vault.WhoAmI:output_type -> hexr.v1.WhoAmIResponse
-	31, // 81: hexr.v1.Vault.Watch:output_type -> hexr.v1.WatchEvent
-	33, // 82: hexr.v1.Vault.RotateBegin:output_type -> hexr.v1.RotateBeginResponse
-	35, // 83: hexr.v1.Vault.RotateStage:output_type -> hexr.v1.RotateStageResponse
-	37, // 84: hexr.v1.Vault.RotateCommit:output_type -> hexr.v1.RotateCommitResponse
-	39, // 85: hexr.v1.Vault.RotateAbort:output_type -> hexr.v1.RotateAbortResponse
-	41, // 86: hexr.v1.Vault.SetRotation:output_type -> hexr.v1.SetRotationResponse
-	43, // 87: hexr.v1.Vault.Use:output_type -> hexr.v1.UseResponse
-	45, // 88: hexr.v1.Vault.CheckUse:output_type -> hexr.v1.CheckUseResponse
-	47, // 89: hexr.v1.Vault.IssueToken:output_type -> hexr.v1.IssueTokenResponse
-	49, // 90: hexr.v1.Vault.RequestSecret:output_type -> hexr.v1.SecretRequest
-	51, // 91: hexr.v1.Vault.ListRequests:output_type -> hexr.v1.ListRequestsResponse
-	49, // 92: hexr.v1.Vault.DenyRequest:output_type -> hexr.v1.SecretRequest
-	71, // [71:93] is the sub-list for method output_type
-	49, // [49:71] is the sub-list for method input_type
-	49, // [49:49] is the sub-list for extension type_name
-	49, // [49:49] is the sub-list for extension extendee
-	0,  // [0:49] is the sub-list for field type_name
+	59, // 0: hexr.v1.PutRequest.metadata:type_name -> hexr.v1.PutRequest.MetadataEntry
+	67, // 1: hexr.v1.PutRequest.rotation:type_name -> google.protobuf.Duration
+	6,  // 2: hexr.v1.PutRequest.binding:type_name -> hexr.v1.Binding
+	5,  // 3: hexr.v1.PutRequest.role:type_name -> hexr.v1.CloudRole
+	67, // 4: hexr.v1.PutRequest.expires_in:type_name -> google.protobuf.Duration
+	60, // 5: hexr.v1.CloudRole.settings:type_name -> hexr.v1.CloudRole.SettingsEntry
+	8,  // 6: hexr.v1.Binding.targets:type_name -> hexr.v1.Target
+	7,  // 7: hexr.v1.Binding.exchange:type_name -> hexr.v1.Exchange
+	1,  // 8: hexr.v1.Exchange.kind:type_name -> hexr.v1.Exchange.Kind
+	61, // 9: hexr.v1.Exchange.params:type_name -> hexr.v1.Exchange.ParamsEntry
+	0,  // 10: hexr.v1.Target.place:type_name -> hexr.v1.Place
+	68, // 11: hexr.v1.PutResponse.created_at:type_name -> google.protobuf.Timestamp
+	6,  // 12: hexr.v1.PutResponse.binding:type_name -> hexr.v1.Binding
+	62, // 13: hexr.v1.PutResponse.metadata:type_name -> hexr.v1.PutResponse.MetadataEntry
+	63, // 14: hexr.v1.GetResponse.metadata:type_name -> hexr.v1.GetResponse.MetadataEntry
+	68, // 15: hexr.v1.GetResponse.created_at:type_name -> google.protobuf.Timestamp
+	14, // 16: hexr.v1.BatchGetResponse.results:type_name -> hexr.v1.BatchGetResult
+	11, // 17: hexr.v1.BatchGetResult.secret:type_name -> hexr.v1.GetResponse
+	15, // 18: hexr.v1.BatchGetResult.error:type_name -> hexr.v1.Error
+	18, // 19: hexr.v1.ListResponse.secrets:type_name -> hexr.v1.SecretInfo
+	64, // 20: hexr.v1.SecretInfo.metadata:type_name -> hexr.v1.SecretInfo.MetadataEntry
+	68, // 21: hexr.v1.SecretInfo.created_at:type_name -> google.protobuf.Timestamp
+	68, // 22: hexr.v1.SecretInfo.deleted_at:type_name -> google.protobuf.Timestamp
+	67, // 23: hexr.v1.SecretInfo.rotation:type_name -> google.protobuf.Duration
+	68, // 24: hexr.v1.SecretInfo.rotation_due_at:type_name -> google.protobuf.Timestamp
+	6,  // 25: hexr.v1.SecretInfo.binding:type_name -> hexr.v1.Binding
+	5,  // 26: hexr.v1.SecretInfo.role:type_name -> hexr.v1.CloudRole
+	68, // 27: hexr.v1.SecretInfo.expires_at:type_name -> google.protobuf.Timestamp
+	18, // 28: hexr.v1.DescribeResponse.secret:type_name -> hexr.v1.SecretInfo
+	29, // 29: hexr.v1.VersionsResponse.versions:type_name -> hexr.v1.VersionInfo
+	68, // 30: hexr.v1.VersionInfo.created_at:type_name -> google.protobuf.Timestamp
+	68, // 31: hexr.v1.VersionInfo.expires_at:type_name -> google.protobuf.Timestamp
+	68, // 32: hexr.v1.WhoAmIResponse.expires_at:type_name -> google.protobuf.Timestamp
+	2,  // 33: hexr.v1.WatchEvent.type:type_name -> hexr.v1.WatchEvent.Type
+	68, // 34: hexr.v1.WatchEvent.time:type_name -> google.protobuf.Timestamp
+	67, // 35: hexr.v1.RotateBeginRequest.ttl:type_name -> google.protobuf.Duration
+	67, // 36: hexr.v1.RotateBeginRequest.grace:type_name -> google.protobuf.Duration
+	68, // 37: hexr.v1.RotateBeginResponse.lease_until:type_name -> google.protobuf.Timestamp
+	65, // 38: hexr.v1.RotateStageRequest.metadata:type_name -> hexr.v1.RotateStageRequest.MetadataEntry
+	66, // 39: hexr.v1.RotateStageResponse.metadata:type_name -> hexr.v1.RotateStageResponse.MetadataEntry
+	67, // 40: hexr.v1.RotateCommitRequest.grace:type_name -> google.protobuf.Duration
+	68, // 41: hexr.v1.RotateCommitResponse.previous_until:type_name -> google.protobuf.Timestamp
+	67, // 42: hexr.v1.SetRotationRequest.rotation:type_name -> google.protobuf.Duration
+	67, // 43: hexr.v1.SetRotationResponse.rotation:type_name -> google.protobuf.Duration
+	68, // 44: hexr.v1.SetRotationResponse.rotation_due_at:type_name -> google.protobuf.Timestamp
+	8,  // 45: hexr.v1.UseResponse.target:type_name -> hexr.v1.Target
+	5,  // 46: hexr.v1.UseResponse.role:type_name -> hexr.v1.CloudRole
+	7,  // 47: hexr.v1.UseResponse.exchange:type_name -> hexr.v1.Exchange
+	68, // 48: hexr.v1.RenewBeginResponse.lease_until:type_name -> google.protobuf.Timestamp
+	68, // 49: hexr.v1.IssueTokenResponse.expires_at:type_name -> google.protobuf.Timestamp
+	5,  // 50: hexr.v1.IssueTokenResponse.role:type_name -> hexr.v1.CloudRole
+	3,  // 51: hexr.v1.SecretRequest.state:type_name -> hexr.v1.SecretRequest.State
+	68, // 52: hexr.v1.SecretRequest.created_at:type_name -> google.protobuf.Timestamp
+	68, // 53: hexr.v1.SecretRequest.ends_at:type_name -> google.protobuf.Timestamp
+	55, // 54: hexr.v1.ListRequestsResponse.requests:type_name -> hexr.v1.SecretRequest
+	4,  // 55: hexr.v1.Vault.Put:input_type -> hexr.v1.PutRequest
+	10, // 56: hexr.v1.Vault.Get:input_type -> hexr.v1.GetRequest
+	12, // 57: hexr.v1.Vault.BatchGet:input_type -> hexr.v1.BatchGetRequest
+	16, // 58: hexr.v1.Vault.List:input_type -> hexr.v1.ListRequest
+	19, // 59: hexr.v1.Vault.Delete:input_type -> hexr.v1.DeleteRequest
+	21, // 60: hexr.v1.Vault.Undelete:input_type -> hexr.v1.UndeleteRequest
+	23, // 61: hexr.v1.Vault.Destroy:input_type -> hexr.v1.DestroyRequest
+	25, // 62: hexr.v1.Vault.Describe:input_type -> hexr.v1.DescribeRequest
+	27, // 63: hexr.v1.Vault.Versions:input_type -> hexr.v1.VersionsRequest
+	30, // 64: hexr.v1.Vault.WhoAmI:input_type -> hexr.v1.WhoAmIRequest
+	32, // 65: hexr.v1.Vault.Watch:input_type -> hexr.v1.WatchRequest
+	34, // 66: hexr.v1.Vault.RotateBegin:input_type -> hexr.v1.RotateBeginRequest
+	36, // 67: hexr.v1.Vault.RotateStage:input_type -> hexr.v1.RotateStageRequest
+	38, // 68: hexr.v1.Vault.RotateCommit:input_type -> hexr.v1.RotateCommitRequest
+	40, // 69: hexr.v1.Vault.RotateAbort:input_type -> hexr.v1.RotateAbortRequest
+	42, // 70: hexr.v1.Vault.SetRotation:input_type -> hexr.v1.SetRotationRequest
+	44, // 71: hexr.v1.Vault.Use:input_type -> hexr.v1.UseRequest
+	46, // 72: hexr.v1.Vault.CheckUse:input_type -> hexr.v1.CheckUseRequest
+	48, // 73: hexr.v1.Vault.RenewBegin:input_type -> hexr.v1.RenewBeginRequest
+	50, // 74: hexr.v1.Vault.RenewCommit:input_type -> hexr.v1.RenewCommitRequest
+	52, // 75: hexr.v1.Vault.IssueToken:input_type -> hexr.v1.IssueTokenRequest
+	54, // 76: hexr.v1.Vault.RequestSecret:input_type -> hexr.v1.RequestSecretRequest
+	56, // 77: hexr.v1.Vault.ListRequests:input_type -> hexr.v1.ListRequestsRequest
+	58, // 78: hexr.v1.Vault.DenyRequest:input_type -> hexr.v1.DenyRequestRequest
+	9,  // 79: hexr.v1.Vault.Put:output_type -> hexr.v1.PutResponse
+	11, // 80: hexr.v1.Vault.Get:output_type -> hexr.v1.GetResponse
+	13, // 81: hexr.v1.Vault.BatchGet:output_type -> hexr.v1.BatchGetResponse
+	17, // 82: hexr.v1.Vault.List:output_type -> hexr.v1.ListResponse
+	20, // 83: hexr.v1.Vault.Delete:output_type -> hexr.v1.DeleteResponse
+	22, // 84: hexr.v1.Vault.Undelete:output_type -> hexr.v1.UndeleteResponse
+	24, // 85: hexr.v1.Vault.Destroy:output_type -> hexr.v1.DestroyResponse
+	26, // 86: hexr.v1.Vault.Describe:output_type -> hexr.v1.DescribeResponse
+	28, // 87: hexr.v1.Vault.Versions:output_type -> hexr.v1.VersionsResponse
+	31, // 88: hexr.v1.Vault.WhoAmI:output_type -> hexr.v1.WhoAmIResponse
+	33, // 89: hexr.v1.Vault.Watch:output_type -> hexr.v1.WatchEvent
+	35, // 90: hexr.v1.Vault.RotateBegin:output_type -> hexr.v1.RotateBeginResponse
+	37, // 91: hexr.v1.Vault.RotateStage:output_type -> hexr.v1.RotateStageResponse
+	39, // 92: hexr.v1.Vault.RotateCommit:output_type -> hexr.v1.RotateCommitResponse
+	41, // 93: hexr.v1.Vault.RotateAbort:output_type -> hexr.v1.RotateAbortResponse
+	43, // 94: hexr.v1.Vault.SetRotation:output_type -> hexr.v1.SetRotationResponse
+	45, // 95: hexr.v1.Vault.Use:output_type -> hexr.v1.UseResponse
+	47, // 96: hexr.v1.Vault.CheckUse:output_type -> hexr.v1.CheckUseResponse
+	49, // 97: hexr.v1.Vault.RenewBegin:output_type -> hexr.v1.RenewBeginResponse
+	51, // 98: hexr.v1.Vault.RenewCommit:output_type -> hexr.v1.RenewCommitResponse
+	53, // 99: hexr.v1.Vault.IssueToken:output_type -> hexr.v1.IssueTokenResponse
+	55, // 100: hexr.v1.Vault.RequestSecret:output_type -> hexr.v1.SecretRequest
+	57, // 101: hexr.v1.Vault.ListRequests:output_type -> hexr.v1.ListRequestsResponse
+	55, // 102: hexr.v1.Vault.DenyRequest:output_type -> hexr.v1.SecretRequest
+	79, // [79:103] is the sub-list for method output_type
+	55, // [55:79] is the sub-list for method input_type
+	55, // [55:55] is the sub-list for extension type_name
+	55, // [55:55] is the sub-list for extension extendee
+	0,  // [0:55] is the sub-list for field type_name
 }
 
 func init() { file_api_hexr_v1_vault_proto_init() }
@@ -4441,7 +5032,7 @@ func file_api_hexr_v1_vault_proto_init() {
 		return
 	}
 	file_api_hexr_v1_vault_proto_msgTypes[0].OneofWrappers = []any{}
-	file_api_hexr_v1_vault_proto_msgTypes[9].OneofWrappers = []any{
+	file_api_hexr_v1_vault_proto_msgTypes[10].OneofWrappers = []any{
 		(*BatchGetResult_Secret)(nil),
 		(*BatchGetResult_Error)(nil),
 	}
@@ -4450,8 +5041,8 @@ func file_api_hexr_v1_vault_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_api_hexr_v1_vault_proto_rawDesc), len(file_api_hexr_v1_vault_proto_rawDesc)),
-			NumEnums:      3,
-			NumMessages:   56,
+			NumEnums:      4,
+			NumMessages:   63,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -37,6 +37,8 @@ const (
 	Vault_SetRotation_FullMethodName   = "/hexr.v1.Vault/SetRotation"
 	Vault_Use_FullMethodName           = "/hexr.v1.Vault/Use"
 	Vault_CheckUse_FullMethodName      = "/hexr.v1.Vault/CheckUse"
+	Vault_RenewBegin_FullMethodName    = "/hexr.v1.Vault/RenewBegin"
+	Vault_RenewCommit_FullMethodName   = "/hexr.v1.Vault/RenewCommit"
 	Vault_IssueToken_FullMethodName    = "/hexr.v1.Vault/IssueToken"
 	Vault_RequestSecret_FullMethodName = "/hexr.v1.Vault/RequestSecret"
 	Vault_ListRequests_FullMethodName  = "/hexr.v1.Vault/ListRequests"
@@ -77,6 +79,12 @@ type VaultClient interface {
 	// CheckUse tells a broker whether an agent's running requests may go on; it is answered
 	// locally and has no audit row.
 	CheckUse(ctx context.Context, in *CheckUseRequest, opts ...grpc.CallOption) (*CheckUseResponse, error)
+	// RenewBegin gives a broker the lease to refresh an OAuth grant, for 60 seconds. It fails with ROTATION_UNDER_WAY while another
+	// broker has the lease, and with VERSION_CONFLICT if the version is no longer current. Needs feature level 1.
+	RenewBegin(ctx context.Context, in *RenewBeginRequest, opts ...grpc.CallOption) (*RenewBeginResponse, error)
+	// RenewCommit replaces the grant and releases the lease. It fails with ROTATION_LOST after a put, or if another broker took
+	// the expired lease.
+	RenewCommit(ctx context.Context, in *RenewCommitRequest, opts ...grpc.CallOption) (*RenewCommitResponse, error)
 	// IssueToken gives an agent a short-lived token of the cluster's own issuer, which a cloud takes in
 	// place of a key.
 	IssueToken(ctx context.Context, in *IssueTokenRequest, opts ...grpc.CallOption) (*IssueTokenResponse, error)
@@ -285,6 +293,26 @@ func (c *vaultClient) CheckUse(ctx context.Context, in *CheckUseRequest, opts ..
 	return out, nil
 }
 
+func (c *vaultClient) RenewBegin(ctx context.Context, in *RenewBeginRequest, opts ...grpc.CallOption) (*RenewBeginResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RenewBeginResponse)
+	err := c.cc.Invoke(ctx, Vault_RenewBegin_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *vaultClient) RenewCommit(ctx context.Context, in *RenewCommitRequest, opts ...grpc.CallOption) (*RenewCommitResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RenewCommitResponse)
+	err := c.cc.Invoke(ctx, Vault_RenewCommit_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *vaultClient) IssueToken(ctx context.Context, in *IssueTokenRequest, opts ...grpc.CallOption) (*IssueTokenResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(IssueTokenResponse)
@@ -359,6 +387,12 @@ type VaultServer interface {
 	// CheckUse tells a broker whether an agent's running requests may go on; it is answered
 	// locally and has no audit row.
 	CheckUse(context.Context, *CheckUseRequest) (*CheckUseResponse, error)
+	// RenewBegin gives a broker the lease to refresh an OAuth grant, for 60 seconds. It fails with ROTATION_UNDER_WAY while another
+	// broker has the lease, and with VERSION_CONFLICT if the version is no longer current. Needs feature level 1.
+	RenewBegin(context.Context, *RenewBeginRequest) (*RenewBeginResponse, error)
+	// RenewCommit replaces the grant and releases the lease. It fails with ROTATION_LOST after a put, or if another broker took
+	// the expired lease.
+	RenewCommit(context.Context, *RenewCommitRequest) (*RenewCommitResponse, error)
 	// IssueToken gives an agent a short-lived token of the cluster's own issuer, which a cloud takes in
 	// place of a key.
 	IssueToken(context.Context, *IssueTokenRequest) (*IssueTokenResponse, error)
@@ -431,6 +465,12 @@ func (UnimplementedVaultServer) Use(context.Context, *UseRequest) (*UseResponse,
 }
 func (UnimplementedVaultServer) CheckUse(context.Context, *CheckUseRequest) (*CheckUseResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method CheckUse not implemented")
+}
+func (UnimplementedVaultServer) RenewBegin(context.Context, *RenewBeginRequest) (*RenewBeginResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method RenewBegin not implemented")
+}
+func (UnimplementedVaultServer) RenewCommit(context.Context, *RenewCommitRequest) (*RenewCommitResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method RenewCommit not implemented")
 }
 func (UnimplementedVaultServer) IssueToken(context.Context, *IssueTokenRequest) (*IssueTokenResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method IssueToken not implemented")
@@ -782,6 +822,42 @@ func _Vault_CheckUse_Handler(srv interface{}, ctx context.Context, dec func(inte
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Vault_RenewBegin_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RenewBeginRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(VaultServer).RenewBegin(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Vault_RenewBegin_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(VaultServer).RenewBegin(ctx, req.(*RenewBeginRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Vault_RenewCommit_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RenewCommitRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(VaultServer).RenewCommit(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Vault_RenewCommit_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(VaultServer).RenewCommit(ctx, req.(*RenewCommitRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Vault_IssueToken_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(IssueTokenRequest)
 	if err := dec(in); err != nil {
@@ -928,6 +1004,14 @@ var Vault_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "CheckUse",
 			Handler:    _Vault_CheckUse_Handler,
+		},
+		{
+			MethodName: "RenewBegin",
+			Handler:    _Vault_RenewBegin_Handler,
+		},
+		{
+			MethodName: "RenewCommit",
+			Handler:    _Vault_RenewCommit_Handler,
 		},
 		{
 			MethodName: "IssueToken",
