@@ -77,14 +77,14 @@ def compare(what: str, port: int) -> None:
 
 
 def imports() -> None:
-    for module in ("hexr", "hexr.vault"):
+    for module in ("hexr", "hexr.vault", "hexr.vault; hexr.VaultClient('127.0.0.1:7443')"):
         spent = []
         for _ in range(7):
             began = time.perf_counter()
             subprocess.run([sys.executable, "-c", f"import {module}"], check=True)
             spent.append(time.perf_counter() - began)
         empty = min(_empty() for _ in range(7))
-        print(f"import {module:10} {min(spent) - empty:.3f} s beside {empty:.3f} s of an empty Python")
+        print(f"import {module:10} {min(spent):.3f} s, {min(spent) / empty:.1f} times an empty Python")
 
 
 def _empty() -> float:

@@ -7,15 +7,17 @@ from collections import deque
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
-from typing import Any
+from typing import TYPE_CHECKING, Any
 from urllib.parse import urlencode
 
 from . import _api
 from ._api import Request
 from ._config import Address
 from ._retry import Tries, backoff, transient
-from ._wire import BaseTransport
 from .errors import HexrError, IdentityError, InvalidRequestError, UnavailableError
+
+if TYPE_CHECKING:
+    from ._wire import BaseTransport
 
 SILENCE = 7.0  # a node gives a bookmark every 2 s: after that long its watch is dead
 _MAX_EVENT = 1 << 16

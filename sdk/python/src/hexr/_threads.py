@@ -10,9 +10,10 @@ import threading
 import time
 import weakref
 from collections.abc import Callable
-from typing import Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
-import httpcore
+if TYPE_CHECKING:
+    import httpcore
 
 T = TypeVar("T")
 
@@ -20,9 +21,14 @@ Lock = threading.Lock
 Semaphore = threading.Semaphore
 Event = threading.Event
 sleep = time.sleep
-backend = httpcore.SyncBackend
 when_collected = weakref.finalize
 shielded = contextlib.nullcontext
+
+
+def backend() -> httpcore.SyncBackend:
+    import httpcore
+
+    return httpcore.SyncBackend()
 
 
 class Background:

@@ -18,7 +18,6 @@ from ._secret import Secret
 from ._secret_request import SecretRequest
 from ._spiffe import Identity
 from ._sync.client import VaultClient
-from ._sync.watch import Watch
 from .errors import (
     AccessDeniedError,
     AuthenticationError,
@@ -43,6 +42,7 @@ if TYPE_CHECKING:
     from ._decorators import SecretProperty, inject_secrets, secret, with_vault
     from ._inject import secrets_batch
     from ._rotator import Rotator
+    from ._sync.watch import Watch
 
 _load = _lazy.names(
     __name__,
@@ -51,6 +51,7 @@ _load = _lazy.names(
         "AsyncWatch": "_async.watch",
         "Rotator": "_rotator",
         "SecretProperty": "_decorators",
+        "Watch": "_sync.watch",
         "inject_secrets": "_decorators",
         "secret": "_decorators",
         "secrets_batch": "_inject",

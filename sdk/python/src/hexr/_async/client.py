@@ -9,7 +9,7 @@ from collections.abc import Callable, Coroutine, Iterable, Mapping, Sequence
 from datetime import datetime
 from functools import partial
 from types import TracebackType
-from typing import Any, Literal, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Literal, TypeVar, overload
 
 from .. import (
     _api,
@@ -17,17 +17,16 @@ from .. import (
     _context,
     _deprecated,
     _events,
+    _fork,
     _identity,
     _listing,
     _placeholders,
     _rotation,
     _secret_request,
     _tasks,
-    _whoami,
 )
 from .._api import Duration, Request, Version
 from .._cache import Cache
-from .._cache_watcher import CacheWatcher
 from .._cloud.role import CloudToken, issue
 from .._retry import Nodes, backoff
 from .._rotation import AsyncGenerate, Plan, Rotated, Verify
@@ -36,8 +35,9 @@ from .._secret_request import SecretRequest
 from .._spiffe import Identity
 from ..errors import HexrError, InvalidRequestError, NotFoundError, UnavailableError
 from . import rotate
-from .transport import AsyncTransport
-from .watch import AsyncWatch
+
+if TYPE_CHECKING:
+    from .watch import AsyncWatch
 
 T = TypeVar("T")
 
@@ -72,6 +72,12 @@ class AsyncVaultClient:
         *,
         cache_ttl: float = 0.0,
     ) -> None:
+        # These load httpcore, which would double the time of `import hexr.vault`.
+        with _fork.no_fork():  # a child could not finish a half-done import
+            from .. import _whoami
+            from .._cache_watcher import CacheWatcher
+            from .transport import AsyncTransport
+
         self._declared = _context.declare(tenant)
         self._transport = AsyncTransport(Nodes(_config.addresses(base_url)), self._declared, timeout, _whoami.ask)
         self._cache = Cache(cache_ttl, partial(_tasks.Semaphore, 1))
@@ -309,6 +315,8 @@ class AsyncVaultClient:
                 async for change in changes:
                     print(change.kind, change.path)
         """
+        from .watch import AsyncWatch
+
         query = _events.Query(prefix, path, scope)
         shared = self._transport
         watch = AsyncWatch(shared.nodes, self._declared, shared.timeout, query, after, bookmarks, self._cache)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import time
+from typing import TYPE_CHECKING
 
 from .. import _api, _tasks
 from .._retry import transient
@@ -18,7 +19,9 @@ from ..errors import (
     VerifyError,
     VersionConflictError,
 )
-from .transport import AsyncTransport
+
+if TYPE_CHECKING:
+    from .transport import AsyncTransport
 
 
 async def rotate(transport: AsyncTransport, plan: Plan, overdue: bool = False) -> Rotated:

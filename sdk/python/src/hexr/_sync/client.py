@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import datetime
 from functools import partial
 from types import TracebackType
-from typing import Any, Literal, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Literal, TypeVar, overload
 
 from .. import (
     _api,
@@ -18,17 +18,16 @@ from .. import (
     _context,
     _deprecated,
     _events,
+    _fork,
     _identity,
     _listing,
     _placeholders,
     _rotation,
     _secret_request,
     _threads,
-    _whoami,
 )
 from .._api import Duration, Request, Version
 from .._cache import Cache
-from .._cache_watcher import CacheWatcher
 from .._cloud.role import CloudToken, issue
 from .._retry import Nodes, backoff
 from .._rotation import Generate, Plan, Rotated, Verify
@@ -37,8 +36,9 @@ from .._secret_request import SecretRequest
 from .._spiffe import Identity
 from ..errors import HexrError, InvalidRequestError, NotFoundError, UnavailableError
 from . import rotate
-from .transport import Transport
-from .watch import Watch
+
+if TYPE_CHECKING:
+    from .watch import Watch
 
 T = TypeVar("T")
 
@@ -73,6 +73,12 @@ class VaultClient:
         *,
         cache_ttl: float = 0.0,
     ) -> None:
+        # These load httpcore, which would double the time of `import hexr.vault`.
+        with _fork.no_fork():  # a child could not finish a half-done import
+            from .. import _whoami
+            from .._cache_watcher import CacheWatcher
+            from .transport import Transport
+
         self._declared = _context.declare(tenant)
         self._transport = Transport(Nodes(_config.addresses(base_url)), self._declared, timeout, _whoami.ask)
         self._cache = Cache(cache_ttl, partial(_threads.Semaphore, 1))
@@ -310,6 +316,8 @@ class VaultClient:
                 for change in changes:
                     print(change.kind, change.path)
         """
+        from .watch import Watch
+
         query = _events.Query(prefix, path, scope)
         shared = self._transport
         watch = Watch(shared.nodes, self._declared, shared.timeout, query, after, bookmarks, self._cache)

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import contextlib
 import time
+from typing import TYPE_CHECKING
 
 from .. import _api, _threads
 from .._retry import transient
@@ -19,7 +20,9 @@ from ..errors import (
     VerifyError,
     VersionConflictError,
 )
-from .transport import Transport
+
+if TYPE_CHECKING:
+    from .transport import Transport
 
 
 def rotate(transport: Transport, plan: Plan, overdue: bool = False) -> Rotated:
