@@ -279,10 +279,9 @@ bench: bench-tables ## Measure the standard table into docs/performance.md and O
 	$(TOOLS)/bench-tables standard $(LARGE) --commit $(COMMIT) --page docs/performance.md --out $(OUT)
 
 .PHONY: bench-etcd
-bench-etcd: bench-tables ## Measure etcd beside hexrd into docs/performance.md (installs Debian's etcd-server)
-	command -v etcd || apt-get install -y --no-install-recommends etcd-server
-	cd test/bench/etcd && $(GO) build -o $(TOOLS)/bench-etcd .
-	$(TOOLS)/bench-tables etcd --driver $(TOOLS)/bench-etcd --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-etcd.json
+bench-etcd: bench-tables ## Measure etcd beside hexrd into docs/performance.md
+	cd test/bench/etcd && $(GO) build -o $(TOOLS)/bench-etcd . && $(GO) build -o $(TOOLS)/etcd go.etcd.io/etcd/server/v3
+	$(TOOLS)/bench-tables etcd --etcd $(TOOLS)/etcd --driver $(TOOLS)/bench-etcd --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-etcd.json
 
 .PHONY: bench-growth
 bench-growth: bench-tables bench-disk ## Measure how costs grow with secrets, agents, versions and audit rows, into docs/performance.md

@@ -62,7 +62,7 @@ func (m *members) start(program, dir string, id client.Config, i int, url, peer,
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGTERM}
 	if err := cmd.Start(); err != nil {
-		return fmt.Errorf("start etcd: is Debian's package etcd-server installed? %w", err)
+		return fmt.Errorf("start etcd: %w", err)
 	}
 	m.processes = append(m.processes, cmd)
 	return nil

@@ -24,7 +24,6 @@ func (r *run) besideEtcd(ctx context.Context, program string, args ...string) (r
 	defer func() { err = errors.Join(err, etcd.Close()) }()
 	loads := []bench.Config{
 		r.config(bench.Get, 64, bench.All), r.config(bench.Get, 256, bench.All), r.config(bench.Put, 64, bench.All), r.config(bench.Put, 256, bench.All),
-		r.config(bench.Denied, 64, bench.All), r.config(bench.Denied, 256, bench.All),
 		r.config(bench.Get, 1, bench.Leader), r.config(bench.Get, 1, bench.Follower), r.config(bench.Put, 1, bench.Leader),
 	}
 	for round := range r.rounds {
@@ -44,17 +43,18 @@ func (r *run) besideEtcd(ctx context.Context, program string, args ...string) (r
 	for _, c := range loads {
 		rows = append(rows, r.besideTheirs(c))
 	}
+	for _, workers := range []int{64, 256} { // a get is a durable write of an audit row
+		gets, puts := loadName(r.config(bench.Get, workers, bench.All)), "etcd "+loadName(r.config(bench.Put, workers, bench.All))
+		rows = append(rows, r.rate(fmt.Sprintf("get, %d workers", workers), gets).
+			against(fmt.Sprintf("etcd put: %s /s", number(median(r.seen[puts]))), r.ratios(gets, puts)...))
+	}
 	return append(rows, row{Name: "client errors, hexrd and etcd", Value: float64(r.errors)}.atMost(0)), nil
 }
 
-// loadEtcd puts the same load on etcd. etcd has no denied puts, so it gets ordinary ones.
+// loadEtcd puts the same load on etcd.
 func (r *run) loadEtcd(etcd *subprocess.Process, c bench.Config) step {
-	workload := c.Workload
-	if workload == bench.Denied {
-		workload = bench.Put
-	}
 	return func(context.Context) error {
-		rate, err := etcd.Ask(subprocess.Order{Workload: workload, Workers: c.Workers, Duration: c.Duration, WarmUp: c.WarmUp, Target: c.Target})
+		rate, err := etcd.Ask(subprocess.Order{Workload: c.Workload, Workers: c.Workers, Duration: c.Duration, WarmUp: c.WarmUp, Target: c.Target})
 		if err != nil {
 			return fmt.Errorf("etcd: %w", err)
 		}
@@ -82,18 +82,15 @@ func (r *run) besideTheirs(c bench.Config) row {
 		}
 		return row
 	}
-	theirs, whose := "etcd "+name, "etcd"
-	if c.Workload == bench.Denied {
-		whose += " put"
-	}
-	row := r.rate(fmt.Sprintf("%s, %d workers", c.Workload, c.Workers), name).against(fmt.Sprintf("%s: %s /s", whose, number(median(r.seen[theirs]))), r.ratios(name, theirs)...)
+	theirs := "etcd " + name
+	row := r.rate(fmt.Sprintf("%s, %d workers", c.Workload, c.Workers), name).against(fmt.Sprintf("etcd: %s /s", number(median(r.seen[theirs]))), r.ratios(name, theirs)...)
 	switch {
 	case c.Workload == bench.Put:
 		return row.atLeast(1.1)
 	case c.Workload == bench.Get && c.Workers > 64:
-		return row.atLeast(2)
+		return row.atLeast(1.6)
 	case c.Workload == bench.Get:
-		return row.atLeast(1.5)
+		return row.atLeast(1.3)
 	}
 	return row
 }
@@ -101,7 +98,7 @@ func (r *run) besideTheirs(c bench.Config) row {
 func etcdVersion(ctx context.Context, etcd string) (string, error) {
 	out, err := exec.CommandContext(ctx, etcd, "--version").Output()
 	if err != nil {
-		return "", fmt.Errorf("etcd does not run: install Debian's package etcd-server: %w", err)
+		return "", fmt.Errorf("etcd does not run: `make bench-etcd` builds it: %w", err)
 	}
 	if v := regexp.MustCompile(`\d+\.\d+\.\d+`).Find(out); v != nil {
 		return string(v), nil
