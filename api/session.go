@@ -33,19 +33,21 @@ type sessionTransport struct {
 }
 
 func (t *sessionTransport) serve(ctx context.Context, l net.Listener) error {
+	w := newWorkers()
+	defer w.stop()
 	var open sync.WaitGroup
 	defer open.Wait()
-	return frames.Accept(l, &open, func(conn net.Conn) { t.serveConn(ctx, conn) })
+	return frames.Accept(l, &open, func(conn net.Conn) { t.serveConn(ctx, conn, w) })
 }
 
 // serveConn runs a session until its connection ends, which cancels its calls, or until the node
 // stops, which lets them finish.
-func (t *sessionTransport) serveConn(ctx context.Context, conn net.Conn) {
+func (t *sessionTransport) serveConn(ctx context.Context, conn net.Conn, w *workers) {
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	s := &session{
-		calls: t.calls, peer: t.peer(conn), ctx: ctx,
+		calls: t.calls, workers: w, peer: t.peer(conn), ctx: ctx,
 		conn: frames.New(conn, maxSessionMessage, answerTimeout), unread: &ratelimit.Connection{},
 		running: map[uint64]context.CancelFunc{},
 	}
@@ -71,11 +73,12 @@ func (t *sessionTransport) serveConn(ctx context.Context, conn net.Conn) {
 
 // session is one connection.
 type session struct {
-	calls  *dispatcher
-	peer   Peer
-	ctx    context.Context // of its calls
-	conn   *frames.Conn
-	unread *ratelimit.Connection
+	calls   *dispatcher
+	workers *workers
+	peer    Peer
+	ctx     context.Context // of its calls
+	conn    *frames.Conn
+	unread  *ratelimit.Connection
 
 	mu        sync.Mutex
 	draining  bool                          // no call begins any more
@@ -91,7 +94,7 @@ type sessionCall struct {
 	in     *hexrv1.Call
 }
 
-// read starts a goroutine for each call, until the connection or the session ends. The error is to be sent to the client.
+// read starts each call, until the connection or the session ends. The error is to be sent to the client.
 func (s *session) read() (err error) {
 	defer func() {
 		if v := recover(); v != nil {
@@ -124,7 +127,7 @@ func (s *session) read() (err error) {
 func (s *session) begin(in *hexrv1.Call) error {
 	c, pause, err := s.admit(in)
 	if err == nil && c.ctx != nil {
-		go s.run(c) // drain waits for it
+		s.workers.do(func() { s.run(c) }) // drain waits for it
 	}
 	if err == nil || refusalOf(err) == errCallID {
 		return err

@@ -36,14 +36,13 @@ func (s Scope) Kind() ScopeKind {
 
 // String is the full form that is stored and shown.
 func (s Scope) String() string {
-	prefix := scheme + s.TrustDomain + "/agent/" + s.Tenant + "/"
 	switch s.Kind() {
 	case ScopeTenant:
-		return prefix + "*"
+		return scheme + s.TrustDomain + "/agent/" + s.Tenant + "/*"
 	case ScopeAgent:
-		return prefix + s.Agent + "/*"
+		return scheme + s.TrustDomain + "/agent/" + s.Tenant + "/" + s.Agent + "/*"
 	default:
-		return prefix + s.Agent + "/" + s.Process
+		return scheme + s.TrustDomain + "/agent/" + s.Tenant + "/" + s.Agent + "/" + s.Process
 	}
 }
 

@@ -43,6 +43,16 @@ func (c *rowCache) put(key string, row []byte) {
 	}
 }
 
+// written is for a row that was committed. A value is cached only once it is read, which followers never do: the values of puts
+// would push out the heads that the next puts need.
+func (c *rowCache) written(key string, row []byte) {
+	if fsm.Table(key[0]) == fsm.TableValue {
+		c.rows.Remove(key)
+		return
+	}
+	c.put(key, row)
+}
+
 // readAgain reports whether the rules read a table's rows by key repeatedly, so that caching them pays.
 func readAgain(t fsm.Table) bool {
 	switch t {

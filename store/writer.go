@@ -174,7 +174,7 @@ func (w *writer) commit(db *pebble.DB) error {
 		if fsm.Table(key[0]) == fsm.TableRequestID {
 			w.cache.requests.add([]byte(key[1:]))
 		}
-		w.cache.rows.put(key, w.pending[key])
+		w.cache.rows.written(key, w.pending[key])
 	}
 	return nil
 }
