@@ -11,6 +11,7 @@ import (
 
 func newBenchBrokerCommand() *cobra.Command {
 	var load bench.Load
+	var roundTrip time.Duration
 	cmd := &cobra.Command{
 		Use:   "broker",
 		Short: "Compare requests through a broker with direct requests",
@@ -20,15 +21,15 @@ the broker and the agent run in this process and use the "hexrd dev" cluster.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, stop := untilSignal(cmd)
 			defer stop()
-			if load.Workers < 1 || load.Duration <= 0 || load.WarmUp < 0 {
-				return usageError(errors.New("--workers and --duration must be positive, and --warm-up must not be negative"))
+			if load.Workers < 1 || load.Duration <= 0 || load.WarmUp < 0 || roundTrip < 0 {
+				return usageError(errors.New("--workers and --duration must be positive, and --warm-up and --round-trip must not be negative"))
 			}
 			cluster, err := find(cmd, devDir())
 			if err != nil {
 				return err
 			}
 			load.Progress = terminal(cmd.ErrOrStderr())
-			r, err := bench.MeasureBroker(ctx, cluster, load)
+			r, err := bench.MeasureBroker(ctx, cluster, load, roundTrip)
 			if err != nil {
 				return err
 			}
@@ -42,5 +43,6 @@ the broker and the agent run in this process and use the "hexrd dev" cluster.`,
 	f.IntVar(&load.Workers, "workers", 1, "number of concurrent requests")
 	f.DurationVar(&load.Duration, "duration", 5*time.Second, "how long to measure each route")
 	f.DurationVar(&load.WarmUp, "warm-up", time.Second, "how long to run before measuring")
+	f.DurationVar(&roundTrip, "round-trip", 0, "simulated round-trip time to the service, such as 40ms")
 	return cmd
 }

@@ -12,6 +12,7 @@ import (
 	"net/netip"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/spiffe/go-spiffe/v2/svid/jwtsvid"
 	"github.com/spiffe/go-spiffe/v2/workloadapi"
@@ -36,12 +37,18 @@ const (
 )
 
 // MeasureBroker runs a service, a broker and a front in this process. The nodes are those of a dev cluster.
-func MeasureBroker(ctx context.Context, cluster *dev.Control, load Load) (r BrokerResult, err error) {
+// roundTrip is the simulated distance to the service.
+func MeasureBroker(ctx context.Context, cluster *dev.Control, load Load, roundTrip time.Duration) (r BrokerResult, err error) {
 	service, err := dev.ServeHTTPS(http.HandlerFunc(answerKey), brokerHost)
 	if err != nil {
 		return r, err
 	}
 	defer func() { err = errors.Join(err, service.Close()) }()
+	address, endRelay, err := serveDistant(ctx, service.Address, roundTrip)
+	if err != nil {
+		return r, err
+	}
+	defer endRelay()
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(service.Certificate)
 	if err := putKey(ctx, cluster); err != nil {
@@ -53,7 +60,7 @@ func MeasureBroker(ctx context.Context, cluster *dev.Control, load Load) (r Brok
 	}
 	defer func() { err = errors.Join(err, vault.Close()) }()
 	upstream := broker.Upstream{
-		ConnectTo: map[string]string{brokerHost + ":443": service.Address}, CAs: roots, Private: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")},
+		ConnectTo: map[string]string{brokerHost + ":443": address}, CAs: roots, Private: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")},
 	}
 	base, end, err := serveBroker(ctx, cluster, vault, upstream)
 	if err != nil {
@@ -65,7 +72,7 @@ func MeasureBroker(ctx context.Context, cluster *dev.Control, load Load) (r Brok
 	direct := &http.Transport{
 		MaxIdleConnsPerHost: r.Workers, TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots},
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			return (&net.Dialer{}).DialContext(ctx, "tcp", service.Address)
+			return (&net.Dialer{}).DialContext(ctx, "tcp", address)
 		},
 	}
 	if r.Direct, err = drive(ctx, load, direct, "https://"+brokerHost, brokerValue); err != nil {
