@@ -22,7 +22,11 @@ func parseBinding(b *hexrv1.Binding) (*fsmpb.Binding, error) {
 		parsed.Targets = append(parsed.Targets, &fsmpb.Target{
 			Host: t.GetHost(), Port: t.GetPort(), Prefix: t.GetPrefix(), Methods: t.GetMethods(),
 			Place: fsmpb.Target_Place(t.GetPlace()), Name: t.GetName(), Before: t.GetBefore(),
+			Database: t.GetDatabase(), Scheme: t.GetScheme(), Parameters: t.GetParameters(),
 		})
+	}
+	if e := b.GetExchange(); e != nil {
+		parsed.Exchange = &fsmpb.Exchange{Kind: fsmpb.Exchange_Kind(e.GetKind()), Url: e.GetUrl(), ClientId: e.GetClientId(), Basic: e.GetBasic(), Params: e.GetParams()}
 	}
 	if err := binding.Check(parsed); err != nil {
 		return nil, invalid("binding." + err.Error())
@@ -39,6 +43,9 @@ func bindingInfo(b *fsmpb.Binding) *hexrv1.Binding {
 	for _, t := range b.GetTargets() {
 		info.Targets = append(info.Targets, targetInfo(t))
 	}
+	if e := b.GetExchange(); e != nil {
+		info.Exchange = &hexrv1.Exchange{Kind: hexrv1.Exchange_Kind(e.GetKind()), Url: e.GetUrl(), ClientId: e.GetClientId(), Basic: e.GetBasic(), Params: e.GetParams()}
+	}
 	return info
 }
 
@@ -46,6 +53,7 @@ func targetInfo(t *fsmpb.Target) *hexrv1.Target {
 	return &hexrv1.Target{
 		Host: t.GetHost(), Port: t.GetPort(), Prefix: t.GetPrefix(), Methods: t.GetMethods(),
 		Place: hexrv1.Place(t.GetPlace()), Name: t.GetName(), Before: t.GetBefore(),
+		Database: t.GetDatabase(), Scheme: t.GetScheme(), Parameters: t.GetParameters(),
 	}
 }
 
@@ -55,10 +63,15 @@ func explainUnbound(r *fsmpb.Result, err error) error {
 		return err
 	}
 	var allowed []string
+	hint := "Paths with `..`, `//`, `;` or `%25` match no prefix. "
 	for _, t := range r.GetSecret().GetBinding().GetTargets() {
 		host := t.GetHost()
 		if t.GetPort() != 0 {
 			host += ":" + strconv.Itoa(int(t.GetPort()))
+		}
+		if t.GetPlace() == fsmpb.Target_PLACE_POSTGRES {
+			allowed, hint = append(allowed, "the PostgreSQL database "+strconv.Quote(t.GetDatabase())+" at "+host), ""
+			continue
 		}
 		allowed = append(allowed, cmp.Or(strings.Join(t.GetMethods(), ","), "any method")+" under https://"+host+t.GetPrefix())
 	}
@@ -66,7 +79,7 @@ func explainUnbound(r *fsmpb.Result, err error) error {
 		return refusalOf(err).With("the secret has no binding, so a broker cannot send it: store it with `hexrd put --broker`")
 	}
 	return refusalOf(err).With("the secret's binding allows only " + strings.Join(allowed, "; ") +
-		". Paths with `..`, `//`, `;` or `%25` match no prefix. To change the binding, store the key again with `hexrd put --broker`")
+		". " + hint + "To change the binding, store the key again with `hexrd put --broker`")
 }
 
 // sendable reports whether a broker can put the value into an HTTP header unchanged. A value under 8 bytes is too easy to guess,

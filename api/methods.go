@@ -31,8 +31,16 @@ func (m *method) needsCluster() bool {
 	return strings.HasPrefix(m.name, "/hexr.v1.")
 }
 
+// Only the Vault-compatible routes call these methods. They are not RPCs, and the routes bring their handlers.
+const (
+	vaultLoginMethod = "/vault/Login"
+	vaultTokenMethod = "/vault/Token"
+)
+
 // isLogin reports whether a method takes its caller from the request's ID token, and not from the connection.
-func isLogin(method string) bool { return method == hexrv1.Auth_Login_FullMethodName }
+func isLogin(method string) bool {
+	return method == hexrv1.Auth_Login_FullMethodName || method == vaultLoginMethod
+}
 
 // handler calls a service's method with messages whose type is not known until the call.
 type handler struct {
@@ -96,6 +104,8 @@ func methodTable(s services) map[string]*method {
 		{hexrv1.Auth_ListOIDCIssuers_FullMethodName, []fsm.Class{fsm.ClassOperator, fsm.ClassAuditor, fsm.ClassKeysync}, 0, unary(s.auth.ListOIDCIssuers)},
 		audited(hexrv1.Auth_RemoveOIDCIssuer_FullMethodName, audit.OpIdentityRemove, unary(s.auth.RemoveOIDCIssuer)),
 		{hexrv1.Auth_SetOIDCKeys_FullMethodName, []fsm.Class{fsm.ClassKeysync}, audit.OpIdentityAdd, unary(s.auth.SetOIDCKeys)},
+		{vaultLoginMethod, nil, audit.OpIssueToken, nil},
+		{vaultTokenMethod, []fsm.Class{fsm.ClassAgent, fsm.ClassProvisioner}, audit.OpIssueToken, nil},
 
 		audited(hexrv1.Audit_Query_FullMethodName, audit.OpAuditQuery, unary(s.audit.Query)),
 		audited(hexrv1.Audit_Tail_FullMethodName, audit.OpAuditTail, nil),

@@ -90,6 +90,8 @@ var outcomeRefusals = map[fsmpb.Outcome]*refusal.Error{
 
 const asProvisioner = "`hexrd dev exec /hexr/provisioner/TENANT/ann -- hexrd ... --agent TENANT/AGENT`"
 
+const rebind = "To store another kind of secret here, set a new binding with `hexrd put --broker`"
+
 // reasonRefusals come before outcomeRefusals, where the log has given a reason.
 var reasonRefusals = map[fsmpb.Reason]*refusal.Error{
 	fsmpb.Reason_REASON_PROVISIONERS_ONLY: errDenied.With(
@@ -155,6 +157,21 @@ var reasonRefusals = map[fsmpb.Reason]*refusal.Error{
 	fsmpb.Reason_REASON_ISSUER_EXISTS:   errConflict.With("an OIDC issuer with this name has other settings: use --replace to change them"),
 	fsmpb.Reason_REASON_ISSUER_OVERLAPS: errConflict.With("another OIDC issuer already accepts these tokens (see `hexrd oidc list`): use a different --audience"),
 	fsmpb.Reason_REASON_STATIC_KEYS:     errDenied.With("this issuer's keys came from a file: change them on a node with `hexrd oidc add --replace`"),
+
+	fsmpb.Reason_REASON_VAULT_API_OFF: refusal.New(codes.FailedPrecondition, "VAULT_API_OFF",
+		"the Vault-compatible API is off: an operator can turn it on with `hexrd settings set vault_api true`"),
+	fsmpb.Reason_REASON_NO_VAULT_CLASS: refusal.New(codes.PermissionDenied, "WRONG_CLASS", "only agents and provisioners can use Vault tokens"),
+	fsmpb.Reason_REASON_TOKEN_CHAIN:    invalid("this token descends from too many other tokens to create another: log in again"),
+
+	fsmpb.Reason_REASON_BROKERED_OBJECT:   invalid("value: a brokered secret is a single value, not an object of fields. With a Vault client, write only the field `value`"),
+	fsmpb.Reason_REASON_NEEDS_PRIVATE_KEY: invalid("value: this secret's binding is for a GitHub App, so it needs the app's private key in PEM. " + rebind),
+	fsmpb.Reason_REASON_NEEDS_GRANT:       invalid("value: this secret's binding is for an OAuth grant with a refresh token: run `hexrd connect` to get one. " + rebind),
+	fsmpb.Reason_REASON_NEEDS_PASSWORD:    invalid("value: a PostgreSQL password must be one line of 1 byte to 8 KiB, and not a `hexrd run` placeholder"),
+	fsmpb.Reason_REASON_NEEDS_EXCHANGE: invalid("value: this is a private key or an OAuth grant, and its binding would send it as an API key. " +
+		"Use `hexrd put --broker github --app` or `hexrd connect`, or `hexrd put --broker none` to let agents read it directly"),
+	fsmpb.Reason_REASON_ROLE_WITH_EXCHANGE: invalid("role: this path's binding has a token exchange, which a cloud role cannot use: choose another path, or destroy that secret first"),
+	fsmpb.Reason_REASON_NOT_RENEWABLE:      invalid("this secret is not an OAuth grant, so a broker cannot renew it"),
+	fsmpb.Reason_REASON_NOT_ROTATABLE:      invalid("this secret is an OAuth grant, which brokers renew: replace it with `hexrd connect`"),
 
 	fsmpb.Reason_REASON_OLD_CHECKPOINT: refusal.New(codes.Aborted, "OLD_CHECKPOINT",
 		"the cluster already has a newer witnessed checkpoint: have the witnesses sign a new one"),

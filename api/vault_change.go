@@ -42,7 +42,7 @@ func (v *vaultService) Destroy(ctx context.Context, req *hexrv1.DestroyRequest) 
 		return nil, err
 	}
 	r, _, err := v.replica.decide(ctx, &fsmpb.Access{Op: &fsmpb.Access_Destroy{Destroy: &fsmpb.Destroy{
-		Path: string(s.path), Scope: s.scope.String(), Version: req.GetVersion(),
+		Path: string(s.path), Scope: s.scope.String(), Version: req.GetVersion(), KeepBinding: req.GetKeepBinding(),
 	}}})
 	if err != nil {
 		return nil, err

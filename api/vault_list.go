@@ -39,7 +39,7 @@ func (v *vaultService) List(ctx context.Context, req *hexrv1.ListRequest) (*hexr
 	q := fsm.ListQuery{
 		TrustDomain: v.replica.trustDomain, Now: v.replica.Store().State().Time, Scopes: r.GetListGrant().GetScopes(), Prefix: prefix, After: after,
 		Limit: pageSize(req.GetPageSize()), IncludeDeleted: req.GetIncludeDeleted(),
-		Overdue: req.GetOverdue(), AllOverdue: allOverdue,
+		Overdue: req.GetOverdue(), AllOverdue: allOverdue, Folders: req.GetFolders(),
 	}
 	var page fsm.ListPage
 	err = v.scans.Run(ctx, c.permit, func() (_ int, err error) {
@@ -52,7 +52,7 @@ func (v *vaultService) List(ctx context.Context, req *hexrv1.ListRequest) (*hexr
 	if err != nil {
 		return nil, err
 	}
-	resp := &hexrv1.ListResponse{}
+	resp := &hexrv1.ListResponse{Folders: page.Folders}
 	for _, secret := range page.Secrets {
 		resp.Secrets = append(resp.Secrets, secretInfo(secret))
 	}
@@ -66,7 +66,7 @@ func secretInfo(secret *fsmpb.Secret) *hexrv1.SecretInfo {
 		CreatedAt: timestamp(secret.GetCreatedAt()), DeletedAt: timestamp(secret.GetDeletedAt()), Size: secret.GetSize(),
 		ByProvisioner: secret.GetByProvisioner(), Rotation: period(secret.GetRotation()),
 		RotationDueAt: timestamp(secret.GetRotationDue()), Overdue: secret.GetOverdue(), Destroyed: secret.GetDestroyed(), OnlyBinding: secret.GetOnlyBinding(),
-		Binding: bindingInfo(secret.GetBinding()), Role: roleInfo(secret.GetRole()), ExpiresAt: timestamp(secret.GetExpiresAt()),
+		Binding: bindingInfo(secret.GetBinding()), Role: roleInfo(secret.GetRole()), ExpiresAt: timestamp(secret.GetExpiresAt()), Object: secret.GetObject(),
 	}
 }
 

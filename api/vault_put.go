@@ -16,8 +16,12 @@ var canaries = map[string]fsmpb.Canary{"refuse": fsmpb.Canary_CANARY_REFUSE, "bl
 // Put seals the value, and puts the sealed bytes through the log.
 func (v *vaultService) Put(ctx context.Context, req *hexrv1.PutRequest) (*hexrv1.PutResponse, error) {
 	c := callOf(ctx)
-	value := seal.NewPlaintext(req.GetValue())
-	defer value.Wipe()
+	defer clear(req.GetValue())
+	defer clear(req.GetExchangeSecret())
+	value, form, err := v.valueOfPut(c, req)
+	if err != nil {
+		return nil, err
+	}
 	s, sealed, err := v.sealNewValue(c, req.GetPath(), req.GetScope(), value, proto.Size(req))
 	if err != nil {
 		return nil, err
@@ -42,7 +46,7 @@ func (v *vaultService) Put(ctx context.Context, req *hexrv1.PutRequest) (*hexrv1
 			Path: string(s.path), Scope: s.scope.String(), Sealed: sealed, Size: uint64(value.Len()),
 			ExpectedVersion: req.ExpectedVersion, Labels: req.GetMetadata(), Rotation: rotation,
 			Binding: binding, Role: role, Unsendable: role == nil && !sendable(value), Canary: canaries[req.GetCanary()],
-			Ttl: int64(req.GetExpiresIn().AsDuration()), Request: req.GetRequest(),
+			Ttl: int64(req.GetExpiresIn().AsDuration()), Request: req.GetRequest(), Form: form, KeepLabels: req.GetKeepMetadata(),
 		}},
 	})
 	if err != nil {
@@ -51,7 +55,7 @@ func (v *vaultService) Put(ctx context.Context, req *hexrv1.PutRequest) (*hexrv1
 	w := r.GetWritten()
 	return &hexrv1.PutResponse{
 		Path: w.GetPath(), Version: w.GetVersion(), Scope: w.GetScope(), Replayed: replayed(r), CreatedAt: timestamp(w.GetTime()),
-		Binding: bindingInfo(w.GetBinding()),
+		Binding: bindingInfo(w.GetBinding()), Metadata: w.GetLabels(),
 	}, nil
 }
 

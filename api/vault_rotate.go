@@ -57,7 +57,7 @@ func (v *vaultService) RotateStage(ctx context.Context, req *hexrv1.RotateStageR
 	}
 	r, _, err := v.replica.decide(ctx, &fsmpb.Access{Op: &fsmpb.Access_RotateStage{RotateStage: &fsmpb.RotateStage{
 		Path: string(s.path), Scope: s.scope.String(), Generation: req.GetGeneration(), Sealed: sealed, Size: uint64(value.Len()),
-		Unsendable: !sendable(value), Labels: req.GetMetadata(),
+		Unsendable: !sendable(value), Form: v.formForAnyBinding(callOf(ctx), value), Labels: req.GetMetadata(),
 	}}})
 	if err != nil {
 		return nil, err

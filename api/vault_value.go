@@ -72,6 +72,6 @@ func (v values) open(c *call, secret *fsmpb.Secret) (*hexrv1.GetResponse, error)
 	}
 	return &hexrv1.GetResponse{
 		Path: secret.GetPath(), Value: value.Reveal(), Version: secret.GetVersion(), Scope: secret.GetScope(),
-		Metadata: secret.GetLabels(), CreatedAt: timestamp(secret.GetCreatedAt()),
+		Metadata: secret.GetLabels(), CreatedAt: timestamp(secret.GetCreatedAt()), Object: secret.GetObject(),
 	}, nil
 }

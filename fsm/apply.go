@@ -92,6 +92,9 @@ func (x *access) result() *fsmpb.Result {
 	case !x.allowed():
 		return denied()
 	}
+	if refused := x.checkVaultToken(); refused != nil {
+		return refused
+	}
 	return x.act()
 }
 

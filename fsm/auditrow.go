@@ -20,6 +20,9 @@ func (x *access) row(r *fsmpb.Result) audit.Row {
 	if a.GetLogin() != nil && x.detail == "" {
 		x.detail = "login"
 	}
+	if requestsVaultToken(a) {
+		x.detail = strings.TrimSuffix("Vault token, "+strings.TrimPrefix(x.detail, ", "), ", ")
+	}
 	if a.GetWrongClass() != nil {
 		x.detail = "wrong class"
 	}
@@ -28,11 +31,19 @@ func (x *access) row(r *fsmpb.Result) audit.Row {
 		takenFor = x.caller.TakenFor()
 	}
 	return audit.Row{
-		Index: r.GetRow(), Time: r.GetTime(), Node: a.GetNode(), Caller: a.GetCaller(), TakenFor: takenFor, SVID: audit.SVIDKind(a.GetSvid()),
+		Index: r.GetRow(), Time: r.GetTime(), Node: a.GetNode(), Caller: a.GetCaller(), TakenFor: takenFor, SVID: auditedKind(a),
 		TokenDigest: a.GetTokenDigest(), Operation: x.audited, Path: path, Scope: scope,
 		Outcome: audit.Outcome(r.GetOutcome()), Version: x.version, Peer: a.GetPeer(),
 		RequestID: id16(a.GetRequestId()), TraceID: id16(a.GetTraceId()), Detail: fitDetail(x.detail), Salt: id16(a.GetSalt()),
 	}
+}
+
+// auditedKind records a Vault token as the JWT that it is, because released audit tools refuse new kinds.
+func auditedKind(a *fsmpb.Access) audit.SVIDKind {
+	if a.GetSvid() == fsmpb.SVIDKind_SVID_KIND_VAULT_TOKEN {
+		return audit.SVIDJWT
+	}
+	return audit.SVIDKind(a.GetSvid())
 }
 
 // fitDetail shortens a detail that a row has no room for. The store could not write such a row, and every node would stop.

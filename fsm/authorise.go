@@ -22,9 +22,9 @@ func (x *access) allowed() bool {
 }
 
 // mayUseToken reports whether the caller may authenticate with a JWT-SVID. Only agents may, and only if the setting jwt_svid is on. A
-// use is allowed without the setting, because its broker has authenticated with a certificate.
+// use or a renewal is allowed without the setting, because its broker has authenticated with a certificate.
 func (x *access) mayUseToken() bool {
-	return x.caller.Class == ClassAgent && (x.st.Settings.GetJwtSvid() || x.audited == audit.OpUse)
+	return x.caller.Class == ClassAgent && (x.st.Settings.GetJwtSvid() || x.audited == audit.OpUse || x.a.GetRenewBegin() != nil)
 }
 
 // Blocks reports whether an operator blocked the caller: its SPIFFE ID, the identity that a rule

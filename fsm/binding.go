@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"slices"
+
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
 
@@ -47,4 +49,30 @@ func (r *record) bind(b *fsmpb.Binding) {
 	for _, v := range r.head.GetVersions() {
 		v.Brokered = true
 	}
+}
+
+// checkFit refuses a value that brokers could not use under a binding. In particular, it keeps a private key or an OAuth grant away from
+// any binding that would send it as it is.
+func checkFit(b *fsmpb.Binding, form fsmpb.Form, unsendable bool) *fsmpb.Result {
+	unless := func(fits bool, reason fsmpb.Reason) *fsmpb.Result {
+		if fits {
+			return nil
+		}
+		return because(invalid(), reason)
+	}
+	switch kind := b.GetExchange().GetKind(); {
+	case b == nil:
+		return nil
+	case form == fsmpb.Form_FORM_OBJECT:
+		return because(invalid(), fsmpb.Reason_REASON_BROKERED_OBJECT)
+	case kind == fsmpb.Exchange_KIND_GITHUB_APP:
+		return unless(form == fsmpb.Form_FORM_PRIVATE_KEY, fsmpb.Reason_REASON_NEEDS_PRIVATE_KEY)
+	case kind == fsmpb.Exchange_KIND_REFRESH_TOKEN:
+		return unless(form == fsmpb.Form_FORM_OAUTH_GRANT, fsmpb.Reason_REASON_NEEDS_GRANT)
+	case form == fsmpb.Form_FORM_PRIVATE_KEY, form == fsmpb.Form_FORM_OAUTH_GRANT:
+		return because(invalid(), fsmpb.Reason_REASON_NEEDS_EXCHANGE)
+	case slices.ContainsFunc(b.GetTargets(), func(t *fsmpb.Target) bool { return t.GetPlace() == fsmpb.Target_PLACE_POSTGRES }):
+		return unless(!unsendable || form == fsmpb.Form_FORM_PASSWORD, fsmpb.Reason_REASON_NEEDS_PASSWORD)
+	}
+	return unless(!unsendable, fsmpb.Reason_REASON_UNSENDABLE)
 }

@@ -22,7 +22,9 @@ func (x *access) destroy(op *fsmpb.Destroy) *fsmpb.Result {
 		}
 		x.destroyVersion(r, v)
 	} else {
-		r.bind(nil)
+		if !op.GetKeepBinding() {
+			r.bind(nil)
+		}
 		x.purge(r)
 	}
 	x.logChange(r, fsmpb.Change_KIND_DESTROY, op.GetVersion())

@@ -56,12 +56,14 @@ type ListQuery struct {
 	IncludeDeleted bool
 	AllOverdue     bool // the overdue secrets of all scopes; Scopes is empty
 	Overdue        bool // only those whose rotation is overdue
+	Folders        bool // paths with a slash after Prefix appear only as their folder
 }
 
 // ListPage is a page of metadata in the order of path, then scope; never values.
 // An empty Next ends the listing.
 type ListPage struct {
 	Secrets []*fsmpb.Secret
+	Folders []string // each ends in a slash, and holds a secret that the query would show
 	Next    string
 	Looked  int // how many secrets were read to find them
 }
@@ -102,16 +104,30 @@ func List(ctx context.Context, r Rows, q ListQuery) (ListPage, error) {
 	l := lister{r, q}
 	var page ListPage
 	atOnce := max(q.Limit+1, pagePaths) // the directory is read anew for each round, so a small page must not make many
+	if q.Folders {
+		atOnce = pagePaths // the rest of a round may lie in one folder
+	}
 	for {
 		keys := l.next(after, atOnce)
 		for _, p := range keys {
-			if len(page.Secrets) == q.Limit || page.Looked >= maxListLooks {
+			if p.compare(after) <= 0 { // in a folder that the page has
+				continue
+			}
+			if len(page.Secrets)+len(page.Folders) == q.Limit || page.Looked >= maxListLooks {
 				page.Next = after.String()
 				return page, nil
 			}
 			after = p
 			page.Looked++
-			if secret := l.secret(p); secret != nil {
+			secret := l.secret(p)
+			if secret == nil {
+				continue
+			}
+			if name, _, nested := strings.Cut(p.path[len(q.Prefix):], "/"); nested && q.Folders {
+				folder := q.Prefix + name + "/"
+				page.Folders = append(page.Folders, folder)
+				after = listKey{path: folder + "~"} // sorts after every character of a path
+			} else {
 				page.Secrets = append(page.Secrets, secret)
 			}
 		}

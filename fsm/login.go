@@ -23,7 +23,7 @@ const (
 	maxSigners          = 5   // of a use: three for the agent's token, and two for the broker's SVID
 )
 
-// login grants an X.509-SVID for an ID token. The entry node verified the token against its own state, which may lag. So the
+// login grants an X.509-SVID or a Vault token for an ID token. The entry node verified the token against its own state, which may lag. So the
 // log checks that the issuer and its key are still trusted.
 func (x *access) login(op *fsmpb.Login) *fsmpb.Result {
 	issuer := x.st.OIDCIssuerOf(x.caller.ID)

@@ -87,6 +87,9 @@ var operations = map[protoreflect.Name]operation{
 	// Released audit tools refuse new operations, so these share older ones. Their rows' details tell them apart.
 	"login":         {audit.OpIssueToken, mapped, true, validateLogin, on((*fsmpb.Access).GetLogin, (*access).login)},
 	"broker_token":  {audit.OpIssueToken, agents, true, validateBrokerToken, on((*fsmpb.Access).GetBrokerToken, (*access).brokerToken)},
+	"vault_token":   {audit.OpIssueToken, writers, true, validateVaultToken, on((*fsmpb.Access).GetVaultToken, (*access).vaultToken)},
+	"renew_begin":   {audit.OpRotateBegin, agents, false, validateRenewBegin, on((*fsmpb.Access).GetRenewBegin, (*access).renewBegin)},
+	"renew_commit":  {audit.OpRotateCommit, []Class{ClassBroker}, false, validateRenewCommit, on((*fsmpb.Access).GetRenewCommit, (*access).renewCommit)},
 	"oidc_add":      {audit.OpIdentityAdd, nodes, false, validateOIDCAdd, on((*fsmpb.Access).GetOidcAdd, (*access).oidcAdd)},
 	"oidc_remove":   {audit.OpIdentityRemove, operators, false, validateOIDCRemove, on((*fsmpb.Access).GetOidcRemove, (*access).oidcRemove)},
 	"oidc_set_keys": {audit.OpIdentityAdd, []Class{ClassKeysync}, false, validateOIDCSetKeys, on((*fsmpb.Access).GetOidcSetKeys, (*access).oidcSetKeys)},

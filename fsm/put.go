@@ -30,7 +30,11 @@ func (x *access) put(op *fsmpb.Put) *fsmpb.Result {
 	}
 	x.write(op, r, bound)
 	x.version = r.head.GetVersion()
-	return x.written(r, x.version)
+	res := x.written(r, x.version)
+	if op.GetKeepLabels() {
+		res.GetWritten().Labels = r.labels(x.t, r.version(0))
+	}
+	return res
 }
 
 // forProvisioners reports whether a put uses a field that only provisioners may set.
@@ -74,8 +78,11 @@ func (x *access) checkPut(op *fsmpb.Put, r *record, bound *fsmpb.Binding) *fsmpb
 	if op.GetSize() > x.st.Settings.GetValueMaxBytes() {
 		return invalid()
 	}
-	if bound != nil && op.GetUnsendable() {
-		return because(invalid(), fsmpb.Reason_REASON_UNSENDABLE)
+	if op.GetRole() != nil && bound.GetExchange() != nil {
+		return because(invalid(), fsmpb.Reason_REASON_ROLE_WITH_EXCHANGE)
+	}
+	if refused := checkFit(bound, op.GetForm(), op.GetUnsendable()); refused != nil {
+		return refused
 	}
 	if op.ExpectedVersion != nil {
 		live := uint64(0)
@@ -121,6 +128,10 @@ func (x *access) shadowed(r *record) bool {
 }
 
 func (x *access) write(op *fsmpb.Put, r *record, bound *fsmpb.Binding) {
+	labels := op.GetLabels()
+	if op.GetKeepLabels() {
+		labels = r.labels(x.t, r.version(0))
+	}
 	if r.head.GetDeletedAt() != 0 { // a put ends a deletion: what was deleted does not come back
 		x.empty(r)
 	}
@@ -128,11 +139,12 @@ func (x *access) write(op *fsmpb.Put, r *record, bound *fsmpb.Binding) {
 		r.head = &fsmpb.Head{Path: r.path, Scope: r.scope.String()}
 	}
 	if rot := r.head.GetRotation(); rot != nil && !rot.GetByProvisioner() && x.caller.Class == ClassProvisioner {
-		x.dropPending(r) // the agent may not finish its rotation any more, so its lease must not hold up the provisioner's
+		x.dropPending(r) // the agent or broker may not finish any more, so its lease must not hold up the provisioner's
 		r.head.Rotation = nil
 	}
 	r.bind(bound)
-	v := x.addVersion(r, op.GetSealed(), op.GetSize(), op.GetLabels())
+	v := x.addVersion(r, op.GetSealed(), op.GetSize(), labels)
+	v.Object = op.GetForm() == fsmpb.Form_FORM_OBJECT
 	v.Role = op.GetRole()
 	v.Canary = op.GetCanary()
 	if op.GetTtl() != 0 {
@@ -165,5 +177,6 @@ func validatePut(a *fsmpb.Access, trustDomain string) error {
 		require(validPeriod(p.GetTtl()), "expires_in"),
 		require(binding.Check(p.GetBinding()) == nil, "binding"),
 		require(p.GetRole() == nil || binding.CheckRole(p.GetRole()) == nil && p.GetSize() == 0, "cloud role"),
+		require(!p.GetKeepLabels() || len(p.GetLabels()) == 0, "metadata: leave it empty with keep_metadata"),
 		validValue(p.GetSealed(), p.GetSize(), p.GetLabels()))
 }

@@ -98,7 +98,7 @@ func (r *record) secret(t Rows, v *fsmpb.VersionMeta) *fsmpb.Secret {
 		Path: r.path, Scope: r.scope.String(), Version: v.GetVersion(), CreatedAt: v.GetCreatedAt(), Labels: r.labels(t, v), DeletedAt: r.head.GetDeletedAt(),
 		ByProvisioner: r.head.GetByProvisioner(), Size: v.GetSize(),
 		Rotation: r.head.GetPeriod(), RotationDue: r.head.GetDueAt(), Overdue: r.head.GetOverdue(),
-		Binding: r.head.GetBinding(), Role: v.GetRole(), ExpiresAt: v.GetExpiresAt(), Destroyed: v.GetDestroyed(),
+		Binding: r.head.GetBinding(), Role: v.GetRole(), ExpiresAt: v.GetExpiresAt(), Destroyed: v.GetDestroyed(), Object: v.GetObject(),
 	}
 }
 

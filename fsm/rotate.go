@@ -29,6 +29,8 @@ func (x *access) rotateBegin(op *fsmpb.RotateBegin) *fsmpb.Result {
 		return because(notFound(), fsmpb.Reason_REASON_CURRENT_GONE)
 	case r.version(0).GetRole() != nil:
 		return outcome(fsmpb.Outcome_OUTCOME_CLOUD_ROLE)
+	case r.holdsGrant(): // its lease is for brokers
+		return because(invalid(), fsmpb.Reason_REASON_NOT_ROTATABLE)
 	case old.GetLeaseUntil() > x.st.Time:
 		return because(conflict(), fsmpb.Reason_REASON_LEASE_HELD)
 	case x.shadowed(r):
@@ -72,9 +74,10 @@ func (x *access) holdsLease(r *record, generation uint64) bool {
 // rotateStage makes the pending version. Unless the access has labels, it gets those of the current one.
 func (x *access) rotateStage(op *fsmpb.RotateStage) *fsmpb.Result {
 	r, refused := x.undeletedRecord(op.GetPath(), op.GetScope())
-	switch {
-	case refused != nil:
+	if refused != nil {
 		return refused
+	}
+	switch misfit := checkFit(r.head.GetBinding(), op.GetForm(), op.GetUnsendable()); {
 	case !x.holdsLease(r, op.GetGeneration()):
 		return because(conflict(), fsmpb.Reason_REASON_LEASE_LOST)
 	case !x.live(r):
@@ -86,8 +89,8 @@ func (x *access) rotateStage(op *fsmpb.RotateStage) *fsmpb.Result {
 		return because(conflict(), fsmpb.Reason_REASON_PUT_MEANWHILE)
 	case op.GetSize() > x.st.Settings.GetValueMaxBytes():
 		return invalid()
-	case r.head.GetBinding() != nil && op.GetUnsendable():
-		return because(invalid(), fsmpb.Reason_REASON_UNSENDABLE)
+	case misfit != nil:
+		return misfit
 	case x.shadowed(r):
 		return outcome(fsmpb.Outcome_OUTCOME_SHADOWED)
 	case x.losesBinding(r):

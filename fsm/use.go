@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"fmt"
+	"net/url"
 
 	"github.com/hexrdev/hexrd/fsm/binding"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
@@ -11,16 +12,8 @@ import (
 // of a get, the broker must belong to its tenant, and the request must match the secret's binding. For a cloud role the broker gets a
 // token, exchanges it for a credential, and sends that only to the role's own service.
 func (x *access) use(op *fsmpb.Use) *fsmpb.Result {
-	broker, err := x.st.Caller(op.GetBroker())
-	if err != nil || broker.Class != ClassBroker {
-		return denied()
-	}
-	x.detail = "via " + broker.Tenant + "/" + broker.Name + " " + requestOf(op)
-	switch {
-	case broker.Tenant != x.caller.Tenant:
-		return denied()
-	case x.st.Blocks(broker):
-		return outcome(fsmpb.Outcome_OUTCOME_BLOCKED)
+	if refused := x.checkBroker(op.GetBroker(), requestOf(op)); refused != nil {
+		return refused
 	}
 	r, v, refused := x.readable(op.GetPath(), "", 0)
 	if refused != nil {
@@ -37,14 +30,33 @@ func (x *access) use(op *fsmpb.Use) *fsmpb.Result {
 		return x.unbound(allowed)
 	}
 	x.detail += max(bound.GetPrefix(), target.GetPrefix()) // the longer prefix; never the whole path, which may hold private data
+	if op.GetDatabase() != "" {
+		x.detail += " " + binding.Describe(&fsmpb.Binding{Targets: []*fsmpb.Target{target}})
+	}
 	if v.GetRole() != nil {
 		return x.grantToken(r, v, target)
 	}
 	res := x.release(r, v)
 	if secret := res.GetSecret(); secret != nil {
-		secret.Binding = &fsmpb.Binding{Service: r.head.GetBinding().GetService(), Targets: []*fsmpb.Target{target}}
+		secret.Binding = &fsmpb.Binding{Service: allowed.GetService(), Targets: []*fsmpb.Target{target}, Exchange: allowed.GetExchange()}
 	}
 	return res
+}
+
+// checkBroker refuses a broker that may not act for the calling agent. It names the broker and its request in the audit row.
+func (x *access) checkBroker(id, request string) *fsmpb.Result {
+	broker, err := x.st.Caller(id)
+	if err != nil || broker.Class != ClassBroker {
+		return denied()
+	}
+	x.detail = "via " + broker.Tenant + "/" + broker.Name + " " + request
+	switch {
+	case broker.Tenant != x.caller.Tenant:
+		return denied()
+	case x.st.Blocks(broker):
+		return outcome(fsmpb.Outcome_OUTCOME_BLOCKED)
+	}
+	return nil
 }
 
 // unbound refuses a use. The result carries the binding that the request did not match, so that the error can list its targets.
@@ -58,6 +70,9 @@ func (x *access) unbound(allowed *fsmpb.Binding) *fsmpb.Result {
 
 // requestOf describes a use for the audit.
 func requestOf(op *fsmpb.Use) string {
+	if op.GetDatabase() != "" {
+		return "database " + url.PathEscape(op.GetDatabase())
+	}
 	return fmt.Sprintf("%s %s:%d", op.GetMethod(), op.GetHost(), op.GetPort())
 }
 

@@ -58,9 +58,9 @@ func validateAccess(a *fsmpb.Access, trustDomain string) error {
 		return refuse("a read is never remembered: its result, with the value, would be")
 	case !validText(a.GetPeer(), audit.MaxPeer):
 		return refuse("peer address")
-	case a.GetSvid() < fsmpb.SVIDKind_SVID_KIND_NONE || a.GetSvid() > fsmpb.SVIDKind_SVID_KIND_JWT:
+	case a.GetSvid() < fsmpb.SVIDKind_SVID_KIND_NONE || a.GetSvid() > fsmpb.SVIDKind_SVID_KIND_VAULT_TOKEN:
 		return refuse("kind of SVID")
-	case (a.GetSvid() == fsmpb.SVIDKind_SVID_KIND_JWT) != (len(a.GetTokenDigest()) > 0):
+	case (auditedKind(a) == audit.SVIDJWT) != (len(a.GetTokenDigest()) > 0):
 		return refuse("a JWT-SVID and its digest go together")
 	case len(a.GetSigners()) > maxSigners:
 		return refuse("signers")

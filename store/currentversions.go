@@ -28,6 +28,7 @@ type currentVersion struct {
 	version       uint32
 	size          uint32
 	byProvisioner bool
+	object        bool
 }
 
 // keep remembers a record's current version as its head has it now, or forgets it.
@@ -56,7 +57,7 @@ func plainVersion(h *fsmpb.Head) (currentVersion, bool) {
 		return currentVersion{}, false
 	}
 	return currentVersion{
-		createdAt: v.GetCreatedAt(), version: uint32(v.GetVersion()), size: uint32(v.GetSize()), byProvisioner: h.GetByProvisioner(),
+		createdAt: v.GetCreatedAt(), version: uint32(v.GetVersion()), size: uint32(v.GetSize()), byProvisioner: h.GetByProvisioner(), object: v.GetObject(),
 	}, true
 }
 
@@ -67,6 +68,6 @@ func (c currentVersions) head(record []byte) *fsmpb.Head {
 		return nil
 	}
 	return &fsmpb.Head{Version: uint64(v.version), ByProvisioner: v.byProvisioner, Versions: []*fsmpb.VersionMeta{{
-		Version: uint64(v.version), CreatedAt: v.createdAt, Size: uint64(v.size),
+		Version: uint64(v.version), CreatedAt: v.createdAt, Size: uint64(v.size), Object: v.object,
 	}}}
 }

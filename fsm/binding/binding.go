@@ -5,6 +5,7 @@ package binding
 import (
 	"errors"
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -31,15 +32,23 @@ func Describe(b *fsmpb.Binding) string {
 	}
 	var places []string
 	for _, t := range b.GetTargets() {
-		places = append(places, fmt.Sprintf("%s:%d%s", t.GetHost(), portOf(t), t.GetPrefix()))
+		place := fmt.Sprintf("%s:%d%s", t.GetHost(), portOf(t), t.GetPrefix())
+		if isPostgres(t) {
+			place = "postgresql://" + url.PathEscape(t.GetName()) + "@" + place + "/" + url.PathEscape(t.GetDatabase())
+		}
+		places = append(places, place)
 	}
-	return "for " + strings.Join(places, " and ")
+	text := "for " + strings.Join(places, " and ")
+	if e := b.GetExchange(); e != nil {
+		text += " with tokens from " + e.GetUrl()
+	}
+	return text
 }
 
 // Check says what is wrong with a binding. One without anything makes a plain secret.
 func Check(b *fsmpb.Binding) error {
 	switch {
-	case b.GetService() == "" && len(b.GetTargets()) == 0:
+	case b.GetService() == "" && len(b.GetTargets()) == 0 && b.GetExchange() == nil:
 		return nil
 	case b.GetService() != "" && (len(b.GetService()) > maxService || !isWord(b.GetService())):
 		return errors.New("service: use up to 63 letters, digits, dots, dashes and underscores")
@@ -50,8 +59,16 @@ func Check(b *fsmpb.Binding) error {
 		if err := checkTarget(t); err != nil {
 			return fmt.Errorf("targets[%d].%w", i, err)
 		}
+		if isPostgres(t) != isPostgres(b.GetTargets()[0]) || isPostgres(t) && b.GetExchange() != nil {
+			return errors.New("targets: a PostgreSQL password can't also have HTTP targets or an exchange")
+		}
 	}
-	if proto.Size(b) > maxBinding || len(Describe(b)) > maxDescribed {
+	if e := b.GetExchange(); e != nil {
+		if err := checkExchange(e); err != nil {
+			return fmt.Errorf("exchange.%w", err)
+		}
+	}
+	if proto.Size(b)-proto.Size(b.GetExchange()) > maxBinding || len(Describe(b)) > maxDescribed {
 		return fmt.Errorf("targets: they exceed %d bytes in total, or their addresses exceed %d; use fewer", maxBinding, maxDescribed)
 	}
 	return nil
@@ -62,7 +79,7 @@ func checkTarget(t *fsmpb.Target) error {
 	case !isHost(t.GetHost()):
 		return errors.New("host: use a full DNS name in lower case, such as api.example.com, not an IP address or a wildcard")
 	case t.GetPort() > maxPort:
-		return errors.New("port: use 1 to 65535, or 0 for 443")
+		return errors.New("port: use 1 to 65535, or 0 for the default")
 	case !isPrefix(t.GetPrefix()):
 		return errors.New("prefix: use whole path segments without a trailing slash, such as /v1, or leave it empty for all paths")
 	}
@@ -80,7 +97,12 @@ func checkPlace(t *fsmpb.Target) error {
 	if before != "" && t.GetPlace() != fsmpb.Target_PLACE_HEADER {
 		return errors.New("before: only a header can have text before the value")
 	}
+	if !isPostgres(t) && t.GetDatabase()+t.GetScheme()+t.GetParameters() != "" {
+		return errors.New("place: only POSTGRES takes a database, a scheme or parameters")
+	}
 	switch t.GetPlace() {
+	case fsmpb.Target_PLACE_POSTGRES:
+		return checkPostgres(t)
 	case fsmpb.Target_PLACE_BEARER:
 		if name != "" {
 			return errors.New("name: a bearer token always goes in the Authorization header")
@@ -101,7 +123,7 @@ func checkPlace(t *fsmpb.Target) error {
 			return errors.New("name: a parameter name may contain only letters, digits, dots, dashes and underscores")
 		}
 	default:
-		return errors.New("place: say where the value goes: BEARER, HEADER, BASIC or QUERY")
+		return errors.New("place: say where the value goes: BEARER, HEADER, BASIC, QUERY or POSTGRES")
 	}
 	return nil
 }

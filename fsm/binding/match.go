@@ -1,6 +1,7 @@
 package binding
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"strings"
@@ -25,20 +26,27 @@ func TargetFor(b *fsmpb.Binding, op *fsmpb.Use) *fsmpb.Target { return Matcher{}
 // TargetFor returns the first target that allows a request, or nil.
 func (m Matcher) TargetFor(b *fsmpb.Binding, op *fsmpb.Use) *fsmpb.Target {
 	for _, t := range b.GetTargets() {
-		if t.GetHost() == op.GetHost() && portOf(t) == op.GetPort() &&
-			(len(t.GetMethods()) == 0 || slices.Contains(t.GetMethods(), op.GetMethod())) &&
-			!neverSent(op.GetMethod()) && m.under(t.GetPrefix(), op.GetUrlPath()) {
+		if m.allows(t, op) {
 			return t
 		}
 	}
 	return nil
 }
 
-func portOf(t *fsmpb.Target) uint32 {
-	if t.GetPort() == 0 {
-		return httpsPort
+func (m Matcher) allows(t *fsmpb.Target, op *fsmpb.Use) bool {
+	if isPostgres(t) || op.GetDatabase() != "" { // exactly the PostgreSQL targets have a database
+		return t.GetDatabase() == op.GetDatabase()
 	}
-	return t.GetPort()
+	return t.GetHost() == op.GetHost() && portOf(t) == op.GetPort() &&
+		(len(t.GetMethods()) == 0 || slices.Contains(t.GetMethods(), op.GetMethod())) &&
+		!neverSent(op.GetMethod()) && m.under(t.GetPrefix(), op.GetUrlPath())
+}
+
+func portOf(t *fsmpb.Target) uint32 {
+	if isPostgres(t) {
+		return cmp.Or(t.GetPort(), postgresPort)
+	}
+	return cmp.Or(t.GetPort(), httpsPort)
 }
 
 // neverSent reports the methods that brokers refuse. TRACE and TRACK echo the request, with the secret in it. CONNECT has no target.
@@ -55,6 +63,8 @@ func (m Matcher) under(prefix, path string) bool {
 // CheckUse says what is wrong with a request that no broker can send.
 func CheckUse(op *fsmpb.Use) error {
 	switch {
+	case op.GetDatabase() != "":
+		return checkPostgresUse(op)
 	case !methodName.MatchString(op.GetMethod()):
 		return errors.New("method: use upper case, such as POST")
 	case op.GetHost() == "" || len(op.GetHost()) > maxHost || strings.Trim(op.GetHost(), "abcdefghijklmnopqrstuvwxyz0123456789.-_:[]") != "":

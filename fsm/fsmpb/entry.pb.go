@@ -246,7 +246,10 @@ const (
 	Reason_REASON_NEEDS_GRANT        Reason = 72
 	Reason_REASON_NEEDS_EXCHANGE     Reason = 73 // a broker would send a private key or a grant as it is
 	Reason_REASON_ROLE_WITH_EXCHANGE Reason = 74
-	Reason_REASON_NOT_RENEWABLE      Reason = 75
+	Reason_REASON_NEEDS_PASSWORD     Reason = 75
+	// OAuth grants
+	Reason_REASON_NOT_RENEWABLE Reason = 80
+	Reason_REASON_NOT_ROTATABLE Reason = 81
 )
 
 // Enum value maps for Reason.
@@ -299,7 +302,9 @@ var (
 		72: "REASON_NEEDS_GRANT",
 		73: "REASON_NEEDS_EXCHANGE",
 		74: "REASON_ROLE_WITH_EXCHANGE",
-		75: "REASON_NOT_RENEWABLE",
+		75: "REASON_NEEDS_PASSWORD",
+		80: "REASON_NOT_RENEWABLE",
+		81: "REASON_NOT_ROTATABLE",
 	}
 	Reason_value = map[string]int32{
 		"REASON_NONE":               0,
@@ -349,7 +354,9 @@ var (
 		"REASON_NEEDS_GRANT":        72,
 		"REASON_NEEDS_EXCHANGE":     73,
 		"REASON_ROLE_WITH_EXCHANGE": 74,
-		"REASON_NOT_RENEWABLE":      75,
+		"REASON_NEEDS_PASSWORD":     75,
+		"REASON_NOT_RENEWABLE":      80,
+		"REASON_NOT_ROTATABLE":      81,
 	}
 )
 
@@ -2470,7 +2477,8 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\x11OUTCOME_NO_ISSUER\x10\x12\x12\x18\n" +
 	"\x14OUTCOME_LONG_SUBJECT\x10\x13\x12\x12\n" +
 	"\x0eOUTCOME_CANARY\x10\x14\x12\x14\n" +
-	"\x10OUTCOME_NO_SPACE\x10(*\xd0\t\n" +
+	"\x10OUTCOME_NO_SPACE\x10(*\x85\n" +
+	"\n" +
 	"\x06Reason\x12\x0f\n" +
 	"\vREASON_NONE\x10\x00\x12\x1c\n" +
 	"\x18REASON_PROVISIONERS_ONLY\x10\x01\x12\x16\n" +
@@ -2519,8 +2527,10 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\x18REASON_NEEDS_PRIVATE_KEY\x10G\x12\x16\n" +
 	"\x12REASON_NEEDS_GRANT\x10H\x12\x19\n" +
 	"\x15REASON_NEEDS_EXCHANGE\x10I\x12\x1d\n" +
-	"\x19REASON_ROLE_WITH_EXCHANGE\x10J\x12\x18\n" +
-	"\x14REASON_NOT_RENEWABLE\x10KB$Z\"github.com/hexrdev/hexrd/fsm/fsmpbb\x06proto3"
+	"\x19REASON_ROLE_WITH_EXCHANGE\x10J\x12\x19\n" +
+	"\x15REASON_NEEDS_PASSWORD\x10K\x12\x18\n" +
+	"\x14REASON_NOT_RENEWABLE\x10P\x12\x18\n" +
+	"\x14REASON_NOT_ROTATABLE\x10QB$Z\"github.com/hexrdev/hexrd/fsm/fsmpbb\x06proto3"
 
 var (
 	file_fsm_fsmpb_entry_proto_rawDescOnce sync.Once

@@ -29,6 +29,7 @@ const (
 	Form_FORM_OBJECT      Form = 1 // the caller declared it a JSON object of fields
 	Form_FORM_PRIVATE_KEY Form = 2 // in PEM
 	Form_FORM_OAUTH_GRANT Form = 3 // JSON with a refresh token
+	Form_FORM_PASSWORD    Form = 4 // no header can hold it, but a database login can
 )
 
 // Enum value maps for Form.
@@ -38,12 +39,14 @@ var (
 		1: "FORM_OBJECT",
 		2: "FORM_PRIVATE_KEY",
 		3: "FORM_OAUTH_GRANT",
+		4: "FORM_PASSWORD",
 	}
 	Form_value = map[string]int32{
 		"FORM_OTHER":       0,
 		"FORM_OBJECT":      1,
 		"FORM_PRIVATE_KEY": 2,
 		"FORM_OAUTH_GRANT": 3,
+		"FORM_PASSWORD":    4,
 	}
 )
 
@@ -5068,13 +5071,14 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\rIdentitiesGet\"7\n" +
 	"\x0fIdentityRefused\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
-	"\x05count\x18\x02 \x01(\x04R\x05count*S\n" +
+	"\x05count\x18\x02 \x01(\x04R\x05count*f\n" +
 	"\x04Form\x12\x0e\n" +
 	"\n" +
 	"FORM_OTHER\x10\x00\x12\x0f\n" +
 	"\vFORM_OBJECT\x10\x01\x12\x14\n" +
 	"\x10FORM_PRIVATE_KEY\x10\x02\x12\x14\n" +
-	"\x10FORM_OAUTH_GRANT\x10\x03B$Z\"github.com/hexrdev/hexrd/fsm/fsmpbb\x06proto3"
+	"\x10FORM_OAUTH_GRANT\x10\x03\x12\x11\n" +
+	"\rFORM_PASSWORD\x10\x04B$Z\"github.com/hexrdev/hexrd/fsm/fsmpbb\x06proto3"
 
 var (
 	file_fsm_fsmpb_ops_proto_rawDescOnce sync.Once

@@ -1855,9 +1855,11 @@ type Target struct {
 	Prefix        string                 `protobuf:"bytes,3,opt,name=prefix,proto3" json:"prefix,omitempty"`   // of the path, by whole segments; empty: every path
 	Methods       []string               `protobuf:"bytes,4,rep,name=methods,proto3" json:"methods,omitempty"` // none: every one
 	Place         Target_Place           `protobuf:"varint,5,opt,name=place,proto3,enum=hexr.fsm.v1.Target_Place" json:"place,omitempty"`
-	Name          string                 `protobuf:"bytes,6,opt,name=name,proto3" json:"name,omitempty"`         // of the header or parameter; of basic authentication the user
-	Before        string                 `protobuf:"bytes,7,opt,name=before,proto3" json:"before,omitempty"`     // text before the value in a header
-	Database      string                 `protobuf:"bytes,8,opt,name=database,proto3" json:"database,omitempty"` // PostgreSQL; name is the role
+	Name          string                 `protobuf:"bytes,6,opt,name=name,proto3" json:"name,omitempty"`              // of the header or parameter; of basic authentication the user
+	Before        string                 `protobuf:"bytes,7,opt,name=before,proto3" json:"before,omitempty"`          // text before the value in a header
+	Database      string                 `protobuf:"bytes,8,opt,name=database,proto3" json:"database,omitempty"`      // PostgreSQL; name is the role
+	Scheme        string                 `protobuf:"bytes,9,opt,name=scheme,proto3" json:"scheme,omitempty"`          // of the PostgreSQL URL that programs get
+	Parameters    string                 `protobuf:"bytes,10,opt,name=parameters,proto3" json:"parameters,omitempty"` // its query
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1944,6 +1946,20 @@ func (x *Target) GetBefore() string {
 func (x *Target) GetDatabase() string {
 	if x != nil {
 		return x.Database
+	}
+	return ""
+}
+
+func (x *Target) GetScheme() string {
+	if x != nil {
+		return x.Scheme
+	}
+	return ""
+}
+
+func (x *Target) GetParameters() string {
+	if x != nil {
+		return x.Parameters
 	}
 	return ""
 }
@@ -3417,7 +3433,7 @@ const file_fsm_fsmpb_state_proto_rawDesc = "" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x1b\n" +
 	"\x17KIND_CLIENT_CREDENTIALS\x10\x01\x12\x16\n" +
 	"\x12KIND_REFRESH_TOKEN\x10\x02\x12\x13\n" +
-	"\x0fKIND_GITHUB_APP\x10\x03\"\xd5\x02\n" +
+	"\x0fKIND_GITHUB_APP\x10\x03\"\x8d\x03\n" +
 	"\x06Target\x12\x12\n" +
 	"\x04host\x18\x01 \x01(\tR\x04host\x12\x12\n" +
 	"\x04port\x18\x02 \x01(\rR\x04port\x12\x16\n" +
@@ -3426,7 +3442,12 @@ const file_fsm_fsmpb_state_proto_rawDesc = "" +
 	"\x05place\x18\x05 \x01(\x0e2\x19.hexr.fsm.v1.Target.PlaceR\x05place\x12\x12\n" +
 	"\x04name\x18\x06 \x01(\tR\x04name\x12\x16\n" +
 	"\x06before\x18\a \x01(\tR\x06before\x12\x1a\n" +
-	"\bdatabase\x18\b \x01(\tR\bdatabase\"x\n" +
+	"\bdatabase\x18\b \x01(\tR\bdatabase\x12\x16\n" +
+	"\x06scheme\x18\t \x01(\tR\x06scheme\x12\x1e\n" +
+	"\n" +
+	"parameters\x18\n" +
+	" \x01(\tR\n" +
+	"parameters\"x\n" +
 	"\x05Place\x12\x15\n" +
 	"\x11PLACE_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fPLACE_BEARER\x10\x01\x12\x10\n" +

@@ -635,15 +635,18 @@ func (x *Exchange) GetParams() map[string]string {
 
 // Target is an HTTPS service or a PostgreSQL database that gets the value.
 type Target struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Host          string                 `protobuf:"bytes,1,opt,name=host,proto3" json:"host,omitempty"`       // a DNS name with a dot, in lower case
-	Port          uint32                 `protobuf:"varint,2,opt,name=port,proto3" json:"port,omitempty"`      // 0: 443, or 5432 for POSTGRES
-	Prefix        string                 `protobuf:"bytes,3,opt,name=prefix,proto3" json:"prefix,omitempty"`   // of the path, by whole segments: /v1 covers /v1/x, not /v10; empty: every path
-	Methods       []string               `protobuf:"bytes,4,rep,name=methods,proto3" json:"methods,omitempty"` // in upper case; none: every method
-	Place         Place                  `protobuf:"varint,5,opt,name=place,proto3,enum=hexr.v1.Place" json:"place,omitempty"`
-	Name          string                 `protobuf:"bytes,6,opt,name=name,proto3" json:"name,omitempty"`         // the name of the header or parameter; for BASIC the user name; for POSTGRES the role
-	Before        string                 `protobuf:"bytes,7,opt,name=before,proto3" json:"before,omitempty"`     // text before the value in a header, such as "Bot "
-	Database      string                 `protobuf:"bytes,8,opt,name=database,proto3" json:"database,omitempty"` // for POSTGRES
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Host    string                 `protobuf:"bytes,1,opt,name=host,proto3" json:"host,omitempty"`       // a DNS name with a dot, in lower case
+	Port    uint32                 `protobuf:"varint,2,opt,name=port,proto3" json:"port,omitempty"`      // 0: 443, or 5432 for POSTGRES
+	Prefix  string                 `protobuf:"bytes,3,opt,name=prefix,proto3" json:"prefix,omitempty"`   // of the path, by whole segments: /v1 covers /v1/x, not /v10; empty: every path
+	Methods []string               `protobuf:"bytes,4,rep,name=methods,proto3" json:"methods,omitempty"` // in upper case; none: every method
+	Place   Place                  `protobuf:"varint,5,opt,name=place,proto3,enum=hexr.v1.Place" json:"place,omitempty"`
+	Name    string                 `protobuf:"bytes,6,opt,name=name,proto3" json:"name,omitempty"`     // the name of the header or parameter; for BASIC the user name; for POSTGRES the role
+	Before  string                 `protobuf:"bytes,7,opt,name=before,proto3" json:"before,omitempty"` // text before the value in a header, such as "Bot "
+	// Only for POSTGRES. Scheme and parameters shape the URL that programs get, and restrict nothing.
+	Database      string `protobuf:"bytes,8,opt,name=database,proto3" json:"database,omitempty"`
+	Scheme        string `protobuf:"bytes,9,opt,name=scheme,proto3" json:"scheme,omitempty"`          // such as postgresql+asyncpg; empty: postgresql
+	Parameters    string `protobuf:"bytes,10,opt,name=parameters,proto3" json:"parameters,omitempty"` // a query, such as schema=shop
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -730,6 +733,20 @@ func (x *Target) GetBefore() string {
 func (x *Target) GetDatabase() string {
 	if x != nil {
 		return x.Database
+	}
+	return ""
+}
+
+func (x *Target) GetScheme() string {
+	if x != nil {
+		return x.Scheme
+	}
+	return ""
+}
+
+func (x *Target) GetParameters() string {
+	if x != nil {
+		return x.Parameters
 	}
 	return ""
 }
@@ -4385,7 +4402,7 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\x12CLIENT_CREDENTIALS\x10\x01\x12\x11\n" +
 	"\rREFRESH_TOKEN\x10\x02\x12\x0e\n" +
 	"\n" +
-	"GITHUB_APP\x10\x03\"\xd0\x01\n" +
+	"GITHUB_APP\x10\x03\"\x88\x02\n" +
 	"\x06Target\x12\x12\n" +
 	"\x04host\x18\x01 \x01(\tR\x04host\x12\x12\n" +
 	"\x04port\x18\x02 \x01(\rR\x04port\x12\x16\n" +
@@ -4394,7 +4411,12 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\x05place\x18\x05 \x01(\x0e2\x0e.hexr.v1.PlaceR\x05place\x12\x12\n" +
 	"\x04name\x18\x06 \x01(\tR\x04name\x12\x16\n" +
 	"\x06before\x18\a \x01(\tR\x06before\x12\x1a\n" +
-	"\bdatabase\x18\b \x01(\tR\bdatabase\"\xd1\x02\n" +
+	"\bdatabase\x18\b \x01(\tR\bdatabase\x12\x16\n" +
+	"\x06scheme\x18\t \x01(\tR\x06scheme\x12\x1e\n" +
+	"\n" +
+	"parameters\x18\n" +
+	" \x01(\tR\n" +
+	"parameters\"\xd1\x02\n" +
 	"\vPutResponse\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x14\n" +
