@@ -36,6 +36,8 @@ type FrontConfig struct {
 	// Roles are the program's other identities, by tag. A request whose placeholder ends in ~~TAG uses that entry's Dial, Broker,
 	// Token and Allow.
 	Roles map[string]FrontConfig
+	// Postgres, if set, is a loopback listener for PostgreSQL clients. Their password is Key, a dot and a placeholder. Serve closes it.
+	Postgres net.Listener
 }
 
 // Front takes an agent's requests on a loopback address and sends them to the broker, with the agent's
@@ -65,15 +67,18 @@ func NewFront(c FrontConfig) *Front {
 // Serve answers the agent's programs until ctx ends, and closes l.
 func (f *Front) Serve(ctx context.Context, l net.Listener) error {
 	ctx, cancel := context.WithCancel(ctx)
-	var renewing sync.WaitGroup
-	renewing.Go(func() { f.renewToken(ctx) })
+	var tasks sync.WaitGroup
+	tasks.Go(func() { f.renewToken(ctx) })
 	for _, role := range f.roles {
-		renewing.Go(func() {
+		tasks.Go(func() {
 			defer role.broker.CloseIdleConnections()
 			role.renewToken(ctx)
 		})
 	}
-	defer renewing.Wait()
+	if f.cfg.Postgres != nil {
+		tasks.Go(func() { (&postgresFront{front: f}).serve(ctx, f.cfg.Postgres) })
+	}
+	defer tasks.Wait()
 	defer cancel()
 	defer f.broker.CloseIdleConnections()
 	return serve(ctx, f.cfg.Tunnels.alsoTLS(l), f)
@@ -82,13 +87,19 @@ func (f *Front) Serve(ctx context.Context, l net.Listener) error {
 // ServeAgent serves the broker to one agent's programs on l, through a front in this process, until ctx ends. token is
 // FrontConfig.Token.
 func (b *Broker) ServeAgent(ctx context.Context, l net.Listener, token func(ctx context.Context, audience string) (string, error)) error {
+	return b.ServeFront(ctx, l, FrontConfig{Token: token})
+}
+
+// ServeFront is ServeAgent with more options. It sets the front's Dial and Broker itself.
+func (b *Broker) ServeFront(ctx context.Context, l net.Listener, front FrontConfig) error {
 	between := bufconn.Listen(64 << 10)
 	var serving sync.WaitGroup
 	defer serving.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	serving.Go(func() { _ = b.Serve(ctx, between) })
-	return NewFront(FrontConfig{Dial: between.DialContext, Broker: b.cfg.ID, Token: token}).Serve(ctx, l)
+	front.Dial, front.Broker = between.DialContext, b.cfg.ID
+	return NewFront(front).Serve(ctx, l)
 }
 
 var (

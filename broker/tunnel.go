@@ -59,7 +59,7 @@ func (f *Front) tunnel(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Proxy-Authenticate", `Basic realm="hexrd run"`)
 		w.WriteHeader(http.StatusProxyAuthRequired)
 	case t.hosts[to]:
-		if conn := accept(w); conn != nil {
+		if conn := accept(w, established); conn != nil {
 			f.serveTunnel(r.Context(), conn, to)
 		}
 	case t.denyOthers:
@@ -70,7 +70,7 @@ func (f *Front) tunnel(w http.ResponseWriter, r *http.Request) {
 			writeError(w, errOtherDown)
 			return
 		}
-		if conn := accept(w); conn != nil {
+		if conn := accept(w, established); conn != nil {
 			join(r.Context(), conn, other)
 		}
 		_ = other.Close()
@@ -83,13 +83,15 @@ func proxyPassword(r *http.Request) string {
 	return password
 }
 
-// accept opens the tunnel; nil: the program is gone.
-func accept(w http.ResponseWriter) net.Conn {
+const established = "200 Connection established"
+
+// accept takes a connection over, and responds with a status line and any headers. It returns nil if the program is gone.
+func accept(w http.ResponseWriter, response string) net.Conn {
 	conn, buffered, err := http.NewResponseController(w).Hijack()
 	if err != nil {
 		return nil
 	}
-	if _, err := io.WriteString(conn, "HTTP/1.1 200 Connection established\r\n\r\n"); err != nil {
+	if _, err := io.WriteString(conn, "HTTP/1.1 "+response+"\r\n\r\n"); err != nil {
 		_ = conn.Close()
 		return nil
 	}
@@ -111,7 +113,7 @@ func (c *bufferedConn) Read(p []byte) (int, error) { return c.Reader.Read(p) }
 func (c *bufferedConn) CloseWrite() error { return closeWrite(c.Conn) }
 
 // closeWrite ends one direction of a connection, or both if it can't do less.
-func closeWrite(conn net.Conn) error {
+func closeWrite(conn io.Closer) error {
 	if half, ok := conn.(interface{ CloseWrite() error }); ok {
 		return half.CloseWrite()
 	}
@@ -120,11 +122,11 @@ func closeWrite(conn net.Conn) error {
 
 // join copies in both directions until both have ended, one fails, or ctx ends. A program may end its request by closing
 // its direction, and still wait for the answer.
-func join(ctx context.Context, a, b net.Conn) {
+func join(ctx context.Context, a, b io.ReadWriteCloser) {
 	closeBoth := func() { _, _ = a.Close(), b.Close() }
 	defer closeBoth()
 	defer context.AfterFunc(ctx, closeBoth)()
-	pass := func(to, from net.Conn) {
+	pass := func(to, from io.ReadWriteCloser) {
 		if _, err := io.Copy(to, from); err != nil || closeWrite(to) != nil {
 			closeBoth()
 		}

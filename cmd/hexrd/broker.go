@@ -40,7 +40,8 @@ tenant's agents connect with "hexrd run", through the unix socket set by --liste
 
 As a sidecar in a pod, set --agent to the one agent that it serves, and --listen to a
 loopback address for that agent's programs. The Workload API must then issue both
-identities to the broker; the agent's container needs none.
+identities to the broker; the agent's container needs none. Add --listen-postgres if the
+agent uses a database.
 
 Each flag can also be set by an environment variable, such as HEXRD_CONNECT_TO for
 --connect-to.`,
@@ -57,6 +58,7 @@ Each flag can also be set by an environment variable, such as HEXRD_CONNECT_TO f
 	}
 	f := cmd.Flags()
 	f.String("listen", "/run/hexrd-broker/broker.sock", "unix socket that agents' 'hexrd run' connects to; with --agent, a loopback host:port")
+	f.String("listen-postgres", "", "with --agent, a loopback host:port for PostgreSQL clients, whose password is a placeholder")
 	f.String("agent", "", "serve only this agent: TENANT/AGENT/PROCESS or a SPIFFE ID")
 	f.StringSlice("connect-to", nil, "HOST:PORT=ADDRESS:PORT: connect to a service at another address; its certificate must still match HOST")
 	f.String("upstream-ca", "", "PEM file with additional CAs to trust for services")
@@ -90,6 +92,10 @@ func runBroker(cmd *cobra.Command) error {
 	if err != nil {
 		return usageError(err)
 	}
+	if cmd.Flag("listen-postgres").Value.String() != "" && cmd.Flag("agent").Value.String() == "" {
+		return usageError(errors.New("--listen-postgres requires --agent; without it, `hexrd run` opens a port for each program"))
+	}
+	_ = os.Unsetenv("PGSERVICE") // pgx would insist on finding that service in a file
 	cfg, err := clientConfig(cmd)
 	if err != nil {
 		return err
@@ -141,17 +147,28 @@ func serveOneAgent(ctx context.Context, cmd *cobra.Command, b *broker.Broker, id
 	if err != nil {
 		return usageError(err)
 	}
-	host, _, err := net.SplitHostPort(address)
-	if ip := net.ParseIP(host); err != nil || ip == nil || !ip.IsLoopback() {
-		return usageError(errors.New("--listen: with --agent use a loopback address, such as 127.0.0.1:8642"))
+	front := broker.FrontConfig{Token: func(ctx context.Context, audience string) (string, error) {
+		return fetchJWT(ctx, cmd, audience, subject)
+	}}
+	if databases := cmd.Flag("listen-postgres").Value.String(); databases != "" { // first, so that --check covers both ports
+		if front.Postgres, err = listenOnLoopback(ctx, databases, "--listen-postgres: use a loopback address, such as 127.0.0.1:5432"); err != nil {
+			return err
+		}
+		defer func() { _ = front.Postgres.Close() }()
 	}
-	l, err := (&net.ListenConfig{}).Listen(ctx, "tcp", address)
+	l, err := listenOnLoopback(ctx, address, "--listen: with --agent use a loopback address, such as 127.0.0.1:8642")
 	if err != nil {
 		return err
 	}
-	return b.ServeAgent(ctx, l, func(ctx context.Context, audience string) (string, error) {
-		return fetchJWT(ctx, cmd, audience, subject)
-	})
+	return b.ServeFront(ctx, l, front)
+}
+
+func listenOnLoopback(ctx context.Context, address, usage string) (net.Listener, error) {
+	host, _, err := net.SplitHostPort(address)
+	if ip := net.ParseIP(host); err != nil || ip == nil || !ip.IsLoopback() {
+		return nil, usageError(errors.New(usage))
+	}
+	return (&net.ListenConfig{}).Listen(ctx, "tcp", address)
 }
 
 func upstreamOf(cmd *cobra.Command) (broker.Upstream, error) {

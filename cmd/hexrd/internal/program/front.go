@@ -85,9 +85,12 @@ func (a *Access) startFront(ctx context.Context, cfg *Config, l net.Listener) er
 		return err
 	}
 	front.Key = strings.ToLower(rand.Text())
+	if err := a.openDatabases(ctx, &front); err != nil {
+		return err
+	}
 	base, secrets := "http://"+l.Addr().String()+"/"+front.Key, a.roles[0].secrets
 	if len(a.roles) == 1 {
-		maps.Copy(a.vars, cfg.brokerVariables(base, secrets))
+		maps.Copy(a.vars, cfg.frontVariables(&front, base, secrets))
 	} else if err := a.routeRoles(ctx, cfg, &front, base); err != nil {
 		return err
 	}

@@ -43,7 +43,7 @@ func (i *importer) sayCopies(entries []*entry) {
 			continue
 		}
 		for _, other := range names {
-			if strings.Contains(readable[other], e.Value) {
+			if holdsCopy(readable[other], e.Value) {
 				i.say("%s holds the same key as %s, and the program can read it. If no agent needs it, run `hexrd destroy %[1]s --all --scope '%[3]s'`",
 					other, e.Name, cmp.Or(i.kept.all[other].GetScope(), i.kept.devAgent.Scope()))
 			}

@@ -11,6 +11,19 @@ import (
 	"github.com/hexrdev/hexrd/broker"
 )
 
+// frontVariables returns all variables that lead an identity to the front, whose base URL is base.
+func (cfg *Config) frontVariables(front *broker.FrontConfig, base string, secrets agentSecrets) map[string]string {
+	vars := cfg.brokerVariables(base, secrets)
+	maps.Copy(vars, databaseURLs(front, secrets, ""))
+	outer := strings.Split(os.Getenv(variablesEnv), ",") // set by an outer `hexrd run`, not by the user
+	for _, name := range slices.Sorted(maps.Keys(vars)) {
+		if !slices.Contains(outer, name) {
+			cfg.sayReplaced(name, vars[name])
+		}
+	}
+	return vars
+}
+
 // brokerVariables returns the placeholders that the program gets in place of brokered keys, and the base URLs that lead the
 // clients of well-known services to the front.
 func (cfg *Config) brokerVariables(front string, secrets agentSecrets) map[string]string {
@@ -28,18 +41,15 @@ func (cfg *Config) brokerVariables(front string, secrets agentSecrets) map[strin
 		cfg.say("the API clients of %s get placeholders, and reach the broker only with --proxy", strings.Join(needProxy, ", "))
 	}
 	for name, path := range secrets.chosen {
-		vars[name] = broker.Placeholder(path)
 		bound := secrets.all[path].GetBinding()
+		if databaseOf(bound) != nil {
+			continue
+		}
+		vars[name] = broker.Placeholder(path)
 		routed := endpointVariables(front, name, bound, secrets.plain)
 		maps.Copy(vars, routed)
 		if _, preset := broker.FindPreset(bound.GetService()); !preset && len(routed) == 0 && !cfg.Proxy {
 			cfg.say("%s is a placeholder, and requests with it reach the broker only with --proxy", name)
-		}
-	}
-	outer := strings.Split(os.Getenv(variablesEnv), ",") // set by an outer `hexrd run`, not by the user
-	for _, name := range slices.Sorted(maps.Keys(vars)) {
-		if !slices.Contains(outer, name) {
-			cfg.sayReplaced(name, vars[name])
 		}
 	}
 	return vars

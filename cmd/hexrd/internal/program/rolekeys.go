@@ -23,7 +23,7 @@ const rolesEnv = "HEXR_ROLES"
 
 var errNoRole = &client.Error{Code: codes.PermissionDenied, Reason: "NO_ROLE",
 	Message: "this program has several roles, and a placeholder from the environment belongs to none of them. Inside @hexr_agent(role=...), " +
-		"pass api_key=hexr.vault.provider(NAME)(). To use a shared key outside the roles, add TENANT/AGENT/main to `hexrd run --as`"}
+		"pass api_key=hexr.vault.provider(NAME)(), which also returns a database's URL. To use a shared key outside the roles, add TENANT/AGENT/main to `hexrd run --as`"}
 
 // routeRoles gives each role placeholders with a random tag, which tells the front whose token to send. A placeholder without
 // a tag works only for a key that all roles share, and only if there is a main role to attribute the request to.
@@ -36,10 +36,11 @@ func (a *Access) routeRoles(ctx context.Context, cfg *Config, front *broker.Fron
 		}
 		return nil
 	}
-	all := cfg.roleVariables(rs, base)
+	all := cfg.roleVariables(rs, front, base)
 	placeholders := map[string]map[string]string{}
 	for i, r := range rs {
-		tag, own := strings.ToLower(rand.Text()), map[string]string{}
+		tag := strings.ToLower(rand.Text())
+		own := databaseURLs(front, r.secrets, "~~"+tag)
 		if front.Roles[tag], err = cfg.frontFor(ctx, r); err != nil {
 			return err
 		}
@@ -58,13 +59,13 @@ func (a *Access) routeRoles(ctx context.Context, cfg *Config, front *broker.Fron
 	return a.writePlaceholders(placeholders)
 }
 
-// roleVariables returns the brokerVariables of each role. It prints a warning once, even if it applies to several roles.
-func (cfg *Config) roleVariables(rs roles, base string) (all []map[string]string) {
+// roleVariables returns the frontVariables of each role. It prints a warning once, even if it applies to several roles.
+func (cfg *Config) roleVariables(rs roles, front *broker.FrontConfig, base string) (all []map[string]string) {
 	var warnings strings.Builder
 	buffered := *cfg
 	buffered.Log = &warnings
 	for _, r := range rs {
-		all = append(all, buffered.brokerVariables(base, r.secrets))
+		all = append(all, buffered.frontVariables(front, base, r.secrets))
 	}
 	for _, line := range slices.Compact(slices.Sorted(strings.Lines(warnings.String()))) {
 		_, _ = io.WriteString(cfg.Log, line)

@@ -25,7 +25,13 @@ def variables(declared: Declared | None = None) -> Mapping[str, str]:
 def placeholder(path: str, declared: Declared | None = None) -> str:
     """What a client sends instead of the secret at path, or "" if the role has no placeholder for it."""
     untagged = _startup.PLACEHOLDER + path.replace("/", "~")
-    return next((text for text in variables(declared).values() if text.partition("~~")[0] == untagged), "")
+    return next((text for text in variables(declared).values() if _named_in(text) == untagged), "")
+
+
+def _named_in(text: str) -> str:
+    """A variable's placeholder without its role's tag. In a database's URL, it is the end of the password."""
+    _, mark, rest = text.partition(_startup.PLACEHOLDER)
+    return mark + rest.partition("@")[0].partition("~~")[0]
 
 
 def any_role_has(name: str) -> bool:

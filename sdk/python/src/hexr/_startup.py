@@ -12,7 +12,9 @@ _NAMES = ("OPENAI_BASE_URL", "OPENAI_ORG_ID", "OPENAI_PROJECT_ID", "ANTHROPIC_BA
 ENVIRONMENT = {
     name: value
     for name, value in os.environ.items()
-    if name in _NAMES or name.lower().endswith("_proxy") or value.startswith(PLACEHOLDER)
+    if name in _NAMES
+    or name.lower().endswith("_proxy")
+    or (value.startswith((PLACEHOLDER, "postgres")) and PLACEHOLDER in value)  # a key, or a database's URL
 }
 
 

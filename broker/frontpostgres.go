@@ -1,0 +1,128 @@
+package broker
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc/codes"
+
+	"github.com/hexrdev/hexrd/broker/internal/postgres"
+	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/sleep"
+)
+
+const (
+	// startupTimeout is PostgreSQL's default authentication_timeout. A busy event loop may be slow to send its password.
+	startupTimeout = time.Minute
+	acceptPause    = 100 * time.Millisecond
+)
+
+var (
+	errPassword = &client.Error{Code: codes.PermissionDenied, Reason: "WRONG_KEY",
+		Message: "wrong password for this address: use the URL that `hexrd run` set for this run. Beside a sidecar, the password is a placeholder such as hexr~db~app"}
+	errOldBroker = &client.Error{Code: codes.FailedPrecondition, Reason: "NO_BROKER",
+		Message: "this broker is too old to relay PostgreSQL: upgrade it. For the dev cluster, run `hexrd dev stop`"}
+)
+
+// postgresFront passes a program's database connections to the broker.
+type postgresFront struct {
+	front *Front
+	// senders has the *Front of each open session, by postgres.Key. A cancel request has no password that could name its role.
+	senders sync.Map
+}
+
+// serve accepts connections until ctx ends, and closes l.
+func (p *postgresFront) serve(ctx context.Context, l net.Listener) {
+	var open sync.WaitGroup
+	defer open.Wait()
+	defer context.AfterFunc(ctx, func() { _ = l.Close() })()
+	for {
+		program, err := l.Accept()
+		if errors.Is(err, net.ErrClosed) {
+			return
+		}
+		if err != nil { // out of file descriptors, until a connection closes
+			sleep.For(ctx, acceptPause)
+			continue
+		}
+		open.Go(func() {
+			defer func() { _ = program.Close() }()
+			defer context.AfterFunc(ctx, func() { _ = program.Close() })()
+			if err := p.handle(ctx, program); err != nil {
+				postgres.WriteError(program, err)
+			}
+		})
+	}
+}
+
+func (p *postgresFront) handle(ctx context.Context, program net.Conn) error {
+	_ = program.SetDeadline(time.Now().Add(startupTimeout))
+	startup, password, err := postgres.Accept(program)
+	if err != nil {
+		return err
+	}
+	_ = program.SetDeadline(time.Time{})
+	r, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://broker"+postgresURI, bytes.NewReader(startup.Packet))
+	if err != nil {
+		return err
+	}
+	if startup.Cancel != "" {
+		p.cancel(r, startup.Cancel)
+		return nil
+	}
+	named := placeholders.FindString(password) // the password is KEY.PLACEHOLDER
+	if key, ok := strings.CutSuffix(password, named); named == "" || !ok || !p.front.isKey(strings.TrimSuffix(key, ".")) {
+		return errPassword
+	}
+	r.Header = http.Header{"Authorization": {named}, "Connection": {"Upgrade"}, "Upgrade": {postgresProtocol}}
+	sender, err := p.front.sender(r)
+	if err != nil {
+		return err
+	}
+	return p.relay(r, sender, program)
+}
+
+// cancel passes a cancel request on. Like a server, it does not say whether the key was right.
+func (p *postgresFront) cancel(r *http.Request, key postgres.Key) {
+	if sender, ok := p.senders.Load(key); ok {
+		if resp, err := sender.(*Front).broker.RoundTrip(r); err == nil {
+			_ = resp.Body.Close()
+		}
+	}
+}
+
+// relay opens a session with the sender's token, and connects the program to it.
+func (p *postgresFront) relay(r *http.Request, sender *Front, program net.Conn) error {
+	token, err := sender.token.get(r.Context())
+	if err != nil {
+		return err
+	}
+	r.Header.Set(agentHeader, token)
+	sender.running.Add(1)
+	defer sender.running.Add(-1)
+	resp, err := resender{sender.broker, &sender.token}.RoundTrip(r)
+	if err != nil {
+		return errNoBroker
+	}
+	defer func() { _ = resp.Body.Close() }()
+	if resp.Header.Get("Content-Type") == postgresRefusal {
+		_, _ = io.Copy(program, resp.Body)
+		return nil
+	}
+	session, switched := resp.Body.(io.ReadWriteCloser)
+	if !switched {
+		return errOldBroker
+	}
+	key := postgres.Key(resp.Header.Get(cancelKeyHeader))
+	p.senders.Store(key, sender)
+	defer p.senders.Delete(key)
+	join(r.Context(), program, session)
+	return nil
+}

@@ -1,0 +1,38 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/internal/pgurl"
+)
+
+// postgresBinding reads the databases of `--broker postgres` from --to.
+func postgresBinding(cmd *cobra.Command) (*hexrv1.Binding, error) {
+	for _, name := range []string{"methods", "header", "basic", "query"} {
+		if cmd.Flags().Changed(name) {
+			return nil, usageError(fmt.Errorf("--%s is for HTTP services, not for --broker postgres", name))
+		}
+	}
+	urls, _ := cmd.Flags().GetStringArray("to")
+	if len(urls) == 0 {
+		return nil, usageError(errors.New("name the database with --to postgresql://ROLE@HOST[:PORT]/DATABASE"))
+	}
+	b, named := &hexrv1.Binding{Service: pgurl.Service}, map[string]bool{}
+	for _, u := range urls {
+		t, password, err := pgurl.Parse(u)
+		switch {
+		case err != nil:
+			return nil, usageError(fmt.Errorf("--to: %w", err))
+		case password != "":
+			return nil, usageError(errors.New("--to: leave the password out, because other users can see arguments. put reads it from --file or standard input"))
+		case named[t.GetDatabase()]:
+			return nil, usageError(errors.New("--to: programs choose a target by its database name, so two with the same name need separate secrets"))
+		}
+		b.Targets, named[t.GetDatabase()] = append(b.Targets, t), true
+	}
+	return b, nil
+}

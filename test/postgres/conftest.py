@@ -1,0 +1,70 @@
+"""A real PostgreSQL with a private CA at a private address, and a dev cluster of three nodes."""
+
+import os
+import tempfile
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from database import PASSWORD, Database
+from shell import free_ports
+
+HBA = """
+local all postgres trust
+host all clear 127.0.0.1/32 password
+host all hashed 127.0.0.1/32 md5
+host all trusted 127.0.0.1/32 trust
+host all rejected 127.0.0.1/32 reject
+hostssl all all 127.0.0.1/32 scram-sha-256
+"""
+
+
+@pytest.fixture(scope="session")
+def db() -> Iterator[Database]:
+    with tempfile.TemporaryDirectory(prefix="hx") as home, tempfile.TemporaryDirectory(prefix="pg") as data:
+        db = Database(Path(home))
+        db.env |= dict(zip(("PORT", "CLOSED"), free_ports(2), strict=True))
+        db.env |= {"HERE": str(Path(__file__).parent), "DATA": data}
+        try:
+            start_server(db)
+            start_cluster(db)
+            yield db
+            assert PASSWORD not in "".join(log.read_text() for log in Path(home).rglob("*.log"))
+        finally:
+            db.attempt('kill -QUIT $(head -1 "$DATA/postmaster.pid"); hexrd dev stop')
+            for name in list(db.running):
+                db.kill(name)
+
+
+def start_server(db: Database) -> None:
+    owner = ""
+    if os.geteuid() == 0:  # PostgreSQL refuses root. The capability lets it run from a checkout in root's home.
+        reading = "--inh-caps +dac_override --ambient-caps +dac_override --securebits +no_setuid_fixup"
+        owner = f"setpriv --reuid 65534 --regid 65534 --clear-groups {reading}"
+        os.chown(db.env["DATA"], 65534, 65534)
+    db(f'{owner} initdb --no-sync --encoding UTF8 --username postgres "$DATA"')
+    db(
+        f"{owner} openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=test"
+        ' -addext subjectAltName=DNS:db.acme.test -keyout "$DATA/server.key" -out "$DATA/server.crt"'
+    )
+    Path(db.env["DATA"], "pg_hba.conf").write_text(HBA)
+    db('echo "ssl = on" >> "$DATA/postgresql.conf"')
+    db.start("postgres", f'{owner} postgres -F -D "$DATA" -k "$DATA" -h 127.0.0.1 -p $PORT')
+    db.expect("postgres", "ready to accept connections")
+    for role in ("bot", "reader", "clear", "trusted", "rejected"):
+        db.admin(f"create role {role} login password '{PASSWORD}'")
+    db.admin(f"set password_encryption = md5; create role hashed login password '{PASSWORD}'")
+    db.admin("create database app owner bot")
+
+
+def start_cluster(db: Database) -> None:
+    ports = {"db": db.env["PORT"], "alias": db.env["PORT"], "down": db.env["CLOSED"]}
+    db.env |= {
+        "HEXRD_CONNECT_TO": ",".join(f"{name}.acme.test:5432=127.0.0.1:{port}" for name, port in ports.items()),
+        "HEXRD_PRIVATE": "127.0.0.1/32",
+        "HEXRD_UPSTREAM_CA": db.env["DATA"] + "/server.crt",
+    }
+    ignored = "PGSERVICE=none PGSSLMODE=disable PGREQUIREAUTH=password PGOPTIONS=--invalid PGSSLROOTCERT=none"
+    db.start("cluster", f"{ignored} hexrd dev --nodes 3")
+    db.wait_for("hexrd dev nodes")
+    db.put("db/app")
