@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 
 	"google.golang.org/grpc/codes"
 
@@ -22,21 +23,29 @@ import (
 const rolesEnv = "HEXR_ROLES"
 
 var errNoRole = &client.Error{Code: codes.PermissionDenied, Reason: "NO_ROLE",
-	Message: "this program has several roles, and a placeholder from the environment belongs to none of them. Inside @hexr_agent(role=...), " +
-		"pass api_key=hexr.vault.provider(NAME)(), which also returns a database's URL. To use a shared key outside the roles, add TENANT/AGENT/main to `hexrd run --as`"}
+	Message: "the program's roles do not share this key, and a placeholder from the environment belongs to none of them. Inside @hexr_agent(role=...), " +
+		"pass api_key=hexr.vault.provider(NAME)(), which also returns a database's URL"}
 
 // routeRoles gives each role placeholders with a random tag, which tells the front whose token to send. A placeholder without
-// a tag works only for a key that all roles share, and only if there is a main role to attribute the request to.
+// a tag works only for a key that all roles share. Its requests are those of the role main, or else of the first.
 func (a *Access) routeRoles(ctx context.Context, cfg *Config, front *broker.FrontConfig, base string) (err error) {
 	rs := a.roles
 	front.Roles = map[string]broker.FrontConfig{}
+	warn := sync.OnceFunc(func() {
+		cfg.say("requests with a placeholder from the environment are audited as %s, whichever role sends them. "+
+			"Use hexr.vault.provider inside each role", rs[0].id.Path)
+	})
 	front.Allow = func(path string) error {
-		if rs.main() == nil || !rs.share(path) {
+		if !rs.share(path) {
 			return errNoRole
+		}
+		if rs.main() == nil {
+			warn()
 		}
 		return nil
 	}
 	all := cfg.roleVariables(rs, front, base)
+	var private []string
 	placeholders := map[string]map[string]string{}
 	for i, r := range rs {
 		tag := strings.ToLower(rand.Text())
@@ -50,11 +59,15 @@ func (a *Access) routeRoles(ctx context.Context, cfg *Config, front *broker.Fron
 				own[name] = value + "~~" + tag
 			}
 			if own[name] != "" && slices.ContainsFunc(all, func(other map[string]string) bool { return other[name] != value }) {
-				disinherit(name)
+				private = append(private, name)
 			} else {
 				a.vars[name] = value
 			}
 		}
+	}
+	if disinherit(private...); len(private) > 0 {
+		slices.Sort(private)
+		cfg.say("the roles do not share %s: a role gets its own placeholder from hexr.vault.provider", shortList(slices.Compact(private)))
 	}
 	return a.writePlaceholders(placeholders)
 }
