@@ -1,6 +1,6 @@
 POSTGRES := $(TOOLS)/postgres
 POSTGRES_PYTEST = PATH=$(TOOLS):$(POSTGRES)/python/bin:$(POSTGRES)/server/bin:$$PATH NODE_PATH=$(POSTGRES)/node_modules \
-	PYTHONPATH=$(CURDIR)/test/login $(BOUND) python -B -m pytest -q -p no:cacheprovider
+	PYTHONPATH=$(CURDIR)/test/login:$(CURDIR)/sdk/python/src $(BOUND) python -B -m pytest -q -p no:cacheprovider
 
 .PHONY: test-postgres
 test-postgres: build $(POSTGRES)/installed ## Run psql, psycopg, asyncpg, SQLAlchemy and Node's pg through the broker (needs micromamba and Node)
@@ -15,6 +15,6 @@ $(POSTGRES)/installed: test/postgres.mk
 	micromamba create -y -q -p $(@D)/server -c conda-forge postgresql=18.6
 	npm install --silent --ignore-scripts --no-package-lock --prefix $(@D) pg@8.23.1 pg-copy-streams@7.0.0
 	$(PYTHON) -m venv $(@D)/python
-	$(@D)/python/bin/pip install -q --disable-pip-version-check --no-compile -e sdk/python 'pytest>=8,<10' \
+	$(@D)/python/bin/pip install -q --disable-pip-version-check --no-compile 'httpcore[asyncio,http2]==1.0.9' 'pytest>=8,<10' \
 		'psycopg[binary]==3.3.11' psycopg-pool==3.3.4 psycopg2-binary==2.9.13 asyncpg==0.32.0 'sqlalchemy[asyncio]==2.1.10'
 	touch $@

@@ -38,9 +38,10 @@ def db() -> Iterator[Database]:
 
 def start_server(db: Database) -> None:
     owner = ""
-    if os.geteuid() == 0:  # PostgreSQL refuses root. The capability lets it run from a checkout in root's home.
-        reading = "--inh-caps +dac_override --ambient-caps +dac_override --securebits +no_setuid_fixup"
-        owner = f"setpriv --reuid 65534 --regid 65534 --clear-groups {reading}"
+    if os.geteuid() == 0:  # PostgreSQL refuses to run as root
+        owner = "setpriv --reuid 65534 --regid 65534 --clear-groups"
+        if db.attempt(f'{owner} test -x "$(command -v initdb)"').returncode:  # the checkout is in a private directory
+            owner += " --inh-caps +dac_override --ambient-caps +dac_override --securebits +no_setuid_fixup"
         os.chown(db.env["DATA"], 65534, 65534)
     db(f'{owner} initdb --no-sync --encoding UTF8 --username postgres "$DATA"')
     db(

@@ -3,7 +3,6 @@
 import os
 
 import psycopg
-
 from hexr import hexr_agent, vault
 
 

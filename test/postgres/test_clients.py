@@ -54,8 +54,8 @@ def test_several_roles(db: Database) -> None:
     crew = "--as acme/crew/writer,acme/crew/checker"
     assert db(run('python -B "$HERE/roles.py"', "db/own", crew)) == "bot reader\n"
     assert [row["caller"].split("/")[-1] for row in db.uses("db/own")] == ["writer", "checker"]
-    assert "NO_ROLE" in db(run(WHO, flags=crew), 2)
-    assert db(run(WHO, flags=crew + ",acme/crew/main")) == "bot\n"
+    assert "NO_ROLE" in db(run('psql "$(echo "$DATABASE_URL" | sed s/~app/~own/)"', flags=crew), 2)
+    assert db(run(WHO, flags=crew)) == "bot\n"
 
 
 def test_sidecar(db: Database) -> None:

@@ -9,7 +9,6 @@ from database import OPERATOR, PASSWORD, PROVISIONER, TARGET, WHO, Database, run
 from shell import until
 
 
-
 @pytest.mark.parametrize(
     ("to", "value", "message"),
     [

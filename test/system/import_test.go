@@ -35,7 +35,7 @@ var importStories = map[string][]importStep{
 		{
 			importedKey + "TAVILY_API_KEY=tvly-real-key\nACME_KEY=acme-real-key\nDATABASE_URL=postgres://a:b@db\nPORT=80\n", "import",
 			`hidden from the program sent only to OPENAI_API_KEY https://api.openai.com/v1 .*secret but readable to hide it ` +
-				`ACME_KEY hexrd put ACME_KEY --broker custom --to https://HOST DATABASE_URL \(not an HTTP key.*\) ` +
+				`ACME_KEY hexrd put ACME_KEY --broker custom --to https://HOST DATABASE_URL \(the broker needs TLS and a full DNS name\) ` +
 				`TAVILY_API_KEY hexrd run --as dev/table --import .env --proxy -- true plain settings PORT .*exit 0`,
 		},
 		{"", "agent list", `ACME_KEY [\d :-]+ secret but readable .* OPENAI_API_KEY [\d :-]+ hidden from the program .* PORT [\d :-]+ plain setting`},

@@ -70,6 +70,8 @@ func (p planner) decide(e *entry) (err error) {
 	case hidden != nil && (e.Value == "" || strings.Contains(e.Value, hexrv1.PlaceholderMark)):
 		p.say("%s is unchanged: the file has no key for it", e.Name)
 		e.binding, e.blanked = hidden, true
+	case commented == nil && isDatabase(e.Value, before):
+		e.binding, e.advice, err = p.bindDatabase(e.Variable, before)
 	case e.Value != "" && !isSendable(e.Value) && cmp.Or(before, commented) != nil:
 		return fmt.Errorf("can't be hidden: %s. To let the program read it, use `hexrd put %s --broker none`", sendableRule, e.Name)
 	case !isSendable(e.Value):

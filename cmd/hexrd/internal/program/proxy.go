@@ -50,7 +50,9 @@ func newTunnels(brokered []*hexrv1.SecretInfo, denyOthers bool) (*broker.Tunnels
 	var services []string
 	for _, s := range brokered {
 		for _, t := range s.GetBinding().GetTargets() {
-			services = append(services, hostPort(t))
+			if t.GetPlace() != hexrv1.Place_POSTGRES {
+				services = append(services, hostPort(t))
+			}
 		}
 	}
 	return broker.NewTunnels(services, denyOthers)
