@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -15,45 +16,70 @@ import (
 )
 
 func newImportCommand() *cobra.Command {
-	var prefix string
-	var dryRun bool
+	var flags importFlags
 	cmd := &cobra.Command{
 		Use:   "import FILE",
-		Short: "Import the variables of a .env file as secrets",
+		Short: "Import secrets from a .env file, Vault, a JSON export or Kubernetes",
 		Long: `Store each non-empty variable of a .env file as a secret that agents can read. A secret that
 is already brokered stays brokered, and the output lists its hosts. On your own machine, use
-"hexrd run --import FILE -- true" instead: it also hides the keys of known services behind a broker.`,
+"hexrd run --import FILE -- true" instead: it also hides the keys of known services behind a broker.
+
+With --from, import from another store. hexrd checks all secrets before it writes one, and
+skips those that exist, so you can run the command again after an interruption:
+
+  hexrd import --from vault secret/team --agent acme/bot    # uses VAULT_ADDR and VAULT_TOKEN
+  doppler secrets download --no-file | hexrd import --from json - --agent acme/bot
+  kubectl get secrets -o yaml | hexrd import --from kubernetes - --split --agent acme/bot`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if !isConfigured(cmd) {
-				return usageError(fmt.Errorf("no cluster is configured. On your own machine use `hexrd run --import %s -- true`, "+
-					"which also hides the keys of known services; for another cluster set %s and %s", args[0], client.AddrEnv, client.SocketEnv))
+			switch {
+			case flags.from != "":
+				return importFrom(cmd, args[0], flags)
+			case flags.Split || flags.skipInvalid || cmd.Flags().Changed("replace"):
+				return usageError(errors.New("--split, --replace and --skip-invalid require --from"))
 			}
-			variables, err := readVariables(cmd, args[0])
-			if err != nil {
-				return usageError(fmt.Errorf("%w. Nothing was imported", err))
-			}
-			return withClient(cmd, func(ctx context.Context, c *client.Client) error {
-				scope, err := scopeOf(ctx, cmd, c)
-				if err != nil {
-					return err
-				}
-				if !dryRun {
-					return putVariables(ctx, cmd, c, scope, prefix, variables)
-				}
-				for _, v := range variables {
-					if err := outputOf(cmd).one(map[string]any{"path": prefix + v.Name, "dry_run": true}, "%s: would be stored", prefix+v.Name); err != nil {
-						return err
-					}
-				}
-				return nil
-			})
+			return importDotenv(cmd, args[0], flags)
 		},
 	}
 	addScopeFlags(cmd)
-	cmd.Flags().StringVar(&prefix, "prefix", "", "prefix for each path, such as prod/")
-	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "list the paths that would be written, and change nothing")
+	f := cmd.Flags()
+	f.StringVar(&flags.Prefix, "prefix", "", "prefix for each path, such as prod/")
+	f.BoolVar(&flags.dryRun, "dry-run", false, "list the paths that would be written, and change nothing")
+	f.StringVar(&flags.from, "from", "", "vault (with MOUNT/PATH instead of FILE), json or kubernetes (FILE may be - for standard input)")
+	f.BoolVar(&flags.Split, "split", false, "with --from: store each field of a secret as PATH/FIELD")
+	f.BoolVar(&flags.Replace, "replace", false, "with --from: write a new version of secrets that exist")
+	f.BoolVar(&flags.skipInvalid, "skip-invalid", false, "with --from: skip secrets that fail the checks, and import the rest")
 	return cmd
+}
+
+func importDotenv(cmd *cobra.Command, file string, flags importFlags) error {
+	if !isConfigured(cmd) {
+		return usageError(fmt.Errorf("no cluster is configured. On your own machine use `hexrd run --import %s -- true`, "+
+			"which also hides the keys of known services; for another cluster set %s and %s", file, client.AddrEnv, client.SocketEnv))
+	}
+	variables, err := readVariables(cmd, file)
+	if err != nil {
+		return usageError(fmt.Errorf("%w. Nothing was imported", err))
+	}
+	return withClient(cmd, func(ctx context.Context, c *client.Client) error {
+		scope, err := scopeOf(ctx, cmd, c)
+		if err != nil {
+			return err
+		}
+		if !flags.dryRun {
+			return putVariables(ctx, cmd, c, scope, flags.Prefix, variables)
+		}
+		for _, v := range variables {
+			if err := showDryRun(cmd, flags.Prefix+v.Name); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+func showDryRun(cmd *cobra.Command, path string) error {
+	return outputOf(cmd).one(map[string]any{"path": path, "dry_run": true}, "%s: would be stored", path)
 }
 
 // readVariables returns the variables of a file that have a value, and prints the warnings.

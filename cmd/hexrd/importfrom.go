@@ -1,0 +1,143 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/time/rate"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/migrate"
+)
+
+// importFlags are the flags of `hexrd import`. A .env file uses only Prefix and dryRun.
+type importFlags struct {
+	migrate.Config
+	from                string
+	dryRun, skipInvalid bool
+}
+
+var exportReaders = map[string]func(io.Reader) ([]migrate.Entry, error){"json": migrate.ReadJSON, "kubernetes": migrate.ReadKubernetes}
+
+// importFrom copies the secrets of another store.
+func importFrom(cmd *cobra.Command, source string, flags importFlags) error {
+	if flags.from != "vault" && exportReaders[flags.from] == nil {
+		return usageError(errors.New("--from: use vault, json or kubernetes, or leave it out for a .env file"))
+	}
+	if _, err := clientConfig(cmd); err != nil { // before a long read
+		return err
+	}
+	entries, err := readSource(cmd, flags.from, source)
+	if err != nil {
+		return fmt.Errorf("%w. Nothing was imported", err)
+	}
+	if !slices.ContainsFunc(entries, func(e migrate.Entry) bool { return e.Skipped == "" }) {
+		return fmt.Errorf("%w: %s has no secrets to import", client.ErrNotFound, source)
+	}
+	return withClient(cmd, func(ctx context.Context, c *client.Client) error {
+		if flags.Scope, err = scopeOf(ctx, cmd, c); err != nil {
+			return err
+		}
+		plan := migrate.NewPlan(entries, flags.Config)
+		if err := plan.Check(ctx, c); err != nil {
+			return fmt.Errorf("%w. Nothing was imported", err)
+		}
+		if err := showPlan(cmd, plan, flags); err != nil || flags.dryRun {
+			return err
+		}
+		return writePlan(ctx, cmd, c, plan)
+	})
+}
+
+func readSource(cmd *cobra.Command, from, source string) ([]migrate.Entry, error) {
+	if from == "vault" {
+		progress := progressOf(cmd)
+		entries, err := migrate.ReadVault(cmd.Context(), source, func(n int) { progress("read %d from Vault", n) })
+		if err != nil {
+			return nil, fmt.Errorf("read %s: %w", source, err)
+		}
+		return entries, nil
+	}
+	in, name := cmd.InOrStdin(), "standard input"
+	if source != "-" {
+		f, err := os.Open(source)
+		if err != nil {
+			return nil, usageError(err)
+		}
+		defer func() { _ = f.Close() }()
+		in, name = f, source
+	}
+	entries, err := exportReaders[from](in)
+	if err != nil {
+		return nil, usageError(fmt.Errorf("%s: %w", name, err))
+	}
+	return entries, nil
+}
+
+// showPlan lists what won't be stored, and in a dry run also what would. It fails if an invalid entry must stop the import.
+func showPlan(cmd *cobra.Command, plan *migrate.Plan, flags importFlags) (err error) {
+	invalid := 0
+	for _, e := range plan.Entries {
+		if e.Err != nil && flags.skipInvalid {
+			e.Skipped = e.Err.Error()
+		} else if e.Err != nil {
+			invalid++
+			cmd.PrintErrf("hexrd: %.600q: %v\n", e.Path, e.Err)
+		}
+	}
+	if invalid > 0 {
+		return usageError(fmt.Errorf("%d of %d secrets can't be imported: fix them, or use --skip-invalid. Nothing was imported", invalid, len(plan.Entries)))
+	}
+	for _, e := range plan.Entries {
+		if e.Skipped != "" {
+			err = showSkipped(cmd, e)
+		} else if flags.dryRun {
+			err = showDryRun(cmd, e.Path)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func showSkipped(cmd *cobra.Command, e *migrate.Entry) error {
+	return outputOf(cmd).one(map[string]any{"path": e.Path, "skipped": e.Skipped}, "%s", hexrv1.Printable(e.Path+": skipped: "+e.Skipped))
+}
+
+func writePlan(ctx context.Context, cmd *cobra.Command, c *client.Client, plan *migrate.Plan) error {
+	stored, total, progress := 0, len(plan.Pending()), progressOf(cmd)
+	err := plan.Write(ctx, c, func(e *migrate.Entry, resp *hexrv1.PutResponse) error {
+		if resp == nil {
+			return showSkipped(cmd, e)
+		}
+		stored++
+		progress("stored %d of %d", stored, total)
+		suggestBroker(cmd, resp.GetPath(), resp)
+		return showPut(outputOf(cmd), resp)
+	})
+	if err != nil {
+		if ctx.Err() != nil {
+			err = errors.New("interrupted")
+		}
+		return fmt.Errorf("%w. At least %d of %d secrets were stored: run the command again for the rest", err, stored, total)
+	}
+	cmd.PrintErrf("hexrd: %d stored, %d skipped\n", stored, len(plan.Entries)-stored)
+	return nil
+}
+
+// progressOf returns a function that prints at most one line every two seconds. It is safe for concurrent use.
+func progressOf(cmd *cobra.Command) func(format string, args ...any) {
+	sometimes := &rate.Sometimes{Interval: 2 * time.Second}
+	sometimes.Do(func() {}) // a short import needs no progress
+	return func(format string, args ...any) {
+		sometimes.Do(func() { cmd.PrintErrf("hexrd: "+format+"\n", args...) })
+	}
+}

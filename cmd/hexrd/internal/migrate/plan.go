@@ -1,0 +1,122 @@
+package migrate
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"regexp"
+	"slices"
+	"sync"
+
+	"buf.build/go/protovalidate"
+	"golang.org/x/sync/errgroup"
+	"golang.org/x/time/rate"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/program"
+)
+
+const (
+	maxPath  = 512
+	maxValue = 1 << 20 // of any cluster
+	// putsPerSecond is below the default rate_per_second, so that an import causes no refusals.
+	putsPerSecond = 800
+)
+
+var (
+	pathCharacters = regexp.MustCompile(`^[\w./-]+$`)
+	errPath        = errors.New("not a valid path: use up to 512 letters, digits, '.', '_', '-' and '/', with no empty, '.' or '..' segment")
+)
+
+// Config says where and how entries are stored.
+type Config struct {
+	Scope, Prefix string
+	Split         bool // store each field as PATH/FIELD
+	Replace       bool // add a version to secrets that exist
+}
+
+// Plan holds the secrets of an import, sorted by path. Each is skipped, has an error, or is pending.
+type Plan struct {
+	Entries []*Entry
+	cfg     Config
+}
+
+// NewPlan makes the checks that need no cluster. Check makes the others.
+func NewPlan(source []Entry, cfg Config) *Plan {
+	p, uses := &Plan{cfg: cfg}, map[string]int{}
+	for _, whole := range source {
+		for _, e := range whole.flatten(cfg.Split) {
+			e.Path = cfg.Prefix + e.Path
+			p.Entries = append(p.Entries, &e)
+			if e.Skipped == "" {
+				uses[e.Path]++
+			}
+		}
+	}
+	slices.SortStableFunc(p.Entries, func(a, b *Entry) int { return cmp.Compare(a.Path, b.Path) })
+	for _, e := range p.Pending() {
+		if e.Err = e.validate(); uses[e.Path] > 1 {
+			e.Err = errors.New("several secrets would get this path: import them separately, with --prefix")
+		}
+	}
+	return p
+}
+
+func (e *Entry) validate() error {
+	switch {
+	case len(e.Path) > maxPath || !pathCharacters.MatchString(e.Path) || !fs.ValidPath(e.Path) || e.Path == ".":
+		return errPath
+	case len(e.Value) > maxValue:
+		return errors.New("the value is larger than 1 MiB")
+	case bytes.Contains(e.Value, []byte(hexrv1.PlaceholderMark)):
+		return errors.New("it contains a `hexrd run` placeholder, not a key")
+	case bytes.Contains(e.Value, []byte("ENC[AES256_GCM,")):
+		return errors.New("it is encrypted: import the output of `sops decrypt`")
+	case len(e.Labels) > 0 && protovalidate.Validate(&hexrv1.PutRequest{Path: e.Path, Metadata: e.Labels}) != nil:
+		return errors.New("its custom metadata exceeds the limits of labels: 16 pairs, 64 bytes a name, 256 bytes a value")
+	}
+	return nil
+}
+
+// Pending returns the entries that Write would store.
+func (p *Plan) Pending() []*Entry {
+	return slices.DeleteFunc(slices.Clone(p.Entries), func(e *Entry) bool { return e.Skipped != "" || e.Err != nil })
+}
+
+func (p *Plan) options(e *Entry) client.PutOptions {
+	o := client.PutOptions{Scope: p.cfg.Scope, Metadata: e.Labels, Object: e.object}
+	if !p.cfg.Replace {
+		o.Expected = new(uint64) // somebody may have written it since Check
+	}
+	return o
+}
+
+// Write stores the pending entries, and stops at the first error. It calls done for each, never concurrently. There is no response
+// for an entry that was skipped after all, because another writer or the last put of an interrupted import came first.
+func (p *Plan) Write(ctx context.Context, c *client.Client, done func(*Entry, *hexrv1.PutResponse) error) error {
+	var mu sync.Mutex
+	pace := rate.NewLimiter(putsPerSecond, workers)
+	group, healthy := errgroup.WithContext(ctx)
+	group.SetLimit(workers)
+	for _, e := range p.Pending() {
+		if err := pace.Wait(healthy); err != nil {
+			return cmp.Or(group.Wait(), err)
+		}
+		group.Go(func() error {
+			resp, err := program.Patiently(ctx, func() (*hexrv1.PutResponse, error) { return c.Put(ctx, e.Path, e.Value, p.options(e)) })
+			if refused, ok := errors.AsType[*client.Error](err); ok && refused.Reason == "VERSION_CONFLICT" {
+				e.Skipped = "it exists"
+			} else if err != nil {
+				return fmt.Errorf("%s: %w", e.Path, err)
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			return done(e, resp)
+		})
+	}
+	return group.Wait()
+}
