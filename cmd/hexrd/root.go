@@ -68,7 +68,7 @@ cluster's current state.`,
 	}
 	group("Programs that need secrets:", newRunCommand(), newFilesCommand(), newBrokerCommand(), newJWTCommand(), newWhoAmICommand())
 	group("Secrets:", newPutCommand(), newGetCommand(), newListCommand(), newDescribeCommand(), newVersionsCommand(), newImportCommand(),
-		newWatchCommand(), newRotateCommand(), newRequestCommand(), newCloudCommand(), newDeleteCommand(), newUndeleteCommand(), newDestroyCommand())
+		newConnectCommand(), newWatchCommand(), newRotateCommand(), newRequestCommand(), newCloudCommand(), newDeleteCommand(), newUndeleteCommand(), newDestroyCommand())
 	group("Access control and audit:", newAuditCommand(), newUICommand(), newIdentityCommand(), newOIDCCommand(), newBlockCommand(), newUnblockCommand())
 	group("The cluster:", newStatusCommand(), newMembersCommand(), newTokenCommand(), newCertCommand(), newSettingsCommand(), newKeysCommand(), newIssuerCommand(),
 		newBackupCommand(), newUpgradeCommand(), newBenchCommand())
