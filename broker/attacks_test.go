@@ -24,6 +24,10 @@ var attacks = map[string]func(*testing.T, *stage){
 	"other-ways":   attackOtherWays,
 	"block":        attackBlock,
 	"crowd":        attackCrowd,
+
+	"mint":           attackMint,
+	"token-endpoint": attackTokenEndpoint,
+	"refresh-race":   attackRefreshRace,
 }
 
 // TestAttacks plays them against a real node, one after the other.

@@ -5,13 +5,14 @@ import (
 	"errors"
 	"net"
 	"net/http"
+	"sync"
 	"time"
 	"unicode/utf8"
 
-	lru "github.com/hashicorp/golang-lru/v2"
 	"google.golang.org/grpc/codes"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/broker/internal/tokens"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/sleep"
 )
@@ -23,6 +24,7 @@ const (
 )
 
 // Vault is what the broker asks of the cluster. *client.Client does it, with the broker's own SVID.
+// To use OAuth refresh tokens, a Vault also needs that type's RenewBegin and RenewCommit.
 type Vault interface {
 	// Use returns the value for one request, if the agent of the token may make it.
 	Use(ctx context.Context, req *hexrv1.UseRequest) (client.Used, error)
@@ -41,10 +43,11 @@ type Config struct {
 
 // Broker sends agents' requests on to services, with the secrets that they name.
 type Broker struct {
-	cfg      Config
-	services *http.Transport
-	agents   *agents
-	access   *lru.Cache[accessKey, accessToken]
+	cfg        Config
+	services   *http.Transport
+	agents     *agents
+	tokens     tokens.Source
+	keepSpares func(context.Context)
 }
 
 // New makes a broker. Serve runs it.
@@ -52,14 +55,25 @@ func New(c Config) *Broker {
 	if c.CheckEvery == 0 {
 		c.CheckEvery = 5 * time.Second
 	}
-	access, _ := lru.New[accessKey, accessToken](maxAccessTokens) // the size is its only error
-	return &Broker{cfg: c, services: c.Upstream.transport(), agents: &agents{vault: c.Vault, every: c.CheckEvery, byID: map[string]*agent{}}, access: access}
+	services, spares := c.Upstream.withSpares()
+	cluster, _ := c.Vault.(tokens.Cluster)
+	return &Broker{
+		cfg: c, services: services, keepSpares: spares.Run,
+		agents: &agents{vault: c.Vault, every: c.CheckEvery, byID: map[string]*agent{}},
+		tokens: tokens.Source{Cache: tokens.NewCache(), Cluster: cluster, Transport: c.Upstream.transport(), Explain: explainUpstream},
+	}
 }
 
-// Serve answers fronts until ctx ends, and closes l.
+// Serve answers fronts until ctx ends, and closes l. It then waits for token renewals that are under way.
 func (b *Broker) Serve(ctx context.Context, l net.Listener) error {
+	defer b.tokens.Cache.Drain()
 	defer b.agents.checks.Wait()
-	return serve(ctx, &agentListener{Listener: l, open: map[uint32]int{}}, b)
+	var spares sync.WaitGroup
+	defer spares.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	spares.Go(func() { b.keepSpares(ctx) })
+	return serve(ctx, &agentListener{Listener: l, open: map[uint32]int{}}, b.withPostgres())
 }
 
 var (
@@ -99,9 +113,8 @@ func (b *Broker) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		writeError(w, errToken)
 		return
 	}
-	used, err := b.cfg.Vault.Use(r.Context(), &hexrv1.UseRequest{
-		AgentToken: token, Path: path, Method: r.Method, Host: to.host, Port: to.port, UrlPath: to.path,
-	})
+	req := &hexrv1.UseRequest{AgentToken: token, Path: path, Method: r.Method, Host: to.host, Port: to.port, UrlPath: to.path}
+	used, err := b.cfg.Vault.Use(r.Context(), req)
 	if err != nil {
 		if !countedForAgent(err) || r.Context().Err() != nil {
 			pause(r)
@@ -116,13 +129,12 @@ func (b *Broker) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	ctx, leave := b.agents.enter(r.Context(), agent)
 	defer leave()
-	if used.Role != nil {
-		if used.Value, err = b.accessToken(ctx, agent.ID, path, used); err != nil {
-			writeError(w, err)
-			return
-		}
+	used, access, err := b.withAccessToken(ctx, agent.ID, req, used)
+	if err != nil {
+		writeTokenError(w, r, nameRequest(err, r.Method, to))
+		return
 	}
-	b.forward(w, r.WithContext(ctx), to, part, used)
+	b.forward(w, r.WithContext(ctx), to, part, used, access)
 }
 
 // countedForAgent reports whether a use that the cluster refused has surely counted against an agent's limits. A node says

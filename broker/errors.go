@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
+	"strings"
 
 	"google.golang.org/genproto/googleapis/rpc/code"
 	"google.golang.org/grpc/codes"
@@ -18,11 +19,27 @@ const errorHeader = "Hexr-Broker"
 // writeError answers with an error in the JSON of the nodes' API. The message names the broker, because a service's client shows
 // it as the service's own.
 func writeError(w http.ResponseWriter, err error) {
-	var e *client.Error
+	e, status := setErrorHeaders(w, err)
+	writeJSON(w, status, map[string]any{"error": hexrv1.ToJSON(&hexrv1.Error{
+		Code: code.Code(e.Code).String(), Reason: e.Reason, Message: "hexrd broker: " + e.Message, RequestId: e.RequestID,
+	})})
+}
+
+// writeTokenError says why there is no access token. Git shows its user only errors in plain text.
+func writeTokenError(w http.ResponseWriter, r *http.Request, err error) {
+	if !strings.HasPrefix(r.UserAgent(), "git/") {
+		writeError(w, err)
+		return
+	}
+	e, status := setErrorHeaders(w, err)
+	http.Error(w, "hexrd broker: "+e.Error(), status)
+}
+
+func setErrorHeaders(w http.ResponseWriter, err error) (e *client.Error, status int) {
 	if !errors.As(err, &e) {
 		e = &client.Error{Code: codes.Unavailable, Reason: "UNAVAILABLE", Message: "the request to the cluster timed out: retry it"}
 	}
-	status := http.StatusServiceUnavailable
+	status = http.StatusServiceUnavailable
 	for sentinel, s := range map[error]int{
 		client.ErrInvalid: http.StatusBadRequest, client.ErrUnauthenticated: http.StatusUnauthorized,
 		client.ErrDenied: http.StatusForbidden, client.ErrNotFound: http.StatusNotFound,
@@ -45,9 +62,7 @@ func writeError(w http.ResponseWriter, err error) {
 	// The client's next request would fail on it.
 	w.Header().Set("Connection", "close")
 	w.Header().Set(errorHeader, e.Reason)
-	writeJSON(w, status, map[string]any{"error": hexrv1.ToJSON(&hexrv1.Error{
-		Code: code.Code(e.Code).String(), Reason: e.Reason, Message: "hexrd broker: " + e.Message, RequestId: e.RequestID,
-	})})
+	return e, status
 }
 
 // nameRequest adds the refused method and URL, without its query, to an UNBOUND error. Only the program that sent them sees it.

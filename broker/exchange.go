@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"io"
 	"maps"
 	"net/http"
@@ -15,13 +14,13 @@ import (
 	"google.golang.org/grpc/codes"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/broker/internal/tokens"
 	"github.com/hexrdev/hexrd/client"
 )
 
 const (
 	exchangeTimeout = 10 * time.Second
 	maxExchanged    = 64 << 10 // bytes of an answer
-	maxAccessTokens = 4096     // that are kept
 )
 
 // exchange describes how a service trades a token of the cluster for an access token. The role's settings are sent along as
@@ -57,73 +56,55 @@ type accessKey struct {
 	path, role     string
 }
 
-type accessToken struct {
-	value      client.Value
-	renew, end time.Time // as of an agentToken
-}
-
-// accessToken returns the service's access token for the agent, and caches it for half of its life. The cluster still decides
-// every request, so a blocked agent's cached token is not used. While the service is unavailable, the cached token is used until
-// it expires.
-func (b *Broker) accessToken(ctx context.Context, agent spiffeid.ID, path string, used client.Used) (client.Value, error) {
+// roleToken returns the service's access token for the agent's cloud role. The cluster still decides every request, so a
+// blocked agent's cached token is not used.
+func (b *Broker) roleToken(ctx context.Context, agent spiffeid.ID, path string, used client.Used) (*tokens.Token, error) {
 	role, err := json.Marshal(hexrv1.ToJSON(used.Role))
 	if err != nil {
-		return client.Value{}, err
+		return nil, err
 	}
 	issued, err := parseToken(used.Value.Text())
 	if err != nil {
-		return client.Value{}, unavailable("EXCHANGE", "this broker cannot parse the cluster's token: upgrade hexrd on the broker")
+		return nil, unavailable("EXCHANGE", "this broker cannot parse the cluster's token: upgrade hexrd on the broker")
 	}
 	key := accessKey{agent, issued.ID, path, string(role)}
-	kept, _ := b.access.Get(key)
-	if time.Now().Before(kept.renew) {
-		return kept.value, nil
-	}
-	fresh, err := b.exchangeToken(ctx, used)
-	if errors.Is(err, client.ErrUnavailable) && time.Now().Before(kept.end) {
-		return kept.value, nil
-	}
-	if err != nil {
-		return client.Value{}, err
-	}
-	b.access.Add(key, fresh)
-	return fresh.value, nil
+	return b.tokens.Cache.Get(ctx, key, func(ctx context.Context) (*tokens.Token, error) { return b.exchangeToken(ctx, used) })
 }
 
 // exchangeToken asks the role's service, over the same ways as the agent's requests.
-func (b *Broker) exchangeToken(ctx context.Context, used client.Used) (accessToken, error) {
+func (b *Broker) exchangeToken(ctx context.Context, used client.Used) (*tokens.Token, error) {
 	how, ok := exchanges[used.Role.GetProvider()]
 	if !ok {
-		return accessToken{}, unavailable("EXCHANGE", "this broker does not support the cloud role's provider: upgrade hexrd on the broker")
+		return nil, unavailable("EXCHANGE", "this broker does not support the cloud role's provider: upgrade hexrd on the broker")
 	}
 	body := maps.Clone(how.constants)
 	maps.Copy(body, used.Role.GetSettings())
 	body[how.field] = used.Value.Text()
 	text, err := json.Marshal(body)
 	if err != nil {
-		return accessToken{}, err
+		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
 	defer cancel()
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, how.url, bytes.NewReader(text))
 	if err != nil {
-		return accessToken{}, err
+		return nil, err
 	}
 	r.Header.Set("Content-Type", "application/json")
 	if how.exchangeBeta != "" {
 		r.Header.Set(betaHeader, how.exchangeBeta)
 	}
 	asked := time.Now()
-	resp, err := b.services.RoundTrip(r)
+	resp, err := b.tokens.Transport.RoundTrip(r)
 	if err != nil {
-		return accessToken{}, explainUpstream(ctx, err)
+		return nil, explainUpstream(ctx, err)
 	}
 	defer func() { _ = resp.Body.Close() }()
 	return readAccessToken(resp, asked)
 }
 
 // readAccessToken shows nothing of a refusal but its code: a service may repeat what it was sent.
-func readAccessToken(resp *http.Response, asked time.Time) (accessToken, error) {
+func readAccessToken(resp *http.Response, asked time.Time) (*tokens.Token, error) {
 	var answer struct {
 		AccessToken string          `json:"access_token"`
 		ExpiresIn   float64         `json:"expires_in"`
@@ -131,13 +112,12 @@ func readAccessToken(resp *http.Response, asked time.Time) (accessToken, error) 
 	}
 	err := json.NewDecoder(io.LimitReader(resp.Body, maxExchanged)).Decode(&answer)
 	if resp.StatusCode == http.StatusOK && err == nil && answer.AccessToken != "" {
-		life, asked := time.Duration(answer.ExpiresIn*float64(time.Second)), asked.Round(0)
-		return accessToken{client.NewValue([]byte(answer.AccessToken)), asked.Add(life / 2), asked.Add(life)}, nil
+		return tokens.NewToken(answer.AccessToken, asked, asked.Add(time.Duration(answer.ExpiresIn*float64(time.Second)))), nil
 	}
 	if resp.StatusCode >= http.StatusInternalServerError || resp.StatusCode == http.StatusTooManyRequests {
-		return accessToken{}, unavailable("EXCHANGE", "the provider's token exchange is unavailable: retry later")
+		return nil, unavailable("EXCHANGE", "the provider's token exchange is unavailable: retry later")
 	}
-	return accessToken{}, &client.Error{Code: codes.PermissionDenied, Reason: "EXCHANGE",
+	return nil, &client.Error{Code: codes.PermissionDenied, Reason: "EXCHANGE",
 		Message: "the provider rejected the cluster's token (" + errorCode(answer.Error) + "): check that it trusts the issuer and this agent, and that the cloud role's IDs are correct"}
 }
 

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/codes"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/broker/internal/tokens"
 	"github.com/hexrdev/hexrd/client"
 )
 
@@ -25,7 +26,8 @@ var errCompressed = &client.Error{Code: codes.PermissionDenied, Reason: "COMPRES
 	Message: "the request was sent, but its response is withheld: the service compressed it despite being asked not to, so the broker cannot mask the key in it"}
 
 // forward sends a request with the value in it, and brings the answer back without the value.
-func (b *Broker) forward(w http.ResponseWriter, r *http.Request, to destination, part *byteRange, used client.Used) {
+// access is nil unless the value is an access token.
+func (b *Broker) forward(w http.ResponseWriter, r *http.Request, to destination, part *byteRange, used client.Used, access *tokens.Token) {
 	sent := [][]byte{used.Value.Reveal()}
 	if used.Target.GetPlace() == hexrv1.Place_BASIC { // the service gets the value in base64, and may encode that again
 		sent = append(sent, base64.StdEncoding.AppendEncode(nil, []byte(used.Target.GetName()+":"+used.Value.Text())))
@@ -50,6 +52,9 @@ func (b *Broker) forward(w http.ResponseWriter, r *http.Request, to destination,
 		},
 		Transport: b.services, // it follows no redirects
 		ModifyResponse: func(resp *http.Response) error {
+			if access != nil && resp.StatusCode == http.StatusUnauthorized {
+				access.Reject()
+			}
 			switch strings.ToLower(strings.Join(resp.Header.Values("Content-Encoding"), ",")) {
 			case "", "identity", "utf-8": // which some services write there by mistake
 			default:

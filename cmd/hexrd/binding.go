@@ -9,6 +9,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/targets"
+	"github.com/hexrdev/hexrd/internal/pgurl"
 )
 
 const (
@@ -18,7 +19,7 @@ const (
 
 func addBindingFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.String("broker", "", "let only brokers use the value: a service PRESET, or custom with --to; none lets agents read it")
+	f.String("broker", "", "let only brokers use the value: a service PRESET, or custom or postgres with --to; none lets agents read it")
 	targets.AddFlags(f)
 	cmd.MarkFlagsMutuallyExclusive("header", "basic", "query")
 }
@@ -26,6 +27,9 @@ func addBindingFlags(cmd *cobra.Command) {
 // bindingOf reads from the flags where brokers may send a value. It returns nil if the binding is to stay as it is.
 func bindingOf(cmd *cobra.Command) (*hexrv1.Binding, error) {
 	service := cmd.Flag("broker").Value.String()
+	if service == pgurl.Service {
+		return postgresBinding(cmd)
+	}
 	if service != brokerCustom {
 		for _, name := range []string{"to", "methods", "header", "basic", "query"} {
 			if cmd.Flags().Changed(name) {
@@ -51,7 +55,7 @@ func bindingOf(cmd *cobra.Command) (*hexrv1.Binding, error) {
 		for _, p := range broker.Presets {
 			names = append(names, p.Name)
 		}
-		return nil, usageError(fmt.Errorf("--broker %s: use %s, %s or %s", service, strings.Join(names, ", "), brokerCustom, brokerNone))
+		return nil, usageError(fmt.Errorf("--broker %s: use %s, %s, %s or %s", service, strings.Join(names, ", "), pgurl.Service, brokerCustom, brokerNone))
 	}
 	return preset.Binding(), nil
 }

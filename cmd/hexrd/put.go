@@ -38,6 +38,15 @@ a broker. A provisioner sets this, and the service, when writing the value:
       --basic ann@acme.com --tenant acme < key
   hexrd put api-keys/own --broker custom --to https://api.own.io/v2 --methods GET,POST \
       --header 'X-Key: {}' --tenant acme < key
+  hexrd put db/app --broker postgres --to postgresql://bot@db.acme.com/app --agent acme/bot < password
+
+For a GitHub App or an OAuth client, the broker exchanges the value for short-lived tokens.
+If a user must consent in a browser, use "hexrd connect".
+
+  hexrd put gh/app --broker github --app 123 --installation 456 --repos web \
+      --permissions contents=write --agent acme/bot < app.pem
+  hexrd put api/crm --broker custom --to https://api.crm.io \
+      --token-url https://id.crm.io/token --client-id ID --agent acme/bot < client-secret
 
 Later puts and rotations keep this binding unless they specify another. Nothing reveals a brokered
 value: to let agents read it, put it again with --broker none.`,
@@ -48,14 +57,12 @@ value: to let agents read it, put it again with --broker none.`,
 			if err != nil {
 				return err
 			}
-			if opts.Binding, err = bindingOf(cmd); err != nil {
-				return err
-			}
 			opts.Canary, opts.Rotation, opts.ExpiresIn = canary, given(cmd, "rotation", rotation), expires
-			value, err := readValue(cmd, file)
+			binding, value, err := readBoundValue(cmd, file)
 			if err != nil {
 				return err
 			}
+			opts.Binding = binding
 			return withClient(cmd, func(ctx context.Context, c *client.Client) error {
 				if opts.Scope, err = scopeOf(ctx, cmd, c); err != nil {
 					return err
@@ -79,6 +86,7 @@ value: to let agents read it, put it again with --broker none.`,
 	}
 	addScopeFlags(cmd)
 	addBindingFlags(cmd)
+	targets.AddExchangeFlags(cmd.Flags())
 	addExpiresFlag(cmd, &expires)
 	cmd.Flags().StringVar(&file, "file", "", "read the value from this file")
 	cmd.Flags().StringArrayVar(&labels, "label", nil, "metadata as NAME=VALUE; not secret; can be repeated")

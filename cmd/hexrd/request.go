@@ -13,6 +13,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/targets"
 )
 
 func newRequestCommand() *cobra.Command {
@@ -111,14 +112,11 @@ func newRequestApproveCommand() *cobra.Command {
 	var opts client.PutOptions
 	cmd := answerCommand("approve ID", "Approve a request by storing the secret",
 		func(ctx context.Context, cmd *cobra.Command, o output, c *client.Client, r *hexrv1.SecretRequest) error {
-			var err error
-			if opts.Binding, err = bindingOf(cmd); err != nil {
-				return err
-			}
-			value, err := readValue(cmd, file)
+			binding, value, err := readBoundValue(cmd, file)
 			if err != nil {
 				return err
 			}
+			opts.Binding = binding
 			resp, err := c.ApproveRequest(ctx, r, value, opts)
 			if err != nil {
 				return err
@@ -129,6 +127,7 @@ func newRequestApproveCommand() *cobra.Command {
 	cmd.Long = `Approve a request by storing the secret in the agent's scope. The value is read as for "hexrd put".
 With --broker, the agent can use the key but never sees it; see "hexrd put --help".`
 	addBindingFlags(cmd)
+	targets.AddExchangeFlags(cmd.Flags())
 	cmd.Flags().StringVar(&file, "file", "", "read the value from this file")
 	addExpiresFlag(cmd, &opts.ExpiresIn)
 	return cmd

@@ -12,7 +12,7 @@ import (
 // each refresh, so all brokers must share it. This is a stored format: only add fields.
 type Grant struct {
 	ClientSecret string `json:"client_secret,omitempty"` // empty for a public client
-	RefreshToken string `json:"refresh_token,omitempty"`
+	RefreshToken string `json:"refresh_token"`
 
 	AccessToken string    `json:"access_token,omitempty"` // if empty, the first use fetches one
 	IssuedAt    time.Time `json:"issued_at,omitzero"`
@@ -30,7 +30,7 @@ func (g Grant) Encode() ([]byte, error) {
 // ParseGrant reads a stored secret. Its error quotes none of it.
 func ParseGrant(secret []byte) (Grant, error) {
 	var g Grant
-	if json.Unmarshal(secret, &g) != nil || g.RefreshToken == "" && !g.Revoked {
+	if json.Unmarshal(secret, &g) != nil || g.RefreshToken == "" {
 		return Grant{}, errors.New("the value is not an OAuth grant")
 	}
 	return g, nil

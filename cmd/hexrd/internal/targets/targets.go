@@ -11,11 +11,12 @@ import (
 	"github.com/spf13/pflag"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/internal/pgurl"
 )
 
 // AddFlags defines the flags that FromFlags reads.
 func AddFlags(f *pflag.FlagSet) {
-	f.StringArray("to", nil, "https://HOST[:PORT][/PATH] that the broker may send the value to; can be repeated")
+	f.StringArray("to", nil, "https://HOST[:PORT][/PATH] that the broker may send the value to; can be repeated. For postgres: postgresql://ROLE@HOST/DATABASE")
 	f.StringSlice("methods", nil, "allowed HTTP methods, such as GET,POST (default: all)")
 	f.String("header", "", "header that carries the value, such as 'X-Key: {}' (default: 'Authorization: Bearer {}')")
 	f.String("basic", "", "send the value as the Basic authentication password of this user")
@@ -87,6 +88,10 @@ func Text(b *hexrv1.Binding, between string) string {
 	}
 	var lines []string
 	for _, t := range b.GetTargets() {
+		if t.GetPlace() == hexrv1.Place_POSTGRES {
+			lines = append(lines, pgurl.Text(t))
+			continue
+		}
 		line := "https://" + t.GetHost()
 		if t.GetPort() != 0 {
 			line += fmt.Sprint(":", t.GetPort())
@@ -96,6 +101,9 @@ func Text(b *hexrv1.Binding, between string) string {
 			line += " " + strings.Join(t.GetMethods(), ",")
 		}
 		lines = append(lines, line)
+	}
+	if e := b.GetExchange(); e != nil {
+		lines = append(lines, exchangeText(e))
 	}
 	return strings.Join(lines, between)
 }

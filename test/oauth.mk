@@ -1,0 +1,11 @@
+OAUTH := $(TOOLS)/oauth
+
+.PHONY: test-oauth
+test-oauth: build $(OAUTH)/installed ## Broker tokens from a real OAuth server, and a GitHub App for git and gh (needs micromamba, Node and Chromium)
+	HEXRD_BIN=$(TOOLS)/hexrd HEXRD_OAUTH=$(OAUTH) $(GO) test -tags oauth -count=1 -timeout 20m ./test/oauth
+
+$(OAUTH)/installed: test/oauth.mk
+	rm -rf $(@D) && mkdir -p $(@D)
+	micromamba create -y -q -p $(@D)/gh -c conda-forge gh=2.83
+	npm install --silent --ignore-scripts --no-package-lock --prefix $(@D) oidc-provider@8.8.1
+	touch $@
