@@ -114,7 +114,7 @@ linters:
         certdir:
           files: ["**/certdir/*.go", "!$test"]
           list-mode: lax
-          allow: [github.com/hexrdev/hexrd/fsm$, github.com/hexrdev/hexrd/internal/]
+          allow: [github.com/hexrdev/hexrd/fsm$, github.com/hexrdev/hexrd/api/hexr/v1, github.com/hexrdev/hexrd/internal/]
           deny:
             - {pkg: github.com/hexrdev/hexrd, desc: "certdir works without a cluster, and asks fsm which IDs a cluster accepts"}
   exclusions:
