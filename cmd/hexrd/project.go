@@ -12,6 +12,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/program"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
@@ -54,6 +55,24 @@ func (w workplace) defaultAgent(ctx context.Context, projects dev.Projects) (age
 		_, claimed = w.projects.Of(agent)
 	}
 	return agent, fmt.Sprintf("because %s belongs to %s. If this is the same project, use --as %[1]s", owner.Agent, hexrv1.Printable(owner.Dir)), nil
+}
+
+// programAgent returns the identities of a program that was started without --as, and why.
+func (w workplace) programAgent(ctx context.Context, command []string, projects dev.Projects) (ids, why string, err error) {
+	declared, imported := program.DeclaredAgent(command)
+	if declared == "" {
+		return w.defaultAgent(ctx, projects)
+	}
+	// A script may import a module and never call its roles. That must not cost it the directory's secrets.
+	if _, own := projects.Of(agentOf(declared)); imported && !own {
+		if ids, why, err = w.defaultAgent(ctx, projects); err != nil {
+			return "", "", err
+		}
+		if inUse, err := w.hasSecrets(ctx, ids); err != nil || inUse && ids != agentOf(declared) {
+			return ids, why + ". For the roles in the modules that it imports, use --as " + declared, err
+		}
+	}
+	return declared, "as declared by @hexr_agent", w.checkDeclared(declared)
 }
 
 // checkDeclared refuses the identities that a program declares, if one belongs to another directory.

@@ -30,12 +30,12 @@ func (p *projectCall) identityChooser() func(context.Context) (string, error) {
 	}
 	switch strings.TrimPrefix(p.cmd.CommandPath(), "hexrd ") {
 	case "get", "whoami", "cloud token", "request create":
-		return func(context.Context) (string, error) { return p.agent, nil }
+		return func(context.Context) (string, error) { return p.reader(), nil }
 	case "list", "describe", "versions", "watch":
 		return p.lister
 	case "put", "rotate", "delete", "undelete", "destroy":
 		return p.writer
-	case "cloud put", "request list", "request approve", "request deny":
+	case "connect", "cloud put", "request list", "request approve", "request deny":
 		return p.provisioner
 	case "audit query", "audit tail", "audit summary", "audit verify", "audit checkpoint", "audit prove", "audit key", "audit archive", "audit ship":
 		return always(projectAuditor)
@@ -96,12 +96,22 @@ func (p *projectCall) owner() string {
 	return cmp.Or(p.flag("agent"), p.flag("tenant"), agentOf(p.flag("scope")), p.agent)
 }
 
+// reader is the project's agent, in the role that --scope names. No other role may read that scope.
+func (p *projectCall) reader() string {
+	scope := p.flag("scope")
+	role := scope[strings.LastIndex(scope, "/")+1:]
+	if role == "" || notInNames.MatchString(role) || p.owner() != p.agent {
+		return p.agent
+	}
+	return p.agent + "/" + role
+}
+
 // lister is the agent, which sees what its program gets, unless a flag names another owner.
 func (p *projectCall) lister(context.Context) (string, error) {
 	if p.owner() != p.agent {
 		return projectOperator, nil
 	}
-	return p.agent, nil
+	return p.reader(), nil
 }
 
 // writer is the agent if it may make the change. After a provisioner's put, the program could no longer update its own secret.

@@ -3,13 +3,19 @@ package main
 import (
 	"context"
 	"errors"
+	"os"
+	"path"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/program"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
+
+// agentNameEnv makes the Python SDK use that agent's role main outside @hexr_agent, instead of refusing to choose a role.
+const agentNameEnv = "HEXR_AGENT_NAME"
 
 // devRun chooses the identity of a `hexrd run` in the dev cluster, and remembers the project of an import.
 type devRun struct {
@@ -31,7 +37,7 @@ func (r *devRun) enter(ctx context.Context, command []string) (err error) {
 	case calledDevDir(r.cmd) == "":
 		return usageError(errors.New("--as works only with the dev cluster; here the SPIFFE Workload API determines the program's identity"))
 	default:
-		return enterDev(r.cmd, r.as)
+		return enterDev(r.cmd, withMain(r.as))
 	}
 	if r.workplace, err = loadWorkplace(); err != nil {
 		return err
@@ -55,26 +61,37 @@ func (r *devRun) enter(ctx context.Context, command []string) (err error) {
 // choose takes the identity from --as, the program's source or the directory, and applies a remembered --proxy.
 func (r *devRun) choose(ctx context.Context, command []string, projects dev.Projects) (err error) {
 	if r.as == "" {
-		why := "as declared by @hexr_agent"
-		if r.as = program.DeclaredAgent(command); r.as != "" {
-			err = r.checkDeclared(r.as)
-		} else {
-			r.as, why, err = r.defaultAgent(ctx, projects)
-		}
-		if err != nil {
+		var why string
+		if r.as, why, err = r.programAgent(ctx, command, projects); err != nil {
 			return err
 		}
 		r.cmd.PrintErrf("hexrd: running as agent %s, %s\n", r.as, why)
+		if strings.Contains(r.as, ",") && os.Getenv(agentNameEnv) == "" {
+			_ = os.Setenv(agentNameEnv, path.Base(agentOf(r.as))) // it fails only for an invalid name
+		}
 	}
 	if p, found := r.nearest().Of(agentOf(r.as)); found && !r.cmd.Flag("proxy").Changed {
 		r.wanted.Proxy = p.Proxy
 	}
-	return enterDev(r.cmd, r.as)
+	return enterDev(r.cmd, withMain(r.as))
+}
+
+// withMain adds the role main to several roles of one agent. Calls that name no role are then not attributed to one of the others.
+func withMain(as string) string {
+	ids, agent := strings.Split(as, ","), agentOf(as)
+	isNoOtherRole := func(id string) bool { return agentOf(id) != agent || id == agent || path.Base(id) == "main" }
+	if len(ids) == 1 || agent == "" || slices.ContainsFunc(ids, isNoOtherRole) {
+		return as
+	}
+	return as + "," + agent
 }
 
 // remember returns the projects with this import's, and tells the user what changed.
 func (r *devRun) remember(ctx context.Context) (_ dev.Projects, err error) {
 	p, here := dev.Project{Dir: r.dir, Agent: agentOf(r.as), Proxy: r.wanted.Proxy}, r.projects.At(r.dir)
+	if len(here) > 0 && p.Agent != "" && here[0].Agent != p.Agent {
+		r.cmd.PrintErrf("hexrd: this directory's default agent stays %s, so add --agent %s to commands such as `hexrd put`\n", here[0].Agent, p.Agent)
+	}
 	if p.Dir == "" || p.Agent == "" || slices.Contains(here, p) {
 		return r.projects, nil
 	}
@@ -91,11 +108,7 @@ func (r *devRun) remember(ctx context.Context) (_ dev.Projects, err error) {
 	if p.Proxy {
 		what += " and --proxy"
 	}
-	if len(here) > 0 && here[0].Agent != p.Agent {
-		r.cmd.PrintErrf("hexrd: remembering %s for this directory; its default agent stays %s\n", what, here[0].Agent)
-	} else {
-		r.cmd.PrintErrf("hexrd: remembering %s for this directory\n", what)
-	}
+	r.cmd.PrintErrf("hexrd: remembering %s for this directory\n", what)
 	return r.projects.With(p), nil
 }
 

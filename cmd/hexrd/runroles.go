@@ -12,6 +12,7 @@ import (
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
 	"github.com/spiffe/go-spiffe/v2/workloadapi"
 
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/program"
 )
@@ -45,6 +46,7 @@ func workloadIdentities(cmd *cobra.Command) func(context.Context) ([]program.Ide
 func workloadIdentity(cmd *cobra.Command, cfg client.Config, id spiffeid.ID) program.Identity {
 	cfg.IDPrefix = id.Path()
 	return program.Identity{
+		ID:    hexrv1.SplitID(id.String()),
 		Dial:  func(ctx context.Context) (*client.Client, error) { return client.Dial(ctx, cfg) },
 		Token: func(ctx context.Context, audience string) (string, error) { return fetchJWT(ctx, cmd, audience, id) },
 	}

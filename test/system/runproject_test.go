@@ -39,7 +39,7 @@ func TestProjectsAreRemembered(t *testing.T) {
 		{"a/shop", "import MORE=1; hexrd run --others deny true; import MORE=1 --proxy=false; ! hexrd run --others deny true", "allow or deny, with --proxy"},
 		{".", "ln -s a/shop link; cd link; hexrd get DB", "\na$"},
 		{"a/shop/api", "import DB=api; mkdir src; cd src; hexrd get DB; cd ../..; hexrd get DB", "\napihexrd.*\na$"},
-		{"a/shop", "import DB=tool --as acme/tool; hexrd get DB", "default agent stays dev/shop.*\na$"},
+		{"a/shop", "import DB=tool --as acme/tool; hexrd get DB", "default agent stays dev/shop, so add --agent acme/tool.*\na$"},
 		{"a/shop/bad", `import '# hexrd: --to https://other.example\nOPENAI_API_KEY=sk-1234567890' || hexrd get DB`, "Nothing was imported.*\na$"},
 		{"caf\xe9", "import DB=latin; hexrd get DB", "\nlatin$"},
 
@@ -56,6 +56,8 @@ func TestProjectsAreRemembered(t *testing.T) {
 
 		// Earlier releases stored secrets, and no project.
 		{"a/shop/old", `echo old | hexrd dev exec dev/old "$0" put DB; hexrd run printenv DB`, "dev/old, named after this directory\nold\n$"},
+		{"a/shop/old", `echo 'import team' >a.py; echo '@hexr_agent("crew", "dev", "a")' >team.py; hexrd run sh -c 'echo $DB' a.py`, "use --as dev/crew/a\nold\n$"},
+		{"empty", "cp ~/a/shop/old/*.py .; hexrd run true a.py", "dev/crew/a, as declared"},
 		{"c/old", "hexrd run printenv DB; import MORE=1; hexrd get DB", "\nold\n.*claims the existing agent dev/old.*\nold$"},
 		{"d/old", "! hexrd run printenv DB", "use --as dev/old"},
 
@@ -82,6 +84,7 @@ func TestCommandsInAProject(t *testing.T) {
 		{"shop", "hexrd request create NEW --reason test; hexrd request list", "as agent.*as provisioner.*dev/shop +NEW"},
 		{"shop", "hexrd audit summary >out; hexrd audit query >>out; cat out; ! grep FOREIGN out", "1 of 2 secrets were not used.*provisioner/dev/dev +delete +OPENAI_API_KEY"},
 		{"shop", "hexrd audit query --caller agent/acme; hexrd audit verify; hexrd status", "FOREIGN.*as auditor.*as operator"},
+		{"shop", "echo own | hexrd put R --scope writer; hexrd list --scope writer; hexrd get R --scope spiffe://hexr.cloud/agent/dev/shop/writer", "\nR +1 .*\nown$"},
 		{"shop", "! hexrd members", "no cluster is configured"},
 		{"shop", `hexrd run "$0" delete OPENAI_API_KEY || echo $?`, "DENIED.*\n4\n$"},
 		{"shop", `hexrd run --only DB "$0" list 2>/dev/null || echo refused`, "^refused\n$"},

@@ -32,6 +32,7 @@ from hexr import VaultClient, hexr_agent, hexr_llm, vault
 from send import send
 
 key = vault.provider("OPENAI_API_KEY")
+assert vault.get("REGION") == "eu" and vault.list() == ["REGION", "SPARE"]  # outside the roles
 
 @vault.secrets_batch("OPENAI_API_KEY")
 def work(OPENAI_API_KEY):
@@ -47,6 +48,7 @@ print(json.dumps(dict(os.environ)))
 """
 
 ROLES = "hexrd run --as dev/crew/writer2,dev/crew/writer"  # one name is a prefix of the other
+ISSUED = "hexrd dev exec dev/crew/writer2,dev/crew/writer -- hexrd run"  # the Workload API decides, as in production
 OUTSIDE_DEV = "env -u HEXR_DEV_DIR HEXR_BROKER=/nonexistent hexrd run"
 
 
@@ -75,23 +77,33 @@ def test_declared_roles_use_their_own_keys(laptop: Laptop) -> None:
     assert laptop.users()[-5:] == [f"crew/{role}" for role in order]
 
 
-def test_a_call_without_a_role_needs_main_and_a_shared_key(laptop: Laptop) -> None:
+def test_a_call_without_a_role_needs_a_shared_key(laptop: Laptop) -> None:
     send = "python send.py hexr~SPARE hexr~OPENAI_API_KEY hexr~OPENAI_API_KEY~~writer"
-    assert laptop.sh(f"{ROLES} {send}").stdout == "NO_ROLE NO_ROLE NO_ROLE\n"
-    assert laptop.sh(f"{ROLES},dev/crew/main {send}").stdout == "200 NO_ROLE NO_ROLE\n"
+    assert laptop.sh(f"{ROLES} {send}").stdout == "200 NO_ROLE NO_ROLE\n"
     assert laptop.users()[-1] == "crew/main"
+
+    without_main = laptop.sh(f"{ISSUED} {send}")
+    assert without_main.stdout == "200 NO_ROLE NO_ROLE\n"
+    assert "audited as /agent/dev/crew/writer2" in without_main.stderr
+    assert laptop.users()[-1] == "crew/writer2"
 
 
 def test_no_flag_shares_a_roles_secret(laptop: Laptop) -> None:
     flags = ["--env X=DRAFTS", "--env X=NOTES", "--only REGION", "--cloud aws"]
     for flag in flags + ["--file /dev/shm/hexrd-drafts=DRAFTS"] * (sys.platform == "linux"):
-        assert "roles" in laptop.sh(f"{ROLES} {flag} true", status=2).stderr.splitlines()[-1]
+        assert "roles" in laptop.sh(f"{ISSUED} {flag} true", status=2).stderr.splitlines()[-1]
 
 
 def test_outside_the_dev_cluster_only_the_same_agent_counts(laptop: Laptop) -> None:
     run = f"-- {OUTSIDE_DEV} --env X=DRAFTS printenv X"
     assert "do not share" in laptop.sh(f"hexrd dev exec dev/crew/writer2,dev/crew/writer {run}", status=2).stderr
     assert laptop.sh(f"hexrd dev exec dev/crew/writer2,dev/other,/ns/mesh {run}").stdout == "private-drafts\n"
+
+
+def test_a_block_stops_only_the_programs_of_that_agent(laptop: Laptop) -> None:
+    for blocked, status in {"dev/stranger/main": 0, "dev/crew/rogue": 4}.items():
+        laptop.sh(f"hexrd dev exec /hexr/operator/ann -- hexrd block spiffe://hexr.cloud/agent/{blocked}")
+        laptop.sh(f"hexrd dev exec dev/crew/writer,{blocked} -- {OUTSIDE_DEV} true", status=status)
 
 
 @pytest.mark.parametrize(

@@ -15,15 +15,15 @@ const maxModules = 500
 
 // DeclaredAgent returns the identities that hexr_agent declares in a Python program, in the form that --as takes, or "". They are
 // all the roles of one agent: the first that the program's own file declares, or else the first with a role in a module that it
-// imports from the project.
-func DeclaredAgent(command []string) string {
+// imports from the project. In that case imported is true.
+func DeclaredAgent(command []string) (_ string, imported bool) {
 	var agent string
 	var all []declaration
 	entries := entryFiles(command)
 	for i, m := range readModules(entries) {
 		for _, d := range m.declarations {
 			if agent == "" && (i < len(entries) || d.role != "") {
-				agent = d.agent
+				agent, imported = d.agent, i >= len(entries)
 			}
 			all = append(all, d)
 		}
@@ -38,7 +38,7 @@ func DeclaredAgent(command []string) string {
 			ids = append(ids, id)
 		}
 	}
-	return cmp.Or(strings.Join(ids, ","), agent)
+	return cmp.Or(strings.Join(ids, ","), agent), imported
 }
 
 // entryFiles returns the files that a command names: agent.py, or the module of `python -m agent` or `uvicorn agent:app`.

@@ -41,7 +41,7 @@ func TestDeclaredAgent(t *testing.T) {
 				t.Fatal(err)
 			}
 			for _, command := range []string{"python main.py", "python -m main", "uvicorn main:app"} {
-				if got := DeclaredAgent(strings.Fields(command)); got != c.want {
+				if got, _ := DeclaredAgent(strings.Fields(command)); got != c.want {
 					t.Errorf("%s: got %q, want %q", command, got, c.want)
 				}
 			}

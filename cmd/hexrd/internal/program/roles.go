@@ -14,6 +14,7 @@ import (
 
 // Identity is one of the SVIDs that the Workload API issues to this process.
 type Identity struct {
+	ID    hexrv1.ID // before identity rules
 	Dial  func(context.Context) (*client.Client, error)
 	Token func(ctx context.Context, audience string) (string, error)
 }
@@ -55,7 +56,9 @@ func (a *Access) addRoles(ctx context.Context, cfg *Config) error {
 			continue
 		}
 		_ = r.client.Close()
-		if err != nil && refusalReason(err) != "UNKNOWN_IDENTITY" {
+		// A blocked role stops the run, or its code would use the first role's secrets. A block of another agent does not.
+		unrelated := identity.ID.Agent != "" && identity.ID.Scope() != first.id.Scope() && cfg.DevDir == ""
+		if err != nil && refusalReason(err) != "UNKNOWN_IDENTITY" && (refusalReason(err) != "BLOCKED" || !unrelated) {
 			return err
 		}
 	}
