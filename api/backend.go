@@ -81,7 +81,7 @@ type Store interface {
 // Peer is who is at the other end of a connection.
 type Peer struct {
 	ID       string // SPIFFE ID, verified; empty: nobody that presented a valid identity
-	Kind     string // x509 or jwt
+	Kind     string // x509, jwt or vault
 	NotAfter time.Time
 	Addr     string
 	// Presented says that the connection has a certificate, verified or not.

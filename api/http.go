@@ -57,6 +57,10 @@ func (t *httpTransport) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		t.serveHealth(w, r, path)
 		return
 	}
+	if isForVault(r) {
+		t.serveVault(w, r)
+		return
+	}
 	if err := t.serve(w, r); err != nil {
 		t.calls.metrics.answered(httpMetric, err, 0)
 		writeError(w, err, nil)
@@ -70,14 +74,8 @@ func (t *httpTransport) serve(w http.ResponseWriter, r *http.Request) error {
 		closeAfterAnswer(w)
 		return t.calls.replica.refuseIdentity(err)
 	}
-	begin := t.calls.beginCall
-	if peer.ID == "" { // authenticate allows that only for a login
-		closeAfterAnswer(w)
-		begin, r.Body = t.calls.beginLogin, http.MaxBytesReader(w, r.Body, maxLoginBody)
-	}
-	p, pause, err := begin(peer)
+	p, err := t.begin(w, r, peer)
 	if err != nil {
-		sleep.For(r.Context(), pause)
 		return err
 	}
 	defer p.Release()
@@ -92,7 +90,7 @@ func (t *httpTransport) serve(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	req, err := t.readRequest(w, r, p, rt)
+	req, err := readRequest(t, w, r, p, func(body []byte) (proto.Message, error) { return rt.decode(rt.variable, r, body) })
 	if err != nil {
 		return err
 	}
@@ -105,6 +103,20 @@ func (t *httpTransport) serve(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
+// begin applies the caller's limits.
+func (t *httpTransport) begin(w http.ResponseWriter, r *http.Request, peer Peer) (*ratelimit.Permit, error) {
+	begin := t.calls.beginCall
+	if peer.ID == "" { // authenticate allows that only for a login
+		closeAfterAnswer(w)
+		begin, r.Body = t.calls.beginLogin, http.MaxBytesReader(w, r.Body, maxLoginBody)
+	}
+	p, pause, err := begin(peer)
+	if err != nil {
+		sleep.For(r.Context(), pause)
+	}
+	return p, err
+}
+
 // closeAfterAnswer ends the connection of a caller without an identity. It has no rate of its own, but
 // the listener bounds the connections from its address.
 func closeAfterAnswer(w http.ResponseWriter) { w.Header().Set("Connection", "close") }
@@ -115,9 +127,13 @@ func (t *httpTransport) serveUnary(w http.ResponseWriter, r *http.Request, peer 
 		writeError(w, err, c)
 		return
 	}
+	t.writeAnswer(w, md.permit, toJSON(resp))
+}
+
+func (t *httpTransport) writeAnswer(w http.ResponseWriter, p *ratelimit.Permit, answer any) {
 	unread := &ratelimit.Connection{}
 	defer t.calls.limits.Forget(unread)
-	writeJSON(countedWriter{w, md.permit, unread}, http.StatusOK, toJSON(resp))
+	writeJSON(countedWriter{w, p, unread}, http.StatusOK, answer)
 }
 
 // countedWriter counts an answer as unread until the connection has taken it.
@@ -133,19 +149,19 @@ func (w countedWriter) Write(answer []byte) (int, error) {
 }
 
 // readRequest reads a request's message. One with a body waits until it may be read.
-func (t *httpTransport) readRequest(w http.ResponseWriter, r *http.Request, p *ratelimit.Permit, rt *route) (proto.Message, error) {
+func readRequest[T any](t *httpTransport, w http.ResponseWriter, r *http.Request, p *ratelimit.Permit, decode func([]byte) (T, error)) (none T, err error) {
 	if r.Body != http.NoBody {
 		if err := p.BeginReading(r.Context()); err != nil {
-			return nil, err
+			return none, err
 		}
 		defer p.EndReading()
 	}
 	body, err := readBody(w, r, bodyLimit(t.calls.replica.settings()))
 	p.ChargeBytes(len(body))
 	if err != nil {
-		return nil, err
+		return none, err
 	}
-	return rt.decode(rt.variable, r, body)
+	return decode(body)
 }
 
 // bodyLimit returns how large the body of a put may be.
@@ -220,10 +236,14 @@ func openAPIPage(_ *httpTransport, w http.ResponseWriter, _ *http.Request) {
 
 func writeError(w http.ResponseWriter, err error, c *call) {
 	f := refusalOf(err)
+	setRetryAfter(w, f)
+	writeJSON(w, httpStatus(f), map[string]any{"error": hexrv1.ToJSON(errorMessage(f, requestIDText(c)))})
+}
+
+func setRetryAfter(w http.ResponseWriter, f *refusal.Error) {
 	if f.Code == codes.ResourceExhausted || f.Code == codes.Unavailable {
 		w.Header().Set("Retry-After", "1")
 	}
-	writeJSON(w, httpStatus(f), map[string]any{"error": hexrv1.ToJSON(errorMessage(f, requestIDText(c)))})
 }
 
 func writeJSON(w http.ResponseWriter, status int, v any) {

@@ -74,6 +74,9 @@ func (r *replica) fromCaller(c *call, a *fsmpb.Access) *fsmpb.Access {
 	if c.peer.TokenDigest != nil {
 		a.Svid, a.TokenDigest = fsmpb.SVIDKind_SVID_KIND_JWT, c.peer.TokenDigest
 	}
+	if c.peer.Kind == kindVaultToken {
+		a.Svid = fsmpb.SVIDKind_SVID_KIND_VAULT_TOKEN
+	}
 	a.Peer, a.RequestId, a.RequestDigest, a.TraceId = c.peer.Addr, c.requestID[:], c.digest, c.traceID
 	a.Signers = c.peer.Signers
 	a.Seen = r.state().Time // before the node would stamp it, so that the wait for a leader counts towards STALE

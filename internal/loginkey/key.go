@@ -1,4 +1,5 @@
-// Package loginkey signs and verifies the SVIDs that nodes issue themselves: certificates after a login, and tokens for brokers.
+// Package loginkey signs and verifies the SVIDs that nodes issue themselves: certificates after a login, and tokens for brokers
+// and for the Vault-compatible API.
 //
 // Each SVID names its signers: the login key that signed it, then the other keys and the OIDC issuer that it depends on. It is
 // valid only while the replicated state has all of them.
@@ -64,6 +65,9 @@ func Acceptable(key crypto.PublicKey) bool {
 // A certificate names its signers as its issuer, and a token as its kid: "hexrd-login:NUMBER.NUMBER".
 const namePrefix = "hexrd-login:"
 
+// maxSigners is the most that the log grants. A Vault token that was created from another one adds its own key to its parent's.
+const maxSigners = 5
+
 func nameOf(signers []uint64) string {
 	var numbers []string
 	for _, n := range signers {
@@ -78,7 +82,7 @@ func resolve(st *fsm.State, name string) (signers []uint64, key crypto.PublicKey
 	if !ok {
 		return nil, nil, ErrOtherSigner
 	}
-	for _, number := range strings.SplitN(numbers, ".", 3) {
+	for _, number := range strings.SplitN(numbers, ".", maxSigners) {
 		n, err := strconv.ParseUint(number, 10, 64)
 		if err != nil {
 			return nil, nil, ErrInvalid

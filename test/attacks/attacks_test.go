@@ -83,8 +83,10 @@ func (s section) run(t *testing.T) {
 	if _, err := node.Client(victim).Put(t.Context(), canaryPath, []byte(canaryValue), client.PutOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := node.Operator.SetSetting(t.Context(), "jwt_svid", "true"); err != nil {
-		t.Fatal(err)
+	for _, setting := range []string{"jwt_svid", "vault_api"} {
+		if _, err := node.Operator.SetSetting(t.Context(), setting, "true"); err != nil {
+			t.Fatal(err)
+		}
 	}
 	partner := testcluster.NewAuthorityOf(t, testcluster.Partner)
 	node.Federate(partner.CA)
@@ -200,8 +202,16 @@ func (a *attack) ask(as, method, path, body string, headers ...string) reply {
 	return a.send(a.as(as), text+"\r\n"+body)
 }
 
-// send writes bytes, and reads the first answer.
+// send is exchange, but it repeats a request for a secret through the Vault-compatible routes.
 func (a *attack) send(certs []tls.Certificate, text string) reply {
+	a.t.Helper()
+	native := a.exchange(certs, text)
+	a.repeatThroughVault(certs, text, native)
+	return native
+}
+
+// exchange writes bytes, and reads the first answer.
+func (a *attack) exchange(certs []tls.Certificate, text string) reply {
 	a.t.Helper()
 	conn, err := a.dial(a.TLSWith(certs))
 	if err != nil {
@@ -223,7 +233,7 @@ func (a *attack) next(r *bufio.Reader, own ...string) reply {
 	body, _ := io.ReadAll(resp.Body)
 	if resp.StatusCode >= 400 {
 		text := string(body)
-		if strings.Contains(text, "UNKNOWN_IDENTITY") { // it tells the caller's own ID, and no other
+		if strings.Contains(text, "no identity rule matches") { // it tells the caller's own ID, and no other
 			for _, id := range own {
 				text = strings.ReplaceAll(text, id, "")
 			}

@@ -1,0 +1,138 @@
+package vaultapi
+
+import (
+	"context"
+	"errors"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/fsm"
+	"github.com/hexrdev/hexrd/internal/kvdata"
+	"github.com/hexrdev/hexrd/internal/refusal"
+)
+
+// patchAttempts bounds the retries of a patch that other writes overtake.
+const patchAttempts = 10
+
+var (
+	errNoData     = refusal.Invalid("no data provided: data must be a JSON object")
+	errCASDeleted = errConflict.With(errConflict.Message + ": in hexrd, cas must be 0 while the current version is deleted or destroyed. " +
+		"A write destroys deleted versions, so undelete first to keep them")
+	errContended = refusal.New(codes.Unavailable, "CONTENDED", "other writes kept changing the secret, and the patch was not applied: retry it")
+)
+
+type secret struct {
+	Data     kvdata.Data     `json:"data"`
+	Metadata versionMetadata `json:"metadata"`
+}
+
+type versionMetadata struct {
+	versionState
+	Version uint64            `json:"version"`
+	Labels  map[string]string `json:"custom_metadata"`
+}
+
+func liveVersion(version uint64, created *timestamppb.Timestamp, labels map[string]string) versionMetadata {
+	return versionMetadata{versionState{Created: timeText(created)}, version, labels}
+}
+
+func (r *Request) read(ctx context.Context) (*answer, error) {
+	data, got, err := r.get(ctx, r.version)
+	return &answer{Data: secret{data, liveVersion(got.GetVersion(), got.GetCreatedAt(), got.GetMetadata())}}, err
+}
+
+func (r *Request) get(ctx context.Context, version uint64) (kvdata.Data, *hexrv1.GetResponse, error) {
+	if !possible(r.path) {
+		return nil, nil, errNotFound
+	}
+	got, err := call[*hexrv1.GetResponse](ctx, r.node, hexrv1.Vault_Get_FullMethodName,
+		&hexrv1.GetRequest{Path: r.path, Scope: r.mount.scope, Version: version})
+	if err != nil {
+		return nil, nil, err
+	}
+	data, err := kvdata.FromValue(got.GetValue(), got.GetObject())
+	return data, got, err
+}
+
+// possible reports whether a secret could have this path. Clients probe names such as "app,prod", and continue only after a 404.
+func possible(path string) bool {
+	_, err := fsm.ParsePath(path)
+	return err == nil
+}
+
+func (r *Request) write(ctx context.Context) (*answer, error) {
+	data, err := r.body.data()
+	if err != nil {
+		return nil, err
+	}
+	cas := (*uint64)(r.body.Options.CAS)
+	written, err := r.put(ctx, r.mount.scope, data, cas)
+	if !errors.Is(err, errConflict) {
+		return written, err
+	}
+	if cas != nil && *cas != 0 {
+		if info, _ := r.describe(ctx); info.GetDeletedAt() != nil || info.GetDestroyed() {
+			return nil, errCASDeleted
+		}
+	}
+	return nil, errConflict
+}
+
+func (b *body) data() (data kvdata.Data, err error) {
+	if data.UnmarshalJSON(b.Data) != nil || data == nil {
+		return nil, errNoData
+	}
+	return data, nil
+}
+
+func (r *Request) put(ctx context.Context, scope string, data kvdata.Data, cas *uint64) (*answer, error) {
+	value, isObject, err := data.Value()
+	if err != nil {
+		return nil, err
+	}
+	put, err := call[*hexrv1.PutResponse](ctx, r.node, hexrv1.Vault_Put_FullMethodName,
+		&hexrv1.PutRequest{Path: r.path, Scope: scope, Value: value, Object: isObject, ExpectedVersion: cas, KeepMetadata: true})
+	return &answer{Data: liveVersion(put.GetVersion(), put.GetCreatedAt(), put.GetMetadata())}, err
+}
+
+// patch writes to the scope that it read from, so it never copies a secret to other readers.
+func (r *Request) patch(ctx context.Context) (*answer, error) {
+	changes, err := r.body.data()
+	if err != nil {
+		return nil, err
+	}
+	for range patchAttempts {
+		data, got, err := r.get(ctx, 0)
+		if err != nil {
+			return nil, err
+		}
+		if cas := r.body.Options.CAS; cas != nil && uint64(*cas) != got.GetVersion() {
+			return nil, errConflict
+		}
+		if written, err := r.put(ctx, got.GetScope(), merge(data, changes), &got.Version); !errors.Is(err, errConflict) {
+			return written, err
+		}
+	}
+	return nil, errContended
+}
+
+// merge applies a JSON merge patch (RFC 7396) in place. target may be nil.
+func merge(target, patch object) object {
+	if target == nil {
+		target = object{}
+	}
+	for name, change := range patch {
+		switch change := change.(type) {
+		case nil:
+			delete(target, name)
+		case object:
+			inner, _ := target[name].(object)
+			target[name] = merge(inner, change)
+		default:
+			target[name] = change
+		}
+	}
+	return target
+}

@@ -1,0 +1,99 @@
+package vaultapi
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/internal/refusal"
+)
+
+const (
+	maxKeys  = 10_000 // of one folder; Vault's API has no pages
+	pageSize = 1000
+)
+
+var errTooManyKeys = refusal.Invalid("this folder has more than 10,000 keys: use `hexrd list`, or split it into subfolders")
+
+type versionState struct {
+	Created   string `json:"created_time"`
+	Deleted   string `json:"deletion_time"`
+	Destroyed bool   `json:"destroyed"`
+}
+
+// describe treats a binding that has outlived its secret as missing.
+func (r *Request) describe(ctx context.Context) (*hexrv1.SecretInfo, error) {
+	if !possible(r.path) {
+		return nil, errNotFound
+	}
+	resp, err := call[*hexrv1.DescribeResponse](ctx, r.node, hexrv1.Vault_Describe_FullMethodName,
+		&hexrv1.DescribeRequest{Path: r.path, Scope: r.mount.scope})
+	if resp.GetSecret().GetOnlyBinding() {
+		return nil, errNotFound
+	}
+	return resp.GetSecret(), err
+}
+
+func (r *Request) metadata(ctx context.Context) (*answer, error) {
+	info, err := r.describe(ctx)
+	if err != nil {
+		return nil, err
+	}
+	kept, err := call[*hexrv1.VersionsResponse](ctx, r.node, hexrv1.Vault_Versions_FullMethodName,
+		&hexrv1.VersionsRequest{Path: r.path, Scope: info.GetScope()})
+	if err != nil {
+		return nil, err
+	}
+	versions := map[uint64]versionState{}
+	for _, v := range kept.GetVersions() {
+		if !v.GetPending() && v.GetVersion() <= info.GetVersion() { // a newer one was written between the two calls
+			versions[v.GetVersion()] = versionState{timeText(v.GetCreatedAt()), timeText(info.GetDeletedAt()), v.GetDestroyed()}
+		}
+	}
+	// Clients look up the current version, even if those writes have pruned it.
+	versions[info.GetVersion()] = versionState{timeText(info.GetCreatedAt()), timeText(info.GetDeletedAt()), info.GetDestroyed()}
+	oldest := slices.Min(slices.Collect(maps.Keys(versions)))
+	created := versions[oldest].Created
+	if oldest == 1 {
+		oldest = 0 // as in Vault, until a version is pruned
+	}
+	return &answer{Data: object{
+		"current_version": info.GetVersion(), "oldest_version": oldest, "max_versions": r.node.State().Settings.GetVersionsKept(),
+		"created_time": created, "updated_time": timeText(info.GetCreatedAt()), "cas_required": false, "delete_version_after": "0s",
+		"custom_metadata": info.GetMetadata(), "versions": versions,
+	}}, nil
+}
+
+// list returns a whole folder or an error, never a part.
+func (r *Request) list(ctx context.Context) (*answer, error) {
+	folder := strings.TrimSuffix(r.path, "/")
+	if folder != "" {
+		if folder += "/"; !possible(folder + "k") {
+			return nil, errNotFound
+		}
+	}
+	keys := map[string]bool{}
+	for token, more := "", true; more; more = token != "" {
+		page, err := call[*hexrv1.ListResponse](ctx, r.node, hexrv1.Vault_List_FullMethodName,
+			&hexrv1.ListRequest{Prefix: folder, Scope: r.mount.scope, Folders: true, PageSize: pageSize, PageToken: token})
+		if err != nil {
+			return nil, err
+		}
+		for _, s := range page.GetSecrets() {
+			keys[strings.TrimPrefix(s.GetPath(), folder)] = true
+		}
+		for _, subfolder := range page.GetFolders() {
+			keys[strings.TrimPrefix(subfolder, folder)] = true
+		}
+		if len(keys) > maxKeys {
+			return nil, errTooManyKeys
+		}
+		token = page.GetNextPageToken()
+	}
+	if len(keys) == 0 {
+		return nil, errNotFound
+	}
+	return &answer{Data: object{"keys": slices.Sorted(maps.Keys(keys))}}, nil
+}

@@ -1,0 +1,155 @@
+package vaultapi
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"net/url"
+	"strconv"
+	"time"
+
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/types/known/structpb"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/internal/refusal"
+)
+
+// Request is a parsed request, ready to be served.
+type Request struct {
+	node    Node
+	handle  handler
+	token   string
+	mount   mount
+	path    string // of the secret or folder; not validated
+	version uint64
+	body    body
+}
+
+// body has the fields of all routes. Others are ignored, since clients send many that mean nothing here.
+type body struct {
+	Data    json.RawMessage `json:"data"`
+	Options struct {
+		CAS *number `json:"cas"`
+	} `json:"options"`
+	Versions []number `json:"versions"`
+
+	JWT      *string `json:"jwt"`
+	RoleID   string  `json:"role_id"`
+	Password string  `json:"password"`
+
+	TTL      duration `json:"ttl"`
+	MaxTTL   duration `json:"explicit_max_ttl"`
+	Policies []string `json:"policies"`
+	NumUses  number   `json:"num_uses"`
+}
+
+// maxNesting counts protobuf messages. Each level of JSON takes two.
+const maxNesting = 200
+
+var (
+	errNamespace = refusal.Invalid("hexrd has no namespaces: unset VAULT_NAMESPACE, and name the tenant in the mount")
+	errWrapping  = refusal.Invalid("hexrd does not wrap responses: unset VAULT_WRAP_TTL")
+	errQuery     = refusal.Invalid("invalid query: version must be one whole number, and list must be true or false")
+	errJSON      = refusal.Invalid("the body must be one JSON object in valid Unicode, without duplicate keys, and less than 100 levels deep")
+	errNumber    = refusal.Invalid("cas, versions and num_uses must be whole numbers, and not negative")
+	errDuration  = refusal.Invalid("ttl: use a number of seconds, or a duration of at least a second, such as 10m")
+)
+
+// Parse reads a request whose body has arrived. It makes no calls, and its errors never quote the request.
+func Parse(n Node, h *http.Request, body []byte) (*Request, error) {
+	switch {
+	case h.Header.Get("X-Vault-Namespace") != "":
+		return nil, errNamespace
+	case h.Header.Get("X-Vault-Wrap-Ttl") != "":
+		return nil, errWrapping
+	}
+	r := &Request{node: n, token: h.Header.Get(TokenHeader)}
+	found, err := r.route(h)
+	if err != nil {
+		return nil, err
+	}
+	method, list := h.Method, false
+	if r.version, list, err = parseQuery(h.URL.RawQuery); err != nil {
+		return nil, err
+	}
+	switch {
+	case method == http.MethodPut:
+		method = http.MethodPost
+	case method == http.MethodGet && list:
+		method = methodList
+	}
+	if r.handle = found[method]; r.handle == nil {
+		return nil, errMethod
+	}
+	if method == http.MethodDelete && r.version != 0 { // ignoring it would remove more than the caller named
+		r.handle = noSingleDelete
+	}
+	return r, r.body.parse(body)
+}
+
+func parseQuery(raw string) (version uint64, list bool, err error) {
+	query, queryErr := url.ParseQuery(raw)
+	version, versionErr := strconv.ParseUint(cmp.Or(query.Get("version"), "0"), 10, 64)
+	list, listErr := strconv.ParseBool(cmp.Or(query.Get("list"), "false"))
+	if cmp.Or(queryErr, versionErr, listErr) != nil || len(query["version"]) > 1 {
+		return 0, false, errQuery
+	}
+	return version, list, nil
+}
+
+func (b *body) parse(text []byte) error {
+	if len(text) == 0 {
+		return nil
+	}
+	// encoding/json would silently drop a duplicate key and replace invalid Unicode, and so change a secret.
+	if (protojson.UnmarshalOptions{RecursionLimit: maxNesting}).Unmarshal(text, &structpb.Value{}) != nil {
+		return errJSON
+	}
+	var wrongType *json.UnmarshalTypeError
+	switch err := json.Unmarshal(text, b); {
+	case err == nil, errors.As(err, new(*refusal.Error)):
+		return err
+	case errors.As(err, &wrongType) && wrongType.Field != "":
+		return refusal.Invalid(wrongType.Field + ": wrong type")
+	}
+	return errJSON
+}
+
+// number may also be sent as a string.
+type number uint64
+
+func (n *number) UnmarshalJSON(text []byte) error {
+	v, err := strconv.ParseUint(scalar(text), 10, 64)
+	if err != nil {
+		return errNumber
+	}
+	*n = number(v)
+	return nil
+}
+
+// duration is a number of seconds, or text with a unit.
+type duration time.Duration
+
+func (d *duration) UnmarshalJSON(text []byte) error {
+	given := cmp.Or(scalar(text), "0")
+	if _, err := strconv.Atoi(given); err == nil {
+		given += "s"
+	}
+	v, err := hexrv1.ParseDuration(given)
+	if err != nil || v != 0 && v < time.Second {
+		return errDuration
+	}
+	*d = duration(v)
+	return nil
+}
+
+// scalar returns a JSON number or string without quotes. null is 0.
+func scalar(text []byte) string {
+	if string(text) == "null" {
+		return "0"
+	}
+	return string(bytes.Trim(text, `"`))
+}

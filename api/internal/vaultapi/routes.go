@@ -1,0 +1,101 @@
+package vaultapi
+
+import (
+	"context"
+	"net/http"
+	"strings"
+
+	"google.golang.org/grpc/codes"
+
+	"github.com/hexrdev/hexrd/internal/refusal"
+)
+
+// TokenHeader carries a caller's token.
+const TokenHeader = "X-Vault-Token" //nolint:gosec // a header's name
+
+const (
+	prefix      = "/v1/"
+	mountLookup = "sys/internal/ui/mounts/"
+	methodList  = "LIST"
+)
+
+// handler answers one route. A nil answer is 204.
+type handler func(r *Request, ctx context.Context) (*answer, error)
+
+// methods are a route's handlers. POST also stands for PUT, and LIST for GET with ?list=true.
+type methods map[string]handler
+
+var (
+	noSingleDelete = unsupported("hexrd cannot delete single versions: delete the secret, which hides all versions, or destroy these versions")
+	noMetadata     = unsupported("hexrd cannot write metadata separately: `hexrd put` sets labels with a value, and the setting versions_kept limits versions")
+)
+
+// kvRoutes are keyed by the segment after the mount.
+var kvRoutes = map[string]methods{
+	"data":     {"GET": (*Request).read, "POST": (*Request).write, "PATCH": (*Request).patch, "DELETE": (*Request).delete},
+	"metadata": {"GET": (*Request).metadata, "LIST": (*Request).list, "DELETE": (*Request).destroyAll, "POST": noMetadata, "PATCH": noMetadata},
+	"delete":   {"POST": noSingleDelete},
+	"undelete": {"POST": (*Request).undelete},
+	"destroy":  {"POST": (*Request).destroy},
+}
+
+var tokenRoutes = map[string]methods{
+	"auth/token/lookup-self": {"GET": (*Request).lookupSelf, "POST": (*Request).lookupSelf},
+	"auth/token/create":      {"POST": (*Request).createToken},
+	"auth/token/renew-self":  {"POST": unsupported("batch tokens cannot be renewed: log in again")},
+	"auth/token/revoke-self": {"POST": unsupported("batch tokens cannot be revoked: this one expires within 30 minutes, and `hexrd block` stops its holder now")},
+}
+
+var (
+	errNoRoute   = refusal.Invalid("hexrd does not support this route of Vault: it has KV version 2, logins, token creation and lookup-self")
+	errNoKVRoute = refusal.Invalid("hexrd supports only KV version 2: the mount must be followed by data/, metadata/, undelete/ or destroy/")
+	errMethod    = refusal.New(codes.InvalidArgument, "METHOD_NOT_ALLOWED", "unsupported operation")
+)
+
+func unsupported(why string) handler {
+	return func(*Request, context.Context) (*answer, error) { return nil, refusal.Invalid(why) }
+}
+
+// Owns reports whether a request's path belongs to this API. No native route starts like these.
+func Owns(r *http.Request) bool {
+	path, ok := strings.CutPrefix(r.URL.EscapedPath(), prefix)
+	first, _, _ := strings.Cut(path, "/")
+	_, isMount := mountNames[first]
+	return ok && (isMount || first == "auth" || strings.HasPrefix(path, mountLookup) || isStatus(r))
+}
+
+// FromVaultClient reports whether a request's sender expects errors in Vault's format.
+func FromVaultClient(r *http.Request) bool {
+	return r.Header.Get(TokenHeader) != "" || r.Header.Get("X-Vault-Request") != ""
+}
+
+// IsLogin reports whether a request is for auth/NAME/login. It needs no identity, and its token is ignored.
+func IsLogin(r *http.Request) bool {
+	rest, ok := strings.CutPrefix(r.URL.Path, prefix+"auth/")
+	return ok && strings.Contains(rest+"/", "/login/") // password logins end with the user's name
+}
+
+// route finds a path's handlers, and sets the request's mount and secret. It does not clean the path.
+func (r *Request) route(h *http.Request) (found methods, err error) {
+	path := strings.TrimPrefix(h.URL.Path, prefix)
+	switch {
+	case IsLogin(h):
+		return methods{"POST": (*Request).login}, nil
+	case tokenRoutes[path] != nil:
+		return tokenRoutes[path], nil
+	case strings.HasPrefix(path, mountLookup):
+		r.mount, _, err = parseMount(r.node, strings.TrimPrefix(path, mountLookup))
+		return methods{"GET": (*Request).describeMount}, err
+	case strings.HasPrefix(path, "sys/"), strings.HasPrefix(path, "auth/"):
+		return nil, errNoRoute
+	}
+	if r.mount, path, err = parseMount(r.node, path); err != nil {
+		return nil, err
+	}
+	verb, secret, _ := strings.Cut(path, "/")
+	if kvRoutes[verb] == nil {
+		return nil, errNoKVRoute
+	}
+	r.path = secret
+	return kvRoutes[verb], nil
+}
