@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -86,6 +87,17 @@ func (c *clock) agree(others []*fsmpb.Server, majority int) bool {
 	return len(offsets) >= majority && offsets[len(offsets)-1]-offsets[0] <= MaxClockOffset
 }
 
+// forgetFaster drops the readings that are ahead of this node's clock. That can only lower the median, so it never lets a clock
+// that is ahead pass the check.
+func (c *clock) forgetFaster() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	now := c.now()
+	maps.DeleteFunc(c.readings, func(_ string, r clockReading) bool {
+		return r.theirs.Add(time.Since(r.heard)).Sub(now) > MaxClockOffset
+	})
+}
+
 // leaderClock gives a leader the time to stamp.
 type leaderClock struct {
 	*clock
@@ -96,11 +108,17 @@ type leaderClock struct {
 // time returns the time to stamp, or an error as check does. It asks the other voters before it gives up: too few of their
 // clocks may be known, and the known one may be the wrong one. Only voters count: a node that joins with a wrong clock must
 // not stop the others.
-func (c leaderClock) time(ctx context.Context) (time.Time, error) {
+//
+// handedBack says that this node gave up leadership because of its clock, and leads again. Faster clocks then count only if their
+// nodes still respond. The other voter may not remember them, and the two would hand leadership back and forth.
+func (c leaderClock) time(ctx context.Context, handedBack bool) (time.Time, error) {
 	others, majority := c.members.otherVoters()
 	now, err := c.check(others, majority)
 	if err == nil {
 		return now, nil
+	}
+	if handedBack {
+		c.forgetFaster()
 	}
 	c.peers.askUntil(ctx, others, func(s *fsmpb.Server, status PeerStatus) bool {
 		c.record(s.GetId(), status.Time)

@@ -141,3 +141,21 @@ func TestTwoClocksDisagree(t *testing.T) {
 		t.Errorf("the time in the log is %s", at)
 	}
 }
+
+// TestRememberedClockCausesNoElectionStorm: the leader's clock falls behind, and only the leader remembers the clock of a voter that
+// is down. It then finds itself outvoted, while the other node defers to it as the slower of two.
+func TestRememberedClockCausesNoElectionStorm(t *testing.T) {
+	t.Parallel()
+	g := three(t, Limits{})
+	for _, id := range []string{"n1", "n2", "n3"} {
+		g.must(g.put(g.node(id), id)) // reports its clock
+	}
+	g.stop(g.follower().cfg.ID)
+	leader := g.leader()
+	g.shift(-time.Hour, leader.cfg.ID)
+	before := leader.members.raft.Load().CurrentTerm()
+	err := g.put(leader, "k2")
+	if elections := leader.members.raft.Load().CurrentTerm() - before; err != nil || elections > 50 {
+		t.Errorf("%d elections, %v", elections, err)
+	}
+}

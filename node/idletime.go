@@ -37,7 +37,7 @@ func (b *leaderBatcher) appendEmpty() {
 		return
 	}
 	defer b.appends.unlock()
-	now, err := b.clock.time(b.tasks.Context())
+	now, err := b.clock.time(b.tasks.Context(), false)
 	if err != nil {
 		return
 	}

@@ -37,7 +37,7 @@ type leaderBatcher struct {
 	handingOver atomic.Bool
 	// Only run uses these.
 	lastTime   int64             // of the last entry
-	clockWrong bool              // the clock's error has been logged
+	wrongSince uint64            // the term in which the clock's check began to fail, or 0
 	raft       *raftfix.Instance // the instance and term in which catchUp last succeeded
 	term       uint64
 }
@@ -103,13 +103,13 @@ func (b *leaderBatcher) catchUp() error {
 // checkClock returns the time to stamp. Where this node's clock is far from the others', it refuses and hands
 // leadership on.
 func (b *leaderBatcher) checkClock() (time.Time, error) {
-	now, err := b.clock.time(b.tasks.Context())
+	now, err := b.clock.time(b.tasks.Context(), b.wrongSince != 0 && b.wrongSince != b.term)
 	if err == nil {
-		b.clockWrong = false
+		b.wrongSince = 0
 		return now, nil
 	}
-	if !b.clockWrong {
-		b.clockWrong = true
+	if b.wrongSince == 0 {
+		b.wrongSince = b.term
 		if errors.Is(err, errClockWrong) {
 			b.cfg.Logger.Error("this node's clock is more than 5 s off from the other members'; transferring leadership; fix its clock")
 		} else {
