@@ -83,14 +83,24 @@ var errBusy = errors.New("the mount is in use: end who uses it")
 // unmount waits until nobody uses the mount any more.
 func (f *filesystem) unmount() error {
 	for end := time.Now().Add(unmountTimeout); ; time.Sleep(lookInterval) {
-		err := f.server.Unmount()
+		err := syscall.Unmount(f.dir, 0)
 		if err == nil {
-			return nil
+			return f.release()
 		}
 		if time.Now().After(end) {
 			return fmt.Errorf("%w: %w", errBusy, err)
 		}
 	}
+}
+
+// release waits for the server of an unmounted file system. A mount namespace that was created meanwhile has a copy of the mount,
+// which would keep the server running. Linux drops such copies when their mount point is removed.
+func (f *filesystem) release() (err error) {
+	if os.Remove(f.dir) == nil {
+		err = os.Mkdir(f.dir, 0o700)
+	}
+	f.server.Wait()
+	return err
 }
 
 func (f *filesystem) content(ino uint64) *content {

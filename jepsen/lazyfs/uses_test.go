@@ -245,3 +245,17 @@ func TestNothingStaysMounted(t *testing.T) {
 	until(t, "errors", func() bool { _, err := user.WriteString("x"); return errors.Is(err, syscall.ENOTCONN) || err != nil })
 	_ = user.Close()
 }
+
+// A container that starts during a run gets a copy of every mount.
+func TestCutWhileAnotherNamespaceHasTheMount(t *testing.T) {
+	d := mount(t, 1)
+	other := exec.CommandContext(t.Context(), "sleep", "infinity")
+	other.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS}
+	if err := other.Start(); err != nil {
+		t.Skip(err)
+	}
+	t.Cleanup(func() { _ = other.Wait() })
+	d.write("lost", "not synced", false)
+	d.cut(false)
+	d.holds("lost", "-")
+}
