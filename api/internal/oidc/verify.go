@@ -120,8 +120,8 @@ func findKey(issuer *fsmpb.OIDCIssuer, url, kid string, now time.Time) (*fsmpb.O
 			return key, nil
 		}
 	}
-	if issuer.GetStaticKeys() {
-		return nil, unknown("the ID token's signing key is unknown: an administrator must update the issuer's keys with `hexrd oidc add --replace --jwks`")
+	if issuer.GetStaticKeys() { // no sync will bring the key, so the client must not wait for one
+		return nil, refuse("its signing key is unknown: an administrator must update the issuer's keys with `hexrd oidc add --replace --jwks`")
 	}
 	return nil, unknown("the ID token's signing key is unknown: retry in a minute, and check that `hexrd oidc sync` is running")
 }

@@ -8,6 +8,7 @@ import (
 	"crypto/rsa"
 	"encoding/base64"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -18,10 +19,12 @@ import (
 
 	"github.com/go-jose/go-jose/v4"
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
+	"google.golang.org/grpc/codes"
 
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/oidctest"
+	"github.com/hexrdev/hexrd/internal/refusal"
 )
 
 const audience = "hexrd://test.example"
@@ -165,6 +168,17 @@ func TestOnlySyncedKeysExpire(t *testing.T) {
 	check(t, st, token, time.Now().Add(169*time.Hour), "seven days")
 	st.Signers.Issuers[0].StaticKeys = true
 	check(t, st, token, time.Now().Add(169*time.Hour), "/a")
+}
+
+func TestOnlySyncedKeysAreWorthWaitingFor(t *testing.T) {
+	st, token := trusting("generic", newIssuer()), newIssuer().Token(set{"sub": "a"})
+	for static, want := range map[bool]codes.Code{false: codes.Unavailable, true: codes.Unauthenticated} {
+		st.Signers.Issuers[0].StaticKeys = static
+		_, err := Verify(st, token, time.Now())
+		if got, ok := errors.AsType[*refusal.Error](err); !ok || got.Code != want {
+			t.Errorf("static keys %t: got %v, want %v", static, err, want)
+		}
+	}
 }
 
 func TestParseKeysSkipsUnusableKeys(t *testing.T) {
