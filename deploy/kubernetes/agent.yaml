@@ -20,7 +20,8 @@ spec:
       - name: broker
         image: REGISTRY/hexrd:VERSION
         restartPolicy: Always # a sidecar: it starts before the agent, and ends after it
-        args: [broker, --agent, acme/researcher/main, --listen, "127.0.0.1:8642"]
+        # --listen-postgres and DATABASE_URL are only for a database, which may also need --private and --upstream-ca (docs/postgres.md).
+        args: [broker, --agent, acme/researcher/main, --listen, "127.0.0.1:8642", --listen-postgres, "127.0.0.1:5432"]
         startupProbe: # the agent waits for this
           exec: {command: [hexrd, broker, --check, --listen, "127.0.0.1:8642"]}
           periodSeconds: 1
@@ -43,6 +44,7 @@ spec:
         env: # a placeholder, and a way through the broker
         - {name: OPENAI_API_KEY, value: "hexr~api-keys~openai"}
         - {name: OPENAI_BASE_URL, value: "http://127.0.0.1:8642/api.openai.com/v1"}
+        - {name: DATABASE_URL, value: "postgresql://researcher:hexr~db~app@127.0.0.1:5432/app?sslmode=disable"}
         securityContext: {runAsNonRoot: true, runAsUser: 1000, allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
       volumes:
       - {name: spire, csi: {driver: csi.spiffe.io, readOnly: true}}
