@@ -7,7 +7,7 @@ from typing import Any
 import psycopg
 from shell import Shell
 
-PASSWORD = "real-password-4711"
+PASSWORD = "real-password-4711"  # noqa: S105
 TARGET = "postgresql://bot@db.acme.test/app"
 PROVISIONER = "hexrd dev exec /hexr/provisioner/acme/ann -- hexrd"
 OPERATOR = "hexrd dev exec /hexr/operator/ann -- hexrd"
