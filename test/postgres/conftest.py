@@ -24,7 +24,7 @@ def db() -> Iterator[Database]:
     with tempfile.TemporaryDirectory(prefix="hx") as home, tempfile.TemporaryDirectory(prefix="pg") as data:
         db = Database(Path(home))
         db.env |= dict(zip(("PORT", "CLOSED"), free_ports(2), strict=True))
-        db.env |= {"HERE": str(Path(__file__).parent), "DATA": data}
+        db.env |= {"HERE": str(Path(__file__).parent), "DATA": data, "PYTHONPYCACHEPREFIX": home + "/pyc"}
         try:
             start_server(db)
             start_cluster(db)
@@ -67,5 +67,5 @@ def start_cluster(db: Database) -> None:
     }
     ignored = "PGSERVICE=none PGSSLMODE=disable PGREQUIREAUTH=password PGOPTIONS=--invalid PGSSLROOTCERT=none"
     db.start("cluster", f"{ignored} hexrd dev --nodes 3")
-    db.wait_for("hexrd dev nodes")
+    db.expect("cluster", "It runs")
     db.put("db/app")

@@ -41,7 +41,7 @@ def test_psql(db: Database) -> None:
 )
 def test_python(db: Database, scheme: str, driver: str) -> None:
     db.put("db/python", TARGET.replace("postgresql", scheme))
-    assert db(run(f'python -B "$HERE/drivers.py" {driver}', "db/python")) == "bot ok\n"
+    assert db(run(f'python "$HERE/drivers.py" {driver}', "db/python")) == "bot ok\n"
 
 
 def test_node(db: Database) -> None:
@@ -52,7 +52,7 @@ def test_several_roles(db: Database) -> None:
     for role, user in {"writer": "bot", "checker": "reader"}.items():
         db.put("db/own", TARGET.replace("bot", user), scope=f"--scope spiffe://hexr.cloud/agent/acme/crew/{role}")
     crew = "--as acme/crew/writer,acme/crew/checker"
-    assert db(run('python -B "$HERE/roles.py"', "db/own", crew)) == "bot reader\n"
+    assert db(run('python "$HERE/roles.py"', "db/own", crew)) == "bot reader\n"
     assert [row["caller"].split("/")[-1] for row in db.uses("db/own")] == ["writer", "checker"]
     assert "NO_ROLE" in db(run('psql "$(echo "$DATABASE_URL" | sed s/~app/~own/)"', flags=crew), 2)
     assert db(run(WHO, flags=crew)) == "bot\n"
