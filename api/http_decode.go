@@ -47,7 +47,7 @@ func decodeLogin(_ string, r *http.Request, body []byte) (proto.Message, error) 
 
 func decodeDestroy(path string, r *http.Request, _ []byte) (proto.Message, error) {
 	q := fields.QueryOf(r)
-	req := &hexrv1.DestroyRequest{Path: path, Scope: q.Text("scope"), Version: q.Number("version")}
+	req := &hexrv1.DestroyRequest{Path: path, Scope: q.Text("scope"), Version: q.Number("version"), KeepBinding: q.Flag("keep_binding")}
 	if !q.Flag("destroy") {
 		q.Fail("destroy: must be true or omitted")
 	}
@@ -72,10 +72,13 @@ func decodePut(path string, r *http.Request, body []byte) (proto.Message, error)
 	req := &hexrv1.PutRequest{
 		Path: path, Scope: b.Text("scope"), Metadata: b.Texts("metadata"), Rotation: fields.Duration(b, "rotation"),
 		Binding: b.Binding("binding"), Role: b.Role("role"), Canary: b.Text("canary"),
-		ExpiresIn: fields.Duration(b, "expires_in"), Request: b.Number("request"),
+		ExpiresIn: fields.Duration(b, "expires_in"), Request: b.Number("request"), Object: b.Flag("object"), KeepMetadata: b.Flag("keep_metadata"),
 	}
 	if req.Role == nil {
 		req.Value = b.SecretValue()
+	}
+	if req.Binding.GetExchange() != nil { // JSON needs no field of its own for this: old nodes refuse the unknown key "exchange"
+		req.Value, req.ExchangeSecret = nil, req.Value
 	}
 	if b.Has("expected_version") {
 		req.ExpectedVersion = proto.Uint64(b.Number("expected_version"))

@@ -13,7 +13,7 @@ import (
 // brokers those that they use.
 func TestMethodTable(t *testing.T) {
 	table := methodTable(services{})
-	found := map[string]bool{"/grpc.health.v1.Health/Check": true}
+	found := map[string]bool{"/grpc.health.v1.Health/Check": true, vaultLoginMethod: true, vaultTokenMethod: true}
 	for _, file := range []protoreflect.FileDescriptor{
 		hexrv1.File_api_hexr_v1_vault_proto, hexrv1.File_api_hexr_v1_audit_proto, hexrv1.File_api_hexr_v1_cluster_proto, hexrv1.File_api_hexr_v1_session_proto,
 		hexrv1.File_api_hexr_v1_auth_proto,

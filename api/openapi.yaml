@@ -35,6 +35,7 @@ paths:
         - {name: page_token, in: query, schema: {type: string}}
         - {name: include_deleted, in: query, schema: {type: boolean}}
         - {name: overdue, in: query, description: List only secrets whose rotation is overdue. An operator who omits the scope gets results from all scopes., schema: {type: boolean}}
+        - {name: folders, in: query, description: Paths with a slash after the prefix appear only as their folder., schema: {type: boolean}}
       responses:
         "200":
           description: Metadata, never values.
@@ -48,6 +49,7 @@ paths:
                   paths: {type: array, items: {type: string}}
                   secrets: {type: array, items: {$ref: "#/components/schemas/SecretInfo"}}
                   next_page_token: {type: string}
+                  folders: {type: array, items: {type: string}, description: Each has the prefix and a final slash.}
         default: {$ref: "#/components/responses/Error"}
   /v1/secrets:batchGet:
     post:
@@ -118,6 +120,8 @@ paths:
                 canary: {type: string, enum: ["", refuse, block], description: "Provisioners only. Makes the secret a canary: `refuse` denies every read, and `block` also blocks the reader."}
                 expires_in: {type: string, description: "Destroy this version after a duration from 1s to 3650d. By default, it never expires."}
                 request: {type: integer, minimum: 0, description: Provisioners only. The ID of the open request that this put approves. The path and scope must match the request.}
+                object: {type: boolean, description: "The value is a JSON object whose fields Vault clients see one by one. A brokered secret cannot be an object. Needs feature level 1."}
+                keep_metadata: {type: boolean, description: "Copy the current version's metadata, instead of giving `metadata`. Needs feature level 1."}
       responses:
         "200":
           description: Written.
@@ -134,6 +138,7 @@ paths:
                   replayed: {type: boolean}
                   created_at: {type: string, format: date-time}
                   binding: {$ref: "#/components/schemas/Binding"}
+                  metadata: {type: object, additionalProperties: {type: string}, description: What `keep_metadata` copied.}
         default: {$ref: "#/components/responses/Error"}
     delete:
       operationId: delete
@@ -143,6 +148,7 @@ paths:
         - {$ref: "#/components/parameters/version"}
         - {$ref: "#/components/parameters/idempotencyKey"}
         - {name: destroy, in: query, schema: {type: boolean}}
+        - {name: keep_binding, in: query, description: "When destroying all versions, keep the binding for the next put. Needs feature level 1.", schema: {type: boolean}}
       responses:
         "200": {$ref: "#/components/responses/Changed"}
         default: {$ref: "#/components/responses/Error"}
@@ -896,6 +902,7 @@ components:
         scope: {type: string}
         metadata: {type: object, additionalProperties: {type: string}}
         created_at: {type: string, format: date-time}
+        object: {type: boolean, description: The value is a JSON object of fields.}
     SecretInfo:
       type: object
       additionalProperties: false
@@ -917,6 +924,7 @@ components:
         binding: {$ref: "#/components/schemas/Binding"}
         role: {$ref: "#/components/schemas/CloudRole"}
         expires_at: {type: string, format: date-time, description: When this version will be destroyed.}
+        object: {type: boolean, description: The value is a JSON object of fields.}
     SecretRequest:
       type: object
       additionalProperties: false
@@ -950,18 +958,33 @@ components:
       properties:
         service: {type: string, description: "The name of a preset, or empty."}
         targets: {type: array, maxItems: 8, items: {$ref: "#/components/schemas/Target"}}
+        exchange: {$ref: "#/components/schemas/Exchange"}
+    Exchange:
+      type: object
+      additionalProperties: false
+      description: How a broker obtains access tokens with the value. The targets get only those tokens. It contains nothing secret. Needs feature level 1.
+      required: [kind, url, client_id]
+      properties:
+        kind: {type: string, enum: [client_credentials, refresh_token, github_app]}
+        url: {type: string, description: The HTTPS token endpoint., example: "https://id.example.com/token"}
+        client_id: {type: string, description: "The OAuth client's ID, or the GitHub App's."}
+        basic: {type: boolean, description: The client authenticates with HTTP Basic instead of form fields.}
+        params: {type: object, additionalProperties: {type: string}, description: "More form fields, such as scope. A GitHub App needs exactly repositories and permissions."}
     Target:
       type: object
       additionalProperties: false
       required: [host, place]
       properties:
         host: {type: string, description: A lowercase DNS name with at least one dot., example: api.openai.com}
-        port: {type: integer, description: "0 means 443."}
+        port: {type: integer, description: "0 means 443, or 5432 for postgres."}
         prefix: {type: string, description: "A path prefix, matched by whole segments. Empty allows every path.", example: /v1}
         methods: {type: array, items: {type: string}, description: Uppercase HTTP methods. Empty allows every method.}
-        place: {type: string, enum: [bearer, header, basic, query]}
-        name: {type: string, description: "The header or query parameter name, or the user name for basic authentication."}
+        place: {type: string, enum: [bearer, header, basic, query, postgres]}
+        name: {type: string, description: "The header or query parameter name, the user name for basic authentication, or the PostgreSQL role."}
         before: {type: string, description: "Text before the value in a header."}
+        database: {type: string, description: Only for postgres. Needs feature level 1.}
+        scheme: {type: string, description: "Only for postgres. The scheme of the URL that programs get, such as postgresql+asyncpg."}
+        parameters: {type: string, description: "Only for postgres. The query of that URL."}
     Rotation: {type: string, description: "The time between rotations, from 1s to 3650d, such as 90d, 12h or 1h30m. 0s means no schedule."}
     WatchEvent:
       type: object

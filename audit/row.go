@@ -27,6 +27,7 @@ const (
 const (
 	DetailCanary  = "canary"                    // of the put of one
 	DetailEnds    = "destroyed after "          // and the time, of a put with a TTL
+	DetailRenewal = "renewal"                   // of the rotation rows that a broker causes when it refreshes an OAuth grant
 	DetailBlocked = "the caller is blocked now" // at the end, of the read of a canary
 )
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -24,12 +25,24 @@ func (c *Client) FinishUpgrade(ctx context.Context) (*hexrv1.FinishUpgradeRespon
 	})
 }
 
+// confirmedLevel spares a bulk import one call for each put. It expires, because restoring a backup can lower the level.
+type confirmedLevel struct {
+	level uint32
+	until time.Time
+}
+
 // requireLevel must succeed before the client sends a field that needs a feature level. A node of 0.1.0 would drop the field
 // silently, and a cluster above level 0 has no such node.
 func (c *Client) requireLevel(ctx context.Context, level uint32) error {
+	if known := c.level.Load(); known != nil && known.level >= level && time.Now().Before(known.until) {
+		return nil
+	}
 	_, err := callUpgraded(ctx, c, func(ctx context.Context, n hexrv1.ClusterClient) (*hexrv1.RequireLevelResponse, error) {
 		return n.RequireLevel(ctx, &hexrv1.RequireLevelRequest{Level: level})
 	})
+	if err == nil {
+		c.level.Store(&confirmedLevel{level, time.Now().Add(10 * time.Second)})
+	}
 	return err
 }
 

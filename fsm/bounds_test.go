@@ -194,6 +194,10 @@ func greedyAgent(b bench) {
 	b.All(ok, accesses...)
 	rotated := put(long(0), agentScope, "v") // a role is not rotated
 	rotated.GetPut().Labels = fullLabels()
+	rotated.GetPut().Binding = exchanged(clientCredentials)
+	rotated.GetPut().Binding.Targets = fullBinding().GetTargets()[1:]
+	rotated.GetPut().Binding.Exchange.Params = map[string]string{"scope": strings.Repeat("s", 4000)}
+	b.One(operID, raise(1, uint32(len(b.State().EveryJoin()))), ok)
 	b.One(provID, rotated, ok)
 	b.One(provID, begin(long(0), agentScope, time.Hour), ok)
 	for range 20 {

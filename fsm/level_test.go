@@ -97,6 +97,11 @@ func TestSettingsAndEnumValuesAreGated(t *testing.T) {
 func TestLevelKeepsAccessesOutOfTheLog(t *testing.T) {
 	for name, a := range map[string]*fsmpb.Access{
 		"labels": stageWithLabels(map[string]string{"a": "b"}), "a grace": commitWithGrace(time.Minute), "a grace of 0": commitWithGrace(0),
+		"an exchange": putAs(other, exchanged(clientCredentials)), "a database": putAs(other, postgres("app")), "a connection": connect("app"),
+		"an object": putAs(object, nil), "a renewal": renewBegin(agentScope, 1), "a renewed grant": renewCommit(agentScope, 1, "v"),
+		"kept labels": putKeepingLabels(), "a kept binding": destroyKeepingBinding(),
+		"a new Vault token": vaultToken(1, 0), "a Vault token": withToken(nil, get("k", "", 0)),
+		"vault_api": {Op: &fsmpb.Access_SettingsSet{SettingsSet: &fsmpb.SettingsSet{Name: "vault_api", Value: "false"}}},
 	} {
 		b := newCluster(t)
 		a = b.Access(mainID, a)

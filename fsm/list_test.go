@@ -2,7 +2,11 @@ package fsm_test
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
+
+	"pgregory.net/rapid"
 
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
@@ -71,5 +75,51 @@ func TestListPages(t *testing.T) {
 	}
 	if page := b.list(fsm.ListQuery{Scopes: []string{agentScope}, Limit: 10, IncludeDeleted: true}); len(page.Secrets) != 0 {
 		t.Fatal("destroyed secrets are listed")
+	}
+}
+
+// TestListFolders compares the pages of a folder with what a plain listing of the same secrets implies.
+func TestListFolders(t *testing.T) {
+	scopes := []string{agentScope, tenantScope}
+	rapid.Check(t, func(rt *rapid.T) {
+		b := newCluster(t)
+		for _, path := range rapid.SliceOfN(rapid.StringMatching(`(a|a-|a0|z)(/(a|a-|a0|z)){0,3}`), 0, 80).Draw(rt, "paths") {
+			scope := rapid.SampledFrom(scopes).Draw(rt, "scope")
+			if b.One(provID, put(path, scope, "v"), ok); rapid.Bool().Draw(rt, "deleted") {
+				b.One(provID, del(path, scope), ok)
+			}
+		}
+		q := fsm.ListQuery{Scopes: scopes, Prefix: rapid.SampledFrom([]string{"", "a", "a/", "z/a/"}).Draw(rt, "prefix"), Limit: 1000}
+		var want, got []string
+		for _, s := range b.list(q).Secrets {
+			name, _, nested := strings.Cut(s.GetPath()[len(q.Prefix):], "/")
+			if folder := q.Prefix + name + "/"; !nested {
+				want = append(want, s.GetPath())
+			} else if !slices.Contains(want, folder) {
+				want = append(want, folder)
+			}
+		}
+		q.Folders, q.Limit = true, rapid.IntRange(1, 10).Draw(rt, "limit")
+		for more := true; more; more = q.After != "" {
+			page := b.list(q)
+			got, q.After = append(got, page.Folders...), page.Next
+			for _, s := range page.Secrets {
+				got = append(got, s.GetPath())
+			}
+		}
+		if slices.Sort(got); !slices.Equal(got, want) {
+			rt.Fatalf("got %v, want %v", got, want)
+		}
+	})
+}
+
+func TestListSkipsAFoldersContents(t *testing.T) {
+	b := newCluster(t)
+	for i := range 300 {
+		b.One(mainID, put(fmt.Sprintf("%d/%d", i%3, i), agentScope, "v"), ok)
+	}
+	page := b.list(fsm.ListQuery{Scopes: []string{agentScope}, Limit: 10, Folders: true})
+	if !slices.Equal(page.Folders, []string{"0/", "1/", "2/"}) || page.Looked != 3 || page.Next != "" {
+		t.Errorf("%+v", page)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
 
@@ -22,7 +23,7 @@ func (r *record) holdsGrant() bool {
 
 // renewBegin gives the lease to a broker, if the calling agent may use the grant through it.
 func (x *access) renewBegin(op *fsmpb.RenewBegin) *fsmpb.Result {
-	if refused := x.checkBroker(op.GetBroker(), "renewal"); refused != nil {
+	if refused := x.checkBroker(op.GetBroker(), audit.DetailRenewal); refused != nil {
 		return refused
 	}
 	found, v, refused := x.readable(op.GetPath(), "", 0)
@@ -59,7 +60,7 @@ func (x *access) renewCommit(op *fsmpb.RenewCommit) *fsmpb.Result {
 	}
 	r := x.record(scope, op.GetPath())
 	holds := x.holdsLease(r, op.GetGeneration())
-	x.detail = "renewal, " + x.detail
+	x.detail = audit.DetailRenewal + ", " + x.detail
 	if !holds || r.head.GetRotation().GetBase() != r.current() || !r.holdsGrant() {
 		return because(conflict(), fsmpb.Reason_REASON_LEASE_LOST)
 	}

@@ -61,7 +61,7 @@ func diskSpace(dir string) (free, total uint64) {
 // The leader refuses every other operation from spaceLow on. A new operation belongs in
 // here only if a cluster without room needs it.
 var allowedUntil = map[audit.Operation]space{
-	// What makes room, and what ends a rotation: it stores no value.
+	// What makes room, and what ends a rotation: it adds no version.
 	audit.OpDelete: spaceCritical, audit.OpDestroy: spaceCritical, audit.OpSweep: spaceCritical,
 	audit.OpRotateCommit: spaceCritical, audit.OpRotateAbort: spaceCritical,
 	audit.OpAuditArchived: spaceCritical, audit.OpAuditWitnessed: spaceCritical, audit.OpAuditRemove: spaceCritical,

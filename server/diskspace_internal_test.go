@@ -92,6 +92,19 @@ func TestWrongClassFillsNoDisk(t *testing.T) {
 	}
 }
 
+// TestRenewalsOnFullDisks: grants are renewed for as long as they can be used, and a refreshed one is never refused.
+func TestRenewalsOnFullDisks(t *testing.T) {
+	var d diskWatch
+	for _, s := range []space{spaceLow, spaceVeryLow, spaceCritical} {
+		d.verdict.Store(uint32(s))
+		begin := d.refuse(&fsmpb.Access{Op: &fsmpb.Access_RenewBegin{RenewBegin: &fsmpb.RenewBegin{}}})
+		commit := d.refuse(&fsmpb.Access{Op: &fsmpb.Access_RenewCommit{RenewCommit: &fsmpb.RenewCommit{}}})
+		if (begin == 0) != s.allows(audit.OpUse) || commit != 0 {
+			t.Errorf("%s: begin %v, commit %v", s, begin, commit)
+		}
+	}
+}
+
 // TestSilentVotersFillNoDisk: voters that don't answer, as after an outage of SPIRE, count with
 // what they said last, and as having room where they never said anything.
 func TestSilentVotersFillNoDisk(t *testing.T) {

@@ -41,6 +41,9 @@ func (d *diskWatch) refuse(a *fsmpb.Access) fsmpb.Outcome {
 	if a.GetWrongClass() != nil { // it only adds a row, as a get does, whatever was tried
 		op = audit.OpGet
 	}
+	if a.GetRenewBegin() != nil { // uses of an OAuth grant depend on it, and a renewal adds no version
+		op = audit.OpUse
+	}
 	if !space(d.verdict.Load()).allows(op) {
 		return fsmpb.Outcome_OUTCOME_NO_SPACE
 	}

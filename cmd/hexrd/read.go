@@ -16,10 +16,12 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/targets"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/visibility"
+	"github.com/hexrdev/hexrd/internal/kvdata"
 )
 
 func newGetCommand() *cobra.Command {
 	var version uint64
+	var field string
 	cmd := &cobra.Command{
 		Use: "get PATH", Short: "Read a secret's value", Args: onePath,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -31,6 +33,11 @@ func newGetCommand() *cobra.Command {
 				}
 				if err != nil {
 					return err
+				}
+				if cmd.Flags().Changed("field") {
+					if s, err = pickField(s, field); err != nil {
+						return err
+					}
 				}
 				if o.json {
 					return o.object(secretObject(s))
@@ -47,12 +54,31 @@ func newGetCommand() *cobra.Command {
 	}
 	cmd.Flags().String("scope", "", "scope to use: one of the agent's processes, or a full scope")
 	cmd.Flags().Uint64Var(&version, "version", 0, "version to read; 0 means the latest")
+	cmd.Flags().StringVar(&field, "field", "", "print only this field of a secret that a Vault client or an import stored with several")
 	return cmd
+}
+
+// pickField replaces a secret's value with one of the fields that a Vault client would see. Field names are part of the value, so errors
+// don't list them.
+func pickField(s client.Secret, name string) (client.Secret, error) {
+	fields, err := kvdata.FromValue(s.Reveal(), s.Object)
+	field, found := fields[name]
+	switch {
+	case err != nil:
+		return client.Secret{}, err
+	case !found && !s.Object:
+		return client.Secret{}, fmt.Errorf("%w: this secret is a single value and has no field %q; omit --field", client.ErrNotFound, name)
+	case !found:
+		return client.Secret{}, fmt.Errorf("%w: this secret has no field %q; omit --field to see all of them", client.ErrNotFound, name)
+	}
+	value, err := kvdata.FieldValue(field)
+	s.Value, s.Object = client.NewValue(value), false
+	return s, err
 }
 
 // secretObject is a secret as the HTTP API shows it. JSON has no strings but UTF-8, so other values are "data", in base64.
 func secretObject(s client.Secret) map[string]any {
-	object := map[string]any{"path": s.Path, "version": s.Version, "scope": s.Scope, "metadata": s.Metadata, "created_at": s.CreatedAt}
+	object := map[string]any{"path": s.Path, "version": s.Version, "scope": s.Scope, "metadata": s.Metadata, "created_at": s.CreatedAt, "object": s.Object}
 	if utf8.Valid(s.Reveal()) {
 		object["value"] = s.Text()
 	} else {

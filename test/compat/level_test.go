@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/status"
 
@@ -45,6 +46,7 @@ func TestFeatureLevel(t *testing.T) {
 	wantUpgradeNeeded(t, c.rotateWithLabels())
 	upgrade(n1)
 	wantUpgradeNeeded(t, clusterOf(n2).rotateWithLabels())
+	wantRawPutsRefused(n2, codes.InvalidArgument)
 
 	t.Log("refusals name the released nodes, whichever binary leads")
 	for _, leader := range []*node{n1, n2} {
@@ -52,6 +54,8 @@ func TestFeatureLevel(t *testing.T) {
 		wantUpgradeNeeded(t, c.rotateWithLabels(), "n2", "n3")
 		wantUpgradeNeeded(t, c.finishUpgrade(), "n2", "n3")
 		wantStageRefused(n1, "n2", "n3")
+		c.wantNewFeaturesRefused("n2", "n3")
+		wantRawPutsRefused(n1, codes.FailedPrecondition)
 	}
 	upgrade(n2)
 	wantUpgradeNeeded(t, c.finishUpgrade(), "n3")
@@ -59,6 +63,7 @@ func TestFeatureLevel(t *testing.T) {
 
 	t.Log("the level rises only when an operator asks, and all members answer")
 	wantUpgradeNeeded(t, c.rotateWithLabels())
+	c.wantNewFeaturesRefused()
 	n3.Stop()
 	wantUpgradeNeeded(t, c.finishUpgrade(), "n3")
 	n3.start(current(t))
@@ -73,6 +78,7 @@ func TestFeatureLevel(t *testing.T) {
 	c.wantLevel(highest)
 	check(t, c.rotateWithLabels())
 	c.wantKey(2, newLabels)
+	c.useNewFeatures(n1)
 	c.useReleasedCommands("highest-level")
 	c.rotateWithFirstRelease("first-at-highest", time.Hour)
 

@@ -37,6 +37,10 @@ func (h *secretHistory) change(r *hexrv1.AuditRow) {
 			}
 		}
 	case audit.OpRotateCommit.String():
+		if strings.HasPrefix(r.GetDetail(), audit.DetailRenewal) { // it keeps an expiry and a deletion
+			h.version = r.GetVersion()
+			return
+		}
 		*h = secretHistory{secretUse: h.secretUse, version: r.GetVersion()}
 	case audit.OpDelete.String(), audit.OpUndelete.String():
 		h.deleted = r.GetOperation() == audit.OpDelete.String()

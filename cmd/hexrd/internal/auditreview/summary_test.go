@@ -28,6 +28,7 @@ func TestCanariesAreNotUnused(t *testing.T) {
 func TestExpiredIsNotUnused(t *testing.T) {
 	s, put := NewSummary(time.Time{}), time.Now()
 	s.Add(&hexrv1.AuditRow{Operation: "put", Outcome: "granted", Path: "k", Detail: "approves request 7, destroyed after 1h0m0s", Time: timestamppb.New(put)})
+	s.Add(&hexrv1.AuditRow{Operation: "rotate.commit", Outcome: "granted", Path: "k", Detail: "renewal, generation 1", Time: timestamppb.New(put)})
 	for i, want := range []int{1, 0} {
 		s.Add(&hexrv1.AuditRow{Operation: "list", Outcome: "granted", Time: timestamppb.New(put.Add(time.Duration(59+i) * time.Minute))})
 		if unused, _ := s.Unused(); len(unused) != want {

@@ -165,7 +165,16 @@ func usedBy(s *hexrv1.SecretInfo) string {
 		if t.GetPort() != 0 {
 			host = fmt.Sprintf("%s:%d%s", t.GetHost(), t.GetPort(), t.GetPrefix())
 		}
+		if t.GetPlace() == hexrv1.Place_POSTGRES {
+			host = hexrv1.Printable(fmt.Sprintf("the database %s at %s as %s", t.GetDatabase(), host, t.GetName()))
+		}
 		hosts = append(hosts, host)
+	}
+	switch exchange := s.GetBinding().GetExchange(); {
+	case exchange != nil:
+		return "A broker gets access tokens from " + exchange.GetUrl() + " and sends only those to " + strings.Join(hosts, ", ")
+	case targets[0].GetPlace() == hexrv1.Place_POSTGRES:
+		return "A broker logs in to " + strings.Join(hosts, ", ")
 	}
 	return "A broker sends it to " + strings.Join(hosts, ", ")
 }
