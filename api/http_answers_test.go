@@ -136,6 +136,18 @@ func TestHTTP(t *testing.T) {
 		{"get of what only brokers use", agent, "GET", "/v1/secrets/key", "", 403, "BROKERED"},
 		{"describe with a binding", agent, "GET", "/v1/secrets/key:describe", "", 200, `"place":"bearer"`},
 		{"put for brokers by an agent", agent, "PUT", "/v1/secrets/raw", `{"value":"sk-1234567890","binding":{"targets":[{"host":"api.openai.com","place":"bearer"}]}}`, 403, "DENIED"},
+		{"put for a database", provisioner, "PUT", "/v1/secrets/db", `{"value":"pw","scope":"spiffe://hexr.cloud/agent/acme/bot/*",` +
+			`"binding":{"targets":[{"host":"db.example","place":"postgres","name":"bot","database":"app"}]}}`, 200, `"database":"app"`},
+		{"put with an exchange", provisioner, "PUT", "/v1/secrets/oauth", `{"value":"a-client-secret","scope":"spiffe://hexr.cloud/agent/acme/bot/*",` +
+			`"binding":{"targets":[{"host":"api.example","place":"bearer"}],` +
+			`"exchange":{"kind":"client_credentials","url":"https://id.example/token","client_id":"1","params":{"scope":"a b"}}}}`, 200, `"scope":"a b"`},
+		{"destroy all but the binding", provisioner, "DELETE", "/v1/secrets/oauth?destroy=true&keep_binding=true&scope=spiffe://hexr.cloud/agent/acme/bot/*", "", 200, ""},
+		{"which stays", agent, "GET", "/v1/secrets/oauth:describe", "", 200, `"kind":"client_credentials"`},
+		{"put an object", agent, "PUT", "/v1/secrets/top/sub/k", `{"value":"{}","object":true}`, 200, `"version":1`},
+		{"get an object", agent, "GET", "/v1/secrets/top/sub/k", "", 200, `"object":true`},
+		{"an object that is none", agent, "PUT", "/v1/secrets/top/sub/k", `{"value":"[]","object":true}`, 400, "not a JSON object"},
+		{"metadata both kept and given", agent, "PUT", "/v1/secrets/top/sub/k", `{"value":"x","keep_metadata":true,"metadata":{"a":"b"}}`, 400, "keep_metadata"},
+		{"list a folder", agent, "GET", "/v1/secrets?prefix=top/&folders=true", "", 200, `"folders":["top/sub/"]`},
 		{"binding without a place", agent, "PUT", "/v1/secrets/raw", `{"value":"sk-1234567890","binding":{"targets":[{"host":"api.openai.com"}]}}`, 400, "BEARER, HEADER"},
 		{"binding with a field of nobody", agent, "PUT", "/v1/secrets/raw", `{"value":"sk-1234567890","binding":{"targets":[{"url":"x"}]}}`, 400, "a target has an unknown field, or a field of the wrong type"},
 		{"binding of another type", agent, "PUT", "/v1/secrets/raw", `{"value":"sk-1234567890","binding":["api.openai.com"]}`, 400, "INVALID_ARGUMENT"},

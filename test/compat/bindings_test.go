@@ -3,6 +3,8 @@
 package compat
 
 import (
+	"encoding/json"
+	"net/http"
 	"strings"
 
 	"google.golang.org/grpc"
@@ -99,5 +101,20 @@ func (c cluster) useNewFeatures(n *node) {
 		t.Errorf("the released command reads the object as %q", got)
 	}
 	c.run(released(t), rotator, "list", "-o", "json")
+
 	c.run(current(t), operator, "settings", "set", "vault_api", "true")
+	vault := func(id, token, method, path string) (answer struct{ Auth map[string]any }) {
+		testcluster.Until(t, method+" "+path, func() bool { // this node may not have applied the setting yet
+			req, err := http.NewRequestWithContext(ctx, method, "https://"+n.addr+"/v1/"+path, nil)
+			check(t, err)
+			req.Header.Set("X-Vault-Token", token)
+			resp, err := n.ca.HTTP(id).Do(req)
+			check(t, err)
+			defer func() { _ = resp.Body.Close() }()
+			return resp.StatusCode == http.StatusOK && json.NewDecoder(resp.Body).Decode(&answer) == nil
+		})
+		return answer
+	}
+	token, _ = vault(rotator, "", http.MethodPost, "auth/cert/login").Auth["client_token"].(string)
+	vault("", token, http.MethodGet, "secret/data/object")
 }
