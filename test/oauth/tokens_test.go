@@ -32,6 +32,7 @@ func TestTokens(t *testing.T) {
 	t.Run("github app", p.testGitHubApp)
 	t.Run("client credentials", p.testClientCredentials)
 	t.Run("revoked grant", p.testRevokedGrant)
+	t.Run("shutdown", p.testShutdown)
 	t.Run("100 renewals", p.testRenewals)
 }
 
@@ -62,6 +63,24 @@ func (p *provider) testRevokedGrant(t *testing.T) {
 	p.shell(t, "! agent mcp/docs 'hexrd get mcp/docs'", "BROKERED")
 }
 
+// testShutdown stops a broker while it waits for the provider's response.
+func (p *provider) testShutdown(t *testing.T) {
+	client := p.register(t)
+	p.write(t, "refresh-token", p.consent(t, client, ""))
+	p.shell(t, putGrant+"--client-id="+client)
+	var c crowd
+	held, release := context.WithCancel(t.Context())
+	defer release()
+	hold := func(int64) { c.hangUp(); <-held.Done() }
+	p.onRefresh.Store(&hold)
+	c.call(t, p.startBroker(t, "leaving"))
+	p.shell(t, "kill -TERM $(cat leaving.pid)")
+	testcluster.Until(t, "the socket to close", func() bool { return p.command("hexrd broker --check --listen ./leaving.sock").Run() != nil })
+	release()
+	p.shell(t, callMCP, `"sub":"ann"`)
+	p.shell(t, "auditor audit query --path mcp/docs --operation rotate.commit", "leaving")
+}
+
 // testRenewals disturbs renewals at the worst moment: the provider has rotated the token, and the broker has not stored it.
 func (p *provider) testRenewals(t *testing.T) {
 	client := p.register(t)
@@ -82,9 +101,8 @@ func (p *provider) testRenewals(t *testing.T) {
 	}
 	p.onRefresh.Store(&disturb)
 	var agents sync.WaitGroup
-	brokers := []string{"b1", "b2", "b3"}
 	var urls []string
-	for _, name := range brokers {
+	for _, name := range []string{"b1", "b2", "b3"} {
 		urls = append(urls, p.startBroker(t, name))
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
@@ -99,7 +117,7 @@ func (p *provider) testRenewals(t *testing.T) {
 	agents.Wait()
 	must(t, ctx.Err())
 	p.shell(t, callMCP, `"sub":"ann"`)
-	p.shell(t, "auditor audit query --path mcp/docs --operation rotate.commit", brokers...)
+	p.shell(t, "auditor audit query --path mcp/docs --operation rotate.commit", "acme/b1", "acme/b2", "acme/b3")
 	t.Logf("%d renewals, %d responses, %d hang-ups, %d requests to retry", p.refreshed.Load(), c.served.Load(), c.hungUp.Load(), c.deferred.Load())
 	if c.hungUp.Load() == 0 || c.served.Load() == 0 {
 		t.Error("the test needs both hang-ups and responses")
@@ -109,7 +127,7 @@ func (p *provider) testRenewals(t *testing.T) {
 // startBroker returns mcpURL as an agent reaches it through a new broker. The dummy key makes `hexrd run` reveal its base URL.
 func (w *world) startBroker(t *testing.T, name string) string {
 	socket := "./" + name + ".sock"
-	w.start(t, fmt.Sprintf("hexrd dev exec /hexr/broker/acme/%s -- hexrd broker --listen %s", name, socket))
+	w.start(t, fmt.Sprintf("hexrd dev exec /hexr/broker/acme/%[1]s -- sh -c 'echo $$ > %[1]s.pid; exec hexrd broker --listen %[2]s'", name, socket))
 	w.shell(t, "echo dummy-1234567890 | provisioner put dummy --broker openai --agent acme/bot")
 	testcluster.Until(t, "the broker", func() bool { return w.command("hexrd broker --check --listen "+socket).Run() == nil })
 	out := w.start(t, "hexrd run --as acme/bot --broker "+socket+" -- sh -c 'env; exec sleep 3600'")
