@@ -15,7 +15,7 @@ def command_line(sh: Shell) -> None:
     assert sh("vault kv list secret/a").split() == ["Keys", "----", "k"]
     assert "No value found" in sh("vault kv delete secret/a/k && vault kv get secret/a/k", code=2)
     sh(f"vault kv undelete -versions={version} secret/a/k")
-    assert sh("hexrd $BOT get a/k --field user").strip() == "bot"
+    assert json.loads(sh("hexrd $BOT get a/k")) == {"user": "bot", "value": "one"}
     assert "'keys': ['k']" in sh(""""$PYTHON" -c 'import hvac; print(hvac.Client().secrets.kv.v2.list_secrets("a"))'""")
     pod = sh("vault write -field=token auth/kubernetes/login role=any jwt=@token")
     assert sh(f"VAULT_TOKEN={pod} vault kv get -field=value secret/a/k") == "one"
