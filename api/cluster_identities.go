@@ -40,6 +40,8 @@ func howToAdmit(id string, st *fsm.State) string {
 		return "agent IDs must have the form spiffe://" + trust + "/agent/TENANT/AGENT/PROCESS; register the workload with such an ID"
 	case own && strings.HasPrefix(path, "hexr/keysync/") && st.Level == 0:
 		return "the class keysync needs feature level 1; ask an operator to run `hexrd upgrade finish`"
+	case st.OIDCIssuerOf(id).GetKind() == "kubernetes" && strings.HasSuffix(st.OIDCIssuerOf(id).GetAudience(), "/broker"):
+		return ask + id + " --broker TENANT/NAME`"
 	case st.OIDCIssuerOf(id).GetKind() == "kubernetes" && len(segments[len(segments)-1]) <= maxAgentName:
 		return ask + "'spiffe://" + trust + "/oidc/" + segments[1] + "/ns/{tenant}/sa/{agent}'`"
 	case own && segments[0] == "hexr":
