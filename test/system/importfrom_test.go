@@ -46,7 +46,7 @@ func TestImportFromChecksFirst(t *testing.T) {
 func TestImportFromResumes(t *testing.T) {
 	t.Parallel()
 	c, tenant := newTenant(t)
-	const secrets = 400
+	const secrets = 500
 	var members []string
 	for i := range secrets {
 		members = append(members, fmt.Sprintf(`"%0500d": "%[1]d"`, i)) // long names fill the pipe, so the first run can't finish

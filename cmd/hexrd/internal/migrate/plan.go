@@ -23,8 +23,9 @@ import (
 const (
 	maxPath  = 512
 	maxValue = 1 << 20 // of any cluster
-	// putsPerSecond is below the default rate_per_second, so that an import causes no refusals.
+	// These are below the defaults of rate_per_second and in_flight_max.
 	putsPerSecond = 800
+	putsInFlight  = 128
 )
 
 var (
@@ -99,9 +100,9 @@ func (p *Plan) options(e *Entry) client.PutOptions {
 // for an entry that was skipped after all, because another writer or the last put of an interrupted import came first.
 func (p *Plan) Write(ctx context.Context, c *client.Client, done func(*Entry, *hexrv1.PutResponse) error) error {
 	var mu sync.Mutex
-	pace := rate.NewLimiter(putsPerSecond, workers)
+	pace := rate.NewLimiter(putsPerSecond, putsInFlight)
 	group, healthy := errgroup.WithContext(ctx)
-	group.SetLimit(workers)
+	group.SetLimit(putsInFlight)
 	for _, e := range p.Pending() {
 		if err := pace.Wait(healthy); err != nil {
 			return cmp.Or(group.Wait(), err)

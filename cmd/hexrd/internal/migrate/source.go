@@ -11,9 +11,6 @@ import (
 	"github.com/hexrdev/hexrd/internal/kvdata"
 )
 
-// workers is the number of concurrent calls to Vault or to the cluster.
-const workers = 32
-
 // Entry is a secret as its source has it. It has Fields, or else a single Value.
 type Entry struct {
 	Path    string

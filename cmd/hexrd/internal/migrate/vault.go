@@ -65,7 +65,7 @@ func (m *kvMount) walk(ctx context.Context, paths []string, progress func(int)) 
 	for len(paths) > 0 {
 		found, below := make([][]Entry, len(paths)), make([][]string, len(paths))
 		group, ctx := errgroup.WithContext(ctx)
-		group.SetLimit(workers)
+		group.SetLimit(vaultReaders)
 		for i, path := range paths {
 			group.Go(func() (err error) {
 				if isFolder(path) {

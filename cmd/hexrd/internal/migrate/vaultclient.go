@@ -21,6 +21,7 @@ import (
 )
 
 const (
+	vaultReaders = 32
 	vaultTimeout = 30 * time.Second
 	vaultBudget  = 90 * time.Second // for retries; longer than the usual interval of a rate limit quota
 )
@@ -74,7 +75,7 @@ func openVault() (*vaultClient, error) {
 			return nil, fmt.Errorf("VAULT_CACERT: %w", cmp.Or(err, errors.New("the file has no PEM certificate")))
 		}
 	}
-	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: config, MaxIdleConnsPerHost: workers}
+	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: config, MaxIdleConnsPerHost: vaultReaders}
 	return &vaultClient{&http.Client{Transport: transport, Timeout: vaultTimeout, CheckRedirect: toActiveNode}, addr, header}, nil
 }
 
