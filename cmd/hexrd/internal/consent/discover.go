@@ -113,10 +113,14 @@ func (c *Config) Register(ctx context.Context, redirect *Redirect) error {
 	if len(c.server.AuthMethods) > 0 && !slices.Contains(c.server.AuthMethods, method) {
 		method = "client_secret_" + cmp.Or(c.ClientAuth, "basic")
 	}
-	body, err := json.Marshal(map[string]any{
+	metadata := map[string]any{
 		"client_name": "hexrd", "application_type": "native", "redirect_uris": []string{redirect.URL}, "token_endpoint_auth_method": method,
 		"grant_types": []string{"authorization_code", "refresh_token"}, "response_types": []string{"code"},
-	})
+	}
+	if len(c.Scopes) > 0 { // some servers grant a client only the scopes that it registered
+		metadata["scope"] = strings.Join(c.Scopes, " ")
+	}
+	body, err := json.Marshal(metadata)
 	if err != nil {
 		return err
 	}
