@@ -78,7 +78,10 @@ func pickField(s client.Secret, name string) (client.Secret, error) {
 
 // secretObject is a secret as the HTTP API shows it. JSON has no strings but UTF-8, so other values are "data", in base64.
 func secretObject(s client.Secret) map[string]any {
-	object := map[string]any{"path": s.Path, "version": s.Version, "scope": s.Scope, "metadata": s.Metadata, "created_at": s.CreatedAt, "object": s.Object}
+	object := map[string]any{"path": s.Path, "version": s.Version, "scope": s.Scope, "metadata": s.Metadata, "created_at": s.CreatedAt}
+	if s.Object {
+		object["object"] = true
+	}
 	if utf8.Valid(s.Reveal()) {
 		object["value"] = s.Text()
 	} else {
