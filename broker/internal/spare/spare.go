@@ -23,7 +23,9 @@ const (
 	// maxAge is below the time that servers commonly wait for a first request, which is 5 s or more. If a server's timeout
 	// crossed a request on the wire, the broker could not tell whether sending it again is safe.
 	maxAge = 4 * time.Second
-	// declinedFor is how long a service gets no spares after it refused or closed one.
+	// maxHandshake detects a server with few workers. Idle spares occupy them all, so that other connections wait in its backlog.
+	maxHandshake = time.Second
+	// declinedFor is how long a service gets no spares after it refused, delayed or closed one.
 	declinedFor = time.Minute
 )
 
@@ -50,6 +52,9 @@ type spare struct {
 	expires time.Time // by the wall clock, which also runs while a laptop sleeps
 	healthy chan bool // the keeper's verdict, once it has stopped reading
 }
+
+// interrupt ends the keeper's read.
+func (c *spare) interrupt() { _ = c.conn.SetReadDeadline(time.Unix(1, 0)) }
 
 // New returns a pool that opens connections with dial. It keeps spares only while Run runs.
 func New(dial func(ctx context.Context, addr string) (net.Conn, error)) *Pool {
@@ -97,7 +102,7 @@ func (p *Pool) take(addr string) net.Conn {
 	s.ready = s.ready[1:]
 	p.mu.Unlock()
 
-	_ = c.conn.SetReadDeadline(time.Unix(1, 0)) // interrupts the keeper
+	c.interrupt()
 	if <-c.healthy && time.Now().Before(c.expires) && c.conn.SetReadDeadline(time.Time{}) == nil {
 		return c.conn
 	}
@@ -130,9 +135,7 @@ func (p *Pool) keep(ctx context.Context, s *service) {
 	for again := true; again; {
 		taken, healthy := p.offer(ctx, s)
 		if !healthy {
-			p.mu.Lock()
-			s.declined = true
-			p.mu.Unlock()
+			p.decline(s)
 			sleep.For(ctx, declinedFor) // the pool remembers the service while it has a keeper
 		}
 		p.mu.Lock()
@@ -146,17 +149,31 @@ func (p *Pool) keep(ctx context.Context, s *service) {
 	}
 }
 
+// decline makes a service's keepers close their spares.
+func (p *Pool) decline(s *service) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	s.declined = true
+	for _, c := range s.ready {
+		c.interrupt()
+	}
+}
+
 // offer opens a spare, and reads from it until it is taken or expires. A healthy connection stays open and silent.
 func (p *Pool) offer(ctx context.Context, s *service) (taken, healthy bool) {
 	expires := time.Now().Add(maxAge)
-	conn, err := p.dial(ctx, s.addr)
+	handshake, cancel := context.WithTimeout(ctx, maxHandshake)
+	conn, err := p.dial(handshake, s.addr)
+	cancel()
 	if err != nil {
 		return false, false
 	}
 	c := &spare{conn: conn, expires: expires.Round(0), healthy: make(chan bool, 1)}
 	_ = conn.SetReadDeadline(expires) // it fails only if Read will
 	p.mu.Lock()
-	s.ready = append(s.ready, c)
+	if s.ready = append(s.ready, c); s.declined {
+		c.interrupt()
+	}
 	p.mu.Unlock()
 
 	keepOpen := context.AfterFunc(ctx, func() { _ = conn.Close() })

@@ -21,6 +21,7 @@ type network struct {
 	*Pool
 	patience       time.Duration // how long a service waits for a request
 	farewell       string        // what it sends then
+	workers        chan struct{} // if set, each connection occupies a place in it
 	open, requests atomic.Int64
 }
 
@@ -40,13 +41,23 @@ func simulate(t *testing.T, n *network, test func(*testing.T)) {
 	})
 }
 
-func (n *network) connect(context.Context, string) (net.Conn, error) {
+func (n *network) connect(ctx context.Context, _ string) (net.Conn, error) {
+	if n.workers != nil {
+		select {
+		case n.workers <- struct{}{}:
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
 	time.Sleep(handshakes)
 	ours, theirs := net.Pipe()
 	n.open.Add(1)
 	go func() {
 		defer n.open.Add(-1)
 		defer theirs.Close()
+		if n.workers != nil {
+			defer func() { <-n.workers }()
+		}
 		_ = theirs.SetReadDeadline(time.Now().Add(n.patience))
 		request := make([]byte, 1)
 		if _, err := theirs.Read(request); err == nil {
@@ -106,6 +117,20 @@ func TestAStaleSpareFailsAndRepeatsNothing(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestSparesYieldToRequestsAtASingleThreadedServer(t *testing.T) {
+	n := &network{patience: time.Minute}
+	simulate(t, n, func(t *testing.T) {
+		n.workers = make(chan struct{}, 1)
+		var lost time.Duration
+		for range 100 {
+			lost += n.call(t, "a") - handshakes - roundTrip
+		}
+		if lost > 2*time.Second {
+			t.Errorf("requests waited for %s behind idle spares", lost)
+		}
+	})
 }
 
 func TestSparesAreBounded(t *testing.T) {
