@@ -12,6 +12,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/credential"
 )
 
 func (s Source) clientToken(ctx context.Context, e *hexrv1.Exchange, secret client.Value) (*Token, error) {
@@ -36,7 +37,7 @@ func (s Source) post(ctx context.Context, e *hexrv1.Exchange, clientSecret strin
 		style = oauth2.AuthStyleInHeader
 	}
 	c := clientcredentials.Config{ClientID: e.GetClientId(), ClientSecret: clientSecret, TokenURL: e.GetUrl(), EndpointParams: form, AuthStyle: style}
-	return c.Token(context.WithValue(ctx, oauth2.HTTPClient, s.client()))
+	return c.Token(credential.WithTokenClient(ctx, s.client()))
 }
 
 const checkClient = "check the client secret, --client-id and --client-auth"

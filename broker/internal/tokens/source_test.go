@@ -181,6 +181,7 @@ func TestWhatARefreshStores(t *testing.T) {
 	}{
 		{&endpoint{}, "access-1", secret},
 		{&endpoint{fields: `,"refresh_token": "next"`}, "access-1", `"next"`},
+		{&endpoint{fields: `,"refresh_token": "next", "expires_in": 3600.0`}, "access-1", `"next"`},
 		{&endpoint{body: `{"error": "bad_refresh_token"}`}, "`hexrd connect api/crm`", `"revoked":true`},
 		{&endpoint{body: `{"refresh_token": "next", "access_token": "` + strings.Repeat("x", 1<<17) + `"}`}, "cannot be sent", `"next"`},
 		{&endpoint{status: 503, body: `{"error": "invalid_grant"}`}, "retry later", ""},

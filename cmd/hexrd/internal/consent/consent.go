@@ -83,7 +83,7 @@ func (c *Config) Authorize(ctx context.Context, redirect *Redirect, show func(ur
 	for name, value := range c.Exchange().GetParams() {
 		options = append(options, oauth2.SetAuthURLParam(name, value))
 	}
-	ctx = context.WithValue(ctx, oauth2.HTTPClient, c.client())
+	ctx = credential.WithTokenClient(ctx, c.client())
 	token, err := app.Exchange(ctx, answer.Get("code"), options...)
 	switch {
 	case err != nil:
