@@ -1,7 +1,7 @@
 version: "2"
 run:
-  timeout: 10m
-  build-tags: [clients, compat]
+  timeout: 20m
+  build-tags: [browser, clients, compat, oauth]
 linters:
   default: standard
   enable:

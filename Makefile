@@ -101,6 +101,9 @@ test-release: ## Run the slower checks, after make test
 	$(MAKE) test-clients
 	$(MAKE) test-frameworks
 	$(MAKE) test-login
+	$(MAKE) test-vault
+	$(MAKE) test-postgres
+	$(MAKE) test-oauth
 	$(MAKE) deploy-check
 	$(MAKE) test-kubernetes
 

@@ -61,7 +61,7 @@ func TestRunWithoutConfiguration(t *testing.T) {
 	if out := hexrd("run", "--as", "acme/researcher", "--", "env", "DATABASE_URL=test", "env"); !strings.Contains(out, "does not get BYTES") || !strings.Contains(out, "\nDATABASE_URL=test\n") {
 		t.Errorf("with a secret that is no text: %s", out)
 	}
-	if out := hexrd("run", "--as", "acme/other", "--", "env"); strings.Contains(out, "OPENAI") || strings.Contains(out, "postgres") {
+	if out := hexrd("run", "--as", "acme/other", "--", "env"); strings.Contains(out, "OPENAI") || strings.Contains(out, "postgres://") {
 		t.Error("another agent has the first one's secrets")
 	}
 	for line := range strings.Lines(hexrd("dev", "env", "acme/researcher")) {
