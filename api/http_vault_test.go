@@ -174,9 +174,12 @@ func vaultScopes(t *testing.T, c *testcluster.Cluster) {
 	main.want("POST secret/data/shared"+data, 400, "shadowed")
 	main.want("PATCH secret/data/shared"+data, 403, "")
 	writer.want("DELETE secret/metadata/key", 403, "")
-	for _, request := range []string{"DELETE secret/data/shared", "DELETE secret/metadata/shared", `POST secret/destroy/shared {"versions":[1]}`} {
-		main.want(request, 400, "another one")
+	main.want("POST process/acme/bot/main/data/key"+data, 200, "") // hides the agent's secret from main
+	for _, request := range []string{"DELETE secret/data/%s", "DELETE secret/metadata/%s", `POST secret/destroy/%s {"versions":[1]}`} {
+		main.want(fmt.Sprintf(request, "shared"), 400, "another one")
+		main.want(fmt.Sprintf(request, "key"), 400, "another one")
 	}
+	writer.want("GET secret/data/key", 200, `"v"`)
 	researcher.want("DELETE secret/data/dir/notes", 400, "another one")
 	for _, mount := range []string{"secret", "agent/acme/", "agent/acme/*", "process/acme/bot/*", "process/acme//x", "tenant/*"} {
 		provisioner.want("POST "+mount+"/data/wide"+data, 400, "tenant/TENANT")

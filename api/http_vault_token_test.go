@@ -45,6 +45,9 @@ func TestVaultTokenLifecycle(t *testing.T) {
 	if first >= expiry.FindString(pod.want(lookup, 200, `"policies":["agent"]`)) {
 		t.Error("explicit_max_ttl was ignored")
 	}
+	if expiry.FindString(child.with(child.newToken(`POST auth/token/create {"period":"5m"}`)).want(lookup, 200, "")) == first {
+		t.Error("period was ignored")
+	}
 	for _, addr := range append(l.Addresses(), l.Addresses()...) {
 		child = child.with(child.at(addr).newToken(`POST auth/token/create {"ttl":"1h"}`))
 		child.want(lookup, 200, first)

@@ -52,21 +52,27 @@ func (r *Request) destroyAll(ctx context.Context) (*answer, error) {
 	return nil, r.change(ctx, hexrv1.Vault_Destroy_FullMethodName, &hexrv1.DestroyRequest{Path: r.path, Scope: r.mount.scope, KeepBinding: true})
 }
 
-// change succeeds for a missing secret, as in Vault. But it must not report success for a secret that the same mount reads from
-// another scope.
+// change succeeds for a missing secret, as in Vault.
 func (r *Request) change(ctx context.Context, method string, req proto.Message) error {
 	if _, err := r.node.Call(ctx, method, req); !errors.Is(err, errNotFound) {
 		return err
 	}
-	if r.mount.scope != "" {
-		return nil
+	return nil
+}
+
+// inReadScope refuses a change if the mount reads the path from another scope than it writes to. The change would miss the
+// secret that the caller sees, and could destroy one that it doesn't.
+func inReadScope(change handler) handler {
+	return func(r *Request, ctx context.Context) (*answer, error) {
+		if r.mount.scope == "" {
+			switch info, err := r.describe(ctx); {
+			case errors.Is(err, errNotFound), errors.Is(err, errDenied):
+			case err != nil:
+				return nil, err
+			case parseScope(r.node, info.GetScope()).Kind() != fsm.ScopeAgent:
+				return nil, errOtherScope
+			}
+		}
+		return change(r, ctx)
 	}
-	info, err := r.describe(ctx)
-	switch {
-	case errors.Is(err, errNotFound), errors.Is(err, errDenied):
-		return nil
-	case err == nil && parseScope(r.node, info.GetScope()).Kind() != fsm.ScopeAgent:
-		return errOtherScope
-	}
-	return err
 }

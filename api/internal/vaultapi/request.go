@@ -42,6 +42,7 @@ type body struct {
 
 	TTL      duration `json:"ttl"`
 	MaxTTL   duration `json:"explicit_max_ttl"`
+	Period   duration `json:"period"`
 	Policies []string `json:"policies"`
 	NumUses  number   `json:"num_uses"`
 }

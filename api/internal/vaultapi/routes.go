@@ -32,11 +32,11 @@ var (
 
 // kvRoutes are keyed by the segment after the mount.
 var kvRoutes = map[string]methods{
-	"data":     {"GET": (*Request).read, "POST": (*Request).write, "PATCH": (*Request).patch, "DELETE": (*Request).delete},
-	"metadata": {"GET": (*Request).metadata, "LIST": (*Request).list, "DELETE": (*Request).destroyAll, "POST": noMetadata, "PATCH": noMetadata},
+	"data":     {"GET": (*Request).read, "POST": (*Request).write, "PATCH": (*Request).patch, "DELETE": inReadScope((*Request).delete)},
+	"metadata": {"GET": (*Request).metadata, "LIST": (*Request).list, "DELETE": inReadScope((*Request).destroyAll), "POST": noMetadata, "PATCH": noMetadata},
 	"delete":   {"POST": noSingleDelete},
-	"undelete": {"POST": (*Request).undelete},
-	"destroy":  {"POST": (*Request).destroy},
+	"undelete": {"POST": inReadScope((*Request).undelete)},
+	"destroy":  {"POST": inReadScope((*Request).destroy)},
 }
 
 var tokenRoutes = map[string]methods{

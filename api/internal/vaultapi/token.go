@@ -32,7 +32,8 @@ func (r *Request) createToken(ctx context.Context) (*answer, error) {
 	if len(b.Policies) > 0 || b.NumUses != 0 {
 		return nil, errRestriction
 	}
-	shorter := cmp.Or(min(b.TTL, b.MaxTTL), b.TTL, b.MaxTTL) // 0 is unset
+	ttl := cmp.Or(b.Period, b.TTL)                       // a periodic token that is not renewed lasts one period
+	shorter := cmp.Or(min(ttl, b.MaxTTL), ttl, b.MaxTTL) // 0 is unset
 	return issued(r.node.CreateToken(ctx, time.Duration(shorter)))
 }
 
