@@ -35,6 +35,8 @@ func TestImportFromChecksFirst(t *testing.T) {
 	check(export.run(bot, exitUsage, importJSON()...), `"shared": a provisioner put it`, "4 of 7")
 	check(export.run(bot, 0, importJSON("--skip-invalid", "--dry-run")...), "a: would be stored", "key: skipped: it exists")
 	s.input(`{"a": "b"}`).run("/hexr/operator/olga", exitDenied, importJSON("--agent", bot, "--dry-run")...)
+	s.input("sk-real-key").run(ann, 0, "put", "inherited", "--broker", "openai", "--tenant", tenant)
+	check(s.input(`{"a": "hunter2", "inherited": "short"}`).run(ann, exitUsage, importJSON("--agent", bot)...), `"inherited": `, "1 of 2")
 	s.run(bot, exitNotFound, "get", "a")
 
 	check(export.run(bot, 0, importJSON("--skip-invalid")...), "1 stored, 6 skipped")

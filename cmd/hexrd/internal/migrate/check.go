@@ -35,10 +35,11 @@ func (p *Plan) Check(ctx context.Context, c *client.Client) error {
 type presence struct {
 	secrets   map[string]*hexrv1.SecretInfo // in the import's scope
 	obstacles map[string]error              // to a calling agent's put
+	brokered  map[string]bool               // a put may inherit a binding
 }
 
 func (p *Plan) survey(ctx context.Context, c *client.Client) (presence, error) {
-	found := presence{map[string]*hexrv1.SecretInfo{}, map[string]error{}}
+	found := presence{map[string]*hexrv1.SecretInfo{}, map[string]error{}, map[string]bool{}}
 	who, err := c.WhoAmI(ctx)
 	if err != nil || len(p.Pending()) == 0 {
 		return found, err
@@ -51,10 +52,10 @@ func (p *Plan) survey(ctx context.Context, c *client.Client) (presence, error) {
 		if err != nil {
 			return found, err
 		}
-		found.secrets[s.GetPath()] = s
+		found.secrets[s.GetPath()], found.brokered[s.GetPath()] = s, s.GetBinding() != nil
 	}
 	if !isAgent {
-		return found, nil
+		return found, p.surveyBroader(ctx, c, found)
 	}
 	for s, err := range c.List(ctx, client.ListOptions{Prefix: p.cfg.Prefix, PageSize: 1000, IncludeDeleted: true}) {
 		switch {
@@ -69,13 +70,32 @@ func (p *Plan) survey(ctx context.Context, c *client.Client) (presence, error) {
 	return found, nil
 }
 
+// surveyBroader finds the bindings of the agent's and the tenant's scope, which a provisioner's put in a narrower one inherits.
+func (p *Plan) surveyBroader(ctx context.Context, c *client.Client, found presence) error {
+	agent := hexrv1.SplitID(p.cfg.Scope)
+	for _, id := range []hexrv1.ID{agent, {TrustDomain: agent.TrustDomain, Tenant: agent.Tenant}} {
+		if id.Scope() == p.cfg.Scope {
+			continue
+		}
+		for s, err := range c.List(ctx, client.ListOptions{Scope: id.Scope(), Prefix: p.cfg.Prefix, PageSize: 1000, IncludeDeleted: true}) {
+			if err != nil {
+				return err
+			}
+			if s.GetBinding() != nil {
+				found.brokered[s.GetPath()] = true
+			}
+		}
+	}
+	return nil
+}
+
 // rehearse asks the cluster about the few puts that stand for all: the largest that fits, an object, and each that would inherit a binding.
 func (p *Plan) rehearse(ctx context.Context, c *client.Client, present presence) error {
 	pending := p.Pending()
 	slices.SortStableFunc(pending, func(a, b *Entry) int { return cmp.Compare(len(b.Value), len(a.Value)) })
 	var sizeFits, objectsWork bool
 	for _, e := range pending {
-		if sizeFits && (objectsWork || !e.object) && present.secrets[e.Path].GetBinding() == nil {
+		if sizeFits && (objectsWork || !e.object) && !present.brokered[e.Path] {
 			continue
 		}
 		switch err := program.RehearsePut(ctx, c, e.Path, e.Value, p.options(e)); {

@@ -8,6 +8,9 @@ import (
 	"io"
 	"unicode/utf8"
 
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/types/known/structpb"
+
 	"github.com/hexrdev/hexrd/internal/kvdata"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
@@ -46,7 +49,6 @@ func ReadJSON(r io.Reader) ([]Entry, error) {
 		return nil, fmt.Errorf("line %d is not valid JSON", 1+bytes.Count(text[:max(syntax.Offset-1, 0)], []byte("\n")))
 	}
 	decoder := json.NewDecoder(bytes.NewReader(text)) // a map would hide a name that appears twice
-	decoder.UseNumber()
 	next := nextMember
 	if opening, _ := decoder.Token(); opening == json.Delim('[') {
 		next = nextItem
@@ -64,23 +66,37 @@ func ReadJSON(r io.Reader) ([]Entry, error) {
 	return entries, nil
 }
 
-func nextMember(decoder *json.Decoder) (name string, value any, ok bool) {
+func nextMember(decoder *json.Decoder) (name string, value json.RawMessage, ok bool) {
 	key, _ := decoder.Token()
 	name, ok = key.(string)
 	err := decoder.Decode(&value)
 	return name, value, ok && err == nil
 }
 
-func nextItem(decoder *json.Decoder) (name string, value any, ok bool) {
-	var item map[string]any
+func nextItem(decoder *json.Decoder) (name string, value json.RawMessage, ok bool) {
+	var item map[string]json.RawMessage
 	err := decoder.Decode(&item)
-	name, named := item["key"].(string)
+	named := json.Unmarshal(item["key"], &name) == nil
 	value, ok = item["value"]
 	return name, value, ok && named && err == nil
 }
 
-func jsonEntry(name string, value any) Entry {
-	e := Entry{Path: name}
+// decodeExactly refuses what encoding/json would silently drop or replace, since that would change a secret.
+func decodeExactly(text []byte, into any) error {
+	if protojson.Unmarshal(text, &structpb.Value{}) != nil {
+		return errors.New("its JSON has a duplicate key, invalid Unicode or a number that is out of range")
+	}
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.UseNumber()
+	return decoder.Decode(into)
+}
+
+func jsonEntry(name string, text json.RawMessage) Entry {
+	var value any
+	e := Entry{Path: name, Err: decodeExactly(text, &value)}
+	if e.Err != nil {
+		return e
+	}
 	switch value := value.(type) {
 	case nil:
 		e.Skipped = "it is null"

@@ -36,7 +36,14 @@ func ReadKubernetes(r io.Reader) ([]Entry, error) {
 	}
 	decode := yaml.NewDecoder(bytes.NewReader(text)).Decode
 	if json.NewDecoder(bytes.NewReader(text)).Decode(&struct{}{}) == nil { // the YAML parser refuses some of JSON's escapes
-		decode = json.NewDecoder(bytes.NewReader(text)).Decode
+		stream := json.NewDecoder(bytes.NewReader(text))
+		decode = func(into any) error {
+			var document json.RawMessage
+			if err := stream.Decode(&document); err != nil {
+				return err
+			}
+			return decodeExactly(document, into)
+		}
 	}
 	var entries []Entry
 	for n := 1; ; n++ {

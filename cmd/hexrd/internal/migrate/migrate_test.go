@@ -23,6 +23,8 @@ var exports = []struct {
 	{ReadJSON, false, `[{"key": "A", "value": "v"}, {"key": "B", "val": "hunter2"}]`, `item 2 needs`},
 	{ReadJSON, false, `{"A": "hunter2", "A": "b"}`, `A: several`},
 	{ReadJSON, true, `{"a/b": "hunter2", "a": {"b": "c"}}`, `a/b: several`},
+	{ReadJSON, false, `{"A": {"p": "hunter2", "p": "b"}}`, `A: its JSON has a duplicate key`},
+	{ReadJSON, false, `[{"key": "A", "value": "hunter2\ud800"}]`, `A: its JSON has`},
 	{ReadJSON, false, `{"a b": "hunter2"}`, `a b: not a valid path`},
 	{ReadJSON, false, `{"A": "ENC[AES256_GCM,data:hunter2]"}`, `A: it is encrypted`},
 	{ReadJSON, false, `{"A": "hexr~A"}`, `A: it contains a`},
@@ -43,6 +45,7 @@ var exports = []struct {
 	{ReadKubernetes, false, secretHead + "data: hunter2", `not a valid Kubernetes manifest: check line 3`},
 	{ReadKubernetes, false, secretHead + "stringData: {a: *hunter2 }", `not a valid Kubernetes manifest`},
 	{ReadKubernetes, false, secretHead + "stringData: {a: hunter2, a: b}", `not a valid Kubernetes manifest`},
+	{ReadKubernetes, false, `{"kind": "Secret", "stringData": {"a": "hunter2", "a": "b"}}`, `not a valid Kubernetes manifest`},
 	{ReadKubernetes, false, `{"A": "hunter2"}`, `document 1 has no kind`},
 }
 
