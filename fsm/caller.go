@@ -88,11 +88,12 @@ func ParseCaller(id, trustDomain string) (Caller, error) {
 		return Caller{}, ErrCaller
 	}
 	c := Caller{ID: id, TrustDomain: trustDomain}
-	parts := strings.Split(rest, "/")
-	for _, p := range parts {
+	parts := make([]string, 0, 4)
+	for p := range strings.SplitSeq(rest, "/") {
 		if !validSegment(p) {
 			return Caller{}, ErrCaller
 		}
+		parts = append(parts, p)
 	}
 	switch {
 	case len(parts) == 4 && parts[0] == "agent":

@@ -40,7 +40,10 @@ func validateAccess(a *fsmpb.Access, trustDomain string) error {
 		trustDomain = b.GetTrustDomain()
 	}
 	op := operationOf(a)
-	caller, _ := ParseCaller(a.GetCaller(), trustDomain) // of others a rule says what they are
+	var caller Caller
+	if a.GetExpires() == 0 {
+		caller, _ = ParseCaller(a.GetCaller(), trustDomain) // of others a rule says what they are
+	}
 	switch {
 	case op.validate == nil:
 		return refuse("no operation")
