@@ -9,7 +9,9 @@ from collections.abc import Callable, Coroutine, Iterable, Mapping, Sequence
 from datetime import datetime
 from functools import partial
 from types import TracebackType
-from typing import TYPE_CHECKING, Any, Literal, TypeVar, overload
+from typing import Any, Literal, TypeVar, overload
+
+import hexr  # for annotations with names that are loaded on first use
 
 from .. import (
     _api,
@@ -35,9 +37,6 @@ from .._secret_request import SecretRequest
 from .._spiffe import Identity
 from ..errors import HexrError, InvalidRequestError, NotFoundError, UnavailableError
 from . import rotate
-
-if TYPE_CHECKING:
-    from .watch import AsyncWatch
 
 T = TypeVar("T")
 
@@ -82,7 +81,7 @@ class AsyncVaultClient:
         self._transport = AsyncTransport(Nodes(_config.addresses(base_url)), self._declared, timeout, _whoami.ask)
         self._cache = Cache(cache_ttl, partial(_tasks.Semaphore, 1))
         self._watcher = CacheWatcher(self._cache, self._transport)
-        self._watches: weakref.WeakSet[AsyncWatch] = weakref.WeakSet()
+        self._watches: weakref.WeakSet[hexr.vault.AsyncWatch] = weakref.WeakSet()
         _tasks.when_collected(self, self._transport.close)
         weakref.finalize(self, self._watcher.stop)
 
@@ -306,7 +305,7 @@ class AsyncVaultClient:
         scope: str | None = None,
         after: str | None = None,
         bookmarks: bool = False,
-    ) -> AsyncWatch:
+    ) -> hexr.vault.AsyncWatch:
         """Iterates over what changes in the scopes that this process may read: of paths with that prefix, or of exactly that
         path. It begins when you enter it or first iterate, or behind the cursor ``after``.
         ``bookmarks`` shows those, too: every 2 s, that nothing up to their cursor is to come.

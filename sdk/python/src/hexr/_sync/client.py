@@ -10,7 +10,9 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import datetime
 from functools import partial
 from types import TracebackType
-from typing import TYPE_CHECKING, Any, Literal, TypeVar, overload
+from typing import Any, Literal, TypeVar, overload
+
+import hexr  # for annotations with names that are loaded on first use
 
 from .. import (
     _api,
@@ -36,9 +38,6 @@ from .._secret_request import SecretRequest
 from .._spiffe import Identity
 from ..errors import HexrError, InvalidRequestError, NotFoundError, UnavailableError
 from . import rotate
-
-if TYPE_CHECKING:
-    from .watch import Watch
 
 T = TypeVar("T")
 
@@ -83,7 +82,7 @@ class VaultClient:
         self._transport = Transport(Nodes(_config.addresses(base_url)), self._declared, timeout, _whoami.ask)
         self._cache = Cache(cache_ttl, partial(_threads.Semaphore, 1))
         self._watcher = CacheWatcher(self._cache, self._transport)
-        self._watches: weakref.WeakSet[Watch] = weakref.WeakSet()
+        self._watches: weakref.WeakSet[hexr.vault.Watch] = weakref.WeakSet()
         _threads.when_collected(self, self._transport.close)
         weakref.finalize(self, self._watcher.stop)
 
@@ -307,7 +306,7 @@ class VaultClient:
         scope: str | None = None,
         after: str | None = None,
         bookmarks: bool = False,
-    ) -> Watch:
+    ) -> hexr.vault.Watch:
         """Iterates over what changes in the scopes that this process may read: of paths with that prefix, or of exactly that
         path. It begins when you enter it or first iterate, or behind the cursor ``after``.
         ``bookmarks`` shows those, too: every 2 s, that nothing up to their cursor is to come.
