@@ -229,9 +229,12 @@ test-tlog: ## Check an audit archive with tools that others wrote for transparen
 	for tool in $(TLOG_TOOLS); do GOBIN=$(TOOLS)/tlog $(GO) install $$tool || exit 1; done
 	HEXRD_TLOG_TOOLS=$(TOOLS)/tlog $(GO) test ./cmd/hexrd/internal/archive -run 'Fsck|Witness' -count=1 -v
 
-.PHONY: test-ui
-test-ui: ## Use the pages of hexrd ui in Chromium, and put pictures of them into bin/ui (installs Debian's chromium)
+.PHONY: chromium
+chromium:
 	command -v chromium || { apt-get update -q && apt-get install -q -y --no-install-recommends chromium fonts-dejavu-core; }
+
+.PHONY: test-ui
+test-ui: chromium ## Use the pages of hexrd ui in Chromium, and put pictures of them into bin/ui (installs Debian's chromium)
 	mkdir -p $(TOOLS)/ui
 	HEXRD_SCREENSHOTS=$(TOOLS)/ui $(GO) test -tags browser -run TestInABrowser -count=1 ./cmd/hexrd/internal/ui
 

@@ -24,7 +24,7 @@ type Grant struct {
 
 // Encode returns the secret to store.
 func (g Grant) Encode() ([]byte, error) {
-	return json.Marshal(g)
+	return json.Marshal(g) //nolint:gosec // the result is a secret's value
 }
 
 // ParseGrant reads a stored secret. Its error quotes none of it.

@@ -76,7 +76,8 @@ func (n *network) call(t *testing.T, addr string) time.Duration {
 	began := time.Now()
 	conn, err := n.Dial(t.Context(), "tcp", addr)
 	if err != nil {
-		t.Fatal(err)
+		t.Error(err)
+		return 0
 	}
 	defer conn.Close()
 	_, _ = io.WriteString(conn, "x")
