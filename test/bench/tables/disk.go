@@ -97,7 +97,7 @@ func measureDisk(ctx context.Context, o options) (rows []row, err error) {
 // day makes a day's accesses, archives them, and moves the clocks to the next day.
 func (w *weeks) day(ctx context.Context) error {
 	w.days++
-	if err := w.fill(ctx, emptySecrets, w.days*diskRows); err != nil {
+	if err := w.fill(ctx, emptySecrets, emptySecrets, w.days*diskRows); err != nil {
 		return err
 	}
 	archive := exec.CommandContext(ctx, w.hexrd, "dev", "exec", "--dir", w.devDir(), auditor, "--", w.hexrd, "audit", "archive", "--to", w.archive)

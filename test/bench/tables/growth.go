@@ -235,7 +235,7 @@ func (r *growth) auditRows(ctx context.Context) error {
 		sizes[i] += int(before[mRows])
 	}
 	for _, size := range sizes {
-		if err := r.fill(ctx, growthStart, size); err != nil {
+		if err := r.fill(ctx, emptySecrets, growthStart, size); err != nil {
 			return err
 		}
 		cost, err := r.query(ctx, auditor, who)

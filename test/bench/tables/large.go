@@ -13,6 +13,7 @@ import (
 
 const (
 	rowsBatch     = 100 // paths of a batch that makes audit rows
+	mediumSecrets = 200_000
 	restarts      = 3
 	snapshotLimit = 10 * time.Minute
 	snapshotPoll  = 50 * time.Millisecond
@@ -24,16 +25,21 @@ func (r *standard) large(ctx context.Context) ([]row, error) {
 	if r.secrets == 0 {
 		return nil, nil
 	}
-	if err := r.fill(ctx, r.secrets, r.auditRows); err != nil {
+	rows, filled, err := r.medium(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := r.fill(ctx, filled, r.secrets, r.auditRows); err != nil {
 		return nil, err
 	}
 	with := fmt.Sprintf(" %d secrets, %d audit rows", r.secrets, r.auditRows)
 	c := r.config(bench.Get, 64, bench.All)
 	c.Secrets = r.secrets
-	rows, err := r.besideEmpty(ctx, c, with)
+	gets, err := r.besideEmpty(ctx, c, with)
 	if err != nil {
 		return nil, err
 	}
+	rows = append(rows, gets...)
 	for _, more := range []func(context.Context, bench.Config) (row, error){r.snapshotStall, r.restart, r.resident} {
 		row, err := more(ctx, c)
 		if err != nil {
@@ -45,6 +51,20 @@ func (r *standard) large(ctx context.Context) ([]row, error) {
 	return rows, nil
 }
 
+// medium measures gets on the way to a much larger store. It returns how many secrets the store then has.
+func (r *standard) medium(ctx context.Context) (rows []row, filled int, err error) {
+	if r.secrets <= mediumSecrets {
+		return nil, emptySecrets, nil
+	}
+	if err := r.fill(ctx, emptySecrets, mediumSecrets, 0); err != nil {
+		return nil, 0, err
+	}
+	c := r.config(bench.Get, 64, bench.All)
+	c.Secrets = mediumSecrets
+	rows, err = r.besideEmpty(ctx, c, fmt.Sprintf(" %d secrets", mediumSecrets))
+	return rows, mediumSecrets, err
+}
+
 // besideEmpty compares gets on the large store with gets on a second, nearly empty cluster, in turns. Earlier figures
 // would not do, because the machine's speed may have changed since.
 func (r *standard) besideEmpty(ctx context.Context, c bench.Config, with string) (_ []row, err error) {
@@ -53,6 +73,7 @@ func (r *standard) besideEmpty(ctx context.Context, c bench.Config, with string)
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, empty.close()) }()
+	clear(r.seen) // of another size
 	empty.seen = r.seen
 	if err := empty.prepare(ctx); err != nil {
 		return nil, err
@@ -75,10 +96,11 @@ func (r *standard) besideEmpty(ctx context.Context, c bench.Config, with string)
 	}, nil
 }
 
-// fill writes secrets, and reads them until the audit has at least rows rows.
-func (r *run) fill(ctx context.Context, secrets, rows int) error {
+// fill adds to the filled secrets, and reads them until the audit has at least rows rows.
+func (r *run) fill(ctx context.Context, filled, secrets, rows int) error {
 	r.say("writing %d secrets", secrets)
 	c := r.config(bench.Get, 1, bench.All)
+	c.Secrets = filled
 	from := c.Each()
 	c.Secrets = secrets
 	if from < c.Each() {
