@@ -50,6 +50,7 @@ func newFlooded(t testing.TB) *flooded {
 	if _, err := f.operator.SetSetting(t.Context(), "jwt_svid", "true"); err != nil {
 		t.Fatal(err)
 	}
+	f.addIssuer()
 	f.fill()
 	if _, err := f.neighbour.Put(t.Context(), "k", []byte("v"), client.PutOptions{}); err != nil {
 		t.Fatal(err)

@@ -14,15 +14,21 @@ import (
 // Floods of connections, handshakes and HTTP requests.
 
 func (f *flooder) tokens(ctx context.Context) {
+	token := "Bearer eyJhbGciOiJFUzI1NiIsImtpZCI6ImsxIn0.eyJzdWIiOiJ4In0." + strings.Repeat("A", 86)
+	f.asStranger(ctx, http.MethodGet, "/v1/whoami", http.Header{"Authorization": {token}}, nil)
+}
+
+// asStranger repeats a request without a certificate.
+func (f *flooder) asStranger(ctx context.Context, method, route string, header http.Header, body []byte) {
 	cfg := f.tls.Clone()
 	cfg.Certificates = nil
 	web := &http.Client{Transport: &http.Transport{TLSClientConfig: cfg, MaxIdleConnsPerHost: 64}}
 	f.many(ctx, 64, func(int) {
-		req, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+f.addr+"/v1/whoami", nil)
+		req, err := http.NewRequestWithContext(ctx, method, "https://"+f.addr+route, bytes.NewReader(body))
 		if err != nil {
 			panic(err)
 		}
-		req.Header.Set("Authorization", "Bearer eyJhbGciOiJFUzI1NiIsImtpZCI6ImsxIn0.eyJzdWIiOiJ4In0."+strings.Repeat("A", 86))
+		req.Header = header
 		f.request(web, req)
 	})
 }

@@ -52,6 +52,7 @@ var floods = map[string]func(*flooder, context.Context){
 	"empty queries":  (*flooder).emptyQueries,
 	"old watches":    (*flooder).oldWatches,
 	"bad tokens":     (*flooder).tokens,
+	"bad logins":     (*flooder).logins,
 	"handshakes":     (*flooder).handshakes,
 	"connections":    (*flooder).connections,
 	"slow headers":   (*flooder).slowHeaders,
