@@ -35,6 +35,9 @@ func surfaceOfCommand(cmd *cobra.Command) {
 	}
 	flag := func(f *pflag.Flag) {
 		fmt.Printf("flag %s --%s: %s, default %q, without a value %q\n", path, f.Name, f.Value.Type(), f.DefValue, f.NoOptDefVal)
+		if f.Value.Type() == "stringArray" && f.DefValue == "[]" { // it can also be given once, and never splits its value
+			fmt.Printf("flag %s --%s: string, default %q, without a value %q\n", path, f.Name, "", f.NoOptDefVal)
+		}
 		if f.Shorthand != "" {
 			fmt.Printf("flag %s -%s: --%s\n", path, f.Shorthand, f.Name)
 		}
