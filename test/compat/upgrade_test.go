@@ -34,7 +34,7 @@ func TestRollingUpgrade(t *testing.T) {
 	c.fill("old-leads")
 	c.lead(n1)
 	c.fill("new-leads")
-	before := c.read("new-leads")
+	before := clusterOf(n2).read("new-leads") // from a released node, since an upgraded one also lists the settings that are new
 
 	t.Log("a released node installs a snapshot of the upgraded one")
 	replace(n3, released(t), n1)
