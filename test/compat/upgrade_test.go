@@ -3,6 +3,8 @@
 package compat
 
 import (
+	"maps"
+	"strings"
 	"testing"
 
 	"github.com/hexrdev/hexrd/internal/testcluster"
@@ -34,7 +36,10 @@ func TestRollingUpgrade(t *testing.T) {
 	c.fill("old-leads")
 	c.lead(n1)
 	c.fill("new-leads")
-	before := clusterOf(n2).read("new-leads") // from a released node, since an upgraded one also lists the settings that are new
+	before := c.read("new-leads")
+	// An upgraded node also lists the settings that are new, so the baseline has those of a released one.
+	maps.DeleteFunc(before.answers, func(question, _ string) bool { return strings.HasPrefix(question, "setting ") })
+	clusterOf(n2).readSettings(before.answers)
 
 	t.Log("a released node installs a snapshot of the upgraded one")
 	replace(n3, released(t), n1)
