@@ -20,9 +20,7 @@ type Dotenv struct {
 }
 
 // ReadDotenv reads .env files, of which the later ones win. It returns nil if there are none.
-// An empty path names no file, so that a script can pass --import "$FILE" with the variable unset.
 func ReadDotenv(paths, allowedHosts []string) (*Dotenv, error) {
-	paths = slices.DeleteFunc(slices.Clone(paths), func(path string) bool { return path == "" })
 	switch {
 	case len(paths) == 0 && len(allowedHosts) > 0:
 		return nil, usageError(errors.New("--allow-host requires --import"))
