@@ -55,7 +55,7 @@ demo: build ## Build, and show the main job on a three-node cluster
 	$(TOOLS)/hexrd dev tour
 
 .PHONY: test
-test: ## Run what every change has to pass: five minutes on two cores
+test: ## Run what every change has to pass: eight minutes on two cores
 	@df -Pk "$${TMPDIR:-/tmp}" | awk 'NR == 2 && $$4 < $(ROOM_GIB) * 2^20 { print "the tests need $(ROOM_GIB) GiB free in TMPDIR, or their nodes refuse puts: make room, as with go clean -cache"; exit 1 }'
 	$(MAKE) -j2 compile $(VENV)/installed
 	$(MAKE) lint
