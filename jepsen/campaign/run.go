@@ -74,8 +74,9 @@ func (r *run) live(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	load, cancel := context.WithTimeout(ctx, r.plan.Time)
+	load, cancel := context.WithCancel(ctx)
 	defer cancel()
+	defer time.AfterFunc(r.plan.Time, cancel).Stop() // not a deadline: Recover takes a node that misses one for stalled
 	if r.plan.kills > 0 {
 		go r.endAfter(load, cancel)
 	}

@@ -38,7 +38,7 @@ func alone(do func(context.Context, *Target, *rand.Rand) (string, error)) func(c
 		defer t.hands.Unlock()
 		t.surroundings.Lock()
 		defer t.surroundings.Unlock()
-		if err := recoverUntilEnd(ctx, t); err != nil {
+		if err := t.Cluster.Recover(ctx); err != nil {
 			return "", err
 		}
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 3*changeLimit)
@@ -46,15 +46,6 @@ func alone(do func(context.Context, *Target, *rand.Rand) (string, error)) func(c
 		detail, err := do(ctx, t, r)
 		return detail, errors.Join(err, t.Cluster.Recover(ctx))
 	}
-}
-
-// recoverUntilEnd waits until all nodes are healthy or the run ends. It hides the run's deadline from Recover, which would take a node
-// that misses it for stalled.
-func recoverUntilEnd(run context.Context, t *Target) error {
-	ctx, cancel := context.WithCancel(context.WithoutCancel(run))
-	defer cancel()
-	defer context.AfterFunc(run, cancel)()
-	return t.Cluster.Recover(ctx)
 }
 
 // goesOn checks that the cluster is available, with a call that goes through the log.
