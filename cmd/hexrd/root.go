@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os/signal"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"syscall"
@@ -45,8 +44,9 @@ every access. Callers authenticate with their X.509-SVID.
 Exit codes: 0 success; 1 failure; 2 usage error; 3 not found; 4 denied; 5 conflict with
 another change; 6 unavailable; 7 not authenticated; 8 throttled; 9 not allowed in the
 cluster's current state.`,
-		SilenceUsage: true, SilenceErrors: true,
+		SilenceUsage: true, SilenceErrors: true, Version: version(),
 	}
+	root.SetVersionTemplate("{{.Version}}\n")
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		return usageError(fmt.Errorf("%w: see `%s --help`", err, cmd.CommandPath()))
 	})
@@ -173,23 +173,4 @@ func withClient(cmd *cobra.Command, do func(context.Context, *client.Client) err
 		return err
 	}
 	return errors.Join(do(ctx, c), c.Close())
-}
-
-func newVersionCommand() *cobra.Command {
-	return &cobra.Command{
-		Use: "version", Short: "Print the version", Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			_, err := fmt.Fprintln(cmd.OutOrStdout(), version())
-			return err
-		},
-	}
-}
-
-// version is the module's, as the build recorded it.
-func version() string {
-	info, ok := debug.ReadBuildInfo()
-	if !ok || info.Main.Version == "" {
-		return "unknown"
-	}
-	return info.Main.Version
 }

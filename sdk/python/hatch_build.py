@@ -30,7 +30,7 @@ class Program(BuildHookInterface):  # type: ignore[type-arg]
         system, processor = target["GOOS"], target["GOARCH"]
         program = Path(self.directory) / f"hexrd-{system}-{processor}"
         subprocess.run(
-            ["go", "build", "-ldflags=-s -w", "-o", program, "./cmd/hexrd"],
+            ["go", "build", "-trimpath", "-ldflags=-s -w", "-o", program, "./cmd/hexrd"],
             cwd=REPOSITORY,
             env={**os.environ, "CGO_ENABLED": "0"},
             check=True,

@@ -2,6 +2,8 @@ apiVersion: v2
 name: hexrd
 description: Keeps the credentials of AI agents
 type: application
-version: 0.2.0
+# deploy/version.sh writes both versions.
+version: "0.3.0"
+appVersion: "0.3.0"
 kubeVersion: ">=1.29.0-0" # the example's sidecar starts before its agent
 home: https://github.com/hexrdev/hexrd
