@@ -1,4 +1,4 @@
-"""The spellings of the first release (docs/upgrading.md). They keep working, and each warns once.
+"""The spellings of the first release (docs/convert.md). They keep working, and each warns once.
 
 This module adds them to today's classes and functions when those are defined, so that signatures, type checkers, help()
 and dir() show only today's spellings. `import hexr` loads it, so it imports little and late.
