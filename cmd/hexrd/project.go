@@ -12,7 +12,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/program"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/sourcecode"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
@@ -59,7 +59,7 @@ func (w workplace) defaultAgent(ctx context.Context, projects dev.Projects) (age
 
 // programAgent returns the identities of a program that was started without --as, and why.
 func (w workplace) programAgent(ctx context.Context, command []string, projects dev.Projects) (ids, why string, err error) {
-	declared, imported := program.DeclaredAgent(command)
+	declared, imported := sourcecode.DeclaredAgent(command)
 	if declared == "" {
 		return w.defaultAgent(ctx, projects)
 	}

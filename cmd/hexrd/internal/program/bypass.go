@@ -6,12 +6,11 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"time"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
-	"github.com/hexrdev/hexrd/internal/textfile"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/sourcecode"
 )
 
 // bypass is a library call that does not reach the broker, and so fails with a placeholder.
@@ -52,7 +51,7 @@ func (cfg *Config) WarnOfBypasses(ctx context.Context, a *Access, command []stri
 	if len(hidden) == 0 {
 		return
 	}
-	source := sourceOf(command)
+	source := sourcecode.Of(command)
 	for _, b := range bypasses {
 		remedied := cfg.Proxy && !b.evenProxy || b.unless != "" && strings.Contains(source, b.unless)
 		if hidden[b.key] && !remedied && regexp.MustCompile(b.call).MatchString(source) {
@@ -64,22 +63,6 @@ func (cfg *Config) WarnOfBypasses(ctx context.Context, a *Access, command []stri
 			cfg.say("fetch in Node %s ignores --proxy. Use Node 22.21, 24 or later, or call undici's setGlobalDispatcher(new EnvHttpProxyAgent())", version)
 		}
 	}
-}
-
-// sourceOf concatenates the Python, JavaScript and TypeScript files that a command names.
-func sourceOf(command []string) string {
-	files := entryFiles(command)
-	for _, arg := range command {
-		if slices.Contains([]string{".js", ".mjs", ".cjs", ".ts", ".mts", ".cts"}, filepath.Ext(arg)) {
-			files = append(files, arg)
-		}
-	}
-	var all []byte
-	for _, file := range files {
-		source, _ := textfile.ReadRegular(file) // the interpreter's own error says more
-		all = append(append(all, source...), '\n')
-	}
-	return string(all)
 }
 
 // nodeVersion returns the version of the Node that a program runs on, such as v20.19.0, or "" if it is unknown.

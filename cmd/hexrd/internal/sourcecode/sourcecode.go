@@ -1,4 +1,5 @@
-package program
+// Package sourcecode reads the program that a command would start, without running it.
+package sourcecode
 
 import (
 	"cmp"
@@ -39,6 +40,22 @@ func DeclaredAgent(command []string) (_ string, imported bool) {
 		}
 	}
 	return cmp.Or(strings.Join(ids, ","), agent), imported
+}
+
+// Of concatenates the Python, JavaScript and TypeScript files that a command names.
+func Of(command []string) string {
+	files := entryFiles(command)
+	for _, arg := range command {
+		if slices.Contains([]string{".js", ".mjs", ".cjs", ".ts", ".mts", ".cts"}, filepath.Ext(arg)) {
+			files = append(files, arg)
+		}
+	}
+	var all []byte
+	for _, file := range files {
+		source, _ := textfile.ReadRegular(file) // the interpreter's own error says more
+		all = append(append(all, source...), '\n')
+	}
+	return string(all)
 }
 
 // entryFiles returns the files that a command names: agent.py, or the module of `python -m agent` or `uvicorn agent:app`.
