@@ -1,6 +1,12 @@
+# make demo and make test are written for macOS too: GNU make 3.81 and BSD tools.
 .DEFAULT_GOAL := help
 
 GO ?= go
+# Go compiles every dependency again for each set of flags. So every go command, also in scripts and tests, inherits
+# those of a release. Only the race detector needs cgo.
+export CGO_ENABLED := 0
+export GOFLAGS := $(strip $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath)
+
 TOOLS := $(CURDIR)/bin
 SCHEMATHESIS := $(TOOLS)/schemathesis/bin/st
 KUBERNETES := $(TOOLS)/kubernetes
@@ -13,15 +19,15 @@ SECRETS ?= 20000
 SEED ?= $(shell date +%s)
 # A node refuses puts below 5 GiB of free disk (docs/operations.md#disks), and the tests write some more.
 ROOM_GIB := 6
-# Time limit for long steps. SIGQUIT makes a Go program that hangs print its stacks.
-BOUND := timeout --foreground --signal=QUIT --kill-after=30 20m
+# Time limit for long steps, where GNU timeout exists. SIGQUIT makes a Go program that hangs print its stacks.
+BOUND := $(if $(shell timeout --version 2>/dev/null),timeout --foreground --signal=QUIT --kill-after=30 20m)
 JEPSEN = $(GO) run ./jepsen -seed $(SEED) -python $(VENV)/bin/python
 
 HEXRD_TEST_BIN := $(TOOLS)/test/hexrd
 # More tests run at once than there are cores, since clusters mostly wait. golangci-lint runs go vet.
 GO_TEST = HEXRD_TEST_BIN=$(HEXRD_TEST_BIN) GORACE=atexit_sleep_ms=0 $(GO) test -vet=off -parallel 6 -timeout 20m
 # The packages whose tests start clusters or fill a store, the slow ones first, and all others.
-CLUSTERS = $(shell $(GO) list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./test/... ./server/... ./jepsen/... ./api ./client ./... | grep -E '/internal/testcluster\b|^\S*/hexrd/(node|cluster|store) ' | cut -d' ' -f1)
+CLUSTERS = $(shell $(GO) list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./test/... ./server/... ./jepsen/... ./api ./client ./... | grep -E '/internal/testcluster[] ]|^[^ ]*/hexrd/(node|cluster|store) ' | cut -d' ' -f1)
 UNITS = $(filter-out $(CLUSTERS),$(shell $(GO) list ./...))
 
 # Released commits. test-compat compares with RELEASED, and converts the data of FIRST, which has an older format.
@@ -30,17 +36,21 @@ FIRST := 8f0e94c
 RELEASES := $(TOOLS)/releases
 
 # Versions of the tools that the checks run. They are not dependencies of the module.
-GOLANGCI_LINT := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
+GOLANGCI_LINT := $(TOOLS)/go/github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0/golangci-lint
 GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.9.0
 CYCLONEDX := github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0
 TLOG_TOOLS := github.com/transparency-dev/tessera/cmd/fsck@v1.0.4 filippo.io/torchwood/cmd/litewitness@v0.6.1 filippo.io/torchwood/cmd/witnessctl@v0.6.1
-OASDIFF := github.com/oasdiff/oasdiff@v1.46.0
-GRIFFE := griffe==2.5.0
+OASDIFF := $(TOOLS)/go/github.com/oasdiff/oasdiff@v1.46.0/oasdiff
+GRIFFE := $(TOOLS)/griffe-2.5.0
 PROTOVALIDATE := github.com/bufbuild/protovalidate@v1.2.2
+
+# A tool's path holds its version, so only a new version builds it again.
+$(TOOLS)/go/%:
+	GOBIN=$(@D) $(GO) install $(*D)
 
 .PHONY: help
 help: ## List the targets
-	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{ printf "  %-12s %s\n", $$1, $$2 }'
+	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{ printf "  %-16s %s\n", $$1, $$2 }'
 
 .PHONY: build
 build: ## Build bin/hexrd
@@ -55,41 +65,41 @@ demo: build ## Build, and show the main job on a three-node cluster
 	$(TOOLS)/hexrd dev tour
 
 .PHONY: test
-test: ## Run what every change has to pass: eight minutes on two cores
+test: ## Run every package's tests, the Python tests and the tour
 	@df -Pk "$${TMPDIR:-/tmp}" | awk 'NR == 2 && $$4 < $(ROOM_GIB) * 2^20 { print "the tests need $(ROOM_GIB) GiB free in TMPDIR, or their nodes refuse puts: make room, as with go clean -cache"; exit 1 }'
 	$(MAKE) -j2 compile $(VENV)/installed
-	$(MAKE) lint
-	$(MAKE) -j3 --output-sync test-clusters test-python test-units test-tour
+	$(MAKE) -j3 test-clusters test-python test-units test-tour
 
 # Compile first, so that no compiler slows down the tests' clusters. Tests run bin/test/hexrd, which has the fault points.
 .PHONY: compile
 compile: build
 	$(GO) build -tags hexrdfault -buildvcs=false -o $(HEXRD_TEST_BIN) ./cmd/hexrd
-	$(GO) build -race $(UNITS)
 
-# These are built like a release, without cgo: they share its compiled packages, and link in two thirds of the time.
 .PHONY: test-clusters
 test-clusters: compile
-	CGO_ENABLED=0 $(GO_TEST) -short -p 4 -trimpath $(CLUSTERS)
+	$(GO_TEST) -short -p 4 $(CLUSTERS)
 
 .PHONY: test-units
 test-units: compile
-	$(GO_TEST) -short -p 1 -race $(UNITS)
+	$(GO_TEST) -short -p 1 $(UNITS)
 
 .PHONY: test-tour
 test-tour: build
 	$(BOUND) $(TOOLS)/hexrd dev tour > $(TOOLS)/tour.log || { cat $(TOOLS)/tour.log; exit 1; }
 
+.PHONY: check
+check: ## Run the linters, the type checkers and the race detector (needs a C compiler)
+	$(MAKE) -j2 lint check-python
+	$(MAKE) test-race
+
 .PHONY: test-race
-test-race: compile ## Run the tests of clusters and of the store under the race detector
-	$(GO) build -race ./...
-	$(GO_TEST) -short -p 2 -race $(CLUSTERS)
+test-race: compile ## Run the Go tests of make test under the race detector
+	CGO_ENABLED=1 $(GO) build -race ./...
+	CGO_ENABLED=1 $(GO_TEST) -short -p 2 -race $(CLUSTERS) $(UNITS)
 
 .PHONY: test-release
 test-release: ## Run the slower checks, after make test
-	$(MAKE) test-race
 	$(MAKE) jepsen-short SEED=11
-	$(MAKE) check-python
 	$(MAKE) wheels
 	$(MAKE) test-long
 	$(MAKE) test-compat
@@ -107,9 +117,12 @@ test-release: ## Run the slower checks, after make test
 	$(MAKE) deploy-check
 	$(MAKE) test-kubernetes
 
+.PHONY: test-slow
+test-slow: ## Run the checks that would take CI past an hour
+
 .PHONY: test-compat
-test-compat: $(RELEASES)/$(RELEASED)/hexrd $(RELEASES)/$(FIRST)/hexrd build $(TOOLS)/oasdiff $(TOOLS)/griffe/installed ## Check that released programs and data keep working, and upgrade a released cluster
-	HEXRD_BIN=$(TOOLS)/hexrd HEXRD_OASDIFF=$(TOOLS)/oasdiff HEXRD_GRIFFE_PYTHON=$(TOOLS)/griffe/bin/python \
+test-compat: $(RELEASES)/$(RELEASED)/hexrd $(RELEASES)/$(FIRST)/hexrd build $(OASDIFF) $(GRIFFE)/installed ## Check that released programs and data keep working, and upgrade a released cluster
+	HEXRD_BIN=$(TOOLS)/hexrd HEXRD_OASDIFF=$(OASDIFF) HEXRD_GRIFFE_PYTHON=$(GRIFFE)/bin/python \
 	HEXRD_RELEASED=$(RELEASES)/$(RELEASED)/hexrd HEXRD_RELEASED_TREE=$(RELEASES)/$(RELEASED)/tree \
 	HEXRD_FIRST=$(RELEASES)/$(FIRST)/hexrd HEXRD_FIRST_TREE=$(RELEASES)/$(FIRST)/tree \
 	$(GO) test -tags compat -count=1 -timeout 20m ./test/compat/...
@@ -120,25 +133,21 @@ $(RELEASES)/%/hexrd:
 	rm -rf $(@D) && mkdir -p $(@D)/tree && git archive $* | tar x -C $(@D)/tree
 	cd $(@D)/tree && $(GO) build -buildvcs=false -o $@ ./cmd/hexrd
 
-$(TOOLS)/oasdiff: Makefile
-	GOBIN=$(TOOLS) $(GO) install $(OASDIFF)
-	touch $@
-
-$(TOOLS)/griffe/installed: Makefile
+$(TOOLS)/griffe-%/installed:
 	$(PYTHON) -m venv $(@D)
-	$(@D)/bin/pip install -q --disable-pip-version-check $(GRIFFE)
+	$(@D)/bin/pip install -q --disable-pip-version-check griffe==$*
 	touch $@
 
 .PHONY: wheels
 wheels: ## Build the Python wheels, each with the program hexrd, for Linux and macOS, into bin/wheels
 	for system in linux darwin; do for arch in amd64 arm64; do \
-		GOFLAGS=-trimpath GOOS=$$system GOARCH=$$arch $(PYTHON) -m pip wheel -q --no-deps -w $(TOOLS)/wheels ./sdk/python || exit 1; \
+		GOOS=$$system GOARCH=$$arch $(PYTHON) -m pip wheel -q --no-deps -w $(TOOLS)/wheels ./sdk/python || exit 1; \
 	done; done
 
 # It needs root, as buildah does for an image without a container engine.
 .PHONY: image
 image: ## Build the container image hexrd (needs buildah and ca-certificates, from Debian)
-	CGO_ENABLED=0 GOOS=linux $(GO) build -trimpath -ldflags='-s -w' -o $(TOOLS)/image/hexrd ./cmd/hexrd
+	GOOS=linux $(GO) build -ldflags='-s -w' -o $(TOOLS)/image/hexrd ./cmd/hexrd
 	cat $$(ls /usr/share/ca-certificates/mozilla/*.crt | LC_ALL=C sort) > $(TOOLS)/image/ca-certificates.crt
 	buildah build --storage-driver vfs --isolation chroot --arch $$($(GO) env GOARCH) --timestamp 0 --tag hexrd --file deploy/image/Containerfile $(TOOLS)/image
 
@@ -155,12 +164,9 @@ $(KUBERNETES)/installed:
 	touch $@
 
 .PHONY: release
-release: $(TOOLS)/cyclonedx-gomod ## Build programs, wheels, images, bills of materials and checksums of this commit into bin/release
-	deploy/release.sh
-
-$(TOOLS)/cyclonedx-gomod: Makefile
+release: ## Build programs, wheels, images, bills of materials and checksums of this commit into bin/release
 	GOBIN=$(TOOLS) $(GO) install $(CYCLONEDX)
-	touch $@
+	deploy/release.sh
 
 .PHONY: test-long
 test-long: compile ## Run in full the tests that make test shortens or skips
@@ -168,7 +174,7 @@ test-long: compile ## Run in full the tests that make test shortens or skips
 
 .PHONY: test-python
 test-python: build $(VENV)/installed ## Build the Python SDK's wheel, and test it from a clean virtual environment
-	cd sdk/python && $(VENV)/bin/mypy && HEXRD_BIN=$(TOOLS)/hexrd $(BOUND) $(VENV)/bin/python -m pytest -q -n 3 --dist worksteal
+	cd sdk/python && HEXRD_BIN=$(TOOLS)/hexrd $(BOUND) $(VENV)/bin/python -m pytest -q -n 3 --dist worksteal
 
 # An edit of the SDK replaces only the SDK in the environment.
 $(VENV)/installed: $(VENV)/dependencies $(TOOLS)/wheel/built
@@ -179,19 +185,18 @@ $(VENV)/dependencies: sdk/python/pyproject.toml | $(TOOLS)/wheel/built
 	rm -rf $(VENV)
 	$(PYTHON) -m venv $(VENV)
 	$(VENV)/bin/pip install -q --upgrade pip
-	cd sdk/python && $(VENV)/bin/pip install -q $$(ls $(TOOLS)/wheel/*.whl)[$(EXTRAS)] --group test
+	cd sdk/python && $(VENV)/bin/pip install -q --no-compile $$(ls $(TOOLS)/wheel/*.whl)[$(EXTRAS)] --group test
 	touch $@
 
-# With -trimpath, this build shares its compiled packages with those of the wheels and the image.
 $(TOOLS)/wheel/built: sdk/python/pyproject.toml $(shell find sdk/python/src -type f -not -name '*.pyc')
 	rm -rf $(@D)
-	GOFLAGS=-trimpath $(PYTHON) -m pip wheel -q --no-deps -w $(@D) ./sdk/python
+	$(PYTHON) -m pip wheel -q --no-deps -w $(@D) ./sdk/python
 	touch $@
 
 .PHONY: check-python
-check-python: ## Run pyright and ruff on the Python SDK, and ruff on test/, in the environment of test-python
+check-python: $(VENV)/installed ## Run ruff, mypy and pyright on the Python SDK, and ruff on test/
 	$(VENV)/bin/pip install -q 'pyright[nodejs]>=1.1.400,<2' 'ruff>=0.12,<1'
-	cd sdk/python && $(VENV)/bin/ruff check && $(VENV)/bin/ruff format --check && $(VENV)/bin/pyright --pythonpath $(VENV)/bin/python
+	cd sdk/python && $(VENV)/bin/ruff check && $(VENV)/bin/ruff format --check && $(VENV)/bin/mypy && $(VENV)/bin/pyright --pythonpath $(VENV)/bin/python
 	$(VENV)/bin/ruff check test && $(VENV)/bin/ruff format --check test
 
 .PHONY: bench-python
@@ -202,14 +207,10 @@ bench-python: ## Measure what the Python SDK costs, in the environment of test-p
 vet: lint
 
 .PHONY: lint
-lint: $(TOOLS)/golangci-lint ## Run golangci-lint: go vet, gofmt, which package may import which, and more
-	$(TOOLS)/golangci-lint run --allow-serial-runners
+lint: $(GOLANGCI_LINT) ## Run golangci-lint: go vet, gofmt, which package may import which, and more
+	$(GOLANGCI_LINT) run --allow-serial-runners
 	cd test/bench/etcd && $(GO) vet ./... # a module of its own
 	@! gofmt -l $(filter-out bin/,$(wildcard */)) | grep . || { echo "run gofmt -w"; exit 1; } # also the files that the linter's build leaves out
-
-$(TOOLS)/golangci-lint: Makefile
-	GOBIN=$(TOOLS) $(GO) install $(GOLANGCI_LINT)
-	touch $@
 
 .PHONY: vuln
 vuln: ## Run govulncheck (needs its vulnerability database)
