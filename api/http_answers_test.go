@@ -182,6 +182,8 @@ func TestHTTP(t *testing.T) {
 		{"delete again", agent, "DELETE", "/v1/secrets/raw", "", 404, "NOT_FOUND"},
 		{"undelete", agent, "POST", "/v1/secrets/raw:undelete", "", 200, `"version":3`},
 		{"undelete what lives", agent, "POST", "/v1/secrets/raw:undelete", "", 409, "VERSION_CONFLICT"},
+		{"roll back", agent, "POST", "/v1/secrets/raw:rollback", `{"expected_version":3}`, 200, `"restored":2`},
+		{"roll back to no version", agent, "POST", "/v1/secrets/raw:rollback", `{"version":9}`, 404, "no such earlier version"},
 		{"destroy", agent, "DELETE", "/v1/secrets/raw?destroy=true", "", 200, `"path":"raw"`},
 		{"undelete what is destroyed", agent, "POST", "/v1/secrets/raw:undelete", "", 412, "DESTROYED"},
 		{"who am I", agent, "GET", "/v1/whoami", "", 200, `"class":"agent"`},

@@ -86,6 +86,15 @@ func decodePut(path string, r *http.Request, body []byte) (proto.Message, error)
 	return req, b.End()
 }
 
+func decodeRollback(path string, r *http.Request, body []byte) (proto.Message, error) {
+	b := fields.BodyOf(r, body)
+	req := &hexrv1.RollbackRequest{Path: path, Scope: b.Text("scope"), Version: b.Number("version")}
+	if b.Has("expected_version") {
+		req.ExpectedVersion = proto.Uint64(b.Number("expected_version"))
+	}
+	return req, b.End()
+}
+
 func decodeBatchGet(_ string, r *http.Request, body []byte) (proto.Message, error) {
 	b := fields.BodyOf(r, body)
 	return &hexrv1.BatchGetRequest{Paths: fields.Of[[]string](b, "paths"), Scope: b.Text("scope")}, b.End()

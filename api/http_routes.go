@@ -96,6 +96,7 @@ var secretRoutes = map[string]map[string]route{
 	":describe": {"GET": {method: hexrv1.Vault_Describe_FullMethodName, decode: decodeAs[hexrv1.DescribeRequest]("path")}},
 	":versions": {"GET": {method: hexrv1.Vault_Versions_FullMethodName, decode: decodeAs[hexrv1.VersionsRequest]("path")}},
 	":undelete": {"POST": {method: hexrv1.Vault_Undelete_FullMethodName, decode: decodeUndelete}},
+	":rollback": {"POST": {method: hexrv1.Vault_Rollback_FullMethodName, decode: decodeRollback}},
 	":request":  {"POST": {method: hexrv1.Vault_RequestSecret_FullMethodName, decode: decodeAs[hexrv1.RequestSecretRequest]("path")}},
 	":deny":     {"POST": {method: hexrv1.Vault_DenyRequest_FullMethodName, decode: decodeAs[hexrv1.DenyRequestRequest]("path")}},
 
@@ -124,7 +125,7 @@ func findRoute(answer http.Header, r *http.Request) (*route, error) {
 		}
 		methods, ok := secretRoutes[verb]
 		if !ok {
-			return nil, invalid("path: unknown verb; use :describe, :versions, :undelete, :request, :deny, :rotateBegin, :rotateStage, :rotateCommit, :rotateAbort or :rotation")
+			return nil, invalid("path: unknown verb; use :describe, :versions, :undelete, :rollback, :request, :deny, :rotateBegin, :rotateStage, :rotateCommit, :rotateAbort or :rotation")
 		}
 		rt, err := forMethod(answer, methods, r, secret)
 		if err == nil && rt.method == hexrv1.Vault_Delete_FullMethodName && r.URL.Query().Has("destroy") {

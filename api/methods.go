@@ -80,6 +80,7 @@ func methodTable(s services) map[string]*method {
 		audited(hexrv1.Vault_List_FullMethodName, audit.OpList, unary(s.vault.List)),
 		audited(hexrv1.Vault_Delete_FullMethodName, audit.OpDelete, unary(s.vault.Delete)),
 		audited(hexrv1.Vault_Undelete_FullMethodName, audit.OpUndelete, unary(s.vault.Undelete)),
+		audited(hexrv1.Vault_Rollback_FullMethodName, audit.OpPut, unary(s.vault.Rollback)),
 		audited(hexrv1.Vault_Destroy_FullMethodName, audit.OpDestroy, unary(s.vault.Destroy)),
 		audited(hexrv1.Vault_Describe_FullMethodName, audit.OpDescribe, unary(s.vault.Describe)),
 		audited(hexrv1.Vault_Versions_FullMethodName, audit.OpVersions, unary(s.vault.Versions)),
@@ -93,6 +94,7 @@ func methodTable(s services) map[string]*method {
 		{hexrv1.Vault_CheckUse_FullMethodName, brokers, 0, unary(s.vault.CheckUse)},
 		{hexrv1.Vault_RenewBegin_FullMethodName, brokers, audit.OpRotateBegin, unary(s.vault.RenewBegin)}, // in the log, the caller is the agent
 		{hexrv1.Vault_RenewCommit_FullMethodName, brokers, audit.OpRotateCommit, unary(s.vault.RenewCommit)},
+		{hexrv1.Vault_SetClientSecret_FullMethodName, []fsm.Class{fsm.ClassProvisioner}, audit.OpRotateStage, unary(s.vault.SetClientSecret)},
 		audited(hexrv1.Vault_IssueToken_FullMethodName, audit.OpIssueToken, unary(s.vault.IssueToken)),
 		audited(hexrv1.Vault_RequestSecret_FullMethodName, audit.OpRequestCreate, unary(s.vault.RequestSecret)),
 		audited(hexrv1.Vault_ListRequests_FullMethodName, audit.OpRequestList, unary(s.vault.ListRequests)),

@@ -212,6 +212,45 @@ paths:
       responses:
         "200": {$ref: "#/components/responses/Changed"}
         default: {$ref: "#/components/responses/Error"}
+  /v1/secrets/{path}:rollback:
+    parameters:
+      - {$ref: "#/components/parameters/path"}
+    post:
+      operationId: rollback
+      description: >-
+        Copies an earlier version to a new one, with its metadata, expiry and canary mark. Fails with BINDING_CHANGED unless that version
+        is known to have had today's binding. Needs feature level 2.
+      parameters:
+        - {$ref: "#/components/parameters/idempotencyKey"}
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                scope: {type: string}
+                version: {type: integer, minimum: 0, description: "The version to restore. By default, the one before the current version."}
+                expected_version: {type: integer, minimum: 0}
+      responses:
+        "200":
+          description: The new version.
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                required: [path, version, scope, replayed, restored]
+                properties:
+                  path: {type: string}
+                  version: {type: integer}
+                  scope: {type: string}
+                  replayed: {type: boolean}
+                  restored: {type: integer, description: The version that was copied.}
+                  expires_at: {type: string, format: date-time}
+                  binding: {$ref: "#/components/schemas/Binding"}
+        default: {$ref: "#/components/responses/Error"}
   /v1/secrets/{path}:rotateBegin:
     parameters:
       - {$ref: "#/components/parameters/path"}

@@ -165,13 +165,21 @@ var reasonRefusals = map[fsmpb.Reason]*refusal.Error{
 
 	fsmpb.Reason_REASON_BROKERED_OBJECT:   invalid("value: a brokered secret is a single value, not an object of fields. With a Vault client, write only the field `value`"),
 	fsmpb.Reason_REASON_NEEDS_PRIVATE_KEY: invalid("value: this secret's binding is for a GitHub App, so it needs the app's private key in PEM. " + rebind),
-	fsmpb.Reason_REASON_NEEDS_GRANT:       invalid("value: this secret's binding is for an OAuth grant with a refresh token: run `hexrd connect` to get one. " + rebind),
-	fsmpb.Reason_REASON_NEEDS_PASSWORD:    invalid("value: a PostgreSQL password must be one line of 1 byte to 8 KiB, and not a `hexrd run` placeholder"),
+	fsmpb.Reason_REASON_NEEDS_GRANT: invalid("value: this secret's binding is for an OAuth grant with a refresh token: run `hexrd connect` to get one. " +
+		"To replace only its client secret, use `hexrd put PATH --client-secret-file FILE`. " + rebind),
+	fsmpb.Reason_REASON_NEEDS_PASSWORD: invalid("value: a PostgreSQL password must be one line of 1 byte to 8 KiB, and not a `hexrd run` placeholder"),
 	fsmpb.Reason_REASON_NEEDS_EXCHANGE: invalid("value: this is a private key or an OAuth grant, and its binding would send it as an API key. " +
 		"Use `hexrd put --broker github --app` or `hexrd connect`, or `hexrd put --broker none` to let agents read it directly"),
 	fsmpb.Reason_REASON_ROLE_WITH_EXCHANGE: invalid("role: this path's binding has a token exchange, which a cloud role cannot use: choose another path, or destroy that secret first"),
 	fsmpb.Reason_REASON_NOT_RENEWABLE:      invalid("this secret is not an OAuth grant, so a broker cannot renew it"),
 	fsmpb.Reason_REASON_NOT_ROTATABLE:      invalid("this secret is an OAuth grant, which brokers renew: replace it with `hexrd connect`"),
+	fsmpb.Reason_REASON_NO_GRANT:           invalid("this secret is not an OAuth grant with a refresh token. If its value is a client secret, put the new one as the value"),
+
+	fsmpb.Reason_REASON_NO_EARLIER_VERSION: errNotFound.With("this secret has no such earlier version: `hexrd versions` lists those that are kept"),
+	fsmpb.Reason_REASON_BINDING_CHANGED: refusal.New(codes.FailedPrecondition, "BINDING_CHANGED",
+		"that version is not known to have had today's binding, so nothing was changed. If a put changed the binding, put any value with the earlier binding, "+
+			"then use `hexrd rollback --version`. A version that was readable, or was replaced before feature level 2, must be put again"),
+	fsmpb.Reason_REASON_ROLLBACK_OF_GRANT: invalid("this secret is an OAuth grant, and a provider may revoke it if it sees an earlier refresh token: replace it with `hexrd connect`"),
 
 	fsmpb.Reason_REASON_OLD_CHECKPOINT: refusal.New(codes.Aborted, "OLD_CHECKPOINT",
 		"the cluster already has a newer witnessed checkpoint: have the witnesses sign a new one"),

@@ -60,7 +60,9 @@ func (v *vaultService) Use(ctx context.Context, req *hexrv1.UseRequest) (*hexrv1
 	bound := bindingInfo(r.GetSecret().GetBinding())
 	resp := &hexrv1.UseResponse{Version: secret.GetVersion(), Scope: secret.GetScope(), Target: bound.GetTargets()[0], Exchange: bound.GetExchange()}
 	if resp.Exchange != nil { // a broker that knows no exchanges would send value to the target
-		resp.ExchangeSecret = secret.GetValue()
+		if resp.ExchangeSecret, err = v.withClientSecret(agent, secret.GetValue(), r.GetSecret().GetClientSecret()); err != nil {
+			return nil, err
+		}
 	} else {
 		resp.Value = secret.GetValue()
 	}

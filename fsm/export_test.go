@@ -14,3 +14,6 @@ var ScanDirectory = scan
 
 // Levels is the table of what came after level 0.
 var Levels = levels
+
+// BindingDigest is what a version remembers of its binding.
+var BindingDigest = bindingDigest

@@ -63,7 +63,7 @@ func (x *access) release(r *record, v *fsmpb.VersionMeta) *fsmpb.Result {
 	s := r.secret(x.t, v)
 	if size := int(v.GetSize()); size <= *x.capture {
 		*x.capture -= size
-		value := x.value(r, x.version)
+		value := x.value(r, v.GetVersion())
 		s.Sealed, s.Digest, s.RequestId = value.GetSealed(), value.GetDigest(), value.GetRequestId()
 	}
 	return fsmpb.Granted(&fsmpb.Result_Secret{Secret: s})

@@ -144,6 +144,32 @@ var levels = map[protoreflect.FullName]uint32{
 	"hexr.fsm.v1.REASON_ROLE_WITH_EXCHANGE":        1,
 	"hexr.fsm.v1.REASON_NOT_RENEWABLE":             1,
 	"hexr.fsm.v1.REASON_NOT_ROTATABLE":             1,
+
+	// Uses
+	"hexr.fsm.v1.Use.scope": 2,
+
+	// Rollbacks
+	"hexr.fsm.v1.Access.rollback":            2,
+	"hexr.fsm.v1.Rollback.path":              2,
+	"hexr.fsm.v1.Rollback.scope":             2,
+	"hexr.fsm.v1.Rollback.version":           2,
+	"hexr.fsm.v1.Rollback.expected_version":  2,
+	"hexr.fsm.v1.Written.restored":           2,
+	"hexr.fsm.v1.Written.expires_at":         2,
+	"hexr.fsm.v1.VersionMeta.binding_digest": 2,
+	"hexr.fsm.v1.REASON_NO_EARLIER_VERSION":  2,
+	"hexr.fsm.v1.REASON_BINDING_CHANGED":     2,
+	"hexr.fsm.v1.REASON_ROLLBACK_OF_GRANT":   2,
+
+	// Client secrets
+	"hexr.fsm.v1.Access.set_client_secret": 2,
+	"hexr.fsm.v1.SetClientSecret.path":     2,
+	"hexr.fsm.v1.SetClientSecret.scope":    2,
+	"hexr.fsm.v1.SetClientSecret.sealed":   2,
+	"hexr.fsm.v1.SetClientSecret.size":     2,
+	"hexr.fsm.v1.Head.client_secret":       2,
+	"hexr.fsm.v1.Secret.client_secret":     2,
+	"hexr.fsm.v1.REASON_NO_GRANT":          2,
 }
 
 // LevelOf returns the feature level that an access needs.

@@ -90,9 +90,12 @@ var operations = map[protoreflect.Name]operation{
 	"vault_token":   {audit.OpIssueToken, writers, true, validateVaultToken, on((*fsmpb.Access).GetVaultToken, (*access).vaultToken)},
 	"renew_begin":   {audit.OpRotateBegin, agents, false, validateRenewBegin, on((*fsmpb.Access).GetRenewBegin, (*access).renewBegin)},
 	"renew_commit":  {audit.OpRotateCommit, []Class{ClassBroker}, false, validateRenewCommit, on((*fsmpb.Access).GetRenewCommit, (*access).renewCommit)},
+	"rollback":      {audit.OpPut, writers, false, validateChange, on((*fsmpb.Access).GetRollback, (*access).rollback)},
 	"oidc_add":      {audit.OpIdentityAdd, nodes, false, validateOIDCAdd, on((*fsmpb.Access).GetOidcAdd, (*access).oidcAdd)},
 	"oidc_remove":   {audit.OpIdentityRemove, operators, false, validateOIDCRemove, on((*fsmpb.Access).GetOidcRemove, (*access).oidcRemove)},
 	"oidc_set_keys": {audit.OpIdentityAdd, []Class{ClassKeysync}, false, validateOIDCSetKeys, on((*fsmpb.Access).GetOidcSetKeys, (*access).oidcSetKeys)},
+
+	"set_client_secret": {audit.OpRotateStage, []Class{ClassProvisioner}, false, validateClientSecret, on((*fsmpb.Access).GetSetClientSecret, (*access).setClientSecret)},
 
 	"join":             {audit.OpMemberJoin, nodes, false, validateJoin, on((*fsmpb.Access).GetJoin, (*access).join)},
 	"key_release":      {audit.OpKeyRelease, nodes, false, validateKeyRelease, on((*fsmpb.Access).GetKeyRelease, (*access).keyRelease)},

@@ -84,6 +84,11 @@ func (x *access) checkPut(op *fsmpb.Put, r *record, bound *fsmpb.Binding) *fsmpb
 	if refused := checkFit(bound, op.GetForm(), op.GetUnsendable()); refused != nil {
 		return refused
 	}
+	return x.checkWrite(op, r)
+}
+
+// checkWrite has the checks of a put that don't depend on what the value is.
+func (x *access) checkWrite(op *fsmpb.Put, r *record) *fsmpb.Result {
 	if op.ExpectedVersion != nil {
 		live := uint64(0)
 		if x.live(r) {
@@ -142,6 +147,8 @@ func (x *access) write(op *fsmpb.Put, r *record, bound *fsmpb.Binding) {
 		x.dropPending(r) // the agent or broker may not finish any more, so its lease must not hold up the provisioner's
 		r.head.Rotation = nil
 	}
+	x.dropClientSecret(r)
+	x.rememberBinding(r)
 	r.bind(bound)
 	v := x.addVersion(r, op.GetSealed(), op.GetSize(), labels)
 	v.Object = op.GetForm() == fsmpb.Form_FORM_OBJECT

@@ -278,5 +278,5 @@ func (x *access) empty(r *record) {
 	}
 	x.unscheduleRotation(r)
 	r.head.Versions, r.head.DeletedAt, r.head.ByProvisioner = nil, 0, false
-	r.head.Current, r.head.Rotation, r.head.Period = 0, nil, 0
+	r.head.Current, r.head.Rotation, r.head.Period, r.head.ClientSecret = 0, nil, 0, 0
 }

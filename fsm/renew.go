@@ -26,7 +26,11 @@ func (x *access) renewBegin(op *fsmpb.RenewBegin) *fsmpb.Result {
 	if refused := x.checkBroker(op.GetBroker(), audit.DetailRenewal); refused != nil {
 		return refused
 	}
-	found, v, refused := x.readable(op.GetPath(), "", 0)
+	scope := ""
+	if x.st.Level >= 2 { // the use may have named its scope
+		scope = op.GetScope()
+	}
+	found, v, refused := x.readable(op.GetPath(), scope, 0)
 	if refused != nil {
 		return refused
 	}

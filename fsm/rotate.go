@@ -155,6 +155,7 @@ func (x *access) rotateCommit(op *fsmpb.RotateCommit) *fsmpb.Result {
 		r.head.Previous = old.GetVersion()
 		state.Previous, state.PreviousUntil = old.GetVersion(), old.GetExpiresAt()
 	}
+	x.rememberBinding(r)
 	pending.Pending = false
 	r.head.ByProvisioner = rot.GetByProvisioner()
 	r.head.Rotation = nil

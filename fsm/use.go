@@ -39,6 +39,7 @@ func (x *access) use(op *fsmpb.Use) *fsmpb.Result {
 	res := x.release(r, v)
 	if secret := res.GetSecret(); secret != nil {
 		secret.Binding = &fsmpb.Binding{Service: allowed.GetService(), Targets: []*fsmpb.Target{target}, Exchange: allowed.GetExchange()}
+		secret.ClientSecret = x.releaseClientSecret(r)
 	}
 	return res
 }

@@ -250,6 +250,11 @@ const (
 	// OAuth grants
 	Reason_REASON_NOT_RENEWABLE Reason = 80
 	Reason_REASON_NOT_ROTATABLE Reason = 81
+	Reason_REASON_NO_GRANT      Reason = 82
+	// Rollbacks
+	Reason_REASON_NO_EARLIER_VERSION Reason = 90
+	Reason_REASON_BINDING_CHANGED    Reason = 91
+	Reason_REASON_ROLLBACK_OF_GRANT  Reason = 92
 )
 
 // Enum value maps for Reason.
@@ -305,6 +310,10 @@ var (
 		75: "REASON_NEEDS_PASSWORD",
 		80: "REASON_NOT_RENEWABLE",
 		81: "REASON_NOT_ROTATABLE",
+		82: "REASON_NO_GRANT",
+		90: "REASON_NO_EARLIER_VERSION",
+		91: "REASON_BINDING_CHANGED",
+		92: "REASON_ROLLBACK_OF_GRANT",
 	}
 	Reason_value = map[string]int32{
 		"REASON_NONE":               0,
@@ -357,6 +366,10 @@ var (
 		"REASON_NEEDS_PASSWORD":     75,
 		"REASON_NOT_RENEWABLE":      80,
 		"REASON_NOT_ROTATABLE":      81,
+		"REASON_NO_GRANT":           82,
+		"REASON_NO_EARLIER_VERSION": 90,
+		"REASON_BINDING_CHANGED":    91,
+		"REASON_ROLLBACK_OF_GRANT":  92,
 	}
 )
 
@@ -741,6 +754,8 @@ type Access struct {
 	//	*Access_VaultToken
 	//	*Access_RenewBegin
 	//	*Access_RenewCommit
+	//	*Access_Rollback
+	//	*Access_SetClientSecret
 	Op            isAccess_Op `protobuf_oneof:"op"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1479,6 +1494,24 @@ func (x *Access) GetRenewCommit() *RenewCommit {
 	return nil
 }
 
+func (x *Access) GetRollback() *Rollback {
+	if x != nil {
+		if x, ok := x.Op.(*Access_Rollback); ok {
+			return x.Rollback
+		}
+	}
+	return nil
+}
+
+func (x *Access) GetSetClientSecret() *SetClientSecret {
+	if x != nil {
+		if x, ok := x.Op.(*Access_SetClientSecret); ok {
+			return x.SetClientSecret
+		}
+	}
+	return nil
+}
+
 type isAccess_Op interface {
 	isAccess_Op()
 }
@@ -1755,6 +1788,14 @@ type Access_RenewCommit struct {
 	RenewCommit *RenewCommit `protobuf:"bytes,107,opt,name=renew_commit,json=renewCommit,proto3,oneof"`
 }
 
+type Access_Rollback struct {
+	Rollback *Rollback `protobuf:"bytes,108,opt,name=rollback,proto3,oneof"`
+}
+
+type Access_SetClientSecret struct {
+	SetClientSecret *SetClientSecret `protobuf:"bytes,109,opt,name=set_client_secret,json=setClientSecret,proto3,oneof"`
+}
+
 func (*Access_Bootstrap) isAccess_Op() {}
 
 func (*Access_Get) isAccess_Op() {}
@@ -1890,6 +1931,10 @@ func (*Access_VaultToken) isAccess_Op() {}
 func (*Access_RenewBegin) isAccess_Op() {}
 
 func (*Access_RenewCommit) isAccess_Op() {}
+
+func (*Access_Rollback) isAccess_Op() {}
+
+func (*Access_SetClientSecret) isAccess_Op() {}
 
 // Result is what became of one access.
 type Result struct {
@@ -2137,7 +2182,7 @@ type Result_Secret struct {
 }
 
 type Result_Written struct {
-	Written *Written `protobuf:"bytes,21,opt,name=written,proto3,oneof"` // put, delete, undelete, destroy, renew_commit
+	Written *Written `protobuf:"bytes,21,opt,name=written,proto3,oneof"` // put, delete, undelete, destroy, rollback, renew_commit, set_client_secret
 }
 
 type Result_VersionList struct {
@@ -2316,7 +2361,7 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\x04mark\x18\x05 \x01(\v2\x11.hexr.fsm.v1.MarkR\x04mark\"T\n" +
 	"\rProposalReply\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12-\n" +
-	"\aresults\x18\x03 \x03(\v2\x13.hexr.fsm.v1.ResultR\aresults\"\x8f\"\n" +
+	"\aresults\x18\x03 \x03(\v2\x13.hexr.fsm.v1.ResultR\aresults\"\x90#\n" +
 	"\x06Access\x12\x12\n" +
 	"\x04salt\x18\x01 \x01(\fR\x04salt\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12\x16\n" +
@@ -2412,7 +2457,9 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"vaultToken\x12:\n" +
 	"\vrenew_begin\x18j \x01(\v2\x17.hexr.fsm.v1.RenewBeginH\x00R\n" +
 	"renewBegin\x12=\n" +
-	"\frenew_commit\x18k \x01(\v2\x18.hexr.fsm.v1.RenewCommitH\x00R\vrenewCommitB\x04\n" +
+	"\frenew_commit\x18k \x01(\v2\x18.hexr.fsm.v1.RenewCommitH\x00R\vrenewCommit\x123\n" +
+	"\brollback\x18l \x01(\v2\x15.hexr.fsm.v1.RollbackH\x00R\brollback\x12J\n" +
+	"\x11set_client_secret\x18m \x01(\v2\x1c.hexr.fsm.v1.SetClientSecretH\x00R\x0fsetClientSecretB\x04\n" +
 	"\x02op\"\xf2\a\n" +
 	"\x06Result\x12.\n" +
 	"\aoutcome\x18\x01 \x01(\x0e2\x14.hexr.fsm.v1.OutcomeR\aoutcome\x12\x10\n" +
@@ -2477,7 +2524,7 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\x11OUTCOME_NO_ISSUER\x10\x12\x12\x18\n" +
 	"\x14OUTCOME_LONG_SUBJECT\x10\x13\x12\x12\n" +
 	"\x0eOUTCOME_CANARY\x10\x14\x12\x14\n" +
-	"\x10OUTCOME_NO_SPACE\x10(*\x85\n" +
+	"\x10OUTCOME_NO_SPACE\x10(*\xf3\n" +
 	"\n" +
 	"\x06Reason\x12\x0f\n" +
 	"\vREASON_NONE\x10\x00\x12\x1c\n" +
@@ -2530,7 +2577,11 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\x19REASON_ROLE_WITH_EXCHANGE\x10J\x12\x19\n" +
 	"\x15REASON_NEEDS_PASSWORD\x10K\x12\x18\n" +
 	"\x14REASON_NOT_RENEWABLE\x10P\x12\x18\n" +
-	"\x14REASON_NOT_ROTATABLE\x10QB$Z\"github.com/hexrdev/hexrd/fsm/fsmpbb\x06proto3"
+	"\x14REASON_NOT_ROTATABLE\x10Q\x12\x13\n" +
+	"\x0fREASON_NO_GRANT\x10R\x12\x1d\n" +
+	"\x19REASON_NO_EARLIER_VERSION\x10Z\x12\x1a\n" +
+	"\x16REASON_BINDING_CHANGED\x10[\x12\x1c\n" +
+	"\x18REASON_ROLLBACK_OF_GRANT\x10\\B$Z\"github.com/hexrdev/hexrd/fsm/fsmpbb\x06proto3"
 
 var (
 	file_fsm_fsmpb_entry_proto_rawDescOnce sync.Once
@@ -2626,21 +2677,23 @@ var file_fsm_fsmpb_entry_proto_goTypes = []any{
 	(*VaultToken)(nil),      // 76: hexr.fsm.v1.VaultToken
 	(*RenewBegin)(nil),      // 77: hexr.fsm.v1.RenewBegin
 	(*RenewCommit)(nil),     // 78: hexr.fsm.v1.RenewCommit
-	(*Secret)(nil),          // 79: hexr.fsm.v1.Secret
-	(*Written)(nil),         // 80: hexr.fsm.v1.Written
-	(*VersionList)(nil),     // 81: hexr.fsm.v1.VersionList
-	(*ListGrant)(nil),       // 82: hexr.fsm.v1.ListGrant
-	(*AuditGrant)(nil),      // 83: hexr.fsm.v1.AuditGrant
-	(*TokenSet)(nil),        // 84: hexr.fsm.v1.TokenSet
-	(*Settings)(nil),        // 85: hexr.fsm.v1.Settings
-	(*BlockSet)(nil),        // 86: hexr.fsm.v1.BlockSet
-	(*Swept)(nil),           // 87: hexr.fsm.v1.Swept
-	(*KeySet)(nil),          // 88: hexr.fsm.v1.KeySet
-	(*IdentityRules)(nil),   // 89: hexr.fsm.v1.IdentityRules
-	(*TokenGrant)(nil),      // 90: hexr.fsm.v1.TokenGrant
-	(*RotationState)(nil),   // 91: hexr.fsm.v1.RotationState
-	(*SecretRequest)(nil),   // 92: hexr.fsm.v1.SecretRequest
-	(*SVIDGrant)(nil),       // 93: hexr.fsm.v1.SVIDGrant
+	(*Rollback)(nil),        // 79: hexr.fsm.v1.Rollback
+	(*SetClientSecret)(nil), // 80: hexr.fsm.v1.SetClientSecret
+	(*Secret)(nil),          // 81: hexr.fsm.v1.Secret
+	(*Written)(nil),         // 82: hexr.fsm.v1.Written
+	(*VersionList)(nil),     // 83: hexr.fsm.v1.VersionList
+	(*ListGrant)(nil),       // 84: hexr.fsm.v1.ListGrant
+	(*AuditGrant)(nil),      // 85: hexr.fsm.v1.AuditGrant
+	(*TokenSet)(nil),        // 86: hexr.fsm.v1.TokenSet
+	(*Settings)(nil),        // 87: hexr.fsm.v1.Settings
+	(*BlockSet)(nil),        // 88: hexr.fsm.v1.BlockSet
+	(*Swept)(nil),           // 89: hexr.fsm.v1.Swept
+	(*KeySet)(nil),          // 90: hexr.fsm.v1.KeySet
+	(*IdentityRules)(nil),   // 91: hexr.fsm.v1.IdentityRules
+	(*TokenGrant)(nil),      // 92: hexr.fsm.v1.TokenGrant
+	(*RotationState)(nil),   // 93: hexr.fsm.v1.RotationState
+	(*SecretRequest)(nil),   // 94: hexr.fsm.v1.SecretRequest
+	(*SVIDGrant)(nil),       // 95: hexr.fsm.v1.SVIDGrant
 }
 var file_fsm_fsmpb_entry_proto_depIdxs = []int32{
 	4,  // 0: hexr.fsm.v1.Entry.check:type_name -> hexr.fsm.v1.Check
@@ -2718,29 +2771,31 @@ var file_fsm_fsmpb_entry_proto_depIdxs = []int32{
 	76, // 72: hexr.fsm.v1.Access.vault_token:type_name -> hexr.fsm.v1.VaultToken
 	77, // 73: hexr.fsm.v1.Access.renew_begin:type_name -> hexr.fsm.v1.RenewBegin
 	78, // 74: hexr.fsm.v1.Access.renew_commit:type_name -> hexr.fsm.v1.RenewCommit
-	1,  // 75: hexr.fsm.v1.Result.outcome:type_name -> hexr.fsm.v1.Outcome
-	2,  // 76: hexr.fsm.v1.Result.reason:type_name -> hexr.fsm.v1.Reason
-	79, // 77: hexr.fsm.v1.Result.secret:type_name -> hexr.fsm.v1.Secret
-	80, // 78: hexr.fsm.v1.Result.written:type_name -> hexr.fsm.v1.Written
-	81, // 79: hexr.fsm.v1.Result.version_list:type_name -> hexr.fsm.v1.VersionList
-	82, // 80: hexr.fsm.v1.Result.list_grant:type_name -> hexr.fsm.v1.ListGrant
-	83, // 81: hexr.fsm.v1.Result.audit_grant:type_name -> hexr.fsm.v1.AuditGrant
-	84, // 82: hexr.fsm.v1.Result.token_set:type_name -> hexr.fsm.v1.TokenSet
-	85, // 83: hexr.fsm.v1.Result.settings:type_name -> hexr.fsm.v1.Settings
-	86, // 84: hexr.fsm.v1.Result.block_set:type_name -> hexr.fsm.v1.BlockSet
-	87, // 85: hexr.fsm.v1.Result.swept:type_name -> hexr.fsm.v1.Swept
-	88, // 86: hexr.fsm.v1.Result.key_set:type_name -> hexr.fsm.v1.KeySet
-	89, // 87: hexr.fsm.v1.Result.identities:type_name -> hexr.fsm.v1.IdentityRules
-	90, // 88: hexr.fsm.v1.Result.token_grant:type_name -> hexr.fsm.v1.TokenGrant
-	91, // 89: hexr.fsm.v1.Result.rotation:type_name -> hexr.fsm.v1.RotationState
-	92, // 90: hexr.fsm.v1.Result.secret_request:type_name -> hexr.fsm.v1.SecretRequest
-	93, // 91: hexr.fsm.v1.Result.svid_grant:type_name -> hexr.fsm.v1.SVIDGrant
-	8,  // 92: hexr.fsm.v1.Remembered.result:type_name -> hexr.fsm.v1.Result
-	93, // [93:93] is the sub-list for method output_type
-	93, // [93:93] is the sub-list for method input_type
-	93, // [93:93] is the sub-list for extension type_name
-	93, // [93:93] is the sub-list for extension extendee
-	0,  // [0:93] is the sub-list for field type_name
+	79, // 75: hexr.fsm.v1.Access.rollback:type_name -> hexr.fsm.v1.Rollback
+	80, // 76: hexr.fsm.v1.Access.set_client_secret:type_name -> hexr.fsm.v1.SetClientSecret
+	1,  // 77: hexr.fsm.v1.Result.outcome:type_name -> hexr.fsm.v1.Outcome
+	2,  // 78: hexr.fsm.v1.Result.reason:type_name -> hexr.fsm.v1.Reason
+	81, // 79: hexr.fsm.v1.Result.secret:type_name -> hexr.fsm.v1.Secret
+	82, // 80: hexr.fsm.v1.Result.written:type_name -> hexr.fsm.v1.Written
+	83, // 81: hexr.fsm.v1.Result.version_list:type_name -> hexr.fsm.v1.VersionList
+	84, // 82: hexr.fsm.v1.Result.list_grant:type_name -> hexr.fsm.v1.ListGrant
+	85, // 83: hexr.fsm.v1.Result.audit_grant:type_name -> hexr.fsm.v1.AuditGrant
+	86, // 84: hexr.fsm.v1.Result.token_set:type_name -> hexr.fsm.v1.TokenSet
+	87, // 85: hexr.fsm.v1.Result.settings:type_name -> hexr.fsm.v1.Settings
+	88, // 86: hexr.fsm.v1.Result.block_set:type_name -> hexr.fsm.v1.BlockSet
+	89, // 87: hexr.fsm.v1.Result.swept:type_name -> hexr.fsm.v1.Swept
+	90, // 88: hexr.fsm.v1.Result.key_set:type_name -> hexr.fsm.v1.KeySet
+	91, // 89: hexr.fsm.v1.Result.identities:type_name -> hexr.fsm.v1.IdentityRules
+	92, // 90: hexr.fsm.v1.Result.token_grant:type_name -> hexr.fsm.v1.TokenGrant
+	93, // 91: hexr.fsm.v1.Result.rotation:type_name -> hexr.fsm.v1.RotationState
+	94, // 92: hexr.fsm.v1.Result.secret_request:type_name -> hexr.fsm.v1.SecretRequest
+	95, // 93: hexr.fsm.v1.Result.svid_grant:type_name -> hexr.fsm.v1.SVIDGrant
+	8,  // 94: hexr.fsm.v1.Remembered.result:type_name -> hexr.fsm.v1.Result
+	95, // [95:95] is the sub-list for method output_type
+	95, // [95:95] is the sub-list for method input_type
+	95, // [95:95] is the sub-list for extension type_name
+	95, // [95:95] is the sub-list for extension extendee
+	0,  // [0:95] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_entry_proto_init() }
@@ -2820,6 +2875,8 @@ func file_fsm_fsmpb_entry_proto_init() {
 		(*Access_VaultToken)(nil),
 		(*Access_RenewBegin)(nil),
 		(*Access_RenewCommit)(nil),
+		(*Access_Rollback)(nil),
+		(*Access_SetClientSecret)(nil),
 	}
 	file_fsm_fsmpb_entry_proto_msgTypes[5].OneofWrappers = []any{
 		(*Result_Secret)(nil),

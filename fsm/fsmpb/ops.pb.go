@@ -655,6 +655,7 @@ type Use struct {
 	Port          uint32                 `protobuf:"varint,5,opt,name=port,proto3" json:"port,omitempty"`
 	UrlPath       string                 `protobuf:"bytes,6,opt,name=url_path,json=urlPath,proto3" json:"url_path,omitempty"` // as it is sent, without the query
 	Database      string                 `protobuf:"bytes,7,opt,name=database,proto3" json:"database,omitempty"`              // PostgreSQL, instead of the four fields above
+	Scope         string                 `protobuf:"bytes,8,opt,name=scope,proto3" json:"scope,omitempty"`                    // as in a get
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -738,6 +739,13 @@ func (x *Use) GetDatabase() string {
 	return ""
 }
 
+func (x *Use) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
 // RenewBegin gives a broker the rotation lease of an OAuth grant that the calling agent may use.
 type RenewBegin struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -807,6 +815,144 @@ func (x *RenewBegin) GetBroker() string {
 	return ""
 }
 
+// Rollback copies an earlier version to a new one.
+type Rollback struct {
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Path            string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
+	Scope           string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
+	Version         uint64                 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"` // 0: the one before the current version
+	ExpectedVersion *uint64                `protobuf:"varint,4,opt,name=expected_version,json=expectedVersion,proto3,oneof" json:"expected_version,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *Rollback) Reset() {
+	*x = Rollback{}
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Rollback) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Rollback) ProtoMessage() {}
+
+func (x *Rollback) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Rollback.ProtoReflect.Descriptor instead.
+func (*Rollback) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *Rollback) GetPath() string {
+	if x != nil {
+		return x.Path
+	}
+	return ""
+}
+
+func (x *Rollback) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
+func (x *Rollback) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *Rollback) GetExpectedVersion() uint64 {
+	if x != nil && x.ExpectedVersion != nil {
+		return *x.ExpectedVersion
+	}
+	return 0
+}
+
+// SetClientSecret overrides the client secret inside an OAuth grant.
+type SetClientSecret struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
+	Scope         string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
+	Sealed        []byte                 `protobuf:"bytes,3,opt,name=sealed,proto3" json:"sealed,omitempty"`
+	Size          uint64                 `protobuf:"varint,4,opt,name=size,proto3" json:"size,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetClientSecret) Reset() {
+	*x = SetClientSecret{}
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetClientSecret) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetClientSecret) ProtoMessage() {}
+
+func (x *SetClientSecret) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetClientSecret.ProtoReflect.Descriptor instead.
+func (*SetClientSecret) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *SetClientSecret) GetPath() string {
+	if x != nil {
+		return x.Path
+	}
+	return ""
+}
+
+func (x *SetClientSecret) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
+func (x *SetClientSecret) GetSealed() []byte {
+	if x != nil {
+		return x.Sealed
+	}
+	return nil
+}
+
+func (x *SetClientSecret) GetSize() uint64 {
+	if x != nil {
+		return x.Size
+	}
+	return 0
+}
+
 // RenewCommit replaces an OAuth grant. Its caller is the broker that has the lease.
 type RenewCommit struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -821,7 +967,7 @@ type RenewCommit struct {
 
 func (x *RenewCommit) Reset() {
 	*x = RenewCommit{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[10]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -833,7 +979,7 @@ func (x *RenewCommit) String() string {
 func (*RenewCommit) ProtoMessage() {}
 
 func (x *RenewCommit) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[10]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -846,7 +992,7 @@ func (x *RenewCommit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewCommit.ProtoReflect.Descriptor instead.
 func (*RenewCommit) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{10}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *RenewCommit) GetPath() string {
@@ -896,7 +1042,7 @@ type List struct {
 
 func (x *List) Reset() {
 	*x = List{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[11]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -908,7 +1054,7 @@ func (x *List) String() string {
 func (*List) ProtoMessage() {}
 
 func (x *List) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[11]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -921,7 +1067,7 @@ func (x *List) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use List.ProtoReflect.Descriptor instead.
 func (*List) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{11}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *List) GetPrefix() string {
@@ -955,7 +1101,7 @@ type Delete struct {
 
 func (x *Delete) Reset() {
 	*x = Delete{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[12]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -967,7 +1113,7 @@ func (x *Delete) String() string {
 func (*Delete) ProtoMessage() {}
 
 func (x *Delete) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[12]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -980,7 +1126,7 @@ func (x *Delete) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delete.ProtoReflect.Descriptor instead.
 func (*Delete) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{12}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Delete) GetPath() string {
@@ -1007,7 +1153,7 @@ type Undelete struct {
 
 func (x *Undelete) Reset() {
 	*x = Undelete{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[13]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1019,7 +1165,7 @@ func (x *Undelete) String() string {
 func (*Undelete) ProtoMessage() {}
 
 func (x *Undelete) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[13]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1032,7 +1178,7 @@ func (x *Undelete) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Undelete.ProtoReflect.Descriptor instead.
 func (*Undelete) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{13}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Undelete) GetPath() string {
@@ -1062,7 +1208,7 @@ type Destroy struct {
 
 func (x *Destroy) Reset() {
 	*x = Destroy{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[14]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1074,7 +1220,7 @@ func (x *Destroy) String() string {
 func (*Destroy) ProtoMessage() {}
 
 func (x *Destroy) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[14]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1087,7 +1233,7 @@ func (x *Destroy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Destroy.ProtoReflect.Descriptor instead.
 func (*Destroy) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{14}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Destroy) GetPath() string {
@@ -1128,7 +1274,7 @@ type Describe struct {
 
 func (x *Describe) Reset() {
 	*x = Describe{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[15]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1140,7 +1286,7 @@ func (x *Describe) String() string {
 func (*Describe) ProtoMessage() {}
 
 func (x *Describe) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[15]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1153,7 +1299,7 @@ func (x *Describe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Describe.ProtoReflect.Descriptor instead.
 func (*Describe) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{15}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Describe) GetPath() string {
@@ -1180,7 +1326,7 @@ type Versions struct {
 
 func (x *Versions) Reset() {
 	*x = Versions{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[16]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1192,7 +1338,7 @@ func (x *Versions) String() string {
 func (*Versions) ProtoMessage() {}
 
 func (x *Versions) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[16]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1205,7 +1351,7 @@ func (x *Versions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Versions.ProtoReflect.Descriptor instead.
 func (*Versions) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{16}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Versions) GetPath() string {
@@ -1232,7 +1378,7 @@ type AuditQuery struct {
 
 func (x *AuditQuery) Reset() {
 	*x = AuditQuery{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[17]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1244,7 +1390,7 @@ func (x *AuditQuery) String() string {
 func (*AuditQuery) ProtoMessage() {}
 
 func (x *AuditQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[17]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1257,7 +1403,7 @@ func (x *AuditQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditQuery.ProtoReflect.Descriptor instead.
 func (*AuditQuery) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{17}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *AuditQuery) GetCaller() string {
@@ -1283,7 +1429,7 @@ type AuditTail struct {
 
 func (x *AuditTail) Reset() {
 	*x = AuditTail{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[18]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1295,7 +1441,7 @@ func (x *AuditTail) String() string {
 func (*AuditTail) ProtoMessage() {}
 
 func (x *AuditTail) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[18]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1308,7 +1454,7 @@ func (x *AuditTail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditTail.ProtoReflect.Descriptor instead.
 func (*AuditTail) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{18}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *AuditTail) GetCaller() string {
@@ -1326,7 +1472,7 @@ type AuditVerify struct {
 
 func (x *AuditVerify) Reset() {
 	*x = AuditVerify{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[19]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1338,7 +1484,7 @@ func (x *AuditVerify) String() string {
 func (*AuditVerify) ProtoMessage() {}
 
 func (x *AuditVerify) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[19]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1351,7 +1497,7 @@ func (x *AuditVerify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditVerify.ProtoReflect.Descriptor instead.
 func (*AuditVerify) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{19}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{21}
 }
 
 // AuditArchived says that an archive has all audit rows before this one.
@@ -1364,7 +1510,7 @@ type AuditArchived struct {
 
 func (x *AuditArchived) Reset() {
 	*x = AuditArchived{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[20]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1376,7 +1522,7 @@ func (x *AuditArchived) String() string {
 func (*AuditArchived) ProtoMessage() {}
 
 func (x *AuditArchived) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[20]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1389,7 +1535,7 @@ func (x *AuditArchived) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditArchived.ProtoReflect.Descriptor instead.
 func (*AuditArchived) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{20}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *AuditArchived) GetRows() uint64 {
@@ -1410,7 +1556,7 @@ type AuditWitnessed struct {
 
 func (x *AuditWitnessed) Reset() {
 	*x = AuditWitnessed{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[21]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1422,7 +1568,7 @@ func (x *AuditWitnessed) String() string {
 func (*AuditWitnessed) ProtoMessage() {}
 
 func (x *AuditWitnessed) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[21]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1435,7 +1581,7 @@ func (x *AuditWitnessed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditWitnessed.ProtoReflect.Descriptor instead.
 func (*AuditWitnessed) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{21}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *AuditWitnessed) GetCheckpoint() []byte {
@@ -1463,7 +1609,7 @@ type AuditRemove struct {
 
 func (x *AuditRemove) Reset() {
 	*x = AuditRemove{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[22]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1475,7 +1621,7 @@ func (x *AuditRemove) String() string {
 func (*AuditRemove) ProtoMessage() {}
 
 func (x *AuditRemove) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[22]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1488,7 +1634,7 @@ func (x *AuditRemove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRemove.ProtoReflect.Descriptor instead.
 func (*AuditRemove) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{22}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *AuditRemove) GetRows() uint64 {
@@ -1517,7 +1663,7 @@ type TokenCreate struct {
 
 func (x *TokenCreate) Reset() {
 	*x = TokenCreate{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[23]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1529,7 +1675,7 @@ func (x *TokenCreate) String() string {
 func (*TokenCreate) ProtoMessage() {}
 
 func (x *TokenCreate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[23]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1542,7 +1688,7 @@ func (x *TokenCreate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenCreate.ProtoReflect.Descriptor instead.
 func (*TokenCreate) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{23}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *TokenCreate) GetHash() []byte {
@@ -1581,7 +1727,7 @@ type TokenList struct {
 
 func (x *TokenList) Reset() {
 	*x = TokenList{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[24]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1593,7 +1739,7 @@ func (x *TokenList) String() string {
 func (*TokenList) ProtoMessage() {}
 
 func (x *TokenList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[24]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1606,7 +1752,7 @@ func (x *TokenList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenList.ProtoReflect.Descriptor instead.
 func (*TokenList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{24}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{26}
 }
 
 type TokenRevoke struct {
@@ -1618,7 +1764,7 @@ type TokenRevoke struct {
 
 func (x *TokenRevoke) Reset() {
 	*x = TokenRevoke{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[25]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1630,7 +1776,7 @@ func (x *TokenRevoke) String() string {
 func (*TokenRevoke) ProtoMessage() {}
 
 func (x *TokenRevoke) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[25]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1643,7 +1789,7 @@ func (x *TokenRevoke) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenRevoke.ProtoReflect.Descriptor instead.
 func (*TokenRevoke) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{25}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *TokenRevoke) GetId() []byte {
@@ -1669,7 +1815,7 @@ type Join struct {
 
 func (x *Join) Reset() {
 	*x = Join{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[26]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1681,7 +1827,7 @@ func (x *Join) String() string {
 func (*Join) ProtoMessage() {}
 
 func (x *Join) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[26]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1694,7 +1840,7 @@ func (x *Join) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Join.ProtoReflect.Descriptor instead.
 func (*Join) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{26}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Join) GetAddress() string {
@@ -1739,7 +1885,7 @@ type Recover struct {
 
 func (x *Recover) Reset() {
 	*x = Recover{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[27]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1751,7 +1897,7 @@ func (x *Recover) String() string {
 func (*Recover) ProtoMessage() {}
 
 func (x *Recover) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[27]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1764,7 +1910,7 @@ func (x *Recover) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Recover.ProtoReflect.Descriptor instead.
 func (*Recover) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{27}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Recover) GetEpoch() *Epoch {
@@ -1804,7 +1950,7 @@ type BackupCreate struct {
 
 func (x *BackupCreate) Reset() {
 	*x = BackupCreate{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[28]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1816,7 +1962,7 @@ func (x *BackupCreate) String() string {
 func (*BackupCreate) ProtoMessage() {}
 
 func (x *BackupCreate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[28]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1829,7 +1975,7 @@ func (x *BackupCreate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupCreate.ProtoReflect.Descriptor instead.
 func (*BackupCreate) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{28}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{30}
 }
 
 // BackupStored says that a backup is complete where it was put.
@@ -1842,7 +1988,7 @@ type BackupStored struct {
 
 func (x *BackupStored) Reset() {
 	*x = BackupStored{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[29]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1854,7 +2000,7 @@ func (x *BackupStored) String() string {
 func (*BackupStored) ProtoMessage() {}
 
 func (x *BackupStored) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[29]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1867,7 +2013,7 @@ func (x *BackupStored) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupStored.ProtoReflect.Descriptor instead.
 func (*BackupStored) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{29}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *BackupStored) GetTime() int64 {
@@ -1890,7 +2036,7 @@ type KeyRelease struct {
 
 func (x *KeyRelease) Reset() {
 	*x = KeyRelease{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[30]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1902,7 +2048,7 @@ func (x *KeyRelease) String() string {
 func (*KeyRelease) ProtoMessage() {}
 
 func (x *KeyRelease) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[30]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1915,7 +2061,7 @@ func (x *KeyRelease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyRelease.ProtoReflect.Descriptor instead.
 func (*KeyRelease) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{30}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *KeyRelease) GetKind() Key_Kind {
@@ -1950,7 +2096,7 @@ type KeyAdd struct {
 
 func (x *KeyAdd) Reset() {
 	*x = KeyAdd{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[31]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1962,7 +2108,7 @@ func (x *KeyAdd) String() string {
 func (*KeyAdd) ProtoMessage() {}
 
 func (x *KeyAdd) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[31]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1975,7 +2121,7 @@ func (x *KeyAdd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyAdd.ProtoReflect.Descriptor instead.
 func (*KeyAdd) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{31}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *KeyAdd) GetKeys() []*NewKey {
@@ -1995,7 +2141,7 @@ type NewKey struct {
 
 func (x *NewKey) Reset() {
 	*x = NewKey{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[32]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2007,7 +2153,7 @@ func (x *NewKey) String() string {
 func (*NewKey) ProtoMessage() {}
 
 func (x *NewKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[32]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2020,7 +2166,7 @@ func (x *NewKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewKey.ProtoReflect.Descriptor instead.
 func (*NewKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{32}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *NewKey) GetKind() Key_Kind {
@@ -2048,7 +2194,7 @@ type KeyDurable struct {
 
 func (x *KeyDurable) Reset() {
 	*x = KeyDurable{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[33]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2060,7 +2206,7 @@ func (x *KeyDurable) String() string {
 func (*KeyDurable) ProtoMessage() {}
 
 func (x *KeyDurable) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[33]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2073,7 +2219,7 @@ func (x *KeyDurable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyDurable.ProtoReflect.Descriptor instead.
 func (*KeyDurable) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{33}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *KeyDurable) GetKeys() []*KeyReport {
@@ -2094,7 +2240,7 @@ type KeyReport struct {
 
 func (x *KeyReport) Reset() {
 	*x = KeyReport{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[34]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2106,7 +2252,7 @@ func (x *KeyReport) String() string {
 func (*KeyReport) ProtoMessage() {}
 
 func (x *KeyReport) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[34]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2119,7 +2265,7 @@ func (x *KeyReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyReport.ProtoReflect.Descriptor instead.
 func (*KeyReport) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{34}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *KeyReport) GetKind() Key_Kind {
@@ -2155,7 +2301,7 @@ type KeyActivate struct {
 
 func (x *KeyActivate) Reset() {
 	*x = KeyActivate{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[35]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2167,7 +2313,7 @@ func (x *KeyActivate) String() string {
 func (*KeyActivate) ProtoMessage() {}
 
 func (x *KeyActivate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[35]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2180,7 +2326,7 @@ func (x *KeyActivate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyActivate.ProtoReflect.Descriptor instead.
 func (*KeyActivate) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{35}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *KeyActivate) GetKind() Key_Kind {
@@ -2215,7 +2361,7 @@ type KeyRewrap struct {
 
 func (x *KeyRewrap) Reset() {
 	*x = KeyRewrap{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[36]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2227,7 +2373,7 @@ func (x *KeyRewrap) String() string {
 func (*KeyRewrap) ProtoMessage() {}
 
 func (x *KeyRewrap) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[36]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2240,7 +2386,7 @@ func (x *KeyRewrap) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyRewrap.ProtoReflect.Descriptor instead.
 func (*KeyRewrap) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{36}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *KeyRewrap) GetKeyId() uint32 {
@@ -2269,7 +2415,7 @@ type Rewrap struct {
 
 func (x *Rewrap) Reset() {
 	*x = Rewrap{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[37]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2281,7 +2427,7 @@ func (x *Rewrap) String() string {
 func (*Rewrap) ProtoMessage() {}
 
 func (x *Rewrap) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[37]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2294,7 +2440,7 @@ func (x *Rewrap) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rewrap.ProtoReflect.Descriptor instead.
 func (*Rewrap) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{37}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Rewrap) GetRecord() []byte {
@@ -2336,7 +2482,7 @@ type KeyUse struct {
 
 func (x *KeyUse) Reset() {
 	*x = KeyUse{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[38]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2348,7 +2494,7 @@ func (x *KeyUse) String() string {
 func (*KeyUse) ProtoMessage() {}
 
 func (x *KeyUse) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[38]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2361,7 +2507,7 @@ func (x *KeyUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyUse.ProtoReflect.Descriptor instead.
 func (*KeyUse) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{38}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *KeyUse) GetKeyId() uint32 {
@@ -2386,7 +2532,7 @@ type KeysGet struct {
 
 func (x *KeysGet) Reset() {
 	*x = KeysGet{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[39]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2398,7 +2544,7 @@ func (x *KeysGet) String() string {
 func (*KeysGet) ProtoMessage() {}
 
 func (x *KeysGet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[39]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2411,7 +2557,7 @@ func (x *KeysGet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeysGet.ProtoReflect.Descriptor instead.
 func (*KeysGet) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{39}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{41}
 }
 
 // RecoveryCreate gives the cluster a recovery key.
@@ -2427,7 +2573,7 @@ type RecoveryCreate struct {
 
 func (x *RecoveryCreate) Reset() {
 	*x = RecoveryCreate{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[40]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2439,7 +2585,7 @@ func (x *RecoveryCreate) String() string {
 func (*RecoveryCreate) ProtoMessage() {}
 
 func (x *RecoveryCreate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[40]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2452,7 +2598,7 @@ func (x *RecoveryCreate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoveryCreate.ProtoReflect.Descriptor instead.
 func (*RecoveryCreate) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{40}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *RecoveryCreate) GetPublicKey() []byte {
@@ -2493,7 +2639,7 @@ type AuditCheckpoint struct {
 
 func (x *AuditCheckpoint) Reset() {
 	*x = AuditCheckpoint{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[41]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2505,7 +2651,7 @@ func (x *AuditCheckpoint) String() string {
 func (*AuditCheckpoint) ProtoMessage() {}
 
 func (x *AuditCheckpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[41]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2518,7 +2664,7 @@ func (x *AuditCheckpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditCheckpoint.ProtoReflect.Descriptor instead.
 func (*AuditCheckpoint) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{41}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *AuditCheckpoint) GetProve() uint64 {
@@ -2537,7 +2683,7 @@ type MemberPromote struct {
 
 func (x *MemberPromote) Reset() {
 	*x = MemberPromote{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[42]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2549,7 +2695,7 @@ func (x *MemberPromote) String() string {
 func (*MemberPromote) ProtoMessage() {}
 
 func (x *MemberPromote) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[42]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2562,7 +2708,7 @@ func (x *MemberPromote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberPromote.ProtoReflect.Descriptor instead.
 func (*MemberPromote) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{42}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *MemberPromote) GetNodeId() string {
@@ -2585,7 +2731,7 @@ type MemberRemove struct {
 
 func (x *MemberRemove) Reset() {
 	*x = MemberRemove{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[43]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2597,7 +2743,7 @@ func (x *MemberRemove) String() string {
 func (*MemberRemove) ProtoMessage() {}
 
 func (x *MemberRemove) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[43]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2610,7 +2756,7 @@ func (x *MemberRemove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberRemove.ProtoReflect.Descriptor instead.
 func (*MemberRemove) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{43}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *MemberRemove) GetNodeId() string {
@@ -2636,7 +2782,7 @@ type MemberTransfer struct {
 
 func (x *MemberTransfer) Reset() {
 	*x = MemberTransfer{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[44]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2648,7 +2794,7 @@ func (x *MemberTransfer) String() string {
 func (*MemberTransfer) ProtoMessage() {}
 
 func (x *MemberTransfer) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[44]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2661,7 +2807,7 @@ func (x *MemberTransfer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberTransfer.ProtoReflect.Descriptor instead.
 func (*MemberTransfer) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{44}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *MemberTransfer) GetNodeId() string {
@@ -2681,7 +2827,7 @@ type MemberLeave struct {
 
 func (x *MemberLeave) Reset() {
 	*x = MemberLeave{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[45]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2693,7 +2839,7 @@ func (x *MemberLeave) String() string {
 func (*MemberLeave) ProtoMessage() {}
 
 func (x *MemberLeave) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[45]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2706,7 +2852,7 @@ func (x *MemberLeave) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberLeave.ProtoReflect.Descriptor instead.
 func (*MemberLeave) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{45}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *MemberLeave) GetRemoved() uint64 {
@@ -2726,7 +2872,7 @@ type MemberAnnounce struct {
 
 func (x *MemberAnnounce) Reset() {
 	*x = MemberAnnounce{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[46]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2738,7 +2884,7 @@ func (x *MemberAnnounce) String() string {
 func (*MemberAnnounce) ProtoMessage() {}
 
 func (x *MemberAnnounce) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[46]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2751,7 +2897,7 @@ func (x *MemberAnnounce) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberAnnounce.ProtoReflect.Descriptor instead.
 func (*MemberAnnounce) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{46}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *MemberAnnounce) GetAddress() string {
@@ -2769,7 +2915,7 @@ type SettingsGet struct {
 
 func (x *SettingsGet) Reset() {
 	*x = SettingsGet{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[47]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2781,7 +2927,7 @@ func (x *SettingsGet) String() string {
 func (*SettingsGet) ProtoMessage() {}
 
 func (x *SettingsGet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[47]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2794,7 +2940,7 @@ func (x *SettingsGet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsGet.ProtoReflect.Descriptor instead.
 func (*SettingsGet) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{47}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{49}
 }
 
 type SettingsSet struct {
@@ -2807,7 +2953,7 @@ type SettingsSet struct {
 
 func (x *SettingsSet) Reset() {
 	*x = SettingsSet{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[48]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2819,7 +2965,7 @@ func (x *SettingsSet) String() string {
 func (*SettingsSet) ProtoMessage() {}
 
 func (x *SettingsSet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[48]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2832,7 +2978,7 @@ func (x *SettingsSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsSet.ProtoReflect.Descriptor instead.
 func (*SettingsSet) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{48}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *SettingsSet) GetName() string {
@@ -2860,7 +3006,7 @@ type Block struct {
 
 func (x *Block) Reset() {
 	*x = Block{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[49]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2872,7 +3018,7 @@ func (x *Block) String() string {
 func (*Block) ProtoMessage() {}
 
 func (x *Block) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[49]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2885,7 +3031,7 @@ func (x *Block) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Block.ProtoReflect.Descriptor instead.
 func (*Block) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{49}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Block) GetSubject() string {
@@ -2904,7 +3050,7 @@ type Unblock struct {
 
 func (x *Unblock) Reset() {
 	*x = Unblock{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[50]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2916,7 +3062,7 @@ func (x *Unblock) String() string {
 func (*Unblock) ProtoMessage() {}
 
 func (x *Unblock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[50]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2929,7 +3075,7 @@ func (x *Unblock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unblock.ProtoReflect.Descriptor instead.
 func (*Unblock) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{50}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Unblock) GetSubject() string {
@@ -2947,7 +3093,7 @@ type BlockList struct {
 
 func (x *BlockList) Reset() {
 	*x = BlockList{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[51]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2959,7 +3105,7 @@ func (x *BlockList) String() string {
 func (*BlockList) ProtoMessage() {}
 
 func (x *BlockList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[51]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2972,7 +3118,7 @@ func (x *BlockList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockList.ProtoReflect.Descriptor instead.
 func (*BlockList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{51}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{53}
 }
 
 // Sweep destroys up to limit things that time has ended.
@@ -2985,7 +3131,7 @@ type Sweep struct {
 
 func (x *Sweep) Reset() {
 	*x = Sweep{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[52]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2997,7 +3143,7 @@ func (x *Sweep) String() string {
 func (*Sweep) ProtoMessage() {}
 
 func (x *Sweep) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[52]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3010,7 +3156,7 @@ func (x *Sweep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sweep.ProtoReflect.Descriptor instead.
 func (*Sweep) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{52}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Sweep) GetLimit() uint32 {
@@ -3032,7 +3178,7 @@ type WrongClass struct {
 
 func (x *WrongClass) Reset() {
 	*x = WrongClass{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[53]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3044,7 +3190,7 @@ func (x *WrongClass) String() string {
 func (*WrongClass) ProtoMessage() {}
 
 func (x *WrongClass) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[53]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3057,7 +3203,7 @@ func (x *WrongClass) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WrongClass.ProtoReflect.Descriptor instead.
 func (*WrongClass) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{53}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *WrongClass) GetOperation() uint32 {
@@ -3092,7 +3238,7 @@ type ThrottleSummary struct {
 
 func (x *ThrottleSummary) Reset() {
 	*x = ThrottleSummary{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[54]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3104,7 +3250,7 @@ func (x *ThrottleSummary) String() string {
 func (*ThrottleSummary) ProtoMessage() {}
 
 func (x *ThrottleSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[54]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3117,7 +3263,7 @@ func (x *ThrottleSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ThrottleSummary.ProtoReflect.Descriptor instead.
 func (*ThrottleSummary) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{54}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ThrottleSummary) GetSubject() string {
@@ -3147,7 +3293,7 @@ type Watch struct {
 
 func (x *Watch) Reset() {
 	*x = Watch{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[55]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3159,7 +3305,7 @@ func (x *Watch) String() string {
 func (*Watch) ProtoMessage() {}
 
 func (x *Watch) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[55]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3172,7 +3318,7 @@ func (x *Watch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watch.ProtoReflect.Descriptor instead.
 func (*Watch) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{55}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Watch) GetPrefix() string {
@@ -3211,7 +3357,7 @@ type RotateBegin struct {
 
 func (x *RotateBegin) Reset() {
 	*x = RotateBegin{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[56]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3223,7 +3369,7 @@ func (x *RotateBegin) String() string {
 func (*RotateBegin) ProtoMessage() {}
 
 func (x *RotateBegin) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[56]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3236,7 +3382,7 @@ func (x *RotateBegin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateBegin.ProtoReflect.Descriptor instead.
 func (*RotateBegin) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{56}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *RotateBegin) GetPath() string {
@@ -3291,7 +3437,7 @@ type RotateStage struct {
 
 func (x *RotateStage) Reset() {
 	*x = RotateStage{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[57]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3303,7 +3449,7 @@ func (x *RotateStage) String() string {
 func (*RotateStage) ProtoMessage() {}
 
 func (x *RotateStage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[57]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3316,7 +3462,7 @@ func (x *RotateStage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateStage.ProtoReflect.Descriptor instead.
 func (*RotateStage) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{57}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *RotateStage) GetPath() string {
@@ -3389,7 +3535,7 @@ type RotateCommit struct {
 
 func (x *RotateCommit) Reset() {
 	*x = RotateCommit{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[58]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3401,7 +3547,7 @@ func (x *RotateCommit) String() string {
 func (*RotateCommit) ProtoMessage() {}
 
 func (x *RotateCommit) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[58]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3414,7 +3560,7 @@ func (x *RotateCommit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateCommit.ProtoReflect.Descriptor instead.
 func (*RotateCommit) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{58}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *RotateCommit) GetPath() string {
@@ -3464,7 +3610,7 @@ type RotateAbort struct {
 
 func (x *RotateAbort) Reset() {
 	*x = RotateAbort{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[59]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3476,7 +3622,7 @@ func (x *RotateAbort) String() string {
 func (*RotateAbort) ProtoMessage() {}
 
 func (x *RotateAbort) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[59]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3489,7 +3635,7 @@ func (x *RotateAbort) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateAbort.ProtoReflect.Descriptor instead.
 func (*RotateAbort) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{59}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *RotateAbort) GetPath() string {
@@ -3524,7 +3670,7 @@ type RotateSchedule struct {
 
 func (x *RotateSchedule) Reset() {
 	*x = RotateSchedule{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[60]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3536,7 +3682,7 @@ func (x *RotateSchedule) String() string {
 func (*RotateSchedule) ProtoMessage() {}
 
 func (x *RotateSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[60]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3549,7 +3695,7 @@ func (x *RotateSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateSchedule.ProtoReflect.Descriptor instead.
 func (*RotateSchedule) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{60}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *RotateSchedule) GetPath() string {
@@ -3594,7 +3740,7 @@ type RotationState struct {
 
 func (x *RotationState) Reset() {
 	*x = RotationState{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[61]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3606,7 +3752,7 @@ func (x *RotationState) String() string {
 func (*RotationState) ProtoMessage() {}
 
 func (x *RotationState) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[61]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3619,7 +3765,7 @@ func (x *RotationState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotationState.ProtoReflect.Descriptor instead.
 func (*RotationState) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{61}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *RotationState) GetPath() string {
@@ -3728,13 +3874,14 @@ type Secret struct {
 	Destroyed     bool                   `protobuf:"varint,26,opt,name=destroyed,proto3" json:"destroyed,omitempty"`                        // list and describe: this version has no value any more
 	OnlyBinding   bool                   `protobuf:"varint,27,opt,name=only_binding,json=onlyBinding,proto3" json:"only_binding,omitempty"` // list and describe: all versions are gone, and the binding is left
 	Object        bool                   `protobuf:"varint,28,opt,name=object,proto3" json:"object,omitempty"`
+	ClientSecret  *Secret                `protobuf:"bytes,29,opt,name=client_secret,json=clientSecret,proto3" json:"client_secret,omitempty"` // of a use: see Head.client_secret
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Secret) Reset() {
 	*x = Secret{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[62]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3746,7 +3893,7 @@ func (x *Secret) String() string {
 func (*Secret) ProtoMessage() {}
 
 func (x *Secret) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[62]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3759,7 +3906,7 @@ func (x *Secret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Secret.ProtoReflect.Descriptor instead.
 func (*Secret) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{62}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Secret) GetPath() string {
@@ -3902,6 +4049,13 @@ func (x *Secret) GetObject() bool {
 	return false
 }
 
+func (x *Secret) GetClientSecret() *Secret {
+	if x != nil {
+		return x.ClientSecret
+	}
+	return nil
+}
+
 // TokenGrant is what the entry node puts into a token. Time and audit row are the result's.
 type TokenGrant struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3918,7 +4072,7 @@ type TokenGrant struct {
 
 func (x *TokenGrant) Reset() {
 	*x = TokenGrant{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[63]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3930,7 +4084,7 @@ func (x *TokenGrant) String() string {
 func (*TokenGrant) ProtoMessage() {}
 
 func (x *TokenGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[63]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3943,7 +4097,7 @@ func (x *TokenGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenGrant.ProtoReflect.Descriptor instead.
 func (*TokenGrant) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{63}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *TokenGrant) GetPath() string {
@@ -4003,13 +4157,15 @@ type Written struct {
 	Time          int64                  `protobuf:"varint,4,opt,name=time,proto3" json:"time,omitempty"`
 	Binding       *Binding               `protobuf:"bytes,5,opt,name=binding,proto3" json:"binding,omitempty"`
 	Labels        map[string]string      `protobuf:"bytes,6,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // that keep_labels copied
+	Restored      uint64                 `protobuf:"varint,7,opt,name=restored,proto3" json:"restored,omitempty"`                                                                      // rollback: the version that it copied
+	ExpiresAt     int64                  `protobuf:"varint,8,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`                                                   // rollback: of the new version
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Written) Reset() {
 	*x = Written{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[64]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4021,7 +4177,7 @@ func (x *Written) String() string {
 func (*Written) ProtoMessage() {}
 
 func (x *Written) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[64]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4034,7 +4190,7 @@ func (x *Written) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Written.ProtoReflect.Descriptor instead.
 func (*Written) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{64}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Written) GetPath() string {
@@ -4079,6 +4235,20 @@ func (x *Written) GetLabels() map[string]string {
 	return nil
 }
 
+func (x *Written) GetRestored() uint64 {
+	if x != nil {
+		return x.Restored
+	}
+	return 0
+}
+
+func (x *Written) GetExpiresAt() int64 {
+	if x != nil {
+		return x.ExpiresAt
+	}
+	return 0
+}
+
 type VersionList struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
@@ -4090,7 +4260,7 @@ type VersionList struct {
 
 func (x *VersionList) Reset() {
 	*x = VersionList{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[65]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4102,7 +4272,7 @@ func (x *VersionList) String() string {
 func (*VersionList) ProtoMessage() {}
 
 func (x *VersionList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[65]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4115,7 +4285,7 @@ func (x *VersionList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VersionList.ProtoReflect.Descriptor instead.
 func (*VersionList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{65}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *VersionList) GetPath() string {
@@ -4155,7 +4325,7 @@ type VersionInfo struct {
 
 func (x *VersionInfo) Reset() {
 	*x = VersionInfo{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[66]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4167,7 +4337,7 @@ func (x *VersionInfo) String() string {
 func (*VersionInfo) ProtoMessage() {}
 
 func (x *VersionInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[66]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4180,7 +4350,7 @@ func (x *VersionInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VersionInfo.ProtoReflect.Descriptor instead.
 func (*VersionInfo) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{66}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *VersionInfo) GetVersion() uint64 {
@@ -4248,7 +4418,7 @@ type ListGrant struct {
 
 func (x *ListGrant) Reset() {
 	*x = ListGrant{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[67]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4260,7 +4430,7 @@ func (x *ListGrant) String() string {
 func (*ListGrant) ProtoMessage() {}
 
 func (x *ListGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[67]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4273,7 +4443,7 @@ func (x *ListGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGrant.ProtoReflect.Descriptor instead.
 func (*ListGrant) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{67}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *ListGrant) GetScopes() []string {
@@ -4294,7 +4464,7 @@ type AuditGrant struct {
 
 func (x *AuditGrant) Reset() {
 	*x = AuditGrant{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[68]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4306,7 +4476,7 @@ func (x *AuditGrant) String() string {
 func (*AuditGrant) ProtoMessage() {}
 
 func (x *AuditGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[68]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4319,7 +4489,7 @@ func (x *AuditGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditGrant.ProtoReflect.Descriptor instead.
 func (*AuditGrant) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{68}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *AuditGrant) GetSize() uint64 {
@@ -4352,7 +4522,7 @@ type TokenSet struct {
 
 func (x *TokenSet) Reset() {
 	*x = TokenSet{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[69]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4364,7 +4534,7 @@ func (x *TokenSet) String() string {
 func (*TokenSet) ProtoMessage() {}
 
 func (x *TokenSet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[69]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4377,7 +4547,7 @@ func (x *TokenSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenSet.ProtoReflect.Descriptor instead.
 func (*TokenSet) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{69}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *TokenSet) GetTokens() []*Token {
@@ -4397,7 +4567,7 @@ type KeySet struct {
 
 func (x *KeySet) Reset() {
 	*x = KeySet{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[70]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4409,7 +4579,7 @@ func (x *KeySet) String() string {
 func (*KeySet) ProtoMessage() {}
 
 func (x *KeySet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[70]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4422,7 +4592,7 @@ func (x *KeySet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeySet.ProtoReflect.Descriptor instead.
 func (*KeySet) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{70}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *KeySet) GetKeys() []*Key {
@@ -4448,7 +4618,7 @@ type BlockSet struct {
 
 func (x *BlockSet) Reset() {
 	*x = BlockSet{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[71]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4460,7 +4630,7 @@ func (x *BlockSet) String() string {
 func (*BlockSet) ProtoMessage() {}
 
 func (x *BlockSet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[71]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4473,7 +4643,7 @@ func (x *BlockSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockSet.ProtoReflect.Descriptor instead.
 func (*BlockSet) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{71}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *BlockSet) GetSubjects() []string {
@@ -4492,7 +4662,7 @@ type Swept struct {
 
 func (x *Swept) Reset() {
 	*x = Swept{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[72]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4504,7 +4674,7 @@ func (x *Swept) String() string {
 func (*Swept) ProtoMessage() {}
 
 func (x *Swept) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[72]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4517,7 +4687,7 @@ func (x *Swept) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Swept.ProtoReflect.Descriptor instead.
 func (*Swept) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{72}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Swept) GetMore() bool {
@@ -4537,7 +4707,7 @@ type IdentityAdd struct {
 
 func (x *IdentityAdd) Reset() {
 	*x = IdentityAdd{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[73]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4549,7 +4719,7 @@ func (x *IdentityAdd) String() string {
 func (*IdentityAdd) ProtoMessage() {}
 
 func (x *IdentityAdd) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[73]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4562,7 +4732,7 @@ func (x *IdentityAdd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentityAdd.ProtoReflect.Descriptor instead.
 func (*IdentityAdd) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{73}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *IdentityAdd) GetRule() *IdentityRule {
@@ -4581,7 +4751,7 @@ type IdentityRemove struct {
 
 func (x *IdentityRemove) Reset() {
 	*x = IdentityRemove{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[74]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4593,7 +4763,7 @@ func (x *IdentityRemove) String() string {
 func (*IdentityRemove) ProtoMessage() {}
 
 func (x *IdentityRemove) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[74]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4606,7 +4776,7 @@ func (x *IdentityRemove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentityRemove.ProtoReflect.Descriptor instead.
 func (*IdentityRemove) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{74}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *IdentityRemove) GetId() string {
@@ -4624,7 +4794,7 @@ type IdentitiesGet struct {
 
 func (x *IdentitiesGet) Reset() {
 	*x = IdentitiesGet{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[75]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4636,7 +4806,7 @@ func (x *IdentitiesGet) String() string {
 func (*IdentitiesGet) ProtoMessage() {}
 
 func (x *IdentitiesGet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[75]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4649,7 +4819,7 @@ func (x *IdentitiesGet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentitiesGet.ProtoReflect.Descriptor instead.
 func (*IdentitiesGet) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{75}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{77}
 }
 
 // IdentityRefused is a node's summary of what it refused for an ID that no rule is for.
@@ -4663,7 +4833,7 @@ type IdentityRefused struct {
 
 func (x *IdentityRefused) Reset() {
 	*x = IdentityRefused{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[76]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4675,7 +4845,7 @@ func (x *IdentityRefused) String() string {
 func (*IdentityRefused) ProtoMessage() {}
 
 func (x *IdentityRefused) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[76]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4688,7 +4858,7 @@ func (x *IdentityRefused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentityRefused.ProtoReflect.Descriptor instead.
 func (*IdentityRefused) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{76}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *IdentityRefused) GetId() string {
@@ -4761,7 +4931,7 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\n" +
 	"IssueToken\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
-	"\x05scope\x18\x02 \x01(\tR\x05scope\"\xa8\x01\n" +
+	"\x05scope\x18\x02 \x01(\tR\x05scope\"\xbe\x01\n" +
 	"\x03Use\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x16\n" +
 	"\x06broker\x18\x02 \x01(\tR\x06broker\x12\x16\n" +
@@ -4769,13 +4939,25 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\x04host\x18\x04 \x01(\tR\x04host\x12\x12\n" +
 	"\x04port\x18\x05 \x01(\rR\x04port\x12\x19\n" +
 	"\burl_path\x18\x06 \x01(\tR\aurlPath\x12\x1a\n" +
-	"\bdatabase\x18\a \x01(\tR\bdatabase\"h\n" +
+	"\bdatabase\x18\a \x01(\tR\bdatabase\x12\x14\n" +
+	"\x05scope\x18\b \x01(\tR\x05scope\"h\n" +
 	"\n" +
 	"RenewBegin\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x18\n" +
 	"\aversion\x18\x03 \x01(\x04R\aversion\x12\x16\n" +
-	"\x06broker\x18\x04 \x01(\tR\x06broker\"\x83\x01\n" +
+	"\x06broker\x18\x04 \x01(\tR\x06broker\"\x93\x01\n" +
+	"\bRollback\x12\x12\n" +
+	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
+	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x18\n" +
+	"\aversion\x18\x03 \x01(\x04R\aversion\x12.\n" +
+	"\x10expected_version\x18\x04 \x01(\x04H\x00R\x0fexpectedVersion\x88\x01\x01B\x13\n" +
+	"\x11_expected_version\"g\n" +
+	"\x0fSetClientSecret\x12\x12\n" +
+	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
+	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x16\n" +
+	"\x06sealed\x18\x03 \x01(\fR\x06sealed\x12\x12\n" +
+	"\x04size\x18\x04 \x01(\x04R\x04size\"\x83\x01\n" +
 	"\vRenewCommit\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x1e\n" +
@@ -4984,7 +5166,7 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\x06due_at\x18\f \x01(\x03R\x05dueAt\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb5\x05\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xef\x05\n" +
 	"\x06Secret\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x18\n" +
@@ -5010,7 +5192,8 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"expires_at\x18\x19 \x01(\x03R\texpiresAt\x12\x1c\n" +
 	"\tdestroyed\x18\x1a \x01(\bR\tdestroyed\x12!\n" +
 	"\fonly_binding\x18\x1b \x01(\bR\vonlyBinding\x12\x16\n" +
-	"\x06object\x18\x1c \x01(\bR\x06object\x1a9\n" +
+	"\x06object\x18\x1c \x01(\bR\x06object\x128\n" +
+	"\rclient_secret\x18\x1d \x01(\v2\x13.hexr.fsm.v1.SecretR\fclientSecret\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xdc\x01\n" +
@@ -5022,14 +5205,17 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\x06issuer\x18\x04 \x01(\tR\x06issuer\x12\x15\n" +
 	"\x06key_id\x18\x05 \x01(\aR\x05keyId\x12+\n" +
 	"\x06target\x18\x06 \x01(\v2\x13.hexr.fsm.v1.TargetR\x06target\x12\x18\n" +
-	"\asubject\x18\a \x01(\tR\asubject\"\x86\x02\n" +
+	"\asubject\x18\a \x01(\tR\asubject\"\xc1\x02\n" +
 	"\aWritten\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x18\n" +
 	"\aversion\x18\x03 \x01(\x04R\aversion\x12\x12\n" +
 	"\x04time\x18\x04 \x01(\x03R\x04time\x12.\n" +
 	"\abinding\x18\x05 \x01(\v2\x14.hexr.fsm.v1.BindingR\abinding\x128\n" +
-	"\x06labels\x18\x06 \x03(\v2 .hexr.fsm.v1.Written.LabelsEntryR\x06labels\x1a9\n" +
+	"\x06labels\x18\x06 \x03(\v2 .hexr.fsm.v1.Written.LabelsEntryR\x06labels\x12\x1a\n" +
+	"\brestored\x18\a \x01(\x04R\brestored\x12\x1d\n" +
+	"\n" +
+	"expires_at\x18\b \x01(\x03R\texpiresAt\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"m\n" +
@@ -5093,7 +5279,7 @@ func file_fsm_fsmpb_ops_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_fsmpb_ops_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_fsm_fsmpb_ops_proto_msgTypes = make([]protoimpl.MessageInfo, 82)
+var file_fsm_fsmpb_ops_proto_msgTypes = make([]protoimpl.MessageInfo, 84)
 var file_fsm_fsmpb_ops_proto_goTypes = []any{
 	(Form)(0),               // 0: hexr.fsm.v1.Form
 	(*Bootstrap)(nil),       // 1: hexr.fsm.v1.Bootstrap
@@ -5106,128 +5292,131 @@ var file_fsm_fsmpb_ops_proto_goTypes = []any{
 	(*IssueToken)(nil),      // 8: hexr.fsm.v1.IssueToken
 	(*Use)(nil),             // 9: hexr.fsm.v1.Use
 	(*RenewBegin)(nil),      // 10: hexr.fsm.v1.RenewBegin
-	(*RenewCommit)(nil),     // 11: hexr.fsm.v1.RenewCommit
-	(*List)(nil),            // 12: hexr.fsm.v1.List
-	(*Delete)(nil),          // 13: hexr.fsm.v1.Delete
-	(*Undelete)(nil),        // 14: hexr.fsm.v1.Undelete
-	(*Destroy)(nil),         // 15: hexr.fsm.v1.Destroy
-	(*Describe)(nil),        // 16: hexr.fsm.v1.Describe
-	(*Versions)(nil),        // 17: hexr.fsm.v1.Versions
-	(*AuditQuery)(nil),      // 18: hexr.fsm.v1.AuditQuery
-	(*AuditTail)(nil),       // 19: hexr.fsm.v1.AuditTail
-	(*AuditVerify)(nil),     // 20: hexr.fsm.v1.AuditVerify
-	(*AuditArchived)(nil),   // 21: hexr.fsm.v1.AuditArchived
-	(*AuditWitnessed)(nil),  // 22: hexr.fsm.v1.AuditWitnessed
-	(*AuditRemove)(nil),     // 23: hexr.fsm.v1.AuditRemove
-	(*TokenCreate)(nil),     // 24: hexr.fsm.v1.TokenCreate
-	(*TokenList)(nil),       // 25: hexr.fsm.v1.TokenList
-	(*TokenRevoke)(nil),     // 26: hexr.fsm.v1.TokenRevoke
-	(*Join)(nil),            // 27: hexr.fsm.v1.Join
-	(*Recover)(nil),         // 28: hexr.fsm.v1.Recover
-	(*BackupCreate)(nil),    // 29: hexr.fsm.v1.BackupCreate
-	(*BackupStored)(nil),    // 30: hexr.fsm.v1.BackupStored
-	(*KeyRelease)(nil),      // 31: hexr.fsm.v1.KeyRelease
-	(*KeyAdd)(nil),          // 32: hexr.fsm.v1.KeyAdd
-	(*NewKey)(nil),          // 33: hexr.fsm.v1.NewKey
-	(*KeyDurable)(nil),      // 34: hexr.fsm.v1.KeyDurable
-	(*KeyReport)(nil),       // 35: hexr.fsm.v1.KeyReport
-	(*KeyActivate)(nil),     // 36: hexr.fsm.v1.KeyActivate
-	(*KeyRewrap)(nil),       // 37: hexr.fsm.v1.KeyRewrap
-	(*Rewrap)(nil),          // 38: hexr.fsm.v1.Rewrap
-	(*KeyUse)(nil),          // 39: hexr.fsm.v1.KeyUse
-	(*KeysGet)(nil),         // 40: hexr.fsm.v1.KeysGet
-	(*RecoveryCreate)(nil),  // 41: hexr.fsm.v1.RecoveryCreate
-	(*AuditCheckpoint)(nil), // 42: hexr.fsm.v1.AuditCheckpoint
-	(*MemberPromote)(nil),   // 43: hexr.fsm.v1.MemberPromote
-	(*MemberRemove)(nil),    // 44: hexr.fsm.v1.MemberRemove
-	(*MemberTransfer)(nil),  // 45: hexr.fsm.v1.MemberTransfer
-	(*MemberLeave)(nil),     // 46: hexr.fsm.v1.MemberLeave
-	(*MemberAnnounce)(nil),  // 47: hexr.fsm.v1.MemberAnnounce
-	(*SettingsGet)(nil),     // 48: hexr.fsm.v1.SettingsGet
-	(*SettingsSet)(nil),     // 49: hexr.fsm.v1.SettingsSet
-	(*Block)(nil),           // 50: hexr.fsm.v1.Block
-	(*Unblock)(nil),         // 51: hexr.fsm.v1.Unblock
-	(*BlockList)(nil),       // 52: hexr.fsm.v1.BlockList
-	(*Sweep)(nil),           // 53: hexr.fsm.v1.Sweep
-	(*WrongClass)(nil),      // 54: hexr.fsm.v1.WrongClass
-	(*ThrottleSummary)(nil), // 55: hexr.fsm.v1.ThrottleSummary
-	(*Watch)(nil),           // 56: hexr.fsm.v1.Watch
-	(*RotateBegin)(nil),     // 57: hexr.fsm.v1.RotateBegin
-	(*RotateStage)(nil),     // 58: hexr.fsm.v1.RotateStage
-	(*RotateCommit)(nil),    // 59: hexr.fsm.v1.RotateCommit
-	(*RotateAbort)(nil),     // 60: hexr.fsm.v1.RotateAbort
-	(*RotateSchedule)(nil),  // 61: hexr.fsm.v1.RotateSchedule
-	(*RotationState)(nil),   // 62: hexr.fsm.v1.RotationState
-	(*Secret)(nil),          // 63: hexr.fsm.v1.Secret
-	(*TokenGrant)(nil),      // 64: hexr.fsm.v1.TokenGrant
-	(*Written)(nil),         // 65: hexr.fsm.v1.Written
-	(*VersionList)(nil),     // 66: hexr.fsm.v1.VersionList
-	(*VersionInfo)(nil),     // 67: hexr.fsm.v1.VersionInfo
-	(*ListGrant)(nil),       // 68: hexr.fsm.v1.ListGrant
-	(*AuditGrant)(nil),      // 69: hexr.fsm.v1.AuditGrant
-	(*TokenSet)(nil),        // 70: hexr.fsm.v1.TokenSet
-	(*KeySet)(nil),          // 71: hexr.fsm.v1.KeySet
-	(*BlockSet)(nil),        // 72: hexr.fsm.v1.BlockSet
-	(*Swept)(nil),           // 73: hexr.fsm.v1.Swept
-	(*IdentityAdd)(nil),     // 74: hexr.fsm.v1.IdentityAdd
-	(*IdentityRemove)(nil),  // 75: hexr.fsm.v1.IdentityRemove
-	(*IdentitiesGet)(nil),   // 76: hexr.fsm.v1.IdentitiesGet
-	(*IdentityRefused)(nil), // 77: hexr.fsm.v1.IdentityRefused
-	nil,                     // 78: hexr.fsm.v1.Put.LabelsEntry
-	nil,                     // 79: hexr.fsm.v1.RotateStage.LabelsEntry
-	nil,                     // 80: hexr.fsm.v1.RotationState.LabelsEntry
-	nil,                     // 81: hexr.fsm.v1.Secret.LabelsEntry
-	nil,                     // 82: hexr.fsm.v1.Written.LabelsEntry
-	(*Member)(nil),          // 83: hexr.fsm.v1.Member
-	(*Binding)(nil),         // 84: hexr.fsm.v1.Binding
-	(*CloudRole)(nil),       // 85: hexr.fsm.v1.CloudRole
-	(Canary)(0),             // 86: hexr.fsm.v1.Canary
-	(*Epoch)(nil),           // 87: hexr.fsm.v1.Epoch
-	(Key_Kind)(0),           // 88: hexr.fsm.v1.Key.Kind
-	(*Target)(nil),          // 89: hexr.fsm.v1.Target
-	(*Token)(nil),           // 90: hexr.fsm.v1.Token
-	(*Key)(nil),             // 91: hexr.fsm.v1.Key
-	(*KeyUses)(nil),         // 92: hexr.fsm.v1.KeyUses
-	(*IdentityRule)(nil),    // 93: hexr.fsm.v1.IdentityRule
+	(*Rollback)(nil),        // 11: hexr.fsm.v1.Rollback
+	(*SetClientSecret)(nil), // 12: hexr.fsm.v1.SetClientSecret
+	(*RenewCommit)(nil),     // 13: hexr.fsm.v1.RenewCommit
+	(*List)(nil),            // 14: hexr.fsm.v1.List
+	(*Delete)(nil),          // 15: hexr.fsm.v1.Delete
+	(*Undelete)(nil),        // 16: hexr.fsm.v1.Undelete
+	(*Destroy)(nil),         // 17: hexr.fsm.v1.Destroy
+	(*Describe)(nil),        // 18: hexr.fsm.v1.Describe
+	(*Versions)(nil),        // 19: hexr.fsm.v1.Versions
+	(*AuditQuery)(nil),      // 20: hexr.fsm.v1.AuditQuery
+	(*AuditTail)(nil),       // 21: hexr.fsm.v1.AuditTail
+	(*AuditVerify)(nil),     // 22: hexr.fsm.v1.AuditVerify
+	(*AuditArchived)(nil),   // 23: hexr.fsm.v1.AuditArchived
+	(*AuditWitnessed)(nil),  // 24: hexr.fsm.v1.AuditWitnessed
+	(*AuditRemove)(nil),     // 25: hexr.fsm.v1.AuditRemove
+	(*TokenCreate)(nil),     // 26: hexr.fsm.v1.TokenCreate
+	(*TokenList)(nil),       // 27: hexr.fsm.v1.TokenList
+	(*TokenRevoke)(nil),     // 28: hexr.fsm.v1.TokenRevoke
+	(*Join)(nil),            // 29: hexr.fsm.v1.Join
+	(*Recover)(nil),         // 30: hexr.fsm.v1.Recover
+	(*BackupCreate)(nil),    // 31: hexr.fsm.v1.BackupCreate
+	(*BackupStored)(nil),    // 32: hexr.fsm.v1.BackupStored
+	(*KeyRelease)(nil),      // 33: hexr.fsm.v1.KeyRelease
+	(*KeyAdd)(nil),          // 34: hexr.fsm.v1.KeyAdd
+	(*NewKey)(nil),          // 35: hexr.fsm.v1.NewKey
+	(*KeyDurable)(nil),      // 36: hexr.fsm.v1.KeyDurable
+	(*KeyReport)(nil),       // 37: hexr.fsm.v1.KeyReport
+	(*KeyActivate)(nil),     // 38: hexr.fsm.v1.KeyActivate
+	(*KeyRewrap)(nil),       // 39: hexr.fsm.v1.KeyRewrap
+	(*Rewrap)(nil),          // 40: hexr.fsm.v1.Rewrap
+	(*KeyUse)(nil),          // 41: hexr.fsm.v1.KeyUse
+	(*KeysGet)(nil),         // 42: hexr.fsm.v1.KeysGet
+	(*RecoveryCreate)(nil),  // 43: hexr.fsm.v1.RecoveryCreate
+	(*AuditCheckpoint)(nil), // 44: hexr.fsm.v1.AuditCheckpoint
+	(*MemberPromote)(nil),   // 45: hexr.fsm.v1.MemberPromote
+	(*MemberRemove)(nil),    // 46: hexr.fsm.v1.MemberRemove
+	(*MemberTransfer)(nil),  // 47: hexr.fsm.v1.MemberTransfer
+	(*MemberLeave)(nil),     // 48: hexr.fsm.v1.MemberLeave
+	(*MemberAnnounce)(nil),  // 49: hexr.fsm.v1.MemberAnnounce
+	(*SettingsGet)(nil),     // 50: hexr.fsm.v1.SettingsGet
+	(*SettingsSet)(nil),     // 51: hexr.fsm.v1.SettingsSet
+	(*Block)(nil),           // 52: hexr.fsm.v1.Block
+	(*Unblock)(nil),         // 53: hexr.fsm.v1.Unblock
+	(*BlockList)(nil),       // 54: hexr.fsm.v1.BlockList
+	(*Sweep)(nil),           // 55: hexr.fsm.v1.Sweep
+	(*WrongClass)(nil),      // 56: hexr.fsm.v1.WrongClass
+	(*ThrottleSummary)(nil), // 57: hexr.fsm.v1.ThrottleSummary
+	(*Watch)(nil),           // 58: hexr.fsm.v1.Watch
+	(*RotateBegin)(nil),     // 59: hexr.fsm.v1.RotateBegin
+	(*RotateStage)(nil),     // 60: hexr.fsm.v1.RotateStage
+	(*RotateCommit)(nil),    // 61: hexr.fsm.v1.RotateCommit
+	(*RotateAbort)(nil),     // 62: hexr.fsm.v1.RotateAbort
+	(*RotateSchedule)(nil),  // 63: hexr.fsm.v1.RotateSchedule
+	(*RotationState)(nil),   // 64: hexr.fsm.v1.RotationState
+	(*Secret)(nil),          // 65: hexr.fsm.v1.Secret
+	(*TokenGrant)(nil),      // 66: hexr.fsm.v1.TokenGrant
+	(*Written)(nil),         // 67: hexr.fsm.v1.Written
+	(*VersionList)(nil),     // 68: hexr.fsm.v1.VersionList
+	(*VersionInfo)(nil),     // 69: hexr.fsm.v1.VersionInfo
+	(*ListGrant)(nil),       // 70: hexr.fsm.v1.ListGrant
+	(*AuditGrant)(nil),      // 71: hexr.fsm.v1.AuditGrant
+	(*TokenSet)(nil),        // 72: hexr.fsm.v1.TokenSet
+	(*KeySet)(nil),          // 73: hexr.fsm.v1.KeySet
+	(*BlockSet)(nil),        // 74: hexr.fsm.v1.BlockSet
+	(*Swept)(nil),           // 75: hexr.fsm.v1.Swept
+	(*IdentityAdd)(nil),     // 76: hexr.fsm.v1.IdentityAdd
+	(*IdentityRemove)(nil),  // 77: hexr.fsm.v1.IdentityRemove
+	(*IdentitiesGet)(nil),   // 78: hexr.fsm.v1.IdentitiesGet
+	(*IdentityRefused)(nil), // 79: hexr.fsm.v1.IdentityRefused
+	nil,                     // 80: hexr.fsm.v1.Put.LabelsEntry
+	nil,                     // 81: hexr.fsm.v1.RotateStage.LabelsEntry
+	nil,                     // 82: hexr.fsm.v1.RotationState.LabelsEntry
+	nil,                     // 83: hexr.fsm.v1.Secret.LabelsEntry
+	nil,                     // 84: hexr.fsm.v1.Written.LabelsEntry
+	(*Member)(nil),          // 85: hexr.fsm.v1.Member
+	(*Binding)(nil),         // 86: hexr.fsm.v1.Binding
+	(*CloudRole)(nil),       // 87: hexr.fsm.v1.CloudRole
+	(Canary)(0),             // 88: hexr.fsm.v1.Canary
+	(*Epoch)(nil),           // 89: hexr.fsm.v1.Epoch
+	(Key_Kind)(0),           // 90: hexr.fsm.v1.Key.Kind
+	(*Target)(nil),          // 91: hexr.fsm.v1.Target
+	(*Token)(nil),           // 92: hexr.fsm.v1.Token
+	(*Key)(nil),             // 93: hexr.fsm.v1.Key
+	(*KeyUses)(nil),         // 94: hexr.fsm.v1.KeyUses
+	(*IdentityRule)(nil),    // 95: hexr.fsm.v1.IdentityRule
 }
 var file_fsm_fsmpb_ops_proto_depIdxs = []int32{
-	83, // 0: hexr.fsm.v1.Bootstrap.member:type_name -> hexr.fsm.v1.Member
-	35, // 1: hexr.fsm.v1.Bootstrap.keys:type_name -> hexr.fsm.v1.KeyReport
-	24, // 2: hexr.fsm.v1.Bootstrap.tokens:type_name -> hexr.fsm.v1.TokenCreate
-	78, // 3: hexr.fsm.v1.Put.labels:type_name -> hexr.fsm.v1.Put.LabelsEntry
-	84, // 4: hexr.fsm.v1.Put.binding:type_name -> hexr.fsm.v1.Binding
-	85, // 5: hexr.fsm.v1.Put.role:type_name -> hexr.fsm.v1.CloudRole
-	86, // 6: hexr.fsm.v1.Put.canary:type_name -> hexr.fsm.v1.Canary
+	85, // 0: hexr.fsm.v1.Bootstrap.member:type_name -> hexr.fsm.v1.Member
+	37, // 1: hexr.fsm.v1.Bootstrap.keys:type_name -> hexr.fsm.v1.KeyReport
+	26, // 2: hexr.fsm.v1.Bootstrap.tokens:type_name -> hexr.fsm.v1.TokenCreate
+	80, // 3: hexr.fsm.v1.Put.labels:type_name -> hexr.fsm.v1.Put.LabelsEntry
+	86, // 4: hexr.fsm.v1.Put.binding:type_name -> hexr.fsm.v1.Binding
+	87, // 5: hexr.fsm.v1.Put.role:type_name -> hexr.fsm.v1.CloudRole
+	88, // 6: hexr.fsm.v1.Put.canary:type_name -> hexr.fsm.v1.Canary
 	0,  // 7: hexr.fsm.v1.Put.form:type_name -> hexr.fsm.v1.Form
-	87, // 8: hexr.fsm.v1.Recover.epoch:type_name -> hexr.fsm.v1.Epoch
-	83, // 9: hexr.fsm.v1.Recover.member:type_name -> hexr.fsm.v1.Member
-	88, // 10: hexr.fsm.v1.KeyRelease.kind:type_name -> hexr.fsm.v1.Key.Kind
-	33, // 11: hexr.fsm.v1.KeyAdd.keys:type_name -> hexr.fsm.v1.NewKey
-	88, // 12: hexr.fsm.v1.NewKey.kind:type_name -> hexr.fsm.v1.Key.Kind
-	35, // 13: hexr.fsm.v1.KeyDurable.keys:type_name -> hexr.fsm.v1.KeyReport
-	88, // 14: hexr.fsm.v1.KeyReport.kind:type_name -> hexr.fsm.v1.Key.Kind
-	88, // 15: hexr.fsm.v1.KeyActivate.kind:type_name -> hexr.fsm.v1.Key.Kind
-	38, // 16: hexr.fsm.v1.KeyRewrap.items:type_name -> hexr.fsm.v1.Rewrap
-	79, // 17: hexr.fsm.v1.RotateStage.labels:type_name -> hexr.fsm.v1.RotateStage.LabelsEntry
+	89, // 8: hexr.fsm.v1.Recover.epoch:type_name -> hexr.fsm.v1.Epoch
+	85, // 9: hexr.fsm.v1.Recover.member:type_name -> hexr.fsm.v1.Member
+	90, // 10: hexr.fsm.v1.KeyRelease.kind:type_name -> hexr.fsm.v1.Key.Kind
+	35, // 11: hexr.fsm.v1.KeyAdd.keys:type_name -> hexr.fsm.v1.NewKey
+	90, // 12: hexr.fsm.v1.NewKey.kind:type_name -> hexr.fsm.v1.Key.Kind
+	37, // 13: hexr.fsm.v1.KeyDurable.keys:type_name -> hexr.fsm.v1.KeyReport
+	90, // 14: hexr.fsm.v1.KeyReport.kind:type_name -> hexr.fsm.v1.Key.Kind
+	90, // 15: hexr.fsm.v1.KeyActivate.kind:type_name -> hexr.fsm.v1.Key.Kind
+	40, // 16: hexr.fsm.v1.KeyRewrap.items:type_name -> hexr.fsm.v1.Rewrap
+	81, // 17: hexr.fsm.v1.RotateStage.labels:type_name -> hexr.fsm.v1.RotateStage.LabelsEntry
 	0,  // 18: hexr.fsm.v1.RotateStage.form:type_name -> hexr.fsm.v1.Form
-	80, // 19: hexr.fsm.v1.RotationState.labels:type_name -> hexr.fsm.v1.RotationState.LabelsEntry
-	81, // 20: hexr.fsm.v1.Secret.labels:type_name -> hexr.fsm.v1.Secret.LabelsEntry
-	84, // 21: hexr.fsm.v1.Secret.binding:type_name -> hexr.fsm.v1.Binding
-	85, // 22: hexr.fsm.v1.Secret.role:type_name -> hexr.fsm.v1.CloudRole
-	85, // 23: hexr.fsm.v1.TokenGrant.role:type_name -> hexr.fsm.v1.CloudRole
-	89, // 24: hexr.fsm.v1.TokenGrant.target:type_name -> hexr.fsm.v1.Target
-	84, // 25: hexr.fsm.v1.Written.binding:type_name -> hexr.fsm.v1.Binding
-	82, // 26: hexr.fsm.v1.Written.labels:type_name -> hexr.fsm.v1.Written.LabelsEntry
-	67, // 27: hexr.fsm.v1.VersionList.versions:type_name -> hexr.fsm.v1.VersionInfo
-	90, // 28: hexr.fsm.v1.TokenSet.tokens:type_name -> hexr.fsm.v1.Token
-	91, // 29: hexr.fsm.v1.KeySet.keys:type_name -> hexr.fsm.v1.Key
-	92, // 30: hexr.fsm.v1.KeySet.uses:type_name -> hexr.fsm.v1.KeyUses
-	93, // 31: hexr.fsm.v1.IdentityAdd.rule:type_name -> hexr.fsm.v1.IdentityRule
-	32, // [32:32] is the sub-list for method output_type
-	32, // [32:32] is the sub-list for method input_type
-	32, // [32:32] is the sub-list for extension type_name
-	32, // [32:32] is the sub-list for extension extendee
-	0,  // [0:32] is the sub-list for field type_name
+	82, // 19: hexr.fsm.v1.RotationState.labels:type_name -> hexr.fsm.v1.RotationState.LabelsEntry
+	83, // 20: hexr.fsm.v1.Secret.labels:type_name -> hexr.fsm.v1.Secret.LabelsEntry
+	86, // 21: hexr.fsm.v1.Secret.binding:type_name -> hexr.fsm.v1.Binding
+	87, // 22: hexr.fsm.v1.Secret.role:type_name -> hexr.fsm.v1.CloudRole
+	65, // 23: hexr.fsm.v1.Secret.client_secret:type_name -> hexr.fsm.v1.Secret
+	87, // 24: hexr.fsm.v1.TokenGrant.role:type_name -> hexr.fsm.v1.CloudRole
+	91, // 25: hexr.fsm.v1.TokenGrant.target:type_name -> hexr.fsm.v1.Target
+	86, // 26: hexr.fsm.v1.Written.binding:type_name -> hexr.fsm.v1.Binding
+	84, // 27: hexr.fsm.v1.Written.labels:type_name -> hexr.fsm.v1.Written.LabelsEntry
+	69, // 28: hexr.fsm.v1.VersionList.versions:type_name -> hexr.fsm.v1.VersionInfo
+	92, // 29: hexr.fsm.v1.TokenSet.tokens:type_name -> hexr.fsm.v1.Token
+	93, // 30: hexr.fsm.v1.KeySet.keys:type_name -> hexr.fsm.v1.Key
+	94, // 31: hexr.fsm.v1.KeySet.uses:type_name -> hexr.fsm.v1.KeyUses
+	95, // 32: hexr.fsm.v1.IdentityAdd.rule:type_name -> hexr.fsm.v1.IdentityRule
+	33, // [33:33] is the sub-list for method output_type
+	33, // [33:33] is the sub-list for method input_type
+	33, // [33:33] is the sub-list for extension type_name
+	33, // [33:33] is the sub-list for extension extendee
+	0,  // [0:33] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_ops_proto_init() }
@@ -5237,15 +5426,16 @@ func file_fsm_fsmpb_ops_proto_init() {
 	}
 	file_fsm_fsmpb_state_proto_init()
 	file_fsm_fsmpb_ops_proto_msgTypes[3].OneofWrappers = []any{}
-	file_fsm_fsmpb_ops_proto_msgTypes[41].OneofWrappers = []any{}
-	file_fsm_fsmpb_ops_proto_msgTypes[58].OneofWrappers = []any{}
+	file_fsm_fsmpb_ops_proto_msgTypes[10].OneofWrappers = []any{}
+	file_fsm_fsmpb_ops_proto_msgTypes[43].OneofWrappers = []any{}
+	file_fsm_fsmpb_ops_proto_msgTypes[60].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_fsmpb_ops_proto_rawDesc), len(file_fsm_fsmpb_ops_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   82,
+			NumMessages:   84,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1564,6 +1564,7 @@ type Head struct {
 	Binding       *Binding               `protobuf:"bytes,27,opt,name=binding,proto3" json:"binding,omitempty"`                                  // of the current version; unset: a plain one
 	Previous      uint64                 `protobuf:"varint,28,opt,name=previous,proto3" json:"previous,omitempty"`                               // the version that the last rotation replaced; 0: none
 	PurgeAt       int64                  `protobuf:"varint,29,opt,name=purge_at,json=purgeAt,proto3" json:"purge_at,omitempty"`                  // while deleted: when the undelete window ends; 0: deleted at level 0
+	ClientSecret  uint64                 `protobuf:"varint,30,opt,name=client_secret,json=clientSecret,proto3" json:"client_secret,omitempty"`   // the version that overrides the client secret inside an OAuth grant; 0: none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1706,6 +1707,13 @@ func (x *Head) GetPrevious() uint64 {
 func (x *Head) GetPurgeAt() int64 {
 	if x != nil {
 		return x.PurgeAt
+	}
+	return 0
+}
+
+func (x *Head) GetClientSecret() uint64 {
+	if x != nil {
+		return x.ClientSecret
 	}
 	return 0
 }
@@ -2070,7 +2078,8 @@ type VersionMeta struct {
 	Brokered      bool                   `protobuf:"varint,9,opt,name=brokered,proto3" json:"brokered,omitempty"`                    // never readable: for brokers alone
 	Role          *CloudRole             `protobuf:"bytes,10,opt,name=role,proto3" json:"role,omitempty"`                            // set: it has no value, and agents get tokens for it
 	Canary        Canary                 `protobuf:"varint,11,opt,name=canary,proto3,enum=hexr.fsm.v1.Canary" json:"canary,omitempty"`
-	Object        bool                   `protobuf:"varint,12,opt,name=object,proto3" json:"object,omitempty"` // the value is a JSON object of fields
+	Object        bool                   `protobuf:"varint,12,opt,name=object,proto3" json:"object,omitempty"`                                   // the value is a JSON object of fields
+	BindingDigest []byte                 `protobuf:"bytes,13,opt,name=binding_digest,json=bindingDigest,proto3" json:"binding_digest,omitempty"` // of the binding that it had while it was current; empty: none, or unknown
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2187,6 +2196,13 @@ func (x *VersionMeta) GetObject() bool {
 		return x.Object
 	}
 	return false
+}
+
+func (x *VersionMeta) GetBindingDigest() []byte {
+	if x != nil {
+		return x.BindingDigest
+	}
+	return nil
 }
 
 type Labels struct {
@@ -3395,7 +3411,7 @@ const file_fsm_fsmpb_state_proto_rawDesc = "" +
 	"\n" +
 	"expires_at\x18\x05 \x01(\x03R\texpiresAt\x12\x12\n" +
 	"\x04used\x18\x06 \x01(\bR\x04used\x12\x18\n" +
-	"\areplace\x18\a \x01(\bR\areplace\"\x88\x04\n" +
+	"\areplace\x18\a \x01(\bR\areplace\"\xad\x04\n" +
 	"\x04Head\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x18\n" +
@@ -3415,7 +3431,8 @@ const file_fsm_fsmpb_state_proto_rawDesc = "" +
 	"\aoverdue\x18\x1a \x01(\bR\aoverdue\x12.\n" +
 	"\abinding\x18\x1b \x01(\v2\x14.hexr.fsm.v1.BindingR\abinding\x12\x1a\n" +
 	"\bprevious\x18\x1c \x01(\x04R\bprevious\x12\x19\n" +
-	"\bpurge_at\x18\x1d \x01(\x03R\apurgeAt\"\x85\x01\n" +
+	"\bpurge_at\x18\x1d \x01(\x03R\apurgeAt\x12#\n" +
+	"\rclient_secret\x18\x1e \x01(\x04R\fclientSecret\"\x85\x01\n" +
 	"\aBinding\x12\x18\n" +
 	"\aservice\x18\x01 \x01(\tR\aservice\x12-\n" +
 	"\atargets\x18\x02 \x03(\v2\x13.hexr.fsm.v1.TargetR\atargets\x121\n" +
@@ -3465,7 +3482,7 @@ const file_fsm_fsmpb_state_proto_rawDesc = "" +
 	"\apending\x18\x04 \x01(\x04R\apending\x12\x12\n" +
 	"\x04base\x18\x05 \x01(\x04R\x04base\x12%\n" +
 	"\x0eby_provisioner\x18\x06 \x01(\bR\rbyProvisioner\x12\x14\n" +
-	"\x05grace\x18\a \x01(\x03R\x05grace\"\xf7\x02\n" +
+	"\x05grace\x18\a \x01(\x03R\x05grace\"\x9e\x03\n" +
 	"\vVersionMeta\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\x12\x1d\n" +
 	"\n" +
@@ -3481,7 +3498,8 @@ const file_fsm_fsmpb_state_proto_rawDesc = "" +
 	"\x04role\x18\n" +
 	" \x01(\v2\x16.hexr.fsm.v1.CloudRoleR\x04role\x12+\n" +
 	"\x06canary\x18\v \x01(\x0e2\x13.hexr.fsm.v1.CanaryR\x06canary\x12\x16\n" +
-	"\x06object\x18\f \x01(\bR\x06object\"|\n" +
+	"\x06object\x18\f \x01(\bR\x06object\x12%\n" +
+	"\x0ebinding_digest\x18\r \x01(\fR\rbindingDigest\"|\n" +
 	"\x06Labels\x127\n" +
 	"\x06labels\x18\x01 \x03(\v2\x1f.hexr.fsm.v1.Labels.LabelsEntryR\x06labels\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +

@@ -97,7 +97,8 @@ func hasRequest(a *fsmpb.Access) bool {
 	case *fsmpb.Access_Put, *fsmpb.Access_Delete, *fsmpb.Access_Undelete, *fsmpb.Access_Destroy, *fsmpb.Access_RotateBegin,
 		*fsmpb.Access_RotateStage, *fsmpb.Access_RotateCommit, *fsmpb.Access_RotateAbort, *fsmpb.Access_RotateSchedule,
 		*fsmpb.Access_SettingsSet, *fsmpb.Access_Block, *fsmpb.Access_Unblock, *fsmpb.Access_TokenRevoke, *fsmpb.Access_MemberRemove,
-		*fsmpb.Access_KeyAdd, *fsmpb.Access_RequestSecret, *fsmpb.Access_DenyRequest, *fsmpb.Access_RenewBegin, *fsmpb.Access_RenewCommit:
+		*fsmpb.Access_KeyAdd, *fsmpb.Access_RequestSecret, *fsmpb.Access_DenyRequest, *fsmpb.Access_RenewBegin, *fsmpb.Access_RenewCommit,
+		*fsmpb.Access_Rollback, *fsmpb.Access_SetClientSecret:
 		return true
 	}
 	return false

@@ -1,5 +1,5 @@
 // Package credential defines the stored secrets that brokers exchange for access tokens. Commands write them, brokers read
-// them, and nodes treat them as opaque bytes.
+// them, and nodes only insert a replaced client secret.
 package credential
 
 import (
@@ -18,9 +18,14 @@ type Grant struct {
 	IssuedAt    time.Time `json:"issued_at,omitzero"`
 	ExpiresAt   time.Time `json:"expires_at,omitzero"` // zero if the provider did not say
 
-	// Revoked tells all brokers that the provider rejected the refresh token for good.
-	Revoked bool `json:"revoked,omitempty"`
+	// Revoked says that the provider rejected the refresh token at the last attempt. Brokers of 0.2.0 then never send it again.
+	// Later ones wait until RetryAt.
+	Revoked    bool      `json:"revoked,omitempty"`
+	Rejections int       `json:"rejections,omitempty"` // in a row
+	RetryAt    time.Time `json:"retry_at,omitzero"`
 }
+
+var errNoGrant = errors.New("the value is not an OAuth grant")
 
 // Encode returns the secret to store.
 func (g Grant) Encode() ([]byte, error) {
@@ -31,7 +36,23 @@ func (g Grant) Encode() ([]byte, error) {
 func ParseGrant(secret []byte) (Grant, error) {
 	var g Grant
 	if json.Unmarshal(secret, &g) != nil || g.RefreshToken == "" {
-		return Grant{}, errors.New("the value is not an OAuth grant")
+		return Grant{}, errNoGrant
 	}
 	return g, nil
+}
+
+// WithClientSecret returns a stored grant with the given client secret, and keeps fields that this version does not know.
+// A client secret that brokers have not tried yet ends their back-off, because the old one may have caused it.
+func WithClientSecret(grant []byte, clientSecret string) ([]byte, error) {
+	var fields map[string]any
+	if json.Unmarshal(grant, &fields) != nil || fields == nil {
+		return nil, errNoGrant
+	}
+	if fields["client_secret"] != clientSecret {
+		fields["client_secret"] = clientSecret
+		delete(fields, "revoked")
+		delete(fields, "rejections")
+		delete(fields, "retry_at")
+	}
+	return json.Marshal(fields)
 }

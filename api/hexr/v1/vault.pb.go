@@ -199,7 +199,7 @@ func (x WatchEvent_Type) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use WatchEvent_Type.Descriptor instead.
 func (WatchEvent_Type) EnumDescriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{29, 0}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{31, 0}
 }
 
 type SecretRequest_State int32
@@ -251,7 +251,7 @@ func (x SecretRequest_State) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use SecretRequest_State.Descriptor instead.
 func (SecretRequest_State) EnumDescriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{51, 0}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{56, 0}
 }
 
 type PutRequest struct {
@@ -1831,6 +1831,175 @@ func (x *UndeleteResponse) GetReplayed() bool {
 	return false
 }
 
+type RollbackRequest struct {
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Path            string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
+	Scope           string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
+	Version         uint64                 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"`                                              // to restore; 0: the one before the current version
+	ExpectedVersion *uint64                `protobuf:"varint,4,opt,name=expected_version,json=expectedVersion,proto3,oneof" json:"expected_version,omitempty"` // as in a put
+	RequestId       []byte                 `protobuf:"bytes,5,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *RollbackRequest) Reset() {
+	*x = RollbackRequest{}
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RollbackRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RollbackRequest) ProtoMessage() {}
+
+func (x *RollbackRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RollbackRequest.ProtoReflect.Descriptor instead.
+func (*RollbackRequest) Descriptor() ([]byte, []int) {
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *RollbackRequest) GetPath() string {
+	if x != nil {
+		return x.Path
+	}
+	return ""
+}
+
+func (x *RollbackRequest) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
+func (x *RollbackRequest) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *RollbackRequest) GetExpectedVersion() uint64 {
+	if x != nil && x.ExpectedVersion != nil {
+		return *x.ExpectedVersion
+	}
+	return 0
+}
+
+func (x *RollbackRequest) GetRequestId() []byte {
+	if x != nil {
+		return x.RequestId
+	}
+	return nil
+}
+
+type RollbackResponse struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Path     string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
+	Version  uint64                 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"` // the new one
+	Scope    string                 `protobuf:"bytes,3,opt,name=scope,proto3" json:"scope,omitempty"`
+	Replayed bool                   `protobuf:"varint,4,opt,name=replayed,proto3" json:"replayed,omitempty"`
+	Restored uint64                 `protobuf:"varint,5,opt,name=restored,proto3" json:"restored,omitempty"` // the version that was copied
+	// When the new version is destroyed: the old one had a lifetime, or was in a rotation's grace period. Unset: never.
+	ExpiresAt     *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`
+	Binding       *Binding               `protobuf:"bytes,7,opt,name=binding,proto3" json:"binding,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RollbackResponse) Reset() {
+	*x = RollbackResponse{}
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RollbackResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RollbackResponse) ProtoMessage() {}
+
+func (x *RollbackResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RollbackResponse.ProtoReflect.Descriptor instead.
+func (*RollbackResponse) Descriptor() ([]byte, []int) {
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *RollbackResponse) GetPath() string {
+	if x != nil {
+		return x.Path
+	}
+	return ""
+}
+
+func (x *RollbackResponse) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *RollbackResponse) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
+func (x *RollbackResponse) GetReplayed() bool {
+	if x != nil {
+		return x.Replayed
+	}
+	return false
+}
+
+func (x *RollbackResponse) GetRestored() uint64 {
+	if x != nil {
+		return x.Restored
+	}
+	return 0
+}
+
+func (x *RollbackResponse) GetExpiresAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.ExpiresAt
+	}
+	return nil
+}
+
+func (x *RollbackResponse) GetBinding() *Binding {
+	if x != nil {
+		return x.Binding
+	}
+	return nil
+}
+
 type DestroyRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
@@ -1844,7 +2013,7 @@ type DestroyRequest struct {
 
 func (x *DestroyRequest) Reset() {
 	*x = DestroyRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[19]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1856,7 +2025,7 @@ func (x *DestroyRequest) String() string {
 func (*DestroyRequest) ProtoMessage() {}
 
 func (x *DestroyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[19]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1869,7 +2038,7 @@ func (x *DestroyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DestroyRequest.ProtoReflect.Descriptor instead.
 func (*DestroyRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{19}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *DestroyRequest) GetPath() string {
@@ -1919,7 +2088,7 @@ type DestroyResponse struct {
 
 func (x *DestroyResponse) Reset() {
 	*x = DestroyResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[20]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1931,7 +2100,7 @@ func (x *DestroyResponse) String() string {
 func (*DestroyResponse) ProtoMessage() {}
 
 func (x *DestroyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[20]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1944,7 +2113,7 @@ func (x *DestroyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DestroyResponse.ProtoReflect.Descriptor instead.
 func (*DestroyResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{20}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *DestroyResponse) GetPath() string {
@@ -1985,7 +2154,7 @@ type DescribeRequest struct {
 
 func (x *DescribeRequest) Reset() {
 	*x = DescribeRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[21]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1997,7 +2166,7 @@ func (x *DescribeRequest) String() string {
 func (*DescribeRequest) ProtoMessage() {}
 
 func (x *DescribeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[21]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2010,7 +2179,7 @@ func (x *DescribeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeRequest.ProtoReflect.Descriptor instead.
 func (*DescribeRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{21}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *DescribeRequest) GetPath() string {
@@ -2036,7 +2205,7 @@ type DescribeResponse struct {
 
 func (x *DescribeResponse) Reset() {
 	*x = DescribeResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[22]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2048,7 +2217,7 @@ func (x *DescribeResponse) String() string {
 func (*DescribeResponse) ProtoMessage() {}
 
 func (x *DescribeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[22]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2061,7 +2230,7 @@ func (x *DescribeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeResponse.ProtoReflect.Descriptor instead.
 func (*DescribeResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{22}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *DescribeResponse) GetSecret() *SecretInfo {
@@ -2081,7 +2250,7 @@ type VersionsRequest struct {
 
 func (x *VersionsRequest) Reset() {
 	*x = VersionsRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[23]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2093,7 +2262,7 @@ func (x *VersionsRequest) String() string {
 func (*VersionsRequest) ProtoMessage() {}
 
 func (x *VersionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[23]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2106,7 +2275,7 @@ func (x *VersionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VersionsRequest.ProtoReflect.Descriptor instead.
 func (*VersionsRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{23}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *VersionsRequest) GetPath() string {
@@ -2134,7 +2303,7 @@ type VersionsResponse struct {
 
 func (x *VersionsResponse) Reset() {
 	*x = VersionsResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[24]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2146,7 +2315,7 @@ func (x *VersionsResponse) String() string {
 func (*VersionsResponse) ProtoMessage() {}
 
 func (x *VersionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[24]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2159,7 +2328,7 @@ func (x *VersionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VersionsResponse.ProtoReflect.Descriptor instead.
 func (*VersionsResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{24}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *VersionsResponse) GetPath() string {
@@ -2199,7 +2368,7 @@ type VersionInfo struct {
 
 func (x *VersionInfo) Reset() {
 	*x = VersionInfo{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[25]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2211,7 +2380,7 @@ func (x *VersionInfo) String() string {
 func (*VersionInfo) ProtoMessage() {}
 
 func (x *VersionInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[25]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2224,7 +2393,7 @@ func (x *VersionInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VersionInfo.ProtoReflect.Descriptor instead.
 func (*VersionInfo) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{25}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *VersionInfo) GetVersion() uint64 {
@@ -2291,7 +2460,7 @@ type WhoAmIRequest struct {
 
 func (x *WhoAmIRequest) Reset() {
 	*x = WhoAmIRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[26]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2303,7 +2472,7 @@ func (x *WhoAmIRequest) String() string {
 func (*WhoAmIRequest) ProtoMessage() {}
 
 func (x *WhoAmIRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[26]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2316,7 +2485,7 @@ func (x *WhoAmIRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhoAmIRequest.ProtoReflect.Descriptor instead.
 func (*WhoAmIRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{26}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{28}
 }
 
 type WhoAmIResponse struct {
@@ -2335,7 +2504,7 @@ type WhoAmIResponse struct {
 
 func (x *WhoAmIResponse) Reset() {
 	*x = WhoAmIResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[27]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2347,7 +2516,7 @@ func (x *WhoAmIResponse) String() string {
 func (*WhoAmIResponse) ProtoMessage() {}
 
 func (x *WhoAmIResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[27]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2360,7 +2529,7 @@ func (x *WhoAmIResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhoAmIResponse.ProtoReflect.Descriptor instead.
 func (*WhoAmIResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{27}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *WhoAmIResponse) GetSpiffeId() string {
@@ -2431,7 +2600,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[28]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2443,7 +2612,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[28]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2456,7 +2625,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{28}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *WatchRequest) GetPrefix() string {
@@ -2503,7 +2672,7 @@ type WatchEvent struct {
 
 func (x *WatchEvent) Reset() {
 	*x = WatchEvent{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[29]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2515,7 +2684,7 @@ func (x *WatchEvent) String() string {
 func (*WatchEvent) ProtoMessage() {}
 
 func (x *WatchEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[29]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2528,7 +2697,7 @@ func (x *WatchEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEvent.ProtoReflect.Descriptor instead.
 func (*WatchEvent) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{29}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *WatchEvent) GetType() WatchEvent_Type {
@@ -2595,7 +2764,7 @@ type RotateBeginRequest struct {
 
 func (x *RotateBeginRequest) Reset() {
 	*x = RotateBeginRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[30]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2607,7 +2776,7 @@ func (x *RotateBeginRequest) String() string {
 func (*RotateBeginRequest) ProtoMessage() {}
 
 func (x *RotateBeginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[30]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2620,7 +2789,7 @@ func (x *RotateBeginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateBeginRequest.ProtoReflect.Descriptor instead.
 func (*RotateBeginRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{30}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *RotateBeginRequest) GetPath() string {
@@ -2681,7 +2850,7 @@ type RotateBeginResponse struct {
 
 func (x *RotateBeginResponse) Reset() {
 	*x = RotateBeginResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[31]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2693,7 +2862,7 @@ func (x *RotateBeginResponse) String() string {
 func (*RotateBeginResponse) ProtoMessage() {}
 
 func (x *RotateBeginResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[31]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2706,7 +2875,7 @@ func (x *RotateBeginResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateBeginResponse.ProtoReflect.Descriptor instead.
 func (*RotateBeginResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{31}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *RotateBeginResponse) GetPath() string {
@@ -2780,7 +2949,7 @@ type RotateStageRequest struct {
 
 func (x *RotateStageRequest) Reset() {
 	*x = RotateStageRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[32]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2792,7 +2961,7 @@ func (x *RotateStageRequest) String() string {
 func (*RotateStageRequest) ProtoMessage() {}
 
 func (x *RotateStageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[32]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2805,7 +2974,7 @@ func (x *RotateStageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateStageRequest.ProtoReflect.Descriptor instead.
 func (*RotateStageRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{32}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *RotateStageRequest) GetPath() string {
@@ -2865,7 +3034,7 @@ type RotateStageResponse struct {
 
 func (x *RotateStageResponse) Reset() {
 	*x = RotateStageResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[33]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2877,7 +3046,7 @@ func (x *RotateStageResponse) String() string {
 func (*RotateStageResponse) ProtoMessage() {}
 
 func (x *RotateStageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[33]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2890,7 +3059,7 @@ func (x *RotateStageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateStageResponse.ProtoReflect.Descriptor instead.
 func (*RotateStageResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{33}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *RotateStageResponse) GetPath() string {
@@ -2957,7 +3126,7 @@ type RotateCommitRequest struct {
 
 func (x *RotateCommitRequest) Reset() {
 	*x = RotateCommitRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[34]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2969,7 +3138,7 @@ func (x *RotateCommitRequest) String() string {
 func (*RotateCommitRequest) ProtoMessage() {}
 
 func (x *RotateCommitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[34]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2982,7 +3151,7 @@ func (x *RotateCommitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateCommitRequest.ProtoReflect.Descriptor instead.
 func (*RotateCommitRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{34}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *RotateCommitRequest) GetPath() string {
@@ -3041,7 +3210,7 @@ type RotateCommitResponse struct {
 
 func (x *RotateCommitResponse) Reset() {
 	*x = RotateCommitResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[35]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3053,7 +3222,7 @@ func (x *RotateCommitResponse) String() string {
 func (*RotateCommitResponse) ProtoMessage() {}
 
 func (x *RotateCommitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[35]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3066,7 +3235,7 @@ func (x *RotateCommitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateCommitResponse.ProtoReflect.Descriptor instead.
 func (*RotateCommitResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{35}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *RotateCommitResponse) GetPath() string {
@@ -3123,7 +3292,7 @@ type RotateAbortRequest struct {
 
 func (x *RotateAbortRequest) Reset() {
 	*x = RotateAbortRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[36]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3135,7 +3304,7 @@ func (x *RotateAbortRequest) String() string {
 func (*RotateAbortRequest) ProtoMessage() {}
 
 func (x *RotateAbortRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[36]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3148,7 +3317,7 @@ func (x *RotateAbortRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateAbortRequest.ProtoReflect.Descriptor instead.
 func (*RotateAbortRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{36}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *RotateAbortRequest) GetPath() string {
@@ -3191,7 +3360,7 @@ type RotateAbortResponse struct {
 
 func (x *RotateAbortResponse) Reset() {
 	*x = RotateAbortResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[37]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3203,7 +3372,7 @@ func (x *RotateAbortResponse) String() string {
 func (*RotateAbortResponse) ProtoMessage() {}
 
 func (x *RotateAbortResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[37]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3216,7 +3385,7 @@ func (x *RotateAbortResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateAbortResponse.ProtoReflect.Descriptor instead.
 func (*RotateAbortResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{37}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *RotateAbortResponse) GetPath() string {
@@ -3259,7 +3428,7 @@ type SetRotationRequest struct {
 
 func (x *SetRotationRequest) Reset() {
 	*x = SetRotationRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[38]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3271,7 +3440,7 @@ func (x *SetRotationRequest) String() string {
 func (*SetRotationRequest) ProtoMessage() {}
 
 func (x *SetRotationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[38]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3284,7 +3453,7 @@ func (x *SetRotationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRotationRequest.ProtoReflect.Descriptor instead.
 func (*SetRotationRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{38}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *SetRotationRequest) GetPath() string {
@@ -3328,7 +3497,7 @@ type SetRotationResponse struct {
 
 func (x *SetRotationResponse) Reset() {
 	*x = SetRotationResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[39]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3340,7 +3509,7 @@ func (x *SetRotationResponse) String() string {
 func (*SetRotationResponse) ProtoMessage() {}
 
 func (x *SetRotationResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[39]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3353,7 +3522,7 @@ func (x *SetRotationResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRotationResponse.ProtoReflect.Descriptor instead.
 func (*SetRotationResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{39}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *SetRotationResponse) GetPath() string {
@@ -3401,14 +3570,16 @@ type UseRequest struct {
 	Port       uint32                 `protobuf:"varint,5,opt,name=port,proto3" json:"port,omitempty"`
 	UrlPath    string                 `protobuf:"bytes,6,opt,name=url_path,json=urlPath,proto3" json:"url_path,omitempty"` // as it is sent, without the query
 	// For a PostgreSQL connection, instead of method, host, port and url_path. Needs feature level 1.
-	Database      string `protobuf:"bytes,7,opt,name=database,proto3" json:"database,omitempty"`
+	Database string `protobuf:"bytes,7,opt,name=database,proto3" json:"database,omitempty"`
+	// Use only the secret in this scope, as in a get. Needs feature level 2.
+	Scope         string `protobuf:"bytes,8,opt,name=scope,proto3" json:"scope,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *UseRequest) Reset() {
 	*x = UseRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[40]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3420,7 +3591,7 @@ func (x *UseRequest) String() string {
 func (*UseRequest) ProtoMessage() {}
 
 func (x *UseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[40]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3433,7 +3604,7 @@ func (x *UseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UseRequest.ProtoReflect.Descriptor instead.
 func (*UseRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{40}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *UseRequest) GetAgentToken() string {
@@ -3485,6 +3656,13 @@ func (x *UseRequest) GetDatabase() string {
 	return ""
 }
 
+func (x *UseRequest) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
 type UseResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Value   []byte                 `protobuf:"bytes,1,opt,name=value,proto3" json:"value,omitempty"`
@@ -3494,14 +3672,15 @@ type UseResponse struct {
 	// If set, value is empty, and the broker exchanges exchange_secret for the credential.
 	Exchange       *Exchange `protobuf:"bytes,5,opt,name=exchange,proto3" json:"exchange,omitempty"`
 	ExchangeSecret []byte    `protobuf:"bytes,6,opt,name=exchange_secret,json=exchangeSecret,proto3" json:"exchange_secret,omitempty"`
-	Scope          string    `protobuf:"bytes,7,opt,name=scope,proto3" json:"scope,omitempty"` // of the secret; empty for a cloud role
+	Scope          string    `protobuf:"bytes,7,opt,name=scope,proto3" json:"scope,omitempty"`     // of the secret; empty for a cloud role
+	Receipt        []byte    `protobuf:"bytes,8,opt,name=receipt,proto3" json:"receipt,omitempty"` // names this use in CheckUse; empty below feature level 2
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
 
 func (x *UseResponse) Reset() {
 	*x = UseResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[41]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3513,7 +3692,7 @@ func (x *UseResponse) String() string {
 func (*UseResponse) ProtoMessage() {}
 
 func (x *UseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[41]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3526,7 +3705,7 @@ func (x *UseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UseResponse.ProtoReflect.Descriptor instead.
 func (*UseResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{41}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *UseResponse) GetValue() []byte {
@@ -3578,16 +3757,24 @@ func (x *UseResponse) GetScope() string {
 	return ""
 }
 
+func (x *UseResponse) GetReceipt() []byte {
+	if x != nil {
+		return x.Receipt
+	}
+	return nil
+}
+
 type CheckUseRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	AgentToken    string                 `protobuf:"bytes,1,opt,name=agent_token,json=agentToken,proto3" json:"agent_token,omitempty"`
+	Receipts      [][]byte               `protobuf:"bytes,2,rep,name=receipts,proto3" json:"receipts,omitempty"` // of running uses
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *CheckUseRequest) Reset() {
 	*x = CheckUseRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[42]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3599,7 +3786,7 @@ func (x *CheckUseRequest) String() string {
 func (*CheckUseRequest) ProtoMessage() {}
 
 func (x *CheckUseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[42]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3612,7 +3799,7 @@ func (x *CheckUseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckUseRequest.ProtoReflect.Descriptor instead.
 func (*CheckUseRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{42}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *CheckUseRequest) GetAgentToken() string {
@@ -3622,15 +3809,23 @@ func (x *CheckUseRequest) GetAgentToken() string {
 	return ""
 }
 
+func (x *CheckUseRequest) GetReceipts() [][]byte {
+	if x != nil {
+		return x.Receipts
+	}
+	return nil
+}
+
 type CheckUseResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	Ended         []*EndedUse            `protobuf:"bytes,1,rep,name=ended,proto3" json:"ended,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *CheckUseResponse) Reset() {
 	*x = CheckUseResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[43]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3642,7 +3837,7 @@ func (x *CheckUseResponse) String() string {
 func (*CheckUseResponse) ProtoMessage() {}
 
 func (x *CheckUseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[43]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3655,7 +3850,75 @@ func (x *CheckUseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckUseResponse.ProtoReflect.Descriptor instead.
 func (*CheckUseResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{43}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{45}
+}
+
+func (x *CheckUseResponse) GetEnded() []*EndedUse {
+	if x != nil {
+		return x.Ended
+	}
+	return nil
+}
+
+// EndedUse is a running use that the broker must stop.
+type EndedUse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Index         uint32                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"` // in CheckUseRequest.receipts
+	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
+	Message       string                 `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EndedUse) Reset() {
+	*x = EndedUse{}
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[46]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EndedUse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EndedUse) ProtoMessage() {}
+
+func (x *EndedUse) ProtoReflect() protoreflect.Message {
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[46]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EndedUse.ProtoReflect.Descriptor instead.
+func (*EndedUse) Descriptor() ([]byte, []int) {
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{46}
+}
+
+func (x *EndedUse) GetIndex() uint32 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *EndedUse) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *EndedUse) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
 }
 
 type RenewBeginRequest struct {
@@ -3672,7 +3935,7 @@ type RenewBeginRequest struct {
 
 func (x *RenewBeginRequest) Reset() {
 	*x = RenewBeginRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[44]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3684,7 +3947,7 @@ func (x *RenewBeginRequest) String() string {
 func (*RenewBeginRequest) ProtoMessage() {}
 
 func (x *RenewBeginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[44]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3697,7 +3960,7 @@ func (x *RenewBeginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewBeginRequest.ProtoReflect.Descriptor instead.
 func (*RenewBeginRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{44}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *RenewBeginRequest) GetAgentToken() string {
@@ -3745,7 +4008,7 @@ type RenewBeginResponse struct {
 
 func (x *RenewBeginResponse) Reset() {
 	*x = RenewBeginResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[45]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3757,7 +4020,7 @@ func (x *RenewBeginResponse) String() string {
 func (*RenewBeginResponse) ProtoMessage() {}
 
 func (x *RenewBeginResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[45]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3770,7 +4033,7 @@ func (x *RenewBeginResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewBeginResponse.ProtoReflect.Descriptor instead.
 func (*RenewBeginResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{45}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *RenewBeginResponse) GetGeneration() uint64 {
@@ -3800,7 +4063,7 @@ type RenewCommitRequest struct {
 
 func (x *RenewCommitRequest) Reset() {
 	*x = RenewCommitRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[46]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3812,7 +4075,7 @@ func (x *RenewCommitRequest) String() string {
 func (*RenewCommitRequest) ProtoMessage() {}
 
 func (x *RenewCommitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[46]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3825,7 +4088,7 @@ func (x *RenewCommitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewCommitRequest.ProtoReflect.Descriptor instead.
 func (*RenewCommitRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{46}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *RenewCommitRequest) GetPath() string {
@@ -3872,7 +4135,7 @@ type RenewCommitResponse struct {
 
 func (x *RenewCommitResponse) Reset() {
 	*x = RenewCommitResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[47]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3884,7 +4147,7 @@ func (x *RenewCommitResponse) String() string {
 func (*RenewCommitResponse) ProtoMessage() {}
 
 func (x *RenewCommitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[47]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3897,7 +4160,7 @@ func (x *RenewCommitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewCommitResponse.ProtoReflect.Descriptor instead.
 func (*RenewCommitResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{47}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *RenewCommitResponse) GetVersion() uint64 {
@@ -3905,6 +4168,134 @@ func (x *RenewCommitResponse) GetVersion() uint64 {
 		return x.Version
 	}
 	return 0
+}
+
+type SetClientSecretRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
+	Scope         string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
+	ClientSecret  []byte                 `protobuf:"bytes,3,opt,name=client_secret,json=clientSecret,proto3" json:"client_secret,omitempty"`
+	RequestId     []byte                 `protobuf:"bytes,4,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetClientSecretRequest) Reset() {
+	*x = SetClientSecretRequest{}
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[51]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetClientSecretRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetClientSecretRequest) ProtoMessage() {}
+
+func (x *SetClientSecretRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[51]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetClientSecretRequest.ProtoReflect.Descriptor instead.
+func (*SetClientSecretRequest) Descriptor() ([]byte, []int) {
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{51}
+}
+
+func (x *SetClientSecretRequest) GetPath() string {
+	if x != nil {
+		return x.Path
+	}
+	return ""
+}
+
+func (x *SetClientSecretRequest) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
+func (x *SetClientSecretRequest) GetClientSecret() []byte {
+	if x != nil {
+		return x.ClientSecret
+	}
+	return nil
+}
+
+func (x *SetClientSecretRequest) GetRequestId() []byte {
+	if x != nil {
+		return x.RequestId
+	}
+	return nil
+}
+
+type SetClientSecretResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
+	Scope         string                 `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
+	Binding       *Binding               `protobuf:"bytes,3,opt,name=binding,proto3" json:"binding,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetClientSecretResponse) Reset() {
+	*x = SetClientSecretResponse{}
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[52]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetClientSecretResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetClientSecretResponse) ProtoMessage() {}
+
+func (x *SetClientSecretResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[52]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetClientSecretResponse.ProtoReflect.Descriptor instead.
+func (*SetClientSecretResponse) Descriptor() ([]byte, []int) {
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{52}
+}
+
+func (x *SetClientSecretResponse) GetPath() string {
+	if x != nil {
+		return x.Path
+	}
+	return ""
+}
+
+func (x *SetClientSecretResponse) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
+func (x *SetClientSecretResponse) GetBinding() *Binding {
+	if x != nil {
+		return x.Binding
+	}
+	return nil
 }
 
 type IssueTokenRequest struct {
@@ -3917,7 +4308,7 @@ type IssueTokenRequest struct {
 
 func (x *IssueTokenRequest) Reset() {
 	*x = IssueTokenRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[48]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3929,7 +4320,7 @@ func (x *IssueTokenRequest) String() string {
 func (*IssueTokenRequest) ProtoMessage() {}
 
 func (x *IssueTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[48]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3942,7 +4333,7 @@ func (x *IssueTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssueTokenRequest.ProtoReflect.Descriptor instead.
 func (*IssueTokenRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{48}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *IssueTokenRequest) GetPath() string {
@@ -3971,7 +4362,7 @@ type IssueTokenResponse struct {
 
 func (x *IssueTokenResponse) Reset() {
 	*x = IssueTokenResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[49]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3983,7 +4374,7 @@ func (x *IssueTokenResponse) String() string {
 func (*IssueTokenResponse) ProtoMessage() {}
 
 func (x *IssueTokenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[49]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3996,7 +4387,7 @@ func (x *IssueTokenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssueTokenResponse.ProtoReflect.Descriptor instead.
 func (*IssueTokenResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{49}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *IssueTokenResponse) GetToken() string {
@@ -4038,7 +4429,7 @@ type RequestSecretRequest struct {
 
 func (x *RequestSecretRequest) Reset() {
 	*x = RequestSecretRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[50]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4050,7 +4441,7 @@ func (x *RequestSecretRequest) String() string {
 func (*RequestSecretRequest) ProtoMessage() {}
 
 func (x *RequestSecretRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[50]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4063,7 +4454,7 @@ func (x *RequestSecretRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestSecretRequest.ProtoReflect.Descriptor instead.
 func (*RequestSecretRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{50}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *RequestSecretRequest) GetPath() string {
@@ -4104,7 +4495,7 @@ type SecretRequest struct {
 
 func (x *SecretRequest) Reset() {
 	*x = SecretRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[51]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4116,7 +4507,7 @@ func (x *SecretRequest) String() string {
 func (*SecretRequest) ProtoMessage() {}
 
 func (x *SecretRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[51]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4129,7 +4520,7 @@ func (x *SecretRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretRequest.ProtoReflect.Descriptor instead.
 func (*SecretRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{51}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *SecretRequest) GetId() uint64 {
@@ -4196,7 +4587,7 @@ type ListRequestsRequest struct {
 
 func (x *ListRequestsRequest) Reset() {
 	*x = ListRequestsRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[52]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4208,7 +4599,7 @@ func (x *ListRequestsRequest) String() string {
 func (*ListRequestsRequest) ProtoMessage() {}
 
 func (x *ListRequestsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[52]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4221,7 +4612,7 @@ func (x *ListRequestsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRequestsRequest.ProtoReflect.Descriptor instead.
 func (*ListRequestsRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{52}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{57}
 }
 
 type ListRequestsResponse struct {
@@ -4233,7 +4624,7 @@ type ListRequestsResponse struct {
 
 func (x *ListRequestsResponse) Reset() {
 	*x = ListRequestsResponse{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[53]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4245,7 +4636,7 @@ func (x *ListRequestsResponse) String() string {
 func (*ListRequestsResponse) ProtoMessage() {}
 
 func (x *ListRequestsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[53]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4258,7 +4649,7 @@ func (x *ListRequestsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRequestsResponse.ProtoReflect.Descriptor instead.
 func (*ListRequestsResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{53}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *ListRequestsResponse) GetRequests() []*SecretRequest {
@@ -4281,7 +4672,7 @@ type DenyRequestRequest struct {
 
 func (x *DenyRequestRequest) Reset() {
 	*x = DenyRequestRequest{}
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[54]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4293,7 +4684,7 @@ func (x *DenyRequestRequest) String() string {
 func (*DenyRequestRequest) ProtoMessage() {}
 
 func (x *DenyRequestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_vault_proto_msgTypes[54]
+	mi := &file_api_hexr_v1_vault_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4306,7 +4697,7 @@ func (x *DenyRequestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DenyRequestRequest.ProtoReflect.Descriptor instead.
 func (*DenyRequestRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{54}
+	return file_api_hexr_v1_vault_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *DenyRequestRequest) GetPath() string {
@@ -4527,7 +4918,25 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x14\n" +
 	"\x05scope\x18\x03 \x01(\tR\x05scope\x12\x1a\n" +
-	"\breplayed\x18\x04 \x01(\bR\breplayed\"\x8b\x02\n" +
+	"\breplayed\x18\x04 \x01(\bR\breplayed\"\xcf\x01\n" +
+	"\x0fRollbackRequest\x12\x1e\n" +
+	"\x04path\x18\x01 \x01(\tB\n" +
+	"\xbaH\ar\x05 \x01(\x80\x04R\x04path\x12\x1e\n" +
+	"\x05scope\x18\x02 \x01(\tB\b\xbaH\x05r\x03(\x80\x04R\x05scope\x12\x18\n" +
+	"\aversion\x18\x03 \x01(\x04R\aversion\x12.\n" +
+	"\x10expected_version\x18\x04 \x01(\x04H\x00R\x0fexpectedVersion\x88\x01\x01\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x05 \x01(\fR\trequestIdB\x13\n" +
+	"\x11_expected_version\"\xf5\x01\n" +
+	"\x10RollbackResponse\x12\x12\n" +
+	"\x04path\x18\x01 \x01(\tR\x04path\x12\x18\n" +
+	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x14\n" +
+	"\x05scope\x18\x03 \x01(\tR\x05scope\x12\x1a\n" +
+	"\breplayed\x18\x04 \x01(\bR\breplayed\x12\x1a\n" +
+	"\brestored\x18\x05 \x01(\x04R\brestored\x129\n" +
+	"\n" +
+	"expires_at\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt\x12*\n" +
+	"\abinding\x18\a \x01(\v2\x10.hexr.v1.BindingR\abinding\"\x8b\x02\n" +
 	"\x0eDestroyRequest\x12\x1e\n" +
 	"\x04path\x18\x01 \x01(\tB\n" +
 	"\xbaH\ar\x05 \x01(\x80\x04R\x04path\x12\x1e\n" +
@@ -4711,7 +5120,7 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x125\n" +
 	"\brotation\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\brotation\x12B\n" +
 	"\x0frotation_due_at\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\rrotationDueAt\x12\x1a\n" +
-	"\breplayed\x18\x05 \x01(\bR\breplayed\"\x81\x02\n" +
+	"\breplayed\x18\x05 \x01(\bR\breplayed\"\xa1\x02\n" +
 	"\n" +
 	"UseRequest\x12+\n" +
 	"\vagent_token\x18\x01 \x01(\tB\n" +
@@ -4723,7 +5132,8 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\x04host\x18\x04 \x01(\tB\b\xbaH\x05r\x03(\xfd\x01R\x04host\x12\x1d\n" +
 	"\x04port\x18\x05 \x01(\rB\t\xbaH\x06*\x04\x18\xff\xff\x03R\x04port\x12#\n" +
 	"\burl_path\x18\x06 \x01(\tB\b\xbaH\x05r\x03(\x80@R\aurlPath\x12#\n" +
-	"\bdatabase\x18\a \x01(\tB\a\xbaH\x04r\x02(?R\bdatabase\"\xfc\x01\n" +
+	"\bdatabase\x18\a \x01(\tB\a\xbaH\x04r\x02(?R\bdatabase\x12\x1e\n" +
+	"\x05scope\x18\b \x01(\tB\b\xbaH\x05r\x03(\x80\x04R\x05scope\"\x96\x02\n" +
 	"\vUseResponse\x12\x14\n" +
 	"\x05value\x18\x01 \x01(\fR\x05value\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12'\n" +
@@ -4731,12 +5141,19 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\x04role\x18\x04 \x01(\v2\x12.hexr.v1.CloudRoleR\x04role\x12-\n" +
 	"\bexchange\x18\x05 \x01(\v2\x11.hexr.v1.ExchangeR\bexchange\x12'\n" +
 	"\x0fexchange_secret\x18\x06 \x01(\fR\x0eexchangeSecret\x12\x14\n" +
-	"\x05scope\x18\a \x01(\tR\x05scope\">\n" +
+	"\x05scope\x18\a \x01(\tR\x05scope\x12\x18\n" +
+	"\areceipt\x18\b \x01(\fR\areceipt\"Z\n" +
 	"\x0fCheckUseRequest\x12+\n" +
 	"\vagent_token\x18\x01 \x01(\tB\n" +
 	"\xbaH\ar\x05 \x01(\x80@R\n" +
-	"agentToken\"\x12\n" +
-	"\x10CheckUseResponse\"\xc4\x01\n" +
+	"agentToken\x12\x1a\n" +
+	"\breceipts\x18\x02 \x03(\fR\breceipts\";\n" +
+	"\x10CheckUseResponse\x12'\n" +
+	"\x05ended\x18\x01 \x03(\v2\x11.hexr.v1.EndedUseR\x05ended\"R\n" +
+	"\bEndedUse\x12\x14\n" +
+	"\x05index\x18\x01 \x01(\rR\x05index\x12\x16\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x18\n" +
+	"\amessage\x18\x03 \x01(\tR\amessage\"\xc4\x01\n" +
 	"\x11RenewBeginRequest\x12+\n" +
 	"\vagent_token\x18\x01 \x01(\tB\n" +
 	"\xbaH\ar\x05 \x01(\x80@R\n" +
@@ -4766,7 +5183,19 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\n" +
 	"request_id\x18\x05 \x01(\fR\trequestId\"/\n" +
 	"\x13RenewCommitResponse\x12\x18\n" +
-	"\aversion\x18\x01 \x01(\x04R\aversion\"S\n" +
+	"\aversion\x18\x01 \x01(\x04R\aversion\"\xa8\x01\n" +
+	"\x16SetClientSecretRequest\x12\x1e\n" +
+	"\x04path\x18\x01 \x01(\tB\n" +
+	"\xbaH\ar\x05 \x01(\x80\x04R\x04path\x12\x1e\n" +
+	"\x05scope\x18\x02 \x01(\tB\b\xbaH\x05r\x03(\x80\x04R\x05scope\x12/\n" +
+	"\rclient_secret\x18\x03 \x01(\fB\n" +
+	"\xbaH\az\x05\x10\x01\x18\x80 R\fclientSecret\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x04 \x01(\fR\trequestId\"o\n" +
+	"\x17SetClientSecretResponse\x12\x12\n" +
+	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
+	"\x05scope\x18\x02 \x01(\tR\x05scope\x12*\n" +
+	"\abinding\x18\x03 \x01(\v2\x10.hexr.v1.BindingR\abinding\"S\n" +
 	"\x11IssueTokenRequest\x12\x1e\n" +
 	"\x04path\x18\x01 \x01(\tB\n" +
 	"\xbaH\ar\x05 \x01(\x80\x04R\x04path\x12\x1e\n" +
@@ -4823,14 +5252,15 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\x06HEADER\x10\x02\x12\t\n" +
 	"\x05BASIC\x10\x03\x12\t\n" +
 	"\x05QUERY\x10\x04\x12\f\n" +
-	"\bPOSTGRES\x10\x052\xa8\f\n" +
+	"\bPOSTGRES\x10\x052\xbf\r\n" +
 	"\x05Vault\x120\n" +
 	"\x03Put\x12\x13.hexr.v1.PutRequest\x1a\x14.hexr.v1.PutResponse\x120\n" +
 	"\x03Get\x12\x13.hexr.v1.GetRequest\x1a\x14.hexr.v1.GetResponse\x12?\n" +
 	"\bBatchGet\x12\x18.hexr.v1.BatchGetRequest\x1a\x19.hexr.v1.BatchGetResponse\x123\n" +
 	"\x04List\x12\x14.hexr.v1.ListRequest\x1a\x15.hexr.v1.ListResponse\x129\n" +
 	"\x06Delete\x12\x16.hexr.v1.DeleteRequest\x1a\x17.hexr.v1.DeleteResponse\x12?\n" +
-	"\bUndelete\x12\x18.hexr.v1.UndeleteRequest\x1a\x19.hexr.v1.UndeleteResponse\x12<\n" +
+	"\bUndelete\x12\x18.hexr.v1.UndeleteRequest\x1a\x19.hexr.v1.UndeleteResponse\x12?\n" +
+	"\bRollback\x12\x18.hexr.v1.RollbackRequest\x1a\x19.hexr.v1.RollbackResponse\x12<\n" +
 	"\aDestroy\x12\x17.hexr.v1.DestroyRequest\x1a\x18.hexr.v1.DestroyResponse\x12?\n" +
 	"\bDescribe\x12\x18.hexr.v1.DescribeRequest\x1a\x19.hexr.v1.DescribeResponse\x12?\n" +
 	"\bVersions\x12\x18.hexr.v1.VersionsRequest\x1a\x19.hexr.v1.VersionsResponse\x129\n" +
@@ -4845,7 +5275,8 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\bCheckUse\x12\x18.hexr.v1.CheckUseRequest\x1a\x19.hexr.v1.CheckUseResponse\x12E\n" +
 	"\n" +
 	"RenewBegin\x12\x1a.hexr.v1.RenewBeginRequest\x1a\x1b.hexr.v1.RenewBeginResponse\x12H\n" +
-	"\vRenewCommit\x12\x1b.hexr.v1.RenewCommitRequest\x1a\x1c.hexr.v1.RenewCommitResponse\x12E\n" +
+	"\vRenewCommit\x12\x1b.hexr.v1.RenewCommitRequest\x1a\x1c.hexr.v1.RenewCommitResponse\x12T\n" +
+	"\x0fSetClientSecret\x12\x1f.hexr.v1.SetClientSecretRequest\x1a .hexr.v1.SetClientSecretResponse\x12E\n" +
 	"\n" +
 	"IssueToken\x12\x1a.hexr.v1.IssueTokenRequest\x1a\x1b.hexr.v1.IssueTokenResponse\x12F\n" +
 	"\rRequestSecret\x12\x1d.hexr.v1.RequestSecretRequest\x1a\x16.hexr.v1.SecretRequest\x12K\n" +
@@ -4865,187 +5296,200 @@ func file_api_hexr_v1_vault_proto_rawDescGZIP() []byte {
 }
 
 var file_api_hexr_v1_vault_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_api_hexr_v1_vault_proto_msgTypes = make([]protoimpl.MessageInfo, 63)
+var file_api_hexr_v1_vault_proto_msgTypes = make([]protoimpl.MessageInfo, 68)
 var file_api_hexr_v1_vault_proto_goTypes = []any{
-	(Place)(0),                    // 0: hexr.v1.Place
-	(Exchange_Kind)(0),            // 1: hexr.v1.Exchange.Kind
-	(WatchEvent_Type)(0),          // 2: hexr.v1.WatchEvent.Type
-	(SecretRequest_State)(0),      // 3: hexr.v1.SecretRequest.State
-	(*PutRequest)(nil),            // 4: hexr.v1.PutRequest
-	(*CloudRole)(nil),             // 5: hexr.v1.CloudRole
-	(*Binding)(nil),               // 6: hexr.v1.Binding
-	(*Exchange)(nil),              // 7: hexr.v1.Exchange
-	(*Target)(nil),                // 8: hexr.v1.Target
-	(*PutResponse)(nil),           // 9: hexr.v1.PutResponse
-	(*GetRequest)(nil),            // 10: hexr.v1.GetRequest
-	(*GetResponse)(nil),           // 11: hexr.v1.GetResponse
-	(*BatchGetRequest)(nil),       // 12: hexr.v1.BatchGetRequest
-	(*BatchGetResponse)(nil),      // 13: hexr.v1.BatchGetResponse
-	(*BatchGetResult)(nil),        // 14: hexr.v1.BatchGetResult
-	(*Error)(nil),                 // 15: hexr.v1.Error
-	(*ListRequest)(nil),           // 16: hexr.v1.ListRequest
-	(*ListResponse)(nil),          // 17: hexr.v1.ListResponse
-	(*SecretInfo)(nil),            // 18: hexr.v1.SecretInfo
-	(*DeleteRequest)(nil),         // 19: hexr.v1.DeleteRequest
-	(*DeleteResponse)(nil),        // 20: hexr.v1.DeleteResponse
-	(*UndeleteRequest)(nil),       // 21: hexr.v1.UndeleteRequest
-	(*UndeleteResponse)(nil),      // 22: hexr.v1.UndeleteResponse
-	(*DestroyRequest)(nil),        // 23: hexr.v1.DestroyRequest
-	(*DestroyResponse)(nil),       // 24: hexr.v1.DestroyResponse
-	(*DescribeRequest)(nil),       // 25: hexr.v1.DescribeRequest
-	(*DescribeResponse)(nil),      // 26: hexr.v1.DescribeResponse
-	(*VersionsRequest)(nil),       // 27: hexr.v1.VersionsRequest
-	(*VersionsResponse)(nil),      // 28: hexr.v1.VersionsResponse
-	(*VersionInfo)(nil),           // 29: hexr.v1.VersionInfo
-	(*WhoAmIRequest)(nil),         // 30: hexr.v1.WhoAmIRequest
-	(*WhoAmIResponse)(nil),        // 31: hexr.v1.WhoAmIResponse
-	(*WatchRequest)(nil),          // 32: hexr.v1.WatchRequest
-	(*WatchEvent)(nil),            // 33: hexr.v1.WatchEvent
-	(*RotateBeginRequest)(nil),    // 34: hexr.v1.RotateBeginRequest
-	(*RotateBeginResponse)(nil),   // 35: hexr.v1.RotateBeginResponse
-	(*RotateStageRequest)(nil),    // 36: hexr.v1.RotateStageRequest
-	(*RotateStageResponse)(nil),   // 37: hexr.v1.RotateStageResponse
-	(*RotateCommitRequest)(nil),   // 38: hexr.v1.RotateCommitRequest
-	(*RotateCommitResponse)(nil),  // 39: hexr.v1.RotateCommitResponse
-	(*RotateAbortRequest)(nil),    // 40: hexr.v1.RotateAbortRequest
-	(*RotateAbortResponse)(nil),   // 41: hexr.v1.RotateAbortResponse
-	(*SetRotationRequest)(nil),    // 42: hexr.v1.SetRotationRequest
-	(*SetRotationResponse)(nil),   // 43: hexr.v1.SetRotationResponse
-	(*UseRequest)(nil),            // 44: hexr.v1.UseRequest
-	(*UseResponse)(nil),           // 45: hexr.v1.UseResponse
-	(*CheckUseRequest)(nil),       // 46: hexr.v1.CheckUseRequest
-	(*CheckUseResponse)(nil),      // 47: hexr.v1.CheckUseResponse
-	(*RenewBeginRequest)(nil),     // 48: hexr.v1.RenewBeginRequest
-	(*RenewBeginResponse)(nil),    // 49: hexr.v1.RenewBeginResponse
-	(*RenewCommitRequest)(nil),    // 50: hexr.v1.RenewCommitRequest
-	(*RenewCommitResponse)(nil),   // 51: hexr.v1.RenewCommitResponse
-	(*IssueTokenRequest)(nil),     // 52: hexr.v1.IssueTokenRequest
-	(*IssueTokenResponse)(nil),    // 53: hexr.v1.IssueTokenResponse
-	(*RequestSecretRequest)(nil),  // 54: hexr.v1.RequestSecretRequest
-	(*SecretRequest)(nil),         // 55: hexr.v1.SecretRequest
-	(*ListRequestsRequest)(nil),   // 56: hexr.v1.ListRequestsRequest
-	(*ListRequestsResponse)(nil),  // 57: hexr.v1.ListRequestsResponse
-	(*DenyRequestRequest)(nil),    // 58: hexr.v1.DenyRequestRequest
-	nil,                           // 59: hexr.v1.PutRequest.MetadataEntry
-	nil,                           // 60: hexr.v1.CloudRole.SettingsEntry
-	nil,                           // 61: hexr.v1.Exchange.ParamsEntry
-	nil,                           // 62: hexr.v1.PutResponse.MetadataEntry
-	nil,                           // 63: hexr.v1.GetResponse.MetadataEntry
-	nil,                           // 64: hexr.v1.SecretInfo.MetadataEntry
-	nil,                           // 65: hexr.v1.RotateStageRequest.MetadataEntry
-	nil,                           // 66: hexr.v1.RotateStageResponse.MetadataEntry
-	(*durationpb.Duration)(nil),   // 67: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 68: google.protobuf.Timestamp
+	(Place)(0),                      // 0: hexr.v1.Place
+	(Exchange_Kind)(0),              // 1: hexr.v1.Exchange.Kind
+	(WatchEvent_Type)(0),            // 2: hexr.v1.WatchEvent.Type
+	(SecretRequest_State)(0),        // 3: hexr.v1.SecretRequest.State
+	(*PutRequest)(nil),              // 4: hexr.v1.PutRequest
+	(*CloudRole)(nil),               // 5: hexr.v1.CloudRole
+	(*Binding)(nil),                 // 6: hexr.v1.Binding
+	(*Exchange)(nil),                // 7: hexr.v1.Exchange
+	(*Target)(nil),                  // 8: hexr.v1.Target
+	(*PutResponse)(nil),             // 9: hexr.v1.PutResponse
+	(*GetRequest)(nil),              // 10: hexr.v1.GetRequest
+	(*GetResponse)(nil),             // 11: hexr.v1.GetResponse
+	(*BatchGetRequest)(nil),         // 12: hexr.v1.BatchGetRequest
+	(*BatchGetResponse)(nil),        // 13: hexr.v1.BatchGetResponse
+	(*BatchGetResult)(nil),          // 14: hexr.v1.BatchGetResult
+	(*Error)(nil),                   // 15: hexr.v1.Error
+	(*ListRequest)(nil),             // 16: hexr.v1.ListRequest
+	(*ListResponse)(nil),            // 17: hexr.v1.ListResponse
+	(*SecretInfo)(nil),              // 18: hexr.v1.SecretInfo
+	(*DeleteRequest)(nil),           // 19: hexr.v1.DeleteRequest
+	(*DeleteResponse)(nil),          // 20: hexr.v1.DeleteResponse
+	(*UndeleteRequest)(nil),         // 21: hexr.v1.UndeleteRequest
+	(*UndeleteResponse)(nil),        // 22: hexr.v1.UndeleteResponse
+	(*RollbackRequest)(nil),         // 23: hexr.v1.RollbackRequest
+	(*RollbackResponse)(nil),        // 24: hexr.v1.RollbackResponse
+	(*DestroyRequest)(nil),          // 25: hexr.v1.DestroyRequest
+	(*DestroyResponse)(nil),         // 26: hexr.v1.DestroyResponse
+	(*DescribeRequest)(nil),         // 27: hexr.v1.DescribeRequest
+	(*DescribeResponse)(nil),        // 28: hexr.v1.DescribeResponse
+	(*VersionsRequest)(nil),         // 29: hexr.v1.VersionsRequest
+	(*VersionsResponse)(nil),        // 30: hexr.v1.VersionsResponse
+	(*VersionInfo)(nil),             // 31: hexr.v1.VersionInfo
+	(*WhoAmIRequest)(nil),           // 32: hexr.v1.WhoAmIRequest
+	(*WhoAmIResponse)(nil),          // 33: hexr.v1.WhoAmIResponse
+	(*WatchRequest)(nil),            // 34: hexr.v1.WatchRequest
+	(*WatchEvent)(nil),              // 35: hexr.v1.WatchEvent
+	(*RotateBeginRequest)(nil),      // 36: hexr.v1.RotateBeginRequest
+	(*RotateBeginResponse)(nil),     // 37: hexr.v1.RotateBeginResponse
+	(*RotateStageRequest)(nil),      // 38: hexr.v1.RotateStageRequest
+	(*RotateStageResponse)(nil),     // 39: hexr.v1.RotateStageResponse
+	(*RotateCommitRequest)(nil),     // 40: hexr.v1.RotateCommitRequest
+	(*RotateCommitResponse)(nil),    // 41: hexr.v1.RotateCommitResponse
+	(*RotateAbortRequest)(nil),      // 42: hexr.v1.RotateAbortRequest
+	(*RotateAbortResponse)(nil),     // 43: hexr.v1.RotateAbortResponse
+	(*SetRotationRequest)(nil),      // 44: hexr.v1.SetRotationRequest
+	(*SetRotationResponse)(nil),     // 45: hexr.v1.SetRotationResponse
+	(*UseRequest)(nil),              // 46: hexr.v1.UseRequest
+	(*UseResponse)(nil),             // 47: hexr.v1.UseResponse
+	(*CheckUseRequest)(nil),         // 48: hexr.v1.CheckUseRequest
+	(*CheckUseResponse)(nil),        // 49: hexr.v1.CheckUseResponse
+	(*EndedUse)(nil),                // 50: hexr.v1.EndedUse
+	(*RenewBeginRequest)(nil),       // 51: hexr.v1.RenewBeginRequest
+	(*RenewBeginResponse)(nil),      // 52: hexr.v1.RenewBeginResponse
+	(*RenewCommitRequest)(nil),      // 53: hexr.v1.RenewCommitRequest
+	(*RenewCommitResponse)(nil),     // 54: hexr.v1.RenewCommitResponse
+	(*SetClientSecretRequest)(nil),  // 55: hexr.v1.SetClientSecretRequest
+	(*SetClientSecretResponse)(nil), // 56: hexr.v1.SetClientSecretResponse
+	(*IssueTokenRequest)(nil),       // 57: hexr.v1.IssueTokenRequest
+	(*IssueTokenResponse)(nil),      // 58: hexr.v1.IssueTokenResponse
+	(*RequestSecretRequest)(nil),    // 59: hexr.v1.RequestSecretRequest
+	(*SecretRequest)(nil),           // 60: hexr.v1.SecretRequest
+	(*ListRequestsRequest)(nil),     // 61: hexr.v1.ListRequestsRequest
+	(*ListRequestsResponse)(nil),    // 62: hexr.v1.ListRequestsResponse
+	(*DenyRequestRequest)(nil),      // 63: hexr.v1.DenyRequestRequest
+	nil,                             // 64: hexr.v1.PutRequest.MetadataEntry
+	nil,                             // 65: hexr.v1.CloudRole.SettingsEntry
+	nil,                             // 66: hexr.v1.Exchange.ParamsEntry
+	nil,                             // 67: hexr.v1.PutResponse.MetadataEntry
+	nil,                             // 68: hexr.v1.GetResponse.MetadataEntry
+	nil,                             // 69: hexr.v1.SecretInfo.MetadataEntry
+	nil,                             // 70: hexr.v1.RotateStageRequest.MetadataEntry
+	nil,                             // 71: hexr.v1.RotateStageResponse.MetadataEntry
+	(*durationpb.Duration)(nil),     // 72: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),   // 73: google.protobuf.Timestamp
 }
 var file_api_hexr_v1_vault_proto_depIdxs = []int32{
-	59, // 0: hexr.v1.PutRequest.metadata:type_name -> hexr.v1.PutRequest.MetadataEntry
-	67, // 1: hexr.v1.PutRequest.rotation:type_name -> google.protobuf.Duration
+	64, // 0: hexr.v1.PutRequest.metadata:type_name -> hexr.v1.PutRequest.MetadataEntry
+	72, // 1: hexr.v1.PutRequest.rotation:type_name -> google.protobuf.Duration
 	6,  // 2: hexr.v1.PutRequest.binding:type_name -> hexr.v1.Binding
 	5,  // 3: hexr.v1.PutRequest.role:type_name -> hexr.v1.CloudRole
-	67, // 4: hexr.v1.PutRequest.expires_in:type_name -> google.protobuf.Duration
-	60, // 5: hexr.v1.CloudRole.settings:type_name -> hexr.v1.CloudRole.SettingsEntry
+	72, // 4: hexr.v1.PutRequest.expires_in:type_name -> google.protobuf.Duration
+	65, // 5: hexr.v1.CloudRole.settings:type_name -> hexr.v1.CloudRole.SettingsEntry
 	8,  // 6: hexr.v1.Binding.targets:type_name -> hexr.v1.Target
 	7,  // 7: hexr.v1.Binding.exchange:type_name -> hexr.v1.Exchange
 	1,  // 8: hexr.v1.Exchange.kind:type_name -> hexr.v1.Exchange.Kind
-	61, // 9: hexr.v1.Exchange.params:type_name -> hexr.v1.Exchange.ParamsEntry
+	66, // 9: hexr.v1.Exchange.params:type_name -> hexr.v1.Exchange.ParamsEntry
 	0,  // 10: hexr.v1.Target.place:type_name -> hexr.v1.Place
-	68, // 11: hexr.v1.PutResponse.created_at:type_name -> google.protobuf.Timestamp
+	73, // 11: hexr.v1.PutResponse.created_at:type_name -> google.protobuf.Timestamp
 	6,  // 12: hexr.v1.PutResponse.binding:type_name -> hexr.v1.Binding
-	62, // 13: hexr.v1.PutResponse.metadata:type_name -> hexr.v1.PutResponse.MetadataEntry
-	63, // 14: hexr.v1.GetResponse.metadata:type_name -> hexr.v1.GetResponse.MetadataEntry
-	68, // 15: hexr.v1.GetResponse.created_at:type_name -> google.protobuf.Timestamp
+	67, // 13: hexr.v1.PutResponse.metadata:type_name -> hexr.v1.PutResponse.MetadataEntry
+	68, // 14: hexr.v1.GetResponse.metadata:type_name -> hexr.v1.GetResponse.MetadataEntry
+	73, // 15: hexr.v1.GetResponse.created_at:type_name -> google.protobuf.Timestamp
 	14, // 16: hexr.v1.BatchGetResponse.results:type_name -> hexr.v1.BatchGetResult
 	11, // 17: hexr.v1.BatchGetResult.secret:type_name -> hexr.v1.GetResponse
 	15, // 18: hexr.v1.BatchGetResult.error:type_name -> hexr.v1.Error
 	18, // 19: hexr.v1.ListResponse.secrets:type_name -> hexr.v1.SecretInfo
-	64, // 20: hexr.v1.SecretInfo.metadata:type_name -> hexr.v1.SecretInfo.MetadataEntry
-	68, // 21: hexr.v1.SecretInfo.created_at:type_name -> google.protobuf.Timestamp
-	68, // 22: hexr.v1.SecretInfo.deleted_at:type_name -> google.protobuf.Timestamp
-	67, // 23: hexr.v1.SecretInfo.rotation:type_name -> google.protobuf.Duration
-	68, // 24: hexr.v1.SecretInfo.rotation_due_at:type_name -> google.protobuf.Timestamp
+	69, // 20: hexr.v1.SecretInfo.metadata:type_name -> hexr.v1.SecretInfo.MetadataEntry
+	73, // 21: hexr.v1.SecretInfo.created_at:type_name -> google.protobuf.Timestamp
+	73, // 22: hexr.v1.SecretInfo.deleted_at:type_name -> google.protobuf.Timestamp
+	72, // 23: hexr.v1.SecretInfo.rotation:type_name -> google.protobuf.Duration
+	73, // 24: hexr.v1.SecretInfo.rotation_due_at:type_name -> google.protobuf.Timestamp
 	6,  // 25: hexr.v1.SecretInfo.binding:type_name -> hexr.v1.Binding
 	5,  // 26: hexr.v1.SecretInfo.role:type_name -> hexr.v1.CloudRole
-	68, // 27: hexr.v1.SecretInfo.expires_at:type_name -> google.protobuf.Timestamp
-	18, // 28: hexr.v1.DescribeResponse.secret:type_name -> hexr.v1.SecretInfo
-	29, // 29: hexr.v1.VersionsResponse.versions:type_name -> hexr.v1.VersionInfo
-	68, // 30: hexr.v1.VersionInfo.created_at:type_name -> google.protobuf.Timestamp
-	68, // 31: hexr.v1.VersionInfo.expires_at:type_name -> google.protobuf.Timestamp
-	68, // 32: hexr.v1.WhoAmIResponse.expires_at:type_name -> google.protobuf.Timestamp
-	2,  // 33: hexr.v1.WatchEvent.type:type_name -> hexr.v1.WatchEvent.Type
-	68, // 34: hexr.v1.WatchEvent.time:type_name -> google.protobuf.Timestamp
-	67, // 35: hexr.v1.RotateBeginRequest.ttl:type_name -> google.protobuf.Duration
-	67, // 36: hexr.v1.RotateBeginRequest.grace:type_name -> google.protobuf.Duration
-	68, // 37: hexr.v1.RotateBeginResponse.lease_until:type_name -> google.protobuf.Timestamp
-	65, // 38: hexr.v1.RotateStageRequest.metadata:type_name -> hexr.v1.RotateStageRequest.MetadataEntry
-	66, // 39: hexr.v1.RotateStageResponse.metadata:type_name -> hexr.v1.RotateStageResponse.MetadataEntry
-	67, // 40: hexr.v1.RotateCommitRequest.grace:type_name -> google.protobuf.Duration
-	68, // 41: hexr.v1.RotateCommitResponse.previous_until:type_name -> google.protobuf.Timestamp
-	67, // 42: hexr.v1.SetRotationRequest.rotation:type_name -> google.protobuf.Duration
-	67, // 43: hexr.v1.SetRotationResponse.rotation:type_name -> google.protobuf.Duration
-	68, // 44: hexr.v1.SetRotationResponse.rotation_due_at:type_name -> google.protobuf.Timestamp
-	8,  // 45: hexr.v1.UseResponse.target:type_name -> hexr.v1.Target
-	5,  // 46: hexr.v1.UseResponse.role:type_name -> hexr.v1.CloudRole
-	7,  // 47: hexr.v1.UseResponse.exchange:type_name -> hexr.v1.Exchange
-	68, // 48: hexr.v1.RenewBeginResponse.lease_until:type_name -> google.protobuf.Timestamp
-	68, // 49: hexr.v1.IssueTokenResponse.expires_at:type_name -> google.protobuf.Timestamp
-	5,  // 50: hexr.v1.IssueTokenResponse.role:type_name -> hexr.v1.CloudRole
-	3,  // 51: hexr.v1.SecretRequest.state:type_name -> hexr.v1.SecretRequest.State
-	68, // 52: hexr.v1.SecretRequest.created_at:type_name -> google.protobuf.Timestamp
-	68, // 53: hexr.v1.SecretRequest.ends_at:type_name -> google.protobuf.Timestamp
-	55, // 54: hexr.v1.ListRequestsResponse.requests:type_name -> hexr.v1.SecretRequest
-	4,  // 55: hexr.v1.Vault.Put:input_type -> hexr.v1.PutRequest
-	10, // 56: hexr.v1.Vault.Get:input_type -> hexr.v1.GetRequest
-	12, // 57: hexr.v1.Vault.BatchGet:input_type -> hexr.v1.BatchGetRequest
-	16, // 58: hexr.v1.Vault.List:input_type -> hexr.v1.ListRequest
-	19, // 59: hexr.v1.Vault.Delete:input_type -> hexr.v1.DeleteRequest
-	21, // 60: hexr.v1.Vault.Undelete:input_type -> hexr.v1.UndeleteRequest
-	23, // 61: hexr.v1.Vault.Destroy:input_type -> hexr.v1.DestroyRequest
-	25, // 62: hexr.v1.Vault.Describe:input_type -> hexr.v1.DescribeRequest
-	27, // 63: hexr.v1.Vault.Versions:input_type -> hexr.v1.VersionsRequest
-	30, // 64: hexr.v1.Vault.WhoAmI:input_type -> hexr.v1.WhoAmIRequest
-	32, // 65: hexr.v1.Vault.Watch:input_type -> hexr.v1.WatchRequest
-	34, // 66: hexr.v1.Vault.RotateBegin:input_type -> hexr.v1.RotateBeginRequest
-	36, // 67: hexr.v1.Vault.RotateStage:input_type -> hexr.v1.RotateStageRequest
-	38, // 68: hexr.v1.Vault.RotateCommit:input_type -> hexr.v1.RotateCommitRequest
-	40, // 69: hexr.v1.Vault.RotateAbort:input_type -> hexr.v1.RotateAbortRequest
-	42, // 70: hexr.v1.Vault.SetRotation:input_type -> hexr.v1.SetRotationRequest
-	44, // 71: hexr.v1.Vault.Use:input_type -> hexr.v1.UseRequest
-	46, // 72: hexr.v1.Vault.CheckUse:input_type -> hexr.v1.CheckUseRequest
-	48, // 73: hexr.v1.Vault.RenewBegin:input_type -> hexr.v1.RenewBeginRequest
-	50, // 74: hexr.v1.Vault.RenewCommit:input_type -> hexr.v1.RenewCommitRequest
-	52, // 75: hexr.v1.Vault.IssueToken:input_type -> hexr.v1.IssueTokenRequest
-	54, // 76: hexr.v1.Vault.RequestSecret:input_type -> hexr.v1.RequestSecretRequest
-	56, // 77: hexr.v1.Vault.ListRequests:input_type -> hexr.v1.ListRequestsRequest
-	58, // 78: hexr.v1.Vault.DenyRequest:input_type -> hexr.v1.DenyRequestRequest
-	9,  // 79: hexr.v1.Vault.Put:output_type -> hexr.v1.PutResponse
-	11, // 80: hexr.v1.Vault.Get:output_type -> hexr.v1.GetResponse
-	13, // 81: hexr.v1.Vault.BatchGet:output_type -> hexr.v1.BatchGetResponse
-	17, // 82: hexr.v1.Vault.List:output_type -> hexr.v1.ListResponse
-	20, // 83: hexr.v1.Vault.Delete:output_type -> hexr.v1.DeleteResponse
-	22, // 84: hexr.v1.Vault.Undelete:output_type -> hexr.v1.UndeleteResponse
-	24, // 85: hexr.v1.Vault.Destroy:output_type -> hexr.v1.DestroyResponse
-	26, // 86: hexr.v1.Vault.Describe:output_type -> hexr.v1.DescribeResponse
-	28, // 87: hexr.v1.Vault.Versions:output_type -> hexr.v1.VersionsResponse
-	31, // 88: hexr.v1.Vault.WhoAmI:output_type -> hexr.v1.WhoAmIResponse
-	33, // 89: hexr.v1.Vault.Watch:output_type -> hexr.v1.WatchEvent
-	35, // 90: hexr.v1.Vault.RotateBegin:output_type -> hexr.v1.RotateBeginResponse
-	37, // 91: hexr.v1.Vault.RotateStage:output_type -> hexr.v1.RotateStageResponse
-	39, // 92: hexr.v1.Vault.RotateCommit:output_type -> hexr.v1.RotateCommitResponse
-	41, // 93: hexr.v1.Vault.RotateAbort:output_type -> hexr.v1.RotateAbortResponse
-	43, // 94: hexr.v1.Vault.SetRotation:output_type -> hexr.v1.SetRotationResponse
-	45, // 95: hexr.v1.Vault.Use:output_type -> hexr.v1.UseResponse
-	47, // 96: hexr.v1.Vault.CheckUse:output_type -> hexr.v1.CheckUseResponse
-	49, // 97: hexr.v1.Vault.RenewBegin:output_type -> hexr.v1.RenewBeginResponse
-	51, // 98: hexr.v1.Vault.RenewCommit:output_type -> hexr.v1.RenewCommitResponse
-	53, // 99: hexr.v1.Vault.IssueToken:output_type -> hexr.v1.IssueTokenResponse
-	55, // 100: hexr.v1.Vault.RequestSecret:output_type -> hexr.v1.SecretRequest
-	57, // 101: hexr.v1.Vault.ListRequests:output_type -> hexr.v1.ListRequestsResponse
-	55, // 102: hexr.v1.Vault.DenyRequest:output_type -> hexr.v1.SecretRequest
-	79, // [79:103] is the sub-list for method output_type
-	55, // [55:79] is the sub-list for method input_type
-	55, // [55:55] is the sub-list for extension type_name
-	55, // [55:55] is the sub-list for extension extendee
-	0,  // [0:55] is the sub-list for field type_name
+	73, // 27: hexr.v1.SecretInfo.expires_at:type_name -> google.protobuf.Timestamp
+	73, // 28: hexr.v1.RollbackResponse.expires_at:type_name -> google.protobuf.Timestamp
+	6,  // 29: hexr.v1.RollbackResponse.binding:type_name -> hexr.v1.Binding
+	18, // 30: hexr.v1.DescribeResponse.secret:type_name -> hexr.v1.SecretInfo
+	31, // 31: hexr.v1.VersionsResponse.versions:type_name -> hexr.v1.VersionInfo
+	73, // 32: hexr.v1.VersionInfo.created_at:type_name -> google.protobuf.Timestamp
+	73, // 33: hexr.v1.VersionInfo.expires_at:type_name -> google.protobuf.Timestamp
+	73, // 34: hexr.v1.WhoAmIResponse.expires_at:type_name -> google.protobuf.Timestamp
+	2,  // 35: hexr.v1.WatchEvent.type:type_name -> hexr.v1.WatchEvent.Type
+	73, // 36: hexr.v1.WatchEvent.time:type_name -> google.protobuf.Timestamp
+	72, // 37: hexr.v1.RotateBeginRequest.ttl:type_name -> google.protobuf.Duration
+	72, // 38: hexr.v1.RotateBeginRequest.grace:type_name -> google.protobuf.Duration
+	73, // 39: hexr.v1.RotateBeginResponse.lease_until:type_name -> google.protobuf.Timestamp
+	70, // 40: hexr.v1.RotateStageRequest.metadata:type_name -> hexr.v1.RotateStageRequest.MetadataEntry
+	71, // 41: hexr.v1.RotateStageResponse.metadata:type_name -> hexr.v1.RotateStageResponse.MetadataEntry
+	72, // 42: hexr.v1.RotateCommitRequest.grace:type_name -> google.protobuf.Duration
+	73, // 43: hexr.v1.RotateCommitResponse.previous_until:type_name -> google.protobuf.Timestamp
+	72, // 44: hexr.v1.SetRotationRequest.rotation:type_name -> google.protobuf.Duration
+	72, // 45: hexr.v1.SetRotationResponse.rotation:type_name -> google.protobuf.Duration
+	73, // 46: hexr.v1.SetRotationResponse.rotation_due_at:type_name -> google.protobuf.Timestamp
+	8,  // 47: hexr.v1.UseResponse.target:type_name -> hexr.v1.Target
+	5,  // 48: hexr.v1.UseResponse.role:type_name -> hexr.v1.CloudRole
+	7,  // 49: hexr.v1.UseResponse.exchange:type_name -> hexr.v1.Exchange
+	50, // 50: hexr.v1.CheckUseResponse.ended:type_name -> hexr.v1.EndedUse
+	73, // 51: hexr.v1.RenewBeginResponse.lease_until:type_name -> google.protobuf.Timestamp
+	6,  // 52: hexr.v1.SetClientSecretResponse.binding:type_name -> hexr.v1.Binding
+	73, // 53: hexr.v1.IssueTokenResponse.expires_at:type_name -> google.protobuf.Timestamp
+	5,  // 54: hexr.v1.IssueTokenResponse.role:type_name -> hexr.v1.CloudRole
+	3,  // 55: hexr.v1.SecretRequest.state:type_name -> hexr.v1.SecretRequest.State
+	73, // 56: hexr.v1.SecretRequest.created_at:type_name -> google.protobuf.Timestamp
+	73, // 57: hexr.v1.SecretRequest.ends_at:type_name -> google.protobuf.Timestamp
+	60, // 58: hexr.v1.ListRequestsResponse.requests:type_name -> hexr.v1.SecretRequest
+	4,  // 59: hexr.v1.Vault.Put:input_type -> hexr.v1.PutRequest
+	10, // 60: hexr.v1.Vault.Get:input_type -> hexr.v1.GetRequest
+	12, // 61: hexr.v1.Vault.BatchGet:input_type -> hexr.v1.BatchGetRequest
+	16, // 62: hexr.v1.Vault.List:input_type -> hexr.v1.ListRequest
+	19, // 63: hexr.v1.Vault.Delete:input_type -> hexr.v1.DeleteRequest
+	21, // 64: hexr.v1.Vault.Undelete:input_type -> hexr.v1.UndeleteRequest
+	23, // 65: hexr.v1.Vault.Rollback:input_type -> hexr.v1.RollbackRequest
+	25, // 66: hexr.v1.Vault.Destroy:input_type -> hexr.v1.DestroyRequest
+	27, // 67: hexr.v1.Vault.Describe:input_type -> hexr.v1.DescribeRequest
+	29, // 68: hexr.v1.Vault.Versions:input_type -> hexr.v1.VersionsRequest
+	32, // 69: hexr.v1.Vault.WhoAmI:input_type -> hexr.v1.WhoAmIRequest
+	34, // 70: hexr.v1.Vault.Watch:input_type -> hexr.v1.WatchRequest
+	36, // 71: hexr.v1.Vault.RotateBegin:input_type -> hexr.v1.RotateBeginRequest
+	38, // 72: hexr.v1.Vault.RotateStage:input_type -> hexr.v1.RotateStageRequest
+	40, // 73: hexr.v1.Vault.RotateCommit:input_type -> hexr.v1.RotateCommitRequest
+	42, // 74: hexr.v1.Vault.RotateAbort:input_type -> hexr.v1.RotateAbortRequest
+	44, // 75: hexr.v1.Vault.SetRotation:input_type -> hexr.v1.SetRotationRequest
+	46, // 76: hexr.v1.Vault.Use:input_type -> hexr.v1.UseRequest
+	48, // 77: hexr.v1.Vault.CheckUse:input_type -> hexr.v1.CheckUseRequest
+	51, // 78: hexr.v1.Vault.RenewBegin:input_type -> hexr.v1.RenewBeginRequest
+	53, // 79: hexr.v1.Vault.RenewCommit:input_type -> hexr.v1.RenewCommitRequest
+	55, // 80: hexr.v1.Vault.SetClientSecret:input_type -> hexr.v1.SetClientSecretRequest
+	57, // 81: hexr.v1.Vault.IssueToken:input_type -> hexr.v1.IssueTokenRequest
+	59, // 82: hexr.v1.Vault.RequestSecret:input_type -> hexr.v1.RequestSecretRequest
+	61, // 83: hexr.v1.Vault.ListRequests:input_type -> hexr.v1.ListRequestsRequest
+	63, // 84: hexr.v1.Vault.DenyRequest:input_type -> hexr.v1.DenyRequestRequest
+	9,  // 85: hexr.v1.Vault.Put:output_type -> hexr.v1.PutResponse
+	11, // 86: hexr.v1.Vault.Get:output_type -> hexr.v1.GetResponse
+	13, // 87: hexr.v1.Vault.BatchGet:output_type -> hexr.v1.BatchGetResponse
+	17, // 88: hexr.v1.Vault.List:output_type -> hexr.v1.ListResponse
+	20, // 89: hexr.v1.Vault.Delete:output_type -> hexr.v1.DeleteResponse
+	22, // 90: hexr.v1.Vault.Undelete:output_type -> hexr.v1.UndeleteResponse
+	24, // 91: hexr.v1.Vault.Rollback:output_type -> hexr.v1.RollbackResponse
+	26, // 92: hexr.v1.Vault.Destroy:output_type -> hexr.v1.DestroyResponse
+	28, // 93: hexr.v1.Vault.Describe:output_type -> hexr.v1.DescribeResponse
+	30, // 94: hexr.v1.Vault.Versions:output_type -> hexr.v1.VersionsResponse
+	33, // 95: hexr.v1.Vault.WhoAmI:output_type -> hexr.v1.WhoAmIResponse
+	35, // 96: hexr.v1.Vault.Watch:output_type -> hexr.v1.WatchEvent
+	37, // 97: hexr.v1.Vault.RotateBegin:output_type -> hexr.v1.RotateBeginResponse
+	39, // 98: hexr.v1.Vault.RotateStage:output_type -> hexr.v1.RotateStageResponse
+	41, // 99: hexr.v1.Vault.RotateCommit:output_type -> hexr.v1.RotateCommitResponse
+	43, // 100: hexr.v1.Vault.RotateAbort:output_type -> hexr.v1.RotateAbortResponse
+	45, // 101: hexr.v1.Vault.SetRotation:output_type -> hexr.v1.SetRotationResponse
+	47, // 102: hexr.v1.Vault.Use:output_type -> hexr.v1.UseResponse
+	49, // 103: hexr.v1.Vault.CheckUse:output_type -> hexr.v1.CheckUseResponse
+	52, // 104: hexr.v1.Vault.RenewBegin:output_type -> hexr.v1.RenewBeginResponse
+	54, // 105: hexr.v1.Vault.RenewCommit:output_type -> hexr.v1.RenewCommitResponse
+	56, // 106: hexr.v1.Vault.SetClientSecret:output_type -> hexr.v1.SetClientSecretResponse
+	58, // 107: hexr.v1.Vault.IssueToken:output_type -> hexr.v1.IssueTokenResponse
+	60, // 108: hexr.v1.Vault.RequestSecret:output_type -> hexr.v1.SecretRequest
+	62, // 109: hexr.v1.Vault.ListRequests:output_type -> hexr.v1.ListRequestsResponse
+	60, // 110: hexr.v1.Vault.DenyRequest:output_type -> hexr.v1.SecretRequest
+	85, // [85:111] is the sub-list for method output_type
+	59, // [59:85] is the sub-list for method input_type
+	59, // [59:59] is the sub-list for extension type_name
+	59, // [59:59] is the sub-list for extension extendee
+	0,  // [0:59] is the sub-list for field type_name
 }
 
 func init() { file_api_hexr_v1_vault_proto_init() }
@@ -5058,13 +5502,14 @@ func file_api_hexr_v1_vault_proto_init() {
 		(*BatchGetResult_Secret)(nil),
 		(*BatchGetResult_Error)(nil),
 	}
+	file_api_hexr_v1_vault_proto_msgTypes[19].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_api_hexr_v1_vault_proto_rawDesc), len(file_api_hexr_v1_vault_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   63,
+			NumMessages:   68,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -19,30 +19,32 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	Vault_Put_FullMethodName           = "/hexr.v1.Vault/Put"
-	Vault_Get_FullMethodName           = "/hexr.v1.Vault/Get"
-	Vault_BatchGet_FullMethodName      = "/hexr.v1.Vault/BatchGet"
-	Vault_List_FullMethodName          = "/hexr.v1.Vault/List"
-	Vault_Delete_FullMethodName        = "/hexr.v1.Vault/Delete"
-	Vault_Undelete_FullMethodName      = "/hexr.v1.Vault/Undelete"
-	Vault_Destroy_FullMethodName       = "/hexr.v1.Vault/Destroy"
-	Vault_Describe_FullMethodName      = "/hexr.v1.Vault/Describe"
-	Vault_Versions_FullMethodName      = "/hexr.v1.Vault/Versions"
-	Vault_WhoAmI_FullMethodName        = "/hexr.v1.Vault/WhoAmI"
-	Vault_Watch_FullMethodName         = "/hexr.v1.Vault/Watch"
-	Vault_RotateBegin_FullMethodName   = "/hexr.v1.Vault/RotateBegin"
-	Vault_RotateStage_FullMethodName   = "/hexr.v1.Vault/RotateStage"
-	Vault_RotateCommit_FullMethodName  = "/hexr.v1.Vault/RotateCommit"
-	Vault_RotateAbort_FullMethodName   = "/hexr.v1.Vault/RotateAbort"
-	Vault_SetRotation_FullMethodName   = "/hexr.v1.Vault/SetRotation"
-	Vault_Use_FullMethodName           = "/hexr.v1.Vault/Use"
-	Vault_CheckUse_FullMethodName      = "/hexr.v1.Vault/CheckUse"
-	Vault_RenewBegin_FullMethodName    = "/hexr.v1.Vault/RenewBegin"
-	Vault_RenewCommit_FullMethodName   = "/hexr.v1.Vault/RenewCommit"
-	Vault_IssueToken_FullMethodName    = "/hexr.v1.Vault/IssueToken"
-	Vault_RequestSecret_FullMethodName = "/hexr.v1.Vault/RequestSecret"
-	Vault_ListRequests_FullMethodName  = "/hexr.v1.Vault/ListRequests"
-	Vault_DenyRequest_FullMethodName   = "/hexr.v1.Vault/DenyRequest"
+	Vault_Put_FullMethodName             = "/hexr.v1.Vault/Put"
+	Vault_Get_FullMethodName             = "/hexr.v1.Vault/Get"
+	Vault_BatchGet_FullMethodName        = "/hexr.v1.Vault/BatchGet"
+	Vault_List_FullMethodName            = "/hexr.v1.Vault/List"
+	Vault_Delete_FullMethodName          = "/hexr.v1.Vault/Delete"
+	Vault_Undelete_FullMethodName        = "/hexr.v1.Vault/Undelete"
+	Vault_Rollback_FullMethodName        = "/hexr.v1.Vault/Rollback"
+	Vault_Destroy_FullMethodName         = "/hexr.v1.Vault/Destroy"
+	Vault_Describe_FullMethodName        = "/hexr.v1.Vault/Describe"
+	Vault_Versions_FullMethodName        = "/hexr.v1.Vault/Versions"
+	Vault_WhoAmI_FullMethodName          = "/hexr.v1.Vault/WhoAmI"
+	Vault_Watch_FullMethodName           = "/hexr.v1.Vault/Watch"
+	Vault_RotateBegin_FullMethodName     = "/hexr.v1.Vault/RotateBegin"
+	Vault_RotateStage_FullMethodName     = "/hexr.v1.Vault/RotateStage"
+	Vault_RotateCommit_FullMethodName    = "/hexr.v1.Vault/RotateCommit"
+	Vault_RotateAbort_FullMethodName     = "/hexr.v1.Vault/RotateAbort"
+	Vault_SetRotation_FullMethodName     = "/hexr.v1.Vault/SetRotation"
+	Vault_Use_FullMethodName             = "/hexr.v1.Vault/Use"
+	Vault_CheckUse_FullMethodName        = "/hexr.v1.Vault/CheckUse"
+	Vault_RenewBegin_FullMethodName      = "/hexr.v1.Vault/RenewBegin"
+	Vault_RenewCommit_FullMethodName     = "/hexr.v1.Vault/RenewCommit"
+	Vault_SetClientSecret_FullMethodName = "/hexr.v1.Vault/SetClientSecret"
+	Vault_IssueToken_FullMethodName      = "/hexr.v1.Vault/IssueToken"
+	Vault_RequestSecret_FullMethodName   = "/hexr.v1.Vault/RequestSecret"
+	Vault_ListRequests_FullMethodName    = "/hexr.v1.Vault/ListRequests"
+	Vault_DenyRequest_FullMethodName     = "/hexr.v1.Vault/DenyRequest"
 )
 
 // VaultClient is the client API for Vault service.
@@ -58,6 +60,9 @@ type VaultClient interface {
 	List(ctx context.Context, in *ListRequest, opts ...grpc.CallOption) (*ListResponse, error)
 	Delete(ctx context.Context, in *DeleteRequest, opts ...grpc.CallOption) (*DeleteResponse, error)
 	Undelete(ctx context.Context, in *UndeleteRequest, opts ...grpc.CallOption) (*UndeleteResponse, error)
+	// Rollback copies an earlier version to a new one, with its metadata, expiry and canary mark. It needs a put's rights, and is
+	// audited as a put. It fails with BINDING_CHANGED unless the version is known to have had today's binding. Needs feature level 2.
+	Rollback(ctx context.Context, in *RollbackRequest, opts ...grpc.CallOption) (*RollbackResponse, error)
 	Destroy(ctx context.Context, in *DestroyRequest, opts ...grpc.CallOption) (*DestroyResponse, error)
 	Describe(ctx context.Context, in *DescribeRequest, opts ...grpc.CallOption) (*DescribeResponse, error)
 	Versions(ctx context.Context, in *VersionsRequest, opts ...grpc.CallOption) (*VersionsResponse, error)
@@ -85,6 +90,9 @@ type VaultClient interface {
 	// RenewCommit replaces the grant and releases the lease. It fails with ROTATION_LOST after a put, or if another broker took
 	// the expired lease.
 	RenewCommit(ctx context.Context, in *RenewCommitRequest, opts ...grpc.CallOption) (*RenewCommitResponse, error)
+	// SetClientSecret lets a provisioner replace the client secret of an OAuth grant. The tokens, the binding and a running renewal
+	// are unaffected. Needs feature level 2.
+	SetClientSecret(ctx context.Context, in *SetClientSecretRequest, opts ...grpc.CallOption) (*SetClientSecretResponse, error)
 	// IssueToken gives an agent a short-lived token of the cluster's own issuer, which a cloud takes in
 	// place of a key.
 	IssueToken(ctx context.Context, in *IssueTokenRequest, opts ...grpc.CallOption) (*IssueTokenResponse, error)
@@ -158,6 +166,16 @@ func (c *vaultClient) Undelete(ctx context.Context, in *UndeleteRequest, opts ..
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(UndeleteResponse)
 	err := c.cc.Invoke(ctx, Vault_Undelete_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *vaultClient) Rollback(ctx context.Context, in *RollbackRequest, opts ...grpc.CallOption) (*RollbackResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RollbackResponse)
+	err := c.cc.Invoke(ctx, Vault_Rollback_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -313,6 +331,16 @@ func (c *vaultClient) RenewCommit(ctx context.Context, in *RenewCommitRequest, o
 	return out, nil
 }
 
+func (c *vaultClient) SetClientSecret(ctx context.Context, in *SetClientSecretRequest, opts ...grpc.CallOption) (*SetClientSecretResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SetClientSecretResponse)
+	err := c.cc.Invoke(ctx, Vault_SetClientSecret_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *vaultClient) IssueToken(ctx context.Context, in *IssueTokenRequest, opts ...grpc.CallOption) (*IssueTokenResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(IssueTokenResponse)
@@ -366,6 +394,9 @@ type VaultServer interface {
 	List(context.Context, *ListRequest) (*ListResponse, error)
 	Delete(context.Context, *DeleteRequest) (*DeleteResponse, error)
 	Undelete(context.Context, *UndeleteRequest) (*UndeleteResponse, error)
+	// Rollback copies an earlier version to a new one, with its metadata, expiry and canary mark. It needs a put's rights, and is
+	// audited as a put. It fails with BINDING_CHANGED unless the version is known to have had today's binding. Needs feature level 2.
+	Rollback(context.Context, *RollbackRequest) (*RollbackResponse, error)
 	Destroy(context.Context, *DestroyRequest) (*DestroyResponse, error)
 	Describe(context.Context, *DescribeRequest) (*DescribeResponse, error)
 	Versions(context.Context, *VersionsRequest) (*VersionsResponse, error)
@@ -393,6 +424,9 @@ type VaultServer interface {
 	// RenewCommit replaces the grant and releases the lease. It fails with ROTATION_LOST after a put, or if another broker took
 	// the expired lease.
 	RenewCommit(context.Context, *RenewCommitRequest) (*RenewCommitResponse, error)
+	// SetClientSecret lets a provisioner replace the client secret of an OAuth grant. The tokens, the binding and a running renewal
+	// are unaffected. Needs feature level 2.
+	SetClientSecret(context.Context, *SetClientSecretRequest) (*SetClientSecretResponse, error)
 	// IssueToken gives an agent a short-lived token of the cluster's own issuer, which a cloud takes in
 	// place of a key.
 	IssueToken(context.Context, *IssueTokenRequest) (*IssueTokenResponse, error)
@@ -429,6 +463,9 @@ func (UnimplementedVaultServer) Delete(context.Context, *DeleteRequest) (*Delete
 }
 func (UnimplementedVaultServer) Undelete(context.Context, *UndeleteRequest) (*UndeleteResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Undelete not implemented")
+}
+func (UnimplementedVaultServer) Rollback(context.Context, *RollbackRequest) (*RollbackResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Rollback not implemented")
 }
 func (UnimplementedVaultServer) Destroy(context.Context, *DestroyRequest) (*DestroyResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Destroy not implemented")
@@ -471,6 +508,9 @@ func (UnimplementedVaultServer) RenewBegin(context.Context, *RenewBeginRequest) 
 }
 func (UnimplementedVaultServer) RenewCommit(context.Context, *RenewCommitRequest) (*RenewCommitResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method RenewCommit not implemented")
+}
+func (UnimplementedVaultServer) SetClientSecret(context.Context, *SetClientSecretRequest) (*SetClientSecretResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method SetClientSecret not implemented")
 }
 func (UnimplementedVaultServer) IssueToken(context.Context, *IssueTokenRequest) (*IssueTokenResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method IssueToken not implemented")
@@ -609,6 +649,24 @@ func _Vault_Undelete_Handler(srv interface{}, ctx context.Context, dec func(inte
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(VaultServer).Undelete(ctx, req.(*UndeleteRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Vault_Rollback_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RollbackRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(VaultServer).Rollback(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Vault_Rollback_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(VaultServer).Rollback(ctx, req.(*RollbackRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -858,6 +916,24 @@ func _Vault_RenewCommit_Handler(srv interface{}, ctx context.Context, dec func(i
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Vault_SetClientSecret_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SetClientSecretRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(VaultServer).SetClientSecret(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Vault_SetClientSecret_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(VaultServer).SetClientSecret(ctx, req.(*SetClientSecretRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Vault_IssueToken_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(IssueTokenRequest)
 	if err := dec(in); err != nil {
@@ -962,6 +1038,10 @@ var Vault_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _Vault_Undelete_Handler,
 		},
 		{
+			MethodName: "Rollback",
+			Handler:    _Vault_Rollback_Handler,
+		},
+		{
 			MethodName: "Destroy",
 			Handler:    _Vault_Destroy_Handler,
 		},
@@ -1012,6 +1092,10 @@ var Vault_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "RenewCommit",
 			Handler:    _Vault_RenewCommit_Handler,
+		},
+		{
+			MethodName: "SetClientSecret",
+			Handler:    _Vault_SetClientSecret_Handler,
 		},
 		{
 			MethodName: "IssueToken",
