@@ -29,14 +29,7 @@ func (b *Broker) withAccessToken(ctx context.Context, agent spiffeid.ID, req *he
 	ctx, cancel := context.WithTimeoutCause(ctx, tokenWait, errSlowToken)
 	defer cancel()
 	for wait := firstUsePause; ; wait *= 2 {
-		var token *tokens.Token
-		var err error
-		switch {
-		case used.Role != nil:
-			token, err = b.roleToken(ctx, agent, req.GetPath(), used)
-		case used.Exchange != nil:
-			token, err = b.tokens.Token(ctx, agent.String(), req, used)
-		}
+		token, err := b.tokens.Token(ctx, agent.String(), req, used)
 		if token != nil {
 			used.Value = token.Value
 		}

@@ -38,7 +38,7 @@ func (b *Broker) forward(w http.ResponseWriter, r *http.Request, to destination,
 		// headers that are set here.
 		Rewrite: func(p *httputil.ProxyRequest) {
 			place(p.Out, used.Target, used.Value.Text())
-			allowBeta(p.Out.Header, used.Role)
+			tokens.AllowBeta(p.Out.Header, used.Role)
 			to.address(p.Out)
 			for _, name := range unsent {
 				p.Out.Header.Del(name)

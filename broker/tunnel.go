@@ -65,7 +65,7 @@ func (f *Front) tunnel(w http.ResponseWriter, r *http.Request) {
 	case t.denyOthers:
 		writeError(w, errOtherHost)
 	default:
-		other, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(r.Context(), "tcp", to)
+		other, err := anywhere.dial(r.Context(), "tcp", to)
 		if err != nil {
 			writeError(w, errOtherDown)
 			return
@@ -174,7 +174,7 @@ func (f *Front) serveTunnel(ctx context.Context, conn net.Conn, to string) {
 
 // directly reaches services as the agent's own user.
 var directly = &http.Transport{
-	DialContext: (&net.Dialer{Timeout: dialTimeout}).DialContext, TLSHandshakeTimeout: dialTimeout, DisableCompression: true, IdleConnTimeout: upstreamIdle,
+	DialContext: anywhere.dial, TLSHandshakeTimeout: dialTimeout, DisableCompression: true, IdleConnTimeout: upstreamIdle,
 }
 
 // oneConn is a listener with one connection. It ends when that is closed.

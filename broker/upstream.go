@@ -65,6 +65,10 @@ func (u Upstream) withSpares() (*http.Transport, *spare.Pool) {
 	return t, pool
 }
 
+// anywhere is for traffic without a secret, which may go wherever the program itself could connect.
+var anywhere = Upstream{Private: prefixes("0.0.0.0/0", "::/0")}
+
+// dial opens every outbound connection of brokers and fronts.
 func (u Upstream) dial(ctx context.Context, network, addr string) (net.Conn, error) {
 	if other := u.ConnectTo[addr]; other != "" {
 		addr = other

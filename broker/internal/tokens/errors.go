@@ -11,6 +11,8 @@ import (
 	"github.com/hexrdev/hexrd/client"
 )
 
+var errUnsupported = unavailable("this broker does not support the secret's kind of token exchange: upgrade hexrd on the broker")
+
 var errNoToken = unavailable("the token endpoint's response has no access token: if this persists, check the secret's --token-url")
 
 func refused(format string, args ...any) error {

@@ -1,10 +1,8 @@
 package tokens
 
 import (
-	"bytes"
+	"cmp"
 	"context"
-	"encoding/json"
-	"io"
 	"net/http"
 	"time"
 
@@ -16,51 +14,26 @@ import (
 	"github.com/hexrdev/hexrd/internal/credential"
 )
 
-// maxGitHubResponse is large because the response describes each repository.
-const maxGitHubResponse = 4 << 20
-
 func (s Source) installationToken(ctx context.Context, e *hexrv1.Exchange, key client.Value) (*Token, error) {
-	r, err := installationRequest(ctx, e, key)
-	if err != nil {
+	limits, badLimits := credential.ParseAppLimits(e.GetParams())
+	proof, badKey := appJWT(e.GetClientId(), key)
+	if err := cmp.Or(badLimits, badKey); err != nil {
 		return nil, refused("a provisioner must put this GitHub App again: %v", err)
-	}
-	resp, err := s.client().Do(r)
-	if err != nil {
-		return nil, s.unreachable(ctx, err)
-	}
-	defer func() { _ = resp.Body.Close() }()
-	if resp.StatusCode != http.StatusCreated {
-		return nil, explainGitHub(resp)
 	}
 	var answer struct {
 		Token     string    `json:"token"`
 		ExpiresAt time.Time `json:"expires_at"`
 	}
-	if json.NewDecoder(io.LimitReader(resp.Body, maxGitHubResponse)).Decode(&answer) != nil || answer.Token == "" {
+	status, header, err := s.postJSON(ctx, e.GetUrl(), http.Header{"Authorization": {"Bearer " + proof}, "Accept": {"application/vnd.github+json"}}, limits, &answer)
+	switch {
+	case err != nil:
+		return nil, err
+	case status != http.StatusCreated:
+		return nil, explainGitHub(status, header)
+	case answer.Token == "":
 		return nil, errNoToken
 	}
 	return NewToken(answer.Token, time.Now(), answer.ExpiresAt), nil
-}
-
-func installationRequest(ctx context.Context, e *hexrv1.Exchange, key client.Value) (*http.Request, error) {
-	limits, err := credential.ParseAppLimits(e.GetParams())
-	if err != nil {
-		return nil, err
-	}
-	body, err := json.Marshal(limits)
-	if err != nil {
-		return nil, err
-	}
-	proof, err := appJWT(e.GetClientId(), key)
-	if err != nil {
-		return nil, err
-	}
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, e.GetUrl(), bytes.NewReader(body))
-	if err != nil {
-		return nil, err
-	}
-	r.Header = http.Header{"Authorization": {"Bearer " + proof}, "Accept": {"application/vnd.github+json"}, "Content-Type": {"application/json"}}
-	return r, nil
 }
 
 // appJWT allows for a minute of clock skew. GitHub refuses a JWT from the future, or one valid for over ten more minutes.
@@ -79,16 +52,13 @@ func appJWT(app string, pem client.Value) (string, error) {
 	}).Serialize()
 }
 
-func explainGitHub(resp *http.Response) error {
-	if err := outage(resp.StatusCode); err != nil {
-		return err
-	}
+func explainGitHub(status int, header http.Header) error {
 	remedy := "check the token URL that `hexrd describe` shows"
-	switch resp.StatusCode {
+	switch status {
 	case http.StatusUnauthorized:
 		remedy = "check that the private key belongs to --app and was not deleted, and that the broker's clock is right"
 	case http.StatusForbidden:
-		if resp.Header.Get("Retry-After") != "" || resp.Header.Get("X-Ratelimit-Remaining") == "0" {
+		if header.Get("Retry-After") != "" || header.Get("X-Ratelimit-Remaining") == "0" {
 			return unavailable("GitHub is rate-limiting the app: retry later")
 		}
 		remedy = "check whether the installation is suspended, or an IP allow list excludes the broker"
@@ -97,5 +67,5 @@ func explainGitHub(resp *http.Response) error {
 	case http.StatusUnprocessableEntity:
 		remedy = "check that the installation has all of --repos and --permissions"
 	}
-	return refused("GitHub refused to issue a token (HTTP %d): %s", resp.StatusCode, remedy)
+	return refused("GitHub refused to issue a token (HTTP %d): %s", status, remedy)
 }

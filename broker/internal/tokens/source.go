@@ -1,8 +1,11 @@
 package tokens
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
+	"encoding/json"
+	"io"
 	"net/http"
 	"strings"
 	"time"
@@ -16,6 +19,7 @@ import (
 const (
 	fetchTimeout = 30 * time.Second
 	maxToken     = 8 << 10 // bytes, as for a stored key
+	maxResponse  = 4 << 20 // GitHub describes each repository
 )
 
 // Source exchanges stored secrets for access tokens.
@@ -36,11 +40,16 @@ type key struct {
 }
 
 func keyOf(agent, path string, used client.Used) key {
-	exchange, _ := proto.MarshalOptions{Deterministic: true}.Marshal(used.Exchange) // it was just unmarshalled
-	return key{agent, used.Scope, path, used.Version, string(exchange), sha256.Sum256(used.ExchangeSecret.Reveal())}
+	return key{agent, used.Scope, path, used.Version, encoded(used.Exchange), sha256.Sum256(used.ExchangeSecret.Reveal())}
 }
 
-// Token returns the access token for a use that the cluster granted. The error may be an ErrUseAgain.
+func encoded(m proto.Message) string {
+	b, _ := proto.MarshalOptions{Deterministic: true}.Marshal(m) // it was just unmarshalled
+	return string(b)
+}
+
+// Token returns the access token for a use that the cluster granted, or nil if the secret is sent as it is.
+// The error may be an ErrUseAgain.
 func (s Source) Token(ctx context.Context, agent string, req *hexrv1.UseRequest, used client.Used) (token *Token, err error) {
 	cached := func(fetch func(context.Context, *hexrv1.Exchange, client.Value) (*Token, error)) (*Token, error) {
 		return s.Cache.Get(ctx, keyOf(agent, req.GetPath(), used), func(ctx context.Context) (*Token, error) {
@@ -48,6 +57,10 @@ func (s Source) Token(ctx context.Context, agent string, req *hexrv1.UseRequest,
 		})
 	}
 	switch kind := used.Exchange.GetKind(); {
+	case used.Role != nil:
+		token, err = s.roleToken(ctx, agent, req.GetPath(), used)
+	case used.Exchange == nil:
+		return nil, nil
 	case kind == hexrv1.Exchange_GITHUB_APP:
 		token, err = cached(s.installationToken)
 	case kind == hexrv1.Exchange_CLIENT_CREDENTIALS:
@@ -55,7 +68,7 @@ func (s Source) Token(ctx context.Context, agent string, req *hexrv1.UseRequest,
 	case kind == hexrv1.Exchange_REFRESH_TOKEN && s.Cluster != nil:
 		token, err = s.sharedToken(ctx, req, used)
 	default:
-		err = unavailable("this broker does not support the secret's kind of token exchange: upgrade hexrd on the broker")
+		err = errUnsupported
 	}
 	if err == nil && !fitsHeader(token.Value.Text()) {
 		token.Reject()
@@ -75,4 +88,25 @@ func (s Source) client() *http.Client {
 		Transport: s.Transport, Timeout: fetchTimeout,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
+}
+
+// postJSON calls a token endpoint, and decodes as much of the response as fits answer. It fails only if the endpoint made no decision.
+func (s Source) postJSON(ctx context.Context, url string, header http.Header, body, answer any) (int, http.Header, error) {
+	text, err := json.Marshal(body)
+	if err != nil {
+		return 0, nil, err
+	}
+	r, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(text))
+	if err != nil {
+		return 0, nil, s.unreachable(ctx, err)
+	}
+	r.Header = header
+	r.Header.Set("Content-Type", "application/json")
+	resp, err := s.client().Do(r)
+	if err != nil {
+		return 0, nil, s.unreachable(ctx, err)
+	}
+	defer func() { _ = resp.Body.Close() }()
+	_ = json.NewDecoder(io.LimitReader(resp.Body, maxResponse)).Decode(answer)
+	return resp.StatusCode, resp.Header, outage(resp.StatusCode)
 }

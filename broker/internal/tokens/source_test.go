@@ -154,6 +154,16 @@ func TestErrorsNameTheCause(t *testing.T) {
 	expect(t, s, use(hexrv1.Exchange_GITHUB_APP, secret), "--repos")
 }
 
+func TestEveryExchangeReadsAnOutageAlike(t *testing.T) {
+	for _, status := range []int{http.StatusRequestTimeout, http.StatusTooManyRequests, http.StatusBadGateway} {
+		s := (&endpoint{status: status}).source(nil)
+		expect(t, s, clientUse, "retry later")
+		if _, err := s.exchangeRole(t.Context(), exchanges["openai"], client.Used{}); !errors.Is(err, client.ErrUnavailable) {
+			t.Errorf("a cloud role, HTTP %d: %v", status, err)
+		}
+	}
+}
+
 // leases grants every lease, and accepts no commit before a time.
 type leases struct {
 	back      time.Time

@@ -1,5 +1,5 @@
 // Package tokens gets the short-lived access tokens that a broker sends instead of a stored secret: from OAuth client
-// credentials, refresh tokens and GitHub App keys. No error quotes a secret or a provider's response.
+// credentials, refresh tokens, GitHub App keys and cloud roles. No error quotes a secret or a provider's response.
 package tokens
 
 import (
