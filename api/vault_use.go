@@ -29,12 +29,12 @@ func (v *vaultService) Use(ctx context.Context, req *hexrv1.UseRequest) (*hexrv1
 	}
 	defer agent.permit.Release()
 	agent.permit.ChargeBytes(proto.Size(req)) // as much as the broker has paid for it
-	path, err := parsePath(req.GetPath())
+	path, scope, err := secretToRead(agent, req.GetPath(), req.GetScope())
 	if err != nil {
 		return nil, err
 	}
 	use := &fsmpb.Use{
-		Path: string(path), Broker: broker.caller.ID,
+		Path: path, Scope: scope, Broker: broker.caller.ID,
 		Method: req.GetMethod(), Host: req.GetHost(), Port: req.GetPort(), UrlPath: req.GetUrlPath(), Database: req.GetDatabase(),
 	}
 	if err := binding.CheckUse(use); err != nil {
@@ -48,9 +48,22 @@ func (v *vaultService) Use(ctx context.Context, req *hexrv1.UseRequest) (*hexrv1
 	if err := v.replica.checkCaller(broker); err != nil {
 		return nil, err
 	}
+	resp, err := v.openUse(agent, r)
+	if err != nil {
+		return nil, err
+	}
+	resp.Receipt, err = receipts{v.replica.Keys(), agent.caller.ID}.sign(r.GetReceipt())
+	return resp, err
+}
+
+// openUse returns the value or the token of a granted use.
+func (v *vaultService) openUse(agent *call, r *fsmpb.Result) (*hexrv1.UseResponse, error) {
 	if grant := r.GetTokenGrant(); grant != nil {
 		token, _, err := v.signToken(agent, r)
-		return &hexrv1.UseResponse{Value: []byte(token), Version: grant.GetVersion(), Role: roleInfo(grant.GetRole()), Target: targetInfo(grant.GetTarget())}, err
+		return &hexrv1.UseResponse{
+			Value: []byte(token), Version: grant.GetVersion(), Scope: r.GetReceipt().GetScope(),
+			Role: roleInfo(grant.GetRole()), Target: targetInfo(grant.GetTarget()),
+		}, err
 	}
 	secret, err := v.values.open(agent, r.GetSecret())
 	if err != nil {
@@ -101,7 +114,8 @@ func (v *vaultService) CheckUse(ctx context.Context, req *hexrv1.CheckUseRequest
 	if healthy, _ := v.replica.Healthy(); !healthy {
 		return nil, refusal.NoLeader
 	}
-	return &hexrv1.CheckUseResponse{}, nil
+	ended, err := receipts{v.replica.Keys(), agent.caller.ID}.ended(v.replica.Store(), req.GetReceipts())
+	return &hexrv1.CheckUseResponse{Ended: ended}, err
 }
 
 // agentBehind returns a copy of the broker's call whose caller is the agent that the token names. The copy expires with the

@@ -2,8 +2,10 @@ package client
 
 import (
 	"context"
+	"slices"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 )
@@ -18,19 +20,25 @@ type Used struct {
 	// Exchange is set if the broker must exchange ExchangeSecret for an access token. Value is empty then.
 	Exchange       *hexrv1.Exchange
 	ExchangeSecret Value
-	Scope          string // of the secret; empty for a cloud role
+	Scope          string // of the secret; below feature level 2, empty for a cloud role
+	Receipt        string // opaque, for CheckReceipts; empty below feature level 2
 }
 
 // Use asks, as a broker, for a value to put into one request of the agent that the token names. If the
-// agent may not send the secret there, the error is an ErrDenied with the reason UNBOUND.
+// agent may not send the secret there, the error is an ErrDenied with the reason UNBOUND. A scope needs feature level 2.
 func (c *Client) Use(ctx context.Context, req *hexrv1.UseRequest) (Used, error) {
+	if req.GetScope() != "" {
+		if err := c.requireLevel(ctx, 2); err != nil {
+			return Used{}, err
+		}
+	}
 	resp, err := c.vault().Use(ctx, req)
 	if err != nil {
 		return Used{}, err
 	}
 	return Used{
 		Value: NewValue(resp.GetValue()), Version: resp.GetVersion(), Target: resp.GetTarget(), Role: resp.GetRole(),
-		Exchange: resp.GetExchange(), ExchangeSecret: NewValue(resp.GetExchangeSecret()), Scope: resp.GetScope(),
+		Exchange: resp.GetExchange(), ExchangeSecret: NewValue(resp.GetExchangeSecret()), Scope: resp.GetScope(), Receipt: string(resp.GetReceipt()),
 	}, nil
 }
 
@@ -53,6 +61,34 @@ func (c *Client) RenewCommit(ctx context.Context, path, scope string, generation
 func (c *Client) CheckUse(ctx context.Context, agentToken string) error {
 	_, err := c.vault().CheckUse(ctx, &hexrv1.CheckUseRequest{AgentToken: agentToken})
 	return err
+}
+
+// receiptsPerCall keeps a request well within a node's limits.
+const receiptsPerCall = 256
+
+// CheckReceipts is CheckUse, and also checks each of the agent's running uses. ended says, by receipt, why a use must stop: its
+// secret is gone, or the agent's ID was mapped to another identity. It is valid even if err is not nil.
+func (c *Client) CheckReceipts(ctx context.Context, agentToken string, receipts []string) (ended map[string]error, err error) {
+	if len(receipts) == 0 {
+		return nil, c.CheckUse(ctx, agentToken)
+	}
+	ended = map[string]error{}
+	for batch := range slices.Chunk(receipts, receiptsPerCall) {
+		req := &hexrv1.CheckUseRequest{AgentToken: agentToken}
+		for _, receipt := range batch {
+			req.Receipts = append(req.Receipts, []byte(receipt))
+		}
+		resp, err := c.vault().CheckUse(ctx, req)
+		if err != nil {
+			return ended, err
+		}
+		for _, e := range resp.GetEnded() {
+			if int(e.GetIndex()) < len(batch) {
+				ended[batch[e.GetIndex()]] = &Error{Code: codes.PermissionDenied, Reason: e.GetReason(), Message: e.GetMessage()}
+			}
+		}
+	}
+	return ended, nil
 }
 
 // BrokerToken asks the cluster for this agent's JWT-SVID for a broker of its tenant, given by its SPIFFE ID. It is for

@@ -146,7 +146,16 @@ var levels = map[protoreflect.FullName]uint32{
 	"hexr.fsm.v1.REASON_NOT_ROTATABLE":             1,
 
 	// Uses
-	"hexr.fsm.v1.Use.scope": 2,
+	"hexr.fsm.v1.Use.scope":          2,
+	"hexr.fsm.v1.Head.emptied":       2,
+	"hexr.fsm.v1.Result.receipt":     2,
+	"hexr.fsm.v1.Receipt.epoch":      2,
+	"hexr.fsm.v1.Receipt.index":      2,
+	"hexr.fsm.v1.Receipt.agent":      2,
+	"hexr.fsm.v1.Receipt.scope":      2,
+	"hexr.fsm.v1.Receipt.path":       2,
+	"hexr.fsm.v1.Receipt.version":    2,
+	"hexr.fsm.v1.Receipt.expires_at": 2,
 
 	// Rollbacks
 	"hexr.fsm.v1.Access.rollback":            2,

@@ -134,12 +134,14 @@ func (r *record) present() bool {
 func (r *record) provided() bool { return r.head.GetByProvisioner() }
 
 // live reports whether a get would find the record's current version.
-func (x *access) live(r *record) bool {
+func (x *access) live(r *record) bool { return r.liveAt(x.st.Time) }
+
+func (r *record) liveAt(now int64) bool {
 	if r.head.GetDeletedAt() != 0 {
 		return false
 	}
 	v := r.version(0)
-	return v != nil && !v.GetDestroyed() && !x.ended(v)
+	return v != nil && !v.GetDestroyed() && !endedBy(v, now)
 }
 
 // CurrentVersion is the version that a get reads; nil where none is kept.
@@ -279,4 +281,7 @@ func (x *access) empty(r *record) {
 	x.unscheduleRotation(r)
 	r.head.Versions, r.head.DeletedAt, r.head.ByProvisioner = nil, 0, false
 	r.head.Current, r.head.Rotation, r.head.Period, r.head.ClientSecret = 0, nil, 0, 0
+	if x.st.Level >= 2 {
+		r.head.Emptied = r.head.GetVersion()
+	}
 }

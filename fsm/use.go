@@ -15,7 +15,7 @@ func (x *access) use(op *fsmpb.Use) *fsmpb.Result {
 	if refused := x.checkBroker(op.GetBroker(), requestOf(op)); refused != nil {
 		return refused
 	}
-	r, v, refused := x.readable(op.GetPath(), "", 0)
+	r, v, refused := x.readable(op.GetPath(), op.GetScope(), 0)
 	if refused != nil {
 		return refused
 	}
@@ -34,14 +34,14 @@ func (x *access) use(op *fsmpb.Use) *fsmpb.Result {
 		x.detail += " " + binding.Describe(&fsmpb.Binding{Targets: []*fsmpb.Target{target}})
 	}
 	if v.GetRole() != nil {
-		return x.grantToken(r, v, target)
+		return x.withReceipt(x.grantToken(r, v, target), r, v)
 	}
 	res := x.release(r, v)
 	if secret := res.GetSecret(); secret != nil {
 		secret.Binding = &fsmpb.Binding{Service: allowed.GetService(), Targets: []*fsmpb.Target{target}, Exchange: allowed.GetExchange()}
 		secret.ClientSecret = x.releaseClientSecret(r)
 	}
-	return res
+	return x.withReceipt(res, r, v)
 }
 
 // checkBroker refuses a broker that may not act for the calling agent. It names the broker and its request in the audit row.

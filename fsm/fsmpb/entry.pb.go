@@ -1944,6 +1944,7 @@ type Result struct {
 	Time    int64                  `protobuf:"varint,3,opt,name=time,proto3" json:"time,omitempty"` // FSM time, unix nanoseconds
 	Reason  Reason                 `protobuf:"varint,4,opt,name=reason,proto3,enum=hexr.fsm.v1.Reason" json:"reason,omitempty"`
 	Invalid string                 `protobuf:"bytes,5,opt,name=invalid,proto3" json:"invalid,omitempty"` // what is wrong with an invalid access, where a reason can't say it
+	Receipt *Receipt               `protobuf:"bytes,6,opt,name=receipt,proto3" json:"receipt,omitempty"` // of a granted use
 	// Types that are valid to be assigned to Value:
 	//
 	//	*Result_Secret
@@ -2029,6 +2030,13 @@ func (x *Result) GetInvalid() string {
 		return x.Invalid
 	}
 	return ""
+}
+
+func (x *Result) GetReceipt() *Receipt {
+	if x != nil {
+		return x.Receipt
+	}
+	return nil
 }
 
 func (x *Result) GetValue() isResult_Value {
@@ -2460,13 +2468,14 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\frenew_commit\x18k \x01(\v2\x18.hexr.fsm.v1.RenewCommitH\x00R\vrenewCommit\x123\n" +
 	"\brollback\x18l \x01(\v2\x15.hexr.fsm.v1.RollbackH\x00R\brollback\x12J\n" +
 	"\x11set_client_secret\x18m \x01(\v2\x1c.hexr.fsm.v1.SetClientSecretH\x00R\x0fsetClientSecretB\x04\n" +
-	"\x02op\"\xf2\a\n" +
+	"\x02op\"\xa2\b\n" +
 	"\x06Result\x12.\n" +
 	"\aoutcome\x18\x01 \x01(\x0e2\x14.hexr.fsm.v1.OutcomeR\aoutcome\x12\x10\n" +
 	"\x03row\x18\x02 \x01(\x04R\x03row\x12\x12\n" +
 	"\x04time\x18\x03 \x01(\x03R\x04time\x12+\n" +
 	"\x06reason\x18\x04 \x01(\x0e2\x13.hexr.fsm.v1.ReasonR\x06reason\x12\x18\n" +
-	"\ainvalid\x18\x05 \x01(\tR\ainvalid\x12-\n" +
+	"\ainvalid\x18\x05 \x01(\tR\ainvalid\x12.\n" +
+	"\areceipt\x18\x06 \x01(\v2\x14.hexr.fsm.v1.ReceiptR\areceipt\x12-\n" +
 	"\x06secret\x18\x14 \x01(\v2\x13.hexr.fsm.v1.SecretH\x00R\x06secret\x120\n" +
 	"\awritten\x18\x15 \x01(\v2\x14.hexr.fsm.v1.WrittenH\x00R\awritten\x12=\n" +
 	"\fversion_list\x18\x16 \x01(\v2\x18.hexr.fsm.v1.VersionListH\x00R\vversionList\x127\n" +
@@ -2679,21 +2688,22 @@ var file_fsm_fsmpb_entry_proto_goTypes = []any{
 	(*RenewCommit)(nil),     // 78: hexr.fsm.v1.RenewCommit
 	(*Rollback)(nil),        // 79: hexr.fsm.v1.Rollback
 	(*SetClientSecret)(nil), // 80: hexr.fsm.v1.SetClientSecret
-	(*Secret)(nil),          // 81: hexr.fsm.v1.Secret
-	(*Written)(nil),         // 82: hexr.fsm.v1.Written
-	(*VersionList)(nil),     // 83: hexr.fsm.v1.VersionList
-	(*ListGrant)(nil),       // 84: hexr.fsm.v1.ListGrant
-	(*AuditGrant)(nil),      // 85: hexr.fsm.v1.AuditGrant
-	(*TokenSet)(nil),        // 86: hexr.fsm.v1.TokenSet
-	(*Settings)(nil),        // 87: hexr.fsm.v1.Settings
-	(*BlockSet)(nil),        // 88: hexr.fsm.v1.BlockSet
-	(*Swept)(nil),           // 89: hexr.fsm.v1.Swept
-	(*KeySet)(nil),          // 90: hexr.fsm.v1.KeySet
-	(*IdentityRules)(nil),   // 91: hexr.fsm.v1.IdentityRules
-	(*TokenGrant)(nil),      // 92: hexr.fsm.v1.TokenGrant
-	(*RotationState)(nil),   // 93: hexr.fsm.v1.RotationState
-	(*SecretRequest)(nil),   // 94: hexr.fsm.v1.SecretRequest
-	(*SVIDGrant)(nil),       // 95: hexr.fsm.v1.SVIDGrant
+	(*Receipt)(nil),         // 81: hexr.fsm.v1.Receipt
+	(*Secret)(nil),          // 82: hexr.fsm.v1.Secret
+	(*Written)(nil),         // 83: hexr.fsm.v1.Written
+	(*VersionList)(nil),     // 84: hexr.fsm.v1.VersionList
+	(*ListGrant)(nil),       // 85: hexr.fsm.v1.ListGrant
+	(*AuditGrant)(nil),      // 86: hexr.fsm.v1.AuditGrant
+	(*TokenSet)(nil),        // 87: hexr.fsm.v1.TokenSet
+	(*Settings)(nil),        // 88: hexr.fsm.v1.Settings
+	(*BlockSet)(nil),        // 89: hexr.fsm.v1.BlockSet
+	(*Swept)(nil),           // 90: hexr.fsm.v1.Swept
+	(*KeySet)(nil),          // 91: hexr.fsm.v1.KeySet
+	(*IdentityRules)(nil),   // 92: hexr.fsm.v1.IdentityRules
+	(*TokenGrant)(nil),      // 93: hexr.fsm.v1.TokenGrant
+	(*RotationState)(nil),   // 94: hexr.fsm.v1.RotationState
+	(*SecretRequest)(nil),   // 95: hexr.fsm.v1.SecretRequest
+	(*SVIDGrant)(nil),       // 96: hexr.fsm.v1.SVIDGrant
 }
 var file_fsm_fsmpb_entry_proto_depIdxs = []int32{
 	4,  // 0: hexr.fsm.v1.Entry.check:type_name -> hexr.fsm.v1.Check
@@ -2775,27 +2785,28 @@ var file_fsm_fsmpb_entry_proto_depIdxs = []int32{
 	80, // 76: hexr.fsm.v1.Access.set_client_secret:type_name -> hexr.fsm.v1.SetClientSecret
 	1,  // 77: hexr.fsm.v1.Result.outcome:type_name -> hexr.fsm.v1.Outcome
 	2,  // 78: hexr.fsm.v1.Result.reason:type_name -> hexr.fsm.v1.Reason
-	81, // 79: hexr.fsm.v1.Result.secret:type_name -> hexr.fsm.v1.Secret
-	82, // 80: hexr.fsm.v1.Result.written:type_name -> hexr.fsm.v1.Written
-	83, // 81: hexr.fsm.v1.Result.version_list:type_name -> hexr.fsm.v1.VersionList
-	84, // 82: hexr.fsm.v1.Result.list_grant:type_name -> hexr.fsm.v1.ListGrant
-	85, // 83: hexr.fsm.v1.Result.audit_grant:type_name -> hexr.fsm.v1.AuditGrant
-	86, // 84: hexr.fsm.v1.Result.token_set:type_name -> hexr.fsm.v1.TokenSet
-	87, // 85: hexr.fsm.v1.Result.settings:type_name -> hexr.fsm.v1.Settings
-	88, // 86: hexr.fsm.v1.Result.block_set:type_name -> hexr.fsm.v1.BlockSet
-	89, // 87: hexr.fsm.v1.Result.swept:type_name -> hexr.fsm.v1.Swept
-	90, // 88: hexr.fsm.v1.Result.key_set:type_name -> hexr.fsm.v1.KeySet
-	91, // 89: hexr.fsm.v1.Result.identities:type_name -> hexr.fsm.v1.IdentityRules
-	92, // 90: hexr.fsm.v1.Result.token_grant:type_name -> hexr.fsm.v1.TokenGrant
-	93, // 91: hexr.fsm.v1.Result.rotation:type_name -> hexr.fsm.v1.RotationState
-	94, // 92: hexr.fsm.v1.Result.secret_request:type_name -> hexr.fsm.v1.SecretRequest
-	95, // 93: hexr.fsm.v1.Result.svid_grant:type_name -> hexr.fsm.v1.SVIDGrant
-	8,  // 94: hexr.fsm.v1.Remembered.result:type_name -> hexr.fsm.v1.Result
-	95, // [95:95] is the sub-list for method output_type
-	95, // [95:95] is the sub-list for method input_type
-	95, // [95:95] is the sub-list for extension type_name
-	95, // [95:95] is the sub-list for extension extendee
-	0,  // [0:95] is the sub-list for field type_name
+	81, // 79: hexr.fsm.v1.Result.receipt:type_name -> hexr.fsm.v1.Receipt
+	82, // 80: hexr.fsm.v1.Result.secret:type_name -> hexr.fsm.v1.Secret
+	83, // 81: hexr.fsm.v1.Result.written:type_name -> hexr.fsm.v1.Written
+	84, // 82: hexr.fsm.v1.Result.version_list:type_name -> hexr.fsm.v1.VersionList
+	85, // 83: hexr.fsm.v1.Result.list_grant:type_name -> hexr.fsm.v1.ListGrant
+	86, // 84: hexr.fsm.v1.Result.audit_grant:type_name -> hexr.fsm.v1.AuditGrant
+	87, // 85: hexr.fsm.v1.Result.token_set:type_name -> hexr.fsm.v1.TokenSet
+	88, // 86: hexr.fsm.v1.Result.settings:type_name -> hexr.fsm.v1.Settings
+	89, // 87: hexr.fsm.v1.Result.block_set:type_name -> hexr.fsm.v1.BlockSet
+	90, // 88: hexr.fsm.v1.Result.swept:type_name -> hexr.fsm.v1.Swept
+	91, // 89: hexr.fsm.v1.Result.key_set:type_name -> hexr.fsm.v1.KeySet
+	92, // 90: hexr.fsm.v1.Result.identities:type_name -> hexr.fsm.v1.IdentityRules
+	93, // 91: hexr.fsm.v1.Result.token_grant:type_name -> hexr.fsm.v1.TokenGrant
+	94, // 92: hexr.fsm.v1.Result.rotation:type_name -> hexr.fsm.v1.RotationState
+	95, // 93: hexr.fsm.v1.Result.secret_request:type_name -> hexr.fsm.v1.SecretRequest
+	96, // 94: hexr.fsm.v1.Result.svid_grant:type_name -> hexr.fsm.v1.SVIDGrant
+	8,  // 95: hexr.fsm.v1.Remembered.result:type_name -> hexr.fsm.v1.Result
+	96, // [96:96] is the sub-list for method output_type
+	96, // [96:96] is the sub-list for method input_type
+	96, // [96:96] is the sub-list for extension type_name
+	96, // [96:96] is the sub-list for extension extendee
+	0,  // [0:96] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_entry_proto_init() }

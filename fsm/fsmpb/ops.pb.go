@@ -4056,6 +4056,99 @@ func (x *Secret) GetClientSecret() *Secret {
 	return nil
 }
 
+// Receipt says what a use was granted, to whom and when.
+type Receipt struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Epoch         string                 `protobuf:"bytes,1,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	Index         uint64                 `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"` // raft index
+	Agent         string                 `protobuf:"bytes,3,opt,name=agent,proto3" json:"agent,omitempty"`  // after identity rules
+	Scope         string                 `protobuf:"bytes,4,opt,name=scope,proto3" json:"scope,omitempty"`
+	Path          string                 `protobuf:"bytes,5,opt,name=path,proto3" json:"path,omitempty"`
+	Version       uint64                 `protobuf:"varint,6,opt,name=version,proto3" json:"version,omitempty"`
+	ExpiresAt     int64                  `protobuf:"varint,7,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"` // of the version, before any rotation shortened its life
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Receipt) Reset() {
+	*x = Receipt{}
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[65]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Receipt) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Receipt) ProtoMessage() {}
+
+func (x *Receipt) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[65]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Receipt.ProtoReflect.Descriptor instead.
+func (*Receipt) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{65}
+}
+
+func (x *Receipt) GetEpoch() string {
+	if x != nil {
+		return x.Epoch
+	}
+	return ""
+}
+
+func (x *Receipt) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *Receipt) GetAgent() string {
+	if x != nil {
+		return x.Agent
+	}
+	return ""
+}
+
+func (x *Receipt) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
+func (x *Receipt) GetPath() string {
+	if x != nil {
+		return x.Path
+	}
+	return ""
+}
+
+func (x *Receipt) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *Receipt) GetExpiresAt() int64 {
+	if x != nil {
+		return x.ExpiresAt
+	}
+	return 0
+}
+
 // TokenGrant is what the entry node puts into a token. Time and audit row are the result's.
 type TokenGrant struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4072,7 +4165,7 @@ type TokenGrant struct {
 
 func (x *TokenGrant) Reset() {
 	*x = TokenGrant{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[65]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4084,7 +4177,7 @@ func (x *TokenGrant) String() string {
 func (*TokenGrant) ProtoMessage() {}
 
 func (x *TokenGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[65]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4097,7 +4190,7 @@ func (x *TokenGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenGrant.ProtoReflect.Descriptor instead.
 func (*TokenGrant) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{65}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *TokenGrant) GetPath() string {
@@ -4165,7 +4258,7 @@ type Written struct {
 
 func (x *Written) Reset() {
 	*x = Written{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[66]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4177,7 +4270,7 @@ func (x *Written) String() string {
 func (*Written) ProtoMessage() {}
 
 func (x *Written) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[66]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4190,7 +4283,7 @@ func (x *Written) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Written.ProtoReflect.Descriptor instead.
 func (*Written) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{66}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Written) GetPath() string {
@@ -4260,7 +4353,7 @@ type VersionList struct {
 
 func (x *VersionList) Reset() {
 	*x = VersionList{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[67]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4272,7 +4365,7 @@ func (x *VersionList) String() string {
 func (*VersionList) ProtoMessage() {}
 
 func (x *VersionList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[67]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4285,7 +4378,7 @@ func (x *VersionList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VersionList.ProtoReflect.Descriptor instead.
 func (*VersionList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{67}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *VersionList) GetPath() string {
@@ -4325,7 +4418,7 @@ type VersionInfo struct {
 
 func (x *VersionInfo) Reset() {
 	*x = VersionInfo{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[68]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4337,7 +4430,7 @@ func (x *VersionInfo) String() string {
 func (*VersionInfo) ProtoMessage() {}
 
 func (x *VersionInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[68]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4350,7 +4443,7 @@ func (x *VersionInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VersionInfo.ProtoReflect.Descriptor instead.
 func (*VersionInfo) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{68}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *VersionInfo) GetVersion() uint64 {
@@ -4418,7 +4511,7 @@ type ListGrant struct {
 
 func (x *ListGrant) Reset() {
 	*x = ListGrant{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[69]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4430,7 +4523,7 @@ func (x *ListGrant) String() string {
 func (*ListGrant) ProtoMessage() {}
 
 func (x *ListGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[69]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4443,7 +4536,7 @@ func (x *ListGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGrant.ProtoReflect.Descriptor instead.
 func (*ListGrant) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{69}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *ListGrant) GetScopes() []string {
@@ -4464,7 +4557,7 @@ type AuditGrant struct {
 
 func (x *AuditGrant) Reset() {
 	*x = AuditGrant{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[70]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4476,7 +4569,7 @@ func (x *AuditGrant) String() string {
 func (*AuditGrant) ProtoMessage() {}
 
 func (x *AuditGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[70]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4489,7 +4582,7 @@ func (x *AuditGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditGrant.ProtoReflect.Descriptor instead.
 func (*AuditGrant) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{70}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *AuditGrant) GetSize() uint64 {
@@ -4522,7 +4615,7 @@ type TokenSet struct {
 
 func (x *TokenSet) Reset() {
 	*x = TokenSet{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[71]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4534,7 +4627,7 @@ func (x *TokenSet) String() string {
 func (*TokenSet) ProtoMessage() {}
 
 func (x *TokenSet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[71]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4547,7 +4640,7 @@ func (x *TokenSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenSet.ProtoReflect.Descriptor instead.
 func (*TokenSet) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{71}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *TokenSet) GetTokens() []*Token {
@@ -4567,7 +4660,7 @@ type KeySet struct {
 
 func (x *KeySet) Reset() {
 	*x = KeySet{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[72]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4579,7 +4672,7 @@ func (x *KeySet) String() string {
 func (*KeySet) ProtoMessage() {}
 
 func (x *KeySet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[72]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4592,7 +4685,7 @@ func (x *KeySet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeySet.ProtoReflect.Descriptor instead.
 func (*KeySet) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{72}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *KeySet) GetKeys() []*Key {
@@ -4618,7 +4711,7 @@ type BlockSet struct {
 
 func (x *BlockSet) Reset() {
 	*x = BlockSet{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[73]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4630,7 +4723,7 @@ func (x *BlockSet) String() string {
 func (*BlockSet) ProtoMessage() {}
 
 func (x *BlockSet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[73]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4643,7 +4736,7 @@ func (x *BlockSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockSet.ProtoReflect.Descriptor instead.
 func (*BlockSet) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{73}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *BlockSet) GetSubjects() []string {
@@ -4662,7 +4755,7 @@ type Swept struct {
 
 func (x *Swept) Reset() {
 	*x = Swept{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[74]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4674,7 +4767,7 @@ func (x *Swept) String() string {
 func (*Swept) ProtoMessage() {}
 
 func (x *Swept) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[74]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4687,7 +4780,7 @@ func (x *Swept) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Swept.ProtoReflect.Descriptor instead.
 func (*Swept) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{74}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *Swept) GetMore() bool {
@@ -4707,7 +4800,7 @@ type IdentityAdd struct {
 
 func (x *IdentityAdd) Reset() {
 	*x = IdentityAdd{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[75]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4719,7 +4812,7 @@ func (x *IdentityAdd) String() string {
 func (*IdentityAdd) ProtoMessage() {}
 
 func (x *IdentityAdd) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[75]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4732,7 +4825,7 @@ func (x *IdentityAdd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentityAdd.ProtoReflect.Descriptor instead.
 func (*IdentityAdd) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{75}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *IdentityAdd) GetRule() *IdentityRule {
@@ -4751,7 +4844,7 @@ type IdentityRemove struct {
 
 func (x *IdentityRemove) Reset() {
 	*x = IdentityRemove{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[76]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4763,7 +4856,7 @@ func (x *IdentityRemove) String() string {
 func (*IdentityRemove) ProtoMessage() {}
 
 func (x *IdentityRemove) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[76]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4776,7 +4869,7 @@ func (x *IdentityRemove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentityRemove.ProtoReflect.Descriptor instead.
 func (*IdentityRemove) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{76}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *IdentityRemove) GetId() string {
@@ -4794,7 +4887,7 @@ type IdentitiesGet struct {
 
 func (x *IdentitiesGet) Reset() {
 	*x = IdentitiesGet{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[77]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4806,7 +4899,7 @@ func (x *IdentitiesGet) String() string {
 func (*IdentitiesGet) ProtoMessage() {}
 
 func (x *IdentitiesGet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[77]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4819,7 +4912,7 @@ func (x *IdentitiesGet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentitiesGet.ProtoReflect.Descriptor instead.
 func (*IdentitiesGet) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{77}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{78}
 }
 
 // IdentityRefused is a node's summary of what it refused for an ID that no rule is for.
@@ -4833,7 +4926,7 @@ type IdentityRefused struct {
 
 func (x *IdentityRefused) Reset() {
 	*x = IdentityRefused{}
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[78]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4845,7 +4938,7 @@ func (x *IdentityRefused) String() string {
 func (*IdentityRefused) ProtoMessage() {}
 
 func (x *IdentityRefused) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_ops_proto_msgTypes[78]
+	mi := &file_fsm_fsmpb_ops_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4858,7 +4951,7 @@ func (x *IdentityRefused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentityRefused.ProtoReflect.Descriptor instead.
 func (*IdentityRefused) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{78}
+	return file_fsm_fsmpb_ops_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *IdentityRefused) GetId() string {
@@ -5196,7 +5289,16 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\rclient_secret\x18\x1d \x01(\v2\x13.hexr.fsm.v1.SecretR\fclientSecret\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xdc\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xae\x01\n" +
+	"\aReceipt\x12\x14\n" +
+	"\x05epoch\x18\x01 \x01(\tR\x05epoch\x12\x14\n" +
+	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x14\n" +
+	"\x05agent\x18\x03 \x01(\tR\x05agent\x12\x14\n" +
+	"\x05scope\x18\x04 \x01(\tR\x05scope\x12\x12\n" +
+	"\x04path\x18\x05 \x01(\tR\x04path\x12\x18\n" +
+	"\aversion\x18\x06 \x01(\x04R\aversion\x12\x1d\n" +
+	"\n" +
+	"expires_at\x18\a \x01(\x03R\texpiresAt\"\xdc\x01\n" +
 	"\n" +
 	"TokenGrant\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x18\n" +
@@ -5279,7 +5381,7 @@ func file_fsm_fsmpb_ops_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_fsmpb_ops_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_fsm_fsmpb_ops_proto_msgTypes = make([]protoimpl.MessageInfo, 84)
+var file_fsm_fsmpb_ops_proto_msgTypes = make([]protoimpl.MessageInfo, 85)
 var file_fsm_fsmpb_ops_proto_goTypes = []any{
 	(Form)(0),               // 0: hexr.fsm.v1.Form
 	(*Bootstrap)(nil),       // 1: hexr.fsm.v1.Bootstrap
@@ -5347,71 +5449,72 @@ var file_fsm_fsmpb_ops_proto_goTypes = []any{
 	(*RotateSchedule)(nil),  // 63: hexr.fsm.v1.RotateSchedule
 	(*RotationState)(nil),   // 64: hexr.fsm.v1.RotationState
 	(*Secret)(nil),          // 65: hexr.fsm.v1.Secret
-	(*TokenGrant)(nil),      // 66: hexr.fsm.v1.TokenGrant
-	(*Written)(nil),         // 67: hexr.fsm.v1.Written
-	(*VersionList)(nil),     // 68: hexr.fsm.v1.VersionList
-	(*VersionInfo)(nil),     // 69: hexr.fsm.v1.VersionInfo
-	(*ListGrant)(nil),       // 70: hexr.fsm.v1.ListGrant
-	(*AuditGrant)(nil),      // 71: hexr.fsm.v1.AuditGrant
-	(*TokenSet)(nil),        // 72: hexr.fsm.v1.TokenSet
-	(*KeySet)(nil),          // 73: hexr.fsm.v1.KeySet
-	(*BlockSet)(nil),        // 74: hexr.fsm.v1.BlockSet
-	(*Swept)(nil),           // 75: hexr.fsm.v1.Swept
-	(*IdentityAdd)(nil),     // 76: hexr.fsm.v1.IdentityAdd
-	(*IdentityRemove)(nil),  // 77: hexr.fsm.v1.IdentityRemove
-	(*IdentitiesGet)(nil),   // 78: hexr.fsm.v1.IdentitiesGet
-	(*IdentityRefused)(nil), // 79: hexr.fsm.v1.IdentityRefused
-	nil,                     // 80: hexr.fsm.v1.Put.LabelsEntry
-	nil,                     // 81: hexr.fsm.v1.RotateStage.LabelsEntry
-	nil,                     // 82: hexr.fsm.v1.RotationState.LabelsEntry
-	nil,                     // 83: hexr.fsm.v1.Secret.LabelsEntry
-	nil,                     // 84: hexr.fsm.v1.Written.LabelsEntry
-	(*Member)(nil),          // 85: hexr.fsm.v1.Member
-	(*Binding)(nil),         // 86: hexr.fsm.v1.Binding
-	(*CloudRole)(nil),       // 87: hexr.fsm.v1.CloudRole
-	(Canary)(0),             // 88: hexr.fsm.v1.Canary
-	(*Epoch)(nil),           // 89: hexr.fsm.v1.Epoch
-	(Key_Kind)(0),           // 90: hexr.fsm.v1.Key.Kind
-	(*Target)(nil),          // 91: hexr.fsm.v1.Target
-	(*Token)(nil),           // 92: hexr.fsm.v1.Token
-	(*Key)(nil),             // 93: hexr.fsm.v1.Key
-	(*KeyUses)(nil),         // 94: hexr.fsm.v1.KeyUses
-	(*IdentityRule)(nil),    // 95: hexr.fsm.v1.IdentityRule
+	(*Receipt)(nil),         // 66: hexr.fsm.v1.Receipt
+	(*TokenGrant)(nil),      // 67: hexr.fsm.v1.TokenGrant
+	(*Written)(nil),         // 68: hexr.fsm.v1.Written
+	(*VersionList)(nil),     // 69: hexr.fsm.v1.VersionList
+	(*VersionInfo)(nil),     // 70: hexr.fsm.v1.VersionInfo
+	(*ListGrant)(nil),       // 71: hexr.fsm.v1.ListGrant
+	(*AuditGrant)(nil),      // 72: hexr.fsm.v1.AuditGrant
+	(*TokenSet)(nil),        // 73: hexr.fsm.v1.TokenSet
+	(*KeySet)(nil),          // 74: hexr.fsm.v1.KeySet
+	(*BlockSet)(nil),        // 75: hexr.fsm.v1.BlockSet
+	(*Swept)(nil),           // 76: hexr.fsm.v1.Swept
+	(*IdentityAdd)(nil),     // 77: hexr.fsm.v1.IdentityAdd
+	(*IdentityRemove)(nil),  // 78: hexr.fsm.v1.IdentityRemove
+	(*IdentitiesGet)(nil),   // 79: hexr.fsm.v1.IdentitiesGet
+	(*IdentityRefused)(nil), // 80: hexr.fsm.v1.IdentityRefused
+	nil,                     // 81: hexr.fsm.v1.Put.LabelsEntry
+	nil,                     // 82: hexr.fsm.v1.RotateStage.LabelsEntry
+	nil,                     // 83: hexr.fsm.v1.RotationState.LabelsEntry
+	nil,                     // 84: hexr.fsm.v1.Secret.LabelsEntry
+	nil,                     // 85: hexr.fsm.v1.Written.LabelsEntry
+	(*Member)(nil),          // 86: hexr.fsm.v1.Member
+	(*Binding)(nil),         // 87: hexr.fsm.v1.Binding
+	(*CloudRole)(nil),       // 88: hexr.fsm.v1.CloudRole
+	(Canary)(0),             // 89: hexr.fsm.v1.Canary
+	(*Epoch)(nil),           // 90: hexr.fsm.v1.Epoch
+	(Key_Kind)(0),           // 91: hexr.fsm.v1.Key.Kind
+	(*Target)(nil),          // 92: hexr.fsm.v1.Target
+	(*Token)(nil),           // 93: hexr.fsm.v1.Token
+	(*Key)(nil),             // 94: hexr.fsm.v1.Key
+	(*KeyUses)(nil),         // 95: hexr.fsm.v1.KeyUses
+	(*IdentityRule)(nil),    // 96: hexr.fsm.v1.IdentityRule
 }
 var file_fsm_fsmpb_ops_proto_depIdxs = []int32{
-	85, // 0: hexr.fsm.v1.Bootstrap.member:type_name -> hexr.fsm.v1.Member
+	86, // 0: hexr.fsm.v1.Bootstrap.member:type_name -> hexr.fsm.v1.Member
 	37, // 1: hexr.fsm.v1.Bootstrap.keys:type_name -> hexr.fsm.v1.KeyReport
 	26, // 2: hexr.fsm.v1.Bootstrap.tokens:type_name -> hexr.fsm.v1.TokenCreate
-	80, // 3: hexr.fsm.v1.Put.labels:type_name -> hexr.fsm.v1.Put.LabelsEntry
-	86, // 4: hexr.fsm.v1.Put.binding:type_name -> hexr.fsm.v1.Binding
-	87, // 5: hexr.fsm.v1.Put.role:type_name -> hexr.fsm.v1.CloudRole
-	88, // 6: hexr.fsm.v1.Put.canary:type_name -> hexr.fsm.v1.Canary
+	81, // 3: hexr.fsm.v1.Put.labels:type_name -> hexr.fsm.v1.Put.LabelsEntry
+	87, // 4: hexr.fsm.v1.Put.binding:type_name -> hexr.fsm.v1.Binding
+	88, // 5: hexr.fsm.v1.Put.role:type_name -> hexr.fsm.v1.CloudRole
+	89, // 6: hexr.fsm.v1.Put.canary:type_name -> hexr.fsm.v1.Canary
 	0,  // 7: hexr.fsm.v1.Put.form:type_name -> hexr.fsm.v1.Form
-	89, // 8: hexr.fsm.v1.Recover.epoch:type_name -> hexr.fsm.v1.Epoch
-	85, // 9: hexr.fsm.v1.Recover.member:type_name -> hexr.fsm.v1.Member
-	90, // 10: hexr.fsm.v1.KeyRelease.kind:type_name -> hexr.fsm.v1.Key.Kind
+	90, // 8: hexr.fsm.v1.Recover.epoch:type_name -> hexr.fsm.v1.Epoch
+	86, // 9: hexr.fsm.v1.Recover.member:type_name -> hexr.fsm.v1.Member
+	91, // 10: hexr.fsm.v1.KeyRelease.kind:type_name -> hexr.fsm.v1.Key.Kind
 	35, // 11: hexr.fsm.v1.KeyAdd.keys:type_name -> hexr.fsm.v1.NewKey
-	90, // 12: hexr.fsm.v1.NewKey.kind:type_name -> hexr.fsm.v1.Key.Kind
+	91, // 12: hexr.fsm.v1.NewKey.kind:type_name -> hexr.fsm.v1.Key.Kind
 	37, // 13: hexr.fsm.v1.KeyDurable.keys:type_name -> hexr.fsm.v1.KeyReport
-	90, // 14: hexr.fsm.v1.KeyReport.kind:type_name -> hexr.fsm.v1.Key.Kind
-	90, // 15: hexr.fsm.v1.KeyActivate.kind:type_name -> hexr.fsm.v1.Key.Kind
+	91, // 14: hexr.fsm.v1.KeyReport.kind:type_name -> hexr.fsm.v1.Key.Kind
+	91, // 15: hexr.fsm.v1.KeyActivate.kind:type_name -> hexr.fsm.v1.Key.Kind
 	40, // 16: hexr.fsm.v1.KeyRewrap.items:type_name -> hexr.fsm.v1.Rewrap
-	81, // 17: hexr.fsm.v1.RotateStage.labels:type_name -> hexr.fsm.v1.RotateStage.LabelsEntry
+	82, // 17: hexr.fsm.v1.RotateStage.labels:type_name -> hexr.fsm.v1.RotateStage.LabelsEntry
 	0,  // 18: hexr.fsm.v1.RotateStage.form:type_name -> hexr.fsm.v1.Form
-	82, // 19: hexr.fsm.v1.RotationState.labels:type_name -> hexr.fsm.v1.RotationState.LabelsEntry
-	83, // 20: hexr.fsm.v1.Secret.labels:type_name -> hexr.fsm.v1.Secret.LabelsEntry
-	86, // 21: hexr.fsm.v1.Secret.binding:type_name -> hexr.fsm.v1.Binding
-	87, // 22: hexr.fsm.v1.Secret.role:type_name -> hexr.fsm.v1.CloudRole
+	83, // 19: hexr.fsm.v1.RotationState.labels:type_name -> hexr.fsm.v1.RotationState.LabelsEntry
+	84, // 20: hexr.fsm.v1.Secret.labels:type_name -> hexr.fsm.v1.Secret.LabelsEntry
+	87, // 21: hexr.fsm.v1.Secret.binding:type_name -> hexr.fsm.v1.Binding
+	88, // 22: hexr.fsm.v1.Secret.role:type_name -> hexr.fsm.v1.CloudRole
 	65, // 23: hexr.fsm.v1.Secret.client_secret:type_name -> hexr.fsm.v1.Secret
-	87, // 24: hexr.fsm.v1.TokenGrant.role:type_name -> hexr.fsm.v1.CloudRole
-	91, // 25: hexr.fsm.v1.TokenGrant.target:type_name -> hexr.fsm.v1.Target
-	86, // 26: hexr.fsm.v1.Written.binding:type_name -> hexr.fsm.v1.Binding
-	84, // 27: hexr.fsm.v1.Written.labels:type_name -> hexr.fsm.v1.Written.LabelsEntry
-	69, // 28: hexr.fsm.v1.VersionList.versions:type_name -> hexr.fsm.v1.VersionInfo
-	92, // 29: hexr.fsm.v1.TokenSet.tokens:type_name -> hexr.fsm.v1.Token
-	93, // 30: hexr.fsm.v1.KeySet.keys:type_name -> hexr.fsm.v1.Key
-	94, // 31: hexr.fsm.v1.KeySet.uses:type_name -> hexr.fsm.v1.KeyUses
-	95, // 32: hexr.fsm.v1.IdentityAdd.rule:type_name -> hexr.fsm.v1.IdentityRule
+	88, // 24: hexr.fsm.v1.TokenGrant.role:type_name -> hexr.fsm.v1.CloudRole
+	92, // 25: hexr.fsm.v1.TokenGrant.target:type_name -> hexr.fsm.v1.Target
+	87, // 26: hexr.fsm.v1.Written.binding:type_name -> hexr.fsm.v1.Binding
+	85, // 27: hexr.fsm.v1.Written.labels:type_name -> hexr.fsm.v1.Written.LabelsEntry
+	70, // 28: hexr.fsm.v1.VersionList.versions:type_name -> hexr.fsm.v1.VersionInfo
+	93, // 29: hexr.fsm.v1.TokenSet.tokens:type_name -> hexr.fsm.v1.Token
+	94, // 30: hexr.fsm.v1.KeySet.keys:type_name -> hexr.fsm.v1.Key
+	95, // 31: hexr.fsm.v1.KeySet.uses:type_name -> hexr.fsm.v1.KeyUses
+	96, // 32: hexr.fsm.v1.IdentityAdd.rule:type_name -> hexr.fsm.v1.IdentityRule
 	33, // [33:33] is the sub-list for method output_type
 	33, // [33:33] is the sub-list for method input_type
 	33, // [33:33] is the sub-list for extension type_name
@@ -5435,7 +5538,7 @@ func file_fsm_fsmpb_ops_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_fsmpb_ops_proto_rawDesc), len(file_fsm_fsmpb_ops_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   84,
+			NumMessages:   85,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1565,6 +1565,7 @@ type Head struct {
 	Previous      uint64                 `protobuf:"varint,28,opt,name=previous,proto3" json:"previous,omitempty"`                               // the version that the last rotation replaced; 0: none
 	PurgeAt       int64                  `protobuf:"varint,29,opt,name=purge_at,json=purgeAt,proto3" json:"purge_at,omitempty"`                  // while deleted: when the undelete window ends; 0: deleted at level 0
 	ClientSecret  uint64                 `protobuf:"varint,30,opt,name=client_secret,json=clientSecret,proto3" json:"client_secret,omitempty"`   // the version that overrides the client secret inside an OAuth grant; 0: none
+	Emptied       uint64                 `protobuf:"varint,31,opt,name=emptied,proto3" json:"emptied,omitempty"`                                 // the latest number given when the record last lost all its versions
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1714,6 +1715,13 @@ func (x *Head) GetPurgeAt() int64 {
 func (x *Head) GetClientSecret() uint64 {
 	if x != nil {
 		return x.ClientSecret
+	}
+	return 0
+}
+
+func (x *Head) GetEmptied() uint64 {
+	if x != nil {
+		return x.Emptied
 	}
 	return 0
 }
@@ -3411,7 +3419,7 @@ const file_fsm_fsmpb_state_proto_rawDesc = "" +
 	"\n" +
 	"expires_at\x18\x05 \x01(\x03R\texpiresAt\x12\x12\n" +
 	"\x04used\x18\x06 \x01(\bR\x04used\x12\x18\n" +
-	"\areplace\x18\a \x01(\bR\areplace\"\xad\x04\n" +
+	"\areplace\x18\a \x01(\bR\areplace\"\xc7\x04\n" +
 	"\x04Head\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x18\n" +
@@ -3432,7 +3440,8 @@ const file_fsm_fsmpb_state_proto_rawDesc = "" +
 	"\abinding\x18\x1b \x01(\v2\x14.hexr.fsm.v1.BindingR\abinding\x12\x1a\n" +
 	"\bprevious\x18\x1c \x01(\x04R\bprevious\x12\x19\n" +
 	"\bpurge_at\x18\x1d \x01(\x03R\apurgeAt\x12#\n" +
-	"\rclient_secret\x18\x1e \x01(\x04R\fclientSecret\"\x85\x01\n" +
+	"\rclient_secret\x18\x1e \x01(\x04R\fclientSecret\x12\x18\n" +
+	"\aemptied\x18\x1f \x01(\x04R\aemptied\"\x85\x01\n" +
 	"\aBinding\x12\x18\n" +
 	"\aservice\x18\x01 \x01(\tR\aservice\x12-\n" +
 	"\atargets\x18\x02 \x03(\v2\x13.hexr.fsm.v1.TargetR\atargets\x121\n" +

@@ -3672,7 +3672,7 @@ type UseResponse struct {
 	// If set, value is empty, and the broker exchanges exchange_secret for the credential.
 	Exchange       *Exchange `protobuf:"bytes,5,opt,name=exchange,proto3" json:"exchange,omitempty"`
 	ExchangeSecret []byte    `protobuf:"bytes,6,opt,name=exchange_secret,json=exchangeSecret,proto3" json:"exchange_secret,omitempty"`
-	Scope          string    `protobuf:"bytes,7,opt,name=scope,proto3" json:"scope,omitempty"`     // of the secret; empty for a cloud role
+	Scope          string    `protobuf:"bytes,7,opt,name=scope,proto3" json:"scope,omitempty"`     // of the secret; below feature level 2, empty for a cloud role
 	Receipt        []byte    `protobuf:"bytes,8,opt,name=receipt,proto3" json:"receipt,omitempty"` // names this use in CheckUse; empty below feature level 2
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
