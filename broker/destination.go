@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/presets"
 )
 
 // destination is where a request goes. Its host is judged by the cluster, dialled, verified by TLS and
@@ -28,10 +29,6 @@ var errRawPath = badURL("the URL's path has characters that must be percent-enco
 
 // hostAndPort bounds what goes to the cluster. ToLower makes three bytes of each that is no UTF-8, and the broker pays for those.
 var hostAndPort = regexp.MustCompile(`^[A-Za-z0-9._-]{1,253}(:[^/]{0,5})?$`)
-
-// unversioned matches Anthropic's endpoints without their /v1. Anthropic's SDKs append that to ANTHROPIC_BASE_URL, but Vercel's
-// expects it in the variable, so no value suits both. The broker adds it before the cluster checks the path.
-var unversioned = regexp.MustCompile(`^/(messages|models|files|skills)(/|$)`)
 
 // parseDestination reads /HOST[:PORT]/PATH[?QUERY].
 func parseDestination(uri string) (destination, error) {
@@ -55,9 +52,7 @@ func parseDestination(uri string) (destination, error) {
 		}
 		to.host, to.port = name, uint32(n)
 	}
-	if to.host == "api.anthropic.com" && unversioned.MatchString(to.path) {
-		to.path = "/v1" + to.path
-	}
+	to.path = presets.Versioned(to.host, to.path) // before the cluster checks it
 	if u, err := to.url(); err != nil || u.EscapedPath() != to.path {
 		return destination{}, errRawPath
 	}

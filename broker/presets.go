@@ -1,14 +1,10 @@
 package broker
 
 import (
-	"bytes"
-	_ "embed" // for presets.yaml
 	"slices"
-	"strings"
-
-	"go.yaml.in/yaml/v3"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/internal/presets"
 )
 
 // Preset is a well-known service: where its key may go, and which variables its programs read.
@@ -24,60 +20,16 @@ type Preset struct {
 	Aliases []string
 }
 
-//go:embed presets.yaml
-var presetFile []byte
-
 // Presets are all well-known services, sorted by name.
-var Presets = loadPresets()
+var Presets = publicServices()
 
-// presetEntry is a service in presets.yaml, which explains the fields.
-type presetEntry struct {
-	Name          string
-	Keys, Aliases []string
-	Base          struct {
-		Variables []string
-		Path      string
-	}
-	Targets []targetEntry
-	Source  string
-}
-
-type targetEntry struct {
-	To                           string
-	Methods                      []string
-	Header, Before, Basic, Query string
-}
-
-// loadPresets panics if the embedded file is malformed, which fails every test of this package.
-func loadPresets() (presets []Preset) {
-	var entries []presetEntry
-	file := yaml.NewDecoder(bytes.NewReader(presetFile))
-	file.KnownFields(true)
-	if err := file.Decode(&entries); err != nil {
-		panic("presets.yaml: " + err.Error())
-	}
-	for _, e := range entries {
-		p := Preset{Name: e.Name, KeyVars: e.Keys, Aliases: e.Aliases, BaseVars: e.Base.Variables, BasePath: e.Base.Path}
-		for _, t := range e.Targets {
-			p.Targets = append(p.Targets, t.target())
+func publicServices() (public []Preset) {
+	for _, s := range presets.All {
+		if !s.PerCustomer() {
+			public = append(public, Preset{Name: s.Name, KeyVars: s.Keys, Aliases: s.Aliases, BaseVars: s.Base.Variables, BasePath: s.Base.Path, Targets: s.Targets})
 		}
-		presets = append(presets, p)
 	}
-	return presets
-}
-
-func (e targetEntry) target() *hexrv1.Target {
-	host, _, _ := strings.Cut(e.To, "/")
-	t := &hexrv1.Target{Host: host, Prefix: e.To[len(host):], Methods: e.Methods, Place: hexrv1.Place_BEARER, Before: e.Before}
-	switch {
-	case e.Header != "":
-		t.Place, t.Name = hexrv1.Place_HEADER, e.Header
-	case e.Basic != "":
-		t.Place, t.Name = hexrv1.Place_BASIC, e.Basic
-	case e.Query != "":
-		t.Place, t.Name = hexrv1.Place_QUERY, e.Query
-	}
-	return t
+	return public
 }
 
 // FindPreset returns the preset of a name.

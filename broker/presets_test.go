@@ -5,8 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"go.yaml.in/yaml/v3"
-
+	"github.com/hexrdev/hexrd/internal/presets"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
@@ -24,16 +23,12 @@ func TestPresets(t *testing.T) {
 }
 
 func TestPresetFile(t *testing.T) {
-	var entries []presetEntry
-	if err := yaml.Unmarshal(presetFile, &entries); err != nil {
-		t.Fatal(err)
-	}
-	for i, e := range entries {
-		if e.Source == "" || len(e.Keys) == 0 || i > 0 && entries[i-1].Name >= e.Name {
+	for i, e := range presets.All {
+		if e.Source == "" || len(e.Keys) == 0 || i > 0 && presets.All[i-1].Name >= e.Name {
 			t.Errorf("%s has no source, has no key variable, or is out of order", e.Name)
 		}
 		for _, variable := range slices.Concat(e.Keys, e.Aliases) {
-			if p, _ := PresetOf(variable); p.Name != e.Name {
+			if p, _ := presets.Of(variable); p.Name != e.Name {
 				t.Errorf("%s is listed for %s, but selects %q", variable, e.Name, p.Name)
 			}
 		}

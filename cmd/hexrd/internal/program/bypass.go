@@ -11,34 +11,8 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/sourcecode"
+	"github.com/hexrdev/hexrd/internal/presets"
 )
-
-// bypass is a library call that does not reach the broker, and so fails with a placeholder.
-type bypass struct {
-	key       string // the variable with the placeholder
-	call      string // a regular expression that finds the call in source code
-	unless    string // text in the source that shows the remedy
-	evenProxy bool   // --proxy is not enough
-	advice    string
-}
-
-// bypasses are also listed in docs/broker.md.
-var bypasses = []bypass{
-	{key: "ANTHROPIC_API_KEY", call: `\.batches\.results\(`,
-		advice: "Anthropic's batch results reach the broker only with --proxy"},
-	{key: "OPENAI_API_KEY", call: `from agents import [\s\S]*Runner|agents\.Runner|["']@openai/agents`, unless: "tracing_disabled",
-		advice: "the traces of the OpenAI Agents SDK reach the broker only with --proxy"},
-	{key: "GEMINI_API_KEY", call: `\.aio\.live\.`,
-		advice: "Gemini Live reaches the broker only with --proxy"},
-	{key: "GEMINI_API_KEY", call: `["']@ai-sdk/google["']`,
-		advice: "@ai-sdk/google reaches the broker only with --proxy"},
-	{key: "GROQ_API_KEY", call: `["']@ai-sdk/groq["']`,
-		advice: "@ai-sdk/groq reaches the broker only with --proxy"},
-	{key: "GEMINI_API_KEY", call: `["']@google/genai[\s\S]*\.files\.upload\(`, unless: "GOOGLE_GEMINI_BASE_URL", evenProxy: true,
-		advice: "uploads with @google/genai need --proxy, and `delete process.env.GOOGLE_GEMINI_BASE_URL` before the client is created"},
-	{key: "STRIPE_API_KEY", call: `(?m)^\s*(from stripe\b|import (\w+, *)*stripe\s*(,|$))`, unless: "ca_bundle_path", evenProxy: true,
-		advice: "Stripe's Python library needs --proxy, and `stripe.ca_bundle_path = os.environ[\"SSL_CERT_FILE\"]` to trust it"},
-}
 
 // WarnOfBypasses tells the user about calls of a command that would miss the broker. It only reads the files that the command names.
 func (cfg *Config) WarnOfBypasses(ctx context.Context, a *Access, command []string) {
@@ -52,10 +26,12 @@ func (cfg *Config) WarnOfBypasses(ctx context.Context, a *Access, command []stri
 		return
 	}
 	source := sourcecode.Of(command)
-	for _, b := range bypasses {
-		remedied := cfg.Proxy && !b.evenProxy || b.unless != "" && strings.Contains(source, b.unless)
-		if hidden[b.key] && !remedied && regexp.MustCompile(b.call).MatchString(source) {
-			cfg.say("%s", b.advice)
+	for _, service := range presets.All {
+		for _, b := range service.Bypasses {
+			remedied := cfg.Proxy && !b.EvenProxy || b.Unless != "" && strings.Contains(source, b.Unless)
+			if hidden[service.Keys[0]] && !remedied && regexp.MustCompile(b.Call).MatchString(source) {
+				cfg.say("%s", b.Advice)
+			}
 		}
 	}
 	if cfg.Proxy && !strings.Contains(source, "ProxyAgent") {

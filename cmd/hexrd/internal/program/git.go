@@ -6,6 +6,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker"
+	"github.com/hexrdev/hexrd/internal/presets"
 )
 
 // gitConfigEnv is how `git -c` passes settings to the commands that it starts. The alternative, GIT_CONFIG_COUNT, makes every
@@ -18,18 +19,17 @@ type gitLogin struct {
 	placeholder string
 }
 
-// gitLogins finds the program's GitHub and GitLab tokens, and returns those of their targets that use basic authentication.
+// gitLogins finds the program's tokens for git servers, and returns those of their targets that use basic authentication.
 // If several tokens are for one server, the one in the service's usual variable comes first.
 func (a *Access) gitLogins() (logins []gitLogin) {
 	bindings := map[string]*hexrv1.Binding{}
 	for _, key := range a.roles.brokered() {
 		bindings[broker.Placeholder(key.GetPath())] = key.GetBinding()
 	}
-	for _, service := range []string{"github", "gitlab"} {
-		preset, _ := broker.FindPreset(service)
-		for _, name := range slices.Concat(preset.KeyVars, preset.Aliases) {
+	for _, service := range presets.All {
+		for _, name := range slices.Concat(service.Keys, service.Aliases) {
 			for _, t := range bindings[a.vars[name]].GetTargets() {
-				if t.GetPlace() == hexrv1.Place_BASIC {
+				if service.Git && t.GetPlace() == hexrv1.Place_BASIC {
 					logins = append(logins, gitLogin{t, a.vars[name]})
 				}
 			}

@@ -14,10 +14,10 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
-	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/dotenv"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/targets"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/visibility"
+	"github.com/hexrdev/hexrd/internal/presets"
 )
 
 // entry is a variable, and what the import does with it.
@@ -100,10 +100,10 @@ func (p planner) bindCommented(v dotenv.Variable, wanted, before *hexrv1.Binding
 	if proto.Equal(wanted, &hexrv1.Binding{Targets: before.GetTargets()}) {
 		return before, nil
 	}
-	preset, _ := broker.PresetOf(v.Name)
+	preset, _ := presets.Of(v.Name)
 	binding := &hexrv1.Binding{Service: preset.Name, Targets: wanted.GetTargets()}
 	for _, t := range wanted.GetTargets() {
-		if !belongsTo(preset, t.GetHost()) {
+		if preset.PerCustomer() || !preset.Owns(t.GetHost()) {
 			binding.Service = "" // or the program's base URL would lead to the service
 		}
 		if p.allows(t.GetHost()) {
@@ -113,7 +113,7 @@ func (p planner) bindCommented(v dotenv.Variable, wanted, before *hexrv1.Binding
 			return nil, bindingChanged(before, "its comment", t.GetHost())
 		}
 		for _, service := range p.servicesIn(v.Value) {
-			if !belongsTo(service, t.GetHost()) {
+			if !service.Owns(t.GetHost()) {
 				return nil, fmt.Errorf("holds a key for %s, but its comment sends it to %s. If you trust that host, add --allow-host %[2]s", service.Name, t.GetHost())
 			}
 		}
@@ -122,10 +122,10 @@ func (p planner) bindCommented(v dotenv.Variable, wanted, before *hexrv1.Binding
 }
 
 // servicesIn returns the services whose keys a value contains. It goes by value, since COPY=${OPENAI_API_KEY} is the same key.
-func (p planner) servicesIn(value string) []broker.Preset {
+func (p planner) servicesIn(value string) []presets.Service {
 	contains := func(key string) bool { return isSendable(key) && strings.Contains(value, key) }
-	return slices.DeleteFunc(append([]broker.Preset{azureOpenAI}, broker.Presets...), func(service broker.Preset) bool {
-		return !slices.ContainsFunc(slices.Concat(service.KeyVars, service.Aliases), func(name string) bool { return contains(p.env.Get(name)) || contains(os.Getenv(name)) })
+	return slices.DeleteFunc(slices.Clone(presets.All), func(service presets.Service) bool {
+		return !slices.ContainsFunc(slices.Concat(service.Keys, service.Aliases), func(name string) bool { return contains(p.env.Get(name)) || contains(os.Getenv(name)) })
 	})
 }
 
@@ -136,14 +136,14 @@ func bindingChanged(before *hexrv1.Binding, by, host string) error {
 // bindAgain returns the binding for a new value of a hidden key. If the file names another server, the value is probably that
 // server's key, and must not silently replace the working one.
 func (p planner) bindAgain(name string, before *hexrv1.Binding) (*hexrv1.Binding, error) {
-	service, known := serviceOf(name)
+	service, known := presets.Of(name)
 	if !known {
 		return before, nil
 	}
 	if p.setsProxy() {
 		p.say("%s stays hidden, and the broker ignores the file's HTTPS_PROXY. To let the program send it, use `hexrd put %[1]s --broker none`", name)
 	}
-	base := ownBase(service, p.env.Get)
+	base := service.OwnBase(p.env.Get)
 	wanted := endpointBinding(service, p.env.Get(base))
 	if base == "" {
 		if base, wanted = p.leftGateway(service, before), service.Binding(); base == "" {
@@ -162,9 +162,9 @@ func (p planner) bindAgain(name string, before *hexrv1.Binding) (*hexrv1.Binding
 }
 
 // leftGateway returns the base URL variable with which the file switches from a key's gateway back to the service, or "".
-func (p planner) leftGateway(service broker.Preset, before *hexrv1.Binding) string {
-	base := ownBase(service, func(name string) string { return p.kept.plain[name] })
-	if _, reset := p.env.Lookup(base); reset && service.Name != azureOpenAI.Name && reaches(before, p.kept.plain[base]) {
+func (p planner) leftGateway(service presets.Service, before *hexrv1.Binding) string {
+	base := service.OwnBase(func(name string) string { return p.kept.plain[name] })
+	if _, reset := p.env.Lookup(base); reset && !service.PerCustomer() && reaches(before, p.kept.plain[base]) {
 		return base
 	}
 	return ""
@@ -172,36 +172,39 @@ func (p planner) leftGateway(service broker.Preset, before *hexrv1.Binding) stri
 
 // bindNew returns the binding for a key that is not hidden yet, or else advice.
 func (p planner) bindNew(v dotenv.Variable) (_ *hexrv1.Binding, advice string) {
-	service, known := serviceOf(v.Name)
-	if v.Name == googleKey && v.Value == p.env.Get(geminiKey) {
-		service, known = serviceOf(geminiKey)
+	service, known := presets.Of(v.Name)
+	sharer, shared := presets.Find(func(s presets.Service) bool { return s.Shared == v.Name })
+	if shared && v.Value == p.env.Get(sharer.Keys[0]) {
+		service, known = sharer, true
 	}
-	base := cmp.Or(ownBase(service, p.env.Get), namedBase(service, v.Name, p.env.Get))
+	base := cmp.Or(service.OwnBase(p.env.Get), namedBase(service, v.Name, p.env.Get))
 	switch {
+	case !known && base == "" && shared:
+		return nil, fmt.Sprintf("hexrd put %s --broker %s  # if it is for %[2]s", v.Name, sharer.Name)
 	case !known && base == "":
 		return nil, adviceFor(v)
 	case p.setsProxy() || known && behindProxy(service):
 		return nil, "(the broker can't use your HTTPS_PROXY)"
 	case base != "":
 		return p.bindEndpoint(service, base)
-	case service.Name == azureOpenAI.Name:
-		return nil, "add " + service.BaseVars[0] + " to the file, then: " + p.command(p.proxy)
-	case ownBase(service, os.Getenv) != "":
-		return nil, "move " + ownBase(service, os.Getenv) + " from your shell to the file, then: " + p.command(p.proxy)
-	case !p.proxy && (len(service.BaseVars) == 0 || slices.Contains(service.Aliases, v.Name)): // its readers know no base URL
+	case service.PerCustomer():
+		return nil, "add " + service.Base.Variables[0] + " to the file, then: " + p.command(p.proxy)
+	case service.OwnBase(os.Getenv) != "":
+		return nil, "move " + service.OwnBase(os.Getenv) + " from your shell to the file, then: " + p.command(p.proxy)
+	case !p.proxy && (len(service.Base.Variables) == 0 || slices.Contains(service.Aliases, v.Name)): // its readers know no base URL
 		return nil, p.command(true)
 	}
 	return service.Binding(), ""
 }
 
 // bindEndpoint binds a new key to the server in the file's variable base.
-func (p planner) bindEndpoint(service broker.Preset, base string) (_ *hexrv1.Binding, advice string) {
+func (p planner) bindEndpoint(service presets.Service, base string) (_ *hexrv1.Binding, advice string) {
 	binding := endpointBinding(service, p.env.Get(base))
 	if binding == nil {
 		return nil, "(the broker needs https and a DNS name in " + base + ")"
 	}
-	host, needsProxy := firstHost(binding), !slices.Contains(service.BaseVars, base)
-	if !p.allows(host) && !belongsTo(service, host) || needsProxy && !p.proxy {
+	host, needsProxy := firstHost(binding), !slices.Contains(service.Base.Variables, base)
+	if !p.allows(host) && !service.Owns(host) || needsProxy && !p.proxy {
 		return nil, p.command(p.proxy || needsProxy, host)
 	}
 	return binding, ""
@@ -225,7 +228,7 @@ func (p planner) command(proxy bool, allowedHosts ...string) string {
 func (p planner) setsProxy() bool { return p.env.Get("HTTPS_PROXY")+p.env.Get("https_proxy") != "" }
 
 // behindProxy reports whether this process reaches a service through a proxy. The broker connects to services itself.
-func behindProxy(p broker.Preset) bool {
+func behindProxy(p presets.Service) bool {
 	proxy, err := http.ProxyFromEnvironment(&http.Request{URL: &url.URL{Scheme: "https", Host: p.Targets[0].GetHost()}})
 	return err == nil && proxy != nil
 }

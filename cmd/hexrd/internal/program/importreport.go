@@ -89,9 +89,6 @@ func shortList(names []string) string {
 	return strings.Join(names, ", ")
 }
 
-// LangChain prefers googleKey for Gemini, but Maps and Search use that name too.
-const googleKey, geminiKey = "GOOGLE_API_KEY", "GEMINI_API_KEY"
-
 var (
 	awsCredential = regexp.MustCompile(`^AWS_(ACCESS_KEY_ID|SECRET_ACCESS_KEY|SESSION_TOKEN)$`)
 	neverSent     = regexp.MustCompile(`^(DB_|DATABASE_|PG|POSTGRES_|MYSQL_|REDIS_|SMTP_)PASS|(JWT|SESSION|SIGNING|WEBHOOK)_SECRET|ENCRYPTION_KEY|^SECRET_KEY$`)
@@ -100,8 +97,6 @@ var (
 // adviceFor returns the command that hides a variable of no known service, or why none does.
 func adviceFor(v dotenv.Variable) string {
 	switch {
-	case v.Name == googleKey:
-		return "hexrd put " + v.Name + " --broker gemini  # if it is for Gemini"
 	case awsCredential.MatchString(v.Name):
 		return "(the program signs with it; `hexrd cloud put` needs no key)"
 	case strings.Contains(v.Value, "://") || neverSent.MatchString(v.Name):

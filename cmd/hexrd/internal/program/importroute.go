@@ -9,38 +9,9 @@ import (
 	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
-	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/targets"
+	"github.com/hexrdev/hexrd/internal/presets"
 )
-
-// azureOpenAI is not among the presets, because each customer has a host of their own in one of azureDomains.
-var azureOpenAI = broker.Preset{
-	Name:     "azure-openai",
-	KeyVars:  []string{"AZURE_OPENAI_API_KEY", "AZURE_OPENAI_KEY", "AZURE_API_KEY"},
-	BaseVars: []string{"AZURE_OPENAI_ENDPOINT", "AZURE_API_BASE"},
-	Targets:  []*hexrv1.Target{{Host: "openai.azure.com", Place: hexrv1.Place_HEADER, Name: "api-key"}},
-}
-
-var azureDomains = []string{
-	".openai.azure.com", ".cognitiveservices.azure.com", ".services.ai.azure.com", ".api.cognitive.microsoft.com",
-	".openai.azure.us", ".openai.azure.cn",
-}
-
-// serviceOf returns the service whose key a variable holds.
-func serviceOf(variable string) (broker.Preset, bool) {
-	if slices.Contains(azureOpenAI.KeyVars, variable) {
-		return azureOpenAI, true
-	}
-	return broker.PresetOf(variable)
-}
-
-// belongsTo reports whether a host is one of the service's own.
-func belongsTo(service broker.Preset, host string) bool {
-	if service.Name == azureOpenAI.Name {
-		return slices.ContainsFunc(azureDomains, func(domain string) bool { return strings.HasSuffix(host, domain) })
-	}
-	return slices.ContainsFunc(service.Targets, func(t *hexrv1.Target) bool { return t.GetHost() == host })
-}
 
 // reaches reports whether a binding has a target on the server of a base URL.
 func reaches(b *hexrv1.Binding, base string) bool {
@@ -54,8 +25,8 @@ func reaches(b *hexrv1.Binding, base string) bool {
 // for the brokered key in a variable. They come from plain, and only those on a server that the key is bound to change.
 func endpointVariables(front, variable string, bound *hexrv1.Binding, plain map[string]string) map[string]string {
 	vars := map[string]string{}
-	service, _ := serviceOf(variable)
-	for _, name := range service.BaseVars {
+	service, _ := presets.Of(variable)
+	for _, name := range service.Base.Variables {
 		if u, err := url.Parse(plain[name]); err == nil && reaches(bound, plain[name]) {
 			vars[name] = front + "/" + strings.ToLower(u.Host) + plain[name][len("https://"+u.Host):]
 		}
@@ -67,14 +38,14 @@ var keyName = regexp.MustCompile(`^(\w+?)(_API|_ACCESS|_PERSONAL_ACCESS)?_(KEY|T
 
 // namedBase finds a key's server by the names of the variables, such as ACME_BASE_URL for ACME_API_KEY. It returns "" if there
 // is none, or if that server is the service's own.
-func namedBase(service broker.Preset, key string, getenv func(string) string) string {
+func namedBase(service presets.Service, key string, getenv func(string) string) string {
 	stem := keyName.FindStringSubmatch(key)
 	if stem == nil {
 		return ""
 	}
 	for _, suffix := range []string{"_BASE_URL", "_API_BASE", "_API_URL", "_ENDPOINT"} {
 		name := stem[1] + suffix
-		if u, err := url.Parse(getenv(name)); err == nil && u.Host != "" && !belongsTo(service, u.Hostname()) && !slices.Contains(service.BaseVars, name) {
+		if u, err := url.Parse(getenv(name)); err == nil && u.Host != "" && !service.Owns(u.Hostname()) && !slices.Contains(service.Base.Variables, name) {
 			return name
 		}
 	}
@@ -83,7 +54,7 @@ func namedBase(service broker.Preset, key string, getenv func(string) string) st
 
 // endpointBinding binds a service's key to the server at a base URL, in the header that the service uses. It returns nil if no
 // broker sends keys there.
-func endpointBinding(service broker.Preset, base string) *hexrv1.Binding {
+func endpointBinding(service presets.Service, base string) *hexrv1.Binding {
 	base, _, _ = strings.Cut(base, "?") // Azure's portal shows endpoints with an api-version
 	t, err := targets.ParseURL(base)
 	if err != nil || !targets.IsHost(t.GetHost()) {
@@ -94,7 +65,7 @@ func endpointBinding(service broker.Preset, base string) *hexrv1.Binding {
 		usual := service.Targets[0]
 		t.Place, t.Name, t.Before = usual.GetPlace(), usual.GetName(), usual.GetBefore()
 	}
-	if service.Name == azureOpenAI.Name && belongsTo(service, t.GetHost()) {
+	if service.PerCustomer() && service.Owns(t.GetHost()) {
 		t.Prefix = "" // the key is for all deployments of the resource
 	}
 	return &hexrv1.Binding{Targets: []*hexrv1.Target{t}}

@@ -3,12 +3,12 @@ package program
 import (
 	"cmp"
 	"maps"
-	"net/url"
 	"os"
 	"slices"
 	"strings"
 
 	"github.com/hexrdev/hexrd/broker"
+	"github.com/hexrdev/hexrd/internal/presets"
 )
 
 // frontVariables returns all variables that lead an identity to the front, whose base URL is base.
@@ -29,10 +29,10 @@ func (cfg *Config) frontVariables(front *broker.FrontConfig, base string, secret
 func (cfg *Config) brokerVariables(front string, secrets agentSecrets) map[string]string {
 	vars := map[string]string{}
 	var needProxy []string
-	for _, preset := range broker.Presets {
+	for _, preset := range presets.All {
 		if path := cfg.chooseKey(preset, secrets); path != "" {
 			maps.Copy(vars, cfg.presetVariables(preset, front+cfg.defaultKey(preset, path, secrets), path, secrets.plain))
-			if len(preset.BaseVars) == 0 {
+			if len(preset.Base.Variables) == 0 {
 				needProxy = append(needProxy, preset.Name)
 			}
 		}
@@ -56,19 +56,18 @@ func (cfg *Config) brokerVariables(front string, secrets agentSecrets) map[strin
 }
 
 // defaultKey returns a segment for a service's base URL that makes the front use the key at path, whatever key a request carries.
-// Only Gemini needs one: Google's SDKs prefer GOOGLE_API_KEY, which must keep its value because it may be for Maps or Search.
-func (cfg *Config) defaultKey(preset broker.Preset, path string, secrets agentSecrets) string {
-	const preferred = "GOOGLE_API_KEY"
-	if preset.Name != "gemini" || secrets.chosen[preferred] != "" || cmp.Or(secrets.plain[preferred], os.Getenv(preferred)) == "" {
+// A service needs one if its clients prefer a shared variable, which must keep its value.
+func (cfg *Config) defaultKey(preset presets.Service, path string, secrets agentSecrets) string {
+	if secrets.chosen[preset.Shared] != "" || cmp.Or(secrets.plain[preset.Shared], os.Getenv(preset.Shared)) == "" {
 		return ""
 	}
-	cfg.say("requests to Gemini use the brokered %s instead of %s, which the program can read", path, preferred)
+	cfg.say("requests to %s use the brokered %s instead of %s, which the program can read", preset.Name, path, preset.Shared)
 	return "/" + broker.Placeholder(path)
 }
 
 // chooseKey returns the path of the brokered key that the program uses for a service; empty: none. If the agent has several,
 // the one that is named for the service's variable wins, or else the first.
-func (cfg *Config) chooseKey(preset broker.Preset, secrets agentSecrets) string {
+func (cfg *Config) chooseKey(preset presets.Service, secrets agentSecrets) string {
 	var keys []string
 	for _, s := range secrets.brokered {
 		if s.GetBinding().GetService() == preset.Name {
@@ -78,7 +77,7 @@ func (cfg *Config) chooseKey(preset broker.Preset, secrets agentSecrets) string 
 	if len(keys) == 0 {
 		return ""
 	}
-	name := preset.KeyVars[0]
+	name := preset.Keys[0]
 	if _, readable := secrets.plain[name]; readable {
 		cfg.say("%s is a key that the program can read, and not the brokered %s: choose with --env %[1]s=PATH", name, keys[0])
 		return ""
@@ -97,52 +96,24 @@ func (cfg *Config) chooseKey(preset broker.Preset, secrets agentSecrets) string 
 }
 
 // presetVariables returns a service's variables for the key at path. It leaves alone those that the program has from plain secrets.
-func (cfg *Config) presetVariables(preset broker.Preset, front, path string, plain map[string]string) map[string]string {
-	key := preset.KeyVars[0]
-	if own := ownBase(preset, func(name string) string { return plain[name] }); own != "" {
+func (cfg *Config) presetVariables(preset presets.Service, front, path string, plain map[string]string) map[string]string {
+	key := preset.Keys[0]
+	if own := preset.OwnBase(func(name string) string { return plain[name] }); own != "" {
 		cfg.say("the server in the agent's %s gets a placeholder for %s, because that key is only for %s. If the "+
 			"URL is outdated, delete that secret; otherwise import the key and the URL from one file", own, key, preset.Targets[0].GetHost())
-		preset.BaseVars = nil
+		preset.Base.Variables = nil
 	}
-	vars := preset.Variables(front, path)
-	for _, name := range preset.BaseVars { // the program builds its requests on the path that it had
-		if route, ok := routeOf(preset, cmp.Or(plain[name], os.Getenv(name))); ok {
+	vars := broker.Preset{KeyVars: preset.Keys, BaseVars: preset.Base.Variables, BasePath: preset.Base.Path, Targets: preset.Targets}.Variables(front, path)
+	for _, name := range preset.Base.Variables { // the program builds its requests on the path that it had
+		if route, ok := preset.Route(cmp.Or(plain[name], os.Getenv(name))); ok {
 			vars[name] = front + route
 		}
 	}
-	for _, name := range preset.KeyVars {
+	for _, name := range preset.Keys {
 		if _, readable := plain[name]; readable { // such as GH_TOKEN beside GITHUB_TOKEN
 			cfg.say("%s is a key that the program can read, and not the brokered %s", name, path)
 			delete(vars, name)
 		}
 	}
 	return vars
-}
-
-// ownBase names the variable that leads a service's clients to a gateway or a local model; empty: there is none.
-func ownBase(p broker.Preset, getenv func(string) string) string {
-	for _, name := range p.BaseVars {
-		if _, toService := routeOf(p, getenv(name)); getenv(name) != "" && !toService {
-			return name
-		}
-	}
-	return ""
-}
-
-// routeOf returns /HOST/PATH of a base URL that leads to the service. That is the service's own URL, or the one that an outer
-// `hexrd run` set. A gateway elsewhere may have the service's host in its path, too.
-func routeOf(p broker.Preset, base string) (route string, ok bool) {
-	u, err := url.Parse(base)
-	if err != nil {
-		return "", false
-	}
-	host := p.Targets[0].GetHost()
-	if strings.TrimSuffix(u.Host, ":443") == host {
-		return "/" + host + u.EscapedPath(), true
-	}
-	i := strings.Index(u.EscapedPath()+"/", "/"+host+"/")
-	if i < 0 || u.Hostname() != "127.0.0.1" && u.Hostname() != "localhost" {
-		return "", false
-	}
-	return u.EscapedPath()[i:], true
 }

@@ -4,13 +4,13 @@ import (
 	"io"
 	"testing"
 
-	"github.com/hexrdev/hexrd/broker"
+	"github.com/hexrdev/hexrd/internal/presets"
 )
 
 // TestBaseURLKeepsItsPath: a program that calls $GROQ_BASE_URL/models reaches the same path through the broker.
 func TestBaseURLKeepsItsPath(t *testing.T) {
 	t.Setenv("GROQ_BASE_URL", "")
-	groq, _ := broker.FindPreset("groq")
+	groq, _ := presets.Of("GROQ_API_KEY")
 	for had, want := range map[string]string{
 		"":                               "FRONT/api.groq.com",
 		"https://api.groq.com/openai/v1": "FRONT/api.groq.com/openai/v1",

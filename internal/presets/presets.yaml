@@ -8,6 +8,13 @@
 #            header (with optional text before the key), a user for basic authentication, or a query parameter
 #   source   the client code or documentation that the targets come from
 #
+#   domains      each customer has a host in one of them, so only an import with a base URL binds the key
+#   shared       a variable that clients prefer to the key's own, but that may hold another product's key
+#   unversioned  endpoints to which the broker adds the first target's path, if a request lacks it
+#   git          git gets the key for the targets that use basic authentication
+#   bypasses     calls that miss the broker, as in docs/broker.md. `hexrd run` gives the advice if the program's source matches call,
+#                and lacks the text in unless. With --proxy it does so only for even-proxy
+#
 # A put copies the targets into the secret's binding, so a stored key gets new ones only with its next put. Only append to them.
 # Changes to keys and base affect stored keys at once.
 
@@ -24,6 +31,8 @@
   aliases: [CLAUDE_API_KEY]
   base: {variables: [ANTHROPIC_BASE_URL, ANTHROPIC_API_URL]}
   targets: [{to: api.anthropic.com/v1, header: x-api-key}]
+  unversioned: [messages, models, files, skills] # Anthropic's SDKs append /v1 to the base URL, but Vercel's expects it there
+  bypasses: [{call: '\.batches\.results\(', advice: "Anthropic's batch results reach the broker only with --proxy"}]
   source: github.com/vercel/ai, packages/anthropic/src/anthropic-provider.ts
 
 - name: apify
@@ -38,6 +47,13 @@
     - {to: streaming.assemblyai.com, header: Authorization}
     - {to: llm-gateway.assemblyai.com, header: Authorization}
   source: PyPI assemblyai 1.8.2, types.py and streaming/v3/models.py; github.com/vercel/ai, packages/assemblyai/src/assemblyai-provider.ts
+
+- name: azure-openai
+  keys: [AZURE_OPENAI_API_KEY, AZURE_OPENAI_KEY, AZURE_API_KEY]
+  base: {variables: [AZURE_OPENAI_ENDPOINT, AZURE_API_BASE]}
+  targets: [{to: openai.azure.com, header: api-key}]
+  domains: [openai.azure.com, cognitiveservices.azure.com, services.ai.azure.com, api.cognitive.microsoft.com, openai.azure.us, openai.azure.cn]
+  source: PyPI litellm 1.115.1 and langchain-community 0.4.2
 
 - name: brave
   keys: [BRAVE_API_KEY]
@@ -106,9 +122,17 @@
 
 - name: gemini
   keys: [GEMINI_API_KEY]
-  aliases: [GOOGLE_GENERATIVE_AI_API_KEY] # not GOOGLE_API_KEY, which Maps and Search use too
+  aliases: [GOOGLE_GENERATIVE_AI_API_KEY]
+  shared: GOOGLE_API_KEY # Maps and Search use it too
   base: {variables: [GOOGLE_GEMINI_BASE_URL]}
   targets: [{to: generativelanguage.googleapis.com, header: x-goog-api-key}]
+  bypasses:
+    - {call: '\.aio\.live\.', advice: Gemini Live reaches the broker only with --proxy}
+    - {call: '["'']@ai-sdk/google["'']', advice: "@ai-sdk/google reaches the broker only with --proxy"}
+    - call: '["'']@google/genai[\s\S]*\.files\.upload\('
+      unless: GOOGLE_GEMINI_BASE_URL
+      even-proxy: true
+      advice: uploads with @google/genai need --proxy, and `delete process.env.GOOGLE_GEMINI_BASE_URL` before the client is created
   source: PyPI google-genai 3.12.0, _api_client.py; github.com/vercel/ai, packages/google/src/google-provider.ts
 
 - name: github
@@ -118,6 +142,7 @@
     - {to: api.github.com}
     - {to: github.com, basic: x-access-token}
     - {to: uploads.github.com}
+  git: true
   source: npm @octokit/rest 22.0.1, in its packages endpoint, auth-token and plugin-rest-endpoint-methods
 
 - name: gitlab
@@ -127,12 +152,14 @@
     - {to: gitlab.com/api/v4, header: PRIVATE-TOKEN}
     - {to: gitlab.com/api/graphql}
     - {to: gitlab.com, basic: oauth2, methods: [GET, POST]}
+  git: true
   source: PyPI python-gitlab 9.1.0, client.py; docs.gitlab.com/user/profile/personal_access_tokens
 
 - name: groq
   keys: [GROQ_API_KEY]
   base: {variables: [GROQ_BASE_URL]} # not GROQ_API_BASE, in which LiteLLM and LangChain expect different paths
   targets: [{to: api.groq.com}]
+  bypasses: [{call: '["'']@ai-sdk/groq["'']', advice: "@ai-sdk/groq reaches the broker only with --proxy"}]
   source: PyPI groq 1.7.0, _client.py
 
 - name: huggingface
@@ -183,6 +210,10 @@
   keys: [OPENAI_API_KEY]
   base: {variables: [OPENAI_BASE_URL, OPENAI_API_BASE], path: /v1}
   targets: [{to: api.openai.com/v1}]
+  bypasses:
+    - call: from agents import [\s\S]*Runner|agents\.Runner|["']@openai/agents
+      unless: tracing_disabled
+      advice: the traces of the OpenAI Agents SDK reach the broker only with --proxy
   source: github.com/vercel/ai, packages/openai/src/openai-provider.ts
 
 - name: openrouter
@@ -241,6 +272,11 @@
     - {to: files.stripe.com/v1}
     - {to: connect.stripe.com/oauth}
     - {to: meter-events.stripe.com/v2}
+  bypasses:
+    - call: (?m)^\s*(from stripe\b|import (\w+, *)*stripe\s*(,|$))
+      unless: ca_bundle_path
+      even-proxy: true
+      advice: Stripe's Python library needs --proxy, and `stripe.ca_bundle_path = os.environ["SSL_CERT_FILE"]` to trust it
   source: PyPI stripe 17.2.0, __init__.py and _oauth.py
 
 - name: tavily
