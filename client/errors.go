@@ -29,7 +29,7 @@ var (
 
 // Error is a refusal by a node. A change that ended with ErrUnavailable, context.DeadlineExceeded or
 // context.Canceled may have been applied, or may yet be, unless Reason says otherwise.
-// After any other error it was not applied, and won't be.
+// So may one that ended with codes.Internal. After any other error it was not applied, and won't be.
 type Error struct {
 	Code      codes.Code
 	Reason    string // stable, e.g. VERSION_CONFLICT

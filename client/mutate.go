@@ -45,22 +45,28 @@ func mayBeApplied(err error) bool {
 	return false
 }
 
+// The log decided a refusal with one of these codes or reasons, or every try would have got it. No other error tells whether an
+// earlier try was applied.
 var (
-	// nodeRefusals are the codes with which a node refuses a single try. They don't tell whether an earlier try was applied.
-	nodeRefusals = []codes.Code{codes.Unavailable, codes.ResourceExhausted, codes.PermissionDenied, codes.Unauthenticated}
-	// finalReasons are the exceptions: the log decided them, or every try would have got the same refusal.
+	finalCodes   = []codes.Code{codes.InvalidArgument, codes.NotFound, codes.Aborted, codes.FailedPrecondition, codes.Unimplemented}
 	finalReasons = []string{"DENIED", "WRONG_CLASS", "QUOTA", "TOO_MANY_KEYS"}
 )
 
 // staysUncertain is the error of a change whose last try ended with err, after an earlier try that
 // may have been applied.
 func staysUncertain(err error) error {
-	var e *Error
-	if !errors.As(err, &e) || mayBeApplied(err) || !slices.Contains(nodeRefusals, e.Code) || slices.Contains(finalReasons, e.Reason) {
+	if err == nil || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 		return err
 	}
-	return &Error{
-		Code: codes.Unavailable, Reason: reasonUnknown, RequestID: e.RequestID,
-		Message: "an earlier attempt may or may not have been applied; the last attempt was not: " + e.Error(),
+	unknown := &Error{
+		Code: codes.Unavailable, Reason: reasonUnknown,
+		Message: "an earlier attempt may or may not have been applied; the last attempt failed with: " + err.Error(),
 	}
+	if e, ok := errors.AsType[*Error](err); ok {
+		if mayBeApplied(e) || slices.Contains(finalCodes, e.Code) || slices.Contains(finalReasons, e.Reason) {
+			return err
+		}
+		unknown.RequestID = e.RequestID
+	}
+	return unknown
 }

@@ -34,7 +34,7 @@ func TestEndsOfTries(t *testing.T) {
 		"late, then blocked":     {[][2]string{{"DEADLINE_EXCEEDED", "DEADLINE"}, {"PERMISSION_DENIED", "BLOCKED"}}, ErrUnavailable, "OUTCOME_UNKNOWN"},
 		"broken, then no leader": {[][2]string{{breaks}, {"UNAVAILABLE", "NO_LEADER"}, {"UNAVAILABLE", "NO_LEADER"}, {"UNAVAILABLE", "NO_LEADER"}}, ErrUnavailable, "OUTCOME_UNKNOWN"},
 		"late, then late":        {[][2]string{{"DEADLINE_EXCEEDED", "DEADLINE"}, {"DEADLINE_EXCEEDED", "DEADLINE"}, {"DEADLINE_EXCEEDED", "DEADLINE"}, {"DEADLINE_EXCEEDED", "DEADLINE"}}, context.DeadlineExceeded, "DEADLINE"},
-		"broken, then a failure": {[][2]string{{breaks}, {"INTERNAL", "CORRUPT"}}, nil, "CORRUPT"},
+		"broken, then a failure": {[][2]string{{breaks}, {"INTERNAL", "CORRUPT"}}, ErrUnavailable, reasonUnknown},
 		"broken, then decided":   {[][2]string{{breaks}, {"ABORTED", "VERSION_CONFLICT"}}, ErrConflict, "VERSION_CONFLICT"},
 		"broken, then denied":    {[][2]string{{breaks}, {"PERMISSION_DENIED", "DENIED"}}, ErrDenied, "DENIED"},
 		"broken, then no right":  {[][2]string{{breaks}, {"PERMISSION_DENIED", "WRONG_CLASS"}}, ErrDenied, "WRONG_CLASS"},
@@ -197,5 +197,18 @@ func TestUnreachableAppliesNothing(t *testing.T) {
 		if !mayBeApplied(err) {
 			t.Errorf("it was certainly not applied: %v", err)
 		}
+	}
+}
+
+// TestLocalFailureSettlesNoDoubt: a retry can fail before it reaches a node, for example when it has to log in again.
+func TestLocalFailureSettlesNoDoubt(t *testing.T) {
+	c := &Client{cfg: Config{}.withDefaults(), members: newMembers(make([]*node, 3), 0)}
+	next := status.Error(codes.Unavailable, "the connection broke")
+	_, err := mutate(t.Context(), c, func(context.Context, grpc.ClientConnInterface) (_ any, err error) {
+		err, next = next, errors.New("the token file is gone")
+		return nil, err
+	})
+	if reasonOf(err) != reasonUnknown {
+		t.Error(err)
 	}
 }

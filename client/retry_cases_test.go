@@ -51,7 +51,7 @@ func TestRetryCases(t *testing.T) {
 			t.Parallel()
 			// A second refusal shows whether the client retried, and whether it then still doubted the first try.
 			second, want := refusal{"UNAUTHENTICATED", "SECOND_TRY"}, refused.reason
-			if maybeApplied {
+			if maybeApplied && retried {
 				want = reasonUnknown
 			} else if retried {
 				want = second.reason
@@ -61,7 +61,7 @@ func TestRetryCases(t *testing.T) {
 			}
 
 			want = reasonUnknown
-			if final || maybeApplied { // the latter says by itself that the outcome is unknown
+			if final || maybeApplied && retried { // the latter says by itself that the outcome is unknown
 				want = refused.reason
 			}
 			if got := reasonAfter(t, refusal{}, refused); got != want {

@@ -199,7 +199,7 @@ def test_an_unknown_outcome_is_asked_for_where_it_was() -> None:
         (AccessDeniedError("no", reason="WRONG_CLASS"), "WRONG_CLASS"),
         (ThrottledError("no", reason="QUOTA"), "QUOTA"),
         (VersionConflictError("no", reason="VERSION_CONFLICT"), "VERSION_CONFLICT"),
-        (HexrError("no", code="INTERNAL", reason="CORRUPT"), "CORRUPT"),
+        (HexrError("no", code="INTERNAL", reason="CORRUPT"), "OUTCOME_UNKNOWN"),
     ],
 )
 def test_what_a_mutation_says_holds_for_all_its_tries(last: HexrError, reason: str) -> None:

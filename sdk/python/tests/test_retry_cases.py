@@ -39,8 +39,14 @@ def test_retry_cases(code: str, reason: str, applied: str, retried: str, after_d
     refused = refusal(code, reason)
     # A second refusal shows whether the client retried, and whether it then still doubted the first try.
     second = refusal("UNAUTHENTICATED", "SECOND_TRY")
-    certain = {"both": second.reason, "python": second.reason, "neither": reason}[retried]
-    assert reason_after(refused, second) == {"no": certain, "maybe": "OUTCOME_UNKNOWN"}[applied]
+    after_retry = {"no": second.reason, "maybe": "OUTCOME_UNKNOWN"}[applied]
+    assert reason_after(refused, second) == {"both": after_retry, "python": after_retry, "neither": reason}[retried]
 
     no_answer = _wire.failure(httpcore.ReadError(), "K")
     assert reason_after(no_answer, refused) == {"refused": reason, "unknown": "OUTCOME_UNKNOWN"}[after_doubt]
+
+
+def test_an_unrecognized_response_settles_no_doubt() -> None:
+    garbled = _api.delete("K", None).answer(400, b"<html>")
+    assert isinstance(garbled, HexrError)
+    assert reason_after(_wire.failure(httpcore.ReadError(), "K"), garbled) == "OUTCOME_UNKNOWN"

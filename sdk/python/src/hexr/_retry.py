@@ -9,7 +9,7 @@ import time
 
 from ._api import NOT_A_NODE, NOT_REACHED, OUTCOME_UNKNOWN
 from ._config import Address
-from .errors import AccessDeniedError, HexrError, IdentityError, ThrottledError, UnavailableError
+from .errors import HexrError, InvalidRequestError, NotFoundError, ThrottledError, UnavailableError, VersionConflictError
 
 _BUDGET_RATE = 50.0  # retries a second and client; the rest wait for their turn
 _BUDGET_BURST = 100.0
@@ -17,7 +17,7 @@ _REFRESH_EVERY = 60.0
 RETRY_FOR = 300.0  # seconds that the cluster surely knows a mutation's request id (RetryFor in api/hexr/v1)
 
 _NOT_APPLIED = (NOT_REACHED, "NO_LEADER", "OVERLOADED", "STOPPING", "STALE")  # reasons of an UnavailableError
-_SAME_FOR_EACH_TRY = ("DENIED", "WRONG_CLASS", "QUOTA", "TOO_MANY_KEYS")
+_SAME_FOR_EACH_TRY = ("DENIED", "WRONG_CLASS", "QUOTA", "TOO_MANY_KEYS", "UNKNOWN_METHOD")
 
 
 def backoff(earlier: int, first: float, longest: float) -> float:
@@ -40,8 +40,8 @@ def _may_be_applied(err: HexrError) -> bool:
 def _after_doubt(last: HexrError) -> HexrError:
     """The error of a change of which one try may have been applied. It is OUTCOME_UNKNOWN, unless the last error was decided in
     the log or holds for every try."""
-    undecided = isinstance(last, (UnavailableError, AccessDeniedError, IdentityError))
-    if not undecided or last.reason in (OUTCOME_UNKNOWN, *_SAME_FOR_EACH_TRY):
+    final = isinstance(last, (InvalidRequestError, NotFoundError, VersionConflictError))
+    if final or last.reason in (OUTCOME_UNKNOWN, *_SAME_FOR_EACH_TRY):
         return last
     text = f"the change may or may not have been applied; the last attempt failed with: {last}"
     return UnavailableError(text, code="UNAVAILABLE", reason=OUTCOME_UNKNOWN, request_id=last.request_id, path=last.path)
