@@ -40,10 +40,10 @@ type File struct {
 
 func (f File) path() string { return filepath.Join(f.Dir, fileName) }
 
-// Exists reports whether there is a keyring.
+// Exists reports whether there is a keyring. If the disk does not say, it reports true, so that none is replaced.
 func (f File) Exists() bool {
 	_, err := os.Stat(f.path())
-	return err == nil
+	return !errors.Is(err, fs.ErrNotExist)
 }
 
 // Save writes the keyring of a cluster that admitted this node.

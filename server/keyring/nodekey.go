@@ -36,10 +36,10 @@ type NodeKeyFile struct {
 
 func (f NodeKeyFile) path() string { return filepath.Join(f.Dir, NodeKeyName) }
 
-// Exists reports whether there is a node key.
+// Exists reports whether there is a node key. If the disk does not say, it reports true, so that none is replaced.
 func (f NodeKeyFile) Exists() bool {
 	_, err := os.Stat(f.path())
-	return err == nil
+	return !errors.Is(err, fs.ErrNotExist)
 }
 
 // Create makes the key of a new node, and has each unsealer of these names wrap it. It waits for

@@ -22,10 +22,10 @@ type Stored struct {
 }
 
 // Create stores a backup of the cluster, and tells the cluster so. If name is empty, the backup is named after the cluster and the
-// time. Create refuses to replace a file that the folder lists, which may be the only backup from before an upgrade.
+// time. Create refuses to replace a file, which may be the only backup from before an upgrade.
 func Create(ctx context.Context, c *client.Client, f *bucket.Folder, name string) (Stored, error) {
-	if name != "" && f.Has(ctx, name) {
-		return Stored{}, fmt.Errorf("%s exists: use another name, or a directory, where each backup gets a unique name", name)
+	if name != "" && f.Has(ctx, name) { // spares a node the work
+		return Stored{}, nameTaken(name)
 	}
 	b, err := c.Backup(ctx)
 	if err != nil {
@@ -33,16 +33,22 @@ func Create(ctx context.Context, c *client.Client, f *bucket.Folder, name string
 	}
 	defer func() { _ = b.Close() }()
 	s := Stored{Name: cmp.Or(name, ownerOf(b.ClusterID, b.Epoch).nameAt(b.Time)), Time: b.Time}
-	if name == "" && f.Has(ctx, s.Name) {
+	switch s.Size, err = f.Upload(ctx, s.Name, b); {
+	case errors.Is(err, fs.ErrExist) && name != "":
+		return Stored{}, nameTaken(name)
+	case errors.Is(err, fs.ErrExist):
 		return Stored{}, fmt.Errorf("%s exists because another backup was created in the same second: try again", s.Name)
-	}
-	if s.Size, err = f.Upload(ctx, s.Name, b); err != nil {
+	case err != nil:
 		return Stored{}, fmt.Errorf("store the backup: %w", err)
 	}
 	if err := c.BackupStored(ctx, b.Time); err != nil {
 		return s, fmt.Errorf("the backup was stored as %s, but could not be recorded in the cluster: %w", s.Name, err)
 	}
 	return s, nil
+}
+
+func nameTaken(name string) error {
+	return fmt.Errorf("%s exists: use another name, or a directory, where each backup gets a unique name", name)
 }
 
 // Read opens a backup. If name is empty, its error names the newest backups in the folder.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -80,12 +81,22 @@ func (f *Folder) makeDir(dir string) error {
 }
 
 // Upload is Put for a large file, whose name has no slash. The file gets its name only once it is complete.
+// It returns fs.ErrExist instead of replacing a file.
 func (f *Folder) Upload(ctx context.Context, name string, in io.Reader) (size int64, err error) {
+	exists, unknown := f.exists(ctx, name)
+	switch {
+	case exists:
+		return 0, fs.ErrExist
+	case unknown != nil && f.dir != "":
+		return 0, unknown
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var local *os.File
 	w, err := f.bucket.NewWriter(ctx, f.prefix+name, &blob.WriterOptions{
 		ContentType: contentType, BufferSize: cmp.Or(f.partSize, partSize), MaxConcurrency: partsAtOnce,
+		// Credentials may only allow writes. Otherwise avoid the condition, which some S3-compatible stores reject.
+		IfNotExist: unknown != nil,
 		BeforeWrite: func(as func(any) bool) error {
 			if as(&local) {
 				return local.Chmod(0o600)
@@ -104,6 +115,9 @@ func (f *Folder) Upload(ctx context.Context, name string, in io.Reader) (size in
 		cancel() // nothing is stored then
 	}
 	if closed := w.Close(); err != nil || closed != nil {
+		if gcerrors.Code(closed) == gcerrors.FailedPrecondition {
+			err = fs.ErrExist
+		}
 		return 0, errors.Join(cmp.Or(err, closed), f.abortS3(ctx, name, closed))
 	}
 	if f.dir != "" {
@@ -116,12 +130,17 @@ func (f *Folder) Upload(ctx context.Context, name string, in io.Reader) (size in
 func (f *Folder) Download(ctx context.Context, name string) (io.ReadCloser, error) {
 	r, err := f.bucket.NewReader(ctx, f.prefix+name, nil)
 	switch {
-	case gcerrors.Code(err) == gcerrors.NotFound:
+	case isMissing(err):
 		return nil, fmt.Errorf("%s: %w", name, fs.ErrNotExist)
 	case err != nil:
 		return nil, err
 	}
 	return download{r}, nil
+}
+
+// isMissing reports whether the bucket answered that a file does not exist. Azure's driver gives a DNS failure the same code.
+func isMissing(err error) bool {
+	return gcerrors.Code(err) == gcerrors.NotFound && !errors.As(err, new(*net.DNSError))
 }
 
 // download tells a connection that breaks from a file that is cut short. Both would be io.ErrUnexpectedEOF to whoever parses the file.
@@ -156,12 +175,20 @@ func (f *Folder) Get(ctx context.Context, name string) ([]byte, error) {
 // Has reports whether a file of this name is known to exist. It reports false if the bucket doesn't say: credentials
 // may allow writes alone.
 func (f *Folder) Has(ctx context.Context, name string) bool {
-	if f.dir != "" {
-		_, err := os.Lstat(filepath.Join(f.dir, name))
-		return err == nil
+	exists, _ := f.exists(ctx, name)
+	return exists
+}
+
+func (f *Folder) exists(ctx context.Context, name string) (bool, error) {
+	if f.dir == "" {
+		names, err := f.List(ctx, name)
+		return slices.Contains(names, name), err
 	}
-	names, _ := f.List(ctx, name)
-	return slices.Contains(names, name)
+	_, err := os.Lstat(filepath.Join(f.dir, name))
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	return err == nil, err
 }
 
 // List returns the sorted names of the files that begin with prefix, and have no further slash.
@@ -190,7 +217,7 @@ func (f *Folder) Delete(ctx context.Context, names ...string) error {
 		within, cancel := f.bounded(ctx)
 		err := f.bucket.Delete(within, f.prefix+name)
 		cancel()
-		if err != nil && gcerrors.Code(err) != gcerrors.NotFound {
+		if err != nil && !isMissing(err) {
 			return fmt.Errorf("delete %s: %w", name, err)
 		}
 	}

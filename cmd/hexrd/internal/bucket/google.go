@@ -40,12 +40,15 @@ func openGoogle(ctx context.Context, u *url.URL) (*blob.Bucket, error) {
 	return blob.NewBucket(&googleBucket{s.Objects, u.Host}), nil
 }
 
-func (b *googleBucket) NewTypedWriter(ctx context.Context, key, contentType string, _ *driver.WriterOptions) (driver.Writer, error) {
+func (b *googleBucket) NewTypedWriter(ctx context.Context, key, contentType string, o *driver.WriterOptions) (driver.Writer, error) {
+	insert := b.objects.Insert(b.name, &storage.Object{Name: key})
+	if o.IfNotExist {
+		insert.IfGenerationMatch(0)
+	}
 	in, out := io.Pipe()
 	w := &googleWriter{PipeWriter: out, ctx: ctx, done: make(chan error, 1)}
 	go func() {
-		_, err := b.objects.Insert(b.name, &storage.Object{Name: key}).
-			Media(in, googleapi.ContentType(contentType), googleapi.ChunkSize(googleChunk)).Context(ctx).Do()
+		_, err := insert.Media(in, googleapi.ContentType(contentType), googleapi.ChunkSize(googleChunk)).Context(ctx).Do()
 		_ = in.CloseWithError(err)
 		w.done <- err
 	}()
@@ -102,8 +105,13 @@ func (b *googleBucket) Delete(ctx context.Context, key string, _ *driver.DeleteO
 }
 
 func (b *googleBucket) ErrorCode(err error) gcerrors.ErrorCode {
-	if failed := (*googleapi.Error)(nil); errors.As(err, &failed) && failed.Code == http.StatusNotFound {
-		return gcerrors.NotFound
+	if failed, ok := errors.AsType[*googleapi.Error](err); ok {
+		switch failed.Code {
+		case http.StatusNotFound:
+			return gcerrors.NotFound
+		case http.StatusPreconditionFailed:
+			return gcerrors.FailedPrecondition
+		}
 	}
 	return gcerrors.Unknown
 }

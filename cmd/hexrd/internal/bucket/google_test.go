@@ -29,7 +29,8 @@ type googleStorage struct {
 	uploads map[string][]byte // that are not complete
 }
 
-func startGoogle(t *testing.T) *httptest.Server {
+// startGoogle answers 403 to the refused patterns.
+func startGoogle(t *testing.T, refused ...string) *httptest.Server {
 	t.Helper()
 	g := &googleStorage{objects: map[string][]byte{}, uploads: map[string][]byte{}}
 	mux := http.NewServeMux()
@@ -40,6 +41,10 @@ func startGoogle(t *testing.T) *httptest.Server {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
 			if r.Header.Get("Authorization") != "Bearer a-token" {
 				http.Error(w, "no token", http.StatusUnauthorized)
+				return
+			}
+			if slices.Contains(refused, pattern) {
+				http.Error(w, "no permission", http.StatusForbidden)
 				return
 			}
 			g.mu.Lock()
@@ -87,6 +92,10 @@ func (g *googleStorage) begin(w http.ResponseWriter, r *http.Request) {
 	var object storage.Object
 	if r.FormValue("uploadType") != "resumable" || json.NewDecoder(r.Body).Decode(&object) != nil {
 		http.Error(w, "large objects come in chunks", http.StatusBadRequest)
+		return
+	}
+	if g.objects[object.Name] != nil && r.FormValue("ifGenerationMatch") == "0" {
+		http.Error(w, "the object exists", http.StatusPreconditionFailed)
 		return
 	}
 	g.uploads[object.Name] = nil

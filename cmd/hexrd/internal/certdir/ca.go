@@ -157,8 +157,11 @@ func certPEM(der []byte) []byte {
 func requireUnused(paths ...string) error {
 	seen := map[string]bool{}
 	for _, path := range paths {
-		if _, err := os.Lstat(path); err == nil || seen[path] {
+		switch _, err := os.Lstat(path); {
+		case err == nil || seen[path]:
 			return fmt.Errorf("%s: %w", path, fs.ErrExist)
+		case !errors.Is(err, fs.ErrNotExist):
+			return err
 		}
 		seen[path] = true
 	}
