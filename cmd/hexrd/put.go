@@ -48,10 +48,17 @@ If a user must consent in a browser, use "hexrd connect".
   hexrd put api/crm --broker custom --to https://api.crm.io \
       --token-url https://id.crm.io/token --client-id ID --agent acme/bot < client-secret
 
+To replace the client secret of a stored OAuth grant and keep its tokens, give no value:
+
+  hexrd put api/mail --client-secret-file new-secret --agent acme/bot
+
 Later puts and rotations keep this binding unless they specify another. Nothing reveals a brokered
 value: to let agents read it, put it again with --broker none.`,
 		Args: onePath,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if cmd.Flags().Changed("client-secret-file") && !cmd.Flags().Changed("broker") {
+				return putClientSecret(cmd, args[0])
+			}
 			o := outputOf(cmd)
 			opts, err := putOptions(labels, given(cmd, "expected-version", expected))
 			if err != nil {

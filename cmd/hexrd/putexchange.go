@@ -1,14 +1,18 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/targets"
 	"github.com/hexrdev/hexrd/internal/credential"
 	"github.com/hexrdev/hexrd/internal/textfile"
@@ -49,14 +53,47 @@ func newGrant(cmd *cobra.Command, refreshToken string) ([]byte, error) {
 		return nil, errors.New("with --grant refresh_token, the value must be only the refresh token, on one line")
 	}
 	g := credential.Grant{RefreshToken: refreshToken}
-	if file := cmd.Flag("client-secret-file"); file.Changed {
-		secret, err := textfile.Read(file.Value.String())
-		if err != nil {
-			return nil, fmt.Errorf("--client-secret-file: %w", err)
-		}
-		if g.ClientSecret = strings.TrimSpace(string(secret)); !bareCredential.MatchString(g.ClientSecret) {
-			return nil, errors.New("--client-secret-file: the file must contain only the client secret, on one line")
+	if cmd.Flags().Changed("client-secret-file") {
+		var err error
+		if g.ClientSecret, err = readClientSecret(cmd); err != nil {
+			return nil, err
 		}
 	}
 	return g.Encode()
+}
+
+func readClientSecret(cmd *cobra.Command) (string, error) {
+	text, err := textfile.Read(cmd.Flag("client-secret-file").Value.String())
+	if err != nil {
+		return "", fmt.Errorf("--client-secret-file: %w", err)
+	}
+	secret := strings.TrimSpace(string(text))
+	if !bareCredential.MatchString(secret) {
+		return "", errors.New("--client-secret-file: the file must contain only the client secret, on one line")
+	}
+	return secret, nil
+}
+
+// putClientSecret replaces only the client secret of a grant, so it refuses the flags that describe a value or a binding.
+func putClientSecret(cmd *cobra.Command, path string) error {
+	secret, err := readClientSecret(cmd)
+	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
+		if f.Changed && !slices.Contains([]string{"client-secret-file", "scope", "agent", "tenant"}, f.Name) {
+			err = fmt.Errorf("without --broker, --client-secret-file replaces only the client secret of a stored grant: remove --%s", f.Name)
+		}
+	})
+	if err != nil {
+		return usageError(err)
+	}
+	return withClient(cmd, func(ctx context.Context, c *client.Client) error {
+		scope, err := scopeOf(ctx, cmd, c)
+		if err != nil {
+			return err
+		}
+		resp, err := c.SetClientSecret(ctx, path, scope, client.NewValue([]byte(secret)))
+		if err != nil {
+			return err
+		}
+		return outputOf(cmd).one(resp, "%s: replaced the client secret in %s, brokered for %s", resp.GetPath(), resp.GetScope(), targets.Text(resp.GetBinding(), " and "))
+	})
 }

@@ -8,7 +8,7 @@ import (
 const stored = `{"client_secret":"c","refresh_token":"r","access_token":"a","issued_at":"1970-01-01T00:00:01Z","expires_at":"1970-01-01T00:00:02Z","revoked":true}`
 
 func TestStoredGrantKeepsOpening(t *testing.T) {
-	want := Grant{"c", "r", "a", time.Unix(1, 0).UTC(), time.Unix(2, 0).UTC(), true}
+	want := Grant{"c", "r", "a", time.Unix(1, 0).UTC(), time.Unix(2, 0).UTC(), true, 0, time.Time{}}
 	if got, err := ParseGrant([]byte(stored)); err != nil || got != want {
 		t.Errorf("got %v, %v", got, err)
 	}

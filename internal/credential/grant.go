@@ -21,7 +21,7 @@ type Grant struct {
 	// Revoked says that the provider rejected the refresh token at the last attempt. Brokers of 0.2.0 then never send it again.
 	// Later ones wait until RetryAt.
 	Revoked    bool      `json:"revoked,omitempty"`
-	Rejections int       `json:"rejections,omitempty"` // in a row
+	Rejections uint      `json:"rejections,omitempty"` // in a row
 	RetryAt    time.Time `json:"retry_at,omitzero"`
 }
 

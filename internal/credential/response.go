@@ -55,6 +55,9 @@ func normalize(fields map[string]any) {
 		_, text := value.(string)
 		return !text || name == life
 	})
+	if fields["refresh_token"] != nil && cmp.Or(fields["access_token"], "") == "" {
+		fields["access_token"] = "none" // too short for a broker to send, but package oauth2 now returns the refresh token
+	}
 	if seconds > 0 {
 		fields[life] = int(min(math.Ceil(seconds), math.MaxInt32))
 	}

@@ -32,6 +32,7 @@ func TestTokens(t *testing.T) {
 	t.Run("github app", p.testGitHubApp)
 	t.Run("client credentials", p.testClientCredentials)
 	t.Run("revoked grant", p.testRevokedGrant)
+	t.Run("new client secret", p.testNewClientSecret)
 	t.Run("shutdown", p.testShutdown)
 	t.Run("100 renewals", p.testRenewals)
 }
@@ -61,6 +62,15 @@ func (p *provider) testRevokedGrant(t *testing.T) {
 	p.write(t, "refresh-token", p.consent(t, "post", clientSecret))
 	p.shell(t, put+callMCP, `"sub":"ann"`, `"echo":"****`)
 	p.shell(t, "! agent mcp/docs 'hexrd get mcp/docs'", "BROKERED")
+}
+
+func (p *provider) testNewClientSecret(t *testing.T) {
+	const replace = "provisioner put mcp/docs --agent acme/bot --client-secret-file client-secret"
+	p.write(t, "refresh-token", p.consent(t, "post", clientSecret))
+	p.write(t, "old-secret", p.secret("expired-client-secret"))
+	p.shell(t, putGrant+"--client-id post --client-auth post --client-secret-file old-secret")
+	p.shell(t, "! "+replace+" --token-url https://other.test/token", "remove --token-url")
+	p.shell(t, replace+"; "+callMCP, "replaced the client secret", `"sub":"ann"`)
 }
 
 // testShutdown stops a broker while it waits for the provider's response.

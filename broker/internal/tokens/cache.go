@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/hashicorp/golang-lru/v2/simplelru"
 
 	"github.com/hexrdev/hexrd/client"
@@ -25,6 +26,10 @@ const (
 // Cache keeps tokens for half their life, and runs one fetch at a time for each key. A fetch outlives the request that
 // started it, so an agent that hangs up cannot lose a rotated refresh token.
 type Cache struct {
+	// unsaved has the refresh tokens whose commit failed, by the token that each replaces. If the cluster still holds that
+	// one, the next renewal sends its successor instead.
+	unsaved *lru.Cache[key, client.Value]
+
 	mu      sync.Mutex
 	entries *simplelru.LRU[any, *entry]
 	running map[*attempt]context.CancelFunc
@@ -51,7 +56,8 @@ type outcome struct {
 // NewCache returns an empty cache.
 func NewCache() *Cache {
 	entries, _ := simplelru.NewLRU[any, *entry](maxTokens, nil) // the size is its only error
-	return &Cache{entries: entries, running: map[*attempt]context.CancelFunc{}}
+	unsaved, _ := lru.New[key, client.Value](maxTokens)
+	return &Cache{unsaved: unsaved, entries: entries, running: map[*attempt]context.CancelFunc{}}
 }
 
 // Get returns the token for a comparable key. While the provider is slow or unavailable, it returns the previous token until
@@ -84,7 +90,7 @@ func (c *Cache) get(ctx context.Context, key any, stored *Token, fetch func(cont
 			}
 		}
 	}
-	if errors.Is(next.err, client.ErrUnavailable) && old.valid() {
+	if (errors.Is(next.err, client.ErrUnavailable) || errors.Is(next.err, errRejected)) && old.valid() {
 		return old, nil
 	}
 	return next.token, next.err

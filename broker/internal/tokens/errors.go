@@ -25,7 +25,7 @@ func unavailable(format string, args ...any) error {
 
 func reconnect(path, cause string) error {
 	return &client.Error{Code: codes.PermissionDenied, Reason: "RECONNECT",
-		Message: fmt.Sprintf("%s: a provisioner must run `hexrd connect %s` again, with the flags used the first time", cause, path)}
+		Message: fmt.Sprintf("%s, a provisioner must run `hexrd connect %s` again, with the flags used the first time", cause, path)}
 }
 
 // outage returns an error if a status says nothing about the credential.

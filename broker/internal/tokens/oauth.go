@@ -18,7 +18,7 @@ import (
 func (s Source) clientToken(ctx context.Context, e *hexrv1.Exchange, secret client.Value) (*Token, error) {
 	got, err := s.post(ctx, e, secret.Text(), url.Values{"grant_type": {"client_credentials"}})
 	if err != nil {
-		return nil, s.explainOAuth(ctx, err)
+		return nil, s.explainOAuth(ctx, err, "store the secret again")
 	}
 	return NewToken(got.AccessToken, time.Now(), got.Expiry), nil
 }
@@ -56,7 +56,8 @@ var remedies = map[string]string{
 	"invalid_request":              "check --client-auth, and whether the provider needs a --token-param",
 }
 
-func (s Source) explainOAuth(ctx context.Context, err error) error {
+// explainOAuth ends a refusal with store, which says how to apply the remedy.
+func (s Source) explainOAuth(ctx context.Context, err error, store string) error {
 	if _, ok := errors.AsType[*url.Error](err); ok {
 		return s.unreachable(ctx, err)
 	}
@@ -68,12 +69,12 @@ func (s Source) explainOAuth(ctx context.Context, err error) error {
 		return err
 	}
 	if remedy, known := remedies[answer.ErrorCode]; known {
-		return refused("the provider refused to issue a token (%s): %s, then store the secret again", answer.ErrorCode, remedy)
+		return refused("the provider refused to issue a token (%s): %s, then %s", answer.ErrorCode, remedy, store)
 	}
-	return refused("the provider refused to issue a token (HTTP %d): check --token-url and the credential, then store the secret again", answer.Response.StatusCode)
+	return refused("the provider refused to issue a token (HTTP %d): check --token-url and the credential, then %s", answer.Response.StatusCode, store)
 }
 
-// revoked recognizes a dead refresh token by the code of RFC 6749, GitHub or Slack. The last two come with status 200.
+// revoked recognizes a rejected refresh token by the code of RFC 6749, GitHub or Slack. The last two come with status 200.
 func revoked(err error) bool {
 	answer, ok := errors.AsType[*oauth2.RetrieveError](err)
 	return ok && outage(answer.Response.StatusCode) == nil &&

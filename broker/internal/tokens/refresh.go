@@ -2,6 +2,7 @@ package tokens
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"net/url"
@@ -18,8 +19,11 @@ const (
 	// beginTimeout and fetchTimeout together leave time to commit within the lease.
 	beginTimeout = 15 * time.Second
 	// commitBudget is long, because until the commit only this process has the new refresh token.
-	commitBudget = 24 * time.Hour
-	commitPause  = 250 * time.Millisecond
+	commitBudget                      = 24 * time.Hour
+	firstCommitPause, lastCommitPause = 250 * time.Millisecond, 4 * time.Second
+	// A provider also rejects valid refresh tokens, such as for a wrong source address. The pause before the next attempt
+	// starts at one lease, and doubles this often.
+	maxDoublings = 6
 )
 
 // Cluster lets one broker at a time refresh a grant. *client.Client implements it.
@@ -33,30 +37,53 @@ var ErrUseAgain = errors.New("use the secret again")
 
 var errLeased = unavailable("another broker is refreshing the access token, or failed to within the last minute and reported why to its agents: retry in a minute")
 
-const causeRevoked = "the provider says that the OAuth grant has expired or was revoked"
+// errRejected marks a refusal of the refresh token, which says nothing about the access token.
+var errRejected = errors.New("refresh token rejected")
+
+func rejected(path string, g credential.Grant) outcome {
+	cause := "the provider says that the OAuth grant has expired or was revoked. Brokers try again after " + g.RetryAt.UTC().Format(time.RFC3339) + ". If this persists"
+	return outcome{err: fmt.Errorf("%w: %w", errRejected, reconnect(path, cause)), retry: g.RetryAt}
+}
 
 // sharedToken returns the access token that is stored in a grant, and renews it at half-life. The cache cannot hide another
 // broker's renewal, because that changes the version and so the key.
 func (s Source) sharedToken(ctx context.Context, req *hexrv1.UseRequest, used client.Used) (*Token, error) {
 	grant, err := credential.ParseGrant(used.ExchangeSecret.Reveal())
 	if err != nil {
-		return nil, reconnect(req.GetPath(), err.Error())
+		return nil, reconnect(req.GetPath(), err.Error()+". To fix that")
 	}
-	if grant.Revoked {
-		return nil, reconnect(req.GetPath(), causeRevoked)
+	return s.Cache.get(ctx, keyOf("", req.GetPath(), used), tokenOf(grant), func(ctx context.Context) outcome { return s.renew(ctx, req, used, grant) })
+}
+
+// renew refreshes a grant under its lease, and stores what the provider decided. The back-off is stored too, so that an agent
+// gains nothing by asking another broker.
+func (s Source) renew(ctx context.Context, req *hexrv1.UseRequest, used client.Used, g credential.Grant) outcome {
+	path, stored := req.GetPath(), g.RefreshToken
+	spent := key{scope: used.Scope, path: path, exchange: encoded(used.Exchange), secret: sha256.Sum256([]byte(stored))}
+	if next, ok := s.Cache.unsaved.Get(spent); ok {
+		g.RefreshToken = next.Text()
+	} else if time.Now().Before(g.RetryAt) {
+		return rejected(path, g)
 	}
-	return s.Cache.get(ctx, keyOf("", req.GetPath(), used), tokenOf(grant), func(ctx context.Context) outcome {
-		generation, err := s.begin(ctx, req, used)
-		if err != nil {
-			return outcome{err: err}
+	generation, err := s.begin(ctx, req, used)
+	if err != nil {
+		return outcome{err: err}
+	}
+	expiry := time.Now().Add(lease)
+	if g, err = s.refresh(ctx, used.Exchange, g); err != nil {
+		return outcome{err: err, retry: expiry} // the lease stays, so the other brokers back off too
+	}
+	if err := s.commit(ctx, path, used.Scope, generation, g); err != nil {
+		if g.RefreshToken != stored {
+			s.Cache.unsaved.Add(spent, client.NewValue([]byte(g.RefreshToken)))
 		}
-		expiry := time.Now().Add(lease)
-		token, err := s.renew(ctx, req.GetPath(), used, generation, grant)
-		if err != nil {
-			return outcome{err: err, retry: expiry} // the lease stays, so the other brokers back off too
-		}
-		return outcome{token: token}
-	})
+		return outcome{err: fmt.Errorf("%w: %w", ErrUseAgain, err), retry: expiry}
+	}
+	s.Cache.unsaved.Remove(spent)
+	if g.Revoked {
+		return rejected(path, g)
+	}
+	return outcome{token: tokenOf(g)}
 }
 
 func tokenOf(g credential.Grant) *Token {
@@ -85,30 +112,28 @@ func (s Source) begin(ctx context.Context, req *hexrv1.UseRequest, used client.U
 	return 0, fmt.Errorf("%w: %w", ErrUseAgain, err)
 }
 
-// renew sends the refresh token once, and stores what the provider decided.
-func (s Source) renew(ctx context.Context, path string, used client.Used, generation uint64, g credential.Grant) (*Token, error) {
-	got, err := s.post(ctx, used.Exchange, g.ClientSecret, url.Values{"grant_type": {"refresh_token"}, "refresh_token": {g.RefreshToken}})
-	switch {
-	case revoked(err):
-		g.Revoked = true
-	case err != nil:
-		return nil, s.explainOAuth(ctx, err)
-	default:
-		g.RefreshToken = got.RefreshToken // the one that was sent, if the response has none
+// refresh sends the refresh token once, and returns the grant to store.
+func (s Source) refresh(ctx context.Context, e *hexrv1.Exchange, g credential.Grant) (credential.Grant, error) {
+	got, err := s.post(ctx, e, g.ClientSecret, url.Values{"grant_type": {"refresh_token"}, "refresh_token": {g.RefreshToken}})
+	if revoked(err) {
+		g.Revoked, g.RetryAt = true, time.Now().Add(lease<<min(g.Rejections, maxDoublings))
+		g.Rejections++
+		return g, nil
+	}
+	if err != nil {
+		return g, s.explainOAuth(ctx, err, "replace the client secret with `hexrd put PATH --client-secret-file FILE`, or the whole grant with `hexrd connect`")
+	}
+	return credential.Grant{
+		ClientSecret: g.ClientSecret,
+		RefreshToken: got.RefreshToken, // the one that was sent, if the response has none
 		// An oversized access token is refused later. It must not make the commit fail.
-		g.AccessToken = got.AccessToken[:min(len(got.AccessToken), maxToken+1)]
-		g.IssuedAt, g.ExpiresAt = time.Now(), got.Expiry
-	}
-	if err := s.commit(ctx, path, used.Scope, generation, g); err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrUseAgain, err)
-	}
-	if g.Revoked {
-		return nil, reconnect(path, causeRevoked)
-	}
-	return tokenOf(g), nil
+		AccessToken: got.AccessToken[:min(len(got.AccessToken), maxToken+1)],
+		IssuedAt:    time.Now(), ExpiresAt: got.Expiry,
+	}, nil
 }
 
-// commit retries for as long as the cluster might still accept the grant.
+// commit retries for as long as the cluster might still accept the grant. That includes refusals of the broker itself, since
+// an operator can lift a block or restore an identity rule.
 func (s Source) commit(ctx context.Context, path, scope string, generation uint64, g credential.Grant) error {
 	secret, err := g.Encode()
 	if err != nil {
@@ -116,15 +141,11 @@ func (s Source) commit(ctx context.Context, path, scope string, generation uint6
 	}
 	ctx, cancel := context.WithTimeout(ctx, commitBudget)
 	defer cancel()
-	for {
+	for pause := firstCommitPause; ; pause = min(2*pause, lastCommitPause) {
 		_, err := s.Cluster.RenewCommit(ctx, path, scope, generation, client.NewValue(secret))
-		if !temporary(err) || !sleep.For(ctx, commitPause) {
+		final := errors.Is(err, client.ErrConflict) || errors.Is(err, client.ErrNotFound) || errors.Is(err, client.ErrInvalid)
+		if err == nil || final || !sleep.For(ctx, pause) {
 			return err
 		}
 	}
-}
-
-func temporary(err error) bool {
-	return errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrThrottled) ||
-		errors.Is(err, client.ErrUnauthenticated) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)
 }

@@ -29,10 +29,14 @@ type endpoint struct {
 	body   string // instead of a token
 	fields string // beside the token
 	delay  time.Duration
+	sent   string // the last refresh token
 }
 
 func (e *endpoint) RoundTrip(r *http.Request) (*http.Response, error) {
 	n := e.calls.Add(1)
+	if token := r.PostFormValue("refresh_token"); token != "" {
+		e.sent = token
+	}
 	select {
 	case <-time.After(e.delay):
 	case <-r.Context().Done():
@@ -167,6 +171,7 @@ func TestEveryExchangeReadsAnOutageAlike(t *testing.T) {
 // leases grants every lease, and accepts no commit before a time.
 type leases struct {
 	back      time.Time
+	refusal   error // nil: ErrUnavailable
 	committed string
 }
 
@@ -176,7 +181,7 @@ func (*leases) RenewBegin(context.Context, string, string, string, uint64) (uint
 
 func (l *leases) RenewCommit(_ context.Context, _, _ string, _ uint64, grant client.Value) (uint64, error) {
 	if time.Now().Before(l.back) {
-		return 0, client.ErrUnavailable
+		return 0, cmp.Or(l.refusal, client.ErrUnavailable)
 	}
 	l.committed = grant.Text()
 	return 2, nil
@@ -192,6 +197,7 @@ func TestWhatARefreshStores(t *testing.T) {
 		{&endpoint{}, "access-1", secret},
 		{&endpoint{fields: `,"refresh_token": "next"`}, "access-1", `"next"`},
 		{&endpoint{fields: `,"refresh_token": "next", "expires_in": 3600.0`}, "access-1", `"next"`},
+		{&endpoint{body: `{"refresh_token": "next"}`}, "cannot be sent", `"next"`},
 		{&endpoint{body: `{"error": "bad_refresh_token"}`}, "`hexrd connect api/crm`", `"revoked":true`},
 		{&endpoint{body: `{"refresh_token": "next", "access_token": "` + strings.Repeat("x", 1<<17) + `"}`}, "cannot be sent", `"next"`},
 		{&endpoint{status: 503, body: `{"error": "invalid_grant"}`}, "retry later", ""},
