@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,10 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/dotenv"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/program"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/importer"
 )
 
 func newImportCommand() *cobra.Command {
@@ -61,20 +59,42 @@ func importDotenv(cmd *cobra.Command, file string, flags importFlags) error {
 	if err != nil {
 		return usageError(fmt.Errorf("%w. Nothing was imported", err))
 	}
-	return withClient(cmd, func(ctx context.Context, c *client.Client) error {
-		scope, err := scopeOf(ctx, cmd, c)
-		if err != nil {
+	flags.Replace, flags.Compare = true, !flags.dryRun
+	return withPlan(cmd, variables, flags.Config, func(ctx context.Context, c *client.Client, plan *importer.Plan) error {
+		if err := plan.Err(); err != nil {
+			if !errors.As(err, new(*client.Error)) { // a refusal has its own exit code
+				err = usageError(err)
+			}
+			return fmt.Errorf("%w. Nothing was imported", err)
+		}
+		if err := showPlan(cmd, plan, flags); err != nil || flags.dryRun {
 			return err
 		}
-		if !flags.dryRun {
-			return putVariables(ctx, cmd, c, scope, flags.Prefix, variables)
-		}
-		for _, v := range variables {
-			if err := showDryRun(cmd, flags.Prefix+v.Name); err != nil {
-				return err
+		err := plan.Write(ctx, c, func(e *importer.Entry) error {
+			if e.Unchanged {
+				return outputOf(cmd).one(e.Stored, "%s: version %d in %s, unchanged", e.Path, e.Stored.GetVersion(), e.Stored.GetScope())
 			}
+			defer suggestBroker(cmd, strings.TrimPrefix(e.Path, flags.Prefix), e.Stored)
+			return showPut(outputOf(cmd), e.Stored)
+		})
+		if err != nil {
+			return fmt.Errorf("%w; the variables before it in alphabetical order were imported", err)
 		}
 		return nil
+	})
+}
+
+// withPlan checks entries against the command's cluster and scope.
+func withPlan(cmd *cobra.Command, entries []importer.Entry, cfg importer.Config, do func(context.Context, *client.Client, *importer.Plan) error) error {
+	return withClient(cmd, func(ctx context.Context, c *client.Client) (err error) {
+		if cfg.Scope, err = scopeOf(ctx, cmd, c); err != nil {
+			return err
+		}
+		plan := importer.NewPlan(entries, cfg)
+		if err := plan.Check(ctx, c); err != nil {
+			return fmt.Errorf("%w. Nothing was imported", err)
+		}
+		return do(ctx, c, plan)
 	})
 }
 
@@ -83,7 +103,7 @@ func showDryRun(cmd *cobra.Command, path string) error {
 }
 
 // readVariables returns the variables of a file that have a value, and prints the warnings.
-func readVariables(cmd *cobra.Command, file string) (variables []dotenv.Variable, _ error) {
+func readVariables(cmd *cobra.Command, file string) (variables []importer.Entry, _ error) {
 	env, err := dotenv.Read(file)
 	if err != nil {
 		return nil, err
@@ -93,73 +113,13 @@ func readVariables(cmd *cobra.Command, file string) (variables []dotenv.Variable
 	}
 	for _, v := range env.Variables() {
 		switch {
-		case strings.Contains(v.Value, hexrv1.PlaceholderMark):
-			return nil, fmt.Errorf("%s: %s contains a `hexrd run` placeholder, not a key: remove that line", v.At, v.Name)
 		case v.Value == "": // a template's blank line must not replace a key
 			cmd.PrintErrf("hexrd: skipped %s: it has no value in the file\n", v.Name)
 			continue
 		case v.Flags != "":
 			cmd.PrintErrf("hexrd: %s: only `hexrd run --import` reads the comment above %s. To hide the key here, use `hexrd put --broker custom`\n", v.At, v.Name)
 		}
-		variables = append(variables, v)
+		variables = append(variables, importer.FromVariable(v))
 	}
 	return variables, nil
-}
-
-// putVariables stores variables, except those whose value the caller can tell is unchanged.
-func putVariables(ctx context.Context, cmd *cobra.Command, c *client.Client, scope, prefix string, variables []dotenv.Variable) error {
-	own, err := program.Patiently(ctx, func() (map[string]*hexrv1.SecretInfo, error) { return ownSecrets(ctx, c, scope, prefix) })
-	if err != nil {
-		return err
-	}
-	for _, v := range variables {
-		path := prefix + v.Name
-		if s := own[path]; s != nil && holds(ctx, c, s, v.Value) {
-			same := &hexrv1.PutResponse{Path: path, Version: s.GetVersion(), Scope: s.GetScope(), CreatedAt: s.GetCreatedAt()}
-			if err := outputOf(cmd).one(same, "%s: version %d in %s, unchanged", path, s.GetVersion(), s.GetScope()); err != nil {
-				return err
-			}
-			continue
-		}
-		resp, err := program.Patiently(ctx, func() (*hexrv1.PutResponse, error) {
-			return c.Put(ctx, path, []byte(v.Value), client.PutOptions{Scope: scope})
-		})
-		if err != nil {
-			return fmt.Errorf("%s: %s: %w; the variables before it in alphabetical order were imported", v.At, path, err)
-		}
-		if err := showPut(outputOf(cmd), resp); err != nil {
-			return err
-		}
-		suggestBroker(cmd, v.Name, resp)
-	}
-	return nil
-}
-
-// ownSecrets returns the lasting secrets that a calling agent has put itself, by path. Those are safe to read for a comparison,
-// since none is a canary. Provisioners can't read values, so they have none.
-func ownSecrets(ctx context.Context, c *client.Client, scope, prefix string) (map[string]*hexrv1.SecretInfo, error) {
-	who, err := c.WhoAmI(ctx)
-	if err != nil || who.GetClass() != "agent" {
-		return nil, err
-	}
-	own := map[string]*hexrv1.SecretInfo{}
-	scope = cmp.Or(scope, hexrv1.SplitID(who.GetTakenFor()).Scope())
-	for s, err := range c.List(ctx, client.ListOptions{Scope: scope, Prefix: prefix, PageSize: 1000}) {
-		if err != nil {
-			return nil, err
-		}
-		if !s.GetByProvisioner() && s.GetExpiresAt() == nil {
-			own[s.GetPath()] = s
-		}
-	}
-	return own, nil
-}
-
-// holds reports whether a secret has that value. If the read fails, the put that follows reports why.
-func holds(ctx context.Context, c *client.Client, s *hexrv1.SecretInfo, value string) bool {
-	if s.GetSize() != uint64(len(value)) {
-		return false
-	}
-	stored, err := program.Patiently(ctx, func() (client.Secret, error) { return c.Get(ctx, s.GetPath(), client.At{Scope: s.GetScope()}) })
-	return err == nil && stored.Text() == value
 }

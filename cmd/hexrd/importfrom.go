@@ -14,17 +14,17 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/migrate"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/importer"
 )
 
 // importFlags are the flags of `hexrd import`. A .env file uses only Prefix and dryRun.
 type importFlags struct {
-	migrate.Config
+	importer.Config
 	from                string
 	dryRun, skipInvalid bool
 }
 
-var exportReaders = map[string]func(io.Reader) ([]migrate.Entry, error){"json": migrate.ReadJSON, "kubernetes": migrate.ReadKubernetes}
+var exportReaders = map[string]func(io.Reader) ([]importer.Entry, error){"json": importer.ReadJSON, "kubernetes": importer.ReadKubernetes}
 
 // importFrom copies the secrets of another store.
 func importFrom(cmd *cobra.Command, source string, flags importFlags) error {
@@ -38,17 +38,10 @@ func importFrom(cmd *cobra.Command, source string, flags importFlags) error {
 	if err != nil {
 		return fmt.Errorf("%w. Nothing was imported", err)
 	}
-	if !slices.ContainsFunc(entries, func(e migrate.Entry) bool { return e.Skipped == "" }) {
+	if !slices.ContainsFunc(entries, func(e importer.Entry) bool { return e.Skipped == "" }) {
 		return fmt.Errorf("%w: %s has no secrets to import", client.ErrNotFound, source)
 	}
-	return withClient(cmd, func(ctx context.Context, c *client.Client) error {
-		if flags.Scope, err = scopeOf(ctx, cmd, c); err != nil {
-			return err
-		}
-		plan := migrate.NewPlan(entries, flags.Config)
-		if err := plan.Check(ctx, c); err != nil {
-			return fmt.Errorf("%w. Nothing was imported", err)
-		}
+	return withPlan(cmd, entries, flags.Config, func(ctx context.Context, c *client.Client, plan *importer.Plan) error {
 		if err := showPlan(cmd, plan, flags); err != nil || flags.dryRun {
 			return err
 		}
@@ -56,10 +49,10 @@ func importFrom(cmd *cobra.Command, source string, flags importFlags) error {
 	})
 }
 
-func readSource(cmd *cobra.Command, from, source string) ([]migrate.Entry, error) {
+func readSource(cmd *cobra.Command, from, source string) ([]importer.Entry, error) {
 	if from == "vault" {
 		progress := progressOf(cmd)
-		entries, err := migrate.ReadVault(cmd.Context(), source, func(n int) { progress("read %d from Vault", n) })
+		entries, err := importer.ReadVault(cmd.Context(), source, func(n int) { progress("read %d from Vault", n) })
 		if err != nil {
 			return nil, fmt.Errorf("read %s: %w", source, err)
 		}
@@ -82,7 +75,7 @@ func readSource(cmd *cobra.Command, from, source string) ([]migrate.Entry, error
 }
 
 // showPlan lists what won't be stored, and in a dry run also what would. It fails if an invalid entry must stop the import.
-func showPlan(cmd *cobra.Command, plan *migrate.Plan, flags importFlags) (err error) {
+func showPlan(cmd *cobra.Command, plan *importer.Plan, flags importFlags) (err error) {
 	invalid := 0
 	for _, e := range plan.Entries {
 		if e.Err != nil && flags.skipInvalid {
@@ -108,20 +101,20 @@ func showPlan(cmd *cobra.Command, plan *migrate.Plan, flags importFlags) (err er
 	return nil
 }
 
-func showSkipped(cmd *cobra.Command, e *migrate.Entry) error {
+func showSkipped(cmd *cobra.Command, e *importer.Entry) error {
 	return outputOf(cmd).one(map[string]any{"path": e.Path, "skipped": e.Skipped}, "%s", hexrv1.Printable(e.Path+": skipped: "+e.Skipped))
 }
 
-func writePlan(ctx context.Context, cmd *cobra.Command, c *client.Client, plan *migrate.Plan) error {
+func writePlan(ctx context.Context, cmd *cobra.Command, c *client.Client, plan *importer.Plan) error {
 	stored, total, progress := 0, len(plan.Pending()), progressOf(cmd)
-	err := plan.Write(ctx, c, func(e *migrate.Entry, resp *hexrv1.PutResponse) error {
-		if resp == nil {
+	err := plan.Write(ctx, c, func(e *importer.Entry) error {
+		if e.Stored == nil {
 			return showSkipped(cmd, e)
 		}
 		stored++
 		progress("stored %d of %d", stored, total)
-		suggestBroker(cmd, resp.GetPath(), resp)
-		return showPut(outputOf(cmd), resp)
+		suggestBroker(cmd, e.Path, e.Stored)
+		return showPut(outputOf(cmd), e.Stored)
 	})
 	if err != nil {
 		if ctx.Err() != nil {

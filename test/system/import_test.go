@@ -78,6 +78,11 @@ var importStories = map[string][]importStep{
 		{"A=xxxxxxxx\n" + strings.Repeat("A=${A}${A}\n", 27), "import; run echo ran", `line 19 .* 1 MiB.* exit 2 .*ran$`},
 		{"", "rm .env; mkfifo .env; run echo ran", `ran$`},
 	},
+	"checks": {
+		{"A=1\nB=" + strings.Repeat("b", 70_000) + "\nC=1", "agent import .env --dry-run; agent import .env; echo $?; agent list", `^(hexrd: .env: line 2: B: the value is larger.*){2} 1 PATH .* SCOPE$`},
+		{`{"A": "op://dev/a/b"}`, "! agent import --from json .env", `1Password reference.* Nothing was imported`},
+		{"A=1\nB=1", "echo 2 | provisioner put B; agent import .env; echo $?; ! agent get A", `Nothing was imported 4 `},
+	},
 	"put": {
 		{"\ufeffsk-12345678\r\n", "provisioner put A <.env; agent get A", `dev/put has no other secret.* sk-12345678$`},
 		{"\xff\xfek\x00\r\x00\n\x00", "provisioner put B <.env; agent get B", `^B: version 1 .* k$`},

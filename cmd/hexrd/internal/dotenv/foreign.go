@@ -3,6 +3,7 @@ package dotenv
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode/utf8"
 )
@@ -49,6 +50,14 @@ func (v Variable) CheckResolved() error {
 		}
 	}
 	return nil
+}
+
+// Unresolved says which tool's reference or ciphertext a value is, or returns "".
+func Unresolved(value []byte) string {
+	if i := slices.IndexFunc(foreignValues, func(f foreign) bool { return f.pattern.Match(value) }); i >= 0 {
+		return foreignValues[i].what
+	}
+	return ""
 }
 
 // checkReadable fails if a whole file is encrypted, or is not UTF-8.

@@ -1,13 +1,16 @@
-// Package migrate copies secrets from other stores into a cluster. It reads a whole source into memory, checks it in a Plan,
-// and only then writes. Its errors name secrets, and never quote a value.
-package migrate
+// Package importer copies secrets from .env files and other stores into a cluster. Every import reads its whole source into entries,
+// checks them in a Plan, and only then writes. Errors name secrets, and never quote a value.
+package importer
 
 import (
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"unicode/utf8"
 
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/dotenv"
 	"github.com/hexrdev/hexrd/internal/kvdata"
 )
 
@@ -17,8 +20,12 @@ type Entry struct {
 	Fields  kvdata.Data
 	Value   []byte
 	Labels  map[string]string
-	Skipped string // why there is nothing to import, which is no fault
-	Err     error  // why it can't be imported
+	Skipped string          // why there is nothing to import, which is no fault
+	Err     error           // why it can't be imported
+	At      dotenv.Position // only in a .env file
+
+	Unchanged bool                // the cluster has this value, and a new version would only push out an older one
+	Stored    *hexrv1.PutResponse // the version that has the value, once there is one
 
 	object bool // Value is the JSON of the fields
 }
@@ -47,4 +54,17 @@ func (e Entry) flatten(split bool) (flat []Entry) {
 func isBinary(field any) bool {
 	text, _ := field.(string)
 	return !utf8.ValidString(text)
+}
+
+// FromVariable returns the entry for a line of a .env file.
+func FromVariable(v dotenv.Variable) Entry {
+	return Entry{Path: v.Name, Value: []byte(v.Value), At: v.At}
+}
+
+// locate adds the entry's origin to an error.
+func (e *Entry) locate(err error) error {
+	if e.At.Line == 0 {
+		return fmt.Errorf("%s: %w", e.Path, err)
+	}
+	return fmt.Errorf("%s: %s: %w", e.At, e.Path, err)
 }

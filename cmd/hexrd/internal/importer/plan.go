@@ -1,4 +1,4 @@
-package migrate
+package importer
 
 import (
 	"bytes"
@@ -12,11 +12,11 @@ import (
 	"sync"
 
 	"buf.build/go/protovalidate"
-	"golang.org/x/sync/errgroup"
 	"golang.org/x/time/rate"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/dotenv"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/program"
 )
 
@@ -38,9 +38,10 @@ type Config struct {
 	Scope, Prefix string
 	Split         bool // store each field as PATH/FIELD
 	Replace       bool // add a version to secrets that exist
+	Compare       bool // but not if a calling agent can tell that the value is unchanged
 }
 
-// Plan holds the secrets of an import, sorted by path. Each is skipped, has an error, or is pending.
+// Plan holds the secrets of an import, sorted by path. Each is skipped, is unchanged, has an error, or is pending.
 type Plan struct {
 	Entries []*Entry
 	cfg     Config
@@ -68,7 +69,7 @@ func NewPlan(source []Entry, cfg Config) *Plan {
 }
 
 func (e *Entry) validate() error {
-	switch {
+	switch unresolved := dotenv.Unresolved(e.Value); {
 	case len(e.Path) > maxPath || !pathCharacters.MatchString(e.Path) || !fs.ValidPath(e.Path) || e.Path == ".":
 		return errPath
 	case len(e.Value) > maxValue:
@@ -77,6 +78,8 @@ func (e *Entry) validate() error {
 		return errors.New("it contains a `hexrd run` placeholder, not a key")
 	case bytes.Contains(e.Value, []byte("ENC[AES256_GCM,")):
 		return errors.New("it is encrypted: import the output of `sops decrypt`")
+	case unresolved != "":
+		return fmt.Errorf("it is %s: import the real value", unresolved)
 	case len(e.Labels) > 0 && protovalidate.Validate(&hexrv1.PutRequest{Path: e.Path, Metadata: e.Labels}) != nil:
 		return errors.New("its custom metadata exceeds the limits of labels: 16 pairs, 64 bytes a name, 256 bytes a value")
 	}
@@ -85,7 +88,18 @@ func (e *Entry) validate() error {
 
 // Pending returns the entries that Write would store.
 func (p *Plan) Pending() []*Entry {
-	return slices.DeleteFunc(slices.Clone(p.Entries), func(e *Entry) bool { return e.Skipped != "" || e.Err != nil })
+	return slices.DeleteFunc(slices.Clone(p.Entries), func(e *Entry) bool { return e.Skipped != "" || e.Unchanged || e.Err != nil })
+}
+
+// Err returns the errors of all entries.
+func (p *Plan) Err() error {
+	var all []error
+	for _, e := range p.Entries {
+		if e.Err != nil {
+			all = append(all, e.locate(e.Err))
+		}
+	}
+	return errors.Join(all...)
 }
 
 func (p *Plan) options(e *Entry) client.PutOptions {
@@ -96,28 +110,40 @@ func (p *Plan) options(e *Entry) client.PutOptions {
 	return o
 }
 
-// Write stores the pending entries, and stops at the first error. It calls done for each, never concurrently. There is no response
-// for an entry that was skipped after all, because another writer or the last put of an interrupted import came first.
-func (p *Plan) Write(ctx context.Context, c *client.Client, done func(*Entry, *hexrv1.PutResponse) error) error {
-	var mu sync.Mutex
+// Write stores the pending entries in batches, and stops after the first batch with an error. It calls done, in order, for each
+// entry that is stored or unchanged, or is skipped after all because another writer came first.
+func (p *Plan) Write(ctx context.Context, c *client.Client, done func(*Entry) error) (err error) {
 	pace := rate.NewLimiter(putsPerSecond, putsInFlight)
-	group, healthy := errgroup.WithContext(ctx)
-	group.SetLimit(putsInFlight)
-	for _, e := range p.Pending() {
-		if err := pace.Wait(healthy); err != nil {
-			return cmp.Or(group.Wait(), err)
-		}
-		group.Go(func() error {
-			resp, err := program.Patiently(ctx, func() (*hexrv1.PutResponse, error) { return c.Put(ctx, e.Path, e.Value, p.options(e)) })
-			if refused, ok := errors.AsType[*client.Error](err); ok && refused.Reason == "VERSION_CONFLICT" {
-				e.Skipped = "it exists"
-			} else if err != nil {
-				return fmt.Errorf("%s: %w", e.Path, err)
+	accepted := slices.DeleteFunc(slices.Clone(p.Entries), func(e *Entry) bool { return e.Skipped != "" || e.Err != nil })
+	for batch := range slices.Chunk(accepted, putsInFlight) {
+		var puts sync.WaitGroup
+		for _, e := range batch {
+			if !e.Unchanged {
+				puts.Go(func() { e.Err = p.put(ctx, c, pace, e) })
 			}
-			mu.Lock()
-			defer mu.Unlock()
-			return done(e, resp)
-		})
+		}
+		puts.Wait()
+		for _, e := range batch {
+			if e.Err != nil {
+				err = cmp.Or(err, e.locate(e.Err))
+			} else {
+				err = cmp.Or(err, done(e))
+			}
+		}
+		if err != nil {
+			return err
+		}
 	}
-	return group.Wait()
+	return nil
+}
+
+func (p *Plan) put(ctx context.Context, c *client.Client, pace *rate.Limiter, e *Entry) (err error) {
+	if err := pace.Wait(ctx); err != nil {
+		return err
+	}
+	e.Stored, err = program.Patiently(ctx, func() (*hexrv1.PutResponse, error) { return c.Put(ctx, e.Path, e.Value, p.options(e)) })
+	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Reason == "VERSION_CONFLICT" {
+		e.Skipped, err = "it exists", nil
+	}
+	return err
 }
