@@ -83,6 +83,13 @@ var importStories = map[string][]importStep{
 		{`{"A": "op://dev/a/b"}`, "! agent import --from json .env", `1Password reference.* Nothing was imported`},
 		{"A=1\nB=1", "echo 2 | provisioner put B; agent import .env; echo $?; ! agent get A", `Nothing was imported 4 `},
 	},
+	"sample": {
+		{importedKey + "PLAIN=kept", "echo PLAIN=changeme | import --import /dev/stdin; agent get PLAIN", `line 1: left out.* kept$`},
+		{"OPENAI_API_KEY=your_openai_api_key_here\nPLAIN=<value>\nNEW=changeme", "import", `never replaces.* 1 added, 0 replaced.* exit 0`},
+		{"", "agent import .env && provisioner import .env && provisioner import .env --dry-run", `(OPENAI_API_KEY: skipped.* PLAIN: skipped.*){3}`},
+		{`{"OPENAI_API_KEY": "sk-xxxxxxxx", "PLAIN": {"a": "changeme"}}`, "provisioner import --from json .env --replace", `0 stored, 2 skipped`},
+		{"", "agent describe OPENAI_API_KEY; agent get PLAIN", `version 1, hidden.* kept$`},
+	},
 	"put": {
 		{"\ufeffsk-12345678\r\n", "provisioner put A <.env; agent get A", `dev/put has no other secret.* sk-12345678$`},
 		{"\xff\xfek\x00\r\x00\n\x00", "provisioner put B <.env; agent get B", `^B: version 1 .* k$`},

@@ -144,6 +144,10 @@ func (e *Env) assign(at Position, s statement, flags string) error {
 	if e.size += len(value); e.size > maxTotal {
 		return errTotalSize
 	}
+	if earlier := e.assigned[s.name]; earlier.Value != "" && IsSample(value) && !IsSample(earlier.Value) {
+		e.warn(at, "left out, because it looks like a template's sample, and would replace the value from "+earlier.At.String())
+		return nil
+	}
 	e.assigned[s.name] = Variable{At: at, Name: s.name, Value: value, Flags: cmp.Or(flags, e.assigned[s.name].Flags)}
 	if !variableName.MatchString(s.name) {
 		e.warn(at, "left out, because a variable's name has only ASCII letters, digits and _, and starts with no digit. "+

@@ -16,7 +16,6 @@ var (
 	curlyQuoted = regexp.MustCompile(`^[“”„‘’‚«]`)
 	windowsPath = regexp.MustCompile(`^([A-Za-z]:|\.\.?)\\`)
 	assignment  = regexp.MustCompile(`\n(export )?[A-Z_][A-Z\d_]*=[^=\n]`) // base64 has = only at its end
-	sample      = regexp.MustCompile(`(?i)^(<[\w -]+>|(sk-)?your[_ -].*(key|token|secret|here)|change[_-]?me|[\w-]*(\.\.\.|…|\*{4,}|•+)\w{0,4})$`)
 
 	inNodeDouble     = strings.NewReplacer(`\n`, "\n", `\r`, "\r")
 	composeExpansion = regexp.MustCompile(`\$[${A-Za-z_]|\\\$`)
@@ -41,7 +40,7 @@ func (s statement) mistake() string {
 		return "includes the next lines, which look like variables: check its closing quote"
 	case s.quote != `'` && strings.Contains(s.raw, "$("):
 		return "keeps $(...) as text: hexrd runs no commands"
-	case sample.MatchString(s.raw):
+	case IsSample(s.raw):
 		return "looks like a template's sample or a masked key, not a real value"
 	}
 	return ""

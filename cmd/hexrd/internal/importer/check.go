@@ -30,6 +30,8 @@ func (p *Plan) Check(ctx context.Context, c *client.Client) error {
 			e.Skipped = "it exists"
 		case p.cfg.Compare && found.process != "" && holds(ctx, c, s, e.Value):
 			e.Unchanged, e.Stored = true, &hexrv1.PutResponse{Path: e.Path, Version: s.GetVersion(), Scope: s.GetScope(), CreatedAt: s.GetCreatedAt()}
+		case found.wouldLoseToSample(e):
+			e.Skipped = sampleSkipped
 		case found.process != "":
 			e.Err = found.obstacle(e.Path)
 		}
@@ -79,6 +81,13 @@ func newSurvey(ctx context.Context, c *client.Client, cfg Config) (survey, error
 		}
 	}
 	return found, nil
+}
+
+const sampleSkipped = "it looks like a template's sample, which never replaces a value. If it is real, use `hexrd put`"
+
+// wouldLoseToSample reports whether a sample would replace a value, destroy a deleted one, or shadow one in a broader scope.
+func (found survey) wouldLoseToSample(e *Entry) bool {
+	return slices.ContainsFunc(found.all[e.Path], func(s *hexrv1.SecretInfo) bool { return !s.GetOnlyBinding() }) && e.isSample()
 }
 
 // obstacle returns the refusal that the calling agent's put would get.

@@ -68,3 +68,11 @@ func (e *Entry) locate(err error) error {
 	}
 	return fmt.Errorf("%s: %s: %w", e.At, e.Path, err)
 }
+
+// isSample reports whether the value, or one of its fields, is a template's sample.
+func (e *Entry) isSample() bool {
+	return dotenv.IsSample(string(e.Value)) || slices.ContainsFunc(slices.Collect(maps.Values(e.Fields)), func(field any) bool {
+		text, _ := field.(string)
+		return dotenv.IsSample(text)
+	})
+}

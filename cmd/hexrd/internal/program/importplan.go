@@ -54,6 +54,10 @@ func (p planner) plan() (entries []*entry, _ error) {
 			p.say("skipped %s: `hexrd run` chooses the cluster and the agent", v.Name)
 			continue
 		}
+		if dotenv.IsSample(v.Value) && (p.kept.all[v.Name] != nil || p.kept.inherited[v.Name] != nil) {
+			p.say("skipped %s: it looks like a template's sample, which never replaces a value. If it is real, use `hexrd put`", v.Name)
+			continue
+		}
 		e := &entry{Variable: v}
 		if err := p.decide(e); err != nil {
 			return nil, fmt.Errorf("%s: %s %w", v.At, v.Name, err)

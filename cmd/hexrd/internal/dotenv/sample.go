@@ -1,0 +1,21 @@
+package dotenv
+
+import (
+	"regexp"
+	"strings"
+)
+
+// sample matches whole values. Its words need separators, so that a random key does not match by chance.
+var sample = regexp.MustCompile(`(?i)^([a-z\d]{1,10}[_ -]){0,3}(` + strings.Join([]string{
+	`<[\w .'-]+>|\[[\w -]*(your|key|token|secret|password|redacted)[\w -]*\]`,
+	`(your|insert|paste|enter|replace)[_ -].*(key|token|secret|password|here)|your[_-][a-z_-]+|your(api)?(key|token|secret|password)(here)?`,
+	`(key|token|secret|password)[_ -](goes[_ -])?here`,
+	`(change|replace|fill)[_ -]?(me|this)([_ -][a-z]+)*|placeholder|redacted`,
+	`x{3}[x_-]*|[\w-]*(\.\.\.|…|\*{3,}|•+)\w{0,4}`,
+	`[\w+]+://([^/]*[:@\[])?(your[_-]|<[\w -]+>).*`,
+}, "|") + `)$|^(?-i:TODO|TBD|FIXME)$`)
+
+// IsSample reports whether a value looks like a template's sample or a masked key.
+func IsSample(value string) bool {
+	return len(value) <= 256 && sample.MatchString(strings.TrimSpace(value))
+}

@@ -1,0 +1,20 @@
+package dotenv
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestIsSample(t *testing.T) {
+	for want, values := range map[bool]string{
+		true: `your_openai_api_key_here sk-proj-your-key ghp_your_token YOUR_API_KEY <token> sk-<key> [YOUR-KEY] sk-... sk-ant-api03-xxxx sk-ab****cdef
+changeme change-me-in-production REPLACE_WITH_KEY api-key-goes-here TODO postgres://app:[YOUR-PASSWORD]@db/app https://your-resource.example`,
+		false: `sk-proj-Ab3_xxxQ9-your7 x 1 todo local-model ["key"] [::1] <a>b</a> https://blog.example/your-post postgres://app:hunter2@db/app`,
+	} {
+		for value := range strings.FieldsSeq(values) {
+			if IsSample(value) != want {
+				t.Errorf("IsSample(%q) is not %v", value, want)
+			}
+		}
+	}
+}
