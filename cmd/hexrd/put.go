@@ -84,7 +84,7 @@ value: to let agents read it, put it again with --broker none.`,
 				if opts.Scope != "" {
 					noteFirstSecret(ctx, cmd, c, resp)
 				}
-				if projectOf(cmd) != "" && opts.Binding == nil {
+				if resp.GetBinding() != nil || projectOf(cmd) != "" && opts.Binding == nil {
 					suggestBroker(cmd, args[0], resp)
 				}
 				return showPut(o, resp)
@@ -143,7 +143,11 @@ func noteFirstSecret(ctx context.Context, cmd *cobra.Command, c *client.Client, 
 }
 
 // suggestBroker tells whoever has put a known service's key as a plain secret that a broker could hide it.
+// It also warns of a binding that looks like a mistake.
 func suggestBroker(cmd *cobra.Command, variable string, resp *hexrv1.PutResponse) {
+	if warning := visibility.HidingWarning(variable, resp.GetBinding()); warning != "" {
+		cmd.PrintErrln("hexrd:", warning)
+	}
 	if service, known := broker.PresetOf(variable); known && resp.GetBinding() == nil {
 		cmd.PrintErrf("hexrd: agents can read %s. To hide it, use `hexrd put %[1]s --broker %[2]s`, or `hexrd run --import` on your own machine\n", resp.GetPath(), service.Name)
 	}

@@ -90,6 +90,10 @@ var importStories = map[string][]importStep{
 		{`{"OPENAI_API_KEY": "sk-xxxxxxxx", "PLAIN": {"a": "changeme"}}`, "provisioner import --from json .env --replace", `0 stored, 2 skipped`},
 		{"", "agent describe OPENAI_API_KEY; agent get PLAIN", `version 1, hidden.* kept$`},
 	},
+	"signing": {
+		{"AUTH_SECRET=a-real-secret\nJWT_KEY=a-real-key\nJWT_BASE_URL=https://id.example", "import", `AUTH_SECRET \(the program may need[^)]*\) JWT_KEY \(the program may need`},
+		{"", "echo a-real-secret | provisioner put AUTH_SECRET --broker custom --to https://a.example; import", `(anybody can guess.*){2}`},
+	},
 	"put": {
 		{"\ufeffsk-12345678\r\n", "provisioner put A <.env; agent get A", `dev/put has no other secret.* sk-12345678$`},
 		{"\xff\xfek\x00\r\x00\n\x00", "provisioner put B <.env; agent get B", `^B: version 1 .* k$`},

@@ -185,7 +185,7 @@ func (p planner) bindNew(v dotenv.Variable) (_ *hexrv1.Binding, advice string) {
 	switch {
 	case !known && base == "" && shared:
 		return nil, fmt.Sprintf("hexrd put %s --broker %s  # if it is for %[2]s", v.Name, sharer.Name)
-	case !known && base == "":
+	case !known && (base == "" || visibility.MayBeUsedLocally(v.Name)):
 		return nil, adviceFor(v)
 	case p.setsProxy() || known && behindProxy(service):
 		return nil, "(the broker can't use your HTTPS_PROXY)"

@@ -23,6 +23,11 @@ func (i *importer) report(entries []*entry) {
 		i.say("replaced %s", shortList(i.changed))
 	}
 	i.sayCopies(entries)
+	for _, e := range entries {
+		if warning := visibility.HidingWarning(e.Name, e.binding); warning != "" {
+			i.say("%s", warning)
+		}
+	}
 	if !strings.HasPrefix(files, "/dev/") { // a pipe leaves nothing behind
 		i.say("now move %s to a safe place: the program can read it here, and hexrd never shows a hidden key again", files)
 	}
@@ -89,18 +94,17 @@ func shortList(names []string) string {
 	return strings.Join(names, ", ")
 }
 
-var (
-	awsCredential = regexp.MustCompile(`^AWS_(ACCESS_KEY_ID|SECRET_ACCESS_KEY|SESSION_TOKEN)$`)
-	neverSent     = regexp.MustCompile(`^(DB_|DATABASE_|PG|POSTGRES_|MYSQL_|REDIS_|SMTP_)PASS|(JWT|SESSION|SIGNING|WEBHOOK)_SECRET|ENCRYPTION_KEY|^SECRET_KEY$`)
-)
+var awsCredential = regexp.MustCompile(`^AWS_(ACCESS_KEY_ID|SECRET_ACCESS_KEY|SESSION_TOKEN)$`)
 
 // adviceFor returns the command that hides a variable of no known service, or why none does.
 func adviceFor(v dotenv.Variable) string {
 	switch {
 	case awsCredential.MatchString(v.Name):
 		return "(the program signs with it; `hexrd cloud put` needs no key)"
-	case strings.Contains(v.Value, "://") || neverSent.MatchString(v.Name):
+	case strings.Contains(v.Value, "://"):
 		return "(not an HTTP key: the program needs the value)"
+	case !visibility.IsAPIKey(v.Name):
+		return "(the program may need the value to sign, encrypt, compare or log in)"
 	}
 	return "hexrd put " + v.Name + " --broker custom --to https://HOST"
 }

@@ -19,3 +19,17 @@ func TestIsSetting(t *testing.T) {
 		}
 	}
 }
+
+func TestMayBeUsedLocally(t *testing.T) {
+	for want, names := range map[bool]string{
+		true: `AUTH_SECRET NEXTAUTH_SECRET DJANGO_SECRET_KEY SECRET_KEY_BASE APP_KEY RAILS_MASTER_KEY JWT_KEY FERNET_KEY INNGEST_SIGNING_KEY HMAC_KEY
+WALLET_PRIVATE_KEY WHATSAPP_VERIFY_TOKEN STRIPE_WEBHOOK_SECRET ADMIN_PASSWORD ADMIN_TOKEN INTERNAL_API_KEY API_KEY AES256_KEY web/session-key`,
+		false: `ACME_KEY DOCUSIGN_API_KEY PINECONE_API_KEY COMPASS_TOKEN SENTRY_AUTH_TOKEN STRIPE_SECRET_KEY GITLAB_PRIVATE_TOKEN secrets/ACME_KEY`,
+	} {
+		for name := range strings.FieldsSeq(names) {
+			if MayBeUsedLocally(name) != want || IsAPIKey(name) == want {
+				t.Errorf("%s: used locally is not %v", name, want)
+			}
+		}
+	}
+}
