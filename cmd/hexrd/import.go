@@ -74,7 +74,7 @@ func importDotenv(cmd *cobra.Command, file string, flags importFlags) error {
 			if e.Unchanged {
 				return outputOf(cmd).one(e.Stored, "%s: version %d in %s, unchanged", e.Path, e.Stored.GetVersion(), e.Stored.GetScope())
 			}
-			defer suggestBroker(cmd, strings.TrimPrefix(e.Path, flags.Prefix), e.Stored)
+			defer suggestBroker(cmd, strings.TrimPrefix(e.Path, flags.Prefix), e.Stored, plan.Beside(e))
 			return showPut(outputOf(cmd), e.Stored)
 		})
 		if err != nil {

@@ -113,7 +113,7 @@ func writePlan(ctx context.Context, cmd *cobra.Command, c *client.Client, plan *
 		}
 		stored++
 		progress("stored %d of %d", stored, total)
-		suggestBroker(cmd, e.Path, e.Stored)
+		suggestBroker(cmd, e.Path, e.Stored, plan.Beside(e))
 		return showPut(outputOf(cmd), e.Stored)
 	})
 	if err != nil {

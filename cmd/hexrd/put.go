@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"os"
 	"path"
 	"slices"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/targets"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/visibility"
+	"github.com/hexrdev/hexrd/internal/presets"
 )
 
 func newPutCommand() *cobra.Command {
@@ -143,12 +145,19 @@ func noteFirstSecret(ctx context.Context, cmd *cobra.Command, c *client.Client, 
 }
 
 // suggestBroker tells whoever has put a known service's key as a plain secret that a broker could hide it.
-// It also warns of a binding that looks like a mistake.
-func suggestBroker(cmd *cobra.Command, variable string, resp *hexrv1.PutResponse) {
+// It also warns of a binding that looks like a mistake. Like the shell, sources may name another server for the key.
+func suggestBroker(cmd *cobra.Command, variable string, resp *hexrv1.PutResponse, sources ...func(string) string) {
+	sources = append(sources, os.Getenv)
+	if err := presets.Misdirected(resp.GetBinding(), sources...); err != nil {
+		cmd.PrintErrln("hexrd: warning:", resp.GetPath(), err)
+	}
 	if warning := visibility.HidingWarning(variable, resp.GetBinding()); warning != "" {
 		cmd.PrintErrln("hexrd:", warning)
 	}
 	if service, known := broker.PresetOf(variable); known && resp.GetBinding() == nil {
+		if presets.Misdirected(service.Binding(), sources...) != nil {
+			service.Name = brokerCustom + " --to https://HOST"
+		}
 		cmd.PrintErrf("hexrd: agents can read %s. To hide it, use `hexrd put %[1]s --broker %[2]s`, or `hexrd run --import` on your own machine\n", resp.GetPath(), service.Name)
 	}
 }

@@ -16,13 +16,14 @@ import (
 type Service struct {
 	Name, Shared, Source                string
 	Keys, Aliases, Domains, Unversioned []string
+	Servers, Links                      []string
 	Base                                struct {
 		Variables []string
 		Path      string
 	}
-	Targets  targets
-	Git      bool
-	Bypasses []struct {
+	Targets     targets
+	Git, Hosted bool
+	Bypasses    []struct {
 		Call, Unless, Advice string
 		EvenProxy            bool `yaml:"even-proxy"`
 	}

@@ -8,6 +8,9 @@
 #            header (with optional text before the key), a user for basic authentication, or a query parameter
 #   source   the client code or documentation that the targets come from
 #
+#   servers      variables that name another server, besides those of base and those named after a key, such as GL_HOST for GL_TOKEN
+#   links        variables that are named like that, but hold the address of a web page
+#   hosted       a server of your own has the same paths as the targets
 #   domains      each customer has a host in one of them, so only an import with a base URL binds the key
 #   shared       a variable that clients prefer to the key's own, but that may hold another product's key
 #   unversioned  endpoints to which the broker adds the first target's path, if a request lacks it
@@ -21,6 +24,7 @@
 - name: airtable
   keys: [AIRTABLE_API_KEY]
   aliases: [AIRTABLE_TOKEN, AIRTABLE_PERSONAL_ACCESS_TOKEN]
+  links: [AIRTABLE_URL]
   targets:
     - {to: api.airtable.com/v0}
     - {to: content.airtable.com/v0}
@@ -86,6 +90,7 @@
 
 - name: deepseek
   keys: [DEEPSEEK_API_KEY]
+  servers: [DEEPSEEK_ANTHROPIC_API_BASE]
   targets: [{to: api.deepseek.com}]
   source: github.com/vercel/ai, packages/deepseek/src/deepseek-provider.ts
 
@@ -103,6 +108,7 @@
 - name: fal
   keys: [FAL_KEY]
   aliases: [FAL_API_KEY]
+  servers: [FAL_RUN_HOST, FAL_QUEUE_RUN_HOST, FAL_AI_API_BASE, FAL_AI_QUEUE_API_BASE]
   targets:
     - {to: fal.run, header: Authorization, before: "Key "}
     - {to: queue.fal.run, header: Authorization, before: "Key "}
@@ -138,6 +144,7 @@
 - name: github
   keys: [GITHUB_TOKEN, GH_TOKEN]
   aliases: [GITHUB_PERSONAL_ACCESS_TOKEN, GITHUB_ACCESS_TOKEN, GITHUB_PAT]
+  servers: [GITHUB_GRAPHQL_URL, GITHUB_ENTERPRISE_URL, GH_ENTERPRISE_URL]
   targets:
     - {to: api.github.com}
     - {to: github.com, basic: x-access-token}
@@ -148,6 +155,8 @@
 - name: gitlab
   keys: [GITLAB_TOKEN]
   aliases: [GITLAB_PERSONAL_ACCESS_TOKEN, GITLAB_PRIVATE_TOKEN, GITLAB_ACCESS_TOKEN, GL_TOKEN]
+  servers: [CI_SERVER_URL, CI_API_V4_URL]
+  hosted: true
   targets:
     - {to: gitlab.com/api/v4, header: PRIVATE-TOKEN}
     - {to: gitlab.com/api/graphql}
@@ -165,6 +174,7 @@
 - name: huggingface
   keys: [HF_TOKEN]
   aliases: [HUGGING_FACE_HUB_TOKEN, HUGGINGFACEHUB_API_TOKEN, HUGGINGFACE_API_KEY]
+  servers: [HF_INFERENCE_ENDPOINT]
   targets:
     - {to: huggingface.co}
     - {to: router.huggingface.co}
@@ -177,6 +187,7 @@
 - name: jina
   keys: [JINA_API_KEY]
   aliases: [JINA_AUTH_TOKEN]
+  servers: [JINA_AI_API_BASE]
   targets:
     - {to: api.jina.ai}
     - {to: s.jina.ai}
@@ -185,11 +196,13 @@
 
 - name: linear
   keys: [LINEAR_API_KEY]
+  links: [LINEAR_URL]
   targets: [{to: api.linear.app/graphql, header: Authorization}]
   source: npm @linear/sdk 104.2.0, dist/index.mjs
 
 - name: mistral
   keys: [MISTRAL_API_KEY]
+  servers: [MISTRAL_AZURE_API_BASE]
   targets:
     - {to: api.mistral.ai/v1}
     - {to: api.mistral.ai/v2}
@@ -203,6 +216,7 @@
 - name: notion
   keys: [NOTION_TOKEN]
   aliases: [NOTION_API_KEY, NOTION_INTEGRATION_TOKEN]
+  links: [NOTION_URL]
   targets: [{to: api.notion.com/v1}]
   source: PyPI notion-client 3.1.0, client.py and constants.py
 
@@ -260,12 +274,14 @@
 - name: slack
   keys: [SLACK_BOT_TOKEN]
   aliases: [SLACK_TOKEN, SLACK_API_TOKEN]
+  links: [SLACK_URL]
   targets: [{to: slack.com/api}]
   source: PyPI slack-sdk 3.53.0, web/base_client.py
 
 - name: stripe
   keys: [STRIPE_API_KEY]
   aliases: [STRIPE_SECRET_KEY]
+  links: [STRIPE_URL]
   targets:
     - {to: api.stripe.com/v1}
     - {to: api.stripe.com/v2}
@@ -294,6 +310,7 @@
 
 - name: vercel-ai-gateway
   keys: [AI_GATEWAY_API_KEY]
+  servers: [VERCEL_AI_GATEWAY_API_BASE]
   targets: [{to: ai-gateway.vercel.sh}]
   source: github.com/vercel/ai, packages/gateway/src/gateway-provider.ts
 

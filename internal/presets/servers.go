@@ -1,7 +1,9 @@
 package presets
 
 import (
+	"fmt"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -12,6 +14,69 @@ import (
 func (s Service) Owns(host string) bool {
 	return slices.ContainsFunc(s.Domains, func(domain string) bool { return strings.HasSuffix(host, "."+domain) }) ||
 		slices.ContainsFunc(s.Targets, func(t *hexrv1.Target) bool { return t.GetHost() == host })
+}
+
+var (
+	keyName     = regexp.MustCompile(`^(\w+?)(_API|_ACCESS|_PERSONAL_ACCESS)?_(KEY|TOKEN)$`)
+	apiSuffixes = []string{"_BASE_URL", "_API_BASE", "_API_URL", "_ENDPOINT"}
+	// These show that a known service's key is for another server, but not that an unknown key is for an HTTP API.
+	serverSuffixes = []string{"_API_BASE_URL", "_API_ENDPOINT", "_ENDPOINT_URL", "_API_HOST", "_SERVER_URL", "_URL", "_URI", "_HOST", "_HOSTNAME"}
+)
+
+// ServerVariables returns the variables in which clients look for the service's server. For an unknown service they follow from
+// the name of its key, such as ACME_BASE_URL for ACME_API_KEY.
+func (s Service) ServerVariables() []string {
+	names, suffixes := slices.Clone(s.Base.Variables), apiSuffixes
+	if s.Name != "" && !s.PerCustomer() {
+		suffixes = slices.Concat(apiSuffixes, serverSuffixes)
+	}
+	for _, key := range slices.Concat(s.Keys, s.Aliases) {
+		stem := keyName.FindStringSubmatch(key)
+		for _, suffix := range suffixes {
+			if stem != nil && !slices.Contains(names, stem[1]+suffix) && !slices.Contains(s.Links, stem[1]+suffix) {
+				names = append(names, stem[1]+suffix)
+			}
+		}
+	}
+	return append(names, s.Servers...)
+}
+
+// OtherServer returns a variable that names a server outside the public service, or "".
+func (s Service) OtherServer(getenv func(string) string) string {
+	if name := s.OwnBase(getenv); name != "" {
+		return name
+	}
+	for _, name := range s.ServerVariables() {
+		if _, toService := s.Route(getenv(name)); toService {
+			continue
+		}
+		u, err := url.Parse(strings.ToLower(ServerURL(getenv(name))))
+		if err != nil || u.Host != "" && !s.Owns(strings.TrimPrefix(strings.TrimSuffix(u.Host, ":443"), "www.")) {
+			return name
+		}
+	}
+	return ""
+}
+
+// ServerURL returns the value of a server variable as a URL. Variables such as GH_HOST have no scheme.
+func ServerURL(value string) string {
+	if value == "" || strings.Contains(value, "://") {
+		return value
+	}
+	return "https://" + value
+}
+
+// Misdirected returns an error if a key is bound to a public service while a variable names another server for it.
+// The error doesn't quote the variable, which may hold a password.
+func Misdirected(b *hexrv1.Binding, sources ...func(string) string) error {
+	s, _ := Find(func(s Service) bool { return s.Name == b.GetService() })
+	for _, getenv := range sources {
+		if name := s.OtherServer(getenv); name != "" {
+			return fmt.Errorf("is bound to %s, but %s names another server. If the key is for that server, put it again with "+
+				"`--broker custom --to URL` or `--broker none`; otherwise unset %[2]s", s.Targets[0].GetHost(), name)
+		}
+	}
+	return nil
 }
 
 // OwnBase names the variable that leads a service's clients to a gateway or a local model; empty: there is none.
@@ -28,7 +93,7 @@ func (s Service) OwnBase(getenv func(string) string) string {
 // `hexrd run` set. A gateway elsewhere may have the service's host in its path, too.
 func (s Service) Route(base string) (route string, ok bool) {
 	u, err := url.Parse(base)
-	if err != nil {
+	if err != nil || len(s.Targets) == 0 {
 		return "", false
 	}
 	host := s.Targets[0].GetHost()

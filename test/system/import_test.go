@@ -27,6 +27,8 @@ provisioner() { "$hexrd" dev exec /hexr/provisioner/dev/ann -- "$hexrd" "$@" --a
 const (
 	importedKey  = "OPENAI_API_KEY=sk-real-openai\n"
 	gatewayURL   = "OPENAI_BASE_URL=https://llm.corp.example:8443/v1\n"
+	gitlabToken  = "GITLAB_TOKEN=gl-real-token\n"
+	gitlabURL    = "GITLAB_URL=https://git.acme.example\n"
 	otherComment = "# hexrd: --to https://other.example\n"
 )
 
@@ -93,6 +95,13 @@ var importStories = map[string][]importStep{
 	"signing": {
 		{"AUTH_SECRET=a-real-secret\nJWT_KEY=a-real-key\nJWT_BASE_URL=https://id.example", "import", `AUTH_SECRET \(the program may need[^)]*\) JWT_KEY \(the program may need`},
 		{"", "echo a-real-secret | provisioner put AUTH_SECRET --broker custom --to https://a.example; import", `(anybody can guess.*){2}`},
+	},
+	"hosted": {
+		{gitlabToken + gitlabURL, "agent import .env; import --proxy", `--broker custom .* program none .* --proxy --allow-host git.acme.example -- true`},
+		{gitlabToken, "export GL_HOST=git.acme.example; import --proxy", `program none .* move GL_HOST from your shell`},
+		{"", "echo gl-real-token | provisioner put GITLAB_TOKEN --broker gitlab; run true", `warning: GITLAB_TOKEN is bound to gitlab.com, but GITLAB_URL names`},
+		{gitlabToken + gitlabURL, "provisioner import .env; import", `GITLAB_URL names .* Nothing was imported .* --allow-host git.acme.example.* exit 2`},
+		{"", "import --allow-host git.acme.example; run printenv GIT_CONFIG_PARAMETERS", `GITLAB_TOKEN https://git.acme.example/api/v4, .* 'http.https://git.acme.example:443.proxy`},
 	},
 	"put": {
 		{"\ufeffsk-12345678\r\n", "provisioner put A <.env; agent get A", `dev/put has no other secret.* sk-12345678$`},

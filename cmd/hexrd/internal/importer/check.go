@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"os"
 	"slices"
 
 	"google.golang.org/grpc/codes"
@@ -11,6 +13,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/program"
+	"github.com/hexrdev/hexrd/internal/presets"
 )
 
 // Check applies the rule for secrets that exist, and marks the entries that the cluster would refuse. It can't foresee a full quota.
@@ -34,6 +37,10 @@ func (p *Plan) Check(ctx context.Context, c *client.Client) error {
 			e.Skipped = sampleSkipped
 		case found.process != "":
 			e.Err = found.obstacle(e.Path)
+		default:
+			if err := presets.Misdirected(found.inherited(e.Path), p.Beside(e), os.Getenv); err != nil {
+				e.Err = fmt.Errorf("it %w", err)
+			}
 		}
 	}
 	return p.rehearse(ctx, c, found)

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"regexp"
 	"slices"
+	"strings"
 	"sync"
 
 	"buf.build/go/protovalidate"
@@ -89,6 +90,17 @@ func (e *Entry) validate() error {
 // Pending returns the entries that Write would store.
 func (p *Plan) Pending() []*Entry {
 	return slices.DeleteFunc(slices.Clone(p.Entries), func(e *Entry) bool { return e.Skipped != "" || e.Unchanged || e.Err != nil })
+}
+
+// Beside returns a function that looks up the source's other variables in an entry's folder.
+func (p *Plan) Beside(e *Entry) func(name string) string {
+	folder := e.Path[:max(len(p.cfg.Prefix), strings.LastIndex(e.Path, "/")+1)]
+	return func(name string) string {
+		if i, ok := slices.BinarySearchFunc(p.Entries, folder+name, func(e *Entry, path string) int { return cmp.Compare(e.Path, path) }); ok {
+			return string(p.Entries[i].Value)
+		}
+		return ""
+	}
 }
 
 // Err returns the errors of all entries.

@@ -147,8 +147,8 @@ func (p planner) bindAgain(name string, before *hexrv1.Binding) (*hexrv1.Binding
 	if p.setsProxy() {
 		p.say("%s stays hidden, and the broker ignores the file's HTTPS_PROXY. To let the program send it, use `hexrd put %[1]s --broker none`", name)
 	}
-	base := service.OwnBase(p.env.Get)
-	wanted := endpointBinding(service, p.env.Get(base))
+	base := service.OtherServer(p.env.Get)
+	wanted := endpointBinding(service, p.serverURL(service, base))
 	if base == "" {
 		if base, wanted = p.leftGateway(service, before), service.Binding(); base == "" {
 			return before, nil
@@ -157,7 +157,7 @@ func (p planner) bindAgain(name string, before *hexrv1.Binding) (*hexrv1.Binding
 	switch {
 	case wanted != nil && p.allows(firstHost(wanted)):
 		return wanted, nil
-	case reaches(before, p.env.Get(base)):
+	case reaches(before, p.serverURL(service, base)):
 		return before, nil
 	case wanted != nil:
 		return nil, bindingChanged(before, base, firstHost(wanted))
@@ -167,8 +167,8 @@ func (p planner) bindAgain(name string, before *hexrv1.Binding) (*hexrv1.Binding
 
 // leftGateway returns the base URL variable with which the file switches from a key's gateway back to the service, or "".
 func (p planner) leftGateway(service presets.Service, before *hexrv1.Binding) string {
-	base := service.OwnBase(func(name string) string { return p.kept.plain[name] })
-	if _, reset := p.env.Lookup(base); reset && !service.PerCustomer() && reaches(before, p.kept.plain[base]) {
+	base := service.OtherServer(func(name string) string { return p.kept.plain[name] })
+	if _, reset := p.env.Lookup(base); reset && !service.PerCustomer() && reaches(before, presets.ServerURL(p.kept.plain[base])) {
 		return base
 	}
 	return ""
@@ -180,10 +180,12 @@ func (p planner) bindNew(v dotenv.Variable) (_ *hexrv1.Binding, advice string) {
 	sharer, shared := presets.Find(func(s presets.Service) bool { return s.Shared == v.Name })
 	if shared && v.Value == p.env.Get(sharer.Keys[0]) {
 		service, known = sharer, true
+	} else if !known {
+		service.Keys = []string{v.Name}
 	}
-	base := cmp.Or(service.OwnBase(p.env.Get), namedBase(service, v.Name, p.env.Get))
+	base := service.OtherServer(p.env.Get)
 	switch {
-	case !known && base == "" && shared:
+	case !known && base == "" && shared && presets.Misdirected(sharer.Binding(), p.env.Get, os.Getenv) == nil:
 		return nil, fmt.Sprintf("hexrd put %s --broker %s  # if it is for %[2]s", v.Name, sharer.Name)
 	case !known && (base == "" || visibility.MayBeUsedLocally(v.Name)):
 		return nil, adviceFor(v)
@@ -193,8 +195,8 @@ func (p planner) bindNew(v dotenv.Variable) (_ *hexrv1.Binding, advice string) {
 		return p.bindEndpoint(service, base)
 	case service.PerCustomer():
 		return nil, "add " + service.Base.Variables[0] + " to the file, then: " + p.command(p.proxy)
-	case service.OwnBase(os.Getenv) != "":
-		return nil, "move " + service.OwnBase(os.Getenv) + " from your shell to the file, then: " + p.command(p.proxy)
+	case service.OtherServer(os.Getenv) != "":
+		return nil, "move " + service.OtherServer(os.Getenv) + " from your shell to the file, then: " + p.command(p.proxy)
 	case !p.proxy && (len(service.Base.Variables) == 0 || slices.Contains(service.Aliases, v.Name)): // its readers know no base URL
 		return nil, p.command(true)
 	}
@@ -203,7 +205,7 @@ func (p planner) bindNew(v dotenv.Variable) (_ *hexrv1.Binding, advice string) {
 
 // bindEndpoint binds a new key to the server in the file's variable base.
 func (p planner) bindEndpoint(service presets.Service, base string) (_ *hexrv1.Binding, advice string) {
-	binding := endpointBinding(service, p.env.Get(base))
+	binding := endpointBinding(service, p.serverURL(service, base))
 	if binding == nil {
 		return nil, "(the broker needs https and a DNS name in " + base + ")"
 	}
@@ -212,6 +214,14 @@ func (p planner) bindEndpoint(service presets.Service, base string) (_ *hexrv1.B
 		return nil, p.command(p.proxy || needsProxy, host)
 	}
 	return binding, ""
+}
+
+// serverURL returns the URL in a variable of the file. A base URL that hexrd must point at the broker needs its scheme.
+func (p planner) serverURL(service presets.Service, name string) string {
+	if slices.Contains(service.Base.Variables, name) {
+		return p.env.Get(name)
+	}
+	return presets.ServerURL(p.env.Get(name))
 }
 
 // command returns the command that repeats this import.

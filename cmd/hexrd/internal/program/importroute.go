@@ -3,10 +3,11 @@ package program
 import (
 	"cmp"
 	"net/url"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"google.golang.org/protobuf/proto"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/targets"
@@ -34,24 +35,6 @@ func endpointVariables(front, variable string, bound *hexrv1.Binding, plain map[
 	return vars
 }
 
-var keyName = regexp.MustCompile(`^(\w+?)(_API|_ACCESS|_PERSONAL_ACCESS)?_(KEY|TOKEN)$`)
-
-// namedBase finds a key's server by the names of the variables, such as ACME_BASE_URL for ACME_API_KEY. It returns "" if there
-// is none, or if that server is the service's own.
-func namedBase(service presets.Service, key string, getenv func(string) string) string {
-	stem := keyName.FindStringSubmatch(key)
-	if stem == nil {
-		return ""
-	}
-	for _, suffix := range []string{"_BASE_URL", "_API_BASE", "_API_URL", "_ENDPOINT"} {
-		name := stem[1] + suffix
-		if u, err := url.Parse(getenv(name)); err == nil && u.Host != "" && !service.Owns(u.Hostname()) && !slices.Contains(service.Base.Variables, name) {
-			return name
-		}
-	}
-	return ""
-}
-
 // endpointBinding binds a service's key to the server at a base URL, in the header that the service uses. It returns nil if no
 // broker sends keys there.
 func endpointBinding(service presets.Service, base string) *hexrv1.Binding {
@@ -59,6 +42,14 @@ func endpointBinding(service presets.Service, base string) *hexrv1.Binding {
 	t, err := targets.ParseURL(base)
 	if err != nil || !targets.IsHost(t.GetHost()) {
 		return nil
+	}
+	if service.Hosted {
+		root, _, _ := strings.Cut(t.GetPrefix()+"/", "/api/")
+		b := proto.CloneOf(&hexrv1.Binding{Targets: service.Targets})
+		for _, own := range b.GetTargets() {
+			own.Host, own.Port, own.Prefix = t.GetHost(), t.GetPort(), strings.TrimSuffix(root, "/")+own.GetPrefix()
+		}
+		return b
 	}
 	t.Place = hexrv1.Place_BEARER
 	if len(service.Targets) > 0 {

@@ -15,6 +15,7 @@ import (
 func (cfg *Config) frontVariables(front *broker.FrontConfig, base string, secrets agentSecrets) map[string]string {
 	vars := cfg.brokerVariables(base, secrets)
 	maps.Copy(vars, databaseURLs(front, secrets, ""))
+	cfg.warnOfOtherServers(secrets)
 	outer := strings.Split(os.Getenv(variablesEnv), ",") // set by an outer `hexrd run`, not by the user
 	for _, name := range slices.Sorted(maps.Keys(vars)) {
 		if !slices.Contains(outer, name) {
@@ -22,6 +23,16 @@ func (cfg *Config) frontVariables(front *broker.FrontConfig, base string, secret
 		}
 	}
 	return vars
+}
+
+// warnOfOtherServers warns of keys that go to a public service, although the agent or the shell names another server for them.
+func (cfg *Config) warnOfOtherServers(secrets agentSecrets) {
+	stored := func(name string) string { return secrets.plain[name] }
+	for _, key := range secrets.brokered {
+		if err := presets.Misdirected(key.GetBinding(), stored, os.Getenv); err != nil && key.GetRole() == nil {
+			cfg.say("warning: %s %v", key.GetPath(), err)
+		}
+	}
 }
 
 // brokerVariables returns the placeholders that the program gets in place of brokered keys, and the base URLs that lead the
