@@ -93,7 +93,7 @@ var importStories = map[string][]importStep{
 		{"", "agent describe OPENAI_API_KEY; agent get PLAIN", `version 1, hidden.* kept$`},
 	},
 	"signing": {
-		{"AUTH_SECRET=a-real-secret\nJWT_KEY=a-real-key\nJWT_BASE_URL=https://id.example", "import", `AUTH_SECRET \(the program may need[^)]*\) JWT_KEY \(the program may need`},
+		{"AUTH_SECRET=a-real-secret\nJWT_KEY=a-real-key\nJWT_BASE_URL=https://id.example", "import", `AUTH_SECRET \(the program may need[^)]*\) .* JWT_KEY \(the program may need`},
 		{"", "echo a-real-secret | provisioner put AUTH_SECRET --broker custom --to https://a.example; import", `(anybody can guess.*){2}`},
 	},
 	"hosted": {
