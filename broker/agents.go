@@ -3,9 +3,13 @@ package broker
 import (
 	"context"
 	"errors"
+	"maps"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/spiffe/go-spiffe/v2/spiffeid"
 	"github.com/spiffe/go-spiffe/v2/svid/jwtsvid"
 
 	"github.com/hexrdev/hexrd/client"
@@ -15,85 +19,106 @@ import (
 // seconds. After a longer time the broker can't know whether the agent was blocked.
 const maxUnchecked = 30 * time.Second
 
-// agents tracks the agents that have requests running. It periodically asks the cluster whether each may still use secrets, and
-// cancels the requests of an agent that may not.
+// agents tracks running uses by the front that sent them. It periodically asks the cluster about each front's latest token and
+// about the receipts of its uses, and cancels those that may not continue.
 type agents struct {
 	vault Vault
 	every time.Duration
 
 	checks sync.WaitGroup
 
-	mu   sync.Mutex
-	byID map[string]*agent // SPIFFE IDs, of tokens that a node has verified
+	mu    sync.Mutex
+	byKey map[agentKey]*agent
 }
 
+type agentKey struct {
+	id    spiffeid.ID // from a token that a node has verified
+	front string
+}
+
+// agent is one identity at one front.
 type agent struct {
-	token   *jwtsvid.SVID // the latest
-	running int
-	ended   context.Context // with the reason
+	agentKey
+	token *jwtsvid.SVID // the latest
+	uses  map[*runningUse]bool
+	ended context.Context // with the reason
+	end   context.CancelCauseFunc
+}
+
+// runningUse is a request, a WebSocket or a database session.
+type runningUse struct {
+	receipt atomic.Pointer[string]
 	end     context.CancelCauseFunc
+	leave   func()
 }
 
-// enter counts a request of the token's agent until leave is called. The context ends with the agent's
-// right to use secrets. A node has verified the token before.
-func (a *agents) enter(ctx context.Context, svid *jwtsvid.SVID) (_ context.Context, leave func()) {
-	id := svid.ID.String()
+// enter tracks a use until its leave is called. The context ends when the use must. A node has verified the token before.
+func (a *agents) enter(ctx context.Context, svid *jwtsvid.SVID, front, receipt string) (context.Context, *runningUse) {
+	key := agentKey{svid.ID, front}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	who := a.byID[id]
+	who := a.byKey[key]
 	if who == nil || who.ended.Err() != nil {
-		who = &agent{token: svid}
+		who = &agent{agentKey: key, token: svid, uses: map[*runningUse]bool{}}
 		who.ended, who.end = context.WithCancelCause(context.WithoutCancel(ctx))
-		a.byID[id] = who
-		a.checks.Go(func() { a.check(who) })
+		a.byKey[key] = who
+		a.checks.Go(func() { a.watch(who) })
 	}
-	who.running++
-	who.take(svid)
-	ctx, cancel := context.WithCancelCause(ctx)
-	stop := context.AfterFunc(who.ended, func() { cancel(context.Cause(who.ended)) })
-	return ctx, func() {
+	if who.needs(svid) {
+		who.token = svid
+	}
+	use := &runningUse{}
+	use.receipt.Store(&receipt)
+	who.uses[use] = true
+	ctx, use.end = context.WithCancelCause(ctx)
+	stop := context.AfterFunc(who.ended, func() { use.end(context.Cause(who.ended)) })
+	use.leave = func() {
 		stop()
-		cancel(nil)
-		a.leave(id, who)
+		use.end(nil)
+		a.leave(who, use)
 	}
+	return ctx, use
 }
 
-func (a *agents) leave(id string, who *agent) {
+func (a *agents) leave(who *agent, use *runningUse) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if who.running--; who.running == 0 {
+	if delete(who.uses, use); len(who.uses) == 0 {
 		who.end(nil)
-		if a.byID[id] == who {
-			delete(a.byID, id)
+		if a.byKey[who.agentKey] == who {
+			delete(a.byKey, who.agentKey)
 		}
 	}
 }
 
-// need reports whether the token's agent has running requests whose token expires before this one.
-func (a *agents) need(svid *jwtsvid.SVID) bool {
+// need reports whether the front has running uses whose token this one would replace.
+func (a *agents) need(svid *jwtsvid.SVID, front string) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	who := a.byID[svid.ID.String()]
-	return who != nil && svid.Expiry.After(who.token.Expiry)
+	return a.byKey[agentKey{svid.ID, front}].needs(svid)
 }
 
-// renew takes a newer token for the requests that run. A node has verified it before.
-func (a *agents) renew(svid *jwtsvid.SVID) {
+// renew takes a newer token for the front's running uses. A node has verified it before.
+func (a *agents) renew(svid *jwtsvid.SVID, front string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if who := a.byID[svid.ID.String()]; who != nil {
-		who.take(svid)
+	if who := a.byKey[agentKey{svid.ID, front}]; who.needs(svid) {
+		who.token = svid
 	}
 }
 
-func (w *agent) take(svid *jwtsvid.SVID) {
-	if svid.Expiry.After(w.token.Expiry) {
-		w.token = svid
+func (w *agent) needs(svid *jwtsvid.SVID) bool {
+	switch {
+	case w == nil:
+		return false
+	case w.front == "": // fronts up to 0.2.0 can't be told apart, so they share the token that lasts longest
+		return svid.Expiry.After(w.token.Expiry)
 	}
+	return svid.Marshal() != w.token.Marshal() // the replacement of a revoked token may expire sooner
 }
 
-// check runs while the agent has requests.
-func (a *agents) check(who *agent) {
+// watch runs while the agent has uses.
+func (a *agents) watch(who *agent) {
 	tick := time.NewTicker(a.every)
 	defer tick.Stop()
 	for last := time.Now(); ; {
@@ -102,12 +127,8 @@ func (a *agents) check(who *agent) {
 		case <-who.ended.Done():
 			return
 		}
-		a.mu.Lock()
-		token := who.token.Marshal()
-		a.mu.Unlock()
 		asked := time.Now()
-		err := a.vault.CheckUse(who.ended, token)
-		switch {
+		switch err := a.check(who); {
 		case err == nil:
 			last = asked
 		case !unanswered(err) || time.Since(last) > maxUnchecked:
@@ -115,6 +136,33 @@ func (a *agents) check(who *agent) {
 			return
 		}
 	}
+}
+
+type receiptChecker interface {
+	CheckReceipts(ctx context.Context, agentToken string, receipts []string) (ended map[string]error, err error)
+}
+
+// check ends the uses whose receipts are no longer valid. Its error concerns all of the agent's uses.
+func (a *agents) check(who *agent) error {
+	a.mu.Lock()
+	token, byReceipt := who.token.Marshal(), map[string][]*runningUse{}
+	for use := range who.uses {
+		if receipt := *use.receipt.Load(); receipt != "" {
+			byReceipt[receipt] = append(byReceipt[receipt], use)
+		}
+	}
+	a.mu.Unlock()
+	checker, ok := a.vault.(receiptChecker)
+	if !ok || len(byReceipt) == 0 {
+		return a.vault.CheckUse(who.ended, token)
+	}
+	ended, err := checker.CheckReceipts(who.ended, token, slices.Collect(maps.Keys(byReceipt)))
+	for receipt, why := range ended {
+		for _, use := range byReceipt[receipt] {
+			use.end(why)
+		}
+	}
+	return err
 }
 
 // unanswered reports whether the check itself failed, so that the error is no verdict on the agent.

@@ -49,7 +49,7 @@ func TestTokensAreCheckedOnce(t *testing.T) {
 	if n := checksAfter(first); n != 0 {
 		t.Errorf("%d checks of an agent without requests", n)
 	}
-	_, leave := b.agents.enter(t.Context(), first)
+	_, use := b.agents.enter(t.Context(), first, "", "")
 	for range 3 {
 		if n := checksAfter(first); n != 0 {
 			t.Errorf("%d checks of a token that it has", n)
@@ -60,7 +60,7 @@ func TestTokensAreCheckedOnce(t *testing.T) {
 			t.Errorf("%d checks of a newer token", n)
 		}
 	}
-	leave()
+	use.leave()
 	b.agents.checks.Wait()
 }
 
@@ -114,8 +114,8 @@ func TestTokenChecksWait(t *testing.T) {
 	for cluster, status := range map[*counter]int{{}: http.StatusOK, {refusal: blocked}: http.StatusForbidden} {
 		synctest.Test(t, func(t *testing.T) {
 			b := New(Config{Vault: cluster})
-			ended, leave := b.agents.enter(t.Context(), mint(t, ca, time.Minute))
-			defer leave()
+			ended, use := b.agents.enter(t.Context(), mint(t, ca, time.Minute), "", "")
+			defer use.leave()
 			if cluster.refusal != nil {
 				<-ended.Done()
 			}

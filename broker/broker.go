@@ -9,6 +9,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/spiffe/go-spiffe/v2/svid/jwtsvid"
 	"google.golang.org/grpc/codes"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
@@ -17,14 +18,11 @@ import (
 	"github.com/hexrdev/hexrd/internal/sleep"
 )
 
-const (
-	// agentHeader carries the agent's JWT-SVID from the front to the broker.
-	agentHeader  = "Hexr-Agent-Token"
-	refusalPause = time.Second
-)
+const refusalPause = time.Second
 
 // Vault is what the broker asks of the cluster. *client.Client does it, with the broker's own SVID.
-// To use OAuth refresh tokens, a Vault also needs that type's RenewBegin and RenewCommit.
+// To use OAuth refresh tokens, a Vault also needs that type's RenewBegin and RenewCommit. To end the running uses of a
+// secret that is gone, it needs CheckReceipts.
 type Vault interface {
 	// Use returns the value for one request, if the agent of the token may make it.
 	Use(ctx context.Context, req *hexrv1.UseRequest) (client.Used, error)
@@ -57,9 +55,10 @@ func New(c Config) *Broker {
 	}
 	services, spares := c.Upstream.withSpares()
 	cluster, _ := c.Vault.(tokens.Cluster)
+	agents := &agents{vault: c.Vault, every: c.CheckEvery, byKey: map[agentKey]*agent{}}
+	c.Vault = &scopeFallback{Vault: c.Vault}
 	return &Broker{
-		cfg: c, services: services, keepSpares: spares.Run,
-		agents: &agents{vault: c.Vault, every: c.CheckEvery, byID: map[string]*agent{}},
+		cfg: c, services: services, keepSpares: spares.Run, agents: agents,
 		tokens: tokens.Source{Cache: tokens.NewCache(), Cluster: cluster, Transport: c.Upstream.transport(), Explain: explainUpstream},
 	}
 }
@@ -84,10 +83,9 @@ var (
 
 // ServeHTTP sends one request on: the cluster decides, and only then the body is read.
 func (b *Broker) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	token := r.Header.Get(agentHeader)
-	r.Header.Del(agentHeader)
+	from := takeEnvelope(r)
 	if r.RequestURI == "/" {
-		b.serveAgent(w, r, token)
+		b.serveAgent(w, r, from)
 		return
 	}
 	if r.Method == http.MethodConnect || r.Method == http.MethodTrace { // TRACE repeats what was sent
@@ -109,32 +107,41 @@ func (b *Broker) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		writeError(w, err)
 		return
 	}
-	if token == "" || !utf8.ValidString(token) { // gRPC could not send it
-		writeError(w, errToken)
-		return
-	}
-	req := &hexrv1.UseRequest{AgentToken: token, Path: path, Method: r.Method, Host: to.host, Port: to.port, UrlPath: to.path}
-	used, err := b.cfg.Vault.Use(r.Context(), req)
+	req := &hexrv1.UseRequest{AgentToken: from.token, Scope: from.scope, Path: path, Method: r.Method, Host: to.host, Port: to.port, UrlPath: to.path}
+	used, agent, err := b.decide(r, req)
 	if err != nil {
-		if !countedForAgent(err) || r.Context().Err() != nil {
-			pause(r)
-		}
 		writeError(w, nameRequest(err, r.Method, to))
 		return
 	}
-	agent, err := parseToken(token)
-	if err != nil { // no node accepts such a token
-		writeError(w, errToken)
-		return
-	}
-	ctx, leave := b.agents.enter(r.Context(), agent)
-	defer leave()
+	ctx, use := b.agents.enter(r.Context(), agent, from.front, used.Receipt)
+	defer use.leave()
+	defer interruptWrites(ctx, w)()
 	used, access, err := b.withAccessToken(ctx, agent.ID, req, used)
 	if err != nil {
 		writeTokenError(w, r, nameRequest(err, r.Method, to))
 		return
 	}
+	use.receipt.Store(&used.Receipt) // the use may have been repeated
 	b.forward(w, r.WithContext(ctx), to, part, used, access)
+}
+
+// decide has the cluster decide and audit a use. It also returns the agent's token, which a node has then verified.
+func (b *Broker) decide(r *http.Request, req *hexrv1.UseRequest) (client.Used, *jwtsvid.SVID, error) {
+	if req.GetAgentToken() == "" || !utf8.ValidString(req.GetAgentToken()) { // gRPC could not send it
+		return client.Used{}, nil, errToken
+	}
+	used, err := b.cfg.Vault.Use(r.Context(), req)
+	if err != nil {
+		if !countedForAgent(err) || r.Context().Err() != nil {
+			pause(r)
+		}
+		return client.Used{}, nil, err
+	}
+	agent, err := parseToken(req.GetAgentToken())
+	if err != nil { // no node accepts such a token
+		return client.Used{}, nil, errToken
+	}
+	return used, agent, nil
 }
 
 // countedForAgent reports whether a use that the cluster refused has surely counted against an agent's limits. A node says
@@ -155,16 +162,16 @@ type hello struct {
 }
 
 // serveAgent answers a front with the broker's SPIFFE ID, the audience for its tokens. A POST also renews the token of the
-// agent's running requests. The broker has the cluster verify a token only if it needs it, because no agent is charged for that
+// front's running requests. The broker has the cluster verify a token only if it needs it, because no agent is charged for that
 // check.
-func (b *Broker) serveAgent(w http.ResponseWriter, r *http.Request, token string) {
-	if agent, err := parseToken(token); err == nil && r.Method == http.MethodPost && b.agents.need(agent) {
+func (b *Broker) serveAgent(w http.ResponseWriter, r *http.Request, from envelope) {
+	if agent, err := parseToken(from.token); err == nil && r.Method == http.MethodPost && b.agents.need(agent, from.front) {
 		defer pause(r) // after a check that passed, too: many calls can bring the same token at once
-		if err := b.cfg.Vault.CheckUse(r.Context(), token); err != nil {
+		if err := b.cfg.Vault.CheckUse(r.Context(), from.token); err != nil {
 			writeError(w, err)
 			return
 		}
-		b.agents.renew(agent)
+		b.agents.renew(agent, from.front)
 	}
 	writeJSON(w, http.StatusOK, hello{b.cfg.ID})
 }

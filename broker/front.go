@@ -2,12 +2,11 @@ package broker
 
 import (
 	"context"
+	"crypto/rand"
 	"crypto/subtle"
 	"net"
 	"net/http"
-	"net/http/httputil"
 	"net/netip"
-	"net/url"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -33,8 +32,11 @@ type FrontConfig struct {
 	Tunnels *Tunnels
 	// Allow refuses a request for the secret at path by returning a *client.Error. If it is nil, only the cluster decides.
 	Allow func(path string) error
+	// Scope returns the full scope in which the cluster must look for the secret at path. If it is nil or returns "", the cluster
+	// searches all of the agent's scopes. Brokers up to 0.2.0 ignore it.
+	Scope func(path string) string
 	// Roles are the program's other identities, by tag. A request whose placeholder ends in ~~TAG uses that entry's Dial, Broker,
-	// Token and Allow.
+	// Token, Allow and Scope.
 	Roles map[string]FrontConfig
 	// Postgres, if set, is a loopback listener for PostgreSQL clients. Their password is Key, a dot and a placeholder. Serve closes it.
 	Postgres net.Listener
@@ -44,6 +46,7 @@ type FrontConfig struct {
 // token. It never sees a value.
 type Front struct {
 	cfg     FrontConfig
+	id      string // random
 	broker  *http.Transport
 	token   agentToken
 	running atomic.Int64      // requests
@@ -52,7 +55,7 @@ type Front struct {
 
 // NewFront makes a front. Serve runs it.
 func NewFront(c FrontConfig) *Front {
-	f := &Front{cfg: c, broker: &http.Transport{
+	f := &Front{cfg: c, id: rand.Text(), broker: &http.Transport{
 		DialContext:         func(ctx context.Context, _, _ string) (net.Conn, error) { return c.Dial(ctx) },
 		MaxIdleConnsPerHost: 64, IdleConnTimeout: frontIdle, DisableCompression: true,
 	}}
@@ -115,17 +118,17 @@ func (f *Front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		f.tunnel(w, r)
 		return
 	}
-	key, uri := "", r.RequestURI
+	key, path := "", rawPath(r)
 	if f.cfg.Key != "" {
-		key, uri, _ = strings.Cut(strings.TrimPrefix(uri, "/"), "/")
-		uri = "/" + uri
+		key, path, _ = strings.Cut(strings.TrimPrefix(path, "/"), "/")
+		path = "/" + path
 	}
 	if !f.isKey(key) || !toLoopback(r) || fromOtherOrigin(r, "http://"+r.Host) {
 		writeError(w, errStranger)
 		return
 	}
 	r.Header.Del("Origin") // of a WebSocket library that made it from the base URL
-	f.forward(w, r, useDefault(r, uri))
+	f.forward(w, r, useDefault(r, path))
 }
 
 func (f *Front) isKey(key string) bool {
@@ -149,51 +152,4 @@ func toLoopback(r *http.Request) bool {
 func fromOtherOrigin(r *http.Request, own string) bool {
 	origin, site := r.Header.Get("Origin"), r.Header.Get("Sec-Fetch-Site")
 	return origin != "" && origin != own || site != "" && site != "same-origin"
-}
-
-// forward sends a request to the broker as /HOST/PATH?QUERY.
-func (f *Front) forward(w http.ResponseWriter, r *http.Request, uri string) {
-	to, err := url.ParseRequestURI(uri)
-	if err != nil || !strings.HasPrefix(uri, "/") {
-		writeError(w, badURL("the URL is not valid: use the base URL in this program's environment"))
-		return
-	}
-	// net/url encodes a path anew if it has a character such as |. That is harmless, unless it also turns a %2F into a slash.
-	if sent, _, _ := strings.Cut(uri, "?"); to.EscapedPath() != sent && strings.Contains(sent, "%") {
-		writeError(w, errRawPath)
-		return
-	}
-	to.Scheme, to.Host = "http", "broker"
-	sender, err := f.sender(r)
-	if err != nil {
-		writeError(w, err)
-		return
-	}
-	sender.send(w, r, to)
-}
-
-// send passes a request to the broker, with this front's token.
-func (f *Front) send(w http.ResponseWriter, r *http.Request, to *url.URL) {
-	token, err := f.token.get(r.Context())
-	if err != nil {
-		writeError(w, err)
-		return
-	}
-	f.running.Add(1)
-	defer f.running.Add(-1)
-	proxy := httputil.ReverseProxy{
-		Rewrite: func(p *httputil.ProxyRequest) {
-			p.Out.URL, p.Out.Host = to, to.Host
-			p.Out.Header.Set(agentHeader, token)
-		},
-		ModifyResponse: func(resp *http.Response) error {
-			if resp.Header.Get(errorHeader) != "" { // the proxy has removed what writeError said about the connection
-				resp.Header.Set("Connection", "close")
-			}
-			return nil
-		},
-		Transport: resender{f.broker, &f.token}, FlushInterval: -1, ErrorLog: noLog,
-		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) { writeError(w, errNoBroker) },
-	}
-	proxy.ServeHTTP(w, r)
 }

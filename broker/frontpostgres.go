@@ -69,6 +69,8 @@ func (p *postgresFront) handle(ctx context.Context, program net.Conn) error {
 		return err
 	}
 	_ = program.SetDeadline(time.Time{})
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://broker"+postgresURI, bytes.NewReader(startup.Packet))
 	if err != nil {
 		return err
@@ -82,11 +84,11 @@ func (p *postgresFront) handle(ctx context.Context, program net.Conn) error {
 		return errPassword
 	}
 	r.Header = http.Header{"Authorization": {named}, "Connection": {"Upgrade"}, "Upgrade": {postgresProtocol}}
-	sender, err := p.front.sender(r)
+	via, err := p.front.route(r)
 	if err != nil {
 		return err
 	}
-	return p.relay(r, sender, program)
+	return p.relay(r, via, program)
 }
 
 // cancel passes a cancel request on. Like a server, it does not say whether the key was right.
@@ -99,17 +101,10 @@ func (p *postgresFront) cancel(r *http.Request, key postgres.Key) {
 }
 
 // relay opens a session with the sender's token, and connects the program to it.
-func (p *postgresFront) relay(r *http.Request, sender *Front, program net.Conn) error {
-	token, err := sender.token.get(r.Context())
+func (p *postgresFront) relay(r *http.Request, via route, program net.Conn) error {
+	resp, err := via.send(r)
 	if err != nil {
 		return err
-	}
-	r.Header.Set(agentHeader, token)
-	sender.running.Add(1)
-	defer sender.running.Add(-1)
-	resp, err := resender{sender.broker, &sender.token}.RoundTrip(r)
-	if err != nil {
-		return errNoBroker
 	}
 	defer func() { _ = resp.Body.Close() }()
 	if resp.Header.Get("Content-Type") == postgresRefusal {
@@ -121,7 +116,7 @@ func (p *postgresFront) relay(r *http.Request, sender *Front, program net.Conn) 
 		return errOldBroker
 	}
 	key := postgres.Key(resp.Header.Get(cancelKeyHeader))
-	p.senders.Store(key, sender)
+	p.senders.Store(key, via.sender)
 	defer p.senders.Delete(key)
 	join(r.Context(), program, session)
 	return nil

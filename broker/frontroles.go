@@ -12,25 +12,33 @@ import (
 var errUnknownRole = &client.Error{Code: codes.PermissionDenied, Reason: "NO_ROLE",
 	Message: "the placeholder belongs to no role of this program: a role's placeholder is valid only for the run that created it"}
 
-// sender returns the front whose token a request gets: that of the role in its placeholder, or else f. It fails if that front
-// may not use the secret.
-func (f *Front) sender(r *http.Request) (*Front, error) {
+// route is how a request goes to the broker.
+type route struct {
+	sender *Front // whose token it gets
+	scope  string // that must hold its secret; empty: any
+}
+
+// route chooses the role in the request's placeholder as the sender, or else f. It fails if the sender may not use the secret.
+func (f *Front) route(r *http.Request) (route, error) {
+	via := route{sender: f}
 	named := secretsOf(r)
 	if len(named) == 0 {
-		return f, nil // the broker explains what is missing
+		return via, nil // the broker explains what is missing
 	}
 	if len(named) > 1 {
-		return nil, errTwoSecrets
+		return route{}, errTwoSecrets
 	}
-	sender := f
 	path, tag, tagged := strings.Cut(named[0], "//")
 	if tagged {
-		if sender = f.roles[tag]; sender == nil {
-			return nil, errUnknownRole
+		if via.sender = f.roles[tag]; via.sender == nil {
+			return route{}, errUnknownRole
 		}
 	}
-	if sender.cfg.Allow == nil {
-		return sender, nil
+	if scope := via.sender.cfg.Scope; scope != nil {
+		via.scope = scope(path)
 	}
-	return sender, sender.cfg.Allow(path)
+	if allow := via.sender.cfg.Allow; allow != nil {
+		return via, allow(path)
+	}
+	return via, nil
 }

@@ -45,7 +45,7 @@ func (f *Front) ask(ctx context.Context, method, token string, answer *hello) er
 	if err != nil {
 		return err
 	}
-	r.Header.Set(agentHeader, token)
+	envelope{token: token, front: f.id}.addTo(r)
 	resp, err := f.broker.RoundTrip(r)
 	if err != nil {
 		return errNoBroker
@@ -57,11 +57,12 @@ func (f *Front) ask(ctx context.Context, method, token string, answer *hello) er
 	return nil
 }
 
-// renewToken gives the broker a newer token while requests run, since a request may outlive its own.
+// renewToken gives the broker the latest token while requests run, since a request may outlive its own. It repeats the token every
+// second, because a request with the previous one may reach the broker later.
 func (f *Front) renewToken(ctx context.Context) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
-	for told := ""; ; {
+	for {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
@@ -70,9 +71,8 @@ func (f *Front) renewToken(ctx context.Context) {
 		if f.running.Load() == 0 {
 			continue
 		}
-		token, err := f.token.get(ctx)
-		if err == nil && token != told && f.ask(ctx, http.MethodPost, token, &hello{}) == nil {
-			told = token
+		if token, err := f.token.get(ctx); err == nil {
+			_ = f.ask(ctx, http.MethodPost, token, &hello{})
 		}
 	}
 }

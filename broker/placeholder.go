@@ -75,12 +75,12 @@ func secretsOf(r *http.Request) []string {
 	return slices.Compact(paths)
 }
 
-// useDefault removes a leading /PLACEHOLDER from the URI of a request to the front. The request uses that secret unless it names
+// useDefault removes a leading /PLACEHOLDER from the path of a request to the front. The request uses that secret unless it names
 // another. Such a base URL serves libraries that prefer some other variable to the one with the placeholder.
-func useDefault(r *http.Request, uri string) string {
-	first, rest, _ := strings.Cut(strings.TrimPrefix(uri, "/"), "/")
+func useDefault(r *http.Request, path string) string {
+	first, rest, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
 	if !strings.HasPrefix(first, hexrv1.PlaceholderMark) {
-		return uri
+		return path
 	}
 	if len(secretsOf(r)) == 0 {
 		r.Header.Set("Authorization", first)

@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"sync"
 	"time"
-	"unicode/utf8"
 
 	"google.golang.org/grpc/codes"
 
@@ -70,26 +69,19 @@ func (h *postgresHandler) serve(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// connect has the cluster decide and audit one connection, and relays it for as long as the agent may use secrets.
+// connect has the cluster decide and audit one connection, and relays it for as long as the agent may use its secret.
 func (h *postgresHandler) connect(w http.ResponseWriter, r *http.Request, startup postgres.Startup) error {
+	from := takeEnvelope(r)
 	path, err := secretOf(r)
 	if err != nil {
 		return err
 	}
-	token := r.Header.Get(agentHeader)
-	agent, err := parseToken(token)
-	if err != nil || !utf8.ValidString(token) {
-		return errToken
-	}
-	used, err := h.broker.cfg.Vault.Use(r.Context(), &hexrv1.UseRequest{AgentToken: token, Path: path, Database: startup.Database})
+	used, agent, err := h.broker.decide(r, &hexrv1.UseRequest{AgentToken: from.token, Scope: from.scope, Path: path, Database: startup.Database})
 	if err != nil {
-		if !countedForAgent(err) || r.Context().Err() != nil {
-			pause(r)
-		}
 		return err
 	}
-	ctx, leave := h.broker.agents.enter(r.Context(), agent)
-	defer leave()
+	ctx, use := h.broker.agents.enter(r.Context(), agent, from.front, used.Receipt)
+	defer use.leave()
 	session, err := h.network.Login(ctx, used, startup)
 	if err != nil {
 		return err

@@ -10,14 +10,9 @@ import (
 // maxResent bounds the request bodies that a front holds in memory, to send them again.
 const maxResent = 1 << 20
 
-// resender is the front's transport to the broker. Removing a member revokes the agent tokens that it signed. So if the
-// cluster refuses the token, resender repeats the request with a new one. The service has not seen the first attempt.
-type resender struct {
-	broker http.RoundTripper
-	token  *agentToken
-}
-
-func (s resender) RoundTrip(r *http.Request) (resp *http.Response, err error) {
+// sendWithRetry repeats a request with a new token if the cluster refuses the first, because removing a member revokes the agent
+// tokens that it signed. The service has not seen the first attempt.
+func (f *Front) sendWithRetry(r *http.Request, e envelope) (resp *http.Response, err error) {
 	var body []byte
 	if r.ContentLength > 0 && r.ContentLength <= maxResent && r.Header.Get("Expect") == "" {
 		if body, err = io.ReadAll(r.Body); err != nil {
@@ -26,18 +21,19 @@ func (s resender) RoundTrip(r *http.Request) (resp *http.Response, err error) {
 	}
 	send := func(token string) (*http.Response, error) {
 		r := r.Clone(r.Context())
-		r.Header.Set(agentHeader, token)
+		e.token = token
+		e.addTo(r)
 		if body != nil {
 			r.Body = io.NopCloser(bytes.NewReader(body))
 		}
-		return s.broker.RoundTrip(r)
+		return f.broker.RoundTrip(r)
 	}
-	first := r.Header.Get(agentHeader)
+	first := e.token
 	if resp, err = send(first); err != nil || resp.Header.Get(errorHeader) != "BAD_AGENT_TOKEN" {
 		return resp, err
 	}
-	s.token.refused()
-	switch second, _ := s.token.get(r.Context()); {
+	f.token.refused()
+	switch second, _ := f.token.get(r.Context()); {
 	case second == "" || second == first:
 	case r.Body != nil && body == nil: // only the program can send this body again
 		resp.StatusCode = http.StatusServiceUnavailable

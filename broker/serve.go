@@ -21,6 +21,8 @@ const (
 	upstreamIdle = 30 * time.Second
 	// drainTime is how long running requests have to finish when the process is told to end.
 	drainTime = 5 * time.Second
+	// farewellTime is how long an aborted request has to tell its program why.
+	farewellTime = 500 * time.Millisecond
 )
 
 // noLog is for net/http, whose lines quote URLs.
@@ -56,4 +58,19 @@ func serve(ctx context.Context, l net.Listener, h http.Handler) error {
 	}
 	<-ended
 	return nil
+}
+
+// interruptWrites makes writes to w fail soon after ctx ends, so that a program can't keep a handler by not reading. The handler
+// must call stop before it returns.
+func interruptWrites(ctx context.Context, w http.ResponseWriter) (stop func()) {
+	done := make(chan struct{})
+	cancel := context.AfterFunc(ctx, func() {
+		defer close(done)
+		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(farewellTime))
+	})
+	return func() {
+		if !cancel() {
+			<-done
+		}
+	}
 }

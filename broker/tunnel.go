@@ -156,7 +156,7 @@ func (f *Front) serveTunnel(ctx context.Context, conn net.Conn, to string) {
 		case hasPlaceholder && fromOtherOrigin(r, "https://"+r.Host): // the browser gave the proxy's password, and placeholders can be guessed
 			writeError(w, errStranger)
 		case hasPlaceholder || f.cfg.Tunnels.denyOthers:
-			f.forward(w, r, "/"+to+r.RequestURI)
+			f.forward(w, r, "/"+to+rawPath(r))
 		case challenge:
 			writeError(w, errNoCredentials)
 		default:

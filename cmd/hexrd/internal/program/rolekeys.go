@@ -44,6 +44,7 @@ func (a *Access) routeRoles(ctx context.Context, cfg *Config, front *broker.Fron
 		}
 		return nil
 	}
+	front.Scope = rs.sharedScope
 	all := cfg.roleVariables(rs, front, base)
 	var private []string
 	placeholders := map[string]map[string]string{}

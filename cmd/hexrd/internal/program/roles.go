@@ -93,6 +93,15 @@ func (rs roles) share(path string) bool {
 	return first != nil && !slices.ContainsFunc(rs, func(r *role) bool { return r.secrets.all[path].GetScope() != first.GetScope() })
 }
 
+// sharedScope returns the scope in which several roles found the secret at path, and "" for a single role. Whatever reads it for all
+// of them must name that scope, or a later put in the reading role's own scope would reach the others.
+func (rs roles) sharedScope(path string) string {
+	if len(rs) == 1 {
+		return ""
+	}
+	return rs[0].secrets.all[path].GetScope()
+}
+
 // brokered returns the brokered keys of all roles.
 func (rs roles) brokered() (keys []*hexrv1.SecretInfo) {
 	for _, r := range rs {
@@ -147,7 +156,7 @@ func (cfg *Config) checkShared(rs roles, files *Files) error {
 		if rs.have(path) && !rs.share(path) {
 			return errNotShared("--file", names[0])
 		}
-		files.scopes[path] = rs[0].secrets.all[path].GetScope()
+		files.scopes[path] = rs.sharedScope(path)
 	}
 	for _, path := range cfg.Clouds {
 		if rs.main() == nil || rs.have(path) && !rs.share(path) {

@@ -1,0 +1,80 @@
+package broker
+
+import (
+	"bufio"
+	"context"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/spiffe/go-spiffe/v2/spiffeid"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/test/bufconn"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/testcluster"
+)
+
+// useFunc is a cluster that only decides uses.
+type useFunc func(*hexrv1.UseRequest) (client.Used, error)
+
+func (f useFunc) Use(_ context.Context, req *hexrv1.UseRequest) (client.Used, error) { return f(req) }
+func (useFunc) CheckUse(context.Context, string) error                               { return nil }
+
+// FuzzFrontAndBrokerAgree checks that a broker asks only for the secret that the front allowed, and for the same role.
+func FuzzFrontAndBrokerAgree(f *testing.F) {
+	for _, uri := range []string{
+		"/a.example/x", "/a.example/x?k=hexr%7Eb", "/hexr~a/a.example/x?k=hexr~b~~tag", "/hexr~a~~tag/a.example/",
+		"/hexr~?%/a.example/x?k=hexr%7Eb", "/hexr~a?%/a.example/x?k=hexr%7Eb", "/a.example/?%;k=hexr%7Eb#hexr~c",
+	} {
+		for _, headers := range []string{
+			"Accept: */*", "Authorization: Basic eDpoZXhyfmE=", "X-Key: hexr~a\r\nConnection: x-key, authorization",
+			"Hexr-Agent-Token: hexr~a\r\nHexr-Agent-Token: scope=x", "Upgrade: hexr~a\r\nConnection: upgrade", "User-Agent: a\r\nUser-Agent: hexr~a",
+		} {
+			f.Add(uri, headers)
+		}
+	}
+	type use struct{ token, path string }
+	var allowed, asked atomic.Value
+	b := New(Config{Vault: useFunc(func(req *hexrv1.UseRequest) (client.Used, error) {
+		asked.Store(use{req.GetAgentToken(), req.GetPath()})
+		return client.Used{}, &client.Error{Code: codes.NotFound, Reason: "NOT_FOUND"}
+	})})
+	between, ca := bufconn.Listen(64<<10), testcluster.NewAuthority(f).CA
+	var serving sync.WaitGroup
+	serving.Go(func() { _ = b.Serve(f.Context(), between) })
+	f.Cleanup(serving.Wait)
+	role := func(agent string) FrontConfig {
+		token, err := ca.MintJWT(spiffeid.RequireFromPath(testcluster.Domain, agent), []string{"broker"}, 24*time.Hour)
+		return FrontConfig{
+			Dial: between.DialContext, Broker: "broker", Key: "KEY",
+			Token: func(context.Context, string) (string, error) { return token, err },
+			Allow: func(path string) error { allowed.Store(use{token, path}); return nil },
+		}
+	}
+	cfg := role(agentPath)
+	cfg.Roles = map[string]FrontConfig{"tag": role("/agent/acme/bot/writer")}
+	front := NewFront(cfg)
+	try := func(uri, headers string) (atFront, atBroker use) {
+		allowed.Store(use{})
+		asked.Store(use{})
+		text := "GET /KEY" + uri + " HTTP/1.1\r\nHost: localhost\r\n" + headers + "\r\n\r\n"
+		if r, err := http.ReadRequest(bufio.NewReader(strings.NewReader(text))); err == nil && r.ContentLength == 0 {
+			front.ServeHTTP(httptest.NewRecorder(), r)
+		}
+		return allowed.Load().(use), asked.Load().(use)
+	}
+	if _, got := try("/a.example/", "X-Key: hexr~a"); got.path != "a" {
+		f.Fatalf("an ordinary request makes the broker ask for %q", got.path)
+	}
+	f.Fuzz(func(t *testing.T, uri, headers string) {
+		if atFront, atBroker := try(uri, headers); atBroker != (use{}) && atBroker != atFront {
+			t.Errorf("the front allowed %q, and the broker asked for %q; same role: %t", atFront.path, atBroker.path, atFront.token == atBroker.token)
+		}
+	})
+}

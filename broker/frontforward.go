@@ -1,0 +1,82 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/http/httputil"
+	"net/url"
+	"strings"
+
+	"github.com/hexrdev/hexrd/client"
+)
+
+// rawPath returns a request's path as it was sent.
+func rawPath(r *http.Request) string {
+	path, _, _ := strings.Cut(r.RequestURI, "?")
+	return path
+}
+
+// forward sends a request to the broker with the path /HOST/PATH, and with its query unchanged.
+func (f *Front) forward(w http.ResponseWriter, r *http.Request, path string) {
+	to, err := url.ParseRequestURI(path)
+	if err != nil || !strings.HasPrefix(path, "/") {
+		writeError(w, badURL("the URL is not valid: use the base URL in this program's environment"))
+		return
+	}
+	// net/url encodes a path anew if it has a character such as |. That is harmless, unless it also turns a %2F into a slash.
+	if to.EscapedPath() != path && strings.Contains(path, "%") {
+		writeError(w, errRawPath)
+		return
+	}
+	to.Scheme, to.Host, to.RawQuery = "http", "broker", r.URL.RawQuery
+	ctx, cancel := context.WithCancel(r.Context())
+	defer cancel()
+	proxy := httputil.ReverseProxy{
+		Rewrite: func(p *httputil.ProxyRequest) {
+			p.Out.URL, p.Out.Host = to, to.Host
+			p.Out.Header.Del(agentHeader)
+		},
+		ModifyResponse: func(resp *http.Response) error {
+			if resp.Header.Get(errorHeader) != "" { // the proxy has removed what writeError said about the connection
+				resp.Header.Set("Connection", "close")
+			}
+			return nil
+		},
+		Transport: checkedTransport{f}, FlushInterval: -1, ErrorLog: noLog,
+		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
+			if !errors.As(err, new(*client.Error)) {
+				err = errNoBroker
+			}
+			writeError(w, err)
+		},
+	}
+	proxy.ServeHTTP(w, r.WithContext(ctx))
+}
+
+// checkedTransport checks a request as it leaves, after all rewriting, so that the broker reads what was checked.
+type checkedTransport struct{ front *Front }
+
+func (t checkedTransport) RoundTrip(out *http.Request) (*http.Response, error) {
+	via, err := t.front.route(out)
+	if err != nil {
+		return nil, err
+	}
+	return via.send(out)
+}
+
+// send passes a request to the broker. The sender renews its token there until the request's context ends.
+func (via route) send(out *http.Request) (*http.Response, error) {
+	f := via.sender
+	token, err := f.token.get(out.Context())
+	if err != nil {
+		return nil, err
+	}
+	f.running.Add(1)
+	context.AfterFunc(out.Context(), func() { f.running.Add(-1) })
+	resp, err := f.sendWithRetry(out, envelope{token: token, front: f.id, scope: via.scope})
+	if err != nil {
+		return nil, errNoBroker
+	}
+	return resp, nil
+}

@@ -1,0 +1,160 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/test/bufconn"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/testcluster"
+)
+
+// countedChecks is a broker's client that counts its checks.
+type countedChecks struct {
+	*client.Client
+	begun atomic.Int64
+}
+
+func (c *countedChecks) CheckReceipts(ctx context.Context, token string, receipts []string) (map[string]error, error) {
+	c.begun.Add(1)
+	return c.Client.CheckReceipts(ctx, token, receipts)
+}
+
+// openStream starts an endless response, and returns a function that reports whether it was cut off.
+func openStream(t *testing.T, url, path string) (cut func() bool) {
+	t.Helper()
+	r := request(t, "GET", url, "")
+	r.Header.Set("Authorization", Placeholder(path))
+	resp, err := program.Do(r) //nolint:bodyclose // the reader below does
+	if err != nil || resp.StatusCode != http.StatusOK {
+		t.Fatal(resp, err)
+	}
+	var failed atomic.Bool
+	go func() {
+		defer func() { _ = resp.Body.Close() }()
+		_, err := io.Copy(io.Discard, resp.Body)
+		failed.Store(err != nil)
+	}()
+	return failed.Load
+}
+
+func TestUsesEndWithTheirSecretOrAgent(t *testing.T) {
+	t.Parallel()
+	s, ctx := newStage(t), t.Context()
+	must := func(_ any, err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	must(s.Operator.AddIdentity(ctx, &hexrv1.IdentityRule{Id: "spiffe://hexr.cloud/ns/{tenant}/sa/{agent}", Class: "agent"}))
+	checks, provisioner := &countedChecks{Client: s.Client(brokerPath)}, s.Client("/hexr/provisioner/acme/ci")
+	b := New(Config{Vault: checks, ID: "spiffe://hexr.cloud" + brokerPath, Upstream: s.upstream, CheckEvery: 20 * time.Millisecond})
+	s.socket = serveUntilEnd(t, "unix", s.socket+"2", b.Serve)
+	s.base = s.startFront(t, "/ns/acme/sa/bot", FrontConfig{Key: "KEY"}) + "/KEY"
+	s.services.answers(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("Upgrade") != "" {
+			echoLines(w)
+			return
+		}
+		_ = http.NewResponseController(w).Flush()
+		<-r.Context().Done()
+	})
+	socket, other := openWebSocket(t, s), openStream(t, s.base+"/api.other.com/", "api-keys/other")
+	echo := func() error {
+		before := checks.begun.Load()
+		testcluster.Until(t, "a whole check", func() bool { return checks.begun.Load() > before+1 })
+		_, _ = socket.WriteString("ping\n")
+		_ = socket.Flush()
+		_, err := socket.ReadString('\n')
+		return err
+	}
+
+	must(provisioner.Rotate(ctx, "api-keys/openai", client.RotateOptions{Scope: ownScope, Value: []byte(realKey + "2"), Grace: new(time.Duration)}))
+	if err := echo(); err != nil {
+		t.Errorf("a rotation closed the WebSocket: %v", err)
+	}
+	stream := openStream(t, s.base+"/api.openai.com/v1/x", "api-keys/openai")
+	must(provisioner.Delete(ctx, "api-keys/openai", ownScope))
+	testcluster.Until(t, "a deletion to cut the stream", stream)
+	testcluster.Until(t, "a deletion to close the WebSocket", func() bool { return echo() != nil })
+	if other() {
+		t.Error("a deletion cut the stream of another secret")
+	}
+	must(s.Operator.AddIdentity(ctx, &hexrv1.IdentityRule{Id: "spiffe://hexr.cloud/ns/acme/sa/bot", Class: "agent", Tenant: "acme", Agent: "quarantine"}))
+	testcluster.Until(t, "a remap to cut the stream", other)
+}
+
+// expiries is a cluster that refuses only expired tokens.
+type expiries struct{ Vault }
+
+func (expiries) CheckUse(_ context.Context, token string) error {
+	if svid, err := parseToken(token); err == nil && time.Now().Before(svid.Expiry) {
+		return nil
+	}
+	return client.ErrUnauthenticated
+}
+
+// Three processes have the same SPIFFE ID. One can't get another token, one can, and one runs a front of 0.2.0.
+func TestEachFrontRenewsOnlyItsOwnUses(t *testing.T) {
+	ca := testcluster.NewAuthority(t).CA
+	synctest.Test(t, func(t *testing.T) {
+		b, between, begin := New(Config{Vault: expiries{}}), bufconn.Listen(64<<10), time.Now()
+		var tasks sync.WaitGroup
+		t.Cleanup(tasks.Wait)
+		tasks.Go(func() { _ = b.Serve(t.Context(), between) })
+		run := func(front string, life time.Duration) context.Context {
+			ctx, use := b.agents.enter(t.Context(), mint(t, ca, life), front, "")
+			t.Cleanup(use.leave)
+			return ctx
+		}
+		// start runs a front that gets tokens of a minute until the deadline. They replace one of an hour.
+		start := func(until time.Duration) context.Context {
+			f := NewFront(FrontConfig{
+				Broker: "broker", Dial: between.DialContext,
+				Token: func(context.Context, string) (string, error) {
+					if time.Since(begin) > until {
+						return "", errors.New("no identity")
+					}
+					return mint(t, ca, time.Minute).Marshal(), nil
+				},
+			})
+			f.running.Add(1)
+			tasks.Go(func() { _ = f.Serve(t.Context(), bufconn.Listen(1)) })
+			return run(f.id, time.Hour)
+		}
+		revoked, twin, old := start(time.Second), start(time.Hour), run("", time.Minute)
+		tell(t, b, mint(t, ca, 2*time.Minute))
+		for i, use := range []context.Context{revoked, old} {
+			<-use.Done()
+			if late := time.Since(begin) - time.Duration(i+1)*time.Minute; late < 0 || late > 6*time.Second {
+				t.Errorf("use %d ended %s after its token", i, late)
+			}
+		}
+		if twin.Err() != nil {
+			t.Errorf("the use of a front that renews: %v", context.Cause(twin))
+		}
+	})
+}
+
+func TestUsesOutlastAnElection(t *testing.T) {
+	ca := testcluster.NewAuthority(t).CA
+	synctest.Test(t, func(t *testing.T) {
+		b, begin := New(Config{Vault: &counter{refusal: &client.Error{Code: codes.Unavailable, Reason: "NO_LEADER"}}}), time.Now()
+		ctx, use := b.agents.enter(t.Context(), mint(t, ca, time.Hour), "front", "")
+		defer use.leave()
+		if <-ctx.Done(); time.Since(begin) < 30*time.Second || time.Since(begin) > 35*time.Second {
+			t.Errorf("without a quorum, a use ended after %s", time.Since(begin))
+		}
+	})
+}

@@ -1,0 +1,84 @@
+package broker
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+
+	"google.golang.org/grpc/codes"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/credential"
+	"github.com/hexrdev/hexrd/internal/testcluster"
+)
+
+const mainScope = "spiffe://hexr.cloud" + agentPath
+
+// A key in main's scope hides each kind of shared secret from main, but not from a front that expects the shared one.
+func TestFrontChoosesTheScope(t *testing.T) {
+	t.Parallel()
+	s := &stage{Cluster: testcluster.Start(t, 1), services: startServices(t, "api.openai.com", "auth.openai.com", "api.other.com")}
+	s.socket = s.startBroker(t, s.services.upstream())
+	shared := s.startFront(t, agentPath, FrontConfig{Scope: func(string) string { return ownScope }})
+	own, provisioner := s.startFront(t, agentPath, FrontConfig{}), s.Client("/hexr/provisioner/acme/ci")
+	both := &hexrv1.Binding{Targets: []*hexrv1.Target{bearer("api.openai.com", ""), bearer("api.other.com", "")}}
+	s.put(t, "key", realKey, both)
+	s.putGrant(t, credential.Grant{RefreshToken: "refresh-1"})
+	role := &hexrv1.CloudRole{Provider: "openai", Settings: map[string]string{"service_account_id": "account", "identity_provider_id": "id"}}
+	if _, err := provisioner.Put(t.Context(), "role", nil, client.PutOptions{Scope: ownScope, Role: role}); err != nil {
+		t.Fatal(err)
+	}
+	for path, c := range map[string]struct {
+		host, want string
+		service    http.HandlerFunc
+	}{
+		"key":       {"api.openai.com", realKey, nil},
+		"exchanged": {"api.other.com", "access-1", new(rotating).ServeHTTP},
+		"role":      {"api.openai.com", "access-1234567890", (&exchanger{keys: s.issuer(t)}).ServeHTTP},
+	} {
+		if _, err := provisioner.Put(t.Context(), path, []byte(otherKey), client.PutOptions{Scope: mainScope, Binding: both}); err != nil {
+			t.Fatal(err)
+		}
+		s.services.answers(t, c.service)
+		for base, want := range map[string]string{shared: c.want, own: otherKey} {
+			r := request(t, "GET", base+"/"+c.host+"/v1/x", "")
+			r.Header.Set("Authorization", Placeholder(path))
+			envelope{token: "forged", scope: mainScope}.addTo(r)
+			got, seen := send(t, r), s.services.take()
+			if got.reason != "" || seen[len(seen)-1].Header.Get("Authorization") != "Bearer "+want || strings.Contains(fmt.Sprint(seen), "Hexr-") {
+				t.Errorf("%s: %s; the service got %v, want %s", path, got.body, seen, want)
+			}
+		}
+	}
+	writer := s.startFront(t, "/agent/acme/bot/writer", FrontConfig{Scope: func(string) string { return mainScope }})
+	s.refused(t, "another role's scope", send(t, exchangedRequest(t, writer, "/")), "DENIED")
+}
+
+func TestScopesBelowLevel2(t *testing.T) {
+	found, receipt, surveys := ownScope, "", 0
+	vault := &scopeFallback{Vault: useFunc(func(req *hexrv1.UseRequest) (client.Used, error) {
+		switch {
+		case req.GetScope() == "":
+			return client.Used{Scope: found, Receipt: receipt}, nil
+		case receipt != "":
+			return client.Used{Scope: req.GetScope(), Receipt: receipt}, nil
+		}
+		surveys++
+		return client.Used{}, &client.Error{Code: codes.FailedPrecondition, Reason: "UPGRADE_NEEDED"}
+	})}
+	req := &hexrv1.UseRequest{Scope: ownScope}
+	for range 2 {
+		if used, err := vault.Use(t.Context(), req); err != nil || used.Scope != ownScope || surveys != 1 {
+			t.Errorf("the shared key: %q, %v, after %d surveys", used.Scope, err, surveys)
+		}
+	}
+	found = mainScope
+	_, err := vault.Use(t.Context(), req)
+	wantReason(t, "main's key", err, "NO_ROLE")
+	receipt = "level 2"
+	if used, err := vault.Use(t.Context(), req); err != nil || used.Scope != ownScope {
+		t.Errorf("after the upgrade: %q, %v", used.Scope, err)
+	}
+}
