@@ -45,6 +45,7 @@ type Broker struct {
 	services   *http.Transport
 	agents     *agents
 	tokens     tokens.Source
+	ranges     rangeBudget
 	keepSpares func(context.Context)
 }
 
@@ -122,6 +123,10 @@ func (b *Broker) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	use.receipt.Store(&used.Receipt) // the use may have been repeated
+	if part != nil {
+		part.buffer = rangeBuffer{budget: &b.ranges, agent: agent.ID}
+		defer part.buffer.release()
+	}
 	b.forward(w, r.WithContext(ctx), to, part, used, access)
 }
 

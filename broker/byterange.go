@@ -1,7 +1,6 @@
 package broker
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"io"
@@ -19,11 +18,12 @@ import (
 // byteRange is the part of a response that a program asked for. The service never sees it, because an agent could fetch an echoed
 // key in pieces too short for the mask. Instead the broker masks the response from its start, and cuts the range out of the result.
 type byteRange struct {
-	first, last int64  // inclusive; a negative first counts from the end
-	ifRange     string // the range applies only to a response with this ETag or Last-Modified
+	first, last int64       // inclusive; a negative first counts from the end
+	ifRange     string      // the range applies only to a response with this ETag or Last-Modified
+	buffer      rangeBuffer // for a response without Content-Length
 }
 
-// maxMeasured is how much of a response without Content-Length the broker buffers to learn its size.
+// maxMeasured is how much of a response without Content-Length the broker reads to learn its size.
 const maxMeasured = 8 << 20
 
 var (
@@ -55,7 +55,7 @@ func parseRange(r *http.Request) (*byteRange, error) {
 	case ends[2] == "":
 		last = math.MaxInt64
 	}
-	return &byteRange{first, last, r.Header.Get("If-Range")}, nil
+	return &byteRange{first: first, last: last, ifRange: r.Header.Get("If-Range")}, nil
 }
 
 // appliesTo reports whether the program expects only a part of this response.
@@ -74,7 +74,7 @@ func (b *byteRange) cut(resp *http.Response) error {
 	if !b.appliesTo(resp) {
 		return nil
 	}
-	body, size, err := measure(resp)
+	body, offset, size, err := b.measure(resp)
 	if err != nil {
 		return err
 	}
@@ -86,7 +86,7 @@ func (b *byteRange) cut(resp *http.Response) error {
 		resp.StatusCode, resp.ContentLength = http.StatusRequestedRangeNotSatisfiable, 0
 		resp.Header.Set("Content-Range", fmt.Sprintf("bytes */%d", size))
 	} else {
-		if _, err := io.CopyN(io.Discard, body, first); err != nil {
+		if _, err := io.CopyN(io.Discard, body, first-offset); err != nil {
 			return err
 		}
 		resp.StatusCode, resp.ContentLength = http.StatusPartialContent, last-first+1
@@ -103,14 +103,21 @@ func (b *byteRange) cut(resp *http.Response) error {
 	return nil
 }
 
-// measure returns a response's body and its size.
-func measure(resp *http.Response) (io.Reader, int64, error) {
+// measure returns a response's size, and its body from an offset at or before the range. To learn the size it may have to read
+// the whole response, of which it buffers only what can be in the range.
+func (b *byteRange) measure(resp *http.Response) (body io.Reader, offset, size int64, err error) {
 	if resp.ContentLength >= 0 {
-		return resp.Body, resp.ContentLength, nil
+		return resp.Body, 0, resp.ContentLength, nil
 	}
-	whole, err := io.ReadAll(io.LimitReader(resp.Body, maxMeasured+1))
-	if len(whole) > maxMeasured {
-		return nil, 0, errUnmeasured
+	offset = min(max(b.first, 0), maxMeasured)
+	for _, piece := range []struct {
+		to  io.Writer
+		end int64
+	}{{io.Discard, offset}, {&b.buffer, min(b.last, maxMeasured-1) + 1}, {io.Discard, maxMeasured + 1}} {
+		n, err := io.Copy(piece.to, io.LimitReader(resp.Body, piece.end-size))
+		if size += n; err != nil || size < piece.end {
+			return &b.buffer.blocks, offset, size, err
+		}
 	}
-	return bytes.NewReader(whole), int64(len(whole)), err
+	return nil, 0, 0, errUnmeasured
 }

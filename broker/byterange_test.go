@@ -1,13 +1,19 @@
 package broker
 
 import (
+	"bytes"
+	"context"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/unixsocket"
 )
 
 // testRanges compares the broker's answers with those of net/http for the masked content.
@@ -63,14 +69,53 @@ func testRanges(t *testing.T, s *stage) {
 	}
 }
 
+// Programs that don't read hold a bounded share of the buffers, and lose it when they are blocked.
+func TestRangeBudget(t *testing.T) {
+	t.Parallel()
+	s, file := newStage(t), bytes.Repeat([]byte("-------\n"), maxMeasured/8)
+	s.services.answers(t, func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(file) })
+	// Without a front, no socket's buffer is large enough for the response.
+	direct := &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return unixsocket.Dial(ctx, s.socket) }}
+	stall := func(role string) int {
+		token, err := s.token("/agent/acme/bot/"+role, "spiffe://hexr.cloud"+brokerPath)
+		if err != nil {
+			t.Fatal(err)
+		}
+		r := request(t, "GET", "http://broker/api.openai.com/v1/file", "")
+		r.Header.Set("Range", "bytes=1-")
+		r.Header.Set(agentHeader, token)
+		resp, err := direct.RoundTrip(r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = resp.Body.Close() })
+		return resp.StatusCode
+	}
+	var got []int
+	for _, role := range "aaaaabbbbc" {
+		got = append(got, stall(string(role)))
+	}
+	if want := "[206 206 206 206 429 206 206 206 206 429]"; fmt.Sprint(got) != want {
+		t.Errorf("statuses %v, want %s", got, want)
+	}
+	if err := s.Operator.Block(t.Context(), "spiffe://hexr.cloud/agent/acme/bot/a"); err != nil {
+		t.Fatal(err)
+	}
+	testcluster.Until(t, "room for another agent", func() bool { return stall("c") == http.StatusPartialContent })
+}
+
 // FuzzRange checks that a partial response holds the bytes that its Content-Range names.
 func FuzzRange(f *testing.F) {
 	for _, part := range []string{"bytes=1-2", "bytes=-99999999999999999999", "bytes=1-99999999999999999999"} {
-		f.Add(part, "content")
+		f.Add(part, "content", false)
+		f.Add(part, "content", true)
 	}
-	f.Fuzz(func(t *testing.T, asked, content string) {
+	f.Fuzz(func(t *testing.T, asked, content string, chunked bool) {
 		part, _ := parseRange(&http.Request{Method: http.MethodGet, Header: http.Header{"Range": {asked}}})
 		resp := &http.Response{StatusCode: http.StatusOK, Header: http.Header{}, ContentLength: int64(len(content)), Body: io.NopCloser(strings.NewReader(content))}
+		if chunked && part != nil {
+			resp.ContentLength, part.buffer.budget = -1, new(rangeBudget)
+		}
 		if err := part.cut(resp); err != nil {
 			t.Fatal(err)
 		}
