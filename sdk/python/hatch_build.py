@@ -1,9 +1,11 @@
-"""Puts the hexrd program into the wheel, built from this repository for the platform of GOOS and GOARCH."""
+"""Puts the hexrd program and its licences into the wheel, built from this repository for the platform of GOOS and GOARCH."""
 
 import json
 import os
 import shutil
 import subprocess
+import sys
+import tempfile
 from pathlib import Path
 from typing import Any
 
@@ -28,13 +30,21 @@ class Program(BuildHookInterface):  # type: ignore[type-arg]
             )
         target = json.loads(subprocess.check_output(["go", "env", "-json", "GOOS", "GOARCH"]))
         system, processor = target["GOOS"], target["GOARCH"]
-        program = Path(self.directory) / f"hexrd-{system}-{processor}"
+        if (system, processor) not in PLATFORMS:
+            raise SystemExit(f"hexrd does not support {system}/{processor}: use Linux or macOS, on amd64 or arm64")
+        self.built = tempfile.TemporaryDirectory()
+        program, licenses = Path(self.built.name, "hexrd"), Path(self.built.name, "licenses")
         subprocess.run(
             ["go", "build", "-trimpath", "-ldflags=-s -w", "-o", program, "./cmd/hexrd"],
             cwd=REPOSITORY,
             env={**os.environ, "CGO_ENABLED": "0"},
             check=True,
         )
+        subprocess.run([sys.executable, REPOSITORY / "deploy/licenses.py", licenses], check=True)
+        build_data["force_include"][str(licenses)] = f"hexr-{self.metadata.version}.dist-info/licenses"
         build_data["shared_scripts"][str(program)] = "hexrd"
         build_data["tag"] = f"py3-none-{PLATFORMS[system, processor]}"
         build_data["pure_python"] = False
+
+    def finalize(self, version: str, build_data: dict[str, Any], artifact_path: str) -> None:
+        self.built.cleanup()
