@@ -96,6 +96,13 @@ func (c Config) Validate() error {
 	return c.withIdentity().validateIdentity()
 }
 
+// WithEnvironment returns c as Dial would use it, with addresses, trust domain and identity completed from the environment.
+// Socket is empty in the result unless the identity comes from that Workload API.
+func (c Config) WithEnvironment() Config {
+	c.Addrs, c.TrustDomain = c.addrs(), c.trustDomain()
+	return c.withIdentity()
+}
+
 // withIdentity chooses the source of the client's identity, and completes its fields from the environment.
 func (c Config) withIdentity() Config {
 	if c.CertFile == "" && c.KeyFile == "" && c.TokenFile == "" {

@@ -12,13 +12,18 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/caller"
 )
 
 func newAuditCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "audit", Short: "Query, verify and export the audit log"}
-	cmd.AddCommand(newAuditQueryCommand(), newAuditTailCommand(), newAuditSummaryCommand(), newAuditShipCommand(),
-		newAuditVerifyCommand(), newAuditCheckpointCommand(),
-		newAuditArchiveCommand(), newAuditWitnessCommand(), newAuditProveCommand(), newAuditVerifyProofCommand(), newAuditKeyCommand())
+	for _, sub := range []*cobra.Command{
+		newAuditQueryCommand(), newAuditTailCommand(), newAuditSummaryCommand(), newAuditShipCommand(), newAuditVerifyCommand(),
+		newAuditCheckpointCommand(), newAuditArchiveCommand(), newAuditProveCommand(), newAuditKeyCommand(),
+	} {
+		cmd.AddCommand(needs(caller.Auditor, sub))
+	}
+	cmd.AddCommand(newAuditWitnessCommand(), newAuditVerifyProofCommand())
 	return cmd
 }
 

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +17,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/archive"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auditreview"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/bucket"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/caller"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
@@ -128,4 +130,12 @@ func clusterRows(ctx context.Context, cmd *cobra.Command, c *client.Client, req 
 			}
 		}
 	}
+}
+
+// showsRow reports whether an audit command includes a row. In a project, those are the calls of its agent and the calls on its
+// secrets, unless --caller selects others.
+func showsRow(cmd *cobra.Command, r *hexrv1.AuditRow) bool {
+	agent := projectOf(cmd)
+	return agent == "" || cmd.Flags().Changed("caller") ||
+		caller.AgentOf(cmp.Or(r.GetTakenFor(), r.GetCaller())) == agent || caller.AgentOf(r.GetScope()) == agent
 }

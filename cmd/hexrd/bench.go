@@ -1,16 +1,15 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"os"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/caller"
 	"github.com/hexrdev/hexrd/internal/bench"
 )
 
@@ -33,13 +32,15 @@ The benchmark writes its secrets under bench/ in its agents' scopes, and does no
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			ctx, stop := untilSignal(cmd)
 			defer stop()
+			who, err := callerOf(cmd)
 			switch {
+			case err != nil:
 			case namesOldBenchCluster(cmd):
 				err = benchOldCluster(ctx, cmd, &cfg, identities)
-			case isConfigured(cmd) && calledDevDir(cmd) == "":
+			case who.Configured && who.DevDir == "":
 				err = benchConfigured(cmd, &cfg)
 			default:
-				err = benchDev(ctx, cmd, &cfg, devDir(), identities)
+				err = benchDev(ctx, cmd, &cfg, caller.DevDir(), identities)
 			}
 			if err != nil {
 				return err
@@ -78,7 +79,7 @@ func benchConfigured(cmd *cobra.Command, cfg *bench.Config) error {
 	if err != nil {
 		return err
 	}
-	for _, addr := range client.SplitAddrs(cmp.Or(cmd.Flag("addr").Value.String(), os.Getenv(client.AddrEnv))) {
+	for _, addr := range agent.Addrs {
 		cfg.Nodes = append(cfg.Nodes, bench.Node{ID: addr, Addr: addr})
 	}
 	cfg.Identities = []client.Config{agent}

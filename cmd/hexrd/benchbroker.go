@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/caller"
 	"github.com/hexrdev/hexrd/internal/bench"
 )
 
@@ -24,7 +25,7 @@ the broker and the agent run in this process and use the "hexrd dev" cluster.`,
 			if load.Workers < 1 || load.Duration <= 0 || load.WarmUp < 0 || roundTrip < 0 {
 				return usageError(errors.New("--workers and --duration must be positive, and --warm-up and --round-trip must not be negative"))
 			}
-			cluster, err := find(cmd, devDir())
+			cluster, err := find(cmd, caller.DevDir())
 			if err != nil {
 				return err
 			}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/caller"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/process"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/quiet"
@@ -100,7 +101,7 @@ func runBroker(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	if cmd.Flag("agent").Changed && workloadSocket(cmd) == "" {
+	if cmd.Flag("agent").Changed && podOf(cmd).WorkloadAPI() == "" {
 		return usageError(errors.New("--agent needs a Workload API that issues both identities; with certificate files or a login, start the agent with `hexrd run`"))
 	}
 	cfg.IDPrefix = brokerIDs
@@ -137,6 +138,11 @@ func listenForAgents(ctx context.Context, socket string) (net.Listener, error) {
 	return unixsocket.Listen(ctx, socket, 0o666)
 }
 
+// podOf returns the source of the identity that --agent names. It is the Workload API, even if the broker's own is in files.
+func podOf(cmd *cobra.Command) caller.Caller {
+	return caller.FromFlags(client.Config{Socket: cmd.Flag("socket").Value.String()})
+}
+
 // serveOneAgent runs the broker and one agent's front in this process, so that the agent's programs need no identity.
 func serveOneAgent(ctx context.Context, cmd *cobra.Command, b *broker.Broker, id, agent, address string) error {
 	self, err := spiffeid.FromString(id)
@@ -147,9 +153,7 @@ func serveOneAgent(ctx context.Context, cmd *cobra.Command, b *broker.Broker, id
 	if err != nil {
 		return usageError(err)
 	}
-	front := broker.FrontConfig{Token: func(ctx context.Context, audience string) (string, error) {
-		return fetchJWT(ctx, cmd, audience, subject)
-	}}
+	front := broker.FrontConfig{Token: podOf(cmd).Identity(subject).Token}
 	if databases := cmd.Flag("listen-postgres").Value.String(); databases != "" { // first, so that --check covers both ports
 		if front.Postgres, err = listenOnLoopback(ctx, databases, "--listen-postgres: use a loopback address, such as 127.0.0.1:5432"); err != nil {
 			return err

@@ -10,6 +10,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/caller"
 )
 
 // cloudFlags lists each provider's flags for `hexrd cloud put`, and the role setting that each flag sets. A provider's
@@ -46,7 +47,7 @@ var serviceAccount = map[string]string{"gcp": "service_account", "openai": "serv
 
 func newCloudCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "cloud", Short: "Give agents short-lived tokens for cloud roles instead of keys"}
-	cmd.AddCommand(newCloudPutCommand(), newCloudTokenCommand())
+	cmd.AddCommand(needs(caller.Provisioner, newCloudPutCommand()), needs(caller.Agent, newCloudTokenCommand()))
 	return cmd
 }
 

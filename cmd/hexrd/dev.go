@@ -10,12 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/caller"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/launch"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
-
-// findTimeout is how long the other dev verbs wait for a cluster that starts.
-const findTimeout = 60 * time.Second
 
 func newDevCommand() *cobra.Command {
 	var cfg dev.Config
@@ -33,7 +31,7 @@ directory has the CA's key, and each node's wrapper key is stored next to its da
 			return runDev(cmd, cfg, fresh)
 		},
 	}
-	cmd.PersistentFlags().StringVar(&cfg.Dir, "dir", devDir(), "directory of the dev cluster; "+dev.DirEnv+" also sets it")
+	cmd.PersistentFlags().StringVar(&cfg.Dir, "dir", caller.DevDir(), "directory of the dev cluster; "+dev.DirEnv+" also sets it")
 	cmd.Flags().IntVar(&cfg.Nodes, "nodes", 3, "number of nodes")
 	cmd.Flags().BoolVar(&fresh, "fresh", false, "delete the previous cluster's data and CA first")
 	cmd.Flags().StringVar(&cfg.TrustDomain, "trust-domain", "", "SPIFFE trust domain (default hexr.cloud)")
@@ -172,8 +170,17 @@ an IDE's .env file. They stay valid while the cluster is running:
 	}
 }
 
+// devAccess returns an identity of the dev cluster in dir. It starts the cluster if necessary.
+func devAccess(cmd *cobra.Command, dir, id string, ttl time.Duration) (dev.Access, error) {
+	control, err := caller.FindOrStart(cmd.Context(), dir, cmd.ErrOrStderr())
+	if err != nil {
+		return dev.Access{}, err
+	}
+	return control.Access(cmd.Context(), id, ttl)
+}
+
 func find(cmd *cobra.Command, dir string) (*dev.Control, error) {
-	ctx, cancel := context.WithTimeout(cmd.Context(), findTimeout)
+	ctx, cancel := context.WithTimeout(cmd.Context(), caller.FindTimeout)
 	defer cancel()
 	return dev.Find(ctx, dir)
 }
@@ -234,7 +241,7 @@ func newDevStopCommand(dir *string) *cobra.Command {
 }
 
 func stopDev(cmd *cobra.Command, dir string) error {
-	ctx, cancel := context.WithTimeout(cmd.Context(), findTimeout)
+	ctx, cancel := context.WithTimeout(cmd.Context(), caller.FindTimeout)
 	defer cancel()
 	return dev.Stop(ctx, dir)
 }

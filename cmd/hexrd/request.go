@@ -13,6 +13,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/caller"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/targets"
 )
 
@@ -29,7 +30,8 @@ func newRequestCommand() *cobra.Command {
 An unanswered request expires after 7 days. A model may have written the reason, so do not
 trust it. Check which agent is asking for which secret, and what that agent did before.`,
 	}
-	cmd.AddCommand(newRequestCreateCommand(), newRequestListCommand(), newRequestApproveCommand(), newRequestDenyCommand())
+	cmd.AddCommand(needs(caller.Agent, newRequestCreateCommand()), needs(caller.Provisioner, newRequestListCommand()),
+		needs(caller.Provisioner, newRequestApproveCommand()), needs(caller.Provisioner, newRequestDenyCommand()))
 	return cmd
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/caller"
 	"github.com/hexrdev/hexrd/seal"
 )
 
@@ -66,12 +67,15 @@ cluster's current state.`,
 		}
 		root.AddCommand(commands...)
 	}
-	group("Programs that need secrets:", newRunCommand(), newFilesCommand(), newBrokerCommand(), newJWTCommand(), newWhoAmICommand())
-	group("Secrets:", newPutCommand(), newGetCommand(), newListCommand(), newDescribeCommand(), newVersionsCommand(), newImportCommand(),
-		newConnectCommand(), newWatchCommand(), newRotateCommand(), newRequestCommand(), newCloudCommand(), newDeleteCommand(), newUndeleteCommand(), newDestroyCommand())
-	group("Access control and audit:", newAuditCommand(), newUICommand(), newIdentityCommand(), newOIDCCommand(), newBlockCommand(), newUnblockCommand())
-	group("The cluster:", newStatusCommand(), newMembersCommand(), newTokenCommand(), newCertCommand(), newSettingsCommand(), newKeysCommand(), newIssuerCommand(),
-		newBackupCommand(), newUpgradeCommand(), newBenchCommand())
+	group("Programs that need secrets:", newRunCommand(), newFilesCommand(), newBrokerCommand(), newJWTCommand(), needs(caller.Agent, newWhoAmICommand()))
+	group("Secrets:", needs(caller.Writer, newPutCommand()), needs(caller.Agent, newGetCommand()), needs(caller.Lister, newListCommand()),
+		needs(caller.Lister, newDescribeCommand()), needs(caller.Lister, newVersionsCommand()), newImportCommand(),
+		needs(caller.Provisioner, newConnectCommand()), needs(caller.Lister, newWatchCommand()), needs(caller.Writer, newRotateCommand()),
+		newRequestCommand(), newCloudCommand(),
+		needs(caller.Writer, newDeleteCommand()), needs(caller.Writer, newUndeleteCommand()), needs(caller.Writer, newDestroyCommand()))
+	group("Access control and audit:", newAuditCommand(), needs(caller.Console, newUICommand()), newIdentityCommand(), newOIDCCommand(), newBlockCommand(), newUnblockCommand())
+	group("The cluster:", needs(caller.Operator, newStatusCommand()), newMembersCommand(), newTokenCommand(), newCertCommand(), newSettingsCommand(),
+		newKeysCommand(), newIssuerCommand(), newBackupCommand(), newUpgradeCommand(), newBenchCommand())
 	group("The node on this machine:", newDevCommand(), newStartCommand(), newInitCommand(), newJoinCommand(), newLeaveCommand(), newUnsealCommand(),
 		newRecoveryCommand(), newRecoverCommand(), newRestoreCommand(), newConvertCommand())
 	root.AddCommand(newVersionCommand())
@@ -120,43 +124,6 @@ func refuseEmptyFlags(cmd *cobra.Command) (err error) {
 		}
 	})
 	return err
-}
-
-// dial makes a client from the flags.
-func dial(ctx context.Context, cmd *cobra.Command) (*client.Client, error) {
-	cfg, err := clientConfig(cmd)
-	if err != nil {
-		return nil, err
-	}
-	return client.Dial(ctx, cfg)
-}
-
-func clientConfig(cmd *cobra.Command) (client.Config, error) {
-	get := func(name string) string { return cmd.Flag(name).Value.String() }
-	cfg := client.Config{
-		Socket: get("socket"), CertFile: get("cert"), KeyFile: get("key"), BundleFile: get("bundle"),
-	}
-	if addr := get("addr"); addr != "" {
-		if cfg.Addrs = client.SplitAddrs(addr); len(cfg.Addrs) == 0 { // the client would take HEXR_ADDR, which may be another cluster
-			return cfg, usageError(errors.New("--addr contains no address: use host:port"))
-		}
-	}
-	if cmd.Flags().Changed("timeout") { // by default a call gives up sooner if there is no quorum
-		cfg.Timeout, _ = cmd.Flags().GetDuration("timeout")
-	}
-	if err := enterProject(cmd); err != nil {
-		return cfg, err
-	}
-	if !isConfigured(cmd) {
-		return cfg, usageError(fmt.Errorf("no cluster is configured: set %s and %s, or use the dev cluster by putting `hexrd dev exec "+
-			"%s --` before this command. Other identities to use there are the agent that `hexrd run` "+
-			"printed, /hexr/provisioner/dev/ann, /hexr/operator/ann and /hexr/auditor/ben",
-			client.AddrEnv, client.SocketEnv, directoryAgent()))
-	}
-	if err := cfg.Validate(); err != nil {
-		return cfg, usageError(err)
-	}
-	return cfg, nil
 }
 
 // untilSignal is a context that SIGINT and SIGTERM end.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"os/exec"
 	"slices"
 	"syscall"
@@ -134,7 +133,10 @@ func chooseValue(cmd *cobra.Command, o *client.RotateOptions, file, alphabet str
 func verifyBy(cmd *cobra.Command, command string, interrupt context.CancelCauseFunc) func(context.Context, client.Secret) error {
 	return func(ctx context.Context, s client.Secret) error {
 		run := exec.CommandContext(ctx, "sh", "-c", command)
-		run.Stdin, run.Stdout, run.Stderr, run.Env = bytes.NewReader(s.Reveal()), cmd.ErrOrStderr(), cmd.ErrOrStderr(), os.Environ()
+		run.Stdin, run.Stdout, run.Stderr = bytes.NewReader(s.Reveal()), cmd.ErrOrStderr(), cmd.ErrOrStderr()
+		if who := called(cmd); who.Project != "" { // otherwise the shell has its own identity
+			run.Env = who.Environment(nil)
+		}
 		err := run.Run()
 		if gaveNoVerdict(err) {
 			interrupt(fmt.Errorf("the test gave no verdict (%w), so the new version stays staged. After the lease expires, an agent's rotation with --bytes "+

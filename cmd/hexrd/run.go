@@ -5,11 +5,12 @@ import (
 	"context"
 	"errors"
 	"os"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
 
-	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/caller"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/launch"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/program"
 )
@@ -46,7 +47,8 @@ removed when CMD exits.
 the cloud role at that path ("hexrd cloud put").
 
 --only limits the program to the secrets that it, --env, --file and --cloud name. The program
-gets no Workload API, and requests with other placeholders are refused.
+gets no Workload API and none of the shell's tokens for hexrd, such as VAULT_TOKEN or ID_TOKEN.
+Requests with other placeholders are refused.
 
 hexrd run overrides variables that are already set.
 
@@ -66,17 +68,24 @@ are CMD's own. The exit code is 127 if CMD is not found, and 126 if it cannot be
 				return errOthers
 			}
 			wanted.DenyOthers = others == "deny"
+			cfg, err := callerConfig(cmd)
+			if err != nil {
+				return err
+			}
 			return launchProgram(cmd, args, func(ctx context.Context) (_ launch.Prepared, err error) {
 				if wanted.Dotenv, err = program.ReadDotenv(imports, allowedHosts); err != nil {
 					return launch.Prepared{}, err
 				}
-				local := &devRun{cmd: cmd, as: as, wanted: &wanted}
-				if err := local.enter(ctx, args); err != nil {
+				who, err := caller.ResolveRun(ctx, cfg, caller.Program{
+					Command: args, As: as, Imports: len(imports) > 0, Proxy: given(cmd, "proxy", wanted.Proxy),
+				})
+				if err != nil {
 					return launch.Prepared{}, err
 				}
-				prepared, err := openAccess(ctx, cmd, wanted, args)
+				wanted.Proxy = who.Proxy
+				prepared, err := openAccess(ctx, cmd, who.Caller, wanted, args)
 				if err != nil {
-					err = errors.Join(err, local.abandon(ctx))
+					err = errors.Join(err, who.Abandon(ctx))
 				}
 				return prepared, err
 			})
@@ -111,23 +120,18 @@ func launchProgram(cmd *cobra.Command, command []string, prepare func(context.Co
 }
 
 // openAccess reads the program's secrets, and starts what must run beside it.
-func openAccess(ctx context.Context, cmd *cobra.Command, wanted program.Config, command []string) (launch.Prepared, error) {
+func openAccess(ctx context.Context, cmd *cobra.Command, who caller.Caller, wanted program.Config, command []string) (launch.Prepared, error) {
 	if wanted.DenyOthers && !wanted.Proxy {
 		return launch.Prepared{}, errOthers
 	}
-	wanted.DevDir, wanted.Broker = calledDevDir(cmd), cmp.Or(wanted.Broker, os.Getenv(program.BrokerEnv))
+	wanted.DevDir, wanted.Broker = who.DevDir, cmp.Or(wanted.Broker, os.Getenv(program.BrokerEnv))
 	wanted.Log = cmd.ErrOrStderr()
-	wanted.Dial = func(ctx context.Context) (*client.Client, error) { return dial(ctx, cmd) }
-	wanted.Identities = workloadIdentities(cmd)
-	unshare, err := shareIdentity(ctx, cmd)
+	who, unshare, err := who.Share(ctx, wanted.Log)
 	if err != nil {
 		return launch.Prepared{}, err
 	}
-	if workloadSocket(cmd) != "" {
-		wanted.Token = func(ctx context.Context, audience string) (string, error) {
-			return fetchJWT(ctx, cmd, audience, spiffeid.ID{})
-		}
-	}
+	first := who.Identity(spiffeid.ID{})
+	wanted.Dial, wanted.Token, wanted.Identities = first.Dial, first.Token, who.OtherIdentities
 	access, err := program.Open(ctx, wanted)
 	if err != nil {
 		if unshare != nil {
@@ -144,5 +148,13 @@ func openAccess(ctx context.Context, cmd *cobra.Command, wanted program.Config, 
 		access.Wait(ctx)
 		access.Close()
 	}
-	return launch.Prepared{Env: launch.Environment(access.Environment(), access.Withheld()), Serve: serve}, nil
+	if len(wanted.Only) == 0 {
+		return launch.Prepared{Env: who.Environment(access.Environment()), Serve: serve}, nil
+	}
+	env, withheld := who.AnonymousEnvironment(access.Environment())
+	if len(withheld) > 0 {
+		cmd.PrintErrf("hexrd: --only withholds what may be credentials for hexrd: %s. If the program needs one for another server, "+
+			"store it with `hexrd put NAME` and add it to --only\n", strings.Join(withheld, ", "))
+	}
+	return launch.Prepared{Env: env, Serve: serve}, nil
 }

@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/caller"
 )
 
 // addScopeFlags adds --scope, and its short forms for provisioners and operators: --agent TENANT/AGENT and --tenant
@@ -36,21 +36,12 @@ func scopeOf(ctx context.Context, cmd *cobra.Command, c *client.Client) (string,
 	scope, project := get("scope"), projectOf(cmd)
 	switch {
 	case short != "":
-		return fullScope(ctx, c, short+"/*")
+		return caller.FullScope(ctx, c, short+"/*")
 	case project == "" || strings.Contains(scope, "/"):
 		return scope, nil
 	}
 	if who, err := c.WhoAmI(ctx); err != nil || who.GetClass() == "agent" {
 		return scope, err
 	}
-	return fullScope(ctx, c, project+"/"+cmp.Or(scope, "*")) // the project's provisioner has no default scope
-}
-
-// fullScope expands TENANT/*, TENANT/AGENT/* or TENANT/AGENT/PROCESS.
-func fullScope(ctx context.Context, c *client.Client, short string) (string, error) {
-	who, err := c.WhoAmI(ctx)
-	if err != nil {
-		return "", err
-	}
-	return "spiffe://" + hexrv1.SplitID(who.GetTakenFor()).TrustDomain + "/agent/" + short, nil
+	return caller.FullScope(ctx, c, project+"/"+cmp.Or(scope, "*")) // the project's provisioner has no default scope
 }

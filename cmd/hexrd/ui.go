@@ -10,9 +10,6 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ui"
 )
 
-// devOperator is the viewer of a dev cluster's pages, until the user picks another identity there.
-const devOperator = "/hexr/operator/ann"
-
 func newUICommand() *cobra.Command {
 	var port uint16
 	cmd := &cobra.Command{
@@ -28,14 +25,6 @@ project's secrets.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, stop := untilSignal(cmd)
 			defer stop()
-			if err := enterProject(cmd); err != nil {
-				return err
-			}
-			if !isConfigured(cmd) {
-				if err := enterDev(cmd, devOperator); err != nil {
-					return err
-				}
-			}
 			return runUI(ctx, cmd, port)
 		},
 	}
@@ -44,13 +33,16 @@ project's secrets.`,
 }
 
 func runUI(ctx context.Context, cmd *cobra.Command, port uint16) error {
-	cfg := ui.Config{Port: port, Project: projectOf(cmd)}
-	var err error
-	if cfg.Client, err = clientConfig(cmd); err != nil {
+	who, err := callerOf(cmd)
+	if err != nil {
 		return err
 	}
-	if dir := calledDevDir(cmd); dir != "" {
-		if cfg.Dev, err = find(cmd, dir); err != nil {
+	cfg := ui.Config{Port: port, Project: who.Project}
+	if cfg.Client, err = who.ClientConfig(); err != nil {
+		return err
+	}
+	if who.DevDir != "" {
+		if cfg.Dev, err = find(cmd, who.DevDir); err != nil {
 			return err
 		}
 	}

@@ -128,15 +128,3 @@ func (a *Access) listVariables() {
 	}
 	a.vars[variablesEnv] = strings.Join(names, ",")
 }
-
-// identityVariables returns the names of this process's variables that lead to an identity. HEXR_ADDR is not among them: without
-// it, a hexrd command in the program would fall back to the dev cluster and get an identity there.
-func identityVariables() []string {
-	names := []string{client.SocketEnv, "ACTIONS_ID_TOKEN_REQUEST_URL", "ACTIONS_ID_TOKEN_REQUEST_TOKEN"}
-	for _, variable := range os.Environ() {
-		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "HEXR_") && name != client.AddrEnv {
-			names = append(names, name)
-		}
-	}
-	return names
-}

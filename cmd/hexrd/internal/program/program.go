@@ -23,7 +23,7 @@ type Config struct {
 	Env    []string // NAME=PATH: a variable with the value of a secret, or with a placeholder if only brokers may read it
 	Files  []string // FILE=PATH: see ParseFiles
 	Clouds []string // paths of cloud roles
-	Only   []string // the only secrets that the program gets, besides those above; it then gets no identity
+	Only   []string // the only secrets that the program gets, besides those above
 	Dotenv *Dotenv  // what to put into the dev cluster first; nil: nothing
 
 	Proxy      bool // be the program's HTTPS proxy, too
@@ -48,10 +48,9 @@ func (cfg *Config) say(format string, args ...any) {
 
 // Access is what a program has while it runs.
 type Access struct {
-	vars     map[string]string
-	life     *lifetime
-	roles    roles // nil once nothing needs their clients
-	withheld []string
+	vars  map[string]string
+	life  *lifetime
+	roles roles // nil once nothing needs their clients
 }
 
 // Open reads the secrets, and starts what has to go on beside the program until Close. ctx bounds Open alone.
@@ -100,9 +99,7 @@ func (a *Access) open(ctx context.Context, cfg *Config, c *client.Client, files 
 	if err := a.openFront(ctx, cfg); err != nil {
 		return err
 	}
-	if len(cfg.Only) > 0 {
-		a.withheld = identityVariables()
-	} else {
+	if len(cfg.Only) == 0 {
 		cfg.offerImport(a.vars, a.roles[0].secrets)
 	}
 	if err := a.openRenewed(ctx, cfg, files); err != nil {
@@ -139,9 +136,6 @@ func (a *Access) Environment() []string {
 	}
 	return env
 }
-
-// Withheld returns the names of variables that this process still needs, but that the program must not inherit.
-func (a *Access) Withheld() []string { return a.withheld }
 
 // Close takes away what Open gave, once the program has ended.
 func (a *Access) Close() {

@@ -1,4 +1,4 @@
-package main
+package caller
 
 import (
 	"context"
@@ -25,7 +25,7 @@ type workplace struct {
 
 func loadWorkplace() (w workplace, err error) {
 	w.dir, _ = syscall.Getwd() // os.Getwd prefers $PWD, which has many spellings
-	w.projects, err = dev.LoadProjects(devDir())
+	w.projects, err = dev.LoadProjects(DevDir())
 	return w, err
 }
 
@@ -64,11 +64,11 @@ func (w workplace) programAgent(ctx context.Context, command []string, projects 
 		return w.defaultAgent(ctx, projects)
 	}
 	// A script may import a module and never call its roles. That must not cost it the directory's secrets.
-	if _, own := projects.Of(agentOf(declared)); imported && !own {
+	if _, own := projects.Of(AgentOf(declared)); imported && !own {
 		if ids, why, err = w.defaultAgent(ctx, projects); err != nil {
 			return "", "", err
 		}
-		if inUse, err := w.hasSecrets(ctx, ids); err != nil || inUse && ids != agentOf(declared) {
+		if inUse, err := w.hasSecrets(ctx, ids); err != nil || inUse && ids != AgentOf(declared) {
 			return ids, why + ". For the roles in the modules that it imports, use --as " + declared, err
 		}
 	}
@@ -78,7 +78,7 @@ func (w workplace) programAgent(ctx context.Context, command []string, projects 
 // checkDeclared refuses the identities that a program declares, if one belongs to another directory.
 func (w workplace) checkDeclared(ids string) error {
 	for id := range strings.SplitSeq(ids, ",") {
-		owner, claimed := w.projects.Of(agentOf(id))
+		owner, claimed := w.projects.Of(AgentOf(id))
 		if _, own := w.nearest().Of(owner.Agent); claimed && !own {
 			return usageError(fmt.Errorf("the program declares the agent %s, which belongs to %s. To give it that project's secrets, add --as %s",
 				owner.Agent, hexrv1.Printable(owner.Dir), hexrv1.Printable(ids)))
@@ -94,7 +94,7 @@ func (w workplace) hasSecrets(ctx context.Context, agent string) (bool, error) {
 		return false, err
 	}
 	defer func() { _ = c.Close() }()
-	scope, err := fullScope(ctx, c, agent+"/*")
+	scope, err := FullScope(ctx, c, agent+"/*")
 	if err != nil {
 		return false, err
 	}
@@ -104,10 +104,19 @@ func (w workplace) hasSecrets(ctx context.Context, agent string) (bool, error) {
 	return false, nil
 }
 
+// FullScope expands TENANT/*, TENANT/AGENT/* or TENANT/AGENT/PROCESS.
+func FullScope(ctx context.Context, c *client.Client, short string) (string, error) {
+	who, err := c.WhoAmI(ctx)
+	if err != nil {
+		return "", err
+	}
+	return "spiffe://" + hexrv1.SplitID(who.GetTakenFor()).TrustDomain + "/agent/" + short, nil
+}
+
 var agentID = regexp.MustCompile(`^(?:(?:spiffe://[^/]+)?/agent/)?([^/,]+/[^/,]+)`)
 
-// agentOf returns TENANT/AGENT of a scope, or of an identity in any form that --as takes. It is "" for other classes.
-func agentOf(id string) string {
+// AgentOf returns TENANT/AGENT of a scope, or of an identity in any form that --as takes. It is "" for other classes.
+func AgentOf(id string) string {
 	if match := agentID.FindStringSubmatch(id); match != nil {
 		return match[1]
 	}

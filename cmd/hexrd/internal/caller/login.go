@@ -1,10 +1,11 @@
-package program
+package caller
 
 import (
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"sync/atomic"
@@ -17,8 +18,28 @@ import (
 	"github.com/hexrdev/hexrd/internal/workload"
 )
 
-// Login serves the identity of a client that has logged in, as a Workload API that only this user can open.
-type Login struct {
+// Share returns a caller with c's identity that a child can use too. A child can't log in, so for a login Share serves a
+// Workload API, which both processes then use. In that case stop is not nil, and must be called after the child exits.
+func (c Caller) Share(ctx context.Context, log io.Writer) (_ Caller, stop func(), _ error) {
+	if c.client.Socket != "" || c.client.CertFile != "" {
+		return c, nil, nil
+	}
+	loggedIn, err := c.Dial(ctx)
+	if err != nil {
+		return c, nil, err
+	}
+	l, err := serveLogin(ctx, loggedIn, log)
+	if err != nil {
+		return c, nil, errors.Join(err, loggedIn.Close())
+	}
+	c.client.Socket, c.client.TokenFile, c.client.BundleFile = l.api.Address(), "", ""
+	c.vars = maps.Clone(c.vars)
+	c.vars[client.SocketEnv] = c.client.Socket
+	return c, func() { _, _, _ = l.api.Close(), os.RemoveAll(l.dir), loggedIn.Close() }, nil
+}
+
+// login serves the identity of a client that has logged in, as a Workload API that only this user can open.
+type login struct {
 	client *client.Client
 	log    io.Writer
 	failed atomic.Bool // log has the current failure
@@ -27,15 +48,15 @@ type Login struct {
 	api *workload.Server
 }
 
-// ServeLogin starts the Workload API. ctx bounds only the start. c must stay open until Close.
-func ServeLogin(ctx context.Context, c *client.Client, log io.Writer) (*Login, error) {
+// serveLogin starts the Workload API. ctx bounds only the start.
+func serveLogin(ctx context.Context, c *client.Client, log io.Writer) (*login, error) {
 	dir, err := os.MkdirTemp("", "hexrd-")
 	if err != nil { // a pod with a read-only root file system still has /dev/shm
 		if dir, _ = os.MkdirTemp("/dev/shm", "hexrd-"); dir == "" {
 			return nil, fmt.Errorf("set TMPDIR to a writable directory for the program's Workload API: %w", err)
 		}
 	}
-	l := &Login{client: c, log: log, dir: dir}
+	l := &login{client: c, log: log, dir: dir}
 	l.failed.Store(true) // the caller reports a failed start
 	socket, err := filepath.Abs(filepath.Join(dir, "api"))
 	if err == nil {
@@ -47,14 +68,8 @@ func ServeLogin(ctx context.Context, c *client.Client, log io.Writer) (*Login, e
 	return l, nil
 }
 
-// Address is the value for SPIFFE_ENDPOINT_SOCKET.
-func (l *Login) Address() string { return l.api.Address() }
-
-// Close stops the Workload API and removes its socket.
-func (l *Login) Close() error { return errors.Join(l.api.Close(), os.RemoveAll(l.dir)) }
-
 // issue first makes a call, so that the client logs in again if its SVID was revoked.
-func (l *Login) issue(ctx context.Context) (workload.Issued, error) {
+func (l *login) issue(ctx context.Context) (workload.Issued, error) {
 	if _, err := l.client.WhoAmI(ctx); err != nil {
 		if errors.Is(err, client.ErrUnauthenticated) && !l.failed.Swap(true) { // the program can't see this reason
 			_, _ = fmt.Fprintln(l.log, "hexrd: cannot renew the program's identity:", err)
@@ -69,7 +84,7 @@ func (l *Login) issue(ctx context.Context) (workload.Issued, error) {
 	return workload.Issued{SVID: svid, X509: bundle, JWT: jwtbundle.New(svid.ID.TrustDomain()), Token: l.token, Revocable: true}, nil
 }
 
-func (l *Login) token(ctx context.Context, audience []string) (string, error) {
+func (l *login) token(ctx context.Context, audience []string) (string, error) {
 	if len(audience) != 1 {
 		return "", errors.New("a JWT-SVID of a login has one audience: the broker's SPIFFE ID")
 	}

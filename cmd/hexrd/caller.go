@@ -1,0 +1,96 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"github.com/spf13/cobra"
+
+	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/caller"
+)
+
+// classKey is the annotation that holds a command's caller.Class.
+const classKey = "hexrd-class"
+
+// needs declares the class of identity that a command gets in a project.
+func needs(class caller.Class, cmd *cobra.Command) *cobra.Command {
+	cmd.Annotations = map[string]string{classKey: string(class)}
+	return cmd
+}
+
+// callerConfig reads what the command line says about cluster and identity.
+func callerConfig(cmd *cobra.Command) (caller.Config, error) {
+	get := func(name string) string {
+		value, _ := cmd.Flags().GetString(name) // not every command has every flag
+		return value
+	}
+	cfg := caller.Config{
+		Flags: client.Config{
+			Addrs: client.SplitAddrs(get("addr")), Socket: get("socket"), CertFile: get("cert"), KeyFile: get("key"), BundleFile: get("bundle"),
+		},
+		Secret: caller.Secret{
+			Path: cmd.Flags().Arg(0), Scope: get("scope"), Owner: cmp.Or(get("agent"), get("tenant")),
+			Provisioned: get("broker") != "" || get("canary") != "",
+		},
+		Class: caller.Class(cmd.Annotations[classKey]), Log: cmd.ErrOrStderr(),
+	}
+	if get("addr") != "" && len(cfg.Flags.Addrs) == 0 { // the client would take HEXR_ADDR, which may be another cluster
+		return cfg, usageError(errors.New("--addr contains no address: use host:port"))
+	}
+	if cmd.Flags().Changed("timeout") { // by default a call gives up sooner if there is no quorum
+		cfg.Flags.Timeout, _ = cmd.Flags().GetDuration("timeout")
+	}
+	return cfg, nil
+}
+
+type callerKey struct{}
+
+// callerOf returns the command's cluster and identity. The first call resolves them, so a command that works offline, or
+// that refuses its arguments, starts no dev cluster.
+func callerOf(cmd *cobra.Command) (caller.Caller, error) {
+	if who, resolved := cmd.Context().Value(callerKey{}).(caller.Caller); resolved {
+		return who, nil
+	}
+	cfg, err := callerConfig(cmd)
+	if err != nil {
+		return caller.Caller{}, err
+	}
+	who, err := caller.Resolve(cmd.Context(), cfg)
+	if err == nil {
+		cmd.SetContext(context.WithValue(cmd.Context(), callerKey{}, who))
+	}
+	return who, err
+}
+
+// called returns the caller of a command that already has a client.
+func called(cmd *cobra.Command) caller.Caller {
+	who, _ := cmd.Context().Value(callerKey{}).(caller.Caller)
+	return who
+}
+
+func projectOf(cmd *cobra.Command) string    { return called(cmd).Project }
+func calledDevDir(cmd *cobra.Command) string { return called(cmd).DevDir }
+
+// isConfigured reports whether anything names a cluster. If that is invalid, the command's first call says why.
+func isConfigured(cmd *cobra.Command) bool {
+	who, err := callerOf(cmd)
+	return err != nil || who.Configured
+}
+
+func clientConfig(cmd *cobra.Command) (client.Config, error) {
+	who, err := callerOf(cmd)
+	if err != nil {
+		return client.Config{}, err
+	}
+	return who.ClientConfig()
+}
+
+func dial(ctx context.Context, cmd *cobra.Command) (*client.Client, error) {
+	who, err := callerOf(cmd)
+	if err != nil {
+		return nil, err
+	}
+	return who.Dial(ctx)
+}

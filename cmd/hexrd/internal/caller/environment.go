@@ -1,0 +1,58 @@
+package caller
+
+import (
+	"cmp"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/launch"
+)
+
+const vaultURLEnv = "HEXR_VAULT_URL"
+
+// overrides returns the variables that give a child the configuration all, which is flags completed from the environment.
+func overrides(flags, all client.Config) map[string]string {
+	vars := map[string]string{}
+	if len(flags.Addrs) > 0 {
+		vars[client.AddrEnv] = strings.Join(flags.Addrs, ",")
+		// Any other URL may be a load balancer of the same cluster.
+		if slices.Contains(client.SplitAddrs(os.Getenv(client.AddrEnv)), strings.TrimPrefix(os.Getenv(vaultURLEnv), "https://")) {
+			vars[vaultURLEnv] = "https://" + flags.Addrs[0]
+		}
+	}
+	if cmp.Or(flags.Socket, flags.CertFile, flags.KeyFile) != "" { // the shell's identities are somebody else's
+		maps.Copy(vars, map[string]string{client.SocketEnv: all.Socket, client.CertFileEnv: "", client.KeyFileEnv: "", client.TokenFileEnv: ""})
+	}
+	for name, file := range map[string]string{client.CertFileEnv: all.CertFile, client.KeyFileEnv: all.KeyFile, client.CAFileEnv: all.BundleFile} {
+		if file != "" {
+			vars[name] = absolute(file) // a child may change its directory
+		}
+	}
+	return vars
+}
+
+func absolute(file string) string {
+	abs, _ := filepath.Abs(file) // without a working directory, the attempt to read the file says more
+	return cmp.Or(abs, file)
+}
+
+// Environment returns the whole environment of a child that calls the cluster as c does. The NAME=VALUE entries of set win.
+func (c Caller) Environment(set []string) []string { return c.environment(set, nil) }
+
+func (c Caller) environment(set, unset []string) []string {
+	set = slices.Clip(set)
+	for name, value := range c.vars {
+		if value != "" && !slices.Contains(unset, name) && !has(set, name) {
+			set = append(set, name+"="+value)
+		}
+	}
+	return launch.Environment(set, slices.AppendSeq(slices.Clip(unset), maps.Keys(c.vars)))
+}
+
+func has(env []string, name string) bool {
+	return slices.ContainsFunc(env, func(variable string) bool { return strings.HasPrefix(variable, name+"=") })
+}

@@ -1,0 +1,134 @@
+package caller
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/hexrdev/hexrd/internal/dev"
+)
+
+// agentNameEnv makes the Python SDK use that agent's role main outside @hexr_agent, instead of refusing to choose a role.
+const agentNameEnv = "HEXR_AGENT_NAME"
+
+// Program is what `hexrd run` says about its program.
+type Program struct {
+	Command []string
+	As      string // identities of the dev cluster, separated by commas
+	Imports bool   // the run imports a file, which makes the directory a project
+	Proxy   *bool  // nil: as the project was imported
+}
+
+// Run is the caller of a program.
+type Run struct {
+	Caller
+	Proxy bool
+
+	cfg        Config
+	place      workplace
+	as         string       // the chosen identities
+	added      *dev.Project // by this run
+	hadSecrets bool         // its agent, before the import
+}
+
+// ResolveRun is Resolve for a program, which is an agent of the dev cluster if p.As asks for one or no cluster is configured.
+// It remembers the project of an import. Call Abandon if the program then can't be prepared.
+func ResolveRun(ctx context.Context, cfg Config, p Program) (r *Run, err error) {
+	r = &Run{Caller: FromFlags(cfg.Flags), Proxy: p.Proxy != nil && *p.Proxy, cfg: cfg, as: p.As}
+	switch {
+	case !r.Configured:
+		if r.place, err = loadWorkplace(); err != nil {
+			return nil, err
+		}
+	case p.As == "":
+		return r, nil
+	case r.DevDir == "":
+		return nil, usageError(errors.New("--as works only with the dev cluster; here a certificate, a login or the SPIFFE Workload API determines the program's identity"))
+	}
+	if r.place.control, err = FindOrStart(ctx, DevDir(), cfg.Log); err != nil {
+		return nil, err
+	}
+	if r.Configured || !p.Imports {
+		return r, r.choose(ctx, p, r.place.nearest())
+	}
+	// The claim comes before the secrets, so that no other directory can get them meanwhile.
+	return r, dev.UpdateProjects(ctx, DevDir(), func(latest dev.Projects) (dev.Projects, error) {
+		r.place.projects = latest
+		if err := r.choose(ctx, p, latest.At(r.place.dir)); err != nil { // an import in a subdirectory starts a new project
+			return nil, err
+		}
+		return r.remember(ctx)
+	})
+}
+
+// choose takes the identity from --as, the program's source or the directory, and applies a remembered --proxy.
+func (r *Run) choose(ctx context.Context, p Program, projects dev.Projects) (err error) {
+	if p.As == "" {
+		var why string
+		if r.as, why, err = r.place.programAgent(ctx, p.Command, projects); err != nil {
+			return err
+		}
+		r.cfg.say("running as agent %s, %s", r.as, why)
+	}
+	if project, found := r.place.nearest().Of(AgentOf(r.as)); found && p.Proxy == nil {
+		r.Proxy = project.Proxy
+	}
+	if r.Caller, err = inDev(ctx, r.place.control, r.cfg.Flags, withMain(r.as)); err != nil {
+		return err
+	}
+	if p.As == "" && strings.Contains(r.as, ",") && os.Getenv(agentNameEnv) == "" {
+		r.vars[agentNameEnv] = path.Base(AgentOf(r.as))
+	}
+	return nil
+}
+
+// withMain adds the role main to several roles of one agent. Calls that name no role are then not attributed to one of the others.
+func withMain(as string) string {
+	ids, agent := strings.Split(as, ","), AgentOf(as)
+	isNoOtherRole := func(id string) bool { return AgentOf(id) != agent || id == agent || path.Base(id) == "main" }
+	if len(ids) == 1 || agent == "" || slices.ContainsFunc(ids, isNoOtherRole) {
+		return as
+	}
+	return as + "," + agent
+}
+
+// remember returns the projects with this import's, and tells the user what changed.
+func (r *Run) remember(ctx context.Context) (_ dev.Projects, err error) {
+	p, here := dev.Project{Dir: r.place.dir, Agent: AgentOf(r.as), Proxy: r.Proxy}, r.place.projects.At(r.place.dir)
+	if len(here) > 0 && p.Agent != "" && here[0].Agent != p.Agent {
+		r.cfg.say("this directory's default agent stays %s, so add --agent %s to commands such as `hexrd put`", here[0].Agent, p.Agent)
+	}
+	if p.Dir == "" || p.Agent == "" || slices.Contains(here, p) {
+		return r.place.projects, nil
+	}
+	if _, known := here.Of(p.Agent); !known {
+		if r.hadSecrets, err = r.place.hasSecrets(ctx, p.Agent); err != nil {
+			return nil, err
+		}
+		r.added = &p
+	}
+	if _, claimed := r.place.projects.Of(p.Agent); r.hadSecrets && !claimed {
+		r.cfg.say("this directory claims the existing agent %s and its secrets. Other directories now need --as %[1]s", p.Agent)
+	}
+	what := p.Agent
+	if p.Proxy {
+		what += " and --proxy"
+	}
+	r.cfg.say("remembering %s for this directory", what)
+	return r.place.projects.With(p), nil
+}
+
+// Abandon forgets the new project of a run that failed, unless the run stored its agent's first secrets.
+func (r *Run) Abandon(ctx context.Context) error {
+	if r.added == nil {
+		return nil
+	}
+	if stored, err := r.place.hasSecrets(ctx, r.added.Agent); err != nil || stored && !r.hadSecrets {
+		return err
+	}
+	r.cfg.say("%s is not remembered, because this run failed", r.added.Agent)
+	return dev.UpdateProjects(ctx, DevDir(), func(latest dev.Projects) (dev.Projects, error) { return latest.Without(*r.added), nil })
+}
