@@ -96,6 +96,8 @@ type Peer struct {
 	Close func()
 	// CallSeen tells the connection that a gRPC call has reached the limits; it may be nil.
 	CallSeen func()
+	// CountAs makes the connection count towards the limit of a token's holder; it may be nil.
+	CountAs func(id string)
 	// Written is how many bytes have left on the connection; nil: unread answers don't count.
 	Written func() uint64
 	// Admitted says whether the identity still holds; nil: for as long as the connection is open.

@@ -109,6 +109,8 @@ func (t *httpTransport) begin(w http.ResponseWriter, r *http.Request, peer Peer)
 	if peer.ID == "" { // authenticate allows that only for a login
 		closeAfterAnswer(w)
 		begin, r.Body = t.calls.beginLogin, http.MaxBytesReader(w, r.Body, maxLoginBody)
+	} else if conn := peerOf(r.Context()); conn.ID == "" && conn.CountAs != nil {
+		conn.CountAs(peer.ID)
 	}
 	p, pause, err := begin(peer)
 	if err != nil {

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"crypto/tls"
 	"sync"
 	"sync/atomic"
@@ -25,7 +26,8 @@ type Conn struct {
 
 	number uint64 // counts connections: lower is older
 	timer  *time.Timer
-	forget func(*Conn) // tells the owner that it closes
+	owner  *connections
+	holder string // see CountAs; the owner's mu guards it
 	once   sync.Once
 	err    error
 }
@@ -68,18 +70,29 @@ func (c *Conn) Write(b []byte) (int, error) {
 // Written counts the bytes that were sent.
 func (c *Conn) Written() uint64 { return c.written.Load() }
 
+// CountAs makes a connection without a certificate count towards the limit of an identity, whose verified token it has just carried.
+// It may close that identity's oldest connection. It grants nothing: Peer stays as it is.
+func (c *Conn) CountAs(id string) {
+	if victim := c.owner.recount(c, id); victim != nil {
+		_ = victim.Close()
+	}
+}
+
+// stranger reports a connection that has presented neither a certificate nor a token.
+func (c *Conn) stranger() bool { return c.peer.ID == "" && c.holder == "" }
+
 // key returns what connection limits are counted by: the peer's identity, or its address if it has none.
 func (c *Conn) key() string {
-	if c.peer.ID != "" {
-		return c.peer.ID
+	if c.stranger() {
+		return hostOf(c.peer.Addr)
 	}
-	return hostOf(c.peer.Addr)
+	return cmp.Or(c.peer.ID, c.holder)
 }
 
 // Close closes the connection. Further calls do nothing.
 func (c *Conn) Close() error {
 	c.once.Do(func() {
-		c.forget(c)
+		c.owner.forget(c)
 		// Not tls.Conn.Close alone: it may wait for a peer that does not read.
 		force := time.AfterFunc(closeGrace, func() { _ = c.NetConn().Close() })
 		defer force.Stop()

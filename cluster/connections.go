@@ -70,7 +70,7 @@ func (s *connections) add(c *Conn, began uint64) bool {
 func (s *connections) insert(c *Conn, began uint64) (victim *Conn, again, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	c.forget, c.pause = s.forget, s.pause
+	c.owner, c.pause = s, s.pause
 	select {
 	case <-s.done:
 		return nil, false, false
@@ -94,17 +94,32 @@ func (s *connections) insert(c *Conn, began uint64) (victim *Conn, again, ok boo
 // room decides whether a new connection is accepted, and which one to close for it. Nodes always get in. A peer at its limit loses its
 // oldest connection. Peers without an identity may use a quarter of all connections, and are evicted when the node is full.
 func (s *connections) room(c *Conn) (victim *Conn, ok bool) {
-	strangers := func(o *Conn) bool { return o.peer.ID == "" }
 	switch {
 	case c.dialled || c.peer.Node != "":
 		return nil, true
 	case s.peers[c.key()] >= s.limits.ConnectionsPeer:
 		return s.oldest(func(o *Conn) bool { return o.key() == c.key() }), true
-	case c.peer.ID == "" && s.count(strangers) >= s.limits.Connections/4, len(s.open) >= s.limits.Connections:
-		victim = s.oldest(strangers)
+	case c.stranger() && s.count((*Conn).stranger) >= s.limits.Connections/4, len(s.open) >= s.limits.Connections:
+		victim = s.oldest((*Conn).stranger)
 		return victim, victim != nil
 	}
 	return nil, true
+}
+
+// recount moves a connection to the count of a token's holder. It returns the connection to close if that holder is at its limit.
+func (s *connections) recount(c *Conn, holder string) (victim *Conn) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if _, open := s.open[c]; !open || c.peer.ID != "" || c.holder == holder {
+		return nil
+	}
+	if s.peers[holder] >= s.limits.ConnectionsPeer {
+		victim = s.oldest(func(o *Conn) bool { return o.key() == holder })
+	}
+	s.uncount(c)
+	c.holder = holder
+	s.peers[c.key()]++
+	return victim
 }
 
 func (s *connections) oldest(which func(*Conn) bool) (found *Conn) {
@@ -133,6 +148,10 @@ func (s *connections) forget(c *Conn) {
 	}
 	c.timer.Stop()
 	delete(s.open, c)
+	s.uncount(c)
+}
+
+func (s *connections) uncount(c *Conn) {
 	if s.peers[c.key()]--; s.peers[c.key()] == 0 {
 		delete(s.peers, c.key())
 	}

@@ -165,6 +165,33 @@ func TestRoom(t *testing.T) {
 	}
 }
 
+// TestRoomOfTokenHolders: neither strangers nor other holders at its address push out a connection that carried a token.
+func TestRoomOfTokenHolders(t *testing.T) {
+	t.Parallel()
+	l := listen(t, newTLS("node/n1", longLived), newMembers("n2"), Limits{Connections: 8, ConnectionsPeer: 2})
+	open := func(holder string) (client, server net.Conn) {
+		client, err := dialTLS(t, l, nobody, protoHTTP)
+		if err == nil {
+			server, err = l.HTTP().Accept()
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		server.(*Conn).CountAs(holder)
+		return client, server
+	}
+	_, only := open("agent/a")
+	for _, holder := range []string{"agent/b", ""} {
+		oldest, _ := open(holder)
+		open(holder)
+		open(holder)
+		gone(t, oldest, "the oldest of too many")
+	}
+	if _, err := only.Write([]byte("x")); err != nil {
+		t.Errorf("another holder's only connection: %v", err)
+	}
+}
+
 // slow answers an empty proposal when it is told to.
 type slow struct {
 	backend
