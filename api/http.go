@@ -251,6 +251,10 @@ func setRetryAfter(w http.ResponseWriter, f *refusal.Error) {
 func writeJSON(w http.ResponseWriter, status int, v any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
+	if encoded, ok := v.(json.RawMessage); ok {
+		_, _ = w.Write(encoded)
+		return
+	}
 	_ = json.NewEncoder(w).Encode(v)
 }
 

@@ -46,21 +46,30 @@ func (v vaultCaller) at(addr string) vaultCaller    { v.addr = addr; return v }
 
 // send takes "METHOD PATH [BODY]". Status 0 is an error of the connection.
 func (v vaultCaller) send(request string) (status int, answer string) {
+	var body strings.Builder
+	status, err := v.sendTo(&body, request)
+	if err != nil {
+		return 0, err.Error()
+	}
+	return status, body.String()
+}
+
+func (v vaultCaller) sendTo(answer io.Writer, request string) (status int, err error) {
 	parts := append(strings.SplitN(request, " ", 3), "")
 	req, err := http.NewRequest(parts[0], "https://"+v.addr+"/v1/"+parts[1], strings.NewReader(parts[2]))
 	if err != nil {
-		return 0, err.Error()
+		return 0, err
 	}
 	if v.token != "" {
 		req.Header.Set("X-Vault-Token", v.token)
 	}
 	resp, err := v.web.Do(req)
 	if err != nil {
-		return 0, err.Error()
+		return 0, err
 	}
 	defer resp.Body.Close()
-	body, _ := io.ReadAll(resp.Body)
-	return resp.StatusCode, string(body)
+	_, _ = io.Copy(answer, resp.Body)
+	return resp.StatusCode, nil
 }
 
 // want retries a 503, as Vault's clients do.
@@ -133,6 +142,12 @@ func vaultValues(t *testing.T, c *testcluster.Cluster) {
 	}
 	_ = json.Unmarshal([]byte(bot.want("GET secret/data/k", 200, "")), &read)
 	native.want("GET audit", 200, `"request_id":"`+read.ID+`"`)
+
+	native.want(`PUT secrets/o {"object":true,"value":" {\"c\": 1, \"a\": 2}"}`, 200, "")
+	bot.want(`PATCH secret/data/o {"data":{"b":3,"a":null}}`, 200, "")
+	bot.want("GET secret/data/o", 200, `"data":{"b":3,"c":1}`)
+	native.want(`PUT secrets/o {"object":true,"value":"{\"a\":1,\"a\":2}"}`, 200, "")
+	bot.want(`PATCH secret/data/o {"data":{"b":3}}`, 400, "cannot be patched")
 
 	bot.want(`POST secret/data/p {"data":{}}`, 200, "")
 	var patches sync.WaitGroup

@@ -1,8 +1,11 @@
 package vaultapi
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"net/http"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -23,16 +26,29 @@ type answer struct {
 	WrapInfo      any      `json:"wrap_info"`
 	Warnings      []string `json:"warnings"`
 	Auth          any      `json:"auth"`
+
+	secret json.RawMessage // of a read: it replaces the null at data.data
 }
 
-// Serve makes the request's calls, and returns the body to send as JSON. It returns nil if the answer is 204.
-func (r *Request) Serve(ctx context.Context) (any, error) {
+// encode inserts the secret afterwards. The put has validated it, and encoding/json would double the cost of a read by doing so again.
+func (a *answer) encode() (json.RawMessage, error) {
+	text, err := json.Marshal(a)
+	if text = append(text, '\n'); err != nil || a.secret == nil {
+		return text, err
+	}
+	const field = `{"data":`
+	before, after, _ := bytes.Cut(text, []byte(field+"null"))
+	return slices.Concat(before, []byte(field), a.secret, after), nil
+}
+
+// Serve makes the request's calls, and returns the body to send. It returns nil if the answer is 204.
+func (r *Request) Serve(ctx context.Context) (json.RawMessage, error) {
 	a, err := r.handle(r, ctx)
 	if a == nil || err != nil {
 		return nil, err
 	}
 	a.RequestID = r.node.RequestID()
-	return a, nil
+	return a.encode()
 }
 
 // ErrToken refuses a forged, expired or revoked token. Vault Agent logs in again when it sees this text.

@@ -2,6 +2,7 @@ package vaultapi
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 
 	"google.golang.org/grpc/codes"
@@ -20,13 +21,9 @@ var (
 	errNoData     = refusal.Invalid("no data provided: data must be a JSON object")
 	errCASDeleted = errConflict.With(errConflict.Message + ": in hexrd, cas must be 0 while the current version is deleted or destroyed. " +
 		"A write destroys deleted versions, so undelete first to keep them")
-	errContended = refusal.New(codes.Unavailable, "CONTENDED", "other writes kept changing the secret, and the patch was not applied: retry it")
+	errUnpatchable = refusal.Invalid("the stored object has duplicate keys, invalid Unicode or more than 100 levels, so it cannot be patched: write all of it")
+	errContended   = refusal.New(codes.Unavailable, "CONTENDED", "other writes kept changing the secret, and the patch was not applied: retry it")
 )
-
-type secret struct {
-	Data     kvdata.Data     `json:"data"`
-	Metadata versionMetadata `json:"metadata"`
-}
 
 type versionMetadata struct {
 	versionState
@@ -40,10 +37,10 @@ func liveVersion(version uint64, created *timestamppb.Timestamp, labels map[stri
 
 func (r *Request) read(ctx context.Context) (*answer, error) {
 	data, got, err := r.get(ctx, r.version)
-	return &answer{Data: secret{data, liveVersion(got.GetVersion(), got.GetCreatedAt(), got.GetMetadata())}}, err
+	return &answer{secret: data, Data: object{"data": nil, "metadata": liveVersion(got.GetVersion(), got.GetCreatedAt(), got.GetMetadata())}}, err
 }
 
-func (r *Request) get(ctx context.Context, version uint64) (kvdata.Data, *hexrv1.GetResponse, error) {
+func (r *Request) get(ctx context.Context, version uint64) (json.RawMessage, *hexrv1.GetResponse, error) {
 	if !possible(r.path) {
 		return nil, nil, errNotFound
 	}
@@ -52,7 +49,7 @@ func (r *Request) get(ctx context.Context, version uint64) (kvdata.Data, *hexrv1
 	if err != nil {
 		return nil, nil, err
 	}
-	data, err := kvdata.FromValue(got.GetValue(), got.GetObject())
+	data, err := kvdata.JSON(got.GetValue(), got.GetObject())
 	return data, got, err
 }
 
@@ -63,12 +60,11 @@ func possible(path string) bool {
 }
 
 func (r *Request) write(ctx context.Context) (*answer, error) {
-	data, err := r.body.data()
-	if err != nil {
-		return nil, err
+	if r.body.data == nil {
+		return nil, errNoData
 	}
 	cas := (*uint64)(r.body.Options.CAS)
-	written, err := r.put(ctx, r.mount.scope, data, cas)
+	written, err := r.put(ctx, r.mount.scope, r.body.data, cas)
 	if !errors.Is(err, errConflict) {
 		return written, err
 	}
@@ -80,14 +76,7 @@ func (r *Request) write(ctx context.Context) (*answer, error) {
 	return nil, errConflict
 }
 
-func (b *body) data() (data kvdata.Data, err error) {
-	if data.UnmarshalJSON(b.Data) != nil || data == nil {
-		return nil, errNoData
-	}
-	return data, nil
-}
-
-func (r *Request) put(ctx context.Context, scope string, data kvdata.Data, cas *uint64) (*answer, error) {
+func (r *Request) put(ctx context.Context, scope string, data kvdata.Object, cas *uint64) (*answer, error) {
 	value, isObject, err := data.Value()
 	if err != nil {
 		return nil, err
@@ -99,9 +88,8 @@ func (r *Request) put(ctx context.Context, scope string, data kvdata.Data, cas *
 
 // patch writes to the scope that it read from, so it never copies a secret to other readers.
 func (r *Request) patch(ctx context.Context) (*answer, error) {
-	changes, err := r.body.data()
-	if err != nil {
-		return nil, err
+	if r.body.data == nil {
+		return nil, errNoData
 	}
 	for range patchAttempts {
 		data, got, err := r.get(ctx, 0)
@@ -111,28 +99,16 @@ func (r *Request) patch(ctx context.Context) (*answer, error) {
 		if cas := r.body.Options.CAS; cas != nil && uint64(*cas) != got.GetVersion() {
 			return nil, errConflict
 		}
-		if written, err := r.put(ctx, got.GetScope(), merge(data, changes), &got.Version); !errors.Is(err, errConflict) {
+		if data, err = kvdata.Normalize(data); err != nil { // a native put stores an object as it is
+			return nil, errUnpatchable
+		}
+		merged, err := kvdata.Object(data).Merge(r.body.data)
+		if err != nil {
+			return nil, err
+		}
+		if written, err := r.put(ctx, got.GetScope(), merged, &got.Version); !errors.Is(err, errConflict) {
 			return written, err
 		}
 	}
 	return nil, errContended
-}
-
-// merge applies a JSON merge patch (RFC 7396) in place. target may be nil.
-func merge(target, patch object) object {
-	if target == nil {
-		target = object{}
-	}
-	for name, change := range patch {
-		switch change := change.(type) {
-		case nil:
-			delete(target, name)
-		case object:
-			inner, _ := target[name].(object)
-			target[name] = merge(inner, change)
-		default:
-			target[name] = change
-		}
-	}
-	return target
 }

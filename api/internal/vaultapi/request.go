@@ -10,10 +10,8 @@ import (
 	"strconv"
 	"time"
 
-	"google.golang.org/protobuf/encoding/protojson"
-	"google.golang.org/protobuf/types/known/structpb"
-
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/internal/kvdata"
 	"github.com/hexrdev/hexrd/internal/refusal"
 )
 
@@ -30,7 +28,7 @@ type Request struct {
 
 // body has the fields of all routes. Others are ignored, since clients send many that mean nothing here.
 type body struct {
-	Data    json.RawMessage `json:"data"`
+	data    kvdata.Object // or nil
 	Options struct {
 		CAS *number `json:"cas"`
 	} `json:"options"`
@@ -46,9 +44,6 @@ type body struct {
 	Policies []string `json:"policies"`
 	NumUses  number   `json:"num_uses"`
 }
-
-// maxNesting counts protobuf messages. Each level of JSON takes two.
-const maxNesting = 200
 
 var (
 	errNamespace = refusal.Invalid("hexrd has no namespaces: unset VAULT_NAMESPACE, and name the tenant in the mount")
@@ -101,12 +96,11 @@ func parseQuery(raw string) (version uint64, list bool, err error) {
 	return version, list, nil
 }
 
-func (b *body) parse(text []byte) error {
+func (b *body) parse(text []byte) (err error) {
 	if len(text) == 0 {
 		return nil
 	}
-	// encoding/json would silently drop a duplicate key and replace invalid Unicode, and so change a secret.
-	if (protojson.UnmarshalOptions{RecursionLimit: maxNesting}).Unmarshal(text, &structpb.Value{}) != nil {
+	if b.data, text, err = kvdata.CutData(text); err != nil {
 		return errJSON
 	}
 	var wrongType *json.UnmarshalTypeError
