@@ -40,8 +40,8 @@ type logins struct {
 	csr    []byte
 }
 
-func startLogins(t *testing.T, nodes int) (l logins) {
-	l.runningNode, l.issuer = &runningNode{testcluster.Start(t, nodes), t}, oidctest.New("https://issuer.example", "hexrd://hexr.cloud")
+func startLogins(t *testing.T, nodes int, configure ...func(id string, c *server.Config)) (l logins) {
+	l.runningNode, l.issuer = &runningNode{testcluster.Start(t, nodes, configure...), t}, oidctest.New("https://issuer.example", "hexrd://hexr.cloud")
 	var err error
 	l.key, err = ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	l.ok(err)

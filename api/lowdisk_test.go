@@ -186,3 +186,25 @@ func TestOneDiskIsLow(t *testing.T) {
 	testcluster.Until(t, "puts to pass again", func() bool { return put() == nil })
 	cluster.SameAudit()
 }
+
+// TestLoginsOnAFullDisk: callers who must log in first can still do what a full disk allows.
+func TestLoginsOnAFullDisk(t *testing.T) {
+	t.Parallel()
+	disk := newSmallDisk(t, 128)
+	l := startLogins(t, 1, func(_ string, c *server.Config) { c.DataDir = filepath.Join(disk.dir, "data") })
+	changeSetting(t, l.Cluster, "vault_api", "true")
+	agent := vaultCallerOf(t, l.Cluster, bot)
+	agent.want(`PUT secrets/k {"value":"v"}`, 200, "")
+	disk.leave(1)
+	agent.await("GET secrets/k", 507, "DISK_LOW")
+
+	l.syncKeys()
+	_, err := l.Operator.AddIdentity(t.Context(), &hexrv1.IdentityRule{Id: "spiffe://hexr.cloud/oidc/k8s/ns/acme/sa/bot", Class: "operator", Name: "eve"})
+	l.ok(err)
+	_, err = hexrv1.NewClusterClient(l.dial("n1", l.login("n1"))).Block(t.Context(), &hexrv1.BlockRequest{Subject: "agent/evil"})
+	l.ok(err)
+
+	withToken := vaultLogin(t, l.Cluster, bot)
+	withToken.want("GET secret/data/k", 507, "")
+	withToken.want("DELETE secret/metadata/k", 204, "")
+}

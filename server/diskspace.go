@@ -1,10 +1,6 @@
 package server
 
-import (
-	"golang.org/x/sys/unix"
-
-	"github.com/hexrdev/hexrd/audit"
-)
+import "golang.org/x/sys/unix"
 
 // space is how much room a disk has left. As disks fill up, the leader refuses more and more
 // operations, so that what makes room still works on a disk that is nearly full.
@@ -56,34 +52,3 @@ func diskSpace(dir string) (free, total uint64) {
 	}
 	return st.Bavail * uint64(st.Bsize), st.Blocks * uint64(st.Bsize)
 }
-
-// allowedUntil is the fullest state of the disks in which an operation still passes.
-// The leader refuses every other operation from spaceLow on. A new operation belongs in
-// here only if a cluster without room needs it.
-var allowedUntil = map[audit.Operation]space{
-	// What makes room, and what ends a rotation: it adds no version.
-	audit.OpDelete: spaceCritical, audit.OpDestroy: spaceCritical, audit.OpSweep: spaceCritical,
-	audit.OpRotateCommit: spaceCritical, audit.OpRotateAbort: spaceCritical,
-	audit.OpAuditArchived: spaceCritical, audit.OpAuditWitnessed: spaceCritical, audit.OpAuditRemove: spaceCritical,
-	// What operators need to find the cause, shut somebody out, and change nodes and keys.
-	audit.OpAuditQuery: spaceCritical, audit.OpAuditTail: spaceCritical, audit.OpAuditVerify: spaceCritical,
-	audit.OpAuditCheckpoint: spaceCritical,
-	audit.OpBlock:           spaceCritical, audit.OpUnblock: spaceCritical, audit.OpBlockList: spaceCritical,
-	audit.OpIdentityAdd: spaceCritical, audit.OpIdentityRemove: spaceCritical, audit.OpIdentityList: spaceCritical,
-	audit.OpSettingsGet: spaceCritical, audit.OpSettingsSet: spaceCritical,
-	audit.OpTokenCreate: spaceCritical, audit.OpTokenList: spaceCritical, audit.OpTokenRevoke: spaceCritical,
-	audit.OpMemberJoin: spaceCritical, audit.OpMemberPromote: spaceCritical, audit.OpMemberRemove: spaceCritical,
-	audit.OpMemberTransfer: spaceCritical, audit.OpMemberLeave: spaceCritical, audit.OpMemberAnnounce: spaceCritical,
-	audit.OpKeyAdd: spaceCritical, audit.OpKeyDurable: spaceCritical, audit.OpKeyActivate: spaceCritical,
-	audit.OpKeyRelease: spaceCritical, audit.OpKeyUse: spaceCritical, audit.OpKeysStatus: spaceCritical,
-	audit.OpRecoveryCreate: spaceCritical, audit.OpBootstrap: spaceCritical,
-	// A backup stores a row here, and is needed most when a disk is about to fill up.
-	audit.OpBackupCreate: spaceVeryLow, audit.OpBackupStored: spaceVeryLow,
-	// Reads, each of which adds an audit row.
-	audit.OpGet: spaceVeryLow, audit.OpUse: spaceVeryLow, audit.OpIssueToken: spaceVeryLow, audit.OpList: spaceVeryLow, audit.OpDescribe: spaceVeryLow, audit.OpVersions: spaceVeryLow,
-	audit.OpWatch: spaceVeryLow, audit.OpUndelete: spaceVeryLow, audit.OpThrottled: spaceVeryLow, audit.OpIdentityRefused: spaceVeryLow,
-	audit.OpRequestList: spaceVeryLow,
-}
-
-// allows says whether an operation passes while the disks are in this state.
-func (s space) allows(op audit.Operation) bool { return s < spaceLow || s <= allowedUntil[op] }

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"testing"
 
+	"google.golang.org/protobuf/reflect/protoreflect"
+
 	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/cluster/clusterpb"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
@@ -62,23 +64,31 @@ func TestDiskMarks(t *testing.T) {
 // TestFullDiskAllowsWhatIsListed: an operation that nobody listed is refused as soon
 // as disks are low, and so is everything that stores a value.
 func TestFullDiskAllowsWhatIsListed(t *testing.T) {
-	const unlisted = audit.Operation(200)
-	for _, op := range []audit.Operation{unlisted, audit.OpPut, audit.OpRotateStage, audit.OpKeyRewrap} {
+	const unlisted = "unlisted"
+	for _, op := range []protoreflect.Name{unlisted, "put", "rotate_stage", "key_rewrap"} {
 		for state, want := range map[space]bool{spaceOK: true, spaceWarning: true, spaceLow: false, spaceVeryLow: false, spaceCritical: false} {
 			if got := state.allows(op); got != want {
-				t.Errorf("operation %d while the disks are %s: allowed is %v", op, state, got)
+				t.Errorf("operation %s while the disks are %s: allowed is %v", op, state, got)
 			}
 		}
 	}
-	if !spaceVeryLow.allows(audit.OpBackupCreate) || !spaceVeryLow.allows(audit.OpBackupStored) {
+	if !spaceVeryLow.allows("backup_create") || !spaceVeryLow.allows("backup_stored") {
 		t.Error("backups end before reads do")
 	}
-	if !spaceCritical.allows(audit.OpDestroy) || !spaceVeryLow.allows(audit.OpGet) || spaceCritical.allows(audit.OpGet) {
+	if !spaceCritical.allows("destroy") || !spaceVeryLow.allows("get") || spaceCritical.allows("get") {
 		t.Error("destroys pass on a full disk, gets until it is nearly full")
 	}
-	for _, op := range []audit.Operation{audit.OpAuditArchived, audit.OpAuditWitnessed, audit.OpAuditRemove} {
+	for _, op := range []protoreflect.Name{"audit_archived", "audit_witnessed", "audit_remove"} {
 		if !spaceCritical.allows(op) {
 			t.Errorf("%v is refused on a full disk: no audit row can be removed without it", op)
+		}
+	}
+}
+
+func TestEveryOperationHasADiskPolicy(t *testing.T) {
+	for i := range opField.Fields().Len() {
+		if op := opField.Fields().Get(i).Name(); allowedUntil[op] == spaceOK {
+			t.Errorf("%s has no entry in allowedUntil", op)
 		}
 	}
 }
@@ -99,7 +109,7 @@ func TestRenewalsOnFullDisks(t *testing.T) {
 		d.verdict.Store(uint32(s))
 		begin := d.refuse(&fsmpb.Access{Op: &fsmpb.Access_RenewBegin{RenewBegin: &fsmpb.RenewBegin{}}})
 		commit := d.refuse(&fsmpb.Access{Op: &fsmpb.Access_RenewCommit{RenewCommit: &fsmpb.RenewCommit{}}})
-		if (begin == 0) != s.allows(audit.OpUse) || commit != 0 {
+		if (begin == 0) != s.allows("use") || commit != 0 {
 			t.Errorf("%s: begin %v, commit %v", s, begin, commit)
 		}
 	}

@@ -7,10 +7,6 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
-
-	"github.com/hexrdev/hexrd/audit"
-	"github.com/hexrdev/hexrd/fsm"
-	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
 
 const diskInterval = time.Second
@@ -33,21 +29,6 @@ func newDiskWatch(dir string, log *slog.Logger) *diskWatch {
 	d := &diskWatch{dir: dir, log: log, voters: map[string]space{}}
 	d.verdict.Store(uint32(d.look()))
 	return d
-}
-
-// refuse is asked on the leader before an access enters the log (node.Config.Refuse).
-func (d *diskWatch) refuse(a *fsmpb.Access) fsmpb.Outcome {
-	op := fsm.OperationOf(a)
-	if a.GetWrongClass() != nil { // it only adds a row, as a get does, whatever was tried
-		op = audit.OpGet
-	}
-	if a.GetRenewBegin() != nil { // uses of an OAuth grant depend on it, and a renewal adds no version
-		op = audit.OpUse
-	}
-	if !space(d.verdict.Load()).allows(op) {
-		return fsmpb.Outcome_OUTCOME_NO_SPACE
-	}
-	return 0
 }
 
 // run looks at the disks every second until ctx ends. transfer hands leadership on.
