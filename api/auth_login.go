@@ -25,6 +25,9 @@ const (
 	refusedLoginPause = 500 * time.Millisecond
 	// refusedLoginLinger keeps the connection open for a client that retries: its next handshake costs far more than a bad token.
 	refusedLoginLinger = 5 * time.Second
+	// Clients retry a refusal that is not final, such as that of an unknown key, 20 times within 15 s. They wait for key sync only
+	// if the last try is answered, too. So the pauses must fit into that time, and the connection must outlast it.
+	retriedLoginPause, retriedLoginLinger = 200 * time.Millisecond, 15 * time.Second
 	// accessesPerSVID is what the signatures cost a caller's rate.
 	accessesPerSVID = 4
 	// closeDelay lets an answer leave before its gRPC connection closes.
@@ -51,13 +54,8 @@ type authService struct {
 
 // Login verifies an ID token, puts the login through the log in the name of the derived ID, and signs what the log grants.
 func (s *authService) Login(ctx context.Context, req *hexrv1.LoginRequest) (*hexrv1.LoginResponse, error) {
-	stranger := callOf(ctx)
-	c, login, err := s.authenticate(ctx, *stranger, strings.TrimSpace(req.GetToken()))
+	c, login, err := s.authenticate(ctx, strings.TrimSpace(req.GetToken()))
 	if err != nil {
-		if stranger.peer.ID == "" && refusalOf(err).Final() {
-			sleep.For(ctx, refusedLoginPause)
-			closeAfter(refusedLoginLinger, stranger.peer)
-		}
 		return nil, err
 	}
 	defer c.permit.Release()
@@ -77,8 +75,23 @@ func (s *authService) Login(ctx context.Context, req *hexrv1.LoginRequest) (*hex
 	return &hexrv1.LoginResponse{Certificate: certificate, SpiffeId: svid.ID, ExpiresAt: timestamppb.New(svid.Expires), Nodes: s.replica.addresses()}, err
 }
 
-// authenticate returns a copy of the call whose caller is the ID token's holder, within that holder's limits.
-func (s *authService) authenticate(ctx context.Context, c call, raw string) (*call, *fsmpb.Login, error) {
+// authenticate is admitHolder, but it slows down a caller without an identity at every refusal, and later disconnects it.
+func (s *authService) authenticate(ctx context.Context, raw string) (*call, *fsmpb.Login, error) {
+	sender := callOf(ctx)
+	c, login, err := s.admitHolder(ctx, *sender, raw)
+	if err != nil && sender.peer.ID == "" {
+		pause, linger := refusedLoginPause, refusedLoginLinger
+		if !refusalOf(err).Final() {
+			pause, linger = retriedLoginPause, retriedLoginLinger
+		}
+		sleep.For(ctx, pause)
+		closeAfter(linger, sender.peer)
+	}
+	return c, login, err
+}
+
+// admitHolder returns a copy of the call whose caller is the ID token's holder, within that holder's limits.
+func (s *authService) admitHolder(ctx context.Context, c call, raw string) (*call, *fsmpb.Login, error) {
 	token, err := s.verify(ctx, raw)
 	if err != nil {
 		return nil, nil, s.replica.refuseIdentity(err)

@@ -14,7 +14,6 @@ import (
 	"github.com/hexrdev/hexrd/api/internal/vaultapi"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/loginkey"
-	"github.com/hexrdev/hexrd/internal/sleep"
 )
 
 const (
@@ -84,11 +83,8 @@ func (x *vaultExchange) Login(ctx context.Context, idToken string) (token vaulta
 	}
 	auth := x.t.services.auth
 	_, err = x.invoke(ctx, vaultLoginMethod, &emptypb.Empty{}, func(ctx context.Context, _ proto.Message) (proto.Message, error) {
-		c, login, err := auth.authenticate(ctx, *callOf(ctx), idToken)
+		c, login, err := auth.authenticate(ctx, idToken)
 		if err != nil {
-			if x.peer.ID == "" && refusalOf(err).Final() {
-				sleep.For(ctx, refusedLoginPause)
-			}
 			return nil, err
 		}
 		defer c.permit.Release()
