@@ -62,7 +62,8 @@ func (s *authService) ListOIDCIssuers(context.Context, *hexrv1.ListOIDCIssuersRe
 
 // RemoveOIDCIssuer leaves the identity rules for the issuer's IDs in place.
 func (s *authService) RemoveOIDCIssuer(ctx context.Context, req *hexrv1.RemoveOIDCIssuerRequest) (*hexrv1.RemoveOIDCIssuerResponse, error) {
-	return &hexrv1.RemoveOIDCIssuerResponse{}, s.change(ctx, &fsmpb.Access{Op: &fsmpb.Access_OidcRemove{OidcRemove: &fsmpb.OIDCRemove{Name: req.GetName()}}})
+	_, err := s.replica.decideForAll(ctx, &fsmpb.Access{Op: &fsmpb.Access_OidcRemove{OidcRemove: &fsmpb.OIDCRemove{Name: req.GetName()}}})
+	return &hexrv1.RemoveOIDCIssuerResponse{}, err
 }
 
 // SetOIDCKeys proposes the keys, unless the state has the same ones with a recent confirmation.
@@ -77,16 +78,8 @@ func (s *authService) SetOIDCKeys(ctx context.Context, req *hexrv1.SetOIDCKeysRe
 		return &hexrv1.SetOIDCKeysResponse{}, s.replica.checkCaller(callOf(ctx))
 	}
 	op := &fsmpb.OIDCSetKeys{Name: req.GetName(), KeySet: &fsmpb.OIDCKeySet{Url: req.GetUrl(), Keys: keys}}
-	return &hexrv1.SetOIDCKeysResponse{Changed: !same}, s.change(ctx, &fsmpb.Access{Op: &fsmpb.Access_OidcSetKeys{OidcSetKeys: op}})
-}
-
-// change waits for the members, because they verify tokens and list issuers from their own state.
-func (s *authService) change(ctx context.Context, a *fsmpb.Access) error {
-	_, index, err := s.replica.decide(ctx, a)
-	if err == nil {
-		s.replica.awaitMembers(ctx, index)
-	}
-	return err
+	_, err = s.replica.decideForAll(ctx, &fsmpb.Access{Op: &fsmpb.Access_OidcSetKeys{OidcSetKeys: op}})
+	return &hexrv1.SetOIDCKeysResponse{Changed: !same}, err
 }
 
 func sinceConfirmed(set *fsmpb.OIDCKeySet) time.Duration {

@@ -108,7 +108,7 @@ func (c *clusterService) SetSetting(ctx context.Context, req *hexrv1.SetSettingR
 	if err := settings.Check(req.GetName(), value); err != nil {
 		return nil, invalid("setting: " + err.Error())
 	}
-	r, _, err := c.replica.decide(ctx, &fsmpb.Access{
+	r, err := c.replica.decideForAll(ctx, &fsmpb.Access{
 		Op: &fsmpb.Access_SettingsSet{SettingsSet: &fsmpb.SettingsSet{Name: req.GetName(), Value: value}},
 	})
 	if err != nil {

@@ -24,7 +24,7 @@ func (c *clusterService) Block(ctx context.Context, req *hexrv1.BlockRequest) (*
 
 // Unblock takes a block back. Its subject is written as it was for Block.
 func (c *clusterService) Unblock(ctx context.Context, req *hexrv1.UnblockRequest) (*hexrv1.UnblockResponse, error) {
-	_, _, err := c.replica.decide(ctx, &fsmpb.Access{
+	_, err := c.replica.decideForAll(ctx, &fsmpb.Access{
 		Op: &fsmpb.Access_Unblock{Unblock: &fsmpb.Unblock{Subject: req.GetSubject()}},
 	})
 	return &hexrv1.UnblockResponse{}, err

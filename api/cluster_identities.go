@@ -2,10 +2,8 @@ package api
 
 import (
 	"context"
-	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"google.golang.org/grpc/codes"
 
@@ -13,7 +11,6 @@ import (
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/refusal"
-	"github.com/hexrdev/hexrd/internal/sleep"
 )
 
 // errUnknownIdentity tells a caller that no rule is for its ID, and how to get one. Operators see the ID
@@ -60,25 +57,11 @@ func (c *clusterService) AddIdentity(ctx context.Context, req *hexrv1.AddIdentit
 	rule := &fsmpb.IdentityRule{
 		Id: given.GetId(), Class: given.GetClass(), Tenant: given.GetTenant(), Agent: given.GetAgent(), Process: given.GetProcess(), Name: given.GetName(),
 	}
-	r, index, err := c.replica.decide(ctx, &fsmpb.Access{Op: &fsmpb.Access_IdentityAdd{IdentityAdd: &fsmpb.IdentityAdd{Rule: rule}}})
+	r, err := c.replica.decideForAll(ctx, &fsmpb.Access{Op: &fsmpb.Access_IdentityAdd{IdentityAdd: &fsmpb.IdentityAdd{Rule: rule}}})
 	if err != nil {
 		return nil, err
 	}
-	c.replica.awaitMembers(ctx, index)
 	return &hexrv1.AddIdentityResponse{Rule: identityRule(r.GetIdentities().GetRules()[0])}, nil
-}
-
-// awaitMembers waits until every reachable member has applied the entry at index, so that a caller admitted by a new rule can use
-// any node at once. It gives up after two seconds, since a member may be far behind.
-func (r *replica) awaitMembers(ctx context.Context, index uint64) {
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
-	defer cancel()
-	lags := func(m *hexrv1.Member) bool { return m.Answered() && m.GetApplied() < index }
-	for slices.ContainsFunc(r.cluster.Members(ctx).GetMembers(), lags) {
-		if !sleep.For(ctx, 20*time.Millisecond) {
-			return
-		}
-	}
 }
 
 func identityRule(r *fsmpb.IdentityRule) *hexrv1.IdentityRule {

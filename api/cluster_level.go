@@ -32,7 +32,7 @@ func (c *clusterService) FinishUpgrade(ctx context.Context, _ *hexrv1.FinishUpgr
 	if steps := s.stepsTo(resp.Level); steps != "" {
 		return nil, refusal.UpgradeNeeded.With(fmt.Sprintf("every member must support feature level %d: %s, then try again", resp.Level, steps))
 	}
-	_, _, err = c.replica.decideAndApply(ctx, s.raiseTo(resp.Level))
+	_, err = c.replica.decideForAll(ctx, s.raiseTo(resp.Level))
 	return resp, err
 }
 

@@ -2,12 +2,15 @@ package api
 
 import (
 	"context"
+	"slices"
 	"time"
 
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/api/ratelimit"
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/refusal"
+	"github.com/hexrdev/hexrd/internal/sleep"
 )
 
 // replica is the Backend with what all services need of it: they put accesses through the log in the
@@ -119,6 +122,29 @@ func (r *replica) awaitApplied(ctx context.Context, index uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, applyTimeout)
 	defer cancel()
 	return r.Store().WaitApplied(ctx, index)
+}
+
+// decideForAll is decide for a change to what nodes check in their own state before a call reaches the log: settings, identity
+// rules, issuers, blocks and the feature level. It waits for the members, so that none still refuses what the change allows.
+func (r *replica) decideForAll(ctx context.Context, a *fsmpb.Access) (*fsmpb.Result, error) {
+	result, index, err := r.decide(ctx, a)
+	if err == nil {
+		r.awaitMembers(ctx, index)
+	}
+	return result, err
+}
+
+// awaitMembers waits until every reachable member has applied the entry at index. It gives up after two seconds, since a member
+// may be far behind.
+func (r *replica) awaitMembers(ctx context.Context, index uint64) {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	lags := func(m *hexrv1.Member) bool { return m.Answered() && m.GetApplied() < index }
+	for slices.ContainsFunc(r.cluster.Members(ctx).GetMembers(), lags) {
+		if !sleep.For(ctx, 20*time.Millisecond) {
+			return
+		}
+	}
 }
 
 func replayed(r *fsmpb.Result) bool { return r.GetOutcome() == fsmpb.Outcome_OUTCOME_REPLAYED }
