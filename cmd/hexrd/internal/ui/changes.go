@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
@@ -25,6 +26,7 @@ var done = map[string]string{
 	"random":   "Rotated to a random value. The previous version is kept for a day.",
 	"delete":   "Deleted. Agents can't read it any more.",
 	"undelete": "Restored.",
+	"rollback": "Rolled back. The current version is a copy of the one you chose.",
 
 	"ask":      "Request sent to your tenant's provisioners.",
 	"answered": "That request was already answered; see below. To ask again, give another reason.",
@@ -55,7 +57,7 @@ func (s *Server) change(do func(ctx context.Context, v *viewer, change string, f
 	}
 }
 
-// changeSecret puts, rotates, deletes or undeletes a secret. A value goes one way: no page ever shows one.
+// changeSecret puts, rotates, rolls back, deletes or undeletes a secret. A value goes one way: no page ever shows one.
 func changeSecret(ctx context.Context, v *viewer, change string, form url.Values) (page string, err error) {
 	path, scope := form.Get("path"), form.Get("scope")
 	switch change {
@@ -63,6 +65,8 @@ func changeSecret(ctx context.Context, v *viewer, change string, form url.Values
 		scope, err = v.put(ctx, form)
 	case "rotate", "random":
 		err = v.rotate(ctx, form, change == "random")
+	case "rollback":
+		err = v.rollback(ctx, form)
 	case "delete":
 		_, err = v.client.Delete(ctx, path, scope)
 	case "undelete":
@@ -105,6 +109,17 @@ func (v *viewer) rotate(ctx context.Context, form url.Values, random bool) (err 
 		return err
 	}
 	_, err = v.client.Rotate(ctx, form.Get("path"), o)
+	return err
+}
+
+// rollback fails if the secret has changed since the page showed it.
+func (v *viewer) rollback(ctx context.Context, form url.Values) error {
+	version, badVersion := strconv.ParseUint(form.Get("version"), 10, 64)
+	shown, badCurrent := strconv.ParseUint(form.Get("current"), 10, 64)
+	if badVersion != nil || badCurrent != nil {
+		return fmt.Errorf("%w: choose a version on the secret's page", client.ErrInvalid)
+	}
+	_, err := v.client.Rollback(ctx, form.Get("path"), client.RollbackOptions{Scope: form.Get("scope"), Version: version, Expected: &shown})
 	return err
 }
 

@@ -119,6 +119,16 @@ type secretView struct {
 	Done       string // what the viewer just did
 }
 
+// Earlier returns the versions to offer for a rollback.
+func (s secretView) Earlier() []*hexrv1.VersionInfo {
+	if s.GetBinding().GetExchange().GetKind() == hexrv1.Exchange_REFRESH_TOKEN {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(s.Versions), func(v *hexrv1.VersionInfo) bool {
+		return v.GetVersion() >= s.GetVersion() || v.GetDestroyed() || v.GetPending()
+	})
+}
+
 func (s *Server) showSecret(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), callTimeout)
 	defer cancel()

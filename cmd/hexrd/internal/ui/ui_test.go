@@ -178,6 +178,8 @@ func TestSecretIsLookedAfter(t *testing.T) {
 		}
 		return form
 	}
+	rollback := with("version", "2")
+	rollback.Set("current", "3")
 	reads := func(want string) {
 		t.Helper()
 		got, err := bot.Get(t.Context(), "crm/key")
@@ -198,6 +200,10 @@ func TestSecretIsLookedAfter(t *testing.T) {
 		{"rotate", with("value", "second\r\n"), http.StatusOK, "Rotated.", "second"},
 		{"delete", secret, http.StatusOK, "Deleted.", ""},
 		{"undelete", secret, http.StatusOK, "Restored.", "second"},
+		{"rotate", with("value", "wrong"), http.StatusOK, `name="version"><option value="2">`, "wrong"},
+		{"rollback", with("version", "two"), http.StatusBadRequest, "choose a version", "wrong"},
+		{"rollback", rollback, http.StatusOK, "Rolled back.", "second"},
+		{"rollback", rollback, http.StatusConflict, "Request failed", "second"}, // from a stale page
 	} {
 		if status, body := v.post("secret/"+step.change, step.form); status != step.status || !strings.Contains(body, step.says) {
 			t.Errorf("%s answers %d:\n%s", step.change, status, body)

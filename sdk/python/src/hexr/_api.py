@@ -218,6 +218,16 @@ def from_json(secret: Secret) -> Any | HexrError:
         return InvalidRequestError("the value is not JSON", path=secret.path)
 
 
+def rollback(path: str, scope: str | None, version: int | None, expected_version: int | None) -> Request[int]:
+    body: dict[str, object] = {**check_scope(scope)}
+    for name, number, least in (("version", version, 1), ("expected_version", expected_version, 0)):
+        if number is not None:
+            if type(number) is not int or number < least:
+                raise InvalidRequestError(f"{name} must be an integer of at least {least}, or None", path=path)
+            body[name] = number
+    return Request("POST", target(path, ":rollback"), _version, json.dumps(body).encode(), new_id(), path)
+
+
 def delete(path: str, scope: str | None) -> Request[None]:
     return Request("DELETE", target(path, scope=scope), nothing, request_id=new_id(), path=path)
 

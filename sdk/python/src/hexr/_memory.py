@@ -24,6 +24,7 @@ class MemoryTransport:
     def __init__(self) -> None:
         self._secrets: dict[str, dict[str, Any]] = {}
         self._versions: Counter[str] = Counter()  # they go on after a delete
+        self._earlier: dict[str, list[dict[str, Any]]] = {}  # ascending
 
     def add(self, secrets: Mapping[str, str] | None = None, /, **named: str) -> None:
         for path, value in {**(secrets or {}), **named}.items():
@@ -48,6 +49,7 @@ class MemoryTransport:
         path, _, verb = url.path.removeprefix("/v1/secrets").removeprefix("/").partition(":")
         query = parse_qs(url.query)
         body: dict[str, Any] = json.loads(request.body or b"{}")
+        restore: int | None = body.pop("version", None) if verb == "rollback" else None
         if url.path == "/v1/watch" or {"version", "expected_version", "scope", "rotation", "overdue"} & {*query, *body}:
             raise _unsupported()
         match request.method, verb:
@@ -67,7 +69,13 @@ class MemoryTransport:
                 answer = self._secrets.get(path)
             case "PUT", "":
                 answer = self._put(path, body)
+            case "POST", "require":  # a feature level
+                answer = {}
+            case "POST", "rollback":
+                kept = [old for old in self._earlier.get(path, []) if restore in (None, old["version"])]
+                answer = self._put(path, kept[-1]) if kept else None
             case "DELETE", "":
+                self._earlier.pop(path, None)
                 answer = self._secrets.pop(path, None)
             case _:
                 raise _unsupported()
@@ -83,6 +91,8 @@ class MemoryTransport:
             raise InvalidRequestError(
                 "metadata is limited to 16 strings of up to 256 bytes, with keys of 1 to 64 bytes", path=path
             )
+        if path in self._secrets:
+            self._earlier.setdefault(path, []).append(self._secrets[path])
         self._versions[path] += 1
         self._secrets[path] = {
             "path": path,
@@ -103,5 +113,6 @@ def _fits(text: object, size: int) -> bool:
 
 def _unsupported() -> HexrError:
     return InvalidRequestError(
-        "the fixture hexr_secrets only gets, puts, lists and deletes, without scopes or schedules: for more use hexr_vault"
+        "the fixture hexr_secrets only gets, puts, lists, rolls back and deletes, without scopes or schedules: "
+        "for more use hexr_vault"
     )

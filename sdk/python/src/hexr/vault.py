@@ -89,6 +89,7 @@ get_secret = _of_this_process(VaultClient.get_secret)
 get_secrets = _of_this_process(VaultClient.get_secrets)
 put = _of_this_process(VaultClient.put)
 put_json = _of_this_process(VaultClient.put_json)
+rollback = _of_this_process(VaultClient.rollback)
 delete = _of_this_process(VaultClient.delete)
 destroy = _of_this_process(VaultClient.destroy)
 undelete = _of_this_process(VaultClient.undelete)
@@ -161,6 +162,7 @@ __all__ = [
     "put",
     "put_json",
     "request",
+    "rollback",
     "rotate",
     "secret",
     "secrets_batch",

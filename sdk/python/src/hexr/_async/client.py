@@ -37,6 +37,7 @@ from .._secret_request import SecretRequest
 from .._spiffe import Identity
 from ..errors import HexrError, InvalidRequestError, NotFoundError, UnavailableError
 from . import rotate
+from .level import require_level
 
 T = TypeVar("T")
 
@@ -221,6 +222,26 @@ class AsyncVaultClient:
         """As put, with what json can write: ``await vault.put_json("db", {"user": "ann", "password": "..."})``."""
         request = _api.put_json(path, value, scope, metadata, expected_version, rotation)
         del value
+        return await self._change(path, request)
+
+    async def rollback(
+        self, path: str, version: int | None = None, *, scope: str | None = None, expected_version: int | None = None
+    ) -> int:
+        """Copies an earlier version of a secret to a new one, and returns the new version's number.
+
+            await vault.rollback("OPENAI_API_KEY")
+
+        version: the one to restore. By default the one before the current version, so a second rollback undoes the first.
+        scope, expected_version: as in put, whose rights it needs.
+
+        The copy keeps that version's metadata and expiry. A version that a rotation replaced expires when its grace
+        period ends, so put or rotate the secret before then.
+
+        Raises NotFoundError if no such version is kept, and InvalidRequestError if it was destroyed, may have had another
+        binding, or is an OAuth grant.
+        """
+        request = _api.rollback(path, scope, version, expected_version)
+        await require_level(self._transport, 2)
         return await self._change(path, request)
 
     async def delete(self, path: str, *, scope: str | None = None) -> None:

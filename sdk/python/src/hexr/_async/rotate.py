@@ -6,19 +6,19 @@ import contextlib
 import time
 from typing import TYPE_CHECKING
 
-from .. import _api, _tasks
+from .. import _tasks
 from .._retry import transient
 from .._rotation import ABORT_TIMEOUT, NotDue, Plan, Rotated, Verify, generated, unless_false, verify_failure
 from .._secret import Secret
 from ..errors import (
     AccessDeniedError,
     HexrError,
-    InvalidRequestError,
     NotFoundError,
     RotatingError,
     VerifyError,
     VersionConflictError,
 )
+from .level import require_level
 
 if TYPE_CHECKING:
     from .transport import AsyncTransport
@@ -28,7 +28,7 @@ async def rotate(transport: AsyncTransport, plan: Plan, overdue: bool = False) -
     """A whole rotation; with ``overdue``, it raises NotDue if the secret is no longer overdue once the lease is held.
     It finishes an interrupted rotation even then: the service may already have the staged value."""
     if plan.level:  # before generate has made a key that a refusal would lose
-        await _require_level(transport, plan.level)
+        await require_level(transport, plan.level)
     await transport.call(plan.begin())
     try:
         if overdue and not plan.resumed and not await transport.call(plan.overdue()):
@@ -46,16 +46,6 @@ async def rotate(transport: AsyncTransport, plan: Plan, overdue: bool = False) -
         with _tasks.shielded(), contextlib.suppress(HexrError):  # so that nobody has to wait for the lease's end
             await transport.call(plan.abort(), deadline=time.monotonic() + ABORT_TIMEOUT)
         raise
-
-
-async def _require_level(transport: AsyncTransport, level: int) -> None:
-    try:
-        await transport.call(_api.require_level(level))
-    except HexrError as err:
-        if err.reason != "UNKNOWN_METHOD":
-            raise
-        text = "a node only supports feature level 0: an operator must upgrade all nodes, then run `hexrd upgrade finish`"
-        raise InvalidRequestError(text, code="FAILED_PRECONDITION", reason="UPGRADE_NEEDED") from None
 
 
 class _Lease:

@@ -7,19 +7,19 @@ import contextlib
 import time
 from typing import TYPE_CHECKING
 
-from .. import _api, _threads
+from .. import _threads
 from .._retry import transient
 from .._rotation import ABORT_TIMEOUT, NotDue, Plan, Rotated, Verify, generated, unless_false, verify_failure
 from .._secret import Secret
 from ..errors import (
     AccessDeniedError,
     HexrError,
-    InvalidRequestError,
     NotFoundError,
     RotatingError,
     VerifyError,
     VersionConflictError,
 )
+from .level import require_level
 
 if TYPE_CHECKING:
     from .transport import Transport
@@ -29,7 +29,7 @@ def rotate(transport: Transport, plan: Plan, overdue: bool = False) -> Rotated:
     """A whole rotation; with ``overdue``, it raises NotDue if the secret is no longer overdue once the lease is held.
     It finishes an interrupted rotation even then: the service may already have the staged value."""
     if plan.level:  # before generate has made a key that a refusal would lose
-        _require_level(transport, plan.level)
+        require_level(transport, plan.level)
     transport.call(plan.begin())
     try:
         if overdue and not plan.resumed and not transport.call(plan.overdue()):
@@ -47,16 +47,6 @@ def rotate(transport: Transport, plan: Plan, overdue: bool = False) -> Rotated:
         with _threads.shielded(), contextlib.suppress(HexrError):  # so that nobody has to wait for the lease's end
             transport.call(plan.abort(), deadline=time.monotonic() + ABORT_TIMEOUT)
         raise
-
-
-def _require_level(transport: Transport, level: int) -> None:
-    try:
-        transport.call(_api.require_level(level))
-    except HexrError as err:
-        if err.reason != "UNKNOWN_METHOD":
-            raise
-        text = "a node only supports feature level 0: an operator must upgrade all nodes, then run `hexrd upgrade finish`"
-        raise InvalidRequestError(text, code="FAILED_PRECONDITION", reason="UPGRADE_NEEDED") from None
 
 
 class _Lease:
