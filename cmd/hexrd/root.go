@@ -71,7 +71,7 @@ cluster's current state.`,
 	group("Secrets:", needs(caller.Writer, newPutCommand()), needs(caller.Agent, newGetCommand()), needs(caller.Lister, newListCommand()),
 		needs(caller.Lister, newDescribeCommand()), needs(caller.Lister, newVersionsCommand()), newImportCommand(),
 		needs(caller.Provisioner, newConnectCommand()), needs(caller.Lister, newWatchCommand()), needs(caller.Writer, newRotateCommand()),
-		newRequestCommand(), newCloudCommand(),
+		needs(caller.Writer, newRollbackCommand()), newRequestCommand(), newCloudCommand(),
 		needs(caller.Writer, newDeleteCommand()), needs(caller.Writer, newUndeleteCommand()), needs(caller.Writer, newDestroyCommand()))
 	group("Access control and audit:", newAuditCommand(), needs(caller.Console, newUICommand()), newIdentityCommand(), newOIDCCommand(), newBlockCommand(), newUnblockCommand())
 	group("The cluster:", needs(caller.Operator, newStatusCommand()), newMembersCommand(), newTokenCommand(), newCertCommand(), newSettingsCommand(),

@@ -88,6 +88,8 @@ func TestCommandsInAProject(t *testing.T) {
 		{"shop", "! hexrd members", "no cluster is configured"},
 		{"shop", `hexrd run "$0" delete OPENAI_API_KEY || echo $?`, "DENIED.*\n4\n$"},
 		{"shop", `hexrd run --only DB "$0" list 2>/dev/null || echo refused`, "^refused\n$"},
+		{"shop", "echo sk-wrong-1234567890 | hexrd put OPENAI_API_KEY; hexrd rollback OPENAI_API_KEY", "as provisioner\nOPENAI_API_KEY: version 2 restored as version 4"},
+		{"shop", "hexrd rollback DB; hexrd get DB", "as agent\nDB: version 2 restored.*\nb$"},
 		{"shop", "echo sk-open-1234567890 | hexrd put OPENAI_API_KEY --broker none; hexrd get OPENAI_API_KEY", "\nsk-open-1234567890$"},
 	})
 }
