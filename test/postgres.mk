@@ -1,6 +1,6 @@
 POSTGRES := $(TOOLS)/postgres
 POSTGRES_PYTEST = PATH=$(TOOLS):$(POSTGRES)/python/bin:$(POSTGRES)/server/bin:$$PATH NODE_PATH=$(POSTGRES)/node_modules \
-	PYTHONPATH=$(CURDIR)/test/login:$(CURDIR)/sdk/python/src $(BOUND) python -B -m pytest -q -p no:cacheprovider
+	PYTHONPATH=$(CURDIR)/test/harness:$(CURDIR)/sdk/python/src $(BOUND) python -B -m pytest -q -p no:cacheprovider
 
 .PHONY: test-postgres
 test-postgres: build $(POSTGRES)/installed ## Run psql, psycopg, asyncpg, SQLAlchemy and Node's pg through the broker (needs micromamba and Node)

@@ -3,7 +3,7 @@ VAULT_CLIENTS := $(TOOLS)/vault-clients
 .PHONY: test-vault
 test-vault: build $(VAULT_CLIENTS)/installed ## Run Vault's own clients against three nodes, and compare with a Vault server (needs micromamba and Node)
 	$(GO) build -C test/vault/goclient -o $(VAULT_CLIENTS)/goclient .
-	PATH=$(TOOLS):$(VAULT_CLIENTS):$(VAULT_CLIENTS)/conda/bin:$$PATH NODE_PATH=$(VAULT_CLIENTS)/node_modules PYTHONPATH=$(CURDIR)/test/login \
+	PATH=$(TOOLS):$(VAULT_CLIENTS):$(VAULT_CLIENTS)/conda/bin:$$PATH NODE_PATH=$(VAULT_CLIENTS)/node_modules PYTHONPATH=$(CURDIR)/test/harness \
 		$(BOUND) $(VAULT_CLIENTS)/python/bin/python -B -m pytest -xq -p no:cacheprovider test/vault
 
 $(VAULT_CLIENTS)/installed: test/vault.mk

@@ -1,30 +1,20 @@
 """Three nodes with certificates of `hexrd cert`, two real issuers, key sync, and a broker that logs in."""
 
-import sys
-import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from shell import Shell, free_ports, until
+from nodes import start_nodes, temporary_shell
+from shell import Shell
 
 
 @pytest.fixture(scope="session")
 def sh() -> Iterator[Shell]:
-    with tempfile.TemporaryDirectory(prefix="hx") as directory:  # short, for the unix sockets
-        sh = Shell(Path(directory))
-        names = ("N1", "N2", "N3", "ETCD", "PEER", "K8S", "CI")
-        sh.env |= {name: f"127.0.0.1:{port}" for name, port in zip(names, free_ports(len(names)), strict=True)}
-        sh.env |= {"HERE": str(Path(__file__).parent), "PYTHON": sys.executable, "TMPDIR": directory}
-        try:
-            start_issuers(sh)
-            start_cluster(sh)
-            admit_pods(sh)
-            yield sh
-        finally:
-            for name in list(sh.running):
-                sh.kill(name)
-                print(f"--- {name}\n{sh.log(name)[-800:]}")  # noqa: T201
+    with temporary_shell(Path(__file__).parent, "ETCD", "PEER", "K8S", "CI") as sh:
+        start_issuers(sh)
+        start_cluster(sh)
+        admit_pods(sh)
+        yield sh
 
 
 def start_issuers(sh: Shell) -> None:
@@ -54,15 +44,7 @@ def start_issuers(sh: Shell) -> None:
 
 
 def start_cluster(sh: Shell) -> None:
-    sh("hexrd cert init test.example --nodes n1=$N1,n2=$N2,n3=$N3 --operator ann")
-    for node in ("n1", "n2", "n3"):
-        sh.start(node, f"hexrd start --config {node}/hexrd.yaml")
-    sh("hexrd init --from .")
-    sh.env |= {"HEXR_ADDR": sh("echo $N1,$N2,$N3").strip(), "HEXR_CA_FILE": "ca.pem"}
-    for name, identity in {"sync": "/hexr/keysync/sync", "ops": "/hexr/provisioner/acme/ops"}.items():
-        sh(f"hexrd cert issue {identity} --name {name}")
-    sh.env |= {name.upper(): f"--cert {name}/cert.pem --key {name}/key.pem" for name in ("ann", "sync", "ops")}
-    until("three voters", lambda: sh("hexrd $ANN members -o json").count('"voter"') == 3)
+    start_nodes(sh, sync="/hexr/keysync/sync")
     sh("hexrd $ANN status")
     sh("printf plain | hexrd $OPS put db/url --agent acme/bot")
     sh("printf sk-real-1234567890 | hexrd $OPS put api-keys/openai --broker openai --agent acme/bot")
