@@ -26,6 +26,7 @@ const (
 // the clouds' own libraries find it.
 type cloudAccess struct {
 	client   *client.Client
+	scope    func(path string) string // of a role; empty: any
 	dir      string
 	files    map[string]string // tokens, by the role's path
 	vars     map[string]string
@@ -33,15 +34,15 @@ type cloudAccess struct {
 }
 
 // openCloud gets a first token for each role, so that a program without access doesn't start.
-func openCloud(ctx context.Context, life *lifetime, c *client.Client, paths []string) (*cloudAccess, error) {
+func openCloud(ctx context.Context, life *lifetime, c *client.Client, paths []string, scope func(path string) string) (*cloudAccess, error) {
 	dir, err := life.privateDir()
 	if err != nil {
 		return nil, err
 	}
-	a := &cloudAccess{client: c, dir: dir, files: map[string]string{}, vars: map[string]string{}}
+	a := &cloudAccess{client: c, scope: scope, dir: dir, files: map[string]string{}, vars: map[string]string{}}
 	providers := map[string]string{}
 	for _, path := range paths {
-		token, err := a.client.IssueToken(ctx, path, "")
+		token, err := a.client.IssueToken(ctx, path, a.scope(path))
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", path, err)
 		}
@@ -96,7 +97,7 @@ func (a *cloudAccess) renew(ctx context.Context, interval time.Duration, log io.
 
 func (a *cloudAccess) renewAll(ctx context.Context) (err error) {
 	for path, file := range a.files {
-		token, issueErr := a.client.IssueToken(ctx, path, "")
+		token, issueErr := a.client.IssueToken(ctx, path, a.scope(path))
 		if issueErr != nil {
 			err = errors.Join(err, fmt.Errorf("%s: %w", path, issueErr))
 			continue

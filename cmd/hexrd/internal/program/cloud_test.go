@@ -35,8 +35,13 @@ func TestCloudTokensAreReplaced(t *testing.T) {
 
 	life := newLifetime(t.Context())
 	defer life.close()
-	a, err := openCloud(t.Context(), life, agent, []string{"cloud/azure"})
+	a, err := openCloud(t.Context(), life, agent, []string{"cloud/azure"}, func(string) string { return "spiffe://hexr.cloud/agent/acme/bot/*" })
 	if err != nil {
+		t.Fatal(err)
+	}
+	// Renewals keep to the scope that the program's roles share.
+	private := client.PutOptions{Scope: "spiffe://hexr.cloud/agent/acme/bot/main"}
+	if _, err := c.Client("/hexr/provisioner/acme/ann").Put(t.Context(), "cloud/azure", []byte("only for main"), private); err != nil {
 		t.Fatal(err)
 	}
 	log, said, err := os.Pipe()

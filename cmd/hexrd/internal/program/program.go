@@ -118,7 +118,7 @@ func (a *Access) openRenewed(ctx context.Context, cfg *Config, files *Files) err
 		}
 	}
 	if len(cfg.Clouds) > 0 {
-		cloud, err := openCloud(ctx, a.life, c, cfg.Clouds)
+		cloud, err := openCloud(ctx, a.life, c, cfg.Clouds, a.roles.sharedScope)
 		if err != nil {
 			return err
 		}

@@ -115,7 +115,7 @@ func (cfg *Config) readRoles(ctx context.Context, rs roles) (err error) {
 	if err != nil {
 		return err
 	}
-	return cfg.readValues(ctx, cmp.Or(rs.main(), rs[0]).client, paths, plain)
+	return cfg.readValues(ctx, rs, paths, plain)
 }
 
 // listSecrets finds out which secrets an identity has. It reads no values.
@@ -198,7 +198,7 @@ func (cfg *Config) chooseVariables(s *agentSecrets) map[string]string {
 
 // readValues reads the secret of each variable in paths into values. A variable that the user did not name is left out if the
 // program can't have it.
-func (cfg *Config) readValues(ctx context.Context, c *client.Client, paths, values map[string]string) error {
+func (cfg *Config) readValues(ctx context.Context, rs roles, paths, values map[string]string) error {
 	if len(paths) == 0 {
 		return nil
 	}
@@ -207,7 +207,7 @@ func (cfg *Config) readValues(ctx context.Context, c *client.Client, paths, valu
 	for _, name := range names {
 		asked = append(asked, paths[name])
 	}
-	results, err := getAll(ctx, c, asked)
+	results, err := getAll(ctx, cmp.Or(rs.main(), rs[0]).client, asked)
 	if err != nil {
 		return err
 	}
@@ -220,6 +220,9 @@ func (cfg *Config) readValues(ctx context.Context, c *client.Client, paths, valu
 		}
 		if r.Err != nil {
 			return fmt.Errorf("%s: %w", name, r.Err)
+		}
+		if scope := rs.sharedScope(paths[name]); scope != "" && r.Secret.Scope != scope {
+			return fmt.Errorf("%s: a secret in another scope has just replaced the one that the roles shared: run the command again", name)
 		}
 		text := r.Secret.Text()
 		switch {

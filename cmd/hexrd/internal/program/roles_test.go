@@ -1,0 +1,26 @@
+package program
+
+import (
+	"io"
+	"strings"
+	"testing"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/testcluster"
+)
+
+// The put comes after the roles have listed their secrets, and before main reads the shared ones.
+func TestAPutDuringStartupStaysPrivate(t *testing.T) {
+	t.Parallel()
+	main := testcluster.Start(t, 1).Client("/agent/acme/bot/main")
+	listed := agentSecrets{all: map[string]*hexrv1.SecretInfo{"KEY": {Scope: "spiffe://hexr.cloud/agent/acme/bot/*"}}}
+	if _, err := main.Put(t.Context(), "KEY", []byte("only for main"), client.PutOptions{Scope: "main"}); err != nil {
+		t.Fatal(err)
+	}
+	cfg, values := &Config{Log: io.Discard}, map[string]string{}
+	err := cfg.readValues(t.Context(), roles{{client: main, secrets: listed}, {secrets: listed}}, map[string]string{"KEY": "KEY"}, values)
+	if err == nil || !strings.Contains(err.Error(), "another scope") || len(values) > 0 {
+		t.Errorf("all roles get %v: %v", values, err)
+	}
+}
