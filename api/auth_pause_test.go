@@ -3,11 +3,17 @@ package api_test
 import (
 	"encoding/json"
 	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
 // TestUnknownKeyPauses: a made-up kid gets no immediate answer on any route.
@@ -30,4 +36,32 @@ func TestUnknownKeyPauses(t *testing.T) {
 			t.Errorf("%s, after %v: %s", route, time.Since(began), answer)
 		}
 	}
+}
+
+// TestClientOutwaitsThePauses: a client still waits for key sync after it has used up the 21 tries of its first login.
+func TestClientOutwaitsThePauses(t *testing.T) {
+	testcluster.Long(t)
+	t.Parallel()
+	l, dir := startLogins(t, 1), t.TempDir()
+	l.admitPods()
+	cfg := client.Config{Addrs: l.Addresses(), BundleFile: l.Files(dir, bot, time.Hour).BundleFile, TokenFile: filepath.Join(dir, "token")}
+	l.ok(os.WriteFile(cfg.TokenFile, []byte(l.request(nil).GetToken()), 0o600))
+	dialled := make(chan error, 1)
+	go func() {
+		c, err := client.Dial(t.Context(), cfg)
+		if err == nil {
+			err = c.Close()
+		}
+		dialled <- err
+	}()
+	counter := regexp.MustCompile(`UNKNOWN_ISSUER_KEY.* (\d+)`)
+	testcluster.Until(t, "a second login", func() bool {
+		refusals := 0
+		if m := counter.FindStringSubmatch(l.Metrics("n1")); m != nil {
+			refusals, _ = strconv.Atoi(m[1])
+		}
+		return refusals > 21 || len(dialled) > 0
+	})
+	l.syncKeys()
+	l.ok(<-dialled)
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -136,7 +137,7 @@ func call[R any](ctx context.Context, c *Client, do func(context.Context, grpc.C
 		end = last
 	}
 	pauses, nodesTried, stayed := 0, 1, false
-	var noLeader error
+	var noLeader, unknownKey error
 	for try := 0; ; try++ {
 		n := c.members.node()
 		resp, err := attempt(ctx, min(c.cfg.AttemptTimeout, time.Until(end)), n, do)
@@ -149,6 +150,11 @@ func call[R any](ctx context.Context, c *Client, do func(context.Context, grpc.C
 			noLeader = err
 		case reasonUnreachable:
 			err = cmp.Or(noLeader, err)
+		case reasonUnknownKey:
+			unknownKey = err
+		}
+		if e, ok := errors.AsType[*Error](err); ok && e.Code == codes.DeadlineExceeded { // nodes pause before they refuse a login
+			err = cmp.Or(unknownKey, err)
 		}
 		if !retriable(err) || c.closed.Load() || ctx.Err() != nil || try >= c.cfg.callRetries || c.lostQuorum(err, begin, nodesTried) {
 			return resp, err

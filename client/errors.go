@@ -149,6 +149,7 @@ func reasonOf(err error) string {
 // Reasons that the client acts on.
 const (
 	reasonNoLeader    = "NO_LEADER"
+	reasonUnknownKey  = "UNKNOWN_ISSUER_KEY"
 	reasonLoginEnded  = "LOGIN_ENDED"
 	reasonUnreachable = "NOT_REACHED"     // the call was never sent
 	reasonUnknown     = "OUTCOME_UNKNOWN" // the call may have been applied, or may yet be

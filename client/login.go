@@ -49,7 +49,7 @@ func openLogin(ctx context.Context, cfg Config) (source, error) {
 	l := &login{files: files{cfg}, exchange: e.exchange, turn: make(chan struct{}, 1)}
 	for end := time.Now().Add(cfg.keySyncWait); ; {
 		err := l.renew(ctx, "")
-		if reasonOf(err) != "UNKNOWN_ISSUER_KEY" || time.Now().After(end) || !sleep.For(ctx, loginPause) {
+		if reasonOf(err) != reasonUnknownKey || time.Now().After(end) || !sleep.For(ctx, loginPause) {
 			return l, err
 		}
 	}

@@ -105,6 +105,19 @@ func TestCutOffNodesAreNoLostQuorum(t *testing.T) {
 	}
 }
 
+// TestTimeoutDuringALoginPause: the error still says that key sync is missing.
+func TestTimeoutDuringALoginPause(t *testing.T) {
+	c := &Client{cfg: Config{Retries: 1}.withDefaults(), members: newMembers([]*node{{}}, 0)}
+	answers := []error{&Error{Code: codes.Unavailable, Reason: reasonUnknownKey}, status.Error(codes.DeadlineExceeded, "late")}
+	_, err := call(t.Context(), c, func(context.Context, grpc.ClientConnInterface) (_ any, err error) {
+		err, answers = answers[0], answers[1:]
+		return nil, err
+	})
+	if reasonOf(err) != reasonUnknownKey || len(answers) > 0 {
+		t.Errorf("%v, with %d tries left", err, len(answers))
+	}
+}
+
 // TestWatchAsksMostNodes: as for a call, a minority that can't be reached is no lost quorum.
 func TestWatchAsksMostNodes(t *testing.T) {
 	var dialled [5]atomic.Bool
