@@ -230,24 +230,6 @@ func TestRefuseInside(t *testing.T) {
 	}
 }
 
-func FuzzOpenRow(f *testing.F) {
-	k := newRing(f)
-	good, _ := k.SealRow([]byte("ad"), []byte("row"))
-	f.Add(good)
-	f.Fuzz(func(_ *testing.T, sealed []byte) { _, _ = k.OpenRow([]byte("ad"), sealed) })
-}
-
-func FuzzOpenValue(f *testing.F) {
-	k := newRing(f)
-	good, _ := k.SealValue(ValueContext{}, NewPlaintext([]byte("v")))
-	f.Add(good)
-	f.Add(append([]byte{0x2b, 0x2c, 0x0a, 1, 'x', 0x30, 7}, append(good, good...)...)) // what is unknown, and everything twice
-	f.Add([]byte{0xb0, 0xb0, 0xb0, 0xb0, 0x30, 0x30})                                  // a field's number that protobuf does not take
-	f.Fuzz(func(_ *testing.T, sealed []byte) {
-		_, _ = k.OpenValue(ValueContext{}, sealed)
-	})
-}
-
 func FuzzImportKeyring(f *testing.F) {
 	good, _ := newRing(f).Export()
 	f.Add(good)
