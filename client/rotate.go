@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -160,56 +161,60 @@ func (r *rotation) renewLease(ctx context.Context, lost context.CancelCauseFunc)
 
 // run makes the rotation while it renews the lease.
 func (r *rotation) run(ctx context.Context) (Rotated, error) {
-	ctx, lost := context.WithCancelCause(ctx)
+	leased, lost := context.WithCancelCause(ctx)
 	renewed := make(chan struct{})
 	go func() {
 		defer close(renewed)
-		r.renewLease(ctx, lost)
+		r.renewLease(leased, lost)
 	}()
 	defer func() {
 		lost(nil)
 		<-renewed
 	}()
-	done, err := r.finish(ctx)
-	if cause := context.Cause(ctx); err != nil && cause != nil {
-		return done, cause
+	if err := r.stage(leased); err != nil {
+		return Rotated{}, cmp.Or(context.Cause(leased), err)
 	}
-	return done, err
+	// A refused renewal must not cancel the commit, which may be what ended the lease.
+	done, err := r.commit(ctx)
+	if err != nil {
+		return Rotated{}, cmp.Or(context.Cause(ctx), err)
+	}
+	return done, nil
 }
 
-// finish stages a version, tests it and commits it.
-func (r *rotation) finish(ctx context.Context) (Rotated, error) {
+// stage returns once a version is staged and has passed its test.
+func (r *rotation) stage(ctx context.Context) error {
 	if r.resumed && r.o.Value == nil {
 		r.maybeInUse = true
 		switch err := r.verifyStaged(ctx); {
 		case err == nil:
-			return r.commit(ctx)
+			return nil
 		case ctx.Err() != nil:
-			return Rotated{}, err
+			return err
 		case errors.Is(err, ErrVerify):
 			r.maybeInUse = false
 		case !errors.Is(err, ErrDenied) && !errors.Is(err, ErrNotFound): // else this rotator can't read it, and stages another
-			return Rotated{}, err
+			return err
 		}
 	}
 	r.resumed = false
 	value, err := r.o.Generate(ctx)
 	if err != nil {
-		return Rotated{}, fmt.Errorf("generate: %w", err)
+		return fmt.Errorf("generate: %w", err)
 	}
 	resp, err := step(ctx, r, r.client.vault().RotateStage, &hexrv1.RotateStageRequest{
 		Path: r.path, Scope: r.o.Scope, Generation: r.generation, Value: value, Metadata: r.o.Metadata,
 	})
 	if err != nil {
-		return Rotated{}, err
+		return err
 	}
 	r.pending, r.maybeInUse = resp.GetPending(), false
 	s := Secret{Path: resp.GetPath(), Value: NewValue(value), Version: r.pending, Scope: resp.GetScope(), Metadata: resp.GetMetadata()}
 	if err := r.verify(ctx, s); err != nil {
-		return Rotated{}, err
+		return err
 	}
 	r.maybeInUse = true
-	return r.commit(ctx)
+	return nil
 }
 
 // isTemporary reports whether a step failed by an outage or a limit.

@@ -3,8 +3,11 @@ package client
 import (
 	"context"
 	"errors"
+	"sync"
 	"testing"
+	"time"
 
+	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -55,5 +58,48 @@ func TestRotatorMeetsAnOutage(t *testing.T) {
 		if _, err := c.Rotate(t.Context(), "k", RotateOptions{Value: []byte("new")}); !errors.Is(err, want) {
 			t.Errorf("a rotation that staged its own value ended with %v", err)
 		}
+	}
+}
+
+// slowCommit is a node that applies a commit, and answers it only after it has refused a renewal of the finished lease.
+type slowCommit struct {
+	hexrv1.UnimplementedVaultServer
+	committed, refused chan struct{}
+	once               *sync.Once
+}
+
+func (s slowCommit) RotateBegin(_ context.Context, req *hexrv1.RotateBeginRequest) (*hexrv1.RotateBeginResponse, error) {
+	if req.GetGeneration() == 0 {
+		return &hexrv1.RotateBeginResponse{Generation: 1}, nil
+	}
+	<-s.committed
+	lost, _ := status.New(codes.Aborted, "this rotation has finished").WithDetails(&errdetails.ErrorInfo{Domain: "hexr", Reason: "ROTATION_LOST"})
+	return nil, lost.Err()
+}
+
+func (slowCommit) RotateStage(context.Context, *hexrv1.RotateStageRequest) (*hexrv1.RotateStageResponse, error) {
+	return &hexrv1.RotateStageResponse{Pending: 2}, nil
+}
+
+func (s slowCommit) RotateCommit(context.Context, *hexrv1.RotateCommitRequest) (*hexrv1.RotateCommitResponse, error) {
+	s.once.Do(func() { close(s.committed) })
+	<-s.refused
+	return &hexrv1.RotateCommitResponse{Version: 2}, nil
+}
+
+// TestRenewalOvertakesCommit: a commit ends the lease, so a refused renewal does not mean that the rotation failed.
+func TestRenewalOvertakesCommit(t *testing.T) {
+	slow := slowCommit{committed: make(chan struct{}), refused: make(chan struct{}), once: &sync.Once{}}
+	n := serveNode(t, slow, func(*frames.Conn) {})
+	c := &Client{cfg: Config{}.withDefaults(), members: newMembers([]*node{n}, 0)}
+	done, err := c.Rotate(t.Context(), "k", RotateOptions{
+		Value: []byte("new"), Lease: 3 * time.Millisecond,
+		Verify: func(leased context.Context, _ Secret) error {
+			context.AfterFunc(leased, func() { close(slow.refused) })
+			return nil
+		},
+	})
+	if err != nil || done.Version != 2 {
+		t.Errorf("a committed rotation returned version %d, %v", done.Version, err)
 	}
 }
