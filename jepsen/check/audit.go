@@ -36,7 +36,8 @@ func Audit(e *Evidence) Result {
 			continue
 		}
 		kind, _, _ := strings.Cut(row.Operation.String(), ".")
-		if kind != o.Kind || caller != o.Caller || row.Path != o.Path {
+		resumes := o.Kind == history.Rotate && kind == history.Get // it reads what another rotator staged
+		if kind != o.Kind && !resumes || caller != o.Caller || row.Path != o.Path {
 			r.problem("row %d is not what %s asked for", row.Index, name(o))
 		}
 		rows[trace] = append(rows[trace], row)
@@ -54,12 +55,13 @@ func isLogin(row *audit.Row) bool { return row.Operation.String() == "token.issu
 func accounted(r *Result, o *history.Op, rows []*audit.Row) {
 	count := map[string]int{}
 	version := uint64(0)
+	byRequest := map[[16]byte]uint64{} // granted versions; each step of a rotation is a request
 	for _, row := range rows {
 		count[row.Outcome.String()]++
 		if row.Outcome == audit.Granted {
-			version = row.Version
+			version, byRequest[row.RequestID] = row.Version, row.Version
 		}
-		if row.Outcome == audit.Replayed && (count["granted"] == 0 || row.Version != version) {
+		if first, ok := byRequest[row.RequestID]; row.Outcome == audit.Replayed && (!ok || row.Version != first) {
 			r.problem("%s: row %d is replayed, and is not of what was granted before", name(o), row.Index)
 		}
 	}

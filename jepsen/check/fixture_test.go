@@ -140,3 +140,20 @@ func finds(t *testing.T, r Result, what string) {
 		t.Errorf("%s does not find %q: %q", r.Name, what, r.Problems)
 	}
 }
+
+// answered records a successful operation on the secret "a", without a row. It returns the operation's ID.
+func (s *scribe) answered(o history.Op) int {
+	o.ID = len(s.e.Ops)
+	o.Caller, o.Path, o.Outcome, o.Trace = agent, "a", history.OK, fmt.Sprintf("%032x", o.ID+1)
+	s.e.Ops = append(s.e.Ops, o)
+	return o.ID
+}
+
+// granted appends a row to the operation with that ID. Rows have the times 1, 2, 3 and so on.
+func (s *scribe) granted(id int, operation audit.Operation, version uint64) {
+	n := len(s.e.Rows)
+	s.e.Rows = append(s.e.Rows, audit.Row{
+		Index: uint64(n), Time: int64(n + 1), Caller: agent, Path: "a", Scope: agentWide, Operation: operation, Outcome: audit.Granted,
+		Version: version, TraceID: [16]byte{15: byte(id + 1)},
+	})
+}

@@ -31,6 +31,9 @@ func Replay(e *Evidence) Result {
 
 // replayable reports whether the row's outcome follows from the state of a single secret.
 func replayable(o *history.Op, row *audit.Row) bool {
+	if o.Workload == "rotation" { // the model has no staged versions; see rotations
+		return false
+	}
 	switch row.Outcome {
 	case audit.Granted, audit.Conflict:
 	case audit.NotFound: // a get may search several scopes, and its row does not name them

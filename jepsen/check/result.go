@@ -1,7 +1,9 @@
 package check
 
 import (
+	"encoding/hex"
 	"fmt"
+	"iter"
 
 	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/jepsen/history"
@@ -46,4 +48,17 @@ func (e *Evidence) byTrace() map[string]*history.Op {
 		ops[e.Ops[i].Trace] = &e.Ops[i]
 	}
 	return ops
+}
+
+// rowsOf yields the rows of a workload in order, each with its operation.
+func (e *Evidence) rowsOf(workload string) iter.Seq2[*audit.Row, *history.Op] {
+	return func(yield func(*audit.Row, *history.Op) bool) {
+		ops := e.byTrace()
+		for i := range e.Rows {
+			o := ops[hex.EncodeToString(e.Rows[i].TraceID[:])]
+			if o != nil && o.Workload == workload && !yield(&e.Rows[i], o) {
+				return
+			}
+		}
+	}
 }

@@ -31,6 +31,8 @@ const (
 	List     = "list"
 	Versions = "versions"
 	Rotate   = "rotate" // several steps of a rotation, each with its own row
+	Watch    = "watch"  // has a row for each time that it connects
+	Use      = "use"    // a request through a broker; Got is the key that reached the service
 )
 
 // LastWorker is the worker number of the final reads, which are made after all faults have ended.
@@ -60,11 +62,24 @@ type Op struct {
 	Reason  string        `json:"reason,omitempty"`
 
 	// The fields of the answer.
-	Got      string `json:"got,omitempty"`       // value
-	Version  uint64 `json:"version,omitempty"`   // read or written
-	GotScope string `json:"got_scope,omitempty"` // the full scope
-	Replayed bool   `json:"replayed,omitempty"`
-	Items    []Item `json:"items,omitempty"` // the result of a list or of versions
+	Got      string  `json:"got,omitempty"`       // value
+	Version  uint64  `json:"version,omitempty"`   // read or written
+	GotScope string  `json:"got_scope,omitempty"` // the full scope
+	Replayed bool    `json:"replayed,omitempty"`
+	Items    []Item  `json:"items,omitempty"`  // the result of a list or of versions
+	Events   []Event `json:"events,omitempty"` // what a watch delivered, whatever its outcome
+}
+
+// Resync is the kind of the event that tells a watcher that changes were lost.
+const Resync = "resync"
+
+// Event is a change or a resync that a watch delivered.
+type Event struct {
+	Kind    string `json:"kind"` // the kind of the operation that made the change, or Resync
+	Path    string `json:"path,omitempty"`
+	Scope   string `json:"scope,omitempty"`
+	Version uint64 `json:"version,omitempty"`
+	Time    int64  `json:"time"` // of the log entry, in Unix nanoseconds
 }
 
 // Item is a secret in a list, or a version in a list of versions.
@@ -93,8 +108,8 @@ func (o *Op) FullScope() string {
 }
 
 // Once reports whether the call was a single attempt at one node. It then has at most one row for each time that the
-// node proposed it.
-func (o *Op) Once() bool { return o.Node != "" }
+// node proposed it. A watch or a rotation makes several calls.
+func (o *Op) Once() bool { return o.Node != "" && o.Kind != Watch && o.Kind != Rotate }
 
 // Decided reports whether the client got the log's decision on the call.
 func (o *Op) Decided() bool { return o.Outcome != Unknown && o.Outcome != Refused }

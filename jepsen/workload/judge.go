@@ -40,7 +40,7 @@ func judge(err error) (history.Outcome, string) {
 		return history.Gone, reason
 	case e.Reason == "SHADOWED":
 		return history.Shadowed, reason
-	case e.Reason == "VERSION_CONFLICT":
+	case e.Reason == "VERSION_CONFLICT", errors.Is(err, client.ErrRotating):
 		return history.Conflict, reason
 	case e.Reason == "DENIED":
 		return history.Denied, reason

@@ -38,7 +38,7 @@ type worker struct {
 }
 
 // settings raise the cluster's limits for the workloads.
-var settings = map[string]string{"versions_kept": "100", "rate_per_second": "5000", "rate_burst": "5000"}
+var settings = map[string]string{"versions_kept": "100", "rate_per_second": "5000", "rate_burst": "5000", "streams_max": "1024"}
 
 // Prepare opens the sessions. The cluster must be healthy.
 func (l *Load) Prepare(ctx context.Context) error {
@@ -75,13 +75,14 @@ func (l *Load) Prepare(ctx context.Context) error {
 }
 
 func names() []string {
-	return []string{"register", "scope", "list", "versions", "late", "greedy", "python", "login"}
+	return []string{"register", "scope", "list", "versions", "late", "greedy", "python", "login", "watch", "rotation", "broker"}
 }
 
 func (l *Load) add(ctx context.Context, name string) error {
 	callers := map[string][]string{
 		"register": {"/agent/acme/register/main"}, "scope": scopeCallers, "list": {"/agent/acme/lister/main"}, "versions": {"/agent/acme/versions/main"},
 		"late": {"/agent/acme/late/main"}, "greedy": {"/agent/acme/greedy/main", "/agent/acme/greedy/other"}, "login": {arena.LoginAgent},
+		"watch": {watchedAgent}, "rotation": {watchedAgent}, "broker": {brokeredAgent, "/hexr/broker/acme/jepsen", "/hexr/provisioner/acme/keys"},
 	}
 	var s []*Session
 	for _, path := range callers[name] {
@@ -105,6 +106,12 @@ func (l *Load) add(ctx context.Context, name string) error {
 		l.employ(&Versioned{Session: s[0], Cluster: l.Cluster, Pause: 100 * time.Millisecond}, 3)
 	case "login":
 		return l.addLogin(ctx, s[0])
+	case "watch":
+		return l.addWatch(ctx, s[0])
+	case "rotation":
+		l.employ(&rotator{session: s[0]}, 3)
+	case "broker":
+		return l.addBroker(ctx, s[0], s[1], s[2])
 	case "late":
 		l.employ(&Late{Session: s[0], Cluster: l.Cluster, Pause: 100 * time.Millisecond}, 3)
 	case "greedy":
@@ -139,13 +146,15 @@ type last interface {
 	Last(ctx context.Context, r *rand.Rand)
 }
 
-// Last reads again what was written.
+// Last reads again what was written. The workloads do so concurrently: they continue to write meanwhile, so each would
+// otherwise have more to read than the one before, and less time.
 func (l *Load) Last(ctx context.Context) {
-	r := rand.New(rand.NewPCG(l.Seed, 99))
+	var wg sync.WaitGroup
+	defer wg.Wait()
 	done := map[workload]bool{}
 	for _, w := range l.workers {
 		if reader, ok := w.w.(last); ok && !done[w.w] {
-			reader.Last(ctx, r)
+			wg.Go(func() { reader.Last(ctx, rand.New(rand.NewPCG(l.Seed, uint64(w.n)+history.LastWorker))) })
 		}
 		done[w.w] = true
 	}

@@ -122,18 +122,32 @@ func pick(r *rand.Rand, members []*arena.Node) *arena.Node {
 
 // Do makes the call that o describes, and records it with its result. It asks node, or any node if that is nil.
 func (s *Session) Do(ctx context.Context, r *rand.Rand, node *arena.Node, o history.Op) history.Op {
-	var c *client.Client
-	var err error
+	return s.doWith(ctx, r, node, o, call)
+}
+
+// action performs an operation, and fills in its answer.
+type action func(context.Context, *client.Client, *history.Op) error
+
+// doWith is Do for an operation that needs its own action.
+func (s *Session) doWith(ctx context.Context, r *rand.Rand, node *arena.Node, o history.Op, act action) history.Op {
 	if node != nil {
 		o.Node = node.ID
-		c, err = s.one(ctx, node)
-	} else {
-		c, err = s.any(ctx)
 	}
-	if err != nil {
-		c = nil
+	c, err := s.clientFor(ctx, node)
+	return s.record(ctx, r, o, func(ctx context.Context, o *history.Op) error {
+		if err != nil {
+			return errNoClient
+		}
+		return act(ctx, c, o)
+	})
+}
+
+// clientFor returns the client of node, or that of all members if node is nil.
+func (s *Session) clientFor(ctx context.Context, node *arena.Node) (*client.Client, error) {
+	if node == nil {
+		return s.any(ctx)
 	}
-	return s.through(ctx, r, c, o)
+	return s.one(ctx, node)
 }
 
 // through is Do with a given client. If c is nil, it records the operation as refused.
@@ -150,7 +164,7 @@ func (s *Session) through(ctx context.Context, r *rand.Rand, c *client.Client, o
 func (s *Session) record(ctx context.Context, r *rand.Rand, o history.Op, do func(context.Context, *history.Op) error) history.Op {
 	o.Caller, o.Trace = s.Caller, trace(r)
 	o.Start = s.recorder.Now()
-	err := do(metadata.AppendToOutgoingContext(ctx, "traceparent", "00-"+o.Trace+"-00f067aa0ba902b7-01"), &o)
+	err := do(traced(ctx, o.Trace), &o)
 	o.End = s.recorder.Now()
 	o.Outcome, o.Reason = judge(err)
 	s.recorder.Add(o)
@@ -175,6 +189,18 @@ func (s *Session) insist(ctx context.Context, r *rand.Rand, node *arena.Node, o 
 			return
 		}
 	}
+}
+
+// untilOK repeats an operation until it succeeds or ctx ends.
+func untilOK(ctx context.Context, r *rand.Rand, try func() history.Op) {
+	for try().Outcome != history.OK && ctx.Err() == nil {
+		rest(ctx, r, patience)
+	}
+}
+
+// traced makes the audit rows of the calls under ctx carry a trace id.
+func traced(ctx context.Context, id string) context.Context {
+	return metadata.AppendToOutgoingContext(ctx, "traceparent", "00-"+id+"-00f067aa0ba902b7-01")
 }
 
 func trace(r *rand.Rand) string {
