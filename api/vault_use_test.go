@@ -245,6 +245,35 @@ func TestCheckUse(t *testing.T) {
 	}
 }
 
+// A receipt is good only as it was issued, and only for its agent.
+func TestCheckReceipts(t *testing.T) {
+	t.Parallel()
+	node, ctx := startNode(t), t.Context()
+	broker, token := node.Client(brokerPath), agentToken(t, node.Authority, botPath, audienceOf(brokerPath))
+	use := func() string {
+		node.putOpenAI(realKey, openAI)
+		used, err := broker.Use(ctx, completion(token))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return used.Receipt
+	}
+	first, second := use(), use()
+	if _, err := node.Client(provisionerPath).Destroy(ctx, "openai", botScope, 1); err != nil {
+		t.Fatal(err)
+	}
+	ended, err := broker.CheckReceipts(ctx, token, append(slices.Repeat([]string{second}, 600), first))
+	if refused(t, "a destroyed version", ended[first], "SECRET_GONE"); err != nil || len(ended) != 1 {
+		t.Errorf("%d uses ended: %v", len(ended), err)
+	}
+	for receipt, agent := range map[string]string{"": botPath, strings.Replace(second, "openai", "github", 1): botPath, second: other} {
+		_, err := broker.CheckReceipts(ctx, agentToken(t, node.Authority, agent, audienceOf(brokerPath)), []string{receipt})
+		if !errors.Is(err, client.ErrInvalid) {
+			t.Errorf("%q for %s: %v", receipt, agent, err)
+		}
+	}
+}
+
 // TestUseCountsForItsAgent: an agent that is beyond its limits takes nothing from the others of its broker.
 func TestUseCountsForItsAgent(t *testing.T) {
 	t.Parallel()

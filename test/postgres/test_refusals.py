@@ -90,9 +90,9 @@ def test_other_secrets_and_protocols(db: Database) -> None:
     assert "UNBOUND" in db(run(curl, flags="--as acme/bot --proxy"))
 
 
-def open_front(db: Database, agent: str) -> str:
+def open_front(db: Database, agent: str, roles: str = "") -> str:
     """Leaves a program running, and returns its URL."""
-    db.start(agent, run('echo "$DATABASE_URL ready"; read line', flags=f"--as acme/{agent}"))
+    db.start(agent, run('echo "$DATABASE_URL ready"; read line', flags=f"--as acme/{agent}{roles}"))
     db.expect(agent, " ready\n")
     return db.log(agent).split()[-2]
 
@@ -121,6 +121,24 @@ def test_a_block_ends_queries_on_the_server(db: Database) -> None:
     assert innocent.execute("select 1").fetchone() == (1,)
     for conn in (innocent, idle, pipelined, stalled):
         conn.close()
+
+
+def test_a_session_outlives_a_put_but_not_an_expiry(db: Database) -> None:
+    db.put("db/app", scope="--agent acme/brief")
+    with psycopg.connect(open_front(db, "brief"), autocommit=True) as conn:
+        db.put("db/app", scope="--agent acme/brief")
+        conn.execute("select pg_sleep(6)")  # longer than the time between the broker's checks
+        db.put("db/app", scope="--agent acme/brief --expires 1s")
+        with pytest.raises(psycopg.OperationalError, match="SECRET_GONE"):
+            conn.execute("select pg_sleep(60)")
+    until("the query's end", lambda: db.sleeping() == 0)
+
+
+def test_roles_keep_their_shared_login(db: Database) -> None:
+    url = open_front(db, "late", "/main,acme/late/writer")
+    db.put("db/app", TARGET.replace("bot", "reader"), scope="--scope spiffe://hexr.cloud/agent/acme/late/main")
+    with psycopg.connect(url) as conn:
+        assert conn.execute("select current_user").fetchone() == ("bot",)
 
 
 def test_a_session_outlives_the_leader(db: Database) -> None:

@@ -88,6 +88,14 @@ def test_a_call_without_a_role_needs_a_shared_key(laptop: Laptop) -> None:
     assert laptop.users()[-1] == "crew/writer2"
 
 
+def test_a_key_put_for_main_during_a_run_is_not_shared(laptop: Laptop) -> None:
+    laptop.put("late/*", "KEY", "sk-key-of-all", "--broker openai")
+    put = "hexrd dev exec /hexr/provisioner/dev/ann -- hexrd put KEY --scope spiffe://hexr.cloud/agent/dev/late/main"
+    script = f"echo sk-key-of-main | {put} && python send.py hexr~KEY"
+    assert laptop.sh(f"hexrd run --as dev/late/main,dev/late/writer sh -c '{script}'").stdout.endswith("200\n")
+    assert laptop.received[-1][0] == "sk-key-of-all"
+
+
 def test_no_flag_shares_a_roles_secret(laptop: Laptop) -> None:
     flags = ["--env X=DRAFTS", "--env X=NOTES", "--only REGION", "--cloud aws"]
     for flag in flags + ["--file /dev/shm/hexrd-drafts=DRAFTS"] * (sys.platform == "linux"):
