@@ -104,7 +104,7 @@ func openInput(t *testing.T, text string) *os.File {
 }
 
 // TestJoinFormsACluster runs `hexrd init` and two `hexrd join`. An agent puts through one node, and gets through another
-// after the leader was killed.
+// after the leader was killed. A program that runs meanwhile keeps using a plain and a brokered key.
 func TestJoinFormsACluster(t *testing.T) {
 	t.Parallel()
 	ca := testcluster.NewAuthority(t)
@@ -124,6 +124,8 @@ func TestJoinFormsACluster(t *testing.T) {
 	testcluster.Until(t, "three voters", func() bool { return strings.Contains(n1.call(operator, "", "members"), "can lose 1 more of 3") })
 
 	n2.call(agent, "sk-1234", "put", "api-key")
+	useKeys := startProgramWithKeys(t, ca, agent, n1, n2, n3)
+	useKeys()
 	nodes := map[string]*machine{"n1": n1, "n2": n2, "n3": n3}
 	var status struct{ Leader string }
 	if err := json.Unmarshal([]byte(n1.call(operator, "", "status", "-o", "json")), &status); err != nil {
@@ -131,6 +133,7 @@ func TestJoinFormsACluster(t *testing.T) {
 	}
 	leader := nodes[status.Leader]
 	leader.signal(syscall.SIGKILL)
+	useKeys()
 	reader := n3
 	if leader == n3 {
 		reader = n1
