@@ -13,6 +13,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/presets"
 )
 
 // variablesEnv lists the variables that `hexrd run` has set, separated by commas. A nested run with --only removes them, as when
@@ -60,8 +61,8 @@ func (cfg *Config) restrict(rs roles) error {
 // a gateway's key to the public service.
 func (cfg *Config) warnOfBaseURLs(all map[string]*hexrv1.SecretInfo, named map[string]string) {
 	for _, name := range slices.Sorted(maps.Keys(named)) {
-		preset, _ := broker.PresetOf(name)
-		for _, base := range preset.BaseVars {
+		service, _ := presets.Of(name)
+		for _, base := range service.ServerVariables() {
 			if all[base] != nil && named[base] == "" {
 				cfg.say("the program gets %s without %s: add that to --only if the key is for that server", name, base)
 			}
