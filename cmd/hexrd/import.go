@@ -98,10 +98,6 @@ func withPlan(cmd *cobra.Command, entries []importer.Entry, cfg importer.Config,
 	})
 }
 
-func showDryRun(cmd *cobra.Command, path string) error {
-	return outputOf(cmd).one(map[string]any{"path": path, "dry_run": true}, "%s: would be stored", path)
-}
-
 // readVariables returns the variables of a file that have a value, and prints the warnings.
 func readVariables(cmd *cobra.Command, file string) (variables []importer.Entry, _ error) {
 	env, err := dotenv.Read(file)

@@ -92,7 +92,7 @@ func showPlan(cmd *cobra.Command, plan *importer.Plan, flags importFlags) (err e
 		if e.Skipped != "" {
 			err = showSkipped(cmd, e)
 		} else if flags.dryRun {
-			err = showDryRun(cmd, e.Path)
+			err = outputOf(cmd).one(map[string]any{"path": e.Path, "dry_run": true}, "%s: would be stored", e.Path)
 		}
 		if err != nil {
 			return err

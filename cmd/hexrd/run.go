@@ -11,6 +11,7 @@ import (
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/importer"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/launch"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/program"
 )
@@ -20,7 +21,7 @@ var errOthers = usageError(errors.New("--others: use allow or deny, with --proxy
 func newRunCommand() *cobra.Command {
 	var wanted program.Config
 	var as, others string
-	var imports, allowedHosts []string
+	var allowedHosts []string
 	cmd := &cobra.Command{
 		Use:   "run [flags] -- CMD [ARG...]",
 		Short: "Run a program with the agent's secrets",
@@ -73,17 +74,18 @@ are CMD's own. The exit code is 127 if CMD is not found, and 126 if it cannot be
 				return err
 			}
 			return launchProgram(cmd, args, func(ctx context.Context) (_ launch.Prepared, err error) {
-				if wanted.Dotenv, err = program.ReadDotenv(imports, allowedHosts); err != nil {
+				files, err := importer.ReadDotenv(wanted.Imported, allowedHosts)
+				if err != nil {
 					return launch.Prepared{}, err
 				}
 				who, err := caller.ResolveRun(ctx, cfg, caller.Program{
-					Command: args, As: as, Imports: len(imports) > 0, Proxy: given(cmd, "proxy", wanted.Proxy),
+					Command: args, As: as, Imports: len(wanted.Imported) > 0, Proxy: given(cmd, "proxy", wanted.Proxy),
 				})
 				if err != nil {
 					return launch.Prepared{}, err
 				}
 				wanted.Proxy = who.Proxy
-				prepared, err := openAccess(ctx, cmd, who.Caller, wanted, args)
+				prepared, err := openAccess(ctx, cmd, who.Caller, wanted, files, args)
 				if err != nil {
 					err = errors.Join(err, who.Abandon(ctx))
 				}
@@ -99,7 +101,7 @@ are CMD's own. The exit code is 127 if CMD is not found, and 126 if it cannot be
 	f.StringVar(&wanted.Broker, "broker", "", "the broker's unix socket (default: "+program.BrokerEnv+", or the dev cluster's)")
 	f.StringVar(&wanted.BrokerID, "broker-id", "", "the broker's SPIFFE ID, if an identity rule maps it to a broker")
 	f.StringVar(&as, "as", "", "dev cluster identity to run as: TENANT/AGENT[/PROCESS], comma-separated for several (default: from @hexr_agent, the project's, or dev/DIRECTORY)")
-	f.StringArrayVar(&imports, "import", nil, "import this .env file into the dev cluster first; can be repeated, and later files win")
+	f.StringArrayVar(&wanted.Imported, "import", nil, "import this .env file into the dev cluster first; can be repeated, and later files win")
 	f.StringSliceVar(&allowedHosts, "allow-host", nil, "with --import: let the file bind keys to this host, such as a gateway; can be repeated")
 	f.StringSliceVar(&wanted.Only, "only", nil, "give the program only these secrets, and no SPIFFE identity; comma-separated or repeated")
 	f.BoolVar(&wanted.Proxy, "proxy", false, "also act as the program's HTTPS proxy (default: as the project was imported)")
@@ -119,13 +121,18 @@ func launchProgram(cmd *cobra.Command, command []string, prepare func(context.Co
 	}.Run(cmd.Context()))
 }
 
-// openAccess reads the program's secrets, and starts what must run beside it.
-func openAccess(ctx context.Context, cmd *cobra.Command, who caller.Caller, wanted program.Config, command []string) (launch.Prepared, error) {
+// openAccess imports files, reads the program's secrets, and starts what must run beside it.
+func openAccess(ctx context.Context, cmd *cobra.Command, who caller.Caller, wanted program.Config, files *importer.Dotenv, command []string) (launch.Prepared, error) {
 	if wanted.DenyOthers && !wanted.Proxy {
 		return launch.Prepared{}, errOthers
 	}
 	wanted.DevDir, wanted.Broker = who.DevDir, cmp.Or(wanted.Broker, os.Getenv(program.BrokerEnv))
 	wanted.Log = cmd.ErrOrStderr()
+	if files != nil {
+		if err := files.Import(ctx, importer.Dev{Dir: who.DevDir, Proxy: wanted.Proxy, Dial: who.Identity(spiffeid.ID{}).Dial, Log: wanted.Log}); err != nil {
+			return launch.Prepared{}, err
+		}
+	}
 	who, unshare, err := who.Share(ctx, wanted.Log)
 	if err != nil {
 		return launch.Prepared{}, err

@@ -82,6 +82,8 @@ var importStories = map[string][]importStep{
 	},
 	"checks": {
 		{"A=1\nB=" + strings.Repeat("b", 70_000) + "\nC=1", "agent import .env --dry-run; agent import .env; echo $?; agent list", `^(hexrd: .env: line 2: B: the value is larger.*){2} 1 PATH .* SCOPE$`},
+		{"", "import; agent list", `line 2: B: the value is larger.* Nothing was imported exit 2 PATH .* SCOPE$`},
+		{"A=1\n# hexrd: --to https://a.example --header 'Host: {}'\nB=b-real-key", "import; agent list", `line 3: B: .* exit 2 PATH .* SCOPE$`},
 		{`{"A": "op://dev/a/b"}`, "! agent import --from json .env", `1Password reference.* Nothing was imported`},
 		{"A=1\nB=1", "echo 2 | provisioner put B; agent import .env; echo $?; ! agent get A", `Nothing was imported 4 `},
 	},
@@ -101,8 +103,12 @@ var importStories = map[string][]importStep{
 		{"", "run --only GITLAB_TOKEN true", `gets GITLAB_TOKEN without GITLAB_URL`},
 		{gitlabToken, "export GL_HOST=git.acme.example; import --proxy", `program none .* move GL_HOST from your shell`},
 		{"", "echo gl-real-token | provisioner put GITLAB_TOKEN --broker gitlab; run true", `warning: GITLAB_TOKEN is bound to gitlab.com, but GITLAB_URL names`},
+		{"", "export GL_HOST=git.acme.example; import", `GL_HOST names another server.* exit 2`},
 		{gitlabToken + gitlabURL, "provisioner import .env; import", `GITLAB_URL names .* Nothing was imported .* --allow-host git.acme.example.* exit 2`},
 		{"", "import --allow-host git.acme.example; run printenv GIT_CONFIG_PARAMETERS", `GITLAB_TOKEN https://git.acme.example/api/v4, .* 'http.https://git.acme.example:443.proxy`},
+	},
+	"database": {
+		{"DB=postgres://app:db-real-password@db.acme.example/shop", "import --allow-host db.acme.example; import", `1 added.* 1 unchanged.* sent only to DB postgresql://app@db.acme.example`},
 	},
 	"put": {
 		{"\ufeffsk-12345678\r\n", "provisioner put A <.env; agent get A", `dev/put has no other secret.* sk-12345678$`},

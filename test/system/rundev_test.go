@@ -173,7 +173,7 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 		{"hidden", "for owner in '--tenant dev' '--agent dev/hidden'; do echo old-1234567890 | " + provisioner + "put K $owner --broker custom --to https://a.example; done; " +
 			provisioner + "delete K --agent dev/hidden; echo same | " + provisioner + "put T --tenant dev; printf 'K=new-1234567890\\nT=same\\n' >.env; " +
 			"! $0 run --import .env true", "T: a secret with that name, possibly a deleted one, takes precedence"},
-		{"hidden", "for p in K T; do " + provisioner + "destroy $p --all --tenant dev; done; " + list, "K hidden\n"},
+		{"hidden", "for p in K T; do " + provisioner + "destroy $p --all --tenant dev; done; $0 run --import .env true 2>&1 | grep '2 added' && " + list, "K hidden\n"},
 		{"nohup", `$0 run sh -c 'kill -INT $$; echo it goes on' & wait`, "it goes on"},
 		{"nohup", `nohup $0 run sh -c 'kill -HUP $$; echo it goes on'`, "it goes on"},
 		{"undone", "for v in 1 2 2; do echo A=$v >.env; $0 run --import .env true; done; $0 run $0 destroy A --version 2; " + list, "A destroyed\n"},

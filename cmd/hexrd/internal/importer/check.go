@@ -25,6 +25,10 @@ func (p *Plan) Check(ctx context.Context, c *client.Client) error {
 	if err != nil {
 		return err
 	}
+	return p.check(ctx, c, found)
+}
+
+func (p *Plan) check(ctx context.Context, c *client.Client, found survey) error {
 	for _, e := range p.Pending() {
 		switch s := found.own[e.Path]; {
 		case !p.cfg.Replace && s.GetDeletedAt() != nil: // a put would destroy its versions
@@ -35,10 +39,10 @@ func (p *Plan) Check(ctx context.Context, c *client.Client) error {
 			e.Unchanged, e.Stored = true, &hexrv1.PutResponse{Path: e.Path, Version: s.GetVersion(), Scope: s.GetScope(), CreatedAt: s.GetCreatedAt()}
 		case found.wouldLoseToSample(e):
 			e.Skipped = sampleSkipped
-		case found.process != "":
+		case found.process != "" && e.writer == nil:
 			e.Err = found.obstacle(e.Path)
-		default:
-			if err := presets.Misdirected(found.inherited(e.Path), p.Beside(e), os.Getenv); err != nil {
+		case !e.commented:
+			if err := presets.Misdirected(cmp.Or(e.binding, found.inherited(e.Path)), p.Beside(e), os.Getenv); err != nil {
 				e.Err = fmt.Errorf("it %w", err)
 			}
 		}
@@ -124,16 +128,16 @@ func (found survey) inherited(path string) *hexrv1.Binding {
 	return nil
 }
 
-// rehearse asks the cluster about the few puts that stand for all: the largest that fits, an object, and each that would inherit a binding.
+// rehearse asks the cluster about the few puts that stand for all: the largest that fits, an object, and each that has or inherits a binding.
 func (p *Plan) rehearse(ctx context.Context, c *client.Client, found survey) error {
 	pending := p.Pending()
 	slices.SortStableFunc(pending, func(a, b *Entry) int { return cmp.Compare(len(b.Value), len(a.Value)) })
 	var sizeFits, objectsWork bool
 	for _, e := range pending {
-		if sizeFits && (objectsWork || !e.object) && found.inherited(e.Path) == nil {
+		if e.routine || sizeFits && (objectsWork || !e.object) && cmp.Or(e.binding, found.inherited(e.Path)) == nil {
 			continue
 		}
-		switch err := program.RehearsePut(ctx, c, e.Path, e.Value, p.options(e)); {
+		switch err := program.RehearsePut(ctx, cmp.Or(e.writer, c), e.Path, e.Value, p.options(e)); {
 		case err == nil:
 			sizeFits, objectsWork = true, objectsWork || e.object
 		case errors.Is(err, client.ErrInvalid):

@@ -115,7 +115,7 @@ func (p *Plan) Err() error {
 }
 
 func (p *Plan) options(e *Entry) client.PutOptions {
-	o := client.PutOptions{Scope: p.cfg.Scope, Metadata: e.Labels, Object: e.object}
+	o := client.PutOptions{Scope: p.cfg.Scope, Metadata: e.Labels, Object: e.object, Binding: e.binding}
 	if !p.cfg.Replace {
 		o.Expected = new(uint64) // somebody may have written it since Check
 	}
@@ -131,7 +131,7 @@ func (p *Plan) Write(ctx context.Context, c *client.Client, done func(*Entry) er
 		var puts sync.WaitGroup
 		for _, e := range batch {
 			if !e.Unchanged {
-				puts.Go(func() { e.Err = p.put(ctx, c, pace, e) })
+				puts.Go(func() { e.Err = p.put(ctx, cmp.Or(e.writer, c), pace, e) })
 			}
 		}
 		puts.Wait()

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/dotenv"
 	"github.com/hexrdev/hexrd/internal/kvdata"
 )
@@ -28,6 +29,13 @@ type Entry struct {
 	Stored    *hexrv1.PutResponse // the version that has the value, once there is one
 
 	object bool // Value is the JSON of the fields
+
+	// Only an import into the dev cluster sets these.
+	binding   *hexrv1.Binding // nil: the program gets the value
+	commented bool            // a comment names the binding's hosts
+	advice    string          // without a binding: the command that hides the value, or why none does
+	writer    *client.Client  // nil: the caller
+	routine   bool            // a dev cluster accepts it, so a rehearsal would only clutter the audit
 }
 
 // flatten turns an entry's fields into one value, or with split into an entry each.

@@ -3,11 +3,14 @@ package program
 import (
 	"cmp"
 	"maps"
+	"net/url"
 	"os"
 	"slices"
 	"strings"
 
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/targets"
 	"github.com/hexrdev/hexrd/internal/presets"
 )
 
@@ -53,7 +56,7 @@ func (cfg *Config) brokerVariables(front string, secrets agentSecrets) map[strin
 	}
 	for name, path := range secrets.chosen {
 		bound := secrets.all[path].GetBinding()
-		if databaseOf(bound) != nil {
+		if targets.Database(bound) != nil {
 			continue
 		}
 		vars[name] = broker.Placeholder(path)
@@ -124,6 +127,19 @@ func (cfg *Config) presetVariables(preset presets.Service, front, path string, p
 		if _, readable := plain[name]; readable { // such as GH_TOKEN beside GITHUB_TOKEN
 			cfg.say("%s is a key that the program can read, and not the brokered %s", name, path)
 			delete(vars, name)
+		}
+	}
+	return vars
+}
+
+// endpointVariables leads the clients of Azure OpenAI or of a gateway to the front. It returns the base URL variables to replace
+// for the brokered key in a variable. They come from plain, and only those on a server that the key is bound to change.
+func endpointVariables(front, variable string, bound *hexrv1.Binding, plain map[string]string) map[string]string {
+	vars := map[string]string{}
+	service, _ := presets.Of(variable)
+	for _, name := range service.Base.Variables {
+		if u, err := url.Parse(plain[name]); err == nil && targets.Reaches(bound, plain[name]) {
+			vars[name] = front + "/" + strings.ToLower(u.Host) + plain[name][len("https://"+u.Host):]
 		}
 	}
 	return vars

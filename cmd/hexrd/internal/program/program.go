@@ -24,7 +24,8 @@ type Config struct {
 	Files  []string // FILE=PATH: see ParseFiles
 	Clouds []string // paths of cloud roles
 	Only   []string // the only secrets that the program gets, besides those above
-	Dotenv *Dotenv  // what to put into the dev cluster first; nil: nothing
+
+	Imported []string // the .env files that this command has just imported
 
 	Proxy      bool // be the program's HTTPS proxy, too
 	DenyOthers bool // the proxy refuses requests without a placeholder
@@ -68,7 +69,7 @@ func Open(ctx context.Context, cfg Config) (*Access, error) {
 		cfg.Token, renews = c.BrokerToken, renews || cfg.Broker != ""
 	}
 	a := &Access{life: newLifetime(ctx), roles: roles{{client: c, token: cfg.Token}}}
-	if err := a.open(ctx, &cfg, c, files); err != nil {
+	if err := a.open(ctx, &cfg, files); err != nil {
 		a.Close()
 		return nil, err
 	}
@@ -79,12 +80,7 @@ func Open(ctx context.Context, cfg Config) (*Access, error) {
 	return a, nil
 }
 
-func (a *Access) open(ctx context.Context, cfg *Config, c *client.Client, files *Files) error {
-	if cfg.Dotenv != nil {
-		if err := cfg.importVariables(ctx, c); err != nil {
-			return err
-		}
-	}
+func (a *Access) open(ctx context.Context, cfg *Config, files *Files) error {
 	if err := a.addRoles(ctx, cfg); err != nil {
 		return err
 	}

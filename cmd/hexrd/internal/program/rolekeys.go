@@ -68,7 +68,7 @@ func (a *Access) routeRoles(ctx context.Context, cfg *Config, front *broker.Fron
 	}
 	if disinherit(private...); len(private) > 0 {
 		slices.Sort(private)
-		cfg.say("the roles do not share %s: a role gets its own placeholder from hexr.vault.provider", shortList(slices.Compact(private)))
+		cfg.say("the roles do not share %s: a role gets its own placeholder from hexr.vault.provider", ShortList(slices.Compact(private)))
 	}
 	return a.writePlaceholders(placeholders)
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"os"
 	"regexp"
@@ -31,7 +32,6 @@ type agentSecrets struct {
 	brokered  []*hexrv1.SecretInfo
 	all       map[string]*hexrv1.SecretInfo // what a get would find, by path
 	undeleted map[string]*hexrv1.SecretInfo // the same, if deleted secrets hid no others
-	inherited map[string]*hexrv1.Binding    // what a provisioner's next put for this agent would inherit; nil: it would be plain
 }
 
 // sayReplaced tells the user if the program gets another value for a variable than this process has.
@@ -52,9 +52,9 @@ func (cfg *Config) sayReplaced(name, value string) {
 	cfg.say("%s was already set, but the program gets the value stored in hexrd. To override it, use `hexrd run -- env %s=... COMMAND`", name, strings.Join(names, "=... "))
 }
 
-// list fills all, undeleted and inherited.
+// list fills all and undeleted.
 func (s *agentSecrets) list(ctx context.Context, c *client.Client) error {
-	s.all, s.undeleted, s.inherited = map[string]*hexrv1.SecretInfo{}, map[string]*hexrv1.SecretInfo{}, map[string]*hexrv1.Binding{}
+	s.all, s.undeleted = map[string]*hexrv1.SecretInfo{}, map[string]*hexrv1.SecretInfo{}
 	// A path comes once for each scope, the narrowest first. A get finds the first that a provisioner put, or else the first.
 	resolve := func(found map[string]*hexrv1.SecretInfo, info *hexrv1.SecretInfo) {
 		if first := found[info.GetPath()]; first == nil || info.GetByProvisioner() && !first.GetByProvisioner() {
@@ -72,11 +72,6 @@ func (s *agentSecrets) list(ctx context.Context, c *client.Client) error {
 		if preset, ok := broker.FindPreset(info.GetRole().GetProvider()); ok { // a cloud role in place of a key
 			info.Binding = preset.Binding()
 		}
-		live := info.GetDeletedAt() == nil && !info.GetDestroyed()
-		decides := strings.HasSuffix(info.GetScope(), "/*") && (info.GetBinding() != nil || live && info.GetByProvisioner()) // no process's secret does
-		if _, decided := s.inherited[info.GetPath()]; decides && !decided {
-			s.inherited[info.GetPath()] = info.GetBinding()
-		}
 		if info.GetOnlyBinding() {
 			continue
 		}
@@ -87,11 +82,18 @@ func (s *agentSecrets) list(ctx context.Context, c *client.Client) error {
 	return nil
 }
 
-// readSecrets lists the agent's secrets, and reads the plain ones that the program gets as variables.
-func (cfg *Config) readSecrets(ctx context.Context, c *client.Client) (agentSecrets, error) {
+// Stored is what an agent has in the dev cluster.
+type Stored struct {
+	Agent hexrv1.ID
+	All   map[string]*hexrv1.SecretInfo // what a get would find, by path
+	Plain map[string]string             // the values that its programs get, by variable
+}
+
+// ReadStored lists the agent's secrets, and reads the plain ones that a program gets as variables.
+func ReadStored(ctx context.Context, c *client.Client, devDir string) (Stored, error) {
 	r := &role{client: c}
-	err := cfg.readRoles(ctx, roles{r})
-	return r.secrets, err
+	err := (&Config{DevDir: devDir, Log: io.Discard}).readRoles(ctx, roles{r})
+	return Stored{r.secrets.devAgent, r.secrets.all, r.secrets.plain}, err
 }
 
 // readRoles fills in the secrets of each role. All roles get the same plain variables.

@@ -2,9 +2,11 @@
 package targets
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -106,4 +108,20 @@ func Text(b *hexrv1.Binding, between string) string {
 		lines = append(lines, exchangeText(e))
 	}
 	return strings.Join(lines, between)
+}
+
+// Reaches reports whether a binding has a target on the server of a base URL.
+func Reaches(b *hexrv1.Binding, base string) bool {
+	u, err := url.Parse(base)
+	return err == nil && u.Scheme == "https" && u.User == nil && slices.ContainsFunc(b.GetTargets(), func(t *hexrv1.Target) bool {
+		return strings.EqualFold(u.Hostname(), t.GetHost()) && cmp.Or(u.Port(), "443") == strconv.Itoa(int(cmp.Or(t.GetPort(), 443)))
+	})
+}
+
+// Database returns the database that a program's URL names, or nil if the binding is not for PostgreSQL.
+func Database(b *hexrv1.Binding) *hexrv1.Target {
+	if all := b.GetTargets(); len(all) > 0 && all[0].GetPlace() == hexrv1.Place_POSTGRES {
+		return all[0]
+	}
+	return nil
 }

@@ -3,9 +3,12 @@ package program
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 
+	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/dotenv"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
@@ -14,7 +17,7 @@ import (
 // file it warns of an agent that has no secrets: the user may have imported them for another one.
 func (cfg *Config) offerImport(given map[string]string, secrets agentSecrets) {
 	isLocal := func(path string) bool { return filepath.Clean(path) == ".env" }
-	if cfg.DevDir == "" || cfg.Dotenv != nil && slices.ContainsFunc(cfg.Dotenv.paths, isLocal) {
+	if cfg.DevDir == "" || slices.ContainsFunc(cfg.Imported, isLocal) {
 		return
 	}
 	variables := cfg.localVariables()
@@ -27,7 +30,7 @@ func (cfg *Config) offerImport(given map[string]string, secrets agentSecrets) {
 	var missing, replaced []string
 	for _, v := range variables {
 		switch name, value := v.Name, v.Value; {
-		case value == "" || isOwnVariable(name) || value == cmp.Or(secrets.plain[name], given[name]):
+		case value == "" || IsOwnVariable(name) || value == cmp.Or(secrets.plain[name], given[name]):
 		case secrets.all[name] == nil || secrets.all[name].GetDestroyed():
 			missing = append(missing, name)
 		default: // also a brokered key, which nobody can read to compare
@@ -35,10 +38,10 @@ func (cfg *Config) offerImport(given map[string]string, secrets agentSecrets) {
 		}
 	}
 	if len(missing) > 0 {
-		cfg.say(".env contains %s, which the agent %s doesn't have: import the file with %s", shortList(missing), agent, importFor)
+		cfg.say(".env contains %s, which the agent %s doesn't have: import the file with %s", ShortList(missing), agent, importFor)
 	}
 	if len(replaced) > 0 {
-		cfg.say("the program gets hexrd's %s, not the value in .env, unless it loads .env with override. Move the file away, or replace the stored value with %s", shortList(replaced), importFor)
+		cfg.say("the program gets hexrd's %s, not the value in .env, unless it loads .env with override. Move the file away, or replace the stored value with %s", ShortList(replaced), importFor)
 	}
 }
 
@@ -57,4 +60,20 @@ func (cfg *Config) localVariables() []dotenv.Variable {
 		return nil
 	}
 	return slices.DeleteFunc(env.Variables(), func(v dotenv.Variable) bool { return v.CheckResolved() != nil })
+}
+
+// IsOwnVariable reports whether a variable tells hexrd's clients where their cluster and identity are.
+func IsOwnVariable(name string) bool {
+	return slices.Contains([]string{
+		client.AddrEnv, client.SocketEnv, client.TrustDomainEnv, BrokerEnv, "HEXR_VAULT_URL", "HEXR_TENANT", "HEXR_AGENT_NAME",
+	}, name)
+}
+
+// ShortList joins names for a message.
+func ShortList(names []string) string {
+	const most = 20
+	if len(names) > most {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+	}
+	return strings.Join(names, ", ")
 }

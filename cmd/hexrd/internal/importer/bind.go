@@ -1,4 +1,4 @@
-package program
+package importer
 
 import (
 	"cmp"
@@ -15,24 +15,17 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/dotenv"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/program"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/targets"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/visibility"
 	"github.com/hexrdev/hexrd/internal/presets"
 )
 
-// entry is a variable, and what the import does with it.
-type entry struct {
-	dotenv.Variable
-	binding *hexrv1.Binding // nil: the program gets the value
-	advice  string          // without a binding: the command that hides the value, or why none does
-	blanked bool            // the file has no value for a hidden key, which stays as it is
-}
-
-func (e *entry) group() string {
+func (e *Entry) group() string {
 	switch {
 	case e.binding != nil:
 		return visibility.Hidden
-	case visibility.IsSetting(e.Name, e.Value):
+	case visibility.IsSetting(e.Path, string(e.Value)):
 		return visibility.Setting
 	}
 	return visibility.Readable
@@ -43,49 +36,31 @@ func (e *entry) group() string {
 // never choose a host, since it can write them.
 type planner struct {
 	*Dotenv
-	proxy bool
-	kept  agentSecrets
-	say   func(format string, args ...any)
+	Dev
+	kept program.Stored // from before the import
 }
 
-func (p planner) plan() (entries []*entry, _ error) {
-	for _, v := range p.env.Variables() {
-		if isOwnVariable(v.Name) {
-			p.say("skipped %s: `hexrd run` chooses the cluster and the agent", v.Name)
-			continue
-		}
-		if dotenv.IsSample(v.Value) && (p.kept.all[v.Name] != nil || p.kept.inherited[v.Name] != nil) {
-			p.say("skipped %s: it looks like a template's sample, which never replaces a value. If it is real, use `hexrd put`", v.Name)
-			continue
-		}
-		e := &entry{Variable: v}
-		if err := p.decide(e); err != nil {
-			return nil, fmt.Errorf("%s: %s %w", v.At, v.Name, err)
-		}
-		entries = append(entries, e)
-	}
-	return entries, nil
-}
-
-func (p planner) decide(e *entry) (err error) {
-	before, commented := p.kept.inherited[e.Name], p.commented[e.Name]
-	hidden := cmp.Or(before, p.kept.all[e.Name].GetBinding())
+// decide gives a variable's entry its binding, or advice. before is the binding that it would inherit.
+func (p planner) decide(e *Entry, v dotenv.Variable, before *hexrv1.Binding) (err error) {
+	commented := p.commented[v.Name]
+	hidden := cmp.Or(before, p.kept.All[v.Name].GetBinding())
 	switch {
-	case hidden != nil && (e.Value == "" || strings.Contains(e.Value, hexrv1.PlaceholderMark)):
-		p.say("%s is unchanged: the file has no key for it", e.Name)
-		e.binding, e.blanked = hidden, true
-	case commented == nil && isDatabase(e.Value, before):
-		e.binding, e.advice, err = p.bindDatabase(e.Variable, before)
-	case e.Value != "" && !isSendable(e.Value) && cmp.Or(before, commented) != nil:
-		return fmt.Errorf("can't be hidden: %s. To let the program read it, use `hexrd put %s --broker none`", sendableRule, e.Name)
-	case !isSendable(e.Value):
+	case hidden != nil && (v.Value == "" || dotenv.IsSample(v.Value) || strings.Contains(v.Value, hexrv1.PlaceholderMark)):
+		p.say("%s is unchanged: the file has no key for it", v.Name)
+		e.binding, e.Value, e.Unchanged = hidden, nil, true
+	case commented == nil && isDatabase(v.Value, before):
+		e.binding, e.advice, err = p.bindDatabase(v, before)
+	case v.Value != "" && !isSendable(v.Value) && cmp.Or(before, commented) != nil:
+		return fmt.Errorf("can't be hidden: %s. To let the program read it, use `hexrd put %s --broker none`", sendableRule, v.Name)
+	case !isSendable(v.Value):
 		e.advice = "(not an HTTP key: too short, or not one line of ASCII)"
 	case commented != nil:
-		e.binding, err = p.bindCommented(e.Variable, commented, before)
+		e.commented = true
+		e.binding, err = p.bindCommented(v, commented, before)
 	case before != nil:
-		e.binding, err = p.bindAgain(e.Name, before)
+		e.binding, err = p.bindAgain(v.Name, before)
 	default:
-		e.binding, e.advice = p.bindNew(e.Variable)
+		e.binding, e.advice = p.bindNew(v)
 	}
 	return err
 }
@@ -157,7 +132,7 @@ func (p planner) bindAgain(name string, before *hexrv1.Binding) (*hexrv1.Binding
 	switch {
 	case wanted != nil && p.allows(firstHost(wanted)):
 		return wanted, nil
-	case reaches(before, p.serverURL(service, base)):
+	case targets.Reaches(before, p.serverURL(service, base)):
 		return before, nil
 	case wanted != nil:
 		return nil, bindingChanged(before, base, firstHost(wanted))
@@ -167,8 +142,8 @@ func (p planner) bindAgain(name string, before *hexrv1.Binding) (*hexrv1.Binding
 
 // leftGateway returns the base URL variable with which the file switches from a key's gateway back to the service, or "".
 func (p planner) leftGateway(service presets.Service, before *hexrv1.Binding) string {
-	base := service.OtherServer(func(name string) string { return p.kept.plain[name] })
-	if _, reset := p.env.Lookup(base); reset && !service.PerCustomer() && reaches(before, presets.ServerURL(p.kept.plain[base])) {
+	base := service.OtherServer(func(name string) string { return p.kept.Plain[name] })
+	if _, reset := p.env.Lookup(base); reset && !service.PerCustomer() && targets.Reaches(before, presets.ServerURL(p.kept.Plain[base])) {
 		return base
 	}
 	return ""
@@ -194,10 +169,10 @@ func (p planner) bindNew(v dotenv.Variable) (_ *hexrv1.Binding, advice string) {
 	case base != "":
 		return p.bindEndpoint(service, base)
 	case service.PerCustomer():
-		return nil, "add " + service.Base.Variables[0] + " to the file, then: " + p.command(p.proxy)
+		return nil, "add " + service.Base.Variables[0] + " to the file, then: " + p.command(p.Proxy)
 	case service.OtherServer(os.Getenv) != "":
-		return nil, "move " + service.OtherServer(os.Getenv) + " from your shell to the file, then: " + p.command(p.proxy)
-	case !p.proxy && (len(service.Base.Variables) == 0 || slices.Contains(service.Aliases, v.Name)): // its readers know no base URL
+		return nil, "move " + service.OtherServer(os.Getenv) + " from your shell to the file, then: " + p.command(p.Proxy)
+	case !p.Proxy && (len(service.Base.Variables) == 0 || slices.Contains(service.Aliases, v.Name)): // its readers know no base URL
 		return nil, p.command(true)
 	}
 	return service.Binding(), ""
@@ -210,8 +185,8 @@ func (p planner) bindEndpoint(service presets.Service, base string) (_ *hexrv1.B
 		return nil, "(the broker needs https and a DNS name in " + base + ")"
 	}
 	host, needsProxy := firstHost(binding), !slices.Contains(service.Base.Variables, base)
-	if !p.allows(host) && !service.Owns(host) || needsProxy && !p.proxy {
-		return nil, p.command(p.proxy || needsProxy, host)
+	if !p.allows(host) && !service.Owns(host) || needsProxy && !p.Proxy {
+		return nil, p.command(p.Proxy || needsProxy, host)
 	}
 	return binding, ""
 }
@@ -226,7 +201,7 @@ func (p planner) serverURL(service presets.Service, name string) string {
 
 // command returns the command that repeats this import.
 func (p planner) command(proxy bool, allowedHosts ...string) string {
-	words := []string{"hexrd run --as", p.kept.devAgent.Tenant + "/" + p.kept.devAgent.Agent}
+	words := []string{"hexrd run --as", p.kept.Agent.Tenant + "/" + p.kept.Agent.Agent}
 	for _, path := range p.paths {
 		words = append(words, "--import", dotenv.ShellWord(path))
 	}

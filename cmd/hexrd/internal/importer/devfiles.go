@@ -1,4 +1,4 @@
-package program
+package importer
 
 import (
 	"errors"
@@ -8,6 +8,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/dotenv"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/program"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/targets"
 )
 
@@ -54,3 +55,5 @@ func ReadDotenv(paths, allowedHosts []string) (*Dotenv, error) {
 func (d *Dotenv) allows(host string) bool { return slices.Contains(d.allowedHosts, host) }
 
 func nothingImported(err error) error { return usageError(fmt.Errorf("%w. Nothing was imported", err)) }
+
+func usageError(err error) error { return fmt.Errorf("%w: %w", program.ErrUsage, err) }

@@ -1,10 +1,6 @@
-package program
+package importer
 
 import (
-	"cmp"
-	"net/url"
-	"slices"
-	"strconv"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
@@ -13,27 +9,6 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/targets"
 	"github.com/hexrdev/hexrd/internal/presets"
 )
-
-// reaches reports whether a binding has a target on the server of a base URL.
-func reaches(b *hexrv1.Binding, base string) bool {
-	u, err := url.Parse(base)
-	return err == nil && u.Scheme == "https" && u.User == nil && slices.ContainsFunc(b.GetTargets(), func(t *hexrv1.Target) bool {
-		return strings.EqualFold(u.Hostname(), t.GetHost()) && cmp.Or(u.Port(), "443") == strconv.Itoa(int(cmp.Or(t.GetPort(), 443)))
-	})
-}
-
-// endpointVariables leads the clients of Azure OpenAI or of a gateway to the front. It returns the base URL variables to replace
-// for the brokered key in a variable. They come from plain, and only those on a server that the key is bound to change.
-func endpointVariables(front, variable string, bound *hexrv1.Binding, plain map[string]string) map[string]string {
-	vars := map[string]string{}
-	service, _ := presets.Of(variable)
-	for _, name := range service.Base.Variables {
-		if u, err := url.Parse(plain[name]); err == nil && reaches(bound, plain[name]) {
-			vars[name] = front + "/" + strings.ToLower(u.Host) + plain[name][len("https://"+u.Host):]
-		}
-	}
-	return vars
-}
 
 // endpointBinding binds a service's key to the server at a base URL, in the header that the service uses. It returns nil if no
 // broker sends keys there.

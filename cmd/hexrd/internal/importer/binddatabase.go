@@ -1,4 +1,4 @@
-package program
+package importer
 
 import (
 	"errors"
@@ -13,7 +13,7 @@ import (
 
 // isDatabase reports whether an imported variable is a PostgreSQL URL, or replaces a hidden one.
 func isDatabase(value string, before *hexrv1.Binding) bool {
-	return databaseOf(before) != nil || before == nil && pgurl.Is(value)
+	return targets.Database(before) != nil || before == nil && pgurl.Is(value)
 }
 
 // bindDatabase returns the binding for a PostgreSQL URL, or else advice. Hiding takes --allow-host, because the broker requires
@@ -25,14 +25,14 @@ func (p planner) bindDatabase(v dotenv.Variable, before *hexrv1.Binding) (_ *hex
 		return nil, "", fmt.Errorf("is hidden, but its new value can't be: %w. To let the program read it, first run `hexrd put %s --broker none`", err, v.Name)
 	case err != nil:
 		return nil, "(" + err.Error() + ")", nil
-	case before != nil && pgurl.Text(databaseOf(before)) == pgurl.Text(t): // only the password or the driver's settings differ
+	case before != nil && pgurl.Text(targets.Database(before)) == pgurl.Text(t): // only the password or the driver's settings differ
 		return &hexrv1.Binding{Service: pgurl.Service, Targets: append([]*hexrv1.Target{t}, before.GetTargets()[1:]...)}, "", nil
 	case p.allows(t.GetHost()):
 		return &hexrv1.Binding{Service: pgurl.Service, Targets: []*hexrv1.Target{t}}, "", nil
 	case before != nil:
 		return nil, "", bindingChanged(before, "its URL", t.GetHost())
 	}
-	return nil, p.command(p.proxy, t.GetHost()), nil
+	return nil, p.command(p.Proxy, t.GetHost()), nil
 }
 
 func hideableDatabase(url string) (*hexrv1.Target, error) {

@@ -1,4 +1,4 @@
-package program
+package importer
 
 import (
 	"bytes"
@@ -27,7 +27,7 @@ type version interface {
 	GetCreatedAt() *timestamppb.Timestamp
 }
 
-func receiptOf(devDir string, v version, value string) receipt {
+func receiptOf(devDir string, v version, value []byte) receipt {
 	name := sha256.Sum256([]byte(v.GetScope() + " " + v.GetPath()))
 	hash := sha256.Sum256(fmt.Appendf(nil, "%d %d %s", v.GetVersion(), v.GetCreatedAt().AsTime().UnixNano(), value))
 	return receipt{filepath.Join(devDir, "imported", fmt.Sprintf("%x", name)), hash[:]}
@@ -38,7 +38,11 @@ func (r receipt) exists() bool {
 	return err == nil && bytes.Equal(hash, r.hash)
 }
 
-func (r receipt) write() error {
+func (d Dev) keepReceipt(e *Entry) error {
+	if e.Stored.GetBinding() == nil {
+		return nil
+	}
+	r := receiptOf(d.Dir, e.Stored, e.Value)
 	if err := durable.MakeDir(filepath.Dir(r.file)); err != nil {
 		return err
 	}
