@@ -69,6 +69,9 @@ func TestTraffic(t *testing.T) {
 		}
 	})
 	t.Run("git, which asks first without credentials", func(t *testing.T) {
+		if _, err := exec.LookPath("git"); err != nil {
+			t.Skip("git is not installed")
+		}
 		s.services.take()
 		remote := strings.Replace(s.base, "//", "//x:"+placeholder+"@", 1) + "/api.openai.com/v1/repository"
 		git := exec.CommandContext(t.Context(), "git", "-c", "http.proxy=", "-c", "credential.helper=", "ls-remote", remote)

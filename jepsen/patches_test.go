@@ -15,6 +15,9 @@ var patched = regexp.MustCompile(`(?m)^\+\+\+ b/(\S+)`)
 // TestPatchesBuild checks that the patches with deliberate and known bugs still apply and build, since the targets that
 // use them are seldom run. With -short they need only apply.
 func TestPatchesBuild(t *testing.T) {
+	if _, err := exec.LookPath("git"); err != nil {
+		t.Skip("git is not installed")
+	}
 	patches, err := filepath.Glob("*/*.patch")
 	if err != nil || len(patches) == 0 {
 		t.Fatalf("no patches: %v", err)

@@ -7,17 +7,14 @@ import (
 	"syscall"
 	"testing"
 
-	"golang.org/x/sys/unix"
+	"github.com/hexrdev/hexrd/internal/testdisk"
 )
 
 // TestFullDisk: a store that can't write says so once, and neither Flush nor Close
 // waits for room. With room again it goes on from what was durable.
 func TestFullDisk(t *testing.T) {
 	disk := t.TempDir()
-	if err := unix.Mount("tmpfs", disk, "tmpfs", 0, "size=8m"); err != nil {
-		t.Skipf("a small file system is needed, and only root may mount one: %v", err)
-	}
-	defer func() { _ = unix.Unmount(disk, unix.MNT_DETACH) }()
+	testdisk.Mount(t, disk, 8)
 	b := newBench(t)
 	failed := make(chan error, 2)
 	b.reopen(func(c *Config) {

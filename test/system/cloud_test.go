@@ -60,6 +60,7 @@ func TestCloudCommands(t *testing.T) {
 // reaches it.
 func serveIssuer(t *testing.T, dir string) (env []string) {
 	t.Helper()
+	needLinux(t, "SSL_CERT_FILE")
 	site, err := dev.ServeHTTPS(http.FileServer(http.Dir(dir)), "issuer.hexrd.localhost")
 	if err != nil {
 		t.Fatal(err)

@@ -17,6 +17,7 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testdisk"
 )
 
 // TestFullDisk fills the disks of real processes to the last byte while they are
@@ -36,10 +37,7 @@ func fullDisk(t *testing.T) {
 		if err := os.MkdirAll(disks[id], 0o700); err != nil {
 			t.Fatal(err)
 		}
-		if err := unix.Mount("tmpfs", disks[id], "tmpfs", 0, "size=96m"); err != nil {
-			t.Skipf("a small file system is needed, and only root may mount one: %v", err)
-		}
-		t.Cleanup(func() { _ = unix.Unmount(disks[id], unix.MNT_DETACH) })
+		testdisk.Mount(t, disks[id], 96)
 	}
 	c := testcluster.StartProcesses(t, dev.Config{Dir: dir, Program: binary(t)})
 	l := &acknowledged{t: t, c: c.Client("acme/bot"), values: map[string]string{}}

@@ -4,19 +4,15 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/json"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
-	"golang.org/x/sys/unix"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
@@ -81,21 +77,6 @@ func runFlood(spec string) error {
 	return json.NewEncoder(os.Stdout).Encode(map[string]int64{
 		"sent": f.Sent.Load(), "refused": f.Refused.Load(), "closed": f.Closed.Load(),
 	})
-}
-
-// yieldProcessors lets this process run only on idle processors, so that the flood's own CPU use does not slow the
-// node. A high niceness is not enough: the flood could still finish its time slice before a waking thread runs. The
-// policy belongs to a thread, so the program executes itself again for all threads to inherit it.
-func yieldProcessors() error {
-	runtime.LockOSThread()
-	err := unix.SchedSetAttr(0, &unix.SchedAttr{Size: unix.SizeofSchedAttr, Policy: unix.SCHED_IDLE}, 0)
-	if err != nil {
-		return fmt.Errorf("yield processors: %w", err)
-	}
-	if err := os.Setenv(yielding, "done"); err != nil {
-		return fmt.Errorf("yield processors: %w", err)
-	}
-	return fmt.Errorf("begin again: %w", syscall.Exec("/proc/self/exe", os.Args, os.Environ()))
 }
 
 // flooderTLS is a client's configuration, with an SVID of the cluster's CA.

@@ -122,6 +122,7 @@ func TestRootKeepsOut(t *testing.T) {
 
 // TestProcessIsClosed looks at a node's process and files from outside.
 func TestProcessIsClosed(t *testing.T) {
+	needLinux(t, "/proc")
 	t.Parallel()
 	n := startLonely(t)
 	pid := n.cmd.Process.Pid

@@ -3,7 +3,6 @@ package system
 import (
 	"bufio"
 	"context"
-	"errors"
 	"io"
 	"os"
 	"path/filepath"
@@ -11,8 +10,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-
-	"golang.org/x/sys/unix"
 
 	"github.com/hexrdev/hexrd/internal/dev"
 )
@@ -80,7 +77,7 @@ func TestRun(t *testing.T) {
 	s.says(provisioner, exitUsage, "contains a `hexrd run` placeholder", "import", env, "--tenant", tenant)
 	s.input("Bearer hexr~other").says(provisioner, exitFailed, "not a `hexrd run` placeholder", "put", "jira", "--tenant", tenant)
 	runWithoutBroker(t, s, agent)
-	runSignals(t, s, agent)
+	t.Run("signals", func(t *testing.T) { runSignals(t, s, agent) })
 }
 
 // runWithoutBroker checks that, outside the dev cluster, the tenant's brokered keys stop only a run that asks for one.
@@ -126,23 +123,4 @@ func runSignals(t *testing.T, s script, agent string) {
 	if _ = cmd.Wait(); told != 1 || cmd.ProcessState.ExitCode() != 5 {
 		t.Errorf("the program was told %d times of one Ctrl-C, and ended with %d", told, cmd.ProcessState.ExitCode())
 	}
-}
-
-// terminalPair is both ends of a new terminal.
-func terminalPair(t *testing.T) (master, slave *os.File) {
-	t.Helper()
-	master, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = master.Close() })
-	fd := int(master.Fd())
-	number, err := unix.IoctlGetInt(fd, unix.TIOCGPTN)
-	if err = errors.Join(err, unix.IoctlSetPointerInt(fd, unix.TIOCSPTLCK, 0)); err != nil {
-		t.Fatal(err)
-	}
-	if slave, err = os.OpenFile("/dev/pts/"+strconv.Itoa(number), os.O_RDWR|unix.O_NOCTTY, 0); err != nil {
-		t.Fatal(err)
-	}
-	return master, slave
 }

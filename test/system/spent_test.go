@@ -36,6 +36,7 @@ func (s spent) since(then spent) (node, flood float64) {
 // processor is the user and system time of a process.
 func processor(t testing.TB, pid int) time.Duration {
 	t.Helper()
+	needLinux(t, "/proc")
 	p, err := procfs.NewProc(pid)
 	if err != nil {
 		t.Fatal(err)

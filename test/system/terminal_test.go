@@ -10,8 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
@@ -65,18 +63,14 @@ func TestInterruptedAtAHiddenQuestion(t *testing.T) {
 	t.Parallel()
 	master, slave := terminalPair(t)
 	defer func() { _ = slave.Close() }()
-	echoes := func() bool {
-		settings, err := unix.IoctlGetTermios(int(master.Fd()), unix.TCGETS)
-		return err == nil && settings.Lflag&unix.ECHO != 0
-	}
 	cmd := putCommand(t)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = slave, io.Discard, io.Discard
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	testcluster.Until(t, "the question", func() bool { return !echoes() })
+	testcluster.Until(t, "the question", func() bool { return !echoes(master) })
 	err := cmd.Process.Signal(syscall.SIGINT)
-	if _ = cmd.Wait(); err != nil || !echoes() {
+	if _ = cmd.Wait(); err != nil || !echoes(master) {
 		t.Errorf("%v, %v: the terminal hides what is typed", err, cmd.ProcessState)
 	}
 }

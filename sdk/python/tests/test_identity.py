@@ -317,6 +317,7 @@ def test_an_unchanged_svid_keeps_its_connections(
         assert set(vault._transport.sockets) == sockets
 
 
+@pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
 def test_the_key_is_in_no_file(become: Callable[..., str], agent: str) -> None:
     """strace sees every file that is opened for writing while the key is loaded."""
     become(agent)

@@ -51,7 +51,7 @@ def test_a_child_works_and_shares_nothing(vault: VaultClient) -> None:
     assert fds
 
     def child() -> object:
-        inherited = [fd for fd in fds if os.path.exists(f"/proc/self/fd/{fd}")]
+        inherited = [fd for fd in fds if os.path.exists(f"/dev/fd/{fd}")]
         before = (inherited, len(transport.sockets), _identity.source().ready())
         return before, vault.get("K"), {s.getsockname() for s in transport.sockets}
 

@@ -260,9 +260,9 @@ def test_command_lines(
 
 def test_the_token_is_private_and_goes_with_the_program(cluster: DevCluster, server: Clouds, agent: str) -> None:
     grant(cluster, agent, "cloud/azure")
-    show = "stat -c %a $(dirname $AZURE_FEDERATED_TOKEN_FILE) $AZURE_FEDERATED_TOKEN_FILE; echo $AZURE_FEDERATED_TOKEN_FILE"
+    show = "f=$AZURE_FEDERATED_TOKEN_FILE; ls -ld $(dirname $f) $f | cut -c1-10; echo $f"
     folder, file, name = run(cluster, server, agent, "cloud/azure", "sh", "-c", show).splitlines()
-    assert (folder, file) == ("700", "600")
+    assert (folder, file) == ("drwx------", "-rw-------")
     assert not Path(name).parent.exists()
 
 
