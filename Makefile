@@ -12,6 +12,8 @@ SCHEMATHESIS := $(TOOLS)/schemathesis/bin/st
 KUBERNETES := $(TOOLS)/kubernetes
 EXAMPLES ?= 500
 PYTHON ?= python3
+# pip installs with --no-compile, since the tests import a fraction of what it installs. Python must cache that fraction.
+unexport PYTHONDONTWRITEBYTECODE
 VENV := $(TOOLS)/venv
 EXTRAS := openai,anthropic,aws,gcp,azure,otel,settings,pytest
 TIME ?= 30m
@@ -26,6 +28,12 @@ JEPSEN = $(GO) run ./jepsen -seed $(SEED) -python $(VENV)/bin/python
 HEXRD_TEST_BIN := $(TOOLS)/test/hexrd
 # More tests run at once than there are cores, since clusters mostly wait. golangci-lint runs go vet.
 GO_TEST = HEXRD_TEST_BIN=$(HEXRD_TEST_BIN) GORACE=atexit_sleep_ms=0 $(GO) test -vet=off -parallel 6 -timeout 20m
+ifeq ($(shell uname),Darwin)
+# The default is too long for the paths of unix sockets.
+export TMPDIR := /private/tmp
+# These use Linux's namespaces, FUSE and timers.
+LINUX_ONLY := $(addprefix %/,jepsen $(addprefix jepsen/,arena campaign lazyfs nemesis network report workload) test/bench/tables)
+endif
 # The packages whose tests start clusters or fill a store, the slow ones first, and all others.
 CLUSTERS = $(shell $(GO) list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./test/... ./server/... ./jepsen/... ./api ./client ./... | grep -E '/internal/testcluster[] ]|^[^ ]*/hexrd/(node|cluster|store) ' | cut -d' ' -f1)
 UNITS = $(filter-out $(CLUSTERS),$(shell $(GO) list ./...))
@@ -77,11 +85,11 @@ compile: build
 
 .PHONY: test-clusters
 test-clusters: compile
-	$(GO_TEST) -short -p 4 $(CLUSTERS)
+	$(GO_TEST) -short -p 4 $(filter-out $(LINUX_ONLY),$(CLUSTERS))
 
 .PHONY: test-units
 test-units: compile
-	$(GO_TEST) -short -p 1 $(UNITS)
+	$(GO_TEST) -short -p 1 $(filter-out $(LINUX_ONLY),$(UNITS))
 
 .PHONY: test-tour
 test-tour: build
@@ -95,7 +103,7 @@ check: ## Run the linters, the type checkers and the race detector (needs a C co
 .PHONY: test-race
 test-race: compile ## Run the Go tests of make test under the race detector
 	CGO_ENABLED=1 $(GO) build -race ./...
-	CGO_ENABLED=1 $(GO_TEST) -short -p 2 -race $(CLUSTERS) $(UNITS)
+	CGO_ENABLED=1 $(GO_TEST) -short -p 2 -race $(filter-out $(LINUX_ONLY),$(CLUSTERS) $(UNITS))
 
 .PHONY: test-release
 test-release: ## Run the slower checks, after make test
@@ -118,7 +126,7 @@ test-release: ## Run the slower checks, after make test
 	$(MAKE) test-kubernetes
 
 .PHONY: test-slow
-test-slow: ## Run the checks that would take CI past an hour
+test-slow: test-spire ## Run the checks that would take CI past an hour
 
 .PHONY: test-compat
 test-compat: $(RELEASES)/$(RELEASED)/hexrd $(RELEASES)/$(FIRST)/hexrd build $(OASDIFF) $(GRIFFE)/installed ## Check that released programs and data keep working, and upgrade a released cluster
@@ -188,7 +196,7 @@ $(VENV)/dependencies: sdk/python/pyproject.toml | $(TOOLS)/wheel/built
 	cd sdk/python && $(VENV)/bin/pip install -q --no-compile $$(ls $(TOOLS)/wheel/*.whl)[$(EXTRAS)] --group test
 	touch $@
 
-$(TOOLS)/wheel/built: sdk/python/pyproject.toml $(shell find sdk/python/src -type f -not -name '*.pyc')
+$(TOOLS)/wheel/built: sdk/python/pyproject.toml $(shell find sdk/python/src -type f -not -name '*.pyc') | build
 	rm -rf $(@D)
 	$(PYTHON) -m pip wheel -q --no-deps -w $(@D) ./sdk/python
 	touch $@

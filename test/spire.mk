@@ -1,0 +1,15 @@
+SPIRE := $(TOOLS)/spire@v1.13.3
+
+# The network namespace has only loopback, so SPIRE reaches nothing outside, and the ports can be fixed.
+.PHONY: test-spire
+test-spire: build $(VENV)/installed $(SPIRE)/installed ## Run three nodes, a broker and two roles with a real SPIRE (needs Linux, a C compiler, ip and openssl)
+	PATH=$(TOOLS):$(SPIRE):$$PATH PYTHONPATH=$(CURDIR)/test/harness $(BOUND) unshare --map-root-user --net \
+		sh -c 'ip link set lo up && exec $(VENV)/bin/python -B -m pytest -xq -p no:cacheprovider test/spire'
+
+# SPIRE is built in a module of its own, unoptimized to save time. Its SQLite needs cgo.
+$(TOOLS)/spire@%/installed:
+	rm -rf $(@D) && mkdir -p $(@D)
+	$(GO) -C $(@D) mod init spire
+	$(GO) -C $(@D) get -tool $(foreach program,server agent,github.com/spiffe/spire/cmd/spire-$(program)@$*)
+	CGO_ENABLED=1 CGO_CFLAGS=-O0 GOBIN=$(@D) $(GO) -C $(@D) install -gcflags='all=-N -l -dwarf=false' -ldflags=-s tool
+	touch $@
