@@ -15,6 +15,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/testcluster"
+	"github.com/hexrdev/hexrd/internal/testdisk"
 	"github.com/hexrdev/hexrd/server"
 )
 
@@ -28,14 +29,7 @@ type smallDisk struct {
 func newSmallDisk(t *testing.T, mib int) *smallDisk {
 	t.Helper()
 	dir := t.TempDir()
-	if err := unix.Mount("tmpfs", dir, "tmpfs", 0, fmt.Sprintf("size=%dm", mib)); err != nil {
-		t.Skipf("a small file system is needed, and only root may mount one: %v", err)
-	}
-	t.Cleanup(func() {
-		if err := unix.Unmount(dir, unix.MNT_DETACH); err != nil {
-			t.Error(err)
-		}
-	})
+	testdisk.Mount(t, dir, mib)
 	return &smallDisk{t, dir, filepath.Join(dir, "ballast")}
 }
 
@@ -49,16 +43,9 @@ func (d *smallDisk) leave(percent float64) {
 	if err := unix.Statfs(d.dir, &st); err != nil {
 		d.t.Fatal(err)
 	}
-	size := int64(st.Bavail)*st.Bsize - int64(percent/100*float64(st.Blocks)*float64(st.Bsize))
-	f, err := os.Create(d.ballast)
-	if err != nil {
+	size := int((float64(st.Bavail) - percent/100*float64(st.Blocks)) * float64(st.Bsize))
+	if err := os.WriteFile(d.ballast, make([]byte, max(size, 0)), 0o600); err != nil {
 		d.t.Fatal(err)
-	}
-	defer func() { _ = f.Close() }()
-	if size > 0 {
-		if err := unix.Fallocate(int(f.Fd()), 0, 0, size); err != nil {
-			d.t.Fatal(err)
-		}
 	}
 }
 
