@@ -180,9 +180,11 @@ release: ## Build programs, wheels, images, bills of materials and checksums of 
 test-long: compile ## Run in full the tests that make test shortens or skips
 	$(GO_TEST) -p 1 -timeout 30m $$(grep -rlE --exclude-dir=bin --include='*_test.go' 'testing\.Short\(|testcluster\.Long\(' . | xargs -n1 dirname | sort -u)
 
+# grep passes on whole lines, so that pytest's dots don't run into the lines of go test.
 .PHONY: test-python
+test-python: SHELL := bash
 test-python: build $(VENV)/installed ## Build the Python SDK's wheel, and test it from a clean virtual environment
-	cd sdk/python && HEXRD_BIN=$(TOOLS)/hexrd $(BOUND) $(VENV)/bin/python -m pytest -q -n 3 --dist worksteal
+	set -o pipefail; cd sdk/python && HEXRD_BIN=$(TOOLS)/hexrd $(BOUND) $(VENV)/bin/python -m pytest -q -n 3 --dist worksteal | grep -a --line-buffered ^
 
 # An edit of the SDK replaces only the SDK in the environment.
 $(VENV)/installed: $(VENV)/dependencies $(TOOLS)/wheel/built

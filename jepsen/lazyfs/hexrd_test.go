@@ -195,12 +195,9 @@ func (r *rig) verify() {
 // Their disks lose or tear what was not synced. Nothing acknowledged may be lost, and a plain start must bring each
 // node back. HEXRD_ROUNDS and HEXRD_SEED set the rounds and the seed.
 func TestPowerCutsLoseNothing(t *testing.T) {
+	testcluster.Long(t)
 	t.Parallel()
-	rounds := 6
-	if testing.Short() {
-		rounds = 3
-	}
-	rounds, seed := setting(t, "HEXRD_ROUNDS", rounds), setting(t, "HEXRD_SEED", int(time.Now().UnixNano()%1e9))
+	rounds, seed := setting(t, "HEXRD_ROUNDS", 6), setting(t, "HEXRD_SEED", int(time.Now().UnixNano()%1e9))
 	t.Logf("HEXRD_SEED=%d", seed)
 	r := startRig(t, uint64(seed), "--snapshot-entries", "100", "--trailing-entries", "20", "--snapshot-interval", "1s")
 	l := r.load(6)

@@ -1,16 +1,15 @@
 """A SPIRE server, three nodes and a broker. Each "machine" has its own SPIRE agent, and $ON_NAME runs a command there."""
 
 import json
-import sys
-import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+from nodes import temporary_shell
 from shell import Shell, until
 
 DOMAIN = "spiffe://test.example"
-NODES = {"n1": "127.0.0.1:7001", "n2": "127.0.0.1:7002", "n3": "127.0.0.1:7003"}
+NODES = ("n1", "n2", "n3")
 MACHINES = {node: [f"/hexr/node/{node}"] for node in NODES} | {
     "operator": ["/hexr/operator/ann"],
     "provisioner": ["/hexr/provisioner/acme/ops"],
@@ -21,18 +20,11 @@ MACHINES = {node: [f"/hexr/node/{node}"] for node in NODES} | {
 
 @pytest.fixture
 def sh() -> Iterator[Shell]:
-    with tempfile.TemporaryDirectory(prefix="hx") as directory:  # short, for the unix sockets
-        sh = Shell(Path(directory))
-        sh.env |= {"HERE": str(Path(__file__).parent), "PYTHON": sys.executable, "TMPDIR": directory}
-        try:
-            start_spire(sh)
-            start_cluster(sh)
-            start_broker(sh)
-            yield sh
-        finally:
-            for name in list(sh.running):
-                sh.kill(name)
-                print(f"--- {name}\n{sh.log(name)[-800:]}")
+    with temporary_shell(Path(__file__).parent) as sh:
+        start_spire(sh)
+        start_cluster(sh)
+        start_broker(sh)
+        yield sh
 
 
 def start_spire(sh: Shell) -> None:
@@ -55,15 +47,15 @@ def start_spire(sh: Shell) -> None:
 
 
 def start_cluster(sh: Shell) -> None:
-    for node, address in NODES.items():
-        config = f"bind: {address}\ndata_dir: {node}\nunseal: ['file:{node}.key']\n"
+    for node in NODES:
+        config = f"bind: {sh.env[node.upper()]}\ndata_dir: {node}\nunseal: ['file:{node}.key']\n"
         (sh.directory / f"{node}.yaml").write_text(config)
-    sh.env["HEXR_ADDR"] = ",".join(NODES.values())
+    sh.env["HEXR_ADDR"] = sh("echo $N1,$N2,$N3").strip()
     sh.start("n1", "$ON_N1 hexrd start --config n1.yaml")
-    sh(f"$ON_OPERATOR hexrd init --addr {NODES['n1']}")
+    sh("$ON_OPERATOR hexrd init --addr $N1")
     for node in ("n2", "n3"):
         sh(f"$ON_OPERATOR hexrd token create {node} > {node}.token")
-        sh.start(node, f"$ON_{node.upper()} hexrd join {NODES['n1']} --config {node}.yaml --token-file {node}.token")
+        sh.start(node, f"$ON_{node.upper()} hexrd join $N1 --config {node}.yaml --token-file {node}.token")
     until("three voters", lambda: sh("$ON_OPERATOR hexrd members -o json").count('"voter"') == 3)
 
 

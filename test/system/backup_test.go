@@ -45,6 +45,7 @@ func (d drill) file(name string, lines []string) string {
 // TestDrill backs up a cluster under load, and restores it at other addresses while the first one runs. Every
 // secret and every audit row is compared. `make drill` does it with many more.
 func TestDrill(t *testing.T) {
+	testcluster.Long(t)
 	t.Parallel()
 	const oper = "/hexr/operator/ann"
 	d := newDrill(t, startCluster(t))

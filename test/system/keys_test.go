@@ -289,6 +289,7 @@ func TestRotationsAmongKills(t *testing.T) {
 // TestCheckpoints checks that a kept checkpoint verifies the audit before it. One that was tampered with, is from
 // another cluster or has too few signatures is refused, with the reason.
 func TestCheckpoints(t *testing.T) {
+	testcluster.Long(t)
 	t.Parallel()
 	c := startCluster(t)
 	dir, s := c.Dir, newScript(t, c.Dir)

@@ -88,6 +88,7 @@ func getWithoutQuorum(t *testing.T, c *testcluster.Processes) (code int, took ti
 // TestRecoverFromALostQuorum deletes two of three data directories. One command and two joins bring
 // the cluster back, with what the survivor had, and checkpoints from before verify.
 func TestRecoverFromALostQuorum(t *testing.T) {
+	testcluster.Long(t)
 	t.Parallel()
 	c := startCluster(t)
 	ctx, agent, op := t.Context(), c.Client("acme/bot"), c.Client("/hexr/operator/ann")

@@ -109,6 +109,7 @@ func TestImportsKeepTheRoute(t *testing.T) {
 
 // TestProjectsKeepTheirVariables: a user who has deleted one project's .env loses nothing by importing another one's.
 func TestProjectsKeepTheirVariables(t *testing.T) {
+	testcluster.Long(t)
 	t.Parallel()
 	home := t.TempDir()
 	defer func() { _, _ = inHome(t, home, "dev", "stop") }()

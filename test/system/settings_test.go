@@ -4,11 +4,14 @@ import (
 	"encoding/json"
 	"strings"
 	"testing"
+
+	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
 // TestSettingsAndBlocks: an operator's verbs against real processes. What is wrong
 // is refused with words that help; what is set holds on every node.
 func TestSettingsAndBlocks(t *testing.T) {
+	testcluster.Long(t)
 	t.Parallel()
 	c := startCluster(t)
 	s := newScript(t, c.Dir)
