@@ -24,7 +24,7 @@ for target in ${TARGETS:-linux/amd64 linux/arm64 darwin/amd64 darwin/arm64}; do
 	bin/cyclonedx-gomod bin -json -noserial -notimestamp -std -output "$out/$name.bom.json" "$stage/$name/hexrd"
 	python3 -m pip wheel -q --no-deps -w "$out" ./sdk/python
 	if [ "$GOOS" = linux ]; then
-		make image
+		deploy/image/build.sh bin/image
 		buildah push --quiet --storage-driver vfs hexrd "docker-archive:$out/$name.image.tar:hexrd:$version"
 		gzip -n "$out/$name.image.tar"
 	fi
