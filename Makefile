@@ -65,7 +65,7 @@ build: ## Build bin/hexrd
 	$(GO) build -o $(TOOLS)/hexrd ./cmd/hexrd
 
 .PHONY: exporter
-exporter: build ## Build bin/hexrd and bin/hexrd-export, which convert a cluster of 8f0e94c (docs/convert.md)
+exporter: build ## Build bin/hexrd and bin/hexrd-export, which convert a cluster from before 0.1.0 (docs/convert.md)
 	GO=$(GO) cmd/hexrd-export/build.sh $(TOOLS)/hexrd-export
 
 .PHONY: demo
@@ -155,9 +155,7 @@ wheels: ## Build the Python wheels, each with the program hexrd, for Linux and m
 # It needs root, as buildah does for an image without a container engine.
 .PHONY: image
 image: ## Build the container image hexrd (needs buildah and ca-certificates, from Debian)
-	GOOS=linux $(GO) build -ldflags='-s -w' -o $(TOOLS)/image/hexrd ./cmd/hexrd
-	cat $$(ls /usr/share/ca-certificates/mozilla/*.crt | LC_ALL=C sort) > $(TOOLS)/image/ca-certificates.crt
-	buildah build --storage-driver vfs --isolation chroot --arch $$($(GO) env GOARCH) --timestamp 0 --tag hexrd --file deploy/image/Containerfile $(TOOLS)/image
+	GO=$(GO) deploy/image/build.sh $(TOOLS)/image
 
 .PHONY: deploy-check
 deploy-check: image $(KUBERNETES)/installed ## Check what is in deploy/ (needs promtool and systemd-analyze, from Debian)
@@ -198,7 +196,7 @@ $(VENV)/dependencies: sdk/python/pyproject.toml | $(TOOLS)/wheel/built
 	cd sdk/python && $(VENV)/bin/pip install -q --no-compile $$(ls $(TOOLS)/wheel/*.whl)[$(EXTRAS)] --group test
 	touch $@
 
-$(TOOLS)/wheel/built: sdk/python/pyproject.toml $(shell find sdk/python/src -type f -not -name '*.pyc') | build
+$(TOOLS)/wheel/built: sdk/python/pyproject.toml sdk/python/hatch_build.py deploy/licenses.py $(shell find sdk/python/src -type f -not -name '*.pyc') | build
 	rm -rf $(@D)
 	$(PYTHON) -m pip wheel -q --no-deps -w $(@D) ./sdk/python
 	touch $@
@@ -206,7 +204,7 @@ $(TOOLS)/wheel/built: sdk/python/pyproject.toml $(shell find sdk/python/src -typ
 .PHONY: check-python
 check-python: $(VENV)/installed ## Run ruff, mypy and pyright on the Python SDK, and ruff on test/
 	$(VENV)/bin/pip install -q 'pyright[nodejs]>=1.1.400,<2' 'ruff>=0.12,<1'
-	cd sdk/python && $(VENV)/bin/ruff check && $(VENV)/bin/ruff format --check && $(VENV)/bin/mypy && $(VENV)/bin/pyright --pythonpath $(VENV)/bin/python
+	cd sdk/python && $(VENV)/bin/ruff check . ../../deploy && $(VENV)/bin/ruff format --check . ../../deploy/*.py && $(VENV)/bin/mypy && $(VENV)/bin/pyright --pythonpath $(VENV)/bin/python
 	$(VENV)/bin/ruff check test && $(VENV)/bin/ruff format --check test
 
 .PHONY: bench-python
