@@ -38,18 +38,11 @@ endif
 CLUSTERS = $(shell $(GO) list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./test/... ./server/... ./jepsen/... ./api ./client ./... | grep -E '/internal/testcluster[] ]|^[^ ]*/hexrd/(node|cluster|store) ' | cut -d' ' -f1)
 UNITS = $(filter-out $(CLUSTERS),$(shell $(GO) list ./...))
 
-# Released commits. test-compat compares with RELEASED, and converts the data of FIRST, which has an older format.
-RELEASED := bb61517f
-FIRST := 8f0e94c
-RELEASES := $(TOOLS)/releases
-
 # Versions of the tools that the checks run. They are not dependencies of the module.
 GOLANGCI_LINT := $(TOOLS)/go/github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0/golangci-lint
 GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.9.0
 CYCLONEDX := github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0
 TLOG_TOOLS := github.com/transparency-dev/tessera/cmd/fsck@v1.0.4 filippo.io/torchwood/cmd/litewitness@v0.6.1 filippo.io/torchwood/cmd/witnessctl@v0.6.1
-OASDIFF := $(TOOLS)/go/github.com/oasdiff/oasdiff@v1.46.0/oasdiff
-GRIFFE := $(TOOLS)/griffe-2.5.0
 PROTOVALIDATE := github.com/bufbuild/protovalidate@v1.2.2
 
 # A tool's path holds its version, so only a new version builds it again.
@@ -127,24 +120,6 @@ test-release: ## Run the slower checks, after make test
 
 .PHONY: test-slow
 test-slow: test-spire ## Run the checks that would take CI past an hour
-
-.PHONY: test-compat
-test-compat: $(RELEASES)/$(RELEASED)/hexrd $(RELEASES)/$(FIRST)/hexrd build $(OASDIFF) $(GRIFFE)/installed ## Check that released programs and data keep working, and upgrade a released cluster
-	HEXRD_BIN=$(TOOLS)/hexrd HEXRD_OASDIFF=$(OASDIFF) HEXRD_GRIFFE_PYTHON=$(GRIFFE)/bin/python \
-	HEXRD_RELEASED=$(RELEASES)/$(RELEASED)/hexrd HEXRD_RELEASED_TREE=$(RELEASES)/$(RELEASED)/tree \
-	HEXRD_FIRST=$(RELEASES)/$(FIRST)/hexrd HEXRD_FIRST_TREE=$(RELEASES)/$(FIRST)/tree \
-	$(GO) test -tags compat -count=1 -timeout 20m ./test/compat/...
-
-# The source and the binary of a released commit. The tree is a module of its own, so ./... skips it.
-$(RELEASES)/%/hexrd:
-	@git cat-file -e '$*^{commit}' 2>/dev/null || { echo "the released commit $* is missing: use a git clone with its full history (git fetch --unshallow)"; exit 1; }
-	rm -rf $(@D) && mkdir -p $(@D)/tree && git archive $* | tar x -C $(@D)/tree
-	cd $(@D)/tree && $(GO) build -buildvcs=false -o $@ ./cmd/hexrd
-
-$(TOOLS)/griffe-%/installed:
-	$(PYTHON) -m venv $(@D)
-	$(@D)/bin/pip install -q --disable-pip-version-check griffe==$*
-	touch $@
 
 .PHONY: wheels
 wheels: ## Build the Python wheels, each with the program hexrd, for Linux and macOS, into bin/wheels

@@ -3,8 +3,8 @@
 package compat
 
 import (
-	"encoding/json"
 	"net/http"
+	"slices"
 	"strings"
 
 	"google.golang.org/grpc"
@@ -24,8 +24,8 @@ const (
 	grant           = `{"refresh_token":"a-refresh-token"}`
 )
 
-// newPuts need feature level 1.
-var newPuts = []*hexrv1.PutRequest{
+// level1Puts need feature level 1.
+var level1Puts = []*hexrv1.PutRequest{
 	{Path: "object", Scope: gateScope, Value: []byte(`{"user":"bot"}`), Object: true},
 	{Path: "database", Scope: gateScope, Value: []byte("a-password"), Binding: &hexrv1.Binding{
 		Targets: []*hexrv1.Target{{Host: "db.example", Place: hexrv1.Place_POSTGRES, Name: "bot", Database: "app"}},
@@ -36,20 +36,18 @@ var newPuts = []*hexrv1.PutRequest{
 	}},
 }
 
-// putNew makes the new puts with today's client. Each fails if an earlier attempt stored anything.
-func (c cluster) putNew() (results []error) {
-	for _, p := range newPuts {
-		_, err := c.client(gateProvisioner).Put(c.t.Context(), p.GetPath(), append(p.GetValue(), p.GetExchangeSecret()...),
-			client.PutOptions{Scope: p.GetScope(), Binding: p.GetBinding(), Object: p.GetObject(), Expected: new(uint64)})
-		results = append(results, err)
-	}
-	return results
+// putInto makes one of level1Puts for an agent, with today's client. It fails if an earlier attempt stored anything.
+func (c cluster) putInto(tenant, name string, p *hexrv1.PutRequest) error {
+	_, err := c.client(provisioner(tenant)).Put(c.t.Context(), p.GetPath(), slices.Concat(p.GetValue(), p.GetExchangeSecret()),
+		client.PutOptions{Scope: domain + agent(tenant, name+"/*"), Binding: p.GetBinding(), Object: p.GetObject(), Expected: new(uint64)})
+	return err
 }
 
-func (c cluster) wantNewFeaturesRefused(outdated ...string) {
+func (c cluster) wantLevel1Refused(outdated ...string) {
 	c.t.Helper()
-	for _, err := range c.putNew() {
-		wantUpgradeNeeded(c.t, err, outdated...)
+	wantUpgradeNeeded(c.t, c.rotateWithLabels(), outdated...)
+	for _, p := range level1Puts {
+		wantUpgradeNeeded(c.t, c.putInto("gate", "bot", p), outdated...)
 	}
 	if _, err := c.try(current(c.t), operator, "settings", "set", "vault_api", "true"); err == nil {
 		c.t.Fatal("vault_api was turned on at level 0")
@@ -64,7 +62,7 @@ func wantRawPutsRefused(n *node, want codes.Code) {
 	conn, err := grpc.NewClient(n.addr, grpc.WithTransportCredentials(credentials.NewTLS(n.ca.TLS(gateProvisioner))))
 	check(t, err)
 	defer func() { check(t, conn.Close()) }()
-	for _, p := range newPuts {
+	for _, p := range level1Puts {
 		if p.GetBinding() == nil {
 			continue
 		}
@@ -78,12 +76,12 @@ func wantRawPutsRefused(n *node, want codes.Code) {
 	}
 }
 
-// useNewFeatures also leaves their audit rows for the released tools to verify.
-func (c cluster) useNewFeatures(n *node) {
+// useLevel1 also leaves audit rows for the released tools to verify.
+func (c cluster) useLevel1() {
 	t, ctx, broker := c.t, c.t.Context(), c.client(gateBroker)
 	t.Helper()
-	for _, err := range c.putNew() {
-		check(t, err)
+	for _, p := range level1Puts {
+		check(t, c.putInto("gate", "bot", p))
 	}
 	token, err := c.client(rotator).BrokerToken(ctx, "spiffe://hexr.cloud"+gateBroker)
 	check(t, err)
@@ -103,18 +101,5 @@ func (c cluster) useNewFeatures(n *node) {
 	c.run(released(t), rotator, "list", "-o", "json")
 
 	c.run(current(t), operator, "settings", "set", "vault_api", "true")
-	vault := func(id, token, method, path string) (answer struct{ Auth map[string]any }) {
-		testcluster.Until(t, method+" "+path, func() bool { // this node may not have applied the setting yet
-			req, err := http.NewRequestWithContext(ctx, method, "https://"+n.addr+"/v1/"+path, nil)
-			check(t, err)
-			req.Header.Set("X-Vault-Token", token)
-			resp, err := n.ca.HTTP(id).Do(req)
-			check(t, err)
-			defer func() { _ = resp.Body.Close() }()
-			return resp.StatusCode == http.StatusOK && json.NewDecoder(resp.Body).Decode(&answer) == nil
-		})
-		return answer
-	}
-	token, _ = vault(rotator, "", http.MethodPost, "auth/cert/login").Auth["client_token"].(string)
-	vault("", token, http.MethodGet, "secret/data/object")
+	c.vault("", c.vaultToken(rotator), http.MethodGet, "secret/data/object", "")
 }

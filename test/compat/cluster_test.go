@@ -26,10 +26,11 @@ type cluster struct {
 	t      *testing.T
 	addrs  []string
 	socket func(id string) string
+	admin  string // the first node's admin socket
 }
 
 func clusterOf(nodes ...*node) cluster {
-	c := cluster{t: nodes[0].t, socket: cached(func(id string) string { return nodes[0].ca.Socket(id, svidLife) })}
+	c := cluster{t: nodes[0].t, admin: nodes[0].adminSocket(), socket: cached(func(id string) string { return nodes[0].ca.Socket(id, svidLife) })}
 	for _, n := range nodes {
 		c.addrs = append(c.addrs, n.addr)
 	}

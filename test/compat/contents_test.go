@@ -55,6 +55,11 @@ func (c cluster) read(tenant string) contents {
 	for _, id := range []string{mapped(tenant), agent(tenant, "rogue/main")} {
 		answers[id+": get shared"], _ = c.get(c.client(id), "shared", client.At{})
 	}
+	if releasedLevel(c.t) >= 1 {
+		ask(operator, "oidc", "list")
+		ask(app(tenant), "list")
+		c.readLevel1(tenant, answers)
+	}
 	c.readSettings(answers)
 	return contents{answers, c.auditRows()}
 }

@@ -12,6 +12,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
@@ -45,6 +46,7 @@ func TestDevDirectory(t *testing.T) {
 	c.put(c.client(rotator), "key", 1, client.PutOptions{})
 	check(t, c.rotateWithLabels())
 	c.wantKey(2, newLabels)
+	c.rollBackReleasedVersions("acme")
 }
 
 func startDev(t *testing.T, program, dir string) (cluster, process) {
@@ -60,7 +62,11 @@ func startDev(t *testing.T, program, dir string) (cluster, process) {
 		return value
 	}
 	socket := cached(func(id string) string { return env(id, client.SocketEnv) })
-	return cluster{t, client.SplitAddrs(env(operator, client.AddrEnv)), socket}, supervisor
+	control, err := dev.Find(t.Context(), dir)
+	check(t, err)
+	nodes, err := control.Nodes(t.Context())
+	check(t, err)
+	return cluster{t, client.SplitAddrs(env(operator, client.AddrEnv)), socket, nodes[0].Admin}, supervisor
 }
 
 func TestBackup(t *testing.T) {
@@ -81,7 +87,7 @@ func TestBackup(t *testing.T) {
 	c.compare("acme", before)
 	c.resume("acme")
 
-	// The restored cluster is still at level 0, so the released binary can read its backups.
+	// The restored cluster keeps its level, so the released binary can read its backups.
 	c.run(current(t), operator, "backup", "create", "--to", backup+"-2")
 	sameReport(t, "backup", "verify", backup+"-2", "--shares", shares)
 }

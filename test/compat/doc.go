@@ -1,3 +1,3 @@
-// Package compat checks today's hexrd against the released one: its public surface, its stored data, and a rolling
-// upgrade. The tests have the build tag compat. Run them with `make test-compat`, which builds the released binaries.
+// Package compat checks today's hexrd against a released one: its public surface, its stored data, its programs, and a rolling
+// upgrade. The tests have the build tag compat. `make test-compat` builds the released binaries, and runs the tests for each.
 package compat

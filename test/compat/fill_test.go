@@ -38,6 +38,9 @@ func (c cluster) fill(tenant string) {
 	c.t.Helper()
 	c.fillSettings(tenant)
 	c.fillSecrets(tenant)
+	if releasedLevel(c.t) >= 1 {
+		c.fillLevel1(tenant)
+	}
 	c.rotateKeys() // the versions above get rewrapped, those below are sealed with the new keys
 	c.fillRotations(tenant)
 	c.fillProvisioned(tenant)
@@ -133,6 +136,7 @@ func (c cluster) fillProvisioned(tenant string) {
 	c.succeeds()(ci.Put(c.t.Context(), "brokered", []byte("sk-brokered"), client.PutOptions{Scope: scope, Binding: &hexrv1.Binding{
 		Targets: []*hexrv1.Target{{Host: "api.example.com", Prefix: "/v1", Methods: []string{"POST"}, Place: hexrv1.Place_HEADER, Name: "X-Key"}},
 	}}))
+	c.succeeds()(ci.Put(c.t.Context(), "brokered", []byte("sk-brokered-2"), client.PutOptions{Scope: scope}))
 	c.run(released(c.t), provisioner(tenant), "cloud", "put", "cloud/aws", "--role", "arn:aws:iam::123456789012:role/reports", "--scope", scope)
 }
 
@@ -170,6 +174,10 @@ func (c cluster) resume(tenant string) {
 	})
 	check(c.t, err)
 	wantValue("pending", 2)
+
+	if releasedLevel(c.t) >= 1 {
+		c.renewGrant(tenant, "third")
+	}
 
 	curious := c.client(agent(tenant, "curious/main"))
 	_, tripped := curious.Get(ctx, "canary/block")

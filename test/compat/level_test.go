@@ -28,7 +28,7 @@ var (
 	newLabels = map[string]string{"rotated-by": "the test"} // a rotation that carries labels needs level 1
 )
 
-// TestFeatureLevel follows a released cluster, under load, from level 0 to the highest one.
+// TestFeatureLevel follows a released cluster, under load, from its level to the highest one.
 func TestFeatureLevel(t *testing.T) {
 	t.Parallel()
 	c, nodes := startReleased(t, 3)
@@ -43,34 +43,48 @@ func TestFeatureLevel(t *testing.T) {
 	}
 
 	t.Log("released nodes never get a field that they would drop")
-	wantUpgradeNeeded(t, c.rotateWithLabels())
-	upgrade(n1)
-	wantUpgradeNeeded(t, clusterOf(n2).rotateWithLabels())
-	wantRawPutsRefused(n2, codes.InvalidArgument)
+	atLevel0 := releasedLevel(t) == 0
+	if atLevel0 { // these nodes know nothing of levels, so they name nobody
+		wantUpgradeNeeded(t, c.rotateWithLabels())
+		c.wantLevel2Refused()
+		upgrade(n1)
+		wantUpgradeNeeded(t, clusterOf(n2).rotateWithLabels())
+		wantRawPutsRefused(n2, codes.InvalidArgument)
+	} else {
+		c.wantLevel2Refused("n1", "n2", "n3")
+		upgrade(n1)
+	}
 
 	t.Log("refusals name the released nodes, whichever binary leads")
 	for _, leader := range []*node{n1, n2} {
 		c.lead(leader)
-		wantUpgradeNeeded(t, c.rotateWithLabels(), "n2", "n3")
+		c.wantLevel2Refused("n2", "n3")
 		wantUpgradeNeeded(t, c.finishUpgrade(), "n2", "n3")
-		wantStageRefused(n1, "n2", "n3")
-		c.wantNewFeaturesRefused("n2", "n3")
-		wantRawPutsRefused(n1, codes.FailedPrecondition)
+		wantRawRollbackRefused(n1, "n2", "n3")
+		if atLevel0 {
+			wantStageRefused(n1, "n2", "n3")
+			c.wantLevel1Refused("n2", "n3")
+			wantRawPutsRefused(n1, codes.FailedPrecondition)
+		}
 	}
 	upgrade(n2)
 	wantUpgradeNeeded(t, c.finishUpgrade(), "n3")
 	upgrade(n3)
 
 	t.Log("the level rises only when an operator asks, and all members answer")
-	wantUpgradeNeeded(t, c.rotateWithLabels())
-	c.wantNewFeaturesRefused()
+	c.wantLevel2Refused()
+	if atLevel0 {
+		c.wantLevel1Refused()
+	}
 	n3.Stop()
 	wantUpgradeNeeded(t, c.finishUpgrade(), "n3")
 	n3.start(current(t))
-	c.wantLevel(0)
+	c.wantLevel(releasedLevel(t))
 	c.wantKey(1, nil)
-	c.useReleasedCommands("level-0")
-	c.rotateWithFirstRelease("first-at-0", 24*time.Hour)
+	c.useCommands(released(t), "released-level")
+	if atLevel0 {
+		c.rotateWithFirstRelease("first-at-0", 24*time.Hour)
+	}
 	testcluster.Until(t, "the upgrade to finish", func() bool { return c.finishUpgrade() == nil }) // the others must reconnect to n3
 	highest := decode[struct {
 		MaxLevel int `json:"max_level"`
@@ -78,8 +92,9 @@ func TestFeatureLevel(t *testing.T) {
 	c.wantLevel(highest)
 	check(t, c.rotateWithLabels())
 	c.wantKey(2, newLabels)
-	c.useNewFeatures(n1)
-	c.useReleasedCommands("highest-level")
+	c.useLevel1()
+	check(t, c.rollBackKey())
+	c.useCommands(released(t), "highest-level")
 	c.rotateWithFirstRelease("first-at-highest", time.Hour)
 
 	t.Log("the released binary refuses a member's directory, after a clean stop and after a crash")
@@ -89,6 +104,7 @@ func TestFeatureLevel(t *testing.T) {
 	wantStartRefused(n3)
 	load.verify()
 	c.compare("acme", before)
+	c.rollBackReleasedVersions("acme")
 
 	t.Log("a released node can't join")
 	n4 := invite(c, n1.ca, "n4")
@@ -169,27 +185,28 @@ func (c cluster) wantLevel(level int) {
 	}
 }
 
-// useReleasedCommands does an agent's, an operator's and an auditor's daily work with the released command line.
-func (c cluster) useReleasedCommands(path string) {
+// useCommands does an agent's, an operator's and an auditor's daily work.
+func (c cluster) useCommands(program, path string) {
 	c.t.Helper()
-	old, archive := released(c.t), c.t.TempDir()
-	c.run(old, rotator, "put", path, "--file", writeFile(c.t, "first"), "--label", "a=b")
-	c.run(old, rotator, "rotate", path, "--file", writeFile(c.t, "second"), "--grace", "1h")
+	archive := c.t.TempDir()
+	c.run(program, rotator, "put", path, "--file", writeFile(c.t, "first"), "--label", "a=b")
+	c.run(program, rotator, "rotate", path, "--file", writeFile(c.t, "second"), "--grace", "1h")
 	for version, want := range map[string]string{"1": "first", "0": "second"} {
-		if got := c.run(old, rotator, "get", path, "--version", version); strings.TrimSpace(got) != want {
+		if got := c.run(program, rotator, "get", path, "--version", version); strings.TrimSpace(got) != want {
 			c.t.Errorf("version %s: got %q, want %q", version, got, want)
 		}
 	}
-	c.run(old, rotator, "delete", path)
+	c.run(program, rotator, "delete", path)
 	for _, args := range []string{"status", "members", "settings get", "keys status", "token list"} {
-		c.run(old, operator, strings.Fields(args)...)
+		c.run(program, operator, strings.Fields(args)...)
 	}
-	if out := c.run(old, auditor, "audit", "verify"); !strings.Contains(out, fmt.Sprint(len(c.addrs), " nodes agree")) {
+	if out := c.run(program, auditor, "audit", "verify"); !strings.Contains(out, fmt.Sprint(len(c.addrs), " nodes agree")) {
 		c.t.Errorf("audit verify: %s", out)
 	}
-	c.run(old, auditor, "audit", "query")
-	c.run(old, auditor, "audit", "archive", "--to", archive)
-	c.run(old, auditor, "audit", "verify", "--archive", archive, "--log-key", strings.TrimSpace(c.run(old, auditor, "audit", "key")))
+	c.run(program, auditor, "audit", "query")
+	c.run(program, auditor, "audit", "summary")
+	c.run(program, auditor, "audit", "archive", "--to", archive)
+	c.run(program, auditor, "audit", "verify", "--archive", archive, "--log-key", strings.TrimSpace(c.run(program, auditor, "audit", "key")))
 }
 
 // rotateWithFirstRelease rotates with the command of 8f0e94c, which sends a grace of an hour in its commit. The commit must succeed at

@@ -21,6 +21,9 @@ func released(t *testing.T) string     { return variable(t, "HEXRD_RELEASED") }
 func releasedTree(t *testing.T) string { return variable(t, "HEXRD_RELEASED_TREE") }
 func current(t *testing.T) string      { return variable(t, "HEXRD_BIN") }
 
+// releasedLevel is the highest feature level of the released binary, at which its clusters start.
+func releasedLevel(t *testing.T) int { return decode[int](t, variable(t, "HEXRD_RELEASED_LEVEL")) }
+
 func currentTree(t *testing.T) string {
 	tree, err := filepath.Abs("../..")
 	check(t, err)

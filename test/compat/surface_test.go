@@ -50,7 +50,7 @@ func surface(t *testing.T, tree string) []string {
 func TestPythonNames(t *testing.T) {
 	t.Parallel()
 	const source = "sdk/python/src"
-	run(t, nil, variable(t, "HEXRD_GRIFFE_PYTHON"), "testdata/python_names.py",
+	run(t, nil, variable(t, "HEXRD_PYTHON"), "testdata/python_names.py",
 		filepath.Join(releasedTree(t), source), filepath.Join(currentTree(t), source))
 }
 

@@ -1,0 +1,35 @@
+# Released commits, each with its highest feature level: 0.1.0 and 0.2.0.
+RELEASED := bb61517f 3aa9799e
+LEVEL_bb61517f := 0
+LEVEL_3aa9799e := 1
+# The data of this one has an older format, and is converted.
+FIRST := 8f0e94c
+RELEASES := $(TOOLS)/releases
+
+OASDIFF := $(TOOLS)/go/github.com/oasdiff/oasdiff@v1.46.0/oasdiff
+GRIFFE := $(TOOLS)/griffe-2.5.0
+COMPAT_TEST = HEXRD_BIN=$(TOOLS)/hexrd HEXRD_FIRST=$(RELEASES)/$(FIRST)/hexrd HEXRD_FIRST_TREE=$(RELEASES)/$(FIRST)/tree \
+	$(GO) test -vet=off -tags compat -count=1 -timeout 20m
+
+.PHONY: test-compat test-convert $(RELEASED:%=test-compat-%)
+test-compat: $(RELEASED:%=test-compat-%) test-convert ## Check that released programs and data keep working, and upgrade released clusters
+
+$(RELEASED:%=test-compat-%): test-compat-%: $(RELEASES)/%/hexrd $(RELEASES)/$(FIRST)/hexrd build $(OASDIFF) $(GRIFFE)/installed
+	HEXRD_OASDIFF=$(OASDIFF) HEXRD_PYTHON=$(GRIFFE)/bin/python \
+	HEXRD_RELEASED=$< HEXRD_RELEASED_TREE=$(RELEASES)/$*/tree HEXRD_RELEASED_LEVEL=$(LEVEL_$*) \
+	$(COMPAT_TEST) ./test/compat
+
+test-convert: $(RELEASES)/$(FIRST)/hexrd build
+	$(COMPAT_TEST) ./test/compat/convert
+
+# The source and the binary of a released commit. The tree is a module of its own, so ./... skips it.
+$(RELEASES)/%/hexrd:
+	@git cat-file -e '$*^{commit}' 2>/dev/null || { echo "the released commit $* is missing: use a git clone with its full history (git fetch --unshallow)"; exit 1; }
+	rm -rf $(@D) && mkdir -p $(@D)/tree && git archive $* | tar x -C $(@D)/tree
+	cd $(@D)/tree && $(GO) build -buildvcs=false -o $@ ./cmd/hexrd
+
+# With httpcore, this environment also runs each release's SDK from its source.
+$(TOOLS)/griffe-%/installed:
+	$(PYTHON) -m venv $(@D)
+	$(@D)/bin/pip install -q --disable-pip-version-check griffe==$* 'httpcore[asyncio,http2]>=1.0.9,<2'
+	touch $@

@@ -1,0 +1,33 @@
+"""An agent for any release of the SDK, under `hexrd run`. Its arguments are URL paths, each followed by a placeholder."""
+
+import os
+import sys
+import urllib.request
+
+import hexr
+from hexr import vault
+
+assert hexr.__file__.startswith(os.environ["PYTHONPATH"]), hexr.__file__
+assert os.environ["PLAIN"] == vault.get("plain") == vault.get_many(["plain"])["plain"] == "right"
+assert "plain" in vault.list()
+assert vault.versions("plain")[-1].current
+
+with vault.watch(path="own") as changes:
+    version = vault.put("own", "first")
+    assert next(iter(changes)).version == version
+vault.rotate("own", lambda: "second")
+assert vault.get("own") == "second"
+if hasattr(vault, "rollback"):
+    try:
+        vault.rollback("own")
+        assert vault.get("own") == "first"
+    except hexr.HexrError as err:
+        if err.reason != "UPGRADE_NEEDED" or int(os.environ["LEVEL"]) >= 2:
+            raise
+
+for path, placeholder in zip(sys.argv[1::2], sys.argv[2::2], strict=True):
+    request = urllib.request.Request(
+        os.environ["OPENAI_BASE_URL"] + path, headers={"Authorization": f"Bearer {placeholder}"}
+    )
+    with urllib.request.urlopen(request) as response:
+        assert response.read().endswith(b"done"), path
