@@ -14,6 +14,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/importer"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/launch"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/program"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/sourcecode"
 )
 
 var errOthers = usageError(errors.New("--others: use allow or deny, with --proxy"))
@@ -129,7 +130,7 @@ func openAccess(ctx context.Context, cmd *cobra.Command, who caller.Caller, want
 	wanted.DevDir, wanted.Broker = who.DevDir, cmp.Or(wanted.Broker, os.Getenv(program.BrokerEnv))
 	wanted.Log = cmd.ErrOrStderr()
 	if files != nil {
-		if err := files.Import(ctx, importer.Dev{Dir: who.DevDir, Proxy: wanted.Proxy, Dial: who.Identity(spiffeid.ID{}).Dial, Log: wanted.Log}); err != nil {
+		if err := files.Import(ctx, importer.Dev{Dir: who.DevDir, Proxy: wanted.Proxy, Dial: who.Dial, Log: wanted.Log}); err != nil {
 			return launch.Prepared{}, err
 		}
 	}
@@ -146,7 +147,9 @@ func openAccess(ctx context.Context, cmd *cobra.Command, who caller.Caller, want
 		}
 		return launch.Prepared{}, err
 	}
-	wanted.WarnOfBypasses(ctx, access, command)
+	for _, advice := range sourcecode.Bypasses(ctx, command, access.Variables(), wanted.Proxy) {
+		cmd.PrintErrln("hexrd:", advice)
+	}
 	serve := func(ctx context.Context) {
 		if unshare != nil { // the program needs its Workload API until it exits
 			defer unshare()
@@ -156,9 +159,9 @@ func openAccess(ctx context.Context, cmd *cobra.Command, who caller.Caller, want
 		access.Close()
 	}
 	if len(wanted.Only) == 0 {
-		return launch.Prepared{Env: who.Environment(access.Environment()), Serve: serve}, nil
+		return launch.Prepared{Env: who.Environment(access.Variables()), Serve: serve}, nil
 	}
-	env, withheld := who.AnonymousEnvironment(access.Environment())
+	env, withheld := who.AnonymousEnvironment(access.Variables())
 	if len(withheld) > 0 {
 		cmd.PrintErrf("hexrd: --only withholds what may be credentials for hexrd: %s. If the program needs one for another server, "+
 			"store it with `hexrd put NAME` and add it to --only\n", strings.Join(withheld, ", "))

@@ -32,12 +32,12 @@ var (
 // variables that the user may have meant for another server.
 //
 // HEXR_ADDR stays. Without it, a hexrd command in the child would fall back to the dev cluster and get an identity there.
-func (c Caller) AnonymousEnvironment(set []string) (env, withheld []string) {
+func (c Caller) AnonymousEnvironment(set map[string]string) (env, withheld []string) {
 	var own []string
 	known := credentialsOf(c.client)
 	for _, variable := range c.Environment(nil) {
 		switch name, value, _ := strings.Cut(variable, "="); {
-		case name == client.AddrEnv || has(set, name):
+		case name == client.AddrEnv || set[name] != "":
 		case identityName.MatchString(name):
 			own = append(own, name)
 		case value != "" && (credentialName.MatchString(name) || known.match(value)):

@@ -40,19 +40,15 @@ func absolute(file string) string {
 	return cmp.Or(abs, file)
 }
 
-// Environment returns the whole environment of a child that calls the cluster as c does. The NAME=VALUE entries of set win.
-func (c Caller) Environment(set []string) []string { return c.environment(set, nil) }
+// Environment returns the whole environment of a child that calls the cluster as c does. The variables of set win.
+func (c Caller) Environment(set map[string]string) []string { return c.environment(set, nil) }
 
-func (c Caller) environment(set, unset []string) []string {
-	set = slices.Clip(set)
-	for name, value := range c.vars {
-		if value != "" && !slices.Contains(unset, name) && !has(set, name) {
-			set = append(set, name+"="+value)
-		}
+func (c Caller) environment(set map[string]string, unset []string) (env []string) {
+	vars := maps.Clone(c.vars)
+	maps.DeleteFunc(vars, func(name, value string) bool { return value == "" || slices.Contains(unset, name) })
+	maps.Copy(vars, set)
+	for name, value := range vars {
+		env = append(env, name+"="+value)
 	}
-	return launch.Environment(set, slices.AppendSeq(slices.Clip(unset), maps.Keys(c.vars)))
-}
-
-func has(env []string, name string) bool {
-	return slices.ContainsFunc(env, func(variable string) bool { return strings.HasPrefix(variable, name+"=") })
+	return launch.Environment(env, slices.AppendSeq(slices.Clip(unset), maps.Keys(c.vars)))
 }

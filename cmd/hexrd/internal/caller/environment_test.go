@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/hexrdev/hexrd/client"
@@ -35,7 +36,7 @@ func TestAnonymousEnvironment(t *testing.T) {
 	}
 	env, _ := FromFlags(client.Config{CertFile: "cert.pem", KeyFile: key}).AnonymousEnvironment(nil)
 	for name := range credentials {
-		if has(env, name) {
+		if slices.ContainsFunc(env, func(variable string) bool { return strings.HasPrefix(variable, name+"=") }) {
 			t.Errorf("the program keeps %s", name)
 		}
 	}

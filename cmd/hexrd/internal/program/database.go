@@ -1,8 +1,6 @@
 package program
 
 import (
-	"context"
-	"net"
 	"slices"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
@@ -12,25 +10,19 @@ import (
 )
 
 // openDatabases gives the front a port for PostgreSQL, if the program has a brokered database.
-func (a *Access) openDatabases(ctx context.Context, front *broker.FrontConfig) error {
-	if !slices.ContainsFunc(a.roles.brokered(), func(s *hexrv1.SecretInfo) bool { return targets.Database(s.GetBinding()) != nil }) {
-		return nil
+func (f *front) openDatabases() (err error) {
+	if slices.ContainsFunc(f.roles.brokered(), func(s *hexrv1.SecretInfo) bool { return targets.Database(s.GetBinding()) != nil }) {
+		f.Postgres, err = f.life.listen()
 	}
-	l, err := (&net.ListenConfig{}).Listen(ctx, "tcp", "127.0.0.1:0")
-	if err != nil {
-		return err
-	}
-	front.Postgres = l
-	context.AfterFunc(a.life.ctx, func() { _ = l.Close() }) // in case the front never starts
-	return nil
+	return err
 }
 
 // databaseURLs returns the URLs that lead to the front, by variable. suffix follows each placeholder, and names a role.
-func databaseURLs(front *broker.FrontConfig, secrets agentSecrets, suffix string) map[string]string {
+func (f *front) databaseURLs(secrets agentSecrets, suffix string) map[string]string {
 	vars := map[string]string{}
 	for name, path := range secrets.chosen {
 		if t := targets.Database(secrets.all[path].GetBinding()); t != nil {
-			vars[name] = pgurl.Local(t, front.Postgres.Addr().String(), front.Key+"."+broker.Placeholder(path)+suffix)
+			vars[name] = pgurl.Local(t, f.Postgres.Addr().String(), f.Key+"."+broker.Placeholder(path)+suffix)
 		}
 	}
 	return vars

@@ -21,16 +21,16 @@ type gitLogin struct {
 
 // gitLogins finds the program's tokens for git servers, and returns those of their targets that use basic authentication.
 // If several tokens are for one server, the one in the service's usual variable comes first.
-func (a *Access) gitLogins() (logins []gitLogin) {
+func (f *front) gitLogins() (logins []gitLogin) {
 	bindings := map[string]*hexrv1.Binding{}
-	for _, key := range a.roles.brokered() {
+	for _, key := range f.roles.brokered() {
 		bindings[broker.Placeholder(key.GetPath())] = key.GetBinding()
 	}
 	for _, service := range presets.All {
 		for _, name := range slices.Concat(service.Keys, service.Aliases) {
-			for _, t := range bindings[a.vars[name]].GetTargets() {
+			for _, t := range bindings[f.vars[name]].GetTargets() {
 				if service.Git && t.GetPlace() == hexrv1.Place_BASIC {
-					logins = append(logins, gitLogin{t, a.vars[name]})
+					logins = append(logins, gitLogin{t, f.vars[name]})
 				}
 			}
 		}
@@ -38,32 +38,32 @@ func (a *Access) gitLogins() (logins []gitLogin) {
 	return slices.Compact(logins)
 }
 
-// routeGit makes the front at address git's proxy for the servers of the program's tokens, also without --proxy. Rewriting URLs
+// routeGit makes the front git's proxy for the servers of the program's tokens, also without --proxy. Rewriting URLs
 // with insteadOf would need no CA, but would put the front's URL into `git remote -v` and into merge commits.
-func (a *Access) routeGit(cfg *Config, front *broker.FrontConfig, address string) (err error) {
-	logins := a.gitLogins()
-	if len(logins) == 0 {
+func (f *front) routeGit() (err error) {
+	logins := f.gitLogins()
+	if len(logins) == 0 || f.roles.main() == nil { // git names no role
 		return nil
 	}
-	ca := a.vars[gitCAEnv]
-	if !cfg.Proxy {
-		if front.Tunnels, err = newTunnels(a.roles.brokered(), false); err != nil {
+	ca := f.vars[gitCAEnv]
+	if !f.cfg.Proxy {
+		if f.Tunnels, err = newTunnels(f.roles.brokered(), false); err != nil {
 			return err
 		}
-		if ca, err = a.writeCAs(gitCAEnv, front.Tunnels); err != nil { // the program may need neither git nor a writable directory
-			cfg.say("git cannot use the brokered token: %v", err)
+		if ca, err = f.writeCAs(gitCAEnv); err != nil { // the program may need neither git nor a writable directory
+			f.say("git cannot use the brokered token: %v", err)
 			return nil
 		}
 	}
-	if a.given(gitCAEnv) != "" { // it overrides the setting below
-		a.vars[gitCAEnv] = ca
+	if f.given(gitCAEnv) != "" { // it overrides the setting below
+		f.vars[gitCAEnv] = ca
 	}
 	// An empty helper turns off the user's own helpers, which would store the proxy's password and the placeholder.
-	settings := []string{"credential.http://" + address + ".helper="}
+	settings := []string{"credential.http://" + f.address + ".helper="}
 	for _, login := range slices.Backward(logins) { // the last setting wins
 		server := "https://" + hostPort(login.target) + login.target.GetPrefix()
 		settings = append(settings,
-			"http."+server+".proxy="+proxyURL(address, front.Key),
+			"http."+server+".proxy="+f.proxyURL(),
 			"http."+server+".proxyAuthMethod=basic",
 			"http."+server+".sslCAInfo="+ca,
 			"http."+server+".extraHeader=Hexr-Challenge: basic",
@@ -71,11 +71,11 @@ func (a *Access) routeGit(cfg *Config, front *broker.FrontConfig, address string
 			"credential."+server+".helper=!f() { echo username=hexrd; echo password="+shellQuote(login.placeholder)+"; }; f",
 		)
 	}
-	all := a.given(gitConfigEnv)
+	all := f.given(gitConfigEnv)
 	for _, setting := range settings {
 		all += " " + shellQuote(setting)
 	}
-	a.vars[gitConfigEnv] = strings.TrimSpace(all)
+	f.vars[gitConfigEnv] = strings.TrimSpace(all)
 	return nil
 }
 

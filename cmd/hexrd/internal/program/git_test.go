@@ -14,7 +14,8 @@ func TestGitFollowsTheStoredBinding(t *testing.T) {
 	gitlab, _ := broker.FindPreset("gitlab")
 	for logins, targets := range [][]*hexrv1.Target{0: gitlab.Targets[:1], 1: gitlab.Targets} {
 		secrets := agentSecrets{brokered: []*hexrv1.SecretInfo{{Path: "token", Binding: &hexrv1.Binding{Service: "gitlab", Targets: targets}}}}
-		a := &Access{roles: roles{{secrets: secrets}}, vars: (&Config{Log: io.Discard}).brokerVariables("FRONT", secrets)}
+		p := placeholders{notices: &notices{w: io.Discard}, agentSecrets: secrets, base: "FRONT"}
+		a := &front{Access: &Access{roles: roles{{secrets: secrets}}, vars: p.brokerVariables()}}
 		if a.vars["GITLAB_TOKEN"] != "hexr~token" || len(a.gitLogins()) != logins {
 			t.Errorf("with %d targets: variables %v, logins %v", len(targets), a.vars, a.gitLogins())
 		}

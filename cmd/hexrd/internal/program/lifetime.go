@@ -2,6 +2,7 @@ package program
 
 import (
 	"context"
+	"net"
 	"os"
 	"sync"
 )
@@ -23,6 +24,15 @@ func newLifetime(ctx context.Context) *lifetime {
 
 // run starts a goroutine, which must return when its context ends.
 func (l *lifetime) run(task func(context.Context)) { l.tasks.Go(func() { task(l.ctx) }) }
+
+// listen opens a loopback port, which closes with the lifetime at the latest.
+func (l *lifetime) listen() (net.Listener, error) {
+	port, err := (&net.ListenConfig{}).Listen(l.ctx, "tcp", "127.0.0.1:0")
+	if err == nil {
+		context.AfterFunc(l.ctx, func() { _ = port.Close() })
+	}
+	return port, err
+}
 
 // privateDir returns a folder that only this user enters: in memory where the system has such a place. Many systems remove what
 // nobody opened for ten days from /tmp, and programs run for longer.

@@ -15,22 +15,21 @@ import (
 
 // offerImport compares a .env file here with what the program gets. It can't know which side is right. Without such a
 // file it warns of an agent that has no secrets: the user may have imported them for another one.
-func (cfg *Config) offerImport(given map[string]string, secrets agentSecrets) {
-	isLocal := func(path string) bool { return filepath.Clean(path) == ".env" }
-	if cfg.DevDir == "" || slices.ContainsFunc(cfg.Imported, isLocal) {
+func (a *Access) offerImport(imported []string) {
+	if slices.ContainsFunc(imported, func(path string) bool { return filepath.Clean(path) == ".env" }) {
 		return
 	}
-	variables := cfg.localVariables()
-	agent := secrets.devAgent.Tenant + "/" + secrets.devAgent.Agent
+	variables, secrets := localVariables(a.notices), a.roles[0].secrets
+	agent := a.roles[0].id.Tenant + "/" + a.roles[0].id.Agent
 	importFor := "`hexrd run --as " + agent + " --import FILE -- true`" // without --as, `true` would be the directory's agent
 	if len(variables) == 0 && len(secrets.all) == 0 {
-		cfg.say("this agent has no secrets yet. If you imported them in another directory, select that "+
+		a.say("this agent has no secrets yet. If you imported them in another directory, select that "+
 			"agent with --as dev/DIRECTORY or @hexr_agent; otherwise import them with %s", importFor)
 	}
 	var missing, replaced []string
 	for _, v := range variables {
 		switch name, value := v.Name, v.Value; {
-		case value == "" || IsOwnVariable(name) || value == cmp.Or(secrets.plain[name], given[name]):
+		case value == "" || IsOwnVariable(name) || value == cmp.Or(secrets.plain[name], a.vars[name]):
 		case secrets.all[name] == nil || secrets.all[name].GetDestroyed():
 			missing = append(missing, name)
 		default: // also a brokered key, which nobody can read to compare
@@ -38,23 +37,23 @@ func (cfg *Config) offerImport(given map[string]string, secrets agentSecrets) {
 		}
 	}
 	if len(missing) > 0 {
-		cfg.say(".env contains %s, which the agent %s doesn't have: import the file with %s", ShortList(missing), agent, importFor)
+		a.say(".env contains %s, which the agent %s doesn't have: import the file with %s", ShortList(missing), agent, importFor)
 	}
 	if len(replaced) > 0 {
-		cfg.say("the program gets hexrd's %s, not the value in .env, unless it loads .env with override. Move the file away, or replace the stored value with %s", ShortList(replaced), importFor)
+		a.say("the program gets hexrd's %s, not the value in .env, unless it loads .env with override. Move the file away, or replace the stored value with %s", ShortList(replaced), importFor)
 	}
 }
 
 // localVariables returns the variables of ./.env. Only --import complains about a missing or broken file, or opens a named
 // pipe: that may have no writer, or hold what the program is about to read.
-func (cfg *Config) localVariables() []dotenv.Variable {
+func localVariables(log *notices) []dotenv.Variable {
 	var env dotenv.Env
 	text, err := textfile.ReadRegular(".env")
 	if err == nil {
 		err = env.Parse(".env", text)
 	}
 	if errors.Is(err, dotenv.ErrUnset) {
-		cfg.say("the program gets the stored values, which hexrd can't compare with %v", err)
+		log.say("the program gets the stored values, which hexrd can't compare with %v", err)
 	}
 	if err != nil {
 		return nil

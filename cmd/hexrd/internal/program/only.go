@@ -23,15 +23,14 @@ const variablesEnv = "HEXR_VARIABLES"
 var errNotNamed = &client.Error{Code: codes.PermissionDenied, Reason: "OTHER_SECRET",
 	Message: "this program may use only the secrets named in `hexrd run --only`"}
 
-// restrict applies Config.Only. It turns each name into an entry of Config.Env, forgets the secrets that no entry names, and
+// restrict applies Config.Only. It turns each name into an entry of named, forgets the secrets that no entry names, and
 // keeps the program from inheriting them.
-func (cfg *Config) restrict(rs roles) error {
-	if len(rs) > 1 {
+func (sel selection) restrict(only []string) error {
+	if len(sel.roles) > 1 {
 		return usageError(errors.New("--only gives the program no identity, so it cannot have several roles: choose one with --as"))
 	}
-	all := rs[0].secrets.all
-	named := cfg.namedVariables()
-	for i, name := range cfg.Only {
+	all, named := sel.roles[0].secrets.all, sel.named
+	for i, name := range only {
 		if named[name] != "" {
 			continue
 		}
@@ -42,9 +41,9 @@ func (cfg *Config) restrict(rs roles) error {
 		if other := named[variable]; other != "" && other != path {
 			return usageError(fmt.Errorf("--only: two secrets would set %s; give one another variable with --env NAME=PATH", variable))
 		}
-		named[variable], cfg.Env = path, append(slices.Clip(cfg.Env), variable+"="+path)
+		named[variable] = path
 	}
-	cfg.warnOfBaseURLs(all, named)
+	sel.warnOfBaseURLs(all)
 	paths := slices.Collect(maps.Values(named))
 	for path := range all {
 		if !slices.Contains(paths, path) {
@@ -59,12 +58,12 @@ func (cfg *Config) restrict(rs roles) error {
 
 // warnOfBaseURLs warns if the program gets a key without the base URL that is stored beside it. Its client would then send
 // a gateway's key to the public service.
-func (cfg *Config) warnOfBaseURLs(all map[string]*hexrv1.SecretInfo, named map[string]string) {
-	for _, name := range slices.Sorted(maps.Keys(named)) {
+func (sel selection) warnOfBaseURLs(all map[string]*hexrv1.SecretInfo) {
+	for _, name := range slices.Sorted(maps.Keys(sel.named)) {
 		service, _ := presets.Of(name)
 		for _, base := range service.ServerVariables() {
-			if all[base] != nil && named[base] == "" {
-				cfg.say("the program gets %s without %s: add that to --only if the key is for that server", name, base)
+			if all[base] != nil && sel.named[base] == "" {
+				sel.say("the program gets %s without %s: add that to --only if the key is for that server", name, base)
 			}
 		}
 	}

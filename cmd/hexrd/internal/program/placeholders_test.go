@@ -18,8 +18,8 @@ func TestBaseURLKeepsItsPath(t *testing.T) {
 		"https://api.groq.com.example/v1":                "", // another server: the program keeps that URL
 		"https://gateway.example/to/api.groq.com/openai": "",
 	} {
-		vars := (&Config{Log: io.Discard}).presetVariables(groq, "FRONT", "key", map[string]string{"GROQ_BASE_URL": had})
-		if got := vars["GROQ_BASE_URL"]; got != want {
+		p := placeholders{notices: &notices{w: io.Discard}, agentSecrets: agentSecrets{plain: map[string]string{"GROQ_BASE_URL": had}}, base: "FRONT"}
+		if got := p.presetVariables(groq, "key")["GROQ_BASE_URL"]; got != want {
 			t.Errorf("%q becomes %q", had, got)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"sync"
 
 	"github.com/hexrdev/hexrd/client"
 )
@@ -42,13 +43,22 @@ type Config struct {
 	Identities func(context.Context) ([]Identity, error)
 }
 
-// say tells the user something that is no error.
-func (cfg *Config) say(format string, args ...any) {
-	_, _ = fmt.Fprintf(cfg.Log, "hexrd: "+format+"\n", args...)
+// notices tells the user what is no error. It prints a line once, even if it applies to several roles or requests.
+type notices struct {
+	w    io.Writer
+	said sync.Map
+}
+
+func (n *notices) say(format string, args ...any) {
+	line := fmt.Sprintf(format, args...)
+	if _, again := n.said.LoadOrStore(line, nil); !again {
+		_, _ = fmt.Fprintln(n.w, "hexrd:", line)
+	}
 }
 
 // Access is what a program has while it runs.
 type Access struct {
+	*notices
 	vars  map[string]string
 	life  *lifetime
 	roles roles // nil once nothing needs their clients
@@ -68,7 +78,7 @@ func Open(ctx context.Context, cfg Config) (*Access, error) {
 	if cfg.Token == nil {
 		cfg.Token, renews = c.BrokerToken, renews || cfg.Broker != ""
 	}
-	a := &Access{life: newLifetime(ctx), roles: roles{{client: c, token: cfg.Token}}}
+	a := &Access{notices: &notices{w: cfg.Log}, life: newLifetime(ctx), roles: roles{{client: c, token: cfg.Token}}}
 	if err := a.open(ctx, &cfg, files); err != nil {
 		a.Close()
 		return nil, err
@@ -84,10 +94,10 @@ func (a *Access) open(ctx context.Context, cfg *Config, files *Files) error {
 	if err := a.addRoles(ctx, cfg); err != nil {
 		return err
 	}
-	if err := cfg.readRoles(ctx, a.roles); err != nil {
+	if err := readSecrets(ctx, cfg, a.roles, a.notices); err != nil {
 		return err
 	}
-	if err := cfg.checkShared(a.roles, files); err != nil {
+	if err := a.roles.checkShared(files, cfg.Clouds); err != nil {
 		return err
 	}
 	a.vars = maps.Clone(a.roles[0].secrets.plain)
@@ -95,8 +105,8 @@ func (a *Access) open(ctx context.Context, cfg *Config, files *Files) error {
 	if err := a.openFront(ctx, cfg); err != nil {
 		return err
 	}
-	if len(cfg.Only) == 0 {
-		cfg.offerImport(a.vars, a.roles[0].secrets)
+	if len(cfg.Only) == 0 && cfg.DevDir != "" {
+		a.offerImport(cfg.Imported)
 	}
 	if err := a.openRenewed(ctx, cfg, files); err != nil {
 		return err
@@ -124,13 +134,13 @@ func (a *Access) openRenewed(ctx context.Context, cfg *Config, files *Files) err
 	return nil
 }
 
-// Environment returns variables as NAME=VALUE. They replace those that this process has.
-func (a *Access) Environment() []string {
-	var env []string
-	for name, value := range a.vars {
-		env = append(env, name+"="+value)
-	}
-	return env
+// Variables returns what the program gets. They replace those that this process has.
+func (a *Access) Variables() map[string]string { return a.vars }
+
+// Wait blocks until ctx ends, or until nothing runs for the program any more. A program with only plain variables needs nothing.
+func (a *Access) Wait(ctx context.Context) {
+	defer context.AfterFunc(ctx, a.life.end)()
+	a.life.tasks.Wait()
 }
 
 // Close takes away what Open gave, once the program has ended.

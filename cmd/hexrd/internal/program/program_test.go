@@ -39,8 +39,8 @@ func TestOpenReadsManyVariables(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer access.Close()
-	for name, path := range cfg.namedVariables() {
-		if access.vars[name] != values[path] {
+	for _, entry := range cfg.Env {
+		if name, path, _ := strings.Cut(entry, "="); access.vars[name] != values[path] {
 			t.Fatalf("%s has %d bytes", name, len(access.vars[name]))
 		}
 	}

@@ -26,24 +26,22 @@ var systemCAs = []string{
 }
 
 // becomeProxy sets the variables with which a program sends its HTTPS requests through the front.
-func (a *Access) becomeProxy(address, key string, brokered []*hexrv1.SecretInfo, denyOthers bool) (*broker.Tunnels, error) {
-	tunnels, err := newTunnels(brokered, denyOthers)
-	if err != nil {
-		return nil, err
+func (f *front) becomeProxy() (err error) {
+	if f.Tunnels, err = newTunnels(f.roles.brokered(), f.cfg.DenyOthers); err != nil {
+		return err
 	}
 	files := map[string]string{}
 	for _, name := range caVariables {
-		if files[name], err = a.writeCAs(name, tunnels); err != nil {
-			return nil, err
+		if files[name], err = f.writeCAs(name); err != nil {
+			return err
 		}
 	}
-	maps.Copy(a.vars, files)
-	proxy := proxyURL(address, key)
-	a.vars["HTTPS_PROXY"], a.vars["https_proxy"], a.vars["NODE_USE_ENV_PROXY"] = proxy, proxy, "1"
-	return tunnels, nil
+	maps.Copy(f.vars, files)
+	f.vars["HTTPS_PROXY"], f.vars["https_proxy"], f.vars["NODE_USE_ENV_PROXY"] = f.proxyURL(), f.proxyURL(), "1"
+	return nil
 }
 
-func proxyURL(address, key string) string { return "http://hexrd:" + key + "@" + address }
+func (f *front) proxyURL() string { return "http://hexrd:" + f.Key + "@" + f.address }
 
 // newTunnels intercepts the hosts that the keys are bound to.
 func newTunnels(brokered []*hexrv1.SecretInfo, denyOthers bool) (*broker.Tunnels, error) {
@@ -63,24 +61,24 @@ func hostPort(t *hexrv1.Target) string {
 }
 
 // writeCAs writes the file for one of caVariables, and returns its path.
-func (a *Access) writeCAs(name string, tunnels *broker.Tunnels) (string, error) {
-	dir, err := a.life.privateDir()
+func (f *front) writeCAs(name string) (string, error) {
+	dir, err := f.life.privateDir()
 	if err != nil {
 		return "", err
 	}
 	file := filepath.Join(dir, name+".pem")
-	if err := os.WriteFile(file, slices.Concat(a.trustedBefore(name), []byte("\n"), tunnels.Certificate()), 0o600); err != nil {
+	if err := os.WriteFile(file, slices.Concat(f.trustedBefore(name), []byte("\n"), f.Tunnels.Certificate()), 0o600); err != nil {
 		return "", fmt.Errorf("write the proxy's CA: %w", err)
 	}
 	return file, nil
 }
 
 // given returns the value that the program would get for a variable.
-func (a *Access) given(name string) string { return cmp.Or(a.vars[name], os.Getenv(name)) }
+func (f *front) given(name string) string { return cmp.Or(f.vars[name], os.Getenv(name)) }
 
 // trustedBefore returns the CAs that the readers of a variable would trust without the proxy.
-func (a *Access) trustedBefore(name string) []byte {
-	for _, file := range append([]string{a.given(name), a.given("SSL_CERT_FILE")}, systemCAs...) {
+func (f *front) trustedBefore(name string) []byte {
+	for _, file := range append([]string{f.given(name), f.given("SSL_CERT_FILE")}, systemCAs...) {
 		if pem, err := textfile.ReadRegular(file); err == nil {
 			return pem
 		}

@@ -10,7 +10,7 @@ import (
 func TestProxyKeepsItsCA(t *testing.T) {
 	a := &Access{vars: map[string]string{}, life: newLifetime(t.Context())}
 	defer a.Close()
-	if _, err := a.becomeProxy("127.0.0.1:1", "key", nil, false); err != nil {
+	if err := (&front{Access: a, cfg: &Config{}}).becomeProxy(); err != nil {
 		t.Fatal(err)
 	}
 	file := a.vars["SSL_CERT_FILE"]

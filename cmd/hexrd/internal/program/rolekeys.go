@@ -4,12 +4,10 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 
 	"google.golang.org/grpc/codes"
 
@@ -28,33 +26,33 @@ var errNoRole = &client.Error{Code: codes.PermissionDenied, Reason: "NO_ROLE",
 
 // routeRoles gives each role placeholders with a random tag, which tells the front whose token to send. A placeholder without
 // a tag works only for a key that all roles share. Its requests are those of the role main, or else of the first.
-func (a *Access) routeRoles(ctx context.Context, cfg *Config, front *broker.FrontConfig, base string) (err error) {
-	rs := a.roles
-	front.Roles = map[string]broker.FrontConfig{}
-	warn := sync.OnceFunc(func() {
-		cfg.say("requests with a placeholder from the environment are audited as %s, whichever role sends them. "+
-			"Use hexr.vault.provider inside each role", rs[0].id.Path)
-	})
-	front.Allow = func(path string) error {
+func (f *front) routeRoles(ctx context.Context) (err error) {
+	rs := f.roles
+	f.Roles = map[string]broker.FrontConfig{}
+	f.Allow = func(path string) error {
 		if !rs.share(path) {
 			return errNoRole
 		}
 		if rs.main() == nil {
-			warn()
+			f.say("requests with a placeholder from the environment are audited as %s, whichever role sends them. "+
+				"Use hexr.vault.provider inside each role", rs[0].id.Path)
 		}
 		return nil
 	}
-	front.Scope = rs.sharedScope
-	all := cfg.roleVariables(rs, front, base)
+	f.Scope = rs.sharedScope
+	var all []map[string]string
+	for _, r := range rs {
+		all = append(all, f.variablesOf(r.secrets))
+	}
 	var private []string
-	placeholders := map[string]map[string]string{}
+	byRole := map[string]map[string]string{}
 	for i, r := range rs {
 		tag := strings.ToLower(rand.Text())
-		own := databaseURLs(front, r.secrets, "~~"+tag)
-		if front.Roles[tag], err = cfg.frontFor(ctx, r); err != nil {
+		own := f.databaseURLs(r.secrets, "~~"+tag)
+		if f.Roles[tag], err = f.routeOf(ctx, r); err != nil {
 			return err
 		}
-		placeholders["spiffe://"+r.id.TrustDomain+r.id.Path] = own
+		byRole["spiffe://"+r.id.TrustDomain+r.id.Path] = own
 		for name, value := range all[i] {
 			if strings.HasPrefix(value, hexrv1.PlaceholderMark) {
 				own[name] = value + "~~" + tag
@@ -62,40 +60,26 @@ func (a *Access) routeRoles(ctx context.Context, cfg *Config, front *broker.Fron
 			if own[name] != "" && slices.ContainsFunc(all, func(other map[string]string) bool { return other[name] != value }) {
 				private = append(private, name)
 			} else {
-				a.vars[name] = value
+				f.vars[name] = value
 			}
 		}
 	}
 	if disinherit(private...); len(private) > 0 {
 		slices.Sort(private)
-		cfg.say("the roles do not share %s: a role gets its own placeholder from hexr.vault.provider", ShortList(slices.Compact(private)))
+		f.say("the roles do not share %s: a role gets its own placeholder from hexr.vault.provider", ShortList(slices.Compact(private)))
 	}
-	return a.writePlaceholders(placeholders)
+	return f.writePlaceholders(byRole)
 }
 
-// roleVariables returns the frontVariables of each role. It prints a warning once, even if it applies to several roles.
-func (cfg *Config) roleVariables(rs roles, front *broker.FrontConfig, base string) (all []map[string]string) {
-	var warnings strings.Builder
-	buffered := *cfg
-	buffered.Log = &warnings
-	for _, r := range rs {
-		all = append(all, buffered.frontVariables(front, base, r.secrets))
-	}
-	for _, line := range slices.Compact(slices.Sorted(strings.Lines(warnings.String()))) {
-		_, _ = io.WriteString(cfg.Log, line)
-	}
-	return all
-}
-
-func (a *Access) writePlaceholders(placeholders map[string]map[string]string) error {
-	dir, err := a.life.privateDir()
+func (f *front) writePlaceholders(byRole map[string]map[string]string) error {
+	dir, err := f.life.privateDir()
 	if err != nil {
 		return err
 	}
-	data, err := json.Marshal(placeholders)
+	data, err := json.Marshal(byRole)
 	if err != nil {
 		return err
 	}
-	a.vars[rolesEnv] = filepath.Join(dir, "roles.json")
-	return os.WriteFile(a.vars[rolesEnv], data, 0o600)
+	f.vars[rolesEnv] = filepath.Join(dir, "roles.json")
+	return os.WriteFile(f.vars[rolesEnv], data, 0o600)
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -21,7 +20,7 @@ type Identity struct {
 
 // role is an identity under which the program uses secrets.
 type role struct {
-	id      hexrv1.ID // after identity rules; set only if the process has several SVIDs
+	id      hexrv1.ID // after identity rules; set only in the dev cluster, or if the process has several SVIDs
 	client  *client.Client
 	token   func(ctx context.Context, audience string) (string, error)
 	secrets agentSecrets
@@ -122,32 +121,8 @@ func errNotShared(option, name string) error {
 		"inside its role, or run each role as a separate process", option, name))
 }
 
-// sharedVariables returns the paths of the plain secrets that the program gets, by variable. All roles can read the environment,
-// so it holds only secrets that they share.
-func (cfg *Config) sharedVariables(rs roles) (map[string]string, error) {
-	shared, private := map[string]string{}, map[string]bool{}
-	for _, r := range rs {
-		for name, path := range cfg.chooseVariables(&r.secrets) {
-			switch {
-			case rs.share(path):
-				shared[name] = path
-			case slices.Contains(cfg.Env, name+"="+path):
-				return nil, errNotShared("variable", name)
-			default:
-				private[name] = true
-				disinherit(name)
-			}
-		}
-	}
-	if len(private) > 0 {
-		cfg.say("not in the environment, because the roles do not share them: %s. A role reads its own secrets with hexr.vault",
-			strings.Join(slices.Sorted(maps.Keys(private)), ", "))
-	}
-	return shared, nil
-}
-
 // checkShared applies the rule for variables to files and cloud tokens, which all roles can read too.
-func (cfg *Config) checkShared(rs roles, files *Files) error {
+func (rs roles) checkShared(files *Files, clouds []string) error {
 	if len(rs) == 1 {
 		return nil
 	}
@@ -158,7 +133,7 @@ func (cfg *Config) checkShared(rs roles, files *Files) error {
 		}
 		files.scopes[path] = rs.sharedScope(path)
 	}
-	for _, path := range cfg.Clouds {
+	for _, path := range clouds {
 		if rs.main() == nil || rs.have(path) && !rs.share(path) {
 			return usageError(errors.New("--cloud would give one role's token to all roles: call hexr_tool inside each role, " +
 				"or run each role as a separate process"))

@@ -18,8 +18,8 @@ func TestAPutDuringStartupStaysPrivate(t *testing.T) {
 	if _, err := main.Put(t.Context(), "KEY", []byte("only for main"), client.PutOptions{Scope: "main"}); err != nil {
 		t.Fatal(err)
 	}
-	cfg, values := &Config{Log: io.Discard}, map[string]string{}
-	err := cfg.readValues(t.Context(), roles{{client: main, secrets: listed}, {secrets: listed}}, map[string]string{"KEY": "KEY"}, values)
+	sel, values := selection{notices: &notices{w: io.Discard}, roles: roles{{client: main, secrets: listed}, {secrets: listed}}}, map[string]string{}
+	err := sel.readValues(t.Context(), map[string]string{"KEY": "KEY"}, values)
 	if err == nil || !strings.Contains(err.Error(), "another scope") || len(values) > 0 {
 		t.Errorf("all roles get %v: %v", values, err)
 	}

@@ -1,60 +1,30 @@
 package program
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"maps"
-	"os"
-	"regexp"
 	"slices"
-	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/client"
 )
 
-// variableName matches the paths of secrets that a program gets as variables automatically, in the dev cluster only. Elsewhere
-// Config.Env must name each one, because a provisioner could put a variable that runs code, such as PYTHONSTARTUP.
-var variableName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
-
-// maxVariable is about as long as Linux lets a variable be, with its name.
-const maxVariable = 128<<10 - 2
-
 // agentSecrets are what a program gets.
 type agentSecrets struct {
-	devAgent  hexrv1.ID         // whose they are; only set in the dev cluster
-	plain     map[string]string // values, by variable
-	chosen    map[string]string // paths of brokered secrets, by variable; no variable is in both
-	brokered  []*hexrv1.SecretInfo
-	all       map[string]*hexrv1.SecretInfo // what a get would find, by path
-	undeleted map[string]*hexrv1.SecretInfo // the same, if deleted secrets hid no others
+	plain    map[string]string // values, by variable
+	chosen   map[string]string // paths of brokered secrets, by variable; no variable is in both
+	brokered []*hexrv1.SecretInfo
+	all      map[string]*hexrv1.SecretInfo // what a get would find, by path
+	named    map[string]string             // the paths that the user asked for, by variable
 }
 
-// sayReplaced tells the user if the program gets another value for a variable than this process has.
-func (cfg *Config) sayReplaced(name, value string) {
-	if set, isSet := os.LookupEnv(name); !isSet || set == value {
-		return
-	}
-	if strings.HasPrefix(value, hexrv1.PlaceholderMark) { // another key would still be sent to the broker
-		cfg.say("%s was already set, but the program uses the key stored in hexrd. To change that key, use `hexrd run --import FILE -- true`", name)
-		return
-	}
-	names := []string{name}
-	for _, p := range broker.Presets {
-		if slices.Contains(p.BaseVars, name) { // libraries differ in which one they prefer, and the other would lead to the service
-			names = p.BaseVars
-		}
-	}
-	cfg.say("%s was already set, but the program gets the value stored in hexrd. To override it, use `hexrd run -- env %s=... COMMAND`", name, strings.Join(names, "=... "))
-}
-
-// list fills all and undeleted.
-func (s *agentSecrets) list(ctx context.Context, c *client.Client) error {
-	s.all, s.undeleted = map[string]*hexrv1.SecretInfo{}, map[string]*hexrv1.SecretInfo{}
+// list finds out which secrets an identity has. It reads no values.
+func (s *agentSecrets) list(ctx context.Context, c *client.Client, log *notices) error {
+	s.all = map[string]*hexrv1.SecretInfo{}
+	undeleted := map[string]*hexrv1.SecretInfo{} // what a get would find if deleted secrets hid no others
 	// A path comes once for each scope, the narrowest first. A get finds the first that a provisioner put, or else the first.
 	resolve := func(found map[string]*hexrv1.SecretInfo, info *hexrv1.SecretInfo) {
 		if first := found[info.GetPath()]; first == nil || info.GetByProvisioner() && !first.GetByProvisioner() {
@@ -76,7 +46,16 @@ func (s *agentSecrets) list(ctx context.Context, c *client.Client) error {
 			continue
 		}
 		if resolve(s.all, info); info.GetDeletedAt() == nil {
-			resolve(s.undeleted, info)
+			resolve(undeleted, info)
+		}
+	}
+	for _, path := range slices.Sorted(maps.Keys(s.all)) {
+		if info := s.all[path]; info.GetDeletedAt() != nil {
+			if undeleted[path] != nil {
+				log.say("the program can't use %s, because a deleted secret hides it. Whoever deleted that "+
+					"secret can remove it with `hexrd destroy %[1]s --all --scope '%s'`", path, info.GetScope())
+			}
+			delete(s.all, path)
 		}
 	}
 	return nil
@@ -92,150 +71,6 @@ type Stored struct {
 // ReadStored lists the agent's secrets, and reads the plain ones that a program gets as variables.
 func ReadStored(ctx context.Context, c *client.Client, devDir string) (Stored, error) {
 	r := &role{client: c}
-	err := (&Config{DevDir: devDir, Log: io.Discard}).readRoles(ctx, roles{r})
-	return Stored{r.secrets.devAgent, r.secrets.all, r.secrets.plain}, err
-}
-
-// readRoles fills in the secrets of each role. All roles get the same plain variables.
-func (cfg *Config) readRoles(ctx context.Context, rs roles) (err error) {
-	plain := map[string]string{}
-	for _, r := range rs {
-		if r.secrets, err = cfg.listSecrets(ctx, r.client); err != nil {
-			return err
-		}
-		r.secrets.plain = plain
-	}
-	if err := cfg.checkEnv(rs); err != nil {
-		return err
-	}
-	if len(cfg.Only) > 0 {
-		if err := cfg.restrict(rs); err != nil {
-			return err
-		}
-	}
-	paths, err := cfg.sharedVariables(rs)
-	if err != nil {
-		return err
-	}
-	return cfg.readValues(ctx, rs, paths, plain)
-}
-
-// listSecrets finds out which secrets an identity has. It reads no values.
-func (cfg *Config) listSecrets(ctx context.Context, c *client.Client) (agentSecrets, error) {
-	s := agentSecrets{chosen: map[string]string{}}
-	if err := s.list(ctx, c); err != nil {
-		return s, err
-	}
-	if cfg.DevDir != "" { // after the list, which gives a refused agent its audit row
-		who, err := whoAmI(ctx, c)
-		if err != nil {
-			return s, err
-		}
-		s.devAgent = hexrv1.SplitID(who.GetTakenFor())
-	}
-	for _, path := range slices.Sorted(maps.Keys(s.all)) {
-		if info := s.all[path]; info.GetDeletedAt() != nil {
-			if s.undeleted[path] != nil {
-				cfg.say("the program can't use %s, because a deleted secret hides it. Whoever deleted that "+
-					"secret can remove it with `hexrd destroy %[1]s --all --scope '%s'`", path, info.GetScope())
-			}
-			delete(s.all, path)
-		}
-	}
-	return s, nil
-}
-
-// checkEnv checks that each entry of Config.Env names a variable and a secret.
-func (cfg *Config) checkEnv(rs roles) error {
-	for _, e := range cfg.Env {
-		name, path, ok := strings.Cut(e, "=")
-		if !ok || name == "" || path == "" {
-			return usageError(errors.New("--env: use NAME=PATH; for a .env file, use --import"))
-		}
-		if !rs.have(path) { // it may be a key, written as for Docker: a get would put that into the audit for good
-			return fmt.Errorf("--env %s: the secret is %w. Use a path from `hexrd list` after the =, or "+
-				"set a literal value with `hexrd run -- env %[1]s=VALUE COMMAND`", name, client.ErrNotFound)
-		}
-	}
-	return nil
-}
-
-// namedVariables returns the paths of Config.Env, by variable.
-func (cfg *Config) namedVariables() map[string]string {
-	paths := map[string]string{}
-	for _, e := range cfg.Env {
-		name, path, _ := strings.Cut(e, "=")
-		paths[name] = path
-	}
-	return paths
-}
-
-// chooseVariables fills s.brokered and s.chosen, and returns the paths of the plain secrets, by variable.
-func (cfg *Config) chooseVariables(s *agentSecrets) map[string]string {
-	paths := map[string]string{}
-	for _, path := range slices.Sorted(maps.Keys(s.all)) {
-		info := s.all[path]
-		if info.GetBinding() != nil {
-			s.brokered = append(s.brokered, info)
-		}
-		if cfg.DevDir != "" && info.GetRole() == nil && variableName.MatchString(path) { // a cloud role has no value
-			paths[path] = path
-		}
-	}
-	maps.Copy(paths, cfg.namedVariables())
-	for name, path := range paths {
-		switch key := s.all[path]; {
-		case key == nil: // only another role has it
-			delete(paths, name)
-		case key.GetBinding() != nil:
-			if key.GetDestroyed() {
-				cfg.say("requests with %s will fail, since its current version was destroyed", name)
-			}
-			s.chosen[name] = path
-			delete(paths, name)
-		}
-	}
-	return paths
-}
-
-// readValues reads the secret of each variable in paths into values. A variable that the user did not name is left out if the
-// program can't have it.
-func (cfg *Config) readValues(ctx context.Context, rs roles, paths, values map[string]string) error {
-	if len(paths) == 0 {
-		return nil
-	}
-	names := slices.Sorted(maps.Keys(paths))
-	var asked []string
-	for _, name := range names {
-		asked = append(asked, paths[name])
-	}
-	results, err := getAll(ctx, cmp.Or(rs.main(), rs[0]).client, asked)
-	if err != nil {
-		return err
-	}
-	for i, r := range results {
-		name := names[i]
-		named := slices.Contains(cfg.Env, name+"="+paths[name])
-		if errors.Is(r.Err, client.ErrNotFound) && !named {
-			cfg.say("the current version of %s was destroyed: the program may inherit this shell's value instead", name)
-			continue
-		}
-		if r.Err != nil {
-			return fmt.Errorf("%s: %w", name, r.Err)
-		}
-		if scope := rs.sharedScope(paths[name]); scope != "" && r.Secret.Scope != scope {
-			return fmt.Errorf("%s: a secret in another scope has just replaced the one that the roles shared: run the command again", name)
-		}
-		text := r.Secret.Text()
-		switch {
-		case !strings.ContainsRune(text, 0) && len(name)+len(text) < maxVariable:
-			values[name] = text
-			cfg.sayReplaced(name, text)
-		case named:
-			return fmt.Errorf("%s: an environment variable cannot hold a zero byte or a value of 128 KiB: use --file", name)
-		default:
-			cfg.say("the program does not get %s, because an environment variable cannot hold a zero byte or 128 KiB. It can read the secret with hexr.vault", name)
-		}
-	}
-	return nil
+	err := readSecrets(ctx, &Config{DevDir: devDir}, roles{r}, &notices{w: io.Discard})
+	return Stored{r.id, r.secrets.all, r.secrets.plain}, err
 }

@@ -42,8 +42,8 @@ func DeclaredAgent(command []string) (_ string, imported bool) {
 	return cmp.Or(strings.Join(ids, ","), agent), imported
 }
 
-// Of concatenates the Python, JavaScript and TypeScript files that a command names.
-func Of(command []string) string {
+// sourceOf concatenates the Python, JavaScript and TypeScript files that a command names.
+func sourceOf(command []string) string {
 	files := entryFiles(command)
 	for _, arg := range command {
 		if slices.Contains([]string{".js", ".mjs", ".cjs", ".ts", ".mts", ".cts"}, filepath.Ext(arg)) {

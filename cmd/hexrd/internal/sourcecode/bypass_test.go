@@ -1,4 +1,4 @@
-package program
+package sourcecode
 
 import (
 	"os"
@@ -7,10 +7,10 @@ import (
 	"testing"
 )
 
-func TestWarnOfBypasses(t *testing.T) {
-	a := &Access{vars: map[string]string{
+func TestBypasses(t *testing.T) {
+	vars := map[string]string{
 		"OPENAI_API_KEY": "hexr~a", "ANTHROPIC_API_KEY": "hexr~b", "GEMINI_API_KEY": "hexr~c", "STRIPE_API_KEY": "hexr~d", "GROQ_API_KEY": "readable",
-	}}
+	}
 	for _, c := range []struct {
 		file, source string
 		proxy        bool
@@ -32,9 +32,8 @@ func TestWarnOfBypasses(t *testing.T) {
 		if err := os.WriteFile(file, []byte(c.source), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		var log strings.Builder
-		(&Config{Log: &log, Proxy: c.proxy}).WarnOfBypasses(t.Context(), a, []string{"interpreter", file})
-		if got := log.String(); !strings.Contains(got, c.want) || c.want == "" && got != "" {
+		got := strings.Join(Bypasses(t.Context(), []string{"interpreter", file}, vars, c.proxy), "\n")
+		if !strings.Contains(got, c.want) || c.want == "" && got != "" {
 			t.Errorf("%q with proxy=%t: got %q, want %q", c.source, c.proxy, got, c.want)
 		}
 	}

@@ -1,44 +1,42 @@
-package program
+package sourcecode
 
 import (
 	"context"
 	"fmt"
+	"maps"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/sourcecode"
 	"github.com/hexrdev/hexrd/internal/presets"
 )
 
-// WarnOfBypasses tells the user about calls of a command that would miss the broker. It only reads the files that the command names.
-func (cfg *Config) WarnOfBypasses(ctx context.Context, a *Access, command []string) {
-	hidden := map[string]bool{}
-	for name, value := range a.vars {
-		if strings.HasPrefix(value, hexrv1.PlaceholderMark) {
-			hidden[name] = true
-		}
+// Bypasses returns advice for each call of a command that would miss the broker. vars are the variables that hexrd gives
+// the command. It only reads the files that the command names.
+func Bypasses(ctx context.Context, command []string, vars map[string]string, proxy bool) (advice []string) {
+	hidden := func(name string) bool { return strings.HasPrefix(vars[name], hexrv1.PlaceholderMark) }
+	if !slices.ContainsFunc(slices.Collect(maps.Keys(vars)), hidden) {
+		return nil
 	}
-	if len(hidden) == 0 {
-		return
-	}
-	source := sourcecode.Of(command)
+	source := sourceOf(command)
 	for _, service := range presets.All {
 		for _, b := range service.Bypasses {
-			remedied := cfg.Proxy && !b.EvenProxy || b.Unless != "" && strings.Contains(source, b.Unless)
-			if hidden[service.Keys[0]] && !remedied && regexp.MustCompile(b.Call).MatchString(source) {
-				cfg.say("%s", b.Advice)
+			remedied := proxy && !b.EvenProxy || b.Unless != "" && strings.Contains(source, b.Unless)
+			if hidden(service.Keys[0]) && !remedied && regexp.MustCompile(b.Call).MatchString(source) {
+				advice = append(advice, b.Advice)
 			}
 		}
 	}
-	if cfg.Proxy && !strings.Contains(source, "ProxyAgent") {
+	if proxy && !strings.Contains(source, "ProxyAgent") {
 		if version := nodeVersion(ctx, command[0]); fetchIgnoresProxy(version) {
-			cfg.say("fetch in Node %s ignores --proxy. Use Node 22.21, 24 or later, or call undici's setGlobalDispatcher(new EnvHttpProxyAgent())", version)
+			advice = append(advice, "fetch in Node "+version+" ignores --proxy. Use Node 22.21, 24 or later, or call undici's setGlobalDispatcher(new EnvHttpProxyAgent())")
 		}
 	}
+	return advice
 }
 
 // nodeVersion returns the version of the Node that a program runs on, such as v20.19.0, or "" if it is unknown.
