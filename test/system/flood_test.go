@@ -28,6 +28,7 @@ type flooded struct {
 	c         *testcluster.Processes
 	dir, node string
 	neighbour *client.Client
+	flooder   *client.Client
 	auditor   *client.Client
 	operator  *client.Client
 	web       *http.Client // keeps its connection
@@ -47,10 +48,13 @@ func newFlooded(t testing.TB) *flooded {
 	f.web = &http.Client{Timeout: time.Minute, Transport: &http.Transport{TLSClientConfig: cfg}}
 	t.Cleanup(f.web.CloseIdleConnections)
 	f.neighbour, f.auditor, f.operator = f.dial("acme/bot"), f.dial("/hexr/auditor/ben"), f.dial("/hexr/operator/ann")
-	if _, err := f.operator.SetSetting(t.Context(), "jwt_svid", "true"); err != nil {
-		t.Fatal(err)
-	}
 	f.addIssuer()
+	for _, setting := range []string{"jwt_svid", "vault_api"} {
+		if _, err := f.operator.SetSetting(t.Context(), setting, "true"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	f.flooder = f.dial(flooderID)
 	f.fill()
 	if _, err := f.neighbour.Put(t.Context(), "k", []byte("v"), client.PutOptions{}); err != nil {
 		t.Fatal(err)
@@ -64,7 +68,10 @@ func (f *flooded) fill() {
 	f.t.Helper()
 	f.limit(1_000_000, 1_000_000)
 	defer f.limit(1000, 2000)
-	c := f.dial(flooderID)
+	c := f.flooder
+	if _, err := c.Put(f.t.Context(), "nested", []byte(nestedObject(largestValue)), client.PutOptions{Object: true}); err != nil {
+		f.t.Fatal(err)
+	}
 	var workers sync.WaitGroup
 	for w := range 64 {
 		workers.Go(func() {
@@ -193,9 +200,13 @@ func (f *flooded) p99(d time.Duration) time.Duration {
 	return took[len(took)*99/100]
 }
 
-// told lists the floods that must get a refusal from the limiter. The node closes the connections of most others, or
+// told reports whether a flood must get a refusal from the limiter. The node closes the connections of most others, or
 // paces their handshakes.
-var told = []string{"reads", "denials", "big batches", "large puts", "carried calls", "small pages", "empty queries", "silent calls", "endless stream"}
+func told(kind string) bool {
+	name, _, _ := strings.Cut(kind, " over ")
+	_, isCall := floodCalls(largestValue)[name]
+	return isCall || slices.Contains([]string{"nested patches", "silent calls", "endless stream"}, name)
+}
 
 // TestFloods floods a node in every way from one caller. The node's goroutines, files and memory must stay bounded, the
 // caller must be refused, and neither the neighbour's calls nor raft's heartbeats may fail.
@@ -231,13 +242,14 @@ func TestFloods(t *testing.T) {
 // cost against its bounds.
 func (f *flooded) elections(kind string, before map[string]float64) (calm, flood float64) {
 	f.t.Helper()
+	f.refill()
 	start := f.metrics()
 	f.p99(time.Second)
 	idle := f.metrics()
 	end := f.begin(kind)
 	f.p99(time.Second)
 	during := f.metrics()
-	if slices.Contains(told, kind) {
+	if told(kind) {
 		f.limit(100, 100) // so low that even the slowest machine exceeds it
 		testcluster.Until(f.t.(*testing.T), "the flood to be refused", func() bool { return f.metrics()[refusals] > idle[refusals] })
 		f.limit(1000, 2000)
@@ -255,6 +267,16 @@ func (f *flooded) elections(kind string, before map[string]float64) (calm, flood
 		}
 	}
 	return idle[raftTerm] - start[raftTerm], during[raftTerm] - idle[raftTerm]
+}
+
+// refill pays off the rate that the last flood took in advance. Otherwise none of the next flood's calls might be served.
+func (f *flooded) refill() {
+	f.limit(1_000_000, 1_000_000)
+	defer f.limit(1000, 2000)
+	testcluster.Until(f.t, "the flooder to be served", func() bool {
+		_, err := f.flooder.WhoAmI(f.t.Context())
+		return err == nil
+	})
 }
 
 // limit sets how many calls each caller may make in a second, and at once.

@@ -1,11 +1,8 @@
 package system
 
 import (
-	"bytes"
 	"context"
 	"crypto/tls"
-	"fmt"
-	"strings"
 	"sync"
 	"time"
 
@@ -17,55 +14,6 @@ import (
 )
 
 // Floods of calls, over gRPC and in sessions.
-
-func (f *flooder) reads(ctx context.Context) {
-	f.calls(ctx, func(ctx context.Context, c *grpc.ClientConn) error {
-		_, err := hexrv1.NewVaultClient(c).Get(ctx, &hexrv1.GetRequest{Path: "k"})
-		return err
-	})
-}
-
-func (f *flooder) denials(ctx context.Context) {
-	f.calls(ctx, func(ctx context.Context, c *grpc.ClientConn) error {
-		_, err := hexrv1.NewVaultClient(c).Get(ctx, &hexrv1.GetRequest{Path: "k", Scope: "spiffe://hexr.cloud/agent/other/bot/*"})
-		return err
-	})
-}
-
-func (f *flooder) batches(ctx context.Context) {
-	paths := strings.Split(strings.Repeat("k,", 99)+"k", ",")
-	f.calls(ctx, func(ctx context.Context, c *grpc.ClientConn) error {
-		_, err := hexrv1.NewVaultClient(c).BatchGet(ctx, &hexrv1.BatchGetRequest{Paths: paths})
-		return err
-	})
-}
-
-func (f *flooder) puts(ctx context.Context) {
-	labels, value := map[string]string{}, bytes.Repeat([]byte("v"), 64<<10)
-	for i := range 16 {
-		labels[fmt.Sprintf("%064d", i)] = strings.Repeat("l", 256)
-	}
-	f.calls(ctx, func(ctx context.Context, c *grpc.ClientConn) error {
-		_, err := hexrv1.NewVaultClient(c).Put(ctx, &hexrv1.PutRequest{Path: "k", Value: value, Metadata: labels})
-		return err
-	})
-}
-
-// smallPages lists overdue secrets one at a time. None is overdue, so each call scans many secrets.
-func (f *flooder) smallPages(ctx context.Context) {
-	f.calls(ctx, func(ctx context.Context, c *grpc.ClientConn) error {
-		_, err := hexrv1.NewVaultClient(c).List(ctx, &hexrv1.ListRequest{PageSize: 1, Overdue: true})
-		return err
-	})
-}
-
-// emptyQueries looks through all of the caller's audit rows for what it never did.
-func (f *flooder) emptyQueries(ctx context.Context) {
-	f.calls(ctx, func(ctx context.Context, c *grpc.ClientConn) error {
-		_, err := hexrv1.NewAuditClient(c).Query(ctx, &hexrv1.QueryRequest{PageSize: 1, Operation: "destroy"})
-		return err
-	})
-}
 
 // oldWatches starts watches at the first change, for a path that never changed.
 func (f *flooder) oldWatches(ctx context.Context) {
@@ -80,9 +28,9 @@ func (f *flooder) oldWatches(ctx context.Context) {
 	})
 }
 
-// carried sends puts over 8 sessions as fast as it can, with cancellations of calls that don't exist.
-func (f *flooder) carried(ctx context.Context) {
-	put, err := proto.Marshal(&hexrv1.PutRequest{Path: "k", Value: make([]byte, 30<<10)})
+// inSessions sends a call over 8 sessions as fast as it can, with cancellations of calls that don't exist.
+func (f *flooder) inSessions(ctx context.Context, method string, request proto.Message) {
+	encoded, err := proto.Marshal(request)
 	if err != nil {
 		panic(err)
 	}
@@ -100,7 +48,7 @@ func (f *flooder) carried(ctx context.Context) {
 		defer sending.Wait()
 		defer func() { _ = conn.Close() }()
 		sending.Go(func() {
-			for id := uint64(1); calls.Write(&hexrv1.Call{Id: id, Method: hexrv1.Vault_Put_FullMethodName, Request: put}) == nil; id++ {
+			for id := uint64(1); calls.Write(&hexrv1.Call{Id: id, Method: method, Request: encoded}) == nil; id++ {
 				f.Sent.Add(1)
 				if calls.Write(&hexrv1.Call{Cancelled: []uint64{id + 1}}) != nil {
 					return

@@ -13,24 +13,39 @@ import (
 
 // Floods of connections, handshakes and HTTP requests.
 
+var forgedToken = "eyJhbGciOiJFUzI1NiIsImtpZCI6ImsxIn0.eyJzdWIiOiJ4In0." + strings.Repeat("A", 86)
+
 func (f *flooder) tokens(ctx context.Context) {
-	token := "Bearer eyJhbGciOiJFUzI1NiIsImtpZCI6ImsxIn0.eyJzdWIiOiJ4In0." + strings.Repeat("A", 86)
-	f.asStranger(ctx, http.MethodGet, "/v1/whoami", http.Header{"Authorization": {token}}, nil)
+	f.asStranger(ctx, http.Header{"Authorization": {"Bearer " + forgedToken}}, "GET whoami")
+}
+
+func (f *flooder) vaultTokens(ctx context.Context) {
+	f.asStranger(ctx, http.Header{"X-Vault-Token": {forgedToken}}, "GET secret/data/k")
 }
 
 // asStranger repeats a request without a certificate.
-func (f *flooder) asStranger(ctx context.Context, method, route string, header http.Header, body []byte) {
-	cfg := f.tls.Clone()
-	cfg.Certificates = nil
-	web := &http.Client{Transport: &http.Transport{TLSClientConfig: cfg, MaxIdleConnsPerHost: 64}}
+func (f *flooder) asStranger(ctx context.Context, header http.Header, request string) {
+	f.tls.Certificates = nil
+	f.repeat(ctx, header, request)
+}
+
+func (f *flooder) repeat(ctx context.Context, header http.Header, request string) {
+	web := &http.Client{Transport: &http.Transport{TLSClientConfig: f.tls, MaxIdleConnsPerHost: 64}}
 	f.many(ctx, 64, func(int) {
-		req, err := http.NewRequestWithContext(ctx, method, "https://"+f.addr+route, bytes.NewReader(body))
-		if err != nil {
-			panic(err)
-		}
+		req := f.newRequest(ctx, request)
 		req.Header = header
 		f.request(web, req)
 	})
+}
+
+// newRequest takes "METHOD PATH [BODY]", with a path below /v1/.
+func (f *flooder) newRequest(ctx context.Context, request string) *http.Request {
+	parts := append(strings.SplitN(request, " ", 3), "")
+	req, err := http.NewRequestWithContext(ctx, parts[0], "https://"+f.addr+"/v1/"+parts[1], strings.NewReader(parts[2]))
+	if err != nil {
+		panic(err)
+	}
+	return req
 }
 
 func (f *flooder) request(web *http.Client, req *http.Request) {
@@ -42,8 +57,11 @@ func (f *flooder) request(web *http.Client, req *http.Request) {
 	}
 	_, _ = io.Copy(io.Discard, resp.Body)
 	_ = resp.Body.Close()
-	if resp.StatusCode == http.StatusTooManyRequests {
+	switch resp.StatusCode {
+	case http.StatusTooManyRequests:
 		f.Refused.Add(1)
+	case http.StatusBadRequest, http.StatusMethodNotAllowed, http.StatusRequestEntityTooLarge:
+		panic("the flood's request is malformed: " + resp.Status)
 	}
 }
 

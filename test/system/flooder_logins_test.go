@@ -5,8 +5,9 @@ import (
 	"crypto/rand"
 	"crypto/x509"
 	"encoding/json"
-	"errors"
 	"net/http"
+
+	"google.golang.org/grpc"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/internal/oidctest"
@@ -32,13 +33,33 @@ func (f *flooded) addIssuer() {
 	}
 }
 
-// logins sends ID tokens that fail only the most expensive check, that of the signature.
-func (f *flooder) logins(ctx context.Context) {
+// forgedLogin has an ID token that fails only the most expensive check, that of the signature.
+func forgedLogin() *hexrv1.LoginRequest {
 	forger := floodIssuer()
-	csr, err1 := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{}, forger.Key.Key)
-	body, err2 := json.Marshal(&hexrv1.LoginRequest{Token: forger.Token(oidctest.ServiceAccount("acme", "bot")), Csr: csr})
-	if err := errors.Join(err1, err2); err != nil {
+	csr, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{}, forger.Key.Key)
+	if err != nil {
 		panic(err)
 	}
-	f.asStranger(ctx, http.MethodPost, "/v1/login", http.Header{"Content-Type": {"application/json"}}, body)
+	return &hexrv1.LoginRequest{Token: forger.Token(oidctest.ServiceAccount("acme", "bot")), Csr: csr}
+}
+
+func (f *flooder) logins(ctx context.Context) {
+	body, err := json.Marshal(forgedLogin())
+	if err != nil {
+		panic(err)
+	}
+	f.asStranger(ctx, http.Header{"Content-Type": {"application/json"}}, "POST login "+string(body))
+}
+
+func (f *flooder) vaultLogins(ctx context.Context) {
+	f.asStranger(ctx, http.Header{}, `POST auth/jwt/login {"jwt":"`+forgedLogin().GetToken()+`"}`)
+}
+
+func (f *flooder) grpcLogins(ctx context.Context) {
+	login := forgedLogin()
+	f.tls.Certificates = nil
+	f.calls(ctx, func(ctx context.Context, c *grpc.ClientConn) error {
+		_, err := hexrv1.NewAuthClient(c).Login(ctx, login)
+		return err
+	})
 }

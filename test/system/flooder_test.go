@@ -38,14 +38,7 @@ type flooder struct {
 	Sent, Refused, Closed atomic.Int64 // Refused: told 429 or RESOURCE_EXHAUSTED
 }
 
-var floods = map[string]func(*flooder, context.Context){
-	"reads":          (*flooder).reads,
-	"denials":        (*flooder).denials,
-	"big batches":    (*flooder).batches,
-	"large puts":     (*flooder).puts,
-	"carried calls":  (*flooder).carried,
-	"small pages":    (*flooder).smallPages,
-	"empty queries":  (*flooder).emptyQueries,
+var floods = withCallFloods(floodTable{
 	"old watches":    (*flooder).oldWatches,
 	"bad tokens":     (*flooder).tokens,
 	"bad logins":     (*flooder).logins,
@@ -55,7 +48,16 @@ var floods = map[string]func(*flooder, context.Context){
 	"slow bodies":    (*flooder).slowBodies,
 	"silent calls":   (*flooder).silentCalls,
 	"endless stream": (*flooder).streams,
-}
+
+	"bad logins over gRPC":      (*flooder).grpcLogins,
+	"endless stream over HTTP":  overHTTP("GET audit/tail?from=0"),
+	"old watches over HTTP":     overHTTP("GET watch?path=nothing&after=1"),
+	"bad tokens over Vault":     (*flooder).vaultTokens,
+	"bad logins over Vault":     (*flooder).vaultLogins,
+	"nested patches over Vault": overVault(`PATCH secret/data/nested {"data":{"b":1}}`),
+	"connections over Vault":    heldWithToken(600, "GET /v1/auth/token/lookup-self", "\r\n"),
+	"slow bodies over Vault":    heldWithToken(300, "PUT /v1/secret/data/k", "Content-Length: 60000\r\nConnection: close\r\n\r\n{"),
+})
 
 func runFlood(spec string) error {
 	if os.Getenv(yielding) == "please" {
