@@ -18,13 +18,18 @@ os.environ.setdefault("HEXRD_BIN", str(REPOSITORY / "bin" / "hexrd"))
 for name in ("HEXR_ADDR", "HEXR_VAULT_URL", "HEXR_TRUST_DOMAIN", "HEXR_TENANT", "HEXR_AGENT_NAME", "SPIFFE_ENDPOINT_SOCKET"):
     os.environ.pop(name, None)
 
-# CrewAI and its dependencies must not call home.
+# CrewAI, its dependencies and the clouds' tools must not call home, or look for a metadata server.
 NO_TELEMETRY = {
     "CREWAI_DISABLE_TELEMETRY": "true",
     "CREWAI_DISABLE_TRACKING": "true",
     "CREWAI_DISABLE_VERSION_CHECK": "true",
     "CREWAI_TRACING_ENABLED": "false",
     "ANONYMIZED_TELEMETRY": "false",
+    "AWS_EC2_METADATA_DISABLED": "true",
+    "CLOUDSDK_COMPONENT_MANAGER_DISABLE_UPDATE_CHECK": "true",
+    "CLOUDSDK_CORE_CHECK_GCE_METADATA": "false",
+    "CLOUDSDK_CORE_DISABLE_USAGE_REPORTING": "true",
+    "NO_GCE_CHECK": "true",
 }
 os.environ.update(NO_TELEMETRY)
 
