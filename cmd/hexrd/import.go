@@ -62,7 +62,7 @@ func importDotenv(cmd *cobra.Command, file string, flags importFlags) error {
 	flags.Replace, flags.Compare = true, !flags.dryRun
 	return withPlan(cmd, variables, flags.Config, func(ctx context.Context, c *client.Client, plan *importer.Plan) error {
 		if err := plan.Err(); err != nil {
-			if !errors.As(err, new(*client.Error)) { // a refusal has its own exit code
+			if !errors.As(err, new(*client.Error)) && !errors.Is(err, importer.ErrPath) { // these have their own exit codes
 				err = usageError(err)
 			}
 			return fmt.Errorf("%w. Nothing was imported", err)
@@ -78,7 +78,7 @@ func importDotenv(cmd *cobra.Command, file string, flags importFlags) error {
 			return showPut(outputOf(cmd), e.Stored)
 		})
 		if err != nil {
-			return fmt.Errorf("%w; the variables before it in alphabetical order were imported", err)
+			return plan.Incomplete(err)
 		}
 		return nil
 	})

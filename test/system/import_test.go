@@ -94,6 +94,14 @@ var importStories = map[string][]importStep{
 		{`{"OPENAI_API_KEY": "sk-xxxxxxxx", "PLAIN": {"a": "changeme"}}`, "provisioner import --from json .env --replace", `0 stored, 2 skipped`},
 		{"", "agent describe OPENAI_API_KEY; agent get PLAIN", `version 1, hidden.* kept$`},
 	},
+	"prose": {
+		{"MSG=Ready\nMSG=Loading...", "import; agent get MSG", `exit 0 Loading\.\.\.$`},
+		{"MSG=Thinking...", "import; agent get MSG", `exit 0 Thinking\.\.\.$`},
+		{"", "agent import .env --prefix /; echo $?", `Nothing was imported 1$`},
+		{`{"MSG": {"pw": "TODO", "note": "new"}}`, "agent import --from json .env --replace", `0 stored, 1 skipped`},
+		{`{"MSG": {"pw": "a-real-password", "note": "TODO"}}`, "agent import --from json .env --replace", `1 stored`},
+		{`{"db": {"pw": "op://a/b/c"}}`, "! agent import --from json .env", `import the real value`},
+	},
 	"signing": {
 		{"AUTH_SECRET=a-real-secret\nJWT_KEY=a-real-key\nJWT_BASE_URL=https://id.example", "import", `AUTH_SECRET \(the program may need[^)]*\) .* JWT_KEY \(the program may need`},
 		{"", "echo a-real-secret | provisioner put AUTH_SECRET --broker custom --to https://a.example; import", `(anybody can guess.*){2}`},

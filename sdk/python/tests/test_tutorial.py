@@ -46,6 +46,7 @@ def test_tutorial(laptop: Laptop) -> None:
         assert re.search(pattern(shown), printed), f"{command}\n{printed}"
     assert [key for key, _ in laptop.received] == [KEY, KEY]
     assert KEY not in done.stdout + done.stderr
+    assert "/crew/main" not in laptop.sh("cd crew && hexrd audit query --outcome denied").stdout
 
 
 def test_readme_scopes(laptop: Laptop) -> None:

@@ -73,7 +73,8 @@ func (p projectCall) reader() string {
 
 // writer is the agent if it may make the change. After a provisioner's put, the program could no longer update its own secret.
 func (p projectCall) writer(ctx context.Context) (string, error) {
-	if p.owner() != p.agent || p.Provisioned {
+	// Listing another role's scope as main would leave a denial in the audit.
+	if p.owner() != p.agent || p.Provisioned || p.reader() != p.agent && p.reader() != p.agent+"/main" {
 		return p.provisioner(), nil
 	}
 	c, err := p.control.Client(ctx, p.agent)

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/visibility"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
@@ -144,7 +145,7 @@ func (e *Env) assign(at Position, s statement, flags string) error {
 	if e.size += len(value); e.size > maxTotal {
 		return errTotalSize
 	}
-	if earlier := e.assigned[s.name]; earlier.Value != "" && IsSample(value) && !IsSample(earlier.Value) {
+	if earlier := e.assigned[s.name]; earlier.Value != "" && IsSampleFor(visibility.IsSetting(s.name, earlier.Value), value) && !IsSample(earlier.Value) {
 		e.warn(at, "left out, because it looks like a template's sample, and would replace the value from "+earlier.At.String())
 		return nil
 	}

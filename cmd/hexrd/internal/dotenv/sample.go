@@ -19,3 +19,10 @@ var sample = regexp.MustCompile(`(?i)^([a-z\d]{1,10}[_ -]){0,3}(` + strings.Join
 func IsSample(value string) bool {
 	return len(value) <= 256 && sample.MatchString(strings.TrimSpace(value))
 }
+
+var prose = regexp.MustCompile(`^([A-Z][a-z ]+(\.\.\.|…)|Enter [a-z ]+|redacted|placeholder|TODO|TBD|FIXME)$`)
+
+// IsSampleFor is IsSample for a value that replaces another. Text such as "Loading..." is a real value for a plain setting.
+func IsSampleFor(setting bool, value string) bool {
+	return IsSample(value) && (!setting || !prose.MatchString(value))
+}

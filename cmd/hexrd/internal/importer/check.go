@@ -94,11 +94,11 @@ func newSurvey(ctx context.Context, c *client.Client, cfg Config) (survey, error
 	return found, nil
 }
 
-const sampleSkipped = "it looks like a template's sample, which never replaces a value. If it is real, use `hexrd put`"
+const sampleSkipped = "it, or one of its fields, looks like a template's sample, which never replaces a value. If it is real, use `hexrd put`"
 
 // wouldLoseToSample reports whether a sample would replace a value, destroy a deleted one, or shadow one in a broader scope.
 func (found survey) wouldLoseToSample(e *Entry) bool {
-	return slices.ContainsFunc(found.all[e.Path], func(s *hexrv1.SecretInfo) bool { return !s.GetOnlyBinding() }) && e.isSample()
+	return slices.ContainsFunc(found.all[e.Path], func(s *hexrv1.SecretInfo) bool { return !s.GetOnlyBinding() && e.isSampleFor(s) })
 }
 
 // obstacle returns the refusal that the calling agent's put would get.

@@ -59,7 +59,7 @@ func (d *Dotenv) Import(ctx context.Context, to Dev) error {
 		return err
 	}
 	if err := plan.Write(ctx, agent, to.keepReceipt); err != nil {
-		return fmt.Errorf("%w; the variables before it in alphabetical order were imported", err)
+		return plan.Incomplete(err)
 	}
 	p.report(plan)
 	return nil

@@ -17,7 +17,6 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/dotenv"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/program"
 )
 
@@ -31,7 +30,8 @@ const (
 
 var (
 	pathCharacters = regexp.MustCompile(`^[\w./-]+$`)
-	errPath        = errors.New("not a valid path: use up to 512 letters, digits, '.', '_', '-' and '/', with no empty, '.' or '..' segment")
+	// ErrPath is the error of an entry whose path no cluster accepts.
+	ErrPath = errors.New("not a valid path: use up to 512 letters, digits, '.', '_', '-' and '/', with no empty, '.' or '..' segment")
 )
 
 // Config says where and how entries are stored.
@@ -70,9 +70,9 @@ func NewPlan(source []Entry, cfg Config) *Plan {
 }
 
 func (e *Entry) validate() error {
-	switch unresolved := dotenv.Unresolved(e.Value); {
+	switch unresolved := e.unresolved(); {
 	case len(e.Path) > maxPath || !pathCharacters.MatchString(e.Path) || !fs.ValidPath(e.Path) || e.Path == ".":
-		return errPath
+		return ErrPath
 	case len(e.Value) > maxValue:
 		return errors.New("the value is larger than 1 MiB")
 	case bytes.Contains(e.Value, []byte(hexrv1.PlaceholderMark)):
@@ -147,6 +147,12 @@ func (p *Plan) Write(ctx context.Context, c *client.Client, done func(*Entry) er
 		}
 	}
 	return nil
+}
+
+// Incomplete adds to an error of Write how far it got.
+func (p *Plan) Incomplete(err error) error {
+	stored := slices.DeleteFunc(slices.Clone(p.Entries), func(e *Entry) bool { return e.Stored == nil })
+	return fmt.Errorf("%w; %d of %d variables were imported. Fix the cause, then repeat the import", err, len(stored), len(p.Entries))
 }
 
 func (p *Plan) put(ctx context.Context, c *client.Client, pace *rate.Limiter, e *Entry) (err error) {

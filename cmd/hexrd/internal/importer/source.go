@@ -3,6 +3,7 @@
 package importer
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -12,6 +13,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/dotenv"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/visibility"
 	"github.com/hexrdev/hexrd/internal/kvdata"
 )
 
@@ -77,10 +79,22 @@ func (e *Entry) locate(err error) error {
 	return fmt.Errorf("%s: %s: %w", e.At, e.Path, err)
 }
 
-// isSample reports whether the value, or one of its fields, is a template's sample.
-func (e *Entry) isSample() bool {
-	return dotenv.IsSample(string(e.Value)) || slices.ContainsFunc(slices.Collect(maps.Values(e.Fields)), func(field any) bool {
-		text, _ := field.(string)
-		return dotenv.IsSample(text)
-	})
+// isSampleFor reports whether the value, or one of its fields, is a template's sample that must not replace a stored secret.
+func (e *Entry) isSampleFor(s *hexrv1.SecretInfo) bool {
+	for name, field := range e.Fields {
+		if text, _ := field.(string); dotenv.IsSampleFor(len(e.Fields) > 1 && !visibility.HasSecretName(name), text) {
+			return true
+		}
+	}
+	return dotenv.IsSampleFor(visibility.Of(s) == visibility.Setting, string(e.Value))
+}
+
+// unresolved names the other tool whose reference or ciphertext is the value, or one of its fields.
+func (e *Entry) unresolved() string {
+	what := dotenv.Unresolved(e.Value)
+	for _, name := range slices.Sorted(maps.Keys(e.Fields)) {
+		text, _ := e.Fields[name].(string)
+		what = cmp.Or(what, dotenv.Unresolved([]byte(text)))
+	}
+	return what
 }

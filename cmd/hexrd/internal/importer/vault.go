@@ -73,7 +73,7 @@ func (m *kvMount) walk(ctx context.Context, paths []string, progress func(int)) 
 				} else {
 					found[i], err = m.read(ctx, path)
 				}
-				if path != "" && (errors.Is(err, errForbidden) || errors.Is(err, errPath)) {
+				if path != "" && (errors.Is(err, errForbidden) || errors.Is(err, ErrPath)) {
 					found[i], err = []Entry{{Path: path, Err: err}}, nil
 				}
 				progress(int(read.Add(int64(len(found[i])))))
@@ -90,7 +90,7 @@ func (m *kvMount) walk(ctx context.Context, paths []string, progress func(int)) 
 
 func (m *kvMount) list(ctx context.Context, folder string) (paths []string, _ error) {
 	if len(folder) > maxPath || strings.Contains("/"+folder, "//") { // Vault would redirect to another folder
-		return nil, errPath
+		return nil, ErrPath
 	}
 	route := m.Path
 	if m.Options.Version == "2" {

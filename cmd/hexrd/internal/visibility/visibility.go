@@ -61,3 +61,6 @@ func IsSetting(name, value string) bool {
 		(value == "" || !secretName.MatchString(name) && utf8.RuneCountInString(value) <= maxSetting &&
 			plainValue.MatchString(value) && !randomPart.MatchString(value))
 }
+
+// HasSecretName reports whether a variable or field is named like a credential.
+func HasSecretName(name string) bool { return secretName.MatchString(name) }
