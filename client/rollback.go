@@ -14,7 +14,7 @@ type RollbackOptions struct {
 }
 
 // Rollback copies an earlier version of a secret to a new one, without revealing it. The copy keeps that version's metadata, canary
-// mark and expiry, which may be the end of a rotation's grace period. Rollback needs a put's rights and feature level 2.
+// mark and expiry, but not a rotation's grace period. Rollback needs a put's rights and feature level 2.
 //
 // It returns ErrNotFound if no such version is kept, ErrPrecondition if it was destroyed or may have had another binding, and
 // ErrInvalid for an OAuth grant.

@@ -14,12 +14,15 @@ func (x *access) destroy(op *fsmpb.Destroy) *fsmpb.Result {
 	}
 	if op.GetVersion() != 0 {
 		v := r.version(op.GetVersion())
+		// Streams and sessions may still use a brokered version whose grace period has ended.
+		inUse := x.st.Level >= 2 && (v.GetBrokered() || v.GetRole() != nil) && !v.GetWithdrawn() && (!v.GetDestroyed() || v.PutExpiresAt != nil)
 		switch {
 		case v == nil:
 			return notFound()
-		case v.GetDestroyed():
+		case v.GetDestroyed() && !inUse:
 			return gone()
 		}
+		v.Withdrawn = inUse
 		x.destroyVersion(r, v)
 	} else {
 		if !op.GetKeepBinding() {

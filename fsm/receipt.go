@@ -31,10 +31,8 @@ func (st *State) CheckReceipt(rows Rows, id string, receipt *fsmpb.Receipt, now 
 	if agent, err := st.Caller(id); err != nil || agent.TakenFor() != receipt.GetAgent() {
 		return fsmpb.Outcome_OUTCOME_DENIED
 	}
-	var meta fsmpb.Meta
-	rows.Get(TableMeta, nil, &meta)
 	r := readRecord(rows, rows.Opaque(domainRecord, receipt.GetScope(), receipt.GetPath()), st.TrustDomain)
-	if now = max(now, meta.GetTime()); r == nil || !r.liveAt(now) || r.withdrew(receipt.GetVersion(), now) {
+	if r == nil || !r.liveAt(max(now, st.Time)) || r.withdrew(receipt.GetVersion()) {
 		return fsmpb.Outcome_OUTCOME_GONE
 	}
 	return fsmpb.Outcome_OUTCOME_GRANTED
@@ -42,7 +40,6 @@ func (st *State) CheckReceipt(rows Rows, id string, receipt *fsmpb.Receipt, now 
 
 // withdrew reports whether somebody destroyed version n, or a recovery lost it. A version that was only replaced doesn't count,
 // even after it was pruned or its grace period ended.
-func (r *record) withdrew(n uint64, now int64) bool {
-	v := r.version(n)
-	return n <= r.head.GetEmptied() || n > r.head.GetVersion() || v.GetDestroyed() && !endedBy(v, now)
+func (r *record) withdrew(n uint64) bool {
+	return n <= r.head.GetEmptied() || n > r.head.GetVersion() || r.version(n).GetWithdrawn()
 }

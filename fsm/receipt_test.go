@@ -46,6 +46,7 @@ func TestWhatEndsAUse(t *testing.T) {
 		"destroying all, and a put":      {steps{destroy("k", agentScope, 0), key(0)}, 0, wasGone},
 		"destroying it after a put":      {steps{key(0), destroy("k", agentScope, 1)}, 0, wasGone},
 		"destroying it during its grace": {rotate(time.Minute, destroy("k", agentScope, 1)), 0, wasGone},
+		"destroying it after its grace":  {rotate(0, destroy("k", agentScope, 1)), 0, wasGone},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := newCluster(t)
@@ -55,8 +56,8 @@ func TestWhatEndsAUse(t *testing.T) {
 			receipt := b.One(mainID, use("k", "api.own.io", "/v1"), ok).GetReceipt()
 			for _, step := range c.steps {
 				b.One(provID, step, ok)
+				b.One(nodeID, sweep(), ok)
 			}
-			b.One(nodeID, sweep(), ok)
 			if got := b.checkReceipt(b.State(), receipt, c.later); got != c.want {
 				t.Errorf("%v, want %v", got, c.want)
 			}

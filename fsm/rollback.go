@@ -40,7 +40,7 @@ func (x *access) rollback(op *fsmpb.Rollback) *fsmpb.Result {
 	x.version = r.current()
 	x.setValue(r, x.version, value.GetSealed(), value.GetRequestId()) // it opens only with the ID of the request that sealed it
 	res := x.written(r, x.version)
-	res.GetWritten().Restored, res.GetWritten().ExpiresAt = old.GetVersion(), old.GetExpiresAt()
+	res.GetWritten().Restored, res.GetWritten().ExpiresAt = old.GetVersion(), r.version(0).GetExpiresAt()
 	return res
 }
 
@@ -60,8 +60,12 @@ func (x *access) putOf(r *record, v *fsmpb.VersionMeta) *fsmpb.Put {
 	if v.GetObject() {
 		put.Form = fsmpb.Form_FORM_OBJECT
 	}
-	if v.GetExpiresAt() != 0 {
-		put.Ttl = v.GetExpiresAt() - x.st.Time
+	expires := v.GetExpiresAt()
+	if v.PutExpiresAt != nil { // undoing a rotation also undoes its grace period
+		expires = v.GetPutExpiresAt()
+	}
+	if expires != 0 {
+		put.Ttl = expires - x.st.Time
 	}
 	return put
 }

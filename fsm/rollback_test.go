@@ -45,6 +45,23 @@ func TestRollbackRestoresTheWholeVersion(t *testing.T) {
 	b.One(mainID, rollback(3), wasGone)
 }
 
+func TestRollbackUndoesARotation(t *testing.T) {
+	for _, ttl := range []time.Duration{0, time.Hour} {
+		b, first := levelTwo(t), bind("k", agentScope, "real", bound("api.example", ""))
+		first.GetPut().Ttl = int64(ttl)
+		b.One(provID, first, ok)
+		want := b.One(mainID, use("k", "api.example", "/"), ok).GetSecret().GetExpiresAt()
+		for _, a := range []*fsmpb.Access{begin("k", agentScope, time.Minute), stage("k", agentScope, 1, "wrong"), commitWithGrace(time.Minute), rollback(0)} {
+			b.One(provID, a, ok)
+		}
+		b.Now += int64(2 * time.Minute)
+		b.One(nodeID, sweep(), ok)
+		if got := b.One(mainID, use("k", "api.example", "/"), ok).GetSecret(); string(got.GetSealed()) != "sealed real" || got.GetExpiresAt() != want {
+			t.Errorf("after the grace period: %v", got)
+		}
+	}
+}
+
 func TestRollbackNeedsThePutsRights(t *testing.T) {
 	b, canary := levelTwo(t), put("k", agentScope, "decoy")
 	canary.GetPut().Canary = fsmpb.Canary_CANARY_REFUSE

@@ -151,6 +151,9 @@ func (x *access) rotateCommit(op *fsmpb.RotateCommit) *fsmpb.Result {
 	state := &fsmpb.RotationState{Path: r.path, Scope: r.scope.String(), Current: op.GetVersion()}
 	old := r.version(0)
 	if old != nil && !old.GetDestroyed() {
+		if x.st.Level >= 2 {
+			old.PutExpiresAt = new(old.GetExpiresAt())
+		}
 		x.endVersion(r, old, x.st.Time+rot.GetGrace())
 		r.head.Previous = old.GetVersion()
 		state.Previous, state.PreviousUntil = old.GetVersion(), old.GetExpiresAt()

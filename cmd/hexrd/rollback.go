@@ -36,7 +36,7 @@ put, also of a brokered key. A second rollback undoes the first; to go further b
 --version from "hexrd versions".
 
 The copy keeps that version's labels, canary mark and expiry. A version that a rotation
-replaced expires when its grace period ends.
+replaced can be restored until its grace period ends.
 
 A version can be restored only under the binding that it had. OAuth grants can't be rolled back.`
 	cmd.Example = `  hexrd rollback OPENAI_API_KEY

@@ -2086,8 +2086,10 @@ type VersionMeta struct {
 	Brokered      bool                   `protobuf:"varint,9,opt,name=brokered,proto3" json:"brokered,omitempty"`                    // never readable: for brokers alone
 	Role          *CloudRole             `protobuf:"bytes,10,opt,name=role,proto3" json:"role,omitempty"`                            // set: it has no value, and agents get tokens for it
 	Canary        Canary                 `protobuf:"varint,11,opt,name=canary,proto3,enum=hexr.fsm.v1.Canary" json:"canary,omitempty"`
-	Object        bool                   `protobuf:"varint,12,opt,name=object,proto3" json:"object,omitempty"`                                   // the value is a JSON object of fields
-	BindingDigest []byte                 `protobuf:"bytes,13,opt,name=binding_digest,json=bindingDigest,proto3" json:"binding_digest,omitempty"` // of the binding that it had while it was current; empty: none, or unknown
+	Object        bool                   `protobuf:"varint,12,opt,name=object,proto3" json:"object,omitempty"`                                         // the value is a JSON object of fields
+	BindingDigest []byte                 `protobuf:"bytes,13,opt,name=binding_digest,json=bindingDigest,proto3" json:"binding_digest,omitempty"`       // of the binding that it had while it was current; empty: none, or unknown
+	PutExpiresAt  *int64                 `protobuf:"varint,14,opt,name=put_expires_at,json=putExpiresAt,proto3,oneof" json:"put_expires_at,omitempty"` // expires_at before a rotation's grace period shortened it
+	Withdrawn     bool                   `protobuf:"varint,15,opt,name=withdrawn,proto3" json:"withdrawn,omitempty"`                                   // a caller destroyed it, which unlike a rotation ends its running uses
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2211,6 +2213,20 @@ func (x *VersionMeta) GetBindingDigest() []byte {
 		return x.BindingDigest
 	}
 	return nil
+}
+
+func (x *VersionMeta) GetPutExpiresAt() int64 {
+	if x != nil && x.PutExpiresAt != nil {
+		return *x.PutExpiresAt
+	}
+	return 0
+}
+
+func (x *VersionMeta) GetWithdrawn() bool {
+	if x != nil {
+		return x.Withdrawn
+	}
+	return false
 }
 
 type Labels struct {
@@ -3491,7 +3507,7 @@ const file_fsm_fsmpb_state_proto_rawDesc = "" +
 	"\apending\x18\x04 \x01(\x04R\apending\x12\x12\n" +
 	"\x04base\x18\x05 \x01(\x04R\x04base\x12%\n" +
 	"\x0eby_provisioner\x18\x06 \x01(\bR\rbyProvisioner\x12\x14\n" +
-	"\x05grace\x18\a \x01(\x03R\x05grace\"\x9e\x03\n" +
+	"\x05grace\x18\a \x01(\x03R\x05grace\"\xfa\x03\n" +
 	"\vVersionMeta\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\x12\x1d\n" +
 	"\n" +
@@ -3508,7 +3524,10 @@ const file_fsm_fsmpb_state_proto_rawDesc = "" +
 	" \x01(\v2\x16.hexr.fsm.v1.CloudRoleR\x04role\x12+\n" +
 	"\x06canary\x18\v \x01(\x0e2\x13.hexr.fsm.v1.CanaryR\x06canary\x12\x16\n" +
 	"\x06object\x18\f \x01(\bR\x06object\x12%\n" +
-	"\x0ebinding_digest\x18\r \x01(\fR\rbindingDigest\"|\n" +
+	"\x0ebinding_digest\x18\r \x01(\fR\rbindingDigest\x12)\n" +
+	"\x0eput_expires_at\x18\x0e \x01(\x03H\x00R\fputExpiresAt\x88\x01\x01\x12\x1c\n" +
+	"\twithdrawn\x18\x0f \x01(\bR\twithdrawnB\x11\n" +
+	"\x0f_put_expires_at\"|\n" +
 	"\x06Labels\x127\n" +
 	"\x06labels\x18\x01 \x03(\v2\x1f.hexr.fsm.v1.Labels.LabelsEntryR\x06labels\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
@@ -3741,6 +3760,7 @@ func file_fsm_fsmpb_state_proto_init() {
 	if File_fsm_fsmpb_state_proto != nil {
 		return
 	}
+	file_fsm_fsmpb_state_proto_msgTypes[17].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

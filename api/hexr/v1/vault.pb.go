@@ -1914,7 +1914,7 @@ type RollbackResponse struct {
 	Scope    string                 `protobuf:"bytes,3,opt,name=scope,proto3" json:"scope,omitempty"`
 	Replayed bool                   `protobuf:"varint,4,opt,name=replayed,proto3" json:"replayed,omitempty"`
 	Restored uint64                 `protobuf:"varint,5,opt,name=restored,proto3" json:"restored,omitempty"` // the version that was copied
-	// When the new version is destroyed: the old one had a lifetime, or was in a rotation's grace period. Unset: never.
+	// When the new version is destroyed, if the old one was put with a lifetime. Unset: never.
 	ExpiresAt     *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`
 	Binding       *Binding               `protobuf:"bytes,7,opt,name=binding,proto3" json:"binding,omitempty"`
 	unknownFields protoimpl.UnknownFields
