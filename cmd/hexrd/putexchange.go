@@ -77,6 +77,9 @@ func readClientSecret(cmd *cobra.Command) (string, error) {
 // putClientSecret replaces only the client secret of a grant, so it refuses the flags that describe a value or a binding.
 func putClientSecret(cmd *cobra.Command, path string) error {
 	secret, err := readClientSecret(cmd)
+	if err == nil && cmd.Flag("client-secret-file").Value.String() != "/dev/stdin" && hasPipedInput(cmd) {
+		err = errors.New("without --broker, --client-secret-file takes no value on standard input: to store a new refresh token, repeat all the original flags")
+	}
 	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
 		if f.Changed && !slices.Contains([]string{"client-secret-file", "scope", "agent", "tenant"}, f.Name) {
 			err = fmt.Errorf("without --broker, --client-secret-file replaces only the client secret of a stored grant: remove --%s", f.Name)
@@ -94,6 +97,7 @@ func putClientSecret(cmd *cobra.Command, path string) error {
 		if err != nil {
 			return err
 		}
-		return outputOf(cmd).one(resp, "%s: replaced the client secret in %s, brokered for %s", resp.GetPath(), resp.GetScope(), targets.Text(resp.GetBinding(), " and "))
+		return outputOf(cmd).one(resp, "%s: replaced the client secret in %s, brokered for %s. Brokers may take a minute to retry",
+			resp.GetPath(), resp.GetScope(), targets.Text(resp.GetBinding(), " and "))
 	})
 }

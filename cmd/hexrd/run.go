@@ -129,6 +129,9 @@ func openAccess(ctx context.Context, cmd *cobra.Command, who caller.Caller, want
 	}
 	wanted.DevDir, wanted.Broker = who.DevDir, cmp.Or(wanted.Broker, os.Getenv(program.BrokerEnv))
 	wanted.Log = cmd.ErrOrStderr()
+	if !who.Inherited() {
+		program.LeaveOuterRun()
+	}
 	if files != nil {
 		if err := files.Import(ctx, importer.Dev{Dir: who.DevDir, Proxy: wanted.Proxy, Dial: who.Dial, Log: wanted.Log}); err != nil {
 			return launch.Prepared{}, err

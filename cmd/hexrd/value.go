@@ -9,6 +9,7 @@ import (
 	"regexp"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/sys/unix"
 	"golang.org/x/term"
 
 	"github.com/hexrdev/hexrd/client"
@@ -80,4 +81,18 @@ func doubtAbout(value []byte) string {
 		return "has spaces or blank lines around it"
 	}
 	return ""
+}
+
+// hasPipedInput consumes a byte of standard input. It waits only a second, because ssh and CI runners leave an unused pipe open.
+func hasPipedInput(cmd *cobra.Command) bool {
+	if f, ok := cmd.InOrStdin().(*os.File); ok {
+		if term.IsTerminal(int(f.Fd())) {
+			return false
+		}
+		if ready, _ := unix.Poll([]unix.PollFd{{Fd: int32(f.Fd()), Events: unix.POLLIN}}, 1000); ready <= 0 {
+			return false
+		}
+	}
+	n, _ := cmd.InOrStdin().Read(make([]byte, 1))
+	return n > 0
 }

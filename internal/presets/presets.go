@@ -14,16 +14,16 @@ import (
 
 // Service is an entry of presets.yaml, which explains the fields. The zero value is an unknown service.
 type Service struct {
-	Name, Shared, Source                string
+	Name, Shared, Pages, Source         string
 	Keys, Aliases, Domains, Unversioned []string
 	Servers, Links                      []string
 	Base                                struct {
 		Variables []string
 		Path      string
 	}
-	Targets     targets
-	Git, Hosted bool
-	Bypasses    []struct {
+	Targets, Hosted targets
+	Git             bool
+	Bypasses        []struct {
 		Call, Unless, Advice string
 		EvenProxy            bool `yaml:"even-proxy"`
 	}

@@ -10,7 +10,8 @@
 #
 #   servers      variables that name another server, besides those of base and those named after a key, such as GL_HOST for GL_TOKEN
 #   links        variables that are named like that, but hold the address of a web page
-#   hosted       a server of your own has the same paths as the targets
+#   pages        the domain of its users' web pages, which are no other servers
+#   hosted       the targets at a server of your own, without its host
 #   domains      each customer has a host in one of them, so only an import with a base URL binds the key
 #   shared       a variable that clients prefer to the key's own, but that may hold another product's key
 #   unversioned  endpoints to which the broker adds the first target's path, if a request lacks it
@@ -149,6 +150,8 @@
     - {to: api.github.com}
     - {to: github.com, basic: x-access-token}
     - {to: uploads.github.com}
+  hosted: [{to: /api}, {basic: x-access-token}]
+  pages: github.io
   git: true
   source: npm @octokit/rest 22.0.1, in its packages endpoint, auth-token and plugin-rest-endpoint-methods
 
@@ -156,11 +159,12 @@
   keys: [GITLAB_TOKEN]
   aliases: [GITLAB_PERSONAL_ACCESS_TOKEN, GITLAB_PRIVATE_TOKEN, GITLAB_ACCESS_TOKEN, GL_TOKEN]
   servers: [CI_SERVER_URL, CI_API_V4_URL]
-  hosted: true
-  targets:
+  pages: gitlab.io
+  targets: &gitlab
     - {to: gitlab.com/api/v4, header: PRIVATE-TOKEN}
     - {to: gitlab.com/api/graphql}
     - {to: gitlab.com, basic: oauth2, methods: [GET, POST]}
+  hosted: *gitlab
   git: true
   source: PyPI python-gitlab 9.1.0, client.py; docs.gitlab.com/user/profile/personal_access_tokens
 

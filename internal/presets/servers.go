@@ -18,6 +18,7 @@ func (s Service) Owns(host string) bool {
 
 var (
 	keyName     = regexp.MustCompile(`^(\w+?)(_API|_ACCESS|_PERSONAL_ACCESS)?_(KEY|TOKEN)$`)
+	scpAddress  = regexp.MustCompile(`^[\w.-]+@([\w.-]+):.*`) // git@github.com:acme/web.git
 	apiSuffixes = []string{"_BASE_URL", "_API_BASE", "_API_URL", "_ENDPOINT"}
 	// These show that a known service's key is for another server, but not that an unknown key is for an HTTP API.
 	serverSuffixes = []string{"_API_BASE_URL", "_API_ENDPOINT", "_ENDPOINT_URL", "_API_HOST", "_SERVER_URL", "_URL", "_URI", "_HOST", "_HOSTNAME"}
@@ -51,11 +52,15 @@ func (s Service) OtherServer(getenv func(string) string) string {
 			continue
 		}
 		u, err := url.Parse(strings.ToLower(ServerURL(getenv(name))))
-		if err != nil || u.Host != "" && !s.Owns(strings.TrimPrefix(strings.TrimSuffix(u.Host, ":443"), "www.")) {
+		if err != nil || u.Host != "" && !s.isPage(u.Host) && !s.Owns(strings.TrimPrefix(strings.TrimSuffix(u.Host, ":443"), "www.")) {
 			return name
 		}
 	}
 	return ""
+}
+
+func (s Service) isPage(host string) bool {
+	return s.Pages != "" && strings.HasSuffix(host, "."+s.Pages)
 }
 
 // ServerURL returns the value of a server variable as a URL. Variables such as GH_HOST have no scheme.
@@ -63,7 +68,7 @@ func ServerURL(value string) string {
 	if value == "" || strings.Contains(value, "://") {
 		return value
 	}
-	return "https://" + value
+	return "https://" + scpAddress.ReplaceAllString(value, "$1")
 }
 
 // Misdirected returns an error if a key is bound to a public service while a variable names another server for it.
@@ -73,7 +78,7 @@ func Misdirected(b *hexrv1.Binding, sources ...func(string) string) error {
 	for _, getenv := range sources {
 		if name := s.OtherServer(getenv); name != "" {
 			return fmt.Errorf("is bound to %s, but %s names another server. If the key is for that server, put it again with "+
-				"`--broker custom --to URL` or `--broker none`; otherwise unset %[2]s", s.Targets[0].GetHost(), name)
+				"`--broker custom --to URL` or `--broker none`; otherwise unset %[2]s, or `hexrd delete` it if it is stored", s.Targets[0].GetHost(), name)
 		}
 	}
 	return nil

@@ -70,6 +70,7 @@ func (p *provider) testNewClientSecret(t *testing.T) {
 	p.write(t, "old-secret", p.secret("expired-client-secret"))
 	p.shell(t, putGrant+"--client-id post --client-auth post --client-secret-file old-secret")
 	p.shell(t, "! "+replace+" --token-url https://other.test/token", "remove --token-url")
+	p.shell(t, "! "+replace+" < refresh-token", "takes no value")
 	p.shell(t, replace+"; "+callMCP, "replaced the client secret", `"sub":"ann"`)
 }
 

@@ -35,12 +35,12 @@ const (
 var importStories = map[string][]importStep{
 	"table": {
 		{
-			importedKey + "TAVILY_API_KEY=tvly-real-key\nACME_KEY=acme-real-key\nDATABASE_URL=postgres://a:b@db\nPORT=80\n", "import",
+			importedKey + "TAVILY_API_KEY=tvly-real-key\nACME_API_KEY=acme-real-key\nDATABASE_URL=postgres://a:b@db\nPORT=80\n", "import",
 			`hidden from the program sent only to OPENAI_API_KEY https://api.openai.com/v1 .*secret but readable to hide it ` +
-				`ACME_KEY hexrd put ACME_KEY --broker custom --to https://HOST DATABASE_URL \(the broker needs TLS and a full DNS name\) ` +
+				`ACME_API_KEY hexrd put ACME_API_KEY --broker custom --to https://HOST DATABASE_URL \(the broker needs TLS and a full DNS name\) ` +
 				`TAVILY_API_KEY hexrd run --as dev/table --import .env --proxy -- true plain settings PORT .*exit 0`,
 		},
-		{"", "agent list", `ACME_KEY [\d :-]+ secret but readable .* OPENAI_API_KEY [\d :-]+ hidden from the program .* PORT [\d :-]+ plain setting`},
+		{"", "agent list", `ACME_API_KEY [\d :-]+ secret but readable .* OPENAI_API_KEY [\d :-]+ hidden from the program .* PORT [\d :-]+ plain setting`},
 		{"", "import --proxy", `0 added, 1 replaced, 4 unchanged .* TAVILY_API_KEY https://api.tavily.com`},
 		{"", "echo sk-real-other | provisioner put OPENAI_API_KEY; import", `replaced OPENAI_API_KEY hexrd`},
 		{"OPENAI_API_KEY=op://dev/openai/credential", "import; agent describe OPENAI_API_KEY", `op inject -i .env.* exit 2 .* version 3, hidden`},
@@ -101,6 +101,25 @@ var importStories = map[string][]importStep{
 		{`{"MSG": {"pw": "TODO", "note": "new"}}`, "agent import --from json .env --replace", `0 stored, 1 skipped`},
 		{`{"MSG": {"pw": "a-real-password", "note": "TODO"}}`, "agent import --from json .env --replace", `1 stored`},
 		{`{"db": {"pw": "op://a/b/c"}}`, "! agent import --from json .env", `import the real value`},
+	},
+	"skipped": {
+		{importedKey + gatewayURL, "import", `exit 0`},
+		{"OPENAI_API_KEY=your_key_here\nOPENAI_BASE_URL=https://api.openai.com/v1", "import; agent import .env; agent get OPENAI_BASE_URL", `corp.example:8443/v1$`},
+	},
+	"stored": {
+		{gitlabURL, "import", `exit 0`},
+		{gitlabToken, "import --proxy", `program none .* add the stored GITLAB_URL`},
+	},
+	"github": {
+		{"GITHUB_TOKEN=gh-real-token\nGITHUB_URL=git@github.com:me/x.git\nGH_URL=https://me.github.io", "import --proxy", `GITHUB_TOKEN https://api.github.com.* exit 0`},
+		{
+			"GITHUB_TOKEN=gh-real-token\nGITHUB_API_URL=https://git.acme.example/api/v3", "import --allow-host git.acme.example; run printenv GIT_CONFIG_PARAMETERS",
+			`GITHUB_TOKEN https://git.acme.example/api, .* 'http.https://git.acme.example:443.proxy`,
+		},
+	},
+	"nested": {
+		{importedKey + "OUTER=1", `import; run -- "$hexrd" run --as dev/inner -- sh -c 'echo "[$OUTER$OPENAI_API_KEY$OPENAI_BASE_URL]"'`, `\[\]$`},
+		{"", `run --env COPY=OUTER -- "$hexrd" run -- printenv COPY`, `1$`},
 	},
 	"signing": {
 		{"AUTH_SECRET=a-real-secret\nJWT_KEY=a-real-key\nJWT_BASE_URL=https://id.example", "import", `AUTH_SECRET \(the program may need[^)]*\) .* JWT_KEY \(the program may need`},

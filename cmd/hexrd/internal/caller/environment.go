@@ -40,6 +40,12 @@ func absolute(file string) string {
 	return cmp.Or(abs, file)
 }
 
+// Inherited reports whether the caller has the identity that this process's environment names.
+func (c Caller) Inherited() bool {
+	shell := client.Config{}.WithEnvironment()
+	return c.client.Socket == shell.Socket && absolute(c.client.CertFile) == absolute(shell.CertFile) && c.client.TokenFile == shell.TokenFile
+}
+
 // Environment returns the whole environment of a child that calls the cluster as c does. The variables of set win.
 func (c Caller) Environment(set map[string]string) []string { return c.environment(set, nil) }
 

@@ -7,8 +7,9 @@ import (
 
 // sample matches whole values. Its words need separators, so that a random key does not match by chance.
 var sample = regexp.MustCompile(`(?i)^([a-z\d]{1,10}[_ -]){0,3}(` + strings.Join([]string{
-	`<[\w .'-]+>|\[[\w -]*(your|key|token|secret|password|redacted)[\w -]*\]`,
-	`(your|insert|paste|enter|replace)[_ -].*(key|token|secret|password|here)|your[_-][a-z_-]+|your(api)?(key|token|secret|password)(here)?`,
+	`<[\w .,:/()'-]*[\w.)]>|\{\{? ?[a-z_. -]+\}\}?|(?-i:\$[A-Z]+_[A-Z_]+)|\[[\w -]*(your|key|token|secret|password|redacted)[\w -]*\]`,
+	`(your|insert|paste|enter|replace)[_ -].*(key|token|secret|password|here)|your[_-][a-z_-]+\d?|your[a-z]{0,12}(key|token|secret|password)(here)?`,
+	`api[_ -]?(key|token)|(my|dummy|example|sample|fake|placeholder)[_ -](key|token)`,
 	`(key|token|secret|password)[_ -](goes[_ -])?here`,
 	`(change|replace|fill)[_ -]?(me|this)([_ -][a-z]+)*|placeholder|redacted`,
 	`x{3}[x_-]*|[\w-]*(\.\.\.|…|\*{3,}|•+)\w{0,4}`,

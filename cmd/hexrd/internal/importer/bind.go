@@ -172,10 +172,20 @@ func (p planner) bindNew(v dotenv.Variable) (_ *hexrv1.Binding, advice string) {
 		return nil, "add " + service.Base.Variables[0] + " to the file, then: " + p.command(p.Proxy)
 	case service.OtherServer(os.Getenv) != "":
 		return nil, "move " + service.OtherServer(os.Getenv) + " from your shell to the file, then: " + p.command(p.Proxy)
+	case service.OtherServer(p.stays) != "":
+		return nil, "add the stored " + service.OtherServer(p.stays) + " to the file, then: " + p.command(p.Proxy)
 	case !p.Proxy && (len(service.Base.Variables) == 0 || slices.Contains(service.Aliases, v.Name)): // its readers know no base URL
 		return nil, p.command(true)
 	}
 	return service.Binding(), ""
+}
+
+// stays returns the value of a stored variable that the file does not replace.
+func (p planner) stays(name string) string {
+	if _, replaced := p.env.Lookup(name); replaced {
+		return ""
+	}
+	return p.kept.Plain[name]
 }
 
 // bindEndpoint binds a new key to the server in the file's variable base.

@@ -18,9 +18,9 @@ func endpointBinding(service presets.Service, base string) *hexrv1.Binding {
 	if err != nil || !targets.IsHost(t.GetHost()) {
 		return nil
 	}
-	if service.Hosted {
+	if service.Hosted != nil && !strings.HasPrefix(t.GetHost(), "api.") { // such a host has only the API, at its root
 		root, _, _ := strings.Cut(t.GetPrefix()+"/", "/api/")
-		b := proto.CloneOf(&hexrv1.Binding{Targets: service.Targets})
+		b := proto.CloneOf(&hexrv1.Binding{Targets: service.Hosted})
 		for _, own := range b.GetTargets() {
 			own.Host, own.Port, own.Prefix = t.GetHost(), t.GetPort(), strings.TrimSuffix(root, "/")+own.GetPrefix()
 		}

@@ -47,7 +47,27 @@ func (p *Plan) check(ctx context.Context, c *client.Client, found survey) error 
 			}
 		}
 	}
+	p.keepServers()
 	return p.rehearse(ctx, c, found)
+}
+
+// keepServers skips the server variables beside a skipped sample. Otherwise a program would send the stored key to the template's server.
+func (p *Plan) keepServers() {
+	for _, key := range p.Entries {
+		if key.Skipped != sampleSkipped {
+			continue
+		}
+		name := key.Path[len(p.folder(key)):]
+		service, known := presets.Of(name)
+		if !known {
+			service.Keys = []string{name}
+		}
+		for _, variable := range service.ServerVariables() {
+			if e := p.find(p.folder(key) + variable); e != nil && !e.Unchanged {
+				e.Skipped = "the stored " + name + " stays, and may be for another server. To change the server, use `hexrd put`"
+			}
+		}
+	}
 }
 
 // holds reports whether a lasting secret has that value. It reads only what the agent has put itself, which is never a canary.

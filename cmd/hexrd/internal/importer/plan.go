@@ -94,13 +94,23 @@ func (p *Plan) Pending() []*Entry {
 
 // Beside returns a function that looks up the source's other variables in an entry's folder.
 func (p *Plan) Beside(e *Entry) func(name string) string {
-	folder := e.Path[:max(len(p.cfg.Prefix), strings.LastIndex(e.Path, "/")+1)]
 	return func(name string) string {
-		if i, ok := slices.BinarySearchFunc(p.Entries, folder+name, func(e *Entry, path string) int { return cmp.Compare(e.Path, path) }); ok {
-			return string(p.Entries[i].Value)
+		if other := p.find(p.folder(e) + name); other != nil {
+			return string(other.Value)
 		}
 		return ""
 	}
+}
+
+func (p *Plan) folder(e *Entry) string {
+	return e.Path[:max(len(p.cfg.Prefix), strings.LastIndex(e.Path, "/")+1)]
+}
+
+func (p *Plan) find(path string) *Entry {
+	if i, ok := slices.BinarySearchFunc(p.Entries, path, func(e *Entry, path string) int { return cmp.Compare(e.Path, path) }); ok {
+		return p.Entries[i]
+	}
+	return nil
 }
 
 // Err returns the errors of all entries.

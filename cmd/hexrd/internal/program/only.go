@@ -16,8 +16,8 @@ import (
 	"github.com/hexrdev/hexrd/internal/presets"
 )
 
-// variablesEnv lists the variables that `hexrd run` has set, separated by commas. A nested run with --only removes them, as when
-// a coding agent starts an MCP server.
+// variablesEnv lists the variables that `hexrd run` has set, separated by commas. A nested run with --only or another identity
+// removes them, as when a coding agent starts an MCP server.
 const variablesEnv = "HEXR_VARIABLES"
 
 var errNotNamed = &client.Error{Code: codes.PermissionDenied, Reason: "OTHER_SECRET",
@@ -51,9 +51,13 @@ func (sel selection) restrict(only []string) error {
 			disinherit(path)
 		}
 	}
-	disinherit(strings.Split(os.Getenv(variablesEnv), ",")...)
-	disinherit(variablesEnv)
+	LeaveOuterRun()
 	return nil
+}
+
+// LeaveOuterRun keeps the program from inheriting the values, placeholders and front of an outer `hexrd run`.
+func LeaveOuterRun() {
+	disinherit(append(strings.Split(os.Getenv(variablesEnv), ","), variablesEnv)...)
 }
 
 // warnOfBaseURLs warns if the program gets a key without the base URL that is stored beside it. Its client would then send

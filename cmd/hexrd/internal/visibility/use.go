@@ -11,10 +11,11 @@ import (
 
 var (
 	localUse = regexp.MustCompile(`(?i)SECRET|PASS(WORD|WD|PHRASE|CODE)|(EN|DE)CRYPT|WEBHOOK|(PRIVATE|PUBLIC|LICENSE|SECURITY)_?KEY|^(APP|AUTH|SECURE_AUTH|LOGGED_IN)_KEYS?$|` +
-		`(^|[\W_])(SIGN(ING|ER|ATURE)?|HMAC|HASH|JW[TKES]|SESSION|COOKIE|[CX]SRF|NONCE|SALT|PEPPER|SEED|MNEMONIC|T?OTP|` + // signs
+		`(^|[\W_])(SIGN(ING|ER|ATURE)?|HMAC|HASH|JW[TKES]|SESSION|COOKIE|[CX]SRF|NONCE|SALT|PEPPER|SEED|MNEMONIC|T?OTP|` +
+		`(FLASK|DJANGO|RAILS|NEXTAUTH|PASETO|TOKEN|CREDS|STORAGE|ACCOUNT|WALLET)_KEY|` + // signs
 		`ENC|CRYPTO?|CIPHER|AES|RSA|FERNET|MASTER|GPG|PGP|SSH|TLS|SSL|VAPID|` + // encrypts
 		`(PG)?PASS|PWD|PIN|VERIFY|VERIFICATION|VALIDATION|SHARED|CRON|INBOUND|INCOMING)([\W_\d]|$)`) // is compared
-	apiKey = regexp.MustCompile(`(?i)_((API)?(KEY|TOKEN)|PAT)(_?\d+)?$`)
+	apiKey = regexp.MustCompile(`(?i)(API_?KEY|_(API)?TOKEN|_PAT)(_?\d+)?$`) // a bare _KEY is as often one that signs
 	// A key that names no service is often the one that the program expects from its own callers.
 	ownKey = regexp.MustCompile(`(?i)^((X|MY|API|APP|AUTH|ACCESS|ADMIN|BEARER|INTERNAL|SERVER|SERVICE|BACKEND|MCP|METRICS)_)+(API)?(KEY|TOKEN)(_?\d+)?$`)
 )
@@ -29,7 +30,10 @@ func MayBeUsedLocally(secret string) bool {
 }
 
 // IsAPIKey reports whether a variable is named like a key that a program only sends to a service. In doubt it says no.
-func IsAPIKey(name string) bool { return apiKey.MatchString(name) && !MayBeUsedLocally(name) }
+func IsAPIKey(name string) bool {
+	_, known := presets.Of(name)
+	return known || apiKey.MatchString(name) && !MayBeUsedLocally(name)
+}
 
 // HidingWarning returns what a user who gives a secret this binding should know, or "".
 func HidingWarning(secret string, b *hexrv1.Binding) string {
