@@ -42,16 +42,18 @@ def start_spire(sh: Shell) -> None:
             f"spire-{machine}",
             f'spire-agent run -config "$HERE/agent.conf" -joinToken {token} -dataDir spire-{machine} -socketPath {socket}',
         )
-        sh.wait_for(f"spire-agent api fetch x509 -socketPath {socket}")
         sh.env[f"ON_{machine.upper()}"] = f"env SPIFFE_ENDPOINT_SOCKET=unix://{socket}"
+    for machine in MACHINES:
+        sh.wait_for(f"spire-agent api fetch x509 -socketPath {machine}.sock")
 
 
 def start_cluster(sh: Shell) -> None:
     for node in NODES:
-        config = f"bind: {sh.env[node.upper()]}\ndata_dir: {node}\nunseal: ['file:{node}.key']\n"
+        config = f"bind: {sh.env[node.upper()]}\ndata_dir: {node}\nunseal: ['file:{sh.directory}/{node}.key']\n"
         (sh.directory / f"{node}.yaml").write_text(config)
     sh.env["HEXR_ADDR"] = sh("echo $N1,$N2,$N3").strip()
     sh.start("n1", "$ON_N1 hexrd start --config n1.yaml")
+    sh.expect("n1", "hexrd init")
     sh("$ON_OPERATOR hexrd init --addr $N1")
     for node in ("n2", "n3"):
         sh(f"$ON_OPERATOR hexrd token create {node} > {node}.token")
