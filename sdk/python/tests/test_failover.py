@@ -372,14 +372,14 @@ def test_a_burst_of_a_thousand(become: Callable[..., str], agent: str, kind: str
     async def burst() -> list[str]:
         async with AsyncVaultClient() as vault:
             await vault.put("K", "v")
-        async with AsyncVaultClient(timeout=180) as vault:
+        async with AsyncVaultClient() as vault:
             return await asyncio.gather(*(vault.get("K") for _ in range(1000)))
 
     def burst_of_threads() -> list[str]:
-        with VaultClient(timeout=180) as vault, ThreadPoolExecutor(100) as threads:
+        with VaultClient() as vault, ThreadPoolExecutor(100) as threads:
             vault.put("K", "v")
             return list(threads.map(lambda _: vault.get("K"), range(1000)))
 
-    began = time.process_time()
+    began = time.monotonic()
     assert (asyncio.run(burst()) if kind == "tasks" else burst_of_threads()) == ["v"] * 1000
-    assert time.process_time() - began < 15  # CPU seconds, so that other load does not count
+    assert time.monotonic() - began < 25  # seconds are enough on a machine that has nothing else to do
