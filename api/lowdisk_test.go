@@ -26,10 +26,10 @@ type smallDisk struct {
 	ballast string
 }
 
-func newSmallDisk(t *testing.T, mib int) *smallDisk {
+func newSmallDisk(t *testing.T) *smallDisk {
 	t.Helper()
 	dir := t.TempDir()
-	testdisk.Mount(t, dir, mib)
+	testdisk.Mount(t, dir, 128)
 	return &smallDisk{t, dir, filepath.Join(dir, "ballast")}
 }
 
@@ -57,7 +57,7 @@ func isLow(err error) bool {
 // TestDiskFillsUp fills a real file system beyond a node's limits, and makes room again.
 func TestDiskFillsUp(t *testing.T) {
 	t.Parallel()
-	disk := newSmallDisk(t, 128)
+	disk := newSmallDisk(t)
 	l := &limited{startNode(t, func(_ string, c *server.Config) { c.DataDir = filepath.Join(disk.dir, "data") }), map[string]*http.Client{}}
 	state := func(want string, percent float64) {
 		t.Helper()
@@ -127,7 +127,7 @@ func TestOneDiskIsLow(t *testing.T) {
 	t.Parallel()
 	disks := map[string]*smallDisk{}
 	cluster := testcluster.Start(t, 3, func(id string, c *server.Config) {
-		disks[id] = newSmallDisk(t, 128)
+		disks[id] = newSmallDisk(t)
 		c.DataDir = filepath.Join(disks[id].dir, "data")
 	})
 	all := cluster.Client(bot)
@@ -177,7 +177,7 @@ func TestOneDiskIsLow(t *testing.T) {
 // TestLoginsOnAFullDisk: callers who must log in first can still do what a full disk allows.
 func TestLoginsOnAFullDisk(t *testing.T) {
 	t.Parallel()
-	disk := newSmallDisk(t, 128)
+	disk := newSmallDisk(t)
 	l := startLogins(t, 1, func(_ string, c *server.Config) { c.DataDir = filepath.Join(disk.dir, "data") })
 	changeSetting(t, l.Cluster, "vault_api", "true")
 	agent := vaultCallerOf(t, l.Cluster, bot)

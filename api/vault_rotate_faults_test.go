@@ -91,7 +91,7 @@ func TestRotatorIsThrottled(t *testing.T) {
 // TestRotationEndsOnALowDisk: the node refuses to renew the lease, but nobody else has taken it.
 func TestRotationEndsOnALowDisk(t *testing.T) {
 	t.Parallel()
-	disk := newSmallDisk(t, 128)
+	disk := newSmallDisk(t)
 	node := startNode(t, func(_ string, c *server.Config) { c.DataDir = filepath.Join(disk.dir, "data") })
 	bot := node.Client(botPath)
 	node.put(bot, "k", "")

@@ -151,8 +151,8 @@ func (s *Session) clientFor(ctx context.Context, node *arena.Node) (*client.Clie
 }
 
 // through is Do with a given client. If c is nil, it records the operation as refused.
-func (s *Session) through(ctx context.Context, r *rand.Rand, c *client.Client, o history.Op) history.Op {
-	return s.record(ctx, r, o, func(ctx context.Context, o *history.Op) error {
+func (s *Session) through(ctx context.Context, r *rand.Rand, c *client.Client, o history.Op) {
+	s.record(ctx, r, o, func(ctx context.Context, o *history.Op) error {
 		if c == nil {
 			return errNoClient
 		}
