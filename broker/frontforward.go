@@ -24,7 +24,7 @@ func (f *Front) forward(w http.ResponseWriter, r *http.Request, path string) {
 		writeError(w, badURL("the URL is not valid: use the base URL in this program's environment"))
 		return
 	}
-	// net/url encodes a path anew if it has a character such as |. That is harmless, unless it also turns a %2F into a slash.
+	// net/url encodes a path again if it has a character such as |. That is harmless, unless it also turns a %2F into a slash.
 	if to.EscapedPath() != path && strings.Contains(path, "%") {
 		writeError(w, errRawPath)
 		return
