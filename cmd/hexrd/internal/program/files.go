@@ -36,11 +36,15 @@ type Files struct {
 	required bool                   // a secret that is missing at first is an error
 	made     map[string]os.FileInfo // the files that were written
 	scopes   map[string]string      // with several roles: the scope in which they share each path
+	onDisk   []string               // the files that may not be in memory
 	silence  time.Duration          // filesSilence, but for tests
 }
 
 // ParseFiles reads FILE=PATH: FILE gets the value of the secret at PATH. It is an absolute path on a file system in memory.
-func ParseFiles(args []string) (*Files, error) {
+// Systems without one, such as macOS, accept any directory, and Keep warns of it.
+func ParseFiles(args []string) (*Files, error) { return parseFiles(args, process.InMemory) }
+
+func parseFiles(args []string, isInMemory func(dir string) (bool, error)) (*Files, error) {
 	f := &Files{byPath: map[string][]string{}, first: make(chan struct{}), made: map[string]os.FileInfo{}, silence: filesSilence}
 	named := map[string]bool{}
 	for _, arg := range args {
@@ -53,7 +57,9 @@ func ParseFiles(args []string) (*Files, error) {
 		}
 		named[file] = true
 		dir := filepath.Dir(file)
-		if inMemory, err := process.InMemory(dir); err != nil {
+		if inMemory, err := isInMemory(dir); errors.Is(err, errors.ErrUnsupported) {
+			f.onDisk = append(f.onDisk, file)
+		} else if err != nil {
 			return nil, usageError(fmt.Errorf("%s: %w", dir, err))
 		} else if !inMemory {
 			return nil, usageError(fmt.Errorf("%s is on a disk, where deleted data can be recovered: use a tmpfs, such as /run or /dev/shm", dir))
@@ -85,6 +91,10 @@ func (f *Files) start(ctx context.Context, life *lifetime, c *client.Client, log
 // been written once. Later errors, such as a block or a rate limit, may be temporary, so it retries while the program runs on.
 func (f *Files) Keep(ctx context.Context, c *client.Client, log io.Writer) error {
 	f.client, f.log = c, log
+	if len(f.onDisk) > 0 {
+		_, _ = fmt.Fprintf(log, "hexrd: warning: hexrd cannot keep %s in memory on this system. Unless you use a RAM disk, "+
+			"the value is written to disk, where backups can copy it and deleted data can be recovered\n", ShortList(f.onDisk))
+	}
 	for {
 		f.read = false
 		err := f.watch(ctx)

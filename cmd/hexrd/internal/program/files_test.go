@@ -142,6 +142,27 @@ func TestFilesTellOfAnOutage(t *testing.T) {
 	testcluster.Until(t, "the user to hear of it", func() bool { return strings.Contains(log.String(), "no node answers") })
 }
 
+// TestFilesWarnOfADisk: macOS has no tmpfs.
+func TestFilesWarnOfADisk(t *testing.T) {
+	t.Parallel()
+	agent := testcluster.Start(t, 1).Client("/agent/acme/bot/main")
+	if _, err := agent.Put(t.Context(), "key", []byte("one"), client.PutOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	life := newLifetime(t.Context())
+	defer life.close()
+	for _, unsupported := range []error{nil, errors.ErrUnsupported} {
+		file, log := filepath.Join(t.TempDir(), "key"), &testcluster.Buffer{}
+		files, err := parseFiles([]string{file + "=key"}, func(string) (bool, error) { return unsupported == nil, unsupported })
+		if err == nil {
+			err = files.start(t.Context(), life, agent, log)
+		}
+		if warned := strings.Contains(log.String(), "cannot keep "+file+" in memory"); err != nil || warned != (unsupported != nil) {
+			t.Errorf("%v: %q, %v", unsupported, log.String(), err)
+		}
+	}
+}
+
 func memoryDir(t *testing.T) string {
 	t.Helper()
 	dir, err := os.MkdirTemp("/dev/shm", "hexrd-files-")
