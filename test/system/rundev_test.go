@@ -181,7 +181,7 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 		{"undone", "$0 run $0 describe A", "version  2, destroyed"},
 		{"undone", "$0 run --import .env env", "\nA=2\n"},
 		{"undone", "echo A= >.env; $0 run --import .env true", "A is now empty"},
-		{"own", "echo OWN CA >own.pem; REQUESTS_CA_BUNDLE=own.pem $0 run --proxy sh -c 'cat $REQUESTS_CA_BUNDLE'", "OWN CA\n\n-----BEGIN"},
+		{"own", "cp $XDG_STATE_HOME/hexrd-dev/ca.pem own.pem; REQUESTS_CA_BUNDLE=own.pem $0 run --proxy sh -c 'diff own.pem $REQUESTS_CA_BUNDLE' | cut -c1 | uniq | tail -n +2 | xargs echo changes:", "changes: >\n"},
 		{"own", "HTTPS_PROXY=http://corp $0 run --proxy true", "your existing HTTPS_PROXY"},
 		{"declared", `echo '@hexr_agent("a", tenant="acme")' >a.py; $0 run sh -c "$0 whoami" a.py`, "/agent/acme/a/main"},
 		{"declared", `echo A=1 >.env; $0 run true a.py`, "hexrd run --as acme/a --import FILE"},

@@ -7,12 +7,13 @@ import (
 	"sync"
 )
 
-// lifetime holds what lasts as long as a program runs: the goroutines that work beside it, and a private folder.
+// lifetime holds what lasts as long as a program runs: the goroutines that work beside it, and its folders.
 type lifetime struct {
 	ctx   context.Context
 	end   context.CancelFunc
 	tasks sync.WaitGroup
 	dir   string // empty until something needs it
+	cas   *caDir // nil until something needs it
 }
 
 // newLifetime keeps the values of ctx, but does not end with it.
@@ -45,10 +46,23 @@ func (l *lifetime) privateDir() (_ string, err error) {
 	return l.dir, err
 }
 
-// close ends the goroutines, waits for them, and removes the folder.
+// certificateDir returns the directory for CA files. Without a usable home directory, as in many containers, it is privateDir.
+func (l *lifetime) certificateDir() (_ string, err error) {
+	if l.cas == nil {
+		if l.cas, err = openCADir(); err != nil {
+			return l.privateDir()
+		}
+	}
+	return l.cas.path, nil
+}
+
+// close ends the goroutines, waits for them, and removes the folders.
 func (l *lifetime) close() {
 	l.end()
 	l.tasks.Wait()
+	if l.cas != nil {
+		l.cas.close()
+	}
 	if l.dir != "" {
 		_ = os.RemoveAll(l.dir)
 	}

@@ -17,8 +17,8 @@ import (
 const gitCAEnv = "GIT_SSL_CAINFO"
 
 // caVariables name a file with all CAs that a program trusts. Each belongs to some libraries: OpenSSL and
-// Go, Python's requests, curl, git, AWS's tools, Node.
-var caVariables = []string{"SSL_CERT_FILE", "REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE", gitCAEnv, "AWS_CA_BUNDLE", "NODE_EXTRA_CA_CERTS"}
+// Go, Python's requests, curl, git, AWS's tools, Node, httplib2.
+var caVariables = []string{"SSL_CERT_FILE", "REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE", gitCAEnv, "AWS_CA_BUNDLE", "NODE_EXTRA_CA_CERTS", "HTTPLIB2_CA_CERTS"}
 
 // systemCAs are the places of the system's own CAs, by distribution.
 var systemCAs = []string{
@@ -62,12 +62,12 @@ func hostPort(t *hexrv1.Target) string {
 
 // writeCAs writes the file for one of caVariables, and returns its path.
 func (f *front) writeCAs(name string) (string, error) {
-	dir, err := f.life.privateDir()
+	dir, err := f.life.certificateDir()
 	if err != nil {
 		return "", err
 	}
 	file := filepath.Join(dir, name+".pem")
-	if err := os.WriteFile(file, slices.Concat(f.trustedBefore(name), []byte("\n"), f.Tunnels.Certificate()), 0o600); err != nil {
+	if err := os.WriteFile(file, slices.Concat(f.trustedBefore(name), f.Tunnels.Certificate()), 0o600); err != nil {
 		return "", fmt.Errorf("write the proxy's CA: %w", err)
 	}
 	return file, nil
@@ -78,9 +78,13 @@ func (f *front) given(name string) string { return cmp.Or(f.vars[name], os.Geten
 
 // trustedBefore returns the CAs that the readers of a variable would trust without the proxy.
 func (f *front) trustedBefore(name string) []byte {
-	for _, file := range append([]string{f.given(name), f.given("SSL_CERT_FILE")}, systemCAs...) {
-		if pem, err := textfile.ReadRegular(file); err == nil {
-			return pem
+	for i, file := range append([]string{f.given(name), f.given("SSL_CERT_FILE")}, systemCAs...) {
+		if text, err := textfile.ReadRegular(file); err == nil {
+			certificates := certificatesIn(text)
+			if i == 0 && certificates == nil {
+				f.say("the file in %s has no PEM certificates, so hexrd copies nothing from it", name)
+			}
+			return certificates
 		}
 	}
 	return nil
