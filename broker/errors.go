@@ -11,10 +11,11 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/tap"
 )
 
 // errorHeader carries the reason of our own errors, so that nobody takes them for the service's.
-const errorHeader = "Hexr-Broker"
+const errorHeader = tap.ErrorHeader
 
 // writeError answers with an error in the JSON of the nodes' API. The message names the broker, because a service's client shows
 // it as the service's own.

@@ -128,7 +128,8 @@ func (f *Front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	r.Header.Del("Origin") // of a WebSocket library that made it from the base URL
-	f.forward(w, r, useDefault(r, path))
+	path = useDefault(r, path)
+	f.cfg.Tunnels.observe(w, r, path, func(w http.ResponseWriter, r *http.Request) { f.forward(w, r, path) })
 }
 
 func (f *Front) isKey(key string) bool {

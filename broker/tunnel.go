@@ -21,12 +21,14 @@ type Tunnels struct {
 	ca         *tunnelCA
 	hosts      map[string]bool // HOST:PORT whose requests the front reads
 	denyOthers bool
+	direct     *http.Transport // for requests that need no broker
+	observer   *observer       // may be nil
 }
 
 // NewTunnels reads requests to these services (HOST:PORT), and lets through what goes elsewhere, unless
 // others are denied.
 func NewTunnels(services []string, denyOthers bool) (*Tunnels, error) {
-	t := &Tunnels{hosts: map[string]bool{}, denyOthers: denyOthers}
+	t := &Tunnels{hosts: map[string]bool{}, denyOthers: denyOthers, direct: directly}
 	names := []string{"invalid"} // no host has it; with no name at all, the CA could sign for any
 	for _, s := range services {
 		t.hosts[s] = true
@@ -38,8 +40,8 @@ func NewTunnels(services []string, denyOthers bool) (*Tunnels, error) {
 	return t, err
 }
 
-// Certificate of the CA that programs have to trust, as PEM. It can sign only for the services and 127.0.0.1, and its
-// key never leaves this process.
+// Certificate of the CA that programs have to trust, as PEM. That of NewTunnels can sign only for the services and 127.0.0.1.
+// Its key never leaves this process.
 func (t *Tunnels) Certificate() []byte { return t.ca.pem }
 
 var (
@@ -58,23 +60,37 @@ func (f *Front) tunnel(w http.ResponseWriter, r *http.Request) {
 	case !f.isKey(proxyPassword(r)):
 		w.Header().Set("Proxy-Authenticate", `Basic realm="hexrd run"`)
 		w.WriteHeader(http.StatusProxyAuthRequired)
+	case t.observer != nil:
+		closed := t.observer.Connect(to)
+		closed(f.observeTunnel(r.Context(), w, to))
 	case t.hosts[to]:
 		if conn := accept(w, established); conn != nil {
-			f.serveTunnel(r.Context(), conn, to)
+			f.serveTunnel(r.Context(), t.secure(conn, to), to)
 		}
 	case t.denyOthers:
 		writeError(w, errOtherHost)
 	default:
-		other, err := anywhere.dial(r.Context(), "tcp", to)
-		if err != nil {
-			writeError(w, errOtherDown)
-			return
-		}
-		if conn := accept(w, established); conn != nil {
-			join(r.Context(), conn, other)
-		}
-		_ = other.Close()
+		t.pass(r.Context(), w, to)
 	}
+}
+
+// pass connects the program to a host, and reads nothing.
+func (t *Tunnels) pass(ctx context.Context, w http.ResponseWriter, to string) {
+	other, err := t.direct.DialContext(ctx, "tcp", to)
+	if err != nil {
+		writeError(w, errOtherDown)
+		return
+	}
+	if conn := accept(w, established); conn != nil {
+		join(ctx, conn, other)
+	}
+	_ = other.Close()
+}
+
+// secure answers the program's TLS as the host would.
+func (t *Tunnels) secure(conn net.Conn, to string) *tls.Conn {
+	name, _, _ := strings.Cut(to, ":")
+	return tls.Server(conn, t.ca.config(name))
 }
 
 func proxyPassword(r *http.Request) string {
@@ -143,14 +159,12 @@ const challengeHeader = "Hexr-Challenge"
 
 // serveTunnel reads the requests of a tunnel to a service. Those that name a secret go to the broker. All
 // others go on as the program sent them.
-func (f *Front) serveTunnel(ctx context.Context, conn net.Conn, to string) {
-	name, _, _ := strings.Cut(to, ":")
+func (f *Front) serveTunnel(ctx context.Context, conn *tls.Conn, to string) {
 	host := strings.TrimSuffix(to, ":443")
-	l := &oneConn{conn: tls.Server(conn, f.cfg.Tunnels.ca.config(name)), closed: make(chan struct{})}
-	_ = serve(ctx, l, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	answer := func(w http.ResponseWriter, r *http.Request) {
 		challenge := r.Header.Get(challengeHeader) != "" && r.Header.Get("Authorization") == ""
 		r.Header.Del(challengeHeader)
-		switch hasPlaceholder := len(secretsOf(r)) > 0; {
+		switch hasPlaceholder := f.cfg.Tunnels.hosts[to] && len(secretsOf(r)) > 0; {
 		case strings.TrimSuffix(strings.ToLower(r.Host), ":443") != host:
 			writeError(w, errHostDiffers)
 		case hasPlaceholder && fromOtherOrigin(r, "https://"+r.Host): // the browser gave the proxy's password, and placeholders can be guessed
@@ -164,11 +178,14 @@ func (f *Front) serveTunnel(ctx context.Context, conn net.Conn, to string) {
 				Rewrite: func(p *httputil.ProxyRequest) {
 					p.Out.URL.Scheme, p.Out.URL.Host, p.Out.URL.RawQuery, p.Out.Host = "https", host, p.In.URL.RawQuery, host
 				},
-				Transport: directly, FlushInterval: -1, ErrorLog: noLog,
+				Transport: f.cfg.Tunnels.direct, FlushInterval: -1, ErrorLog: noLog,
 				ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) { writeError(w, errOtherDown) },
 			}
 			direct.ServeHTTP(w, r)
 		}
+	}
+	_ = serve(ctx, &oneConn{conn: conn, closed: make(chan struct{})}, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		f.cfg.Tunnels.observe(w, r, "/"+to+rawPath(r), answer)
 	}))
 }
 

@@ -25,6 +25,7 @@ const (
 	tunnelLeafLife = 24 * time.Hour            // each handshake has its own
 )
 
+// newTunnelCA makes a CA for these DNS names, or for all if there are none.
 func newTunnelCA(names []string) (*tunnelCA, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {

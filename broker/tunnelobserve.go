@@ -1,0 +1,166 @@
+package broker
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/tap"
+)
+
+// NewObservedTunnels is NewTunnels for `hexrd hide`. The front also reads the requests to every other host that a broker with this
+// Upstream could serve, and shows them to o. Its CA can therefore sign for any name.
+func NewObservedTunnels(services []string, upstream Upstream, o tap.Observer) (*Tunnels, error) {
+	t, err := NewTunnels(services, false)
+	if err != nil {
+		return nil, err
+	}
+	t.observer = &observer{Observer: o, upstream: upstream}
+	t.direct = directly.Clone()
+	t.direct.DialContext = Upstream{ConnectTo: upstream.ConnectTo, Private: anywhere.Private}.dial
+	t.direct.TLSClientConfig = &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: upstream.CAs}
+	t.ca, err = newTunnelCA(nil)
+	return t, err
+}
+
+var (
+	errPinned  = errors.New("a client rejected hexrd's certificate, so it probably pins its CAs")
+	errNotHTTP = errors.New("a client uses gRPC or another protocol than HTTP/1.1")
+	errNoName  = errors.New("a key can be bound only to a full DNS name")
+)
+
+// observer decides which tunnels can be read without breaking the program.
+type observer struct {
+	tap.Observer
+	upstream Upstream
+	hosts    sync.Map // *observedHost by HOST:PORT
+}
+
+type observedHost struct {
+	probe        sync.Once
+	unusable     error // for a broker; set by probe
+	pinned, read atomic.Bool
+}
+
+func (o *observer) host(service string) *observedHost {
+	h, _ := o.hosts.LoadOrStore(service, &observedHost{})
+	return h.(*observedHost)
+}
+
+// obstacle returns why the tunnels to a service must pass unread, or nil.
+func (o *observer) obstacle(ctx context.Context, service string) error {
+	h := o.host(service)
+	h.probe.Do(func() { h.unusable = o.probe(context.WithoutCancel(ctx), service) })
+	if h.pinned.Load() {
+		return errPinned
+	}
+	return h.unusable
+}
+
+// probe connects as a broker would. The program may reach private addresses and trust CAs that a broker does not.
+func (o *observer) probe(ctx context.Context, service string) error {
+	name, _, _ := net.SplitHostPort(service)
+	if !strings.Contains(name, ".") || net.ParseIP(name) != nil {
+		return errNoName
+	}
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	raw, err := o.upstream.dial(ctx, "tcp", service)
+	if err == nil {
+		conn := tls.Client(raw, &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: o.upstream.CAs, ServerName: name})
+		err = conn.HandshakeContext(ctx)
+		_ = conn.Close()
+	}
+	var why *client.Error
+	if err != nil && errors.As(explainUpstream(ctx, err), &why) {
+		return errors.New(why.Message)
+	}
+	return err
+}
+
+// observeTunnel answers a CONNECT, and returns the reason if it could not read the tunnel. It never passes a tunnel to a bound
+// host unread, since a front without an observer would not either.
+func (f *Front) observeTunnel(ctx context.Context, w http.ResponseWriter, to string) (unread error) {
+	t := f.cfg.Tunnels
+	if !t.hosts[to] {
+		if err := t.observer.obstacle(ctx, to); err != nil {
+			t.pass(ctx, w, to)
+			return err
+		}
+	}
+	raw := accept(w, established)
+	if raw == nil {
+		return nil
+	}
+	defer func() { _ = raw.Close() }()
+	conn, hello := peekHello(ctx, raw)
+	if hello == nil {
+		return nil
+	}
+	if !t.hosts[to] && len(hello.SupportedProtos) > 0 && !slices.Contains(hello.SupportedProtos, "http/1.1") {
+		if other, err := t.direct.DialContext(ctx, "tcp", to); err == nil {
+			join(ctx, conn, other)
+		}
+		return errNotHTTP
+	}
+	secured, host := t.secure(conn, to), t.observer.host(to)
+	err := secured.HandshakeContext(ctx)
+	if err == nil {
+		f.serveTunnel(ctx, secured, to)
+	}
+	if errors.Is(err, context.Canceled) || err == nil && host.read.Load() { // some clients verify only after the handshake
+		return nil
+	}
+	host.pinned.Store(true)
+	return errPinned
+}
+
+// peekHello returns a TLS client's first message, or nil, and a connection from which it can be read again.
+func peekHello(ctx context.Context, conn net.Conn) (_ net.Conn, hello *tls.ClientHelloInfo) {
+	var seen bytes.Buffer
+	_ = tls.Server(muteConn{&bufferedConn{conn, io.TeeReader(conn, &seen)}}, &tls.Config{
+		GetConfigForClient: func(h *tls.ClientHelloInfo) (*tls.Config, error) {
+			hello = h
+			return nil, io.EOF
+		},
+	}).HandshakeContext(ctx)
+	return &bufferedConn{conn, io.MultiReader(&seen, conn)}, hello
+}
+
+// muteConn discards what is written to it.
+type muteConn struct{ net.Conn }
+
+func (muteConn) Write(p []byte) (int, error) { return len(p), nil }
+
+// observe passes a request for /HOST[:PORT]/PATH to next, through the observer if there is one. t may be nil.
+func (t *Tunnels) observe(w http.ResponseWriter, r *http.Request, path string, next http.HandlerFunc) {
+	if t == nil || t.observer == nil {
+		next(w, r)
+		return
+	}
+	service, rest, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
+	if !strings.Contains(service, ":") {
+		service += ":443"
+	}
+	t.observer.host(service).read.Store(true)
+	_, err := parseDestination(path + "?" + r.URL.RawQuery)
+	seen := tap.Request{
+		Request: r, Service: service, Path: "/" + rest,
+		Brokered: len(secretsOf(r)) > 0, Refused: err != nil || fromOtherOrigin(r, "https://"+r.Host),
+	}
+	for name := range r.Header {
+		if !plainHeader.MatchString(name) || slices.Contains(keyHeaders, name) {
+			seen.Dropped = append(seen.Dropped, name)
+		}
+	}
+	t.observer.Serve(w, seen, next)
+}

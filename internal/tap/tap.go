@@ -1,0 +1,26 @@
+// Package tap is how a front shows a program's HTTPS traffic to `hexrd hide`.
+package tap
+
+import "net/http"
+
+// ErrorHeader marks a response that comes from the front or the broker, and not from the service.
+const ErrorHeader = "Hexr-Broker"
+
+// Observer is called concurrently.
+type Observer interface {
+	// Connect is called when the program opens a tunnel to a service (HOST:PORT). The front calls closed at its end, with the
+	// reason if it could not read the tunnel.
+	Connect(service string) (closed func(unread error))
+	// Serve must pass the request on to next.
+	Serve(w http.ResponseWriter, r Request, next http.Handler)
+}
+
+// Request is a program's request, and what a broker would do to it.
+type Request struct {
+	*http.Request
+	Service  string   // HOST:PORT
+	Path     string   // at the service, escaped
+	Brokered bool     // it names a hidden secret
+	Dropped  []string // headers that a broker removes, since they may hold other credentials
+	Refused  bool     // a broker would refuse it, whatever the binding
+}
