@@ -76,9 +76,10 @@ test: ## Run every package's tests, the Python tests and the tour
 compile: build
 	$(GO) build -tags hexrdfault -buildvcs=false -o $(HEXRD_TEST_BIN) ./cmd/hexrd
 
+# A package runs up to 18 nodes in one process. With more packages at once, two cores starve them into timeouts.
 .PHONY: test-clusters
 test-clusters: compile
-	$(GO_TEST) -short -p 4 $(filter-out $(LINUX_ONLY),$(CLUSTERS))
+	$(GO_TEST) -short -p 2 $(filter-out $(LINUX_ONLY),$(CLUSTERS))
 
 .PHONY: test-units
 test-units: compile
@@ -101,25 +102,25 @@ test-race: compile ## Run the Go tests of make test under the race detector
 .PHONY: test-release
 test-release: ## Run the slower checks, after make test
 	$(MAKE) jepsen-short SEED=11
-	$(MAKE) wheels
 	$(MAKE) test-long
 	$(MAKE) test-compat
 	$(MAKE) fuzz-short
-	$(MAKE) fuzz-http EXAMPLES=20
-	$(MAKE) test-tlog
 	$(MAKE) test-ui
 	$(MAKE) test-dotenv
 	$(MAKE) test-clients
-	$(MAKE) test-frameworks
 	$(MAKE) test-login
-	$(MAKE) test-vault
 	$(MAKE) test-postgres
-	$(MAKE) test-oauth
 	$(MAKE) deploy-check
-	$(MAKE) test-kubernetes
 
+# Files in test/ add to these.
 .PHONY: test-slow
-test-slow: test-spire ## Run the checks that would take CI past an hour
+test-slow: EXAMPLES = 20
+test-slow: wheels fuzz-http test-tlog test-race-long ## Run the checks that would take CI past an hour
+
+.PHONY: test-race-long
+test-race-long: compile ## Run the long tests of backups, keys and recovery under the race detector
+	CGO_ENABLED=1 $(GO_TEST) -p 1 -race ./test/system ./jepsen/lazyfs \
+		-run '^Test(Drill|Checkpoints|SettingsAndBlocks|ProjectsKeepTheirVariables|RecoverFromALostQuorum|PowerCutsLoseNothing)$$'
 
 .PHONY: wheels
 wheels: ## Build the Python wheels, each with the program hexrd, for Linux and macOS, into bin/wheels

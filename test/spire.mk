@@ -1,6 +1,8 @@
 SPIRE := $(TOOLS)/spire@v1.13.3
 
 # The network namespace has only loopback, so SPIRE reaches nothing outside, and the ports can be fixed.
+test-slow: test-spire
+
 .PHONY: test-spire
 test-spire: build $(VENV)/installed $(SPIRE)/installed ## Run three nodes, a broker and two roles with a real SPIRE (needs Linux, a C compiler, ip and openssl)
 	PATH=$(TOOLS):$(SPIRE):$$PATH PYTHONPATH=$(CURDIR)/test/harness $(BOUND) unshare --map-root-user --net \

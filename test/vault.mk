@@ -1,5 +1,7 @@
 VAULT_CLIENTS := $(TOOLS)/vault-clients
 
+test-slow: test-vault
+
 .PHONY: test-vault
 test-vault: build $(VAULT_CLIENTS)/installed ## Run Vault's own clients against three nodes, and compare with a Vault server (needs micromamba and Node)
 	$(GO) build -C test/vault/goclient -o $(VAULT_CLIENTS)/goclient .
