@@ -9,6 +9,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/fsm/binding"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/internal/pathkey"
 	"github.com/hexrdev/hexrd/seal"
 )
 
@@ -17,11 +18,11 @@ func parseBinding(b *hexrv1.Binding) (*fsmpb.Binding, error) {
 	if b == nil {
 		return nil, nil
 	}
-	parsed := &fsmpb.Binding{Service: b.GetService()}
+	parsed := &fsmpb.Binding{Service: b.GetService(), Lead: b.GetLead()}
 	for _, t := range b.GetTargets() {
 		parsed.Targets = append(parsed.Targets, &fsmpb.Target{
 			Host: t.GetHost(), Port: t.GetPort(), Prefix: t.GetPrefix(), Methods: t.GetMethods(),
-			Place: fsmpb.Target_Place(t.GetPlace()), Name: t.GetName(), Before: t.GetBefore(),
+			Place: fsmpb.Target_Place(t.GetPlace()), Name: t.GetName(), Before: t.GetBefore(), AlsoBearer: t.GetAlsoBearer(),
 			Database: t.GetDatabase(), Scheme: t.GetScheme(), Parameters: t.GetParameters(),
 		})
 	}
@@ -39,7 +40,7 @@ func bindingInfo(b *fsmpb.Binding) *hexrv1.Binding {
 	if b == nil {
 		return nil
 	}
-	info := &hexrv1.Binding{Service: b.GetService()}
+	info := &hexrv1.Binding{Service: b.GetService(), Lead: b.GetLead()}
 	for _, t := range b.GetTargets() {
 		info.Targets = append(info.Targets, targetInfo(t))
 	}
@@ -52,7 +53,7 @@ func bindingInfo(b *fsmpb.Binding) *hexrv1.Binding {
 func targetInfo(t *fsmpb.Target) *hexrv1.Target {
 	return &hexrv1.Target{
 		Host: t.GetHost(), Port: t.GetPort(), Prefix: t.GetPrefix(), Methods: t.GetMethods(),
-		Place: hexrv1.Place(t.GetPlace()), Name: t.GetName(), Before: t.GetBefore(),
+		Place: hexrv1.Place(t.GetPlace()), Name: t.GetName(), Before: t.GetBefore(), AlsoBearer: t.GetAlsoBearer(),
 		Database: t.GetDatabase(), Scheme: t.GetScheme(), Parameters: t.GetParameters(),
 	}
 }
@@ -73,7 +74,7 @@ func explainUnbound(r *fsmpb.Result, err error) error {
 			allowed, hint = append(allowed, "the PostgreSQL database "+strconv.Quote(t.GetDatabase())+" at "+host), ""
 			continue
 		}
-		allowed = append(allowed, cmp.Or(strings.Join(t.GetMethods(), ","), "any method")+" under https://"+host+t.GetPrefix())
+		allowed = append(allowed, cmp.Or(strings.Join(t.GetMethods(), ","), "any method")+" under https://"+host+pathkey.Pattern(targetInfo(t)))
 	}
 	if len(allowed) == 0 {
 		return refusalOf(err).With("the secret has no binding, so a broker cannot send it: store it with `hexrd put --broker`")

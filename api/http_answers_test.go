@@ -148,6 +148,9 @@ func TestHTTP(t *testing.T) {
 		{"an object that is none", agent, "PUT", "/v1/secrets/top/sub/k", `{"value":"[]","object":true}`, 400, "not a JSON object"},
 		{"metadata both kept and given", agent, "PUT", "/v1/secrets/top/sub/k", `{"value":"x","keep_metadata":true,"metadata":{"a":"b"}}`, 400, "keep_metadata"},
 		{"list a folder", agent, "GET", "/v1/secrets?prefix=top/&folders=true", "", 200, `"folders":["top/sub/"]`},
+		{"put with a lead, a path and two headers", provisioner, "PUT", "/v1/secrets/bot", `{"value":"sk-1234567890","scope":"spiffe://hexr.cloud/agent/acme/other/*",` +
+			`"binding":{"lead":"sk-","targets":[{"host":"a.example","place":"header","name":"apikey","also_bearer":true},{"host":"b.example","place":"path"}]}}`,
+			200, `"lead":"sk-","service":"","targets":[{"also_bearer":true`},
 		{"binding without a place", agent, "PUT", "/v1/secrets/raw", `{"value":"sk-1234567890","binding":{"targets":[{"host":"api.openai.com"}]}}`, 400, "BEARER, HEADER"},
 		{"binding with a field of nobody", agent, "PUT", "/v1/secrets/raw", `{"value":"sk-1234567890","binding":{"targets":[{"url":"x"}]}}`, 400, "a target has an unknown field, or a field of the wrong type"},
 		{"binding of another type", agent, "PUT", "/v1/secrets/raw", `{"value":"sk-1234567890","binding":["api.openai.com"]}`, 400, "INVALID_ARGUMENT"},

@@ -998,6 +998,7 @@ components:
         service: {type: string, description: "The name of a preset, or empty."}
         targets: {type: array, maxItems: 8, items: {$ref: "#/components/schemas/Target"}}
         exchange: {$ref: "#/components/schemas/Exchange"}
+        lead: {type: string, description: "Text before hexr~PATH in the placeholders that programs get. Agents can read it. Needs feature level 2."}
     Exchange:
       type: object
       additionalProperties: false
@@ -1018,9 +1019,10 @@ components:
         port: {type: integer, description: "0 means 443, or 5432 for postgres."}
         prefix: {type: string, description: "A path prefix, matched by whole segments. Empty allows every path.", example: /v1}
         methods: {type: array, items: {type: string}, description: Uppercase HTTP methods. Empty allows every method.}
-        place: {type: string, enum: [bearer, header, basic, query, postgres]}
+        place: {type: string, enum: [bearer, header, basic, query, postgres, path], description: "path is the segment directly below the prefix, and needs feature level 2."}
         name: {type: string, description: "The header or query parameter name, the user name for basic authentication, or the PostgreSQL role."}
-        before: {type: string, description: "Text before the value in a header."}
+        before: {type: string, description: "Text before the value in a header or a path segment."}
+        also_bearer: {type: boolean, description: "Only for header. The value is also sent as a bearer token. Needs feature level 2."}
         database: {type: string, description: Only for postgres. Needs feature level 1.}
         scheme: {type: string, description: "Only for postgres. The scheme of the URL that programs get, such as postgresql+asyncpg."}
         parameters: {type: string, description: "Only for postgres. The query of that URL."}

@@ -37,6 +37,9 @@ func (v *vaultService) Use(ctx context.Context, req *hexrv1.UseRequest) (*hexrv1
 		Path: path, Scope: scope, Broker: broker.caller.ID,
 		Method: req.GetMethod(), Host: req.GetHost(), Port: req.GetPort(), UrlPath: req.GetUrlPath(), Database: req.GetDatabase(),
 	}
+	if v.replica.state().Level >= 2 { // below it, no target depends on the broker's level
+		use.BrokerLevel = req.GetBrokerLevel()
+	}
 	if err := binding.CheckUse(use); err != nil {
 		return nil, invalid(err.Error())
 	}

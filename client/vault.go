@@ -51,8 +51,8 @@ func (c *Client) Put(ctx context.Context, path string, value []byte, o PutOption
 	if o.Binding.GetExchange() != nil {
 		req.Value, req.ExchangeSecret = nil, value
 	}
-	if o.Object || o.Binding.GetExchange() != nil || slices.ContainsFunc(o.Binding.GetTargets(), isPostgres) {
-		if err := c.requireLevel(ctx, 1); err != nil {
+	if level := o.level(); level > 0 {
+		if err := c.requireLevel(ctx, level); err != nil {
 			return nil, err
 		}
 	}
@@ -63,6 +63,18 @@ func (c *Client) Put(ctx context.Context, path string, value []byte, o PutOption
 		req.Rotation = durationpb.New(*o.Rotation)
 	}
 	return c.vault().Put(ctx, req)
+}
+
+// level returns the feature level that a put needs.
+func (o PutOptions) level() uint32 {
+	needsLevel2 := func(t *hexrv1.Target) bool { return t.GetPlace() == hexrv1.Place_PATH || t.GetAlsoBearer() }
+	switch {
+	case o.Binding.GetLead() != "", slices.ContainsFunc(o.Binding.GetTargets(), needsLevel2):
+		return 2
+	case o.Object, o.Binding.GetExchange() != nil, slices.ContainsFunc(o.Binding.GetTargets(), isPostgres):
+		return 1
+	}
+	return 0
 }
 
 func isPostgres(t *hexrv1.Target) bool { return t.GetPlace() == hexrv1.Place_POSTGRES }

@@ -158,6 +158,13 @@ var levels = map[protoreflect.FullName]uint32{
 	"hexr.fsm.v1.Receipt.version":       2,
 	"hexr.fsm.v1.Receipt.expires_at":    2,
 
+	// Bindings
+	"hexr.fsm.v1.Binding.lead":          2,
+	"hexr.fsm.v1.Target.also_bearer":    2,
+	"hexr.fsm.v1.Target.PLACE_PATH":     2,
+	"hexr.fsm.v1.Use.broker_level":      2,
+	"hexr.fsm.v1.REASON_BROKER_TOO_OLD": 2,
+
 	// Rollbacks
 	"hexr.fsm.v1.Access.rollback":            2,
 	"hexr.fsm.v1.Rollback.path":              2,

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/seal"
 )
@@ -78,8 +80,12 @@ func (x *access) rememberBinding(r *record) {
 	}
 }
 
-// bindingDigest is stored, so TestBindingDigestIsStable pins it.
+// bindingDigest is stored, so TestBindingDigestIsStable pins it. It omits the lead, which is random and restricts nothing.
 func bindingDigest(b *fsmpb.Binding) []byte {
+	if b.GetLead() != "" {
+		b = proto.CloneOf(b)
+		b.Lead = ""
+	}
 	encoded, _ := deterministic.Marshal(b) // it was just unmarshalled
 	digest := seal.Digest(encoded)
 	return digest[:]

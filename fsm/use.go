@@ -33,6 +33,10 @@ func (x *access) use(op *fsmpb.Use) *fsmpb.Result {
 	if op.GetDatabase() != "" {
 		x.detail += " " + binding.Describe(&fsmpb.Binding{Targets: []*fsmpb.Target{target}})
 	}
+	if op.GetBrokerLevel() < 2 && (target.GetPlace() == fsmpb.Target_PLACE_PATH || target.GetAlsoBearer()) {
+		x.detail += ", the broker is too old"
+		return because(denied(), fsmpb.Reason_REASON_BROKER_TOO_OLD)
+	}
 	if v.GetRole() != nil {
 		return x.withReceipt(x.grantToken(r, v, target), r, v)
 	}

@@ -15,7 +15,7 @@ func (b *Body) Binding(name string) *hexrv1.Binding {
 		return nil
 	}
 	given := ParseBody(Of[json.RawMessage](b, name))
-	parsed := &hexrv1.Binding{Service: given.Text("service"), Exchange: given.exchange("exchange")}
+	parsed := &hexrv1.Binding{Service: given.Text("service"), Lead: given.Text("lead"), Exchange: given.exchange("exchange")}
 	targets := Of[[]json.RawMessage](given, "targets")
 	// A body has room for 150,000 targets. Parse only one more than the limit, which is enough for validation to refuse the
 	// request.
@@ -24,7 +24,7 @@ func (b *Body) Binding(name string) *hexrv1.Binding {
 		parsed.Targets = append(parsed.Targets, &hexrv1.Target{
 			Host: t.Text("host"), Port: Of[uint32](t, "port"), Prefix: t.Text("prefix"), Methods: Of[[]string](t, "methods"),
 			Place: hexrv1.Place(hexrv1.Place_value[strings.ToUpper(t.Text("place"))]), Name: t.Text("name"), Before: t.Text("before"),
-			Database: t.Text("database"), Scheme: t.Text("scheme"), Parameters: t.Text("parameters"),
+			Database: t.Text("database"), Scheme: t.Text("scheme"), Parameters: t.Text("parameters"), AlsoBearer: t.Flag("also_bearer"),
 		})
 		if t.End() != nil {
 			given.Fail("a target has an unknown field, or a field of the wrong type")

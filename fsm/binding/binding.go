@@ -17,6 +17,7 @@ import (
 const (
 	maxBinding   = 2 << 10
 	maxService   = 63
+	maxLead      = 512
 	maxHost      = 253
 	maxDescribed = 800 // all hosts and prefixes are in the detail of an audit row, beside other words
 	maxPort      = 65535
@@ -33,6 +34,9 @@ func Describe(b *fsmpb.Binding) string {
 	var places []string
 	for _, t := range b.GetTargets() {
 		place := fmt.Sprintf("%s:%d%s", t.GetHost(), portOf(t), t.GetPrefix())
+		if inPath(t) {
+			place += "/" + t.GetBefore() + "{}"
+		}
 		if isPostgres(t) {
 			place = "postgresql://" + url.PathEscape(t.GetName()) + "@" + place + "/" + url.PathEscape(t.GetDatabase())
 		}
@@ -48,12 +52,16 @@ func Describe(b *fsmpb.Binding) string {
 // Check says what is wrong with a binding. One without anything makes a plain secret.
 func Check(b *fsmpb.Binding) error {
 	switch {
-	case b.GetService() == "" && len(b.GetTargets()) == 0 && b.GetExchange() == nil:
+	case b.GetService() == "" && len(b.GetTargets()) == 0 && b.GetExchange() == nil && b.GetLead() == "":
 		return nil
 	case b.GetService() != "" && (len(b.GetService()) > maxService || !isWord(b.GetService())):
 		return errors.New("service: use up to 63 letters, digits, dots, dashes and underscores")
 	case len(b.GetTargets()) == 0 || len(b.GetTargets()) > MaxTargets:
 		return fmt.Errorf("targets: give 1 to %d", MaxTargets)
+	case b.GetLead() != "" && (len(b.GetLead()) > maxLead || !graphic(b.GetLead()) || strings.Contains(b.GetLead(), placeholderMark)):
+		return fmt.Errorf("lead: use up to %d ASCII characters, without spaces or %s", maxLead, placeholderMark)
+	case b.GetLead() != "" && isPostgres(b.GetTargets()[0]):
+		return errors.New("lead: a PostgreSQL password takes none")
 	}
 	for i, t := range b.GetTargets() {
 		if err := checkTarget(t); err != nil {
@@ -94,8 +102,11 @@ func checkTarget(t *fsmpb.Target) error {
 // checkPlace checks where in a request the value goes.
 func checkPlace(t *fsmpb.Target) error {
 	name, before := t.GetName(), t.GetBefore()
-	if before != "" && t.GetPlace() != fsmpb.Target_PLACE_HEADER {
-		return errors.New("before: only a header can have text before the value")
+	if before != "" && t.GetPlace() != fsmpb.Target_PLACE_HEADER && !inPath(t) {
+		return errors.New("before: only a header or a path segment can have text before the value")
+	}
+	if t.GetAlsoBearer() && (t.GetPlace() != fsmpb.Target_PLACE_HEADER || strings.EqualFold(name, "Authorization")) {
+		return errors.New("also_bearer: it requires a header other than Authorization")
 	}
 	if !isPostgres(t) && t.GetDatabase()+t.GetScheme()+t.GetParameters() != "" {
 		return errors.New("place: only POSTGRES takes a database, a scheme or parameters")
@@ -103,6 +114,8 @@ func checkPlace(t *fsmpb.Target) error {
 	switch t.GetPlace() {
 	case fsmpb.Target_PLACE_POSTGRES:
 		return checkPostgres(t)
+	case fsmpb.Target_PLACE_PATH:
+		return checkSegment(t)
 	case fsmpb.Target_PLACE_BEARER:
 		if name != "" {
 			return errors.New("name: a bearer token always goes in the Authorization header")
@@ -123,7 +136,7 @@ func checkPlace(t *fsmpb.Target) error {
 			return errors.New("name: a parameter name may contain only letters, digits, dots, dashes and underscores")
 		}
 	default:
-		return errors.New("place: say where the value goes: BEARER, HEADER, BASIC, QUERY or POSTGRES")
+		return errors.New("place: say where the value goes: BEARER, HEADER, BASIC, QUERY, PATH or POSTGRES")
 	}
 	return nil
 }

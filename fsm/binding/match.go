@@ -39,7 +39,7 @@ func (m Matcher) allows(t *fsmpb.Target, op *fsmpb.Use) bool {
 	}
 	return t.GetHost() == op.GetHost() && portOf(t) == op.GetPort() &&
 		(len(t.GetMethods()) == 0 || slices.Contains(t.GetMethods(), op.GetMethod())) &&
-		!neverSent(op.GetMethod()) && m.under(t.GetPrefix(), op.GetUrlPath())
+		!neverSent(op.GetMethod()) && m.under(t.GetPrefix(), op.GetUrlPath()) && (!inPath(t) || hasSegment(t, op.GetUrlPath()))
 }
 
 func portOf(t *fsmpb.Target) uint32 {

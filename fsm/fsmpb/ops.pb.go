@@ -653,9 +653,10 @@ type Use struct {
 	Method        string                 `protobuf:"bytes,3,opt,name=method,proto3" json:"method,omitempty"` // of the request that the value is for
 	Host          string                 `protobuf:"bytes,4,opt,name=host,proto3" json:"host,omitempty"`
 	Port          uint32                 `protobuf:"varint,5,opt,name=port,proto3" json:"port,omitempty"`
-	UrlPath       string                 `protobuf:"bytes,6,opt,name=url_path,json=urlPath,proto3" json:"url_path,omitempty"` // as it is sent, without the query
-	Database      string                 `protobuf:"bytes,7,opt,name=database,proto3" json:"database,omitempty"`              // PostgreSQL, instead of the four fields above
-	Scope         string                 `protobuf:"bytes,8,opt,name=scope,proto3" json:"scope,omitempty"`                    // as in a get
+	UrlPath       string                 `protobuf:"bytes,6,opt,name=url_path,json=urlPath,proto3" json:"url_path,omitempty"`              // as it is sent, without the query
+	Database      string                 `protobuf:"bytes,7,opt,name=database,proto3" json:"database,omitempty"`                           // PostgreSQL, instead of the four fields above
+	Scope         string                 `protobuf:"bytes,8,opt,name=scope,proto3" json:"scope,omitempty"`                                 // as in a get
+	BrokerLevel   uint32                 `protobuf:"varint,9,opt,name=broker_level,json=brokerLevel,proto3" json:"broker_level,omitempty"` // the highest feature level whose targets the broker implements
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -744,6 +745,13 @@ func (x *Use) GetScope() string {
 		return x.Scope
 	}
 	return ""
+}
+
+func (x *Use) GetBrokerLevel() uint32 {
+	if x != nil {
+		return x.BrokerLevel
+	}
+	return 0
 }
 
 // RenewBegin gives a broker the rotation lease of an OAuth grant that the calling agent may use.
@@ -5024,7 +5032,7 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\n" +
 	"IssueToken\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
-	"\x05scope\x18\x02 \x01(\tR\x05scope\"\xbe\x01\n" +
+	"\x05scope\x18\x02 \x01(\tR\x05scope\"\xe1\x01\n" +
 	"\x03Use\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x16\n" +
 	"\x06broker\x18\x02 \x01(\tR\x06broker\x12\x16\n" +
@@ -5033,7 +5041,8 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\x04port\x18\x05 \x01(\rR\x04port\x12\x19\n" +
 	"\burl_path\x18\x06 \x01(\tR\aurlPath\x12\x1a\n" +
 	"\bdatabase\x18\a \x01(\tR\bdatabase\x12\x14\n" +
-	"\x05scope\x18\b \x01(\tR\x05scope\"h\n" +
+	"\x05scope\x18\b \x01(\tR\x05scope\x12!\n" +
+	"\fbroker_level\x18\t \x01(\rR\vbrokerLevel\"h\n" +
 	"\n" +
 	"RenewBegin\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +

@@ -135,6 +135,7 @@ const (
 	Target_PLACE_BASIC       Target_Place = 3
 	Target_PLACE_QUERY       Target_Place = 4
 	Target_PLACE_POSTGRES    Target_Place = 5
+	Target_PLACE_PATH        Target_Place = 6
 )
 
 // Enum value maps for Target_Place.
@@ -146,6 +147,7 @@ var (
 		3: "PLACE_BASIC",
 		4: "PLACE_QUERY",
 		5: "PLACE_POSTGRES",
+		6: "PLACE_PATH",
 	}
 	Target_Place_value = map[string]int32{
 		"PLACE_UNSPECIFIED": 0,
@@ -154,6 +156,7 @@ var (
 		"PLACE_BASIC":       3,
 		"PLACE_QUERY":       4,
 		"PLACE_POSTGRES":    5,
+		"PLACE_PATH":        6,
 	}
 )
 
@@ -1732,6 +1735,7 @@ type Binding struct {
 	Service       string                 `protobuf:"bytes,1,opt,name=service,proto3" json:"service,omitempty"`   // name of a preset, or empty
 	Targets       []*Target              `protobuf:"bytes,2,rep,name=targets,proto3" json:"targets,omitempty"`   // the first that fits a request decides
 	Exchange      *Exchange              `protobuf:"bytes,3,opt,name=exchange,proto3" json:"exchange,omitempty"` // unset: the targets get the value itself
+	Lead          string                 `protobuf:"bytes,4,opt,name=lead,proto3" json:"lead,omitempty"`         // text before hexr~PATH in placeholders
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1785,6 +1789,13 @@ func (x *Binding) GetExchange() *Exchange {
 		return x.Exchange
 	}
 	return nil
+}
+
+func (x *Binding) GetLead() string {
+	if x != nil {
+		return x.Lead
+	}
+	return ""
 }
 
 // Exchange has the fields and numbers of hexr.v1.Exchange.
@@ -1871,11 +1882,12 @@ type Target struct {
 	Prefix        string                 `protobuf:"bytes,3,opt,name=prefix,proto3" json:"prefix,omitempty"`   // of the path, by whole segments; empty: every path
 	Methods       []string               `protobuf:"bytes,4,rep,name=methods,proto3" json:"methods,omitempty"` // none: every one
 	Place         Target_Place           `protobuf:"varint,5,opt,name=place,proto3,enum=hexr.fsm.v1.Target_Place" json:"place,omitempty"`
-	Name          string                 `protobuf:"bytes,6,opt,name=name,proto3" json:"name,omitempty"`              // of the header or parameter; of basic authentication the user
-	Before        string                 `protobuf:"bytes,7,opt,name=before,proto3" json:"before,omitempty"`          // text before the value in a header
-	Database      string                 `protobuf:"bytes,8,opt,name=database,proto3" json:"database,omitempty"`      // PostgreSQL; name is the role
-	Scheme        string                 `protobuf:"bytes,9,opt,name=scheme,proto3" json:"scheme,omitempty"`          // of the PostgreSQL URL that programs get
-	Parameters    string                 `protobuf:"bytes,10,opt,name=parameters,proto3" json:"parameters,omitempty"` // its query
+	Name          string                 `protobuf:"bytes,6,opt,name=name,proto3" json:"name,omitempty"`                                 // of the header or parameter; of basic authentication the user
+	Before        string                 `protobuf:"bytes,7,opt,name=before,proto3" json:"before,omitempty"`                             // text before the value in a header or a path segment
+	Database      string                 `protobuf:"bytes,8,opt,name=database,proto3" json:"database,omitempty"`                         // PostgreSQL; name is the role
+	Scheme        string                 `protobuf:"bytes,9,opt,name=scheme,proto3" json:"scheme,omitempty"`                             // of the PostgreSQL URL that programs get
+	Parameters    string                 `protobuf:"bytes,10,opt,name=parameters,proto3" json:"parameters,omitempty"`                    // its query
+	AlsoBearer    bool                   `protobuf:"varint,11,opt,name=also_bearer,json=alsoBearer,proto3" json:"also_bearer,omitempty"` // a header target also writes Authorization: Bearer
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1978,6 +1990,13 @@ func (x *Target) GetParameters() string {
 		return x.Parameters
 	}
 	return ""
+}
+
+func (x *Target) GetAlsoBearer() bool {
+	if x != nil {
+		return x.AlsoBearer
+	}
+	return false
 }
 
 // Rotation is one that is under way. Its generation is the fencing token.
@@ -3457,11 +3476,12 @@ const file_fsm_fsmpb_state_proto_rawDesc = "" +
 	"\bprevious\x18\x1c \x01(\x04R\bprevious\x12\x19\n" +
 	"\bpurge_at\x18\x1d \x01(\x03R\apurgeAt\x12#\n" +
 	"\rclient_secret\x18\x1e \x01(\x04R\fclientSecret\x12\x18\n" +
-	"\aemptied\x18\x1f \x01(\x04R\aemptied\"\x85\x01\n" +
+	"\aemptied\x18\x1f \x01(\x04R\aemptied\"\x99\x01\n" +
 	"\aBinding\x12\x18\n" +
 	"\aservice\x18\x01 \x01(\tR\aservice\x12-\n" +
 	"\atargets\x18\x02 \x03(\v2\x13.hexr.fsm.v1.TargetR\atargets\x121\n" +
-	"\bexchange\x18\x03 \x01(\v2\x15.hexr.fsm.v1.ExchangeR\bexchange\"\xdd\x02\n" +
+	"\bexchange\x18\x03 \x01(\v2\x15.hexr.fsm.v1.ExchangeR\bexchange\x12\x12\n" +
+	"\x04lead\x18\x04 \x01(\tR\x04lead\"\xdd\x02\n" +
 	"\bExchange\x12.\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x1a.hexr.fsm.v1.Exchange.KindR\x04kind\x12\x10\n" +
 	"\x03url\x18\x02 \x01(\tR\x03url\x12\x1b\n" +
@@ -3475,7 +3495,7 @@ const file_fsm_fsmpb_state_proto_rawDesc = "" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x1b\n" +
 	"\x17KIND_CLIENT_CREDENTIALS\x10\x01\x12\x16\n" +
 	"\x12KIND_REFRESH_TOKEN\x10\x02\x12\x13\n" +
-	"\x0fKIND_GITHUB_APP\x10\x03\"\x8d\x03\n" +
+	"\x0fKIND_GITHUB_APP\x10\x03\"\xbf\x03\n" +
 	"\x06Target\x12\x12\n" +
 	"\x04host\x18\x01 \x01(\tR\x04host\x12\x12\n" +
 	"\x04port\x18\x02 \x01(\rR\x04port\x12\x16\n" +
@@ -3489,14 +3509,18 @@ const file_fsm_fsmpb_state_proto_rawDesc = "" +
 	"\n" +
 	"parameters\x18\n" +
 	" \x01(\tR\n" +
-	"parameters\"x\n" +
+	"parameters\x12\x1f\n" +
+	"\valso_bearer\x18\v \x01(\bR\n" +
+	"alsoBearer\"\x88\x01\n" +
 	"\x05Place\x12\x15\n" +
 	"\x11PLACE_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fPLACE_BEARER\x10\x01\x12\x10\n" +
 	"\fPLACE_HEADER\x10\x02\x12\x0f\n" +
 	"\vPLACE_BASIC\x10\x03\x12\x0f\n" +
 	"\vPLACE_QUERY\x10\x04\x12\x12\n" +
-	"\x0ePLACE_POSTGRES\x10\x05\"\xce\x01\n" +
+	"\x0ePLACE_POSTGRES\x10\x05\x12\x0e\n" +
+	"\n" +
+	"PLACE_PATH\x10\x06\"\xce\x01\n" +
 	"\bRotation\x12\x16\n" +
 	"\x06holder\x18\x01 \x01(\tR\x06holder\x12\x1e\n" +
 	"\n" +

@@ -34,6 +34,8 @@ const (
 	Place_BASIC             Place = 3 // the password
 	Place_QUERY             Place = 4
 	Place_POSTGRES          Place = 5 // the password of a PostgreSQL login; needs feature level 1
+	// The path segment directly below the prefix. The value may be a whole URL that ends with that segment. Needs feature level 2.
+	Place_PATH Place = 6
 )
 
 // Enum value maps for Place.
@@ -45,6 +47,7 @@ var (
 		3: "BASIC",
 		4: "QUERY",
 		5: "POSTGRES",
+		6: "PATH",
 	}
 	Place_value = map[string]int32{
 		"PLACE_UNSPECIFIED": 0,
@@ -53,6 +56,7 @@ var (
 		"BASIC":             3,
 		"QUERY":             4,
 		"POSTGRES":          5,
+		"PATH":              6,
 	}
 )
 
@@ -496,10 +500,13 @@ func (x *CloudRole) GetSettings() map[string]string {
 
 // Binding says where a broker may send a value that agents can't read.
 type Binding struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Service       string                 `protobuf:"bytes,1,opt,name=service,proto3" json:"service,omitempty"`   // the name of a preset, or empty; it tells `hexrd run` which variables to set
-	Targets       []*Target              `protobuf:"bytes,2,rep,name=targets,proto3" json:"targets,omitempty"`   // up to 8; the first that fits a request decides
-	Exchange      *Exchange              `protobuf:"bytes,3,opt,name=exchange,proto3" json:"exchange,omitempty"` // unset: the targets get the value itself. Needs feature level 1
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Service  string                 `protobuf:"bytes,1,opt,name=service,proto3" json:"service,omitempty"`   // the name of a preset, or empty; it tells `hexrd run` which variables to set
+	Targets  []*Target              `protobuf:"bytes,2,rep,name=targets,proto3" json:"targets,omitempty"`   // up to 8; the first that fits a request decides
+	Exchange *Exchange              `protobuf:"bytes,3,opt,name=exchange,proto3" json:"exchange,omitempty"` // unset: the targets get the value itself. Needs feature level 1
+	// Text before hexr~PATH in the placeholders that programs get, for clients that check a key's form. Agents can read it, and it
+	// restricts nothing. Needs feature level 2.
+	Lead          string `protobuf:"bytes,4,opt,name=lead,proto3" json:"lead,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -553,6 +560,13 @@ func (x *Binding) GetExchange() *Exchange {
 		return x.Exchange
 	}
 	return nil
+}
+
+func (x *Binding) GetLead() string {
+	if x != nil {
+		return x.Lead
+	}
+	return ""
 }
 
 // Exchange says how a broker obtains access tokens with the secret. The targets get only those tokens. Nothing in it is secret.
@@ -642,11 +656,14 @@ type Target struct {
 	Methods []string               `protobuf:"bytes,4,rep,name=methods,proto3" json:"methods,omitempty"` // in upper case; none: every method
 	Place   Place                  `protobuf:"varint,5,opt,name=place,proto3,enum=hexr.v1.Place" json:"place,omitempty"`
 	Name    string                 `protobuf:"bytes,6,opt,name=name,proto3" json:"name,omitempty"`     // the name of the header or parameter; for BASIC the user name; for POSTGRES the role
-	Before  string                 `protobuf:"bytes,7,opt,name=before,proto3" json:"before,omitempty"` // text before the value in a header, such as "Bot "
+	Before  string                 `protobuf:"bytes,7,opt,name=before,proto3" json:"before,omitempty"` // text before the value in a header or a path segment, such as "Bot "
 	// Only for POSTGRES. Scheme and parameters shape the URL that programs get, and restrict nothing.
-	Database      string `protobuf:"bytes,8,opt,name=database,proto3" json:"database,omitempty"`
-	Scheme        string `protobuf:"bytes,9,opt,name=scheme,proto3" json:"scheme,omitempty"`          // such as postgresql+asyncpg; empty: postgresql
-	Parameters    string `protobuf:"bytes,10,opt,name=parameters,proto3" json:"parameters,omitempty"` // a query, such as schema=shop
+	Database   string `protobuf:"bytes,8,opt,name=database,proto3" json:"database,omitempty"`
+	Scheme     string `protobuf:"bytes,9,opt,name=scheme,proto3" json:"scheme,omitempty"`          // such as postgresql+asyncpg; empty: postgresql
+	Parameters string `protobuf:"bytes,10,opt,name=parameters,proto3" json:"parameters,omitempty"` // a query, such as schema=shop
+	// Only for HEADER: the value also goes in Authorization: Bearer, and requests with another Authorization are refused.
+	// Needs feature level 2.
+	AlsoBearer    bool `protobuf:"varint,11,opt,name=also_bearer,json=alsoBearer,proto3" json:"also_bearer,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -749,6 +766,13 @@ func (x *Target) GetParameters() string {
 		return x.Parameters
 	}
 	return ""
+}
+
+func (x *Target) GetAlsoBearer() bool {
+	if x != nil {
+		return x.AlsoBearer
+	}
+	return false
 }
 
 type PutResponse struct {
@@ -3572,7 +3596,9 @@ type UseRequest struct {
 	// For a PostgreSQL connection, instead of method, host, port and url_path. Needs feature level 1.
 	Database string `protobuf:"bytes,7,opt,name=database,proto3" json:"database,omitempty"`
 	// Use only the secret in this scope, as in a get. Needs feature level 2.
-	Scope         string `protobuf:"bytes,8,opt,name=scope,proto3" json:"scope,omitempty"`
+	Scope string `protobuf:"bytes,8,opt,name=scope,proto3" json:"scope,omitempty"`
+	// The highest feature level whose targets the broker implements. PATH and also_bearer need 2. Nodes of 0.2.0 refuse this field.
+	BrokerLevel   uint32 `protobuf:"varint,9,opt,name=broker_level,json=brokerLevel,proto3" json:"broker_level,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3661,6 +3687,13 @@ func (x *UseRequest) GetScope() string {
 		return x.Scope
 	}
 	return ""
+}
+
+func (x *UseRequest) GetBrokerLevel() uint32 {
+	if x != nil {
+		return x.BrokerLevel
+	}
+	return 0
 }
 
 type UseResponse struct {
@@ -4774,11 +4807,12 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\bsettings\x18\x03 \x03(\v2 .hexr.v1.CloudRole.SettingsEntryR\bsettings\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"}\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x91\x01\n" +
 	"\aBinding\x12\x18\n" +
 	"\aservice\x18\x01 \x01(\tR\aservice\x12)\n" +
 	"\atargets\x18\x02 \x03(\v2\x0f.hexr.v1.TargetR\atargets\x12-\n" +
-	"\bexchange\x18\x03 \x01(\v2\x11.hexr.v1.ExchangeR\bexchange\"\xc6\x02\n" +
+	"\bexchange\x18\x03 \x01(\v2\x11.hexr.v1.ExchangeR\bexchange\x12\x12\n" +
+	"\x04lead\x18\x04 \x01(\tR\x04lead\"\xc6\x02\n" +
 	"\bExchange\x12*\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x16.hexr.v1.Exchange.KindR\x04kind\x12\x10\n" +
 	"\x03url\x18\x02 \x01(\tR\x03url\x12\x1b\n" +
@@ -4793,7 +4827,7 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\x12CLIENT_CREDENTIALS\x10\x01\x12\x11\n" +
 	"\rREFRESH_TOKEN\x10\x02\x12\x0e\n" +
 	"\n" +
-	"GITHUB_APP\x10\x03\"\x88\x02\n" +
+	"GITHUB_APP\x10\x03\"\xa9\x02\n" +
 	"\x06Target\x12\x12\n" +
 	"\x04host\x18\x01 \x01(\tR\x04host\x12\x12\n" +
 	"\x04port\x18\x02 \x01(\rR\x04port\x12\x16\n" +
@@ -4807,7 +4841,9 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\n" +
 	"parameters\x18\n" +
 	" \x01(\tR\n" +
-	"parameters\"\xd1\x02\n" +
+	"parameters\x12\x1f\n" +
+	"\valso_bearer\x18\v \x01(\bR\n" +
+	"alsoBearer\"\xd1\x02\n" +
 	"\vPutResponse\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x14\n" +
@@ -5120,7 +5156,7 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x125\n" +
 	"\brotation\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\brotation\x12B\n" +
 	"\x0frotation_due_at\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\rrotationDueAt\x12\x1a\n" +
-	"\breplayed\x18\x05 \x01(\bR\breplayed\"\xa1\x02\n" +
+	"\breplayed\x18\x05 \x01(\bR\breplayed\"\xc4\x02\n" +
 	"\n" +
 	"UseRequest\x12+\n" +
 	"\vagent_token\x18\x01 \x01(\tB\n" +
@@ -5133,7 +5169,8 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\x04port\x18\x05 \x01(\rB\t\xbaH\x06*\x04\x18\xff\xff\x03R\x04port\x12#\n" +
 	"\burl_path\x18\x06 \x01(\tB\b\xbaH\x05r\x03(\x80@R\aurlPath\x12#\n" +
 	"\bdatabase\x18\a \x01(\tB\a\xbaH\x04r\x02(?R\bdatabase\x12\x1e\n" +
-	"\x05scope\x18\b \x01(\tB\b\xbaH\x05r\x03(\x80\x04R\x05scope\"\x96\x02\n" +
+	"\x05scope\x18\b \x01(\tB\b\xbaH\x05r\x03(\x80\x04R\x05scope\x12!\n" +
+	"\fbroker_level\x18\t \x01(\rR\vbrokerLevel\"\x96\x02\n" +
 	"\vUseResponse\x12\x14\n" +
 	"\x05value\x18\x01 \x01(\fR\x05value\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12'\n" +
@@ -5243,7 +5280,7 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\n" +
 	"request_id\x18\x05 \x01(\fB]\xbaHZ\xba\x01W\n" +
 	"\n" +
-	"request_id\x12$request_id must be empty or 16 bytes\x1a#size(this) == 0 || size(this) == 16R\trequestId*Z\n" +
+	"request_id\x12$request_id must be empty or 16 bytes\x1a#size(this) == 0 || size(this) == 16R\trequestId*d\n" +
 	"\x05Place\x12\x15\n" +
 	"\x11PLACE_UNSPECIFIED\x10\x00\x12\n" +
 	"\n" +
@@ -5252,7 +5289,8 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\x06HEADER\x10\x02\x12\t\n" +
 	"\x05BASIC\x10\x03\x12\t\n" +
 	"\x05QUERY\x10\x04\x12\f\n" +
-	"\bPOSTGRES\x10\x052\xbf\r\n" +
+	"\bPOSTGRES\x10\x05\x12\b\n" +
+	"\x04PATH\x10\x062\xbf\r\n" +
 	"\x05Vault\x120\n" +
 	"\x03Put\x12\x13.hexr.v1.PutRequest\x1a\x14.hexr.v1.PutResponse\x120\n" +
 	"\x03Get\x12\x13.hexr.v1.GetRequest\x1a\x14.hexr.v1.GetResponse\x12?\n" +
