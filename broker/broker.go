@@ -57,7 +57,7 @@ func New(c Config) *Broker {
 	services, spares := c.Upstream.withSpares()
 	cluster, _ := c.Vault.(tokens.Cluster)
 	agents := &agents{vault: c.Vault, every: c.CheckEvery, byKey: map[agentKey]*agent{}}
-	c.Vault = &scopeFallback{Vault: c.Vault}
+	c.Vault = &scopeFallback{Vault: &levelAnnouncer{Vault: c.Vault}}
 	return &Broker{
 		cfg: c, services: services, keepSpares: spares.Run, agents: agents,
 		tokens: tokens.Source{Cache: tokens.NewCache(), Cluster: cluster, Transport: c.Upstream.transport(), Explain: explainUpstream},

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"encoding/base64"
 	"net/http"
 	"net/http/httputil"
@@ -28,7 +29,12 @@ var errCompressed = &client.Error{Code: codes.PermissionDenied, Reason: "COMPRES
 // forward sends a request with the value in it, and brings the answer back without the value.
 // access is nil unless the value is an access token.
 func (b *Broker) forward(w http.ResponseWriter, r *http.Request, to destination, part *byteRange, used client.Used, access *tokens.Token) {
-	sent := [][]byte{used.Value.Reveal()}
+	to, key, err := placeInPath(r, to, used)
+	if err = cmp.Or(err, checkAuthorization(r, used.Target)); err != nil {
+		writeError(w, err)
+		return
+	}
+	sent := [][]byte{key.Reveal()}
 	if used.Target.GetPlace() == hexrv1.Place_BASIC { // the service gets the value in base64, and may encode that again
 		sent = append(sent, base64.StdEncoding.AppendEncode(nil, []byte(used.Target.GetName()+":"+used.Value.Text())))
 	}

@@ -30,6 +30,7 @@ func (useFunc) CheckUse(context.Context, string) error                          
 func FuzzFrontAndBrokerAgree(f *testing.F) {
 	for _, uri := range []string{
 		"/a.example/x", "/a.example/x?k=hexr%7Eb", "/hexr~a/a.example/x?k=hexr~b~~tag", "/hexr~a~~tag/a.example/",
+		"/a.example/bothexr~a/x", "/a.example/hexr%7Eb~~tag", "/hexr~a/a.example/hexr~b",
 		"/hexr~?%/a.example/x?k=hexr%7Eb", "/hexr~a?%/a.example/x?k=hexr%7Eb", "/a.example/?%;k=hexr%7Eb#hexr~c",
 	} {
 		for _, headers := range []string{

@@ -36,6 +36,7 @@ func (f *Front) forward(w http.ResponseWriter, r *http.Request, path string) {
 		Rewrite: func(p *httputil.ProxyRequest) {
 			p.Out.URL, p.Out.Host = to, to.Host
 			p.Out.Header.Del(agentHeader)
+			announcePathSecret(p.Out)
 		},
 		ModifyResponse: func(resp *http.Response) error {
 			if resp.Header.Get(errorHeader) != "" { // the proxy has removed what writeError said about the connection

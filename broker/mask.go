@@ -44,7 +44,7 @@ func (m *mask) addForms(value []byte) {
 	for _, form := range []string{
 		text, string(quoted[1 : len(quoted)-1]), strings.ReplaceAll(text, "/", `\/`), html.EscapeString(text),
 		inURL, url.QueryEscape(inURL), escapes.ReplaceAllStringFunc(inURL, strings.ToLower), strings.ReplaceAll(inURL, "+", "%20"),
-		strings.Join(strings.Split(text, ""), "\x00"),
+		url.PathEscape(text), strings.Join(strings.Split(text, ""), "\x00"),
 	} {
 		m.add([]byte(form))
 	}

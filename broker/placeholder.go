@@ -51,7 +51,7 @@ func secretsInField(field string) []string {
 
 var (
 	errNoPlaceholder = &client.Error{Code: codes.InvalidArgument, Reason: "NO_PLACEHOLDER",
-		Message: "the request has no placeholder in a header or query parameter: send the variable that `hexrd run` sets, such as $OPENAI_API_KEY, as the key. " +
+		Message: "the request has no placeholder in a header, a query parameter or its path: send the variable that `hexrd run` sets, such as $OPENAI_API_KEY, as the key. " +
 			"Check that a .env file does not override it"}
 	// errNoCredentials makes git try again with its credentials. After a second 401 it would erase those that it has stored.
 	errNoCredentials = &client.Error{Code: codes.Unauthenticated, Reason: errNoPlaceholder.Reason, Message: errNoPlaceholder.Message}
@@ -59,9 +59,18 @@ var (
 		Message: "the request has placeholders for two secrets: send only one"}
 )
 
-// secretsOf returns the paths that the headers and the query of a request name, each once. It never
-// looks into the body.
+// secretsOf returns the paths of the secrets that a request names. Its URL's path counts only if no header or query field names
+// one, since a file at a service may be named like a placeholder.
 func secretsOf(r *http.Request) []string {
+	if paths := secretsInFields(r); len(paths) > 0 {
+		return paths
+	}
+	return slices.Compact(secretsIn(r.URL.Path))
+}
+
+// secretsInFields returns the paths that the headers and the query of a request name, each once. It never
+// looks into the body.
+func secretsInFields(r *http.Request) []string {
 	var paths []string
 	for _, values := range r.Header {
 		for _, v := range values {
@@ -82,7 +91,7 @@ func useDefault(r *http.Request, path string) string {
 	if !strings.HasPrefix(first, hexrv1.PlaceholderMark) {
 		return path
 	}
-	if len(secretsOf(r)) == 0 {
+	if len(secretsInFields(r)) == 0 {
 		r.Header.Set("Authorization", first)
 	}
 	return "/" + rest
@@ -90,7 +99,7 @@ func useDefault(r *http.Request, path string) string {
 
 // secretOf returns the path of the one secret that a request names.
 func secretOf(r *http.Request) (string, error) {
-	switch paths := secretsOf(r); len(paths) {
+	switch paths := secretsInFields(r); len(paths) {
 	case 0:
 		if r.Header.Get("Authorization") == "" {
 			return "", errNoCredentials
@@ -139,6 +148,19 @@ func fieldName(sent string) string {
 // plainHeader matches the names of headers that services get. Many servers take other characters for a dash.
 var plainHeader = regexp.MustCompile(`^[A-Za-z0-9-]+$`)
 
+var errOtherAuthorization = &client.Error{Code: codes.PermissionDenied, Reason: "OTHER_AUTHORIZATION",
+	Message: "the request has its own Authorization header, which this secret's binding would replace with the key. " +
+		"If the program sends its users' tokens, let it read the key: put it again with `hexrd put PATH --broker none`"}
+
+// checkAuthorization keeps a request that was meant to have one user's rights from getting all of the key's.
+func checkAuthorization(r *http.Request, target *hexrv1.Target) error {
+	foreign := func(value string) bool { return len(secretsInHeader(value)) == 0 }
+	if target.GetAlsoBearer() && slices.ContainsFunc(r.Header.Values("Authorization"), foreign) {
+		return errOtherAuthorization
+	}
+	return nil
+}
+
 // place puts the value into the header or query field that the target names. First it removes every header and query field that
 // holds a placeholder or another credential, or that overrides the method. It never substitutes the value for a placeholder in
 // place.
@@ -160,10 +182,13 @@ func place(out *http.Request, target *hexrv1.Target, value string) {
 		out.Header.Set("Authorization", "Bearer "+value)
 	case hexrv1.Place_HEADER:
 		out.Header.Set(target.GetName(), target.GetBefore()+value)
+		if target.GetAlsoBearer() {
+			out.Header.Set("Authorization", "Bearer "+value)
+		}
 	case hexrv1.Place_BASIC:
 		out.SetBasicAuth(target.GetName(), value)
 	case hexrv1.Place_QUERY:
 		query = append(query, url.QueryEscape(target.GetName())+"="+url.QueryEscape(value))
-	} // for an unknown place nothing is written, so the service gets no credential
+	} // the destination has the value for PATH. For an unknown place, the service gets no credential
 	out.URL.RawQuery = strings.Join(query, "&")
 }

@@ -1,0 +1,58 @@
+package broker
+
+import (
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"google.golang.org/grpc/codes"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/pathkey"
+)
+
+// pathSecretHeader repeats a placeholder that a request has only in its path. The broker never takes a secret's name from the path
+// itself, because fronts up to 0.2.0 don't look there when they enforce --only and roles.
+const pathSecretHeader = "Hexr-Path-Secret"
+
+var (
+	errNotInPath = &client.Error{Code: codes.PermissionDenied, Reason: "UNBOUND",
+		Message: "the placeholder is in the URL's path, but the secret's binding puts the key elsewhere. To change that, store the key again with `hexrd put --broker custom --path`"}
+	errOtherURL = &client.Error{Code: codes.PermissionDenied, Reason: "UNBOUND",
+		Message: "the secret's value is a URL that its binding does not match: store it again with `hexrd put --broker custom --path '{}'`, and all but its last segment in --to"}
+)
+
+// announcePathSecret sets pathSecretHeader in a request that leaves the front.
+func announcePathSecret(out *http.Request) {
+	if len(secretsInFields(out)) > 0 {
+		return
+	}
+	for _, path := range secretsIn(out.URL.Path) {
+		out.Header.Add(pathSecretHeader, Placeholder(path))
+	}
+}
+
+// placeInPath returns the destination of a request that the cluster has allowed, and the part of the value that the service gets.
+// For a PATH target, the destination then contains that key, and must appear in no error.
+func placeInPath(r *http.Request, to destination, used client.Used) (destination, client.Value, error) {
+	t := used.Target
+	if t.GetPlace() != hexrv1.Place_PATH {
+		if r.Header.Get(pathSecretHeader) != "" {
+			return to, client.Value{}, errNotInPath
+		}
+		return to, used.Value, nil
+	}
+	key, ok := pathkey.Key(t, used.Value.Text())
+	if !ok {
+		return to, client.Value{}, errOtherURL
+	}
+	segments := strings.Split(strings.TrimPrefix(to.path, t.GetPrefix()+"/"), "/")
+	if !slices.Equal(secretsInField(segments[0]), secretsInFields(r)) {
+		return to, client.Value{}, errTwoSecrets
+	}
+	segments[0] = t.GetBefore() + url.PathEscape(key)
+	to.path = t.GetPrefix() + "/" + strings.Join(segments, "/")
+	return to, client.NewValue([]byte(key)), nil
+}
