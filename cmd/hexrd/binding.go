@@ -30,11 +30,10 @@ func bindingOf(cmd *cobra.Command) (*hexrv1.Binding, error) {
 	if service == pgurl.Service {
 		return postgresBinding(cmd)
 	}
-	if service != brokerCustom {
-		for _, name := range []string{"to", "methods", "header", "basic", "query"} {
-			if cmd.Flags().Changed(name) {
-				return nil, usageError(fmt.Errorf("--%s requires --broker %s", name, brokerCustom))
-			}
+	preset, isPreset := broker.FindPreset(service)
+	for _, name := range targets.GivenFlags(cmd.Flags()) {
+		if service != brokerCustom && (name != "lead" || !isPreset) {
+			return nil, usageError(fmt.Errorf("--%s requires --broker %s", name, brokerCustom))
 		}
 	}
 	switch service {
@@ -49,13 +48,14 @@ func bindingOf(cmd *cobra.Command) (*hexrv1.Binding, error) {
 		}
 		return b, nil
 	}
-	preset, ok := broker.FindPreset(service)
-	if !ok {
+	if !isPreset {
 		var names []string
 		for _, p := range broker.Presets {
 			names = append(names, p.Name)
 		}
 		return nil, usageError(fmt.Errorf("--broker %s: use %s, %s, %s or %s", service, strings.Join(names, ", "), pgurl.Service, brokerCustom, brokerNone))
 	}
-	return preset.Binding(), nil
+	b := preset.Binding()
+	targets.AddLead(cmd.Flags(), b)
+	return b, nil
 }

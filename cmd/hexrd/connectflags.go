@@ -97,7 +97,7 @@ func (c *connectFlags) binding(cmd *cobra.Command) (*hexrv1.Binding, error) {
 		}
 		t.Place, b.Targets = hexrv1.Place_BEARER, []*hexrv1.Target{t}
 	}
-	if len(b.GetTargets()) == 0 || slices.ContainsFunc([]string{"to", "methods", "header", "basic", "query"}, cmd.Flags().Changed) {
+	if len(b.GetTargets()) == 0 || len(targets.GivenFlags(cmd.Flags())) > 0 {
 		return targets.FromFlags(cmd.Flags())
 	}
 	return b, nil

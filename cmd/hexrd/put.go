@@ -40,6 +40,8 @@ a broker. A provisioner sets this, and the service, when writing the value:
       --basic ann@acme.com --tenant acme < key
   hexrd put api-keys/own --broker custom --to https://api.own.io/v2 --methods GET,POST \
       --header 'X-Key: {}' --tenant acme < key
+  hexrd put hooks/alerts --broker custom --to https://hooks.slack.com/services/T01/B02 \
+      --path '{}' --tenant acme < url
   hexrd put db/app --broker postgres --to postgresql://bot@db.acme.com/app --agent acme/bot < password
 
 For a GitHub App or an OAuth client, the broker exchanges the value for short-lived tokens.
@@ -88,6 +90,9 @@ value: to let agents read it, put it again with --broker none.`,
 				}
 				if resp.GetBinding() != nil || projectOf(cmd) != "" && opts.Binding == nil {
 					suggestBroker(cmd, args[0], resp)
+				}
+				if opts.Binding == nil && !targets.Fits(string(value), resp.GetBinding()) {
+					cmd.PrintErrf("hexrd: warning: the value does not fit the URL or key prefix in the binding of %s: put it again with a new binding (--broker)\n", resp.GetPath())
 				}
 				return showPut(o, resp)
 			})

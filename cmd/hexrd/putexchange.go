@@ -29,11 +29,13 @@ func readBoundValue(cmd *cobra.Command, file string) (*hexrv1.Binding, []byte, e
 		return nil, nil, usageError(err)
 	}
 	value, err := readValue(cmd, file)
-	if err != nil || exchange == nil {
-		return b, value, err
+	if err != nil || b == nil {
+		return nil, value, err
 	}
 	b.Exchange = exchange
 	switch exchange.GetKind() {
+	case hexrv1.Exchange_KIND_UNSPECIFIED:
+		b, err = targets.ForValue(string(value), b, nil)
 	case hexrv1.Exchange_GITHUB_APP:
 		_, err = credential.ParseAppKey(value)
 	case hexrv1.Exchange_REFRESH_TOKEN:

@@ -7,13 +7,14 @@ import (
 	"github.com/spf13/cobra"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/targets"
 	"github.com/hexrdev/hexrd/internal/pgurl"
 )
 
 // postgresBinding reads the databases of `--broker postgres` from --to.
 func postgresBinding(cmd *cobra.Command) (*hexrv1.Binding, error) {
-	for _, name := range []string{"methods", "header", "basic", "query"} {
-		if cmd.Flags().Changed(name) {
+	for _, name := range targets.GivenFlags(cmd.Flags()) {
+		if name != "to" {
 			return nil, usageError(fmt.Errorf("--%s is for HTTP services, not for --broker postgres", name))
 		}
 	}

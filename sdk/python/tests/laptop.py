@@ -27,6 +27,7 @@ class Laptop:
     home: Path
     env: dict[str, str] = field(default_factory=dict)
     received: list[tuple[str, dict[str, Any]]] = field(default_factory=list)  # the key and body of each request
+    paths: list[str] = field(default_factory=list)  # of each request
 
     def sh(self, script: str, status: int = 0) -> subprocess.CompletedProcess[str]:
         """Runs a shell script in the home directory, and checks its exit status."""
@@ -65,7 +66,8 @@ def open_laptop(home: Path) -> Iterator[Laptop]:
     class Service(BaseHTTPRequestHandler):
         def do_POST(self) -> None:
             request = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
-            laptop.received.append((self.headers["Authorization"].removeprefix("Bearer "), request))
+            laptop.received.append((self.headers.get("Authorization", "").removeprefix("Bearer "), request))
+            laptop.paths.append(self.path)
             body = json.dumps(completion(request)).encode()
             self.send_response(200)
             self.send_header("Content-Type", "application/json")

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
-	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/internal/presets"
 )
 
@@ -24,7 +23,7 @@ type gitLogin struct {
 func (f *front) gitLogins() (logins []gitLogin) {
 	bindings := map[string]*hexrv1.Binding{}
 	for _, key := range f.roles.brokered() {
-		bindings[broker.Placeholder(key.GetPath())] = key.GetBinding()
+		bindings[placeholderOf(key.GetPath(), key.GetBinding())] = key.GetBinding()
 	}
 	for _, service := range presets.All {
 		for _, name := range slices.Concat(service.Keys, service.Aliases) {

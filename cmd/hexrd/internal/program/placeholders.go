@@ -67,7 +67,7 @@ func (p placeholders) brokerVariables() map[string]string {
 		if targets.Database(bound) != nil {
 			continue
 		}
-		vars[name] = broker.Placeholder(path)
+		vars[name] = placeholderOf(path, bound)
 		routed := p.endpointVariables(name, bound)
 		maps.Copy(vars, routed)
 		if _, preset := broker.FindPreset(bound.GetService()); !preset && len(routed) == 0 && !p.proxy {
@@ -125,13 +125,14 @@ func (p placeholders) presetVariables(preset presets.Service, path string) map[s
 			"URL is outdated, delete that secret; otherwise import the key and the URL from one file", own, key, preset.Targets[0].GetHost())
 		preset.Base.Variables = nil
 	}
-	vars := broker.Preset{KeyVars: preset.Keys, BaseVars: preset.Base.Variables, BasePath: preset.Base.Path, Targets: preset.Targets}.Variables(front, path)
+	vars := broker.Preset{BaseVars: preset.Base.Variables, BasePath: preset.Base.Path, Targets: preset.Targets}.Variables(front, path)
 	for _, name := range preset.Base.Variables { // the program builds its requests on the path that it had
 		if route, ok := preset.Route(cmp.Or(p.plain[name], os.Getenv(name))); ok {
 			vars[name] = front + route
 		}
 	}
 	for _, name := range preset.Keys {
+		vars[name] = placeholderOf(path, p.all[path].GetBinding())
 		if _, readable := p.plain[name]; readable { // such as GH_TOKEN beside GITHUB_TOKEN
 			p.say("%s is a key that the program can read, and not the brokered %s", name, path)
 			delete(vars, name)

@@ -11,9 +11,9 @@ import (
 
 	"google.golang.org/grpc/codes"
 
-	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/targets"
 )
 
 // rolesEnv names a JSON file with each role's placeholders, by SPIFFE ID and variable. The Python SDK reads it. They are not in
@@ -54,7 +54,7 @@ func (f *front) routeRoles(ctx context.Context) (err error) {
 		}
 		byRole["spiffe://"+r.id.TrustDomain+r.id.Path] = own
 		for name, value := range all[i] {
-			if strings.HasPrefix(value, hexrv1.PlaceholderMark) {
+			if targets.IsPlaceholder(value) {
 				own[name] = value + "~~" + tag
 			}
 			if own[name] != "" && slices.ContainsFunc(all, func(other map[string]string) bool { return other[name] != value }) {

@@ -21,6 +21,11 @@ type agentSecrets struct {
 	named    map[string]string             // the paths that the user asked for, by variable
 }
 
+// placeholderOf returns what a program gets instead of a brokered secret's value.
+func placeholderOf(path string, b *hexrv1.Binding) string {
+	return b.GetLead() + broker.Placeholder(path)
+}
+
 // list finds out which secrets an identity has. It reads no values.
 func (s *agentSecrets) list(ctx context.Context, c *client.Client, log *notices) error {
 	s.all = map[string]*hexrv1.SecretInfo{}

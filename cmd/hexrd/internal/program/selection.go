@@ -11,9 +11,9 @@ import (
 	"slices"
 	"strings"
 
-	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/targets"
 )
 
 // variableName matches the paths of secrets that a program gets as variables automatically, in the dev cluster only. Elsewhere
@@ -172,7 +172,7 @@ func (n *notices) sayReplaced(name, value string) {
 	if set, isSet := os.LookupEnv(name); !isSet || set == value {
 		return
 	}
-	if strings.HasPrefix(value, hexrv1.PlaceholderMark) { // another key would still be sent to the broker
+	if targets.IsPlaceholder(value) { // another key would still be sent to the broker
 		n.say("%s was already set, but the program uses the key stored in hexrd. To change that key, use `hexrd run --import FILE -- true`", name)
 		return
 	}

@@ -18,7 +18,7 @@ var (
 	// dnsName is what a node accepts as a host: two or more labels, and no IP address.
 	dnsName = regexp.MustCompile(`^([a-z\d][a-z\d-]*\.)+[a-z][a-z\d-]*$`)
 
-	errFlags = errors.New("use only --to, --methods, and one of --header, --basic and --query, with straight quotes around values that have spaces")
+	errFlags = errors.New("use only --to, --methods, --lead, --also-bearer, and one of --header, --basic, --query and --path, with straight quotes around values that have spaces")
 )
 
 // FromComment returns the binding that a line of flags describes. Quotes group words, and nothing is expanded. An error never
@@ -35,9 +35,6 @@ func FromComment(line string) (*hexrv1.Binding, error) {
 	f.SetOutput(io.Discard)
 	AddFlags(f)
 	if f.Parse(words) != nil || f.NArg() > 0 || slices.Contains(words, "") {
-		return nil, errFlags
-	}
-	if places := slices.DeleteFunc([]string{"header", "basic", "query"}, func(name string) bool { return !f.Changed(name) }); len(places) > 1 {
 		return nil, errFlags
 	}
 	b, err := FromFlags(f)

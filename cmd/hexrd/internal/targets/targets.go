@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,8 +14,21 @@ import (
 	"github.com/spf13/pflag"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/internal/pathkey"
 	"github.com/hexrdev/hexrd/internal/pgurl"
 )
+
+// placeFlags exclude each other.
+var placeFlags = []string{"header", "basic", "query", "path"}
+
+// GivenFlags returns the names of the flags of AddFlags that were given.
+func GivenFlags(f *pflag.FlagSet) []string {
+	return given(f, append([]string{"to", "methods", "also-bearer", "lead"}, placeFlags...))
+}
+
+func given(f *pflag.FlagSet, names []string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !f.Changed(name) })
+}
 
 // AddFlags defines the flags that FromFlags reads.
 func AddFlags(f *pflag.FlagSet) {
@@ -23,15 +37,22 @@ func AddFlags(f *pflag.FlagSet) {
 	f.String("header", "", "header that carries the value, such as 'X-Key: {}' (default: 'Authorization: Bearer {}')")
 	f.String("basic", "", "send the value as the Basic authentication password of this user")
 	f.String("query", "", "send the value in this URL query parameter")
+	f.String("path", "", "send the value in the path segment directly below --to, such as 'bot{}'; '{}' for a webhook, whose whole URL is the value")
+	f.Bool("also-bearer", false, "with --header, also send the value as a bearer token, and refuse requests that have another")
+	f.Bool("lead", false, "start the placeholder with the key's prefix, such as hf_, and random characters")
 }
 
-// FromFlags returns the binding that the flags describe.
+// FromFlags returns the binding that the flags describe. ForValue completes its lead.
 func FromFlags(f *pflag.FlagSet) (*hexrv1.Binding, error) {
 	urls, _ := f.GetStringArray("to")
 	if len(urls) == 0 {
 		return nil, errors.New("name the service with --to https://HOST/PATH")
 	}
+	if places := given(f, placeFlags); len(places) > 1 {
+		return nil, fmt.Errorf("use either --%s or --%s", places[0], places[1])
+	}
 	b := &hexrv1.Binding{}
+	AddLead(f, b)
 	for _, u := range urls {
 		t, err := ParseURL(u)
 		if err != nil {
@@ -44,6 +65,13 @@ func FromFlags(f *pflag.FlagSet) (*hexrv1.Binding, error) {
 		b.Targets = append(b.Targets, t)
 	}
 	return b, nil
+}
+
+// AddLead gives a binding a random lead if the flags ask for one.
+func AddLead(f *pflag.FlagSet, b *hexrv1.Binding) {
+	if lead, _ := f.GetBool("lead"); lead {
+		b.Lead = Lead("", b, nil)
+	}
 }
 
 // ParseURL reads the URL of a service. The node validates its parts.
@@ -63,6 +91,8 @@ func ParseURL(text string) (*hexrv1.Target, error) {
 	return t, nil
 }
 
+var pathSegment = regexp.MustCompile(`^/?([\w.:=@-]*)\{\}$`)
+
 // placeValue sets where in a request the broker puts the value.
 func placeValue(f *pflag.FlagSet, t *hexrv1.Target) error {
 	t.Place = hexrv1.Place_BEARER
@@ -79,6 +109,17 @@ func placeValue(f *pflag.FlagSet, t *hexrv1.Target) error {
 	}
 	if parameter := f.Lookup("query").Value.String(); parameter != "" {
 		t.Place, t.Name = hexrv1.Place_QUERY, parameter
+	}
+	if f.Changed("path") {
+		m := pathSegment.FindStringSubmatch(f.Lookup("path").Value.String())
+		if m == nil {
+			return errors.New("--path: use one segment that ends with {}, such as 'bot{}'; the segments before it belong in --to")
+		}
+		t.Place, t.Before = hexrv1.Place_PATH, m[1]
+	}
+	t.AlsoBearer, _ = f.GetBool("also-bearer")
+	if t.AlsoBearer && (t.Place != hexrv1.Place_HEADER || strings.EqualFold(t.Name, "Authorization")) {
+		return errors.New("--also-bearer requires a --header other than Authorization")
 	}
 	return nil
 }
@@ -98,7 +139,7 @@ func Text(b *hexrv1.Binding, between string) string {
 		if t.GetPort() != 0 {
 			line += fmt.Sprint(":", t.GetPort())
 		}
-		line += t.GetPrefix()
+		line += pathkey.Pattern(t)
 		if len(t.GetMethods()) > 0 {
 			line += " " + strings.Join(t.GetMethods(), ",")
 		}

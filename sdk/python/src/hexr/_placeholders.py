@@ -25,17 +25,16 @@ def variables(declared: Declared | None = None) -> Mapping[str, str]:
 def placeholder(path: str, declared: Declared | None = None) -> str:
     """What a client sends instead of the secret at path, or "" if the role has no placeholder for it."""
     untagged = _startup.PLACEHOLDER + path.replace("/", "~")
-    return next((text for text in variables(declared).values() if _named_in(text) == untagged), "")
+    found = (text for text in variables(declared).values() if _named_in(text) == untagged)
+    return min(found, key=len, default="")  # a longer one was built from it, as in URL=https://host/?key=$KEY
 
 
 def _named_in(text: str) -> str:
-    """A variable's placeholder without its role's tag. In a database's URL, it is the end of the password."""
+    """A variable's placeholder without its lead and its role's tag. In a database's URL, it is the end of the password."""
     _, mark, rest = text.partition(_startup.PLACEHOLDER)
     return mark + rest.partition("@")[0].partition("~~")[0]
 
 
 def any_role_has(name: str) -> bool:
     """Whether the variable is a placeholder for any role. The service's base URL then leads to the broker."""
-    return any(
-        its.get(name, "").startswith(_startup.PLACEHOLDER) for its in (_startup.ENVIRONMENT, *_startup.ROLES.values())
-    )
+    return any(_startup.PLACEHOLDER in its.get(name, "") for its in (_startup.ENVIRONMENT, *_startup.ROLES.values()))

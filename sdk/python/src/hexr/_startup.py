@@ -4,17 +4,22 @@ when hexr was imported. A prompt that makes a running program change its environ
 from __future__ import annotations
 
 import os
+import re
 
-PLACEHOLDER = "hexr~"  # how the text begins that `hexrd run` sets in place of a key that only brokers may use
+PLACEHOLDER = "hexr~"  # marks the text that `hexrd run` sets in place of a key that only brokers may use
 
 _NAMES = ("OPENAI_BASE_URL", "OPENAI_ORG_ID", "OPENAI_PROJECT_ID", "ANTHROPIC_BASE_URL", "SSL_CERT_FILE", "SSL_CERT_DIR")
+
+
+def _stands_for_secret(value: str) -> bool:
+    """Whether a value is a placeholder after any lead, or a database's URL with one. Git's settings also contain one."""
+    return PLACEHOLDER in value and bool(re.fullmatch(rf"postgres.*|\S*{PLACEHOLDER}[\w.~-]+", value))
+
 
 ENVIRONMENT = {
     name: value
     for name, value in os.environ.items()
-    if name in _NAMES
-    or name.lower().endswith("_proxy")
-    or (value.startswith((PLACEHOLDER, "postgres")) and PLACEHOLDER in value)  # a key, or a database's URL
+    if name in _NAMES or name.lower().endswith("_proxy") or _stands_for_secret(value)
 }
 
 
