@@ -42,7 +42,17 @@ func (d Dev) keepReceipt(e *Entry) error {
 	if e.Stored.GetBinding() == nil {
 		return nil
 	}
-	r := receiptOf(d.Dir, e.Stored, e.Value)
+	return KeepReceipt(d.Dir, e.Stored, e.Value)
+}
+
+// HasReceipt reports whether a receipt shows that a version of a hidden key has this value.
+func HasReceipt(devDir string, v version, value []byte) bool {
+	return receiptOf(devDir, v, value).exists()
+}
+
+// KeepReceipt lets later imports recognize a hidden key that was just put.
+func KeepReceipt(devDir string, v version, value []byte) error {
+	r := receiptOf(devDir, v, value)
 	if err := durable.MakeDir(filepath.Dir(r.file)); err != nil {
 		return err
 	}

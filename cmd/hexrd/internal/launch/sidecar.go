@@ -103,11 +103,7 @@ func (p Program) runAsInit(ctx context.Context) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	ctx, exited := context.WithCancel(ctx)
-	served := make(chan struct{})
-	go func() { defer close(served); prepared.serve(ctx) }()
-	defer func() { exited(); <-served }()
-	return supervise(p.Command, prepared.Env)
+	return prepared.RunChild(ctx, p.Command)
 }
 
 // askSidecar starts the sidecar and waits for its reply. Signals keep their default action meanwhile.

@@ -11,6 +11,7 @@ import (
 	"maps"
 	"sync"
 
+	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/client"
 )
 
@@ -30,6 +31,8 @@ type Config struct {
 
 	Proxy      bool // be the program's HTTPS proxy, too
 	DenyOthers bool // the proxy refuses requests without a placeholder
+	// Tunnels, if set, makes the proxy's tunnels from the services (HOST:PORT) that keys are bound to.
+	Tunnels func(bound []string) (*broker.Tunnels, error)
 
 	DevDir   string // directory of the dev cluster; empty: this is another cluster
 	Broker   string // the broker's unix socket; empty: that of the dev cluster

@@ -27,7 +27,12 @@ var systemCAs = []string{
 
 // becomeProxy sets the variables with which a program sends its HTTPS requests through the front.
 func (f *front) becomeProxy() (err error) {
-	if f.Tunnels, err = newTunnels(f.roles.brokered(), f.cfg.DenyOthers); err != nil {
+	if f.cfg.Tunnels != nil {
+		f.Tunnels, err = f.cfg.Tunnels(boundServices(f.roles.brokered()))
+	} else {
+		f.Tunnels, err = newTunnels(f.roles.brokered(), f.cfg.DenyOthers)
+	}
+	if err != nil {
 		return err
 	}
 	files := map[string]string{}
@@ -45,7 +50,10 @@ func (f *front) proxyURL() string { return "http://hexrd:" + f.Key + "@" + f.add
 
 // newTunnels intercepts the hosts that the keys are bound to.
 func newTunnels(brokered []*hexrv1.SecretInfo, denyOthers bool) (*broker.Tunnels, error) {
-	var services []string
+	return broker.NewTunnels(boundServices(brokered), denyOthers)
+}
+
+func boundServices(brokered []*hexrv1.SecretInfo) (services []string) {
 	for _, s := range brokered {
 		for _, t := range s.GetBinding().GetTargets() {
 			if t.GetPlace() != hexrv1.Place_POSTGRES {
@@ -53,7 +61,7 @@ func newTunnels(brokered []*hexrv1.SecretInfo, denyOthers bool) (*broker.Tunnels
 			}
 		}
 	}
-	return broker.NewTunnels(services, denyOthers)
+	return services
 }
 
 func hostPort(t *hexrv1.Target) string {
