@@ -11,14 +11,14 @@ import (
 	"strings"
 	"time"
 
-	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/targets"
 	"github.com/hexrdev/hexrd/internal/presets"
 )
 
 // Bypasses returns advice for each call of a command that would miss the broker. vars are the variables that hexrd gives
 // the command. It only reads the files that the command names.
 func Bypasses(ctx context.Context, command []string, vars map[string]string, proxy bool) (advice []string) {
-	hidden := func(name string) bool { return strings.HasPrefix(vars[name], hexrv1.PlaceholderMark) }
+	hidden := func(name string) bool { return targets.IsPlaceholder(vars[name]) }
 	if !slices.ContainsFunc(slices.Collect(maps.Keys(vars)), hidden) {
 		return nil
 	}

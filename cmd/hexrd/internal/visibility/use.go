@@ -41,6 +41,10 @@ func HidingWarning(secret string, b *hexrv1.Binding) string {
 	if len(b.GetTargets()) == 0 || b.GetExchange() != nil || slices.ContainsFunc(b.GetTargets(), isLogin) || !MayBeUsedLocally(secret) {
 		return ""
 	}
-	return "warning: if a program signs, encrypts or compares with " + secret + ", it now does so with a placeholder that anybody can guess. " +
+	risk := " that anybody can guess"
+	if b.GetLead() != "" {
+		risk = ", and gets wrong results"
+	}
+	return "warning: if a program signs, encrypts or compares with " + secret + ", it now does so with a placeholder" + risk + ". " +
 		"In that case, put the value again with --broker none"
 }
