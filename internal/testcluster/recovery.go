@@ -16,7 +16,12 @@ func (c *Cluster) Recover(id string) {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	if err := errors.Join(r.Recover(c.t.Context(), "a test"), r.Close()); err != nil {
+	// Recovery refuses while a member that waits with an empty disk is too slow to say so.
+	Until(c.t, "the other members to count as lost", func() bool {
+		err = r.Recover(c.t.Context(), "a test")
+		return err == nil || !strings.Contains(err.Error(), "so it is not lost")
+	})
+	if err := errors.Join(err, r.Close()); err != nil {
 		c.t.Fatal(err)
 	}
 }

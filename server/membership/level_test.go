@@ -23,11 +23,11 @@ func TestOldNodeCantJoin(t *testing.T) {
 		t.Fatal(err)
 	}
 	n2, req := c.Peers("/hexr/node/n2", [16]byte{}), &clusterpb.JoinRequest{Address: "127.0.0.1:2", Token: []byte(token.GetToken())}
-	if _, err := n2.Join(t.Context(), c.Addr(), req); !errors.Is(err, refusal.UpgradeNeeded) || len(c.Granted("member.join")) > 0 {
+	if _, err := joinOnceConnected(t, n2, c.Addr(), req); !errors.Is(err, refusal.UpgradeNeeded) || len(c.Granted("member.join")) > 0 {
 		t.Errorf("a node of level 0: %v", err)
 	}
 	req.MaxLevel = fsm.MaxLevel()
-	if _, err := n2.Join(t.Context(), c.Addr(), req); err != nil {
+	if _, err := joinOnceConnected(t, n2, c.Addr(), req); err != nil {
 		t.Errorf("after its upgrade: %v", err)
 	}
 }

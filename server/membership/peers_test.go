@@ -31,7 +31,7 @@ func TestJoinAnswers(t *testing.T) {
 		if change != nil {
 			change(req)
 		}
-		return p.Join(t.Context(), f.Config("n1").Bind, req)
+		return joinOnceConnected(t, p, f.Config("n1").Bind, req)
 	}
 	first, err := join(n4, nil)
 	if err != nil {
@@ -188,4 +188,14 @@ func TestTransferIsRefused(t *testing.T) {
 	if leader, err := f.Operator.TransferLeadership(t.Context(), "n2"); err != nil || leader != "n2" {
 		t.Errorf("a transfer to one that is there: %q, %v", leader, err)
 	}
+}
+
+// joinOnceConnected sends one request. Like a joining node, it dials again if the handshake took too long.
+func joinOnceConnected(t *testing.T, p *cluster.Peers, addr string, req *clusterpb.JoinRequest) (resp *clusterpb.JoinResponse, err error) {
+	t.Helper()
+	testcluster.Until(t, "a connection", func() bool {
+		resp, err = p.Join(t.Context(), addr, req)
+		return !errors.Is(err, refusal.NotReached)
+	})
+	return resp, err
 }
