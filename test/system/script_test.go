@@ -17,7 +17,7 @@ import (
 
 // Tests run hexrd in one of two ways:
 //
-//   - script runs it as a user does, through `hexrd dev exec`. Use this unless you need the other.
+//   - script runs it as a user does, with an identity from the dev cluster. Use this unless you need the other.
 //   - withSocket makes it the test's own child, which the test can kill.
 
 // The exit codes of hexrd. Scripts rely on these numbers.
@@ -65,7 +65,26 @@ func (r result) output() string { return r.stdout + r.stderr }
 // try runs any program to its end, whatever its exit code.
 func (s script) try(id string, program ...string) result {
 	s.t.Helper()
-	cmd := s.command(s.t.Context(), id, program...)
+	return s.finish(s.command(s.t.Context(), id, program...))
+}
+
+// hexrd prepares hexrd to run with the variables of `hexrd dev env`, which halves the processes that the tests start.
+// If the cluster has yet to start, or refuses the identity, it leaves that to `hexrd dev exec`.
+func (s script) hexrd(id string, args ...string) *exec.Cmd {
+	s.t.Helper()
+	ctx := s.t.Context()
+	if control, err := dev.Find(ctx, s.clusterDir); err == nil {
+		if access, err := control.Access(ctx, id, 0); err == nil {
+			cmd := exec.CommandContext(ctx, binary(s.t), args...)
+			cmd.Env, cmd.Stdin = append(os.Environ(), access.Environment()...), strings.NewReader(s.stdin)
+			return cmd
+		}
+	}
+	return s.command(ctx, id, append([]string{binary(s.t)}, args...)...)
+}
+
+func (s script) finish(cmd *exec.Cmd) result {
+	s.t.Helper()
 	var stdout, stderr bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	if err := cmd.Run(); cmd.ProcessState == nil {
@@ -77,7 +96,7 @@ func (s script) try(id string, program ...string) result {
 // run runs hexrd, and ends the test unless it exits with code.
 func (s script) run(id string, code int, args ...string) result {
 	s.t.Helper()
-	r := s.try(id, append([]string{binary(s.t)}, args...)...)
+	r := s.finish(s.hexrd(id, args...))
 	if r.code != code {
 		s.t.Fatalf("%v: exit code %d, want %d: %s", args, r.code, code, r.output())
 	}

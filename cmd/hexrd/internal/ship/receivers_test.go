@@ -1,21 +1,22 @@
 package ship
 
 import (
+	"bufio"
 	"context"
 	"crypto/tls"
 	"encoding/pem"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
 
-	syslogparser "github.com/leodido/go-syslog/v4"
-	"github.com/leodido/go-syslog/v4/octetcounting"
 	"github.com/leodido/go-syslog/v4/rfc5424"
 	collector "go.opentelemetry.io/proto/otlp/collector/logs/v1"
 	"google.golang.org/grpc"
@@ -85,20 +86,40 @@ func serveSyslog(t *testing.T, l net.Listener, got *arrivals) {
 				_ = errors.Join(conn.(*net.TCPConn).SetLinger(0), conn.Close()) // as a process that was killed
 				continue
 			}
-			octetcounting.NewParser(syslogparser.WithListener(func(r *syslogparser.Result) {
-				if r.Error != nil {
-					t.Errorf("a message is wrong: %v", r.Error)
-					return
-				}
-				m := r.Message.(*rfc5424.SyslogMessage)
-				if *m.Appname != "hexrd" || *m.Facility != 13 || m.Timestamp == nil || m.MsgID == nil {
-					t.Errorf("a message has this head: %+v", m)
-				}
-				got.add(t, *m.Message)
-			})).Parse(conn)
+			if err := readSyslog(t, bufio.NewReader(conn), got); err != nil {
+				t.Errorf("a message is wrong: %v", err)
+			}
 			_ = conn.Close()
 		}
 	}()
+}
+
+// readSyslog reads messages that follow their length and a space (RFC 5425). The library's reader of these frames
+// takes half a minute to compile.
+func readSyslog(t *testing.T, r *bufio.Reader, got *arrivals) error {
+	for {
+		length, _ := r.ReadString(' ')
+		if length == "" {
+			return nil
+		}
+		n, err := strconv.ParseUint(strings.TrimSuffix(length, " "), 10, 13) // receivers may stop at 8 KiB
+		if err != nil || length[0] == '0' {
+			return fmt.Errorf("the length %q", length)
+		}
+		frame := make([]byte, n)
+		if _, err := io.ReadFull(r, frame); err != nil {
+			return err
+		}
+		parsed, err := rfc5424.NewParser().Parse(frame)
+		if err != nil {
+			return err
+		}
+		m := parsed.(*rfc5424.SyslogMessage)
+		if *m.Appname != "hexrd" || *m.Facility != 13 || m.Timestamp == nil || m.MsgID == nil {
+			return fmt.Errorf("the head %+v", m)
+		}
+		got.add(t, *m.Message)
+	}
 }
 
 // TestSyslogServerHangsUp: a server that ends its side at once has not taken the batch.
