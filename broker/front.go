@@ -40,6 +40,9 @@ type FrontConfig struct {
 	Roles map[string]FrontConfig
 	// Postgres, if set, is a loopback listener for PostgreSQL clients. Their password is Key, a dot and a placeholder. Serve closes it.
 	Postgres net.Listener
+	// Unreplaced, if set, is called when a host has received a placeholder in a request's path, or as a value in the first 64 KiB of
+	// its body. The secret at path need not exist. Calls may be concurrent.
+	Unreplaced func(path, host string)
 }
 
 // Front takes an agent's requests on a loopback address and sends them to the broker, with the agent's

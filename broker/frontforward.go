@@ -30,6 +30,7 @@ func (f *Front) forward(w http.ResponseWriter, r *http.Request, path string) {
 		return
 	}
 	to.Scheme, to.Host, to.RawQuery = "http", "broker", r.URL.RawQuery
+	host, _, _ := strings.Cut(path[1:], "/")
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	proxy := httputil.ReverseProxy{
@@ -44,7 +45,7 @@ func (f *Front) forward(w http.ResponseWriter, r *http.Request, path string) {
 			}
 			return nil
 		},
-		Transport: checkedTransport{f}, FlushInterval: -1, ErrorLog: noLog,
+		Transport: f.reporting(checkedTransport{f}, host), FlushInterval: -1, ErrorLog: noLog,
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
 			if !errors.As(err, new(*client.Error)) {
 				err = errNoBroker

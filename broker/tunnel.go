@@ -178,7 +178,7 @@ func (f *Front) serveTunnel(ctx context.Context, conn *tls.Conn, to string) {
 				Rewrite: func(p *httputil.ProxyRequest) {
 					p.Out.URL.Scheme, p.Out.URL.Host, p.Out.URL.RawQuery, p.Out.Host = "https", host, p.In.URL.RawQuery, host
 				},
-				Transport: f.cfg.Tunnels.direct, FlushInterval: -1, ErrorLog: noLog,
+				Transport: f.reporting(f.cfg.Tunnels.direct, host), FlushInterval: -1, ErrorLog: noLog,
 				ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) { writeError(w, errOtherDown) },
 			}
 			direct.ServeHTTP(w, r)

@@ -88,7 +88,7 @@ func (f *front) start(ctx context.Context, l net.Listener) (err error) {
 	if f.FrontConfig, err = f.routeOf(ctx, cmp.Or(f.roles.main(), f.roles[0])); err != nil {
 		return err
 	}
-	f.Key = strings.ToLower(rand.Text())
+	f.Key, f.Unreplaced = strings.ToLower(rand.Text()), f.warnOfUnreplaced()
 	if err := f.openDatabases(); err != nil {
 		return err
 	}
@@ -103,7 +103,7 @@ func (f *front) start(ctx context.Context, l net.Listener) (err error) {
 		if err := f.becomeProxy(); err != nil {
 			return err
 		}
-		if cmp.Or(os.Getenv("HTTPS_PROXY"), os.Getenv("https_proxy"), secrets.plain["HTTPS_PROXY"], secrets.plain["https_proxy"]) != "" {
+		if f.hasOwnProxy() {
 			f.say("with --proxy, your existing HTTPS_PROXY and NO_PROXY are ignored")
 		}
 	} else if before := cmp.Or(secrets.plain["no_proxy"], secrets.plain["NO_PROXY"], os.Getenv("no_proxy"), os.Getenv("NO_PROXY")); before == "*" {
@@ -117,6 +117,23 @@ func (f *front) start(ctx context.Context, l net.Listener) (err error) {
 	}
 	f.life.run(func(ctx context.Context) { _ = broker.NewFront(f.FrontConfig).Serve(ctx, l) })
 	return nil
+}
+
+// hasOwnProxy reports whether the shell or a secret names an HTTPS proxy.
+func (f *front) hasOwnProxy() bool {
+	plain := f.roles[0].secrets.plain
+	return cmp.Or(os.Getenv("HTTPS_PROXY"), os.Getenv("https_proxy"), plain["HTTPS_PROXY"], plain["https_proxy"]) != ""
+}
+
+// warnOfUnreplaced returns FrontConfig.Unreplaced. It names only the program's secrets, since other text may be anything.
+func (f *front) warnOfUnreplaced() func(path, host string) {
+	brokered := f.roles.brokered()
+	return func(path, host string) {
+		if slices.ContainsFunc(brokered, func(s *hexrv1.SecretInfo) bool { return s.GetPath() == path }) {
+			f.say("%s got the placeholder for %s in a request's body or path, where the broker does not replace it. If the service "+
+				"needs the key there, make it readable with `hexrd put %[2]s --broker none`", host, path)
+		}
+	}
 }
 
 func (f *front) variablesOf(secrets agentSecrets) map[string]string {
