@@ -153,6 +153,9 @@ func openAccess(ctx context.Context, cmd *cobra.Command, who caller.Caller, want
 	for _, advice := range sourcecode.Bypasses(ctx, command, access.Variables(), wanted.Proxy) {
 		cmd.PrintErrln("hexrd:", advice)
 	}
+	for _, advice := range sourcecode.MCPServers(command, access.Variables(), len(wanted.Only) == 0) {
+		cmd.PrintErrln("hexrd:", advice)
+	}
 	serve := func(ctx context.Context) {
 		if unshare != nil { // the program needs its Workload API until it exits
 			defer unshare()

@@ -1,0 +1,63 @@
+package sourcecode
+
+import (
+	"errors"
+	"os"
+	"strings"
+	"testing"
+)
+
+var mcpVariables = map[string]string{
+	"BRAVE_API_KEY": "BSAx7hexr~BRAVE_API_KEY", "GITHUB_TOKEN": "hexr~keys~github", "OPENAI_API_KEY": "hexr~OPENAI_API_KEY",
+	"READABLE": "value", "DATABASE_URL": "postgres://shop:key.hexr~DATABASE_URL@127.0.0.1:5000/shop",
+}
+
+// mcpSources has the arguments of --only that each source needs.
+var mcpSources = map[string]string{
+	`env={"BRAVE_API_KEY": os.environ["BRAVE_API_KEY"]}`:                         "BRAVE_API_KEY",
+	`"env": {"A": f"{a}", "BRAVE_API_KEY": os.environ.get("BRAVE_API_KEY", "")}`: "BRAVE_API_KEY",
+	`env=dict(BRAVE_API_KEY=os.getenv("BRAVE_API_KEY"), OPENAI_API_KEY=key)`:     "BRAVE_API_KEY,OPENAI_API_KEY",
+	`env={**get_default_environment(), "BRAVE_API_KEY": key}`:                    "BRAVE_API_KEY",
+	"const serverEnv = {\n  KEY: process.env.BRAVE_API_KEY!,\n}":                 "KEY --env KEY=BRAVE_API_KEY",
+	`env={"GITHUB_PAT": token}`:                                                  "GITHUB_PAT --env GITHUB_PAT=keys/github",
+
+	`env={**os.environ, "BRAVE_API_KEY": key}`:            "",
+	`env=dict(os.environ.copy(), BRAVE_API_KEY=key)`:      "",
+	`env: {BRAVE_API_KEY, ...process.env}`:                "",
+	`env={"BRAVE_API_KEY": key, "HTTPS_PROXY": proxy}`:    "",
+	`env={"OPENAI_API_KEY": key, "OPENAI_BASE_URL": url}`: "",
+	`env={"READABLE": a, "DATABASE_URL": b}`:              "",
+	`# env={"BRAVE_API_KEY": key}`:                        "",
+}
+
+func TestMCPServers(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for source, only := range mcpSources {
+		text := []byte("import mcp\n" + source)
+		if err := errors.Join(os.WriteFile("tools.py", text, 0o600), os.WriteFile("tools.ts", text, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		for _, file := range []string{"tools.py", "tools.ts"} {
+			got := MCPServers([]string{"interpreter", file}, mcpVariables, true)
+			if only == "" && got != nil || only != "" && (len(got) != 1 || !strings.Contains(got[0], "--only "+only+" -- SERVER")) {
+				t.Errorf("%s from %s: got %q, want %q", source, file, got, only)
+			}
+		}
+	}
+}
+
+func FuzzStrandedKeys(f *testing.F) {
+	for source := range mcpSources {
+		f.Add("import mcp\n" + source)
+	}
+	f.Fuzz(func(t *testing.T, source string) {
+		for _, env := range scrubbedEnvironments(source) {
+			names, _ := strandedKeys(env, hiddenPaths(mcpVariables))
+			for _, name := range names {
+				if !strings.Contains(source, name) {
+					t.Errorf("found %q in %q", name, source)
+				}
+			}
+		}
+	})
+}
