@@ -232,6 +232,7 @@ type StatusResponse struct {
 	Epoch            string                 `protobuf:"bytes,51,opt,name=epoch,proto3" json:"epoch,omitempty"`                                                // 8 hexadecimal digits that change with each recovery or restore; empty before the first one
 	Level            uint32                 `protobuf:"varint,52,opt,name=level,proto3" json:"level,omitempty"`                                               // the cluster's feature level
 	MaxLevel         uint32                 `protobuf:"varint,53,opt,name=max_level,json=maxLevel,proto3" json:"max_level,omitempty"`                         // the highest feature level that this node supports
+	LastArchive      *timestamppb.Timestamp `protobuf:"bytes,54,opt,name=last_archive,json=lastArchive,proto3" json:"last_archive,omitempty"`                 // when an archive last got audit rows; unset: never
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -411,6 +412,13 @@ func (x *StatusResponse) GetMaxLevel() uint32 {
 		return x.MaxLevel
 	}
 	return 0
+}
+
+func (x *StatusResponse) GetLastArchive() *timestamppb.Timestamp {
+	if x != nil {
+		return x.LastArchive
+	}
+	return nil
 }
 
 type MembersRequest struct {
@@ -3127,7 +3135,7 @@ const file_api_hexr_v1_cluster_proto_rawDesc = "" +
 	"\anode_id\x18\x01 \x01(\tB\t\xbaH\x06r\x04 \x01(?R\x06nodeId\x12\x1b\n" +
 	"\x04hash\x18\x02 \x01(\fB\a\xbaH\x04z\x02h R\x04hash\"\x0e\n" +
 	"\fInitResponse\"\x0f\n" +
-	"\rStatusRequest\"\x8b\x05\n" +
+	"\rStatusRequest\"\xca\x05\n" +
 	"\x0eStatusResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x12\n" +
@@ -3154,7 +3162,8 @@ const file_api_hexr_v1_cluster_proto_rawDesc = "" +
 	"lastBackup\x12\x14\n" +
 	"\x05epoch\x183 \x01(\tR\x05epoch\x12\x14\n" +
 	"\x05level\x184 \x01(\rR\x05level\x12\x1b\n" +
-	"\tmax_level\x185 \x01(\rR\bmaxLevel\"\x10\n" +
+	"\tmax_level\x185 \x01(\rR\bmaxLevel\x12=\n" +
+	"\flast_archive\x186 \x01(\v2\x1a.google.protobuf.TimestampR\vlastArchive\"\x10\n" +
 	"\x0eMembersRequest\"\xfc\x01\n" +
 	"\x0fMembersResponse\x12)\n" +
 	"\amembers\x18\x01 \x03(\v2\x0f.hexr.v1.MemberR\amembers\x12\x16\n" +
@@ -3455,84 +3464,85 @@ var file_api_hexr_v1_cluster_proto_depIdxs = []int32{
 	1,  // 0: hexr.v1.InitRequest.tokens:type_name -> hexr.v1.InitialToken
 	58, // 1: hexr.v1.StatusResponse.time:type_name -> google.protobuf.Timestamp
 	58, // 2: hexr.v1.StatusResponse.last_backup:type_name -> google.protobuf.Timestamp
-	8,  // 3: hexr.v1.MembersResponse.members:type_name -> hexr.v1.Member
-	7,  // 4: hexr.v1.MembersResponse.expiring_certificates:type_name -> hexr.v1.ExpiringCertificate
-	58, // 5: hexr.v1.ExpiringCertificate.expires_at:type_name -> google.protobuf.Timestamp
-	59, // 6: hexr.v1.CreateTokenRequest.ttl:type_name -> google.protobuf.Duration
-	58, // 7: hexr.v1.CreateTokenResponse.expires_at:type_name -> google.protobuf.Timestamp
-	21, // 8: hexr.v1.ListTokensResponse.tokens:type_name -> hexr.v1.Token
-	58, // 9: hexr.v1.Token.created_at:type_name -> google.protobuf.Timestamp
-	58, // 10: hexr.v1.Token.expires_at:type_name -> google.protobuf.Timestamp
-	56, // 11: hexr.v1.GetSettingsResponse.settings:type_name -> hexr.v1.GetSettingsResponse.SettingsEntry
-	57, // 12: hexr.v1.SetSettingResponse.settings:type_name -> hexr.v1.SetSettingResponse.SettingsEntry
-	58, // 13: hexr.v1.IdentityRule.created_at:type_name -> google.protobuf.Timestamp
-	34, // 14: hexr.v1.AddIdentityRequest.rule:type_name -> hexr.v1.IdentityRule
-	34, // 15: hexr.v1.AddIdentityResponse.rule:type_name -> hexr.v1.IdentityRule
-	34, // 16: hexr.v1.ListIdentitiesResponse.rules:type_name -> hexr.v1.IdentityRule
-	41, // 17: hexr.v1.ListIdentitiesResponse.refused:type_name -> hexr.v1.RefusedIdentity
-	58, // 18: hexr.v1.RefusedIdentity.time:type_name -> google.protobuf.Timestamp
-	46, // 19: hexr.v1.KeysStatusResponse.keys:type_name -> hexr.v1.Key
-	58, // 20: hexr.v1.Key.created_at:type_name -> google.protobuf.Timestamp
-	58, // 21: hexr.v1.Key.activated_at:type_name -> google.protobuf.Timestamp
-	58, // 22: hexr.v1.Key.retired_at:type_name -> google.protobuf.Timestamp
-	47, // 23: hexr.v1.Key.nodes:type_name -> hexr.v1.KeyUse
-	46, // 24: hexr.v1.RotateKeysResponse.keys:type_name -> hexr.v1.Key
-	46, // 25: hexr.v1.ActivateKeyResponse.key:type_name -> hexr.v1.Key
-	58, // 26: hexr.v1.BackupResponse.time:type_name -> google.protobuf.Timestamp
-	58, // 27: hexr.v1.BackupStoredRequest.time:type_name -> google.protobuf.Timestamp
-	0,  // 28: hexr.v1.Cluster.Init:input_type -> hexr.v1.InitRequest
-	3,  // 29: hexr.v1.Cluster.Status:input_type -> hexr.v1.StatusRequest
-	5,  // 30: hexr.v1.Cluster.Members:input_type -> hexr.v1.MembersRequest
-	9,  // 31: hexr.v1.Cluster.RemoveMember:input_type -> hexr.v1.RemoveMemberRequest
-	11, // 32: hexr.v1.Cluster.TransferLeadership:input_type -> hexr.v1.TransferLeadershipRequest
-	13, // 33: hexr.v1.Cluster.FinishUpgrade:input_type -> hexr.v1.FinishUpgradeRequest
-	15, // 34: hexr.v1.Cluster.RequireLevel:input_type -> hexr.v1.RequireLevelRequest
-	17, // 35: hexr.v1.Cluster.CreateToken:input_type -> hexr.v1.CreateTokenRequest
-	19, // 36: hexr.v1.Cluster.ListTokens:input_type -> hexr.v1.ListTokensRequest
-	22, // 37: hexr.v1.Cluster.RevokeToken:input_type -> hexr.v1.RevokeTokenRequest
-	24, // 38: hexr.v1.Cluster.GetSettings:input_type -> hexr.v1.GetSettingsRequest
-	26, // 39: hexr.v1.Cluster.SetSetting:input_type -> hexr.v1.SetSettingRequest
-	28, // 40: hexr.v1.Cluster.Block:input_type -> hexr.v1.BlockRequest
-	30, // 41: hexr.v1.Cluster.Unblock:input_type -> hexr.v1.UnblockRequest
-	32, // 42: hexr.v1.Cluster.ListBlocks:input_type -> hexr.v1.ListBlocksRequest
-	35, // 43: hexr.v1.Cluster.AddIdentity:input_type -> hexr.v1.AddIdentityRequest
-	37, // 44: hexr.v1.Cluster.RemoveIdentity:input_type -> hexr.v1.RemoveIdentityRequest
-	39, // 45: hexr.v1.Cluster.ListIdentities:input_type -> hexr.v1.ListIdentitiesRequest
-	42, // 46: hexr.v1.Cluster.TestIdentity:input_type -> hexr.v1.TestIdentityRequest
-	44, // 47: hexr.v1.Cluster.KeysStatus:input_type -> hexr.v1.KeysStatusRequest
-	48, // 48: hexr.v1.Cluster.RotateKeys:input_type -> hexr.v1.RotateKeysRequest
-	50, // 49: hexr.v1.Cluster.ActivateKey:input_type -> hexr.v1.ActivateKeyRequest
-	52, // 50: hexr.v1.Cluster.Backup:input_type -> hexr.v1.BackupRequest
-	54, // 51: hexr.v1.Cluster.BackupStored:input_type -> hexr.v1.BackupStoredRequest
-	2,  // 52: hexr.v1.Cluster.Init:output_type -> hexr.v1.InitResponse
-	4,  // 53: hexr.v1.Cluster.Status:output_type -> hexr.v1.StatusResponse
-	6,  // 54: hexr.v1.Cluster.Members:output_type -> hexr.v1.MembersResponse
-	10, // 55: hexr.v1.Cluster.RemoveMember:output_type -> hexr.v1.RemoveMemberResponse
-	12, // 56: hexr.v1.Cluster.TransferLeadership:output_type -> hexr.v1.TransferLeadershipResponse
-	14, // 57: hexr.v1.Cluster.FinishUpgrade:output_type -> hexr.v1.FinishUpgradeResponse
-	16, // 58: hexr.v1.Cluster.RequireLevel:output_type -> hexr.v1.RequireLevelResponse
-	18, // 59: hexr.v1.Cluster.CreateToken:output_type -> hexr.v1.CreateTokenResponse
-	20, // 60: hexr.v1.Cluster.ListTokens:output_type -> hexr.v1.ListTokensResponse
-	23, // 61: hexr.v1.Cluster.RevokeToken:output_type -> hexr.v1.RevokeTokenResponse
-	25, // 62: hexr.v1.Cluster.GetSettings:output_type -> hexr.v1.GetSettingsResponse
-	27, // 63: hexr.v1.Cluster.SetSetting:output_type -> hexr.v1.SetSettingResponse
-	29, // 64: hexr.v1.Cluster.Block:output_type -> hexr.v1.BlockResponse
-	31, // 65: hexr.v1.Cluster.Unblock:output_type -> hexr.v1.UnblockResponse
-	33, // 66: hexr.v1.Cluster.ListBlocks:output_type -> hexr.v1.ListBlocksResponse
-	36, // 67: hexr.v1.Cluster.AddIdentity:output_type -> hexr.v1.AddIdentityResponse
-	38, // 68: hexr.v1.Cluster.RemoveIdentity:output_type -> hexr.v1.RemoveIdentityResponse
-	40, // 69: hexr.v1.Cluster.ListIdentities:output_type -> hexr.v1.ListIdentitiesResponse
-	43, // 70: hexr.v1.Cluster.TestIdentity:output_type -> hexr.v1.TestIdentityResponse
-	45, // 71: hexr.v1.Cluster.KeysStatus:output_type -> hexr.v1.KeysStatusResponse
-	49, // 72: hexr.v1.Cluster.RotateKeys:output_type -> hexr.v1.RotateKeysResponse
-	51, // 73: hexr.v1.Cluster.ActivateKey:output_type -> hexr.v1.ActivateKeyResponse
-	53, // 74: hexr.v1.Cluster.Backup:output_type -> hexr.v1.BackupResponse
-	55, // 75: hexr.v1.Cluster.BackupStored:output_type -> hexr.v1.BackupStoredResponse
-	52, // [52:76] is the sub-list for method output_type
-	28, // [28:52] is the sub-list for method input_type
-	28, // [28:28] is the sub-list for extension type_name
-	28, // [28:28] is the sub-list for extension extendee
-	0,  // [0:28] is the sub-list for field type_name
+	58, // 3: hexr.v1.StatusResponse.last_archive:type_name -> google.protobuf.Timestamp
+	8,  // 4: hexr.v1.MembersResponse.members:type_name -> hexr.v1.Member
+	7,  // 5: hexr.v1.MembersResponse.expiring_certificates:type_name -> hexr.v1.ExpiringCertificate
+	58, // 6: hexr.v1.ExpiringCertificate.expires_at:type_name -> google.protobuf.Timestamp
+	59, // 7: hexr.v1.CreateTokenRequest.ttl:type_name -> google.protobuf.Duration
+	58, // 8: hexr.v1.CreateTokenResponse.expires_at:type_name -> google.protobuf.Timestamp
+	21, // 9: hexr.v1.ListTokensResponse.tokens:type_name -> hexr.v1.Token
+	58, // 10: hexr.v1.Token.created_at:type_name -> google.protobuf.Timestamp
+	58, // 11: hexr.v1.Token.expires_at:type_name -> google.protobuf.Timestamp
+	56, // 12: hexr.v1.GetSettingsResponse.settings:type_name -> hexr.v1.GetSettingsResponse.SettingsEntry
+	57, // 13: hexr.v1.SetSettingResponse.settings:type_name -> hexr.v1.SetSettingResponse.SettingsEntry
+	58, // 14: hexr.v1.IdentityRule.created_at:type_name -> google.protobuf.Timestamp
+	34, // 15: hexr.v1.AddIdentityRequest.rule:type_name -> hexr.v1.IdentityRule
+	34, // 16: hexr.v1.AddIdentityResponse.rule:type_name -> hexr.v1.IdentityRule
+	34, // 17: hexr.v1.ListIdentitiesResponse.rules:type_name -> hexr.v1.IdentityRule
+	41, // 18: hexr.v1.ListIdentitiesResponse.refused:type_name -> hexr.v1.RefusedIdentity
+	58, // 19: hexr.v1.RefusedIdentity.time:type_name -> google.protobuf.Timestamp
+	46, // 20: hexr.v1.KeysStatusResponse.keys:type_name -> hexr.v1.Key
+	58, // 21: hexr.v1.Key.created_at:type_name -> google.protobuf.Timestamp
+	58, // 22: hexr.v1.Key.activated_at:type_name -> google.protobuf.Timestamp
+	58, // 23: hexr.v1.Key.retired_at:type_name -> google.protobuf.Timestamp
+	47, // 24: hexr.v1.Key.nodes:type_name -> hexr.v1.KeyUse
+	46, // 25: hexr.v1.RotateKeysResponse.keys:type_name -> hexr.v1.Key
+	46, // 26: hexr.v1.ActivateKeyResponse.key:type_name -> hexr.v1.Key
+	58, // 27: hexr.v1.BackupResponse.time:type_name -> google.protobuf.Timestamp
+	58, // 28: hexr.v1.BackupStoredRequest.time:type_name -> google.protobuf.Timestamp
+	0,  // 29: hexr.v1.Cluster.Init:input_type -> hexr.v1.InitRequest
+	3,  // 30: hexr.v1.Cluster.Status:input_type -> hexr.v1.StatusRequest
+	5,  // 31: hexr.v1.Cluster.Members:input_type -> hexr.v1.MembersRequest
+	9,  // 32: hexr.v1.Cluster.RemoveMember:input_type -> hexr.v1.RemoveMemberRequest
+	11, // 33: hexr.v1.Cluster.TransferLeadership:input_type -> hexr.v1.TransferLeadershipRequest
+	13, // 34: hexr.v1.Cluster.FinishUpgrade:input_type -> hexr.v1.FinishUpgradeRequest
+	15, // 35: hexr.v1.Cluster.RequireLevel:input_type -> hexr.v1.RequireLevelRequest
+	17, // 36: hexr.v1.Cluster.CreateToken:input_type -> hexr.v1.CreateTokenRequest
+	19, // 37: hexr.v1.Cluster.ListTokens:input_type -> hexr.v1.ListTokensRequest
+	22, // 38: hexr.v1.Cluster.RevokeToken:input_type -> hexr.v1.RevokeTokenRequest
+	24, // 39: hexr.v1.Cluster.GetSettings:input_type -> hexr.v1.GetSettingsRequest
+	26, // 40: hexr.v1.Cluster.SetSetting:input_type -> hexr.v1.SetSettingRequest
+	28, // 41: hexr.v1.Cluster.Block:input_type -> hexr.v1.BlockRequest
+	30, // 42: hexr.v1.Cluster.Unblock:input_type -> hexr.v1.UnblockRequest
+	32, // 43: hexr.v1.Cluster.ListBlocks:input_type -> hexr.v1.ListBlocksRequest
+	35, // 44: hexr.v1.Cluster.AddIdentity:input_type -> hexr.v1.AddIdentityRequest
+	37, // 45: hexr.v1.Cluster.RemoveIdentity:input_type -> hexr.v1.RemoveIdentityRequest
+	39, // 46: hexr.v1.Cluster.ListIdentities:input_type -> hexr.v1.ListIdentitiesRequest
+	42, // 47: hexr.v1.Cluster.TestIdentity:input_type -> hexr.v1.TestIdentityRequest
+	44, // 48: hexr.v1.Cluster.KeysStatus:input_type -> hexr.v1.KeysStatusRequest
+	48, // 49: hexr.v1.Cluster.RotateKeys:input_type -> hexr.v1.RotateKeysRequest
+	50, // 50: hexr.v1.Cluster.ActivateKey:input_type -> hexr.v1.ActivateKeyRequest
+	52, // 51: hexr.v1.Cluster.Backup:input_type -> hexr.v1.BackupRequest
+	54, // 52: hexr.v1.Cluster.BackupStored:input_type -> hexr.v1.BackupStoredRequest
+	2,  // 53: hexr.v1.Cluster.Init:output_type -> hexr.v1.InitResponse
+	4,  // 54: hexr.v1.Cluster.Status:output_type -> hexr.v1.StatusResponse
+	6,  // 55: hexr.v1.Cluster.Members:output_type -> hexr.v1.MembersResponse
+	10, // 56: hexr.v1.Cluster.RemoveMember:output_type -> hexr.v1.RemoveMemberResponse
+	12, // 57: hexr.v1.Cluster.TransferLeadership:output_type -> hexr.v1.TransferLeadershipResponse
+	14, // 58: hexr.v1.Cluster.FinishUpgrade:output_type -> hexr.v1.FinishUpgradeResponse
+	16, // 59: hexr.v1.Cluster.RequireLevel:output_type -> hexr.v1.RequireLevelResponse
+	18, // 60: hexr.v1.Cluster.CreateToken:output_type -> hexr.v1.CreateTokenResponse
+	20, // 61: hexr.v1.Cluster.ListTokens:output_type -> hexr.v1.ListTokensResponse
+	23, // 62: hexr.v1.Cluster.RevokeToken:output_type -> hexr.v1.RevokeTokenResponse
+	25, // 63: hexr.v1.Cluster.GetSettings:output_type -> hexr.v1.GetSettingsResponse
+	27, // 64: hexr.v1.Cluster.SetSetting:output_type -> hexr.v1.SetSettingResponse
+	29, // 65: hexr.v1.Cluster.Block:output_type -> hexr.v1.BlockResponse
+	31, // 66: hexr.v1.Cluster.Unblock:output_type -> hexr.v1.UnblockResponse
+	33, // 67: hexr.v1.Cluster.ListBlocks:output_type -> hexr.v1.ListBlocksResponse
+	36, // 68: hexr.v1.Cluster.AddIdentity:output_type -> hexr.v1.AddIdentityResponse
+	38, // 69: hexr.v1.Cluster.RemoveIdentity:output_type -> hexr.v1.RemoveIdentityResponse
+	40, // 70: hexr.v1.Cluster.ListIdentities:output_type -> hexr.v1.ListIdentitiesResponse
+	43, // 71: hexr.v1.Cluster.TestIdentity:output_type -> hexr.v1.TestIdentityResponse
+	45, // 72: hexr.v1.Cluster.KeysStatus:output_type -> hexr.v1.KeysStatusResponse
+	49, // 73: hexr.v1.Cluster.RotateKeys:output_type -> hexr.v1.RotateKeysResponse
+	51, // 74: hexr.v1.Cluster.ActivateKey:output_type -> hexr.v1.ActivateKeyResponse
+	53, // 75: hexr.v1.Cluster.Backup:output_type -> hexr.v1.BackupResponse
+	55, // 76: hexr.v1.Cluster.BackupStored:output_type -> hexr.v1.BackupStoredResponse
+	53, // [53:77] is the sub-list for method output_type
+	29, // [29:53] is the sub-list for method input_type
+	29, // [29:29] is the sub-list for extension type_name
+	29, // [29:29] is the sub-list for extension extendee
+	0,  // [0:29] is the sub-list for field type_name
 }
 
 func init() { file_api_hexr_v1_cluster_proto_init() }
