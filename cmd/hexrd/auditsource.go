@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -136,6 +135,5 @@ func clusterRows(ctx context.Context, cmd *cobra.Command, c *client.Client, req 
 // secrets, unless --caller selects others.
 func showsRow(cmd *cobra.Command, r *hexrv1.AuditRow) bool {
 	agent := projectOf(cmd)
-	return agent == "" || cmd.Flags().Changed("caller") ||
-		caller.AgentOf(cmp.Or(r.GetTakenFor(), r.GetCaller())) == agent || caller.AgentOf(r.GetScope()) == agent
+	return agent == "" || cmd.Flags().Changed("caller") || caller.Concerns(r, agent)
 }

@@ -29,7 +29,7 @@ func newBackupCommand() *cobra.Command {
 		Short: "Create and verify backups for disaster recovery",
 		Long: `Back up the running cluster. If all nodes are lost, ` + "`hexrd restore`" + ` initializes a cluster
 from a backup. Backups are encrypted. Only shares of the recovery key, or a KMS key that
-unseals the cluster, can decrypt them.
+unseals the cluster, can decrypt them. For the dev cluster, use "hexrd dev backup".
 
 ` + placesHelp,
 	}
@@ -51,6 +51,12 @@ func newBackupCreateCommand() *cobra.Command {
 			}
 			return o.one(made, "%s: %d bytes, as of %s", made.Name, made.Size, made.Time.UTC().Format(time.RFC3339))
 		})
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
+		if isConfigured(cmd) {
+			return nil
+		}
+		return usageError(fmt.Errorf("no cluster is configured: set %s and %s, or back up the dev cluster with `hexrd dev backup FILE`", client.AddrEnv, client.SocketEnv))
+	}
 	cmd.Long = "Back up the running cluster now. Requires an operator's SVID. If --to is a directory, the\nbackup is named after the current time, to the second.\n\n" + placesHelp
 	cmd.Flags().StringVar(&to, "to", "", "destination file, directory or bucket location")
 	_ = cmd.MarkFlagRequired("to")

@@ -34,7 +34,7 @@ func callerConfig(cmd *cobra.Command) (caller.Config, error) {
 			Path: cmd.Flags().Arg(0), Scope: get("scope"), Owner: cmp.Or(get("agent"), get("tenant")),
 			Provisioned: get("broker") != "" || get("canary") != "",
 		},
-		Class: caller.Class(cmd.Annotations[classKey]), Log: cmd.ErrOrStderr(),
+		Class: caller.Class(cmd.Annotations[classKey]), Log: cmd.ErrOrStderr(), Version: version(),
 	}
 	if get("addr") != "" && len(cfg.Flags.Addrs) == 0 { // the client would take HEXR_ADDR, which may be another cluster
 		return cfg, usageError(errors.New("--addr contains no address: use host:port"))

@@ -16,8 +16,8 @@ import (
 )
 
 func newDevCommand() *cobra.Command {
-	var cfg dev.Config
-	var fresh bool
+	cfg := dev.Config{Version: version()}
+	var fresh, yes bool
 	cmd := &cobra.Command{
 		Use:   "dev",
 		Short: "Run a local development cluster",
@@ -28,19 +28,28 @@ A dev cluster does not isolate processes of the same user. Anyone who can read i
 directory has the CA's key, and each node's wrapper key is stored next to its data.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return runDev(cmd, cfg, fresh)
+			if err := cmp.Or(cfg.Validate(), dev.CheckDir(cfg.Dir)); err != nil { // before anything is removed
+				return usageError(err)
+			}
+			if fresh {
+				if err := removeDev(cmd, cfg.Dir, yes); err != nil {
+					return err
+				}
+			}
+			return runDev(cmd, cfg)
 		},
 	}
 	cmd.PersistentFlags().StringVar(&cfg.Dir, "dir", caller.DevDir(), "directory of the dev cluster; "+dev.DirEnv+" also sets it")
 	cmd.Flags().IntVar(&cfg.Nodes, "nodes", 3, "number of nodes")
-	cmd.Flags().BoolVar(&fresh, "fresh", false, "delete the previous cluster's data and CA first")
+	cmd.Flags().BoolVar(&fresh, "fresh", false, "delete the previous cluster's data and CA first; asks on a terminal")
+	cmd.Flags().BoolVar(&yes, "yes", false, "with --fresh: do not ask")
 	cmd.Flags().StringVar(&cfg.TrustDomain, "trust-domain", "", "SPIFFE trust domain (default hexr.cloud)")
 	cmd.Flags().Bool("background", false, "another command is starting this cluster, and waits for it")
 	cmd.Flag("background").Hidden = true
 	cfg.SVIDTTL = time.Hour
 	cmd.Flags().Var(durationFlag{&cfg.SVIDTTL}, "svid-ttl", "lifetime of SVIDs")
 	cmd.AddCommand(newDevExecCommand(&cfg.Dir), newDevEnvCommand(&cfg.Dir), newDevNodesCommand(&cfg.Dir), newDevKillCommand(&cfg.Dir),
-		newDevStartCommand(&cfg.Dir), newDevStopCommand(&cfg.Dir), newDevTourCommand())
+		newDevStartCommand(&cfg.Dir), newDevStopCommand(&cfg.Dir), newDevBackupCommand(&cfg.Dir), newDevRestoreCommand(&cfg.Dir), newDevTourCommand())
 	return cmd
 }
 
@@ -59,19 +68,11 @@ In another terminal:
 Press Ctrl-C to stop.
 `
 
-func runDev(cmd *cobra.Command, cfg dev.Config, fresh bool) error {
+func runDev(cmd *cobra.Command, cfg dev.Config) error {
 	ctx, stop := untilSignal(cmd)
 	defer stop()
 	out := cmd.OutOrStdout()
 	cfg.Progress = out
-	if err := cmp.Or(cfg.Validate(), dev.CheckDir(cfg.Dir)); err != nil { // before anything is removed
-		return usageError(err)
-	}
-	if fresh {
-		if err := dev.Remove(cfg.Dir); err != nil {
-			return err
-		}
-	}
 	cluster, err := dev.Start(ctx, cfg)
 	if errors.Is(err, dev.ErrRunning) && !cmd.Flag("background").Changed && !dev.IsReady(ctx, cfg.Dir) {
 		return adoptDev(ctx, cmd, cfg)
@@ -172,11 +173,16 @@ an IDE's .env file. They stay valid while the cluster is running:
 
 // devAccess returns an identity of the dev cluster in dir. It starts the cluster if necessary.
 func devAccess(cmd *cobra.Command, dir, id string, ttl time.Duration) (dev.Access, error) {
-	control, err := caller.FindOrStart(cmd.Context(), dir, cmd.ErrOrStderr())
+	control, err := devConfig(cmd).FindOrStart(cmd.Context(), dir)
 	if err != nil {
 		return dev.Access{}, err
 	}
 	return control.Access(cmd.Context(), id, ttl)
+}
+
+// devConfig is callerConfig for a command that always uses the dev cluster.
+func devConfig(cmd *cobra.Command) caller.Config {
+	return caller.Config{Log: cmd.ErrOrStderr(), Version: version()}
 }
 
 func find(cmd *cobra.Command, dir string) (*dev.Control, error) {
@@ -194,6 +200,7 @@ func devNodesCommand(dir *string, use, short string, args int, do func(context.C
 			if err != nil {
 				return err
 			}
+			c.WarnIfOlder(cmd.Context(), version(), cmd.ErrOrStderr())
 			nodes, err := do(cmd.Context(), c, args)
 			if err != nil {
 				return err

@@ -16,7 +16,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/hexrdev/hexrd/internal/durable"
 	"github.com/hexrdev/hexrd/internal/sleep"
 )
 
@@ -26,9 +25,9 @@ func FindOrStart(ctx context.Context, dir string, progress io.Writer) (*Control,
 	if err := cmp.Or(CheckDir(dir), checkFormat(Layout{dir}), os.MkdirAll(dir, 0o700)); err != nil {
 		return nil, err
 	}
-	starting, err := durable.Await(ctx, durable.Lock, Layout{dir}.startLock()) // of two terminals one starts it, and the other finds it
+	starting, err := lockStart(ctx, dir) // of two terminals one starts it, and the other finds it
 	if err != nil {
-		return nil, fmt.Errorf("wait for the command that is starting the dev cluster: %w", err)
+		return nil, err
 	}
 	defer func() { _ = starting.Close() }()
 	switch c, err := Find(ctx, dir); {
@@ -37,7 +36,7 @@ func FindOrStart(ctx context.Context, dir string, progress io.Writer) (*Control,
 	case !errors.Is(err, ErrNotRunning):
 		return nil, err
 	}
-	_, _ = fmt.Fprintln(progress, "hexrd: starting a cluster on this machine; stop it with `hexrd dev stop`")
+	_, _ = fmt.Fprintf(progress, "hexrd: starting a cluster on this machine; stop it with `hexrd dev stop%s`\n", DirFlag(dir))
 	program, err := os.Executable()
 	if err != nil {
 		return nil, err
@@ -60,9 +59,13 @@ func FindOrStart(ctx context.Context, dir string, progress io.Writer) (*Control,
 // revive starts the nodes, if all have ended.
 func (c *Control) revive(ctx context.Context) error {
 	nodes, err := c.Processes(ctx)
-	if err != nil || slices.ContainsFunc(nodes, func(n NodeInfo) bool { return n.PID != 0 }) {
+	if err != nil || slices.ContainsFunc(nodes, NodeInfo.hasProcess) {
 		return err
 	}
+	return c.startNodes(ctx, nodes)
+}
+
+func (c *Control) startNodes(ctx context.Context, nodes []NodeInfo) error {
 	var starting errgroup.Group
 	for _, n := range nodes {
 		starting.Go(func() error { _, err := c.StartNode(ctx, n.ID); return err })

@@ -36,6 +36,7 @@ type Config struct {
 	NodeArgs    []string      // further flags of every node
 	BrokerArgs  []string      // and of every broker
 	Program     string        // the hexrd binary; empty: this one
+	Version     string        // of Program; empty: unknown
 	Ports       *Ports        // that the nodes get, where several clusters share a process; nil: its own
 	Progress    io.Writer     // a line for each step; nil: none
 }

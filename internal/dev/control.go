@@ -32,6 +32,8 @@ type NodeInfo struct {
 	State   string `json:"state"` // running, paused, exited
 }
 
+func (n NodeInfo) hasProcess() bool { return n.PID != 0 }
+
 type signalRequest struct {
 	Node   string `json:"node"` // a node ID or "leader"
 	Signal string `json:"signal"`
@@ -62,6 +64,9 @@ func serveControl(ctx context.Context, socket string, c *Cluster) (*control, err
 	}))
 	mux.HandleFunc("GET /ready", answer(func(context.Context, struct{}) ([]NodeInfo, error) {
 		return c.describeAll(), nil
+	}))
+	mux.HandleFunc("GET /version", answer(func(context.Context, struct{}) (string, error) {
+		return c.cfg.Version, nil
 	}))
 	mux.HandleFunc("POST /signal", answer(func(ctx context.Context, r signalRequest) (NodeInfo, error) {
 		return c.Signal(ctx, r.Node, r.Signal)
@@ -123,7 +128,7 @@ func answer[Req, Resp any](do func(context.Context, Req) (Resp, error)) http.Han
 }
 
 // Control talks to the supervisor of a dev cluster.
-type Control struct{ socket string }
+type Control struct{ dir, socket string }
 
 // ErrNotRunning: no `hexrd dev` answers in that directory.
 var ErrNotRunning = errors.New("no dev cluster answers: run `hexrd dev` first (with the same --dir)")
@@ -153,7 +158,7 @@ func ready(ctx context.Context, dir string) (*Control, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Control{socket}
+	c := &Control{dir, socket}
 	if _, err := c.Processes(ctx); err != nil {
 		return nil, nil
 	}

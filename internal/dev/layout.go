@@ -1,11 +1,16 @@
 package dev
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 )
+
+const nodeLog = "node.log"
 
 // Layout is where things lie under the directory of a dev cluster.
 type Layout struct{ Dir string }
@@ -19,6 +24,14 @@ func DefaultDir() string {
 		return filepath.Join(home, ".local", "state", "hexrd-dev")
 	}
 	return filepath.Join(os.TempDir(), fmt.Sprintf("hexrd-dev-%d", os.Getuid()))
+}
+
+// DirFlag returns what a recommended `hexrd dev` command needs at its end to reach the cluster in dir.
+func DirFlag(dir string) string {
+	if dir == cmp.Or(os.Getenv(DirEnv), DefaultDir()) {
+		return ""
+	}
+	return " --dir '" + strings.ReplaceAll(dir, "'", `'\''`) + "'"
 }
 
 func (l Layout) ca() string        { return filepath.Join(l.Dir, "ca") }
@@ -39,13 +52,28 @@ func (l Layout) data(id string) string { return filepath.Join(l.node(id), "data"
 // wrapperKey is a sibling of the data directory: `hexrd dev` says that this
 // protects nothing here, but the node refuses a key inside it.
 func (l Layout) wrapperKey(id string) string    { return filepath.Join(l.node(id), "wrapper.key") }
-func (l Layout) log(id string) string           { return filepath.Join(l.node(id), "node.log") }
+func (l Layout) log(id string) string           { return filepath.Join(l.node(id), nodeLog) }
 func (l Layout) brokerLog(tenant string) string { return filepath.Join(l.Dir, "broker-"+tenant+".log") }
 func (l Layout) token(id string) string         { return filepath.Join(l.node(id), "join-token") }
 
 // contents are what a cluster keeps from one run to the next.
-func (l Layout) contents() []string {
-	return []string{l.ca(), l.Bundle(), l.state(), l.issuer(), l.node(""), l.projects(), filepath.Join(l.Dir, "imported")}
+func (l Layout) contents() []string { return append([]string{l.ca(), l.Bundle()}, l.portable()...) }
+
+// portable are the contents of a backup. A restored cluster gets a new CA, so that its nodes and the original's refuse each other.
+func (l Layout) portable() []string {
+	return []string{l.state(), l.issuer(), l.node(""), l.projects(), filepath.Join(l.Dir, "imported")}
+}
+
+// HasCluster reports whether a directory holds any data of a dev cluster.
+func HasCluster(dir string) bool {
+	l := Layout{dir}
+	return l.wasUsed() && slices.ContainsFunc(l.contents(), exists)
+}
+
+// exists says yes in doubt.
+func exists(name string) bool {
+	_, err := os.Lstat(name)
+	return !errors.Is(err, os.ErrNotExist)
 }
 
 // wasUsed reports whether a cluster has ever run in the directory. Only a cluster creates its lock file.

@@ -34,6 +34,15 @@ func lockDir(dir string) (io.Closer, error) {
 	}
 }
 
+// lockStart makes FindOrStart wait until the lock is closed.
+func lockStart(ctx context.Context, dir string) (io.Closer, error) {
+	lock, err := durable.Await(ctx, durable.Lock, Layout{dir}.startLock())
+	if err != nil {
+		return nil, fmt.Errorf("wait for the command that is starting, backing up or restoring the dev cluster: %w", err)
+	}
+	return lock, nil
+}
+
 // IsRunning reports whether a supervisor holds the directory. Its cluster may still be starting.
 func IsRunning(dir string) bool {
 	file, err := os.Open(Layout{dir}.lock())

@@ -37,7 +37,7 @@ func LoadProjects(dir string) (Projects, error) {
 	}
 	var ps Projects
 	if err := json.Unmarshal(data, &ps); err != nil {
-		return nil, fmt.Errorf("%s is damaged; fix it, or remove it and import again. Your secrets are kept: %w", file, err)
+		return nil, fmt.Errorf("%s is damaged; remove it, and run `hexrd project link dev/NAME` in each project. Your secrets are kept: %w", file, err)
 	}
 	return ps, nil
 }
@@ -104,6 +104,16 @@ func (ps Projects) With(p Project) Projects {
 	return slices.Concat(ps, Projects{p})
 }
 
+// WithDefault is With, and makes p the default of its directory.
+func (ps Projects) WithDefault(p Project) Projects {
+	others := ps.At(p.Dir).Without(p)
+	ps = ps.With(p)
+	for _, other := range others {
+		ps = ps.Without(other).With(other)
+	}
+	return ps
+}
+
 // Without removes the project with p's directory and agent.
 func (ps Projects) Without(p Project) Projects { return slices.DeleteFunc(slices.Clone(ps), p.is) }
 
@@ -117,4 +127,45 @@ func storedDir(dir string) string {
 		return dir
 	}
 	return strconv.Quote(dir)
+}
+
+// path undoes storedDir.
+func (p Project) path() string {
+	if dir, err := strconv.Unquote(p.Dir); err == nil {
+		return dir
+	}
+	return p.Dir
+}
+
+// IsMissing reports whether the project's directory is gone.
+func (p Project) IsMissing() bool { return !exists(p.path()) }
+
+// moved returns the projects after the directory from has become to.
+func (ps Projects) moved(from, to string) (moved Projects) {
+	for _, p := range ps {
+		if below, err := filepath.Rel(from, p.path()); err == nil && filepath.IsLocal(below) && to != "" {
+			p.Dir = RealPath(filepath.Join(to, below))
+		}
+		moved = moved.With(p)
+	}
+	return moved
+}
+
+// RealPath resolves the symbolic links in the part of an absolute path that exists.
+func RealPath(name string) string {
+	if resolved, err := filepath.EvalSymlinks(name); err == nil {
+		return resolved
+	}
+	if parent := filepath.Dir(name); parent != name {
+		return filepath.Join(RealPath(parent), filepath.Base(name))
+	}
+	return name
+}
+
+// realHome returns the home directory as projects spell it, or "".
+func realHome() string {
+	if home, _ := os.UserHomeDir(); filepath.IsAbs(home) {
+		return RealPath(home)
+	}
+	return ""
 }

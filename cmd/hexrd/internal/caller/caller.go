@@ -29,6 +29,8 @@ type Config struct {
 	Class  Class
 	Secret Secret
 	Log    io.Writer // gets a line for each choice that the user did not make
+
+	Version string // of this hexrd
 }
 
 func (cfg Config) say(format string, args ...any) {
@@ -56,7 +58,7 @@ func Resolve(ctx context.Context, cfg Config) (Caller, error) {
 	if err != nil || !inProject && cfg.Class != Console {
 		return c, err
 	}
-	if w.control, err = FindOrStart(ctx, DevDir(), cfg.Log); err != nil {
+	if w.control, err = cfg.FindOrStart(ctx, DevDir()); err != nil {
 		return c, err
 	}
 	if !inProject {
@@ -134,9 +136,13 @@ func (c Caller) Dial(ctx context.Context) (*client.Client, error) {
 // DevDir returns the directory of this user's dev cluster.
 func DevDir() string { return cmp.Or(os.Getenv(dev.DirEnv), dev.DefaultDir()) }
 
-// FindOrStart is dev.FindOrStart, bounded by FindTimeout.
-func FindOrStart(ctx context.Context, dir string, log io.Writer) (*dev.Control, error) {
+// FindOrStart is dev.FindOrStart, bounded by FindTimeout. It warns about a cluster that an older hexrd started.
+func (cfg Config) FindOrStart(ctx context.Context, dir string) (*dev.Control, error) {
 	ctx, cancel := context.WithTimeout(ctx, FindTimeout)
 	defer cancel()
-	return dev.FindOrStart(ctx, dir, log)
+	control, err := dev.FindOrStart(ctx, dir, cfg.Log)
+	if err == nil {
+		control.WarnIfOlder(ctx, cfg.Version, cfg.Log)
+	}
+	return control, err
 }

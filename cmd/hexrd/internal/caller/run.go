@@ -48,7 +48,7 @@ func ResolveRun(ctx context.Context, cfg Config, p Program) (r *Run, err error) 
 	case r.DevDir == "":
 		return nil, usageError(errors.New("--as works only with the dev cluster; here a certificate, a login or the SPIFFE Workload API determines the program's identity"))
 	}
-	if r.place.control, err = FindOrStart(ctx, DevDir(), cfg.Log); err != nil {
+	if r.place.control, err = cfg.FindOrStart(ctx, DevDir()); err != nil {
 		return nil, err
 	}
 	if r.Configured || !p.Imports {

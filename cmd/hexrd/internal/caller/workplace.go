@@ -1,6 +1,7 @@
 package caller
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"hash/crc32"
@@ -54,7 +55,7 @@ func (w workplace) defaultAgent(ctx context.Context, projects dev.Projects) (age
 		agent = fmt.Sprintf("%.58s-%08x", owner.Agent, crc32.ChecksumIEEE([]byte(w.dir+agent)))
 		_, claimed = w.projects.Of(agent)
 	}
-	return agent, fmt.Sprintf("because %s belongs to %s. If this is the same project, use --as %[1]s", owner.Agent, hexrv1.Printable(owner.Dir)), nil
+	return agent, fmt.Sprintf("because %s belongs to %s. If this is the same project, run `hexrd project link %[1]s` or use --as %[1]s", owner.Agent, hexrv1.Printable(owner.Dir)), nil
 }
 
 // programAgent returns the identities of a program that was started without --as, and why.
@@ -80,7 +81,7 @@ func (w workplace) checkDeclared(ids string) error {
 	for id := range strings.SplitSeq(ids, ",") {
 		owner, claimed := w.projects.Of(AgentOf(id))
 		if _, own := w.nearest().Of(owner.Agent); claimed && !own {
-			return usageError(fmt.Errorf("the program declares the agent %s, which belongs to %s. To give it that project's secrets, add --as %s",
+			return usageError(fmt.Errorf("the program declares the agent %s, which belongs to %s. To give it that project's secrets, run `hexrd project link %[1]s` or add --as %[3]s",
 				owner.Agent, hexrv1.Printable(owner.Dir), hexrv1.Printable(ids)))
 		}
 	}
@@ -121,6 +122,11 @@ func AgentOf(id string) string {
 		return match[1]
 	}
 	return ""
+}
+
+// Concerns reports whether a row records a call by an agent, or a call on its secrets.
+func Concerns(r *hexrv1.AuditRow, agent string) bool {
+	return AgentOf(cmp.Or(r.GetTakenFor(), r.GetCaller())) == agent || AgentOf(r.GetScope()) == agent
 }
 
 var notInNames = regexp.MustCompile(`[^A-Za-z0-9._-]`)

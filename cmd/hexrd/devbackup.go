@@ -1,0 +1,119 @@
+package main
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"os"
+
+	"filippo.io/age"
+	"github.com/spf13/cobra"
+
+	"github.com/hexrdev/hexrd/internal/dev"
+)
+
+const passphraseHelp = "\n\nWithout a terminal, the passphrase is the first line of standard input."
+
+func newDevBackupCommand(dir *string) *cobra.Command {
+	return &cobra.Command{
+		Use: "backup FILE", Short: "Back up the dev cluster, encrypted with a passphrase", Args: cobra.ExactArgs(1),
+		Long: `Write the dev cluster's secrets, audit log and projects to a new file, encrypted with a
+passphrase (age). Whoever has both can read every key, including hidden ones. Running
+nodes restart, which delays calls for a moment.` + passphraseHelp,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			file := args[0]
+			if err := dev.CheckBackup(*dir, file); err != nil {
+				return err
+			}
+			passphrase, err := readPassphrase(cmd, "New passphrase: ", "Repeat it: ")
+			if err != nil {
+				return err
+			}
+			to, err := age.NewScryptRecipient(passphrase)
+			if err != nil {
+				return err
+			}
+			ctx, stop := untilSignal(cmd)
+			defer stop()
+			if err := dev.Backup(ctx, *dir, file, to); err != nil {
+				return err
+			}
+			return outputOf(cmd).one(map[string]string{"name": file}, "%s: backed up. Keep the file and its passphrase away from this machine", file)
+		},
+	}
+}
+
+func newDevRestoreCommand(dir *string) *cobra.Command {
+	var replace bool
+	cmd := &cobra.Command{
+		Use: "restore FILE", Short: "Restore the dev cluster from a backup, on any machine", Args: cobra.ExactArgs(1),
+		Long: `Restore and start the dev cluster from a file of "hexrd dev backup", and list its projects.
+Projects keep their place relative to the home directory. For one that is elsewhere now, run
+"hexrd project link" there.` + passphraseHelp,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := restoreDev(cmd, *dir, args[0], replace); err != nil {
+				return err
+			}
+			cmd.PrintErrln("hexrd: restored the dev cluster in", *dir)
+			if _, err := devConfig(cmd).FindOrStart(cmd.Context(), *dir); err != nil {
+				return err
+			}
+			return listProjects(cmd, *dir)
+		},
+	}
+	cmd.Flags().BoolVar(&replace, "replace", false, "stop an existing dev cluster, and move it to a subdirectory")
+	return cmd
+}
+
+func restoreDev(cmd *cobra.Command, dir, file string, replace bool) error {
+	in, err := os.Open(file)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = in.Close() }()
+	if err := dev.CheckRestore(dir, replace); err != nil {
+		return err
+	}
+	passphrase, err := readPassphrase(cmd, "Passphrase: ")
+	if err != nil {
+		return err
+	}
+	key, err := age.NewScryptIdentity(passphrase)
+	if err != nil {
+		return err
+	}
+	key.SetMaxWorkFactor(20) // 1 GiB of memory; a backup has 18
+	ctx, stop := untilSignal(cmd)
+	defer stop()
+	movedTo, err := dev.Restore(ctx, dir, in, key, replace)
+	if movedTo != "" {
+		cmd.PrintErrf("hexrd: the previous cluster is now in %s. To use it, set %s to that directory\n", movedTo, dev.DirEnv)
+	}
+	return err
+}
+
+// readPassphrase needs the same answer to each prompt. Without a terminal it reads one line.
+func readPassphrase(cmd *cobra.Command, prompts ...string) (passphrase string, _ error) {
+	keyboard := keyboardOf(cmd)
+	if keyboard == nil {
+		if lines := bufio.NewScanner(cmd.InOrStdin()); lines.Scan() && lines.Text() != "" {
+			return string(withoutMark(lines.Bytes())), nil
+		}
+		return "", usageError(errors.New("no passphrase: use a terminal, or pass it as the first line of standard input"))
+	}
+	for i, prompt := range prompts {
+		cmd.PrintErr(prompt)
+		typed, err := readHidden(int(keyboard.Fd()))
+		cmd.PrintErrln()
+		switch {
+		case err != nil:
+			return "", fmt.Errorf("read the passphrase: %w", err)
+		case len(typed) == 0:
+			return "", usageError(errors.New("no passphrase was entered"))
+		case i > 0 && string(typed) != passphrase:
+			return "", usageError(errors.New("the passphrases differ, so nothing was written"))
+		}
+		passphrase = string(typed)
+	}
+	return passphrase, nil
+}

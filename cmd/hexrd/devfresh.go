@@ -1,0 +1,42 @@
+package main
+
+import (
+	"bufio"
+	"errors"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/internal/dev"
+)
+
+// removeDev is `hexrd dev --fresh`. Only a running cluster could tell whether it has hidden keys, so a person is always asked.
+func removeDev(cmd *cobra.Command, dir string, yes bool) error {
+	attended := keyboardOf(cmd) != nil && terminal(cmd.ErrOrStderr()) != nil
+	if yes || !attended || !dev.HasCluster(dir) {
+		return dev.Remove(dir)
+	}
+	if dev.IsRunning(dir) {
+		return dev.ErrRunning
+	}
+	cmd.PrintErrf("This deletes all secrets and projects in %s, including hidden keys.\n", dir)
+	projects, _ := dev.LoadProjects(dir) // a damaged file is a reason to start over
+	for _, p := range projects {
+		cmd.PrintErrln(hexrv1.Printable("  " + p.Agent + " in " + p.Dir))
+	}
+	cmd.PrintErrf("To keep a copy, run `hexrd dev backup FILE%s` first.\nType yes to delete them: ", dev.DirFlag(dir))
+	if answer, _ := bufio.NewReader(cmd.InOrStdin()).ReadString('\n'); strings.TrimSpace(answer) != "yes" {
+		return errors.New("nothing was deleted")
+	}
+	return dev.Remove(dir)
+}
+
+// keyboardOf returns standard input if it is a terminal, and else nil.
+func keyboardOf(cmd *cobra.Command) *os.File {
+	if f, ok := cmd.InOrStdin().(*os.File); ok && terminal(f) != nil {
+		return f
+	}
+	return nil
+}

@@ -1,0 +1,101 @@
+package caller
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/dev"
+)
+
+func noProject(name string) error {
+	return fmt.Errorf("%w: %q is not a project. `hexrd project list` shows them", client.ErrNotFound, name)
+}
+
+// Link makes an agent that has a project or secrets the working directory's default. A nil proxy keeps that project's choice.
+func Link(ctx context.Context, cfg Config, agent string, proxy *bool) (p dev.Project, _ error) {
+	w, err := loadWorkplace()
+	switch {
+	case err != nil:
+		return p, err
+	case agent == "" || AgentOf(agent) != agent || notInNames.MatchString(strings.Replace(agent, "/", "", 1)):
+		return p, usageError(fmt.Errorf("%q is not TENANT/AGENT. `hexrd project list` shows the agents", agent))
+	case w.dir == "":
+		return p, errors.New("the working directory no longer exists")
+	case !dev.HasCluster(DevDir()):
+		return p, noProject(agent)
+	}
+	if w.control, err = cfg.FindOrStart(ctx, DevDir()); err != nil {
+		return p, err
+	}
+	err = dev.UpdateProjects(ctx, DevDir(), func(latest dev.Projects) (_ dev.Projects, err error) {
+		w.projects = latest
+		if p, err = w.linkTo(ctx, agent); err != nil {
+			return nil, err
+		}
+		if proxy != nil {
+			p.Proxy = *proxy
+		}
+		w.projects = latest.WithDefault(p)
+		// An agent that is named after the directory, and has secrets but no project, would still win.
+		winner, _, err := w.defaultAgent(ctx, w.nearest())
+		if err != nil {
+			return nil, err
+		}
+		if winner != agent {
+			w.projects = w.projects.With(dev.Project{Dir: w.dir, Agent: winner})
+		}
+		for _, other := range w.nearest()[1:] {
+			cfg.say("this directory also has %s, which needs --as %[1]s", other.Agent)
+		}
+		return w.projects, nil
+	})
+	return p, err
+}
+
+// linkTo returns the working directory's project with an existing agent.
+func (w workplace) linkTo(ctx context.Context, agent string) (p dev.Project, err error) {
+	p, known := slices.Concat(w.projects.At(w.dir), w.projects).Of(agent)
+	if !known {
+		if known, err = w.hasSecrets(ctx, agent); err == nil && !known {
+			err = noProject(agent)
+		}
+	}
+	p.Dir, p.Agent = w.dir, agent
+	return p, err
+}
+
+// Forget removes and returns the projects of a directory, which need not exist, or else those of an agent.
+func Forget(ctx context.Context, cfg Config, dirOrAgent string) (forgotten dev.Projects, _ error) {
+	w, err := loadWorkplace()
+	if err != nil {
+		return nil, err
+	}
+	dir := filepath.Clean(dirOrAgent)
+	if !filepath.IsAbs(dir) {
+		dir = filepath.Join(w.dir, dir)
+	}
+	if forgotten = w.projects.At(dir); len(forgotten) == 0 { // first as it is spelled: a moved project may have left a symbolic link
+		forgotten = w.projects.At(dev.RealPath(dir))
+	}
+	if len(forgotten) == 0 {
+		forgotten = slices.DeleteFunc(w.projects, func(p dev.Project) bool { return p.Agent != dirOrAgent })
+	}
+	if len(forgotten) == 0 || dirOrAgent == "" {
+		return nil, noProject(dirOrAgent)
+	}
+	return forgotten, dev.UpdateProjects(ctx, DevDir(), func(latest dev.Projects) (dev.Projects, error) {
+		for _, p := range forgotten {
+			latest = latest.Without(p)
+			_, claimed := latest.Of(p.Agent)
+			if name, named := strings.CutPrefix(p.Agent, "dev/"); named && !claimed {
+				cfg.say("%s has no project now, so `hexrd run` gives its secrets to any directory named %s", p.Agent, name)
+			}
+		}
+		return latest, nil
+	})
+}

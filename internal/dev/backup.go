@@ -1,0 +1,107 @@
+package dev
+
+import (
+	"compress/gzip"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"filippo.io/age"
+
+	"github.com/hexrdev/hexrd/internal/durable"
+)
+
+// CheckBackup refuses a backup of no cluster, and a file that it would replace or cannot create.
+func CheckBackup(dir, file string) error {
+	switch {
+	case !exists(Layout{dir}.state()):
+		return fmt.Errorf("nothing to back up: there is no dev cluster in %s", dir)
+	case exists(filepath.Clean(file)):
+		return fmt.Errorf("%s exists: name a new file", file)
+	case !exists(filepath.Dir(file)):
+		return fmt.Errorf("there is no directory %s", filepath.Dir(file))
+	}
+	return checkFormat(Layout{dir})
+}
+
+// Backup writes the cluster in dir to a new file, as a tar.gz that age encrypts. The file gets its name once it is complete.
+// Running nodes are stopped for the copy, and started again.
+func Backup(ctx context.Context, dir, file string, to age.Recipient) error {
+	f, err := os.CreateTemp(filepath.Dir(file), ".hexrd-backup-")
+	if err != nil {
+		return fmt.Errorf("create %s: %w", file, err)
+	}
+	defer func() { _, _ = f.Close(), os.Remove(f.Name()) }()
+	encrypted, err := age.Encrypt(f, to) // takes a second, so the nodes still run
+	if err != nil {
+		return err
+	}
+	compressed, err := gzip.NewWriterLevel(encrypted, gzip.BestSpeed) // a node's log is mostly preallocated zeros
+	if err != nil {
+		return err
+	}
+	return whileStopped(ctx, dir, func(stillStopped func() error) error {
+		if err := pack(ctx, Layout{dir}, compressed); err != nil {
+			return fmt.Errorf("write %s: %w", file, err)
+		}
+		if err := errors.Join(stillStopped(), compressed.Close(), encrypted.Close(), f.Sync(), CheckBackup(dir, file)); err != nil {
+			return err
+		}
+		return errors.Join(os.Rename(f.Name(), file), durable.SyncDir(filepath.Dir(file)))
+	})
+}
+
+// whileStopped calls do while no node runs. The supervisor and brokers keep running, so programs keep their identities. If
+// this process is killed meanwhile, the next FindOrStart starts the nodes.
+func whileStopped(ctx context.Context, dir string, do func(stillStopped func() error) error) error {
+	starting, err := lockStart(ctx, dir)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = starting.Close() }()
+	switch lock, err := lockDir(dir); {
+	case err == nil:
+		return errors.Join(do(func() error { return nil }), lock.Close())
+	case !errors.Is(err, ErrRunning):
+		return err
+	}
+	c, err := Find(ctx, dir)
+	if err != nil {
+		return err
+	}
+	ctx = context.WithoutCancel(ctx) // Ctrl-C must not leave nodes stopped
+	stopped, err := c.stopNodes(ctx)
+	if err == nil {
+		err = do(func() error { return c.checkStopped(ctx) })
+	}
+	if failed := c.startNodes(ctx, stopped); failed != nil && err == nil {
+		return fmt.Errorf("the backup is complete, but the nodes did not start again: %w", failed)
+	}
+	return err
+}
+
+// stopNodes returns the nodes that it stopped, also if it fails.
+func (c *Control) stopNodes(ctx context.Context) (stopped []NodeInfo, _ error) {
+	nodes, err := c.Processes(ctx)
+	for _, n := range nodes {
+		if !n.hasProcess() {
+			continue
+		}
+		// Acknowledged writes survive KILL. TERM would wait for a paused node, and for each leader to find a successor.
+		if _, err := c.Signal(ctx, n.ID, "KILL"); err != nil {
+			return stopped, err
+		}
+		stopped = append(stopped, n)
+	}
+	return stopped, err
+}
+
+func (c *Control) checkStopped(ctx context.Context) error {
+	if nodes, err := c.Processes(ctx); err != nil || slices.ContainsFunc(nodes, NodeInfo.hasProcess) {
+		return errors.New("another command started or stopped the dev cluster during the backup: try again")
+	}
+	return nil
+}

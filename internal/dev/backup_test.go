@@ -1,0 +1,89 @@
+package dev
+
+import (
+	"archive/tar"
+	"bytes"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"filippo.io/age"
+)
+
+// stoppedCluster has a node directory with nothing but a key.
+func stoppedCluster(t *testing.T, key string) Layout {
+	l := Layout{t.TempDir()}
+	err := errors.Join(os.WriteFile(l.lock(), nil, 0o600), clusterState{Format: stateFormat}.save(l.state()),
+		os.MkdirAll(l.node("n1"), 0o700), os.WriteFile(l.wrapperKey("n1"), []byte(key), 0o600))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return l
+}
+
+func TestRestoreLosesNothing(t *testing.T) {
+	to, _ := age.NewScryptRecipient("right")
+	to.SetWorkFactor(1)
+	file, l := filepath.Join(t.TempDir(), "backup"), stoppedCluster(t, "mine")
+	if err := Backup(t.Context(), stoppedCluster(t, "saved").Dir, file, to); err != nil {
+		t.Fatal(err)
+	}
+	if Backup(t.Context(), l.Dir, file, to) == nil {
+		t.Error("a backup replaced another")
+	}
+	whole, _ := os.ReadFile(file)
+	keyIn := func(dir string) string {
+		key, _ := os.ReadFile(Layout{dir}.wrapperKey("n1"))
+		return string(key)
+	}
+	refuses := func(data []byte, passphrase string, replace bool, want string) {
+		t.Helper()
+		key, _ := age.NewScryptIdentity(passphrase)
+		_, err := Restore(t.Context(), l.Dir, bytes.NewReader(data), key, replace)
+		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "sk-") || keyIn(l.Dir) != "mine" {
+			t.Fatalf("%d of %d bytes: got %v and the key %q, want %q", len(data), len(whole), err, keyIn(l.Dir), want)
+		}
+	}
+	refuses(whole, "right", false, "--replace")
+	refuses(whole, "wrong", true, "passphrase is wrong")
+	refuses([]byte("KEY=sk-1\n"), "right", true, "did not write it")
+	refuses(slices.Concat(whole, []byte{0}), "right", true, "damaged")
+	for n := range whole {
+		refuses(whole[:n], "right", true, "truncated")
+	}
+	key, _ := age.NewScryptIdentity("right")
+	if movedTo, err := Restore(t.Context(), l.Dir, bytes.NewReader(whole), key, true); err != nil || keyIn(l.Dir) != "saved" || keyIn(movedTo) != "mine" {
+		t.Errorf("%v: restored %q, and kept %q", err, keyIn(l.Dir), keyIn(movedTo))
+	}
+}
+
+func TestProjectsMoveWithTheHomeDirectory(t *testing.T) {
+	for dir, want := range map[string]string{"/old/ann": "/new", "/old/ann/a/b": "/new/a/b", "/old/anna": "/old/anna", "/old/ann/caf\xe9": "/new/caf\xe9"} {
+		if got := (Projects{}).With(Project{Dir: dir}).moved("/old/ann", "/new"); len(got.At(want)) != 1 {
+			t.Errorf("%q became %v", dir, got)
+		}
+	}
+}
+
+func FuzzUnpack(f *testing.F) {
+	for _, h := range []tar.Header{{Name: "file"}, {Name: "dir/"}, {Name: "../file"}, {Name: "link", Typeflag: tar.TypeSymlink, Linkname: ".."}} {
+		var archive bytes.Buffer
+		w := tar.NewWriter(&archive)
+		if err := errors.Join(w.WriteHeader(&h), w.Close()); err != nil {
+			f.Fatal(err)
+		}
+		f.Add(archive.Bytes())
+	}
+	f.Fuzz(func(t *testing.T, archive []byte) {
+		dir := t.TempDir()
+		_ = unpack(t.Context(), bytes.NewReader(archive), dir)
+		beside, _ := os.ReadDir(filepath.Dir(dir))
+		inside, _ := os.ReadDir(dir)
+		if len(beside) != 1 || slices.ContainsFunc(inside, func(e os.DirEntry) bool { return e.Type() == os.ModeSymlink }) {
+			t.Errorf("the archive left its directory: %v, %v", beside, inside)
+		}
+	})
+}

@@ -1,0 +1,132 @@
+package dev
+
+import (
+	"cmp"
+	"compress/gzip"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"filippo.io/age"
+
+	"github.com/hexrdev/hexrd/internal/durable"
+)
+
+// CheckRestore refuses a directory with other files under a cluster's names, and unless replace is set, one with a cluster.
+func CheckRestore(dir string, replace bool) error {
+	if HasCluster(dir) && !replace {
+		return fmt.Errorf("%s already has a dev cluster: add --replace, which stops it and moves it aside, or use another --dir", dir)
+	}
+	return CheckDir(dir)
+}
+
+// Restore fills dir from a backup. It touches an existing cluster only after it has read the whole backup, and returns the
+// directory that it moved that cluster to.
+func Restore(ctx context.Context, dir string, in io.Reader, key age.Identity, replace bool) (movedTo string, err error) {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return "", err
+	}
+	starting, err := lockStart(ctx, dir)
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = starting.Close() }()
+	staged := Layout{filepath.Join(dir, ".hexrd-restoring")}
+	if err := cmp.Or(CheckRestore(dir, replace), os.RemoveAll(staged.Dir)); err != nil { // a killed restore leaves it
+		return "", err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(staged.Dir)) }()
+	if err := stage(ctx, staged, in, key); err != nil {
+		return "", fmt.Errorf("%w. Nothing was changed", err)
+	}
+	if replace && IsRunning(dir) {
+		if err := Stop(ctx, dir); err != nil {
+			return "", err
+		}
+	}
+	lock, err := lockDir(dir)
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = lock.Close() }()
+	if HasCluster(dir) {
+		if movedTo, err = moveAside(Layout{dir}); err != nil {
+			return movedTo, err
+		}
+	}
+	return movedTo, moveInto(dir, staged.portable())
+}
+
+// stage turns a backup into a cluster for this machine, in a new directory.
+func stage(ctx context.Context, l Layout, in io.Reader, key age.Identity) error {
+	if err := os.Mkdir(l.Dir, 0o700); err != nil {
+		return err
+	}
+	in, err := age.Decrypt(in, key)
+	if err == nil {
+		in, err = gzip.NewReader(in)
+	}
+	if err == nil {
+		err = unpack(ctx, in, l.Dir)
+	}
+	switch {
+	case errors.As(err, new(*age.NoIdentityMatchError)):
+		return errors.New("the passphrase is wrong")
+	case errors.As(err, new(*fs.PathError)) || ctx.Err() != nil:
+		return cmp.Or(err, ctx.Err())
+	case err != nil || !exists(l.state()): // age's error would quote the file, which may be a .env
+		return errors.New("the file is truncated or damaged, or `hexrd dev backup` did not write it")
+	}
+	if err := checkFormat(l); err != nil {
+		return err
+	}
+	return relocate(ctx, l)
+}
+
+// relocate gives the nodes ports that are free here, and moves projects to this user's home directory.
+func relocate(ctx context.Context, l Layout) error {
+	state, err := loadState(l.state())
+	if err != nil {
+		return err
+	}
+	ports := NewPorts()
+	for i := range state.Nodes {
+		if state.Nodes[i].Address, err = ports.Free(ctx); err != nil {
+			return err
+		}
+	}
+	if err := state.save(l.state()); err != nil {
+		return err
+	}
+	return UpdateProjects(ctx, l.Dir, func(ps Projects) (Projects, error) {
+		home, err := os.ReadFile(filepath.Join(l.Dir, homeEntry))
+		return ps.moved(string(home), realHome()), err
+	})
+}
+
+// moveAside moves a stopped cluster into a new subdirectory, where it can run again.
+func moveAside(l Layout) (string, error) {
+	dir, err := os.MkdirTemp(l.Dir, "replaced-"+time.Now().Format(time.DateOnly)+"-")
+	if err != nil {
+		return "", err
+	}
+	if err := durable.WriteFile(Layout{dir}.lock(), nil); err != nil {
+		return "", err
+	}
+	return dir, moveInto(dir, l.contents())
+}
+
+// moveInto skips the files that don't exist.
+func moveInto(dir string, files []string) error {
+	for _, file := range files {
+		if err := os.Rename(file, filepath.Join(dir, filepath.Base(file))); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return durable.SyncDir(dir)
+}

@@ -1,0 +1,28 @@
+//go:build compat
+
+package compat
+
+import (
+	"strings"
+	"testing"
+)
+
+// TestDevClusterAfterAnUpgrade backs up a dev cluster that the released binary runs, and follows the notice about its age.
+func TestDevClusterAfterAnUpgrade(t *testing.T) {
+	home := t.TempDir()
+	sh := func(script string) string {
+		return run(t, []string{"HOME=" + home, "HEXR_DEV_DIR=" + home + "/dev", "old=" + released(t), "new=" + current(t)}, "sh", "-ec", "exec 2>&1; cd; "+script)
+	}
+	const read = `"$new" run --as dev/shop printenv DB`
+	sh(`echo DB=value >vars; "$old" run --as dev/shop --import vars true`)
+	defer sh(`"$new" dev stop`)
+	for _, step := range []struct {
+		before  string
+		notices int
+	}{{`echo pw | "$new" dev backup file`, 1}, {`"$new" dev stop`, 0}, {`echo pw | "$new" dev restore file --replace`, 0}} {
+		sh(step.before)
+		if out := sh(read); strings.Count(out, "is older than this hexrd") != step.notices || !strings.HasSuffix(out, "value\n") {
+			t.Errorf("after %s, want %d notices and the secret: %s", step.before, step.notices, out)
+		}
+	}
+}
