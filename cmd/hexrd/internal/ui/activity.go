@@ -42,24 +42,31 @@ func (s *Server) showActivity(w http.ResponseWriter, r *http.Request) {
 		s.render(w, http.StatusOK, "activity", "page", nil)
 		return
 	}
-	s.render(w, http.StatusOK, "activity", "page", v.accesses(filterOf(r.URL.Query())))
+	s.render(w, http.StatusOK, "activity", "page", v.accesses(s.filterOf(r.URL.Query())))
 }
 
 func (s *Server) showAccesses(w http.ResponseWriter, r *http.Request) {
-	s.render(w, http.StatusOK, "activity", "accesses", s.current().accesses(filterOf(r.URL.Query())))
+	s.render(w, http.StatusOK, "activity", "accesses", s.current().accesses(s.filterOf(r.URL.Query())))
 }
 
-func filterOf(q url.Values) filter {
-	return filter{
+func (s *Server) filterOf(q url.Values) filter {
+	f := filter{
 		Agent: q.Get("agent"), Path: q.Get("path"), Outcome: q.Get("outcome"), Last: cmp.Or(q.Get("last"), defaultLast),
-		Live: q.Get("paused") == "", Own: q.Get("own") != "",
+		Live: q.Get("paused") == "", Own: q.Get("own") != "", All: q.Get("all") != "",
 	}
+	if s.current().class() != "agent" { // an agent sees only its own accesses anyway
+		f.Project = s.cfg.Project
+	}
+	return f
 }
 
 func (f filter) query() string {
 	q := url.Values{"agent": {f.Agent}, "path": {f.Path}, "outcome": {f.Outcome}, "last": {f.Last}}
 	if f.Own {
 		q.Set("own", "1")
+	}
+	if f.All {
+		q.Set("all", "1")
 	}
 	return q.Encode()
 }
@@ -74,7 +81,7 @@ func (v *viewer) accesses(f filter) accesses {
 	now := time.Now()
 	a := accesses{Filter: f, Query: f.query(), Err: err, From: now.Add(-last), Bars: make([]bar, timeBars)}
 	for i := len(rows) - 1; i >= 0 && rows[i].GetTime().AsTime().After(a.From); i-- {
-		if !f.matches(rows[i]) || !f.Own && v.isOwn(rows[i]) {
+		if own := v.isOwn(rows[i]); !f.matches(rows[i]) || own && !f.Own || !own && !f.inProject(rows[i]) {
 			continue
 		}
 		a.Found++

@@ -59,6 +59,7 @@ func newProject(t *testing.T) *project {
 	}
 	t.Cleanup(func() { _ = standIn.Close() })
 	dotenv, program := "AZURE_OPENAI_ENDPOINT=https://shop.openai.azure.com\nDATABASE_URL=postgres://shop:hunter2@db/shop\nLOG_LEVEL=debug\n", agentProgram
+	dotenv += "WEATHER_API_KEY=a81f3c9d7ea81f3c9d7ea81f\n"
 	var routes []string
 	for _, host := range hosts {
 		s := services[host]
@@ -148,7 +149,8 @@ func TestInABrowserInAProject(t *testing.T) {
 		b.seeRow(name, "No, hidden from the program")
 	}
 	b.seeRow("TAVILY_API_KEY", "deleted")
-	b.seeRow("DATABASE_URL", "Yes, secret but readable")
+	b.see(`tbody/tr[1][th="DATABASE_URL"]`, "Yes, secret but readable")
+	b.see(`tbody/tr[2][th="WEATHER_API_KEY"]`, "hexrd hide --as dev/shop -- COMMAND")
 	b.seeRow("LOG_LEVEL", "Yes, plain setting")
 	b.look("project")
 	b.click("a", "TAVILY_API_KEY")
@@ -170,13 +172,16 @@ func TestInABrowserInAProject(t *testing.T) {
 	b.see(`tr[@class="refused"]`, "OPENAI_API_KEY")
 	b.seeRow("TAVILY_API_KEY", "undelete")
 	b.seeRow("DATABASE_URL", "seen")
-	for _, s := range services {
+	for host, s := range services {
 		b.seeRow(s.variable, "used, not seen")
+		b.seeRow(s.variable, host)
 	}
 	if read[bool](b, `/audit\.tail|request\.list/.test(document.body.textContent)`) {
 		t.Error("Activity shows the console's own calls")
 	}
 	b.look("project-activity")
+	b.click("label", "All projects")
+	b.see("td", "settings.set")
 	b.click("label", "own calls")
 	b.see("td", "request.list")
 

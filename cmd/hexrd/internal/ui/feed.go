@@ -10,6 +10,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/caller"
 	"github.com/hexrdev/hexrd/internal/sleep"
 )
 
@@ -122,10 +123,16 @@ type filter struct {
 	Outcome     string // granted, refused, or empty for both
 	Last        string // how far back, as hexrv1.ParseDuration reads it
 	Live        bool
-	Own         bool // include the console's own calls
+	Own         bool   // include the console's own calls
+	Project     string // TENANT/AGENT of the console's project, if it has one
+	All         bool   // include other projects
 }
 
 func (f filter) matches(r *hexrv1.AuditRow) bool {
 	return strings.Contains(r.GetCaller()+" "+r.GetTakenFor(), f.Agent) && strings.Contains(r.GetPath(), f.Path) &&
 		(f.Outcome == "" || (f.Outcome == "refused") == r.Refused())
+}
+
+func (f filter) inProject(r *hexrv1.AuditRow) bool {
+	return f.Project == "" || f.All || caller.Concerns(r, f.Project)
 }

@@ -49,7 +49,7 @@ func parseTemplates(names ...string) map[string]*template.Template {
 		"clock": clock, "date": date, "exact": exact, "listed": listed, "span": span, "who": who, "mayNot": mayNot, "mayWrite": mayWrite, "readers": readers, "usedBy": usedBy,
 		"ms": func(d time.Duration) int64 { return d.Milliseconds() }, "until": func(t time.Time) string { return span(time.Until(t)) },
 		"gib": func(n uint64) string { return fmt.Sprintf("%.1f", float64(n)/(1<<30)) }, "every": every, "printable": hexrv1.Printable,
-		"sightOf": sightOf, "sightIn": sightIn, "sentTo": sentTo,
+		"sightOf": sightOf, "sightIn": sightIn, "sentTo": sentTo, "hostIn": hostIn, "adviceOn": adviceOn,
 	}).ParseFS(templateFiles, "templates/layout.html"))
 	pages := map[string]*template.Template{}
 	for _, name := range names {

@@ -36,6 +36,7 @@ type scopeView struct {
 	Scope   string
 	Secrets []*hexrv1.SecretInfo
 	More    bool // than are shown
+	Dev     bool // in a dev cluster
 	Err     error
 }
 
@@ -93,7 +94,7 @@ func (v *viewer) scope(tenant, agent string) string {
 }
 
 func (v *viewer) list(ctx context.Context, scope string) scopeView {
-	view := scopeView{Scope: scope}
+	view := scopeView{Scope: scope, Dev: v.feed.dev}
 	for secret, err := range v.client.List(ctx, client.ListOptions{Scope: scope, PageSize: maxListed, IncludeDeleted: true}) {
 		if err != nil {
 			view.Err = err

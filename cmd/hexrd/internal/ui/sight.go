@@ -2,6 +2,7 @@ package ui
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -14,16 +15,16 @@ import (
 type sight struct {
 	Text  string
 	Class string // in style.css
-	rank  int    // orders a list as an import's table does
+	rank  int    // orders a list: what needs attention comes first
 }
 
 // sightOf answers "Can the agent see it?".
 func sightOf(s *hexrv1.SecretInfo) sight {
 	switch group := visibility.Of(s); group {
 	case visibility.Hidden:
-		return sight{"No, " + group, "unseen", 0}
+		return sight{"No, " + group, "unseen", 1}
 	case visibility.Readable:
-		return sight{"Yes, " + group, "seen", 1}
+		return sight{"Yes, " + group, "seen", 0}
 	case visibility.Setting:
 		return sight{"Yes, " + group, "muted", 2}
 	default:
@@ -54,4 +55,15 @@ func sentTo(s *hexrv1.SecretInfo) string {
 		}
 	}
 	return cmp.Or(strings.Join(hosts, ", "), s.GetRole().GetProvider())
+}
+
+// useDetail matches the host in the audit detail of an HTTP request or a database login.
+var useDetail = regexp.MustCompile(`^via \S+ (?:[A-Z-]+ |database \S+ for postgresql://[^/ ]*@)([^/ ]+:\d+)`)
+
+// hostIn returns the host that a broker asked to send a secret to, or "".
+func hostIn(r *hexrv1.AuditRow) string {
+	if found := useDetail.FindStringSubmatch(r.GetDetail()); found != nil && r.GetOperation() == audit.OpUse.String() {
+		return strings.TrimSuffix(found[1], ":443")
+	}
+	return ""
 }
