@@ -65,7 +65,7 @@ func (t *brokerTokens) verify(ctx context.Context, broker, token string) (Peer, 
 
 func holderOf(svid loginkey.SVID, token string) Peer {
 	digest := sha256.Sum256([]byte(token))
-	return Peer{ID: svid.ID, Kind: "jwt", NotAfter: svid.Expires, TokenDigest: digest[:], Signers: svid.Signers}
+	return Peer{ID: svid.ID, Kind: "jwt", IssuedAt: svid.IssuedAt, NotAfter: svid.Expires, TokenDigest: digest[:], Signers: svid.Signers}
 }
 
 // catchUp waits until this node has applied what the others had when it was called. Just answering NO_LEADER would let anybody

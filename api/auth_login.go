@@ -100,8 +100,8 @@ func (s *authService) admitHolder(ctx context.Context, c call, raw string) (*cal
 		return nil, nil, err
 	}
 	digest := sha256.Sum256([]byte(raw))
-	c.peer = Peer{ID: token.ID, NotAfter: token.Expires, Addr: c.peer.Addr, TokenDigest: digest[:]}
-	c.permit, _, err = s.replica.admit(s.limits, token.ID)
+	c.peer = Peer{ID: token.ID, IssuedAt: time.Unix(0, token.Login.GetNotBefore()), NotAfter: token.Expires, Addr: c.peer.Addr, TokenDigest: digest[:]}
+	c.permit, _, err = s.replica.admit(s.limits, c.peer)
 	return &c, token.Login, err
 }
 
@@ -129,7 +129,7 @@ func (s *authService) grant(ctx context.Context, a *fsmpb.Access) (loginkey.SVID
 	}
 	c.permit.Charge(accessesPerSVID)
 	expires := time.Unix(0, grant.GetExpires()).Truncate(time.Second)
-	return loginkey.SVID{ID: c.caller.ID, Expires: expires, Signers: grant.GetSigners()}, s.replica.checkCaller(c)
+	return loginkey.SVID{ID: c.caller.ID, IssuedAt: c.peer.IssuedAt, Expires: expires, Signers: grant.GetSigners()}, s.replica.checkCaller(c)
 }
 
 // noIdentity tells a peer why it has no identity. A login's certificate may have become valid since the handshake.

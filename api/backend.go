@@ -84,6 +84,8 @@ type Peer struct {
 	Kind     string // x509, jwt or vault
 	NotAfter time.Time
 	Addr     string
+	// IssuedAt is when the credential was issued, or the one that it derives from. It is zero if that is unknown.
+	IssuedAt time.Time
 	// Presented says that the connection has a certificate, verified or not.
 	Presented bool
 	// Rejected is the certificate of a peer without an ID, if it presented one.

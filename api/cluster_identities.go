@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"fmt"
 	"strconv"
 	"strings"
 
@@ -29,20 +30,21 @@ func howToAdmit(id string, st *fsm.State) string {
 	trust, path, _ := strings.Cut(strings.TrimPrefix(id, "spiffe://"), "/")
 	own, segments := trust == st.TrustDomain, strings.Split(path, "/")
 	pod := len(segments) == 4 && segments[0] == "ns" && segments[2] == "sa"
+	builtIn, _ := fsm.ParseCaller(id, st.TrustDomain)
 	const ask = "ask an operator to run `hexrd identity add "
 	switch {
 	case len(id) > fsm.MaxID:
 		return "it is longer than " + strconv.Itoa(fsm.MaxID) + " bytes; register the workload with a shorter ID"
 	case own && segments[0] == "agent":
 		return "agent IDs must have the form spiffe://" + trust + "/agent/TENANT/AGENT/PROCESS; register the workload with such an ID"
-	case own && strings.HasPrefix(path, "hexr/keysync/") && st.Level == 0:
-		return "the class keysync needs feature level 1; ask an operator to run `hexrd upgrade finish`"
+	case st.Level < builtIn.Class.Level():
+		return fmt.Sprintf("the class %s needs feature level %d; ask an operator to run `hexrd upgrade finish`", builtIn.Class, builtIn.Class.Level())
 	case st.OIDCIssuerOf(id).GetKind() == "kubernetes" && strings.HasSuffix(st.OIDCIssuerOf(id).GetAudience(), "/broker"):
 		return ask + id + " --broker TENANT/NAME`"
 	case st.OIDCIssuerOf(id).GetKind() == "kubernetes" && len(segments[len(segments)-1]) <= maxAgentName:
 		return ask + "'spiffe://" + trust + "/oidc/" + segments[1] + "/ns/{tenant}/sa/{agent}'`"
 	case own && segments[0] == "hexr":
-		return "IDs under /hexr must end with /operator/NAME, /auditor/NAME, /auditor/TENANT/NAME, /provisioner/TENANT/NAME, /broker/TENANT/NAME, /scraper/NAME, /witness/NAME, /keysync/NAME or /node/NODE-ID; register the workload with such an ID"
+		return "IDs under /hexr must end with /operator/NAME, /auditor/NAME, /auditor/TENANT/NAME, /provisioner/TENANT/NAME, /broker/TENANT/NAME, /scraper/NAME, /witness/NAME, /keysync/NAME, /backup/NAME or /node/NODE-ID; register the workload with such an ID"
 	case pod && !own:
 		return ask + "'spiffe://" + trust + "/ns/{agent}/sa/*' --tenant TENANT`"
 	case pod && len(segments[3]) <= maxAgentName:
@@ -54,6 +56,11 @@ func howToAdmit(id string, st *fsm.State) string {
 // AddIdentity adds a rule that says what a SPIFFE ID, or a pattern of them, is taken for.
 func (c *clusterService) AddIdentity(ctx context.Context, req *hexrv1.AddIdentityRequest) (*hexrv1.AddIdentityResponse, error) {
 	given := req.GetRule()
+	if given.GetClass() == fsm.ClassBackup.String() {
+		if err := c.replica.requireLevel(ctx, fsm.ClassBackup.Level()); err != nil {
+			return nil, err
+		}
+	}
 	rule := &fsmpb.IdentityRule{
 		Id: given.GetId(), Class: given.GetClass(), Tenant: given.GetTenant(), Agent: given.GetAgent(), Process: given.GetProcess(), Name: given.GetName(),
 	}

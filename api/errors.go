@@ -48,7 +48,13 @@ var (
 	errRowsRemoved = refusal.New(codes.NotFound, "ROWS_REMOVED",
 		"these audit rows were archived and removed from the nodes: read them with `hexrd audit query --archive PLACE`")
 	errDenied  = refusal.New(codes.PermissionDenied, "DENIED", "permission denied: check the scope and its tenant against this identity (`hexrd whoami`)")
-	errBlocked = refusal.New(codes.PermissionDenied, "BLOCKED", "this identity is blocked: ask an operator to unblock it")
+	errBlocked = refusal.New(codes.PermissionDenied, "BLOCKED", "this identity is blocked: ask an operator. "+
+		"If its key was lost, it needs a new one, and `hexrd block --issued-before` must revoke the old one")
+	// Released clients and brokers know what BLOCKED means, so revocations share that reason.
+	errRevoked = errBlocked.With("an operator revoked this credential: use a newer one. " +
+		"Replace a certificate from `hexrd cert` with `hexrd cert renew --new-key NAME`, and restart the program")
+	errBrokerRevoked = errBlocked.With("an operator revoked the broker's credential: give the broker a newer one. " +
+		"Replace a certificate from `hexrd cert` with `hexrd cert renew --new-key NAME`")
 
 	errNotFound = refusal.New(codes.NotFound, "NOT_FOUND", "no such secret or version is visible to this identity: `hexrd list` shows the available paths")
 	errQuota    = refusal.New(codes.ResourceExhausted, "QUOTA", "the agent's or the tenant's quota is exceeded: destroy unused secrets, or ask an operator to raise it. "+

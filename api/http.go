@@ -110,7 +110,10 @@ func (t *httpTransport) begin(w http.ResponseWriter, r *http.Request, peer Peer)
 		closeAfterAnswer(w)
 		begin, r.Body = t.calls.beginLogin, http.MaxBytesReader(w, r.Body, maxLoginBody)
 	} else if conn := peerOf(r.Context()); conn.ID == "" && conn.CountAs != nil {
-		conn.CountAs(peer.ID)
+		st := t.calls.replica.state()
+		if c, _ := st.Caller(peer.ID); !st.Revoked(c, peer.IssuedAt) { // or it could evict the rightful caller's connections
+			conn.CountAs(peer.ID)
+		}
 	}
 	p, pause, err := begin(peer)
 	if err != nil {

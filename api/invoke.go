@@ -45,6 +45,8 @@ type call struct {
 	traceID   []byte // 16 bytes or none
 	permit    *ratelimit.Permit
 	decided   uint64 // raft index at which the log decided on it; 0: not yet
+
+	brokerIssued time.Time // of the credential of the broker that calls in this agent's name
 }
 
 type callKey struct{}
@@ -125,6 +127,9 @@ func (d *dispatcher) authorise(ctx context.Context, peer Peer, name string, md m
 	c := &call{peer: peer, caller: caller, method: m, traceID: traceID(md.traceParent), permit: md.permit}
 	if c.requestID, err = requestID(md.requestID); err != nil {
 		return nil, err
+	}
+	if d.replica.state().Revoked(caller, peer.IssuedAt) {
+		closeAfter(closeDelay, peer) // a client presents its new certificate only on a new connection
 	}
 	switch {
 	case !slices.Contains(m.classes, caller.Class):

@@ -31,21 +31,28 @@ const blockedRate = 1
 
 // admit applies the limits of a caller that is not a node. A blocked caller that is beyond them is told of its block: clients
 // would try again after a rate limit, and a broker would let its running requests go on.
-func (r *replica) admit(limiter *ratelimit.Limiter, id string) (p *ratelimit.Permit, pause time.Duration, err error) {
+func (r *replica) admit(limiter *ratelimit.Limiter, peer Peer) (p *ratelimit.Permit, pause time.Duration, err error) {
 	st := r.state()
-	c, _ := st.Caller(id)
-	s, blocked := st.Settings, st.Blocks(c)
+	c, _ := st.Caller(peer.ID)
+	s, begin := st.Settings, limiter.Begin
+	var blocked error
+	switch {
+	case st.Revoked(c, peer.IssuedAt):
+		blocked, begin = revokedError(c), limiter.BeginRevoked
+	case st.Blocks(c):
+		blocked = errBlocked
+	}
 	if c.Class == fsm.ClassBroker {
 		s = &fsmpb.Settings{
 			RatePerSecond: max(brokerShare*s.GetRatePerSecond(), minBrokerRate),
 			RateBurst:     brokerShare * s.GetRateBurst(), InFlightMax: brokerShare * s.GetInFlightMax(),
 		}
 	}
-	if blocked {
+	if blocked != nil {
 		s = &fsmpb.Settings{RatePerSecond: blockedRate, RateBurst: s.GetRateBurst(), InFlightMax: s.GetInFlightMax()}
 	}
-	if p, pause, err = limiter.Begin(id, s); err != nil && blocked {
-		err = r.refuseIdentity(errBlocked)
+	if p, pause, err = begin(peer.ID, s); err != nil && blocked != nil {
+		err = r.refuseIdentity(blocked)
 	}
 	return p, pause, err
 }
@@ -55,7 +62,7 @@ func (d *dispatcher) beginCall(peer Peer) (p *ratelimit.Permit, pause time.Durat
 	if c, err := fsm.ParseCaller(peer.ID, d.replica.trustDomain); err == nil && c.Class == fsm.ClassNode {
 		return d.limits.Begin(peer.ID, nodeLimits)
 	}
-	p, pause, err = d.replica.admit(d.limits, peer.ID)
+	p, pause, err = d.replica.admit(d.limits, peer)
 	if err == nil {
 		p.Close, p.Written = peer.Close, peer.Written
 	}

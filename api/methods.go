@@ -67,7 +67,7 @@ var (
 	signers              = fsm.Callers(audit.OpAuditCheckpoint)
 	nodes                = []fsm.Class{fsm.ClassNode}
 	brokers              = []fsm.Class{fsm.ClassBroker}
-	allButScrapers       = []fsm.Class{fsm.ClassAgent, fsm.ClassProvisioner, fsm.ClassOperator, fsm.ClassAuditor, fsm.ClassTenantAuditor, fsm.ClassNode, fsm.ClassBroker, fsm.ClassWitness, fsm.ClassKeysync}
+	allButScrapers       = []fsm.Class{fsm.ClassAgent, fsm.ClassProvisioner, fsm.ClassOperator, fsm.ClassAuditor, fsm.ClassTenantAuditor, fsm.ClassNode, fsm.ClassBroker, fsm.ClassWitness, fsm.ClassKeysync, fsm.ClassBackup}
 )
 
 // methodTable has all methods that a node answers.

@@ -626,7 +626,7 @@ paths:
                 properties:
                   spiffe_id: {type: string}
                   taken_for: {type: string, description: "The identity that a rule maps the SPIFFE ID to, or the ID itself if no rule applies."}
-                  class: {type: string, enum: [agent, provisioner, operator, auditor, node, broker, witness, keysync]}
+                  class: {type: string, enum: [agent, provisioner, operator, auditor, node, broker, witness, keysync, backup]}
                   svid: {type: string}
                   expires_at: {type: string, format: date-time}
                   node: {type: string}
@@ -800,7 +800,15 @@ paths:
       parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
       requestBody:
         required: true
-        content: {application/json: {schema: {type: object, additionalProperties: false, required: [subject], properties: {subject: {type: string}}}}}
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [subject]
+              properties:
+                subject: {type: string}
+                issued_before: {type: string, format: date-time, description: "Refuse only credentials issued before this time, permanently."}
       responses: {"200": {$ref: "#/components/responses/Object"}, default: {$ref: "#/components/responses/Error"}}
     delete:
       operationId: unblock
@@ -821,7 +829,7 @@ paths:
               required: [id, class]
               properties:
                 id: {type: string, description: "A SPIFFE ID. In a rule for agents, a segment can be *, {tenant}, {agent} or {process}."}
-                class: {type: string, enum: [agent, provisioner, operator, auditor, broker, scraper, witness]}
+                class: {type: string, enum: [agent, provisioner, operator, auditor, broker, scraper, witness, backup]}
                 tenant: {type: string}
                 agent: {type: string}
                 process: {type: string}

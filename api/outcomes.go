@@ -151,6 +151,14 @@ var reasonRefusals = map[fsmpb.Reason]*refusal.Error{
 			"then remove the rule, and run `hexrd unblock` only if it should be an agent"),
 	fsmpb.Reason_REASON_NO_TOKEN: errNotFound.With("no join token has this id: `hexrd token list` shows them"),
 
+	fsmpb.Reason_REASON_REVOKED:        errRevoked,
+	fsmpb.Reason_REASON_BROKER_REVOKED: errBrokerRevoked,
+	fsmpb.Reason_REASON_REVOKES_FUTURE: invalid("issued_before: this time is in the future, so it would also revoke new credentials; check the time zone and your clock"),
+	fsmpb.Reason_REASON_REVOKES_CALLER: invalid("issued_before: this would revoke the credential that you are using. " +
+		"Get a new one first: `hexrd cert renew --new-key NAME` prints the command to run with it"),
+	fsmpb.Reason_REASON_STAYS_REVOKED: errNotFound.With("this identity is not blocked, and its revoked credentials cannot be restored: " +
+		"issue a new one, for example with `hexrd cert renew --new-key NAME`"),
+
 	fsmpb.Reason_REASON_SIGNER_CHANGED:  errSignerChanged,
 	fsmpb.Reason_REASON_NOT_OWN_BROKER:  errDenied.With("the audience is not the SPIFFE ID of a broker in this agent's tenant: check it with `hexrd identity test`"),
 	fsmpb.Reason_REASON_NO_OIDC_ISSUER:  errNotFound.With("no such OIDC issuer: `hexrd oidc list` shows the names and URLs"),

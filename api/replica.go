@@ -82,6 +82,9 @@ func (r *replica) fromCaller(c *call, a *fsmpb.Access) *fsmpb.Access {
 	}
 	a.Peer, a.RequestId, a.RequestDigest, a.TraceId = c.peer.Addr, c.requestID[:], c.digest, c.traceID
 	a.Signers = c.peer.Signers
+	if r.state().Level >= 2 {
+		a.Issued, a.BrokerIssued = max(c.peer.IssuedAt.UnixMilli(), 0), max(c.brokerIssued.UnixMilli(), 0)
+	}
 	a.Seen = r.state().Time // before the node would stamp it, so that the wait for a leader counts towards STALE
 	if fsm.OperationOf(a) != c.method.audited {
 		panic("api: a method proposes an operation that is not the one of its line in the method table")
@@ -171,6 +174,9 @@ func (r *replica) checkCaller(c *call) error {
 		if now, err := st.Caller(c.caller.ID); err != nil || now != c.caller {
 			return errIdentityChanged
 		}
+	}
+	if st.Revoked(c.caller, c.peer.IssuedAt) {
+		return revokedError(c.caller)
 	}
 	if st.Blocks(c.caller) {
 		return errBlocked

@@ -91,7 +91,7 @@ func (v *vaultService) admitAgent(ctx context.Context, broker *call, token strin
 	if err != nil {
 		return nil, err
 	}
-	permit, pause, err := v.replica.admit(v.limits, agent.caller.ID)
+	permit, pause, err := v.replica.admit(v.limits, agent.peer)
 	if err != nil {
 		sleep.For(ctx, pause)
 		return nil, err
@@ -136,7 +136,7 @@ func (v *vaultService) agentBehind(ctx context.Context, broker *call, token stri
 		return nil, v.replica.refuseIdentity(errAgentToken)
 	}
 	agent := *broker
-	agent.caller, agent.peer = caller, holder
+	agent.caller, agent.peer, agent.brokerIssued = caller, holder, broker.peer.IssuedAt
 	agent.peer.Addr, agent.peer.Signers = broker.peer.Addr, slices.Concat(holder.Signers, broker.peer.Signers)
 	if broker.peer.NotAfter.Before(holder.NotAfter) {
 		agent.peer.NotAfter = broker.peer.NotAfter

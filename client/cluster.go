@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
+	"google.golang.org/protobuf/types/known/timestamppb"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 )
@@ -120,7 +121,22 @@ func (c *Client) Block(ctx context.Context, subject string) error {
 	return err
 }
 
-// Unblock takes a block back.
+// Revoke permanently refuses a subject's credentials that were issued before a time, and the tokens derived from them. Newer
+// credentials keep working. The subject is written as for Block. It needs feature level 2.
+func (c *Client) Revoke(ctx context.Context, subject string, issuedBefore time.Time) error {
+	if err := c.requireLevel(ctx, 2); err != nil {
+		return err
+	}
+	_, err := c.cluster().Block(ctx, &hexrv1.BlockRequest{Subject: subject, IssuedBefore: timestamppb.New(issuedBefore)})
+	return err
+}
+
+// ListBlocks returns the blocked subjects and the revocations.
+func (c *Client) ListBlocks(ctx context.Context) (*hexrv1.ListBlocksResponse, error) {
+	return c.cluster().ListBlocks(ctx, &hexrv1.ListBlocksRequest{})
+}
+
+// Unblock takes a block back. It does not undo Revoke.
 func (c *Client) Unblock(ctx context.Context, subject string) error {
 	_, err := c.cluster().Unblock(ctx, &hexrv1.UnblockRequest{Subject: subject})
 	return err
@@ -128,12 +144,17 @@ func (c *Client) Unblock(ctx context.Context, subject string) error {
 
 // Blocks lists who is blocked.
 func (c *Client) Blocks(ctx context.Context) ([]string, error) {
-	resp, err := c.cluster().ListBlocks(ctx, &hexrv1.ListBlocksRequest{})
+	resp, err := c.ListBlocks(ctx)
 	return resp.GetSubjects(), err
 }
 
 // AddIdentity says what a SPIFFE ID, or a pattern of them, is taken for.
 func (c *Client) AddIdentity(ctx context.Context, rule *hexrv1.IdentityRule) (*hexrv1.IdentityRule, error) {
+	if rule.GetClass() == "backup" {
+		if err := c.requireLevel(ctx, 2); err != nil {
+			return nil, err
+		}
+	}
 	resp, err := c.cluster().AddIdentity(ctx, &hexrv1.AddIdentityRequest{Rule: rule})
 	return resp.GetRule(), err
 }

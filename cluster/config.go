@@ -16,7 +16,8 @@ type Peer struct {
 	NotAfter time.Time
 	Kind     string
 	Addr     string
-	Signers  []uint64 // that its SVID depends on, if it logged in
+	Signers  []uint64  // that its SVID depends on, if it logged in
+	IssuedAt time.Time // of its SVID
 
 	// A node proves these when it introduces itself. They are empty for callers.
 

@@ -17,9 +17,10 @@ type Conn struct {
 	dialled bool         // by this node, not accepted
 	verify  func() error // checks the peer's certificate against the current bundle
 
-	pause      *pauseDetector // of the process
-	muted      atomic.Bool    // nothing may be written any more
-	wasRefused atomic.Bool    // its caller was refused when it connected, and is told so at each call
+	pause       *pauseDetector // of the process
+	muted       atomic.Bool    // nothing may be written any more
+	wasRefused  atomic.Bool    // its caller was refused when it connected, and is told so at each call
+	cameRefused bool           // the first value of wasRefused
 
 	written     atomic.Uint64
 	unseenCalls int // see frameGuard
@@ -85,6 +86,9 @@ func (c *Conn) stranger() bool { return c.peer.ID == "" && c.holder == "" }
 func (c *Conn) key() string {
 	if c.stranger() {
 		return hostOf(c.peer.Addr)
+	}
+	if c.cameRefused { // a revoked certificate must not evict the connections of its replacement
+		return "refused " + c.peer.ID
 	}
 	return cmp.Or(c.peer.ID, c.holder)
 }

@@ -123,7 +123,8 @@ func (l *Listener) finishHandshake(ctx context.Context, raw net.Conn) {
 	if peer, err := l.cfg.TLS.Authenticate(conn.ConnectionState()); err == nil {
 		c.peer = peer
 	}
-	c.wasRefused.Store(l.cfg.Admission.Refused(c.peer))
+	c.cameRefused = l.cfg.Admission.Refused(c.peer)
+	c.wasRefused.Store(c.cameRefused)
 	c.peer.Addr = raw.RemoteAddr().String()
 	if !l.readIntroduction(c) || !stop() { // refused, or the time was over
 		_ = raw.Close()

@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"time"
+
 	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
@@ -85,6 +87,8 @@ func (x *access) result() *fsmpb.Result {
 		return outcome(fsmpb.Outcome_OUTCOME_EXPIRED)
 	case !x.st.Signers.Has(x.a.GetSigners()):
 		return signerChanged()
+	case x.st.Revoked(x.caller, time.UnixMilli(x.a.GetIssued())):
+		return because(outcome(fsmpb.Outcome_OUTCOME_BLOCKED), fsmpb.Reason_REASON_REVOKED)
 	case x.st.Blocks(x.caller):
 		return outcome(fsmpb.Outcome_OUTCOME_BLOCKED)
 	case x.a.GetSvid() == fsmpb.SVIDKind_SVID_KIND_JWT && x.a.GetLogin() == nil && !x.mayUseToken():

@@ -26,6 +26,9 @@ func (x *access) row(r *fsmpb.Result) audit.Row {
 	if a.GetWrongClass() != nil {
 		x.detail = "wrong class"
 	}
+	if r.GetReason() == fsmpb.Reason_REASON_REVOKED {
+		x.detail = strings.TrimPrefix(x.detail+", revoked credential", ", ")
+	}
 	takenFor := ""
 	if x.caller.Rule != 0 {
 		takenFor = x.caller.TakenFor()

@@ -31,13 +31,14 @@ func (x *access) mayUseToken() bool {
 // gives it, its agent or its tenant.
 func (st *State) Blocks(c Caller) bool {
 	subjects := st.Blocked.GetSubjects()
-	if len(subjects) == 0 {
-		return false
-	}
-	has := func(s string) bool {
+	return len(subjects) > 0 && c.anySubject(func(s string) bool {
 		_, found := slices.BinarySearch(subjects, s)
 		return found
-	}
+	})
+}
+
+// anySubject reports whether has is true for one of the names under which the caller can be blocked.
+func (c Caller) anySubject(has func(string) bool) bool {
 	if has(c.ID) || c.Rule != 0 && has(c.TakenFor()) {
 		return true
 	}

@@ -47,6 +47,9 @@ func (st *State) CheckSubject(s string) error {
 
 func (x *access) block(op *fsmpb.Block) *fsmpb.Result {
 	subject := op.GetSubject()
+	if op.GetIssuedBefore() != 0 {
+		return x.revoke(subject, op.GetIssuedBefore())
+	}
 	x.detail = subject
 	if x.st.CheckSubject(subject) != nil || subject == x.caller.ID || subject == x.caller.TakenFor() {
 		return invalid()
@@ -73,6 +76,9 @@ func (x *access) unblock(op *fsmpb.Unblock) *fsmpb.Result {
 	subjects := x.st.Blocked.GetSubjects()
 	i, found := slices.BinarySearch(subjects, op.GetSubject())
 	if !found {
+		if _, revoked := findRevocation(x.st.Blocked.GetRevocations(), op.GetSubject()); revoked {
+			return because(notFound(), fsmpb.Reason_REASON_STAYS_REVOKED)
+		}
 		return because(notFound(), fsmpb.Reason_REASON_NOT_BLOCKED)
 	}
 	x.st.setBlocked(slices.Delete(slices.Clone(subjects), i, i+1))
@@ -80,10 +86,12 @@ func (x *access) unblock(op *fsmpb.Unblock) *fsmpb.Result {
 }
 
 func (x *access) blockList() *fsmpb.Result {
-	return fsmpb.Granted(&fsmpb.Result_BlockSet{BlockSet: &fsmpb.BlockSet{Subjects: x.st.Blocked.GetSubjects()}})
+	return fsmpb.Granted(&fsmpb.Result_BlockSet{BlockSet: &fsmpb.BlockSet{Subjects: x.st.Blocked.GetSubjects(), Revocations: x.st.Blocked.GetRevocations()}})
 }
 
 // validateBlock is for a block and for its end.
 func validateBlock(a *fsmpb.Access, _ string) error {
-	return validSubject(cmp.Or(a.GetBlock().GetSubject(), a.GetUnblock().GetSubject()))
+	return cmp.Or(
+		validSubject(cmp.Or(a.GetBlock().GetSubject(), a.GetUnblock().GetSubject())),
+		require(a.GetBlock().GetIssuedBefore() >= 0, "issued_before"))
 }

@@ -17,7 +17,19 @@ const (
 	ClassScraper
 	ClassWitness // takes checkpoints to witnesses
 	ClassKeysync // fetches the OIDC issuers' keys
+	ClassBackup  // takes backups
 )
+
+// Level returns the feature level that callers of the class need.
+func (c Class) Level() uint32 {
+	switch c {
+	case ClassKeysync:
+		return 1
+	case ClassBackup:
+		return 2
+	}
+	return 0
+}
 
 func (c Class) String() string {
 	switch c {
@@ -39,6 +51,8 @@ func (c Class) String() string {
 		return "witness"
 	case ClassKeysync:
 		return "keysync"
+	case ClassBackup:
+		return "backup"
 	}
 	return "unknown"
 }
@@ -114,6 +128,8 @@ func ParseCaller(id, trustDomain string) (Caller, error) {
 		c.Class, c.Name = ClassWitness, parts[2]
 	case len(parts) == 3 && parts[0] == "hexr" && parts[1] == "keysync":
 		c.Class, c.Name = ClassKeysync, parts[2]
+	case len(parts) == 3 && parts[0] == "hexr" && parts[1] == "backup":
+		c.Class, c.Name = ClassBackup, parts[2]
 	case len(parts) == 3 && parts[0] == "hexr" && parts[1] == "node" && ValidNodeID(parts[2]):
 		c.Class, c.Name = ClassNode, parts[2]
 	default:

@@ -18,7 +18,7 @@ const (
 // ruleClasses are the classes that a rule can give: never node or keysync.
 var ruleClasses = map[string]Class{
 	"agent": ClassAgent, "provisioner": ClassProvisioner, "operator": ClassOperator, "auditor": ClassAuditor,
-	"broker": ClassBroker, "scraper": ClassScraper, "witness": ClassWitness,
+	"broker": ClassBroker, "scraper": ClassScraper, "witness": ClassWitness, "backup": ClassBackup,
 }
 
 // Caller maps a SPIFFE ID to a caller. It tries hexrd's own ID forms, then a rule for exactly this ID, then the one pattern that
@@ -46,7 +46,7 @@ func (st *State) Caller(id string) (Caller, error) {
 // parseCaller is ParseCaller for the classes of the cluster's feature level.
 func (st *State) parseCaller(id string) (Caller, error) {
 	c, err := ParseCaller(id, st.TrustDomain)
-	if c.Class == ClassKeysync && st.Level < 1 {
+	if st.Level < c.Class.Level() {
 		return Caller{}, ErrCaller
 	}
 	return c, err

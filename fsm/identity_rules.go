@@ -30,7 +30,7 @@ func (st *State) checkRule(r *fsmpb.IdentityRule) error {
 		return errors.New("write it as spiffe://TRUST-DOMAIN/SEGMENT/...; a segment is a word, *, {tenant}, {agent} or {process}")
 	case reserved(r.GetId(), st.TrustDomain):
 		return errors.New("IDs that begin with agent/ or hexr/ mean what they say, and no rule changes that")
-	case class == 0:
+	case class == 0, st.Level < class.Level():
 		return errors.New("a rule makes an agent, a provisioner, an operator, an auditor, a broker, a scraper or a witness")
 	case class != ClassAgent && foreign:
 		return errors.New("another trust domain can have agents only")

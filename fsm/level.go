@@ -165,6 +165,20 @@ var levels = map[protoreflect.FullName]uint32{
 	"hexr.fsm.v1.Use.broker_level":      2,
 	"hexr.fsm.v1.REASON_BROKER_TOO_OLD": 2,
 
+	// Revocations
+	"hexr.fsm.v1.Access.issued":            2,
+	"hexr.fsm.v1.Access.broker_issued":     2,
+	"hexr.fsm.v1.Block.issued_before":      2,
+	"hexr.fsm.v1.Blocked.revocations":      2,
+	"hexr.fsm.v1.BlockSet.revocations":     2,
+	"hexr.fsm.v1.Revocation.subject":       2,
+	"hexr.fsm.v1.Revocation.issued_before": 2,
+	"hexr.fsm.v1.REASON_REVOKED":           2,
+	"hexr.fsm.v1.REASON_BROKER_REVOKED":    2,
+	"hexr.fsm.v1.REASON_REVOKES_FUTURE":    2,
+	"hexr.fsm.v1.REASON_REVOKES_CALLER":    2,
+	"hexr.fsm.v1.REASON_STAYS_REVOKED":     2,
+
 	// Rollbacks
 	"hexr.fsm.v1.Access.rollback":            2,
 	"hexr.fsm.v1.Rollback.path":              2,

@@ -26,10 +26,11 @@ var (
 	operators    = []Class{ClassOperator}
 	activators   = []Class{ClassNode, ClassOperator} // which of them depends on the key; only a dev cluster's nodes raise the level
 	auditors     = []Class{ClassOperator, ClassAuditor}
+	backupTakers = []Class{ClassOperator, ClassBackup}
 	nodes        = []Class{ClassNode}
 	auditReaders = []Class{ClassAgent, ClassOperator, ClassAuditor, ClassTenantAuditor} // agents see their own rows
 	// mapped are the classes that an identity rule can give.
-	mapped = []Class{ClassAgent, ClassProvisioner, ClassOperator, ClassAuditor, ClassTenantAuditor, ClassBroker, ClassScraper, ClassWitness}
+	mapped = []Class{ClassAgent, ClassProvisioner, ClassOperator, ClassAuditor, ClassTenantAuditor, ClassBroker, ClassScraper, ClassWitness, ClassBackup}
 )
 
 // operations has one line for each field of fsmpb.Access.op, by its name, except for wrong_class.
@@ -81,8 +82,8 @@ var operations = map[protoreflect.Name]operation{
 	"identities_get":  {audit.OpIdentityList, operators, true, validateNothing, (*access).identitiesGet},
 	"key_add":         {audit.OpKeyAdd, operators, false, validateKeyAdd, on((*fsmpb.Access).GetKeyAdd, (*access).keyAdd)},
 	"keys_get":        {audit.OpKeysStatus, operators, true, validateNothing, (*access).keysGet},
-	"backup_create":   {audit.OpBackupCreate, operators, true, validateNothing, (*access).backupCreate},
-	"backup_stored":   {audit.OpBackupStored, operators, false, validateBackupStored, on((*fsmpb.Access).GetBackupStored, (*access).backupStored)},
+	"backup_create":   {audit.OpBackupCreate, backupTakers, true, validateNothing, (*access).backupCreate},
+	"backup_stored":   {audit.OpBackupStored, backupTakers, false, validateBackupStored, on((*fsmpb.Access).GetBackupStored, (*access).backupStored)},
 
 	// Released audit tools refuse new operations, so these share older ones. Their rows' details tell them apart.
 	"login":         {audit.OpIssueToken, mapped, true, validateLogin, on((*fsmpb.Access).GetLogin, (*access).login)},

@@ -164,4 +164,6 @@ func (st *State) EveryJoin() []*fsmpb.Member {
 
 func (st *State) setTokens(tokens []*fsmpb.Token) { st.Tokens = &fsmpb.Tokens{Tokens: tokens} }
 
-func (st *State) setBlocked(subjects []string) { st.Blocked = &fsmpb.Blocked{Subjects: subjects} }
+func (st *State) setBlocked(subjects []string) {
+	st.Blocked = &fsmpb.Blocked{Subjects: subjects, Revocations: st.Blocked.GetRevocations()}
+}

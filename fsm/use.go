@@ -3,6 +3,7 @@ package fsm
 import (
 	"fmt"
 	"net/url"
+	"time"
 
 	"github.com/hexrdev/hexrd/fsm/binding"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
@@ -58,6 +59,9 @@ func (x *access) checkBroker(id, request string) *fsmpb.Result {
 	switch {
 	case broker.Tenant != x.caller.Tenant:
 		return denied()
+	case x.st.Revoked(broker, time.UnixMilli(x.a.GetBrokerIssued())):
+		x.detail += ", revoked broker credential"
+		return because(outcome(fsmpb.Outcome_OUTCOME_BLOCKED), fsmpb.Reason_REASON_BROKER_REVOKED)
 	case x.st.Blocks(broker):
 		return outcome(fsmpb.Outcome_OUTCOME_BLOCKED)
 	}

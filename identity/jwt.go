@@ -106,6 +106,9 @@ func (t *Tokens) VerifyFor(audience, token string) (Peer, error) {
 		return Peer{}, ErrBadToken
 	}
 	peer := Peer{ID: svid.ID, NotAfter: svid.Expiry, Kind: KindJWT, Digest: digest}
+	if iat, ok := svid.Claims["iat"].(float64); ok {
+		peer.IssuedAt = time.Unix(int64(iat), 0)
+	}
 	t.verified.Add(digest, verifiedToken{peer, audience, bundle})
 	return peer, nil
 }

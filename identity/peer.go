@@ -14,6 +14,8 @@ import (
 	"github.com/spiffe/go-spiffe/v2/bundle/x509bundle"
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
 	"github.com/spiffe/go-spiffe/v2/svid/x509svid"
+
+	"github.com/hexrdev/hexrd/internal/issuetime"
 )
 
 // KindX509 is the kind of a peer that proved itself with an X.509-SVID.
@@ -41,6 +43,7 @@ type Peer struct {
 	NotAfter time.Time
 	Kind     string            // KindX509 or KindJWT
 	Digest   [sha256.Size]byte // SHA-256 of the token; zero for a certificate
+	IssuedAt time.Time         // zero for a token without an iat claim
 }
 
 // Trust says whether identities of a trust domain are accepted.
@@ -91,7 +94,7 @@ func verify(certs []*x509.Certificate, bundles x509bundle.Source, trust Trust, u
 	if err != nil {
 		return Peer{}, classify(err)
 	}
-	return Peer{ID: id, NotAfter: validUntil(chains), Kind: KindX509}, nil
+	return Peer{ID: id, IssuedAt: issuetime.Of(leaf), NotAfter: validUntil(chains), Kind: KindX509}, nil
 }
 
 // issuedBelow returns the intermediates that chain up to the bundle. It works down from the roots, so it verifies signatures only with

@@ -35,14 +35,15 @@ func (i *nodeIdentity) trusts(td spiffeid.TrustDomain) bool {
 }
 
 // Refused reports whether a caller may be connected no longer: an operator has blocked it, no identity rule is for it any more,
-// or its login is revoked.
+// or its credential is revoked.
 func (i *nodeIdentity) Refused(p cluster.Peer) bool {
 	store := i.store.Load()
 	if store == nil || p.ID == "" || store.State().TrustDomain == "" {
 		return false
 	}
-	caller, err := store.State().Caller(p.ID)
-	return err != nil || store.State().Blocks(caller) || !store.State().Signers.Has(p.Signers)
+	st := store.State()
+	caller, err := st.Caller(p.ID)
+	return err != nil || st.Blocks(caller) || st.Revoked(caller, p.IssuedAt) || !st.Signers.Has(p.Signers)
 }
 
 func openIdentity(ctx context.Context, c identity.Config, log *slog.Logger) (*nodeIdentity, error) {
@@ -86,7 +87,7 @@ func (i *nodeIdentity) Client(nodeID string, alpn ...string) *tls.Config {
 func (i *nodeIdentity) Authenticate(state tls.ConnectionState) (cluster.Peer, error) {
 	if store := i.store.Load(); store != nil && len(state.PeerCertificates) > 0 {
 		if svid, err := loginkey.VerifyCertificate(store.State(), state.PeerCertificates[0]); err == nil {
-			return cluster.Peer{ID: svid.ID, NotAfter: svid.Expires, Kind: identity.KindX509, Signers: svid.Signers}, nil
+			return cluster.Peer{ID: svid.ID, IssuedAt: svid.IssuedAt, NotAfter: svid.Expires, Kind: identity.KindX509, Signers: svid.Signers}, nil
 		}
 	}
 	peer, err := identity.Authenticate(state, i.source, i.trusts)
@@ -94,7 +95,7 @@ func (i *nodeIdentity) Authenticate(state tls.ConnectionState) (cluster.Peer, er
 		return cluster.Peer{}, err
 	}
 	i.noteCertificate(peer.ID.String(), state.PeerCertificates[0].NotBefore, peer.NotAfter)
-	return cluster.Peer{ID: peer.ID.String(), Node: i.nodeOf(peer.ID), NotAfter: peer.NotAfter, Kind: peer.Kind}, nil
+	return cluster.Peer{ID: peer.ID.String(), Node: i.nodeOf(peer.ID), IssuedAt: peer.IssuedAt, NotAfter: peer.NotAfter, Kind: peer.Kind}, nil
 }
 
 func (i *nodeIdentity) Updated() <-chan struct{} { return i.source.Updated() }
@@ -111,5 +112,5 @@ func (t agentTokens) VerifyFor(audience, token string) (api.Peer, error) {
 	if err != nil {
 		return api.Peer{}, err
 	}
-	return api.Peer{ID: p.ID.String(), Kind: p.Kind, NotAfter: p.NotAfter, TokenDigest: p.Digest[:]}, nil
+	return api.Peer{ID: p.ID.String(), Kind: p.Kind, IssuedAt: p.IssuedAt, NotAfter: p.NotAfter, TokenDigest: p.Digest[:]}, nil
 }

@@ -58,9 +58,18 @@ func New() (*Limiter, error) {
 
 // Begin admits a call of the caller with this id. After a refusal, the transport must wait for pause before it answers.
 func (l *Limiter) Begin(id string, s *fsmpb.Settings) (p *Permit, pause time.Duration, err error) {
+	return l.begin(id, id, s)
+}
+
+// BeginRevoked is Begin for a revoked credential. Its holder is counted separately, and so can't use up the rightful caller's limits.
+func (l *Limiter) BeginRevoked(id string, s *fsmpb.Settings) (p *Permit, pause time.Duration, err error) {
+	return l.begin("revoked "+id, id, s)
+}
+
+func (l *Limiter) begin(key, id string, s *fsmpb.Settings) (p *Permit, pause time.Duration, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	u := l.usage(id, s)
+	u := l.usage(key, s)
 	switch {
 	case u.inFlight >= s.GetInFlightMax():
 		err = errInFlight

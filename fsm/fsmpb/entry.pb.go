@@ -230,6 +230,12 @@ const (
 	Reason_REASON_PATTERN_FITS   Reason = 43 // without its rule, a pattern would take the ID for an agent
 	Reason_REASON_NO_TOKEN       Reason = 44
 	Reason_REASON_OLD_CHECKPOINT Reason = 50
+	// Revocations
+	Reason_REASON_REVOKED        Reason = 55
+	Reason_REASON_BROKER_REVOKED Reason = 56
+	Reason_REASON_REVOKES_FUTURE Reason = 57
+	Reason_REASON_REVOKES_CALLER Reason = 58
+	Reason_REASON_STAYS_REVOKED  Reason = 59 // an unblock of a subject that has only a revocation
 	// Logins
 	Reason_REASON_SIGNER_CHANGED  Reason = 60 // the entry node accepted a credential that the log does not
 	Reason_REASON_NOT_OWN_BROKER  Reason = 61
@@ -295,6 +301,11 @@ var (
 		43:  "REASON_PATTERN_FITS",
 		44:  "REASON_NO_TOKEN",
 		50:  "REASON_OLD_CHECKPOINT",
+		55:  "REASON_REVOKED",
+		56:  "REASON_BROKER_REVOKED",
+		57:  "REASON_REVOKES_FUTURE",
+		58:  "REASON_REVOKES_CALLER",
+		59:  "REASON_STAYS_REVOKED",
 		60:  "REASON_SIGNER_CHANGED",
 		61:  "REASON_NOT_OWN_BROKER",
 		62:  "REASON_NO_OIDC_ISSUER",
@@ -352,6 +363,11 @@ var (
 		"REASON_PATTERN_FITS":       43,
 		"REASON_NO_TOKEN":           44,
 		"REASON_OLD_CHECKPOINT":     50,
+		"REASON_REVOKED":            55,
+		"REASON_BROKER_REVOKED":     56,
+		"REASON_REVOKES_FUTURE":     57,
+		"REASON_REVOKES_CALLER":     58,
+		"REASON_STAYS_REVOKED":      59,
 		"REASON_SIGNER_CHANGED":     60,
 		"REASON_NOT_OWN_BROKER":     61,
 		"REASON_NO_OIDC_ISSUER":     62,
@@ -688,6 +704,8 @@ type Access struct {
 	Seen          int64                  `protobuf:"varint,10,opt,name=seen,proto3" json:"seen,omitempty"`                                       // FSM time that the entry node last saw, unix nanoseconds
 	RequestDigest []byte                 `protobuf:"bytes,11,opt,name=request_digest,json=requestDigest,proto3" json:"request_digest,omitempty"` // 32 bytes: keyed digest of a mutation's content, else empty
 	Signers       []uint64               `protobuf:"varint,12,rep,packed,name=signers,proto3" json:"signers,omitempty"`                          // that the caller's SVID depends on, if a login key signed it
+	Issued        int64                  `protobuf:"varint,13,opt,name=issued,proto3" json:"issued,omitempty"`                                   // of the caller's credential, or of the one that it derives from; unix milliseconds, 0: unknown
+	BrokerIssued  int64                  `protobuf:"varint,14,opt,name=broker_issued,json=brokerIssued,proto3" json:"broker_issued,omitempty"`   // likewise, of the broker that asks in the caller's name
 	// Types that are valid to be assigned to Op:
 	//
 	//	*Access_Bootstrap
@@ -877,6 +895,20 @@ func (x *Access) GetSigners() []uint64 {
 		return x.Signers
 	}
 	return nil
+}
+
+func (x *Access) GetIssued() int64 {
+	if x != nil {
+		return x.Issued
+	}
+	return 0
+}
+
+func (x *Access) GetBrokerIssued() int64 {
+	if x != nil {
+		return x.BrokerIssued
+	}
+	return 0
 }
 
 func (x *Access) GetOp() isAccess_Op {
@@ -2373,7 +2405,7 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\x04mark\x18\x05 \x01(\v2\x11.hexr.fsm.v1.MarkR\x04mark\"T\n" +
 	"\rProposalReply\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12-\n" +
-	"\aresults\x18\x03 \x03(\v2\x13.hexr.fsm.v1.ResultR\aresults\"\x90#\n" +
+	"\aresults\x18\x03 \x03(\v2\x13.hexr.fsm.v1.ResultR\aresults\"\xcd#\n" +
 	"\x06Access\x12\x12\n" +
 	"\x04salt\x18\x01 \x01(\fR\x04salt\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12\x16\n" +
@@ -2388,7 +2420,9 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\x04seen\x18\n" +
 	" \x01(\x03R\x04seen\x12%\n" +
 	"\x0erequest_digest\x18\v \x01(\fR\rrequestDigest\x12\x18\n" +
-	"\asigners\x18\f \x03(\x04R\asigners\x126\n" +
+	"\asigners\x18\f \x03(\x04R\asigners\x12\x16\n" +
+	"\x06issued\x18\r \x01(\x03R\x06issued\x12#\n" +
+	"\rbroker_issued\x18\x0e \x01(\x03R\fbrokerIssued\x126\n" +
 	"\tbootstrap\x18\x14 \x01(\v2\x16.hexr.fsm.v1.BootstrapH\x00R\tbootstrap\x12$\n" +
 	"\x03get\x18\x15 \x01(\v2\x10.hexr.fsm.v1.GetH\x00R\x03get\x12$\n" +
 	"\x03put\x18\x16 \x01(\v2\x10.hexr.fsm.v1.PutH\x00R\x03put\x12'\n" +
@@ -2537,7 +2571,7 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\x11OUTCOME_NO_ISSUER\x10\x12\x12\x18\n" +
 	"\x14OUTCOME_LONG_SUBJECT\x10\x13\x12\x12\n" +
 	"\x0eOUTCOME_CANARY\x10\x14\x12\x14\n" +
-	"\x10OUTCOME_NO_SPACE\x10(*\x8e\v\n" +
+	"\x10OUTCOME_NO_SPACE\x10(*\x8d\f\n" +
 	"\x06Reason\x12\x0f\n" +
 	"\vREASON_NONE\x10\x00\x12\x1c\n" +
 	"\x18REASON_PROVISIONERS_ONLY\x10\x01\x12\x16\n" +
@@ -2572,7 +2606,12 @@ const file_fsm_fsmpb_entry_proto_rawDesc = "" +
 	"\x0eREASON_NO_RULE\x10*\x12\x17\n" +
 	"\x13REASON_PATTERN_FITS\x10+\x12\x13\n" +
 	"\x0fREASON_NO_TOKEN\x10,\x12\x19\n" +
-	"\x15REASON_OLD_CHECKPOINT\x102\x12\x19\n" +
+	"\x15REASON_OLD_CHECKPOINT\x102\x12\x12\n" +
+	"\x0eREASON_REVOKED\x107\x12\x19\n" +
+	"\x15REASON_BROKER_REVOKED\x108\x12\x19\n" +
+	"\x15REASON_REVOKES_FUTURE\x109\x12\x19\n" +
+	"\x15REASON_REVOKES_CALLER\x10:\x12\x18\n" +
+	"\x14REASON_STAYS_REVOKED\x10;\x12\x19\n" +
 	"\x15REASON_SIGNER_CHANGED\x10<\x12\x19\n" +
 	"\x15REASON_NOT_OWN_BROKER\x10=\x12\x19\n" +
 	"\x15REASON_NO_OIDC_ISSUER\x10>\x12\x18\n" +

@@ -3008,6 +3008,7 @@ func (x *SettingsSet) GetValue() string {
 type Block struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Subject       string                 `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
+	IssuedBefore  int64                  `protobuf:"varint,2,opt,name=issued_before,json=issuedBefore,proto3" json:"issued_before,omitempty"` // unix milliseconds; if set, this adds a Revocation instead
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3047,6 +3048,13 @@ func (x *Block) GetSubject() string {
 		return x.Subject
 	}
 	return ""
+}
+
+func (x *Block) GetIssuedBefore() int64 {
+	if x != nil {
+		return x.IssuedBefore
+	}
+	return 0
 }
 
 type Unblock struct {
@@ -4713,6 +4721,7 @@ func (x *KeySet) GetUses() []*KeyUses {
 type BlockSet struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Subjects      []string               `protobuf:"bytes,1,rep,name=subjects,proto3" json:"subjects,omitempty"`
+	Revocations   []*Revocation          `protobuf:"bytes,2,rep,name=revocations,proto3" json:"revocations,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4750,6 +4759,13 @@ func (*BlockSet) Descriptor() ([]byte, []int) {
 func (x *BlockSet) GetSubjects() []string {
 	if x != nil {
 		return x.Subjects
+	}
+	return nil
+}
+
+func (x *BlockSet) GetRevocations() []*Revocation {
+	if x != nil {
+		return x.Revocations
 	}
 	return nil
 }
@@ -5186,9 +5202,10 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\vSettingsGet\"7\n" +
 	"\vSettingsSet\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"!\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"F\n" +
 	"\x05Block\x12\x18\n" +
-	"\asubject\x18\x01 \x01(\tR\asubject\"#\n" +
+	"\asubject\x18\x01 \x01(\tR\asubject\x12#\n" +
+	"\rissued_before\x18\x02 \x01(\x03R\fissuedBefore\"#\n" +
 	"\aUnblock\x12\x18\n" +
 	"\asubject\x18\x01 \x01(\tR\asubject\"\v\n" +
 	"\tBlockList\"\x1d\n" +
@@ -5356,9 +5373,10 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\x06tokens\x18\x01 \x03(\v2\x12.hexr.fsm.v1.TokenR\x06tokens\"X\n" +
 	"\x06KeySet\x12$\n" +
 	"\x04keys\x18\x01 \x03(\v2\x10.hexr.fsm.v1.KeyR\x04keys\x12(\n" +
-	"\x04uses\x18\x02 \x03(\v2\x14.hexr.fsm.v1.KeyUsesR\x04uses\"&\n" +
+	"\x04uses\x18\x02 \x03(\v2\x14.hexr.fsm.v1.KeyUsesR\x04uses\"a\n" +
 	"\bBlockSet\x12\x1a\n" +
-	"\bsubjects\x18\x01 \x03(\tR\bsubjects\"\x1b\n" +
+	"\bsubjects\x18\x01 \x03(\tR\bsubjects\x129\n" +
+	"\vrevocations\x18\x02 \x03(\v2\x17.hexr.fsm.v1.RevocationR\vrevocations\"\x1b\n" +
 	"\x05Swept\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\"<\n" +
 	"\vIdentityAdd\x12-\n" +
@@ -5488,7 +5506,8 @@ var file_fsm_fsmpb_ops_proto_goTypes = []any{
 	(*Token)(nil),           // 93: hexr.fsm.v1.Token
 	(*Key)(nil),             // 94: hexr.fsm.v1.Key
 	(*KeyUses)(nil),         // 95: hexr.fsm.v1.KeyUses
-	(*IdentityRule)(nil),    // 96: hexr.fsm.v1.IdentityRule
+	(*Revocation)(nil),      // 96: hexr.fsm.v1.Revocation
+	(*IdentityRule)(nil),    // 97: hexr.fsm.v1.IdentityRule
 }
 var file_fsm_fsmpb_ops_proto_depIdxs = []int32{
 	86, // 0: hexr.fsm.v1.Bootstrap.member:type_name -> hexr.fsm.v1.Member
@@ -5523,12 +5542,13 @@ var file_fsm_fsmpb_ops_proto_depIdxs = []int32{
 	93, // 29: hexr.fsm.v1.TokenSet.tokens:type_name -> hexr.fsm.v1.Token
 	94, // 30: hexr.fsm.v1.KeySet.keys:type_name -> hexr.fsm.v1.Key
 	95, // 31: hexr.fsm.v1.KeySet.uses:type_name -> hexr.fsm.v1.KeyUses
-	96, // 32: hexr.fsm.v1.IdentityAdd.rule:type_name -> hexr.fsm.v1.IdentityRule
-	33, // [33:33] is the sub-list for method output_type
-	33, // [33:33] is the sub-list for method input_type
-	33, // [33:33] is the sub-list for extension type_name
-	33, // [33:33] is the sub-list for extension extendee
-	0,  // [0:33] is the sub-list for field type_name
+	96, // 32: hexr.fsm.v1.BlockSet.revocations:type_name -> hexr.fsm.v1.Revocation
+	97, // 33: hexr.fsm.v1.IdentityAdd.rule:type_name -> hexr.fsm.v1.IdentityRule
+	34, // [34:34] is the sub-list for method output_type
+	34, // [34:34] is the sub-list for method input_type
+	34, // [34:34] is the sub-list for extension type_name
+	34, // [34:34] is the sub-list for extension extendee
+	0,  // [0:34] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_ops_proto_init() }

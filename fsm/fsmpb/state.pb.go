@@ -3204,7 +3204,8 @@ func (x *Change) GetVersion() uint64 {
 
 type Blocked struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Subjects      []string               `protobuf:"bytes,1,rep,name=subjects,proto3" json:"subjects,omitempty"` // ascending
+	Subjects      []string               `protobuf:"bytes,1,rep,name=subjects,proto3" json:"subjects,omitempty"`       // ascending
+	Revocations   []*Revocation          `protobuf:"bytes,2,rep,name=revocations,proto3" json:"revocations,omitempty"` // ascending by subject
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3246,6 +3247,66 @@ func (x *Blocked) GetSubjects() []string {
 	return nil
 }
 
+func (x *Blocked) GetRevocations() []*Revocation {
+	if x != nil {
+		return x.Revocations
+	}
+	return nil
+}
+
+// Revocation permanently refuses the credentials of a subject that were issued before a time.
+type Revocation struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Subject       string                 `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
+	IssuedBefore  int64                  `protobuf:"varint,2,opt,name=issued_before,json=issuedBefore,proto3" json:"issued_before,omitempty"` // unix milliseconds
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Revocation) Reset() {
+	*x = Revocation{}
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[34]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Revocation) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Revocation) ProtoMessage() {}
+
+func (x *Revocation) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[34]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Revocation.ProtoReflect.Descriptor instead.
+func (*Revocation) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{34}
+}
+
+func (x *Revocation) GetSubject() string {
+	if x != nil {
+		return x.Subject
+	}
+	return ""
+}
+
+func (x *Revocation) GetIssuedBefore() int64 {
+	if x != nil {
+		return x.IssuedBefore
+	}
+	return 0
+}
+
 type Members struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Members       []*Member              `protobuf:"bytes,1,rep,name=members,proto3" json:"members,omitempty"`   // ascending by id
@@ -3256,7 +3317,7 @@ type Members struct {
 
 func (x *Members) Reset() {
 	*x = Members{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[34]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3268,7 +3329,7 @@ func (x *Members) String() string {
 func (*Members) ProtoMessage() {}
 
 func (x *Members) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[34]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3281,7 +3342,7 @@ func (x *Members) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Members.ProtoReflect.Descriptor instead.
 func (*Members) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{34}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Members) GetMembers() []*Member {
@@ -3307,7 +3368,7 @@ type Tokens struct {
 
 func (x *Tokens) Reset() {
 	*x = Tokens{}
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[35]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3319,7 +3380,7 @@ func (x *Tokens) String() string {
 func (*Tokens) ProtoMessage() {}
 
 func (x *Tokens) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_state_proto_msgTypes[35]
+	mi := &file_fsm_fsmpb_state_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3332,7 +3393,7 @@ func (x *Tokens) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tokens.ProtoReflect.Descriptor instead.
 func (*Tokens) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{35}
+	return file_fsm_fsmpb_state_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Tokens) GetTokens() []*Token {
@@ -3662,9 +3723,14 @@ const file_fsm_fsmpb_state_proto_rawDesc = "" +
 	"\rKIND_UNDELETE\x10\x03\x12\x10\n" +
 	"\fKIND_DESTROY\x10\x04\x12\x0f\n" +
 	"\vKIND_ROTATE\x10\x05\x12\x10\n" +
-	"\fKIND_OVERDUE\x10\x06\"%\n" +
+	"\fKIND_OVERDUE\x10\x06\"`\n" +
 	"\aBlocked\x12\x1a\n" +
-	"\bsubjects\x18\x01 \x03(\tR\bsubjects\"i\n" +
+	"\bsubjects\x18\x01 \x03(\tR\bsubjects\x129\n" +
+	"\vrevocations\x18\x02 \x03(\v2\x17.hexr.fsm.v1.RevocationR\vrevocations\"K\n" +
+	"\n" +
+	"Revocation\x12\x18\n" +
+	"\asubject\x18\x01 \x01(\tR\asubject\x12#\n" +
+	"\rissued_before\x18\x02 \x01(\x03R\fissuedBefore\"i\n" +
 	"\aMembers\x12-\n" +
 	"\amembers\x18\x01 \x03(\v2\x13.hexr.fsm.v1.MemberR\amembers\x12/\n" +
 	"\breplaced\x18\x02 \x03(\v2\x13.hexr.fsm.v1.MemberR\breplaced\"4\n" +
@@ -3688,7 +3754,7 @@ func file_fsm_fsmpb_state_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_fsmpb_state_proto_enumTypes = make([]protoimpl.EnumInfo, 8)
-var file_fsm_fsmpb_state_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
+var file_fsm_fsmpb_state_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
 var file_fsm_fsmpb_state_proto_goTypes = []any{
 	(Canary)(0),              // 0: hexr.fsm.v1.Canary
 	(Exchange_Kind)(0),       // 1: hexr.fsm.v1.Exchange.Kind
@@ -3732,11 +3798,12 @@ var file_fsm_fsmpb_state_proto_goTypes = []any{
 	(*Position)(nil),         // 39: hexr.fsm.v1.Position
 	(*Change)(nil),           // 40: hexr.fsm.v1.Change
 	(*Blocked)(nil),          // 41: hexr.fsm.v1.Blocked
-	(*Members)(nil),          // 42: hexr.fsm.v1.Members
-	(*Tokens)(nil),           // 43: hexr.fsm.v1.Tokens
-	nil,                      // 44: hexr.fsm.v1.Exchange.ParamsEntry
-	nil,                      // 45: hexr.fsm.v1.Labels.LabelsEntry
-	nil,                      // 46: hexr.fsm.v1.CloudRole.SettingsEntry
+	(*Revocation)(nil),       // 42: hexr.fsm.v1.Revocation
+	(*Members)(nil),          // 43: hexr.fsm.v1.Members
+	(*Tokens)(nil),           // 44: hexr.fsm.v1.Tokens
+	nil,                      // 45: hexr.fsm.v1.Exchange.ParamsEntry
+	nil,                      // 46: hexr.fsm.v1.Labels.LabelsEntry
+	nil,                      // 47: hexr.fsm.v1.CloudRole.SettingsEntry
 }
 var file_fsm_fsmpb_state_proto_depIdxs = []int32{
 	11, // 0: hexr.fsm.v1.Meta.configuration:type_name -> hexr.fsm.v1.Configuration
@@ -3753,12 +3820,12 @@ var file_fsm_fsmpb_state_proto_depIdxs = []int32{
 	23, // 11: hexr.fsm.v1.Binding.targets:type_name -> hexr.fsm.v1.Target
 	22, // 12: hexr.fsm.v1.Binding.exchange:type_name -> hexr.fsm.v1.Exchange
 	1,  // 13: hexr.fsm.v1.Exchange.kind:type_name -> hexr.fsm.v1.Exchange.Kind
-	44, // 14: hexr.fsm.v1.Exchange.params:type_name -> hexr.fsm.v1.Exchange.ParamsEntry
+	45, // 14: hexr.fsm.v1.Exchange.params:type_name -> hexr.fsm.v1.Exchange.ParamsEntry
 	2,  // 15: hexr.fsm.v1.Target.place:type_name -> hexr.fsm.v1.Target.Place
 	27, // 16: hexr.fsm.v1.VersionMeta.role:type_name -> hexr.fsm.v1.CloudRole
 	0,  // 17: hexr.fsm.v1.VersionMeta.canary:type_name -> hexr.fsm.v1.Canary
-	45, // 18: hexr.fsm.v1.Labels.labels:type_name -> hexr.fsm.v1.Labels.LabelsEntry
-	46, // 19: hexr.fsm.v1.CloudRole.settings:type_name -> hexr.fsm.v1.CloudRole.SettingsEntry
+	46, // 18: hexr.fsm.v1.Labels.labels:type_name -> hexr.fsm.v1.Labels.LabelsEntry
+	47, // 19: hexr.fsm.v1.CloudRole.settings:type_name -> hexr.fsm.v1.CloudRole.SettingsEntry
 	33, // 20: hexr.fsm.v1.SecretRequests.requests:type_name -> hexr.fsm.v1.SecretRequest
 	3,  // 21: hexr.fsm.v1.SecretRequest.state:type_name -> hexr.fsm.v1.SecretRequest.State
 	4,  // 22: hexr.fsm.v1.Expiry.kind:type_name -> hexr.fsm.v1.Expiry.Kind
@@ -3769,14 +3836,15 @@ var file_fsm_fsmpb_state_proto_depIdxs = []int32{
 	39, // 27: hexr.fsm.v1.ChangeLog.trimmed:type_name -> hexr.fsm.v1.Position
 	39, // 28: hexr.fsm.v1.Change.position:type_name -> hexr.fsm.v1.Position
 	7,  // 29: hexr.fsm.v1.Change.kind:type_name -> hexr.fsm.v1.Change.Kind
-	18, // 30: hexr.fsm.v1.Members.members:type_name -> hexr.fsm.v1.Member
-	18, // 31: hexr.fsm.v1.Members.replaced:type_name -> hexr.fsm.v1.Member
-	19, // 32: hexr.fsm.v1.Tokens.tokens:type_name -> hexr.fsm.v1.Token
-	33, // [33:33] is the sub-list for method output_type
-	33, // [33:33] is the sub-list for method input_type
-	33, // [33:33] is the sub-list for extension type_name
-	33, // [33:33] is the sub-list for extension extendee
-	0,  // [0:33] is the sub-list for field type_name
+	42, // 30: hexr.fsm.v1.Blocked.revocations:type_name -> hexr.fsm.v1.Revocation
+	18, // 31: hexr.fsm.v1.Members.members:type_name -> hexr.fsm.v1.Member
+	18, // 32: hexr.fsm.v1.Members.replaced:type_name -> hexr.fsm.v1.Member
+	19, // 33: hexr.fsm.v1.Tokens.tokens:type_name -> hexr.fsm.v1.Token
+	34, // [34:34] is the sub-list for method output_type
+	34, // [34:34] is the sub-list for method input_type
+	34, // [34:34] is the sub-list for extension type_name
+	34, // [34:34] is the sub-list for extension extendee
+	0,  // [0:34] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_state_proto_init() }
@@ -3791,7 +3859,7 @@ func file_fsm_fsmpb_state_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_fsmpb_state_proto_rawDesc), len(file_fsm_fsmpb_state_proto_rawDesc)),
 			NumEnums:      8,
-			NumMessages:   39,
+			NumMessages:   40,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/hexrdev/hexrd/fsm"
+	"github.com/hexrdev/hexrd/internal/issuetime"
 )
 
 // backdate lets a client whose clock is behind accept its new certificate.
@@ -22,7 +23,7 @@ func (k Key) Certificate(s SVID, holder crypto.PublicKey) ([]byte, error) {
 		return nil, ErrInvalid // the parser's error would quote the ID
 	}
 	leaf := &x509.Certificate{
-		Subject: pkix.Name{Organization: []string{"hexrd"}}, URIs: []*url.URL{id}, NotBefore: time.Now().Add(-backdate), NotAfter: s.Expires,
+		Subject: issuetime.Subject(s.IssuedAt), URIs: []*url.URL{id}, NotBefore: time.Now().Add(-backdate), NotAfter: s.Expires,
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}, BasicConstraintsValid: true,
 	}
 	return x509.CreateCertificate(rand.Reader, leaf, &x509.Certificate{Subject: pkix.Name{CommonName: nameOf(s.Signers)}}, holder, k.private)
@@ -43,5 +44,5 @@ func VerifyCertificate(st *fsm.State, leaf *x509.Certificate) (SVID, error) {
 		signer.CheckSignature(x509.ECDSAWithSHA256, leaf.RawTBSCertificate, leaf.Signature) != nil {
 		return SVID{}, ErrInvalid
 	}
-	return SVID{id, leaf.NotAfter, signers}, nil
+	return SVID{id, leaf.NotAfter, signers, issuetime.Of(leaf)}, nil
 }

@@ -49,6 +49,8 @@ type SVID struct {
 	ID      string
 	Expires time.Time // whole seconds
 	Signers []uint64
+	// IssuedAt belongs to the credential that was exchanged for this SVID, so revoking that one revokes both.
+	IssuedAt time.Time
 }
 
 // Acceptable reports whether a caller's or an issuer's public key is strong enough, and quick enough to verify with.

@@ -35,16 +35,16 @@ func TestLoginCertificates(t *testing.T) {
 		svid SVID
 		want error
 	}{
-		"valid":                   {key, SVID{pod, later, []uint64{20, 10}}, nil},
-		"forged":                  {must(New()), SVID{pod, later, []uint64{20, 10}}, ErrInvalid},
-		"expired":                 {key, SVID{pod, time.Now(), []uint64{20, 10}}, ErrInvalid},
-		"a node":                  {key, SVID{"spiffe://test.example/hexr/node/n1", later, []uint64{20, 10}}, ErrInvalid},
-		"an operator":             {key, SVID{"spiffe://test.example/hexr/operator/a", later, []uint64{20, 0}}, ErrInvalid},
-		"no issuer":               {key, SVID{pod, later, []uint64{20}}, ErrInvalid},
-		"another issuer's ID":     {key, SVID{pod, later, []uint64{20, 11}}, ErrInvalid},
-		"a removed key":           {key, SVID{pod, later, []uint64{30, 10}}, ErrInvalid},
-		"a key lost in a restore": {key, SVID{pod, later, []uint64{50, 10}}, ErrInvalid},
-		"a key not applied yet":   {key, SVID{pod, later, []uint64{100, 10}}, ErrTooNew},
+		"valid":                   {key, SVID{ID: pod, Expires: later, Signers: []uint64{20, 10}}, nil},
+		"forged":                  {must(New()), SVID{ID: pod, Expires: later, Signers: []uint64{20, 10}}, ErrInvalid},
+		"expired":                 {key, SVID{ID: pod, Expires: time.Now(), Signers: []uint64{20, 10}}, ErrInvalid},
+		"a node":                  {key, SVID{ID: "spiffe://test.example/hexr/node/n1", Expires: later, Signers: []uint64{20, 10}}, ErrInvalid},
+		"an operator":             {key, SVID{ID: "spiffe://test.example/hexr/operator/a", Expires: later, Signers: []uint64{20, 0}}, ErrInvalid},
+		"no issuer":               {key, SVID{ID: pod, Expires: later, Signers: []uint64{20}}, ErrInvalid},
+		"another issuer's ID":     {key, SVID{ID: pod, Expires: later, Signers: []uint64{20, 11}}, ErrInvalid},
+		"a removed key":           {key, SVID{ID: pod, Expires: later, Signers: []uint64{30, 10}}, ErrInvalid},
+		"a key lost in a restore": {key, SVID{ID: pod, Expires: later, Signers: []uint64{50, 10}}, ErrInvalid},
+		"a key not applied yet":   {key, SVID{ID: pod, Expires: later, Signers: []uint64{100, 10}}, ErrTooNew},
 	} {
 		leaf := must(x509.ParseCertificate(must(c.by.Certificate(c.svid, must(New()).private.Public()))))
 		if got, err := VerifyCertificate(trusting(key), leaf); !errors.Is(err, c.want) || err == nil && got.ID != pod {
@@ -56,7 +56,7 @@ func TestLoginCertificates(t *testing.T) {
 func TestRememberedTokensAreCheckedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		key, tokens := must(New()), must(NewTokens())
-		token := must(key.Token(SVID{pod, time.Now().Add(time.Minute), []uint64{20, 10}}, broker))
+		token := must(key.Token(SVID{ID: pod, Expires: time.Now().Add(time.Minute), Signers: []uint64{20, 10}}, broker))
 		check := func(what string, st *fsm.State, audience string, want bool) {
 			_, err := tokens.Verify(st, audience, token)
 			if _, known := tokens.Known(st, audience, token); known != want || (err == nil) != want {
@@ -75,7 +75,7 @@ func TestRememberedTokensAreCheckedAgain(t *testing.T) {
 
 func FuzzForgedSVIDs(f *testing.F) {
 	st, forger, tokens := trusting(must(New())), must(New()), must(NewTokens())
-	svid := SVID{pod, time.Now().Add(time.Hour), []uint64{20, 10}}
+	svid := SVID{ID: pod, Expires: time.Now().Add(time.Hour), Signers: []uint64{20, 10}}
 	f.Add([]byte(must(forger.Token(svid, broker))))
 	f.Add(must(forger.Certificate(svid, forger.private.Public())))
 	f.Fuzz(func(t *testing.T, data []byte) {

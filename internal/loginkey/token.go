@@ -11,6 +11,11 @@ import (
 	"github.com/hexrdev/hexrd/fsm"
 )
 
+type claims struct {
+	jwt.Claims
+	Origin int64 `json:"origin_ms"` // SVID.IssuedAt
+}
+
 // Token signs a JWT-SVID for one audience.
 func (k Key) Token(s SVID, audience string) (string, error) {
 	key := jose.SigningKey{Algorithm: jose.ES256, Key: jose.JSONWebKey{Key: k.private, KeyID: nameOf(s.Signers)}}
@@ -18,9 +23,9 @@ func (k Key) Token(s SVID, audience string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return jwt.Signed(signer).Claims(jwt.Claims{
+	return jwt.Signed(signer).Claims(claims{Origin: s.IssuedAt.UnixMilli(), Claims: jwt.Claims{
 		Subject: s.ID, Audience: jwt.Audience{audience}, IssuedAt: jwt.NewNumericDate(time.Now()), Expiry: jwt.NewNumericDate(s.Expires),
-	}).Serialize()
+	}}).Serialize()
 }
 
 // Tokens verifies what Key.Token signed. A broker sends the same token with every request, so Tokens remembers valid signatures.
@@ -56,11 +61,11 @@ func (t Tokens) Verify(st *fsm.State, audience, raw string) (SVID, error) {
 	if err != nil {
 		return SVID{}, err
 	}
-	var c jwt.Claims
+	var c claims
 	if token.Claims(key, &c) != nil || len(c.Audience) != 1 || c.Audience[0] != audience || !time.Now().Before(c.Expiry.Time()) {
 		return SVID{}, ErrInvalid
 	}
-	s := SVID{c.Subject, c.Expiry.Time(), signers}
+	s := SVID{c.Subject, c.Expiry.Time(), signers, time.UnixMilli(c.Origin)}
 	t.verified.Add(presented{audience, sha256.Sum256([]byte(raw))}, s)
 	return s, nil
 }

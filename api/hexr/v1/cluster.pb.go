@@ -1620,9 +1620,12 @@ func (x *SetSettingResponse) GetSettings() map[string]string {
 }
 
 type BlockRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Subject       string                 `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
-	RequestId     []byte                 `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Subject   string                 `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
+	RequestId []byte                 `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	// If set, only credentials issued before this time are refused, along with the tokens derived from them. That is permanent:
+	// Unblock does not lift it. It needs feature level 2.
+	IssuedBefore  *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=issued_before,json=issuedBefore,proto3" json:"issued_before,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1667,6 +1670,13 @@ func (x *BlockRequest) GetSubject() string {
 func (x *BlockRequest) GetRequestId() []byte {
 	if x != nil {
 		return x.RequestId
+	}
+	return nil
+}
+
+func (x *BlockRequest) GetIssuedBefore() *timestamppb.Timestamp {
+	if x != nil {
+		return x.IssuedBefore
 	}
 	return nil
 }
@@ -1834,6 +1844,7 @@ func (*ListBlocksRequest) Descriptor() ([]byte, []int) {
 type ListBlocksResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Subjects      []string               `protobuf:"bytes,1,rep,name=subjects,proto3" json:"subjects,omitempty"`
+	Revocations   []*Revocation          `protobuf:"bytes,2,rep,name=revocations,proto3" json:"revocations,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1875,6 +1886,66 @@ func (x *ListBlocksResponse) GetSubjects() []string {
 	return nil
 }
 
+func (x *ListBlocksResponse) GetRevocations() []*Revocation {
+	if x != nil {
+		return x.Revocations
+	}
+	return nil
+}
+
+// Revocation is a block with issued_before.
+type Revocation struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Subject       string                 `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
+	IssuedBefore  *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=issued_before,json=issuedBefore,proto3" json:"issued_before,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Revocation) Reset() {
+	*x = Revocation{}
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[34]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Revocation) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Revocation) ProtoMessage() {}
+
+func (x *Revocation) ProtoReflect() protoreflect.Message {
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[34]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Revocation.ProtoReflect.Descriptor instead.
+func (*Revocation) Descriptor() ([]byte, []int) {
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{34}
+}
+
+func (x *Revocation) GetSubject() string {
+	if x != nil {
+		return x.Subject
+	}
+	return ""
+}
+
+func (x *Revocation) GetIssuedBefore() *timestamppb.Timestamp {
+	if x != nil {
+		return x.IssuedBefore
+	}
+	return nil
+}
+
 // IdentityRule maps SPIFFE IDs to a class and a name. Its fields supply the parts of the name that the pattern has no
 // placeholder for.
 type IdentityRule struct {
@@ -1894,7 +1965,7 @@ type IdentityRule struct {
 
 func (x *IdentityRule) Reset() {
 	*x = IdentityRule{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[34]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1906,7 +1977,7 @@ func (x *IdentityRule) String() string {
 func (*IdentityRule) ProtoMessage() {}
 
 func (x *IdentityRule) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[34]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1919,7 +1990,7 @@ func (x *IdentityRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentityRule.ProtoReflect.Descriptor instead.
 func (*IdentityRule) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{34}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *IdentityRule) GetNumber() uint32 {
@@ -1988,7 +2059,7 @@ type AddIdentityRequest struct {
 
 func (x *AddIdentityRequest) Reset() {
 	*x = AddIdentityRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[35]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2000,7 +2071,7 @@ func (x *AddIdentityRequest) String() string {
 func (*AddIdentityRequest) ProtoMessage() {}
 
 func (x *AddIdentityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[35]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2013,7 +2084,7 @@ func (x *AddIdentityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddIdentityRequest.ProtoReflect.Descriptor instead.
 func (*AddIdentityRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{35}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *AddIdentityRequest) GetRule() *IdentityRule {
@@ -2039,7 +2110,7 @@ type AddIdentityResponse struct {
 
 func (x *AddIdentityResponse) Reset() {
 	*x = AddIdentityResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[36]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2051,7 +2122,7 @@ func (x *AddIdentityResponse) String() string {
 func (*AddIdentityResponse) ProtoMessage() {}
 
 func (x *AddIdentityResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[36]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2064,7 +2135,7 @@ func (x *AddIdentityResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddIdentityResponse.ProtoReflect.Descriptor instead.
 func (*AddIdentityResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{36}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *AddIdentityResponse) GetRule() *IdentityRule {
@@ -2084,7 +2155,7 @@ type RemoveIdentityRequest struct {
 
 func (x *RemoveIdentityRequest) Reset() {
 	*x = RemoveIdentityRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[37]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2096,7 +2167,7 @@ func (x *RemoveIdentityRequest) String() string {
 func (*RemoveIdentityRequest) ProtoMessage() {}
 
 func (x *RemoveIdentityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[37]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2109,7 +2180,7 @@ func (x *RemoveIdentityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveIdentityRequest.ProtoReflect.Descriptor instead.
 func (*RemoveIdentityRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{37}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *RemoveIdentityRequest) GetId() string {
@@ -2134,7 +2205,7 @@ type RemoveIdentityResponse struct {
 
 func (x *RemoveIdentityResponse) Reset() {
 	*x = RemoveIdentityResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[38]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2146,7 +2217,7 @@ func (x *RemoveIdentityResponse) String() string {
 func (*RemoveIdentityResponse) ProtoMessage() {}
 
 func (x *RemoveIdentityResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[38]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2159,7 +2230,7 @@ func (x *RemoveIdentityResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveIdentityResponse.ProtoReflect.Descriptor instead.
 func (*RemoveIdentityResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{38}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{39}
 }
 
 type ListIdentitiesRequest struct {
@@ -2170,7 +2241,7 @@ type ListIdentitiesRequest struct {
 
 func (x *ListIdentitiesRequest) Reset() {
 	*x = ListIdentitiesRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[39]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2182,7 +2253,7 @@ func (x *ListIdentitiesRequest) String() string {
 func (*ListIdentitiesRequest) ProtoMessage() {}
 
 func (x *ListIdentitiesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[39]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2195,7 +2266,7 @@ func (x *ListIdentitiesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListIdentitiesRequest.ProtoReflect.Descriptor instead.
 func (*ListIdentitiesRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{39}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{40}
 }
 
 type ListIdentitiesResponse struct {
@@ -2208,7 +2279,7 @@ type ListIdentitiesResponse struct {
 
 func (x *ListIdentitiesResponse) Reset() {
 	*x = ListIdentitiesResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[40]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2220,7 +2291,7 @@ func (x *ListIdentitiesResponse) String() string {
 func (*ListIdentitiesResponse) ProtoMessage() {}
 
 func (x *ListIdentitiesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[40]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2233,7 +2304,7 @@ func (x *ListIdentitiesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListIdentitiesResponse.ProtoReflect.Descriptor instead.
 func (*ListIdentitiesResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{40}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ListIdentitiesResponse) GetRules() []*IdentityRule {
@@ -2261,7 +2332,7 @@ type RefusedIdentity struct {
 
 func (x *RefusedIdentity) Reset() {
 	*x = RefusedIdentity{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[41]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2273,7 +2344,7 @@ func (x *RefusedIdentity) String() string {
 func (*RefusedIdentity) ProtoMessage() {}
 
 func (x *RefusedIdentity) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[41]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2286,7 +2357,7 @@ func (x *RefusedIdentity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefusedIdentity.ProtoReflect.Descriptor instead.
 func (*RefusedIdentity) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{41}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *RefusedIdentity) GetId() string {
@@ -2319,7 +2390,7 @@ type TestIdentityRequest struct {
 
 func (x *TestIdentityRequest) Reset() {
 	*x = TestIdentityRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[42]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2331,7 +2402,7 @@ func (x *TestIdentityRequest) String() string {
 func (*TestIdentityRequest) ProtoMessage() {}
 
 func (x *TestIdentityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[42]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2344,7 +2415,7 @@ func (x *TestIdentityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestIdentityRequest.ProtoReflect.Descriptor instead.
 func (*TestIdentityRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{42}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *TestIdentityRequest) GetId() string {
@@ -2369,7 +2440,7 @@ type TestIdentityResponse struct {
 
 func (x *TestIdentityResponse) Reset() {
 	*x = TestIdentityResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[43]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2381,7 +2452,7 @@ func (x *TestIdentityResponse) String() string {
 func (*TestIdentityResponse) ProtoMessage() {}
 
 func (x *TestIdentityResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[43]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2394,7 +2465,7 @@ func (x *TestIdentityResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestIdentityResponse.ProtoReflect.Descriptor instead.
 func (*TestIdentityResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{43}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *TestIdentityResponse) GetClass() string {
@@ -2454,7 +2525,7 @@ type KeysStatusRequest struct {
 
 func (x *KeysStatusRequest) Reset() {
 	*x = KeysStatusRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[44]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2466,7 +2537,7 @@ func (x *KeysStatusRequest) String() string {
 func (*KeysStatusRequest) ProtoMessage() {}
 
 func (x *KeysStatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[44]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2479,7 +2550,7 @@ func (x *KeysStatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeysStatusRequest.ProtoReflect.Descriptor instead.
 func (*KeysStatusRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{44}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{45}
 }
 
 type KeysStatusResponse struct {
@@ -2491,7 +2562,7 @@ type KeysStatusResponse struct {
 
 func (x *KeysStatusResponse) Reset() {
 	*x = KeysStatusResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[45]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2503,7 +2574,7 @@ func (x *KeysStatusResponse) String() string {
 func (*KeysStatusResponse) ProtoMessage() {}
 
 func (x *KeysStatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[45]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2516,7 +2587,7 @@ func (x *KeysStatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeysStatusResponse.ProtoReflect.Descriptor instead.
 func (*KeysStatusResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{45}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *KeysStatusResponse) GetKeys() []*Key {
@@ -2545,7 +2616,7 @@ type Key struct {
 
 func (x *Key) Reset() {
 	*x = Key{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[46]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2557,7 +2628,7 @@ func (x *Key) String() string {
 func (*Key) ProtoMessage() {}
 
 func (x *Key) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[46]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2570,7 +2641,7 @@ func (x *Key) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Key.ProtoReflect.Descriptor instead.
 func (*Key) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{46}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Key) GetKind() string {
@@ -2663,7 +2734,7 @@ type KeyUse struct {
 
 func (x *KeyUse) Reset() {
 	*x = KeyUse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[47]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2675,7 +2746,7 @@ func (x *KeyUse) String() string {
 func (*KeyUse) ProtoMessage() {}
 
 func (x *KeyUse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[47]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2688,7 +2759,7 @@ func (x *KeyUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyUse.ProtoReflect.Descriptor instead.
 func (*KeyUse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{47}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *KeyUse) GetNode() string {
@@ -2736,7 +2807,7 @@ type RotateKeysRequest struct {
 
 func (x *RotateKeysRequest) Reset() {
 	*x = RotateKeysRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[48]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2748,7 +2819,7 @@ func (x *RotateKeysRequest) String() string {
 func (*RotateKeysRequest) ProtoMessage() {}
 
 func (x *RotateKeysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[48]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2761,7 +2832,7 @@ func (x *RotateKeysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateKeysRequest.ProtoReflect.Descriptor instead.
 func (*RotateKeysRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{48}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *RotateKeysRequest) GetKind() string {
@@ -2787,7 +2858,7 @@ type RotateKeysResponse struct {
 
 func (x *RotateKeysResponse) Reset() {
 	*x = RotateKeysResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[49]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2799,7 +2870,7 @@ func (x *RotateKeysResponse) String() string {
 func (*RotateKeysResponse) ProtoMessage() {}
 
 func (x *RotateKeysResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[49]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2812,7 +2883,7 @@ func (x *RotateKeysResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateKeysResponse.ProtoReflect.Descriptor instead.
 func (*RotateKeysResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{49}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *RotateKeysResponse) GetKeys() []*Key {
@@ -2835,7 +2906,7 @@ type ActivateKeyRequest struct {
 
 func (x *ActivateKeyRequest) Reset() {
 	*x = ActivateKeyRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[50]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2847,7 +2918,7 @@ func (x *ActivateKeyRequest) String() string {
 func (*ActivateKeyRequest) ProtoMessage() {}
 
 func (x *ActivateKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[50]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2860,7 +2931,7 @@ func (x *ActivateKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivateKeyRequest.ProtoReflect.Descriptor instead.
 func (*ActivateKeyRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{50}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ActivateKeyRequest) GetId() string {
@@ -2893,7 +2964,7 @@ type ActivateKeyResponse struct {
 
 func (x *ActivateKeyResponse) Reset() {
 	*x = ActivateKeyResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[51]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2905,7 +2976,7 @@ func (x *ActivateKeyResponse) String() string {
 func (*ActivateKeyResponse) ProtoMessage() {}
 
 func (x *ActivateKeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[51]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2918,7 +2989,7 @@ func (x *ActivateKeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivateKeyResponse.ProtoReflect.Descriptor instead.
 func (*ActivateKeyResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{51}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *ActivateKeyResponse) GetKey() *Key {
@@ -2936,7 +3007,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[52]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2948,7 +3019,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[52]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2961,7 +3032,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{52}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{53}
 }
 
 // BackupResponse is a part of a backup. The first one has no data.
@@ -2977,7 +3048,7 @@ type BackupResponse struct {
 
 func (x *BackupResponse) Reset() {
 	*x = BackupResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[53]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2989,7 +3060,7 @@ func (x *BackupResponse) String() string {
 func (*BackupResponse) ProtoMessage() {}
 
 func (x *BackupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[53]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3002,7 +3073,7 @@ func (x *BackupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupResponse.ProtoReflect.Descriptor instead.
 func (*BackupResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{53}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *BackupResponse) GetClusterId() string {
@@ -3043,7 +3114,7 @@ type BackupStoredRequest struct {
 
 func (x *BackupStoredRequest) Reset() {
 	*x = BackupStoredRequest{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[54]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3055,7 +3126,7 @@ func (x *BackupStoredRequest) String() string {
 func (*BackupStoredRequest) ProtoMessage() {}
 
 func (x *BackupStoredRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[54]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3068,7 +3139,7 @@ func (x *BackupStoredRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupStoredRequest.ProtoReflect.Descriptor instead.
 func (*BackupStoredRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{54}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *BackupStoredRequest) GetTime() *timestamppb.Timestamp {
@@ -3093,7 +3164,7 @@ type BackupStoredResponse struct {
 
 func (x *BackupStoredResponse) Reset() {
 	*x = BackupStoredResponse{}
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[55]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3105,7 +3176,7 @@ func (x *BackupStoredResponse) String() string {
 func (*BackupStoredResponse) ProtoMessage() {}
 
 func (x *BackupStoredResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_cluster_proto_msgTypes[55]
+	mi := &file_api_hexr_v1_cluster_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3118,7 +3189,7 @@ func (x *BackupStoredResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupStoredResponse.ProtoReflect.Descriptor instead.
 func (*BackupStoredResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{55}
+	return file_api_hexr_v1_cluster_proto_rawDescGZIP(), []int{56}
 }
 
 var File_api_hexr_v1_cluster_proto protoreflect.FileDescriptor
@@ -3245,12 +3316,13 @@ const file_api_hexr_v1_cluster_proto_rawDesc = "" +
 	"\bsettings\x18\x01 \x03(\v2).hexr.v1.SetSettingResponse.SettingsEntryR\bsettings\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"S\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x94\x01\n" +
 	"\fBlockRequest\x12$\n" +
 	"\asubject\x18\x01 \x01(\tB\n" +
 	"\xbaH\ar\x05 \x01(\x80\x10R\asubject\x12\x1d\n" +
 	"\n" +
-	"request_id\x18\x02 \x01(\fR\trequestId\"\x0f\n" +
+	"request_id\x18\x02 \x01(\fR\trequestId\x12?\n" +
+	"\rissued_before\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\fissuedBefore\"\x0f\n" +
 	"\rBlockResponse\"U\n" +
 	"\x0eUnblockRequest\x12$\n" +
 	"\asubject\x18\x01 \x01(\tB\n" +
@@ -3258,14 +3330,19 @@ const file_api_hexr_v1_cluster_proto_rawDesc = "" +
 	"\n" +
 	"request_id\x18\x02 \x01(\fR\trequestId\"\x11\n" +
 	"\x0fUnblockResponse\"\x13\n" +
-	"\x11ListBlocksRequest\"0\n" +
+	"\x11ListBlocksRequest\"g\n" +
 	"\x12ListBlocksResponse\x12\x1a\n" +
-	"\bsubjects\x18\x01 \x03(\tR\bsubjects\"\xdb\x02\n" +
+	"\bsubjects\x18\x01 \x03(\tR\bsubjects\x125\n" +
+	"\vrevocations\x18\x02 \x03(\v2\x13.hexr.v1.RevocationR\vrevocations\"g\n" +
+	"\n" +
+	"Revocation\x12\x18\n" +
+	"\asubject\x18\x01 \x01(\tR\asubject\x12?\n" +
+	"\rissued_before\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\fissuedBefore\"\xe3\x02\n" +
 	"\fIdentityRule\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\rR\x06number\x12\x1a\n" +
 	"\x02id\x18\x02 \x01(\tB\n" +
-	"\xbaH\ar\x05 \x01(\x80\x04R\x02id\x12\\\n" +
-	"\x05class\x18\x03 \x01(\tBF\xbaHCrAR\x05agentR\vprovisionerR\boperatorR\aauditorR\x06brokerR\ascraperR\awitnessR\x05class\x12\x1f\n" +
+	"\xbaH\ar\x05 \x01(\x80\x04R\x02id\x12d\n" +
+	"\x05class\x18\x03 \x01(\tBN\xbaHKrIR\x05agentR\vprovisionerR\boperatorR\aauditorR\x06brokerR\ascraperR\awitnessR\x06backupR\x05class\x12\x1f\n" +
 	"\x06tenant\x18\x04 \x01(\tB\a\xbaH\x04r\x02(?R\x06tenant\x12\x1d\n" +
 	"\x05agent\x18\x05 \x01(\tB\a\xbaH\x04r\x02(?R\x05agent\x12!\n" +
 	"\aprocess\x18\x06 \x01(\tB\a\xbaH\x04r\x02(?R\aprocess\x12\x1b\n" +
@@ -3397,7 +3474,7 @@ func file_api_hexr_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_api_hexr_v1_cluster_proto_rawDescData
 }
 
-var file_api_hexr_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 58)
+var file_api_hexr_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 59)
 var file_api_hexr_v1_cluster_proto_goTypes = []any{
 	(*InitRequest)(nil),                // 0: hexr.v1.InitRequest
 	(*InitialToken)(nil),               // 1: hexr.v1.InitialToken
@@ -3433,116 +3510,120 @@ var file_api_hexr_v1_cluster_proto_goTypes = []any{
 	(*UnblockResponse)(nil),            // 31: hexr.v1.UnblockResponse
 	(*ListBlocksRequest)(nil),          // 32: hexr.v1.ListBlocksRequest
 	(*ListBlocksResponse)(nil),         // 33: hexr.v1.ListBlocksResponse
-	(*IdentityRule)(nil),               // 34: hexr.v1.IdentityRule
-	(*AddIdentityRequest)(nil),         // 35: hexr.v1.AddIdentityRequest
-	(*AddIdentityResponse)(nil),        // 36: hexr.v1.AddIdentityResponse
-	(*RemoveIdentityRequest)(nil),      // 37: hexr.v1.RemoveIdentityRequest
-	(*RemoveIdentityResponse)(nil),     // 38: hexr.v1.RemoveIdentityResponse
-	(*ListIdentitiesRequest)(nil),      // 39: hexr.v1.ListIdentitiesRequest
-	(*ListIdentitiesResponse)(nil),     // 40: hexr.v1.ListIdentitiesResponse
-	(*RefusedIdentity)(nil),            // 41: hexr.v1.RefusedIdentity
-	(*TestIdentityRequest)(nil),        // 42: hexr.v1.TestIdentityRequest
-	(*TestIdentityResponse)(nil),       // 43: hexr.v1.TestIdentityResponse
-	(*KeysStatusRequest)(nil),          // 44: hexr.v1.KeysStatusRequest
-	(*KeysStatusResponse)(nil),         // 45: hexr.v1.KeysStatusResponse
-	(*Key)(nil),                        // 46: hexr.v1.Key
-	(*KeyUse)(nil),                     // 47: hexr.v1.KeyUse
-	(*RotateKeysRequest)(nil),          // 48: hexr.v1.RotateKeysRequest
-	(*RotateKeysResponse)(nil),         // 49: hexr.v1.RotateKeysResponse
-	(*ActivateKeyRequest)(nil),         // 50: hexr.v1.ActivateKeyRequest
-	(*ActivateKeyResponse)(nil),        // 51: hexr.v1.ActivateKeyResponse
-	(*BackupRequest)(nil),              // 52: hexr.v1.BackupRequest
-	(*BackupResponse)(nil),             // 53: hexr.v1.BackupResponse
-	(*BackupStoredRequest)(nil),        // 54: hexr.v1.BackupStoredRequest
-	(*BackupStoredResponse)(nil),       // 55: hexr.v1.BackupStoredResponse
-	nil,                                // 56: hexr.v1.GetSettingsResponse.SettingsEntry
-	nil,                                // 57: hexr.v1.SetSettingResponse.SettingsEntry
-	(*timestamppb.Timestamp)(nil),      // 58: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),        // 59: google.protobuf.Duration
+	(*Revocation)(nil),                 // 34: hexr.v1.Revocation
+	(*IdentityRule)(nil),               // 35: hexr.v1.IdentityRule
+	(*AddIdentityRequest)(nil),         // 36: hexr.v1.AddIdentityRequest
+	(*AddIdentityResponse)(nil),        // 37: hexr.v1.AddIdentityResponse
+	(*RemoveIdentityRequest)(nil),      // 38: hexr.v1.RemoveIdentityRequest
+	(*RemoveIdentityResponse)(nil),     // 39: hexr.v1.RemoveIdentityResponse
+	(*ListIdentitiesRequest)(nil),      // 40: hexr.v1.ListIdentitiesRequest
+	(*ListIdentitiesResponse)(nil),     // 41: hexr.v1.ListIdentitiesResponse
+	(*RefusedIdentity)(nil),            // 42: hexr.v1.RefusedIdentity
+	(*TestIdentityRequest)(nil),        // 43: hexr.v1.TestIdentityRequest
+	(*TestIdentityResponse)(nil),       // 44: hexr.v1.TestIdentityResponse
+	(*KeysStatusRequest)(nil),          // 45: hexr.v1.KeysStatusRequest
+	(*KeysStatusResponse)(nil),         // 46: hexr.v1.KeysStatusResponse
+	(*Key)(nil),                        // 47: hexr.v1.Key
+	(*KeyUse)(nil),                     // 48: hexr.v1.KeyUse
+	(*RotateKeysRequest)(nil),          // 49: hexr.v1.RotateKeysRequest
+	(*RotateKeysResponse)(nil),         // 50: hexr.v1.RotateKeysResponse
+	(*ActivateKeyRequest)(nil),         // 51: hexr.v1.ActivateKeyRequest
+	(*ActivateKeyResponse)(nil),        // 52: hexr.v1.ActivateKeyResponse
+	(*BackupRequest)(nil),              // 53: hexr.v1.BackupRequest
+	(*BackupResponse)(nil),             // 54: hexr.v1.BackupResponse
+	(*BackupStoredRequest)(nil),        // 55: hexr.v1.BackupStoredRequest
+	(*BackupStoredResponse)(nil),       // 56: hexr.v1.BackupStoredResponse
+	nil,                                // 57: hexr.v1.GetSettingsResponse.SettingsEntry
+	nil,                                // 58: hexr.v1.SetSettingResponse.SettingsEntry
+	(*timestamppb.Timestamp)(nil),      // 59: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),        // 60: google.protobuf.Duration
 }
 var file_api_hexr_v1_cluster_proto_depIdxs = []int32{
 	1,  // 0: hexr.v1.InitRequest.tokens:type_name -> hexr.v1.InitialToken
-	58, // 1: hexr.v1.StatusResponse.time:type_name -> google.protobuf.Timestamp
-	58, // 2: hexr.v1.StatusResponse.last_backup:type_name -> google.protobuf.Timestamp
-	58, // 3: hexr.v1.StatusResponse.last_archive:type_name -> google.protobuf.Timestamp
+	59, // 1: hexr.v1.StatusResponse.time:type_name -> google.protobuf.Timestamp
+	59, // 2: hexr.v1.StatusResponse.last_backup:type_name -> google.protobuf.Timestamp
+	59, // 3: hexr.v1.StatusResponse.last_archive:type_name -> google.protobuf.Timestamp
 	8,  // 4: hexr.v1.MembersResponse.members:type_name -> hexr.v1.Member
 	7,  // 5: hexr.v1.MembersResponse.expiring_certificates:type_name -> hexr.v1.ExpiringCertificate
-	58, // 6: hexr.v1.ExpiringCertificate.expires_at:type_name -> google.protobuf.Timestamp
-	59, // 7: hexr.v1.CreateTokenRequest.ttl:type_name -> google.protobuf.Duration
-	58, // 8: hexr.v1.CreateTokenResponse.expires_at:type_name -> google.protobuf.Timestamp
+	59, // 6: hexr.v1.ExpiringCertificate.expires_at:type_name -> google.protobuf.Timestamp
+	60, // 7: hexr.v1.CreateTokenRequest.ttl:type_name -> google.protobuf.Duration
+	59, // 8: hexr.v1.CreateTokenResponse.expires_at:type_name -> google.protobuf.Timestamp
 	21, // 9: hexr.v1.ListTokensResponse.tokens:type_name -> hexr.v1.Token
-	58, // 10: hexr.v1.Token.created_at:type_name -> google.protobuf.Timestamp
-	58, // 11: hexr.v1.Token.expires_at:type_name -> google.protobuf.Timestamp
-	56, // 12: hexr.v1.GetSettingsResponse.settings:type_name -> hexr.v1.GetSettingsResponse.SettingsEntry
-	57, // 13: hexr.v1.SetSettingResponse.settings:type_name -> hexr.v1.SetSettingResponse.SettingsEntry
-	58, // 14: hexr.v1.IdentityRule.created_at:type_name -> google.protobuf.Timestamp
-	34, // 15: hexr.v1.AddIdentityRequest.rule:type_name -> hexr.v1.IdentityRule
-	34, // 16: hexr.v1.AddIdentityResponse.rule:type_name -> hexr.v1.IdentityRule
-	34, // 17: hexr.v1.ListIdentitiesResponse.rules:type_name -> hexr.v1.IdentityRule
-	41, // 18: hexr.v1.ListIdentitiesResponse.refused:type_name -> hexr.v1.RefusedIdentity
-	58, // 19: hexr.v1.RefusedIdentity.time:type_name -> google.protobuf.Timestamp
-	46, // 20: hexr.v1.KeysStatusResponse.keys:type_name -> hexr.v1.Key
-	58, // 21: hexr.v1.Key.created_at:type_name -> google.protobuf.Timestamp
-	58, // 22: hexr.v1.Key.activated_at:type_name -> google.protobuf.Timestamp
-	58, // 23: hexr.v1.Key.retired_at:type_name -> google.protobuf.Timestamp
-	47, // 24: hexr.v1.Key.nodes:type_name -> hexr.v1.KeyUse
-	46, // 25: hexr.v1.RotateKeysResponse.keys:type_name -> hexr.v1.Key
-	46, // 26: hexr.v1.ActivateKeyResponse.key:type_name -> hexr.v1.Key
-	58, // 27: hexr.v1.BackupResponse.time:type_name -> google.protobuf.Timestamp
-	58, // 28: hexr.v1.BackupStoredRequest.time:type_name -> google.protobuf.Timestamp
-	0,  // 29: hexr.v1.Cluster.Init:input_type -> hexr.v1.InitRequest
-	3,  // 30: hexr.v1.Cluster.Status:input_type -> hexr.v1.StatusRequest
-	5,  // 31: hexr.v1.Cluster.Members:input_type -> hexr.v1.MembersRequest
-	9,  // 32: hexr.v1.Cluster.RemoveMember:input_type -> hexr.v1.RemoveMemberRequest
-	11, // 33: hexr.v1.Cluster.TransferLeadership:input_type -> hexr.v1.TransferLeadershipRequest
-	13, // 34: hexr.v1.Cluster.FinishUpgrade:input_type -> hexr.v1.FinishUpgradeRequest
-	15, // 35: hexr.v1.Cluster.RequireLevel:input_type -> hexr.v1.RequireLevelRequest
-	17, // 36: hexr.v1.Cluster.CreateToken:input_type -> hexr.v1.CreateTokenRequest
-	19, // 37: hexr.v1.Cluster.ListTokens:input_type -> hexr.v1.ListTokensRequest
-	22, // 38: hexr.v1.Cluster.RevokeToken:input_type -> hexr.v1.RevokeTokenRequest
-	24, // 39: hexr.v1.Cluster.GetSettings:input_type -> hexr.v1.GetSettingsRequest
-	26, // 40: hexr.v1.Cluster.SetSetting:input_type -> hexr.v1.SetSettingRequest
-	28, // 41: hexr.v1.Cluster.Block:input_type -> hexr.v1.BlockRequest
-	30, // 42: hexr.v1.Cluster.Unblock:input_type -> hexr.v1.UnblockRequest
-	32, // 43: hexr.v1.Cluster.ListBlocks:input_type -> hexr.v1.ListBlocksRequest
-	35, // 44: hexr.v1.Cluster.AddIdentity:input_type -> hexr.v1.AddIdentityRequest
-	37, // 45: hexr.v1.Cluster.RemoveIdentity:input_type -> hexr.v1.RemoveIdentityRequest
-	39, // 46: hexr.v1.Cluster.ListIdentities:input_type -> hexr.v1.ListIdentitiesRequest
-	42, // 47: hexr.v1.Cluster.TestIdentity:input_type -> hexr.v1.TestIdentityRequest
-	44, // 48: hexr.v1.Cluster.KeysStatus:input_type -> hexr.v1.KeysStatusRequest
-	48, // 49: hexr.v1.Cluster.RotateKeys:input_type -> hexr.v1.RotateKeysRequest
-	50, // 50: hexr.v1.Cluster.ActivateKey:input_type -> hexr.v1.ActivateKeyRequest
-	52, // 51: hexr.v1.Cluster.Backup:input_type -> hexr.v1.BackupRequest
-	54, // 52: hexr.v1.Cluster.BackupStored:input_type -> hexr.v1.BackupStoredRequest
-	2,  // 53: hexr.v1.Cluster.Init:output_type -> hexr.v1.InitResponse
-	4,  // 54: hexr.v1.Cluster.Status:output_type -> hexr.v1.StatusResponse
-	6,  // 55: hexr.v1.Cluster.Members:output_type -> hexr.v1.MembersResponse
-	10, // 56: hexr.v1.Cluster.RemoveMember:output_type -> hexr.v1.RemoveMemberResponse
-	12, // 57: hexr.v1.Cluster.TransferLeadership:output_type -> hexr.v1.TransferLeadershipResponse
-	14, // 58: hexr.v1.Cluster.FinishUpgrade:output_type -> hexr.v1.FinishUpgradeResponse
-	16, // 59: hexr.v1.Cluster.RequireLevel:output_type -> hexr.v1.RequireLevelResponse
-	18, // 60: hexr.v1.Cluster.CreateToken:output_type -> hexr.v1.CreateTokenResponse
-	20, // 61: hexr.v1.Cluster.ListTokens:output_type -> hexr.v1.ListTokensResponse
-	23, // 62: hexr.v1.Cluster.RevokeToken:output_type -> hexr.v1.RevokeTokenResponse
-	25, // 63: hexr.v1.Cluster.GetSettings:output_type -> hexr.v1.GetSettingsResponse
-	27, // 64: hexr.v1.Cluster.SetSetting:output_type -> hexr.v1.SetSettingResponse
-	29, // 65: hexr.v1.Cluster.Block:output_type -> hexr.v1.BlockResponse
-	31, // 66: hexr.v1.Cluster.Unblock:output_type -> hexr.v1.UnblockResponse
-	33, // 67: hexr.v1.Cluster.ListBlocks:output_type -> hexr.v1.ListBlocksResponse
-	36, // 68: hexr.v1.Cluster.AddIdentity:output_type -> hexr.v1.AddIdentityResponse
-	38, // 69: hexr.v1.Cluster.RemoveIdentity:output_type -> hexr.v1.RemoveIdentityResponse
-	40, // 70: hexr.v1.Cluster.ListIdentities:output_type -> hexr.v1.ListIdentitiesResponse
-	43, // 71: hexr.v1.Cluster.TestIdentity:output_type -> hexr.v1.TestIdentityResponse
-	45, // 72: hexr.v1.Cluster.KeysStatus:output_type -> hexr.v1.KeysStatusResponse
-	49, // 73: hexr.v1.Cluster.RotateKeys:output_type -> hexr.v1.RotateKeysResponse
-	51, // 74: hexr.v1.Cluster.ActivateKey:output_type -> hexr.v1.ActivateKeyResponse
-	53, // 75: hexr.v1.Cluster.Backup:output_type -> hexr.v1.BackupResponse
-	55, // 76: hexr.v1.Cluster.BackupStored:output_type -> hexr.v1.BackupStoredResponse
-	53, // [53:77] is the sub-list for method output_type
-	29, // [29:53] is the sub-list for method input_type
-	29, // [29:29] is the sub-list for extension type_name
-	29, // [29:29] is the sub-list for extension extendee
-	0,  // [0:29] is the sub-list for field type_name
+	59, // 10: hexr.v1.Token.created_at:type_name -> google.protobuf.Timestamp
+	59, // 11: hexr.v1.Token.expires_at:type_name -> google.protobuf.Timestamp
+	57, // 12: hexr.v1.GetSettingsResponse.settings:type_name -> hexr.v1.GetSettingsResponse.SettingsEntry
+	58, // 13: hexr.v1.SetSettingResponse.settings:type_name -> hexr.v1.SetSettingResponse.SettingsEntry
+	59, // 14: hexr.v1.BlockRequest.issued_before:type_name -> google.protobuf.Timestamp
+	34, // 15: hexr.v1.ListBlocksResponse.revocations:type_name -> hexr.v1.Revocation
+	59, // 16: hexr.v1.Revocation.issued_before:type_name -> google.protobuf.Timestamp
+	59, // 17: hexr.v1.IdentityRule.created_at:type_name -> google.protobuf.Timestamp
+	35, // 18: hexr.v1.AddIdentityRequest.rule:type_name -> hexr.v1.IdentityRule
+	35, // 19: hexr.v1.AddIdentityResponse.rule:type_name -> hexr.v1.IdentityRule
+	35, // 20: hexr.v1.ListIdentitiesResponse.rules:type_name -> hexr.v1.IdentityRule
+	42, // 21: hexr.v1.ListIdentitiesResponse.refused:type_name -> hexr.v1.RefusedIdentity
+	59, // 22: hexr.v1.RefusedIdentity.time:type_name -> google.protobuf.Timestamp
+	47, // 23: hexr.v1.KeysStatusResponse.keys:type_name -> hexr.v1.Key
+	59, // 24: hexr.v1.Key.created_at:type_name -> google.protobuf.Timestamp
+	59, // 25: hexr.v1.Key.activated_at:type_name -> google.protobuf.Timestamp
+	59, // 26: hexr.v1.Key.retired_at:type_name -> google.protobuf.Timestamp
+	48, // 27: hexr.v1.Key.nodes:type_name -> hexr.v1.KeyUse
+	47, // 28: hexr.v1.RotateKeysResponse.keys:type_name -> hexr.v1.Key
+	47, // 29: hexr.v1.ActivateKeyResponse.key:type_name -> hexr.v1.Key
+	59, // 30: hexr.v1.BackupResponse.time:type_name -> google.protobuf.Timestamp
+	59, // 31: hexr.v1.BackupStoredRequest.time:type_name -> google.protobuf.Timestamp
+	0,  // 32: hexr.v1.Cluster.Init:input_type -> hexr.v1.InitRequest
+	3,  // 33: hexr.v1.Cluster.Status:input_type -> hexr.v1.StatusRequest
+	5,  // 34: hexr.v1.Cluster.Members:input_type -> hexr.v1.MembersRequest
+	9,  // 35: hexr.v1.Cluster.RemoveMember:input_type -> hexr.v1.RemoveMemberRequest
+	11, // 36: hexr.v1.Cluster.TransferLeadership:input_type -> hexr.v1.TransferLeadershipRequest
+	13, // 37: hexr.v1.Cluster.FinishUpgrade:input_type -> hexr.v1.FinishUpgradeRequest
+	15, // 38: hexr.v1.Cluster.RequireLevel:input_type -> hexr.v1.RequireLevelRequest
+	17, // 39: hexr.v1.Cluster.CreateToken:input_type -> hexr.v1.CreateTokenRequest
+	19, // 40: hexr.v1.Cluster.ListTokens:input_type -> hexr.v1.ListTokensRequest
+	22, // 41: hexr.v1.Cluster.RevokeToken:input_type -> hexr.v1.RevokeTokenRequest
+	24, // 42: hexr.v1.Cluster.GetSettings:input_type -> hexr.v1.GetSettingsRequest
+	26, // 43: hexr.v1.Cluster.SetSetting:input_type -> hexr.v1.SetSettingRequest
+	28, // 44: hexr.v1.Cluster.Block:input_type -> hexr.v1.BlockRequest
+	30, // 45: hexr.v1.Cluster.Unblock:input_type -> hexr.v1.UnblockRequest
+	32, // 46: hexr.v1.Cluster.ListBlocks:input_type -> hexr.v1.ListBlocksRequest
+	36, // 47: hexr.v1.Cluster.AddIdentity:input_type -> hexr.v1.AddIdentityRequest
+	38, // 48: hexr.v1.Cluster.RemoveIdentity:input_type -> hexr.v1.RemoveIdentityRequest
+	40, // 49: hexr.v1.Cluster.ListIdentities:input_type -> hexr.v1.ListIdentitiesRequest
+	43, // 50: hexr.v1.Cluster.TestIdentity:input_type -> hexr.v1.TestIdentityRequest
+	45, // 51: hexr.v1.Cluster.KeysStatus:input_type -> hexr.v1.KeysStatusRequest
+	49, // 52: hexr.v1.Cluster.RotateKeys:input_type -> hexr.v1.RotateKeysRequest
+	51, // 53: hexr.v1.Cluster.ActivateKey:input_type -> hexr.v1.ActivateKeyRequest
+	53, // 54: hexr.v1.Cluster.Backup:input_type -> hexr.v1.BackupRequest
+	55, // 55: hexr.v1.Cluster.BackupStored:input_type -> hexr.v1.BackupStoredRequest
+	2,  // 56: hexr.v1.Cluster.Init:output_type -> hexr.v1.InitResponse
+	4,  // 57: hexr.v1.Cluster.Status:output_type -> hexr.v1.StatusResponse
+	6,  // 58: hexr.v1.Cluster.Members:output_type -> hexr.v1.MembersResponse
+	10, // 59: hexr.v1.Cluster.RemoveMember:output_type -> hexr.v1.RemoveMemberResponse
+	12, // 60: hexr.v1.Cluster.TransferLeadership:output_type -> hexr.v1.TransferLeadershipResponse
+	14, // 61: hexr.v1.Cluster.FinishUpgrade:output_type -> hexr.v1.FinishUpgradeResponse
+	16, // 62: hexr.v1.Cluster.RequireLevel:output_type -> hexr.v1.RequireLevelResponse
+	18, // 63: hexr.v1.Cluster.CreateToken:output_type -> hexr.v1.CreateTokenResponse
+	20, // 64: hexr.v1.Cluster.ListTokens:output_type -> hexr.v1.ListTokensResponse
+	23, // 65: hexr.v1.Cluster.RevokeToken:output_type -> hexr.v1.RevokeTokenResponse
+	25, // 66: hexr.v1.Cluster.GetSettings:output_type -> hexr.v1.GetSettingsResponse
+	27, // 67: hexr.v1.Cluster.SetSetting:output_type -> hexr.v1.SetSettingResponse
+	29, // 68: hexr.v1.Cluster.Block:output_type -> hexr.v1.BlockResponse
+	31, // 69: hexr.v1.Cluster.Unblock:output_type -> hexr.v1.UnblockResponse
+	33, // 70: hexr.v1.Cluster.ListBlocks:output_type -> hexr.v1.ListBlocksResponse
+	37, // 71: hexr.v1.Cluster.AddIdentity:output_type -> hexr.v1.AddIdentityResponse
+	39, // 72: hexr.v1.Cluster.RemoveIdentity:output_type -> hexr.v1.RemoveIdentityResponse
+	41, // 73: hexr.v1.Cluster.ListIdentities:output_type -> hexr.v1.ListIdentitiesResponse
+	44, // 74: hexr.v1.Cluster.TestIdentity:output_type -> hexr.v1.TestIdentityResponse
+	46, // 75: hexr.v1.Cluster.KeysStatus:output_type -> hexr.v1.KeysStatusResponse
+	50, // 76: hexr.v1.Cluster.RotateKeys:output_type -> hexr.v1.RotateKeysResponse
+	52, // 77: hexr.v1.Cluster.ActivateKey:output_type -> hexr.v1.ActivateKeyResponse
+	54, // 78: hexr.v1.Cluster.Backup:output_type -> hexr.v1.BackupResponse
+	56, // 79: hexr.v1.Cluster.BackupStored:output_type -> hexr.v1.BackupStoredResponse
+	56, // [56:80] is the sub-list for method output_type
+	32, // [32:56] is the sub-list for method input_type
+	32, // [32:32] is the sub-list for extension type_name
+	32, // [32:32] is the sub-list for extension extendee
+	0,  // [0:32] is the sub-list for field type_name
 }
 
 func init() { file_api_hexr_v1_cluster_proto_init() }
@@ -3556,7 +3637,7 @@ func file_api_hexr_v1_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_api_hexr_v1_cluster_proto_rawDesc), len(file_api_hexr_v1_cluster_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   58,
+			NumMessages:   59,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
