@@ -12,6 +12,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/pathkey"
 )
 
 const (
@@ -172,9 +173,9 @@ func usedBy(s *hexrv1.SecretInfo) string {
 	}
 	var hosts []string
 	for _, t := range targets {
-		host := t.GetHost() + t.GetPrefix()
+		host := t.GetHost() + pathkey.Pattern(t)
 		if t.GetPort() != 0 {
-			host = fmt.Sprintf("%s:%d%s", t.GetHost(), t.GetPort(), t.GetPrefix())
+			host = fmt.Sprintf("%s:%d%s", t.GetHost(), t.GetPort(), pathkey.Pattern(t))
 		}
 		if t.GetPlace() == hexrv1.Place_POSTGRES {
 			host = hexrv1.Printable(fmt.Sprintf("the database %s at %s as %s", t.GetDatabase(), host, t.GetName()))

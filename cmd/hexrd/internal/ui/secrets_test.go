@@ -24,6 +24,9 @@ func TestPagesOfDatabasesAndGrants(t *testing.T) {
 		{"pw", "logs in to the database &lt;app&gt; at db.example as bot", true, &hexrv1.Binding{
 			Targets: []*hexrv1.Target{{Host: "db.example", Place: hexrv1.Place_POSTGRES, Name: "bot", Database: "<app>"}},
 		}},
+		{"42:a-bot-token", "sends it to api.example/file/bot{}", true, &hexrv1.Binding{
+			Targets: []*hexrv1.Target{{Host: "api.example", Prefix: "/file", Place: hexrv1.Place_PATH, Before: "bot"}},
+		}},
 		{`{"refresh_token":"t"}`, "from https://id.example/token and sends only those to api.example</dd>\n  <dt>Token scope</dt><dd>mail", false, &hexrv1.Binding{
 			Targets:  []*hexrv1.Target{{Host: "api.example", Place: hexrv1.Place_BEARER}},
 			Exchange: &hexrv1.Exchange{Kind: hexrv1.Exchange_REFRESH_TOKEN, Url: "https://id.example/token", ClientId: "1", Params: map[string]string{"scope": "mail"}},
