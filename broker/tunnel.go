@@ -2,22 +2,29 @@ package broker
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"io"
 	"net"
 	"net/http"
 	"net/http/httputil"
+	"slices"
 	"strings"
 	"sync"
 
 	"google.golang.org/grpc/codes"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/tap"
 )
 
 // Tunnels lets programs that know no base URL use the front as their HTTPS proxy.
 type Tunnels struct {
+	// Keyless are services (HOST:PORT) that clients may reach without the proxy's password, which some never send. It does not apply
+	// to the services of NewTunnels, or if others are denied. Set it before the front serves.
+	Keyless []string
+
 	ca         *tunnelCA
 	hosts      map[string]bool // HOST:PORT whose requests the front reads
 	denyOthers bool
@@ -54,15 +61,22 @@ var (
 // tunnel answers CONNECT HOST:PORT.
 func (f *Front) tunnel(w http.ResponseWriter, r *http.Request) {
 	t, to := f.cfg.Tunnels, strings.ToLower(r.RequestURI)
-	switch {
+	switch hasKey := f.isKey(proxyPassword(r)); {
 	case t == nil:
 		writeError(w, errNoTunnels)
-	case !f.isKey(proxyPassword(r)):
+	case !hasKey && (t.hosts[to] || t.denyOthers || !slices.Contains(t.Keyless, to)):
+		if t.observer != nil {
+			t.observer.Connect(to)(tap.ErrChallenged)
+		}
 		w.Header().Set("Proxy-Authenticate", `Basic realm="hexrd run"`)
 		w.WriteHeader(http.StatusProxyAuthRequired)
 	case t.observer != nil:
 		closed := t.observer.Connect(to)
-		closed(f.observeTunnel(r.Context(), w, to))
+		err := f.observeTunnel(r.Context(), w, to)
+		if !hasKey {
+			err = cmp.Or(err, errKeyless)
+		}
+		closed(err)
 	case t.hosts[to]:
 		if conn := accept(w, established); conn != nil {
 			f.serveTunnel(r.Context(), t.secure(conn, to), to)

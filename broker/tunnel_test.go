@@ -10,6 +10,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"strings"
 	"testing"
@@ -99,6 +100,35 @@ func TestTunnels(t *testing.T) {
 	roots.AddCert(tunnels.ca.cert)
 	if _, err := leaf.Verify(x509.VerifyOptions{Roots: roots, DNSName: "api.other.com"}); err == nil {
 		t.Error("the CA vouches for a host that no secret is for")
+	}
+}
+
+// TestKeylessTunnels: a client without the password reaches only the listed hosts, and never the broker.
+func TestKeylessTunnels(t *testing.T) {
+	t.Parallel()
+	service := httptest.NewTLSServer(http.NotFoundHandler())
+	defer service.Close()
+	listed := []string{service.Listener.Addr().String()}
+	for name, c := range map[string]struct {
+		keyless, bound []string
+		deny           bool
+	}{"listed": {keyless: listed}, "not listed": {}, "bound": {keyless: listed, bound: listed}, "denied": {keyless: listed, deny: true}} {
+		tunnels, err := NewTunnels(c.bound, c.deny)
+		if err != nil {
+			t.Fatal(err)
+		}
+		tunnels.Keyless = c.keyless
+		front := httptest.NewServer(NewFront(FrontConfig{Key: "KEY", Tunnels: tunnels}))
+		defer front.Close()
+		transport := service.Client().Transport.(*http.Transport).Clone()
+		transport.Proxy, transport.DisableKeepAlives = http.ProxyURL(&url.URL{Host: front.Listener.Addr().String()}), true
+		resp, err := transport.RoundTrip(request(t, "GET", service.URL, ""))
+		if err == nil {
+			_ = resp.Body.Close()
+		}
+		if (err == nil) != (name == "listed") || err != nil && err.Error() != "Proxy Authentication Required" {
+			t.Errorf("%s: %v", name, err)
+		}
 	}
 }
 

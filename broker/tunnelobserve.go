@@ -35,6 +35,7 @@ func NewObservedTunnels(services []string, upstream Upstream, o tap.Observer) (*
 var (
 	errPinned  = errors.New("a client rejected hexrd's certificate, so it probably pins its CAs")
 	errNotHTTP = errors.New("a client uses gRPC or another protocol than HTTP/1.1")
+	errKeyless = errors.New("a client sends no proxy password")
 	errNoName  = errors.New("a key can be bound only to a full DNS name")
 )
 

@@ -1,7 +1,13 @@
 // Package tap is how a front shows a program's HTTPS traffic to `hexrd hide`.
 package tap
 
-import "net/http"
+import (
+	"errors"
+	"net/http"
+)
+
+// ErrChallenged is why a tunnel was refused. Some clients then try again with the password.
+var ErrChallenged = errors.New("the client sent no proxy password")
 
 // ErrorHeader marks a response that comes from the front or the broker, and not from the service.
 const ErrorHeader = "Hexr-Broker"
@@ -9,7 +15,7 @@ const ErrorHeader = "Hexr-Broker"
 // Observer is called concurrently.
 type Observer interface {
 	// Connect is called when the program opens a tunnel to a service (HOST:PORT). The front calls closed at its end, with the
-	// reason if it could not read the tunnel.
+	// reason if a broker could not serve this client there.
 	Connect(service string) (closed func(unread error))
 	// Serve must pass the request on to next.
 	Serve(w http.ResponseWriter, r Request, next http.Handler)

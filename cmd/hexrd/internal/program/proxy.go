@@ -35,6 +35,7 @@ func (f *front) becomeProxy() (err error) {
 	if err != nil {
 		return err
 	}
+	f.Tunnels.Keyless = keylessServices(f.vars)
 	files := map[string]string{}
 	for _, name := range caVariables {
 		if files[name], err = f.writeCAs(name); err != nil {
