@@ -54,7 +54,7 @@ type authService struct {
 
 // Login verifies an ID token, puts the login through the log in the name of the derived ID, and signs what the log grants.
 func (s *authService) Login(ctx context.Context, req *hexrv1.LoginRequest) (*hexrv1.LoginResponse, error) {
-	c, login, err := s.authenticate(ctx, strings.TrimSpace(req.GetToken()))
+	c, login, err := s.authenticate(ctx, strings.TrimSpace(req.GetToken()), req.GetClass())
 	if err != nil {
 		return nil, err
 	}
@@ -72,13 +72,16 @@ func (s *authService) Login(ctx context.Context, req *hexrv1.LoginRequest) (*hex
 		return nil, err
 	}
 	certificate, err := s.key.Certificate(svid, csr.PublicKey)
-	return &hexrv1.LoginResponse{Certificate: certificate, SpiffeId: svid.ID, ExpiresAt: timestamppb.New(svid.Expires), Nodes: s.replica.addresses()}, err
+	return &hexrv1.LoginResponse{
+		Certificate: certificate, SpiffeId: svid.ID, ExpiresAt: timestamppb.New(svid.Expires), Nodes: s.replica.addresses(),
+		Classes: classesOf(svid.ID, s.replica.state()),
+	}, err
 }
 
 // authenticate is admitHolder, but it slows down a caller without an identity at every refusal, and later disconnects it.
-func (s *authService) authenticate(ctx context.Context, raw string) (*call, *fsmpb.Login, error) {
+func (s *authService) authenticate(ctx context.Context, raw, class string) (*call, *fsmpb.Login, error) {
 	sender := callOf(ctx)
-	c, login, err := s.admitHolder(ctx, *sender, raw)
+	c, login, err := s.admitHolder(ctx, *sender, raw, class)
 	if err != nil && sender.peer.ID == "" {
 		pause, linger := refusedLoginPause, refusedLoginLinger
 		if !refusalOf(err).Final() {
@@ -91,11 +94,12 @@ func (s *authService) authenticate(ctx context.Context, raw string) (*call, *fsm
 }
 
 // admitHolder returns a copy of the call whose caller is the ID token's holder, within that holder's limits.
-func (s *authService) admitHolder(ctx context.Context, c call, raw string) (*call, *fsmpb.Login, error) {
+func (s *authService) admitHolder(ctx context.Context, c call, raw, class string) (*call, *fsmpb.Login, error) {
 	token, err := s.verify(ctx, raw)
 	if err != nil {
 		return nil, nil, s.replica.refuseIdentity(err)
 	}
+	token.ID = token.As(s.replica.state(), class)
 	if c.caller, err = s.replica.identify(s.limits, token.ID); err != nil {
 		return nil, nil, err
 	}

@@ -11,6 +11,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/internal/oidcid"
 	"github.com/hexrdev/hexrd/internal/refusal"
 )
 
@@ -39,6 +40,8 @@ func howToAdmit(id string, st *fsm.State) string {
 		return "agent IDs must have the form spiffe://" + trust + "/agent/TENANT/AGENT/PROCESS; register the workload with such an ID"
 	case st.Level < builtIn.Class.Level():
 		return fmt.Sprintf("the class %s needs feature level %d; ask an operator to run `hexrd upgrade finish`", builtIn.Class, builtIn.Class.Level())
+	case st.OIDCIssuerOf(id).GetKind() == oidcid.People:
+		return howToAdmitPerson(id, st)
 	case st.OIDCIssuerOf(id).GetKind() == "kubernetes" && strings.HasSuffix(st.OIDCIssuerOf(id).GetAudience(), "/broker"):
 		return ask + id + " --broker TENANT/NAME`"
 	case st.OIDCIssuerOf(id).GetKind() == "kubernetes" && len(segments[len(segments)-1]) <= maxAgentName:

@@ -41,7 +41,7 @@ func decodeLogin(_ string, r *http.Request, body []byte) (proto.Message, error) 
 	if err != nil {
 		b.Fail("csr: must be DER in base64")
 	}
-	req := &hexrv1.LoginRequest{Token: b.Text("token"), Csr: csr}
+	req := &hexrv1.LoginRequest{Token: b.Text("token"), Csr: csr, Class: b.Text("class")}
 	return req, b.End()
 }
 

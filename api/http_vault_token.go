@@ -12,6 +12,7 @@ import (
 
 	"github.com/hexrdev/hexrd/api/internal/oidc"
 	"github.com/hexrdev/hexrd/api/internal/vaultapi"
+	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/loginkey"
 )
@@ -83,7 +84,7 @@ func (x *vaultExchange) Login(ctx context.Context, idToken string) (token vaulta
 	}
 	auth := x.t.services.auth
 	_, err = x.invoke(ctx, vaultLoginMethod, &emptypb.Empty{}, func(ctx context.Context, _ proto.Message) (proto.Message, error) {
-		c, login, err := auth.authenticate(ctx, idToken)
+		c, login, err := auth.authenticate(ctx, idToken, fsm.ClassProvisioner.String()) // a person's only class on these routes
 		if err != nil {
 			return nil, err
 		}

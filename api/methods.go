@@ -37,9 +37,9 @@ const (
 	vaultTokenMethod = "/vault/Token"
 )
 
-// isLogin reports whether a method takes its caller from the request's ID token, and not from the connection.
+// isLogin reports whether a method is part of logging in, and so takes no caller from the connection.
 func isLogin(method string) bool {
-	return method == hexrv1.Auth_Login_FullMethodName || method == vaultLoginMethod
+	return method == hexrv1.Auth_Login_FullMethodName || method == vaultLoginMethod || method == hexrv1.Auth_ListSignInProviders_FullMethodName
 }
 
 // handler calls a service's method with messages whose type is not known until the call.
@@ -102,6 +102,7 @@ func methodTable(s services) map[string]*method {
 		{hexrv1.Vault_WhoAmI_FullMethodName, allButScrapers, 0, unary(s.vault.WhoAmI)},
 
 		{hexrv1.Auth_Login_FullMethodName, nil, audit.OpIssueToken, unary(s.auth.Login)}, // in the log, the caller is the token's holder
+		{hexrv1.Auth_ListSignInProviders_FullMethodName, nil, 0, unary(s.auth.ListSignInProviders)},
 		audited(hexrv1.Auth_BrokerToken_FullMethodName, audit.OpIssueToken, unary(s.auth.BrokerToken)),
 		{hexrv1.Auth_ListOIDCIssuers_FullMethodName, []fsm.Class{fsm.ClassOperator, fsm.ClassAuditor, fsm.ClassKeysync}, 0, unary(s.auth.ListOIDCIssuers)},
 		audited(hexrv1.Auth_RemoveOIDCIssuer_FullMethodName, audit.OpIdentityRemove, unary(s.auth.RemoveOIDCIssuer)),

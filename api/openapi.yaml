@@ -522,6 +522,7 @@ paths:
               properties:
                 token: {type: string}
                 csr: {type: string, format: byte, description: "A PKCS #10 request in DER, for a P-256, P-384 or RSA key."}
+                class: {type: string, description: "Selects one of a person's classes, such as provisioner/TENANT."}
       responses:
         "200":
           description: The SVID.
@@ -533,6 +534,7 @@ paths:
                 required: [certificate, spiffe_id, expires_at, nodes]
                 properties:
                   certificate: {type: string, format: byte, description: In DER.}
+                  classes: {type: array, items: {type: string}, description: All that this person has.}
                   spiffe_id: {type: string}
                   expires_at: {type: string, format: date-time}
                   nodes: {type: array, items: {type: string}}

@@ -2,6 +2,7 @@ package client
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"math"
@@ -47,6 +48,10 @@ type Config struct {
 	// TokenFile holds an OIDC ID token to log in with, and needs BundleFile. The client renews its login, and reads the
 	// file again each time.
 	TokenFile string
+	// IDToken returns the OIDC ID token for each login, and needs BundleFile. It wins over all other identities.
+	IDToken func(context.Context) (string, error) `json:"-"`
+	// Class selects one of a person's classes at a login, such as operator or provisioner/TENANT; empty: their first.
+	Class string
 
 	// IDPrefix picks the SVID to call with where the Workload API has several: the first whose SPIFFE
 	// ID has a path that begins so, such as /hexr/broker/. An exact match wins.
@@ -105,6 +110,10 @@ func (c Config) WithEnvironment() Config {
 
 // withIdentity chooses the source of the client's identity, and completes its fields from the environment.
 func (c Config) withIdentity() Config {
+	if c.IDToken != nil {
+		c.Socket, c.CertFile, c.KeyFile, c.TokenFile, c.BundleFile = "", "", "", "", cmp.Or(c.BundleFile, os.Getenv(CAFileEnv))
+		return c
+	}
 	if c.CertFile == "" && c.KeyFile == "" && c.TokenFile == "" {
 		if c.Socket = cmp.Or(c.Socket, os.Getenv(SocketEnv)); c.Socket != "" {
 			return c
@@ -128,7 +137,7 @@ func (c Config) validateIdentity() error {
 		if _, err := workloadapi.TargetFromAddress(c.Socket); err != nil {
 			return fmt.Errorf("%s=%s is not a valid SPIFFE Workload API address: use the form unix:///run/spire/agent.sock", SocketEnv, c.Socket)
 		}
-	case c.TokenFile == "" && os.Getenv(githubURLEnv) == "":
+	case c.IDToken == nil && c.TokenFile == "" && os.Getenv(githubURLEnv) == "":
 		return fmt.Errorf("no identity: set %s to the SPIFFE Workload API's address, e.g. unix:///run/spire/agent.sock, or set %s or %s. "+
 			"In GitHub Actions, give the job the permission `id-token: write`", SocketEnv, CertFileEnv, TokenFileEnv)
 	case c.BundleFile == "":

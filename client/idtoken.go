@@ -35,6 +35,9 @@ var compactJWT = regexp.MustCompile(`^[\w-]+\.[\w-]+\.[\w-]+$`)
 
 // idToken returns a current OIDC token. It reads the file each time, since the kubelet replaces it.
 func idToken(ctx context.Context, cfg Config) (string, error) {
+	if cfg.IDToken != nil {
+		return cfg.IDToken(ctx)
+	}
 	if cfg.TokenFile == "" {
 		return githubToken(ctx, cmp.Or(os.Getenv(audienceEnv), "hexrd://"+cfg.TrustDomain))
 	}

@@ -33,6 +33,7 @@ type login struct {
 	files    // the bundle
 	exchange func(ctx context.Context, first string) (*x509svid.SVID, error)
 	svid     atomic.Pointer[x509svid.SVID]
+	classes  *atomic.Pointer[[]string] // the exchanger's
 
 	turn    chan struct{} // a lock that can be awaited with a context; it guards exchange and the fields below
 	lastAt  time.Time
@@ -46,7 +47,7 @@ func openLogin(ctx context.Context, cfg Config) (source, error) {
 	}
 	cfg.TrustDomain = td.Name()
 	e := &exchanger{cfg: cfg}
-	l := &login{files: files{cfg}, exchange: e.exchange, turn: make(chan struct{}, 1)}
+	l := &login{files: files{cfg}, exchange: e.exchange, classes: &e.classes, turn: make(chan struct{}, 1)}
 	for end := time.Now().Add(cfg.keySyncWait); ; {
 		err := l.renew(ctx, "")
 		if reasonOf(err) != reasonUnknownKey || time.Now().After(end) || !sleep.For(ctx, loginPause) {
@@ -111,7 +112,8 @@ func (c *Client) logInAgain(ctx context.Context, limit time.Duration, err error)
 // exchanger makes the Login calls. It is not safe for concurrent use.
 type exchanger struct {
 	cfg     Config
-	members []string // as of the last login, in case the configured nodes are down at the next
+	members []string                 // as of the last login, in case the configured nodes are down at the next
+	classes atomic.Pointer[[]string] // as of the last login
 }
 
 func (e *exchanger) exchange(ctx context.Context, first string) (*x509svid.SVID, error) {
@@ -127,10 +129,11 @@ func (e *exchanger) exchange(ctx context.Context, first string) (*x509svid.SVID,
 	if err != nil {
 		return nil, err
 	}
-	resp, err := e.send(ctx, first, &hexrv1.LoginRequest{Token: token, Csr: csr})
+	resp, err := e.send(ctx, first, &hexrv1.LoginRequest{Token: token, Csr: csr, Class: e.cfg.Class})
 	if err != nil {
 		return nil, err
 	}
+	e.classes.Store(&resp.Classes)
 	cert, err := x509.ParseCertificate(resp.GetCertificate())
 	if err != nil {
 		return nil, err

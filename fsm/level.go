@@ -179,6 +179,12 @@ var levels = map[protoreflect.FullName]uint32{
 	"hexr.fsm.v1.REASON_REVOKES_CALLER":    2,
 	"hexr.fsm.v1.REASON_STAYS_REVOKED":     2,
 
+	// People
+	"hexr.fsm.v1.OIDCIssuer.sign_in":   2,
+	"hexr.fsm.v1.SignIn.email_domains": 2,
+	"hexr.fsm.v1.SignIn.client_secret": 2,
+	"hexr.fsm.v1.SignIn.redirect_url":  2,
+
 	// Rollbacks
 	"hexr.fsm.v1.Access.rollback":            2,
 	"hexr.fsm.v1.Rollback.path":              2,

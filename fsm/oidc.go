@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/internal/oidcid"
 )
 
 const (
@@ -21,7 +23,8 @@ const (
 var issuerKinds = map[string]struct {
 	ci        bool // any job on the service can get a token for any audience
 	exactOnly bool // anybody may have an account, and there is no owner to pin
-}{"kubernetes": {}, "github": {ci: true}, "gitlab": {ci: true}, "generic": {exactOnly: true}}
+	people    bool
+}{"kubernetes": {}, "github": {ci: true}, "gitlab": {ci: true}, "generic": {exactOnly: true}, oidcid.People: {people: true}}
 
 // OIDCIssuerOf returns the issuer NAME for an ID under oidc/NAME, or nil.
 func (st *State) OIDCIssuerOf(id string) *fsmpb.OIDCIssuer {
@@ -40,6 +43,8 @@ func (st *State) OIDCIssuerOf(id string) *fsmpb.OIDCIssuer {
 // this is checked for every access, and not only when the rule is added.
 func (st *State) checkIssuerRule(id string, r *fsmpb.IdentityRule) error {
 	switch kind := issuerKinds[st.OIDCIssuerOf(id).GetKind()]; {
+	case kind.people:
+		return checkPersonRule(id, r)
 	case kind.exactOnly && isPattern(splitID(r.GetId())):
 		return errors.New("anybody may get a token from a generic issuer, so name each of its callers by its whole ID")
 	case kind.ci && ruleClasses[r.GetClass()] == ClassBroker:
@@ -54,6 +59,9 @@ func (x *access) oidcAdd(op *fsmpb.OIDCAdd) *fsmpb.Result {
 	issuer := proto.CloneOf(op.GetIssuer())
 	old := x.st.Signers.Issuer(issuer.GetName())
 	x.detail = fmt.Sprintf("oidc %s kind=%s audience=%s owner=%s", issuer.GetName(), issuer.GetKind(), issuer.GetAudience(), issuer.GetOwnerId())
+	if app := issuer.GetSignIn(); app != nil {
+		x.detail += " domains=" + strings.Join(app.GetEmailDomains(), ",")
+	}
 	for i, set := range issuer.GetKeySets() {
 		x.detail += " " + set.GetUrl()
 		set.ConfirmedAt = x.st.Time
@@ -82,6 +90,7 @@ func (x *access) oidcAdd(op *fsmpb.OIDCAdd) *fsmpb.Result {
 // covers reports whether a accepts all claims that b accepts, and derives the same IDs from them.
 func covers(a, b *fsmpb.OIDCIssuer) bool {
 	return a.GetKind() == b.GetKind() && a.GetAudience() == b.GetAudience() && a.GetOwnerId() == b.GetOwnerId() &&
+		slices.Equal(a.GetSignIn().GetEmailDomains(), b.GetSignIn().GetEmailDomains()) &&
 		!slices.ContainsFunc(b.GetKeySets(), func(s *fsmpb.OIDCKeySet) bool { return a.KeySet(s.GetUrl()) == nil })
 }
 
@@ -155,7 +164,7 @@ func validateOIDCAdd(a *fsmpb.Access, _ string) error {
 	owner, sets := issuer.GetOwnerId(), issuer.GetKeySets()
 	switch {
 	case !known:
-		return refuse("--kind: use kubernetes, github, gitlab or generic")
+		return refuse("--kind: use kubernetes, github, gitlab, generic or people")
 	case !validWord(issuer.GetAudience()):
 		return refuse("--audience: use up to 256 ASCII characters without spaces")
 	case kind.ci && (!validSegment(owner) || strings.Trim(owner, "0123456789") != "" || owner[0] == '0'):
@@ -170,7 +179,7 @@ func validateOIDCAdd(a *fsmpb.Access, _ string) error {
 			return err
 		}
 	}
-	return validIssuerName(issuer.GetName())
+	return cmp.Or(validSignIn(issuer), validIssuerName(issuer.GetName()))
 }
 
 func validateOIDCRemove(a *fsmpb.Access, _ string) error {

@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/internal/oidcid"
 )
 
 // OIDCRequest is what `hexrd oidc add` sends to the admin socket.
@@ -16,6 +17,11 @@ type OIDCRequest struct {
 	OwnerID  string   `json:"owner_id"`
 	JWKS     []byte   `json:"jwks"` // nil: keysync fetches the keys
 	Replace  bool     `json:"replace"`
+
+	// These are for the kind people, whose Audience is the OAuth client's ID.
+	EmailDomains       []string `json:"email_domains,omitempty"`
+	PublicClientSecret string   `json:"public_client_secret,omitempty"`
+	RedirectURL        string   `json:"redirect_url,omitempty"`
 }
 
 var publicIssuers = map[string][]string{"github": {"https://token.actions.githubusercontent.com"}, "gitlab": {"https://gitlab.com"}}
@@ -24,6 +30,10 @@ var publicIssuers = map[string][]string{"github": {"https://token.actions.github
 func (s *Server) addOIDCIssuer(ctx context.Context, req OIDCRequest) error {
 	issuer := &fsmpb.OIDCIssuer{
 		Name: req.Name, Kind: req.Kind, Audience: cmp.Or(req.Audience, "hexrd://"+s.identity.td.Name()), OwnerId: req.OwnerID, StaticKeys: req.JWKS != nil,
+	}
+	if req.Kind == oidcid.People {
+		issuer.Audience = req.Audience
+		issuer.SignIn = &fsmpb.SignIn{EmailDomains: req.EmailDomains, ClientSecret: req.PublicClientSecret, RedirectUrl: req.RedirectURL}
 	}
 	if len(req.URLs) == 0 {
 		req.URLs = publicIssuers[req.Kind]

@@ -163,6 +163,7 @@ type OIDCIssuer struct {
 	OwnerId       string                 `protobuf:"bytes,5,opt,name=owner_id,json=ownerId,proto3" json:"owner_id,omitempty"`
 	StaticKeys    bool                   `protobuf:"varint,6,opt,name=static_keys,json=staticKeys,proto3" json:"static_keys,omitempty"`
 	KeySets       []*OIDCKeySet          `protobuf:"bytes,7,rep,name=key_sets,json=keySets,proto3" json:"key_sets,omitempty"` // one for each issuer URL
+	SignIn        *SignIn                `protobuf:"bytes,8,opt,name=sign_in,json=signIn,proto3" json:"sign_in,omitempty"`    // set exactly for the kind people
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -246,6 +247,74 @@ func (x *OIDCIssuer) GetKeySets() []*OIDCKeySet {
 	return nil
 }
 
+func (x *OIDCIssuer) GetSignIn() *SignIn {
+	if x != nil {
+		return x.SignIn
+	}
+	return nil
+}
+
+// SignIn describes the OAuth client that people sign in with. Its ID is the issuer's audience.
+type SignIn struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	EmailDomains  []string               `protobuf:"bytes,1,rep,name=email_domains,json=emailDomains,proto3" json:"email_domains,omitempty"`
+	ClientSecret  string                 `protobuf:"bytes,2,opt,name=client_secret,json=clientSecret,proto3" json:"client_secret,omitempty"` // public: nodes give it to anybody
+	RedirectUrl   string                 `protobuf:"bytes,3,opt,name=redirect_url,json=redirectUrl,proto3" json:"redirect_url,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SignIn) Reset() {
+	*x = SignIn{}
+	mi := &file_fsm_fsmpb_login_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SignIn) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SignIn) ProtoMessage() {}
+
+func (x *SignIn) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_login_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SignIn.ProtoReflect.Descriptor instead.
+func (*SignIn) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_login_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *SignIn) GetEmailDomains() []string {
+	if x != nil {
+		return x.EmailDomains
+	}
+	return nil
+}
+
+func (x *SignIn) GetClientSecret() string {
+	if x != nil {
+		return x.ClientSecret
+	}
+	return ""
+}
+
+func (x *SignIn) GetRedirectUrl() string {
+	if x != nil {
+		return x.RedirectUrl
+	}
+	return ""
+}
+
 type OIDCKeySet struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Url           string                 `protobuf:"bytes,1,opt,name=url,proto3" json:"url,omitempty"`
@@ -257,7 +326,7 @@ type OIDCKeySet struct {
 
 func (x *OIDCKeySet) Reset() {
 	*x = OIDCKeySet{}
-	mi := &file_fsm_fsmpb_login_proto_msgTypes[3]
+	mi := &file_fsm_fsmpb_login_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -269,7 +338,7 @@ func (x *OIDCKeySet) String() string {
 func (*OIDCKeySet) ProtoMessage() {}
 
 func (x *OIDCKeySet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_login_proto_msgTypes[3]
+	mi := &file_fsm_fsmpb_login_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -282,7 +351,7 @@ func (x *OIDCKeySet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OIDCKeySet.ProtoReflect.Descriptor instead.
 func (*OIDCKeySet) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_login_proto_rawDescGZIP(), []int{3}
+	return file_fsm_fsmpb_login_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *OIDCKeySet) GetUrl() string {
@@ -317,7 +386,7 @@ type OIDCKey struct {
 
 func (x *OIDCKey) Reset() {
 	*x = OIDCKey{}
-	mi := &file_fsm_fsmpb_login_proto_msgTypes[4]
+	mi := &file_fsm_fsmpb_login_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -329,7 +398,7 @@ func (x *OIDCKey) String() string {
 func (*OIDCKey) ProtoMessage() {}
 
 func (x *OIDCKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_login_proto_msgTypes[4]
+	mi := &file_fsm_fsmpb_login_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -342,7 +411,7 @@ func (x *OIDCKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OIDCKey.ProtoReflect.Descriptor instead.
 func (*OIDCKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_login_proto_rawDescGZIP(), []int{4}
+	return file_fsm_fsmpb_login_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *OIDCKey) GetId() string {
@@ -376,7 +445,7 @@ type OIDCAdd struct {
 
 func (x *OIDCAdd) Reset() {
 	*x = OIDCAdd{}
-	mi := &file_fsm_fsmpb_login_proto_msgTypes[5]
+	mi := &file_fsm_fsmpb_login_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -388,7 +457,7 @@ func (x *OIDCAdd) String() string {
 func (*OIDCAdd) ProtoMessage() {}
 
 func (x *OIDCAdd) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_login_proto_msgTypes[5]
+	mi := &file_fsm_fsmpb_login_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -401,7 +470,7 @@ func (x *OIDCAdd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OIDCAdd.ProtoReflect.Descriptor instead.
 func (*OIDCAdd) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_login_proto_rawDescGZIP(), []int{5}
+	return file_fsm_fsmpb_login_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *OIDCAdd) GetIssuer() *OIDCIssuer {
@@ -427,7 +496,7 @@ type OIDCRemove struct {
 
 func (x *OIDCRemove) Reset() {
 	*x = OIDCRemove{}
-	mi := &file_fsm_fsmpb_login_proto_msgTypes[6]
+	mi := &file_fsm_fsmpb_login_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -439,7 +508,7 @@ func (x *OIDCRemove) String() string {
 func (*OIDCRemove) ProtoMessage() {}
 
 func (x *OIDCRemove) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_login_proto_msgTypes[6]
+	mi := &file_fsm_fsmpb_login_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -452,7 +521,7 @@ func (x *OIDCRemove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OIDCRemove.ProtoReflect.Descriptor instead.
 func (*OIDCRemove) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_login_proto_rawDescGZIP(), []int{6}
+	return file_fsm_fsmpb_login_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *OIDCRemove) GetName() string {
@@ -472,7 +541,7 @@ type OIDCSetKeys struct {
 
 func (x *OIDCSetKeys) Reset() {
 	*x = OIDCSetKeys{}
-	mi := &file_fsm_fsmpb_login_proto_msgTypes[7]
+	mi := &file_fsm_fsmpb_login_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -484,7 +553,7 @@ func (x *OIDCSetKeys) String() string {
 func (*OIDCSetKeys) ProtoMessage() {}
 
 func (x *OIDCSetKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_login_proto_msgTypes[7]
+	mi := &file_fsm_fsmpb_login_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -497,7 +566,7 @@ func (x *OIDCSetKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OIDCSetKeys.ProtoReflect.Descriptor instead.
 func (*OIDCSetKeys) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_login_proto_rawDescGZIP(), []int{7}
+	return file_fsm_fsmpb_login_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *OIDCSetKeys) GetName() string {
@@ -529,7 +598,7 @@ type Login struct {
 
 func (x *Login) Reset() {
 	*x = Login{}
-	mi := &file_fsm_fsmpb_login_proto_msgTypes[8]
+	mi := &file_fsm_fsmpb_login_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -541,7 +610,7 @@ func (x *Login) String() string {
 func (*Login) ProtoMessage() {}
 
 func (x *Login) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_login_proto_msgTypes[8]
+	mi := &file_fsm_fsmpb_login_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -554,7 +623,7 @@ func (x *Login) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Login.ProtoReflect.Descriptor instead.
 func (*Login) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_login_proto_rawDescGZIP(), []int{8}
+	return file_fsm_fsmpb_login_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Login) GetLoginKey() []byte {
@@ -609,7 +678,7 @@ type BrokerToken struct {
 
 func (x *BrokerToken) Reset() {
 	*x = BrokerToken{}
-	mi := &file_fsm_fsmpb_login_proto_msgTypes[9]
+	mi := &file_fsm_fsmpb_login_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -621,7 +690,7 @@ func (x *BrokerToken) String() string {
 func (*BrokerToken) ProtoMessage() {}
 
 func (x *BrokerToken) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_login_proto_msgTypes[9]
+	mi := &file_fsm_fsmpb_login_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -634,7 +703,7 @@ func (x *BrokerToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BrokerToken.ProtoReflect.Descriptor instead.
 func (*BrokerToken) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_login_proto_rawDescGZIP(), []int{9}
+	return file_fsm_fsmpb_login_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *BrokerToken) GetLoginKey() []byte {
@@ -662,7 +731,7 @@ type VaultToken struct {
 
 func (x *VaultToken) Reset() {
 	*x = VaultToken{}
-	mi := &file_fsm_fsmpb_login_proto_msgTypes[10]
+	mi := &file_fsm_fsmpb_login_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -674,7 +743,7 @@ func (x *VaultToken) String() string {
 func (*VaultToken) ProtoMessage() {}
 
 func (x *VaultToken) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_login_proto_msgTypes[10]
+	mi := &file_fsm_fsmpb_login_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -687,7 +756,7 @@ func (x *VaultToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VaultToken.ProtoReflect.Descriptor instead.
 func (*VaultToken) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_login_proto_rawDescGZIP(), []int{10}
+	return file_fsm_fsmpb_login_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *VaultToken) GetLoginKey() []byte {
@@ -715,7 +784,7 @@ type SVIDGrant struct {
 
 func (x *SVIDGrant) Reset() {
 	*x = SVIDGrant{}
-	mi := &file_fsm_fsmpb_login_proto_msgTypes[11]
+	mi := &file_fsm_fsmpb_login_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -727,7 +796,7 @@ func (x *SVIDGrant) String() string {
 func (*SVIDGrant) ProtoMessage() {}
 
 func (x *SVIDGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_login_proto_msgTypes[11]
+	mi := &file_fsm_fsmpb_login_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -740,7 +809,7 @@ func (x *SVIDGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SVIDGrant.ProtoReflect.Descriptor instead.
 func (*SVIDGrant) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_login_proto_rawDescGZIP(), []int{11}
+	return file_fsm_fsmpb_login_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *SVIDGrant) GetSigners() []uint64 {
@@ -772,7 +841,7 @@ const file_fsm_fsmpb_login_proto_rawDesc = "" +
 	"\n" +
 	"public_key\x18\x03 \x01(\fR\tpublicKey\x12\x1d\n" +
 	"\n" +
-	"keep_until\x18\x04 \x01(\x03R\tkeepUntil\"\xd8\x01\n" +
+	"keep_until\x18\x04 \x01(\x03R\tkeepUntil\"\x86\x02\n" +
 	"\n" +
 	"OIDCIssuer\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x12\n" +
@@ -782,7 +851,12 @@ const file_fsm_fsmpb_login_proto_rawDesc = "" +
 	"\bowner_id\x18\x05 \x01(\tR\aownerId\x12\x1f\n" +
 	"\vstatic_keys\x18\x06 \x01(\bR\n" +
 	"staticKeys\x122\n" +
-	"\bkey_sets\x18\a \x03(\v2\x17.hexr.fsm.v1.OIDCKeySetR\akeySets\"k\n" +
+	"\bkey_sets\x18\a \x03(\v2\x17.hexr.fsm.v1.OIDCKeySetR\akeySets\x12,\n" +
+	"\asign_in\x18\b \x01(\v2\x13.hexr.fsm.v1.SignInR\x06signIn\"u\n" +
+	"\x06SignIn\x12#\n" +
+	"\remail_domains\x18\x01 \x03(\tR\femailDomains\x12#\n" +
+	"\rclient_secret\x18\x02 \x01(\tR\fclientSecret\x12!\n" +
+	"\fredirect_url\x18\x03 \x01(\tR\vredirectUrl\"k\n" +
 	"\n" +
 	"OIDCKeySet\x12\x10\n" +
 	"\x03url\x18\x01 \x01(\tR\x03url\x12(\n" +
@@ -838,33 +912,35 @@ func file_fsm_fsmpb_login_proto_rawDescGZIP() []byte {
 	return file_fsm_fsmpb_login_proto_rawDescData
 }
 
-var file_fsm_fsmpb_login_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
+var file_fsm_fsmpb_login_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
 var file_fsm_fsmpb_login_proto_goTypes = []any{
 	(*Signers)(nil),     // 0: hexr.fsm.v1.Signers
 	(*LoginKey)(nil),    // 1: hexr.fsm.v1.LoginKey
 	(*OIDCIssuer)(nil),  // 2: hexr.fsm.v1.OIDCIssuer
-	(*OIDCKeySet)(nil),  // 3: hexr.fsm.v1.OIDCKeySet
-	(*OIDCKey)(nil),     // 4: hexr.fsm.v1.OIDCKey
-	(*OIDCAdd)(nil),     // 5: hexr.fsm.v1.OIDCAdd
-	(*OIDCRemove)(nil),  // 6: hexr.fsm.v1.OIDCRemove
-	(*OIDCSetKeys)(nil), // 7: hexr.fsm.v1.OIDCSetKeys
-	(*Login)(nil),       // 8: hexr.fsm.v1.Login
-	(*BrokerToken)(nil), // 9: hexr.fsm.v1.BrokerToken
-	(*VaultToken)(nil),  // 10: hexr.fsm.v1.VaultToken
-	(*SVIDGrant)(nil),   // 11: hexr.fsm.v1.SVIDGrant
+	(*SignIn)(nil),      // 3: hexr.fsm.v1.SignIn
+	(*OIDCKeySet)(nil),  // 4: hexr.fsm.v1.OIDCKeySet
+	(*OIDCKey)(nil),     // 5: hexr.fsm.v1.OIDCKey
+	(*OIDCAdd)(nil),     // 6: hexr.fsm.v1.OIDCAdd
+	(*OIDCRemove)(nil),  // 7: hexr.fsm.v1.OIDCRemove
+	(*OIDCSetKeys)(nil), // 8: hexr.fsm.v1.OIDCSetKeys
+	(*Login)(nil),       // 9: hexr.fsm.v1.Login
+	(*BrokerToken)(nil), // 10: hexr.fsm.v1.BrokerToken
+	(*VaultToken)(nil),  // 11: hexr.fsm.v1.VaultToken
+	(*SVIDGrant)(nil),   // 12: hexr.fsm.v1.SVIDGrant
 }
 var file_fsm_fsmpb_login_proto_depIdxs = []int32{
 	2, // 0: hexr.fsm.v1.Signers.issuers:type_name -> hexr.fsm.v1.OIDCIssuer
 	1, // 1: hexr.fsm.v1.Signers.keys:type_name -> hexr.fsm.v1.LoginKey
-	3, // 2: hexr.fsm.v1.OIDCIssuer.key_sets:type_name -> hexr.fsm.v1.OIDCKeySet
-	4, // 3: hexr.fsm.v1.OIDCKeySet.keys:type_name -> hexr.fsm.v1.OIDCKey
-	2, // 4: hexr.fsm.v1.OIDCAdd.issuer:type_name -> hexr.fsm.v1.OIDCIssuer
-	3, // 5: hexr.fsm.v1.OIDCSetKeys.key_set:type_name -> hexr.fsm.v1.OIDCKeySet
-	6, // [6:6] is the sub-list for method output_type
-	6, // [6:6] is the sub-list for method input_type
-	6, // [6:6] is the sub-list for extension type_name
-	6, // [6:6] is the sub-list for extension extendee
-	0, // [0:6] is the sub-list for field type_name
+	4, // 2: hexr.fsm.v1.OIDCIssuer.key_sets:type_name -> hexr.fsm.v1.OIDCKeySet
+	3, // 3: hexr.fsm.v1.OIDCIssuer.sign_in:type_name -> hexr.fsm.v1.SignIn
+	5, // 4: hexr.fsm.v1.OIDCKeySet.keys:type_name -> hexr.fsm.v1.OIDCKey
+	2, // 5: hexr.fsm.v1.OIDCAdd.issuer:type_name -> hexr.fsm.v1.OIDCIssuer
+	4, // 6: hexr.fsm.v1.OIDCSetKeys.key_set:type_name -> hexr.fsm.v1.OIDCKeySet
+	7, // [7:7] is the sub-list for method output_type
+	7, // [7:7] is the sub-list for method input_type
+	7, // [7:7] is the sub-list for extension type_name
+	7, // [7:7] is the sub-list for extension extendee
+	0, // [0:7] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_login_proto_init() }
@@ -878,7 +954,7 @@ func file_fsm_fsmpb_login_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_fsmpb_login_proto_rawDesc), len(file_fsm_fsmpb_login_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   12,
+			NumMessages:   13,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

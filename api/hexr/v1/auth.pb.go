@@ -27,7 +27,10 @@ type LoginRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Token string                 `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
 	// A PKCS #10 certificate request in DER, for a P-256, P-384 or RSA key. The node uses only its key.
-	Csr           []byte `protobuf:"bytes,2,opt,name=csr,proto3" json:"csr,omitempty"`
+	Csr []byte `protobuf:"bytes,2,opt,name=csr,proto3" json:"csr,omitempty"`
+	// Selects one of a person's classes: operator, auditor, auditor/TENANT or provisioner/TENANT. The default is their first.
+	// It has no effect for other callers.
+	Class         string `protobuf:"bytes,3,opt,name=class,proto3" json:"class,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -76,12 +79,20 @@ func (x *LoginRequest) GetCsr() []byte {
 	return nil
 }
 
+func (x *LoginRequest) GetClass() string {
+	if x != nil {
+		return x.Class
+	}
+	return ""
+}
+
 type LoginResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Certificate   []byte                 `protobuf:"bytes,1,opt,name=certificate,proto3" json:"certificate,omitempty"` // DER; there are no intermediates, and no trust bundle verifies it
 	SpiffeId      string                 `protobuf:"bytes,2,opt,name=spiffe_id,json=spiffeId,proto3" json:"spiffe_id,omitempty"`
 	ExpiresAt     *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`
-	Nodes         []string               `protobuf:"bytes,4,rep,name=nodes,proto3" json:"nodes,omitempty"` // host:port of all members
+	Nodes         []string               `protobuf:"bytes,4,rep,name=nodes,proto3" json:"nodes,omitempty"`     // host:port of all members
+	Classes       []string               `protobuf:"bytes,5,rep,name=classes,proto3" json:"classes,omitempty"` // all that this person has, sorted
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -144,6 +155,170 @@ func (x *LoginResponse) GetNodes() []string {
 	return nil
 }
 
+func (x *LoginResponse) GetClasses() []string {
+	if x != nil {
+		return x.Classes
+	}
+	return nil
+}
+
+// SignInProvider is an issuer of the kind people, with the cluster's OAuth client there.
+type SignInProvider struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Url           string                 `protobuf:"bytes,2,opt,name=url,proto3" json:"url,omitempty"`
+	ClientId      string                 `protobuf:"bytes,3,opt,name=client_id,json=clientId,proto3" json:"client_id,omitempty"`
+	ClientSecret  string                 `protobuf:"bytes,4,opt,name=client_secret,json=clientSecret,proto3" json:"client_secret,omitempty"` // some providers give one even to a public client
+	RedirectUrl   string                 `protobuf:"bytes,5,opt,name=redirect_url,json=redirectUrl,proto3" json:"redirect_url,omitempty"`    // empty: http://127.0.0.1/callback, on any port
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SignInProvider) Reset() {
+	*x = SignInProvider{}
+	mi := &file_api_hexr_v1_auth_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SignInProvider) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SignInProvider) ProtoMessage() {}
+
+func (x *SignInProvider) ProtoReflect() protoreflect.Message {
+	mi := &file_api_hexr_v1_auth_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SignInProvider.ProtoReflect.Descriptor instead.
+func (*SignInProvider) Descriptor() ([]byte, []int) {
+	return file_api_hexr_v1_auth_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *SignInProvider) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *SignInProvider) GetUrl() string {
+	if x != nil {
+		return x.Url
+	}
+	return ""
+}
+
+func (x *SignInProvider) GetClientId() string {
+	if x != nil {
+		return x.ClientId
+	}
+	return ""
+}
+
+func (x *SignInProvider) GetClientSecret() string {
+	if x != nil {
+		return x.ClientSecret
+	}
+	return ""
+}
+
+func (x *SignInProvider) GetRedirectUrl() string {
+	if x != nil {
+		return x.RedirectUrl
+	}
+	return ""
+}
+
+type ListSignInProvidersRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListSignInProvidersRequest) Reset() {
+	*x = ListSignInProvidersRequest{}
+	mi := &file_api_hexr_v1_auth_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListSignInProvidersRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListSignInProvidersRequest) ProtoMessage() {}
+
+func (x *ListSignInProvidersRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_api_hexr_v1_auth_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListSignInProvidersRequest.ProtoReflect.Descriptor instead.
+func (*ListSignInProvidersRequest) Descriptor() ([]byte, []int) {
+	return file_api_hexr_v1_auth_proto_rawDescGZIP(), []int{3}
+}
+
+type ListSignInProvidersResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Providers     []*SignInProvider      `protobuf:"bytes,1,rep,name=providers,proto3" json:"providers,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListSignInProvidersResponse) Reset() {
+	*x = ListSignInProvidersResponse{}
+	mi := &file_api_hexr_v1_auth_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListSignInProvidersResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListSignInProvidersResponse) ProtoMessage() {}
+
+func (x *ListSignInProvidersResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_api_hexr_v1_auth_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListSignInProvidersResponse.ProtoReflect.Descriptor instead.
+func (*ListSignInProvidersResponse) Descriptor() ([]byte, []int) {
+	return file_api_hexr_v1_auth_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *ListSignInProvidersResponse) GetProviders() []*SignInProvider {
+	if x != nil {
+		return x.Providers
+	}
+	return nil
+}
+
 type BrokerTokenRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Audience      string                 `protobuf:"bytes,1,opt,name=audience,proto3" json:"audience,omitempty"` // the broker's SPIFFE ID
@@ -153,7 +328,7 @@ type BrokerTokenRequest struct {
 
 func (x *BrokerTokenRequest) Reset() {
 	*x = BrokerTokenRequest{}
-	mi := &file_api_hexr_v1_auth_proto_msgTypes[2]
+	mi := &file_api_hexr_v1_auth_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -165,7 +340,7 @@ func (x *BrokerTokenRequest) String() string {
 func (*BrokerTokenRequest) ProtoMessage() {}
 
 func (x *BrokerTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_auth_proto_msgTypes[2]
+	mi := &file_api_hexr_v1_auth_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -178,7 +353,7 @@ func (x *BrokerTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BrokerTokenRequest.ProtoReflect.Descriptor instead.
 func (*BrokerTokenRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_auth_proto_rawDescGZIP(), []int{2}
+	return file_api_hexr_v1_auth_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *BrokerTokenRequest) GetAudience() string {
@@ -198,7 +373,7 @@ type BrokerTokenResponse struct {
 
 func (x *BrokerTokenResponse) Reset() {
 	*x = BrokerTokenResponse{}
-	mi := &file_api_hexr_v1_auth_proto_msgTypes[3]
+	mi := &file_api_hexr_v1_auth_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -210,7 +385,7 @@ func (x *BrokerTokenResponse) String() string {
 func (*BrokerTokenResponse) ProtoMessage() {}
 
 func (x *BrokerTokenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_auth_proto_msgTypes[3]
+	mi := &file_api_hexr_v1_auth_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -223,7 +398,7 @@ func (x *BrokerTokenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BrokerTokenResponse.ProtoReflect.Descriptor instead.
 func (*BrokerTokenResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_auth_proto_rawDescGZIP(), []int{3}
+	return file_api_hexr_v1_auth_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *BrokerTokenResponse) GetToken() string {
@@ -243,18 +418,19 @@ func (x *BrokerTokenResponse) GetExpiresAt() *timestamppb.Timestamp {
 type OIDCIssuer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Kind          string                 `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"` // kubernetes, github, gitlab or generic
+	Kind          string                 `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"` // kubernetes, github, gitlab, generic or people
 	Audience      string                 `protobuf:"bytes,3,opt,name=audience,proto3" json:"audience,omitempty"`
-	OwnerId       string                 `protobuf:"bytes,4,opt,name=owner_id,json=ownerId,proto3" json:"owner_id,omitempty"`           // github: the repository owner's ID; gitlab: the namespace's ID
-	StaticKeys    bool                   `protobuf:"varint,5,opt,name=static_keys,json=staticKeys,proto3" json:"static_keys,omitempty"` // the keys came from a file: they don't expire, and keysync can't change them
-	KeySets       []*OIDCKeySet          `protobuf:"bytes,6,rep,name=key_sets,json=keySets,proto3" json:"key_sets,omitempty"`           // one for each issuer URL
+	OwnerId       string                 `protobuf:"bytes,4,opt,name=owner_id,json=ownerId,proto3" json:"owner_id,omitempty"`                // github: the repository owner's ID; gitlab: the namespace's ID
+	StaticKeys    bool                   `protobuf:"varint,5,opt,name=static_keys,json=staticKeys,proto3" json:"static_keys,omitempty"`      // the keys came from a file: they don't expire, and keysync can't change them
+	KeySets       []*OIDCKeySet          `protobuf:"bytes,6,rep,name=key_sets,json=keySets,proto3" json:"key_sets,omitempty"`                // one for each issuer URL
+	EmailDomains  []string               `protobuf:"bytes,7,rep,name=email_domains,json=emailDomains,proto3" json:"email_domains,omitempty"` // people: the domains in which a verified email address names a person
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *OIDCIssuer) Reset() {
 	*x = OIDCIssuer{}
-	mi := &file_api_hexr_v1_auth_proto_msgTypes[4]
+	mi := &file_api_hexr_v1_auth_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -266,7 +442,7 @@ func (x *OIDCIssuer) String() string {
 func (*OIDCIssuer) ProtoMessage() {}
 
 func (x *OIDCIssuer) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_auth_proto_msgTypes[4]
+	mi := &file_api_hexr_v1_auth_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -279,7 +455,7 @@ func (x *OIDCIssuer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OIDCIssuer.ProtoReflect.Descriptor instead.
 func (*OIDCIssuer) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_auth_proto_rawDescGZIP(), []int{4}
+	return file_api_hexr_v1_auth_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *OIDCIssuer) GetName() string {
@@ -324,6 +500,13 @@ func (x *OIDCIssuer) GetKeySets() []*OIDCKeySet {
 	return nil
 }
 
+func (x *OIDCIssuer) GetEmailDomains() []string {
+	if x != nil {
+		return x.EmailDomains
+	}
+	return nil
+}
+
 type OIDCKeySet struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Url           string                 `protobuf:"bytes,1,opt,name=url,proto3" json:"url,omitempty"`                                    // as in the tokens' iss claim
@@ -335,7 +518,7 @@ type OIDCKeySet struct {
 
 func (x *OIDCKeySet) Reset() {
 	*x = OIDCKeySet{}
-	mi := &file_api_hexr_v1_auth_proto_msgTypes[5]
+	mi := &file_api_hexr_v1_auth_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -347,7 +530,7 @@ func (x *OIDCKeySet) String() string {
 func (*OIDCKeySet) ProtoMessage() {}
 
 func (x *OIDCKeySet) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_auth_proto_msgTypes[5]
+	mi := &file_api_hexr_v1_auth_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -360,7 +543,7 @@ func (x *OIDCKeySet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OIDCKeySet.ProtoReflect.Descriptor instead.
 func (*OIDCKeySet) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_auth_proto_rawDescGZIP(), []int{5}
+	return file_api_hexr_v1_auth_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *OIDCKeySet) GetUrl() string {
@@ -392,7 +575,7 @@ type ListOIDCIssuersRequest struct {
 
 func (x *ListOIDCIssuersRequest) Reset() {
 	*x = ListOIDCIssuersRequest{}
-	mi := &file_api_hexr_v1_auth_proto_msgTypes[6]
+	mi := &file_api_hexr_v1_auth_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -404,7 +587,7 @@ func (x *ListOIDCIssuersRequest) String() string {
 func (*ListOIDCIssuersRequest) ProtoMessage() {}
 
 func (x *ListOIDCIssuersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_auth_proto_msgTypes[6]
+	mi := &file_api_hexr_v1_auth_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -417,7 +600,7 @@ func (x *ListOIDCIssuersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListOIDCIssuersRequest.ProtoReflect.Descriptor instead.
 func (*ListOIDCIssuersRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_auth_proto_rawDescGZIP(), []int{6}
+	return file_api_hexr_v1_auth_proto_rawDescGZIP(), []int{9}
 }
 
 type ListOIDCIssuersResponse struct {
@@ -429,7 +612,7 @@ type ListOIDCIssuersResponse struct {
 
 func (x *ListOIDCIssuersResponse) Reset() {
 	*x = ListOIDCIssuersResponse{}
-	mi := &file_api_hexr_v1_auth_proto_msgTypes[7]
+	mi := &file_api_hexr_v1_auth_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -441,7 +624,7 @@ func (x *ListOIDCIssuersResponse) String() string {
 func (*ListOIDCIssuersResponse) ProtoMessage() {}
 
 func (x *ListOIDCIssuersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_auth_proto_msgTypes[7]
+	mi := &file_api_hexr_v1_auth_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -454,7 +637,7 @@ func (x *ListOIDCIssuersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListOIDCIssuersResponse.ProtoReflect.Descriptor instead.
 func (*ListOIDCIssuersResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_auth_proto_rawDescGZIP(), []int{7}
+	return file_api_hexr_v1_auth_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ListOIDCIssuersResponse) GetIssuers() []*OIDCIssuer {
@@ -474,7 +657,7 @@ type RemoveOIDCIssuerRequest struct {
 
 func (x *RemoveOIDCIssuerRequest) Reset() {
 	*x = RemoveOIDCIssuerRequest{}
-	mi := &file_api_hexr_v1_auth_proto_msgTypes[8]
+	mi := &file_api_hexr_v1_auth_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -486,7 +669,7 @@ func (x *RemoveOIDCIssuerRequest) String() string {
 func (*RemoveOIDCIssuerRequest) ProtoMessage() {}
 
 func (x *RemoveOIDCIssuerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_auth_proto_msgTypes[8]
+	mi := &file_api_hexr_v1_auth_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -499,7 +682,7 @@ func (x *RemoveOIDCIssuerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveOIDCIssuerRequest.ProtoReflect.Descriptor instead.
 func (*RemoveOIDCIssuerRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_auth_proto_rawDescGZIP(), []int{8}
+	return file_api_hexr_v1_auth_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *RemoveOIDCIssuerRequest) GetName() string {
@@ -524,7 +707,7 @@ type RemoveOIDCIssuerResponse struct {
 
 func (x *RemoveOIDCIssuerResponse) Reset() {
 	*x = RemoveOIDCIssuerResponse{}
-	mi := &file_api_hexr_v1_auth_proto_msgTypes[9]
+	mi := &file_api_hexr_v1_auth_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -536,7 +719,7 @@ func (x *RemoveOIDCIssuerResponse) String() string {
 func (*RemoveOIDCIssuerResponse) ProtoMessage() {}
 
 func (x *RemoveOIDCIssuerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_auth_proto_msgTypes[9]
+	mi := &file_api_hexr_v1_auth_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -549,7 +732,7 @@ func (x *RemoveOIDCIssuerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveOIDCIssuerResponse.ProtoReflect.Descriptor instead.
 func (*RemoveOIDCIssuerResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_auth_proto_rawDescGZIP(), []int{9}
+	return file_api_hexr_v1_auth_proto_rawDescGZIP(), []int{12}
 }
 
 type SetOIDCKeysRequest struct {
@@ -565,7 +748,7 @@ type SetOIDCKeysRequest struct {
 
 func (x *SetOIDCKeysRequest) Reset() {
 	*x = SetOIDCKeysRequest{}
-	mi := &file_api_hexr_v1_auth_proto_msgTypes[10]
+	mi := &file_api_hexr_v1_auth_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -577,7 +760,7 @@ func (x *SetOIDCKeysRequest) String() string {
 func (*SetOIDCKeysRequest) ProtoMessage() {}
 
 func (x *SetOIDCKeysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_auth_proto_msgTypes[10]
+	mi := &file_api_hexr_v1_auth_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -590,7 +773,7 @@ func (x *SetOIDCKeysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetOIDCKeysRequest.ProtoReflect.Descriptor instead.
 func (*SetOIDCKeysRequest) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_auth_proto_rawDescGZIP(), []int{10}
+	return file_api_hexr_v1_auth_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *SetOIDCKeysRequest) GetName() string {
@@ -630,7 +813,7 @@ type SetOIDCKeysResponse struct {
 
 func (x *SetOIDCKeysResponse) Reset() {
 	*x = SetOIDCKeysResponse{}
-	mi := &file_api_hexr_v1_auth_proto_msgTypes[11]
+	mi := &file_api_hexr_v1_auth_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -642,7 +825,7 @@ func (x *SetOIDCKeysResponse) String() string {
 func (*SetOIDCKeysResponse) ProtoMessage() {}
 
 func (x *SetOIDCKeysResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_hexr_v1_auth_proto_msgTypes[11]
+	mi := &file_api_hexr_v1_auth_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -655,7 +838,7 @@ func (x *SetOIDCKeysResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetOIDCKeysResponse.ProtoReflect.Descriptor instead.
 func (*SetOIDCKeysResponse) Descriptor() ([]byte, []int) {
-	return file_api_hexr_v1_auth_proto_rawDescGZIP(), []int{11}
+	return file_api_hexr_v1_auth_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *SetOIDCKeysResponse) GetChanged() bool {
@@ -669,24 +852,35 @@ var File_api_hexr_v1_auth_proto protoreflect.FileDescriptor
 
 const file_api_hexr_v1_auth_proto_rawDesc = "" +
 	"\n" +
-	"\x16api/hexr/v1/auth.proto\x12\ahexr.v1\x1a\x1bbuf/validate/validate.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"O\n" +
+	"\x16api/hexr/v1/auth.proto\x12\ahexr.v1\x1a\x1bbuf/validate/validate.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"n\n" +
 	"\fLoginRequest\x12!\n" +
 	"\x05token\x18\x01 \x01(\tB\v\xbaH\br\x06 \x01(\x80\x80\x01R\x05token\x12\x1c\n" +
 	"\x03csr\x18\x02 \x01(\fB\n" +
-	"\xbaH\az\x05\x10\x01\x18\x80 R\x03csr\"\x9f\x01\n" +
+	"\xbaH\az\x05\x10\x01\x18\x80 R\x03csr\x12\x1d\n" +
+	"\x05class\x18\x03 \x01(\tB\a\xbaH\x04r\x02(PR\x05class\"\xb9\x01\n" +
 	"\rLoginResponse\x12 \n" +
 	"\vcertificate\x18\x01 \x01(\fR\vcertificate\x12\x1b\n" +
 	"\tspiffe_id\x18\x02 \x01(\tR\bspiffeId\x129\n" +
 	"\n" +
 	"expires_at\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt\x12\x14\n" +
-	"\x05nodes\x18\x04 \x03(\tR\x05nodes\"<\n" +
+	"\x05nodes\x18\x04 \x03(\tR\x05nodes\x12\x18\n" +
+	"\aclasses\x18\x05 \x03(\tR\aclasses\"\x9b\x01\n" +
+	"\x0eSignInProvider\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
+	"\x03url\x18\x02 \x01(\tR\x03url\x12\x1b\n" +
+	"\tclient_id\x18\x03 \x01(\tR\bclientId\x12#\n" +
+	"\rclient_secret\x18\x04 \x01(\tR\fclientSecret\x12!\n" +
+	"\fredirect_url\x18\x05 \x01(\tR\vredirectUrl\"\x1c\n" +
+	"\x1aListSignInProvidersRequest\"T\n" +
+	"\x1bListSignInProvidersResponse\x125\n" +
+	"\tproviders\x18\x01 \x03(\v2\x17.hexr.v1.SignInProviderR\tproviders\"<\n" +
 	"\x12BrokerTokenRequest\x12&\n" +
 	"\baudience\x18\x01 \x01(\tB\n" +
 	"\xbaH\ar\x05 \x01(\x80\x04R\baudience\"f\n" +
 	"\x13BrokerTokenResponse\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x129\n" +
 	"\n" +
-	"expires_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt\"\xbc\x01\n" +
+	"expires_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt\"\xe1\x01\n" +
 	"\n" +
 	"OIDCIssuer\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
@@ -695,7 +889,8 @@ const file_api_hexr_v1_auth_proto_rawDesc = "" +
 	"\bowner_id\x18\x04 \x01(\tR\aownerId\x12\x1f\n" +
 	"\vstatic_keys\x18\x05 \x01(\bR\n" +
 	"staticKeys\x12.\n" +
-	"\bkey_sets\x18\x06 \x03(\v2\x13.hexr.v1.OIDCKeySetR\akeySets\"\x7f\n" +
+	"\bkey_sets\x18\x06 \x03(\v2\x13.hexr.v1.OIDCKeySetR\akeySets\x12#\n" +
+	"\remail_domains\x18\a \x03(\tR\femailDomains\"\x7f\n" +
 	"\n" +
 	"OIDCKeySet\x12\x10\n" +
 	"\x03url\x18\x01 \x01(\tR\x03url\x12 \n" +
@@ -717,9 +912,10 @@ const file_api_hexr_v1_auth_proto_rawDesc = "" +
 	"\n" +
 	"request_id\x18\x04 \x01(\fR\trequestId\"/\n" +
 	"\x13SetOIDCKeysResponse\x12\x18\n" +
-	"\achanged\x18\x01 \x01(\bR\achanged2\x81\x03\n" +
+	"\achanged\x18\x01 \x01(\bR\achanged2\xe3\x03\n" +
 	"\x04Auth\x126\n" +
-	"\x05Login\x12\x15.hexr.v1.LoginRequest\x1a\x16.hexr.v1.LoginResponse\x12H\n" +
+	"\x05Login\x12\x15.hexr.v1.LoginRequest\x1a\x16.hexr.v1.LoginResponse\x12`\n" +
+	"\x13ListSignInProviders\x12#.hexr.v1.ListSignInProvidersRequest\x1a$.hexr.v1.ListSignInProvidersResponse\x12H\n" +
 	"\vBrokerToken\x12\x1b.hexr.v1.BrokerTokenRequest\x1a\x1c.hexr.v1.BrokerTokenResponse\x12T\n" +
 	"\x0fListOIDCIssuers\x12\x1f.hexr.v1.ListOIDCIssuersRequest\x1a .hexr.v1.ListOIDCIssuersResponse\x12W\n" +
 	"\x10RemoveOIDCIssuer\x12 .hexr.v1.RemoveOIDCIssuerRequest\x1a!.hexr.v1.RemoveOIDCIssuerResponse\x12H\n" +
@@ -737,43 +933,49 @@ func file_api_hexr_v1_auth_proto_rawDescGZIP() []byte {
 	return file_api_hexr_v1_auth_proto_rawDescData
 }
 
-var file_api_hexr_v1_auth_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
+var file_api_hexr_v1_auth_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
 var file_api_hexr_v1_auth_proto_goTypes = []any{
-	(*LoginRequest)(nil),             // 0: hexr.v1.LoginRequest
-	(*LoginResponse)(nil),            // 1: hexr.v1.LoginResponse
-	(*BrokerTokenRequest)(nil),       // 2: hexr.v1.BrokerTokenRequest
-	(*BrokerTokenResponse)(nil),      // 3: hexr.v1.BrokerTokenResponse
-	(*OIDCIssuer)(nil),               // 4: hexr.v1.OIDCIssuer
-	(*OIDCKeySet)(nil),               // 5: hexr.v1.OIDCKeySet
-	(*ListOIDCIssuersRequest)(nil),   // 6: hexr.v1.ListOIDCIssuersRequest
-	(*ListOIDCIssuersResponse)(nil),  // 7: hexr.v1.ListOIDCIssuersResponse
-	(*RemoveOIDCIssuerRequest)(nil),  // 8: hexr.v1.RemoveOIDCIssuerRequest
-	(*RemoveOIDCIssuerResponse)(nil), // 9: hexr.v1.RemoveOIDCIssuerResponse
-	(*SetOIDCKeysRequest)(nil),       // 10: hexr.v1.SetOIDCKeysRequest
-	(*SetOIDCKeysResponse)(nil),      // 11: hexr.v1.SetOIDCKeysResponse
-	(*timestamppb.Timestamp)(nil),    // 12: google.protobuf.Timestamp
+	(*LoginRequest)(nil),                // 0: hexr.v1.LoginRequest
+	(*LoginResponse)(nil),               // 1: hexr.v1.LoginResponse
+	(*SignInProvider)(nil),              // 2: hexr.v1.SignInProvider
+	(*ListSignInProvidersRequest)(nil),  // 3: hexr.v1.ListSignInProvidersRequest
+	(*ListSignInProvidersResponse)(nil), // 4: hexr.v1.ListSignInProvidersResponse
+	(*BrokerTokenRequest)(nil),          // 5: hexr.v1.BrokerTokenRequest
+	(*BrokerTokenResponse)(nil),         // 6: hexr.v1.BrokerTokenResponse
+	(*OIDCIssuer)(nil),                  // 7: hexr.v1.OIDCIssuer
+	(*OIDCKeySet)(nil),                  // 8: hexr.v1.OIDCKeySet
+	(*ListOIDCIssuersRequest)(nil),      // 9: hexr.v1.ListOIDCIssuersRequest
+	(*ListOIDCIssuersResponse)(nil),     // 10: hexr.v1.ListOIDCIssuersResponse
+	(*RemoveOIDCIssuerRequest)(nil),     // 11: hexr.v1.RemoveOIDCIssuerRequest
+	(*RemoveOIDCIssuerResponse)(nil),    // 12: hexr.v1.RemoveOIDCIssuerResponse
+	(*SetOIDCKeysRequest)(nil),          // 13: hexr.v1.SetOIDCKeysRequest
+	(*SetOIDCKeysResponse)(nil),         // 14: hexr.v1.SetOIDCKeysResponse
+	(*timestamppb.Timestamp)(nil),       // 15: google.protobuf.Timestamp
 }
 var file_api_hexr_v1_auth_proto_depIdxs = []int32{
-	12, // 0: hexr.v1.LoginResponse.expires_at:type_name -> google.protobuf.Timestamp
-	12, // 1: hexr.v1.BrokerTokenResponse.expires_at:type_name -> google.protobuf.Timestamp
-	5,  // 2: hexr.v1.OIDCIssuer.key_sets:type_name -> hexr.v1.OIDCKeySet
-	12, // 3: hexr.v1.OIDCKeySet.confirmed_at:type_name -> google.protobuf.Timestamp
-	4,  // 4: hexr.v1.ListOIDCIssuersResponse.issuers:type_name -> hexr.v1.OIDCIssuer
-	0,  // 5: hexr.v1.Auth.Login:input_type -> hexr.v1.LoginRequest
-	2,  // 6: hexr.v1.Auth.BrokerToken:input_type -> hexr.v1.BrokerTokenRequest
-	6,  // 7: hexr.v1.Auth.ListOIDCIssuers:input_type -> hexr.v1.ListOIDCIssuersRequest
-	8,  // 8: hexr.v1.Auth.RemoveOIDCIssuer:input_type -> hexr.v1.RemoveOIDCIssuerRequest
-	10, // 9: hexr.v1.Auth.SetOIDCKeys:input_type -> hexr.v1.SetOIDCKeysRequest
-	1,  // 10: hexr.v1.Auth.Login:output_type -> hexr.v1.LoginResponse
-	3,  // 11: hexr.v1.Auth.BrokerToken:output_type -> hexr.v1.BrokerTokenResponse
-	7,  // 12: hexr.v1.Auth.ListOIDCIssuers:output_type -> hexr.v1.ListOIDCIssuersResponse
-	9,  // 13: hexr.v1.Auth.RemoveOIDCIssuer:output_type -> hexr.v1.RemoveOIDCIssuerResponse
-	11, // 14: hexr.v1.Auth.SetOIDCKeys:output_type -> hexr.v1.SetOIDCKeysResponse
-	10, // [10:15] is the sub-list for method output_type
-	5,  // [5:10] is the sub-list for method input_type
-	5,  // [5:5] is the sub-list for extension type_name
-	5,  // [5:5] is the sub-list for extension extendee
-	0,  // [0:5] is the sub-list for field type_name
+	15, // 0: hexr.v1.LoginResponse.expires_at:type_name -> google.protobuf.Timestamp
+	2,  // 1: hexr.v1.ListSignInProvidersResponse.providers:type_name -> hexr.v1.SignInProvider
+	15, // 2: hexr.v1.BrokerTokenResponse.expires_at:type_name -> google.protobuf.Timestamp
+	8,  // 3: hexr.v1.OIDCIssuer.key_sets:type_name -> hexr.v1.OIDCKeySet
+	15, // 4: hexr.v1.OIDCKeySet.confirmed_at:type_name -> google.protobuf.Timestamp
+	7,  // 5: hexr.v1.ListOIDCIssuersResponse.issuers:type_name -> hexr.v1.OIDCIssuer
+	0,  // 6: hexr.v1.Auth.Login:input_type -> hexr.v1.LoginRequest
+	3,  // 7: hexr.v1.Auth.ListSignInProviders:input_type -> hexr.v1.ListSignInProvidersRequest
+	5,  // 8: hexr.v1.Auth.BrokerToken:input_type -> hexr.v1.BrokerTokenRequest
+	9,  // 9: hexr.v1.Auth.ListOIDCIssuers:input_type -> hexr.v1.ListOIDCIssuersRequest
+	11, // 10: hexr.v1.Auth.RemoveOIDCIssuer:input_type -> hexr.v1.RemoveOIDCIssuerRequest
+	13, // 11: hexr.v1.Auth.SetOIDCKeys:input_type -> hexr.v1.SetOIDCKeysRequest
+	1,  // 12: hexr.v1.Auth.Login:output_type -> hexr.v1.LoginResponse
+	4,  // 13: hexr.v1.Auth.ListSignInProviders:output_type -> hexr.v1.ListSignInProvidersResponse
+	6,  // 14: hexr.v1.Auth.BrokerToken:output_type -> hexr.v1.BrokerTokenResponse
+	10, // 15: hexr.v1.Auth.ListOIDCIssuers:output_type -> hexr.v1.ListOIDCIssuersResponse
+	12, // 16: hexr.v1.Auth.RemoveOIDCIssuer:output_type -> hexr.v1.RemoveOIDCIssuerResponse
+	14, // 17: hexr.v1.Auth.SetOIDCKeys:output_type -> hexr.v1.SetOIDCKeysResponse
+	12, // [12:18] is the sub-list for method output_type
+	6,  // [6:12] is the sub-list for method input_type
+	6,  // [6:6] is the sub-list for extension type_name
+	6,  // [6:6] is the sub-list for extension extendee
+	0,  // [0:6] is the sub-list for field type_name
 }
 
 func init() { file_api_hexr_v1_auth_proto_init() }
@@ -787,7 +989,7 @@ func file_api_hexr_v1_auth_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_api_hexr_v1_auth_proto_rawDesc), len(file_api_hexr_v1_auth_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   12,
+			NumMessages:   15,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

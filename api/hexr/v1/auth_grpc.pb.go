@@ -19,11 +19,12 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	Auth_Login_FullMethodName            = "/hexr.v1.Auth/Login"
-	Auth_BrokerToken_FullMethodName      = "/hexr.v1.Auth/BrokerToken"
-	Auth_ListOIDCIssuers_FullMethodName  = "/hexr.v1.Auth/ListOIDCIssuers"
-	Auth_RemoveOIDCIssuer_FullMethodName = "/hexr.v1.Auth/RemoveOIDCIssuer"
-	Auth_SetOIDCKeys_FullMethodName      = "/hexr.v1.Auth/SetOIDCKeys"
+	Auth_Login_FullMethodName               = "/hexr.v1.Auth/Login"
+	Auth_ListSignInProviders_FullMethodName = "/hexr.v1.Auth/ListSignInProviders"
+	Auth_BrokerToken_FullMethodName         = "/hexr.v1.Auth/BrokerToken"
+	Auth_ListOIDCIssuers_FullMethodName     = "/hexr.v1.Auth/ListOIDCIssuers"
+	Auth_RemoveOIDCIssuer_FullMethodName    = "/hexr.v1.Auth/RemoveOIDCIssuer"
+	Auth_SetOIDCKeys_FullMethodName         = "/hexr.v1.Auth/SetOIDCKeys"
 )
 
 // AuthClient is the client API for Auth service.
@@ -36,6 +37,8 @@ type AuthClient interface {
 	// Login exchanges an OIDC ID token for an X.509-SVID that lasts 30 minutes. It needs no client certificate.
 	// A connection without one carries one login at a time, and the node closes it after refusing a token.
 	Login(ctx context.Context, in *LoginRequest, opts ...grpc.CallOption) (*LoginResponse, error)
+	// ListSignInProviders says where people get an ID token. It needs no client certificate, is answered locally and has no audit row.
+	ListSignInProviders(ctx context.Context, in *ListSignInProvidersRequest, opts ...grpc.CallOption) (*ListSignInProvidersResponse, error)
 	// BrokerToken gives an agent with an X.509-SVID a JWT-SVID for a broker of its tenant.
 	BrokerToken(ctx context.Context, in *BrokerTokenRequest, opts ...grpc.CallOption) (*BrokerTokenResponse, error)
 	// ListOIDCIssuers is for operators, auditors and keysync. It is answered locally and has no audit row.
@@ -58,6 +61,16 @@ func (c *authClient) Login(ctx context.Context, in *LoginRequest, opts ...grpc.C
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(LoginResponse)
 	err := c.cc.Invoke(ctx, Auth_Login_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *authClient) ListSignInProviders(ctx context.Context, in *ListSignInProvidersRequest, opts ...grpc.CallOption) (*ListSignInProvidersResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListSignInProvidersResponse)
+	err := c.cc.Invoke(ctx, Auth_ListSignInProviders_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -114,6 +127,8 @@ type AuthServer interface {
 	// Login exchanges an OIDC ID token for an X.509-SVID that lasts 30 minutes. It needs no client certificate.
 	// A connection without one carries one login at a time, and the node closes it after refusing a token.
 	Login(context.Context, *LoginRequest) (*LoginResponse, error)
+	// ListSignInProviders says where people get an ID token. It needs no client certificate, is answered locally and has no audit row.
+	ListSignInProviders(context.Context, *ListSignInProvidersRequest) (*ListSignInProvidersResponse, error)
 	// BrokerToken gives an agent with an X.509-SVID a JWT-SVID for a broker of its tenant.
 	BrokerToken(context.Context, *BrokerTokenRequest) (*BrokerTokenResponse, error)
 	// ListOIDCIssuers is for operators, auditors and keysync. It is answered locally and has no audit row.
@@ -134,6 +149,9 @@ type UnimplementedAuthServer struct{}
 
 func (UnimplementedAuthServer) Login(context.Context, *LoginRequest) (*LoginResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Login not implemented")
+}
+func (UnimplementedAuthServer) ListSignInProviders(context.Context, *ListSignInProvidersRequest) (*ListSignInProvidersResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListSignInProviders not implemented")
 }
 func (UnimplementedAuthServer) BrokerToken(context.Context, *BrokerTokenRequest) (*BrokerTokenResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method BrokerToken not implemented")
@@ -182,6 +200,24 @@ func _Auth_Login_Handler(srv interface{}, ctx context.Context, dec func(interfac
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(AuthServer).Login(ctx, req.(*LoginRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Auth_ListSignInProviders_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListSignInProvidersRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AuthServer).ListSignInProviders(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Auth_ListSignInProviders_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AuthServer).ListSignInProviders(ctx, req.(*ListSignInProvidersRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -268,6 +304,10 @@ var Auth_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Login",
 			Handler:    _Auth_Login_Handler,
+		},
+		{
+			MethodName: "ListSignInProviders",
+			Handler:    _Auth_ListSignInProviders_Handler,
 		},
 		{
 			MethodName: "BrokerToken",

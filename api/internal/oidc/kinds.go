@@ -1,8 +1,10 @@
 package oidc
 
 import (
-	"fmt"
 	"strings"
+
+	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/internal/oidcid"
 )
 
 // claims is a token's payload.
@@ -20,25 +22,26 @@ func (c claims) text(name string, nested ...string) string {
 
 // kind says how one kind of issuer names its callers.
 type kind struct {
-	owner string                // the claim that must equal the issuer's owner ID
-	path  func(claims) []string // the ID's segments after oidc/NAME; a missing claim gives an empty one
-	needs string                // the claims that path reads, for errors
+	owner string                                   // the claim that must equal the issuer's owner ID
+	path  func(claims, *fsmpb.OIDCIssuer) []string // the ID's segments after oidc/NAME; a missing claim gives an empty one
+	needs string                                   // the claims that path reads, for errors
 }
 
 var kinds = map[string]kind{
-	"kubernetes": {"", kubernetesPath, "kubernetes.io, with a namespace and a service account"},
-	"github":     {"repository_owner_id", githubPath, "repository_id, event_name and ref"},
-	"gitlab":     {"namespace_id", gitlabPath, "project_id, pipeline_source and ref_path"},
-	"generic":    {"", func(c claims) []string { return []string{c.text("sub")} }, "sub"},
+	"kubernetes":  {"", kubernetesPath, "kubernetes.io, with a namespace and a service account"},
+	"github":      {"repository_owner_id", githubPath, "repository_id, event_name and ref"},
+	"gitlab":      {"namespace_id", gitlabPath, "project_id, pipeline_source and ref_path"},
+	"generic":     {"", func(c claims, _ *fsmpb.OIDCIssuer) []string { return []string{c.text("sub")} }, "sub"},
+	oidcid.People: {"", personPath, "sub"},
 }
 
-func kubernetesPath(c claims) []string {
+func kubernetesPath(c claims, _ *fsmpb.OIDCIssuer) []string {
 	return []string{"ns", c.text("kubernetes.io", "namespace"), "sa", c.text("kubernetes.io", "serviceaccount", "name")}
 }
 
 // githubPath ignores sub, whose format repositories can change, and names, which others can take over. A pull request comes
 // first, because its job can name an environment, and pull_request_target has the base branch as its ref.
-func githubPath(c claims) []string {
+func githubPath(c claims, _ *fsmpb.OIDCIssuer) []string {
 	repository, event := c.text("repository_id"), c.text("event_name")
 	switch {
 	case event == "":
@@ -53,7 +56,7 @@ func githubPath(c claims) []string {
 
 // gitlabPath uses ref_path, because ref is the same for a branch and a tag. A child pipeline does not say that it belongs to a
 // merge request, but one from a fork runs in another project than its source.
-func gitlabPath(c claims) []string {
+func gitlabPath(c claims, _ *fsmpb.OIDCIssuer) []string {
 	project, runsIn, source, ref := c.text("project_id"), c.text("job_project_id"), c.text("pipeline_source"), c.text("ref_path")
 	switch {
 	case source == "":
@@ -65,18 +68,4 @@ func gitlabPath(c claims) []string {
 		return []string{project, "protected", ref}
 	}
 	return []string{project, "unprotected", ref}
-}
-
-// escape makes a segment of a SPIFFE ID. It escapes the underscore too, so different names never collide.
-func escape(name string) string {
-	var b strings.Builder
-	for _, c := range []byte(name) {
-		switch {
-		case 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z', '0' <= c && c <= '9', c == '-', c == '.' && name != "." && name != "..":
-			b.WriteByte(c)
-		default:
-			fmt.Fprintf(&b, "_%02x", c)
-		}
-	}
-	return b.String()
 }

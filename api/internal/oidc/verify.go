@@ -14,6 +14,7 @@ import (
 
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/internal/oidcid"
 	"github.com/hexrdev/hexrd/internal/refusal"
 )
 
@@ -28,7 +29,7 @@ func refuse(format string, args ...any) error {
 
 // Token is a verified ID token.
 type Token struct {
-	ID      string       // the derived SPIFFE ID
+	ID      string       // the derived SPIFFE ID; a person's lacks the class, which As adds
 	Expires time.Time    // at most a day from now, so that it fits into nanoseconds
 	Login   *fsmpb.Login // what the log checks again; it lacks the login key
 }
@@ -62,11 +63,11 @@ func Verify(st *fsm.State, raw string, now time.Time) (Token, error) {
 		return Token{}, refuse("its signature is invalid")
 	}
 	id, kind := "spiffe://"+st.TrustDomain+"/oidc/"+issuer.GetName(), kinds[issuer.GetKind()]
-	for _, segment := range kind.path(all) {
+	for _, segment := range kind.path(all, issuer) {
 		if segment == "" {
 			return Token{}, refuse("a claim is missing: the kind %s needs %s", issuer.GetKind(), kind.needs)
 		}
-		id += "/" + escape(segment)
+		id += "/" + oidcid.Escape(segment)
 	}
 	return Token{
 		ID: id, Expires: time.Unix(min(seconds(standard.Expiry), now.Add(24*time.Hour).Unix()), 0),

@@ -23,6 +23,7 @@ import (
 
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/internal/oidcid"
 	"github.com/hexrdev/hexrd/internal/oidctest"
 	"github.com/hexrdev/hexrd/internal/refusal"
 )
@@ -205,7 +206,7 @@ func FuzzEscape(f *testing.F) {
 		f.Add(name)
 	}
 	f.Fuzz(func(t *testing.T, name string) {
-		segment := escape(name)
+		segment := oidcid.Escape(name)
 		if back, _ := url.PathUnescape(strings.ReplaceAll(segment, "_", "%")); back != name || name != "" && spiffeid.ValidatePathSegment(segment) != nil {
 			t.Errorf("%q became %q", name, segment)
 		}

@@ -1,0 +1,56 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"strings"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/fsm"
+	"github.com/hexrdev/hexrd/internal/oidcid"
+	"github.com/hexrdev/hexrd/internal/refusal"
+)
+
+// ListSignInProviders answers anybody, so it returns only what a browser sign-in needs.
+func (s *authService) ListSignInProviders(context.Context, *hexrv1.ListSignInProvidersRequest) (*hexrv1.ListSignInProvidersResponse, error) {
+	if ready, _ := s.replica.Healthy(); !ready {
+		return nil, refusal.NoLeader
+	}
+	resp := &hexrv1.ListSignInProvidersResponse{}
+	for _, i := range s.replica.state().Signers.GetIssuers() {
+		if app := i.GetSignIn(); app != nil {
+			resp.Providers = append(resp.Providers, &hexrv1.SignInProvider{
+				Name: i.GetName(), Url: i.GetKeySets()[0].GetUrl(), ClientId: i.GetAudience(), ClientSecret: app.GetClientSecret(), RedirectUrl: app.GetRedirectUrl(),
+			})
+		}
+	}
+	return resp, nil
+}
+
+// classesOf returns all classes of the person who has this ID, or nil if it is not a person's.
+func classesOf(id string, st *fsm.State) []string {
+	if p, _, ok := oidcid.ParsePerson(id); ok {
+		return st.ClassesOf(p.ID(""))
+	}
+	return nil
+}
+
+func howToAdmitPerson(id string, st *fsm.State) string {
+	p, class, ok := oidcid.ParsePerson(id)
+	if !ok {
+		return "this issuer is for people; see `hexrd user add --help`"
+	}
+	flag := strings.Replace(cmp.Or(class, "provisioner/TENANT"), "/", " ", 1)
+	if class == "auditor" {
+		flag = "auditor-all"
+	}
+	name := strings.ReplaceAll(hexrv1.Printable(p.String()), "'", `'\''`)
+	advice := "ask an operator to run `hexrd user add '" + name + "' --" + flag + " --provider " + p.Issuer + "`"
+	switch others := classesOf(id, st); {
+	case len(others) > 0:
+		return advice + ", or sign in again to continue as " + strings.Join(others, " and ")
+	case p.Claim == "sub":
+		return "the provider sent no verified email address in a domain of its --email-domain, so " + advice
+	}
+	return advice
+}
