@@ -76,7 +76,7 @@ cluster's current state.`,
 	group("Access control and audit:", newAuditCommand(), needs(caller.Console, newUICommand()), newIdentityCommand(), newOIDCCommand(), newBlockCommand(), newUnblockCommand())
 	group("The cluster:", needs(caller.Operator, newStatusCommand()), newMembersCommand(), newTokenCommand(), newCertCommand(), newSettingsCommand(),
 		newKeysCommand(), newIssuerCommand(), newBackupCommand(), newUpgradeCommand(), newBenchCommand())
-	group("The node on this machine:", newDevCommand(), newStartCommand(), newInitCommand(), newJoinCommand(), newLeaveCommand(), newUnsealCommand(),
+	group("The node on this machine:", newDevCommand(), newInstallCommand(), newStartCommand(), newInitCommand(), newJoinCommand(), newLeaveCommand(), newUnsealCommand(),
 		newRecoveryCommand(), newRecoverCommand(), newRestoreCommand(), newConvertCommand())
 	root.AddCommand(newVersionCommand())
 	addDeprecated(root)

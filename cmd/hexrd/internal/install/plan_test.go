@@ -1,0 +1,93 @@
+//go:build linux
+
+package install
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/spiffe/go-spiffe/v2/spiffeid"
+
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/certdir"
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// machine returns a CA's directory, and the root of a machine that has the program and node1.
+func machine(t *testing.T) (ca, root string) {
+	t.Helper()
+	ca, root = t.TempDir(), t.TempDir()
+	td := spiffeid.RequireTrustDomainFromString("prod.example")
+	requests, err := certdir.FirstNodes(td, []string{"node1", "node2"}, nil, time.Hour)
+	must(t, err)
+	for id, ttl := range map[string]time.Duration{"/hexr/keysync/sync": time.Hour, "/hexr/keysync/keyless": time.Hour, "/hexr/keysync/old": -time.Minute, "acme/bot": time.Hour} {
+		r, err := certdir.NewRequest(td, id, ttl)
+		must(t, err)
+		requests = append(requests, r)
+	}
+	_, err = certdir.Create(ca, filepath.Join(ca, certdir.CAKeyFile), td, requests)
+	must(t, err)
+	must(t, os.Remove(ca+"/keyless/key.pem"))
+	must(t, os.CopyFS(root+nodeDir, os.DirFS(ca+"/node1")))
+	must(t, os.MkdirAll(root+program, 0o700))
+	return ca, root
+}
+
+func TestRefusals(t *testing.T) {
+	t.Parallel()
+	ca, root := machine(t)
+	sync := []string{"oidc", "sync"}
+	for want, c := range map[string]Config{
+		"one node or service": {Dir: "."},
+		"belongs to":          {Dir: "node2"},
+		"no command":          {Dir: "node1", Command: sync},
+		"hexrd run":           {Dir: "acme-bot"},
+		"command after --":    {Dir: "sync"},
+		"with its flags":      {Dir: "sync", Name: "x", Command: []string{"status"}},
+		"--name takes":        {Dir: "sync", Name: "../x", Command: sync},
+		"HOST:PORT":           {Dir: "sync", Addrs: []string{"node1"}, Command: sync},
+		"--new-key":           {Dir: "keyless", Command: sync},
+		"expired":             {Dir: "old", Command: sync},
+	} {
+		c.Dir, c.root = filepath.Join(ca, c.Dir), root
+		if _, err := Plan(c); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("want %q, got %v", want, err)
+		}
+	}
+}
+
+func TestRenewalKeepsWhatANodeHas(t *testing.T) {
+	t.Parallel()
+	ca, root := machine(t)
+	must(t, os.Remove(ca+"/node1/key.pem"))
+	for _, name := range []string{"wrapper.key", configFile, tokenFile} {
+		must(t, os.WriteFile(ca+"/node1/"+name, []byte("other"), 0o600))
+	}
+	steps, err := Plan(Config{Dir: ca + "/node1", root: root})
+	must(t, err)
+	var changes []string
+	for _, step := range steps {
+		if strings.HasPrefix(step.What, "write "+nodeDir) || strings.Contains(step.What, "restart") {
+			changes = append(changes, step.What)
+		}
+	}
+	if len(changes) != 1 || changes[0] != "write /etc/hexrd/join-token" {
+		t.Error(changes)
+	}
+}
+
+func TestArgumentsStayText(t *testing.T) {
+	t.Parallel()
+	got := commandLine([]string{"a b", `%i$HOME"\`, ";", "\nUser=root"})
+	if want := `:/usr/local/bin/hexrd "a b" "%%i$HOME\"\\" ";" "\nUser=root"`; got != want {
+		t.Error(got)
+	}
+}

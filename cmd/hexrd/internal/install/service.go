@@ -1,0 +1,122 @@
+package install
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net"
+	"path"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/hexrdev/hexrd/internal/textfile"
+)
+
+// identityDropIn replaces the unit's Workload API with files. The service of an installation by hand keeps its NAME.env.
+const identityDropIn = `WorkingDirectory=/etc/hexrd-%i
+UnsetEnvironment=SPIFFE_ENDPOINT_SOCKET
+Environment=HEXR_CERT_FILE=/etc/hexrd-%i/cert.pem HEXR_KEY_FILE=/etc/hexrd-%i/key.pem HEXR_CA_FILE=/etc/hexrd-%i/ca.pem
+EnvironmentFile=
+EnvironmentFile=-/etc/hexrd/%i.env
+EnvironmentFile=-/etc/hexrd-%i/env`
+
+// services are the commands that run as a service, with the default name of each.
+var services = map[string]string{
+	"backup run": "backup", "broker": "broker", "oidc sync": "keysync", "audit archive": "archive", "audit ship": "ship", "audit witness": "witness",
+}
+
+// service keeps the command and the addresses in drop-ins of their own, so that a renewal needs neither.
+func (p *plan) service() error {
+	name, err := p.serviceName()
+	if err != nil {
+		return err
+	}
+	unit := "hexrd@" + name + ".service"
+	dropIn := func(subject string) string { return path.Join(unitDir, unit+".d", "10-"+subject+".conf") }
+	set := func(subject, lines string) {
+		p.put(file{dropIn(subject), []byte("# Written by hexrd install.\n[Service]\n" + lines + "\n"), "root", 0o644})
+	}
+	if err := p.base("hexrd-"+name, "hexrd@.service"); err != nil {
+		return err
+	}
+	set("identity", identityDropIn)
+	if len(p.Command) > 0 {
+		set("command", "ExecStart=\nExecStart="+commandLine(p.Command))
+	} else if !p.exists(dropIn("command")) {
+		return errNoCommand
+	}
+	if len(p.Addrs) > 0 || !p.exists(dropIn("addr")) {
+		addrs, err := p.addresses()
+		if err != nil {
+			return err
+		}
+		set("addr", "Environment="+quote("HEXR_ADDR="+strings.Join(addrs, ",")))
+	}
+	p.launch("restart", unit)
+	return nil
+}
+
+var errNoCommand = errors.New("give the service's command after --: backup run, broker, oidc sync, audit archive, audit ship or audit witness, each with its flags")
+
+func (p *plan) serviceName() (string, error) {
+	var byCommand string
+	for prefix, name := range services {
+		if strings.HasPrefix(strings.Join(p.Command, " ")+" ", prefix+" ") {
+			byCommand = name
+		}
+	}
+	name := cmp.Or(p.Name, byCommand)
+	switch installed := p.servicesWithIdentity(); {
+	case byCommand == "" && len(p.Command) > 0, name == "" && len(installed) == 0:
+		return "", errNoCommand
+	case name == "" && len(installed) > 1:
+		return "", fmt.Errorf("the services %s share this identity: install it for each, with --name", strings.Join(installed, " and "))
+	case name == "":
+		return installed[0], nil
+	case !regexp.MustCompile(`^[a-z][a-z0-9-]{0,24}$`).MatchString(name): // a user's name has at most 31
+		return "", errors.New("--name takes up to 25 characters of a-z, 0-9 and -, and starts with a letter")
+	}
+	return name, nil
+}
+
+func (p *plan) servicesWithIdentity() (names []string) {
+	prefix := p.at("/etc/hexrd-")
+	dirs, _ := filepath.Glob(prefix + "*") // fails only for a malformed pattern
+	for _, dir := range dirs {
+		if installed, err := callerIn(dir); err == nil && installed.ID == p.src.caller.ID {
+			names = append(names, strings.TrimPrefix(dir, prefix))
+		}
+	}
+	return names
+}
+
+func (p *plan) addresses() ([]string, error) {
+	addrs := p.Addrs
+	if len(addrs) == 0 {
+		config, _ := textfile.ReadRegular(p.at(path.Join(nodeDir, configFile)))
+		addrs = parseNodeConfig(config).Join
+	}
+	if len(addrs) == 0 {
+		return nil, errors.New("set --addr to the nodes, as in --addr node1:7443,node2:7443,node3:7443")
+	}
+	for _, addr := range addrs {
+		if _, _, err := net.SplitHostPort(addr); err != nil {
+			return nil, fmt.Errorf("the address %q is not HOST:PORT", addr)
+		}
+	}
+	return addrs, nil
+}
+
+// commandLine returns a value for ExecStart. The colon turns off the expansion of variables.
+func commandLine(args []string) string {
+	line := []string{":" + program}
+	for _, arg := range args {
+		line = append(line, quote(arg))
+	}
+	return strings.Join(line, " ")
+}
+
+// quote makes text one word of a unit file, whose escapes are also Go's. A % would start a specifier.
+func quote(text string) string { return strings.ReplaceAll(strconv.Quote(text), "%", "%%") }

@@ -1,0 +1,92 @@
+package install
+
+import (
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/spiffe/go-spiffe/v2/bundle/x509bundle"
+	"github.com/spiffe/go-spiffe/v2/svid/x509svid"
+
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/certdir"
+	"github.com/hexrdev/hexrd/fsm"
+	"github.com/hexrdev/hexrd/internal/textfile"
+)
+
+// source is the directory to install.
+type source struct {
+	dir    string
+	caller fsm.Caller
+	files  map[string][]byte
+}
+
+func readSource(dir string) (s source, err error) {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return s, err
+	}
+	s = source{dir: dir, files: map[string][]byte{}}
+	if s.caller, err = callerIn(dir); err != nil {
+		return s, fmt.Errorf("%w: name the directory of one node or service, as `hexrd cert` wrote it", err)
+	}
+	for _, entry := range entries {
+		if entry.Name() == certdir.CAKeyFile {
+			return s, fmt.Errorf("%s contains %s, which does not belong on this machine: remove it", dir, certdir.CAKeyFile)
+		}
+		if entry.IsDir() {
+			continue
+		}
+		if s.files[entry.Name()], err = textfile.ReadRegular(filepath.Join(dir, entry.Name())); err != nil {
+			return s, err
+		}
+	}
+	return s, nil
+}
+
+// callerIn returns whose certificate a directory has.
+func callerIn(dir string) (fsm.Caller, error) {
+	name := filepath.Join(dir, certdir.CertFile)
+	data, err := textfile.ReadRegular(name)
+	if err != nil {
+		return fsm.Caller{}, err
+	}
+	if block, _ := pem.Decode(data); block != nil {
+		if leaf, err := x509.ParseCertificate(block.Bytes); err == nil && len(leaf.URIs) == 1 {
+			return fsm.ParseCaller(leaf.URIs[0].String(), leaf.URIs[0].Host)
+		}
+	}
+	return fsm.Caller{}, fmt.Errorf("%s is not an X.509-SVID", name)
+}
+
+// checkAgainst fails unless the identity works once its files have replaced those in a directory. A renewal may come without a key.
+func (s source) checkAgainst(installed string) error {
+	switch old, err := callerIn(installed); {
+	case errors.Is(err, fs.ErrPermission):
+		return fmt.Errorf("%w: run this as root", err)
+	case err == nil && old.ID != s.caller.ID:
+		return fmt.Errorf("%s belongs to %s, not to %s: if you mean to replace it, delete its %s first", installed, old.ID, s.caller.ID, certdir.CertFile)
+	}
+	content := func(name string) []byte {
+		data, given := s.files[name]
+		if !given {
+			data, _ = textfile.ReadRegular(filepath.Join(installed, name))
+		}
+		return data
+	}
+	svid, err := x509svid.Parse(content(certdir.CertFile), content(certdir.KeyFile))
+	if err != nil { // its text may quote the key
+		return fmt.Errorf("the key of the certificate in %s is missing or does not match: `hexrd cert renew --new-key NAME` writes a new pair", s.dir)
+	}
+	bundle, err := x509bundle.Parse(svid.ID.TrustDomain(), content(certdir.BundleFile))
+	if err == nil {
+		_, _, err = x509svid.Verify(svid.Certificates, bundle)
+	}
+	if err != nil {
+		return fmt.Errorf("%s does not verify the certificate in %s: %w", certdir.BundleFile, s.dir, err)
+	}
+	return nil
+}
