@@ -75,10 +75,10 @@ func (t *grpcTransport) beginCall(ctx context.Context, info *tap.Info) (_ contex
 		p, pause, refused = t.calls.beginLogin(peer)
 	default:
 		why := t.calls.replica.noIdentity(peer)
-		if errors.Is(why, errLoginEnded) || errors.Is(why, errLoginTooNew) {
-			limit = 2 // the retry needs a new handshake
+		if peer.Rejected != nil && !errors.Is(why, errIssuerRemoved) {
+			limit = 2 // only a new handshake can present the renewed certificate
 		}
-		if !errors.Is(why, errUnauthenticated) {
+		if peer.Rejected != nil {
 			closeAfter(closeDelay, peer)
 		}
 		refused = t.calls.replica.refuseIdentity(why)

@@ -140,7 +140,7 @@ func (b *Broker) decide(r *http.Request, req *hexrv1.UseRequest) (client.Used, *
 		if !countedForAgent(err) || r.Context().Err() != nil {
 			pause(r)
 		}
-		return client.Used{}, nil, err
+		return client.Used{}, nil, blameBroker(err)
 	}
 	agent, err := parseToken(req.GetAgentToken())
 	if err != nil { // no node accepts such a token

@@ -66,6 +66,15 @@ func setErrorHeaders(w http.ResponseWriter, err error) (e *client.Error, status 
 	return e, status
 }
 
+// blameBroker rewrites a node's refusal of the broker's own certificate. The agent would take a 401 as its own fault.
+func blameBroker(err error) error {
+	if e, ok := errors.AsType[*client.Error](err); ok && e.Reason == "NO_IDENTITY" {
+		return &client.Error{Code: codes.Unavailable, Reason: e.Reason,
+			Message: "the cluster refuses the broker's own certificate, which may have expired: renew it on the broker's machine"}
+	}
+	return err
+}
+
 // nameRequest adds the refused method and URL, without its query, to an UNBOUND error. Only the program that sent them sees it.
 func nameRequest(err error, method string, to destination) error {
 	var e *client.Error

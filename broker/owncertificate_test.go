@@ -1,0 +1,45 @@
+package broker
+
+import (
+	"errors"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/testcluster"
+)
+
+func TestBrokerRecoversWhenItsExpiredCertificateIsRenewed(t *testing.T) {
+	t.Parallel()
+	s, dir := newStage(t), t.TempDir()
+	id := s.Files(dir, brokerPath, time.Second)
+	vault, err := client.Dial(t.Context(), client.Config{Addrs: s.Addresses(), CertFile: id.CertFile, KeyFile: id.KeyFile, BundleFile: id.BundleFile})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = vault.Close() }()
+	b := New(Config{Vault: vault, ID: "spiffe://hexr.cloud" + brokerPath})
+	token, err := s.token(agentPath, b.cfg.ID)
+	if err != nil {
+		t.Fatal(err)
+	}
+	use := func() error {
+		_, _, err := b.decide(httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/", nil),
+			&hexrv1.UseRequest{AgentToken: token, Path: "api-keys/openai", Host: "api.openai.com", Port: 443, Method: "GET", UrlPath: "/v1/models"})
+		return err
+	}
+	testcluster.Until(t, "the broker to blame its own certificate", func() bool {
+		err := use()
+		return errors.Is(err, client.ErrUnavailable) && strings.Contains(err.Error(), "the broker's own")
+	})
+	s.WriteSVID(dir, brokerPath, time.Hour)
+	for refusals := 0; use() != nil; refusals++ {
+		if refusals == 4 {
+			t.Fatal("the broker keeps the connection with its old certificate")
+		}
+	}
+}
