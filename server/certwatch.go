@@ -20,6 +20,8 @@ const (
 	// minWatchedLife leaves out certificates that software renews, which also expire whenever their workload stops.
 	minWatchedLife = 7 * 24 * time.Hour
 	maxWatched     = 256
+	// keepExpired is how long the warning lasts if nobody renews the certificate or blocks its holder.
+	keepExpired = 90 * 24 * time.Hour
 )
 
 // certWatch remembers when the long-lived certificates of nodes, operators and services expire. It lives in memory. Members
@@ -58,12 +60,12 @@ func isWatched(st *fsm.State, id string) bool {
 	return err == nil && caller.Class != fsm.ClassAgent && !st.Blocks(caller) && (caller.Class != fsm.ClassNode || st.IsMember(caller.Name))
 }
 
-// known returns the certificates that are still valid and watched, and forgets the others.
+// known returns the certificates that are still watched, and forgets the others.
 func (w *certWatch) known(st *fsm.State) map[string]*clusterpb.Validity {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	maps.DeleteFunc(w.latest, func(id string, v *clusterpb.Validity) bool {
-		return v.GetNotAfter() < time.Now().Unix() || st.TrustDomain != "" && !isWatched(st, id)
+		return v.GetNotAfter() < time.Now().Add(-keepExpired).Unix() || st.TrustDomain != "" && !isWatched(st, id)
 	})
 	return maps.Clone(w.latest)
 }

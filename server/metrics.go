@@ -98,6 +98,7 @@ func (m metrics) addState(state func() *fsm.State) {
 	count("audit_rows", "Rows in the audit tree.", func(s *fsm.State) uint64 { return s.Size })
 	count("audit_archived_rows", "Audit rows that an archive has.", func(s *fsm.State) uint64 { return s.ArchivedRows })
 	count("audit_removed_rows", "Audit rows that the nodes removed, since they are archived and old.", func(s *fsm.State) uint64 { return s.RemovedRows })
+	moment("audit_keep_seconds", "The setting audit_keep; 0: nodes keep all rows.", func(s *fsm.State) int64 { return s.Settings.GetAuditKeep() })
 	moment("last_archive_seconds", "When an archive last got audit rows, unix seconds; 0: never.", func(s *fsm.State) int64 { return s.ArchivedAt })
 	m.gauge("last_witnessed_seconds", "When witnesses last signed the audit, unix seconds; 0: never; NaN: there are to be none.", func() float64 {
 		s := state()

@@ -56,6 +56,9 @@ func (s *status) Healthy() (ok bool, why string) {
 const otherEpoch = "a node from another recovery epoch was seen in the last minute: if it exits on its own, give it an empty disk. " +
 	"If it keeps running, a second cluster with the same ID may exist: stop the nodes that agents should not use, and rejoin them"
 
+// archiveSilence matches the alert HexrdArchiveOld.
+const archiveSilence = 2 * time.Hour
+
 // Status is for callers.
 func (s *status) Status() *hexrv1.StatusResponse {
 	st, store := s.node.Status(), s.node.Store()
@@ -70,21 +73,25 @@ func (s *status) Status() *hexrv1.StatusResponse {
 		warnings = append(warnings, "the certificate of "+s.nodeID+" expires at "+end.UTC().Format(time.RFC3339)+
 			": renew it (or its CA, if that is what expires), and check the other nodes' certificates")
 	}
+	if st := store.State(); st.Settings.GetAuditKeep() > 0 && st.Time-st.ArchivedAt > int64(archiveSilence) {
+		warnings = append(warnings, "audit_keep is set, but nothing was archived in the last two hours, so the audit log keeps growing: "+
+			"start `hexrd audit archive`, or read its log")
+	}
 	return &hexrv1.StatusResponse{
 		Warning:   strings.Join(warnings, "; also, "),
 		ClusterId: hex.EncodeToString(id[:]), Node: s.nodeID, Role: st.Role, Leader: st.LeaderID, Term: st.Term,
 		LastIndex: st.LastIndex, Applied: store.State().Index, Time: timestamppb.New(time.Unix(0, store.State().Time)),
 		AuditSize: store.State().Size, Version: s.version, Ready: ready, NotReady: why,
-		DiskFreeBytes: free, DiskTotalBytes: total, Disk: space(s.disk.own.Load()).String(), LastBackup: lastBackup(store.State()), Epoch: store.State().EpochName(),
-		RotationsOverdue: store.State().Overdue, Level: store.State().Level, MaxLevel: fsm.MaxLevel(),
+		DiskFreeBytes: free, DiskTotalBytes: total, Disk: space(s.disk.own.Load()).String(), LastBackup: unlessNever(store.State().LastBackup), Epoch: store.State().EpochName(),
+		LastArchive: unlessNever(store.State().ArchivedAt), RotationsOverdue: store.State().Overdue, Level: store.State().Level, MaxLevel: fsm.MaxLevel(),
 	}
 }
 
-func lastBackup(st *fsm.State) *timestamppb.Timestamp {
-	if st.LastBackup == 0 {
+func unlessNever(unixNano int64) *timestamppb.Timestamp {
+	if unixNano == 0 {
 		return nil
 	}
-	return timestamppb.New(time.Unix(0, st.LastBackup))
+	return timestamppb.New(time.Unix(0, unixNano))
 }
 
 // forNodes answers another node, and tells it its own mark.

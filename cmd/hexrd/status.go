@@ -34,7 +34,11 @@ func newStatusCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		err = o.one(s, "%s", describe(s, m))
+		var issuers []*hexrv1.OIDCIssuer
+		if m != nil && s.GetReady() && health.Of(s, m).HasQuorum() {
+			issuers, _ = c.OIDCIssuers(ctx) // nodes of 0.1.0 have none, and the rest of the status is still worth showing
+		}
+		err = o.one(s, "%s", describe(s, m, issuers...))
 		if err == nil && !o.json && m != nil {
 			err = showMembers(o, m)
 		}
@@ -60,12 +64,12 @@ func margin(m *hexrv1.MembersResponse) string {
 }
 
 // describe formats the status, with warnings first. m is nil if the caller may not list the members.
-func describe(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) string {
+func describe(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse, issuers ...*hexrv1.OIDCIssuer) string {
 	var lines []string
 	say := func(name, format string, args ...any) {
 		lines = append(lines, fmt.Sprintf("%-10s%s", name, fmt.Sprintf(format, args...)))
 	}
-	for _, problem := range problems(s, m) {
+	for _, problem := range append(problems(s, m), issuerProblems(issuers)...) {
 		say("WARNING", "%s", problem)
 	}
 	say("cluster", "%s", s.GetClusterId())
@@ -85,6 +89,9 @@ func describe(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) string {
 	say("audit", "%d rows, as of %s", s.GetAuditSize(), when(s.GetTime()))
 	if health.Of(s, m).HasQuorum() {
 		say("backup", "%s", backupAge(s))
+		if s.GetMaxLevel() >= 2 { // older nodes don't report it
+			say("archive", "%s", archiveAge(s))
+		}
 	} else { // this node may have missed backups, and an operator who trusts the age would recover where a restore loses less
 		say("backup", "not known without a quorum: check the backup location")
 	}
@@ -127,7 +134,7 @@ func problems(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) []string {
 	}
 	for _, c := range m.GetExpiringCertificates() {
 		if !strings.HasSuffix(c.GetSpiffeId(), "/hexr/node/"+s.GetNode()) { // the node's own warning covers that one
-			found = append(found, "the certificate of "+c.GetSpiffeId()+" expires at "+when(c.GetExpiresAt())+": see `hexrd cert renew --help`")
+			found = append(found, certificateProblem(c))
 		}
 	}
 	if n := s.GetRotationsOverdue(); n > 0 {

@@ -82,7 +82,7 @@ groups:
           description: Check the log of `hexrd backup run`.
 
       - alert: HexrdArchiveOld
-        expr: time() - max by (job) (hexrd_last_archive_seconds > 0) > 2 * 3600
+        expr: time() - max by (job) (hexrd_last_archive_seconds > 0 or (hexrd_last_archive_seconds and hexrd_audit_keep_seconds > 0)) > 2 * 3600
         for: 5m
         labels: {severity: ticket}
         annotations:

@@ -115,3 +115,9 @@ tests:
             exp_annotations:
               summary: The keys of an OIDC issuer have not been confirmed for three hours.
               description: Check `hexrd oidc list` and the log of `hexrd oidc sync`. Logins fail once the issuer changes its key, or after seven days.
+  - interval: 1m
+    input_series:
+      - {series: 'hexrd_last_archive_seconds{job="never worked", instance="a"}', values: "0x200"}
+      - {series: 'hexrd_audit_keep_seconds{job="never worked", instance="a"}', values: "604800x200"}
+    promql_expr_test:
+      - {eval_time: 130m, expr: 'count(ALERTS{alertname="HexrdArchiveOld", alertstate="firing"})', exp_samples: [{value: 1}]}

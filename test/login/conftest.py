@@ -57,7 +57,7 @@ def admit_pods(sh: Shell) -> None:
     sh("hexrd $ANN identity add spiffe://test.example/oidc/k8s-broker/ns/acme/sa/bot --broker acme/bot")
     sh("kubectl -n acme create token bot --audience hexrd://test.example > token")
     sh("kubectl -n acme create token bot --audience hexrd://test.example/broker > broker-token")
-    sh("kubectl -n acme create token bot > other")
+    sh("kubectl -n acme create token bot --duration 87600h > other")
     sh.start("sync", "hexrd $SYNC oidc sync --every 2s --issuer-ca tls.pem --issuer-token https://$K8S=other")
     sh.env["HEXR_BROKER"] = "./broker.sock"
     sh.env["UPSTREAM"] = f"--connect-to api.openai.com:443={sh.env['CI']} --upstream-ca tls.pem --private 127.0.0.0/8"

@@ -117,7 +117,8 @@ func (cfg Config) get(ctx context.Context, url, tokenFile string) ([]byte, error
 	switch resp.StatusCode {
 	case http.StatusOK:
 	case http.StatusUnauthorized, http.StatusForbidden:
-		return nil, fmt.Errorf("%.256q responded with status %d: a Kubernetes API server needs --issuer-token", url, resp.StatusCode)
+		return nil, fmt.Errorf("%.256q responded with status %d: a Kubernetes API server needs --issuer-token with a token that has not expired, "+
+			"such as one from `kubectl create token default --duration 87600h`", url, resp.StatusCode)
 	default:
 		return nil, fmt.Errorf("%.256q responded with status %d", url, resp.StatusCode)
 	}

@@ -1,0 +1,43 @@
+package server_test
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hexrdev/hexrd/internal/testcluster"
+)
+
+func TestWarningOutlastsTheCertificate(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, 1)
+	var end time.Time
+	testcluster.Until(t, "a call just before the certificate expires", func() bool {
+		end = time.Now().Add(2 * time.Second)
+		cert := c.Sign(func(cert *x509.Certificate) {
+			cert.URIs, cert.NotBefore, cert.NotAfter = testcluster.URIs("spiffe://hexr.cloud/hexr/witness/w"), end.AddDate(-1, 0, 0), end
+		})
+		status, _ := fetchPage(t, testcluster.HTTPWith(c.TLSWith([]tls.Certificate{cert})), "https://"+c.Addr()+"/v1/whoami")
+		return status != http.StatusUnauthorized
+	})
+	testcluster.Until(t, "it to expire", func() bool { return time.Now().Unix() > end.Unix() })
+	if m, err := c.Operator.Members(t.Context()); len(m.GetExpiringCertificates()) != 1 {
+		t.Error(m, err)
+	}
+}
+
+func TestWarningAboutAnArchiverThatNeverWorked(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, 1)
+	for keep, want := range map[string]bool{"0": false, "90d": true} {
+		if _, err := c.Operator.SetSetting(t.Context(), "audit_keep", keep); err != nil {
+			t.Fatal(err)
+		}
+		if s, err := c.Operator.Status(t.Context()); err != nil || strings.Contains(s.GetWarning(), "nothing was archived") != want {
+			t.Error(keep, s, err)
+		}
+	}
+}
