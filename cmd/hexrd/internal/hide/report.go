@@ -1,0 +1,117 @@
+package hide
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/program"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/targets"
+)
+
+// say prints a line. The program chose some of its text, which must not control the terminal.
+func (s *Session) say(format string, args ...any) {
+	_, _ = fmt.Fprintln(s.cfg.Log, hexrv1.Printable(fmt.Sprintf(format, args...)))
+}
+
+func (s *Session) row(k *key, text string) string {
+	width := 0
+	for _, other := range s.keys {
+		width = max(width, len(other.GetPath()))
+	}
+	return fmt.Sprintf("  %-*s  %s", width, k.GetPath(), text)
+}
+
+// introduce says what watching could not see, before any question.
+func (s *Session) introduce(proposals []*proposal) {
+	for _, service := range slices.Sorted(maps.Keys(s.observer.unread)) {
+		s.say("hexrd: no key can be hidden for %s: %v", service, s.observer.unread[service])
+	}
+	if refused := slices.Sorted(maps.Keys(s.observer.challenged)); len(refused) > 0 {
+		s.say("hexrd: a client sent no proxy password, so it cannot reach %s with --proxy, which hidden keys need. "+
+			"Exempt the host with `hexrd run -- env no_proxy=127.0.0.1,localhost,HOST COMMAND`", program.ShortList(refused))
+	}
+	if unscanned := slices.Sorted(maps.Keys(s.observer.unscanned)); len(unscanned) > 0 {
+		s.say("hexrd: could not search all request bodies for %s, which may hold keys", program.ShortList(unscanned))
+	}
+	if !slices.ContainsFunc(s.keys, func(k *key) bool { return !k.hidden() }) {
+		s.say("hexrd: the agent %s has no readable keys in variables", s.store.agentName())
+	}
+	if slices.ContainsFunc(proposals, func(p *proposal) bool { return !p.hidden() && len(p.offers) > 0 }) {
+		s.say("hexrd: watching cannot see local use. Do not hide a key that the program also signs or verifies with, as for webhooks.")
+		s.say("hexrd: keep a copy of each key, since nothing reveals a hidden one. To undo, store it again with `hexrd put NAME --broker none`")
+	}
+}
+
+func (s *Session) advise(proposals []*proposal) {
+	if slices.ContainsFunc(proposals, func(p *proposal) bool { return p.stays == neverSeen && !p.maySign() }) {
+		s.say("hexrd: if this run did use a key that was never seen, its client may ignore HTTPS_PROXY. Pass that variable to the client's proxy option, and try again")
+	}
+}
+
+// conclude prints the new bindings, and what remains readable of their values.
+func (s *Session) conclude(ctx context.Context) error {
+	if len(s.hidden) == 0 {
+		return nil
+	}
+	s.say("hexrd: these keys are now hidden. `hexrd run --import` reads the comments, and `hexrd put NAME --broker custom` takes the same flags in production:")
+	for _, k := range s.hidden {
+		s.say("  %s", comment(k.GetBinding()))
+		s.say("  %s=...", k.GetPath())
+	}
+	if s.store.remembered {
+		s.say("hexrd: remembering --proxy for this project. Check the program with `hexrd run`")
+	} else {
+		s.say("hexrd: from now on, start the program with `hexrd run --as %s --proxy`", s.store.agentName())
+	}
+	s.say("hexrd: remove these keys from .env files, and rotate any that the program may have kept while it could read them")
+	others, err := s.store.readableSecrets(ctx)
+	for _, k := range s.hidden {
+		if copies := s.store.copiesOf(k, others); len(copies) > 0 {
+			s.say("hexrd: %s is still readable in: %s", k.GetPath(), program.ShortList(copies))
+		}
+	}
+	return err
+}
+
+// comment returns the line of a .env file that gives a key these targets.
+func comment(b *hexrv1.Binding) string {
+	var flags []string
+	for _, t := range b.GetTargets() {
+		address := &hexrv1.Target{Host: t.GetHost(), Port: t.GetPort(), Prefix: t.GetPrefix()}
+		flags = append(flags, "--to", quote(targets.Text(&hexrv1.Binding{Targets: []*hexrv1.Target{address}}, "")))
+	}
+	switch t := b.GetTargets()[0]; t.GetPlace() {
+	case hexrv1.Place_HEADER:
+		if flags = append(flags, "--header", quote(t.GetName()+": "+t.GetBefore()+"{}")); t.GetAlsoBearer() {
+			flags = append(flags, "--also-bearer")
+		}
+	case hexrv1.Place_BASIC:
+		flags = append(flags, "--basic", quote(t.GetName()))
+	case hexrv1.Place_QUERY:
+		flags = append(flags, "--query", quote(t.GetName()))
+	case hexrv1.Place_PATH:
+		flags = append(flags, "--path", quote(t.GetBefore()+"{}"))
+	}
+	line := strings.Join(flags, " ")
+	if read, err := targets.FromComment(line); err != nil || !proto.Equal(read, &hexrv1.Binding{Targets: b.GetTargets()}) {
+		return "# Flags cannot express this binding, which `hexrd describe -o json NAME` shows."
+	}
+	return "# hexrd: " + line + " --lead"
+}
+
+var plainWord = regexp.MustCompile(`^[\w.:/@-]+$`)
+
+// quote makes one word for both a comment and a shell.
+func quote(word string) string {
+	if plainWord.MatchString(word) {
+		return word
+	}
+	return "'" + strings.ReplaceAll(word, "'", `'"'"'`) + "'"
+}
