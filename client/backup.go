@@ -12,7 +12,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 )
 
-// Backup is a backup that a node sends, for an operator. It is an io.Reader, and whole only where that ends
+// Backup is a backup that a node sends, for an operator or a backup identity. It is an io.Reader, and whole only where that ends
 // with io.EOF. The bytes are sealed.
 type Backup struct {
 	ClusterID string

@@ -27,8 +27,6 @@ func newAuditCommand() *cobra.Command {
 	return cmd
 }
 
-const callerUsage = "agent/TENANT/AGENT, agent/TENANT, or a SPIFFE ID"
-
 const timeUsage = "a duration before now (1h, 7d), local time (2026-11-01, 2026-11-01 14:30:00) or RFC 3339"
 
 const auditHead = "INDEX\tTIME\tNODE\tCALLER\tOPERATION\tPATH\tSCOPE\tOUTCOME\tVERSION\tDETAIL"
@@ -57,9 +55,11 @@ func newAuditQueryCommand() *cobra.Command {
 			var err1, err2 error
 			req.Since, err1 = parseTime(since)
 			req.Until, err2 = parseTime(until)
-			_, err3 := req.Query()
-			if err := errors.Join(err1, err2, err3); err != nil {
+			if err := errors.Join(err1, err2); err != nil {
 				return usageError(err)
+			}
+			if err := checkQuery(req); err != nil {
+				return err
 			}
 			return archived.query(cmd, req, func(rows iter.Seq2[*hexrv1.AuditRow, error]) error { return showRows(outputOf(cmd), rows, limit) })
 		},
@@ -68,7 +68,7 @@ func newAuditQueryCommand() *cobra.Command {
 	f := cmd.Flags()
 	f.StringVar(&since, "since", "", timeUsage)
 	f.StringVar(&until, "until", "", timeUsage)
-	f.StringVar(&req.Caller, "caller", "", callerUsage)
+	f.StringVar(&req.Caller, "caller", "", subjectUsage)
 	f.StringVar(&req.Path, "path", "", "full path of a secret, such as api-keys/openai; a prefix matches only list calls for that prefix")
 	f.StringVar(&req.Outcome, "outcome", "", "granted, denied, not_found, ...")
 	f.StringVar(&req.Operation, "operation", "", "get, put, member.join, ...")
@@ -117,9 +117,12 @@ func newAuditTailCommand() *cobra.Command {
 				n := uint64(from)
 				req.From = &n
 			}
-			return withClient(cmd, func(ctx context.Context, c *client.Client) error {
+			return withClient(cmd, func(ctx context.Context, c *client.Client) (err error) {
+				if req.Caller, err = clusterDomain(ctx, c).subject(req.GetCaller()); err != nil {
+					return err
+				}
 				t := outputOf(cmd).table(auditHead)
-				err := t.end() // prints the header at once
+				err = t.end() // prints the header at once
 				if err == nil {
 					err = c.AuditTail(ctx, req, func(r *hexrv1.AuditRow) error {
 						if showsRow(cmd, r) {
@@ -135,7 +138,7 @@ func newAuditTailCommand() *cobra.Command {
 			})
 		},
 	}
-	cmd.Flags().StringVar(&req.Caller, "caller", "", callerUsage)
+	cmd.Flags().StringVar(&req.Caller, "caller", "", subjectUsage)
 	cmd.Flags().Int64Var(&from, "from", -1, "index of the first row to show; -1 shows only new rows")
 	return cmd
 }

@@ -10,6 +10,7 @@ import (
 
 	"filippo.io/age"
 	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
@@ -73,6 +74,28 @@ func (a *archiveFlags) read(cmd *cobra.Command, fn func(ctx context.Context, who
 	return fn(ctx, whole, trusted)
 }
 
+// checkQuery refuses a query that no row can match, before the trust domain is known.
+func checkQuery(req *hexrv1.QueryRequest) (err error) {
+	req = proto.CloneOf(req)
+	if req.Caller, err = knownDomain("example").subject(req.GetCaller()); err != nil {
+		return err
+	}
+	if _, err := req.Query(); err != nil {
+		return usageError(err)
+	}
+	return nil
+}
+
+// archiveDomain reads the first row, whose caller initialized the cluster.
+func archiveDomain(ctx context.Context, a *archive.Archive) trustDomain {
+	return func() (string, error) {
+		for first, err := range a.Query(ctx, &hexrv1.QueryRequest{}) {
+			return hexrv1.SplitID(first.GetCaller()).TrustDomain, err
+		}
+		return "", errors.New("the archive has no rows")
+	}
+}
+
 // query gives show the rows that a request selects: from the archive if the flags name one, else from the cluster.
 // It tells the user what that source may lack, so that nobody takes an empty table for proof.
 func (a *archiveFlags) query(cmd *cobra.Command, req *hexrv1.QueryRequest, show func(iter.Seq2[*hexrv1.AuditRow, error]) error) error {
@@ -80,6 +103,9 @@ func (a *archiveFlags) query(cmd *cobra.Command, req *hexrv1.QueryRequest, show 
 		return a.read(cmd, func(ctx context.Context, whole, from *archive.Archive) error {
 			last, err := from.LastRow(ctx)
 			if err != nil {
+				return err
+			}
+			if req.Caller, err = archiveDomain(ctx, from).subject(req.GetCaller()); err != nil {
 				return err
 			}
 			what := "the archive"
@@ -97,6 +123,9 @@ func (a *archiveFlags) query(cmd *cobra.Command, req *hexrv1.QueryRequest, show 
 	return withClient(cmd, func(ctx context.Context, c *client.Client) error {
 		status, err := c.Status(ctx)
 		if err != nil {
+			return err
+		}
+		if req.Caller, err = clusterDomain(ctx, c).subject(req.GetCaller()); err != nil {
 			return err
 		}
 		if status.GetEpoch() != "" {

@@ -27,9 +27,11 @@ that time. With either flag, it cannot report unused secrets.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			from, err1 := parseTime(since)
 			to, err2 := parseTime(until)
-			_, err3 := (&hexrv1.QueryRequest{Since: from, Until: to, Caller: caller}).Query()
-			if err := errors.Join(err1, err2, err3); err != nil {
+			if err := errors.Join(err1, err2); err != nil {
 				return usageError(err)
+			}
+			if err := checkQuery(&hexrv1.QueryRequest{Since: from, Until: to, Caller: caller}); err != nil {
+				return err
 			}
 			s := auditreview.NewSummary(from.AsTime())
 			return archived.query(cmd, &hexrv1.QueryRequest{PageSize: 1000, Caller: caller, Until: to}, func(rows iter.Seq2[*hexrv1.AuditRow, error]) error {
@@ -46,7 +48,7 @@ that time. With either flag, it cannot report unused secrets.`,
 	archived.add(cmd)
 	cmd.Flags().StringVar(&since, "since", "7d", timeUsage)
 	cmd.Flags().StringVar(&until, "until", "", timeUsage)
-	cmd.Flags().StringVar(&caller, "caller", "", callerUsage)
+	cmd.Flags().StringVar(&caller, "caller", "", subjectUsage)
 	return cmd
 }
 

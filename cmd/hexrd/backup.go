@@ -57,7 +57,7 @@ func newBackupCreateCommand() *cobra.Command {
 		}
 		return usageError(fmt.Errorf("no cluster is configured: set %s and %s, or back up the dev cluster with `hexrd dev backup FILE`", client.AddrEnv, client.SocketEnv))
 	}
-	cmd.Long = "Back up the running cluster now. Requires an operator's SVID. If --to is a directory, the\nbackup is named after the current time, to the second.\n\n" + placesHelp
+	cmd.Long = "Back up the running cluster now. Requires a backup or operator identity. If --to is a directory,\nthe backup is named after the current time, to the second.\n\n" + placesHelp
 	cmd.Flags().StringVar(&to, "to", "", "destination file, directory or bucket location")
 	_ = cmd.MarkFlagRequired("to")
 	return cmd
@@ -70,6 +70,7 @@ func newBackupRunCommand() *cobra.Command {
 		Short: "Back up the cluster on a schedule, until SIGTERM",
 		Long: `Back up the cluster on a schedule, until SIGTERM. Run it as a service on any machine. It
 keeps running if nodes or the bucket fail. It deletes old backups, but only this cluster's.
+Give it the identity /hexr/backup/NAME, which can do nothing else.
 
 ` + placesHelp,
 		Args: cobra.NoArgs,

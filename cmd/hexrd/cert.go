@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"time"
 
@@ -40,39 +41,63 @@ func newCertCommand() *cobra.Command {
 	cmd.PersistentFlags().StringVar(&f.dir, "dir", ".", "directory of the CA and its certificates")
 	cmd.PersistentFlags().StringVar(&f.caKey, "ca-key", "", "file with the CA's private key (default: ca.key in --dir)")
 	cmd.PersistentFlags().Var(lifetimeFlag{durationFlag{&f.ttl}}, "ttl", "lifetime of the certificates (default: 365d; renew keeps each one's lifetime)")
-	cmd.AddCommand(newCertInitCommand(f), newCertIssueCommand(f), newCertRenewCommand(f), newCertManifestCommand(f))
+	cmd.AddCommand(newCertInitCommand(f), newCertIssueCommand(f), newCertListCommand(f), newCertRenewCommand(f), newCertManifestCommand(f))
 	return cmd
 }
 
+// firstCertificates are the flags of `hexrd cert init`.
+type firstCertificates struct {
+	nodes, hosts   []string
+	operator, from string
+}
+
+func (c firstCertificates) plan(f *certFlags, domain string) (p certdir.Plan, err error) {
+	if c.from != "" {
+		if p, err = certdir.Replacement(c.from, f.dir, f.ttl); err == nil && domain != "" && domain != p.TrustDomain.Name() {
+			err = fmt.Errorf("%s has the trust domain %s, and a cluster cannot change it", c.from, p.TrustDomain)
+		}
+		return p, err
+	}
+	if domain == "" {
+		return p, errors.New("name a trust domain, such as prod.example, or replace a CA with --from")
+	}
+	if p.TrustDomain, err = spiffeid.TrustDomainFromString(domain); err != nil {
+		return p, err
+	}
+	if p.Requests, err = certdir.FirstNodes(p.TrustDomain, c.nodes, c.hosts, f.lifetime()); err != nil || c.operator == "" {
+		return p, err
+	}
+	operator, err := certdir.NewRequest(p.TrustDomain, "/hexr/operator/"+c.operator, f.lifetime())
+	p.Requests = append(p.Requests, operator)
+	return p, err
+}
+
+const replaceCASteps = `Finish each step on all nodes, services and clients before you start the next:
+  1. Copy only the new ca.pem, which has both CAs.
+  2. Copy the new cert.pem and key.pem.
+  3. Run ` + "`hexrd cert renew --drop-old-ca`" + ` in the new directory, and copy ca.pem again.`
+
 func newCertInitCommand(f *certFlags) *cobra.Command {
-	var nodes, hosts []string
-	var operator string
+	var first firstCertificates
 	cmd := &cobra.Command{
-		Use: "init TRUST-DOMAIN", Short: "Create a CA, and the files of the first nodes and the first operator", Args: cobra.ExactArgs(1),
+		Use: "init {TRUST-DOMAIN | --from OLD}", Short: "Create a CA, and the files of the first nodes and the first operator", Args: cobra.MaximumNArgs(1),
 		Long: `Create a CA that is valid for ten years, and a directory for each node and for the operator.
 
 A node's directory has its certificate, config file and join token. Copy the files to
 /etc/hexrd on its machine. Start all nodes, then run ` + "`hexrd init --from DIR`" + `.
-A node with a loopback address runs in place: ` + "`hexrd start --config NODE/hexrd.yaml`" + `.`,
+A node with a loopback address runs in place: ` + "`hexrd start --config NODE/hexrd.yaml`" + `.
+
+--from replaces a CA. It reissues all its certificates with new keys, and needs none of the old keys.
+` + replaceCASteps,
 		Example: `  hexrd cert init prod.example --nodes node1,node2,node3 --operator ann
-  hexrd cert init test.example --nodes n1=127.0.0.1:7001,n2=127.0.0.1:7002,n3=127.0.0.1:7003 --operator ann`,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			td, err := spiffeid.TrustDomainFromString(args[0])
+  hexrd cert init test.example --nodes n1=127.0.0.1:7001,n2=127.0.0.1:7002,n3=127.0.0.1:7003 --operator ann
+  hexrd cert init --from old-ca --dir new-ca`,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			plan, err := first.plan(f, cmd.Flags().Arg(0))
 			if err != nil {
 				return usageError(err)
 			}
-			first, err := certdir.FirstNodes(td, nodes, hosts, f.lifetime())
-			if err != nil {
-				return usageError(err)
-			}
-			if operator != "" {
-				r, err := certdir.NewRequest(td, "/hexr/operator/"+operator, f.lifetime())
-				if err != nil {
-					return usageError(err)
-				}
-				first = append(first, r)
-			}
-			issued, err := certdir.Create(f.dir, f.keyFile(), td, first)
+			issued, err := certdir.Create(f.dir, f.keyFile(), plan)
 			if errors.Is(err, fs.ErrExist) {
 				return usageError(fmt.Errorf("%w: use an empty --dir and distinct names, or `hexrd cert issue` to add a certificate", err))
 			}
@@ -80,12 +105,19 @@ A node with a loopback address runs in place: ` + "`hexrd start --config NODE/he
 				return err
 			}
 			cmd.PrintErrf("Created a CA. Anyone who has %s can read every secret: move it offline once the cluster runs.\n", f.keyFile())
+			if first.from != "" {
+				cmd.PrintErrln(replaceCASteps)
+			}
 			return showCertificates(cmd, issued)
 		},
 	}
-	cmd.Flags().StringSliceVar(&nodes, "nodes", nil, "the nodes as [ID=]HOST[:PORT], comma-separated; the ID defaults to the host name's first label")
-	cmd.Flags().StringSliceVar(&hosts, "host", nil, "further host names for every node's certificate, such as a load balancer's")
-	cmd.Flags().StringVar(&operator, "operator", "", "name of the first operator")
+	cmd.Flags().StringSliceVar(&first.nodes, "nodes", nil, "the nodes as [ID=]HOST[:PORT], comma-separated; the ID defaults to the host name's first label")
+	cmd.Flags().StringSliceVar(&first.hosts, "host", nil, "further host names for every node's certificate, such as a load balancer's")
+	cmd.Flags().StringVar(&first.operator, "operator", "", "name of the first operator")
+	cmd.Flags().StringVar(&first.from, "from", "", "directory of the CA to replace")
+	for _, other := range []string{"nodes", "host", "operator"} {
+		cmd.MarkFlagsMutuallyExclusive("from", other)
+	}
 	return cmd
 }
 
@@ -97,12 +129,12 @@ func newCertIssueCommand(f *certFlags) *cobra.Command {
 		Long: `Write a new directory with cert.pem, key.pem and ca.pem. IDENTITY is one of:
 
   TENANT/AGENT[/PROCESS]
-  /hexr/CLASS/NAME          for operator, auditor, scraper, witness and keysync
+  /hexr/CLASS/NAME          for operator, auditor, backup, scraper, witness and keysync
   /hexr/CLASS/TENANT/NAME   for provisioner, broker and a tenant's auditor
   /hexr/node/ID             up to 63 characters of a-z, 0-9 and -
 
 A node also gets a config file. It joins with a token from ` + "`hexrd token create ID`" + `.
-To revoke a caller's certificate, use ` + "`hexrd block`" + `.`,
+To replace a lost certificate, use ` + "`hexrd cert renew --new-key`" + `.`,
 		Example: `  hexrd cert issue /hexr/operator/ben
   hexrd cert issue acme/bot --ttl 90d
   hexrd cert issue /hexr/node/node4 --host 10.0.0.4`,
@@ -119,7 +151,7 @@ To revoke a caller's certificate, use ` + "`hexrd block`" + `.`,
 			}
 			issued, err := ca.Issue(r)
 			if errors.Is(err, fs.ErrExist) {
-				return usageError(fmt.Errorf("%w: use `hexrd cert renew`, or choose another --name", err))
+				return usageError(fmt.Errorf("%w: use `hexrd cert renew`, with --new-key if the key was lost, or choose another --name", err))
 			}
 			if err != nil {
 				return err
@@ -132,26 +164,19 @@ To revoke a caller's certificate, use ` + "`hexrd block`" + `.`,
 	return cmd
 }
 
-func newCertRenewCommand(f *certFlags) *cobra.Command {
+func newCertListCommand(f *certFlags) *cobra.Command {
 	return &cobra.Command{
-		Use: "renew [NAME...]", Short: "Renew the named certificates, or all of them",
-		Long: `Renew the certificates in the named subdirectories of --dir, or in all of them. Expired
-certificates can be renewed too.
-
-The keys don't change, so copy only each cert.pem to where it is used. Nodes reload it
-without a restart. The warning in ` + "`hexrd status`" + ` clears once a caller has connected with
-its new certificate, so restart services. For an identity that is no longer in use, delete its
-directory and run ` + "`hexrd block`" + `.`,
-		RunE: f.withCA(func(cmd *cobra.Command, ca *certdir.CA, names []string) error {
-			renewed, err := ca.Renew(names, f.ttl)
+		Use: "list", Short: "List the certificates in --dir; this needs no private key", Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if _, err := os.Stat(filepath.Join(f.dir, certdir.BundleFile)); err != nil {
+				return usageError(fmt.Errorf("%w: set --dir to the directory of `hexrd cert init`", err))
+			}
+			certs, err := certdir.List(f.dir)
 			if err != nil {
 				return err
 			}
-			if len(renewed) == 0 {
-				return usageError(fmt.Errorf("%s contains no NAME/%s to renew", f.dir, certdir.CertFile))
-			}
-			return showCertificates(cmd, renewed)
-		}),
+			return showCertificates(cmd, certs)
+		},
 	}
 }
 
@@ -186,9 +211,13 @@ func showCertificates(cmd *cobra.Command, certs []certdir.Certificate) error {
 	if len(certs) == 0 {
 		return nil
 	}
-	t := outputOf(cmd).table("DIRECTORY\tSPIFFE-ID\tEXPIRES")
+	t := outputOf(cmd).table("DIRECTORY\tSPIFFE-ID\tEXPIRES\tISSUED")
 	for _, c := range certs {
-		t.row(c, c.Dir, c.ID, local(c.ExpiresAt))
+		expires := local(c.ExpiresAt)
+		if time.Now().After(c.ExpiresAt) {
+			expires += " (expired)"
+		}
+		t.row(c, c.Dir, c.ID, expires, issueTimeText(c.IssuedAt))
 	}
 	return t.end()
 }

@@ -22,9 +22,13 @@ IDs of the forms spiffe://TRUST-DOMAIN/agent/TENANT/AGENT/PROCESS and
 spiffe://TRUST-DOMAIN/hexr/... need no rule.`,
 	}
 	cmd.AddCommand(newIdentityAddCommand(), newIdentityListCommand(),
-		clientCommand("remove ID", "Remove a rule, given exactly as it was added; its callers lose access within seconds", cobra.ExactArgs(1),
+		clientCommand("remove ID", "Remove a rule, given by its ID or pattern; its callers lose access within seconds", cobra.ExactArgs(1),
 			func(ctx context.Context, _ output, c *client.Client, args []string) error {
-				return c.RemoveIdentity(ctx, args[0])
+				id, err := clusterDomain(ctx, c).id(args[0])
+				if err != nil {
+					return err
+				}
+				return c.RemoveIdentity(ctx, id)
 			}),
 		clientCommand("test SPIFFE-ID", "Show what a SPIFFE ID is mapped to", cobra.ExactArgs(1), testIdentity),
 		clientCommand("refused", "List identities that were refused because no rule matches them, newest first", cobra.NoArgs, refusedIdentities),
@@ -34,10 +38,14 @@ spiffe://TRUST-DOMAIN/hexr/... need no rule.`,
 
 func newIdentityAddCommand() *cobra.Command {
 	rule := &hexrv1.IdentityRule{}
-	var provisioner, broker, operator, auditor, scraper, witness string
+	var provisioner, broker, operator, auditor, scraper, witness, backup string
 	cmd := clientCommand("add ID", "Add a rule that maps a SPIFFE ID or a pattern of IDs", cobra.ExactArgs(1),
 		func(ctx context.Context, o output, c *client.Client, args []string) error {
-			rule.Id, rule.Class = args[0], "agent"
+			id, err := clusterDomain(ctx, c).id(args[0])
+			if err != nil {
+				return err
+			}
+			rule.Id, rule.Class = id, "agent"
 			switch {
 			case provisioner != "":
 				rule.Class = "provisioner"
@@ -60,6 +68,8 @@ func newIdentityAddCommand() *cobra.Command {
 				rule.Class, rule.Name = "scraper", scraper
 			case witness != "":
 				rule.Class, rule.Name = "witness", witness
+			case backup != "":
+				rule.Class, rule.Name = "backup", backup
 			}
 			added, err := c.AddIdentity(ctx, rule)
 			if err != nil {
@@ -84,7 +94,8 @@ Use flags for the parts that the ID does not contain. The default process is mai
 	cmd.Flags().StringVar(&auditor, "auditor", "", "map to an auditor: NAME for all tenants, or TENANT/NAME for one")
 	cmd.Flags().StringVar(&scraper, "scraper", "", "map to a metrics scraper with this name")
 	cmd.Flags().StringVar(&witness, "witness", "", "map to a caller of 'hexrd audit witness' with this name")
-	cmd.MarkFlagsMutuallyExclusive("provisioner", "broker", "operator", "auditor", "scraper", "witness", "agent")
+	cmd.Flags().StringVar(&backup, "backup", "", "map to a backup service with this name")
+	cmd.MarkFlagsMutuallyExclusive("provisioner", "broker", "operator", "auditor", "scraper", "witness", "backup", "agent")
 	cmd.MarkFlagsMutuallyExclusive("provisioner", "broker", "tenant")
 	return cmd
 }
@@ -132,7 +143,11 @@ func role(class, tenant, agent, process, name string) string {
 }
 
 func testIdentity(ctx context.Context, o output, c *client.Client, args []string) error {
-	id, err := c.TestIdentity(ctx, args[0])
+	full, err := clusterDomain(ctx, c).id(args[0])
+	if err != nil {
+		return err
+	}
+	id, err := c.TestIdentity(ctx, full)
 	if err != nil {
 		return err
 	}

@@ -25,6 +25,7 @@ import (
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
 
 	"github.com/hexrdev/hexrd/internal/durable"
+	"github.com/hexrdev/hexrd/internal/issuetime"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
@@ -42,7 +43,7 @@ const (
 	// DefaultTTL is the lifetime of a certificate.
 	DefaultTTL = 365 * 24 * time.Hour
 	caTTL      = 10 * DefaultTTL
-	backdate   = 5 * time.Minute // for machines whose clocks are behind
+	backdate   = issuetime.MaxBackdate // for machines whose clocks are behind
 )
 
 // CA issues certificates into its directory.
@@ -55,9 +56,9 @@ type CA struct {
 }
 
 // Create writes a new CA and its first certificates. It writes nothing if that would replace a file.
-func Create(dir, keyFile string, td spiffeid.TrustDomain, first []Request) ([]Certificate, error) {
+func Create(dir, keyFile string, p Plan) ([]Certificate, error) {
 	paths := []string{filepath.Join(dir, BundleFile), keyFile}
-	for _, r := range first {
+	for _, r := range p.Requests {
 		paths = append(paths, filepath.Join(dir, r.Name))
 	}
 	if err := requireUnused(paths...); err != nil {
@@ -70,7 +71,7 @@ func Create(dir, keyFile string, td spiffeid.TrustDomain, first []Request) ([]Ce
 	now := time.Now()
 	template := &x509.Certificate{
 		Subject:   pkix.Name{CommonName: "hexrd CA", SerialNumber: rand.Text()},
-		NotBefore: now.Add(-backdate), NotAfter: now.Add(caTTL), URIs: []*url.URL{td.ID().URL()},
+		NotBefore: now.Add(-backdate), NotAfter: now.Add(caTTL), URIs: []*url.URL{p.TrustDomain.ID().URL()},
 		BasicConstraintsValid: true, IsCA: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
@@ -83,14 +84,14 @@ func Create(dir, keyFile string, td spiffeid.TrustDomain, first []Request) ([]Ce
 	if err := durable.WriteFile(keyFile, keyPEM); err != nil {
 		return nil, err
 	}
-	if err := durable.WriteFile(filepath.Join(dir, BundleFile), certPEM(der)); err != nil {
+	if err := durable.WriteFile(filepath.Join(dir, BundleFile), append(certPEM(der), p.oldCAs...)); err != nil {
 		return nil, err
 	}
 	ca, err := Open(dir, keyFile)
 	if err != nil {
 		return nil, err
 	}
-	return ca.Issue(first...)
+	return ca.Issue(p.Requests...)
 }
 
 // Open reads the CA of a directory.
@@ -111,7 +112,7 @@ func Open(dir, keyFile string) (*CA, error) {
 	case !cert.IsCA || len(cert.URIs) != 1:
 		return nil, fmt.Errorf("%s is not a CA with a spiffe:// URI", BundleFile)
 	case time.Now().After(cert.NotAfter):
-		return nil, errors.New("the CA has expired: create a new one with `hexrd cert init`")
+		return nil, errors.New("the CA has expired: replace it with `hexrd cert init --from OLD --dir NEW`")
 	}
 	ca.TrustDomain, err = spiffeid.TrustDomainFromURI(ca.pair.Leaf.URIs[0])
 	return ca, err
@@ -121,7 +122,7 @@ func Open(dir, keyFile string) (*CA, error) {
 func (ca *CA) sign(subject *x509.Certificate, ttl time.Duration) ([]byte, error) {
 	now := time.Now()
 	template := &x509.Certificate{
-		Subject:   pkix.Name{Organization: []string{"hexrd"}},
+		Subject:   issuetime.Subject(now),
 		NotBefore: now.Add(-backdate), NotAfter: now.Add(min(ttl, ca.pair.Leaf.NotAfter.Sub(now))),
 		URIs: subject.URIs, DNSNames: subject.DNSNames, IPAddresses: subject.IPAddresses,
 		BasicConstraintsValid: true, KeyUsage: x509.KeyUsageDigitalSignature,

@@ -1,17 +1,18 @@
 package certdir
 
 import (
-	"cmp"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"net"
 	"net/url"
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -20,6 +21,7 @@ import (
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/durable"
+	"github.com/hexrdev/hexrd/internal/issuetime"
 	"github.com/hexrdev/hexrd/internal/jointoken"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
@@ -33,9 +35,10 @@ type Request struct {
 	caller fsm.Caller
 
 	// Only nodes have these.
-	hosts   []string // for clients that verify host names
-	address string   // empty: the node needs no config file
-	token   bool     // for `hexrd init --from` to register
+	hosts   []string          // for clients that verify host names
+	address string            // empty: the node needs no config file
+	token   bool              // for `hexrd init --from` to register
+	kept    map[string][]byte // files from the directory that this one replaces
 }
 
 // NewRequest parses an identity as `hexrd dev exec` does. It accepts only IDs that need no identity rule, so it catches typos.
@@ -56,6 +59,7 @@ type Certificate struct {
 	Dir       string    `json:"directory"`
 	ID        string    `json:"spiffe_id"`
 	ExpiresAt time.Time `json:"expires_at"`
+	IssuedAt  time.Time `json:"issued_at"`
 
 	caller fsm.Caller
 	leaf   *x509.Certificate
@@ -100,6 +104,7 @@ func (ca *CA) files(r Request, batch []Request) (map[string][]byte, error) {
 	if files[CertFile], err = ca.sign(subject, r.TTL); err != nil {
 		return nil, err
 	}
+	maps.Copy(files, r.kept)
 	if r.token {
 		files[tokenFile] = []byte(jointoken.New() + "\n")
 	}
@@ -109,44 +114,21 @@ func (ca *CA) files(r Request, batch []Request) (map[string][]byte, error) {
 	return files, err
 }
 
-// Renew replaces the named certificates, or all if there are no names. They keep their keys, so no secret has to be copied again.
-// With a ttl of zero, each keeps its lifetime.
-func (ca *CA) Renew(names []string, ttl time.Duration) ([]Certificate, error) {
-	certs, err := list(ca.dir, names...)
-	if err != nil {
-		return nil, err
-	}
-	for _, c := range certs {
-		if !ca.trusts(c.leaf) {
-			return nil, fmt.Errorf("the certificate in %s comes from another CA, so nothing was renewed", c.Dir)
-		}
-	}
-	for i, c := range certs {
-		renewed, err := ca.sign(c.leaf, cmp.Or(ttl, c.leaf.NotAfter.Sub(c.leaf.NotBefore)-backdate))
-		if err != nil {
-			return nil, err
-		}
-		if certs[i], err = write(c.Dir, map[string][]byte{CertFile: renewed, BundleFile: ca.bundle}); err != nil {
-			return nil, err
-		}
-	}
-	return certs, nil
-}
-
+// write replaces the certificate before the key. If it is interrupted, no later renewal signs the old key.
 func write(dir string, files map[string][]byte) (Certificate, error) {
 	if err := durable.MakeDir(dir); err != nil {
 		return Certificate{}, err
 	}
-	for name, data := range files {
-		if err := durable.WriteFile(filepath.Join(dir, name), data); err != nil {
+	for _, name := range slices.Sorted(maps.Keys(files)) {
+		if err := durable.WriteFile(filepath.Join(dir, name), files[name]); err != nil {
 			return Certificate{}, err
 		}
 	}
 	return read(dir)
 }
 
-// list reads the named certificates, or all if there are no names.
-func list(dir string, names ...string) (certs []Certificate, err error) {
+// List reads the named certificates, or all if there are no names.
+func List(dir string, names ...string) (certs []Certificate, err error) {
 	if len(names) == 0 {
 		names = holding(dir, CertFile)
 	}
@@ -178,7 +160,7 @@ func read(dir string) (Certificate, error) {
 	if block, _ := pem.Decode(data); block != nil {
 		if leaf, err := x509.ParseCertificate(block.Bytes); err == nil && len(leaf.URIs) == 1 {
 			if caller, err := fsm.ParseCaller(leaf.URIs[0].String(), leaf.URIs[0].Host); err == nil {
-				return Certificate{Dir: dir, ID: caller.ID, ExpiresAt: leaf.NotAfter, caller: caller, leaf: leaf}, nil
+				return Certificate{Dir: dir, ID: caller.ID, ExpiresAt: leaf.NotAfter, IssuedAt: issuetime.Of(leaf), caller: caller, leaf: leaf}, nil
 			}
 		}
 	}

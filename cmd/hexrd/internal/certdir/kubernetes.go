@@ -87,7 +87,7 @@ func (ca *CA) requestsFor(release Release, ttl time.Duration) (requests []Reques
 		r.token = true
 		requests = append(requests, r)
 	}
-	for _, class := range []string{"operator", "keysync", "auditor", "witness"} {
+	for _, class := range []string{"operator", "keysync", "auditor", "witness", "backup"} {
 		r, err := NewRequest(ca.TrustDomain, "/hexr/"+class+"/"+release.Name+"-"+class, ttl)
 		if err != nil {
 			return nil, err

@@ -169,7 +169,7 @@ func JoinTokens(dir string) (tokens []*hexrv1.InitialToken, err error) {
 
 // Operator returns the directory of the only operator. It doesn't choose among several, because the audit log names who acted.
 func Operator(dir string) (string, error) {
-	certs, err := list(dir)
+	certs, err := List(dir)
 	if err != nil {
 		return "", err
 	}

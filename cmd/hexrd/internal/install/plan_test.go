@@ -33,7 +33,7 @@ func machine(t *testing.T) (ca, root string) {
 		must(t, err)
 		requests = append(requests, r)
 	}
-	_, err = certdir.Create(ca, filepath.Join(ca, certdir.CAKeyFile), td, requests)
+	_, err = certdir.Create(ca, filepath.Join(ca, certdir.CAKeyFile), certdir.Plan{TrustDomain: td, Requests: requests})
 	must(t, err)
 	must(t, os.Remove(ca+"/keyless/key.pem"))
 	must(t, os.CopyFS(root+nodeDir, os.DirFS(ca+"/node1")))

@@ -1,0 +1,100 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/certdir"
+)
+
+func newCertRenewCommand(f *certFlags) *cobra.Command {
+	var r certdir.Renewal
+	cmd := &cobra.Command{
+		Use: "renew [NAME...]", Short: "Renew the named certificates, or all of them",
+		Long: `Renew the named certificates, or all of them, even if they have expired. NAME is a subdirectory
+of --dir, or an identity.
+
+The keys don't change, so copy only each cert.pem to where it is used. Nodes reload it
+without a restart. The warning in ` + "`hexrd status`" + ` clears once a caller has connected with
+its new certificate, so restart services. For an identity that is no longer in use, delete its
+directory and run ` + "`hexrd block`" + `.
+
+If a key was lost or stolen, use --new-key. It prints the command that revokes the old certificate.`,
+		RunE: f.withCA(func(cmd *cobra.Command, ca *certdir.CA, args []string) error {
+			if r.DropOldCAs && len(args) > 0 {
+				return usageError(errors.New("--drop-old-ca renews all certificates: leave out the names"))
+			}
+			var names []string
+			for _, arg := range args {
+				more, err := certDirectories(f.dir, knownDomain(ca.TrustDomain.Name()), arg)
+				if err != nil {
+					return err
+				}
+				names = append(names, slices.DeleteFunc(more, func(name string) bool { return slices.Contains(names, name) })...)
+			}
+			r.TTL = f.ttl
+			renewed, err := ca.Renew(names, r)
+			if err != nil {
+				return err
+			}
+			if len(renewed) == 0 {
+				return usageError(fmt.Errorf("%s contains no NAME/%s to renew", f.dir, certdir.CertFile))
+			}
+			err = showCertificates(cmd, renewed)
+			if r.NewKey {
+				sayHowToRevoke(cmd, renewed)
+			}
+			return err
+		}),
+	}
+	cmd.Flags().BoolVar(&r.NewKey, "new-key", false, "replace the private keys too")
+	cmd.Flags().BoolVar(&r.DropOldCAs, "drop-old-ca", false, "remove the old CA from every ca.pem, as the last step after 'hexrd cert init --from'")
+	return cmd
+}
+
+// certDirectories returns the subdirectories that an argument names: itself, or those of an identity.
+func certDirectories(dir string, domain trustDomain, arg string) (names []string, _ error) {
+	if _, err := os.Stat(filepath.Join(dir, arg)); err == nil || !strings.Contains(filepath.Clean(arg), "/") {
+		return []string{filepath.Clean(arg)}, nil
+	}
+	subject, err := domain.subject(arg)
+	if err != nil {
+		return nil, err
+	}
+	certs, err := certdir.List(dir)
+	if err != nil {
+		return nil, err
+	}
+	for _, c := range certs {
+		if c.ID == subject || strings.HasPrefix(hexrv1.SplitID(c.ID).Path, "/"+subject+"/") {
+			names = append(names, filepath.Base(c.Dir))
+		}
+	}
+	if len(names) == 0 {
+		return nil, fmt.Errorf("%s has no certificate for %s: `hexrd cert list` shows what it has", dir, subject)
+	}
+	return names, nil
+}
+
+// sayHowToRevoke prints one command for each identity. The certificates are in the order of their issue, so it spares all of them.
+func sayHowToRevoke(cmd *cobra.Command, renewed []certdir.Certificate) {
+	cmd.PrintErrln("\nCopy cert.pem and key.pem to where they are used. The old certificates work until you revoke them:")
+	said := map[string]bool{}
+	for _, c := range renewed {
+		switch path := hexrv1.SplitID(c.ID).Path; {
+		case said[c.ID]:
+		case strings.HasPrefix(path, "/hexr/node/"):
+			cmd.PrintErrf("  # %s: only a new CA revokes a node's certificate; see `hexrd cert init --help`\n", path)
+		default:
+			cmd.PrintErrf("  hexrd block %s --issued-before %s\n", path, issueTimeText(c.IssuedAt))
+		}
+		said[c.ID] = true
+	}
+}
