@@ -9,6 +9,7 @@ import (
 	"filippo.io/age"
 	"github.com/spf13/cobra"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/caller"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
@@ -55,6 +56,9 @@ Projects keep their place relative to the home directory. For one that is elsewh
 				return err
 			}
 			cmd.PrintErrln("hexrd: restored the dev cluster in", *dir)
+			if *dir != caller.DevDir() {
+				cmd.PrintErrf("hexrd: to use it and its projects, set %s to that directory\n", dev.DirEnv)
+			}
 			if _, err := devConfig(cmd).FindOrStart(cmd.Context(), *dir); err != nil {
 				return err
 			}
@@ -87,7 +91,7 @@ func restoreDev(cmd *cobra.Command, dir, file string, replace bool) error {
 	defer stop()
 	movedTo, err := dev.Restore(ctx, dir, in, key, replace)
 	if movedTo != "" {
-		cmd.PrintErrf("hexrd: the previous cluster is now in %s. To use it, set %s to that directory\n", movedTo, dev.DirEnv)
+		cmd.PrintErrf("hexrd: the previous cluster stays in %s until you delete it. To use it, set %s to that directory\n", movedTo, dev.DirEnv)
 	}
 	return err
 }

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"filippo.io/age"
 
@@ -43,7 +44,8 @@ func Backup(ctx context.Context, dir, file string, to age.Recipient) error {
 	if err != nil {
 		return err
 	}
-	return whileStopped(ctx, dir, func(stillStopped func() error) error {
+	started := time.Now()
+	err = whileStopped(ctx, dir, func(stillStopped func() error) error {
 		if err := pack(ctx, Layout{dir}, compressed); err != nil {
 			return fmt.Errorf("write %s: %w", file, err)
 		}
@@ -52,6 +54,21 @@ func Backup(ctx context.Context, dir, file string, to age.Recipient) error {
 		}
 		return errors.Join(os.Rename(f.Name(), file), durable.SyncDir(filepath.Dir(file)))
 	})
+	if err == nil {
+		recordBackup(ctx, dir, started)
+	}
+	return err
+}
+
+// recordBackup lets `hexrd status` show a backup's age, if the cluster runs. The backup is good without that.
+func recordBackup(ctx context.Context, dir string, taken time.Time) {
+	control, err := Find(ctx, dir)
+	if err != nil {
+		return
+	}
+	if op, err := control.Client(ctx, operatorID); err == nil {
+		_ = errors.Join(op.BackupStored(ctx, taken), op.Close())
+	}
 }
 
 // whileStopped calls do while no node runs. The supervisor and brokers keep running, so programs keep their identities. If

@@ -20,6 +20,7 @@ import (
 const (
 	controlSocket  = "control.sock"
 	operatorSocket = "operator.sock"
+	operatorID     = "/hexr/operator/dev"
 
 	defaultSVIDTTL = time.Hour
 	maxNodes       = 9
@@ -163,7 +164,7 @@ func (c *Cluster) load() (err error) {
 
 func (c *Cluster) bringUp(ctx context.Context) error {
 	var err error
-	if c.operator, err = c.serveIdentity(ctx, "/hexr/operator/dev", operatorSocket, false); err != nil {
+	if c.operator, err = c.serveIdentity(ctx, operatorID, operatorSocket, false); err != nil {
 		return err
 	}
 	if err := c.startNodes(ctx); err != nil {

@@ -35,7 +35,7 @@ func TestDevBackupMovesToAnotherLaptop(t *testing.T) {
 		{"src/shop", variables + "; ! hexrd backup create --to x", "`hexrd dev backup FILE`"},
 		{"blog", "import DB=blog; ! echo | " + backup, "no passphrase"},
 		{"blog", `hexrd run sh -ec 'echo open sesame | "$0" dev backup ` + file + `; "$0" get DB' "$0"`, "backed up.*\nblog$"},
-		{"blog", "! " + backup, "exists"},
+		{"blog", backup + " || hexrd status", `exists.*backup +\S+ old`},
 	})
 	if err := errors.Join(exec.Command(binary(t), "dev", "stop", "--dir", old+"/state/hexrd-dev").Run(), os.RemoveAll(old)); err != nil {
 		t.Fatal(err)
