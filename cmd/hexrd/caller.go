@@ -20,6 +20,13 @@ func needs(class caller.Class, cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
+// contextClasses has the commands whose class in a context is neither their class in a project nor operator.
+var contextClasses = map[string]caller.Class{
+	"hexrd import": caller.Writer, "hexrd files": caller.Agent, "hexrd jwt": caller.Agent, "hexrd bench": caller.Agent,
+	"hexrd backup create": "backup", "hexrd backup run": "backup", "hexrd audit witness": "witness",
+	"hexrd broker": "broker", "hexrd oidc sync": "keysync",
+}
+
 // callerConfig reads what the command line says about cluster and identity.
 func callerConfig(cmd *cobra.Command) (caller.Config, error) {
 	get := func(name string) string {
@@ -35,6 +42,7 @@ func callerConfig(cmd *cobra.Command) (caller.Config, error) {
 			Provisioned: get("broker") != "" || get("canary") != "",
 		},
 		Class: caller.Class(cmd.Annotations[classKey]), Log: cmd.ErrOrStderr(), Version: version(),
+		Context: get("context"), ContextClass: contextClasses[cmd.CommandPath()],
 	}
 	if get("addr") != "" && len(cfg.Flags.Addrs) == 0 { // the client would take HEXR_ADDR, which may be another cluster
 		return cfg, usageError(errors.New("--addr contains no address: use host:port"))

@@ -7,9 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"os/exec"
-	"runtime"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -91,12 +88,8 @@ func (c *connection) run(ctx context.Context, cluster *client.Client) (err error
 		return usageError(fmt.Errorf("--redirect-url: %w", err))
 	}
 	defer redirect.Close()
-	lines := linesOf(ctx, c.cmd.InOrStdin())
-	redirect.Pasted = lines
-	redirect.Rejected = func() {
-		c.cmd.PrintErrln("hexrd: that is not this consent's redirect: paste the whole URL, with its code and state")
-	}
-	if err := c.discover(ctx, lines); err != nil {
+	acceptPasted(ctx, c.cmd, redirect)
+	if err := c.discover(ctx, redirect.Pasted); err != nil {
 		return err
 	}
 	if err := c.rehearse(ctx, cluster); err != nil {
@@ -107,7 +100,7 @@ func (c *connection) run(ctx context.Context, cluster *client.Client) (err error
 			return err
 		}
 	}
-	grant, err := c.oauth.Authorize(ctx, redirect, c.showPage)
+	grant, err := c.oauth.Authorize(ctx, redirect, pageOpener(c.cmd, "Give your consent", c.noBrowser))
 	if err != nil {
 		return fmt.Errorf("%w. Nothing was stored", err)
 	}
@@ -159,21 +152,6 @@ func (c *connection) rehearse(ctx context.Context, cluster *client.Client) error
 	c.put.Binding.Exchange = c.oauth.Exchange()
 	c.put.Binding.Exchange.ClientId = cmp.Or(c.oauth.ClientID, unknown)
 	return program.RehearsePut(ctx, cluster, c.path, value, c.put)
-}
-
-func (c *connection) showPage(url string) {
-	c.cmd.PrintErrf("\nGive your consent at:\n\n  %s\n\nIf the browser can't return to hexrd afterwards, paste the URL from its address bar here.\n", hexrv1.Printable(url))
-	if c.noBrowser {
-		return
-	}
-	opener := "xdg-open"
-	if runtime.GOOS == "darwin" {
-		opener = "open"
-	}
-	browser := exec.CommandContext(context.Background(), cmp.Or(os.Getenv("BROWSER"), opener), url) // it outlives the command
-	if browser.Start() == nil {
-		_ = browser.Process.Release()
-	}
 }
 
 func (c *connection) store(ctx context.Context, cluster *client.Client, grant credential.Grant) error {

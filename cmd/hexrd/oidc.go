@@ -5,10 +5,12 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/oidcid"
 	"github.com/hexrdev/hexrd/internal/textfile"
 	"github.com/hexrdev/hexrd/server"
 )
@@ -39,11 +41,13 @@ Callers get an ID under spiffe://TRUST-DOMAIN/oidc/NAME/, which 'hexrd identity 
   github      REPOSITORY-ID/pr, REPOSITORY-ID/env/NAME or REPOSITORY-ID/ref/REF
   gitlab      PROJECT-ID/mr, PROJECT-ID/protected/REF or PROJECT-ID/unprotected/REF
   generic     the sub claim
+  people      one for each person and class; 'hexrd user add' admits them
 
 Characters other than letters, digits, dot and dash become _ and two hex digits, as in
 refs_2fheads_2fmain. 'hexrd oidc sync' fetches the issuer's keys, unless you give --jwks.`,
 		Example: `  hexrd oidc add k8s --kind kubernetes --issuer https://oidc.example/id/1
-  hexrd oidc add gh --kind github --owner-id 123`,
+  hexrd oidc add gh --kind github --owner-id 123
+  hexrd oidc add sso --kind people --issuer https://id.acme.com --client-id ID --email-domain acme.com`,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			req.Name = args[0]
 			next := "keep `hexrd oidc sync` running to fetch its keys, and "
@@ -56,17 +60,22 @@ refs_2fheads_2fmain. 'hexrd oidc sync' fetches the issuer's keys, unless you giv
 			if err := askAdmin(cmd, http.MethodPost, "/oidc", req, nil); err != nil {
 				return err
 			}
-			return outputOf(cmd).one(map[string]string{"name": req.Name}, "added issuer %s: %sadmit its callers with `hexrd identity add`", req.Name, next)
+			admit := "identity"
+			if req.Kind == oidcid.People {
+				admit = "user"
+			}
+			return outputOf(cmd).one(map[string]string{"name": req.Name}, "added issuer %s: %sadmit its callers with `hexrd %s add`", req.Name, next, admit)
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&req.Kind, "kind", "", "kubernetes, github, gitlab or generic")
+	f.StringVar(&req.Kind, "kind", "", "kubernetes, github, gitlab, generic or people")
 	f.StringArrayVar(&req.URLs, "issuer", nil, "URL in the tokens' iss claim; give two while the issuer moves (default for github and gitlab: the public service)")
 	f.StringVar(&req.Audience, "audience", "", "the only audience that tokens may have (default hexrd://TRUST-DOMAIN)")
 	f.StringVar(&req.OwnerID, "owner-id", "", "numeric ID of the GitHub owner or the GitLab namespace")
 	f.StringVar(&jwksFile, "jwks", "", "file with the issuer's public keys, or - for standard input; they are never refreshed")
 	f.BoolVar(&req.Replace, "replace", false, "replace all settings of the issuer with this name")
 	_ = cmd.MarkFlagRequired("kind")
+	addPeopleFlags(cmd, &req)
 	return besideNode(cmd)
 }
 
@@ -98,7 +107,7 @@ func listOIDCIssuers(ctx context.Context, o output, c *client.Client, _ []string
 			if i.GetStaticKeys() {
 				confirmed = "static"
 			}
-			t.line(i.GetName(), i.GetKind(), set.GetUrl(), i.GetAudience(), cmp.Or(i.GetOwnerId(), "-"), len(set.GetThumbprints()), confirmed)
+			t.line(i.GetName(), i.GetKind(), set.GetUrl(), i.GetAudience(), cmp.Or(i.GetOwnerId(), strings.Join(i.GetEmailDomains(), ","), "-"), len(set.GetThumbprints()), confirmed)
 		}
 	}
 	return t.end()

@@ -52,6 +52,7 @@ cluster's current state.`,
 		return usageError(fmt.Errorf("%w: see `%s --help`", err, cmd.CommandPath()))
 	})
 	f := root.PersistentFlags()
+	f.String("context", "", "use this context's cluster and identities: NAME[:CLASS] (default: HEXR_CONTEXT)")
 	f.String("addr", "", "host:port of the nodes, comma-separated (default: HEXR_ADDR)")
 	f.String("socket", "", "address of the SPIFFE Workload API (default: SPIFFE_ENDPOINT_SOCKET)")
 	f.String("cert", "", "PEM file with an X.509-SVID, to use instead of a Workload API (default: HEXR_CERT_FILE)")
@@ -73,6 +74,7 @@ cluster's current state.`,
 		needs(caller.Provisioner, newConnectCommand()), needs(caller.Lister, newWatchCommand()), needs(caller.Writer, newRotateCommand()),
 		needs(caller.Writer, newRollbackCommand()), newRequestCommand(), newCloudCommand(),
 		needs(caller.Writer, newDeleteCommand()), needs(caller.Writer, newUndeleteCommand()), needs(caller.Writer, newDestroyCommand()))
+	group("People:", newLoginCommand(), newLogoutCommand(), newContextCommand(), newUserCommand())
 	group("Access control and audit:", newAuditCommand(), needs(caller.Console, newUICommand()), newIdentityCommand(), newOIDCCommand(), newBlockCommand(), newUnblockCommand())
 	group("The cluster:", needs(caller.Operator, newStatusCommand()), newMembersCommand(), newTokenCommand(), newCertCommand(), newSettingsCommand(),
 		newKeysCommand(), newIssuerCommand(), newBackupCommand(), newUpgradeCommand(), newBenchCommand())

@@ -24,6 +24,8 @@ const (
 	envCAFile   = "HEXR_CA_FILE"
 	// DirEnv names the cluster's directory to `hexrd run`, which asks there for a broker.
 	DirEnv = "HEXR_DEV_DIR"
+	// ContextEnv selects a person's context, which is another cluster. No program that hexrd starts inherits it.
+	ContextEnv = "HEXR_CONTEXT"
 )
 
 // identityRequest asks the supervisor for an identity.

@@ -43,7 +43,7 @@ func StartProcess(c Command) (*Process, error) {
 	defer func() { _ = out.Close() }()
 	cmd := exec.Command(c.Program, c.Args...)
 	cmd.Stdout, cmd.Stderr = out, out
-	cmd.Env = append(os.Environ(), c.Env...)
+	cmd.Env = append(append(os.Environ(), ContextEnv+"="), c.Env...)
 	cmd.SysProcAttr = processAttributes()
 	p := &Process{cmd: cmd, exited: make(chan struct{})}
 	started := make(chan error, 1)

@@ -1,7 +1,7 @@
 // Package caller decides which cluster a command calls, and as whom. The result is one value that dials, gets tokens and
 // gives a child its environment, so those three cannot disagree.
 //
-// Flags win over variables. If neither names a cluster or an identity, the working directory's project in the dev cluster applies.
+// Flags win over a context, and that over variables. If none names a cluster or an identity, the working directory's project in the dev cluster applies.
 package caller
 
 import (
@@ -31,6 +31,9 @@ type Config struct {
 	Log    io.Writer // gets a line for each choice that the user did not make
 
 	Version string // of this hexrd
+
+	Context      string // NAME[:CLASS]; empty: HEXR_CONTEXT
+	ContextClass Class  // replaces Class in a context
 }
 
 func (cfg Config) say(format string, args ...any) {
@@ -42,6 +45,8 @@ type Caller struct {
 	Configured bool   // false: nothing names a cluster, and calls fail with advice
 	DevDir     string // directory of the dev cluster; empty: this is another cluster
 	Project    string // TENANT/AGENT, if a project chose the command's identity
+	// Provisioner is the second identity of a console in a context, for the pages about secrets. It may be nil.
+	Provisioner *client.Config
 
 	client client.Config     // complete, so the environment adds nothing to it
 	vars   map[string]string // how a child's environment differs from this process's; an empty value removes a variable
@@ -49,6 +54,12 @@ type Caller struct {
 
 // Resolve returns a command's caller. It starts the dev cluster if the command needs it.
 func Resolve(ctx context.Context, cfg Config) (Caller, error) {
+	switch in, class, err := cfg.chosenContext(); {
+	case err != nil:
+		return Caller{}, err
+	case in.Name != "":
+		return cfg.inContext(ctx, in, class)
+	}
 	c := FromFlags(cfg.Flags)
 	if c.Configured || cfg.Class == "" {
 		return c, nil
@@ -113,7 +124,7 @@ func inDev(ctx context.Context, control *dev.Control, flags client.Config, ids s
 // ClientConfig returns the configuration of the caller's clients, or a usage error that says what is missing.
 func (c Caller) ClientConfig() (client.Config, error) {
 	if !c.Configured {
-		return c.client, usageError(fmt.Errorf("no cluster is configured: set %s and %s, or use the dev cluster by putting `hexrd dev exec "+
+		return c.client, usageError(fmt.Errorf("no cluster is configured: set %s and %s, give --context, or use the dev cluster by putting `hexrd dev exec "+
 			"%s --` before this command. Other identities to use there are the agent that `hexrd run` "+
 			"printed, /hexr/provisioner/dev/ann, /hexr/operator/ann and /hexr/auditor/ben",
 			client.AddrEnv, client.SocketEnv, directoryAgent()))

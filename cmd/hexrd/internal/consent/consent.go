@@ -1,5 +1,6 @@
 // Package consent gets the first OAuth tokens for a secret, with the authorization code flow and PKCE. It runs on a
-// provisioner's machine. Brokers refresh the tokens afterwards. No error contains a code, a token or a client secret.
+// provisioner's machine. Brokers refresh the tokens afterwards. It also signs people in, with the same flow.
+// No error contains a code, a token or a client secret.
 package consent
 
 import (
@@ -66,28 +67,10 @@ func (c *Config) authStyle() oauth2.AuthStyle {
 // Authorize passes the consent page's URL to show, waits for the redirect, and redeems its code. The grant has no refresh token if
 // its access token doesn't expire. Authorize may change what Exchange returns.
 func (c *Config) Authorize(ctx context.Context, redirect *Redirect, show func(url string)) (credential.Grant, error) {
-	app := oauth2.Config{
-		ClientID: c.ClientID, ClientSecret: c.ClientSecret, Scopes: c.Scopes, RedirectURL: redirect.URL,
-		Endpoint: oauth2.Endpoint{AuthURL: c.AuthURL, TokenURL: c.TokenURL, AuthStyle: c.authStyle()},
-	}
-	state, verifier := rand.Text(), oauth2.GenerateVerifier()
-	show(app.AuthCodeURL(state, c.pageOptions(verifier)...))
-	answer, err := redirect.wait(ctx, state)
-	if err == nil {
-		err = c.checkAnswer(answer)
-	}
-	if err != nil {
-		return credential.Grant{}, err
-	}
-	options := []oauth2.AuthCodeOption{oauth2.VerifierOption(verifier)}
-	for name, value := range c.Exchange().GetParams() {
-		options = append(options, oauth2.SetAuthURLParam(name, value))
-	}
 	ctx = credential.WithTokenClient(ctx, c.client())
-	token, err := app.Exchange(ctx, answer.Get("code"), options...)
+	token, err := c.codeFlow(ctx, redirect, show, "check the client's ID, --client-secret-file and --client-auth")
 	switch {
 	case err != nil:
-		err = fmt.Errorf("redeem the code: %w", explain(err, "check the client's ID, --client-secret-file and --client-auth"))
 	case token.RefreshToken == "" && !token.Expiry.IsZero():
 		err = errors.New("the access token expires, and the provider issued no refresh token: allow refresh tokens for the client, or add offline_access to --oauth-scopes")
 	case token.RefreshToken != "" && c.Params["resource"] != "":
@@ -99,6 +82,32 @@ func (c *Config) Authorize(ctx context.Context, redirect *Redirect, show func(ur
 	return credential.Grant{
 		ClientSecret: c.ClientSecret, RefreshToken: token.RefreshToken, AccessToken: token.AccessToken, IssuedAt: time.Now(), ExpiresAt: token.Expiry,
 	}, nil
+}
+
+// codeFlow gets a code in the browser and redeems it. hint says what to check if the token endpoint refuses.
+func (c *Config) codeFlow(ctx context.Context, redirect *Redirect, show func(url string), hint string, page ...oauth2.AuthCodeOption) (*oauth2.Token, error) {
+	app := oauth2.Config{
+		ClientID: c.ClientID, ClientSecret: c.ClientSecret, Scopes: c.Scopes, RedirectURL: redirect.URL,
+		Endpoint: oauth2.Endpoint{AuthURL: c.AuthURL, TokenURL: c.TokenURL, AuthStyle: c.authStyle()},
+	}
+	state, verifier := rand.Text(), oauth2.GenerateVerifier()
+	show(app.AuthCodeURL(state, append(c.pageOptions(verifier), page...)...))
+	answer, err := redirect.wait(ctx, state)
+	if err == nil {
+		err = c.checkAnswer(answer)
+	}
+	if err != nil {
+		return nil, err
+	}
+	options := []oauth2.AuthCodeOption{oauth2.VerifierOption(verifier)}
+	for name, value := range c.Exchange().GetParams() {
+		options = append(options, oauth2.SetAuthURLParam(name, value))
+	}
+	token, err := app.Exchange(ctx, answer.Get("code"), options...)
+	if err != nil {
+		return nil, fmt.Errorf("redeem the code: %w", explain(err, hint))
+	}
+	return token, nil
 }
 
 func (c *Config) pageOptions(verifier string) []oauth2.AuthCodeOption {

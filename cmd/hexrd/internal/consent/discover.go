@@ -11,7 +11,10 @@ import (
 	"strings"
 )
 
-const offlineAccess = "offline_access"
+const (
+	offlineAccess  = "offline_access"
+	openIDMetadata = "/.well-known/openid-configuration"
+)
 
 // resourceMetadata is defined by RFC 9728.
 type resourceMetadata struct {
@@ -26,6 +29,8 @@ type serverMetadata struct {
 	AuthURL         string   `json:"authorization_endpoint"`
 	TokenURL        string   `json:"token_endpoint"`
 	RegistrationURL string   `json:"registration_endpoint"`
+	RevocationURL   string   `json:"revocation_endpoint"`
+	TakesClaims     bool     `json:"claims_parameter_supported"`
 	Scopes          []string `json:"scopes_supported"`
 	AuthMethods     []string `json:"token_endpoint_auth_methods_supported"`
 	Challenges      []string `json:"code_challenge_methods_supported"`
@@ -79,8 +84,8 @@ func (c *Config) DiscoverEndpoints(ctx context.Context) error {
 	if host == "" {
 		return fmt.Errorf("the issuer %.200q is not an https URL", c.Issuer)
 	}
-	const oauth, openID, byHand = "/.well-known/oauth-authorization-server", "/.well-known/openid-configuration", "give --auth-url and --token-url"
-	switch err := c.firstDocument(ctx, m, host+oauth+path, host+openID+path, host+path+openID); {
+	const oauth, byHand = "/.well-known/oauth-authorization-server", "give --auth-url and --token-url"
+	switch err := c.firstDocument(ctx, m, host+oauth+path, host+openIDMetadata+path, host+path+openIDMetadata); {
 	case errors.Is(err, errNoDocument):
 		return fmt.Errorf("%w: if the server uses OAuth, %s", err, byHand)
 	case err != nil:
@@ -90,6 +95,12 @@ func (c *Config) DiscoverEndpoints(ctx context.Context) error {
 	case !slices.Contains(m.Challenges, "S256"):
 		return fmt.Errorf("%.200q does not advertise PKCE with S256: if you know that it supports it, %s", c.Issuer, byHand)
 	}
+	c.applyMetadata()
+	return nil
+}
+
+func (c *Config) applyMetadata() {
+	m := c.server
 	c.Issuer, c.AuthURL, c.TokenURL = m.Issuer, cmp.Or(c.AuthURL, m.AuthURL), cmp.Or(c.TokenURL, m.TokenURL)
 	if slices.Contains(m.AuthMethods, "client_secret_post") && !slices.Contains(m.AuthMethods, "client_secret_basic") {
 		c.ClientAuth = cmp.Or(c.ClientAuth, "post")
@@ -97,7 +108,6 @@ func (c *Config) DiscoverEndpoints(ctx context.Context) error {
 	if m.hasOfflineAccess() {
 		c.addScope(offlineAccess)
 	}
-	return nil
 }
 
 // addScope leaves an empty list empty, since that asks for the client's default scopes.

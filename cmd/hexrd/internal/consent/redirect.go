@@ -32,14 +32,34 @@ type Redirect struct {
 
 var loopback = map[string]string{"localhost": "127.0.0.1", "127.0.0.1": "127.0.0.1", "::1": "::1"}
 
+func parseLoopback(text string) (*url.URL, error) {
+	u, err := url.Parse(cmp.Or(text, anyPort))
+	if err != nil || u.Scheme != "http" || loopback[u.Hostname()] == "" {
+		return nil, errors.New("use http://localhost:PORT/PATH, http://127.0.0.1:PORT/PATH or an https URL")
+	}
+	return u, nil
+}
+
+// CheckRedirect says why other users could not open a redirect URL.
+func CheckRedirect(text string) error {
+	if isHTTPS(text) {
+		return nil
+	}
+	u, err := parseLoopback(text)
+	if err == nil && u.Port() == "" {
+		return errors.New("only root can listen on port 80: give a port, or port 0 for any")
+	}
+	return err
+}
+
 // OpenRedirect listens at an http URL on loopback, where port 0 picks a free one. An https URL can only be pasted.
 func OpenRedirect(ctx context.Context, text string) (*Redirect, error) {
 	if isHTTPS(text) {
 		return &Redirect{URL: text}, nil
 	}
-	u, err := url.Parse(cmp.Or(text, anyPort))
-	if err != nil || u.Scheme != "http" || loopback[u.Hostname()] == "" {
-		return nil, errors.New("use http://localhost:PORT/PATH, http://127.0.0.1:PORT/PATH or an https URL")
+	u, err := parseLoopback(text)
+	if err != nil {
+		return nil, err
 	}
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", net.JoinHostPort(loopback[u.Hostname()], cmp.Or(u.Port(), "80")))
 	if err != nil {

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+
+	"github.com/hexrdev/hexrd/internal/dev"
 )
 
 // POSIX gives these failures the exit codes 127 and 126.
@@ -20,9 +22,9 @@ var (
 // defaultPath is where execvp(3) searches if PATH is not set.
 const defaultPath = "/bin:/usr/bin"
 
-// Environment returns this process's environment without the names in unset, and with the NAME=VALUE entries of set.
+// Environment returns this process's environment without HEXR_CONTEXT and the names in unset, and with the NAME=VALUE entries of set.
 func Environment(set, unset []string) []string {
-	dropped := map[string]bool{}
+	dropped := map[string]bool{dev.ContextEnv: true} // a program must not act as the person who started it
 	for _, variable := range slices.Concat(set, unset) {
 		dropped[nameOf(variable)] = true
 	}

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/hexrdev/hexrd/internal/dev"
 )
 
 // A launch has three processes, which all run the same command line up to Run:
@@ -132,7 +134,7 @@ func startStage(stage, first, fd int) (*os.Process, error) {
 		return nil, fmt.Errorf("find the hexrd program: %w", err)
 	}
 	return os.StartProcess(self, os.Args, &os.ProcAttr{
-		Env:   Environment([]string{stageEnv + "=" + fmt.Sprint(stage, first, fd)}, nil),
+		Env:   Environment([]string{stageEnv + "=" + fmt.Sprint(stage, first, fd), dev.ContextEnv + "=" + os.Getenv(dev.ContextEnv)}, nil),
 		Files: []*os.File{os.Stdin, os.Stdout, os.Stderr},
 		Sys:   &syscall.SysProcAttr{Setsid: stage == stageMiddle},
 	})

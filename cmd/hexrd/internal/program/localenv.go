@@ -64,7 +64,7 @@ func localVariables(log *notices) []dotenv.Variable {
 // IsOwnVariable reports whether a variable tells hexrd's clients where their cluster and identity are.
 func IsOwnVariable(name string) bool {
 	return slices.Contains([]string{
-		client.AddrEnv, client.SocketEnv, client.TrustDomainEnv, BrokerEnv, "HEXR_VAULT_URL", "HEXR_TENANT", "HEXR_AGENT_NAME",
+		client.AddrEnv, client.SocketEnv, client.TrustDomainEnv, BrokerEnv, "HEXR_VAULT_URL", "HEXR_TENANT", "HEXR_AGENT_NAME", "HEXR_CONTEXT",
 	}, name)
 }
 

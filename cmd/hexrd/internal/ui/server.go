@@ -24,6 +24,8 @@ const (
 // Config of a Server.
 type Config struct {
 	Client client.Config // whose rights the page has
+	// Provisioner is a second identity of the same person, for the pages about secrets and requests. Optional.
+	Provisioner *client.Config
 	// Dev is the dev cluster that Client calls: its nodes can be killed and started from the page, and the
 	// viewer can be somebody else. nil: it is not one.
 	Dev *dev.Control
@@ -56,6 +58,11 @@ func Open(ctx context.Context, cfg Config) (*Server, error) {
 	var err error
 	if s.viewer, err = newViewer(ctx, cfg.Client, cfg.Dev != nil); err != nil {
 		return nil, err
+	}
+	if cfg.Provisioner != nil {
+		if s.viewer.provisioner, err = newViewer(ctx, *cfg.Provisioner, false); err != nil {
+			return nil, errors.Join(err, s.viewer.close())
+		}
 	}
 	l, err := (&net.ListenConfig{}).Listen(ctx, "tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(int(cfg.Port))))
 	if err != nil {

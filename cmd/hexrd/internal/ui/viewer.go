@@ -19,7 +19,7 @@ type viewer struct {
 	client *client.Client
 	feed   feed     // empty where the viewer may see no accesses
 	names  sync.Map // of nodes, by address
-	// provisioner lets the operator of a project change its secrets without switching identity. Elsewhere it is nil.
+	// provisioner lets the viewer of a project or a context change secrets without switching identity. Elsewhere it is nil.
 	provisioner *viewer
 
 	mu  sync.Mutex

@@ -1,0 +1,91 @@
+package contexts
+
+import (
+	"cmp"
+	"fmt"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spiffe/go-spiffe/v2/svid/x509svid"
+
+	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/fsm"
+	"github.com/hexrdev/hexrd/internal/textfile"
+)
+
+// Identity is a certificate, a Workload API, or else one class of the sign-in. Files are not copied, so renewals apply.
+type Identity struct {
+	Class  string `json:"class"` // such as operator, provisioner/TENANT or agent/TENANT/AGENT/PROCESS
+	Cert   string `json:"cert,omitempty"`
+	Key    string `json:"key,omitempty"`
+	Socket string `json:"socket,omitempty"`
+}
+
+// IsHeld reports whether the identity works without a sign-in.
+func (id Identity) IsHeld() bool { return id.Cert != "" || id.Socket != "" }
+
+// Certificate returns the identity in two PEM files. If only an identity rule can tell its class, Class is the ID's path.
+func Certificate(certFile, keyFile string) (id Identity, err error) {
+	cert, certErr := textfile.ReadRegular(certFile)
+	key, keyErr := textfile.ReadRegular(keyFile)
+	svid, err := x509svid.Parse(cert, key)
+	if cmp.Or(certErr, keyErr, err) != nil { // the other errors may quote a key
+		return id, cmp.Or(certErr, fmt.Errorf("%s must be an X.509-SVID, and its PKCS#8 key must be readable", certFile))
+	}
+	id.Class = strings.TrimPrefix(svid.ID.Path(), "/")
+	if c, err := fsm.ParseCaller(svid.ID.String(), svid.ID.TrustDomain().Name()); err == nil {
+		id.Class = path.Join(c.Class.String(), c.Tenant, c.Agent, c.Process)
+	}
+	id.Cert, certErr = filepath.Abs(certFile)
+	id.Key, keyErr = filepath.Abs(keyFile)
+	return id, cmp.Or(certErr, keyErr)
+}
+
+// Hold adds an identity, which replaces the one of the same class.
+func (c *Context) Hold(id Identity) {
+	c.Held = append(slices.DeleteFunc(c.Held, func(old Identity) bool { return old.Class == id.Class }), id)
+}
+
+// Identities returns all identities. Those of the sign-in come first, because they name the person.
+func (c Context) Identities() (all []Identity) {
+	if c.SignIn != nil {
+		for _, class := range c.SignIn.Classes {
+			all = append(all, Identity{Class: class})
+		}
+	}
+	return append(all, c.Held...)
+}
+
+// Pick returns an identity for the first pattern that has one. A pattern is a class, or a prefix that ends with a slash.
+func (c Context) Pick(patterns ...string) (Identity, bool) {
+	for _, pattern := range patterns {
+		for _, id := range c.Identities() {
+			if id.Class == pattern || strings.HasSuffix(pattern, "/") && strings.HasPrefix(id.Class+"/", pattern) {
+				return id, true
+			}
+		}
+	}
+	return Identity{}, false
+}
+
+// Cluster completes flags with the context's addresses and CA, but with none of its identities.
+func (c Context) Cluster(flags client.Config) client.Config {
+	if len(flags.Addrs) == 0 {
+		flags.Addrs = c.Addrs
+	}
+	if flags.TrustDomain = c.TrustDomain; flags.WithEnvironment().Socket == "" {
+		flags.BundleFile = cmp.Or(flags.BundleFile, c.Bundle)
+	}
+	return flags
+}
+
+// Client completes flags with the context's cluster and one of its identities.
+func (c Context) Client(flags client.Config, id Identity) client.Config {
+	flags.CertFile, flags.KeyFile, flags.Socket = id.Cert, id.Key, id.Socket
+	if !id.IsHeld() {
+		flags.Class, flags.IDToken = id.Class, c.idToken
+	}
+	return c.Cluster(flags)
+}

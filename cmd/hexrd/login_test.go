@@ -1,0 +1,85 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/hexrdev/hexrd/internal/oidctest"
+	"github.com/hexrdev/hexrd/internal/testcluster"
+)
+
+const firstLogin = "hexrd login prod --addr $ADDR --bundle ca.pem"
+
+// startCompany returns the laptops of an operator with a certificate and of Ann, who is not added yet.
+func startCompany(t *testing.T) (p *oidctest.Provider, operator, ann laptop) {
+	t.Parallel()
+	c, p := testcluster.Start(t, 1), oidctest.Serve(t.TempDir(), "app")
+	t.Cleanup(p.Close)
+	operator, ann = newLaptop(t, c, "HEXR_CONTEXT=prod"), newLaptop(t, c, append(p.Env, "HEXR_CONTEXT=prod")...)
+	operator.certificate(c, "op", "/hexr/operator/olga")
+	operator.want("hexrd context add prod --addr $ADDR --identity op", 0, "")
+	ann.want(firstLogin, exitPrecondition, "no provider for people")
+	operator.want("echo '"+string(p.JWKS())+"' | hexrd oidc add sso --kind people --client-id app --email-domain Acme.com --jwks - --issuer "+p.URL+
+		" --data-dir "+c.Config("n1").DataDir+" --admin-socket "+c.Config("n1").AdminSocket, 0, "hexrd user add")
+	p.SignInAs(oidctest.Person("Ann@acme.com"))
+	return p, operator, ann
+}
+
+func TestColleagueSignsInAndIsRemoved(t *testing.T) {
+	_, operator, ann := startCompany(t)
+	operator.want("hexrd user add ann@acne.com --operator", exitUsage, "not an --email-domain")
+	operator.want("hexrd user add ann@acme.com --auditor .", exitUsage, "name of a tenant")
+	operator.want("hexrd user add ANN@acme.com --provisioner acme", 0, "")
+	ann.want(firstLogin+"; rm ca.pem", 0, `signed in as ann@acme.com \(provisioner/acme\)`)
+	ann.want("find .local -perm /077", 0, "^$")
+	ann.want("echo v | hexrd put k --agent acme/bot", 0, "version 1")
+	ann.want("hexrd get k", exitDenied, "agent")
+	ann.want("hexrd user add ann@acme.com --operator", exitDenied, "operator")
+
+	operator.want("hexrd user add ann@acme.com --provisioner acme --auditor acme --operator; hexrd user list", 0, "sso +auditor/acme, operator, provisioner/acme")
+	ann.want("hexrd user remove ann@acme.com", exitPrecondition, "another operator") // she has the class without a new sign-in
+	operator.want("hexrd user remove ann@acme.com --operator", 0, "no longer operator\n")
+	ann.want("hexrd audit query", 0, `as auditor/acme.*ann_40acme.com`)
+
+	var out testcluster.Buffer
+	watch := ann.command("exec hexrd watch --agent acme/bot")
+	watch.Stdout, watch.Stderr = &out, &out
+	if err := watch.Start(); err != nil {
+		t.Fatal(err)
+	}
+	testcluster.Until(t, "the watch", func() bool { return operator.command("hexrd audit query | grep -qw watch").Run() == nil })
+	operator.want("hexrd user remove ann@acme.com", 0, "")
+	testcluster.Until(t, "the end of the watch", func() bool { return strings.Contains(out.String(), "UNKNOWN_IDENTITY") })
+	_ = watch.Wait()
+	ann.want("hexrd list --agent acme/bot", exitDenied, "UNKNOWN_IDENTITY")
+	operator.want("hexrd user remove ann@acme.com", exitNotFound, "no such person")
+}
+
+func TestUnverifiedEmailIsSomebodyElse(t *testing.T) {
+	p, operator, other := startCompany(t)
+	operator.want("hexrd user add ann@acme.com --operator", 0, "")
+	p.SignInAs(oidctest.Claims{"email": "ann@acme.com", "sub": "o'id|" + strings.Repeat("7", 70)})
+	advice := other.want(firstLogin, exitDenied, "hexrd user add 'sub:[^`]+")
+	other.want("hexrd context list -o json", 0, "^$")
+	operator.want(advice, 0, "")
+	other.want(firstLogin, 0, `signed in as sub:o'id\|7+ \(provisioner/TENANT\)`)
+}
+
+func TestSignInIsRefreshedUntilLogout(t *testing.T) {
+	p, operator, ann := startCompany(t)
+	operator.want("hexrd user add ann@acme.com --operator", 0, "")
+	ann.want(firstLogin, 0, "")
+	const file = " .local/state/hexrd-contexts/prod/context.json"
+	const expire = `sed -i 's/"expires_at": "2/"expires_at": "1/; s/"id_token": "/&spent/'` + file + ";"
+	for range 2 {
+		ann.want(expire+"for i in 1 2 3; do hexrd members & done; wait", 0, "(.*\nn1 ){3}")
+	}
+	ann.want("cp"+file+" copy; hexrd logout; ! grep -r token .local", 0, "signed out of prod")
+	ann.want("hexrd status", exitUnauthenticated, "not signed in: run `hexrd login prod`")
+	ann.want("cp copy"+file+";"+expire+"hexrd members", exitUnauthenticated, "revoked: run `hexrd login prod`")
+	ann.want("hexrd login prod; hexrd members", 0, "n1")
+
+	p.Close()
+	ann.want(expire+"hexrd members", exitUnavailable, "refresh the sign-in")
+	ann.want("hexrd logout; ! grep -r token .local", 0, "did not revoke")
+}

@@ -1,0 +1,142 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/people"
+	"github.com/hexrdev/hexrd/internal/oidcid"
+)
+
+func newUserCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "user", Short: "Manage the people who can sign in",
+		Long: `Manage the people who can use 'hexrd login'. Name a person by email address, or as sub:SUBJECT if
+the provider verifies no address in its --email-domain. Each class of a person is one identity rule.`,
+	}
+	cmd.AddCommand(newUserAddCommand(), clientCommand("list", "List the people and their classes", cobra.NoArgs, listUsers), newUserRemoveCommand())
+	return cmd
+}
+
+// userFlags name a provider, and classes of a person.
+type userFlags struct {
+	provider             string
+	provisioner, auditor []string // tenants
+	operator, auditorAll bool
+}
+
+func (u *userFlags) addTo(cmd *cobra.Command) *cobra.Command {
+	f := cmd.Flags()
+	f.StringSliceVar(&u.provisioner, "provisioner", nil, "stores the secrets of this `tenant`; can be repeated")
+	f.StringSliceVar(&u.auditor, "auditor", nil, "reads the audit rows of this `tenant`; can be repeated")
+	f.BoolVar(&u.auditorAll, "auditor-all", false, "reads the whole audit log")
+	f.BoolVar(&u.operator, "operator", false, "manages the cluster and its people")
+	f.StringVar(&u.provider, "provider", "", "name of the provider, if the cluster has several")
+	return cmd
+}
+
+var tenantName = regexp.MustCompile(`^[\w.-]{1,63}$`)
+
+// parse returns the classes, and the person without trust domain and issuer.
+func (u *userFlags) parse(name string) (p oidcid.Person, classes []string, _ error) {
+	p.Claim = "email"
+	p.Value, _ = oidcid.Email(name)
+	if sub, ok := strings.CutPrefix(name, "sub:"); ok {
+		p.Claim, p.Value = "sub", sub
+	}
+	if p.Value == "" {
+		return p, nil, usageError(errors.New("name the person by an ASCII email address, or as sub:SUBJECT"))
+	}
+	for class, tenants := range map[string][]string{"provisioner": u.provisioner, "auditor": u.auditor} {
+		for _, tenant := range tenants {
+			if !tenantName.MatchString(tenant) || strings.Trim(tenant, ".") == "" || strings.HasPrefix(tenant, "--") {
+				return p, nil, usageError(fmt.Errorf("--%s takes the name of a tenant, such as acme", class))
+			}
+			classes = append(classes, class+"/"+tenant)
+		}
+	}
+	if u.operator {
+		classes = append(classes, "operator")
+	}
+	if u.auditorAll {
+		classes = append(classes, "auditor")
+	}
+	slices.Sort(classes)
+	return p, classes, nil
+}
+
+func newUserAddCommand() *cobra.Command {
+	var u userFlags
+	cmd := u.addTo(clientCommand("add PERSON", "Add a person, or give them more classes", cobra.ExactArgs(1), u.add))
+	cmd.Example = "  hexrd user add ann@acme.com --provisioner acme --auditor acme"
+	return cmd
+}
+
+func (u *userFlags) add(ctx context.Context, o output, c *client.Client, args []string) error {
+	p, classes, err := u.parse(args[0])
+	if err != nil {
+		return err
+	}
+	if len(classes) == 0 {
+		return usageError(errors.New("give at least one of --provisioner, --auditor, --auditor-all and --operator"))
+	}
+	d, err := people.Read(ctx, c)
+	if err != nil {
+		return err
+	}
+	provider, err := chooseProvider(d.Providers, u.provider)
+	if err != nil {
+		return err
+	}
+	if _, domain := oidcid.Email(p.String()); domain != "" && !slices.Contains(provider.GetEmailDomains(), domain) {
+		return usageError(fmt.Errorf("%s is not an --email-domain of the provider %s, which has %q. To add this person as sub:SUBJECT, "+
+			"have them run `hexrd login`, which prints the command", domain, provider.GetName(), provider.GetEmailDomains()))
+	}
+	p.Issuer = provider.GetName()
+	user, err := d.Add(ctx, p, classes)
+	if err != nil {
+		return err
+	}
+	return o.one(user, "%s is %s, and can sign in with `hexrd login`", user.Name, strings.Join(user.Classes, " and "))
+}
+
+func listUsers(ctx context.Context, o output, c *client.Client, _ []string) error {
+	d, err := people.Read(ctx, c)
+	if err != nil {
+		return err
+	}
+	t := o.table("PERSON\tPROVIDER\tCLASSES")
+	for _, user := range d.Users {
+		t.row(user, user.Name, user.Provider, strings.Join(user.Classes, ", "))
+	}
+	return t.end()
+}
+
+func newUserRemoveCommand() *cobra.Command {
+	var u userFlags
+	return u.addTo(clientCommand("remove PERSON", "Remove a person, or only the given classes; access ends within seconds", cobra.ExactArgs(1), u.remove))
+}
+
+func (u *userFlags) remove(ctx context.Context, o output, c *client.Client, args []string) error {
+	p, classes, err := u.parse(args[0])
+	if err != nil {
+		return err
+	}
+	d, err := people.Read(ctx, c)
+	if err != nil {
+		return err
+	}
+	p.Issuer = u.provider
+	removed, err := d.Remove(ctx, p, classes)
+	if err != nil {
+		return err
+	}
+	return o.one(map[string]any{"person": p.String(), "removed": removed}, "%s is no longer %s", p, strings.Join(removed, " or "))
+}
