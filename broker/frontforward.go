@@ -31,6 +31,11 @@ func (f *Front) forward(w http.ResponseWriter, r *http.Request, path string) {
 	}
 	to.Scheme, to.Host, to.RawQuery = "http", "broker", r.URL.RawQuery
 	host, _, _ := strings.Cut(path[1:], "/")
+	r = r.WithContext(r.Context()) // the server keeps its own view of the body
+	if err := dropRepeatedKey(r, strings.TrimSuffix(host, ":443")); err != nil {
+		writeError(w, err)
+		return
+	}
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	proxy := httputil.ReverseProxy{

@@ -25,7 +25,7 @@ var Presets = publicServices()
 
 func publicServices() (public []Preset) {
 	for _, s := range presets.All {
-		if !s.PerCustomer() {
+		if !s.PerCustomer() && s.User == "" {
 			public = append(public, Preset{Name: s.Name, KeyVars: s.Keys, Aliases: s.Aliases, BaseVars: s.Base.Variables, BasePath: s.Base.Path, Targets: s.Targets})
 		}
 	}

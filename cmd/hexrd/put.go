@@ -81,7 +81,7 @@ value: to let agents read it, put it again with --broker none.`,
 				if opts.Metadata == nil && opts.Binding == nil && calledDevDir(cmd) != "" && visibility.IsSetting(args[0], string(value)) {
 					opts.Metadata = visibility.SettingLabels() // as an import does
 				}
-				resp, err := c.Put(ctx, args[0], value, opts)
+				resp, err := targets.Put(ctx, c, args[0], value, opts)
 				if err != nil {
 					return err
 				}
@@ -161,7 +161,7 @@ func suggestBroker(cmd *cobra.Command, variable string, resp *hexrv1.PutResponse
 	}
 	if service, known := broker.PresetOf(variable); known && resp.GetBinding() == nil {
 		if presets.Misdirected(service.Binding(), sources...) != nil {
-			service.Name = brokerCustom + " --to https://HOST"
+			service.Name = brokerCustom + " --to https://HOST" + targets.PlaceFlag(service.Targets[0])
 		}
 		cmd.PrintErrf("hexrd: agents can read %s. To hide it, use `hexrd put %[1]s --broker %[2]s`, or `hexrd run --import` on your own machine\n", resp.GetPath(), service.Name)
 	}

@@ -150,7 +150,7 @@ func openAccess(ctx context.Context, cmd *cobra.Command, who caller.Caller, want
 		}
 		return launch.Prepared{}, err
 	}
-	for _, advice := range sourcecode.Bypasses(ctx, command, access.Variables(), wanted.Proxy) {
+	for _, advice := range sourcecode.Bypasses(ctx, command, access.Brokered(), wanted.Proxy) {
 		cmd.PrintErrln("hexrd:", advice)
 	}
 	for _, advice := range sourcecode.MCPServers(command, access.Variables(), len(wanted.Only) == 0) {

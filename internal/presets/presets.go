@@ -4,8 +4,10 @@ package presets
 import (
 	"bytes"
 	_ "embed" // for presets.yaml
+	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"go.yaml.in/yaml/v3"
 
@@ -15,18 +17,19 @@ import (
 // Service is an entry of presets.yaml, which explains the fields. The zero value is an unknown service.
 type Service struct {
 	Name, Shared, Pages, Source         string
+	Prefix, User, Repeats               string
 	Keys, Aliases, Domains, Unversioned []string
-	Servers, Links                      []string
+	Servers, Links, Reroutes            []string
 	Base                                struct {
 		Variables []string
 		Path      string
+		Partial   bool
 	}
 	Targets, Hosted targets
-	Git             bool
-	Bypasses        []struct {
-		Call, Unless, Advice string
-		EvenProxy            bool `yaml:"even-proxy"`
-	}
+	Git, Lead       bool
+	Bypasses        []Bypass
+
+	variable string // see In
 }
 
 //go:embed presets.yaml
@@ -49,8 +52,8 @@ type targets []*hexrv1.Target
 
 func (ts *targets) UnmarshalYAML(decode func(any) error) error {
 	var entries []struct {
-		To, Header, Before, Basic, Query string
-		Methods                          []string
+		To, Header, Before, Basic, Query, Path string
+		Methods                                []string
 	}
 	err := decode(&entries)
 	for _, e := range entries {
@@ -63,6 +66,8 @@ func (ts *targets) UnmarshalYAML(decode func(any) error) error {
 			t.Place, t.Name = hexrv1.Place_BASIC, e.Basic
 		case e.Query != "":
 			t.Place, t.Name = hexrv1.Place_QUERY, e.Query
+		case e.Path != "":
+			t.Place, t.Before = hexrv1.Place_PATH, strings.TrimSuffix(e.Path, "{}")
 		}
 		*ts = append(*ts, t)
 	}
@@ -79,8 +84,42 @@ func Find(match func(Service) bool) (Service, bool) {
 
 // Of returns the service whose key a variable holds.
 func Of(variable string) (Service, bool) {
-	return Find(func(s Service) bool { return slices.Contains(s.Keys, variable) || slices.Contains(s.Aliases, variable) })
+	s, known := Find(func(s Service) bool { return slices.Contains(s.Keys, variable) || slices.Contains(s.Aliases, variable) })
+	if known {
+		s = s.In(variable)
+	}
+	return s, known
 }
+
+// In returns the service for a key in the given variable, after which further server variables are named.
+func (s Service) In(variable string) Service {
+	s.variable = variable
+	return s
+}
+
+// NeedsProxy reports whether some of the service's clients read no base URL.
+func (s Service) NeedsProxy() bool { return len(s.Base.Variables) == 0 || s.Base.Partial }
+
+// Issuer returns the service whose prefix a key has.
+func Issuer(key string) (Service, bool) {
+	if len(key) < 24 || strings.ContainsAny(key, " ,;|") { // a setting, or a list that the program splits
+		return Service{}, false
+	}
+	return Find(func(s Service) bool { return s.HasPrefix(key) })
+}
+
+// HasPrefix reports whether a key starts as only this service's do.
+func (s Service) HasPrefix(key string) bool {
+	return s.Prefix != "" && prefixes()[s.Prefix].MatchString(key)
+}
+
+var prefixes = sync.OnceValue(func() map[string]*regexp.Regexp {
+	compiled := map[string]*regexp.Regexp{}
+	for _, s := range All {
+		compiled[s.Prefix] = regexp.MustCompile("^(?:" + s.Prefix + ")")
+	}
+	return compiled
+})
 
 // PerCustomer reports whether the service has no public host, so that only a base URL can bind its key.
 func (s Service) PerCustomer() bool { return len(s.Domains) > 0 }

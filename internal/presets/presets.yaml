@@ -2,14 +2,19 @@
 #
 #   keys     variables that `hexrd run` sets to the key's placeholder
 #   aliases  other variables that an import recognizes as this service's key
+#   prefix   a regular expression for the start of its keys, and of no other service's
 #   base     variables that `hexrd run` points at the broker, and the path they have after the first target's host.
-#            Without them, programs need `hexrd run --proxy`
+#            Without them, or if they are partial, programs need `hexrd run --proxy`
 #   targets  where the key may go; the first match decides. The key is a bearer token, unless the target names a
-#            header (with optional text before the key), a user for basic authentication, or a query parameter
+#            header (with optional text before the key), a user for basic authentication, a query parameter or a path segment
 #   source   the client code or documentation that the targets come from
 #
 #   servers      variables that name another server, besides those of base and those named after a key, such as GL_HOST for GL_TOKEN
 #   links        variables that are named like that, but hold the address of a web page
+#   reroutes     variables that change its hosts in another way. If one is set, an import leaves the key to `hexrd hide`
+#   user         the variable with the user for basic authentication, so only an import binds the key
+#   lead         its clients check the key's prefix, so a new binding gets a lead if the cluster supports that
+#   repeats      a form field in which clients repeat the placeholder. The broker's front removes it
 #   pages        the domain of its users' web pages, which are no other servers
 #   hosted       the targets at a server of your own, without its host
 #   domains      each customer has a host in one of them, so only an import with a base URL binds the key
@@ -17,7 +22,8 @@
 #   unversioned  endpoints to which the broker adds the first target's path, if a request lacks it
 #   git          git gets the key for the targets that use basic authentication
 #   bypasses     calls that miss the broker, as in docs/broker.md. `hexrd run` gives the advice if the program's source matches call,
-#                and lacks the text in unless. With --proxy it does so only for even-proxy
+#                and lacks the text in unless. With --proxy it does so only for even-proxy.
+#                It applies to keys for the service or for a host in domain; with outdated, only if they lack today's targets or lead
 #
 # A put copies the targets into the secret's binding, so a stored key gets new ones only with its next put. Only append to them.
 # Changes to keys and base affect stored keys at once.
@@ -35,6 +41,7 @@
   keys: [ANTHROPIC_API_KEY]
   aliases: [CLAUDE_API_KEY]
   base: {variables: [ANTHROPIC_BASE_URL, ANTHROPIC_API_URL]}
+  prefix: sk-ant-api\d\d-
   targets: [{to: api.anthropic.com/v1, header: x-api-key}]
   unversioned: [messages, models, files, skills] # Anthropic's SDKs append /v1 to the base URL, but Vercel's expects it there
   bypasses: [{call: '\.batches\.results\(', advice: "Anthropic's batch results reach the broker only with --proxy"}]
@@ -42,6 +49,7 @@
 
 - name: apify
   keys: [APIFY_TOKEN, APIFY_API_TOKEN]
+  prefix: apify_api_
   targets: [{to: api.apify.com}]
   source: PyPI apify-client 3.4.0, _consts.py and http_clients/_base.py
 
@@ -51,6 +59,10 @@
     - {to: api.assemblyai.com, header: Authorization}
     - {to: streaming.assemblyai.com, header: Authorization}
     - {to: llm-gateway.assemblyai.com, header: Authorization}
+    - {to: sync.assemblyai.com, header: Authorization}
+    - {to: dictation.assemblyai.com, header: Authorization}
+    - {to: tts.us.assemblyai.com, header: Authorization}
+    - {to: tts.eu.assemblyai.com, header: Authorization}
   source: PyPI assemblyai 1.8.2, types.py and streaming/v3/models.py; github.com/vercel/ai, packages/assemblyai/src/assemblyai-provider.ts
 
 - name: azure-openai
@@ -68,7 +80,9 @@
 
 - name: cerebras
   keys: [CEREBRAS_API_KEY]
+  base: {variables: [CEREBRAS_BASE_URL], partial: true} # the Node client ignores proxies
   targets: [{to: api.cerebras.ai/v1}]
+  unversioned: [chat, completions, models] # for programs that expect /v1 in the base URL
   source: github.com/vercel/ai, packages/cerebras/src/cerebras-provider.ts
 
 - name: cohere
@@ -95,15 +109,31 @@
   targets: [{to: api.deepseek.com}]
   source: github.com/vercel/ai, packages/deepseek/src/deepseek-provider.ts
 
+- name: e2b
+  keys: [E2B_API_KEY]
+  base: {variables: [E2B_API_URL], partial: true} # the Node client ignores proxies
+  reroutes: [E2B_DOMAIN]
+  targets:
+    - {to: api.e2b.app, header: X-API-KEY}
+    - {to: api.e2b.dev, header: X-API-KEY}
+  source: PyPI e2b 2.68.0, connection_config.py and api/__init__.py
+
 - name: elevenlabs
   keys: [ELEVENLABS_API_KEY]
   aliases: [ELEVEN_API_KEY]
-  targets: [{to: api.elevenlabs.io, header: xi-api-key}]
-  source: github.com/vercel/ai, packages/elevenlabs/src/elevenlabs-provider.ts
+  targets:
+    - {to: api.elevenlabs.io, header: xi-api-key}
+    - {to: api.us.elevenlabs.io, header: xi-api-key}
+    - {to: api.eu.residency.elevenlabs.io, header: xi-api-key}
+    - {to: api.in.residency.elevenlabs.io, header: xi-api-key}
+    - {to: api.sg.residency.elevenlabs.io, header: xi-api-key}
+  source: PyPI elevenlabs 2.85.0, environment.py
 
 - name: exa
   keys: [EXA_API_KEY]
-  targets: [{to: api.exa.ai, header: x-api-key}]
+  targets:
+    - {to: api.exa.ai, header: x-api-key}
+    - {to: api.eu.exa.ai, header: x-api-key}
   source: github.com/exa-labs/exa-py, exa_py/api.py
 
 - name: fal
@@ -140,6 +170,11 @@
       unless: GOOGLE_GEMINI_BASE_URL
       even-proxy: true
       advice: uploads with @google/genai need --proxy, and `delete process.env.GOOGLE_GEMINI_BASE_URL` before the client is created
+    - call: (from|import) googleapiclient\b
+      domain: googleapis.com
+      unless: import socks
+      even-proxy: true
+      advice: googleapiclient needs --proxy, and ignores it without PySocks. Run `pip install pysocks`; `import socks` checks that and ends this warning
   source: PyPI google-genai 3.12.0, _api_client.py; github.com/vercel/ai, packages/google/src/google-provider.ts
 
 - name: github
@@ -171,6 +206,7 @@
 - name: groq
   keys: [GROQ_API_KEY]
   base: {variables: [GROQ_BASE_URL]} # not GROQ_API_BASE, in which LiteLLM and LangChain expect different paths
+  prefix: gsk_
   targets: [{to: api.groq.com}]
   bypasses: [{call: '["'']@ai-sdk/groq["'']', advice: "@ai-sdk/groq reaches the broker only with --proxy"}]
   source: PyPI groq 1.7.0, _client.py
@@ -179,6 +215,8 @@
   keys: [HF_TOKEN]
   aliases: [HUGGING_FACE_HUB_TOKEN, HUGGINGFACEHUB_API_TOKEN, HUGGINGFACE_API_KEY]
   servers: [HF_INFERENCE_ENDPOINT]
+  prefix: hf_
+  lead: true # InferenceClient sends any other key straight to the model's provider
   targets:
     - {to: huggingface.co}
     - {to: router.huggingface.co}
@@ -186,23 +224,57 @@
     - {to: api-inference.huggingface.co}
     - {to: api.endpoints.huggingface.cloud/v2}
     - {to: endpoints.huggingface.co/api}
+  bypasses:
+    - call: InferenceClient|["']@huggingface/inference
+      outdated: true
+      even-proxy: true
+      advice: Hugging Face's InferenceClient needs a placeholder that starts with hf_. Put the key again with `--broker huggingface --lead`
   source: PyPI huggingface-hub 2.8.0, constants.py and utils/_auth.py
 
 - name: jina
   keys: [JINA_API_KEY]
   aliases: [JINA_AUTH_TOKEN]
   servers: [JINA_AI_API_BASE]
+  prefix: jina_
   targets:
     - {to: api.jina.ai}
     - {to: s.jina.ai}
     - {to: r.jina.ai}
   source: github.com/langchain-ai/langchain-community, embeddings/jina.py and utilities/jina_search.py; github.com/jina-ai/reader, README.md
 
+- name: langfuse
+  keys: [LANGFUSE_SECRET_KEY]
+  user: LANGFUSE_PUBLIC_KEY
+  servers: [LANGFUSE_BASE_URL, LANGFUSE_HOST, LANGFUSE_BASEURL, LANGFUSE_API_BASE, LANGFUSE_OTEL_HOST]
+  targets:
+    - {to: cloud.langfuse.com, basic: USER}
+    - {to: us.cloud.langfuse.com, basic: USER}
+    - {to: jp.cloud.langfuse.com, basic: USER}
+    - {to: hipaa.cloud.langfuse.com, basic: USER}
+  source: PyPI langfuse 5.3.0, _client/client.py
+
+- name: langsmith
+  keys: [LANGSMITH_API_KEY, LANGCHAIN_API_KEY]
+  prefix: lsv2_(pt|sk)_
+  reroutes: [LANGSMITH_RUNS_ENDPOINTS]
+  targets:
+    - {to: api.smith.langchain.com, header: x-api-key}
+    - {to: eu.api.smith.langchain.com, header: x-api-key}
+    - {to: apac.api.smith.langchain.com, header: x-api-key}
+    - {to: aws.api.smith.langchain.com, header: x-api-key}
+  source: PyPI langsmith 0.18.3, client.py and utils.py
+
 - name: linear
   keys: [LINEAR_API_KEY]
   links: [LINEAR_URL]
+  prefix: lin_api_
   targets: [{to: api.linear.app/graphql, header: Authorization}]
   source: npm @linear/sdk 104.2.0, dist/index.mjs
+
+- name: minimax
+  keys: [MINIMAX_API_KEY]
+  targets: [{to: api.minimax.io}, {to: api.minimaxi.com}]
+  source: platform.minimax.io/docs/guides/quickstart; crates.io rig-core 0.37.0, providers/minimax.rs
 
 - name: mistral
   keys: [MISTRAL_API_KEY]
@@ -210,23 +282,46 @@
   targets:
     - {to: api.mistral.ai/v1}
     - {to: api.mistral.ai/v2}
+    - {to: api.eu.mistral.ai}
+    - {to: api.us.mistral.ai}
   source: PyPI mistralai 3.14.0, client/; github.com/vercel/ai, packages/mistral/src/mistral-provider.ts
 
 - name: moonshot
   keys: [MOONSHOT_API_KEY]
-  targets: [{to: api.moonshot.ai}]
+  targets: [{to: api.moonshot.ai}, {to: api.moonshot.cn}]
   source: github.com/vercel/ai, packages/moonshotai/src/moonshotai-provider.ts
 
 - name: notion
   keys: [NOTION_TOKEN]
   aliases: [NOTION_API_KEY, NOTION_INTEGRATION_TOKEN]
   links: [NOTION_URL]
+  prefix: ntn_
   targets: [{to: api.notion.com/v1}]
   source: PyPI notion-client 3.1.0, client.py and constants.py
 
+- name: novita
+  keys: [NOVITA_API_KEY]
+  targets: [{to: api.novita.ai}]
+  source: novita.ai/docs/guides/llm-anthropic-compatibility; docs.litellm.ai/docs/providers/novita
+
+- name: nvidia
+  keys: [NVIDIA_API_KEY]
+  aliases: [NVIDIA_NIM_API_KEY]
+  targets:
+    - {to: integrate.api.nvidia.com}
+    - {to: ai.api.nvidia.com}
+    - {to: api.nvcf.nvidia.com}
+  bypasses:
+    - call: (?s)langchain_nvidia.*\.a(invoke|stream|batch|embed)|\.a(invoke|stream|batch|embed).*langchain_nvidia
+      even-proxy: true
+      advice: async calls of langchain_nvidia_ai_endpoints ignore --proxy. Call it synchronously, or put the key with --broker none
+  source: PyPI langchain-nvidia-ai-endpoints 1.5.0, _common.py and _statics.py
+
 - name: openai
   keys: [OPENAI_API_KEY]
+  aliases: [CODEX_API_KEY]
   base: {variables: [OPENAI_BASE_URL, OPENAI_API_BASE], path: /v1}
+  prefix: sk-(proj|svcacct)-
   targets: [{to: api.openai.com/v1}]
   bypasses:
     - call: from agents import [\s\S]*Runner|agents\.Runner|["']@openai/agents
@@ -237,18 +332,32 @@
 - name: openrouter
   keys: [OPENROUTER_API_KEY]
   aliases: [OPEN_ROUTER_API_KEY]
+  prefix: sk-or-v1-
   targets: [{to: openrouter.ai/api/v1}]
   source: github.com/OpenRouterTeam/ai-sdk-provider, src/provider.ts
+
+- name: openweathermap
+  keys: [OPENWEATHERMAP_API_KEY]
+  aliases: [OPENWEATHER_API_KEY, OWM_API_KEY]
+  targets:
+    - {to: api.openweathermap.org, query: appid}
+    - {to: pro.openweathermap.org, query: appid}
+    - {to: history.openweathermap.org, query: appid}
+    - {to: tile.openweathermap.org, query: appid}
+  bypasses: [{call: 'http://\w+\.openweathermap\.org', even-proxy: true, advice: "OpenWeatherMap's URLs reach the broker only with https://"}]
+  source: PyPI pyowm 3.5.0, commons/http_client.py
 
 - name: perplexity
   keys: [PERPLEXITY_API_KEY]
   aliases: [PPLX_API_KEY, PERPLEXITYAI_API_KEY]
+  prefix: pplx-
   targets: [{to: api.perplexity.ai}]
   source: github.com/vercel/ai, packages/perplexity/src/perplexity-provider.ts
 
 - name: replicate
   keys: [REPLICATE_API_TOKEN]
   aliases: [REPLICATE_API_KEY]
+  base: {variables: [REPLICATE_BASE_URL], partial: true} # the Python client ignores proxies, and the Node client ignores this
   targets: [{to: api.replicate.com/v1}]
   source: github.com/vercel/ai, packages/replicate/src/replicate-provider.ts
 
@@ -279,7 +388,9 @@
   keys: [SLACK_BOT_TOKEN]
   aliases: [SLACK_TOKEN, SLACK_API_TOKEN]
   links: [SLACK_URL]
-  targets: [{to: slack.com/api}]
+  prefix: xox[bp]-|xapp-
+  targets: [{to: slack.com/api}, {to: files.slack.com}]
+  repeats: token
   source: PyPI slack-sdk 3.53.0, web/base_client.py
 
 - name: stripe
@@ -297,12 +408,44 @@
       unless: ca_bundle_path
       even-proxy: true
       advice: Stripe's Python library needs --proxy, and `stripe.ca_bundle_path = os.environ["SSL_CERT_FILE"]` to trust it
+    - call: (from |require\()["']stripe["']
+      unless: createFetchHttpClient
+      even-proxy: true
+      advice: "Stripe's Node library needs --proxy, and the option `httpClient: Stripe.createFetchHttpClient()` to use it"
   source: PyPI stripe 17.2.0, __init__.py and _oauth.py
 
 - name: tavily
   keys: [TAVILY_API_KEY]
+  prefix: tvly-
   targets: [{to: api.tavily.com}]
   source: PyPI tavily-python 0.8.5, tavily.py
+
+- name: telegram
+  keys: [TELEGRAM_BOT_TOKEN]
+  aliases: [TELEGRAM_TOKEN]
+  prefix: \d{8,12}:AA[\w-]{33}$
+  lead: true
+  links: [TELEGRAM_URL, TELEGRAM_BOT_URL]
+  targets:
+    - {to: api.telegram.org, path: "bot{}"}
+    - {to: api.telegram.org/file, path: "bot{}"}
+  reroutes: [TELEGRAM_API_URL, TELEGRAM_BASE_URL, TELEGRAM_BOT_API_URL, TELEGRAM_API_ROOT]
+  bypasses:
+    - call: '["'']grammy["'']'
+      unless: baseFetchConfig
+      even-proxy: true
+      advice: "grammY needs --proxy, and the option `client: { baseFetchConfig: { agent: undefined } }` to use it"
+    - call: '["'']telegraf["'']'
+      unless: "agent: null"
+      even-proxy: true
+      advice: "Telegraf needs --proxy, and the option `telegram: { agent: null }` to use it"
+    - call: (from|import) (aiogram|telethon|pyrogram|telebot\.async_telebot)\b
+      even-proxy: true
+      advice: aiogram, AsyncTeleBot, Telethon and Pyrogram miss the broker. Put the bot's token with --broker none
+    - call: '["'']WebAppData["'']|auth_date|init-data-node'
+      even-proxy: true
+      advice: a program that verifies Telegram's logins or Mini App data needs the bot's token itself. Put it with --broker none
+  source: PyPI python-telegram-bot 22.8, _bot.py
 
 - name: together
   keys: [TOGETHER_API_KEY]
@@ -310,6 +453,12 @@
   targets:
     - {to: api.together.ai}
     - {to: api.together.xyz}
+    - {to: api-inference.together.ai}
+  bypasses:
+    - call: (from|import) together\b
+      outdated: true
+      even-proxy: true
+      advice: Together's Python client calls api-inference.together.ai, which the key's binding lacks. Put the key again with `--broker together`
   source: PyPI together 3.7.0, _client.py; github.com/vercel/ai, packages/togetherai/src/togetherai-provider.ts
 
 - name: vercel-ai-gateway
@@ -321,10 +470,24 @@
 - name: voyage
   keys: [VOYAGE_API_KEY]
   aliases: [VOYAGEAI_API_KEY]
-  targets: [{to: api.voyageai.com/v1}]
-  source: github.com/vercel/ai, packages/voyage/src/voyage-provider.ts
+  lead: true # the Python client chooses the host by the prefix
+  targets:
+    - {to: api.voyageai.com/v1}
+    - {to: ai.mongodb.com/v1}
+  bypasses:
+    - call: voyageai(\.| import .*)AsyncClient
+      unless: voyageai.proxy
+      even-proxy: true
+      advice: Voyage's AsyncClient needs --proxy, and `voyageai.proxy = os.environ["HTTPS_PROXY"]` to use it
+  source: PyPI voyageai 0.6.1, util.py; github.com/vercel/ai, packages/voyage/src/voyage-provider.ts
 
 - name: xai
   keys: [XAI_API_KEY]
+  aliases: [GROK_API_KEY]
+  prefix: xai-
   targets: [{to: api.x.ai/v1}]
+  bypasses:
+    - call: (from|import) xai_sdk\b
+      even-proxy: true
+      advice: xai_sdk uses gRPC, which the broker can't forward. Use OpenAI's client with `base_url="https://api.x.ai/v1"`, or put the key with --broker none
   source: github.com/vercel/ai, packages/xai/src/xai-provider.ts

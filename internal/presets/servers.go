@@ -31,7 +31,10 @@ func (s Service) ServerVariables() []string {
 	if s.Name != "" && !s.PerCustomer() {
 		suffixes = slices.Concat(apiSuffixes, serverSuffixes)
 	}
-	for _, key := range slices.Concat(s.Keys, s.Aliases) {
+	for _, key := range slices.Concat(s.Keys, s.Aliases, []string{s.variable}) {
+		if key != s.variable && IsOriginal(s.Keys[0]) && !IsOriginal(key) { // CODEX_BASE_URL says nothing about OPENAI_API_KEY
+			continue
+		}
 		stem := keyName.FindStringSubmatch(key)
 		for _, suffix := range suffixes {
 			if stem != nil && !slices.Contains(names, stem[1]+suffix) && !slices.Contains(s.Links, stem[1]+suffix) {
@@ -71,7 +74,7 @@ func ServerURL(value string) string {
 	return "https://" + scpAddress.ReplaceAllString(value, "$1")
 }
 
-// Misdirected returns an error if a key is bound to a public service while a variable names another server for it.
+// Misdirected returns an error if a key is bound to a public service while a variable names another server or user for it.
 // The error doesn't quote the variable, which may hold a password.
 func Misdirected(b *hexrv1.Binding, sources ...func(string) string) error {
 	s, _ := Find(func(s Service) bool { return s.Name == b.GetService() })
@@ -81,7 +84,7 @@ func Misdirected(b *hexrv1.Binding, sources ...func(string) string) error {
 				"`--broker custom --to URL` or `--broker none`; otherwise unset %[2]s, or `hexrd delete` it if it is stored", s.Targets[0].GetHost(), name)
 		}
 	}
-	return nil
+	return s.checkUser(b, sources)
 }
 
 // OwnBase names the variable that leads a service's clients to a gateway or a local model; empty: there is none.

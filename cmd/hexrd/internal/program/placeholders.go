@@ -54,7 +54,7 @@ func (p placeholders) brokerVariables() map[string]string {
 	for _, preset := range presets.All {
 		if path := p.chooseKey(preset); path != "" {
 			maps.Copy(vars, p.presetVariables(preset, path))
-			if len(preset.Base.Variables) == 0 {
+			if preset.NeedsProxy() {
 				needProxy = append(needProxy, preset.Name)
 			}
 		}

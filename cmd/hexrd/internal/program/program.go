@@ -11,6 +11,7 @@ import (
 	"maps"
 	"sync"
 
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/client"
 )
@@ -65,6 +66,8 @@ type Access struct {
 	vars  map[string]string
 	life  *lifetime
 	roles roles // nil once nothing needs their clients
+
+	brokered []*hexrv1.SecretInfo
 }
 
 // Open reads the secrets, and starts what has to go on beside the program until Close. ctx bounds Open alone.
@@ -115,6 +118,7 @@ func (a *Access) open(ctx context.Context, cfg *Config, files *Files) error {
 		return err
 	}
 	a.listVariables()
+	a.brokered = a.roles.brokered()
 	return nil
 }
 
@@ -139,6 +143,9 @@ func (a *Access) openRenewed(ctx context.Context, cfg *Config, files *Files) err
 
 // Variables returns what the program gets. They replace those that this process has.
 func (a *Access) Variables() map[string]string { return a.vars }
+
+// Brokered returns the secrets that the program can use through the broker.
+func (a *Access) Brokered() []*hexrv1.SecretInfo { return a.brokered }
 
 // Wait blocks until ctx ends, or until nothing runs for the program any more. A program with only plain variables needs nothing.
 func (a *Access) Wait(ctx context.Context) {

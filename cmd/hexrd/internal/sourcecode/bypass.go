@@ -3,7 +3,6 @@ package sourcecode
 import (
 	"context"
 	"fmt"
-	"maps"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -11,22 +10,22 @@ import (
 	"strings"
 	"time"
 
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/targets"
 	"github.com/hexrdev/hexrd/internal/presets"
 )
 
-// Bypasses returns advice for each call of a command that would miss the broker. vars are the variables that hexrd gives
-// the command. It only reads the files that the command names.
-func Bypasses(ctx context.Context, command []string, vars map[string]string, proxy bool) (advice []string) {
-	hidden := func(name string) bool { return targets.IsPlaceholder(vars[name]) }
-	if !slices.ContainsFunc(slices.Collect(maps.Keys(vars)), hidden) {
+// Bypasses returns advice for each call of a command that would miss the broker. hidden are the command's brokered secrets.
+func Bypasses(ctx context.Context, command []string, hidden []*hexrv1.SecretInfo, proxy bool) (advice []string) {
+	if !slices.ContainsFunc(hidden, func(s *hexrv1.SecretInfo) bool { return targets.Database(s.GetBinding()) == nil }) {
 		return nil
 	}
 	source := sourceOf(command)
 	for _, service := range presets.All {
 		for _, b := range service.Bypasses {
 			remedied := proxy && !b.EvenProxy || b.Unless != "" && strings.Contains(source, b.Unless)
-			if hidden(service.Keys[0]) && !remedied && regexp.MustCompile(b.Call).MatchString(source) {
+			affected := slices.ContainsFunc(hidden, func(s *hexrv1.SecretInfo) bool { return service.Affects(b, s.GetBinding()) })
+			if affected && !remedied && regexp.MustCompile(b.Call).MatchString(source) {
 				advice = append(advice, b.Advice)
 			}
 		}
@@ -35,6 +34,9 @@ func Bypasses(ctx context.Context, command []string, vars map[string]string, pro
 		if version := nodeVersion(ctx, command[0]); fetchIgnoresProxy(version) {
 			advice = append(advice, "fetch in Node "+version+" ignores --proxy. Use Node 22.21, 24 or later, or call undici's setGlobalDispatcher(new EnvHttpProxyAgent())")
 		}
+	}
+	if proxy && !strings.Contains(source, "setGlobalDispatcher(") && loadsUndici8(source) {
+		advice = append(advice, "the program loads undici 8, which can make fetch ignore --proxy. Call undici's setGlobalDispatcher(new EnvHttpProxyAgent())")
 	}
 	return advice
 }

@@ -1,16 +1,18 @@
 package sourcecode
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/internal/presets"
 )
 
 func TestBypasses(t *testing.T) {
-	vars := map[string]string{
-		"OPENAI_API_KEY": "hexr~a", "ANTHROPIC_API_KEY": "hexr~b", "GEMINI_API_KEY": "hexr~c", "STRIPE_API_KEY": "hexr~d", "GROQ_API_KEY": "readable",
-	}
+	hidden := keysFor("OPENAI_API_KEY", "ANTHROPIC_API_KEY", "GEMINI_API_KEY", "STRIPE_API_KEY", "HF_TOKEN", "TOGETHER_API_KEY")
 	for _, c := range []struct {
 		file, source string
 		proxy        bool
@@ -23,7 +25,11 @@ func TestBypasses(t *testing.T) {
 		{"a.py", "client.aio.live.connect()", false, "Gemini Live"},
 		{"a.py", "import os, stripe\r\n", true, "ca_bundle_path"},
 		{"a.py", "import stripe\nstripe.ca_bundle_path = ca", true, ""},
-		{"a.ts", `import stripe from "stripe"`, true, ""},
+		{"a.ts", `import stripe from "stripe"`, true, "createFetchHttpClient"},
+		{"a.ts", `import stripe from "stripe"; stripe.createFetchHttpClient()`, true, ""},
+		{"a.py", "InferenceClient()", true, "--lead"},
+		{"a.py", "import together", true, ""},
+		{"a.py", "from googleapiclient.discovery import build", true, "pysocks"},
 		{"a.ts", `import { google } from "@ai-sdk/google"`, false, "@ai-sdk/google"},
 		{"a.ts", `import { groq } from "@ai-sdk/groq"`, false, ""},
 		{"a.ts", "import '@google/genai'\nai.files.upload({})", true, "uploads"},
@@ -32,7 +38,7 @@ func TestBypasses(t *testing.T) {
 		if err := os.WriteFile(file, []byte(c.source), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		got := strings.Join(Bypasses(t.Context(), []string{"interpreter", file}, vars, c.proxy), "\n")
+		got := strings.Join(Bypasses(t.Context(), []string{"interpreter", file}, hidden, c.proxy), "\n")
 		if !strings.Contains(got, c.want) || c.want == "" && got != "" {
 			t.Errorf("%q with proxy=%t: got %q, want %q", c.source, c.proxy, got, c.want)
 		}
@@ -45,4 +51,32 @@ func TestFetchIgnoresProxy(t *testing.T) {
 			t.Errorf("Node %q: want %t", version, want)
 		}
 	}
+}
+
+func TestBypassesInImportedFiles(t *testing.T) {
+	t.Chdir(t.TempDir())
+	t.Setenv("PATH", "") // so that the machine's Node gets no advice
+	for file, source := range map[string]string{
+		"main.py": "import pay", "pay.py": "import stripe",
+		"package.json": `{"scripts": {"start": "tsx main.ts"}}`, "main.ts": `import "./pay.js"`, "pay.ts": `import "./main"; require("stripe")`,
+		"bot.js": `import "@acme/bot"`, "node_modules/@acme/bot/package.json": `{"peerDependencies": {"undici": "*"}}`,
+		"node_modules/undici/package.json": `{"version": "8.1.0"}`,
+	} {
+		if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, []byte(source), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for command, want := range map[string]string{"python main.py": "Python", "npm start": "Node", "interpreter bot.js": "undici 8"} {
+		if got := Bypasses(t.Context(), strings.Fields(command), keysFor("STRIPE_API_KEY"), true); len(got) != 1 || !strings.Contains(got[0], want) {
+			t.Errorf("%s: got %q, want advice for %s", command, got, want)
+		}
+	}
+}
+
+func keysFor(variables ...string) (hidden []*hexrv1.SecretInfo) {
+	for _, name := range variables {
+		service, _ := presets.Of(name)
+		hidden = append(hidden, &hexrv1.SecretInfo{Binding: service.Binding()})
+	}
+	return hidden
 }

@@ -8,6 +8,7 @@ import (
 
 // pythonModule is what `hexrd run` can tell about a Python file without running it.
 type pythonModule struct {
+	source       string
 	declarations []declaration
 	imports      []string          // dotted names that may be modules; relative ones start with dots
 	constants    map[string]string // names assigned a string literal at the top level

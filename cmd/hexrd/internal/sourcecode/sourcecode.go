@@ -11,7 +11,7 @@ import (
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
-// maxModules bounds the files that DeclaredAgent reads.
+// maxModules bounds the files that are read for one language.
 const maxModules = 500
 
 // DeclaredAgent returns the identities that hexr_agent declares in a Python program, in the form that --as takes, or "". They are
@@ -42,20 +42,13 @@ func DeclaredAgent(command []string) (_ string, imported bool) {
 	return cmp.Or(strings.Join(ids, ","), agent), imported
 }
 
-// sourceOf concatenates the Python, JavaScript and TypeScript files that a command names.
+// sourceOf concatenates the Python, JavaScript and TypeScript files that a command names, and the project's files that they import.
 func sourceOf(command []string) string {
-	files := entryFiles(command)
-	for _, arg := range command {
-		if slices.Contains([]string{".js", ".mjs", ".cjs", ".ts", ".mts", ".cts"}, filepath.Ext(arg)) {
-			files = append(files, arg)
-		}
+	sources := readScripts(command)
+	for _, m := range readModules(entryFiles(command)) {
+		sources = append(sources, m.source)
 	}
-	var all []byte
-	for _, file := range files {
-		source, _ := textfile.ReadRegular(file) // the interpreter's own error says more
-		all = append(append(all, source...), '\n')
-	}
-	return string(all)
+	return strings.Join(sources, "\n")
 }
 
 // entryFiles returns the files that a command names: agent.py, or the module of `python -m agent` or `uvicorn agent:app`.
@@ -76,6 +69,7 @@ func readModules(files []string) (modules []pythonModule) {
 	for i := 0; i < min(len(files), maxModules); i++ {
 		source, _ := textfile.ReadRegular(files[i]) // Python's own error says more
 		modules = append(modules, parsePython(string(source)))
+		modules[i].source = string(source)
 		for _, imported := range modules[i].imports {
 			name, dirs := strings.TrimLeft(imported, "."), roots
 			if dots := len(imported) - len(name); dots > 0 {
@@ -92,8 +86,13 @@ func readModules(files []string) (modules []pythonModule) {
 
 // appendSources appends the candidates that are Python files and not in files yet.
 func appendSources(files []string, candidates ...string) []string {
+	return appendFiles(files, []string{".py"}, candidates)
+}
+
+// appendFiles appends the candidates that exist, have one of the extensions, and are not in files yet.
+func appendFiles(files, extensions, candidates []string) []string {
 	for _, file := range candidates {
-		if file = filepath.Clean(file); !strings.HasSuffix(file, ".py") || slices.Contains(files, file) {
+		if file = filepath.Clean(file); !slices.Contains(extensions, filepath.Ext(file)) || slices.Contains(files, file) {
 			continue
 		}
 		if _, err := os.Stat(file); err == nil {

@@ -12,6 +12,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/targets"
 )
 
 const (
@@ -97,7 +98,7 @@ func (v *viewer) put(ctx context.Context, form url.Values) (string, error) {
 		}
 		o.Rotation = &d
 	}
-	resp, err := v.client.Put(ctx, form.Get("path"), value, o)
+	resp, err := targets.Put(ctx, v.client, form.Get("path"), value, o)
 	return resp.GetScope(), err
 }
 
