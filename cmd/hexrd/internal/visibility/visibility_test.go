@@ -8,9 +8,15 @@ import (
 func TestIsSetting(t *testing.T) {
 	for want, lines := range map[bool]string{
 		true: `PORT=8080 DEBUG=true MAX_TOKENS=4096 MODEL=claude-sonnet-4-5-20250929 AUTHOR=Zoë DATA_PATH=C:\data UNUSED_KEY=
-			AZURE_OPENAI_ENDPOINT=https://shop.openai.azure.com/ REDIS_URL=redis://localhost:6379/0`,
+			AZURE_OPENAI_ENDPOINT=https://shop.openai.azure.com/ REDIS_URL=redis://localhost:6379/0
+			GOOGLE_CLIENT_ID=81234567890-a81f3c9d7e.apps.example NEXT_PUBLIC_POSTHOG_KEY=phc_a81f3c9d7e LANGFUSE_PUBLIC_KEY=pk-lf-a81f3c9d7e
+			SKIP_KEY_CHECK=False NEXTAUTH_URL=http://localhost:3000 SUPABASE_URL=https://a81f3c9d7e.supabase.co TOKEN_LIMIT=4000
+			DATABASE_URL=postgres://ann@db/shop?sslmode=require SENDER_EMAIL=ann@shop.example`,
 		false: `DB_PASSWORD=cat PGPASS=1 GITHUB_PAT=x HF_TOKEN=x ACME_APIKEY=x DATABASE_URL=postgres://ann:cat@db/shop SLACK_WEBHOOK=https://a.io/b
-			FEED=https://a.io/?sig=1 ACME=a81f3c9d7e OPENAI=sk-abc ACME=123e4567-e89b-12d3-a456-42661417400a db/main=cat`,
+			FEED=https://a.io/?sig=1 ACME=a81f3c9d7e OPENAI=sk-abc ACME=123e4567-e89b-12d3-a456-42661417400a db/main=cat
+			NEXT_PUBLIC_OPENAI_API_KEY=x VITE_LLM=sk-proj-a81f3c9d7ea81f3c9d7e0000 VITE_CLIENT_SECRET=x VITE_DB=postgres://ann:cat@db SESSION_ID=a81f3c9d7e
+			VAULT_SECRET_ID=x WEBHOOK_URL=https://a.io/b RPC_URL=https://a.io/v2/a81f3c9d7e REPO_URL=https://cat@a.io DB_URL=postgres://db?password=cat
+			DB_URL=sqlserver://db;password=cat EMAIL_PASSWORD=c@t.io EMAIL_SERVER=smtp://ann:cat@a.io`,
 	} {
 		for line := range strings.FieldsSeq(lines) {
 			if name, value, _ := strings.Cut(line, "="); IsSetting(name, value) != want {
