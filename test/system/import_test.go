@@ -29,21 +29,50 @@ const (
 	gatewayURL   = "OPENAI_BASE_URL=https://llm.corp.example:8443/v1\n"
 	gitlabToken  = "GITLAB_TOKEN=gl-real-token\n"
 	gitlabURL    = "GITLAB_URL=https://git.acme.example\n"
+	longKey      = "A1-real-0123456789abcdefghijklmno"
 	otherComment = "# hexrd: --to https://other.example\n"
 )
 
 var importStories = map[string][]importStep{
 	"table": {
 		{
-			importedKey + "TAVILY_API_KEY=tvly-real-key\nACME_API_KEY=acme-real-key\nDATABASE_URL=postgres://a:b@db\nPORT=80\n", "import",
+			importedKey + "TAVILY_API_KEY=tvly-real-key\nACME_API_KEY=acme-real-key-0123456789\nDATABASE_URL=postgres://a:b@db\nPORT=80\n", "import",
 			`hidden from the program sent only to OPENAI_API_KEY https://api.openai.com/v1 .*secret but readable to hide it ` +
-				`ACME_API_KEY hexrd put ACME_API_KEY --broker custom --to https://HOST DATABASE_URL \(the broker needs TLS and a full DNS name\) ` +
+				`ACME_API_KEY hexrd hide --as dev/table -- COMMAND DATABASE_URL \(the broker needs TLS and a full DNS name\) ` +
 				`TAVILY_API_KEY hexrd run --as dev/table --import .env --proxy -- true plain settings PORT .*exit 0`,
 		},
 		{"", "agent list", `ACME_API_KEY [\d :-]+ secret but readable .* OPENAI_API_KEY [\d :-]+ hidden from the program .* PORT [\d :-]+ plain setting`},
 		{"", "import --proxy", `0 added, 1 replaced, 4 unchanged .* TAVILY_API_KEY https://api.tavily.com`},
 		{"", "echo sk-real-other | provisioner put OPENAI_API_KEY; import", `replaced OPENAI_API_KEY hexrd`},
 		{"OPENAI_API_KEY=op://dev/openai/credential", "import; agent describe OPENAI_API_KEY", `op inject -i .env.* exit 2 .* version 3, hidden`},
+	},
+	"prefix": {
+		{"LLM_API_KEY=gsk_" + longKey, "import --proxy; import --proxy", `1 unchanged .* sent only to LLM_API_KEY https://api.groq.com `},
+		{"", `run sh -c 'echo "$LLM_API_KEY[$GROQ_API_KEY]"'`, ` gsk_\S+hexr~LLM_API_KEY\[\]$`},
+		{"LLM_API_KEY=" + longKey, "import --proxy", `--broker none.* exit 2`},
+		{"LLM_API_KEY=xai-" + longKey, "import --proxy; import --proxy --allow-host api.x.ai", `--allow-host api.x.ai.* exit 2 .* LLM_API_KEY https://api.x.ai`},
+		{"BOT_TOKEN=1234567890:AA" + longKey, "import --proxy; run printenv BOT_TOKEN", `api.telegram.org/bot.* 1234567890:\w{32}hexr~BOT_TOKEN$`},
+	},
+	"ambiguous": {{
+		strings.ReplaceAll("GROK_API_KEY=gsk_*OPENAI_API_KEY=sk-or-v1-*GOOGLE_API_KEY=*E2B_API_KEY=*E2B_DOMAIN=e2b.example\n"+
+			"LLM_API_KEY=gsk_*LLM_BASE_URL=https://llm.example\nVITE_LLM=gsk_*", "*", longKey+"\n"),
+		"import --proxy", `program none .* to hide it (\w+ hexrd hide --as dev/ambiguous -- COMMAND ){5}VITE_LLM \(`,
+	}},
+	"readable": {
+		{"LANGSMITH_API_KEY=ls-real-key\nCODEX_API_KEY=sk-real-key\nLLM_KEY=gsk_" + longKey, "agent import .env; import --proxy", `program none .* --proxy --allow-host api.openai.com -- true`},
+		{"", "import --proxy --allow-host api.openai.com", `sent only to CODEX_API_KEY \S+ secret but readable`},
+		{"XAI_API_KEY=x-real-key\nGROK_BASE_URL=https://llm.example", "import --proxy", `sent only to XAI_API_KEY`},
+	},
+	"user": {
+		{"LANGFUSE_SECRET_KEY=lf-real-key", "import --proxy", `add LANGFUSE_PUBLIC_KEY to the file, then: .* --allow-host cloud.langfuse.com`},
+		{"LANGFUSE_SECRET_KEY=lf-real-key\nLANGFUSE_PUBLIC_KEY=one", "import --proxy --allow-host cloud.langfuse.com", `sent only to LANGFUSE_SECRET_KEY`},
+		{"", "echo two | agent put LANGFUSE_PUBLIC_KEY; run true", `bound with another LANGFUSE_PUBLIC_KEY`},
+		{"LANGFUSE_SECRET_KEY=lf-real-new\nLANGFUSE_PUBLIC_KEY=two", "import --proxy; agent describe LANGFUSE_SECRET_KEY -o json", `exit 0 .*"name": ?"two"`},
+	},
+	"lead": {
+		{"# hexrd: --to https://a.example --lead\nACME=acme_" + longKey, "import; import; run printenv ACME", `1 unchanged .* acme_\S{32,}hexr~ACME$`},
+		{"HF_TOKEN=hf_" + longKey, "import --proxy; run printenv HF_TOKEN", ` hf_\w{32}hexr~HF_TOKEN$`},
+		{"hf_" + longKey, "provisioner put OTHER --broker huggingface <.env; run printenv OTHER", ` hf_\w{32}hexr~OTHER$`},
 	},
 	"azure": {
 		{"AZURE_OPENAI_API_KEY=azure-real-key\nAZURE_OPENAI_ENDPOINT=https://shop.openai.azure.com/", "import", `sent only to AZURE_OPENAI_API_KEY https://shop.openai.azure.com `},
@@ -122,7 +151,7 @@ var importStories = map[string][]importStep{
 		{"", `run --env COPY=OUTER -- "$hexrd" run -- printenv COPY`, `1$`},
 	},
 	"signing": {
-		{"AUTH_SECRET=a-real-secret\nJWT_KEY=a-real-key\nJWT_BASE_URL=https://id.example", "import", `AUTH_SECRET \(the program may need[^)]*\) .* JWT_KEY \(the program may need`},
+		{"AUTH_SECRET=a-real-secret\nJWT_KEY=a-real-key\nJWT_BASE_URL=https://id.example", "import", `AUTH_SECRET \(the program may need[^)]*\) JWT_KEY \(the program may need.* plain settings JWT_BASE_URL`},
 		{"", "echo a-real-secret | provisioner put AUTH_SECRET --broker custom --to https://a.example; import", `(anybody can guess.*){2}`},
 	},
 	"hosted": {

@@ -58,9 +58,14 @@ func (p planner) decide(e *Entry, v dotenv.Variable, before *hexrv1.Binding) (er
 		e.commented = true
 		e.binding, err = p.bindCommented(v, commented, before)
 	case before != nil:
-		e.binding, err = p.bindAgain(v.Name, before)
+		e.binding, err = p.bindAgain(v, before)
 	default:
 		e.binding, e.advice = p.bindNew(v)
+	}
+	if err == nil && !e.Unchanged {
+		if e.binding, err = targets.ForValue(v.Value, e.binding, before); err != nil {
+			return fmt.Errorf("can't be hidden: %w", err)
+		}
 	}
 	return err
 }
@@ -76,11 +81,13 @@ func isSendable(value string) bool {
 
 // bindCommented checks the binding that a comment asks for.
 func (p planner) bindCommented(v dotenv.Variable, wanted, before *hexrv1.Binding) (*hexrv1.Binding, error) {
-	if proto.Equal(wanted, &hexrv1.Binding{Targets: before.GetTargets()}) {
-		return before, nil
+	if proto.Equal(wanted, &hexrv1.Binding{Targets: before.GetTargets(), Lead: wanted.GetLead()}) {
+		same := proto.CloneOf(before)
+		same.Lead = cmp.Or(before.GetLead(), wanted.GetLead())
+		return same, nil
 	}
 	preset, _ := presets.Of(v.Name)
-	binding := &hexrv1.Binding{Service: preset.Name, Targets: wanted.GetTargets()}
+	binding := &hexrv1.Binding{Service: preset.Name, Targets: wanted.GetTargets(), Lead: wanted.GetLead()}
 	for _, t := range wanted.GetTargets() {
 		if preset.PerCustomer() || !preset.Owns(t.GetHost()) {
 			binding.Service = "" // or the program's base URL would lead to the service
@@ -114,11 +121,16 @@ func bindingChanged(before *hexrv1.Binding, by, host string) error {
 
 // bindAgain returns the binding for a new value of a hidden key. If the file names another server, the value is probably that
 // server's key, and must not silently replace the working one.
-func (p planner) bindAgain(name string, before *hexrv1.Binding) (*hexrv1.Binding, error) {
+func (p planner) bindAgain(v dotenv.Variable, before *hexrv1.Binding) (*hexrv1.Binding, error) {
+	name := v.Name
 	service, known := presets.Of(name)
 	if !known {
+		return p.bindPrefixedAgain(v, before)
+	}
+	if service.User != "" && p.env.Get(service.User) == "" { // no other binding can be made
 		return before, nil
 	}
+	service, before = service.WithUser(p.env.Get), service.SetUser(before, p.env.Get)
 	if p.setsProxy() {
 		p.say("%s stays hidden, and the broker ignores the file's HTTPS_PROXY. To let the program send it, use `hexrd put %[1]s --broker none`", name)
 	}
@@ -151,33 +163,37 @@ func (p planner) leftGateway(service presets.Service, before *hexrv1.Binding) st
 
 // bindNew returns the binding for a key that is not hidden yet, or else advice.
 func (p planner) bindNew(v dotenv.Variable) (_ *hexrv1.Binding, advice string) {
-	service, known := presets.Of(v.Name)
-	sharer, shared := presets.Find(func(s presets.Service) bool { return s.Shared == v.Name })
-	if shared && v.Value == p.env.Get(sharer.Keys[0]) {
-		service, known = sharer, true
-	} else if !known {
-		service.Keys = []string{v.Name}
-	}
+	service, known := p.recognize(v)
 	base := service.OtherServer(p.env.Get)
+	consent := p.consent(service, v.Name)
+	again := p.command(p.Proxy, consent...)
 	switch {
-	case !known && base == "" && shared && presets.Misdirected(sharer.Binding(), p.env.Get, os.Getenv) == nil:
-		return nil, fmt.Sprintf("hexrd put %s --broker %s  # if it is for %[2]s", v.Name, sharer.Name)
-	case !known && (base == "" || visibility.MayBeUsedLocally(v.Name)):
-		return nil, adviceFor(v)
+	case !known && (base == "" || visibility.MayBeUsedLocally(v.Name) || !p.allowsServer(service, base)):
+		return nil, p.adviceFor(v)
 	case p.setsProxy() || known && behindProxy(service):
 		return nil, "(the broker can't use your HTTPS_PROXY)"
+	case service.User != "" && p.env.Get(service.User) == "":
+		return nil, "add " + service.User + " to the file, then: " + again
 	case base != "":
 		return p.bindEndpoint(service, base)
 	case service.PerCustomer():
-		return nil, "add " + service.Base.Variables[0] + " to the file, then: " + p.command(p.Proxy)
+		return nil, "add " + service.Base.Variables[0] + " to the file, then: " + again
 	case service.OtherServer(os.Getenv) != "":
-		return nil, "move " + service.OtherServer(os.Getenv) + " from your shell to the file, then: " + p.command(p.Proxy)
+		return nil, "move " + service.OtherServer(os.Getenv) + " from your shell to the file, then: " + again
 	case service.OtherServer(p.stays) != "":
-		return nil, "add the stored " + service.OtherServer(p.stays) + " to the file, then: " + p.command(p.Proxy)
-	case !p.Proxy && (len(service.Base.Variables) == 0 || slices.Contains(service.Aliases, v.Name)): // its readers know no base URL
-		return nil, p.command(true)
+		return nil, "add the stored " + service.OtherServer(p.stays) + " to the file, then: " + again
+	case !p.Proxy && (service.NeedsProxy() || !slices.Contains(service.Keys, v.Name) && v.Name != service.Shared): // its readers know no base URL
+		return nil, p.command(true, consent...)
+	case consent != nil && p.isStoredReadable(v.Name) && !p.allows(consent[0]):
+		return nil, again
 	}
-	return service.Binding(), ""
+	return publicBinding(service, v), ""
+}
+
+// allowsServer reports whether the user allowed the host in the file's variable base.
+func (p planner) allowsServer(service presets.Service, base string) bool {
+	binding := endpointBinding(service, p.serverURL(service, base))
+	return binding != nil && p.allows(firstHost(binding))
 }
 
 // stays returns the value of a stored variable that the file does not replace.
@@ -194,7 +210,7 @@ func (p planner) bindEndpoint(service presets.Service, base string) (_ *hexrv1.B
 	if binding == nil {
 		return nil, "(the broker needs https and a DNS name in " + base + ")"
 	}
-	host, needsProxy := firstHost(binding), !slices.Contains(service.Base.Variables, base)
+	host, needsProxy := firstHost(binding), service.NeedsProxy() || !slices.Contains(service.Base.Variables, base)
 	if !p.allows(host) && !service.Owns(host) || needsProxy && !p.Proxy {
 		return nil, p.command(p.Proxy || needsProxy, host)
 	}

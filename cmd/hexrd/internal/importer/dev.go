@@ -80,6 +80,7 @@ func (p planner) plan(ctx context.Context, agent, provisioner *client.Client) (*
 		} else if err := p.decide(&e, v, found.inherited(v.Name)); err != nil {
 			return nil, nothingImported(fmt.Errorf("%s: %s %w", v.At, v.Name, err))
 		}
+		p.fitCluster(ctx, provisioner, &e)
 		if e.binding != nil || found.own[v.Name].GetByProvisioner() {
 			e.writer = provisioner
 		}

@@ -105,14 +105,19 @@ func table(entries []*Entry) string {
 var awsCredential = regexp.MustCompile(`^AWS_(ACCESS_KEY_ID|SECRET_ACCESS_KEY|SESSION_TOKEN)$`)
 
 // adviceFor returns the command that hides a variable of no known service, or why none does.
-func adviceFor(v dotenv.Variable) string {
+func (p planner) adviceFor(v dotenv.Variable) string {
 	switch {
 	case awsCredential.MatchString(v.Name):
 		return "(the program signs with it; `hexrd cloud put` needs no key)"
+	case visibility.IsForBrowsers(v.Name):
+		return "(the program gives it to browsers)"
+	case strings.Contains(v.Name, "HOOK") && strings.HasPrefix(v.Value, "https://"): // its last segment can be hidden
 	case strings.Contains(v.Value, "://"):
 		return "(not an HTTP key: the program needs the value)"
 	case !visibility.IsAPIKey(v.Name):
 		return "(the program may need the value to sign, encrypt, compare or log in)"
+	case len(v.Value) < 20:
+		return "(too short for `hexrd hide`; name its target in a `# hexrd:` comment)"
 	}
-	return "hexrd put " + v.Name + " --broker custom --to https://HOST"
+	return "hexrd hide --as " + p.kept.Agent.Tenant + "/" + p.kept.Agent.Agent + " -- COMMAND"
 }

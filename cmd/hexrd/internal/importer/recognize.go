@@ -1,0 +1,109 @@
+package importer
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/dotenv"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/program"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/targets"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/visibility"
+	"github.com/hexrdev/hexrd/internal/presets"
+)
+
+// recognize returns the service whose key a variable holds, by its name or else its prefix. In doubt the service is unknown.
+func (p planner) recognize(v dotenv.Variable) (_ presets.Service, known bool) {
+	service, known := presets.Of(v.Name)
+	issuer, issued := presets.Issuer(v.Value)
+	sharer, shared := presets.Find(func(s presets.Service) bool { return s.Shared == v.Name })
+	switch {
+	case shared && v.Value == p.env.Get(sharer.Keys[0]):
+		service, known = sharer, true
+	case known && issued && issuer.Name != service.Name: // such as OpenRouter's key for OpenAI's client, whose base URL may be in the code
+		known = service.OtherServer(p.env.Get) != ""
+	case !known && issued && !visibility.MayBeUsedLocally(v.Name) && !visibility.IsForBrowsers(v.Name):
+		service = issuer.In(v.Name)
+		known = service.OtherServer(p.env.Get) == ""
+	}
+	isSet := func(name string) bool { return p.env.Get(name)+p.stays(name)+os.Getenv(name) != "" }
+	if !known || slices.ContainsFunc(service.Reroutes, isSet) {
+		return presets.Service{Keys: []string{v.Name}}, false
+	}
+	return service.WithUser(p.env.Get), true
+}
+
+// publicBinding binds the key in a variable to a public service. A key that only its prefix identifies keeps that prefix, and
+// names no service, or it would also fill the service's usual variables.
+func publicBinding(service presets.Service, v dotenv.Variable) *hexrv1.Binding {
+	b := service.Binding()
+	if _, named := presets.Of(v.Name); !named && v.Name != service.Shared {
+		b.Service = ""
+	}
+	if b.GetService() == "" || service.Lead {
+		b.Lead = targets.Lead(v.Value, b, nil)
+	}
+	return b
+}
+
+// bindPrefixedAgain returns the binding for a new value of a hidden variable with an unknown name. If its prefix chose the service,
+// the new value must be for that service too: LLM_API_KEY may hold any provider's key.
+func (p planner) bindPrefixedAgain(v dotenv.Variable, before *hexrv1.Binding) (*hexrv1.Binding, error) {
+	was, prefixed := presets.Find(func(s presets.Service) bool {
+		return s.HasPrefix(before.GetLead()) && proto.Equal(s.Targets[0], before.GetTargets()[0])
+	})
+	if !prefixed || was.HasPrefix(v.Value) {
+		return before, nil
+	}
+	service, known := p.recognize(v)
+	if !known {
+		return nil, fmt.Errorf("is hidden as a key for %s, but its new value is not one. To let the program read it, first run `hexrd put %s --broker none`", was.Name, v.Name)
+	}
+	wanted := publicBinding(service, v)
+	if !p.allows(firstHost(wanted)) {
+		return nil, bindingChanged(before, "its new value", firstHost(wanted))
+	}
+	return wanted, nil
+}
+
+// isStoredReadable reports whether the program may already depend on reading a key.
+func (p planner) isStoredReadable(name string) bool {
+	return p.kept.Plain[name] != "" && !dotenv.IsSample(p.kept.Plain[name])
+}
+
+// fitCluster treats a new key as hexrd 0.2.0 did if the running cluster is too old for its lead.
+func (p planner) fitCluster(ctx context.Context, provisioner *client.Client, e *Entry) {
+	if e.binding.GetLead() == "" || e.commented || p.kept.All[e.Path].GetBinding() != nil {
+		return
+	}
+	err := program.RehearsePut(ctx, provisioner, e.Path, e.Value, client.PutOptions{Scope: p.kept.Agent.Scope(), Binding: e.binding})
+	switch {
+	case !targets.NeedsUpgrade(err): // the plan's check reports other errors
+	case presets.IsOriginal(e.Path):
+		e.binding.Lead = ""
+	default:
+		e.binding, e.advice = nil, "hexrd dev stop; "+p.command(true, firstHost(e.binding))
+	}
+}
+
+// consent returns the host, if any, that the user must allow before a key that is stored as readable is hidden. An earlier
+// hexrd may have left it readable because it did not know the variable, or the region that the file names.
+func (p planner) consent(service presets.Service, name string) []string {
+	if len(service.Targets) == 0 || service.PerCustomer() {
+		return nil
+	}
+	for _, server := range service.ServerVariables() {
+		if t, err := targets.ParseURL(presets.ServerURL(p.env.Get(server))); err == nil && service.Owns(t.GetHost()) && t.GetHost() != service.Targets[0].GetHost() {
+			return []string{t.GetHost()}
+		}
+	}
+	if presets.IsOriginal(name) {
+		return nil
+	}
+	return []string{service.Targets[0].GetHost()}
+}
