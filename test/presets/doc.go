@@ -1,0 +1,3 @@
+// Package presets runs each preset's Python and Node clients under `hexrd run`, against a stand-in that accepts only the real key.
+// `make test-presets` installs the clients and runs these tests. The calls are in testdata/services.yaml.
+package presets

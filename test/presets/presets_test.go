@@ -1,0 +1,195 @@
+//go:build clients
+
+package presets
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/hexrdev/hexrd/internal/presets"
+)
+
+// service is an entry of testdata/services.yaml, which explains the fields.
+type service struct {
+	Host, Prefix, Wants, Answer, Env string
+	Status                           int
+	Clients                          []client
+}
+
+type client struct {
+	Python, Node, Call, Remedy, Warns, Host string
+	Proxy                                   bool
+}
+
+const secretPart = "0123456789abcdef0123456789abcdef01234567"
+
+func (s service) key() string { return s.Prefix + secretPart }
+
+func readServices(t *testing.T) (services map[string]service) {
+	decoder := yaml.NewDecoder(strings.NewReader(read(t, "testdata/services.yaml")))
+	decoder.KnownFields(true)
+	if err := decoder.Decode(&services); err != nil {
+		t.Fatal(err)
+	}
+	for _, preset := range presets.All {
+		if len(services[preset.Name].Clients) == 0 {
+			t.Fatalf("%s has no client in services.yaml", preset.Name)
+		}
+	}
+	return services
+}
+
+func TestClients(t *testing.T) {
+	services := readServices(t)
+	p := newProject(t, services)
+	for _, preset := range presets.All {
+		t.Run(preset.Name, func(t *testing.T) {
+			s := services[preset.Name]
+			write(t, filepath.Join(p.dir, "keys"), preset.Keys[0]+"="+s.key()+"\n"+s.Env)
+			if out, err := p.run(t, preset, false, "--import", "keys", "--", "env"); err != nil || strings.Contains(out, secretPart) {
+				t.Fatalf("the import did not hide the key: %v\n%s", err, out)
+			}
+			for _, c := range s.Clients {
+				t.Run(c.name(), func(t *testing.T) { p.testClient(t, preset, s, c) })
+			}
+		})
+	}
+}
+
+// TestDocs requires that the manual lists each preset beside the languages in which it was tested, marked if a client needs a remedy.
+func TestDocs(t *testing.T) {
+	page := read(t, "../../docs/broker.md")
+	for name, s := range readServices(t) {
+		var languages []string
+		if slices.ContainsFunc(s.Clients, func(c client) bool { return c.Python != "" }) {
+			languages = append(languages, "Python")
+		}
+		if slices.ContainsFunc(s.Clients, func(c client) bool { return c.Node != "" }) {
+			languages = append(languages, "Node")
+		}
+		entry := "`" + name + "`"
+		if slices.ContainsFunc(s.Clients, func(c client) bool { return c.Remedy != "" }) {
+			entry += "†"
+		}
+		if row := `\| ` + strings.Join(languages, " and ") + ` \|.* ` + entry + `[, ]`; !regexp.MustCompile(row).MatchString(page) {
+			t.Errorf("docs/broker.md has no row like %s", row)
+		}
+	}
+}
+
+func (c client) name() string {
+	if c.Python != "" {
+		return "python:" + c.Python
+	}
+	return "node:" + strings.ReplaceAll(c.Node, "/", "_")
+}
+
+// preamble returns how to run the client's call, and the code that defines its variables.
+func (c client) preamble(variable string) (interpreter, file, code string) {
+	const chat = `chat = {"model": "m", "messages": [{"role": "user", "content": "hi"}]};` + "\n"
+	if c.Python != "" {
+		return "python", "main.py", "import os; key = os.environ['" + variable + "']; " + chat
+	}
+	return "node", "main.mjs", "const key = process.env." + variable + ", " + chat
+}
+
+// testClient requires that a client delivers the key without a warning. If it has a remedy, it must first fail with that warning.
+func (p *project) testClient(t *testing.T, preset presets.Service, s service, c client) {
+	call := func(remedy string) (out string, delivered bool) {
+		interpreter, file, start := c.preamble(preset.Keys[0])
+		write(t, filepath.Join(p.dir, file), start+strings.ReplaceAll(c.Call, "REMEDY", remedy))
+		p.standIn.play(s)
+		out, err := p.run(t, preset, c.Proxy, "--", interpreter, file)
+		seen := p.standIn.play(s)
+		t.Logf("error: %v, accepted: %q, refused: %q\n%s", err, seen.accepted, seen.refused, out)
+		return out, err == nil && slices.Contains(seen.accepted, cmp.Or(c.Host, s.Host)) && len(seen.refused) == 0
+	}
+	if c.Remedy != "" {
+		if out, delivered := call(""); delivered || !strings.Contains(warnings(out), c.Remedy) {
+			t.Fatalf("want a failure, and a warning with %q", c.Remedy)
+		}
+		if !strings.Contains(c.Call, "REMEDY") {
+			return
+		}
+	}
+	if out, delivered := call(c.Remedy); !delivered || !strings.Contains(warnings(out), c.Warns) || c.Warns == "" && warnings(out) != "" {
+		t.Error("want the key delivered, and no unexpected warning")
+	}
+}
+
+// warnings returns the lines that hexrd printed.
+func warnings(out string) string {
+	return strings.Join(regexp.MustCompile(`(?m)^hexrd: .*`).FindAllString(out, -1), "\n")
+}
+
+// project is a directory with the clients, and a dev cluster whose broker reaches the stand-in.
+type project struct {
+	dir     string
+	env     []string
+	standIn standIn
+}
+
+func newProject(t *testing.T, services map[string]service) *project {
+	tools := os.Getenv("HEXRD_PRESETS")
+	interfaces, err := net.Interfaces()
+	if err != nil || tools == "" || slices.ContainsFunc(interfaces, func(i net.Interface) bool { return i.Flags&(net.FlagUp|net.FlagLoopback) == net.FlagUp }) {
+		t.Fatal("use `make test-presets`, which cuts the clients off from the network")
+	}
+	p := &project{dir: t.TempDir()}
+	p.env = append(p.standIn.start(t, services), "HOME="+t.TempDir(), "PATH="+tools+"/node/bin:"+tools+"/python/bin:/usr/bin:/bin",
+		"DO_NOT_TRACK=1", "HF_HUB_DISABLE_TELEMETRY=1", "AWS_EC2_METADATA_DISABLED=true", "NO_GCE_CHECK=true", "METADATA_SERVER_DETECTION=none",
+		"MISTRAL_SDK_TELEMETRY=false", "NVIDIA_USAGE_TELEMETRY_ENABLED=false", "TINKER_TELEMETRY=0", "TOGETHER_TELEMETRY_DISABLED=1")
+	if err := os.Symlink(tools+"/node_modules", filepath.Join(p.dir, "node_modules")); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if out, err := p.hexrd(t, "dev", "stop"); err != nil {
+			t.Error(err, out)
+		}
+	})
+	return p
+}
+
+// run is `hexrd run` for an agent that has only a preset's key.
+func (p *project) run(t *testing.T, preset presets.Service, proxy bool, args ...string) (string, error) {
+	return p.hexrd(t, append([]string{"run", "--as", "dev/" + preset.Name, fmt.Sprint("--proxy=", proxy || preset.NeedsProxy())}, args...)...)
+}
+
+func (p *project) hexrd(t *testing.T, args ...string) (string, error) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), 2*time.Minute)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, os.Getenv("HEXRD_BIN"), args...)
+	cmd.Dir, cmd.Env, cmd.WaitDelay = p.dir, p.env, 10*time.Second
+	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
+	out, err := cmd.CombinedOutput()
+	return string(out), err
+}
+
+func read(t *testing.T, file string) string {
+	t.Helper()
+	text, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+func write(t *testing.T, file, text string) {
+	t.Helper()
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
