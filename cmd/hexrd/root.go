@@ -68,7 +68,7 @@ cluster's current state.`,
 		}
 		root.AddCommand(commands...)
 	}
-	group("Programs that need secrets:", newRunCommand(), newProjectCommand(), newFilesCommand(), newBrokerCommand(), newJWTCommand(), needs(caller.Agent, newWhoAmICommand()))
+	group("Programs that need secrets:", newRunCommand(), newHideCommand(), newProjectCommand(), newFilesCommand(), newBrokerCommand(), newJWTCommand(), needs(caller.Agent, newWhoAmICommand()))
 	group("Secrets:", needs(caller.Writer, newPutCommand()), needs(caller.Agent, newGetCommand()), needs(caller.Lister, newListCommand()),
 		needs(caller.Lister, newDescribeCommand()), needs(caller.Lister, newVersionsCommand()), newImportCommand(),
 		needs(caller.Provisioner, newConnectCommand()), needs(caller.Lister, newWatchCommand()), needs(caller.Writer, newRotateCommand()),

@@ -1,0 +1,101 @@
+package main
+
+import (
+	"errors"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/hexrdev/hexrd/broker"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/hide"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/program"
+)
+
+func newHideCommand() *cobra.Command {
+	var as string
+	var yes []string
+	cmd := &cobra.Command{
+		Use:   "hide [flags] -- CMD [ARG...]",
+		Short: "Watch where a program sends its readable keys, and hide them",
+		Long: `Run a program as "hexrd run --proxy" does, and watch where its HTTPS requests carry the
+keys that it can still read. When it exits, or after Ctrl-C, hexrd asks for each key and host
+whether to hide the key and bind it there. Without a terminal or --yes, it only reports.
+
+The run is real, and hosts get the real keys: use input that you trust. Keep a copy of your
+keys, since nothing reveals a hidden one. Watching cannot see whether the program also signs or
+verifies with a key. To undo, store the key again with "hexrd put NAME --broker none".
+
+This works only with the dev cluster. The report goes to standard error. The exit status is
+CMD's, unless an approved key could not be hidden.`,
+		Example: `  hexrd hide -- python agent.py
+  hexrd hide --yes ACME_API_KEY=api.acme.com -- pytest`,
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return errors.New("specify the program to watch after --")
+			}
+			return nil
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			cfg := hide.Config{Log: cmd.ErrOrStderr(), Terminal: hideTerminalOf(cmd)}
+			for _, text := range yes {
+				approval, err := hide.ParseApproval(text)
+				if err != nil {
+					return usageError(err)
+				}
+				cfg.Yes = append(cfg.Yes, approval)
+			}
+			return runHide(cmd, cfg, caller.Program{Command: args, As: as})
+		},
+	}
+	f := cmd.Flags()
+	f.SetInterspersed(false)
+	f.StringArrayVar(&yes, "yes", nil, "hide a key if it is seen going to this host, and ask about no others: NAME=HOST[:PORT]; can be repeated")
+	f.StringVar(&as, "as", "", "dev cluster identity to run as, like in 'hexrd run'")
+	return cmd
+}
+
+func runHide(cmd *cobra.Command, cfg hide.Config, p caller.Program) error {
+	upstream, err := devUpstream()
+	if err != nil {
+		return usageError(err)
+	}
+	callerCfg, err := callerConfig(cmd)
+	if err != nil {
+		return err
+	}
+	who, err := caller.ResolveRun(cmd.Context(), callerCfg, p)
+	if err != nil {
+		return err
+	}
+	if who.DevDir == "" {
+		return usageError(errors.New("hide works only with the dev cluster; elsewhere use `hexrd put --broker` as a provisioner"))
+	}
+	cfg.DevDir, cfg.Dial = who.DevDir, who.Dial
+	session, err := hide.Open(cmd.Context(), cfg)
+	if err != nil {
+		return err
+	}
+	defer session.Close()
+	wanted := program.Config{Proxy: true, Tunnels: func(bound []string) (*broker.Tunnels, error) {
+		return broker.NewObservedTunnels(bound, upstream, session.Observer())
+	}}
+	prepared, err := openAccess(cmd.Context(), cmd, who.Caller, wanted, nil, p.Command)
+	if err != nil {
+		return err
+	}
+	code, err := prepared.RunChild(cmd.Context(), p.Command)
+	if err != nil {
+		return err
+	}
+	return exitWith(code, session.Finish(cmd.Context()))
+}
+
+// devUpstream returns how a dev cluster that this shell starts reaches services: its broker reads its flags from HEXRD_* variables.
+func devUpstream() (broker.Upstream, error) {
+	cmd := newBrokerCommand()
+	if err := fillFlags(cmd.Flags(), os.Environ()); err != nil {
+		return broker.Upstream{}, err
+	}
+	return upstreamOf(cmd)
+}
