@@ -60,3 +60,19 @@ def test_a_put_warns_of_a_value_that_its_inherited_binding_does_not_fit(laptop: 
     put = "hexrd dev exec /hexr/provisioner/dev/ann -- hexrd put HOOK --agent dev/moved"
     assert "warning" not in laptop.sh(f"echo {HOOKS}/1/new{PRIVATE} | {put}").stderr
     assert "does not fit" in laptop.sh(f"echo {HOOKS}/2/{PRIVATE} | {put}").stderr
+
+
+def test_an_import_keeps_the_lead_of_a_comment(laptop: Laptop) -> None:
+    def run(hook: str, status: int = 0) -> str:
+        (laptop.home / "keys.env").write_text(
+            f"# hexrd: --to https://api.acme.io --header 'apikey: {{}}' --also-bearer --lead\nKEY=acme_{PRIVATE[::-1]}\n"
+            f"# hexrd: --to {HOOKS}/1 --path {{}}\nHOOK={HOOKS}/{hook}{PRIVATE}\n"
+        )
+        done = laptop.sh("hexrd run --as dev/imported --import keys.env --proxy printenv KEY HOOK", status)
+        assert PRIVATE not in done.stderr
+        return done.stdout
+
+    first = run("1/")
+    assert re.fullmatch(f"acme_{RANDOM}hexr~KEY\n{HOOKS}/1/{RANDOM}hexr~HOOK\n", first)
+    assert run("1/rotated") == first
+    assert run("2/", status=2) == ""
