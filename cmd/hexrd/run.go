@@ -85,7 +85,7 @@ are CMD's own. The exit code is 127 if CMD is not found, and 126 if it cannot be
 				if err != nil {
 					return launch.Prepared{}, err
 				}
-				wanted.Proxy = who.Proxy
+				wanted.Proxy, wanted.ProxyChosen = who.Proxy, cmd.Flags().Changed("proxy")
 				prepared, err := openAccess(ctx, cmd, who.Caller, wanted, files, args)
 				if err != nil {
 					err = errors.Join(err, who.Abandon(ctx))
@@ -128,7 +128,7 @@ func openAccess(ctx context.Context, cmd *cobra.Command, who caller.Caller, want
 		return launch.Prepared{}, errOthers
 	}
 	wanted.DevDir, wanted.Broker = who.DevDir, cmp.Or(wanted.Broker, os.Getenv(program.BrokerEnv))
-	wanted.Log = cmd.ErrOrStderr()
+	wanted.Command, wanted.Log = command, cmd.ErrOrStderr()
 	if !who.Inherited() {
 		program.LeaveOuterRun()
 	}

@@ -23,6 +23,8 @@ type Service struct {
 	Base                                struct {
 		Variables []string
 		Path      string
+		IgnoredBy []string `yaml:"ignored-by"`
+		RefusedBy []string `yaml:"refused-by"`
 		Partial   bool
 	}
 	Targets, Hosted targets

@@ -4,7 +4,8 @@
 #   aliases  other variables that an import recognizes as this service's key
 #   prefix   a regular expression for the start of its keys, and of no other service's
 #   base     variables that `hexrd run` points at the broker, and the path they have after the first target's host.
-#            Without them, or if they are partial, programs need `hexrd run --proxy`
+#            Without them, or if they are partial, programs need `hexrd run --proxy`. The programs in ignored-by and refused-by get that by default,
+#            and the latter do not get the variables
 #   targets  where the key may go; the first match decides. The key is a bearer token, unless the target names a
 #            header (with optional text before the key), a user for basic authentication, a query parameter or a path segment
 #   source   the client code or documentation that the targets come from
@@ -161,7 +162,7 @@
   keys: [GEMINI_API_KEY]
   aliases: [GOOGLE_GENERATIVE_AI_API_KEY]
   shared: GOOGLE_API_KEY # Maps and Search use it too
-  base: {variables: [GOOGLE_GEMINI_BASE_URL]}
+  base: {variables: [GOOGLE_GEMINI_BASE_URL], refused-by: [gemini, gemini-cli]}
   targets: [{to: generativelanguage.googleapis.com, header: x-goog-api-key}]
   bypasses:
     - {call: '\.aio\.live\.', advice: Gemini Live reaches the broker only with --proxy}
@@ -320,7 +321,7 @@
 - name: openai
   keys: [OPENAI_API_KEY]
   aliases: [CODEX_API_KEY]
-  base: {variables: [OPENAI_BASE_URL, OPENAI_API_BASE], path: /v1}
+  base: {variables: [OPENAI_BASE_URL, OPENAI_API_BASE], path: /v1, ignored-by: [codex]}
   prefix: sk-(proj|svcacct)-
   targets: [{to: api.openai.com/v1}]
   bypasses:

@@ -89,6 +89,7 @@ func (f *front) start(ctx context.Context, l net.Listener) (err error) {
 		return err
 	}
 	f.Key, f.Unreplaced = strings.ToLower(rand.Text()), f.warnOfUnreplaced()
+	refused := f.preferProxy()
 	if err := f.openDatabases(); err != nil {
 		return err
 	}
@@ -98,6 +99,7 @@ func (f *front) start(ctx context.Context, l net.Listener) (err error) {
 	} else if err := f.routeRoles(ctx); err != nil {
 		return err
 	}
+	f.withholdBaseURLs(refused)
 	direct := "127.0.0.1,localhost" // the front itself needs no proxy
 	if f.cfg.Proxy {
 		if err := f.becomeProxy(); err != nil {

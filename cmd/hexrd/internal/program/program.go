@@ -30,8 +30,11 @@ type Config struct {
 
 	Imported []string // the .env files that this command has just imported
 
-	Proxy      bool // be the program's HTTPS proxy, too
-	DenyOthers bool // the proxy refuses requests without a placeholder
+	Command []string // the program and its arguments
+
+	Proxy       bool // be the program's HTTPS proxy, too
+	ProxyChosen bool // the user has set Proxy, so it stays off even if Command needs it
+	DenyOthers  bool // the proxy refuses requests without a placeholder
 	// Tunnels, if set, makes the proxy's tunnels from the services (HOST:PORT) that keys are bound to.
 	Tunnels func(bound []string) (*broker.Tunnels, error)
 

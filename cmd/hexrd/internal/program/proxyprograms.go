@@ -1,0 +1,58 @@
+package program
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/internal/presets"
+)
+
+// launchers are the words that may come before a program's name, as in `pnpm dlx NAME`.
+var launchers = []string{"env", "node", "npx", "bunx", "npm", "pnpm", "yarn", "exec", "dlx"}
+
+// programName returns the program or package that a command starts, without its directory, scope or version.
+func programName(command []string) string {
+	for _, arg := range command {
+		name, _, _ := strings.Cut(filepath.Base(arg), "@")
+		if !slices.Contains(launchers, name) && !strings.HasPrefix(arg, "-") && !strings.Contains(arg, "=") {
+			return name
+		}
+	}
+	return ""
+}
+
+// preferProxy turns on the proxy for a program that cannot use the base URL of its brokered key. It returns the variables that the
+// program refuses.
+func (f *front) preferProxy() (refused []string) {
+	name := programName(f.cfg.Command)
+	service, found := presets.Find(func(s presets.Service) bool {
+		return slices.Contains(s.Base.RefusedBy, name) || slices.Contains(s.Base.IgnoredBy, name)
+	})
+	if !found || !slices.ContainsFunc(f.roles.brokered(), func(s *hexrv1.SecretInfo) bool { return s.GetBinding().GetService() == service.Name }) {
+		return nil
+	}
+	if !f.cfg.Proxy && (f.cfg.ProxyChosen || f.hasOwnProxy()) {
+		f.say("with its default settings, %s reaches the broker only with --proxy", name)
+		return nil
+	}
+	if !f.cfg.Proxy {
+		f.say("using --proxy, which %s needs to reach the broker", name)
+		f.cfg.Proxy = true
+	}
+	if slices.Contains(service.Base.RefusedBy, name) {
+		return service.Base.Variables
+	}
+	return nil
+}
+
+// withholdBaseURLs removes those of the variables that lead to the front.
+func (f *front) withholdBaseURLs(names []string) {
+	for _, name := range names {
+		if strings.HasPrefix(f.vars[name], "http://"+f.address+"/") {
+			delete(f.vars, name)
+			disinherit(name)
+		}
+	}
+}
