@@ -1,6 +1,8 @@
 package api
 
 import (
+	"path"
+	"slices"
 	"testing"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -54,6 +56,18 @@ func TestMethodTable(t *testing.T) {
 		if c := table[name].classes; len(c) != 1 || c[0] != class {
 			t.Errorf("%s is not for the class %s alone", name, class)
 		}
+	}
+}
+
+func TestBackupClassCanOnlyBackUp(t *testing.T) {
+	var allowed []string
+	for name, line := range methodTable(services{}) {
+		if slices.Contains(line.classes, fsm.ClassBackup) {
+			allowed = append(allowed, path.Base(name))
+		}
+	}
+	if slices.Sort(allowed); !slices.Equal(allowed, []string{"Backup", "BackupStored", "Check", "RequireLevel", "Status", "WhoAmI"}) {
+		t.Errorf("it may call %v", allowed)
 	}
 }
 

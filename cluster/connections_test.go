@@ -192,6 +192,19 @@ func TestRoomOfTokenHolders(t *testing.T) {
 	}
 }
 
+// TestRoomOfRefusedCallers: a revoked certificate and its replacement have the same ID, but not the same limit.
+func TestRoomOfRefusedCallers(t *testing.T) {
+	t.Parallel()
+	peer := Peer{ID: "agent/a"}
+	rightful := &Conn{peer: peer}
+	s := &connections{limits: Limits{Connections: 8, ConnectionsPeer: 1}, open: map[*Conn]struct{}{rightful: {}}, peers: map[string]int{rightful.key(): 1}}
+	for _, refused := range []bool{false, true} {
+		if victim, _ := s.room(&Conn{peer: peer, cameRefused: refused}); (victim == nil) != refused {
+			t.Errorf("refused: %t, evicts: %t", refused, victim != nil)
+		}
+	}
+}
+
 // slow answers an empty proposal when it is told to.
 type slow struct {
 	backend

@@ -13,6 +13,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/cluster/clusterpb"
 	"github.com/hexrdev/hexrd/fsm"
+	"github.com/hexrdev/hexrd/internal/issuetime"
 	"github.com/hexrdev/hexrd/internal/sleep"
 )
 
@@ -34,7 +35,7 @@ type certWatch struct {
 
 // note records a verified certificate.
 func (w *certWatch) note(st *fsm.State, id string, notBefore, notAfter time.Time) {
-	if notAfter.Sub(notBefore) < minWatchedLife || !isWatched(st, id) {
+	if notAfter.Sub(notBefore) < minWatchedLife || !isWatched(st, id, notBefore) {
 		return
 	}
 	w.mu.Lock()
@@ -42,7 +43,9 @@ func (w *certWatch) note(st *fsm.State, id string, notBefore, notAfter time.Time
 	if w.latest == nil {
 		w.latest = map[string]*clusterpb.Validity{}
 	}
-	if old, known := w.latest[id]; notAfter.Unix() > old.GetNotAfter() && (known || len(w.latest) < maxWatched) {
+	old, known := w.latest[id]
+	replaces := notAfter.Unix() > old.GetNotAfter() || !isWatched(st, id, time.Unix(old.GetNotBefore(), 0))
+	if replaces && (known || len(w.latest) < maxWatched) {
 		w.latest[id] = &clusterpb.Validity{NotBefore: notBefore.Unix(), NotAfter: notAfter.Unix()}
 	}
 }
@@ -54,10 +57,11 @@ func (w *certWatch) merge(st *fsm.State, known map[string]*clusterpb.Validity) {
 	}
 }
 
-// isWatched leaves out agents, which may be thousands, and identities that an operator has retired.
-func isWatched(st *fsm.State, id string) bool {
+// isWatched leaves out agents, which may be thousands, and what an operator has retired or revoked.
+func isWatched(st *fsm.State, id string, notBefore time.Time) bool {
 	caller, err := st.Caller(id)
-	return err == nil && caller.Class != fsm.ClassAgent && !st.Blocks(caller) && (caller.Class != fsm.ClassNode || st.IsMember(caller.Name))
+	return err == nil && caller.Class != fsm.ClassAgent && !st.Blocks(caller) && !st.Revoked(caller, issuetime.Latest(notBefore)) &&
+		(caller.Class != fsm.ClassNode || st.IsMember(caller.Name))
 }
 
 // known returns the certificates that are still watched, and forgets the others.
@@ -65,7 +69,7 @@ func (w *certWatch) known(st *fsm.State) map[string]*clusterpb.Validity {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	maps.DeleteFunc(w.latest, func(id string, v *clusterpb.Validity) bool {
-		return v.GetNotAfter() < time.Now().Add(-keepExpired).Unix() || st.TrustDomain != "" && !isWatched(st, id)
+		return v.GetNotAfter() < time.Now().Add(-keepExpired).Unix() || st.TrustDomain != "" && !isWatched(st, id, time.Unix(v.GetNotBefore(), 0))
 	})
 	return maps.Clone(w.latest)
 }

@@ -75,6 +75,16 @@ func TestExpiringCertificates(t *testing.T) {
 		t.Fatal(err)
 	}
 	warns("n1")
+
+	call("n1", "/hexr/backup/b", 100*day, 265*day)
+	if err := c.Operator.Revoke(t.Context(), prefix+"/hexr/backup/b", time.Now().Add(-90*day)); err != nil {
+		t.Fatal(err)
+	}
+	testcluster.Until(t, "a warning that the revoked certificate does not hide", func() bool {
+		call("n1", "/hexr/backup/b", 80*day, day)
+		m, err := c.Operator.Members(t.Context())
+		return err == nil && len(m.GetExpiringCertificates()) == 1
+	})
 }
 
 // TestExpiredCA: a single node loses no quorum when its CA expires, but no caller can reach it any more.

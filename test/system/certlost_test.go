@@ -100,6 +100,7 @@ func TestLostCertificateStaysLost(t *testing.T) {
 }
 
 func TestServicesWithCertificates(t *testing.T) {
+	testcluster.Long(t)
 	t.Parallel()
 	c := startCertCluster(t)
 	c.run("ann", "cert manifest", 0, "")
