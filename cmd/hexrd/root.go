@@ -80,7 +80,7 @@ cluster's current state.`,
 		newKeysCommand(), newIssuerCommand(), newBackupCommand(), newUpgradeCommand(), newBenchCommand())
 	group("The node on this machine:", newDevCommand(), newInstallCommand(), newStartCommand(), newInitCommand(), newJoinCommand(), newLeaveCommand(), newUnsealCommand(),
 		newRecoveryCommand(), newRecoverCommand(), newRestoreCommand(), newConvertCommand())
-	root.AddCommand(newVersionCommand())
+	root.AddCommand(newVersionCommand(), newPauseCommand())
 	addDeprecated(root)
 	blameUsage(root)
 	return root

@@ -82,7 +82,7 @@ install_builtin() {
 	"$hexrd" cert init test.example --dir "$certs"
 	"$hexrd" cert manifest --dir "$certs" | kubectl apply -f -
 	kubectl label namespace hexrd pod-security.kubernetes.io/enforce=restricted
-	chart install --wait --set "$values,identity=builtin,spread=" >/dev/null
+	chart install --wait --set "$values,identity=builtin,backup.separate=true,spread=" >/dev/null
 	kubectl exec hexrd-0 -- hexrd oidc add k8s --kind kubernetes --issuer $issuer
 	operator identity add 'spiffe://test.example/oidc/k8s/ns/{tenant}/sa/{agent}'
 

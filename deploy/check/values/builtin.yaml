@@ -1,6 +1,7 @@
 # Without SPIRE, with every service and every addition to pods.
 identity: builtin
 archive: "azblob://audit/hexrd/"
+backup: {separate: true}
 witness: true
 example: true
 imagePullSecrets: [{name: registry}]

@@ -25,14 +25,15 @@ unseal: ""
 # whoever may use the KMS key and read a backup can read every secret, without a record.
 serviceAccountAnnotations:
   node: {} # uses the KMS key, and reads backups to restore one
-  operator: {} # writes and deletes backups
+  backup: {} # writes and deletes backups
+  operator: {} # does so instead, unless backup.separate is set
   auditor: {} # reads and writes the archive
 
 # Extra labels for pods, such as {azure.workload.identity/use: "true"}.
-podLabels: {node: {}, operator: {}, auditor: {}, witness: {}, keysync: {}}
+podLabels: {node: {}, operator: {}, backup: {}, auditor: {}, witness: {}, keysync: {}}
 
 # Extra environment variables, such as [{name: HEXRD_LOG_LEVEL, value: debug}].
-extraEnv: {node: [], operator: [], auditor: [], witness: [], keysync: []}
+extraEnv: {node: [], operator: [], backup: [], auditor: [], witness: [], keysync: []}
 
 # Lets `helm upgrade` proceed although restarting a node would cost the quorum.
 forceUpgrade: false
@@ -42,7 +43,9 @@ storage: {size: 10Gi, class: ""}
 
 # Where backups go: s3://BUCKET/FOLDER/, gs://..., azblob://..., or file:/backups/ for a volume in this cluster,
 # to try it out: nodes can't restore from there.
-backup: {to: "file:/backups/", every: 1h, keep: 48}
+# With separate, they run in a pod whose identity can do nothing else, and otherwise in the operator's. A cluster from
+# before 0.3 needs `hexrd upgrade finish` first.
+backup: {to: "file:/backups/", every: 1h, keep: 48, separate: false}
 
 # The bucket to which the audit is copied, as s3://BUCKET/FOLDER/; nodes may then let go of old rows. Empty: it stays on the nodes.
 archive: ""

@@ -24,6 +24,10 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{- end }}
 {{- end }}
 
+{{- define "hexrd.backupArgs" -}}
+[backup, run, --to, {{ .Values.backup.to | quote }}, --every, {{ .Values.backup.every }}, --keep, "{{ .Values.backup.keep }}"]
+{{- end }}
+
 {{- /* The claim of a volume: of the release and a size. */ -}}
 {{- define "hexrd.claim" -}}
 accessModes: [ReadWriteOnce]

@@ -16,8 +16,9 @@
 {{- end }}
 
 {{- with and (not $spire) (lookup "v1" "Secret" $namespace (print $name "-certificates")) }}
-{{- if not (hasKey .data (printf "%s-%d.pem" $name (sub $.Values.nodes 1))) }}
-{{- fail (printf "some nodes have no certificate: run `hexrd cert manifest --namespace %s --release %s --nodes %v | kubectl apply -f -`" $namespace $name $.Values.nodes) }}
+{{- $lacksBackup := and $.Values.backup.separate (not (hasKey .data (print $name "-backup.pem"))) }}
+{{- if or $lacksBackup (not (hasKey .data (printf "%s-%d.pem" $name (sub $.Values.nodes 1)))) }}
+{{- fail (printf "some pods have no certificate: run `hexrd cert manifest --namespace %s --release %s --nodes %v | kubectl apply -f -`" $namespace $name $.Values.nodes) }}
 {{- end }}
 {{- end }}
 

@@ -1,5 +1,10 @@
 {{- /* The services that run beside the nodes, each with an identity of its own. */ -}}
 {{- $jobs := list }}
+{{- if .Values.backup.separate }}
+{{- $args := include "hexrd.backupArgs" . | fromYamlArray }}
+{{- $annotations := .Values.serviceAccountAnnotations.backup | default dict }}
+{{- $jobs = append $jobs (dict "class" "backup" "args" $args "annotations" $annotations "volume" (hasPrefix "file:" .Values.backup.to)) }}
+{{- end }}
 {{- with .Values.archive }}
 {{- $args := list "audit" "archive" "--to" . "--every" "10m" }}
 {{- range $.Values.archiveReaders }}
@@ -50,9 +55,15 @@ spec:
         volumeMounts:
         - {{ include "hexrd.identityMount" $ }}
         - {name: tmp, mountPath: /tmp}
+        {{- if .volume }}
+        - {name: backups, mountPath: {{ trimPrefix "file:" $.Values.backup.to }}}
+        {{- end }}
       volumes:
       {{- include "hexrd.identityVolume" (list $ .class) | nindent 6 }}
       - {name: tmp, emptyDir: {}}
+      {{- if .volume }}
+      - {name: backups, persistentVolumeClaim: {claimName: {{ $.Release.Name }}-backups}}
+      {{- end }}
 ---
 apiVersion: v1
 kind: ServiceAccount

@@ -1,4 +1,6 @@
-# Backs up the cluster on a schedule, and is where people run commands as an operator:
+{{- $volume := hasPrefix "file:" .Values.backup.to }}
+{{- $mounted := and $volume (not .Values.backup.separate) -}}
+# Backs up the cluster unless backup.separate is set, and is where people run commands as an operator:
 # kubectl exec deploy/{{ .Release.Name }}-operator -- hexrd members
 apiVersion: apps/v1
 kind: Deployment
@@ -25,21 +27,23 @@ spec:
       containers:
       - name: hexrd
         image: {{ .Values.image }}
-        args: [backup, run, --to, {{ .Values.backup.to | quote }}, --every, {{ .Values.backup.every }}, --keep, "{{ .Values.backup.keep }}"]
+        args: {{ if .Values.backup.separate }}[pause]{{ else }}{{ include "hexrd.backupArgs" . }}{{ end }}
         env:
         {{- include "hexrd.env" (list . "operator") | nindent 8 }}
         securityContext: {{- include "hexrd.containerSecurity" . | nindent 10 }}
         volumeMounts:
         - {{ include "hexrd.identityMount" . }}
         - {name: tmp, mountPath: /tmp}
-        {{- if hasPrefix "file:" .Values.backup.to }}
+        {{- if $mounted }}
         - {name: backups, mountPath: {{ trimPrefix "file:" .Values.backup.to }}}
         {{- end }}
       volumes:
       {{- include "hexrd.identityVolume" (list . "operator") | nindent 6 }}
       - {name: tmp, emptyDir: {}}
-      {{- if hasPrefix "file:" .Values.backup.to }}
+      {{- if $mounted }}
       - {name: backups, persistentVolumeClaim: {claimName: {{ .Release.Name }}-backups}}
+      {{- end }}
+{{- if $volume }}
 ---
 apiVersion: v1
 kind: PersistentVolumeClaim
