@@ -83,8 +83,24 @@ func Misdirected(b *hexrv1.Binding, sources ...func(string) string) error {
 			return fmt.Errorf("is bound to %s, but %s names another server. If the key is for that server, put it again with "+
 				"`--broker custom --to URL` or `--broker none`; otherwise unset %[2]s, or `hexrd delete` it if it is stored", s.Targets[0].GetHost(), name)
 		}
+		if name, host := s.Region(getenv); name != "" && s.User == "" && !(Service{Targets: b.GetTargets()}).Owns(host) {
+			return fmt.Errorf("is not bound to %s, which %s names. Put it again with `--broker %s`", host, name, s.Name)
+		}
 	}
 	return s.checkUser(b, sources)
+}
+
+// Region returns a variable that selects one of the service's hosts other than the first, and that host. Both may be empty.
+func (s Service) Region(getenv func(string) string) (variable, host string) {
+	if s.PerCustomer() || s.Git { // their other hosts are no regions
+		return "", ""
+	}
+	for _, name := range s.ServerVariables() {
+		if u, err := url.Parse(ServerURL(getenv(name))); err == nil && s.Owns(u.Hostname()) && u.Hostname() != s.Targets[0].GetHost() {
+			return name, u.Hostname()
+		}
+	}
+	return "", ""
 }
 
 // OwnBase names the variable that leads a service's clients to a gateway or a local model; empty: there is none.

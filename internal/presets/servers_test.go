@@ -39,3 +39,18 @@ func TestOtherServer(t *testing.T) {
 		check(s.Keys[0], name, "https://"+s.Targets[0].GetHost(), false)
 	}
 }
+
+func TestRegionThatAnOlderBindingLacks(t *testing.T) {
+	s, _ := Of("MOONSHOT_API_KEY")
+	getenv := func(name string) string {
+		return map[string]string{"MOONSHOT_API_BASE": "https://api.moonshot.cn/v1"}[name]
+	}
+	b := s.Binding()
+	if err := Misdirected(b, getenv); err != nil {
+		t.Error(err)
+	}
+	b.Targets = b.Targets[:1]
+	if err := Misdirected(b, getenv); err == nil || !strings.Contains(err.Error(), "--broker moonshot") {
+		t.Errorf("got %v, want the advice to put the key again", err)
+	}
+}

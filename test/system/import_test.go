@@ -50,6 +50,7 @@ var importStories = map[string][]importStep{
 		{"LLM_API_KEY=gsk_" + longKey, "import --proxy; import --proxy", `1 unchanged .* sent only to LLM_API_KEY https://api.groq.com `},
 		{"", `run sh -c 'echo "$LLM_API_KEY[$GROQ_API_KEY]"'`, ` gsk_\S+hexr~LLM_API_KEY\[\]$`},
 		{"LLM_API_KEY=" + longKey, "import --proxy", `--broker none.* exit 2`},
+		{"LLM_BASE_URL=https://llm.example\nLLM_API_KEY=gsk_" + longKey, "import --proxy", `--broker none.* exit 2`},
 		{"LLM_API_KEY=xai-" + longKey, "import --proxy; import --proxy --allow-host api.x.ai", `--allow-host api.x.ai.* exit 2 .* LLM_API_KEY https://api.x.ai`},
 		{"BOT_TOKEN=1234567890:AA" + longKey, "import --proxy; run printenv BOT_TOKEN", `api.telegram.org/bot.* 1234567890:\w{32}hexr~BOT_TOKEN$`},
 	},

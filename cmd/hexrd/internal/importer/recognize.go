@@ -57,12 +57,16 @@ func (p planner) bindPrefixedAgain(v dotenv.Variable, before *hexrv1.Binding) (*
 	was, prefixed := presets.Find(func(s presets.Service) bool {
 		return s.HasPrefix(before.GetLead()) && proto.Equal(s.Targets[0], before.GetTargets()[0])
 	})
-	if !prefixed || was.HasPrefix(v.Value) {
+	if !prefixed {
+		return before, nil
+	}
+	server := was.In(v.Name).OtherServer(p.env.Get)
+	if was.HasPrefix(v.Value) && p.env.Get(server) == p.kept.Plain[server] {
 		return before, nil
 	}
 	service, known := p.recognize(v)
 	if !known {
-		return nil, fmt.Errorf("is hidden as a key for %s, but its new value is not one. To let the program read it, first run `hexrd put %s --broker none`", was.Name, v.Name)
+		return nil, fmt.Errorf("is hidden as a key for %s, but the file now has another service's key or server. To let the program read it, first run `hexrd put %s --broker none`", was.Name, v.Name)
 	}
 	wanted := publicBinding(service, v)
 	if !p.allows(firstHost(wanted)) {
@@ -94,15 +98,10 @@ func (p planner) fitCluster(ctx context.Context, provisioner *client.Client, e *
 // consent returns the host, if any, that the user must allow before a key that is stored as readable is hidden. An earlier
 // hexrd may have left it readable because it did not know the variable, or the region that the file names.
 func (p planner) consent(service presets.Service, name string) []string {
-	if len(service.Targets) == 0 || service.PerCustomer() {
-		return nil
+	if _, host := service.Region(p.env.Get); host != "" {
+		return []string{host}
 	}
-	for _, server := range service.ServerVariables() {
-		if t, err := targets.ParseURL(presets.ServerURL(p.env.Get(server))); err == nil && service.Owns(t.GetHost()) && t.GetHost() != service.Targets[0].GetHost() {
-			return []string{t.GetHost()}
-		}
-	}
-	if presets.IsOriginal(name) {
+	if service.Name == "" || presets.IsOriginal(name) {
 		return nil
 	}
 	return []string{service.Targets[0].GetHost()}
