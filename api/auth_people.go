@@ -46,10 +46,7 @@ func howToAdmitPerson(id string, st *fsm.State) string {
 	}
 	name := strings.ReplaceAll(hexrv1.Printable(p.String()), "'", `'\''`)
 	advice := "ask an operator to run `hexrd user add '" + name + "' --" + flag + " --provider " + p.Issuer + "`"
-	switch others := classesOf(id, st); {
-	case len(others) > 0:
-		return advice + ", or sign in again to continue as " + strings.Join(others, " and ")
-	case p.Claim == "sub":
+	if p.Claim == "sub" && class == "" {
 		return "the provider sent no verified email address in a domain of its --email-domain, so " + advice
 	}
 	return advice

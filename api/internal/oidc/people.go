@@ -31,18 +31,22 @@ func emailVerified(c claims) bool {
 }
 
 // As returns the ID that the token's holder logs in with. A person gets the first of their classes that starts with the
-// wanted segments. If there is none, no rule admits the result. Other callers have only one ID.
+// wanted segments, preferably one that is not blocked. If there is none, no rule admits the result. Other callers have only one ID.
 func (t Token) As(st *fsm.State, wanted string) string {
 	if st.OIDCIssuerOf(t.ID).GetKind() != oidcid.People {
 		return t.ID
 	}
+	id := t.ID
+	if _, _, ok := oidcid.ParsePerson(t.ID + "/" + wanted); ok {
+		id += "/" + wanted
+	}
 	for _, class := range st.ClassesOf(t.ID) {
 		if wanted == "" || strings.HasPrefix(class+"/", wanted+"/") {
-			return t.ID + "/" + class
+			id = t.ID + "/" + class
+			if c, _ := st.Caller(id); class == wanted || !st.Blocks(c) {
+				break
+			}
 		}
 	}
-	if _, _, ok := oidcid.ParsePerson(t.ID + "/" + wanted); ok {
-		return t.ID + "/" + wanted
-	}
-	return t.ID
+	return id
 }

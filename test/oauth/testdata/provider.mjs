@@ -14,9 +14,17 @@ const client = (client_id, more) => ({
 });
 
 const provider = new Provider("https://id.acme.test", {
-  clients: [client("basic"), client("post", { token_endpoint_auth_method: "client_secret_post" })],
+  clients: [
+    client("basic"),
+    client("post", { token_endpoint_auth_method: "client_secret_post" }),
+    client("people", { token_endpoint_auth_method: "none", client_secret: undefined, grant_types: ["authorization_code", "refresh_token"] }),
+  ],
+  claims: { openid: ["sub"], email: ["email", "email_verified"] },
+  findAccount: (_, sub) => ({ accountId: sub, claims: () => ({ sub, email: `${sub}@acme.test`, email_verified: true }) }),
+  ttl: { IdToken: 60 },
   scopes: ["openid", "offline_access", "read", "write"],
   features: {
+    claimsParameter: { enabled: true },
     clientCredentials: { enabled: true },
     introspection: { enabled: true, allowedPolicy: () => true },
     registration: { enabled: true },
