@@ -1,0 +1,56 @@
+"""Five containers with systemd on one bridge. `make test-machines` provides the network and mount namespaces."""
+
+import os
+import sys
+from contextlib import suppress
+from pathlib import Path
+
+import pytest
+from nodes import temporary_shell
+
+HERE = Path(__file__).parent
+MACHINES = {name: f"10.0.0.{i}" for i, name in enumerate(("node1", "node2", "node3", "node4", "apps"), start=2)}
+INTERNET = ("login.acme.com", "k8s.acme.com", "api.openai.com")
+
+
+@pytest.fixture(scope="session")
+def sh():
+    assert os.getpid() == 1, "this mounts over /etc/hosts, so run it with make test-machines"
+    with temporary_shell(HERE) as sh:
+        cgroups = [own / sh.directory.name for own in own_cgroups()]
+        sh.env |= {"PATH": f"{HERE}:{sh.env['PATH']}", "VENV": sys.prefix, "PYTHON_BASE": sys.base_prefix}
+        sh.env |= {"CGROUPS": " ".join(map(str, cgroups)), "REAL_KEY": "sk-proj-Zq8vT3mN7xK2pL9wR4yB6cD1fG5hJ0aS"}
+        start_network(sh)
+        try:
+            for name, address in MACHINES.items():
+                sh.start(name, f"boot.sh {name} {address}")
+                sh.wait_for(f"ssh root@{name} systemctl is-active basic.target")
+            yield sh
+        finally:
+            for name in MACHINES.keys() & sh.running.keys():
+                print(sh.attempt(f"ssh root@{name} journalctl -o cat -n 15 -u 'hexrd\\*'").stdout)
+                sh.attempt(f"ssh root@{name} systemctl poweroff --force")
+                sh.running[name].wait()
+            for cgroup in cgroups:
+                for directory, _, _ in os.walk(cgroup, topdown=False):
+                    with suppress(OSError):
+                        os.rmdir(directory)
+
+
+def own_cgroups():
+    """This process's cgroups in the hierarchies that systemd manages."""
+    mounts = {"name=systemd": "systemd", "": "unified" if Path("/sys/fs/cgroup/unified").exists() else ""}
+    entries = (line.split(":", 2) for line in Path("/proc/self/cgroup").read_text().splitlines())
+    return [Path(f"/sys/fs/cgroup/{mounts[kind]}{path}") for _, kind, path in entries if kind in mounts]
+
+
+def start_network(sh):
+    hosts = {"localhost": "127.0.0.1"} | MACHINES | dict.fromkeys(INTERNET, "10.0.0.1")
+    (sh.directory / "hosts").write_text("".join(f"{address} {name}\n" for name, address in hosts.items()))
+    sh("mount --bind hosts /etc/hosts && mount -t tmpfs run /run")
+    sh("ip link set lo up && ip link add lan up address 02:00:00:00:00:01 type bridge && ip address add 10.0.0.1/24 dev lan")
+    names = ",".join(f"DNS:{name}" for name in INTERNET)
+    sh(f"openssl req -x509 -newkey rsa:2048 -nodes -keyout tls.key -out tls.pem -subj /CN=test -addext subjectAltName={names}")
+    sh.start("internet", 'node "$HERE/internet.cjs" $REAL_KEY')
+    sh(r"""printf '#!/bin/sh\nexec curl -sL "$1"\n' > browser && chmod +x browser""")
+    sh.env |= {"SSL_CERT_FILE": f"{sh.directory}/tls.pem", "BROWSER": f"{sh.directory}/browser"}

@@ -1,0 +1,21 @@
+// The company's OIDC provider, at which Ann is signed in, a second issuer, and api.openai.com.
+const { readFileSync } = require("node:fs");
+const { createServer } = require("node:https");
+const { OAuth2Issuer, OAuth2Service } = require("oauth2-mock-server");
+
+const hosts = {
+  "api.openai.com": (request, response) => {
+    response.statusCode = request.headers.authorization === `Bearer ${process.argv[2]}` ? 200 : 401;
+    response.setHeader("Content-Type", "application/json").end('{"choices": [{"message": {"content": "brokered"}}]}');
+  },
+};
+for (const host of ["login.acme.com", "k8s.acme.com"]) {
+  const issuer = new OAuth2Issuer();
+  issuer.url = `https://${host}`;
+  issuer.keys.generate("ES256");
+  const service = new OAuth2Service(issuer);
+  service.on("beforeTokenSigning", (token) => Object.assign(token.payload, { email: "ann@acme.com", email_verified: true }));
+  hosts[host] = service.requestHandler;
+}
+const tls = { key: readFileSync("tls.key"), cert: readFileSync("tls.pem") };
+createServer(tls, (request, response) => hosts[request.headers.host](request, response)).listen(443);
