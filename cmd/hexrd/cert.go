@@ -83,8 +83,8 @@ func newCertInitCommand(f *certFlags) *cobra.Command {
 		Use: "init {TRUST-DOMAIN | --from OLD}", Short: "Create a CA, and the files of the first nodes and the first operator", Args: cobra.MaximumNArgs(1),
 		Long: `Create a CA that is valid for ten years, and a directory for each node and for the operator.
 
-A node's directory has its certificate, config file and join token. Copy the files to
-/etc/hexrd on its machine. Start all nodes, then run ` + "`hexrd init --from DIR`" + `.
+A node's directory has its certificate, config file and join token. Copy it to its machine,
+and run "hexrd install" there. Once all nodes run, run ` + "`hexrd init --from DIR`" + `.
 A node with a loopback address runs in place: ` + "`hexrd start --config NODE/hexrd.yaml`" + `.
 
 --from replaces a CA. It reissues all its certificates with new keys, and needs none of the old keys.

@@ -9,7 +9,7 @@ import (
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
-// TestClusterFromCertificates follows deploy/README.md: three nodes from `hexrd cert init`, a fourth by `hexrd join`, and a renewal.
+// TestClusterFromCertificates follows docs/machines.md without systemd: three nodes from `hexrd cert init`, a fourth by `hexrd join`, and a renewal.
 func TestClusterFromCertificates(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
