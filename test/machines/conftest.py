@@ -50,7 +50,9 @@ def start_network(sh):
     sh("mount --bind hosts /etc/hosts && mount -t tmpfs run /run")
     sh("ip link set lo up && ip link add lan up address 02:00:00:00:00:01 type bridge && ip address add 10.0.0.1/24 dev lan")
     names = ",".join(f"DNS:{name}" for name in INTERNET)
-    sh(f"openssl req -x509 -newkey rsa:2048 -nodes -keyout tls.key -out tls.pem -subj /CN=test -addext subjectAltName={names}")
+    sh(
+        f"openssl req -x509 -newkey rsa:2048 -nodes -keyout tls.key -out tls.pem -subj /CN=test -addext subjectAltName={names}"
+    )
     sh.start("internet", 'node "$HERE/internet.cjs" $REAL_KEY')
     sh(r"""printf '#!/bin/sh\nexec curl -sL "$1"\n' > browser && chmod +x browser""")
     sh.env |= {"SSL_CERT_FILE": f"{sh.directory}/tls.pem", "BROWSER": f"{sh.directory}/browser"}
