@@ -4,13 +4,14 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/spiffe/go-spiffe/v2/spiffeid"
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/dotenv"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/importer"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/launch"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/program"
@@ -22,7 +23,7 @@ var errOthers = usageError(errors.New("--others: use allow or deny, with --proxy
 func newRunCommand() *cobra.Command {
 	var wanted program.Config
 	var as, others string
-	var allowedHosts []string
+	var allowedHosts, identities, templates []string
 	cmd := &cobra.Command{
 		Use:   "run [flags] -- CMD [ARG...]",
 		Short: "Run a program with the agent's secrets",
@@ -31,7 +32,13 @@ func newRunCommand() *cobra.Command {
 If neither HEXR_ADDR nor SPIFFE_ENDPOINT_SOCKET is set, hexrd run uses the dev cluster, and
 starts it if necessary. There, the program gets every secret whose path is a valid variable
 name, and --import first copies a .env file into the cluster. With any other cluster, the
-program gets only the plain secrets named by --env or --file.
+program gets only the plain secrets named by --env-names, --env or --file.
+
+--env-names sets each variable that a file such as .env.example names, and ignores the file's
+values. It fails with a list of those that are neither stored nor already set.
+
+--identity takes a directory from "hexrd cert issue", or a file with an OIDC token. Repeat it
+for a program with several roles.
 
 An import remembers the directory's agent and --proxy. In that directory and below it, later
 runs use both, and commands such as "hexrd list" and "hexrd put" need no configuration.
@@ -48,7 +55,7 @@ removed when CMD exits.
 --cloud lets the program call AWS, Google Cloud, Azure or Anthropic without a key, using
 the cloud role at that path ("hexrd cloud put").
 
---only limits the program to the secrets that it, --env, --file and --cloud name. The program
+--only limits the program to the secrets that it and the other flags name. The program
 gets no Workload API and none of the shell's tokens for hexrd, such as VAULT_TOKEN or ID_TOKEN.
 Requests with other placeholders are refused.
 
@@ -58,7 +65,8 @@ As with env(1), CMD replaces hexrd run and keeps its process ID, so signals and 
 are CMD's own. The exit code is 127 if CMD is not found, and 126 if it cannot be executed.`,
 		Example: `  hexrd run --import .env -- python agent.py
   hexrd run -- python agent.py
-  hexrd run --env DATABASE_URL=db/url -- python agent.py`,
+  hexrd run --env DATABASE_URL=db/url -- python agent.py
+  hexrd run --identity researcher --identity writer --env-names .env.example -- python crew.py`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return errors.New("specify the program to run after --; to only import, end with `-- true`")
@@ -74,7 +82,14 @@ are CMD's own. The exit code is 127 if CMD is not found, and 126 if it cannot be
 			if err != nil {
 				return err
 			}
+			cfg, roles, err := cfg.WithRoles(identities)
+			if err != nil {
+				return err
+			}
 			return launchProgram(cmd, args, func(ctx context.Context) (_ launch.Prepared, err error) {
+				if wanted.Names, err = dotenv.ReadNames(templates...); err != nil {
+					return launch.Prepared{}, usageError(fmt.Errorf("--env-names: %w", err))
+				}
 				files, err := importer.ReadDotenv(wanted.Imported, allowedHosts)
 				if err != nil {
 					return launch.Prepared{}, err
@@ -86,7 +101,7 @@ are CMD's own. The exit code is 127 if CMD is not found, and 126 if it cannot be
 					return launch.Prepared{}, err
 				}
 				wanted.Proxy, wanted.ProxyChosen = who.Proxy, cmd.Flags().Changed("proxy")
-				prepared, err := openAccess(ctx, cmd, who.Caller, wanted, files, args)
+				prepared, err := openAccess(ctx, cmd, who.Caller, wanted, files, args, roles...)
 				if err != nil {
 					err = errors.Join(err, who.Abandon(ctx))
 				}
@@ -97,6 +112,8 @@ are CMD's own. The exit code is 127 if CMD is not found, and 126 if it cannot be
 	f := cmd.Flags()
 	f.SetInterspersed(false) // flags after the program's name are the program's, even without --
 	f.StringArrayVar(&wanted.Env, "env", nil, "set a variable from a secret: NAME=PATH; can be repeated")
+	f.StringArrayVar(&templates, "env-names", nil, "set the variables that this file names, such as .env.example; can be repeated")
+	f.StringArrayVar(&identities, "identity", nil, "certificate directory or OIDC token file to run with; repeat it for each role")
 	f.StringArrayVar(&wanted.Files, "file", nil, "write a secret to a file on a tmpfs: FILE=PATH; can be repeated")
 	f.StringArrayVar(&wanted.Clouds, "cloud", nil, "path of a cloud role; can be repeated")
 	f.StringVar(&wanted.Broker, "broker", "", "the broker's unix socket (default: "+program.BrokerEnv+", or the dev cluster's)")
@@ -107,6 +124,7 @@ are CMD's own. The exit code is 127 if CMD is not found, and 126 if it cannot be
 	f.StringSliceVar(&wanted.Only, "only", nil, "give the program only these secrets, and no SPIFFE identity; comma-separated or repeated")
 	f.BoolVar(&wanted.Proxy, "proxy", false, "also act as the program's HTTPS proxy (default: as the project was imported)")
 	f.StringVar(&others, "others", "allow", "with --proxy: allow or deny requests that contain no placeholder")
+	cmd.MarkFlagsMutuallyExclusive("as", "identity")
 	return cmd
 }
 
@@ -123,13 +141,13 @@ func launchProgram(cmd *cobra.Command, command []string, prepare func(context.Co
 }
 
 // openAccess imports files, reads the program's secrets, and starts what must run beside it.
-func openAccess(ctx context.Context, cmd *cobra.Command, who caller.Caller, wanted program.Config, files *importer.Dotenv, command []string) (launch.Prepared, error) {
+func openAccess(ctx context.Context, cmd *cobra.Command, who caller.Caller, wanted program.Config, files *importer.Dotenv, command []string, roles ...caller.Role) (launch.Prepared, error) {
 	if wanted.DenyOthers && !wanted.Proxy {
 		return launch.Prepared{}, errOthers
 	}
 	wanted.DevDir, wanted.Broker = who.DevDir, cmp.Or(wanted.Broker, os.Getenv(program.BrokerEnv))
 	wanted.Command, wanted.Log = command, cmd.ErrOrStderr()
-	if !who.Inherited() {
+	if len(roles) > 1 || !who.Inherited() {
 		program.LeaveOuterRun()
 	}
 	if files != nil {
@@ -137,17 +155,15 @@ func openAccess(ctx context.Context, cmd *cobra.Command, who caller.Caller, want
 			return launch.Prepared{}, err
 		}
 	}
-	who, unshare, err := who.Share(ctx, wanted.Log)
+	shared, err := who.Share(ctx, wanted.Log, roles...)
 	if err != nil {
 		return launch.Prepared{}, err
 	}
-	first := who.Identity(spiffeid.ID{})
-	wanted.Dial, wanted.Token, wanted.Identities = first.Dial, first.Token, who.OtherIdentities
+	first := shared.Identity(shared.First)
+	wanted.Dial, wanted.Token, wanted.Identities, wanted.Chosen = first.Dial, first.Token, shared.OtherIdentities, len(roles) > 0
 	access, err := program.Open(ctx, wanted)
 	if err != nil {
-		if unshare != nil {
-			unshare()
-		}
+		shared.Close()
 		return launch.Prepared{}, err
 	}
 	for _, advice := range sourcecode.Bypasses(ctx, command, access.Brokered(), wanted.Proxy) {
@@ -157,15 +173,15 @@ func openAccess(ctx context.Context, cmd *cobra.Command, who caller.Caller, want
 		cmd.PrintErrln("hexrd:", advice)
 	}
 	serve := func(ctx context.Context) {
-		if unshare != nil { // the program needs its Workload API until it exits
-			defer unshare()
+		defer shared.Close()
+		if !shared.First.IsZero() { // the program needs its Workload API until it exits
 			<-ctx.Done()
 		}
 		access.Wait(ctx)
 		access.Close()
 	}
 	if len(wanted.Only) == 0 {
-		return launch.Prepared{Env: who.Environment(access.Variables()), Serve: serve}, nil
+		return launch.Prepared{Env: shared.Environment(access.Variables()), Serve: serve}, nil
 	}
 	env, withheld := who.AnonymousEnvironment(access.Variables())
 	if len(withheld) > 0 {

@@ -1,9 +1,10 @@
-// Package workload serves the SPIFFE Workload API to one program, for dev clusters and for `hexrd run` after a login.
+// Package workload serves the SPIFFE Workload API to one program, for dev clusters and for `hexrd run`.
 package workload
 
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -50,6 +51,29 @@ type Issued struct {
 	// Revocable makes the server call issue again after each request for the SVID, since programs ask when a node has
 	// refused theirs.
 	Revocable bool
+	// Replaced is set if somebody else renews the SVID. The server polls it, and calls issue when it reports a new one.
+	Replaced func() bool
+}
+
+func (i Issued) halfLife() time.Time {
+	leaf := i.SVID.Certificates[0]
+	begin := leaf.NotBefore.Add(backdate)
+	return begin.Add(leaf.NotAfter.Sub(begin) / 2)
+}
+
+func (i Issued) isDue() bool {
+	if i.Replaced != nil {
+		return i.Replaced() || slices.ContainsFunc(i.Others, Issued.isDue)
+	}
+	return !time.Now().Before(i.halfLife())
+}
+
+// nextCheck returns how long to wait before asking isDue.
+func (i Issued) nextCheck() time.Duration {
+	if i.Replaced != nil {
+		return clockInterval
+	}
+	return min(max(time.Until(i.halfLife()), 100*time.Millisecond), clockInterval)
 }
 
 // Server is a SPIFFE Workload API that serves one program's identities on a unix
@@ -106,11 +130,9 @@ func (s *Server) Close() error {
 func (s *Server) renew(ctx context.Context) {
 	for {
 		issued, _ := s.next()
-		leaf := issued.SVID.Certificates[0]
-		due := leaf.NotBefore.Add(backdate).Add(leaf.NotAfter.Sub(leaf.NotBefore.Add(backdate)) / 2)
 		select {
-		case <-time.After(min(max(time.Until(due), 100*time.Millisecond), clockInterval)):
-			if time.Now().Before(due) {
+		case <-time.After(issued.nextCheck()):
+			if !issued.isDue() {
 				continue
 			}
 		case <-issued.Stale:

@@ -24,7 +24,7 @@ func overrides(flags, all client.Config) map[string]string {
 			vars[vaultURLEnv] = "https://" + flags.Addrs[0]
 		}
 	}
-	if cmp.Or(flags.Socket, flags.CertFile, flags.KeyFile) != "" { // the shell's identities are somebody else's
+	if cmp.Or(flags.Socket, flags.CertFile, flags.KeyFile, flags.TokenFile) != "" { // the shell's identities are somebody else's
 		maps.Copy(vars, map[string]string{client.SocketEnv: all.Socket, client.CertFileEnv: "", client.KeyFileEnv: "", client.TokenFileEnv: ""})
 	}
 	for name, file := range map[string]string{client.CertFileEnv: all.CertFile, client.KeyFileEnv: all.KeyFile, client.CAFileEnv: all.BundleFile} {

@@ -1,6 +1,7 @@
 package program
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -27,7 +28,7 @@ var errNotNamed = &client.Error{Code: codes.PermissionDenied, Reason: "OTHER_SEC
 // keeps the program from inheriting them.
 func (sel selection) restrict(only []string) error {
 	if len(sel.roles) > 1 {
-		return usageError(errors.New("--only gives the program no identity, so it cannot have several roles: choose one with --as"))
+		return usageError(errors.New("--only gives the program no identity, so it cannot have several roles: choose one with --as or --identity"))
 	}
 	all, named := sel.roles[0].secrets.all, sel.named
 	for i, name := range only {
@@ -42,6 +43,9 @@ func (sel selection) restrict(only []string) error {
 			return usageError(fmt.Errorf("--only: two secrets would set %s; give one another variable with --env NAME=PATH", variable))
 		}
 		named[variable] = path
+	}
+	for name, path := range sel.roles[0].secrets.findNames(sel.names) {
+		named[name] = cmp.Or(named[name], path)
 	}
 	sel.warnOfBaseURLs(all)
 	paths := slices.Collect(maps.Values(named))

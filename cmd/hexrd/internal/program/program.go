@@ -24,6 +24,7 @@ func usageError(err error) error { return fmt.Errorf("%w: %w", ErrUsage, err) }
 // Config says what a program gets.
 type Config struct {
 	Env    []string // NAME=PATH: a variable with the value of a secret, or with a placeholder if only brokers may read it
+	Names  []string // variables that the program must get, each from the secret of its name
 	Files  []string // FILE=PATH: see ParseFiles
 	Clouds []string // paths of cloud roles
 	Only   []string // the only secrets that the program gets, besides those above
@@ -48,6 +49,7 @@ type Config struct {
 
 	// Identities returns the process's identities other than that of Dial and Token. It may be nil.
 	Identities func(context.Context) ([]Identity, error)
+	Chosen     bool // the user named each identity, so none is unrelated
 }
 
 // notices tells the user what is no error. It prints a line once, even if it applies to several roles or requests.
@@ -122,7 +124,7 @@ func (a *Access) open(ctx context.Context, cfg *Config, files *Files) error {
 	}
 	a.listVariables()
 	a.brokered = a.roles.brokered()
-	return nil
+	return a.checkNames(cfg.Names)
 }
 
 // openRenewed writes the files and cloud tokens, and keeps them current while the program runs.

@@ -29,8 +29,8 @@ type role struct {
 // roles are all roles of a program. Most programs have one.
 type roles []*role
 
-// addRoles adds the process's other identities to its first. In the dev cluster the user chose them, so every agent counts.
-// Elsewhere only the roles of the same agent do, because a pod often has unrelated SVIDs.
+// addRoles adds the process's other identities to its first. If the user chose them, as in the dev cluster, every agent counts.
+// Otherwise only the roles of the same agent do, because a pod often has unrelated SVIDs.
 func (a *Access) addRoles(ctx context.Context, cfg *Config) error {
 	if cfg.Identities == nil {
 		return nil
@@ -39,7 +39,7 @@ func (a *Access) addRoles(ctx context.Context, cfg *Config) error {
 	if err != nil || len(others) == 0 {
 		return err
 	}
-	first := a.roles[0]
+	first, chosen := a.roles[0], cfg.Chosen || cfg.DevDir != ""
 	if err := first.identify(ctx); err != nil {
 		return err
 	}
@@ -50,13 +50,13 @@ func (a *Access) addRoles(ctx context.Context, cfg *Config) error {
 		}
 		err := r.identify(ctx)
 		known := slices.ContainsFunc(a.roles, func(other *role) bool { return other.id == r.id })
-		if r.id.Agent != "" && !known && (cfg.DevDir != "" || r.id.Scope() == first.id.Scope()) {
+		if r.id.Agent != "" && !known && (chosen || r.id.Scope() == first.id.Scope()) {
 			a.roles = append(a.roles, r)
 			continue
 		}
 		_ = r.client.Close()
 		// A blocked role stops the run, or its code would use the first role's secrets. A block of another agent does not.
-		unrelated := identity.ID.Agent != "" && identity.ID.Scope() != first.id.Scope() && cfg.DevDir == ""
+		unrelated := identity.ID.Agent != "" && identity.ID.Scope() != first.id.Scope() && !chosen
 		if err != nil && refusalReason(err) != "UNKNOWN_IDENTITY" && (refusalReason(err) != "BLOCKED" || !unrelated) {
 			return err
 		}

@@ -17,7 +17,7 @@ import (
 )
 
 // variableName matches the paths of secrets that a program gets as variables automatically, in the dev cluster only. Elsewhere
-// Config.Env must name each one, because a provisioner could put a variable that runs code, such as PYTHONSTARTUP.
+// Config.Env or Config.Names must name each one, because a provisioner could put a variable that runs code, such as PYTHONSTARTUP.
 var variableName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
 
 // maxVariable is about as long as Linux lets a variable be, with its name.
@@ -28,12 +28,13 @@ type selection struct {
 	*notices
 	roles roles
 	named map[string]string // the paths of Config.Env and Config.Only, by variable
+	names []string          // Config.Names
 	inDev bool
 }
 
 // readSecrets fills in the secrets of each role. All roles get the same plain variables.
 func readSecrets(ctx context.Context, cfg *Config, rs roles, log *notices) error {
-	sel, plain := selection{notices: log, roles: rs, named: map[string]string{}, inDev: cfg.DevDir != ""}, map[string]string{}
+	sel, plain := selection{notices: log, roles: rs, named: map[string]string{}, names: cfg.Names, inDev: cfg.DevDir != ""}, map[string]string{}
 	for _, r := range rs {
 		r.secrets = agentSecrets{plain: plain, named: sel.named, chosen: map[string]string{}}
 		if err := r.secrets.list(ctx, r.client, log); err != nil {
@@ -65,7 +66,7 @@ func (sel selection) parseEnv(env []string) error {
 	for _, e := range env {
 		name, path, ok := strings.Cut(e, "=")
 		if !ok || name == "" || path == "" {
-			return usageError(errors.New("--env: use NAME=PATH; for a .env file, use --import"))
+			return usageError(errors.New("--env: use NAME=PATH; for a .env file, use --env-names or --import"))
 		}
 		if !sel.roles.have(path) { // it may be a key, written as for Docker: a get would put that into the audit for good
 			return fmt.Errorf("--env %s: the secret is %w. Use a path from `hexrd list` after the =, or "+
@@ -102,7 +103,7 @@ func (sel selection) sharedVariables() (map[string]string, error) {
 
 // chooseVariables fills s.brokered and s.chosen, and returns the paths of the plain secrets, by variable.
 func (sel selection) chooseVariables(s *agentSecrets) map[string]string {
-	paths := map[string]string{}
+	paths := s.findNames(sel.names)
 	for _, path := range slices.Sorted(maps.Keys(s.all)) {
 		info := s.all[path]
 		if info.GetBinding() != nil {
@@ -142,7 +143,7 @@ func (sel selection) readValues(ctx context.Context, paths, values map[string]st
 	}
 	for i, r := range results {
 		name := names[i]
-		named := sel.named[name] != ""
+		named := sel.named[name] != "" || slices.Contains(sel.names, name)
 		if errors.Is(r.Err, client.ErrNotFound) && !named {
 			sel.say("the current version of %s was destroyed: the program may inherit this shell's value instead", name)
 			continue

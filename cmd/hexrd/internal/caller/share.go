@@ -1,0 +1,122 @@
+package caller
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+
+	"github.com/spiffe/go-spiffe/v2/spiffeid"
+
+	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/workload"
+)
+
+// Shared is a caller whose identities a child can use too.
+type Shared struct {
+	Caller
+	First spiffeid.ID // of the identities that this process serves; zero: it serves none
+
+	held []*heldRole
+	dir  string
+	api  *workload.Server
+}
+
+// Share gives a child the identities of roles, or else that of c. A child can't log in, and reads only one certificate from files.
+// For anything else Share serves a Workload API that only this user can open, which both processes then use.
+// Close the result after the child exits. ctx bounds only Share.
+func (c Caller) Share(ctx context.Context, log io.Writer, roles ...Role) (*Shared, error) {
+	s := &Shared{Caller: c}
+	if len(roles) <= 1 && (c.client.Socket != "" || c.client.CertFile != "") {
+		return s, nil
+	}
+	if len(roles) == 0 {
+		roles = []Role{{token: c.client.TokenFile}}
+	}
+	for _, r := range roles {
+		if err := s.hold(ctx, r, log); err != nil {
+			s.Close()
+			return nil, r.locate(err)
+		}
+	}
+	if err := s.serve(ctx); err != nil {
+		s.Close()
+		return nil, err
+	}
+	s.First, s.client = s.held[0].id, Role{}.in(s.client)
+	s.client.Socket, s.client.BundleFile = s.api.Address(), ""
+	s.vars = maps.Clone(s.vars)
+	s.vars[client.SocketEnv], s.vars[client.CertFileEnv], s.vars[client.KeyFileEnv] = s.client.Socket, "", ""
+	if agent := s.agentWithMain(); agent != "" && os.Getenv(agentNameEnv) == "" {
+		s.vars[agentNameEnv] = path.Base(agent)
+	}
+	return s, nil
+}
+
+// hold adds a role, after asking the cluster who it is.
+func (s *Shared) hold(ctx context.Context, r Role, log io.Writer) (err error) {
+	as, h, earlier := s.Caller, &heldRole{Role: r, log: log, cluster: s.client.TrustDomain}, s.held
+	as.client = r.in(as.client)
+	if h.client, err = as.Dial(ctx); err != nil {
+		return err
+	}
+	s.held = append(s.held, h)
+	if err := h.identify(ctx); err != nil {
+		return err
+	}
+	for _, other := range earlier {
+		switch {
+		case other.takenFor == h.takenFor:
+			return usageError(fmt.Errorf("it is %s, and so is %s. Each role needs its own certificate, or its own token audience "+
+				"and an identity rule with --process", h.takenFor, other.path))
+		case !h.id.MemberOf(other.id.TrustDomain()):
+			return usageError(errors.New("the roles of a program must be in one trust domain"))
+		}
+	}
+	return nil
+}
+
+// agentWithMain returns the agent to which several roles belong, if one of them is main.
+func (s *Shared) agentWithMain() string {
+	agent := AgentOf(s.held[0].takenFor)
+	if len(s.held) == 1 || slices.ContainsFunc(s.held, func(h *heldRole) bool { return AgentOf(h.takenFor) != agent }) ||
+		!slices.ContainsFunc(s.held, func(h *heldRole) bool { return path.Base(h.takenFor) == "main" }) {
+		return ""
+	}
+	return agent
+}
+
+func (s *Shared) serve(ctx context.Context) (err error) {
+	if s.dir, err = os.MkdirTemp("", "hexrd-"); err != nil { // a pod with a read-only root file system still has /dev/shm
+		if s.dir, _ = os.MkdirTemp("/dev/shm", "hexrd-"); s.dir == "" {
+			return fmt.Errorf("set TMPDIR to a writable directory for the program's Workload API: %w", err)
+		}
+	}
+	s.api, err = workload.Serve(ctx, absolute(filepath.Join(s.dir, "api")), s.issue)
+	return err
+}
+
+// issue never fails, so a role that is blocked or has expired does not stop the renewal of the others.
+func (s *Shared) issue(ctx context.Context) (workload.Issued, error) {
+	issued := s.held[0].issue(ctx)
+	for _, h := range s.held[1:] {
+		issued.Others = append(issued.Others, h.issue(ctx))
+	}
+	return issued, nil
+}
+
+// Close stops the Workload API, if there is one.
+func (s *Shared) Close() {
+	if s.api != nil {
+		_ = s.api.Close()
+	}
+	_ = os.RemoveAll(s.dir)
+	for _, h := range s.held {
+		_ = h.client.Close()
+	}
+}
