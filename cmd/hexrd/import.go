@@ -19,8 +19,12 @@ func newImportCommand() *cobra.Command {
 		Use:   "import FILE",
 		Short: "Import secrets from a .env file, Vault, a JSON export or Kubernetes",
 		Long: `Store each non-empty variable of a .env file as a secret that agents can read. A secret that
-is already brokered stays brokered, and the output lists its hosts. On your own machine, use
-"hexrd run --import FILE -- true" instead: it also hides the keys of known services behind a broker.
+is already brokered stays brokered, and the output lists its hosts.
+
+With --hide, a provisioner also hides the keys of known services, and those with a "# hexrd:"
+comment, behind a broker. "hexrd run --import FILE -- true" does the same on your own machine.
+
+  hexrd import --hide .env --agent acme/bot
 
 With --from, import from another store. hexrd checks all secrets before it writes one, and
 skips those that exist, so you can run the command again after an interruption:
@@ -31,6 +35,10 @@ skips those that exist, so you can run the command again after an interruption:
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
+			case flags.hide && flags.from+flags.Prefix != "":
+				return usageError(errors.New("--hide stores the variables of a .env file under their own names: remove --from and --prefix"))
+			case !flags.hide && (flags.proxy || len(flags.allowedHosts) > 0):
+				return usageError(errors.New("--proxy and --allow-host require --hide"))
 			case flags.from != "":
 				return importFrom(cmd, args[0], flags)
 			case flags.Split || flags.skipInvalid || cmd.Flags().Changed("replace"):
@@ -41,6 +49,9 @@ skips those that exist, so you can run the command again after an interruption:
 	}
 	addScopeFlags(cmd)
 	f := cmd.Flags()
+	f.BoolVar(&flags.hide, "hide", false, "hide the keys that a broker can send, as a provisioner")
+	f.BoolVar(&flags.proxy, "proxy", false, "with --hide: also hide the keys that need 'hexrd run --proxy'")
+	f.StringSliceVar(&flags.allowedHosts, "allow-host", nil, "with --hide: let the file bind keys to this host, such as a gateway; can be repeated")
 	f.StringVar(&flags.Prefix, "prefix", "", "prefix for each path, such as prod/")
 	f.BoolVar(&flags.dryRun, "dry-run", false, "list the paths that would be written, and change nothing")
 	f.StringVar(&flags.from, "from", "", "vault (with MOUNT/PATH instead of FILE), json or kubernetes (FILE may be - for standard input)")
@@ -53,7 +64,10 @@ skips those that exist, so you can run the command again after an interruption:
 func importDotenv(cmd *cobra.Command, file string, flags importFlags) error {
 	if !isConfigured(cmd) {
 		return usageError(fmt.Errorf("no cluster is configured. On your own machine use `hexrd run --import %s -- true`, "+
-			"which also hides the keys of known services; for another cluster set %s and %s", file, client.AddrEnv, client.SocketEnv))
+			"which also hides the keys of known services; for another cluster set %s and an identity", file, client.AddrEnv))
+	}
+	if flags.hide {
+		return importHidden(cmd, file, flags)
 	}
 	variables, err := readVariables(cmd, file)
 	if err != nil {
@@ -113,7 +127,7 @@ func readVariables(cmd *cobra.Command, file string) (variables []importer.Entry,
 			cmd.PrintErrf("hexrd: skipped %s: it has no value in the file\n", v.Name)
 			continue
 		case v.Flags != "":
-			cmd.PrintErrf("hexrd: %s: only `hexrd run --import` reads the comment above %s. To hide the key here, use `hexrd put --broker custom`\n", v.At, v.Name)
+			cmd.PrintErrf("hexrd: %s: only `hexrd import --hide`, as a provisioner, reads the comment above %s\n", v.At, v.Name)
 		}
 		variables = append(variables, importer.FromVariable(v))
 	}

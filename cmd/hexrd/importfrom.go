@@ -17,11 +17,13 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/importer"
 )
 
-// importFlags are the flags of `hexrd import`. A .env file uses only Prefix and dryRun.
+// importFlags are the flags of `hexrd import`.
 type importFlags struct {
 	importer.Config
 	from                string
 	dryRun, skipInvalid bool
+	hide, proxy         bool
+	allowedHosts        []string
 }
 
 var exportReaders = map[string]func(io.Reader) ([]importer.Entry, error){"json": importer.ReadJSON, "kubernetes": importer.ReadKubernetes}

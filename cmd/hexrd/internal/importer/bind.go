@@ -37,6 +37,7 @@ func (e *Entry) group() string {
 type planner struct {
 	*Dotenv
 	Dev
+	prod Provisioning   // zero for `hexrd run --import`
 	kept program.Stored // from before the import
 }
 
@@ -51,7 +52,7 @@ func (p planner) decide(e *Entry, v dotenv.Variable, before *hexrv1.Binding) (er
 	case commented == nil && isDatabase(v.Value, before):
 		e.binding, e.advice, err = p.bindDatabase(v, before)
 	case v.Value != "" && !isSendable(v.Value) && cmp.Or(before, commented) != nil:
-		return fmt.Errorf("can't be hidden: %s. To let the program read it, use `hexrd put %s --broker none`", sendableRule, v.Name)
+		return fmt.Errorf("can't be hidden: %s. To let the program read it, use `%s`", sendableRule, p.unhideCommand(v.Name))
 	case !isSendable(v.Value):
 		e.advice = "(not an HTTP key: too short, or not one line of ASCII)"
 	case commented != nil:
@@ -132,7 +133,7 @@ func (p planner) bindAgain(v dotenv.Variable, before *hexrv1.Binding) (*hexrv1.B
 	}
 	service, before = service.WithUser(p.env.Get), service.SetUser(before, p.env.Get)
 	if p.setsProxy() {
-		p.say("%s stays hidden, and the broker ignores the file's HTTPS_PROXY. To let the program send it, use `hexrd put %[1]s --broker none`", name)
+		p.say("%s stays hidden, and the broker ignores the file's HTTPS_PROXY. To let the program send it, use `%s`", name, p.unhideCommand(name))
 	}
 	base := service.OtherServer(p.env.Get)
 	wanted := endpointBinding(service, p.serverURL(service, base))
@@ -149,13 +150,14 @@ func (p planner) bindAgain(v dotenv.Variable, before *hexrv1.Binding) (*hexrv1.B
 	case wanted != nil:
 		return nil, bindingChanged(before, base, firstHost(wanted))
 	}
-	return nil, errors.New("is hidden, but the broker can't send it to the server in " + base + ". To let the program read it, first run `hexrd put " + name + " --broker none`")
+	return nil, errors.New("is hidden, but the broker can't send it to the server in " + base + ". To let the program read it, first run `" + p.unhideCommand(name) + "`")
 }
 
 // leftGateway returns the base URL variable with which the file switches from a key's gateway back to the service, or "".
 func (p planner) leftGateway(service presets.Service, before *hexrv1.Binding) string {
 	base := service.OtherServer(func(name string) string { return p.kept.Plain[name] })
-	if _, reset := p.env.Lookup(base); reset && !service.PerCustomer() && targets.Reaches(before, presets.ServerURL(p.kept.Plain[base])) {
+	atGateway := targets.Reaches(before, presets.ServerURL(p.kept.Plain[base])) || p.kept.Plain[base] == unread && !service.Owns(firstHost(before))
+	if _, reset := p.env.Lookup(base); reset && !service.PerCustomer() && atGateway {
 		return base
 	}
 	return ""
@@ -223,21 +225,6 @@ func (p planner) serverURL(service presets.Service, name string) string {
 		return p.env.Get(name)
 	}
 	return presets.ServerURL(p.env.Get(name))
-}
-
-// command returns the command that repeats this import.
-func (p planner) command(proxy bool, allowedHosts ...string) string {
-	words := []string{"hexrd run --as", p.kept.Agent.Tenant + "/" + p.kept.Agent.Agent}
-	for _, path := range p.paths {
-		words = append(words, "--import", dotenv.ShellWord(path))
-	}
-	if proxy {
-		words = append(words, "--proxy")
-	}
-	for _, host := range allowedHosts {
-		words = append(words, "--allow-host", host)
-	}
-	return strings.Join(words, " ") + " -- true"
 }
 
 func (p planner) setsProxy() bool { return p.env.Get("HTTPS_PROXY")+p.env.Get("https_proxy") != "" }

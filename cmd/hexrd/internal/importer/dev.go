@@ -30,7 +30,7 @@ func (d Dev) say(format string, args ...any) {
 // Import stores the variables as the agent's secrets, hides the keys that it can, and reports the result.
 func (d *Dotenv) Import(ctx context.Context, to Dev) error {
 	if to.Dir == "" {
-		return usageError(errors.New("--import works only with the dev cluster; elsewhere use `hexrd import`, or `hexrd put --broker` as a provisioner"))
+		return usageError(errors.New("--import works only with the dev cluster; elsewhere use `hexrd import --hide FILE --agent TENANT/AGENT` as a provisioner"))
 	}
 	for _, warning := range d.env.Warnings {
 		to.say("%s", warning)
@@ -67,7 +67,7 @@ func (d *Dotenv) Import(ctx context.Context, to Dev) error {
 
 // plan decides what becomes of each variable and who writes it, and checks the result.
 func (p planner) plan(ctx context.Context, agent, provisioner *client.Client) (*Plan, error) {
-	cfg := Config{Scope: p.kept.Agent.Scope(), Replace: true}
+	cfg := Config{Scope: p.scope(), Replace: true}
 	found, err := program.Patiently(ctx, func() (survey, error) { return newSurvey(ctx, agent, cfg) })
 	if err != nil {
 		return nil, err
@@ -77,6 +77,8 @@ func (p planner) plan(ctx context.Context, agent, provisioner *client.Client) (*
 		e := FromVariable(v)
 		if program.IsOwnVariable(v.Name) {
 			e.Skipped = "`hexrd run` chooses the cluster and the agent"
+		} else if p.wouldBlankSecret(&e) {
+			e.Skipped = "it has no value in the file"
 		} else if err := p.decide(&e, v, found.inherited(v.Name)); err != nil {
 			return nil, nothingImported(fmt.Errorf("%s: %s %w", v.At, v.Name, err))
 		}
@@ -88,7 +90,7 @@ func (p planner) plan(ctx context.Context, agent, provisioner *client.Client) (*
 			e.Labels = visibility.SettingLabels()
 		}
 		service, _ := presets.Of(v.Name)
-		e.routine = len(e.Value) <= 1<<10 && (e.binding == nil || proto.Equal(e.binding, service.Binding()))
+		e.routine = p.inDev() && len(e.Value) <= 1<<10 && (e.binding == nil || proto.Equal(e.binding, service.Binding()))
 		e.Unchanged = e.Unchanged || p.isUnchanged(&e)
 		entries = append(entries, e)
 	}
@@ -110,11 +112,11 @@ func (p planner) plan(ctx context.Context, agent, provisioner *client.Client) (*
 // isUnchanged reports whether the agent has the variable already, with the same value and binding.
 func (p planner) isUnchanged(e *Entry) bool {
 	stored := p.kept.All[e.Path]
-	if stored.GetScope() != p.kept.Agent.Scope() || stored.GetExpiresAt() != nil || visibility.Of(stored) != e.group() {
+	if stored.GetScope() != p.scope() || stored.GetExpiresAt() != nil || visibility.Of(stored) != e.group() {
 		return false
 	}
 	if e.binding != nil {
-		return proto.Equal(e.binding, stored.GetBinding()) && receiptOf(p.Dir, stored, e.Value).exists()
+		return p.inDev() && proto.Equal(e.binding, stored.GetBinding()) && receiptOf(p.Dir, stored, e.Value).exists()
 	}
 	old, readable := p.kept.Plain[e.Path]
 	return readable && old == string(e.Value)

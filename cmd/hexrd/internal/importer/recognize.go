@@ -66,7 +66,7 @@ func (p planner) bindPrefixedAgain(v dotenv.Variable, before *hexrv1.Binding) (*
 	}
 	service, known := p.recognize(v)
 	if !known {
-		return nil, fmt.Errorf("is hidden as a key for %s, but the file now has another service's key or server. To let the program read it, first run `hexrd put %s --broker none`", was.Name, v.Name)
+		return nil, fmt.Errorf("is hidden as a key for %s, but the file now has another service's key or server. To let the program read it, first run `%s`", was.Name, p.unhideCommand(v.Name))
 	}
 	wanted := publicBinding(service, v)
 	if !p.allows(firstHost(wanted)) {
@@ -85,13 +85,13 @@ func (p planner) fitCluster(ctx context.Context, provisioner *client.Client, e *
 	if e.binding.GetLead() == "" || e.commented || p.kept.All[e.Path].GetBinding() != nil {
 		return
 	}
-	err := program.RehearsePut(ctx, provisioner, e.Path, e.Value, client.PutOptions{Scope: p.kept.Agent.Scope(), Binding: e.binding})
+	err := program.RehearsePut(ctx, provisioner, e.Path, e.Value, client.PutOptions{Scope: p.scope(), Binding: e.binding})
 	switch {
 	case !targets.NeedsUpgrade(err): // the plan's check reports other errors
 	case presets.IsOriginal(e.Path):
 		e.binding.Lead = ""
 	default:
-		e.binding, e.advice = nil, "hexrd dev stop; "+p.command(true, firstHost(e.binding))
+		e.binding, e.advice = nil, p.upgradeAdvice(firstHost(e.binding))
 	}
 }
 

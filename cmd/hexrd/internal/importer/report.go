@@ -17,6 +17,9 @@ import (
 
 // report tells the user what the import changed, and ends with what the program can see.
 func (p planner) report(plan *Plan) {
+	if p.prod.DryRun {
+		p.say("this is a dry run, which stores nothing. The import would report:")
+	}
 	var entries []*Entry
 	var added, replaced []string
 	for _, e := range plan.Entries {
@@ -38,13 +41,15 @@ func (p planner) report(plan *Plan) {
 		entries = append(entries, e)
 	}
 	files := strings.Join(p.paths, " and ")
-	p.say("imported %s for the agent %s/%s: %d added, %d replaced, %d unchanged", files, p.kept.Agent.Tenant, p.kept.Agent.Agent,
+	p.say("imported %s for %s: %d added, %d replaced, %d unchanged", files, p.owner(),
 		len(added), len(replaced), len(entries)-len(added)-len(replaced))
 	if len(replaced) > 0 {
 		p.say("replaced %s", program.ShortList(replaced))
 	}
 	p.sayCopies(entries)
-	if !strings.HasPrefix(files, "/dev/") { // a pipe leaves nothing behind
+	if !p.inDev() {
+		p.say("a program gets these variables from `%s`, and needs %s for hidden keys", p.runCommand(), program.BrokerEnv)
+	} else if !strings.HasPrefix(files, "/dev/") { // a pipe leaves nothing behind
 		p.say("now move %s to a safe place: the program can read it here, and hexrd never shows a hidden key again", files)
 	}
 	_, _ = io.WriteString(p.Log, table(entries))
@@ -66,7 +71,7 @@ func (p planner) sayCopies(entries []*Entry) {
 		for _, other := range names {
 			if holdsCopy(readable[other], string(e.Value)) {
 				p.say("%s holds the same key as %s, and the program can read it. If no agent needs it, run `hexrd destroy %[1]s --all --scope '%[3]s'`",
-					other, e.Path, cmp.Or(p.kept.All[other].GetScope(), p.kept.Agent.Scope()))
+					other, e.Path, cmp.Or(p.kept.All[other].GetScope(), p.scope()))
 			}
 		}
 	}
@@ -119,5 +124,5 @@ func (p planner) adviceFor(v dotenv.Variable) string {
 	case len(v.Value) < 20:
 		return "(too short for `hexrd hide`; name its target in a `# hexrd:` comment)"
 	}
-	return "hexrd hide --as " + p.kept.Agent.Tenant + "/" + p.kept.Agent.Agent + " -- COMMAND"
+	return p.watchAdvice()
 }

@@ -1,0 +1,43 @@
+package main
+
+import (
+	"context"
+	"errors"
+
+	"github.com/spf13/cobra"
+
+	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/dotenv"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/importer"
+)
+
+// importHidden is `hexrd run --import` for a provisioner of any cluster.
+func importHidden(cmd *cobra.Command, file string, flags importFlags) error {
+	files, err := importer.ReadDotenv([]string{file}, flags.allowedHosts)
+	if err != nil {
+		return err
+	}
+	to := importer.Provisioning{Proxy: flags.proxy, DryRun: flags.dryRun, Log: cmd.ErrOrStderr()}
+	for _, name := range []string{"agent", "tenant", "scope", "context", "addr", "socket", "cert", "key", "bundle"} {
+		if cmd.Flags().Changed(name) {
+			to.Flags += " --" + name + " " + dotenv.ShellWord(cmd.Flag(name).Value.String())
+		}
+	}
+	return withClient(cmd, func(ctx context.Context, c *client.Client) (err error) {
+		to.Client = c
+		if to.Scope, err = scopeOf(ctx, cmd, c); err != nil {
+			return err
+		}
+		plan, err := files.Provision(ctx, to)
+		if err != nil || !outputOf(cmd).json { // people have the table
+			return err
+		}
+		err = showPlan(cmd, plan, flags)
+		for _, e := range plan.Entries {
+			if e.Stored != nil {
+				err = errors.Join(err, showPut(outputOf(cmd), e.Stored))
+			}
+		}
+		return err
+	})
+}

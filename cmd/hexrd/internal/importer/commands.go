@@ -1,0 +1,69 @@
+package importer
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/dotenv"
+)
+
+// The advice in this file differs between `hexrd run --import` and `hexrd import --hide`.
+
+func (p planner) inDev() bool   { return p.Dir != "" }
+func (p planner) agent() string { return p.kept.Agent.Tenant + "/" + p.kept.Agent.Agent }
+func (p planner) scope() string { return cmp.Or(p.prod.Scope, p.kept.Agent.Scope()) }
+
+func (p planner) owner() string {
+	if p.kept.Agent.Agent == "" || p.scope() != p.kept.Agent.Scope() {
+		return p.scope()
+	}
+	return "the agent " + p.agent()
+}
+
+// command returns the command that repeats this import.
+func (p planner) command(proxy bool, allowedHosts ...string) string {
+	start, fileFlag, end := "hexrd import", "--hide", p.prod.Flags
+	if p.inDev() {
+		start, fileFlag, end = "hexrd run --as "+p.agent(), "--import", " -- true"
+	}
+	words := []string{start}
+	for _, path := range p.paths {
+		words = append(words, fileFlag, dotenv.ShellWord(path))
+	}
+	if proxy {
+		words = append(words, "--proxy")
+	}
+	for _, host := range allowedHosts {
+		words = append(words, "--allow-host", host)
+	}
+	return strings.Join(words, " ") + end
+}
+
+// runCommand returns the command that gives a program in production its variables.
+func (p planner) runCommand() string {
+	if p.Proxy {
+		return "hexrd run --env-names FILE --proxy -- COMMAND"
+	}
+	return "hexrd run --env-names FILE -- COMMAND"
+}
+
+// unhideCommand returns the command that makes a key readable.
+func (p planner) unhideCommand(name string) string {
+	return "hexrd put " + name + " --broker none" + p.prod.Flags
+}
+
+// watchAdvice says how to hide a key whose target only `hexrd hide` can find.
+func (p planner) watchAdvice() string {
+	if !p.inDev() {
+		return "(add the `# hexrd:` comment that `hexrd hide` prints on your own machine)"
+	}
+	return "hexrd hide --as " + p.agent() + " -- COMMAND"
+}
+
+// upgradeAdvice says how to hide a key for host that the running cluster is too old for.
+func (p planner) upgradeAdvice(host string) string {
+	if !p.inDev() {
+		return "upgrade the cluster, then: " + p.command(true, host)
+	}
+	return "hexrd dev stop; " + p.command(true, host)
+}
