@@ -17,7 +17,7 @@ import (
 
 var errAgentToken = refusal.New(codes.Unauthenticated, "BAD_AGENT_TOKEN",
 	"not a valid agent JWT-SVID for this broker: fetch one whose only audience is the broker's SPIFFE ID and that expires within an hour. "+
-		"For tokens from SPIRE, nodes that run with --bundle also need --jwt-bundle")
+		"For tokens that hexrd did not issue, nodes that run with --bundle also need --jwt-bundle")
 
 // Use puts the use through the log in the agent's name, and opens the value that the log grants. Both the broker and the agent
 // must still be admitted at that point. The call counts against the agent's limits, so that one agent can't exhaust the broker's.

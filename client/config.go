@@ -135,11 +135,11 @@ func (c Config) validateIdentity() error {
 		}
 	case c.Socket != "":
 		if _, err := workloadapi.TargetFromAddress(c.Socket); err != nil {
-			return fmt.Errorf("%s=%s is not a valid SPIFFE Workload API address: use the form unix:///run/spire/agent.sock", SocketEnv, c.Socket)
+			return fmt.Errorf("%s=%s is not a valid SPIFFE Workload API address: use the form unix:///PATH", SocketEnv, c.Socket)
 		}
 	case c.IDToken == nil && c.TokenFile == "" && os.Getenv(githubURLEnv) == "":
-		return fmt.Errorf("no identity: set %s to the SPIFFE Workload API's address, e.g. unix:///run/spire/agent.sock, or set %s or %s. "+
-			"In GitHub Actions, give the job the permission `id-token: write`", SocketEnv, CertFileEnv, TokenFileEnv)
+		return fmt.Errorf("no identity: set %s and %s for a certificate, %s for a login, or %s for a SPIFFE Workload API. "+
+			"In GitHub Actions, give the job the permission `id-token: write`", CertFileEnv, KeyFileEnv, TokenFileEnv, SocketEnv)
 	case c.BundleFile == "":
 		return fmt.Errorf("a login needs the cluster's CA certificate to verify the nodes: set %s, or use a Workload API with %s", CAFileEnv, SocketEnv)
 	}

@@ -27,7 +27,16 @@ func asUnreachable(err error) unreachable {
 	return u
 }
 
-const checkRenewal = "check the SPIRE agent, or whatever renews the certificate file"
+// checkRenewal says what to do about a source without a valid SVID.
+func checkRenewal(src source) string {
+	switch src.(type) {
+	case files:
+		return "renew the certificate files, for example with `hexrd cert renew`"
+	case *login:
+		return "check that a current OIDC token is available, and that a node can be reached"
+	}
+	return "check the process that serves the Workload API"
+}
 
 // explainDial says why a connection failed, and what to check. It leaves out the texts of TLS
 // errors, which may quote identities.
@@ -38,9 +47,9 @@ func explainDial(err error, src source) unreachable {
 	svid, noSVID := src.GetX509SVID()
 	switch {
 	case noSVID != nil:
-		return unreachable{"this process no longer has an SVID: " + checkRenewal}
+		return unreachable{"this process no longer has an SVID: " + checkRenewal(src)}
 	case len(svid.Certificates) > 0 && time.Now().After(svid.Certificates[0].NotAfter):
-		return unreachable{"this process's own SVID has expired: " + checkRenewal}
+		return unreachable{"this process's own SVID has expired: " + checkRenewal(src)}
 	case errors.As(err, &dns):
 		return unreachable{"unknown host name: check the address"}
 	case errors.Is(err, syscall.ECONNREFUSED):
@@ -48,7 +57,7 @@ func explainDial(err error, src source) unreachable {
 	case errors.Is(err, errNotNode):
 		return unreachable{errNotNode.Error()}
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
-		return unreachable{"the node's certificate or its CA has expired: check certificate renewal on that node (such as its SPIRE agent) and both clocks"}
+		return unreachable{"the node's certificate or its CA has expired: check certificate renewal on that node, and both clocks"}
 	case isUnverified(err):
 		return unreachable{"the node's certificate is not signed by a CA in this process's trust bundle: use the bundle of the cluster's trust domain"}
 	case errors.As(err, &timeout) && timeout.Timeout():

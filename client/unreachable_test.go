@@ -63,10 +63,10 @@ func TestWhyNoNodeAnswers(t *testing.T) {
 		client.Config
 	}{
 		"connection refused: check that the node is running": {refused, files(c.Authority, time.Hour)},
-		"unknown host name":    {"node.invalid:7443", files(c.Authority, time.Hour)},
-		"trust bundle":         {c.Addr(), foreign},
-		"own SVID has expired": {refused, files(c.Authority, time.Second)},
-		"the node's certificate or its CA has expired": {expiring(t, c.Authority), files(c.Authority, time.Hour)},
+		"unknown host name": {"node.invalid:7443", files(c.Authority, time.Hour)},
+		"trust bundle":      {c.Addr(), foreign},
+		"own SVID has expired: renew the certificate files": {refused, files(c.Authority, time.Second)},
+		"the node's certificate or its CA has expired":      {expiring(t, c.Authority), files(c.Authority, time.Hour)},
 	} {
 		t.Run(want, func(t *testing.T) {
 			t.Parallel()

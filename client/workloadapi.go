@@ -52,7 +52,7 @@ func openWorkload(ctx context.Context, idPrefix string, options ...workloadapi.C
 	if err != nil {
 		_ = api.Close()
 		return nil, fmt.Errorf("the SPIFFE Workload API returned no SVID within %.0f s: "+
-			"check that the SPIRE agent is running and that this process is registered", time.Since(begin).Seconds())
+			"check that its server is running and that this process is registered", time.Since(begin).Seconds())
 	}
 	return workloadSource{src, api}, nil
 }

@@ -163,7 +163,7 @@ func (w x509Watcher) OnX509ContextWatchError(err error) {
 	case codes.PermissionDenied:
 		w.failed(fmt.Errorf("%w: check that it has a registration entry", ErrNoIdentity), code)
 	case codes.Unavailable:
-		w.failed(fmt.Errorf("%w: check the address, and that the SPIRE agent is running", ErrUnreachable), code)
+		w.failed(fmt.Errorf("%w: check the address, and that its server is running", ErrUnreachable), code)
 	default:
 		w.failed(fmt.Errorf("the SPIFFE Workload API returned an error or an unusable response (%s)", code), code)
 	}
@@ -176,7 +176,7 @@ func (s *workloadSource) failed(why error, code codes.Code) {
 	s.failing, s.lastErr = true, why
 	s.mu.Unlock()
 	if _, err := s.GetX509SVID(); first && err == nil {
-		s.cfg.Logger.Warn("workload api returned no svid; keeping the current one until it expires; check the spire agent",
+		s.cfg.Logger.Warn("workload api returned no svid; keeping the current one until it expires; check its server",
 			slog.String("code", code.String()))
 	}
 }

@@ -74,13 +74,13 @@ func (w *svidWatch) run(ctx context.Context) {
 		case !now.Before(end):
 			if ended != end {
 				ended = end
-				w.log.Error("this node's SVID or its CA has expired, so clients and peers reject it; check the spire agent, or whatever renews the files")
+				w.log.Error("this node's SVID or its CA has expired, so clients and peers reject it; renew its certificate files, or check its workload api")
 			}
 			wait = time.Hour
 		case !now.Before(last):
 			if warned != end {
 				warned = end
-				w.log.Warn("this node's SVID or its CA is about to expire and has not been renewed; check the spire agent, or whatever renews the files", "expires", end)
+				w.log.Warn("this node's SVID or its CA is about to expire and has not been renewed; renew its certificate files, or check its workload api", "expires", end)
 			}
 			wait = time.Until(end)
 		}

@@ -42,7 +42,7 @@ def addresses(cluster: DevCluster) -> str:
 
 
 def test_no_socket_is_said_at_once() -> None:
-    with pytest.raises(IdentityError, match="set SPIFFE_ENDPOINT_SOCKET .* HEXR_CERT_FILE"):
+    with pytest.raises(IdentityError, match="--identity .* HEXR_CERT_FILE.* SPIFFE_ENDPOINT_SOCKET"):
         VaultClient("https://127.0.0.1:9").get("K")
 
 

@@ -38,14 +38,14 @@ ANYBODY = Declared()
 Ask = Callable[[str, float], str]  # asks a node, before a deadline, which identity it maps a SPIFFE ID to
 
 _SAID = {
-    "MISSING": "no SPIFFE Workload API at SPIFFE_ENDPOINT_SOCKET: check that the SPIRE agent is running and its socket is "
+    "MISSING": "no SPIFFE Workload API at SPIFFE_ENDPOINT_SOCKET: check that its server is running and its socket is "
     f"mounted. On a developer's machine, {HOW_TO_RUN}",
     "DENIED": "the SPIFFE Workload API has no SVID for this process: check that it is registered (selectors, user, container)",
-    "SILENT": "the SPIFFE Workload API did not respond in time: check that the SPIRE agent is healthy",
+    "SILENT": "the SPIFFE Workload API did not respond in time: check that its server is healthy",
     "UNUSABLE": "the SPIFFE Workload API returned an invalid SVID or bundle",
     "NOT_FEDERATED": "the SPIFFE Workload API has no bundle for the trust domain in HEXR_TRUST_DOMAIN: check that this process's "
     "trust domain federates with it, and that its registration entry has -federatesWith",
-    "EXPIRED": "the SPIFFE Workload API returned only expired SVIDs: check the clocks",
+    "EXPIRED": "the SPIFFE Workload API returned only expired SVIDs: check their renewal, and the clocks",
 }
 _NOT_YET = (_SAID["DENIED"], _SAID["SILENT"])
 _SAID_OF_FILES = {
@@ -215,8 +215,8 @@ def source() -> Source:
     key = _key()
     if not key[0]:
         raise IdentityError(
-            "no identity: set SPIFFE_ENDPOINT_SOCKET to the SPIFFE Workload API's address, or set HEXR_CERT_FILE, HEXR_KEY_FILE "
-            "and HEXR_CA_FILE. To log in with an OIDC token, start the program with `hexrd run`. "
+            "no identity: start the program with `hexrd run --identity PATH`, which takes a certificate directory or an OIDC "
+            "token file. Or set HEXR_CERT_FILE, HEXR_KEY_FILE and HEXR_CA_FILE, or SPIFFE_ENDPOINT_SOCKET for a Workload API. "
             f"On a developer's machine unset HEXR_ADDR, and {HOW_TO_RUN}"
         )
     if isinstance(key[0], str) and key[0].startswith("tcp:"):

@@ -94,13 +94,15 @@ class Declared:
         if matching:
             raise IdentityError(
                 "this process has several matching SVIDs: declare the agent with @hexr_agent(name=, tenant=, "
-                "role=), and create clients inside it. New threads, properties and inherited methods need their own declaration",
+                "role=), and create clients inside it. New threads, properties and inherited methods need their own declaration. "
+                "Code without a role needs the identity TENANT/AGENT/main",
                 declared=str(self),
                 found=matching,
             )
         raise IdentityError(
-            "this process is not the agent that it declares: start it with `hexrd run --as TENANT/AGENT` (in a test, use "
-            "@pytest.mark.hexr(identity=); in production, register it as that agent and check with `hexrd identity test`). "
+            "this process is not the agent that it declares. In production, repeat `hexrd run --identity PATH` for each role, "
+            "with a directory from `hexrd cert issue TENANT/AGENT/ROLE` or a token file, or register the roles with your Workload "
+            "API. With the dev cluster use `hexrd run --as TENANT/AGENT/ROLE,...`, and in a test @pytest.mark.hexr(identity=). "
             "Or correct the declaration (@hexr_agent, VaultClient(tenant=), HEXR_TENANT, HEXR_AGENT_NAME)",
             declared=str(self),
             found=found,
