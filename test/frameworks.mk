@@ -1,10 +1,11 @@
-FRAMEWORKS := crewai==1.15.44 autogen-agentchat==0.7.5 'autogen-ext[openai]==0.7.5' mcp==1.30.0 openai==2.54.0 pytest==9.2.0 cryptography==51.0.1
+FRAMEWORKS := crewai==1.15.44 autogen-agentchat==0.7.5 'autogen-ext[openai]==0.7.5' mcp==1.30.0 openai==2.54.0 pytest==9.2.0 cryptography==51.0.1 pyjwt==2.15.1
 
 test-slow: test-frameworks
 
 .PHONY: test-frameworks
 test-frameworks: build $(TOOLS)/frameworks/installed ## Run the CrewAI and AutoGen recipes and docs/mcp.md against a stand-in model
-	cd sdk/python && HEXRD_BIN=$(TOOLS)/hexrd $(BOUND) $(TOOLS)/frameworks/bin/python -m pytest -q -W default \
+	cd sdk/python && HEXRD_BIN=$(TOOLS)/hexrd $(BOUND) unshare --map-root-user --net \
+		sh -c 'ip link set lo up && exec "$$@"' sh $(TOOLS)/frameworks/bin/python -m pytest -q -W default \
 		tests/release_frameworks.py tests/test_roles.py tests/test_frameworks.py -k 'not langchain'
 
 $(TOOLS)/frameworks/installed: $(TOOLS)/frameworks/dependencies $(TOOLS)/wheel/built

@@ -78,8 +78,9 @@ def open_laptop(home: Path) -> Iterator[Laptop]:
         def log_message(self, *args: Any) -> None:
             pass
 
-    tls, authority = certified(home / "tls", HOSTS)
     (home / "bin").mkdir()
+    (home / "service").mkdir()
+    tls, authority = certified(home / "service" / "tls", HOSTS)
     (home / "bin" / "hexrd").symlink_to(Path(find_hexrd()).resolve())
     with ThreadingHTTPServer(("127.0.0.1", 0), Service) as server:
         server.socket = tls.wrap_socket(server.socket, server_side=True)
@@ -99,4 +100,5 @@ def open_laptop(home: Path) -> Iterator[Laptop]:
         finally:
             server.shutdown()
             serving.join()
-            laptop.sh("hexrd dev stop")
+            if "HEXR_ADDR" not in laptop.env:
+                laptop.sh("hexrd dev stop")

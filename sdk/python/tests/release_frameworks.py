@@ -15,6 +15,7 @@ import pytest
 
 from .conftest import REPOSITORY
 from .laptop import Laptop, open_laptop
+from .production import ISSUER, open_production, write_tokens
 
 
 @pytest.fixture
@@ -43,6 +44,36 @@ def test_each_role_uses_its_own_keys(laptop: Laptop, framework: str, form: str) 
     assert laptop.users() == ["crew/researcher"] * 2 + ["crew/writer"] * 2
     assert "found with a key of 4 characters" in str(laptop.received[2])
     assert "seven77" not in str(laptop.received)
+
+
+@pytest.mark.parametrize("credentials", ["certificates", "tokens"])
+@pytest.mark.parametrize("framework", ["crewai", "autogen"])
+def test_roles_in_production(laptop: Laptop, framework: str, credentials: str) -> None:
+    shutil.copy(REPOSITORY / f"sdk/python/examples/recipes/{framework}_roles.py", laptop.home / "crew.py")
+    *issue, run = commands("recipes.md", "--identity").splitlines()
+    with open_production(laptop):
+        laptop.sh("""put() { echo $3 | hexrd $PROVISIONER put $2 $4 --scope spiffe://prod.example/agent/dev/crew/$1; }
+            for role in researcher writer; do put $role OPENAI_API_KEY sk-of-the-$role --broker=openai; done
+            put researcher SEARCH_KEY four; put writer CMS_TOKEN seven77""")
+        if credentials == "certificates":
+            laptop.sh("\n".join(issue))
+        else:
+            write_tokens(laptop.home, "researcher", "writer")
+            laptop.env |= {"ISSUER": ISSUER, "HEXR_CA_FILE": "ca.pem"}
+            register = commands("recipes.md", "oidc add").replace("/etc/hexrd/hexrd.yaml", "n1/hexrd.yaml --jwks jwks")
+            laptop.sh(register.replace("hexrd identity", "hexrd $OPERATOR identity"))
+
+        refused = laptop.sh(run.replace("--identity writer", ""), status=1)
+        done = laptop.sh(run)
+        rows = laptop.sh("hexrd $AUDITOR audit query --operation use --output json").stdout.splitlines()
+
+    assert re.search("IdentityError: .*repeat `hexrd run --identity PATH`", refused.stderr)
+    assert done.stdout.strip() == "published with a token of 7 characters"
+    assert [key for key, _ in laptop.received] == ["sk-of-the-researcher"] * 2 + ["sk-of-the-writer"] * 2
+    assert "found with a key of 4 characters" in str(laptop.received[2])
+    assert [re.findall("researcher|writer", json.loads(row)["caller"])[0] for row in rows] == ["researcher"] * 2 + [
+        "writer"
+    ] * 2
 
 
 SERVER = """#!/usr/bin/env python
