@@ -93,7 +93,7 @@ func (o *observer) Serve(w http.ResponseWriter, r tap.Request, next http.Handler
 	answer := &response{ResponseWriter: w, observer: o, sent: io.Discard}
 	o.locked(func() { answer.uses = o.noteHead(r) })
 	if r.ContentLength != 0 {
-		copied := o.search(r.Service, r.Header.Get("Content-Encoding"), func(u *use) { u.stray = "a request body" })
+		copied := o.search(r.Service, r.Header.Get("Content-Encoding"), func(u *use) { u.stray = cmp.Or(u.stray, "a request body") })
 		defer copied.CloseWithError(io.ErrUnexpectedEOF) // the service may answer before it has the whole body
 		r.Body = body{r.Body, copied}
 	}

@@ -70,7 +70,7 @@ func (p *proposal) add(service string, u use) {
 	case u.obstacle != "":
 		p.refuse(service + " " + u.obstacle)
 	case !u.accepted && u.stray != "":
-		p.note("sent to %s in %s, where the broker never puts a key. If that is a leak, rotate it", service, u.stray)
+		p.note("sent to %s in %s. If that is a leak, rotate it; if that host needs it, do not hide it", service, u.stray)
 	case !u.accepted:
 		p.note("%s is left out: it answered only 401 or 403, or not at all", service)
 	case u.stray != "":

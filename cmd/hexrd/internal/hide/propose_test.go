@@ -28,15 +28,16 @@ func TestProposals(t *testing.T) {
 	t.Parallel()
 	escaped := strings.ReplaceAll(url.QueryEscape(value), "~", "%7E")
 	for name, c := range map[string]struct{ key, value, requests, flags, says string }{
-		"bearer":          {requests: "a.test/v1" + bearer, flags: toA, says: "--yes A_KEY=a.test"},
-		"header and port": {requests: "a.test:8443/\nX-Key: Token " + value, flags: toA + ":8443 --header 'X-Key: Token {}'"},
-		"basic":           {requests: "a.test/" + basic("o'neil", value), flags: toA + ` --basic 'o'"'"'neil'`},
-		"escaped query":   {requests: "a.test/?q=1&appid=" + escaped, flags: toA + " --query appid"},
-		"also bearer":     {requests: "a.test/\nApikey: " + value + bearer, flags: toA + " --header 'Apikey: {}' --also-bearer"},
-		"two positions":   {requests: "a.test/bot" + value + "/me" + then + "a.test/file/bot" + escaped + "/1", flags: toA + " " + toA + "/file --path 'bot{}'"},
-		"webhook":         {key: "A_WEBHOOK_URL", value: "https://a.test/T1/" + value, requests: "a.test/T1/" + value, flags: toA + "/T1 --path '{}'"},
-		"cookies":         {requests: "a.test/\nCookie: a=b\nSdk_name: c" + bearer, flags: toA, says: "these headers for a.test: Cookie, Sdk_name"},
-		"account header":  {requests: "a.test/\nApp_id: 1\nApp_key: " + value, says: "different App_id header"},
+		"bearer":           {requests: "a.test/v1" + bearer, flags: toA, says: "--yes A_KEY=a.test"},
+		"header and port":  {requests: "a.test:8443/\nX-Key: Token " + value, flags: toA + ":8443 --header 'X-Key: Token {}'"},
+		"basic":            {requests: "a.test/" + basic("o'neil", value), flags: toA + ` --basic 'o'"'"'neil'`},
+		"escaped query":    {requests: "a.test/?q=1&appid=" + escaped, flags: toA + " --query appid"},
+		"also bearer":      {requests: "a.test/\nApikey: " + value + bearer, flags: toA + " --header 'Apikey: {}' --also-bearer"},
+		"two positions":    {requests: "a.test/bot" + value + "/me" + then + "a.test/file/bot" + escaped + "/1", flags: toA + " " + toA + "/file --path 'bot{}'"},
+		"webhook":          {key: "A_WEBHOOK_URL", value: "https://a.test/T1/" + value, requests: "a.test/T1/" + value, flags: toA + "/T1 --path '{}'"},
+		"a place per host": {requests: "a.test/" + bearer + then + "b.test/?k=" + escaped, flags: noFlags, says: "https://b.test  ?k={}"},
+		"cookies":          {requests: "a.test/\nCookie: a=b\nSdk_name: c" + bearer, flags: toA, says: "these headers for a.test: Cookie, Sdk_name"},
+		"account header":   {requests: "a.test/\nApp_id: 1\nApp_key: " + value, says: "different App_id header"},
 
 		"local use is invisible": {key: "TWILIO_AUTH_TOKEN", requests: "a.test/" + bearer, flags: toA, says: "--broker none"},
 		"signing name":           {key: "JWT_SECRET_KEY", requests: "a.test/" + bearer, says: "its name suggests"},

@@ -80,6 +80,8 @@ func (s *Session) conclude(ctx context.Context) error {
 	return err
 }
 
+const noFlags = "# Flags cannot express this binding, which `hexrd list -o json` shows."
+
 // comment returns the line of a .env file that gives a key these targets.
 func comment(b *hexrv1.Binding) string {
 	var flags []string
@@ -101,7 +103,7 @@ func comment(b *hexrv1.Binding) string {
 	}
 	line := strings.Join(flags, " ")
 	if read, err := targets.FromComment(line); err != nil || !proto.Equal(read, &hexrv1.Binding{Targets: b.GetTargets()}) {
-		return "# Flags cannot express this binding, which `hexrd describe -o json NAME` shows."
+		return noFlags
 	}
 	return "# hexrd: " + line + " --lead"
 }

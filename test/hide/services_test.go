@@ -1,0 +1,106 @@
+//go:build clients && linux
+
+package hide
+
+import (
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
+	"io"
+	"maps"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+
+	"github.com/hexrdev/hexrd/internal/testcluster"
+)
+
+// services stand in for all libraries' hosts, and accept only the real keys.
+type services struct {
+	caFile string
+	mu     sync.Mutex
+	seen   map[string]map[string]bool // the parts of requests that held the key, by library
+}
+
+// startServices makes them the internet of this namespace: /etc/hosts leads there, and the files in bundles trust them.
+func startServices(t *testing.T, bundles []string) *services {
+	if interfaces, err := net.Interfaces(); err != nil || slices.ContainsFunc(interfaces, func(i net.Interface) bool { return i.Flags&(net.FlagUp|net.FlagLoopback) == net.FlagUp }) {
+		t.Fatal("use `make test-hide`, whose namespace has only loopback")
+	}
+	var hosts []string
+	for _, l := range libraries {
+		hosts = append(hosts, l.host)
+	}
+	ca := testcluster.NewAuthority(t)
+	s := &services{caFile: temporaryFile(t, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: ca.Root().Certificate[0]})))}
+	s.take()
+	mounts := map[string]string{"/etc/hosts": temporaryFile(t, "127.0.0.1 localhost "+strings.Join(hosts, " ")+"\n")}
+	for _, bundle := range bundles {
+		mounts[bundle] = s.caFile
+	}
+	for target, file := range mounts {
+		if err := syscall.Mount(file, target, "", syscall.MS_BIND, ""); err != nil {
+			t.Fatalf("%s: %v", target, err)
+		}
+	}
+	l, err := net.Listen("tcp", "127.0.0.1:443")
+	if err != nil {
+		t.Fatal(err)
+	}
+	leaf := ca.Sign(func(c *x509.Certificate) { c.Subject.CommonName, c.DNSNames = "services", hosts })
+	server := &httptest.Server{Listener: l, Config: &http.Server{Handler: s}, TLS: &tls.Config{Certificates: []tls.Certificate{leaf}}}
+	server.StartTLS()
+	t.Cleanup(server.Close)
+	return s
+}
+
+func (s *services) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	_, _ = io.Copy(io.Discard, r.Body)
+	l := libraries[slices.IndexFunc(libraries, func(l library) bool { return l.host == strings.TrimSuffix(r.Host, ":443") })]
+	user, password, _ := r.BasicAuth()
+	parts := []string{r.URL.Path, user + ":" + password}
+	for _, fields := range []map[string][]string{r.Header, r.URL.Query()} {
+		for name, values := range fields {
+			parts = append(parts, name+"="+strings.Join(values, ","))
+		}
+	}
+	if parts = slices.DeleteFunc(parts, func(part string) bool { return !strings.Contains(part, l.secret()) }); len(parts) == 0 {
+		w.WriteHeader(http.StatusUnauthorized)
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, part := range parts {
+		s.seen[l.name][part] = true
+	}
+	w.Header().Set("Content-Type", "application/json")
+	_, _ = io.WriteString(w, cmp.Or(l.answer, "{}"))
+}
+
+// take returns what each library has sent since the last call.
+func (s *services) take() map[string][]string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	taken, empty := map[string][]string{}, map[string]map[string]bool{}
+	for _, l := range libraries {
+		taken[l.name], empty[l.name] = slices.Sorted(maps.Keys(s.seen[l.name])), map[string]bool{}
+	}
+	s.seen = empty
+	return taken
+}
+
+func temporaryFile(t *testing.T, text string) string {
+	file := filepath.Join(t.TempDir(), "file")
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return file
+}

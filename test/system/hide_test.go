@@ -1,0 +1,131 @@
+package system
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/hexrdev/hexrd/internal/dev"
+	"github.com/hexrdev/hexrd/internal/testcluster"
+)
+
+const watchedKey = "acme_Zq8Lm2Xv7Rt4Kp9Wn3Yb6Hd"
+
+// hideHome returns a home whose file ~/setup leads hexrd to stand-ins for a.test and b.test. `~/call HOST...` sends them $A_KEY.
+func hideHome(t *testing.T) string {
+	t.Helper()
+	testcluster.Long(t)
+	service, err := dev.ServeHTTPS(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("X-Key") != watchedKey {
+			http.Error(w, "refused by "+r.Host, http.StatusUnauthorized)
+			return
+		}
+		_, _ = fmt.Fprintln(w, "accepted by", r.Host)
+	}), "a.test", "b.test")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = service.Close() })
+	home := t.TempDir()
+	for name, text := range map[string]string{
+		"ca.pem": string(service.Certificate),
+		"call":   "#!/bin/sh\n" + `for host; do curl -sS -H "X-Key: $A_KEY" -H "X-App: $B_KEY" https://$host/; done`,
+		"setup": fmt.Sprintf("key=%s; unset HTTPS_PROXY https_proxy\nexport HEXRD_UPSTREAM_CA=$HOME/ca.pem HEXRD_PRIVATE=127.0.0.1/32 "+
+			"HEXRD_CONNECT_TO=a.test:443=%s,b.test:443=%[2]s", watchedKey, service.Address),
+	} {
+		if err := os.WriteFile(filepath.Join(home, name), []byte(text), 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return home
+}
+
+func TestHide(t *testing.T) {
+	t.Parallel()
+	home := hideHome(t)
+	defer func() { _, _ = inHome(t, home, "dev", "stop") }()
+	const hide = "hexrd hide --yes A_KEY=a.test "
+	steps := []projectStep{
+		{"twin", "import A_KEY=$key", "1 added"},
+		{"shop", `import "A_KEY=$key\nCOPY=x,$key"; echo y | hexrd hide ~/call a.test; hexrd get A_KEY`, "X-Key: {}  to hide it: --yes A_KEY=a.test.*" + watchedKey + "$"},
+		{"shop", "hexrd hide --yes A_KEY=$key echo ran || echo $?", "^[^\n]*use NAME=HOST[^\n]*acme.com\n2\n$"},
+		{"shop", "hexrd hide --yes TYPO=a.test echo ran || echo $?", "plain settings\n3\n$"},
+		{"shop", "hexrd hide --addr 127.0.0.1:9 --socket unix://$HOME/none echo ran || echo $?", "^[^\n]*only with the dev cluster[^\n]*\n2\n$"},
+		{"shop", "hexrd hide ./missing || echo $?; hexrd hide sh -c 'exit 42' || echo $?", "\n127\n.*never seen.*\n42\n$"},
+		{"shop", hide + "~/call b.test || echo $?", "A_KEY was not bound.*\n1\n$"},
+		{"shop", "export MINE=$key; " + hide + "~/call a.test b.test 2>report; cat report; ! grep $key report",
+			`b.test will carry a placeholder.*rotate.*still readable in: COPY, possibly \S+/dev/twin/\*, your shell's MINE`},
+		{"shop", "hexrd run ~/call a.test; hexrd run printenv A_KEY", "accepted by a.test.*\nacme_[0-9a-f]{32}hexr~A_KEY\n$"},
+		{"shop", "import A_KEY=$key; " + hide + "~/call a.test; hexrd list", "accepted by a.test.*A_KEY +2 "},
+		{"shop", "! hexrd hide --yes A_KEY=b.test ~/call b.test", "refused by b.test.*does not cover a request to b.test.*on a terminal"},
+		{"shop", `import "$(grep '# hexrd:' report)\nA_KEY=$key"; hexrd list`, "A_KEY +2 "},
+		{"clone", `import "$(grep '# hexrd:' ../shop/report)\nA_KEY=$key" --proxy; hexrd run sh -c '~/call a.test; echo $A_KEY'`, "accepted by a.test\nacme_.*hexr~A_KEY"},
+		{"clone", `echo $key | eval hexrd put A_KEY --broker custom "$(sed -n 's/# hexrd://p' ../shop/report)"; hexrd run ~/call a.test`, "version 2.*accepted"},
+		{"shop", "echo $key | hexrd put A_KEY --broker none; hexrd get A_KEY; ! hexrd get A_KEY --version 1", watchedKey + ".*BROKERED"},
+
+		{"two", `import "A_KEY=$key\nB_KEY=Uj5Nc1Fs8Ga4Te7Oi2Vx9Qw"; ` + hide + "--yes B_KEY=a.test ~/call a.test || hexrd run ~/call a.test", "B_KEY  sent together with A_KEY.*accepted"},
+		{"changed", "import A_KEY=$key; " + hide + `sh -c '~/call a.test; echo newer | "$0" put A_KEY' "$0" || hexrd get A_KEY`, "changed during the run.*newer$"},
+		{"lease", "import A=1; echo $key | hexrd put A_KEY --expires 1h --label owner=ann; " + hide + "~/call a.test; hexrd list -o json | grep binding | grep ann | grep -ci expires", "\n1\n$"},
+		{"logged", `import "A_KEY=$key\nC_KEY=Uj5Nc1Fs8Ga4Te7Oi2Vx9Qw"; hexrd hide sh -c 'curl -s -H "X-Key: $A_KEY" -A $C_KEY https://a.test'`, "C_KEY  the cluster does not accept"},
+		{"tenant", "import A=1; echo $key | hexrd put A_KEY --tenant dev; ! " + hide + "~/call a.test", "other agents share it"},
+	}
+	for i := range steps {
+		steps[i].script = ". ~/setup; " + steps[i].script
+	}
+	runSteps(t, home, steps)
+}
+
+func TestHideAsks(t *testing.T) {
+	t.Parallel()
+	home := hideHome(t)
+	defer func() { _, _ = inHome(t, home, "dev", "stop") }()
+	check := func(script, want string) {
+		t.Helper()
+		runSteps(t, home, []projectStep{{".", ". ~/setup; " + script, want}})
+	}
+	const ctrlC = "\x03"
+	check("import A_KEY=$key", "1 added")
+	hideOnTerminal(t, home, "~/call a.test", "hide? [y/N]", ctrlC)
+	hideOnTerminal(t, home, "~/call a.test; read line; stty raw", "accepted", "line\ny\ny", "hide? [y/N]", "\r")
+	check("hexrd get A_KEY", watchedKey)
+	hideOnTerminal(t, home, "~/call a.test b.test; echo serving; read line", "serving", ctrlC,
+		"--broker none", "", "a.test  X-Key: {}  hide? [y/N]", "y\n", "b.test  X-Key: {}  hide? [y/N]", "n\n")
+	hideOnTerminal(t, home, "~/call b.test", "add? [y/N]", "y\n", "(hidden)", "a-mistyped-value\n", "Replace that? [y/N]", "\n")
+	check("hexrd hide ~/call a.test b.test", "accepted by a.test.*refused by b.test")
+	hideOnTerminal(t, home, "~/call b.test", "add? [y/N]", "y\n", "(hidden)", watchedKey+"\n")
+	check("hexrd run ~/call a.test b.test; ! hexrd get A_KEY", "accepted by a.test\naccepted by b.test")
+}
+
+// hideOnTerminal watches a script on a controlling terminal. The dialog alternates between text to wait for and text to type.
+func hideOnTerminal(t *testing.T, home, script string, dialog ...string) {
+	t.Helper()
+	master, slave := terminalPair(t)
+	cmd := exec.CommandContext(t.Context(), "sh", "-c", `. ~/setup; exec "$0" hide sh -c "$1"`, binary(t), script)
+	cmd.Dir, cmd.Env = home, append(homeEnvironment(home), "HOME="+home)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = slave, slave, slave, &syscall.SysProcAttr{Setsid: true, Setctty: true}
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	_ = slave.Close()
+	screen, closed := &testcluster.Buffer{}, make(chan struct{}, 1)
+	go func() { _, _ = io.Copy(screen, master); closed <- struct{}{} }()
+	defer func() { t.Log(screen) }()
+	for ; len(dialog) > 0; dialog = dialog[2:] {
+		testcluster.Until(t, dialog[0], func() bool {
+			return strings.Contains(screen.String(), dialog[0]) && (dialog[0] != "(hidden)" || !echoes(master))
+		})
+		if _, err := io.WriteString(master, dialog[1]); err != nil {
+			t.Fatal(err)
+		}
+	}
+	testcluster.Until(t, "hexrd exits", func() bool { return len(closed) > 0 })
+	if _ = cmd.Wait(); strings.Contains(screen.String(), watchedKey) {
+		t.Error("the terminal shows the key")
+	}
+}
