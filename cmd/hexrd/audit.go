@@ -55,11 +55,8 @@ func newAuditQueryCommand() *cobra.Command {
 			var err1, err2 error
 			req.Since, err1 = parseTime(since)
 			req.Until, err2 = parseTime(until)
-			if err := errors.Join(err1, err2); err != nil {
+			if err := errors.Join(err1, err2, checkQuery(req)); err != nil {
 				return usageError(err)
-			}
-			if err := checkQuery(req); err != nil {
-				return err
 			}
 			return archived.query(cmd, req, func(rows iter.Seq2[*hexrv1.AuditRow, error]) error { return showRows(outputOf(cmd), rows, limit) })
 		},

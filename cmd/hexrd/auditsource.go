@@ -77,13 +77,10 @@ func (a *archiveFlags) read(cmd *cobra.Command, fn func(ctx context.Context, who
 // checkQuery refuses a query that no row can match, before the trust domain is known.
 func checkQuery(req *hexrv1.QueryRequest) (err error) {
 	req = proto.CloneOf(req)
-	if req.Caller, err = knownDomain("example").subject(req.GetCaller()); err != nil {
-		return err
+	if req.Caller, err = knownDomain("example").subject(req.GetCaller()); err == nil {
+		_, err = req.Query()
 	}
-	if _, err := req.Query(); err != nil {
-		return usageError(err)
-	}
-	return nil
+	return err
 }
 
 // archiveDomain reads the first row, whose caller initialized the cluster.

@@ -27,11 +27,8 @@ that time. With either flag, it cannot report unused secrets.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			from, err1 := parseTime(since)
 			to, err2 := parseTime(until)
-			if err := errors.Join(err1, err2); err != nil {
+			if err := errors.Join(err1, err2, checkQuery(&hexrv1.QueryRequest{Since: from, Until: to, Caller: caller})); err != nil {
 				return usageError(err)
-			}
-			if err := checkQuery(&hexrv1.QueryRequest{Since: from, Until: to, Caller: caller}); err != nil {
-				return err
 			}
 			s := auditreview.NewSummary(from.AsTime())
 			return archived.query(cmd, &hexrv1.QueryRequest{PageSize: 1000, Caller: caller, Until: to}, func(rows iter.Seq2[*hexrv1.AuditRow, error]) error {

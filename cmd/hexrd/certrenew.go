@@ -73,7 +73,7 @@ func certDirectories(dir string, domain trustDomain, arg string) (names []string
 		return nil, err
 	}
 	for _, c := range certs {
-		if c.ID == subject || strings.HasPrefix(hexrv1.SplitID(c.ID).Path, "/"+subject+"/") {
+		if c.ID == subject || strings.HasPrefix(subject, "agent/") && strings.HasPrefix(hexrv1.SplitID(c.ID).Path, "/"+subject+"/") {
 			names = append(names, filepath.Base(c.Dir))
 		}
 	}

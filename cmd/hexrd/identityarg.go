@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"strings"
 
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
@@ -14,7 +13,8 @@ import (
 
 const subjectUsage = "TENANT/AGENT[/PROCESS], agent/TENANT, a SPIFFE ID, or its path such as /hexr/operator/ann"
 
-// trustDomain completes the short spellings of an identity. It is called only for those that need it.
+// trustDomain completes the short spellings of an identity. It is called only for those that need it. Anything else
+// passes unchanged, for the cluster to refuse.
 type trustDomain func() (string, error)
 
 func knownDomain(name string) trustDomain { return func() (string, error) { return name, nil } }
@@ -42,11 +42,10 @@ func (d trustDomain) id(given string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	id, err := dev.ParseID(td, given)
-	if err != nil {
-		return "", usageError(err)
+	if id, err := dev.ParseID(td, given); err == nil {
+		return id.String(), nil
 	}
-	return id.String(), nil
+	return given, nil
 }
 
 // subject is id for commands that select callers, where an agent stands for all its processes. It returns a SPIFFE ID,
@@ -54,14 +53,12 @@ func (d trustDomain) id(given string) (string, error) {
 func (d trustDomain) subject(given string) (string, error) {
 	path := strings.TrimPrefix(given, "/")
 	switch parts := strings.Split(path, "/"); {
-	case given == "":
-		return "", nil
 	case parts[0] == "agent" && len(parts) <= 3:
 		return path, nil
 	case parts[0] == "agent", path != given:
 		return d.id("/" + path)
 	case len(parts) == 1, parts[0] == "hexr" && len(parts) > 2: // with a forgotten slash, a block would miss its target
-		return "", usageError(fmt.Errorf("identity %q: use %s", given, subjectUsage))
+		return given, nil
 	case len(parts) == 2:
 		return "agent/" + given, nil
 	}

@@ -16,11 +16,11 @@ func TestIdentitySpellings(t *testing.T) {
 		"/hexr/operator/ann":     td + "/hexr/operator/ann",
 		"/vm/one":                td + "/vm/one",
 		"spiffe://b.example/vm":  "spiffe://b.example/vm",
-		"hexr/operator/ann":      "",
-		"ann":                    "",
-		"a/b/c/d":                "",
+		"hexr/operator/ann":      "hexr/operator/ann",
+		"ann":                    "ann",
+		"a/b/c/d":                "a/b/c/d",
 	} {
-		if got, err := knownDomain("a.example").subject(given); got != want || (err == nil) != (want != "") {
+		if got, err := knownDomain("a.example").subject(given); got != want || err != nil {
 			t.Errorf("%s: %q, %v", given, got, err)
 		}
 	}
