@@ -84,8 +84,9 @@ func TestContexts(t *testing.T) {
 	l.want("hexrd whoami --context prod:agent", exitUsage, "no identity of the class")
 
 	l.want("hexrd run -- true", exitUsage, "never gets your identities")
-	l.want(`hexrd run --cert bot/cert.pem --key bot/key.pem --env K=k -- sh -c 'echo "$K [$HEXR_CONTEXT]"; hexrd whoami'`, 0, `v \[\].*/agent/acme/bot`)
+	l.want(`hexrd run --identity bot --env K=k -- sh -c 'echo "$K [$HEXR_CONTEXT]"; hexrd whoami'`, 0, `v \[\].*/agent/acme/bot`)
 
 	l.want("echo {} >.local/state/hexrd-contexts/prod/context.json; hexrd status", exitFailed, "damaged")
 	l.want("hexrd context remove prod; ls op/key.pem; hexrd status", exitUsage, "key.pem.*no such context")
+	l.want("hexrd cert init td --dir certs --nodes a,b,c --operator ann; hexrd context add prod --from certs; hexrd context list", 0, "a:7443,b:7443,c:7443 +- +operator")
 }

@@ -56,6 +56,7 @@ func TestColleagueSignsInAndIsRemoved(t *testing.T) {
 }
 
 func TestUnverifiedEmailIsSomebodyElse(t *testing.T) {
+	testcluster.Long(t)
 	p, operator, other := startCompany(t)
 	operator.want("hexrd user add ann@acme.com --operator", 0, "")
 	p.SignInAs(oidctest.Claims{"email": "ann@acme.com", "sub": "o'id|" + strings.Repeat("7", 70)})
@@ -66,6 +67,7 @@ func TestUnverifiedEmailIsSomebodyElse(t *testing.T) {
 }
 
 func TestSignInIsRefreshedUntilLogout(t *testing.T) {
+	testcluster.Long(t)
 	p, operator, ann := startCompany(t)
 	operator.want("hexrd user add ann@acme.com --operator", 0, "")
 	ann.want(firstLogin, 0, "")
