@@ -18,11 +18,8 @@ func importHidden(cmd *cobra.Command, file string, flags importFlags) error {
 		return err
 	}
 	to := importer.Provisioning{Proxy: flags.proxy, DryRun: flags.dryRun, Log: cmd.ErrOrStderr()}
-	for _, name := range []string{"agent", "tenant", "scope", "context", "addr", "socket", "cert", "key", "bundle"} {
-		if cmd.Flags().Changed(name) {
-			to.Flags += " --" + name + " " + dotenv.ShellWord(cmd.Flag(name).Value.String())
-		}
-	}
+	to.CallerFlags = repeatFlags(cmd, "context", "addr", "socket", "cert", "key", "bundle")
+	to.ScopeFlags = repeatFlags(cmd, "agent", "tenant", "scope")
 	return withClient(cmd, func(ctx context.Context, c *client.Client) (err error) {
 		to.Client = c
 		if to.Scope, err = scopeOf(ctx, cmd, c); err != nil {
@@ -40,4 +37,14 @@ func importHidden(cmd *cobra.Command, file string, flags importFlags) error {
 		}
 		return err
 	})
+}
+
+// repeatFlags returns those of the named flags that were given, for the end of a command that the user may paste.
+func repeatFlags(cmd *cobra.Command, names ...string) (text string) {
+	for _, name := range names {
+		if cmd.Flags().Changed(name) {
+			text += " --" + name + " " + dotenv.ShellWord(cmd.Flag(name).Value.String())
+		}
+	}
+	return text
 }

@@ -38,6 +38,8 @@ func TestImportHide(t *testing.T) {
 
 		{"hide '" + key + "' --scope spiffe://hexr.cloud/agent/dev/c/writer -o json 2>/dev/null", `^{[^\n]*"spiffe://hexr.cloud/agent/dev/c/writer"[^\n]*}\n$`},
 		{"hide REGION=eu --tenant dev", `for spiffe://hexr.cloud/agent/dev/\*: 1 added`},
+		{"hide '" + key + "COPY=${OPENAI_API_KEY}' --agent dev/c", "hexrd destroy COPY --all --scope '[^ ]*' --cert "},
+		{"hide PORT= --agent dev/a", "PORT is now empty.*hexrd versions PORT --agent dev/a --cert "},
 		{"! hide A=1", "use --agent"},
 		{"! hide A=1 --agent other/a --dry-run", "(?i)denied|tenant"},
 		{"! hexrd import --hide f --socket $A", "only a provisioner"},

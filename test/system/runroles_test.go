@@ -50,6 +50,7 @@ func TestRunInProduction(t *testing.T) {
 			{"! hexrd run --identity a --identity whose.sh true", "must contain one OIDC ID token"},
 			{"! hexrd run --identity $(cat a/token) true", "--identity number 1: [a-z ]*. Use"},
 			{"! hexrd run --identity a --socket $B true", "cannot be combined"},
+			{"! hexrd run --as dev/a true", "repeat --identity"},
 			{"! HEXR_ADDR= hexrd run --identity a true", "no node address"},
 		} {
 			run(t, step[0], step[1])

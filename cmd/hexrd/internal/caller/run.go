@@ -49,7 +49,7 @@ func ResolveRun(ctx context.Context, cfg Config, p Program) (r *Run, err error) 
 	case p.As == "":
 		return r, nil
 	case r.DevDir == "":
-		return nil, usageError(errors.New("--as works only with the dev cluster; here a certificate, a login or the SPIFFE Workload API determines the program's identity"))
+		return nil, usageError(errors.New("--as works only with the dev cluster; here, repeat --identity with a certificate directory or a token file for each role"))
 	}
 	if r.place.control, err = cfg.FindOrStart(ctx, DevDir()); err != nil {
 		return nil, err

@@ -60,7 +60,7 @@ func (s *Session) conclude(ctx context.Context) error {
 	if len(s.hidden) == 0 {
 		return nil
 	}
-	s.say("hexrd: these keys are now hidden. `hexrd run --import` reads the comments, and `hexrd put NAME --broker custom` takes the same flags in production:")
+	s.say("hexrd: these keys are now hidden. For production, copy these comments into the file for `hexrd import --hide`:")
 	for _, k := range s.hidden {
 		s.say("  %s", comment(k.GetBinding()))
 		s.say("  %s=...", k.GetPath())

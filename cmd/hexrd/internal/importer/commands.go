@@ -12,6 +12,7 @@ import (
 func (p planner) inDev() bool   { return p.Dir != "" }
 func (p planner) agent() string { return p.kept.Agent.Tenant + "/" + p.kept.Agent.Agent }
 func (p planner) scope() string { return cmp.Or(p.prod.Scope, p.kept.Agent.Scope()) }
+func (p planner) flags() string { return p.prod.ScopeFlags + p.prod.CallerFlags }
 
 func (p planner) owner() string {
 	if p.kept.Agent.Agent == "" || p.scope() != p.kept.Agent.Scope() {
@@ -22,7 +23,7 @@ func (p planner) owner() string {
 
 // command returns the command that repeats this import.
 func (p planner) command(proxy bool, allowedHosts ...string) string {
-	start, fileFlag, end := "hexrd import", "--hide", p.prod.Flags
+	start, fileFlag, end := "hexrd import", "--hide", p.flags()
 	if p.inDev() {
 		start, fileFlag, end = "hexrd run --as "+p.agent(), "--import", " -- true"
 	}
@@ -49,7 +50,7 @@ func (p planner) runCommand() string {
 
 // unhideCommand returns the command that makes a key readable.
 func (p planner) unhideCommand(name string) string {
-	return "hexrd put " + name + " --broker none" + p.prod.Flags
+	return "hexrd put " + name + " --broker none" + p.flags()
 }
 
 // watchAdvice says how to hide a key whose target only `hexrd hide` can find.

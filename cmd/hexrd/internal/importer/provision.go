@@ -20,10 +20,11 @@ const unread = "\x00"
 type Provisioning struct {
 	Client *client.Client
 	Scope  string
-	Flags  string // select this cluster, caller and scope in a recommended command; they start with a space
-	Proxy  bool   // the program runs with --proxy
+	Proxy  bool // the program runs with --proxy
 	DryRun bool
 	Log    io.Writer
+
+	CallerFlags, ScopeFlags string // select Client and Scope in a recommended command; each flag follows a space
 }
 
 // Provision makes the decisions of Import, and reports them in the same way. It returns the plan that it carried out.

@@ -32,7 +32,7 @@ func (p planner) report(plan *Plan) {
 			added = append(added, e.Path)
 		default:
 			if replaced = append(replaced, e.Path); len(e.Value) == 0 && p.kept.Plain[e.Path] != "" {
-				p.say("%s is now empty, as in the file. `hexrd versions %[1]s` lists its earlier versions", e.Path)
+				p.say("%s is now empty, as in the file. `hexrd versions %[1]s%s` lists its earlier versions", e.Path, p.flags())
 			}
 		}
 		if warning := visibility.HidingWarning(e.Path, e.binding); warning != "" {
@@ -70,8 +70,8 @@ func (p planner) sayCopies(entries []*Entry) {
 		}
 		for _, other := range names {
 			if holdsCopy(readable[other], string(e.Value)) {
-				p.say("%s holds the same key as %s, and the program can read it. If no agent needs it, run `hexrd destroy %[1]s --all --scope '%[3]s'`",
-					other, e.Path, cmp.Or(p.kept.All[other].GetScope(), p.scope()))
+				p.say("%s holds the same key as %s, and the program can read it. If no agent needs it, run `hexrd destroy %[1]s --all --scope '%[3]s'%s`",
+					other, e.Path, cmp.Or(p.kept.All[other].GetScope(), p.scope()), p.prod.CallerFlags)
 			}
 		}
 	}
