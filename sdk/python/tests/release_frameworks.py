@@ -46,6 +46,39 @@ def test_each_role_uses_its_own_keys(laptop: Laptop, framework: str, form: str) 
     assert "seven77" not in str(laptop.received)
 
 
+def register_tokens(laptop: Laptop) -> str:
+    """Writes both roles' token files, and returns the recipe's commands that admit them."""
+    write_tokens(laptop.home, "researcher", "writer")
+    laptop.env |= {"ISSUER": ISSUER, "HEXR_CA_FILE": "ca.pem"}
+    register = commands("recipes.md", "oidc add").replace("/etc/hexrd/hexrd.yaml", "n1/hexrd.yaml --jwks jwks")
+    return register.replace("hexrd identity", "hexrd $OPERATOR identity")
+
+
+REVOKED = """
+import subprocess, sys, pytest
+from hexr import AccessDeniedError, hexr_agent, vault
+as_writer = hexr_agent(name="crew", tenant="dev", role="writer")
+as_writer(lambda: vault.put("draft", "Raft"))()
+subprocess.run(["sh", "-e", "revoke.sh"], check=True, stdout=sys.stderr)
+print(as_writer(lambda: vault.get("draft"))())
+for role in ({"role": "researcher"}, {}):
+    with pytest.raises(AccessDeniedError, match="ISSUER_REMOVED"):
+        hexr_agent(name="crew", tenant="dev", **role)(lambda: vault.get("draft"))()
+"""
+
+
+def test_a_role_logs_in_again_while_another_cannot(laptop: Laptop) -> None:
+    with open_production(laptop):
+        laptop.sh(register := register_tokens(laptop))
+        (laptop.home / "crew.py").write_text(REVOKED)
+        (laptop.home / "revoke.sh").write_text(
+            "for role in researcher writer; do hexrd $OPERATOR oidc remove k8s-$role; done\n"
+            + register.splitlines()[1].replace("$role", "writer")
+        )
+        done = laptop.sh("hexrd run --identity researcher --identity writer -- python crew.py")
+    assert done.stdout == "Raft\n"
+
+
 @pytest.mark.parametrize("credentials", ["certificates", "tokens"])
 @pytest.mark.parametrize("framework", ["crewai", "autogen"])
 def test_roles_in_production(laptop: Laptop, framework: str, credentials: str) -> None:
@@ -58,10 +91,7 @@ def test_roles_in_production(laptop: Laptop, framework: str, credentials: str) -
         if credentials == "certificates":
             laptop.sh("\n".join(issue))
         else:
-            write_tokens(laptop.home, "researcher", "writer")
-            laptop.env |= {"ISSUER": ISSUER, "HEXR_CA_FILE": "ca.pem"}
-            register = commands("recipes.md", "oidc add").replace("/etc/hexrd/hexrd.yaml", "n1/hexrd.yaml --jwks jwks")
-            laptop.sh(register.replace("hexrd identity", "hexrd $OPERATOR identity"))
+            laptop.sh(register_tokens(laptop))
 
         refused = laptop.sh(run.replace("--identity writer", ""), status=1)
         done = laptop.sh(run)

@@ -20,7 +20,7 @@ from . import _fork
 from ._api import NOT_REACHED
 from ._config import HOW_TO_RUN
 from ._spiffe import Declared, Identity, says_itself, trust_domain
-from .errors import HexrError, IdentityError, UnavailableError
+from .errors import AccessDeniedError, HexrError, IdentityError, UnavailableError
 
 if TYPE_CHECKING:
     import ssl
@@ -80,10 +80,15 @@ class _Fetched:
     expires: float  # of the first to expire
     due: float  # on the monotonic clock: fetched again in the background from then on
     taken_for: dict[str, str] = field(default_factory=dict[str, str])  # by SPIFFE ID, as far as it was asked for
+    denied: set[str] = field(default_factory=set[str])  # SPIFFE IDs that the cluster would not name, such as blocked ones
     refused: bool = False  # the next call asks for newer ones first
 
     def is_current(self) -> bool:
         return not self.refused and time.time() < self.expires
+
+    def has_role(self, declared: Declared) -> bool:
+        """Whether a role is declared and its SVID is known, so that denied SVIDs do not matter."""
+        return bool(declared.process) and any(declared.matches(name) for name in list(self.taken_for.values()))
 
     def names(self, declared: Declared, ask: Ask, deadline: float) -> Mapping[str, str]:
         """What each SVID is taken for, where that matters. Only the nodes know, unless its ID has
@@ -92,17 +97,22 @@ class _Fetched:
             return {spiffe_id: spiffe_id for spiffe_id in self.svids}
         unknown: HexrError | None = None
         for spiffe_id, svid in self.svids.items():
-            if spiffe_id in self.taken_for:
+            if spiffe_id in self.taken_for or spiffe_id in self.denied and self.has_role(declared):
                 continue
             try:
                 known = says_itself(spiffe_id, svid.cluster_domain)
                 self.taken_for[spiffe_id] = spiffe_id if known else ask(spiffe_id, deadline)
             except IdentityError as err:
                 unknown = err.with_traceback(None)  # perhaps another SVID is the declared one
+            except AccessDeniedError as err:
+                if not declared.process:  # the code of a blocked main must not run as the remaining role
+                    raise
+                self.denied.add(spiffe_id)
+                unknown = err.with_traceback(None)
         if unknown is not None and not any(declared.matches(name) for name in self.taken_for.values()):
             raise unknown
         # Remember those that the cluster doesn't know, such as a mesh's. Otherwise every call would ask again.
-        for spiffe_id in self.svids:
+        for spiffe_id in self.svids.keys() - self.denied:
             self.taken_for.setdefault(spiffe_id, spiffe_id)
         return self.taken_for
 
@@ -137,7 +147,8 @@ class Source:
         fetched = self._fetched
         if fetched is None or not fetched.is_current():
             return False
-        return not declared.names_agent() or fetched.taken_for.keys() == fetched.svids.keys()
+        unnamed = fetched.svids.keys() - fetched.taken_for.keys()
+        return not declared.names_agent() or not unnamed or unnamed <= fetched.denied and fetched.has_role(declared)
 
     def known(self, declared: Declared) -> Identity | None:
         """Who svid() would be, as far as that is known without asking anybody."""
@@ -156,7 +167,7 @@ class Source:
         fails, since other nodes may still accept it."""
         fetched = self._fetched
         if fetched is not None and not fetched.refused:
-            self._fetched = replace(fetched, refused=True, taken_for={})
+            self._fetched = replace(fetched, refused=True, taken_for={}, denied=set())
 
     def forked(self) -> None:
         self._fetched = None
