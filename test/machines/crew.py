@@ -6,7 +6,7 @@ from hexr.errors import AccessDeniedError
 
 @hexr_agent(name="crew", tenant="acme", role="researcher")
 def research():
-    VaultClient().put("notes", "mine")
+    VaultClient().put("notes", "mine", scope="researcher")
     print(hexr_llm(provider="openai", model="gpt-4o", prompt="?").text)
 
 
