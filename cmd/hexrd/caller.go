@@ -42,7 +42,7 @@ func callerConfig(cmd *cobra.Command) (caller.Config, error) {
 			Provisioned: get("broker") != "" || get("canary") != "",
 		},
 		Class: caller.Class(cmd.Annotations[classKey]), Log: cmd.ErrOrStderr(), Version: version(),
-		Context: get("context"), ContextClass: contextClasses[cmd.CommandPath()],
+		Context: get("context"), ContextClass: contextClasses[cmd.CommandPath()], AuditedTenant: tenantOfSubject(get("caller")),
 	}
 	if get("addr") != "" && len(cfg.Flags.Addrs) == 0 { // the client would take HEXR_ADDR, which may be another cluster
 		return cfg, usageError(errors.New("--addr contains no address: use host:port"))

@@ -40,7 +40,7 @@ func newContextAddCommand() *cobra.Command {
 	var dirs []string
 	cmd := &cobra.Command{
 		Use: "add NAME", Short: "Add a context, or add to one", Args: cobra.ExactArgs(1),
-		Long: `Store --addr, a copy of --bundle, and identities from --identity, --cert and --key, or --socket.
+		Long: `Store --addr, a copy of the CA, and identities from --identity, --cert and --key, or --socket.
 Certificates are used where they are, so renewals apply. An existing context keeps what you
 leave out, and has one identity for each class. To sign in instead, use 'hexrd login'.`,
 		Example: `  hexrd context add prod --from certs
@@ -87,8 +87,11 @@ func holdIdentities(c *contexts.Context, flags client.Config, dirs []string) err
 		}
 		c.Hold(id)
 		bundle := filepath.Join(filepath.Dir(id.Cert), certdir.BundleFile)
-		if _, err := os.Stat(bundle); err == nil && c.SignIn == nil { // a sign-in belongs to the CA that it was made with
-			c.Bundle = bundle
+		if _, err := os.Stat(bundle); err != nil || flags.BundleFile != "" {
+			continue
+		}
+		if err := c.CopyBundle(bundle); err != nil { // the directory may go offline
+			return err
 		}
 	}
 	switch {

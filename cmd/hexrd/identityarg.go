@@ -2,6 +2,8 @@ package main
 
 import (
 	"context"
+	"errors"
+	"regexp"
 	"strings"
 
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
@@ -53,6 +55,9 @@ func (d trustDomain) id(given string) (string, error) {
 func (d trustDomain) subject(given string) (string, error) {
 	path := strings.TrimPrefix(given, "/")
 	switch parts := strings.Split(path, "/"); {
+	case namesPerson(given):
+		return "", usageError(errors.New("a person has one ID for each class, as in /oidc/PROVIDER/email/ann_40acme.com/provisioner/TENANT, " +
+			"and `hexrd user list` shows the classes. To end all of a person's access, use `hexrd user remove`"))
 	case parts[0] == "agent" && len(parts) <= 3:
 		return path, nil
 	case parts[0] == "agent", path != given:
@@ -63,4 +68,17 @@ func (d trustDomain) subject(given string) (string, error) {
 		return "agent/" + given, nil
 	}
 	return d.id(given)
+}
+
+// namesPerson reports an email address, or the ID of one without a class. No caller has either, so a block would miss its target.
+var namesPerson = regexp.MustCompile(`^[^/]+@[^/]+$|/oidc/[^/]+/email/[^/]+$`).MatchString
+
+// tenantOfSubject returns the tenant of the agents that an argument selects, or "".
+func tenantOfSubject(given string) string {
+	subject, _ := knownDomain("any").subject(given)
+	if rest, short := strings.CutPrefix(subject, "agent/"); short {
+		tenant, _, _ := strings.Cut(rest, "/")
+		return tenant
+	}
+	return hexrv1.SplitID(subject).Tenant
 }

@@ -85,3 +85,31 @@ func TestSignInIsRefreshedUntilLogout(t *testing.T) {
 	ann.want(expire+"hexrd members", exitUnavailable, "refresh the sign-in")
 	ann.want("hexrd logout; ! grep -r token .local", 0, "did not revoke")
 }
+
+func TestSignInAndEmergencyCertificateWorkWithoutEachOther(t *testing.T) {
+	testcluster.Long(t)
+	p, operator, _ := startCompany(t)
+	operator.env = append(operator.env, p.Env...)
+	operator.want("hexrd user add ann@acme.com --operator; hexrd login; mv op offline; hexrd members", 0, "n1")
+	p.Close()
+	operator.want(`mv offline op; sed -i 's/"expires_at": "2/"expires_at": "1/' .local/state/hexrd-contexts/prod/context.json; hexrd members`,
+		0, "the sign-in failed.*n1")
+	operator.want("hexrd cert init td --dir new --nodes a --operator o; hexrd context add prod --from new; cmp new/ca.pem .local/state/hexrd-contexts/prod/ca.pem",
+		0, "has operator:")
+}
+
+func TestPersonWithTwoTenants(t *testing.T) {
+	testcluster.Long(t)
+	_, operator, ann := startCompany(t)
+	operator.want("hexrd user add ann@acme.com --auditor acme,beta --provisioner acme,beta", 0, "")
+	ann.want(firstLogin, 0, "")
+	for _, caller := range []string{"agent/beta", "beta/bot", "beta/bot/main"} {
+		ann.want("hexrd audit query --caller "+caller, 0, "as auditor/beta")
+	}
+	advice := ann.want("echo OPENAI_API_KEY=sk-1234567890 >env; hexrd import env --agent beta/bot", 0, "hexrd put [^`]+")
+	ann.want("unset HEXR_CONTEXT; echo sk-1234567890 | "+advice, 0, "brokered")
+	for _, person := range []string{"ann@acme.com", "/oidc/sso/email/ann_40acme.com"} {
+		operator.want("hexrd block "+person, exitUsage, "hexrd user remove")
+	}
+	operator.want("hexrd cert init td --dir ca; hexrd cert issue --dir ca agent/beta/bot/writer", 0, "td/agent/beta/bot/writer")
+}

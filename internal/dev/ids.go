@@ -24,6 +24,8 @@ func ParseID(td spiffeid.TrustDomain, s string) (spiffeid.ID, error) {
 		return id, nil
 	case strings.HasPrefix(s, "/"):
 		return fromPath(td, s, s)
+	case strings.HasPrefix(s, "agent/") && strings.Count(s, "/") == 3:
+		return fromPath(td, s, "/"+s)
 	}
 	parts := strings.Split(s, "/")
 	switch len(parts) {

@@ -21,4 +21,4 @@ def write():
 
 research()
 write()
-print(os.environ["OPENAI_API_KEY"])
+print(os.environ["PORT"], os.environ["OPENAI_API_KEY"])

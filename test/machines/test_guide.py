@@ -4,7 +4,7 @@ import re
 import shlex
 from pathlib import Path
 
-GUIDE = (Path(__file__).parents[2] / "docs/machines.md").read_text()
+GUIDE = (Path(__file__).parents[2] / "docs/machines.md").read_text().replace("/media/offline", "offline")
 BUCKETS = {"backups": "/var/lib/hexrd-backup/", "audit": "/var/lib/hexrd-archive/"}
 ANN = "cd ann && export HOME=$PWD && unset HEXR_CONTEXT && "
 DENIED = 4
@@ -22,11 +22,11 @@ def follow(sh, heading, who=""):
 def assert_the_agent_worked(output):
     *_, first, denied, second, key = output.splitlines()
     assert (first, denied, second) == ("brokered", "denied", "brokered")
-    assert "hexr~" in key
+    assert re.fullmatch(r"80 \S*hexr~\S+", key)
 
 
 def test_cluster_and_services(sh):
-    sh('ln -s "$(command -v hexrd)" .')
+    sh('ln -s "$(command -v hexrd)" . && mkdir offline')
     follow(sh, "Start the cluster")
     sh.env["HEXR_CONTEXT"] = "prod"
     assert re.search("archive +none", sh("hexrd status"))
@@ -48,7 +48,8 @@ def test_changing_a_service(sh):
 
 def test_a_colleague_stores_a_key_for_two_roles(sh):
     follow(sh, "Logins")
-    sh('mkdir ann && cp ca.pem ann && echo "OPENAI_API_KEY=$REAL_KEY" > ann/.env')
+    sh('mkdir ann && cp ca.pem ann && echo "OPENAI_API_KEY=$REAL_KEY" > ann/.env && echo PORT=80 >> ann/.env')
+    sh("sed 's/=.*/=/' ann/.env > .env.example && scp -r .env.example crew@apps:")
     follow(sh, "Store the keys", ANN)
     sh('cd "$HERE" && scp -r crew.py crew@apps:')
     assert_the_agent_worked(follow(sh, "Run an agent"))

@@ -32,8 +32,9 @@ type Config struct {
 
 	Version string // of this hexrd
 
-	Context      string // NAME[:CLASS]; empty: HEXR_CONTEXT
-	ContextClass Class  // replaces Class in a context
+	Context       string // NAME[:CLASS]; empty: HEXR_CONTEXT
+	ContextClass  Class  // replaces Class in a context
+	AuditedTenant string // of --caller, if that names an agent or a tenant
 }
 
 func (cfg Config) say(format string, args ...any) {

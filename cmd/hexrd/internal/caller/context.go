@@ -27,7 +27,7 @@ var suitable = map[Class]string{
 
 func (cfg Config) patterns() []string {
 	class, scope := cmp.Or(cfg.ContextClass, cfg.Class, Operator), hexrv1.SplitID(cfg.Secret.Scope)
-	owner := cmp.Or(cfg.Secret.Owner, AgentOf(cfg.Secret.Scope), scope.Tenant)
+	owner := cmp.Or(cfg.Secret.Owner, AgentOf(cfg.Secret.Scope), scope.Tenant, cfg.AuditedTenant)
 	tenant, _, _ := strings.Cut(owner, "/")
 	list := cmp.Or(suitable[class], string(class)+"/ operator")
 	if owner == "" && class == Writer { // only an agent has a default scope
@@ -64,8 +64,8 @@ func (cfg Config) inContext(ctx context.Context, in contexts.Context, class stri
 	if class != "" {
 		patterns = []string{class, class + "/"}
 	}
-	if id, _ := in.Pick(patterns...); in.SignIn != nil && !id.IsHeld() { // an operator may have changed the person's classes
-		if in, err = in.WithCurrentClasses(ctx, cfg.Flags); err != nil {
+	if id, _ := in.Pick(patterns...); in.SignIn != nil && !id.IsHeld() {
+		if in, err = cfg.checkSignIn(ctx, in, patterns); err != nil {
 			return Caller{}, err
 		}
 	}
@@ -87,6 +87,18 @@ func (cfg Config) inContext(ctx context.Context, in contexts.Context, class stri
 		c.Provisioner = new(in.Client(cfg.Flags, writer))
 	}
 	return c, nil
+}
+
+// checkSignIn returns the context with the person's current classes, which an operator may have changed. If the sign-in fails,
+// as when its provider is down, a suitable certificate takes over.
+func (cfg Config) checkSignIn(ctx context.Context, in contexts.Context, patterns []string) (contexts.Context, error) {
+	current, err := in.WithCurrentClasses(ctx, cfg.Flags)
+	in.SignIn = nil
+	if _, held := in.Pick(patterns...); err != nil && held {
+		cfg.say("trying the context's certificate, since the sign-in failed: %v", err)
+		return in, nil
+	}
+	return current, err
 }
 
 // programFlags gives a program the addresses and the CA of the chosen context, if there is one. It never gets the person's identities.
