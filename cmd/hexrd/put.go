@@ -163,10 +163,7 @@ func suggestBroker(cmd *cobra.Command, variable string, resp *hexrv1.PutResponse
 		if presets.Misdirected(service.Binding(), sources...) != nil {
 			service.Name = brokerCustom + " --to https://HOST" + targets.PlaceFlag(service.Targets[0])
 		}
-		where := " --scope '" + resp.GetScope() + "'"
-		if name := namedContext(cmd, nil); name != "" {
-			where += " --context " + name
-		}
+		where := " --scope '" + resp.GetScope() + "'" + repeatFlags(cmd, "context")
 		cmd.PrintErrf("hexrd: agents can read %s. To hide it, a provisioner runs `hexrd put %[1]s --broker %[2]s%[3]s`, or imports a .env with --hide\n",
 			resp.GetPath(), service.Name, where)
 	}
