@@ -1,7 +1,7 @@
 version: "2"
 run:
   timeout: 20m
-  build-tags: [browser, clients, compat, oauth]
+  build-tags: [browser, clients, compat, oauth, people]
 linters:
   default: standard
   enable:
