@@ -17,7 +17,8 @@ import (
 
 // Bypasses returns advice for each call of a command that would miss the broker. hidden are the command's brokered secrets.
 func Bypasses(ctx context.Context, command []string, hidden []*hexrv1.SecretInfo, proxy bool) (advice []string) {
-	if !slices.ContainsFunc(hidden, func(s *hexrv1.SecretInfo) bool { return targets.Database(s.GetBinding()) == nil }) {
+	hidden = slices.DeleteFunc(slices.Clone(hidden), func(s *hexrv1.SecretInfo) bool { return targets.Database(s.GetBinding()) != nil })
+	if len(hidden) == 0 {
 		return nil
 	}
 	source := sourceOf(command)
@@ -38,7 +39,12 @@ func Bypasses(ctx context.Context, command []string, hidden []*hexrv1.SecretInfo
 	if proxy && !strings.Contains(source, "setGlobalDispatcher(") && loadsUndici8(source) {
 		advice = append(advice, "the program loads undici 8, which can make fetch ignore --proxy. Call undici's setGlobalDispatcher(new EnvHttpProxyAgent())")
 	}
-	return advice
+	if proxy && !strings.Contains(source, "HttpsProxyAgent") && regexp.MustCompile(`https\.(request|get)\(|node:https`).MatchString(source) {
+		if version := nodeVersion(ctx, command[0]); httpsIgnoresProxy(version) {
+			advice = append(advice, "the https module of Node "+version+" ignores --proxy. Use Node 22.21, 24.5 or later")
+		}
+	}
+	return append(advice, Text(source).ownCalls(hidden, proxy)...)
 }
 
 // nodeVersion returns the version of the Node that a program runs on, such as v20.19.0, or "" if it is unknown.
@@ -56,6 +62,11 @@ func nodeVersion(ctx context.Context, program string) string {
 	cmd.WaitDelay = time.Second
 	version, _ := cmd.Output()
 	return regexp.MustCompile(`^v[0-9.]+`).FindString(string(version))
+}
+
+// httpsIgnoresProxy reports whether NODE_USE_ENV_PROXY does not reach a version's https module.
+func httpsIgnoresProxy(version string) bool {
+	return fetchIgnoresProxy(version) || regexp.MustCompile(`^v24\.[0-4]\.`).MatchString(version)
 }
 
 // fetchIgnoresProxy reports whether a version of Node lacks NODE_USE_ENV_PROXY.

@@ -28,6 +28,16 @@ func TestBypasses(t *testing.T) {
 		{"a.ts", `import stripe from "stripe"`, true, "createFetchHttpClient"},
 		{"a.ts", `import stripe from "stripe"; stripe.createFetchHttpClient()`, true, ""},
 		{"a.py", "InferenceClient()", true, "--lead"},
+		{"a.py", "HF_TOKEN; aiohttp.ClientSession(); aiohttp.ClientSession(trust_env=True)", true, "trust_env=True)`. Otherwise it can send only placeholders for HF_TOKEN"},
+		{"a.py", "HF_TOKEN; aiohttp.ClientSession(timeout=f(), trust_env=True)", true, ""},
+		{"a.py", "aiohttp.ClientSession().get(page)", true, ""},
+		{"a.py", "from aiohttp import ClientSession\ns = ClientSession(settings.hf_token)", true, "aiohttp"},
+		{"a.py", "import aiohttp\nfrom mcp import ClientSession\ns = ClientSession(HF_TOKEN)", true, ""},
+		{"a.py", `http.client.HTTPSConnection("api.openai.com")`, false, "urllib.request. Also pass --proxy"},
+		{"a.py", "HF_TOKEN; urllib3.PoolManager()", true, "use requests"},
+		{"a.ts", "HF_TOKEN; new https.Agent({keepAlive: true})", true, "proxyEnv"},
+		{"a.py", `OpenAI(api_key=env["OPENAI_API_KEY"], base_url="https://llm.example/v1")`, true, "OPENAI_API_KEY to llm.example"},
+		{"a.py", `OpenAI(api_key=env["OPENAI_API_KEY"], base_url="https://api.openai.com/v1")`, true, ""},
 		{"a.py", "import together", true, ""},
 		{"a.py", "from googleapiclient.discovery import build", true, "pysocks"},
 		{"a.ts", `import { google } from "@ai-sdk/google"`, false, "@ai-sdk/google"},
@@ -48,6 +58,14 @@ func TestBypasses(t *testing.T) {
 func TestFetchIgnoresProxy(t *testing.T) {
 	for version, want := range map[string]bool{"v20.20.2": true, "v22.20.0": true, "v22.21.0": false, "v23.11.0": true, "v24.0.0": false, "": false} {
 		if fetchIgnoresProxy(version) != want {
+			t.Errorf("Node %q: want %t", version, want)
+		}
+	}
+}
+
+func TestHTTPSIgnoresProxy(t *testing.T) {
+	for version, want := range map[string]bool{"v20.20.2": true, "v22.21.0": false, "v24.4.1": true, "v24.5.0": false, "v24.16.0": false} {
+		if httpsIgnoresProxy(version) != want {
 			t.Errorf("Node %q: want %t", version, want)
 		}
 	}
@@ -76,7 +94,7 @@ func TestBypassesInImportedFiles(t *testing.T) {
 func keysFor(variables ...string) (hidden []*hexrv1.SecretInfo) {
 	for _, name := range variables {
 		service, _ := presets.Of(name)
-		hidden = append(hidden, &hexrv1.SecretInfo{Binding: service.Binding()})
+		hidden = append(hidden, &hexrv1.SecretInfo{Path: name, Binding: service.Binding()})
 	}
 	return hidden
 }
