@@ -25,6 +25,11 @@ func (c *Client) FinishUpgrade(ctx context.Context) (*hexrv1.FinishUpgradeRespon
 	})
 }
 
+// RequireLevel returns an error with the reason UPGRADE_NEEDED if the cluster's feature level is lower than level.
+func (c *Client) RequireLevel(ctx context.Context, level uint32) error {
+	return c.requireLevel(ctx, level)
+}
+
 // confirmedLevel spares a bulk import one call for each put. It expires, because restoring a backup can lower the level.
 type confirmedLevel struct {
 	level uint32

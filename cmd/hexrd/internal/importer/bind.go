@@ -18,6 +18,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/program"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/targets"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/visibility"
+	"github.com/hexrdev/hexrd/internal/pathkey"
 	"github.com/hexrdev/hexrd/internal/presets"
 )
 
@@ -58,8 +59,10 @@ func (p planner) decide(e *Entry, v dotenv.Variable, before *hexrv1.Binding) (er
 	case commented != nil:
 		e.commented = true
 		e.binding, err = p.bindCommented(v, commented, before)
+	case pathkey.IsURL(before.GetLead()) && pathkey.IsURL(v.Value):
+		e.binding, err = p.bindWebhookAgain(v, before)
 	case before != nil:
-		e.binding, err = p.bindAgain(v, before)
+		e.binding, err = p.bindAgain(v, p.withNewUser(v.Name, before))
 	default:
 		e.binding, e.advice = p.bindNew(v)
 	}
@@ -82,10 +85,15 @@ func isSendable(value string) bool {
 
 // bindCommented checks the binding that a comment asks for.
 func (p planner) bindCommented(v dotenv.Variable, wanted, before *hexrv1.Binding) (*hexrv1.Binding, error) {
-	if proto.Equal(wanted, &hexrv1.Binding{Targets: before.GetTargets(), Lead: wanted.GetLead()}) {
-		same := proto.CloneOf(before)
-		same.Lead = cmp.Or(before.GetLead(), wanted.GetLead())
-		return same, nil
+	wanted, err := p.expandUser(wanted)
+	if err != nil {
+		return nil, err
+	}
+	for _, same := range []*hexrv1.Binding{proto.CloneOf(before), p.withNewUser(v.Name, before)} {
+		if proto.Equal(wanted, &hexrv1.Binding{Targets: same.GetTargets(), Lead: wanted.GetLead()}) {
+			same.Lead = cmp.Or(before.GetLead(), wanted.GetLead())
+			return same, nil
+		}
 	}
 	preset, _ := presets.Of(v.Name)
 	binding := &hexrv1.Binding{Service: preset.Name, Targets: wanted.GetTargets(), Lead: wanted.GetLead()}

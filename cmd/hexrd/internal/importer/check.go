@@ -154,7 +154,8 @@ func (p *Plan) rehearse(ctx context.Context, c *client.Client, found survey) err
 	slices.SortStableFunc(pending, func(a, b *Entry) int { return cmp.Compare(len(b.Value), len(a.Value)) })
 	var sizeFits, objectsWork bool
 	for _, e := range pending {
-		if e.routine || sizeFits && (objectsWork || !e.object) && cmp.Or(e.binding, found.inherited(e.Path)) == nil {
+		inDev := found.process != "" && e.writer != nil // only there does an agent have a provisioner
+		if e.routine || inDev && p.isPreset(e) || sizeFits && (objectsWork || !e.object) && cmp.Or(e.binding, found.inherited(e.Path)) == nil {
 			continue
 		}
 		switch err := program.RehearsePut(ctx, cmp.Or(e.writer, c), e.Path, e.Value, p.options(e)); {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
@@ -11,7 +12,6 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/dotenv"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/program"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/targets"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/visibility"
 	"github.com/hexrdev/hexrd/internal/presets"
@@ -54,9 +54,7 @@ func publicBinding(service presets.Service, v dotenv.Variable) *hexrv1.Binding {
 // bindPrefixedAgain returns the binding for a new value of a hidden variable with an unknown name. If its prefix chose the service,
 // the new value must be for that service too: LLM_API_KEY may hold any provider's key.
 func (p planner) bindPrefixedAgain(v dotenv.Variable, before *hexrv1.Binding) (*hexrv1.Binding, error) {
-	was, prefixed := presets.Find(func(s presets.Service) bool {
-		return s.HasPrefix(before.GetLead()) && proto.Equal(s.Targets[0], before.GetTargets()[0])
-	})
+	was, prefixed := issuerOf(before)
 	if !prefixed {
 		return before, nil
 	}
@@ -75,17 +73,38 @@ func (p planner) bindPrefixedAgain(v dotenv.Variable, before *hexrv1.Binding) (*
 	return wanted, nil
 }
 
+// issuerOf returns the service whose prefix and first target a binding has.
+func issuerOf(b *hexrv1.Binding) (presets.Service, bool) {
+	return presets.Find(func(s presets.Service) bool {
+		return s.HasPrefix(b.GetLead()) && proto.Equal(s.Targets[0], b.GetTargets()[0])
+	})
+}
+
 // isStoredReadable reports whether the program may already depend on reading a key.
 func (p planner) isStoredReadable(name string) bool {
 	return p.kept.Plain[name] != "" && !dotenv.IsSample(p.kept.Plain[name])
 }
+
+// isPreset reports whether an entry is a short key with a public service's targets, which every dev cluster accepts.
+func (p *Plan) isPreset(e *Entry) bool {
+	_, found := presets.Find(func(s presets.Service) bool {
+		return (s.User == "" || plainUser.MatchString(p.Beside(e)(s.User))) &&
+			proto.Equal(&hexrv1.Binding{Targets: s.WithUser(p.Beside(e)).Targets}, &hexrv1.Binding{Targets: e.binding.GetTargets()})
+	})
+	return found && !e.commented && e.binding.GetExchange() == nil && len(e.Value) <= 1<<10
+}
+
+var plainUser = regexp.MustCompile(`^[\w-]{1,64}$`)
+
+// leadLevel is the feature level that added leads.
+const leadLevel = 2
 
 // fitCluster treats a new key as hexrd 0.2.0 did if the running cluster is too old for its lead.
 func (p planner) fitCluster(ctx context.Context, provisioner *client.Client, e *Entry) {
 	if e.binding.GetLead() == "" || e.commented || p.kept.All[e.Path].GetBinding() != nil {
 		return
 	}
-	err := program.RehearsePut(ctx, provisioner, e.Path, e.Value, client.PutOptions{Scope: p.scope(), Binding: e.binding})
+	err := provisioner.RequireLevel(ctx, leadLevel)
 	switch {
 	case !targets.NeedsUpgrade(err): // the plan's check reports other errors
 	case presets.IsOriginal(e.Path):

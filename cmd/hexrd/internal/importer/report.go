@@ -38,6 +38,9 @@ func (p planner) report(plan *Plan) {
 		if warning := visibility.HidingWarning(e.Path, e.binding); warning != "" {
 			p.say("%s", warning)
 		}
+		if _, prefixed := issuerOf(e.binding); prefixed && e.binding.GetService() == "" && !e.commented && !e.Unchanged {
+			p.say("only its prefix says that %s is for %s. If the program sends it to a gateway, use `%s`", e.Path, firstHost(e.binding), p.unhideCommand(e.Path))
+		}
 		entries = append(entries, e)
 	}
 	files := strings.Join(p.paths, " and ")
@@ -47,6 +50,7 @@ func (p planner) report(plan *Plan) {
 		p.say("replaced %s", program.ShortList(replaced))
 	}
 	p.sayCopies(entries)
+	p.sayOldUsers(plan)
 	if !p.inDev() {
 		p.say("a program gets these variables from `%s`, and needs %s for hidden keys", p.runCommand(), program.BrokerEnv)
 	} else if !strings.HasPrefix(files, "/dev/") { // a pipe leaves nothing behind
