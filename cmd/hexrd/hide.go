@@ -10,6 +10,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/caller"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/hide"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/program"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/sourcecode"
 )
 
 func newHideCommand() *cobra.Command {
@@ -71,7 +72,7 @@ func runHide(cmd *cobra.Command, cfg hide.Config, p caller.Program) error {
 	if who.DevDir == "" {
 		return usageError(errors.New("hide works only with the dev cluster; elsewhere use `hexrd put --broker` as a provisioner"))
 	}
-	cfg.DevDir, cfg.Dial = who.DevDir, who.Dial
+	cfg.DevDir, cfg.Dial, cfg.Code = who.DevDir, who.Dial, sourcecode.Read(p.Command)
 	session, err := hide.Open(cmd.Context(), cfg)
 	if err != nil {
 		return err

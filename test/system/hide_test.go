@@ -22,6 +22,10 @@ func hideHome(t *testing.T) string {
 	t.Helper()
 	testcluster.Long(t)
 	service, err := dev.ServeHTTPS(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if user, password, _ := r.BasicAuth(); password == watchedKey {
+			_, _ = fmt.Fprintln(w, "welcome", user)
+			return
+		}
 		if r.Header.Get("X-Key") != watchedKey {
 			http.Error(w, "refused by "+r.Host, http.StatusUnauthorized)
 			return
@@ -52,6 +56,8 @@ func TestHide(t *testing.T) {
 	defer func() { _, _ = inHome(t, home, "dev", "stop") }()
 	const hide = "hexrd hide --yes A_KEY=a.test "
 	steps := []projectStep{
+		{"clean", `import "HF_TOKEN=hf_$key\nLLM_KEY=gsk_$key\nLANGFUSE_PUBLIC_KEY=pk\nLANGFUSE_SECRET_KEY=$key" --proxy; ` +
+			"hexrd audit query >rows; cat rows; ! grep conflict rows", "4 added.* put "},
 		{"twin", "import A_KEY=$key", "1 added"},
 		{"shop", `import "A_KEY=$key\nCOPY=x,$key"; echo y | hexrd hide ~/call a.test; hexrd get A_KEY`, "X-Key: {}  to hide it: --yes A_KEY=a.test.*" + watchedKey + "$"},
 		{"shop", "hexrd hide --yes A_KEY=$key echo ran || echo $?", "^[^\n]*use NAME=HOST[^\n]*acme.com\n2\n$"},
@@ -69,6 +75,16 @@ func TestHide(t *testing.T) {
 		{"clone", `echo $key | eval hexrd put A_KEY --broker custom "$(sed -n 's/# hexrd://p' ../shop/report)"; hexrd run ~/call a.test`, "version 2.*accepted"},
 		{"shop", "echo $key | hexrd put A_KEY --broker none; hexrd get A_KEY; ! hexrd get A_KEY --version 1", watchedKey + ".*BROKERED"},
 
+		{"pair", `import "A_KEY=$key\nA_USER_KEY=old-user"; ` + hide + `sh -c 'curl -su $A_USER_KEY:$A_KEY https://a.test' 2>report; cat report; ! grep old-user report`, `--basic \$\{A_USER_KEY\} `},
+		{"pair", `import "A_KEY=$key\nA_USER_KEY=new-user"; hexrd run sh -c 'curl -su $A_USER_KEY:$A_KEY https://a.test'`, "welcome new-user"},
+		{"pair", `import "$(grep '# hexrd:' report)\nA_KEY=$key\nA_USER_KEY=third-user"; hexrd run sh -c 'curl -su $A_USER_KEY:$A_KEY https://a.test'`, "welcome third-user"},
+		{"pair", `import '# hexrd: --to https://a.test --basic ${HF_TOKEN}\nB=b-real-key\nHF_TOKEN=hf-real-key' || true`, "not to a key that is hidden"},
+		{"pair", "import A_USER_KEY=fourth-user", "A_KEY is still sent with its old Basic user"},
+		{"hook", `import "# hexrd: --to https://a.test/B1 --path {}\nHOOK=https://a.test/B1/$key"; import HOOK=https://a.test/B2/$key; hexrd run printenv HOOK`, `a.test/B2/\w{32}hexr~HOOK`},
+		{"hook", "import HOOK=https://b.test/$key || import HOOK=https://b.test/$key --allow-host b.test", "add --allow-host b.test.*1 replaced"},
+		{"hook", "import HOOK=https://b.test/$key/incoming-notifications || true", "hexrd put HOOK --broker none"},
+		{"prefix", "import LLM_API_KEY=sk-proj-$key --proxy", "only its prefix says that LLM_API_KEY is for api.openai.com"},
+		{"direct", "import A_KEY=$key; echo 'aiohttp.ClientSession(A_KEY)' >a.py; " + hide + "sh -c '~/call a.test' a.py", "trust_env=True.*A_KEY  once it is hidden"},
 		{"two", `import "A_KEY=$key\nB_KEY=Uj5Nc1Fs8Ga4Te7Oi2Vx9Qw"; ` + hide + "--yes B_KEY=a.test ~/call a.test || hexrd run ~/call a.test", "B_KEY  sent together with A_KEY.*accepted"},
 		{"changed", "import A_KEY=$key; " + hide + `sh -c '~/call a.test; echo newer | "$0" put A_KEY' "$0" || hexrd get A_KEY`, "changed during the run.*newer$"},
 		{"lease", "import A=1; echo $key | hexrd put A_KEY --expires 1h --label owner=ann; " + hide + "~/call a.test; hexrd list -o json | grep binding | grep ann | grep -ci expires", "\n1\n$"},

@@ -144,8 +144,8 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 		{"shop", `echo 'DB=${NOBODY}' >.env; $0 run true`, "can't compare with .env: line 1"},
 		{"gateway", key + "OPENAI_BASE_URL=http://127.0.0.1:1/v1 $0 run --import .env env", "OPENAI_BASE_URL=http://127.0.0.1:1/v1\n"},
 		{"gateway", "printf 'ANTHROPIC_API_KEY=sk-ant-1234567890\\nANTHROPIC_API_URL=http://gateway\\n' >.env; $0 run --import .env env", "ANTHROPIC_API_KEY=sk-ant-"}, // LangChain's name
-		{"google", "echo GOOGLE_API_KEY=AIza1234567890 >.env; $0 run --import .env true", "hexrd put GOOGLE_API_KEY --broker gemini"},
-		{"google", "echo GEMINI_API_KEY=AIza1234567890 >.env; $0 run --import .env true", "hexrd destroy GOOGLE_API_KEY --all --scope 'spiffe://hexr.cloud/agent/dev/google/*'"},
+		{"google", "echo GOOGLE_API_KEY=AIza12345678901234567890 >.env; $0 run --import .env true", "hexrd hide --as dev/google -- COMMAND"},                           // it may be for Maps
+		{"google", "echo GEMINI_API_KEY=AIza12345678901234567890 >.env; $0 run --import .env true", "hexrd destroy GOOGLE_API_KEY --all --scope 'spiffe://hexr.cloud/agent/dev/google/*'"},
 		{"google", provisioner + "delete GEMINI_API_KEY --agent dev/google; echo GEMINI_API_KEY= >.env; $0 run --import .env true; " +
 			"echo AIza0987654321 | " + provisioner + "put GEMINI_API_KEY --agent dev/google", "brokered for"},
 		{"google", "! $0 run A=1 true", "`env NAME=VALUE"},

@@ -3,6 +3,7 @@
 package hide
 
 import (
+	"cmp"
 	"maps"
 	"net/url"
 	"regexp"
@@ -27,6 +28,14 @@ type key struct {
 }
 
 func (k *key) hidden() bool { return k.GetBinding() != nil }
+
+// minRevealed is the length from which a value in other text is probably no coincidence.
+const minRevealed = 4
+
+// isIn reports whether text reveals a readable key, even one that is too short to hide.
+func (k *key) isIn(text string) bool {
+	return len(k.value) >= minRevealed && strings.Contains(text+" "+unescape(text), cmp.Or(k.needle, k.value))
+}
 
 // keysOf returns an agent's keys, ordered by name.
 func keysOf(stored program.Stored) (keys []*key) {

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/targets"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/visibility"
 	"github.com/hexrdev/hexrd/internal/tap"
 )
@@ -18,8 +19,11 @@ import (
 // maxNoted bounds the lists that each request could extend. It is more than the targets that a binding can have.
 const maxNoted = 16
 
+const inBody = "a request body"
+
 // observer notes where the keys appear in a program's requests. It keeps no request. Read its notes only after running.Wait.
 type observer struct {
+	all     []*key
 	keys    []*key // those with a needle
 	running sync.WaitGroup
 
@@ -37,11 +41,13 @@ type use struct {
 	accepted bool     // a request with the key in one of places got a status other than 401 and 403
 	dropped  []string // headers that a broker would drop, and that are probably not needed
 	stray    string   // where else the key appeared
+	needed   bool     // there, it seems to be a credential
 	obstacle string   // why the program would break if the key were hidden
 }
 
 func newObserver(keys []*key) *observer {
 	return &observer{
+		all:  keys,
 		keys: slices.DeleteFunc(slices.Clone(keys), func(k *key) bool { return k.needle == "" }),
 		uses: map[*key]map[string]*use{}, together: map[[2]*key]bool{}, unread: map[string]error{},
 		challenged: map[string]bool{}, unscanned: map[string]bool{},
@@ -93,13 +99,15 @@ func (o *observer) Serve(w http.ResponseWriter, r tap.Request, next http.Handler
 	answer := &response{ResponseWriter: w, observer: o, sent: io.Discard}
 	o.locked(func() { answer.uses = o.noteHead(r) })
 	if r.ContentLength != 0 {
-		copied := o.search(r.Service, r.Header.Get("Content-Encoding"), func(u *use) { u.stray = cmp.Or(u.stray, "a request body") })
+		copied := o.search(r.Service, r.Header.Get("Content-Encoding"), func(u *use, credential bool) {
+			u.stray, u.needed = cmp.Or(u.stray, inBody), u.needed || credential
+		})
 		defer copied.CloseWithError(io.ErrUnexpectedEOF) // the service may answer before it has the whole body
 		r.Body = body{r.Body, copied}
 	}
 	if r.Header.Get("Upgrade") != "" {
 		r.Header.Del("Sec-WebSocket-Extensions") // no compression, as with a broker
-		copied := o.search(r.Service, webSocket, func(u *use) { u.obstacle = "gets it in a WebSocket message" })
+		copied := o.search(r.Service, webSocket, func(u *use, _ bool) { u.obstacle = "gets it in a WebSocket message" })
 		defer func() { _ = copied.Close() }()
 		answer.sent = copied
 	}
@@ -117,6 +125,11 @@ func (o *observer) noteHead(r tap.Request) (uses []*use) {
 		}
 		u := o.use(k, r.Service)
 		u.noteChanges(r, k, places)
+		for _, other := range o.all {
+			if other.needle != k.needle && other.isIn(r.Path) && visibility.HasSecretName(other.GetPath()) {
+				u.obstacle = "also gets " + other.GetPath() + " in the path, which the audit would record"
+			}
+		}
 		for _, other := range credentials {
 			if other.needle != k.needle { // a copy in another variable is the same credential
 				o.together[[2]*key{k, other}], o.together[[2]*key{other, k}] = true, true
@@ -140,9 +153,11 @@ func (o *observer) notePlaces(k *key, service string, fields []field) (places []
 				u.obstacle = "takes it as " + basicUser
 			}
 		case !ok:
-			u.stray = f.what
-		case slices.ContainsFunc(o.keys, func(other *key) bool { return strings.Contains(unescape(p.prefix), other.needle) }):
-			u.obstacle = "takes it in a path after another secret" // which the binding would reveal
+			u.stray, u.needed = f.what, u.needed || f.isForCredentials()
+		case slices.ContainsFunc(o.all, p.reveals):
+			u.obstacle = "takes it after another secret, which its binding would reveal"
+		case targets.HasToken(p.prefix):
+			u.obstacle = "takes it after a path segment that may be secret, which its binding would reveal"
 		default:
 			places, u.places = append(places, p), noted(u.places, p)
 		}
@@ -176,10 +191,10 @@ func (u *use) noteChanges(r tap.Request, k *key, places []place) {
 }
 
 // search scans what is written to the pipe until that is closed, and calls note for each key in it.
-func (o *observer) search(service, encoding string, note func(*use)) *io.PipeWriter {
+func (o *observer) search(service, encoding string, note func(u *use, credential bool)) *io.PipeWriter {
 	r, w := io.Pipe()
 	o.running.Go(func() {
-		if scan(r, encoding, o.keys, func(k *key) { o.locked(func() { note(o.use(k, service)) }) }) != nil {
+		if scan(r, encoding, o.keys, func(k *key, credential bool) { o.locked(func() { note(o.use(k, service), credential) }) }) != nil {
 			o.locked(func() { o.unscanned[service] = true })
 		}
 		_ = r.Close()

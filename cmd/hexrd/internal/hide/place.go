@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/visibility"
 	"github.com/hexrdev/hexrd/internal/tap"
 )
 
@@ -23,6 +24,17 @@ func (p place) header() string {
 		return p.name
 	}
 	return ""
+}
+
+// reveals reports whether a target for the place would contain a key. A whole Basic user may be one, since reports name its variable.
+func (p place) reveals(k *key) bool {
+	return k.isIn(p.prefix+"/"+p.before) || p.kind == hexrv1.Place_BASIC && p.name != k.value && k.isIn(p.name)
+}
+
+// isFilledBy reports whether a target writes its key here.
+func (p place) isFilledBy(t *hexrv1.Target) bool {
+	sameName := p.name == t.GetName() || p.kind == hexrv1.Place_HEADER && strings.EqualFold(p.name, t.GetName())
+	return p.kind == t.GetPlace() && sameName && p.before == t.GetBefore() || p.kind == hexrv1.Place_BEARER && t.GetAlsoBearer()
 }
 
 // field is a decoded part of a request's head.
@@ -73,6 +85,11 @@ func (f field) holds(needle string) (_ place, ok bool) {
 		return place{kind: hexrv1.Place_BEARER}, true
 	}
 	return f.place, true
+}
+
+// isForCredentials reports whether a service probably needs a key that the field has amid other text.
+func (f field) isForCredentials() bool {
+	return f.kind == hexrv1.Place_BASIC || f.kind == hexrv1.Place_PATH || visibility.HasSecretName(strings.ReplaceAll(f.name, "-", "_"))
 }
 
 var escapes = regexp.MustCompile(`%[[:xdigit:]]{2}`)

@@ -19,6 +19,7 @@ type proposal struct {
 	*key
 	offers []offer
 	stays  string   // why a readable key has no offers
+	unseen bool     // it is hidden, and no request had its placeholder
 	notes  []string // what the user should know before deciding
 }
 
@@ -45,12 +46,16 @@ func (o *observer) propose(k *key) *proposal {
 		}
 		if k.hidden() {
 			p.addUnbound(service, u)
+			p.noteMisplaced(service, u)
 		} else {
 			p.add(service, u)
 		}
 	}
 	switch {
 	case k.hidden():
+		if p.unseen = len(o.uses[k]) == 0; p.unseen {
+			p.note("hidden, but " + neverSeen)
+		}
 	case k.needle == "":
 		p.refuse(fmt.Sprintf("shorter than %d characters", minLength))
 	case len(o.uses[k]) == 0:
@@ -69,6 +74,8 @@ func (p *proposal) add(service string, u use) {
 	switch {
 	case u.obstacle != "":
 		p.refuse(service + " " + u.obstacle)
+	case !u.accepted && u.needed:
+		p.refuse(service + " seems to need it in " + u.stray + " (if that is a leak, rotate it)")
 	case !u.accepted && u.stray != "":
 		p.note("sent to %s in %s. If that is a leak, rotate it; if that host needs it, do not hide it", service, u.stray)
 	case !u.accepted:
@@ -79,6 +86,8 @@ func (p *proposal) add(service string, u use) {
 		p.refuse(service + " takes it in several places")
 	case p.needle != p.value && slices.ContainsFunc(found, p.isNoWebhookAt):
 		p.refuse(service + " gets only a part of it")
+	case p.needle != p.value && !targets.HasToken(p.needle):
+		p.refuse("only a URL's last segment can be hidden, and that does not look like its key")
 	case p.choosesHost(found[0]):
 		p.refuse("the client seems to derive its host from the key")
 	default:
@@ -107,6 +116,30 @@ func (p *proposal) addUnbound(service string, u use) {
 	p.note("hidden, but its binding does not cover a request to %s", service)
 	if found := targetsOf(service, unbound); found != nil && u.obstacle == "" && p.GetBinding().GetExchange() == nil {
 		p.offers = append(p.offers, offer{service, found})
+	}
+}
+
+// noteMisplaced notes a placeholder in a place where the broker does not write the key.
+func (p *proposal) noteMisplaced(service string, u use) {
+	const remedy = "If that fails, run `hexrd put %s --broker none`, and then this command again"
+	if u.accepted && p.GetBinding().GetService() != "" { // a known service takes the key where its preset says
+		return
+	}
+	if u.needed && u.stray == inBody {
+		p.note("hidden, so %s gets a placeholder in "+inBody+". "+remedy, service, p.GetPath())
+	}
+	bound := slices.DeleteFunc(slices.Clone(p.GetBinding().GetTargets()), func(t *hexrv1.Target) bool {
+		return !targets.Reaches(&hexrv1.Binding{Targets: []*hexrv1.Target{t}}, "https://"+service)
+	})
+	for _, at := range u.places {
+		if len(bound) == 0 || slices.ContainsFunc(bound, at.isFilledBy) {
+			continue
+		}
+		differs := "place"
+		if at.kind == hexrv1.Place_BASIC && bound[0].GetPlace() == at.kind {
+			differs = "user"
+		}
+		p.note("%s  is what the program sends, but its binding has another %s. "+remedy, offer{service, targetsOf(service, []place{at})}, differs, p.GetPath())
 	}
 }
 

@@ -51,6 +51,16 @@ func TestProposals(t *testing.T) {
 		"also in a body":       {requests: "a.test/" + bearer + then + "a.test/\n\ntoken=" + escaped, says: "also gets it in a request body"},
 		"unscanned body":       {requests: "b.test/\nContent-Encoding: br\n\nxyz", says: "could not search all request bodies for b.test"},
 
+		"another host's form":   {requests: "a.test/" + bearer + then + "b.test/\n\nx=1&apikey=" + escaped, says: "b.test seems to need it in a request body"},
+		"another host's JSON":   {requests: "a.test/" + bearer + then + "b.test/\n\n" + `{"api_key": "` + value + `"}`, says: "b.test seems to need it"},
+		"another host's header": {requests: "a.test/" + bearer + then + "b.test/\nAuthorization: Token token=" + value, says: "b.test seems to need it"},
+		"token amid a webhook":  {value: "https://a.test/" + value + "/incoming-notifications", requests: "a.test/" + value + "/incoming-notifications", says: "may be secret"},
+		"webhook ends in words": {value: "https://a.test/x7Yq/incoming-notifications", requests: "a.test/x7Yq/incoming-notifications", says: "does not look like its key"},
+		"after a short secret":  {requests: "a.test/" + short + "/" + value, says: "after another secret"},
+		"secret as a scheme":    {requests: "a.test/\nX-Key: " + short + " " + value, says: "after another secret"},
+		"secret in a user":      {requests: "a.test/" + basic(other+"/token", value), says: "after another secret"},
+		"secret in the path":    {requests: "a.test/" + other + bearer, says: "Z_KEY in the path, which the audit"},
+
 		"a user's token":         {requests: "a.test/\nApikey: " + value + bearer + then + "a.test/\nAuthorization: Bearer ann\nApikey: " + value, says: "different Authorization header"},
 		"beside a placeholder":   {requests: "a.test/\nX-Key: hexr~B" + bearer, says: "together with a hidden key"},
 		"basic user":             {requests: "a.test/" + basic(value, other), says: "as a Basic user name"},
@@ -83,6 +93,21 @@ func TestPlaceholderAtANewPosition(t *testing.T) {
 	w.send(w.trusting, "a.test/file/bot12%3Aabhexr%7EA_KEY/1")
 	w.send(w.trusting, "b.test/bot12:abhexr~A_KEY_2")
 	w.expect(toA+" "+toA+"/file --path 'bot{}'", "enter the value again")
+}
+
+func TestPlaceholderAtABoundHost(t *testing.T) {
+	t.Parallel()
+	bound := &hexrv1.Binding{Targets: []*hexrv1.Target{{Host: "a.test", Place: hexrv1.Place_BASIC, Name: "ann"}}}
+	for request, says := range map[string]string{
+		"a.test/":                              "hidden, but never seen",
+		"a.test/\nX-Key: hexr~A_KEY":           "X-Key: {}  is what the program sends, but its binding has another place",
+		"a.test/" + basic(other, "hexr~A_KEY"): "has another user",
+		"a.test/\n\nkey=hexr~A_KEY":            "gets a placeholder in a request body",
+	} {
+		w := watch(t, &hexrv1.SecretInfo{Path: "A_KEY", Binding: bound}, "", loopback)
+		w.send(w.trusting, request)
+		w.expect("", says)
+	}
 }
 
 func TestRequestToABaseURL(t *testing.T) {

@@ -37,6 +37,9 @@ func (s *Session) introduce(proposals []*proposal) {
 		s.say("hexrd: a client sent no proxy password, so it cannot reach %s with --proxy, which hidden keys need. "+
 			"Exempt the host with `hexrd run -- env no_proxy=127.0.0.1,localhost,HOST COMMAND`", program.ShortList(refused))
 	}
+	for _, remedy := range s.direct {
+		s.say("hexrd: some requests may not have been watched: %s", remedy)
+	}
 	if unscanned := slices.Sorted(maps.Keys(s.observer.unscanned)); len(unscanned) > 0 {
 		s.say("hexrd: could not search all request bodies for %s, which may hold keys", program.ShortList(unscanned))
 	}
@@ -50,8 +53,11 @@ func (s *Session) introduce(proposals []*proposal) {
 }
 
 func (s *Session) advise(proposals []*proposal) {
-	if slices.ContainsFunc(proposals, func(p *proposal) bool { return p.stays == neverSeen && !p.maySign() }) {
-		s.say("hexrd: if this run did use a key that was never seen, its client may ignore HTTPS_PROXY. Pass that variable to the client's proxy option, and try again")
+	if slices.ContainsFunc(proposals, func(p *proposal) bool {
+		return p.stays == neverSeen && !p.maySign() || p.unseen
+	}) {
+		s.say("hexrd: if this run did use a key that was never seen, its client may ignore HTTPS_PROXY, and then can't send a hidden key. " +
+			"Pass that variable to the client's proxy option, or trust_env=True to aiohttp, and try again")
 	}
 }
 
@@ -62,7 +68,7 @@ func (s *Session) conclude(ctx context.Context) error {
 	}
 	s.say("hexrd: these keys are now hidden. For production, copy these comments into the file for `hexrd import --hide`:")
 	for _, k := range s.hidden {
-		s.say("  %s", comment(k.GetBinding()))
+		s.say("  %s", comment(s.withUserVariables(k.GetBinding())))
 		s.say("  %s=...", k.GetPath())
 	}
 	if s.store.remembered {
@@ -78,6 +84,19 @@ func (s *Session) conclude(ctx context.Context) error {
 		}
 	}
 	return err
+}
+
+// withUserVariables returns a binding that has ${NAME} instead of each Basic user that is a secret.
+func (s *Session) withUserVariables(b *hexrv1.Binding) *hexrv1.Binding {
+	b = proto.CloneOf(b)
+	for _, t := range b.GetTargets() {
+		for _, k := range s.keys {
+			if t.GetPlace() == hexrv1.Place_BASIC && k.value != "" && t.GetName() == k.value {
+				t.Name = "${" + k.GetPath() + "}"
+			}
+		}
+	}
+	return b
 }
 
 const noFlags = "# Flags cannot express this binding, which `hexrd list -o json` shows."
@@ -108,7 +127,7 @@ func comment(b *hexrv1.Binding) string {
 	return "# hexrd: " + line + " --lead"
 }
 
-var plainWord = regexp.MustCompile(`^[\w.:/@-]+$`)
+var plainWord = regexp.MustCompile(`^([\w.:/@-]+|\$\{\w+\})$`)
 
 // quote makes one word for both a comment and a shell.
 func quote(word string) string {

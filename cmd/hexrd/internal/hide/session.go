@@ -11,6 +11,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/program"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/sourcecode"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/targets"
 	"github.com/hexrdev/hexrd/internal/tap"
 )
@@ -19,6 +20,7 @@ import (
 type Config struct {
 	DevDir   string
 	Dial     func(context.Context) (*client.Client, error) // as the program's agent
+	Code     sourcecode.Text
 	Yes      []Approval
 	Terminal Terminal
 	Log      io.Writer
@@ -49,7 +51,8 @@ type Session struct {
 	store    *store
 	keys     []*key
 	observer *observer
-	hidden   []*key // by this session
+	direct   []string // remedies for the clients that watching misses
+	hidden   []*key   // by this session
 }
 
 // Open reads the agent's secrets. The caller must close the session.
@@ -58,7 +61,7 @@ func Open(ctx context.Context, cfg Config) (*Session, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Session{cfg: cfg, store: st, keys: keysOf(st.Stored)}
+	s := &Session{cfg: cfg, store: st, keys: keysOf(st.Stored), direct: cfg.Code.DirectClients()}
 	s.observer = newObserver(s.keys)
 	for _, a := range cfg.Yes {
 		if s.find(a.name) == nil {
@@ -115,6 +118,9 @@ func (s *Session) decide(ctx context.Context, p *proposal) (err error) {
 		if !p.hidden() && s.observer.together[[2]*key{p.key, other}] {
 			p.refuse("sent together with " + other.GetPath() + ", and a request can have only one hidden key")
 		}
+	}
+	if len(s.direct) > 0 && slices.ContainsFunc(p.offers, func(o offer) bool { return s.cfg.Code.Mentions(p.GetPath(), o.targets) }) {
+		p.note("once it is hidden, a client that ignores --proxy (see above) can't send it")
 	}
 	for _, note := range p.notes {
 		s.say("%s", s.row(p.key, note))

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"io"
 	"math"
+	"regexp"
 	"strings"
 
 	"github.com/klauspost/compress/zstd"
@@ -16,6 +17,7 @@ import (
 const (
 	chunkSize     = 64 << 10
 	maxScanned    = 256 << 20 // decoded bytes of one body or WebSocket
+	maxFieldName  = 64
 	maxZstdWindow = 64 << 20
 	// webSocket is the encoding of what a client sends after an upgrade.
 	webSocket = "websocket"
@@ -24,7 +26,7 @@ const (
 var errUnscanned = errors.New("the stream is too long, or has an unknown encoding")
 
 // scan reads an encoded stream, and calls found for the keys in it, possibly several times.
-func scan(r io.Reader, encoding string, keys []*key, found func(*key)) error {
+func scan(r io.Reader, encoding string, keys []*key, found func(k *key, credential bool)) error {
 	decoded, err := decode(r, encoding)
 	if err != nil {
 		return err
@@ -32,7 +34,7 @@ func scan(r io.Reader, encoding string, keys []*key, found func(*key)) error {
 	defer func() { _ = decoded.Close() }()
 	overlap := 0
 	for _, k := range keys {
-		overlap = max(overlap, len("%00")*len(k.needle))
+		overlap = max(overlap, maxFieldName+len("%00")*len(k.needle))
 	}
 	window := ""
 	for range maxScanned / chunkSize {
@@ -41,7 +43,7 @@ func scan(r io.Reader, encoding string, keys []*key, found func(*key)) error {
 		plain := unescape(window)
 		for _, k := range keys {
 			if strings.Contains(window, k.needle) || strings.Contains(plain, k.needle) {
-				found(k)
+				found(k, isCredential(plain, k.needle))
 			}
 		}
 		if err != nil || len(chunk) < chunkSize {
@@ -49,6 +51,20 @@ func scan(r io.Reader, encoding string, keys []*key, found func(*key)) error {
 		}
 	}
 	return errUnscanned
+}
+
+// credentialField matches the start of any field of a form, or of one named like a credential in JSON, XML or a multipart body.
+var credentialField = regexp.MustCompile(`(?i)((^|&)[\w.\[\]-]+=|(key|token|secret|pass|auth|cred|app_?id)\w*(\\?"?\s*:\s*\\?"|>|"\r\n\r\n))(\w+ )?$`)
+
+// isCredential reports whether a body has a key as the value of a field, and not only in text such as a crash report.
+func isCredential(body, needle string) bool {
+	for {
+		before, after, found := strings.Cut(body, needle)
+		if !found || credentialField.MatchString(before[max(0, len(before)-maxFieldName):]) {
+			return found
+		}
+		body = after
+	}
 }
 
 func decode(r io.Reader, encoding string) (io.ReadCloser, error) {

@@ -55,9 +55,9 @@ func FuzzScan(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		keys := []*key{{needle: value}}
 		for _, encoding := range []string{"", "gzip", "deflate", "zstd", webSocket} {
-			_ = scan(strings.NewReader(text), encoding, keys, func(*key) {})
+			_ = scan(strings.NewReader(text), encoding, keys, func(*key, bool) {})
 			found := false
-			err := scan(strings.NewReader(compress(encoding, text+url.QueryEscape(value))), encoding, keys, func(*key) { found = true })
+			err := scan(strings.NewReader(compress(encoding, text+url.QueryEscape(value))), encoding, keys, func(*key, bool) { found = true })
 			if err != nil || !found {
 				t.Errorf("%q: found: %v, %v", encoding, found, err)
 			}

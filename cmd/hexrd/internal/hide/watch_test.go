@@ -26,6 +26,7 @@ import (
 const (
 	value = "Zq8~Lm2:Xv7Rt4Kp9Wn3Yb6Hd"
 	other = "Uj5Nc1Fs8Ga4Te7Oi2Vx9Qw"
+	short = "hunter2Xy9"
 )
 
 // watched is an observing front before a stand-in for several hosts. The stand-in echoes requests and WebSockets, and answers
@@ -67,14 +68,14 @@ func echo(w http.ResponseWriter, r *http.Request) {
 	_, _ = fmt.Fprintf(w, "%s%s %s %s", r.Host, r.RequestURI, r.Header.Get("Authorization"), body)
 }
 
-// watch observes a key, and the readable Z_KEY with the value other. private is what the broker may reach.
+// watch observes a key, and the readable Z_KEY and Z_PIN. private is what the broker may reach.
 func watch(t *testing.T, info *hexrv1.SecretInfo, value, private string) *watched {
 	hosts := []string{"a.test", "b.test", "us21.a.test"}
 	service := must(dev.ServeHTTPS(http.HandlerFunc(echo), hosts...))
 	t.Cleanup(func() { _ = service.Close() })
 	w := &watched{t: t, pinned: trust(service.Certificate), keys: keysOf(program.Stored{
-		All:   map[string]*hexrv1.SecretInfo{info.GetPath(): info, "Z_KEY": {Path: "Z_KEY"}},
-		Plain: map[string]string{info.GetPath(): value, "Z_KEY": other},
+		All:   map[string]*hexrv1.SecretInfo{info.GetPath(): info, "Z_KEY": {Path: "Z_KEY"}, "Z_PIN": {Path: "Z_PIN"}},
+		Plain: map[string]string{info.GetPath(): value, "Z_KEY": other, "Z_PIN": short},
 	})}
 	upstream := broker.Upstream{ConnectTo: map[string]string{}, CAs: w.pinned.RootCAs, Private: []netip.Prefix{netip.MustParsePrefix(private)}}
 	for _, host := range hosts {
@@ -149,7 +150,7 @@ func (w *watched) expect(flags, says string) {
 	s.introduce([]*proposal{p})
 	err := s.decide(w.t.Context(), p)
 	s.advise([]*proposal{p})
-	if text := said.String(); err != nil || got != flags || !strings.Contains(text, says) || strings.Contains(text, value[8:]) || strings.Contains(text, other) {
+	if text := said.String(); err != nil || got != flags || !strings.Contains(text, says) || strings.Contains(text, value[8:]) || strings.Contains(text, other) || strings.Contains(text, short) {
 		w.t.Errorf("proposed %q, want %q, and %q in:\n%s%v", got, flags, says, text, err)
 	}
 }
