@@ -91,6 +91,19 @@
   targets: [{to: api.cohere.com}]
   source: PyPI cohere 7.4.0, client.py, environment.py and core/client_wrapper.py
 
+- name: dashscope
+  keys: [DASHSCOPE_API_KEY]
+  aliases: [QWEN_API_KEY]
+  servers: [DASHSCOPE_HTTP_BASE_URL, DASHSCOPE_WEBSOCKET_BASE_URL, DASHSCOPE_COMPATIBLE_BASE_URL]
+  reroutes: [DASHSCOPE_API_REGION, DASHSCOPE_WORKSPACE_ID]
+  targets: [{to: dashscope.aliyuncs.com}, {to: dashscope-intl.aliyuncs.com}, {to: cn-hongkong.dashscope.aliyuncs.com}]
+  bypasses:
+    - call: (?s)dashscope.*\bAio[A-Z]
+      unless: certifi.where =
+      even-proxy: true
+      advice: 'DashScope''s async calls need --proxy, and `import certifi; certifi.where = lambda: os.environ["SSL_CERT_FILE"]` to trust it'
+  source: PyPI dashscope 2.0.2; PyPI litellm 1.81.10, llms/dashscope
+
 - name: deepgram
   keys: [DEEPGRAM_API_KEY]
   targets:
@@ -355,6 +368,17 @@
   targets: [{to: api.perplexity.ai}]
   source: github.com/vercel/ai, packages/perplexity/src/perplexity-provider.ts
 
+- name: postmark
+  keys: [POSTMARK_SERVER_TOKEN]
+  aliases: [POSTMARK_SERVER_API_TOKEN]
+  servers: [POSTMARK_API_BASE, POSTMARK_API_URL, POSTMARK_BASE_URL]
+  targets: [{to: api.postmarkapp.com, header: X-Postmark-Server-Token}]
+  bypasses:
+    - call: smtp[\w-]*\.postmarkapp\.com
+      even-proxy: true
+      advice: Postmark's SMTP servers need the token itself. Put it with --broker none
+  source: npm postmark 5.1.0; PyPI postmarker 1.0
+
 - name: replicate
   keys: [REPLICATE_API_TOKEN]
   aliases: [REPLICATE_API_KEY]
@@ -468,6 +492,12 @@
   targets: [{to: ai-gateway.vercel.sh}]
   source: github.com/vercel/ai, packages/gateway/src/gateway-provider.ts
 
+- name: volcengine
+  keys: [ARK_API_KEY]
+  aliases: [VOLCENGINE_API_KEY]
+  targets: [{to: ark.cn-beijing.volces.com}]
+  source: PyPI litellm 1.81.10, llms/volcengine
+
 - name: voyage
   keys: [VOYAGE_API_KEY]
   aliases: [VOYAGEAI_API_KEY]
@@ -492,3 +522,13 @@
       even-proxy: true
       advice: xai_sdk uses gRPC, which the broker can't forward. Use OpenAI's client with `base_url="https://api.x.ai/v1"`, or put the key with --broker none
   source: github.com/vercel/ai, packages/xai/src/xai-provider.ts
+
+- name: zai
+  keys: [ZAI_API_KEY]
+  aliases: [ZHIPUAI_API_KEY]
+  targets: [{to: api.z.ai}, {to: open.bigmodel.cn}]
+  bypasses:
+    - call: ChatZhipuAI|disable_token_cache\s*=\s*False
+      even-proxy: true
+      advice: ChatZhipuAI, and Z.ai's clients with a token cache, sign with the key. Put it with --broker none
+  source: PyPI zai-sdk 0.2.3, _client.py

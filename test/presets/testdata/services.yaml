@@ -84,6 +84,20 @@ cohere:
     - node: cohere-ai
       call: import { CohereClientV2 } from "cohere-ai"; await new CohereClientV2({}).chat(chat)
 
+dashscope:
+  host: dashscope.aliyuncs.com
+  answer: '{"output": {"text": "hi"}}'
+  clients:
+    - python: dashscope
+      call: import dashscope; dashscope.Generation.call(**chat)
+    - python: dashscope
+      call: |
+        REMEDY
+        import asyncio, dashscope; asyncio.run(dashscope.AioGeneration.call(**chat))
+      remedy: 'import certifi; certifi.where = lambda: os.environ["SSL_CERT_FILE"]'
+    - node: openai
+      call: 'import OpenAI from "openai"; await new OpenAI({ apiKey: key, baseURL: "https://dashscope.aliyuncs.com/compatible-mode/v1" }).chat.completions.create(chat)'
+
 deepgram:
   host: api.deepgram.com
   wants: "Authorization: Token {}"
@@ -325,6 +339,20 @@ openweathermap:
   clients:
     - python: pyowm
       call: import pyowm; pyowm.OWM(key).weather_manager().weather_at_places("Oslo", "like")
+    - python: aiohttp
+      call: |
+        import asyncio, aiohttp
+        async def main():
+            async with aiohttp.ClientSession(REMEDY) as session:
+                await session.get("https://api.openweathermap.org/data/2.5/find?appid=" + key)
+        asyncio.run(main())
+      remedy: trust_env=True
+    - python: httpx
+      call: import httpx; httpx.Client(transport=httpx.HTTPTransport(REMEDY)).get("https://api.openweathermap.org/data/2.5/find?appid=" + key)
+      remedy: proxy=os.environ["HTTPS_PROXY"]
+    - node: https
+      call: 'import https from "node:https"; https.get("https://api.openweathermap.org/data/2.5/find?appid=" + key, { agent: new https.Agent({ REMEDY }) }, (r) => r.resume())'
+      remedy: "proxyEnv: process.env"
 
 perplexity:
   host: api.perplexity.ai
@@ -333,6 +361,15 @@ perplexity:
       call: from perplexity import Perplexity; Perplexity().chat.completions.create(**chat)
     - node: "@perplexity-ai/perplexity_ai"
       call: import Perplexity from "@perplexity-ai/perplexity_ai"; await new Perplexity().chat.completions.create(chat)
+
+postmark:
+  host: api.postmarkapp.com
+  wants: "X-Postmark-Server-Token: {}"
+  clients:
+    - python: postmarker
+      call: from postmarker.core import PostmarkClient; PostmarkClient(server_token=key).emails.send(From="a@a.test", To="b@a.test", TextBody="hi")
+    - node: postmark
+      call: 'import postmark from "postmark"; await new postmark.ServerClient(key).sendEmail({ From: "a@a.test", To: "b@a.test", TextBody: "hi" })'
 
 replicate:
   host: api.replicate.com
@@ -457,6 +494,14 @@ vercel-ai-gateway:
     - node: "@ai-sdk/gateway"
       call: 'import { gateway } from "@ai-sdk/gateway"; await gateway("acme/m").doGenerate({ prompt: [] })'
 
+volcengine:
+  host: ark.cn-beijing.volces.com
+  clients:
+    - python: volcengine-python-sdk
+      call: from volcenginesdkarkruntime import Ark; Ark().chat.completions.create(**chat)
+    - node: openai
+      call: 'import OpenAI from "openai"; await new OpenAI({ apiKey: key, baseURL: "https://ark.cn-beijing.volces.com/api/v3" }).chat.completions.create(chat)'
+
 voyage:
   host: api.voyageai.com
   prefix: al-
@@ -483,3 +528,14 @@ xai:
       call: import xai_sdk; xai_sdk.Client(timeout=5).chat.create("m", messages=[xai_sdk.chat.user("hi")]).sample()
     - python: openai
       call: import openai; openai.OpenAI(api_key=key, base_url="https://api.x.ai/v1").chat.completions.create(**chat)
+
+zai:
+  host: api.z.ai
+  clients:
+    - python: zai-sdk
+      call: import zai; client = zai.ZaiClient(); client.chat.completions.create(**chat)
+    - python: zai-sdk
+      host: open.bigmodel.cn
+      call: import zai; client = zai.ZhipuAiClient(); client.chat.completions.create(**chat)
+    - node: openai
+      call: 'import OpenAI from "openai"; await new OpenAI({ apiKey: key, baseURL: "https://api.z.ai/api/paas/v4" }).chat.completions.create(chat)'
