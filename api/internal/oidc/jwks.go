@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"slices"
+	"strings"
 
 	"github.com/go-jose/go-jose/v4"
 
@@ -37,10 +38,29 @@ func ParseKeys(jwks []byte) ([]*fsmpb.OIDCKey, error) {
 	return keys, nil
 }
 
+// bareKey removes what makes go-jose refuse a good key: base64 padding, and the certificate fields, which hexrd doesn't use.
+// Some issuers' certificates have a negative serial number, for example.
+func bareKey(raw []byte) []byte {
+	var fields map[string]any
+	if json.Unmarshal(raw, &fields) != nil {
+		return nil
+	}
+	for _, name := range []string{"x5c", "x5t", "x5t#S256", "x5u"} {
+		delete(fields, name)
+	}
+	for _, name := range []string{"n", "e", "x", "y"} {
+		if number, ok := fields[name].(string); ok {
+			fields[name] = strings.TrimRight(number, "=")
+		}
+	}
+	bare, _ := json.Marshal(fields) // they were just unmarshalled
+	return bare
+}
+
 func parseKey(raw []byte) *fsmpb.OIDCKey {
 	var k jose.JSONWebKey
 	switch {
-	case k.UnmarshalJSON(raw) != nil, !loginkey.Acceptable(k.Key), k.Use != "" && k.Use != "sig",
+	case k.UnmarshalJSON(bareKey(raw)) != nil, !loginkey.Acceptable(k.Key), k.Use != "" && k.Use != "sig",
 		k.Algorithm != "" && !slices.Contains(algorithms, jose.SignatureAlgorithm(k.Algorithm)):
 		return nil
 	}
