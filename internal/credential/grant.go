@@ -25,6 +25,9 @@ type Grant struct {
 	RetryAt    time.Time `json:"retry_at,omitzero"`
 }
 
+// NoRefreshToken is the RefreshToken of a grant that expires with its access token. Nodes and brokers of 0.2.0 refuse an empty one.
+const NoRefreshToken = "hexrd:none"
+
 var errNoGrant = errors.New("the value is not an OAuth grant")
 
 // Encode returns the secret to store.

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/credential"
 )
 
 var errUnsupported = unavailable("this broker does not support the secret's kind of token exchange: upgrade hexrd on the broker")
@@ -28,9 +29,12 @@ func reconnect(path, cause string) error {
 		Message: fmt.Sprintf("%s, a provisioner must run `hexrd connect %s` again, with the flags used the first time", cause, path)}
 }
 
-// outage returns an error if a status says nothing about the credential.
-func outage(status int) error {
-	if status >= http.StatusInternalServerError || status == http.StatusTooManyRequests || status == http.StatusRequestTimeout {
+// outage returns an error if a response says nothing about the credential. It quotes only a known code.
+func outage(status int, code string) error {
+	switch {
+	case credential.IsOutage(http.StatusOK, code):
+		return unavailable("the token endpoint is unavailable (%s): retry later", code)
+	case credential.IsOutage(status, ""):
 		return unavailable("the token endpoint is unavailable (HTTP %d): retry later", status)
 	}
 	return nil

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net/url"
-	"slices"
 	"time"
 
 	"golang.org/x/oauth2"
@@ -47,6 +46,7 @@ var remedies = map[string]string{
 	"invalid_client":               checkClient,
 	"incorrect_client_credentials": checkClient, // GitHub
 	"bad_client_secret":            checkClient, // Slack
+	"invalid_client_id":            checkClient, // Slack
 	"invalid_grant":                checkClient,
 	"unauthorized_client":          "check that the provider lets this client use the grant",
 	"unsupported_grant_type":       "check that the provider lets this client use the grant",
@@ -65,18 +65,11 @@ func (s Source) explainOAuth(ctx context.Context, err error, store string) error
 	if !ok {
 		return errNoToken
 	}
-	if err := outage(answer.Response.StatusCode); err != nil {
+	if err := outage(answer.Response.StatusCode, answer.ErrorCode); err != nil {
 		return err
 	}
 	if remedy, known := remedies[answer.ErrorCode]; known {
 		return refused("the provider refused to issue a token (%s): %s, then %s", answer.ErrorCode, remedy, store)
 	}
 	return refused("the provider refused to issue a token (HTTP %d): check --token-url and the credential, then %s", answer.Response.StatusCode, store)
-}
-
-// revoked recognizes a rejected refresh token by the code of RFC 6749, GitHub or Slack. The last two come with status 200.
-func revoked(err error) bool {
-	answer, ok := errors.AsType[*oauth2.RetrieveError](err)
-	return ok && outage(answer.Response.StatusCode) == nil &&
-		slices.Contains([]string{"invalid_grant", "bad_refresh_token", "invalid_refresh_token"}, answer.ErrorCode)
 }

@@ -52,6 +52,12 @@ func (s Source) sharedToken(ctx context.Context, req *hexrv1.UseRequest, used cl
 	if err != nil {
 		return nil, reconnect(req.GetPath(), err.Error()+". To fix that")
 	}
+	if grant.RefreshToken == credential.NoRefreshToken { // not cached, so that a provoked 401 cannot retire the only token
+		if token := tokenOf(grant); token.valid() {
+			return token, nil
+		}
+		return nil, reconnect(req.GetPath(), "the access token has expired, and the provider issued no refresh token. To get a new one")
+	}
 	return s.Cache.get(ctx, keyOf("", req.GetPath(), used), tokenOf(grant), func(ctx context.Context) outcome { return s.renew(ctx, req, used, grant) })
 }
 
@@ -115,7 +121,7 @@ func (s Source) begin(ctx context.Context, req *hexrv1.UseRequest, used client.U
 // refresh sends the refresh token once, and returns the grant to store.
 func (s Source) refresh(ctx context.Context, e *hexrv1.Exchange, g credential.Grant) (credential.Grant, error) {
 	got, err := s.post(ctx, e, g.ClientSecret, url.Values{"grant_type": {"refresh_token"}, "refresh_token": {g.RefreshToken}})
-	if revoked(err) {
+	if credential.IsDeadGrant(err) {
 		g.Revoked, g.RetryAt = true, time.Now().Add(lease<<min(g.Rejections, maxDoublings))
 		g.Rejections++
 		return g, nil

@@ -1,6 +1,7 @@
 package tokens
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"maps"
@@ -72,7 +73,7 @@ func (s Source) exchangeRole(ctx context.Context, how exchange, used client.Used
 	}
 	asked := time.Now()
 	status, _, err := s.postJSON(ctx, how.url, header, body, &answer)
-	if err != nil {
+	if err := cmp.Or(err, outage(status, errorCode(answer.Error))); err != nil {
 		return nil, err
 	}
 	if status != http.StatusOK || answer.AccessToken == "" {

@@ -108,5 +108,5 @@ func (s Source) postJSON(ctx context.Context, url string, header http.Header, bo
 	}
 	defer func() { _ = resp.Body.Close() }()
 	_ = json.NewDecoder(io.LimitReader(resp.Body, maxResponse)).Decode(answer)
-	return resp.StatusCode, resp.Header, outage(resp.StatusCode)
+	return resp.StatusCode, resp.Header, outage(resp.StatusCode, "")
 }
