@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -160,9 +161,14 @@ func (c *connection) store(ctx context.Context, cluster *client.Client, grant cr
 		return err
 	}
 	c.put.Binding.Exchange = c.oauth.Exchange()
-	if grant.RefreshToken == "" {
+	switch {
+	case grant.RefreshToken != credential.NoRefreshToken:
+	case grant.ExpiresAt.IsZero():
 		c.cmd.PrintErrln("hexrd: the provider gave no refresh token and no expiry, so brokers will keep using this access token")
 		value, c.put.Binding.Exchange = []byte(grant.AccessToken), nil
+	default:
+		c.cmd.PrintErrf("hexrd: the provider gave no refresh token, so agents get RECONNECT from %s, until you run this command again. "+
+			"If it has refresh tokens, allow them for the client, or add offline_access to --oauth-scopes\n", grant.ExpiresAt.UTC().Format(time.RFC3339))
 	}
 	resp, err := program.Patiently(ctx, func() (*hexrv1.PutResponse, error) { return cluster.Put(ctx, c.path, value, c.put) })
 	if err != nil {

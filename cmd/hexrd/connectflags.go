@@ -32,6 +32,7 @@ func (c *connectFlags) add(cmd *cobra.Command) {
 	f.StringVar(&c.provider, "broker", "", "the provider: "+providerNames())
 	f.StringVar(&c.mcp, "mcp", "", "URL of a remote MCP server, which names its provider")
 	f.StringVar(&c.oauth.Issuer, "issuer", "", "the provider's issuer URL, from which missing endpoints are discovered")
+	f.StringVar(&c.oauth.ExpectIssuer, "expect-issuer", "", "the issuer URL that the provider's metadata names, if it differs from where the metadata is")
 	f.StringVar(&c.oauth.AuthURL, "auth-url", "", "the provider's authorization endpoint; it may have a query")
 	f.StringVar(&c.oauth.TokenURL, "token-url", "", "the provider's token endpoint")
 	f.StringVar(&c.oauth.ClientID, "client-id", "", "ID of your OAuth client (default: register one at a discovered provider)")
@@ -63,6 +64,8 @@ func (c *connectFlags) complete() error {
 		return errors.New("--client-auth: use basic or post")
 	case c.secretFile != "" && c.oauth.ClientID == "":
 		return errors.New("--client-secret-file requires --client-id")
+	case c.oauth.ExpectIssuer != "" && !strings.HasPrefix(c.oauth.ExpectIssuer, "https://"):
+		return errors.New("--expect-issuer: use an https URL")
 	case known:
 		preset.Apply(&c.oauth)
 		if preset.NeedsSecret {

@@ -167,6 +167,37 @@ func TestConnect(t *testing.T) {
 		d.expect("no refresh token.*exit 0")
 		w.shell(t, `agent api/preset 'curl -sS --oauth2-bearer $GITHUB_TOKEN https://api.github.com/user'`, `"known":true`)
 	})
+	t.Run("another issuer", func(t *testing.T) {
+		w.routes.HandleFunc("mcp.acme.test/.well-known/oauth-authorization-server", func(w http.ResponseWriter, r *http.Request) {
+			http.Redirect(w, r, issuer+"/.well-known/openid-configuration", http.StatusFound)
+		})
+		const connect = "provisioner connect mcp/alias --yes --no-browser --agent acme/bot --issuer https://mcp.acme.test --mcp " + mcpURL + " "
+		d := w.dialogue(t, connect+w.dialogue(t, connect).expect(`--expect-issuer '\S+'`))
+		d.consent(w.chromium(t), "button")
+		d.expect("exit 0")
+		useAcrossRefresh(t, "agent mcp/alias "+callMCP)
+	})
+	t.Run("no refresh token", func(t *testing.T) {
+		only := w.secret("the-only-access-token")
+		w.routes.HandleFunc("POST id.acme.test/once", func(w http.ResponseWriter, r *http.Request) {
+			if r.FormValue("grant_type") == "refresh_token" {
+				respond(w, http.StatusBadRequest, object{"error": "invalid_grant"})
+				return
+			}
+			respond(w, http.StatusOK, object{"access_token": only, "expires_in": r.FormValue("life")})
+		})
+		w.routes.HandleFunc("api.acme.test/once", func(w http.ResponseWriter, r *http.Request) {
+			respond(w, http.StatusOK, object{"known": bearer(r) == only})
+		})
+		for _, c := range []struct{ life, want string }{{"1", "RECONNECT"}, {"3600", `"known":true`}} {
+			d := w.dialogue(t, custom+"--client-id ID --redirect-url https://api.acme.test/ --auth-url "+issuer+"/auth --token-url "+issuer+"/once --token-param life="+c.life)
+			_, _ = fmt.Fprintln(d.in, "https://api.acme.test/?code=c&"+d.expect(`state=\w+\n`))
+			d.expect("no refresh token, so agents get RECONNECT from .*exit 0")
+			testcluster.Until(t, c.want, func() bool {
+				return strings.Contains(w.shell(t, `agent api/crm 'curl -isS --oauth2-bearer $T https://api.acme.test/once'`), c.want)
+			})
+		}
+	})
 	t.Run("refusals", func(t *testing.T) {
 		d := w.dialogue(t, custom+"--yes --issuer "+issuer+" --client-id post --client-secret-file secret")
 		d.consent(w.chromium(t), "[href$=abort]")

@@ -25,6 +25,7 @@ import (
 // that order of precedence.
 type Config struct {
 	Issuer, AuthURL, TokenURL string
+	ExpectIssuer              string // what the server calls itself, if not Issuer
 	ClientID, ClientSecret    string
 	ClientAuth                string // basic (the default) or post
 	Scopes                    []string
@@ -64,16 +65,16 @@ func (c *Config) authStyle() oauth2.AuthStyle {
 	return oauth2.AuthStyleInParams
 }
 
-// Authorize passes the consent page's URL to show, waits for the redirect, and redeems its code. The grant has no refresh token if
-// its access token doesn't expire. Authorize may change what Exchange returns.
+// Authorize passes the consent page's URL to show, waits for the redirect, and redeems its code. The grant's refresh token may be
+// credential.NoRefreshToken. Authorize may change what Exchange returns.
 func (c *Config) Authorize(ctx context.Context, redirect *Redirect, show func(url string)) (credential.Grant, error) {
 	ctx = credential.WithTokenClient(ctx, c.client())
 	token, err := c.codeFlow(ctx, redirect, show, "check the client's ID, --client-secret-file and --client-auth")
 	switch {
 	case err != nil:
-	case token.RefreshToken == "" && !token.Expiry.IsZero():
-		err = errors.New("the access token expires, and the provider issued no refresh token: allow refresh tokens for the client, or add offline_access to --oauth-scopes")
-	case token.RefreshToken != "" && c.Params["resource"] != "":
+	case token.RefreshToken == "":
+		token.RefreshToken = credential.NoRefreshToken
+	case c.Params["resource"] != "":
 		token, err = c.probeResource(ctx, token.RefreshToken)
 	}
 	if err != nil {
@@ -115,8 +116,10 @@ func (c *Config) pageOptions(verifier string) []oauth2.AuthCodeOption {
 	if resource := c.Params["resource"]; resource != "" {
 		options = append(options, oauth2.SetAuthURLParam("resource", resource))
 	}
-	if c.server.hasOfflineAccess() { // OpenID Connect ignores that scope without prompt=consent
-		options = append(options, oauth2.ApprovalForce)
+	for name, value := range c.offlineParams() {
+		if page, err := url.Parse(c.AuthURL); err == nil && !page.Query().Has(name) { // providers refuse a repeated parameter
+			options = append(options, oauth2.SetAuthURLParam(name, value))
+		}
 	}
 	return options
 }
@@ -124,13 +127,11 @@ func (c *Config) pageOptions(verifier string) []oauth2.AuthCodeOption {
 // checkAnswer verifies iss (RFC 9207) first, so that one server's code never goes to another's token endpoint.
 func (c *Config) checkAnswer(answer url.Values) error {
 	iss := answer.Get("iss")
-	expected := iss == c.Issuer
-	if c.Issuer == "" {
-		expected = origin(iss) == origin(c.AuthURL)
-	}
 	switch {
-	case !expected && (answer.Has("iss") || c.server.SendsIssuer):
+	case !c.isIssuer(iss) && (answer.Has("iss") || c.server.SendsIssuer):
 		return fmt.Errorf("the redirect names the unexpected issuer %.200q, so its code was not used: check the endpoints and --issuer", iss)
+	case answer.Get("error") == "invalid_target" && c.Params["resource"] != "":
+		return fmt.Errorf("the provider refused the resource with %.400q: omit it with --token-param resource=", answer.Get("error_description"))
 	case answer.Has("error"):
 		return fmt.Errorf("the provider refused the authorization with %.64q: %.400q", answer.Get("error"), answer.Get("error_description"))
 	case answer.Get("code") == "":
@@ -142,7 +143,7 @@ func (c *Config) checkAnswer(answer url.Values) error {
 // probeResource refreshes once, because some servers require the resource in a refresh and others refuse it. Brokers never probe.
 func (c *Config) probeResource(ctx context.Context, refreshToken string) (*oauth2.Token, error) {
 	token, err := c.refresh(ctx, refreshToken)
-	if refused, ok := errors.AsType[*oauth2.RetrieveError](err); ok && refused.Response.StatusCode <= http.StatusBadRequest {
+	if refused, ok := credential.Refusal(err); ok && refused.Response.StatusCode <= http.StatusBadRequest {
 		delete(c.Params, "resource")
 		token, err = c.refresh(ctx, refreshToken)
 	}
@@ -167,6 +168,9 @@ var errorCode = regexp.MustCompile(`^[a-z]+(_[a-z]+)+$`)
 // explain keeps only the status and error code of a token endpoint's response. The rest may echo credentials.
 func explain(err error, hint string) error {
 	if refused, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
+		if credential.IsOutage(refused.Response.StatusCode, refused.ErrorCode) {
+			hint = tryLater
+		}
 		return fmt.Errorf("the token endpoint answered %d %.64q: %s", refused.Response.StatusCode, errorCode.FindString(refused.ErrorCode), hint)
 	}
 	if unreachable, ok := errors.AsType[*url.Error](err); ok {

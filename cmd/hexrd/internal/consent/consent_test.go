@@ -110,7 +110,7 @@ func TestServers(t *testing.T) {
 			approval, "basic=true",
 		},
 		"resource refused": {web{"id.test/token": refuseResourceInRefresh}, approval, `map[] basic=false refresh="refresh_token"`},
-		"lasting token":    {web{"id.test/token": answer(200, `{"access_token": "a"}`)}, approval, `refresh=""`},
+		"lasting token":    {web{"id.test/token": answer(200, `{"access_token": "a"}`)}, approval, `refresh="hexrd:none"`},
 
 		"other resource":   {web{resourceAt: edited(resourceJSON, "mcp.test", "bank.test")}, approval, "another resource"},
 		"other path":       {web{resourceAt: edited(resourceJSON, "test/mcp", "test/mc")}, approval, "another resource"},
@@ -121,8 +121,9 @@ func TestServers(t *testing.T) {
 		"wrong iss":        {nil, approval + "2", "unexpected issuer"},
 		"missing iss":      {nil, "code=hunter2", "unexpected issuer"},
 		"denied":           {nil, "error=access_denied&iss=https://id.test/t", "access_denied"},
+		"unknown resource": {nil, "error=invalid_target&iss=https://id.test/t", "--token-param resource="},
 		"wrong state":      {nil, approval + "&state=other", "standard input closed"},
-		"no refresh token": {web{"id.test/token": edited(issuedJSON, "refresh_token", "x")}, approval, "issued no refresh token"},
+		"no refresh token": {web{"id.test/token": edited(issuedJSON, "refresh_token", "x")}, approval, `refresh="hexrd:none"`},
 		"error with 200":   {web{"id.test/token": answer(200, `{"error": "bad_code", "error_description": "hunter2"}`)}, approval, `200 "bad_code"`},
 		"moved":            {web{"id.test/token": answer(307, "hunter2", "Location", "/new"), "id.test/new": answer(200, issuedJSON)}, approval, "answered 307"},
 	} {
@@ -138,7 +139,7 @@ func TestServers(t *testing.T) {
 
 func TestPresets(t *testing.T) {
 	for name, want := range map[string]string{
-		"atlassian": "scope=a+b+offline_access&", "github": "scope=a+b&", "google": "?access_type=offline&prompt=consent&client_id=", "hubspot": "scope=a+b&",
+		"atlassian": "scope=a+b+offline_access&", "github": "scope=a+b&", "google": "?access_type=offline&client_id=", "hubspot": "scope=a+b&",
 		"microsoft": "scope=a+b+offline_access&", "salesforce": "scope=a+b+refresh_token&", "slack": "scope=a%2Cb&",
 	} {
 		c, page := Config{ClientID: "id", ClientSecret: "secret", Scopes: []string{"a", "b"}}, ""

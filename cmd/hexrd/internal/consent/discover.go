@@ -6,14 +6,18 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/hexrdev/hexrd/internal/credential"
 )
 
 const (
 	offlineAccess  = "offline_access"
 	openIDMetadata = "/.well-known/openid-configuration"
+	byHand         = "give --auth-url and --token-url"
 )
 
 // resourceMetadata is defined by RFC 9728.
@@ -33,6 +37,7 @@ type serverMetadata struct {
 	TakesClaims     bool     `json:"claims_parameter_supported"`
 	Scopes          []string `json:"scopes_supported"`
 	AuthMethods     []string `json:"token_endpoint_auth_methods_supported"`
+	GrantTypes      []string `json:"grant_types_supported"`
 	Challenges      []string `json:"code_challenge_methods_supported"`
 	SendsIssuer     bool     `json:"authorization_response_iss_parameter_supported"`
 }
@@ -84,15 +89,17 @@ func (c *Config) DiscoverEndpoints(ctx context.Context) error {
 	if host == "" {
 		return fmt.Errorf("the issuer %.200q is not an https URL", c.Issuer)
 	}
-	const oauth, byHand = "/.well-known/oauth-authorization-server", "give --auth-url and --token-url"
+	const oauth = "/.well-known/oauth-authorization-server"
 	switch err := c.firstDocument(ctx, m, host+oauth+path, host+openIDMetadata+path, host+path+openIDMetadata); {
 	case errors.Is(err, errNoDocument):
 		return fmt.Errorf("%w: if the server uses OAuth, %s", err, byHand)
 	case err != nil:
 		return err
-	case origin(m.Issuer) != host || pathOf(m.Issuer) != path:
-		return fmt.Errorf("the metadata of %.200q is for another issuer, %.200q", c.Issuer, m.Issuer)
-	case !slices.Contains(m.Challenges, "S256"):
+	}
+	if err := c.checkMetadataIssuer(); err != nil {
+		return err
+	}
+	if !slices.Contains(m.Challenges, "S256") && !quirks[origin(m.AuthURL)].hasPKCE {
 		return fmt.Errorf("%.200q does not advertise PKCE with S256: if you know that it supports it, %s", c.Issuer, byHand)
 	}
 	c.applyMetadata()
@@ -130,13 +137,16 @@ func (c *Config) Register(ctx context.Context, redirect *Redirect) error {
 	if len(c.Scopes) > 0 { // some servers grant a client only the scopes that it registered
 		metadata["scope"] = strings.Join(c.Scopes, " ")
 	}
-	body, err := json.Marshal(metadata)
-	if err != nil {
-		return err
+	r, err := c.postClient(ctx, metadata)
+	if r.status == http.StatusBadRequest && !slices.Contains(c.server.GrantTypes, "refresh_token") {
+		metadata["grant_types"] = []string{"authorization_code"}
+		r, err = c.postClient(ctx, metadata)
 	}
-	r, err := c.call(ctx, c.server.RegistrationURL, body)
 	if err != nil {
 		return fmt.Errorf("register a client: %w", err)
+	}
+	if credential.IsOutage(r.status, "") {
+		return fmt.Errorf("the registration endpoint answered %d: %s", r.status, tryLater)
 	}
 	var client struct {
 		ID     string `json:"client_id"`
@@ -149,4 +159,12 @@ func (c *Config) Register(ctx context.Context, redirect *Redirect) error {
 	}
 	c.ClientID, c.ClientSecret, c.ClientAuth = client.ID, client.Secret, strings.TrimPrefix(cmp.Or(client.Method, method), "client_secret_")
 	return nil
+}
+
+func (c *Config) postClient(ctx context.Context, metadata map[string]any) (response, error) {
+	body, err := json.Marshal(metadata)
+	if err != nil {
+		return response{}, err
+	}
+	return c.call(ctx, c.server.RegistrationURL, body)
 }

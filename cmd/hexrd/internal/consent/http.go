@@ -11,6 +11,8 @@ import (
 	"net/url"
 	"strings"
 	"time"
+
+	"github.com/hexrdev/hexrd/internal/credential"
 )
 
 const (
@@ -18,6 +20,8 @@ const (
 	maxDocument    = 1 << 20
 	maxRedirects   = 3
 )
+
+const tryLater = "the server is unavailable, so try again later"
 
 var errNoDocument = errors.New("no OAuth metadata")
 
@@ -90,8 +94,8 @@ func (c *Config) firstDocument(ctx context.Context, document any, urls ...string
 		switch r, err := c.call(ctx, url, nil); {
 		case err != nil:
 			return err
-		case r.status >= http.StatusInternalServerError:
-			return fmt.Errorf("%.200q answered %d", url, r.status)
+		case credential.IsOutage(r.status, ""):
+			return fmt.Errorf("%.200q answered %d: %s", url, r.status, tryLater)
 		case r.status == http.StatusOK && json.Unmarshal(r.body, document) == nil:
 			return nil
 		}

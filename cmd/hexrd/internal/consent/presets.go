@@ -35,7 +35,7 @@ var Presets = map[string]Preset{
 	},
 	"google": {
 		issuer:    "https://accounts.google.com",
-		authURL:   "https://accounts.google.com/o/oauth2/auth?access_type=offline&prompt=consent",
+		authURL:   "https://accounts.google.com/o/oauth2/auth",
 		redeemURL: "https://oauth2.googleapis.com/token",
 		hosts: []string{
 			"www.googleapis.com", "gmail.googleapis.com", "docs.googleapis.com", "sheets.googleapis.com", "slides.googleapis.com",

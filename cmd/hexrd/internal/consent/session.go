@@ -86,9 +86,8 @@ func (s *Session) Refresh(ctx context.Context) error {
 	}
 	c := s.config()
 	token, err := c.refresh(credential.WithTokenClient(ctx, c.client()), s.RefreshToken)
-	refused, ok := errors.AsType[*oauth2.RetrieveError](err)
-	switch {
-	case ok && refused.Response.StatusCode < http.StatusTooManyRequests:
+	switch _, refused := credential.Refusal(err); {
+	case refused:
 		return ErrSessionEnded
 	case err != nil:
 		return explain(err, "try again")
