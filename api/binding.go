@@ -3,6 +3,7 @@ package api
 import (
 	"bytes"
 	"cmp"
+	"crypto/x509"
 	"strconv"
 	"strings"
 
@@ -23,7 +24,7 @@ func parseBinding(b *hexrv1.Binding) (*fsmpb.Binding, error) {
 		parsed.Targets = append(parsed.Targets, &fsmpb.Target{
 			Host: t.GetHost(), Port: t.GetPort(), Prefix: t.GetPrefix(), Methods: t.GetMethods(),
 			Place: fsmpb.Target_Place(t.GetPlace()), Name: t.GetName(), Before: t.GetBefore(), AlsoBearer: t.GetAlsoBearer(),
-			Database: t.GetDatabase(), Scheme: t.GetScheme(), Parameters: t.GetParameters(),
+			Database: t.GetDatabase(), Scheme: t.GetScheme(), Parameters: t.GetParameters(), Ca: t.GetCa(), PasswordAuth: t.GetPasswordAuth(),
 		})
 	}
 	if e := b.GetExchange(); e != nil {
@@ -31,6 +32,11 @@ func parseBinding(b *hexrv1.Binding) (*fsmpb.Binding, error) {
 	}
 	if err := binding.Check(parsed); err != nil {
 		return nil, invalid("binding." + err.Error())
+	}
+	for _, t := range parsed.GetTargets() {
+		if t.GetCa() != "" && !x509.NewCertPool().AppendCertsFromPEM([]byte(t.GetCa())) {
+			return nil, invalid("binding.targets: a ca has no valid certificate")
+		}
 	}
 	return parsed, nil
 }
@@ -54,7 +60,7 @@ func targetInfo(t *fsmpb.Target) *hexrv1.Target {
 	return &hexrv1.Target{
 		Host: t.GetHost(), Port: t.GetPort(), Prefix: t.GetPrefix(), Methods: t.GetMethods(),
 		Place: hexrv1.Place(t.GetPlace()), Name: t.GetName(), Before: t.GetBefore(), AlsoBearer: t.GetAlsoBearer(),
-		Database: t.GetDatabase(), Scheme: t.GetScheme(), Parameters: t.GetParameters(),
+		Database: t.GetDatabase(), Scheme: t.GetScheme(), Parameters: t.GetParameters(), Ca: t.GetCa(), PasswordAuth: t.GetPasswordAuth(),
 	}
 }
 

@@ -151,6 +151,10 @@ func TestHTTP(t *testing.T) {
 		{"put with a lead, a path and two headers", provisioner, "PUT", "/v1/secrets/bot", `{"value":"sk-1234567890","scope":"spiffe://hexr.cloud/agent/acme/other/*",` +
 			`"binding":{"lead":"sk-","targets":[{"host":"a.example","place":"header","name":"apikey","also_bearer":true},{"host":"b.example","place":"path"}]}}`,
 			200, `"lead":"sk-","service":"","targets":[{"also_bearer":true`},
+		{"put for a pooler", provisioner, "PUT", "/v1/secrets/pool", `{"value":"pw","scope":"spiffe://hexr.cloud/agent/acme/other/*",` +
+			`"binding":{"targets":[{"host":"a.example","place":"postgres","name":"a","database":"a","password_auth":true}]}}`, 200, `"password_auth":true`},
+		{"binding with a broken CA", agent, "PUT", "/v1/secrets/raw", `{"value":"pw","binding":{"targets":[{"host":"a.example","place":"postgres","name":"a",` +
+			`"database":"a","ca":"-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n"}]}}`, 400, "no valid certificate"},
 		{"binding without a place", agent, "PUT", "/v1/secrets/raw", `{"value":"sk-1234567890","binding":{"targets":[{"host":"api.openai.com"}]}}`, 400, "BEARER, HEADER"},
 		{"binding with a field of nobody", agent, "PUT", "/v1/secrets/raw", `{"value":"sk-1234567890","binding":{"targets":[{"url":"x"}]}}`, 400, "a target has an unknown field, or a field of the wrong type"},
 		{"binding of another type", agent, "PUT", "/v1/secrets/raw", `{"value":"sk-1234567890","binding":["api.openai.com"]}`, 400, "INVALID_ARGUMENT"},

@@ -1036,6 +1036,8 @@ components:
         database: {type: string, description: Only for postgres. Needs feature level 1.}
         scheme: {type: string, description: "Only for postgres. The scheme of the URL that programs get, such as postgresql+asyncpg."}
         parameters: {type: string, description: "Only for postgres. The query of that URL."}
+        ca: {type: string, description: "Only for postgres. PEM certificates that replace the broker's CAs, up to 10 KiB in a binding. Needs feature level 2."}
+        password_auth: {type: boolean, description: "Only for postgres. The server may ask for the password or its MD5 hash instead of SCRAM. Needs feature level 2."}
     Rotation: {type: string, description: "The time between rotations, from 1s to 3650d, such as 90d, 12h or 1h30m. 0s means no schedule."}
     WatchEvent:
       type: object

@@ -190,7 +190,7 @@ var reasonRefusals = map[fsmpb.Reason]*refusal.Error{
 	fsmpb.Reason_REASON_ROLLBACK_OF_GRANT: invalid("this secret is an OAuth grant, and a provider may revoke it if it sees an earlier refresh token: replace it with `hexrd connect`"),
 
 	fsmpb.Reason_REASON_BROKER_TOO_OLD: refusal.New(codes.FailedPrecondition, "BROKER_TOO_OLD",
-		"this broker cannot put a key into a URL's path or into two headers, as the secret's binding requires: upgrade the broker to 0.3.0 or later"),
+		"this broker would ignore an option of the secret's binding (--path, --also-bearer, sslrootcert or require_auth): upgrade the broker to 0.3.0 or later"),
 
 	fsmpb.Reason_REASON_OLD_CHECKPOINT: refusal.New(codes.Aborted, "OLD_CHECKPOINT",
 		"the cluster already has a newer witnessed checkpoint: have the witnesses sign a new one"),

@@ -67,7 +67,9 @@ func (c *Client) Put(ctx context.Context, path string, value []byte, o PutOption
 
 // level returns the feature level that a put needs.
 func (o PutOptions) level() uint32 {
-	needsLevel2 := func(t *hexrv1.Target) bool { return t.GetPlace() == hexrv1.Place_PATH || t.GetAlsoBearer() }
+	needsLevel2 := func(t *hexrv1.Target) bool {
+		return t.GetPlace() == hexrv1.Place_PATH || t.GetAlsoBearer() || t.GetCa() != "" || t.GetPasswordAuth()
+	}
 	switch {
 	case o.Binding.GetLead() != "", slices.ContainsFunc(o.Binding.GetTargets(), needsLevel2):
 		return 2

@@ -161,6 +161,8 @@ var levels = map[protoreflect.FullName]uint32{
 	// Bindings
 	"hexr.fsm.v1.Binding.lead":          2,
 	"hexr.fsm.v1.Target.also_bearer":    2,
+	"hexr.fsm.v1.Target.ca":             2,
+	"hexr.fsm.v1.Target.password_auth":  2,
 	"hexr.fsm.v1.Target.PLACE_PATH":     2,
 	"hexr.fsm.v1.Use.broker_level":      2,
 	"hexr.fsm.v1.REASON_BROKER_TOO_OLD": 2,

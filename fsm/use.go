@@ -34,7 +34,7 @@ func (x *access) use(op *fsmpb.Use) *fsmpb.Result {
 	if op.GetDatabase() != "" {
 		x.detail += " " + binding.Describe(&fsmpb.Binding{Targets: []*fsmpb.Target{target}})
 	}
-	if op.GetBrokerLevel() < 2 && (target.GetPlace() == fsmpb.Target_PLACE_PATH || target.GetAlsoBearer()) {
+	if op.GetBrokerLevel() < 2 && needsLevel2(target) {
 		x.detail += ", the broker is too old"
 		return because(denied(), fsmpb.Reason_REASON_BROKER_TOO_OLD)
 	}
@@ -47,6 +47,11 @@ func (x *access) use(op *fsmpb.Use) *fsmpb.Result {
 		secret.ClientSecret = x.releaseClientSecret(r)
 	}
 	return x.withReceipt(res, r, v)
+}
+
+// needsLevel2 reports whether a target has something that earlier brokers would ignore.
+func needsLevel2(t *fsmpb.Target) bool {
+	return t.GetPlace() == fsmpb.Target_PLACE_PATH || t.GetAlsoBearer() || t.GetCa() != "" || t.GetPasswordAuth()
 }
 
 // checkBroker refuses a broker that may not act for the calling agent. It names the broker and its request in the audit row.

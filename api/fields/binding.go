@@ -25,6 +25,7 @@ func (b *Body) Binding(name string) *hexrv1.Binding {
 			Host: t.Text("host"), Port: Of[uint32](t, "port"), Prefix: t.Text("prefix"), Methods: Of[[]string](t, "methods"),
 			Place: hexrv1.Place(hexrv1.Place_value[strings.ToUpper(t.Text("place"))]), Name: t.Text("name"), Before: t.Text("before"),
 			Database: t.Text("database"), Scheme: t.Text("scheme"), Parameters: t.Text("parameters"), AlsoBearer: t.Flag("also_bearer"),
+			Ca: t.Text("ca"), PasswordAuth: t.Flag("password_auth"),
 		})
 		if t.End() != nil {
 			given.Fail("a target has an unknown field, or a field of the wrong type")

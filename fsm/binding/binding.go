@@ -16,6 +16,7 @@ import (
 
 const (
 	maxBinding   = 2 << 10
+	maxCAs       = 10 << 10 // a page of 1,000 secrets must fit into a message
 	maxService   = 63
 	maxLead      = 512
 	maxHost      = 253
@@ -38,7 +39,7 @@ func Describe(b *fsmpb.Binding) string {
 			place += "/" + t.GetBefore() + "{}"
 		}
 		if isPostgres(t) {
-			place = "postgresql://" + url.PathEscape(t.GetName()) + "@" + place + "/" + url.PathEscape(t.GetDatabase())
+			place = "postgresql://" + url.PathEscape(t.GetName()) + "@" + place + "/" + url.PathEscape(t.GetDatabase()) + describeTrust(t)
 		}
 		places = append(places, place)
 	}
@@ -63,7 +64,11 @@ func Check(b *fsmpb.Binding) error {
 	case b.GetLead() != "" && isPostgres(b.GetTargets()[0]):
 		return errors.New("lead: a PostgreSQL password takes none")
 	}
+	certificates := 0 // bytes
 	for i, t := range b.GetTargets() {
+		if certificates += len(t.GetCa()); certificates > maxCAs {
+			return fmt.Errorf("targets: their CA certificates exceed %d bytes in total; give only each server's own CA", maxCAs)
+		}
 		if err := checkTarget(t); err != nil {
 			return fmt.Errorf("targets[%d].%w", i, err)
 		}
@@ -76,7 +81,7 @@ func Check(b *fsmpb.Binding) error {
 			return fmt.Errorf("exchange.%w", err)
 		}
 	}
-	if proto.Size(b)-proto.Size(b.GetExchange()) > maxBinding || len(Describe(b)) > maxDescribed {
+	if proto.Size(b)-proto.Size(b.GetExchange())-certificates > maxBinding || len(Describe(b)) > maxDescribed {
 		return fmt.Errorf("targets: they exceed %d bytes in total, or their addresses exceed %d; use fewer", maxBinding, maxDescribed)
 	}
 	return nil
@@ -110,6 +115,9 @@ func checkPlace(t *fsmpb.Target) error {
 	}
 	if !isPostgres(t) && t.GetDatabase()+t.GetScheme()+t.GetParameters() != "" {
 		return errors.New("place: only POSTGRES takes a database, a scheme or parameters")
+	}
+	if !isPostgres(t) && (t.GetCa() != "" || t.GetPasswordAuth()) {
+		return errors.New("place: only POSTGRES takes ca or password_auth")
 	}
 	switch t.GetPlace() {
 	case fsmpb.Target_PLACE_POSTGRES:

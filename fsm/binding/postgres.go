@@ -1,7 +1,9 @@
 package binding
 
 import (
+	"crypto/sha256"
 	"errors"
+	"fmt"
 	"regexp"
 	"strings"
 	"unicode/utf8"
@@ -17,6 +19,8 @@ const (
 var (
 	postgresScheme     = regexp.MustCompile(`^postgres(ql)?(\+[a-z0-9_]{1,32})?$`)
 	postgresParameters = regexp.MustCompile(`^[!-~]{0,512}$`)
+	// Only the form is checked here, because what package x509 accepts changes between Go releases.
+	pemCertificates = regexp.MustCompile(`^(-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\r\n]+-----END CERTIFICATE-----[\r\n]*)*$`)
 )
 
 func isPostgres(t *fsmpb.Target) bool { return t.GetPlace() == fsmpb.Target_PLACE_POSTGRES }
@@ -43,8 +47,22 @@ func checkPostgres(t *fsmpb.Target) error {
 		return errors.New("parameters: use a URL's query of up to 512 bytes")
 	case strings.Contains(strings.ToLower(t.GetParameters()), "password="):
 		return errors.New("parameters: remove the password, because agents can read the parameters")
+	case !pemCertificates.MatchString(t.GetCa()):
+		return errors.New("ca: give only PEM certificates, without keys or comments")
 	}
 	return nil
+}
+
+// describeTrust returns a target's options as a URL's query, or "". It names the CA by the first half of its text's SHA-256.
+func describeTrust(t *fsmpb.Target) string {
+	var options []string
+	if t.GetCa() != "" {
+		options = append(options, fmt.Sprintf("ca=%.16x", sha256.Sum256([]byte(t.GetCa()))))
+	}
+	if t.GetPasswordAuth() {
+		options = append(options, "password_auth")
+	}
+	return strings.TrimSuffix("?"+strings.Join(options, "&"), "?")
 }
 
 func checkPostgresUse(op *fsmpb.Use) error {

@@ -1882,12 +1882,14 @@ type Target struct {
 	Prefix        string                 `protobuf:"bytes,3,opt,name=prefix,proto3" json:"prefix,omitempty"`   // of the path, by whole segments; empty: every path
 	Methods       []string               `protobuf:"bytes,4,rep,name=methods,proto3" json:"methods,omitempty"` // none: every one
 	Place         Target_Place           `protobuf:"varint,5,opt,name=place,proto3,enum=hexr.fsm.v1.Target_Place" json:"place,omitempty"`
-	Name          string                 `protobuf:"bytes,6,opt,name=name,proto3" json:"name,omitempty"`                                 // of the header or parameter; of basic authentication the user
-	Before        string                 `protobuf:"bytes,7,opt,name=before,proto3" json:"before,omitempty"`                             // text before the value in a header or a path segment
-	Database      string                 `protobuf:"bytes,8,opt,name=database,proto3" json:"database,omitempty"`                         // PostgreSQL; name is the role
-	Scheme        string                 `protobuf:"bytes,9,opt,name=scheme,proto3" json:"scheme,omitempty"`                             // of the PostgreSQL URL that programs get
-	Parameters    string                 `protobuf:"bytes,10,opt,name=parameters,proto3" json:"parameters,omitempty"`                    // its query
-	AlsoBearer    bool                   `protobuf:"varint,11,opt,name=also_bearer,json=alsoBearer,proto3" json:"also_bearer,omitempty"` // a header target also writes Authorization: Bearer
+	Name          string                 `protobuf:"bytes,6,opt,name=name,proto3" json:"name,omitempty"`                                       // of the header or parameter; of basic authentication the user
+	Before        string                 `protobuf:"bytes,7,opt,name=before,proto3" json:"before,omitempty"`                                   // text before the value in a header or a path segment
+	Database      string                 `protobuf:"bytes,8,opt,name=database,proto3" json:"database,omitempty"`                               // PostgreSQL; name is the role
+	Scheme        string                 `protobuf:"bytes,9,opt,name=scheme,proto3" json:"scheme,omitempty"`                                   // of the PostgreSQL URL that programs get
+	Parameters    string                 `protobuf:"bytes,10,opt,name=parameters,proto3" json:"parameters,omitempty"`                          // its query
+	AlsoBearer    bool                   `protobuf:"varint,11,opt,name=also_bearer,json=alsoBearer,proto3" json:"also_bearer,omitempty"`       // a header target also writes Authorization: Bearer
+	Ca            string                 `protobuf:"bytes,12,opt,name=ca,proto3" json:"ca,omitempty"`                                          // PostgreSQL: PEM certificates that replace the broker's CAs
+	PasswordAuth  bool                   `protobuf:"varint,13,opt,name=password_auth,json=passwordAuth,proto3" json:"password_auth,omitempty"` // PostgreSQL: the server need not use SCRAM
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1995,6 +1997,20 @@ func (x *Target) GetParameters() string {
 func (x *Target) GetAlsoBearer() bool {
 	if x != nil {
 		return x.AlsoBearer
+	}
+	return false
+}
+
+func (x *Target) GetCa() string {
+	if x != nil {
+		return x.Ca
+	}
+	return ""
+}
+
+func (x *Target) GetPasswordAuth() bool {
+	if x != nil {
+		return x.PasswordAuth
 	}
 	return false
 }
@@ -3556,7 +3572,7 @@ const file_fsm_fsmpb_state_proto_rawDesc = "" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x1b\n" +
 	"\x17KIND_CLIENT_CREDENTIALS\x10\x01\x12\x16\n" +
 	"\x12KIND_REFRESH_TOKEN\x10\x02\x12\x13\n" +
-	"\x0fKIND_GITHUB_APP\x10\x03\"\xbf\x03\n" +
+	"\x0fKIND_GITHUB_APP\x10\x03\"\xf4\x03\n" +
 	"\x06Target\x12\x12\n" +
 	"\x04host\x18\x01 \x01(\tR\x04host\x12\x12\n" +
 	"\x04port\x18\x02 \x01(\rR\x04port\x12\x16\n" +
@@ -3572,7 +3588,9 @@ const file_fsm_fsmpb_state_proto_rawDesc = "" +
 	" \x01(\tR\n" +
 	"parameters\x12\x1f\n" +
 	"\valso_bearer\x18\v \x01(\bR\n" +
-	"alsoBearer\"\x88\x01\n" +
+	"alsoBearer\x12\x0e\n" +
+	"\x02ca\x18\f \x01(\tR\x02ca\x12#\n" +
+	"\rpassword_auth\x18\r \x01(\bR\fpasswordAuth\"\x88\x01\n" +
 	"\x05Place\x12\x15\n" +
 	"\x11PLACE_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fPLACE_BEARER\x10\x01\x12\x10\n" +

@@ -663,7 +663,10 @@ type Target struct {
 	Parameters string `protobuf:"bytes,10,opt,name=parameters,proto3" json:"parameters,omitempty"` // a query, such as schema=shop
 	// Only for HEADER: the value also goes in Authorization: Bearer, and requests with another Authorization are refused.
 	// Needs feature level 2.
-	AlsoBearer    bool `protobuf:"varint,11,opt,name=also_bearer,json=alsoBearer,proto3" json:"also_bearer,omitempty"`
+	AlsoBearer bool `protobuf:"varint,11,opt,name=also_bearer,json=alsoBearer,proto3" json:"also_bearer,omitempty"`
+	// Only for POSTGRES. Both need feature level 2.
+	Ca            string `protobuf:"bytes,12,opt,name=ca,proto3" json:"ca,omitempty"`                                          // PEM certificates, which replace the broker's CAs for this server; up to 10 KiB in a binding
+	PasswordAuth  bool   `protobuf:"varint,13,opt,name=password_auth,json=passwordAuth,proto3" json:"password_auth,omitempty"` // the server may ask for the password or its MD5 hash instead of SCRAM
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -771,6 +774,20 @@ func (x *Target) GetParameters() string {
 func (x *Target) GetAlsoBearer() bool {
 	if x != nil {
 		return x.AlsoBearer
+	}
+	return false
+}
+
+func (x *Target) GetCa() string {
+	if x != nil {
+		return x.Ca
+	}
+	return ""
+}
+
+func (x *Target) GetPasswordAuth() bool {
+	if x != nil {
+		return x.PasswordAuth
 	}
 	return false
 }
@@ -3597,7 +3614,8 @@ type UseRequest struct {
 	Database string `protobuf:"bytes,7,opt,name=database,proto3" json:"database,omitempty"`
 	// Use only the secret in this scope, as in a get. Needs feature level 2.
 	Scope string `protobuf:"bytes,8,opt,name=scope,proto3" json:"scope,omitempty"`
-	// The highest feature level whose targets the broker implements. PATH and also_bearer need 2. Nodes of 0.2.0 refuse this field.
+	// The highest feature level whose targets the broker implements. PATH, also_bearer, ca and password_auth need 2.
+	// Nodes of 0.2.0 refuse this field.
 	BrokerLevel   uint32 `protobuf:"varint,9,opt,name=broker_level,json=brokerLevel,proto3" json:"broker_level,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4827,7 +4845,7 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	"\x12CLIENT_CREDENTIALS\x10\x01\x12\x11\n" +
 	"\rREFRESH_TOKEN\x10\x02\x12\x0e\n" +
 	"\n" +
-	"GITHUB_APP\x10\x03\"\xa9\x02\n" +
+	"GITHUB_APP\x10\x03\"\xde\x02\n" +
 	"\x06Target\x12\x12\n" +
 	"\x04host\x18\x01 \x01(\tR\x04host\x12\x12\n" +
 	"\x04port\x18\x02 \x01(\rR\x04port\x12\x16\n" +
@@ -4843,7 +4861,9 @@ const file_api_hexr_v1_vault_proto_rawDesc = "" +
 	" \x01(\tR\n" +
 	"parameters\x12\x1f\n" +
 	"\valso_bearer\x18\v \x01(\bR\n" +
-	"alsoBearer\"\xd1\x02\n" +
+	"alsoBearer\x12\x0e\n" +
+	"\x02ca\x18\f \x01(\tR\x02ca\x12#\n" +
+	"\rpassword_auth\x18\r \x01(\bR\fpasswordAuth\"\xd1\x02\n" +
 	"\vPutResponse\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x14\n" +
