@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/subtle"
+	"crypto/tls"
 	"net"
 	"net/http"
 	"net/netip"
@@ -40,6 +41,8 @@ type FrontConfig struct {
 	Roles map[string]FrontConfig
 	// Postgres, if set, is a loopback listener for PostgreSQL clients. Their password is Key, a dot and a placeholder. Serve closes it.
 	Postgres net.Listener
+	// PostgresTLS, if set, is offered to those clients that ask for TLS.
+	PostgresTLS *tls.Config
 	// Unreplaced, if set, is called when a host has received a placeholder in a request's path, or as a value in the first 64 KiB of
 	// its body. The secret at path need not exist. Calls may be concurrent.
 	Unreplaced func(path, host string)

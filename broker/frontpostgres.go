@@ -3,6 +3,7 @@ package broker
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
 	"errors"
 	"io"
 	"net"
@@ -53,22 +54,34 @@ func (p *postgresFront) serve(ctx context.Context, l net.Listener) {
 			continue
 		}
 		open.Go(func() {
-			defer func() { _ = program.Close() }()
 			defer context.AfterFunc(ctx, func() { _ = program.Close() })()
-			if err := p.handle(ctx, program); err != nil {
-				postgres.WriteError(program, err)
-			}
+			p.greet(ctx, program)
 		})
 	}
 }
 
-func (p *postgresFront) handle(ctx context.Context, program net.Conn) error {
-	_ = program.SetDeadline(time.Now().Add(startupTimeout))
-	startup, password, err := postgres.Accept(program)
-	if err != nil {
-		return err
+// greet reads a program's startup messages, has them handled, and closes the connection.
+func (p *postgresFront) greet(ctx context.Context, program net.Conn) {
+	defer func() { _ = program.Close() }()
+	var startTLS func() io.ReadWriter
+	if config := p.front.cfg.PostgresTLS; config != nil {
+		startTLS = func() io.ReadWriter {
+			program = tls.Server(program, config)
+			return program
+		}
 	}
-	_ = program.SetDeadline(time.Time{})
+	_ = program.SetDeadline(time.Now().Add(startupTimeout))
+	startup, password, err := postgres.Accept(program, startTLS)
+	if err == nil {
+		_ = program.SetDeadline(time.Time{})
+		err = p.handle(ctx, program, startup, password)
+	}
+	if err != nil {
+		postgres.WriteError(program, err)
+	}
+}
+
+func (p *postgresFront) handle(ctx context.Context, program net.Conn, startup postgres.Startup, password string) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://broker"+postgresURI, bytes.NewReader(startup.Packet))

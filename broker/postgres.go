@@ -32,7 +32,16 @@ type postgresHandler struct {
 }
 
 func (b *Broker) withPostgres() http.Handler {
-	return &postgresHandler{broker: b, network: postgres.Network{Dial: b.cfg.Upstream.dial, CAs: b.cfg.Upstream.CAs, Explain: explainDatabase}}
+	return &postgresHandler{broker: b, network: b.cfg.Upstream.databases()}
+}
+
+func (u Upstream) databases() postgres.Network {
+	return postgres.Network{Dial: u.dial, CAs: u.CAs, Explain: explainDatabase}
+}
+
+// TryLogin logs in to a PostgreSQL target as a broker would, and disconnects. Its error has the text that a program would get.
+func (u Upstream) TryLogin(ctx context.Context, t *hexrv1.Target, value client.Value) error {
+	return u.databases().Try(ctx, client.Used{Target: t, Value: value})
 }
 
 func (h *postgresHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -105,7 +114,11 @@ func explainDatabase(ctx context.Context, err error) error {
 			Message: "the database server has a private address: start the broker with --private CIDR, such as 10.0.0.0/8" + onLaptop + "HEXRD_PRIVATE=CIDR"}
 	case errors.As(err, new(x509.UnknownAuthorityError)):
 		return &client.Error{Code: codes.FailedPrecondition, Reason: "CERTIFICATE",
-			Message: "the database server's certificate is from an unknown CA: start the broker with --upstream-ca FILE" + onLaptop + "HEXRD_UPSTREAM_CA=FILE"}
+			Message: "the database server's certificate is from an unknown CA: add sslrootcert=FILE to the URL and put or import it again, " +
+				"or start the broker with --upstream-ca FILE" + onLaptop + "HEXRD_UPSTREAM_CA=FILE"}
+	case errors.As(err, new(x509.CertificateInvalidError)):
+		return &client.Error{Code: codes.FailedPrecondition, Reason: "CERTIFICATE",
+			Message: "the database server's certificate or its CA has expired, or is not valid for a server: renew it, and check the broker's clock"}
 	case errors.As(err, new(x509.HostnameError)):
 		return &client.Error{Code: codes.FailedPrecondition, Reason: "CERTIFICATE",
 			Message: "the database server's certificate is not for the binding's host: put the secret with --to and one of the certificate's subject alternative names"}

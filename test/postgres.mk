@@ -1,9 +1,11 @@
 POSTGRES := $(TOOLS)/postgres
-POSTGRES_PYTEST = PATH=$(TOOLS):$(POSTGRES)/python/bin:$(POSTGRES)/server/bin:$$PATH NODE_PATH=$(POSTGRES)/node_modules \
-	PYTHONPATH=$(CURDIR)/test/harness:$(CURDIR)/sdk/python/src $(BOUND) python -B -m pytest -q -p no:cacheprovider
+# The tests get a network with only loopback. Nobody is mapped to root there, because PostgreSQL refuses to run as root.
+POSTGRES_NETWORK = unshare $$([ $$(id -u) = 0 ] || echo --map-current-user --keep-caps) --net sh -c 'ip link set lo up && exec "$$@"' sh
+POSTGRES_PYTEST = PATH=$(TOOLS):$(POSTGRES)/python/bin:$(POSTGRES)/server/bin:$(POSTGRES)/pooler/usr/sbin:$$PATH NODE_PATH=$(POSTGRES)/node_modules \
+	PYTHONPATH=$(CURDIR)/test/harness:$(CURDIR)/sdk/python/src $(BOUND) $(POSTGRES_NETWORK) python -B -m pytest -q -p no:cacheprovider
 
 .PHONY: test-postgres
-test-postgres: build $(POSTGRES)/installed ## Run psql, psycopg, asyncpg, SQLAlchemy and Node's pg through the broker (needs micromamba and Node)
+test-postgres: build $(POSTGRES)/pooler/installed ## Run psql, Python's and Node's drivers and PgBouncer with the broker (needs Debian 12, micromamba and Node)
 	$(POSTGRES_PYTEST) test/postgres
 
 .PHONY: bench-postgres
@@ -13,8 +15,16 @@ bench-postgres: build $(POSTGRES)/installed ## Compare direct and brokered Postg
 $(POSTGRES)/installed: test/postgres.mk
 	rm -rf $(@D)
 	micromamba create -y -q -p $(@D)/server -c conda-forge postgresql=18.6
-	npm install --silent --ignore-scripts --no-package-lock --prefix $(@D) pg@8.23.1 pg-copy-streams@7.0.0
+	npm install --silent --ignore-scripts --no-package-lock --prefix $(@D) pg@8.23.1 pg-copy-streams@7.0.0 postgres@3.4.7
 	$(PYTHON) -m venv $(@D)/python
 	$(@D)/python/bin/pip install -q --disable-pip-version-check --no-compile 'httpcore[asyncio,http2]==1.0.9' 'pytest>=8,<10' \
-		'psycopg[binary]==3.3.11' psycopg-pool==3.3.4 psycopg2-binary==2.9.13 asyncpg==0.32.0 'sqlalchemy[asyncio]==2.1.10'
+		'psycopg[binary]==3.3.11' psycopg-pool==3.3.4 psycopg2-binary==2.9.13 asyncpg==0.32.0 dj-database-url==3.0.1 'sqlalchemy[asyncio]==2.1.10'
+	touch $@
+
+# conda-forge has no PgBouncer. Debian's is only unpacked, because installing it would start a service.
+$(POSTGRES)/pooler/installed: DEBS = 'pgbouncer=1.18.*' libevent-2.1-7 libc-ares2
+$(POSTGRES)/pooler/installed: $(POSTGRES)/installed
+	mkdir -p $(@D)
+	cd $(@D) && { apt-get download -q $(DEBS) || { apt-get update -q && apt-get download -q $(DEBS); }; }
+	for deb in $(@D)/*.deb; do dpkg -x $$deb $(@D) || exit 1; done
 	touch $@

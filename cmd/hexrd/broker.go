@@ -18,6 +18,7 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/caller"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/process"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/program"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/quiet"
 	"github.com/hexrdev/hexrd/internal/textfile"
@@ -159,6 +160,9 @@ func serveOneAgent(ctx context.Context, cmd *cobra.Command, b *broker.Broker, id
 			return err
 		}
 		defer func() { _ = front.Postgres.Close() }()
+		if front.PostgresTLS, _, err = program.LoopbackTLS(); err != nil {
+			return err
+		}
 	}
 	l, err := listenOnLoopback(ctx, address, "--listen: with --agent use a loopback address, such as 127.0.0.1:8642")
 	if err != nil {

@@ -44,6 +44,9 @@ a broker. A provisioner sets this, and the service, when writing the value:
       --path '{}' --tenant acme < url
   hexrd put db/app --broker postgres --to postgresql://bot@db.acme.com/app --agent acme/bot < password
 
+A database's URL takes sslrootcert=FILE for a private CA, and require_auth=password for a
+pooler without SCRAM.
+
 For a GitHub App or an OAuth client, the broker exchanges the value for short-lived tokens.
 If a user must consent in a browser, use "hexrd connect".
 
@@ -82,6 +85,12 @@ value: to let agents read it, put it again with --broker none.`,
 					opts.Metadata = visibility.SettingLabels() // as an import does
 				}
 				resp, err := targets.Put(ctx, c, args[0], value, opts)
+				if targets.NeedsUpgrade(err) && targets.HasTrust(binding) {
+					targets.DropTrust(binding)
+					if resp, err = c.Put(ctx, args[0], value, opts); err == nil {
+						cmd.PrintErrln("hexrd: warning:", args[0], targets.TrustDropped)
+					}
+				}
 				if err != nil {
 					return err
 				}

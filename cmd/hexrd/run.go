@@ -151,7 +151,7 @@ func openAccess(ctx context.Context, cmd *cobra.Command, who caller.Caller, want
 		program.LeaveOuterRun()
 	}
 	if files != nil {
-		if err := files.Import(ctx, importer.Dev{Dir: who.DevDir, Proxy: wanted.Proxy, Dial: who.Dial, Log: wanted.Log}); err != nil {
+		if err := files.Import(ctx, importer.Dev{Dir: who.DevDir, Proxy: wanted.Proxy, Dial: who.Dial, Log: wanted.Log, TryLogin: tryLogin}); err != nil {
 			return launch.Prepared{}, err
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/url"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -41,7 +42,8 @@ func Parse(text string) (_ *hexrv1.Target, password string, _ error) {
 	if err != nil || !Is(text) || u.Fragment != "" || strings.Contains(u.EscapedPath()+u.RawQuery, "@") {
 		return nil, "", errForm
 	}
-	t := &hexrv1.Target{Place: hexrv1.Place_POSTGRES, Host: strings.ToLower(u.Hostname()), Name: u.User.Username(), Database: strings.TrimPrefix(u.Path, "/")}
+	host := strings.TrimSuffix(strings.ToLower(u.Hostname()), ".")
+	t := &hexrv1.Target{Place: hexrv1.Place_POSTGRES, Host: host, Name: u.User.Username(), Database: strings.TrimPrefix(u.Path, "/")}
 	if u.Scheme != defaultScheme {
 		t.Scheme = u.Scheme
 	}
@@ -80,6 +82,8 @@ func applyQuery(t *hexrv1.Target, query string) (password string, _ error) {
 			t.Database = value
 		case "password":
 			password = value
+		case "require_auth":
+			t.PasswordAuth = slices.Contains(strings.Split(value, ","), "password")
 		case "host", "hostaddr", "port", "service":
 			return "", errForm
 		case "sslkey", "sslidentity":
@@ -92,6 +96,18 @@ func applyQuery(t *hexrv1.Target, query string) (password string, _ error) {
 	}
 	t.Parameters = strings.Join(kept, "&")
 	return password, nil
+}
+
+// Parameter returns the last value of a parameter in a URL's query, or "".
+func Parameter(text, name string) (value string) {
+	_, query, _ := strings.Cut(text, "?")
+	for field := range strings.SplitSeq(query, "&") {
+		decoded, _ := url.PathUnescape(field) // Parse reports the error
+		if n, v, _ := strings.Cut(decoded, "="); strings.EqualFold(n, name) {
+			value = v
+		}
+	}
+	return value
 }
 
 // Text names a target's role, server and database. Targets with the same text are the same login.

@@ -49,3 +49,16 @@ func FuzzLocalURLNamesTheSameLogin(f *testing.F) {
 		}
 	})
 }
+
+func FuzzKeywords(f *testing.F) {
+	f.Add(`it's a \ host=b`)
+	f.Fuzz(func(t *testing.T, text string) {
+		if _, password := Keywords(text); password != "" && !strings.Contains(text, "password") {
+			t.Errorf("found the password %q", password)
+		}
+		quoted := strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(text)
+		if host, password := Keywords("host = DB.acme.com. password='" + quoted + "' user=bot"); host != "db.acme.com" || password != text {
+			t.Errorf("host %q, password %q", host, password)
+		}
+	})
+}

@@ -17,13 +17,27 @@ host all trusted 127.0.0.1/32 trust
 host all rejected 127.0.0.1/32 reject
 hostssl all all 127.0.0.1/32 scram-sha-256
 """
+POOLER = """
+[databases]
+app = host=127.0.0.1 port={PORT}
+[pgbouncer]
+listen_addr = 127.0.0.1
+listen_port = {POOLER}
+unix_socket_dir =
+auth_type = plain
+auth_file = {DATA}/users
+client_tls_sslmode = require
+client_tls_key_file = {DATA}/pool.key
+client_tls_cert_file = {DATA}/pool.pem
+server_tls_sslmode = require
+"""
 
 
 @pytest.fixture(scope="session")
 def db() -> Iterator[Database]:
     with tempfile.TemporaryDirectory(prefix="hx") as home, tempfile.TemporaryDirectory(prefix="pg") as data:
         db = Database(Path(home))
-        db.env |= dict(zip(("PORT", "CLOSED"), free_ports(2), strict=True))
+        db.env |= dict(zip(("PORT", "CLOSED", "POOLER"), free_ports(3), strict=True))
         db.env |= {"HERE": str(Path(__file__).parent), "DATA": data, "PYTHONPYCACHEPREFIX": home + "/pyc"}
         try:
             start_server(db)
@@ -36,6 +50,23 @@ def db() -> Iterator[Database]:
                 db.kill(name)
 
 
+@pytest.fixture(scope="session")
+def pooler(db: Database) -> None:
+    """PgBouncer, which asks for the password. Like Cloud SQL, it has its own CA and a name that ends in a dot."""
+    new = "$AS_OWNER openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes"
+    db(
+        f'cd "$DATA" && {new} -subj /CN=ca -keyout ca.key -out ca.pem && cp ca.pem "$HOME" &&'
+        f" {new} -subj /CN=pool -CA ca.pem -CAkey ca.key -keyout pool.key -out pool.pem"
+        " -addext subjectAltName=DNS:pool.acme.test."
+    )
+    Path(db.env["DATA"], "users").write_text(f'"pooled" "{PASSWORD}"\n')
+    Path(db.env["DATA"], "pooler.ini").write_text(POOLER.format_map(db.env))
+    db.admin(f"create role pooled login password '{PASSWORD}'")
+    libraries = '"$(echo "$(dirname "$(command -v pgbouncer)")"/../lib/*-linux-gnu)"'
+    db.start("pooler", f'$AS_OWNER env LD_LIBRARY_PATH={libraries} pgbouncer "$DATA/pooler.ini"')
+    db.expect("pooler", "process up")
+
+
 def start_server(db: Database) -> None:
     owner = ""
     if os.geteuid() == 0:  # PostgreSQL refuses to run as root
@@ -43,6 +74,7 @@ def start_server(db: Database) -> None:
         if db.attempt(f'{owner} test -x "$(command -v initdb)"').returncode:  # the checkout is in a private directory
             owner += " --inh-caps +dac_override --ambient-caps +dac_override --securebits +no_setuid_fixup"
         os.chown(db.env["DATA"], 65534, 65534)
+    db.env["AS_OWNER"] = owner
     db(f'{owner} initdb --no-sync --encoding UTF8 --username postgres "$DATA"')
     db(
         f"{owner} openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=test"
@@ -60,6 +92,7 @@ def start_server(db: Database) -> None:
 
 def start_cluster(db: Database) -> None:
     ports = {"db": db.env["PORT"], "alias": db.env["PORT"], "down": db.env["CLOSED"]}
+    ports |= {"pool": db.env["POOLER"], "pool-alias": db.env["POOLER"]}
     db.env |= {
         "HEXRD_CONNECT_TO": ",".join(f"{name}.acme.test:5432=127.0.0.1:{port}" for name, port in ports.items()),
         "HEXRD_PRIVATE": "127.0.0.1/32",

@@ -68,7 +68,7 @@ def test_sidecar(db: Database) -> None:
     try:
         db.wait_for(f"hexrd broker --check --listen 127.0.0.1:{http}")
         assert db(f'DATABASE_URL={url} node "$HERE/driver.cjs"') == "bot ok\n"
-        db.start("pod", f"psql {url} -c 'select pg_sleep(600)'")
+        db.start("pod", f"PGSSLMODE=require psql {url} -c 'select pg_sleep(600)'")
         until("the query", lambda: db.sleeping() == 1)
     finally:
         db.running["sidecar"].terminate()

@@ -165,7 +165,7 @@ var importStories = map[string][]importStep{
 		{"", "import --allow-host git.acme.example; run printenv GIT_CONFIG_PARAMETERS", `GITLAB_TOKEN https://git.acme.example/api/v4, .* 'http.https://git.acme.example:443.proxy`},
 	},
 	"database": {
-		{"DB=postgres://app:db-real-password@db.acme.example/shop", "import --allow-host db.acme.example; import", `1 added.* 1 unchanged.* sent only to DB postgresql://app@db.acme.example`},
+		{"DB=postgres://app:db-real-password@db.acme.example/shop", "import --allow-host db.acme.example; import", `1 added.* trial login .* exit 0 .* 1 unchanged.* sent only to DB postgresql://app@db.acme.example`},
 	},
 	"put": {
 		{"\ufeffsk-12345678\r\n", "provisioner put A <.env; agent get A", `dev/put has no other secret.* sk-12345678$`},
@@ -230,6 +230,6 @@ func serveImportedKeys(t *testing.T) []string {
 	if err := os.WriteFile(ca, service.Certificate, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	routes := fmt.Sprintf("shop.openai.azure.com:443=%s,llm.corp.example:8443=%[1]s,api.acme.example:443=%[1]s", service.Address)
+	routes := fmt.Sprintf("shop.openai.azure.com:443=%s,llm.corp.example:8443=%[1]s,api.acme.example:443=%[1]s,db.acme.example:5432=%[1]s", service.Address)
 	return []string{"HEXRD_CONNECT_TO=" + routes, "HEXRD_UPSTREAM_CA=" + ca, "HEXRD_PRIVATE=127.0.0.0/8"}
 }

@@ -1,8 +1,10 @@
 package postgres
 
 import (
+	"cmp"
 	"errors"
 	"io"
+	"regexp"
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
@@ -32,7 +34,12 @@ var (
 	errHandshake = &client.Error{Code: codes.FailedPrecondition, Reason: "NO_TLS",
 		Message: "the TLS handshake with the database server failed: check that it accepts TLS 1.2 or later without a client certificate"}
 	errNoSCRAM = &client.Error{Code: codes.FailedPrecondition, Reason: "NO_SCRAM",
-		Message: "the database server did not authenticate with SCRAM: use scram-sha-256 in pg_hba.conf, and set the role's password again if it is stored as MD5"}
+		Message: "the database server did not authenticate with SCRAM: use scram-sha-256 in pg_hba.conf, and set the role's password again if it is stored as MD5. " +
+			"For a pooler without SCRAM, add require_auth=password to the URL and put or import it again"}
+	errNoPassword = &client.Error{Code: codes.FailedPrecondition, Reason: "NO_SCRAM",
+		Message: "the database server authenticated with neither SCRAM nor a password: use scram-sha-256 in pg_hba.conf"}
+	errOtherCA = &client.Error{Code: codes.FailedPrecondition, Reason: "CERTIFICATE",
+		Message: "the database server's certificate is not from the binding's CA: put or import the URL again, with the current CA in sslrootcert=FILE"}
 	errOtherURL = &client.Error{Code: codes.FailedPrecondition, Reason: "DATABASE_LOGIN",
 		Message: "the secret is a URL, but has no password for the binding's role and server: put it again with --broker postgres --to URL"}
 	errService = &client.Error{Code: codes.FailedPrecondition, Reason: "DATABASE_LOGIN",
@@ -49,7 +56,18 @@ func WriteError(program io.Writer, err error) {
 	_ = send(program, &pgproto3.ErrorResponse{Severity: "FATAL", SeverityUnlocalized: "FATAL", Code: state, Message: "hexrd broker: " + message})
 }
 
-// describe leaves out the texts of libraries. It may quote the server, because SCRAM never reveals the password to it.
+// usualCause matches fixed phrases of PostgreSQL and PgBouncer.
+var usualCause = regexp.MustCompile(`(password )?authentication failed|no such (user|database)|too many (clients|connections)|` +
+	`no more connections allowed|unsupported startup parameter|permission denied`)
+
+// withoutQuotes is for a server that may have seen the password, and could repeat it. Masking would not do: servers also repeat
+// startup parameters, so a program could test its guesses.
+func withoutQuotes(refusal *pgconn.PgError) error {
+	return &pgconn.PgError{Code: refusal.Code, Message: cmp.Or(usualCause.FindString(refusal.Message), "its log has the cause, SQLSTATE "+refusal.Code)}
+}
+
+// describe leaves out the texts of libraries. It may quote the server, because SCRAM never reveals the password to it, and other
+// logins' errors have passed withoutQuotes.
 func describe(err error) (state, message string) {
 	if refusal, ok := errors.AsType[*pgconn.PgError](err); ok {
 		message = "the database server refused the login: " + refusal.Message

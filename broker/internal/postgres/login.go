@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
 
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/pgurl"
 )
@@ -50,17 +51,20 @@ func (n Network) Login(ctx context.Context, used client.Used, startup Startup) (
 	defer func() { cfg.Password = "" }() // the session keeps cfg for its cancel requests
 	t := used.Target
 	cfg.Host, cfg.Port, cfg.User, cfg.Database = t.GetHost(), uint16(cmp.Or(t.GetPort(), pgurl.DefaultPort)), t.GetName(), t.GetDatabase()
+	if t.GetPasswordAuth() {
+		cfg.RequireAuth += ",password,md5"
+	}
 	cfg.RuntimeParams, cfg.MaxProtocolMessageBodyLen = startup.parameters, maxLoginMessage
 	cfg.LookupFunc = func(_ context.Context, host string) ([]string, error) { return []string{host}, nil } // Dial resolves it
 	cfg.DialFunc = func(ctx context.Context, _, address string) (net.Conn, error) {
-		return n.dialTLS(ctx, address, t.GetHost())
+		return n.dialTLS(ctx, address, t)
 	}
 
 	ctx, cancel := context.WithTimeoutCause(ctx, loginTimeout, errSilent)
 	defer cancel()
 	conn, err := pgconn.ConnectConfig(ctx, cfg)
 	if err != nil {
-		return nil, cmp.Or(context.Cause(ctx), explainLogin(err))
+		return nil, cmp.Or(context.Cause(ctx), explainLogin(err, t))
 	}
 	s, err := newSession(ctx, conn)
 	if err != nil {
@@ -68,6 +72,22 @@ func (n Network) Login(ctx context.Context, used client.Used, startup Startup) (
 		return nil, errSilent
 	}
 	return s, nil
+}
+
+// Try logs in and disconnects.
+func (n Network) Try(ctx context.Context, used client.Used) error {
+	startup := Startup{parameters: map[string]string{"application_name": "hexrd"}}
+	if options := pgurl.Parameter("?"+used.Target.GetParameters(), "options"); options != "" { // some services route by it
+		startup.parameters["options"] = options
+	}
+	s, err := n.Login(ctx, used, startup)
+	if err != nil {
+		_, message := describe(err)
+		return errors.New(message)
+	}
+	defer s.Close()
+	_ = send(s.server, &pgproto3.Terminate{}) // it only keeps a complaint out of the server's log
+	return nil
 }
 
 // passwordOf also accepts a whole URL as the secret, because providers and .env files have passwords in that form.
@@ -88,7 +108,7 @@ func passwordOf(used client.Used) (string, error) {
 }
 
 // dialTLS connects as sslmode=verify-full does. pgx could do that too, but its errors differ only in their text.
-func (n Network) dialTLS(ctx context.Context, address, name string) (_ net.Conn, err error) {
+func (n Network) dialTLS(ctx context.Context, address string, t *hexrv1.Target) (_ net.Conn, err error) {
 	conn, err := n.Dial(ctx, "tcp", address)
 	if err != nil {
 		return nil, n.Explain(ctx, err)
@@ -109,8 +129,10 @@ func (n Network) dialTLS(ctx context.Context, address, name string) (_ net.Conn,
 	if answer[0] != 'S' {
 		return nil, errNoTLS
 	}
-	secure := tls.Client(conn, &tls.Config{MinVersion: tls.VersionTLS12, ServerName: name, RootCAs: n.CAs})
+	secure := tls.Client(conn, n.tlsConfig(t))
 	switch err := secure.HandshakeContext(ctx); {
+	case is[x509.UnknownAuthorityError](err) && t.GetCa() != "":
+		return nil, errOtherCA
 	case is[*tls.CertificateVerificationError](err):
 		return nil, n.Explain(ctx, err)
 	case err != nil:
@@ -119,12 +141,17 @@ func (n Network) dialTLS(ctx context.Context, address, name string) (_ net.Conn,
 	return secure, nil
 }
 
-func explainLogin(err error) error {
+func explainLogin(err error, t *hexrv1.Target) error {
+	if refusal, ok := errors.AsType[*pgconn.PgError](err); ok && t.GetPasswordAuth() {
+		return withoutQuotes(refusal)
+	}
 	switch {
 	case is[*client.Error](err), is[*pgconn.PgError](err):
 		return err
 	case is[*net.OpError](err), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.EOF):
 		return errSilent
+	case t.GetPasswordAuth():
+		return errNoPassword
 	}
 	return errNoSCRAM
 }

@@ -33,13 +33,20 @@ type Startup struct {
 	negotiation *pgproto3.NegotiateProtocolVersion // nil if the program asked for plain 3.0
 }
 
-// Accept reads a program's startup packet and, unless that is a cancel request, its password. It declines encryption,
-// because the connection is local and the password is only a placeholder.
-func Accept(program io.ReadWriter) (_ Startup, password string, _ error) {
+// Accept reads a program's startup packet and, unless that is a cancel request, its password. If the program asks for TLS, Accept
+// continues on the connection that startTLS returns, or declines if startTLS is nil.
+func Accept(program io.ReadWriter, startTLS func() io.ReadWriter) (_ Startup, password string, _ error) {
 	for range 3 { // a client may ask for GSSAPI and TLS first
 		packet, err := readPacket(program)
 		if err != nil {
 			return Startup{}, "", err
+		}
+		if codeOf(packet) == tlsCode && startTLS != nil {
+			if _, err := io.WriteString(program, "S"); err != nil {
+				return Startup{}, "", err
+			}
+			program, startTLS = startTLS(), nil
+			continue
 		}
 		if code := codeOf(packet); code == tlsCode || code == gssCode {
 			if _, err := io.WriteString(program, "N"); err != nil {

@@ -33,7 +33,7 @@ func TestAcceptNegotiatesAndLeavesPipelinedBytes(t *testing.T) {
 		packet(3<<16|9999, "user", "admin", "database", "app", "DataBase", "other", "replication", "off", "_pq_.x", "1", "options", "-c a=b") +
 		passwordMessage + "query")
 	var got bytes.Buffer
-	s, password, err := Accept(duplex{in, &got})
+	s, password, err := Accept(duplex{in, &got}, nil)
 	if err != nil || password != "key" || s.Database != "app" || !maps.Equal(s.parameters, map[string]string{"options": "-c a=b"}) || in.Len() != len("query") {
 		t.Errorf("%+v, password %q, %d bytes left: %v", s, password, in.Len(), err)
 	}
@@ -58,7 +58,7 @@ func TestAcceptRefuses(t *testing.T) {
 		packet(v3, "user", "a", "replication", "database"): errReplication,
 		packet(v3, "user", "a", "Replication", "t"):        errReplication,
 	} {
-		if _, _, err := Accept(duplex{strings.NewReader(input + passwordMessage), io.Discard}); !errors.Is(err, want) {
+		if _, _, err := Accept(duplex{strings.NewReader(input + passwordMessage), io.Discard}, nil); !errors.Is(err, want) {
 			t.Errorf("%q: %v, want %v", input, err, want)
 		}
 	}
@@ -68,7 +68,7 @@ func FuzzFrontAndBrokerReadTheSameStartup(f *testing.F) {
 	f.Add(packet(tlsCode) + packet(pgproto3.ProtocolVersion32, "user", "a", "database", "b", "c", "d") + passwordMessage)
 	f.Add(packet(cancelCode, "123456"))
 	f.Fuzz(func(t *testing.T, input string) {
-		front, _, err := Accept(duplex{strings.NewReader(input), io.Discard})
+		front, _, err := Accept(duplex{strings.NewReader(input), io.Discard}, nil)
 		if err != nil {
 			return
 		}

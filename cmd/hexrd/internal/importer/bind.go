@@ -54,6 +54,8 @@ func (p planner) decide(e *Entry, v dotenv.Variable, before *hexrv1.Binding) (er
 		e.binding, e.advice, err = p.bindDatabase(v, before)
 	case v.Value != "" && !isSendable(v.Value) && cmp.Or(before, commented) != nil:
 		return fmt.Errorf("can't be hidden: %s. To let the program read it, use `%s`", sendableRule, p.unhideCommand(v.Name))
+	case cmp.Or(before, commented) == nil && p.keywordAdvice(v.Value) != "":
+		e.advice = p.keywordAdvice(v.Value)
 	case !isSendable(v.Value):
 		e.advice = "(not an HTTP key: too short, or not one line of ASCII)"
 	case commented != nil:

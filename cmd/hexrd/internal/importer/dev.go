@@ -21,6 +21,8 @@ type Dev struct {
 	Proxy bool   // the program runs with --proxy
 	Dial  func(context.Context) (*client.Client, error)
 	Log   io.Writer
+
+	TryLogin TryLogin // may be nil
 }
 
 func (d Dev) say(format string, args ...any) {
@@ -62,6 +64,7 @@ func (d *Dotenv) Import(ctx context.Context, to Dev) error {
 		return plan.Incomplete(err)
 	}
 	p.report(plan)
+	p.tryLogins(ctx, plan)
 	return nil
 }
 
@@ -83,6 +86,7 @@ func (p planner) plan(ctx context.Context, agent, provisioner *client.Client) (*
 			return nil, nothingImported(fmt.Errorf("%s: %s %w", v.At, v.Name, err))
 		}
 		p.fitCluster(ctx, provisioner, &e)
+		p.fitTrust(ctx, provisioner, &e)
 		if e.binding != nil || found.own[v.Name].GetByProvisioner() {
 			e.writer = provisioner
 		}

@@ -36,7 +36,7 @@ func ReadDotenv(paths, allowedHosts []string) (*Dotenv, error) {
 	}
 	d := &Dotenv{paths: paths, env: env, commented: map[string]*hexrv1.Binding{}}
 	for _, host := range allowedHosts {
-		if host = strings.ToLower(host); !targets.IsHost(host) {
+		if host = strings.TrimSuffix(strings.ToLower(host), "."); !targets.IsHost(host) {
 			return nil, usageError(errors.New("--allow-host: use a full DNS name without a scheme or a port, such as llm.example.com"))
 		}
 		d.allowedHosts = append(d.allowedHosts, host)

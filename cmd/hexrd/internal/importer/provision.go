@@ -25,11 +25,13 @@ type Provisioning struct {
 	Log    io.Writer
 
 	CallerFlags, ScopeFlags string // select Client and Scope in a recommended command; each flag follows a space
+
+	TryLogin TryLogin // may be nil
 }
 
 // Provision makes the decisions of Import, and reports them in the same way. It returns the plan that it carried out.
 func (d *Dotenv) Provision(ctx context.Context, to Provisioning) (*Plan, error) {
-	p := planner{Dotenv: d, Dev: Dev{Proxy: to.Proxy, Log: to.Log}, prod: to}
+	p := planner{Dotenv: d, Dev: Dev{Proxy: to.Proxy, Log: to.Log, TryLogin: to.TryLogin}, prod: to}
 	for _, warning := range d.env.Warnings {
 		p.say("%s", warning)
 	}
@@ -47,6 +49,7 @@ func (d *Dotenv) Provision(ctx context.Context, to Provisioning) (*Plan, error) 
 		}
 	}
 	p.report(plan)
+	p.tryLogins(ctx, plan)
 	return plan, nil
 }
 

@@ -26,6 +26,8 @@ type front struct {
 	broker.FrontConfig
 	cfg     *Config
 	address string // host:port
+
+	databaseCert []byte // of PostgresTLS, as PEM
 }
 
 // openFront leads the program through the broker, if there are secrets or a proxy for it.
@@ -100,6 +102,7 @@ func (f *front) start(ctx context.Context, l net.Listener) (err error) {
 		return err
 	}
 	f.withholdBaseURLs(refused)
+	f.suitDatabaseClients()
 	direct := "127.0.0.1,localhost" // the front itself needs no proxy
 	if f.cfg.Proxy {
 		if err := f.becomeProxy(); err != nil {

@@ -116,7 +116,7 @@ func (s *agentSecrets) allowListed(path string) error {
 // and that hexrd or the program need in order to work.
 func disinherit(names ...string) {
 	for _, name := range names {
-		if !slices.Contains(caVariables, name) && !slices.Contains([]string{"PATH", "HOME", "NO_PROXY", "no_proxy", client.AddrEnv, client.SocketEnv}, name) {
+		if !slices.Contains(caVariables, name) && !slices.Contains([]string{"PATH", "HOME", "NO_PROXY", "no_proxy", libpqCAEnv, client.AddrEnv, client.SocketEnv}, name) {
 			_ = os.Unsetenv(name)
 		}
 	}

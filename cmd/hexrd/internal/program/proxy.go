@@ -18,7 +18,7 @@ const gitCAEnv = "GIT_SSL_CAINFO"
 
 // caVariables name a file with all CAs that a program trusts. Each belongs to some libraries: OpenSSL and
 // Go, Python's requests, curl, git, AWS's tools, Node, httplib2.
-var caVariables = []string{"SSL_CERT_FILE", "REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE", gitCAEnv, "AWS_CA_BUNDLE", "NODE_EXTRA_CA_CERTS", "HTTPLIB2_CA_CERTS"}
+var caVariables = []string{"SSL_CERT_FILE", "REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE", gitCAEnv, "AWS_CA_BUNDLE", nodeCAEnv, "HTTPLIB2_CA_CERTS"}
 
 // systemCAs are the places of the system's own CAs, by distribution.
 var systemCAs = []string{
@@ -71,13 +71,18 @@ func hostPort(t *hexrv1.Target) string {
 
 // writeCAs writes the file for one of caVariables, and returns its path.
 func (f *front) writeCAs(name string) (string, error) {
+	return f.writeCertificates(name, slices.Concat(f.trustedBefore(name), f.Tunnels.Certificate()))
+}
+
+// writeCertificates writes a variable's file, with the database port's certificate if there is one, and returns its path.
+func (f *front) writeCertificates(name string, certificates []byte) (string, error) {
 	dir, err := f.life.certificateDir()
 	if err != nil {
 		return "", err
 	}
 	file := filepath.Join(dir, name+".pem")
-	if err := os.WriteFile(file, slices.Concat(f.trustedBefore(name), f.Tunnels.Certificate()), 0o600); err != nil {
-		return "", fmt.Errorf("write the proxy's CA: %w", err)
+	if err := os.WriteFile(file, slices.Concat(certificates, f.databaseCert), 0o600); err != nil {
+		return "", fmt.Errorf("write the run's CA file: %w", err)
 	}
 	return file, nil
 }

@@ -132,7 +132,7 @@ func Text(b *hexrv1.Binding, between string) string {
 	var lines []string
 	for _, t := range b.GetTargets() {
 		if t.GetPlace() == hexrv1.Place_POSTGRES {
-			lines = append(lines, pgurl.Text(t))
+			lines = append(lines, pgurl.Text(t)+trustText(t))
 			continue
 		}
 		line := "https://" + t.GetHost()

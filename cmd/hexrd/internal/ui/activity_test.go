@@ -33,11 +33,12 @@ func TestPagesOfAProject(t *testing.T) {
 
 func TestHostOfAUse(t *testing.T) {
 	for detail, want := range map[string]string{
-		"via dev/dev POST api.openai.com:443/v1":                          "api.openai.com",
-		"via dev/dev GET api.acme.io:4430":                                "api.acme.io:4430",
-		"via dev/dev database app for postgresql://a@b@db.acme.io:5432/c": "db.acme.io:5432",
-		"via dev/dev database other.example:443":                          "",
-		"via dev/dev " + audit.DetailRenewal:                              "",
+		"via dev/dev POST api.openai.com:443/v1":                           "api.openai.com",
+		"via dev/dev GET api.acme.io:4430":                                 "api.acme.io:4430",
+		"via dev/dev database c for postgresql://a@db.acme.io:5432/c?ca=1": "db.acme.io:5432",
+		"via dev/dev database app for postgresql://a@b@db.acme.io:5432/c":  "db.acme.io:5432",
+		"via dev/dev database other.example:443":                           "",
+		"via dev/dev " + audit.DetailRenewal:                               "",
 	} {
 		if got := hostIn(&hexrv1.AuditRow{Operation: audit.OpUse.String(), Detail: detail}); got != want {
 			t.Errorf("%q has the host %q, want %q", detail, got, want)

@@ -37,6 +37,10 @@ func IsAPIKey(name string) bool {
 
 // HidingWarning returns what a user who gives a secret this binding should know, or "".
 func HidingWarning(secret string, b *hexrv1.Binding) string {
+	if slices.ContainsFunc(b.GetTargets(), isNeon) {
+		return "warning: Neon's HTTP and WebSocket driver (@neondatabase/serverless, @vercel/postgres) can't use the hidden " + secret + ". " +
+			"Use a TCP driver such as pg, or put the URL again with --broker none"
+	}
 	isLogin := func(t *hexrv1.Target) bool { return t.GetPlace() == hexrv1.Place_POSTGRES }
 	if len(b.GetTargets()) == 0 || b.GetExchange() != nil || slices.ContainsFunc(b.GetTargets(), isLogin) || !MayBeUsedLocally(secret) {
 		return ""
@@ -47,4 +51,8 @@ func HidingWarning(secret string, b *hexrv1.Binding) string {
 	}
 	return "warning: if a program signs, encrypts or compares with " + secret + ", it now does so with a placeholder" + risk + ". " +
 		"In that case, put the value again with --broker none"
+}
+
+func isNeon(t *hexrv1.Target) bool {
+	return t.GetPlace() == hexrv1.Place_POSTGRES && strings.HasSuffix(t.GetHost(), ".neon.tech")
 }
