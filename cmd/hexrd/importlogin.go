@@ -10,11 +10,7 @@ import (
 
 // tryLogin logs in to a database as `hexrd broker` would if it were started here, with this process's HEXRD_ variables.
 func tryLogin(ctx context.Context, t *hexrv1.Target, value client.Value) error {
-	cmd := newBrokerCommand()
-	if err := fillFlags(cmd.Flags(), os.Environ()); err != nil {
-		return err
-	}
-	upstream, err := upstreamOf(cmd)
+	upstream, err := devUpstream()
 	if err != nil {
 		return err
 	}
