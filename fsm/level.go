@@ -167,6 +167,10 @@ var levels = map[protoreflect.FullName]uint32{
 	"hexr.fsm.v1.Use.broker_level":      2,
 	"hexr.fsm.v1.REASON_BROKER_TOO_OLD": 2,
 
+	// Vault's clients
+	"hexr.fsm.v1.Settings.vault_mounts":    2,
+	"hexr.fsm.v1.Settings.vault_token_ttl": 2,
+
 	// Revocations
 	"hexr.fsm.v1.Access.issued":            2,
 	"hexr.fsm.v1.Access.broker_issued":     2,

@@ -35,7 +35,11 @@ func (x *access) login(op *fsmpb.Login) *fsmpb.Result {
 		op.GetNotBefore() > x.st.Time+int64(OIDCLeeway):
 		return signerChanged()
 	}
-	return x.grantSVID(op.GetLoginKey(), x.st.Time+loginLifetime, issuer.GetNumber())
+	lifetime := loginLifetime
+	if op.GetVaultToken() {
+		lifetime = x.st.vaultTokenLifetime()
+	}
+	return x.grantSVID(op.GetLoginKey(), x.st.Time+lifetime, issuer.GetNumber())
 }
 
 // brokerToken grants a JWT-SVID for a broker of the agent's tenant. The token never outlives the agent's certificate, and is

@@ -36,9 +36,13 @@ func requestsVaultToken(a *fsmpb.Access) bool {
 	return a.GetVaultToken() != nil || a.GetLogin().GetVaultToken()
 }
 
+func (st *State) vaultTokenLifetime() int64 {
+	return cmp.Or(st.Settings.GetVaultTokenTtl(), loginLifetime)
+}
+
 // vaultToken grants a token for a certificate or for another token. It never outlives that credential, and is revoked with it.
 func (x *access) vaultToken(op *fsmpb.VaultToken) *fsmpb.Result {
-	expires := min(x.st.Time+min(cmp.Or(op.GetTtl(), loginLifetime), loginLifetime), x.a.GetExpires())
+	expires := min(x.st.Time+min(cmp.Or(op.GetTtl(), loginLifetime), x.st.vaultTokenLifetime()), x.a.GetExpires())
 	res := x.grantSVID(op.GetLoginKey(), expires, x.a.GetSigners()...)
 	grant := res.GetSvidGrant()
 	if grant == nil {

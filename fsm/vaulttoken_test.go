@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/hexrdev/hexrd/audit"
+	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/fsm/fsmtest"
 )
@@ -87,5 +88,30 @@ func TestVaultTokenLifetimes(t *testing.T) {
 			t.Errorf("ttl %v: a descendant expires %v later", ttl, time.Duration(token.GetExpires()-expires))
 		}
 		b.One(mainID, withToken(token, vaultToken(5, 0)), wrong) // a sixth signer
+	}
+}
+
+func TestVaultTokenTTL(t *testing.T) {
+	b := loginCluster(t)
+	b.All(ok, b.Access(operID, raise(2, uint32(len(b.State().EveryJoin())))))
+	b.Set("vault_api", "true")
+	b.Set("vault_token_ttl", "1m")
+	login := b.login()
+	login.GetLogin().VaultToken = true
+	for a, want := range map[*fsmpb.Access]time.Duration{
+		login: time.Minute, b.Access(mainID, vaultToken(0, 0)): time.Minute, b.Access(mainID, vaultToken(0, time.Hour)): time.Minute,
+		b.Access(mainID, vaultToken(0, time.Second)): time.Second, b.login(): 30 * time.Minute,
+	} {
+		if expires := b.Do(a)[0].GetSvidGrant().GetExpires(); expires != b.Now+int64(want) {
+			t.Errorf("%v lasts %v, want %v", a.GetOp(), time.Duration(expires-b.Now), want)
+		}
+	}
+}
+
+func TestVaultClientSettingsNeedLevel2(t *testing.T) {
+	for _, name := range []string{"vault_mounts", "vault_token_ttl"} {
+		if level := fsm.LevelOf(&fsmpb.Access{Op: &fsmpb.Access_SettingsSet{SettingsSet: &fsmpb.SettingsSet{Name: name}}}); level != 2 {
+			t.Errorf("%s needs level %d", name, level)
+		}
 	}
 }

@@ -899,6 +899,8 @@ type Settings struct {
 	AuditKeep        int64                  `protobuf:"varint,60,opt,name=audit_keep,json=auditKeep,proto3" json:"audit_keep,omitempty"`               // how long nodes keep audit rows that are archived; 0: for ever
 	AuditWitnesses   string                 `protobuf:"bytes,61,opt,name=audit_witnesses,json=auditWitnesses,proto3" json:"audit_witnesses,omitempty"` // who signs checkpoints beside the log, as audit.ParseWitnesses reads it; empty: nobody
 	VaultApi         bool                   `protobuf:"varint,62,opt,name=vault_api,json=vaultApi,proto3" json:"vault_api,omitempty"`
+	VaultMounts      string                 `protobuf:"bytes,63,opt,name=vault_mounts,json=vaultMounts,proto3" json:"vault_mounts,omitempty"`          // aliases of the mount "secret", separated by commas
+	VaultTokenTtl    int64                  `protobuf:"varint,64,opt,name=vault_token_ttl,json=vaultTokenTtl,proto3" json:"vault_token_ttl,omitempty"` // 0: as long as a login lasts
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -1071,6 +1073,20 @@ func (x *Settings) GetVaultApi() bool {
 		return x.VaultApi
 	}
 	return false
+}
+
+func (x *Settings) GetVaultMounts() string {
+	if x != nil {
+		return x.VaultMounts
+	}
+	return ""
+}
+
+func (x *Settings) GetVaultTokenTtl() int64 {
+	if x != nil {
+		return x.VaultTokenTtl
+	}
+	return 0
 }
 
 // Witnessed is the newest checkpoint of the audit that the cluster's witnesses signed.
@@ -3460,7 +3476,7 @@ const file_fsm_fsmpb_state_proto_rawDesc = "" +
 	"\x06Server\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x14\n" +
-	"\x05voter\x18\x03 \x01(\bR\x05voter\"\xf3\x05\n" +
+	"\x05voter\x18\x03 \x01(\bR\x05voter\"\xbe\x06\n" +
 	"\bSettings\x12,\n" +
 	"\x12join_without_token\x18\x01 \x01(\bR\x10joinWithoutToken\x12\x19\n" +
 	"\bjwt_svid\x18\x02 \x01(\bR\ajwtSvid\x12&\n" +
@@ -3485,7 +3501,9 @@ const file_fsm_fsmpb_state_proto_rawDesc = "" +
 	"\n" +
 	"audit_keep\x18< \x01(\x03R\tauditKeep\x12'\n" +
 	"\x0faudit_witnesses\x18= \x01(\tR\x0eauditWitnesses\x12\x1b\n" +
-	"\tvault_api\x18> \x01(\bR\bvaultApi\"S\n" +
+	"\tvault_api\x18> \x01(\bR\bvaultApi\x12!\n" +
+	"\fvault_mounts\x18? \x01(\tR\vvaultMounts\x12&\n" +
+	"\x0fvault_token_ttl\x18@ \x01(\x03R\rvaultTokenTtl\"S\n" +
 	"\tWitnessed\x12\x1e\n" +
 	"\n" +
 	"checkpoint\x18\x01 \x01(\fR\n" +

@@ -47,7 +47,8 @@ var table = []setting{
 	{name: "audit_scan_max", value: 10_000, least: 1000, max: 100_000},
 	{name: "rewrap_per_second", value: 1000, least: 1, max: 100_000},
 	{name: "changes_kept", value: 10_000, least: 16, max: 1_000_000},
-	{name: "audit_keep", value: 0, least: 7 * 24 * hour, max: 3650 * 24 * hour, duration: true}, // 0: for ever
+	{name: "audit_keep", value: 0, least: 7 * 24 * hour, max: 3650 * 24 * hour, duration: true},        // 0: for ever
+	{name: "vault_token_ttl", value: 0, least: int64(10 * time.Second), max: hour / 2, duration: true}, // 0: the maximum
 }
 
 // Effective returns the settings with defaults in place of what is not set. It does not change its argument.
@@ -100,6 +101,9 @@ func parse(f protoreflect.FieldDescriptor, value string) (protoreflect.Value, er
 				return protoreflect.Value{}, fmt.Errorf("issuer: %w", err)
 			}
 		}
+		if f.Name() == "vault_mounts" {
+			return protoreflect.ValueOfString(value), checkVaultMounts(value)
+		}
 		return protoreflect.ValueOfString(value), nil
 	}
 	for _, d := range table {
@@ -115,7 +119,7 @@ func (d setting) parse(value string) (int64, error) {
 	if d.duration {
 		n, err := time.ParseDuration(value)
 		if err != nil || int64(n) != d.value && (int64(n) < d.least || int64(n) > d.max) {
-			return 0, fmt.Errorf("%s must be a duration from %s to %s, such as 200h, or %s", d.name,
+			return 0, fmt.Errorf("%s must be a duration from %s to %s, or %s", d.name,
 				time.Duration(d.least), time.Duration(d.max), time.Duration(d.value))
 		}
 		return int64(n), nil

@@ -26,6 +26,11 @@ func TestRefusedSettings(t *testing.T) {
 		{"undelete_window", "1ms", "undelete_window must be a duration from 1s to 2160h0m0s"},
 		{"jwt_svid", "perhaps", "jwt_svid must be true or false"},
 		{"issuer", "http://example.com", "issuer: use https://"},
+		{"vault_token_ttl", "31m", "from 10s to 30m0s"},
+		{"vault_mounts", "apps,tenant", "tenant is reserved"},
+		{"vault_mounts", "sys", "sys is reserved"},
+		{"vault_mounts", "apps,", "such as airflow,apps"},
+		{"vault_mounts", "team/apps", "such as airflow,apps"},
 		{"colour", "red", "hexrd settings get"},
 	} {
 		if err := Check(c.name, c.value); err == nil || !strings.Contains(err.Error(), c.want) {
