@@ -44,10 +44,15 @@ type httpTransport struct {
 }
 
 func (t *httpTransport) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	forVault := false
 	defer func() {
 		if v := recover(); v != nil { // net/http would log the value
 			t.calls.logPanic(httpMetric, v)
-			writeError(w, errInternal, nil)
+			if forVault {
+				writeVaultError(w, errInternal)
+			} else {
+				writeError(w, errInternal, nil)
+			}
 		}
 	}()
 	w.Header().Set("Cache-Control", "no-store")
@@ -57,7 +62,7 @@ func (t *httpTransport) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		t.serveHealth(w, r, path)
 		return
 	}
-	if isForVault(r) {
+	if forVault = t.isForVault(r); forVault {
 		t.serveVault(w, r)
 		return
 	}

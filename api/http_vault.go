@@ -16,12 +16,12 @@ import (
 var errVaultRoutesOff = refusal.New(codes.FailedPrecondition, "VAULT_API_OFF",
 	"the Vault-compatible API is disabled in this cluster: ask an operator to run `hexrd settings set vault_api true`")
 
-// isForVault reports whether to answer as Vault does. A Vault client also gets that for engines that hexrd lacks.
-func isForVault(r *http.Request) bool {
-	if vaultapi.Owns(r) {
+// isForVault reports whether to answer as Vault does. A native route wins over an alias, unless the request has Vault's headers.
+func (t *httpTransport) isForVault(r *http.Request) bool {
+	if vaultapi.Owns(r) || vaultapi.FromVaultClient(r) {
 		return true
 	}
-	if !vaultapi.FromVaultClient(r) {
+	if !vaultapi.NamesAlias(r, t.calls.replica.state()) {
 		return false
 	}
 	_, err := findRoute(http.Header{}, r)
@@ -46,6 +46,10 @@ func (t *httpTransport) serveVault(w http.ResponseWriter, r *http.Request) {
 	if !x.invoked { // the dispatcher counts the others
 		t.calls.metrics.answered(httpMetric, err, 0)
 	}
+	writeVaultError(w, err)
+}
+
+func writeVaultError(w http.ResponseWriter, err error) {
 	f := refusalOf(err)
 	setRetryAfter(w, f)
 	status, body := vaultapi.Failure(f, httpStatus(f))

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"runtime"
 	"strings"
@@ -18,6 +19,7 @@ type vaultCaller struct {
 	t           testing.TB
 	web         *http.Client
 	addr, token string
+	header      http.Header
 }
 
 // vaultCallerOf has the certificate of an identity, or none if that is empty.
@@ -44,6 +46,11 @@ func changeSetting(t testing.TB, c *testcluster.Cluster, name, value string) {
 func (v vaultCaller) with(token string) vaultCaller { v.token = token; return v }
 func (v vaultCaller) at(addr string) vaultCaller    { v.addr = addr; return v }
 
+func (v vaultCaller) withHeader(name, value string) vaultCaller {
+	v.header = http.Header{name: {value}}
+	return v
+}
+
 // send takes "METHOD PATH [BODY]". Status 0 is an error of the connection.
 func (v vaultCaller) send(request string) (status int, answer string) {
 	var body strings.Builder
@@ -60,6 +67,7 @@ func (v vaultCaller) sendTo(answer io.Writer, request string) (status int, err e
 	if err != nil {
 		return 0, err
 	}
+	maps.Copy(req.Header, v.header)
 	if v.token != "" {
 		req.Header.Set("X-Vault-Token", v.token)
 	}
@@ -116,6 +124,10 @@ func TestVaultRoutes(t *testing.T) {
 	t.Run("scopes", func(t *testing.T) { vaultScopes(t, c) })
 	t.Run("unreadable", func(t *testing.T) { vaultUnreadable(t, c) })
 	t.Run("bad-input", func(t *testing.T) { vaultBadInput(t, c) })
+	t.Run("aliases", func(t *testing.T) { vaultAliases(t, c) })
+	t.Run("parameters", func(t *testing.T) { vaultParameters(t, c) })
+	t.Run("renewal", func(t *testing.T) { vaultRenewal(t, c) })
+	t.Run("bearer", func(t *testing.T) { vaultBearer(t, c) })
 	t.Run("limits", func(t *testing.T) {
 		bot := vaultLogin(t, c, "/agent/limits/bot/main")
 		changeSetting(t, c, "rate_burst", "10")
@@ -210,6 +222,7 @@ func vaultUnreadable(t *testing.T, c *testcluster.Cluster) {
 	provisioner.want("DELETE tenant/traps/metadata/brokered", 204, "")
 	provisioner.want("GET tenant/traps/metadata/brokered", 404, "")
 	provisioner.want("LIST tenant/traps/metadata", 404, "")
+	provisioner.want("LIST tenant/traps/metadata?exclude_deleted=false", 404, "")
 	provisioner.want(`POST tenant/traps/data/brokered {"data":{"key":"sk-9876543210"}}`, 400, "brokered")
 	provisioner.want(`POST tenant/traps/data/brokered {"data":{"value":"sk-9876543210"}}`, 200, "")
 	bot.want("GET secret/data/brokered", 403, "brokered")
@@ -218,6 +231,7 @@ func vaultUnreadable(t *testing.T, c *testcluster.Cluster) {
 	bot.want("GET secret/data/canary", 403, "cannot access")
 	bot.want("GET secret/data/other", 403, "blocked")
 	bot.want("POST auth/token/create", 403, "blocked")
+	bot.await("POST auth/token/renew-self", 403, "blocked")
 	bot.await("GET auth/token/lookup-self", 403, "blocked")
 }
 

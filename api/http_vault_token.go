@@ -33,7 +33,7 @@ var (
 
 // authenticate returns the token's holder, or else the peer of the connection. Only a login may have neither.
 func (x *vaultExchange) authenticate(r *http.Request) (Peer, error) {
-	peer, token := peerOf(r.Context()), r.Header.Get(vaultapi.TokenHeader)
+	peer, token := peerOf(r.Context()), vaultapi.TokenOf(r)
 	switch {
 	case vaultapi.IsLogin(r), token == "" && peer.ID != "":
 		return peer, nil

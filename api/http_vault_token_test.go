@@ -62,7 +62,9 @@ func TestVaultTokenLifecycle(t *testing.T) {
 	if status.Code(err) != codes.Unauthenticated && status.Code(err) != codes.PermissionDenied {
 		t.Errorf("a broker's use of a Vault token: %v", err)
 	}
-	pod.want("GET secrets/k", 401, "NO_IDENTITY")
+	pod.want("GET secrets/k", 400, "no such mount")
+	changeSetting(t, l.Cluster, "jwt_svid", "true")
+	nobody.withHeader("Authorization", "Bearer "+pod.token).want("GET secrets/k", 401, `"error":{`)
 	pod.with(pod.token[:len(pod.token)-8]+"AAAAAAAA").want(read, 403, invalid)
 	vaultCallerOf(t, l.Cluster, "/agent/acme/other/main").with(pod.token).want(read, 403, "only one")
 	both := pod
@@ -74,6 +76,7 @@ func TestVaultTokenLifecycle(t *testing.T) {
 	for _, addr := range l.Addresses() {
 		for _, holder := range []vaultCaller{pod, child, byCertificate} {
 			holder.at(addr).want(read, 403, "permission denied")
+			holder.at(addr).await("POST auth/token/renew-self", 403, "permission denied")
 		}
 	}
 

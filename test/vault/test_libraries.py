@@ -13,6 +13,7 @@ def test_hvac(sh: Shell) -> None:
     assert not client.is_authenticated()
     client.auth.jwt.jwt_login("any", (files / "token").read_text())
     assert client.is_authenticated()
+    assert client.sys.is_initialized()
     assert not client.sys.is_sealed()
     kv = client.secrets.kv.v2
     kv.create_or_update_secret("python/k", {"a": 1}, cas=0)

@@ -2,10 +2,12 @@ package vaultapi
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"net/http"
 	"slices"
+	"strconv"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -79,11 +81,14 @@ func Failure(f *refusal.Error, native int) (status int, body any) {
 	return status, object{"errors": messages}
 }
 
-const healthPath = prefix + "sys/health"
+const (
+	healthPath = prefix + "sys/health"
+	initPath   = prefix + "sys/init"
+)
 
 func isStatus(r *http.Request) bool {
 	switch r.URL.Path {
-	case healthPath, prefix + "sys/seal-status", prefix + "sys/leader":
+	case healthPath, initPath, prefix + "sys/seal-status", prefix + "sys/leader":
 		return r.Method == http.MethodGet || r.Method == http.MethodHead
 	}
 	return false
@@ -95,8 +100,17 @@ func Status(r *http.Request, healthy func() (ok bool, why string)) (status int, 
 		return 0, nil
 	}
 	status = http.StatusOK
-	if ready, _ := healthy(); !ready && r.URL.Path == healthPath {
-		status = http.StatusServiceUnavailable
+	switch r.URL.Path {
+	case initPath:
+		return status, object{"initialized": true}
+	case healthPath:
+		// The other codes that a probe can choose are for states that a node never reports.
+		if status, _ = strconv.Atoi(cmp.Or(r.URL.Query().Get("activecode"), "200")); status < 200 || status > 599 {
+			return http.StatusBadRequest, object{"errors": []string{"activecode must be a status from 200 to 599"}}
+		}
+		if ready, _ := healthy(); !ready {
+			status = http.StatusServiceUnavailable
+		}
 	}
 	// Clients choose features by the version. Every node serves requests, so they must not look for an active one.
 	return status, object{"initialized": true, "sealed": false, "standby": false, "version": "1.15.0", "ha_enabled": false}

@@ -36,7 +36,7 @@ func liveVersion(version uint64, created *timestamppb.Timestamp, labels map[stri
 }
 
 func (r *Request) read(ctx context.Context) (*answer, error) {
-	data, got, err := r.get(ctx, r.version)
+	data, got, err := r.get(ctx, r.query.version)
 	return &answer{secret: data, Data: object{"data": nil, "metadata": liveVersion(got.GetVersion(), got.GetCreatedAt(), got.GetMetadata())}}, err
 }
 

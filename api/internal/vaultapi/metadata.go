@@ -4,18 +4,9 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
-	"github.com/hexrdev/hexrd/internal/refusal"
 )
-
-const (
-	maxKeys  = 10_000 // of one folder; Vault's API has no pages
-	pageSize = 1000
-)
-
-var errTooManyKeys = refusal.Invalid("this folder has more than 10,000 keys: use `hexrd list`, or split it into subfolders")
 
 type versionState struct {
 	Created   string `json:"created_time"`
@@ -64,36 +55,4 @@ func (r *Request) metadata(ctx context.Context) (*answer, error) {
 		"created_time": created, "updated_time": timeText(info.GetCreatedAt()), "cas_required": false, "delete_version_after": "0s",
 		"custom_metadata": info.GetMetadata(), "versions": versions,
 	}}, nil
-}
-
-// list returns a whole folder or an error, never a part.
-func (r *Request) list(ctx context.Context) (*answer, error) {
-	folder := strings.TrimSuffix(r.path, "/")
-	if folder != "" {
-		if folder += "/"; !possible(folder + "k") {
-			return nil, errNotFound
-		}
-	}
-	keys := map[string]bool{}
-	for token, more := "", true; more; more = token != "" {
-		page, err := call[*hexrv1.ListResponse](ctx, r.node, hexrv1.Vault_List_FullMethodName,
-			&hexrv1.ListRequest{Prefix: folder, Scope: r.mount.scope, Folders: true, PageSize: pageSize, PageToken: token})
-		if err != nil {
-			return nil, err
-		}
-		for _, s := range page.GetSecrets() {
-			keys[strings.TrimPrefix(s.GetPath(), folder)] = true
-		}
-		for _, subfolder := range page.GetFolders() {
-			keys[strings.TrimPrefix(subfolder, folder)] = true
-		}
-		if len(keys) > maxKeys {
-			return nil, errTooManyKeys
-		}
-		token = page.GetNextPageToken()
-	}
-	if len(keys) == 0 {
-		return nil, errNotFound
-	}
-	return &answer{Data: object{"keys": slices.Sorted(maps.Keys(keys))}}, nil
 }

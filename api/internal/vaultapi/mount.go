@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/hexrdev/hexrd/fsm"
+	"github.com/hexrdev/hexrd/fsm/settings"
 	"github.com/hexrdev/hexrd/internal/refusal"
 )
 
@@ -22,7 +23,8 @@ const scopedMounts = "tenant/TENANT, agent/TENANT/AGENT or process/TENANT/AGENT/
 
 // These are 400, because clients take a 404 from the mount lookup to mean KV version 1.
 var (
-	errNoMount    = refusal.Invalid("no such mount: hexrd has only the KV engine, at secret, kv, " + scopedMounts)
+	errNoMount = refusal.Invalid("no such mount: hexrd has only the KV engine, at secret, kv, " + scopedMounts +
+		". An operator can name aliases of secret with `hexrd settings set vault_mounts NAME,NAME`")
 	errNeedsScope = refusal.Invalid("a provisioner must name the scope: use the mount " + scopedMounts)
 )
 
@@ -31,7 +33,7 @@ func parseMount(n Node, path string) (m mount, rest string, err error) {
 	first, rest, _ := strings.Cut(path, "/")
 	count, ok := mountNames[first]
 	switch {
-	case !ok:
+	case !ok && !settings.HasVaultMount(n.State().Settings, first):
 		return m, "", errNoMount
 	case count == 0 && n.Class() == fsm.ClassProvisioner:
 		return m, "", errNeedsScope

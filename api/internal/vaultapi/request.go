@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
-	"net/url"
 	"strconv"
 	"time"
 
@@ -17,13 +16,13 @@ import (
 
 // Request is a parsed request, ready to be served.
 type Request struct {
-	node    Node
-	handle  handler
-	token   string
-	mount   mount
-	path    string // of the secret or folder; not validated
-	version uint64
-	body    body
+	node   Node
+	handle handler
+	token  string
+	mount  mount
+	path   string // of the secret or folder; not validated
+	query  query
+	body   body
 }
 
 // body has the fields of all routes. Others are ignored, since clients send many that mean nothing here.
@@ -39,18 +38,24 @@ type body struct {
 	Password string  `json:"password"`
 
 	TTL      duration `json:"ttl"`
+	Lease    duration `json:"lease"` // the old name of ttl
 	MaxTTL   duration `json:"explicit_max_ttl"`
 	Period   duration `json:"period"`
 	Policies []string `json:"policies"`
 	NumUses  number   `json:"num_uses"`
+
+	Renewable   *flag  `json:"renewable"`
+	NoParent    flag   `json:"no_parent"`
+	ID          string `json:"id"`
+	EntityAlias string `json:"entity_alias"`
 }
 
 var (
 	errNamespace = refusal.Invalid("hexrd has no namespaces: unset VAULT_NAMESPACE, and name the tenant in the mount")
 	errWrapping  = refusal.Invalid("hexrd does not wrap responses: unset VAULT_WRAP_TTL")
-	errQuery     = refusal.Invalid("invalid query: version must be one whole number, and list must be true or false")
 	errJSON      = refusal.Invalid("the body must be one JSON object in valid Unicode, without duplicate keys, and less than 100 levels deep")
 	errNumber    = refusal.Invalid("cas, versions and num_uses must be whole numbers, and not negative")
+	errFlag      = refusal.Invalid("renewable and no_parent must be true or false")
 	errDuration  = refusal.Invalid("ttl: use a number of seconds, or a duration of at least a second, such as 10m")
 )
 
@@ -61,39 +66,33 @@ func Parse(n Node, h *http.Request, body []byte) (*Request, error) {
 		return nil, errNamespace
 	case h.Header.Get("X-Vault-Wrap-Ttl") != "":
 		return nil, errWrapping
+	case h.Header.Get("X-Vault-Recover-Snapshot-Id") != "":
+		return nil, errSnapshot
 	}
-	r := &Request{node: n, token: h.Header.Get(TokenHeader)}
+	r := &Request{node: n, token: TokenOf(h)}
 	found, err := r.route(h)
 	if err != nil {
 		return nil, err
 	}
-	method, list := h.Method, false
-	if r.version, list, err = parseQuery(h.URL.RawQuery); err != nil {
+	method := h.Method
+	if r.query, err = parseQuery(h.URL.RawQuery); err != nil {
 		return nil, err
 	}
 	switch {
 	case method == http.MethodPut:
 		method = http.MethodPost
-	case method == http.MethodGet && list:
+	case method == methodScan:
+		method, r.query.scan = methodList, true
+	case method == http.MethodGet && (r.query.list || r.query.scan):
 		method = methodList
 	}
 	if r.handle = found[method]; r.handle == nil {
 		return nil, errMethod
 	}
-	if method == http.MethodDelete && r.version != 0 { // ignoring it would remove more than the caller named
+	if method == http.MethodDelete && r.query.version != 0 { // ignoring it would remove more than the caller named
 		r.handle = noSingleDelete
 	}
 	return r, r.body.parse(body)
-}
-
-func parseQuery(raw string) (version uint64, list bool, err error) {
-	query, queryErr := url.ParseQuery(raw)
-	version, versionErr := strconv.ParseUint(cmp.Or(query.Get("version"), "0"), 10, 64)
-	list, listErr := strconv.ParseBool(cmp.Or(query.Get("list"), "false"))
-	if cmp.Or(queryErr, versionErr, listErr) != nil || len(query["version"]) > 1 {
-		return 0, false, errQuery
-	}
-	return version, list, nil
 }
 
 func (b *body) parse(text []byte) (err error) {
@@ -122,6 +121,18 @@ func (n *number) UnmarshalJSON(text []byte) error {
 		return errNumber
 	}
 	*n = number(v)
+	return nil
+}
+
+// flag may also be sent as a string.
+type flag bool
+
+func (f *flag) UnmarshalJSON(text []byte) error {
+	v, err := strconv.ParseBool(scalar(text))
+	if err != nil {
+		return errFlag
+	}
+	*f = flag(v)
 	return nil
 }
 

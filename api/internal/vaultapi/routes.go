@@ -7,22 +7,23 @@ import (
 
 	"google.golang.org/grpc/codes"
 
+	"github.com/hexrdev/hexrd/fsm"
+	"github.com/hexrdev/hexrd/fsm/settings"
 	"github.com/hexrdev/hexrd/internal/refusal"
 )
 
-// TokenHeader carries a caller's token.
-const TokenHeader = "X-Vault-Token" //nolint:gosec // a header's name
-
 const (
+	tokenHeader = "X-Vault-Token" //nolint:gosec // a header's name
 	prefix      = "/v1/"
 	mountLookup = "sys/internal/ui/mounts/"
 	methodList  = "LIST"
+	methodScan  = "SCAN" // OpenBao's recursive list
 )
 
 // handler answers one route. A nil answer is 204.
 type handler func(r *Request, ctx context.Context) (*answer, error)
 
-// methods are a route's handlers. POST also stands for PUT, and LIST for GET with ?list=true.
+// methods are a route's handlers. POST also stands for PUT, and LIST for SCAN and for GET with ?list=true or ?scan=true.
 type methods map[string]handler
 
 var (
@@ -42,12 +43,12 @@ var kvRoutes = map[string]methods{
 var tokenRoutes = map[string]methods{
 	"auth/token/lookup-self": {"GET": (*Request).lookupSelf, "POST": (*Request).lookupSelf},
 	"auth/token/create":      {"POST": (*Request).createToken},
-	"auth/token/renew-self":  {"POST": unsupported("batch tokens cannot be renewed: log in again")},
+	"auth/token/renew-self":  {"POST": (*Request).renewSelf},
 	"auth/token/revoke-self": {"POST": unsupported("batch tokens cannot be revoked: this one expires within 30 minutes, and `hexrd block` stops its holder now")},
 }
 
 var (
-	errNoRoute   = refusal.Invalid("hexrd does not support this route of Vault: it has KV version 2, logins, token creation and lookup-self")
+	errNoRoute   = refusal.Invalid("hexrd does not support this route of Vault: it has KV version 2, logins, token creation, lookup-self and renew-self")
 	errNoKVRoute = refusal.Invalid("hexrd supports only KV version 2: the mount must be followed by data/, metadata/, undelete/ or destroy/")
 	errMethod    = refusal.New(codes.InvalidArgument, "METHOD_NOT_ALLOWED", "unsupported operation")
 )
@@ -58,15 +59,38 @@ func unsupported(why string) handler {
 
 // Owns reports whether a request's path belongs to this API. No native route starts like these.
 func Owns(r *http.Request) bool {
-	path, ok := strings.CutPrefix(r.URL.EscapedPath(), prefix)
-	first, _, _ := strings.Cut(path, "/")
+	first := firstSegment(r)
 	_, isMount := mountNames[first]
-	return ok && (isMount || first == "auth" || strings.HasPrefix(path, mountLookup) || isStatus(r))
+	return isMount || first == "auth" || strings.HasPrefix(r.URL.EscapedPath(), prefix+mountLookup) || isStatus(r)
+}
+
+// NamesAlias reports whether a request's path starts with an alias of the mount "secret". A native route may start like that too.
+func NamesAlias(r *http.Request, st *fsm.State) bool {
+	return settings.HasVaultMount(st.Settings, firstSegment(r))
+}
+
+// firstSegment is empty for a path outside /v1/.
+func firstSegment(r *http.Request) string {
+	first, _, _ := strings.Cut(strings.TrimPrefix(r.URL.EscapedPath(), prefix), "/")
+	return first
 }
 
 // FromVaultClient reports whether a request's sender expects errors in Vault's format.
 func FromVaultClient(r *http.Request) bool {
-	return r.Header.Get(TokenHeader) != "" || r.Header.Get("X-Vault-Request") != ""
+	return r.Header[tokenHeader] != nil || r.Header["X-Vault-Request"] != nil
+}
+
+// TokenOf returns a request's token, or "". As in Vault, X-Vault-Token wins over Authorization, which may be meant for a proxy.
+func TokenOf(r *http.Request) string {
+	if token := r.Header.Get(tokenHeader); token != "" {
+		return token
+	}
+	for _, given := range r.Header.Values("Authorization") {
+		if scheme, token, _ := strings.Cut(given, " "); strings.EqualFold(scheme, "Bearer") {
+			return strings.TrimSpace(token)
+		}
+	}
+	return ""
 }
 
 // IsLogin reports whether a request is for auth/NAME/login. It needs no identity, and its token is ignored.

@@ -9,12 +9,14 @@ import (
 	"github.com/hexrdev/hexrd/internal/refusal"
 )
 
-// tokenType is Vault's word for a token that is not stored. Clients don't try to renew or revoke one.
+// tokenType is Vault's word for a token that is not stored. Clients don't try to revoke one.
 const tokenType = "batch"
 
 var (
 	errLoginMethod = refusal.Invalid("hexrd supports neither AppRole nor passwords: log in with a client certificate, or with an OIDC ID token as jwt")
 	errRestriction = refusal.Invalid("hexrd cannot restrict a token by policies or num_uses: a token has all the rights of its identity")
+	errTokenOrigin = refusal.Invalid("hexrd supports neither id, no_parent nor entity_alias: a token is generated, and has its parent's identity and expiry")
+	errNoToken     = refusal.Invalid("there is no token to renew: this request has only a client certificate")
 )
 
 func (r *Request) login(ctx context.Context) (*answer, error) {
@@ -22,9 +24,9 @@ func (r *Request) login(ctx context.Context) (*answer, error) {
 	case r.body.RoleID != "" || r.body.Password != "":
 		return nil, errLoginMethod
 	case r.body.JWT != nil:
-		return issued(r.node.Login(ctx, *r.body.JWT))
+		return r.issued(r.node.Login(ctx, *r.body.JWT))
 	}
-	return issued(r.node.CreateToken(ctx, 0))
+	return r.issued(r.node.CreateToken(ctx, 0))
 }
 
 func (r *Request) createToken(ctx context.Context) (*answer, error) {
@@ -32,28 +34,52 @@ func (r *Request) createToken(ctx context.Context) (*answer, error) {
 	if len(b.Policies) > 0 || b.NumUses != 0 {
 		return nil, errRestriction
 	}
-	ttl := cmp.Or(b.Period, b.TTL)                       // a periodic token that is not renewed lasts one period
+	if b.ID != "" || b.NoParent || b.EntityAlias != "" {
+		return nil, errTokenOrigin
+	}
+	ttl := cmp.Or(b.Period, b.TTL, b.Lease)              // no renewal extends a periodic token
 	shorter := cmp.Or(min(ttl, b.MaxTTL), ttl, b.MaxTTL) // 0 is unset
-	return issued(r.node.CreateToken(ctx, time.Duration(shorter)))
+	return r.issued(r.node.CreateToken(ctx, time.Duration(shorter)))
 }
 
-func issued(t Token, err error) (*answer, error) {
+func (r *Request) issued(t Token, err error) (*answer, error) {
 	if err != nil {
 		return nil, err
 	}
-	policies := []string{t.Class.String()}
-	return &answer{Auth: object{
-		"client_token": t.Text, "accessor": "", "token_type": tokenType, "lease_duration": secondsUntil(t.Expires), "renewable": false,
-		"policies": policies, "token_policies": policies, "metadata": nil,
-	}}, nil
+	return &answer{Auth: r.auth(t.Text, t.Class.String(), t.Expires)}, nil
+}
+
+// auth calls a token renewable unless the client declines that, because Spring Vault never replaces any other token.
+func (r *Request) auth(token, class string, expires time.Time) object {
+	return object{
+		"client_token": token, "accessor": "", "token_type": tokenType, "lease_duration": secondsUntil(expires),
+		"renewable": r.body.Renewable == nil || bool(*r.body.Renewable),
+		"policies":  []string{class}, "token_policies": []string{class}, "metadata": nil,
+	}
+}
+
+// renewSelf answers with the time that is left, as Vault does at a token's maximum lifetime. Clients log in again when it runs low.
+func (r *Request) renewSelf(ctx context.Context) (*answer, error) {
+	if r.token == "" {
+		return nil, errNoToken
+	}
+	me, err := r.whoAmI(ctx)
+	return &answer{
+		Auth:     r.auth(r.token, me.GetClass(), me.GetExpiresAt().AsTime()),
+		Warnings: []string{"a renewal does not change the token's expiry, whatever the increment: log in again before then"},
+	}, err
 }
 
 func (r *Request) lookupSelf(ctx context.Context) (*answer, error) {
-	me, err := call[*hexrv1.WhoAmIResponse](ctx, r.node, hexrv1.Vault_WhoAmI_FullMethodName, &hexrv1.WhoAmIRequest{})
+	me, err := r.whoAmI(ctx)
 	return &answer{Data: object{
 		"id": r.token, "accessor": "", "type": tokenType, "display_name": me.GetSpiffeId(), "policies": []string{me.GetClass()},
-		"ttl": secondsUntil(me.GetExpiresAt().AsTime()), "expire_time": timeText(me.GetExpiresAt()), "renewable": false,
+		"ttl": secondsUntil(me.GetExpiresAt().AsTime()), "expire_time": timeText(me.GetExpiresAt()), "renewable": r.token != "",
 	}}, err
+}
+
+func (r *Request) whoAmI(ctx context.Context) (*hexrv1.WhoAmIResponse, error) {
+	return call[*hexrv1.WhoAmIResponse](ctx, r.node, hexrv1.Vault_WhoAmI_FullMethodName, &hexrv1.WhoAmIRequest{})
 }
 
 // secondsUntil is at least 1, because 0 tells clients that a token never expires.
