@@ -17,6 +17,7 @@ def sh() -> Iterator[Shell]:
         sh.env |= dict.fromkeys(
             ("CHECKPOINT_DISABLE", "AWS_EC2_METADATA_DISABLED", "SNOWFLAKE_DISABLE_PLATFORM_DETECTION"), "true"
         )
+        sh.env |= {"DO_NOT_TRACK": "1", "SCARF_ANALYTICS": "false", "OTEL_SDK_DISABLED": "true"}
         sh.env["DBUS_SESSION_BUS_ADDRESS"] = "disabled:"
         sh.env |= {"VAULT_ADDR": f"https://{sh.env['N1']}", "REAL": f"VAULT_ADDR=http://{sh.env['SERVER']} VAULT_TOKEN=root"}
         sh("echo 'disable_clustering = true' > server.hcl")  # or it would also take the next port
