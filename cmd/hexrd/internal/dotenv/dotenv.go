@@ -1,5 +1,6 @@
-// Package dotenv reads .env files. Values are those of python-dotenv. A line gets a warning if Node's dotenv or Docker Compose
-// reads it differently, or if it looks like a mistake. Errors and warnings name the line and never quote a value.
+// Package dotenv reads .env files. Values are those of python-dotenv, except for nested defaults. A line gets a warning if
+// Node's dotenv or Docker Compose reads it differently, or if it looks like a mistake. Errors and warnings name the line and never
+// quote a value.
 //
 // Go's own libraries take the `$5` out of a password, or what follows its `#`.
 package dotenv
@@ -9,10 +10,8 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/visibility"
 	"github.com/hexrdev/hexrd/internal/textfile"
@@ -33,7 +32,6 @@ var (
 	errCount     = fmt.Errorf("exceeds the limit of %d variables", maxStatements)
 
 	variableName = regexp.MustCompile(`^[A-Za-z_]\w*$`)
-	expansion    = regexp.MustCompile(`\$\{([^}:]*)(:-[^}]*)?\}`)
 )
 
 // Position is a line of a file.
@@ -138,7 +136,7 @@ func (e *Env) assign(at Position, s statement, flags string) error {
 		e.warn(at, "left out, because it has no =. If it continues the line above, join the two")
 		return nil
 	}
-	value, err := e.expand(s.unescaped())
+	value, err := e.expand(s.unescaped(), false)
 	if err != nil {
 		return err
 	}
@@ -153,36 +151,8 @@ func (e *Env) assign(at Position, s statement, flags string) error {
 	if !variableName.MatchString(s.name) {
 		e.warn(at, "left out, because a variable's name has only ASCII letters, digits and _, and starts with no digit. "+
 			"Store the value with `hexrd put PATH`, and pass it with `hexrd run --env NAME=PATH`")
-	} else if doubt := cmp.Or(s.mistake(), s.dialect()); doubt != "" {
+	} else if doubt := cmp.Or(s.nesting(), s.mistake(), s.dialect()); doubt != "" {
 		e.warn(at, s.name+" "+doubt)
 	}
 	return nil
-}
-
-// expand replaces ${NAME} and ${NAME:-DEFAULT} with an earlier variable, or else with one of this process.
-func (e *Env) expand(text string) (string, error) {
-	var value strings.Builder
-	for text != "" && value.Len() <= maxValue {
-		at := expansion.FindStringSubmatchIndex(text)
-		if at == nil {
-			value.WriteString(text)
-			break
-		}
-		name := text[at[2]:at[3]]
-		replacement, set := e.Lookup(name)
-		if !set {
-			replacement, set = os.LookupEnv(name)
-		}
-		if !set && at[4] < 0 {
-			return "", ErrUnset
-		} else if !set {
-			replacement = text[at[4]+len(":-") : at[5]]
-		}
-		value.WriteString(text[:at[0]] + replacement)
-		text = text[at[1]:]
-	}
-	if value.Len() > maxValue {
-		return "", errValueSize
-	}
-	return value.String(), nil
 }

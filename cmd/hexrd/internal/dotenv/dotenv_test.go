@@ -51,6 +51,9 @@ func TestParse(t *testing.T) {
 		"my-key=1\na.b=2\nBARE\nOTHER=${a.b}":              {"OTHER": "2"},
 		"\xff\xfeA\x00=\x001\x00\r\x00\n\x00":              {"A": "1"},
 		"VAULT_HOST=vault:8200":                            {"VAULT_HOST": "vault:8200"},
+
+		"A=one\nB=two\nC=${A:-${B}}\nD=${A:-${NO}}": {"A": "one", "B": "two", "C": "one", "D": "one"},
+		"A=\nB=${A:-<${NO:-${A:-x}}>}}\nC=${A:-x}":  {"A": "", "B": "<x>}", "C": ""},
 	} {
 		got, err := read(t, file)
 		if err != nil || !maps.Equal(valuesOf(got), want) {
@@ -66,6 +69,10 @@ func TestErrors(t *testing.T) {
 		"# x\nA=\"canary\nB=2\n":                            "line 2",
 		"A='1\n2'\nB=\"canary\"canary\n":                    "line 3",
 		"A=1\nB=${canary}":                                  "line 2",
+		"A=${NO:-${canary}}":                                "neither this file nor the shell",
+		"A=${NO:-${canary}":                                 "not closed",
+		`{"A":"canary=="}`:                                  "--from json",
+		"apiVersion: v1\nkind: Secret":                      "--from kubernetes",
 		"canary: 1":                                         "line 1",
 		"A=1\r\nB\x00=\x002\x00":                            "UTF-16",
 		"A=1\nB=caf\xe9":                                    "line 2 is not UTF-8",
@@ -94,6 +101,7 @@ func TestWarnings(t *testing.T) {
 		"A=pa$canary":         "Docker Compose expands it",
 		"A=${canary:?}":       "Docker Compose expands it",
 		"A='${FIRST}'":        "Docker Compose keep it",
+		"A=${NO:-${FIRST}}":   "as in a shell",
 		"A=“canary”":          "curly quotes",
 		"A=canary\u200b":      "invisible",
 		`A="C:\new\canary"`:   "Windows path",
@@ -130,6 +138,7 @@ func TestFlagsStayWithTheirVariable(t *testing.T) {
 func FuzzParse(f *testing.F) {
 	f.Add([]byte("A=1\n# hexrd: --to x\nexport B='x'\nC=\"${A}\" # c\n"))
 	f.Add([]byte("=\n${"))
+	f.Add([]byte("A=${B:-${C:-x}}"))
 	f.Fuzz(func(t *testing.T, file []byte) {
 		if err := new(Env).Parse(".env", file); err != nil && !strings.HasPrefix(err.Error(), ".env") {
 			t.Fatal(err)

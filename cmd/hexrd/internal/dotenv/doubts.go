@@ -21,6 +21,14 @@ var (
 	composeExpansion = regexp.MustCompile(`\$[${A-Za-z_]|\\\$`)
 )
 
+// nesting describes the one case in which the value is not python-dotenv's, or returns "".
+func (s statement) nesting() string {
+	if nestedExpansion.MatchString(s.raw) {
+		return "has its ${NAME:-${OTHER}} expanded, as in a shell; python-dotenv stops at the first }, and Node's dotenv keeps it as text"
+	}
+	return ""
+}
+
 // mistake says why the value is probably not what its author meant, or returns "".
 func (s statement) mistake() string {
 	switch {

@@ -39,6 +39,8 @@ var foreignFiles = []foreign{
 	{regexp.MustCompile(`^(age-encryption\.org/|-----BEGIN AGE ENCRYPTED)`), "encrypted by age", importOf("age -d -i KEY FILE")},
 	{regexp.MustCompile(`^-----BEGIN PGP MESSAGE`), "encrypted by GnuPG", importOf("gpg -d FILE")},
 	{regexp.MustCompile(`^\x00GITCRYPT`), "encrypted by git-crypt", "git-crypt unlock"},
+	{regexp.MustCompile(`^\s*(\[\s*)?\{\s*"`), "JSON", "hexrd import --from json FILE"},
+	{regexp.MustCompile(`^(---\n)?apiVersion: `), "a Kubernetes manifest", "hexrd import --from kubernetes FILE"},
 }
 
 // CheckResolved fails if the value is another tool's reference or ciphertext. An import would store that over a working key.
@@ -60,7 +62,7 @@ func Unresolved(value []byte) string {
 	return ""
 }
 
-// checkReadable fails if a whole file is encrypted, or is not UTF-8.
+// checkReadable fails if a whole file is encrypted, has another format, or is not UTF-8.
 func checkReadable(file, text string) error {
 	for _, f := range foreignFiles {
 		if f.pattern.MatchString(text) {

@@ -2,6 +2,7 @@ package dotenv
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -19,6 +20,9 @@ print(json.dumps([{k: v for k, v in dotenv.dotenv_values(f).items() if v is not 
 	nodeReader = `console.log(JSON.stringify(process.argv.slice(1).map(f => require("dotenv").parse(fs.readFileSync(f)))))`
 )
 
+// unnested is the one exception: hexrd expands nested defaults as a shell does, so python-dotenv gets what they mean there.
+var unnested = strings.NewReplacer("${UNSET:-${V}}", "${V}", "${FROM_SHELL:-${V}}", "${FROM_SHELL}")
+
 // TestLibraries compares generated files with python-dotenv and Node's dotenv. A variable has the value that both give it, or a
 // message names its line. `make test-dotenv` installs the two.
 func TestLibraries(t *testing.T) {
@@ -29,15 +33,17 @@ func TestLibraries(t *testing.T) {
 	t.Setenv("FROM_SHELL", "outside")
 	t.Setenv("NODE_PATH", filepath.Join(libraries, "node_modules"))
 	t.Chdir(t.TempDir())
-	var paths []string
+	var paths, forPython []string
 	var files []generated
 	for seed := range uint64(1000) {
 		paths, files = append(paths, fmt.Sprint(seed, ".env")), append(files, generator{rand.New(rand.NewPCG(seed, 0))}.file())
-		if err := os.WriteFile(paths[seed], []byte(files[seed].text), 0o600); err != nil {
+		forPython = append(forPython, paths[seed]+".python")
+		text := files[seed].text
+		if err := errors.Join(os.WriteFile(paths[seed], []byte(text), 0o600), os.WriteFile(forPython[seed], []byte(unnested.Replace(text)), 0o600)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	python := readWith(t, paths, filepath.Join(libraries, "bin", "python"), "-c", pythonReader)
+	python := readWith(t, forPython, filepath.Join(libraries, "bin", "python"), "-c", pythonReader)
 	node := readWith(t, paths, "node", "-e", nodeReader)
 	var refused, variables, warnings int
 	for i, file := range files {
@@ -140,7 +146,7 @@ func (g generator) value() string {
 			g.pick(special...),
 			g.pick("#", " #", "`", "=", "\t", "“", "”", "’", "–", "…"),
 			g.pick(`\n`, `\r`, `\t`, `\\`, `\\n`, `\a`, `\b`, `\f`, `\v`, `\d`, `\u00e9`, `\x41`, `\$ `, `\0`),
-			g.pick("$5", "$$ ", "$V", "${V}", "${FROM_SHELL}", "${UNSET:-}", "${UNSET:-a b}", "${V:-x}", "${V:?x}", "${UNSET:-${V}}", "$(id)"),
+			g.pick("$5", "$$ ", "$V", "${V}", "${FROM_SHELL}", "${UNSET:-}", "${UNSET:-a b}", "${V:-x}", "${V:?x}", "${UNSET:-${V}}", "${FROM_SHELL:-${V}}", "$(id)"),
 			g.pick("\u00a0", "\u200b", "\u200e", "\u00ad", "\u3000", "\u2028", "\u0085", "x\ufeff", "\x1b[200~", "\x1f", "\f"))
 	}
 	return quote + text + quote
