@@ -91,7 +91,7 @@ linters:
         client:
           files: ["**/client/*.go", "!$test"]
           list-mode: lax
-          allow: [github.com/hexrdev/hexrd/api/hexr/v1, github.com/hexrdev/hexrd/internal/frames, github.com/hexrdev/hexrd/internal/sleep, github.com/hexrdev/hexrd/internal/textfile]
+          allow: [github.com/hexrdev/hexrd/api/hexr/v1, github.com/hexrdev/hexrd/internal/certpem, github.com/hexrdev/hexrd/internal/frames, github.com/hexrdev/hexrd/internal/sleep, github.com/hexrdev/hexrd/internal/textfile]
           deny:
             - {pkg: github.com/hexrdev/hexrd, desc: "the client imports api/hexr/v1 and internal/frames"}
         server:

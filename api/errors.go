@@ -21,7 +21,7 @@ import (
 // The API's own refusals. Package refusal has those that nodes also make to each other.
 var (
 	errUnauthenticated = refusal.New(codes.Unauthenticated, "NO_IDENTITY",
-		"a valid SVID is required: check that yours is present, has not expired, and was issued by a CA that the nodes trust. "+
+		"a valid SVID is required: check that yours is present, has not expired, allows clientAuth, and was issued by a CA that the nodes trust. "+
 			"An SVID from another trust domain also needs an identity rule (`hexrd identity add`)")
 	errExpired        = refusal.New(codes.Unauthenticated, "SVID_EXPIRED", "the SVID has expired: renew it and retry")
 	errUnknownMethod  = refusal.New(codes.Unimplemented, "UNKNOWN_METHOD", "this node does not support the method")

@@ -15,6 +15,7 @@ import (
 	"github.com/spiffe/go-spiffe/v2/svid/x509svid"
 	"github.com/spiffe/go-spiffe/v2/workloadapi"
 
+	"github.com/hexrdev/hexrd/internal/certpem"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
@@ -59,10 +60,9 @@ func (f files) GetX509SVID() (*x509svid.SVID, error) {
 	if err := cmp.Or(certErr, keyErr); err != nil {
 		return nil, fmt.Errorf("load SVID: %w", err)
 	}
-	svid, err := x509svid.Parse(cert, key)
-	if err != nil { // its text may quote the file
-		return nil, fmt.Errorf("load SVID from %s and %s: the key does not match the certificate or is not PKCS#8, "+
-			"or the certificate is not an X.509-SVID (one spiffe:// URI, CA:FALSE, key usage digitalSignature)", f.c.CertFile, f.c.KeyFile)
+	svid, err := certpem.SVID(cert, key)
+	if err != nil {
+		return nil, fmt.Errorf("load SVID from %s and %s: %w", f.c.CertFile, f.c.KeyFile, err)
 	}
 	return svid, nil
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"slices"
@@ -14,8 +13,8 @@ import (
 	"github.com/spiffe/go-spiffe/v2/bundle/jwtbundle"
 	"github.com/spiffe/go-spiffe/v2/bundle/x509bundle"
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
-	"github.com/spiffe/go-spiffe/v2/svid/x509svid"
 
+	"github.com/hexrdev/hexrd/internal/certpem"
 	"github.com/hexrdev/hexrd/internal/sleep"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
@@ -135,9 +134,9 @@ func (s *fileSource) Close() error {
 }
 
 func (s *fileSource) applySVID(files [][]byte) error {
-	svid, err := x509svid.Parse(files[0], files[1])
+	svid, err := certpem.SVID(files[0], files[1])
 	if err != nil {
-		return explainSVID(files[0], files[1])
+		return err
 	}
 	switch {
 	case !s.id.IsZero() && svid.ID != s.id:
@@ -171,26 +170,6 @@ func (s *fileSource) applyJWTBundle(files [][]byte) error {
 	}
 	s.update(func(c *current) { c.jwt = jwtbundle.NewSet(bundle) })
 	return nil
-}
-
-// explainSVID says why a certificate and key are not an SVID, without quoting either.
-func explainSVID(cert, key []byte) error {
-	switch {
-	case !holdsPEM(cert, "CERTIFICATE"):
-		return errors.New("certificate file: no PEM block CERTIFICATE")
-	case !holdsPEM(key, "PRIVATE KEY"):
-		return errors.New("key file: no PEM block PRIVATE KEY (PKCS#8)")
-	}
-	return errors.New("certificate and key files: the key does not match the certificate, or the certificate is not an X.509-SVID (one spiffe:// URI, CA:FALSE, key usage digitalSignature)")
-}
-
-func holdsPEM(data []byte, kind string) bool {
-	for block, rest := pem.Decode(data); block != nil; block, rest = pem.Decode(rest) {
-		if block.Type == kind {
-			return true
-		}
-	}
-	return false
 }
 
 // load reads the part, and applies it if it has changed.

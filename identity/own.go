@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/spiffe/go-spiffe/v2/svid/x509svid"
+
+	"github.com/hexrdev/hexrd/internal/certpem"
 )
 
 // ErrOwnBundle: this process would not accept itself.
@@ -22,6 +24,9 @@ func CheckOwn(src Source) error {
 }
 
 func checkOwn(svid *x509svid.SVID, src Source) error {
+	if err := certpem.CheckUsage(svid.Certificates[0], x509.ExtKeyUsageClientAuth); err != nil {
+		return err
+	}
 	_, err := verifyOwn(svid, src)
 	if errors.Is(err, ErrBadCertificate) {
 		return ErrOwnBundle

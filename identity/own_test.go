@@ -2,6 +2,7 @@ package identity
 
 import (
 	"crypto/x509"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -20,4 +21,12 @@ func TestLifeEndsWithTheCA(t *testing.T) {
 			t.Errorf("after the CA's end it ends at %v: %v", end, err)
 		}
 	})
+}
+
+func TestCheckOwnNamesTheMissingUsage(t *testing.T) {
+	ca := newTestCA(t)
+	svid := ca.leaf([]string{"spiffe://hexr.cloud/hexr/node/n1"}, func(c *x509.Certificate) { c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth} })
+	if err := CheckOwn(ca.source(svid)); err == nil || !strings.Contains(err.Error(), "lacks clientAuth") {
+		t.Error(err)
+	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
 	"github.com/spiffe/go-spiffe/v2/svid/x509svid"
 
+	"github.com/hexrdev/hexrd/internal/certpem"
 	"github.com/hexrdev/hexrd/internal/issuetime"
 )
 
@@ -83,8 +84,8 @@ func verify(certs []*x509.Certificate, bundles x509bundle.Source, trust Trust, u
 	if leaf.KeyUsage&x509.KeyUsageDigitalSignature == 0 {
 		return Peer{}, fmt.Errorf("%w: key usage lacks digitalSignature", ErrBadCertificate)
 	}
-	if !usableFor(leaf, use) {
-		return Peer{}, fmt.Errorf("%w: its extended key usage does not allow this side of a connection", ErrBadCertificate)
+	if err := certpem.CheckUsage(leaf, use); err != nil {
+		return Peer{}, fmt.Errorf("%w: %w", ErrBadCertificate, err)
 	}
 	bundle, err := bundles.GetX509BundleForTrustDomain(id.TrustDomain())
 	if err != nil {
@@ -111,12 +112,6 @@ func issuedBelow(bundle *x509bundle.Bundle, intermediates []*x509.Certificate) [
 		}
 	}
 	return trusted[roots:]
-}
-
-// usableFor reports whether a leaf allows an extended key usage. A leaf that lists none allows all.
-func usableFor(leaf *x509.Certificate, use x509.ExtKeyUsage) bool {
-	return len(leaf.ExtKeyUsage)+len(leaf.UnknownExtKeyUsage) == 0 ||
-		slices.Contains(leaf.ExtKeyUsage, use) || slices.Contains(leaf.ExtKeyUsage, x509.ExtKeyUsageAny)
 }
 
 // leafID returns the SPIFFE ID of the leaf's only URI SAN, byte for byte as it

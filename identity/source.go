@@ -68,7 +68,7 @@ type Config struct {
 	// unix:///path or tcp://address:port.
 	Socket string
 
-	// CertFile (chain, leaf first), KeyFile (PKCS#8) and BundleFile are PEM;
+	// CertFile (chain, leaf first), KeyFile (unencrypted) and BundleFile are PEM;
 	// JWTBundleFile is a JWKS and optional. They are read again when they change.
 	CertFile, KeyFile, BundleFile, JWTBundleFile string
 

@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"log/slog"
 	"sync/atomic"
@@ -13,6 +14,7 @@ import (
 	"github.com/hexrdev/hexrd/cluster"
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/identity"
+	"github.com/hexrdev/hexrd/internal/certpem"
 	"github.com/hexrdev/hexrd/internal/loginkey"
 	"github.com/hexrdev/hexrd/store"
 )
@@ -64,6 +66,9 @@ func openIdentity(ctx context.Context, c identity.Config, log *slog.Logger) (*no
 	}
 	if err := identity.CheckOwn(source); err != nil {
 		return i, fmt.Errorf("open identity: %w", err)
+	}
+	if err := certpem.CheckUsage(svid.Certificates[0], x509.ExtKeyUsageServerAuth); err != nil {
+		log.Warn("other nodes and most clients will refuse this node's certificate", "error", err)
 	}
 	return i, nil
 }

@@ -7,9 +7,9 @@ import (
 
 	"github.com/spiffe/go-spiffe/v2/bundle/x509bundle"
 	"github.com/spiffe/go-spiffe/v2/spiffetls/tlsconfig"
-	"github.com/spiffe/go-spiffe/v2/svid/x509svid"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/certpem"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
@@ -24,9 +24,9 @@ func LoadTLS(id client.Config) (TLS, error) {
 	if err := errors.Join(certErr, keyErr, bundleErr); err != nil {
 		return TLS{}, err
 	}
-	svid, err := x509svid.Parse(cert, key)
+	svid, err := certpem.SVID(cert, key)
 	if err != nil {
-		return TLS{}, fmt.Errorf("%s and %s can't be read as a certificate and its key", id.CertFile, id.KeyFile)
+		return TLS{}, fmt.Errorf("%s and %s: %w", id.CertFile, id.KeyFile, err)
 	}
 	bundle, err := x509bundle.Parse(svid.ID.TrustDomain(), authorities)
 	if err != nil {

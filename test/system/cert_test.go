@@ -1,6 +1,11 @@
 package system
 
 import (
+	"crypto/ecdsa"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -36,6 +41,9 @@ func TestClusterFromCertificates(t *testing.T) {
 	}
 
 	hexrd("cert", "init", "test.example", "--nodes", "n1="+n1.addr+",n2="+n2.addr+",n3="+n3.addr, "--operator", "ann")
+	for _, file := range []string{"ca.key", "n1/key.pem", "ann/key.pem"} {
+		saveAsSEC1(t, filepath.Join(dir, file))
+	}
 	for _, n := range []*machine{n1, n2, n3} {
 		n.launch(nil, "start")
 	}
@@ -68,5 +76,23 @@ func TestClusterFromCertificates(t *testing.T) {
 	shows("expires", false)
 	if got := n4.call(as("acme-bot"), "", "get", "api-key"); strings.TrimSpace(got) != "sk-1234" {
 		t.Errorf("get with a renewed certificate: %q", got)
+	}
+}
+
+// saveAsSEC1 rewrites a key file as `openssl ec` does.
+func saveAsSEC1(t *testing.T, file string) {
+	t.Helper()
+	text, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	block, _ := pem.Decode(text)
+	key, err := x509.ParsePKCS8PrivateKey(block.Bytes)
+	if err != nil {
+		t.Fatal(err)
+	}
+	der, err := x509.MarshalECPrivateKey(key.(*ecdsa.PrivateKey))
+	if err := errors.Join(err, testcluster.Replace(file, pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: der}))); err != nil {
+		t.Fatal(err)
 	}
 }

@@ -49,6 +49,7 @@ func startIdentities(t *testing.T, home string, received io.Writer) string {
 	if runSteps(t, home, steps); t.Failed() {
 		t.FailNow()
 	}
+	saveAsSEC1(t, filepath.Join(home, "a", "key.pem"))
 	return fmt.Sprintf("A=%s B=%s ADDR=%s CA=%s; export HEXR_BROKER=%s; ", a.Socket, b.Socket, a.Addrs[0], a.Bundle, broker)
 }
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ssl
+import subprocess
 from pathlib import Path
 
 import pytest
@@ -36,6 +37,43 @@ def test_files_are_an_identity(tmp_path: Path, agent: str, encoding: str) -> Non
     with VaultClient(tenant="acme") as vault:
         vault.put("K", "v")
         assert vault.get_secret("K").scope == f"spiffe://hexr.cloud/agent/{agent}/*"
+
+
+def reissue(directory: Path, cluster: DevCluster, generate: str, usage: str = "clientAuth") -> None:
+    """Replaces KEY and CERT with OpenSSL's."""
+    if not subprocess.getoutput("openssl version").startswith(("OpenSSL 3", "OpenSSL 4")):
+        pytest.skip("needs the openssl command, version 3 or later")
+    script = f"""openssl {generate} >KEY
+        printf '%s\\n' subjectAltName=URI:spiffe://hexr.cloud/agent/acme/openssl/main \\
+            keyUsage=digitalSignature extendedKeyUsage={usage} >extensions
+        openssl req -new -key KEY -passin pass:word -subj /O=acme |
+            openssl x509 -req -CA CA -CAkey "$0" -set_serial 1 -extfile extensions -out CERT"""
+    subprocess.run(["sh", "-ec", script, cluster.issuer.parent / "ca" / "ca-key.pem"], cwd=directory, check=True)
+
+
+@pytest.mark.parametrize(
+    "generate", ["genrsa -traditional", "ecparam -name prime256v1 -genkey", "genpkey -algorithm ed25519"]
+)
+def test_keys_from_openssl(tmp_path: Path, cluster: DevCluster, generate: str) -> None:
+    reissue(tmp_path, cluster, generate)
+    with VaultClient() as vault:
+        vault.put("K", generate)
+    assert subprocess.check_output([cluster.program, "get", "K"], text=True).strip() == generate
+
+
+@pytest.mark.parametrize(
+    ("generate", "usage", "said"),
+    [
+        ("genpkey -algorithm ed25519", "serverAuth", "lacks clientAuth"),
+        ("genpkey -algorithm ed25519 -aes256 -pass pass:word", "clientAuth", "is encrypted"),
+        ("genrsa -traditional -aes256 -passout pass:word", "clientAuth", "is encrypted"),
+    ],
+)
+def test_unusable_files_from_openssl(tmp_path: Path, cluster: DevCluster, generate: str, usage: str, said: str) -> None:
+    reissue(tmp_path, cluster, generate, usage)
+    with pytest.raises(IdentityError, match=said):
+        VaultClient().get("K")
+    assert said in subprocess.run([cluster.program, "get", "K"], text=True, capture_output=True, check=False).stderr
 
 
 def test_replaced_files_are_read_again(tmp_path: Path, cluster: DevCluster) -> None:

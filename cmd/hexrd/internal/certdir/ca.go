@@ -24,6 +24,7 @@ import (
 
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
 
+	"github.com/hexrdev/hexrd/internal/certpem"
 	"github.com/hexrdev/hexrd/internal/durable"
 	"github.com/hexrdev/hexrd/internal/issuetime"
 	"github.com/hexrdev/hexrd/internal/textfile"
@@ -105,7 +106,7 @@ func Open(dir, keyFile string) (*CA, error) {
 		return nil, fmt.Errorf("%w: if the CA's key is stored elsewhere, set --ca-key", err)
 	}
 	ca := &CA{dir: dir, bundle: bundle}
-	if ca.pair, err = tls.X509KeyPair(bundle, key); err != nil {
+	if ca.pair, err = certpem.KeyPair(bundle, key); err != nil {
 		return nil, fmt.Errorf("%s is not the key of the first certificate in %s: %w", keyFile, BundleFile, err)
 	}
 	switch cert := ca.pair.Leaf; {

@@ -8,10 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/spiffe/go-spiffe/v2/svid/x509svid"
-
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/fsm"
+	"github.com/hexrdev/hexrd/internal/certpem"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
@@ -30,9 +29,12 @@ func (id Identity) IsHeld() bool { return id.Cert != "" || id.Socket != "" }
 func Certificate(certFile, keyFile string) (id Identity, err error) {
 	cert, certErr := textfile.ReadRegular(certFile)
 	key, keyErr := textfile.ReadRegular(keyFile)
-	svid, err := x509svid.Parse(cert, key)
-	if cmp.Or(certErr, keyErr, err) != nil { // the other errors may quote a key
-		return id, cmp.Or(certErr, fmt.Errorf("%s must be an X.509-SVID, and its PKCS#8 key must be readable", certFile))
+	if cmp.Or(certErr, keyErr) != nil { // keyErr would quote a key that was given instead of its file
+		return id, cmp.Or(certErr, fmt.Errorf("the key file of %s must be readable", certFile))
+	}
+	svid, err := certpem.SVID(cert, key)
+	if err != nil {
+		return id, fmt.Errorf("%s: %w", certFile, err)
 	}
 	id.Class = strings.TrimPrefix(svid.ID.Path(), "/")
 	if c, err := fsm.ParseCaller(svid.ID.String(), svid.ID.TrustDomain().Name()); err == nil {

@@ -1,8 +1,6 @@
 package install
 
 import (
-	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -14,6 +12,7 @@ import (
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/certdir"
 	"github.com/hexrdev/hexrd/fsm"
+	"github.com/hexrdev/hexrd/internal/certpem"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
@@ -54,10 +53,8 @@ func callerIn(dir string) (fsm.Caller, error) {
 	if err != nil {
 		return fsm.Caller{}, err
 	}
-	if block, _ := pem.Decode(data); block != nil {
-		if leaf, err := x509.ParseCertificate(block.Bytes); err == nil && len(leaf.URIs) == 1 {
-			return fsm.ParseCaller(leaf.URIs[0].String(), leaf.URIs[0].Host)
-		}
+	if leaf, err := certpem.Leaf(data); err == nil && len(leaf.URIs) == 1 {
+		return fsm.ParseCaller(leaf.URIs[0].String(), leaf.URIs[0].Host)
 	}
 	return fsm.Caller{}, fmt.Errorf("%s is not an X.509-SVID", name)
 }
@@ -77,9 +74,9 @@ func (s source) checkAgainst(installed string) error {
 		}
 		return data
 	}
-	svid, err := x509svid.Parse(content(certdir.CertFile), content(certdir.KeyFile))
-	if err != nil { // its text may quote the key
-		return fmt.Errorf("the key of the certificate in %s is missing or does not match: `hexrd cert renew --new-key NAME` writes a new pair", s.dir)
+	svid, err := certpem.SVID(content(certdir.CertFile), content(certdir.KeyFile))
+	if err != nil {
+		return fmt.Errorf("%s: %w. `hexrd cert renew --new-key NAME` writes a new pair", s.dir, err)
 	}
 	bundle, err := x509bundle.Parse(svid.ID.TrustDomain(), content(certdir.BundleFile))
 	if err == nil {

@@ -9,7 +9,7 @@ import re
 import stat
 
 from ._spiffe import trust_domain
-from ._workload import Raw, raw_svid, spiffe_id
+from ._workload import Raw, allows_client_auth, raw_svid, spiffe_id
 from .errors import IdentityError
 
 _MAX = 1 << 20
@@ -18,11 +18,15 @@ _MAX = 1 << 20
 def load(cert_file: str, key_file: str, ca_file: str, cluster_domain: str) -> list[Raw] | IdentityError:
     """Reads the files. The error is returned, because the frames of a raised one would hold the key."""
     try:
-        chain = _read("HEXR_CERT_FILE", cert_file, "CERTIFICATE")
-        authorities = _read("HEXR_CA_FILE", ca_file, "CERTIFICATE")
-        key = _read("HEXR_KEY_FILE", key_file, "PRIVATE KEY")
+        _, chain = _read("HEXR_CERT_FILE", cert_file, "CERTIFICATE")
+        _, authorities = _read("HEXR_CA_FILE", ca_file, "CERTIFICATE")
+        kind, key = _read("HEXR_KEY_FILE", key_file, "PRIVATE KEY", "RSA PRIVATE KEY", "EC PRIVATE KEY")
         own = spiffe_id(chain)
-        return [raw_svid(own, chain, key, authorities, cluster_domain or trust_domain(own))]
+        if not allows_client_auth(chain):
+            return IdentityError(
+                "the extended key usage of HEXR_CERT_FILE lacks clientAuth: have it issued with both clientAuth and serverAuth"
+            )
+        return [raw_svid(own, chain, key, authorities, cluster_domain or trust_domain(own), kind)]
     except IdentityError as err:
         return IdentityError(str(err))
     except (LookupError, ValueError):
@@ -31,8 +35,8 @@ def load(cert_file: str, key_file: str, ca_file: str, cluster_domain: str) -> li
         )
 
 
-def _read(variable: str, path: str, kind: str) -> bytes:
-    """The concatenated DER of the file's PEM blocks of one kind."""
+def _read(variable: str, path: str, *kinds: str) -> tuple[str, bytes]:
+    """The first of the kinds of PEM block that the file has, and the concatenated DER of those blocks."""
     if not path:
         raise IdentityError(f"{variable} is not set: certificate files need HEXR_CERT_FILE, HEXR_KEY_FILE and HEXR_CA_FILE")
     try:
@@ -42,12 +46,14 @@ def _read(variable: str, path: str, kind: str) -> bytes:
         with open(path, "rb") as file:
             data = file.read(_MAX)
         text = data.decode("utf-16" if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "latin-1")
-        der = b"".join(map(base64.b64decode, re.findall(f"-----BEGIN {kind}-----([^-]*)-----END {kind}-----", text)))
+        for kind in kinds:
+            blocks = re.findall(f"-----BEGIN {kind}-----([^-]*)-----END {kind}-----", text)
+            if der := b"".join(map(base64.b64decode, blocks)):
+                return kind, der
+        if "PRIVATE KEY" in kinds and re.search("BEGIN ENCRYPTED|DEK-Info:", text):
+            raise IdentityError(f"the key in {variable} is encrypted: decrypt it with `openssl pkey -in KEY -out NEW`")
     except OSError as err:  # without the path, in case the variable holds the key itself
         raise IdentityError(f"cannot read the file in {variable}: {err.strerror}") from None
     except ValueError:
-        der = b""
-    if not der:
-        advice = ": convert the key with `openssl pkcs8 -topk8 -nocrypt`" if kind == "PRIVATE KEY" else ""
-        raise IdentityError(f"{variable} contains no PEM block {kind}{advice}")
-    return der
+        pass
+    raise IdentityError(f"{variable} contains no PEM block {' or '.join(kinds)}")

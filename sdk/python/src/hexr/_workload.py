@@ -30,6 +30,8 @@ _PERMISSION_DENIED = b"7"
 _MAX = 4 << 20
 _SEQUENCE, _UTC_TIME, _URI = 0x30, 0x17, 0x86  # tags of DER
 _SUBJECT_ALT_NAME = b"\x55\x1d\x11"  # OID 2.5.29.17
+_EXTENDED_KEY_USAGE = b"\x55\x1d\x25"  # OID 2.5.29.37
+_CLIENT_USAGES = {b"\x2b\x06\x01\x05\x05\x07\x03\x02", _EXTENDED_KEY_USAGE + b"\0"}  # clientAuth, and any
 _VALIDITY = 4  # its place among the signed fields of a certificate
 _SVID, _FEDERATED = 1, 3  # fields of an X509SVIDResponse; of its SVIDs the fourth is the bundle
 
@@ -113,7 +115,9 @@ def _parse(message: bytes, cluster_domain: str = "") -> list[Raw] | Failure:
     return raws or Failure.DENIED
 
 
-def raw_svid(own_id: str, certificates: bytes, key: bytes, authorities: bytes, cluster_domain: str) -> Raw:
+def raw_svid(
+    own_id: str, certificates: bytes, key: bytes, authorities: bytes, cluster_domain: str, key_kind: str = "PRIVATE KEY"
+) -> Raw:
     """Takes DER. Raises ValueError or LookupError for malformed certificates; the nodes verify their content."""
     chain = _certificates(certificates)
     return Raw(
@@ -121,19 +125,30 @@ def raw_svid(own_id: str, certificates: bytes, key: bytes, authorities: bytes, c
         cluster_domain,
         _expires(chain[0]),
         b"".join(_pem("CERTIFICATE", der) for der in chain),
-        _pem("PRIVATE KEY", key),
+        _pem(key_kind, key),
         b"".join(sorted(_certificates(authorities))),
     )
 
 
 def spiffe_id(chain: bytes) -> str:
     """The SPIFFE ID of the first certificate. Raises ValueError or LookupError unless that names one workload."""
-    extensions = map(_contents, _contents(_contents(_signed_fields(chain)[-1])[0]))
-    (names,) = (extension[-1] for extension in extensions if extension[0] == _SUBJECT_ALT_NAME)
+    (names,) = _extensions(chain, _SUBJECT_ALT_NAME)
     (uri,) = (name.decode() for tag, name, _ in _elements(_contents(names)[0]) if tag == _URI)
     if not uri.startswith(f"spiffe://{trust_domain(uri)}/"):
         raise ValueError
     return uri
+
+
+def allows_client_auth(chain: bytes) -> bool:
+    """Whether the first certificate may be a TLS client's. One that lists no extended key usage may."""
+    return all(
+        _CLIENT_USAGES.intersection(_contents(_contents(usages)[0])) for usages in _extensions(chain, _EXTENDED_KEY_USAGE)
+    )
+
+
+def _extensions(chain: bytes, oid: bytes) -> list[bytes]:
+    extensions = map(_contents, _contents(_contents(_signed_fields(chain)[-1])[0]))
+    return [extension[-1] for extension in extensions if extension[0] == oid]
 
 
 def _certificates(joined: bytes) -> list[bytes]:
