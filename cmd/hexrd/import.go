@@ -41,8 +41,8 @@ skips those that exist, so you can run the command again after an interruption:
 				return usageError(errors.New("--proxy and --allow-host require --hide"))
 			case flags.from != "":
 				return importFrom(cmd, args[0], flags)
-			case flags.Split || flags.skipInvalid || cmd.Flags().Changed("replace"):
-				return usageError(errors.New("--split, --replace and --skip-invalid require --from"))
+			case flags.Split || flags.MapNames || flags.skipInvalid || cmd.Flags().Changed("replace"):
+				return usageError(errors.New("--map-names, --split, --replace and --skip-invalid require --from"))
 			}
 			return importDotenv(cmd, args[0], flags)
 		},
@@ -56,6 +56,7 @@ skips those that exist, so you can run the command again after an interruption:
 	f.BoolVar(&flags.dryRun, "dry-run", false, "list the paths that would be written, and change nothing")
 	f.StringVar(&flags.from, "from", "", "vault (with MOUNT/PATH instead of FILE), json or kubernetes (FILE may be - for standard input)")
 	f.BoolVar(&flags.Split, "split", false, "with --from: store each field of a secret as PATH/FIELD")
+	f.BoolVar(&flags.MapNames, "map-names", false, "with --from: turn names such as /prod/db or 'My App' into valid paths, and list them")
 	f.BoolVar(&flags.Replace, "replace", false, "with --from: write a new version of secrets that exist")
 	f.BoolVar(&flags.skipInvalid, "skip-invalid", false, "with --from: skip secrets that fail the checks, and import the rest")
 	return cmd

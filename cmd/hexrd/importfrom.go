@@ -76,10 +76,16 @@ func readSource(cmd *cobra.Command, from, source string) ([]importer.Entry, erro
 	return entries, nil
 }
 
-// showPlan lists what won't be stored, and in a dry run also what would. It fails if an invalid entry must stop the import.
+// showPlan lists mapped names and what won't be stored, and in a dry run also what would.
+// It fails if an invalid entry must stop the import.
 func showPlan(cmd *cobra.Command, plan *importer.Plan, flags importFlags) (err error) {
 	invalid := 0
 	for _, e := range plan.Entries {
+		if e.MappedFrom != "" {
+			if err := outputOf(cmd).one(map[string]any{"path": e.Path, "mapped_from": e.MappedFrom}, "%s: mapped from %.600q", e.Path, e.MappedFrom); err != nil {
+				return err
+			}
+		}
 		if e.Err != nil && flags.skipInvalid {
 			e.Skipped = e.Err.Error()
 		} else if e.Err != nil {

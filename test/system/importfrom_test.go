@@ -74,3 +74,17 @@ func TestImportFromResumes(t *testing.T) {
 		t.Errorf("%d of %d secrets were stored exactly once", once, secrets)
 	}
 }
+
+func TestImportFromMapsNames(t *testing.T) {
+	t.Parallel()
+	c, tenant := newTenant(t)
+	s, bot := newScript(t, c.Dir), tenant+"/bot"
+	s.input(`{"a b": "1", "a_b": "2"}`).says(bot, exitUsage, "several secrets would get this path", importJSON("--map-names")...)
+	s.run(bot, exitNotFound, "get", "a_b")
+	export := s.input(`{"/prod/db/pw": "one", "My App": "two", "ConnectionStrings:Default": "three", "../x": "four"}`)
+	export.says(bot, exitUsage, "With --map-names it becomes prod/db/pw", importJSON()...)
+	export.says(bot, 0, `My_App: mapped from "My App"`, importJSON("--map-names")...)
+	for path, value := range map[string]string{"prod/db/pw": "one", "My_App": "two", "ConnectionStrings/Default": "three", "_/x": "four"} {
+		s.says(bot, 0, value, "get", path)
+	}
+}

@@ -47,6 +47,15 @@ var exports = []struct {
 	{ReadKubernetes, false, secretHead + "stringData: {a: hunter2, a: b}", `not a valid Kubernetes manifest`},
 	{ReadKubernetes, false, `{"kind": "Secret", "stringData": {"a": "hunter2", "a": "b"}}`, `not a valid Kubernetes manifest`},
 	{ReadKubernetes, false, `{"A": "hunter2"}`, `document 1 has no kind`},
+	{ReadKubernetes, false, `{"kind": "Secret"} {"kind": "Secret", "data": {"a": "hunter2"`, `not a valid Kubernetes manifest: check document 2`},
+	{ReadKubernetes, false, secretHead + "data: {a: eA==}\nstringdata: {b: hunter2}", `db: unknown field "stringdata"`},
+	{ReadKubernetes, false, secretHead + "stringData:\npassword: hunter2", `db: unknown field "password"`},
+	{ReadKubernetes, false, "kind: Secret\nmetadata: {name: db, data: {a: eA==}}", `db: unknown field "metadata.data"`},
+	{ReadKubernetes, false, `{"kind": "Secret", "metadata": {"name": "db"}, "string_data": {"a": "hunter2"}}`, `db: unknown field "string_data"`},
+	{ReadKubernetes, false, "kind: List\nItems: [{kind: Secret}]", `List: unknown field "Items"`},
+	{ReadKubernetes, true, secretHead + "apiVersion: v1\nimmutable: true\nstatus: {}\nstringData: {a: &v x, b: *v}", `db/a="x" db/b="x"`},
+	{ReadKubernetes, true, `{"kind": "Secret", "metadata": {"name": "db"}, "data": null, "stringData": {"a": "null"}}`, `db/a="null"`},
+	{ReadKubernetes, true, `{"Kind": "SecretList", "Items": [{"Metadata": {"Name": "db"}, "stringdata": {"Name": "x"}}]}`, `db/Name="x"`},
 }
 
 func describe(entries []Entry, err error, split bool) string {
@@ -93,13 +102,16 @@ func FuzzExports(f *testing.F) {
 	for _, c := range exports {
 		f.Add(c.text)
 	}
+	for text := range toolOutputs {
+		f.Add(text)
+	}
 	for _, path := range []string{"", ".", "a/../b", "/a", "a/", "a//b", "a\n", "é", ".a/b_-", strings.Repeat("a", 512), strings.Repeat("a", 513)} {
 		f.Add(path)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		fromJSON, _ := ReadJSON(strings.NewReader(text))
 		fromYAML, _ := ReadKubernetes(strings.NewReader(text))
-		for _, e := range NewPlan(append(append(fromJSON, fromYAML...), Entry{Path: text}), Config{Split: true}).Entries {
+		for _, e := range NewPlan(append(append(fromJSON, fromYAML...), Entry{Path: text}), Config{Split: true, MapNames: len(text)%2 == 0}).Entries {
 			if _, err := fsm.ParsePath(e.Path); (err == nil) != ((&Entry{Path: e.Path}).validate() == nil) {
 				t.Errorf("%q: a node says %v", e.Path, err)
 			}

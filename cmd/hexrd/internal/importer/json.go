@@ -2,6 +2,7 @@ package importer
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -39,46 +40,53 @@ func readExport(r io.Reader) ([]byte, error) {
 	return text, nil
 }
 
-// ReadJSON reads an object that maps names to values, as Doppler exports it, or Infisical's list of key and value.
+// ReadJSON reads an object that maps names to values, a list of names and values, or a secret tool's output.
 func ReadJSON(r io.Reader) ([]Entry, error) {
 	text, err := readExport(r)
 	if err != nil {
+		return nil, err
+	}
+	if err := checkJSONSize(text); err != nil {
 		return nil, err
 	}
 	if syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(text, new(json.RawMessage))); ok {
 		return nil, fmt.Errorf("line %d is not valid JSON", 1+bytes.Count(text[:max(syntax.Offset-1, 0)], []byte("\n")))
 	}
 	decoder := json.NewDecoder(bytes.NewReader(text)) // a map would hide a name that appears twice
-	next := nextMember
-	if opening, _ := decoder.Token(); opening == json.Delim('[') {
-		next = nextItem
-	} else if opening != json.Delim('{') {
-		return nil, errors.New(`expected {"NAME": VALUE, ...} or [{"key": NAME, "value": VALUE}, ...]`)
-	}
-	var entries []Entry
-	for decoder.More() {
-		name, value, ok := next(decoder)
-		if !ok {
-			return nil, fmt.Errorf(`item %d needs a "key" and a "value"`, len(entries)+1)
+	switch opening, _ := decoder.Token(); opening {
+	case json.Delim('['):
+		return readItems(listOf(text))
+	case json.Delim('{'):
+		if entries, known, err := readShape(documentShapes, objectOf(text)); known {
+			return entries, err
 		}
-		entries = append(entries, jsonEntry(name, value))
+		return readMembers(decoder)
+	}
+	return nil, errors.New(`expected {"NAME": VALUE, ...} or [{"key": NAME, "value": VALUE}, ...]`)
+}
+
+func readMembers(decoder *json.Decoder) (entries []Entry, _ error) {
+	for decoder.More() {
+		key, _ := decoder.Token()
+		name, _ := key.(string)
+		var value json.RawMessage
+		if decoder.Decode(&value) != nil {
+			return nil, fmt.Errorf("member %d is not valid JSON", len(entries)+1)
+		}
+		entries = append(entries, jsonEntry(name, unwrap(value)))
 	}
 	return entries, nil
 }
 
-func nextMember(decoder *json.Decoder) (name string, value json.RawMessage, ok bool) {
-	key, _ := decoder.Token()
-	name, ok = key.(string)
-	err := decoder.Decode(&value)
-	return name, value, ok && err == nil
-}
-
-func nextItem(decoder *json.Decoder) (name string, value json.RawMessage, ok bool) {
-	var item map[string]json.RawMessage
-	err := decoder.Decode(&item)
-	named := json.Unmarshal(item["key"], &name) == nil
-	value, ok = item["value"]
-	return name, value, ok && named && err == nil
+func readItems(items []json.RawMessage) (entries []Entry, _ error) {
+	for i, item := range items {
+		found, known, err := readShape(itemShapes, objectOf(item))
+		if !known || err != nil {
+			return nil, cmp.Or(err, fmt.Errorf(`item %d needs a "key" and a "value"`, i+1))
+		}
+		entries = append(entries, found...)
+	}
+	return entries, nil
 }
 
 // decodeExactly refuses what encoding/json would silently drop or replace, since that would change a secret.

@@ -1,14 +1,13 @@
 package importer
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -16,17 +15,44 @@ import (
 	"github.com/hexrdev/hexrd/internal/kvdata"
 )
 
-// manifest is a Kubernetes object or a list of them. It omits annotations, where kubectl keeps a copy of the values.
+// manifest is a Kubernetes object or a list of them. It ignores annotations, where kubectl keeps a copy of the values.
 type manifest struct {
 	Kind, Type string
-	Metadata   struct{ Name string }
+	Metadata   struct {
+		Name  string
+		Other otherFields `yaml:",inline"`
+	}
 	Data       map[string]string
 	StringData map[string]string `yaml:"stringData"`
 	Items      []manifest
+	Other      otherFields `yaml:",inline"`
+}
+
+// otherFields are those that the import does not read.
+type otherFields map[string]yaml.Node
+
+// misplaced fails if a field that Kubernetes does not know has content, which the import would lose.
+func (m manifest) misplaced() error {
+	var names []string
+	for name, n := range m.Other {
+		empty := n.ShortTag() == "!!null" || n.Value == "" && len(n.Content) == 0
+		if !empty && !slices.Contains([]string{"apiVersion", "immutable", "sops"}, name) {
+			names = append(names, name)
+		}
+	}
+	for name := range m.Metadata.Other {
+		if strings.EqualFold(name, "data") || strings.EqualFold(name, "stringData") {
+			names = append(names, "metadata."+name)
+		}
+	}
+	if names == nil {
+		return nil
+	}
+	return fmt.Errorf("unknown field %.64q: check its spelling and indentation. A Secret's values belong in data or stringData", slices.Min(names))
 }
 
 // errorLine finds the only part of a parser's error that can't quote a value.
-var errorLine = regexp.MustCompile(`\bline \d+`)
+var errorLine = regexp.MustCompile(`\bline [1-9]\d*`)
 
 // ReadKubernetes reads Secrets, and lists of them, from a stream of YAML or JSON documents.
 func ReadKubernetes(r io.Reader) ([]Entry, error) {
@@ -34,21 +60,22 @@ func ReadKubernetes(r io.Reader) ([]Entry, error) {
 	if err != nil {
 		return nil, err
 	}
-	decode := yaml.NewDecoder(bytes.NewReader(text)).Decode
-	if json.NewDecoder(bytes.NewReader(text)).Decode(&struct{}{}) == nil { // the YAML parser refuses some of JSON's escapes
-		stream := json.NewDecoder(bytes.NewReader(text))
-		decode = func(into any) error {
-			var document json.RawMessage
-			if err := stream.Decode(&document); err != nil {
-				return err
-			}
-			return decodeExactly(document, into)
-		}
+	next, err := documentsOf(text)
+	if err != nil {
+		return nil, err
 	}
 	var entries []Entry
+	budget := yamlBudget(len(text) + maxYAMLWork)
 	for n := 1; ; n++ {
+		var document yaml.Node
 		var m *manifest
-		switch err := decode(&m); {
+		if err = next(&document); err == nil {
+			if !budget.spend(&document, 0) {
+				return nil, errTooMany
+			}
+			err = document.Decode(&m)
+		}
+		switch {
 		case errors.Is(err, io.EOF):
 			return entries, nil
 		case err != nil:
@@ -67,6 +94,9 @@ func (m manifest) entries() (entries []Entry) {
 	if !isList {
 		return []Entry{m.entry()}
 	}
+	if err := m.misplaced(); err != nil && (itemKind == "" || itemKind == "Secret") {
+		entries = append(entries, Entry{Path: m.Kind, Err: err})
+	}
 	for _, item := range m.Items {
 		item.Kind = cmp.Or(item.Kind, itemKind) // the items of a SecretList have none
 		entries = append(entries, item.entries()...)
@@ -75,7 +105,7 @@ func (m manifest) entries() (entries []Entry) {
 }
 
 func (m manifest) entry() Entry {
-	e := Entry{Path: m.Metadata.Name, Fields: kvdata.Data{}}
+	e := Entry{Path: m.Metadata.Name, Fields: kvdata.Data{}, Err: m.misplaced()}
 	switch {
 	case m.Kind != "Secret":
 		return Entry{Path: e.Path, Skipped: "its kind is " + m.Kind}

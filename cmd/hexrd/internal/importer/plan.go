@@ -6,8 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -28,16 +26,14 @@ const (
 	putsInFlight  = 128
 )
 
-var (
-	pathCharacters = regexp.MustCompile(`^[\w./-]+$`)
-	// ErrPath is the error of an entry whose path no cluster accepts.
-	ErrPath = errors.New("not a valid path: use up to 512 letters, digits, '.', '_', '-' and '/', with no empty, '.' or '..' segment")
-)
+// ErrPath is the error of an entry whose path no cluster accepts.
+var ErrPath = errors.New("not a valid path: use up to 512 letters, digits, '.', '_', '-' and '/', with no empty, '.' or '..' segment")
 
 // Config says where and how entries are stored.
 type Config struct {
 	Scope, Prefix string
 	Split         bool // store each field as PATH/FIELD
+	MapNames      bool // turn names that are not valid paths into ones that are
 	Replace       bool // add a version to secrets that exist
 	Compare       bool // but not if a calling agent can tell that the value is unchanged
 }
@@ -53,7 +49,7 @@ func NewPlan(source []Entry, cfg Config) *Plan {
 	p, uses := &Plan{cfg: cfg}, map[string]int{}
 	for _, whole := range source {
 		for _, e := range whole.flatten(cfg.Split) {
-			e.Path = cfg.Prefix + e.Path
+			e.place(cfg)
 			p.Entries = append(p.Entries, &e)
 			if e.Skipped == "" {
 				uses[e.Path]++
@@ -71,7 +67,7 @@ func NewPlan(source []Entry, cfg Config) *Plan {
 
 func (e *Entry) validate() error {
 	switch unresolved := e.unresolved(); {
-	case len(e.Path) > maxPath || !pathCharacters.MatchString(e.Path) || !fs.ValidPath(e.Path) || e.Path == ".":
+	case !isPath(e.Path):
 		return ErrPath
 	case len(e.Value) > maxValue:
 		return errors.New("the value is larger than 1 MiB")

@@ -27,8 +27,9 @@ type Entry struct {
 	Err     error           // why it can't be imported
 	At      dotenv.Position // only in a .env file
 
-	Unchanged bool                // the cluster has this value, and a new version would only push out an older one
-	Stored    *hexrv1.PutResponse // the version that has the value, once there is one
+	MappedFrom string              // its name in the source, if Config.MapNames changed it
+	Unchanged  bool                // the cluster has this value, and a new version would only push out an older one
+	Stored     *hexrv1.PutResponse // the version that has the value, once there is one
 
 	object bool // Value is the JSON of the fields
 

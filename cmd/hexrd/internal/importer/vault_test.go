@@ -1,12 +1,17 @@
 package importer
 
 import (
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 )
 
@@ -38,6 +43,47 @@ func TestStandby(t *testing.T) {
 		entries, err := ReadVault(t.Context(), from, func(int) {})
 		if got := describe(entries, err, false); !strings.HasPrefix(got, want) {
 			t.Errorf("%s: got %s, want %s", from, got, want)
+		}
+	}
+}
+
+func TestVaultTLSAndDroppedConnections(t *testing.T) {
+	var requests atomic.Int64
+	vault := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		switch requests.Add(1) {
+		case 1:
+			panic(http.ErrAbortHandler)
+		case 2:
+			w.Header().Set("Content-Length", "1000")
+		}
+		_, _ = io.WriteString(w, `{"data": {"path": "kv/", "type": "kv"}}`)
+	}))
+	vault.TLS = &tls.Config{ClientAuth: tls.RequireAnyClientCert}
+	vault.StartTLS()
+	defer vault.Close()
+	dir, cert := t.TempDir(), pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: vault.Certificate().Raw})
+	der, err := x509.MarshalPKCS8PrivateKey(vault.TLS.Certificates[0].PrivateKey)
+	key := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})
+	if err := errors.Join(err, os.WriteFile(dir+"/cert", cert, 0o600), os.WriteFile(dir+"/key", key, 0o600), os.Symlink(dir, dir+"/link")); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("VAULT_ADDR", vault.URL)
+	t.Setenv("VAULT_TOKEN", "t")
+	t.Setenv("VAULT_CACERT", "")
+	t.Setenv("VAULT_CLIENT_CERT", dir+"/cert")
+	for _, c := range []struct{ caPath, caBytes, key, want string }{
+		{dir + "/link", "", dir + "/key", "a=object"},
+		{"ignored", string(cert), dir + "/key", "a=object"},
+		{t.TempDir(), "", dir + "/key", "VAULT_CAPATH: it has no PEM"},
+		{dir, "", "", "VAULT_CLIENT_CERT and VAULT_CLIENT_KEY"},
+		{dir, "", string(key), "VAULT_CLIENT_CERT and VAULT_CLIENT_KEY"},
+	} {
+		t.Setenv("VAULT_CAPATH", c.caPath)
+		t.Setenv("VAULT_CACERT_BYTES", c.caBytes)
+		t.Setenv("VAULT_CLIENT_KEY", c.key)
+		entries, err := ReadVault(t.Context(), "kv/a", func(int) {})
+		if got := describe(entries, err, false); !strings.HasPrefix(got, c.want) || strings.Contains(got, "BEGIN") {
+			t.Errorf("got %s, want %s", got, c.want)
 		}
 	}
 }

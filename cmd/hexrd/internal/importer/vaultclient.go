@@ -3,8 +3,6 @@ package importer
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -14,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/hexrdev/hexrd/internal/sleep"
@@ -68,12 +67,9 @@ func openVault() (*vaultClient, error) {
 	if namespace := env("NAMESPACE"); namespace != "" {
 		header.Set("X-Vault-Namespace", namespace)
 	}
-	config := &tls.Config{ServerName: env("TLS_SERVER_NAME")}
-	if file := env("CACERT"); file != "" {
-		pem, err := textfile.Read(file)
-		if config.RootCAs = x509.NewCertPool(); !config.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("VAULT_CACERT: %w", cmp.Or(err, errors.New("the file has no PEM certificate")))
-		}
+	config, err := vaultTLS(env)
+	if err != nil {
+		return nil, err
 	}
 	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: config, MaxIdleConnsPerHost: vaultReaders}
 	return &vaultClient{&http.Client{Transport: transport, Timeout: vaultTimeout, CheckRedirect: toActiveNode}, addr, header}, nil
@@ -87,7 +83,7 @@ func toActiveNode(to *http.Request, via []*http.Request) error {
 	return nil
 }
 
-// get decodes the data of an answer. It waits out rate limits, and retries a server's failure three times.
+// get decodes the data of an answer. It waits out rate limits, and retries a server's failure or a dropped connection three times.
 func (v *vaultClient) get(ctx context.Context, path, query string, data any) error {
 	u := *v.addr
 	u.Path, u.RawQuery = strings.TrimSuffix(u.Path, "/")+"/v1/"+path, query
@@ -95,11 +91,16 @@ func (v *vaultClient) get(ctx context.Context, path, query string, data any) err
 	for try := 0; ; try++ {
 		err := v.getOnce(ctx, u.String(), data)
 		status, _ := errors.AsType[vaultStatus](err)
-		retry := status == http.StatusTooManyRequests || try < 3 && (status >= 500 || status == http.StatusPreconditionFailed)
+		retry := status == http.StatusTooManyRequests || try < 3 && (status >= 500 || status == http.StatusPreconditionFailed || isDropped(err))
 		if !retry || time.Now().After(end) || !sleep.For(ctx, 250*time.Millisecond<<min(try, 3)) {
 			return err
 		}
 	}
+}
+
+// isDropped reports whether a connection broke, or was refused as during a restart.
+func isDropped(err error) bool {
+	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.As(err, new(syscall.Errno))
 }
 
 func (v *vaultClient) getOnce(ctx context.Context, url string, data any) error {
