@@ -16,6 +16,7 @@ import (
 
 	"github.com/hexrdev/hexrd/broker/internal/postgres"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/duplex"
 	"github.com/hexrdev/hexrd/internal/sleep"
 )
 
@@ -131,6 +132,6 @@ func (p *postgresFront) relay(r *http.Request, via route, program net.Conn) erro
 	key := postgres.Key(resp.Header.Get(cancelKeyHeader))
 	p.senders.Store(key, via.sender)
 	defer p.senders.Delete(key)
-	join(r.Context(), program, session)
+	duplex.Join(r.Context(), program, session)
 	return nil
 }

@@ -6,6 +6,8 @@ import (
 	"io"
 	"net"
 	"sync"
+
+	"github.com/hexrdev/hexrd/internal/duplex"
 )
 
 const (
@@ -52,4 +54,4 @@ type sniffedConn struct {
 
 func (c sniffedConn) Read(p []byte) (int, error)  { return c.stream().Read(p) }
 func (c sniffedConn) Write(p []byte) (int, error) { return c.stream().Write(p) }
-func (c sniffedConn) CloseWrite() error           { return closeWrite(c.stream()) }
+func (c sniffedConn) CloseWrite() error           { return duplex.CloseWrite(c.stream()) }

@@ -16,13 +16,14 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/duplex"
 	"github.com/hexrdev/hexrd/internal/tap"
 )
 
 // Tunnels lets programs that know no base URL use the front as their HTTPS proxy.
 type Tunnels struct {
 	// Keyless are services (HOST:PORT) that clients may reach without the proxy's password, which some never send. It does not apply
-	// to the services of NewTunnels, or if others are denied. Set it before the front serves.
+	// to the services of NewTunnels, or to denied ones. Set it before the front serves.
 	Keyless []string
 
 	ca         *tunnelCA
@@ -30,6 +31,9 @@ type Tunnels struct {
 	denyOthers bool
 	direct     *http.Transport // for requests that need no broker
 	observer   *observer       // may be nil
+
+	reach   []string             // HOST:PORT that are exempt from denyOthers
+	refused func(service string) // nil outside a sandbox
 }
 
 // NewTunnels reads requests to these services (HOST:PORT), and lets through what goes elsewhere, unless
@@ -64,7 +68,7 @@ func (f *Front) tunnel(w http.ResponseWriter, r *http.Request) {
 	switch hasKey := f.isKey(proxyPassword(r)); {
 	case t == nil:
 		writeError(w, errNoTunnels)
-	case !hasKey && (t.hosts[to] || t.denyOthers || !slices.Contains(t.Keyless, to)):
+	case !hasKey && (t.hosts[to] || t.denies(to) || !slices.Contains(t.Keyless, to)):
 		if t.observer != nil {
 			t.observer.Connect(to)(tap.ErrChallenged)
 		}
@@ -81,8 +85,8 @@ func (f *Front) tunnel(w http.ResponseWriter, r *http.Request) {
 		if conn := accept(w, established); conn != nil {
 			f.serveTunnel(r.Context(), t.secure(conn, to), to)
 		}
-	case t.denyOthers:
-		writeError(w, errOtherHost)
+	case t.denies(to):
+		t.refuse(w, to)
 	default:
 		t.pass(r.Context(), w, to)
 	}
@@ -92,11 +96,11 @@ func (f *Front) tunnel(w http.ResponseWriter, r *http.Request) {
 func (t *Tunnels) pass(ctx context.Context, w http.ResponseWriter, to string) {
 	other, err := t.direct.DialContext(ctx, "tcp", to)
 	if err != nil {
-		writeError(w, errOtherDown)
+		t.fail(w, to, err)
 		return
 	}
 	if conn := accept(w, established); conn != nil {
-		join(ctx, conn, other)
+		duplex.Join(ctx, conn, other)
 	}
 	_ = other.Close()
 }
@@ -140,32 +144,7 @@ type bufferedConn struct {
 func (c *bufferedConn) Read(p []byte) (int, error) { return c.Reader.Read(p) }
 
 // CloseWrite tells the program that no more comes.
-func (c *bufferedConn) CloseWrite() error { return closeWrite(c.Conn) }
-
-// closeWrite ends one direction of a connection, or both if it can't do less.
-func closeWrite(conn io.Closer) error {
-	if half, ok := conn.(interface{ CloseWrite() error }); ok {
-		return half.CloseWrite()
-	}
-	return conn.Close()
-}
-
-// join copies in both directions until both have ended, one fails, or ctx ends. A program may end its request by closing
-// its direction, and still wait for the answer.
-func join(ctx context.Context, a, b io.ReadWriteCloser) {
-	closeBoth := func() { _, _ = a.Close(), b.Close() }
-	defer closeBoth()
-	defer context.AfterFunc(ctx, closeBoth)()
-	pass := func(to, from io.ReadWriteCloser) {
-		if _, err := io.Copy(to, from); err != nil || closeWrite(to) != nil {
-			closeBoth()
-		}
-	}
-	var back sync.WaitGroup
-	back.Go(func() { pass(a, b) })
-	pass(b, a)
-	back.Wait()
-}
+func (c *bufferedConn) CloseWrite() error { return duplex.CloseWrite(c.Conn) }
 
 // challengeHeader asks the front to answer 401 itself if a request has no credentials. `hexrd run` makes git send it. Git would
 // otherwise try the service anonymously first, which fails in a network where only the broker can reach it.
@@ -183,17 +162,19 @@ func (f *Front) serveTunnel(ctx context.Context, conn *tls.Conn, to string) {
 			writeError(w, errHostDiffers)
 		case hasPlaceholder && fromOtherOrigin(r, "https://"+r.Host): // the browser gave the proxy's password, and placeholders can be guessed
 			writeError(w, errStranger)
-		case hasPlaceholder || f.cfg.Tunnels.denyOthers:
+		case hasPlaceholder || f.cfg.Tunnels.denyOthers && !f.cfg.Tunnels.sandboxed():
 			f.forward(w, r, "/"+to+rawPath(r))
 		case challenge:
 			writeError(w, errNoCredentials)
+		case f.cfg.Tunnels.denies(to):
+			f.cfg.Tunnels.refuse(w, to)
 		default:
 			direct := httputil.ReverseProxy{
 				Rewrite: func(p *httputil.ProxyRequest) {
 					p.Out.URL.Scheme, p.Out.URL.Host, p.Out.URL.RawQuery, p.Out.Host = "https", host, p.In.URL.RawQuery, host
 				},
 				Transport: f.reporting(f.cfg.Tunnels.direct, host), FlushInterval: -1, ErrorLog: noLog,
-				ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) { writeError(w, errOtherDown) },
+				ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) { f.cfg.Tunnels.fail(w, to, err) },
 			}
 			direct.ServeHTTP(w, r)
 		}

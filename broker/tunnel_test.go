@@ -15,6 +15,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/hexrdev/hexrd/internal/duplex"
 )
 
 // TestTunnels: inside of a tunnel, too, one name decides. The tunnel's CA vouches for no other.
@@ -161,7 +163,7 @@ func TestAnswerAfterHalfClose(t *testing.T) {
 		t.Fatalf("%s: %v", status, err)
 	}
 	_, _ = io.WriteString(conn, "ping")
-	if err := closeWrite(conn); err != nil {
+	if err := duplex.CloseWrite(conn); err != nil {
 		t.Fatal(err)
 	}
 	if rest, err := io.ReadAll(answer); err != nil || string(rest) != "\r\nping" {

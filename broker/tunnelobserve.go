@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/duplex"
 	"github.com/hexrdev/hexrd/internal/tap"
 )
 
@@ -109,7 +110,7 @@ func (f *Front) observeTunnel(ctx context.Context, w http.ResponseWriter, to str
 	}
 	if !t.hosts[to] && len(hello.SupportedProtos) > 0 && !slices.Contains(hello.SupportedProtos, "http/1.1") {
 		if other, err := t.direct.DialContext(ctx, "tcp", to); err == nil {
-			join(ctx, conn, other)
+			duplex.Join(ctx, conn, other)
 		}
 		return errNotHTTP
 	}

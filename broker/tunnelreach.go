@@ -1,0 +1,66 @@
+package broker
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"net"
+	"net/http"
+	"net/netip"
+	"slices"
+
+	"google.golang.org/grpc/codes"
+
+	"github.com/hexrdev/hexrd/client"
+)
+
+var (
+	errNotReached = &client.Error{Code: codes.PermissionDenied, Reason: "OTHER_HOST",
+		Message: "the sandbox allows only requests with a placeholder, to the host of its key: allow others with `hexrd run --reach HOST[:PORT]`"}
+	errReachPrivate = &client.Error{Code: codes.PermissionDenied, Reason: "PRIVATE_ADDRESS",
+		Message: "the host resolves to a private address: allow its network with HEXRD_PRIVATE=CIDR before `hexrd run`"}
+)
+
+// NewSandboxTunnels is NewTunnels for a program that has no other network. Requests without a placeholder may go only to reach
+// (HOST:PORT), and a name there must resolve to an address that upstream allows. refused gets the unchecked HOST:PORT of every
+// other request, possibly concurrently.
+func NewSandboxTunnels(services, reach []string, upstream Upstream, refused func(service string)) (*Tunnels, error) {
+	t, err := NewTunnels(services, true)
+	if err != nil {
+		return nil, err
+	}
+	t.reach, t.refused, t.direct = reach, refused, directly.Clone()
+	t.direct.TLSClientConfig = &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: upstream.CAs}
+	t.direct.DialContext = func(ctx context.Context, network, to string) (net.Conn, error) {
+		if _, err := netip.ParseAddrPort(to); err == nil { // the user named this very address
+			return anywhere.dial(ctx, network, to)
+		}
+		return upstream.dial(ctx, network, to)
+	}
+	return t, nil
+}
+
+// denies reports whether requests to a service need a placeholder.
+func (t *Tunnels) denies(to string) bool { return t.denyOthers && !slices.Contains(t.reach, to) }
+
+func (t *Tunnels) sandboxed() bool { return t.refused != nil }
+
+// refuse answers a request that is denied.
+func (t *Tunnels) refuse(w http.ResponseWriter, to string) {
+	if !t.sandboxed() {
+		writeError(w, errOtherHost)
+		return
+	}
+	t.refused(to)
+	writeError(w, errNotReached)
+}
+
+// fail answers a request without a placeholder that did not reach its service.
+func (t *Tunnels) fail(w http.ResponseWriter, to string, err error) {
+	if !t.sandboxed() || !errors.Is(err, errPrivate) {
+		writeError(w, errOtherDown)
+		return
+	}
+	t.refused(to)
+	writeError(w, errReachPrivate)
+}
