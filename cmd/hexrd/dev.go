@@ -12,6 +12,7 @@ import (
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/caller"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/launch"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/sandbox"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
@@ -27,6 +28,12 @@ Workload API. Its data is kept between runs.
 A dev cluster does not isolate processes of the same user. Anyone who can read its
 directory has the CA's key, and each node's wrapper key is stored next to its data.`,
 		Args: cobra.NoArgs,
+		PersistentPreRunE: func(*cobra.Command, []string) error {
+			if sandbox.Inside() {
+				return usageError(sandbox.ErrInside)
+			}
+			return nil
+		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := cmp.Or(cfg.Validate(), dev.CheckDir(cfg.Dir)); err != nil { // before anything is removed
 				return usageError(err)

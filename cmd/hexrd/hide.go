@@ -16,6 +16,7 @@ import (
 func newHideCommand() *cobra.Command {
 	var as string
 	var yes []string
+	var noSandbox bool
 	cmd := &cobra.Command{
 		Use:   "hide [flags] -- CMD [ARG...]",
 		Short: "Watch where a program sends its readable keys, and hide them",
@@ -46,13 +47,18 @@ CMD's, unless an approved key could not be hidden.`,
 				}
 				cfg.Yes = append(cfg.Yes, approval)
 			}
-			return runHide(cmd, cfg, caller.Program{Command: args, As: as})
+			p := caller.Program{Command: args, As: as}
+			if noSandbox {
+				p.Sandbox.On = new(false)
+			}
+			return runHide(cmd, cfg, p)
 		},
 	}
 	f := cmd.Flags()
 	f.SetInterspersed(false)
 	f.StringArrayVar(&yes, "yes", nil, "hide a key if it is seen going to this host, and ask about no others: NAME=HOST[:PORT]; can be repeated")
 	f.StringVar(&as, "as", "", "dev cluster identity to run as, like in 'hexrd run'")
+	f.BoolVar(&noSandbox, "no-sandbox", false, "watch the program although its project has a sandbox, which does not apply")
 	return cmd
 }
 
@@ -71,6 +77,9 @@ func runHide(cmd *cobra.Command, cfg hide.Config, p caller.Program) error {
 	}
 	if who.DevDir == "" {
 		return usageError(errors.New("hide works only with the dev cluster; elsewhere use `hexrd put --broker` as a provisioner"))
+	}
+	if who.Sandbox != nil {
+		return usageError(errors.New("hide runs the program outside this project's sandbox: if you trust the project's files, add --no-sandbox"))
 	}
 	cfg.DevDir, cfg.Dial, cfg.Code = who.DevDir, who.Dial, sourcecode.Read(p.Command)
 	session, err := hide.Open(cmd.Context(), cfg)

@@ -6,10 +6,14 @@ import (
 	"log/slog"
 	"os"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/launch"
 	"github.com/hexrdev/hexrd/internal/quiet"
 )
 
 func main() {
 	quiet.Process(slog.New(slog.DiscardHandler)) // discard libraries' log lines: what matters comes back as errors
+	if launch.IsSandboxInit() {
+		os.Exit(report(os.Stderr, exitWith(launch.RunSandboxInit(context.Background()))))
+	}
 	os.Exit(run(context.Background(), os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 }

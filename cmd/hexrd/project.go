@@ -39,10 +39,14 @@ func listProjects(cmd *cobra.Command, devDir string) error {
 		if p.Proxy {
 			proxy = "yes"
 		}
+		row := map[string]any{"agent": p.Agent, "dir": p.Dir, "proxy": p.Proxy, "missing": missing}
+		if p.Sandbox != nil {
+			proxy, row["sandbox"] = "sandbox", p.Sandbox
+		}
 		if missing {
 			dir += " (missing)"
 		}
-		t.row(map[string]any{"agent": p.Agent, "dir": p.Dir, "proxy": p.Proxy, "missing": missing}, p.Agent, proxy, dir)
+		t.row(row, p.Agent, proxy, dir)
 	}
 	err = t.end()
 	if slices.ContainsFunc(projects, dev.Project.IsMissing) {
@@ -67,11 +71,7 @@ worktree. The agent's other directories keep working.`,
 			if err != nil {
 				return err
 			}
-			what := p.Agent
-			if p.Proxy {
-				what += " and --proxy"
-			}
-			return outputOf(cmd).one(p, "%s now uses %s", hexrv1.Printable(p.Dir), what)
+			return outputOf(cmd).one(p, "%s now uses %s", hexrv1.Printable(p.Dir), p.Choices())
 		},
 	}
 	cmd.Flags().BoolVar(&proxy, "proxy", false, "run programs here with --proxy (default: as in the agent's project)")

@@ -15,13 +15,14 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/importer"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/launch"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/program"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/sourcecode"
 )
 
 var errOthers = usageError(errors.New("--others: use allow or deny, with --proxy"))
 
 func newRunCommand() *cobra.Command {
 	var wanted program.Config
+	var confined caller.SandboxFlags
+	var sandboxed bool
 	var as, others string
 	var allowedHosts, identities, templates []string
 	cmd := &cobra.Command{
@@ -40,8 +41,8 @@ values. It fails with a list of those that are neither stored nor already set.
 --identity takes a directory from "hexrd cert issue", or a file with an OIDC token. Repeat it
 for a program with several roles.
 
-An import remembers the directory's agent and --proxy. In that directory and below it, later
-runs use both, and commands such as "hexrd list" and "hexrd put" need no configuration.
+An import remembers the directory's agent, --proxy and sandbox. There and below, later
+runs use them, and commands such as "hexrd list" and "hexrd put" need no configuration.
 
 For a brokered secret ("hexrd put --broker"), the program gets a placeholder, and the service's
 base URL points to the broker. The broker injects the value into each request, so the program
@@ -59,12 +60,18 @@ the cloud role at that path ("hexrd cloud put").
 gets no Workload API and none of the shell's tokens for hexrd, such as VAULT_TOKEN or ID_TOKEN.
 Requests with other placeholders are refused.
 
+--sandbox keeps the keys from a program that can run commands. It can write only its project,
+a private home and /tmp, and reach only its keys' hosts. --read, --write, --reach and --publish
+allow more, and imply --sandbox. It needs Linux, bubblewrap and the dev cluster.
+
 hexrd run overrides variables that are already set.
 
 As with env(1), CMD replaces hexrd run and keeps its process ID, so signals and the exit status
-are CMD's own. The exit code is 127 if CMD is not found, and 126 if it cannot be executed.`,
+are CMD's own. The exit code is 127 if CMD is not found, and 126 if it cannot be executed.
+With a sandbox, hexrd stays and forwards signals, and exits with 128+N if signal N kills CMD.`,
 		Example: `  hexrd run --import .env -- python agent.py
   hexrd run -- python agent.py
+  hexrd run --sandbox --write .git -- claude
   hexrd run --env DATABASE_URL=db/url -- python agent.py
   hexrd run --identity researcher --identity writer --env-names .env.example -- python crew.py`,
 		Args: func(_ *cobra.Command, args []string) error {
@@ -78,6 +85,7 @@ are CMD's own. The exit code is 127 if CMD is not found, and 126 if it cannot be
 				return errOthers
 			}
 			wanted.DenyOthers = others == "deny"
+			confined.On, confined.Imported = given(cmd, "sandbox", sandboxed), wanted.Imported
 			cfg, err := callerConfig(cmd)
 			if err != nil {
 				return err
@@ -95,12 +103,15 @@ are CMD's own. The exit code is 127 if CMD is not found, and 126 if it cannot be
 					return launch.Prepared{}, err
 				}
 				who, err := caller.ResolveRun(ctx, cfg, caller.Program{
-					Command: args, As: as, Imports: len(wanted.Imported) > 0, Proxy: given(cmd, "proxy", wanted.Proxy),
+					Command: args, As: as, Imports: len(wanted.Imported) > 0, Proxy: given(cmd, "proxy", wanted.Proxy), Sandbox: confined,
 				})
 				if err != nil {
 					return launch.Prepared{}, err
 				}
 				wanted.Proxy, wanted.ProxyChosen = who.Proxy, cmd.Flags().Changed("proxy")
+				if who.Sandbox != nil {
+					wanted.Sandbox, wanted.Tunnels = who.Sandbox, sandboxTunnels(who.Sandbox)
+				}
 				prepared, err := openAccess(ctx, cmd, who.Caller, wanted, files, args, roles...)
 				if err != nil {
 					err = errors.Join(err, who.Abandon(ctx))
@@ -124,6 +135,7 @@ are CMD's own. The exit code is 127 if CMD is not found, and 126 if it cannot be
 	f.StringSliceVar(&wanted.Only, "only", nil, "give the program only these secrets, and no SPIFFE identity; comma-separated or repeated")
 	f.BoolVar(&wanted.Proxy, "proxy", false, "also act as the program's HTTPS proxy (default: as the project was imported)")
 	f.StringVar(&others, "others", "allow", "with --proxy: allow or deny requests that contain no placeholder")
+	addSandboxFlags(f, &sandboxed, &confined.Sandbox)
 	cmd.MarkFlagsMutuallyExclusive("as", "identity")
 	return cmd
 }
@@ -166,10 +178,7 @@ func openAccess(ctx context.Context, cmd *cobra.Command, who caller.Caller, want
 		shared.Close()
 		return launch.Prepared{}, err
 	}
-	for _, advice := range sourcecode.Bypasses(ctx, command, access.Brokered(), wanted.Proxy) {
-		cmd.PrintErrln("hexrd:", advice)
-	}
-	for _, advice := range sourcecode.MCPServers(command, access.Variables(), len(wanted.Only) == 0) {
+	for _, advice := range sourceAdvice(ctx, wanted, access) {
 		cmd.PrintErrln("hexrd:", advice)
 	}
 	serve := func(ctx context.Context) {
@@ -179,6 +188,14 @@ func openAccess(ctx context.Context, cmd *cobra.Command, who caller.Caller, want
 		}
 		access.Wait(ctx)
 		access.Close()
+	}
+	if plan := wanted.Sandbox; plan != nil {
+		if err := connectSandbox(who, wanted, access); err != nil {
+			access.Close()
+			shared.Close()
+			return launch.Prepared{}, err
+		}
+		return launch.Prepared{Env: plan.Environment(ctx, who.Environment(nil), access.Variables()), Sandbox: plan, Serve: serve}, nil
 	}
 	if len(wanted.Only) == 0 {
 		return launch.Prepared{Env: shared.Environment(access.Variables()), Serve: serve}, nil

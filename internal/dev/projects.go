@@ -20,6 +20,8 @@ type Project struct {
 	Dir   string `json:"dir"`   // absolute, without symbolic links
 	Agent string `json:"agent"` // TENANT/AGENT
 	Proxy bool   `json:"proxy,omitempty"`
+
+	Sandbox *Sandbox `json:"sandbox,omitempty"` // nil: none
 }
 
 // Projects are in the order of their first import. A directory can have several agents, and the first is its default.
@@ -129,21 +131,32 @@ func storedDir(dir string) string {
 	return strconv.Quote(dir)
 }
 
-// path undoes storedDir.
-func (p Project) path() string {
+// Path returns the directory, undoing storedDir.
+func (p Project) Path() string {
 	if dir, err := strconv.Unquote(p.Dir); err == nil {
 		return dir
 	}
 	return p.Dir
 }
 
+// Choices describes what the project remembers.
+func (p Project) Choices() string {
+	switch {
+	case p.Sandbox != nil:
+		return p.Agent + " and --sandbox"
+	case p.Proxy:
+		return p.Agent + " and --proxy"
+	}
+	return p.Agent
+}
+
 // IsMissing reports whether the project's directory is gone.
-func (p Project) IsMissing() bool { return !exists(p.path()) }
+func (p Project) IsMissing() bool { return !exists(p.Path()) }
 
 // moved returns the projects after the directory from has become to.
 func (ps Projects) moved(from, to string) (moved Projects) {
 	for _, p := range ps {
-		if below, err := filepath.Rel(from, p.path()); err == nil && filepath.IsLocal(below) && to != "" {
+		if below, err := filepath.Rel(from, p.Path()); err == nil && filepath.IsLocal(below) && to != "" {
 			p.Dir = RealPath(filepath.Join(to, below))
 		}
 		moved = moved.With(p)

@@ -11,6 +11,7 @@ import (
 type Bypass struct {
 	Call, Unless, Advice, Domain string
 	EvenProxy                    bool `yaml:"even-proxy"`
+	Sandbox                      bool // the client ignores HTTPS_PROXY but trusts the CA variables, so a sandbox fixes the call
 	Outdated                     bool
 }
 

@@ -23,7 +23,7 @@
 #   unversioned  endpoints to which the broker adds the first target's path, if a request lacks it
 #   git          git gets the key for the targets that use basic authentication
 #   bypasses     calls that miss the broker, as in docs/broker.md. `hexrd run` gives the advice if the program's source matches call,
-#                and lacks the text in unless. With --proxy it does so only for even-proxy.
+#                and lacks the text in unless. With --proxy it does so only for even-proxy. sandbox says that --sandbox fixes the call.
 #                It applies to keys for the service or for a host in domain; with outdated, only if they lack today's targets or lead
 #
 # A put copies the targets into the secret's binding, so a stored key gets new ones only with its next put. Only append to them.
@@ -187,6 +187,7 @@
     - call: (from|import) googleapiclient\b
       domain: googleapis.com
       unless: import socks
+      sandbox: true
       even-proxy: true
       advice: googleapiclient needs --proxy, and ignores it without PySocks. Run `pip install pysocks`; `import socks` checks that and ends this warning
   source: PyPI google-genai 3.12.0, _api_client.py; github.com/vercel/ai, packages/google/src/google-provider.ts
@@ -435,6 +436,7 @@
       advice: Stripe's Python library needs --proxy, and `stripe.ca_bundle_path = os.environ["SSL_CERT_FILE"]` to trust it
     - call: (from |require\()["']stripe["']
       unless: createFetchHttpClient
+      sandbox: true
       even-proxy: true
       advice: "Stripe's Node library needs --proxy, and the option `httpClient: Stripe.createFetchHttpClient()` to use it"
   source: PyPI stripe 17.2.0, __init__.py and _oauth.py
@@ -458,10 +460,12 @@
   bypasses:
     - call: '["'']grammy["'']'
       unless: baseFetchConfig
+      sandbox: true
       even-proxy: true
       advice: "grammY needs --proxy, and the option `client: { baseFetchConfig: { agent: undefined } }` to use it"
     - call: '["'']telegraf["'']'
       unless: "agent: null"
+      sandbox: true
       even-proxy: true
       advice: "Telegraf needs --proxy, and the option `telegram: { agent: null }` to use it"
     - call: (from|import) (aiogram|telethon|pyrogram|telebot\.async_telebot)\b
@@ -508,6 +512,7 @@
   bypasses:
     - call: voyageai(\.| import .*)AsyncClient
       unless: voyageai.proxy
+      sandbox: true
       even-proxy: true
       advice: Voyage's AsyncClient needs --proxy, and `voyageai.proxy = os.environ["HTTPS_PROXY"]` to use it
   source: PyPI voyageai 0.6.1, util.py; github.com/vercel/ai, packages/voyage/src/voyage-provider.ts

@@ -15,6 +15,7 @@ import (
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/program"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/sandbox"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
@@ -150,6 +151,9 @@ func DevDir() string { return cmp.Or(os.Getenv(dev.DirEnv), dev.DefaultDir()) }
 
 // FindOrStart is dev.FindOrStart, bounded by FindTimeout. It warns about a cluster that an older hexrd started.
 func (cfg Config) FindOrStart(ctx context.Context, dir string) (*dev.Control, error) {
+	if sandbox.Inside() {
+		return nil, usageError(sandbox.ErrInside)
+	}
 	ctx, cancel := context.WithTimeout(ctx, FindTimeout)
 	defer cancel()
 	control, err := dev.FindOrStart(ctx, dir, cfg.Log)

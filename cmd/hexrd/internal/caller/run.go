@@ -5,9 +5,11 @@ import (
 	"errors"
 	"os"
 	"path"
+	"reflect"
 	"slices"
 	"strings"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/sandbox"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
@@ -20,18 +22,22 @@ type Program struct {
 	As      string // identities of the dev cluster, separated by commas
 	Imports bool   // the run imports a file, which makes the directory a project
 	Proxy   *bool  // nil: as the project was imported
+	Sandbox SandboxFlags
 }
 
 // Run is the caller of a program.
 type Run struct {
 	Caller
-	Proxy bool
+	Proxy   bool
+	Sandbox *sandbox.Plan // nil: none
 
 	cfg        Config
 	place      workplace
 	as         string       // the chosen identities
 	added      *dev.Project // by this run
 	hadSecrets bool         // its agent, before the import
+
+	sandboxFlags *dev.Sandbox // to remember
 }
 
 // ResolveRun is Resolve for a program, which is an agent of the dev cluster if p.As asks for one or no cluster is configured.
@@ -41,13 +47,16 @@ func ResolveRun(ctx context.Context, cfg Config, p Program) (r *Run, err error) 
 		return nil, err
 	}
 	r = &Run{Caller: FromFlags(cfg.Flags), Proxy: p.Proxy != nil && *p.Proxy, cfg: cfg, as: p.As}
+	// A project's sandbox applies whatever the shell configures. Other clusters must work without a readable home, though.
+	if r.place, err = loadWorkplace(); err != nil && (!r.Configured || r.DevDir != "") {
+		return nil, err
+	}
 	switch {
 	case !r.Configured:
-		if r.place, err = loadWorkplace(); err != nil {
-			return nil, err
-		}
 	case p.As == "":
-		return r, nil
+		return r, r.chooseSandbox(p)
+	case sandbox.Inside():
+		return nil, usageError(sandbox.ErrInside)
 	case r.DevDir == "":
 		return nil, usageError(errors.New("--as works only with the dev cluster; here, repeat --identity with a certificate directory or a token file for each role"))
 	}
@@ -67,7 +76,7 @@ func ResolveRun(ctx context.Context, cfg Config, p Program) (r *Run, err error) 
 	})
 }
 
-// choose takes the identity from --as, the program's source or the directory, and applies a remembered --proxy.
+// choose takes the identity from --as, the program's source or the directory, and applies the remembered flags.
 func (r *Run) choose(ctx context.Context, p Program, projects dev.Projects) (err error) {
 	if p.As == "" {
 		var why string
@@ -76,7 +85,7 @@ func (r *Run) choose(ctx context.Context, p Program, projects dev.Projects) (err
 		}
 		r.cfg.say("running as agent %s, %s", r.as, why)
 	}
-	if project, found := r.place.nearest().Of(AgentOf(r.as)); found && p.Proxy == nil {
+	if project, found := r.place.nearest().Of(AgentOf(r.as)); found && p.Proxy == nil && !r.Configured {
 		r.Proxy = project.Proxy
 	}
 	if r.Caller, err = inDev(ctx, r.place.control, r.cfg.Flags, withMain(r.as)); err != nil {
@@ -85,7 +94,7 @@ func (r *Run) choose(ctx context.Context, p Program, projects dev.Projects) (err
 	if p.As == "" && strings.Contains(r.as, ",") && os.Getenv(agentNameEnv) == "" {
 		r.vars[agentNameEnv] = path.Base(AgentOf(r.as))
 	}
-	return nil
+	return r.chooseSandbox(p)
 }
 
 // withMain adds the role main to several roles of one agent. Calls that name no role are then not attributed to one of the others.
@@ -100,11 +109,11 @@ func withMain(as string) string {
 
 // remember returns the projects with this import's, and tells the user what changed.
 func (r *Run) remember(ctx context.Context) (_ dev.Projects, err error) {
-	p, here := dev.Project{Dir: r.place.dir, Agent: AgentOf(r.as), Proxy: r.Proxy}, r.place.projects.At(r.place.dir)
+	p, here := dev.Project{Dir: r.place.dir, Agent: AgentOf(r.as), Proxy: r.Proxy, Sandbox: r.sandboxFlags}, r.place.projects.At(r.place.dir)
 	if len(here) > 0 && p.Agent != "" && here[0].Agent != p.Agent {
 		r.cfg.say("this directory's default agent stays %s, so add --agent %s to commands such as `hexrd put`", here[0].Agent, p.Agent)
 	}
-	if p.Dir == "" || p.Agent == "" || slices.Contains(here, p) {
+	if p.Dir == "" || p.Agent == "" || slices.ContainsFunc(here, func(known dev.Project) bool { return reflect.DeepEqual(known, p) }) {
 		return r.place.projects, nil
 	}
 	if _, known := here.Of(p.Agent); !known {
@@ -116,12 +125,8 @@ func (r *Run) remember(ctx context.Context) (_ dev.Projects, err error) {
 	if _, claimed := r.place.projects.Of(p.Agent); r.hadSecrets && !claimed {
 		r.cfg.say("this directory claims the existing agent %s and its secrets. Other directories now need --as %[1]s", p.Agent)
 	}
-	what := p.Agent
-	if p.Proxy {
-		what += " and --proxy"
-	}
-	r.cfg.say("remembering %s for this directory", what)
-	return r.place.projects.With(p), nil
+	r.cfg.say("remembering %s for this directory", p.Choices())
+	return r.place.projects.With(p).WithSandbox(p.Dir, p.Sandbox), nil
 }
 
 // Abandon forgets the new project of a run that failed, unless the run stored its agent's first secrets.

@@ -57,7 +57,8 @@ func (s *Session) advise(proposals []*proposal) {
 		return p.stays == neverSeen && !p.maySign() || p.unseen
 	}) {
 		s.say("hexrd: if this run did use a key that was never seen, its client may ignore HTTPS_PROXY, and then can't send a hidden key. " +
-			"Pass that variable to the client's proxy option, or trust_env=True to aiohttp, and try again")
+			"Pass that variable to the client's proxy option, or trust_env=True to aiohttp, and try again. " +
+			"Or, on Linux, bind the key with `hexrd put NAME --broker custom --to https://HOST` and use `hexrd run --sandbox`, where such clients reach the broker")
 	}
 }
 

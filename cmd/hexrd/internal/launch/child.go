@@ -13,5 +13,8 @@ func (p Prepared) RunChild(ctx context.Context, command []string) (int, error) {
 	served := make(chan struct{})
 	go func() { defer close(served); p.serve(ctx) }()
 	defer func() { exited(); <-served }()
+	if p.Sandbox != nil {
+		return runSandboxed(ctx, order{Plan: p.Sandbox, Command: command, Env: p.Env})
+	}
 	return supervise(command, p.Env)
 }

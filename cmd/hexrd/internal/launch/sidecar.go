@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/sandbox"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
@@ -42,7 +43,8 @@ var endingSignals = []os.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP,
 
 // Prepared is what a program needs.
 type Prepared struct {
-	Env []string // the whole environment
+	Env     []string      // the whole environment
+	Sandbox *sandbox.Plan // nil: none. With one, the first process stays
 	// Serve supports the program until ctx ends or nothing is left to do, and then cleans up. It may be nil.
 	Serve func(ctx context.Context)
 }
@@ -64,8 +66,9 @@ type Program struct {
 
 // reply is the sidecar's only message. It is a gob, since JSON would change variables that are not UTF-8.
 type reply struct {
-	Env  []string
-	Code int // not 0: the preparation failed, and the sidecar has said why
+	Env     []string
+	Sandbox *sandbox.Plan
+	Code    int // not 0: the preparation failed, and the sidecar has said why
 }
 
 // InSidecar reports whether Run started this process. It must then call Run too.
@@ -81,6 +84,9 @@ func (p Program) Run(ctx context.Context) (code int, err error) {
 		r, err := askSidecar()
 		if err != nil || r.Code != 0 {
 			return r.Code, err
+		}
+		if r.Sandbox != nil {
+			return runSandboxed(ctx, order{Plan: r.Sandbox, Command: p.Command, Env: r.Env})
 		}
 		return Exec(p.Command, r.Env)
 	}
@@ -154,7 +160,7 @@ func (p Program) runAsSidecar(ctx context.Context, first int, replies *os.File) 
 	go func() { awaitExit(); exited() }() // it lasts no longer than this process, which exits after Run
 
 	prepared, err := p.prepare(ctx)
-	r := reply{Env: prepared.Env}
+	r := reply{Env: prepared.Env, Sandbox: prepared.Sandbox}
 	if err = errors.Join(err, release(inherited)); err != nil {
 		if r.Code = 1; ctx.Err() == nil { // after Ctrl-C, the shell has already printed its prompt
 			r.Code = p.Report(err)

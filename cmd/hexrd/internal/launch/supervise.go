@@ -16,12 +16,18 @@ func isInit() bool { return os.Getpid() == 1 }
 // supervise runs a program as a child, forwards signals to it, and reaps orphans. It returns the program's exit code, or 128
 // plus the signal that killed it.
 func supervise(command, env []string) (int, error) {
-	signals, exits := make(chan os.Signal, 8), make(chan os.Signal, 1)
+	signals := make(chan os.Signal, 8)
 	for _, sig := range endingSignals {
 		if !signal.Ignored(sig) { // a handler would undo that for the program, too
 			signal.Notify(signals, sig)
 		}
 	}
+	return superviseWith(command, env, signals, fromTerminal)
+}
+
+// superviseWith forwards the given signals, except those that the program already has.
+func superviseWith(command, env []string, signals <-chan os.Signal, has func(os.Signal) bool) (int, error) {
+	exits := make(chan os.Signal, 1)
 	signal.Notify(exits, syscall.SIGCHLD)
 	var child int
 	err := search(command, env, func(file string, argv, env []string) (err error) {
@@ -36,21 +42,26 @@ func supervise(command, env []string) (int, error) {
 		switch pid, err := syscall.Wait4(-1, &status, syscall.WNOHANG, nil); {
 		case err != nil:
 			return 0, fmt.Errorf("wait for the program: %w", err)
-		case pid == child && status.Signaled():
-			return 128 + int(status.Signal()), nil
 		case pid == child:
-			return status.ExitStatus(), nil
+			return exitCode(status), nil
 		case pid != 0: // an orphan, and there may be more
 			continue
 		}
 		select {
 		case <-exits:
 		case sig := <-signals:
-			if !fromTerminal(sig) {
+			if !has(sig) {
 				_ = syscall.Kill(child, sig.(syscall.Signal))
 			}
 		}
 	}
+}
+
+func exitCode(status syscall.WaitStatus) int {
+	if status.Signaled() {
+		return 128 + int(status.Signal())
+	}
+	return status.ExitStatus()
 }
 
 // fromTerminal reports whether the program already has the signal. A terminal sends Ctrl-C to all its foreground processes,

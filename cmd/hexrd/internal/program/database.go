@@ -56,11 +56,11 @@ func (f *front) suitDatabaseClients() {
 		f.trustDatabasePort(nodeCAEnv, readCertificates(f.given(nodeCAEnv)))
 	}
 	// Once libpq has any CA, it verifies even with sslmode=require. A first one would break direct connections.
-	file := cmp.Or(f.given(libpqCAEnv), filepath.Join(f.given("HOME"), ".postgresql", "root.crt"))
-	if file == "system" {
+	file := cmp.Or(f.caFile(libpqCAEnv), filepath.Join(f.caFile("HOME"), ".postgresql", "root.crt"))
+	if f.given(libpqCAEnv) == "system" {
 		f.vars["PGSSLMODE"] = cmp.Or(f.given("PGSSLMODE"), "verify-full") // which "system" implies
 		f.trustDatabasePort(libpqCAEnv, f.trustedBefore("SSL_CERT_FILE"))
-	} else if before := readCertificates(file); before != nil {
+	} else if before := readCertificates(file); before != nil || f.cfg.Sandbox != nil && f.given(libpqCAEnv) != "" {
 		f.trustDatabasePort(libpqCAEnv, before)
 	}
 }

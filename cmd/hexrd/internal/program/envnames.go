@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/sandbox"
 )
 
 // findNames returns the paths of a role's secrets for Config.Names, by variable.
@@ -24,15 +25,15 @@ func (s *agentSecrets) findNames(names []string) map[string]string {
 
 // checkNames fails if the program would lack a variable of Config.Names. It comes last, since the front and cloud roles set some.
 // A secret that the roles do not share counts, because its role can read it.
-func (a *Access) checkNames(names []string) error {
+func (a *Access) checkNames(cfg *Config) error {
 	var missing, inherited []string
-	for _, name := range names {
+	for _, name := range cfg.Names {
 		has := func(r *role) bool {
 			return r.secrets.chosen[name] != "" || len(r.secrets.findNames([]string{name})) > 0
 		}
 		switch _, set := a.vars[name]; {
 		case set, IsOwnVariable(name), slices.ContainsFunc(a.roles, has):
-		case os.Getenv(name) != "":
+		case os.Getenv(name) != "" && (cfg.Sandbox == nil || sandbox.Inherits(name)):
 			inherited = append(inherited, name)
 		default:
 			missing = append(missing, name)

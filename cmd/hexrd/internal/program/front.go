@@ -13,6 +13,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/sandbox"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/unixsocket"
 )
@@ -48,7 +49,10 @@ func (a *Access) openFront(ctx context.Context, cfg *Config) error {
 // withoutBroker refuses a run that asks for a broker. Any other run only gets a warning: a provisioner who puts a brokered key for a
 // whole tenant must not stop the programs that never use it.
 func (a *Access) withoutBroker(proxy bool) error {
-	const remedy = "set " + BrokerEnv + " to the socket of `hexrd broker`"
+	remedy := "set " + BrokerEnv + " to the socket of `hexrd broker`"
+	if sandbox.Inside() {
+		remedy = sandbox.ErrInside.Error()
+	}
 	if proxy || slices.ContainsFunc(a.roles, func(r *role) bool { return len(r.secrets.chosen) > 0 }) {
 		return usageError(errors.New("--proxy, and --env with a brokered key, need a broker: " + remedy))
 	}
@@ -119,6 +123,9 @@ func (f *front) start(ctx context.Context, l net.Listener) (err error) {
 	f.vars["NO_PROXY"], f.vars["no_proxy"] = direct, direct
 	if err := f.routeGit(); err != nil {
 		return err
+	}
+	if f.cfg.Sandbox != nil {
+		f.endpoints = f.listEndpoints()
 	}
 	f.life.run(func(ctx context.Context) { _ = broker.NewFront(f.FrontConfig).Serve(ctx, l) })
 	return nil

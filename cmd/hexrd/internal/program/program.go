@@ -14,6 +14,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/sandbox"
 )
 
 // ErrUsage is of a Config that asks for what can't be.
@@ -38,6 +39,8 @@ type Config struct {
 	DenyOthers  bool // the proxy refuses requests without a placeholder
 	// Tunnels, if set, makes the proxy's tunnels from the services (HOST:PORT) that keys are bound to.
 	Tunnels func(bound []string) (*broker.Tunnels, error)
+	// Sandbox, if set, gets the directory with the program's files. It needs Proxy.
+	Sandbox *sandbox.Plan
 
 	DevDir   string // directory of the dev cluster; empty: this is another cluster
 	Broker   string // the broker's unix socket; empty: that of the dev cluster
@@ -72,7 +75,8 @@ type Access struct {
 	life  *lifetime
 	roles roles // nil once nothing needs their clients
 
-	brokered []*hexrv1.SecretInfo
+	brokered, hidden []*hexrv1.SecretInfo
+	endpoints        sandbox.Endpoints // only for a sandbox
 }
 
 // Open reads the secrets, and starts what has to go on beside the program until Close. ctx bounds Open alone.
@@ -113,6 +117,11 @@ func (a *Access) open(ctx context.Context, cfg *Config, files *Files) error {
 	}
 	a.vars = maps.Clone(a.roles[0].secrets.plain)
 	disinherit(rolesEnv) // an outer run's placeholders do not work at this run's front
+	if cfg.Sandbox != nil {
+		if err := a.prepareSandbox(cfg, files); err != nil {
+			return err
+		}
+	}
 	if err := a.openFront(ctx, cfg); err != nil {
 		return err
 	}
@@ -124,7 +133,7 @@ func (a *Access) open(ctx context.Context, cfg *Config, files *Files) error {
 	}
 	a.listVariables()
 	a.brokered = a.roles.brokered()
-	return a.checkNames(cfg.Names)
+	return a.checkNames(cfg)
 }
 
 // openRenewed writes the files and cloud tokens, and keeps them current while the program runs.

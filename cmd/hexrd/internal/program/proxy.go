@@ -76,7 +76,7 @@ func (f *front) writeCAs(name string) (string, error) {
 
 // writeCertificates writes a variable's file, with the database port's certificate if there is one, and returns its path.
 func (f *front) writeCertificates(name string, certificates []byte) (string, error) {
-	dir, err := f.life.certificateDir()
+	dir, err := f.certificateDir()
 	if err != nil {
 		return "", err
 	}
@@ -92,7 +92,7 @@ func (f *front) given(name string) string { return cmp.Or(f.vars[name], os.Geten
 
 // trustedBefore returns the CAs that the readers of a variable would trust without the proxy.
 func (f *front) trustedBefore(name string) []byte {
-	for i, file := range append([]string{f.given(name), f.given("SSL_CERT_FILE")}, systemCAs...) {
+	for i, file := range append([]string{f.caFile(name), f.caFile("SSL_CERT_FILE")}, systemCAs...) {
 		if text, err := textfile.ReadRegular(file); err == nil {
 			certificates := certificatesIn(text)
 			if i == 0 && certificates == nil {

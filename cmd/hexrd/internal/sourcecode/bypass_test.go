@@ -98,3 +98,16 @@ func keysFor(variables ...string) (hidden []*hexrv1.SecretInfo) {
 	}
 	return hidden
 }
+
+func TestTheSandboxIsSuggestedOnlyWhereItHelps(t *testing.T) {
+	for name, source := range map[string]string{"helped.js": `require("stripe")`, "pinned.py": "import stripe\n"} {
+		command, keys := []string{"interpreter", filepath.Join(t.TempDir(), name)}, keysFor("STRIPE_API_KEY")
+		if err := os.WriteFile(command[1], []byte(source), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		outside, inside := strings.Join(Bypasses(t.Context(), command, keys, true), ""), SandboxedBypasses(command, keys)
+		if helps := name == "helped.js"; strings.Contains(outside, "--sandbox") != helps || (len(inside) == 0) != helps {
+			t.Errorf("%s: %q outside, %q inside", name, outside, inside)
+		}
+	}
+}

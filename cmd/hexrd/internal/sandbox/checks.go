@@ -1,0 +1,94 @@
+package sandbox
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/hexrdev/hexrd/internal/dev"
+)
+
+// dotenvDepth is how many levels DotenvFiles searches. That finds apps/web/.env, and keeps the start fast.
+const dotenvDepth = 3
+
+// checkHidden refuses mounts that would defeat the sandbox. homes holds the private homes of all projects.
+func (p *Plan) checkHidden(cfg Config, homes string) error {
+	if err := p.refuse(p.Home, "your home directory"); err != nil {
+		return err
+	}
+	for _, dir := range cfg.Cluster {
+		dir = dev.RealPath(dir)
+		for _, m := range p.Mounts {
+			if within(dir, m.Source) {
+				dir = m.Source
+			}
+		}
+		if err := p.refuse(dir, "the dev cluster's files"); err != nil {
+			return err
+		}
+	}
+	stdin, _ := os.Stdin.Stat()
+	for _, file := range cfg.Imported {
+		if info, err := os.Stat(file); err == nil && info.Mode().IsRegular() && os.SameFile(info, stdin) {
+			return errors.New("the program could read the imported file from its standard input: give --import the file's name instead")
+		}
+		if _, err := resolve(file, append([]string{p.Project}, cfg.Write...)); err != nil && !errors.Is(err, fs.ErrNotExist) { // a pipe has no path
+			return fmt.Errorf("--import: %w", err)
+		}
+		if _, visible := p.showing(dev.RealPath(file)); visible {
+			return fmt.Errorf("the program could read %s in the sandbox: move the file to your home directory, and import it from there", p.short(file))
+		}
+	}
+	if err := p.refuse("/proc/1", "the processes outside"); err != nil {
+		return err
+	}
+	return p.refuse(homes, "the private homes of other projects")
+}
+
+// refuse fails if the program could see a path of the host.
+func (p *Plan) refuse(path, what string) error {
+	if m, visible := p.showing(path); visible {
+		return fmt.Errorf("the sandbox cannot include %s, which would expose %s: use a narrower project directory, --read or --write", p.short(m.Source), what)
+	}
+	return nil
+}
+
+// checkMountPoints refuses symbolic links on the way to a mount point in the private home. Before version 0.12, bubblewrap
+// follows them out of the sandbox.
+func (p *Plan) checkMountPoints() error {
+	private := p.mountAt(p.Home).Source
+	for _, m := range p.Mounts {
+		for path := m.Target; within(p.Home, path); path = filepath.Dir(path) {
+			point := private + strings.TrimPrefix(path, p.Home)
+			if _, err := os.Readlink(point); err == nil {
+				return fmt.Errorf("the sandbox's private home has a symbolic link where %s belongs: remove %q", p.short(m.Target), point)
+			}
+		}
+	}
+	return nil
+}
+
+// DotenvFiles returns the files named .env* or *.env near the top of the project and of the paths that flags added.
+func (p *Plan) DotenvFiles() (files []string) {
+	for _, m := range p.Mounts {
+		if !m.Chosen {
+			continue
+		}
+		_ = filepath.WalkDir(m.Source, func(path string, entry fs.DirEntry, err error) error {
+			switch name := filepath.Base(path); {
+			case err != nil:
+			case entry.IsDir() && (name == ".git" || name == "node_modules" || strings.Count(path[len(m.Source):], "/") >= dotenvDepth):
+				return fs.SkipDir
+			case strings.HasPrefix(name, ".env") || strings.HasSuffix(name, ".env"):
+				if _, visible := p.showing(dev.RealPath(path)); visible {
+					files = append(files, path)
+				}
+			}
+			return nil
+		})
+	}
+	return files
+}

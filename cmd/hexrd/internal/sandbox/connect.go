@@ -1,0 +1,116 @@
+package sandbox
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/dev"
+)
+
+const workloadSocket = "workload.sock"
+
+var inherited = regexp.MustCompile(`^(PATH|USER|LOGNAME|SHELL|TZ|LANG|LANGUAGE|LC_(ALL|COLLATE|CTYPE|MESSAGES|MONETARY|NUMERIC|TIME)|` +
+	`TERM|TERM_PROGRAM|COLORTERM|NO_COLOR|COLUMNS|LINES|DO_NOT_TRACK|VIRTUAL_ENV|CONDA_PREFIX|GIT_(AUTHOR|COMMITTER)_(NAME|EMAIL)|` +
+	`HEXR_(ADDR|VAULT_URL|TENANT|AGENT_NAME))$`)
+
+// Inherits reports whether a sandboxed program gets this variable from the shell.
+func Inherits(name string) bool { return inherited.MatchString(name) }
+
+// Endpoints are what hexrd serves to the program.
+type Endpoints struct {
+	Cluster   client.Config // zero: the program has no identity
+	Ports     []string      // the front's loopback addresses
+	Proxy     string        // the front's URL, with its password
+	Bound     []string      // HOST:PORT of the HTTPS services that keys are bound to
+	Databases []string      // hosts that the front leads to
+	CAs       string        // a file that includes the proxy's CA
+	SystemCAs []string      // the files that it replaces, if they exist
+}
+
+// UseDir sets the run's private directory, which the caller removes. Call it before Connect and Redirect.
+func (p *Plan) UseDir(dir string) error {
+	source := dev.RealPath(dir)
+	if err := p.refuse(source, "the sockets of other sandboxes"); err != nil {
+		return err
+	}
+	p.Dir = dir
+	p.mount(Mount{Source: source, Target: dir})
+	return nil
+}
+
+// Redirect returns where to write a file that the program expects at path. A link leads there, since a mount would not follow updates.
+func (p *Plan) Redirect(path string) (string, error) {
+	if p.mountAt(path).Source != "" {
+		return "", fmt.Errorf("--file %s: in the sandbox, use a path outside the project and the home directory, such as in /dev/shm", path)
+	}
+	p.Links[path] = filepath.Join(p.Dir, "files", path)
+	return p.Links[path], os.MkdirAll(filepath.Dir(p.Links[path]), 0o700)
+}
+
+// Connect completes the plan.
+func (p *Plan) Connect(e Endpoints) error {
+	p.summarize(e)
+	p.Proxy, p.Outbound = e.Proxy, distinct(p.Outbound, e.Ports, e.Cluster.Addrs)
+	if p.Workload = strings.TrimPrefix(e.Cluster.Socket, "unix://"); p.Workload != "" {
+		bundle, err := os.ReadFile(e.Cluster.BundleFile)
+		if err := cmp.Or(err, os.WriteFile(p.bundle(), bundle, 0o600)); err != nil {
+			return err
+		}
+	}
+	hosts := filepath.Join(p.Dir, "hosts")
+	p.replace("/etc/hosts", hosts)
+	for _, file := range e.SystemCAs {
+		p.replace(file, e.CAs)
+	}
+	return os.WriteFile(hosts, p.planTunnels(distinct(e.Bound, p.Reach)), 0o600)
+}
+
+func (p *Plan) bundle() string { return filepath.Join(p.Dir, "cluster.pem") }
+
+func (p *Plan) replace(systemFile, with string) {
+	if target, err := filepath.EvalSymlinks(systemFile); err == nil {
+		p.mount(Mount{Source: with, Target: target})
+	}
+}
+
+func (p *Plan) summarize(e Endpoints) {
+	var writable []string
+	for _, m := range p.Mounts {
+		if m.Chosen && m.Writable {
+			writable = append(writable, p.short(m.Target))
+		}
+	}
+	reachable := flagValues(distinct(e.Bound, e.Databases, p.Reach, p.Outbound))
+	line := fmt.Sprintf("sandbox: can write %s; can reach %s", strings.Join(append(writable, "a private home and /tmp"), ", "),
+		cmp.Or(strings.Join(reachable, ", "), "no hosts"))
+	if len(p.Published) > 0 {
+		line += "; publishes " + strings.Join(p.Published, ", ")
+	}
+	p.notice("%s", line)
+}
+
+// Environment returns hexrd's own variables with a few of the shell's.
+func (p *Plan) Environment(ctx context.Context, shell []string, own map[string]string) (env []string) {
+	vars := gitAuthor(ctx)
+	for _, variable := range shell {
+		if name, value, _ := strings.Cut(variable, "="); Inherits(name) {
+			vars[name] = value
+		}
+	}
+	maps.Copy(vars, own)
+	vars["HOME"], vars["PWD"], vars[markerEnv] = p.Home, p.WorkDir, "1"
+	if p.Workload != "" {
+		vars[client.SocketEnv], vars[client.CAFileEnv] = "unix://"+filepath.Join(p.Dir, workloadSocket), p.bundle()
+	}
+	for name, value := range vars {
+		env = append(env, name+"="+value)
+	}
+	return env
+}

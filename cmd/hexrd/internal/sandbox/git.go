@@ -1,0 +1,83 @@
+package sandbox
+
+import (
+	"context"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/hexrdev/hexrd/internal/dev"
+	"github.com/hexrdev/hexrd/internal/textfile"
+)
+
+// gitAuthor returns the user's name and address as variables, since ~/.gitconfig may hold credentials and stays outside.
+func gitAuthor(ctx context.Context) map[string]string {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	settings, _ := exec.CommandContext(ctx, systemProgram("git"), "config", "--null", "--get-regexp", `^user\.(name|email)$`).Output() //nolint:gosec // from a system directory
+	vars := map[string]string{}
+	for setting := range strings.SplitSeq(string(settings), "\x00") {
+		if key, value, ok := strings.Cut(setting, "\n"); ok {
+			field := strings.ToUpper(strings.TrimPrefix(key, "user."))
+			vars["GIT_AUTHOR_"+field], vars["GIT_COMMITTER_"+field] = value, value
+		}
+	}
+	return vars
+}
+
+// adviseOnWorktree names the repository of a worktree or submodule. It mounts nothing, since a program may have written .git.
+func (p *Plan) adviseOnWorktree() {
+	text, _ := textfile.ReadRegular(filepath.Join(p.Project, ".git"))
+	dir, ok := strings.CutPrefix(strings.TrimSpace(string(text)), "gitdir: ")
+	if !ok {
+		return
+	}
+	if !filepath.IsAbs(dir) {
+		dir = filepath.Join(p.Project, dir)
+	}
+	if dir = dev.RealPath(dir); filepath.Base(filepath.Dir(dir)) == "worktrees" {
+		dir = filepath.Dir(filepath.Dir(dir))
+	}
+	_, visible := p.showing(dir)
+	if _, err := os.Stat(filepath.Join(dir, "HEAD")); err == nil && !visible {
+		p.notice("this worktree's repository is outside the sandbox. For git, add --read %s, or --write to commit", p.short(dir))
+	}
+}
+
+// changedRepositories returns the writable .git entries that are new since a time, or have new settings or hooks. It includes
+// changed directories that it cannot list, and omits mounts, which got their warning at the start.
+func (p *Plan) changedRepositories(since time.Time) (found []string) {
+	changed := func(path string) bool {
+		var stat unix.Stat_t // a program can set the modification time, but not this one
+		return unix.Lstat(path, &stat) == nil && time.Unix(stat.Ctim.Unix()).After(since)
+	}
+	for _, m := range p.Mounts {
+		if !m.Chosen || !m.Writable || filepath.Base(m.Target) == ".git" || m.Source != m.Target {
+			continue
+		}
+		_ = filepath.WalkDir(m.Source, func(path string, entry fs.DirEntry, err error) error {
+			if err == nil && entry.Name() != ".git" && (!entry.IsDir() || p.mountAt(path) == m) {
+				return nil
+			}
+			parts := []string{path, path + "/config", path + "/commondir"}
+			hooks, _ := os.ReadDir(path + "/hooks")
+			for _, hook := range hooks {
+				parts = append(parts, path+"/hooks/"+hook.Name())
+			}
+			if p.mountAt(path) == m && slices.ContainsFunc(parts, changed) {
+				found = append(found, p.short(path))
+			}
+			if err != nil || entry.IsDir() {
+				return fs.SkipDir
+			}
+			return nil
+		})
+	}
+	return found
+}

@@ -1,0 +1,134 @@
+package sandbox
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/hexrdev/hexrd/internal/dev"
+)
+
+const (
+	loopback    = "127.0.0.1"
+	refusedFile = "refused"
+	maxRefused  = 20
+)
+
+var (
+	hostName   = regexp.MustCompile(`^[a-z0-9_][a-z0-9_.-]{0,252}$`)
+	errService = errors.New("use HOST, HOST:PORT or localhost:PORT, without a scheme, path or wildcard")
+)
+
+// parseService reads HOST[:PORT]. It returns localhost as an address.
+func parseService(text string) (host, port string, _ error) {
+	text = strings.ToLower(text)
+	host, port, err := net.SplitHostPort(text)
+	if err != nil {
+		host, port = text, "443"
+	}
+	if host == "localhost" || host == "::1" {
+		host = loopback
+	}
+	number, badPort := strconv.ParseUint(port, 10, 16)
+	if ip := net.ParseIP(host); badPort != nil || number == 0 || ip == nil && !hostName.MatchString(host) || ip.IsLoopback() && err != nil {
+		return "", "", errService
+	}
+	return host, strconv.FormatUint(number, 10), nil
+}
+
+func (p *Plan) planPorts(flags dev.Sandbox) error {
+	for i, text := range flags.Reach {
+		switch host, port, err := parseService(text); {
+		case err != nil: // it may be a URL with a password
+			return fmt.Errorf("--reach, host %d: %w", i+1, err)
+		case net.ParseIP(host).IsLoopback():
+			p.Outbound = append(p.Outbound, net.JoinHostPort(host, port))
+		default:
+			p.Reach = append(p.Reach, net.JoinHostPort(host, port))
+		}
+	}
+	for _, port := range distinct(flags.Publish) {
+		address := net.JoinHostPort(loopback, strconv.Itoa(port))
+		if _, _, err := parseService(address); err != nil || slices.Contains(p.Outbound, address) {
+			return fmt.Errorf("--publish %d: use a port from 1 to 65535 that --reach does not name", port)
+		}
+		p.Published = append(p.Published, address)
+	}
+	return nil
+}
+
+func distinct[T int | string](lists ...[]T) []T {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(lists...))))
+}
+
+// planTunnels gives each service's host a loopback address, for clients that ignore HTTPS_PROXY. It returns /etc/hosts.
+func (p *Plan) planTunnels(services []string) []byte {
+	machine, _ := os.Hostname()
+	hosts := fmt.Appendf(nil, "%s localhost %s\n", loopback, machine)
+	address, previous := netip.MustParseAddr("127.77.0.0"), ""
+	for _, service := range distinct(services) {
+		host, port, err := parseService(service)
+		if err != nil || net.ParseIP(host) != nil {
+			continue
+		}
+		if host != previous {
+			address, previous = address.Next(), host
+			hosts = fmt.Appendf(hosts, "%s %s\n", address, host)
+		}
+		p.Tunnels[net.JoinHostPort(address.String(), port)] = service
+	}
+	return hosts
+}
+
+// flagValues writes services as --reach takes them.
+func flagValues(services []string) (values []string) {
+	for _, service := range services {
+		if port, local := strings.CutPrefix(service, loopback+":"); local {
+			service = "localhost:" + port
+		} else if _, err := netip.ParseAddrPort(service); err != nil {
+			service = strings.TrimSuffix(service, ":443")
+		}
+		values = append(values, service)
+	}
+	return values
+}
+
+// RefusalRecorder returns a function that notes a refused HOST:PORT for the report at exit. It is safe for concurrent use.
+func (p *Plan) RefusalRecorder() func(service string) {
+	var mu sync.Mutex
+	var refused []string
+	return func(service string) {
+		mu.Lock()
+		defer mu.Unlock()
+		host, port, err := parseService(service) // the program chose this text, and the user may paste it into a shell
+		if service = net.JoinHostPort(host, port); err == nil && len(refused) < maxRefused && !slices.Contains(refused, service) {
+			refused = append(refused, service)
+			_ = os.WriteFile(filepath.Join(p.Dir, refusedFile), []byte(strings.Join(refused, "\n")), 0o600)
+		}
+	}
+}
+
+// refusals returns advice about what RefusalRecorder noted.
+func (p *Plan) refusals() (advice []string) {
+	text, _ := os.ReadFile(filepath.Join(p.Dir, refusedFile))
+	var unlisted []string
+	for _, service := range distinct(strings.Fields(string(text))) {
+		if slices.Contains(p.Reach, service) {
+			advice = append(advice, "the sandbox refused "+service+", which has a private address. To allow its network, set HEXRD_PRIVATE=CIDR")
+		} else {
+			unlisted = append(unlisted, service)
+		}
+	}
+	if len(unlisted) > 0 {
+		advice = append(advice, "the sandbox refused requests. To allow the hosts that you trust, add --reach "+strings.Join(flagValues(unlisted), ","))
+	}
+	return advice
+}

@@ -1,0 +1,80 @@
+package dev
+
+import (
+	"path/filepath"
+	"slices"
+)
+
+// Sandbox holds the flags that widen a project's sandbox. Paths in the project are stored relative to it, so that it can move.
+type Sandbox struct {
+	Read    []string `json:"read,omitempty"`
+	Write   []string `json:"write,omitempty"`
+	Reach   []string `json:"reach,omitempty"`
+	Publish []int    `json:"publish,omitempty"`
+}
+
+// Sandbox returns the sandbox of one directory's projects, with absolute paths.
+func (ps Projects) Sandbox() (_ Sandbox, found bool) {
+	for _, p := range ps {
+		if p.Sandbox != nil {
+			return p.Sandbox.From(p.Path()), true
+		}
+	}
+	return Sandbox{}, false
+}
+
+// WithSandbox sets the sandbox of all projects of a directory. nil removes it.
+func (ps Projects) WithSandbox(dir string, s *Sandbox) Projects {
+	for _, p := range ps.At(dir) {
+		p.Sandbox = s
+		ps = ps.With(p)
+	}
+	return ps
+}
+
+// Widens reports whether s allows more than the default.
+func (s Sandbox) Widens() bool { return len(s.Read)+len(s.Write)+len(s.Reach)+len(s.Publish) > 0 }
+
+// Plus allows what either allows.
+func (s Sandbox) Plus(other Sandbox) Sandbox {
+	return Sandbox{union(s.Read, other.Read), union(s.Write, other.Write), union(s.Reach, other.Reach), union(s.Publish, other.Publish)}
+}
+
+func union[T comparable](a, b []T) (all []T) {
+	for _, v := range slices.Concat(a, b) {
+		if !slices.Contains(all, v) {
+			all = append(all, v)
+		}
+	}
+	return all
+}
+
+// From makes the paths absolute, starting from dir.
+func (s Sandbox) From(dir string) Sandbox {
+	return s.mapPaths(func(path string) string {
+		if filepath.IsAbs(path) {
+			return filepath.Clean(path)
+		}
+		return filepath.Join(dir, path)
+	})
+}
+
+// RelativeTo makes the paths in dir relative.
+func (s Sandbox) RelativeTo(dir string) Sandbox {
+	return s.mapPaths(func(path string) string {
+		if below, err := filepath.Rel(dir, path); err == nil && filepath.IsLocal(below) {
+			return below
+		}
+		return path
+	})
+}
+
+func (s Sandbox) mapPaths(change func(string) string) Sandbox {
+	s.Read, s.Write = slices.Clone(s.Read), slices.Clone(s.Write)
+	for _, paths := range [][]string{s.Read, s.Write} {
+		for i, path := range paths {
+			paths[i] = change(path)
+		}
+	}
+	return s
+}
