@@ -108,6 +108,7 @@ test-release: ## Run the slower checks, after make test
 	$(MAKE) test-ui
 	$(MAKE) test-dotenv
 	$(MAKE) test-clients
+	$(MAKE) test-sandbox
 	$(MAKE) test-login
 	$(MAKE) test-postgres
 	$(MAKE) deploy-check
