@@ -48,7 +48,9 @@ func Bypasses(ctx context.Context, command []string, hidden []*hexrv1.SecretInfo
 
 // SandboxedBypasses is Bypasses for a command in a sandbox. It must not ask Node for its version, which would run the command outside.
 func SandboxedBypasses(command []string, hidden []*hexrv1.SecretInfo) (advice []string) {
-	for _, b := range bypassesIn(sourceOf(command), hidden, true) {
+	source := sourceOf(command)
+	advice = slices.DeleteFunc(Text(source).ownCalls(hidden, true), func(line string) bool { return strings.HasSuffix(line, orSandbox) })
+	for _, b := range bypassesIn(source, hidden, true) {
 		if !b.Sandbox {
 			advice = append(advice, b.Advice)
 		}

@@ -109,7 +109,11 @@ func (t Text) ownCalls(hidden []*hexrv1.SecretInfo, proxy bool) (advice []string
 		if !proxy {
 			remedy += ". Also pass --proxy"
 		}
-		advice = append(advice, remedy+". Otherwise it can send only placeholders for "+strings.Join(mentioned, ", "))
+		remedy += ". Otherwise it can send only placeholders for " + strings.Join(mentioned, ", ")
+		if !strings.Contains(remedy, "trust_env=False") { // such a client ignores the CA variables too
+			remedy += orSandbox
+		}
+		advice = append(advice, remedy)
 	}
 	return advice
 }
