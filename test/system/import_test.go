@@ -197,6 +197,7 @@ func TestImport(t *testing.T) {
 			}
 		}
 	}
+	tell("first", importStep{"", "run true", "starting a cluster"}) // so that no story's output depends on the map's order
 	for agent, steps := range importStories {
 		tell(agent, steps...)
 	}
