@@ -35,7 +35,7 @@ func classesOf(id string, st *fsm.State) []string {
 	return nil
 }
 
-func howToAdmitPerson(id string, st *fsm.State) string {
+func howToAdmitPerson(id string) string {
 	p, class, ok := oidcid.ParsePerson(id)
 	if !ok {
 		return "this issuer is for people; see `hexrd user add --help`"

@@ -13,7 +13,7 @@ import (
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
-const passphraseHelp = "\n\nWithout a terminal, the passphrase is the first line of standard input."
+const passphraseHelp = "\n\nWithout a terminal, the passphrase is the first line of standard input." //nolint:gosec // help text
 
 func newDevBackupCommand(dir *string) *cobra.Command {
 	return &cobra.Command{

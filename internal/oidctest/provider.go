@@ -63,7 +63,7 @@ func (p *Provider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		_, _ = w.Write(p.JWKS())
 	case "/auth":
 		p.grants[fresh+r.FormValue("code_challenge")] = p.person
-		http.Redirect(w, r, r.FormValue("redirect_uri")+"?"+url.Values{"code": {fresh}, "state": {r.FormValue("state")}}.Encode(), http.StatusFound)
+		http.Redirect(w, r, r.FormValue("redirect_uri")+"?"+url.Values{"code": {fresh}, "state": {r.FormValue("state")}}.Encode(), http.StatusFound) //nolint:gosec // a test's provider trusts its client
 	case "/token":
 		grant := r.FormValue("refresh_token")
 		if grant == "" {

@@ -54,6 +54,16 @@ func NewRequest(td spiffeid.TrustDomain, identity string, ttl time.Duration) (r 
 	return r, nil
 }
 
+// ClassOf returns a class such as operator, provisioner/TENANT or agent/TENANT/AGENT/PROCESS. If only an identity rule can tell,
+// it returns the ID's path.
+func ClassOf(id spiffeid.ID) string {
+	c, err := fsm.ParseCaller(id.String(), id.TrustDomain().Name())
+	if err != nil {
+		return strings.TrimPrefix(id.Path(), "/")
+	}
+	return path.Join(c.Class.String(), c.Tenant, c.Agent, c.Process)
+}
+
 // Certificate is an issued certificate.
 type Certificate struct {
 	Dir       string    `json:"directory"`

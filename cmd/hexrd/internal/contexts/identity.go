@@ -3,13 +3,12 @@ package contexts
 import (
 	"cmp"
 	"fmt"
-	"path"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/fsm"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/certdir"
 	"github.com/hexrdev/hexrd/internal/certpem"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
@@ -25,7 +24,7 @@ type Identity struct {
 // IsHeld reports whether the identity works without a sign-in.
 func (id Identity) IsHeld() bool { return id.Cert != "" || id.Socket != "" }
 
-// Certificate returns the identity in two PEM files. If only an identity rule can tell its class, Class is the ID's path.
+// Certificate returns the identity in two PEM files.
 func Certificate(certFile, keyFile string) (id Identity, err error) {
 	cert, certErr := textfile.ReadRegular(certFile)
 	key, keyErr := textfile.ReadRegular(keyFile)
@@ -36,10 +35,7 @@ func Certificate(certFile, keyFile string) (id Identity, err error) {
 	if err != nil {
 		return id, fmt.Errorf("%s: %w", certFile, err)
 	}
-	id.Class = strings.TrimPrefix(svid.ID.Path(), "/")
-	if c, err := fsm.ParseCaller(svid.ID.String(), svid.ID.TrustDomain().Name()); err == nil {
-		id.Class = path.Join(c.Class.String(), c.Tenant, c.Agent, c.Process)
-	}
+	id.Class = certdir.ClassOf(svid.ID)
 	id.Cert, certErr = filepath.Abs(certFile)
 	id.Key, keyErr = filepath.Abs(keyFile)
 	return id, cmp.Or(certErr, keyErr)

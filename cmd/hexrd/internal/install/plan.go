@@ -18,11 +18,11 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"go.yaml.in/yaml/v3"
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/certdir"
-	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
@@ -54,10 +54,10 @@ func Plan(c Config) ([]Step, error) {
 		return nil, err
 	}
 	p := &plan{Config: c, src: src}
-	switch src.caller.Class {
-	case fsm.ClassNode:
+	switch class, _, _ := strings.Cut(certdir.ClassOf(src.id), "/"); class {
+	case "node":
 		err = p.node()
-	case fsm.ClassAgent:
+	case "agent":
 		err = errors.New("this is an agent's certificate: pass its directory to `hexrd run --identity`")
 	default:
 		err = p.service()

@@ -85,7 +85,7 @@ func (p *plan) servicesWithIdentity() (names []string) {
 	prefix := p.at("/etc/hexrd-")
 	dirs, _ := filepath.Glob(prefix + "*") // fails only for a malformed pattern
 	for _, dir := range dirs {
-		if installed, err := callerIn(dir); err == nil && installed.ID == p.src.caller.ID {
+		if installed, err := idIn(dir); err == nil && installed == p.src.id {
 			names = append(names, strings.TrimPrefix(dir, prefix))
 		}
 	}

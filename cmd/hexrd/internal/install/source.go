@@ -8,19 +8,19 @@ import (
 	"path/filepath"
 
 	"github.com/spiffe/go-spiffe/v2/bundle/x509bundle"
+	"github.com/spiffe/go-spiffe/v2/spiffeid"
 	"github.com/spiffe/go-spiffe/v2/svid/x509svid"
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/certdir"
-	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/internal/certpem"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
 // source is the directory to install.
 type source struct {
-	dir    string
-	caller fsm.Caller
-	files  map[string][]byte
+	dir   string
+	id    spiffeid.ID
+	files map[string][]byte
 }
 
 func readSource(dir string) (s source, err error) {
@@ -29,7 +29,7 @@ func readSource(dir string) (s source, err error) {
 		return s, err
 	}
 	s = source{dir: dir, files: map[string][]byte{}}
-	if s.caller, err = callerIn(dir); err != nil {
+	if s.id, err = idIn(dir); err != nil {
 		return s, fmt.Errorf("%w: name the directory of one node or service, as `hexrd cert` wrote it", err)
 	}
 	for _, entry := range entries {
@@ -46,26 +46,22 @@ func readSource(dir string) (s source, err error) {
 	return s, nil
 }
 
-// callerIn returns whose certificate a directory has.
-func callerIn(dir string) (fsm.Caller, error) {
-	name := filepath.Join(dir, certdir.CertFile)
-	data, err := textfile.ReadRegular(name)
+// idIn returns whose certificate a directory has.
+func idIn(dir string) (spiffeid.ID, error) {
+	certs, err := certdir.List(dir, ".")
 	if err != nil {
-		return fsm.Caller{}, err
+		return spiffeid.ID{}, err
 	}
-	if leaf, err := certpem.Leaf(data); err == nil && len(leaf.URIs) == 1 {
-		return fsm.ParseCaller(leaf.URIs[0].String(), leaf.URIs[0].Host)
-	}
-	return fsm.Caller{}, fmt.Errorf("%s is not an X.509-SVID", name)
+	return spiffeid.FromString(certs[0].ID)
 }
 
 // checkAgainst fails unless the identity works once its files have replaced those in a directory. A renewal may come without a key.
 func (s source) checkAgainst(installed string) error {
-	switch old, err := callerIn(installed); {
+	switch old, err := idIn(installed); {
 	case errors.Is(err, fs.ErrPermission):
 		return fmt.Errorf("%w: run this as root", err)
-	case err == nil && old.ID != s.caller.ID:
-		return fmt.Errorf("%s belongs to %s, not to %s: if you mean to replace it, delete its %s first", installed, old.ID, s.caller.ID, certdir.CertFile)
+	case err == nil && old != s.id:
+		return fmt.Errorf("%s belongs to %s, not to %s: if you mean to replace it, delete its %s first", installed, old, s.id, certdir.CertFile)
 	}
 	content := func(name string) []byte {
 		data, given := s.files[name]
