@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"unicode/utf8"
 
 	"google.golang.org/protobuf/encoding/protojson"
@@ -57,21 +58,26 @@ func ReadJSON(r io.Reader) ([]Entry, error) {
 	case json.Delim('['):
 		return readItems(listOf(text))
 	case json.Delim('{'):
-		if entries, known, err := readShape(documentShapes, objectOf(text)); known {
-			return entries, err
+		entries, known, err := readShape(documentShapes, objectOf(text))
+		if err != nil {
+			return nil, err
 		}
-		return readMembers(decoder)
+		own, err := readMembers(decoder, func(name string) bool { return known && slices.Contains(toolMembers, name) })
+		return append(entries, own...), err
 	}
 	return nil, errors.New(`expected {"NAME": VALUE, ...} or [{"key": NAME, "value": VALUE}, ...]`)
 }
 
-func readMembers(decoder *json.Decoder) (entries []Entry, _ error) {
+func readMembers(decoder *json.Decoder, skip func(name string) bool) (entries []Entry, _ error) {
 	for decoder.More() {
 		key, _ := decoder.Token()
 		name, _ := key.(string)
 		var value json.RawMessage
 		if decoder.Decode(&value) != nil {
 			return nil, fmt.Errorf("member %d is not valid JSON", len(entries)+1)
+		}
+		if skip(name) {
+			continue
 		}
 		entries = append(entries, jsonEntry(name, unwrap(value)))
 	}

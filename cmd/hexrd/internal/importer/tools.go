@@ -24,6 +24,8 @@ const (
 	vaultAdvice     = "an answer from Vault: use `hexrd import --from vault MOUNT/PATH`"
 	awsAdvice       = "AWS metadata without values: use `aws secretsmanager batch-get-secret-value --secret-id-list NAME..." + toImport
 	googleAdvice    = "from Google Secret Manager: use `gcloud secrets versions access latest --secret NAME" + toPut
+	manifestAdvice  = "a Kubernetes manifest: use --from kubernetes"
+	terraformAdvice = "Terraform's state: use `terraform output -json" + toImport
 	bitwardenAdvice = "from Bitwarden's password manager: use `bw get password ITEM" + toPut
 )
 
@@ -46,7 +48,8 @@ var documentShapes = []shape{
 	{members: "type private_key_id private_key client_email", advice: "a Google service account key, which is one secret: use `hexrd put NAME < FILE`"},
 	{members: "lease_duration data", advice: vaultAdvice},
 	{members: "data metadata.created_time", advice: vaultAdvice},
-	{members: "apiVersion kind", advice: "a Kubernetes manifest: use --from kubernetes"},
+	{members: "apiVersion kind metadata", advice: manifestAdvice},
+	{members: "apiVersion kind items[]", advice: manifestAdvice},
 	{members: "title category vault.id", advice: "a 1Password item: use `op read --no-newline op://VAULT/ITEM/FIELD" + toPut},
 	{members: "name type favorite", advice: bitwardenAdvice},
 	{members: "encrypted items[]", advice: bitwardenAdvice},
@@ -54,9 +57,16 @@ var documentShapes = []shape{
 	{members: "projects[] secrets[].key", advice: "a Bitwarden Secrets Manager export: use `bws secret list" + toImport},
 	{members: "secrets[].secretKey", advice: "an answer from Infisical's API: use `infisical export --format json" + toImport},
 	{members: "secrets success", advice: "an answer from Doppler's API: use `doppler secrets download --no-file" + toImport},
-	{members: "terraform_version lineage", advice: "Terraform's state: use `terraform output -json" + toImport},
+	{members: "terraform_version lineage", advice: terraformAdvice},
+	{members: "terraform_version format_version", advice: terraformAdvice},
 	{members: "sops.mac", advice: "encrypted: use `sops decrypt FILE" + toImport},
 }
+
+// toolMembers are the members of the documents that are read. Any other is the user's own secret.
+var toolMembers = strings.Fields(`ARN CreatedDate Name SecretBinary SecretString VersionId VersionStages SecretValues Errors NextToken ResponseMetadata $metadata
+	Parameter Parameters InvalidParameters DataType LastModifiedDate Selector SourceResult Type Value Version
+	attributes contentType id kid managed name previousVersion tags value
+	object organizationId projectId key note creationDate revisionDate`)
 
 // itemShapes match an item of a list. As a whole input, the first four would be two secrets each.
 var itemShapes = append([]shape{
@@ -102,7 +112,9 @@ func awsSecret(o object) []Entry {
 		return []Entry{{Path: e.Path, Value: value, Err: err}}
 	}
 	if len(e.Value) <= maxAWSValue {
-		if pairs := jsonEntry(e.Path, e.Value); len(pairs.Fields) > 0 { // as the console saves keys and values
+		pairs := jsonEntry(e.Path, e.Value)                                                                          // as the console saves keys and values
+		unwrapped := len(pairs.Fields) == 1 && (pairs.Fields["value"] != nil || pairs.Fields["value_base64"] != nil) // as from Vault
+		if len(pairs.Fields) > 0 && !unwrapped {
 			return []Entry{pairs}
 		}
 	}

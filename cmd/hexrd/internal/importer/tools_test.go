@@ -33,11 +33,16 @@ var toolOutputs = map[string]string{
 	`[{"name": "a", "type": 1, "favorite": false, "login": {}}]`:                  `bw get password`,
 	`{"secrets": [{"secretKey": "a", "secretValue": "hunter2"}]}`:                 `infisical export`,
 	`{"a": "ENC[hunter2]", "sops": {"mac": "m"}}`:                                 `sops decrypt`,
+	`{"format_version": "1.0", "terraform_version": "1", "values": {}}`:           `terraform output -json`,
 
 	// A user's own names are not mistaken for a tool's.
-	`{"key": "a", "value": "b"}`:                 `key="a" value="b" `,
-	`{"Parameters": [1], "SecretList": "a"}`:     `Parameters="[1]" SecretList="a" `,
-	`{"name": "a", "payload": "b", "sops": "c"}`: `name="a" payload="b" sops="c" `,
+	`{"Parameters": [{"Name": "a", "Value": "b"}], "c": "d"}`: `a="b" c="d" `,
+	`{"Parameters": [], "c": "d"}`:                            `c="d" `,
+	`{"apiVersion": "1", "kind": "OpenAI"}`:                   `apiVersion="1" kind="OpenAI" `,
+	`{"Name": "a", "SecretString": "{\"value\":\"x\"}"}`:      `a="{\"value\":\"x\"}" `,
+	`{"key": "a", "value": "b"}`:                              `key="a" value="b" `,
+	`{"Parameters": [1], "SecretList": "a"}`:                  `Parameters="[1]" SecretList="a" `,
+	`{"name": "a", "payload": "b", "sops": "c"}`:              `name="a" payload="b" sops="c" `,
 }
 
 func TestToolOutputs(t *testing.T) {
