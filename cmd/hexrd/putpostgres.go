@@ -33,8 +33,8 @@ func postgresBinding(cmd *cobra.Command) (*hexrv1.Binding, error) {
 		case named[t.GetDatabase()]:
 			return nil, usageError(errors.New("--to: programs choose a target by its database name, so two with the same name need separate secrets"))
 		}
-		if t.Ca, err = targets.ReadCA(pgurl.Parameter(u, "sslrootcert"), t.GetHost()); err != nil {
-			return nil, usageError(fmt.Errorf("--to: %w", err))
+		if t.Ca, err = targets.ReadCA(pgurl.Parameter(u, "sslrootcert"), t.GetHost()); err != nil { // the file may be the application's
+			cmd.PrintErrf("hexrd: warning: --to: %v. The broker will use its own CAs\n", err)
 		}
 		b.Targets, named[t.GetDatabase()] = append(b.Targets, t), true
 	}

@@ -91,6 +91,8 @@ def test_import_follows_the_trial_logins_advice(db: Database) -> None:
     assert "keeps its earlier" in importing(OPTIONS.replace("ca.pem", db.env["HEXRD_UPSTREAM_CA"]), flags="")
     assert db(program) == "pooled\n"
     assert "warning" not in importing("?require_auth=password", more="PGSSLROOTCERT=ca.pem")
+    assert "warning" not in importing("?sslrootcert=ca.pem&require_auth=scram-sha-256", flags="")
+    assert "NO_SCRAM" in db(program, 2)
 
 
 def test_a_provisioners_import_tries_one_login(db: Database) -> None:
@@ -110,3 +112,11 @@ def test_advice_for_keywords_and_neon(db: Database) -> None:
     assert TARGET in db(f"{command} 2>&1")
     neon = "--broker postgres --to postgresql://bot@ep-1.aws.neon.tech/app"  # a put connects to no database
     assert "@neondatabase/serverless" in db(f"echo x | {PROVISIONER} put db/neon --agent acme/neon {neon} 2>&1")
+
+
+def test_a_put_warns_of_a_ca_that_it_cannot_use(db: Database) -> None:
+    put = f"printf password | {PROVISIONER} put db --agent acme/noca --broker postgres --to postgresql://bot@db.acme.test/app"
+    for file, why in {"none.pem": "no such file", "$DATA/server.key": "no PEM certificate"}.items():
+        output = db(f"{put}?sslrootcert={file} 2>&1")
+        assert why in output
+        assert "(own CA)" not in output

@@ -62,8 +62,6 @@ def test_put_refuses_mistakes(db: Database) -> None:
         "": "name the database",
         "--to https://db.acme.test": "postgresql://ROLE@HOST",
         f"--to postgresql://bot:{PASSWORD}@db.acme.test/app": "leave the password out",
-        f"--to {TARGET}?sslrootcert=none.pem": "no such file",
-        f"--to {TARGET}?sslrootcert=$DATA/server.key": "no PEM certificate",
         f"--to {TARGET} --methods GET": "is for HTTP",
         f"--to {TARGET} --to {TARGET}": "separate secrets",
     }.items():

@@ -42,16 +42,16 @@ func (p planner) bindDatabase(v dotenv.Variable, before *hexrv1.Binding) (_ *hex
 }
 
 // setTrust gives t the CA that the file names. The CA and password authentication decide who can get the password, so without
-// --allow-host they stay as they were before.
+// --allow-host the CA stays, and password authentication can only be turned off.
 func (p planner) setTrust(t *hexrv1.Target, v dotenv.Variable, before *hexrv1.Target) {
 	var err error
 	if t.Ca, err = targets.ReadCA(cmp.Or(pgurl.Parameter(v.Value, "sslrootcert"), p.env.Get("PGSSLROOTCERT")), t.GetHost()); err != nil {
 		p.say("warning: %s: %v", v.Name, err)
 		t.Ca = before.GetCa()
 	}
-	if !p.allows(t.GetHost()) && (t.GetCa() != before.GetCa() || t.GetPasswordAuth() != before.GetPasswordAuth()) {
+	if !p.allows(t.GetHost()) && (t.GetCa() != before.GetCa() || t.GetPasswordAuth() && !before.GetPasswordAuth()) {
 		p.say("warning: %s keeps its earlier sslrootcert and require_auth. If you trust the file's, run `%s`", v.Name, p.command(p.Proxy, t.GetHost()))
-		t.Ca, t.PasswordAuth = before.GetCa(), before.GetPasswordAuth()
+		t.Ca, t.PasswordAuth = before.GetCa(), t.GetPasswordAuth() && before.GetPasswordAuth()
 	}
 }
 
