@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 
+	"github.com/spiffe/go-spiffe/v2/svid/jwtsvid"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/proto"
 
@@ -21,11 +22,11 @@ func (t *httpTransport) isForVault(r *http.Request) bool {
 	if vaultapi.Owns(r) || vaultapi.FromVaultClient(r) {
 		return true
 	}
-	if !vaultapi.NamesAlias(r, t.calls.replica.state()) {
+	if _, err := findRoute(http.Header{}, r); !errors.Is(err, errUnknownMethod) {
 		return false
 	}
-	_, err := findRoute(http.Header{}, r)
-	return errors.Is(err, errUnknownMethod)
+	_, err := jwtsvid.ParseInsecure(vaultapi.TokenOf(r), []string{vaultAudience}) // only to choose the error's format
+	return err == nil || vaultapi.NamesAlias(r, t.calls.replica.state())
 }
 
 // vaultExchange is one request to the Vault-compatible routes. It implements vaultapi.Node.

@@ -60,9 +60,11 @@ func vaultParameters(t *testing.T, c *testcluster.Cluster) {
 		bot.want("LIST kv/metadata?"+query, 400, `"errors":["`)
 	}
 	bot.withHeader("X-Vault-Recover-Snapshot-Id", "1").want("PUT kv/data/a", 400, "snapshot")
-	for _, body := range []string{`{"id":"mine"}`, `{"no_parent":true}`, `{"no_parent":"x"}`, `{"entity_alias":"ann"}`} {
-		bot.want("POST auth/token/create "+body, 400, "no_parent")
+	for _, body := range []string{`{"id":"mine"}`, `{"entity_alias":"ann"}`} {
+		bot.want("POST auth/token/create "+body, 400, "entity_alias")
 	}
+	bot.want(`POST auth/token/create {"no_parent":"x"}`, 400, "no_parent")
+	bot.want(`POST auth/token/create {"no_parent":true}`, 200, "no_parent has no effect")
 	bot.want(`POST auth/token/create {"renewable":"false","no_parent":false}`, 200, `"renewable":false`)
 
 	nobody.want("GET sys/init", 200, `{"initialized":true}`)
@@ -96,6 +98,7 @@ func vaultBearer(t *testing.T, c *testcluster.Cluster) {
 	nobody.withHeader("Authorization", "Bearer "+bot.token).want(lookup, 200, bot.token)
 	nobody.withHeader("Authorization", "bearer "+bot.token).want(`POST secret/data/k {"data":{}}`, 200, "")
 	nobody.withHeader("Authorization", "Bearer wrong").want(lookup, 403, "invalid token")
+	nobody.withHeader("Authorization", "Bearer "+bot.token).want("GET nope/data/k", 400, "vault_mounts")
 	nobody.withHeader("Authorization", "Basic "+bot.token).want(lookup, 403, "missing client token")
 	bot.withHeader("Authorization", "Bearer for-a-proxy").want(lookup, 200, bot.token)
 	vaultCallerOf(t, c, "/agent/bearer/other/main").withHeader("Authorization", "Bearer "+bot.token).want(lookup, 403, "only one")

@@ -15,7 +15,7 @@ const tokenType = "batch"
 var (
 	errLoginMethod = refusal.Invalid("hexrd supports neither AppRole nor passwords: log in with a client certificate, or with an OIDC ID token as jwt")
 	errRestriction = refusal.Invalid("hexrd cannot restrict a token by policies or num_uses: a token has all the rights of its identity")
-	errTokenOrigin = refusal.Invalid("hexrd supports neither id, no_parent nor entity_alias: a token is generated, and has its parent's identity and expiry")
+	errTokenOrigin = refusal.Invalid("hexrd supports neither id nor entity_alias: a token is generated, and has its parent's identity and expiry")
 	errNoToken     = refusal.Invalid("there is no token to renew: this request has only a client certificate")
 )
 
@@ -34,12 +34,16 @@ func (r *Request) createToken(ctx context.Context) (*answer, error) {
 	if len(b.Policies) > 0 || b.NumUses != 0 {
 		return nil, errRestriction
 	}
-	if b.ID != "" || b.NoParent || b.EntityAlias != "" {
+	if b.ID != "" || b.EntityAlias != "" {
 		return nil, errTokenOrigin
 	}
 	ttl := cmp.Or(b.Period, b.TTL, b.Lease)              // no renewal extends a periodic token
 	shorter := cmp.Or(min(ttl, b.MaxTTL), ttl, b.MaxTTL) // 0 is unset
-	return r.issued(r.node.CreateToken(ctx, time.Duration(shorter)))
+	created, err := r.issued(r.node.CreateToken(ctx, time.Duration(shorter)))
+	if err == nil && b.NoParent { // 0.2.0 accepts it
+		created.Warnings = []string{"no_parent has no effect: the token expires no later than its parent"}
+	}
+	return created, err
 }
 
 func (r *Request) issued(t Token, err error) (*answer, error) {
