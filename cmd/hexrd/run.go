@@ -163,7 +163,7 @@ func openAccess(ctx context.Context, cmd *cobra.Command, who caller.Caller, want
 		program.LeaveOuterRun()
 	}
 	if files != nil {
-		if err := files.Import(ctx, importer.Dev{Dir: who.DevDir, Proxy: wanted.Proxy, Dial: who.Dial, Log: wanted.Log, TryLogin: tryLogin}); err != nil {
+		if err := files.Import(ctx, importer.Dev{Dir: who.DevDir, Proxy: wanted.Proxy, Dial: who.Dial, Log: wanted.Log, TryLogin: tryLogin, Sandboxed: wanted.Sandbox != nil}); err != nil {
 			return launch.Prepared{}, err
 		}
 	}
@@ -190,12 +190,12 @@ func openAccess(ctx context.Context, cmd *cobra.Command, who caller.Caller, want
 		access.Close()
 	}
 	if plan := wanted.Sandbox; plan != nil {
-		if err := connectSandbox(who, wanted, access); err != nil {
+		if err := connectSandbox(ctx, who, wanted, access); err != nil {
 			access.Close()
 			shared.Close()
 			return launch.Prepared{}, err
 		}
-		return launch.Prepared{Env: plan.Environment(ctx, who.Environment(nil), access.Variables()), Sandbox: plan, Serve: serve}, nil
+		return launch.Prepared{Env: plan.Environment(who.Environment(nil), access.Variables()), Sandbox: plan, Serve: serve}, nil
 	}
 	if len(wanted.Only) == 0 {
 		return launch.Prepared{Env: shared.Environment(access.Variables()), Serve: serve}, nil

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/spf13/pflag"
 
@@ -43,11 +42,9 @@ func sourceAdvice(ctx context.Context, wanted program.Config, access *program.Ac
 }
 
 // connectSandbox completes wanted.Sandbox, unless the program could read a hidden key there.
-func connectSandbox(who caller.Caller, wanted program.Config, access *program.Access) (err error) {
-	for _, file := range wanted.Sandbox.DotenvFiles() {
-		if keys := importer.KeysLeftIn(file, who.DevDir, access.Hidden()); len(keys) > 0 {
-			return usageError(fmt.Errorf("the program could read the hidden %s in %q: move that file out of the sandbox, or remove those lines", program.ShortList(keys), file))
-		}
+func connectSandbox(ctx context.Context, who caller.Caller, wanted program.Config, access *program.Access) (err error) {
+	if err := importer.CheckLeftovers(ctx, who.DevDir, wanted.Sandbox.DotenvFiles()); err != nil {
+		return err
 	}
 	endpoints := access.Endpoints()
 	if len(wanted.Only) == 0 {
@@ -56,5 +53,5 @@ func connectSandbox(who caller.Caller, wanted program.Config, access *program.Ac
 		}
 		endpoints.Cluster.BundleFile = dev.Layout{Dir: who.DevDir}.Bundle()
 	}
-	return wanted.Sandbox.Connect(endpoints)
+	return wanted.Sandbox.Connect(ctx, endpoints)
 }

@@ -122,3 +122,37 @@ def test_dev_commands_name_the_sandbox(sh: User) -> None:
     for command in ("run --as dev/x -- true", "run --only GITHUB_TOKEN -- true", "dev exec dev/x -- true", "dev stop"):
         sh.only_outside(f"hexrd {command}", "the sandbox of `hexrd run`")
     sh.only_outside("env -u HEXR_SANDBOX hexrd dev stop", "nothing to stop")
+
+
+def test_a_link_does_not_lead_the_next_run_out(sh: User) -> None:
+    sh(f"{RUN} -- ln -s ~/.ssh web")
+    for run in ("hexrd run", RUN):
+        assert "cd -P ." in sh(f"cd web && {run} -- cat id_ed25519", code=2)
+    assert sh("cd web && cd -P . && hexrd run -- cat id_ed25519") == "ssh-secret"
+
+
+def test_an_agent_keeps_its_sandbox_elsewhere(sh: User) -> None:
+    run = f"mkdir -p ~/elsewhere && cd ~/elsewhere && hexrd run --as dev/{sh.directory.name}"
+    sh(f"{run} -- test ! -e ~/shop.env")
+    assert "BASH_ENV" in sh.notices(f"{run} --sandbox=false -- test -e ~/shop.env")
+
+
+def test_another_agents_key_is_found(sh: User) -> None:
+    sh.write("svc/.env", "OPENAI_API_KEY=sk-Zq8vT3mN7xK2pL9wR4yB6cD1\n")
+    sh("cd svc && hexrd run --as other/svc --sandbox=false --import .env -- true")
+    assert "svc/.env" in sh(f"{RUN} -- true", code=2)
+
+
+def test_a_bare_repository_gets_a_warning(sh: User) -> None:
+    assert "new or changed: docs." in sh.notices(f"{RUN} -- git init -q --bare docs")
+
+
+def test_a_read_only_path_cannot_be_replaced(sh: User) -> None:
+    sh.write("conf/prod/x", "")
+    said = sh(f"{RUN} --read conf/prod -- sh -ec 'touch conf/y; mv conf old'", code=1)
+    assert "read-only without --write: .git, conf/prod" in said
+    assert "busy" in said
+
+
+def test_git_has_the_users_name_as_a_setting(sh: User) -> None:
+    assert sh(f"{RUN} -- git config user.name") == "Ann\n"

@@ -3,6 +3,7 @@ package caller
 import (
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 
@@ -19,17 +20,25 @@ type SandboxFlags struct {
 	Imported    []string // files
 }
 
-// chooseSandbox sets r.Sandbox, once the caller is known. The directory decides and not the agent, which a program could change
-// by editing its source.
+// chooseSandbox sets r.Sandbox, once the caller is known. The directory's sandbox applies to every agent, since a program could
+// edit the source that chooses one. An agent's applies in every directory, since its stored variables go there too.
 func (r *Run) chooseSandbox(p Program) (err error) {
 	flags, projects := p.Sandbox, r.place.nearest()
 	remembered, isRemembered := projects.Sandbox()
+	for _, other := range r.place.projects {
+		if _, own := projects.Of(other.Agent); !isRemembered && !own && other.Sandbox != nil && other.Agent == AgentOf(r.as) {
+			remembered, isRemembered = other.Sandbox.From(r.place.dir), true
+			r.cfg.say("%s has a sandbox in %s, which also applies here unless you add --sandbox=false", other.Agent, hexrv1.Printable(other.Dir))
+		}
+	}
 	switch off := flags.On != nil && !*flags.On; {
 	case off && flags.Widens():
 		return usageError(errors.New("--read, --write, --reach and --publish need the sandbox"))
 	case off && isRemembered:
 		r.cfg.say("warning: running outside the project's sandbox. Files and variables that a sandboxed program stored, such as BASH_ENV, can now run code as you")
 		return nil
+	case !off && r.place.leftSandboxByLink():
+		return usageError(errors.New("a symbolic link, which a sandboxed program may have made, leads here from its project. If you meant to leave, run `cd -P .`"))
 	case off, flags.On == nil && !isRemembered && !flags.Widens():
 		return nil
 	case sandbox.Inside():
@@ -65,4 +74,16 @@ func (r *Run) chooseSandbox(p Program) (err error) {
 func (r *Run) mayBeEdited(p Program, projects dev.Projects) bool {
 	declared, _ := sourcecode.DeclaredAgent(p.Command)
 	return len(projects) > 0 || declared == r.as && AgentOf(declared) != directoryAgent()
+}
+
+// leftSandboxByLink reports whether the shell shows a directory of a sandboxed project, although it is outside.
+func (w workplace) leftSandboxByLink() bool {
+	shown, _ := os.Getwd() // $PWD, if it leads here
+	for ; shown != filepath.Dir(shown); shown = filepath.Dir(shown) {
+		projects := w.projects.Nearest(dev.RealPath(shown))
+		if _, sandboxed := projects.Sandbox(); sandboxed && !strings.HasPrefix(w.dir+"/", projects[0].Path()+"/") {
+			return true
+		}
+	}
+	return false
 }

@@ -22,7 +22,8 @@ type Dev struct {
 	Dial  func(context.Context) (*client.Client, error)
 	Log   io.Writer
 
-	TryLogin TryLogin // may be nil
+	TryLogin  TryLogin // may be nil
+	Sandboxed bool     // the program cannot read the imported files
 }
 
 func (d Dev) say(format string, args ...any) {

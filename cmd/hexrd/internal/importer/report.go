@@ -53,7 +53,7 @@ func (p planner) report(plan *Plan) {
 	p.sayOldUsers(plan)
 	if !p.inDev() {
 		p.say("a program gets these variables from `%s`, and needs %s for hidden keys", p.runCommand(), program.BrokerEnv)
-	} else if !strings.HasPrefix(files, "/dev/") { // a pipe leaves nothing behind
+	} else if !p.Sandboxed && !strings.HasPrefix(files, "/dev/") { // a pipe leaves nothing behind
 		p.say("now move %s to a safe place: the program can read it here, and hexrd never shows a hidden key again", files)
 	}
 	_, _ = io.WriteString(p.Log, table(entries))

@@ -55,7 +55,10 @@ func (p *Plan) Redirect(path string) (string, error) {
 }
 
 // Connect completes the plan.
-func (p *Plan) Connect(e Endpoints) error {
+func (p *Plan) Connect(ctx context.Context, e Endpoints) error {
+	if err := p.writeGitConfig(ctx); err != nil {
+		return err
+	}
 	p.summarize(e)
 	p.Proxy, p.Outbound = e.Proxy, distinct(p.Outbound, e.Ports, e.Cluster.Addrs)
 	if p.Workload = strings.TrimPrefix(e.Cluster.Socket, "unix://"); p.Workload != "" {
@@ -81,15 +84,20 @@ func (p *Plan) replace(systemFile, with string) {
 }
 
 func (p *Plan) summarize(e Endpoints) {
-	var writable []string
+	var writable, readOnly []string
 	for _, m := range p.Mounts {
 		if m.Chosen && m.Writable {
 			writable = append(writable, p.short(m.Target))
+		} else if !m.Writable && (m.Chosen || within(p.Project, m.Target)) {
+			readOnly = append(readOnly, p.short(m.Target))
 		}
 	}
 	reachable := flagValues(distinct(e.Bound, e.Databases, p.Reach, p.Outbound))
 	line := fmt.Sprintf("sandbox: can write %s; can reach %s", strings.Join(append(writable, "a private home and /tmp"), ", "),
 		cmp.Or(strings.Join(reachable, ", "), "no hosts"))
+	if len(readOnly) > 0 {
+		line += "; read-only without --write: " + strings.Join(readOnly, ", ")
+	}
 	if len(p.Published) > 0 {
 		line += "; publishes " + strings.Join(p.Published, ", ")
 	}
@@ -97,8 +105,8 @@ func (p *Plan) summarize(e Endpoints) {
 }
 
 // Environment returns hexrd's own variables with a few of the shell's.
-func (p *Plan) Environment(ctx context.Context, shell []string, own map[string]string) (env []string) {
-	vars := gitAuthor(ctx)
+func (p *Plan) Environment(shell []string, own map[string]string) (env []string) {
+	vars := map[string]string{"GIT_CONFIG_SYSTEM": p.gitConfig()}
 	for _, variable := range shell {
 		if name, value, _ := strings.Cut(variable, "="); Inherits(name) {
 			vars[name] = value

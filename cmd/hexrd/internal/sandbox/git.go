@@ -16,19 +16,30 @@ import (
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
-// gitAuthor returns the user's name and address as variables, since ~/.gitconfig may hold credentials and stays outside.
-func gitAuthor(ctx context.Context) map[string]string {
+// writeGitConfig writes the system's settings plus the user's name and address, since ~/.gitconfig may hold credentials and stays
+// outside. GIT_AUTHOR_NAME would not do: aider finds no user.name then, and writes its own into the repository.
+func (p *Plan) writeGitConfig(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	settings, _ := exec.CommandContext(ctx, systemProgram("git"), "config", "--null", "--get-regexp", `^user\.(name|email)$`).Output() //nolint:gosec // from a system directory
-	vars := map[string]string{}
+	config, escape := "[include]\npath = /etc/gitconfig\n[user]\n", strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
 	for setting := range strings.SplitSeq(string(settings), "\x00") {
 		if key, value, ok := strings.Cut(setting, "\n"); ok {
-			field := strings.ToUpper(strings.TrimPrefix(key, "user."))
-			vars["GIT_AUTHOR_"+field], vars["GIT_COMMITTER_"+field] = value, value
+			config += strings.TrimPrefix(key, "user.") + ` = "` + escape.Replace(value) + "\"\n"
 		}
 	}
-	return vars
+	return os.WriteFile(p.gitConfig(), []byte(config), 0o600)
+}
+
+func (p *Plan) gitConfig() string { return filepath.Join(p.Dir, "gitconfig") }
+
+// isRepository also recognizes a bare one, which git uses from any directory inside it.
+func isRepository(path string, entry fs.DirEntry) bool {
+	has := func(name string) bool {
+		_, err := os.Lstat(filepath.Join(path, name))
+		return err == nil
+	}
+	return entry.Name() == ".git" || entry.IsDir() && has("HEAD") && (has("objects") || has("commondir"))
 }
 
 // adviseOnWorktree names the repository of a worktree or submodule. It mounts nothing, since a program may have written .git.
@@ -50,7 +61,7 @@ func (p *Plan) adviseOnWorktree() {
 	}
 }
 
-// changedRepositories returns the writable .git entries that are new since a time, or have new settings or hooks. It includes
+// changedRepositories returns the writable repositories that are new since a time, or have new settings or hooks. It includes
 // changed directories that it cannot list, and omits mounts, which got their warning at the start.
 func (p *Plan) changedRepositories(since time.Time) (found []string) {
 	changed := func(path string) bool {
@@ -58,11 +69,11 @@ func (p *Plan) changedRepositories(since time.Time) (found []string) {
 		return unix.Lstat(path, &stat) == nil && time.Unix(stat.Ctim.Unix()).After(since)
 	}
 	for _, m := range p.Mounts {
-		if !m.Chosen || !m.Writable || filepath.Base(m.Target) == ".git" || m.Source != m.Target {
+		if !m.Writable || filepath.Base(m.Target) == ".git" || m.Source != m.Target {
 			continue
 		}
 		_ = filepath.WalkDir(m.Source, func(path string, entry fs.DirEntry, err error) error {
-			if err == nil && entry.Name() != ".git" && (!entry.IsDir() || p.mountAt(path) == m) {
+			if err == nil && !isRepository(path, entry) && (!entry.IsDir() || p.mountAt(path) == m) {
 				return nil
 			}
 			parts := []string{path, path + "/config", path + "/commondir"}
@@ -73,7 +84,7 @@ func (p *Plan) changedRepositories(since time.Time) (found []string) {
 			if p.mountAt(path) == m && slices.ContainsFunc(parts, changed) {
 				found = append(found, p.short(path))
 			}
-			if err != nil || entry.IsDir() {
+			if err != nil || entry.IsDir() && (entry.Name() == ".git" || p.mountAt(path) != m) {
 				return fs.SkipDir
 			}
 			return nil

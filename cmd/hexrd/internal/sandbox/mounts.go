@@ -79,7 +79,7 @@ func (p *Plan) planMounts(flags dev.Sandbox, privateHome string) error {
 	for i, path := range slices.Concat(flags.Read, flags.Write) {
 		source, err := resolve(path, writable)
 		if err != nil {
-			return fmt.Errorf("the sandbox cannot mount %s: %w", p.short(path), err)
+			return fmt.Errorf("the sandbox cannot mount %s: %w. If an import remembered that path, import again with --sandbox and the flags to keep", p.short(path), err)
 		}
 		m := Mount{Source: source, Target: source, Writable: i >= len(flags.Read), Chosen: true}
 		p.mount(m)
@@ -87,8 +87,21 @@ func (p *Plan) planMounts(flags dev.Sandbox, privateHome string) error {
 			p.mount(m)
 		}
 	}
+	p.pinParents()
 	p.warnOfWritable(guarded)
 	return nil
+}
+
+// pinParents makes a mount point of each writable directory above a read-only mount. The program could otherwise rename it, and
+// put its own files in that place.
+func (p *Plan) pinParents() {
+	for _, m := range slices.Clone(p.Mounts) {
+		for dir := filepath.Dir(m.Target); !m.Writable && dir != "/"; dir = filepath.Dir(dir) {
+			if holder := p.mountAt(dir); holder.Writable && holder.Source == holder.Target && holder.Target != dir {
+				p.mount(Mount{Source: dir, Target: dir, Writable: true})
+			}
+		}
+	}
 }
 
 // leadsThroughLink reports whether the sandbox has the symbolic link that a path begins with, if any.
