@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/spf13/pflag"
 
@@ -43,8 +44,18 @@ func sourceAdvice(ctx context.Context, wanted program.Config, access *program.Ac
 
 // connectSandbox completes wanted.Sandbox, unless the program could read a hidden key there.
 func connectSandbox(ctx context.Context, who caller.Caller, wanted program.Config, access *program.Access) (err error) {
-	if err := importer.CheckLeftovers(ctx, who.DevDir, wanted.Sandbox.DotenvFiles()); err != nil {
-		return err
+	files, hidden := wanted.Sandbox.DotenvFiles(), access.Hidden()
+	if len(files) > 0 { // one may be a subproject's
+		others, err := caller.HiddenKeysOfProjects(ctx, who.DevDir)
+		if err != nil {
+			return err
+		}
+		hidden = append(others, hidden...)
+	}
+	for _, file := range files {
+		if keys := importer.KeysLeftIn(file, who.DevDir, hidden); len(keys) > 0 {
+			return usageError(fmt.Errorf("the program could read the hidden %s in %q: move that file out of the sandbox, or remove those lines", program.ShortList(keys), file))
+		}
 	}
 	endpoints := access.Endpoints()
 	if len(wanted.Only) == 0 {

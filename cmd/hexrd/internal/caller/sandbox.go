@@ -1,6 +1,7 @@
 package caller
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -8,6 +9,7 @@ import (
 	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/sandbox"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/sourcecode"
 	"github.com/hexrdev/hexrd/internal/dev"
@@ -86,4 +88,36 @@ func (w workplace) leftSandboxByLink() bool {
 		}
 	}
 	return false
+}
+
+// HiddenKeysOfProjects lists the brokered secrets of all projects in a dev cluster.
+func HiddenKeysOfProjects(ctx context.Context, devDir string) (hidden []*hexrv1.SecretInfo, _ error) {
+	projects, err := dev.LoadProjects(devDir)
+	if err != nil {
+		return nil, err
+	}
+	control, err := dev.Find(ctx, devDir)
+	if err != nil {
+		return nil, err
+	}
+	operator, err := control.Client(ctx, projectOperator)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = operator.Close() }()
+	agents, err := FullScope(ctx, operator, "")
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range projects {
+		for info, err := range operator.List(ctx, client.ListOptions{Scope: agents + p.Agent + "/*"}) {
+			if err != nil {
+				return nil, err
+			}
+			if info.GetBinding() != nil {
+				hidden = append(hidden, info)
+			}
+		}
+	}
+	return hidden, nil
 }

@@ -75,8 +75,8 @@ type Access struct {
 	life  *lifetime
 	roles roles // nil once nothing needs their clients
 
-	brokered  []*hexrv1.SecretInfo
-	endpoints sandbox.Endpoints // only for a sandbox
+	brokered, hidden []*hexrv1.SecretInfo
+	endpoints        sandbox.Endpoints // only for a sandbox
 }
 
 // Open reads the secrets, and starts what has to go on beside the program until Close. ctx bounds Open alone.

@@ -3,6 +3,7 @@ package program
 import (
 	"os"
 
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/sandbox"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/targets"
 )
@@ -11,6 +12,9 @@ import (
 func (a *Access) prepareSandbox(cfg *Config, files *Files) error {
 	plan := cfg.Sandbox
 	disinherit(gitConfigEnv) // the shell's may hold credentials
+	for _, r := range a.roles {
+		a.hidden = append(a.hidden, r.secrets.hidden...)
+	}
 	dir, err := a.life.privateDir()
 	if err != nil {
 		return err
@@ -61,3 +65,6 @@ func (f *front) certificateDir() (string, error) {
 
 // Endpoints returns what a sandbox must relay to the front.
 func (a *Access) Endpoints() sandbox.Endpoints { return a.endpoints }
+
+// Hidden returns all of the agent's brokered secrets, including those that Config.Only withholds.
+func (a *Access) Hidden() []*hexrv1.SecretInfo { return a.hidden }

@@ -17,6 +17,7 @@ type agentSecrets struct {
 	plain    map[string]string // values, by variable
 	chosen   map[string]string // paths of brokered secrets, by variable; no variable is in both
 	brokered []*hexrv1.SecretInfo
+	hidden   []*hexrv1.SecretInfo          // also the brokered secrets that the program does not get
 	all      map[string]*hexrv1.SecretInfo // what a get would find, by path
 	named    map[string]string             // the paths that the user asked for, by variable
 }
@@ -49,6 +50,9 @@ func (s *agentSecrets) list(ctx context.Context, c *client.Client, log *notices)
 		}
 		if info.GetOnlyBinding() {
 			continue
+		}
+		if info.GetBinding() != nil {
+			s.hidden = append(s.hidden, info)
 		}
 		if resolve(s.all, info); info.GetDeletedAt() == nil {
 			resolve(undeleted, info)
