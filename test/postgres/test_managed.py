@@ -115,7 +115,9 @@ def test_advice_for_keywords_and_neon(db: Database) -> None:
 
 
 def test_a_put_warns_of_a_ca_that_it_cannot_use(db: Database) -> None:
-    put = f"printf password | {PROVISIONER} put db --agent acme/noca --broker postgres --to postgresql://bot@db.acme.test/app"
+    put = (
+        f"printf password | {PROVISIONER} put db --agent acme/noca --broker postgres --to postgresql://bot@db.acme.test/app"
+    )
     for file, why in {"none.pem": "no such file", "$DATA/server.key": "no PEM certificate"}.items():
         output = db(f"{put}?sslrootcert={file} 2>&1")
         assert why in output

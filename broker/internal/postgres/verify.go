@@ -17,7 +17,7 @@ func (n Network) tlsConfig(t *hexrv1.Target) *tls.Config {
 	}
 	return &tls.Config{
 		MinVersion: tls.VersionTLS12, ServerName: t.GetHost(),
-		InsecureSkipVerify: true, //nolint:gosec // VerifyConnection checks the chain and the name
+		InsecureSkipVerify: true, // VerifyConnection checks the chain and the name
 		VerifyConnection:   func(s tls.ConnectionState) error { return verify(s.PeerCertificates, t.GetHost(), roots) },
 	}
 }

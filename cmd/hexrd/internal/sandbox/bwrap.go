@@ -39,8 +39,8 @@ type Host struct {
 
 // Open starts the relays outside, and prepares bubblewrap's command. PID 1 inherits control as ControlFD.
 func (p *Plan) Open(ctx context.Context, control *os.File) (*Host, error) {
-	cmd := exec.CommandContext(ctx, p.Bwrap, p.arguments()...) //nolint:gosec // from a system directory
-	cmd.Env = []string{}                                       // a stored LD_PRELOAD must not reach it
+	cmd := exec.CommandContext(ctx, p.Bwrap, p.arguments()...)
+	cmd.Env = []string{} // a stored LD_PRELOAD must not reach it
 	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = os.Stdin, os.Stdout, os.Stderr, []*os.File{control}
 	h := &Host{Bwrap: cmd, plan: p, relays: newRelays(ctx), opened: time.Now()}
 	filter, err := seccompFilter()

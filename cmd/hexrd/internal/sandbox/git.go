@@ -21,7 +21,7 @@ import (
 func (p *Plan) writeGitConfig(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	settings, _ := exec.CommandContext(ctx, systemProgram("git"), "config", "--null", "--get-regexp", `^user\.(name|email)$`).Output() //nolint:gosec // from a system directory
+	settings, _ := exec.CommandContext(ctx, systemProgram("git"), "config", "--null", "--get-regexp", `^user\.(name|email)$`).Output()
 	config, escape := "[include]\npath = /etc/gitconfig\n[user]\n", strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
 	for setting := range strings.SplitSeq(string(settings), "\x00") {
 		if key, value, ok := strings.Cut(setting, "\n"); ok {
