@@ -23,6 +23,7 @@ var omitEmpty = map[protoreflect.FullName]bool{
 	"hexr.v1.GetResponse.object": true, "hexr.v1.SecretInfo.object": true, "hexr.v1.PutResponse.metadata": true, "hexr.v1.ListResponse.folders": true,
 	"hexr.v1.Target.database": true, "hexr.v1.Target.scheme": true, "hexr.v1.Target.parameters": true,
 	"hexr.v1.Target.also_bearer": true, "hexr.v1.Binding.lead": true, "hexr.v1.Target.ca": true, "hexr.v1.Target.password_auth": true,
+	"hexr.v1.LoginResponse.classes": true,
 }
 
 func messageJSON(m protoreflect.Message) any {
