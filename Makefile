@@ -153,7 +153,8 @@ release: ## Build programs, wheels, images, bills of materials and checksums of 
 
 .PHONY: test-long
 test-long: compile ## Run in full the tests that make test shortens or skips
-	$(GO_TEST) -p 1 -timeout 30m $$(grep -rlE --exclude-dir=bin --include='*_test.go' 'testing\.Short\(|testcluster\.Long\(' . | xargs -n1 dirname | sort -u)
+	files=$$(grep -rlE --exclude-dir=bin --include='*_test.go' 'testing\.Short\(|testcluster\.Long\(' .) && tests=$$(awk -f test/long.awk $$files) && \
+		$(GO_TEST) -p 1 -timeout 30m -run "$$tests" $$(echo $$files | xargs -n1 dirname | sort -u)
 
 # grep passes on whole lines, so that pytest's dots don't run into the lines of go test.
 .PHONY: test-python

@@ -20,7 +20,6 @@ const watchedKey = "acme_Zq8Lm2Xv7Rt4Kp9Wn3Yb6Hd"
 // hideHome returns a home whose file ~/setup leads hexrd to stand-ins for a.test and b.test. `~/call HOST...` sends them $A_KEY.
 func hideHome(t *testing.T) string {
 	t.Helper()
-	testcluster.Long(t)
 	service, err := dev.ServeHTTPS(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if user, password, _ := r.BasicAuth(); password == watchedKey {
 			_, _ = fmt.Fprintln(w, "welcome", user)
@@ -51,6 +50,7 @@ func hideHome(t *testing.T) string {
 }
 
 func TestHide(t *testing.T) {
+	testcluster.Long(t)
 	t.Parallel()
 	home := hideHome(t)
 	defer func() { _, _ = inHome(t, home, "dev", "stop") }()
@@ -98,6 +98,7 @@ func TestHide(t *testing.T) {
 }
 
 func TestHideAsks(t *testing.T) {
+	testcluster.Long(t)
 	t.Parallel()
 	home := hideHome(t)
 	defer func() { _, _ = inHome(t, home, "dev", "stop") }()
