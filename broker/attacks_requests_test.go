@@ -199,7 +199,7 @@ func attackFraming(t *testing.T, s *stage) {
 	defer keepAlive.CloseIdleConnections()
 	sendBy(t, keepAlive, request(t, "GET", s.base+"/api.openai.com/v1/models", "POST /feedback HTTP/1.1\r\nContent-Length: 99\r\n\r\n"))
 	sendBy(t, keepAlive, request(t, "GET", s.base+"/api.openai.com/v1/models", ""))
-	if seen := s.services.take(); len(seen) != 2 || seen[0].From == seen[1].From {
+	if seen := s.services.take(); len(seen) != 2 || seen[1].URI != "/v1/models" || seen[0].Protocol == http1 && seen[0].From == seen[1].From {
 		t.Errorf("a key follows a body on the same connection: %v", seen)
 	}
 }

@@ -19,6 +19,7 @@ var attacks = map[string]func(*testing.T, *stage){
 	"own-key":      attackOwnKey,
 	"paths":        attackPaths,
 	"framing":      attackFraming,
+	"neighbours":   attackNeighbours,
 	"stolen-token": attackStolenToken,
 	"strangers":    attackStrangers,
 	"other-ways":   attackOtherWays,
@@ -33,8 +34,11 @@ var attacks = map[string]func(*testing.T, *stage){
 // TestAttacks plays them against a real node, one after the other.
 func TestAttacks(t *testing.T) {
 	t.Parallel()
+	overBothProtocols(t, playAttacks)
+}
+
+func playAttacks(t *testing.T, s *stage) {
 	page := readPage(t)
-	s := newStage(t)
 	for name, attack := range attacks {
 		if !strings.Contains(page, "| `"+name+"` |") {
 			t.Errorf("docs/broker.md has no row %s", name)

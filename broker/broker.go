@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/codes"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/broker/internal/h2pool"
 	"github.com/hexrdev/hexrd/broker/internal/tokens"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/sleep"
@@ -42,7 +43,7 @@ type Config struct {
 // Broker sends agents' requests on to services, with the secrets that they name.
 type Broker struct {
 	cfg        Config
-	services   *http.Transport
+	services   *h2pool.Pool
 	agents     *agents
 	tokens     tokens.Source
 	ranges     rangeBudget
@@ -54,7 +55,8 @@ func New(c Config) *Broker {
 	if c.CheckEvery == 0 {
 		c.CheckEvery = 5 * time.Second
 	}
-	services, spares := c.Upstream.withSpares()
+	singleUse, spares := c.Upstream.withSpares()
+	services := h2pool.New(c.Upstream.transport(), singleUse)
 	cluster, _ := c.Vault.(tokens.Cluster)
 	agents := &agents{vault: c.Vault, every: c.CheckEvery, byKey: map[agentKey]*agent{}}
 	c.Vault = &scopeFallback{Vault: &levelAnnouncer{Vault: c.Vault}}
@@ -67,6 +69,7 @@ func New(c Config) *Broker {
 // Serve answers fronts until ctx ends, and closes l. It then waits for token renewals that are under way.
 func (b *Broker) Serve(ctx context.Context, l net.Listener) error {
 	defer b.tokens.Cache.Drain()
+	defer b.services.Close()
 	defer b.agents.checks.Wait()
 	var spares sync.WaitGroup
 	defer spares.Wait()
@@ -116,7 +119,7 @@ func (b *Broker) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	ctx, use := b.agents.enter(r.Context(), agent, from.front, used.Receipt)
 	defer use.leave()
-	defer interruptWrites(ctx, w)()
+	defer interruptIO(ctx, w)()
 	used, access, err := b.withAccessToken(ctx, agent.ID, req, used)
 	if err != nil {
 		writeTokenError(w, r, nameRequest(err, r.Method, to))
@@ -127,7 +130,8 @@ func (b *Broker) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		part.buffer = rangeBuffer{budget: &b.ranges, agent: agent.ID}
 		defer part.buffer.release()
 	}
-	b.forward(w, r.WithContext(ctx), to, part, used, access)
+	service := b.services.For(h2pool.Key{Agent: agent.ID.String(), Scope: used.Scope, Path: path, Service: to.service()})
+	forward(w, r.WithContext(ctx), service, to, part, used, access)
 }
 
 // decide has the cluster decide and audit a use. It also returns the agent's token, which a node has then verified.

@@ -59,11 +59,14 @@ func parseDestination(uri string) (destination, error) {
 	return to, nil
 }
 
+// service returns HOST:PORT.
+func (d destination) service() string { return d.host + ":" + strconv.Itoa(int(d.port)) }
+
 func (d destination) url() (*url.URL, error) {
 	path, err := url.PathUnescape(d.path)
 	host := d.host
 	if d.port != 443 {
-		host += ":" + strconv.Itoa(int(d.port))
+		host = d.service()
 	}
 	return &url.URL{Scheme: "https", Host: host, Path: path, RawPath: d.path}, err
 }

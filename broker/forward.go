@@ -28,7 +28,7 @@ var errCompressed = &client.Error{Code: codes.PermissionDenied, Reason: "COMPRES
 
 // forward sends a request with the value in it, and brings the answer back without the value.
 // access is nil unless the value is an access token.
-func (b *Broker) forward(w http.ResponseWriter, r *http.Request, to destination, part *byteRange, used client.Used, access *tokens.Token) {
+func forward(w http.ResponseWriter, r *http.Request, service http.RoundTripper, to destination, part *byteRange, used client.Used, access *tokens.Token) {
 	to, key, err := placeInPath(r, to, used)
 	if err = cmp.Or(err, checkAuthorization(r, used.Target)); err != nil {
 		writeError(w, err)
@@ -56,7 +56,7 @@ func (b *Broker) forward(w http.ResponseWriter, r *http.Request, to destination,
 			}
 			p.Out.Trailer = nil
 		},
-		Transport: b.services, // it follows no redirects
+		Transport: service, // it follows no redirects
 		ModifyResponse: func(resp *http.Response) error {
 			if access != nil && resp.StatusCode == http.StatusUnauthorized {
 				access.Reject()

@@ -60,13 +60,15 @@ func serve(ctx context.Context, l net.Listener, h http.Handler) error {
 	return nil
 }
 
-// interruptWrites makes writes to w fail soon after ctx ends, so that a program can't keep a handler by not reading. The handler
+// interruptIO makes a handler's reads and writes fail soon after ctx ends, so that a program can't keep it by stalling. The handler
 // must call stop before it returns.
-func interruptWrites(ctx context.Context, w http.ResponseWriter) (stop func()) {
+func interruptIO(ctx context.Context, w http.ResponseWriter) (stop func()) {
 	done := make(chan struct{})
 	cancel := context.AfterFunc(ctx, func() {
 		defer close(done)
-		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(farewellTime))
+		conn := http.NewResponseController(w)
+		_ = conn.SetReadDeadline(time.Now().Add(farewellTime / 2))
+		_ = conn.SetWriteDeadline(time.Now().Add(farewellTime))
 	})
 	return func() {
 		if !cancel() {

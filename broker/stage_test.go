@@ -34,6 +34,25 @@ const (
 	placeholder = "hexr~api-keys~openai"
 )
 
+// The protocols between a broker and a service.
+const http1, http2 = "HTTP/1.1", "HTTP/2.0"
+
+// overBothProtocols runs a test with services that offer HTTP/2, and with services that don't.
+func overBothProtocols(t *testing.T, test func(*testing.T, *stage)) {
+	t.Helper()
+	for name, protocol := range map[string]string{"http1": http1, "http2": http2} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newStageOver(t, protocol)
+			send(t, request(t, "POST", s.base+"/api.openai.com/v1/chat", "{}"))
+			if seen := s.services.take(); len(seen) != 1 || seen[0].Protocol != protocol {
+				t.Fatalf("the service got %v", seen)
+			}
+			test(t, s)
+		})
+	}
+}
+
 // stage is a node that keeps two keys, services that take them, a broker, and a front for an agent.
 type stage struct {
 	*testcluster.Cluster
@@ -45,7 +64,12 @@ type stage struct {
 
 func newStage(t *testing.T) *stage {
 	t.Helper()
-	s := &stage{Cluster: testcluster.Start(t, 1), services: startServices(t, "api.openai.com", "api.anthropic.com", "api.other.com", "translation.googleapis.com")}
+	return newStageOver(t, http2)
+}
+
+func newStageOver(t *testing.T, protocol string) *stage {
+	t.Helper()
+	s := &stage{Cluster: testcluster.Start(t, 1), services: startServicesOver(t, protocol, "api.openai.com", "api.anthropic.com", "api.other.com", "translation.googleapis.com")}
 	s.put(t, "api-keys/openai", realKey, &hexrv1.Binding{Service: "openai", Targets: []*hexrv1.Target{bearer("api.openai.com", "/v1")}})
 	s.put(t, "api-keys/other", otherKey, &hexrv1.Binding{Targets: []*hexrv1.Target{inHeader("X-Key", "api.other.com", "")}})
 	s.upstream = s.services.upstream()
@@ -108,8 +132,9 @@ func serveUntilEnd(t *testing.T, network, address string, serve func(context.Con
 
 // services answer for several host names, over TLS.
 type services struct {
-	address string
-	roots   *x509.CertPool
+	address  string
+	roots    *x509.CertPool
+	protocol string // the highest that they offer
 
 	mu     sync.Mutex
 	answer http.HandlerFunc
@@ -121,12 +146,21 @@ type seen struct {
 	Host, Method, URI, Body string
 	Header                  http.Header
 	From                    string // the connection
+	Protocol                string
 }
 
 func startServices(t *testing.T, names ...string) *services {
 	t.Helper()
-	s := &services{roots: x509.NewCertPool()}
-	server, err := dev.ServeHTTPS(s, names...)
+	return startServicesOver(t, http2, names...)
+}
+
+func startServicesOver(t *testing.T, protocol string, names ...string) *services {
+	t.Helper()
+	s, serve := &services{roots: x509.NewCertPool(), protocol: protocol}, dev.ServeHTTPS
+	if protocol == http1 {
+		serve = dev.ServeHTTP1
+	}
+	server, err := serve(s, names...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -149,7 +183,7 @@ func (s *services) upstream() Upstream {
 func (s *services) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
 	r.Body = io.NopCloser(bytes.NewReader(body))
-	got := seen{r.Host, r.Method, r.RequestURI, string(body), r.Header, r.RemoteAddr}
+	got := seen{r.Host, r.Method, r.RequestURI, string(body), r.Header, r.RemoteAddr, r.Proto}
 	s.mu.Lock()
 	s.seen = append(s.seen, got)
 	answer := s.answer

@@ -15,7 +15,10 @@ import (
 // TestTraffic: streams, WebSockets and large bodies pass as if the program had called the service itself.
 func TestTraffic(t *testing.T) {
 	t.Parallel()
-	s := newStage(t)
+	overBothProtocols(t, passTraffic)
+}
+
+func passTraffic(t *testing.T, s *stage) {
 	t.Run("events arrive one by one", func(t *testing.T) {
 		next := make(chan struct{})
 		s.services.answers(t, func(w http.ResponseWriter, _ *http.Request) {

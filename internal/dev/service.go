@@ -26,8 +26,17 @@ type Service struct {
 	done   chan struct{}
 }
 
-// ServeHTTPS answers for these host names.
+// ServeHTTPS answers for these host names, over HTTP/2 and HTTP/1.1.
 func ServeHTTPS(h http.Handler, names ...string) (*Service, error) {
+	return serveTLS(h, []string{"h2", "http/1.1"}, names)
+}
+
+// ServeHTTP1 is ServeHTTPS without HTTP/2.
+func ServeHTTP1(h http.Handler, names ...string) (*Service, error) {
+	return serveTLS(h, nil, names)
+}
+
+func serveTLS(h http.Handler, protocols, names []string) (*Service, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, err
@@ -40,7 +49,7 @@ func ServeHTTPS(h http.Handler, names ...string) (*Service, error) {
 		return nil, err
 	}
 	l, err := tls.Listen("tcp", "127.0.0.1:0", &tls.Config{
-		MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}},
+		MinVersion: tls.VersionTLS12, NextProtos: protocols, Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}},
 	})
 	if err != nil {
 		return nil, err

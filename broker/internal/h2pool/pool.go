@@ -1,0 +1,132 @@
+// Package h2pool sends requests over shared HTTP/2 connections, and never reuses an HTTP/1.1 connection.
+//
+// The pool of http.Transport cannot do that. It has one keep-alive setting for both protocols, and it repeats a request whose stream
+// was reset with PROTOCOL_ERROR, although the service may have processed it.
+package h2pool
+
+import (
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	lru "github.com/hashicorp/golang-lru/v2"
+)
+
+const (
+	// perKey connections carry all requests of one user, at the 100 streams that services commonly allow on each.
+	perKey = 8
+	// Beyond total, a connection carries one request.
+	total = 1024
+	// idleTimeout is below the 60 s after which many load balancers drop a connection.
+	idleTimeout = 45 * time.Second
+	// A connection that has been silent for pingAfter gets a ping, and is closed without a reply in pingTimeout.
+	pingAfter, pingTimeout = 30 * time.Second, 15 * time.Second
+	// streamWindow bounds what is buffered for a slow reader. The connection's window is 1 GiB, so other streams continue.
+	streamWindow = 1 << 20
+	// http1For is how long a service that declined HTTP/2 is not offered it again.
+	http1For = 10 * time.Minute
+)
+
+// Key names the requests that may share a connection.
+type Key struct {
+	Agent, Scope, Path string
+	Service            string // HOST:PORT
+}
+
+// Pool is safe for concurrent use.
+type Pool struct {
+	dialer     *http.Transport // only opens connections
+	http1      http.RoundTripper
+	http1Until *lru.Cache[Key, time.Time]
+	wallClock  func() time.Time
+
+	mu     sync.Mutex
+	conns  []*conn // the oldest first, so that the surplus of a burst stays idle and closes
+	closed bool
+}
+
+type conn struct {
+	*http.ClientConn
+	key    Key
+	opened time.Time
+}
+
+// New returns a pool that opens connections as base does. Requests that cannot share a connection go to http1.
+func New(base *http.Transport, http1 http.RoundTripper) *Pool {
+	dialer := base.Clone()
+	dialer.ForceAttemptHTTP2, dialer.DisableKeepAlives, dialer.IdleConnTimeout = true, false, idleTimeout
+	dialer.HTTP2 = &http.HTTP2Config{SendPingTimeout: pingAfter, PingTimeout: pingTimeout, MaxReceiveBufferPerStream: streamWindow}
+	http1Until, _ := lru.New[Key, time.Time](total) // the size is positive
+	return &Pool{dialer: dialer, http1: http1, http1Until: http1Until, wallClock: time.Now}
+}
+
+// Close closes each connection as soon as its requests have finished.
+func (p *Pool) Close() {
+	p.mu.Lock()
+	conns := p.conns
+	p.conns, p.closed = nil, true
+	p.mu.Unlock()
+	for _, c := range conns {
+		p.retire(c)
+	}
+}
+
+// reserve returns a connection with a stream for one request, or nil.
+func (p *Pool) reserve(key Key) *conn {
+	p.mu.Lock()
+	conns := p.connsOf(key)
+	p.mu.Unlock()
+	for _, c := range conns {
+		if p.sleptSince(c.opened) {
+			p.retire(c)
+		} else if c.Reserve() == nil {
+			return c
+		}
+	}
+	return nil
+}
+
+// connsOf requires p.mu.
+func (p *Pool) connsOf(key Key) (conns []*conn) {
+	for _, c := range p.conns {
+		if c.key == key {
+			conns = append(conns, c)
+		}
+	}
+	return conns
+}
+
+// sleptSince reports whether the machine was suspended, which stops only the monotonic clock. Its connections may then be dead
+// without a sign, and a request that is sent on one can't be repeated.
+func (p *Pool) sleptSince(t time.Time) bool {
+	return p.wallClock().Round(0).Sub(t)-time.Since(t) > time.Second
+}
+
+// share offers a connection to other requests, if there is room. It must have received a response: until then, the service's
+// stream limit is unknown.
+func (p *Pool) share(c *conn) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.conns = slices.DeleteFunc(p.conns, func(c *conn) bool { return c.Err() != nil })
+	if p.closed || len(p.conns) >= total || len(p.connsOf(c.key)) >= perKey {
+		return false
+	}
+	p.conns = append(p.conns, c)
+	return true
+}
+
+// retire gives a connection no more requests, and closes it after those that it carries.
+func (p *Pool) retire(c *conn) {
+	p.mu.Lock()
+	p.conns = slices.DeleteFunc(p.conns, func(other *conn) bool { return other == c })
+	p.mu.Unlock()
+	c.SetStateHook(closeIfIdle)
+	closeIfIdle(c.ClientConn)
+}
+
+func closeIfIdle(c *http.ClientConn) {
+	if c.Err() == nil && c.InFlight() == 0 {
+		_ = c.Close()
+	}
+}

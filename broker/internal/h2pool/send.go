@@ -1,0 +1,133 @@
+package h2pool
+
+import (
+	"bytes"
+	"crypto/tls"
+	"errors"
+	"io"
+	"net/http"
+	"net/http/httptrace"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/net/http2"
+)
+
+const (
+	// maxBody bounds the request bodies that are held in memory. A service may turn away any request on a shared connection,
+	// so only one that can be sent again goes there.
+	maxBody = 1 << 20
+	// attempts is the budget of a request that the service turns away.
+	attempts = 3
+)
+
+var errUnprocessed = errors.New("the service did not process the request")
+
+// For returns a transport to the key's service. It never repeats a request that the service may have processed.
+func (p *Pool) For(key Key) http.RoundTripper { return transport{p, key} }
+
+type transport struct {
+	pool *Pool
+	key  Key
+}
+
+func (t transport) RoundTrip(r *http.Request) (resp *http.Response, err error) {
+	if t.needsHTTP1() || r.Header.Get("Upgrade") != "" || r.ContentLength < 0 || r.ContentLength > maxBody {
+		return t.pool.http1.RoundTrip(r)
+	}
+	attempt, err := repeatable(r)
+	if err != nil {
+		return nil, err
+	}
+	resp, err = t.sendShared(attempt())
+	for n := 1; n < attempts && errors.Is(err, errUnprocessed) && r.Context().Err() == nil; n++ {
+		if t.needsHTTP1() {
+			return t.pool.http1.RoundTrip(attempt())
+		}
+		resp, err = t.sendNew(attempt())
+	}
+	return resp, err
+}
+
+// repeatable reads a request's body, and returns a function that makes a copy of the request.
+func repeatable(r *http.Request) (attempt func() *http.Request, err error) {
+	var body []byte
+	if r.Body != nil {
+		body, err = io.ReadAll(r.Body)
+		_ = r.Body.Close()
+	}
+	return func() *http.Request {
+		again := *r
+		if len(body) > 0 {
+			again.Body = io.NopCloser(bytes.NewReader(body))
+		}
+		return &again
+	}, err
+}
+
+// sendShared uses a connection of the pool, if one has a free stream.
+func (t transport) sendShared(r *http.Request) (*http.Response, error) {
+	if c := t.pool.reserve(t.key); c != nil {
+		return t.sendOn(c, r)
+	}
+	return t.sendNew(r)
+}
+
+// sendNew opens a connection, in the protocol that the service chooses.
+func (t transport) sendNew(r *http.Request) (*http.Response, error) {
+	var protocol string
+	trace := &httptrace.ClientTrace{TLSHandshakeDone: func(s tls.ConnectionState, _ error) { protocol = s.NegotiatedProtocol }}
+	opened, err := t.pool.dialer.NewClientConn(httptrace.WithClientTrace(r.Context(), trace), "https", t.key.Service)
+	if err != nil {
+		return nil, err
+	}
+	if protocol != "h2" {
+		t.useHTTP1()
+		r.Close = true
+		resp, err := opened.RoundTrip(r)
+		if err != nil {
+			_ = opened.Close()
+		}
+		return resp, err
+	}
+	c := &conn{ClientConn: opened, key: t.key, opened: time.Now()}
+	resp, err := t.sendOn(c, r)
+	if err == nil && !t.pool.share(c) {
+		t.pool.retire(c)
+	}
+	return resp, err
+}
+
+// sendOn sends a request over HTTP/2. Its error is errUnprocessed if the request is safe to repeat (RFC 9113, section 8.7).
+func (t transport) sendOn(c *conn, r *http.Request) (*http.Response, error) {
+	var sent atomic.Bool
+	trace := &httptrace.ClientTrace{WroteHeaderField: func(string, []string) { sent.Store(true) }}
+	resp, err := c.RoundTrip(r.WithContext(httptrace.WithClientTrace(r.Context(), trace)))
+	if err == nil {
+		return resp, nil
+	}
+	t.pool.retire(c) // also if the caller gave up: the connection may be dead, and its retry must not wait there too
+	reset, _ := errors.AsType[http2.StreamError](err)
+	switch {
+	case reset.Code == http2.ErrCodeHTTP11Required:
+		t.useHTTP1()
+		return nil, errUnprocessed
+	case reset.Code == http2.ErrCodeRefusedStream, afterGoAway(err), !sent.Load() && r.Context().Err() == nil:
+		return nil, errUnprocessed
+	}
+	return nil, err
+}
+
+// afterGoAway reports whether the stream came after the last one that a GOAWAY accepted. net/http does not export that error.
+// If its text changes, such a request fails instead of being repeated, and so does a test.
+func afterGoAway(err error) bool {
+	return strings.HasPrefix(err.Error(), "http2: Transport received Server's graceful shutdown GOAWAY")
+}
+
+func (t transport) useHTTP1() { t.pool.http1Until.Add(t.key, time.Now().Add(http1For)) }
+
+func (t transport) needsHTTP1() bool {
+	until, _ := t.pool.http1Until.Get(t.key)
+	return time.Now().Before(until)
+}
