@@ -44,7 +44,7 @@ func MeasureBroker(ctx context.Context, cluster *dev.Control, load Load, roundTr
 		return r, err
 	}
 	defer func() { err = errors.Join(err, service.Close()) }()
-	address, endRelay, err := serveDistant(ctx, service.Address, roundTrip)
+	address, endRelay, err := ServeDistant(ctx, service.Address, roundTrip)
 	if err != nil {
 		return r, err
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/hexrdev/hexrd/internal/sleep"
 )
 
-// serveDistant relays TCP connections to addr as if it were a round trip away. end stops the relay and waits for it.
-func serveDistant(ctx context.Context, addr string, roundTrip time.Duration) (relay string, end func(), err error) {
+// ServeDistant relays TCP connections to addr as if it were a round trip away. end stops the relay and waits for it.
+func ServeDistant(ctx context.Context, addr string, roundTrip time.Duration) (relay string, end func(), err error) {
 	if roundTrip == 0 {
 		return addr, func() {}, nil
 	}

@@ -1,0 +1,151 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/hexrdev/hexrd/internal/bench"
+	"github.com/hexrdev/hexrd/internal/dev"
+)
+
+const (
+	nearHost, farHost = "near.example", "far.example"
+	roundTrip         = 40 * time.Millisecond
+	serviceKey        = "sk-bench-0123456789abcdefghijklmnopqrstuvwxyz"
+)
+
+var payload = bytes.Repeat([]byte("word, 1 "), valueSize/8)
+
+func newBrokerCommand() *cobra.Command {
+	var (
+		o        options
+		released string
+		nodes    int
+	)
+	cmd := &cobra.Command{
+		Use: "broker", Short: "Measure requests under hexrd run --proxy beside direct ones, and beside a release", Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			r := &run{duration: o.duration, rounds: o.rounds, seen: map[string][]float64{}}
+			if err := r.measureBrokers(cmd.Context(), o.hexrd, released, nodes); err != nil {
+				return err
+			}
+			return o.write(report{section: "broker", rows: r.brokerRows(), text: fmt.Sprintf(
+				"%s, a %d-node dev cluster. Results are medians of %d rounds of %s.", machineName(), nodes, o.rounds, o.duration)})
+		},
+	}
+	o.add(cmd, 2*time.Second)
+	o.addRounds(cmd)
+	cmd.Flags().StringVar(&released, "released", "bin/releases/3aa9799e/hexrd", "hexrd 0.2.0")
+	cmd.Flags().IntVar(&nodes, "nodes", 1, "of each dev cluster")
+	return cmd
+}
+
+// route is a way to the service.
+type route struct {
+	transport *http.Transport
+	key       string // or its placeholder
+}
+
+func (r *run) measureBrokers(ctx context.Context, hexrd, released string, nodes int) (err error) {
+	service, err := dev.ServeHTTPS(http.HandlerFunc(answerKey), nearHost, farHost)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, service.Close()) }()
+	relay, endRelay, err := bench.ServeDistant(ctx, service.Address, roundTrip)
+	if err != nil {
+		return err
+	}
+	defer endRelay()
+	direct := route{keptConnections(service.Certificate), serviceKey}
+	direct.transport.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
+		return (&net.Dialer{}).DialContext(ctx, "tcp", relay)
+	}
+	current, old := &laptop{hexrd: hexrd}, &laptop{hexrd: released}
+	defer func() { err = errors.Join(err, current.close(ctx), old.close(ctx)) }()
+	if err := errors.Join(current.start(ctx, nodes, service, relay), old.start(ctx, nodes, service, relay)); err != nil {
+		return err
+	}
+	var steps []step
+	for _, callers := range []int{1, 16} {
+		steps = append(steps,
+			r.call("direct", direct, farHost, callers), r.call("far", current.route, farHost, callers),
+			r.call("released", old.route, nearHost, callers), r.call("near", current.route, nearHost, callers))
+	}
+	for range r.rounds {
+		for _, measure := range steps {
+			if err := measure(ctx); err != nil {
+				return err
+			}
+		}
+		slices.Reverse(steps)
+	}
+	return nil
+}
+
+func (r *run) brokerRows() []row {
+	return []row{
+		r.micros("p50 at 40 ms, 1 caller", "far 1 p50").against("direct", r.ratios("far 1 p50", "direct 1 p50")...).atMost(1.06),
+		r.micros("p50 at 40 ms, 16 callers", "far 16 p50").against("direct", r.ratios("far 16 p50", "direct 16 p50")...).atMost(1.1),
+		r.rate("no delay, 1 caller", "near 1").against("0.2.0", r.ratios("near 1", "released 1")...),
+		r.rate("no delay, 16 callers", "near 16").against("0.2.0", r.ratios("near 16", "released 16")...).atLeast(2.5),
+		row{Name: "client errors", Value: float64(r.errors)}.atMost(0),
+	}
+}
+
+// call measures requests to a host, and keeps the result as "NAME CALLERS".
+func (r *run) call(name string, via route, host string, callers int) step {
+	return func(ctx context.Context) error {
+		load := bench.Load{Workers: callers, Duration: r.duration, WarmUp: warmUp / 2}
+		rate, err := load.Drive(ctx, func(ctx context.Context, _ int) error { return via.post(ctx, host) })
+		for _, n := range rate.Errors {
+			r.errors += n
+		}
+		r.keep(fmt.Sprint(name, " ", callers), rate)
+		return err
+	}
+}
+
+func (via route) post(ctx context.Context, host string) error {
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+host+"/v1/chat", bytes.NewReader(payload))
+	if err != nil {
+		return err
+	}
+	req.Header.Set("Authorization", "Bearer "+via.key)
+	resp, err := via.transport.RoundTrip(req)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = resp.Body.Close() }()
+	body, err := io.ReadAll(resp.Body)
+	if err == nil && !bytes.Equal(body, payload) {
+		err = fmt.Errorf("%s: %s", resp.Status, body)
+	}
+	return err
+}
+
+// answerKey sends the payload only to a request with the real key.
+func answerKey(w http.ResponseWriter, r *http.Request) {
+	_, _ = io.Copy(io.Discard, r.Body)
+	if r.Header.Get("Authorization") == "Bearer "+serviceKey {
+		_, _ = w.Write(payload)
+	}
+}
+
+// keptConnections is an HTTP/1.1 client that keeps a connection for each caller, as the services' SDKs do.
+func keptConnections(caPEM []byte) *http.Transport {
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(caPEM)
+	return &http.Transport{MaxIdleConnsPerHost: 64, TLSClientConfig: &tls.Config{RootCAs: roots}}
+}
