@@ -36,6 +36,7 @@ func (b *Broker) withPostgres() http.Handler {
 }
 
 func (u Upstream) databases() postgres.Network {
+	u.Proxy.URL = ""
 	return postgres.Network{Dial: u.dial, CAs: u.CAs, Explain: explainDatabase}
 }
 

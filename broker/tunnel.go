@@ -25,6 +25,9 @@ type Tunnels struct {
 	// Keyless are services (HOST:PORT) that clients may reach without the proxy's password, which some never send. It does not apply
 	// to the services of NewTunnels, or to denied ones. Set it before the front serves.
 	Keyless []string
+	// ProxyFailed, if set, is told why the upstream proxy did not carry a request without a placeholder, possibly concurrently.
+	// Clients show only the status of a failed CONNECT.
+	ProxyFailed func(error)
 
 	ca         *tunnelCA
 	hosts      map[string]bool // HOST:PORT whose requests the front reads
@@ -39,7 +42,8 @@ type Tunnels struct {
 // NewTunnels reads requests to these services (HOST:PORT), and lets through what goes elsewhere, unless
 // others are denied.
 func NewTunnels(services []string, denyOthers bool) (*Tunnels, error) {
-	t := &Tunnels{hosts: map[string]bool{}, denyOthers: denyOthers, direct: directly}
+	t := &Tunnels{hosts: map[string]bool{}, denyOthers: denyOthers}
+	t.Via(Upstream{})
 	names := []string{"invalid"} // no host has it; with no name at all, the CA could sign for any
 	for _, s := range services {
 		t.hosts[s] = true
@@ -49,6 +53,14 @@ func NewTunnels(services []string, denyOthers bool) (*Tunnels, error) {
 	var err error
 	t.ca, err = newTunnelCA(names)
 	return t, err
+}
+
+// Via makes the tunnels of NewTunnels send requests without a placeholder as u says, but to any address. Call it before the front serves.
+func (t *Tunnels) Via(u Upstream) {
+	t.direct = &http.Transport{
+		DialContext: u.anywhere().dial, TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: u.CAs},
+		TLSHandshakeTimeout: dialTimeout, DisableCompression: true, IdleConnTimeout: upstreamIdle,
+	}
 }
 
 // Certificate of the CA that programs have to trust, as PEM. That of NewTunnels can sign only for the services and 127.0.0.1.
@@ -182,11 +194,6 @@ func (f *Front) serveTunnel(ctx context.Context, conn *tls.Conn, to string) {
 	_ = serve(ctx, &oneConn{conn: conn, closed: make(chan struct{})}, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		f.cfg.Tunnels.observe(w, r, "/"+to+rawPath(r), answer)
 	}))
-}
-
-// directly reaches services as the agent's own user.
-var directly = &http.Transport{
-	DialContext: anywhere.dial, TLSHandshakeTimeout: dialTimeout, DisableCompression: true, IdleConnTimeout: upstreamIdle,
 }
 
 // oneConn is a listener with one connection. It ends when that is closed.

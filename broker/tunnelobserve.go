@@ -26,9 +26,7 @@ func NewObservedTunnels(services []string, upstream Upstream, o tap.Observer) (*
 		return nil, err
 	}
 	t.observer = &observer{Observer: o, upstream: upstream}
-	t.direct = directly.Clone()
-	t.direct.DialContext = Upstream{ConnectTo: upstream.ConnectTo, Private: anywhere.Private}.dial
-	t.direct.TLSClientConfig = &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: upstream.CAs}
+	t.Via(upstream)
 	t.ca, err = newTunnelCA(nil)
 	return t, err
 }

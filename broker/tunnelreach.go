@@ -2,7 +2,6 @@ package broker
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"net"
 	"net/http"
@@ -12,6 +11,7 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/egress"
 )
 
 var (
@@ -29,11 +29,11 @@ func NewSandboxTunnels(services, reach []string, upstream Upstream, refused func
 	if err != nil {
 		return nil, err
 	}
-	t.reach, t.refused, t.direct = reach, refused, directly.Clone()
-	t.direct.TLSClientConfig = &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: upstream.CAs}
+	t.reach, t.refused = reach, refused
+	t.Via(upstream)
 	t.direct.DialContext = func(ctx context.Context, network, to string) (net.Conn, error) {
 		if _, err := netip.ParseAddrPort(to); err == nil { // the user named this very address
-			return anywhere.dial(ctx, network, to)
+			return upstream.anywhere().dial(ctx, network, to)
 		}
 		return upstream.dial(ctx, network, to)
 	}
@@ -57,6 +57,13 @@ func (t *Tunnels) refuse(w http.ResponseWriter, to string) {
 
 // fail answers a request without a placeholder that did not reach its service.
 func (t *Tunnels) fail(w http.ResponseWriter, to string, err error) {
+	if why, ok := errors.AsType[egress.Error](err); ok {
+		if t.ProxyFailed != nil {
+			t.ProxyFailed(why)
+		}
+		writeError(w, unavailable("OTHER_HOST", why.Error()))
+		return
+	}
 	if !t.sandboxed() || !errors.Is(err, errPrivate) {
 		writeError(w, errOtherDown)
 		return

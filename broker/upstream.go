@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/hexrdev/hexrd/broker/internal/spare"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/egress"
 )
 
 const dialTimeout = 10 * time.Second
@@ -26,6 +28,10 @@ type Upstream struct {
 	ConnectTo map[string]string
 	Private   []netip.Prefix // addresses that are allowed though they are not public
 	CAs       *x509.CertPool // nil: the system's
+	// Proxy carries the connections to HTTPS services. Databases are reached directly, as their own clients do.
+	Proxy egress.Proxy
+
+	unchecked bool // see anywhere
 }
 
 // transport gives each request a connection of its own. A service that leaves a body unread takes it for the beginning of the
@@ -66,13 +72,21 @@ func (u Upstream) withSpares() (*http.Transport, *spare.Pool) {
 }
 
 // anywhere is for traffic without a secret, which may go wherever the program itself could connect.
-var anywhere = Upstream{Private: prefixes("0.0.0.0/0", "::/0")}
+func (u Upstream) anywhere() Upstream {
+	u.unchecked = true
+	return u
+}
 
 // dial opens every outbound connection of brokers and fronts.
 func (u Upstream) dial(ctx context.Context, network, addr string) (net.Conn, error) {
-	if other := u.ConnectTo[addr]; other != "" {
-		addr = other
+	to := cmp.Or(u.ConnectTo[addr], addr)
+	if u.Proxy.Covers(addr) && u.Proxy.Covers(to) {
+		return u.dialProxied(ctx, to)
 	}
+	return u.dialDirect(ctx, network, to)
+}
+
+func (u Upstream) dialDirect(ctx context.Context, network, addr string) (net.Conn, error) {
 	d := net.Dialer{Timeout: dialTimeout, Control: u.check}
 	return d.DialContext(ctx, network, addr)
 }
@@ -82,7 +96,7 @@ var errPrivate = errors.New("not a public address")
 // check sees the very address that is connected to, so that a DNS answer can't change after it.
 func (u Upstream) check(_, address string, _ syscall.RawConn) error {
 	to, err := netip.ParseAddrPort(address)
-	if err != nil {
+	if err != nil || u.unchecked {
 		return err
 	}
 	ip := to.Addr().Unmap().WithZone("") // no prefix contains an address with a zone
@@ -120,7 +134,9 @@ func unavailable(reason, message string) error {
 // explainUpstream says why a service gave no answer. Texts of the libraries stay out: they quote
 // addresses.
 func explainUpstream(ctx context.Context, err error) error {
+	const behindProxy = ". If HTTPS needs a proxy there, start the broker with --upstream-proxy, or for the dev cluster export HTTPS_PROXY"
 	var ended *client.Error
+	var proxy egress.Error
 	var dns *net.DNSError
 	var network *net.OpError
 	var certificate *tls.CertificateVerificationError
@@ -130,13 +146,15 @@ func explainUpstream(ctx context.Context, err error) error {
 	case errors.Is(err, errPrivate):
 		return &client.Error{Code: codes.PermissionDenied, Reason: "PRIVATE_ADDRESS",
 			Message: "the service's host name resolves to a private address: start the broker with --private to allow that"}
+	case errors.As(err, &proxy):
+		return unavailable("UPSTREAM", proxy.Error())
 	case errors.As(err, &dns):
-		return unavailable("UPSTREAM", "the broker cannot resolve the service's host name: check the network and DNS on the broker's machine")
+		return unavailable("UPSTREAM", "the broker cannot resolve the service's host name: check the network and DNS on the broker's machine"+behindProxy)
 	case errors.As(err, &network) && network.Op == "dial":
-		return unavailable("UPSTREAM", "the broker cannot connect to the service: check the network and firewall on the broker's machine")
+		return unavailable("UPSTREAM", "the broker cannot connect to the service: check the network and firewall on the broker's machine"+behindProxy)
 	case errors.As(err, &certificate):
-		return unavailable("UPSTREAM", "the service's TLS certificate failed verification: to trust a private CA, start the broker with --upstream-ca, "+
-			"or a dev cluster with HEXRD_UPSTREAM_CA")
+		return unavailable("UPSTREAM", "the service's TLS certificate failed verification: to trust a private CA, or a proxy that inspects TLS, "+
+			"start the broker with --upstream-ca FILE, or run `hexrd dev stop` and export HEXRD_UPSTREAM_CA=FILE")
 	}
 	return unavailable("UPSTREAM", "the service did not respond to the broker, but may have processed the request")
 }

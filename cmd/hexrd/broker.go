@@ -20,6 +20,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/process"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/program"
 	"github.com/hexrdev/hexrd/internal/dev"
+	"github.com/hexrdev/hexrd/internal/egress"
 	"github.com/hexrdev/hexrd/internal/quiet"
 	"github.com/hexrdev/hexrd/internal/textfile"
 	"github.com/hexrdev/hexrd/internal/unixsocket"
@@ -46,9 +47,13 @@ identities to the broker; the agent's container needs none. Add --listen-postgre
 agent uses a database.
 
 Each flag can also be set by an environment variable, such as HEXRD_CONNECT_TO for
---connect-to.`,
+--connect-to. The broker ignores HTTPS_PROXY and NO_PROXY.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if strings.Contains(cmd.Flag("upstream-proxy").Value.String(), "@") {
+				serviceLogger(cmd).Warn("every user can read the login in --upstream-proxy: set " + egress.URLEnv + " instead")
+			}
+			egress.ReadShell().Restore()
 			if err := fillFlags(cmd.Flags(), os.Environ()); err != nil {
 				return usageError(err)
 			}
@@ -65,6 +70,9 @@ Each flag can also be set by an environment variable, such as HEXRD_CONNECT_TO f
 	f.StringSlice("connect-to", nil, "HOST:PORT=ADDRESS:PORT: connect to a service at another address; its certificate must still match HOST")
 	f.String("upstream-ca", "", "PEM file with additional CAs to trust for services")
 	f.StringSlice("private", nil, "non-public address range (CIDR) in which services may be reached")
+	f.String("upstream-proxy", "", "http, https or socks5 URL of a proxy for HTTPS services; if it has a password, set "+egress.URLEnv+" instead")
+	f.String("upstream-no-proxy", "", "hosts, domains and CIDRs to reach without that proxy, as in NO_PROXY")
+	f.Bool("upstream-proxy-dns", false, "let that proxy resolve host names; only it can then refuse those with private addresses")
 	f.Bool("check", false, "only check that a broker accepts connections at --listen, as a startup probe")
 	return cmd
 }
@@ -199,7 +207,12 @@ func upstreamOf(cmd *cobra.Command) (broker.Upstream, error) {
 		}
 		u.Private = append(u.Private, prefix)
 	}
-	var err error
+	u.Proxy.URL, u.Proxy.NoProxy = cmd.Flag("upstream-proxy").Value.String(), cmd.Flag("upstream-no-proxy").Value.String()
+	u.Proxy.DNS, _ = cmd.Flags().GetBool("upstream-proxy-dns")
+	err := u.Proxy.Validate()
+	if err != nil {
+		return u, fmt.Errorf("--upstream-proxy: %w", err)
+	}
 	u.CAs, err = extraCAs(cmd, "upstream-ca")
 	return u, err
 }

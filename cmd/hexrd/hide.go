@@ -2,7 +2,6 @@ package main
 
 import (
 	"errors"
-	"os"
 
 	"github.com/spf13/cobra"
 
@@ -99,13 +98,4 @@ func runHide(cmd *cobra.Command, cfg hide.Config, p caller.Program) error {
 		return err
 	}
 	return exitWith(code, session.Finish(cmd.Context()))
-}
-
-// devUpstream returns how a dev cluster that this shell starts reaches services: its broker reads its flags from HEXRD_* variables.
-func devUpstream() (broker.Upstream, error) {
-	cmd := newBrokerCommand()
-	if err := fillFlags(cmd.Flags(), os.Environ()); err != nil {
-		return broker.Upstream{}, err
-	}
-	return upstreamOf(cmd)
 }

@@ -46,7 +46,8 @@ runs use them, and commands such as "hexrd list" and "hexrd put" need no configu
 
 For a brokered secret ("hexrd put --broker"), the program gets a placeholder, and the service's
 base URL points to the broker. The broker injects the value into each request, so the program
-never has the key. Use --proxy for programs that do not read a base URL.
+never has the key. Use --proxy for programs that do not read a base URL. Both --proxy and the
+dev cluster's broker follow your shell's HTTPS_PROXY and NO_PROXY.
 
 --env sets an additional variable to a placeholder, or to the value of a plain secret. Root and
 all processes of the same user can read an environment, and CMD's children inherit it. --file
@@ -158,7 +159,7 @@ func openAccess(ctx context.Context, cmd *cobra.Command, who caller.Caller, want
 		return launch.Prepared{}, errOthers
 	}
 	wanted.DevDir, wanted.Broker = who.DevDir, cmp.Or(wanted.Broker, os.Getenv(program.BrokerEnv))
-	wanted.Command, wanted.Log = command, cmd.ErrOrStderr()
+	wanted.Command, wanted.Log, wanted.UpstreamCAs = command, cmd.ErrOrStderr(), devUpstreamCAs
 	if len(roles) > 1 || !who.Inherited() {
 		program.LeaveOuterRun()
 	}

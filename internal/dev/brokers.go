@@ -7,10 +7,14 @@ import (
 	"time"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/egress"
 	"github.com/hexrdev/hexrd/internal/unixsocket"
 )
 
-const brokerStart = 20 * time.Second
+const (
+	brokerStart = 20 * time.Second
+	maxBrokers  = 16 // for each tenant
+)
 
 // broker is the process that uses the secrets of a tenant's agents: `hexrd broker`.
 type broker struct {
@@ -21,30 +25,39 @@ type broker struct {
 
 // Broker returns the socket of a tenant's broker, which it starts if it doesn't run.
 func (c *Cluster) Broker(ctx context.Context, tenant string) (string, error) {
-	b, err := c.startBroker(ctx, tenant)
+	return c.brokerFor(ctx, brokerRequest{Tenant: tenant})
+}
+
+// brokerFor keeps a broker for each proxy. The cluster outlives shells and moves between networks, and a run must not change
+// the route of other programs.
+func (c *Cluster) brokerFor(ctx context.Context, r brokerRequest) (string, error) {
+	b, err := c.startBroker(ctx, r)
 	if err != nil {
 		return "", err
 	}
 	if err := b.await(ctx); err != nil {
-		return "", fmt.Errorf("the broker of %s: %w; its log is %s", tenant, err, c.layout.brokerLog(tenant))
+		return "", fmt.Errorf("the broker of %s: %w; its log is %s", r.Tenant, err, c.layout.brokerLog(r.Tenant))
 	}
 	return b.socket, nil
 }
 
-func (c *Cluster) startBroker(ctx context.Context, tenant string) (*broker, error) {
+func (c *Cluster) startBroker(ctx context.Context, r brokerRequest) (*broker, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	b := c.brokers[tenant]
+	b, tenant := c.brokers[r], r.Tenant
 	if b == nil {
 		b = &broker{}
-		var err error
-		if b.socket, err = socketPath(c.cfg.Dir, "broker-"+short(tenant)+".sock"); err != nil {
+		name, err := c.nameBroker(r)
+		if err != nil {
 			return nil, err
 		}
-		if b.workload, err = c.serveIdentity(ctx, "/hexr/broker/"+tenant+"/dev", "broker-id-"+short(tenant)+".sock", false); err != nil {
+		if b.socket, err = socketPath(c.cfg.Dir, "broker-"+name+".sock"); err != nil {
 			return nil, err
 		}
-		c.brokers[tenant] = b
+		if b.workload, err = c.serveIdentity(ctx, "/hexr/broker/"+tenant+"/dev", "broker-id-"+name+".sock", false); err != nil {
+			return nil, err
+		}
+		c.brokers[r] = b
 	}
 	if b.process != nil && b.process.Running() {
 		return b, nil
@@ -52,9 +65,26 @@ func (c *Cluster) startBroker(ctx context.Context, tenant string) (*broker, erro
 	var err error
 	b.process, err = c.startProcess(Command{
 		Args: append([]string{"broker", "--listen", b.socket}, c.cfg.BrokerArgs...), LogFile: c.layout.brokerLog(tenant),
-		Env: []string{client.SocketEnv + "=" + b.workload.Address(), client.AddrEnv + "=" + strings.Join(c.addresses(), ",")},
+		Env: append(r.Proxy.BrokerEnv(), client.SocketEnv+"="+b.workload.Address(), client.AddrEnv+"="+strings.Join(c.addresses(), ",")),
 	})
 	return b, err
+}
+
+// nameBroker returns the name for a new broker's sockets. Every user can see it, so it is no hash of the proxy's password.
+func (c *Cluster) nameBroker(r brokerRequest) (string, error) {
+	if r.Proxy == (egress.Proxy{}) {
+		return short(r.Tenant), nil
+	}
+	n := 0
+	for other := range c.brokers {
+		if other.Tenant == r.Tenant {
+			n++
+		}
+	}
+	if n >= maxBrokers {
+		return "", fmt.Errorf("the dev cluster already has brokers for %d proxy settings: run `hexrd dev stop%s`, then try again. Your secrets are kept", n, DirFlag(c.cfg.Dir))
+	}
+	return short(fmt.Sprint(r.Tenant, "/", n)), nil
 }
 
 // await returns once the broker accepts connections.

@@ -85,7 +85,7 @@ type Cluster struct {
 
 	mu         sync.Mutex // guards what follows, and orders starts and signals
 	nodes      map[string]*member
-	brokers    map[string]*broker         // by tenant
+	brokers    map[brokerRequest]*broker
 	identities map[string]*WorkloadServer // by the socket's name
 	state      clusterState
 }
@@ -112,7 +112,7 @@ func open(cfg Config) (*Cluster, error) {
 		return nil, fmt.Errorf("find the dev directory: %w", err)
 	}
 	c := &Cluster{cfg: cfg, layout: Layout{cfg.Dir}, program: cfg.Program, ports: cfg.Ports, nodes: map[string]*member{},
-		brokers: map[string]*broker{}, identities: map[string]*WorkloadServer{}}
+		brokers: map[brokerRequest]*broker{}, identities: map[string]*WorkloadServer{}}
 	c.stopped = make(chan struct{})
 	c.stop = sync.OnceFunc(func() { close(c.stopped) })
 	if c.ports == nil {

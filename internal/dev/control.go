@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/egress"
 	"github.com/hexrdev/hexrd/internal/sleep"
 	"github.com/hexrdev/hexrd/internal/unixsocket"
 )
@@ -44,7 +45,8 @@ type nodeRequest struct {
 }
 
 type brokerRequest struct {
-	Tenant string `json:"tenant"`
+	Tenant string       `json:"tenant"`
+	Proxy  egress.Proxy `json:"proxy,omitzero"`
 }
 
 // control serves the verbs of `hexrd dev` over a unix socket of mode 0600.
@@ -74,9 +76,7 @@ func serveControl(ctx context.Context, socket string, c *Cluster) (*control, err
 	mux.HandleFunc("POST /start", answer(func(ctx context.Context, r nodeRequest) (NodeInfo, error) {
 		return c.StartNode(ctx, r.Node)
 	}))
-	mux.HandleFunc("POST /broker", answer(func(ctx context.Context, r brokerRequest) (string, error) {
-		return c.Broker(ctx, r.Tenant)
-	}))
+	mux.HandleFunc("POST /broker", answer(c.brokerFor))
 	mux.HandleFunc("POST /identity", answer(func(ctx context.Context, r identityRequest) (Access, error) {
 		return c.Access(ctx, r.ID, r.TTL)
 	}))
@@ -191,8 +191,17 @@ func (c *Control) StartNode(ctx context.Context, node string) (NodeInfo, error) 
 
 // Broker is Cluster.Broker.
 func (c *Control) Broker(ctx context.Context, tenant string) (string, error) {
-	var socket string
-	return socket, c.call(ctx, http.MethodPost, "/broker", brokerRequest{tenant}, &socket)
+	return c.BrokerVia(ctx, tenant, egress.Proxy{})
+}
+
+// BrokerVia returns the socket of a tenant's broker that uses this proxy. A cluster of 0.2.0 or earlier has only one without a
+// proxy, and WarnIfOlder has the remedy.
+func (c *Control) BrokerVia(ctx context.Context, tenant string, proxy egress.Proxy) (socket string, err error) {
+	err = c.call(ctx, http.MethodPost, "/broker", brokerRequest{tenant, proxy}, &socket)
+	if err != nil && proxy.URL != "" && c.call(ctx, http.MethodGet, "/version", nil, new(string)) != nil {
+		return c.Broker(ctx, tenant)
+	}
+	return socket, err
 }
 
 // Access is Cluster.Access.

@@ -38,6 +38,6 @@ def test_aider(sh: Shell, services: Services) -> None:
     assert not services.refused
 
 
-@pytest.mark.parametrize("run", ["hexrd run --proxy=false", "HTTPS_PROXY=http://127.0.0.1:443 hexrd run"])
+@pytest.mark.parametrize("run", ["hexrd run --proxy=false", "HTTPS_PROXY=socks4://127.0.0.1:443 hexrd run"])
 def test_gemini_without_the_proxy_gets_the_remedy(sh: Shell, run: str) -> None:
     assert "gemini reaches the broker only with --proxy" in sh(f"{run} -- {GEMINI}", code=41)

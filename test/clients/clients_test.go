@@ -58,7 +58,7 @@ func newProject(t *testing.T) *project {
 		w.WriteHeader(http.StatusForbidden)
 	}))
 	t.Cleanup(missed.Close)
-	p.env = append(p.env, "HTTPS_PROXY="+missed.URL, "NODE_USE_ENV_PROXY=1")
+	p.env = append(p.env, "HTTPS_PROXY="+missed.URL, "NODE_USE_ENV_PROXY=1", "HEXRD_UPSTREAM_NO_PROXY=*")
 	return p
 }
 

@@ -182,7 +182,7 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 		{"undone", "$0 run --import .env env", "\nA=2\n"},
 		{"undone", "echo A= >.env; $0 run --import .env true", "A is now empty"},
 		{"own", "cp $XDG_STATE_HOME/hexrd-dev/ca.pem own.pem; REQUESTS_CA_BUNDLE=own.pem $0 run --proxy sh -c 'diff own.pem $REQUESTS_CA_BUNDLE' | cut -c1 | uniq | tail -n +2 | xargs echo changes:", "changes: >\n"},
-		{"own", "HTTPS_PROXY=http://corp $0 run --proxy true", "your existing HTTPS_PROXY"},
+		{"own", "HTTPS_PROXY=socks4://corp $0 run --proxy true", "connecting without your proxy"},
 		{"declared", `echo '@hexr_agent("a", tenant="acme")' >a.py; $0 run sh -c "$0 whoami" a.py`, "/agent/acme/a/main"},
 		{"declared", `echo A=1 >.env; $0 run true a.py`, "hexrd run --as acme/a --import FILE"},
 		{"declared", `echo '@hexr_agent("b", "acme")' >b.py; $0 run sh -c "$0 whoami" b.py`, "/agent/acme/b/main"},

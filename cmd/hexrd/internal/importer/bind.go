@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"net/http"
-	"net/url"
 	"os"
 	"regexp"
 	"slices"
@@ -18,6 +16,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/program"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/targets"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/visibility"
+	"github.com/hexrdev/hexrd/internal/egress"
 	"github.com/hexrdev/hexrd/internal/pathkey"
 	"github.com/hexrdev/hexrd/internal/presets"
 )
@@ -142,8 +141,8 @@ func (p planner) bindAgain(v dotenv.Variable, before *hexrv1.Binding) (*hexrv1.B
 		return before, nil
 	}
 	service, before = service.WithUser(p.env.Get), service.SetUser(before, p.env.Get)
-	if p.setsProxy() {
-		p.say("%s stays hidden, and the broker ignores the file's HTTPS_PROXY. To let the program send it, use `%s`", name, p.unhideCommand(name))
+	if p.needsStoredProxy() {
+		p.say("%s stays hidden, and the broker ignores the file's HTTPS_PROXY. Export that in your shell, or let the program send the key with `%s`", name, p.unhideCommand(name))
 	}
 	base := service.OtherServer(p.env.Get)
 	wanted := endpointBinding(service, p.serverURL(service, base))
@@ -179,11 +178,14 @@ func (p planner) bindNew(v dotenv.Variable) (_ *hexrv1.Binding, advice string) {
 	base := service.OtherServer(p.env.Get)
 	consent := p.consent(service, v.Name)
 	again := p.command(p.Proxy, consent...)
+	_, badProxy := egress.ReadShell().Proxy()
 	switch {
 	case !known && (base == "" || visibility.MayBeUsedLocally(v.Name) || !p.allowsServer(service, base)):
 		return nil, p.adviceFor(v)
-	case p.setsProxy() || known && behindProxy(service):
-		return nil, "(the broker can't use your HTTPS_PROXY)"
+	case badProxy != nil:
+		return nil, "(" + badProxy.Error() + ")"
+	case p.needsStoredProxy():
+		return nil, "export the file's HTTPS_PROXY in your shell, then: " + again
 	case service.User != "" && p.env.Get(service.User) == "":
 		return nil, "add " + service.User + " to the file, then: " + again
 	case base != "":
@@ -237,10 +239,7 @@ func (p planner) serverURL(service presets.Service, name string) string {
 	return presets.ServerURL(p.env.Get(name))
 }
 
-func (p planner) setsProxy() bool { return p.env.Get("HTTPS_PROXY")+p.env.Get("https_proxy") != "" }
-
-// behindProxy reports whether this process reaches a service through a proxy. The broker connects to services itself.
-func behindProxy(p presets.Service) bool {
-	proxy, err := http.ProxyFromEnvironment(&http.Request{URL: &url.URL{Scheme: "https", Host: p.Targets[0].GetHost()}})
-	return err == nil && proxy != nil
+// needsStoredProxy reports whether only the file names a proxy. The broker never uses a stored one, which an agent could change.
+func (p planner) needsStoredProxy() bool {
+	return p.env.Get("HTTPS_PROXY")+p.env.Get("https_proxy") != "" && !egress.ReadShell().HasProxy()
 }

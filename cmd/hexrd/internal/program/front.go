@@ -7,7 +7,6 @@ import (
 	"errors"
 	"maps"
 	"net"
-	"os"
 	"slices"
 	"strings"
 
@@ -15,6 +14,7 @@ import (
 	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/sandbox"
 	"github.com/hexrdev/hexrd/internal/dev"
+	"github.com/hexrdev/hexrd/internal/egress"
 	"github.com/hexrdev/hexrd/internal/unixsocket"
 )
 
@@ -28,7 +28,8 @@ type front struct {
 	cfg     *Config
 	address string // host:port
 
-	databaseCert []byte // of PostgresTLS, as PEM
+	databaseCert  []byte       // of PostgresTLS, as PEM
+	upstreamProxy egress.Proxy // the shell's
 }
 
 // openFront leads the program through the broker, if there are secrets or a proxy for it.
@@ -73,7 +74,7 @@ func (f *front) brokerSocket(ctx context.Context, tenant string) (string, error)
 	if err != nil {
 		return "", err
 	}
-	return control.Broker(ctx, tenant)
+	return control.BrokerVia(ctx, tenant, f.upstreamProxy)
 }
 
 // routeOf says how the front sends a role's requests to its broker.
@@ -91,6 +92,7 @@ func (f *front) routeOf(ctx context.Context, r *role) (broker.FrontConfig, error
 
 // start serves the program on l, and sets the variables that lead there.
 func (f *front) start(ctx context.Context, l net.Listener) (err error) {
+	f.findUpstreamProxy()
 	if f.FrontConfig, err = f.routeOf(ctx, cmp.Or(f.roles.main(), f.roles[0])); err != nil {
 		return err
 	}
@@ -107,19 +109,15 @@ func (f *front) start(ctx context.Context, l net.Listener) (err error) {
 	}
 	f.withholdBaseURLs(refused)
 	f.suitDatabaseClients()
-	direct := "127.0.0.1,localhost" // the front itself needs no proxy
 	if f.cfg.Proxy {
 		if err := f.becomeProxy(); err != nil {
 			return err
 		}
-		if f.hasOwnProxy() {
-			f.say("with --proxy, your existing HTTPS_PROXY and NO_PROXY are ignored")
+		if f.dropsProxy() && secrets.plain["HTTPS_PROXY"]+secrets.plain["https_proxy"] != "" {
+			f.say("--proxy ignores the stored HTTPS_PROXY: to use that proxy, export it in your shell")
 		}
-	} else if before := cmp.Or(secrets.plain["no_proxy"], secrets.plain["NO_PROXY"], os.Getenv("no_proxy"), os.Getenv("NO_PROXY")); before == "*" {
-		direct = before // curl understands it only alone
-	} else if before != "" {
-		direct += "," + before
 	}
+	direct := f.noProxy()
 	f.vars["NO_PROXY"], f.vars["no_proxy"] = direct, direct
 	if err := f.routeGit(); err != nil {
 		return err
@@ -129,12 +127,6 @@ func (f *front) start(ctx context.Context, l net.Listener) (err error) {
 	}
 	f.life.run(func(ctx context.Context) { _ = broker.NewFront(f.FrontConfig).Serve(ctx, l) })
 	return nil
-}
-
-// hasOwnProxy reports whether the shell or a secret names an HTTPS proxy.
-func (f *front) hasOwnProxy() bool {
-	plain := f.roles[0].secrets.plain
-	return cmp.Or(os.Getenv("HTTPS_PROXY"), os.Getenv("https_proxy"), plain["HTTPS_PROXY"], plain["https_proxy"]) != ""
 }
 
 // warnOfUnreplaced returns FrontConfig.Unreplaced. It names only the program's secrets, since other text may be anything.

@@ -46,7 +46,7 @@ func (f *front) routeGit() (err error) {
 	}
 	ca := f.vars[gitCAEnv]
 	if !f.cfg.Proxy {
-		if f.Tunnels, err = newTunnels(f.roles.brokered(), false); err != nil {
+		if err := f.openTunnels(); err != nil {
 			return err
 		}
 		if ca, err = f.writeCAs(gitCAEnv); err != nil { // the program may need neither git nor a writable directory

@@ -14,12 +14,13 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/egress"
 	"github.com/hexrdev/hexrd/internal/presets"
 )
 
 // variablesEnv lists the variables that `hexrd run` has set, separated by commas. A nested run with --only or another identity
 // removes them, as when a coding agent starts an MCP server.
-const variablesEnv = "HEXR_VARIABLES"
+const variablesEnv = egress.RunVariablesEnv
 
 var errNotNamed = &client.Error{Code: codes.PermissionDenied, Reason: "OTHER_SECRET",
 	Message: "this program may use only the secrets named in `hexrd run --only`"}
@@ -52,7 +53,9 @@ func (sel selection) restrict(only []string) error {
 	for path := range all {
 		if !slices.Contains(paths, path) {
 			delete(all, path)
-			disinherit(path)
+			if !slices.Contains(egress.Variables, path) { // storing one must not turn off the shell's proxy
+				disinherit(path)
+			}
 		}
 	}
 	LeaveOuterRun()
@@ -60,7 +63,11 @@ func (sel selection) restrict(only []string) error {
 }
 
 // LeaveOuterRun keeps the program from inheriting the values, placeholders and front of an outer `hexrd run`.
+// It gets back the proxy of the user's shell.
 func LeaveOuterRun() {
+	if shell := egress.ReadShell(); shell.HasProxy() && os.Getenv(variablesEnv) != "" {
+		defer shell.Restore()
+	}
 	disinherit(append(strings.Split(os.Getenv(variablesEnv), ","), variablesEnv)...)
 }
 
@@ -132,7 +139,7 @@ func (a *Access) listVariables() {
 	slices.Sort(names)
 	names = slices.Compact(names)
 	if len(variablesEnv)+len(strings.Join(names, ",")) >= maxVariable {
-		names = slices.DeleteFunc(names, a.roles.have)
+		names = slices.DeleteFunc(names, func(name string) bool { return a.roles.have(name) && !slices.Contains(egress.Variables, name) })
 	}
 	a.vars[variablesEnv] = strings.Join(names, ",")
 }

@@ -5,6 +5,7 @@ package program
 import (
 	"cmp"
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -15,6 +16,7 @@ import (
 	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/sandbox"
+	"github.com/hexrdev/hexrd/internal/egress"
 )
 
 // ErrUsage is of a Config that asks for what can't be.
@@ -39,6 +41,8 @@ type Config struct {
 	DenyOthers  bool // the proxy refuses requests without a placeholder
 	// Tunnels, if set, makes the proxy's tunnels from the services (HOST:PORT) that keys are bound to.
 	Tunnels func(bound []string) (*broker.Tunnels, error)
+	// UpstreamCAs, if set, returns the CAs to trust behind the shell's proxy.
+	UpstreamCAs func() (*x509.CertPool, error)
 	// Sandbox, if set, gets the directory with the program's files. It needs Proxy.
 	Sandbox *sandbox.Plan
 
@@ -116,7 +120,8 @@ func (a *Access) open(ctx context.Context, cfg *Config, files *Files) error {
 		return err
 	}
 	a.vars = maps.Clone(a.roles[0].secrets.plain)
-	disinherit(rolesEnv) // an outer run's placeholders do not work at this run's front
+	delete(a.vars, egress.SavedEnv) // a stored one would choose the proxy of nested runs
+	disinherit(rolesEnv)            // an outer run's placeholders do not work at this run's front
 	if cfg.Sandbox != nil {
 		if err := a.prepareSandbox(cfg, files); err != nil {
 			return err

@@ -27,12 +27,7 @@ var systemCAs = []string{
 
 // becomeProxy sets the variables with which a program sends its HTTPS requests through the front.
 func (f *front) becomeProxy() (err error) {
-	if f.cfg.Tunnels != nil {
-		f.Tunnels, err = f.cfg.Tunnels(boundServices(f.roles.brokered()))
-	} else {
-		f.Tunnels, err = newTunnels(f.roles.brokered(), f.cfg.DenyOthers)
-	}
-	if err != nil {
+	if err := f.openTunnels(); err != nil {
 		return err
 	}
 	f.Tunnels.Keyless = keylessServices(f.vars)
@@ -49,9 +44,32 @@ func (f *front) becomeProxy() (err error) {
 
 func (f *front) proxyURL() string { return "http://hexrd:" + f.Key + "@" + f.address }
 
-// newTunnels intercepts the hosts that the keys are bound to.
-func newTunnels(brokered []*hexrv1.SecretInfo, denyOthers bool) (*broker.Tunnels, error) {
-	return broker.NewTunnels(boundServices(brokered), denyOthers)
+// openTunnels intercepts the hosts that the keys are bound to.
+func (f *front) openTunnels() (err error) {
+	open := f.cfg.Tunnels
+	if open == nil {
+		open = f.plainTunnels
+	}
+	if f.Tunnels, err = open(boundServices(f.roles.brokered())); err != nil {
+		return err
+	}
+	f.Tunnels.ProxyFailed = func(err error) { f.say("%v", err) }
+	return nil
+}
+
+func (f *front) plainTunnels(bound []string) (*broker.Tunnels, error) {
+	t, err := broker.NewTunnels(bound, f.cfg.DenyOthers)
+	if err != nil || f.upstreamProxy.URL == "" {
+		return t, err
+	}
+	via := broker.Upstream{Proxy: f.upstreamProxy}
+	if f.cfg.UpstreamCAs != nil {
+		if via.CAs, err = f.cfg.UpstreamCAs(); err != nil {
+			return nil, usageError(err)
+		}
+	}
+	t.Via(via)
+	return t, nil
 }
 
 func boundServices(brokered []*hexrv1.SecretInfo) (services []string) {

@@ -33,7 +33,7 @@ func (f *front) preferProxy() (refused []string) {
 	if !found || !slices.ContainsFunc(f.roles.brokered(), func(s *hexrv1.SecretInfo) bool { return s.GetBinding().GetService() == service.Name }) {
 		return nil
 	}
-	if !f.cfg.Proxy && (f.cfg.ProxyChosen || f.hasOwnProxy()) {
+	if !f.cfg.Proxy && (f.cfg.ProxyChosen || f.dropsProxy()) {
 		f.say("with its default settings, %s reaches the broker only with --proxy", name)
 		return nil
 	}

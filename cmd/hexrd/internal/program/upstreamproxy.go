@@ -1,0 +1,69 @@
+package program
+
+import (
+	"cmp"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/hexrdev/hexrd/internal/egress"
+)
+
+// findUpstreamProxy reads the shell's proxy, and saves it for nested runs, since the front replaces its variables.
+func (f *front) findUpstreamProxy() {
+	shell := egress.ReadShell()
+	var err error
+	if f.upstreamProxy, err = shell.Proxy(); err != nil && (f.cfg.Proxy || f.cfg.Broker == "") {
+		f.say("connecting without your proxy: %v", err)
+	}
+	if f.upstreamProxy.URL == "" || f.cfg.Sandbox != nil { // a sandbox mounts that directory, and has no nested fronts
+		return
+	}
+	dir, err := f.life.privateDir()
+	if err == nil {
+		f.vars[egress.SavedEnv], err = shell.Save(dir)
+	}
+	if err != nil && f.cfg.Proxy {
+		f.say("a nested `hexrd run` will not find your proxy: %v", err)
+	}
+}
+
+// dropsProxy reports whether --proxy would take an HTTPS proxy from the program, with none to chain through.
+func (f *front) dropsProxy() bool {
+	return f.upstreamProxy.URL == "" && f.inherits("https_proxy") != ""
+}
+
+// inherits returns the value that the program would get without a front, for a variable in lower or upper case.
+func (f *front) inherits(name string) string {
+	plain, upper := f.roles[0].secrets.plain, strings.ToUpper(name)
+	return cmp.Or(plain[name], plain[upper], os.Getenv(name), os.Getenv(upper))
+}
+
+// noProxy returns the program's NO_PROXY. With --proxy, the front applies the shell's exemptions to HTTPS. The program still
+// needs them for its HTTP_PROXY, and keeps them unless the front must see every request.
+func (f *front) noProxy() string {
+	const local = "127.0.0.1,localhost" // the front itself needs no proxy
+	before := f.inherits("no_proxy")
+	switch {
+	case !f.cfg.Proxy && before == "*":
+		return before // curl understands it only alone
+	case !f.cfg.Proxy:
+	case f.cfg.DenyOthers || f.cfg.Tunnels != nil || f.inherits("http_proxy")+f.inherits("all_proxy") == "":
+		before = ""
+	default:
+		before = withoutServices(before, boundServices(f.roles.brokered()))
+	}
+	return strings.TrimSuffix(local+","+before, ",")
+}
+
+// withoutServices removes the entries of a NO_PROXY that some client would apply to one of the services (HOST:PORT).
+// Python's requests matches any suffix, even within a label.
+func withoutServices(noProxy string, services []string) string {
+	entries := strings.Fields(strings.ReplaceAll(noProxy, ",", " "))
+	return strings.Join(slices.DeleteFunc(entries, func(entry string) bool {
+		suffix := strings.ToLower(strings.Trim(entry[strings.LastIndex(entry, "*")+1:], "."))
+		return suffix == "" || slices.ContainsFunc(services, func(service string) bool {
+			return strings.HasSuffix(service, suffix) || strings.Contains(service, suffix+":")
+		})
+	}), ",")
+}
