@@ -73,13 +73,11 @@ func forward(w http.ResponseWriter, r *http.Request, service http.RoundTripper, 
 			resp.Body = hide.body(resp)
 			return part.cut(resp)
 		},
-		FlushInterval: -1,
 		ErrorHandler: func(w http.ResponseWriter, r *http.Request, err error) {
 			writeError(w, explainUpstream(r.Context(), err))
 		},
-		ErrorLog: noLog,
 	}
-	proxy.ServeHTTP(finalAnswer{w}, r)
+	relay(finalAnswer{w}, r, &proxy)
 }
 
 // finalAnswer leaves out a service's interim answers (1xx), whose headers nothing masks.

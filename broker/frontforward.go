@@ -50,7 +50,7 @@ func (f *Front) forward(w http.ResponseWriter, r *http.Request, path string) {
 			}
 			return nil
 		},
-		Transport: f.reporting(checkedTransport{f}, host), FlushInterval: -1, ErrorLog: noLog,
+		Transport: f.reporting(checkedTransport{f}, host),
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
 			if !errors.As(err, new(*client.Error)) {
 				err = errNoBroker
@@ -58,7 +58,7 @@ func (f *Front) forward(w http.ResponseWriter, r *http.Request, path string) {
 			writeError(w, err)
 		},
 	}
-	proxy.ServeHTTP(w, r.WithContext(ctx))
+	relay(w, r.WithContext(ctx), &proxy)
 }
 
 // checkedTransport checks a request as it leaves, after all rewriting, so that the broker reads what was checked.

@@ -32,7 +32,12 @@ func newMask(values ...[]byte) mask {
 		m.addForms(value)
 	}
 	for c := range m.ends {
-		m.ends[c] = endsWord(byte(c)) && !slices.ContainsFunc(m.patterns, func(p []byte) bool { return bytes.IndexByte(p, byte(c)) >= 0 })
+		m.ends[c] = endsWord(byte(c))
+	}
+	for _, p := range m.patterns {
+		for _, c := range p {
+			m.ends[c] = false
+		}
 	}
 	return m
 }
@@ -48,15 +53,17 @@ func (m *mask) addForms(value []byte) {
 	} {
 		m.add([]byte(form))
 	}
-	if run := longestRun(text); base64Key.MatchString(text) && len(run) >= minRun {
+	if run := longestRun(text); run != text && len(run) >= minRun && base64Key.MatchString(text) {
 		m.add([]byte(run))
 	}
 	for before := range 3 {
 		piece := base64Piece(value, before)
 		m.add(piece)
-		m.add([]byte(strings.NewReplacer("+", "-", "/", "_").Replace(string(piece))))
+		m.add([]byte(toURLAlphabet.Replace(string(piece))))
 	}
 }
+
+var toURLAlphabet = strings.NewReplacer("+", "-", "/", "_")
 
 // Each language escapes other characters of a base64 key (+, / and =). So the longest run
 // between those is masked by itself. Other values don't get that: a part of them may be an ordinary word, such as a user name.
@@ -129,7 +136,9 @@ func endsWord(c byte) bool { return c <= ' ' || strings.IndexByte(`"'<>()[]{},;`
 func (m mask) header(h http.Header) {
 	h.Del("Set-Cookie")
 	for name, values := range h {
-		if slices.ContainsFunc(m.patterns, func(p []byte) bool { return strings.Contains(strings.ToLower(name), strings.ToLower(string(p))) }) {
+		if slices.ContainsFunc(m.patterns, func(p []byte) bool {
+			return len(p) <= len(name) && strings.Contains(strings.ToLower(name), strings.ToLower(string(p)))
+		}) {
 			delete(h, name)
 		}
 		for i, v := range values {
@@ -143,7 +152,7 @@ func (m mask) header(h http.Header) {
 // body masks a response's body and its trailers. Data passes at once, except that the last word is held back until it is
 // complete, since the value may be split across reads. If the response is cut off, that word is dropped.
 func (m mask) body(resp *http.Response) io.ReadCloser {
-	masked := &maskedBody{ReadCloser: resp.Body, mask: m, resp: resp, buf: make([]byte, 32<<10)}
+	masked := &maskedBody{ReadCloser: resp.Body, mask: m, resp: resp}
 	// After a protocol switch, hold nothing back: a message may end in the middle of a word, with no more data to follow.
 	if w, ok := resp.Body.(io.Writer); ok {
 		masked.immediate = true
@@ -159,8 +168,7 @@ type maskedBody struct {
 	io.ReadCloser
 	mask       mask
 	resp       *http.Response
-	immediate  bool // the last word is not held back
-	buf        []byte
+	immediate  bool   // the last word is not held back
 	ready      []byte // masked
 	tail       []byte // the end of what was read: a value may have begun in it
 	maskedTail []byte // tail, as far as it is masked yet
@@ -169,9 +177,11 @@ type maskedBody struct {
 }
 
 func (b *maskedBody) Read(p []byte) (int, error) {
+	buf := copyBuffers.Get()
+	defer copyBuffers.Put(buf)
 	for len(b.ready) == 0 && b.err == nil {
 		var n int
-		n, b.err = b.ReadCloser.Read(b.buf)
+		n, b.err = b.ReadCloser.Read(buf)
 		if errors.Is(b.err, io.EOF) {
 			b.mask.header(b.resp.Trailer)
 			// Some services end a response cleanly when its request is cancelled. That must not count as EOF, which releases the
@@ -180,7 +190,8 @@ func (b *maskedBody) Read(p []byte) (int, error) {
 				b.err = ended
 			}
 		}
-		text, out := append(b.tail, b.buf[:n]...), append(b.maskedTail, b.buf[:n]...)
+		text, out := append(b.tail, buf[:n]...), append(b.maskedTail, buf[:n]...)
+		clear(buf[:n]) // other requests reuse the buffer
 		b.mask.hide(out, text)
 		end := len(text)
 		if !errors.Is(b.err, io.EOF) && !b.immediate {

@@ -26,6 +26,9 @@ func (f *Front) sendWithRetry(r *http.Request, e envelope) (resp *http.Response,
 		if body != nil {
 			r.Body = io.NopCloser(bytes.NewReader(body))
 		}
+		if r.Body == nil { // net/http repeats a GET whose connection breaks, unless it has a body
+			r.Body, r.TransferEncoding = io.NopCloser(bytes.NewReader(nil)), []string{"identity"}
+		}
 		return f.broker.RoundTrip(r)
 	}
 	first := e.token

@@ -38,9 +38,10 @@ const (
 	maxDialPause   = time.Second
 )
 
-// sessionMethods are called in the session: what agents call often.
+// sessionMethods are called in the session: what agents and brokers call often.
 var sessionMethods = map[string]bool{
 	hexrv1.Vault_Get_FullMethodName: true, hexrv1.Vault_Put_FullMethodName: true, hexrv1.Vault_Describe_FullMethodName: true,
+	hexrv1.Vault_Use_FullMethodName: true,
 }
 
 // errUseGRPC says that the session doesn't take a call. Nothing of it was sent.

@@ -1,0 +1,38 @@
+package broker
+
+import (
+	"errors"
+	"net/http"
+	"net/http/httputil"
+	"sync"
+	"time"
+)
+
+// flushDelay lets a short response of known length leave in one write. Event streams and chunked responses are flushed at once.
+const flushDelay = 5 * time.Millisecond
+
+// relay serves a request with a reverse proxy, in the way that brokers and fronts have in common.
+func relay(w http.ResponseWriter, r *http.Request, proxy *httputil.ReverseProxy) {
+	proxy.FlushInterval, proxy.BufferPool, proxy.ErrorLog = flushDelay, &copyBuffers, noLog
+	// The proxy panics if a response breaks off. A client that then got no byte of it would assume a stale connection, and repeat
+	// the request.
+	defer func() {
+		if v := recover(); v != nil {
+			if err, _ := v.(error); errors.Is(err, http.ErrAbortHandler) {
+				_ = http.NewResponseController(w).Flush()
+			}
+			panic(v)
+		}
+	}()
+	proxy.ServeHTTP(w, r)
+}
+
+type (
+	bufferPool struct{ free sync.Pool }
+	copyBuffer [32 << 10]byte
+)
+
+var copyBuffers = bufferPool{sync.Pool{New: func() any { return new(copyBuffer) }}}
+
+func (p *bufferPool) Get() []byte  { return p.free.Get().(*copyBuffer)[:] }
+func (p *bufferPool) Put(b []byte) { p.free.Put((*copyBuffer)(b)) }
