@@ -9,6 +9,8 @@ import select
 import signal
 import socket
 import ssl
+import subprocess
+import sys
 import threading
 import time
 from collections.abc import Callable
@@ -114,6 +116,22 @@ def test_forks_among_threads(vault: VaultClient, kind: str) -> None:
         for thread in threads:
             thread.join()
     assert errors == []
+
+
+def test_a_fork_waits_for_an_import_that_makes_a_logger() -> None:
+    """Importing h2 does that. The waiting fork must not hold logging's lock."""
+    program = """
+from hexr import _fork
+import logging, os, threading
+
+lock, waiting = _fork.no_fork(), threading.Event()
+_fork.no_fork = lambda: waiting.set() or lock
+with lock:
+    threading.Thread(target=lambda: os.fork() or os._exit(0)).start()
+    waiting.wait()
+    logging.getLogger("new")
+"""
+    subprocess.run([sys.executable, "-c", program], check=True, timeout=30)
 
 
 def test_a_fork_waits_for_openssl() -> None:

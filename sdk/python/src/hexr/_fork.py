@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+# Imports under no_fork() make loggers, so a fork must take our lock before logging's. Later fork hooks run first.
+import logging as logging
 import os
 import threading
 import weakref
