@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import sys
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
@@ -27,6 +28,8 @@ def traceparent() -> str:
 
 def start(name: str, attributes: Attributes) -> Span | None:
     """A span that its user ends; None without OpenTelemetry."""
+    if "opentelemetry.trace" not in sys.modules and "OTEL_PYTHON_TRACER_PROVIDER" not in os.environ:
+        return None  # there is no tracer provider to record it
     try:
         from opentelemetry import trace
     except ImportError:
