@@ -14,7 +14,6 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, contextmanager, suppress
 from typing import Any
 
-import httpcore
 import pytest
 
 from hexr import (
@@ -23,6 +22,8 @@ from hexr import (
     UnavailableError,
     VaultClient,
     _config,
+    _tasks,
+    _threads,
 )
 from hexr._wire import try_deadline
 from hexr.testing import DevCluster
@@ -266,17 +267,17 @@ def test_a_node_that_resets_before_the_handshake(
 ) -> None:
     """As one that dies just then."""
     become(agent)
-    connect_tcp = httpcore.SyncBackend.connect_tcp
+    connect_tcp = _threads.connect
     with socket.create_server(("127.0.0.1", 0)) as listener:
 
-        def connect(*args: Any, **kwargs: Any) -> httpcore.NetworkStream:
+        def connect(*args: Any, **kwargs: Any) -> _threads.Socket:
             stream = connect_tcp(*args, **kwargs)
             conn, _ = listener.accept()
             conn.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
             conn.close()
             return stream
 
-        monkeypatch.setattr(httpcore.SyncBackend, "connect_tcp", connect)
+        monkeypatch.setattr(_threads, "connect", connect)
         with nothing_left_open():
             url = f"https://127.0.0.1:{listener.getsockname()[1]}"
             with VaultClient(url, timeout=1) as vault, pytest.raises(UnavailableError) as failed:
@@ -291,23 +292,23 @@ def test_a_try_that_ends_without_a_handshake(
 ) -> None:
     """A node that says nothing, or a client that comes to it too late."""
     become(agent)
-    connect_tcp, connect_tcp_async = httpcore.SyncBackend.connect_tcp, httpcore.AnyIOBackend.connect_tcp
+    connect_tcp, connect_tcp_async = _threads.connect, _tasks.connect
 
     def left() -> float:
         return max(0.0, try_deadline.get() - time.monotonic()) + 0.01
 
-    def connect(*args: Any, **kwargs: Any) -> httpcore.NetworkStream:
+    def connect(*args: Any, **kwargs: Any) -> _threads.Socket:
         stream = connect_tcp(*args, **kwargs)
         time.sleep(left() if late else 0)
         return stream
 
-    async def connect_async(*args: Any, **kwargs: Any) -> httpcore.AsyncNetworkStream:
+    async def connect_async(*args: Any, **kwargs: Any) -> _tasks.Socket:
         stream = await connect_tcp_async(*args, **kwargs)
         await asyncio.sleep(left() if late else 0)
         return stream
 
-    monkeypatch.setattr(httpcore.SyncBackend, "connect_tcp", connect)
-    monkeypatch.setattr(httpcore.AnyIOBackend, "connect_tcp", connect_async)
+    monkeypatch.setattr(_threads, "connect", connect)
+    monkeypatch.setattr(_tasks, "connect", connect_async)
     with socket.create_server(("127.0.0.1", 0)) as listener:
         url = f"https://127.0.0.1:{listener.getsockname()[1]}"
 
@@ -331,9 +332,9 @@ def test_a_failed_identity_lookup_leaves_the_outcome_open(vault: VaultClient, mo
 
     def lose_the_answer(*_: object) -> None:
         monkeypatch.setattr("hexr._identity.source", no_identity)
-        raise httpcore.ReadError
+        raise ConnectionResetError
 
-    monkeypatch.setattr(httpcore.HTTP11Connection, "handle_request", lose_the_answer)
+    monkeypatch.setattr("hexr._sync.connection.Connection.send", lose_the_answer)
     with pytest.raises(UnavailableError) as failed:
         vault.put("K", "new")
     assert failed.value.reason == "OUTCOME_UNKNOWN"

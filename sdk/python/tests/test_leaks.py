@@ -191,7 +191,7 @@ def test_logs_of_every_library(vault: VaultClient, caplog: pytest.LogCaptureFixt
                 await client.get("UNSEEN_PATH")
 
         asyncio.run(main())
-    assert caplog.records  # httpcore does log
+    assert caplog.records  # hpack and asyncio do log
     assert SENTINEL not in caplog.text
     assert "UNSEEN" not in caplog.text
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 
-import httpcore
 import pytest
 
 from hexr import HexrError, _api, _wire
@@ -42,11 +41,11 @@ def test_retry_cases(code: str, reason: str, applied: str, retried: str, after_d
     after_retry = {"no": second.reason, "maybe": "OUTCOME_UNKNOWN"}[applied]
     assert reason_after(refused, second) == {"both": after_retry, "python": after_retry, "neither": reason}[retried]
 
-    no_answer = _wire.failure(httpcore.ReadError(), "K")
+    no_answer = _wire.failure(ConnectionResetError(), "K")
     assert reason_after(no_answer, refused) == {"refused": reason, "unknown": "OUTCOME_UNKNOWN"}[after_doubt]
 
 
 def test_an_unrecognized_response_settles_no_doubt() -> None:
     garbled = _api.delete("K", None).answer(400, b"<html>")
     assert isinstance(garbled, HexrError)
-    assert reason_after(_wire.failure(httpcore.ReadError(), "K"), garbled) == "OUTCOME_UNKNOWN"
+    assert reason_after(_wire.failure(ConnectionResetError(), "K"), garbled) == "OUTCOME_UNKNOWN"

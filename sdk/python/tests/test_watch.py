@@ -66,12 +66,12 @@ def test_one_lost_connection_costs_one_more(vault: VaultClient) -> None:
     """Each time that a watch connects, the audit gets a row."""
     with vault.watch() as watch:
         inner: Any = watch
-        inner._response.extensions["network_stream"].get_extra_info("socket").shutdown(socket.SHUT_RDWR)
+        inner._connection.socket.raw.shutdown(socket.SHUT_RDWR)
         streams: list[object] = []
         for version in (1, 2, 3):
             vault.put("K", "v")
             assert next(watch).version == version
-            streams.append(inner._response)
+            streams.append(inner._connection)
         assert streams[0] is streams[2]
 
 

@@ -6,7 +6,7 @@ from __future__ import annotations
 import os
 import re
 
-PLACEHOLDER = "hexr~"  # marks the text that `hexrd run` sets in place of a key that only brokers may use
+PLACEHOLDER = "hexr~"  # marks the text that `hexrd run` sets instead of a key that only brokers may use
 
 _NAMES = ("OPENAI_BASE_URL", "OPENAI_ORG_ID", "OPENAI_PROJECT_ID", "ANTHROPIC_BASE_URL", "SSL_CERT_FILE", "SSL_CERT_DIR")
 

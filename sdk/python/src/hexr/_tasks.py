@@ -7,17 +7,49 @@ import asyncio
 import inspect
 import socket
 from collections.abc import Callable, Coroutine
-from typing import Any, TypeVar, cast
+from typing import Any, TypeVar
 
 import anyio
+import anyio.abc
 import anyio.to_thread
-import httpcore
 
 T = TypeVar("T")
 
 Lock = anyio.Lock
 sleep = anyio.sleep
-backend: Callable[[], httpcore.AsyncNetworkBackend] = cast(Any, httpcore.AnyIOBackend)
+
+
+class Socket:
+    """A TCP connection. It raises OSError, which includes TimeoutError."""
+
+    def __init__(self, stream: anyio.abc.SocketStream) -> None:
+        self._stream = stream
+        self.raw = stream.extra(anyio.abc.SocketAttribute.raw_socket)
+
+    async def read(self, size: int, timeout: float) -> bytes:
+        try:
+            with anyio.fail_after(timeout):
+                return await self._stream.receive(size)
+        except anyio.EndOfStream:
+            return b""
+        except (anyio.BrokenResourceError, anyio.ClosedResourceError) as err:
+            raise ConnectionError from err
+
+    async def write(self, data: bytes, timeout: float) -> None:
+        try:
+            with anyio.fail_after(timeout):
+                await self._stream.send(data)
+        except (anyio.BrokenResourceError, anyio.ClosedResourceError) as err:
+            raise ConnectionError from err
+
+    async def aclose(self) -> None:
+        with shielded():
+            await self._stream.aclose()
+
+
+async def connect(host: str, port: int, timeout: float) -> Socket:
+    with anyio.fail_after(timeout):
+        return Socket(await anyio.connect_tcp(host, port))
 
 
 class Semaphore:
@@ -110,7 +142,7 @@ def shielded() -> anyio.CancelScope:
     return anyio.CancelScope(shield=True)
 
 
-async def interrupt(stream: Any) -> None:
+async def interrupt(stream: Socket) -> None:
     """Ends a connection, also for the task that reads from it."""
     await stream.aclose()
 

@@ -10,10 +10,7 @@ import threading
 import time
 import weakref
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, TypeVar
-
-if TYPE_CHECKING:
-    import httpcore
+from typing import Any, TypeVar
 
 T = TypeVar("T")
 
@@ -25,10 +22,29 @@ when_collected = weakref.finalize
 shielded = contextlib.nullcontext
 
 
-def backend() -> httpcore.SyncBackend:
-    import httpcore
+class Socket:
+    """A TCP connection. It raises OSError, which includes TimeoutError."""
 
-    return httpcore.SyncBackend()
+    def __init__(self, raw: socket.socket) -> None:
+        self.raw = raw
+
+    def read(self, size: int, timeout: float) -> bytes:
+        self.raw.settimeout(timeout)
+        return self.raw.recv(size)
+
+    def write(self, data: bytes, timeout: float) -> None:
+        self.raw.settimeout(timeout)
+        self.raw.sendall(data)
+
+    def close(self) -> None:
+        self.raw.close()
+
+
+def connect(host: str, port: int, timeout: float) -> Socket:
+    raw = socket.create_connection((host, port), timeout)
+    with contextlib.suppress(OSError):  # macOS refuses this after a reset, which the first write reports
+        raw.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+    return Socket(raw)
 
 
 class Background:
@@ -78,7 +94,7 @@ def result(given: Any) -> Any:
         return thread.submit(contextvars.copy_context().run, asyncio.run, asyncio.wait_for(given, None)).result()
 
 
-def interrupt(stream: Any) -> None:
+def interrupt(stream: Socket) -> None:
     """Ends a connection, also for the thread that reads from it."""
     with contextlib.suppress(OSError):
-        stream.get_extra_info("socket").shutdown(socket.SHUT_RDWR)
+        stream.raw.shutdown(socket.SHUT_RDWR)

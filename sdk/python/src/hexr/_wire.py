@@ -4,6 +4,7 @@ fails."""
 from __future__ import annotations
 
 import contextlib
+import ssl
 import threading
 import time
 import weakref
@@ -11,7 +12,7 @@ from collections.abc import Generator
 from contextvars import ContextVar
 from typing import Any, Protocol, TypeVar
 
-import httpcore
+import h11
 
 from . import __version__, _telemetry
 from ._api import NOT_A_NODE, NOT_REACHED, Request
@@ -33,9 +34,9 @@ _TIMEOUT = 30.0  # of a call, where the caller says nothing
 _QUORUM_WAIT = 2.5  # and of that while no node leads; each node waits for a leader itself, for two seconds
 _AGENT = f"hexrd-python/{__version__}".encode()
 
-NO_ANSWER = (httpcore.NetworkError, httpcore.ProtocolError, httpcore.TimeoutException)  # what `failure` takes
+NO_ANSWER = (OSError, h11.ProtocolError)  # what `failure` takes
 
-# When the current try ends: httpcore knows limits for each step alone.
+# When the current try ends: a socket's timeout limits only one step.
 try_deadline: ContextVar[float] = ContextVar("hexr_try_deadline")
 
 # Reasons for which the SVID, or what it was taken for, may be old.
@@ -57,8 +58,8 @@ class LocalTransport(Protocol):
 local: LocalTransport | None = None
 
 
-class NotANode(httpcore.ConnectError):
-    """The server's certificate is not one of a hexrd node of the trust domain that we look for."""
+class NotSent(OSError):
+    """Connecting failed, so nothing of the request was sent. Its __cause__ says why."""
 
 
 @contextlib.contextmanager
@@ -73,29 +74,24 @@ def until(end: float, node: Address | None = None) -> Generator[None]:
         awaited_node.reset(was_node)
 
 
-def remaining(timeout: float | None, late: type[httpcore.TimeoutException] = httpcore.ReadTimeout) -> float:
+def remaining(timeout: float | None) -> float:
     """The step's timeout, cut at the end of the try. A try that is over raises."""
     left = try_deadline.get() - time.monotonic()
     if left <= 0:
-        raise late
+        raise TimeoutError
     return left if timeout is None else min(timeout, left)
 
 
-def check_node(stream: Any, svid: Svid) -> None:
+def check_node(tls: ssl.SSLObject, svid: Svid) -> None:
     """To be called before the first byte of a request is sent."""
-    ids = peer_ids(stream.get_extra_info("ssl_object").getpeercert())
+    ids = peer_ids(tls.getpeercert())
     if len(ids) != 1 or not is_node(ids[0], svid.cluster_domain):
-        raise NotANode
+        raise ssl.SSLCertVerificationError("not a hexrd node of the trust domain")
 
 
 def end_of_try(deadline: float) -> float:
     """When the next try ends: a node that hangs is left early."""
     return min(deadline, time.monotonic() + _EXCHANGE)
-
-
-def origin(node: Address) -> httpcore.Origin:
-    host, port = node
-    return httpcore.Origin(b"https", host.encode(), port)
 
 
 class BaseTransport:
@@ -115,11 +111,6 @@ class BaseTransport:
         if self.timeout is None:
             return Tries(self.nodes, self.budget, _TIMEOUT, mutation, _QUORUM_WAIT)
         return Tries(self.nodes, self.budget, self.timeout, mutation)
-
-    def request(self, request: Request[Any], node: Address) -> httpcore.Request:
-        host, port = node
-        url = httpcore.URL(scheme=b"https", host=host.encode(), port=port, target=request.target.encode())
-        return httpcore.Request(request.method, url, headers=headers(request, host, port), content=request.body)
 
     def check_identity(self, result: T | HexrError) -> T | HexrError:
         """Has the SVID fetched again if it may be what is wrong. `_whoami.ask` expects other refusals, but it too would retry
@@ -166,16 +157,17 @@ def busy(path: str) -> HexrError:
 
 
 def failure(err: Exception, path: str) -> HexrError:
-    """An exchange that gave no answer, in our words: httpcore's may quote what was sent."""
-    if isinstance(err, NotANode):
+    """An exchange that gave no answer, in our words: h11's may quote what was sent."""
+    unsent = isinstance(err, NotSent)
+    cause = err.__cause__ if unsent else err
+    if isinstance(cause, ssl.SSLCertVerificationError):
         return IdentityError(
             "the server is not a hexrd node in this process's trust domain: check the addresses, the node's SVID expiry and the trust "
             "bundle. If the cluster is in another trust domain, set HEXR_TRUST_DOMAIN to it",
             reason=NOT_A_NODE,
             path=path,
         )
-    what = "did not respond in time" if isinstance(err, httpcore.TimeoutException) else "can't be reached"
-    unsent = isinstance(err, (httpcore.ConnectError, httpcore.ConnectTimeout))
+    what = "did not respond in time" if isinstance(cause, TimeoutError) else "can't be reached"
     return UnavailableError(
         f"a node {what}: check the addresses in HEXR_ADDR, and that the nodes are running",
         code="UNAVAILABLE",

@@ -1,6 +1,6 @@
 """One question to the SPIFFE Workload API: which X.509-SVIDs does this process have?
 
-It is gRPC, spoken here over httpcore's HTTP/2. The spiffe package is not used: it stands on
+It is gRPC, spoken here over h2's HTTP/2. The spiffe package is not used: it stands on
 grpcio, which hangs in one of some hundred forked children, and on a protobuf that AutoGen
 can't be installed beside (docs/decisions/0004-python-workload-api.md).
 """
@@ -8,6 +8,7 @@ can't be installed beside (docs/decisions/0004-python-workload-api.md).
 from __future__ import annotations
 
 import base64
+import contextlib
 import enum
 import socket
 import time
@@ -15,18 +16,20 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from datetime import datetime
 
-import httpcore
-
+from . import _fork
 from ._spiffe import trust_domain
 
-_METHOD = "http://workload/SpiffeWorkloadAPI/FetchX509SVID"
 _HEADERS = [
+    (":method", "POST"),
+    (":scheme", "http"),
+    (":authority", "workload"),
+    (":path", "/SpiffeWorkloadAPI/FetchX509SVID"),
     ("content-type", "application/grpc"),
     ("te", "trailers"),
     ("workload.spiffe.io", "true"),
 ]
 _EMPTY = b"\0\0\0\0\0"  # a message without fields: not compressed, of no bytes
-_PERMISSION_DENIED = b"7"
+_PERMISSION_DENIED = (b"grpc-status", b"7")
 _MAX = 4 << 20
 _SEQUENCE, _UTC_TIME, _URI = 0x30, 0x17, 0x86  # tags of DER
 _SUBJECT_ALT_NAME = b"\x55\x1d\x11"  # OID 2.5.29.17
@@ -63,37 +66,42 @@ def fetch(address: str, timeout: float, cluster_domain: str = "") -> list[Raw] |
     frames of what is raised hold keys."""
     path = "/" + address.removeprefix("unix:").lstrip("/")
     try:
-        with socket.socket(socket.AF_UNIX) as probe:  # httpcore loses the socket when nobody listens
-            probe.settimeout(timeout)
-            probe.connect(path)
+        with socket.socket(socket.AF_UNIX) as sock:
+            sock.settimeout(timeout)
+            sock.connect(path)
+            message = _ask(sock, timeout)
     except OSError:
         return Failure.MISSING
-    try:
-        message = _ask(path, timeout)
-        return _parse(message, cluster_domain) if isinstance(message, bytes) else message
-    except (httpcore.TimeoutException, httpcore.NetworkError, httpcore.ProtocolError):
-        return Failure.SILENT
+    return _parse(message, cluster_domain) if isinstance(message, bytes) else message
 
 
-def _ask(path: str, timeout: float) -> bytes | Failure:
-    end = time.monotonic() + timeout
-    limits = dict.fromkeys(("connect", "read", "write", "pool"), timeout)
-    with (
-        httpcore.ConnectionPool(http1=False, http2=True, uds=path) as pool,
-        pool.stream("POST", _METHOD, headers=_HEADERS, content=_EMPTY, extensions={"timeout": limits}) as response,
-    ):
-        if dict(response.headers).get(b"grpc-status") == _PERMISSION_DENIED:
-            return Failure.DENIED
-        answer = bytearray()
-        for chunk in response.iter_stream():
-            answer += chunk
+def _ask(sock: socket.socket, timeout: float) -> bytes | Failure:
+    """Returns the first message of the response."""
+    with _fork.no_fork():  # certificate files need no h2, and a child could not finish a half-done import
+        from h2 import connection, events, exceptions
+
+    end, answer = time.monotonic() + timeout, bytearray()
+    http = connection.H2Connection()
+    http.initiate_connection()
+    stream = http.get_next_available_stream_id()
+    http.send_headers(stream, _HEADERS)
+    http.send_data(stream, _EMPTY, end_stream=True)
+    with contextlib.suppress(OSError, exceptions.H2Error):
+        while http.open_outbound_streams and time.monotonic() < end:
+            sock.sendall(http.data_to_send())
+            if not (data := sock.recv(1 << 16)):
+                break
+            for event in http.receive_data(data):
+                if isinstance(event, events.ResponseReceived) and _PERMISSION_DENIED in event.headers:
+                    return Failure.DENIED
+                if isinstance(event, events.DataReceived):
+                    answer += event.data
+                    http.acknowledge_received_data(event.flow_controlled_length, stream)
             size = int.from_bytes(answer[1:5], "big")
             if len(answer) >= 5 and (answer[0] or size > _MAX):
                 return Failure.UNUSABLE
             if len(answer) >= 5 + size >= 6:
                 return bytes(answer[5 : 5 + size])
-            if time.monotonic() > end:
-                break
     return Failure.SILENT
 
 

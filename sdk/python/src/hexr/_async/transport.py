@@ -5,34 +5,31 @@ from __future__ import annotations
 import contextlib
 import math
 import time
-from collections.abc import AsyncIterable, Callable
+from collections.abc import Callable
 from typing import Any, TypeVar
-
-import httpcore
 
 from .. import _api, _fork, _identity, _tasks, _wire
 from .._api import Request
 from .._config import Address
-from .._identity import Svid
 from .._probe import PROBE_AFTER
 from .._retry import Nodes
 from .._spiffe import Declared
 from .._wire import (
     CONNECT,
     CONNECTIONS,
-    MAX_ANSWER,
     NO_ANSWER,
     BaseTransport,
+    NotSent,
     awaited_node,
     busy,
     check_node,
     end_of_try,
     failure,
-    origin,
     remaining,
     until,
 )
 from ..errors import HexrError, NotFoundError
+from .connection import AsyncConnection
 from .tlsstream import AsyncTlsStream
 
 T = TypeVar("T")
@@ -56,7 +53,7 @@ class AsyncTransport(BaseTransport):
 
     def _renew(self) -> None:
         self._free = _tasks.Semaphore(CONNECTIONS)
-        self._idle: list[httpcore.AsyncHTTP11Connection] = []
+        self._idle: list[AsyncConnection] = []
 
     def _enter(self) -> None:
         here = _tasks.here()
@@ -123,15 +120,13 @@ class AsyncTransport(BaseTransport):
             with until(end_of_try(deadline), node):
                 connection = await self._connection(node)
                 try:
-                    response = await connection.handle_async_request(self.request(request, node))
-                    answer = await _bounded(response.aiter_stream())
-                    await response.aclose()
+                    status = await connection.send(request)
+                    answer = await connection.read_all()
                 except BaseException:
-                    with _tasks.shielded():
-                        await connection.aclose()
+                    await connection.aclose()
                     raise
             self._idle.append(connection)
-            return self.check_identity(request.answer(response.status, answer))
+            return self.check_identity(request.answer(status, answer))
         except NO_ANSWER as err:
             return self.check_identity(failure(err, request.path))
 
@@ -147,7 +142,7 @@ class AsyncTransport(BaseTransport):
             return err.with_traceback(None)
         return None
 
-    async def open(self, request: Request[Any], node: Address, silence: float) -> httpcore.Response | HexrError:
+    async def open(self, request: Request[Any], node: Address, silence: float) -> AsyncConnection | HexrError:
         """The answer of a node that goes on, to be read and closed by the caller; each read
         waits at most silence, within ends."""
         if (local := _wire.local) is not None:
@@ -159,57 +154,60 @@ class AsyncTransport(BaseTransport):
             with until(end_of_try(time.monotonic() + silence)):
                 connection = await self._connection(node)
                 try:
-                    response = await connection.handle_async_request(self.request(request, node))
-                    if response.status == 200:
+                    status = await connection.send(request)
+                    if status == 200:
                         await self._learn_members(node)
-                        return response
+                        return connection
+                    refusal = request.answer(status, await connection.read_all())
+                except BaseException:
+                    await connection.aclose()
+                    raise
                 finally:  # not before _learn_members, which would find it busy and close it
-                    self._idle.append(connection)  # closed with the others; it is used again once it is idle
-                try:
-                    refusal = request.answer(response.status, await _bounded(response.aiter_stream()))
-                finally:
-                    await response.aclose()
+                    self._idle.append(connection)  # closed with the others
         except NO_ANSWER as err:
             refusal = failure(err, request.path)
         if isinstance(refusal, HexrError):
             await self._learn_records(node, refusal)
         return self.check_identity(refusal)
 
-    async def _connection(self, node: Address) -> httpcore.AsyncHTTP11Connection:
+    async def _connection(self, node: Address) -> AsyncConnection:
         """One that was used before, or a new one."""
         while connection := self._take():
-            if connection.can_handle_request(origin(node)) and connection.is_idle() and not connection.has_expired():
+            if connection.is_reusable(node, self.svid):
                 return connection
             await connection.aclose()
-        return httpcore.AsyncHTTP11Connection(origin(node), await self._connect(node), keepalive_expiry=60)
+        try:
+            return await self._connect(node)
+        except OSError as err:
+            raise NotSent from err
 
-    def _take(self) -> httpcore.AsyncHTTP11Connection | None:
+    def _take(self) -> AsyncConnection | None:
         try:
             return self._idle.pop()
         except IndexError:  # not asked before: another thread may take the last one
             return None
 
-    async def _connect(self, node: Address) -> AsyncTlsStream:
+    async def _connect(self, node: Address) -> AsyncConnection:
         """Shakes hands with a node, which has to be one."""
         svid = self.svid
         assert svid is not None
-        stream = AsyncTlsStream(_Stream(await _connect_tcp(node), self, svid), svid.tls)
+        socket = await _connect_tcp(node)
         try:
-            await stream.handshake(CONNECT)
-            check_node(stream, svid)
+            self.track(socket.raw)
+            tls = AsyncTlsStream(_Stream(socket, self), svid.tls)
+            check_node(await tls.handshake(CONNECT), svid)
         except BaseException:
-            with _tasks.shielded():
-                await stream.aclose()
+            await socket.aclose()
             raise
-        return stream
+        return AsyncConnection(socket, tls, node, svid)
 
     async def probe(self, node: Address) -> None:
-        """Shakes hands over a connection of its own. ReadTimeout where the node hangs or is gone."""
+        """Shakes hands over a connection of its own. TimeoutError where the node hangs or is gone."""
         try:
             with until(time.monotonic() + PROBE_AFTER):
                 await (await self._connect(node)).aclose()
-        except (httpcore.NetworkError, httpcore.TimeoutException):
-            raise httpcore.ReadTimeout from None  # a ConnectTimeout would say that no request was sent
+        except OSError:
+            raise TimeoutError from None
         self.probes.answered(node)
 
     async def close(self) -> None:
@@ -223,30 +221,20 @@ class AsyncTransport(BaseTransport):
         self._renew()
 
 
-async def _connect_tcp(node: Address) -> httpcore.AsyncNetworkStream:
+async def _connect_tcp(node: Address) -> _tasks.Socket:
     """DNS may still name a deleted pod, which never responds. A blocking socket waits its whole timeout for each record in
     turn, so the first round is short. The second one is for slow networks."""
     host, port = node
-    with contextlib.suppress(httpcore.ConnectTimeout):
-        return await _tasks.backend().connect_tcp(host, port, remaining(_FIRST_ROUND, httpcore.ConnectTimeout))
-    return await _tasks.backend().connect_tcp(host, port, remaining(CONNECT - _FIRST_ROUND, httpcore.ConnectTimeout))
+    with contextlib.suppress(TimeoutError):
+        return await _tasks.connect(host, port, remaining(_FIRST_ROUND))
+    return await _tasks.connect(host, port, remaining(CONNECT - _FIRST_ROUND))
 
 
-async def _bounded(chunks: AsyncIterable[bytes]) -> bytes:
-    answer = bytearray()
-    async for chunk in chunks:
-        answer += chunk
-        if len(answer) > MAX_ANSWER:
-            raise httpcore.RemoteProtocolError
-    return bytes(answer)
+class _Stream:
+    """A socket that waits only until the try's deadline, or until a probe shows that the node hangs."""
 
-
-class _Stream(httpcore.AsyncNetworkStream):
-    """A connection of one SVID, which counts as closed when that is replaced."""
-
-    def __init__(self, inner: httpcore.AsyncNetworkStream, transport: AsyncTransport, svid: Svid) -> None:
-        self._inner, self._transport, self._svid = inner, transport, svid
-        transport.track(inner.get_extra_info("socket"))
+    def __init__(self, inner: _tasks.Socket, transport: AsyncTransport) -> None:
+        self._inner, self._transport = inner, transport
 
     async def read(self, max_bytes: int, timeout: float | None = None) -> bytes:
         node = awaited_node.get()
@@ -258,25 +246,17 @@ class _Stream(httpcore.AsyncNetworkStream):
 
     async def _read_or_probe(self, max_bytes: int, node: Address) -> bytes | None:
         """What a node says at once; None where it lives and takes its time. Raises where it hangs."""
-        with contextlib.suppress(httpcore.ReadTimeout):
+        with contextlib.suppress(TimeoutError):
             return await self._inner.read(max_bytes, remaining(PROBE_AFTER))
         if self._transport.probes.begin(node):
             await self._transport.probe(node)
             return None
         try:
             return await self._inner.read(max_bytes, remaining(PROBE_AFTER))
-        except httpcore.ReadTimeout:
+        except TimeoutError:
             if self._transport.probes.has_answered(node):
                 return None
             raise
 
     async def write(self, buffer: bytes, timeout: float | None = None) -> None:
         await self._inner.write(buffer, remaining(timeout))
-
-    async def aclose(self) -> None:
-        await self._inner.aclose()
-
-    def get_extra_info(self, info: str) -> Any:
-        if info == "is_readable" and self._svid is not self._transport.svid:
-            return True
-        return self._inner.get_extra_info(info)

@@ -2,13 +2,9 @@
 
 from __future__ import annotations
 
-import contextlib
 import time
-from collections.abc import AsyncIterator
 from types import TracebackType
 from typing import Any
-
-import httpcore
 
 from .. import _fork, _tasks, _whoami
 from .._cache import Cache
@@ -17,6 +13,7 @@ from .._retry import Nodes
 from .._spiffe import Declared
 from .._wire import NO_ANSWER, failure, until
 from ..errors import HexrError
+from .connection import AsyncConnection
 from .transport import AsyncTransport
 
 
@@ -51,8 +48,7 @@ class AsyncWatch:
 
     def _forget(self) -> None:
         self._lock = _tasks.Lock()
-        self._response: httpcore.Response | None = None
-        self._chunks: AsyncIterator[bytes] | None = None
+        self._connection: AsyncConnection | None = None
 
     @property
     def cursor(self) -> str:
@@ -88,12 +84,12 @@ class AsyncWatch:
     async def close(self) -> None:
         """Ends it, also for somebody who waits for a change."""
         self._closed.set()
-        response: Any = self._response
+        connection = self._connection
         if not self._lock.locked():
             await self._drop()
             await self._transport.close()
-        elif response is not None:  # who reads sees the end, and tidies up
-            await _tasks.interrupt(response.extensions["network_stream"])
+        elif connection is not None:  # who reads sees the end, and tidies up
+            await _tasks.interrupt(connection.socket)
 
     def forked(self) -> None:
         closed, self._closed = self._closed.is_set(), _tasks.Event()
@@ -126,29 +122,21 @@ class AsyncWatch:
 
     async def _read(self) -> HexrError | None:
         """Waits for what a node sends."""
-        if self._chunks is None:
+        if self._connection is None:
             opened = await self._transport.open(*self._state.request(), SILENCE)
             if isinstance(opened, HexrError):
                 return opened
-            self._response, self._chunks = opened, aiter(opened.aiter_stream())
+            self._connection = opened
             if self._closed.is_set():
                 return None
         try:
             with until(time.monotonic() + SILENCE):
-                chunk = await anext(self._chunks, b"")
+                chunk = await self._connection.read()
         except NO_ANSWER as err:
             return failure(err, "")
         return self._state.feed(chunk)
 
     async def _drop(self) -> None:
-        """Ends the stream by a read whose time is over: with that error all of httpcore's
-        generators end, of which trio wants none left half way."""
-        response, chunks = self._response, self._chunks
-        self._response = self._chunks = None
-        if response is None or chunks is None:
-            return
-        with until(0.0), _tasks.shielded():
-            with contextlib.suppress(*NO_ANSWER):
-                async for _ in chunks:
-                    pass
-            await response.aclose()
+        connection, self._connection = self._connection, None
+        if connection is not None:
+            await connection.aclose()

@@ -73,7 +73,7 @@ class VaultClient:
         *,
         cache_ttl: float = 0.0,
     ) -> None:
-        # These load httpcore, which would double the time of `import hexr.vault`.
+        # These load ssl and h11, which a program that makes no client does not need.
         with _fork.no_fork():  # a child could not finish a half-done import
             from .. import _whoami
             from .._cache_watcher import CacheWatcher

@@ -6,34 +6,31 @@ from __future__ import annotations
 import contextlib
 import math
 import time
-from collections.abc import Iterable, Callable
+from collections.abc import Callable
 from typing import Any, TypeVar
-
-import httpcore
 
 from .. import _api, _fork, _identity, _threads, _wire
 from .._api import Request
 from .._config import Address
-from .._identity import Svid
 from .._probe import PROBE_AFTER
 from .._retry import Nodes
 from .._spiffe import Declared
 from .._wire import (
     CONNECT,
     CONNECTIONS,
-    MAX_ANSWER,
     NO_ANSWER,
     BaseTransport,
+    NotSent,
     awaited_node,
     busy,
     check_node,
     end_of_try,
     failure,
-    origin,
     remaining,
     until,
 )
 from ..errors import HexrError, NotFoundError
+from .connection import Connection
 from .tlsstream import TlsStream
 
 T = TypeVar("T")
@@ -57,7 +54,7 @@ class Transport(BaseTransport):
 
     def _renew(self) -> None:
         self._free = _threads.Semaphore(CONNECTIONS)
-        self._idle: list[httpcore.HTTP11Connection] = []
+        self._idle: list[Connection] = []
 
     def _enter(self) -> None:
         here = _threads.here()
@@ -124,15 +121,13 @@ class Transport(BaseTransport):
             with until(end_of_try(deadline), node):
                 connection = self._connection(node)
                 try:
-                    response = connection.handle_request(self.request(request, node))
-                    answer = _bounded(response.iter_stream())
-                    response.close()
+                    status = connection.send(request)
+                    answer = connection.read_all()
                 except BaseException:
-                    with _threads.shielded():
-                        connection.close()
+                    connection.close()
                     raise
             self._idle.append(connection)
-            return self.check_identity(request.answer(response.status, answer))
+            return self.check_identity(request.answer(status, answer))
         except NO_ANSWER as err:
             return self.check_identity(failure(err, request.path))
 
@@ -148,7 +143,7 @@ class Transport(BaseTransport):
             return err.with_traceback(None)
         return None
 
-    def open(self, request: Request[Any], node: Address, silence: float) -> httpcore.Response | HexrError:
+    def open(self, request: Request[Any], node: Address, silence: float) -> Connection | HexrError:
         """The answer of a node that goes on, to be read and closed by the caller; each read
         waits at most silence, within ends."""
         if (local := _wire.local) is not None:
@@ -160,57 +155,60 @@ class Transport(BaseTransport):
             with until(end_of_try(time.monotonic() + silence)):
                 connection = self._connection(node)
                 try:
-                    response = connection.handle_request(self.request(request, node))
-                    if response.status == 200:
+                    status = connection.send(request)
+                    if status == 200:
                         self._learn_members(node)
-                        return response
+                        return connection
+                    refusal = request.answer(status, connection.read_all())
+                except BaseException:
+                    connection.close()
+                    raise
                 finally:  # not before _learn_members, which would find it busy and close it
-                    self._idle.append(connection)  # closed with the others; it is used again once it is idle
-                try:
-                    refusal = request.answer(response.status, _bounded(response.iter_stream()))
-                finally:
-                    response.close()
+                    self._idle.append(connection)  # closed with the others
         except NO_ANSWER as err:
             refusal = failure(err, request.path)
         if isinstance(refusal, HexrError):
             self._learn_records(node, refusal)
         return self.check_identity(refusal)
 
-    def _connection(self, node: Address) -> httpcore.HTTP11Connection:
+    def _connection(self, node: Address) -> Connection:
         """One that was used before, or a new one."""
         while connection := self._take():
-            if connection.can_handle_request(origin(node)) and connection.is_idle() and not connection.has_expired():
+            if connection.is_reusable(node, self.svid):
                 return connection
             connection.close()
-        return httpcore.HTTP11Connection(origin(node), self._connect(node), keepalive_expiry=60)
+        try:
+            return self._connect(node)
+        except OSError as err:
+            raise NotSent from err
 
-    def _take(self) -> httpcore.HTTP11Connection | None:
+    def _take(self) -> Connection | None:
         try:
             return self._idle.pop()
         except IndexError:  # not asked before: another thread may take the last one
             return None
 
-    def _connect(self, node: Address) -> TlsStream:
+    def _connect(self, node: Address) -> Connection:
         """Shakes hands with a node, which has to be one."""
         svid = self.svid
         assert svid is not None
-        stream = TlsStream(_Stream(_connect_tcp(node), self, svid), svid.tls)
+        socket = _connect_tcp(node)
         try:
-            stream.handshake(CONNECT)
-            check_node(stream, svid)
+            self.track(socket.raw)
+            tls = TlsStream(_Stream(socket, self), svid.tls)
+            check_node(tls.handshake(CONNECT), svid)
         except BaseException:
-            with _threads.shielded():
-                stream.close()
+            socket.close()
             raise
-        return stream
+        return Connection(socket, tls, node, svid)
 
     def probe(self, node: Address) -> None:
-        """Shakes hands over a connection of its own. ReadTimeout where the node hangs or is gone."""
+        """Shakes hands over a connection of its own. TimeoutError where the node hangs or is gone."""
         try:
             with until(time.monotonic() + PROBE_AFTER):
                 (self._connect(node)).close()
-        except (httpcore.NetworkError, httpcore.TimeoutException):
-            raise httpcore.ReadTimeout from None  # a ConnectTimeout would say that no request was sent
+        except OSError:
+            raise TimeoutError from None
         self.probes.answered(node)
 
     def close(self) -> None:
@@ -224,30 +222,20 @@ class Transport(BaseTransport):
         self._renew()
 
 
-def _connect_tcp(node: Address) -> httpcore.NetworkStream:
+def _connect_tcp(node: Address) -> _threads.Socket:
     """DNS may still name a deleted pod, which never responds. A blocking socket waits its whole timeout for each record in
     turn, so the first round is short. The second one is for slow networks."""
     host, port = node
-    with contextlib.suppress(httpcore.ConnectTimeout):
-        return _threads.backend().connect_tcp(host, port, remaining(_FIRST_ROUND, httpcore.ConnectTimeout))
-    return _threads.backend().connect_tcp(host, port, remaining(CONNECT - _FIRST_ROUND, httpcore.ConnectTimeout))
+    with contextlib.suppress(TimeoutError):
+        return _threads.connect(host, port, remaining(_FIRST_ROUND))
+    return _threads.connect(host, port, remaining(CONNECT - _FIRST_ROUND))
 
 
-def _bounded(chunks: Iterable[bytes]) -> bytes:
-    answer = bytearray()
-    for chunk in chunks:
-        answer += chunk
-        if len(answer) > MAX_ANSWER:
-            raise httpcore.RemoteProtocolError
-    return bytes(answer)
+class _Stream:
+    """A socket that waits only until the try's deadline, or until a probe shows that the node hangs."""
 
-
-class _Stream(httpcore.NetworkStream):
-    """A connection of one SVID, which counts as closed when that is replaced."""
-
-    def __init__(self, inner: httpcore.NetworkStream, transport: Transport, svid: Svid) -> None:
-        self._inner, self._transport, self._svid = inner, transport, svid
-        transport.track(inner.get_extra_info("socket"))
+    def __init__(self, inner: _threads.Socket, transport: Transport) -> None:
+        self._inner, self._transport = inner, transport
 
     def read(self, max_bytes: int, timeout: float | None = None) -> bytes:
         node = awaited_node.get()
@@ -259,25 +247,17 @@ class _Stream(httpcore.NetworkStream):
 
     def _read_or_probe(self, max_bytes: int, node: Address) -> bytes | None:
         """What a node says at once; None where it lives and takes its time. Raises where it hangs."""
-        with contextlib.suppress(httpcore.ReadTimeout):
+        with contextlib.suppress(TimeoutError):
             return self._inner.read(max_bytes, remaining(PROBE_AFTER))
         if self._transport.probes.begin(node):
             self._transport.probe(node)
             return None
         try:
             return self._inner.read(max_bytes, remaining(PROBE_AFTER))
-        except httpcore.ReadTimeout:
+        except TimeoutError:
             if self._transport.probes.has_answered(node):
                 return None
             raise
 
     def write(self, buffer: bytes, timeout: float | None = None) -> None:
         self._inner.write(buffer, remaining(timeout))
-
-    def close(self) -> None:
-        self._inner.close()
-
-    def get_extra_info(self, info: str) -> Any:
-        if info == "is_readable" and self._svid is not self._transport.svid:
-            return True
-        return self._inner.get_extra_info(info)

@@ -3,13 +3,9 @@
 
 from __future__ import annotations
 
-import contextlib
 import time
-from collections.abc import Iterator
 from types import TracebackType
 from typing import Any
-
-import httpcore
 
 from .. import _fork, _threads, _whoami
 from .._cache import Cache
@@ -18,6 +14,7 @@ from .._retry import Nodes
 from .._spiffe import Declared
 from .._wire import NO_ANSWER, failure, until
 from ..errors import HexrError
+from .connection import Connection
 from .transport import Transport
 
 
@@ -52,8 +49,7 @@ class Watch:
 
     def _forget(self) -> None:
         self._lock = _threads.Lock()
-        self._response: httpcore.Response | None = None
-        self._chunks: Iterator[bytes] | None = None
+        self._connection: Connection | None = None
 
     @property
     def cursor(self) -> str:
@@ -89,12 +85,12 @@ class Watch:
     def close(self) -> None:
         """Ends it, also for somebody who waits for a change."""
         self._closed.set()
-        response: Any = self._response
+        connection = self._connection
         if not self._lock.locked():
             self._drop()
             self._transport.close()
-        elif response is not None:  # who reads sees the end, and tidies up
-            _threads.interrupt(response.extensions["network_stream"])
+        elif connection is not None:  # who reads sees the end, and tidies up
+            _threads.interrupt(connection.socket)
 
     def forked(self) -> None:
         closed, self._closed = self._closed.is_set(), _threads.Event()
@@ -127,29 +123,21 @@ class Watch:
 
     def _read(self) -> HexrError | None:
         """Waits for what a node sends."""
-        if self._chunks is None:
+        if self._connection is None:
             opened = self._transport.open(*self._state.request(), SILENCE)
             if isinstance(opened, HexrError):
                 return opened
-            self._response, self._chunks = opened, iter(opened.iter_stream())
+            self._connection = opened
             if self._closed.is_set():
                 return None
         try:
             with until(time.monotonic() + SILENCE):
-                chunk = next(self._chunks, b"")
+                chunk = self._connection.read()
         except NO_ANSWER as err:
             return failure(err, "")
         return self._state.feed(chunk)
 
     def _drop(self) -> None:
-        """Ends the stream by a read whose time is over: with that error all of httpcore's
-        generators end, of which trio wants none left half way."""
-        response, chunks = self._response, self._chunks
-        self._response = self._chunks = None
-        if response is None or chunks is None:
-            return
-        with until(0.0), _threads.shielded():
-            with contextlib.suppress(*NO_ANSWER):
-                for _ in chunks:
-                    pass
-            response.close()
+        connection, self._connection = self._connection, None
+        if connection is not None:
+            connection.close()
