@@ -188,6 +188,7 @@ check-python: $(VENV)/installed ## Run ruff, mypy and pyright on the Python SDK,
 .PHONY: bench-python
 bench-python: ## Measure what the Python SDK costs, in the environment of test-python
 	HEXRD_BIN=$(TOOLS)/hexrd $(VENV)/bin/python sdk/python/bench/get.py
+	HEXRD_BIN=$(TOOLS)/hexrd $(VENV)/bin/python sdk/python/bench/first_secret.py
 
 .PHONY: vet
 vet: lint

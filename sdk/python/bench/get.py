@@ -13,7 +13,6 @@ import http.client
 import json
 import os
 import statistics
-import subprocess
 import sys
 import time
 from collections.abc import Callable
@@ -43,7 +42,7 @@ def bare(port: int) -> Callable[[], object]:
 
 
 def bare_httpcore(port: int) -> Callable[[], object]:
-    """What stands under the SDK (and under httpx), with nothing around it."""
+    """The library under httpx, with nothing around it."""
     pool = httpcore.ConnectionPool(ssl_context=_identity.source().svid(Declared(), _whoami.ask).tls)
 
     def get() -> object:
@@ -76,25 +75,7 @@ def compare(what: str, port: int) -> None:
         print(f"{what:16} sdk / {name} {ratio:.2f}")
 
 
-def imports() -> None:
-    for module in ("hexr", "hexr.vault", "hexr.vault; hexr.VaultClient('127.0.0.1:7443')"):
-        spent = []
-        for _ in range(7):
-            began = time.perf_counter()
-            subprocess.run([sys.executable, "-c", f"import {module}"], check=True)
-            spent.append(time.perf_counter() - began)
-        empty = min(_empty() for _ in range(7))
-        print(f"import {module:10} {min(spent):.3f} s, {min(spent) / empty:.1f} times an empty Python")
-
-
-def _empty() -> float:
-    began = time.perf_counter()
-    subprocess.run([sys.executable, "-c", ""], check=True)
-    return time.perf_counter() - began
-
-
 def main() -> None:
-    imports()
     with DevCluster(nodes=3) as cluster:
         os.environ.update(cluster.identity("acme/bench"))
         with VaultClient() as vault:
