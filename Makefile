@@ -277,6 +277,10 @@ bench-etcd: bench-tables ## Measure etcd beside hexrd into docs/performance.md
 	cd test/bench/etcd && $(GO) build -o $(TOOLS)/bench-etcd . && $(GO) build -o $(TOOLS)/etcd go.etcd.io/etcd/server/v3
 	$(TOOLS)/bench-tables etcd --etcd $(TOOLS)/etcd --driver $(TOOLS)/bench-etcd --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-etcd.json
 
+.PHONY: bench-broker
+bench-broker: $(TOOLS)/releases/3aa9799e/hexrd bench-tables ## Measure brokered requests beside direct ones and those of 0.2.0, into docs/performance.md
+	$(TOOLS)/bench-tables broker --released $< --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-broker.json
+
 .PHONY: bench-growth
 bench-growth: bench-tables bench-disk ## Measure how costs grow with secrets, agents, versions and audit rows, into docs/performance.md
 	$(TOOLS)/bench-tables growth --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-growth.json

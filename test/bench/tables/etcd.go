@@ -45,7 +45,7 @@ func (r *run) besideEtcd(ctx context.Context, program string, args ...string) (r
 	}
 	for _, workers := range []int{64, 256} { // a get is a durable write of an audit row
 		gets, puts := loadName(r.config(bench.Get, workers, bench.All)), "etcd "+loadName(r.config(bench.Put, workers, bench.All))
-		rows = append(rows, r.rate(fmt.Sprintf("get, %d workers", workers), gets).
+		rows = append(rows, r.rate(fmt.Sprintf("get to etcd's put, %d workers", workers), gets).
 			against(fmt.Sprintf("etcd put: %s /s", number(median(r.seen[puts]))), r.ratios(gets, puts)...))
 	}
 	return append(rows, row{Name: "client errors, hexrd and etcd", Value: float64(r.errors)}.atMost(0)), nil

@@ -1,5 +1,5 @@
 // Command tables measures the tables of docs/performance.md, each on a cluster of its own,
-// beside what the machine can do at most or beside etcd: `make bench`, `make bench-etcd` and
+// beside what the machine can do at most or beside etcd: `make bench`, `make bench-etcd`, `make bench-broker` and
 // `make bench-growth` run it.
 package main
 
@@ -123,7 +123,7 @@ func newEtcdCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return o.write(report{section: "etcd", rows: rows, text: fmt.Sprintf(
+			return o.write(report{section: "etcd", onlyRatios: true, rows: rows, text: fmt.Sprintf(
 				"%s, etcd %s. Results are medians of %d rounds of %s.",
 				machineName(), version, o.rounds, o.duration)})
 		},

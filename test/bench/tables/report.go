@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -77,6 +78,8 @@ type report struct {
 	commit  string
 	text    string // a sentence on how it was run
 	rows    []row
+	// onlyRatios leaves the results to the JSON, because another table of the page has them for the same loads.
+	onlyRatios bool
 }
 
 // writeJSON writes the rows to a file.
@@ -107,7 +110,11 @@ func (r report) writePage(file string) error {
 // markdown is the report as a table. Goals are for developers, so only the JSON has them.
 func (r report) markdown() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "Commit %s. %s\n\n| measurement | result | baseline | ratio |\n|---|---|---|---|\n", r.commit, r.text)
+	header := "| measurement | result | baseline | ratio |\n|---|---|---|---|"
+	if r.onlyRatios {
+		header = "| measurement | ratio |\n|---|---|"
+	}
+	fmt.Fprintf(&b, "Commit %s. %s\n\n%s\n", r.commit, r.text, header)
 	for _, row := range r.rows {
 		measured, ratio := strings.TrimSpace(number(row.Value)+" "+row.Unit), ""
 		if row.Ratio != nil {
@@ -115,7 +122,11 @@ func (r report) markdown() string {
 		} else {
 			measured += row.spread()
 		}
-		fmt.Fprintf(&b, "| %s | %s | %s | %s |\n", row.Name, measured, row.Compared, ratio)
+		if r.onlyRatios {
+			fmt.Fprintf(&b, "| %s | %s |\n", row.Name, cmp.Or(ratio, measured))
+		} else {
+			fmt.Fprintf(&b, "| %s | %s | %s | %s |\n", row.Name, measured, row.Compared, ratio)
+		}
 	}
 	return b.String()
 }
