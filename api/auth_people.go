@@ -9,6 +9,7 @@ import (
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/internal/oidcid"
 	"github.com/hexrdev/hexrd/internal/refusal"
+	"github.com/hexrdev/hexrd/internal/shell"
 )
 
 // ListSignInProviders answers anybody, so it returns only what a browser sign-in needs.
@@ -44,8 +45,7 @@ func howToAdmitPerson(id string) string {
 	if class == "auditor" {
 		flag = "auditor-all"
 	}
-	name := strings.ReplaceAll(hexrv1.Printable(p.String()), "'", `'\''`)
-	advice := "ask an operator to run `hexrd user add '" + name + "' --" + flag + " --provider " + p.Issuer + "`"
+	advice := "ask an operator to run `hexrd user add " + shell.Quote(hexrv1.Printable(p.String())) + " --" + flag + " --provider " + p.Issuer + "`"
 	if p.Claim == "sub" && class == "" {
 		return "the provider sent no verified email address in a domain of its --email-domain, so " + advice
 	}

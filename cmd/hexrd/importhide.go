@@ -7,8 +7,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/dotenv"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/importer"
+	"github.com/hexrdev/hexrd/internal/shell"
 )
 
 // importHidden is `hexrd run --import` for a provisioner of any cluster.
@@ -43,7 +43,7 @@ func importHidden(cmd *cobra.Command, file string, flags importFlags) error {
 func repeatFlags(cmd *cobra.Command, names ...string) (text string) {
 	for _, name := range names {
 		if cmd.Flags().Changed(name) {
-			text += " --" + name + " " + dotenv.ShellWord(cmd.Flag(name).Value.String())
+			text += " --" + name + " " + shell.Word(cmd.Flag(name).Value.String())
 		}
 	}
 	return text

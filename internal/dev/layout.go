@@ -7,7 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
+
+	"github.com/hexrdev/hexrd/internal/shell"
 )
 
 const nodeLog = "node.log"
@@ -31,7 +32,7 @@ func DirFlag(dir string) string {
 	if dir == cmp.Or(os.Getenv(DirEnv), DefaultDir()) {
 		return ""
 	}
-	return " --dir '" + strings.ReplaceAll(dir, "'", `'\''`) + "'"
+	return " --dir " + shell.Quote(dir)
 }
 
 func (l Layout) ca() string        { return filepath.Join(l.Dir, "ca") }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/hexrdev/hexrd/internal/shell"
 )
 
 // foreign is text that stands for a secret which another tool holds.
@@ -47,7 +49,7 @@ var foreignFiles = []foreign{
 func (v Variable) CheckResolved() error {
 	for _, f := range foreignValues {
 		if f.pattern.MatchString(v.Value) {
-			command := strings.NewReplacer("FILE", ShellWord(v.At.File), "NAME", v.Name).Replace(f.command)
+			command := strings.NewReplacer("FILE", shell.Word(v.At.File), "NAME", v.Name).Replace(f.command)
 			return fmt.Errorf("%s: %s is %s. Import the real value with `%s`", v.At, v.Name, f.what, command)
 		}
 	}
@@ -66,7 +68,7 @@ func Unresolved(value []byte) string {
 func checkReadable(file, text string) error {
 	for _, f := range foreignFiles {
 		if f.pattern.MatchString(text) {
-			return fmt.Errorf("%s is %s: use `%s`", file, f.what, strings.Replace(f.command, "FILE", ShellWord(file), 1))
+			return fmt.Errorf("%s is %s: use `%s`", file, f.what, strings.Replace(f.command, "FILE", shell.Word(file), 1))
 		}
 	}
 	at := Position{File: file}
@@ -76,14 +78,4 @@ func checkReadable(file, text string) error {
 		}
 	}
 	return nil
-}
-
-var safeInShell = regexp.MustCompile(`^[\w./:-]+$`)
-
-// ShellWord quotes text for a command that the user may paste.
-func ShellWord(text string) string {
-	if safeInShell.MatchString(text) {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }

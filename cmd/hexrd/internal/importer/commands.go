@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"strings"
 
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/dotenv"
+	"github.com/hexrdev/hexrd/internal/shell"
 )
 
 // The advice in this file differs between `hexrd run --import` and `hexrd import --hide`.
@@ -29,7 +29,7 @@ func (p planner) command(proxy bool, allowedHosts ...string) string {
 	}
 	words := []string{start}
 	for _, path := range p.paths {
-		words = append(words, fileFlag, dotenv.ShellWord(path))
+		words = append(words, fileFlag, shell.Word(path))
 	}
 	if proxy {
 		words = append(words, "--proxy")

@@ -6,6 +6,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/internal/presets"
+	"github.com/hexrdev/hexrd/internal/shell"
 )
 
 // gitConfigEnv is how `git -c` passes settings to the commands that it starts. The alternative, GIT_CONFIG_COUNT, makes every
@@ -67,15 +68,13 @@ func (f *front) routeGit() (err error) {
 			"http."+server+".sslCAInfo="+ca,
 			"http."+server+".extraHeader=Hexr-Challenge: basic",
 			"credential."+server+".helper=",
-			"credential."+server+".helper=!f() { echo username=hexrd; echo password="+shellQuote(login.placeholder)+"; }; f",
+			"credential."+server+".helper=!f() { echo username=hexrd; echo password="+shell.Quote(login.placeholder)+"; }; f",
 		)
 	}
 	all := f.given(gitConfigEnv)
 	for _, setting := range settings {
-		all += " " + shellQuote(setting)
+		all += " " + shell.Quote(setting)
 	}
 	f.vars[gitConfigEnv] = strings.TrimSpace(all)
 	return nil
 }
-
-func shellQuote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }
