@@ -185,10 +185,10 @@ func (f *Front) serveTunnel(ctx context.Context, conn *tls.Conn, to string) {
 				Rewrite: func(p *httputil.ProxyRequest) {
 					p.Out.URL.Scheme, p.Out.URL.Host, p.Out.URL.RawQuery, p.Out.Host = "https", host, p.In.URL.RawQuery, host
 				},
-				Transport: f.reporting(f.cfg.Tunnels.direct, host), FlushInterval: -1, ErrorLog: noLog,
+				Transport:    f.reporting(f.cfg.Tunnels.direct, host),
 				ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) { f.cfg.Tunnels.fail(w, to, err) },
 			}
-			direct.ServeHTTP(w, r)
+			relay(w, r, &direct)
 		}
 	}
 	_ = serve(ctx, &oneConn{conn: conn, closed: make(chan struct{})}, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

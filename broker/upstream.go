@@ -29,7 +29,7 @@ type Upstream struct {
 	Private   []netip.Prefix // addresses that are allowed though they are not public
 	CAs       *x509.CertPool // nil: the system's
 	// Proxy carries the connections to HTTPS services. Databases are reached directly, as their own clients do.
-	Proxy egress.Proxy
+	Proxy Proxy
 
 	unchecked bool // see anywhere
 }

@@ -14,6 +14,9 @@ import (
 	"github.com/hexrdev/hexrd/internal/egress"
 )
 
+// Proxy is a company's proxy: a URL as in HTTPS_PROXY, NoProxy as in NO_PROXY, and DNS to let it resolve names.
+type Proxy = egress.Proxy
+
 const (
 	// maxAddresses is how many of a service's addresses one dial asks the proxy for.
 	maxAddresses = 3
