@@ -20,8 +20,9 @@ const (
 	total = 1024
 	// idleTimeout is below the 60 s after which many load balancers drop a connection.
 	idleTimeout = 45 * time.Second
-	// A connection that has been silent for pingAfter gets a ping, and is closed without a reply in pingTimeout.
-	pingAfter, pingTimeout = 30 * time.Second, 15 * time.Second
+	// A connection that has been silent for pingAfter gets a ping, and is closed without a reply in pingTimeout. That is long,
+	// because a service with one thread does not reply while it computes.
+	pingAfter, pingTimeout = 15 * time.Second, time.Minute
 	// streamWindow bounds what is buffered for a slow reader. The connection's window is 1 GiB, so other streams continue.
 	streamWindow = 1 << 20
 	// http1For is how long a service that declined HTTP/2 is not offered it again.

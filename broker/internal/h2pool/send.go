@@ -18,8 +18,8 @@ const (
 	// maxBody bounds the request bodies that are held in memory. A service may turn away any request on a shared connection,
 	// so only one that can be sent again goes there.
 	maxBody = 1 << 20
-	// attempts is the budget of a request that the service turns away.
-	attempts = 3
+	// maxHead bounds a request's URL and headers. nginx answers an oversized field by closing the connection, with all its streams.
+	maxHead = 4 << 10
 )
 
 var errUnprocessed = errors.New("the service did not process the request")
@@ -33,7 +33,7 @@ type transport struct {
 }
 
 func (t transport) RoundTrip(r *http.Request) (resp *http.Response, err error) {
-	if t.needsHTTP1() || r.Header.Get("Upgrade") != "" || r.ContentLength < 0 || r.ContentLength > maxBody {
+	if t.needsHTTP1() || !canShare(r) {
 		return t.pool.http1.RoundTrip(r)
 	}
 	attempt, err := repeatable(r)
@@ -41,13 +41,25 @@ func (t transport) RoundTrip(r *http.Request) (resp *http.Response, err error) {
 		return nil, err
 	}
 	resp, err = t.sendShared(attempt())
-	for n := 1; n < attempts && errors.Is(err, errUnprocessed) && r.Context().Err() == nil; n++ {
-		if t.needsHTTP1() {
-			return t.pool.http1.RoundTrip(attempt())
-		}
+	if errors.Is(err, errUnprocessed) && !t.needsHTTP1() {
 		resp, err = t.sendNew(attempt())
 	}
+	if errors.Is(err, errUnprocessed) { // nginx can be set up so that it refuses the first body on every connection
+		if resp, err = t.pool.http1.RoundTrip(attempt()); err == nil {
+			t.useHTTP1()
+		}
+	}
 	return resp, err
+}
+
+func canShare(r *http.Request) bool {
+	head := len(r.URL.RequestURI())
+	for name, values := range r.Header {
+		for _, value := range values {
+			head += len(name) + len(value)
+		}
+	}
+	return head <= maxHead && r.ContentLength >= 0 && r.ContentLength <= maxBody && r.Header.Get("Upgrade") == ""
 }
 
 // repeatable reads a request's body, and returns a function that makes a copy of the request.

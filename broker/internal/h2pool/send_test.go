@@ -52,11 +52,13 @@ func TestOnlyUnprocessedRequestsAreRepeated(t *testing.T) {
 	}
 }
 
-func TestRefusalsHaveABudget(t *testing.T) {
+func TestTwoRefusalsLeadToHTTP1(t *testing.T) {
 	t.Parallel()
 	s := startScripted(t, func(_ int, s stream) { _ = s.WriteRSTStream(s.id, http2.ErrCodeRefusedStream) })
-	if err := s.call(s.request(t, "/", "")); err == nil || len(s.arrivals()) != attempts {
-		t.Errorf("%v after %v", err, s.arrivals())
+	s.mustCall(t, "/")
+	s.mustCall(t, "/")
+	if got := s.arrivals(); len(got) != 4 || got[1].major != 2 || got[2].major != 1 || got[3].major != 1 {
+		t.Errorf("the service got %v", got)
 	}
 }
 
@@ -69,6 +71,8 @@ func TestHTTP1ConnectionsCarryOneRequest(t *testing.T) {
 	}{
 		"a service without HTTP/2": {body: "{}", configure: func(s *service) { s.TLS.NextProtos = []string{"http/1.1"} }},
 		"HTTP/1.1 is preferred":    {body: "{}", configure: func(s *service) { s.TLS.NextProtos = []string{"http/1.1", "h2"} }},
+		"a long URL":               {change: func(r *http.Request) { r.URL.RawQuery = strings.Repeat("x", maxHead) }},
+		"a long header":            {change: func(r *http.Request) { r.Header.Set("Baggage", strings.Repeat("x", maxHead)) }},
 		"a large body":             {body: strings.Repeat("x", maxBody+1)},
 		"a body of unknown length": {body: "{}", change: func(r *http.Request) { r.ContentLength = -1 }},
 	} {
