@@ -35,7 +35,7 @@ func (u Upstream) dialProxied(ctx context.Context, addr string) (net.Conn, error
 	}
 	if u.unchecked || u.Proxy.DNS && isRemoteName(host) {
 		conn, err := u.tunnelTo(ctx, addr)
-		return conn, advise(err, "have it allow the host, or exempt the host with NO_PROXY or the broker's --upstream-no-proxy")
+		return conn, advise(err, "have it allow the host, or add the host's name to your shell's NO_PROXY or the broker's --upstream-no-proxy")
 	}
 	lookup, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()

@@ -26,9 +26,10 @@ func TestURLs(t *testing.T) {
 }
 
 func TestNoProxy(t *testing.T) {
-	p := Proxy{URL: "proxy", NoProxy: "a.test, .b.test c.test:8443,10.0.0.0/8"}
+	p := Proxy{URL: "proxy", NoProxy: "a.test, .b.test c.test:8443,10.0.0.0/8,https://d.test/"}
 	for addr, want := range map[string]bool{
 		"a.test:443": false, "x.a.test:443": false, "x.b.test:443": false, "c.test:8443": false, "10.1.2.3:443": false,
+		"b.test:443": false, "d.test:443": false,
 		"localhost:443": false, "[::1]:443": false, "xa.test:443": true, "c.test:443": true, "192.0.2.1:443": true,
 	} {
 		if p.Covers(addr) != want {

@@ -59,7 +59,22 @@ func (p Proxy) Covers(addr string) bool {
 	if p.URL == "" {
 		return false
 	}
-	rules := httpproxy.Config{HTTPSProxy: "any", NoProxy: strings.ReplaceAll(p.NoProxy, " ", ",")}
+	exempt := Entries(p.NoProxy)
+	for i, entry := range exempt {
+		exempt[i] = HostOf(entry)
+	}
+	rules := httpproxy.Config{HTTPSProxy: "any", NoProxy: strings.Join(exempt, ",")}
 	via, _ := rules.ProxyFunc()(&url.URL{Scheme: "https", Host: addr}) // it fails only for http
 	return via != nil
+}
+
+// Entries splits a NO_PROXY.
+func Entries(noProxy string) []string { return strings.Fields(strings.ReplaceAll(noProxy, ",", " ")) }
+
+// HostOf returns what an entry of NO_PROXY exempts. httpx takes URLs there, and curl applies .example.com to example.com too.
+func HostOf(entry string) string {
+	if _, rest, isURL := strings.Cut(entry, "://"); isURL {
+		entry, _, _ = strings.Cut(rest, "/")
+	}
+	return strings.TrimPrefix(entry, ".")
 }

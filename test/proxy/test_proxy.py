@@ -102,7 +102,8 @@ def test_no_proxy(sh: Shell) -> None:
     "inner", ["--proxy", "--only OPENAI_API_KEY", "--only OPENAI_API_KEY --proxy", "-- hexrd run --proxy"]
 )
 def test_nested_runs_use_the_shells_proxy(sh: Shell, inner: str) -> None:
-    sh(f"printf '%s={DOWN}\\n' HTTPS_PROXY HEXRD_UPSTREAM_PROXY >more.env && hexrd run --import more.env -- true")
+    sh(f"printf '%s={DOWN}\\n' HTTPS_PROXY HEXRD_UPSTREAM_PROXY >more.env")
+    assert "use your shell's value" in sh("hexrd run --import more.env -- true 2>&1")
     nested = f"hexrd run --others deny -- hexrd run {inner} --"
     assert sh(f"{nested} {OPENAI}") == "real-proxied\n"
     assert sh(f"{nested} {DOCS}") == "keyless-proxied\n"

@@ -14,6 +14,7 @@ import (
 	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/targets"
+	"github.com/hexrdev/hexrd/internal/egress"
 )
 
 // variableName matches the paths of secrets that a program gets as variables automatically, in the dev cluster only. Elsewhere
@@ -175,6 +176,10 @@ func (n *notices) sayReplaced(name, value string) {
 	}
 	if targets.IsPlaceholder(value) { // another key would still be sent to the broker
 		n.say("%s was already set, but the program uses the key stored in hexrd. To change that key, use `hexrd run --import FILE -- true`", name)
+		return
+	}
+	if slices.Contains(egress.Variables, name) {
+		n.say("%s is also stored in hexrd. --proxy and the dev broker use your shell's value, and the program's other connections the stored one", name)
 		return
 	}
 	names := []string{name}
