@@ -5,6 +5,7 @@ from shell import Shell, until
 GEMINI = "gemini --skip-trust --yolo --model gemini-2.5-flash --prompt hi"
 CODEX = "codex exec --model gpt-5 --sandbox workspace-write -c sandbox_workspace_write.network_access=true hi"
 OPENCODE = "opencode run --model openai/gpt-5 hi"
+UNCHAINABLE = "HTTPS_PROXY=http://127.0.0.1:443 HEXRD_UPSTREAM_PROXY=socks4://127.0.0.1:443"
 TASK = """
 curl -sS https://api.github.com/user -H "Authorization: Bearer $GITHUB_TOKEN"
 git ls-remote https://github.com/acme/private
@@ -38,6 +39,6 @@ def test_aider(sh: Shell, services: Services) -> None:
     assert not services.refused
 
 
-@pytest.mark.parametrize("run", ["hexrd run --proxy=false", "HTTPS_PROXY=socks4://127.0.0.1:443 hexrd run"])
+@pytest.mark.parametrize("run", ["hexrd run --proxy=false", f"{UNCHAINABLE} hexrd run"])
 def test_gemini_without_the_proxy_gets_the_remedy(sh: Shell, run: str) -> None:
     assert "gemini reaches the broker only with --proxy" in sh(f"{run} -- {GEMINI}", code=41)
