@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"golang.org/x/sys/unix"
+
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
@@ -23,9 +25,22 @@ type oldCluster struct {
 
 func (c *oldCluster) keys() string { return c.n1.key + "," + c.n2.key + "," + c.n3.key }
 
+// oldTempDir returns a directory in which 8f0e94c accepts puts. That version refuses them below 5 % of free space, however
+// large the disk is, so a disk near that mark is replaced with memory.
+func oldTempDir(t *testing.T) string {
+	parent := os.TempDir()
+	var disk unix.Statfs_t
+	if unix.Statfs(parent, &disk) == nil && disk.Bavail < disk.Blocks/10 && unix.Access("/dev/shm", unix.W_OK) == nil {
+		parent = "/dev/shm"
+	}
+	dir := must(os.MkdirTemp(parent, "hx")) // short, for sockets
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	return dir
+}
+
 // runOldCluster gives n2 snapshots and a truncated log. n3 has no snapshot, so its store was never flushed, and a log in bolt.
 func runOldCluster(t *testing.T, ca *testcluster.Authority) *oldCluster {
-	root := t.TempDir()
+	root := oldTempDir(t)
 	c := &oldCluster{root: root, n1: newNode(t, ca, root, "n1"), n2: newNode(t, ca, root, "n2"), n3: newNode(t, ca, root, "n3")}
 	c.n1.startOld(t, "start", "--bootstrap")
 	c.n2.startOld(t, "join", c.n1.addr, "--token-file", c.n1.invite(t, c.n2))
@@ -37,7 +52,7 @@ func runOldCluster(t *testing.T, ca *testcluster.Authority) *oldCluster {
 		kill(n.process)
 	}
 	fork := *c.n2
-	fork.dir = filepath.Join(t.TempDir(), "n2")
+	fork.dir = filepath.Join(oldTempDir(t), "n2")
 	succeed(t, "cp", "-a", c.n2.dir, fork.dir)
 
 	c.n2.startOld(t, "start", "--snapshot-entries", "100", "--trailing-entries", "70", "--snapshot-interval", "100ms")

@@ -39,7 +39,7 @@ func testRecognised(t *testing.T, old *oldCluster) {
 
 func testRefusals(t *testing.T, old *oldCluster) {
 	m1, n1, n2 := old.target(t), old.n1.dir, old.n2.dir
-	other := newNode(t, old.n1.ca, t.TempDir(), "n1")
+	other := newNode(t, old.n1.ca, oldTempDir(t), "n1")
 	other.startOld(t, "start", "--bootstrap")
 	other.awaitVoters(t, 1)
 	wantRefusal(t, "its node is running", m1.convertArgs(other.key, other.dir)...)
@@ -94,8 +94,7 @@ func testKilled(t *testing.T, old *oldCluster) {
 
 // testDevDirectory follows the recipe in docs/convert.md.
 func testDevDirectory(t *testing.T, _ *oldCluster) {
-	root := must(os.MkdirTemp("", "hx")) // short, for sockets
-	t.Cleanup(func() { _ = os.RemoveAll(root) })
+	root := oldTempDir(t)
 	first, hexrd, oldDir, newDir := program(t, "HEXRD_FIRST"), program(t, "HEXRD_BIN"), root+"/old", root+"/new"
 	run := func(program, dir string) *dev.Process {
 		p := must(dev.StartProcess(dev.Command{Program: program, Args: []string{"dev", "--dir", dir, "--nodes", "1"}, LogFile: dir + ".log"}))
