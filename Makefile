@@ -275,7 +275,7 @@ bench: bench-tables ## Measure the standard table into docs/performance.md and O
 .PHONY: bench-etcd
 bench-etcd: bench-tables ## Measure etcd beside hexrd into docs/performance.md
 	cd test/bench/etcd && $(GO) build -o $(TOOLS)/bench-etcd . && $(GO) build -o $(TOOLS)/etcd go.etcd.io/etcd/server/v3
-	$(TOOLS)/bench-tables etcd --etcd $(TOOLS)/etcd --driver $(TOOLS)/bench-etcd --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-etcd.json
+	$(TOOLS)/bench-tables etcd --rounds 21 --etcd $(TOOLS)/etcd --driver $(TOOLS)/bench-etcd --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-etcd.json
 
 .PHONY: bench-broker
 bench-broker: $(TOOLS)/releases/3aa9799e/hexrd bench-tables ## Measure brokered requests beside direct ones and those of 0.2.0, into docs/performance.md
