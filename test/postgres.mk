@@ -17,7 +17,7 @@ $(POSTGRES)/installed: test/postgres.mk
 	micromamba create -y -q -p $(@D)/server -c conda-forge postgresql=18.6
 	npm install --silent --ignore-scripts --no-package-lock --prefix $(@D) pg@8.23.1 pg-copy-streams@7.0.0 postgres@3.4.7
 	$(PYTHON) -m venv $(@D)/python
-	$(@D)/python/bin/pip install -q --disable-pip-version-check --no-compile 'httpcore[asyncio,http2]==1.0.9' 'pytest>=8,<10' \
+	$(@D)/python/bin/pip install -q --disable-pip-version-check --no-compile 'anyio>=4,<5' 'h11>=0.16,<1' 'h2>=4,<5' 'pytest>=8,<10' \
 		'psycopg[binary]==3.3.11' psycopg-pool==3.3.4 psycopg2-binary==2.9.13 asyncpg==0.32.0 dj-database-url==3.0.1 'sqlalchemy[asyncio]==2.1.10'
 	touch $@
 
