@@ -10,19 +10,23 @@ import (
 	"github.com/hexrdev/hexrd/fsm"
 )
 
-// TestLevel1IsFrozen fails if a name joins or leaves a released level. testdata/level_1.golden is the table of 0.2.0, and never
-// changes. `make test-compat` compares the decisions.
-func TestLevel1IsFrozen(t *testing.T) {
-	text, err := os.ReadFile("testdata/level_1.golden")
-	if err != nil {
-		t.Fatal(err)
+// TestReleasedLevelsAreFrozen fails if a name joins or leaves a released level. testdata/level_N.golden has the names that the
+// first release with level N added, and never changes. `make test-compat` compares the decisions.
+func TestReleasedLevelsAreFrozen(t *testing.T) {
+	const newestReleased = 2
+	var released []string
+	for level := 1; level <= newestReleased; level++ {
+		text, err := os.ReadFile(fmt.Sprintf("testdata/level_%d.golden", level))
+		if err != nil {
+			t.Fatal(err)
+		}
+		released = append(released, strings.Split(strings.TrimSpace(string(text)), "\n")...)
 	}
-	released := strings.Split(strings.TrimSpace(string(text)), "\n")
 	for name, level := range fsm.Levels {
 		if i := slices.Index(released, fmt.Sprintf("%s %d", name, level)); i >= 0 {
 			released = slices.Delete(released, i, i+1)
-		} else if level <= 1 {
-			t.Errorf("%s is not part of level %d in 0.2.0: give it level %d", name, level, fsm.MaxLevel())
+		} else if level <= newestReleased {
+			t.Errorf("%s is not part of the released level %d: give it level %d", name, level, fsm.MaxLevel())
 		}
 	}
 	if len(released) > 0 {

@@ -12,7 +12,7 @@ import (
 
 // A cluster's feature level says which rules all its members know. At each level, a node accepts, decides and records exactly
 // what the first release with that level did, so that old and new nodes can run side by side. DESIGN.md says how to add one.
-const maxLevel = 2
+const maxLevel = 3
 
 // MaxLevel returns the highest feature level that this version supports.
 func MaxLevel() uint32 { return maxLevel }

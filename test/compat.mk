@@ -1,7 +1,8 @@
-# Released commits, each with its highest feature level: 0.1.0 and 0.2.0.
-RELEASED := bb61517f 3aa9799e
+# Released commits, each with its highest feature level: 0.1.0, 0.2.0 and 0.3.0.
+RELEASED := bb61517f 3aa9799e 4249669b
 LEVEL_bb61517f := 0
 LEVEL_3aa9799e := 1
+LEVEL_4249669b := 2
 # The data of this one has an older format, and is converted.
 FIRST := 8f0e94c
 RELEASES := $(TOOLS)/releases
