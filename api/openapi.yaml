@@ -218,8 +218,8 @@ paths:
     post:
       operationId: rollback
       description: >-
-        Copies an earlier version to a new one, with its metadata, expiry and canary mark. Fails with BINDING_CHANGED unless that version
-        is known to have had today's binding. Needs feature level 2.
+        Copies an earlier version to a new one, with its metadata, expiry, canary mark and binding. Fails with BINDING_CHANGED if that
+        binding is unknown or allows more than today's. Needs feature level 2, and level 3 for a binding that differs from today's.
       parameters:
         - {$ref: "#/components/parameters/idempotencyKey"}
       requestBody:

@@ -14,10 +14,11 @@ type RollbackOptions struct {
 }
 
 // Rollback copies an earlier version of a secret to a new one, without revealing it. The copy keeps that version's metadata, canary
-// mark and expiry, but not a rotation's grace period. Rollback needs a put's rights and feature level 2.
+// mark, expiry and binding, but not a rotation's grace period. Rollback needs a put's rights and feature level 2, or level 3 for a
+// binding that differs from today's.
 //
-// It returns ErrNotFound if no such version is kept, ErrPrecondition if it was destroyed or may have had another binding, and
-// ErrInvalid for an OAuth grant.
+// It returns ErrNotFound if no such version is kept, ErrPrecondition if it was destroyed or its binding may allow more than
+// today's, and ErrInvalid for an OAuth grant.
 func (c *Client) Rollback(ctx context.Context, path string, o RollbackOptions) (*hexrv1.RollbackResponse, error) {
 	if err := c.requireLevel(ctx, 2); err != nil {
 		return nil, err

@@ -136,6 +136,7 @@ func TestLargestRows(t *testing.T) {
 	b := newCluster(t)
 	greedyAgent(b)
 	greedyRequests(b)
+	greedyBinding(b)
 	greedyOperator(b)
 	greedyNodes(b)
 	most := designedBounds(t)
@@ -145,7 +146,7 @@ func TestLargestRows(t *testing.T) {
 			t.Errorf("a row of table %c has %d bytes; DESIGN.md allows %d", kind, size, bound)
 		}
 	}
-	for _, kind := range []fsm.Table{fsm.TableMembers, fsm.TableTokens, fsm.TableBlocked, fsm.TableIdentity, fsm.TableHead, fsm.TableValue, fsm.TableLabels, fsm.TableDirectory, fsm.TableKeys, fsm.TableSecretRequests, fsm.TableWitnessed} {
+	for _, kind := range []fsm.Table{fsm.TableMembers, fsm.TableTokens, fsm.TableBlocked, fsm.TableIdentity, fsm.TableHead, fsm.TableValue, fsm.TableLabels, tableBinding, fsm.TableDirectory, fsm.TableKeys, fsm.TableSecretRequests, fsm.TableWitnessed} {
 		if grown[kind] < most[kind]/3 {
 			t.Errorf("table %c: the test grew a row to %d bytes only, of %d", kind, grown[kind], most[kind])
 		}
@@ -202,6 +203,14 @@ func greedyAgent(b bench) {
 	b.One(provID, begin(long(0), agentScope, time.Hour), ok)
 	for range 20 {
 		b.All(ok, b.Access(provID, stage(long(0), agentScope, 1, "v")))
+	}
+}
+
+// greedyBinding replaces versions whose binding has as many CA certificates as it may.
+func greedyBinding(b bench) {
+	b.One(operID, raise(3, uint32(len(b.State().EveryJoin()))), ok)
+	for range 101 {
+		b.One(provID, putAs(password, trusting(postgres("app"), strings.Repeat(someCA, 10<<10/len(someCA)), false)), ok)
 	}
 }
 

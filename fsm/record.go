@@ -260,6 +260,7 @@ func (x *access) dropVersion(r *record, v *fsmpb.VersionMeta, remove func(Table,
 	if v.GetLabelled() {
 		x.t.Delete(TableLabels, key)
 	}
+	x.forgetBinding(r, v)
 	x.cancelEnd(r, v)
 	v.Destroyed, v.Pending, v.Labelled = true, false, false
 	x.st.countVersions(v.GetValueKey(), -1)

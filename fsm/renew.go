@@ -17,8 +17,10 @@ const (
 	maxGrant     = 64 << 10
 )
 
-func (r *record) holdsGrant() bool {
-	return r.head.GetBinding().GetExchange().GetKind() == fsmpb.Exchange_KIND_REFRESH_TOKEN
+func (r *record) holdsGrant() bool { return isGrant(r.head.GetBinding()) }
+
+func isGrant(b *fsmpb.Binding) bool {
+	return b.GetExchange().GetKind() == fsmpb.Exchange_KIND_REFRESH_TOKEN
 }
 
 // renewBegin gives the lease to a broker, if the calling agent may use the grant through it.

@@ -1,15 +1,11 @@
 package fsm
 
 import (
-	"bytes"
 	"fmt"
 	"slices"
 	"strings"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
-	"github.com/hexrdev/hexrd/seal"
 )
 
 // rollback repeats the put of an earlier version. The caller need not know the value, so it must not get to choose where the value
@@ -20,7 +16,7 @@ func (x *access) rollback(op *fsmpb.Rollback) *fsmpb.Result {
 	if refused != nil {
 		return refused
 	}
-	old, bound := r.earlier(op.GetVersion()), r.head.GetBinding()
+	old := r.earlier(op.GetVersion())
 	switch {
 	case r.holdsGrant():
 		return because(invalid(), fsmpb.Reason_REASON_ROLLBACK_OF_GRANT)
@@ -28,7 +24,9 @@ func (x *access) rollback(op *fsmpb.Rollback) *fsmpb.Result {
 		return because(notFound(), fsmpb.Reason_REASON_NO_EARLIER_VERSION)
 	case old.GetDestroyed() || x.ended(old):
 		return gone()
-	case old.GetBrokered() && !bytes.Equal(old.GetBindingDigest(), bindingDigest(bound)):
+	}
+	bound, ok := x.bindingToRestore(r, old)
+	if !ok {
 		return because(denied(), fsmpb.Reason_REASON_BINDING_CHANGED)
 	}
 	value := x.value(r, old.GetVersion())
@@ -70,23 +68,4 @@ func (x *access) putOf(r *record, v *fsmpb.VersionMeta) *fsmpb.Put {
 		put.Ttl = expires - x.st.Time
 	}
 	return put
-}
-
-// rememberBinding notes the binding on the current version, just before another one replaces it. Doing so that late also covers
-// a version that was written below level 2.
-func (x *access) rememberBinding(r *record) {
-	if v := r.version(0); x.st.Level >= 2 && v != nil && r.head.GetBinding() != nil {
-		v.BindingDigest = bindingDigest(r.head.GetBinding())
-	}
-}
-
-// bindingDigest is stored, so TestBindingDigestIsStable pins it. It omits the lead, which is random and restricts nothing.
-func bindingDigest(b *fsmpb.Binding) []byte {
-	if b.GetLead() != "" {
-		b = proto.CloneOf(b)
-		b.Lead = ""
-	}
-	encoded, _ := deterministic.Marshal(b) // it was just unmarshalled
-	digest := seal.Digest(encoded)
-	return digest[:]
 }

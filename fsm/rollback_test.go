@@ -2,7 +2,10 @@ package fsm_test
 
 import (
 	"encoding/hex"
+	"maps"
+	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -104,6 +107,7 @@ func TestRollbackNeedsTheSameBinding(t *testing.T) {
 // TestValuesGoOnlyWhereTheirWriterChose runs random writes and rollbacks, before and after the level is raised.
 func TestValuesGoOnlyWhereTheirWriterChose(t *testing.T) {
 	places := map[string]*fsmpb.Binding{"agent": {}, "a.example": bound("a.example", ""), "b.example": bound("b.example", "")}
+	places["a.example b.example"] = &fsmpb.Binding{Service: places["a.example"].GetService(), Targets: toHosts("a", "b").GetTargets()}
 	rapid.Check(t, func(rt *rapid.T) {
 		b, place, chosen := levelOne(t), "agent", map[string]string{}
 		do := func(caller string, a *fsmpb.Access) *fsmpb.Result { return b.Do(b.Access(caller, a))[0] }
@@ -116,7 +120,7 @@ func TestValuesGoOnlyWhereTheirWriterChose(t *testing.T) {
 		var staged *fsmpb.RotationState
 		rt.Repeat(map[string]func(*rapid.T){
 			"put": func(*rapid.T) {
-				place = rapid.SampledFrom([]string{"agent", "a.example", "b.example"}).Draw(rt, "place")
+				place = rapid.SampledFrom(slices.Sorted(maps.Keys(places))).Draw(rt, "place")
 				b.One(provID, bind("k", agentScope, newValue(), places[place]), ok)
 			},
 			"stage": func(*rapid.T) {
@@ -128,12 +132,17 @@ func TestValuesGoOnlyWhereTheirWriterChose(t *testing.T) {
 			},
 			"destroy": func(*rapid.T) { do(provID, destroy("k", agentScope, version())) },
 			"rollback": func(*rapid.T) {
-				b.One(operID, raise(2, 1), ok)
-				do(provID, rollback(version()))
+				b.One(operID, raise(rapid.Uint32Range(2, 3).Draw(rt, "level"), 1), ok)
+				written := do(provID, rollback(version())).GetWritten()
+				for name, bound := range places {
+					if proto.Equal(bound, written.GetBinding()) {
+						place = name
+					}
+				}
 			},
 			"": func(*rapid.T) {
 				for to, a := range map[string]*fsmpb.Access{"agent": get("k", "", 0), "a.example": use("k", "a.example", "/"), "b.example": use("k", "b.example", "/")} {
-					if value := string(do(mainID, a).GetSecret().GetSealed()); value != "" && chosen[value] != to {
+					if value := string(do(mainID, a).GetSecret().GetSealed()); value != "" && !strings.Contains(chosen[value], to) {
 						rt.Fatalf("a value for %s goes to %s", chosen[value], to)
 					}
 				}

@@ -24,6 +24,7 @@ const (
 	TableHead           Table = 'R' // record key -> fsmpb.Head
 	TableValue          Table = 'V' // record key + version -> fsmpb.Value
 	TableLabels         Table = 'M' // record key + version -> fsmpb.Labels
+	tableBinding        Table = 'B' // record key + version -> fsmpb.Binding
 	TableSiblings       Table = 'S' // opaque(agent, path) -> fsmpb.Siblings
 	TableDirectory      Table = 'D' // opaque(scope) + page -> fsmpb.Page
 	TableUsage          Table = 'U' // opaque(agent or tenant) -> fsmpb.Usage

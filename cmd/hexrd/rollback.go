@@ -38,7 +38,8 @@ put, also of a brokered key. A second rollback undoes the first; to go further b
 The copy keeps that version's labels, canary mark and expiry. A version that a rotation
 replaced can be restored until its grace period ends.
 
-A version can be restored only under the binding that it had. OAuth grants can't be rolled back.`
+A version returns with the binding and lead that it had, unless that binding allows more than
+today's. OAuth grants can't be rolled back.`
 	cmd.Example = `  hexrd rollback OPENAI_API_KEY
   hexrd rollback db/password --version 3 --agent acme/bot`
 	cmd.Flags().Uint64Var(&version, "version", 0, "the version to restore (default: the one before the current version)")

@@ -26,7 +26,8 @@
 #                and lacks the text in unless. With --proxy it does so only for even-proxy. sandbox says that --sandbox fixes the call.
 #                It applies to keys for the service or for a host in domain; with outdated, only if they lack today's targets or lead
 #
-# A put copies the targets into the secret's binding, so a stored key gets new ones only with its next put. Only append to them.
+# A put copies the targets into the secret's binding, so a stored key gets new ones only with its next put. Only append to them:
+# a rollback recognizes an earlier preset as the start of today's.
 # Changes to keys and base affect stored keys at once.
 
 - name: airtable

@@ -61,7 +61,7 @@ type VaultClient interface {
 	Delete(ctx context.Context, in *DeleteRequest, opts ...grpc.CallOption) (*DeleteResponse, error)
 	Undelete(ctx context.Context, in *UndeleteRequest, opts ...grpc.CallOption) (*UndeleteResponse, error)
 	// Rollback copies an earlier version to a new one, with its metadata, expiry and canary mark. It needs a put's rights, and is
-	// audited as a put. It fails with BINDING_CHANGED unless the version is known to have had today's binding. Needs feature level 2.
+	// audited as a put. It fails with BINDING_CHANGED if the version's binding may allow more than today's. Needs feature level 2.
 	Rollback(ctx context.Context, in *RollbackRequest, opts ...grpc.CallOption) (*RollbackResponse, error)
 	Destroy(ctx context.Context, in *DestroyRequest, opts ...grpc.CallOption) (*DestroyResponse, error)
 	Describe(ctx context.Context, in *DescribeRequest, opts ...grpc.CallOption) (*DescribeResponse, error)
@@ -395,7 +395,7 @@ type VaultServer interface {
 	Delete(context.Context, *DeleteRequest) (*DeleteResponse, error)
 	Undelete(context.Context, *UndeleteRequest) (*UndeleteResponse, error)
 	// Rollback copies an earlier version to a new one, with its metadata, expiry and canary mark. It needs a put's rights, and is
-	// audited as a put. It fails with BINDING_CHANGED unless the version is known to have had today's binding. Needs feature level 2.
+	// audited as a put. It fails with BINDING_CHANGED if the version's binding may allow more than today's. Needs feature level 2.
 	Rollback(context.Context, *RollbackRequest) (*RollbackResponse, error)
 	Destroy(context.Context, *DestroyRequest) (*DestroyResponse, error)
 	Describe(context.Context, *DescribeRequest) (*DescribeResponse, error)
