@@ -170,7 +170,7 @@ func (c *connection) store(ctx context.Context, cluster *client.Client, grant cr
 		c.cmd.PrintErrf("hexrd: the provider gave no refresh token, so agents get RECONNECT from %s, until you run this command again. "+
 			"If it has refresh tokens, allow them for the client, or add offline_access to --oauth-scopes\n", grant.ExpiresAt.UTC().Format(time.RFC3339))
 	}
-	resp, err := program.Patiently(ctx, func() (*hexrv1.PutResponse, error) { return cluster.Put(ctx, c.path, value, c.put) })
+	resp, err := program.Patiently(ctx, func() (*hexrv1.PutResponse, error) { return targets.Put(ctx, cluster, c.path, value, c.put) })
 	if err != nil {
 		return fmt.Errorf("store the grant: %w. Run the command again for a new one", err)
 	}

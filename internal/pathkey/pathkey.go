@@ -21,6 +21,11 @@ func Pattern(t *hexrv1.Target) string {
 	return t.GetPrefix() + "/" + t.GetBefore() + "{}"
 }
 
+// InURL reports whether a target puts its key into the request's path or query.
+func InURL(t *hexrv1.Target) bool {
+	return t.GetPlace() == hexrv1.Place_PATH || t.GetPlace() == hexrv1.Place_QUERY
+}
+
 // IsURL reports whether a value is a URL rather than a bare key.
 func IsURL(value string) bool { return strings.Contains(value, "://") }
 

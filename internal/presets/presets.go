@@ -115,6 +115,12 @@ func (s Service) HasPrefix(key string) bool {
 	return s.Prefix != "" && prefixes()[s.Prefix].MatchString(key)
 }
 
+// KnownPrefix returns the service's prefix with which a key starts, or "".
+func KnownPrefix(key string) string {
+	s, _ := Find(func(s Service) bool { return s.HasPrefix(key) })
+	return prefixes()[s.Prefix].FindString(key)
+}
+
 var prefixes = sync.OnceValue(func() map[string]*regexp.Regexp {
 	compiled := map[string]*regexp.Regexp{}
 	for _, s := range All {

@@ -14,7 +14,8 @@
 #   links        variables that are named like that, but hold the address of a web page
 #   reroutes     variables that change its hosts in another way. If one is set, an import leaves the key to `hexrd hide`
 #   user         the variable with the user for basic authentication, so only an import binds the key
-#   lead         its clients check the key's prefix, so a new binding gets a lead if the cluster supports that
+#   lead         its clients check the key's prefix, or its API writes by GET. A new binding to its hosts gets a lead if the cluster
+#                supports that, as does any key in a query or a path
 #   repeats      a form field in which clients repeat the placeholder. The broker's front removes it
 #   pages        the domain of its users' web pages, which are no other servers
 #   hosted       the targets at a server of your own, without its host
@@ -52,6 +53,7 @@
 - name: apify
   keys: [APIFY_TOKEN, APIFY_API_TOKEN]
   prefix: apify_api_
+  lead: true # a GET runs an Actor
   targets: [{to: api.apify.com}]
   source: PyPI apify-client 3.4.0, _consts.py and http_clients/_base.py
 
@@ -395,6 +397,7 @@
 
 - name: sendgrid
   keys: [SENDGRID_API_KEY]
+  lead: true # a GET sends mail in its v2 API
   targets:
     - {to: api.sendgrid.com}
     - {to: api.eu.sendgrid.com}
@@ -416,6 +419,7 @@
   aliases: [SLACK_TOKEN, SLACK_API_TOKEN]
   links: [SLACK_URL]
   prefix: xox[bp]-|xapp-
+  lead: true # a GET posts a message, and Bolt for Python recognizes a bot by xoxb-
   targets: [{to: slack.com/api}, {to: files.slack.com}]
   repeats: token
   source: PyPI slack-sdk 3.53.0, web/base_client.py

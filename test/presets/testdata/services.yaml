@@ -422,7 +422,14 @@ slack:
     - python: slack-sdk
       call: import slack_sdk; slack_sdk.WebClient(key).chat_postMessage(channel="c", text="hi")
     - python: slack-bolt
-      call: import slack_bolt; slack_bolt.App(signing_secret="s").client.chat_postMessage(channel="c", text="hi")
+      call: |
+        import slack_bolt
+        app, bots = slack_bolt.App(signing_secret="s", process_before_response=True), []
+        app.event("message")(lambda context, say: say("hi") and bots.append(context.bot_user_id))
+        for user in ("ann", "u"):  # Bolt ignores the bot's own message only if the token starts with xoxb-
+            event = {"type": "message", "user": user, "channel": "c", "text": "hi"}
+            app.dispatch(slack_bolt.BoltRequest(mode="socket_mode", body={"type": "event_callback", "event": event}))
+        assert bots == ["u"], bots
     - node: "@slack/web-api"
       host: files.slack.com
       call: |

@@ -87,6 +87,7 @@ func (p planner) plan(ctx context.Context, agent, provisioner *client.Client) (*
 			return nil, nothingImported(fmt.Errorf("%s: %s %w", v.At, v.Name, err))
 		}
 		p.fitCluster(ctx, provisioner, &e)
+		addDefaultLead(ctx, provisioner, &e, found.inherited(v.Name))
 		p.fitTrust(ctx, provisioner, &e)
 		if e.binding != nil || found.own[v.Name].GetByProvisioner() {
 			e.writer = provisioner

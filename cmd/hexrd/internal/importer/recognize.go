@@ -114,6 +114,17 @@ func (p planner) fitCluster(ctx context.Context, provisioner *client.Client, e *
 	}
 }
 
+// addDefaultLead gives a new binding its default lead, unless the cluster is too old for leads. before is the inherited binding.
+func addDefaultLead(ctx context.Context, provisioner *client.Client, e *Entry, before *hexrv1.Binding) {
+	if e.Unchanged || proto.Equal(e.binding, before) {
+		return
+	}
+	led := targets.WithDefaultLead(string(e.Value), e.binding, before)
+	if led != nil && !targets.NeedsUpgrade(provisioner.RequireLevel(ctx, leadLevel)) {
+		e.binding = led
+	}
+}
+
 // consent returns the host, if any, that the user must allow before a key that is stored as readable is hidden. An earlier
 // hexrd may have left it readable because it did not know the variable, or the region that the file names.
 func (p planner) consent(service presets.Service, name string) []string {

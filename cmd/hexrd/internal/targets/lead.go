@@ -11,21 +11,14 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/internal/keyprefix"
 	"github.com/hexrdev/hexrd/internal/pathkey"
-)
-
-const (
-	minSecret      = 20 // characters of a value that its lead never reveals
-	maxPrefixWords = 3
+	"github.com/hexrdev/hexrd/internal/presets"
 )
 
 var (
 	placeholder = regexp.MustCompile(`^\S*` + hexrv1.PlaceholderMark + `[\w.~-]+$`)
 	randomEnd   = regexp.MustCompile(`[0-9a-f]{32}$`)
-	firstWord   = regexp.MustCompile(`^[A-Za-z\d]+[_-]`)
-	prefixWord  = regexp.MustCompile(`^[a-z]{1,12}(\d{1,2}[a-z]?)?$`) // such as sk, api03 or e2b
-	hexGroup    = regexp.MustCompile(`^[0-9a-f]{4,}$`)                // of a UUID
-	accountID   = regexp.MustCompile(`^\d{1,16}:`)                    // Telegram's clients parse their bot's ID
 
 	errWebhook = errors.New("the value is a URL, so only its last segment is hidden. That needs at least 20 characters and no query, " +
 		"and the binding must name the rest: --to https://HOST/PATH --path '{}'")
@@ -43,7 +36,7 @@ func Lead(value string, b, before *hexrv1.Binding) string {
 		_, _ = rand.Read(bytes[:]) // it never fails
 		random = hex.EncodeToString(bytes[:])
 	}
-	return publicPrefix(value, b) + random
+	return keyprefix.Public(value, b.GetTargets()...) + random
 }
 
 // ForValue returns the binding to store with a value. If b has any lead or a path target, that is a copy with the value's Lead.
@@ -52,12 +45,30 @@ func ForValue(value string, b, before *hexrv1.Binding) (*hexrv1.Binding, error) 
 	if b.GetExchange() != nil || b.GetLead() == "" && !slices.ContainsFunc(b.GetTargets(), isPath) {
 		return b, nil
 	}
-	if pathkey.IsURL(value) && slices.ContainsFunc(b.GetTargets(), isPath) && publicPrefix(value, b) == "" {
+	if pathkey.IsURL(value) && slices.ContainsFunc(b.GetTargets(), isPath) && keyprefix.Public(value, b.GetTargets()...) == "" {
 		return nil, errWebhook
 	}
 	b = proto.CloneOf(b)
 	b.Lead = Lead(value, b, before)
 	return b, nil
+}
+
+// WithDefaultLead returns a copy of a new binding with a lead, if it lacks one although its key travels in a URL or the preset of
+// one of its hosts asks for one. Otherwise it returns nil. before is as for Lead.
+func WithDefaultLead(value string, b, before *hexrv1.Binding) *hexrv1.Binding {
+	wantsLead := func(t *hexrv1.Target) bool {
+		_, asks := presets.Find(func(s presets.Service) bool { return s.Lead && s.Owns(t.GetHost()) })
+		return asks || pathkey.InURL(t)
+	}
+	if b.GetLead() != "" || !slices.ContainsFunc(b.GetTargets(), wantsLead) {
+		return nil
+	}
+	if b.GetExchange() != nil {
+		value = "" // the service gets an access token instead
+	}
+	b = proto.CloneOf(b)
+	b.Lead = Lead(value, b, before)
+	return b
 }
 
 // Fits reports whether a value has the URL or the prefix that a stored binding was made for.
@@ -71,42 +82,3 @@ func Fits(value string, b *hexrv1.Binding) bool {
 func IsPlaceholder(value string) bool { return placeholder.MatchString(value) }
 
 func isPath(t *hexrv1.Target) bool { return t.GetPlace() == hexrv1.Place_PATH }
-
-// publicPrefix returns the start of a value that only says what kind of key it is.
-func publicPrefix(value string, b *hexrv1.Binding) string {
-	head := value[:max(0, len(value)-minSecret)]
-	for _, t := range b.GetTargets() {
-		if !isPath(t) {
-			continue
-		}
-		if key, ok := pathkey.Key(t, value); ok && pathkey.IsURL(value) && len(key) >= minSecret {
-			return value[:strings.LastIndex(value, "/")+1] + t.GetBefore()
-		}
-		if id := accountID.FindString(head); id != "" {
-			return id
-		}
-	}
-	if strings.HasPrefix(head, "AIza") {
-		return "AIza"
-	}
-	return prefixWords(head, b)
-}
-
-// prefixWords returns up to three lower-case words, and one more if it is a label of a bound host: clients read their region there.
-func prefixWords(head string, b *hexrv1.Binding) (prefix string) {
-	for n := 0; ; n++ {
-		next := firstWord.FindString(head[len(prefix):])
-		name := strings.TrimRight(next, "_-")
-		inHost := func(t *hexrv1.Target) bool {
-			return slices.Contains(strings.Split(t.GetHost(), "."), strings.ToLower(name))
-		}
-		switch {
-		case n < maxPrefixWords && prefixWord.MatchString(name) && !hexGroup.MatchString(name):
-			prefix += next
-		case slices.ContainsFunc(b.GetTargets(), inHost):
-			return prefix + next
-		default:
-			return prefix
-		}
-	}
-}

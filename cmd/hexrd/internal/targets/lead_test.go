@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/internal/keyprefix"
 )
 
 const (
@@ -27,6 +28,10 @@ func TestLeadHasOnlyThePublicPrefix(t *testing.T) {
 		{key, "sk-ant-api03-", "more-" + private}, {key, "a_b_c_eu_", "eu_" + private}, {key, "key_EU_", private},
 		{key, "sk-", "proj-" + private[1:]}, {key, "", "hf_short"}, {key, "xoxb-", "1234-" + private},
 		{key, "", "abcdef12-abcd-4bcd-abcd-0123456789ab"}, {key, "", "42:" + private},
+		{key, "", "correct-horse-battery-staple-orbit-lantern"}, {key, "", "correct_h0rse_Battery7_STAPLE_orbit_2024!"},
+		{key, "", "my-VeryLongPasswordForProduction1"}, {key, "", "eu-correcthorsebatterystaple"},
+		{key, "hf_", "abcDefghiJklmnopQrstuvwxyzAbcdefgh"}, {key, "xai-", "horse-battery-staple-orbit-lantern"},
+		{key, "sk-lf-", "1b9d6bcd-bbfd-4b2d-9b5d-ab8dfbbd4bed"},
 		{"--to https://api.telegram.org --path bot{}", "42:", private},
 		{hook, "https://hooks.acme.io/T1/B2/", private}, {hook, "", private},
 	} {
@@ -41,6 +46,21 @@ func TestLeadHasOnlyThePublicPrefix(t *testing.T) {
 	}
 	if b, _ := ForValue("hf_"+private, commented(t, "--to https://acme.io"), nil); b.GetLead() != "" {
 		t.Error("a binding got a lead that nobody asked for")
+	}
+}
+
+func TestDefaultLead(t *testing.T) {
+	for flags, want := range map[string]bool{
+		"--to https://acme.io": false, "--to https://acme.io --query key": true, "--to https://slack.com/api/chat.postMessage": true,
+	} {
+		b := commented(t, flags)
+		if lead := WithDefaultLead("xoxb-"+private, b, nil).GetLead(); strings.HasPrefix(lead, "xoxb-") != want {
+			t.Errorf("%s gives the lead %q", flags, lead)
+		}
+		b.Exchange = &hexrv1.Exchange{}
+		if lead := WithDefaultLead("xoxb-"+private, b, nil).GetLead(); (len(lead) == 32) != want {
+			t.Errorf("%s with an exchange gives the lead %q", flags, lead)
+		}
 	}
 }
 
@@ -75,7 +95,7 @@ func FuzzLead(f *testing.F) {
 	f.Add("https://hooks.acme.io/T1/B2/" + private)
 	f.Add("sk-acme-" + private)
 	f.Fuzz(func(t *testing.T, value string) {
-		if p := publicPrefix(value, b); !strings.HasPrefix(value, p) || p != "" && len(value)-len(p) < minSecret {
+		if p := keyprefix.Public(value, b.GetTargets()...); !strings.HasPrefix(value, p) || p != "" && len(value)-len(p) < keyprefix.MinSecret {
 			t.Fatalf("the prefix is %q", p)
 		}
 	})

@@ -4,20 +4,14 @@ import (
 	"context"
 	"errors"
 
-	"google.golang.org/protobuf/proto"
-
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/internal/presets"
 )
 
-// Put stores a value. It adds a lead if the binding's preset asks for one, unless the cluster is too old for leads.
+// Put stores a value. It adds the binding's default lead, unless the cluster is too old for leads.
 func Put(ctx context.Context, c *client.Client, path string, value []byte, o client.PutOptions) (*hexrv1.PutResponse, error) {
-	_, wantsLead := presets.Find(func(s presets.Service) bool { return s.Lead && s.Name == o.Binding.GetService() })
-	if wantsLead && o.Binding.GetLead() == "" && o.Binding.GetExchange() == nil {
-		led := o
-		led.Binding = proto.CloneOf(o.Binding)
-		led.Binding.Lead = Lead(string(value), o.Binding, nil)
+	led := o
+	if led.Binding = WithDefaultLead(string(value), o.Binding, nil); led.Binding != nil {
 		if resp, err := c.Put(ctx, path, value, led); !NeedsUpgrade(err) {
 			return resp, err
 		}
