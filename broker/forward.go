@@ -12,6 +12,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker/internal/tokens"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/pathkey"
 )
 
 // unsent are headers that no service gets.
@@ -39,6 +40,9 @@ func forward(w http.ResponseWriter, r *http.Request, service http.RoundTripper, 
 		sent = append(sent, base64.StdEncoding.AppendEncode(nil, []byte(used.Target.GetName()+":"+used.Value.Text())))
 	}
 	hide := newMask(sent...)
+	if pathkey.InURL(used.Target) {
+		hide.addRuns(key.Text(), used.Target)
+	}
 	proxy := httputil.ReverseProxy{
 		// Rewrite and not Director, after which the program's Connection header could still drop the
 		// headers that are set here.

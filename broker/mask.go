@@ -13,12 +13,16 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/internal/keyprefix"
 )
 
 // mask writes stars over a value where a service repeats it: as it is, escaped, as UTF-16, or within
 // base64. It is a second line of defence, since a service could repeat it in any other form.
 type mask struct {
 	patterns [][]byte
+	anyCase  [][]byte  // parts of patterns, in lower case, that match in any case
 	longest  int       // of them
 	ends     [256]bool // the bytes that end a word, and are in no pattern
 }
@@ -61,6 +65,28 @@ func (m *mask) addForms(value []byte) {
 		m.add(piece)
 		m.add([]byte(toURLAlphabet.Replace(string(piece))))
 	}
+}
+
+// addRuns is for one of the mask's values that travels in a URL. Error pages and redirects repeat URLs, with any escape for their
+// punctuation and sometimes in another case. The public prefix stays, since a bot's ID also appears in ordinary responses.
+func (m *mask) addRuns(key string, target *hexrv1.Target) {
+	secret := strings.TrimPrefix(key, keyprefix.Public(key, target))
+	for _, run := range slices.Compact(append(keyprefix.Runs(secret), secret)) { // the whole, in case its runs are short
+		if len(run) >= minRun {
+			m.anyCase = append(m.anyCase, lowerASCII([]byte(run)))
+		}
+	}
+}
+
+// lowerASCII keeps each byte at its offset, which bytes.ToLower does not.
+func lowerASCII(text []byte) []byte {
+	lower := bytes.Clone(text)
+	for i, c := range lower {
+		if 'A' <= c && c <= 'Z' {
+			lower[i] += 'a' - 'A'
+		}
+	}
+	return lower
 }
 
 var toURLAlphabet = strings.NewReplacer("+", "-", "/", "_")
@@ -107,7 +133,14 @@ func base64Piece(value []byte, before int) []byte {
 
 // hide writes stars into out wherever text, which is as long, has a pattern.
 func (m mask) hide(out, text []byte) {
-	for _, p := range m.patterns {
+	if len(m.anyCase) > 0 {
+		writeStars(out, lowerASCII(text), m.anyCase)
+	}
+	writeStars(out, text, m.patterns)
+}
+
+func writeStars(out, text []byte, patterns [][]byte) {
+	for _, p := range patterns {
 		for from := 0; ; from += len(p) {
 			i := bytes.Index(text[from:], p)
 			if i < 0 {
@@ -135,8 +168,9 @@ func endsWord(c byte) bool { return c <= ' ' || strings.IndexByte(`"'<>()[]{},;`
 // header masks the values of headers. It removes cookies, and headers whose name has the value in any case.
 func (m mask) header(h http.Header) {
 	h.Del("Set-Cookie")
+	patterns := slices.Concat(m.patterns, m.anyCase)
 	for name, values := range h {
-		if slices.ContainsFunc(m.patterns, func(p []byte) bool {
+		if slices.ContainsFunc(patterns, func(p []byte) bool {
 			return len(p) <= len(name) && strings.Contains(strings.ToLower(name), strings.ToLower(string(p)))
 		}) {
 			delete(h, name)

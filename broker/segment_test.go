@@ -74,6 +74,33 @@ func TestKeysInPaths(t *testing.T) {
 			t.Errorf("the refusal does not say where the key goes: %s", got.body)
 		}
 	})
+	t.Run("not in an error page", func(t *testing.T) {
+		defer s.services.take()
+		const id = "123456789012"
+		s.put(t, "runs", id+":AAHfirst0123-x_Second456789", bot)
+		s.put(t, "short", id+":AAHone-Two2-Three3-Four4", bot)
+		s.put(t, "query", "First0123456.Second456789", &hexrv1.Binding{Targets: []*hexrv1.Target{{Host: "api.other.com", Place: hexrv1.Place_QUERY, Name: "k"}}})
+		escape := strings.NewReplacer(":", "&#58;", "_", "&#95;", ".", "&#46;").Replace
+		for _, recase := range []func(string) string{strings.Clone, strings.ToUpper, strings.ToLower} {
+			s.services.answers(t, func(w http.ResponseWriter, r *http.Request) {
+				page := recase(escape(r.RequestURI))
+				w.Header().Set("Location", page)
+				for _, c := range []byte("\xffİ" + page) { // Unicode's case mapping changes the length of these two
+					_, _ = w.Write([]byte{c})
+					_ = http.NewResponseController(w).Flush()
+				}
+			})
+			for path, want := range map[string]string{
+				"/bothexr~runs/x":  "/bot" + id + "&#58;************-x&#95;************/x",
+				"/bothexr~short/x": "/bot" + id + "&#58;************************/x",
+				"/?k=hexr~query":   "/?k=************&#46;************",
+			} {
+				if got := get(t, path); got.body != "\xffİ"+recase(want) || got.header.Get("Location") != recase(want) {
+					t.Errorf("%s: the program got %v", path, got)
+				}
+			}
+		}
+	})
 	t.Run("not in a failure", func(t *testing.T) {
 		s.services.answers(t, func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
 		defer s.services.take()
