@@ -29,6 +29,8 @@ type FrontConfig struct {
 	// Key is the first segment of all URLs, and the password of the proxy. It keeps out other programs that can reach the front's
 	// address. Leave it empty only if no others can.
 	Key string
+	// BaseURLs have keys that may replace Key in the URLs of one service. They open neither the proxy nor Postgres.
+	BaseURLs []BaseURL
 	// Tunnels makes the front an HTTPS proxy; nil: it is none.
 	Tunnels *Tunnels
 	// Allow refuses a request for the secret at path by returning a *client.Error. If it is nil, only the cluster decides.
@@ -129,12 +131,16 @@ func (f *Front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		key, path, _ = strings.Cut(strings.TrimPrefix(path, "/"), "/")
 		path = "/" + path
 	}
-	if !f.isKey(key) || !toLoopback(r) || fromOtherOrigin(r, "http://"+r.Host) {
+	if !toLoopback(r) || fromOtherOrigin(r, "http://"+r.Host) {
 		writeError(w, errStranger)
 		return
 	}
 	r.Header.Del("Origin") // of a WebSocket library that made it from the base URL
 	path = useDefault(r, path)
+	if err := f.checkKey(r, key, path); err != nil {
+		writeError(w, err)
+		return
+	}
 	f.cfg.Tunnels.observe(w, r, path, func(w http.ResponseWriter, r *http.Request) { f.forward(w, r, path) })
 }
 

@@ -31,22 +31,27 @@ func secretsIn(text string) (paths []string) {
 }
 
 // secretsInHeader also looks into Basic credentials.
-func secretsInHeader(value string) []string {
+func secretsInHeader(value string) []string { return secretsIn(decodeBasic(value)) }
+
+// decodeBasic returns USER:PASSWORD for Basic credentials, and any other header value unchanged.
+func decodeBasic(value string) string {
 	if scheme, encoded, ok := strings.Cut(value, " "); ok && strings.EqualFold(scheme, "Basic") {
 		if decoded, err := base64.StdEncoding.DecodeString(strings.TrimSpace(encoded)); err == nil {
 			value = string(decoded)
 		}
 	}
-	return secretsIn(value)
+	return value
 }
 
 // secretsInField looks into NAME=VALUE of a query.
-func secretsInField(field string) []string {
+func secretsInField(field string) []string { return secretsIn(decodeField(field)) }
+
+func decodeField(field string) string {
 	decoded, err := url.QueryUnescape(field)
 	if err != nil {
-		decoded = field
+		return field
 	}
-	return secretsIn(decoded)
+	return decoded
 }
 
 var (

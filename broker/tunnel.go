@@ -34,6 +34,7 @@ type Tunnels struct {
 	denyOthers bool
 	direct     *http.Transport // for requests that need no broker
 	observer   *observer       // may be nil
+	leads      requiredLeads
 
 	reach   []string             // HOST:PORT that are exempt from denyOthers
 	refused func(service string) // nil outside a sandbox
@@ -175,6 +176,10 @@ func (f *Front) serveTunnel(ctx context.Context, conn *tls.Conn, to string) {
 		case hasPlaceholder && fromOtherOrigin(r, "https://"+r.Host): // the browser gave the proxy's password, and placeholders can be guessed
 			writeError(w, errStranger)
 		case hasPlaceholder || f.cfg.Tunnels.denyOthers && !f.cfg.Tunnels.sandboxed():
+			if err := f.cfg.Tunnels.leads.check(r); err != nil {
+				writeError(w, err)
+				return
+			}
 			f.forward(w, r, "/"+to+rawPath(r))
 		case challenge:
 			writeError(w, errNoCredentials)

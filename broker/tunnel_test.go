@@ -19,6 +19,20 @@ import (
 	"github.com/hexrdev/hexrd/internal/duplex"
 )
 
+// proxyClient uses the front at an address as its proxy.
+func proxyClient(t *testing.T, tunnels *Tunnels, address, password string) *http.Client {
+	t.Helper()
+	proxy, err := url.Parse(strings.Replace(address, "//", "//hexrd:"+password+"@", 1))
+	if err != nil {
+		t.Fatal(err)
+	}
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(tunnels.Certificate())
+	return &http.Client{Transport: &http.Transport{
+		Proxy: http.ProxyURL(proxy), DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12},
+	}}
+}
+
 // TestTunnels: inside of a tunnel, too, one name decides. The tunnel's CA vouches for no other.
 func TestTunnels(t *testing.T) {
 	t.Parallel()
@@ -28,17 +42,7 @@ func TestTunnels(t *testing.T) {
 		t.Fatal(err)
 	}
 	address := s.startFront(t, agentPath, FrontConfig{Key: "KEY", Tunnels: tunnels})
-	through := func(password string) *http.Client {
-		proxy, err := url.Parse(strings.Replace(address, "//", "//hexrd:"+password+"@", 1))
-		if err != nil {
-			t.Fatal(err)
-		}
-		roots := x509.NewCertPool()
-		roots.AppendCertsFromPEM(tunnels.Certificate())
-		return &http.Client{Transport: &http.Transport{
-			Proxy: http.ProxyURL(proxy), DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12},
-		}}
-	}
+	through := func(password string) *http.Client { return proxyClient(t, tunnels, address, password) }
 	r := request(t, "POST", "https://api.openai.com/v1/chat", "{}")
 	r.Header.Set("Origin", "https://api.openai.com") // as WebSocket libraries send it
 	if got := sendBy(t, through("KEY"), r); got.status != http.StatusOK || strings.Contains(got.body, realKey) {

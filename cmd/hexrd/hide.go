@@ -14,7 +14,7 @@ import (
 
 func newHideCommand() *cobra.Command {
 	var as string
-	var yes []string
+	var yes, guessable []string
 	var noSandbox bool
 	cmd := &cobra.Command{
 		Use:   "hide [flags] -- CMD [ARG...]",
@@ -50,7 +50,7 @@ CMD's, unless an approved key could not be hidden.`,
 			if noSandbox {
 				p.Sandbox.On = new(false)
 			}
-			return runHide(cmd, cfg, p)
+			return runHide(cmd, cfg, p, guessable)
 		},
 	}
 	f := cmd.Flags()
@@ -58,10 +58,11 @@ CMD's, unless an approved key could not be hidden.`,
 	f.StringArrayVar(&yes, "yes", nil, "hide a key if it is seen going to this host, and ask about no others: NAME=HOST[:PORT]; can be repeated")
 	f.StringVar(&as, "as", "", "dev cluster identity to run as, like in 'hexrd run'")
 	f.BoolVar(&noSandbox, "no-sandbox", false, "watch the program although its project has a sandbox, which does not apply")
+	addGuessableFlag(cmd, &guessable)
 	return cmd
 }
 
-func runHide(cmd *cobra.Command, cfg hide.Config, p caller.Program) error {
+func runHide(cmd *cobra.Command, cfg hide.Config, p caller.Program, guessable []string) error {
 	upstream, err := devUpstream()
 	if err != nil {
 		return usageError(err)
@@ -86,7 +87,7 @@ func runHide(cmd *cobra.Command, cfg hide.Config, p caller.Program) error {
 		return err
 	}
 	defer session.Close()
-	wanted := program.Config{Proxy: true, Tunnels: func(bound []string) (*broker.Tunnels, error) {
+	wanted := program.Config{Proxy: true, Guessable: guessable, Tunnels: func(bound []string) (*broker.Tunnels, error) {
 		return broker.NewObservedTunnels(bound, upstream, session.Observer())
 	}}
 	prepared, err := openAccess(cmd.Context(), cmd, who.Caller, wanted, nil, p.Command)

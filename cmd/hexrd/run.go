@@ -136,9 +136,14 @@ With a sandbox, hexrd stays and forwards signals, and exits with 128+N if signal
 	f.StringSliceVar(&wanted.Only, "only", nil, "give the program only these secrets, and no SPIFFE identity; comma-separated or repeated")
 	f.BoolVar(&wanted.Proxy, "proxy", false, "also act as the program's HTTPS proxy (default: as the project was imported)")
 	f.StringVar(&others, "others", "allow", "with --proxy: allow or deny requests that contain no placeholder")
+	addGuessableFlag(cmd, &wanted.Guessable)
 	addSandboxFlags(f, &sandboxed, &confined.Sandbox)
 	cmd.MarkFlagsMutuallyExclusive("as", "identity")
 	return cmd
+}
+
+func addGuessableFlag(cmd *cobra.Command, paths *[]string) {
+	cmd.Flags().StringSliceVar(paths, "allow-guessable", nil, "let the proxy accept this secret's placeholder in URLs without its lead; can be repeated")
 }
 
 // launchProgram replaces this process with a program, after a sidecar has prepared it.

@@ -135,19 +135,18 @@ func (p *provider) testRenewals(t *testing.T) {
 	}
 }
 
-// startBroker returns mcpURL as an agent reaches it through a new broker. The dummy key makes `hexrd run` reveal its base URL.
+// startBroker returns mcpURL as an agent reaches it through a new broker. The proxy's password opens every host in a base URL.
 func (w *world) startBroker(t *testing.T, name string) string {
 	socket := "./" + name + ".sock"
 	w.start(t, fmt.Sprintf("hexrd dev exec /hexr/broker/acme/%[1]s -- sh -c 'echo $$ > %[1]s.pid; exec hexrd broker --listen %[2]s'", name, socket))
-	w.shell(t, "echo dummy-1234567890 | provisioner put dummy --broker openai --agent acme/bot")
 	testcluster.Until(t, "the broker", func() bool { return w.command("hexrd broker --check --listen "+socket).Run() == nil })
-	out := w.start(t, "hexrd run --as acme/bot --broker "+socket+" -- sh -c 'env; exec sleep 3600'")
+	out := w.start(t, "hexrd run --as acme/bot --proxy --broker "+socket+" -- sh -c 'env; exec sleep 3600'")
 	var base []string
 	testcluster.Until(t, "the agent", func() bool {
-		base = regexp.MustCompile(`OPENAI_BASE_URL=(.*)/api.openai.com`).FindStringSubmatch(out.String())
+		base = regexp.MustCompile(`HTTPS_PROXY=http://hexrd:(\w+)@(.*)\n`).FindStringSubmatch(out.String())
 		return base != nil
 	})
-	return base[1] + "/mcp.acme.test/mcp"
+	return "http://" + base[2] + "/" + base[1] + "/mcp.acme.test/mcp"
 }
 
 // crowd makes requests that can all be aborted at once.

@@ -46,6 +46,56 @@ def test_the_sdk_finds_placeholders_after_a_lead(laptop: Laptop) -> None:
     assert PRIVATE not in laptop.sh("hexrd dev exec /hexr/auditor/ben -- hexrd audit query --output json").stdout
 
 
+REDIRECT = """
+import http.server, subprocess, sys, threading
+
+class Page(http.server.BaseHTTPRequestHandler):
+    def do_POST(self):
+        self.rfile.read(2)
+        self.send_response(307)
+        self.send_header("Location", sys.argv[1])
+        self.end_headers()
+
+page = http.server.HTTPServer(("127.0.0.1", 0), Page)
+threading.Thread(target=page.handle_request).start()
+subprocess.run(["curl", "-sSL", "-d{}", f"http://127.0.0.1:{page.server_port}"], check=True)
+"""
+
+
+@pytest.mark.parametrize("roles", ["dev/bot", "dev/bot/main,dev/bot/writer"])
+def test_a_redirect_cannot_use_a_key_with_a_lead(laptop: Laptop, roles: str) -> None:
+    laptop.put("bot/*", "BOT", f"42:{PRIVATE}", "--broker custom --to https://api.github.com --path bot{}")
+    (laptop.home / "fetch.py").write_text(REDIRECT)
+    run, fetch = f"hexrd run --proxy --as {roles}", "python fetch.py https://api.github.com/bothexr~BOT/getMe"
+    laptop.paths.clear()
+    refused = laptop.sh(f"{run} {fetch}")
+    assert "NO_LEAD" in refused.stdout
+    assert not laptop.paths
+    (opt_out,) = re.findall("`hexrd run (.*)`", refused.stderr)
+    laptop.sh(f"{run} {opt_out} {fetch}; {run} sh -c 'curl -d{{}} https://api.github.com/bot$BOT/getMe'")
+    assert laptop.paths == [f"/bot42:{PRIVATE}/getMe"] * 2
+    assert "no secret" in laptop.sh(f"{run} {opt_out}X true", status=2).stderr
+
+
+def test_only_a_lead_that_the_program_got_is_required(laptop: Laptop) -> None:
+    laptop.put("query/*", "keys/own", PRIVATE, "--broker custom --to https://api.github.com --query k")
+    call = "curl -d{} https://api.github.com/?k=hexr~keys~own"
+    assert "NO_LEAD" in laptop.sh(f"hexrd run --proxy --as dev/query --env OWN=keys/own {call}").stdout
+    laptop.sh(f"hexrd run --proxy --as dev/query {call}")
+    assert laptop.paths[-1] == f"/?k={PRIVATE}"
+
+
+def test_an_import_adds_the_default_leads_once(laptop: Laptop) -> None:
+    (laptop.home / "new.env").write_text(
+        f"SLACK_BOT_TOKEN=xoxb-1-{PRIVATE}\nSERPAPI_API_KEY=2{PRIVATE}\n"
+        "# hexrd: --to https://api.acme.io --query k\nWORDS=correct-horse-battery-staple-orbit-lantern\n"
+    )
+    run = "hexrd run --as dev/new --import new.env --proxy printenv SLACK_BOT_TOKEN SERPAPI_API_KEY WORDS"
+    first = laptop.sh(run).stdout
+    assert re.fullmatch(rf"xoxb-({RANDOM}hexr~\w+\n){{3}}", first)
+    assert laptop.sh(run).stdout == first
+
+
 def test_an_outsider_cannot_sign_with_the_placeholder(laptop: Laptop) -> None:
     """Twilio's token also verifies the HMAC of incoming webhooks."""
     forged = hmac.digest(b"hexr~TOKEN", b"event", "sha1")

@@ -27,6 +27,8 @@ type front struct {
 	broker.FrontConfig
 	cfg     *Config
 	address string // host:port
+	bases   baseURLs
+	leads   map[string]*hexrv1.Binding // whose leads the proxy requires, by path
 
 	databaseCert  []byte       // of PostgresTLS, as PEM
 	upstreamProxy egress.Proxy // the shell's
@@ -34,6 +36,9 @@ type front struct {
 
 // openFront leads the program through the broker, if there are secrets or a proxy for it.
 func (a *Access) openFront(ctx context.Context, cfg *Config) error {
+	if err := a.roles.checkGuessable(cfg.Guessable); err != nil {
+		return err
+	}
 	if len(a.roles.brokered()) == 0 && !cfg.Proxy {
 		return nil
 	}
@@ -92,6 +97,7 @@ func (f *front) routeOf(ctx context.Context, r *role) (broker.FrontConfig, error
 
 // start serves the program on l, and sets the variables that lead there.
 func (f *front) start(ctx context.Context, l net.Listener) (err error) {
+	f.bases, f.leads = baseURLs{}, map[string]*hexrv1.Binding{}
 	f.findUpstreamProxy()
 	if f.FrontConfig, err = f.routeOf(ctx, cmp.Or(f.roles.main(), f.roles[0])); err != nil {
 		return err
@@ -107,6 +113,7 @@ func (f *front) start(ctx context.Context, l net.Listener) (err error) {
 	} else if err := f.routeRoles(ctx); err != nil {
 		return err
 	}
+	f.BaseURLs = slices.Collect(maps.Values(f.bases))
 	f.withholdBaseURLs(refused)
 	f.suitDatabaseClients()
 	if f.cfg.Proxy {
@@ -141,6 +148,8 @@ func (f *front) warnOfUnreplaced() func(path, host string) {
 }
 
 func (f *front) variablesOf(secrets agentSecrets) map[string]string {
-	p := placeholders{notices: f.notices, agentSecrets: secrets, base: "http://" + f.address + "/" + f.Key, inDev: f.cfg.DevDir != "", proxy: f.cfg.Proxy}
-	return p.variables(f.databaseURLs(secrets, ""))
+	p := placeholders{notices: f.notices, agentSecrets: secrets, front: "http://" + f.address, bases: f.bases, inDev: f.cfg.DevDir != "", proxy: f.cfg.Proxy}
+	vars := p.variables(f.databaseURLs(secrets, ""))
+	f.requireLeads(secrets.brokered, vars)
+	return vars
 }

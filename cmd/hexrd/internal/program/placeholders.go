@@ -18,7 +18,8 @@ import (
 type placeholders struct {
 	*notices
 	agentSecrets
-	base         string // the front's URL
+	front        string // its URL
+	bases        baseURLs
 	inDev, proxy bool
 }
 
@@ -77,6 +78,11 @@ func (p placeholders) brokerVariables() map[string]string {
 	return vars
 }
 
+// base returns the part of a service's base URL before its host. path names the service's key.
+func (p placeholders) base(service, host, path string) string {
+	return p.front + "/" + p.bases.keyFor(serviceAt{service, host}, path)
+}
+
 // defaultKey returns a segment for a service's base URL that makes the front use the key at path, whatever key a request carries.
 // A service needs one if its clients prefer a shared variable, which must keep its value.
 func (p placeholders) defaultKey(preset presets.Service, path string) string {
@@ -119,7 +125,7 @@ func (p placeholders) chooseKey(preset presets.Service) string {
 
 // presetVariables returns a service's variables for the key at path. It leaves alone those that the program has from plain secrets.
 func (p placeholders) presetVariables(preset presets.Service, path string) map[string]string {
-	key, front := preset.Keys[0], p.base+p.defaultKey(preset, path)
+	key, front := preset.Keys[0], p.base(preset.Name, preset.Targets[0].GetHost(), path)+p.defaultKey(preset, path)
 	if own := preset.OwnBase(func(name string) string { return p.plain[name] }); own != "" {
 		p.say("the server in the agent's %s gets a placeholder for %s, because that key is only for %s. If the "+
 			"URL is outdated, delete that secret; otherwise import the key and the URL from one file", own, key, preset.Targets[0].GetHost())
@@ -148,7 +154,8 @@ func (p placeholders) endpointVariables(variable string, bound *hexrv1.Binding) 
 	service, _ := presets.Of(variable)
 	for _, name := range service.Base.Variables {
 		if u, err := url.Parse(p.plain[name]); err == nil && targets.Reaches(bound, p.plain[name]) {
-			vars[name] = p.base + "/" + strings.ToLower(u.Host) + p.plain[name][len("https://"+u.Host):]
+			host := strings.ToLower(u.Host)
+			vars[name] = p.base(service.Name, host, p.chosen[variable]) + "/" + host + p.plain[name][len("https://"+u.Host):]
 		}
 	}
 	return vars

@@ -39,6 +39,8 @@ type Config struct {
 	Proxy       bool // be the program's HTTPS proxy, too
 	ProxyChosen bool // the user has set Proxy, so it stays off even if Command needs it
 	DenyOthers  bool // the proxy refuses requests without a placeholder
+	// Guessable are the paths of secrets whose placeholders the proxy accepts in URLs without their leads.
+	Guessable []string
 	// Tunnels, if set, makes the proxy's tunnels from the services (HOST:PORT) that keys are bound to.
 	Tunnels func(bound []string) (*broker.Tunnels, error)
 	// UpstreamCAs, if set, returns the CAs to trust behind the shell's proxy.

@@ -53,6 +53,7 @@ func (f *front) openTunnels() (err error) {
 	if f.Tunnels, err = open(boundServices(f.roles.brokered())); err != nil {
 		return err
 	}
+	f.Tunnels.RequireLeads(f.leads, func(message string) { f.say("%s", message) })
 	f.Tunnels.ProxyFailed = func(err error) { f.say("%v", err) }
 	return nil
 }

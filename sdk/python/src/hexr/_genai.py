@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, cast
 
-from . import _context, _identity
+from . import _context, _identity, _span_urls
 from .errors import InvalidRequestError
 
 if TYPE_CHECKING:
@@ -17,6 +17,7 @@ _observed: list[Any] = []  # tracer providers
 def observe(*, required: bool) -> None:
     """From now on every call to a model in this process is a span, if the program records any. required: an error
     where the packages for that are missing."""
+    _span_urls.protect()
     try:
         from opentelemetry import trace
 

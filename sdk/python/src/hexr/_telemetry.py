@@ -7,7 +7,7 @@ import sys
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 
-from . import __version__
+from . import __version__, _span_urls
 
 if TYPE_CHECKING:
     from opentelemetry.trace import Span
@@ -34,6 +34,7 @@ def start(name: str, attributes: Attributes) -> Span | None:
         from opentelemetry import trace
     except ImportError:
         return None
+    _span_urls.protect()
     return trace.get_tracer("hexr", __version__).start_span(name, attributes=dict(attributes))
 
 

@@ -1,0 +1,24 @@
+package program
+
+import (
+	"crypto/rand"
+	"strings"
+
+	"github.com/hexrdev/hexrd/broker"
+)
+
+type serviceAt struct{ name, host string }
+
+// baseURLs gives each service its own key at the front. All roles get the same one, since they share an environment.
+type baseURLs map[serviceAt]broker.BaseURL
+
+// keyFor returns the key in a service's base URL, and records that the service uses the secret at path.
+func (urls baseURLs) keyFor(service serviceAt, path string) string {
+	base, known := urls[service]
+	if !known {
+		base = broker.BaseURL{Key: strings.ToLower(rand.Text()), Host: service.host}
+	}
+	base.Secrets = append(base.Secrets, path)
+	urls[service] = base
+	return base.Key
+}
