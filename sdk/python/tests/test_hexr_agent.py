@@ -54,8 +54,9 @@ def test_a_thread_does_not_become_whichever_agent_runs(agent: str, become: Becom
     @hexr_agent(**declared(agent))
     def main() -> None:
         with ThreadPoolExecutor(1) as pool:
+            assert pool.submit(functions.get, "OPENAI_API_KEY").result() == "sk-open"
             with pytest.raises(IdentityError, match="several matching SVIDs"):
-                pool.submit(functions.get, "OPENAI_API_KEY").result()
+                contextvars.Context().run(pool.submit, functions.get, "OPENAI_API_KEY").result()
             assert pool.submit(contextvars.copy_context().run, functions.get, "OPENAI_API_KEY").result() == "sk-open"
 
     main()

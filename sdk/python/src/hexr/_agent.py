@@ -1,4 +1,4 @@
-"""@hexr_agent: which agent a function or class is."""
+"""@hexr_agent: which agent a function, class or object is."""
 
 from __future__ import annotations
 
@@ -6,50 +6,48 @@ import functools
 import inspect
 from collections.abc import Callable, Generator
 from contextlib import contextmanager, nullcontext
+from contextvars import ContextVar
+from dataclasses import replace
 from typing import Any, TypeVar, cast
 
 from . import _context, _telemetry
-from ._call import Call, Step, wrap
+from ._call import Call, Step
 from ._context import Agent
+from ._roles import classes, objects
+from ._roles.calls import run_as
 
-F = TypeVar("F", bound=Callable[..., Any])
+F = TypeVar("F")
+
+_traced: ContextVar[Agent | None] = ContextVar("hexr_traced", default=None)  # whose span the running code is in
 
 
 def hexr_agent(name: str, tenant: str, role: str | None = None, **metadata: Any) -> Callable[[F], F]:
-    """Declares that a function, a coroutine function, a generator or a class is an agent.
+    """Declares which agent, and which of its roles, a function, a class or an object runs as.
 
         @hexr_agent(name="my-agent", tenant="acme")
         def main():
             key = VaultClient().get("OPENAI_API_KEY")
 
-    When it is called, a node must take the process's SVID for that agent's (and, with ``role``, that of
-    this process of it): IdentityError otherwise. ``VaultClient()`` in it uses that
-    SVID, and the call is a span ``invoke_agent NAME``. What else is given (resources, regions,
-    description, ...) is kept in ``__hexr_agent__.metadata``. Of several identities of the process it takes its own.
+        as_writer = hexr_agent(name="crew", tenant="acme", role="writer")
+        writer = as_writer(Agent(...))  # a framework's agent, compiled graph or tool
+
+    A call raises IdentityError unless the process has that identity. The innermost declaration wins, and undeclared
+    code runs as its caller. An object is changed in place, and its copies keep the role.
+
+    A call of a function, or of a class's own public method, is a span ``invoke_agent NAME``. Other arguments (resources,
+    regions, description, ...) are kept in ``__hexr_agent__.metadata``.
     """
     agent = Agent(name, tenant, role or "", metadata)
 
     def decorate(target: F) -> F:
-        wrapped: Any = _class(agent, target) if inspect.isclass(target) else _wrap(agent, target)
+        if not callable(target):
+            objects.declare(target, agent)
+            return target
+        wrapped: Any = _class(agent, target) if inspect.isclass(target) else _function(agent, target)
         wrapped.__hexr_agent__ = agent
         return cast(F, wrapped)
 
     return decorate
-
-
-def _check(agent: Agent) -> None:
-    from . import _identity, _whoami, _wire
-
-    if _wire.local is None:
-        with _context.entered(agent):
-            _identity.source().svid(_context.declare(), _whoami.ask)
-
-
-def _check_waits(agent: Agent) -> bool:
-    from . import _identity, _wire
-
-    with _context.entered(agent):
-        return _wire.local is None and not _identity.source().ready(_context.declare())
 
 
 def _has_one_identity() -> bool:
@@ -59,55 +57,67 @@ def _has_one_identity() -> bool:
     return _identity.known(_identity.ANYBODY) is not None
 
 
-def _wrap(agent: Agent, function: Callable[..., Any], *, check: bool = True) -> Callable[..., Any]:
-    """The function as the agent."""
+def _function(agent: Agent, function: Callable[..., Any]) -> Callable[..., Any]:
+    """The function as the agent. If it is a method, its declaration also holds in the helpers of its object."""
+    defined_in = getattr(function, "__qualname__", "").rpartition(".")[0]
 
-    def checked(call: Call) -> Call:
-        if check:
-            _check(agent)
-        return call
+    def choose(call: Call) -> Agent:
+        first = cast(object, call.args[0] if call.args else None)
+        is_method = any(cls.__qualname__ == defined_in for cls in type(first).__mro__)
+        return replace(agent, owner=id(first)) if is_method else agent
 
-    async def checked_async(call: Call) -> Call:
-        if not check or not _check_waits(agent):  # the threads may all be busy: FastAPI shares them
-            return checked(call)
-        from . import _tasks  # it brings asyncio
-
-        await _tasks.in_thread(_check, agent)
-        return call
-
-    return wrap(function, checked, checked_async, functools.partial(_as, agent))
+    return run_as(function, choose, check=True, within=_as)
 
 
 def _class(agent: Agent, cls: type[Any]) -> type[Any]:
-    """The identity is checked when an object is made, or a static or class method is called. Public methods run as the agent."""
-    members = cast(dict[str, object], dict(vars(cls)))
+    """The identity is checked when an object is made, or a public static or class method is called."""
+
+    def choose(call: Call) -> Agent:
+        """A subclass's role wins."""
+        first = cast(object, call.args[0] if call.args else cls)
+        cover = classes.cover_of(first if isinstance(first, type) else type(first), cls)
+        return cover.agent if cover else agent
+
+    members = classes.own_members(cls)
     for name, member in members.items():
         if name.startswith("_") and name != "__call__":
             continue
+        method: Any = member
         if inspect.isfunction(member):
-            setattr(cls, name, _wrap(agent, member, check=False))
-        elif isinstance(member, (classmethod, staticmethod)):  # no object was made, so these check the identity themselves
-            method: Any = cast(Any, member)
-            setattr(cls, name, type(method)(_wrap(agent, method.__func__)))
+            setattr(cls, name, run_as(member, choose, check=False, within=_as))
+        elif isinstance(member, classmethod):
+            setattr(cls, name, method.__class__(run_as(method.__func__, choose, check=True, within=_as)))
+        elif isinstance(member, staticmethod):
+            setattr(cls, name, _static(agent, method))
 
     @functools.wraps(cls.__init__)
     def inherited(self: Any, *args: Any, **kwargs: Any) -> None:
         super(cls, self).__init__(*args, **kwargs)  # in a subclass, that need not be a base of cls
 
-    cls.__init__ = _wrap(agent, cls.__init__ if "__init__" in members else inherited)
+    cls.__init__ = run_as(members.get("__init__", inherited), choose, check=True, within=_as)
+    if agent.role:
+        objects.adapt(cls)
+        classes.cover(cls, agent, check=False)
     return cls
+
+
+def _static(agent: Agent, method: Any) -> Any:
+    """No argument tells a static method about a subclass's role, so that subclass declares it again."""
+    declared = method.__class__(run_as(method.__func__, lambda _: agent, check=True, within=_as))
+    declared.__hexr_declare__ = functools.partial(_static, method=method)
+    return declared
 
 
 @contextmanager
 def _as(agent: Agent) -> Generator[Step]:
     """One call of the agent, with a span unless the agent calls itself. Its steps run as the agent, in that span."""
     attributes = {"gen_ai.operation.name": "invoke_agent", "gen_ai.agent.name": agent.name}
-    span = None if _context.is_here(agent) else _telemetry.start(f"invoke_agent {agent.name}", attributes)
+    span = None if _traced.get() == agent else _telemetry.start(f"invoke_agent {agent.name}", attributes)
     in_span = _telemetry.Active(span)
 
     @contextmanager
     def step() -> Generator[None]:
-        with _context.entered(agent), in_span:
+        with _context.entered(agent), _context.Setting(_traced, agent), in_span:
             yield
 
     try:

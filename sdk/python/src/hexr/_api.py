@@ -248,6 +248,11 @@ def describe(path: str, scope: str | None) -> Request[bool]:
     return Request("GET", target(path, ":describe", scope=scope), _is_live, path=path)
 
 
+def scope_of(path: str) -> Request[str]:
+    """The scope in which a get would find the secret."""
+    return Request("GET", target(path, ":describe"), lambda data: str(data["scope"]), path=path)
+
+
 def _is_live(data: Mapping[str, Any]) -> bool:
     return not data.get("deleted_at") and not data.get("destroyed")
 

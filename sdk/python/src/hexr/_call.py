@@ -44,33 +44,34 @@ def wrap(
     function: Callable[..., Any],
     prepare: Callable[[Call], Call],
     prepare_async: Callable[[Call], Awaitable[Call]],
-    within: Callable[[], AbstractContextManager[Step]] = lambda: nullcontext(nullcontext),
+    within: Callable[[Call], AbstractContextManager[Step]] = lambda _: nullcontext(nullcontext),
+    finish: Callable[[Any, Call], Any] = lambda result, _: result,
 ) -> Callable[..., Any]:
     """The function, of the kind that it is. Each call goes through prepare first, and runs within a context.
 
     That context gives a second one, which is entered only while the function's own code runs. A generator leaves it at
-    each yield, so that its consumer is not in it.
+    each yield, so that its consumer is not in it. What a function or coroutine returns goes through finish, still in both.
     """
 
     def sync(*args: Any, **kwargs: Any) -> Any:
         call = Call(function, args, kwargs)
         del args, kwargs  # they may hold what a caller must not see in a traceback
         call = prepare(call)
-        with within() as step, step():
-            return call()
+        with within(call) as step, step():
+            return finish(call(), call)
 
     async def coroutine(*args: Any, **kwargs: Any) -> Any:
         call = Call(function, args, kwargs)
         del args, kwargs
         call = await prepare_async(call)
-        with within() as step, step():
-            return await call()
+        with within(call) as step, step():
+            return finish(await call(), call)
 
     def generator(*args: Any, **kwargs: Any) -> Generator[Any, Any, Any]:
         call = Call(function, args, kwargs)
         del args, kwargs
         call = prepare(call)
-        with within() as step:
+        with within(call) as step:
             body: Generator[Any, Any, Any] = call()
             resume = Call(body.send, (None,), {})
             while True:
@@ -88,7 +89,7 @@ def wrap(
         call = Call(function, args, kwargs)
         del args, kwargs
         call = await prepare_async(call)
-        with within() as step:
+        with within(call) as step:
             body: AsyncGenerator[Any, Any] = call()
             resume = Call(_first_step, (body,), {})
             while True:

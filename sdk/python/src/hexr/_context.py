@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Generator, Mapping
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager, suppress
 from contextvars import ContextVar
 from dataclasses import dataclass, field
 from typing import Any
@@ -20,17 +20,42 @@ class Agent:
     tenant: str
     role: str = ""
     metadata: Mapping[str, Any] = field(default_factory=dict[str, Any], compare=False)
+    bare: bool = field(default=False, repr=False)  # marks a thread that this role started, which itself declares nothing
+    owner: int = field(default=0, repr=False, compare=False)  # id of the object whose method has this declaration
+
+    @property
+    def is_named(self) -> bool:
+        return self.role not in ("", "main")
+
+    def portable(self) -> Agent:
+        """A copy with only the metadata that the SDK reads, since the rest may not pickle."""
+        resources = self.metadata.get("resources")
+        kept = resources if resources is None or isinstance(resources, str) else list(resources)
+        return Agent(self.name, self.tenant, self.role, {"resources": kept}, self.bare)
 
 
 _current: ContextVar[Agent | None] = ContextVar("hexr_agent", default=None)
 _running: list[Agent] = []  # in all threads; appending and removing are atomic
+
+sole: set[Agent] = set()  # declarations that turned out to mean the process's only identity, so no role can be confused
+
+
+def here() -> Agent | None:
+    """The declaration of this very context, or the mark of a bare thread."""
+    return _current.get()
+
+
+def named_role() -> Agent | None:
+    """The running role unless it is main, for a provider to keep."""
+    agent = _current.get()
+    return agent.portable() if agent and agent.is_named and not agent.bare else None
 
 
 def current() -> Agent | None:
     """The agent of this context; in a thread of its own the process's, where that runs one
     agent alone."""
     agent = _current.get()
-    if agent is None:
+    if agent is None or agent.bare:
         distinct = set(_running)
         agent = distinct.pop() if len(distinct) == 1 else None
     return agent
@@ -40,23 +65,29 @@ def declare(tenant: str | None = None) -> Declared:
     """Who a client says that it is: the running agent, narrowed by what else is said. HEXR_TENANT and HEXR_AGENT_NAME
     count where the program does not say. They only narrow: an SVID decides who the process is."""
     agent, env = current() or Agent("", ""), os.environ.get
-    return Declared(tenant or agent.tenant or env("HEXR_TENANT", ""), agent.name or env("HEXR_AGENT_NAME", ""), agent.role)
+    declared = Declared(
+        tenant or agent.tenant or env("HEXR_TENANT", ""), agent.name or env("HEXR_AGENT_NAME", ""), agent.role
+    )
+    return declared.without_role() if (mark := _current.get()) and mark.bare else declared
 
 
-def is_here(agent: Agent) -> bool:
-    """Whether this very context runs as that agent already."""
-    return _current.get() == agent
-
-
-@contextmanager
-def entered(agent: Agent) -> Generator[None]:
+def entered(agent: Agent | None) -> AbstractContextManager[None]:
     """Runs the body as that agent."""
-    before = _current.get()
-    _current.set(agent)
-    try:
-        yield
-    finally:
-        _current.set(before)
+    return Setting(_current, agent)
+
+
+class Setting:
+    """Sets a context variable for the body of `with`."""
+
+    def __init__(self, variable: ContextVar[Agent | None], agent: Agent | None) -> None:
+        self._variable, self._agent = variable, agent
+
+    def __enter__(self) -> None:
+        self._token = self._variable.set(self._agent)
+
+    def __exit__(self, *error: object) -> None:
+        with suppress(ValueError):  # an abandoned coroutine is closed in any context, whose role must not change
+            self._variable.reset(self._token)
 
 
 @contextmanager

@@ -7,9 +7,11 @@ import inspect
 from collections.abc import Callable
 from typing import Any, Concatenate, ParamSpec, TypeVar, overload
 
+from . import _annotations, _context
 from ._call import Call, wrap
 from ._default import async_client, client
 from ._inject import inject
+from ._roles.calls import as_declared
 from ._secret import Secret
 from ._sync.client import VaultClient
 from .errors import NotFoundError
@@ -48,14 +50,14 @@ def secret(
                     raise
                 return default
 
-        return async_getter if inspect.iscoroutinefunction(function) else getter
+        return as_declared(function, async_getter if inspect.iscoroutinefunction(function) else getter)
 
     return decorate
 
 
 class SecretProperty:
     """A class attribute that is read from the vault whenever an object is asked for it. It can't
-    be set. With ``cache=True`` each object keeps what it got first, until invalidate_cache."""
+    be set. With ``cache=True`` each object keeps what each role got first, until invalidate_cache."""
 
     def __init__(self, path: str, required: bool = True, default: str | None = None, cache: bool = False) -> None:
         self.path, self.required, self.default, self.cache = path, required, default, cache
@@ -71,9 +73,10 @@ class SecretProperty:
     def __get__(self, obj: object | None, owner: type | None = None) -> Any:
         if obj is None:
             return self
-        kept = vars(obj).get(self._slot) if self.cache else None  # a class with __slots__ has no vars
-        if isinstance(kept, Secret):
-            return kept.reveal()
+        role = None if _context.here() in _context.sole else _context.here()
+        kept: dict[object, Secret] = vars(obj).get(self._slot, {}) if self.cache else {}  # __slots__ means no vars
+        if role in kept:
+            return kept[role].reveal()
         try:
             found = client().get_secret(self.path)
         except NotFoundError:
@@ -81,7 +84,7 @@ class SecretProperty:
                 raise
             return self.default
         if self.cache:
-            vars(obj)[self._slot] = found  # not as text: objects are printed
+            vars(obj)[self._slot] = kept | {role and role.portable(): found}  # not as text: objects are printed
         return found.reveal()
 
     def __set__(self, obj: object, value: object) -> None:
@@ -94,7 +97,7 @@ class SecretProperty:
 
 def with_vault(function: Callable[Concatenate[VaultClient, P], R]) -> Callable[P, R]:
     """Gives a function the process's VaultClient as its first argument."""
-    signature = inspect.signature(function)
+    signature = _annotations.signature(function)
     if next(iter(signature.parameters), "") in ("self", "cls"):
         raise TypeError(
             "@with_vault fills the first parameter, so it cannot decorate a method: call hexr.vault.get in its body"
@@ -106,6 +109,6 @@ def with_vault(function: Callable[Concatenate[VaultClient, P], R]) -> Callable[P
     async def prepare_async(call: Call) -> Call:
         return prepare(call)
 
-    wrapper = wrap(function, prepare, prepare_async)
+    wrapper = as_declared(function, wrap(function, prepare, prepare_async))
     wrapper.__signature__ = signature.replace(parameters=list(signature.parameters.values())[1:])  # type: ignore[attr-defined]
     return wrapper

@@ -162,6 +162,11 @@ class Source:
             return None
         return Identity(spiffe_id, names[spiffe_id])
 
+    def identities(self) -> list[Identity]:
+        """All of the process's identities, as far as they are known without asking anybody."""
+        fetched = self._fetched
+        return [Identity(it, fetched.taken_for.get(it, it)) for it in fetched.svids] if fetched else []
+
     def refused(self) -> None:
         """A server refused what we have, or we refused it: the next svid() fetches. What we have stays in case that
         fails, since other nodes may still accept it."""

@@ -10,9 +10,11 @@ import typing
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, TypeVar, cast
 
+from . import _annotations
 from ._api import listed
 from ._call import Call, wrap
 from ._placeholders import placeholder
+from ._roles.calls import as_declared
 from ._secret import Secret
 
 R = TypeVar("R")
@@ -61,7 +63,7 @@ class _Injection:
     def __init__(self, function: Callable[..., Any], paths: Mapping[str, str]) -> None:
         self.function, self.paths = function, dict(paths)
         self.optional: set[str] = set()  # names of parameters with a default
-        whole = inspect.signature(function)
+        whole = _annotations.signature(function)
         rest = any(p.kind is p.VAR_KEYWORD for p in whole.parameters.values())
         positional = any(p.kind is p.VAR_POSITIONAL for p in whole.parameters.values())
         for name in paths:
@@ -117,11 +119,9 @@ class _Injection:
             paths, optional = self.missing(call)
             return self.fill(call, await async_client().get_secrets(paths, optional=optional)) if paths else call
 
-        wrapper: Any = wrap(self.function, prepare, prepare_async)
+        wrapper: Any = as_declared(self.function, wrap(self.function, prepare, prepare_async))
         wrapper.__signature__ = self.visible
-        wrapper.__annotations__ = {
-            name: kind for name, kind in getattr(self.function, "__annotations__", {}).items() if name not in self.paths
-        }
+        _annotations.copy(self.function, wrapper, without=self.paths)
         return cast(Callable[..., Any], wrapper)
 
 

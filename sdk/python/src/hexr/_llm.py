@@ -11,7 +11,7 @@ from urllib.parse import urlsplit
 from ._api import error
 from ._cloud.role import CloudToken
 from ._llm_http import on_this_machine
-from ._placeholders import any_role_has, placeholder, variables
+from ._placeholders import any_role_has, placeholder, variable
 from ._spiffe import Declared
 from ._startup import ENVIRONMENT, changed
 from .errors import HexrError, InvalidRequestError, ProviderError
@@ -167,7 +167,7 @@ class Question:
 
 def _route(provider: OpenAI | Anthropic, secret: str | None, declared: Declared | None) -> tuple[str, str]:
     """The base URL for that key, and its placeholder if it has one. A plain key goes past the broker, which takes none."""
-    text = placeholder(secret, declared) if secret else variables(declared).get(provider.secret, "")
+    text = placeholder(secret, declared) if secret else variable(provider.secret, declared)
     is_broker = any_role_has(provider.secret) and provider.base_url.endswith(provider.own_url.removeprefix("https:/"))
     return provider.own_url if is_broker and not text else provider.base_url, text
 

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any
 
-from . import _api
+from . import _annotations, _api
 from ._api import Duration, Request, duration
 from ._deprecated import RotationOptions
 from ._retry import transient
@@ -60,7 +60,7 @@ class Plan:
         _check_functions(generate, verify, path)
         if not isinstance(lease, (int, float)) or not 1 <= lease <= 3600:  # pyright: ignore[reportUnnecessaryIsInstance]
             raise InvalidRequestError("lease must be a number of seconds from 1 to 3600", path=path)
-        self.path, self._scope, self.lease = path, scope, lease
+        self.path, self.scope, self.lease = path, scope, lease
         self.generate: AsyncGenerate = generate
         self.verify = verify
         self._grace = None if grace is None else duration(grace)
@@ -72,7 +72,7 @@ class Plan:
         """Takes the lease."""
 
         def begun(data: Mapping[str, Any]) -> None:
-            self._scope = data["scope"]  # from here on the same for reads and writes
+            self.scope = data["scope"]  # from here on the same for reads and writes
             self.generation, self.pending = int(data["generation"]), int(data["pending"])
             self.maybe_in_use = self.resumed = bool(data["resumed"])
 
@@ -84,12 +84,12 @@ class Plan:
         return self._step("rotateBegin", _api.nothing, ttl=duration(self.lease), generation=self.generation)
 
     def overdue(self) -> Request[bool]:
-        target = _api.target(self.path, ":describe", scope=self._scope)
+        target = _api.target(self.path, ":describe", scope=self.scope)
         return Request("GET", target, lambda data: bool(data["overdue"]), path=self.path)
 
     def staged_before(self) -> Request[Secret]:
         """What the rotator before left pending."""
-        return _api.get(self.path, self._scope, self.pending)
+        return _api.get(self.path, self.scope, self.pending)
 
     def stage(self, secret: Secret) -> Request[Secret]:
         """Stores the new value. The answer is the secret that is to be tested."""
@@ -111,7 +111,7 @@ class Plan:
         return self._step("rotateAbort", _api.nothing, generation=self.generation)
 
     def _step(self, verb: str, parse: Any, **body: object) -> Request[Any]:
-        body.update(_api.check_scope(self._scope))
+        body.update(_api.check_scope(self.scope))
         target = _api.target(self.path, ":" + verb)
         return Request("POST", target, parse, json.dumps(body).encode(), _api.new_id(), self.path)
 
@@ -136,7 +136,7 @@ def _check_functions(generate: object, verify: object, path: str) -> None:
 
 def _takes(function: Any, *args: object) -> bool:
     try:
-        inspect.signature(function, follow_wrapped=False).bind(*args)
+        _annotations.signature(function, follow_wrapped=False).bind(*args)
     except TypeError:
         return False
     except ValueError:  # a built-in function that doesn't tell

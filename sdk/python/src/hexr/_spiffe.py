@@ -65,9 +65,14 @@ class Declared:
     agent: str = ""
     process: str = ""
     spiffe_id: str = ""  # exactly this one, whatever it is taken for
+    barred: tuple[Declared, ...] = ()  # the roles whose own secrets this code may not use
 
     def __str__(self) -> str:
         return "/".join(part or "*" for part in (self.tenant, self.agent, self.process))
+
+    def without_role(self) -> Declared:
+        """The same agent, limited to what all of its roles share."""
+        return Declared(self.tenant, self.agent, barred=(Declared(self.tenant, self.agent),))
 
     def names_agent(self) -> bool:
         return bool(self.tenant or self.agent or self.process)
@@ -94,7 +99,7 @@ class Declared:
         if matching:
             raise IdentityError(
                 "this process has several matching SVIDs: declare the agent with @hexr_agent(name=, tenant=, "
-                "role=), and create clients inside it. New threads, properties and inherited methods need their own declaration. "
+                "role=). A new thread needs its own declaration. "
                 "Code without a role needs the identity TENANT/AGENT/main",
                 declared=str(self),
                 found=matching,

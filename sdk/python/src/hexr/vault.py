@@ -7,7 +7,7 @@ import inspect
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, TypeVar
 
-from . import _deprecated, _lazy, _placeholders, generators
+from . import _context, _deprecated, _lazy, _placeholders, generators
 from ._api import Version
 from ._call import Call
 from ._cloud.role import CloudToken
@@ -108,11 +108,12 @@ health = _of_this_process(VaultClient.health)
 def provider(path: str, *, scope: str | None = None) -> Callable[[], str]:
     """As VaultClient.provider. It takes a cluster when it is called, and none before: modules make
     their clients when they are imported."""
-    return functools.partial(_provide, path, scope=scope)
+    return functools.partial(_provide, path, scope=scope, role=_context.named_role())
 
 
-def _provide(path: str, *, scope: str | None) -> str:
-    return _placeholders.placeholder(path) or get(path, scope=scope)
+def _provide(path: str, *, scope: str | None, role: _context.Agent | None = None) -> str:
+    with _context.entered(role or _context.here()):
+        return _placeholders.placeholder(path) or get(path, scope=scope)
 
 
 __all__ = [

@@ -9,7 +9,7 @@ from collections.abc import Callable, Coroutine, Iterable, Mapping, Sequence
 from datetime import datetime
 from functools import partial
 from types import TracebackType
-from typing import Any, Literal, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Literal, Self, TypeVar, overload
 
 import hexr  # for annotations with names that are loaded on first use
 
@@ -25,19 +25,26 @@ from .. import (
     _placeholders,
     _rotation,
     _secret_request,
+    _startup,
     _tasks,
 )
 from .._api import Duration, Request, Version
 from .._cache import Cache
 from .._cloud.role import CloudToken, issue
-from .._retry import Nodes, backoff
+from .._retry import backoff
+from .._roles.clients import ClientRole
 from .._rotation import AsyncGenerate, Plan, Rotated, Verify
 from .._secret import Secret
 from .._secret_request import SecretRequest
-from .._spiffe import Identity
+from .._spiffe import Declared, Identity
 from ..errors import HexrError, InvalidRequestError, NotFoundError, UnavailableError
 from . import rotate
 from .level import require_level
+
+if TYPE_CHECKING:
+    from .._cache_watcher import CacheWatcher
+    from .session import AsyncSession
+    from .transport import AsyncTransport
 
 T = TypeVar("T")
 
@@ -59,6 +66,8 @@ class AsyncVaultClient:
         is no quorum.
     cache_ttl: reads are answered from memory for that many seconds, while a watch tells what changes. Such reads are
         in no audit.
+    role: pins one of the process's roles, whoever uses the client. By default a client created outside named roles follows
+        the running role. One created inside a role keeps it, and gives other named roles only shared secrets.
 
     Every method may raise IdentityError, AccessDeniedError, UnavailableError and ThrottledError; all are HexrErrors.
     Connections are made when needed and kept. It serves one event loop at a time, of asyncio or trio.
@@ -71,20 +80,16 @@ class AsyncVaultClient:
         timeout: float | None = None,
         *,
         cache_ttl: float = 0.0,
+        role: str | None = None,
     ) -> None:
-        # These load ssl and h11, which a program that makes no client does not need.
+        # This loads ssl and h11, which a program that makes no client does not need.
         with _fork.no_fork():  # a child could not finish a half-done import
-            from .. import _whoami
-            from .._cache_watcher import CacheWatcher
-            from .transport import AsyncTransport
+            from .session import AsyncSession
 
-        self._declared = _context.declare(tenant)
-        self._transport = AsyncTransport(Nodes(_config.addresses(base_url)), self._declared, timeout, _whoami.ask)
-        self._cache = Cache(cache_ttl, partial(_tasks.Semaphore, 1))
-        self._watcher = CacheWatcher(self._cache, self._transport)
+        self._role = ClientRole(tenant, role)
+        self._new_session = partial(AsyncSession, _config.addresses(base_url), timeout, cache_ttl)
+        self._sessions = {self._role.home: self._new_session(self._role.home)}
         self._watches: weakref.WeakSet[hexr.vault.AsyncWatch] = weakref.WeakSet()
-        _tasks.when_collected(self, self._transport.close)
-        weakref.finalize(self, self._watcher.stop)
 
     @overload
     async def get(self, path: str, *, scope: str | None = None) -> str: ...
@@ -130,6 +135,7 @@ class AsyncVaultClient:
         """
         request = _api.get(path, scope, version)
         if self._cache.ttl <= 0:
+            await self._check_role(scope, path)
             return await self._transport.call(request)
         if not self._watcher.ready():
             await _tasks.in_thread(self._watcher.begin)
@@ -142,6 +148,7 @@ class AsyncVaultClient:
             raise UnavailableError(text, code="UNAVAILABLE", reason=_api.NOT_REACHED, path=path)
         try:
             if (secret := self._cache.get(key)) is None:
+                await self._check_role(scope, path)
                 generation = self._cache.generation()
                 secret = await self._transport.call(request, deadline=deadline)
                 self._cache.put(key, secret, generation)
@@ -155,10 +162,16 @@ class AsyncVaultClient:
 
             AsyncOpenAI(api_key=vault.provider("OPENAI_API_KEY"))
 
-        Of a key that only brokers may use it gives the placeholder that `hexrd run` set.
+        For a key that only brokers may use, it returns the placeholder that `hexrd run` set.
+        A provider created inside a named role keeps that role. Any other follows its caller.
         """
-        placeholder = _placeholders.placeholder(path, self._declared)
-        return partial(_tasks.result, placeholder) if placeholder else partial(self.get, path, scope=scope)
+        if not _startup.ROLES and (placeholder := _placeholders.placeholder(path, self._declared)):
+            return partial(_tasks.result, placeholder)  # the same for every caller
+        return partial(self._provide, path, scope=scope, role=_context.named_role())
+
+    async def _provide(self, path: str, *, scope: str | None, role: _context.Agent | None) -> str:
+        with _context.entered(role or _context.here()):
+            return _placeholders.placeholder(path, self._declared) or await self.get(path, scope=scope)
 
     async def get_secrets(
         self, paths: Iterable[str], *, optional: Iterable[str] = (), scope: str | None = None
@@ -207,7 +220,7 @@ class AsyncVaultClient:
         """
         request = _api.put(path, value, scope, metadata, expected_version, rotation)
         del value  # no traceback through here shows it
-        return await self._change(path, request)
+        return await self._change(path, scope, request)
 
     async def put_json(
         self,
@@ -222,7 +235,7 @@ class AsyncVaultClient:
         """As put, with what json can write: ``await vault.put_json("db", {"user": "ann", "password": "..."})``."""
         request = _api.put_json(path, value, scope, metadata, expected_version, rotation)
         del value
-        return await self._change(path, request)
+        return await self._change(path, scope, request)
 
     async def rollback(
         self, path: str, version: int | None = None, *, scope: str | None = None, expected_version: int | None = None
@@ -242,20 +255,20 @@ class AsyncVaultClient:
         """
         request = _api.rollback(path, scope, version, expected_version)
         await require_level(self._transport, 2)
-        return await self._change(path, request)
+        return await self._change(path, scope, request)
 
     async def delete(self, path: str, *, scope: str | None = None) -> None:
         """Hides a secret. For a day (the cluster's setting) undelete brings it back. NotFoundError where there is none."""
-        await self._change(path, _api.delete(path, scope))
+        await self._change(path, scope, _api.delete(path, scope))
 
     async def undelete(self, path: str, *, scope: str | None = None) -> int:
         """Takes a delete back, and returns the version that is the newest again."""
-        return await self._change(path, _api.undelete(path, scope))
+        return await self._change(path, scope, _api.undelete(path, scope))
 
     async def destroy(self, path: str, version: int | Literal["all"], *, scope: str | None = None) -> None:
         """Removes one version of a secret for good, or "all" of them. Nothing brings them back.
         In the agent's scope only its process ``main`` may."""
-        await self._change(path, _api.destroy(path, scope, version))
+        await self._change(path, scope, _api.destroy(path, scope, version))
 
     async def list(self, prefix: str = "", *, scope: str | None = None, overdue: bool = False) -> Paths:
         """The paths that this process may read, sorted. Never values. Like exists, it omits a secret that is deleted,
@@ -265,6 +278,7 @@ class AsyncVaultClient:
 
         overdue: only those whose rotation is, even without a current value: a rotation gives them one.
         """
+        await self._check_role(scope)
         found: list[_listing.Entry] = []
         token = ""
         while True:
@@ -275,6 +289,7 @@ class AsyncVaultClient:
 
     async def exists(self, path: str, *, scope: str | None = None) -> bool:
         """Whether there is such a secret. Its value is not fetched. AccessDeniedError where this process may not read it."""
+        await self._check_role(scope, path)
         try:
             return await self._transport.call(_api.describe(path, scope))
         except NotFoundError:
@@ -282,6 +297,7 @@ class AsyncVaultClient:
 
     async def versions(self, path: str, *, scope: str | None = None) -> Sequence[Version]:
         """The versions that are kept, ascending."""
+        await self._check_role(scope, path)
         return await self._transport.call(_api.versions(path, scope))
 
     async def rotate(
@@ -316,6 +332,7 @@ class AsyncVaultClient:
     async def set_rotation(self, path: str, every: Duration, *, scope: str | None = None) -> datetime | None:
         """Sets how often a secret is to be rotated, as "90d"; "0s": not at all. Returns when it
         is due. A client rotates (Rotator); hexrd says what is overdue."""
+        await self._check_role(scope)
         return await self._transport.call(_rotation.schedule(path, every, scope))
 
     def watch(
@@ -337,6 +354,8 @@ class AsyncVaultClient:
         """
         from .watch import AsyncWatch
 
+        if scope is not None and (shared_only := self._session().shared_only):
+            shared_only.check(scope)
         query = _events.Query(prefix, path, scope)
         shared = self._transport
         watch = AsyncWatch(shared.nodes, self._declared, shared.timeout, query, after, bookmarks, self._cache)
@@ -345,6 +364,7 @@ class AsyncVaultClient:
 
     async def cloud_token(self, path: str, *, scope: str | None = None) -> CloudToken:
         """A token that a cloud takes in place of a key, for the cloud role at a path. hexr_tool exchanges it by itself."""
+        await self._check_role(scope, path)
         return await self._transport.call(issue(path, scope))
 
     async def request(self, path: str, reason: str, *, wait: float = 0.0) -> SecretRequest:
@@ -386,14 +406,45 @@ class AsyncVaultClient:
         """Closes the connections and the watches. A later call makes new connections."""
         for watch in list(self._watches):
             await watch.close()
-        with _tasks.shielded():
-            await _tasks.in_thread(self._watcher.close)
-        await self._transport.close()
+        for session in list(self._sessions.values()):
+            await session.close()
+
+    def _session(self) -> AsyncSession:
+        """The connections and the cache for the running code."""
+        declared = self._declared
+        return self._sessions.get(declared) or self._sessions.setdefault(declared, self._new_session(declared))
+
+    @property
+    def _declared(self) -> Declared:
+        return self._role.now()
+
+    @property
+    def _transport(self) -> AsyncTransport:
+        return self._session().transport
+
+    @property
+    def _cache(self) -> Cache[Any]:
+        return self._session().cache
+
+    @property
+    def _watcher(self) -> CacheWatcher:
+        return self._session().watcher
+
+    async def _check_role(self, scope: str | None, *reads: str) -> None:
+        """Raises IdentityError if the running code may use only shared secrets, and the scope or a path is a role's."""
+        if shared_only := self._session().shared_only:
+            await _tasks.in_thread(shared_only.check, scope, reads)
+
+    def _forget(self, path: str) -> None:
+        for session in list(self._sessions.values()):
+            session.cache.forget(path)
 
     async def _get_each(self, paths: Iterable[str], scope: str | None = None) -> dict[str, Secret | HexrError]:
         """For each path its secret, or its error."""
         results: dict[str, Secret | HexrError] = {}
-        parts = _api.batches(_api.listed(paths))
+        paths = _api.listed(paths)
+        await self._check_role(scope, *paths)
+        parts = _api.batches(paths)
         while parts:
             answer = await self._transport.call(_api.batch(parts.pop(0), scope))
             results.update(answer)
@@ -401,22 +452,28 @@ class AsyncVaultClient:
             parts += _api.batches(left, max(1, len(answer) - len(left)))  # as many as fitted: each counts for the rate again
         return results
 
-    async def _change(self, path: str, request: Request[T] | HexrError) -> T:
+    async def _change(self, path: str, scope: str | None, request: Request[T] | HexrError) -> T:
         """Sends a mutation; an error in place of it is raised."""
+        await self._check_role(scope)
         try:
             return await self._transport.call(request)
         finally:
-            self._cache.forget(path)
+            self._forget(path)
 
     async def _rotate(self, plan: Plan, overdue: bool = False) -> Rotated:
         """Rotates a secret. A Rotator passes overdue, so that it doesn't rotate what another one just has."""
+        await self._check_role(plan.scope)
         try:
             return await rotate.rotate(self._transport, plan, overdue)
         finally:
-            self._cache.forget(plan.path)
+            self._forget(plan.path)
+
+    def __deepcopy__(self, memo: object) -> Self:
+        """Frameworks copy the models and tools that hold a client or its provider. The copies share the client."""
+        return self
 
     def __repr__(self) -> str:
-        if not hasattr(self, "_transport"):  # a traceback of __init__ asks
+        if not hasattr(self, "_sessions"):  # a traceback of __init__ asks
             return "<AsyncVaultClient>"
         nodes = ",".join(f"{host}:{port}" for host, port in sorted(self._transport.nodes.addresses))
         return f"<AsyncVaultClient {_identity.known(self._declared) or self._declared} at {nodes}>"

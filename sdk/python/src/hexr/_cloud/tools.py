@@ -9,6 +9,7 @@ from typing import Any
 
 from .. import _context
 from .._api import listed
+from .._roles.pools import Job
 from ..errors import AccessDeniedError, InvalidRequestError, NotFoundError
 from .role import Tokens
 
@@ -74,7 +75,7 @@ def _tokens(provider: str, path: str) -> Tokens:
     from .._default import client
 
     try:
-        tokens = Tokens(partial(client().cloud_token, path))
+        tokens = Tokens(Job(_context.here(), partial(client().cloud_token, path)))  # the library caches its credentials
     except (AccessDeniedError, NotFoundError) as err:
         if err.reason not in ("DENIED", "NOT_FOUND"):
             raise

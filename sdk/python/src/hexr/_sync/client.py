@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import datetime
 from functools import partial
 from types import TracebackType
-from typing import Any, Literal, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Literal, Self, TypeVar, overload
 
 import hexr  # for annotations with names that are loaded on first use
 
@@ -26,19 +26,26 @@ from .. import (
     _placeholders,
     _rotation,
     _secret_request,
+    _startup,
     _threads,
 )
 from .._api import Duration, Request, Version
 from .._cache import Cache
 from .._cloud.role import CloudToken, issue
-from .._retry import Nodes, backoff
+from .._retry import backoff
+from .._roles.clients import ClientRole
 from .._rotation import Generate, Plan, Rotated, Verify
 from .._secret import Secret
 from .._secret_request import SecretRequest
-from .._spiffe import Identity
+from .._spiffe import Declared, Identity
 from ..errors import HexrError, InvalidRequestError, NotFoundError, UnavailableError
 from . import rotate
 from .level import require_level
+
+if TYPE_CHECKING:
+    from .._cache_watcher import CacheWatcher
+    from .session import Session
+    from .transport import Transport
 
 T = TypeVar("T")
 
@@ -60,6 +67,8 @@ class VaultClient:
         is no quorum.
     cache_ttl: reads are answered from memory for that many seconds, while a watch tells what changes. Such reads are
         in no audit.
+    role: pins one of the process's roles, whoever uses the client. By default a client created outside named roles follows
+        the running role. One created inside a role keeps it, and gives other named roles only shared secrets.
 
     Every method may raise IdentityError, AccessDeniedError, UnavailableError and ThrottledError; all are HexrErrors.
     Connections are made when needed and kept. Safe over threads, fork and spawn.
@@ -72,20 +81,16 @@ class VaultClient:
         timeout: float | None = None,
         *,
         cache_ttl: float = 0.0,
+        role: str | None = None,
     ) -> None:
-        # These load ssl and h11, which a program that makes no client does not need.
+        # This loads ssl and h11, which a program that makes no client does not need.
         with _fork.no_fork():  # a child could not finish a half-done import
-            from .. import _whoami
-            from .._cache_watcher import CacheWatcher
-            from .transport import Transport
+            from .session import Session
 
-        self._declared = _context.declare(tenant)
-        self._transport = Transport(Nodes(_config.addresses(base_url)), self._declared, timeout, _whoami.ask)
-        self._cache = Cache(cache_ttl, partial(_threads.Semaphore, 1))
-        self._watcher = CacheWatcher(self._cache, self._transport)
+        self._role = ClientRole(tenant, role)
+        self._new_session = partial(Session, _config.addresses(base_url), timeout, cache_ttl)
+        self._sessions = {self._role.home: self._new_session(self._role.home)}
         self._watches: weakref.WeakSet[hexr.vault.Watch] = weakref.WeakSet()
-        _threads.when_collected(self, self._transport.close)
-        weakref.finalize(self, self._watcher.stop)
 
     @overload
     def get(self, path: str, *, scope: str | None = None) -> str: ...
@@ -131,6 +136,7 @@ class VaultClient:
         """
         request = _api.get(path, scope, version)
         if self._cache.ttl <= 0:
+            self._check_role(scope, path)
             return self._transport.call(request)
         if not self._watcher.ready():
             _threads.in_thread(self._watcher.begin)
@@ -143,6 +149,7 @@ class VaultClient:
             raise UnavailableError(text, code="UNAVAILABLE", reason=_api.NOT_REACHED, path=path)
         try:
             if (secret := self._cache.get(key)) is None:
+                self._check_role(scope, path)
                 generation = self._cache.generation()
                 secret = self._transport.call(request, deadline=deadline)
                 self._cache.put(key, secret, generation)
@@ -156,10 +163,16 @@ class VaultClient:
 
             OpenAI(api_key=vault.provider("OPENAI_API_KEY"))
 
-        Of a key that only brokers may use it gives the placeholder that `hexrd run` set.
+        For a key that only brokers may use, it returns the placeholder that `hexrd run` set.
+        A provider created inside a named role keeps that role. Any other follows its caller.
         """
-        placeholder = _placeholders.placeholder(path, self._declared)
-        return partial(_threads.result, placeholder) if placeholder else partial(self.get, path, scope=scope)
+        if not _startup.ROLES and (placeholder := _placeholders.placeholder(path, self._declared)):
+            return partial(_threads.result, placeholder)  # the same for every caller
+        return partial(self._provide, path, scope=scope, role=_context.named_role())
+
+    def _provide(self, path: str, *, scope: str | None, role: _context.Agent | None) -> str:
+        with _context.entered(role or _context.here()):
+            return _placeholders.placeholder(path, self._declared) or self.get(path, scope=scope)
 
     def get_secrets(
         self, paths: Iterable[str], *, optional: Iterable[str] = (), scope: str | None = None
@@ -208,7 +221,7 @@ class VaultClient:
         """
         request = _api.put(path, value, scope, metadata, expected_version, rotation)
         del value  # no traceback through here shows it
-        return self._change(path, request)
+        return self._change(path, scope, request)
 
     def put_json(
         self,
@@ -223,7 +236,7 @@ class VaultClient:
         """As put, with what json can write: ``vault.put_json("db", {"user": "ann", "password": "..."})``."""
         request = _api.put_json(path, value, scope, metadata, expected_version, rotation)
         del value
-        return self._change(path, request)
+        return self._change(path, scope, request)
 
     def rollback(
         self, path: str, version: int | None = None, *, scope: str | None = None, expected_version: int | None = None
@@ -243,20 +256,20 @@ class VaultClient:
         """
         request = _api.rollback(path, scope, version, expected_version)
         require_level(self._transport, 2)
-        return self._change(path, request)
+        return self._change(path, scope, request)
 
     def delete(self, path: str, *, scope: str | None = None) -> None:
         """Hides a secret. For a day (the cluster's setting) undelete brings it back. NotFoundError where there is none."""
-        self._change(path, _api.delete(path, scope))
+        self._change(path, scope, _api.delete(path, scope))
 
     def undelete(self, path: str, *, scope: str | None = None) -> int:
         """Takes a delete back, and returns the version that is the newest again."""
-        return self._change(path, _api.undelete(path, scope))
+        return self._change(path, scope, _api.undelete(path, scope))
 
     def destroy(self, path: str, version: int | Literal["all"], *, scope: str | None = None) -> None:
         """Removes one version of a secret for good, or "all" of them. Nothing brings them back.
         In the agent's scope only its process ``main`` may."""
-        self._change(path, _api.destroy(path, scope, version))
+        self._change(path, scope, _api.destroy(path, scope, version))
 
     def list(self, prefix: str = "", *, scope: str | None = None, overdue: bool = False) -> Paths:
         """The paths that this process may read, sorted. Never values. Like exists, it omits a secret that is deleted,
@@ -266,6 +279,7 @@ class VaultClient:
 
         overdue: only those whose rotation is, even without a current value: a rotation gives them one.
         """
+        self._check_role(scope)
         found: list[_listing.Entry] = []
         token = ""
         while True:
@@ -276,6 +290,7 @@ class VaultClient:
 
     def exists(self, path: str, *, scope: str | None = None) -> bool:
         """Whether there is such a secret. Its value is not fetched. AccessDeniedError where this process may not read it."""
+        self._check_role(scope, path)
         try:
             return self._transport.call(_api.describe(path, scope))
         except NotFoundError:
@@ -283,6 +298,7 @@ class VaultClient:
 
     def versions(self, path: str, *, scope: str | None = None) -> Sequence[Version]:
         """The versions that are kept, ascending."""
+        self._check_role(scope, path)
         return self._transport.call(_api.versions(path, scope))
 
     def rotate(
@@ -317,6 +333,7 @@ class VaultClient:
     def set_rotation(self, path: str, every: Duration, *, scope: str | None = None) -> datetime | None:
         """Sets how often a secret is to be rotated, as "90d"; "0s": not at all. Returns when it
         is due. A client rotates (Rotator); hexrd says what is overdue."""
+        self._check_role(scope)
         return self._transport.call(_rotation.schedule(path, every, scope))
 
     def watch(
@@ -338,6 +355,8 @@ class VaultClient:
         """
         from .watch import Watch
 
+        if scope is not None and (shared_only := self._session().shared_only):
+            shared_only.check(scope)
         query = _events.Query(prefix, path, scope)
         shared = self._transport
         watch = Watch(shared.nodes, self._declared, shared.timeout, query, after, bookmarks, self._cache)
@@ -346,6 +365,7 @@ class VaultClient:
 
     def cloud_token(self, path: str, *, scope: str | None = None) -> CloudToken:
         """A token that a cloud takes in place of a key, for the cloud role at a path. hexr_tool exchanges it by itself."""
+        self._check_role(scope, path)
         return self._transport.call(issue(path, scope))
 
     def request(self, path: str, reason: str, *, wait: float = 0.0) -> SecretRequest:
@@ -387,14 +407,45 @@ class VaultClient:
         """Closes the connections and the watches. A later call makes new connections."""
         for watch in list(self._watches):
             watch.close()
-        with _threads.shielded():
-            _threads.in_thread(self._watcher.close)
-        self._transport.close()
+        for session in list(self._sessions.values()):
+            session.close()
+
+    def _session(self) -> Session:
+        """The connections and the cache for the running code."""
+        declared = self._declared
+        return self._sessions.get(declared) or self._sessions.setdefault(declared, self._new_session(declared))
+
+    @property
+    def _declared(self) -> Declared:
+        return self._role.now()
+
+    @property
+    def _transport(self) -> Transport:
+        return self._session().transport
+
+    @property
+    def _cache(self) -> Cache[Any]:
+        return self._session().cache
+
+    @property
+    def _watcher(self) -> CacheWatcher:
+        return self._session().watcher
+
+    def _check_role(self, scope: str | None, *reads: str) -> None:
+        """Raises IdentityError if the running code may use only shared secrets, and the scope or a path is a role's."""
+        if shared_only := self._session().shared_only:
+            _threads.in_thread(shared_only.check, scope, reads)
+
+    def _forget(self, path: str) -> None:
+        for session in list(self._sessions.values()):
+            session.cache.forget(path)
 
     def _get_each(self, paths: Iterable[str], scope: str | None = None) -> dict[str, Secret | HexrError]:
         """For each path its secret, or its error."""
         results: dict[str, Secret | HexrError] = {}
-        parts = _api.batches(_api.listed(paths))
+        paths = _api.listed(paths)
+        self._check_role(scope, *paths)
+        parts = _api.batches(paths)
         while parts:
             answer = self._transport.call(_api.batch(parts.pop(0), scope))
             results.update(answer)
@@ -402,22 +453,28 @@ class VaultClient:
             parts += _api.batches(left, max(1, len(answer) - len(left)))  # as many as fitted: each counts for the rate again
         return results
 
-    def _change(self, path: str, request: Request[T] | HexrError) -> T:
+    def _change(self, path: str, scope: str | None, request: Request[T] | HexrError) -> T:
         """Sends a mutation; an error in place of it is raised."""
+        self._check_role(scope)
         try:
             return self._transport.call(request)
         finally:
-            self._cache.forget(path)
+            self._forget(path)
 
     def _rotate(self, plan: Plan, overdue: bool = False) -> Rotated:
         """Rotates a secret. A Rotator passes overdue, so that it doesn't rotate what another one just has."""
+        self._check_role(plan.scope)
         try:
             return rotate.rotate(self._transport, plan, overdue)
         finally:
-            self._cache.forget(plan.path)
+            self._forget(plan.path)
+
+    def __deepcopy__(self, memo: object) -> Self:
+        """Frameworks copy the models and tools that hold a client or its provider. The copies share the client."""
+        return self
 
     def __repr__(self) -> str:
-        if not hasattr(self, "_transport"):  # a traceback of __init__ asks
+        if not hasattr(self, "_sessions"):  # a traceback of __init__ asks
             return "<VaultClient>"
         nodes = ",".join(f"{host}:{port}" for host, port in sorted(self._transport.nodes.addresses))
         return f"<VaultClient {_identity.known(self._declared) or self._declared} at {nodes}>"

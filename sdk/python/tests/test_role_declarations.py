@@ -1,0 +1,222 @@
+"""What a role's declaration covers: objects, classes, and the work that a call returns."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import contextvars
+import copy
+import dataclasses
+import functools
+import inspect
+from collections.abc import AsyncIterator, Callable, Iterator
+from typing import Any
+
+import pytest
+from langchain_core.tools import BaseTool
+
+from hexr import IdentityError, _telemetry, hexr_agent, vault
+
+from .crew import as_researcher, as_writer, who
+from .crew import crew as crew
+
+
+class Base:
+    secret = vault.SecretProperty("WHO")
+    partial = functools.partialmethod(who, 1)
+    cached = functools.cache(who)
+    static = staticmethod(who)
+    of_class = classmethod(who)
+    run = _run = __getitem__ = who
+
+    @property
+    def key(self) -> str:
+        return who()
+
+    @key.setter
+    def key(self, seen: list[str]) -> None:
+        seen.append(who())
+
+    @contextlib.contextmanager
+    def session(self) -> Iterator[str]:
+        yield who()
+
+
+def roles_in(obj: Base) -> set[str]:
+    seen = [obj.secret, obj.partial(), obj.cached(), obj.run(), obj._run(), obj[0], obj.key]
+    seen += [obj.static(), obj.of_class(), type(obj).static(), type(obj).of_class()]
+    obj.key = seen
+    caller = who()
+    with obj.session() as role:
+        assert who() == caller
+    return {*seen, role}
+
+
+def test_an_object_and_its_copies_have_the_role() -> None:
+    writer = as_writer(Base())
+    for obj in (writer, copy.copy(writer), copy.deepcopy(writer)):
+        assert as_researcher(roles_in)(obj) == {"writer"}
+    assert writer.run == writer.run
+    assert roles_in(Base()) == {"main"}
+    assert roles_in(as_researcher(copy.copy(writer))) == {"researcher"}
+    with pytest.raises(TypeError, match="already has another role"):
+        as_researcher(writer)
+
+
+@pytest.mark.parametrize("target", [[Base()], None, "writer", property(who), classmethod(who)])
+def test_what_cannot_have_a_role(target: object) -> None:
+    with pytest.raises(TypeError, match="cannot have a role|below @property"):
+        as_writer(target)
+
+
+def test_an_object_raises_if_the_process_lacks_its_role() -> None:
+    class Editor:
+        def run(self) -> None:
+            pytest.fail("it ran")
+
+    editor = hexr_agent("roles", "acme", "editor")(Editor())
+    with pytest.raises(IdentityError, match="not the agent that it declares"):
+        editor.run()
+
+
+def test_a_subclass_inherits_or_replaces_the_role() -> None:
+    @as_researcher
+    class Researcher(Base):
+        run, static, of_class = who, staticmethod(who), classmethod(who)
+
+    @as_writer
+    class Writer(Researcher):
+        def run(self) -> str:
+            return super().run()
+
+    class Junior(Writer):
+        _run = __getitem__ = who
+
+    assert as_writer(roles_in)(Researcher()) == {"researcher"}
+    for obj in (Writer(), Junior(), as_writer(Researcher())):
+        assert as_researcher(roles_in)(obj) == {"writer"}
+
+
+def test_mixins_keep_their_roles_and_their_order() -> None:
+    @as_researcher
+    class Searching(Base):
+        search = _search = who
+
+    @as_writer
+    class Writing(Base):
+        write = _write = who
+
+        def __getitem__(self, _: int) -> str:
+            return f"overridden by the {who()}"
+
+    class Both(Searching, Writing):
+        pass
+
+    both = Both()
+    assert [both.search(), both._search(), both.write(), both._write()] == ["researcher"] * 2 + ["writer"] * 2
+    assert both[0] == "overridden by the writer"
+
+
+def test_a_methods_own_declaration_holds_in_its_helpers() -> None:
+    @as_researcher
+    class Researcher(Base):
+        @as_writer
+        def publish(self) -> list[str]:
+            return [who(), self._run(), self.key, Researcher()._run()]
+
+    assert Researcher().publish() == ["writer", "writer", "writer", "researcher"]
+
+
+def test_a_frozen_object_with_slots() -> None:
+    @dataclasses.dataclass(frozen=True, slots=True)
+    class Tool:
+        name: str
+        run = who
+
+    assert dataclasses.replace(as_writer(Tool("a")), name="b").run() == "writer"
+
+
+def test_a_langchain_tool_class() -> None:
+    @as_writer
+    class Publish(BaseTool):
+        name: str = "publish"
+        description: str = "Publishes."
+
+        def _run(self, text: str) -> str:
+            return who()
+
+    class Republish(Publish):
+        name: str = "republish"
+
+    for tool in (Publish(), Republish(), Publish.model_validate({})):
+        assert list(tool.args) == ["text"]
+        assert as_researcher(tool.invoke)("x") == as_researcher(asyncio.run)(tool.ainvoke("x")) == "writer"
+
+
+def test_a_declared_call_is_one_span(monkeypatch: pytest.MonkeyPatch) -> None:
+    @as_writer
+    class Writer:
+        def run(self, again: bool) -> None:
+            if again:
+                self.run(False)
+
+    writer, spans = Writer(), []
+    monkeypatch.setattr(_telemetry, "start", lambda name, _: spans.append(name))
+    writer.run(True)
+    vault.with_vault(as_writer(lambda _: None))()
+    assert spans == ["invoke_agent roles"] * 2
+
+
+def test_a_returned_generator_keeps_the_role_until_it_is_dropped() -> None:
+    seen = []
+
+    def stream() -> Iterator[str]:
+        try:
+            while True:
+                yield who()
+        finally:
+            seen.append(who())
+
+    kept = stream()
+    get = as_writer(lambda: kept)
+    assert inspect.isgenerator(get())
+    assert [next(get()), who(), next(get())] == ["writer", "main", "writer"]
+    next(as_researcher(lambda: stream())())
+    get().close()
+    assert seen == ["researcher", "writer"]
+    assert as_writer(lambda given: given)(kept) is kept
+
+
+def test_returned_coroutines_keep_the_role() -> None:
+    async def one() -> str:
+        await asyncio.sleep(0)
+        return who()
+
+    async def stream() -> AsyncIterator[str]:
+        yield await one()
+
+    @as_researcher
+    async def main() -> None:
+        asyncio.create_task(as_writer(lambda: one())()).cancel()  # must not warn that one() was never awaited
+        assert await as_writer(lambda: one())() == "writer"
+        assert [(role, who()) async for role in as_writer(lambda: stream())()] == [("writer", "researcher")]
+
+    asyncio.run(main())
+
+
+def test_an_abandoned_coroutine_changes_nobodys_role() -> None:
+    coroutine = as_researcher(as_researcher(asyncio.sleep))(0)
+    contextvars.Context().run(coroutine.send, None)
+    assert as_writer(lambda: coroutine.close() or who())() == "writer"
+
+
+@pytest.mark.parametrize(
+    "declare", [as_writer, lambda f: as_researcher(as_writer(f)), lambda f: functools.partial(as_writer(f))]
+)
+def test_decorators_honour_a_declaration_below_them(declare: Callable[..., Any]) -> None:
+    for function in (
+        vault.secrets_batch("WHO")(declare(lambda WHO: WHO)),
+        vault.with_vault(declare(lambda client: client.get("WHO"))),
+        vault.secret("WHO")(declare(lambda: None)),
+    ):
+        assert as_researcher(function)() == "writer"
