@@ -6,8 +6,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/hexrdev/hexrd/fsm"
+	"github.com/hexrdev/hexrd/fsm/fsmpb"
 )
 
 // TestReleasedLevelsAreFrozen fails if a name joins or leaves a released level. testdata/level_N.golden has the names that the
@@ -31,5 +33,22 @@ func TestReleasedLevelsAreFrozen(t *testing.T) {
 	}
 	if len(released) > 0 {
 		t.Errorf("fsm/level.go no longer has these released entries: %q", released)
+	}
+}
+
+// TestNothingOfAHigherLevelIsStored takes a brokered key through its life at each level. fsmtest.Model checks every row and
+// result, here and in all other tests.
+func TestNothingOfAHigherLevelIsStored(t *testing.T) {
+	for level := range fsm.MaxLevel() + 1 {
+		b := newCluster(t)
+		b.One(operID, raise(level, 1), ok)
+		for _, a := range []*fsmpb.Access{
+			bind("k", agentScope, "v1", bound("api.example.com", "")),
+			begin("k", agentScope, time.Minute), stage("k", agentScope, 1, "v2"), commit("k", agentScope, 1, 2),
+			bind("k", agentScope, "v3", bound("other.example.com", "")),
+			destroy("k", agentScope, 1), del("k", agentScope), undel("k", agentScope), destroy("k", agentScope, 0),
+		} {
+			b.One(provID, a, ok)
+		}
 	}
 }

@@ -222,6 +222,12 @@ func LevelOf(a *fsmpb.Access) uint32 {
 	return level
 }
 
+// LevelOfRow returns the lowest feature level at which a stored row or a result may have all the fields that it has.
+func LevelOfRow(row proto.Message) uint32 {
+	level, _ := levelOf(row)
+	return level
+}
+
 // levelOf returns the feature level that an access or an entry needs, and whether this version knows all its fields.
 func levelOf(m proto.Message) (level uint32, known bool) {
 	known = protofield.Walk(m.ProtoReflect(), func(f protoreflect.FieldDescriptor, v protoreflect.Value) {

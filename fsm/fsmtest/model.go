@@ -2,6 +2,7 @@ package fsmtest
 
 import (
 	"encoding/binary"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -34,13 +35,20 @@ func (m *Model) State() *fsm.State { return m.state }
 // Read implements Machine.
 func (m *Model) Read(fn func(fsm.Rows) error) error { return fn(m.tx()) }
 
-// Apply implements Machine.
+// Apply implements Machine. It fails if the entry stores or returns a field of a higher feature level than the cluster's,
+// because a released node at that level would not.
 func (m *Model) Apply(index, term uint64, data []byte, capture bool) ([]*fsmpb.Result, error) {
 	e, err := fsm.Decode(data, m.state)
 	if err != nil {
 		return nil, err
 	}
-	state, results, rows := fsm.Apply(m.tx(), m.state, e, index, term, capture)
+	t := &recordingTx{Tx: m.tx()}
+	state, results, rows := fsm.Apply(t, m.state, e, index, term, capture)
+	for _, row := range append(t.stored, &fsmpb.ProposalReply{Results: results}) {
+		if needed := fsm.LevelOfRow(row); needed > state.Level {
+			return nil, fmt.Errorf("at feature level %d, a %T has a field of level %d", state.Level, row, needed)
+		}
+	}
 	for _, m.Last = range rows {
 		if _, err := audit.AppendRow(nil, &m.Last); err != nil {
 			return nil, err
@@ -128,4 +136,15 @@ func (t tx) Due(by int64, most int) (keys [][]byte, more bool) {
 func (t tx) Opaque(domain string, parts ...string) []byte {
 	opaque := t.keys.Opaque(domain, parts...)
 	return opaque[:]
+}
+
+// recordingTx keeps a copy of each row that an entry stores.
+type recordingTx struct {
+	fsm.Tx
+	stored []proto.Message
+}
+
+func (t *recordingTx) Set(table fsm.Table, k []byte, row proto.Message) {
+	t.stored = append(t.stored, proto.Clone(row))
+	t.Tx.Set(table, k, row)
 }
