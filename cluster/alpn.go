@@ -3,6 +3,7 @@ package cluster
 import (
 	"crypto/tls"
 	"slices"
+	"strings"
 )
 
 // protocol is what a connection speaks. Clients say it in the first message of the TLS handshake
@@ -17,11 +18,15 @@ const (
 	protoHTTP    = "http/1.1"
 )
 
-// protocols are in the order of our preference. Browsers and HTTP clients offer h2 beside http/1.1, gRPC clients offer h2 alone.
-var protocols = []protocol{protoRaft, protoSession, protoNode, protoHTTP, protoGRPC}
+// withMove follows the name of a protocol between nodes if their introductions say when the disk moved. Nodes up to 0.3.0 know only
+// the plain names, so a node offers both.
+const withMove = "/2"
 
-// choose picks the protocol from those that a client offers.
-func choose(offered []string) protocol {
+// protocols are in the order of our preference. Browsers and HTTP clients offer h2 beside http/1.1, gRPC clients offer h2 alone.
+var protocols = []string{protoRaft + withMove, protoRaft, protoSession, protoNode + withMove, protoNode, protoHTTP, protoGRPC}
+
+// choose picks a name from those that a client offers.
+func choose(offered []string) string {
 	for _, p := range protocols {
 		if slices.Contains(offered, p) {
 			return p
@@ -30,25 +35,27 @@ func choose(offered []string) protocol {
 	return protoHTTP
 }
 
+func protocolOf(name string) protocol { return strings.TrimSuffix(name, withMove) }
+
 func negotiated(state tls.ConnectionState) protocol {
-	return choose([]string{state.NegotiatedProtocol})
+	return protocolOf(choose([]string{state.NegotiatedProtocol}))
 }
 
 // serverConfig is the TLS configuration of the port. A connection of another node without a certificate fails
 // in the handshake. The other protocols get in without one, and answer 401 in their own way.
 func serverConfig(t TLS, h *handshakes) *tls.Config {
-	configs := map[protocol]*tls.Config{}
+	configs := map[string]*tls.Config{}
 	for _, p := range protocols {
-		configs[p] = t.Server([]string{p}, p == protoRaft || p == protoNode)
+		configs[p] = t.Server([]string{p}, protocolOf(p) == protoRaft || protocolOf(p) == protoNode)
 	}
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13,
 		GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-			proto := choose(hello.SupportedProtos)
-			if err := h.wait(hello.Context(), source(hello.Conn), proto); err != nil {
+			name := choose(hello.SupportedProtos)
+			if err := h.wait(hello.Context(), source(hello.Conn), protocolOf(name)); err != nil {
 				return nil, err
 			}
-			return configs[proto], nil
+			return configs[name], nil
 		},
 	}
 }

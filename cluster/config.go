@@ -23,6 +23,7 @@ type Peer struct {
 
 	Epoch    Epoch
 	AuditKey ed25519.PublicKey
+	MovedAt  int64 // when its disk last moved to another address, unix nanoseconds; 0: never
 }
 
 // TLS is this node's identity, and whom it trusts.
@@ -41,9 +42,11 @@ type TLS interface {
 
 // Admission says who may stay connected.
 type Admission interface {
-	// IsMember reports whether a node may open raft streams: it is of this epoch, and has the
-	// disk that it joined with last.
+	// IsMember reports whether a node may open raft streams: it is of this epoch, has the
+	// disk that it joined with last, and is not fenced.
 	IsMember(Peer) bool
+	// Fenced reports whether a later copy of a node's disk has taken its place.
+	Fenced(Peer) bool
 	// Refused reports whether a caller may be connected no longer.
 	Refused(Peer) bool
 	// Changed returns a channel that is closed when one of the answers may change.

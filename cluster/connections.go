@@ -183,9 +183,9 @@ func (s *connections) closeIf(unfit func(*Conn) bool) {
 }
 
 // end closes a connection. A raft stream to a removed member stays open for another second, so that raft can tell the member of its
-// removal.
+// removal. A fenced copy gets no such time, because raft still counts its answers.
 func (s *connections) end(c *Conn) {
-	if c.dialled && c.proto == protoRaft && c.verify() == nil {
+	if c.dialled && c.proto == protoRaft && c.verify() == nil && !s.admission.Fenced(c.peer) {
 		wait := time.NewTimer(farewell)
 		defer wait.Stop()
 		select {

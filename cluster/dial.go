@@ -25,7 +25,7 @@ func (s *connections) dial(ctx context.Context, addr, nodeID, alpn string) (*Con
 // certificate is no longer that of the node that was dialled.
 func (s *connections) connect(ctx context.Context, raw net.Conn, nodeID, alpn string) (*Conn, error) {
 	began := s.begin()
-	cfg := s.tls.Client(nodeID, alpn)
+	cfg := s.tls.Client(nodeID, alpn+withMove, alpn)
 	conn := tls.Client(raw, cfg)
 	if err := conn.HandshakeContext(ctx); err != nil {
 		_ = raw.Close()
@@ -37,7 +37,7 @@ func (s *connections) connect(ctx context.Context, raw net.Conn, nodeID, alpn st
 		peer:   Peer{Node: nodeID, NotAfter: firstEnd(state), Addr: raw.RemoteAddr().String()},
 		verify: func() error { return cfg.VerifyConnection(state) },
 	}
-	if state.NegotiatedProtocol != alpn {
+	if c.proto != alpn {
 		_ = raw.Close()
 		return nil, errors.New("the server does not support the requested protocol")
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/hexrdev/hexrd/internal/refusal"
 )
@@ -50,15 +51,16 @@ func (e Epoch) Check(theirs Epoch) error {
 
 // Introduction is what a node says of itself on a connection to another node, beside its SVID.
 // An SVID tells which node it is. The audit key tells which disk: a machine whose disk was
-// replaced has a valid SVID, too.
+// replaced has a valid SVID, too. The time of the disk's last move tells which copy of that disk.
 type Introduction struct {
 	Epoch    func() Epoch
 	AuditKey func() ed25519.PrivateKey
+	MovedAt  int64 // see Peer
 }
 
 // The first bytes on a connection between nodes:
 //
-//	1 format | 40 epoch | 32 audit key | 64 signature
+//	1 format | 40 epoch | 32 audit key | 64 signature | 8 moved at, only if the protocol's name ends in withMove
 //
 // The signature is of a secret that only the two ends of this TLS connection know, so nobody can
 // use it elsewhere. The node that was dialled answers a raft stream in the same way.
@@ -87,7 +89,15 @@ func (i Introduction) bytes(c *Conn) ([]byte, error) {
 	key := i.AuditKey()
 	out := append([]byte{introductionFormat}, i.Epoch().Bytes()...)
 	out = append(out, key.Public().(ed25519.PublicKey)...)
-	return append(out, ed25519.Sign(key, signed)...), nil
+	out = append(out, ed25519.Sign(key, signed)...)
+	if !tellsMove(c) {
+		return out, nil
+	}
+	return binary.Append(out, binary.BigEndian, i.MovedAt)
+}
+
+func tellsMove(c *Conn) bool {
+	return strings.HasSuffix(c.ConnectionState().NegotiatedProtocol, withMove)
 }
 
 var errIntroduction = errors.New("the other node did not introduce itself")
@@ -108,6 +118,9 @@ func receive(c *Conn) error {
 	}
 	key, signature := ed25519.PublicKey(in[1+epochSize:][:ed25519.PublicKeySize]), in[introductionSize-ed25519.SignatureSize:]
 	if !ed25519.Verify(key, signed, signature) {
+		return errIntroduction
+	}
+	if tellsMove(c) && binary.Read(c.Conn, binary.BigEndian, &c.peer.MovedAt) != nil {
 		return errIntroduction
 	}
 	c.peer.Epoch, c.peer.AuditKey = epoch, key

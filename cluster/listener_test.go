@@ -159,6 +159,8 @@ func (m *members) IsMember(p Peer) bool {
 	return m.ids[p.Node] && p.Epoch.Cluster == testID
 }
 
+func (*members) Fenced(Peer) bool { return false }
+
 func (m *members) Refused(p Peer) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -28,6 +28,7 @@ type Backend interface {
 	// CheckEpoch refuses nodes of other clusters, and of other epochs of this one.
 	CheckEpoch(Epoch) error
 	IsMember(Peer) bool
+	Fenced(Peer) bool
 }
 
 // RegisterPeer serves the Peer service with the backend.
@@ -65,10 +66,13 @@ func (s *service) member(ctx context.Context) (Peer, error) {
 	if err := s.backend.CheckEpoch(p.Epoch); err != nil {
 		return p, err
 	}
-	if !s.backend.IsMember(p) {
-		return p, refusal.NotMember
+	switch {
+	case s.backend.IsMember(p):
+		return p, nil
+	case s.backend.Fenced(p):
+		return p, refusal.OtherCopy
 	}
-	return p, nil
+	return p, refusal.NotMember
 }
 
 func (s *service) Propose(ctx context.Context, req *clusterpb.ProposeRequest) (*clusterpb.ProposeResponse, error) {

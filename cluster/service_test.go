@@ -45,6 +45,7 @@ func (backend) Key(context.Context, Peer, *clusterpb.KeyRequest) ([]byte, error)
 func (backend) KeyUse() ([]*clusterpb.StorageKeyUse, error)                  { return nil, nil }
 func (backend) Sign(context.Context, *clusterpb.SignRequest) ([]byte, error) { return nil, nil }
 func (backend) CheckEpoch(theirs Epoch) error                                { return introduced(testID).Epoch().Check(theirs) }
+func (backend) Fenced(Peer) bool                                             { return false }
 func (b backend) IsMember(p Peer) bool                                       { return b.adm.IsMember(p) }
 
 func serve(t *testing.T, adm *members) string {

@@ -36,7 +36,7 @@ func (a advertised) String() string  { return string(a) }
 
 var (
 	errRefused   = errors.New("the peer rejected the raft stream: check that this node is a member of its cluster")
-	errOtherDisk = errors.New("the node at that address is not the expected member: its disk was replaced, or it belongs to another recovery epoch")
+	errOtherDisk = errors.New("the node at that address is not the expected member: its disk was replaced or has moved, or it belongs to another recovery epoch")
 )
 
 // Dial opens a stream to a member. No other node may answer.

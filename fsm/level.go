@@ -214,6 +214,11 @@ var levels = map[protoreflect.FullName]uint32{
 	"hexr.fsm.v1.Head.client_secret":       2,
 	"hexr.fsm.v1.Secret.client_secret":     2,
 	"hexr.fsm.v1.REASON_NO_GRANT":          2,
+
+	// Moves
+	"hexr.fsm.v1.Member.moved_at":          3,
+	"hexr.fsm.v1.MemberAnnounce.moved_at":  3,
+	"hexr.fsm.v1.MemberAnnounce.audit_key": 3,
 }
 
 // LevelOf returns the feature level that an access needs.

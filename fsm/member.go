@@ -75,10 +75,14 @@ func (st *State) Without(id string) (left []*fsmpb.Server, removed uint64) {
 	return left, removed
 }
 
+// memberAnnounce records where a member is. It refuses a copy of the member's disk that another copy has succeeded.
 func (x *access) memberAnnounce(op *fsmpb.MemberAnnounce) *fsmpb.Result {
 	x.detail = x.caller.Name
 	m := proto.Clone(x.st.Member(x.caller.Name)).(*fsmpb.Member)
-	m.Address = op.GetAddress()
+	if op.GetMovedAt() < m.GetMovedAt() || op.GetMovedAt() > 0 && !bytes.Equal(op.GetAuditKey(), m.GetAuditKey()) {
+		return conflict()
+	}
+	m.Address, m.MovedAt = op.GetAddress(), op.GetMovedAt()
 	x.st.setMember(m)
 	return granted()
 }

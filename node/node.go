@@ -44,9 +44,11 @@ type Node struct {
 	runner    *raftRunner
 	leader    *leaderBatcher
 	follower  *followerBatcher
+	catchUp   *catchUp
 
 	hadState  bool          // the directory held a node when it was opened
 	logMarks  marks         // those in the log then: the store may be behind it
+	logMoves  []loggedMove  // likewise
 	logEpoch  *fsmpb.Epoch  // the one that began in the log last; nil: none did
 	started   chan struct{} // closed once raft runs
 	isClosing atomic.Bool
@@ -95,7 +97,7 @@ func (n *Node) open() error {
 	if err := r.run(); err != nil {
 		return err
 	}
-	n.onDisk, n.logEpoch = r.servers, r.epoch
+	n.onDisk, n.logEpoch, n.logMoves = r.servers, r.epoch, r.moves
 	return nil
 }
 
@@ -166,6 +168,7 @@ func (n *Node) connectParts() {
 		cfg: n.cfg, tasks: n.tasks, members: n.members, raftLog: n.raftLog, snapshots: n.snapshots, machine: n.machine,
 		leaderContext: &n.follower.leader, restart: make(chan *raft.SnapshotMeta, 1),
 	}
+	n.catchUp = &catchUp{members: n.members, peers: n.cfg.Peers, store: n.store}
 	n.machine.restored = n.runner.restored
 	n.snapshots.damaged = n.replaceSnapshot
 }
@@ -224,7 +227,7 @@ func (n *Node) takePart() error {
 	expiry := expiry{cfg: n.cfg, members: n.members, store: n.store, do: n.Do}
 	eraser := eraser{store: n.store, takeSnapshot: n.runner.takeSnapshot, interval: n.cfg.Limits.IdleInterval / 2, log: n.cfg.Logger}
 	for _, task := range []func(context.Context){
-		n.runner.run, n.leader.run, n.leader.keepTime, n.follower.run, n.follower.report, expiry.run, expiry.runAudit, eraser.run,
+		n.runner.run, n.leader.run, n.leader.keepTime, n.follower.run, n.follower.report, expiry.run, expiry.runAudit, eraser.run, n.catchUp.run,
 		func(ctx context.Context) { failover.run(ctx, n.streams.Ended()) },
 	} {
 		n.tasks.Go(task)

@@ -15,6 +15,7 @@ type PeerStatus struct {
 	ID                  string
 	Time                int64  // its clock, unix nanoseconds
 	Applied             uint64 // index of the last entry in its store
+	CatchingUp          bool   // see Node.CaughtUp
 	LastIndex           uint64 // of its log
 	MarkIndex, MarkTerm uint64 // the highest mark of the asking node that it knows; 0: none
 	Members             []*fsmpb.Server

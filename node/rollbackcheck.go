@@ -39,9 +39,10 @@ type rollbackCheck struct {
 	voters       map[string]bool   // according to the member that has applied the most
 	applied      uint64            // that member's applied index
 	answered     map[string]bool
-	notMember    int // answers of this round that this node is no member
-	wrongCluster int // answers of this round from another cluster
-	leftBehind   int // answers of this round from a newer epoch
+	notMember    int   // answers of this round that this node is no member
+	wrongCluster int   // answers of this round from another cluster
+	leftBehind   int   // answers of this round from a newer epoch
+	fenced       error // a member knows of a later copy of this disk
 	index, term  uint64
 }
 
@@ -154,6 +155,8 @@ func (c *rollbackCheck) askOnce(ctx context.Context) (bool, error) {
 		c.unknownRounds = 0
 	}
 	switch {
+	case c.fenced != nil:
+		return false, c.fenced
 	case c.unknownRounds < removedRounds:
 		return len(c.answered) >= c.needed, nil
 	case c.leftBehind > 0:
@@ -170,6 +173,9 @@ func (c *rollbackCheck) record(s PeerStatus, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
+	case errors.Is(err, refusal.OtherCopy):
+		c.fenced = err
+		return
 	case errors.Is(err, refusal.NotMember):
 		c.notMember++
 		return

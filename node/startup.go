@@ -26,6 +26,7 @@ type startup struct {
 	servers []*fsmpb.Server // found: the latest configuration
 	marks   *marks          // found: those in the log, which the store may not have applied
 	epoch   *fsmpb.Epoch    // found: the one that began in the log last; nil: none did
+	moves   []loggedMove    // found
 }
 
 // run restores the store where it is behind the newest snapshot: a node that is killed between a durable
@@ -78,7 +79,7 @@ func (s *startup) restoreNewest(newest *raft.SnapshotMeta) error {
 }
 
 // readLog reads every entry of the log after an index. Raft panics at an entry that it can't read, so damage
-// must be found before. It also finds the latest configuration, as raft will, and the marks of nodes.
+// must be found before. It also finds the latest configuration, as raft will, and the marks and moves of nodes.
 func (s *startup) readLog(after uint64) error {
 	first, err1 := s.raftLog.FirstIndex()
 	last, err2 := s.raftLog.LastIndex()
@@ -101,6 +102,9 @@ func (s *startup) readLog(after uint64) error {
 			for _, a := range e.GetAccesses() {
 				if began := a.GetRecover().GetEpoch(); began != nil {
 					s.epoch = began
+				}
+				if move := a.GetMemberAnnounce(); move.GetMovedAt() > 0 {
+					s.moves = append(s.moves, loggedMove{i, move.GetAuditKey(), move.GetMovedAt()})
 				}
 			}
 		}

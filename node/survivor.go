@@ -88,6 +88,9 @@ func (s *Survivor) Close() error { return s.n.Close() }
 // Store is the state without what is in the log alone.
 func (s *Survivor) Store() *store.Store { return s.n.store }
 
+// MovedAt is the latest move that the log has of this node's disk, or of a copy of it.
+func (s *Survivor) MovedAt() int64 { return s.n.MovedAt(s.n.cfg.AuditKey) }
+
 // Holdings reads the log and the store.
 func (s *Survivor) Holdings(ctx context.Context) (h Holdings, err error) {
 	end, _, err := s.n.endOnDisk()

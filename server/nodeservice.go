@@ -15,7 +15,7 @@ type nodeService struct {
 	status *status
 
 	auditRoots          // Root
-	*membership.Members // IsMember, CheckEpoch
+	*membership.Members // IsMember, Fenced, CheckEpoch
 	membership.Service  // Join, Enter, Change, CheckRemoval
 	keyring.Release     // Key
 	keyring.Reseal      // KeyUse

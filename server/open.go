@@ -36,6 +36,9 @@ func (s *Server) open(ctx context.Context) (err error) {
 	if err := makeDataDir(s.cfg.DataDir, s.log); err != nil {
 		return fmt.Errorf("create data directory: %w", err)
 	}
+	if s.lastMove, err = membership.LoadLastMove(s.cfg.DataDir, s.cfg.advertise()); err != nil {
+		return err
+	}
 	s.peers = cluster.NewPeers(cluster.PeersConfig{TLS: s.identity, Introduction: s.introduction(), Locate: s.locator.Locate})
 	admitted, err := s.openKeys(ctx)
 	if err != nil {
@@ -63,9 +66,14 @@ func (s *Server) open(ctx context.Context) (err error) {
 	if err := s.answer(); err != nil {
 		return err
 	}
+	self := membership.Self{Config: s.membership}
+	s.start.enter("looking for other copies of this node")
+	if err := self.CheckCopies(ctx); err != nil {
+		return err
+	}
 	if len(admittedBy) > 0 && len(s.node.Servers()) == 0 { // admitted, and not in raft's configuration yet for all it knows
 		s.start.enter("asking the leader to add it to raft")
-		if err := (membership.Self{Config: s.membership}).Enter(ctx, slices.Concat(admittedBy, s.cfg.Join)); err != nil {
+		if err := self.Enter(ctx, slices.Concat(admittedBy, s.cfg.Join)); err != nil {
 			return err
 		}
 	}
@@ -73,7 +81,7 @@ func (s *Server) open(ctx context.Context) (err error) {
 	if err := s.node.Start(); err != nil {
 		return fmt.Errorf("start node: %w", err)
 	}
-	s.startJobs()
+	s.startJobs(self)
 	return nil
 }
 
@@ -157,7 +165,7 @@ func hasNoCluster(dir string) (bool, error) {
 func (s *Server) local() membership.Local {
 	return membership.Local{
 		NodeID: s.NodeID(), Address: s.cfg.advertise(), AuditKey: s.auditKey.Public().(ed25519.PublicKey),
-		DataDir: s.cfg.DataDir, Peers: s.peers, Logger: s.log,
+		DataDir: s.cfg.DataDir, Peers: s.peers, Logger: s.log, MovedAt: s.lastMove.MovedAt, Process: s.process,
 	}
 }
 
@@ -165,6 +173,7 @@ func (s *Server) local() membership.Local {
 func (s *Server) introduction() cluster.Introduction {
 	return cluster.Introduction{
 		AuditKey: func() ed25519.PrivateKey { return s.auditKey },
+		MovedAt:  s.lastMove.MovedAt,
 		Epoch: func() cluster.Epoch {
 			if s.members == nil {
 				return cluster.Epoch{}
@@ -193,6 +202,9 @@ func (s *Server) openNode(admitted bool, admittedBy []string, joinedAfter uint64
 	if err != nil {
 		return fmt.Errorf("open node: %w", err)
 	}
+	if err := s.lastMove.Save(s.cfg.DataDir); err != nil { // only now is the directory locked
+		return err
+	}
 	s.identity.store.Store(s.node.Store()) // first, since Open has the listener ask again who is refused
 	s.members.Open(s.node.Store(), s.node)
 	log := s.accesses()
@@ -200,14 +212,14 @@ func (s *Server) openNode(admitted bool, admittedBy []string, joinedAfter uint64
 	s.memberService = membership.Service{
 		Config: s.membership, RecordFor: log.recordFor, Epoch: s.members.Epoch, TokenHash: api.TokenHash, ExportKeys: s.keys.Ring().Export,
 	}
-	s.changes = membership.Changes{Config: s.membership, Own: s.memberService}
+	s.changes = membership.Changes{Config: s.membership, Own: s.memberService, Fail: s.tasks.Fail}
 	s.keyring = keyring.Config{
 		NodeID: s.NodeID(), Keys: s.keys, AuditKey: s.auditKey, Store: s.node.Store(), Replica: s.node, Peers: s.peers, Logger: s.log,
 		Record: func(ctx context.Context, a *fsmpb.Access) error { return log.record(ctx, s.NodeID(), a) },
 	}
 	s.status = &status{
 		nodeID: s.NodeID(), version: s.cfg.Version, node: s.node, peers: s.peers, disk: s.disk, members: s.members,
-		svid: svidWatch{source: s.identity.source, log: s.log}, certs: &s.identity.certs,
+		svid: svidWatch{source: s.identity.source, log: s.log}, certs: &s.identity.certs, auditKey: s.local().AuditKey, process: s.process,
 	}
 	return nil
 }
@@ -241,7 +253,7 @@ func (s *Server) answer() (err error) {
 	return err
 }
 
-func (s *Server) startJobs() {
+func (s *Server) startJobs(self membership.Self) {
 	refused := refusedSummary{s.front.api, s.node, fsm.NodeSPIFFEID(s.identity.td.Name(), s.NodeID()), s.log}
 	for _, job := range []func(context.Context){
 		s.changes.AnnounceAddress,
@@ -257,7 +269,12 @@ func (s *Server) startJobs() {
 		s.status.exchangeCertificates,
 		func(ctx context.Context) { s.disk.run(ctx, s.status, s.node.Transfer) },
 		func(ctx context.Context) {
-			if err := (membership.Self{Config: s.membership}).WatchRemoval(ctx, s.members); err != nil {
+			if err := self.WatchRemoval(ctx, s.members); err != nil {
+				s.tasks.Fail(err)
+			}
+		},
+		func(ctx context.Context) {
+			if err := self.WatchFence(ctx); err != nil {
 				s.tasks.Fail(err)
 			}
 		},

@@ -18,6 +18,7 @@ import (
 	"github.com/hexrdev/hexrd/internal/refusal"
 	"github.com/hexrdev/hexrd/node"
 	"github.com/hexrdev/hexrd/server/keyring"
+	"github.com/hexrdev/hexrd/server/membership"
 )
 
 var errHalfRestored = errors.New("it contains a partially restored backup: recover a surviving node, or run `hexrd restore` again")
@@ -43,15 +44,16 @@ func CompareSurvivors(dirs []string) (ends []node.LogEnd, best int, err error) {
 type Recovery struct {
 	Holdings node.Holdings
 
-	identity *nodeIdentity
-	peers    *cluster.Peers
-	survivor *node.Survivor
+	dir, addr string
+	identity  *nodeIdentity
+	peers     *cluster.Peers
+	survivor  *node.Survivor
 }
 
 // OpenRecovery opens the directory of a stopped node, and changes nothing that the cluster would
 // notice.
 func OpenRecovery(ctx context.Context, c Config) (*Recovery, error) {
-	r := &Recovery{}
+	r := &Recovery{dir: c.DataDir, addr: c.advertise()}
 	if err := r.open(ctx, c); err != nil {
 		return nil, errors.Join(err, r.Close())
 	}
@@ -161,6 +163,14 @@ func presentedID(ctx context.Context, addr string) string {
 // since they may have come back while the operator made up their mind.
 func (r *Recovery) Recover(ctx context.Context, reason string) error {
 	if err := r.AskLost(ctx); err != nil {
+		return err
+	}
+	move, err := membership.LoadLastMove(r.dir, r.addr)
+	if err != nil {
+		return err
+	}
+	move.MovedAt = max(move.MovedAt, r.survivor.MovedAt()) // a lost copy must not fence the survivor
+	if err := move.Save(r.dir); err != nil {
 		return err
 	}
 	if err := r.survivor.Recover(r.Holdings, fsm.NodeSPIFFEID(r.identity.td.Name(), r.NodeID()), reason, nil); err != nil {

@@ -40,7 +40,7 @@ type front struct {
 
 // admission says who may stay connected (cluster.Admission).
 type admission struct {
-	*membership.Members // IsMember, Changed
+	*membership.Members // IsMember, Fenced, Changed
 	*nodeIdentity       // Refused
 }
 

@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"crypto/ed25519"
+	"crypto/rand"
 	"errors"
 	"log/slog"
 	"sync"
@@ -27,9 +28,11 @@ type Server struct {
 	log      *slog.Logger
 	registry *prometheus.Registry
 	tasks    *tasks.Group
+	process  string // random: it tells this node from a running copy of it
 
 	start         *startWatch
 	identity      *nodeIdentity
+	lastMove      membership.LastMove
 	peers         *cluster.Peers
 	auditKey      ed25519.PrivateKey
 	nodeKey       keyring.NodeKeyFile
@@ -59,7 +62,7 @@ func Open(ctx context.Context, c Config) (*Server, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
 	}
-	s := &Server{cfg: c, log: c.logger(), registry: prometheus.NewRegistry(), tasks: tasks.New(c.logger(), func() {})}
+	s := &Server{cfg: c, log: c.logger(), registry: prometheus.NewRegistry(), tasks: tasks.New(c.logger(), func() {}), process: rand.Text()}
 	if err := s.open(ctx); err != nil {
 		return nil, errors.Join(err, s.Close(ctx))
 	}

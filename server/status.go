@@ -21,6 +21,8 @@ import (
 // status says where this node stands, and asks the others where they do. It needs no quorum.
 type status struct {
 	nodeID, version string
+	auditKey        []byte
+	process         string
 	node            *node.Node
 	peers           *cluster.Peers
 	disk            *diskWatch
@@ -48,6 +50,9 @@ func (s *status) Healthy() (ok bool, why string) {
 	}
 	if !s.members.Votes() {
 		return false, "not a member yet"
+	}
+	if !s.node.CaughtUp() {
+		return false, "catching up with the leader"
 	}
 	return true, ""
 }
@@ -102,6 +107,7 @@ func (s *status) forNodes(from string) *clusterpb.StatusResponse {
 		Version: s.version, NodeTime: fault.Now().UnixNano(),
 		ConfigurationIndex: store.State().Configuration.GetIndex(), Disk: s.disk.own.Load(), Certificates: s.certificates(),
 		Members: membership.MembersOf(store.State()), Level: store.State().Level, MaxLevel: fsm.MaxLevel(),
+		AuditKey: s.auditKey, Process: s.process, CatchingUp: !s.node.CaughtUp(),
 	}
 	resp.Mark, resp.MarkTerm = s.node.Mark(from)
 	return resp

@@ -101,5 +101,6 @@ func (s waitingService) Join(_ context.Context, from cluster.Peer, _ *clusterpb.
 type noMembers struct{}
 
 func (noMembers) IsMember(cluster.Peer) bool { return false }
+func (noMembers) Fenced(cluster.Peer) bool   { return false }
 func (noMembers) Refused(cluster.Peer) bool  { return false }
 func (noMembers) Changed() <-chan struct{}   { return nil }

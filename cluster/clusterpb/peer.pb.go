@@ -632,6 +632,9 @@ type StatusResponse struct {
 	Level              uint32                 `protobuf:"varint,41,opt,name=level,proto3" json:"level,omitempty"`                                                                                        // the cluster's feature level, as far as this node has applied the log
 	MaxLevel           uint32                 `protobuf:"varint,42,opt,name=max_level,json=maxLevel,proto3" json:"max_level,omitempty"`                                                                  // the highest feature level that this node supports
 	Certificates       map[string]*Validity   `protobuf:"bytes,43,rep,name=certificates,proto3" json:"certificates,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // by SPIFFE ID: the long-lived certificates that this node knows
+	AuditKey           []byte                 `protobuf:"bytes,44,opt,name=audit_key,json=auditKey,proto3" json:"audit_key,omitempty"`                                                                   // the same for all copies of this node's disk
+	Process            string                 `protobuf:"bytes,45,opt,name=process,proto3" json:"process,omitempty"`                                                                                     // random at each start, so it tells those copies apart
+	CatchingUp         bool                   `protobuf:"varint,46,opt,name=catching_up,json=catchingUp,proto3" json:"catching_up,omitempty"`                                                            // its store may lack much of what is committed
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -762,6 +765,27 @@ func (x *StatusResponse) GetCertificates() map[string]*Validity {
 		return x.Certificates
 	}
 	return nil
+}
+
+func (x *StatusResponse) GetAuditKey() []byte {
+	if x != nil {
+		return x.AuditKey
+	}
+	return nil
+}
+
+func (x *StatusResponse) GetProcess() string {
+	if x != nil {
+		return x.Process
+	}
+	return ""
+}
+
+func (x *StatusResponse) GetCatchingUp() bool {
+	if x != nil {
+		return x.CatchingUp
+	}
+	return false
 }
 
 // Validity is in Unix seconds.
@@ -910,6 +934,8 @@ type ChangeRequest struct {
 	Kind          ChangeRequest_Kind     `protobuf:"varint,2,opt,name=kind,proto3,enum=hexr.cluster.v1.ChangeRequest_Kind" json:"kind,omitempty"`
 	NodeId        string                 `protobuf:"bytes,3,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
 	Address       string                 `protobuf:"bytes,4,opt,name=address,proto3" json:"address,omitempty"`
+	MovedAt       int64                  `protobuf:"varint,5,opt,name=moved_at,json=movedAt,proto3" json:"moved_at,omitempty"` // with an address: as in the caller's introduction
+	Process       string                 `protobuf:"bytes,6,opt,name=process,proto3" json:"process,omitempty"`                 // with an address: as in the caller's StatusResponse
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -961,6 +987,20 @@ func (x *ChangeRequest) GetNodeId() string {
 func (x *ChangeRequest) GetAddress() string {
 	if x != nil {
 		return x.Address
+	}
+	return ""
+}
+
+func (x *ChangeRequest) GetMovedAt() int64 {
+	if x != nil {
+		return x.MovedAt
+	}
+	return 0
+}
+
+func (x *ChangeRequest) GetProcess() string {
+	if x != nil {
+		return x.Process
 	}
 	return ""
 }
@@ -1475,7 +1515,7 @@ const file_cluster_clusterpb_peer_proto_rawDesc = "" +
 	"\fEnterRequest\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\"\x0f\n" +
 	"\rEnterResponse\"\x0f\n" +
-	"\rStatusRequest\"\xb3\x04\n" +
+	"\rStatusRequest\"\x8b\x05\n" +
 	"\x0eStatusResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x1d\n" +
@@ -1492,7 +1532,11 @@ const file_cluster_clusterpb_peer_proto_rawDesc = "" +
 	"\x04disk\x18( \x01(\rR\x04disk\x12\x14\n" +
 	"\x05level\x18) \x01(\rR\x05level\x12\x1b\n" +
 	"\tmax_level\x18* \x01(\rR\bmaxLevel\x12U\n" +
-	"\fcertificates\x18+ \x03(\v21.hexr.cluster.v1.StatusResponse.CertificatesEntryR\fcertificates\x1aZ\n" +
+	"\fcertificates\x18+ \x03(\v21.hexr.cluster.v1.StatusResponse.CertificatesEntryR\fcertificates\x12\x1b\n" +
+	"\taudit_key\x18, \x01(\fR\bauditKey\x12\x18\n" +
+	"\aprocess\x18- \x01(\tR\aprocess\x12\x1f\n" +
+	"\vcatching_up\x18. \x01(\bR\n" +
+	"catchingUp\x1aZ\n" +
 	"\x11CertificatesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12/\n" +
 	"\x05value\x18\x02 \x01(\v2\x19.hexr.cluster.v1.ValidityR\x05value:\x028\x01\"F\n" +
@@ -1503,11 +1547,13 @@ const file_cluster_clusterpb_peer_proto_rawDesc = "" +
 	"\vRootRequest\x12\x12\n" +
 	"\x04size\x18\x02 \x01(\x04R\x04size\"\"\n" +
 	"\fRootResponse\x12\x12\n" +
-	"\x04root\x18\x01 \x01(\fR\x04root\"\xcf\x01\n" +
+	"\x04root\x18\x01 \x01(\fR\x04root\"\x84\x02\n" +
 	"\rChangeRequest\x127\n" +
 	"\x04kind\x18\x02 \x01(\x0e2#.hexr.cluster.v1.ChangeRequest.KindR\x04kind\x12\x17\n" +
 	"\anode_id\x18\x03 \x01(\tR\x06nodeId\x12\x18\n" +
-	"\aaddress\x18\x04 \x01(\tR\aaddress\"R\n" +
+	"\aaddress\x18\x04 \x01(\tR\aaddress\x12\x19\n" +
+	"\bmoved_at\x18\x05 \x01(\x03R\amovedAt\x12\x18\n" +
+	"\aprocess\x18\x06 \x01(\tR\aprocess\"R\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x0f\n" +
 	"\vKIND_REMOVE\x10\x01\x12\x11\n" +

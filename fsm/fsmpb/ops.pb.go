@@ -2874,6 +2874,8 @@ func (x *MemberLeave) GetRemoved() uint64 {
 type MemberAnnounce struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Address       string                 `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
+	MovedAt       int64                  `protobuf:"varint,2,opt,name=moved_at,json=movedAt,proto3" json:"moved_at,omitempty"`   // see Member
+	AuditKey      []byte                 `protobuf:"bytes,3,opt,name=audit_key,json=auditKey,proto3" json:"audit_key,omitempty"` // of the disk that moved; set with moved_at
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2913,6 +2915,20 @@ func (x *MemberAnnounce) GetAddress() string {
 		return x.Address
 	}
 	return ""
+}
+
+func (x *MemberAnnounce) GetMovedAt() int64 {
+	if x != nil {
+		return x.MovedAt
+	}
+	return 0
+}
+
+func (x *MemberAnnounce) GetAuditKey() []byte {
+	if x != nil {
+		return x.AuditKey
+	}
+	return nil
 }
 
 type SettingsGet struct {
@@ -5196,9 +5212,11 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\x0eMemberTransfer\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\"'\n" +
 	"\vMemberLeave\x12\x18\n" +
-	"\aremoved\x18\x01 \x01(\x04R\aremoved\"*\n" +
+	"\aremoved\x18\x01 \x01(\x04R\aremoved\"b\n" +
 	"\x0eMemberAnnounce\x12\x18\n" +
-	"\aaddress\x18\x01 \x01(\tR\aaddress\"\r\n" +
+	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x19\n" +
+	"\bmoved_at\x18\x02 \x01(\x03R\amovedAt\x12\x1b\n" +
+	"\taudit_key\x18\x03 \x01(\fR\bauditKey\"\r\n" +
 	"\vSettingsGet\"7\n" +
 	"\vSettingsSet\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +

@@ -1382,6 +1382,7 @@ type Member struct {
 	JoinedRow     uint64                 `protobuf:"varint,11,opt,name=joined_row,json=joinedRow,proto3" json:"joined_row,omitempty"`    // audit row of its join
 	RemovedRow    uint64                 `protobuf:"varint,12,opt,name=removed_row,json=removedRow,proto3" json:"removed_row,omitempty"` // audit row of its removal
 	Lost          bool                   `protobuf:"varint,13,opt,name=lost,proto3" json:"lost,omitempty"`                               // nobody removed it: the cluster was recovered without it
+	MovedAt       int64                  `protobuf:"varint,14,opt,name=moved_at,json=movedAt,proto3" json:"moved_at,omitempty"`          // when its disk first ran at this address, unix nanoseconds; 0: it never moved. Earlier copies are fenced
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1470,6 +1471,13 @@ func (x *Member) GetLost() bool {
 		return x.Lost
 	}
 	return false
+}
+
+func (x *Member) GetMovedAt() int64 {
+	if x != nil {
+		return x.MovedAt
+	}
+	return 0
 }
 
 type Token struct {
@@ -3527,7 +3535,7 @@ const file_fsm_fsmpb_state_proto_rawDesc = "" +
 	"\x0fRefusedIdentity\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04time\x18\x02 \x01(\x03R\x04time\x12\x14\n" +
-	"\x05count\x18\x03 \x01(\x04R\x05count\"\xdc\x01\n" +
+	"\x05count\x18\x03 \x01(\x04R\x05count\"\xf7\x01\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x1b\n" +
@@ -3539,7 +3547,8 @@ const file_fsm_fsmpb_state_proto_rawDesc = "" +
 	"joined_row\x18\v \x01(\x04R\tjoinedRow\x12\x1f\n" +
 	"\vremoved_row\x18\f \x01(\x04R\n" +
 	"removedRow\x12\x12\n" +
-	"\x04lost\x18\r \x01(\bR\x04lost\"\xb0\x01\n" +
+	"\x04lost\x18\r \x01(\bR\x04lost\x12\x19\n" +
+	"\bmoved_at\x18\x0e \x01(\x03R\amovedAt\"\xb0\x01\n" +
 	"\x05Token\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x12\n" +
 	"\x04hash\x18\x02 \x01(\fR\x04hash\x12\x17\n" +

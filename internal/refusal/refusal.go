@@ -58,6 +58,9 @@ var (
 	NewerEpoch = New(codes.FailedPrecondition, "NEWER_EPOCH", "the cluster was recovered without the calling node")
 	OtherEpoch = New(codes.FailedPrecondition, "OTHER_EPOCH", "the calling node belongs to another recovery epoch of this cluster")
 	NotMember  = New(codes.FailedPrecondition, "NOT_MEMBER", "the calling node is not a member of the cluster")
+	// OtherCopy stops the calling node, which prints the message.
+	OtherCopy = New(codes.FailedPrecondition, "OTHER_COPY", "a copy of this node's disk has taken its place at another address, so this one must not "+
+		"vote: keep it stopped. If that copy is lost, move this data directory away, and start the node with a token of `hexrd token create NODE-ID --replace`")
 	// InvalidProposal is of a node with a bug, or with another version.
 	InvalidProposal = New(codes.Internal, "INVALID_PROPOSAL", "the leader rejected this node's proposal")
 	// Denied is what the log has decided against a node.

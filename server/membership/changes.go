@@ -26,6 +26,8 @@ type Changes struct {
 		CheckRemoval(ctx context.Context, id string) (removed uint64, err error)
 		Change(ctx context.Context, from string, req *clusterpb.ChangeRequest) error
 	}
+	// Fail, if not nil, stops this node when the cluster has another copy of it.
+	Fail func(error)
 }
 
 // CheckRemoval asks whether the cluster can do without a member now. It returns how many were

@@ -22,6 +22,8 @@ type Local struct {
 	NodeID   string
 	Address  string            // where other nodes reach this one
 	AuditKey ed25519.PublicKey // verifies this node's signatures of checkpoints, and that its disk is the member's
+	MovedAt  int64             // see LastMove
+	Process  string            // random at each start
 	DataDir  string
 	Peers    Peers
 	Logger   *slog.Logger
@@ -64,6 +66,7 @@ type Replica interface {
 	RemoveServer(ctx context.Context, id string) error
 	Transfer(ctx context.Context, id string) error
 	Epoch() *fsmpb.Epoch
+	MovedAt(auditKey []byte) int64
 }
 
 // FirstMember completes the access that begins a cluster: this node is its first member, and

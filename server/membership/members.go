@@ -110,7 +110,7 @@ func (m *Members) known() map[string]string {
 
 // IsMember may ask other nodes, which takes up to two seconds.
 func (m *Members) IsMember(p cluster.Peer) bool {
-	if m.CheckEpoch(p.Epoch) != nil {
+	if m.CheckEpoch(p.Epoch) != nil || m.Fenced(p) {
 		return false
 	}
 	known := m.known()

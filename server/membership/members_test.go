@@ -40,6 +40,8 @@ func (r replica) State() *fsm.State {
 
 func (replica) Epoch() *fsmpb.Epoch { return nil }
 
+func (replica) MovedAt([]byte) int64 { return 0 }
+
 func peer(id string) cluster.Peer {
 	return cluster.Peer{Node: id, Epoch: cluster.Epoch{Cluster: [16]byte{1}}}
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"strings"
 
 	"github.com/hexrdev/hexrd/cluster"
 	"github.com/hexrdev/hexrd/cluster/clusterpb"
@@ -138,39 +137,10 @@ func (s Service) Change(ctx context.Context, from string, req *clusterpb.ChangeR
 	case clusterpb.ChangeRequest_KIND_TRANSFER:
 		return s.Replica.Transfer(ctx, req.GetNodeId())
 	case clusterpb.ChangeRequest_KIND_ADDRESS:
-		return s.move(ctx, from, req.GetAddress())
+		return s.move(ctx, from, req)
 	default:
 		return refusal.Denied.With("unknown change")
 	}
-}
-
-// move gives the address that a member announces to the log and to raft, where they lack it. After a recovery only raft has it.
-func (s Service) move(ctx context.Context, id, addr string) error {
-	if err := s.Replica.CatchUp(ctx); err != nil { // a new leader may not have applied the address yet
-		return err
-	}
-	if s.Store.State().Member(id).GetAddress() != addr {
-		announce := &fsmpb.MemberAnnounce{Address: addr}
-		if err := s.Record(ctx, id, &fsmpb.Access{Op: &fsmpb.Access_MemberAnnounce{MemberAnnounce: announce}}); err != nil {
-			return err
-		}
-		s.Logger.Info("a member has announced a new address", "node", id)
-	}
-	switch s.memberAt(addr) {
-	case id:
-		return nil
-	case "":
-		return s.Replica.UpdateAddress(ctx, id, addr)
-	}
-	// Raft refuses two members at one address, so two that swap theirs would wait for each other. Until the other one
-	// has moved, this one gets its address with a 0 before the port. It can be dialled there, and its old address is free.
-	port := strings.LastIndex(addr, ":") + 1
-	if alias := addr[:port] + "0" + addr[port:]; s.memberAt(alias) != id {
-		if err := s.Replica.UpdateAddress(ctx, id, alias); err != nil {
-			return err
-		}
-	}
-	return refusal.NotYet
 }
 
 // memberAt returns the ID that raft's configuration has at an address; empty: none.

@@ -1,0 +1,63 @@
+package membership
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/hexrdev/hexrd/internal/durable"
+	"github.com/hexrdev/hexrd/node"
+)
+
+const lastMoveFile = "last-move"
+
+// LastMove is where a disk runs, and since when. It is not replicated, so it tells a copy of the disk from the original.
+type LastMove struct {
+	Address string `json:"address"`
+	// MovedAt is in unix nanoseconds, and grows with each move whatever the clock says. It is 0 at the disk's first address.
+	MovedAt int64 `json:"moved_at"`
+}
+
+// LoadLastMove returns the last move of a data directory that is about to run at an address. That is a new move if the
+// directory last ran elsewhere.
+func LoadLastMove(dir, addr string) (LastMove, error) {
+	m, err := readLastMove(dir)
+	if m.Address != "" && m.Address != addr {
+		m.MovedAt = max(m.MovedAt+1, time.Now().UnixNano())
+	}
+	m.Address = addr
+	return m, err
+}
+
+func readLastMove(dir string) (m LastMove, err error) {
+	file := filepath.Join(dir, lastMoveFile)
+	data, err := os.ReadFile(file)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return m, nil
+	case err != nil:
+		return m, fmt.Errorf("load this node's last address: %w", err)
+	case json.Unmarshal(data, &m) != nil:
+		return m, fmt.Errorf("%s is damaged: remove it if this node never changed its address. Otherwise %s", file, node.ComeBack)
+	}
+	return m, nil
+}
+
+// Save makes the move durable, unless it already is. The caller must have the directory to itself.
+func (m LastMove) Save(dir string) error {
+	if saved, err := readLastMove(dir); err != nil || saved == m {
+		return err
+	}
+	data, err := json.Marshal(m)
+	if err == nil {
+		err = durable.WriteFile(filepath.Join(dir, lastMoveFile), data)
+	}
+	if err != nil {
+		return fmt.Errorf("save this node's address: %w", err)
+	}
+	return nil
+}
