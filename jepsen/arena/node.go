@@ -79,7 +79,7 @@ func (c *Cluster) newNode(ctx context.Context) (*Node, error) {
 // place gives the node its address.
 func (n *Node) place(ctx context.Context) error {
 	if n.c.cfg.Network != nil {
-		addr, namespace, err := n.c.cfg.Network.Add(n.ID)
+		addr, namespace, err := n.c.cfg.Network.Add(n.machine())
 		n.Address, n.namespace = net.JoinHostPort(addr.String(), strconv.Itoa(port)), namespace
 		return err
 	}
@@ -87,6 +87,9 @@ func (n *Node) place(ctx context.Context) error {
 	n.Address, err = n.c.ports.Free(ctx)
 	return err
 }
+
+// machine names the node's directory, namespace and admin socket. Only for a clone does it differ from the ID.
+func (n *Node) machine() string { return filepath.Base(n.dir) }
 
 // Data is the node's data directory.
 func (n *Node) Data() string { return filepath.Join(n.dir, "data") }

@@ -48,7 +48,7 @@ func (n *Node) flags() []string {
 	}
 }
 
-func (n *Node) adminSocket() string { return filepath.Join(n.c.sockets, n.ID+"-admin") }
+func (n *Node) adminSocket() string { return filepath.Join(n.c.sockets, n.machine()+"-admin") }
 
 func (n *Node) launch() error {
 	args := slices.Concat(n.args, n.flags(), n.c.cfg.NodeArgs)

@@ -32,6 +32,8 @@ func membershipFaults() []Fault {
 		{"rotate-keys", Membership, 2, rotated},
 		{"old-disk", Membership, 1, oldDisk},
 		{"empty-disk", Membership, 1, emptyDisk},
+		{"clone-running", Membership, 1, alone(clonedRunning)},
+		{"clone-paused", Membership, 1, alone(clonedPaused)},
 		{"lose-quorum", Membership, 1, alone(lostQuorum)},
 		{"restore-backup", Membership, 1, alone(restored)},
 	}
