@@ -1,7 +1,9 @@
 package main
 
 import (
+	"errors"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -13,14 +15,14 @@ import (
 func newProjectCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "project", Short: "Manage which directory uses which agent of the dev cluster",
-		Long: `A project is a directory with an agent of the dev cluster. "hexrd run --import" creates one.
-These commands never change a secret.`,
+		Long: `A project is a directory with an agent of the dev cluster. "hexrd run --import" creates one,
+and so does running a program that declares its agent. These commands never change a secret.`,
 	}
 	list := &cobra.Command{
 		Use: "list", Short: "List the projects", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return listProjects(cmd, caller.DevDir()) },
 	}
-	cmd.AddCommand(list, newProjectLinkCommand(), newProjectForgetCommand())
+	cmd.AddCommand(list, newProjectLinkCommand(), newProjectRolesCommand(), newProjectForgetCommand())
 	return cmd
 }
 
@@ -42,6 +44,12 @@ func listProjects(cmd *cobra.Command, devDir string) error {
 		row := map[string]any{"agent": p.Agent, "dir": p.Dir, "proxy": p.Proxy, "missing": missing}
 		if p.Sandbox != nil {
 			proxy, row["sandbox"] = "sandbox", p.Sandbox
+		}
+		if len(p.Roles) > 0 {
+			row["roles"] = p.Roles
+		}
+		if p.Implicit {
+			row["implicit"] = true
 		}
 		if missing {
 			dir += " (missing)"
@@ -75,6 +83,39 @@ worktree. The agent's other directories keep working.`,
 		},
 	}
 	cmd.Flags().BoolVar(&proxy, "proxy", false, "run programs here with --proxy (default: as in the agent's project)")
+	return cmd
+}
+
+func newProjectRolesCommand() *cobra.Command {
+	var none bool
+	cmd := &cobra.Command{
+		Use: "roles [ROLE,...]", Short: "Show or set the roles for launchers such as pytest", Args: cobra.MaximumNArgs(1),
+		Long: `Show or replace the roles that "hexrd run" gives to this project's programs, besides main.
+Launchers such as "crewai run", "langgraph dev", pytest and Jupyter need them, because their
+command names no file in which hexrd could find @hexr_agent.
+
+The roles do not apply if the program's source declares an agent, with --as or --only, or with
+a configured identity.`,
+		Example: "  hexrd project roles researcher,writer\n  hexrd run -- crewai run",
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			var p dev.Project
+			switch {
+			case none && len(args) > 0:
+				err = usageError(errors.New("give either roles or --clear"))
+			case none:
+				p, err = caller.SetRoles(cmd.Context(), devConfig(cmd), nil)
+			case len(args) > 0:
+				p, err = caller.SetRoles(cmd.Context(), devConfig(cmd), strings.Split(args[0], ","))
+			default:
+				p, err = caller.CurrentProject(cmd.Context(), devConfig(cmd))
+			}
+			if err != nil {
+				return err
+			}
+			return outputOf(cmd).one(p, "roles of %s: %s", p.Agent, strings.Join(append([]string{"main"}, p.Roles...), ","))
+		},
+	}
+	cmd.Flags().BoolVar(&none, "clear", false, "remove the recorded roles; their secrets are kept")
 	return cmd
 }
 

@@ -105,6 +105,12 @@ func newListCommand() *cobra.Command {
 			}
 			return t.end()
 		})
+	cmd.PostRun = func(cmd *cobra.Command, _ []string) {
+		// No call lists an agent's roles, so this can't name them.
+		if projectOf(cmd) != "" && !outputOf(cmd).json && !slices.ContainsFunc([]string{"scope", "agent", "tenant"}, cmd.Flags().Changed) {
+			cmd.PrintErrln("hexrd: roles can have their own secrets too, which `hexrd list --scope ROLE` shows")
+		}
+	}
 	cmd.Flags().BoolVar(&deleted, "deleted", false, "include secrets that can be undeleted, and bindings whose secret is gone")
 	cmd.Flags().BoolVar(&overdue, "overdue", false, "list only secrets whose rotation is overdue")
 	return cmd

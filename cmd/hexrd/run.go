@@ -43,6 +43,8 @@ for a program with several roles.
 
 An import remembers the directory's agent, --proxy and sandbox. There and below, later
 runs use them, and commands such as "hexrd list" and "hexrd put" need no configuration.
+A directory without a project also remembers the agent that a program declares with
+@hexr_agent. For a launcher such as pytest, record the roles with "hexrd project roles".
 
 For a brokered secret ("hexrd put --broker"), the program gets a placeholder, and the service's
 base URL points to the broker. The broker injects the value into each request, so the program
@@ -104,7 +106,8 @@ With a sandbox, hexrd stays and forwards signals, and exits with 128+N if signal
 					return launch.Prepared{}, err
 				}
 				who, err := caller.ResolveRun(ctx, cfg, caller.Program{
-					Command: args, As: as, Imports: len(wanted.Imported) > 0, Proxy: given(cmd, "proxy", wanted.Proxy), Sandbox: confined,
+					Command: args, As: as, Imports: len(wanted.Imported) > 0, Only: len(wanted.Only) > 0,
+					Proxy: given(cmd, "proxy", wanted.Proxy), Sandbox: confined,
 				})
 				if err != nil {
 					return launch.Prepared{}, err

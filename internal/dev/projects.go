@@ -15,13 +15,18 @@ import (
 	"github.com/hexrdev/hexrd/internal/durable"
 )
 
-// Project records an import. It is kept in the cluster's directory, so that no file in a cloned repository can claim an agent.
+// Project ties a directory to an agent. It is kept in the cluster's directory, so that no file in a cloned repository can claim an agent.
 type Project struct {
 	Dir   string `json:"dir"`   // absolute, without symbolic links
 	Agent string `json:"agent"` // TENANT/AGENT
 	Proxy bool   `json:"proxy,omitempty"`
 
 	Sandbox *Sandbox `json:"sandbox,omitempty"` // nil: none
+	Roles   []string `json:"roles,omitempty"`   // besides main, for programs whose source declares no agent
+
+	// Implicit marks a project that the user neither imported nor linked. A file may have chosen its agent, so it
+	// keeps no other directory from that agent, and subdirectories do not inherit it.
+	Implicit bool `json:"implicit,omitempty"`
 }
 
 // Projects are in the order of their first import. A directory can have several agents, and the first is its default.
@@ -70,15 +75,21 @@ func (ps Projects) At(dir string) Projects {
 	return slices.DeleteFunc(slices.Clone(ps), func(p Project) bool { return p.Dir != storedDir(dir) })
 }
 
+// Explicit returns the projects that are not implicit.
+func (ps Projects) Explicit() Projects {
+	return slices.DeleteFunc(slices.Clone(ps), func(p Project) bool { return p.Implicit })
+}
+
 // Nearest returns the projects of dir, or of its nearest parent that has any. Nothing inherits from or through the home
-// directory or the root.
+// directory or the root. An implicit project applies only if no other does.
 func (ps Projects) Nearest(dir string) Projects {
-	for {
-		found, parent := ps.At(dir), filepath.Dir(dir)
-		if len(found) > 0 || isBoundary(dir) || isBoundary(parent) {
+	for explicit, at := ps.Explicit(), dir; ; at = filepath.Dir(at) {
+		if found := explicit.At(at); len(found) > 0 {
 			return found
 		}
-		dir = parent
+		if isBoundary(at) || isBoundary(filepath.Dir(at)) {
+			return ps.At(dir)
+		}
 	}
 }
 

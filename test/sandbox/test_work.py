@@ -68,6 +68,16 @@ def test_several_roles(sh: User) -> None:
     assert sh(f"{RUN} -- python crew.py") == "a True\nb True\n"
 
 
+def test_a_launcher_gets_the_projects_roles_and_cannot_change_them(sh: User) -> None:
+    sh("printf a | hexrd put OWN --scope a && printf b | hexrd put OWN --scope b && hexrd project roles a")
+    sh.write("test_crew.py", CREW.replace("NAME", sh.directory.name).replace("a(), b()", "def test(): a(), b()"))
+    launch = f"{RUN} -- env PYTEST_DISABLE_PLUGIN_AUTOLOAD=1 python -m pytest -qs"
+    assert "run this command outside" in sh(f"{RUN} -- hexrd project roles a,b", code=2)
+    assert "`hexrd project roles a,b`" in sh.attempt(launch).stdout
+    sh("hexrd project roles a,b")
+    assert "a True\nb True\n" in sh(launch)
+
+
 def test_only(sh: User) -> None:
     script = f"{WHO}; env; ls $(dirname $SSL_CERT_FILE)"
     words = ["octocat", "teal", "OPENAI", "workload.sock", REAL]

@@ -122,7 +122,7 @@ func TestProjectsKeepTheirVariables(t *testing.T) {
 		{"My Bot", "echo DB=bot >.env; $0 run --import .env rm .env", "dev/My-Bot-"},
 		{"My+Bot", `$0 run sh -c 'echo "DB=$DB."'`, "DB=."},
 		{"shop", "$0 run env", "DB=shop\n"},
-		{"shop", `echo '@hexr_agent("c", "acme")' >c.py; $0 run true c.py`, "acme/c, as declared by @hexr_agent\nhexrd: this agent has no secrets"},
+		{"shop", `echo '@hexr_agent("c", "acme")' >c.py; $0 run true c.py`, "@hexr_agent(name=\"shop\", tenant=\"dev\")\nhexrd: this agent has no secrets"},
 		{"shop", `$0 run true 2>&1 | grep -c 'no secrets' || true`, "0\n"},
 		{"shop", "$0 dev || true", "`hexrd dev stop`"},
 		{"new", "$0 get DB || true", "`hexrd dev exec dev/new --` before this command"},

@@ -74,7 +74,7 @@ func TestCommandsInAProject(t *testing.T) {
 	runSteps(t, home, []projectStep{
 		{"other", "import FOREIGN=1 --as acme/other", "1 added"},
 		{"shop", `import 'DB=a\nOPENAI_API_KEY=sk-real-1234567890'`, "2 added"},
-		{"shop", "hexrd list >/dev/null", "^hexrd: using the dev cluster and project dev/shop, as agent\n$"},
+		{"shop", "hexrd list >/dev/null", "^hexrd: using the dev cluster and project dev/shop, as agent\n[^\n]*`hexrd list --scope ROLE` shows\n$"},
 		{"shop", "! hexrd get OPENAI_API_KEY", "BROKERED"},
 		{"shop", `echo b | hexrd put DB; echo c | hexrd run "$0" put DB`, "as agent\nDB: version 2.*DB: version 3"},
 		{"shop", "echo sk-next-1234567890 | hexrd rotate OPENAI_API_KEY", "as provisioner\nOPENAI_API_KEY: version 2"},

@@ -126,7 +126,8 @@ func inDev(ctx context.Context, control *dev.Control, flags client.Config, ids s
 // ClientConfig returns the configuration of the caller's clients, or a usage error that says what is missing.
 func (c Caller) ClientConfig() (client.Config, error) {
 	if !c.Configured {
-		return c.client, usageError(fmt.Errorf("no cluster is configured: set %s and %s, give --context, or use the dev cluster by putting `hexrd dev exec "+
+		return c.client, usageError(fmt.Errorf("no cluster is configured, and no project applies: for a project's secrets, change to its directory (`hexrd project list`). "+
+			"Otherwise set %s and %s, give --context, or use the dev cluster by putting `hexrd dev exec "+
 			"%s --` before this command. Other identities to use there are the agent that `hexrd run` "+
 			"printed, /hexr/provisioner/dev/ann, /hexr/operator/ann and /hexr/auditor/ben",
 			client.AddrEnv, client.SocketEnv, directoryAgent()))

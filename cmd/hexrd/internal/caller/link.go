@@ -59,13 +59,13 @@ func Link(ctx context.Context, cfg Config, agent string, proxy *bool) (p dev.Pro
 
 // linkTo returns the working directory's project with an existing agent.
 func (w workplace) linkTo(ctx context.Context, agent string) (p dev.Project, err error) {
-	p, known := slices.Concat(w.projects.At(w.dir), w.projects).Of(agent)
+	p, known := slices.Concat(w.projects.Explicit().At(w.dir), w.projects.Explicit(), w.projects.At(w.dir), w.projects).Of(agent)
 	if !known {
 		if known, err = w.hasSecrets(ctx, agent); err == nil && !known {
 			err = noProject(agent)
 		}
 	}
-	p.Dir, p.Agent = w.dir, agent
+	p.Dir, p.Agent, p.Implicit = w.dir, agent, false
 	return p, err
 }
 
@@ -91,7 +91,7 @@ func Forget(ctx context.Context, cfg Config, dirOrAgent string) (forgotten dev.P
 	return forgotten, dev.UpdateProjects(ctx, DevDir(), func(latest dev.Projects) (dev.Projects, error) {
 		for _, p := range forgotten {
 			latest = latest.Without(p)
-			_, claimed := latest.Of(p.Agent)
+			_, claimed := latest.Explicit().Of(p.Agent)
 			if name, named := strings.CutPrefix(p.Agent, "dev/"); named && !claimed {
 				cfg.say("%s has no project now, so `hexrd run` gives its secrets to any directory named %s", p.Agent, name)
 			}

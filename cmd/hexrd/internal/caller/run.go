@@ -21,6 +21,7 @@ type Program struct {
 	Command []string
 	As      string // identities of the dev cluster, separated by commas
 	Imports bool   // the run imports a file, which makes the directory a project
+	Only    bool   // the program gets no identity, and so none of the project's roles
 	Proxy   *bool  // nil: as the project was imported
 	Sandbox SandboxFlags
 }
@@ -34,14 +35,16 @@ type Run struct {
 	cfg        Config
 	place      workplace
 	as         string       // the chosen identities
+	declared   bool         // the program's source chose them
 	added      *dev.Project // by this run
+	replaced   dev.Projects // implicit ones, by added
 	hadSecrets bool         // its agent, before the import
 
 	sandboxFlags *dev.Sandbox // to remember
 }
 
 // ResolveRun is Resolve for a program, which is an agent of the dev cluster if p.As asks for one or no cluster is configured.
-// It remembers the project of an import. Call Abandon if the program then can't be prepared.
+// It remembers the project of an import or a declared agent. Call Abandon if the program then can't be prepared.
 func ResolveRun(ctx context.Context, cfg Config, p Program) (r *Run, err error) {
 	if cfg.Flags, err = cfg.programFlags(); err != nil {
 		return nil, err
@@ -64,7 +67,11 @@ func ResolveRun(ctx context.Context, cfg Config, p Program) (r *Run, err error) 
 		return nil, err
 	}
 	if r.Configured || !p.Imports {
-		return r, r.choose(ctx, p, r.place.nearest())
+		if err := r.choose(ctx, p, r.place.nearest()); err != nil || !r.declared {
+			return r, err
+		}
+		r.added, err = r.place.adopt(ctx, cfg, r.as)
+		return r, err
 	}
 	// The claim comes before the secrets, so that no other directory can get them meanwhile.
 	return r, dev.UpdateProjects(ctx, DevDir(), func(latest dev.Projects) (dev.Projects, error) {
@@ -79,11 +86,12 @@ func ResolveRun(ctx context.Context, cfg Config, p Program) (r *Run, err error) 
 // choose takes the identity from --as, the program's source or the directory, and applies the remembered flags.
 func (r *Run) choose(ctx context.Context, p Program, projects dev.Projects) (err error) {
 	if p.As == "" {
-		var why string
-		if r.as, why, err = r.place.programAgent(ctx, p.Command, projects); err != nil {
+		chosen, err := r.place.programAgent(ctx, p, projects)
+		if err != nil {
 			return err
 		}
-		r.cfg.say("running as agent %s, %s", r.as, why)
+		r.as, r.declared = chosen.ids, chosen.declared
+		r.cfg.say("running as agent %s, %s", r.as, chosen.why)
 	}
 	if project, found := r.place.nearest().Of(AgentOf(r.as)); found && p.Proxy == nil && !r.Configured {
 		r.Proxy = project.Proxy
@@ -109,7 +117,10 @@ func withMain(as string) string {
 
 // remember returns the projects with this import's, and tells the user what changed.
 func (r *Run) remember(ctx context.Context) (_ dev.Projects, err error) {
-	p, here := dev.Project{Dir: r.place.dir, Agent: AgentOf(r.as), Proxy: r.Proxy, Sandbox: r.sandboxFlags}, r.place.projects.At(r.place.dir)
+	p, here := dev.Project{Dir: r.place.dir, Agent: AgentOf(r.as), Proxy: r.Proxy, Sandbox: r.sandboxFlags}, r.place.projects.Explicit().At(r.place.dir)
+	if earlier, found := r.place.projects.At(p.Dir).Of(p.Agent); found {
+		p.Roles = earlier.Roles
+	}
 	if len(here) > 0 && p.Agent != "" && here[0].Agent != p.Agent {
 		r.cfg.say("this directory's default agent stays %s, so add --agent %s to commands such as `hexrd put`", here[0].Agent, p.Agent)
 	}
@@ -122,11 +133,18 @@ func (r *Run) remember(ctx context.Context) (_ dev.Projects, err error) {
 		}
 		r.added = &p
 	}
-	if _, claimed := r.place.projects.Of(p.Agent); r.hadSecrets && !claimed {
+	_, claimed := r.place.projects.Explicit().Of(p.Agent)
+	if r.hadSecrets && !claimed {
 		r.cfg.say("this directory claims the existing agent %s and its secrets. Other directories now need --as %[1]s", p.Agent)
 	}
 	r.cfg.say("remembering %s for this directory", p.Choices())
-	return r.place.projects.With(p).WithSandbox(p.Dir, p.Sandbox), nil
+	projects := r.place.projects
+	for _, other := range r.place.projects { // a directory that only declared the agent must not get the imported keys
+		if other.Implicit && (other.Path() == p.Dir || other.Agent == p.Agent && !claimed) {
+			projects, r.replaced = projects.Without(other), append(r.replaced, other)
+		}
+	}
+	return projects.With(p).WithSandbox(p.Dir, p.Sandbox), nil
 }
 
 // Abandon forgets the new project of a run that failed, unless the run stored its agent's first secrets.
@@ -134,9 +152,13 @@ func (r *Run) Abandon(ctx context.Context) error {
 	if r.added == nil {
 		return nil
 	}
-	if stored, err := r.place.hasSecrets(ctx, r.added.Agent); err != nil || stored && !r.hadSecrets {
-		return err
+	if !r.added.Implicit {
+		if stored, err := r.place.hasSecrets(ctx, r.added.Agent); err != nil || stored && !r.hadSecrets {
+			return err
+		}
 	}
 	r.cfg.say("%s is not remembered, because this run failed", r.added.Agent)
-	return dev.UpdateProjects(ctx, DevDir(), func(latest dev.Projects) (dev.Projects, error) { return latest.Without(*r.added), nil })
+	return dev.UpdateProjects(ctx, DevDir(), func(latest dev.Projects) (dev.Projects, error) {
+		return append(latest.Without(*r.added), r.replaced...), nil
+	})
 }

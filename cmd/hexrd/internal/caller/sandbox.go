@@ -28,7 +28,7 @@ func (r *Run) chooseSandbox(p Program) (err error) {
 	flags, projects := p.Sandbox, r.place.nearest()
 	remembered, isRemembered := projects.Sandbox()
 	for _, other := range r.place.projects {
-		if _, own := projects.Of(other.Agent); !isRemembered && !own && other.Sandbox != nil && other.Agent == AgentOf(r.as) {
+		if _, own := projects.Explicit().Of(other.Agent); !isRemembered && !own && other.Sandbox != nil && other.Agent == AgentOf(r.as) {
 			remembered, isRemembered = other.Sandbox.From(r.place.dir), true
 			r.cfg.say("%s has a sandbox in %s, which also applies here unless you add --sandbox=false", other.Agent, hexrv1.Printable(other.Dir))
 		}
@@ -75,7 +75,7 @@ func (r *Run) chooseSandbox(p Program) (err error) {
 // mayBeEdited reports whether the agent comes from the program's source, or from the name of a project's subdirectory.
 func (r *Run) mayBeEdited(p Program, projects dev.Projects) bool {
 	declared, _ := sourcecode.DeclaredAgent(p.Command)
-	return len(projects) > 0 || declared == r.as && AgentOf(declared) != directoryAgent()
+	return len(projects.Explicit()) > 0 || declared == r.as && AgentOf(declared) != directoryAgent()
 }
 
 // leftSandboxByLink reports whether the shell shows a directory of a sandboxed project, although it is outside.

@@ -8,12 +8,10 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"strings"
 	"syscall"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/sourcecode"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
@@ -38,7 +36,7 @@ func (w workplace) nearest() dev.Projects { return w.projects.Nearest(w.dir) }
 func (w workplace) defaultAgent(ctx context.Context, projects dev.Projects) (agent, why string, err error) {
 	const named = "named after this directory"
 	agent = directoryAgent()
-	owner, claimed := w.projects.Of(agent)
+	owner, claimed := w.projects.Explicit().Of(agent)
 	if !claimed {
 		if len(projects) == 0 {
 			return agent, named, nil
@@ -53,39 +51,9 @@ func (w workplace) defaultAgent(ctx context.Context, projects dev.Projects) (age
 	}
 	for claimed {
 		agent = fmt.Sprintf("%.58s-%08x", owner.Agent, crc32.ChecksumIEEE([]byte(w.dir+agent)))
-		_, claimed = w.projects.Of(agent)
+		_, claimed = w.projects.Explicit().Of(agent)
 	}
 	return agent, fmt.Sprintf("because %s belongs to %s. If this is the same project, run `hexrd project link %[1]s` or use --as %[1]s", owner.Agent, hexrv1.Printable(owner.Dir)), nil
-}
-
-// programAgent returns the identities of a program that was started without --as, and why.
-func (w workplace) programAgent(ctx context.Context, command []string, projects dev.Projects) (ids, why string, err error) {
-	declared, imported := sourcecode.DeclaredAgent(command)
-	if declared == "" {
-		return w.defaultAgent(ctx, projects)
-	}
-	// A script may import a module and never call its roles. That must not cost it the directory's secrets.
-	if _, own := projects.Of(AgentOf(declared)); imported && !own {
-		if ids, why, err = w.defaultAgent(ctx, projects); err != nil {
-			return "", "", err
-		}
-		if inUse, err := w.hasSecrets(ctx, ids); err != nil || inUse && ids != AgentOf(declared) {
-			return ids, why + ". For the roles in the modules that it imports, use --as " + declared, err
-		}
-	}
-	return declared, "as declared by @hexr_agent", w.checkDeclared(declared)
-}
-
-// checkDeclared refuses the identities that a program declares, if one belongs to another directory.
-func (w workplace) checkDeclared(ids string) error {
-	for id := range strings.SplitSeq(ids, ",") {
-		owner, claimed := w.projects.Of(AgentOf(id))
-		if _, own := w.nearest().Of(owner.Agent); claimed && !own {
-			return usageError(fmt.Errorf("the program declares the agent %s, which belongs to %s. To give it that project's secrets, run `hexrd project link %[1]s` or add --as %[3]s",
-				owner.Agent, hexrv1.Printable(owner.Dir), hexrv1.Printable(ids)))
-		}
-	}
-	return nil
 }
 
 // hasSecrets asks as an operator, so that the agent's audit rows show only what the agent did.

@@ -22,9 +22,9 @@ func (a *Access) offerImport(imported []string) {
 	variables, secrets := localVariables(a.notices), a.roles[0].secrets
 	agent := a.roles[0].id.Tenant + "/" + a.roles[0].id.Agent
 	importFor := "`hexrd run --as " + agent + " --import FILE -- true`" // without --as, `true` would be the directory's agent
-	if len(variables) == 0 && len(secrets.all) == 0 {
-		a.say("this agent has no secrets yet. If you imported them in another directory, select that "+
-			"agent with --as dev/DIRECTORY or @hexr_agent; otherwise import them with %s", importFor)
+	if len(variables) == 0 && !slices.ContainsFunc(a.roles, func(r *role) bool { return len(r.secrets.all) > 0 }) {
+		a.say("this agent has no secrets yet. If you imported them in another directory, `hexrd project list` shows "+
+			"their agent, and `hexrd project link AGENT` selects it; otherwise import them with %s", importFor)
 	}
 	var missing, replaced []string
 	for _, v := range variables {

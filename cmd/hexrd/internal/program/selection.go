@@ -81,7 +81,7 @@ func (sel selection) parseEnv(env []string) error {
 // sharedVariables returns the paths of the plain secrets that the program gets, by variable. All roles can read the environment,
 // so it holds only secrets that they share.
 func (sel selection) sharedVariables() (map[string]string, error) {
-	shared, private := map[string]string{}, map[string]bool{}
+	shared, private, missed := map[string]string{}, map[string]bool{}, false
 	for _, r := range sel.roles {
 		for name, path := range sel.chooseVariables(&r.secrets) {
 			switch {
@@ -90,16 +90,22 @@ func (sel selection) sharedVariables() (map[string]string, error) {
 			case sel.named[name] != "":
 				return nil, errNotShared("variable", name)
 			default:
-				private[name] = true
+				private[name], missed = true, missed || sel.expects(name, r.secrets.all[path].GetScope())
 				disinherit(name)
 			}
 		}
 	}
-	if len(private) > 0 {
+	if missed {
 		sel.say("not in the environment, because the roles do not share them: %s. A role reads its own secrets with hexr.vault",
 			strings.Join(slices.Sorted(maps.Keys(private)), ", "))
 	}
 	return shared, nil
+}
+
+// expects reports whether a program has reason to look for a secret of this scope in a variable: the user listed it, or the program
+// would have had it without roles.
+func (sel selection) expects(name, scope string) bool {
+	return slices.Contains(sel.names, name) || os.Getenv(name) != "" || strings.HasSuffix(scope, "/*") || strings.HasSuffix(scope, "/main")
 }
 
 // chooseVariables fills s.brokered and s.chosen, and returns the paths of the plain secrets, by variable.
