@@ -56,7 +56,7 @@ var (
 	errBrokerRevoked = errBlocked.With("an operator revoked the broker's credential: give the broker a newer one. " +
 		"Replace a certificate from `hexrd cert` with `hexrd cert renew --new-key NAME`")
 
-	errNotFound = refusal.New(codes.NotFound, "NOT_FOUND", "no such secret or version is visible to this identity: `hexrd list` shows the available paths")
+	errNotFound = refusal.New(codes.NotFound, "NOT_FOUND", "no such secret or version is visible to this identity: `hexrd list` shows the available paths, and `hexrd put PATH` stores a secret")
 	errQuota    = refusal.New(codes.ResourceExhausted, "QUOTA", "the agent's or the tenant's quota is exceeded: destroy unused secrets, or ask an operator to raise it. "+
 		"Old versions, other processes' secrets and deleted secrets (`hexrd list --deleted`) count too")
 	errConflict = refusal.New(codes.Aborted, "VERSION_CONFLICT", "the current version or state is not the expected one: read it again before you retry")

@@ -6,3 +6,6 @@ from hexr.vault import secrets_batch
 def main(OPENAI_API_KEY: str, ANTHROPIC_API_KEY: str):
     # Secrets injected as function parameters
     print(f"OpenAI key starts with: {OPENAI_API_KEY[:8]}...")
+
+if __name__ == "__main__":
+    main()

@@ -20,3 +20,6 @@ def main():
     keys = vault.list()
     print(f"Stored secrets: {keys}")
     # -> ["OPENAI_API_KEY", "SLACK_WEBHOOK"]
+
+if __name__ == "__main__":
+    main()

@@ -10,3 +10,6 @@ def main():
 
     # Retrieve it
     key = vault.get("OPENAI_API_KEY")
+
+if __name__ == "__main__":
+    main()

@@ -46,6 +46,8 @@ def test_tutorial(laptop: Laptop) -> None:
         assert re.search(pattern(shown), printed), f"{command}\n{printed}"
     assert [key for key, _ in laptop.received] == [KEY, KEY]
     assert KEY not in done.stdout + done.stderr
+    (only_line,) = laptop.sh("cd crew && hexrd list >/dev/null 2>&1 && hexrd run -- true crew.py").stderr.splitlines()
+    assert only_line.startswith("hexrd: running as agent acme/crew/researcher,")
     assert "/crew/main" not in laptop.sh("cd crew && hexrd audit query --outcome denied").stdout
 
 

@@ -13,6 +13,7 @@ from typing import Any, Generic, Literal, TypeVar
 from urllib.parse import urlencode
 
 from ._config import Address, address
+from ._hidden import advise
 from ._listing import Entry
 from ._secret import Secret
 from ._spiffe import Identity
@@ -62,7 +63,7 @@ class Request(Generic[T]):
             data = json.loads(body)
             if 200 <= status < 300 or (status == 503 and self.target == "/health/ready"):
                 return self.parse(data)
-            return error(data["error"], self.path)
+            return advise(error(data["error"], self.path), self.method, self.path)
         except HexrError as err:
             return err.with_traceback(None)
         except (ValueError, LookupError, TypeError, AttributeError):
@@ -392,7 +393,7 @@ def all_or_error(results: Mapping[str, Secret | HexrError], optional: Collection
     failed = [path for path in errors if path not in missing and path not in denied]
     kind = BatchDeniedError if denied else BatchError if failed else BatchNotFoundError
     first = errors[(denied or failed or missing)[0]]  # of those that chose the kind
-    return kind(
+    refused = kind(
         str(first)
         if len(errors) == 1
         else f"could not get all secrets: {len(missing)} not found, {len(denied)} denied, {len(failed)} failed. First error: {first}",
@@ -403,3 +404,5 @@ def all_or_error(results: Mapping[str, Secret | HexrError], optional: Collection
         denied=sorted(denied),
         failed=sorted(failed),
     )
+    advise(refused, "GET", first.path)
+    return refused

@@ -3,14 +3,24 @@
 from __future__ import annotations
 
 import os
+import re
+import sys
 from urllib.parse import urlsplit
 
 from .errors import InvalidRequestError
 
 Address = tuple[str, int]
 
+
+def _program() -> str:
+    """What followed `python` in this process's command, without the arguments, which may be secret."""
+    started = sys.orig_argv[1:]
+    program = " ".join(started[: 2 if started[:1] == ["-m"] else 1])
+    return program if re.fullmatch(r"-m [\w.]+|[\w./][\w./-]*\.py", program) else "agent.py"
+
+
 # What to do outside of any cluster.
-HOW_TO_RUN = "run the program with `hexrd run -- python agent.py` (in a test, use the hexr_secrets fixture before creating the client)"
+HOW_TO_RUN = f"use `hexrd run -- python {_program()}` to start this program (in a test, use the hexr_secrets fixture before creating the client)"
 _USE = "use https://node:7443, or node1:7443,node2:7443"
 
 
@@ -22,7 +32,9 @@ def addresses(base_url: str | None) -> tuple[Address, ...]:
     given = base_url or os.environ.get("HEXR_ADDR") or os.environ.get("HEXR_VAULT_URL") or ""
     found = tuple(address(part.strip()) for part in given.split(",") if part.strip())
     if not found:
-        raise InvalidRequestError(f"no cluster: {HOW_TO_RUN}, or set HEXR_ADDR, as in node1:7443,node2:7443")
+        raise InvalidRequestError(
+            f"{HOW_TO_RUN}. It has no cluster: in production, set HEXR_ADDR, as in node1:7443,node2:7443"
+        )
     return found
 
 

@@ -230,11 +230,13 @@ def source() -> Source:
     """The process's Source for SPIFFE_ENDPOINT_SOCKET or else HEXR_CERT_FILE, and for nodes of HEXR_TRUST_DOMAIN."""
     key = _key()
     if not key[0]:
-        raise IdentityError(
-            "no identity: start the program with `hexrd run --identity PATH`, which takes a certificate directory or an OIDC "
-            "token file. Or set HEXR_CERT_FILE, HEXR_KEY_FILE and HEXR_CA_FILE, or SPIFFE_ENDPOINT_SOCKET for a Workload API. "
-            f"On a developer's machine unset HEXR_ADDR, and {HOW_TO_RUN}"
+        in_production = (
+            "start the program with `hexrd run --identity PATH`, which takes a certificate directory or an OIDC "
+            "token file. Or set HEXR_CERT_FILE, HEXR_KEY_FILE and HEXR_CA_FILE, or SPIFFE_ENDPOINT_SOCKET for a Workload API"
         )
+        if os.environ.get("HEXR_ADDR"):
+            raise IdentityError(f"no identity: {in_production}. On a developer's machine unset HEXR_ADDR, and {HOW_TO_RUN}")
+        raise IdentityError(f"{HOW_TO_RUN}. It has no identity: in production, {in_production}")
     if isinstance(key[0], str) and key[0].startswith("tcp:"):
         raise IdentityError(
             "the SDK supports the Workload API only over a Unix socket: set SPIFFE_ENDPOINT_SOCKET to unix:///PATH"
