@@ -100,10 +100,18 @@ type Peer struct {
 	CallSeen func()
 	// CountAs makes the connection count towards the limit of a token's holder; it may be nil.
 	CountAs func(id string)
+	// AddCalls tells the connection that calls begin, or with a negative n that they end; it may be nil.
+	AddCalls func(n int)
 	// Written is how many bytes have left on the connection; nil: unread answers don't count.
 	Written func() uint64
 	// Admitted says whether the identity still holds; nil: for as long as the connection is open.
 	Admitted func() bool
+}
+
+func (p Peer) addCalls(n int) {
+	if p.AddCalls != nil {
+		p.AddCalls(n)
+	}
 }
 
 type peerKey struct{}

@@ -55,7 +55,7 @@ func (t *httpTransport) authenticate(r *http.Request) (Peer, error) {
 	case peer.ID != "":
 		return peer, nil
 	}
-	holder.Addr, holder.Close, holder.Written = peer.Addr, peer.Close, peer.Written
+	holder.Addr, holder.Close, holder.Written, holder.AddCalls = peer.Addr, peer.Close, peer.Written, peer.AddCalls
 	return holder, nil
 }
 

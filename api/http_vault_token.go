@@ -48,7 +48,7 @@ func (x *vaultExchange) authenticate(r *http.Request) (Peer, error) {
 		return Peer{}, errTwoHolders
 	}
 	holder := holderOf(svid, token)
-	holder.Kind, holder.Addr, holder.Close, holder.Written = kindVaultToken, peer.Addr, peer.Close, peer.Written
+	holder.Kind, holder.Addr, holder.Close, holder.Written, holder.AddCalls = kindVaultToken, peer.Addr, peer.Close, peer.Written, peer.AddCalls
 	return holder, nil
 }
 

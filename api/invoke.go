@@ -66,6 +66,8 @@ func (d *dispatcher) invoke(ctx context.Context, peer Peer, method string, md me
 	handler func(context.Context, proto.Message) (proto.Message, error),
 ) (resp proto.Message, c *call, err error) {
 	defer d.end(method, md, time.Now(), &err)
+	peer.addCalls(1)
+	defer peer.addCalls(-1)
 	if c, err = d.authorise(ctx, peer, method, md, req); err == nil {
 		err = d.validate(req)
 	}
@@ -82,6 +84,8 @@ func (d *dispatcher) invoke(ctx context.Context, peer Peer, method string, md me
 // openStream is invoke for streams. Their requests are validated when they are read.
 func (d *dispatcher) openStream(ctx context.Context, peer Peer, method string, md metadata, run func(context.Context) error) (err error) {
 	defer d.end(method, md, time.Now(), &err)
+	peer.addCalls(1)
+	defer peer.addCalls(-1)
 	c, err := d.authorise(ctx, peer, method, md, nil)
 	if err != nil {
 		return err

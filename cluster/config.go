@@ -62,6 +62,9 @@ type Config struct {
 	// Introduction is what this node says of itself on raft streams.
 	Introduction Introduction
 	Limits       Limits
+	// TenantOf returns the tenant of a SPIFFE ID, or "" for an operator or a service of the whole cluster. It must not block. If it
+	// is nil, all callers share one tenant.
+	TenantOf func(id string) string
 }
 
 const handshakeTimeout = 5 * time.Second
@@ -75,8 +78,8 @@ type Limits struct {
 	// HandshakeRateAll is the same for all addresses together; 500 for each processor, about half of its time. When a node stops, all
 	// its clients reconnect to the others at once, and without this limit their handshakes would starve all other work.
 	HandshakeRateAll int
-	// Connections are open at once, and only nodes may open more; 4096, and at most half of the
-	// process's file descriptors. Strangers without an identity may have a quarter of them.
+	// Connections is the size of PoolTenants; 4096, and at most a third of the process's file descriptors. PoolAnonymous adds a
+	// quarter of that, and PoolOperators an eighth.
 	Connections int
 	// ConnectionsPeer are open at once of one identity, or of one address without
 	// one; 512, and at most half of Connections.
@@ -91,7 +94,7 @@ func (l Limits) withDefaults() Limits {
 	}
 	set(&l.HandshakeRate, 100)
 	set(&l.HandshakeRateAll, 500*runtime.GOMAXPROCS(0))
-	set(&l.Connections, min(4096, descriptors()/2))
+	set(&l.Connections, min(4096, MaxConnections()))
 	set(&l.Handshakes, max(1, min(1024, l.Connections/4)))
 	set(&l.ConnectionsPeer, min(512, l.Connections/2))
 	if l.MaxAge == 0 {
@@ -99,6 +102,9 @@ func (l Limits) withDefaults() Limits {
 	}
 	return l
 }
+
+// MaxConnections is the highest Limits.Connections with which callers leave this process half of its file descriptors.
+func MaxConnections() int { return descriptors() / 3 }
 
 // descriptors that this process may have open.
 func descriptors() int {

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"crypto/tls"
 	"sync"
 	"sync/atomic"
@@ -25,7 +24,10 @@ type Conn struct {
 	written     atomic.Uint64
 	unseenCalls int // see frameGuard
 
-	number uint64 // counts connections: lower is older
+	opened   time.Time
+	calls    atomic.Int64 // in progress
+	lastUsed atomic.Int64 // when a call last began or ended, as a time.Duration since opened
+
 	timer  *time.Timer
 	owner  *connections
 	holder string // see CountAs; the owner's mu guards it
@@ -72,25 +74,25 @@ func (c *Conn) Write(b []byte) (int, error) {
 func (c *Conn) Written() uint64 { return c.written.Load() }
 
 // CountAs makes a connection without a certificate count towards the limit of an identity, whose verified token it has just carried.
-// It may close that identity's oldest connection. It grants nothing: Peer stays as it is.
+// It may evict another connection. It grants nothing: Peer stays as it is.
 func (c *Conn) CountAs(id string) {
 	if victim := c.owner.recount(c, id); victim != nil {
 		_ = victim.Close()
 	}
 }
 
-// stranger reports a connection that has presented neither a certificate nor a token.
-func (c *Conn) stranger() bool { return c.peer.ID == "" && c.holder == "" }
+// AddCalls records that calls begin, or with a negative n that they end. A full node evicts connections without calls first.
+func (c *Conn) AddCalls(n int) {
+	c.lastUsed.Store(int64(time.Since(c.opened)))
+	c.calls.Add(int64(n))
+}
 
-// key returns what connection limits are counted by: the peer's identity, or its address if it has none.
-func (c *Conn) key() string {
-	if c.stranger() {
-		return hostOf(c.peer.Addr)
+// unusedFor returns how long the connection has had no call.
+func (c *Conn) unusedFor(now time.Time) time.Duration {
+	if c.calls.Load() > 0 {
+		return 0
 	}
-	if c.cameRefused { // a revoked certificate must not evict the connections of its replacement
-		return "refused " + c.peer.ID
-	}
-	return cmp.Or(c.peer.ID, c.holder)
+	return now.Sub(c.opened) - time.Duration(c.lastUsed.Load())
 }
 
 // Close closes the connection. Further calls do nothing.

@@ -12,7 +12,6 @@ import (
 type connections struct {
 	tls       TLS
 	admission Admission // nil: a valid certificate is enough
-	limits    Limits
 	pause     *pauseDetector
 	// introduction is sent on the connections that this node dials.
 	introduction Introduction
@@ -20,9 +19,8 @@ type connections struct {
 
 	mu     sync.Mutex
 	open   map[*Conn]struct{}
-	peers  map[string]int // number of open connections, by Conn.key
-	made   uint64         // number of connections so far
-	checks uint64         // counts the checks of all connections
+	room   *room
+	checks uint64 // counts the checks of all connections
 
 	done chan struct{}
 	once sync.Once
@@ -30,9 +28,9 @@ type connections struct {
 }
 
 // newConnections starts the goroutines that watch; close ends them.
-func newConnections(t TLS, a Admission, i Introduction, l Limits) *connections {
+func newConnections(t TLS, a Admission, i Introduction, r *room) *connections {
 	s := &connections{
-		tls: t, admission: a, introduction: i, limits: l, open: map[*Conn]struct{}{}, peers: map[string]int{}, done: make(chan struct{}),
+		tls: t, admission: a, introduction: i, room: r, open: map[*Conn]struct{}{}, done: make(chan struct{}),
 		pause: newPauseDetector(pauseLimit),
 	}
 	s.wg.Go(func() { s.pause.run(s.done, s.endCallers) })
@@ -52,7 +50,7 @@ func (s *connections) begin() uint64 {
 }
 
 // add takes ownership of a connection with a verified peer. It closes the connection and returns
-// false if there is no room for it, or its peer is refused by now.
+// false if the owner is closing, or the peer is refused by now.
 func (s *connections) add(c *Conn, began uint64) bool {
 	victim, again, ok := s.insert(c, began)
 	if victim != nil {
@@ -76,68 +74,29 @@ func (s *connections) insert(c *Conn, began uint64) (victim *Conn, again, ok boo
 		return nil, false, false
 	default:
 	}
-	if victim, ok = s.room(c); !ok {
-		return nil, false, false
+	c.opened = time.Now()
+	if c.caller() {
+		victim = s.room.enter(c)
 	}
-	life := s.limits.MaxAge
+	life := s.room.limits.MaxAge
 	if !c.peer.NotAfter.IsZero() {
 		life = min(life, time.Until(c.peer.NotAfter))
 	}
-	s.made++
-	c.number = s.made
 	c.timer = time.AfterFunc(life, func() { _ = c.Close() })
 	s.open[c] = struct{}{}
-	s.peers[c.key()]++
 	return victim, began != s.checks, true
 }
 
-// room decides whether a new connection is accepted, and which one to close for it. Nodes always get in. A peer at its limit loses its
-// oldest connection. Peers without an identity may use a quarter of all connections, and are evicted when the node is full.
-func (s *connections) room(c *Conn) (victim *Conn, ok bool) {
-	switch {
-	case c.dialled || c.peer.Node != "":
-		return nil, true
-	case s.peers[c.key()] >= s.limits.ConnectionsPeer:
-		return s.oldest(func(o *Conn) bool { return o.key() == c.key() }), true
-	case c.stranger() && s.count((*Conn).stranger) >= s.limits.Connections/4, len(s.open) >= s.limits.Connections:
-		victim = s.oldest((*Conn).stranger)
-		return victim, victim != nil
-	}
-	return nil, true
-}
-
-// recount moves a connection to the count of a token's holder. It returns the connection to close if that holder is at its limit.
+// recount moves a connection to the count of a token's holder. It returns the connection to close for it, or nil.
 func (s *connections) recount(c *Conn, holder string) (victim *Conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if _, open := s.open[c]; !open || c.peer.ID != "" || c.holder == holder {
+	if _, open := s.room.accounts[c]; !open || c.peer.ID != "" || c.holder == holder {
 		return nil
 	}
-	if s.peers[holder] >= s.limits.ConnectionsPeer {
-		victim = s.oldest(func(o *Conn) bool { return o.key() == holder })
-	}
-	s.uncount(c)
+	s.room.leave(c)
 	c.holder = holder
-	s.peers[c.key()]++
-	return victim
-}
-
-func (s *connections) oldest(which func(*Conn) bool) (found *Conn) {
-	for c := range s.open {
-		if which(c) && (found == nil || c.number < found.number) {
-			found = c
-		}
-	}
-	return found
-}
-
-func (s *connections) count(which func(*Conn) bool) (n int) {
-	for c := range s.open {
-		if which(c) {
-			n++
-		}
-	}
-	return n
+	return s.room.enter(c)
 }
 
 func (s *connections) forget(c *Conn) {
@@ -148,13 +107,7 @@ func (s *connections) forget(c *Conn) {
 	}
 	c.timer.Stop()
 	delete(s.open, c)
-	s.uncount(c)
-}
-
-func (s *connections) uncount(c *Conn) {
-	if s.peers[c.key()]--; s.peers[c.key()] == 0 {
-		delete(s.peers, c.key())
-	}
+	s.room.leave(c)
 }
 
 // watch closes the connections that are no longer fit, at each change. It gets the channel of the

@@ -90,7 +90,7 @@ func TestChangeDuringHandshake(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			id, adm := newTLS("node/n1", longLived), newMembers("n2")
-			conns := newConnections(id, adm, introduced(testID), Limits{}.withDefaults())
+			conns := newConnections(id, adm, introduced(testID), newRoom(Limits{}.withDefaults(), nil))
 			defer conns.close()
 			settled := func() uint64 { // both watchers have looked once
 				until(t, "the watchers to look", func() bool { return conns.begin() >= 3 })
@@ -112,8 +112,8 @@ func TestChangeDuringHandshake(t *testing.T) {
 	}
 }
 
-// TestRoom: strangers push each other out, an identity its own oldest, and nodes
-// always get in.
+// TestRoom: strangers push each other out, an identity its own oldest, and a full node
+// still lets everybody in.
 func TestRoom(t *testing.T) {
 	t.Parallel()
 	l := listen(t, newTLS("node/n1", longLived), newMembers("n2"), Limits{Connections: 8, ConnectionsPeer: 3})
@@ -134,11 +134,12 @@ func TestRoom(t *testing.T) {
 	}
 	a, b := newTLS("agent/a", longLived), newTLS("agent/b", longLived)
 	first := open(nobody, protoHTTP)
-	second := open(nobody, protoHTTP)
-	third := open(nobody, protoHTTP)
+	open(nobody, protoHTTP)
+	open(nobody, protoHTTP)
 	gone(t, first, "the oldest of too many strangers")
 	own := open(a, protoGRPC)
-	for range 3 {
+	next := open(a, protoGRPC)
+	for range 2 {
 		open(a, protoGRPC)
 	}
 	gone(t, own, "the oldest of an identity with too many")
@@ -147,11 +148,12 @@ func TestRoom(t *testing.T) {
 	}
 	c := newTLS("agent/c", longLived)
 	open(c, protoGRPC)
-	gone(t, second, "a stranger, where an identity has no room")
 	open(c, protoGRPC)
-	gone(t, third, "the last stranger")
-	if conn, err := dialTLS(t, l, newTLS("agent/d", longLived), protoGRPC); err == nil {
-		gone(t, conn, "there is no room")
+	open(newTLS("agent/d", longLived), protoGRPC)
+	gone(t, next, "the oldest of those who have most, on a full node")
+	open(nobody, protoHTTP)
+	if u := l.Usage(PoolTenants); u != (Usage{Open: 8, Max: 8, Evicted: 1}) {
+		t.Errorf("tenants have %+v", u)
 	}
 	if _, err := dialTLS(t, l, newTLS("node/n9", longLived), protoGRPC); err != nil {
 		t.Fatal(err)
@@ -196,10 +198,10 @@ func TestRoomOfTokenHolders(t *testing.T) {
 func TestRoomOfRefusedCallers(t *testing.T) {
 	t.Parallel()
 	peer := Peer{ID: "agent/a"}
-	rightful := &Conn{peer: peer}
-	s := &connections{limits: Limits{Connections: 8, ConnectionsPeer: 1}, open: map[*Conn]struct{}{rightful: {}}, peers: map[string]int{rightful.key(): 1}}
+	r := newRoom(Limits{Connections: 8, ConnectionsPeer: 1}, nil)
+	r.enter(&Conn{peer: peer})
 	for _, refused := range []bool{false, true} {
-		if victim, _ := s.room(&Conn{peer: peer, cameRefused: refused}); (victim == nil) != refused {
+		if victim := r.enter(&Conn{peer: peer, cameRefused: refused}); (victim == nil) != refused {
 			t.Errorf("refused: %t, evicts: %t", refused, victim != nil)
 		}
 	}
@@ -218,13 +220,6 @@ func (s slow) Propose(_ context.Context, _ string, proposal []byte) ([]byte, err
 	s.came <- struct{}{}
 	<-s.answer
 	return []byte("late"), nil
-}
-
-// madeOn is the number of the newest connection.
-func madeOn(l *Listener) uint64 {
-	l.conns.mu.Lock()
-	defer l.conns.mu.Unlock()
-	return l.conns.made
 }
 
 // TestRenewalKeepsCalls: when this node's SVID is renewed, calls that are under
@@ -258,7 +253,7 @@ func TestRenewalKeepsCalls(t *testing.T) {
 	if _, err := p.Status(t.Context(), "n1", l.Addr().String()); err != nil {
 		t.Fatal(err)
 	}
-	if made := old.number; madeOn(l) == made || !slices.Contains(l.conns.all(), old) {
+	if open := l.conns.all(); len(open) != 2 || !slices.Contains(open, old) {
 		t.Error("the call was not made on a new connection, or the old one was closed while it has a call")
 	}
 	close(b.answer)

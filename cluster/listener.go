@@ -48,7 +48,7 @@ func Listen(ctx context.Context, c Config) (*Listener, error) {
 	}
 	l := &Listener{
 		cfg: c, tcp: tcp, tls: serverConfig(c.TLS, hand), handshakes: hand,
-		conns: newConnections(c.TLS, c.Admission, c.Introduction, c.Limits),
+		conns: newConnections(c.TLS, c.Admission, c.Introduction, newRoom(c.Limits, c.TenantOf)),
 	}
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	l.raft, l.sessions = newQueue(l), newQueue(l)

@@ -48,7 +48,7 @@ type target struct{ id, addr string }
 // NewPeers connects to no node yet: the first call does.
 func NewPeers(c PeersConfig) *Peers {
 	p := &Peers{
-		cfg: c, conns: newConnections(c.TLS, nil, c.Introduction, Limits{}.withDefaults()), links: map[target]*link{}, done: make(chan struct{}),
+		cfg: c, conns: newConnections(c.TLS, nil, c.Introduction, newRoom(Limits{}.withDefaults(), nil)), links: map[target]*link{}, done: make(chan struct{}),
 	}
 	updated := c.TLS.Updated()
 	p.wg.Go(func() { p.renew(updated) })

@@ -10,12 +10,16 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/hexrdev/hexrd/cluster"
 	"github.com/hexrdev/hexrd/identity"
 	"github.com/hexrdev/hexrd/server/unseal"
 )
 
 // DefaultBind is where a node listens.
 const DefaultBind = "127.0.0.1:7443"
+
+// minConnections leaves room for some operators and probes, whose pools grow with MaxConnections.
+const minConnections = 64
 
 // Config is what differs from node to node: addresses, files, and where its SVID comes from. The
 // SVID says which node it is. Whatever decides an access is in the cluster's settings instead.
@@ -48,6 +52,9 @@ type Config struct {
 
 	// Snapshots says when snapshots are taken; its zero value means the defaults.
 	Snapshots Snapshots
+
+	// MaxConnections limits the open connections of tenants' callers; 0 means the default of cluster.Limits.
+	MaxConnections int
 
 	// AdminSocket is a unix socket (0600) with metrics, profiles and leave; empty: none.
 	AdminSocket string
@@ -94,6 +101,9 @@ func (c Config) Validate() error {
 	}
 	if host, _, _ := net.SplitHostPort(c.advertise()); net.ParseIP(host).IsUnspecified() || host == "" {
 		return fmt.Errorf("other nodes cannot dial address %q: set --advertise to host:port", c.advertise())
+	}
+	if most := cluster.MaxConnections(); c.MaxConnections != 0 && (c.MaxConnections < minConnections || c.MaxConnections > most) {
+		return fmt.Errorf("--max-connections must be from %d to %d, a third of this process's limit on open files (LimitNOFILE in systemd)", minConnections, most)
 	}
 	return cmp.Or(c.validateBootstrap(), c.Identity.Validate())
 }

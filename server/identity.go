@@ -48,6 +48,18 @@ func (i *nodeIdentity) Refused(p cluster.Peer) bool {
 	return err != nil || st.Blocks(caller) || st.Revoked(caller, p.IssuedAt) || !st.Signers.Has(p.Signers)
 }
 
+// tenantOf implements cluster.Config.TenantOf. Callers that this node can't identify yet share a tenant.
+func (i *nodeIdentity) tenantOf(id string) string {
+	caller, err := fsm.ParseCaller(id, i.td.Name())
+	if store := i.store.Load(); store != nil && store.State().TrustDomain != "" {
+		caller, err = store.State().Caller(id)
+	}
+	if err != nil {
+		return "?"
+	}
+	return caller.Tenant
+}
+
 func openIdentity(ctx context.Context, c identity.Config, log *slog.Logger) (*nodeIdentity, error) {
 	c.Logger = log
 	source, err := identity.Open(ctx, c)

@@ -13,7 +13,7 @@ import (
 )
 
 // metrics are what a node tells Prometheus. None carries a path, a scope or an identity.
-type metrics struct{ *prometheus.Registry }
+type metrics struct{ prometheus.Registerer }
 
 func registerMetrics(r *prometheus.Registry, st *status, source identity.Source) {
 	m := metrics{r}

@@ -230,6 +230,7 @@ func (s *Server) accesses() nodeAccesses { return nodeAccesses{s.node, s.identit
 // nodes that start together ask one another.
 func (s *Server) answer() (err error) {
 	registerMetrics(s.registry, s.status, s.identity.source)
+	connectionWatch{s.listener.Usage, s.log}.register(s.registry)
 	s.unsealing = keyring.NewUnsealing(s.keyring, s.nodeKey)
 	roots := auditRoots{s.NodeID(), s.node, s.peers}
 	signing := keyring.Signing{NodeID: s.NodeID(), Keys: s.keys, AuditKey: s.auditKey, Store: s.node.Store(), Peers: s.peers, Logger: s.log}
@@ -265,6 +266,7 @@ func (s *Server) startJobs(self membership.Self) {
 		keyring.Reseal{Config: s.keyring}.Run,
 		s.unsealing.Run,
 		refused.run,
+		connectionWatch{s.listener.Usage, s.log}.run,
 		s.status.svid.run,
 		s.status.exchangeCertificates,
 		func(ctx context.Context) { s.disk.run(ctx, s.status, s.node.Transfer) },

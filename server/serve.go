@@ -47,6 +47,7 @@ type admission struct {
 func (s *Server) listen(ctx context.Context, admission cluster.Admission) (*cluster.Listener, error) {
 	return cluster.Listen(ctx, cluster.Config{
 		Bind: s.cfg.bind(), Advertise: s.cfg.advertise(), TLS: s.identity, Admission: admission, Introduction: s.introduction(),
+		Limits: cluster.Limits{Connections: s.cfg.MaxConnections}, TenantOf: s.identity.tenantOf,
 	})
 }
 
@@ -169,7 +170,7 @@ func peerFromConn(c net.Conn) api.Peer {
 	p := conn.Peer()
 	peer := api.Peer{
 		ID: p.ID, Kind: p.Kind, NotAfter: p.NotAfter, Addr: p.Addr, Close: func() { _ = conn.Close() }, Written: conn.Written, CallSeen: conn.CallSeen,
-		IssuedAt: p.IssuedAt, Signers: p.Signers, CountAs: conn.CountAs,
+		IssuedAt: p.IssuedAt, Signers: p.Signers, CountAs: conn.CountAs, AddCalls: conn.AddCalls,
 	}
 	if p.ID == "" {
 		if chain := conn.ConnectionState().PeerCertificates; len(chain) > 0 {

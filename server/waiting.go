@@ -46,9 +46,9 @@ func (s *Server) awaitCluster(ctx context.Context, file keyring.File) (admitted 
 	}
 	defer func() { err = errors.Join(err, l.Close()) }()
 	b := waitingBackend{w: w, ring: ring, nodeID: s.NodeID(), version: s.cfg.Version, dataDir: s.cfg.DataDir}
-	m := metrics{prometheus.NewRegistry()}
-	m.addNode(b.Healthy, s.identity.source)
-	f, err := s.serve(l, api.Config{Backend: b, Registry: m.Registry}, waitingService{w: w})
+	registry := prometheus.NewRegistry()
+	metrics{registry}.addNode(b.Healthy, s.identity.source)
+	f, err := s.serve(l, api.Config{Backend: b, Registry: registry}, waitingService{w: w})
 	if err != nil {
 		return false, err
 	}

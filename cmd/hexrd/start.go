@@ -58,6 +58,7 @@ func addNodeFlags(f *pflag.FlagSet) {
 	f.String("advertise", "", "host:port that other nodes and clients use (default: --bind)")
 	f.StringSlice("join", nil, "host:port of other nodes, comma-separated; may include this node")
 	f.String("token-file", "", `file with the join token, or "-" for standard input; read only until the node has joined`)
+	f.Int("max-connections", 0, "open connections of agents and brokers; beyond that, the node closes idle ones (default: 4096)")
 	f.Uint64("snapshot-entries", 8192, "log entries between snapshots")
 	f.Uint64("trailing-entries", 10240, "log entries to keep after a snapshot, for lagging followers; keep it above 64")
 	f.Duration("snapshot-interval", 30*time.Second, "how often the node checks whether a snapshot is due")
@@ -111,6 +112,7 @@ func nodeConfig(cmd *cobra.Command) (server.Config, error) {
 		}
 	}
 	cfg.AutoUpgrade, _ = cmd.Flags().GetBool("auto-upgrade")
+	cfg.MaxConnections, _ = cmd.Flags().GetInt("max-connections")
 	cfg.Snapshots.Entries, _ = cmd.Flags().GetUint64("snapshot-entries")
 	cfg.Snapshots.Trailing, _ = cmd.Flags().GetUint64("trailing-entries")
 	cfg.Snapshots.Interval, _ = cmd.Flags().GetDuration("snapshot-interval")

@@ -35,6 +35,14 @@ groups:
           summary: "{{ $labels.instance }} is lagging behind the cluster."
           description: Its disk or network is too slow, or it keeps receiving snapshots without catching up.
 
+      - alert: HexrdConnectionsFull
+        expr: hexrd_connections / hexrd_connections_max > 0.9
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} is near its limit on connections in the pool {{ $labels.pool }}."
+          description: At the limit the node closes idle connections, and their clients reconnect. Raise the node's max_connections, or add nodes.
+
       - alert: HexrdSVIDEnds
         expr: hexrd_svid_life_left < 0.25 unless hexrd_svid_expiry_seconds - time() > 30 * 86400 # SPIRE renews at 0.5
         labels: {severity: page}

@@ -121,3 +121,10 @@ tests:
       - {series: 'hexrd_audit_keep_seconds{job="never worked", instance="a"}', values: "604800x200"}
     promql_expr_test:
       - {eval_time: 130m, expr: 'count(ALERTS{alertname="HexrdArchiveOld", alertstate="firing"})', exp_samples: [{value: 1}]}
+  - interval: 1m
+    input_series:
+      - {series: 'hexrd_connections{job="hexrd", instance="a", pool="tenants"}', values: 3000x15 4096x15}
+      - {series: 'hexrd_connections_max{job="hexrd", instance="a", pool="tenants"}', values: 4096x30}
+    promql_expr_test:
+      - {eval_time: 15m, expr: 'ALERTS{alertname="HexrdConnectionsFull"}', exp_samples: []}
+      - {eval_time: 30m, expr: 'count(ALERTS{alertname="HexrdConnectionsFull", alertstate="firing"})', exp_samples: [{value: 1}]}
