@@ -58,10 +58,11 @@ func (c *Client) AuditTail(ctx context.Context, req *hexrv1.TailRequest, fn func
 // AuditTailPages calls fn with each page of rows that a node sends. Once fn has returned, it moves req past that page, so a
 // later call with the same req misses no row.
 func (c *Client) AuditTailPages(ctx context.Context, req *hexrv1.TailRequest, fn func(*hexrv1.TailResponse) error) error {
+	r := c.newRoute()
 	for tries, begun := 0, false; ; tries++ {
-		n := c.members.node()
-		err := tail(ctx, n, req, func(resp *hexrv1.TailResponse) error {
+		err := tail(ctx, r.node, req, func(resp *hexrv1.TailResponse) error {
 			tries, begun = 0, true
+			r.resumed()
 			if len(resp.GetRows()) > 0 {
 				if err := fn(resp); err != nil {
 					return err
@@ -74,7 +75,7 @@ func (c *Client) AuditTailPages(ctx context.Context, req *hexrv1.TailRequest, fn
 		if ctx.Err() != nil || !c.mayResume(err, begun) || tries >= c.cfg.Retries {
 			return err
 		}
-		c.members.leave(n)
+		r.advance(err)
 		if !sleep.For(ctx, backoffAfter(tries, maxPause)) {
 			return err
 		}

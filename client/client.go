@@ -1,7 +1,6 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/tls"
@@ -13,7 +12,6 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -69,9 +67,15 @@ func newClient(ctx context.Context, cfg Config, src source) (_ *Client, err erro
 	}
 	c.members = newMembers(given, mathrand.IntN(len(given)))
 	if l, ok := src.(*login); ok {
+		cfg.MemberAddrs, cfg.firstAddr = l.last.Load().members, l.last.Load().addr
+		c.members.named.Store(new(cfg.MemberAddrs))
 		c.running.Go(func() { l.keepFresh(c.ctx) })
 	}
 	if !cfg.OnlyAddrs {
+		_ = c.members.learn(cfg.MemberAddrs, c.openNode) // it skips invalid addresses
+	}
+	c.members.startAt(cfg.firstAddr)
+	if !cfg.OnlyAddrs && !c.isAnonymous() {
 		c.running.Go(func() { c.followMembers(c.ctx) })
 	}
 	return c, nil
@@ -114,6 +118,9 @@ func (a anyNode) Invoke(ctx context.Context, method string, req, reply any, opts
 	_, err := retry(ctx, a.client, func(ctx context.Context, n grpc.ClientConnInterface) (any, error) {
 		return nil, n.Invoke(ctx, method, req, reply, opts...)
 	})
+	if err == nil && method != hexrv1.Vault_WhoAmI_FullMethodName && method != hexrv1.Cluster_Status_FullMethodName { // these need no leader
+		a.client.members.served()
+	}
 	return err
 }
 
@@ -128,52 +135,39 @@ func call[R any](ctx context.Context, c *Client, do func(context.Context, grpc.C
 	if c.closed.Load() {
 		return *new(R), errClosed
 	}
-	begin := time.Now()
-	end := begin.Add(c.cfg.Timeout)
+	r := c.newRoute()
+	end := r.begin.Add(c.cfg.Timeout)
 	if at, ok := ctx.Deadline(); ok {
 		end = at
 	}
 	if last := time.Now().Add(hexrv1.RetryFor); end.After(last) {
 		end = last
 	}
-	pauses, nodesTried, stayed := 0, 1, false
-	var noLeader, unknownKey error
-	for try := 0; ; try++ {
-		n := c.members.node()
-		resp, err := attempt(ctx, min(c.cfg.AttemptTimeout, time.Until(end)), n, do)
+	for retries, pauses := 0, 0; ; {
+		resp, err := attempt(ctx, min(c.cfg.AttemptTimeout, time.Until(end)), r.node, do)
 		if reasonOf(err) == reasonLoginEnded {
-			begin = end // the node has a leader, so the call gets all its time: others may not know the new login at once
+			r.begin = end // the node has a leader, so the call gets all its time: others may not know the new login at once
 			err = c.logInAgain(ctx, time.Until(end), err)
 		}
-		switch reasonOf(err) { // a node that knows no leader tells more about an outage than one that is silent
-		case reasonNoLeader:
-			noLeader = err
-		case reasonUnreachable:
-			err = cmp.Or(noLeader, err)
-		case reasonUnknownKey:
-			unknownKey = err
-		}
-		if e, ok := errors.AsType[*Error](err); ok && e.Code == codes.DeadlineExceeded { // nodes pause before they refuse a login
-			err = cmp.Or(unknownKey, err)
-		}
-		if !retriable(err) || c.closed.Load() || ctx.Err() != nil || try >= c.cfg.callRetries || c.lostQuorum(err, begin, nodesTried) {
+		queued := isThrottled(err) && c.isAnonymous() // a login waits its turn, for all of its time
+		if !queued && !retriable(err) {
 			return resp, err
 		}
-		// A node that lost its leader during the call soon knows the new one, while the next node
-		// may be the leader that was lost. So the client tries the same node once more.
-		if stayed = reasonOf(err) == reasonUnknown && !stayed; !stayed {
-			c.members.leave(n)
-			nodesTried++
+		if err = r.failed(err); c.closed.Load() || ctx.Err() != nil || retries >= c.cfg.callRetries || r.lostQuorum(err) {
+			r.giveUp()
+			return resp, err
+		}
+		if !queued {
+			r.advance(err)
+			retries++
 		}
 		wait := time.Duration(0) // until every node was asked once
-		if try >= c.members.count()-1 {
+		if queued || retries >= c.members.count() {
 			wait = backoffAfter(pauses, maxPause)
 			pauses++
 		}
-		if time.Until(end) <= wait {
-			return resp, err
-		}
-		if !sleep.For(ctx, wait) {
+		if time.Until(end) <= wait || !sleep.For(ctx, wait) {
+			r.giveUp()
 			return resp, err
 		}
 	}
@@ -183,12 +177,6 @@ func call[R any](ctx context.Context, c *Client, do func(context.Context, grpc.C
 // still count the stream that just ended.
 func (c *Client) mayResume(err error, begun bool) bool {
 	return !c.closed.Load() && (retriable(err) || begun && isThrottled(err))
-}
-
-// lostQuorum reports whether a call is to give up for lack of a quorum. A node that is only cut off says the same as one of a
-// cluster without a quorum, so it takes most nodes to tell.
-func (c *Client) lostQuorum(last error, begin time.Time, nodesTried int) bool {
-	return noQuorum(last) && time.Since(begin) >= c.cfg.quorumWait && nodesTried > c.members.count()/2
 }
 
 // attempt makes one try and cancels it after timeout. It sets no deadline, because gRPC would send

@@ -31,7 +31,7 @@ func (c *Client) Status(ctx context.Context) (s *hexrv1.StatusResponse, err erro
 		if err != nil || s.GetAuditSize() > 0 {
 			break
 		}
-		c.members.leave(c.members.node())
+		c.members.skip(c.members.node())
 	}
 	return s, err
 }

@@ -37,6 +37,9 @@ type Config struct {
 	// Addrs are host:port of nodes; empty: HEXR_ADDR. A name may have several DNS records. One that
 	// answers is enough: the client learns from it where the other members are.
 	Addrs []string
+	// MemberAddrs are the members' addresses that an earlier client learned: see Client.MemberAddrs. The client tries them
+	// if Addrs fail, until a node names the current members.
+	MemberAddrs []string
 	// OnlyAddrs keeps the client from calling other members than those at Addrs.
 	OnlyAddrs bool
 
@@ -60,8 +63,8 @@ type Config struct {
 	// TrustDomain is the nodes' trust domain; empty: HEXR_TRUST_DOMAIN, or else the client's own.
 	TrustDomain string
 
-	// Timeout bounds a call whose context has no deadline; 0: 15 s, or until most nodes have
-	// shown that there is no quorum. No call is tried for longer than hexrv1.RetryFor.
+	// Timeout bounds a call whose context has no deadline; 0: 15 s. With 0, a call also ends after 12 s without a leader,
+	// or after about 4 s if most nodes are down. No call is tried for longer than hexrv1.RetryFor.
 	Timeout time.Duration
 	// AttemptTimeout bounds one try at one node; 0: 5 s.
 	AttemptTimeout time.Duration
@@ -69,16 +72,12 @@ type Config struct {
 	// is set, a call is tried until then.
 	Retries int
 
+	firstAddr   string // is known to work; empty: start at any of Addrs
 	keySyncWait time.Duration
 	quorumWait  time.Duration
 	callRetries int           // Retries of a call that is no stream
 	resolver    *net.Resolver // nil: the system's
 }
-
-// quorumWait is how long a call is retried while no node knows a leader, or no node can be reached. It allows two tries in the
-// first case, since each node waits two seconds for a leader, and three tries of dialTimeout in the second. Either way a caller
-// that has the addresses of three nodes gets an error within five seconds. lostQuorum has the other condition.
-const quorumWait = 3600 * time.Millisecond
 
 // Validate says what is missing.
 func (c Config) Validate() error {

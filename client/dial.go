@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"math/rand/v2"
 	"net"
 	"slices"
@@ -50,10 +51,14 @@ func (h *host) dialer(protocol string, cfg *tls.Config, src source) dialer {
 		ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 		defer cancel()
 		conn, err := h.dial(ctx, tls.Dialer{Config: cfg})
-		if err != nil {
-			return nil, unreachable{h.addr + ": " + explainDial(err, src).why}
+		if err == nil {
+			return conn, nil
 		}
-		return conn, nil
+		why := unreachable{h.addr + ": " + explainDial(err, src).why}
+		if brokeInHandshake(err) {
+			return nil, errors.Join(why, errNoHandshake)
+		}
+		return nil, why
 	}
 }
 

@@ -128,7 +128,7 @@ func retriable(err error) bool {
 }
 
 // isThrottled reports whether the caller was beyond a limit that frees itself, unlike a quota or a disk. A single call fails then,
-// so that a broker can pass the refusal on. Rotations and watches wait, since giving up would lose something.
+// so that a broker can pass the refusal on. Logins, rotations and watches wait, since giving up would lose something.
 func isThrottled(err error) bool {
 	return slices.Contains([]string{"RATE_LIMITED", "TOO_MANY_IN_FLIGHT", "TOO_MANY_STREAMS"}, reasonOf(err))
 }

@@ -64,7 +64,7 @@ func callUpgraded[R any](ctx context.Context, c *Client, do func(context.Context
 			return resp, err
 		}
 		old = append(old, asked.addr)
-		c.members.leave(asked)
+		c.members.skip(asked)
 	}
 	slices.Sort(old)
 	return resp, &Error{Code: codes.FailedPrecondition, Reason: reasonUpgradeNeeded, Message: fmt.Sprintf(

@@ -33,7 +33,7 @@ type login struct {
 	files    // the bundle
 	exchange func(ctx context.Context, first string) (*x509svid.SVID, error)
 	svid     atomic.Pointer[x509svid.SVID]
-	classes  *atomic.Pointer[[]string] // the exchanger's
+	last     *atomic.Pointer[lastLogin] // the exchanger's
 
 	turn    chan struct{} // a lock that can be awaited with a context; it guards exchange and the fields below
 	lastAt  time.Time
@@ -47,7 +47,7 @@ func openLogin(ctx context.Context, cfg Config) (source, error) {
 	}
 	cfg.TrustDomain = td.Name()
 	e := &exchanger{cfg: cfg}
-	l := &login{files: files{cfg}, exchange: e.exchange, classes: &e.classes, turn: make(chan struct{}, 1)}
+	l := &login{files: files{cfg}, exchange: e.exchange, last: &e.last, turn: make(chan struct{}, 1)}
 	for end := time.Now().Add(cfg.keySyncWait); ; {
 		err := l.renew(ctx, "")
 		if reasonOf(err) != reasonUnknownKey || time.Now().After(end) || !sleep.For(ctx, loginPause) {
@@ -111,9 +111,14 @@ func (c *Client) logInAgain(ctx context.Context, limit time.Duration, err error)
 
 // exchanger makes the Login calls. It is not safe for concurrent use.
 type exchanger struct {
-	cfg     Config
-	members []string                 // as of the last login, in case the configured nodes are down at the next
-	classes atomic.Pointer[[]string] // as of the last login
+	cfg  Config
+	last atomic.Pointer[lastLogin]
+}
+
+// lastLogin is what a login tells beside its SVID.
+type lastLogin struct {
+	addr             string // that answered
+	members, classes []string
 }
 
 func (e *exchanger) exchange(ctx context.Context, first string) (*x509svid.SVID, error) {
@@ -133,7 +138,6 @@ func (e *exchanger) exchange(ctx context.Context, first string) (*x509svid.SVID,
 	if err != nil {
 		return nil, err
 	}
-	e.classes.Store(&resp.Classes)
 	cert, err := x509.ParseCertificate(resp.GetCertificate())
 	if err != nil {
 		return nil, err
@@ -145,19 +149,19 @@ func (e *exchanger) exchange(ctx context.Context, first string) (*x509svid.SVID,
 // send uses a short-lived client without a certificate, so a login fails over like any other call.
 func (e *exchanger) send(ctx context.Context, first string, req *hexrv1.LoginRequest) (*hexrv1.LoginResponse, error) {
 	cfg := e.cfg
-	cfg.OnlyAddrs = true
-	if first != "" {
-		cfg.Addrs = []string{first}
+	cfg.firstAddr = first
+	if first != "" && !slices.Contains(cfg.addrs(), first) { // it may have joined since the last login
+		cfg.Addrs = append([]string{first}, cfg.addrs()...)
 	}
 	c, err := newClient(ctx, cfg, anonymous{files{cfg}})
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = c.Close() }()
-	_ = c.members.learn(slices.Concat(e.members, e.cfg.addrs()), c.openNode) // it skips invalid addresses
 	resp, err := c.auth().Login(ctx, req)
-	if err == nil && !e.cfg.OnlyAddrs {
-		e.members = resp.GetNodes()
+	if err == nil {
+		e.cfg.MemberAddrs = resp.GetNodes() // in case the configured nodes are down at the next login
+		e.last.Store(&lastLogin{c.members.node().addr, resp.GetNodes(), resp.GetClasses()})
 	}
 	return resp, err
 }
@@ -166,6 +170,12 @@ func (e *exchanger) send(ctx context.Context, first string, req *hexrv1.LoginReq
 type anonymous struct{ files }
 
 func (anonymous) GetX509SVID() (*x509svid.SVID, error) { return &x509svid.SVID{}, nil }
+
+// isAnonymous reports whether the client exists only to log in.
+func (c *Client) isAnonymous() bool {
+	_, is := c.source.(anonymous)
+	return is
+}
 
 // clusterDomain returns the configured trust domain, or else the one that the bundle's CAs name.
 func clusterDomain(cfg Config) (spiffeid.TrustDomain, error) {

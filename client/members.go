@@ -23,19 +23,23 @@ const (
 // that fails.
 type members struct {
 	current atomic.Pointer[node]
-	ask     chan struct{} // holds one if the client is to ask where the members are
-	first   sync.Once     // call
-	named   atomic.Bool   // a node has said where the members are
+	ask     chan struct{}            // holds one if the client is to ask where the members are
+	first   sync.Once                // call
+	named   atomic.Pointer[[]string] // the members, as a node named them last; nil: none has
+	// failures counts the proven addresses that were left since a call was served, or an unproven address was left.
+	failures atomic.Int32
 
 	mu      sync.Mutex
 	given   []*node // those of HEXR_ADDR, for good
 	learned []*node // the other members, as a node named them last
-	order   []*node // in which they are tried, in a circle
-	at      int     // where in it current is
+	order   []*node // current, then the others, the one that was left longest ago first
 }
 
 func newMembers(given []*node, first int) *members {
-	m := &members{ask: make(chan struct{}, 1), given: given, order: given, at: first}
+	m := &members{ask: make(chan struct{}, 1), given: given, order: slices.Concat(given[first:], given[:first])}
+	for _, n := range given {
+		n.proven.Store(true)
+	}
 	m.current.Store(given[first])
 	return m
 }
@@ -53,18 +57,69 @@ func (m *members) askSoon() {
 	}
 }
 
-// leave makes the next node the one that calls go to, unless another call did so already.
+// leave sends calls to another node than n, unless another call did so already. The members' own addresses may be firewalled,
+// and each then costs a timeout. So only one unproven address follows each round of the proven ones.
 func (m *members) leave(n *node) {
+	m.moveOn(n, func() int {
+		if n.proven.Load() {
+			m.failures.Add(1)
+		} else {
+			m.failures.Store(0)
+		}
+		inRound := int(m.failures.Load()) < m.countProven()
+		return slices.IndexFunc(m.order, func(next *node) bool { return next.proven.Load() == inRound })
+	})
+}
+
+// skip is leave for a caller that wants the answer of every node.
+func (m *members) skip(n *node) { m.moveOn(n, func() int { return 0 }) }
+
+// moveOn puts n last, if it is current. choose then returns the position of the next node, while mu is held.
+func (m *members) moveOn(n *node, choose func() int) {
 	m.askSoon()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.current.Load() == n {
-		m.at = (m.at + 1) % len(m.order)
-		m.current.Store(m.order[m.at])
+		m.order = append(m.order[1:], n)
+		m.use(choose())
 	}
 }
 
-// count is how many tries it takes to ask every node.
+// use makes the node at that position current, or with -1 the first. Its caller holds mu.
+func (m *members) use(at int) {
+	if at > 0 {
+		m.order = slices.Concat(m.order[at:at+1], m.order[:at], m.order[at+1:])
+	}
+	m.current.Store(m.order[0])
+}
+
+// startAt sends calls to addr, if the client knows it.
+func (m *members) startAt(addr string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.use(slices.IndexFunc(m.order, func(n *node) bool { return n.addr == addr }))
+}
+
+// served records that the cluster works, so the next failure starts a new round.
+func (m *members) served() { m.failures.Store(0) }
+
+// dependsOn reports whether n is the only proven address.
+func (m *members) dependsOn(n *node) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return n.proven.Load() && m.countProven() == 1
+}
+
+func (m *members) countProven() (count int) {
+	for _, n := range m.order {
+		if n.proven.Load() {
+			count++
+		}
+	}
+	return count
+}
+
+// count is how many addresses the client knows.
 func (m *members) count() int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -93,29 +148,16 @@ func (m *members) learn(addrs []string, open func(addr string) (*node, error)) e
 			errs = append(errs, err)
 			continue
 		}
-		m.learned = append(m.learned, n)
+		m.learned, m.order = append(m.learned, n), append(m.order, n)
 	}
-	m.arrange()
+	m.order = slices.DeleteFunc(m.order, func(n *node) bool { return !slices.Contains(m.given, n) && !slices.Contains(m.learned, n) })
+	m.use(0)
 	for _, n := range before {
 		if !slices.Contains(m.learned, n) {
 			errs = append(errs, n.Close())
 		}
 	}
 	return errors.Join(errs...)
-}
-
-// arrange alternates given and learned addresses. So a failed call soon finds a working node, even if the members' advertised
-// addresses are unreachable from here, or the given nodes are long gone.
-func (m *members) arrange() {
-	m.order = m.given
-	if len(m.learned) > 0 {
-		m.order = nil
-		for i := range max(len(m.given), len(m.learned)) {
-			m.order = append(m.order, m.given[i%len(m.given)], m.learned[i%len(m.learned)])
-		}
-	}
-	m.at = max(0, slices.Index(m.order, m.current.Load()))
-	m.current.Store(m.order[m.at])
 }
 
 func (m *members) close() error {
@@ -126,6 +168,15 @@ func (m *members) close() error {
 		errs = append(errs, n.Close())
 	}
 	return errors.Join(errs...)
+}
+
+// MemberAddrs returns the addresses that the members advertise, for Config.MemberAddrs of a later client. It makes no call.
+// The client learns them at its login, or else about a second after its first call. Until then the result is nil.
+func (c *Client) MemberAddrs() []string {
+	if named := c.members.named.Load(); named != nil {
+		return slices.Clone(*named)
+	}
+	return nil
 }
 
 // followMembers learns where the members are from any node that answers, until ctx ends.
@@ -158,8 +209,8 @@ func (c *Client) refreshMembers(ctx context.Context) {
 	who, err := c.WhoAmI(ctx)
 	addrs := who.GetNodes()
 	if len(addrs) > 0 {
-		c.members.named.Store(true)
-	} else if err == nil && len(c.members.given) == 1 && !c.members.named.Load() {
+		c.members.named.Store(new(addrs))
+	} else if err == nil && len(c.members.given) == 1 && c.members.named.Load() == nil {
 		addrs, _ = lookUp(ctx, c.cfg.resolver, c.members.given[0].addr) // calls report a name that doesn't resolve
 	}
 	if len(addrs) > 0 {

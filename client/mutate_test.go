@@ -68,7 +68,7 @@ func TestEndsOfTries(t *testing.T) {
 func TestOneNodeOfThreeAnswers(t *testing.T) {
 	for survivor := range 3 {
 		synctest.Test(t, func(t *testing.T) {
-			c := &Client{cfg: Config{}.withDefaults(), members: newMembers(make([]*node, 3), 0)}
+			c := &Client{cfg: Config{}.withDefaults(), members: fakeMembers("abc", "")}
 			try := -1
 			_, err := call(t.Context(), c, func(ctx context.Context, _ grpc.ClientConnInterface) (any, error) {
 				if try++; try%3 == survivor {
@@ -89,7 +89,7 @@ func TestOneNodeOfThreeAnswers(t *testing.T) {
 func TestCutOffNodesAreNoLostQuorum(t *testing.T) {
 	for nodes, answers := range map[int][]string{3: {"OUTCOME_UNKNOWN", "NO_LEADER"}, 5: {"NO_LEADER", "NO_LEADER"}} {
 		synctest.Test(t, func(t *testing.T) {
-			c := &Client{cfg: Config{}.withDefaults(), members: newMembers(make([]*node, nodes), 0)}
+			c := &Client{cfg: Config{}.withDefaults(), members: fakeMembers("abcde"[:nodes], "")}
 			try := -1
 			_, err := call(t.Context(), c, func(ctx context.Context, _ grpc.ClientConnInterface) (any, error) {
 				if try++; try == len(answers) {
@@ -161,7 +161,7 @@ func TestWatchThatNeverBegins(t *testing.T) {
 // TestTimeoutIsWaitedFor: a script at boot names a timeout, and waits that long for nodes that refuse connections at once.
 func TestTimeoutIsWaitedFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := &Client{cfg: Config{Timeout: 2 * time.Minute}.withDefaults(), members: newMembers(make([]*node, 3), 0)}
+		c := &Client{cfg: Config{Timeout: 2 * time.Minute}.withDefaults(), members: fakeMembers("abc", "")}
 		begin := time.Now()
 		_, err := call(t.Context(), c, func(context.Context, grpc.ClientConnInterface) (any, error) { return nil, unreachable{"refused"} })
 		if took := time.Since(begin); took < 119*time.Second || took > 2*time.Minute {
@@ -176,7 +176,7 @@ func TestTriesEndInTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
-		c := &Client{cfg: Config{AttemptTimeout: 2 * time.Minute, Retries: 1 << 20}.withDefaults(), members: newMembers(make([]*node, 3), 0)}
+		c := &Client{cfg: Config{AttemptTimeout: 2 * time.Minute, Retries: 1 << 20}.withDefaults(), members: fakeMembers("abc", "")}
 		begin, tries := time.Now(), 0
 		_, err := mutate(ctx, c, func(ctx context.Context, _ grpc.ClientConnInterface) (any, error) {
 			tries++
@@ -215,7 +215,7 @@ func TestUnreachableAppliesNothing(t *testing.T) {
 
 // TestLocalFailureSettlesNoDoubt: a retry can fail before it reaches a node, for example when it has to log in again.
 func TestLocalFailureSettlesNoDoubt(t *testing.T) {
-	c := &Client{cfg: Config{}.withDefaults(), members: newMembers(make([]*node, 3), 0)}
+	c := &Client{cfg: Config{}.withDefaults(), members: fakeMembers("abc", "")}
 	next := status.Error(codes.Unavailable, "the connection broke")
 	_, err := mutate(t.Context(), c, func(context.Context, grpc.ClientConnInterface) (_ any, err error) {
 		err, next = next, errors.New("the token file is gone")

@@ -32,7 +32,7 @@ const (
 	// maxSessionRequest bounds a request in the session, which has no flow control of its own.
 	// Larger ones go over gRPC.
 	maxSessionRequest = 16 << 10
-	// After a dial failed, calls fail at once for firstDialPause. Each further failure doubles
+	// After a dial failed, calls fail at once until firstDialPause after its start. Each further failure doubles
 	// that, up to maxDialPause.
 	firstDialPause = 50 * time.Millisecond
 	maxDialPause   = time.Second
@@ -51,12 +51,15 @@ var errUseGRPC = errors.New("this call goes over gRPC")
 // for all others. Both connect at the first call, and connect again after they broke.
 type node struct {
 	*grpc.ClientConn
-	addr    string
-	dial    dialer          // of sessions
-	ctx     context.Context // ends the session
-	cancel  context.CancelFunc
-	running sync.WaitGroup
-	noGRPC  atomic.Pointer[unreachable] // why gRPC's last dial failed
+	addr     string
+	dial     dialer          // of sessions
+	ctx      context.Context // ends the session
+	cancel   context.CancelFunc
+	running  sync.WaitGroup
+	noGRPC   atomic.Pointer[unreachable] // why gRPC's last dial failed
+	grpcConn atomic.Pointer[probedConn]  // gRPC's newest connection
+	proven   atomic.Bool                 // the address was given, or has led to a node
+	listens  atomic.Bool                 // the last dial met a node, or what may be a load balancer
 
 	mu           sync.Mutex
 	session      *session
@@ -89,11 +92,23 @@ func newNode(ctx context.Context, addr string, dialGRPC, dialSession dialer) (*n
 // dialGRPC keeps why there is no connection, since gRPC's own error doesn't say.
 func (n *node) dialGRPC(ctx context.Context, dial dialer) (net.Conn, error) {
 	conn, err := dial(ctx)
+	n.dialed(err)
 	if err != nil {
 		why := asUnreachable(err)
 		n.noGRPC.Store(&why)
+		return nil, err
 	}
-	return conn, err
+	probed := &probedConn{Conn: conn}
+	n.grpcConn.Store(probed)
+	return probed, nil
+}
+
+// dialed records what the result of a dial says about the address.
+func (n *node) dialed(err error) {
+	n.listens.Store(err == nil || errors.Is(err, errNoHandshake))
+	if err == nil {
+		n.proven.Store(true)
+	}
 }
 
 // Close ends the connections and the calls on them.
@@ -206,9 +221,11 @@ func (n *node) openSession() *session {
 func (n *node) runSession(s *session) {
 	ctx, cancel := context.WithCancel(n.ctx)
 	defer cancel()
+	began := time.Now()
 	conn, err := n.dial(ctx)
+	n.dialed(err)
 	if err != nil {
-		n.dialFailed(s, err)
+		n.dialFailed(s, began, err)
 		return
 	}
 	n.mu.Lock()
@@ -223,10 +240,10 @@ func (n *node) runSession(s *session) {
 
 // dialFailed keeps the failed session for a while, so that calls fail at once and the node isn't
 // dialled for each of them.
-func (n *node) dialFailed(s *session, err error) {
+func (n *node) dialFailed(s *session, began time.Time, err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.retryDial = time.Now().Add(min(firstDialPause<<n.dialFailures, maxDialPause))
+	n.retryDial = began.Add(min(firstDialPause<<n.dialFailures, maxDialPause))
 	n.dialFailures = min(n.dialFailures+1, 10)
 	s.fail(asUnreachable(err))
 }

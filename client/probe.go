@@ -3,6 +3,8 @@ package client
 import (
 	"context"
 	"errors"
+	"net"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -50,25 +52,13 @@ func (s *session) nextProbe() *hexrv1.Call {
 	return nil
 }
 
-var errHangs = status.Error(codes.Unavailable, "the node is unresponsive")
-
 // callOverGRPC makes a gRPC call. gRPC's own pings are at least ten seconds apart, so if the call
-// takes long, the client probes the node in its session.
+// takes long, the client probes the connection.
 func (n *node) callOverGRPC(ctx context.Context, method string, req, reply any, opts ...grpc.CallOption) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	probe := time.AfterFunc(probeAfter, func() {
-		if n.hangs(ctx) {
-			cancel(errHangs)
-		}
-	})
-	defer probe.Stop()
+	defer time.AfterFunc(probeAfter, n.checkGRPC).Stop()
 	var to peer.Peer
 	err := n.ClientConn.Invoke(ctx, method, req, reply, append(opts, grpc.Peer(&to))...)
-	switch {
-	case err != nil && errors.Is(context.Cause(ctx), errHangs):
-		return errHangs
-	case status.Code(err) == codes.Unavailable && to.Addr == nil: // the call was never sent
+	if status.Code(err) == codes.Unavailable && to.Addr == nil { // the call was never sent
 		if why := n.noGRPC.Load(); why != nil {
 			return *why
 		}
@@ -77,15 +67,31 @@ func (n *node) callOverGRPC(ctx context.Context, method string, req, reply any, 
 	return err
 }
 
-// hangs reports whether the node doesn't even answer WhoAmI. A refusal is an answer.
-func (n *node) hangs(ctx context.Context) bool {
-	s := n.openSession()
-	if s == nil {
-		return false
+// probedConn is a connection that tells whether anything arrives on it.
+type probedConn struct {
+	net.Conn
+	heard, probing atomic.Bool
+}
+
+func (c *probedConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	c.heard.Store(true)
+	return n, err
+}
+
+// checkGRPC closes gRPC's connection, and so ends its calls, unless WhoAmI gets some reaction. It must ask on that very
+// connection: behind a load balancer, any other may lead to another node.
+func (n *node) checkGRPC() {
+	conn := n.grpcConn.Load()
+	if conn == nil || conn.probing.Swap(true) {
+		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, probeAfter)
-	defer cancel()
-	_, err := s.call(ctx, whoAmI())
-	var refusal *Error
-	return err != nil && !errors.Is(err, errUseGRPC) && !errors.As(err, &refusal)
+	defer conn.probing.Store(false)
+	conn.heard.Store(false)
+	_, err := attempt(n.ctx, probeAfter, n, func(ctx context.Context, _ grpc.ClientConnInterface) (any, error) {
+		return hexrv1.NewVaultClient(n.ClientConn).WhoAmI(ctx, &hexrv1.WhoAmIRequest{})
+	})
+	if errors.Is(err, context.DeadlineExceeded) && !conn.heard.Load() {
+		_ = conn.Close()
+	}
 }

@@ -9,8 +9,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/grpc/test/bufconn"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/internal/frames"
@@ -105,40 +107,34 @@ func TestNodeIsProbedAfterCallerGaveUp(t *testing.T) {
 	})
 }
 
-// TestNodeThatHangsOverGRPC: the same for a call over gRPC.
-func TestNodeThatHangsOverGRPC(t *testing.T) {
-	silent := func(calls *frames.Conn) {
-		for call := readCall(calls); call != nil; call = readCall(calls) {
-		}
-	}
-	for name, node := range map[string]struct {
-		session func(*frames.Conn)
-		hangs   bool
-	}{
-		"it says nothing": {silent, true},
-		"it ends":         {func(*frames.Conn) {}, true},
-		"it says who calls": {func(calls *frames.Conn) {
-			answer(t, calls, answerTo(t, readCall(calls)))
-			silent(calls)
-		}, false},
-		"it has no room for a session": {func(calls *frames.Conn) {
-			answer(t, calls, failure(0, "RESOURCE_EXHAUSTED", "TOO_MANY_SESSIONS"))
-			silent(calls)
-		}, false},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			n := serveNode(t, hanging{}, node.session)
-			if hangs := n.hangs(t.Context()); hangs != node.hangs {
-				t.Errorf("it counts as hanging: %t", hangs)
+// TestProbeOverGRPC: a node keeps a slow call if it reacts to WhoAmI, even with a refusal.
+func TestProbeOverGRPC(t *testing.T) {
+	for vault, want := range map[hexrv1.VaultServer]codes.Code{hanging{}: codes.Canceled, mute{}: codes.Unavailable} {
+		synctest.Test(t, func(t *testing.T) {
+			l, server := bufconn.Listen(1<<16), grpc.NewServer(grpc.StaticStreamWindowSize(streamWindow))
+			hexrv1.RegisterVaultServer(server, vault)
+			go func() { _ = server.Serve(l) }()
+			defer server.Stop()
+			n, err := newNode(t.Context(), "node", l.DialContext, nil)
+			if err != nil {
+				t.Fatal(err)
 			}
-			if node.hangs {
-				if _, err := hexrv1.NewVaultClient(n).List(t.Context(), &hexrv1.ListRequest{}); status.Code(err) != codes.Unavailable {
-					t.Errorf("a call ended with %v", err)
-				}
+			defer func() { _ = n.Close() }()
+			ctx, cancel := context.WithCancel(t.Context())
+			defer time.AfterFunc(3*probeAfter, cancel).Stop()
+			if _, err := hexrv1.NewVaultClient(n).List(ctx, &hexrv1.ListRequest{}); status.Code(err) != want {
+				t.Errorf("%T: the call ended with %v", vault, err)
 			}
 		})
 	}
+}
+
+// mute does not even answer WhoAmI.
+type mute struct{ hanging }
+
+func (mute) WhoAmI(ctx context.Context, _ *hexrv1.WhoAmIRequest) (*hexrv1.WhoAmIResponse, error) {
+	<-ctx.Done()
+	return nil, ctx.Err()
 }
 
 // hanging answers nothing, and a delete that it is unavailable.

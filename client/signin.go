@@ -20,7 +20,7 @@ func SignInProviders(ctx context.Context, cfg Config) ([]*hexrv1.SignInProvider,
 	if err != nil {
 		return nil, err
 	}
-	cfg.TrustDomain, cfg.OnlyAddrs = td.Name(), true
+	cfg.TrustDomain = td.Name()
 	c, err := newClient(ctx, cfg, anonymous{files{cfg}})
 	if err != nil {
 		return nil, err
@@ -37,7 +37,7 @@ func SignInProviders(ctx context.Context, cfg Config) ([]*hexrv1.SignInProvider,
 // Classes returns the values that Config.Class can have for this person, as of the last login. It returns nil for other callers.
 func (c *Client) Classes() []string {
 	if l, ok := c.source.(*login); ok {
-		return slices.Clone(*l.classes.Load())
+		return slices.Clone(l.last.Load().classes)
 	}
 	return nil
 }

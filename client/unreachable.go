@@ -1,8 +1,10 @@
 package client
 
 import (
+	"context"
 	"crypto/x509"
 	"errors"
+	"io"
 	"net"
 	"syscall"
 	"time"
@@ -25,6 +27,17 @@ func asUnreachable(err error) unreachable {
 	u := unreachable{"the connection failed: check that the address is a hexrd node's"}
 	_ = errors.As(err, &u)
 	return u
+}
+
+// errNoHandshake marks an address that accepts a connection, and then closes it or stays silent. A load balancer does so while
+// its node is gone or paused.
+var errNoHandshake = errors.New("no TLS handshake")
+
+func brokeInHandshake(err error) bool {
+	if op, ok := errors.AsType[*net.OpError](err); ok {
+		return op.Op == "read" || op.Op == "write" || errors.Is(err, syscall.ECONNRESET)
+	}
+	return !errors.As(err, new(*net.DNSError)) && (errors.Is(err, io.EOF) || errors.Is(err, context.DeadlineExceeded))
 }
 
 // checkRenewal says what to do about a source without a valid SVID.

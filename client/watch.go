@@ -6,8 +6,6 @@ import (
 	"io"
 	"time"
 
-	"google.golang.org/grpc"
-
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/internal/sleep"
 )
@@ -33,11 +31,10 @@ type WatchOptions struct {
 func (c *Client) Watch(ctx context.Context, o WatchOptions, fn func(*hexrv1.WatchEvent) error) error {
 	req := &hexrv1.WatchRequest{Prefix: o.Prefix, Path: o.Path, Scope: o.Scope, After: o.After}
 	w := &watch{client: c, req: req, fn: fn}
-	begin := time.Now()
+	r := c.newRoute()
 	for pauses := 0; ; pauses++ {
 		w.heard = false
-		n := c.members.node()
-		err := c.logInAgain(ctx, c.cfg.Timeout, w.follow(ctx, n))
+		err := c.logInAgain(ctx, c.cfg.Timeout, w.follow(ctx, r.node))
 		switch {
 		case w.fnErr != nil:
 			return w.fnErr
@@ -45,13 +42,14 @@ func (c *Client) Watch(ctx context.Context, o WatchOptions, fn func(*hexrv1.Watc
 			return ctx.Err()
 		case !w.mayGoOn(err):
 			return err
-		case !w.begun && (c.lostQuorum(err, begin, pauses+1) || pauses >= c.cfg.Retries):
+		case !w.begun && (r.lostQuorum(r.failed(err)) || pauses >= c.cfg.Retries):
 			return err
 		}
-		c.members.leave(n)
 		if w.heard {
 			pauses = 0
+			r.resumed()
 		}
+		r.advance(err)
 		if !sleep.For(ctx, backoffAfter(pauses, maxWatchPause)) {
 			return ctx.Err()
 		}
@@ -74,10 +72,13 @@ func (w *watch) mayGoOn(err error) bool {
 }
 
 // follow reads the events of one node until that ends the stream or falls silent.
-func (w *watch) follow(ctx context.Context, n grpc.ClientConnInterface) error {
+func (w *watch) follow(ctx context.Context, n *node) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	timeout := time.AfterFunc(w.client.cfg.AttemptTimeout+maxSilence, cancel)
+	timeout := time.AfterFunc(w.client.cfg.AttemptTimeout+maxSilence, func() {
+		cancel()
+		n.checkGRPC()
+	})
 	defer timeout.Stop()
 	stream, err := hexrv1.NewVaultClient(n).Watch(ctx, w.req)
 	if err != nil {

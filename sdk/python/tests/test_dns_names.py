@@ -31,6 +31,7 @@ def port_of_name(cluster: DevCluster, records: list[str], monkeypatch: pytest.Mo
     """Makes the name resolve, and returns the port of the cluster's node."""
     if sys.platform != "linux":
         pytest.skip("only Linux has more loopback addresses than one")
+    monkeypatch.setattr("hexr._retry._ELECTION_WAIT", 6.0)  # one test waits for it
     resolve = socket.getaddrinfo
 
     def with_name(host: str | bytes, *args: Any, **kwargs: Any) -> list[Any]:

@@ -86,7 +86,7 @@ def test_a_refusal_is_no_failure_of_the_node() -> None:
 def test_a_silent_minority_is_no_lost_quorum(monkeypatch: pytest.MonkeyPatch) -> None:
     now = [100.0]
     monkeypatch.setattr("hexr._retry.time.monotonic", lambda: now[0])
-    tries = Tries(Nodes((*NODES, *NODES[:2])), Budget(), 30.0, quorum_wait=2.5)
+    tries = Tries(Nodes((*NODES, ("d", 4), ("e", 5))), Budget(), 30.0, quorum_wait=2.5)
     silent = UnavailableError("no", reason="NOT_REACHED")
     for _ in range(2):  # of five
         now[0] += 2
@@ -106,33 +106,44 @@ def test_a_node_that_is_cut_off_is_no_lost_quorum(monkeypatch: pytest.MonkeyPatc
     assert tries.node != cut_off
 
 
-def test_an_address_that_reset_one_connection_is_tried_again(monkeypatch: pytest.MonkeyPatch) -> None:
-    """It may be a load balancer, and the only address that is open."""
+@pytest.mark.parametrize(
+    ("given", "learned", "script"),
+    [
+        ("L", "abc", "L:reset L:ok L:reset L:ok"),
+        ("L", "abc", "L:paused L:electing a:silent L:electing L:paused b:silent L:ok"),
+        ("L", "abc", "L:busy L:busy L:busy L:ok"),
+        ("L", "", "L:paused L:paused L:paused L:paused L:ok"),
+        ("abc", "", "a:silent b:electing c:electing a:silent b:electing c:ok"),
+        ("LM", "abc", "L:reset M:ok M:reset L:ok L:reset M:ok"),
+        ("a", "bc", "a:silent b:ok b:reset a:silent c:ok"),
+        ("a", "bcde", "a:electing a:electing b:electing c:ok"),
+        ("abc", "", "a:electing b:silent c:silent"),
+        ("abc", "", "a:electing b:electing c:electing " * 2),
+    ],
+)
+def test_routes(given: str, learned: str, script: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Each step is a try's address and its result. L and M are load balancers. Only a script's last step may end in an error."""
     now = [100.0]
     monkeypatch.setattr("hexr._retry.time.monotonic", lambda: now[0])
-    nodes = Nodes((("balancer", 443),))
-    nodes.learn(NODES)
-    tries = Tries(nodes, Budget(), 30.0, quorum_wait=2.5)
-    tries.pause(UnavailableError("reset"))
-    for _ in NODES:
-        now[0] += 2
-        tries.pause(UnavailableError("no", reason="NOT_REACHED"))
-    assert tries.node == ("balancer", 443)
-
-
-def test_silent_advertised_addresses_are_no_lost_quorum(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Behind a load balancer only its address is open."""
-    now = [100.0]
-    monkeypatch.setattr("hexr._retry.time.monotonic", lambda: now[0])
-    balancer = ("balancer", 1)
-    nodes = Nodes((balancer,))
-    nodes.learn(NODES)
-    nodes.failed(balancer)
-    tries = Tries(nodes, Budget(), 30.0, quorum_wait=2.5)
-    for _ in NODES:
-        now[0] += 2
-        tries.pause(UnavailableError("no", reason="NOT_REACHED"))
-    assert tries.node == balancer
+    nodes = Nodes(tuple((host, 1) for host in given))
+    nodes.addresses = tuple((host, 1) for host in given + learned)
+    tries, steps = Tries(nodes, Budget(), 30.0, quorum_wait=2.5), script.split()
+    while steps:
+        host, kind = steps.pop(0).split(":")
+        assert tries.node == (host, 1), steps
+        reason = {"electing": "NO_LEADER", "paused": "NOT_REACHED", "silent": "NOT_REACHED"}.get(kind, "")
+        now[0] += 2 if reason else 0
+        if kind != "silent":
+            nodes.listening.add(tries.node)
+        if reason != "NOT_REACHED":
+            nodes.proven.add(tries.node)
+        if kind == "ok":
+            nodes.served()
+            tries = Tries(nodes, Budget(), 30.0, quorum_wait=2.5)
+            continue
+        err = ThrottledError("no", reason="TOO_MANY_IN_FLIGHT") if kind == "busy" else UnavailableError("no", reason=reason)
+        with contextlib.nullcontext() if steps else pytest.raises(UnavailableError):
+            tries.pause(err)
 
 
 def test_one_bad_certificate_ends_no_call() -> None:
@@ -157,7 +168,7 @@ def test_no_quorum_is_said_soon(monkeypatch: pytest.MonkeyPatch) -> None:
     tries = Tries(Nodes(NODES), Budget(), 30.0, quorum_wait=2.5)
     now[0] += 10  # in a burst of calls, for a connection
     tries.begin()
-    for reason in ("NO_LEADER", "NOT_REACHED", "NO_LEADER"):
+    for reason in ("NO_LEADER", "NOT_REACHED", "NOT_REACHED"):
         tries.pause(UnavailableError("no", reason=reason))
     now[0] += 2.5
     tries.pause(UnavailableError("no", reason="OUTCOME_UNKNOWN"))  # somebody led

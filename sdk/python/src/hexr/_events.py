@@ -122,7 +122,8 @@ class WatchState:
             return self._tries.pause(err)
         if not _may_resume(err):
             raise err
-        self._shared.nodes.failed(self._node)
+        if not (self._node_answered and self._shared.nodes.may_be_balancer(self._node)):
+            self._shared.nodes.failed(self._node)
         self._pauses = 0 if self._node_answered else self._pauses + 1
         return backoff(self._pauses, first=0.02, longest=2.0)
 

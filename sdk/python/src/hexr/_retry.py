@@ -14,6 +14,7 @@ from .errors import HexrError, InvalidRequestError, NotFoundError, ThrottledErro
 _BUDGET_RATE = 50.0  # retries a second and client; the rest wait for their turn
 _BUDGET_BURST = 100.0
 _REFRESH_EVERY = 60.0
+_ELECTION_WAIT = 12.0  # seconds without a leader that a call outlasts, unless most nodes are down
 RETRY_FOR = 300.0  # seconds that the cluster surely knows a mutation's request id (RetryFor in api/hexr/v1)
 
 _NOT_APPLIED = (NOT_REACHED, "NO_LEADER", "OVERLOADED", "STOPPING", "STALE")  # reasons of an UnavailableError
@@ -75,6 +76,9 @@ class Nodes:
     def __init__(self, addresses: tuple[Address, ...]) -> None:
         self.given = addresses
         self.addresses = tuple(random.sample(addresses, len(addresses)))
+        self.proven = set(addresses)  # were given, or have led to a node
+        self.listening: set[Address] = set()  # accepted the last connection, as a load balancer does even without a node
+        self._failures = 0  # proven addresses that were left since a call was served, or an unproven one was left
         self._knows_members = False
         self._refresh_at = 0.0  # with the first call: the next one may come after this node has died
 
@@ -82,14 +86,27 @@ class Nodes:
         """Nodes that begin where these are, and from then on fail over and learn by themselves."""
         other = Nodes(self.given)
         other.addresses, other._knows_members = self.addresses, self._knows_members
+        other.proven = self.proven.copy()
         return other
 
     def failed(self, node: Address) -> None:
-        """The next call goes elsewhere, unless another moved on already."""
+        """The next call goes elsewhere, unless another moved on already. The members' own addresses may be firewalled, and
+        each then costs a timeout. So only one unproven address follows each round of the proven ones."""
         first, *others = self.addresses
         if first == node:
-            self.addresses = (*others, first)
+            self._failures = self._failures + 1 if node in self.proven else 0
+            in_round = self._failures < len(self.proven)
+            due = [other for other in others if (other in self.proven) == in_round]
+            self.addresses = tuple(dict.fromkeys((*due[:1], *others, first)))
             self._refresh_at = 0.0
+
+    def served(self) -> None:
+        """The cluster works, so the next failure starts a new round."""
+        self._failures = 0
+
+    def may_be_balancer(self, node: Address) -> bool:
+        """Whether that is the only proven address, and it still accepts connections."""
+        return self.proven == {node} and node in self.listening
 
     def begin_refresh(self) -> bool:
         """Whether the caller is to ask a node where the members are: it is time, and no other call does."""
@@ -104,6 +121,7 @@ class Nodes:
         addresses: a name may lead to other nodes later."""
         self.addresses = tuple(dict.fromkeys((self.addresses[0], *random.sample(members, len(members)), *self.given)))
         self._knows_members = True
+        self._forget_others()
 
     def depends_on(self, node: Address) -> bool:
         """Whether that is the only given address, and no node has said yet where the members are."""
@@ -114,6 +132,12 @@ class Nodes:
         name has led there."""
         if self.depends_on(node):  # another call may have learned the members meanwhile
             self.addresses = (node, *reversed(records)) if len(records) > 1 else (node,)
+            self._forget_others()
+            self.proven.update(self.addresses)
+
+    def _forget_others(self) -> None:
+        self.proven.intersection_update(self.addresses)
+        self.listening.intersection_update(self.addresses)
 
 
 class Tries:
@@ -128,8 +152,7 @@ class Tries:
         self.deadline = time.monotonic() + (min(timeout, RETRY_FOR) if mutation else timeout)
         self._quorum_wait = quorum_wait
         self._failed = 0
-        self._moves = 0  # from one node to the next
-        self._given_is_silent = False  # the addresses that members advertise may be closed to this process
+        self._down: dict[Address, bool] = {}  # by tried address: nothing listened there at any try
         self._met_node = False  # then the trust bundle is right, whatever other addresses show
         self.begin()
         self._stayed = False
@@ -139,15 +162,16 @@ class Tries:
     def begin(self) -> None:
         """A try begins. The time that the first one waited for a connection says nothing about the cluster."""
         if self._failed == 0:
-            self._no_quorum_after = time.monotonic() + self._quorum_wait
+            self._began = time.monotonic()
 
     def pause(self, err: HexrError) -> float:
         """The seconds to wait before the next try; raises err, or that it is not known, when there is none."""
         self._failed += 1
-        self._given_is_silent = self._given_is_silent or (self.node in self._nodes.given and err.reason == NOT_REACHED)
+        down = err.reason == NOT_REACHED and self.node in self._nodes.proven - self._nodes.listening
+        self._down[self.node] = down and self._down.get(self.node, True)
         self._in_doubt = self._in_doubt or (self._mutation and _may_be_applied(err))
         if err.reason == "LOGIN_ENDED":  # that node has a leader, and the others may not know the new login at once
-            self._no_quorum_after = math.inf
+            self._quorum_wait = math.inf
         if err.reason == "NO_LEADER":
             self._no_leader = err
         if not transient(err):
@@ -155,37 +179,37 @@ class Tries:
                 self._nodes.failed(self.node)
             raise self._last(err)
         self._met_node = self._met_node or err.reason not in (NOT_A_NODE, NOT_REACHED)
-        self._choose_node(err)
-        if self._is_hopeless(err):
-            raise self._last(err)
         pause = self._backoff()
-        left = self.deadline - time.monotonic() - pause
+        left = 0.0 if self._is_hopeless(err) else self.deadline - time.monotonic() - pause
         turn = self._budget.take(left)
         if turn >= left:
+            if not isinstance(err, ThrottledError):
+                self._nodes.failed(self.node)
             raise self._last(err)
+        self._choose_node(err)
         return pause + turn
 
     def _choose_node(self, err: HexrError) -> None:
         """Moves on to the next node. A node that lost its leader during the call gets one more try: it is alive and will know
-        the new leader, while the next node may be the lost one."""
-        self._stayed = err.reason == OUTCOME_UNKNOWN and not self._stayed
+        the new leader, while the next node may be the lost one. So does a load balancer, which may now choose another node."""
+        balancer = self._nodes.may_be_balancer(self.node)
+        if balancer and isinstance(err, ThrottledError):
+            return
+        self._stayed = (balancer or err.reason == OUTCOME_UNKNOWN) and not self._stayed
         if not self._stayed:
             self._nodes.failed(self.node)
             self.node = self._nodes.addresses[0]
-            self._moves += 1
 
     def _is_hopeless(self, err: HexrError) -> bool:
         """Whether to give up before the deadline: no address is a node's, or the cluster has no quorum."""
         nodes = len(self._nodes.addresses)
         if err.reason == NOT_A_NODE:
-            return not self._met_node and self._failed > nodes
-        # A node that is cut off says the same as one of a cluster without a quorum. So it takes most nodes to tell.
-        most_failed = err.reason in ("NO_LEADER", NOT_REACHED) and self._moves > nodes // 2
-        return (
-            most_failed
-            and (self._given_is_silent or self._no_leader is not None)
-            and time.monotonic() >= self._no_quorum_after
-        )
+            return not self._met_node and self._failed > nodes and len(self._down) >= nodes
+        if err.reason not in ("NO_LEADER", NOT_REACHED) or self.node not in self._nodes.proven:
+            return False
+        # A node gives the same answer during an election, when it is cut off, and when the quorum is lost.
+        most_are_down = sum(self._down.values()) > nodes // 2
+        return time.monotonic() - self._began >= max(self._quorum_wait, 0.0 if most_are_down else _ELECTION_WAIT)
 
     def _backoff(self) -> float:
         """No pause until each node had its try."""

@@ -31,7 +31,7 @@ CONNECTIONS = 20  # of a client: further calls wait for one, and opening more at
 CONNECT = 2.0  # seconds; a node that hangs is left early
 _EXCHANGE = 5.0
 _TIMEOUT = 30.0  # of a call, where the caller says nothing
-_QUORUM_WAIT = 2.5  # and of that while no node leads; each node waits for a leader itself, for two seconds
+_QUORUM_WAIT = 2.5  # and of that while most nodes are down; each node waits for a leader itself, for two seconds
 _AGENT = f"hexrd-python/{__version__}".encode()
 
 NO_ANSWER = (OSError, h11.ProtocolError)  # what `failure` takes

@@ -83,6 +83,7 @@ class AsyncTransport(BaseTransport):
             else:
                 result = busy(request.path)
             if isinstance(result, NotFoundError) or not isinstance(result, HexrError):
+                self.nodes.served()
                 await self._learn_members(tries.node, tries.deadline)
             if not isinstance(result, HexrError):
                 return result
@@ -128,6 +129,8 @@ class AsyncTransport(BaseTransport):
             self._idle.append(connection)
             return self.check_identity(request.answer(status, answer))
         except NO_ANSWER as err:
+            if isinstance(err, TimeoutError):  # behind a load balancer, any idle connection may lead to the same paused node
+                await self.close()
             return self.check_identity(failure(err, request.path))
 
     async def _identify(self, deadline: float) -> HexrError | None:
@@ -156,6 +159,7 @@ class AsyncTransport(BaseTransport):
                 try:
                     status = await connection.send(request)
                     if status == 200:
+                        self.nodes.served()
                         await self._learn_members(node)
                         return connection
                     refusal = request.answer(status, await connection.read_all())
@@ -191,7 +195,12 @@ class AsyncTransport(BaseTransport):
         """Shakes hands with a node, which has to be one."""
         svid = self.svid
         assert svid is not None
-        socket = await _connect_tcp(node)
+        try:
+            socket = await _connect_tcp(node)
+        except OSError:
+            self.nodes.listening.discard(node)
+            raise
+        self.nodes.listening.add(node)
         try:
             self.track(socket.raw)
             tls = AsyncTlsStream(_Stream(socket, self), svid.tls)
@@ -199,6 +208,7 @@ class AsyncTransport(BaseTransport):
         except BaseException:
             await socket.aclose()
             raise
+        self.nodes.proven.add(node)
         return AsyncConnection(socket, tls, node, svid)
 
     async def probe(self, node: Address) -> None:

@@ -63,8 +63,8 @@ class VaultClient:
     base_url: https://host:port of a node, or host:port of several, separated by commas. By default HEXR_ADDR, then
         HEXR_VAULT_URL say.
     tenant: is checked against the identity.
-    timeout: seconds for each call, over all its tries. By default 30, or until most nodes have shown that there
-        is no quorum.
+    timeout: seconds for each call, over all its tries. By default 30, but about 12 without a leader, and about 4
+        if most nodes are down.
     cache_ttl: reads are answered from memory for that many seconds, while a watch tells what changes. Such reads are
         in no audit.
     role: pins one of the process's roles, whoever uses the client. By default a client created outside named roles follows

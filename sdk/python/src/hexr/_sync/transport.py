@@ -84,6 +84,7 @@ class Transport(BaseTransport):
             else:
                 result = busy(request.path)
             if isinstance(result, NotFoundError) or not isinstance(result, HexrError):
+                self.nodes.served()
                 self._learn_members(tries.node, tries.deadline)
             if not isinstance(result, HexrError):
                 return result
@@ -129,6 +130,8 @@ class Transport(BaseTransport):
             self._idle.append(connection)
             return self.check_identity(request.answer(status, answer))
         except NO_ANSWER as err:
+            if isinstance(err, TimeoutError):  # behind a load balancer, any idle connection may lead to the same paused node
+                self.close()
             return self.check_identity(failure(err, request.path))
 
     def _identify(self, deadline: float) -> HexrError | None:
@@ -157,6 +160,7 @@ class Transport(BaseTransport):
                 try:
                     status = connection.send(request)
                     if status == 200:
+                        self.nodes.served()
                         self._learn_members(node)
                         return connection
                     refusal = request.answer(status, connection.read_all())
@@ -192,7 +196,12 @@ class Transport(BaseTransport):
         """Shakes hands with a node, which has to be one."""
         svid = self.svid
         assert svid is not None
-        socket = _connect_tcp(node)
+        try:
+            socket = _connect_tcp(node)
+        except OSError:
+            self.nodes.listening.discard(node)
+            raise
+        self.nodes.listening.add(node)
         try:
             self.track(socket.raw)
             tls = TlsStream(_Stream(socket, self), svid.tls)
@@ -200,6 +209,7 @@ class Transport(BaseTransport):
         except BaseException:
             socket.close()
             raise
+        self.nodes.proven.add(node)
         return Connection(socket, tls, node, svid)
 
     def probe(self, node: Address) -> None:

@@ -1,0 +1,98 @@
+package client
+
+import (
+	"cmp"
+	"errors"
+	"time"
+
+	"google.golang.org/grpc/codes"
+)
+
+const (
+	// quorumWait is how long a call is retried while most nodes are down. It allows two tries at a node that waits two seconds
+	// for a leader, or three tries of dialTimeout. So a caller with the addresses of three nodes gets an error within five seconds.
+	quorumWait = 3600 * time.Millisecond
+	// electionWait applies instead while a majority may be running. It covers several rounds of votes, and still lets the last
+	// try end within the default timeout.
+	electionWait = 12 * time.Second
+)
+
+// route is the way of one call or stream from node to node, and what its failed tries say about the cluster.
+type route struct {
+	client *Client
+	node   *node // of the current try
+	begin  time.Time
+	stayed bool           // the current try is the second in a row at its address
+	down   map[*node]bool // by tried address: nothing listened there at any try
+
+	noLeader, unreached, unknownKey error // the last error of each kind
+}
+
+func (c *Client) newRoute() route {
+	return route{client: c, node: c.members.node(), begin: time.Now()}
+}
+
+// failed records a try's error, and returns the error that best describes the tries so far.
+func (r *route) failed(err error) error {
+	reason, proven := reasonOf(err), r.node.proven.Load()
+	if r.down == nil {
+		r.down = map[*node]bool{}
+	}
+	if down, tried := r.down[r.node]; down || !tried {
+		r.down[r.node] = reason == reasonUnreachable && proven && !r.node.listens.Load()
+	}
+	switch reason {
+	case reasonNoLeader:
+		r.noLeader = err
+	case reasonUnreachable: // a node that knows no leader tells more about an outage than one that is silent
+		if proven {
+			r.unreached = err
+		}
+		return cmp.Or(r.noLeader, r.unreached, err)
+	case reasonUnknownKey:
+		r.unknownKey = err
+	}
+	if e, ok := errors.AsType[*Error](err); ok && e.Code == codes.DeadlineExceeded { // nodes pause before they refuse a login
+		return cmp.Or(r.unknownKey, err)
+	}
+	return err
+}
+
+// lostQuorum reports whether to give up for lack of a quorum. A node gives the same answer during an election, when it is cut
+// off, and when the quorum is lost. So only a majority that is down ends a call early.
+func (r *route) lostQuorum(last error) bool {
+	down, wait := 0, r.client.cfg.quorumWait
+	for _, isDown := range r.down {
+		if isDown {
+			down++
+		}
+	}
+	if down <= r.client.members.count()/2 {
+		wait = max(wait, electionWait)
+	}
+	return noQuorum(last) && time.Since(r.begin) >= wait
+}
+
+// advance chooses the node of the next try. Two kinds of address get a second try first. A node that lost its leader during the
+// call soon knows the new one, while the next node may be the lost leader. And the only proven address may be a load balancer.
+func (r *route) advance(last error) {
+	members := r.client.members
+	r.stayed = !r.stayed && (reasonOf(last) == reasonUnknown || r.node.listens.Load() && members.dependsOn(r.node))
+	if !r.stayed {
+		members.leave(r.node)
+		r.node = members.node()
+	}
+}
+
+// giveUp ends a route whose time is over. Without it, calls that have no time for two tries would never leave a node.
+func (r *route) giveUp() {
+	if r.stayed {
+		r.client.members.leave(r.node)
+	}
+}
+
+// resumed starts the route again, once a node has served its stream.
+func (r *route) resumed() {
+	r.stayed = false
+	r.client.members.served()
+}
