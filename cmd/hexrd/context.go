@@ -61,7 +61,9 @@ leave out, and has one identity for each class. To sign in instead, use 'hexrd l
 			if err != nil {
 				return usageError(err)
 			}
+			var before *contexts.SignIn
 			added, err := contexts.Update(cmd.Context(), args[0], func(c *contexts.Context) error {
+				before = c.SignIn
 				if err := holdIdentities(c, cfg.Flags, dirs); err != nil {
 					return usageError(err)
 				}
@@ -69,6 +71,9 @@ leave out, and has one identity for each class. To sign in instead, use 'hexrd l
 			})
 			if err != nil {
 				return err
+			}
+			if added.SignIn == nil { // another CA ends the sign-in
+				revokeSignIn(cmd, before)
 			}
 			v := viewOfContext(added)
 			return outputOf(cmd).one(v, "context %s has %s: use it with --context %[1]s", v.Name, cmp.Or(strings.Join(v.Classes, ", "), "no identity yet"))
@@ -112,6 +117,9 @@ func holdIdentities(c *contexts.Context, flags client.Config, dirs []string) err
 // setCluster applies --addr and --bundle, and checks that the context is complete.
 func setCluster(c *contexts.Context, flags client.Config) error {
 	if len(flags.Addrs) > 0 {
+		if !slices.Equal(c.Addrs, flags.Addrs) {
+			c.Members = nil
+		}
 		c.Addrs, c.TrustDomain = flags.Addrs, cmp.Or(os.Getenv(client.TrustDomainEnv), c.TrustDomain)
 	}
 	if flags.BundleFile != "" {

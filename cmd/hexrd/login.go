@@ -59,23 +59,35 @@ func (l *browserLogin) run(cmd *cobra.Command, args []string) error {
 	if err := setCluster(&c, cfg.Flags); err != nil {
 		return err
 	}
-	signIn, err := l.signIn(ctx, cmd, c.Client(cfg.Flags, contexts.Identity{}))
+	cluster := c.Client(cfg.Flags, contexts.Identity{})
+	cluster.MemberAddrs = c.Members // also if --addr repeats the context's addresses
+	signIn, err := l.signIn(ctx, cmd, cluster)
 	if err != nil {
 		return err
 	}
+	cluster.IDToken = func(context.Context) (string, error) { return signIn.IDToken, nil }
+	members, err := signIn.Identify(ctx, cluster)
+	if err != nil {
+		return err
+	}
+	var ended contexts.SignIn
 	c, err = contexts.Update(ctx, name, func(c *contexts.Context) error {
+		if c.SignIn != nil {
+			ended.Session = signIn.Replace(c.SignIn.Session)
+		}
 		err := setCluster(c, cfg.Flags)
-		c.SignIn = signIn
+		c.SignIn, c.Members = signIn, members
 		return err
 	})
 	if err != nil {
 		return err
 	}
+	revokeSignIn(cmd, &ended)
 	return outputOf(cmd).one(viewOfContext(c), "signed in as %s (%s): try `hexrd --context %s ui`",
 		hexrv1.Printable(signIn.Person), strings.Join(signIn.Classes, ", "), name)
 }
 
-// signIn asks the cluster for its provider, the provider for a token, and the cluster again who that is.
+// signIn asks the cluster for its provider, and the provider for a token.
 func (l *browserLogin) signIn(ctx context.Context, cmd *cobra.Command, cluster client.Config) (*contexts.SignIn, error) {
 	providers, err := client.SignInProviders(ctx, cluster)
 	if err != nil {
@@ -92,11 +104,8 @@ func (l *browserLogin) signIn(ctx context.Context, cmd *cobra.Command, cluster c
 	defer redirect.Close()
 	acceptPasted(ctx, cmd, redirect)
 	app, s := consent.Config{Issuer: p.GetUrl(), ClientID: p.GetClientId(), ClientSecret: p.GetClientSecret()}, &contexts.SignIn{}
-	if s.Session, err = app.SignIn(ctx, redirect, pageOpener(cmd, "Sign in", l.noBrowser)); err != nil {
-		return nil, err
-	}
-	cluster.IDToken = func(context.Context) (string, error) { return s.IDToken, nil }
-	return s, s.Identify(ctx, cluster)
+	s.Session, err = app.SignIn(ctx, redirect, pageOpener(cmd, "Sign in", l.noBrowser))
+	return s, err
 }
 
 // chooseProvider returns the provider with this name, or without a name the only one.
@@ -163,6 +172,6 @@ func revokeSignIn(cmd *cobra.Command, ended *contexts.SignIn) {
 		return
 	}
 	if err := ended.Revoke(cmd.Context()); err != nil {
-		cmd.PrintErrln("hexrd: the token is deleted, but the provider did not revoke it:", err)
+		cmd.PrintErrln("hexrd: the old token is deleted, but the provider did not revoke it:", err)
 	}
 }

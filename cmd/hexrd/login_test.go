@@ -1,6 +1,7 @@
 package main
 
 import (
+	"maps"
 	"strings"
 	"testing"
 
@@ -13,7 +14,11 @@ const firstLogin = "hexrd login prod --addr $ADDR --bundle ca.pem"
 // startCompany returns the laptops of an operator with a certificate and of Ann, who is not added yet.
 func startCompany(t *testing.T) (p *oidctest.Provider, operator, ann laptop) {
 	t.Parallel()
-	c, p := testcluster.Start(t, 1), oidctest.Serve(t.TempDir(), "app")
+	return companyOf(t, testcluster.Start(t, 1))
+}
+
+func companyOf(t *testing.T, c *testcluster.Cluster) (p *oidctest.Provider, operator, ann laptop) {
+	p = oidctest.Serve(t.TempDir(), "app")
 	t.Cleanup(p.Close)
 	operator, ann = newLaptop(t, c, "HEXR_CONTEXT=prod"), newLaptop(t, c, append(p.Env, "HEXR_CONTEXT=prod")...)
 	operator.certificate(c, "op", "/hexr/operator/olga")
@@ -112,4 +117,63 @@ func TestPersonWithTwoTenants(t *testing.T) {
 		operator.want("hexrd block "+person, exitUsage, "hexrd user remove")
 	}
 	operator.want("hexrd cert init td --dir ca; hexrd cert issue --dir ca agent/beta/bot/writer", 0, "td/agent/beta/bot/writer")
+}
+
+func TestContextOutlivesTheNodeOfItsLogin(t *testing.T) {
+	testcluster.Long(t)
+	t.Parallel()
+	c := testcluster.Start(t, 2)
+	_, operator, ann := companyOf(t, c)
+	operator.want("hexrd user add ann@acme.com --operator", 0, "")
+	ann.want(firstLogin+"; grep -F "+c.Addresses("n2")[0]+" -r .local", 0, "")
+	c.Join("n3")
+	testcluster.Until(t, "n3 to vote", func() bool {
+		m, _ := c.Operator.Members(t.Context())
+		return m.GetVoters() == 3
+	})
+	ann.want("hexrd members; grep -F "+c.Addresses("n3")[0]+" -r .local", 0, "")
+
+	c.Stop("n1")
+	ann.want("hexrd members", 0, "n3")
+	ann.certificate(c, "bot", "/agent/acme/bot/main")
+	ann.want("hexrd run --identity bot -- hexrd whoami", 0, "acme/bot")
+	ann.want("hexrd logout; hexrd login prod; "+firstLogin+"; hexrd context list", 0, "prod +"+c.Addr()+" +ann")
+	ann.want("hexrd members --addr $ADDR --timeout 1s", exitUnavailable, "")
+	ann.want("hexrd context add prod --addr "+testcluster.FreeAddress(t)+"; hexrd members --timeout 1s", exitUnavailable, "")
+}
+
+func TestParallelLoginsWait(t *testing.T) {
+	_, operator, ann := startCompany(t)
+	operator.want("hexrd user add ann@acme.com --operator; hexrd settings set rate_per_second 20; hexrd settings set rate_burst 10", 0, "")
+	ann.want("for i in $(seq 12); do hexrd login c$i --addr $ADDR --bundle ca.pem --timeout 1m & done; wait", 0, "(signed in as.*){12}")
+}
+
+func TestNoRefreshTokenOutlivesLogout(t *testing.T) {
+	testcluster.Long(t)
+	p, operator, ann := startCompany(t)
+	operator.want("hexrd user add ann@acme.com --operator", 0, "")
+	for name, c := range map[string]struct {
+		logins []oidctest.Claims
+		valid  int // after them
+		end    string
+	}{
+		"separate sessions":      {[]oidctest.Claims{{"sid": "1"}, {"sid": "1"}, {"sid": "2"}}, 1, "hexrd logout"},
+		"separate accounts":      {[]oidctest.Claims{{"sub": "1"}, {"sub": "2"}}, 1, "hexrd logout"},
+		"one session":            {[]oidctest.Claims{{"sid": "1", "grant": "g"}, {"sid": "1", "grant": "g"}}, 2, "hexrd logout"},
+		"one grant, without sid": {[]oidctest.Claims{{"grant": "g"}, {"grant": "g"}}, 2, "hexrd logout"},
+		"many, without sid":      {make([]oidctest.Claims, 18), 17, "hexrd context remove prod"},
+		"another CA":             {make([]oidctest.Claims, 2), 2, "cat ca.pem ca.pem >new.pem; hexrd context add prod --bundle new.pem"},
+	} {
+		for _, claims := range c.logins {
+			person := oidctest.Person("ann@acme.com")
+			maps.Copy(person, claims)
+			p.SignInAs(person)
+			ann.want(firstLogin, 0, "")
+		}
+		before := p.ValidTokens()
+		ann.want(c.end+" >/dev/null", 0, "^$")
+		if after := p.ValidTokens(); before != c.valid || after != 0 {
+			t.Errorf("%s: %d tokens were valid after the logins, and %d at the end", name, before, after)
+		}
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"encoding/pem"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -73,11 +74,28 @@ func (p *Provider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			http.Error(w, `{"error": "invalid_grant"}`, http.StatusBadRequest)
 			return
 		}
-		p.grants[fresh], p.grants[grant] = p.grants[grant], nil
+		p.grants[fresh] = p.grants[grant]
+		delete(p.grants, grant)
 		_ = json.NewEncoder(w).Encode(Claims{"access_token": "unused", "refresh_token": fresh, "id_token": p.Token(p.grants[fresh])})
 	case "/revoke":
-		delete(p.grants, r.FormValue("token"))
+		p.revoke(w, r.FormValue("token"))
 	default:
 		http.NotFound(w, r)
 	}
+}
+
+// revoke also ends the tokens that have the same claim "grant", if there is one. Like Google, it refuses a token that has ended.
+func (p *Provider) revoke(w http.ResponseWriter, token string) {
+	if p.grants[token] == nil {
+		http.Error(w, `{"error": "invalid_token"}`, http.StatusBadRequest)
+	}
+	shared := p.grants[token]["grant"]
+	maps.DeleteFunc(p.grants, func(other string, c Claims) bool { return other == token || shared != nil && c["grant"] == shared })
+}
+
+// ValidTokens counts the refresh tokens and codes that the provider would accept.
+func (p *Provider) ValidTokens() int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return len(p.grants)
 }

@@ -5,8 +5,11 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"net"
 	"os"
+	"slices"
 	"strings"
+	"time"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
@@ -92,7 +95,7 @@ func (cfg Config) inContext(ctx context.Context, in contexts.Context, class stri
 // checkSignIn returns the context with the person's current classes, which an operator may have changed. If the sign-in fails,
 // as when its provider is down, a suitable certificate takes over.
 func (cfg Config) checkSignIn(ctx context.Context, in contexts.Context, patterns []string) (contexts.Context, error) {
-	current, err := in.WithCurrentClasses(ctx, cfg.Flags)
+	current, err := in.Current(ctx, cfg.Flags)
 	in.SignIn = nil
 	if _, held := in.Pick(patterns...); err != nil && held {
 		cfg.say("trying the context's certificate, since the sign-in failed: %v", err)
@@ -102,7 +105,7 @@ func (cfg Config) checkSignIn(ctx context.Context, in contexts.Context, patterns
 }
 
 // programFlags gives a program the addresses and the CA of the chosen context, if there is one. It never gets the person's identities.
-func (cfg Config) programFlags() (client.Config, error) {
+func (cfg Config) programFlags(ctx context.Context) (client.Config, error) {
 	in, _, err := cfg.chosenContext()
 	switch {
 	case err != nil || in.Name == "":
@@ -111,5 +114,19 @@ func (cfg Config) programFlags() (client.Config, error) {
 		return cfg.Flags, usageError(fmt.Errorf("a program never gets your identities in the context %s: give it its own with --identity. "+
 			"For the dev cluster, leave out --context and unset %s", in.Name, dev.ContextEnv))
 	}
-	return in.Cluster(cfg.Flags), nil
+	return withReachableAddrs(ctx, in.Cluster(cfg.Flags)), nil
+}
+
+// withReachableAddrs adds the members to the addresses if none of those accepts a connection, since a program gets only HEXR_ADDR.
+// Otherwise it leaves them out: they may be firewalled.
+func withReachableAddrs(ctx context.Context, flags client.Config) client.Config {
+	others := slices.DeleteFunc(slices.Clone(flags.MemberAddrs), func(addr string) bool { return slices.Contains(flags.Addrs, addr) })
+	accepts := func(addr string) bool {
+		conn, err := (&net.Dialer{Timeout: 2 * time.Second}).DialContext(ctx, "tcp", addr)
+		return err == nil && conn.Close() == nil
+	}
+	if len(others) > 0 && !slices.ContainsFunc(flags.Addrs, accepts) {
+		flags.Addrs = slices.Concat(others, flags.Addrs)
+	}
+	return flags
 }

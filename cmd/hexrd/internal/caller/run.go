@@ -46,7 +46,7 @@ type Run struct {
 // ResolveRun is Resolve for a program, which is an agent of the dev cluster if p.As asks for one or no cluster is configured.
 // It remembers the project of an import or a declared agent. Call Abandon if the program then can't be prepared.
 func ResolveRun(ctx context.Context, cfg Config, p Program) (r *Run, err error) {
-	if cfg.Flags, err = cfg.programFlags(); err != nil {
+	if cfg.Flags, err = cfg.programFlags(ctx); err != nil {
 		return nil, err
 	}
 	r = &Run{Caller: FromFlags(cfg.Flags), Proxy: p.Proxy != nil && *p.Proxy, cfg: cfg, as: p.As}

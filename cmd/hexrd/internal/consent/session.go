@@ -3,8 +3,10 @@ package consent
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/url"
 	"strings"
@@ -25,6 +27,8 @@ type Session struct {
 	IDToken      string    `json:"id_token"`
 	ExpiresAt    time.Time `json:"expires_at"` // of IDToken, by this machine's clock
 	RefreshToken string    `json:"refresh_token,omitempty"`
+	// EarlierTokens are the refresh tokens of replaced sign-ins that still have to be revoked.
+	EarlierTokens []string `json:"earlier_tokens,omitempty"`
 
 	TokenURL      string `json:"token_url"`
 	RevocationURL string `json:"revocation_url,omitempty"`
@@ -65,14 +69,27 @@ func (c *Config) SignIn(ctx context.Context, redirect *Redirect, show func(url s
 // take stores a response's tokens, and reports whether it has an ID token. The nodes verify that.
 func (s *Session) take(token *oauth2.Token) bool {
 	raw, _ := token.Extra("id_token").(string)
-	var claims jwt.Claims
-	parsed, err := jwt.ParseSigned(raw, []jose.SignatureAlgorithm{jose.RS256, jose.ES256, jose.ES384})
-	if err != nil || parsed.UnsafeClaimsWithoutVerification(&claims) != nil || claims.IssuedAt == nil {
+	claims, err := claimsOf(raw)
+	if err != nil || claims.IssuedAt == nil {
 		return false
 	}
 	s.IDToken, s.RefreshToken = raw, cmp.Or(token.RefreshToken, s.RefreshToken)
 	s.ExpiresAt = time.Now().Add(claims.Expiry.Time().Sub(claims.IssuedAt.Time()))
 	return true
+}
+
+type idClaims struct {
+	jwt.Claims
+	Session string `json:"sid"`
+}
+
+// claimsOf does not verify the token.
+func claimsOf(idToken string) (claims idClaims, _ error) {
+	parsed, err := jwt.ParseSigned(idToken, []jose.SignatureAlgorithm{jose.RS256, jose.ES256, jose.ES384})
+	if err == nil {
+		err = parsed.UnsafeClaimsWithoutVerification(&claims)
+	}
+	return claims, err
 }
 
 func (s *Session) config() *Config {
@@ -97,12 +114,23 @@ func (s *Session) Refresh(ctx context.Context) error {
 	return nil
 }
 
-// Revoke makes copies of the refresh token useless, if the provider supports that (RFC 7009).
-func (s *Session) Revoke(ctx context.Context) error {
-	if s.RefreshToken == "" || !isHTTPS(s.RevocationURL) {
+// Revoke makes copies of the refresh tokens useless, if the provider supports that (RFC 7009).
+func (s *Session) Revoke(ctx context.Context) (first error) {
+	if !isHTTPS(s.RevocationURL) {
 		return nil
 	}
-	c, form := s.config(), url.Values{"token": {s.RefreshToken}, "client_id": {s.ClientID}}
+	for _, token := range s.refreshTokens() {
+		err := s.revoke(ctx, token)
+		if errors.As(err, new(*url.Error)) { // the provider is down
+			return err
+		}
+		first = cmp.Or(first, err)
+	}
+	return first
+}
+
+func (s *Session) revoke(ctx context.Context, token string) error {
+	c, form := s.config(), url.Values{"token": {token}, "client_id": {s.ClientID}}
 	basic := c.authStyle() == oauth2.AuthStyleInHeader
 	if !basic && s.ClientSecret != "" {
 		form.Set("client_secret", s.ClientSecret)
@@ -120,7 +148,9 @@ func (s *Session) Revoke(ctx context.Context) error {
 		return err
 	}
 	defer func() { _ = resp.Body.Close() }()
-	if resp.StatusCode != http.StatusOK {
+	var refusal struct{ Error string }
+	_ = json.NewDecoder(io.LimitReader(resp.Body, 4<<10)).Decode(&refusal)
+	if resp.StatusCode != http.StatusOK && refusal.Error != "invalid_token" { // some providers refuse a token that has already ended
 		return fmt.Errorf("the revocation endpoint answered %d", resp.StatusCode)
 	}
 	return nil

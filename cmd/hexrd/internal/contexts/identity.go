@@ -71,7 +71,7 @@ func (c Context) Pick(patterns ...string) (Identity, bool) {
 // Cluster completes flags with the context's addresses and CA, but with none of its identities.
 func (c Context) Cluster(flags client.Config) client.Config {
 	if len(flags.Addrs) == 0 {
-		flags.Addrs = c.Addrs
+		flags.Addrs, flags.MemberAddrs = c.Addrs, c.Members
 	}
 	if flags.TrustDomain = c.TrustDomain; flags.WithEnvironment().Socket == "" {
 		flags.BundleFile = cmp.Or(flags.BundleFile, c.Bundle)

@@ -25,33 +25,44 @@ type SignIn struct {
 	consent.Session
 }
 
-// Identify logs in, and records who the cluster says the person is.
-func (s *SignIn) Identify(ctx context.Context, cfg client.Config) error {
+// Identify logs in, and records who the cluster says the person is. It returns the members' addresses.
+func (s *SignIn) Identify(ctx context.Context, cfg client.Config) (members []string, _ error) {
 	c, err := client.Dial(ctx, cfg)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	svid, _, err := c.SVID()
 	if err == nil {
 		person, _, _ := oidcid.ParsePerson(svid.ID.String())
 		s.Person, s.Provider, s.Classes = person.String(), person.Issuer, c.Classes()
 	}
-	return errors.Join(err, c.Close())
+	return c.MemberAddrs(), errors.Join(err, c.Close())
 }
 
-// WithCurrentClasses asks the cluster for the classes of the person who is signed in, and stores them.
-func (c Context) WithCurrentClasses(ctx context.Context, flags client.Config) (Context, error) {
+// Current asks the cluster for its members and for the classes of the person who is signed in, and stores them.
+func (c Context) Current(ctx context.Context, flags client.Config) (Context, error) {
 	var current SignIn
-	if err := current.Identify(ctx, c.Client(flags, Identity{})); err != nil || slices.Equal(current.Classes, c.SignIn.Classes) {
+	members, err := current.Identify(ctx, c.Client(flags, Identity{}))
+	if len(flags.Addrs) > 0 { // that may be another cluster, such as a restored copy
+		members = c.Members
+	}
+	sameClasses := slices.Equal(current.Classes, c.SignIn.Classes)
+	if err != nil || sameClasses && slices.Equal(members, c.Members) {
 		return c, err
 	}
-	return Update(ctx, c.Name, func(c *Context) error {
-		if c.SignIn == nil {
+	updated, err := Update(ctx, c.Name, func(stored *Context) error {
+		if stored.SignIn == nil {
 			return c.SignedOut()
 		}
-		c.SignIn.Classes = current.Classes
+		if stored.SignIn.Classes = current.Classes; slices.Equal(stored.Addrs, c.Addrs) {
+			stored.Members = members
+		}
 		return nil
 	})
+	if err != nil && sameClasses { // the command needs no members, so it still works in a read-only home
+		return c, nil
+	}
+	return updated, err
 }
 
 // SignedOut returns the error for a context without a sign-in.

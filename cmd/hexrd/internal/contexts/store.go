@@ -31,7 +31,8 @@ var validName = regexp.MustCompile(`^[A-Za-z0-9][\w.-]{0,62}$`)
 type Context struct {
 	Name        string     `json:"-"`
 	Addrs       []string   `json:"addresses"`
-	Bundle      string     `json:"bundle,omitempty"` // a file; a Workload API needs none
+	Members     []string   `json:"members,omitempty"` // their own addresses, as of the last login; for when Addrs fail
+	Bundle      string     `json:"bundle,omitempty"`  // a file; a Workload API needs none
 	TrustDomain string     `json:"trust_domain,omitempty"`
 	Held        []Identity `json:"identities,omitempty"` // those that need no sign-in
 	SignIn      *SignIn    `json:"sign_in,omitempty"`
