@@ -281,6 +281,11 @@ bench-etcd: bench-tables ## Measure etcd beside hexrd into docs/performance.md
 bench-broker: $(TOOLS)/releases/3aa9799e/hexrd bench-tables ## Measure brokered requests beside direct ones and those of 0.2.0, into docs/performance.md
 	$(TOOLS)/bench-tables broker --released $< --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-broker.json
 
+.PHONY: bench-failover
+bench-failover: FAILOVERS ?= 100
+bench-failover: bench-tables $(VENV)/installed ## Count both clients' errors in FAILOVERS behind HAProxy, into docs/performance.md (needs root, haproxy and iptables)
+	unshare --net $(TOOLS)/bench-tables balancer --failovers $(FAILOVERS) --python $(VENV)/bin/python --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-failover.json
+
 .PHONY: bench-growth
 bench-growth: bench-tables bench-disk ## Measure how costs grow with secrets, agents, versions and audit rows, into docs/performance.md
 	$(TOOLS)/bench-tables growth --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-growth.json

@@ -112,6 +112,8 @@ func (c *cluster) signal(ctx context.Context, id, signal string) error {
 	return err
 }
 
+func (c *cluster) resume(ctx context.Context, id string) error { return c.signal(ctx, id, "CONT") }
+
 // startNode starts a node that is down, and returns when it is healthy.
 func (c *cluster) startNode(ctx context.Context, id string) error {
 	_, err := c.StartNode(ctx, id)

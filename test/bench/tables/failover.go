@@ -32,10 +32,9 @@ func (r *standard) failover(ctx context.Context) ([]row, error) {
 	}
 	failed := int64(0)
 	var rows []row
-	resume := func(ctx context.Context, id string) error { return r.signal(ctx, id, "CONT") }
 	for _, l := range []loss{
 		{"leader SIGKILL until a put succeeds", "KILL", r.startNode, 1},
-		{"leader SIGSTOP until every client's put succeeds", "STOP", resume, failoverLoad},
+		{"leader SIGSTOP until every client's put succeeds", "STOP", r.resume, failoverLoad},
 	} {
 		var took []float64
 		for i := range r.failovers {

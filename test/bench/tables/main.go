@@ -1,6 +1,6 @@
 // Command tables measures the tables of docs/performance.md, each on a cluster of its own,
-// beside what the machine can do at most or beside etcd: `make bench`, `make bench-etcd`, `make bench-broker` and
-// `make bench-growth` run it.
+// beside what the machine can do at most or beside etcd: `make bench`, `make bench-etcd`, `make bench-broker`,
+// `make bench-failover` and `make bench-growth` run it.
 package main
 
 import (
@@ -22,7 +22,8 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	root := &cobra.Command{Use: "bench-tables", SilenceUsage: true, Short: "Measure the tables of docs/performance.md"}
-	root.AddCommand(newStandardCommand(), newEtcdCommand(), newBrokerCommand(), newGrowthCommand(), newDiskCommand(), newEchoCommand(), newRaftCommand())
+	root.AddCommand(newStandardCommand(), newEtcdCommand(), newBrokerCommand(), newGrowthCommand(), newDiskCommand(), newEchoCommand(), newRaftCommand(),
+		newBalancerCommand(), newCallersCommand())
 	if err := root.ExecuteContext(ctx); err != nil {
 		stop()
 		os.Exit(1)
