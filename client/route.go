@@ -52,10 +52,13 @@ func (r *route) failed(err error) error {
 	case reasonUnknownKey:
 		r.unknownKey = err
 	}
-	if e, ok := errors.AsType[*Error](err); ok && e.Code == codes.DeadlineExceeded { // nodes pause before they refuse a login
-		return cmp.Or(r.unknownKey, err)
+	if e, ok := errors.AsType[*Error](err); !ok || e.Code != codes.DeadlineExceeded {
+		return err
 	}
-	return err
+	if cfg := r.client.cfg; cfg.quorumWait < cfg.Timeout && time.Since(r.begin) >= cfg.quorumWait { // it was waiting for an election
+		err = cmp.Or(r.noLeader, err)
+	}
+	return cmp.Or(r.unknownKey, err) // nodes pause before they refuse a login
 }
 
 // lostQuorum reports whether to give up for lack of a quorum. A node gives the same answer during an election, when it is cut

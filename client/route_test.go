@@ -94,3 +94,20 @@ func TestCallWithoutTimeForASecondTryLeavesItsNode(t *testing.T) {
 		}
 	})
 }
+
+func TestDeadlineDuringAnElectionNamesTheCause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := &Client{cfg: Config{}.withDefaults(), members: fakeMembers("abc", "")}
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		defer cancel()
+		_, err := call(ctx, c, func(ctx context.Context, _ grpc.ClientConnInterface) (any, error) {
+			if try := fakeTries["electing"]; sleep.For(ctx, try.takes) {
+				return nil, try.call
+			}
+			return nil, &Error{Code: codes.DeadlineExceeded}
+		})
+		if reasonOf(err) != reasonNoLeader {
+			t.Error(err)
+		}
+	})
+}

@@ -34,6 +34,7 @@ class Callers:
         self.errors: Counter[str] = Counter()
         self.slowest = 0.0
         self.began = [0.0] * len(rounds)
+        self.finished = asyncio.Event()
         self.tasks = [asyncio.create_task(self.repeat(*each)) for each in enumerate(rounds)]
 
     async def repeat(self, caller: int, one_round: Callable[[], Awaitable[None]]) -> None:
@@ -45,12 +46,14 @@ class Callers:
                 self.errors[repr(err)] += 1
             self.began[caller] = began
             self.slowest = max(self.slowest, time.monotonic() - began)
+            self.finished.set()
             await asyncio.sleep(ROUND_PAUSE)
 
     async def report(self) -> dict[str, object]:
         asked = time.monotonic()
         while min(self.began) < asked:
-            await asyncio.sleep(ROUND_PAUSE)
+            self.finished.clear()
+            await self.finished.wait()
         errors, slowest = self.errors, self.slowest
         self.errors, self.slowest = Counter(), 0.0
         return {"errors": errors, "latency": {"max_us": int(slowest * 1e6)}}
