@@ -1,12 +1,13 @@
-FRAMEWORKS := crewai==1.15.44 autogen-agentchat==0.7.5 'autogen-ext[openai]==0.7.5' mcp==1.30.0 openai==2.54.0 pytest==9.2.0 cryptography==51.0.1 pyjwt==2.15.1
+FRAMEWORKS := crewai==1.15.44 autogen-agentchat==0.7.5 'autogen-ext[openai]==0.7.5' mcp==1.30.0 openai==2.54.0 pytest==9.2.0 cryptography==51.0.1 pyjwt==2.15.1 \
+	langchain==1.7.1 langchain-openai==1.8.11 langgraph==1.3.6 openai-agents==0.20.0
 
 test-slow: test-frameworks
 
 .PHONY: test-frameworks
-test-frameworks: build $(TOOLS)/frameworks/installed ## Run the CrewAI and AutoGen recipes and docs/mcp.md against a stand-in model
+test-frameworks: build $(TOOLS)/frameworks/installed ## Run roles in CrewAI, AutoGen, LangGraph and the Agents SDK, and docs/mcp.md, against a stand-in model
 	cd sdk/python && HEXRD_BIN=$(TOOLS)/hexrd $(BOUND) unshare --map-root-user --net \
 		sh -c 'ip link set lo up && exec "$$@"' sh $(TOOLS)/frameworks/bin/python -m pytest -q -W default \
-		tests/release_frameworks.py tests/test_roles.py tests/test_frameworks.py -k 'not langchain'
+		tests/release_frameworks.py tests/release_handoffs.py tests/test_roles.py tests/test_frameworks.py
 
 $(TOOLS)/frameworks/installed: $(TOOLS)/frameworks/dependencies $(TOOLS)/wheel/built
 	$(@D)/bin/pip install -q --disable-pip-version-check --force-reinstall --no-deps $(TOOLS)/wheel/*.whl

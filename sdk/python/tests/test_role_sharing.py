@@ -80,6 +80,15 @@ def test_a_roles_client_gives_other_roles_only_shared_secrets(cluster: DevCluste
     assert json.loads(rows[-1])["caller"].endswith("/writer")
 
 
+def test_another_agents_client_stays_that_agents(become: Callable[..., str]) -> None:
+    become("acme/roles/main,acme/press/editor")
+    as_editor = hexr_agent("press", "acme", "editor")
+    with as_main(lambda: VaultClient())() as client:
+        assert as_editor(client.get)("SHARED") == "shared"
+        with pytest.raises(IdentityError, match="another role"):
+            as_editor(client.get)("WHO")
+
+
 def test_a_pinned_client() -> None:
     with as_writer(lambda: VaultClient(role="researcher"))() as pinned:
         assert by_role(pinned.get, "WHO") == by_role(in_thread, pinned.provider("WHO")) == ["researcher"] * 3

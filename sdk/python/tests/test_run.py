@@ -77,6 +77,38 @@ def test_declared_roles_use_their_own_keys(laptop: Laptop) -> None:
     assert laptop.users()[-5:] == [f"crew/{role}" for role in order]
 
 
+IN_DOUBT = """
+import threading, pytest
+from hexr import IdentityError, VaultClient, hexr_agent, hexr_llm, vault
+from send import send
+
+def only_shared(client):
+    ask = lambda: hexr_llm(provider="openai", model="gpt-4o", prompt="Why?", vault=client)
+    for use in (ask, client.provider("OPENAI_API_KEY"), client.provider("keys/github")):
+        pytest.raises(IdentityError, use).match("belongs to a role")
+    print(send(client.provider("SPARE")()))
+
+@hexr_agent("crew", "dev", "writer")
+def main(others):
+    only_shared(others)
+    print(send(VaultClient(role="writer2").provider("OPENAI_API_KEY")()))
+    pytest.raises(IdentityError, VaultClient(role="editor").provider("SPARE"))
+    thread = threading.Thread(target=lambda: only_shared(VaultClient()))
+    thread.start()
+    thread.join()
+
+main(hexr_agent("crew", "dev", "writer2")(vault.get_client)())
+"""
+
+
+def test_a_role_in_doubt_gets_only_shared_placeholders(laptop: Laptop) -> None:
+    (laptop.home / "doubt.py").write_text(IN_DOUBT)
+    done = laptop.sh("hexrd run -- python doubt.py")
+    assert done.stdout == "200\n" * 3, done.stderr
+    assert [key for key, _ in laptop.received[-3:]] == ["sk-key-of-all", "sk-key-of-writer2", "sk-key-of-all"]
+    assert laptop.users()[-3:] == ["crew/writer", "crew/writer2", "crew/main"]
+
+
 def test_a_call_without_a_role_needs_a_shared_key(laptop: Laptop) -> None:
     send = "python send.py hexr~SPARE hexr~OPENAI_API_KEY hexr~OPENAI_API_KEY~~writer"
     assert laptop.sh(f"{ROLES} {send}").stdout == "200 NO_ROLE NO_ROLE\n"

@@ -13,31 +13,29 @@ as_researcher = hexr_agent(name="crew", tenant="dev", role="researcher")
 as_writer = hexr_agent(name="crew", tenant="dev", role="writer")
 
 
-@as_researcher
 def search(text: str) -> str:
     """Searches the web."""
     return f"found with a key of {len(vault.get('SEARCH_KEY'))} characters"
 
 
-@as_writer
 def publish(text: str) -> str:
     """Publishes an article."""
     return f"published with a token of {len(vault.get('CMS_TOKEN'))} characters"
 
 
 def model() -> OpenAIChatCompletionClient:
-    """A model client with the key of the role that calls this function."""
+    """This client takes its key as text, so each role creates its own."""
     return OpenAIChatCompletionClient(model="gpt-4o", api_key=vault.provider("OPENAI_API_KEY")())
 
 
-@as_researcher
 def researcher() -> AssistantAgent:
-    return AssistantAgent("researcher", model(), tools=[search], reflect_on_tool_use=True)
+    llm = as_researcher(model)()
+    return as_researcher(AssistantAgent("researcher", llm, tools=[search], reflect_on_tool_use=True))
 
 
-@as_writer
 def writer() -> AssistantAgent:
-    return AssistantAgent("writer", model(), tools=[publish], reflect_on_tool_use=True)
+    llm = as_writer(model)()
+    return as_writer(AssistantAgent("writer", llm, tools=[publish], reflect_on_tool_use=True))
 
 
 ROLES = {"researcher": researcher, "writer": writer}

@@ -12,32 +12,30 @@ as_writer = hexr_agent(name="crew", tenant="dev", role="writer")
 
 
 @tool
-@as_researcher
 def search(text: str) -> str:
     """Searches the web."""
     return f"found with a key of {len(vault.get('SEARCH_KEY'))} characters"
 
 
 @tool
-@as_writer
 def publish(text: str) -> str:
     """Publishes an article."""
     return f"published with a token of {len(vault.get('CMS_TOKEN'))} characters"
 
 
 def model() -> LLM:
-    """A model client with the key of the role that calls this function."""
+    """This client takes its key as text, so each role creates its own."""
     return LLM(model="gpt-4o", api_key=vault.provider("OPENAI_API_KEY")())
 
 
-@as_researcher
 def researcher() -> Agent:
-    return Agent(role="researcher", goal="Find facts", backstory="A librarian", llm=model(), tools=[search])
+    llm = as_researcher(model)()
+    return as_researcher(Agent(role="researcher", goal="Find facts", backstory="A librarian", llm=llm, tools=[search]))
 
 
-@as_writer
 def writer() -> Agent:
-    return Agent(role="writer", goal="Publish an article", backstory="A reporter", llm=model(), tools=[publish])
+    llm = as_writer(model)()
+    return as_writer(Agent(role="writer", goal="Publish an article", backstory="A reporter", llm=llm, tools=[publish]))
 
 
 ROLES = {"researcher": researcher, "writer": writer}

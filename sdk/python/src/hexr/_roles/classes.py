@@ -10,7 +10,7 @@ import functools
 import inspect
 import types
 from collections.abc import Callable, Iterable
-from typing import Any
+from typing import Any, cast
 
 from .. import _context
 from .._context import Agent
@@ -32,6 +32,7 @@ class Cover:
         self.wrapped = functools.lru_cache(1024)(self._wrap)  # so that obj.method == obj.method
 
     def is_needed(self) -> bool:
+        """A process with one identity gets its methods unwrapped, once a constructor has checked that identity."""
         return self._check or self.agent not in _context.sole
 
     def agent_for(self, obj: object) -> Agent:
@@ -40,9 +41,9 @@ class Cover:
         return here if here is not None and here.owner == id(obj) else self.agent
 
     def _wrap(self, name: str, member: Any) -> Any:
-        if hasattr(member, "__hexr_declare__"):
+        if hasattr(member, "__hexr_declare__"):  # a public static method, which has a span
             return member.__hexr_declare__(self.agent)
-        if issubclass(member.__class__, (classmethod, staticmethod)):
+        if isinstance(cast(object, member), (classmethod, staticmethod)):
             return member.__class__(self._wrap(name, member.__func__))
         check = self._check and name not in ("__init__", "__getattr__", "__setattr__")
         return run_as(member, lambda call: self.agent_for(call.args[0] if call.args else None), check=check)
@@ -53,13 +54,13 @@ def cover(cls: Any, agent: Agent, *, check: bool) -> None:
     cls.__hexr_cover__ = Cover(agent, check)
     _intercept_lookups(cls)
     _intercept_members(cls, dir(cls))
-    own = vars(cls).get("__init_subclass__")
+    own = cls.__dict__.get("__init_subclass__")
 
     def init_subclass(subclass: type, /, **options: Any) -> None:
-        (own or _hidden_by(hook, subclass, "__init_subclass__")[1]).__get__(None, subclass)(**options)
+        (own or _hidden_by(hook, subclass, "__init_subclass__")).__get__(None, subclass)(**options)
         _intercept_members(subclass, list(vars(subclass)))
 
-    hook: Any = classmethod(init_subclass)
+    hook = cast(Any, classmethod(init_subclass))
     cls.__init_subclass__ = hook
 
 
@@ -76,11 +77,11 @@ def own_members(cls: type) -> dict[str, Any]:
 
 
 def _intercept_lookups(cls: Any) -> None:
-    own = vars(cls).get("__getattribute__")
+    own = cls.__dict__.get("__getattribute__")
 
     def lookup(self: object, name: str) -> Any:
         kind: Any = type(self)
-        get: Callable[[object, str], Any] = own or _hidden_by(lookup, kind, "__getattribute__")[1]
+        get: Callable[[object, str], Any] = own or _hidden_by(lookup, kind, "__getattribute__")
         if name.startswith("__") or not kind.__hexr_cover__.is_needed():
             return get(self, name)
         definer, member = _find(kind.__mro__, name)
@@ -143,6 +144,6 @@ def _position(member: object, kind: type, name: str) -> int:
     return next((i for i, cls in enumerate(kind.__mro__) if vars(cls).get(name) is member), 0)
 
 
-def _hidden_by(member: object, kind: type, name: str) -> tuple[type, Any]:
+def _hidden_by(member: object, kind: type, name: str) -> Any:
     """As super(), which fails once a decorator such as @dataclass(slots=True) has rebuilt the member's class."""
-    return _find(kind.__mro__[_position(member, kind, name) + 1 :], name)
+    return _find(kind.__mro__[_position(member, kind, name) + 1 :], name)[1]

@@ -47,7 +47,7 @@ def _move(obj: object, agent: Agent) -> Any:
 
 
 @functools.lru_cache(1024)
-def _subclass(base: type, agent: Agent, resources: str) -> type:
+def _subclass(base: type, agent: Agent, resources: str) -> Any:
     """resources is only part of the cache's key, since Agents compare equal whatever their metadata."""
     body = {"__module__": base.__module__, "__qualname__": base.__qualname__, "__doc__": base.__doc__, "__slots__": ()}
     cls: Any = types.new_class(base.__name__, (base,), exec_body=lambda namespace: namespace.update(body))

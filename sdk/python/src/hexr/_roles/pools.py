@@ -84,12 +84,12 @@ def _mark_bare_threads(cls: Any) -> None:
     @functools.wraps(original)
     def start(self: Any) -> None:
         starter = _context.here()
-        has_context = isinstance(vars(self).get("_context"), contextvars.Context)  # Thread(context=), from Python 3.14
+        has_context = isinstance(self.__dict__.get("_context"), contextvars.Context)  # Thread(context=), from Python 3.14
         if starter is not None and starter.is_named and not has_context:
             job = Job(replace(starter, bare=True, owner=0), self.run)
 
             def run() -> None:
-                vars(self).pop("run", None)  # a reference cycle
+                self.__dict__.pop("run", None)  # a reference cycle
                 job()
 
             self.run = run

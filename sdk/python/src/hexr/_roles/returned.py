@@ -59,7 +59,7 @@ class _Proxy:
 
     def __del__(self) -> None:
         with _context.entered(self._agent):
-            self._body = None  # if this was the last reference, the generator's `finally` runs now
+            del self._body  # if this was the last reference, the generator's `finally` runs now
 
 
 class _Generator(_Proxy):
