@@ -139,6 +139,19 @@ def test_credentials_are_renewed(
         assert time.monotonic() < end
 
 
+@pytest.mark.parametrize("creator", ["main", "researcher"])
+def test_a_client_renews_as_the_role_that_created_it(
+    cluster: DevCluster, server: Clouds, me: str, become: Callable[..., str], creator: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("hexr._cloud.role._AGE", 0)
+    grant(cluster, me, "cloud/gcp")
+    become(f"{me}/{creator},{me}/writer")
+    tenant, name = me.split("/")
+    client = hexr_agent(name, tenant, creator)(hexr_tool)("gcp_storage")
+    hexr_agent(name, tenant, "writer")(USES["gcp_storage"][0])(client)
+    assert server.exchanged[-1]["process"] == creator
+
+
 def test_who_has_no_role_is_told_what_to_do(cluster: DevCluster, server: Clouds, me: str) -> None:
     grant(cluster, "acme/somebody-else", "cloud/aws")
     with pytest.raises(NotFoundError, match="hexrd cloud put") as caught:
