@@ -31,6 +31,9 @@ def placeholder(path: str, declared: Declared | None = None) -> str:
 
 def variable(name: str, declared: Declared | None = None) -> str:
     """The role's placeholder in a variable, or ""."""
+    declared = declared or _context.declare()
+    for its in _startup.ROLES.values() if declared.barred else ():  # the variable may stand for another secret in each role
+        _allowed(its.get(name, ""), declared)
     return _allowed(variables(declared).get(name, ""), declared)
 
 
