@@ -7,7 +7,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any
 
-from . import _fork
+from . import _fork, _threads
 from ._cache import Cache
 from ._events import Change, Query
 from ._retry import backoff
@@ -28,7 +28,7 @@ class CacheWatcher:
         _fork.register(self)
 
     def _reset(self) -> None:
-        self._lock = threading.Lock()
+        self._lock = _threads.Lock()
         self._run: _Run | None = None
 
     def ready(self) -> bool:
@@ -62,6 +62,8 @@ class CacheWatcher:
             run.thread.join()
 
     def forked(self) -> None:
+        if self._run is not None:
+            self._run.abandon()
         self._reset()
 
 
@@ -81,6 +83,11 @@ class _Run:
         if threading.get_ident() != self.thread.ident:  # a collection there may have interrupted it with these locks held
             self._wake.set()
             self._watch.close()
+
+    def abandon(self) -> None:
+        """In a forked child: a greenlet survives the fork, unlike a thread, and must leave the child's cache alone."""
+        self._stopped = True
+        self._cache = Cache(0, _threads.Lock)
 
     def _main(self) -> None:
         pauses = 0

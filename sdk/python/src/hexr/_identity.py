@@ -16,7 +16,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, NamedTuple
 
-from . import _fork
+from . import _fork, _threads
 from ._api import NOT_REACHED
 from ._config import HOW_TO_RUN
 from ._spiffe import Declared, Identity, says_itself, trust_domain
@@ -123,7 +123,7 @@ class Source:
     def __init__(self, origin: _Origin, cluster_domain: str) -> None:
         self._origin, self._cluster_domain = origin, cluster_domain
         self._fetched: _Fetched | None = None
-        self._fetching = threading.Lock()
+        self._fetching = _threads.Lock()
         _fork.register(self)
 
     def svid(self, declared: Declared, ask: Ask, deadline: float = math.inf) -> Svid:
@@ -176,7 +176,7 @@ class Source:
 
     def forked(self) -> None:
         self._fetched = None
-        self._fetching = threading.Lock()
+        self._fetching = _threads.Lock()
 
     def _fetch(self, timeout: float) -> _Fetched | HexrError:
         return _fetch(self._origin, timeout, self._cluster_domain, self._fetched.svids if self._fetched else {})
@@ -207,6 +207,8 @@ class Source:
             fetching.release()
 
     def _fetch_in_background(self, old: _Fetched) -> None:
+        fetching = self._fetching  # a greenlet survives a fork, and must not release the child's lock
+
         def run() -> None:
             try:
                 result = self._fetch(TIMEOUT)
@@ -215,12 +217,12 @@ class Source:
                 elif self._fetched is old:  # a later call tries again
                     self._fetched = replace(old, due=time.monotonic() + _RETRY_RENEWAL)
             finally:
-                self._fetching.release()
+                fetching.release()
 
         try:
             threading.Thread(target=run, name="hexr-svid", daemon=True).start()
         except RuntimeError:  # the interpreter shuts down
-            self._fetching.release()
+            fetching.release()
 
 
 _sources: dict[tuple[_Origin, str], Source] = {}

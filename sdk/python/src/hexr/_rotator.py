@@ -88,7 +88,7 @@ class Rotator:
         if self._thread is None:
             self._reset()
             self._thread = threading.Thread(
-                target=contextvars.copy_context().run, args=(self._run,), name="hexr-rotator", daemon=True
+                target=contextvars.copy_context().run, args=(self._run, self._stop), name="hexr-rotator", daemon=True
             )
             self._thread.start()
         return self
@@ -112,32 +112,38 @@ class Rotator:
     def __exit__(self, kind: type[BaseException] | None, err: BaseException | None, traceback: TracebackType | None) -> None:
         self.close()
 
-    def _run(self) -> None:
+    def _has_ended(self, stop: threading.Event) -> bool:
+        """Whether the run with that event must stop. A greenlet survives a fork, which replaces the event."""
+        return stop.is_set() or stop is not self._stop
+
+    def _run(self, stop: threading.Event) -> None:
         failed = 0
-        while not self._stop.is_set():
+        while not self._has_ended(stop):
             try:
                 self._watch = self._client.watch(scope=self._scope, bookmarks=True)
-                if self._stop.is_set():
+                if self._has_ended(stop):
                     return
                 with self._watch as watch:
                     failed = 0
-                    self._follow(watch)
+                    self._follow(watch, stop)
             except HexrError as err:
                 self._failed(err)
             failed += 1
-            self._stop.wait(_pause(failed))
+            stop.wait(_pause(failed))
 
-    def _follow(self, watch: Watch) -> None:
+    def _follow(self, watch: Watch, stop: threading.Event) -> None:
         """Bookmarks come every 2 s: what is due then, and not before, is tried again."""
         look = 0.0
         for change in watch:
+            if self._has_ended(stop):
+                return
             now = time.monotonic()
             if change.kind == "resync" or now >= look:
                 look = now + _LOOK
                 self._look()
             self._note(change)
             for path in [path for path, due in self._due.items() if now >= due.at]:
-                if self._stop.is_set():
+                if self._has_ended(stop):
                     return
                 self._rotate(path)
 

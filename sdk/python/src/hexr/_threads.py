@@ -1,4 +1,8 @@
-"""Waiting, locks and work on the side, for threads: the names of `_tasks`."""
+"""Waiting, locks and work on the side, for threads: the names of `_tasks`.
+
+gevent may patch the standard library after this module is imported and a client is made, as under `gunicorn --preload`.
+Whatever waits must therefore look up its means of waiting when it waits.
+"""
 
 from __future__ import annotations
 
@@ -14,12 +18,22 @@ from typing import Any, TypeVar
 
 T = TypeVar("T")
 
-Lock = threading.Lock
 Semaphore = threading.Semaphore
 Event = threading.Event
-sleep = time.sleep
 when_collected = weakref.finalize
 shielded = contextlib.nullcontext
+
+
+class Lock(threading.Semaphore):
+    """A lock whose holder may wait. A threading.Lock from before gevent's patch would block every greenlet, including
+    its holder. A semaphore makes a new lock for each waiter."""
+
+    def locked(self) -> bool:
+        return self._value == 0
+
+
+def sleep(seconds: float) -> None:
+    time.sleep(seconds)
 
 
 class Socket:
