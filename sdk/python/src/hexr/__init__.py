@@ -20,6 +20,7 @@ __version__ = "0.3.0"  # written by deploy/version.sh
 
 from . import _deprecated, _lazy
 from . import _startup as _startup  # it keeps what the environment says now
+from ._redact import redact
 from ._secret import Secret
 from .errors import (
     AccessDeniedError,
@@ -92,5 +93,6 @@ __all__ = [
     "hexr_agent",
     "hexr_llm",
     "hexr_tool",
+    "redact",
     "vault",
 ]

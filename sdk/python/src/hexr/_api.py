@@ -15,6 +15,7 @@ from urllib.parse import urlencode
 from ._config import Address, address
 from ._hidden import advise
 from ._listing import Entry
+from ._redact import redact
 from ._secret import Secret
 from ._spiffe import Identity
 from .errors import (
@@ -174,7 +175,9 @@ def put(
 ) -> Request[int] | HexrError:
     """Returns an error and does not raise it, so that the caller can drop the value first."""
     try:
-        body: dict[str, object] = {"data": base64.b64encode(encode(value)).decode(), **check_scope(scope)}
+        value = encode(value)
+        redact.remember(value)
+        body: dict[str, object] = {"data": base64.b64encode(value).decode(), **check_scope(scope)}
         if metadata:
             body["metadata"] = dict(metadata)
         if expected_version is not None:
@@ -322,6 +325,7 @@ class Version:
 
 def _secret(data: Mapping[str, Any]) -> Secret:
     value = data["value"] if "value" in data else base64.b64decode(data["data"])
+    redact.remember(value)
     return Secret(
         data["path"],
         value,

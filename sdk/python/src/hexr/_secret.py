@@ -8,9 +8,8 @@ from collections.abc import Mapping
 from datetime import datetime
 from typing import NoReturn
 
+from ._redact import REDACTED, redact
 from .errors import InvalidRequestError
-
-REDACTED = "[redacted]"
 
 
 class Secret:
@@ -40,11 +39,12 @@ class Secret:
     def reveal(self) -> str:
         """The value as text. InvalidRequestError where it is no UTF-8."""
         with contextlib.suppress(UnicodeDecodeError):  # whose own error would hold the value
-            return self.__value.decode()
+            return self.reveal_bytes().decode()
         raise InvalidRequestError("the value is not UTF-8 text: use reveal_bytes() or get_bytes()", path=self.path)
 
     def reveal_bytes(self) -> bytes:
         """The value as bytes."""
+        redact.remember(self.__value)  # a cache may have kept it since before redact was enabled
         return self.__value
 
     def __repr__(self) -> str:

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from .._api import Request, check_path, check_scope
+from .._redact import redact
 
 _AGE = 300.0  # seconds for which a token is used again; it lasts 900, also while a laptop sleeps
 
@@ -36,6 +37,7 @@ def issue(path: str, scope: str | None) -> Request[CloudToken]:
 
 def _token(data: Mapping[str, Any]) -> CloudToken:
     role = data["role"]
+    redact.remember(data["token"])
     return CloudToken(data["token"], role["provider"], role.get("audience", ""), dict(role.get("settings", {})))
 
 
