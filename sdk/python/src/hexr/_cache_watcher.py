@@ -75,7 +75,7 @@ class _Run:
         self._stopped = False
         self._wake = threading.Event()
         self.tried = threading.Event()
-        self.thread = threading.Thread(target=self._main, name="hexr-cache", daemon=True)
+        self.thread = _threads.Thread(target=self._main, name="hexr-cache", daemon=True)
         self.thread.start()
 
     def stop(self) -> None:

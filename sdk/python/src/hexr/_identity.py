@@ -220,7 +220,7 @@ class Source:
                 fetching.release()
 
         try:
-            threading.Thread(target=run, name="hexr-svid", daemon=True).start()
+            _threads.Thread(target=run, name="hexr-svid", daemon=True).start()
         except RuntimeError:  # the interpreter shuts down
             fetching.release()
 

@@ -87,7 +87,7 @@ class Rotator:
         """Runs it until it is closed."""
         if self._thread is None:
             self._reset()
-            self._thread = threading.Thread(
+            self._thread = _threads.Thread(
                 target=contextvars.copy_context().run, args=(self._run, self._stop), name="hexr-rotator", daemon=True
             )
             self._thread.start()

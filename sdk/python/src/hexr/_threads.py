@@ -36,6 +36,14 @@ def sleep(seconds: float) -> None:
     time.sleep(seconds)
 
 
+class Thread(threading.Thread):
+    """A thread that ends quietly in a forked child, where gevent keeps it running."""
+
+    def run(self) -> None:
+        super().run()
+        threading.current_thread()  # registers it again after a fork; otherwise threading prints a KeyError
+
+
 class Socket:
     """A TCP connection. It raises OSError, which includes TimeoutError."""
 
@@ -66,7 +74,7 @@ class Background:
 
     def __init__(self, function: Callable[[Event], None]) -> None:
         self._ended = Event()
-        self._thread = threading.Thread(target=function, args=(self._ended,), name="hexr-background", daemon=True)
+        self._thread = Thread(target=function, args=(self._ended,), name="hexr-background", daemon=True)
 
     def __enter__(self) -> None:
         self._thread.start()

@@ -4,6 +4,7 @@ fails."""
 from __future__ import annotations
 
 import contextlib
+import socket
 import ssl
 import threading
 import time
@@ -126,7 +127,8 @@ class BaseTransport:
 
     def track(self, sock: Any) -> None:
         with contextlib.suppress(TypeError):  # uvloop's sockets take no weak references, and can't be closed
-            self.sockets.add(getattr(sock, "_sock", sock))  # asyncio and trio hand out wrappers
+            # asyncio and trio hand out wrappers. gevent's socket has a _sock too, but closing that aborts its event loop.
+            self.sockets.add(sock if isinstance(sock, socket.socket) else getattr(sock, "_sock", sock))
 
     def drop(self) -> None:
         """Closes the descriptors of a parent's connections, without a word to their peers."""
