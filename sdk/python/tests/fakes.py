@@ -34,6 +34,8 @@ class Provider:
     status: int = 200
     location: str = ""
     broken: bool = False  # it answers 200 with an error, or with the beginning of a stream
+    error: dict[str, Any] = field(default_factory=dict)  # more fields of its errors
+    events: list[dict[str, Any]] = field(default_factory=list)  # it streams these instead of its usual answer
     requests: list[Received] = field(default_factory=list)
     tunnels: list[str] = field(default_factory=list)
 
@@ -54,7 +56,11 @@ def provider(tls: ssl.SSLContext | None = None) -> Iterator[Provider]:
                 self.answer(307, {}, {"Location": state.location})
             elif state.status != 200:
                 key = headers.get("x-api-key") or headers.get("authorization", "")
-                self.answer(state.status, {"error": {"type": "invalid", "message": f"Incorrect API key: {key}"}})
+                self.answer(
+                    state.status, {"error": {"type": "invalid", "message": f"Incorrect API key: {key}", **state.error}}
+                )
+            elif state.events and body.get("stream"):
+                self.stream(state.events)
             elif body.get("stream"):
                 usage = [OPENAI_USAGE] if body.get("stream_options", {}).get("include_usage") else []
                 self.stream(ANTHROPIC_EVENTS if "messages" in self.path else [*OPENAI_CHUNKS, *usage])

@@ -19,7 +19,7 @@ from hexr.testing import find_hexrd
 from .conftest import NO_TELEMETRY
 from .fakes import ANSWERS, certified
 
-HOSTS = ("api.openai.com", "api.github.com", "api.anthropic.com")
+HOSTS = ("api.openai.com", "api.github.com", "api.anthropic.com", "api.groq.com", "api.deepseek.com")
 
 
 @dataclass
@@ -56,7 +56,7 @@ def completion(request: dict[str, Any]) -> dict[str, Any]:
         function = {"name": request["tools"][0]["function"]["name"], "arguments": '{"text": "Raft"}'}
         calls = [{"id": "call_1", "type": "function", "function": function}]
         choice = {"finish_reason": "tool_calls", "message": {"role": "assistant", "tool_calls": calls}}
-    return {**ANSWERS["/chat/completions"], "choices": [{"index": 0, **choice}]}
+    return {**ANSWERS["/chat/completions"], "model": request.get("model"), "choices": [{"index": 0, **choice}]}
 
 
 @contextmanager

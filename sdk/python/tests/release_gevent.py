@@ -18,7 +18,7 @@ PATCH = "from gevent import monkey; monkey.patch_all()\n"
 
 # A request starts the greenlets itself, so that they overlap on any machine.
 APP = """
-import gevent
+import gevent, socket
 from hexr import VaultClient, _retry
 
 plain, cached, unreachable = VaultClient(), VaultClient(cache_ttl=30), VaultClient("127.0.0.1:9")
@@ -46,6 +46,13 @@ def retry_pause():
     gevent.spawn(unreachable.get, "K")
     return [str(pausing.wait())]
 
+def closed_connection():
+    plain.get("K")
+    (idle,) = plain._transport._idle
+    reusable = [idle.is_reusable(idle._node, idle._svid)]
+    idle.socket.raw.shutdown(socket.SHUT_RD)
+    return map(str, [*reusable, idle.is_reusable(idle._node, idle._svid)])
+
 def app(environ, start_response):
     start_response("200 OK", [])
     return [" ".join(globals()[environ["PATH_INFO"][1:]]()).encode()]
@@ -56,7 +63,13 @@ STARTS = {
     "used": APP + "cached.get('K')",
     "patched and used": PATCH + APP + "cached.get('K')",
 }
-RESULTS = {"first_reads": "value", "cached_reads": "value", "shared_watch": "put", "retry_pause": "True"}
+RESULTS = {
+    "first_reads": "value",
+    "cached_reads": "value",
+    "shared_watch": "put",
+    "retry_pause": "True",
+    "closed_connection": "True False",
+}
 
 
 @pytest.mark.parametrize("start", STARTS)

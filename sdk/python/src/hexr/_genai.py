@@ -3,7 +3,12 @@ who called and what it cost, and takes out what a provider's error says, which m
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, cast
+from collections.abc import Generator
+from contextlib import contextmanager, suppress
+from contextvars import ContextVar
+from importlib import import_module
+from importlib.util import find_spec
+from typing import TYPE_CHECKING, Any
 
 from . import _context, _identity, _span_urls
 from .errors import InvalidRequestError
@@ -12,6 +17,7 @@ if TYPE_CHECKING:
     from opentelemetry.sdk.trace import Span
 
 _observed: list[Any] = []  # tracer providers
+_service = ContextVar("hexr_service", default="")
 
 
 def observe(*, required: bool) -> None:
@@ -25,16 +31,42 @@ def observe(*, required: bool) -> None:
         if provider in _observed or not hasattr(provider, "add_span_processor"):
             return
         import genai_prices
-        from opentelemetry.instrumentation.genai.openai import OpenAIInstrumentor  # pyright: ignore[reportMissingTypeStubs]
+
+        _instrument()
     except ImportError:
         if required:
             raise InvalidRequestError("tracing model calls needs extra packages: pip install 'hexr[otel]'") from None
         return
     _observed.append(provider)
     provider.add_span_processor(_Annotator(genai_prices))
-    instrumentor: Any = cast(Any, OpenAIInstrumentor)()
-    if not instrumentor.is_instrumented_by_opentelemetry:
-        instrumentor.instrument()
+
+
+def _instrument() -> None:
+    """Instruments the client libraries that are installed. Anthropic's makes its own spans."""
+    if _installed("openai"):
+        instrumentor = import_module("opentelemetry.instrumentation.genai.openai").OpenAIInstrumentor()
+        if not instrumentor.is_instrumented_by_opentelemetry:
+            instrumentor.instrument()
+    if _installed("groq"):
+        from . import _groq
+
+        _groq.instrument()
+
+
+def _installed(package: str) -> bool:
+    """A program's own groq.py, or a plain directory of that name, does not count."""
+    spec = find_spec(package)
+    return bool(spec and spec.origin and spec.submodule_search_locations)
+
+
+@contextmanager
+def calling(host: str) -> Generator[None]:
+    """Names the service behind the broker, if any, for a span whose client sees only a loopback address."""
+    token = _service.set(host)
+    try:
+        yield
+    finally:
+        _service.reset(token)
 
 
 class _Annotator:
@@ -47,6 +79,8 @@ class _Annotator:
         me = _identity.known(_context.declare())
         if me is not None and me.agent and "gen_ai.operation.name" in (span.attributes or {}):
             span.set_attributes({"gen_ai.agent.name": me.agent, "hexr.tenant": me.tenant, "hexr.role": me.role})
+        if host := _service.get():
+            span.set_attribute("hexr.service", host)
 
     def _on_ending(self, span: Span) -> None:
         from opentelemetry.trace import SpanKind, Status, StatusCode
@@ -73,6 +107,10 @@ class _Annotator:
                 cache_read_tokens=said.get("gen_ai.usage.cache_read.input_tokens"),
                 cache_write_tokens=said.get("gen_ai.usage.cache_write.input_tokens"),
             )
+            if said.get("gen_ai.provider.name") in ("openai", "anthropic"):  # their clients also call DeepSeek and others
+                url = f"https://{said.get('hexr.service') or said.get('server.address')}"
+                with suppress(LookupError):
+                    return float(self._prices.calc_price(usage, model_ref=model, provider_api_url=url).total_price)
             return float(
                 self._prices.calc_price(usage, model_ref=model, provider_id=said.get("gen_ai.provider.name")).total_price
             )

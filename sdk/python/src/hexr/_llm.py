@@ -2,21 +2,33 @@
 
 from __future__ import annotations
 
+import json
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
+from importlib import import_module
 from typing import Any
 from urllib.parse import urlsplit
 
+from . import _llm_chunks
 from ._api import error
 from ._cloud.role import CloudToken
-from ._llm_http import on_this_machine
+from ._llm_http import on_this_machine, through_broker
 from ._placeholders import any_role_has, placeholder, variable
 from ._spiffe import Declared
 from ._startup import ENVIRONMENT, changed
-from .errors import HexrError, InvalidRequestError, ProviderError
+from .errors import AccessDeniedError, HexrError, InvalidRequestError, ProviderError
 
 Prompt = str | Sequence[Mapping[str, Any]]  # a text, or messages
+
+
+@dataclass(frozen=True)
+class ToolCall:
+    """A model's request to run a tool. ``arguments`` is the JSON text that it wrote: validate it before use."""
+
+    id: str
+    name: str
+    arguments: str
 
 
 @dataclass(frozen=True)
@@ -30,6 +42,7 @@ class Answer:
     input_tokens: int
     output_tokens: int
     raw: Any = field(repr=False, compare=False)
+    tool_calls: tuple[ToolCall, ...] = ()
 
     def __str__(self) -> str:
         return self.text
@@ -52,7 +65,13 @@ class OpenAI:
     def answer(self, raw: Any) -> Answer:
         choice, usage = raw.choices[0], raw.usage
         given, made = (usage.prompt_tokens, usage.completion_tokens) if usage else (0, 0)
-        return Answer(choice.message.content or "", raw.model, raw.id, choice.finish_reason or "", given, made, raw)
+        functions = [call for call in choice.message.tool_calls or () if getattr(call, "function", None)]
+        calls = tuple(ToolCall(call.id, call.function.name, call.function.arguments or "{}") for call in functions)
+        return Answer(choice.message.content or "", raw.model, raw.id, choice.finish_reason or "", given, made, raw, calls)
+
+    def join(self, chunks: Iterable[Any]) -> Any:
+        """The library's response for the chunks of a whole stream."""
+        return import_module("openai.types.chat").ChatCompletion.construct(**_llm_chunks.completion(chunks))
 
     def exchange(self, token: CloudToken, base_url: str) -> tuple[str, dict[str, str]]:
         """Where the client library would exchange the token, and what it would send."""
@@ -91,7 +110,12 @@ class Anthropic:
 
     def answer(self, raw: Any) -> Answer:
         text = "".join(block.text for block in raw.content if block.type == "text")
-        return Answer(text, raw.model, raw.id, raw.stop_reason or "", raw.usage.input_tokens, raw.usage.output_tokens, raw)
+        calls = tuple(ToolCall(use.id, use.name, json.dumps(use.input)) for use in raw.content if use.type == "tool_use")
+        given, made = raw.usage.input_tokens, raw.usage.output_tokens
+        return Answer(text, raw.model, raw.id, raw.stop_reason or "", given, made, raw, calls)
+
+    def join(self, chunks: Iterable[Any]) -> Any:
+        return import_module("anthropic.types").Message.construct(**_llm_chunks.message(chunks))
 
     def exchange(self, token: CloudToken, base_url: str) -> tuple[str, dict[str, str]]:
         return f"{base_url.rstrip('/')}/v1/oauth/token", {
@@ -135,6 +159,16 @@ class Question:
         except (TypeError, AttributeError, LookupError):  # the libraries pass on whatever comes with the status 200
             return self.incomplete()
 
+    def join(self, chunks: list[str]) -> Answer | ProviderError:
+        """The answer of a whole stream, from its chunks as JSON."""
+        try:
+            return self.answer(self.provider.join(map(json.loads, chunks)))
+        except json.JSONDecodeError:
+            text = "the model stopped within a tool call's arguments: raise max_tokens"
+            return ProviderError(text, status=200, kind="IncompleteAnswer")
+        except (TypeError, AttributeError, LookupError):
+            return self.incomplete()
+
     def incomplete(self) -> ProviderError:
         text = f"{self.provider.name} returned 200 without a complete model response: try again, and check the base URL"
         return ProviderError(text, status=200, kind="IncompleteAnswer")
@@ -144,7 +178,7 @@ class Question:
         text = f"{name} returned {status} for this role's token: check that it trusts the cluster's issuer and this agent"
         return ProviderError(text, status=status, kind="TokenExchange", path=self.secret)
 
-    def failed(self, err: Exception) -> HexrError:
+    def failed(self, err: Exception, client: Any) -> HexrError:
         """What the provider says stays out: it may quote the key or the prompt. What the broker says is ours."""
         name = self.provider.name
         response = getattr(err, "response", None)
@@ -157,19 +191,53 @@ class Question:
         kind, status = type(err).__qualname__, getattr(err, "status_code", 0)
         request_id = str(getattr(err, "request_id", "") or "")
         ignored = "".join(f"; {variable} changed after hexr was imported, and is not used" for variable in changed())
+        code = _code(err, client)
+        outcome = f"returned {status}" if status else "failed" if code else "did not respond"
         return ProviderError(
-            f"{name} {f'returned {status}' if status else 'did not respond'} ({kind}){ignored}",
+            f"{name} {outcome} ({kind}){f': {code}' if code else ''}{ignored}",
+            code=code,
             status=status,
             kind=kind,
             request_id=request_id if re.fullmatch(r"[A-Za-z0-9_-]{1,64}", request_id) else "",
         )
 
 
-def _route(provider: OpenAI | Anthropic, secret: str | None, declared: Declared | None) -> tuple[str, str]:
+def _code(err: Any, client: Any) -> str:
+    """The provider's name for its error, such as insufficient_quota. Empty unless that is one word, and not the key."""
+    try:
+        said, key = err.body.get("error", err.body), client.api_key or client.auth_token
+        code = str(said.get("code") or said.get("type") or "")
+    except AttributeError:
+        return ""
+    return code if re.fullmatch(r"[A-Za-z0-9_.]{1,64}", code) and str(key)[-8:] not in code else ""
+
+
+def _check(url: str) -> str:
+    parts = urlsplit(url)
+    encrypted = parts.scheme == "https" or (parts.scheme == "http" and on_this_machine(parts.hostname or ""))
+    if not parts.hostname or parts.username or not encrypted:
+        raise InvalidRequestError("the provider's base URL must be https, or http on this machine")
+    return url
+
+
+def _route(
+    provider: OpenAI | Anthropic, secret: str | None, base_url: str | None, declared: Declared | None
+) -> tuple[str, str]:
     """The base URL for that key, and its placeholder if it has one. A plain key goes past the broker, which takes none."""
     text = placeholder(secret, declared) if secret else variable(provider.secret, declared)
+    if base_url and base_url.rstrip("/") != provider.base_url.rstrip("/"):
+        _check(base_url)
+        if url := through_broker(base_url) if text else base_url:
+            return url, text
+        raise AccessDeniedError(
+            "the key is hidden, and this base URL does not lead through the broker: pass that service's key as secret=, "
+            "and start the program with `hexrd run --proxy`",
+            code="PERMISSION_DENIED",
+            reason="BROKERED",
+            path=secret or provider.secret,
+        )
     is_broker = any_role_has(provider.secret) and provider.base_url.endswith(provider.own_url.removeprefix("https:/"))
-    return provider.own_url if is_broker and not text else provider.base_url, text
+    return provider.own_url if is_broker and not text else _check(provider.base_url), text
 
 
 def question(
@@ -189,12 +257,7 @@ def question(
         raise InvalidRequestError(f"provider must be one of {', '.join(_PROVIDERS)}; for others, use hexr_llm(client)")
     if not model or not prompt:
         raise InvalidRequestError("hexr_llm needs a model and a prompt")
-    elsewhere = base_url if base_url and base_url.rstrip("/") != chosen.base_url.rstrip("/") else ""
-    url, stand_in = (elsewhere, "") if elsewhere else _route(chosen, secret, declared)
-    parts = urlsplit(url)
-    encrypted = parts.scheme == "https" or (parts.scheme == "http" and on_this_machine(parts.hostname or ""))
-    if not parts.hostname or parts.username or not encrypted:
-        raise InvalidRequestError("the provider's base URL must be https, or http on this machine")
+    url, stand_in = _route(chosen, secret, base_url, declared)
     try:
         messages = [{"role": "user", "content": prompt}] if isinstance(prompt, str) else [dict(m) for m in prompt]
     except (TypeError, ValueError):

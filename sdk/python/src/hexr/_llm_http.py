@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import ipaddress
 import os
+import re
 import ssl
 from typing import Any
 from urllib.parse import urlsplit
 
-from ._startup import ENVIRONMENT
+from ._startup import ENVIRONMENT, LOCAL_URLS
 
 
 def _authorities() -> tuple[str | None, str | None]:
@@ -36,6 +37,28 @@ def on_this_machine(host: str) -> bool:
         return host == "localhost" or ipaddress.ip_address(host).is_loopback
     except ValueError:
         return False
+
+
+def through_broker(url: str) -> str | None:
+    """Where to send a placeholder that is meant for the service at url; None if it can't reach the broker."""
+    if on_this_machine(urlsplit(url).hostname or ""):  # the broker itself, a mock or a local model
+        return url
+    wanted = url.removeprefix("https://").rstrip("/") + "/"
+    for base in LOCAL_URLS:
+        if (service := _behind(base)) and wanted.startswith(service + "/"):
+            return base.rstrip("/") + wanted.removeprefix(service)
+    return url if on_this_machine(urlsplit(_proxy(url) or "").hostname or "") else None  # `hexrd run --proxy`
+
+
+def service_host(url: str) -> str:
+    """The host that the broker forwards to, if url is one of its base URLs."""
+    return _behind(url).partition("/")[0]
+
+
+def _behind(base: str) -> str:
+    """The host and path in a base URL of the broker. They follow its password, and sometimes a default placeholder."""
+    found = re.fullmatch(r"http://127\.0\.0\.1:\d+/[^/]+(?:/hexr~[^/]+)?/([^/]+\..*?)/*", base)
+    return found[1] if found else ""
 
 
 def _proxy(url: str) -> str | None:

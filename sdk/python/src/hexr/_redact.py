@@ -87,7 +87,7 @@ def _copy(data: Any, known: list[Printed], parents: tuple[int, ...]) -> Any:
         if isinstance(data, kind):
             return kind(_copy(item, known, parents) for item in data)
     if isinstance(data, Mapping):
-        return dict(_copy(item, known, parents) for item in list(cast("Mapping[Any, Any]", data).items()))
+        return dict(_copy(item, known, parents) for item in list(cast("Mapping[object, object]", data).items()))
     return _object(data, known)
 
 

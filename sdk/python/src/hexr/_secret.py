@@ -8,7 +8,8 @@ from collections.abc import Mapping
 from datetime import datetime
 from typing import NoReturn
 
-from ._redact import REDACTED, redact
+from ._redact import REDACTED as REDACTED
+from ._redact import redact
 from .errors import InvalidRequestError
 
 

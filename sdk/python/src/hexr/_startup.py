@@ -22,6 +22,9 @@ ENVIRONMENT = {
     if name in _NAMES or name.lower().endswith("_proxy") or _stands_for_secret(value)
 }
 
+# These include the base URLs that lead to the broker: http://127.0.0.1:PORT/PASSWORD/HOST/PATH.
+LOCAL_URLS = [value for value in os.environ.values() if value.startswith("http://127.0.0.1:")]
+
 
 def _read_roles() -> dict[str, dict[str, str]]:
     try:

@@ -112,7 +112,8 @@ class BatchDeniedError(BatchError, AccessDeniedError):
 
 class ProviderError(HexrError):
     """A model's provider refused or failed. ``status`` is its HTTP status, 0 without
-    one; ``kind`` the class of its client library's exception."""
+    one; ``kind`` the class of its client library's exception; ``code`` the provider's name
+    for the error, such as ``insufficient_quota``, or empty."""
 
     def __init__(self, message: str, *, status: int = 0, kind: str = "", **fields: str) -> None:
         super().__init__(message, **fields)

@@ -3,15 +3,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from importlib import import_module
 from typing import TYPE_CHECKING, Any, Literal, TypeVar, overload
 
 from .. import _deprecated, _genai
 from .._llm import Answer, Prompt, Question, question
-from .._llm_http import http_options
+from .._llm_http import http_options, service_host
 from .._startup import ENVIRONMENT
 from ..errors import HexrError, InvalidRequestError
+from .llm_stream import AnswerStream
 
 if TYPE_CHECKING:
     from .client import VaultClient
@@ -48,7 +48,7 @@ def hexr_llm(
     timeout: float = 120.0,
     vault: VaultClient | None = None,
     **options: Any,
-) -> Iterator[str]: ...
+) -> AnswerStream: ...
 @_deprecated.llm
 def hexr_llm(
     client: Any = None,
@@ -75,10 +75,10 @@ def hexr_llm(
 
     provider: "openai" or "anthropic", whose client library sends the request.
     prompt: a text, or messages as the library takes them.
-    stream: gives the answer's text in pieces, as it comes.
+    stream: gives the answer's text in pieces, as it comes. Afterwards the stream's ``answer`` has the tool calls.
     secret: where the vault has the key. By default OPENAI_API_KEY or ANTHROPIC_API_KEY.
     base_url: https, or http on this machine. By default OPENAI_BASE_URL or ANTHROPIC_BASE_URL as it was when hexr was
-        imported, else the provider's own.
+        imported, else the provider's own. With a hidden key, pass the service's own URL: the request goes through the broker.
     options: others that the library takes, such as max_tokens.
 
     Raises ProviderError where the provider refuses or fails, and what VaultClient.get raises.
@@ -100,26 +100,27 @@ def hexr_llm(
     return _answer(question(provider, model, prompt, system, secret, base_url, timeout, options, declared), vault)
 
 
-def _answer(asked: Question, vault: VaultClient | None) -> Answer | Iterator[str]:
+def _answer(asked: Question, vault: VaultClient | None) -> Answer | AnswerStream:
     result = _ask(asked, vault)
     if isinstance(result, HexrError):
         raise result
     return result
 
 
-def _ask(asked: Question, vault: VaultClient | None) -> Answer | Iterator[str] | HexrError:
+def _ask(asked: Question, vault: VaultClient | None) -> Answer | AnswerStream | HexrError:
     """The error is returned: the frames of what the client library raises hold the key."""
     library: Any = None
     streams = False
     try:
         library = _library(asked, _key(asked, vault))
-        response = asked.send(library)
+        with _genai.calling(service_host(asked.base_url)):
+            response = asked.send(library)
         streams = "stream" in asked.options
-        return _pieces(asked, library, response) if streams else asked.answer(response)
+        return AnswerStream(asked, library, response) if streams else asked.answer(response)
     except HexrError as err:
         return err.with_traceback(None)
     except Exception as err:
-        return asked.failed(err)
+        return asked.failed(err, library)
     finally:
         if library is not None and not streams:
             library.close()
@@ -172,22 +173,3 @@ def _library(asked: Question, key: dict[str, str]) -> Any:
     if asked.provider.name == "openai":
         client.organization, client.project = ENVIRONMENT.get("OPENAI_ORG_ID"), ENVIRONMENT.get("OPENAI_PROJECT_ID")
     return client
-
-
-def _pieces(asked: Question, library: Any, response: Any) -> Iterator[str]:
-    failed: HexrError | None = asked.incomplete()  # the libraries take any end of a stream for a good one
-    try:
-        for part in response:
-            if asked.provider.completes(part):
-                failed = None
-            text = asked.provider.piece(part)
-            if text:
-                yield text
-    except Exception as err:
-        failed = asked.failed(err)
-    finally:
-        response.close()
-        library.close()
-        del library, response
-    if failed is not None:
-        raise failed

@@ -1,0 +1,68 @@
+"""A model's answer as it arrives."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import AsyncGenerator
+from functools import cached_property
+from typing import Any
+
+from .._llm import Answer, Question
+from ..errors import HexrError, InvalidRequestError
+
+
+class AsyncAnswerStream:
+    """Iterates over the pieces of an answer's text. Afterwards, ``answer`` has the tool calls and token counts."""
+
+    def __init__(self, asked: Question, library: Any, response: Any) -> None:
+        self._asked = asked
+        self._chunks: list[str] = []
+        self._pieces = _pieces(asked, library, response, self._chunks)  # no method: a cycle would keep the connection open
+
+    def __aiter__(self) -> AsyncAnswerStream:
+        return self
+
+    async def __anext__(self) -> str:
+        return await self._pieces.__anext__()
+
+    async def aclose(self) -> None:
+        """Stops reading the answer."""
+        await self._pieces.aclose()
+
+    @cached_property
+    def answer(self) -> Answer:
+        """What the call returns without ``stream=True``. Raises InvalidRequestError until the whole stream is read."""
+        if not self._chunks:
+            raise InvalidRequestError("read the stream to its end before you use its answer")
+        answer = self._asked.join(self._chunks)
+        if isinstance(answer, HexrError):
+            raise answer
+        return answer
+
+
+def _fields(model: Any) -> dict[str, Any]:
+    """What the service sent. Pydantic's own serializer would reject half of a surrogate pair, and warn of odd types."""
+    return {name: value for name, value in model if value is not None}
+
+
+async def _pieces(asked: Question, library: Any, response: Any, whole: list[str]) -> AsyncGenerator[str]:
+    """Yields the text, and adds the chunks to whole once all have arrived."""
+    failed: HexrError | None = asked.incomplete()  # the libraries take any end of a stream for a good one
+    chunks: list[str] = []  # as JSON, which is far smaller than the library's objects
+    try:
+        async for part in response:
+            if asked.provider.completes(part):
+                failed = None
+            chunks.append(json.dumps(part, default=_fields))
+            text = asked.provider.piece(part)
+            if text:
+                yield text
+    except Exception as err:
+        failed = asked.failed(err, library)
+    finally:
+        await response.close()
+        await library.close()
+        del library, response
+    if failed is not None:
+        raise failed
+    whole += chunks

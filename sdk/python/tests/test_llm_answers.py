@@ -1,0 +1,131 @@
+"""Tool calls and error codes of hexr_llm, with the real client libraries."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Iterator
+from copy import deepcopy
+from typing import Any
+
+import pytest
+
+from hexr import AsyncVaultClient, InvalidRequestError, ProviderError, VaultClient, async_hexr_llm, hexr_llm
+from hexr._llm_chunks import completion
+
+from .fakes import ANTHROPIC_EVENTS, OPENAI_CHUNKS, OPENAI_USAGE, Provider, provider
+
+KEY = "gsk_sentinel93b1"
+CALLS = [("a", "search", '{"text": "Raft"}'), ("b", "now", "{}")]
+FUNCTIONS = [{"id": id, "type": "function", "function": {"name": name, "arguments": text}} for id, name, text in CALLS]
+
+
+def chunks(*calls: dict[str, Any]) -> list[dict[str, Any]]:
+    deltas = [{"delta": {"role": "assistant", "tool_calls": [call]}} for call in calls]
+    choices = [*deltas, {"delta": {}, "finish_reason": "tool_calls"}]
+    return [*({**OPENAI_CHUNKS[0], "choices": [{"index": 0, **choice}]} for choice in choices), OPENAI_USAGE]
+
+
+def events(*arguments: str) -> list[dict[str, Any]]:
+    thoughts = [{"type": "thinking_delta", "thinking": "Hm"}, {"type": "signature_delta", "signature": "s"}]
+    pieces = [{"type": "input_json_delta", "partial_json": text} for text in arguments]
+    blocks = [
+        ({"type": "thinking", "thinking": "", "signature": ""}, thoughts),
+        ({"type": "tool_use", "id": "a", "name": "search", "input": {}}, pieces),
+        ({"type": "tool_use", "id": "b", "name": "now", "input": {}}, []),
+    ]
+    made = ANTHROPIC_EVENTS[:1]
+    for index, (block, deltas) in enumerate(blocks):
+        made.append({"type": "content_block_start", "index": index, "content_block": block})
+        made += [{"type": "content_block_delta", "index": index, "delta": delta} for delta in deltas]
+        made.append({"type": "content_block_stop", "index": index})
+    return made + ANTHROPIC_EVENTS[-2:]
+
+
+INTERLEAVED = chunks(
+    {"index": 0, **FUNCTIONS[0], "function": {"name": "search", "arguments": '{"text'}},
+    {"index": 1, **FUNCTIONS[1]},
+    {"index": 0, "function": {"arguments": '": "Raft"}'}},
+)
+
+
+@pytest.fixture
+def server(vault: VaultClient) -> Iterator[Provider]:
+    vault.put("K", KEY)
+    with provider() as running:
+        yield running
+
+
+def asking(server: Provider, name: str, **more: Any) -> Any:
+    return {"provider": name, "model": "m", "prompt": "Hi", "secret": "K", "base_url": server.url, **more}
+
+
+@pytest.mark.parametrize(("name", "sent"), [("openai", INTERLEAVED), ("anthropic", events('{"text', '": "Raft"}'))])
+def test_streamed_tool_calls_go_into_the_next_prompt(server: Provider, name: str, sent: list[Any]) -> None:
+    server.events = sent
+    stream = hexr_llm(**asking(server, name, stream=True))
+    assert list(stream) == []
+    answer = stream.answer
+    assert [(call.id, call.name, call.arguments) for call in answer.tool_calls] == CALLS
+
+    said = answer.raw.choices[0].message if name == "openai" else {"role": "assistant", "content": answer.raw.content}
+    hexr_llm(**asking(server, name, prompt=[said]))
+    (message,) = server.requests[1].body["messages"]
+    if name == "openai":
+        assert (message["role"], message["tool_calls"]) == ("assistant", FUNCTIONS)
+    else:
+        assert message["content"][:2] == [
+            {"type": "thinking", "thinking": "Hm", "signature": "s"},
+            {"type": "tool_use", "id": "a", "name": "search", "input": {"text": "Raft"}},
+        ]
+
+    async def main() -> None:
+        async with AsyncVaultClient() as vault:
+            stream = await async_hexr_llm(**asking(server, name, stream=True, vault=vault))
+            assert [piece async for piece in stream] == []
+            assert stream.answer == answer
+
+    asyncio.run(main())
+
+
+def test_tool_calls_without_an_index() -> None:
+    assert completion(deepcopy(chunks(*FUNCTIONS)))["choices"][0]["message"]["tool_calls"] == FUNCTIONS
+
+
+@pytest.mark.parametrize("name", ["openai", "anthropic"])
+def test_only_a_whole_stream_has_an_answer(server: Provider, name: str) -> None:
+    whole, left = (hexr_llm(**asking(server, name, stream=True)) for _ in range(2))
+    assert "".join(whole) == whole.answer.text
+    assert whole.answer == hexr_llm(**asking(server, name))
+    next(left)
+    left.close()
+    with pytest.raises(InvalidRequestError, match="to its end"):
+        _ = left.answer
+
+
+def test_half_a_tool_input_is_an_error(server: Provider) -> None:
+    server.events = events('{"text')
+    stream = hexr_llm(**asking(server, "anthropic", stream=True))
+    assert list(stream) == []
+    with pytest.raises(ProviderError, match="max_tokens"):
+        _ = stream.answer
+
+
+@pytest.mark.parametrize(
+    ("name", "error", "code"),
+    [
+        ("openai", {"code": "insufficient_quota"}, "insufficient_quota"),
+        ("openai", {"code": 1113}, "1113"),
+        ("anthropic", {"type": "billing_error"}, "billing_error"),
+        ("openai", {"code": "words of the prompt"}, ""),
+        ("openai", {"code": f"bad_{KEY}"}, ""),
+        ("anthropic", {"type": KEY}, ""),
+    ],
+)
+def test_an_error_has_the_providers_code(server: Provider, name: str, error: dict[str, Any], code: str) -> None:
+    server.status, server.error = 400, error
+    with pytest.raises(ProviderError, match=code or r"\)$") as refused:
+        hexr_llm(**asking(server, name))
+    server.status, server.events = 200, [{"type": "error", "error": error}]
+    with pytest.raises(ProviderError) as interrupted:
+        list(hexr_llm(**asking(server, name, stream=True)))
+    assert refused.value.code == interrupted.value.code == code
