@@ -30,7 +30,8 @@ bucket's credentials. It can write to /var/lib/hexrd-NAME.
 
 To renew, repeat the command with only DIR, which then needs no key. A service restarts, and a
 node keeps running. This never touches data, and never replaces /usr/local/bin/hexrd, a unit file
-or hexrd.yaml.`,
+or hexrd.yaml. A certificate that is older than the installed one, or from another CA, needs
+--replace. Replaced files are kept in /etc/hexrd.replaced until you delete them.`,
 		Example: `  hexrd install node1
   hexrd install backup --addr node1:7443,node2:7443 -- backup run --to s3://my-backups/hexrd/`,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -56,6 +57,7 @@ or hexrd.yaml.`,
 		},
 	}
 	cmd.Flags().StringVar(&cfg.Name, "name", "", "the service's NAME (default: backup, broker, keysync, archive, ship or witness, from its command)")
+	cmd.Flags().BoolVar(&cfg.Replace, "replace", false, "accept a certificate that is older than the installed one, or from another CA")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "print the steps, and change nothing")
 	return cmd
 }

@@ -46,6 +46,19 @@ def test_changing_a_service(sh):
     sh(f"{install} -- broker")
 
 
+def test_a_service_keeps_its_credentials_private(sh):
+    install = "ssh root@apps hexrd install /etc/hexrd-broker"
+    sh("ssh root@apps ln -s /etc/shadow /etc/hexrd-broker/link")
+    assert "owner can't read" in sh(f"{install} --name copy -- broker", code=2)
+    assert "HEXRD_UPSTREAM_PROXY" in sh(f"{install} -- broker --upstream-proxy http://ann:hunter2@apps:3128", code=2)
+    with (sh.directory / "machines/apps/etc/hexrd-broker/env").open("a") as env:
+        env.write("export TOKEN='hunter2\nexport B=$HOME'\n")
+    sh(install)
+    environment = sh("ssh root@apps 'cat /proc/$(systemctl show --value -p MainPID hexrd@broker)/environ'")
+    assert "TOKEN=hunter2\nexport B=$HOME" in environment.split("\0")
+    assert "hunter2" not in sh("ssh root@apps journalctl --all")
+
+
 def test_a_colleague_stores_a_key_for_two_roles(sh):
     follow(sh, "Logins")
     sh('mkdir ann && cp ca.pem ann && echo "OPENAI_API_KEY=$REAL_KEY" > ann/.env && echo PORT=80 >> ann/.env')
@@ -70,6 +83,20 @@ def test_renewal(sh):
     sh.wait_for("ssh root@node1 journalctl -u hexrd | grep 'identity files reloaded'")
     sh("cmp backup/cert.pem machines/node1/etc/hexrd-backup/cert.pem")
     assert sh(node) == before
+
+
+def test_another_key_needs_replace_and_can_be_undone(sh):
+    files = "ssh root@node2 'sha256sum /etc/hexrd/*'"
+    before = sh(files)
+    sh("mkdir other && cd other && hexrd cert init prod.example --nodes node2 --operator x && scp -r node2 root@node2:")
+    assert "another CA" in sh("ssh root@node2 hexrd install node2", code=2)
+    assert sh(files) == before
+    sh("ssh root@node2 hexrd install node2 --replace")
+    assert sh(files) != before
+    sh("ssh root@node2 'hexrd install /etc/hexrd.replaced/* --replace'")
+    assert sh(files) == before
+    sh.wait_for("hexrd status | grep '1 more of 4'")
+    assert "is older" in sh("ssh root@node1 'hexrd install /etc/hexrd.replaced/hexrd-backup-*'", code=2)
 
 
 def test_the_colleague_is_removed(sh):

@@ -43,6 +43,7 @@ type Config struct {
 	Name    string   // empty: from the command, or else that of the installed service with this identity
 	Addrs   []string // empty: as installed, or else those that this machine's node joins
 	Command []string // hexrd's arguments; empty: as installed
+	Replace bool     // accept a certificate that is older than the installed one, or from another CA
 
 	root string // tests plan for a directory instead of the machine
 }
@@ -76,13 +77,15 @@ func (p *plan) node() error {
 		return errors.New("a node takes no --name and no command: its settings are in " + configFile)
 	}
 	// A node that ran in this directory has left its unseal key there, which must not replace the installed node's.
-	maps.DeleteFunc(p.src.files, func(name string, _ []byte) bool {
+	unwanted := func(name string) bool {
 		return !slices.Contains([]string{certdir.CertFile, certdir.KeyFile, certdir.BundleFile, configFile, tokenFile}, name)
-	})
+	}
+	maps.DeleteFunc(p.src.files, func(name string, _ []byte) bool { return unwanted(name) })
+	maps.DeleteFunc(p.src.unread, func(name string, _ error) bool { return unwanted(name) })
 	switch config := parseNodeConfig(p.src.files[configFile]); {
 	case p.exists(path.Join(nodeDir, configFile)):
 		delete(p.src.files, configFile)
-	case path.Dir(config.Cert) != nodeDir:
+	case p.src.unread[configFile] == nil && path.Dir(config.Cert) != nodeDir:
 		return fmt.Errorf("%s has no %s that uses the files in %s: a node with a loopback address runs in place, and a pod from the chart", p.Dir, configFile, nodeDir)
 	}
 	if err := p.base("hexrd", "hexrd.service"); err != nil {
@@ -95,7 +98,7 @@ func (p *plan) node() error {
 // base adds what nodes and services share: the program, the user, its files and the unit file.
 func (p *plan) base(owner, unitFile string) error {
 	dir := path.Join("/etc", owner)
-	if err := p.src.checkAgainst(p.at(dir)); err != nil {
+	if err := p.src.checkAgainst(p.at(dir), p.Replace); err != nil {
 		return err
 	}
 	if !p.exists(program) {
@@ -108,7 +111,8 @@ func (p *plan) base(owner, unitFile string) error {
 	if _, err := user.Lookup(owner); err != nil {
 		p.steps = append(p.steps, command("useradd", "--system", "--user-group", "--no-create-home", "--shell", "/usr/sbin/nologin", owner))
 	}
-	p.steps = append(p.steps, command("install", "-d", "-m", "700", "-o", owner, "-g", owner, dir))
+	p.steps = append(p.steps, privateDir(owner, dir))
+	p.keepReplaced(owner, dir)
 	for _, name := range slices.Sorted(maps.Keys(p.src.files)) {
 		p.put(file{path.Join(dir, name), p.src.files[name], owner, 0o600})
 	}
@@ -121,9 +125,18 @@ func (p *plan) base(owner, unitFile string) error {
 
 // put adds a step unless the file has that content already.
 func (p *plan) put(f file) {
-	if old, err := textfile.ReadRegular(p.at(f.name)); err != nil || !slices.Equal(old, f.data) {
+	if !p.has(f.name, f.data) {
 		p.steps = append(p.steps, Step{"write " + f.name, f.write})
 	}
+}
+
+// has reports whether an installed file has this text.
+func (p *plan) has(name string, text []byte) bool {
+	old, err := textfile.ReadRegular(p.at(name))
+	if err == nil && path.Base(name) == envFile { // systemd knows no byte order marks
+		old, err = os.ReadFile(p.at(name))
+	}
+	return err == nil && slices.Equal(old, text)
 }
 
 func (p *plan) launch(verb, unit string) {

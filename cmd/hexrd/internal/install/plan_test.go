@@ -3,6 +3,7 @@
 package install
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -89,5 +90,62 @@ func TestArgumentsStayText(t *testing.T) {
 	got := commandLine([]string{"a b", `%i$HOME"\`, ";", "\nUser=root"})
 	if want := `:/usr/local/bin/hexrd "a b" "%%i$HOME\"\\" ";" "\nUser=root"`; got != want {
 		t.Error(got)
+	}
+}
+
+func TestPasswordsStayOutOfUnitFiles(t *testing.T) {
+	t.Parallel()
+	ca, root := machine(t)
+	for command, want := range map[string]string{
+		"broker --upstream-proxy http://ann:hunter2@proxy:3128": "has a password",
+		"broker --upstream-proxy http://ann:hunter2/x@proxy":    "has a password",
+		"broker --upstream-proxy=ann:hunter2@proxy:3128":        "has a password",
+		"backup run --to s3://b?endpoint=https://a:hunter2@s3":  "has a password",
+		"broker --upstream-proxy http://proxy:3128":             "10-command.conf",
+		"backup run --to s3://bucket/ann@acme.com/":             "10-command.conf",
+	} {
+		wantPlan(t, Config{Dir: ca + "/sync", Command: strings.Fields(command), root: root}, want)
+	}
+}
+
+func TestInstalledEnvIsCheckedToo(t *testing.T) {
+	t.Parallel()
+	ca, root := machine(t)
+	installed := root + "/etc/hexrd-broker"
+	must(t, os.CopyFS(installed, os.DirFS(ca+"/sync")))
+	const rewrites = "write /etc/hexrd-broker/env"
+	for env, want := range map[string]string{"export A=hunter2": rewrites, "\ufeffA=hunter2": rewrites, "A: hunter2": "line 1"} {
+		must(t, os.WriteFile(installed+"/env", []byte(env), 0o600))
+		for _, dir := range []string{installed, ca + "/sync"} {
+			wantPlan(t, Config{Dir: dir, Command: []string{"broker"}, root: root}, want)
+		}
+	}
+}
+
+func TestCopiesOnlyWhatTheOwnerCanRead(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("only root can read more than a directory's owner")
+	}
+	t.Parallel()
+	ca, root := machine(t)
+	dir, private := root+"/etc/hexrd-broker", t.TempDir()
+	must(t, os.CopyFS(dir, os.DirFS(ca+"/sync")))
+	for _, name := range []string{".", "ca.pem", "cert.pem", "key.pem"} {
+		must(t, os.Chown(filepath.Join(dir, name), 54321, 54321))
+	}
+	must(t, errors.Join(os.Chmod(private, 0o700), os.WriteFile(private+"/open", nil, 0o644), os.WriteFile(private+"/closed", nil, 0o640)))
+	for _, c := range []struct {
+		link     func(string, string) error
+		to, want string
+	}{
+		{os.Symlink, private + "/open", "owner can't read"},
+		{os.Link, private + "/closed", "owner can't read"},
+		{os.Symlink, "/dev/zero", "not a regular file"},
+		{os.Symlink, "/etc/passwd", "write /etc/hexrd-copy/extra"},
+	} {
+		must(t, c.link(c.to, dir+"/extra"))
+		wantPlan(t, Config{Dir: dir, Name: "copy", Command: []string{"broker"}, root: root}, c.want)
+		wantPlan(t, Config{Dir: dir, Command: []string{"broker"}, root: root}, "systemctl restart") // in place, nothing is copied
+		must(t, os.Remove(dir+"/extra"))
 	}
 }

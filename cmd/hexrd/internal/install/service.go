@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/hexrdev/hexrd/internal/egress"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
@@ -27,10 +28,20 @@ var services = map[string]string{
 	"backup run": "backup", "broker": "broker", "oidc sync": "keysync", "audit archive": "archive", "audit ship": "ship", "audit witness": "witness",
 }
 
+// urlPassword matches USER:PASSWORD@. A proxy's URL has no path, so a slash there is part of the password.
+var urlPassword = regexp.MustCompile(`([ =]|://)[^/: ]*:[^/ ]*@|--upstream-proxy[ =]\w+://\S*:\S*@`)
+
 // service keeps the command and the addresses in drop-ins of their own, so that a renewal needs neither.
 func (p *plan) service() error {
 	name, err := p.serviceName()
 	if err != nil {
+		return err
+	}
+	if urlPassword.MatchString(strings.Join(p.Command, " ")) {
+		return fmt.Errorf("a URL in the command has a password, and every user can read a unit's command: put credentials into %s instead, "+
+			"such as %s=URL for --upstream-proxy", filepath.Join(p.Dir, envFile), egress.URLEnv)
+	}
+	if err := p.prepareEnv("/etc/hexrd-" + name); err != nil {
 		return err
 	}
 	unit := "hexrd@" + name + ".service"

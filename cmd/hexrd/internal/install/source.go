@@ -4,8 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/spiffe/go-spiffe/v2/bundle/x509bundle"
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
@@ -18,30 +20,21 @@ import (
 
 // source is the directory to install.
 type source struct {
-	dir   string
-	id    spiffeid.ID
-	files map[string][]byte
+	dir string
+	id  spiffeid.ID
+	contents
 }
 
 func readSource(dir string) (s source, err error) {
-	entries, err := os.ReadDir(dir)
-	if err != nil {
+	s.dir = dir
+	if s.contents, err = readFiles(dir); err != nil {
 		return s, err
 	}
-	s = source{dir: dir, files: map[string][]byte{}}
 	if s.id, err = idIn(dir); err != nil {
 		return s, fmt.Errorf("%w: name the directory of one node or service, as `hexrd cert` wrote it", err)
 	}
-	for _, entry := range entries {
-		if entry.Name() == certdir.CAKeyFile {
-			return s, fmt.Errorf("%s contains %s, which does not belong on this machine: remove it", dir, certdir.CAKeyFile)
-		}
-		if entry.IsDir() {
-			continue
-		}
-		if s.files[entry.Name()], err = textfile.ReadRegular(filepath.Join(dir, entry.Name())); err != nil {
-			return s, err
-		}
+	if _, err := os.Lstat(filepath.Join(dir, certdir.CAKeyFile)); err == nil {
+		return s, fmt.Errorf("%s contains %s, which does not belong on this machine: remove it", dir, certdir.CAKeyFile)
 	}
 	return s, nil
 }
@@ -56,7 +49,10 @@ func idIn(dir string) (spiffeid.ID, error) {
 }
 
 // checkAgainst fails unless the identity works once its files have replaced those in a directory. A renewal may come without a key.
-func (s source) checkAgainst(installed string) error {
+func (s source) checkAgainst(installed string, replace bool) error {
+	if info, _ := os.Stat(installed); len(s.unread) > 0 && !os.SameFile(info, s.info) { // in place, such files just stay
+		return s.unread[slices.Sorted(maps.Keys(s.unread))[0]]
+	}
 	switch old, err := idIn(installed); {
 	case errors.Is(err, fs.ErrPermission):
 		return fmt.Errorf("%w: run this as root", err)
@@ -81,5 +77,8 @@ func (s source) checkAgainst(installed string) error {
 	if err != nil {
 		return fmt.Errorf("%s does not verify the certificate in %s: %w", certdir.BundleFile, s.dir, err)
 	}
-	return nil
+	if replace {
+		return nil
+	}
+	return checkSuccessor(installed, svid, bundle)
 }

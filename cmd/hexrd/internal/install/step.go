@@ -47,6 +47,10 @@ func command(args ...string) Step {
 	}}
 }
 
+func privateDir(owner, dir string) Step {
+	return command("install", "-d", "-m", "700", "-o", owner, "-g", owner, dir)
+}
+
 func staysUp(unit string) Step {
 	active := command("systemctl", "is-active", unit)
 	return Step{active.What, func(ctx context.Context) error {
