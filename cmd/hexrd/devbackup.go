@@ -1,9 +1,6 @@
 package main
 
 import (
-	"bufio"
-	"errors"
-	"fmt"
 	"os"
 
 	"filippo.io/age"
@@ -20,7 +17,7 @@ func newDevBackupCommand(dir *string) *cobra.Command {
 		Use: "backup FILE", Short: "Back up the dev cluster, encrypted with a passphrase", Args: cobra.ExactArgs(1),
 		Long: `Write the dev cluster's secrets, audit log and projects to a new file, encrypted with a
 passphrase (age). Whoever has both can read every key, including hidden ones. Running
-nodes restart, which delays calls for a moment.` + passphraseHelp,
+nodes restart, which delays calls for a moment. The command fails unless the copy opens.` + passphraseHelp,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			file := args[0]
 			if err := dev.CheckBackup(*dir, file); err != nil {
@@ -30,13 +27,17 @@ nodes restart, which delays calls for a moment.` + passphraseHelp,
 			if err != nil {
 				return err
 			}
-			to, err := age.NewScryptRecipient(passphrase)
+			words, err := passphrase.words()
+			if err != nil {
+				return err
+			}
+			to, err := age.NewScryptRecipient(words)
 			if err != nil {
 				return err
 			}
 			ctx, stop := untilSignal(cmd)
 			defer stop()
-			if err := dev.Backup(ctx, *dir, file, to); err != nil {
+			if err := dev.Backup(ctx, *dir, file, to, passphrase.identities()[0], nodeChecker{}); err != nil {
 				return err
 			}
 			return outputOf(cmd).one(map[string]string{"name": file}, "%s: backed up. Keep the file and its passphrase away from this machine", file)
@@ -82,42 +83,11 @@ func restoreDev(cmd *cobra.Command, dir, file string, replace bool) error {
 	if err != nil {
 		return err
 	}
-	key, err := age.NewScryptIdentity(passphrase)
-	if err != nil {
-		return err
-	}
-	key.SetMaxWorkFactor(20) // 1 GiB of memory; a backup has 18
 	ctx, stop := untilSignal(cmd)
 	defer stop()
-	movedTo, err := dev.Restore(ctx, dir, in, key, replace)
+	movedTo, err := dev.Restore(ctx, dir, in, replace, passphrase.identities()...)
 	if movedTo != "" {
 		cmd.PrintErrf("hexrd: the previous cluster stays in %s until you delete it. To use it, set %s to that directory\n", movedTo, dev.DirEnv)
 	}
 	return err
-}
-
-// readPassphrase needs the same answer to each prompt. Without a terminal it reads one line.
-func readPassphrase(cmd *cobra.Command, prompts ...string) (passphrase string, _ error) {
-	keyboard := keyboardOf(cmd)
-	if keyboard == nil {
-		if lines := bufio.NewScanner(cmd.InOrStdin()); lines.Scan() && lines.Text() != "" {
-			return string(withoutMark(lines.Bytes())), nil
-		}
-		return "", usageError(errors.New("no passphrase: use a terminal, or pass it as the first line of standard input"))
-	}
-	for i, prompt := range prompts {
-		cmd.PrintErr(prompt)
-		typed, err := readHidden(int(keyboard.Fd()))
-		cmd.PrintErrln()
-		switch {
-		case err != nil:
-			return "", fmt.Errorf("read the passphrase: %w", err)
-		case len(typed) == 0:
-			return "", usageError(errors.New("no passphrase was entered"))
-		case i > 0 && string(typed) != passphrase:
-			return "", usageError(errors.New("the passphrases differ, so nothing was written"))
-		}
-		passphrase = string(typed)
-	}
-	return passphrase, nil
 }

@@ -1,6 +1,7 @@
 package dev
 
 import (
+	"cmp"
 	"compress/gzip"
 	"context"
 	"errors"
@@ -28,9 +29,13 @@ func CheckBackup(dir, file string) error {
 	return checkFormat(Layout{dir})
 }
 
-// Backup writes the cluster in dir to a new file, as a tar.gz that age encrypts. The file gets its name once it is complete.
-// Running nodes are stopped for the copy, and started again.
-func Backup(ctx context.Context, dir, file string, to age.Recipient) error {
+// Backup writes the cluster in dir to a new file, as a tar.gz that age encrypts. The file gets its name once key and checker
+// have opened it. Running nodes are stopped for the copy, and started again.
+func Backup(ctx context.Context, dir, file string, to age.Recipient, key age.Identity, checker Checker) error {
+	// A running node that has lost a key file must not be stopped: its memory has the only copy.
+	if err := checkNodes(ctx, Layout{dir}, checker.CheckKeys); err != nil {
+		return fmt.Errorf("no backup was written, because it would not open. If the dev cluster still runs, don't stop it until its keys are back: %w", err)
+	}
 	f, err := os.CreateTemp(filepath.Dir(file), ".hexrd-backup-")
 	if err != nil {
 		return fmt.Errorf("create %s: %w", file, err)
@@ -44,20 +49,32 @@ func Backup(ctx context.Context, dir, file string, to age.Recipient) error {
 	if err != nil {
 		return err
 	}
-	started := time.Now()
+	started, packed := time.Now(), false
 	err = whileStopped(ctx, dir, func(stillStopped func() error) error {
 		if err := pack(ctx, Layout{dir}, compressed); err != nil {
 			return fmt.Errorf("write %s: %w", file, err)
 		}
-		if err := errors.Join(stillStopped(), compressed.Close(), encrypted.Close(), f.Sync(), CheckBackup(dir, file)); err != nil {
-			return err
-		}
-		return errors.Join(os.Rename(f.Name(), file), durable.SyncDir(filepath.Dir(file)))
+		err := errors.Join(stillStopped(), compressed.Close(), encrypted.Close(), f.Sync())
+		packed = err == nil
+		return err
 	})
-	if err == nil {
-		recordBackup(ctx, dir, started)
+	if !packed {
+		return err
 	}
-	return err
+	if err := checkCopy(ctx, dir, f, key, checker); err != nil {
+		return fmt.Errorf("no backup was written, because the copy does not open: %w", err)
+	}
+	if err := CheckBackup(dir, file); err != nil {
+		return err
+	}
+	if err := errors.Join(os.Rename(f.Name(), file), durable.SyncDir(filepath.Dir(file))); err != nil {
+		return err
+	}
+	if err != nil {
+		return fmt.Errorf("the backup is complete, but the nodes did not start again: %w", err)
+	}
+	recordBackup(ctx, dir, started)
+	return nil
 }
 
 // recordBackup lets `hexrd status` show a backup's age, if the cluster runs. The backup is good without that.
@@ -94,10 +111,7 @@ func whileStopped(ctx context.Context, dir string, do func(stillStopped func() e
 	if err == nil {
 		err = do(func() error { return c.checkStopped(ctx) })
 	}
-	if failed := c.startNodes(ctx, stopped); failed != nil && err == nil {
-		return fmt.Errorf("the backup is complete, but the nodes did not start again: %w", failed)
-	}
-	return err
+	return cmp.Or(err, c.startNodes(ctx, stopped))
 }
 
 // stopNodes returns the nodes that it stopped, also if it fails.

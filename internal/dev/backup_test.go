@@ -3,6 +3,7 @@ package dev
 import (
 	"archive/tar"
 	"bytes"
+	"context"
 	"errors"
 	"os"
 	"path/filepath"
@@ -24,14 +25,21 @@ func stoppedCluster(t *testing.T, key string) Layout {
 	return l
 }
 
+// noChecks is the Checker for a stoppedCluster, which has no data to open.
+type noChecks struct{}
+
+func (noChecks) CheckKeys(context.Context, NodeFiles) error { return nil }
+func (noChecks) CheckData(context.Context, NodeFiles) error { return nil }
+
 func TestRestoreLosesNothing(t *testing.T) {
 	to, _ := age.NewScryptRecipient("right")
 	to.SetWorkFactor(1)
+	key, _ := age.NewScryptIdentity("right")
 	file, l := filepath.Join(t.TempDir(), "backup"), stoppedCluster(t, "mine")
-	if err := Backup(t.Context(), stoppedCluster(t, "saved").Dir, file, to); err != nil {
+	if err := Backup(t.Context(), stoppedCluster(t, "saved").Dir, file, to, key, noChecks{}); err != nil {
 		t.Fatal(err)
 	}
-	if Backup(t.Context(), l.Dir, file, to) == nil {
+	if Backup(t.Context(), l.Dir, file, to, key, noChecks{}) == nil {
 		t.Error("a backup replaced another")
 	}
 	whole, _ := os.ReadFile(file)
@@ -42,7 +50,7 @@ func TestRestoreLosesNothing(t *testing.T) {
 	refuses := func(data []byte, passphrase string, replace bool, want string) {
 		t.Helper()
 		key, _ := age.NewScryptIdentity(passphrase)
-		_, err := Restore(t.Context(), l.Dir, bytes.NewReader(data), key, replace)
+		_, err := Restore(t.Context(), l.Dir, bytes.NewReader(data), replace, key)
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "sk-") || keyIn(l.Dir) != "mine" {
 			t.Fatalf("%d of %d bytes: got %v and the key %q, want %q", len(data), len(whole), err, keyIn(l.Dir), want)
 		}
@@ -54,8 +62,7 @@ func TestRestoreLosesNothing(t *testing.T) {
 	for n := range whole {
 		refuses(whole[:n], "right", true, "truncated")
 	}
-	key, _ := age.NewScryptIdentity("right")
-	if movedTo, err := Restore(t.Context(), l.Dir, bytes.NewReader(whole), key, true); err != nil || keyIn(l.Dir) != "saved" || keyIn(movedTo) != "mine" {
+	if movedTo, err := Restore(t.Context(), l.Dir, bytes.NewReader(whole), true, key); err != nil || keyIn(l.Dir) != "saved" || keyIn(movedTo) != "mine" {
 		t.Errorf("%v: restored %q, and kept %q", err, keyIn(l.Dir), keyIn(movedTo))
 	}
 }

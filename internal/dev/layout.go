@@ -57,6 +57,9 @@ func (l Layout) log(id string) string           { return filepath.Join(l.node(id
 func (l Layout) brokerLog(tenant string) string { return filepath.Join(l.Dir, "broker-"+tenant+".log") }
 func (l Layout) token(id string) string         { return filepath.Join(l.node(id), "join-token") }
 
+// staged is where the holder of the start lock unpacks a backup.
+func (l Layout) staged() Layout { return Layout{filepath.Join(l.Dir, ".hexrd-restoring")} }
+
 // contents are what a cluster keeps from one run to the next.
 func (l Layout) contents() []string { return append([]string{l.ca(), l.Bundle()}, l.portable()...) }
 

@@ -27,7 +27,7 @@ func CheckRestore(dir string, replace bool) error {
 
 // Restore fills dir from a backup. It touches an existing cluster only after it has read the whole backup, and returns the
 // directory that it moved that cluster to.
-func Restore(ctx context.Context, dir string, in io.Reader, key age.Identity, replace bool) (movedTo string, err error) {
+func Restore(ctx context.Context, dir string, in io.Reader, replace bool, keys ...age.Identity) (movedTo string, err error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return "", err
 	}
@@ -36,12 +36,12 @@ func Restore(ctx context.Context, dir string, in io.Reader, key age.Identity, re
 		return "", err
 	}
 	defer func() { _ = starting.Close() }()
-	staged := Layout{filepath.Join(dir, ".hexrd-restoring")}
-	if err := cmp.Or(CheckRestore(dir, replace), os.RemoveAll(staged.Dir)); err != nil { // a killed restore leaves it
+	staged := Layout{dir}.staged()
+	if err := CheckRestore(dir, replace); err != nil {
 		return "", err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(staged.Dir)) }()
-	if err := stage(ctx, staged, in, key); err != nil {
+	if err := stage(ctx, staged, in, keys...); err != nil {
 		return "", fmt.Errorf("%w. Nothing was changed", err)
 	}
 	if replace && IsRunning(dir) {
@@ -63,11 +63,11 @@ func Restore(ctx context.Context, dir string, in io.Reader, key age.Identity, re
 }
 
 // stage turns a backup into a cluster for this machine, in a new directory.
-func stage(ctx context.Context, l Layout, in io.Reader, key age.Identity) error {
-	if err := os.Mkdir(l.Dir, 0o700); err != nil {
+func stage(ctx context.Context, l Layout, in io.Reader, keys ...age.Identity) error {
+	if err := cmp.Or(os.RemoveAll(l.Dir), os.Mkdir(l.Dir, 0o700)); err != nil { // a killed command leaves it
 		return err
 	}
-	in, err := age.Decrypt(in, key)
+	in, err := age.Decrypt(in, keys...)
 	if err == nil {
 		in, err = gzip.NewReader(in)
 	}

@@ -50,6 +50,19 @@ func TestDevBackupMovesToAnotherLaptop(t *testing.T) {
 	})
 }
 
+func TestDevBackupMustOpen(t *testing.T) {
+	testcluster.Long(t)
+	t.Parallel()
+	const n1, backup = "~/state/hexrd-dev/nodes/n1/", "; echo pw | hexrd dev backup f || test ! -e f"
+	runSteps(t, newLaptop(t), []projectStep{
+		{"shop", "import DB=a; mv " + n1 + "wrapper.key ." + backup + "; hexrd get DB", "no backup.*wrapper.key.*\na$"},
+		{"shop", "hexrd dev stop; umask 77; head -c 32 /dev/zero >" + n1 + "wrapper.key" + backup, "no backup.*does not unseal"},
+		{"shop", "mv wrapper.key " + n1 + "; mv " + n1 + "data/raft ." + backup, "the copy does not open"},
+		{"shop", "mv raft " + n1 + `data; printf '\377\376p\0w\0\r\0\n\0' | hexrd dev backup f`, "backed up"},
+		{"shop", "echo pw | hexrd dev restore f --replace; hexrd get DB", "\na$"},
+	})
+}
+
 // TestDevRestoreBesideTheOriginal: the copy's three nodes remember the original's addresses.
 func TestDevRestoreBesideTheOriginal(t *testing.T) {
 	testcluster.Long(t)
