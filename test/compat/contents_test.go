@@ -60,6 +60,13 @@ func (c cluster) read(tenant string) contents {
 		ask(app(tenant), "list")
 		c.readLevel1(tenant, answers)
 	}
+	if releasedLevel(c.t) >= 2 {
+		ask(worker(tenant), "list", "--deleted")
+		for _, path := range []string{"led", "restored"} {
+			ask(worker(tenant), "versions", path)
+		}
+		c.readLevel2(tenant, answers)
+	}
 	c.readSettings(answers)
 	return contents{answers, c.auditRows()}
 }

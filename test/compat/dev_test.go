@@ -3,6 +3,8 @@
 package compat
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -16,10 +18,16 @@ func TestDevClusterAfterAnUpgrade(t *testing.T) {
 	const read = `"$new" run --as dev/shop printenv DB`
 	sh(`echo DB=value >vars; "$old" run --as dev/shop --import vars true`)
 	defer sh(`"$new" dev stop`)
+	older := 1
+	version, err := os.ReadFile(filepath.Join(currentTree(t), "cmd/hexrd/VERSION"))
+	check(t, err)
+	if sh(`"$old" version`) == string(version) {
+		older = 0 // the version changes only with the next release
+	}
 	for _, step := range []struct {
 		before  string
 		notices int
-	}{{`echo pw | "$new" dev backup file`, 1}, {`"$new" dev stop`, 0}, {`echo pw | "$new" dev restore file --replace`, 0}} {
+	}{{`echo pw | "$new" dev backup file`, older}, {`"$new" dev stop`, 0}, {`echo pw | "$new" dev restore file --replace`, 0}} {
 		sh(step.before)
 		if out := sh(read); strings.Count(out, "is older than this hexrd") != step.notices || !strings.HasSuffix(out, "value\n") {
 			t.Errorf("after %s, want %d notices and the secret: %s", step.before, step.notices, out)

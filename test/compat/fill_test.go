@@ -41,6 +41,9 @@ func (c cluster) fill(tenant string) {
 	if releasedLevel(c.t) >= 1 {
 		c.fillLevel1(tenant)
 	}
+	if releasedLevel(c.t) >= 2 {
+		c.fillLevel2(tenant)
+	}
 	c.rotateKeys() // the versions above get rewrapped, those below are sealed with the new keys
 	c.fillRotations(tenant)
 	c.fillProvisioned(tenant)

@@ -46,21 +46,23 @@ func TestFeatureLevel(t *testing.T) {
 	atLevel0 := releasedLevel(t) == 0
 	if atLevel0 { // these nodes know nothing of levels, so they name nobody
 		wantUpgradeNeeded(t, c.rotateWithLabels())
-		c.wantLevel2Refused()
+		c.wantNextLevelRefused()
 		upgrade(n1)
 		wantUpgradeNeeded(t, clusterOf(n2).rotateWithLabels())
 		wantRawPutsRefused(n2, codes.InvalidArgument)
 	} else {
-		c.wantLevel2Refused("n1", "n2", "n3")
+		c.wantNextLevelRefused("n1", "n2", "n3")
 		upgrade(n1)
 	}
 
 	t.Log("refusals name the released nodes, whichever binary leads")
 	for _, leader := range []*node{n1, n2} {
 		c.lead(leader)
-		c.wantLevel2Refused("n2", "n3")
+		c.wantNextLevelRefused("n2", "n3")
 		wantUpgradeNeeded(t, c.finishUpgrade(), "n2", "n3")
-		wantRawRollbackRefused(n1, "n2", "n3")
+		if releasedLevel(t) < 2 {
+			wantRawRollbackRefused(n1, "n2", "n3")
+		}
 		if atLevel0 {
 			wantStageRefused(n1, "n2", "n3")
 			c.wantLevel1Refused("n2", "n3")
@@ -72,7 +74,7 @@ func TestFeatureLevel(t *testing.T) {
 	upgrade(n3)
 
 	t.Log("the level rises only when an operator asks, and all members answer")
-	c.wantLevel2Refused()
+	c.wantNextLevelRefused()
 	if atLevel0 {
 		c.wantLevel1Refused()
 	}

@@ -42,8 +42,17 @@ func TestLevel2TargetsNeedANewBroker(t *testing.T) {
 
 	check(t, put("key --broker openai"))
 	want(current(t), newBroker, withLead, "keys: 1")
+	knowsThem := releasedLevel(t) >= 2
+	unlessKnown := func(refusal, answer string) string {
+		if knowsThem {
+			return answer
+		}
+		return refusal
+	}
 	for _, args := range puts {
-		if err := put(args); err == nil || !strings.Contains(err.Error(), "upgrade") {
+		if err := put(args); knowsThem {
+			check(t, err)
+		} else if err == nil || !strings.Contains(err.Error(), "upgrade") {
 			t.Errorf("put %s at a released node: %v", args, err)
 		}
 	}
@@ -55,11 +64,11 @@ func TestLevel2TargetsNeedANewBroker(t *testing.T) {
 	}
 
 	want(current(t), newBroker, inPath, "keys: 1")
-	want(current(t), oldBroker, inPath, "BROKER_TOO_OLD")
-	want(released(t), newBroker, inPath, "NO_PLACEHOLDER") // that front could not apply --only to it
+	want(current(t), oldBroker, inPath, unlessKnown("BROKER_TOO_OLD", "keys: 1"))
+	want(released(t), newBroker, inPath, unlessKnown("NO_PLACEHOLDER", "keys: 1")) // that front could not apply --only to it
 	for _, front := range []string{released(t), current(t)} {
 		want(front, oldBroker, withLead, "keys: 1")
-		want(front, oldBroker, inTwoHeaders, "BROKER_TOO_OLD")
+		want(front, oldBroker, inTwoHeaders, unlessKnown("BROKER_TOO_OLD", "keys: 2"))
 		want(front, newBroker, inTwoHeaders, "keys: 2")
 	}
 	c.run(released(t), agent("acme", "bot/main"), "list", "-o", "json")
