@@ -50,11 +50,16 @@ def test_a_service_keeps_its_credentials_private(sh):
     install = "ssh root@apps hexrd install /etc/hexrd-broker"
     sh("ssh root@apps ln -s /etc/shadow /etc/hexrd-broker/link")
     assert "owner can't read" in sh(f"{install} --name copy -- broker", code=2)
-    assert "HEXRD_UPSTREAM_PROXY" in sh(f"{install} -- broker --upstream-proxy http://ann:hunter2@apps:3128", code=2)
+    sh(f"{install} -- broker --upstream-proxy http://ann:hunter2@apps:3128")
+    process = "/proc/$(systemctl show --value -p MainPID hexrd@broker)"
+    assert "HEXRD_UPSTREAM_PROXY=http://ann:hunter2@apps:3128" in sh(f"ssh root@apps 'cat {process}/environ'").split("\0")
+    readable = "$(find /etc/systemd/system -type f -perm -o=r)"
+    assert "hunter2" not in sh(f"ssh root@apps 'systemctl show hexrd@broker; cat {process}/cmdline {readable}'")
     with (sh.directory / "machines/apps/etc/hexrd-broker/env").open("a") as env:
         env.write("export TOKEN='hunter2\nexport B=$HOME'\n")
-    sh(install)
-    environment = sh("ssh root@apps 'cat /proc/$(systemctl show --value -p MainPID hexrd@broker)/environ'")
+    sh(f"{install} -- broker")
+    environment = sh(f"ssh root@apps 'cat {process}/environ'")
+    assert "HEXRD_UPSTREAM_PROXY" not in environment
     assert "TOKEN=hunter2\nexport B=$HOME" in environment.split("\0")
     assert "hunter2" not in sh("ssh root@apps journalctl --all")
 

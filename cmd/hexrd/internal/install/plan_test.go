@@ -97,9 +97,9 @@ func TestPasswordsStayOutOfUnitFiles(t *testing.T) {
 	t.Parallel()
 	ca, root := machine(t)
 	for command, want := range map[string]string{
-		"broker --upstream-proxy http://ann:hunter2@proxy:3128": "has a password",
-		"broker --upstream-proxy http://ann:hunter2/x@proxy":    "has a password",
-		"broker --upstream-proxy=ann:hunter2@proxy:3128":        "has a password",
+		"broker --upstream-proxy http://ann:hunter2@proxy:3128": "proxy.env",
+		"broker --upstream-proxy http://ann:hunter2/x@proxy":    "proxy.env",
+		"broker --upstream-proxy=ann:hunter2@proxy:3128":        "proxy.env",
 		"backup run --to s3://b?endpoint=https://a:hunter2@s3":  "has a password",
 		"broker --upstream-proxy http://proxy:3128":             "10-command.conf",
 		"backup run --to s3://bucket/ann@acme.com/":             "10-command.conf",

@@ -11,7 +11,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/hexrdev/hexrd/internal/egress"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
@@ -28,18 +27,15 @@ var services = map[string]string{
 	"backup run": "backup", "broker": "broker", "oidc sync": "keysync", "audit archive": "archive", "audit ship": "ship", "audit witness": "witness",
 }
 
-// urlPassword matches USER:PASSWORD@. A proxy's URL has no path, so a slash there is part of the password.
-var urlPassword = regexp.MustCompile(`([ =]|://)[^/: ]*:[^/ ]*@|--upstream-proxy[ =]\w+://\S*:\S*@`)
-
 // service keeps the command and the addresses in drop-ins of their own, so that a renewal needs neither.
 func (p *plan) service() error {
 	name, err := p.serviceName()
 	if err != nil {
 		return err
 	}
-	if urlPassword.MatchString(strings.Join(p.Command, " ")) {
-		return fmt.Errorf("a URL in the command has a password, and every user can read a unit's command: put credentials into %s instead, "+
-			"such as %s=URL for --upstream-proxy", filepath.Join(p.Dir, envFile), egress.URLEnv)
+	command, login, err := splitLogin(p.Command)
+	if err != nil {
+		return err
 	}
 	if err := p.prepareEnv("/etc/hexrd-" + name); err != nil {
 		return err
@@ -54,7 +50,11 @@ func (p *plan) service() error {
 	}
 	set("identity", identityDropIn)
 	if len(p.Command) > 0 {
-		set("command", "ExecStart=\nExecStart="+commandLine(p.Command))
+		set("command", "ExecStart=\nExecStart="+commandLine(command))
+		if private := path.Join(unitDir, unit+".d", "proxy.env"); login != "" || p.exists(private) {
+			p.put(file{private, []byte(login), "root", 0o600})
+			set("proxy", "EnvironmentFile="+private) // its name sorts after the identity's, which resets that list
+		}
 	} else if !p.exists(dropIn("command")) {
 		return errNoCommand
 	}
