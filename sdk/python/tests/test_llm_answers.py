@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import inspect
 from collections.abc import Iterator
 from copy import deepcopy
 from typing import Any
@@ -62,7 +63,7 @@ def asking(server: Provider, name: str, **more: Any) -> Any:
 @pytest.mark.parametrize(("name", "sent"), [("openai", INTERLEAVED), ("anthropic", events('{"text', '": "Raft"}'))])
 def test_streamed_tool_calls_go_into_the_next_prompt(server: Provider, name: str, sent: list[Any]) -> None:
     server.events = sent
-    stream = hexr_llm(**asking(server, name, stream=True))
+    stream = hexr_llm(**asking(server, name, stream=True, tools=[]))
     assert list(stream) == []
     answer = stream.answer
     assert [(call.id, call.name, call.arguments) for call in answer.tool_calls] == CALLS
@@ -80,7 +81,7 @@ def test_streamed_tool_calls_go_into_the_next_prompt(server: Provider, name: str
 
     async def main() -> None:
         async with AsyncVaultClient() as vault:
-            stream = await async_hexr_llm(**asking(server, name, stream=True, vault=vault))
+            stream = await async_hexr_llm(**asking(server, name, stream=True, tools=[], vault=vault))
             assert [piece async for piece in stream] == []
             assert stream.answer == answer
 
@@ -93,7 +94,7 @@ def test_tool_calls_without_an_index() -> None:
 
 @pytest.mark.parametrize("name", ["openai", "anthropic"])
 def test_only_a_whole_stream_has_an_answer(server: Provider, name: str) -> None:
-    whole, left = (hexr_llm(**asking(server, name, stream=True)) for _ in range(2))
+    whole, left = (hexr_llm(**asking(server, name, stream=True, tools=[])) for _ in range(2))
     assert "".join(whole) == whole.answer.text
     assert whole.answer == hexr_llm(**asking(server, name))
     next(left)
@@ -102,9 +103,15 @@ def test_only_a_whole_stream_has_an_answer(server: Provider, name: str) -> None:
         _ = left.answer
 
 
+def test_a_stream_without_tools_is_a_generator(server: Provider) -> None:
+    stream = hexr_llm(**asking(server, "openai", stream=True))
+    assert inspect.isgenerator(stream)
+    assert "".join(stream) == hexr_llm(**asking(server, "openai")).text
+
+
 def test_half_a_tool_input_is_an_error(server: Provider) -> None:
     server.events = events('{"text')
-    stream = hexr_llm(**asking(server, "anthropic", stream=True))
+    stream = hexr_llm(**asking(server, "anthropic", stream=True, tools=[]))
     assert list(stream) == []
     with pytest.raises(ProviderError, match="max_tokens"):
         _ = stream.answer

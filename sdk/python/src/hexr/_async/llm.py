@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import AsyncIterator
 from importlib import import_module
 from typing import TYPE_CHECKING, Any, Literal, TypeVar, overload
 
@@ -10,7 +11,7 @@ from .._llm import Answer, Prompt, Question, question
 from .._llm_http import http_options, service_host
 from .._startup import ENVIRONMENT
 from ..errors import HexrError, InvalidRequestError
-from .llm_stream import AsyncAnswerStream
+from .llm_stream import AsyncAnswerStream, stream_of
 
 if TYPE_CHECKING:
     from .client import AsyncVaultClient
@@ -42,12 +43,27 @@ async def async_hexr_llm(
     prompt: Prompt,
     system: str | None = None,
     stream: Literal[True],
+    tools: Any,
     secret: str | None = None,
     base_url: str | None = None,
     timeout: float = 120.0,
     vault: AsyncVaultClient | None = None,
     **options: Any,
 ) -> AsyncAnswerStream: ...
+@overload
+async def async_hexr_llm(
+    *,
+    provider: str,
+    model: str,
+    prompt: Prompt,
+    system: str | None = None,
+    stream: Literal[True],
+    secret: str | None = None,
+    base_url: str | None = None,
+    timeout: float = 120.0,
+    vault: AsyncVaultClient | None = None,
+    **options: Any,
+) -> AsyncIterator[str]: ...
 @_deprecated.llm
 def async_hexr_llm(
     client: Any = None,
@@ -74,7 +90,7 @@ def async_hexr_llm(
 
     provider: "openai" or "anthropic", whose client library sends the request.
     prompt: a text, or messages as the library takes them.
-    stream: gives the answer's text in pieces, as it comes. Afterwards the stream's ``answer`` has the tool calls.
+    stream: gives the answer's text in pieces, as it comes. With ``tools``, the stream's ``answer`` then has the calls.
     secret: where the vault has the key. By default OPENAI_API_KEY or ANTHROPIC_API_KEY.
     base_url: https, or http on this machine. By default OPENAI_BASE_URL or ANTHROPIC_BASE_URL as it was when hexr was
         imported, else the provider's own. With a hidden key, pass the service's own URL: the request goes through the broker.
@@ -99,14 +115,14 @@ def async_hexr_llm(
     return _answer(question(provider, model, prompt, system, secret, base_url, timeout, options, declared), vault)
 
 
-async def _answer(asked: Question, vault: AsyncVaultClient | None) -> Answer | AsyncAnswerStream:
+async def _answer(asked: Question, vault: AsyncVaultClient | None) -> Answer | AsyncIterator[str]:
     result = await _ask(asked, vault)
     if isinstance(result, HexrError):
         raise result
     return result
 
 
-async def _ask(asked: Question, vault: AsyncVaultClient | None) -> Answer | AsyncAnswerStream | HexrError:
+async def _ask(asked: Question, vault: AsyncVaultClient | None) -> Answer | AsyncIterator[str] | HexrError:
     """The error is returned: the frames of what the client library raises hold the key."""
     library: Any = None
     streams = False
@@ -115,7 +131,7 @@ async def _ask(asked: Question, vault: AsyncVaultClient | None) -> Answer | Asyn
         with _genai.calling(service_host(asked.base_url)):
             response = await asked.send(library)
         streams = "stream" in asked.options
-        return AsyncAnswerStream(asked, library, response) if streams else asked.answer(response)
+        return stream_of(asked, library, response) if streams else asked.answer(response)
     except HexrError as err:
         return err.with_traceback(None)
     except Exception as err:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import AsyncGenerator
+from collections.abc import AsyncGenerator, AsyncIterator
 from functools import cached_property
 from typing import Any
 
@@ -38,6 +38,11 @@ class AsyncAnswerStream:
         if isinstance(answer, HexrError):
             raise answer
         return answer
+
+
+def stream_of(asked: Question, library: Any, response: Any) -> AsyncIterator[str]:
+    """Without tools this is a plain generator, since some frameworks accept no other iterator."""
+    return AsyncAnswerStream(asked, library, response) if "tools" in asked.options else _pieces(asked, library, response, [])
 
 
 def _fields(model: Any) -> dict[str, Any]:

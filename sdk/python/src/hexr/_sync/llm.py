@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from importlib import import_module
 from typing import TYPE_CHECKING, Any, Literal, TypeVar, overload
 
@@ -11,7 +12,7 @@ from .._llm import Answer, Prompt, Question, question
 from .._llm_http import http_options, service_host
 from .._startup import ENVIRONMENT
 from ..errors import HexrError, InvalidRequestError
-from .llm_stream import AnswerStream
+from .llm_stream import AnswerStream, stream_of
 
 if TYPE_CHECKING:
     from .client import VaultClient
@@ -43,12 +44,27 @@ def hexr_llm(
     prompt: Prompt,
     system: str | None = None,
     stream: Literal[True],
+    tools: Any,
     secret: str | None = None,
     base_url: str | None = None,
     timeout: float = 120.0,
     vault: VaultClient | None = None,
     **options: Any,
 ) -> AnswerStream: ...
+@overload
+def hexr_llm(
+    *,
+    provider: str,
+    model: str,
+    prompt: Prompt,
+    system: str | None = None,
+    stream: Literal[True],
+    secret: str | None = None,
+    base_url: str | None = None,
+    timeout: float = 120.0,
+    vault: VaultClient | None = None,
+    **options: Any,
+) -> Iterator[str]: ...
 @_deprecated.llm
 def hexr_llm(
     client: Any = None,
@@ -75,7 +91,7 @@ def hexr_llm(
 
     provider: "openai" or "anthropic", whose client library sends the request.
     prompt: a text, or messages as the library takes them.
-    stream: gives the answer's text in pieces, as it comes. Afterwards the stream's ``answer`` has the tool calls.
+    stream: gives the answer's text in pieces, as it comes. With ``tools``, the stream's ``answer`` then has the calls.
     secret: where the vault has the key. By default OPENAI_API_KEY or ANTHROPIC_API_KEY.
     base_url: https, or http on this machine. By default OPENAI_BASE_URL or ANTHROPIC_BASE_URL as it was when hexr was
         imported, else the provider's own. With a hidden key, pass the service's own URL: the request goes through the broker.
@@ -100,14 +116,14 @@ def hexr_llm(
     return _answer(question(provider, model, prompt, system, secret, base_url, timeout, options, declared), vault)
 
 
-def _answer(asked: Question, vault: VaultClient | None) -> Answer | AnswerStream:
+def _answer(asked: Question, vault: VaultClient | None) -> Answer | Iterator[str]:
     result = _ask(asked, vault)
     if isinstance(result, HexrError):
         raise result
     return result
 
 
-def _ask(asked: Question, vault: VaultClient | None) -> Answer | AnswerStream | HexrError:
+def _ask(asked: Question, vault: VaultClient | None) -> Answer | Iterator[str] | HexrError:
     """The error is returned: the frames of what the client library raises hold the key."""
     library: Any = None
     streams = False
@@ -116,7 +132,7 @@ def _ask(asked: Question, vault: VaultClient | None) -> Answer | AnswerStream | 
         with _genai.calling(service_host(asked.base_url)):
             response = asked.send(library)
         streams = "stream" in asked.options
-        return AnswerStream(asked, library, response) if streams else asked.answer(response)
+        return stream_of(asked, library, response) if streams else asked.answer(response)
     except HexrError as err:
         return err.with_traceback(None)
     except Exception as err:

@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Generator
+from collections.abc import Generator, Iterator
 from functools import cached_property
 from typing import Any
 
@@ -39,6 +39,11 @@ class AnswerStream:
         if isinstance(answer, HexrError):
             raise answer
         return answer
+
+
+def stream_of(asked: Question, library: Any, response: Any) -> Iterator[str]:
+    """Without tools this is a plain generator, since some frameworks accept no other iterator."""
+    return AnswerStream(asked, library, response) if "tools" in asked.options else _pieces(asked, library, response, [])
 
 
 def _fields(model: Any) -> dict[str, Any]:
