@@ -286,6 +286,10 @@ bench-failover: FAILOVERS ?= 100
 bench-failover: bench-tables $(VENV)/installed ## Count both clients' errors in FAILOVERS behind HAProxy, into docs/performance.md (needs root, haproxy and iptables)
 	unshare --net $(TOOLS)/bench-tables balancer --failovers $(FAILOVERS) --python $(VENV)/bin/python --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-failover.json
 
+.PHONY: bench-streams
+bench-streams: bench-tables ## Measure the memory of 200 brokered streams with large request bodies, into docs/performance.md
+	$(TOOLS)/bench-tables streams --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-streams.json
+
 .PHONY: bench-growth
 bench-growth: bench-tables bench-disk ## Measure how costs grow with secrets, agents, versions and audit rows, into docs/performance.md
 	$(TOOLS)/bench-tables growth --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-growth.json

@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 	"unicode/utf8"
 
@@ -48,6 +49,8 @@ type Broker struct {
 	tokens     tokens.Source
 	ranges     rangeBudget
 	keepSpares func(context.Context)
+	activity   activity
+	draining   atomic.Bool
 }
 
 // New makes a broker. Serve runs it.
@@ -76,7 +79,7 @@ func (b *Broker) Serve(ctx context.Context, l net.Listener) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	spares.Go(func() { b.keepSpares(ctx) })
-	return serve(ctx, &agentListener{Listener: l, open: map[uint32]int{}}, b.withPostgres())
+	return serveNoting(ctx, &agentListener{Listener: l, activity: &b.activity, open: map[uint32]int{}}, b.withPostgres(), b.activity.note)
 }
 
 var (
@@ -87,6 +90,9 @@ var (
 
 // ServeHTTP sends one request on: the cluster decides, and only then the body is read.
 func (b *Broker) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if b.draining.Load() && r.Header.Get("Upgrade") == "" { // the front's next request dials again, and may reach the next broker
+		w.Header().Set("Connection", "close")
+	}
 	from := takeEnvelope(r)
 	if r.RequestURI == "/" {
 		b.serveAgent(w, r, from)
@@ -167,7 +173,8 @@ func pause(r *http.Request) { sleep.For(context.WithoutCancel(r.Context()), refu
 
 // hello is what a front learns about its broker.
 type hello struct {
-	ID string `json:"id"`
+	ID       string `json:"id"`
+	Draining bool   `json:"draining,omitempty"` // the next broker may take the socket over
 }
 
 // serveAgent answers a front with the broker's SPIFFE ID, the audience for its tokens. A POST also renews the token of the
@@ -182,5 +189,5 @@ func (b *Broker) serveAgent(w http.ResponseWriter, r *http.Request, from envelop
 		}
 		b.agents.renew(agent, from.front)
 	}
-	writeJSON(w, http.StatusOK, hello{b.cfg.ID})
+	writeJSON(w, http.StatusOK, hello{ID: b.cfg.ID, Draining: b.draining.Load()})
 }

@@ -15,12 +15,13 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/test/bufconn"
 
+	"github.com/hexrdev/hexrd/broker/internal/replay"
 	"github.com/hexrdev/hexrd/client"
 )
 
 // FrontConfig of a Front.
 type FrontConfig struct {
-	// Dial connects to the broker.
+	// Dial connects to the broker. If it fails, the front holds the request and retries for up to 15 s.
 	Dial func(context.Context) (net.Conn, error)
 	// Broker is its SPIFFE ID; empty: it says so itself, and must have a broker's or a login's form.
 	Broker string
@@ -57,20 +58,20 @@ type Front struct {
 	id      string // random
 	broker  *http.Transport
 	token   agentToken
+	bodies  *replay.Budget    // shared with the roles
 	running atomic.Int64      // requests
 	roles   map[string]*Front // by tag
 }
 
 // NewFront makes a front. Serve runs it.
 func NewFront(c FrontConfig) *Front {
-	f := &Front{cfg: c, id: rand.Text(), broker: &http.Transport{
-		DialContext:         func(ctx context.Context, _, _ string) (net.Conn, error) { return c.Dial(ctx) },
-		MaxIdleConnsPerHost: 64, IdleConnTimeout: frontIdle, DisableCompression: true,
-	}}
+	f := &Front{cfg: c, id: rand.Text(), bodies: &replay.Budget{}}
+	f.broker = &http.Transport{DialContext: f.dial, MaxIdleConnsPerHost: 64, IdleConnTimeout: frontIdle, DisableCompression: true}
 	f.token.fetch = f.fetchToken
 	f.roles = map[string]*Front{}
 	for tag, role := range c.Roles {
 		f.roles[tag] = NewFront(role)
+		f.roles[tag].bodies = f.bodies
 	}
 	return f
 }

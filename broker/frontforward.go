@@ -75,6 +75,9 @@ func (t checkedTransport) RoundTrip(out *http.Request) (*http.Response, error) {
 // send passes a request to the broker. The sender renews its token there until the request's context ends.
 func (via route) send(out *http.Request) (*http.Response, error) {
 	f := via.sender
+	ctx, endHold := withHold(out.Context())
+	defer endHold()
+	out = out.WithContext(ctx)
 	token, err := f.token.get(out.Context())
 	if err != nil {
 		return nil, err

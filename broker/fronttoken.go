@@ -18,7 +18,7 @@ import (
 
 // fetchToken asks the broker who it is, and the Workload API for a token that only this broker can use.
 func (f *Front) fetchToken(ctx context.Context) (string, error) {
-	broker := hello{f.cfg.Broker}
+	broker := hello{ID: f.cfg.Broker}
 	if broker.ID == "" {
 		if err := f.ask(ctx, http.MethodGet, "", &broker); err != nil {
 			return "", err

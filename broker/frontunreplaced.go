@@ -29,7 +29,7 @@ type reportingTransport struct {
 }
 
 func (t reportingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
-	body := &recordedBody{ReadCloser: r.Body}
+	body := &recordedBody{ReadCloser: r.Body, room: maxSearched}
 	if r.Body != nil {
 		r = r.WithContext(r.Context())
 		r.Body = body
@@ -67,19 +67,24 @@ func secretsInBody(body string) (paths []string) {
 type recordedBody struct {
 	io.ReadCloser
 	mu   sync.Mutex
-	kept strings.Builder
+	kept []byte
+	room int
 }
 
 func (b *recordedBody) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p)
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.kept.Write(p[:min(n, maxSearched-b.kept.Len())])
+	fits := min(n, b.room)
+	b.kept, b.room = append(b.kept, p[:fits]...), b.room-fits
 	return n, err
 }
 
+// start returns what was recorded, and frees it: the request lives as long as its response.
 func (b *recordedBody) start() string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.kept.String()
+	kept := string(b.kept)
+	b.kept, b.room = nil, 0
+	return kept
 }

@@ -13,7 +13,7 @@ func TestFrontReportsUnreplacedPlaceholders(t *testing.T) {
 	front := s.startFront(t, agentPath, FrontConfig{Unreplaced: func(path, host string) { reports <- path + " " + host }})
 	for _, c := range []struct{ url, body, want string }{
 		{"/api.openai.com/v1/chat", `{}`, ""},
-		{"/api.openai.com/v1/chat", `{"key": "hexr~a~b~~role"}` + strings.Repeat(" ", 2*maxResent), "a/b api.openai.com"},
+		{"/api.openai.com/v1/chat", `{"key": "hexr~a~b~~role"}` + strings.Repeat(" ", 2<<20), "a/b api.openai.com"},
 		{"/api.openai.com/v1/hexr~a/chat", `{}`, "a api.openai.com"},
 		{"/api.other.com/refused", `{"key": "hexr~a"}`, ""},
 	} {

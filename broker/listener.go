@@ -2,6 +2,7 @@ package broker
 
 import (
 	"net"
+	"net/http"
 	"sync"
 )
 
@@ -11,6 +12,7 @@ const maxConnections = 512
 // agentListener closes a user's connections beyond maxConnections, to leave room for other users.
 type agentListener struct {
 	net.Listener
+	activity *activity
 
 	mu   sync.Mutex
 	open map[uint32]int // by user
@@ -24,7 +26,12 @@ func (l *agentListener) Accept() (net.Conn, error) {
 		}
 		user := userOf(c)
 		if l.count(user, 1) <= maxConnections {
-			return &agentConn{c, sync.OnceFunc(func() { l.count(user, -1) })}, nil
+			conn := &agentConn{Conn: c}
+			conn.closed = sync.OnceFunc(func() {
+				l.count(user, -1)
+				l.activity.note(conn, http.StateClosed)
+			})
+			return conn, nil
 		}
 		l.count(user, -1)
 		_ = c.Close()

@@ -43,3 +43,38 @@ func TestBrokerRecoversWhenItsExpiredCertificateIsRenewed(t *testing.T) {
 		}
 	}
 }
+
+func TestStreamOutlivesTheRenewalOfTheBrokersCertificate(t *testing.T) {
+	t.Parallel()
+	s, dir := newStage(t), t.TempDir()
+	id := s.Files(dir, brokerPath, time.Hour)
+	vault, err := client.Dial(t.Context(), client.Config{
+		Addrs: s.Addresses(), CertFile: id.CertFile, KeyFile: id.KeyFile, BundleFile: id.BundleFile, ReconnectOnRenewal: true,
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = vault.Close() })
+	checks := &countedChecks{Client: vault}
+	b := New(Config{Vault: checks, ID: "spiffe://hexr.cloud" + brokerPath, Upstream: s.upstream, CheckEvery: 20 * time.Millisecond})
+	s.socket = serveUntilEnd(t, "unix", s.socket+"2", b.Serve)
+	s.services.answers(t, func(w http.ResponseWriter, r *http.Request) {
+		_ = http.NewResponseController(w).Flush()
+		<-r.Context().Done()
+	})
+	cut := openStream(t, s.base+"/api.openai.com/v1/x", "api-keys/openai")
+
+	end := s.WriteSVID(dir, brokerPath, 2*time.Hour)
+	testcluster.Until(t, "the node to see the new certificate", func() bool {
+		who, err := vault.WhoAmI(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		return who.GetExpiresAt().AsTime().Equal(end)
+	})
+	before := checks.begun.Load()
+	testcluster.Until(t, "more checks", func() bool { return checks.begun.Load() > before+3 || cut() })
+	if cut() {
+		t.Error("the renewal cut the stream")
+	}
+}

@@ -5,27 +5,28 @@ import (
 	"io"
 	"net/http"
 	"time"
-)
 
-// maxResent bounds the request bodies that a front holds in memory, to send them again.
-const maxResent = 1 << 20
+	"github.com/hexrdev/hexrd/broker/internal/replay"
+)
 
 // sendWithRetry repeats a request with a new token if the cluster refuses the first, because removing a member revokes the agent
 // tokens that it signed. The service has not seen the first attempt.
 func (f *Front) sendWithRetry(r *http.Request, e envelope) (resp *http.Response, err error) {
-	var body []byte
-	if r.ContentLength > 0 && r.ContentLength <= maxResent && r.Header.Get("Expect") == "" {
-		if body, err = io.ReadAll(r.Body); err != nil {
+	var held *replay.Request
+	if r.Body == nil || r.Header.Get("Expect") == "" {
+		if held, err = f.bodies.Hold(r); err != nil {
 			return nil, err
 		}
 	}
+	attempt := func() *http.Request { return r }
+	if held != nil {
+		defer held.Release()
+		attempt = held.Attempt
+	}
 	send := func(token string) (*http.Response, error) {
-		r := r.Clone(r.Context())
+		r := attempt().Clone(r.Context())
 		e.token = token
 		e.addTo(r)
-		if body != nil {
-			r.Body = io.NopCloser(bytes.NewReader(body))
-		}
 		if r.Body == nil { // net/http repeats a GET whose connection breaks, unless it has a body
 			r.Body, r.TransferEncoding = io.NopCloser(bytes.NewReader(nil)), []string{"identity"}
 		}
@@ -38,7 +39,7 @@ func (f *Front) sendWithRetry(r *http.Request, e envelope) (resp *http.Response,
 	f.token.refused()
 	switch second, _ := f.token.get(r.Context()); {
 	case second == "" || second == first:
-	case r.Body != nil && body == nil: // only the program can send this body again
+	case held == nil: // only the program can send this body again
 		resp.StatusCode = http.StatusServiceUnavailable
 		resp.Header.Set("Retry-After", "1")
 	default:

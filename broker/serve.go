@@ -15,12 +15,12 @@ const (
 	// their connections, the total must stay well within the broker's rate.
 	maxHeader = 16 << 10
 	// A front reuses a connection to its broker for frontIdle, and one to a host that needs no secret for
-	// upstreamIdle. Both end before the other side would close them.
+	// upstreamIdle. Both end before the other side would close them. A broker that drains waits out frontIdle.
 	serverIdle   = 3 * time.Minute
-	frontIdle    = 90 * time.Second
+	frontIdle    = time.Second
 	upstreamIdle = 30 * time.Second
-	// drainTime is how long running requests have to finish when the process is told to end.
-	drainTime = 5 * time.Second
+	// shutdownTime is how long running requests have to finish once a server's context has ended.
+	shutdownTime = 5 * time.Second
 	// farewellTime is how long an aborted request has to tell its program why.
 	farewellTime = 500 * time.Millisecond
 )
@@ -30,6 +30,11 @@ var noLog = log.New(io.Discard, "", 0)
 
 // serve answers on l until ctx ends, and closes it.
 func serve(ctx context.Context, l net.Listener, h http.Handler) error {
+	return serveNoting(ctx, l, h, nil)
+}
+
+// serveNoting is serve that reports each change in a connection's state.
+func serveNoting(ctx context.Context, l net.Listener, h http.Handler, note func(net.Conn, http.ConnState)) error {
 	requests, endRequests := context.WithCancel(context.WithoutCancel(ctx))
 	defer endRequests() // also WebSockets, which Close leaves open
 	s := &http.Server{
@@ -37,6 +42,7 @@ func serve(ctx context.Context, l net.Listener, h http.Handler) error {
 			_ = http.NewResponseController(w).EnableFullDuplex() // else an answer waits until the request's body was read
 			h.ServeHTTP(w, r)
 		}),
+		ConnState:         note,
 		BaseContext:       func(net.Listener) context.Context { return requests },
 		ReadHeaderTimeout: headerTimeout, IdleTimeout: serverIdle, MaxHeaderBytes: maxHeader, ErrorLog: noLog,
 	}
@@ -51,7 +57,7 @@ func serve(ctx context.Context, l net.Listener, h http.Handler) error {
 		return err
 	case <-ctx.Done():
 	}
-	drain, cancel := context.WithTimeout(requests, drainTime)
+	drain, cancel := context.WithTimeout(requests, shutdownTime)
 	defer cancel()
 	if s.Shutdown(drain) != nil {
 		_ = s.Close()

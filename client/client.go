@@ -84,7 +84,7 @@ func newClient(ctx context.Context, cfg Config, src source) (_ *Client, err erro
 // openNode connects with the first call.
 func (c *Client) openNode(addr string) (*node, error) {
 	h := newHost(addr, c.cfg.resolver)
-	return newNode(c.ctx, addr, h.dialer(alpnGRPC, c.tls, c.source), h.dialer(alpnSession, c.tls, c.source))
+	return newNode(c.ctx, addr, c.untilRenewal(h.dialer(alpnGRPC, c.tls, c.source)), c.untilRenewal(h.dialer(alpnSession, c.tls, c.source)))
 }
 
 // Close ends all connections, and the calls and streams on them.

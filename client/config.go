@@ -48,6 +48,9 @@ type Config struct {
 	// CertFile, KeyFile and BundleFile are PEM files to use instead of a Workload API. The client
 	// reads them again for each connection.
 	CertFile, KeyFile, BundleFile string
+	// ReconnectOnRenewal closes the connections of an earlier certificate about a second after CertFile was renewed, so that it can
+	// be revoked. Calls are retried and watches resume, but a running backup fails.
+	ReconnectOnRenewal bool
 	// TokenFile holds an OIDC ID token to log in with, and needs BundleFile. The client renews its login, and reads the
 	// file again each time.
 	TokenFile string

@@ -23,7 +23,6 @@ import (
 	"github.com/hexrdev/hexrd/internal/egress"
 	"github.com/hexrdev/hexrd/internal/quiet"
 	"github.com/hexrdev/hexrd/internal/textfile"
-	"github.com/hexrdev/hexrd/internal/unixsocket"
 )
 
 // brokerIDs is the prefix of the path in a broker's SPIFFE ID.
@@ -45,6 +44,9 @@ As a sidecar in a pod, set --agent to the one agent that it serves, and --listen
 loopback address for that agent's programs. The Workload API must then issue both
 identities to the broker; the agent's container needs none. Add --listen-postgres if the
 agent uses a database.
+
+After SIGTERM it keeps serving until it is idle, for up to a minute. SIGINT skips that wait.
+A renewed certificate needs no restart.
 
 Each flag can also be set by an environment variable, such as HEXRD_CONNECT_TO for
 --connect-to. The broker ignores HTTPS_PROXY and NO_PROXY.`,
@@ -113,7 +115,7 @@ func runBroker(cmd *cobra.Command) error {
 	if cmd.Flag("agent").Changed && podOf(cmd).WorkloadAPI() == "" {
 		return usageError(errors.New("--agent needs a Workload API that issues both identities; with certificate files or a login, start the agent with `hexrd run`"))
 	}
-	cfg.IDPrefix = brokerIDs
+	cfg.IDPrefix, cfg.ReconnectOnRenewal = brokerIDs, true
 	c, err := client.Dial(ctx, cfg)
 	if err != nil {
 		return err
@@ -130,21 +132,17 @@ func runBroker(cmd *cobra.Command) error {
 	listen, agent := cmd.Flag("listen").Value.String(), cmd.Flag("agent").Value.String()
 	log.Info("broker runs", "listen", listen)
 	if agent != "" {
-		return serveOneAgent(ctx, cmd, b, who.GetSpiffeId(), agent, listen)
+		serving, stopServing := untilDrained(ctx, log, b, func() {})
+		defer stopServing()
+		return serveOneAgent(serving, cmd, b, who.GetSpiffeId(), agent, listen)
 	}
 	l, err := listenForAgents(ctx, listen)
 	if err != nil {
 		return err
 	}
-	return b.Serve(ctx, l)
-}
-
-// listenForAgents opens a socket that every user of the machine may connect to: agents prove themselves with their tokens.
-func listenForAgents(ctx context.Context, socket string) (net.Listener, error) {
-	if !strings.Contains(socket, "/") {
-		return nil, usageError(errors.New("--listen: use the path of a unix socket; host:port requires --agent"))
-	}
-	return unixsocket.Listen(ctx, socket, 0o666)
+	serving, stopServing := untilDrained(ctx, log, b, l.withdraw)
+	defer stopServing()
+	return b.Serve(serving, l)
 }
 
 // podOf returns the source of the identity that --agent names. It is the Workload API, even if the broker's own is in files.

@@ -16,6 +16,7 @@ spec:
       labels: {app: assistant}
     spec:
       serviceAccountName: assistant # the agent's name
+      terminationGracePeriodSeconds: 120 # a busy broker finishes its answers first
       automountServiceAccountToken: false
       securityContext: {runAsNonRoot: true, seccompProfile: {type: RuntimeDefault}}
       containers:

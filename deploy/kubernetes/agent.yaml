@@ -15,6 +15,7 @@ spec:
       labels: {app: researcher, hexrd: brokered-agent}
     spec:
       serviceAccountName: researcher # the agent's name
+      terminationGracePeriodSeconds: 120 # a busy broker finishes its answers first
       securityContext: {seccompProfile: {type: RuntimeDefault}}
       initContainers:
       - name: broker

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/hexrdev/hexrd/client"
@@ -31,16 +32,21 @@ func (c *Cluster) Broker(ctx context.Context, tenant string) (string, error) {
 // brokerFor keeps a broker for each proxy. The cluster outlives shells and moves between networks, and a run must not change
 // the route of other programs.
 func (c *Cluster) brokerFor(ctx context.Context, r brokerRequest) (string, error) {
-	b, err := c.startBroker(ctx, r)
-	if err != nil {
-		return "", err
+	for first := true; ; first = false {
+		b, err := c.startBroker(ctx, r)
+		if err != nil {
+			return "", err
+		}
+		if err = b.await(ctx); err == nil {
+			return b.socket, nil
+		}
+		if !first || b.process.Running() { // otherwise it may have been an earlier broker that was stopping
+			return "", fmt.Errorf("the broker of %s: %w; its log is %s", r.Tenant, err, c.layout.brokerLog(r.Tenant))
+		}
 	}
-	if err := b.await(ctx); err != nil {
-		return "", fmt.Errorf("the broker of %s: %w; its log is %s", r.Tenant, err, c.layout.brokerLog(r.Tenant))
-	}
-	return b.socket, nil
 }
 
+// startBroker returns a copy, because a concurrent call may replace the process.
 func (c *Cluster) startBroker(ctx context.Context, r brokerRequest) (*broker, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -60,14 +66,14 @@ func (c *Cluster) startBroker(ctx context.Context, r brokerRequest) (*broker, er
 		c.brokers[r] = b
 	}
 	if b.process != nil && b.process.Running() {
-		return b, nil
+		return new(*b), nil
 	}
 	var err error
 	b.process, err = c.startProcess(Command{
 		Args: append([]string{"broker", "--listen", b.socket}, c.cfg.BrokerArgs...), LogFile: c.layout.brokerLog(tenant),
 		Env: append(r.Proxy.BrokerEnv(), client.SocketEnv+"="+b.workload.Address(), client.AddrEnv+"="+strings.Join(c.addresses(), ",")),
 	})
-	return b, err
+	return new(*b), err
 }
 
 // nameBroker returns the name for a new broker's sockets. Every user can see it, so it is no hash of the proxy's password.
@@ -96,7 +102,7 @@ func (b *broker) await(ctx context.Context) error {
 
 func (b *broker) stop() {
 	if b.process != nil {
-		b.process.Stop()
+		b.process.end(syscall.SIGINT) // after SIGTERM it would wait for its programs
 	}
 	_ = b.workload.Close()
 }

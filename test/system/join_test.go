@@ -104,7 +104,8 @@ func openInput(t *testing.T, text string) *os.File {
 }
 
 // TestJoinFormsACluster runs `hexrd init` and two `hexrd join`. An agent puts through one node, and gets through another
-// after the leader was killed. A program that runs meanwhile keeps using a plain and a brokered key.
+// after the leader was killed. A program that runs meanwhile keeps using a plain and a brokered key without an error, also while its
+// broker restarts.
 func TestJoinFormsACluster(t *testing.T) {
 	t.Parallel()
 	ca := testcluster.NewAuthority(t)
@@ -124,16 +125,21 @@ func TestJoinFormsACluster(t *testing.T) {
 	testcluster.Until(t, "three voters", func() bool { return strings.Contains(n1.call(operator, "", "members"), "can lose 1 more of 3") })
 
 	n2.call(agent, "sk-1234", "put", "api-key")
-	useKeys := startProgramWithKeys(t, ca, agent, n1, n2, n3)
-	useKeys()
+	program := startProgramWithKeys(t, ca, agent, n1, n2, n3)
+	program.awaitUses()
 	nodes := map[string]*machine{"n1": n1, "n2": n2, "n3": n3}
 	var status struct{ Leader string }
 	if err := json.Unmarshal([]byte(n1.call(operator, "", "status", "-o", "json")), &status); err != nil {
 		t.Fatal(err)
 	}
 	leader := nodes[status.Leader]
+	finish := program.openStream()
 	leader.signal(syscall.SIGKILL)
-	useKeys()
+	program.awaitUses()
+	finish()
+	program.restartBroker()
+	program.replaceBroker()
+	program.stop()
 	reader := n3
 	if leader == n3 {
 		reader = n1

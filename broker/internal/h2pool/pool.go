@@ -11,6 +11,8 @@ import (
 	"time"
 
 	lru "github.com/hashicorp/golang-lru/v2"
+
+	"github.com/hexrdev/hexrd/broker/internal/replay"
 )
 
 const (
@@ -41,6 +43,7 @@ type Pool struct {
 	http1      http.RoundTripper
 	http1Until *lru.Cache[Key, time.Time]
 	wallClock  func() time.Time
+	bodies     replay.Budget
 
 	mu     sync.Mutex
 	conns  []*conn // the oldest first, so that the surplus of a burst stays idle and closes

@@ -1,10 +1,8 @@
 package h2pool
 
 import (
-	"bytes"
 	"crypto/tls"
 	"errors"
-	"io"
 	"net/http"
 	"net/http/httptrace"
 	"strings"
@@ -14,13 +12,8 @@ import (
 	"golang.org/x/net/http2"
 )
 
-const (
-	// maxBody bounds the request bodies that are held in memory. A service may turn away any request on a shared connection,
-	// so only one that can be sent again goes there.
-	maxBody = 1 << 20
-	// maxHead bounds a request's URL and headers. nginx answers an oversized field by closing the connection, with all its streams.
-	maxHead = 4 << 10
-)
+// maxHead bounds a request's URL and headers. nginx answers an oversized field by closing the connection, with all its streams.
+const maxHead = 4 << 10
 
 var errUnprocessed = errors.New("the service did not process the request")
 
@@ -36,16 +29,20 @@ func (t transport) RoundTrip(r *http.Request) (resp *http.Response, err error) {
 	if t.needsHTTP1() || !canShare(r) {
 		return t.pool.http1.RoundTrip(r)
 	}
-	attempt, err := repeatable(r)
+	held, err := t.pool.bodies.Hold(r)
 	if err != nil {
 		return nil, err
 	}
-	resp, err = t.sendShared(attempt())
+	if held == nil { // a service may turn away any request on a shared connection, so only one that can be sent again goes there
+		return t.pool.http1.RoundTrip(r)
+	}
+	defer held.Release()
+	resp, err = t.sendShared(held.Attempt())
 	if errors.Is(err, errUnprocessed) && !t.needsHTTP1() {
-		resp, err = t.sendNew(attempt())
+		resp, err = t.sendNew(held.Attempt())
 	}
 	if errors.Is(err, errUnprocessed) { // nginx can be set up so that it refuses the first body on every connection
-		if resp, err = t.pool.http1.RoundTrip(attempt()); err == nil {
+		if resp, err = t.pool.http1.RoundTrip(held.Attempt()); err == nil {
 			t.useHTTP1()
 		}
 	}
@@ -59,23 +56,7 @@ func canShare(r *http.Request) bool {
 			head += len(name) + len(value)
 		}
 	}
-	return head <= maxHead && r.ContentLength >= 0 && r.ContentLength <= maxBody && r.Header.Get("Upgrade") == ""
-}
-
-// repeatable reads a request's body, and returns a function that makes a copy of the request.
-func repeatable(r *http.Request) (attempt func() *http.Request, err error) {
-	var body []byte
-	if r.Body != nil {
-		body, err = io.ReadAll(r.Body)
-		_ = r.Body.Close()
-	}
-	return func() *http.Request {
-		again := *r
-		if len(body) > 0 {
-			again.Body = io.NopCloser(bytes.NewReader(body))
-		}
-		return &again
-	}, err
+	return head <= maxHead && r.Header.Get("Upgrade") == ""
 }
 
 // sendShared uses a connection of the pool, if one has a free stream.

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"golang.org/x/net/http2"
+
+	"github.com/hexrdev/hexrd/broker/internal/replay"
 )
 
 func TestOnlyUnprocessedRequestsAreRepeated(t *testing.T) {
@@ -73,7 +75,7 @@ func TestHTTP1ConnectionsCarryOneRequest(t *testing.T) {
 		"HTTP/1.1 is preferred":    {body: "{}", configure: func(s *service) { s.TLS.NextProtos = []string{"http/1.1", "h2"} }},
 		"a long URL":               {change: func(r *http.Request) { r.URL.RawQuery = strings.Repeat("x", maxHead) }},
 		"a long header":            {change: func(r *http.Request) { r.Header.Set("Baggage", strings.Repeat("x", maxHead)) }},
-		"a large body":             {body: strings.Repeat("x", maxBody+1)},
+		"a large body":             {body: strings.Repeat("x", replay.MaxBody+1)},
 		"a body of unknown length": {body: "{}", change: func(r *http.Request) { r.ContentLength = -1 }},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -108,7 +108,7 @@ func (r *run) brokerRows() []row {
 func (r *run) call(name string, via route, host string, callers int) step {
 	return func(ctx context.Context) error {
 		load := bench.Load{Workers: callers, Duration: r.duration, WarmUp: warmUp / 2}
-		rate, err := load.Drive(ctx, func(ctx context.Context, _ int) error { return via.post(ctx, host) })
+		rate, err := load.Drive(ctx, func(ctx context.Context, _ int) error { return via.post(ctx, host, payload) })
 		for _, n := range rate.Errors {
 			r.errors += n
 		}
@@ -117,8 +117,8 @@ func (r *run) call(name string, via route, host string, callers int) step {
 	}
 }
 
-func (via route) post(ctx context.Context, host string) error {
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+host+"/v1/chat", bytes.NewReader(payload))
+func (via route) post(ctx context.Context, host string, sent []byte) error {
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+host+"/v1/chat", bytes.NewReader(sent))
 	if err != nil {
 		return err
 	}

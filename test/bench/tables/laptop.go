@@ -92,7 +92,7 @@ func (l *laptop) startCluster(ctx context.Context, nodes int) error {
 }
 
 func (l *laptop) startProgram(ctx context.Context) error {
-	cmd := l.command(ctx, "run", "--as", "bench/agent", "--proxy", "--env", "KEY=key", "--", "sh", "-c", "echo $HTTPS_PROXY $SSL_CERT_FILE $KEY; cat")
+	cmd := l.command(ctx, "run", "--as", "bench/agent", "--proxy", "--env", "KEY=key", "--", "sh", "-c", "echo $HTTPS_PROXY $SSL_CERT_FILE $KEY; cat", l.home)
 	out, err := cmd.StdoutPipe()
 	if err != nil {
 		return err

@@ -22,7 +22,7 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	root := &cobra.Command{Use: "bench-tables", SilenceUsage: true, Short: "Measure the tables of docs/performance.md"}
-	root.AddCommand(newStandardCommand(), newEtcdCommand(), newBrokerCommand(), newGrowthCommand(), newDiskCommand(), newEchoCommand(), newRaftCommand(),
+	root.AddCommand(newStandardCommand(), newEtcdCommand(), newBrokerCommand(), newStreamsCommand(), newGrowthCommand(), newDiskCommand(), newEchoCommand(), newRaftCommand(),
 		newBalancerCommand(), newCallersCommand())
 	if err := root.ExecuteContext(ctx); err != nil {
 		stop()

@@ -87,7 +87,13 @@ func (f *front) routeOf(ctx context.Context, r *role) (broker.FrontConfig, error
 	socket, err := f.brokerSocket(ctx, r.id.Tenant)
 	route := broker.FrontConfig{
 		Broker: f.cfg.BrokerID, Token: r.token,
-		Dial: func(ctx context.Context) (net.Conn, error) { return unixsocket.Dial(ctx, socket) },
+		Dial: func(ctx context.Context) (net.Conn, error) {
+			conn, err := unixsocket.Dial(ctx, socket)
+			if err != nil { // a dev cluster restarts a broker only when it is asked for one, and the front dials again
+				_, _ = f.brokerSocket(ctx, r.id.Tenant)
+			}
+			return conn, err
+		},
 	}
 	if len(f.cfg.Only) > 0 {
 		route.Allow = r.secrets.allowListed

@@ -1,0 +1,56 @@
+package broker
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"sync"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"google.golang.org/grpc/test/bufconn"
+
+	"github.com/hexrdev/hexrd/internal/testcluster"
+)
+
+func TestFrontHoldsARequestForFifteenSeconds(t *testing.T) {
+	ca := testcluster.NewAuthority(t).CA
+	for name, c := range map[string]struct {
+		absence, patience, takes time.Duration
+		status                   int
+	}{
+		"a restart":            {14 * time.Second, time.Hour, 14 * time.Second, http.StatusOK},
+		"no broker":            {time.Hour, time.Hour, 15 * time.Second, http.StatusServiceUnavailable},
+		"the program hangs up": {time.Hour, time.Second, time.Second, http.StatusServiceUnavailable},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			between, begin := bufconn.Listen(64<<10), time.Now()
+			var broker sync.WaitGroup
+			t.Cleanup(broker.Wait)
+			broker.Go(func() {
+				_ = serve(t.Context(), between, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+					writeJSON(w, http.StatusOK, hello{ID: "spiffe://hexr.cloud" + brokerPath})
+				}))
+			})
+			f := NewFront(FrontConfig{
+				Token: func(context.Context, string) (string, error) { return mint(t, ca, time.Hour).Marshal(), nil },
+				Dial: func(ctx context.Context) (net.Conn, error) {
+					if time.Since(begin) < c.absence {
+						return nil, syscall.ENOENT
+					}
+					return between.DialContext(ctx)
+				},
+			})
+			ctx, cancel := context.WithTimeout(t.Context(), c.patience)
+			defer cancel()
+			w := httptest.NewRecorder()
+			f.forward(w, httptest.NewRequestWithContext(ctx, http.MethodGet, "/", nil), "/api.openai.com/v1/models")
+			if w.Code != c.status || time.Since(begin) != c.takes {
+				t.Errorf("%s: status %d after %s", name, w.Code, time.Since(begin))
+			}
+		})
+	}
+}
