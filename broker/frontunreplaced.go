@@ -29,7 +29,7 @@ type reportingTransport struct {
 }
 
 func (t reportingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
-	body := &recordedBody{ReadCloser: r.Body, room: maxSearched}
+	body := &searchedBody{ReadCloser: r.Body}
 	if r.Body != nil {
 		r = r.WithContext(r.Context())
 		r.Body = body
@@ -39,7 +39,7 @@ func (t reportingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		return resp, err
 	}
 	inPath := slices.DeleteFunc(secretsIn(r.URL.Path), func(path string) bool { return slices.Contains(secretsOf(r), path) })
-	for _, named := range slices.Concat(inPath, secretsInBody(body.start())) {
+	for _, named := range slices.Concat(inPath, body.secrets()) {
 		path, _, _ := strings.Cut(named, "//")
 		t.report(path, t.host)
 	}
@@ -63,28 +63,40 @@ func secretsInBody(body string) (paths []string) {
 	return paths
 }
 
-// recordedBody keeps the start of a body without delaying it. A transport may still read it after the response has arrived.
-type recordedBody struct {
+// searchedBody searches the start of a body as it passes. A transport may still read it after the response has arrived.
+type searchedBody struct {
 	io.ReadCloser
-	mu   sync.Mutex
-	kept []byte
-	room int
+	mu       sync.Mutex
+	start    strings.Builder
+	searched bool
+	found    []string
 }
 
-func (b *recordedBody) Read(p []byte) (int, error) {
+func (b *searchedBody) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p)
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	fits := min(n, b.room)
-	b.kept, b.room = append(b.kept, p[:fits]...), b.room-fits
+	if !b.searched {
+		b.start.Write(p[:min(n, maxSearched-b.start.Len())])
+	}
+	if b.start.Len() == maxSearched {
+		b.search()
+	}
 	return n, err
 }
 
-// start returns what was recorded, and frees it: the request lives as long as its response.
-func (b *recordedBody) start() string {
+// search frees the body's start, because a request lives as long as its response. It requires b.mu.
+func (b *searchedBody) search() {
+	b.found, b.searched = secretsInBody(b.start.String()), true
+	b.start.Reset()
+}
+
+// secrets returns the paths of the placeholders in what has passed.
+func (b *searchedBody) secrets() []string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	kept := string(b.kept)
-	b.kept, b.room = nil, 0
-	return kept
+	if !b.searched {
+		b.search()
+	}
+	return b.found
 }

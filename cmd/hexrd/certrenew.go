@@ -21,9 +21,9 @@ func newCertRenewCommand(f *certFlags) *cobra.Command {
 		Long: `Renew the named certificates, or all of them, even if they have expired. NAME is a subdirectory
 of --dir, or an identity.
 
-The keys don't change, so copy only each cert.pem to where it is used. Nodes reload it
-without a restart. The warning in ` + "`hexrd status`" + ` clears once a caller has connected with
-its new certificate, so restart services. For an identity that is no longer in use, delete its
+The keys don't change, so copy only each cert.pem to where it is used. Nodes and brokers reload
+it without a restart. The warning in ` + "`hexrd status`" + ` clears once a caller has connected with
+its new certificate, so restart other services. For an identity that is no longer in use, delete its
 directory and run ` + "`hexrd block`" + `.
 
 If a key was lost or stolen, use --new-key. It prints the command that revokes the old certificate.`,

@@ -14,7 +14,7 @@ const (
 	// MaxBody is the size of the largest body that is held.
 	MaxBody = 1 << 20
 	// MaxHeld is the size of a Budget.
-	MaxHeld = 16 << 20
+	MaxHeld = 8 << 20
 	// smallBody is the size up to which a body is not charged, so that large ones can't crowd it out. Streaming it would take a
 	// buffer of the same size.
 	smallBody = 32 << 10
