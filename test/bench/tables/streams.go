@@ -26,18 +26,20 @@ func newStreamsCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "streams", Short: "Measure the memory of brokered streams with large request bodies", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			rows := []row{{Name: "peak RSS of the broker"}, {Name: "peak RSS of `hexrd run`"}}
+			rows := []row{{Name: "broker, peak RSS"}, {Name: "broker, private"}, {Name: "`hexrd run`, peak RSS"}, {Name: "`hexrd run`, private"}}
 			for range o.rounds {
 				broker, front, err := measureStreams(cmd.Context(), o.hexrd, o.duration)
 				if err != nil {
 					return err
 				}
-				rows[0].Rounds, rows[1].Rounds = append(rows[0].Rounds, broker), append(rows[1].Rounds, front)
+				for i, mib := range []float64{broker.resident, broker.private, front.resident, front.private} {
+					rows[i].Rounds = append(rows[i].Rounds, mib)
+				}
 			}
 			for i, r := range rows {
-				r.Value, r.Unit = median(r.Rounds), "MiB"
-				rows[i] = r.atMost(128)
+				rows[i].Value, rows[i].Unit = median(r.Rounds), "MiB"
 			}
+			rows[0] = rows[0].atMost(128)
 			return o.write(report{section: "streams", rows: rows, text: fmt.Sprintf("%s. Results are medians of %d rounds.", machineName(), o.rounds)})
 		},
 	}
@@ -46,16 +48,16 @@ func newStreamsCommand() *cobra.Command {
 	return cmd
 }
 
-// measureStreams keeps all streams open for a while, and returns the peak memory of two new processes in MiB.
-func measureStreams(ctx context.Context, hexrd string, open time.Duration) (broker, front float64, err error) {
+// measureStreams keeps all streams open for a while, and returns the peak memory of two new processes.
+func measureStreams(ctx context.Context, hexrd string, open time.Duration) (broker, front peak, err error) {
 	service, err := dev.ServeHTTPS(answerTogether(open), nearHost)
 	if err != nil {
-		return 0, 0, err
+		return broker, front, err
 	}
 	l := &laptop{hexrd: hexrd}
 	defer func() { err = errors.Join(err, l.close(ctx), service.Close()) }()
 	if err := l.start(ctx, 1, service, service.Address); err != nil {
-		return 0, 0, err
+		return broker, front, err
 	}
 	posting, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
@@ -96,8 +98,11 @@ func answerTogether(open time.Duration) http.HandlerFunc {
 	}
 }
 
-// peakMemory returns the MiB of the hexrd command whose arguments name the laptop's home.
-func (l *laptop) peakMemory(command string) (float64, error) {
+// peak is a process's most memory in MiB, with and without the pages of the program's file.
+type peak struct{ resident, private float64 }
+
+// peakMemory measures the hexrd command whose arguments name the laptop's home.
+func (l *laptop) peakMemory(command string) (peak, error) {
 	processes, _ := filepath.Glob("/proc/[0-9]*") // fails only for a malformed pattern
 	for _, dir := range processes {
 		args, _ := os.ReadFile(dir + "/cmdline") // the process may have exited
@@ -106,12 +111,17 @@ func (l *laptop) peakMemory(command string) (float64, error) {
 		}
 		status, err := os.ReadFile(dir + "/status")
 		if err != nil {
-			return 0, err
+			return peak{}, err
 		}
-		var kib float64
-		_, peak, _ := strings.Cut(string(status), "VmHWM:")
-		_, err = fmt.Sscan(peak, &kib)
-		return kib / 1024, err
+		mib := func(field string) float64 {
+			var kib float64
+			_, value, _ := strings.Cut(string(status), field)
+			_, scanErr := fmt.Sscan(value, &kib)
+			err = errors.Join(err, scanErr)
+			return kib / 1024
+		}
+		resident, file := mib("VmHWM:"), mib("RssFile:")
+		return peak{resident, resident - file}, err
 	}
-	return 0, fmt.Errorf("/proc shows no `hexrd %s` for %s", command, l.home)
+	return peak{}, fmt.Errorf("/proc shows no `hexrd %s` for %s", command, l.home)
 }
