@@ -28,10 +28,12 @@ A service needs its hexrd command, and --addr unless this machine has a node. It
 in DIR, read-only, in its working directory. A file named env sets its variables, such as a
 bucket's credentials. It can write to /var/lib/hexrd-NAME.
 
-To renew, repeat the command with only DIR, which then needs no key. A service restarts, and a
-node keeps running. This never touches data, and never replaces /usr/local/bin/hexrd, a unit file
-or hexrd.yaml. A certificate that is older than the installed one, or from another CA, needs
---replace. Replaced files are kept in /etc/hexrd.replaced until you delete them.`,
+To renew, repeat the command with only DIR, which then needs no key. A node or a broker keeps
+running, and other services restart.
+
+This never touches data, and never replaces /usr/local/bin/hexrd, a unit file or hexrd.yaml. A
+certificate that is older than the installed one, or from another CA, needs --replace. Replaced
+files are kept in /etc/hexrd.replaced until you delete them.`,
 		Example: `  hexrd install node1
   hexrd install backup --addr node1:7443,node2:7443 -- backup run --to s3://my-backups/hexrd/`,
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -6,7 +6,8 @@ const { OAuth2Issuer, OAuth2Service } = require("oauth2-mock-server");
 const hosts = {
   "api.openai.com": (request, response) => {
     response.statusCode = request.headers.authorization === `Bearer ${process.argv[2]}` ? 200 : 401;
-    response.setHeader("Content-Type", "application/json").end('{"choices": [{"message": {"content": "brokered"}}]}');
+    response.setHeader("Content-Type", "application/json").flushHeaders();
+    setTimeout(() => response.end('{"choices": [{"message": {"content": "brokered"}}]}'), request.url === "/v1/slow" ? 10000 : 0);
   },
 };
 for (const host of ["login.acme.com", "k8s.acme.com"]) {

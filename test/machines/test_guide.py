@@ -104,6 +104,23 @@ def test_another_key_needs_replace_and_can_be_undone(sh):
     assert "is older" in sh("ssh root@node1 'hexrd install /etc/hexrd.replaced/hexrd-backup-*'", code=2)
 
 
+def test_a_broker_is_renewed_without_a_restart(sh):
+    broker = "ssh root@apps systemctl show -p MainPID hexrd@broker"
+    before = sh(broker)
+    revoke = re.search(r"hexrd block [^`\n]+", sh("hexrd cert renew --new-key broker --ca-key offline/ca.key 2>&1"))[0]
+    sh(f"scp -r broker root@apps: && ssh root@apps 'hexrd install broker && rm -r broker' && {revoke}")
+    assert_the_agent_worked(sh(commands("Run an agent")[-1]))
+    assert sh(broker) == before
+
+
+def test_a_busy_broker_restarts(sh):
+    sh('cd "$HERE" && scp -r busy.py crew@apps:')
+    sh.start("busy", commands("Run an agent")[-1].replace("--identity writer ", "").replace("crew.py", "busy.py"))
+    sh.expect("busy", "busy\n")
+    sh("ssh root@apps systemctl restart hexrd@broker")
+    sh.expect("busy", "no errors", send="stop")
+
+
 def test_the_colleague_is_removed(sh):
     follow(sh, "Remove a colleague")
     sh(ANN + "printf x | hexrd --context prod put other --agent acme/crew", code=DENIED)

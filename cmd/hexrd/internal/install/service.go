@@ -65,7 +65,11 @@ func (p *plan) service() error {
 		}
 		set("addr", "Environment="+quote("HEXR_ADDR="+strings.Join(addrs, ",")))
 	}
-	p.launch("restart", unit)
+	verb := "restart"
+	if p.renewsBroker("/etc/hexrd-" + name) {
+		verb = "start"
+	}
+	p.launch(verb, unit)
 	return nil
 }
 
