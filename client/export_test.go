@@ -4,6 +4,8 @@ import (
 	"context"
 	"net"
 	"slices"
+
+	"github.com/spiffe/go-spiffe/v2/svid/x509svid"
 )
 
 // Known is the addresses that the client calls.
@@ -24,3 +26,6 @@ func WithResolver(c Config, r *net.Resolver) Config {
 	c.resolver = r
 	return c
 }
+
+// Renewed reports whether the client would close the connections that it made with old.
+func Renewed(c *Client, old *x509svid.SVID) bool { return renewed(c.source, old) }
