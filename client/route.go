@@ -12,18 +12,18 @@ const (
 	// quorumWait is how long a call is retried while most nodes are down. It allows two tries at a node that waits two seconds
 	// for a leader, or three tries of dialTimeout. So a caller with the addresses of three nodes gets an error within five seconds.
 	quorumWait = 3600 * time.Millisecond
-	// electionWait applies instead while a majority may be running. It covers several rounds of votes, and still lets the last
-	// try end within the default timeout.
+	// electionWait applies instead while a majority may be running. It covers several rounds of votes.
 	electionWait = 12 * time.Second
 )
 
 // route is the way of one call or stream from node to node, and what its failed tries say about the cluster.
 type route struct {
-	client *Client
-	node   *node // of the current try
-	begin  time.Time
-	stayed bool           // the current try is the second in a row at its address
-	down   map[*node]bool // by tried address: nothing listened there at any try
+	client  *Client
+	node    *node // of the current try
+	begin   time.Time
+	stayed  bool           // the current try is the second in a row at its address
+	unclear bool           // the last try met what may be a firewall, or a load balancer that chose a lost node
+	down    map[*node]bool // by tried address: nothing listened there at any try
 
 	noLeader, unreached, unknownKey error // the last error of each kind
 }
@@ -35,11 +35,12 @@ func (c *Client) newRoute() route {
 // failed records a try's error, and returns the error that best describes the tries so far.
 func (r *route) failed(err error) error {
 	reason, proven := reasonOf(err), r.node.proven.Load()
+	r.unclear = reason == reasonUnreachable && (!proven || r.node.listens.Load())
 	if r.down == nil {
 		r.down = map[*node]bool{}
 	}
 	if down, tried := r.down[r.node]; down || !tried {
-		r.down[r.node] = reason == reasonUnreachable && proven && !r.node.listens.Load()
+		r.down[r.node] = reason == reasonUnreachable && !r.unclear
 	}
 	switch reason {
 	case reasonNoLeader:
@@ -56,7 +57,7 @@ func (r *route) failed(err error) error {
 		return err
 	}
 	if cfg := r.client.cfg; cfg.quorumWait < cfg.Timeout && time.Since(r.begin) >= cfg.quorumWait { // it was waiting for an election
-		err = cmp.Or(r.noLeader, err)
+		err = cmp.Or(r.noLeader, r.unreached, err)
 	}
 	return cmp.Or(r.unknownKey, err) // nodes pause before they refuse a login
 }
@@ -71,7 +72,9 @@ func (r *route) lostQuorum(last error) bool {
 		}
 	}
 	if down <= r.client.members.count()/2 {
-		wait = max(wait, electionWait)
+		if wait = max(wait, electionWait); r.unclear {
+			wait = r.client.cfg.Timeout
+		}
 	}
 	return noQuorum(last) && time.Since(r.begin) >= wait
 }

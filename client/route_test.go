@@ -46,7 +46,7 @@ func TestRoutes(t *testing.T) {
 	}{
 		"a balancer resets connections": {"L", "abc", nil, "L:reset L:ok L:reset L:ok", ""},
 		"an election behind a balancer": {"L", "abc", nil, "L:paused L:electing a:silent L:electing L:paused b:silent L:ok", ""},
-		"a new client of a balancer":    {"L", "", nil, "L:paused L:paused L:paused L:paused L:ok", ""},
+		"a new client of a balancer":    {"L", "", nil, strings.Repeat("L:paused ", 8) + "L:ok", ""},
 		"a long election":               {"abc", "", nil, "a:silent b:electing c:electing a:silent b:electing c:ok", ""},
 		"failures days apart":           {"LM", "abc", nil, "L:reset M:ok M:reset L:ok L:reset M:ok", ""},
 		"the given node is gone":        {"a", "bc", nil, "a:silent b:ok b:reset a:silent c:ok", ""},

@@ -112,7 +112,7 @@ def test_a_node_that_is_cut_off_is_no_lost_quorum(monkeypatch: pytest.MonkeyPatc
         ("L", "abc", "L:reset L:ok L:reset L:ok"),
         ("L", "abc", "L:paused L:electing a:silent L:electing L:paused b:silent L:ok"),
         ("L", "abc", "L:busy L:busy L:busy L:ok"),
-        ("L", "", "L:paused L:paused L:paused L:paused L:ok"),
+        ("L", "", "L:paused " * 9 + "L:ok"),
         ("abc", "", "a:silent b:electing c:electing a:silent b:electing c:ok"),
         ("LM", "abc", "L:reset M:ok M:reset L:ok L:reset M:ok"),
         ("a", "bc", "a:silent b:ok b:reset a:silent c:ok"),

@@ -167,8 +167,7 @@ class Tries:
     def pause(self, err: HexrError) -> float:
         """The seconds to wait before the next try; raises err, or that it is not known, when there is none."""
         self._failed += 1
-        down = err.reason == NOT_REACHED and self.node in self._nodes.proven - self._nodes.listening
-        self._down[self.node] = down and self._down.get(self.node, True)
+        self._down[self.node] = self._is_down(err) and self._down.get(self.node, True)
         self._in_doubt = self._in_doubt or (self._mutation and _may_be_applied(err))
         if err.reason == "LOGIN_ENDED":  # that node has a leader, and the others may not know the new login at once
             self._quorum_wait = math.inf
@@ -200,12 +199,16 @@ class Tries:
             self._nodes.failed(self.node)
             self.node = self._nodes.addresses[0]
 
+    def _is_down(self, err: HexrError) -> bool:
+        """False for an address that may be firewalled, and for a load balancer that may still choose a lost node."""
+        return err.reason == NOT_REACHED and self.node in self._nodes.proven - self._nodes.listening
+
     def _is_hopeless(self, err: HexrError) -> bool:
         """Whether to give up before the deadline: no address is a node's, or the cluster has no quorum."""
         nodes = len(self._nodes.addresses)
         if err.reason == NOT_A_NODE:
             return not self._met_node and self._failed > nodes and len(self._down) >= nodes
-        if err.reason not in ("NO_LEADER", NOT_REACHED) or self.node not in self._nodes.proven:
+        if err.reason != "NO_LEADER" and not self._is_down(err):
             return False
         # A node gives the same answer during an election, when it is cut off, and when the quorum is lost.
         most_are_down = sum(self._down.values()) > nodes // 2
