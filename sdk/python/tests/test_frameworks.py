@@ -48,6 +48,7 @@ def test_langchain_drops_a_hidden_argument() -> None:
     assert tools.tool(secrets_batch(["OPENAI_API_KEY"])(tool)).invoke(guessed) == "q 3 7"
 
 
+@pytest.mark.filterwarnings("ignore:'asyncio.iscoroutinefunction':DeprecationWarning")  # AutoGen's own call
 def test_autogen() -> None:
     core = pytest.importorskip("autogen_core")
     tools = pytest.importorskip("autogen_core.tools")

@@ -39,6 +39,7 @@ def test_a_first_get_loads_only_what_it_needs(vault, cluster, agent, tmp_path, m
     value, *modules = output(FIRST_GET, agent)
     loaded = {name.partition(".")[0] for name in modules} - set(output("import sys; print(*sys.modules)"))
     assert value == "v"
+    loaded.discard("_missing_stdlib_info")  # part of Python 3.15, which does not list it
     assert loaded - sys.stdlib_module_names == {"hexr", *libraries}
     assert not loaded & {"asyncio", "http", "subprocess"}
 

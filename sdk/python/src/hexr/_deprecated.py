@@ -66,6 +66,7 @@ def _add_attributes(cls: Any, attributes: Attributes) -> None:
             raise AttributeError(f"{type(self).__name__!r} object has no attribute {name!r}")
         return _find(attributes, name, self)
 
+    __getattr__.__module__, __getattr__.__qualname__ = cls.__module__, f"{cls.__qualname__}.__getattr__"  # for help()
     cls.__getattr__ = __getattr__
 
 

@@ -13,8 +13,8 @@ from typing import Any, TypeVar, cast
 from . import _annotations
 from ._api import listed
 from ._call import Call, wrap
-from ._placeholders import placeholder
 from ._roles.calls import as_declared
+from ._roles.placeholders import placeholder
 from ._secret import Secret
 
 R = TypeVar("R")

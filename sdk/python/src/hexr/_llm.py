@@ -14,7 +14,8 @@ from . import _llm_chunks
 from ._api import error
 from ._cloud.role import CloudToken
 from ._llm_http import on_this_machine, through_broker
-from ._placeholders import any_role_has, placeholder, variable
+from ._placeholders import any_role_has
+from ._roles.placeholders import placeholder, variable
 from ._spiffe import Declared
 from ._startup import ENVIRONMENT, changed
 from .errors import AccessDeniedError, HexrError, InvalidRequestError, ProviderError

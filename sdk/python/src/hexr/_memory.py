@@ -8,9 +8,8 @@ from collections.abc import Mapping
 from typing import Any, TypeVar
 from urllib.parse import parse_qs, urlsplit
 
-from . import _api, _context
+from . import _api, _context, _placeholders
 from ._api import Request
-from ._placeholders import placeholder
 from .errors import HexrError, InvalidRequestError
 
 T = TypeVar("T")
@@ -28,7 +27,7 @@ class MemoryTransport:
 
     def add(self, secrets: Mapping[str, str] | None = None, /, **named: str) -> None:
         for path, value in {**(secrets or {}), **named}.items():
-            if placeholder(path):  # it would win over the value, and the broker would send the real key
+            if _placeholders.find(path):  # it would win over the value, and the broker would send the real key
                 raise InvalidRequestError(
                     "hexr_secrets can't replace a brokered key: run pytest without `hexrd run`", path=path
                 )

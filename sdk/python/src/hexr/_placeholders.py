@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from . import _context, _fork, _startup
+from . import _context, _startup
 from ._spiffe import Declared
 from .errors import IdentityError
 
@@ -22,30 +22,16 @@ def variables(declared: Declared | None = None) -> Mapping[str, str]:
         return _startup.ENVIRONMENT
 
 
-def placeholder(path: str, declared: Declared | None = None) -> str:
-    """What a client sends instead of the secret at path, or "" if the role has no placeholder for it."""
+def find(path: str, declared: Declared | None = None) -> str:
+    """The role's placeholder for the secret at path, or "". Programs get theirs through `_roles.placeholders`."""
     untagged = _startup.PLACEHOLDER + path.replace("/", "~")
     found = (text for text in variables(declared).values() if _named_in(text) == untagged)
-    return _allowed(min(found, key=len, default=""), declared)  # a longer one was built from it, as in URL=...?key=$KEY
+    return min(found, key=len, default="")  # a longer one was built from it, as in URL=https://host/?key=$KEY
 
 
-def variable(name: str, declared: Declared | None = None) -> str:
-    """The role's placeholder in a variable, or ""."""
-    declared = declared or _context.declare()
-    for its in _startup.ROLES.values() if declared.barred else ():  # the variable may stand for another secret in each role
-        _allowed(its.get(name, ""), declared)
-    return _allowed(variables(declared).get(name, ""), declared)
-
-
-def _allowed(text: str, declared: Declared | None) -> str:
-    """Returns a placeholder, or raises IdentityError where a read of its secret would."""
-    declared = declared or _context.declare()
-    if text and (declared.process or declared.barred):
-        with _fork.no_fork():
-            from ._roles.shared import check_placeholder  # it brings ssl
-
-        check_placeholder(_named_in(text).removeprefix(_startup.PLACEHOLDER).replace("~", "/"), declared)
-    return text
+def path_of(text: str) -> str:
+    """The secret that a variable's placeholder stands for."""
+    return _named_in(text).removeprefix(_startup.PLACEHOLDER).replace("~", "/")
 
 
 def _named_in(text: str) -> str:

@@ -18,7 +18,7 @@ from pydantic.fields import FieldInfo
 from pydantic_settings import BaseSettings, PydanticBaseSettingsSource
 
 from ._default import client
-from ._placeholders import placeholder
+from ._roles.placeholders import placeholder
 from ._secret import REDACTED, Secret
 from ._sync.client import VaultClient
 

@@ -7,12 +7,13 @@ import inspect
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, TypeVar
 
-from . import _context, _deprecated, _lazy, _placeholders, generators
+from . import _context, _deprecated, _lazy, generators
 from ._api import Version
 from ._call import Call
 from ._cloud.role import CloudToken
 from ._default import client as get_client
 from ._events import Change
+from ._roles import placeholders as _placeholders
 from ._rotation import Rotated
 from ._secret import Secret
 from ._secret_request import SecretRequest

@@ -22,7 +22,6 @@ from .. import (
     _fork,
     _identity,
     _listing,
-    _placeholders,
     _rotation,
     _secret_request,
     _startup,
@@ -32,6 +31,7 @@ from .._api import Duration, Request, Version
 from .._cache import Cache
 from .._cloud.role import CloudToken, issue
 from .._retry import backoff
+from .._roles import placeholders
 from .._roles.clients import ClientRole
 from .._rotation import AsyncGenerate, Plan, Rotated, Verify
 from .._secret import Secret
@@ -165,13 +165,13 @@ class AsyncVaultClient:
         For a key that only brokers may use, it returns the placeholder that `hexrd run` set.
         A provider created inside a named role keeps that role. Any other follows its caller.
         """
-        if not _startup.ROLES and (placeholder := _placeholders.placeholder(path, self._declared)):
+        if not _startup.ROLES and (placeholder := placeholders.placeholder(path, self._declared)):
             return partial(_tasks.result, placeholder)  # the same for every caller
         return partial(self._provide, path, scope=scope, role=_context.named_role())
 
     async def _provide(self, path: str, *, scope: str | None, role: _context.Agent | None) -> str:
         with _context.entered(role or _context.here()):
-            return _placeholders.placeholder(path, self._declared) or await self.get(path, scope=scope)
+            return placeholders.placeholder(path, self._declared) or await self.get(path, scope=scope)
 
     async def get_secrets(
         self, paths: Iterable[str], *, optional: Iterable[str] = (), scope: str | None = None

@@ -23,7 +23,6 @@ from .. import (
     _fork,
     _identity,
     _listing,
-    _placeholders,
     _rotation,
     _secret_request,
     _startup,
@@ -33,6 +32,7 @@ from .._api import Duration, Request, Version
 from .._cache import Cache
 from .._cloud.role import CloudToken, issue
 from .._retry import backoff
+from .._roles import placeholders
 from .._roles.clients import ClientRole
 from .._rotation import Generate, Plan, Rotated, Verify
 from .._secret import Secret
@@ -166,13 +166,13 @@ class VaultClient:
         For a key that only brokers may use, it returns the placeholder that `hexrd run` set.
         A provider created inside a named role keeps that role. Any other follows its caller.
         """
-        if not _startup.ROLES and (placeholder := _placeholders.placeholder(path, self._declared)):
+        if not _startup.ROLES and (placeholder := placeholders.placeholder(path, self._declared)):
             return partial(_threads.result, placeholder)  # the same for every caller
         return partial(self._provide, path, scope=scope, role=_context.named_role())
 
     def _provide(self, path: str, *, scope: str | None, role: _context.Agent | None) -> str:
         with _context.entered(role or _context.here()):
-            return _placeholders.placeholder(path, self._declared) or self.get(path, scope=scope)
+            return placeholders.placeholder(path, self._declared) or self.get(path, scope=scope)
 
     def get_secrets(
         self, paths: Iterable[str], *, optional: Iterable[str] = (), scope: str | None = None
