@@ -254,6 +254,15 @@ func (s *Server) answer() (err error) {
 	return err
 }
 
+// failWith returns a job that stops the node if watch returns an error.
+func (s *Server) failWith(watch func(context.Context) error) func(context.Context) {
+	return func(ctx context.Context) {
+		if err := watch(ctx); err != nil {
+			s.tasks.Fail(err)
+		}
+	}
+}
+
 func (s *Server) startJobs(self membership.Self) {
 	refused := refusedSummary{s.front.api, s.node, fsm.NodeSPIFFEID(s.identity.td.Name(), s.NodeID()), s.log}
 	for _, job := range []func(context.Context){
@@ -270,16 +279,9 @@ func (s *Server) startJobs(self membership.Self) {
 		s.status.svid.run,
 		s.status.exchangeCertificates,
 		func(ctx context.Context) { s.disk.run(ctx, s.status, s.node.Transfer) },
-		func(ctx context.Context) {
-			if err := self.WatchRemoval(ctx, s.members); err != nil {
-				s.tasks.Fail(err)
-			}
-		},
-		func(ctx context.Context) {
-			if err := self.WatchFence(ctx); err != nil {
-				s.tasks.Fail(err)
-			}
-		},
+		s.failWith(func(ctx context.Context) error { return self.WatchRemoval(ctx, s.members) }),
+		s.failWith(self.WatchFence),
+		s.failWith(self.WatchAddress),
 		func(ctx context.Context) {
 			select {
 			case <-s.node.Done(): // the replica ended by itself

@@ -30,13 +30,19 @@ func (c Changes) AnnounceAddress(ctx context.Context) {
 			c.Fail(err)
 			return
 		}
-		announced = err == nil
+		if announced = err == nil; announced {
+			c.Logger.Debug("the leader has this node's address")
+		}
 	}
+}
+
+func (l Local) announcement() *clusterpb.ChangeRequest {
+	return &clusterpb.ChangeRequest{Kind: clusterpb.ChangeRequest_KIND_ADDRESS, Address: l.Address, MovedAt: l.MovedAt, Process: l.Process}
 }
 
 // announce returns nil if the leader has this node's address now.
 func (c Changes) announce(ctx context.Context) error {
-	req := &clusterpb.ChangeRequest{Kind: clusterpb.ChangeRequest_KIND_ADDRESS, Address: c.Address, MovedAt: c.MovedAt, Process: c.Process}
+	req := c.announcement()
 	if c.Replica.Leads() {
 		return c.Own.Change(ctx, c.NodeID, req)
 	}
@@ -54,6 +60,11 @@ func (c Changes) announce(ctx context.Context) error {
 
 // move gives the address that a member announces to the log and to raft, where they lack it. After a recovery only raft has it.
 func (s Service) move(ctx context.Context, id string, req *clusterpb.ChangeRequest) error {
+	if leader, _ := s.Replica.Leader(); leader == id && id != s.NodeID { // see WatchAddress
+		if err := s.checkOnlyCopy(ctx, req.GetAddress(), s.Store.State().Member(id).GetAuditKey(), req.GetProcess()); err != nil {
+			return err
+		}
+	}
 	if err := s.Replica.CatchUp(ctx); err != nil { // a new leader may not have applied the address yet
 		return err
 	}

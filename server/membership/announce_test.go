@@ -17,6 +17,8 @@ type newLeader struct {
 	caughtUp bool
 }
 
+func (*newLeader) Leader() (id, addr string) { return "", "" }
+
 func (*newLeader) Leads() bool              { return true }
 func (*newLeader) Servers() []*fsmpb.Server { return []*fsmpb.Server{{Id: "n1", Address: "n1:7443"}} }
 

@@ -3,11 +3,14 @@ package membership
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
+	"time"
 
 	"github.com/hexrdev/hexrd/cluster"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/refusal"
+	"github.com/hexrdev/hexrd/internal/sleep"
 )
 
 // A cloned machine has the SVID and the audit key of the original. If both took part in raft, two quorums could have no disk in
@@ -16,6 +19,9 @@ import (
 //   - A process does not take part while another one with its disk answers at the member's address.
 //   - The original may be paused or cut off, so that the copy moves in. From feature level 3, the log records the time of that
 //     move. It is a fencing token: nodes refuse a copy that introduces itself with an earlier one.
+
+// leaderCheckInterval is how often a leader makes sure that its followers reach it, and not a copy.
+const leaderCheckInterval = 2 * time.Second
 
 // CheckCopies returns refusal.OtherCopy if this node must not start raft.
 func (s Self) CheckCopies(ctx context.Context) error {
@@ -65,4 +71,27 @@ func (s Self) WatchFence(ctx context.Context) error {
 			return nil
 		}
 	}
+}
+
+// WatchAddress returns refusal.OtherCopy once this node leads and a follower finds another copy at its address, and nil when ctx
+// ends. A leader dials its followers, so it keeps leading even if nobody can dial it. It can't check the address itself, because a
+// machine often resolves its own name to loopback.
+func (s Self) WatchAddress(ctx context.Context) error {
+	isRefusedBy := func(ctx context.Context, srv *fsmpb.Server) (refused bool, err error) {
+		if srv.GetId() != s.NodeID {
+			err = s.Peers.Change(ctx, srv.GetId(), srv.GetAddress(), s.announcement())
+		}
+		return errors.Is(err, refusal.OtherCopy), err
+	}
+	for sleep.For(ctx, leaderCheckInterval) {
+		if !s.Replica.Leads() {
+			continue
+		}
+		for _, a := range cluster.AskAll(ctx, s.Replica.Servers(), isRefusedBy) {
+			if a.Value {
+				return a.Err
+			}
+		}
+	}
+	return nil
 }

@@ -60,6 +60,42 @@ func TestCloneOfARunningNode(t *testing.T) {
 	}
 }
 
+// TestCloneThatLeads: a copy with the original's address wins an election while the original is paused. Once that answers again,
+// the followers would forward every call to it, and it could form a quorum without the copy's writes.
+func TestCloneThatLeads(t *testing.T) {
+	testcluster.Long(t)
+	t.Parallel()
+	c := startCluster(t)
+	op := c.Client("/hexr/operator/ann")
+	original, other := memberOf(t, op, "n3").GetAddress(), testcluster.FreeAddress(t)
+	signalNodes(t, c, "KILL", "n1") // so only the copy can win
+	testcluster.Until(t, "n3 to lead, so that no log is longer", func() bool {
+		_, _ = op.TransferLeadership(t.Context(), "n3")
+		return memberOf(t, op, "n3").GetState() == "leader"
+	})
+	clone, out := cloneOfN3(t, c)("--bind", other, "--advertise", original, "--log-level", "debug")
+	testcluster.Until(t, "the copy to pass the checks of its start", func() bool {
+		return strings.Contains(out.String(), "the leader has this node's address")
+	})
+	agent := c.Client("acme/bot", other)
+	testcluster.Until(t, "a put through the copy", func() bool {
+		_, err := agent.Put(t.Context(), "k", []byte("new"), client.PutOptions{})
+		return err == nil
+	})
+	signalNodes(t, c, "CONT", "n3")
+	testcluster.Until(t, "the copy to stop", func() bool {
+		return strings.Contains(out.String(), "another copy of this node is running at "+original)
+	})
+	if clone.Wait() == nil {
+		t.Error("the copy exits with 0")
+	}
+	agent = c.Client("acme/bot", original)
+	testcluster.Until(t, "the original and n2 to serve the write", func() bool {
+		s, err := agent.Get(t.Context(), "k")
+		return err == nil && s.Text() == "new"
+	})
+}
+
 // TestCloneOfAPausedNode: the copy takes n3's seat, and stores a write with n1. The original and n2, which both lack that write,
 // must not form a quorum. n2 was killed, so it knows of the move only from its log.
 func TestCloneOfAPausedNode(t *testing.T) {
