@@ -9,13 +9,19 @@ import copy
 import dataclasses
 import functools
 import inspect
+import sys
 from collections.abc import AsyncIterator, Callable, Iterator
 from typing import Any
+from unittest import mock
 
+import attrs
 import pytest
-from langchain_core.tools import BaseTool
+from langchain_core.runnables import RunnableLambda
+from langchain_core.tools import BaseTool, StructuredTool
+from langgraph.graph import StateGraph
 
 from hexr import IdentityError, _telemetry, hexr_agent, vault
+from hexr.testing import DevCluster
 
 from .crew import as_researcher, as_writer, who
 from .crew import crew as crew
@@ -151,6 +157,105 @@ def test_a_langchain_tool_class() -> None:
     for tool in (Publish(), Republish(), Publish.model_validate({})):
         assert list(tool.args) == ["text"]
         assert as_researcher(tool.invoke)("x") == as_researcher(asyncio.run)(tool.ainvoke("x")) == "writer"
+
+
+def test_a_chain_keeps_its_role_in_a_longer_chain_or_a_graph() -> None:
+    step = RunnableLambda(lambda seen: [*seen, who()])
+    chain, writers = as_writer(step | step | step), ["writer"] * 3
+    assert (step | chain | step).invoke([]) == ["main", *writers, "main"]
+    assert as_researcher(chain.pipe(step)).invoke([]) == [*writers, "researcher"]
+    assert as_researcher(copy.copy(chain)).invoke([]) == ["researcher"] * 3
+    graph = as_researcher(StateGraph(list).add_node("write", chain).set_entry_point("write").compile())
+    assert graph.invoke([]) == asyncio.run(graph.ainvoke([])) == writers
+
+
+def test_a_converted_tool_keeps_its_role() -> None:
+    def publish(text: str) -> str:
+        """Publishes."""
+        return who()
+
+    converted = StructuredTool.from_function(as_writer(StructuredTool.from_function(publish)).func)
+    assert as_researcher(converted.invoke)({"text": "x"}) == "writer"
+
+
+@pytest.mark.parametrize("name", ["static", "of_class"])
+def test_methods_can_be_mocked_with_autospec(name: str) -> None:
+    for members in ({}, {name: vars(Base)[name]}):
+        cls = as_writer(type("Writer", (Base,), members))
+        with mock.patch.object(cls, name, autospec=True, return_value="mocked"):
+            assert getattr(cls(), name)() == "mocked"
+        assert getattr(cls(), name)() == "writer"
+
+
+def test_a_constructor_can_be_mocked_with_autospec() -> None:
+    cls = as_writer(type("Writer", (), {}))
+    with mock.patch.object(cls, "__init__", autospec=True, return_value=None) as init:
+        init.assert_called_once_with(cls())
+
+
+def test_super_in_a_subclass_that_attrs_rebuilds() -> None:
+    @as_writer
+    class Writer(Base):
+        pass
+
+    @attrs.define
+    class Junior(Writer):
+        def __call__(self) -> str:
+            return super().run()
+
+    assert Junior()() == "writer"
+
+
+BY_VALUE = """
+import subprocess, sys, cloudpickle
+from hexr import hexr_agent, vault
+
+@hexr_agent("roles", "acme", "writer")
+class Writer:
+    def _run(self):
+        return vault.get("WHO")
+
+    @staticmethod
+    def static():
+        return vault.get("WHO")
+
+class Junior(Writer):
+    def __call__(self):
+        print(vault.get("WHO"), self._run(), self.static())
+
+worker = "import pickle, sys; pickle.load(sys.stdin.buffer)()"
+subprocess.run([sys.executable, "-c", worker], input=cloudpickle.dumps(Junior()), check=True)
+"""
+
+
+@pytest.mark.parametrize("others", ["", ",acme/roles/main"])
+def test_cloudpickle_sends_a_scripts_class_to_a_worker(cluster: DevCluster, others: str) -> None:
+    done = cluster.run("acme/roles/writer" + others, sys.executable, "-c", BY_VALUE)
+    assert (done.returncode, done.stdout) == (0, "writer writer writer\n"), done.stderr
+
+
+IN_A_LOOP = """
+import asyncio, sys, threading
+from hexr import hexr_agent, vault
+
+def forbid_blocking(event, _):
+    assert event != "socket.connect" or threading.current_thread() is not threading.main_thread()
+
+class Graph:
+    def start(self):
+        return asyncio.get_running_loop().run_in_executor(None, vault.get, "WHO")
+
+async def main():
+    sys.addaudithook(forbid_blocking)
+    print(await hexr_agent("roles", "acme", "writer")(Graph()).start())
+
+asyncio.run(main())
+"""
+
+
+def test_an_objects_first_call_does_not_block_the_event_loop(cluster: DevCluster) -> None:
+    done = cluster.run("acme/roles/writer,acme/roles/main", sys.executable, "-c", IN_A_LOOP)
+    assert (done.returncode, done.stdout) == (0, "writer\n"), done.stderr
 
 
 def test_a_declared_call_is_one_span(monkeypatch: pytest.MonkeyPatch) -> None:

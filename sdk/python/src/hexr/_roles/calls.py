@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import functools
 import inspect
+import sys
 from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext
 from typing import Any
@@ -23,16 +24,24 @@ def run_as(
     choose: Callable[[Call], Agent],
     *,
     check: bool,
+    may_block: bool = True,
     within: Callable[[Agent], AbstractContextManager[Step]] = _without_span,
 ) -> Callable[..., Any]:
     """Wraps a function so that each call runs as the agent that choose returns.
 
-    With check, a call first raises IdentityError unless the process has that agent's identity.
+    With check, a call first raises IdentityError unless the process has that agent's identity. Without may_block, a
+    synchronous call skips a check that would block an event loop, which `langgraph dev` forbids. Any use of a secret
+    still checks.
     """
 
     def checked(call: Call) -> Call:
-        if check:
-            check_identity(choose(call))
+        if not check:
+            return call
+        agent = choose(call)
+        if may_block or not (_in_event_loop() and _check_waits(agent)):
+            check_identity(agent)
+        elif agent not in _context.sole:
+            pools.install()  # the process may have several roles
         return call
 
     async def checked_async(call: Call) -> Call:
@@ -75,6 +84,14 @@ def check_identity(agent: Agent) -> None:
     _context.sole.clear()
     if sum(bool(identity.role) for identity in identities) > 1:  # a mesh's SVID is not a role
         pools.install()
+
+
+def _in_event_loop() -> bool:
+    try:
+        sys.modules["asyncio"].get_running_loop()
+    except (KeyError, AttributeError, RuntimeError):  # AttributeError: another thread is importing it
+        return False
+    return True
 
 
 def _check_waits(agent: Agent) -> bool:

@@ -31,6 +31,10 @@ class Cover:
         self.agent, self._check = agent, check
         self.wrapped = functools.lru_cache(1024)(self._wrap)  # so that obj.method == obj.method
 
+    def __reduce__(self) -> tuple[Any, ...]:
+        """cloudpickle sends a script's classes by value, and the cache does not pickle."""
+        return Cover, (self.agent, self._check)
+
     def is_needed(self) -> bool:
         """A process with one identity gets its methods unwrapped, once a constructor has checked that identity."""
         return self._check or self.agent not in _context.sole
@@ -46,14 +50,14 @@ class Cover:
         if isinstance(cast(object, member), (classmethod, staticmethod)):
             return member.__class__(self._wrap(name, member.__func__))
         check = self._check and name not in ("__init__", "__getattr__", "__setattr__")
-        return run_as(member, lambda call: self.agent_for(call.args[0] if call.args else None), check=check)
+        return run_as(member, lambda call: self.agent_for(call.args[0] if call.args else None), check=check, may_block=False)
 
 
 def cover(cls: Any, agent: Agent, *, check: bool) -> None:
     """Gives a class and its subclasses the role. check: methods check the identity, because no constructor has."""
     cls.__hexr_cover__ = Cover(agent, check)
     _intercept_lookups(cls)
-    _intercept_members(cls, dir(cls))
+    _intercept_members(cls, [name for name in dir(cls) if check or name != "__init__"])  # a checking one has the role
     own = cls.__dict__.get("__init_subclass__")
 
     def init_subclass(subclass: type, /, **options: Any) -> None:
@@ -105,19 +109,33 @@ def _intercept_members(cls: type, names: Iterable[str]) -> None:
     for name in names:
         member = _find(cls.__mro__, name)[1]
         if isinstance(member, property) and member.fset is not None:
-            type.__setattr__(cls, "__setattr__", _Member("__setattr__", own.get("__setattr__")))
+            type.__setattr__(cls, "__setattr__", _Member("__setattr__", own.get("__setattr__"), object.__setattr__))
         elif (name in _SPECIAL and inspect.isfunction(member)) or (
             isinstance(member, (classmethod, staticmethod)) and not name.startswith("__")
         ):
-            type.__setattr__(cls, name, _Member(name, own.get(name)))
+            type.__setattr__(cls, name, _Member(name, own.get(name), member))
 
 
 class _Member:
-    """Stands in a class for its own method, or else for the next one in the method resolution order."""
+    """Stands in a class for its own method, or else for the next one in the method resolution order.
 
-    def __init__(self, name: str, own: Any) -> None:
-        self._name, self.own = name, own
+    It looks like that method to libraries that read a class's __dict__, such as unittest.mock and attrs.
+    """
+
+    def __init__(self, name: str, own: Any, looks_like: Any) -> None:
+        self._name, self.own, self._looks_like = name, own, looks_like
         self.__isabstractmethod__ = getattr(own, "__isabstractmethod__", False)
+
+    def __getattribute__(self, name: str) -> Any:
+        if name == "__class__" and not self._name.startswith("__"):  # cloudpickle would copy a function without its role
+            return self._looks_like.__class__
+        return super().__getattribute__(name)
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._looks_like, name)
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return _Member, (self._name, self.own, self._looks_like)
 
     def __get__(self, obj: object, kind: Any = None) -> Any:
         kind = kind or type(obj)

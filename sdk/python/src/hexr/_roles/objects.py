@@ -53,8 +53,39 @@ def _subclass(base: type, agent: Agent, resources: str) -> Any:
     cls: Any = types.new_class(base.__name__, (base,), exec_body=lambda namespace: namespace.update(body))
     cls.__hexr_agent__, cls.__hexr_base__ = agent, base
     adapt(cls)
+    _cover_parts(cls, agent)
     classes.cover(cls, agent, check=True)
     return cls
+
+
+# Frameworks take these objects apart: `|` and add_node keep only a chain's steps, and converters only a tool's function.
+
+_PARTS = {
+    "langchain_core.runnables.base.RunnableSequence": ("first", "middle", "last"),
+    "langchain_core.tools.base.BaseTool": ("func", "coroutine"),
+    "crewai.tools.base_tool.Tool": ("func",),
+}
+
+
+def _cover_parts(cls: Any, agent: Agent) -> None:
+    """Gives the parts the role when they are read. The stored ones stay as they are, since other roles may share them."""
+    fields = {field for name, its in _PARTS.items() if _derives(cls, name) for field in its}
+    get = cls.__getattribute__
+
+    def with_role(part: Any) -> Any:
+        if part.__class__ is list:
+            return [with_role(step) for step in part]
+        if part is None or hasattr(part.__class__, "__hexr_cover__"):
+            return part
+        if hasattr(part, "with_config"):
+            return _move(part.with_config(), agent)  # a new step that calls the original
+        return run_as(part, lambda _: agent, check=True)
+
+    def __getattribute__(self: object, name: str) -> Any:
+        return with_role(get(self, name)) if name in fields else get(self, name)
+
+    if fields:
+        cls.__getattribute__ = __getattribute__
 
 
 # In the OpenAI Agents SDK, agents and tools are mostly data. A runner calls an agent's model and a tool's invoker.
