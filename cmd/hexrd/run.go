@@ -168,7 +168,8 @@ func openAccess(ctx context.Context, cmd *cobra.Command, who caller.Caller, want
 	}
 	wanted.DevDir, wanted.Broker = who.DevDir, cmp.Or(wanted.Broker, os.Getenv(program.BrokerEnv))
 	wanted.Command, wanted.Log, wanted.UpstreamCAs = command, cmd.ErrOrStderr(), devUpstreamCAs
-	if len(roles) > 1 || !who.Inherited() {
+	wanted.Inherited = len(roles) <= 1 && who.Inherited()
+	if !wanted.Inherited {
 		program.LeaveOuterRun()
 	}
 	if files != nil {

@@ -54,6 +54,8 @@ func TestProjectRoles(t *testing.T) {
 		{"crew/tests", "hexrd run" + own, `dev/crew,dev/crew/a,dev/crew/b, remembered.*do not share them: OWN.*\[]`},
 		{"crew", `hexrd run "$0" whoami`, "is +[^ ]*/dev/crew/main\n"},
 		{"crew", "hexrd run --as dev/crew" + own, `\[own]`},
+		{"crew", `hexrd run "$0" run --only OWN` + own, `\[own]`},
+		{"crew", "! hexrd run --as dev/crew,dev/crew/a --only OWN true", "cannot have several roles"},
 		{"crew", "hexrd run --only OWN" + own, `\[own]`},
 		{"crew", `hexrd dev exec dev/crew -- "$0" run` + own, `\[own]`},
 		{"crew", `echo '@hexr_agent("crew", "dev")' >a.py; hexrd run` + own + " a.py", `\[own]`},

@@ -59,6 +59,7 @@ type Config struct {
 	// Identities returns the process's identities other than that of Dial and Token. It may be nil.
 	Identities func(context.Context) ([]Identity, error)
 	Chosen     bool // the user named each identity, so none is unrelated
+	Inherited  bool // the identities come from the environment, as in a nested run
 }
 
 // notices tells the user what is no error. It prints a line once, even if it applies to several roles or requests.

@@ -9,6 +9,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/sandbox"
 )
 
 // Identity is one of the SVIDs that the Workload API issues to this process.
@@ -42,6 +43,9 @@ func (a *Access) addRoles(ctx context.Context, cfg *Config) error {
 	first, chosen := a.roles[0], cfg.Chosen || cfg.DevDir != ""
 	if err := first.identify(ctx); err != nil {
 		return err
+	}
+	if len(cfg.Only) > 0 && cfg.Inherited && (cfg.DevDir != "" || sandbox.Inside()) && strings.HasSuffix(first.id.Path, "/main") {
+		return nil // a project's recorded roles, which follow main, never apply with --only
 	}
 	for _, identity := range others {
 		r := &role{token: identity.Token}
