@@ -51,7 +51,7 @@ async def async_hexr_llm(
     **options: Any,
 ) -> AsyncAnswerStream: ...
 @overload
-async def async_hexr_llm(
+async def async_hexr_llm(  # pyright: ignore[reportOverlappingOverload]
     *,
     provider: str,
     model: str,

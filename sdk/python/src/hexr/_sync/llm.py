@@ -52,7 +52,7 @@ def hexr_llm(
     **options: Any,
 ) -> AnswerStream: ...
 @overload
-def hexr_llm(
+def hexr_llm(  # pyright: ignore[reportOverlappingOverload]
     *,
     provider: str,
     model: str,
