@@ -23,7 +23,7 @@ type Peer struct {
 
 	Epoch    Epoch
 	AuditKey ed25519.PublicKey
-	MovedAt  int64 // when its disk last moved to another address, unix nanoseconds; 0: never
+	Moves    Moves
 }
 
 // TLS is this node's identity, and whom it trusts.

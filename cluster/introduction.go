@@ -51,17 +51,18 @@ func (e Epoch) Check(theirs Epoch) error {
 
 // Introduction is what a node says of itself on a connection to another node, beside its SVID.
 // An SVID tells which node it is. The audit key tells which disk: a machine whose disk was
-// replaced has a valid SVID, too. The time of the disk's last move tells which copy of that disk.
+// replaced has a valid SVID, too. The moves tell which copy of that disk.
 type Introduction struct {
 	Epoch    func() Epoch
 	AuditKey func() ed25519.PrivateKey
-	MovedAt  int64 // see Peer
+	Moves    Moves
 }
 
 // The first bytes on a connection between nodes:
 //
-//	1 format | 40 epoch | 32 audit key | 64 signature | 8 moved at, only if the protocol's name ends in withMove
+//	1 format | 40 epoch | 32 audit key | 64 signature | 1 number of moves | 8 each move
 //
+// The last two fields are there only if the protocol's name ends in withMove.
 // The signature is of a secret that only the two ends of this TLS connection know, so nobody can
 // use it elsewhere. The node that was dialled answers a raft stream in the same way.
 const (
@@ -93,7 +94,7 @@ func (i Introduction) bytes(c *Conn) ([]byte, error) {
 	if !tellsMove(c) {
 		return out, nil
 	}
-	return binary.Append(out, binary.BigEndian, i.MovedAt)
+	return binary.Append(append(out, byte(len(i.Moves))), binary.BigEndian, []int64(i.Moves))
 }
 
 func tellsMove(c *Conn) bool {
@@ -120,11 +121,20 @@ func receive(c *Conn) error {
 	if !ed25519.Verify(key, signed, signature) {
 		return errIntroduction
 	}
-	if tellsMove(c) && binary.Read(c.Conn, binary.BigEndian, &c.peer.MovedAt) != nil {
+	if tellsMove(c) && receiveMoves(c) != nil {
 		return errIntroduction
 	}
 	c.peer.Epoch, c.peer.AuditKey = epoch, key
 	return nil
+}
+
+func receiveMoves(c *Conn) error {
+	var count uint8
+	if err := binary.Read(c.Conn, binary.BigEndian, &count); err != nil || count == 0 {
+		return err
+	}
+	c.peer.Moves = make(Moves, count)
+	return binary.Read(c.Conn, binary.BigEndian, []int64(c.peer.Moves))
 }
 
 // toSign returns the bytes that one end of the connection signs: the dialling end if dialled is true, else the accepting end.

@@ -218,6 +218,7 @@ var levels = map[protoreflect.FullName]uint32{
 	// Moves
 	"hexr.fsm.v1.Member.moved_at":          3,
 	"hexr.fsm.v1.MemberAnnounce.moved_at":  3,
+	"hexr.fsm.v1.MemberAnnounce.follows":   3,
 	"hexr.fsm.v1.MemberAnnounce.audit_key": 3,
 }
 

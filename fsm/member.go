@@ -75,11 +75,11 @@ func (st *State) Without(id string) (left []*fsmpb.Server, removed uint64) {
 	return left, removed
 }
 
-// memberAnnounce records where a member is. It refuses a copy of the member's disk that another copy has succeeded.
+// memberAnnounce records where a member is. Of two copies of its disk that move at the same time, it refuses the second.
 func (x *access) memberAnnounce(op *fsmpb.MemberAnnounce) *fsmpb.Result {
 	x.detail = x.caller.Name
 	m := proto.Clone(x.st.Member(x.caller.Name)).(*fsmpb.Member)
-	if op.GetMovedAt() < m.GetMovedAt() || op.GetMovedAt() > 0 && !bytes.Equal(op.GetAuditKey(), m.GetAuditKey()) {
+	if op.GetFollows() != m.GetMovedAt() || op.GetMovedAt() > 0 && !bytes.Equal(op.GetAuditKey(), m.GetAuditKey()) {
 		return conflict()
 	}
 	m.Address, m.MovedAt = op.GetAddress(), op.GetMovedAt()

@@ -49,18 +49,18 @@ func TestLostDisk(t *testing.T) {
 	b.One(n2, join(disk(3), disk(1)), no)
 }
 
-// TestMovesOnlyGoForward: once a copy of a member's disk has announced its move, an earlier copy can't take the seat back.
-func TestMovesOnlyGoForward(t *testing.T) {
+// TestOneCopyMoves: once a copy of a member's disk has announced its move, no other copy can take the seat.
+func TestOneCopyMoves(t *testing.T) {
 	b := newCluster(t)
 	b.One(operID, raise(3, 1), ok)
 	own, another := make([]byte, 32), bytes.Repeat([]byte{1}, 32)
-	announce := func(addr string, movedAt int64, disk []byte) *fsmpb.Access {
-		return &fsmpb.Access{Op: &fsmpb.Access_MemberAnnounce{MemberAnnounce: &fsmpb.MemberAnnounce{Address: addr, MovedAt: movedAt, AuditKey: disk}}}
+	announce := func(addr string, follows, movedAt int64, disk []byte) *fsmpb.Access {
+		return &fsmpb.Access{Op: &fsmpb.Access_MemberAnnounce{MemberAnnounce: &fsmpb.MemberAnnounce{Address: addr, Follows: follows, MovedAt: movedAt, AuditKey: disk}}}
 	}
-	b.One(nodeID, announce("new:1", 20, own), ok)
-	b.One(nodeID, announce("original:1", 0, nil), clash)
-	b.One(nodeID, announce("earlier:1", 10, own), clash)
-	b.One(nodeID, announce("replaced:1", 30, another), clash)
+	b.One(nodeID, announce("new:1", 0, 20, own), ok)
+	b.One(nodeID, announce("original:1", 0, 0, nil), clash)
+	b.One(nodeID, announce("rival:1", 0, 30, own), clash)
+	b.One(nodeID, announce("replaced:1", 20, 30, another), clash)
 	if m := b.State().Member("n1"); m.GetAddress() != "new:1" || m.GetMovedAt() != 20 {
 		t.Errorf("the member is %v", m)
 	}

@@ -1,12 +1,15 @@
 package node
 
-import "bytes"
+import (
+	"bytes"
+
+	"github.com/hexrdev/hexrd/fsm/fsmpb"
+)
 
 // loggedMove is a member's move that was in the log when this node started.
 type loggedMove struct {
-	index    uint64
-	auditKey []byte
-	movedAt  int64
+	index uint64
+	*fsmpb.MemberAnnounce
 }
 
 // MovedAt returns the latest move that this node knows of the disk with an audit key (see fsmpb.Member); 0: none.
@@ -21,8 +24,8 @@ func (n *Node) MovedAt(auditKey []byte) (movedAt int64) {
 		}
 	}
 	for _, m := range n.logMoves {
-		if m.index > st.Index && bytes.Equal(m.auditKey, auditKey) {
-			movedAt = max(movedAt, m.movedAt)
+		if m.index > st.Index && bytes.Equal(m.GetAuditKey(), auditKey) && m.GetFollows() == movedAt {
+			movedAt = m.GetMovedAt()
 		}
 	}
 	return movedAt

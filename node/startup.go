@@ -104,7 +104,7 @@ func (s *startup) readLog(after uint64) error {
 					s.epoch = began
 				}
 				if move := a.GetMemberAnnounce(); move.GetMovedAt() > 0 {
-					s.moves = append(s.moves, loggedMove{i, move.GetAuditKey(), move.GetMovedAt()})
+					s.moves = append(s.moves, loggedMove{i, move})
 				}
 			}
 		}

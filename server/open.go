@@ -165,7 +165,7 @@ func hasNoCluster(dir string) (bool, error) {
 func (s *Server) local() membership.Local {
 	return membership.Local{
 		NodeID: s.NodeID(), Address: s.cfg.advertise(), AuditKey: s.auditKey.Public().(ed25519.PublicKey),
-		DataDir: s.cfg.DataDir, Peers: s.peers, Logger: s.log, MovedAt: s.lastMove.MovedAt, Process: s.process,
+		DataDir: s.cfg.DataDir, Peers: s.peers, Logger: s.log, Moves: s.lastMove.Moves, Process: s.process,
 	}
 }
 
@@ -173,7 +173,7 @@ func (s *Server) local() membership.Local {
 func (s *Server) introduction() cluster.Introduction {
 	return cluster.Introduction{
 		AuditKey: func() ed25519.PrivateKey { return s.auditKey },
-		MovedAt:  s.lastMove.MovedAt,
+		Moves:    s.lastMove.Moves,
 		Epoch: func() cluster.Epoch {
 			if s.members == nil {
 				return cluster.Epoch{}

@@ -169,7 +169,9 @@ func (r *Recovery) Recover(ctx context.Context, reason string) error {
 	if err != nil {
 		return err
 	}
-	move.MovedAt = max(move.MovedAt, r.survivor.MovedAt()) // a lost copy must not fence the survivor
+	if at := r.survivor.MovedAt(); move.Moves.Lack(at) { // a lost copy must not fence the survivor
+		move.Moves = cluster.Moves{at}
+	}
 	if err := move.Save(r.dir); err != nil {
 		return err
 	}

@@ -934,8 +934,8 @@ type ChangeRequest struct {
 	Kind          ChangeRequest_Kind     `protobuf:"varint,2,opt,name=kind,proto3,enum=hexr.cluster.v1.ChangeRequest_Kind" json:"kind,omitempty"`
 	NodeId        string                 `protobuf:"bytes,3,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
 	Address       string                 `protobuf:"bytes,4,opt,name=address,proto3" json:"address,omitempty"`
-	MovedAt       int64                  `protobuf:"varint,5,opt,name=moved_at,json=movedAt,proto3" json:"moved_at,omitempty"` // with an address: as in the caller's introduction
-	Process       string                 `protobuf:"bytes,6,opt,name=process,proto3" json:"process,omitempty"`                 // with an address: as in the caller's StatusResponse
+	Moves         []int64                `protobuf:"varint,5,rep,packed,name=moves,proto3" json:"moves,omitempty"` // with an address: as in the caller's introduction
+	Process       string                 `protobuf:"bytes,6,opt,name=process,proto3" json:"process,omitempty"`     // with an address: as in the caller's StatusResponse
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -991,11 +991,11 @@ func (x *ChangeRequest) GetAddress() string {
 	return ""
 }
 
-func (x *ChangeRequest) GetMovedAt() int64 {
+func (x *ChangeRequest) GetMoves() []int64 {
 	if x != nil {
-		return x.MovedAt
+		return x.Moves
 	}
-	return 0
+	return nil
 }
 
 func (x *ChangeRequest) GetProcess() string {
@@ -1547,12 +1547,12 @@ const file_cluster_clusterpb_peer_proto_rawDesc = "" +
 	"\vRootRequest\x12\x12\n" +
 	"\x04size\x18\x02 \x01(\x04R\x04size\"\"\n" +
 	"\fRootResponse\x12\x12\n" +
-	"\x04root\x18\x01 \x01(\fR\x04root\"\x84\x02\n" +
+	"\x04root\x18\x01 \x01(\fR\x04root\"\xff\x01\n" +
 	"\rChangeRequest\x127\n" +
 	"\x04kind\x18\x02 \x01(\x0e2#.hexr.cluster.v1.ChangeRequest.KindR\x04kind\x12\x17\n" +
 	"\anode_id\x18\x03 \x01(\tR\x06nodeId\x12\x18\n" +
-	"\aaddress\x18\x04 \x01(\tR\aaddress\x12\x19\n" +
-	"\bmoved_at\x18\x05 \x01(\x03R\amovedAt\x12\x18\n" +
+	"\aaddress\x18\x04 \x01(\tR\aaddress\x12\x14\n" +
+	"\x05moves\x18\x05 \x03(\x03R\x05moves\x12\x18\n" +
 	"\aprocess\x18\x06 \x01(\tR\aprocess\"R\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x0f\n" +

@@ -2876,6 +2876,7 @@ type MemberAnnounce struct {
 	Address       string                 `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
 	MovedAt       int64                  `protobuf:"varint,2,opt,name=moved_at,json=movedAt,proto3" json:"moved_at,omitempty"`   // see Member
 	AuditKey      []byte                 `protobuf:"bytes,3,opt,name=audit_key,json=auditKey,proto3" json:"audit_key,omitempty"` // of the disk that moved; set with moved_at
+	Follows       int64                  `protobuf:"varint,4,opt,name=follows,proto3" json:"follows,omitempty"`                  // the member's moved_at, as the leader checked it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2929,6 +2930,13 @@ func (x *MemberAnnounce) GetAuditKey() []byte {
 		return x.AuditKey
 	}
 	return nil
+}
+
+func (x *MemberAnnounce) GetFollows() int64 {
+	if x != nil {
+		return x.Follows
+	}
+	return 0
 }
 
 type SettingsGet struct {
@@ -5212,11 +5220,12 @@ const file_fsm_fsmpb_ops_proto_rawDesc = "" +
 	"\x0eMemberTransfer\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\"'\n" +
 	"\vMemberLeave\x12\x18\n" +
-	"\aremoved\x18\x01 \x01(\x04R\aremoved\"b\n" +
+	"\aremoved\x18\x01 \x01(\x04R\aremoved\"|\n" +
 	"\x0eMemberAnnounce\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x19\n" +
 	"\bmoved_at\x18\x02 \x01(\x03R\amovedAt\x12\x1b\n" +
-	"\taudit_key\x18\x03 \x01(\fR\bauditKey\"\r\n" +
+	"\taudit_key\x18\x03 \x01(\fR\bauditKey\x12\x18\n" +
+	"\afollows\x18\x04 \x01(\x03R\afollows\"\r\n" +
 	"\vSettingsGet\"7\n" +
 	"\vSettingsSet\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +

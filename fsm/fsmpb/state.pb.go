@@ -1382,7 +1382,7 @@ type Member struct {
 	JoinedRow     uint64                 `protobuf:"varint,11,opt,name=joined_row,json=joinedRow,proto3" json:"joined_row,omitempty"`    // audit row of its join
 	RemovedRow    uint64                 `protobuf:"varint,12,opt,name=removed_row,json=removedRow,proto3" json:"removed_row,omitempty"` // audit row of its removal
 	Lost          bool                   `protobuf:"varint,13,opt,name=lost,proto3" json:"lost,omitempty"`                               // nobody removed it: the cluster was recovered without it
-	MovedAt       int64                  `protobuf:"varint,14,opt,name=moved_at,json=movedAt,proto3" json:"moved_at,omitempty"`          // when its disk first ran at this address, unix nanoseconds; 0: it never moved. Earlier copies are fenced
+	MovedAt       int64                  `protobuf:"varint,14,opt,name=moved_at,json=movedAt,proto3" json:"moved_at,omitempty"`          // when its disk first ran at this address, unix nanoseconds; 0: it never moved. Its other copies are fenced
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

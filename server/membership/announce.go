@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/hexrdev/hexrd/cluster"
 	"github.com/hexrdev/hexrd/cluster/clusterpb"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
 	"github.com/hexrdev/hexrd/internal/refusal"
@@ -37,7 +38,7 @@ func (c Changes) AnnounceAddress(ctx context.Context) {
 }
 
 func (l Local) announcement() *clusterpb.ChangeRequest {
-	return &clusterpb.ChangeRequest{Kind: clusterpb.ChangeRequest_KIND_ADDRESS, Address: l.Address, MovedAt: l.MovedAt, Process: l.Process}
+	return &clusterpb.ChangeRequest{Kind: clusterpb.ChangeRequest_KIND_ADDRESS, Address: l.Address, Moves: l.Moves, Process: l.Process}
 }
 
 // announce returns nil if the leader has this node's address now.
@@ -69,13 +70,16 @@ func (s Service) move(ctx context.Context, id string, req *clusterpb.ChangeReque
 		return err
 	}
 	st := s.Store.State()
-	m := st.Member(id)
+	m, moves := st.Member(id), cluster.Moves(req.GetMoves())
+	if moves.Lack(m.GetMovedAt()) {
+		return refusal.OtherCopy
+	}
 	if err := s.checkOnlyCopy(ctx, m.GetAddress(), m.GetAuditKey(), req.GetProcess()); err != nil {
 		return err
 	}
 	announce := &fsmpb.MemberAnnounce{Address: req.GetAddress()}
-	if st.Level >= 3 && req.GetMovedAt() > 0 {
-		announce.MovedAt, announce.AuditKey = req.GetMovedAt(), m.GetAuditKey()
+	if st.Level >= 3 && moves.Last() > 0 {
+		announce.MovedAt, announce.Follows, announce.AuditKey = moves.Last(), m.GetMovedAt(), m.GetAuditKey()
 	}
 	if m = s.Store.State().Member(id); m.GetAddress() != announce.Address || m.GetMovedAt() != announce.MovedAt { // as it is after that wait
 		if err := s.Record(ctx, id, &fsmpb.Access{Op: &fsmpb.Access_MemberAnnounce{MemberAnnounce: announce}}); err != nil {

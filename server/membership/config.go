@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/hexrdev/hexrd/cluster"
 	"github.com/hexrdev/hexrd/cluster/clusterpb"
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
@@ -22,7 +23,7 @@ type Local struct {
 	NodeID   string
 	Address  string            // where other nodes reach this one
 	AuditKey ed25519.PublicKey // verifies this node's signatures of checkpoints, and that its disk is the member's
-	MovedAt  int64             // see LastMove
+	Moves    cluster.Moves     // of its disk
 	Process  string            // random at each start
 	DataDir  string
 	Peers    Peers

@@ -18,7 +18,7 @@ import (
 //
 //   - A process does not take part while another one with its disk answers at the member's address.
 //   - The original may be paused or cut off, so that the copy moves in. From feature level 3, the log records the time of that
-//     move. It is a fencing token: nodes refuse a copy that introduces itself with an earlier one.
+//     move. It is a fencing token: nodes refuse a copy that introduces itself without it.
 
 // leaderCheckInterval is how often a leader makes sure that its followers reach it, and not a copy.
 const leaderCheckInterval = 2 * time.Second
@@ -50,12 +50,12 @@ func (c Config) checkOnlyCopy(ctx context.Context, addr string, auditKey []byte,
 		"data directory. To add a node, give it a node ID of its own and an empty data directory, and run `hexrd join`", addr))
 }
 
-// Fenced reports whether this node knows that another copy of the peer's disk has moved since the peer did.
+// Fenced reports whether this node knows that another copy of the peer's disk has moved into its seat.
 func (m *Members) Fenced(p cluster.Peer) bool {
-	return m.isOpen() && p.MovedAt < m.replica.MovedAt(p.AuditKey)
+	return m.isOpen() && p.Moves.Lack(m.replica.MovedAt(p.AuditKey))
 }
 
-func (s Self) isFenced() bool { return s.MovedAt < s.Replica.MovedAt(s.AuditKey) }
+func (s Self) isFenced() bool { return s.Moves.Lack(s.Replica.MovedAt(s.AuditKey)) }
 
 // WatchFence returns refusal.OtherCopy once this node applies the move of another copy of its disk, and nil when ctx ends. The
 // node may have helped to commit that move, so it can't wait for the others to refuse it.

@@ -31,7 +31,8 @@ func TestLeaderRefusesTheMoveOfARunningNode(t *testing.T) {
 	}
 }
 
-// TestOriginalStaysOut: after a node has moved by a copy of its directory, the old machine boots again while the new one is down.
+// TestOriginalStaysOut: after a node has moved by a copy of its directory, the old machine boots again while the new one is down,
+// at its old address or at yet another.
 func TestOriginalStaysOut(t *testing.T) {
 	t.Parallel()
 	c := testcluster.Start(t, 3)
@@ -46,12 +47,14 @@ func TestOriginalStaysOut(t *testing.T) {
 	awaitAddress(t, c, "n3", n3.Bind)
 	c.Stop("n3")
 
-	s, err := server.Open(t.Context(), original)
-	if err == nil {
-		err = errors.Join(s.Wait(t.Context()), s.Close(context.WithoutCancel(t.Context())))
-	}
-	if !errors.Is(err, refusal.OtherCopy) {
-		t.Fatalf("the original stops with %v", err)
+	for _, original.Bind = range []string{original.Bind, testcluster.FreeAddress(t)} {
+		s, err := server.Open(t.Context(), original)
+		if err == nil {
+			err = errors.Join(s.Wait(t.Context()), s.Close(context.WithoutCancel(t.Context())))
+		}
+		if !errors.Is(err, refusal.OtherCopy) {
+			t.Fatalf("the original stops with %v", err)
+		}
 	}
 }
 

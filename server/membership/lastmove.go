@@ -7,19 +7,20 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
+	"github.com/hexrdev/hexrd/cluster"
 	"github.com/hexrdev/hexrd/internal/durable"
 	"github.com/hexrdev/hexrd/node"
 )
 
 const lastMoveFile = "last-move"
 
-// LastMove is where a disk runs, and since when. It is not replicated, so it tells a copy of the disk from the original.
+// LastMove is where a disk runs, and the moves that led there. It is not replicated, so it tells a copy of the disk from the original.
 type LastMove struct {
-	Address string `json:"address"`
-	// MovedAt is in unix nanoseconds, and grows with each move whatever the clock says. It is 0 at the disk's first address.
-	MovedAt int64 `json:"moved_at"`
+	Address string        `json:"address"`
+	Moves   cluster.Moves `json:"moves"`
 }
 
 // LoadLastMove returns the last move of a data directory that is about to run at an address. That is a new move if the
@@ -27,7 +28,7 @@ type LastMove struct {
 func LoadLastMove(dir, addr string) (LastMove, error) {
 	m, err := readLastMove(dir)
 	if m.Address != "" && m.Address != addr {
-		m.MovedAt = max(m.MovedAt+1, time.Now().UnixNano())
+		m.Moves = m.Moves.Add(time.Now().UnixNano())
 	}
 	m.Address = addr
 	return m, err
@@ -49,7 +50,7 @@ func readLastMove(dir string) (m LastMove, err error) {
 
 // Save makes the move durable, unless it already is. The caller must have the directory to itself.
 func (m LastMove) Save(dir string) error {
-	if saved, err := readLastMove(dir); err != nil || saved == m {
+	if saved, err := readLastMove(dir); err != nil || saved.Address == m.Address && slices.Equal(saved.Moves, m.Moves) {
 		return err
 	}
 	data, err := json.Marshal(m)
