@@ -108,7 +108,7 @@ func (b *byHand) launch(n *handNode) {
 	b.t.Cleanup(func() {
 		b.stop(cmd, exited)
 		if b.t.Failed() {
-			b.t.Logf("%s:\n%s", n.id, out.Bytes()[max(0, out.Len()-4000):])
+			b.t.Logf("%s (%s):\n%s", n.id, cmd.ProcessState, out.Bytes()[max(0, out.Len()-4000):])
 		}
 	})
 }
