@@ -5,7 +5,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/hexrdev/hexrd/internal/sleep"
 	"github.com/hexrdev/hexrd/store"
 )
 
@@ -32,10 +31,12 @@ func (n *Node) CaughtUp() bool { return n.catchUp.done.Load() }
 func (c *catchUp) run(ctx context.Context) {
 	for {
 		changed := c.members.leaderChanged.Next()
-		if !c.check(ctx) && sleep.For(ctx, catchUpPause) {
-			continue
+		var again <-chan time.Time
+		if !c.check(ctx) {
+			again = time.After(catchUpPause)
 		}
 		select {
+		case <-again:
 		case <-changed:
 		case <-ctx.Done():
 			return

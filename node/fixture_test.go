@@ -153,7 +153,7 @@ func (g *group) start(id string, bootstrap, joining bool) *Node {
 	}
 	if bootstrap {
 		g.must(n.raft.Load().StartElection(id, c.Address)) // raft would wait for its timer
-		g.until("the cluster to begin", func() bool { return n.Leads() && n.Store().State().TrustDomain != "" })
+		g.until("the cluster to begin", func() bool { return n.Leads() && n.CaughtUp() }) // which appends an entry
 	}
 	return n
 }
