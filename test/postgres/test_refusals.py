@@ -152,9 +152,10 @@ def test_a_transaction_outlives_the_brokers_sigterm(db: Database) -> None:
     url, find_broker = open_front(db, "patient"), f"pgrep -P {db.running['cluster'].pid} -f ' broker --listen'"
     with psycopg.connect(url) as conn:
         conn.execute("create table restarted as select 1")
-        old = db(find_broker).strip()
+        old = " ".join(db(find_broker).split())  # other tests have started further brokers
         db(f"kill -TERM {old}")
         db.wait_for("grep -r --include '*.log' 'broker stops' .")
         assert db(f"psql '{url}' -Atc 'select 2'") == "2\n"
-    db.wait_for(f"! kill -0 {old}")
+    for pid in old.split():
+        db.wait_for(f"! kill -0 {pid}")
     assert db(f"psql '{url}' -Atc 'table restarted'") == "1\n"  # the front has the dev cluster start the next broker
