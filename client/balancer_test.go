@@ -54,7 +54,7 @@ func behindBalancer(t *testing.T, cfg client.Config) (*balancer, *client.Client)
 	return b, nodes.Dial("/agent/acme/bot/main", cfg)
 }
 
-// hangUp closes these sides of the current connections. A side that stays open hears nothing.
+// hangUp closes these sides of the current connections. A side that stays open is not notified.
 func (b *balancer) hangUp(sides ...*[]net.Conn) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

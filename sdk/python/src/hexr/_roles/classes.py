@@ -117,7 +117,7 @@ def _intercept_members(cls: type, names: Iterable[str]) -> None:
 
 
 class _Member:
-    """Stands in a class for its own method, or else for the next one in the method resolution order.
+    """Replaces a class's own method, or else the next one in the method resolution order.
 
     It looks like that method to libraries that read a class's __dict__, such as unittest.mock and attrs.
     """
