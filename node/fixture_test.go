@@ -152,7 +152,8 @@ func (g *group) start(id string, bootstrap, joining bool) *Node {
 		g.t.Fatal(err)
 	}
 	if bootstrap {
-		g.must(n.raft.Load().StartElection(id, c.Address)) // raft would wait for its timer
+		// Raft would wait for its timer.
+		g.must(n.raft.Load().StartElection(id, c.Address))
 		g.until("the cluster to begin", func() bool { return n.Leads() && n.CaughtUp() }) // which appends an entry
 	}
 	return n
