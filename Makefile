@@ -215,7 +215,7 @@ fuzz-http: $(SCHEMATHESIS) ## Fuzz three nodes with schemathesis, for some minut
 test-tlog: ## Check an audit archive with tools that others wrote for transparency logs
 	mkdir -p $(TOOLS)/tlog
 	for tool in $(TLOG_TOOLS); do GOBIN=$(TOOLS)/tlog $(GO) install $$tool || exit 1; done
-	HEXRD_TLOG_TOOLS=$(TOOLS)/tlog $(GO) test ./cmd/hexrd/internal/archive -run 'Fsck|Witness' -count=1 -v
+	HEXRD_TLOG_TOOLS=$(TOOLS)/tlog $(GO) test ./cmd/hexrd/internal/auditing/archive -run 'Fsck|Witness' -count=1 -v
 
 .PHONY: chromium
 chromium:

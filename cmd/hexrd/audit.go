@@ -12,7 +12,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
 )
 
 func newAuditCommand() *cobra.Command {

@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hexrdev/hexrd/audit"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/archive"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/bucket"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auditing/archive"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/bucket"
 )
 
 func newAuditArchiveCommand() *cobra.Command {

@@ -12,7 +12,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/archive"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auditing/archive"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ship"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auditing/ship"
 )
 
 func newAuditShipCommand() *cobra.Command {

@@ -14,10 +14,10 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/archive"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auditreview"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/bucket"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auditing/archive"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auditing/auditreview"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/bucket"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/archive"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auditreview"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auditing/archive"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auditing/auditreview"
 )
 
 func newAuditVerifyCommand() *cobra.Command {

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hexrdev/hexrd/audit"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/witness"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auditing/witness"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
 

@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/backup"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/bucket"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/backup"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/bucket"
 	"github.com/hexrdev/hexrd/server"
 	"github.com/hexrdev/hexrd/server/keyring"
 )

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/consent"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/consent"
 )
 
 // pageOpener returns a function that prints the URL of a provider's page, and opens it in the user's browser.

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
 )
 
 // classKey is the annotation that holds a command's caller.Class.

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
 
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/certdir"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/certdir"
 )
 
 // certFlags are the flags that all `hexrd cert` commands share.

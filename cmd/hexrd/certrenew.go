@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/certdir"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/certdir"
 )
 
 func newCertRenewCommand(f *certFlags) *cobra.Command {

@@ -10,7 +10,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
 )
 
 // cloudFlags lists each provider's flags for `hexrd cloud put`, and the role setting that each flag sets. A provider's

@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/consent"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/targets"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/consent"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 )
 
 // connectFlags are the flags of `hexrd connect`.

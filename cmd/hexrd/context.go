@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/certdir"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/contexts"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/contexts"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/certdir"
 )
 
 func newContextCommand() *cobra.Command {

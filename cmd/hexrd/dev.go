@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/caller"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/launch"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/sandbox"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/launch"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sandbox"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 

@@ -6,10 +6,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hexrdev/hexrd/broker"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/caller"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/hide"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/program"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/sourcecode"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/hide"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sourcecode"
 )
 
 func newHideCommand() *cobra.Command {

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 	"golang.org/x/term"
 
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/hide"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/hide"
 )
 
 // hideTerminal asks on a terminal that a program has just used.

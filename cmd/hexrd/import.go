@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/dotenv"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/importer"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/dotenv"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/importer"
 )
 
 func newImportCommand() *cobra.Command {

@@ -14,7 +14,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/importer"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/importer"
 )
 
 // importFlags are the flags of `hexrd import`.

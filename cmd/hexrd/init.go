@@ -11,7 +11,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/certdir"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/certdir"
 	"github.com/hexrdev/hexrd/internal/sleep"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/install"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/install"
 )
 
 func newInstallCommand() *cobra.Command {

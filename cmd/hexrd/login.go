@@ -14,8 +14,8 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/consent"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/contexts"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/consent"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/contexts"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 

@@ -6,7 +6,7 @@ import (
 	"log/slog"
 	"os"
 
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/launch"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/launch"
 	"github.com/hexrdev/hexrd/internal/quiet"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/consent"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/consent"
 	"github.com/hexrdev/hexrd/internal/oidcid"
 	"github.com/hexrdev/hexrd/server"
 )

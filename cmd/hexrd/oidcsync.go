@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/keysync"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/keysync"
 )
 
 func newOIDCSyncCommand() *cobra.Command {

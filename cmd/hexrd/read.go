@@ -14,8 +14,8 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/targets"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/visibility"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
 	"github.com/hexrdev/hexrd/internal/kvdata"
 )
 

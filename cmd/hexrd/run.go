@@ -10,11 +10,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/caller"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/dotenv"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/importer"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/launch"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/program"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/dotenv"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/importer"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/launch"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
 )
 
 var errOthers = usageError(errors.New("--others: use allow or deny, with --proxy"))

@@ -7,11 +7,11 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/hexrdev/hexrd/broker"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/caller"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/importer"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/program"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/sandbox"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/sourcecode"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/importer"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sandbox"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sourcecode"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/health"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/health"
 )
 
 func newStatusCommand() *cobra.Command {

@@ -9,7 +9,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/health"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/health"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 

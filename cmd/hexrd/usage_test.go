@@ -14,7 +14,7 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/program"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
 )
 
 // TestHelpNamesValues: pflag takes what stands in backquotes for the name of a flag's value, so the help would show a

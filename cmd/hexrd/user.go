@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/people"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/people"
 	"github.com/hexrdev/hexrd/internal/oidcid"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/visibility"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
 )
 
 // advice is a sentence about hiding a secret, which may end in a command.

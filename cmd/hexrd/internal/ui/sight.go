@@ -8,7 +8,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/audit"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/visibility"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
 )
 
 // sight says whether an agent can see a value, or has seen it.

@@ -1,0 +1,165 @@
+// Package caller decides which cluster a command calls, and as whom. The result is one value that dials, gets tokens and
+// gives a child its environment, so those three cannot disagree.
+//
+// Flags win over a context, and that over variables. If none names a cluster or an identity, the working directory's project in the dev cluster applies.
+package caller
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sandbox"
+	"github.com/hexrdev/hexrd/internal/dev"
+)
+
+// FindTimeout is how long a command waits for a dev cluster that is starting.
+const FindTimeout = 60 * time.Second
+
+func usageError(err error) error { return fmt.Errorf("%w: %w", program.ErrUsage, err) }
+
+// Config is what a command line says about its caller.
+type Config struct {
+	Flags  client.Config
+	Class  Class
+	Secret Secret
+	Log    io.Writer // gets a line for each choice that the user did not make
+
+	Version string // of this hexrd
+
+	Context       string // NAME[:CLASS]; empty: HEXR_CONTEXT
+	ContextClass  Class  // replaces Class in a context
+	AuditedTenant string // of --caller, if that names an agent or a tenant
+}
+
+func (cfg Config) say(format string, args ...any) {
+	_, _ = fmt.Fprintf(cfg.Log, "hexrd: "+format+"\n", args...)
+}
+
+// Caller is a cluster and an identity in it. It does not change, and is safe for concurrent use.
+type Caller struct {
+	Configured bool   // false: nothing names a cluster, and calls fail with advice
+	DevDir     string // directory of the dev cluster; empty: this is another cluster
+	Project    string // TENANT/AGENT, if a project chose the command's identity
+	// Provisioner is the second identity of a console in a context, for the pages about secrets. It may be nil.
+	Provisioner *client.Config
+
+	client client.Config     // complete, so the environment adds nothing to it
+	vars   map[string]string // how a child's environment differs from this process's; an empty value removes a variable
+}
+
+// Resolve returns a command's caller. It starts the dev cluster if the command needs it.
+func Resolve(ctx context.Context, cfg Config) (Caller, error) {
+	switch in, class, err := cfg.chosenContext(); {
+	case err != nil:
+		return Caller{}, err
+	case in.Name != "":
+		return cfg.inContext(ctx, in, class)
+	}
+	c := FromFlags(cfg.Flags)
+	if c.Configured || cfg.Class == "" {
+		return c, nil
+	}
+	w, err := loadWorkplace()
+	inProject := len(w.nearest()) > 0
+	if err != nil || !inProject && cfg.Class != Console {
+		return c, err
+	}
+	if w.control, err = cfg.FindOrStart(ctx, DevDir()); err != nil {
+		return c, err
+	}
+	if !inProject {
+		return inDev(ctx, w.control, cfg.Flags, consoleOperator)
+	}
+	agent, _, err := w.defaultAgent(ctx, w.nearest())
+	if err != nil {
+		return c, err
+	}
+	id, err := projectCall{w.control, agent, cfg.Secret}.identity(ctx, cfg.Class)
+	if err != nil {
+		return c, err
+	}
+	cfg.say("using the dev cluster and project %s, as %s", agent, classOf(id))
+	c, err = inDev(ctx, w.control, cfg.Flags, id)
+	c.Project = agent
+	return c, err
+}
+
+// FromFlags returns the caller that flags and variables name. It ignores projects.
+func FromFlags(flags client.Config) Caller {
+	all := flags.WithEnvironment()
+	c := Caller{client: all, vars: overrides(flags, all)}
+	// Even a malformed HEXR_ADDR rules out the dev cluster.
+	c.Configured = len(all.Addrs) > 0 || cmp.Or(os.Getenv(client.AddrEnv), all.Socket, all.CertFile, all.TokenFile) != ""
+	// A shell of `hexrd dev exec` still has this variable when flags lead to production. Only the identity tells.
+	if dir := os.Getenv(dev.DirEnv); dir != "" && dev.Serves(dir, all.Socket) {
+		c.DevDir = dir
+	}
+	return c
+}
+
+// inDev returns a caller with identities of the dev cluster.
+func inDev(ctx context.Context, control *dev.Control, flags client.Config, ids string) (Caller, error) {
+	access, err := control.Access(ctx, ids, 0)
+	if err != nil {
+		return Caller{}, err
+	}
+	if len(flags.Addrs) > 0 {
+		access.Addrs = flags.Addrs
+	}
+	flags.Addrs, flags.Socket = access.Addrs, access.Socket
+	c := FromFlags(flags)
+	c.DevDir = access.Dir
+	for _, variable := range access.Environment() {
+		name, value, _ := strings.Cut(variable, "=")
+		c.vars[name] = value
+	}
+	return c, nil
+}
+
+// ClientConfig returns the configuration of the caller's clients, or a usage error that says what is missing.
+func (c Caller) ClientConfig() (client.Config, error) {
+	if !c.Configured {
+		return c.client, usageError(fmt.Errorf("no cluster is configured, and no project applies: for a project's secrets, change to its directory (`hexrd project list`). "+
+			"Otherwise set %s and %s, give --context, or use the dev cluster by putting `hexrd dev exec "+
+			"%s --` before this command. Other identities to use there are the agent that `hexrd run` "+
+			"printed, /hexr/provisioner/dev/ann, /hexr/operator/ann and /hexr/auditor/ben",
+			client.AddrEnv, client.SocketEnv, directoryAgent()))
+	}
+	if err := c.client.Validate(); err != nil {
+		return c.client, usageError(err)
+	}
+	return c.client, nil
+}
+
+// Dial returns a new client. ctx bounds only Dial.
+func (c Caller) Dial(ctx context.Context) (*client.Client, error) {
+	cfg, err := c.ClientConfig()
+	if err != nil {
+		return nil, err
+	}
+	return client.Dial(ctx, cfg)
+}
+
+// DevDir returns the directory of this user's dev cluster.
+func DevDir() string { return cmp.Or(os.Getenv(dev.DirEnv), dev.DefaultDir()) }
+
+// FindOrStart is dev.FindOrStart, bounded by FindTimeout. It warns about a cluster that an older hexrd started.
+func (cfg Config) FindOrStart(ctx context.Context, dir string) (*dev.Control, error) {
+	if sandbox.Inside() {
+		return nil, usageError(sandbox.ErrInside)
+	}
+	ctx, cancel := context.WithTimeout(ctx, FindTimeout)
+	defer cancel()
+	control, err := dev.FindOrStart(ctx, dir, cfg.Log)
+	if err == nil {
+		control.WarnIfOlder(ctx, cfg.Version, cfg.Log)
+	}
+	return control, err
+}

@@ -1,0 +1,158 @@
+// Package dotenv reads .env files. Values are those of python-dotenv, except for nested defaults. A line gets a warning if
+// Node's dotenv or Docker Compose reads it differently, or if it looks like a mistake. Errors and warnings name the line and never
+// quote a value.
+//
+// Go's own libraries take the `$5` out of a password, or what follows its `#`.
+package dotenv
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
+	"github.com/hexrdev/hexrd/internal/textfile"
+)
+
+const (
+	maxValue      = 1 << 20          // the most that a cluster can be set to store
+	maxTotal      = textfile.MaxSize // of all values, after expansion
+	maxStatements = 100_000
+)
+
+// ErrUnset refuses a reference that python-dotenv would replace with "". An import would store that over a good value.
+var ErrUnset = errors.New("uses a ${NAME} that neither this file nor the shell sets (stored secrets are not expanded): set it above that line, or write ${NAME:-} if it may be empty")
+
+var (
+	errValueSize = fmt.Errorf("has a value larger than %d MiB", maxValue>>20)
+	errTotalSize = fmt.Errorf("brings the values to more than %d MiB in total", maxTotal>>20)
+	errCount     = fmt.Errorf("exceeds the limit of %d variables", maxStatements)
+
+	variableName = regexp.MustCompile(`^[A-Za-z_]\w*$`)
+)
+
+// Position is a line of a file.
+type Position struct {
+	File string
+	Line int
+}
+
+func (p Position) String() string { return fmt.Sprintf("%s: line %d", p.File, p.Line) }
+
+// Variable is the last assignment to a name.
+type Variable struct {
+	At          Position
+	Name, Value string
+	Flags       string // from a `# hexrd:` comment above this assignment, or else above an earlier one
+}
+
+// Warning says why a line may not have the result that the user expects.
+type Warning struct {
+	At   Position
+	Text string
+}
+
+func (w Warning) String() string { return w.At.String() + ": " + w.Text }
+
+// Env is the content of one or more files. The zero value is empty.
+type Env struct {
+	Warnings []Warning
+
+	assigned         map[string]Variable // with the names that are left out, since ${NAME} can use them
+	size, statements int
+}
+
+// Read parses files, of which the later ones win. It refuses values that another tool has to resolve or decrypt first.
+func Read(paths ...string) (*Env, error) {
+	env := &Env{}
+	for _, path := range paths {
+		text, err := textfile.Read(path)
+		if err != nil {
+			return nil, err
+		}
+		if err := env.Parse(path, text); err != nil {
+			return nil, err
+		}
+	}
+	for _, v := range env.Variables() {
+		if err := v.CheckResolved(); err != nil {
+			return nil, err
+		}
+	}
+	return env, nil
+}
+
+// Variables returns the variables, sorted by name.
+func (e *Env) Variables() (variables []Variable) {
+	for _, name := range slices.Sorted(maps.Keys(e.assigned)) {
+		if variableName.MatchString(name) {
+			variables = append(variables, e.assigned[name])
+		}
+	}
+	return variables
+}
+
+// Lookup returns the value of a variable, and whether a file sets it.
+func (e *Env) Lookup(name string) (string, bool) {
+	v, ok := e.assigned[name]
+	return v.Value, ok
+}
+
+// Get returns the value of a variable, or "".
+func (e *Env) Get(name string) string { return e.assigned[name].Value }
+
+// Parse adds the variables of a file, whose text comes from package textfile.
+func (e *Env) Parse(file string, text []byte) error {
+	if err := checkReadable(file, string(text)); err != nil {
+		return err
+	}
+	if e.assigned == nil {
+		e.assigned = map[string]Variable{}
+	}
+	s := &scanner{left: string(text), at: Position{file, 1}, warn: e.warn}
+	for flags := s.comments(); s.left != ""; flags = s.comments() {
+		at := s.at
+		next, err := s.statement()
+		if err == nil {
+			err = e.assign(at, next, flags)
+		}
+		if err != nil {
+			return fmt.Errorf("%s %w", at, err)
+		}
+	}
+	return nil
+}
+
+func (e *Env) warn(at Position, text string) { e.Warnings = append(e.Warnings, Warning{at, text}) }
+
+func (e *Env) assign(at Position, s statement, flags string) error {
+	if e.statements++; e.statements > maxStatements {
+		return errCount
+	}
+	if s.bare { // its name may be the end of a key, so the warning omits it
+		e.warn(at, "left out, because it has no =. If it continues the line above, join the two")
+		return nil
+	}
+	value, err := e.expand(s.unescaped(), false)
+	if err != nil {
+		return err
+	}
+	if e.size += len(value); e.size > maxTotal {
+		return errTotalSize
+	}
+	if earlier := e.assigned[s.name]; earlier.Value != "" && IsSampleFor(visibility.IsSetting(s.name, earlier.Value), value) && !IsSample(earlier.Value) {
+		e.warn(at, "left out, because it looks like a template's sample, and would replace the value from "+earlier.At.String())
+		return nil
+	}
+	e.assigned[s.name] = Variable{At: at, Name: s.name, Value: value, Flags: cmp.Or(flags, e.assigned[s.name].Flags)}
+	if !variableName.MatchString(s.name) {
+		e.warn(at, "left out, because a variable's name has only ASCII letters, digits and _, and starts with no digit. "+
+			"Store the value with `hexrd put PATH`, and pass it with `hexrd run --env NAME=PATH`")
+	} else if doubt := cmp.Or(s.nesting(), s.mistake(), s.dialect()); doubt != "" {
+		e.warn(at, s.name+" "+doubt)
+	}
+	return nil
+}

@@ -1,0 +1,126 @@
+package importer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/dotenv"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
+	"github.com/hexrdev/hexrd/internal/pgurl"
+)
+
+// isDatabase reports whether an imported variable is a PostgreSQL URL, or replaces a hidden one.
+func isDatabase(value string, before *hexrv1.Binding) bool {
+	return targets.Database(before) != nil || before == nil && pgurl.Is(value)
+}
+
+// bindDatabase returns the binding for a PostgreSQL URL, or else advice. Hiding takes --allow-host, because the broker requires
+// verified TLS and may fail to reach a database that the program can reach.
+func (p planner) bindDatabase(v dotenv.Variable, before *hexrv1.Binding) (_ *hexrv1.Binding, advice string, _ error) {
+	t, err := hideableDatabase(v.Value)
+	switch {
+	case err != nil && before != nil:
+		return nil, "", fmt.Errorf("is hidden, but its new value can't be: %w. To let the program read it, first run `%s`", err, p.unhideCommand(v.Name))
+	case err != nil:
+		return nil, "(" + err.Error() + ")", nil
+	case before != nil && pgurl.Text(targets.Database(before)) == pgurl.Text(t): // only the password or the driver's settings differ
+		p.setTrust(t, v, targets.Database(before))
+		return &hexrv1.Binding{Service: pgurl.Service, Targets: append([]*hexrv1.Target{t}, before.GetTargets()[1:]...)}, "", nil
+	case p.allows(t.GetHost()):
+		p.setTrust(t, v, nil)
+		return &hexrv1.Binding{Service: pgurl.Service, Targets: []*hexrv1.Target{t}}, "", nil
+	case before != nil:
+		return nil, "", bindingChanged(before, "its URL", t.GetHost())
+	}
+	return nil, p.command(p.Proxy, t.GetHost()), nil
+}
+
+// setTrust gives t the CA that the file names. The CA and password authentication decide who can get the password, so without
+// --allow-host the CA stays, and password authentication can only be turned off.
+func (p planner) setTrust(t *hexrv1.Target, v dotenv.Variable, before *hexrv1.Target) {
+	var err error
+	if t.Ca, err = targets.ReadCA(cmp.Or(pgurl.Parameter(v.Value, "sslrootcert"), p.env.Get("PGSSLROOTCERT")), t.GetHost()); err != nil {
+		p.say("warning: %s: %v", v.Name, err)
+		t.Ca = before.GetCa()
+	}
+	if !p.allows(t.GetHost()) && (t.GetCa() != before.GetCa() || t.GetPasswordAuth() && !before.GetPasswordAuth()) {
+		p.say("warning: %s keeps its earlier sslrootcert and require_auth. If you trust the file's, run `%s`", v.Name, p.command(p.Proxy, t.GetHost()))
+		t.Ca, t.PasswordAuth = before.GetCa(), t.GetPasswordAuth() && before.GetPasswordAuth()
+	}
+}
+
+// fitTrust still hides a URL if the cluster is too old for its options.
+func (p planner) fitTrust(ctx context.Context, provisioner *client.Client, e *Entry) {
+	if e.Unchanged || !targets.HasTrust(e.binding) {
+		return
+	}
+	if targets.NeedsUpgrade(program.RehearsePut(ctx, provisioner, e.Path, e.Value, client.PutOptions{Scope: p.scope(), Binding: e.binding})) {
+		targets.DropTrust(e.binding)
+		p.say("warning: %s %s", e.Path, targets.TrustDropped)
+	}
+}
+
+// TryLogin logs in to a database as a broker would, and disconnects.
+type TryLogin func(context.Context, *hexrv1.Target, client.Value) error
+
+// tryLogins tries each hidden URL once, and warns of those that fail. It contacts only the hosts of --allow-host.
+func (p planner) tryLogins(ctx context.Context, plan *Plan) {
+	results := map[string]error{} // by URL
+	for _, e := range plan.Entries {
+		t, url := targets.Database(e.binding), string(e.Value)
+		if p.TryLogin == nil || p.prod.DryRun || url == "" || !p.allows(t.GetHost()) {
+			continue
+		}
+		if _, tried := results[url]; !tried {
+			results[url] = p.TryLogin(ctx, t, client.NewValue([]byte(url)))
+		}
+		if err := results[url]; err != nil {
+			p.say("warning: %s is hidden, but a trial login from this machine failed: %s", e.Path, hexrv1.Printable(err.Error()))
+		}
+	}
+}
+
+// keywordAdvice says how to hide a connection string such as "host=db.acme.com password=pw". It returns "" for other values.
+func (p planner) keywordAdvice(value string) string {
+	switch host, password := pgurl.Keywords(value); {
+	case password == "":
+		return ""
+	case !targets.IsHost(host):
+		return "(" + errDatabaseHost.Error() + ")"
+	default:
+		return "write it as postgresql://ROLE:PASSWORD@HOST/DATABASE, then: " + p.command(p.Proxy, host)
+	}
+}
+
+var errDatabaseHost = errors.New("the broker needs TLS and a full DNS name")
+
+func hideableDatabase(url string) (*hexrv1.Target, error) {
+	t, password, err := pgurl.Parse(url)
+	switch {
+	case err != nil:
+		return nil, err
+	case !targets.IsHost(t.GetHost()):
+		return nil, errDatabaseHost
+	case password == "":
+		return nil, errors.New("the URL has no password")
+	}
+	return t, nil
+}
+
+// holdsCopy reports whether text reveals a hidden value. For a PostgreSQL URL, that is its password. A short password or one such as
+// "postgres" appears in unrelated text, so it must be all of the text or another connection string's password.
+func holdsCopy(text, hidden string) bool {
+	if _, password, _ := pgurl.Parse(hidden); password != "" {
+		_, keyword := pgurl.Keywords(text)
+		if _, other, _ := pgurl.Parse(text); text == password || keyword == password || other == password || len(password) >= 12 && strings.Contains(text, password) {
+			return true
+		}
+	}
+	return strings.Contains(text, hidden)
+}

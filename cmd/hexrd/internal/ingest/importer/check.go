@@ -1,0 +1,171 @@
+package importer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+
+	"google.golang.org/grpc/codes"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
+	"github.com/hexrdev/hexrd/internal/presets"
+)
+
+// Check applies the rule for secrets that exist, and marks the entries that the cluster would refuse. It can't foresee a full quota.
+func (p *Plan) Check(ctx context.Context, c *client.Client) error {
+	if len(p.Pending()) == 0 {
+		return nil
+	}
+	found, err := program.Patiently(ctx, func() (survey, error) { return newSurvey(ctx, c, p.cfg) })
+	if err != nil {
+		return err
+	}
+	return p.check(ctx, c, found)
+}
+
+func (p *Plan) check(ctx context.Context, c *client.Client, found survey) error {
+	for _, e := range p.Pending() {
+		switch s := found.own[e.Path]; {
+		case !p.cfg.Replace && s.GetDeletedAt() != nil: // a put would destroy its versions
+			e.Skipped = "it is deleted, and can still be undeleted"
+		case !p.cfg.Replace && s != nil && !s.GetDestroyed():
+			e.Skipped = "it exists"
+		case p.cfg.Compare && found.process != "" && holds(ctx, c, s, e.Value):
+			e.Unchanged, e.Stored = true, &hexrv1.PutResponse{Path: e.Path, Version: s.GetVersion(), Scope: s.GetScope(), CreatedAt: s.GetCreatedAt()}
+		case found.wouldLoseToSample(e):
+			e.Skipped = sampleSkipped
+		case found.process != "" && e.writer == nil:
+			e.Err = found.obstacle(e.Path)
+		case !e.commented:
+			if err := presets.Misdirected(cmp.Or(e.binding, found.inherited(e.Path)), p.Beside(e), os.Getenv); err != nil {
+				e.Err = fmt.Errorf("it %w", err)
+			}
+		}
+	}
+	p.keepServers()
+	return p.rehearse(ctx, c, found)
+}
+
+// keepServers skips the server variables beside a skipped sample. Otherwise a program would send the stored key to the template's server.
+func (p *Plan) keepServers() {
+	for _, key := range p.Entries {
+		if key.Skipped != sampleSkipped {
+			continue
+		}
+		name := key.Path[len(p.folder(key)):]
+		service, known := presets.Of(name)
+		if !known {
+			service.Keys = []string{name}
+		}
+		for _, variable := range service.ServerVariables() {
+			if e := p.find(p.folder(key) + variable); e != nil && !e.Unchanged {
+				e.Skipped = "the stored " + name + " stays, and may be for another server. To change the server, use `hexrd put`"
+			}
+		}
+	}
+}
+
+// holds reports whether a lasting secret has that value. It reads only what the agent has put itself, which is never a canary.
+func holds(ctx context.Context, c *client.Client, s *hexrv1.SecretInfo, value []byte) bool {
+	if !isLive(s) || s.GetByProvisioner() || s.GetExpiresAt() != nil || s.GetSize() != uint64(len(value)) {
+		return false
+	}
+	stored, err := program.Patiently(ctx, func() (client.Secret, error) { return c.Get(ctx, s.GetPath(), client.At{Scope: s.GetScope()}) })
+	return err == nil && stored.Text() == string(value)
+}
+
+func isLive(s *hexrv1.SecretInfo) bool {
+	return s != nil && s.GetDeletedAt() == nil && !s.GetDestroyed()
+}
+
+// survey is what the cluster has under the import's prefix, by path.
+type survey struct {
+	own     map[string]*hexrv1.SecretInfo   // in the import's scope
+	all     map[string][]*hexrv1.SecretInfo // that one, then those in the other scopes that affect a put, the narrowest first
+	process string                          // the scope of a calling agent's process; empty for other callers
+}
+
+func newSurvey(ctx context.Context, c *client.Client, cfg Config) (survey, error) {
+	found := survey{own: map[string]*hexrv1.SecretInfo{}, all: map[string][]*hexrv1.SecretInfo{}}
+	who, err := c.WhoAmI(ctx)
+	if err != nil {
+		return found, err
+	}
+	id := hexrv1.SplitID(cfg.Scope)
+	scopes := []string{cfg.Scope, id.Scope(), hexrv1.ID{TrustDomain: id.TrustDomain, Tenant: id.Tenant}.Scope()}
+	if who.GetClass() == "agent" {
+		found.process, scopes = who.GetScopes()[0], []string{cmp.Or(cfg.Scope, hexrv1.SplitID(who.GetTakenFor()).Scope()), ""}
+	}
+	for i, scope := range slices.Compact(scopes) {
+		for s, err := range c.List(ctx, client.ListOptions{Scope: scope, Prefix: cfg.Prefix, PageSize: 1000, IncludeDeleted: true}) {
+			if err != nil {
+				return found, err
+			}
+			if found.all[s.GetPath()] = append(found.all[s.GetPath()], s); i == 0 {
+				found.own[s.GetPath()] = s
+			}
+		}
+	}
+	return found, nil
+}
+
+const sampleSkipped = "it, or one of its fields, looks like a template's sample, which never replaces a value. If it is real, use `hexrd put`"
+
+// wouldLoseToSample reports whether a sample would replace a value, destroy a deleted one, or shadow one in a broader scope.
+func (found survey) wouldLoseToSample(e *Entry) bool {
+	return slices.ContainsFunc(found.all[e.Path], func(s *hexrv1.SecretInfo) bool { return !s.GetOnlyBinding() && e.isSampleFor(s) })
+}
+
+// obstacle returns the refusal that the calling agent's put would get.
+func (found survey) obstacle(path string) error {
+	for _, s := range found.all[path] {
+		code, narrower := codes.FailedPrecondition, s.GetScope() == found.process
+		if s.GetScope() == found.own[path].GetScope() {
+			code, narrower = codes.PermissionDenied, false
+		}
+		switch {
+		case narrower && !s.GetOnlyBinding():
+			return &client.Error{Code: code, Message: "the secret with this path in " + s.GetScope() + " would shadow it"}
+		case !narrower && (s.GetByProvisioner() || s.GetBinding() != nil):
+			return &client.Error{Code: code, Message: "a provisioner put it in " + s.GetScope() + ", so an agent can't replace it"}
+		}
+	}
+	return nil
+}
+
+// inherited returns the binding that a provisioner's put would inherit, or nil.
+func (found survey) inherited(path string) *hexrv1.Binding {
+	for _, s := range found.all[path] {
+		if s.GetScope() != found.process && (s.GetBinding() != nil || isLive(s) && s.GetByProvisioner()) {
+			return s.GetBinding()
+		}
+	}
+	return nil
+}
+
+// rehearse asks the cluster about the few puts that stand for all: the largest that fits, an object, and each that has or inherits a binding.
+func (p *Plan) rehearse(ctx context.Context, c *client.Client, found survey) error {
+	pending := p.Pending()
+	slices.SortStableFunc(pending, func(a, b *Entry) int { return cmp.Compare(len(b.Value), len(a.Value)) })
+	var sizeFits, objectsWork bool
+	for _, e := range pending {
+		inDev := found.process != "" && e.writer != nil // only there does an agent have a provisioner
+		if e.routine || inDev && p.isPreset(e) || sizeFits && (objectsWork || !e.object) && cmp.Or(e.binding, found.inherited(e.Path)) == nil {
+			continue
+		}
+		switch err := program.RehearsePut(ctx, cmp.Or(e.writer, c), e.Path, e.Value, p.options(e)); {
+		case err == nil:
+			sizeFits, objectsWork = true, objectsWork || e.object
+		case errors.Is(err, client.ErrInvalid):
+			e.Err = err
+		default:
+			return e.locate(err)
+		}
+	}
+	return nil
+}

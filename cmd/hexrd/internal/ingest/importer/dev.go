@@ -1,0 +1,129 @@
+package importer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
+	"github.com/hexrdev/hexrd/internal/dev"
+	"github.com/hexrdev/hexrd/internal/presets"
+)
+
+// Dev is the dev cluster and the agent that `hexrd run --import` imports for.
+type Dev struct {
+	Dir   string // empty: this is another cluster
+	Proxy bool   // the program runs with --proxy
+	Dial  func(context.Context) (*client.Client, error)
+	Log   io.Writer
+
+	TryLogin  TryLogin // may be nil
+	Sandboxed bool     // the program cannot read the imported files
+}
+
+func (d Dev) say(format string, args ...any) {
+	_, _ = fmt.Fprintf(d.Log, "hexrd: "+format+"\n", args...)
+}
+
+// Import stores the variables as the agent's secrets, hides the keys that it can, and reports the result.
+func (d *Dotenv) Import(ctx context.Context, to Dev) error {
+	if to.Dir == "" {
+		return usageError(errors.New("--import works only with the dev cluster; elsewhere use `hexrd import --hide FILE --agent TENANT/AGENT` as a provisioner"))
+	}
+	for _, warning := range d.env.Warnings {
+		to.say("%s", warning)
+	}
+	agent, err := to.Dial(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = agent.Close() }()
+	kept, err := program.ReadStored(ctx, agent, to.Dir)
+	if err != nil {
+		return err
+	}
+	control, err := dev.Find(ctx, to.Dir)
+	if err != nil {
+		return err
+	}
+	provisioner, err := control.Client(ctx, "/hexr/provisioner/"+kept.Agent.Tenant+"/dev")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = provisioner.Close() }()
+	p := planner{Dotenv: d, Dev: to, kept: kept}
+	plan, err := p.plan(ctx, agent, provisioner)
+	if err != nil {
+		return err
+	}
+	if err := plan.Write(ctx, agent, to.keepReceipt); err != nil {
+		return plan.Incomplete(err)
+	}
+	p.report(plan)
+	p.tryLogins(ctx, plan)
+	return nil
+}
+
+// plan decides what becomes of each variable and who writes it, and checks the result.
+func (p planner) plan(ctx context.Context, agent, provisioner *client.Client) (*Plan, error) {
+	cfg := Config{Scope: p.scope(), Replace: true}
+	found, err := program.Patiently(ctx, func() (survey, error) { return newSurvey(ctx, agent, cfg) })
+	if err != nil {
+		return nil, err
+	}
+	var entries []Entry
+	for _, v := range p.env.Variables() {
+		e := FromVariable(v)
+		if program.IsOwnVariable(v.Name) {
+			e.Skipped = "`hexrd run` chooses the cluster and the agent"
+		} else if p.wouldBlankSecret(&e) {
+			e.Skipped = "it has no value in the file"
+		} else if err := p.decide(&e, v, found.inherited(v.Name)); err != nil {
+			return nil, nothingImported(fmt.Errorf("%s: %s %w", v.At, v.Name, err))
+		}
+		p.fitCluster(ctx, provisioner, &e)
+		addDefaultLead(ctx, provisioner, &e, found.inherited(v.Name))
+		p.fitTrust(ctx, provisioner, &e)
+		if e.binding != nil || found.own[v.Name].GetByProvisioner() {
+			e.writer = provisioner
+		}
+		if e.group() == visibility.Setting {
+			e.Labels = visibility.SettingLabels()
+		}
+		service, _ := presets.Of(v.Name)
+		e.routine = p.inDev() && len(e.Value) <= 1<<10 && (e.binding == nil || proto.Equal(e.binding, service.Binding()))
+		e.Unchanged = e.Unchanged || p.isUnchanged(&e)
+		entries = append(entries, e)
+	}
+	plan := NewPlan(entries, cfg)
+	if err := plan.check(ctx, agent, found); err != nil {
+		return nil, err
+	}
+	for _, e := range plan.Entries {
+		if errors.Is(e.Err, client.ErrPrecondition) {
+			return nil, e.locate(errors.New("a secret with that name, possibly a deleted one, takes precedence in the tenant's or this process's scope: remove the line from the file. Nothing was imported"))
+		}
+	}
+	if err := plan.Err(); err != nil {
+		return nil, nothingImported(err)
+	}
+	return plan, nil
+}
+
+// isUnchanged reports whether the agent has the variable already, with the same value and binding.
+func (p planner) isUnchanged(e *Entry) bool {
+	stored := p.kept.All[e.Path]
+	if stored.GetScope() != p.scope() || stored.GetExpiresAt() != nil || visibility.Of(stored) != e.group() {
+		return false
+	}
+	if e.binding != nil {
+		return p.inDev() && proto.Equal(e.binding, stored.GetBinding()) && receiptOf(p.Dir, stored, e.Value).exists()
+	}
+	old, readable := p.kept.Plain[e.Path]
+	return readable && old == string(e.Value)
+}

@@ -1,0 +1,83 @@
+package importer
+
+import (
+	"context"
+	"errors"
+	"io"
+	"slices"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
+)
+
+// unread stands for a stored value, which a provisioner can't read. It equals no value of a file. As a base URL it counts as
+// another server, so a gateway's key is not bound to the public service.
+const unread = "\x00"
+
+// Provisioning is an import by a provisioner of any cluster: `hexrd import --hide`.
+type Provisioning struct {
+	Client *client.Client
+	Scope  string
+	Proxy  bool // the program runs with --proxy
+	DryRun bool
+	Log    io.Writer
+
+	CallerFlags, ScopeFlags string // select Client and Scope in a recommended command; each flag follows a space
+
+	TryLogin TryLogin // may be nil
+}
+
+// Provision makes the decisions of Import, and reports them in the same way. It returns the plan that it carried out.
+func (d *Dotenv) Provision(ctx context.Context, to Provisioning) (*Plan, error) {
+	p := planner{Dotenv: d, Dev: Dev{Proxy: to.Proxy, Log: to.Log, TryLogin: to.TryLogin}, prod: to}
+	for _, warning := range d.env.Warnings {
+		p.say("%s", warning)
+	}
+	var err error
+	if p.kept, err = program.Patiently(ctx, func() (program.Stored, error) { return to.listStored(ctx) }); err != nil {
+		return nil, err
+	}
+	plan, err := p.plan(ctx, to.Client, to.Client)
+	if err != nil {
+		return nil, err
+	}
+	if !to.DryRun {
+		if err := plan.Write(ctx, to.Client, func(*Entry) error { return nil }); err != nil {
+			return nil, plan.Incomplete(err)
+		}
+	}
+	p.report(plan)
+	p.tryLogins(ctx, plan)
+	return plan, nil
+}
+
+// listStored returns what the scope's programs get, without the values.
+func (to Provisioning) listStored(ctx context.Context) (program.Stored, error) {
+	kept := program.Stored{Agent: hexrv1.SplitID(to.Scope), All: map[string]*hexrv1.SecretInfo{}, Plain: map[string]string{}}
+	switch who, err := to.Client.WhoAmI(ctx); {
+	case err != nil:
+		return kept, err
+	case who.GetClass() != "provisioner":
+		return kept, nothingImported(errors.New("only a provisioner can hide keys: check your identity with `hexrd whoami`"))
+	case kept.Agent.Tenant == "":
+		return kept, nothingImported(errors.New("say whose keys these are: use --agent TENANT/AGENT, --tenant or a full --scope"))
+	}
+	found, err := newSurvey(ctx, to.Client, Config{Scope: to.Scope})
+	for path, all := range found.all {
+		if all = slices.DeleteFunc(all, func(s *hexrv1.SecretInfo) bool { return !isLive(s) || s.GetOnlyBinding() }); len(all) == 0 {
+			continue
+		}
+		s := all[max(0, slices.IndexFunc(all, (*hexrv1.SecretInfo).GetByProvisioner))] // the one that a get finds
+		if kept.All[path] = s; s.GetBinding() == nil && (s.GetSize() > 0 || s.GetRole() != nil) {
+			kept.Plain[path] = unread
+		}
+	}
+	return kept, err
+}
+
+// wouldBlankSecret reports whether a provisioner's empty variable would replace a readable secret, as a template's line would.
+func (p planner) wouldBlankSecret(e *Entry) bool {
+	return len(e.Value) == 0 && p.kept.Plain[e.Path] == unread && visibility.Of(p.kept.All[e.Path]) != visibility.Setting
+}

@@ -1,0 +1,132 @@
+package importer
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/dotenv"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
+)
+
+// report tells the user what the import changed, and ends with what the program can see.
+func (p planner) report(plan *Plan) {
+	if p.prod.DryRun {
+		p.say("this is a dry run, which stores nothing. The import would report:")
+	}
+	var entries []*Entry
+	var added, replaced []string
+	for _, e := range plan.Entries {
+		switch {
+		case e.Skipped != "":
+			p.say("skipped %s: %s", e.Path, e.Skipped)
+			continue
+		case e.Unchanged:
+		case p.kept.All[e.Path] == nil:
+			added = append(added, e.Path)
+		default:
+			if replaced = append(replaced, e.Path); len(e.Value) == 0 && p.kept.Plain[e.Path] != "" {
+				p.say("%s is now empty, as in the file. `hexrd versions %[1]s%s` lists its earlier versions", e.Path, p.flags())
+			}
+		}
+		if warning := visibility.HidingWarning(e.Path, e.binding); warning != "" {
+			p.say("%s", warning)
+		}
+		if _, prefixed := issuerOf(e.binding); prefixed && e.binding.GetService() == "" && !e.commented && !e.Unchanged {
+			p.say("only its prefix says that %s is for %s. If the program sends it to a gateway, use `%s`", e.Path, firstHost(e.binding), p.unhideCommand(e.Path))
+		}
+		entries = append(entries, e)
+	}
+	files := strings.Join(p.paths, " and ")
+	p.say("imported %s for %s: %d added, %d replaced, %d unchanged", files, p.owner(),
+		len(added), len(replaced), len(entries)-len(added)-len(replaced))
+	if len(replaced) > 0 {
+		p.say("replaced %s", program.ShortList(replaced))
+	}
+	p.sayCopies(entries)
+	p.sayOldUsers(plan)
+	if !p.inDev() {
+		p.say("a program gets these variables from `%s`, and needs %s for hidden keys", p.runCommand(), program.BrokerEnv)
+	} else if !p.Sandboxed && !strings.HasPrefix(files, "/dev/") { // a pipe leaves nothing behind
+		p.say("now move %s to a safe place: the program can read it here, and hexrd never shows a hidden key again", files)
+	}
+	_, _ = io.WriteString(p.Log, table(entries))
+}
+
+// sayCopies warns of readable variables that contain a hidden key.
+func (p planner) sayCopies(entries []*Entry) {
+	readable := maps.Clone(p.kept.Plain) // a variable that was renamed in the file is still among them
+	for _, e := range entries {
+		if readable[e.Path] = string(e.Value); e.binding != nil {
+			delete(readable, e.Path)
+		}
+	}
+	names := slices.Sorted(maps.Keys(readable))
+	for _, e := range entries {
+		if e.binding == nil || e.Value == nil {
+			continue
+		}
+		for _, other := range names {
+			if holdsCopy(readable[other], string(e.Value)) {
+				p.say("%s holds the same key as %s, and the program can read it. If no agent needs it, run `hexrd destroy %[1]s --all --scope '%[3]s'%s`",
+					other, e.Path, cmp.Or(p.kept.All[other].GetScope(), p.scope()), p.prod.CallerFlags)
+			}
+		}
+	}
+}
+
+// table shows the variables in their three groups.
+func table(entries []*Entry) string {
+	width := len(visibility.Hidden)
+	for _, e := range entries {
+		if e.group() != visibility.Setting {
+			width = max(width, len("  "+e.Path))
+		}
+	}
+	row := func(left, right string) string { return fmt.Sprintf("  %-*s  %s\n", width, left, right) }
+	var hidden, readable, settings []string
+	for _, e := range entries {
+		switch e.group() {
+		case visibility.Hidden:
+			hidden = append(hidden, row("  "+e.Path, targets.Text(e.binding, ", ")))
+		case visibility.Readable:
+			readable = append(readable, row("  "+e.Path, e.advice))
+		default:
+			settings = append(settings, e.Path)
+		}
+	}
+	group := func(title, column string, rows []string) string {
+		if len(rows) == 0 {
+			return row(title, "none")
+		}
+		return row(title, column) + strings.Join(rows, "")
+	}
+	return "\n" + group(visibility.Hidden, "sent only to", hidden) + group(visibility.Readable, "to hide it", readable) +
+		row(visibility.Setting+"s", cmp.Or(program.ShortList(settings), "none")) + "\n"
+}
+
+var awsCredential = regexp.MustCompile(`^AWS_(ACCESS_KEY_ID|SECRET_ACCESS_KEY|SESSION_TOKEN)$`)
+
+// adviceFor returns the command that hides a variable of no known service, or why none does.
+func (p planner) adviceFor(v dotenv.Variable) string {
+	switch {
+	case awsCredential.MatchString(v.Name):
+		return "(the program signs with it; `hexrd cloud put` needs no key)"
+	case visibility.IsForBrowsers(v.Name):
+		return "(the program gives it to browsers)"
+	case strings.Contains(v.Name, "HOOK") && strings.HasPrefix(v.Value, "https://"): // its last segment can be hidden
+	case strings.Contains(v.Value, "://"):
+		return "(not an HTTP key: the program needs the value)"
+	case !visibility.IsAPIKey(v.Name):
+		return "(the program may need the value to sign, encrypt, compare or log in)"
+	case len(v.Value) < 20:
+		return "(too short for `hexrd hide`; name its target in a `# hexrd:` comment)"
+	}
+	return p.watchAdvice()
+}

@@ -1,0 +1,101 @@
+// Package importer copies secrets from .env files and other stores into a cluster. Every import reads its whole source into entries,
+// checks them in a Plan, and only then writes. Errors name secrets, and never quote a value.
+package importer
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"unicode/utf8"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/dotenv"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
+	"github.com/hexrdev/hexrd/internal/kvdata"
+)
+
+// Entry is a secret as its source has it. It has Fields, or else a single Value.
+type Entry struct {
+	Path    string
+	Fields  kvdata.Data
+	Value   []byte
+	Labels  map[string]string
+	Skipped string          // why there is nothing to import, which is no fault
+	Err     error           // why it can't be imported
+	At      dotenv.Position // only in a .env file
+
+	MappedFrom string              // its name in the source, if Config.MapNames changed it
+	Unchanged  bool                // the cluster has this value, and a new version would only push out an older one
+	Stored     *hexrv1.PutResponse // the version that has the value, once there is one
+
+	object bool // Value is the JSON of the fields
+
+	// Only an import into the dev cluster sets these.
+	binding   *hexrv1.Binding // nil: the program gets the value
+	commented bool            // a comment names the binding's hosts
+	advice    string          // without a binding: the command that hides the value, or why none does
+	writer    *client.Client  // nil: the caller
+	routine   bool            // a dev cluster accepts it, so a rehearsal would only clutter the audit
+}
+
+// flatten turns an entry's fields into one value, or with split into an entry each.
+func (e Entry) flatten(split bool) (flat []Entry) {
+	switch {
+	case e.Fields == nil || e.Err != nil || e.Skipped != "":
+	case len(e.Fields) == 0:
+		e.Skipped = "it has no fields"
+	case split:
+		for name, field := range e.Fields {
+			value, err := kvdata.FieldValue(field)
+			flat = append(flat, Entry{Path: e.Path + "/" + name, Value: value, Labels: e.Labels, Err: err})
+		}
+		return flat
+	default:
+		e.Value, e.object, e.Err = e.Fields.Value()
+		if e.object && slices.ContainsFunc(slices.Collect(maps.Values(e.Fields)), isBinary) {
+			e.Err = errors.New("a JSON object can't hold its binary field: use --split")
+		}
+	}
+	return []Entry{e}
+}
+
+func isBinary(field any) bool {
+	text, _ := field.(string)
+	return !utf8.ValidString(text)
+}
+
+// FromVariable returns the entry for a line of a .env file.
+func FromVariable(v dotenv.Variable) Entry {
+	return Entry{Path: v.Name, Value: []byte(v.Value), At: v.At}
+}
+
+// locate adds the entry's origin to an error.
+func (e *Entry) locate(err error) error {
+	if e.At.Line == 0 {
+		return fmt.Errorf("%s: %w", e.Path, err)
+	}
+	return fmt.Errorf("%s: %s: %w", e.At, e.Path, err)
+}
+
+// isSampleFor reports whether the value, or one of its fields, is a template's sample that must not replace a stored secret.
+func (e *Entry) isSampleFor(s *hexrv1.SecretInfo) bool {
+	for name, field := range e.Fields {
+		if text, _ := field.(string); dotenv.IsSampleFor(len(e.Fields) > 1 && !visibility.HasSecretName(name), text) {
+			return true
+		}
+	}
+	return dotenv.IsSampleFor(visibility.Of(s) == visibility.Setting, string(e.Value))
+}
+
+// unresolved names the other tool whose reference or ciphertext is the value, or one of its fields.
+func (e *Entry) unresolved() string {
+	what := dotenv.Unresolved(e.Value)
+	for _, name := range slices.Sorted(maps.Keys(e.Fields)) {
+		text, _ := e.Fields[name].(string)
+		what = cmp.Or(what, dotenv.Unresolved([]byte(text)))
+	}
+	return what
+}

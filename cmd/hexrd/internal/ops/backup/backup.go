@@ -1,0 +1,64 @@
+// Package backup stores a cluster's backups, once or on a schedule, and finds them again. It treats them as opaque bytes.
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"time"
+
+	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/bucket"
+)
+
+// Stored is a backup that is complete in its folder.
+type Stored struct {
+	Name string    `json:"name"`
+	Size int64     `json:"size"`
+	Time time.Time `json:"time"` // everything that was written before is in it
+}
+
+// Create stores a backup of the cluster, and tells the cluster so. If name is empty, the backup is named after the cluster and the
+// time. Create refuses to replace a file, which may be the only backup from before an upgrade.
+func Create(ctx context.Context, c *client.Client, f *bucket.Folder, name string) (Stored, error) {
+	if name != "" && f.Has(ctx, name) { // spares a node the work
+		return Stored{}, nameTaken(name)
+	}
+	b, err := c.Backup(ctx)
+	if err != nil {
+		return Stored{}, err
+	}
+	defer func() { _ = b.Close() }()
+	s := Stored{Name: cmp.Or(name, ownerOf(b.ClusterID, b.Epoch).nameAt(b.Time)), Time: b.Time}
+	switch s.Size, err = f.Upload(ctx, s.Name, b); {
+	case errors.Is(err, fs.ErrExist) && name != "":
+		return Stored{}, nameTaken(name)
+	case errors.Is(err, fs.ErrExist):
+		return Stored{}, fmt.Errorf("%s exists because another backup was created in the same second: try again", s.Name)
+	case err != nil:
+		return Stored{}, fmt.Errorf("store the backup: %w", err)
+	}
+	if err := c.BackupStored(ctx, b.Time); err != nil {
+		return s, fmt.Errorf("the backup was stored as %s, but could not be recorded in the cluster: %w", s.Name, err)
+	}
+	return s, nil
+}
+
+func nameTaken(name string) error {
+	return fmt.Errorf("%s exists: use another name, or a directory, where each backup gets a unique name", name)
+}
+
+// Read opens a backup. If name is empty, its error names the newest backups in the folder.
+func Read(ctx context.Context, f *bucket.Folder, name string) (io.ReadCloser, error) {
+	if name == "" {
+		return nil, askForName(ctx, f)
+	}
+	r, err := f.Download(ctx, name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("there is no backup %s: to list the backups in a directory, add a trailing slash", name)
+	}
+	return r, err
+}

@@ -1,0 +1,88 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/bucket"
+	"github.com/hexrdev/hexrd/internal/sleep"
+)
+
+const (
+	firstPause = 5 * time.Second // after a failure; it doubles
+	maxPause   = 10 * time.Minute
+	// hangTimeout ends a backup that would never end by itself.
+	hangTimeout = 6 * time.Hour
+)
+
+// Schedule backs a cluster up again and again.
+type Schedule struct {
+	Where   string // a folder, as bucket.Open takes it
+	Every   time.Duration
+	Keep    int // how many of this cluster's backups stay
+	Cluster client.Config
+	Log     *slog.Logger
+}
+
+// Run goes on until ctx ends. It tries again after every failure, and after a restart it goes on with the backups
+// that it finds.
+func (s Schedule) Run(ctx context.Context) {
+	retry := firstPause
+	for {
+		next, err := s.backUp(ctx)
+		pause := min(time.Until(next), s.Every)
+		switch {
+		case ctx.Err() != nil:
+			return
+		case err != nil:
+			pause, retry = min(retry, s.Every), min(2*retry, maxPause)
+			s.Log.Error("backup failed; will retry", "error", err, "pause", pause.String())
+		default:
+			retry = firstPause
+			s.Log.Info("waiting for the next backup", "due", next.UTC().Format(time.RFC3339))
+		}
+		if !sleep.For(ctx, pause) {
+			return
+		}
+	}
+}
+
+// backUp makes a backup if one is due, and returns when the next one is. It connects each time, so that it retries a failed connection like any other failure.
+func (s Schedule) backUp(ctx context.Context) (next time.Time, err error) {
+	ctx, cancel := context.WithTimeout(ctx, hangTimeout)
+	defer cancel()
+	f, err := bucket.OpenFolder(ctx, s.Where)
+	if err != nil {
+		return next, err
+	}
+	defer func() { err = errors.Join(err, f.Close()) }()
+	c, err := client.Dial(ctx, s.Cluster)
+	if err != nil {
+		return next, err
+	}
+	defer func() { err = errors.Join(err, c.Close()) }()
+	status, err := c.Status(ctx)
+	if err != nil {
+		return next, err
+	}
+	owner := ownerOf(status.GetClusterId(), status.GetEpoch())
+	newest, err := owner.newest(ctx, f, time.Now().Add(s.Every)) // a clock that was wrong once must not stop the backups
+	if err != nil || time.Since(newest) < s.Every {
+		return newest.Add(s.Every), err
+	}
+	// Count from this machine's clock, not from the backup's time. Otherwise a clock that is ahead of the cluster's would find every
+	// backup old at once, and new ones would push out the whole history within seconds.
+	next = time.Now().Add(s.Every)
+	made, err := Create(ctx, c, f, "")
+	if err != nil {
+		return next, err
+	}
+	s.Log.Info("a backup is stored", "name", made.Name, "bytes", made.Size)
+	if err := owner.prune(ctx, f, made.Name, s.Keep); err != nil && ctx.Err() == nil {
+		s.Log.Error("could not delete old backups; will retry after the next backup", "error", err)
+	}
+	return next, nil
+}

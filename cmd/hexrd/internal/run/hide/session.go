@@ -1,0 +1,185 @@
+package hide
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sourcecode"
+	"github.com/hexrdev/hexrd/internal/tap"
+)
+
+// Config of a Session. Without Yes and Terminal, it only reports.
+type Config struct {
+	DevDir   string
+	Dial     func(context.Context) (*client.Client, error) // as the program's agent
+	Code     sourcecode.Text
+	Yes      []Approval
+	Terminal Terminal
+	Log      io.Writer
+}
+
+// Terminal asks the user.
+type Terminal interface {
+	Confirm(question string) bool
+	ReadSecret(prompt string) (string, error)
+}
+
+// Approval lets a secret be bound to a service, if the run shows it going there.
+type Approval struct{ name, service string }
+
+// ParseApproval reads NAME=HOST[:PORT]. Its error does not quote the text, which may hold a value.
+func ParseApproval(text string) (Approval, error) {
+	name, service, _ := strings.Cut(text, "=")
+	service = strings.TrimSuffix(strings.TrimPrefix(service, "https://"), "/")
+	if t, err := targets.ParseURL("https://" + service); err != nil || !targets.IsHost(t.GetHost()) || t.GetPrefix() != "" {
+		return Approval{}, errors.New("--yes: use NAME=HOST or NAME=HOST:PORT, such as ACME_API_KEY=api.acme.com")
+	}
+	return Approval{name, serviceName(service)}, nil
+}
+
+// Session watches one run of a program, and then hides the keys that the user approves.
+type Session struct {
+	cfg      Config
+	store    *store
+	keys     []*key
+	observer *observer
+	direct   []string // remedies for the clients that watching misses
+	hidden   []*key   // by this session
+}
+
+// Open reads the agent's secrets. The caller must close the session.
+func Open(ctx context.Context, cfg Config) (*Session, error) {
+	st, err := openStore(ctx, cfg)
+	if err != nil {
+		return nil, err
+	}
+	s := &Session{cfg: cfg, store: st, keys: keysOf(st.Stored), direct: cfg.Code.DirectClients()}
+	s.observer = newObserver(s.keys)
+	for _, a := range cfg.Yes {
+		if s.find(a.name) == nil {
+			s.Close()
+			return nil, fmt.Errorf("--yes: a key is %w. Use names from `hexrd list` that are not plain settings", client.ErrNotFound)
+		}
+	}
+	return s, nil
+}
+
+// Observer must see the program's traffic.
+func (s *Session) Observer() tap.Observer { return s.observer }
+
+// Close disconnects from the cluster.
+func (s *Session) Close() { s.store.close() }
+
+func (s *Session) find(name string) *key {
+	if i := slices.IndexFunc(s.keys, func(k *key) bool { return k.GetPath() == name }); i >= 0 {
+		return s.keys[i]
+	}
+	return nil
+}
+
+// Finish reports what was seen, and stores what is approved. Call it once the program's front has closed. It fails if a put
+// fails or an Approval is not met, but only after it has handled all other keys.
+func (s *Session) Finish(ctx context.Context) (err error) {
+	s.observer.running.Wait()
+	var proposals []*proposal
+	for _, k := range s.keys {
+		p := s.observer.propose(k)
+		if len(p.offers) > 0 && !k.hidden() {
+			s.store.check(ctx, p)
+		}
+		proposals = append(proposals, p)
+	}
+	s.introduce(proposals)
+	for _, p := range proposals {
+		if failure := s.decide(ctx, p); failure != nil {
+			err = errors.Join(err, fmt.Errorf("%s: %w", p.GetPath(), failure))
+		}
+	}
+	s.advise(proposals)
+	for _, a := range s.cfg.Yes {
+		if !targets.Reaches(s.find(a.name).GetBinding(), "https://"+a.service) {
+			err = errors.Join(err, fmt.Errorf("%s was not bound to a host that --yes names", a.name))
+		}
+	}
+	return errors.Join(err, s.conclude(ctx))
+}
+
+// decide shows one key's proposal, and stores the approved part.
+func (s *Session) decide(ctx context.Context, p *proposal) (err error) {
+	for _, other := range s.hidden {
+		if !p.hidden() && s.observer.together[[2]*key{p.key, other}] {
+			p.refuse("sent together with " + other.GetPath() + ", and a request can have only one hidden key")
+		}
+	}
+	if len(s.direct) > 0 && slices.ContainsFunc(p.offers, func(o offer) bool { return s.cfg.Code.Mentions(p.GetPath(), o.targets) }) {
+		p.note("once it is hidden, a client that ignores --proxy (see above) can't send it")
+	}
+	for _, note := range p.notes {
+		s.say("%s", s.row(p.key, note))
+	}
+	if p.stays != "" {
+		s.say("%s; stays readable", s.row(p.key, p.stays))
+	}
+	var approved []offer
+	var declined []string
+	for _, o := range p.offers {
+		if s.approve(p.key, o) {
+			approved = append(approved, o)
+		} else {
+			declined = append(declined, o.service)
+		}
+	}
+	if len(approved) == 0 {
+		return nil
+	}
+	if p.hidden() {
+		if p.value, err = s.askValue(p.key); p.value == "" {
+			return err
+		}
+	}
+	if err := s.store.put(ctx, p.key, approved); err != nil {
+		return err
+	}
+	if s.hidden = append(s.hidden, p.key); len(declined) > 0 {
+		s.say("%s", s.row(p.key, "requests to "+program.ShortList(declined)+" will carry a placeholder"))
+	}
+	return nil
+}
+
+func (s *Session) approve(k *key, o offer) bool {
+	line, verb := s.row(k, o.String()), "hide"
+	if k.hidden() {
+		verb = "add"
+	}
+	switch {
+	case k.hidden() && s.cfg.Terminal == nil:
+		s.say("%s  to add it, run this command on a terminal, and enter the value again", line)
+	case slices.Contains(s.cfg.Yes, Approval{k.GetPath(), o.service}):
+		s.say("%s  %s? yes", line, verb)
+		return true
+	case s.cfg.Terminal != nil && len(s.cfg.Yes) == 0:
+		return s.cfg.Terminal.Confirm(hexrv1.Printable(line) + "  " + verb + "? [y/N] ")
+	default:
+		s.say("%s  to %s it: --yes %s=%s", line, verb, k.GetPath(), o.service)
+	}
+	return false
+}
+
+// askValue returns the value of a hidden key, or "" to leave it unchanged. Only somebody who knows a value chooses where it goes.
+func (s *Session) askValue(k *key) (string, error) {
+	value, err := s.cfg.Terminal.ReadSecret(s.row(k, "enter its value again (hidden): "))
+	if value = strings.TrimSpace(value); err == nil && value != "" &&
+		(s.store.recognizes(k, value) || s.cfg.Terminal.Confirm(s.row(k, "this may not be the stored value. Replace that? [y/N] "))) {
+		return value, nil
+	}
+	s.say("%s", s.row(k, "unchanged"))
+	return "", err
+}

@@ -1,0 +1,162 @@
+package program
+
+import (
+	"cmp"
+	"maps"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/broker"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
+	"github.com/hexrdev/hexrd/internal/presets"
+)
+
+// placeholders makes the variables that lead one role to the front.
+type placeholders struct {
+	*notices
+	agentSecrets
+	front        string // its URL
+	bases        baseURLs
+	inDev, proxy bool
+}
+
+// variables returns them all, including the URLs of databases.
+func (p placeholders) variables(databases map[string]string) map[string]string {
+	vars := p.brokerVariables()
+	maps.Copy(vars, databases)
+	p.warnOfOtherServers()
+	outer := strings.Split(os.Getenv(variablesEnv), ",") // set by an outer `hexrd run`, not by the user
+	for _, name := range slices.Sorted(maps.Keys(vars)) {
+		if !slices.Contains(outer, name) {
+			p.sayReplaced(name, vars[name])
+		}
+	}
+	return vars
+}
+
+// warnOfOtherServers warns of keys that go to a public service, although the agent or the shell names another server for them.
+func (p placeholders) warnOfOtherServers() {
+	stored := func(name string) string { return p.plain[name] }
+	for _, key := range p.brokered {
+		if err := presets.Misdirected(key.GetBinding(), stored, os.Getenv); err != nil && key.GetRole() == nil {
+			p.say("warning: %s %v", key.GetPath(), err)
+		}
+	}
+}
+
+// brokerVariables returns the placeholders that the program gets in place of brokered keys, and the base URLs that lead the
+// clients of well-known services to the front.
+func (p placeholders) brokerVariables() map[string]string {
+	vars := map[string]string{}
+	var needProxy []string
+	for _, preset := range presets.All {
+		if path := p.chooseKey(preset); path != "" {
+			maps.Copy(vars, p.presetVariables(preset, path))
+			if preset.NeedsProxy() {
+				needProxy = append(needProxy, preset.Name)
+			}
+		}
+	}
+	if p.inDev && len(needProxy) > 0 && !p.proxy {
+		p.say("the API clients of %s get placeholders, and reach the broker only with --proxy", strings.Join(needProxy, ", "))
+	}
+	for name, path := range p.chosen {
+		bound := p.all[path].GetBinding()
+		if targets.Database(bound) != nil {
+			continue
+		}
+		vars[name] = placeholderOf(path, bound)
+		routed := p.endpointVariables(name, bound)
+		maps.Copy(vars, routed)
+		if _, preset := broker.FindPreset(bound.GetService()); !preset && len(routed) == 0 && !p.proxy {
+			p.say("%s is a placeholder, and requests with it reach the broker only with --proxy", name)
+		}
+	}
+	return vars
+}
+
+// base returns the part of a service's base URL before its host. path names the service's key.
+func (p placeholders) base(service, host, path string) string {
+	return p.front + "/" + p.bases.keyFor(serviceAt{service, host}, path)
+}
+
+// defaultKey returns a segment for a service's base URL that makes the front use the key at path, whatever key a request carries.
+// A service needs one if its clients prefer a shared variable, which must keep its value.
+func (p placeholders) defaultKey(preset presets.Service, path string) string {
+	if p.chosen[preset.Shared] != "" || cmp.Or(p.plain[preset.Shared], os.Getenv(preset.Shared)) == "" {
+		return ""
+	}
+	p.say("requests to %s use the brokered %s instead of %s, which the program can read", preset.Name, path, preset.Shared)
+	return "/" + broker.Placeholder(path)
+}
+
+// chooseKey returns the path of the brokered key that the program uses for a service; empty: none. If the agent has several,
+// the one that is named for the service's variable wins, or else the first.
+func (p placeholders) chooseKey(preset presets.Service) string {
+	var keys []string
+	for _, s := range p.brokered {
+		if s.GetBinding().GetService() == preset.Name {
+			keys = append(keys, s.GetPath())
+		}
+	}
+	if len(keys) == 0 {
+		return ""
+	}
+	name := preset.Keys[0]
+	if _, readable := p.plain[name]; readable {
+		p.say("%s is a key that the program can read, and not the brokered %s: choose with --env %[1]s=PATH", name, keys[0])
+		return ""
+	}
+	chosen := cmp.Or(p.chosen[name], keys[0])
+	for _, other := range keys {
+		bothNamed := p.chosen[name] != "" && p.chosen[other] == other // each is in the variable of its own name
+		if other != chosen && !bothNamed && p.named[name] != chosen {
+			p.say("%s comes from the secret %s, and not from %s: choose with --env %[1]s=PATH", name, chosen, other)
+		}
+	}
+	if !slices.Contains(keys, chosen) { // a key that is bound to other targets
+		return ""
+	}
+	return chosen
+}
+
+// presetVariables returns a service's variables for the key at path. It leaves alone those that the program has from plain secrets.
+func (p placeholders) presetVariables(preset presets.Service, path string) map[string]string {
+	key, front := preset.Keys[0], p.base(preset.Name, preset.Targets[0].GetHost(), path)+p.defaultKey(preset, path)
+	if own := preset.OwnBase(func(name string) string { return p.plain[name] }); own != "" {
+		p.say("the server in the agent's %s gets a placeholder for %s, because that key is only for %s. If the "+
+			"URL is outdated, delete that secret; otherwise import the key and the URL from one file", own, key, preset.Targets[0].GetHost())
+		preset.Base.Variables = nil
+	}
+	vars := broker.Preset{BaseVars: preset.Base.Variables, BasePath: preset.Base.Path, Targets: preset.Targets}.Variables(front, path)
+	for _, name := range preset.Base.Variables { // the program builds its requests on the path that it had
+		if route, ok := preset.Route(cmp.Or(p.plain[name], os.Getenv(name))); ok {
+			vars[name] = front + route
+		}
+	}
+	for _, name := range preset.Keys {
+		vars[name] = placeholderOf(path, p.all[path].GetBinding())
+		if _, readable := p.plain[name]; readable { // such as GH_TOKEN beside GITHUB_TOKEN
+			p.say("%s is a key that the program can read, and not the brokered %s", name, path)
+			delete(vars, name)
+		}
+	}
+	return vars
+}
+
+// endpointVariables leads the clients of Azure OpenAI or of a gateway to the front. It returns the base URL variables to replace
+// for the brokered key in a variable. They come from plain, and only those on a server that the key is bound to change.
+func (p placeholders) endpointVariables(variable string, bound *hexrv1.Binding) map[string]string {
+	vars := map[string]string{}
+	service, _ := presets.Of(variable)
+	for _, name := range service.Base.Variables {
+		if u, err := url.Parse(p.plain[name]); err == nil && targets.Reaches(bound, p.plain[name]) {
+			host := strings.ToLower(u.Host)
+			vars[name] = p.base(service.Name, host, p.chosen[variable]) + "/" + host + p.plain[name][len("https://"+u.Host):]
+		}
+	}
+	return vars
+}

@@ -1,0 +1,85 @@
+package program
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"google.golang.org/grpc/codes"
+
+	"github.com/hexrdev/hexrd/broker"
+	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
+)
+
+// rolesEnv names a JSON file with each role's placeholders, by SPIFFE ID and variable. The Python SDK reads it. They are not in
+// the environment, where a tool that prints it would show them to another role's model.
+const rolesEnv = "HEXR_ROLES"
+
+var errNoRole = &client.Error{Code: codes.PermissionDenied, Reason: "NO_ROLE",
+	Message: "the program's roles do not share this key, and a placeholder from the environment belongs to none of them. Inside @hexr_agent(role=...), " +
+		"pass api_key=hexr.vault.provider(NAME)(), which also returns a database's URL"}
+
+// routeRoles gives each role placeholders with a random tag, which tells the front whose token to send. A placeholder without
+// a tag works only for a key that all roles share. Its requests are those of the role main, or else of the first.
+func (f *front) routeRoles(ctx context.Context) (err error) {
+	rs := f.roles
+	f.Roles = map[string]broker.FrontConfig{}
+	f.Allow = func(path string) error {
+		if !rs.share(path) {
+			return errNoRole
+		}
+		if rs.main() == nil {
+			f.say("requests with a placeholder from the environment are audited as %s, whichever role sends them. "+
+				"Use hexr.vault.provider inside each role", rs[0].id.Path)
+		}
+		return nil
+	}
+	f.Scope = rs.sharedScope
+	var all []map[string]string
+	for _, r := range rs {
+		all = append(all, f.variablesOf(r.secrets))
+	}
+	var private []string
+	byRole := map[string]map[string]string{}
+	for i, r := range rs {
+		tag := strings.ToLower(rand.Text())
+		own := f.databaseURLs(r.secrets, "~~"+tag)
+		if f.Roles[tag], err = f.routeOf(ctx, r); err != nil {
+			return err
+		}
+		byRole["spiffe://"+r.id.TrustDomain+r.id.Path] = own
+		for name, value := range all[i] {
+			if targets.IsPlaceholder(value) {
+				own[name] = value + "~~" + tag
+			}
+			if own[name] != "" && slices.ContainsFunc(all, func(other map[string]string) bool { return other[name] != value }) {
+				private = append(private, name)
+			} else {
+				f.vars[name] = value
+			}
+		}
+	}
+	if disinherit(private...); len(private) > 0 {
+		slices.Sort(private)
+		f.say("the roles do not share %s: a role gets its own placeholder from hexr.vault.provider", ShortList(slices.Compact(private)))
+	}
+	return f.writePlaceholders(byRole)
+}
+
+func (f *front) writePlaceholders(byRole map[string]map[string]string) error {
+	dir, err := f.life.privateDir()
+	if err != nil {
+		return err
+	}
+	data, err := json.Marshal(byRole)
+	if err != nil {
+		return err
+	}
+	f.vars[rolesEnv] = filepath.Join(dir, "roles.json")
+	return os.WriteFile(f.vars[rolesEnv], data, 0o600)
+}

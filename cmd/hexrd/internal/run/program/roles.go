@@ -1,0 +1,147 @@
+package program
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sandbox"
+)
+
+// Identity is one of the SVIDs that the Workload API issues to this process.
+type Identity struct {
+	ID    hexrv1.ID // before identity rules
+	Dial  func(context.Context) (*client.Client, error)
+	Token func(ctx context.Context, audience string) (string, error)
+}
+
+// role is an identity under which the program uses secrets.
+type role struct {
+	id      hexrv1.ID // after identity rules; set only in the dev cluster, or if the process has several SVIDs
+	client  *client.Client
+	token   func(ctx context.Context, audience string) (string, error)
+	secrets agentSecrets
+}
+
+// roles are all roles of a program. Most programs have one.
+type roles []*role
+
+// addRoles adds the process's other identities to its first. If the user chose them, as in the dev cluster, every agent counts.
+// Otherwise only the roles of the same agent do, because a pod often has unrelated SVIDs.
+func (a *Access) addRoles(ctx context.Context, cfg *Config) error {
+	if cfg.Identities == nil {
+		return nil
+	}
+	others, err := cfg.Identities(ctx)
+	if err != nil || len(others) == 0 {
+		return err
+	}
+	first, chosen := a.roles[0], cfg.Chosen || cfg.DevDir != ""
+	if err := first.identify(ctx); err != nil {
+		return err
+	}
+	if len(cfg.Only) > 0 && cfg.Inherited && (cfg.DevDir != "" || sandbox.Inside()) && strings.HasSuffix(first.id.Path, "/main") {
+		return nil // a project's recorded roles, which follow main, never apply with --only
+	}
+	for _, identity := range others {
+		r := &role{token: identity.Token}
+		if r.client, err = identity.Dial(ctx); err != nil {
+			return err
+		}
+		err := r.identify(ctx)
+		known := slices.ContainsFunc(a.roles, func(other *role) bool { return other.id == r.id })
+		if r.id.Agent != "" && !known && (chosen || r.id.Scope() == first.id.Scope()) {
+			a.roles = append(a.roles, r)
+			continue
+		}
+		_ = r.client.Close()
+		// A blocked role stops the run, or its code would use the first role's secrets. A block of another agent does not.
+		unrelated := identity.ID.Agent != "" && identity.ID.Scope() != first.id.Scope() && !chosen
+		if err != nil && refusalReason(err) != "UNKNOWN_IDENTITY" && (refusalReason(err) != "BLOCKED" || !unrelated) {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *role) identify(ctx context.Context) error {
+	who, err := whoAmI(ctx, r.client)
+	r.id = hexrv1.SplitID(who.GetTakenFor())
+	return err
+}
+
+// main returns the role for calls that name none: the only role, or else the only one named main. It may be nil.
+func (rs roles) main() *role {
+	if len(rs) > 1 {
+		rs = slices.DeleteFunc(slices.Clone(rs), func(r *role) bool { return !strings.HasSuffix(r.id.Path, "/main") })
+	}
+	if len(rs) != 1 {
+		return nil
+	}
+	return rs[0]
+}
+
+// have reports whether any role has a secret at path.
+func (rs roles) have(path string) bool {
+	return slices.ContainsFunc(rs, func(r *role) bool { return r.secrets.all[path] != nil })
+}
+
+// share reports whether all roles find the same secret at path.
+func (rs roles) share(path string) bool {
+	first := rs[0].secrets.all[path]
+	return first != nil && !slices.ContainsFunc(rs, func(r *role) bool { return r.secrets.all[path].GetScope() != first.GetScope() })
+}
+
+// sharedScope returns the scope in which several roles found the secret at path, and "" for a single role. Whatever reads it for all
+// of them must name that scope, or a later put in the reading role's own scope would reach the others.
+func (rs roles) sharedScope(path string) string {
+	if len(rs) == 1 {
+		return ""
+	}
+	return rs[0].secrets.all[path].GetScope()
+}
+
+// brokered returns the brokered keys of all roles.
+func (rs roles) brokered() (keys []*hexrv1.SecretInfo) {
+	for _, r := range rs {
+		keys = append(keys, r.secrets.brokered...)
+	}
+	return keys
+}
+
+func (rs roles) close() {
+	for _, r := range rs {
+		_ = r.client.Close()
+	}
+}
+
+// errNotShared explains why an option cannot give a role's secret to the whole process.
+func errNotShared(option, name string) error {
+	return usageError(fmt.Errorf("%s %s: the program's roles do not share this secret. Read it with hexr.vault "+
+		"inside its role, or run each role as a separate process", option, name))
+}
+
+// checkShared applies the rule for variables to files and cloud tokens, which all roles can read too.
+func (rs roles) checkShared(files *Files, clouds []string) error {
+	if len(rs) == 1 {
+		return nil
+	}
+	files.scopes = map[string]string{}
+	for path, names := range files.byPath {
+		if rs.have(path) && !rs.share(path) {
+			return errNotShared("--file", names[0])
+		}
+		files.scopes[path] = rs.sharedScope(path)
+	}
+	for _, path := range clouds {
+		if rs.main() == nil || rs.have(path) && !rs.share(path) {
+			return usageError(errors.New("--cloud would give one role's token to all roles: call hexr_tool inside each role, " +
+				"or run each role as a separate process"))
+		}
+	}
+	return nil
+}
