@@ -29,29 +29,48 @@ type Tunnels struct {
 	// Clients show only the status of a failed CONNECT.
 	ProxyFailed func(error)
 
-	ca         *tunnelCA
-	hosts      map[string]bool // HOST:PORT whose requests the front reads
-	denyOthers bool
-	direct     *http.Transport // for requests that need no broker
-	observer   *observer       // may be nil
-	leads      requiredLeads
+	mode   tunnelMode
+	ca     *tunnelCA
+	hosts  map[string]bool // HOST:PORT whose requests the front reads
+	direct *http.Transport // for requests that need no broker
+	leads  requiredLeads
 
-	reach   []string             // HOST:PORT that are exempt from denyOthers
-	refused func(service string) // nil outside a sandbox
+	observer *observer            // of modeObserve
+	reach    []string             // of modeSandbox, as HOST:PORT
+	refused  func(service string) // of modeSandbox
 }
+
+// tunnelMode decides what happens to requests without a placeholder.
+type tunnelMode int
+
+const (
+	modePass    tunnelMode = iota // they go to their hosts
+	modeObserve                   // they go to their hosts, and the observer sees them
+	modeDeny                      // they are refused
+	modeSandbox                   // they are refused, unless their host is in reach
+)
 
 // NewTunnels reads requests to these services (HOST:PORT), and lets through what goes elsewhere, unless
 // others are denied.
 func NewTunnels(services []string, denyOthers bool) (*Tunnels, error) {
-	t := &Tunnels{hosts: map[string]bool{}, denyOthers: denyOthers}
-	t.Via(Upstream{})
+	if denyOthers {
+		return newTunnels(modeDeny, services, Upstream{})
+	}
+	return newTunnels(modePass, services, Upstream{})
+}
+
+func newTunnels(mode tunnelMode, services []string, upstream Upstream) (_ *Tunnels, err error) {
+	t := &Tunnels{mode: mode, hosts: map[string]bool{}}
+	t.Via(upstream)
 	names := []string{"invalid"} // no host has it; with no name at all, the CA could sign for any
 	for _, s := range services {
 		t.hosts[s] = true
 		name, _, _ := strings.Cut(s, ":")
 		names = append(names, name)
 	}
-	var err error
+	if mode == modeObserve {
+		names = nil
+	}
 	t.ca, err = newTunnelCA(names)
 	return t, err
 }
@@ -82,12 +101,12 @@ func (f *Front) tunnel(w http.ResponseWriter, r *http.Request) {
 	case t == nil:
 		writeError(w, errNoTunnels)
 	case !hasKey && (t.hosts[to] || t.denies(to) || !slices.Contains(t.Keyless, to)):
-		if t.observer != nil {
+		if t.mode == modeObserve {
 			t.observer.Connect(to)(tap.ErrChallenged)
 		}
 		w.Header().Set("Proxy-Authenticate", `Basic realm="hexrd run"`)
 		w.WriteHeader(http.StatusProxyAuthRequired)
-	case t.observer != nil:
+	case t.mode == modeObserve:
 		closed := t.observer.Connect(to)
 		err := f.observeTunnel(r.Context(), w, to)
 		if !hasKey {
@@ -175,7 +194,7 @@ func (f *Front) serveTunnel(ctx context.Context, conn *tls.Conn, to string) {
 			writeError(w, errHostDiffers)
 		case hasPlaceholder && fromOtherOrigin(r, "https://"+r.Host): // the browser gave the proxy's password, and placeholders can be guessed
 			writeError(w, errStranger)
-		case hasPlaceholder || f.cfg.Tunnels.denyOthers && !f.cfg.Tunnels.sandboxed():
+		case hasPlaceholder || f.cfg.Tunnels.mode == modeDeny: // the broker explains what is missing
 			if err := f.cfg.Tunnels.leads.check(r); err != nil {
 				writeError(w, err)
 				return

@@ -21,13 +21,8 @@ import (
 // NewObservedTunnels is NewTunnels for `hexrd hide`. The front also reads the requests to every other host that a broker with this
 // Upstream could serve, and shows them to o. Its CA can therefore sign for any name.
 func NewObservedTunnels(services []string, upstream Upstream, o tap.Observer) (*Tunnels, error) {
-	t, err := NewTunnels(services, false)
-	if err != nil {
-		return nil, err
-	}
+	t, err := newTunnels(modeObserve, services, upstream)
 	t.observer = &observer{Observer: o, upstream: upstream}
-	t.Via(upstream)
-	t.ca, err = newTunnelCA(nil)
 	return t, err
 }
 
@@ -143,7 +138,7 @@ func (muteConn) Write(p []byte) (int, error) { return len(p), nil }
 
 // observe passes a request for /HOST[:PORT]/PATH to next, through the observer if there is one. t may be nil.
 func (t *Tunnels) observe(w http.ResponseWriter, r *http.Request, path string, next http.HandlerFunc) {
-	if t == nil || t.observer == nil {
+	if t == nil || t.mode != modeObserve {
 		next(w, r)
 		return
 	}

@@ -25,29 +25,27 @@ var (
 // (HOST:PORT), and a name there must resolve to an address that upstream allows. refused gets the unchecked HOST:PORT of every
 // other request, possibly concurrently.
 func NewSandboxTunnels(services, reach []string, upstream Upstream, refused func(service string)) (*Tunnels, error) {
-	t, err := NewTunnels(services, true)
-	if err != nil {
-		return nil, err
+	t, err := newTunnels(modeSandbox, services, upstream)
+	if t.reach, t.refused = reach, refused; refused == nil {
+		t.refused = func(string) {}
 	}
-	t.reach, t.refused = reach, refused
-	t.Via(upstream)
 	t.direct.DialContext = func(ctx context.Context, network, to string) (net.Conn, error) {
 		if _, err := netip.ParseAddrPort(to); err == nil { // the user named this very address
 			return upstream.anywhere().dial(ctx, network, to)
 		}
 		return upstream.dial(ctx, network, to)
 	}
-	return t, nil
+	return t, err
 }
 
 // denies reports whether requests to a service need a placeholder.
-func (t *Tunnels) denies(to string) bool { return t.denyOthers && !slices.Contains(t.reach, to) }
-
-func (t *Tunnels) sandboxed() bool { return t.refused != nil }
+func (t *Tunnels) denies(to string) bool {
+	return t.mode == modeDeny || t.mode == modeSandbox && !slices.Contains(t.reach, to)
+}
 
 // refuse answers a request that is denied.
 func (t *Tunnels) refuse(w http.ResponseWriter, to string) {
-	if !t.sandboxed() {
+	if t.mode != modeSandbox {
 		writeError(w, errOtherHost)
 		return
 	}
@@ -64,7 +62,7 @@ func (t *Tunnels) fail(w http.ResponseWriter, to string, err error) {
 		writeError(w, unavailable("OTHER_HOST", why.Error()))
 		return
 	}
-	if !t.sandboxed() || !errors.Is(err, errPrivate) {
+	if t.mode != modeSandbox || !errors.Is(err, errPrivate) {
 		writeError(w, errOtherDown)
 		return
 	}
