@@ -23,6 +23,8 @@ SEED ?= $(shell date +%s)
 ROOM_GIB := 6
 # Time limit for long steps, where GNU timeout exists. SIGQUIT makes a Go program that hangs print its stacks.
 BOUND := $(if $(shell timeout --version 2>/dev/null),timeout --foreground --signal=QUIT --kill-after=30 20m)
+# Runs a command with its own mounts, and a network that has only loopback. $(call ISOLATED,FLAGS) maps the user in another way.
+ISOLATED = unshare $(or $(1),--map-root-user) --net --mount $(CURDIR)/test/harness/loopback.sh
 JEPSEN = $(GO) run ./jepsen -seed $(SEED) -python $(VENV)/bin/python
 
 HEXRD_TEST_BIN := $(TOOLS)/test/hexrd

@@ -8,8 +8,8 @@ test-slow: test-agents
 # The network namespace has only loopback, so the programs reach nothing outside. The mount namespace gets its own /etc/hosts.
 .PHONY: test-agents install-agents
 test-agents: build $(VENV)/installed install-agents ## Run real coding agents and an MCP server against stand-ins (needs Linux, micromamba, ip and openssl)
-	PATH=$(TOOLS):$(AGENTS_PATH):$$PATH NODE_PATH=$(AGENTS)/npm/node_modules PYTHONPATH=$(CURDIR)/test/harness $(BOUND) unshare --map-root-user --net --mount \
-		sh -c 'ip link set lo up && exec $(VENV)/bin/python -B -m pytest -q -p no:cacheprovider test/agents'
+	PATH=$(TOOLS):$(AGENTS_PATH):$$PATH NODE_PATH=$(AGENTS)/npm/node_modules PYTHONPATH=$(CURDIR)/test/harness $(BOUND) $(ISOLATED) \
+		$(VENV)/bin/python -B -m pytest -q -p no:cacheprovider test/agents
 
 install-agents: $(AGENTS)/npm/installed $(MCP_SDK)/installed $(AIDER)/installed
 

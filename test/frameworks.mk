@@ -5,8 +5,7 @@ test-slow: test-frameworks
 
 .PHONY: test-frameworks
 test-frameworks: build $(TOOLS)/frameworks/installed ## Run roles in CrewAI, AutoGen, LangGraph and the Agents SDK, and docs/mcp.md, against a stand-in model
-	cd sdk/python && HEXRD_BIN=$(TOOLS)/hexrd $(BOUND) unshare --map-root-user --net \
-		sh -c 'ip link set lo up && exec "$$@"' sh $(TOOLS)/frameworks/bin/python -m pytest -q -W default \
+	cd sdk/python && HEXRD_BIN=$(TOOLS)/hexrd $(BOUND) $(ISOLATED) $(TOOLS)/frameworks/bin/python -m pytest -q -W default \
 		tests/release_frameworks.py tests/release_handoffs.py tests/test_roles.py tests/test_frameworks.py
 
 $(TOOLS)/frameworks/installed: $(TOOLS)/frameworks/dependencies $(TOOLS)/wheel/built

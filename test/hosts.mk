@@ -5,8 +5,7 @@ test-slow: test-python-hosts
 # The environment has no OpenAI library, because tracing Groq's client must work without it.
 .PHONY: test-python-hosts
 test-python-hosts: build $(TOOLS)/hosts/installed ## Run the Python SDK with gunicorn, gevent, loguru, Sentry and Groq's client
-	cd sdk/python && HEXRD_BIN=$(TOOLS)/hexrd $(BOUND) unshare --map-root-user --net \
-		sh -c 'ip link set lo up && exec "$$@"' sh $(TOOLS)/hosts/bin/python -m pytest -q -W default \
+	cd sdk/python && HEXRD_BIN=$(TOOLS)/hexrd $(BOUND) $(ISOLATED) $(TOOLS)/hosts/bin/python -m pytest -q -W default \
 		tests/release_gevent.py tests/release_redact.py tests/release_groq.py
 
 $(TOOLS)/hosts/installed: $(TOOLS)/hosts/dependencies $(TOOLS)/wheel/built

@@ -1,8 +1,8 @@
 POSTGRES := $(TOOLS)/postgres
 # The tests get a network with only loopback. Nobody is mapped to root there, because PostgreSQL refuses to run as root.
-POSTGRES_NETWORK = unshare $$([ $$(id -u) = 0 ] || echo --map-current-user --keep-caps) --net sh -c 'ip link set lo up && exec "$$@"' sh
 POSTGRES_PYTEST = PATH=$(TOOLS):$(POSTGRES)/python/bin:$(POSTGRES)/server/bin:$(POSTGRES)/pooler/usr/sbin:$$PATH NODE_PATH=$(POSTGRES)/node_modules \
-	PYTHONPATH=$(CURDIR)/test/harness:$(CURDIR)/sdk/python/src $(BOUND) $(POSTGRES_NETWORK) python -B -m pytest -q -p no:cacheprovider
+	PYTHONPATH=$(CURDIR)/test/harness:$(CURDIR)/sdk/python/src $(BOUND) \
+	$(call ISOLATED,$$([ $$(id -u) = 0 ] || echo --map-current-user --keep-caps)) python -B -m pytest -q -p no:cacheprovider
 
 .PHONY: test-postgres
 test-postgres: build $(POSTGRES)/pooler/installed ## Run psql, Python's and Node's drivers and PgBouncer with the broker (needs Debian 12, micromamba and Node)

@@ -5,8 +5,7 @@ test-slow: test-presets
 # The network namespace has only loopback, so a client that misses the broker reaches nobody.
 .PHONY: test-presets
 test-presets: build $(PRESETS)/npm-installed $(PRESETS)/pip-installed ## Run each preset's Python and Node clients through the broker (needs Linux and micromamba)
-	HEXRD_BIN=$(TOOLS)/hexrd HEXRD_PRESETS=$(PRESETS) $(GO) test -tags clients -count=1 -timeout 20m \
-		-exec "unshare --map-root-user --net sh -c 'ip link set lo up && exec \"\$$@\"' sh" ./test/presets
+	HEXRD_BIN=$(TOOLS)/hexrd HEXRD_PRESETS=$(PRESETS) $(GO) test -tags clients -count=1 -timeout 20m -exec "$(ISOLATED)" ./test/presets
 
 $(PRESETS)/node/bin/node:
 	micromamba create -y -q -p $(PRESETS)/node -c conda-forge nodejs=24.16

@@ -1,7 +1,6 @@
 # The network namespace has only loopback. Root needs no user namespace, and so can run the commands as a real ordinary user.
 SANDBOX_PYTEST = TOOLS=$(TOOLS) PYTHONPATH=$(CURDIR)/test/harness:$(CURDIR)/test/agents $(BOUND) \
-	unshare $$([ $$(id -u) = 0 ] || echo --map-root-user) --net --mount \
-	sh -c 'ip link set lo up && exec "$$@"' - $(VENV)/bin/python -B -m pytest -q -p no:cacheprovider
+	$(call ISOLATED,$$([ $$(id -u) = 0 ] || echo --map-root-user)) $(VENV)/bin/python -B -m pytest -q -p no:cacheprovider
 
 test-slow: test-sandbox-programs
 

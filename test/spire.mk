@@ -5,8 +5,8 @@ test-slow: test-spire
 
 .PHONY: test-spire
 test-spire: build $(VENV)/installed $(SPIRE)/installed ## Run three nodes, a broker and two roles with a real SPIRE (needs Linux, a C compiler, ip and openssl)
-	PATH=$(TOOLS):$(SPIRE):$$PATH PYTHONPATH=$(CURDIR)/test/harness $(BOUND) unshare --map-root-user --net \
-		sh -c 'ip link set lo up && exec $(VENV)/bin/python -B -m pytest -xq -p no:cacheprovider test/spire'
+	PATH=$(TOOLS):$(SPIRE):$$PATH PYTHONPATH=$(CURDIR)/test/harness $(BOUND) $(ISOLATED) \
+		$(VENV)/bin/python -B -m pytest -xq -p no:cacheprovider test/spire
 
 # SPIRE is built in a module of its own, unoptimized to save time. Its SQLite needs cgo.
 $(TOOLS)/spire@%/installed:

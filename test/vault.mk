@@ -7,8 +7,8 @@ test-slow: test-vault
 test-vault: build $(VAULT_INSTALLED) ## Run Vault's own clients against three nodes, and compare with a Vault server (needs Linux, micromamba, Node and Maven)
 	$(GO) build -C test/vault/goclient -o $(VAULT_CLIENTS)/goclient .
 	PATH=$(TOOLS):$(VAULT_CLIENTS):$(VAULT_CLIENTS)/conda/bin:$$PATH NODE_PATH=$(VAULT_CLIENTS)/npm/node_modules \
-		SPRING_JARS=$(VAULT_CLIENTS)/spring PYTHONPATH=$(CURDIR)/test/harness $(BOUND) unshare --map-root-user --net \
-		sh -c 'ip link set lo up && exec $(VAULT_CLIENTS)/python/bin/python -B -m pytest -xq -p no:cacheprovider test/vault'
+		SPRING_JARS=$(VAULT_CLIENTS)/spring PYTHONPATH=$(CURDIR)/test/harness $(BOUND) $(ISOLATED) \
+		$(VAULT_CLIENTS)/python/bin/python -B -m pytest -xq -p no:cacheprovider test/vault
 
 $(VAULT_CLIENTS)/conda/installed: test/vault.mk
 	rm -rf $(@D)
