@@ -98,21 +98,7 @@ func (b *Broker) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		b.serveAgent(w, r, from)
 		return
 	}
-	if r.Method == http.MethodConnect || r.Method == http.MethodTrace { // TRACE repeats what was sent
-		writeError(w, errMethod)
-		return
-	}
-	to, err := parseDestination(r.RequestURI)
-	if err != nil {
-		writeError(w, err)
-		return
-	}
-	path, err := secretOf(r)
-	if err != nil {
-		writeError(w, err)
-		return
-	}
-	part, err := parseRange(r)
+	to, path, part, err := parseRequest(r)
 	if err != nil {
 		writeError(w, err)
 		return
@@ -138,6 +124,21 @@ func (b *Broker) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	service := b.services.For(h2pool.Key{Agent: agent.ID.String(), Scope: used.Scope, Path: path, Service: to.service()})
 	forward(w, r.WithContext(ctx), service, to, part, used, access)
+}
+
+// parseRequest returns where a request goes, the path of its secret, and the part of the response that it asks for.
+func parseRequest(r *http.Request) (to destination, path string, part *byteRange, err error) {
+	if r.Method == http.MethodConnect || r.Method == http.MethodTrace { // TRACE repeats what was sent
+		return to, "", nil, errMethod
+	}
+	if to, err = parseDestination(r.RequestURI); err != nil {
+		return to, "", nil, err
+	}
+	if path, err = secretOf(r); err != nil {
+		return to, "", nil, err
+	}
+	part, err = parseRange(r)
+	return to, path, part, err
 }
 
 // decide has the cluster decide and audit a use. It also returns the agent's token, which a node has then verified.

@@ -30,51 +30,23 @@ var errCompressed = &client.Error{Code: codes.PermissionDenied, Reason: "COMPRES
 // forward sends a request with the value in it, and brings the answer back without the value.
 // access is nil unless the value is an access token.
 func forward(w http.ResponseWriter, r *http.Request, service http.RoundTripper, to destination, part *byteRange, used client.Used, access *tokens.Token) {
-	to, key, err := placeInPath(r, to, used)
-	if err = cmp.Or(err, checkAuthorization(r, used.Target)); err != nil {
+	c, err := newCall(r, to, used)
+	if err != nil {
 		writeError(w, err)
 		return
-	}
-	sent := [][]byte{key.Reveal()}
-	if used.Target.GetPlace() == hexrv1.Place_BASIC { // the service gets the value in base64, and may encode that again
-		sent = append(sent, base64.StdEncoding.AppendEncode(nil, []byte(used.Target.GetName()+":"+used.Value.Text())))
-	}
-	hide := newMask(sent...)
-	if pathkey.InURL(used.Target) {
-		hide.addRuns(key.Text(), used.Target)
 	}
 	proxy := httputil.ReverseProxy{
 		// Rewrite and not Director, after which the program's Connection header could still drop the
 		// headers that are set here.
-		Rewrite: func(p *httputil.ProxyRequest) {
-			place(p.Out, used.Target, used.Value.Text())
-			tokens.AllowBeta(p.Out.Header, used.Role)
-			to.address(p.Out)
-			for _, name := range unsent {
-				p.Out.Header.Del(name)
-			}
-			p.Out.Header.Set("Accept-Encoding", "identity")
-			if !strings.EqualFold(p.Out.Header.Get("Upgrade"), "websocket") { // h2c would carry requests that nobody judged
-				p.Out.Header.Del("Upgrade")
-				p.Out.Header.Del("Connection")
-			}
-			p.Out.Trailer = nil
-		},
+		Rewrite:   c.rewrite,
 		Transport: service, // it follows no redirects
 		ModifyResponse: func(resp *http.Response) error {
 			if access != nil && resp.StatusCode == http.StatusUnauthorized {
 				access.Reject()
 			}
-			switch strings.ToLower(strings.Join(resp.Header.Values("Content-Encoding"), ",")) {
-			case "", "identity", "utf-8": // which some services write there by mistake
-			default:
-				return errCompressed
+			if err := c.filter(resp); err != nil {
+				return err
 			}
-			resp.Status = "" // after a switch of protocols, the proxy would pass on the service's own words
-			resp.Header.Del(errorHeader)
-			hide.header(resp.Header)
-			hide.header(resp.Trailer) // their names come first
-			resp.Body = hide.body(resp)
 			return part.cut(resp)
 		},
 		ErrorHandler: func(w http.ResponseWriter, r *http.Request, err error) {
@@ -82,6 +54,60 @@ func forward(w http.ResponseWriter, r *http.Request, service http.RoundTripper, 
 		},
 	}
 	relay(finalAnswer{w}, r, &proxy)
+}
+
+// call holds what the broker changes in a request that the cluster has allowed, and in its response.
+type call struct {
+	to   destination
+	used client.Used
+	mask mask
+}
+
+func newCall(r *http.Request, to destination, used client.Used) (*call, error) {
+	to, key, err := placeInPath(r, to, used)
+	if err = cmp.Or(err, checkAuthorization(r, used.Target)); err != nil {
+		return nil, err
+	}
+	sent := [][]byte{key.Reveal()}
+	if used.Target.GetPlace() == hexrv1.Place_BASIC { // the service gets the value in base64, and may encode that again
+		sent = append(sent, base64.StdEncoding.AppendEncode(nil, []byte(used.Target.GetName()+":"+used.Value.Text())))
+	}
+	c := &call{to, used, newMask(sent...)}
+	if pathkey.InURL(used.Target) {
+		c.mask.addRuns(key.Text(), used.Target)
+	}
+	return c, nil
+}
+
+// rewrite puts the value into the request.
+func (c *call) rewrite(p *httputil.ProxyRequest) {
+	place(p.Out, c.used.Target, c.used.Value.Text())
+	tokens.AllowBeta(p.Out.Header, c.used.Role)
+	c.to.address(p.Out)
+	for _, name := range unsent {
+		p.Out.Header.Del(name)
+	}
+	p.Out.Header.Set("Accept-Encoding", "identity")
+	if !strings.EqualFold(p.Out.Header.Get("Upgrade"), "websocket") { // h2c would carry requests that nobody judged
+		p.Out.Header.Del("Upgrade")
+		p.Out.Header.Del("Connection")
+	}
+	p.Out.Trailer = nil
+}
+
+// filter takes the value out of the response.
+func (c *call) filter(resp *http.Response) error {
+	switch strings.ToLower(strings.Join(resp.Header.Values("Content-Encoding"), ",")) {
+	case "", "identity", "utf-8": // which some services write there by mistake
+	default:
+		return errCompressed
+	}
+	resp.Status = "" // after a switch of protocols, the proxy would pass on the service's own words
+	resp.Header.Del(errorHeader)
+	c.mask.header(resp.Header)
+	c.mask.header(resp.Trailer) // their names come first
+	resp.Body = c.mask.body(resp)
+	return nil
 }
 
 // finalAnswer leaves out a service's interim answers (1xx), whose headers nothing masks.

@@ -17,19 +17,27 @@ func rawPath(r *http.Request) string {
 	return path
 }
 
-// forward sends a request to the broker with the path /HOST/PATH, and with its query unchanged.
-func (f *Front) forward(w http.ResponseWriter, r *http.Request, path string) {
+// brokerURL returns the URL under which the broker gets a request for /HOST/PATH.
+func brokerURL(path, query string) (*url.URL, error) {
 	to, err := url.ParseRequestURI(path)
 	if err != nil || !strings.HasPrefix(path, "/") {
-		writeError(w, badURL("the URL is not valid: use the base URL in this program's environment"))
-		return
+		return nil, badURL("the URL is not valid: use the base URL in this program's environment")
 	}
 	// net/url encodes a path again if it has a character such as |. That is harmless, unless it also turns a %2F into a slash.
 	if to.EscapedPath() != path && strings.Contains(path, "%") {
-		writeError(w, errRawPath)
+		return nil, errRawPath
+	}
+	to.Scheme, to.Host, to.RawQuery = "http", "broker", query
+	return to, nil
+}
+
+// forward sends a request to the broker with the path /HOST/PATH, and with its query unchanged.
+func (f *Front) forward(w http.ResponseWriter, r *http.Request, path string) {
+	to, err := brokerURL(path, r.URL.RawQuery)
+	if err != nil {
+		writeError(w, err)
 		return
 	}
-	to.Scheme, to.Host, to.RawQuery = "http", "broker", r.URL.RawQuery
 	host, _, _ := strings.Cut(path[1:], "/")
 	r = r.WithContext(r.Context()) // the server keeps its own view of the body
 	if err := dropRepeatedKey(r, strings.TrimSuffix(host, ":443")); err != nil {
