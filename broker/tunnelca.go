@@ -1,21 +1,21 @@
 package broker
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
+	"crypto"
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
-	"encoding/pem"
 	"net"
 	"time"
+
+	"github.com/hexrdev/hexrd/internal/certpem"
 )
 
 // tunnelCA signs what the front presents inside of tunnels. The program alone trusts it, for some names
 // alone, and its key stays in memory.
 type tunnelCA struct {
-	key  *ecdsa.PrivateKey
+	key  crypto.PrivateKey
 	cert *x509.Certificate
 	pem  []byte
 }
@@ -27,11 +27,6 @@ const (
 
 // newTunnelCA makes a CA for these DNS names, or for all if there are none.
 func newTunnelCA(names []string) (*tunnelCA, error) {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return nil, err
-	}
-	ca := &tunnelCA{key: key}
 	front := []*net.IPNet{{IP: net.ParseIP(frontIP).To4(), Mask: net.CIDRMask(32, 32)}}
 	template := &x509.Certificate{
 		Subject:   pkix.Name{CommonName: "hexrd run"},
@@ -39,13 +34,11 @@ func newTunnelCA(names []string) (*tunnelCA, error) {
 		IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign,
 		PermittedDNSDomainsCritical: true, PermittedDNSDomains: names, PermittedIPRanges: front,
 	}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	pair, err := certpem.New(template, nil)
 	if err != nil {
 		return nil, err
 	}
-	ca.pem = pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
-	ca.cert, err = x509.ParseCertificate(der)
-	return ca, err
+	return &tunnelCA{key: pair.PrivateKey, cert: pair.Leaf, pem: certpem.Encode(pair.Leaf.Raw)}, nil
 }
 
 // config presents a certificate for one name, whichever the program asks for.
@@ -59,7 +52,7 @@ func (ca *tunnelCA) config(name string) *tls.Config {
 		if name == frontIP { // OpenSSL would check a common name with dots against the CA's DNS names
 			leaf.Subject.CommonName, leaf.DNSNames, leaf.IPAddresses = "hexrd front", nil, []net.IP{net.ParseIP(name)}
 		}
-		der, err := x509.CreateCertificate(rand.Reader, leaf, ca.cert, ca.key.Public(), ca.key)
+		der, err := x509.CreateCertificate(rand.Reader, leaf, ca.cert, ca.cert.PublicKey, ca.key)
 		return &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: ca.key}, err
 	}}
 }

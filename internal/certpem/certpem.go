@@ -1,4 +1,4 @@
-// Package certpem reads certificates and private keys as OpenSSL, cert-manager and other CAs write them. Blocks of other
+// Package certpem creates certificates and keys, and reads them as OpenSSL, cert-manager and other CAs write them. Blocks of other
 // types are ignored, so one file may hold both. Errors quote neither the files nor an identity.
 package certpem
 

@@ -3,9 +3,8 @@ package dev
 import (
 	"context"
 	"crypto"
-	"crypto/ecdsa"
-	"crypto/elliptic"
 	"crypto/rand"
+	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
@@ -23,6 +22,7 @@ import (
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
 	"github.com/spiffe/go-spiffe/v2/svid/x509svid"
 
+	"github.com/hexrdev/hexrd/internal/certpem"
 	"github.com/hexrdev/hexrd/internal/durable"
 )
 
@@ -37,8 +37,7 @@ const (
 // directory, 0600.
 type CA struct {
 	td   spiffeid.TrustDomain
-	cert *x509.Certificate
-	key  crypto.Signer
+	pair tls.Certificate
 	jwt  *jwtKeys
 
 	federated []*CA // jwt.mu guards it
@@ -56,16 +55,13 @@ func OpenCA(dir string, td spiffeid.TrustDomain) (*CA, error) {
 	}
 	ca := &CA{td: td}
 	var err error
-	if ca.cert, err = readCert(filepath.Join(dir, caCert)); err != nil {
-		return nil, fmt.Errorf("open CA: %w", err)
-	}
-	if ca.key, err = readKey(filepath.Join(dir, caKey)); err != nil {
+	if ca.pair, err = tls.LoadX509KeyPair(filepath.Join(dir, caCert), filepath.Join(dir, caKey)); err != nil {
 		return nil, fmt.Errorf("open CA: %w", err)
 	}
 	if ca.jwt, err = openJWTKeys(dir); err != nil {
 		return nil, fmt.Errorf("open CA: %w", err)
 	}
-	if len(ca.cert.URIs) != 1 || ca.cert.URIs[0].String() != td.IDString() {
+	if len(ca.pair.Leaf.URIs) != 1 || ca.pair.Leaf.URIs[0].String() != td.IDString() {
 		return nil, fmt.Errorf("the CA in %s belongs to another trust domain", dir)
 	}
 	return ca, nil
@@ -94,47 +90,27 @@ func createCA(dir string, td spiffeid.TrustDomain) error {
 }
 
 func newKey(file string) (crypto.Signer, error) {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	key, encoded, err := certpem.NewKey()
 	if err != nil {
 		return nil, err
 	}
-	der, err := x509.MarshalPKCS8PrivateKey(key)
-	if err != nil {
-		return nil, err
-	}
-	return key, writePEM(file, "PRIVATE KEY", der)
+	return key, durable.WriteFile(file, encoded)
 }
 
 func writePEM(file, kind string, der []byte) error {
 	return durable.WriteFile(file, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}))
 }
 
-func readPEM(file, kind string) ([]byte, error) {
+func readKey(file string) (crypto.Signer, error) {
 	data, err := os.ReadFile(file)
 	if err != nil {
 		return nil, err
 	}
 	block, _ := pem.Decode(data)
-	if block == nil || block.Type != kind {
-		return nil, fmt.Errorf("%s contains no %s", file, kind)
+	if block == nil || block.Type != "PRIVATE KEY" {
+		return nil, fmt.Errorf("%s contains no PRIVATE KEY", file)
 	}
-	return block.Bytes, nil
-}
-
-func readCert(file string) (*x509.Certificate, error) {
-	der, err := readPEM(file, "CERTIFICATE")
-	if err != nil {
-		return nil, err
-	}
-	return x509.ParseCertificate(der)
-}
-
-func readKey(file string) (crypto.Signer, error) {
-	der, err := readPEM(file, "PRIVATE KEY")
-	if err != nil {
-		return nil, err
-	}
-	key, err := x509.ParsePKCS8PrivateKey(der)
+	key, err := x509.ParsePKCS8PrivateKey(block.Bytes)
 	if err != nil {
 		return nil, err
 	}
@@ -151,10 +127,6 @@ func (ca *CA) Mint(id spiffeid.ID, ttl time.Duration, nodeSANs bool) (*x509svid.
 	if !id.MemberOf(ca.td) || id.Path() == "" {
 		return nil, errors.New("the identity is not a workload of the CA's trust domain")
 	}
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return nil, err
-	}
 	now := time.Now()
 	tmpl := &x509.Certificate{
 		Subject:   pkix.Name{Organization: []string{"hexrd dev"}},
@@ -166,15 +138,11 @@ func (ca *CA) Mint(id spiffeid.ID, ttl time.Duration, nodeSANs bool) (*x509svid.
 		tmpl.DNSNames = []string{"localhost"}
 		tmpl.IPAddresses = []net.IP{net.IPv4(127, 0, 0, 1), net.IPv6loopback}
 	}
-	der, err := x509.CreateCertificate(rand.Reader, tmpl, ca.cert, key.Public(), ca.key)
+	pair, err := certpem.New(tmpl, &ca.pair)
 	if err != nil {
 		return nil, err
 	}
-	cert, err := x509.ParseCertificate(der)
-	if err != nil {
-		return nil, err
-	}
-	return &x509svid.SVID{ID: id, Certificates: []*x509.Certificate{cert}, PrivateKey: key}, nil
+	return &x509svid.SVID{ID: id, Certificates: []*x509.Certificate{pair.Leaf}, PrivateKey: pair.PrivateKey.(crypto.Signer)}, nil
 }
 
 // Issue makes all that a Workload API serves for an identity.
@@ -222,17 +190,17 @@ func (ca *CA) federatedBundles() ([]*spiffebundle.Bundle, error) {
 
 // X509Bundle verifies the SVIDs.
 func (ca *CA) X509Bundle() *x509bundle.Bundle {
-	return x509bundle.FromX509Authorities(ca.td, []*x509.Certificate{ca.cert})
+	return x509bundle.FromX509Authorities(ca.td, []*x509.Certificate{ca.pair.Leaf})
 }
 
 // Pool is the bundle for crypto/tls.
 func (ca *CA) Pool() *x509.CertPool {
 	pool := x509.NewCertPool()
-	pool.AddCert(ca.cert)
+	pool.AddCert(ca.pair.Leaf)
 	return pool
 }
 
 // WriteBundle writes the bundle as PEM.
 func (ca *CA) WriteBundle(file string) error {
-	return writePEM(file, "CERTIFICATE", ca.cert.Raw)
+	return writePEM(file, "CERTIFICATE", ca.pair.Leaf.Raw)
 }

@@ -1,17 +1,15 @@
 package dev
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/pem"
 	"io"
 	"log"
 	"math/big"
 	"net/http"
 	"time"
+
+	"github.com/hexrdev/hexrd/internal/certpem"
 )
 
 const serviceLife = 24 * time.Hour
@@ -37,25 +35,21 @@ func ServeHTTP1(h http.Handler, names ...string) (*Service, error) {
 }
 
 func serveTLS(h http.Handler, protocols, names []string) (*Service, error) {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return nil, err
-	}
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(1), DNSNames: names, NotAfter: time.Now().Add(serviceLife), IsCA: true, BasicConstraintsValid: true,
 	}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	pair, err := certpem.New(template, nil)
 	if err != nil {
 		return nil, err
 	}
 	l, err := tls.Listen("tcp", "127.0.0.1:0", &tls.Config{
-		MinVersion: tls.VersionTLS12, NextProtos: protocols, Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}},
+		MinVersion: tls.VersionTLS12, NextProtos: protocols, Certificates: []tls.Certificate{pair},
 	})
 	if err != nil {
 		return nil, err
 	}
 	s := &Service{
-		Address: l.Addr().String(), Certificate: pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), done: make(chan struct{}),
+		Address: l.Addr().String(), Certificate: certpem.Encode(pair.Leaf.Raw), done: make(chan struct{}),
 		server: &http.Server{Handler: h, ReadHeaderTimeout: 10 * time.Second, ErrorLog: log.New(io.Discard, "", 0)},
 	}
 	go func() {

@@ -6,14 +6,10 @@
 package certdir
 
 import (
-	"crypto"
-	"crypto/ecdsa"
-	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -65,7 +61,7 @@ func Create(dir, keyFile string, p Plan) ([]Certificate, error) {
 	if err := requireUnused(paths...); err != nil {
 		return nil, err
 	}
-	key, keyPEM, err := newKey()
+	key, keyPEM, err := certpem.NewKey()
 	if err != nil {
 		return nil, err
 	}
@@ -85,7 +81,7 @@ func Create(dir, keyFile string, p Plan) ([]Certificate, error) {
 	if err := durable.WriteFile(keyFile, keyPEM); err != nil {
 		return nil, err
 	}
-	if err := durable.WriteFile(filepath.Join(dir, BundleFile), append(certPEM(der), p.oldCAs...)); err != nil {
+	if err := durable.WriteFile(filepath.Join(dir, BundleFile), append(certpem.Encode(der), p.oldCAs...)); err != nil {
 		return nil, err
 	}
 	ca, err := Open(dir, keyFile)
@@ -130,7 +126,7 @@ func (ca *CA) sign(subject *x509.Certificate, ttl time.Duration) ([]byte, error)
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth, x509.ExtKeyUsageServerAuth},
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, ca.pair.Leaf, subject.PublicKey, ca.pair.PrivateKey)
-	return certPEM(der), err
+	return certpem.Encode(der), err
 }
 
 // trusts reports whether a CA in the bundle signed a certificate, which may have expired.
@@ -141,18 +137,6 @@ func (ca *CA) trusts(cert *x509.Certificate) bool {
 		}
 	}
 	return false
-}
-
-func newKey() (key crypto.Signer, encoded []byte, err error) {
-	if key, err = ecdsa.GenerateKey(elliptic.P256(), rand.Reader); err != nil {
-		return nil, nil, err
-	}
-	der, err := x509.MarshalPKCS8PrivateKey(key)
-	return key, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), err
-}
-
-func certPEM(der []byte) []byte {
-	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
 }
 
 // requireUnused returns fs.ErrExist if a path exists or appears twice.

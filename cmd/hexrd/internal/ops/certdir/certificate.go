@@ -19,6 +19,7 @@ import (
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
 
 	"github.com/hexrdev/hexrd/fsm"
+	"github.com/hexrdev/hexrd/internal/certpem"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/durable"
 	"github.com/hexrdev/hexrd/internal/issuetime"
@@ -98,7 +99,7 @@ func (ca *CA) Issue(requests ...Request) ([]Certificate, error) {
 
 // files returns the content of r's directory. A node joins the other nodes of its batch.
 func (ca *CA) files(r Request, batch []Request) (map[string][]byte, error) {
-	key, keyPEM, err := newKey()
+	key, keyPEM, err := certpem.NewKey()
 	if err != nil {
 		return nil, err
 	}

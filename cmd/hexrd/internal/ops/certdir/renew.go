@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hexrdev/hexrd/internal/certpem"
 	"github.com/hexrdev/hexrd/internal/durable"
 )
 
@@ -35,12 +36,12 @@ func (ca *CA) Renew(names []string, r Renewal) ([]Certificate, error) {
 	}
 	bundle := ca.bundle
 	if r.DropOldCAs {
-		bundle = certPEM(ca.pair.Leaf.Raw)
+		bundle = certpem.Encode(ca.pair.Leaf.Raw)
 	}
 	for i, c := range certs {
 		files, subject := map[string][]byte{BundleFile: bundle}, *c.leaf
 		if r.NewKey {
-			key, keyPEM, err := newKey()
+			key, keyPEM, err := certpem.NewKey()
 			if err != nil {
 				return nil, err
 			}
