@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/types/known/timestamppb"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
@@ -69,7 +70,7 @@ func describe(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse, issuers ...*h
 	say := func(name, format string, args ...any) {
 		lines = append(lines, fmt.Sprintf("%-10s%s", name, fmt.Sprintf(format, args...)))
 	}
-	for _, problem := range append(problems(s, m), issuerProblems(issuers)...) {
+	for _, problem := range append(health.Problems(s, m), issuerProblems(issuers)...) {
 		say("WARNING", "%s", problem)
 	}
 	say("cluster", "%s", s.GetClusterId())
@@ -88,9 +89,9 @@ func describe(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse, issuers ...*h
 	}
 	say("audit", "%d rows, as of %s", s.GetAuditSize(), when(s.GetTime()))
 	if health.Of(s, m).HasQuorum() {
-		say("backup", "%s", backupAge(s))
+		say("backup", "%s", ageOr(s.GetLastBackup(), "none: `hexrd backup --help` explains how to create backups, and which key they need"))
 		if s.GetMaxLevel() >= 2 { // older nodes don't report it
-			say("archive", "%s", archiveAge(s))
+			say("archive", "%s", ageOr(s.GetLastArchive(), "none: if `hexrd audit archive` runs, read its log"))
 		}
 	} else { // this node may have missed backups, and an operator who trusts the age would recover where a restore loses less
 		say("backup", "not known without a quorum: check the backup location")
@@ -101,54 +102,12 @@ func describe(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse, issuers ...*h
 	return strings.Join(lines, "\n")
 }
 
-// problems are what an operator has to look at, the worst first.
-func problems(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) []string {
-	var found []string
-	quorum := health.Of(s, m).HasQuorum()
-	switch {
-	case m == nil && !quorum:
-		found = append(found, s.GetNode()+" has no leader, so it cannot serve reads: run `hexrd status` as an operator to see why")
-	case !quorum:
-		found = append(found, "no quorum, so no secret can be read: bring back a majority of the voters. If their disks are lost, see `hexrd recover --help`")
-	case s.GetLeader() == "":
-		found = append(found, s.GetNode()+" has no contact with the leader: if this persists, check its --advertise and the firewall")
+// ageOr says how old something is by this machine's clock, or returns none.
+func ageOr(t *timestamppb.Timestamp, none string) string {
+	if t == nil {
+		return none
 	}
-	if s.GetWarning() != "" {
-		found = append(found, s.GetWarning())
-	}
-	if s.GetEpoch() != "" && m != nil && m.GetVoters() < 3 {
-		found = append(found, "the cluster can't lose a node until it has three voters again: join more nodes")
-	}
-	ifItRuns := ". If it is running, check its log for an expired certificate, and check that it and " + s.GetNode() + " trust each other's CA"
-	for _, n := range m.GetMembers() {
-		switch {
-		case n.GetState() == "unreachable" && !quorum: // no token can be made now
-			found = append(found, n.GetId()+" does not answer as a member: start it with its original disk, because an empty one cannot rejoin without a quorum"+ifItRuns)
-		case n.GetState() == "unreachable":
-			found = append(found, n.GetId()+" does not answer: start it, or run `hexrd token create "+n.GetId()+" --replace` if it lost its disk"+ifItRuns)
-		case n.GetState() == "joining":
-			found = append(found, n.GetId()+" has not finished joining: if this persists, check its log and restart it")
-		case n.GetDisk() != "ok":
-			found = append(found, "the disk of "+n.GetId()+" is filling up ("+n.GetDisk()+"): free some space")
-		}
-	}
-	for _, c := range m.GetExpiringCertificates() {
-		if !strings.HasSuffix(c.GetSpiffeId(), "/hexr/node/"+s.GetNode()) { // the node's own warning covers that one
-			found = append(found, certificateProblem(c))
-		}
-	}
-	if n := s.GetRotationsOverdue(); n > 0 {
-		found = append(found, fmt.Sprintf("%d rotations are overdue: `hexrd list --overdue` lists them (agents see only their own)", n))
-	}
-	return found
-}
-
-// backupAge says how old the newest backup is, by this machine's clock.
-func backupAge(s *hexrv1.StatusResponse) string {
-	if s.GetLastBackup() == nil {
-		return "none: `hexrd backup --help` explains how to create backups, and which key they need"
-	}
-	return max(0, time.Since(s.GetLastBackup().AsTime())).Round(time.Second).String() + " old"
+	return max(0, time.Since(t.AsTime())).Round(time.Second).String() + " old"
 }
 
 func showMembers(o output, m *hexrv1.MembersResponse) error {

@@ -10,7 +10,7 @@ import (
 // keySyncSilence is longer than the hour after which a running key sync confirms unchanged keys.
 const keySyncSilence = 75 * time.Minute
 
-// issuerProblems names the issuers whose logins fail, or will.
+// issuerProblems names the issuers whose logins fail, or will. The console polls, so it does not make the audited call for them.
 func issuerProblems(issuers []*hexrv1.OIDCIssuer) (found []string) {
 	const remedy = ": start `hexrd oidc sync`, or read its log"
 	for _, issuer := range issuers {
@@ -28,20 +28,4 @@ func issuerProblems(issuers []*hexrv1.OIDCIssuer) (found []string) {
 		}
 	}
 	return found
-}
-
-func certificateProblem(c *hexrv1.ExpiringCertificate) string {
-	verb := " expires at "
-	if time.Now().After(c.GetExpiresAt().AsTime()) {
-		verb = " expired at "
-	}
-	return "the certificate of " + c.GetSpiffeId() + verb + when(c.GetExpiresAt()) + ": see `hexrd cert renew --help`"
-}
-
-// archiveAge says when an archive last got audit rows, by this machine's clock.
-func archiveAge(s *hexrv1.StatusResponse) string {
-	if s.GetLastArchive() == nil {
-		return "none: if `hexrd audit archive` runs, read its log"
-	}
-	return max(0, time.Since(s.GetLastArchive().AsTime())).Round(time.Second).String() + " old"
 }

@@ -24,16 +24,17 @@ const membersTimeout = 3 * time.Second
 
 // clusterView is what the nodes say, and where the picture has them.
 type clusterView struct {
-	Nodes  []nodeView
-	Leader string
-	Term   uint64
-	Up     int
-	Quorum health.Verdict
-	Best   client.NodeStatus
-	Dev    bool
-	Err    error         // of what a button asked for
-	Backup time.Duration // how old the newest one is; 0: there is none
-	Probe  *probeChart
+	Nodes    []nodeView
+	Leader   string
+	Term     uint64
+	Up       int
+	Quorum   health.Verdict
+	Problems []string // the warnings of `hexrd status`
+	Best     client.NodeStatus
+	Dev      bool
+	Err      error         // of what a button asked for
+	Backup   time.Duration // how old the newest one is; 0: there is none
+	Probe    *probeChart
 }
 
 type nodeView struct {
@@ -122,6 +123,9 @@ func (s *Server) cluster(ctx context.Context) *clusterView {
 	}
 	view.summarise()
 	view.Quorum = health.Of(&hexrv1.StatusResponse{Leader: view.Leader}, members)
+	if view.Up > 0 {
+		view.Problems = health.Problems(view.Best.StatusResponse, members)
+	}
 	return view
 }
 

@@ -2,6 +2,7 @@ package ui
 
 import (
 	"net"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
@@ -49,6 +50,11 @@ func TestPageAsVotersFail(t *testing.T) {
 	shows("good", "3 of 3 nodes answer, and 2 are enough")
 	c.Stop("n3")
 	shows("warn", "2 of 3 nodes answer, and 2 are enough")
+	testcluster.Until(t, "the page to show the warning of status", func() bool {
+		page := httptest.NewRecorder()
+		s.showNodes(page, httptest.NewRequest("GET", "/", nil))
+		return strings.Contains(page.Body.String(), "n3 does not answer: start it")
+	})
 	c.Stop("n2")
 	shows("bad", "No quorum: 1 of 3 nodes answer")
 

@@ -1,7 +1,13 @@
-// Package health decides whether a cluster has a quorum, for both `hexrd status` and the console.
+// Package health decides whether a cluster has a quorum and what needs attention, for both `hexrd status` and the console.
 package health
 
-import hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+)
 
 // Verdict is the state of a cluster's quorum. Non-voters are not part of it.
 type Verdict struct {
@@ -34,3 +40,53 @@ func (v Verdict) TooFewVoters() bool { return v.Voters > 0 && v.Answering < v.Ma
 // HasQuorum reports whether there is a leader and a majority of the voters answers. A leader takes a moment to notice
 // that it is alone, so having one is enough only if the voters are unknown.
 func (v Verdict) HasQuorum() bool { return v.Leader != "" && !v.TooFewVoters() }
+
+// Problems returns what an operator has to look at, the worst first.
+func Problems(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) []string {
+	var found []string
+	quorum := Of(s, m).HasQuorum()
+	switch {
+	case m == nil && !quorum:
+		found = append(found, s.GetNode()+" has no leader, so it cannot serve reads: run `hexrd status` as an operator to see why")
+	case !quorum:
+		found = append(found, "no quorum, so no secret can be read: bring back a majority of the voters. If their disks are lost, see `hexrd recover --help`")
+	case s.GetLeader() == "":
+		found = append(found, s.GetNode()+" has no contact with the leader: if this persists, check its --advertise and the firewall")
+	}
+	if s.GetWarning() != "" {
+		found = append(found, s.GetWarning())
+	}
+	if s.GetEpoch() != "" && m != nil && m.GetVoters() < 3 {
+		found = append(found, "the cluster can't lose a node until it has three voters again: join more nodes")
+	}
+	ifItRuns := ". If it is running, check its log for an expired certificate, and check that it and " + s.GetNode() + " trust each other's CA"
+	for _, n := range m.GetMembers() {
+		switch {
+		case n.GetState() == "unreachable" && !quorum: // no token can be made now
+			found = append(found, n.GetId()+" does not answer as a member: start it with its original disk, because an empty one cannot rejoin without a quorum"+ifItRuns)
+		case n.GetState() == "unreachable":
+			found = append(found, n.GetId()+" does not answer: start it, or run `hexrd token create "+n.GetId()+" --replace` if it lost its disk"+ifItRuns)
+		case n.GetState() == "joining":
+			found = append(found, n.GetId()+" has not finished joining: if this persists, check its log and restart it")
+		case n.GetDisk() != "ok":
+			found = append(found, "the disk of "+n.GetId()+" is filling up ("+n.GetDisk()+"): free some space")
+		}
+	}
+	for _, c := range m.GetExpiringCertificates() {
+		if !strings.HasSuffix(c.GetSpiffeId(), "/hexr/node/"+s.GetNode()) { // the node's own warning covers that one
+			found = append(found, certificateProblem(c))
+		}
+	}
+	if n := s.GetRotationsOverdue(); n > 0 {
+		found = append(found, fmt.Sprintf("%d rotations are overdue: `hexrd list --overdue` lists them (agents see only their own)", n))
+	}
+	return found
+}
+
+func certificateProblem(c *hexrv1.ExpiringCertificate) string {
+	verb := " expires at "
+	if time.Now().After(c.GetExpiresAt().AsTime()) {
+		verb = " expired at "
+	}
+	return "the certificate of " + c.GetSpiffeId() + verb + c.GetExpiresAt().AsTime().Local().Format(time.DateTime) + ": see `hexrd cert renew --help`"
+}
