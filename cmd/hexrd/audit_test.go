@@ -41,7 +41,7 @@ func TestSummaryFollowsChanges(t *testing.T) {
 		t.Helper()
 		var out strings.Builder
 		args := append(strings.Fields(command), "--addr", c.Addr(), "--socket", c.Socket(id, time.Hour))
-		if code := run(t.Context(), args, strings.NewReader(input), &out, &out); code != 0 {
+		if code := execute(t.Context(), args, strings.NewReader(input), &out, &out); code != 0 {
 			t.Fatalf("hexrd %s: %s", command, &out)
 		}
 		return out.String()
@@ -78,7 +78,7 @@ func TestTail(t *testing.T) {
 	lines, out := io.Pipe()
 	ended := make(chan int, 1)
 	go func() {
-		ended <- run(ctx, []string{"audit", "tail", "--from", "0", "--socket", socket, "--addr", c.Addr()}, nil, out, out)
+		ended <- execute(ctx, []string{"audit", "tail", "--from", "0", "--socket", socket, "--addr", c.Addr()}, nil, out, out)
 		_ = out.Close()
 	}()
 	shown := bufio.NewScanner(lines)

@@ -32,7 +32,7 @@ func TestBackupSchedule(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan int, 1)
 	go func() {
-		ended <- run(ctx, []string{
+		ended <- execute(ctx, []string{
 			"backup", "run", "--every", "0d1s", "--keep", "2", "--to", dir + "/", "--socket", u.Socket("/hexr/operator/ann", time.Hour), "--addr", u.Addr(),
 		}, strings.NewReader(""), &log, &log)
 	}()
@@ -68,7 +68,7 @@ func TestBackupFromTheFuture(t *testing.T) {
 	dir := t.TempDir()
 	args := []string{"--to", dir + "/", "--socket", u.Socket("/hexr/operator/ann", time.Hour), "--addr", u.Addr()}
 	var log testcluster.Buffer
-	run(t.Context(), append([]string{"backup", "create"}, args...), nil, &log, &log)
+	execute(t.Context(), append([]string{"backup", "create"}, args...), nil, &log, &log)
 	names, _ := filepath.Glob(filepath.Join(dir, "*"))
 	if len(names) != 1 {
 		t.Fatal(&log)
@@ -80,7 +80,7 @@ func TestBackupFromTheFuture(t *testing.T) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	defer cancel()
-	running.Go(func() { run(ctx, append([]string{"backup", "run", "--keep", "1"}, args...), nil, &log, &log) })
+	running.Go(func() { execute(ctx, append([]string{"backup", "run", "--keep", "1"}, args...), nil, &log, &log) })
 	testcluster.Until(t, "it to wait", func() bool { return strings.Contains(log.String(), "waiting for the next backup") })
 	if names, _ = filepath.Glob(filepath.Join(dir, "*")); len(names) != 2 {
 		t.Errorf("the folder has %q: %s", names, &log)

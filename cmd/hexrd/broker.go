@@ -2,11 +2,9 @@ package main
 
 import (
 	"context"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
-	"net/netip"
 	"os"
 	"strings"
 	"time"
@@ -19,10 +17,10 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/process"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/upstream"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/egress"
 	"github.com/hexrdev/hexrd/internal/quiet"
-	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
 // brokerIDs is the prefix of the path in a broker's SPIFFE ID.
@@ -69,12 +67,7 @@ Each flag can also be set by an environment variable, such as HEXRD_CONNECT_TO f
 	f.String("listen", "/run/hexrd-broker/broker.sock", "unix socket that agents' 'hexrd run' connects to; with --agent, a loopback host:port")
 	f.String("listen-postgres", "", "with --agent, a loopback host:port for PostgreSQL clients, whose password is a placeholder")
 	f.String("agent", "", "serve only this agent: TENANT/AGENT/PROCESS or a SPIFFE ID")
-	f.StringSlice("connect-to", nil, "HOST:PORT=ADDRESS:PORT: connect to a service at another address; its certificate must still match HOST")
-	f.String("upstream-ca", "", "PEM file with additional CAs to trust for services")
-	f.StringSlice("private", nil, "non-public address range (CIDR) in which services may be reached")
-	f.String("upstream-proxy", "", "http, https or socks5 URL of a proxy for HTTPS services; if it has a password, set "+egress.URLEnv+" instead")
-	f.String("upstream-no-proxy", "", "hosts, domains and CIDRs to reach without that proxy, as in NO_PROXY")
-	f.Bool("upstream-proxy-dns", false, "let that proxy resolve host names; only it can then refuse those with private addresses")
+	upstream.AddFlags(f)
 	f.Bool("check", false, "only check that a broker accepts connections at --listen, as a startup probe")
 	return cmd
 }
@@ -100,7 +93,7 @@ func runBroker(cmd *cobra.Command) error {
 	process.HandleCrashSignals(os.Stderr)
 	ctx, stop := untilSignal(cmd)
 	defer stop()
-	upstream, err := upstreamOf(cmd)
+	route, err := upstream.FromFlags(cmd.Flags())
 	if err != nil {
 		return usageError(err)
 	}
@@ -128,7 +121,7 @@ func runBroker(cmd *cobra.Command) error {
 	if who.GetClass() != "broker" {
 		return usageError(fmt.Errorf("this process has the identity %s, which is not a broker: register it as spiffe://TRUST-DOMAIN%sTENANT/NAME, or map it with `hexrd identity add --broker`", who.GetSpiffeId(), brokerIDs))
 	}
-	b := broker.New(broker.Config{Vault: c, ID: who.GetSpiffeId(), Upstream: upstream})
+	b := broker.New(broker.Config{Vault: c, ID: who.GetSpiffeId(), Upstream: route})
 	listen, agent := cmd.Flag("listen").Value.String(), cmd.Flag("agent").Value.String()
 	log.Info("broker runs", "listen", listen)
 	if agent != "" {
@@ -183,54 +176,4 @@ func listenOnLoopback(ctx context.Context, address, usage string) (net.Listener,
 		return nil, usageError(errors.New(usage))
 	}
 	return (&net.ListenConfig{}).Listen(ctx, "tcp", address)
-}
-
-func upstreamOf(cmd *cobra.Command) (broker.Upstream, error) {
-	u := broker.Upstream{ConnectTo: map[string]string{}}
-	pairs, _ := cmd.Flags().GetStringSlice("connect-to")
-	for _, pair := range pairs {
-		service, address, ok := strings.Cut(pair, "=")
-		_, _, err := net.SplitHostPort(service)
-		_, _, err2 := net.SplitHostPort(address)
-		if !ok || err != nil || err2 != nil {
-			return u, fmt.Errorf("--connect-to %q: use HOST:PORT=ADDRESS:PORT", pair)
-		}
-		u.ConnectTo[service] = address
-	}
-	blocks, _ := cmd.Flags().GetStringSlice("private")
-	for _, block := range blocks {
-		prefix, err := netip.ParsePrefix(block)
-		if err != nil {
-			return u, fmt.Errorf("--private %q: use CIDR notation, such as 10.0.0.0/8", block)
-		}
-		u.Private = append(u.Private, prefix)
-	}
-	u.Proxy.URL, u.Proxy.NoProxy = cmd.Flag("upstream-proxy").Value.String(), cmd.Flag("upstream-no-proxy").Value.String()
-	u.Proxy.DNS, _ = cmd.Flags().GetBool("upstream-proxy-dns")
-	err := u.Proxy.Validate()
-	if err != nil {
-		return u, fmt.Errorf("--upstream-proxy: %w", err)
-	}
-	u.CAs, err = extraCAs(cmd, "upstream-ca")
-	return u, err
-}
-
-// extraCAs returns the system's CAs plus those in the file that a flag names, or nil if the flag is not set.
-func extraCAs(cmd *cobra.Command, flag string) (*x509.CertPool, error) {
-	file := cmd.Flag(flag).Value.String()
-	if file == "" {
-		return nil, nil
-	}
-	data, err := textfile.Read(file)
-	if err != nil {
-		return nil, fmt.Errorf("--%s: %w", flag, err)
-	}
-	pool, err := x509.SystemCertPool()
-	if err != nil {
-		pool = x509.NewCertPool()
-	}
-	if !pool.AppendCertsFromPEM(data) {
-		return nil, fmt.Errorf("--%s %s contains no PEM certificate", flag, file)
-	}
-	return pool, nil
 }

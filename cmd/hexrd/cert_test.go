@@ -18,7 +18,7 @@ import (
 func runCert(t *testing.T, dir, args string, wantCode int) string {
 	t.Helper()
 	var out strings.Builder
-	if code := run(t.Context(), append(strings.Fields("cert "+args), "--dir", dir), nil, &out, &out); code != wantCode {
+	if code := execute(t.Context(), append(strings.Fields("cert "+args), "--dir", dir), nil, &out, &out); code != wantCode {
 		t.Fatalf("cert %s: exit code %d: %s", args, code, &out)
 	}
 	return out.String()

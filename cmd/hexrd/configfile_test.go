@@ -27,7 +27,7 @@ func TestOneFileForAllCommandsOfANode(t *testing.T) {
 	hexrd := func(want string, args ...string) string {
 		t.Helper()
 		var out strings.Builder
-		run(t.Context(), append(args, "--config", file), nil, &out, &out)
+		execute(t.Context(), append(args, "--config", file), nil, &out, &out)
 		if !strings.Contains(out.String(), want) {
 			t.Fatalf("%v: %s", args, &out)
 		}

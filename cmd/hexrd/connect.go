@@ -15,8 +15,8 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/consent"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
 	"github.com/hexrdev/hexrd/internal/credential"
 )
 
@@ -152,7 +152,7 @@ func (c *connection) rehearse(ctx context.Context, cluster *client.Client) error
 	}
 	c.put.Binding.Exchange = c.oauth.Exchange()
 	c.put.Binding.Exchange.ClientId = cmp.Or(c.oauth.ClientID, unknown)
-	return program.RehearsePut(ctx, cluster, c.path, value, c.put)
+	return calls.RehearsePut(ctx, cluster, c.path, value, c.put)
 }
 
 func (c *connection) store(ctx context.Context, cluster *client.Client, grant credential.Grant) error {
@@ -170,7 +170,7 @@ func (c *connection) store(ctx context.Context, cluster *client.Client, grant cr
 		c.cmd.PrintErrf("hexrd: the provider gave no refresh token, so agents get RECONNECT from %s, until you run this command again. "+
 			"If it has refresh tokens, allow them for the client, or add offline_access to --oauth-scopes\n", grant.ExpiresAt.UTC().Format(time.RFC3339))
 	}
-	resp, err := program.Patiently(ctx, func() (*hexrv1.PutResponse, error) { return targets.Put(ctx, cluster, c.path, value, c.put) })
+	resp, err := calls.Patiently(ctx, func() (*hexrv1.PutResponse, error) { return targets.Put(ctx, cluster, c.path, value, c.put) })
 	if err != nil {
 		return fmt.Errorf("store the grant: %w. Run the command again for a new one", err)
 	}

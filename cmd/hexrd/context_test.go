@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
@@ -65,28 +66,28 @@ func TestContexts(t *testing.T) {
 	} {
 		l.certificate(c, dir, id)
 	}
-	l.want("hexrd context add prod --identity op", exitUsage, "--addr")
-	l.want("hexrd context add ../prod --addr $ADDR --identity op", exitUsage, "name")
-	l.want("hexrd context add prod --addr $ADDR --bundle op/key.pem", exitUsage, "PEM certificates")
-	l.want("hexrd status --context prod", exitUsage, "no such context")
+	l.want("hexrd context add prod --identity op", exit.Usage, "--addr")
+	l.want("hexrd context add ../prod --addr $ADDR --identity op", exit.Usage, "name")
+	l.want("hexrd context add prod --addr $ADDR --bundle op/key.pem", exit.Usage, "PEM certificates")
+	l.want("hexrd status --context prod", exit.Usage, "no such context")
 	l.want("hexrd context add prod --addr $ADDR --identity acme2 --identity op", 0, "")
 	l.want("hexrd context add prod --identity acme --identity audit --bundle ca.pem; rm ca.pem; hexrd context list", 0,
 		"- +provisioner/acme2, operator, provisioner/acme, auditor")
 
-	l.want("hexrd members", exitUsage, "no cluster is configured")
+	l.want("hexrd members", exit.Usage, "no cluster is configured")
 	l.want("cd /; HEXR_ADDR=127.0.0.1:1 SPIFFE_ENDPOINT_SOCKET=unix://$HOME/none hexrd members --context prod", 0, "as operator.*n1")
 	l.env = append(l.env, "HEXR_CONTEXT=prod")
-	l.want("HEXR_ADDR=$ADDR hexrd status", exitUsage, "both")
+	l.want("HEXR_ADDR=$ADDR hexrd status", exit.Usage, "both")
 	l.want("echo v | hexrd put k --agent acme/bot", 0, "as provisioner/acme\n")
 	l.want("echo A=v >env; hexrd import env --tenant acme", 0, "as provisioner/acme\n")
 	l.want("hexrd audit query", 0, "as auditor")
 	l.want("hexrd whoami --context prod:provisioner/acme", 0, "/provisioner/acme/ann")
-	l.want("hexrd whoami --context prod:agent", exitUsage, "no identity of the class")
+	l.want("hexrd whoami --context prod:agent", exit.Usage, "no identity of the class")
 
-	l.want("hexrd run -- true", exitUsage, "never gets your identities")
+	l.want("hexrd run -- true", exit.Usage, "never gets your identities")
 	l.want(`hexrd run --identity bot --env K=k -- sh -c 'echo "$K [$HEXR_CONTEXT]"; hexrd whoami'`, 0, `v \[\].*/agent/acme/bot`)
 
-	l.want("echo {} >.local/state/hexrd-contexts/prod/context.json; hexrd status", exitFailed, "damaged")
-	l.want("hexrd context remove prod; ls op/key.pem; hexrd status", exitUsage, "key.pem.*no such context")
+	l.want("echo {} >.local/state/hexrd-contexts/prod/context.json; hexrd status", exit.Failed, "damaged")
+	l.want("hexrd context remove prod; ls op/key.pem; hexrd status", exit.Usage, "key.pem.*no such context")
 	l.want("hexrd cert init td --dir certs --nodes a,b,c --operator ann; hexrd context add prod --from certs; hexrd context list", 0, "a:7443,b:7443,c:7443 +- +operator")
 }

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 )
 
 func TestDeprecatedIsHidden(t *testing.T) {
@@ -94,7 +96,7 @@ func TestBootstrapIsRefused(t *testing.T) {
 		"with --join": {"--join", "127.0.0.1:1", "--unseal", "file:" + outside}, "needs a key file": {"--unseal", "tpm:"},
 		"outside the data directory": {"--unseal", "file:" + link},
 	} {
-		said := runInProcess(t, exitUsage, append([]string{"start", "--bootstrap", "--data-dir", data}, flags...)...)
+		said := runInProcess(t, exit.Usage, append([]string{"start", "--bootstrap", "--data-dir", data}, flags...)...)
 		if !strings.Contains(said, want) || strings.Count(said, "hexrd init") != 2 { // the warning, and the error
 			t.Errorf("%q: %s", flags, said)
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/launch"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sandbox"
 	"github.com/hexrdev/hexrd/internal/dev"
@@ -151,7 +152,7 @@ The command sets SPIFFE_ENDPOINT_SOCKET, HEXR_ADDR, HEXR_VAULT_URL, HEXR_CA_FILE
 			if err != nil {
 				return err
 			}
-			return exitWith(launch.Exec(args[1:], prepared.Env))
+			return exit.With(launch.Exec(args[1:], prepared.Env))
 		},
 	}
 	cmd.Flags().Var(durationFlag{&ttl}, "svid-ttl", "lifetime of the program's SVIDs (default: the cluster's)")

@@ -7,9 +7,11 @@ import (
 
 	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/hide"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sourcecode"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/upstream"
 )
 
 func newHideCommand() *cobra.Command {
@@ -42,7 +44,7 @@ CMD's, unless an approved key could not be hidden.`,
 			for _, text := range yes {
 				approval, err := hide.ParseApproval(text)
 				if err != nil {
-					return usageError(err)
+					return exit.WrongUsage(err)
 				}
 				cfg.Yes = append(cfg.Yes, approval)
 			}
@@ -63,9 +65,9 @@ CMD's, unless an approved key could not be hidden.`,
 }
 
 func runHide(cmd *cobra.Command, cfg hide.Config, p caller.Program, guessable []string) error {
-	upstream, err := devUpstream()
+	route, err := upstream.FromShell()
 	if err != nil {
-		return usageError(err)
+		return exit.WrongUsage(err)
 	}
 	callerCfg, err := callerConfig(cmd)
 	if err != nil {
@@ -76,10 +78,10 @@ func runHide(cmd *cobra.Command, cfg hide.Config, p caller.Program, guessable []
 		return err
 	}
 	if who.DevDir == "" {
-		return usageError(errors.New("hide works only with the dev cluster; elsewhere use `hexrd put --broker` as a provisioner"))
+		return exit.Usagef("hide works only with the dev cluster; elsewhere use `hexrd put --broker` as a provisioner")
 	}
 	if who.Sandbox != nil {
-		return usageError(errors.New("hide runs the program outside this project's sandbox: if you trust the project's files, add --no-sandbox"))
+		return exit.Usagef("hide runs the program outside this project's sandbox: if you trust the project's files, add --no-sandbox")
 	}
 	cfg.DevDir, cfg.Dial, cfg.Code = who.DevDir, who.Dial, sourcecode.Read(p.Command)
 	session, err := hide.Open(cmd.Context(), cfg)
@@ -88,7 +90,7 @@ func runHide(cmd *cobra.Command, cfg hide.Config, p caller.Program, guessable []
 	}
 	defer session.Close()
 	wanted := program.Config{Proxy: true, Guessable: guessable, Tunnels: func(bound []string) (*broker.Tunnels, error) {
-		return broker.NewObservedTunnels(bound, upstream, session.Observer())
+		return broker.NewObservedTunnels(bound, route, session.Observer())
 	}}
 	prepared, err := openAccess(cmd.Context(), cmd, who.Caller, wanted, nil, p.Command)
 	if err != nil {
@@ -98,5 +100,5 @@ func runHide(cmd *cobra.Command, cfg hide.Config, p caller.Program, guessable []
 	if err != nil {
 		return err
 	}
-	return exitWith(code, session.Finish(cmd.Context()))
+	return exit.With(code, session.Finish(cmd.Context()))
 }

@@ -3,20 +3,17 @@ package main
 import (
 	"errors"
 	"fmt"
-	"os"
-	"regexp"
 
 	"github.com/spf13/pflag"
-)
 
-// fromHome matches ~, ~/data/x and file:~/key. Its groups are the scheme, and the path up to its second element.
-var fromHome = regexp.MustCompile(`^(file:(?://)?|unix:(?://)?)?(~$|~/[^/]*)`)
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
+)
 
 // expandHome replaces a leading ~ in the values of flags. No shell does that for a config file, a unit's environment, or --dir=~/x.
 func expandHome(flags *pflag.FlagSet) (err error) {
 	flags.VisitAll(func(f *pflag.Flag) {
 		expand := func(value string) string {
-			expanded, failed := inHome(value)
+			expanded, failed := environ.ExpandHome(value)
 			if failed != nil {
 				err = fmt.Errorf("--%s starts with ~, but %w: use an absolute path", f.Name, failed)
 			}
@@ -29,23 +26,10 @@ func expandHome(flags *pflag.FlagSet) (err error) {
 				values = append(values, expand(value))
 			}
 			failed = list.Replace(values)
-		} else if fromHome.MatchString(f.Value.String()) {
-			failed = f.Value.Set(expand(f.Value.String()))
+		} else if expanded := expand(f.Value.String()); expanded != f.Value.String() {
+			failed = f.Value.Set(expanded)
 		}
 		err = errors.Join(err, failed)
 	})
 	return err
-}
-
-func inHome(value string) (string, error) {
-	found := fromHome.FindStringSubmatch(value)
-	if found == nil {
-		return value, nil
-	}
-	scheme, literal := found[1], found[2]
-	if _, err := os.Stat(literal); err == nil { // earlier releases made a directory named ~, and the node's data is in it
-		return value, nil
-	}
-	home, err := os.UserHomeDir()
-	return scheme + home + value[len(scheme+"~"):], err
 }

@@ -17,7 +17,7 @@ func importHidden(cmd *cobra.Command, file string, flags importFlags) error {
 	if err != nil {
 		return err
 	}
-	to := importer.Provisioning{Proxy: flags.proxy, DryRun: flags.dryRun, Log: cmd.ErrOrStderr(), TryLogin: tryLogin}
+	to := importer.Provisioning{Proxy: flags.proxy, DryRun: flags.dryRun, Log: cmd.ErrOrStderr()}
 	to.CallerFlags = repeatFlags(cmd, "context", "addr", "socket", "cert", "key", "bundle")
 	to.ScopeFlags = repeatFlags(cmd, "agent", "tenant", "scope")
 	return withClient(cmd, func(ctx context.Context, c *client.Client) (err error) {

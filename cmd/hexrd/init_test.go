@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 	"github.com/hexrdev/hexrd/server"
 )
@@ -34,7 +35,7 @@ func TestInitWithoutTokens(t *testing.T) {
 	}
 	socket := c.Socket("/hexr/operator/hexrd-operator", time.Hour)
 	begin := func(flags ...string) int {
-		return run(t.Context(), append([]string{"init", "--addr", c.Addr(), "--socket", socket}, flags...), nil, io.Discard, t.Output())
+		return execute(t.Context(), append([]string{"init", "--addr", c.Addr(), "--socket", socket}, flags...), nil, io.Discard, t.Output())
 	}
 	testcluster.Until(t, "the cluster to begin", func() bool { return begin("--join-without-token") == 0 })
 	for range ids {
@@ -56,7 +57,7 @@ func TestInitWithoutTokens(t *testing.T) {
 	if settings, err := op.Settings(t.Context()); settings["join_without_token"] != "false" {
 		t.Errorf("a second init changed the setting: %v", err)
 	}
-	if code := begin(); code != exitConflict {
+	if code := begin(); code != exit.Conflict {
 		t.Errorf("without the flag: exit code %d", code)
 	}
 }
@@ -85,10 +86,10 @@ func TestInitTooEarly(t *testing.T) {
 		var code int
 		testcluster.Until(t, verb+" to reach n1", func() bool {
 			var out strings.Builder
-			code = run(t.Context(), []string{verb, "--addr", c.Addr(), "--socket", socket}, nil, &out, &out)
+			code = execute(t.Context(), []string{verb, "--addr", c.Addr(), "--socket", socket}, nil, &out, &out)
 			return strings.Contains(out.String(), reason)
 		})
-		if code != exitUnavailable {
+		if code != exit.Unavailable {
 			t.Errorf("%s: exit code %d", verb, code)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/oidctest"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
@@ -23,7 +24,7 @@ func companyOf(t *testing.T, c *testcluster.Cluster) (p *oidctest.Provider, oper
 	operator, ann = newLaptop(t, c, "HEXR_CONTEXT=prod"), newLaptop(t, c, append(p.Env, "HEXR_CONTEXT=prod")...)
 	operator.certificate(c, "op", "/hexr/operator/olga")
 	operator.want("hexrd context add prod --addr $ADDR --identity op", 0, "")
-	ann.want(firstLogin, exitPrecondition, "no provider for people")
+	ann.want(firstLogin, exit.Precondition, "no provider for people")
 	operator.want("echo '"+string(p.JWKS())+"' | hexrd oidc add sso --kind people --client-id app --email-domain Acme.com --jwks - --issuer "+p.URL+
 		" --data-dir "+c.Config("n1").DataDir+" --admin-socket "+c.Config("n1").AdminSocket, 0, "hexrd user add")
 	p.SignInAs(oidctest.Person("Ann@acme.com"))
@@ -32,17 +33,17 @@ func companyOf(t *testing.T, c *testcluster.Cluster) (p *oidctest.Provider, oper
 
 func TestColleagueSignsInAndIsRemoved(t *testing.T) {
 	_, operator, ann := startCompany(t)
-	operator.want("hexrd user add ann@acne.com --operator", exitUsage, "not an --email-domain")
-	operator.want("hexrd user add ann@acme.com --auditor .", exitUsage, "name of a tenant")
+	operator.want("hexrd user add ann@acne.com --operator", exit.Usage, "not an --email-domain")
+	operator.want("hexrd user add ann@acme.com --auditor .", exit.Usage, "name of a tenant")
 	operator.want("hexrd user add ANN@acme.com --provisioner acme", 0, "")
 	ann.want(firstLogin+"; rm ca.pem", 0, `signed in as ann@acme.com \(provisioner/acme\)`)
 	ann.want("find .local -perm /077", 0, "^$")
 	ann.want("echo v | hexrd put k --agent acme/bot", 0, "version 1")
-	ann.want("hexrd get k", exitDenied, "agent")
-	ann.want("hexrd user add ann@acme.com --operator", exitDenied, "operator")
+	ann.want("hexrd get k", exit.Denied, "agent")
+	ann.want("hexrd user add ann@acme.com --operator", exit.Denied, "operator")
 
 	operator.want("hexrd user add ann@acme.com --provisioner acme --auditor acme --operator; hexrd user list", 0, "sso +auditor/acme, operator, provisioner/acme")
-	ann.want("hexrd user remove ann@acme.com", exitPrecondition, "another operator") // she has the class without a new sign-in
+	ann.want("hexrd user remove ann@acme.com", exit.Precondition, "another operator") // she has the class without a new sign-in
 	operator.want("hexrd user remove ann@acme.com --operator", 0, "no longer operator\n")
 	ann.want("hexrd audit query", 0, `as auditor/acme.*ann_40acme.com`)
 
@@ -56,8 +57,8 @@ func TestColleagueSignsInAndIsRemoved(t *testing.T) {
 	operator.want("hexrd user remove ann@acme.com", 0, "")
 	testcluster.Until(t, "the end of the watch", func() bool { return strings.Contains(out.String(), "UNKNOWN_IDENTITY") })
 	_ = watch.Wait()
-	ann.want("hexrd list --agent acme/bot", exitDenied, "UNKNOWN_IDENTITY")
-	operator.want("hexrd user remove ann@acme.com", exitNotFound, "no such person")
+	ann.want("hexrd list --agent acme/bot", exit.Denied, "UNKNOWN_IDENTITY")
+	operator.want("hexrd user remove ann@acme.com", exit.NotFound, "no such person")
 }
 
 func TestUnverifiedEmailIsSomebodyElse(t *testing.T) {
@@ -65,7 +66,7 @@ func TestUnverifiedEmailIsSomebodyElse(t *testing.T) {
 	p, operator, other := startCompany(t)
 	operator.want("hexrd user add ann@acme.com --operator", 0, "")
 	p.SignInAs(oidctest.Claims{"email": "ann@acme.com", "sub": "o'id|" + strings.Repeat("7", 70)})
-	advice := other.want(firstLogin, exitDenied, "hexrd user add 'sub:[^`]+")
+	advice := other.want(firstLogin, exit.Denied, "hexrd user add 'sub:[^`]+")
 	other.want("hexrd context list -o json", 0, "^$")
 	operator.want(advice, 0, "")
 	other.want(firstLogin, 0, `signed in as sub:o'id\|7+ \(provisioner/TENANT\)`)
@@ -82,12 +83,12 @@ func TestSignInIsRefreshedUntilLogout(t *testing.T) {
 		ann.want(expire+"for i in 1 2 3; do hexrd members & done; wait", 0, "(.*\nn1 ){3}")
 	}
 	ann.want("cp"+file+" copy; hexrd logout; ! grep -r token .local", 0, "signed out of prod")
-	ann.want("hexrd status", exitUnauthenticated, "not signed in: run `hexrd login prod`")
-	ann.want("cp copy"+file+";"+expire+"hexrd members", exitUnauthenticated, "revoked: run `hexrd login prod`")
+	ann.want("hexrd status", exit.Unauthenticated, "not signed in: run `hexrd login prod`")
+	ann.want("cp copy"+file+";"+expire+"hexrd members", exit.Unauthenticated, "revoked: run `hexrd login prod`")
 	ann.want("hexrd login prod; hexrd members", 0, "n1")
 
 	p.Close()
-	ann.want(expire+"hexrd members", exitUnavailable, "refresh the sign-in")
+	ann.want(expire+"hexrd members", exit.Unavailable, "refresh the sign-in")
 	ann.want("hexrd logout; ! grep -r token .local", 0, "did not revoke")
 }
 
@@ -114,7 +115,7 @@ func TestPersonWithTwoTenants(t *testing.T) {
 	advice := ann.want("echo OPENAI_API_KEY=sk-1234567890 >env; hexrd import --context prod env --agent beta/bot", 0, "hexrd put [^`]+")
 	ann.want("unset HEXR_CONTEXT; echo sk-1234567890 | "+advice, 0, "brokered")
 	for _, person := range []string{"ann@acme.com", "/oidc/sso/email/ann_40acme.com"} {
-		operator.want("hexrd block "+person, exitUsage, "hexrd user remove")
+		operator.want("hexrd block "+person, exit.Usage, "hexrd user remove")
 	}
 	operator.want("hexrd cert init td --dir ca; hexrd cert issue --dir ca agent/beta/bot/writer", 0, "td/agent/beta/bot/writer")
 }
@@ -138,8 +139,8 @@ func TestContextOutlivesTheNodeOfItsLogin(t *testing.T) {
 	ann.certificate(c, "bot", "/agent/acme/bot/main")
 	ann.want("hexrd run --identity bot -- hexrd whoami", 0, "acme/bot")
 	ann.want("hexrd logout; hexrd login prod; "+firstLogin+"; hexrd context list", 0, "prod +"+c.Addr()+" +ann")
-	ann.want("hexrd members --addr $ADDR --timeout 1s", exitUnavailable, "")
-	ann.want("hexrd context add prod --addr "+testcluster.FreeAddress(t)+"; hexrd members --timeout 1s", exitUnavailable, "")
+	ann.want("hexrd members --addr $ADDR --timeout 1s", exit.Unavailable, "")
+	ann.want("hexrd context add prod --addr "+testcluster.FreeAddress(t)+"; hexrd members --timeout 1s", exit.Unavailable, "")
 }
 
 func TestParallelLoginsWait(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"os"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/launch"
 	"github.com/hexrdev/hexrd/internal/quiet"
 )
@@ -13,7 +14,7 @@ import (
 func main() {
 	quiet.Process(slog.New(slog.DiscardHandler)) // discard libraries' log lines: what matters comes back as errors
 	if launch.IsSandboxInit() {
-		os.Exit(report(os.Stderr, exitWith(launch.RunSandboxInit(context.Background()))))
+		os.Exit(exit.Report(os.Stderr, exit.With(launch.RunSandboxInit(context.Background()))))
 	}
-	os.Exit(run(context.Background(), os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
+	os.Exit(execute(context.Background(), os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 }

@@ -34,7 +34,7 @@ func TestMain(m *testing.M) {
 func runInProcess(t *testing.T, code int, args ...string) string {
 	t.Helper()
 	var out bytes.Buffer
-	if got := run(t.Context(), args, strings.NewReader(""), &out, &out); got != code {
+	if got := execute(t.Context(), args, strings.NewReader(""), &out, &out); got != code {
 		t.Fatalf("%v: exit code %d, want %d: %s", args, got, code, &out)
 	}
 	return out.String()

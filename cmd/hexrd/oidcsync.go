@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/keysync"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/upstream"
 )
 
 func newOIDCSyncCommand() *cobra.Command {
@@ -23,7 +24,7 @@ If a fetch fails, the old keys stay. Keys that are not confirmed for seven days 
 Run it on a machine that can reach both the nodes and the issuers. Its identity must be
 spiffe://TRUST-DOMAIN/hexr/keysync/NAME. Protect that certificate: its holder can forge any login.`,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
-			if cfg.CAs, err = extraCAs(cmd, "issuer-ca"); err != nil {
+			if cfg.CAs, err = upstream.ExtraCAs(cmd.Flags(), "issuer-ca"); err != nil {
 				return usageError(err)
 			}
 			if _, err := clientConfig(cmd); err != nil { // no retry would help

@@ -39,7 +39,7 @@ func TestRollback(t *testing.T) {
 	} {
 		var out strings.Builder
 		args := append(strings.Fields(step.command), "--addr", c.Addr(), "--socket", step.socket)
-		if code := run(t.Context(), args, strings.NewReader(step.input), &out, &out); (code == 0) != step.succeeds || !strings.Contains(out.String(), step.says) {
+		if code := execute(t.Context(), args, strings.NewReader(step.input), &out, &out); (code == 0) != step.succeeds || !strings.Contains(out.String(), step.says) {
 			t.Errorf("hexrd %s: want %q, got exit code %d: %s", step.command, step.says, code, &out)
 		}
 	}

@@ -16,13 +16,16 @@ import (
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/seal"
 )
 
+var usageError = exit.WrongUsage
+
 var errPastedShare = usageError(errors.New("an argument contains a recovery share: pass it in a file or on standard input, and remove it from your shell's history"))
 
-// run is main without the process: it returns the exit code.
-func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
+// execute is main without the process: it returns the exit code.
+func execute(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	cmd := newRootCommand()
 	cmd.SetArgs(args)
 	cmd.SetIn(stdin)
@@ -32,7 +35,7 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	if !seal.MentionsShare(strings.Join(args, " ")) { // other errors would print it
 		err = cmd.ExecuteContext(ctx)
 	}
-	return report(stderr, err)
+	return exit.Report(stderr, err)
 }
 
 func newRootCommand() *cobra.Command {

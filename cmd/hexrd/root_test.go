@@ -3,6 +3,8 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 )
 
 // TestSlipsAreRefused: a shell variable that is not set switches no protection off, and no error prints a pasted share.
@@ -16,8 +18,8 @@ func TestSlipsAreRefused(t *testing.T) {
 		"a recovery share":           {"recovery", "open", "--shares", "hexrd-recovery-share-v1", "sentinel"},
 	} {
 		var out strings.Builder
-		code := run(t.Context(), args, strings.NewReader(""), &out, &out)
-		if code != exitUsage || !strings.Contains(out.String(), want) || strings.Contains(out.String(), "sentinel") {
+		code := execute(t.Context(), args, strings.NewReader(""), &out, &out)
+		if code != exit.Usage || !strings.Contains(out.String(), want) || strings.Contains(out.String(), "sentinel") {
 			t.Errorf("%q: exit code %d: %s", args, code, out.String())
 		}
 	}

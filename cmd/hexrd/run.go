@@ -4,20 +4,21 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/dotenv"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/importer"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/launch"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
 )
 
-var errOthers = usageError(errors.New("--others: use allow or deny, with --proxy"))
+var errOthers = exit.Usagef("--others: use allow or deny, with --proxy")
 
 func newRunCommand() *cobra.Command {
 	var wanted program.Config
@@ -99,7 +100,7 @@ With a sandbox, hexrd stays and forwards signals, and exits with 128+N if signal
 			}
 			return launchProgram(cmd, args, func(ctx context.Context) (_ launch.Prepared, err error) {
 				if wanted.Names, err = dotenv.ReadNames(templates...); err != nil {
-					return launch.Prepared{}, usageError(fmt.Errorf("--env-names: %w", err))
+					return launch.Prepared{}, exit.Usagef("--env-names: %w", err)
 				}
 				files, err := importer.ReadDotenv(wanted.Imported, allowedHosts)
 				if err != nil {
@@ -131,7 +132,7 @@ With a sandbox, hexrd stays and forwards signals, and exits with 128+N if signal
 	f.StringArrayVar(&identities, "identity", nil, "certificate directory or OIDC token file to run with; repeat it for each role")
 	f.StringArrayVar(&wanted.Files, "file", nil, "write a secret to a file on a tmpfs: FILE=PATH; can be repeated")
 	f.StringArrayVar(&wanted.Clouds, "cloud", nil, "path of a cloud role; can be repeated")
-	f.StringVar(&wanted.Broker, "broker", "", "the broker's unix socket (default: "+program.BrokerEnv+", or the dev cluster's)")
+	f.StringVar(&wanted.Broker, "broker", "", "the broker's unix socket (default: "+environ.BrokerEnv+", or the dev cluster's)")
 	f.StringVar(&wanted.BrokerID, "broker-id", "", "the broker's SPIFFE ID, if an identity rule maps it to a broker")
 	f.StringVar(&as, "as", "", "dev cluster identity to run as: TENANT/AGENT[/PROCESS], comma-separated for several (default: from @hexr_agent, the project's, or dev/DIRECTORY)")
 	f.StringArrayVar(&wanted.Imported, "import", nil, "import this .env file into the dev cluster first; can be repeated, and later files win")
@@ -151,13 +152,13 @@ func addGuessableFlag(cmd *cobra.Command, paths *[]string) {
 
 // launchProgram replaces this process with a program, after a sidecar has prepared it.
 func launchProgram(cmd *cobra.Command, command []string, prepare func(context.Context) (launch.Prepared, error)) error {
-	return exitWith(launch.Program{
+	return exit.With(launch.Program{
 		Command: command,
 		Prepare: func(ctx context.Context) (launch.Prepared, error) {
 			cmd.SetContext(ctx)
 			return prepare(ctx)
 		},
-		Report: func(err error) int { return report(cmd.ErrOrStderr(), err) },
+		Report: func(err error) int { return exit.Report(cmd.ErrOrStderr(), err) },
 	}.Run(cmd.Context()))
 }
 
@@ -166,14 +167,14 @@ func openAccess(ctx context.Context, cmd *cobra.Command, who caller.Caller, want
 	if wanted.DenyOthers && !wanted.Proxy {
 		return launch.Prepared{}, errOthers
 	}
-	wanted.DevDir, wanted.Broker = who.DevDir, cmp.Or(wanted.Broker, os.Getenv(program.BrokerEnv))
-	wanted.Command, wanted.Log, wanted.UpstreamCAs = command, cmd.ErrOrStderr(), devUpstreamCAs
+	wanted.DevDir, wanted.Broker = who.DevDir, cmp.Or(wanted.Broker, os.Getenv(environ.BrokerEnv))
+	wanted.Command, wanted.Log = command, cmd.ErrOrStderr()
 	wanted.Inherited = len(roles) <= 1 && who.Inherited()
 	if !wanted.Inherited {
 		program.LeaveOuterRun()
 	}
 	if files != nil {
-		if err := files.Import(ctx, importer.Dev{Dir: who.DevDir, Proxy: wanted.Proxy, Dial: who.Dial, Log: wanted.Log, TryLogin: tryLogin, Sandboxed: wanted.Sandbox != nil}); err != nil {
+		if err := files.Import(ctx, importer.Dev{Dir: who.DevDir, Proxy: wanted.Proxy, Dial: who.Dial, Log: wanted.Log, Sandboxed: wanted.Sandbox != nil}); err != nil {
 			return launch.Prepared{}, err
 		}
 	}

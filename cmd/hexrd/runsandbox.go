@@ -2,16 +2,18 @@ package main
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/spf13/pflag"
 
 	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/importer"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sandbox"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sourcecode"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/upstream"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
@@ -26,11 +28,11 @@ func addSandboxFlags(f *pflag.FlagSet, on *bool, s *dev.Sandbox) {
 // sandboxTunnels returns program.Config.Tunnels for a sandbox.
 func sandboxTunnels(plan *sandbox.Plan) func([]string) (*broker.Tunnels, error) {
 	return func(bound []string) (*broker.Tunnels, error) {
-		upstream, err := devUpstream()
+		route, err := upstream.FromShell()
 		if err != nil {
-			return nil, usageError(err)
+			return nil, exit.WrongUsage(err)
 		}
-		return broker.NewSandboxTunnels(bound, plan.Reach, upstream, plan.RefusalRecorder())
+		return broker.NewSandboxTunnels(bound, plan.Reach, route, plan.RefusalRecorder())
 	}
 }
 
@@ -54,7 +56,7 @@ func connectSandbox(ctx context.Context, who caller.Caller, wanted program.Confi
 	}
 	for _, file := range files {
 		if keys := importer.KeysLeftIn(file, who.DevDir, hidden); len(keys) > 0 {
-			return usageError(fmt.Errorf("the program could read the hidden %s in %q: move that file out of the sandbox, or remove those lines", program.ShortList(keys), file))
+			return exit.Usagef("the program could read the hidden %s in %q: move that file out of the sandbox, or remove those lines", notice.ShortList(keys), file)
 		}
 	}
 	endpoints := access.Endpoints()

@@ -23,7 +23,7 @@ func TestScopesOfForeignCallers(t *testing.T) {
 	socket := partner.Socket("/ns/crawler/sa/default", time.Hour)
 	list := func(scope ...string) int {
 		args := append([]string{"list", "--addr", c.Addr(), "--socket", socket}, scope...)
-		return run(t.Context(), args, nil, io.Discard, t.Output())
+		return execute(t.Context(), args, nil, io.Discard, t.Output())
 	}
 	testcluster.Until(t, "the node to have the partner's bundle", func() bool { return list() == 0 })
 	if list("--tenant", "partner") != 0 || list("--agent", "partner/crawler") != 0 {

@@ -13,6 +13,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/health"
 )
 
@@ -26,7 +27,7 @@ func newStatusCommand() *cobra.Command {
 			if err := o.one(s, "node      %s (%s)\n%s\nversion   %s", s.GetNode(), s.GetRole(), s.GetNotReady(), s.GetVersion()); err != nil {
 				return err
 			}
-			return exitError(exitUnavailable)
+			return exit.Silently(exit.Unavailable)
 		}
 		m, err := c.Members(ctx)
 		if errors.Is(err, client.ErrDenied) {
@@ -44,7 +45,7 @@ func newStatusCommand() *cobra.Command {
 			err = showMembers(o, m)
 		}
 		if err == nil && !health.Of(s, m).HasQuorum() {
-			return exitError(exitUnavailable)
+			return exit.Silently(exit.Unavailable)
 		}
 		return err
 	})

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/health"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
@@ -21,7 +22,7 @@ func TestStatusAsNodesFail(t *testing.T) {
 	operator, agent := c.Socket("/hexr/operator/ann", time.Hour), c.Socket("/agent/acme/bot/main", time.Hour)
 	hexrd := func(socket string, args ...string) (int, string) {
 		var out strings.Builder
-		code := run(t.Context(), append(args, "--addr", c.Addr(), "--socket", socket), nil, &out, &out)
+		code := execute(t.Context(), append(args, "--addr", c.Addr(), "--socket", socket), nil, &out, &out)
 		return code, out.String()
 	}
 	c.Stop("n3")
@@ -42,7 +43,7 @@ func TestStatusAsNodesFail(t *testing.T) {
 	})
 	for _, socket := range []string{operator, agent} {
 		for _, format := range []string{"human", "json"} {
-			if code, out := hexrd(socket, "status", "-o", format); code != exitUnavailable || !strings.Contains(out, "n1") {
+			if code, out := hexrd(socket, "status", "-o", format); code != exit.Unavailable || !strings.Contains(out, "n1") {
 				t.Errorf("status without a quorum: exit code %d:\n%s", code, out)
 			}
 		}
@@ -100,7 +101,7 @@ func TestNewNodeAtAWrongAddress(t *testing.T) {
 	for addr, want := range map[string]string{n2.Bind: "--advertise", n2.Bind + "," + c.Config("n1").Bind: "leader    n1"} {
 		for range 8 { // the client begins at a random address
 			var out strings.Builder
-			run(t.Context(), []string{"status", "--addr", addr, "--socket", operator}, nil, &out, &out)
+			execute(t.Context(), []string{"status", "--addr", addr, "--socket", operator}, nil, &out, &out)
 			if !strings.Contains(out.String(), want) || strings.Contains(out.String(), "recover") {
 				t.Fatalf("status at %s:\n%s", addr, out.String())
 			}

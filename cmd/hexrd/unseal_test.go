@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 	"github.com/hexrdev/hexrd/server"
 )
@@ -128,7 +129,7 @@ func TestRecoveryKey(t *testing.T) {
 		return names[i]
 	}
 	testcluster.Until(t, "n1 to wrap its key for the first one", func() bool { return wrappedFor("n1") != "" })
-	if out := u.run("n1", exitFailed, "recovery", "create"); !strings.Contains(out, "--replace") {
+	if out := u.run("n1", exit.Failed, "recovery", "create"); !strings.Contains(out, "--replace") {
 		t.Errorf("a second recovery key, by accident: %s", out)
 	}
 	first, nodeKey := wrappedFor("n1"), filepath.Join(u.Config("n1").DataDir, "node-key")
@@ -209,7 +210,7 @@ func TestRecoverKeepsTheLastKeys(t *testing.T) {
 	}
 	var out string
 	testcluster.Until(t, "n1 to miss its quorum", func() bool {
-		out = u.run("n1", exitFailed, "recover", "--yes", "--reason", "fire", "--unseal", lost, "--socket", u.Socket("/hexr/node/n1", time.Hour))
+		out = u.run("n1", exit.Failed, "recover", "--yes", "--reason", "fire", "--unseal", lost, "--socket", u.Socket("/hexr/node/n1", time.Hour))
 		return !strings.Contains(out, "nothing to recover")
 	})
 	if !strings.Contains(out, "hexrd unseal add") {

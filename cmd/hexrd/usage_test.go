@@ -14,7 +14,7 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 )
 
 // TestHelpNamesValues: pflag takes what stands in backquotes for the name of a flag's value, so the help would show a
@@ -44,8 +44,8 @@ func TestUsageIsBlamedOnce(t *testing.T) {
 		"audit query --caller agent/acme/*", "audit query --path /k", "audit query --since 1h --until 2h", // no rows would look like an answer
 	} {
 		var said strings.Builder
-		code := run(t.Context(), strings.Fields(args), strings.NewReader(""), &said, &said)
-		if code != 2 || strings.Count(said.String(), program.ErrUsage.Error()) != 1 {
+		code := execute(t.Context(), strings.Fields(args), strings.NewReader(""), &said, &said)
+		if code != 2 || strings.Count(said.String(), exit.ErrUsage.Error()) != 1 {
 			t.Errorf("hexrd %s: exit code %d, %s", args, code, &said)
 		}
 	}
@@ -59,7 +59,7 @@ func TestMistypedSubcommandFails(t *testing.T) {
 			continue
 		}
 		var said strings.Builder
-		if code := run(t.Context(), []string{group.Name(), "mistyped"}, strings.NewReader(""), &said, &said); code != exitUsage {
+		if code := execute(t.Context(), []string{group.Name(), "mistyped"}, strings.NewReader(""), &said, &said); code != exit.Usage {
 			t.Errorf("hexrd %s mistyped: exit code %d, %s", group.Name(), code, &said)
 		}
 	}
@@ -68,7 +68,7 @@ func TestMistypedSubcommandFails(t *testing.T) {
 // TestTimeoutIsUnavailable: a script that tries again on exit code 6 also does so when no node answered in time.
 func TestTimeoutIsUnavailable(t *testing.T) {
 	t.Parallel()
-	if code := exitCode(&client.Error{Code: codes.DeadlineExceeded}); code != exitUnavailable {
+	if code := exit.Code(&client.Error{Code: codes.DeadlineExceeded}); code != exit.Unavailable {
 		t.Errorf("exit code %d", code)
 	}
 }
@@ -84,7 +84,7 @@ func TestFlagsThatUndoEachOther(t *testing.T) {
 		"audit ship --to file:rows --state ../hexrd/rows":      "would overwrite the rows",
 	} {
 		var said strings.Builder
-		if code := run(t.Context(), strings.Fields(args), strings.NewReader(""), &said, &said); code != exitUsage || !strings.Contains(said.String(), want) {
+		if code := execute(t.Context(), strings.Fields(args), strings.NewReader(""), &said, &said); code != exit.Usage || !strings.Contains(said.String(), want) {
 			t.Errorf("hexrd %s: exit code %d, %s", args, code, &said)
 		}
 	}
@@ -100,7 +100,7 @@ func TestDevChecksFirst(t *testing.T) {
 	}
 	for _, args := range [][]string{{"dev", "--dir", used, "--fresh", "--nodes", "10"}, {"dev", "--dir", shared}} {
 		var said strings.Builder
-		if code := run(t.Context(), args, strings.NewReader(""), &said, &said); code != exitUsage {
+		if code := execute(t.Context(), args, strings.NewReader(""), &said, &said); code != exit.Usage {
 			t.Errorf("hexrd %s: exit code %d, %s", args, code, &said)
 		}
 	}
@@ -113,7 +113,7 @@ func TestJoinNeedsAnAddress(t *testing.T) {
 	t.Parallel()
 	for _, args := range [][]string{{"join"}, {"join", ""}, {"join", ","}, {"join", "node1"}} {
 		var said strings.Builder
-		if code := run(t.Context(), append(args, "--data-dir", t.TempDir()), nil, &said, &said); code != exitUsage {
+		if code := execute(t.Context(), append(args, "--data-dir", t.TempDir()), nil, &said, &said); code != exit.Usage {
 			t.Errorf("%q: exit code %d: %s", args, code, &said)
 		}
 	}
@@ -125,8 +125,8 @@ func TestJWTWithoutWorkloadAPI(t *testing.T) {
 		code int
 		text string
 	}{
-		"":                                     {exitUsage, "not certificate files: set SPIFFE_ENDPOINT_SOCKET"},
-		"unix://" + t.TempDir() + "/none.sock": {exitUnauthenticated, "check that its agent is running"},
+		"":                                     {exit.Usage, "not certificate files: set SPIFFE_ENDPOINT_SOCKET"},
+		"unix://" + t.TempDir() + "/none.sock": {exit.Unauthenticated, "check that its agent is running"},
 	} {
 		t.Setenv(client.SocketEnv, "")
 		var out, errs bytes.Buffer
@@ -134,7 +134,7 @@ func TestJWTWithoutWorkloadAPI(t *testing.T) {
 		if socket != "" {
 			args = append(args, "--socket", socket)
 		}
-		if code := run(context.Background(), args, nil, &out, &errs); code != want.code || !strings.Contains(errs.String(), want.text) || out.Len() > 0 {
+		if code := execute(context.Background(), args, nil, &out, &errs); code != want.code || !strings.Contains(errs.String(), want.text) || out.Len() > 0 {
 			t.Errorf("%q: exit code %d: %s%s", socket, code, out.String(), errs.String())
 		}
 	}

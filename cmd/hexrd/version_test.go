@@ -12,7 +12,7 @@ func TestVersionsAgree(t *testing.T) {
 	want := strings.TrimSpace(versionFile)
 	for _, arg := range []string{"version", "--version"} {
 		var out strings.Builder
-		code := run(t.Context(), []string{arg}, nil, &out, &out)
+		code := execute(t.Context(), []string{arg}, nil, &out, &out)
 		if got, _, _ := strings.Cut(strings.TrimSpace(out.String()), "+"); code != 0 || got != want {
 			t.Errorf("hexrd %s printed %q with exit code %d, want %s", arg, out.String(), code, want)
 		}

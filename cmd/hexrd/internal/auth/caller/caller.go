@@ -14,15 +14,13 @@ import (
 	"time"
 
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sandbox"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
 // FindTimeout is how long a command waits for a dev cluster that is starting.
 const FindTimeout = 60 * time.Second
-
-func usageError(err error) error { return fmt.Errorf("%w: %w", program.ErrUsage, err) }
 
 // Config is what a command line says about its caller.
 type Config struct {
@@ -126,14 +124,14 @@ func inDev(ctx context.Context, control *dev.Control, flags client.Config, ids s
 // ClientConfig returns the configuration of the caller's clients, or a usage error that says what is missing.
 func (c Caller) ClientConfig() (client.Config, error) {
 	if !c.Configured {
-		return c.client, usageError(fmt.Errorf("no cluster is configured, and no project applies: for a project's secrets, change to its directory (`hexrd project list`). "+
+		return c.client, exit.Usagef("no cluster is configured, and no project applies: for a project's secrets, change to its directory (`hexrd project list`). "+
 			"Otherwise set %s and %s, give --context, or use the dev cluster by putting `hexrd dev exec "+
 			"%s --` before this command. Other identities to use there are the agent that `hexrd run` "+
 			"printed, /hexr/provisioner/dev/ann, /hexr/operator/ann and /hexr/auditor/ben",
-			client.AddrEnv, client.SocketEnv, directoryAgent()))
+			client.AddrEnv, client.SocketEnv, directoryAgent())
 	}
 	if err := c.client.Validate(); err != nil {
-		return c.client, usageError(err)
+		return c.client, exit.WrongUsage(err)
 	}
 	return c.client, nil
 }
@@ -153,7 +151,7 @@ func DevDir() string { return cmp.Or(os.Getenv(dev.DirEnv), dev.DefaultDir()) }
 // FindOrStart is dev.FindOrStart, bounded by FindTimeout. It warns about a cluster that an older hexrd started.
 func (cfg Config) FindOrStart(ctx context.Context, dir string) (*dev.Control, error) {
 	if sandbox.Inside() {
-		return nil, usageError(sandbox.ErrInside)
+		return nil, exit.WrongUsage(sandbox.ErrInside)
 	}
 	ctx, cancel := context.WithTimeout(ctx, FindTimeout)
 	defer cancel()

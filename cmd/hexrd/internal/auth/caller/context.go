@@ -3,7 +3,6 @@ package caller
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"net"
 	"os"
@@ -14,6 +13,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/contexts"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
@@ -47,7 +47,7 @@ func (cfg Config) chosenContext() (_ contexts.Context, class string, _ error) {
 	case chosen == "":
 		return contexts.Context{}, "", nil
 	case cfg.Context == "" && len(cfg.Flags.Addrs) == 0 && os.Getenv(client.AddrEnv) != "":
-		return contexts.Context{}, "", usageError(fmt.Errorf("both %s and %s name a cluster: unset one, or use --context", dev.ContextEnv, client.AddrEnv))
+		return contexts.Context{}, "", exit.Usagef("both %s and %s name a cluster: unset one, or use --context", dev.ContextEnv, client.AddrEnv)
 	}
 	name, class, _ := strings.Cut(chosen, ":")
 	c, err := contexts.Load(name)
@@ -77,7 +77,7 @@ func (cfg Config) inContext(ctx context.Context, in contexts.Context, class stri
 	case len(in.Identities()) == 0:
 		return Caller{}, in.SignedOut()
 	case !found && class != "":
-		return Caller{}, usageError(fmt.Errorf("the context %s has no identity of the class %q: see `hexrd context list`", in.Name, class))
+		return Caller{}, exit.Usagef("the context %s has no identity of the class %q: see `hexrd context list`", in.Name, class)
 	case !found: // any class may run commands such as status, and the cluster's refusal names the class that others need
 		id = in.Identities()[0]
 	}
@@ -111,8 +111,8 @@ func (cfg Config) programFlags(ctx context.Context) (client.Config, error) {
 	case err != nil || in.Name == "":
 		return cfg.Flags, err
 	case !hasIdentity(cfg.Flags.WithEnvironment()):
-		return cfg.Flags, usageError(fmt.Errorf("a program never gets your identities in the context %s: give it its own with --identity. "+
-			"For the dev cluster, leave out --context and unset %s", in.Name, dev.ContextEnv))
+		return cfg.Flags, exit.Usagef("a program never gets your identities in the context %s: give it its own with --identity. "+
+			"For the dev cluster, leave out --context and unset %s", in.Name, dev.ContextEnv)
 	}
 	return withReachableAddrs(ctx, in.Cluster(cfg.Flags)), nil
 }

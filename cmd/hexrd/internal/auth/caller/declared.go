@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sourcecode"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
@@ -46,8 +47,8 @@ func (w workplace) programAgent(ctx context.Context, p Program, projects dev.Pro
 func (w workplace) checkDeclared(ids string) error {
 	owner, claimed := w.projects.Explicit().Of(AgentOf(ids))
 	if _, own := w.nearest().Of(owner.Agent); claimed && !own {
-		return usageError(fmt.Errorf("the program declares the agent %s, which belongs to %s. To give it that project's secrets, run `hexrd project link %[1]s` or add --as %[3]s",
-			owner.Agent, hexrv1.Printable(owner.Dir), hexrv1.Printable(ids)))
+		return exit.Usagef("the program declares the agent %s, which belongs to %s. To give it that project's secrets, run `hexrd project link %[1]s` or add --as %[3]s",
+			owner.Agent, hexrv1.Printable(owner.Dir), hexrv1.Printable(ids))
 	}
 	return nil
 }

@@ -14,9 +14,9 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/workload"
 )
 
@@ -35,12 +35,12 @@ type heldRole struct {
 }
 
 func (h *heldRole) identify(ctx context.Context) error {
-	who, err := program.Patiently(ctx, func() (*hexrv1.WhoAmIResponse, error) { return h.client.WhoAmI(ctx) })
+	who, err := calls.WhoAmI(ctx, h.client)
 	if err != nil {
 		return err
 	}
 	if h.takenFor = who.GetTakenFor(); who.GetClass() != string(Agent) {
-		return usageError(fmt.Errorf("only an agent can run a program, and this is %s", h.takenFor))
+		return exit.Usagef("only an agent can run a program, and this is %s", h.takenFor)
 	}
 	svid, _, err := h.client.SVID()
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
@@ -23,7 +24,7 @@ func Link(ctx context.Context, cfg Config, agent string, proxy *bool) (p dev.Pro
 	case err != nil:
 		return p, err
 	case agent == "" || AgentOf(agent) != agent || notInNames.MatchString(strings.Replace(agent, "/", "", 1)):
-		return p, usageError(fmt.Errorf("%q is not TENANT/AGENT. `hexrd project list` shows the agents", agent))
+		return p, exit.Usagef("%q is not TENANT/AGENT. `hexrd project list` shows the agents", agent)
 	case w.dir == "":
 		return p, errors.New("the working directory no longer exists")
 	case !dev.HasCluster(DevDir()):

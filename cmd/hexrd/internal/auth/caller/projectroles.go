@@ -3,9 +3,9 @@ package caller
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
@@ -30,7 +30,7 @@ func CurrentProject(ctx context.Context, cfg Config) (dev.Project, error) {
 		return p, err
 	}
 	if len(here) > 0 {
-		return dev.Project{}, usageError(fmt.Errorf("this directory uses %s, which has no project: run `hexrd project link %[1]s` first", agent))
+		return dev.Project{}, exit.Usagef("this directory uses %s, which has no project: run `hexrd project link %[1]s` first", agent)
 	}
 	return dev.Project{Dir: w.dir, Agent: agent, Implicit: true}, nil
 }
@@ -40,7 +40,7 @@ func SetRoles(ctx context.Context, cfg Config, names []string) (dev.Project, err
 	var roles []string
 	for _, name := range names {
 		if name == "" || name == "." || name == ".." || len(name) > maxRoleName || notInNames.MatchString(name) {
-			return dev.Project{}, usageError(fmt.Errorf("%q is not a role: use names of up to %d letters, digits, dots, hyphens and underscores, as in researcher,writer", name, maxRoleName))
+			return dev.Project{}, exit.Usagef("%q is not a role: use names of up to %d letters, digits, dots, hyphens and underscores, as in researcher,writer", name, maxRoleName)
 		}
 		if name != "main" && !slices.Contains(roles, name) {
 			roles = append(roles, name)

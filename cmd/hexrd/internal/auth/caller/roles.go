@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/certdir"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
@@ -26,7 +27,7 @@ func (cfg Config) WithRoles(paths []string) (_ Config, roles []Role, _ error) {
 		return cfg, nil, nil
 	}
 	if cmp.Or(cfg.Flags.Socket, cfg.Flags.CertFile, cfg.Flags.KeyFile) != "" {
-		return cfg, nil, usageError(errors.New("--identity cannot be combined with --cert, --key or --socket: repeat it for each role"))
+		return cfg, nil, exit.Usagef("--identity cannot be combined with --cert, --key or --socket: repeat it for each role")
 	}
 	for i, path := range paths {
 		r, err := findRole(path)
@@ -34,7 +35,7 @@ func (cfg Config) WithRoles(paths []string) (_ Config, roles []Role, _ error) {
 			if jwtClaims.MatchString(path) || strings.Contains(path, "-----BEGIN") { // the credential instead of its file
 				path = fmt.Sprint("number ", i+1)
 			}
-			return cfg, nil, usageError(fmt.Errorf("--identity %s: %w. Use a directory from `hexrd cert issue`, or a file with an OIDC token", path, err))
+			return cfg, nil, exit.Usagef("--identity %s: %w. Use a directory from `hexrd cert issue`, or a file with an OIDC token", path, err)
 		}
 		roles, cfg.Flags.BundleFile = append(roles, r), cmp.Or(cfg.Flags.BundleFile, r.bundle)
 	}

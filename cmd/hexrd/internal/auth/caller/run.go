@@ -2,13 +2,13 @@ package caller
 
 import (
 	"context"
-	"errors"
 	"os"
 	"path"
 	"reflect"
 	"slices"
 	"strings"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sandbox"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
@@ -59,9 +59,9 @@ func ResolveRun(ctx context.Context, cfg Config, p Program) (r *Run, err error) 
 	case p.As == "":
 		return r, r.chooseSandbox(p)
 	case sandbox.Inside():
-		return nil, usageError(sandbox.ErrInside)
+		return nil, exit.WrongUsage(sandbox.ErrInside)
 	case r.DevDir == "":
-		return nil, usageError(errors.New("--as works only with the dev cluster; here, repeat --identity with a certificate directory or a token file for each role"))
+		return nil, exit.Usagef("--as works only with the dev cluster; here, repeat --identity with a certificate directory or a token file for each role")
 	}
 	if r.place.control, err = cfg.FindOrStart(ctx, DevDir()); err != nil {
 		return nil, err

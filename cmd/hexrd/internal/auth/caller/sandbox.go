@@ -2,14 +2,13 @@ package caller
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sandbox"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sourcecode"
 	"github.com/hexrdev/hexrd/internal/dev"
@@ -35,25 +34,25 @@ func (r *Run) chooseSandbox(p Program) (err error) {
 	}
 	switch off := flags.On != nil && !*flags.On; {
 	case off && flags.Widens():
-		return usageError(errors.New("--read, --write, --reach and --publish need the sandbox"))
+		return exit.Usagef("--read, --write, --reach and --publish need the sandbox")
 	case off && isRemembered:
 		r.cfg.say("warning: running outside the project's sandbox. Files and variables that a sandboxed program stored, such as BASH_ENV, can now run code as you")
 		return nil
 	case !off && r.place.leftSandboxByLink():
-		return usageError(errors.New("a symbolic link, which a sandboxed program may have made, leads here from its project. If you meant to leave, run `cd -P .`"))
+		return exit.Usagef("a symbolic link, which a sandboxed program may have made, leads here from its project. If you meant to leave, run `cd -P .`")
 	case off, flags.On == nil && !isRemembered && !flags.Widens():
 		return nil
 	case sandbox.Inside():
-		return usageError(sandbox.ErrInside)
+		return exit.WrongUsage(sandbox.ErrInside)
 	case r.DevDir == "":
-		return usageError(errors.New("the sandbox works only with the dev cluster: configure no other, or use --sandbox=false"))
+		return exit.Usagef("the sandbox works only with the dev cluster: configure no other, or use --sandbox=false")
 	case p.Proxy != nil && !*p.Proxy:
-		return usageError(errors.New("the sandbox needs the proxy: remove --proxy=false"))
+		return exit.Usagef("the sandbox needs the proxy: remove --proxy=false")
 	case p.Imports && flags.On != nil:
 		remembered = dev.Sandbox{}
 	}
 	if _, own := projects.Of(AgentOf(r.as)); p.As == "" && r.as != "" && !own && r.mayBeEdited(p, projects) {
-		return usageError(fmt.Errorf("a sandboxed program can edit the files that chose its agent, and this one is not the project's. To confirm it, add --as %s", hexrv1.Printable(r.as)))
+		return exit.Usagef("a sandboxed program can edit the files that chose its agent, and this one is not the project's. To confirm it, add --as %s", hexrv1.Printable(r.as))
 	}
 	cfg := sandbox.Config{
 		Sandbox: remembered.Plus(flags.From(r.place.dir)), Project: r.place.dir, WorkDir: r.place.dir,
@@ -66,7 +65,7 @@ func (r *Run) chooseSandbox(p Program) (err error) {
 		cfg.Imported = append(cfg.Imported, absolute(file))
 	}
 	if r.Sandbox, err = sandbox.New(cfg); err != nil {
-		return usageError(err)
+		return exit.WrongUsage(err)
 	}
 	r.Proxy, r.sandboxFlags = true, new(cfg.RelativeTo(cfg.Project))
 	return nil

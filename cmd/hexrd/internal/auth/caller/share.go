@@ -2,7 +2,6 @@ package caller
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -14,6 +13,7 @@ import (
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/workload"
 )
 
@@ -72,10 +72,10 @@ func (s *Shared) hold(ctx context.Context, r Role, log io.Writer) (err error) {
 	for _, other := range earlier {
 		switch {
 		case other.takenFor == h.takenFor:
-			return usageError(fmt.Errorf("it is %s, and so is %s. Each role needs its own certificate, or its own token audience "+
-				"and an identity rule with --process", h.takenFor, other.path))
+			return exit.Usagef("it is %s, and so is %s. Each role needs its own certificate, or its own token audience "+
+				"and an identity rule with --process", h.takenFor, other.path)
 		case !h.id.MemberOf(other.id.TrustDomain()):
-			return usageError(errors.New("the roles of a program must be in one trust domain"))
+			return exit.Usagef("the roles of a program must be in one trust domain")
 		}
 	}
 	return nil

@@ -15,7 +15,7 @@ import (
 	"path/filepath"
 	"regexp"
 
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/durable"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
@@ -23,7 +23,7 @@ import (
 const contextFile = "context.json"
 
 // ErrUnknown is the usage error for a name that has no context.
-var ErrUnknown = fmt.Errorf("%w: no such context", program.ErrUsage)
+var ErrUnknown = exit.Usagef("no such context")
 
 var validName = regexp.MustCompile(`^[A-Za-z0-9][\w.-]{0,62}$`)
 
@@ -66,7 +66,7 @@ func Names() ([]string, error) {
 // Load reads a context. With ErrUnknown, it returns an empty context of that name.
 func Load(name string) (Context, error) {
 	if !validName.MatchString(name) {
-		return Context{}, fmt.Errorf("%w: a context's name has up to 63 letters, digits, dots, dashes and underscores", program.ErrUsage)
+		return Context{}, exit.Usagef("a context's name has up to 63 letters, digits, dots, dashes and underscores")
 	}
 	dir, err := root()
 	if err != nil {

@@ -12,10 +12,10 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/dotenv"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
 	"github.com/hexrdev/hexrd/internal/egress"
 	"github.com/hexrdev/hexrd/internal/pathkey"
 	"github.com/hexrdev/hexrd/internal/presets"
@@ -37,8 +37,8 @@ func (e *Entry) group() string {
 type planner struct {
 	*Dotenv
 	Dev
-	prod Provisioning   // zero for `hexrd run --import`
-	kept program.Stored // from before the import
+	prod Provisioning // zero for `hexrd run --import`
+	kept calls.Stored // from before the import
 }
 
 // decide gives a variable's entry its binding, or advice. before is the binding that it would inherit.

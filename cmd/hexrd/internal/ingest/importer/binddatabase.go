@@ -9,9 +9,10 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/dotenv"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/upstream"
 	"github.com/hexrdev/hexrd/internal/pgurl"
 )
 
@@ -60,25 +61,22 @@ func (p planner) fitTrust(ctx context.Context, provisioner *client.Client, e *En
 	if e.Unchanged || !targets.HasTrust(e.binding) {
 		return
 	}
-	if targets.NeedsUpgrade(program.RehearsePut(ctx, provisioner, e.Path, e.Value, client.PutOptions{Scope: p.scope(), Binding: e.binding})) {
+	if targets.NeedsUpgrade(calls.RehearsePut(ctx, provisioner, e.Path, e.Value, client.PutOptions{Scope: p.scope(), Binding: e.binding})) {
 		targets.DropTrust(e.binding)
 		p.say("warning: %s %s", e.Path, targets.TrustDropped)
 	}
 }
-
-// TryLogin logs in to a database as a broker would, and disconnects.
-type TryLogin func(context.Context, *hexrv1.Target, client.Value) error
 
 // tryLogins tries each hidden URL once, and warns of those that fail. It contacts only the hosts of --allow-host.
 func (p planner) tryLogins(ctx context.Context, plan *Plan) {
 	results := map[string]error{} // by URL
 	for _, e := range plan.Entries {
 		t, url := targets.Database(e.binding), string(e.Value)
-		if p.TryLogin == nil || p.prod.DryRun || url == "" || !p.allows(t.GetHost()) {
+		if p.prod.DryRun || url == "" || !p.allows(t.GetHost()) {
 			continue
 		}
 		if _, tried := results[url]; !tried {
-			results[url] = p.TryLogin(ctx, t, client.NewValue([]byte(url)))
+			results[url] = upstream.TryLogin(ctx, t, client.NewValue([]byte(url)))
 		}
 		if err := results[url]; err != nil {
 			p.say("warning: %s is hidden, but a trial login from this machine failed: %s", e.Path, hexrv1.Printable(err.Error()))

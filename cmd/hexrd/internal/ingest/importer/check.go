@@ -12,7 +12,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
 	"github.com/hexrdev/hexrd/internal/presets"
 )
 
@@ -21,7 +21,7 @@ func (p *Plan) Check(ctx context.Context, c *client.Client) error {
 	if len(p.Pending()) == 0 {
 		return nil
 	}
-	found, err := program.Patiently(ctx, func() (survey, error) { return newSurvey(ctx, c, p.cfg) })
+	found, err := calls.Patiently(ctx, func() (survey, error) { return newSurvey(ctx, c, p.cfg) })
 	if err != nil {
 		return err
 	}
@@ -75,7 +75,7 @@ func holds(ctx context.Context, c *client.Client, s *hexrv1.SecretInfo, value []
 	if !isLive(s) || s.GetByProvisioner() || s.GetExpiresAt() != nil || s.GetSize() != uint64(len(value)) {
 		return false
 	}
-	stored, err := program.Patiently(ctx, func() (client.Secret, error) { return c.Get(ctx, s.GetPath(), client.At{Scope: s.GetScope()}) })
+	stored, err := calls.Patiently(ctx, func() (client.Secret, error) { return c.Get(ctx, s.GetPath(), client.At{Scope: s.GetScope()}) })
 	return err == nil && stored.Text() == string(value)
 }
 
@@ -158,7 +158,7 @@ func (p *Plan) rehearse(ctx context.Context, c *client.Client, found survey) err
 		if e.routine || inDev && p.isPreset(e) || sizeFits && (objectsWork || !e.object) && cmp.Or(e.binding, found.inherited(e.Path)) == nil {
 			continue
 		}
-		switch err := program.RehearsePut(ctx, cmp.Or(e.writer, c), e.Path, e.Value, p.options(e)); {
+		switch err := calls.RehearsePut(ctx, cmp.Or(e.writer, c), e.Path, e.Value, p.options(e)); {
 		case err == nil:
 			sizeFits, objectsWork = true, objectsWork || e.object
 		case errors.Is(err, client.ErrInvalid):

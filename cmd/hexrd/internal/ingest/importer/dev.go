@@ -9,8 +9,10 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/presets"
 )
@@ -22,8 +24,7 @@ type Dev struct {
 	Dial  func(context.Context) (*client.Client, error)
 	Log   io.Writer
 
-	TryLogin  TryLogin // may be nil
-	Sandboxed bool     // the program cannot read the imported files
+	Sandboxed bool // the program cannot read the imported files
 }
 
 func (d Dev) say(format string, args ...any) {
@@ -33,7 +34,7 @@ func (d Dev) say(format string, args ...any) {
 // Import stores the variables as the agent's secrets, hides the keys that it can, and reports the result.
 func (d *Dotenv) Import(ctx context.Context, to Dev) error {
 	if to.Dir == "" {
-		return usageError(errors.New("--import works only with the dev cluster; elsewhere use `hexrd import --hide FILE --agent TENANT/AGENT` as a provisioner"))
+		return exit.Usagef("--import works only with the dev cluster; elsewhere use `hexrd import --hide FILE --agent TENANT/AGENT` as a provisioner")
 	}
 	for _, warning := range d.env.Warnings {
 		to.say("%s", warning)
@@ -43,7 +44,7 @@ func (d *Dotenv) Import(ctx context.Context, to Dev) error {
 		return err
 	}
 	defer func() { _ = agent.Close() }()
-	kept, err := program.ReadStored(ctx, agent, to.Dir)
+	kept, err := calls.ReadStored(ctx, agent)
 	if err != nil {
 		return err
 	}
@@ -72,14 +73,14 @@ func (d *Dotenv) Import(ctx context.Context, to Dev) error {
 // plan decides what becomes of each variable and who writes it, and checks the result.
 func (p planner) plan(ctx context.Context, agent, provisioner *client.Client) (*Plan, error) {
 	cfg := Config{Scope: p.scope(), Replace: true}
-	found, err := program.Patiently(ctx, func() (survey, error) { return newSurvey(ctx, agent, cfg) })
+	found, err := calls.Patiently(ctx, func() (survey, error) { return newSurvey(ctx, agent, cfg) })
 	if err != nil {
 		return nil, err
 	}
 	var entries []Entry
 	for _, v := range p.env.Variables() {
 		e := FromVariable(v)
-		if program.IsOwnVariable(v.Name) {
+		if environ.IsOwn(v.Name) {
 			e.Skipped = "`hexrd run` chooses the cluster and the agent"
 		} else if p.wouldBlankSecret(&e) {
 			e.Skipped = "it has no value in the file"

@@ -1,15 +1,14 @@
 package importer
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/dotenv"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
 )
 
 // Dotenv is the content of the files of `hexrd run --import`.
@@ -24,11 +23,11 @@ type Dotenv struct {
 func ReadDotenv(paths, allowedHosts []string) (*Dotenv, error) {
 	switch {
 	case len(paths) == 0 && len(allowedHosts) > 0:
-		return nil, usageError(errors.New("--allow-host requires --import"))
+		return nil, exit.Usagef("--allow-host requires --import")
 	case len(paths) == 0:
 		return nil, nil
 	case slices.Contains(paths, "--"):
-		return nil, usageError(errors.New("--import needs a file, such as .env"))
+		return nil, exit.Usagef("--import needs a file, such as .env")
 	}
 	env, err := dotenv.Read(paths...)
 	if err != nil {
@@ -37,7 +36,7 @@ func ReadDotenv(paths, allowedHosts []string) (*Dotenv, error) {
 	d := &Dotenv{paths: paths, env: env, commented: map[string]*hexrv1.Binding{}}
 	for _, host := range allowedHosts {
 		if host = strings.TrimSuffix(strings.ToLower(host), "."); !targets.IsHost(host) {
-			return nil, usageError(errors.New("--allow-host: use a full DNS name without a scheme or a port, such as llm.example.com"))
+			return nil, exit.Usagef("--allow-host: use a full DNS name without a scheme or a port, such as llm.example.com")
 		}
 		d.allowedHosts = append(d.allowedHosts, host)
 	}
@@ -54,6 +53,4 @@ func ReadDotenv(paths, allowedHosts []string) (*Dotenv, error) {
 
 func (d *Dotenv) allows(host string) bool { return slices.Contains(d.allowedHosts, host) }
 
-func nothingImported(err error) error { return usageError(fmt.Errorf("%w. Nothing was imported", err)) }
-
-func usageError(err error) error { return fmt.Errorf("%w: %w", program.ErrUsage, err) }
+func nothingImported(err error) error { return exit.Usagef("%w. Nothing was imported", err) }

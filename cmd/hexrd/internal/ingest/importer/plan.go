@@ -15,7 +15,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
 )
 
 const (
@@ -165,7 +165,7 @@ func (p *Plan) put(ctx context.Context, c *client.Client, pace *rate.Limiter, e 
 	if err := pace.Wait(ctx); err != nil {
 		return err
 	}
-	e.Stored, err = program.Patiently(ctx, func() (*hexrv1.PutResponse, error) { return c.Put(ctx, e.Path, e.Value, p.options(e)) })
+	e.Stored, err = calls.Patiently(ctx, func() (*hexrv1.PutResponse, error) { return c.Put(ctx, e.Path, e.Value, p.options(e)) })
 	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Reason == "VERSION_CONFLICT" {
 		e.Skipped, err = "it exists", nil
 	}

@@ -8,8 +8,8 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
 )
 
 // unread stands for a stored value, which a provisioner can't read. It equals no value of a file. As a base URL it counts as
@@ -26,17 +26,16 @@ type Provisioning struct {
 
 	CallerFlags, ScopeFlags string // select Client and Scope in a recommended command; each flag follows a space
 
-	TryLogin TryLogin // may be nil
 }
 
 // Provision makes the decisions of Import, and reports them in the same way. It returns the plan that it carried out.
 func (d *Dotenv) Provision(ctx context.Context, to Provisioning) (*Plan, error) {
-	p := planner{Dotenv: d, Dev: Dev{Proxy: to.Proxy, Log: to.Log, TryLogin: to.TryLogin}, prod: to}
+	p := planner{Dotenv: d, Dev: Dev{Proxy: to.Proxy, Log: to.Log}, prod: to}
 	for _, warning := range d.env.Warnings {
 		p.say("%s", warning)
 	}
 	var err error
-	if p.kept, err = program.Patiently(ctx, func() (program.Stored, error) { return to.listStored(ctx) }); err != nil {
+	if p.kept, err = calls.Patiently(ctx, func() (calls.Stored, error) { return to.listStored(ctx) }); err != nil {
 		return nil, err
 	}
 	plan, err := p.plan(ctx, to.Client, to.Client)
@@ -54,8 +53,8 @@ func (d *Dotenv) Provision(ctx context.Context, to Provisioning) (*Plan, error) 
 }
 
 // listStored returns what the scope's programs get, without the values.
-func (to Provisioning) listStored(ctx context.Context) (program.Stored, error) {
-	kept := program.Stored{Agent: hexrv1.SplitID(to.Scope), All: map[string]*hexrv1.SecretInfo{}, Plain: map[string]string{}}
+func (to Provisioning) listStored(ctx context.Context) (calls.Stored, error) {
+	kept := calls.Stored{Agent: hexrv1.SplitID(to.Scope), All: map[string]*hexrv1.SecretInfo{}, Plain: map[string]string{}}
 	switch who, err := to.Client.WhoAmI(ctx); {
 	case err != nil:
 		return kept, err

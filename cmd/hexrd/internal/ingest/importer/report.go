@@ -9,10 +9,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/dotenv"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
 )
 
 // report tells the user what the import changed, and ends with what the program can see.
@@ -47,12 +48,12 @@ func (p planner) report(plan *Plan) {
 	p.say("imported %s for %s: %d added, %d replaced, %d unchanged", files, p.owner(),
 		len(added), len(replaced), len(entries)-len(added)-len(replaced))
 	if len(replaced) > 0 {
-		p.say("replaced %s", program.ShortList(replaced))
+		p.say("replaced %s", notice.ShortList(replaced))
 	}
 	p.sayCopies(entries)
 	p.sayOldUsers(plan)
 	if !p.inDev() {
-		p.say("a program gets these variables from `%s`, and needs %s for hidden keys", p.runCommand(), program.BrokerEnv)
+		p.say("a program gets these variables from `%s`, and needs %s for hidden keys", p.runCommand(), environ.BrokerEnv)
 	} else if !p.Sandboxed && !strings.HasPrefix(files, "/dev/") { // a pipe leaves nothing behind
 		p.say("now move %s to a safe place: the program can read it here, and hexrd never shows a hidden key again", files)
 	}
@@ -108,7 +109,7 @@ func table(entries []*Entry) string {
 		return row(title, column) + strings.Join(rows, "")
 	}
 	return "\n" + group(visibility.Hidden, "sent only to", hidden) + group(visibility.Readable, "to hide it", readable) +
-		row(visibility.Setting+"s", cmp.Or(program.ShortList(settings), "none")) + "\n"
+		row(visibility.Setting+"s", cmp.Or(notice.ShortList(settings), "none")) + "\n"
 }
 
 var awsCredential = regexp.MustCompile(`^AWS_(ACCESS_KEY_ID|SECRET_ACCESS_KEY|SESSION_TOKEN)$`)

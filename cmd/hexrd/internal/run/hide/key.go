@@ -12,9 +12,9 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
 )
 
 // minLength keeps a value from matching by chance.
@@ -38,7 +38,7 @@ func (k *key) isIn(text string) bool {
 }
 
 // keysOf returns an agent's keys, ordered by name.
-func keysOf(stored program.Stored) (keys []*key) {
+func keysOf(stored calls.Stored) (keys []*key) {
 	for _, name := range slices.Sorted(maps.Keys(stored.All)) {
 		info, value := stored.All[name], stored.Plain[name]
 		switch group := visibility.Of(info); {

@@ -12,7 +12,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
 )
 
 // say prints a line. The program chose some of its text, which must not control the terminal.
@@ -35,13 +35,13 @@ func (s *Session) introduce(proposals []*proposal) {
 	}
 	if refused := slices.Sorted(maps.Keys(s.observer.challenged)); len(refused) > 0 {
 		s.say("hexrd: a client sent no proxy password, so it cannot reach %s with --proxy, which hidden keys need. "+
-			"Exempt the host with `hexrd run -- env no_proxy=127.0.0.1,localhost,HOST COMMAND`", program.ShortList(refused))
+			"Exempt the host with `hexrd run -- env no_proxy=127.0.0.1,localhost,HOST COMMAND`", notice.ShortList(refused))
 	}
 	for _, remedy := range s.direct {
 		s.say("hexrd: some requests may not have been watched: %s", remedy)
 	}
 	if unscanned := slices.Sorted(maps.Keys(s.observer.unscanned)); len(unscanned) > 0 {
-		s.say("hexrd: could not search all request bodies for %s, which may hold keys", program.ShortList(unscanned))
+		s.say("hexrd: could not search all request bodies for %s, which may hold keys", notice.ShortList(unscanned))
 	}
 	if !slices.ContainsFunc(s.keys, func(k *key) bool { return !k.hidden() }) {
 		s.say("hexrd: the agent %s has no readable keys in variables", s.store.agentName())
@@ -81,7 +81,7 @@ func (s *Session) conclude(ctx context.Context) error {
 	others, err := s.store.readableSecrets(ctx)
 	for _, k := range s.hidden {
 		if copies := s.store.copiesOf(k, others); len(copies) > 0 {
-			s.say("hexrd: %s is still readable in: %s", k.GetPath(), program.ShortList(copies))
+			s.say("hexrd: %s is still readable in: %s", k.GetPath(), notice.ShortList(copies))
 		}
 	}
 	return err

@@ -11,7 +11,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sourcecode"
 	"github.com/hexrdev/hexrd/internal/tap"
 )
@@ -149,7 +149,7 @@ func (s *Session) decide(ctx context.Context, p *proposal) (err error) {
 		return err
 	}
 	if s.hidden = append(s.hidden, p.key); len(declined) > 0 {
-		s.say("%s", s.row(p.key, "requests to "+program.ShortList(declined)+" will carry a placeholder"))
+		s.say("%s", s.row(p.key, "requests to "+notice.ShortList(declined)+" will carry a placeholder"))
 	}
 	return nil
 }

@@ -16,19 +16,19 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/importer"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
 // store is the agent's part of the dev cluster.
 type store struct {
-	program.Stored // from before the run, except for the bindings that put has changed
-	dir            string
-	provisioner    *client.Client
-	remembered     bool // runs in this directory now use --proxy
+	calls.Stored // from before the run, except for the bindings that put has changed
+	dir          string
+	provisioner  *client.Client
+	remembered   bool // runs in this directory now use --proxy
 }
 
 func openStore(ctx context.Context, cfg Config) (*store, error) {
@@ -38,7 +38,7 @@ func openStore(ctx context.Context, cfg Config) (*store, error) {
 	}
 	defer func() { _ = agent.Close() }()
 	s := &store{dir: cfg.DevDir}
-	if s.Stored, err = program.ReadStored(ctx, agent, s.dir); err != nil {
+	if s.Stored, err = calls.ReadStored(ctx, agent); err != nil {
 		return nil, err
 	}
 	control, err := dev.Find(ctx, s.dir)
@@ -76,7 +76,7 @@ func putOptions(k *key, offers []offer) client.PutOptions {
 func (s *store) check(ctx context.Context, p *proposal) {
 	if p.GetScope() == s.scopeOf(s.Agent.Tenant) {
 		p.refuse("the tenant's other agents share it, and they were not watched")
-	} else if err := program.RehearsePut(ctx, s.provisioner, p.GetPath(), []byte(p.value), putOptions(p.key, p.offers)); err != nil {
+	} else if err := calls.RehearsePut(ctx, s.provisioner, p.GetPath(), []byte(p.value), putOptions(p.key, p.offers)); err != nil {
 		p.refuse("the cluster does not accept its binding (" + err.Error() + ")")
 	}
 }
@@ -86,7 +86,7 @@ func (s *store) put(ctx context.Context, k *key, offers []offer) error {
 	if err := s.rememberProxy(ctx); err != nil { // first, since the hidden key would not work without it
 		return err
 	}
-	stored, err := program.Patiently(ctx, func() (*hexrv1.PutResponse, error) {
+	stored, err := calls.Patiently(ctx, func() (*hexrv1.PutResponse, error) {
 		return s.provisioner.Put(ctx, k.GetPath(), []byte(k.value), putOptions(k, offers))
 	})
 	if errors.Is(err, client.ErrConflict) {

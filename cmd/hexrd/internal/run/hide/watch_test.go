@@ -19,7 +19,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
@@ -73,7 +73,7 @@ func watch(t *testing.T, info *hexrv1.SecretInfo, value, private string) *watche
 	hosts := []string{"a.test", "b.test", "us21.a.test"}
 	service := must(dev.ServeHTTPS(http.HandlerFunc(echo), hosts...))
 	t.Cleanup(func() { _ = service.Close() })
-	w := &watched{t: t, pinned: trust(service.Certificate), keys: keysOf(program.Stored{
+	w := &watched{t: t, pinned: trust(service.Certificate), keys: keysOf(calls.Stored{
 		All:   map[string]*hexrv1.SecretInfo{info.GetPath(): info, "Z_KEY": {Path: "Z_KEY"}, "Z_PIN": {Path: "Z_PIN"}},
 		Plain: map[string]string{info.GetPath(): value, "Z_KEY": other, "Z_PIN": short},
 	})}

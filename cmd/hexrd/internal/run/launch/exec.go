@@ -10,13 +10,8 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/dev"
-)
-
-// POSIX gives these failures the exit codes 127 and 126.
-var (
-	ErrNotFound      = errors.New("command not found")
-	ErrNotExecutable = errors.New("cannot execute")
 )
 
 // defaultPath is where execvp(3) searches if PATH is not set.
@@ -60,12 +55,12 @@ func search(command, env []string, execute func(file string, argv, env []string)
 			return nil
 		case errors.Is(err, syscall.ENOENT), errors.Is(err, syscall.ENOTDIR) && file != name:
 			if _, err := os.Stat(file); err == nil && failure == nil {
-				failure = fmt.Errorf("%q: %w: its interpreter is missing. Check its #! line, also for a Windows line ending", file, ErrNotFound)
+				failure = fmt.Errorf("%q: %w: its interpreter is missing. Check its #! line, also for a Windows line ending", file, exit.ErrNoCommand)
 			}
 		case errors.Is(err, syscall.EACCES):
-			failure = fmt.Errorf("%w %q: %w", ErrNotExecutable, file, err)
+			failure = fmt.Errorf("%w %q: %w", exit.ErrNotExecutable, file, err)
 		default:
-			return fmt.Errorf("%w %q: %w", ErrNotExecutable, file, err)
+			return fmt.Errorf("%w %q: %w", exit.ErrNotExecutable, file, err)
 		}
 	}
 	if failure != nil {
@@ -74,7 +69,7 @@ func search(command, env []string, execute func(file string, argv, env []string)
 	if variable, _, isAssignment := strings.Cut(name, "="); isAssignment { // the value may be a key
 		name = variable + "=..."
 	}
-	return fmt.Errorf("%q: %w. The command is not run by a shell: use `python agent.py` for a script, and `env NAME=VALUE ...` to set a variable", name, ErrNotFound)
+	return fmt.Errorf("%q: %w. The command is not run by a shell: use `python agent.py` for a script, and `env NAME=VALUE ...` to set a variable", name, exit.ErrNoCommand)
 }
 
 // candidates returns the files that a command's name can mean, in the order of the program's own PATH.

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sandbox"
 )
 
@@ -138,7 +139,7 @@ func RunSandboxInit(ctx context.Context) (int, error) {
 		}
 	}()
 	code, err := superviseWith(o.Command, o.Env, signals, func(os.Signal) bool { return false })
-	if errors.Is(err, ErrNotFound) {
+	if errors.Is(err, exit.ErrNoCommand) {
 		err = fmt.Errorf("%w. If it is installed outside the sandbox, add its directory with --read", err)
 	}
 	return code, err

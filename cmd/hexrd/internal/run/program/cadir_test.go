@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
 )
 
 func TestCAFilesLastAsLongAsTheirRun(t *testing.T) {
@@ -46,7 +48,7 @@ func TestProxyWithoutAPrivateHome(t *testing.T) {
 
 func startProxy(t *testing.T, stored map[string]string, log io.Writer) *front {
 	t.Helper()
-	f := &front{Access: &Access{notices: &notices{w: log}, vars: stored, life: newLifetime(t.Context())}, cfg: &Config{}}
+	f := &front{Access: &Access{Log: &notice.Log{Writer: log}, vars: stored, life: newLifetime(t.Context())}, cfg: &Config{}}
 	t.Cleanup(f.Close)
 	if err := f.becomeProxy(); err != nil {
 		t.Fatal(err)

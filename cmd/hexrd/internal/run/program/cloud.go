@@ -12,6 +12,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/durable"
 	"github.com/hexrdev/hexrd/internal/sleep"
 )
@@ -48,7 +49,7 @@ func openCloud(ctx context.Context, life *lifetime, c *client.Client, paths []st
 		}
 		provider := token.Role.GetProvider()
 		if other := providers[provider]; other != "" {
-			return nil, usageError(fmt.Errorf("--cloud: %s and %s are both %s roles, but a program can have only one per provider", other, path, provider))
+			return nil, exit.Usagef("--cloud: %s and %s are both %s roles, but a program can have only one per provider", other, path, provider)
 		}
 		providers[provider] = path
 		a.files[path] = filepath.Join(a.dir, provider+"-token")
@@ -63,7 +64,7 @@ func openCloud(ctx context.Context, life *lifetime, c *client.Client, paths []st
 func (a *cloudAccess) introduce(role *hexrv1.CloudRole, token string) error {
 	library, ok := cloudLibraries[role.GetProvider()]
 	if !ok {
-		return usageError(fmt.Errorf("--cloud: the %s libraries cannot read a token from a file: use hexr_llm or a broker", role.GetProvider()))
+		return exit.Usagef("--cloud: the %s libraries cannot read a token from a file: use hexr_llm or a broker", role.GetProvider())
 	}
 	vars, err := library.variables(role, a.dir, token)
 	maps.Copy(a.vars, vars)

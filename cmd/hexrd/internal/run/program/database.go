@@ -49,7 +49,7 @@ func (f *front) suitDatabaseClients() {
 	for _, c := range contradictions {
 		if given := f.given(c.name); given != "" && (c.value == "" || c.value == given) {
 			f.vars[c.name] = c.replacement
-			f.say("the program gets %s=%q, which the broker's local port needs. For a direct connection, put your setting in its URL", c.name, c.replacement)
+			f.Say("the program gets %s=%q, which the broker's local port needs. For a direct connection, put your setting in its URL", c.name, c.replacement)
 		}
 	}
 	if !f.cfg.Proxy { // or else it is among the proxy's
@@ -70,7 +70,7 @@ func (f *front) suitDatabaseClients() {
 func (f *front) trustDatabasePort(name string, before []byte) {
 	file, err := f.writeCertificates(name, before)
 	if err != nil {
-		f.say("warning: clients that use %s can't verify the local database port: %v", name, err)
+		f.Say("warning: clients that use %s can't verify the local database port: %v", name, err)
 		return
 	}
 	f.vars[name] = file

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sandbox"
 )
 
@@ -16,7 +18,7 @@ func (s *agentSecrets) findNames(names []string) map[string]string {
 	for _, name := range names {
 		_, path, err := findVariable(s.all, name)
 		info := s.all[path]
-		if hasValue := info.GetRole() == nil || info.GetBinding() != nil; err == nil && hasValue && !info.GetDestroyed() && !IsOwnVariable(name) {
+		if hasValue := info.GetRole() == nil || info.GetBinding() != nil; err == nil && hasValue && !info.GetDestroyed() && !environ.IsOwn(name) {
 			paths[name] = path
 		}
 	}
@@ -32,7 +34,7 @@ func (a *Access) checkNames(cfg *Config) error {
 			return r.secrets.chosen[name] != "" || len(r.secrets.findNames([]string{name})) > 0
 		}
 		switch _, set := a.vars[name]; {
-		case set, IsOwnVariable(name), slices.ContainsFunc(a.roles, has):
+		case set, environ.IsOwn(name), slices.ContainsFunc(a.roles, has):
 		case os.Getenv(name) != "" && (cfg.Sandbox == nil || sandbox.Inherits(name)):
 			inherited = append(inherited, name)
 		default:
@@ -43,7 +45,7 @@ func (a *Access) checkNames(cfg *Config) error {
 		return fmt.Errorf("--env-names: secrets %w: %s. Import or put them, or comment out their lines", client.ErrNotFound, strings.Join(missing, ", "))
 	}
 	if len(inherited) > 0 {
-		a.say("not stored in hexrd, so inherited from the environment: %s", ShortList(inherited))
+		a.Say("not stored in hexrd, so inherited from the environment: %s", notice.ShortList(inherited))
 	}
 	return nil
 }

@@ -13,6 +13,9 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/process"
 	"github.com/hexrdev/hexrd/internal/durable"
 	"github.com/hexrdev/hexrd/internal/sleep"
@@ -50,19 +53,19 @@ func parseFiles(args []string, isInMemory func(dir string) (bool, error)) (*File
 	for _, arg := range args {
 		file, path, ok := strings.Cut(arg, "=")
 		if !ok || !filepath.IsAbs(file) || path == "" {
-			return nil, usageError(fmt.Errorf("%q: use FILE=PATH, with the absolute path of the file", arg))
+			return nil, exit.Usagef("%q: use FILE=PATH, with the absolute path of the file", arg)
 		}
 		if file = filepath.Clean(file); named[file] {
-			return nil, usageError(fmt.Errorf("%s is specified twice: a file holds one secret", file))
+			return nil, exit.Usagef("%s is specified twice: a file holds one secret", file)
 		}
 		named[file] = true
 		dir := filepath.Dir(file)
 		if inMemory, err := isInMemory(dir); errors.Is(err, errors.ErrUnsupported) {
 			f.onDisk = append(f.onDisk, file)
 		} else if err != nil {
-			return nil, usageError(fmt.Errorf("%s: %w", dir, err))
+			return nil, exit.Usagef("%s: %w", dir, err)
 		} else if !inMemory {
-			return nil, usageError(fmt.Errorf("%s is on a disk, where deleted data can be recovered: use a tmpfs, such as /run or /dev/shm", dir))
+			return nil, exit.Usagef("%s is on a disk, where deleted data can be recovered: use a tmpfs, such as /run or /dev/shm", dir)
 		}
 		f.byPath[path] = append(f.byPath[path], file)
 	}
@@ -93,7 +96,7 @@ func (f *Files) Keep(ctx context.Context, c *client.Client, log io.Writer) error
 	f.client, f.log = c, log
 	if len(f.onDisk) > 0 {
 		_, _ = fmt.Fprintf(log, "hexrd: warning: hexrd cannot keep %s in memory on this system. Unless you use a RAM disk, "+
-			"the value is written to disk, where backups can copy it and deleted data can be recovered\n", ShortList(f.onDisk))
+			"the value is written to disk, where backups can copy it and deleted data can be recovered\n", notice.ShortList(f.onDisk))
 	}
 	for {
 		f.read = false
@@ -145,7 +148,7 @@ func (f *Files) follow(ctx context.Context, e *hexrv1.WatchEvent) error {
 
 // renewAll gets only the paths that a list shows. Another one may be a value, which a get would put into the audit for good.
 func (f *Files) renewAll(ctx context.Context) error {
-	infos, err := listAll(ctx, f.client)
+	infos, err := calls.List(ctx, f.client)
 	if err != nil {
 		return err
 	}
@@ -188,7 +191,7 @@ func (f *Files) renew(ctx context.Context, path string) error {
 	if len(files) == 0 {
 		return nil
 	}
-	secret, err := getOne(ctx, f.client, path)
+	secret, err := calls.Get(ctx, f.client, path)
 	if err == nil && f.scopes != nil && secret.Scope != f.scopes[path] { // one role has got its own secret since the start
 		err = client.ErrNotFound
 	}

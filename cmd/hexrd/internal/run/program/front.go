@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"errors"
 	"maps"
 	"net"
 	"slices"
@@ -12,14 +11,13 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sandbox"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/egress"
 	"github.com/hexrdev/hexrd/internal/unixsocket"
 )
-
-// BrokerEnv names the broker's socket.
-const BrokerEnv = "HEXR_BROKER"
 
 // front sets up the program's local end of the broker, and the variables that lead there.
 type front struct {
@@ -55,17 +53,17 @@ func (a *Access) openFront(ctx context.Context, cfg *Config) error {
 // withoutBroker refuses a run that asks for a broker. Any other run only gets a warning: a provisioner who puts a brokered key for a
 // whole tenant must not stop the programs that never use it.
 func (a *Access) withoutBroker(proxy bool) error {
-	remedy := "set " + BrokerEnv + " to the socket of `hexrd broker`"
+	remedy := "set " + environ.BrokerEnv + " to the socket of `hexrd broker`"
 	if sandbox.Inside() {
 		remedy = sandbox.ErrInside.Error()
 	}
 	if proxy || slices.ContainsFunc(a.roles, func(r *role) bool { return len(r.secrets.chosen) > 0 }) {
-		return usageError(errors.New("--proxy, and --env with a brokered key, need a broker: " + remedy))
+		return exit.Usagef("--proxy, and --env with a brokered key, need a broker: %s", remedy)
 	}
 	keys := a.roles.brokered()
 	// A cloud role is of use without a broker too, since hexr_llm exchanges its tokens itself.
 	if i := slices.IndexFunc(keys, func(s *hexrv1.SecretInfo) bool { return s.GetRole() == nil }); i >= 0 {
-		a.say("the program can't use brokered keys such as %s: %s", keys[i].GetPath(), remedy)
+		a.Say("the program can't use brokered keys such as %s: %s", keys[i].GetPath(), remedy)
 	}
 	return nil
 }
@@ -127,7 +125,7 @@ func (f *front) start(ctx context.Context, l net.Listener) (err error) {
 			return err
 		}
 		if f.dropsProxy() && secrets.plain["HTTPS_PROXY"]+secrets.plain["https_proxy"] != "" {
-			f.say("--proxy ignores the stored HTTPS_PROXY: to use that proxy, export it in your shell")
+			f.Say("--proxy ignores the stored HTTPS_PROXY: to use that proxy, export it in your shell")
 		}
 	}
 	direct := f.noProxy()
@@ -147,14 +145,14 @@ func (f *front) warnOfUnreplaced() func(path, host string) {
 	brokered := f.roles.brokered()
 	return func(path, host string) {
 		if slices.ContainsFunc(brokered, func(s *hexrv1.SecretInfo) bool { return s.GetPath() == path }) {
-			f.say("%s got the placeholder for %s in a request's body or path, where the broker does not replace it. If the service "+
+			f.Say("%s got the placeholder for %s in a request's body or path, where the broker does not replace it. If the service "+
 				"needs the key there, make it readable with `hexrd put %[2]s --broker none`", host, path)
 		}
 	}
 }
 
 func (f *front) variablesOf(secrets agentSecrets) map[string]string {
-	p := placeholders{notices: f.notices, agentSecrets: secrets, front: "http://" + f.address, bases: f.bases, inDev: f.cfg.DevDir != "", proxy: f.cfg.Proxy}
+	p := placeholders{Log: f.Log, agentSecrets: secrets, front: "http://" + f.address, bases: f.bases, inDev: f.cfg.DevDir != "", proxy: f.cfg.Proxy}
 	vars := p.variables(f.databaseURLs(secrets, ""))
 	f.requireLeads(secrets.brokered, vars)
 	return vars

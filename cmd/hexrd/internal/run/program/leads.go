@@ -1,11 +1,11 @@
 package program
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 )
 
 // requireLeads notes the keys whose placeholders are among a role's variables. The program can't know the lead of any other key.
@@ -21,7 +21,7 @@ func (f *front) requireLeads(keys []*hexrv1.SecretInfo, vars map[string]string) 
 func (rs roles) checkGuessable(paths []string) error {
 	for _, path := range paths {
 		if !rs.have(path) {
-			return usageError(fmt.Errorf("--allow-guessable %q: the agent has no secret at this path", path))
+			return exit.Usagef("--allow-guessable %q: the agent has no secret at this path", path)
 		}
 	}
 	return nil

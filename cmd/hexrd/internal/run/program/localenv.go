@@ -3,13 +3,12 @@ package program
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"path/filepath"
 	"slices"
-	"strings"
 
-	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/dotenv"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
@@ -19,17 +18,17 @@ func (a *Access) offerImport(imported []string) {
 	if slices.ContainsFunc(imported, func(path string) bool { return filepath.Clean(path) == ".env" }) {
 		return
 	}
-	variables, secrets := localVariables(a.notices), a.roles[0].secrets
+	variables, secrets := localVariables(a.Log), a.roles[0].secrets
 	agent := a.roles[0].id.Tenant + "/" + a.roles[0].id.Agent
 	importFor := "`hexrd run --as " + agent + " --import FILE -- true`" // without --as, `true` would be the directory's agent
 	if len(variables) == 0 && !slices.ContainsFunc(a.roles, func(r *role) bool { return len(r.secrets.all) > 0 }) {
-		a.say("this agent has no secrets yet. If you imported them in another directory, `hexrd project list` shows "+
+		a.Say("this agent has no secrets yet. If you imported them in another directory, `hexrd project list` shows "+
 			"their agent, and `hexrd project link AGENT` selects it; otherwise import them with %s", importFor)
 	}
 	var missing, replaced []string
 	for _, v := range variables {
 		switch name, value := v.Name, v.Value; {
-		case value == "" || IsOwnVariable(name) || value == cmp.Or(secrets.plain[name], a.vars[name]):
+		case value == "" || environ.IsOwn(name) || value == cmp.Or(secrets.plain[name], a.vars[name]):
 		case secrets.all[name] == nil || secrets.all[name].GetDestroyed():
 			missing = append(missing, name)
 		default: // also a brokered key, which nobody can read to compare
@@ -37,42 +36,26 @@ func (a *Access) offerImport(imported []string) {
 		}
 	}
 	if len(missing) > 0 {
-		a.say(".env contains %s, which the agent %s doesn't have: import the file with %s", ShortList(missing), agent, importFor)
+		a.Say(".env contains %s, which the agent %s doesn't have: import the file with %s", notice.ShortList(missing), agent, importFor)
 	}
 	if len(replaced) > 0 {
-		a.say("the program gets hexrd's %s, not the value in .env, unless it loads .env with override. Move the file away, or replace the stored value with %s", ShortList(replaced), importFor)
+		a.Say("the program gets hexrd's %s, not the value in .env, unless it loads .env with override. Move the file away, or replace the stored value with %s", notice.ShortList(replaced), importFor)
 	}
 }
 
 // localVariables returns the variables of ./.env. Only --import complains about a missing or broken file, or opens a named
 // pipe: that may have no writer, or hold what the program is about to read.
-func localVariables(log *notices) []dotenv.Variable {
+func localVariables(log *notice.Log) []dotenv.Variable {
 	var env dotenv.Env
 	text, err := textfile.ReadRegular(".env")
 	if err == nil {
 		err = env.Parse(".env", text)
 	}
 	if errors.Is(err, dotenv.ErrUnset) {
-		log.say("the program gets the stored values, which hexrd can't compare with %v", err)
+		log.Say("the program gets the stored values, which hexrd can't compare with %v", err)
 	}
 	if err != nil {
 		return nil
 	}
 	return slices.DeleteFunc(env.Variables(), func(v dotenv.Variable) bool { return v.CheckResolved() != nil })
-}
-
-// IsOwnVariable reports whether a variable tells hexrd's clients where their cluster and identity are.
-func IsOwnVariable(name string) bool {
-	return slices.Contains([]string{
-		client.AddrEnv, client.SocketEnv, client.TrustDomainEnv, BrokerEnv, "HEXR_VAULT_URL", "HEXR_TENANT", "HEXR_AGENT_NAME", "HEXR_CONTEXT",
-	}, name)
-}
-
-// ShortList joins names for a message.
-func ShortList(names []string) string {
-	const most = 20
-	if len(names) > most {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
-	}
-	return strings.Join(names, ", ")
 }

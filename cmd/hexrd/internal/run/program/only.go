@@ -2,7 +2,6 @@ package program
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -14,6 +13,8 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/egress"
 	"github.com/hexrdev/hexrd/internal/presets"
 )
@@ -29,7 +30,7 @@ var errNotNamed = &client.Error{Code: codes.PermissionDenied, Reason: "OTHER_SEC
 // keeps the program from inheriting them.
 func (sel selection) restrict(only []string) error {
 	if len(sel.roles) > 1 {
-		return usageError(errors.New("--only gives the program no identity, so it cannot have several roles: choose one with --as or --identity"))
+		return exit.Usagef("--only gives the program no identity, so it cannot have several roles: choose one with --as or --identity")
 	}
 	all, named := sel.roles[0].secrets.all, sel.named
 	for i, name := range only {
@@ -41,7 +42,7 @@ func (sel selection) restrict(only []string) error {
 			return fmt.Errorf("--only, name %d: %w", i+1, err)
 		}
 		if other := named[variable]; other != "" && other != path {
-			return usageError(fmt.Errorf("--only: two secrets would set %s; give one another variable with --env NAME=PATH", variable))
+			return exit.Usagef("--only: two secrets would set %s; give one another variable with --env NAME=PATH", variable)
 		}
 		named[variable] = path
 	}
@@ -78,7 +79,7 @@ func (sel selection) warnOfBaseURLs(all map[string]*hexrv1.SecretInfo) {
 		service, _ := presets.Of(name)
 		for _, base := range service.ServerVariables() {
 			if all[base] != nil && sel.named[base] == "" {
-				sel.say("the program gets %s without %s: add that to --only if the key is for that server", name, base)
+				sel.Say("the program gets %s without %s: add that to --only if the key is for that server", name, base)
 			}
 		}
 	}
@@ -87,13 +88,13 @@ func (sel selection) warnOfBaseURLs(all map[string]*hexrv1.SecretInfo) {
 // findVariable resolves a name of --only. That is a secret's path, or the variable in which a service's clients expect its key.
 func findVariable(all map[string]*hexrv1.SecretInfo, name string) (variable, path string, _ error) {
 	if info := all[name]; info != nil {
-		if variableName.MatchString(name) {
+		if environ.IsName(name) {
 			return name, name, nil
 		}
 		if preset, ok := broker.FindPreset(info.GetBinding().GetService()); ok {
 			return preset.KeyVars[0], name, nil
 		}
-		return "", "", usageError(fmt.Errorf("%s is not a variable name: use --only NAME --env NAME=%[1]s", name))
+		return "", "", exit.Usagef("%s is not a variable name: use --only NAME --env NAME=%[1]s", name)
 	}
 	var keys []string
 	preset, known := broker.PresetOf(name)
@@ -108,7 +109,7 @@ func findVariable(all map[string]*hexrv1.SecretInfo, name string) (variable, pat
 	case 1:
 		return name, keys[0], nil
 	}
-	return "", "", usageError(fmt.Errorf("%s could be %s: choose with --env %[1]s=PATH", name, strings.Join(keys, " or ")))
+	return "", "", exit.Usagef("%s could be %s: choose with --env %[1]s=PATH", name, strings.Join(keys, " or "))
 }
 
 // allowListed is the front's check under --only.
@@ -138,7 +139,7 @@ func (a *Access) listVariables() {
 	names := slices.AppendSeq(strings.FieldsFunc(os.Getenv(variablesEnv), func(r rune) bool { return r == ',' }), maps.Keys(a.vars))
 	slices.Sort(names)
 	names = slices.Compact(names)
-	if len(variablesEnv)+len(strings.Join(names, ",")) >= maxVariable {
+	if !environ.CanHold(variablesEnv, strings.Join(names, ",")) {
 		names = slices.DeleteFunc(names, func(name string) bool { return a.roles.have(name) && !slices.Contains(egress.Variables, name) })
 	}
 	a.vars[variablesEnv] = strings.Join(names, ",")

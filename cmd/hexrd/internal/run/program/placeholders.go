@@ -11,12 +11,13 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
 	"github.com/hexrdev/hexrd/internal/presets"
 )
 
 // placeholders makes the variables that lead one role to the front.
 type placeholders struct {
-	*notices
+	*notice.Log
 	agentSecrets
 	front        string // its URL
 	bases        baseURLs
@@ -31,7 +32,7 @@ func (p placeholders) variables(databases map[string]string) map[string]string {
 	outer := strings.Split(os.Getenv(variablesEnv), ",") // set by an outer `hexrd run`, not by the user
 	for _, name := range slices.Sorted(maps.Keys(vars)) {
 		if !slices.Contains(outer, name) {
-			p.sayReplaced(name, vars[name])
+			sayReplaced(p.Log, name, vars[name])
 		}
 	}
 	return vars
@@ -42,7 +43,7 @@ func (p placeholders) warnOfOtherServers() {
 	stored := func(name string) string { return p.plain[name] }
 	for _, key := range p.brokered {
 		if err := presets.Misdirected(key.GetBinding(), stored, os.Getenv); err != nil && key.GetRole() == nil {
-			p.say("warning: %s %v", key.GetPath(), err)
+			p.Say("warning: %s %v", key.GetPath(), err)
 		}
 	}
 }
@@ -61,7 +62,7 @@ func (p placeholders) brokerVariables() map[string]string {
 		}
 	}
 	if p.inDev && len(needProxy) > 0 && !p.proxy {
-		p.say("the API clients of %s get placeholders, and reach the broker only with --proxy", strings.Join(needProxy, ", "))
+		p.Say("the API clients of %s get placeholders, and reach the broker only with --proxy", strings.Join(needProxy, ", "))
 	}
 	for name, path := range p.chosen {
 		bound := p.all[path].GetBinding()
@@ -72,7 +73,7 @@ func (p placeholders) brokerVariables() map[string]string {
 		routed := p.endpointVariables(name, bound)
 		maps.Copy(vars, routed)
 		if _, preset := broker.FindPreset(bound.GetService()); !preset && len(routed) == 0 && !p.proxy {
-			p.say("%s is a placeholder, and requests with it reach the broker only with --proxy", name)
+			p.Say("%s is a placeholder, and requests with it reach the broker only with --proxy", name)
 		}
 	}
 	return vars
@@ -89,7 +90,7 @@ func (p placeholders) defaultKey(preset presets.Service, path string) string {
 	if p.chosen[preset.Shared] != "" || cmp.Or(p.plain[preset.Shared], os.Getenv(preset.Shared)) == "" {
 		return ""
 	}
-	p.say("requests to %s use the brokered %s instead of %s, which the program can read", preset.Name, path, preset.Shared)
+	p.Say("requests to %s use the brokered %s instead of %s, which the program can read", preset.Name, path, preset.Shared)
 	return "/" + broker.Placeholder(path)
 }
 
@@ -107,14 +108,14 @@ func (p placeholders) chooseKey(preset presets.Service) string {
 	}
 	name := preset.Keys[0]
 	if _, readable := p.plain[name]; readable {
-		p.say("%s is a key that the program can read, and not the brokered %s: choose with --env %[1]s=PATH", name, keys[0])
+		p.Say("%s is a key that the program can read, and not the brokered %s: choose with --env %[1]s=PATH", name, keys[0])
 		return ""
 	}
 	chosen := cmp.Or(p.chosen[name], keys[0])
 	for _, other := range keys {
 		bothNamed := p.chosen[name] != "" && p.chosen[other] == other // each is in the variable of its own name
 		if other != chosen && !bothNamed && p.named[name] != chosen {
-			p.say("%s comes from the secret %s, and not from %s: choose with --env %[1]s=PATH", name, chosen, other)
+			p.Say("%s comes from the secret %s, and not from %s: choose with --env %[1]s=PATH", name, chosen, other)
 		}
 	}
 	if !slices.Contains(keys, chosen) { // a key that is bound to other targets
@@ -127,7 +128,7 @@ func (p placeholders) chooseKey(preset presets.Service) string {
 func (p placeholders) presetVariables(preset presets.Service, path string) map[string]string {
 	key, front := preset.Keys[0], p.base(preset.Name, preset.Targets[0].GetHost(), path)+p.defaultKey(preset, path)
 	if own := preset.OwnBase(func(name string) string { return p.plain[name] }); own != "" {
-		p.say("the server in the agent's %s gets a placeholder for %s, because that key is only for %s. If the "+
+		p.Say("the server in the agent's %s gets a placeholder for %s, because that key is only for %s. If the "+
 			"URL is outdated, delete that secret; otherwise import the key and the URL from one file", own, key, preset.Targets[0].GetHost())
 		preset.Base.Variables = nil
 	}
@@ -140,7 +141,7 @@ func (p placeholders) presetVariables(preset presets.Service, path string) map[s
 	for _, name := range preset.Keys {
 		vars[name] = placeholderOf(path, p.all[path].GetBinding())
 		if _, readable := p.plain[name]; readable { // such as GH_TOKEN beside GITHUB_TOKEN
-			p.say("%s is a key that the program can read, and not the brokered %s", name, path)
+			p.Say("%s is a key that the program can read, and not the brokered %s", name, path)
 			delete(vars, name)
 		}
 	}
@@ -159,4 +160,9 @@ func (p placeholders) endpointVariables(variable string, bound *hexrv1.Binding) 
 		}
 	}
 	return vars
+}
+
+// placeholderOf returns what a program gets instead of a brokered secret's value.
+func placeholderOf(path string, b *hexrv1.Binding) string {
+	return b.GetLead() + broker.Placeholder(path)
 }

@@ -4,6 +4,7 @@ import (
 	"io"
 	"testing"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
 	"github.com/hexrdev/hexrd/internal/presets"
 )
 
@@ -18,7 +19,7 @@ func TestBaseURLKeepsItsPath(t *testing.T) {
 		"https://api.groq.com.example/v1":                "", // another server: the program keeps that URL
 		"https://gateway.example/to/api.groq.com/openai": "",
 	} {
-		p := placeholders{notices: &notices{w: io.Discard}, agentSecrets: agentSecrets{plain: map[string]string{"GROQ_BASE_URL": had}}, front: "FRONT"}
+		p := placeholders{Log: &notice.Log{Writer: io.Discard}, agentSecrets: agentSecrets{plain: map[string]string{"GROQ_BASE_URL": had}}, front: "FRONT"}
 		p.bases = baseURLs{{"groq", "api.groq.com"}: {Key: "KEY"}}
 		if got := p.presetVariables(groq, "key")["GROQ_BASE_URL"]; got != want {
 			t.Errorf("%q becomes %q", had, got)

@@ -5,24 +5,16 @@ package program
 import (
 	"cmp"
 	"context"
-	"crypto/x509"
-	"errors"
-	"fmt"
 	"io"
 	"maps"
-	"sync"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sandbox"
 	"github.com/hexrdev/hexrd/internal/egress"
 )
-
-// ErrUsage is of a Config that asks for what can't be.
-var ErrUsage = errors.New("wrong usage")
-
-func usageError(err error) error { return fmt.Errorf("%w: %w", ErrUsage, err) }
 
 // Config says what a program gets.
 type Config struct {
@@ -43,8 +35,6 @@ type Config struct {
 	Guessable []string
 	// Tunnels, if set, makes the proxy's tunnels from the services (HOST:PORT) that keys are bound to.
 	Tunnels func(bound []string) (*broker.Tunnels, error)
-	// UpstreamCAs, if set, returns the CAs to trust behind the shell's proxy.
-	UpstreamCAs func() (*x509.CertPool, error)
 	// Sandbox, if set, gets the directory with the program's files. It needs Proxy.
 	Sandbox *sandbox.Plan
 
@@ -62,22 +52,9 @@ type Config struct {
 	Inherited  bool // the identities come from the environment, as in a nested run
 }
 
-// notices tells the user what is no error. It prints a line once, even if it applies to several roles or requests.
-type notices struct {
-	w    io.Writer
-	said sync.Map
-}
-
-func (n *notices) say(format string, args ...any) {
-	line := fmt.Sprintf(format, args...)
-	if _, again := n.said.LoadOrStore(line, nil); !again {
-		_, _ = fmt.Fprintln(n.w, "hexrd:", line)
-	}
-}
-
 // Access is what a program has while it runs.
 type Access struct {
-	*notices
+	*notice.Log
 	vars  map[string]string
 	life  *lifetime
 	roles roles // nil once nothing needs their clients
@@ -100,7 +77,7 @@ func Open(ctx context.Context, cfg Config) (*Access, error) {
 	if cfg.Token == nil {
 		cfg.Token, renews = c.BrokerToken, renews || cfg.Broker != ""
 	}
-	a := &Access{notices: &notices{w: cfg.Log}, life: newLifetime(ctx), roles: roles{{client: c, token: cfg.Token}}}
+	a := &Access{Log: &notice.Log{Writer: cfg.Log}, life: newLifetime(ctx), roles: roles{{client: c, token: cfg.Token}}}
 	if err := a.open(ctx, &cfg, files); err != nil {
 		a.Close()
 		return nil, err
@@ -116,7 +93,7 @@ func (a *Access) open(ctx context.Context, cfg *Config, files *Files) error {
 	if err := a.addRoles(ctx, cfg); err != nil {
 		return err
 	}
-	if err := readSecrets(ctx, cfg, a.roles, a.notices); err != nil {
+	if err := readSecrets(ctx, cfg, a.roles, a.Log); err != nil {
 		return err
 	}
 	if err := a.roles.checkShared(files, cfg.Clouds); err != nil {

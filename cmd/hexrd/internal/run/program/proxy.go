@@ -11,6 +11,8 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/upstream"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
@@ -53,8 +55,8 @@ func (f *front) openTunnels() (err error) {
 	if f.Tunnels, err = open(boundServices(f.roles.brokered())); err != nil {
 		return err
 	}
-	f.Tunnels.RequireLeads(f.leads, func(message string) { f.say("%s", message) })
-	f.Tunnels.ProxyFailed = func(err error) { f.say("%v", err) }
+	f.Tunnels.RequireLeads(f.leads, func(message string) { f.Say("%s", message) })
+	f.Tunnels.ProxyFailed = func(err error) { f.Say("%v", err) }
 	return nil
 }
 
@@ -63,13 +65,11 @@ func (f *front) plainTunnels(bound []string) (*broker.Tunnels, error) {
 	if err != nil || f.upstreamProxy.URL == "" {
 		return t, err
 	}
-	via := broker.Upstream{Proxy: f.upstreamProxy}
-	if f.cfg.UpstreamCAs != nil {
-		if via.CAs, err = f.cfg.UpstreamCAs(); err != nil {
-			return nil, usageError(err)
-		}
+	route, err := upstream.FromShell()
+	if err != nil {
+		return nil, exit.WrongUsage(err)
 	}
-	t.Via(via)
+	t.Via(broker.Upstream{Proxy: f.upstreamProxy, CAs: route.CAs})
 	return t, nil
 }
 
@@ -115,7 +115,7 @@ func (f *front) trustedBefore(name string) []byte {
 		if text, err := textfile.ReadRegular(file); err == nil {
 			certificates := certificatesIn(text)
 			if i == 0 && certificates == nil {
-				f.say("the file in %s has no PEM certificates, so hexrd copies nothing from it", name)
+				f.Say("the file in %s has no PEM certificates, so hexrd copies nothing from it", name)
 			}
 			return certificates
 		}

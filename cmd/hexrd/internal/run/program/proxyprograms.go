@@ -34,11 +34,11 @@ func (f *front) preferProxy() (refused []string) {
 		return nil
 	}
 	if !f.cfg.Proxy && (f.cfg.ProxyChosen || f.dropsProxy()) {
-		f.say("with its default settings, %s reaches the broker only with --proxy", name)
+		f.Say("with its default settings, %s reaches the broker only with --proxy", name)
 		return nil
 	}
 	if !f.cfg.Proxy {
-		f.say("using --proxy, which %s needs to reach the broker", name)
+		f.Say("using --proxy, which %s needs to reach the broker", name)
 		f.cfg.Proxy = true
 	}
 	if slices.Contains(service.Base.RefusedBy, name) {

@@ -14,6 +14,7 @@ import (
 	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
 )
 
 // rolesEnv names a JSON file with each role's placeholders, by SPIFFE ID and variable. The Python SDK reads it. They are not in
@@ -34,7 +35,7 @@ func (f *front) routeRoles(ctx context.Context) (err error) {
 			return errNoRole
 		}
 		if rs.main() == nil {
-			f.say("requests with a placeholder from the environment are audited as %s, whichever role sends them. "+
+			f.Say("requests with a placeholder from the environment are audited as %s, whichever role sends them. "+
 				"Use hexr.vault.provider inside each role", rs[0].id.Path)
 		}
 		return nil
@@ -66,7 +67,7 @@ func (f *front) routeRoles(ctx context.Context) (err error) {
 	}
 	if disinherit(private...); len(private) > 0 {
 		slices.Sort(private)
-		f.say("the roles do not share %s: a role gets its own placeholder from hexr.vault.provider", ShortList(slices.Compact(private)))
+		f.Say("the roles do not share %s: a role gets its own placeholder from hexr.vault.provider", notice.ShortList(slices.Compact(private)))
 	}
 	return f.writePlaceholders(byRole)
 }

@@ -2,13 +2,13 @@ package program
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sandbox"
 )
 
@@ -61,7 +61,7 @@ func (a *Access) addRoles(ctx context.Context, cfg *Config) error {
 		_ = r.client.Close()
 		// A blocked role stops the run, or its code would use the first role's secrets. A block of another agent does not.
 		unrelated := identity.ID.Agent != "" && identity.ID.Scope() != first.id.Scope() && !chosen
-		if err != nil && refusalReason(err) != "UNKNOWN_IDENTITY" && (refusalReason(err) != "BLOCKED" || !unrelated) {
+		if err != nil && calls.Reason(err) != "UNKNOWN_IDENTITY" && (calls.Reason(err) != "BLOCKED" || !unrelated) {
 			return err
 		}
 	}
@@ -69,7 +69,7 @@ func (a *Access) addRoles(ctx context.Context, cfg *Config) error {
 }
 
 func (r *role) identify(ctx context.Context) error {
-	who, err := whoAmI(ctx, r.client)
+	who, err := calls.WhoAmI(ctx, r.client)
 	r.id = hexrv1.SplitID(who.GetTakenFor())
 	return err
 }
@@ -121,8 +121,8 @@ func (rs roles) close() {
 
 // errNotShared explains why an option cannot give a role's secret to the whole process.
 func errNotShared(option, name string) error {
-	return usageError(fmt.Errorf("%s %s: the program's roles do not share this secret. Read it with hexr.vault "+
-		"inside its role, or run each role as a separate process", option, name))
+	return exit.Usagef("%s %s: the program's roles do not share this secret. Read it with hexr.vault "+
+		"inside its role, or run each role as a separate process", option, name)
 }
 
 // checkShared applies the rule for variables to files and cloud tokens, which all roles can read too.
@@ -139,8 +139,8 @@ func (rs roles) checkShared(files *Files, clouds []string) error {
 	}
 	for _, path := range clouds {
 		if rs.main() == nil || rs.have(path) && !rs.share(path) {
-			return usageError(errors.New("--cloud would give one role's token to all roles: call hexr_tool inside each role, " +
-				"or run each role as a separate process"))
+			return exit.Usagef("--cloud would give one role's token to all roles: call hexr_tool inside each role, " +
+				"or run each role as a separate process")
 		}
 	}
 	return nil

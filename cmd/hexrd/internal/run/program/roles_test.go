@@ -7,6 +7,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
@@ -18,7 +19,7 @@ func TestAPutDuringStartupStaysPrivate(t *testing.T) {
 	if _, err := main.Put(t.Context(), "KEY", []byte("only for main"), client.PutOptions{Scope: "main"}); err != nil {
 		t.Fatal(err)
 	}
-	sel, values := selection{notices: &notices{w: io.Discard}, roles: roles{{client: main, secrets: listed}, {secrets: listed}}}, map[string]string{}
+	sel, values := selection{Log: &notice.Log{Writer: io.Discard}, roles: roles{{client: main, secrets: listed}, {secrets: listed}}}, map[string]string{}
 	err := sel.readValues(t.Context(), map[string]string{"KEY": "KEY"}, values)
 	if err == nil || !strings.Contains(err.Error(), "another scope") || len(values) > 0 {
 		t.Errorf("all roles get %v: %v", values, err)

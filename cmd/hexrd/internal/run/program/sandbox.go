@@ -4,6 +4,7 @@ import (
 	"os"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sandbox"
 )
@@ -20,12 +21,12 @@ func (a *Access) prepareSandbox(cfg *Config, files *Files) error {
 		return err
 	}
 	if err := plan.UseDir(dir); err != nil {
-		return usageError(err)
+		return exit.WrongUsage(err)
 	}
 	for _, names := range files.byPath {
 		for i, name := range names {
 			if names[i], err = plan.Redirect(name); err != nil {
-				return usageError(err)
+				return exit.WrongUsage(err)
 			}
 			if _, err := ParseFiles([]string{names[i] + "=PATH"}); err != nil { // that directory must be in memory too
 				return err

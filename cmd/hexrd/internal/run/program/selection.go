@@ -7,26 +7,33 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
 	"github.com/hexrdev/hexrd/internal/egress"
 )
 
-// variableName matches the paths of secrets that a program gets as variables automatically, in the dev cluster only. Elsewhere
-// Config.Env or Config.Names must name each one, because a provisioner could put a variable that runs code, such as PYTHONSTARTUP.
-var variableName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
-
-// maxVariable is about as long as Linux lets a variable be, with its name.
-const maxVariable = 128<<10 - 2
+// agentSecrets are what a program gets.
+type agentSecrets struct {
+	plain    map[string]string // values, by variable
+	chosen   map[string]string // paths of brokered secrets, by variable; no variable is in both
+	brokered []*hexrv1.SecretInfo
+	hidden   []*hexrv1.SecretInfo          // also the brokered secrets that the program does not get
+	all      map[string]*hexrv1.SecretInfo // what a get would find, by path
+	named    map[string]string             // the paths that the user asked for, by variable
+}
 
 // selection decides which secrets become which variables.
 type selection struct {
-	*notices
+	*notice.Log
 	roles roles
 	named map[string]string // the paths of Config.Env and Config.Only, by variable
 	names []string          // Config.Names
@@ -34,11 +41,11 @@ type selection struct {
 }
 
 // readSecrets fills in the secrets of each role. All roles get the same plain variables.
-func readSecrets(ctx context.Context, cfg *Config, rs roles, log *notices) error {
-	sel, plain := selection{notices: log, roles: rs, named: map[string]string{}, names: cfg.Names, inDev: cfg.DevDir != ""}, map[string]string{}
+func readSecrets(ctx context.Context, cfg *Config, rs roles, log *notice.Log) (err error) {
+	sel, plain := selection{Log: log, roles: rs, named: map[string]string{}, names: cfg.Names, inDev: cfg.DevDir != ""}, map[string]string{}
 	for _, r := range rs {
 		r.secrets = agentSecrets{plain: plain, named: sel.named, chosen: map[string]string{}}
-		if err := r.secrets.list(ctx, r.client, log); err != nil {
+		if r.secrets.all, r.secrets.hidden, err = calls.ListOwn(ctx, r.client, log); err != nil {
 			return err
 		}
 		if sel.inDev { // after the list, which gives a refused agent its audit row
@@ -67,7 +74,7 @@ func (sel selection) parseEnv(env []string) error {
 	for _, e := range env {
 		name, path, ok := strings.Cut(e, "=")
 		if !ok || name == "" || path == "" {
-			return usageError(errors.New("--env: use NAME=PATH; for a .env file, use --env-names or --import"))
+			return exit.Usagef("--env: use NAME=PATH; for a .env file, use --env-names or --import")
 		}
 		if !sel.roles.have(path) { // it may be a key, written as for Docker: a get would put that into the audit for good
 			return fmt.Errorf("--env %s: the secret is %w. Use a path from `hexrd list` after the =, or "+
@@ -96,7 +103,7 @@ func (sel selection) sharedVariables() (map[string]string, error) {
 		}
 	}
 	if missed {
-		sel.say("not in the environment, because the roles do not share them: %s. A role reads its own secrets with hexr.vault",
+		sel.Say("not in the environment, because the roles do not share them: %s. A role reads its own secrets with hexr.vault",
 			strings.Join(slices.Sorted(maps.Keys(private)), ", "))
 	}
 	return shared, nil
@@ -108,7 +115,8 @@ func (sel selection) expects(name, scope string) bool {
 	return slices.Contains(sel.names, name) || os.Getenv(name) != "" || strings.HasSuffix(scope, "/*") || strings.HasSuffix(scope, "/main")
 }
 
-// chooseVariables fills s.brokered and s.chosen, and returns the paths of the plain secrets, by variable.
+// chooseVariables fills s.brokered and s.chosen, and returns the paths of the plain secrets, by variable. Outside the dev
+// cluster the user must name each one, because a provisioner could put a variable that runs code, such as PYTHONSTARTUP.
 func (sel selection) chooseVariables(s *agentSecrets) map[string]string {
 	paths := s.findNames(sel.names)
 	for _, path := range slices.Sorted(maps.Keys(s.all)) {
@@ -116,7 +124,7 @@ func (sel selection) chooseVariables(s *agentSecrets) map[string]string {
 		if info.GetBinding() != nil {
 			s.brokered = append(s.brokered, info)
 		}
-		if sel.inDev && info.GetRole() == nil && variableName.MatchString(path) { // a cloud role has no value
+		if sel.inDev && info.GetRole() == nil && environ.IsName(path) { // a cloud role has no value
 			paths[path] = path
 		}
 	}
@@ -127,7 +135,7 @@ func (sel selection) chooseVariables(s *agentSecrets) map[string]string {
 			delete(paths, name)
 		case key.GetBinding() != nil:
 			if key.GetDestroyed() {
-				sel.say("requests with %s will fail, since its current version was destroyed", name)
+				sel.Say("requests with %s will fail, since its current version was destroyed", name)
 			}
 			s.chosen[name] = path
 			delete(paths, name)
@@ -144,7 +152,7 @@ func (sel selection) readValues(ctx context.Context, paths, values map[string]st
 	for _, name := range names {
 		asked = append(asked, paths[name])
 	}
-	results, err := getAll(ctx, cmp.Or(sel.roles.main(), sel.roles[0]).client, asked)
+	results, err := calls.GetAll(ctx, cmp.Or(sel.roles.main(), sel.roles[0]).client, asked)
 	if err != nil {
 		return err
 	}
@@ -152,7 +160,7 @@ func (sel selection) readValues(ctx context.Context, paths, values map[string]st
 		name := names[i]
 		named := sel.named[name] != "" || slices.Contains(sel.names, name)
 		if errors.Is(r.Err, client.ErrNotFound) && !named {
-			sel.say("the current version of %s was destroyed: the program may inherit this shell's value instead", name)
+			sel.Say("the current version of %s was destroyed: the program may inherit this shell's value instead", name)
 			continue
 		}
 		if r.Err != nil {
@@ -163,29 +171,29 @@ func (sel selection) readValues(ctx context.Context, paths, values map[string]st
 		}
 		text := r.Secret.Text()
 		switch {
-		case !strings.ContainsRune(text, 0) && len(name)+len(text) < maxVariable:
+		case environ.CanHold(name, text):
 			values[name] = text
-			sel.sayReplaced(name, text)
+			sayReplaced(sel.Log, name, text)
 		case named:
 			return fmt.Errorf("%s: an environment variable cannot hold a zero byte or a value of 128 KiB: use --file", name)
 		default:
-			sel.say("the program does not get %s, because an environment variable cannot hold a zero byte or 128 KiB. It can read the secret with hexr.vault", name)
+			sel.Say("the program does not get %s, because an environment variable cannot hold a zero byte or 128 KiB. It can read the secret with hexr.vault", name)
 		}
 	}
 	return nil
 }
 
 // sayReplaced tells the user if the program gets another value for a variable than this process has.
-func (n *notices) sayReplaced(name, value string) {
+func sayReplaced(n *notice.Log, name, value string) {
 	if set, isSet := os.LookupEnv(name); !isSet || set == value {
 		return
 	}
 	if targets.IsPlaceholder(value) { // another key would still be sent to the broker
-		n.say("%s was already set, but the program uses the key stored in hexrd. To change that key, use `hexrd run --import FILE -- true`", name)
+		n.Say("%s was already set, but the program uses the key stored in hexrd. To change that key, use `hexrd run --import FILE -- true`", name)
 		return
 	}
 	if slices.Contains(egress.Variables, name) {
-		n.say("%s is also stored in hexrd. --proxy and the dev broker use your shell's value, and the program's other connections the stored one", name)
+		n.Say("%s is also stored in hexrd. --proxy and the dev broker use your shell's value, and the program's other connections the stored one", name)
 		return
 	}
 	names := []string{name}
@@ -194,5 +202,5 @@ func (n *notices) sayReplaced(name, value string) {
 			names = p.BaseVars
 		}
 	}
-	n.say("%s was already set, but the program gets the value stored in hexrd. To override it, use `hexrd run -- env %s=... COMMAND`", name, strings.Join(names, "=... "))
+	n.Say("%s was already set, but the program gets the value stored in hexrd. To override it, use `hexrd run -- env %s=... COMMAND`", name, strings.Join(names, "=... "))
 }

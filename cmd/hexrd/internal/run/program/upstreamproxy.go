@@ -14,7 +14,7 @@ func (f *front) findUpstreamProxy() {
 	shell := egress.ReadShell()
 	var err error
 	if f.upstreamProxy, err = shell.Proxy(); err != nil && (f.cfg.Proxy || f.cfg.Broker == "") {
-		f.say("connecting without your proxy: %v", err)
+		f.Say("connecting without your proxy: %v", err)
 	}
 	if f.upstreamProxy.URL == "" || f.cfg.Sandbox != nil { // a sandbox mounts that directory, and has no nested fronts
 		return
@@ -24,7 +24,7 @@ func (f *front) findUpstreamProxy() {
 		f.vars[egress.SavedEnv], err = shell.Save(dir)
 	}
 	if err != nil && f.cfg.Proxy {
-		f.say("a nested `hexrd run` will not find your proxy: %v", err)
+		f.Say("a nested `hexrd run` will not find your proxy: %v", err)
 	}
 }
 

@@ -1,4 +1,4 @@
-package program
+package calls
 
 import (
 	"context"
@@ -11,14 +11,13 @@ import (
 // batchSize is the most paths that a node accepts in one call.
 const batchSize = 100
 
-// The functions in this file wait when the caller is over its rate limit.
-
-func whoAmI(ctx context.Context, c *client.Client) (*hexrv1.WhoAmIResponse, error) {
+// WhoAmI returns the caller's identity.
+func WhoAmI(ctx context.Context, c *client.Client) (*hexrv1.WhoAmIResponse, error) {
 	return Patiently(ctx, func() (*hexrv1.WhoAmIResponse, error) { return c.WhoAmI(ctx) })
 }
 
-// listAll returns the metadata of all secrets that an agent may read, including deleted ones.
-func listAll(ctx context.Context, c *client.Client) ([]*hexrv1.SecretInfo, error) {
+// List returns the metadata of all secrets that an agent may read, including deleted ones.
+func List(ctx context.Context, c *client.Client) ([]*hexrv1.SecretInfo, error) {
 	return Patiently(ctx, func() (all []*hexrv1.SecretInfo, _ error) {
 		for info, err := range c.List(ctx, client.ListOptions{PageSize: 1000, IncludeDeleted: true}) {
 			if err != nil {
@@ -30,12 +29,13 @@ func listAll(ctx context.Context, c *client.Client) ([]*hexrv1.SecretInfo, error
 	})
 }
 
-func getOne(ctx context.Context, c *client.Client, path string) (client.Secret, error) {
+// Get reads a secret's current version.
+func Get(ctx context.Context, c *client.Client, path string) (client.Secret, error) {
 	return Patiently(ctx, func() (client.Secret, error) { return c.Get(ctx, path) })
 }
 
-// getAll returns a result for each path, in order.
-func getAll(ctx context.Context, c *client.Client, paths []string) ([]client.Result, error) {
+// GetAll returns a result for each path, in order.
+func GetAll(ctx context.Context, c *client.Client, paths []string) ([]client.Result, error) {
 	var all []client.Result
 	for batch := range slices.Chunk(paths, batchSize) {
 		results, err := Patiently(ctx, func() ([]client.Result, error) { return c.BatchGet(ctx, batch, "") })
@@ -43,8 +43,8 @@ func getAll(ctx context.Context, c *client.Client, paths []string) ([]client.Res
 			return nil, err
 		}
 		for _, r := range results {
-			if refusalReason(r.Err) == "BATCH_TOO_LARGE" {
-				r.Secret, r.Err = getOne(ctx, c, r.Path)
+			if Reason(r.Err) == "BATCH_TOO_LARGE" {
+				r.Secret, r.Err = Get(ctx, c, r.Path)
 			}
 			all = append(all, r)
 		}
@@ -53,6 +53,6 @@ func getAll(ctx context.Context, c *client.Client, paths []string) ([]client.Res
 		return all, nil
 	}
 	// A node makes the next call wait for the cost of a batch. That must not be the program's first call.
-	_, err := whoAmI(ctx, c)
+	_, err := WhoAmI(ctx, c)
 	return all, err
 }

@@ -1,0 +1,46 @@
+// Package environ describes the environment variables of the programs that hexrd starts.
+package environ
+
+import (
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/hexrdev/hexrd/client"
+)
+
+// BrokerEnv names the broker's socket.
+const BrokerEnv = "HEXR_BROKER"
+
+// IsOwn reports whether a variable tells hexrd's clients where their cluster and identity are.
+func IsOwn(name string) bool {
+	return slices.Contains([]string{
+		client.AddrEnv, client.SocketEnv, client.TrustDomainEnv, BrokerEnv, "HEXR_VAULT_URL", "HEXR_TENANT", "HEXR_AGENT_NAME", "HEXR_CONTEXT",
+	}, name)
+}
+
+// IsName reports whether a secret's path is also a variable's name.
+var IsName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`).MatchString
+
+// CanHold reports whether Linux accepts a variable with this value.
+func CanHold(name, value string) bool {
+	return !strings.ContainsRune(value, 0) && len(name)+len(value) < 128<<10-2
+}
+
+// fromHome matches ~, ~/data/x and file:~/key. Its groups are the scheme, and the path up to its second element.
+var fromHome = regexp.MustCompile(`^(file:(?://)?|unix:(?://)?)?(~$|~/[^/]*)`)
+
+// ExpandHome replaces a leading ~ with the home directory.
+func ExpandHome(value string) (string, error) {
+	found := fromHome.FindStringSubmatch(value)
+	if found == nil {
+		return value, nil
+	}
+	scheme, literal := found[1], found[2]
+	if _, err := os.Stat(literal); err == nil { // earlier releases made a directory named ~, and the node's data is in it
+		return value, nil
+	}
+	home, err := os.UserHomeDir()
+	return scheme + home + value[len(scheme+"~"):], err
+}
