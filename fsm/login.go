@@ -8,13 +8,14 @@ import (
 	"time"
 
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/internal/oidcid"
 )
 
 const (
 	// OIDCLeeway is how far an issuer's clock may run ahead. It applies to a token's nbf and iat, and not to its exp.
 	OIDCLeeway = time.Minute
 	// OIDCKeyLifetime is how long an issuer's keys are trusted after keysync last confirmed them.
-	OIDCKeyLifetime = 7 * 24 * time.Hour
+	OIDCKeyLifetime = oidcid.KeyLifetime
 
 	loginLifetime       = int64(30 * time.Minute)
 	brokerTokenLifetime = int64(15 * time.Minute)

@@ -71,7 +71,7 @@ func describe(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse, issuers ...*h
 	say := func(name, format string, args ...any) {
 		lines = append(lines, fmt.Sprintf("%-10s%s", name, fmt.Sprintf(format, args...)))
 	}
-	for _, problem := range append(health.Problems(s, m), issuerProblems(issuers)...) {
+	for _, problem := range health.Problems(s, m, issuers) {
 		say("WARNING", "%s", problem)
 	}
 	say("cluster", "%s", s.GetClusterId())

@@ -4,6 +4,7 @@ package oidcid
 import (
 	"fmt"
 	"strings"
+	"time"
 )
 
 // Escape makes a segment of a SPIFFE ID. It escapes the underscore too, so different names never collide.
@@ -19,3 +20,6 @@ func Escape(name string) string {
 	}
 	return b.String()
 }
+
+// KeyLifetime is how long a cluster trusts an issuer's keys after keysync last confirmed them. fsm decides logins by it.
+const KeyLifetime = 7 * 24 * time.Hour

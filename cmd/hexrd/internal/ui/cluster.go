@@ -123,8 +123,14 @@ func (s *Server) cluster(ctx context.Context) *clusterView {
 	}
 	view.summarise()
 	view.Quorum = health.Of(&hexrv1.StatusResponse{Leader: view.Leader}, members)
+	var issuers []*hexrv1.OIDCIssuer
+	if members != nil && view.Quorum.HasQuorum() {
+		ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
+		defer cancel()
+		issuers, _ = v.client.OIDCIssuers(ctx) // the rest is still worth showing
+	}
 	if view.Up > 0 {
-		view.Problems = health.Problems(view.Best.StatusResponse, members)
+		view.Problems = health.Problems(view.Best.StatusResponse, members, issuers)
 	}
 	return view
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/internal/oidcid"
 )
 
 // Verdict is the state of a cluster's quorum. Non-voters are not part of it.
@@ -42,7 +43,7 @@ func (v Verdict) TooFewVoters() bool { return v.Voters > 0 && v.Answering < v.Ma
 func (v Verdict) HasQuorum() bool { return v.Leader != "" && !v.TooFewVoters() }
 
 // Problems returns what an operator has to look at, the worst first.
-func Problems(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) []string {
+func Problems(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse, issuers []*hexrv1.OIDCIssuer) []string {
 	var found []string
 	quorum := Of(s, m).HasQuorum()
 	switch {
@@ -80,7 +81,7 @@ func Problems(s *hexrv1.StatusResponse, m *hexrv1.MembersResponse) []string {
 	if n := s.GetRotationsOverdue(); n > 0 {
 		found = append(found, fmt.Sprintf("%d rotations are overdue: `hexrd list --overdue` lists them (agents see only their own)", n))
 	}
-	return found
+	return append(found, issuerProblems(issuers)...)
 }
 
 func certificateProblem(c *hexrv1.ExpiringCertificate) string {
@@ -89,4 +90,27 @@ func certificateProblem(c *hexrv1.ExpiringCertificate) string {
 		verb = " expired at "
 	}
 	return "the certificate of " + c.GetSpiffeId() + verb + c.GetExpiresAt().AsTime().Local().Format(time.DateTime) + ": see `hexrd cert renew --help`"
+}
+
+// keySyncSilence is longer than the hour after which a running key sync confirms unchanged keys.
+const keySyncSilence = 75 * time.Minute
+
+// issuerProblems names the issuers whose logins fail, or will.
+func issuerProblems(issuers []*hexrv1.OIDCIssuer) (found []string) {
+	const remedy = ": start `hexrd oidc sync`, or read its log"
+	for _, issuer := range issuers {
+		for _, set := range issuer.GetKeySets() {
+			name := "the issuer " + issuer.GetName() + " (" + set.GetUrl() + ")"
+			switch confirmed := set.GetConfirmedAt().AsTime(); {
+			case issuer.GetStaticKeys():
+			case set.GetConfirmedAt() == nil:
+				found = append(found, name+" has no keys yet, so its logins fail"+remedy)
+			case time.Since(confirmed) > oidcid.KeyLifetime:
+				found = append(found, "the keys of "+name+" have expired, so its logins fail"+remedy)
+			case time.Since(confirmed) > keySyncSilence:
+				found = append(found, "key sync has stopped for "+name+", so its logins will fail by "+confirmed.Add(oidcid.KeyLifetime).Local().Format(time.DateTime)+remedy)
+			}
+		}
+	}
+	return found
 }

@@ -1,4 +1,4 @@
-package main
+package health
 
 import (
 	"strings"
@@ -28,7 +28,7 @@ func TestStatusNamesIssuersWhoseLoginsWillFail(t *testing.T) {
 func TestStatusNamesExpiredCertificates(t *testing.T) {
 	t.Parallel()
 	m := &hexrv1.MembersResponse{ExpiringCertificates: []*hexrv1.ExpiringCertificate{{SpiffeId: "ID", ExpiresAt: ago(time.Hour)}}}
-	if out := describe(&hexrv1.StatusResponse{Node: "n1"}, m); !strings.Contains(out, "the certificate of ID expired at") {
+	if out := strings.Join(Problems(&hexrv1.StatusResponse{Node: "n1"}, m, nil), "\n"); !strings.Contains(out, "the certificate of ID expired at") {
 		t.Error(out)
 	}
 }
