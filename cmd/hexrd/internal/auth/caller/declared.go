@@ -19,8 +19,11 @@ type choice struct {
 }
 
 // programAgent chooses between the agent that a program declares and the directory's.
-func (w workplace) programAgent(ctx context.Context, p Program, projects dev.Projects) (c choice, err error) {
-	declared, imported := sourcecode.DeclaredAgent(p.Command)
+func (w workplace) programAgent(ctx context.Context, cfg Config, p Program, projects dev.Projects) (c choice, err error) {
+	declared, imported, incomplete := sourcecode.DeclaredAgent(p.Command)
+	if incomplete != nil {
+		cfg.say("the search for @hexr_agent is incomplete: %s. If a role is missing, name all roles with --as", hexrv1.Printable(incomplete.Error()))
+	}
 	if declared == "" {
 		c.ids, c.why, err = w.defaultAgent(ctx, projects)
 		if project, found := projects.Of(c.ids); found && !p.Only {

@@ -86,7 +86,7 @@ func ResolveRun(ctx context.Context, cfg Config, p Program) (r *Run, err error) 
 // choose takes the identity from --as, the program's source or the directory, and applies the remembered flags.
 func (r *Run) choose(ctx context.Context, p Program, projects dev.Projects) (err error) {
 	if p.As == "" {
-		chosen, err := r.place.programAgent(ctx, p, projects)
+		chosen, err := r.place.programAgent(ctx, r.cfg, p, projects)
 		if err != nil {
 			return err
 		}

@@ -73,7 +73,7 @@ func (r *Run) chooseSandbox(p Program) (err error) {
 
 // mayBeEdited reports whether the agent comes from the program's source, or from the name of a project's subdirectory.
 func (r *Run) mayBeEdited(p Program, projects dev.Projects) bool {
-	declared, _ := sourcecode.DeclaredAgent(p.Command)
+	declared, _, _ := sourcecode.DeclaredAgent(p.Command)
 	return len(projects.Explicit()) > 0 || declared == r.as && AgentOf(declared) != directoryAgent()
 }
 

@@ -8,9 +8,7 @@ import (
 
 // pythonModule is what `hexrd run` can tell about a Python file without running it.
 type pythonModule struct {
-	source       string
 	declarations []declaration
-	imports      []string          // dotted names that may be modules; relative ones start with dots
 	constants    map[string]string // names assigned a string literal at the top level
 }
 
@@ -48,19 +46,10 @@ func parsePython(source string) pythonModule {
 	return m
 }
 
-// read takes the imports, constants and declarations from the tokens of one statement.
+// read takes the constants and declarations from the tokens of one statement.
 func (m *pythonModule) read(s []string, topLevel bool) {
 	switch n := len(s); {
 	case n < 2:
-	case s[0] == "import":
-		for _, item := range splitItems(s[1:]) {
-			m.imports = append(m.imports, item[0])
-		}
-	case s[0] == "from" && n > 3:
-		m.imports = append(m.imports, s[1])
-		for _, item := range splitItems(s[3+max(0, nesting[s[3]]):]) {
-			m.imports = append(m.imports, strings.TrimSuffix(s[1], ".")+"."+item[0])
-		}
 	case topLevel && s[n-2] == "=" && (n == 3 || s[1] == ":"):
 		m.constants[s[0]] = m.value(s[n-1:])
 	default:

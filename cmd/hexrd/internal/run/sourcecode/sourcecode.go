@@ -2,33 +2,34 @@
 package sourcecode
 
 import (
+	"bytes"
 	"cmp"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-
-	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
-// maxModules bounds the files that are read for one language.
+// maxModules bounds the files that sourceOf reads for one language.
 const maxModules = 500
 
 // DeclaredAgent returns the identities that hexr_agent declares in a Python program, in the form that --as takes, or "". They are
 // all the roles of one agent: the first that the program's own file declares, or else the first with a role in a module that it
-// imports from the project. In that case imported is true.
-func DeclaredAgent(command []string) (_ string, imported bool) {
+// imports from the project. In that case imported is true. If some modules could not be searched, incomplete says why.
+func DeclaredAgent(command []string) (_ string, imported bool, incomplete error) {
 	var agent string
 	var all []declaration
-	entries := entryFiles(command)
-	for i, m := range readModules(entries) {
-		for _, d := range m.declarations {
-			if agent == "" && (i < len(entries) || d.role != "") {
-				agent, imported = d.agent, i >= len(entries)
+	incomplete = walkModules(entryFiles(command), maxPythonModules, func(source []byte, isEntry bool) {
+		if !bytes.Contains(source, []byte("hexr_agent")) {
+			return
+		}
+		for _, d := range parsePython(strings.ReplaceAll(string(source), "\r\n", "\n")).declarations {
+			if agent == "" && (isEntry || d.role != "") {
+				agent, imported = d.agent, !isEntry
 			}
 			all = append(all, d)
 		}
-	}
+	})
 	var ids []string
 	for _, d := range all {
 		id := agent
@@ -39,15 +40,13 @@ func DeclaredAgent(command []string) (_ string, imported bool) {
 			ids = append(ids, id)
 		}
 	}
-	return cmp.Or(strings.Join(ids, ","), agent), imported
+	return cmp.Or(strings.Join(ids, ","), agent), imported, incomplete
 }
 
 // sourceOf concatenates the Python, JavaScript and TypeScript files that a command names, and the project's files that they import.
 func sourceOf(command []string) string {
 	sources := readScripts(command)
-	for _, m := range readModules(entryFiles(command)) {
-		sources = append(sources, m.source)
-	}
+	_ = walkModules(entryFiles(command), maxModules, func(source []byte, _ bool) { sources = append(sources, string(source)) }) // only for advice
 	return strings.Join(sources, "\n")
 }
 
@@ -55,38 +54,9 @@ func sourceOf(command []string) string {
 func entryFiles(command []string) (files []string) {
 	for _, arg := range command {
 		module, _, _ := strings.Cut(strings.ReplaceAll(arg, ".", "/"), ":")
-		files = appendSources(files, arg, module+".py", module+"/__main__.py")
+		files = appendFiles(files, []string{".py"}, []string{arg, module + ".py", module + "/__main__.py"})
 	}
 	return files
-}
-
-// readModules parses files, and then the modules that they import from their own directories, the working directory or src.
-func readModules(files []string) (modules []pythonModule) {
-	roots := []string{".", "src"}
-	for _, file := range files {
-		roots = append(roots, filepath.Dir(file))
-	}
-	for i := 0; i < min(len(files), maxModules); i++ {
-		source, _ := textfile.ReadRegular(files[i]) // Python's own error says more
-		modules = append(modules, parsePython(string(source)))
-		modules[i].source = string(source)
-		for _, imported := range modules[i].imports {
-			name, dirs := strings.TrimLeft(imported, "."), roots
-			if dots := len(imported) - len(name); dots > 0 {
-				dirs = []string{filepath.Join(files[i], strings.Repeat("../", dots))}
-			}
-			for _, dir := range dirs {
-				module := filepath.Join(dir, strings.ReplaceAll(name, ".", "/"))
-				files = appendSources(files, module+".py", module+"/__init__.py")
-			}
-		}
-	}
-	return modules
-}
-
-// appendSources appends the candidates that are Python files and not in files yet.
-func appendSources(files []string, candidates ...string) []string {
-	return appendFiles(files, []string{".py"}, candidates)
 }
 
 // appendFiles appends the candidates that exist, have one of the extensions, and are not in files yet.

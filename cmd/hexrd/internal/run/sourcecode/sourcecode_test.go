@@ -41,7 +41,7 @@ func TestDeclaredAgent(t *testing.T) {
 				t.Fatal(err)
 			}
 			for _, command := range []string{"python main.py", "python -m main", "uvicorn main:app"} {
-				if got, _ := DeclaredAgent(strings.Fields(command)); got != c.want {
+				if got, _, _ := DeclaredAgent(strings.Fields(command)); got != c.want {
 					t.Errorf("%s: got %q, want %q", command, got, c.want)
 				}
 			}
@@ -53,6 +53,11 @@ func TestDeclaredAgent(t *testing.T) {
 func FuzzParsePython(f *testing.F) {
 	f.Add("from . import (a, b)\nT = 'dev'\n@hexr_agent('crew', tenant=T, role=\"a\")\n")
 	f.Fuzz(func(t *testing.T, source string) {
+		for module := range imports([]byte(source)) {
+			if module == "" {
+				t.Error("imported a module without a name")
+			}
+		}
 		for _, d := range parsePython(source).declarations {
 			if id := d.agent + d.role; strings.Count(id, "/") != 1 || strings.Contains(id, ",") {
 				t.Errorf("declared %+v", d)
