@@ -283,6 +283,10 @@ bench-etcd: bench-tables ## Measure etcd beside hexrd into docs/performance.md
 bench-broker: $(TOOLS)/releases/3aa9799e/hexrd bench-tables ## Measure brokered requests beside direct ones and those of 0.2.0, into docs/performance.md
 	$(TOOLS)/bench-tables broker --released $< --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-broker.json
 
+.PHONY: bench-start
+bench-start: $(TOOLS)/releases/4249669b/hexrd $(TOOLS)/dotenv/installed bench-tables ## Measure the start of hexrd run beside 0.3.0 and dotenv run, into docs/performance.md
+	$(TOOLS)/bench-tables start --released $< --dotenv $(TOOLS)/dotenv/bin/dotenv --commit $(COMMIT) --page docs/performance.md --out $(TOOLS)/bench-start.json
+
 .PHONY: bench-failover
 bench-failover: FAILOVERS ?= 100
 bench-failover: bench-tables $(VENV)/installed ## Count both clients' errors in FAILOVERS behind HAProxy, into docs/performance.md (needs root, haproxy and iptables)

@@ -1,4 +1,4 @@
-PYTHON_DOTENV := python-dotenv==1.2.5
+PYTHON_DOTENV := 'python-dotenv[cli]==1.2.5'
 NODE_DOTENV := dotenv@18.0.10
 
 .PHONY: test-dotenv
