@@ -106,11 +106,17 @@ linters:
           deny:
             - {pkg: github.com/hexrdev/hexrd, desc: "anything may import a helper, so it imports only quiet and sleep"}
         beside a cluster:
-          files: ["**/broker/*.go", "**/broker/internal/**/*.go", "**/jepsen/*.go", "**/jepsen/**/*.go", "**/test/bench/**/*.go", "**/internal/bench/*.go", "**/internal/dev/*.go", "**/internal/issuer/*.go", "**/cmd/hexrd/internal/**/*.go", "!**/certdir/*.go", "!$test"]
+          files: ["**/broker/*.go", "**/broker/internal/**/*.go", "**/jepsen/*.go", "**/jepsen/**/*.go", "**/test/bench/**/*.go", "**/internal/bench/*.go", "**/internal/dev/*.go", "**/internal/issuer/*.go", "**/cmd/hexrd/internal/**/*.go", "!**/certdir/*.go", "!**/run/hide/request.go", "!$test"]
           list-mode: lax
           allow: [github.com/hexrdev/hexrd/api/hexr/v1, github.com/hexrdev/hexrd/client, github.com/hexrdev/hexrd/broker, github.com/hexrdev/hexrd/audit, github.com/hexrdev/hexrd/jepsen/, github.com/hexrdev/hexrd/test/bench/internal/, github.com/hexrdev/hexrd/cmd/hexrd/internal/, github.com/hexrdev/hexrd/internal/]
           deny:
             - {pkg: github.com/hexrdev/hexrd, desc: "they see what clients see"}
+        hide:
+          files: ["**/run/hide/request.go"]
+          list-mode: lax
+          allow: [github.com/hexrdev/hexrd/fsm/binding, github.com/hexrdev/hexrd/fsm/fsmpb, github.com/hexrdev/hexrd/api/hexr/v1, github.com/hexrdev/hexrd/client, github.com/hexrdev/hexrd/broker, github.com/hexrdev/hexrd/cmd/hexrd/internal/, github.com/hexrdev/hexrd/internal/]
+          deny:
+            - {pkg: github.com/hexrdev/hexrd, desc: "hide sees what clients see, and asks fsm/binding which requests a cluster would allow"}
         certdir:
           files: ["**/certdir/*.go", "!$test"]
           list-mode: lax

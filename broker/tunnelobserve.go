@@ -147,15 +147,6 @@ func (t *Tunnels) observe(w http.ResponseWriter, r *http.Request, path string, n
 		service += ":443"
 	}
 	t.observer.host(service).read.Store(true)
-	_, err := parseDestination(path + "?" + r.URL.RawQuery)
-	seen := tap.Request{
-		Request: r, Service: service, Path: "/" + rest,
-		Brokered: len(secretsOf(r)) > 0, Refused: err != nil || fromOtherOrigin(r, "https://"+r.Host),
-	}
-	for name := range r.Header {
-		if !plainHeader.MatchString(name) || slices.Contains(keyHeaders, name) {
-			seen.Dropped = append(seen.Dropped, name)
-		}
-	}
+	seen := tap.Request{Request: r, Service: service, Path: "/" + rest, Bound: t.hosts[service], Brokered: len(secretsOf(r)) > 0, Rehearse: rehearse}
 	t.observer.Serve(w, seen, next)
 }

@@ -4,6 +4,8 @@ package tap
 import (
 	"errors"
 	"net/http"
+
+	"github.com/hexrdev/hexrd/client"
 )
 
 // ErrChallenged is why a tunnel was refused. Some clients then try again with the password.
@@ -24,9 +26,20 @@ type Observer interface {
 // Request is a program's request, and what a broker would do to it.
 type Request struct {
 	*http.Request
-	Service  string   // HOST:PORT
-	Path     string   // at the service, escaped
-	Brokered bool     // it names a hidden secret
-	Dropped  []string // headers that a broker removes, since they may hold other credentials
-	Refused  bool     // a broker would refuse it, whatever the binding
+	Service  string // HOST:PORT
+	Path     string // at the service, escaped
+	Brokered bool   // it names a hidden secret
+	Bound    bool   // a hidden secret is bound to the service, so any placeholder takes a request to the broker
+	// Rehearse applies the broker's rules to a request for /HOST[:PORT]/PATH with a placeholder, as if the cluster had answered
+	// with used. It sends nothing, and reads no body. Its error is the broker's refusal, which quotes nothing of the request.
+	Rehearse func(r *http.Request, path string, used client.Used) (Call, error)
+}
+
+// Call is what a broker would make of a request and its response.
+type Call struct {
+	Path        string                     // that the cluster would judge
+	Sent        *http.Request              // to the service, without its body
+	ServesRange bool                       // the broker would cut the requested range out of the response
+	Filter      func(*http.Response) error // changes a response, or refuses it
+	Mask        func(text []byte) []byte   // returns a copy with stars over the key
 }

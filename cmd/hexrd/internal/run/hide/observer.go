@@ -1,11 +1,10 @@
 package hide
 
 import (
-	"bufio"
 	"cmp"
 	"errors"
 	"io"
-	"net"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -29,7 +28,7 @@ type observer struct {
 
 	mu         sync.Mutex
 	uses       map[*key]map[string]*use // by service, which is HOST or HOST:PORT
-	together   map[[2]*key]bool         // credentials of one request
+	together   map[[2]*key]bool         // in the head of one request
 	unread     map[string]error         // by service
 	challenged map[string]bool          // services whose latest client sent no proxy password
 	unscanned  map[string]bool          // services that got a body which could not be searched
@@ -37,13 +36,19 @@ type observer struct {
 
 // use is how one key went to one service.
 type use struct {
-	places   []place
-	accepted bool     // a request with the key in one of places got a status other than 401 and 403
-	dropped  []string // headers that a broker would drop, and that are probably not needed
-	stray    string   // where else the key appeared
-	needed   bool     // there, it seems to be a credential
-	obstacle string   // why the program would break if the key were hidden
+	places     []place
+	accepted   bool     // a request with the key in one of places got a status other than 401 and 403
+	dropped    []string // headers that a broker would drop, and that are probably not needed
+	stray      string   // where else the key appeared
+	needed     bool     // there, it seems to be a credential
+	obstacle   string   // why the program would break if the key were hidden
+	echoed     bool     // a response had the key, but the program probably does not need it there
+	partInBody bool
+	cookies    []lostCookie
 }
+
+// block keeps the first obstacle.
+func (u *use) block(why string) { u.obstacle = cmp.Or(u.obstacle, why) }
 
 func newObserver(keys []*key) *observer {
 	return &observer{
@@ -97,9 +102,19 @@ func (o *observer) Serve(w http.ResponseWriter, r tap.Request, next http.Handler
 	defer o.running.Done()
 	r.Service, r.Request = serviceName(r.Service), r.Clone(r.Context())
 	answer := &response{ResponseWriter: w, observer: o, sent: io.Discard}
-	o.locked(func() { answer.uses = o.noteHead(r) })
+	o.locked(func() { answer.calls = o.noteHead(r) })
+	defer answer.finish()
+	for _, c := range answer.calls { // only asking as the broker does shows whether the service compresses anyway
+		r.Header["Accept-Encoding"] = c.brokered.Sent.Header["Accept-Encoding"]
+	}
 	if r.ContentLength != 0 {
-		copied := o.search(r.Service, r.Header.Get("Content-Encoding"), func(u *use, credential bool) {
+		parts := partsOf(answer.calls, o.all)
+		copied := o.search(r.Service, r.Header.Get("Content-Encoding"), slices.AppendSeq(slices.Clone(o.keys), maps.Keys(parts)), func(k *key, credential bool) {
+			if whole := parts[k]; whole != nil {
+				whole.partInBody = true
+				return
+			}
+			u := o.use(k, r.Service)
 			u.stray, u.needed = cmp.Or(u.stray, inBody), u.needed || credential
 		})
 		defer copied.CloseWithError(io.ErrUnexpectedEOF) // the service may answer before it has the whole body
@@ -107,59 +122,69 @@ func (o *observer) Serve(w http.ResponseWriter, r tap.Request, next http.Handler
 	}
 	if r.Header.Get("Upgrade") != "" {
 		r.Header.Del("Sec-WebSocket-Extensions") // no compression, as with a broker
-		copied := o.search(r.Service, webSocket, func(u *use, _ bool) { u.obstacle = "gets it in a WebSocket message" })
+		copied := o.search(r.Service, webSocket, o.keys, func(k *key, _ bool) { o.use(k, r.Service).block("gets it in a WebSocket message") })
 		defer func() { _ = copied.Close() }()
 		answer.sent = copied
 	}
 	next.ServeHTTP(answer, r.Request)
 }
 
-// noteHead notes the keys in a request's URL and headers, and returns the uses of its credentials.
-func (o *observer) noteHead(r tap.Request) (uses []*use) {
+// noteHead notes the keys in a request's URL and headers, and returns a call for each of its credentials.
+func (o *observer) noteHead(r tap.Request) (calls []*call) {
+	o.noteCookies(r)
 	fields := fieldsOf(r)
-	var credentials []*key
-	for _, k := range o.keys {
-		places := o.notePlaces(k, r.Service, fields)
+	present := slices.DeleteFunc(slices.Clone(o.keys), func(k *key) bool { return !slices.ContainsFunc(fields, k.isInField) })
+	for _, k := range present {
+		u, places := o.use(k, r.Service), o.notePlaces(k, r.Service, fields)
+		if r.Brokered && !k.hidden() {
+			u.block("gets it together with a hidden key, and a request can have only one")
+		}
 		if len(places) == 0 {
+			u.needed = u.needed || r.Bound // the broker would get this request, and refuse it
 			continue
 		}
-		u := o.use(k, r.Service)
-		u.noteChanges(r, k, places)
-		for _, other := range o.all {
-			if other.needle != k.needle && other.isIn(r.Path) && visibility.HasSecretName(other.GetPath()) {
-				u.obstacle = "also gets " + other.GetPath() + " in the path, which the audit would record"
-			}
-		}
-		for _, other := range credentials {
+		for _, other := range present {
 			if other.needle != k.needle { // a copy in another variable is the same credential
 				o.together[[2]*key{k, other}], o.together[[2]*key{other, k}] = true, true
 			}
 		}
-		credentials, uses = append(credentials, k), append(uses, u)
+		for _, other := range o.all {
+			if other.needle != k.needle && other.isIn(r.Path) && visibility.HasSecretName(other.GetPath()) {
+				u.block("also gets " + other.GetPath() + " in the path, which the audit would record")
+			}
+		}
+		if c := u.rehearse(r, k, places); c != nil {
+			c.noteDerived(fields, o.all)
+			calls = append(calls, c)
+		}
 	}
-	return uses
+	return calls
+}
+
+func (k *key) isInField(f field) bool {
+	return strings.Contains(f.text, k.needle) || strings.Contains(unescape(f.text), k.needle)
 }
 
 // notePlaces notes a key in the fields of one request, and returns the places where it is a credential.
 func (o *observer) notePlaces(k *key, service string, fields []field) (places []place) {
 	for _, f := range fields {
-		if !strings.Contains(f.text, k.needle) && !strings.Contains(unescape(f.text), k.needle) {
+		if !k.isInField(f) {
 			continue
 		}
 		u := o.use(k, service)
 		switch p, ok := f.holds(k.needle); {
 		case f.what == basicUser:
 			if strings.Index(f.text, k.needle) <= strings.Index(f.text, ":") { // a key may be USER:PASSWORD
-				u.obstacle = "takes it as " + basicUser
+				u.block("takes it as " + basicUser)
 			}
 		case !ok:
 			u.stray, u.needed = f.what, u.needed || f.isForCredentials()
 		case slices.ContainsFunc(o.all, p.reveals):
-			u.obstacle = "takes it after another secret, which its binding would reveal"
+			u.block("takes it after another secret, which its binding would reveal")
 		case targets.HasToken(p.prefix):
-			u.obstacle = "takes it after a path segment that may be secret, which its binding would reveal"
+			u.block("takes it after a path segment that may be secret, which its binding would reveal")
 		default:
-			places, u.places = append(places, p), noted(u.places, p)
+			places, u.places = noted(places, p), noted(u.places, p)
 		}
 	}
 	return places
@@ -172,29 +197,11 @@ func noted[T comparable](list []T, v T) []T {
 	return append(list, v)
 }
 
-// noteChanges notes how a broker would fail to send the same request.
-func (u *use) noteChanges(r tap.Request, k *key, places []place) {
-	for _, header := range r.Dropped {
-		switch {
-		case r.Header.Get(header) == "" || slices.ContainsFunc(places, func(p place) bool { return p.header() == header }):
-		case header != "Cookie" && visibility.HasSecretName(header) || strings.HasSuffix(header, "_id"): // CDNs set cookies on most APIs
-			u.obstacle = "also gets a different " + header + " header, which the broker would drop"
-		default:
-			u.dropped = noted(u.dropped, header)
-		}
-	}
-	if r.Refused {
-		u.obstacle = "gets it from a browser, or with a URL that the broker refuses"
-	} else if r.Brokered && !k.hidden() {
-		u.obstacle = "gets it together with a hidden key, and a request can have only one"
-	}
-}
-
-// search scans what is written to the pipe until that is closed, and calls note for each key in it.
-func (o *observer) search(service, encoding string, note func(u *use, credential bool)) *io.PipeWriter {
+// search scans what is written to the pipe until that is closed, and calls note with the lock for each of the keys in it.
+func (o *observer) search(service, encoding string, keys []*key, note func(k *key, credential bool)) *io.PipeWriter {
 	r, w := io.Pipe()
 	o.running.Go(func() {
-		if scan(r, encoding, o.keys, func(k *key, credential bool) { o.locked(func() { note(o.use(k, service), credential) }) }) != nil {
+		if scan(r, encoding, keys, func(k *key, credential bool) { o.locked(func() { note(k, credential) }) }) != nil {
 			o.locked(func() { o.unscanned[service] = true })
 		}
 		_ = r.Close()
@@ -213,47 +220,5 @@ func (b body) Read(p []byte) (int, error) {
 	if _, _ = b.copied.Write(p[:n]); err != nil {
 		b.copied.CloseWithError(err)
 	}
-	return n, err
-}
-
-// response notes whether the service accepted a request's credentials.
-type response struct {
-	http.ResponseWriter
-	observer *observer
-	uses     []*use
-	sent     io.Writer // gets what the program sends after an upgrade
-}
-
-// Unwrap lets http.ResponseController flush.
-func (r *response) Unwrap() http.ResponseWriter { return r.ResponseWriter }
-
-func (r *response) WriteHeader(status int) {
-	if status >= http.StatusOK && status != http.StatusUnauthorized && status != http.StatusForbidden && r.Header().Get(tap.ErrorHeader) == "" {
-		r.observer.locked(r.accept)
-	}
-	r.ResponseWriter.WriteHeader(status)
-}
-
-func (r *response) accept() {
-	for _, u := range r.uses {
-		u.accepted = true
-	}
-}
-
-// Hijack is called when the service has agreed to an upgrade.
-func (r *response) Hijack() (net.Conn, *bufio.ReadWriter, error) {
-	r.observer.locked(r.accept)
-	conn, buffered, err := http.NewResponseController(r.ResponseWriter).Hijack()
-	return upgraded{conn, r.sent}, buffered, err
-}
-
-type upgraded struct {
-	net.Conn
-	copied io.Writer
-}
-
-func (c upgraded) Read(p []byte) (int, error) {
-	n, err := c.Conn.Read(p)
-	_, _ = c.copied.Write(p[:n])
 	return n, err
 }

@@ -82,6 +82,8 @@ func (p *proposal) add(service string, u use) {
 		p.note("%s is left out: it answered only 401 or 403, or not at all", service)
 	case u.stray != "":
 		p.refuse(service + " also gets it in " + u.stray)
+	case u.partInBody:
+		p.refuse(service + " also gets a part of it in " + inBody)
 	case found == nil:
 		p.refuse(service + " takes it in several places")
 	case p.needle != p.value && slices.ContainsFunc(found, p.isNoWebhookAt):
@@ -93,6 +95,9 @@ func (p *proposal) add(service string, u use) {
 	default:
 		if p.offers = append(p.offers, offer{service, found}); len(u.dropped) > 0 {
 			p.note("the broker will drop these headers for %s: %s", service, strings.Join(slices.Sorted(slices.Values(u.dropped)), ", "))
+		}
+		if u.echoed {
+			p.note("%s repeats it in a response, where the program will see stars. If it needs the key there, do not hide it", service)
 		}
 	}
 }
@@ -114,7 +119,9 @@ func (p *proposal) addUnbound(service string, u use) {
 		return
 	}
 	p.note("hidden, but its binding does not cover a request to %s", service)
-	if found := targetsOf(service, unbound); found != nil && u.obstacle == "" && p.GetBinding().GetExchange() == nil {
+	if found := targetsOf(service, unbound); u.obstacle != "" {
+		p.note("%s %s", service, u.obstacle)
+	} else if found != nil && p.GetBinding().GetExchange() == nil {
 		p.offers = append(p.offers, offer{service, found})
 	}
 }

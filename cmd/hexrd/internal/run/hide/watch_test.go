@@ -70,8 +70,12 @@ func echo(w http.ResponseWriter, r *http.Request) {
 
 // watch observes a key, and the readable Z_KEY and Z_PIN. private is what the broker may reach.
 func watch(t *testing.T, info *hexrv1.SecretInfo, value, private string) *watched {
+	return watchService(t, echo, info, value, private)
+}
+
+func watchService(t *testing.T, answer http.HandlerFunc, info *hexrv1.SecretInfo, value, private string) *watched {
 	hosts := []string{"a.test", "b.test", "us21.a.test"}
-	service := must(dev.ServeHTTPS(http.HandlerFunc(echo), hosts...))
+	service := must(dev.ServeHTTPS(answer, hosts...))
 	t.Cleanup(func() { _ = service.Close() })
 	w := &watched{t: t, pinned: trust(service.Certificate), keys: keysOf(calls.Stored{
 		All:   map[string]*hexrv1.SecretInfo{info.GetPath(): info, "Z_KEY": {Path: "Z_KEY"}, "Z_PIN": {Path: "Z_PIN"}},
@@ -106,16 +110,21 @@ func (w *watched) transport(config *tls.Config) *http.Transport {
 	return &http.Transport{Proxy: http.ProxyURL(&url.URL{User: w.proxyUser, Host: w.front}), TLSClientConfig: config}
 }
 
-// send makes a request from "HOST/PATH\nHEADER: VALUE\n\nBODY", and checks that it arrives unchanged.
-func (w *watched) send(config *tls.Config, text string) {
-	w.t.Helper()
+// request reads "HOST/PATH\nHEADER: VALUE\n\nBODY".
+func request(method, text string) *http.Request {
 	head, body, _ := strings.Cut(text, "\n\n")
 	lines := strings.Split(head, "\n")
-	r := must(http.NewRequest("POST", "https://"+lines[0], strings.NewReader(body)))
+	r := must(http.NewRequest(method, "https://"+lines[0], strings.NewReader(body)))
 	for _, line := range lines[1:] {
 		name, value, _ := strings.Cut(line, ": ")
 		r.Header.Add(name, value)
 	}
+	return r
+}
+
+// roundTrip returns the response's body.
+func (w *watched) roundTrip(config *tls.Config, r *http.Request) string {
+	w.t.Helper()
 	transport := w.transport(config)
 	defer transport.CloseIdleConnections()
 	resp, err := transport.RoundTrip(r)
@@ -123,7 +132,16 @@ func (w *watched) send(config *tls.Config, text string) {
 		w.t.Fatal(err)
 	}
 	defer func() { _ = resp.Body.Close() }()
-	if got := string(must(io.ReadAll(resp.Body))); got != lines[0]+" "+r.Header.Get("Authorization")+" "+body {
+	return string(must(io.ReadAll(resp.Body)))
+}
+
+// send posts a request, and checks that it arrives unchanged.
+func (w *watched) send(config *tls.Config, text string) {
+	w.t.Helper()
+	address, _, _ := strings.Cut(text, "\n")
+	_, body, _ := strings.Cut(text, "\n\n")
+	r := request("POST", text)
+	if got := w.roundTrip(config, r); got != address+" "+r.Header.Get("Authorization")+" "+body {
 		w.t.Errorf("the service got %.200q", got)
 	}
 }

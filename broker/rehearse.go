@@ -1,0 +1,64 @@
+package broker
+
+import (
+	"bytes"
+	"errors"
+	"net/http"
+	"net/http/httputil"
+
+	"google.golang.org/grpc/codes"
+
+	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/tap"
+)
+
+var errFromPage = &client.Error{Code: codes.PermissionDenied, Reason: errStranger.Reason,
+	Message: "its Origin or Sec-Fetch-Site header says that it comes from another site's page"}
+
+// rehearse implements tap.Request.Rehearse. It takes the steps of Front.forward and Broker.ServeHTTP, except those that need the
+// cluster or the service.
+func rehearse(r *http.Request, path string, used client.Used) (_ tap.Call, err error) {
+	if fromOtherOrigin(r, "https://"+r.Host) {
+		return tap.Call{}, errFromPage
+	}
+	r = r.Clone(r.Context())
+	if r.URL, err = brokerURL(path, r.URL.RawQuery); err != nil {
+		return tap.Call{}, err
+	}
+	r.RequestURI, r.Body = r.URL.RequestURI(), nil
+	announcePathSecret(r)
+	to, _, part, err := parseRequest(r)
+	if err != nil {
+		return tap.Call{}, err
+	}
+	c, err := newCall(r, to, used)
+	if err != nil {
+		return tap.Call{}, err
+	}
+	sent, err := c.outbound(r)
+	mask := func(text []byte) []byte {
+		out := bytes.Clone(text)
+		c.mask.hide(out, text)
+		return out
+	}
+	return tap.Call{Path: to.path, Sent: sent, ServesRange: part != nil, Filter: c.filter, Mask: mask}, err
+}
+
+// outbound returns the request that the service would get. It needs a real proxy, since that removes some headers itself.
+func (c *call) outbound(r *http.Request) (*http.Request, error) {
+	var service unsentRequest
+	ignore := func(http.ResponseWriter, *http.Request, error) {}
+	(&httputil.ReverseProxy{Rewrite: c.rewrite, Transport: &service, ErrorHandler: ignore}).ServeHTTP(nil, r)
+	if service.got == nil {
+		return nil, errors.New("it is not valid HTTP")
+	}
+	return service.got, nil
+}
+
+// unsentRequest is a transport that keeps its request, and fails.
+type unsentRequest struct{ got *http.Request }
+
+func (u *unsentRequest) RoundTrip(r *http.Request) (*http.Response, error) {
+	u.got = r
+	return nil, errors.ErrUnsupported
+}

@@ -1,0 +1,124 @@
+package hide
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"net/http"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/broker"
+	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
+	"github.com/hexrdev/hexrd/fsm/binding"
+	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/internal/tap"
+)
+
+// call is a watched request with a key, beside what the broker would make of it if the key were hidden. The broker's code says
+// what would change, and this package only judges whether the program would notice.
+type call struct {
+	*use
+	key      *key
+	target   *hexrv1.Target
+	watched  tap.Request
+	brokered tap.Call
+}
+
+// rehearse notes how the broker would break a request that has a key in these places. It returns nil if that would not be sent.
+func (u *use) rehearse(r tap.Request, k *key, places []place) *call {
+	found := targetsOf(r.Service, places)
+	if len(found) != 1 {
+		u.block("takes it in several places")
+		return nil
+	}
+	hidden, path := withPlaceholder(r, k, places)
+	brokered, err := r.Rehearse(hidden, "/"+r.Service+path, client.Used{Target: found[0], Value: client.NewValue([]byte(k.needle))})
+	if err == nil {
+		err = checkUse(found[0], r.Method, brokered.Path)
+	}
+	if err != nil {
+		u.block("gets it in a request that the broker refuses: " + err.Error())
+		return nil
+	}
+	c := &call{u, k, found[0], r, brokered}
+	c.compareHeaders(places)
+	c.compareQueries()
+	return c
+}
+
+// withPlaceholder returns the request and the path that the program would send if the key were hidden.
+func withPlaceholder(r tap.Request, k *key, places []place) (hidden *http.Request, path string) {
+	hidden, path = r.Clone(r.Context()), r.Path
+	for _, at := range places {
+		switch text := at.before + broker.Placeholder(k.GetPath()); at.kind {
+		case hexrv1.Place_QUERY:
+			others := slices.DeleteFunc(strings.Split(r.URL.RawQuery, "&"), func(field string) bool { return unescape(field) == at.name+"="+k.needle })
+			hidden.URL.RawQuery = strings.Join(append(others, url.QueryEscape(at.name)+"="+text), "&")
+		case hexrv1.Place_PATH:
+			segments := strings.Split(path, "/")
+			segments[strings.Count(at.prefix, "/")+1] = text
+			path = strings.Join(segments, "/")
+		default:
+			hidden.Header.Set(at.header(), text)
+		}
+	}
+	return hidden, path
+}
+
+// checkUse applies the rules by which the cluster answers the broker.
+func checkUse(t *hexrv1.Target, method, path string) error {
+	op := &fsmpb.Use{Method: method, Host: t.GetHost(), Port: cmp.Or(t.GetPort(), 443), UrlPath: path}
+	target := &fsmpb.Target{Host: t.GetHost(), Port: t.GetPort(), Prefix: t.GetPrefix(), Before: t.GetBefore()}
+	if t.GetPlace() == hexrv1.Place_PATH {
+		target.Place = fsmpb.Target_PLACE_PATH
+	}
+	if (binding.Matcher{EncodedDots: true}).TargetFor(&fsmpb.Binding{Targets: []*fsmpb.Target{target}}, op) == nil {
+		return errors.New("no binding allows its method, or a path that servers may read in different ways")
+	}
+	return binding.CheckUse(op)
+}
+
+var (
+	// optionalHeader concerns only one connection, or makes an offer that any service may decline.
+	optionalHeader = regexp.MustCompile(`^(Connection|Keep-Alive|Te|Proxy-.*|Hexr-.*|Upgrade|Http2-Settings|If-Range|Accept-(Charset|Encoding)|Sec-Websocket-Extensions)$`)
+	// aboutClient tells a service which library calls it.
+	aboutClient = regexp.MustCompile(`(?i)(^|[_.-])(sdk|lib|library|package|runtime|os|platform|(lang|language|python|client)[_.-](name|version))($|[_.-])`)
+)
+
+// compareHeaders assumes that the service needs every header, unless that is known to be dispensable.
+func (c *call) compareHeaders(places []place) {
+	for _, name := range slices.Sorted(maps.Keys(c.watched.Header)) {
+		values := c.watched.Header[name]
+		switch text := strings.Join(values, ""); {
+		case slices.Equal(values, c.brokered.Sent.Header[name]), text == "", optionalHeader.MatchString(name):
+		case len(values) == 1 && slices.ContainsFunc(places, func(p place) bool { return p.header() == name }):
+		case strings.HasSuffix(name, "Range") && c.brokered.ServesRange:
+		case strings.Contains(name, "-Method") && text == c.watched.Method:
+		case name == "Cookie":
+			if len(sessionCookies(c.watched.Header)) > 0 {
+				c.block("also gets a cookie, such as a login's, which the broker would drop")
+			}
+		case aboutClient.MatchString(name) && !visibility.HasSecretName(name):
+			c.dropped = noted(c.dropped, name)
+		default:
+			c.block("also gets a different " + name + " header, which the broker would drop")
+		}
+	}
+	if len(c.watched.Trailer) > len(c.brokered.Sent.Trailer) {
+		c.block("also gets trailers, which the broker would drop")
+	}
+}
+
+func (c *call) compareQueries() {
+	watched, sent := c.watched.URL.Query(), c.brokered.Sent.URL.Query()
+	for _, name := range slices.Sorted(maps.Keys(watched)) {
+		if len(sent[name]) < len(slices.Compact(watched[name])) && !strings.Contains(name, c.key.needle) {
+			c.block("also gets the query parameter " + name + ", which the broker would drop")
+		}
+	}
+}
