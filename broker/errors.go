@@ -17,24 +17,29 @@ import (
 // errorHeader carries the reason of our own errors, so that nobody takes them for the service's.
 const errorHeader = tap.ErrorHeader
 
+// Fronts of other versions look for these parts of a message.
+const errorPrefix, wasRefused = "hexrd broker: ", " was refused: "
+
 // writeError answers with an error in the JSON of the nodes' API. The message names the broker, because a service's client shows
 // it as the service's own.
 func writeError(w http.ResponseWriter, err error) {
 	e, status := setErrorHeaders(w, err)
 	writeJSON(w, status, map[string]any{"error": hexrv1.ToJSON(&hexrv1.Error{
-		Code: code.Code(e.Code).String(), Reason: e.Reason, Message: "hexrd broker: " + e.Message, RequestId: e.RequestID,
+		Code: code.Code(e.Code).String(), Reason: e.Reason, Message: errorPrefix + e.Message, RequestId: e.RequestID,
 	})})
 }
 
 // writeTokenError says why there is no access token. Git shows its user only errors in plain text.
 func writeTokenError(w http.ResponseWriter, r *http.Request, err error) {
-	if !strings.HasPrefix(r.UserAgent(), "git/") {
+	if !isGit(r) {
 		writeError(w, err)
 		return
 	}
 	e, status := setErrorHeaders(w, err)
-	http.Error(w, "hexrd broker: "+e.Error(), status)
+	http.Error(w, errorPrefix+e.Error(), status)
 }
+
+func isGit(r *http.Request) bool { return strings.HasPrefix(r.UserAgent(), "git/") }
 
 func setErrorHeaders(w http.ResponseWriter, err error) (e *client.Error, status int) {
 	if !errors.As(err, &e) {
@@ -83,7 +88,7 @@ func nameRequest(err error, method string, to destination) error {
 	}
 	u, _ := to.url() // parseDestination has tried it
 	named := *e
-	named.Message = method + " " + u.String() + " was refused: " + e.Message
+	named.Message = method + " " + u.String() + wasRefused + e.Message
 	return &named
 }
 

@@ -25,7 +25,7 @@ var unsent = []string{
 }
 
 var errCompressed = &client.Error{Code: codes.PermissionDenied, Reason: "COMPRESSED",
-	Message: "the request was sent, but its response is withheld: the service compressed it despite being asked not to, so the broker cannot mask the key in it"}
+	Message: "the request was sent, but its response is withheld: the service compressed it despite being asked not to, so the broker cannot mask the key in it. If it always does, " + makeReadable}
 
 // forward sends a request with the value in it, and brings the answer back without the value.
 // access is nil unless the value is an access token.

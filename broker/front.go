@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"crypto/subtle"
 	"crypto/tls"
+	"errors"
 	"net"
 	"net/http"
 	"net/netip"
@@ -49,6 +50,9 @@ type FrontConfig struct {
 	// Unreplaced, if set, is called when a host has received a placeholder in a request's path, or as a value in the first 64 KiB of
 	// its body. The secret at path need not exist. Calls may be concurrent.
 	Unreplaced func(path, host string)
+	// Failed, if set, gets a printable line for each distinct failure of an HTTP request, since libraries swallow such errors. A line
+	// has the host and a remedy, and nothing else from the request. Their number is bounded, and calls may be concurrent.
+	Failed func(line string)
 }
 
 // Front takes an agent's requests on a loopback address and sends them to the broker, with the agent's
@@ -61,6 +65,8 @@ type Front struct {
 	bodies  *replay.Budget    // shared with the roles
 	running atomic.Int64      // requests
 	roles   map[string]*Front // by tag
+
+	failures *failures
 }
 
 // NewFront makes a front. Serve runs it.
@@ -68,6 +74,12 @@ func NewFront(c FrontConfig) *Front {
 	f := &Front{cfg: c, id: rand.Text(), bodies: &replay.Budget{}}
 	f.broker = &http.Transport{DialContext: f.dial, MaxIdleConnsPerHost: 64, IdleConnTimeout: frontIdle, DisableCompression: true}
 	f.token.fetch = f.fetchToken
+	if c.Failed != nil {
+		f.failures = &failures{report: c.Failed, reported: map[string][]string{}}
+		if c.Tunnels != nil {
+			c.Tunnels.failures = f.failures
+		}
+	}
 	f.roles = map[string]*Front{}
 	for tag, role := range c.Roles {
 		f.roles[tag] = NewFront(role)
@@ -138,8 +150,11 @@ func (f *Front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	r.Header.Del("Origin") // of a WebSocket library that made it from the base URL
 	path = useDefault(r, path)
-	if err := f.checkKey(r, key, path); err != nil {
+	if err := f.checkKey(r, key, path); errors.Is(err, errStranger) { // who must not write to the user's terminal
 		writeError(w, err)
+		return
+	} else if err != nil {
+		f.failures.refuse(r.Context(), w, hostIn(path), err)
 		return
 	}
 	f.cfg.Tunnels.observe(w, r, path, func(w http.ResponseWriter, r *http.Request) { f.forward(w, r, path) })

@@ -33,7 +33,7 @@ func (f *Front) checkKey(r *http.Request, key, path string) error {
 	if i < 0 {
 		return errStranger
 	}
-	host, _, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
+	host := hostIn(path)
 	if !bases[i].isAt(host) {
 		return errOtherService
 	}

@@ -31,17 +31,23 @@ func brokerURL(path, query string) (*url.URL, error) {
 	return to, nil
 }
 
+// hostIn returns the first segment of /HOST/PATH.
+func hostIn(path string) string {
+	host, _, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
+	return host
+}
+
 // forward sends a request to the broker with the path /HOST/PATH, and with its query unchanged.
 func (f *Front) forward(w http.ResponseWriter, r *http.Request, path string) {
+	host := hostIn(path)
 	to, err := brokerURL(path, r.URL.RawQuery)
 	if err != nil {
-		writeError(w, err)
+		f.failures.refuse(r.Context(), w, host, err)
 		return
 	}
-	host, _, _ := strings.Cut(path[1:], "/")
 	r = r.WithContext(r.Context()) // the server keeps its own view of the body
 	if err := dropRepeatedKey(r, strings.TrimSuffix(host, ":443")); err != nil {
-		writeError(w, err)
+		f.failures.refuse(r.Context(), w, host, err)
 		return
 	}
 	ctx, cancel := context.WithCancel(r.Context())
@@ -55,6 +61,7 @@ func (f *Front) forward(w http.ResponseWriter, r *http.Request, path string) {
 		ModifyResponse: func(resp *http.Response) error {
 			if resp.Header.Get(errorHeader) != "" { // the proxy has removed what writeError said about the connection
 				resp.Header.Set("Connection", "close")
+				f.failures.noteRefusal(r, host, resp)
 			}
 			return nil
 		},
@@ -63,7 +70,7 @@ func (f *Front) forward(w http.ResponseWriter, r *http.Request, path string) {
 			if !errors.As(err, new(*client.Error)) {
 				err = errNoBroker
 			}
-			writeError(w, err)
+			f.failures.refuse(r.Context(), w, host, err)
 		},
 	}
 	relay(w, r.WithContext(ctx), &proxy)

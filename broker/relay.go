@@ -36,3 +36,12 @@ var copyBuffers = bufferPool{sync.Pool{New: func() any { return new(copyBuffer) 
 
 func (p *bufferPool) Get() []byte  { return p.free.Get().(*copyBuffer)[:] }
 func (p *bufferPool) Put(b []byte) { p.free.Put((*copyBuffer)(b)) }
+
+// keepForwarded restores the program's own headers that a reverse proxy removes.
+func keepForwarded(p *httputil.ProxyRequest) {
+	for _, name := range []string{"Forwarded", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto"} {
+		if values, set := p.In.Header[name]; set {
+			p.Out.Header[name] = values
+		}
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"io"
 	"net"
 	"net/http"
@@ -25,15 +26,22 @@ type Tunnels struct {
 	// Keyless are services (HOST:PORT) that clients may reach without the proxy's password, which some never send. It does not apply
 	// to the services of NewTunnels, or to denied ones. Set it before the front serves.
 	Keyless []string
+	// SameUser lets this process's user open tunnels without the password, which Chromium drops from HTTPS_PROXY. The front never
+	// decrypts such a tunnel or adds a key to it, and denied hosts stay denied. It works only on Linux, over loopback.
+	SameUser bool
+	// CAs, if set, replaces Upstream.CAs for verifying services. It is called at most once, when a request first needs it.
+	CAs func() *x509.CertPool
 	// ProxyFailed, if set, is told why the upstream proxy did not carry a request without a placeholder, possibly concurrently.
 	// Clients show only the status of a failed CONNECT.
 	ProxyFailed func(error)
 
-	mode   tunnelMode
-	ca     *tunnelCA
-	hosts  map[string]bool // HOST:PORT whose requests the front reads
-	direct *http.Transport // for requests that need no broker
-	leads  requiredLeads
+	mode     tunnelMode
+	ca       *tunnelCA
+	hosts    map[string]bool // HOST:PORT whose requests the front reads
+	direct   *http.Transport // for requests that need no broker
+	loadCAs  sync.Once
+	leads    requiredLeads
+	failures *failures // the front's
 
 	observer *observer            // of modeObserve
 	reach    []string             // of modeSandbox, as HOST:PORT
@@ -83,14 +91,23 @@ func (t *Tunnels) Via(u Upstream) {
 	}
 }
 
+// transport carries the decrypted requests that need no broker.
+func (t *Tunnels) transport() *http.Transport {
+	if t.CAs != nil {
+		t.loadCAs.Do(func() { t.direct.TLSClientConfig.RootCAs = t.CAs() })
+	}
+	return t.direct
+}
+
 // Certificate of the CA that programs have to trust, as PEM. That of NewTunnels can sign only for the services and 127.0.0.1.
 // Its key never leaves this process.
 func (t *Tunnels) Certificate() []byte { return t.ca.pem }
 
 var (
 	errNoTunnels   = &client.Error{Code: codes.InvalidArgument, Reason: "METHOD", Message: "proxy mode is off: start the program with `hexrd run --proxy`"}
-	errOtherHost   = &client.Error{Code: codes.PermissionDenied, Reason: "OTHER_HOST", Message: "host not allowed: with `hexrd run --others deny`, this program can reach only the services its secrets are bound to"}
-	errHostDiffers = &client.Error{Code: codes.InvalidArgument, Reason: "HOST", Message: "the request's Host header does not match the tunnel's host"}
+	errOtherHost   = &client.Error{Code: codes.PermissionDenied, Reason: "OTHER_HOST", Message: "host not allowed: with `hexrd run --others deny`, this program can reach only the services its secrets are bound to. To allow all hosts, omit that flag"}
+	errHostDiffers = &client.Error{Code: codes.InvalidArgument, Reason: "HOST", Message: "the request's Host header does not match the tunnel's host: remove the header"}
+	errOtherOrigin = &client.Error{Code: codes.PermissionDenied, Reason: "WRONG_KEY", Message: "the request seems to come from another site's web page: if it is the program's own, remove its Origin and Sec-Fetch-Site headers"}
 	errOtherDown   = unavailable("OTHER_HOST", "the host is unreachable")
 )
 
@@ -100,6 +117,8 @@ func (f *Front) tunnel(w http.ResponseWriter, r *http.Request) {
 	switch hasKey := f.isKey(proxyPassword(r)); {
 	case t == nil:
 		writeError(w, errNoTunnels)
+	case !hasKey && t.servesUnread(r, to):
+		t.serveUnread(w, r, to)
 	case !hasKey && (t.hosts[to] || t.denies(to) || !slices.Contains(t.Keyless, to)):
 		if t.mode == modeObserve {
 			t.observer.Connect(to)(tap.ErrChallenged)
@@ -114,11 +133,9 @@ func (f *Front) tunnel(w http.ResponseWriter, r *http.Request) {
 		}
 		closed(err)
 	case t.hosts[to]:
-		if conn := accept(w, established); conn != nil {
-			f.serveTunnel(r.Context(), t.secure(conn, to), to)
-		}
+		f.intercept(r.Context(), w, to)
 	case t.denies(to):
-		t.refuse(w, to)
+		t.refuse(r.Context(), w, to)
 	default:
 		t.pass(r.Context(), w, to)
 	}
@@ -128,13 +145,30 @@ func (f *Front) tunnel(w http.ResponseWriter, r *http.Request) {
 func (t *Tunnels) pass(ctx context.Context, w http.ResponseWriter, to string) {
 	other, err := t.direct.DialContext(ctx, "tcp", to)
 	if err != nil {
-		t.fail(w, to, err)
+		t.fail(ctx, w, to, err)
 		return
 	}
 	if conn := accept(w, established); conn != nil {
 		duplex.Join(ctx, conn, other)
 	}
 	_ = other.Close()
+}
+
+// intercept decrypts a tunnel, and serves its requests.
+func (f *Front) intercept(ctx context.Context, w http.ResponseWriter, to string) {
+	raw := accept(w, established)
+	if raw == nil {
+		return
+	}
+	conn := f.cfg.Tunnels.secure(raw, to)
+	handshake, cancel := context.WithTimeout(ctx, headerTimeout)
+	defer cancel()
+	if err := conn.HandshakeContext(handshake); err != nil {
+		f.failures.noteHandshake(to, err)
+		_ = raw.Close()
+		return
+	}
+	f.serveTunnel(ctx, conn, to)
 }
 
 // secure answers the program's TLS as the host would.
@@ -191,26 +225,27 @@ func (f *Front) serveTunnel(ctx context.Context, conn *tls.Conn, to string) {
 		r.Header.Del(challengeHeader)
 		switch hasPlaceholder := f.cfg.Tunnels.hosts[to] && len(secretsOf(r)) > 0; {
 		case strings.TrimSuffix(strings.ToLower(r.Host), ":443") != host:
-			writeError(w, errHostDiffers)
+			f.failures.refuse(r.Context(), w, to, errHostDiffers)
 		case hasPlaceholder && fromOtherOrigin(r, "https://"+r.Host): // the browser gave the proxy's password, and placeholders can be guessed
-			writeError(w, errStranger)
+			f.failures.refuse(r.Context(), w, to, errOtherOrigin)
 		case hasPlaceholder || f.cfg.Tunnels.mode == modeDeny: // the broker explains what is missing
 			if err := f.cfg.Tunnels.leads.check(r); err != nil {
-				writeError(w, err)
+				f.failures.refuse(r.Context(), w, to, err)
 				return
 			}
 			f.forward(w, r, "/"+to+rawPath(r))
 		case challenge:
 			writeError(w, errNoCredentials)
 		case f.cfg.Tunnels.denies(to):
-			f.cfg.Tunnels.refuse(w, to)
+			f.cfg.Tunnels.refuse(r.Context(), w, to)
 		default:
 			direct := httputil.ReverseProxy{
 				Rewrite: func(p *httputil.ProxyRequest) {
 					p.Out.URL.Scheme, p.Out.URL.Host, p.Out.URL.RawQuery, p.Out.Host = "https", host, p.In.URL.RawQuery, host
+					keepForwarded(p)
 				},
-				Transport:    f.reporting(f.cfg.Tunnels.direct, host),
-				ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) { f.cfg.Tunnels.fail(w, to, err) },
+				Transport:    f.reporting(f.cfg.Tunnels.transport(), host),
+				ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) { f.cfg.Tunnels.fail(r.Context(), w, to, err) },
 			}
 			relay(w, r, &direct)
 		}
@@ -219,37 +254,3 @@ func (f *Front) serveTunnel(ctx context.Context, conn *tls.Conn, to string) {
 		f.cfg.Tunnels.observe(w, r, "/"+to+rawPath(r), answer)
 	}))
 }
-
-// oneConn is a listener with one connection. It ends when that is closed.
-type oneConn struct {
-	conn     net.Conn
-	accepted bool
-	closed   chan struct{}
-	close    sync.Once
-}
-
-type tunnelConn struct {
-	net.Conn
-	l *oneConn
-}
-
-func (c tunnelConn) Close() error {
-	_ = c.l.Close()
-	return c.Conn.Close()
-}
-
-func (l *oneConn) Accept() (net.Conn, error) {
-	if !l.accepted {
-		l.accepted = true
-		return tunnelConn{l.conn, l}, nil
-	}
-	<-l.closed
-	return nil, net.ErrClosed
-}
-
-func (l *oneConn) Close() error {
-	l.close.Do(func() { close(l.closed) })
-	return nil
-}
-
-func (l *oneConn) Addr() net.Addr { return l.conn.LocalAddr() }

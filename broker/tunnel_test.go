@@ -174,3 +174,22 @@ func TestAnswerAfterHalfClose(t *testing.T) {
 		t.Errorf("%q: %v", rest, err)
 	}
 }
+
+func TestRequestWithoutPlaceholderKeepsItsHeaders(t *testing.T) {
+	t.Parallel()
+	services := startServices(t, "api.openai.com")
+	upstream := services.upstream()
+	upstream.CAs = nil
+	tunnels, err := newTunnels(modePass, []string{"api.openai.com:443"}, upstream)
+	if err != nil {
+		t.Fatal(err)
+	}
+	tunnels.CAs = func() *x509.CertPool { return services.roots }
+	front := httptest.NewServer(NewFront(FrontConfig{Key: "KEY", Tunnels: tunnels}))
+	defer front.Close()
+	r := request(t, "GET", "https://api.openai.com", "")
+	r.Header = http.Header{"X-Forwarded-For": {"192.0.2.7"}}
+	if got := sendBy(t, proxyClient(t, tunnels, front.URL, "KEY"), r); !strings.Contains(got.body, "192.0.2.7") {
+		t.Errorf("the service got %s", got.body)
+	}
+}

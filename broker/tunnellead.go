@@ -17,7 +17,7 @@ import (
 const leadEnd = 32
 
 // RequireLeads makes the tunnels refuse a placeholder in a URL that lacks the lead of its secret's binding. Otherwise any page that
-// the program fetches could use the key, by redirecting to a URL with hexr~NAME. bindings are by the secret's path, and refused is told
+// the program fetches could use the key, by redirecting to a URL with hexr~NAME. bindings are by the secret's path, and refused, if set, is told
 // of each refusal, possibly concurrently. Call it before the front serves.
 func (t *Tunnels) RequireLeads(bindings map[string]*hexrv1.Binding, refused func(message string)) {
 	t.leads = requiredLeads{bindings, refused}
@@ -34,7 +34,9 @@ func (l requiredLeads) check(r *http.Request) error {
 		if b := l.bindings[path]; b.GetLead() != "" && mayBeGuessed(r, b) {
 			message := fmt.Sprintf("refused a URL with only the guessable end of the placeholder for %s, as in a redirect from a web page. "+
 				"Send the variable's whole value, or allow such URLs with `hexrd run --allow-guessable %[1]s`", path)
-			l.refused(message)
+			if l.refused != nil {
+				l.refused(message)
+			}
 			return &client.Error{Code: codes.PermissionDenied, Reason: "NO_LEAD", Message: message}
 		}
 	}

@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"net"
 	"net/http"
@@ -44,22 +45,26 @@ func (t *Tunnels) denies(to string) bool {
 }
 
 // refuse answers a request that is denied.
-func (t *Tunnels) refuse(w http.ResponseWriter, to string) {
+func (t *Tunnels) refuse(ctx context.Context, w http.ResponseWriter, to string) {
 	if t.mode != modeSandbox {
-		writeError(w, errOtherHost)
+		t.failures.refuse(ctx, w, to, errOtherHost)
 		return
 	}
 	t.refused(to)
 	writeError(w, errNotReached)
 }
 
-// fail answers a request without a placeholder that did not reach its service.
-func (t *Tunnels) fail(w http.ResponseWriter, to string, err error) {
+// fail answers a request without a placeholder that did not reach its service. It reports only what might have worked without hexrd.
+func (t *Tunnels) fail(ctx context.Context, w http.ResponseWriter, to string, err error) {
 	if why, ok := errors.AsType[egress.Error](err); ok {
 		if t.ProxyFailed != nil {
 			t.ProxyFailed(why)
 		}
-		writeError(w, unavailable("OTHER_HOST", why.Error()))
+		t.failures.refuse(ctx, w, to, unavailable("OTHER_HOST", why.Error()))
+		return
+	}
+	if errors.As(err, new(*tls.CertificateVerificationError)) {
+		t.failures.refuse(ctx, w, to, unavailable("OTHER_HOST", explainCertificate(err, "export HEXRD_UPSTREAM_CA=FILE before `hexrd run`")))
 		return
 	}
 	if t.mode != modeSandbox || !errors.Is(err, errPrivate) {

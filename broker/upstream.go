@@ -30,6 +30,9 @@ type Upstream struct {
 	CAs       *x509.CertPool // nil: the system's
 	// Proxy carries the connections to HTTPS services. Databases are reached directly, as their own clients do.
 	Proxy Proxy
+	// Dev suits a laptop's network. Names may resolve into 198.18.0.0/15, as with some VPN clients. The proxy is asked for a preset's
+	// host by name if it refuses the address, or if the name does not resolve here.
+	Dev bool
 
 	unchecked bool // see anywhere
 }
@@ -87,7 +90,7 @@ func (u Upstream) dial(ctx context.Context, network, addr string) (net.Conn, err
 }
 
 func (u Upstream) dialDirect(ctx context.Context, network, addr string) (net.Conn, error) {
-	d := net.Dialer{Timeout: dialTimeout, Control: u.check}
+	d := net.Dialer{Timeout: dialTimeout, Control: u.resolving(addr).check}
 	return d.DialContext(ctx, network, addr)
 }
 
@@ -145,7 +148,7 @@ func explainUpstream(ctx context.Context, err error) error {
 		return ended
 	case errors.Is(err, errPrivate):
 		return &client.Error{Code: codes.PermissionDenied, Reason: "PRIVATE_ADDRESS",
-			Message: "the service's host name resolves to a private address: start the broker with --private to allow that"}
+			Message: "the service's host name resolves to a private address: start the broker with --private CIDR to allow that, or run `hexrd dev stop` and export HEXRD_PRIVATE=CIDR"}
 	case errors.As(err, &proxy):
 		return unavailable("UPSTREAM", proxy.Error())
 	case errors.As(err, &dns):
@@ -153,8 +156,19 @@ func explainUpstream(ctx context.Context, err error) error {
 	case errors.As(err, &network) && network.Op == "dial":
 		return unavailable("UPSTREAM", "the broker cannot connect to the service: check the network and firewall on the broker's machine"+behindProxy)
 	case errors.As(err, &certificate):
-		return unavailable("UPSTREAM", "the service's TLS certificate failed verification: to trust a private CA, or a proxy that inspects TLS, "+
-			"start the broker with --upstream-ca FILE, or run `hexrd dev stop` and export HEXRD_UPSTREAM_CA=FILE")
+		return unavailable("UPSTREAM", explainCertificate(err, "start the broker with --upstream-ca FILE, or run `hexrd dev stop` and export HEXRD_UPSTREAM_CA=FILE"))
 	}
 	return unavailable("UPSTREAM", "the service did not respond to the broker, but may have processed the request")
+}
+
+// explainCertificate says why a service could not be verified. trust is the remedy for an unknown CA.
+func explainCertificate(err error, trust string) string {
+	const failed = "the service's TLS certificate failed verification: "
+	if errors.As(err, new(x509.HostnameError)) {
+		return failed + "it is for another host. Check the host's name, and whether this network requires a sign-in"
+	}
+	if invalid, ok := errors.AsType[x509.CertificateInvalidError](err); ok && invalid.Reason == x509.Expired {
+		return failed + "it has expired or is not yet valid. Check this machine's clock, or have the certificate renewed"
+	}
+	return failed + "to trust a private CA, or a proxy that inspects TLS, " + trust
 }

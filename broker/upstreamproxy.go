@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/hexrdev/hexrd/internal/egress"
 )
@@ -20,6 +21,8 @@ type Proxy = egress.Proxy
 const (
 	// maxAddresses is how many of a service's addresses one dial asks the proxy for.
 	maxAddresses = 3
+	// briefLookup bounds a lookup that the proxy can do instead. Some networks drop queries for outside names.
+	briefLookup = 2 * time.Second
 
 	letProxyResolve = "start the broker with --upstream-proxy-dns, or export " + egress.DNSEnv + "=true before `hexrd run`"
 
@@ -34,20 +37,33 @@ func (u Upstream) dialProxied(ctx context.Context, addr string) (net.Conn, error
 		return nil, err
 	}
 	if u.unchecked || u.Proxy.DNS && isRemoteName(host) {
-		conn, err := u.tunnelTo(ctx, addr)
-		return conn, advise(err, "have it allow the host, or add the host's name to your shell's NO_PROXY or the broker's --upstream-no-proxy")
+		return u.tunnelByName(ctx, addr)
 	}
-	lookup, cancel := context.WithTimeout(ctx, dialTimeout)
+	fallback, patience := u.fallsBackToName(addr), dialTimeout
+	if fallback {
+		patience = briefLookup
+	}
+	lookup, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	ips, err := net.DefaultResolver.LookupNetIP(lookup, "ip", host)
 	switch {
+	case err != nil && fallback:
+		return u.tunnelByName(ctx, addr)
 	case err != nil && u.Proxy.DNS:
 		return nil, err
 	case err != nil:
 		return nil, errNoDNS
 	}
-	conn, err := u.dialFirst(ctx, ips, port)
+	conn, err := u.resolving(addr).dialFirst(ctx, ips, port)
+	if fallback && errors.Is(err, egress.ErrNoTunnel) {
+		return u.tunnelByName(ctx, addr)
+	}
 	return conn, advise(err, "if it allows only host names, "+letProxyResolve)
+}
+
+func (u Upstream) tunnelByName(ctx context.Context, addr string) (net.Conn, error) {
+	conn, err := u.tunnelTo(ctx, addr)
+	return conn, advise(err, "have it allow the host, or add the host's name to your shell's NO_PROXY or the broker's --upstream-no-proxy")
 }
 
 // dialFirst connects to the first allowed address that works. IPv4 comes first, since nothing tells whether the proxy has IPv6.

@@ -1,0 +1,121 @@
+package broker
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/client"
+)
+
+const (
+	// maxFailures is the number of lines for each reason, so that a crawler's refused hosts cannot crowd out a refused key.
+	maxFailures = 8
+	// maxRefusal is how many bytes of a broker's refusal the front reads.
+	maxRefusal = 32 << 10
+
+	makeReadable = "make the key readable with `hexrd put PATH --broker none`"
+)
+
+// failures calls FrontConfig.Failed once for each distinct failure. A nil *failures reports nothing.
+type failures struct {
+	report func(line string)
+
+	mu       sync.Mutex
+	reported map[string][]string // lines, by reason
+}
+
+func (f *failures) note(service, reason, message string) {
+	if f == nil {
+		return
+	}
+	if service = strings.TrimSuffix(strings.ToLower(service), ":443"); !hostAndPort.MatchString(service) {
+		service = "an unnamed host" // the program chose this text, which may be a URL with a password
+	}
+	line := fmt.Sprintf("a request to %s failed (%s): %s", service, reason, message)
+	switch n := f.add(reason, line); {
+	case n > maxFailures:
+		f.report(hexrv1.Printable("further " + reason + " failures are not shown"))
+	case n > 0:
+		f.report(hexrv1.Printable(line))
+	}
+}
+
+// add returns the line's number among those of its reason. It returns 0 for a repeated line, and after the first surplus one.
+func (f *failures) add(reason, line string) int {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	lines := f.reported[reason]
+	if len(lines) > maxFailures || slices.Contains(lines, line) {
+		return 0
+	}
+	f.reported[reason] = append(lines, line)
+	return len(lines) + 1
+}
+
+// refuse answers with the front's own error. It reports the error unless the program has aborted the request.
+func (f *failures) refuse(ctx context.Context, w http.ResponseWriter, service string, err error) {
+	if e, ok := errors.AsType[*client.Error](err); ok && ctx.Err() == nil {
+		f.note(service, e.Reason, e.Message)
+	}
+	writeError(w, err)
+}
+
+// noteRefusal reports a broker's own response to r, and leaves its body readable.
+func (f *failures) noteRefusal(r *http.Request, service string, resp *http.Response) {
+	if f == nil || isGit(r) && resp.Header.Get("WWW-Authenticate") != "" { // git then sends its credentials
+		return
+	}
+	body, _ := io.ReadAll(io.LimitReader(resp.Body, maxRefusal))
+	resp.Body = struct {
+		io.Reader
+		io.Closer
+	}{io.MultiReader(bytes.NewReader(body), resp.Body), resp.Body}
+	if r.Context().Err() == nil {
+		f.note(service, resp.Header.Get(errorHeader), cmp.Or(messageIn(body), "the broker refused it; a GET of the same URL shows why"))
+	}
+}
+
+// messageIn returns the message of a broker's refusal. It omits the URL that nameRequest adds, since a path may hold a credential.
+func messageIn(body []byte) string {
+	var refusal struct{ Error struct{ Message string } }
+	_ = json.Unmarshal(body, &refusal) // git gets plain text, and HEAD nothing
+	message, ours := strings.CutPrefix(cmp.Or(refusal.Error.Message, string(body)), errorPrefix)
+	if !ours {
+		return ""
+	}
+	if _, why, named := strings.Cut(message, wasRefused); named {
+		message = why
+	}
+	return strings.TrimSpace(message)
+}
+
+// certificateAlerts are the TLS alerts that end a handshake whose certificate the client rejects.
+var certificateAlerts = []tls.AlertError{
+	20, // bad_record_mac, which is our own: OpenSSL sends its alert unencrypted
+	42, // bad_certificate
+	43, // unsupported_certificate
+	46, // certificate_unknown
+	48, // unknown_ca
+	51, // decrypt_error: the client trusts another run's CA, which has the same name
+}
+
+// noteHandshake reports a client that rejected the tunnels' CA. One that just hangs up may have been cancelled, and does not count.
+func (f *failures) noteHandshake(service string, err error) {
+	failed, ok := errors.AsType[*net.OpError](err)
+	// Package tls exports an alert's type only for QUIC, so this compares texts.
+	if ok && slices.ContainsFunc(certificateAlerts, func(a tls.AlertError) bool { return a.Error() == failed.Err.Error() }) {
+		f.note(service, "TLS", "the client rejected hexrd's certificate: have it trust the CA file in the program's $SSL_CERT_FILE, or "+makeReadable)
+	}
+}
