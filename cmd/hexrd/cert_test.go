@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/protobuf/types/known/timestamppb"
+
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 )
 
@@ -120,7 +122,7 @@ func TestCertFiles(t *testing.T) {
 func TestStatusNamesExpiringCertificates(t *testing.T) {
 	t.Parallel()
 	const id = "spiffe://a.example/hexr/operator/ann"
-	m := &hexrv1.MembersResponse{ExpiringCertificates: []*hexrv1.ExpiringCertificate{{SpiffeId: id, ExpiresAt: ago(-time.Hour)}}}
+	m := &hexrv1.MembersResponse{ExpiringCertificates: []*hexrv1.ExpiringCertificate{{SpiffeId: id, ExpiresAt: timestamppb.New(time.Now().Add(time.Hour))}}}
 	if out := describe(&hexrv1.StatusResponse{Node: "n1"}, m); !strings.Contains(out, "WARNING   the certificate of "+id+" expires") {
 		t.Error(out)
 	}
