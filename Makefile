@@ -309,6 +309,10 @@ bench-disk: bench-tables ## Measure disk use over simulated weeks with an archiv
 bench-go: ## Run the benchmarks of packages
 	$(GO) test -run '^$$' -bench . ./...
 
+.PHONY: reference
+reference: ## Generate docs/commands.md and docs/reasons.md
+	$(GO) test -vet=off -count=1 ./cmd/hexrd -run TestReferenceIsCurrent -update
+
 .PHONY: proto
 proto: ## Generate the code of all protos (needs protoc)
 	$(GO) build -o $(TOOLS)/ google.golang.org/protobuf/cmd/protoc-gen-go google.golang.org/grpc/cmd/protoc-gen-go-grpc

@@ -31,8 +31,8 @@ func newConvertCommand() *cobra.Command {
 	var old oldCluster
 	cmd := &cobra.Command{
 		Use:   "convert OLD-DATA-DIR...",
-		Short: "Convert a stopped cluster of release 8f0e94c into an empty data directory",
-		Long: `Convert a stopped cluster of release 8f0e94c into an empty data directory. Name the data
+		Short: "Convert a stopped cluster from before 0.1.0 into an empty data directory",
+		Long: `Convert a stopped cluster from before 0.1.0 into an empty data directory. Name the data
 directories of all its nodes: the command reads the most advanced one, and changes none.
 
 It takes the flags, the environment and the file of ` + "`hexrd start`" + `, and needs the program

@@ -42,8 +42,14 @@ func newRootCommand() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "hexrd",
 		Short: "A Raft-replicated, SPIFFE-scoped secret store for AI agents",
-		Long: `hexrd stores secrets for agents: replicated, encrypted, and with an audit row for
-every access. Callers authenticate with their X.509-SVID.
+		Long: `To start, run your program with the keys of its .env file:
+
+  hexrd run --import .env --proxy -- python agent.py   # once: starts a local cluster and imports
+  hexrd run -- python agent.py                         # from then on, without the file
+
+hexrd stores secrets for agents: replicated, encrypted, and with an audit row for
+every access. Callers authenticate with their X.509-SVID. "hexrd help environment" lists
+the variables that choose a cluster and an identity.
 
 Exit codes: 0 success; 1 failure; 2 usage error; 3 not found; 4 denied; 5 conflict with
 another change; 6 unavailable; 7 not authenticated; 8 throttled; 9 not allowed in the
@@ -86,6 +92,8 @@ cluster's current state.`,
 	root.AddCommand(newVersionCommand(), newPauseCommand())
 	addDeprecated(root)
 	blameUsage(root)
+	root.AddCommand(newEnvironmentTopic()) // after blameUsage, which would make it a command
+	root.SetHelpFunc(printHelp)
 	return root
 }
 
