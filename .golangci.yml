@@ -117,6 +117,10 @@ linters:
           allow: [github.com/hexrdev/hexrd/fsm/binding, github.com/hexrdev/hexrd/fsm/fsmpb, github.com/hexrdev/hexrd/api/hexr/v1, github.com/hexrdev/hexrd/client, github.com/hexrdev/hexrd/broker, github.com/hexrdev/hexrd/cmd/hexrd/internal/, github.com/hexrdev/hexrd/internal/]
           deny:
             - {pkg: github.com/hexrdev/hexrd, desc: "hide sees what clients see, and asks fsm/binding which requests a cluster would allow"}
+        below run:
+          files: ["**/cmd/hexrd/internal/**/*.go", "!**/cmd/hexrd/internal/run/**", "!$test"]
+          deny:
+            - {pkg: github.com/hexrdev/hexrd/cmd/hexrd/internal/run, desc: "run uses the other groups, and only commands use run"}
         certdir:
           files: ["**/certdir/*.go", "!$test"]
           list-mode: lax

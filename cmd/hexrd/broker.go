@@ -153,7 +153,7 @@ func serveOneAgent(ctx context.Context, cmd *cobra.Command, b *broker.Broker, id
 	if err != nil {
 		return usageError(err)
 	}
-	front := broker.FrontConfig{Token: podOf(cmd).Identity(subject).Token}
+	front := broker.FrontConfig{Token: podOf(cmd).As(subject).Token}
 	if databases := cmd.Flag("listen-postgres").Value.String(); databases != "" { // first, so that --check covers both ports
 		if front.Postgres, err = listenOnLoopback(ctx, databases, "--listen-postgres: use a loopback address, such as 127.0.0.1:5432"); err != nil {
 			return err

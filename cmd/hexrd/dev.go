@@ -11,9 +11,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/launch"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sandbox"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
@@ -30,8 +30,8 @@ A dev cluster does not isolate processes of the same user. Anyone who can read i
 directory has the CA's key, and each node's wrapper key is stored next to its data.`,
 		Args: cobra.NoArgs,
 		PersistentPreRunE: func(*cobra.Command, []string) error {
-			if sandbox.Inside() {
-				return usageError(sandbox.ErrInside)
+			if dev.InSandbox() {
+				return usageError(dev.ErrInSandbox)
 			}
 			return nil
 		},
@@ -138,21 +138,21 @@ identities, separate them with commas.
 The command sets SPIFFE_ENDPOINT_SOCKET, HEXR_ADDR, HEXR_VAULT_URL, HEXR_CA_FILE and HEXR_DEV_DIR.`,
 		Args: cobra.MinimumNArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			prepare := func(context.Context) (launch.Prepared, error) {
-				access, err := devAccess(cmd, *dir, args[0], ttl)
-				if err != nil {
-					return launch.Prepared{}, err
+			prepare := func(ctx context.Context) (p launch.Prepared, _ error) {
+				access, err := devAccess(ctx, cmd, *dir, args[0], ttl)
+				if err == nil {
+					p.Command, p.Env = args[1:], environ.Shell().With(access.Variables())
 				}
-				return launch.Prepared{Env: launch.Environment(access.Environment(), nil)}, nil
+				return p, err
 			}
 			if launch.InSidecar() || !dev.IsRunning(*dir) { // a cluster that this process started would be the program's child
-				return launchProgram(cmd, args[1:], prepare)
+				return exit.With(launch.Run(cmd.Context(), prepare))
 			}
 			prepared, err := prepare(cmd.Context())
 			if err != nil {
 				return err
 			}
-			return exit.With(launch.Exec(args[1:], prepared.Env))
+			return exit.With(prepared.Exec(cmd.Context()))
 		},
 	}
 	cmd.Flags().Var(durationFlag{&ttl}, "svid-ttl", "lifetime of the program's SVIDs (default: the cluster's)")
@@ -167,7 +167,7 @@ an IDE's .env file. They stay valid while the cluster is running:
 
   hexrd dev env acme/my-agent > ide.env`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			access, err := devAccess(cmd, *dir, args[0], 0)
+			access, err := devAccess(cmd.Context(), cmd, *dir, args[0], 0)
 			if err != nil {
 				return err
 			}
@@ -180,12 +180,12 @@ an IDE's .env file. They stay valid while the cluster is running:
 }
 
 // devAccess returns an identity of the dev cluster in dir. It starts the cluster if necessary.
-func devAccess(cmd *cobra.Command, dir, id string, ttl time.Duration) (dev.Access, error) {
-	control, err := devConfig(cmd).FindOrStart(cmd.Context(), dir)
+func devAccess(ctx context.Context, cmd *cobra.Command, dir, id string, ttl time.Duration) (dev.Access, error) {
+	control, err := devConfig(cmd).FindOrStart(ctx, dir)
 	if err != nil {
 		return dev.Access{}, err
 	}
-	return control.Access(cmd.Context(), id, ttl)
+	return control.Access(ctx, id, ttl)
 }
 
 // devConfig is callerConfig for a command that always uses the dev cluster.

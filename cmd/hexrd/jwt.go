@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spiffe/go-spiffe/v2/spiffeid"
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
@@ -55,7 +54,7 @@ func awaitJWT(cmd *cobra.Command, audience string) (string, error) {
 		return "", usageError(err)
 	}
 	for end := time.Now().Add(caller.WorkloadTimeout); ; {
-		token, err := who.Identity(spiffeid.ID{}).Token(cmd.Context(), audience)
+		token, err := who.Token(cmd.Context(), audience)
 		if !errors.Is(err, caller.ErrNotRegistered) || time.Now().After(end) || !sleep.For(cmd.Context(), time.Second) {
 			return token, err
 		}

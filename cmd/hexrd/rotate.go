@@ -14,6 +14,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
 )
 
 func newRotateCommand() *cobra.Command {
@@ -135,7 +136,7 @@ func verifyBy(cmd *cobra.Command, command string, interrupt context.CancelCauseF
 		run := exec.CommandContext(ctx, "sh", "-c", command)
 		run.Stdin, run.Stdout, run.Stderr = bytes.NewReader(s.Reveal()), cmd.ErrOrStderr(), cmd.ErrOrStderr()
 		if who := called(cmd); who.Project != "" { // otherwise the shell has its own identity
-			run.Env = who.Environment(nil)
+			run.Env = who.Environment(environ.Shell())
 		}
 		err := run.Run()
 		if gaveNoVerdict(err) {

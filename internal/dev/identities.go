@@ -50,6 +50,16 @@ func (a Access) Environment() []string {
 	}
 }
 
+// Variables is Environment by name.
+func (a Access) Variables() map[string]string {
+	vars := map[string]string{}
+	for _, variable := range a.Environment() {
+		name, value, _ := strings.Cut(variable, "=")
+		vars[name] = value
+	}
+	return vars
+}
+
 // Access serves identities to a program: one or several IDs (see ParseID) with commas between.
 func (c *Cluster) Access(ctx context.Context, ids string, ttl time.Duration) (Access, error) {
 	ttl, err := c.life(ttl)

@@ -108,6 +108,9 @@ func (ps Projects) Of(agent string) (_ Project, found bool) {
 	return Project{}, false
 }
 
+// Owner returns the first project that keeps other directories from an agent.
+func (ps Projects) Owner(agent string) (_ Project, claimed bool) { return ps.Explicit().Of(agent) }
+
 // With adds p, or updates the project with its directory and agent.
 func (ps Projects) With(p Project) Projects {
 	p.Dir = storedDir(p.Dir)

@@ -1,6 +1,8 @@
 package dev
 
 import (
+	"errors"
+	"os"
 	"path/filepath"
 	"slices"
 )
@@ -78,3 +80,13 @@ func (s Sandbox) mapPaths(change func(string) string) Sandbox {
 	}
 	return s
 }
+
+// SandboxEnv marks a sandbox. It only improves error messages, since the program can unset it.
+const SandboxEnv = "HEXR_SANDBOX"
+
+// InSandbox reports whether this process runs in a sandbox.
+func InSandbox() bool { return os.Getenv(SandboxEnv) != "" }
+
+// ErrInSandbox explains why a command cannot work in a sandbox.
+var ErrInSandbox = errors.New("the sandbox of `hexrd run` hides the dev cluster and its broker: run this command outside. " +
+	"Start an MCP server outside too, and allow its port with --reach localhost:PORT")

@@ -16,10 +16,10 @@ func WhoAmI(ctx context.Context, c *client.Client) (*hexrv1.WhoAmIResponse, erro
 	return Patiently(ctx, func() (*hexrv1.WhoAmIResponse, error) { return c.WhoAmI(ctx) })
 }
 
-// List returns the metadata of all secrets that an agent may read, including deleted ones.
-func List(ctx context.Context, c *client.Client) ([]*hexrv1.SecretInfo, error) {
+// List returns the metadata of a scope's secrets, including deleted ones. The empty scope has all that an agent may read.
+func List(ctx context.Context, c *client.Client, scope string) ([]*hexrv1.SecretInfo, error) {
 	return Patiently(ctx, func() (all []*hexrv1.SecretInfo, _ error) {
-		for info, err := range c.List(ctx, client.ListOptions{PageSize: 1000, IncludeDeleted: true}) {
+		for info, err := range c.List(ctx, client.ListOptions{Scope: scope, PageSize: 1000, IncludeDeleted: true}) {
 			if err != nil {
 				return nil, err
 			}

@@ -57,7 +57,7 @@ func ListOwn(ctx context.Context, c *client.Client, log *notice.Log) (all map[st
 			found[info.GetPath()] = info
 		}
 	}
-	infos, err := List(ctx, c)
+	infos, err := List(ctx, c, "")
 	if errors.Is(err, client.ErrInvalid) { // all other classes must name a scope
 		return nil, nil, exit.Usagef("only an agent can run a program: check your identity with `hexrd whoami`")
 	}

@@ -2,12 +2,14 @@
 package environ
 
 import (
+	"maps"
 	"os"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/dev"
 )
 
 // BrokerEnv names the broker's socket.
@@ -43,4 +45,45 @@ func ExpandHome(value string) (string, error) {
 	}
 	home, err := os.UserHomeDir()
 	return scheme + home + value[len(scheme+"~"):], err
+}
+
+// List is an environment as NAME=VALUE entries. Its methods never change it.
+type List []string
+
+// Shell returns what a child may inherit from this process. It must not act as the person who started it, so it gets no context.
+func Shell() List { return List(os.Environ()).Without(dev.ContextEnv) }
+
+// Lookup is like os.LookupEnv.
+func (l List) Lookup(name string) (value string, set bool) {
+	for _, entry := range l {
+		if n, value, _ := strings.Cut(entry, "="); n == name {
+			return value, true
+		}
+	}
+	return "", false
+}
+
+// Get is like os.Getenv.
+func (l List) Get(name string) string {
+	value, _ := l.Lookup(name)
+	return value
+}
+
+// Filter returns the variables whose names keep accepts.
+func (l List) Filter(keep func(name string) bool) List {
+	return slices.DeleteFunc(slices.Clone(l), func(entry string) bool { return !keep(strings.SplitN(entry, "=", 2)[0]) })
+}
+
+// Without removes variables.
+func (l List) Without(names ...string) List {
+	return l.Filter(func(name string) bool { return !slices.Contains(names, name) })
+}
+
+// With adds or replaces variables.
+func (l List) With(vars map[string]string) List {
+	l = l.Without(slices.Collect(maps.Keys(vars))...)
+	for name, value := range vars {
+		l = append(l, name+"="+value)
+	}
+	return l
 }

@@ -103,9 +103,6 @@ func TryLogin(ctx context.Context, t *hexrv1.Target, value client.Value) error {
 	if err != nil {
 		return err
 	}
-	if service, set := os.LookupEnv("PGSERVICE"); set { // as in runBroker, but the program still inherits it
-		_ = os.Unsetenv("PGSERVICE")
-		defer func() { _ = os.Setenv("PGSERVICE", service) }()
-	}
+	_ = os.Unsetenv("PGSERVICE") // pgx would insist on finding that service in a file
 	return u.TryLogin(ctx, t, value)
 }

@@ -9,13 +9,14 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"os"
-	"strings"
 	"time"
+
+	"github.com/spiffe/go-spiffe/v2/spiffeid"
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sandbox"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
@@ -36,7 +37,8 @@ type Config struct {
 	AuditedTenant string // of --caller, if that names an agent or a tenant
 }
 
-func (cfg Config) say(format string, args ...any) {
+// Say prints a line to Log.
+func (cfg Config) Say(format string, args ...any) {
 	_, _ = fmt.Fprintf(cfg.Log, "hexrd: "+format+"\n", args...)
 }
 
@@ -48,6 +50,7 @@ type Caller struct {
 	// Provisioner is the second identity of a console in a context, for the pages about secrets. It may be nil.
 	Provisioner *client.Config
 
+	id     spiffeid.ID       // zero: the Workload API's first
 	client client.Config     // complete, so the environment adds nothing to it
 	vars   map[string]string // how a child's environment differs from this process's; an empty value removes a variable
 }
@@ -64,27 +67,27 @@ func Resolve(ctx context.Context, cfg Config) (Caller, error) {
 	if c.Configured || cfg.Class == "" {
 		return c, nil
 	}
-	w, err := loadWorkplace()
-	inProject := len(w.nearest()) > 0
+	w, err := LoadWorkplace()
+	inProject := len(w.Nearest()) > 0
 	if err != nil || !inProject && cfg.Class != Console {
 		return c, err
 	}
-	if w.control, err = cfg.FindOrStart(ctx, DevDir()); err != nil {
+	if w.Control, err = cfg.FindOrStart(ctx, DevDir()); err != nil {
 		return c, err
 	}
 	if !inProject {
-		return inDev(ctx, w.control, cfg.Flags, consoleOperator)
+		return InDev(ctx, w.Control, cfg.Flags, consoleOperator)
 	}
-	agent, _, err := w.defaultAgent(ctx, w.nearest())
+	agent, _, err := w.DefaultAgent(ctx, w.Nearest())
 	if err != nil {
 		return c, err
 	}
-	id, err := projectCall{w.control, agent, cfg.Secret}.identity(ctx, cfg.Class)
+	id, err := projectCall{w.Control, agent, cfg.Secret}.identity(ctx, cfg.Class)
 	if err != nil {
 		return c, err
 	}
-	cfg.say("using the dev cluster and project %s, as %s", agent, classOf(id))
-	c, err = inDev(ctx, w.control, cfg.Flags, id)
+	cfg.Say("using the dev cluster and project %s, as %s", agent, classOf(id))
+	c, err = InDev(ctx, w.Control, cfg.Flags, id)
 	c.Project = agent
 	return c, err
 }
@@ -102,8 +105,8 @@ func FromFlags(flags client.Config) Caller {
 	return c
 }
 
-// inDev returns a caller with identities of the dev cluster.
-func inDev(ctx context.Context, control *dev.Control, flags client.Config, ids string) (Caller, error) {
+// InDev returns a caller with identities of the dev cluster.
+func InDev(ctx context.Context, control *dev.Control, flags client.Config, ids string) (Caller, error) {
 	access, err := control.Access(ctx, ids, 0)
 	if err != nil {
 		return Caller{}, err
@@ -114,10 +117,7 @@ func inDev(ctx context.Context, control *dev.Control, flags client.Config, ids s
 	flags.Addrs, flags.Socket = access.Addrs, access.Socket
 	c := FromFlags(flags)
 	c.DevDir = access.Dir
-	for _, variable := range access.Environment() {
-		name, value, _ := strings.Cut(variable, "=")
-		c.vars[name] = value
-	}
+	maps.Copy(c.vars, access.Variables())
 	return c, nil
 }
 
@@ -128,7 +128,7 @@ func (c Caller) ClientConfig() (client.Config, error) {
 			"Otherwise set %s and %s, give --context, or use the dev cluster by putting `hexrd dev exec "+
 			"%s --` before this command. Other identities to use there are the agent that `hexrd run` "+
 			"printed, /hexr/provisioner/dev/ann, /hexr/operator/ann and /hexr/auditor/ben",
-			client.AddrEnv, client.SocketEnv, directoryAgent())
+			client.AddrEnv, client.SocketEnv, DirectoryAgent())
 	}
 	if err := c.client.Validate(); err != nil {
 		return c.client, exit.WrongUsage(err)
@@ -150,8 +150,8 @@ func DevDir() string { return cmp.Or(os.Getenv(dev.DirEnv), dev.DefaultDir()) }
 
 // FindOrStart is dev.FindOrStart, bounded by FindTimeout. It warns about a cluster that an older hexrd started.
 func (cfg Config) FindOrStart(ctx context.Context, dir string) (*dev.Control, error) {
-	if sandbox.Inside() {
-		return nil, exit.WrongUsage(sandbox.ErrInside)
+	if dev.InSandbox() {
+		return nil, exit.WrongUsage(dev.ErrInSandbox)
 	}
 	ctx, cancel := context.WithTimeout(ctx, FindTimeout)
 	defer cancel()

@@ -81,7 +81,7 @@ func (cfg Config) inContext(ctx context.Context, in contexts.Context, class stri
 	case !found: // any class may run commands such as status, and the cluster's refusal names the class that others need
 		id = in.Identities()[0]
 	}
-	cfg.say("using context %s, as %s", in.Name, id.Class)
+	cfg.Say("using context %s, as %s", in.Name, id.Class)
 	c := FromFlags(in.Client(cfg.Flags, id))
 	if !id.IsHeld() { // a child can't use the sign-in, and the shell's identities are for another cluster
 		maps.Copy(c.vars, map[string]string{client.SocketEnv: "", client.CertFileEnv: "", client.KeyFileEnv: "", client.TokenFileEnv: ""})
@@ -98,14 +98,14 @@ func (cfg Config) checkSignIn(ctx context.Context, in contexts.Context, patterns
 	current, err := in.Current(ctx, cfg.Flags)
 	in.SignIn = nil
 	if _, held := in.Pick(patterns...); err != nil && held {
-		cfg.say("trying the context's certificate, since the sign-in failed: %v", err)
+		cfg.Say("trying the context's certificate, since the sign-in failed: %v", err)
 		return in, nil
 	}
 	return current, err
 }
 
-// programFlags gives a program the addresses and the CA of the chosen context, if there is one. It never gets the person's identities.
-func (cfg Config) programFlags(ctx context.Context) (client.Config, error) {
+// ProgramFlags gives a program the addresses and the CA of the chosen context, if there is one. It never gets the person's identities.
+func (cfg Config) ProgramFlags(ctx context.Context) (client.Config, error) {
 	in, _, err := cfg.chosenContext()
 	switch {
 	case err != nil || in.Name == "":

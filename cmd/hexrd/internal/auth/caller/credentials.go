@@ -11,6 +11,7 @@ import (
 	"github.com/go-jose/go-jose/v4/jwt"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
@@ -32,12 +33,12 @@ var (
 // variables that the user may have meant for another server.
 //
 // HEXR_ADDR stays. Without it, a hexrd command in the child would fall back to the dev cluster and get an identity there.
-func (c Caller) AnonymousEnvironment(set map[string]string) (env, withheld []string) {
+func (c Caller) AnonymousEnvironment(shell environ.List) (env environ.List, withheld []string) {
 	var own []string
 	known := credentialsOf(c.client)
-	for _, variable := range c.Environment(nil) {
+	for _, variable := range c.Environment(shell) {
 		switch name, value, _ := strings.Cut(variable, "="); {
-		case name == client.AddrEnv || set[name] != "":
+		case name == client.AddrEnv:
 		case identityName.MatchString(name):
 			own = append(own, name)
 		case value != "" && (credentialName.MatchString(name) || known.match(value)):
@@ -45,7 +46,7 @@ func (c Caller) AnonymousEnvironment(set map[string]string) (env, withheld []str
 		}
 	}
 	slices.Sort(withheld)
-	return c.environment(set, slices.Concat(own, withheld)), withheld
+	return c.Environment(shell).Without(slices.Concat(own, withheld)...), withheld
 }
 
 // credentials recognizes a credential for hexrd by its value, since users choose the names of their variables.
@@ -64,7 +65,7 @@ func credentialsOf(cfg client.Config) credentials {
 	for _, file := range []string{cfg.KeyFile, cfg.TokenFile, os.Getenv(client.KeyFileEnv), os.Getenv(client.TokenFileEnv)} {
 		data, _ := textfile.ReadRegular(file) // what can't be read is no credential
 		if text := strings.TrimSpace(string(data)); text != "" {
-			known.places, known.contents = append(known.places, absolute(file)), append(known.contents, text)
+			known.places, known.contents = append(known.places, Absolute(file)), append(known.contents, text)
 			known.audiences = append(known.audiences, audiencesIn(text)...)
 		}
 	}

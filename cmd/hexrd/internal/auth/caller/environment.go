@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/launch"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
 )
 
 const vaultURLEnv = "HEXR_VAULT_URL"
@@ -29,13 +29,14 @@ func overrides(flags, all client.Config) map[string]string {
 	}
 	for name, file := range map[string]string{client.CertFileEnv: all.CertFile, client.KeyFileEnv: all.KeyFile, client.CAFileEnv: all.BundleFile} {
 		if file != "" {
-			vars[name] = absolute(file) // a child may change its directory
+			vars[name] = Absolute(file) // a child may change its directory
 		}
 	}
 	return vars
 }
 
-func absolute(file string) string {
+// Absolute is filepath.Abs without an error.
+func Absolute(file string) string {
 	abs, _ := filepath.Abs(file) // without a working directory, the attempt to read the file says more
 	return cmp.Or(abs, file)
 }
@@ -43,18 +44,13 @@ func absolute(file string) string {
 // Inherited reports whether the caller has the identity that this process's environment names.
 func (c Caller) Inherited() bool {
 	shell := client.Config{}.WithEnvironment()
-	return c.client.Socket == shell.Socket && absolute(c.client.CertFile) == absolute(shell.CertFile) && c.client.TokenFile == shell.TokenFile
+	return c.client.Socket == shell.Socket && Absolute(c.client.CertFile) == Absolute(shell.CertFile) && c.client.TokenFile == shell.TokenFile
 }
 
-// Environment returns the whole environment of a child that calls the cluster as c does. The variables of set win.
-func (c Caller) Environment(set map[string]string) []string { return c.environment(set, nil) }
-
-func (c Caller) environment(set map[string]string, unset []string) (env []string) {
-	vars := maps.Clone(c.vars)
-	maps.DeleteFunc(vars, func(name, value string) bool { return value == "" || slices.Contains(unset, name) })
-	maps.Copy(vars, set)
-	for name, value := range vars {
-		env = append(env, name+"="+value)
-	}
-	return launch.Environment(env, slices.AppendSeq(slices.Clip(unset), maps.Keys(c.vars)))
+// Environment changes shell so that a child calls the cluster as c does.
+func (c Caller) Environment(shell environ.List) environ.List {
+	return shell.With(c.vars).Filter(func(name string) bool {
+		value, changed := c.vars[name]
+		return value != "" || !changed
+	})
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
 	"github.com/hexrdev/hexrd/internal/jointoken"
 	"github.com/hexrdev/hexrd/internal/oidctest"
 )
@@ -34,7 +35,7 @@ func TestAnonymousEnvironment(t *testing.T) {
 			t.Setenv(name, value)
 		}
 	}
-	env, _ := FromFlags(client.Config{CertFile: "cert.pem", KeyFile: key}).AnonymousEnvironment(nil)
+	env, _ := FromFlags(client.Config{CertFile: "cert.pem", KeyFile: key}).AnonymousEnvironment(environ.Shell())
 	for name := range credentials {
 		if slices.ContainsFunc(env, func(variable string) bool { return strings.HasPrefix(variable, name+"=") }) {
 			t.Errorf("the program keeps %s", name)
@@ -51,7 +52,7 @@ func TestVaultURLFollowsAddr(t *testing.T) {
 	t.Setenv(client.AddrEnv, "old:1,old:2")
 	for url, want := range map[string]string{"https://old:2": "https://new:1", "https://balancer": "https://balancer"} {
 		t.Setenv(vaultURLEnv, url)
-		if env := FromFlags(client.Config{Addrs: []string{"new:1"}}).Environment(nil); !slices.Contains(env, vaultURLEnv+"="+want) {
+		if env := FromFlags(client.Config{Addrs: []string{"new:1"}}).Environment(environ.Shell()); !slices.Contains(env, vaultURLEnv+"="+want) {
 			t.Errorf("%s does not become %s", url, want)
 		}
 	}

@@ -19,72 +19,73 @@ func noProject(name string) error {
 
 // Link makes an agent that has a project or secrets the working directory's default. A nil proxy keeps that project's choice.
 func Link(ctx context.Context, cfg Config, agent string, proxy *bool) (p dev.Project, _ error) {
-	w, err := loadWorkplace()
+	w, err := LoadWorkplace()
 	switch {
 	case err != nil:
 		return p, err
 	case agent == "" || AgentOf(agent) != agent || notInNames.MatchString(strings.Replace(agent, "/", "", 1)):
 		return p, exit.Usagef("%q is not TENANT/AGENT. `hexrd project list` shows the agents", agent)
-	case w.dir == "":
+	case w.Dir == "":
 		return p, errors.New("the working directory no longer exists")
 	case !dev.HasCluster(DevDir()):
 		return p, noProject(agent)
 	}
-	if w.control, err = cfg.FindOrStart(ctx, DevDir()); err != nil {
+	if w.Control, err = cfg.FindOrStart(ctx, DevDir()); err != nil {
 		return p, err
 	}
 	err = dev.UpdateProjects(ctx, DevDir(), func(latest dev.Projects) (_ dev.Projects, err error) {
-		w.projects = latest
+		w.Projects = latest
 		if p, err = w.linkTo(ctx, agent); err != nil {
 			return nil, err
 		}
 		if proxy != nil {
 			p.Proxy = *proxy
 		}
-		w.projects = latest.WithDefault(p)
+		w.Projects = latest.WithDefault(p)
 		// An agent that is named after the directory, and has secrets but no project, would still win.
-		winner, _, err := w.defaultAgent(ctx, w.nearest())
+		winner, _, err := w.DefaultAgent(ctx, w.Nearest())
 		if err != nil {
 			return nil, err
 		}
 		if winner != agent {
-			w.projects = w.projects.With(dev.Project{Dir: w.dir, Agent: winner})
+			w.Projects = w.Projects.With(dev.Project{Dir: w.Dir, Agent: winner})
 		}
-		for _, other := range w.nearest()[1:] {
-			cfg.say("this directory also has %s, which needs --as %[1]s", other.Agent)
+		for _, other := range w.Nearest()[1:] {
+			cfg.Say("this directory also has %s, which needs --as %[1]s", other.Agent)
 		}
-		return w.projects, nil
+		return w.Projects, nil
 	})
 	return p, err
 }
 
 // linkTo returns the working directory's project with an existing agent.
-func (w workplace) linkTo(ctx context.Context, agent string) (p dev.Project, err error) {
-	p, known := slices.Concat(w.projects.Explicit().At(w.dir), w.projects.Explicit(), w.projects.At(w.dir), w.projects).Of(agent)
+func (w Workplace) linkTo(ctx context.Context, agent string) (p dev.Project, err error) {
+	hereFirst := slices.Concat(w.Projects.At(w.Dir), w.Projects)
+	p, known := slices.Concat(hereFirst.Explicit(), hereFirst).Of(agent)
 	if !known {
-		if known, err = w.hasSecrets(ctx, agent); err == nil && !known {
+		if known, err = w.HasSecrets(ctx, agent); err == nil && !known {
 			err = noProject(agent)
 		}
 	}
-	p.Dir, p.Agent, p.Implicit = w.dir, agent, false
+	p.Dir, p.Agent, p.Implicit = w.Dir, agent, false
 	return p, err
 }
 
 // Forget removes and returns the projects of a directory, which need not exist, or else those of an agent.
 func Forget(ctx context.Context, cfg Config, dirOrAgent string) (forgotten dev.Projects, _ error) {
-	w, err := loadWorkplace()
+	w, err := LoadWorkplace()
 	if err != nil {
 		return nil, err
 	}
 	dir := filepath.Clean(dirOrAgent)
 	if !filepath.IsAbs(dir) {
-		dir = filepath.Join(w.dir, dir)
+		dir = filepath.Join(w.Dir, dir)
 	}
-	if forgotten = w.projects.At(dir); len(forgotten) == 0 { // first as it is spelled: a moved project may have left a symbolic link
-		forgotten = w.projects.At(dev.RealPath(dir))
+	if forgotten = w.Projects.At(dir); len(forgotten) == 0 { // first as it is spelled: a moved project may have left a symbolic link
+		forgotten = w.Projects.At(dev.RealPath(dir))
 	}
 	if len(forgotten) == 0 {
-		forgotten = slices.DeleteFunc(w.projects, func(p dev.Project) bool { return p.Agent != dirOrAgent })
+		forgotten = slices.DeleteFunc(w.Projects, func(p dev.Project) bool { return p.Agent != dirOrAgent })
 	}
 	if len(forgotten) == 0 || dirOrAgent == "" {
 		return nil, noProject(dirOrAgent)
@@ -92,9 +93,9 @@ func Forget(ctx context.Context, cfg Config, dirOrAgent string) (forgotten dev.P
 	return forgotten, dev.UpdateProjects(ctx, DevDir(), func(latest dev.Projects) (dev.Projects, error) {
 		for _, p := range forgotten {
 			latest = latest.Without(p)
-			_, claimed := latest.Explicit().Of(p.Agent)
+			_, claimed := latest.Owner(p.Agent)
 			if name, named := strings.CutPrefix(p.Agent, "dev/"); named && !claimed {
-				cfg.say("%s has no project now, so `hexrd run` gives its secrets to any directory named %s", p.Agent, name)
+				cfg.Say("%s has no project now, so `hexrd run` gives its secrets to any directory named %s", p.Agent, name)
 			}
 		}
 		return latest, nil

@@ -6,41 +6,39 @@ import (
 	"slices"
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/certdir"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
-// maxRoleName is the longest name that a cluster accepts for a process.
-const maxRoleName = 63
-
 // CurrentProject returns the project of the working directory's default agent. If there is none, it is the one that SetRoles would add.
 func CurrentProject(ctx context.Context, cfg Config) (dev.Project, error) {
-	w, err := loadWorkplace()
+	w, err := LoadWorkplace()
 	if err != nil {
 		return dev.Project{}, err
 	}
-	if w.dir == "" {
+	if w.Dir == "" {
 		return dev.Project{}, errors.New("the working directory no longer exists")
 	}
-	if w.control, err = cfg.FindOrStart(ctx, DevDir()); err != nil {
+	if w.Control, err = cfg.FindOrStart(ctx, DevDir()); err != nil {
 		return dev.Project{}, err
 	}
-	here := w.nearest()
-	agent, _, err := w.defaultAgent(ctx, here)
+	here := w.Nearest()
+	agent, _, err := w.DefaultAgent(ctx, here)
 	if p, found := here.Of(agent); found || err != nil {
 		return p, err
 	}
 	if len(here) > 0 {
 		return dev.Project{}, exit.Usagef("this directory uses %s, which has no project: run `hexrd project link %[1]s` first", agent)
 	}
-	return dev.Project{Dir: w.dir, Agent: agent, Implicit: true}, nil
+	return dev.Project{Dir: w.Dir, Agent: agent, Implicit: true}, nil
 }
 
 // SetRoles replaces the roles of the current project, and returns it.
 func SetRoles(ctx context.Context, cfg Config, names []string) (dev.Project, error) {
 	var roles []string
 	for _, name := range names {
-		if name == "" || name == "." || name == ".." || len(name) > maxRoleName || notInNames.MatchString(name) {
-			return dev.Project{}, exit.Usagef("%q is not a role: use names of up to %d letters, digits, dots, hyphens and underscores, as in researcher,writer", name, maxRoleName)
+		if !certdir.IsName(name) {
+			return dev.Project{}, exit.Usagef("%q is not a role: use names of up to 63 letters, digits, dots, hyphens and underscores, as in researcher,writer", name)
 		}
 		if name != "main" && !slices.Contains(roles, name) {
 			roles = append(roles, name)

@@ -10,18 +10,17 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/spiffe/go-spiffe/v2/spiffeid"
-
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/workload"
 )
 
+// AgentNameEnv makes the Python SDK use that agent's role main outside @hexr_agent, instead of refusing to choose a role.
+const AgentNameEnv = "HEXR_AGENT_NAME"
+
 // Shared is a caller whose identities a child can use too.
 type Shared struct {
 	Caller
-	First spiffeid.ID // of the identities that this process serves; zero: it serves none
-
 	held []*heldRole
 	dir  string
 	api  *workload.Server
@@ -48,12 +47,13 @@ func (c Caller) Share(ctx context.Context, log io.Writer, roles ...Role) (*Share
 		s.Close()
 		return nil, err
 	}
-	s.First, s.client = s.held[0].id, Role{}.in(s.client)
+	s.Caller = s.As(s.held[0].id)
+	s.client = Role{}.in(s.client)
 	s.client.Socket, s.client.BundleFile = s.api.Address(), ""
 	s.vars = maps.Clone(s.vars)
 	s.vars[client.SocketEnv], s.vars[client.CertFileEnv], s.vars[client.KeyFileEnv] = s.client.Socket, "", ""
-	if agent := s.agentWithMain(); agent != "" && os.Getenv(agentNameEnv) == "" {
-		s.vars[agentNameEnv] = path.Base(agent)
+	if agent := s.agentWithMain(); agent != "" && os.Getenv(AgentNameEnv) == "" {
+		s.vars[AgentNameEnv] = path.Base(agent)
 	}
 	return s, nil
 }
@@ -97,7 +97,7 @@ func (s *Shared) serve(ctx context.Context) (err error) {
 			return fmt.Errorf("set TMPDIR to a writable directory for the program's Workload API: %w", err)
 		}
 	}
-	s.api, err = workload.Serve(ctx, absolute(filepath.Join(s.dir, "api")), s.issue)
+	s.api, err = workload.Serve(ctx, Absolute(filepath.Join(s.dir, "api")), s.issue)
 	return err
 }
 
@@ -109,6 +109,9 @@ func (s *Shared) issue(ctx context.Context) (workload.Issued, error) {
 	}
 	return issued, nil
 }
+
+// Serves reports whether the child needs this process's Workload API.
+func (s *Shared) Serves() bool { return s.api != nil }
 
 // Close stops the Workload API, if there is one.
 func (s *Shared) Close() {

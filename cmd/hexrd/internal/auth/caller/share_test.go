@@ -32,14 +32,14 @@ func TestSharedRoles(t *testing.T) {
 	}
 	defer shared.Close()
 	id := func(path string) spiffeid.ID { return spiffeid.RequireFromPath(testcluster.Domain, path) }
-	asWriter, err := shared.Identity(id(crew + "writer")).Dial(t.Context())
+	asWriter, err := shared.As(id(crew + "writer")).Dial(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = asWriter.Close() }()
 
 	for role, granted := range map[string]bool{"researcher": true, "writer": true, "main": false} {
-		if _, err := shared.Identity(id(crew+role)).Token(t.Context(), id("/hexr/broker/acme/b").String()); (err == nil) != granted {
+		if _, err := shared.As(id(crew+role)).Token(t.Context(), id("/hexr/broker/acme/b").String()); (err == nil) != granted {
 			t.Errorf("a token for %s: %v", role, err)
 		}
 	}

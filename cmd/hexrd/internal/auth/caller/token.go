@@ -12,9 +12,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
 	"github.com/hexrdev/hexrd/internal/workload"
 )
 
@@ -28,21 +26,14 @@ var ErrNotRegistered = fmt.Errorf("%w: the SPIFFE Workload API has no JWT-SVID f
 // WorkloadAPI returns the address that the caller's identity comes from, or "" if it comes from files or a login.
 func (c Caller) WorkloadAPI() string { return c.client.Socket }
 
-// Identity returns the caller as the Workload API's SVID id, or as its first if id is zero. Without a Workload API the
-// result has no Token, because the cluster issues the tokens.
-func (c Caller) Identity(id spiffeid.ID) program.Identity {
-	c.client.IDPrefix = id.Path()
-	identity := program.Identity{ID: hexrv1.SplitID(id.String()), Dial: c.Dial}
-	if socket := c.WorkloadAPI(); socket != "" {
-		identity.Token = func(ctx context.Context, audience string) (string, error) {
-			return fetchJWT(ctx, socket, jwtsvid.Params{Audience: audience, Subject: id})
-		}
-	}
-	return identity
+// As returns the caller with the Workload API's SVID id instead of its first.
+func (c Caller) As(id spiffeid.ID) Caller {
+	c.id, c.client.IDPrefix = id, id.Path()
+	return c
 }
 
 // OtherIdentities returns the caller's identities after the first, if they may be roles of a program.
-func (c Caller) OtherIdentities(ctx context.Context) (others []program.Identity, _ error) {
+func (c Caller) OtherIdentities(ctx context.Context) (others []spiffeid.ID, _ error) {
 	if c.WorkloadAPI() == "" {
 		return nil, nil
 	}
@@ -54,16 +45,17 @@ func (c Caller) OtherIdentities(ctx context.Context) (others []program.Identity,
 	}
 	for _, svid := range svids[1:] {
 		if svid.ID.MemberOf(svids[0].ID.TrustDomain()) && classOf(svid.ID.Path()) == Agent {
-			others = append(others, c.Identity(svid.ID))
+			others = append(others, svid.ID)
 		}
 	}
 	return others, nil
 }
 
-func fetchJWT(ctx context.Context, socket string, params jwtsvid.Params) (string, error) {
+// Token returns a JWT-SVID from the Workload API.
+func (c Caller) Token(ctx context.Context, audience string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, WorkloadTimeout)
 	defer cancel()
-	svid, err := workloadapi.FetchJWTSVID(ctx, params, workloadapi.WithAddr(socket))
+	svid, err := workloadapi.FetchJWTSVID(ctx, jwtsvid.Params{Audience: audience, Subject: c.id}, workloadapi.WithAddr(c.WorkloadAPI()))
 	switch refusal := status.Convert(err); {
 	case err == nil:
 		return svid.Marshal(), nil

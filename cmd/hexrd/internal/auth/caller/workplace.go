@@ -12,37 +12,39 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
-// workplace decides which agent of the dev cluster the working directory has.
-type workplace struct {
-	dir      string // without symbolic links; empty if it was removed
-	projects dev.Projects
-	control  *dev.Control // nil until a command needs the cluster
+// Workplace decides which agent of the dev cluster the working directory has.
+type Workplace struct {
+	Dir      string // without symbolic links; empty if it was removed
+	Projects dev.Projects
+	Control  *dev.Control // nil until a command needs the cluster
 }
 
-func loadWorkplace() (w workplace, err error) {
-	w.dir, _ = syscall.Getwd() // os.Getwd prefers $PWD, which has many spellings
-	w.projects, err = dev.LoadProjects(DevDir())
+// LoadWorkplace reads the projects. It starts no cluster.
+func LoadWorkplace() (w Workplace, err error) {
+	w.Dir, _ = syscall.Getwd() // os.Getwd prefers $PWD, which has many spellings
+	w.Projects, err = dev.LoadProjects(DevDir())
 	return w, err
 }
 
-// nearest returns the projects that apply in the working directory.
-func (w workplace) nearest() dev.Projects { return w.projects.Nearest(w.dir) }
+// Nearest returns the projects that apply in the working directory.
+func (w Workplace) Nearest() dev.Projects { return w.Projects.Nearest(w.Dir) }
 
-// defaultAgent returns the agent for a command that names none, and why. It is the first of projects, or else the
+// DefaultAgent returns the agent for a command that names none, and why. It is the first of projects, or else the
 // directory's own.
-func (w workplace) defaultAgent(ctx context.Context, projects dev.Projects) (agent, why string, err error) {
+func (w Workplace) DefaultAgent(ctx context.Context, projects dev.Projects) (agent, why string, err error) {
 	const named = "named after this directory"
-	agent = directoryAgent()
-	owner, claimed := w.projects.Explicit().Of(agent)
+	agent = DirectoryAgent()
+	owner, claimed := w.Projects.Owner(agent)
 	if !claimed {
 		if len(projects) == 0 {
 			return agent, named, nil
 		}
 		// Earlier releases remembered no projects. A later import in a parent directory must not hide their secrets.
-		if inUse, err := w.hasSecrets(ctx, agent); inUse || err != nil {
+		if inUse, err := w.HasSecrets(ctx, agent); inUse || err != nil {
 			return agent, named, err
 		}
 	}
@@ -50,27 +52,37 @@ func (w workplace) defaultAgent(ctx context.Context, projects dev.Projects) (age
 		return projects[0].Agent, "remembered for " + hexrv1.Printable(projects[0].Dir), nil
 	}
 	for claimed {
-		agent = fmt.Sprintf("%.58s-%08x", owner.Agent, crc32.ChecksumIEEE([]byte(w.dir+agent)))
-		_, claimed = w.projects.Explicit().Of(agent)
+		agent = fmt.Sprintf("%.58s-%08x", owner.Agent, crc32.ChecksumIEEE([]byte(w.Dir+agent)))
+		_, claimed = w.Projects.Owner(agent)
 	}
 	return agent, fmt.Sprintf("because %s belongs to %s. If this is the same project, run `hexrd project link %[1]s` or use --as %[1]s", owner.Agent, hexrv1.Printable(owner.Dir)), nil
 }
 
-// hasSecrets asks as an operator, so that the agent's audit rows show only what the agent did.
-func (w workplace) hasSecrets(ctx context.Context, agent string) (bool, error) {
-	c, err := w.control.Client(ctx, projectOperator)
+// HasSecrets reports whether an agent has any secret, even a deleted one.
+func (w Workplace) HasSecrets(ctx context.Context, agent string) (bool, error) {
+	all, err := w.Secrets(ctx, dev.Project{Agent: agent})
+	return len(all) > 0, err
+}
+
+// Secrets lists those of the projects' agents. It asks as an operator, so that an agent's audit rows show only what the agent did.
+func (w Workplace) Secrets(ctx context.Context, projects ...dev.Project) (all []*hexrv1.SecretInfo, _ error) {
+	c, err := w.Control.Client(ctx, projectOperator)
 	if err != nil {
-		return false, err
+		return nil, err
 	}
 	defer func() { _ = c.Close() }()
-	scope, err := FullScope(ctx, c, agent+"/*")
+	agents, err := FullScope(ctx, c, "")
 	if err != nil {
-		return false, err
+		return nil, err
 	}
-	for _, err := range c.List(ctx, client.ListOptions{Scope: scope, PageSize: 1, IncludeDeleted: true}) {
-		return err == nil, err
+	for _, p := range projects {
+		infos, err := calls.List(ctx, c, agents+p.Agent+"/*")
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, infos...)
 	}
-	return false, nil
+	return all, nil
 }
 
 // FullScope expands TENANT/*, TENANT/AGENT/* or TENANT/AGENT/PROCESS.
@@ -99,9 +111,9 @@ func Concerns(r *hexrv1.AuditRow, agent string) bool {
 
 var notInNames = regexp.MustCompile(`[^A-Za-z0-9._-]`)
 
-// directoryAgent returns the agent that is named after the working directory. A name that had to be changed or shortened
+// DirectoryAgent returns the agent that is named after the working directory. A name that had to be changed or shortened
 // gets a checksum, which keeps such names apart and fits an agent's 63 characters.
-func directoryAgent() string {
+func DirectoryAgent() string {
 	dir, _ := os.Getwd()
 	name := filepath.Base("/" + dir)
 	if valid := fmt.Sprintf("%.54s", notInNames.ReplaceAllString(name, "-")); valid != name {

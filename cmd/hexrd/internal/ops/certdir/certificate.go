@@ -55,6 +55,12 @@ func NewRequest(td spiffeid.TrustDomain, identity string, ttl time.Duration) (r 
 	return r, nil
 }
 
+// IsName reports whether a cluster accepts name for a tenant, an agent or a process.
+func IsName(name string) bool {
+	_, err := fsm.ParseCaller("spiffe://domain/agent/tenant/agent/"+name, "domain")
+	return err == nil
+}
+
 // ClassOf returns a class such as operator, provisioner/TENANT or agent/TENANT/AGENT/PROCESS. If only an identity rule can tell,
 // it returns the ID's path.
 func ClassOf(id spiffeid.ID) string {

@@ -3,41 +3,34 @@
 package launch
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 	"syscall"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
-	"github.com/hexrdev/hexrd/internal/dev"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sandbox"
 )
 
 // defaultPath is where execvp(3) searches if PATH is not set.
 const defaultPath = "/bin:/usr/bin"
 
-// Environment returns this process's environment without HEXR_CONTEXT and the names in unset, and with the NAME=VALUE entries of set.
-func Environment(set, unset []string) []string {
-	dropped := map[string]bool{dev.ContextEnv: true} // a program must not act as the person who started it
-	for _, variable := range slices.Concat(set, unset) {
-		dropped[nameOf(variable)] = true
-	}
-	return append(slices.DeleteFunc(os.Environ(), func(variable string) bool { return dropped[nameOf(variable)] }), set...)
+// Child is a program that is ready to start.
+type Child struct {
+	Command []string
+	Env     environ.List
+	Plan    *sandbox.Plan // nil: no sandbox
 }
 
-func nameOf(variable string) string {
-	name, _, _ := strings.Cut(variable, "=")
-	return name
-}
-
-// Exec replaces this process with a program. It returns only an error, except in a container's first process. That one stays
-// (see supervise), and returns the program's exit code.
-func Exec(command, env []string) (code int, err error) {
-	if isInit() {
-		return supervise(command, env)
+// Exec replaces this process with the program. With a sandbox, or as a container's first process, it stays and returns the exit code.
+func (c Child) Exec(ctx context.Context) (code int, err error) {
+	if c.Plan != nil || isInit() {
+		return c.supervise(ctx)
 	}
-	return 0, search(command, env, syscall.Exec)
+	return 0, search(c.Command, c.Env, syscall.Exec)
 }
 
 // search finds a command as execvp(3) does, by calling execute for each candidate. exec.LookPath differs: it reads this
@@ -73,13 +66,13 @@ func search(command, env []string, execute func(file string, argv, env []string)
 }
 
 // candidates returns the files that a command's name can mean, in the order of the program's own PATH.
-func candidates(name string, env []string) (files []string) {
+func candidates(name string, env environ.List) (files []string) {
 	if name == "" || strings.Contains(name, "/") {
 		return []string{name}
 	}
-	path := defaultPath
-	if i := slices.IndexFunc(env, func(variable string) bool { return strings.HasPrefix(variable, "PATH=") }); i >= 0 {
-		path = strings.TrimPrefix(env[i], "PATH=")
+	path, set := env.Lookup("PATH")
+	if !set {
+		path = defaultPath
 	}
 	for dir := range strings.SplitSeq(path, ":") {
 		if dir != "" { // an empty entry is the working directory

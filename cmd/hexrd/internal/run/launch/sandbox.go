@@ -19,9 +19,8 @@ import (
 // order is the first message to a sandbox's PID 1, and each later one is a signal for the program. PID 1 sends back only one
 // byte, when it is ready.
 type order struct {
-	Plan         *sandbox.Plan
-	Command, Env []string
-	Signals      []syscall.Signal // those that the user's shell does not ignore
+	Child
+	Signals []syscall.Signal // those that the user's shell does not ignore
 }
 
 // runSandboxed runs a program in a sandbox, and returns its exit code as supervise does.
@@ -40,11 +39,6 @@ func runSandboxed(ctx context.Context, o order) (int, error) {
 	defer host.Close()
 	say(o.Plan.Notices)
 
-	for _, sig := range endingSignals {
-		if !signal.Ignored(sig) {
-			o.Signals = append(o.Signals, sig.(syscall.Signal))
-		}
-	}
 	runtime.LockOSThread() // bubblewrap dies with the thread that started it
 	defer runtime.UnlockOSThread()
 	signal.Ignore(endingSignals...) // bubblewrap inherits this. Ctrl-C would otherwise kill it, and the program with it

@@ -13,8 +13,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sandbox"
-	"github.com/hexrdev/hexrd/internal/dev"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 )
 
 // A launch has three processes, which all run the same command line up to Run:
@@ -43,8 +43,7 @@ var endingSignals = []os.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP,
 
 // Prepared is what a program needs.
 type Prepared struct {
-	Env     []string      // the whole environment
-	Sandbox *sandbox.Plan // nil: none. With one, the first process stays
+	Child
 	// Serve supports the program until ctx ends or nothing is left to do, and then cleans up. It may be nil.
 	Serve func(ctx context.Context)
 }
@@ -55,20 +54,13 @@ func (p Prepared) serve(ctx context.Context) {
 	}
 }
 
-// Program is a command with its preparation.
-type Program struct {
-	Command []string
-	// Prepare runs in the sidecar. Until it returns, it can use all descriptors that the first process inherited.
-	Prepare func(context.Context) (Prepared, error)
-	// Report prints an error of Prepare, and returns its exit code, which is not 0.
-	Report func(error) int
-}
+// Prepare runs in the sidecar. Until it returns, it can use all descriptors that the first process inherited.
+type Prepare func(context.Context) (Prepared, error)
 
 // reply is the sidecar's only message. It is a gob, since JSON would change variables that are not UTF-8.
 type reply struct {
-	Env     []string
-	Sandbox *sandbox.Plan
-	Code    int // not 0: the preparation failed, and the sidecar has said why
+	Child
+	Code int // not 0: the preparation failed, and the sidecar has said why
 }
 
 // InSidecar reports whether Run started this process. It must then call Run too.
@@ -76,7 +68,7 @@ func InSidecar() bool { return os.Getenv(stageEnv) != "" }
 
 // Run prepares the program in a sidecar, and then replaces this process with it. If Run returns, this process should exit.
 // The code before Run is executed three times, so it must have no side effects.
-func (p Program) Run(ctx context.Context) (code int, err error) {
+func Run(ctx context.Context, p Prepare) (code int, err error) {
 	if isInit() {
 		return p.runAsInit(ctx)
 	}
@@ -85,10 +77,7 @@ func (p Program) Run(ctx context.Context) (code int, err error) {
 		if err != nil || r.Code != 0 {
 			return r.Code, err
 		}
-		if r.Sandbox != nil {
-			return runSandboxed(ctx, order{Plan: r.Sandbox, Command: p.Command, Env: r.Env})
-		}
-		return Exec(p.Command, r.Env)
+		return r.Exec(ctx)
 	}
 	var stage, first, fd int
 	if _, err := fmt.Sscan(os.Getenv(stageEnv), &stage, &first, &fd); err != nil {
@@ -104,14 +93,14 @@ func (p Program) Run(ctx context.Context) (code int, err error) {
 }
 
 // runAsInit needs no sidecar, since this process stays.
-func (p Program) runAsInit(ctx context.Context) (int, error) {
+func (p Prepare) runAsInit(ctx context.Context) (int, error) {
 	preparing, stop := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)
 	prepared, err := p.prepare(preparing)
 	stop()
 	if err != nil {
 		return 0, err
 	}
-	return prepared.RunChild(ctx, p.Command)
+	return prepared.RunChild(ctx)
 }
 
 // askSidecar starts the sidecar and waits for its reply. Signals keep their default action meanwhile.
@@ -140,14 +129,14 @@ func startStage(stage, first, fd int) (*os.Process, error) {
 		return nil, fmt.Errorf("find the hexrd program: %w", err)
 	}
 	return os.StartProcess(self, os.Args, &os.ProcAttr{
-		Env:   Environment([]string{stageEnv + "=" + fmt.Sprint(stage, first, fd), dev.ContextEnv + "=" + os.Getenv(dev.ContextEnv)}, nil),
+		Env:   environ.List(os.Environ()).With(map[string]string{stageEnv: fmt.Sprint(stage, first, fd)}),
 		Files: []*os.File{os.Stdin, os.Stdout, os.Stderr},
 		Sys:   &syscall.SysProcAttr{Setsid: stage == stageMiddle},
 	})
 }
 
 // runAsSidecar prepares the program and serves it, until the process first exits.
-func (p Program) runAsSidecar(ctx context.Context, first int, replies *os.File) error {
+func (p Prepare) runAsSidecar(ctx context.Context, first int, replies *os.File) error {
 	// systemd signals all processes of a service, but a program still needs its sidecar while it shuts down.
 	signal.Notify(make(chan os.Signal, 1), append([]os.Signal{syscall.SIGPIPE}, endingSignals...)...)
 	inherited := inheritedDescriptors()
@@ -160,10 +149,10 @@ func (p Program) runAsSidecar(ctx context.Context, first int, replies *os.File) 
 	go func() { awaitExit(); exited() }() // it lasts no longer than this process, which exits after Run
 
 	prepared, err := p.prepare(ctx)
-	r := reply{Env: prepared.Env, Sandbox: prepared.Sandbox}
+	r := reply{Child: prepared.Child}
 	if err = errors.Join(err, release(inherited)); err != nil {
 		if r.Code = 1; ctx.Err() == nil { // after Ctrl-C, the shell has already printed its prompt
-			r.Code = p.Report(err)
+			r.Code = exit.Report(os.Stderr, err)
 		}
 	}
 	if errors.Join(gob.NewEncoder(replies).Encode(r), replies.Close()) != nil {
@@ -174,7 +163,7 @@ func (p Program) runAsSidecar(ctx context.Context, first int, replies *os.File) 
 }
 
 // prepare exits the process if Prepare outlasts ctx, as it does when it opens a named pipe without a writer.
-func (p Program) prepare(ctx context.Context) (Prepared, error) {
+func (p Prepare) prepare(ctx context.Context) (Prepared, error) {
 	returned := make(chan struct{})
 	defer close(returned)
 	defer context.AfterFunc(ctx, func() {
@@ -184,7 +173,7 @@ func (p Program) prepare(ctx context.Context) (Prepared, error) {
 			os.Exit(1)
 		}
 	})()
-	return p.Prepare(ctx)
+	return p(ctx)
 }
 
 // inheritedDescriptors returns those that came from the user's shell, except standard error. Go opens its own with FD_CLOEXEC.

@@ -1,6 +1,7 @@
 package launch
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"os/signal"
@@ -13,16 +14,30 @@ import (
 // signal for which it has no handler, so `docker stop` would not stop a plain Python program.
 func isInit() bool { return os.Getpid() == 1 }
 
+// RunChild runs a program as a child and serves it, for a command that continues afterwards. Until the program exits, signals
+// such as Ctrl-C affect only the program. It returns the program's exit code once Serve has cleaned up.
+func (p Prepared) RunChild(ctx context.Context) (int, error) {
+	defer signal.Reset(endingSignals...)
+	ctx, exited := context.WithCancel(ctx)
+	served := make(chan struct{})
+	go func() { defer close(served); p.serve(ctx) }()
+	defer func() { exited(); <-served }()
+	return p.supervise(ctx)
+}
+
 // supervise runs a program as a child, forwards signals to it, and reaps orphans. It returns the program's exit code, or 128
 // plus the signal that killed it.
-func supervise(command, env []string) (int, error) {
-	signals := make(chan os.Signal, 8)
+func (c Child) supervise(ctx context.Context) (int, error) {
+	o := order{Child: c}
 	for _, sig := range endingSignals {
 		if !signal.Ignored(sig) { // a handler would undo that for the program, too
-			signal.Notify(signals, sig)
+			o.Signals = append(o.Signals, sig.(syscall.Signal))
 		}
 	}
-	return superviseWith(command, env, signals, fromTerminal)
+	if c.Plan != nil {
+		return runSandboxed(ctx, o)
+	}
+	return superviseWith(c.Command, c.Env, o.catchSignals(), fromTerminal)
 }
 
 // superviseWith forwards the given signals, except those that the program already has.

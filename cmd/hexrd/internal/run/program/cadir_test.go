@@ -8,15 +8,13 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
 )
 
 func TestCAFilesLastAsLongAsTheirRun(t *testing.T) {
 	state := t.TempDir()
 	t.Setenv("XDG_STATE_HOME", state)
 	running := startProxy(t, map[string]string{}, io.Discard)
-	dir, abandoned := filepath.Dir(running.vars["SSL_CERT_FILE"]), filepath.Join(state, "hexrd-run", "abandoned")
+	dir, abandoned := filepath.Dir(running.Vars["SSL_CERT_FILE"]), filepath.Join(state, "hexrd-run", "abandoned")
 	old := time.Now().AddDate(0, -1, 0)
 	if err := errors.Join(os.Mkdir(abandoned, 0o700), os.Chtimes(abandoned, old, old), os.Chtimes(dir, old, old)); err != nil {
 		t.Fatal(err)
@@ -39,7 +37,7 @@ func TestProxyWithoutAPrivateHome(t *testing.T) {
 	t.Setenv("XDG_STATE_HOME", "")
 	for _, home := range []string{shared, os.DevNull, "relative"} {
 		t.Setenv("HOME", home)
-		file := startProxy(t, map[string]string{}, io.Discard).vars["SSL_CERT_FILE"]
+		file := startProxy(t, map[string]string{}, io.Discard).Vars["SSL_CERT_FILE"]
 		if _, err := os.Stat(file); err != nil || strings.HasPrefix(file, home) {
 			t.Errorf("HOME=%s: %s, %v", home, file, err)
 		}
@@ -48,7 +46,7 @@ func TestProxyWithoutAPrivateHome(t *testing.T) {
 
 func startProxy(t *testing.T, stored map[string]string, log io.Writer) *front {
 	t.Helper()
-	f := &front{Access: &Access{Log: &notice.Log{Writer: log}, vars: stored, life: newLifetime(t.Context())}, cfg: &Config{}}
+	f := newTestFront(t, stored, log)
 	t.Cleanup(f.Close)
 	if err := f.becomeProxy(); err != nil {
 		t.Fatal(err)

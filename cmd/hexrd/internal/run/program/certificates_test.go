@@ -32,7 +32,7 @@ func TestProxyCopiesOnlyCertificates(t *testing.T) {
 			t.Fatal(err)
 		}
 		f := startProxy(t, map[string]string{"AWS_CA_BUNDLE": file}, log)
-		if got, err := os.ReadFile(f.vars["AWS_CA_BUNDLE"]); string(got) != c.want+string(f.Tunnels.Certificate()) {
+		if got, err := os.ReadFile(f.Vars["AWS_CA_BUNDLE"]); string(got) != c.want+string(f.Tunnels.Certificate()) {
 			t.Errorf("%s: got %s, %v", name, got, err)
 		}
 		if warned := strings.Contains(log.String(), "AWS_CA_BUNDLE"); warned != (c.want == "") {

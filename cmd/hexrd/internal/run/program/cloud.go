@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"os"
 	"path/filepath"
 	"time"
 
@@ -70,15 +69,6 @@ func (a *cloudAccess) introduce(role *hexrv1.CloudRole, token string) error {
 	maps.Copy(a.vars, vars)
 	a.replaced = append(a.replaced, library.replaces...)
 	return err
-}
-
-// set gives the program its variables, and takes away the keys that its libraries would use first.
-func (a *cloudAccess) set(vars map[string]string) {
-	for _, name := range a.replaced {
-		delete(vars, name)
-		_ = os.Unsetenv(name) // a program inherits this environment
-	}
-	maps.Copy(vars, a.vars)
 }
 
 // renew replaces the tokens until ctx ends. A reader finds the old or the new one, never a part.

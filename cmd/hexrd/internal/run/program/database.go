@@ -48,19 +48,19 @@ func (f *front) suitDatabaseClients() {
 	}
 	for _, c := range contradictions {
 		if given := f.given(c.name); given != "" && (c.value == "" || c.value == given) {
-			f.vars[c.name] = c.replacement
+			f.Vars[c.name] = c.replacement
 			f.Say("the program gets %s=%q, which the broker's local port needs. For a direct connection, put your setting in its URL", c.name, c.replacement)
 		}
 	}
-	if !f.cfg.Proxy { // or else it is among the proxy's
+	if !f.opts.Proxy { // or else it is among the proxy's
 		f.trustDatabasePort(nodeCAEnv, readCertificates(f.given(nodeCAEnv)))
 	}
 	// Once libpq has any CA, it verifies even with sslmode=require. A first one would break direct connections.
 	file := cmp.Or(f.caFile(libpqCAEnv), filepath.Join(f.caFile("HOME"), ".postgresql", "root.crt"))
 	if f.given(libpqCAEnv) == "system" {
-		f.vars["PGSSLMODE"] = cmp.Or(f.given("PGSSLMODE"), "verify-full") // which "system" implies
+		f.Vars["PGSSLMODE"] = cmp.Or(f.given("PGSSLMODE"), "verify-full") // which "system" implies
 		f.trustDatabasePort(libpqCAEnv, f.trustedBefore("SSL_CERT_FILE"))
-	} else if before := readCertificates(file); before != nil || f.cfg.Sandbox != nil && f.given(libpqCAEnv) != "" {
+	} else if before := readCertificates(file); before != nil || f.opts.Confined && f.given(libpqCAEnv) != "" {
 		f.trustDatabasePort(libpqCAEnv, before)
 	}
 }
@@ -73,7 +73,7 @@ func (f *front) trustDatabasePort(name string, before []byte) {
 		f.Say("warning: clients that use %s can't verify the local database port: %v", name, err)
 		return
 	}
-	f.vars[name] = file
+	f.Vars[name] = file
 }
 
 func readCertificates(file string) []byte {

@@ -72,6 +72,21 @@ func parseFiles(args []string, isInMemory func(dir string) (bool, error)) (*File
 	return f, nil
 }
 
+// RedirectFiles makes OpenRenewed write each file at the path that to returns for it.
+func (a *Access) RedirectFiles(to func(file string) (string, error)) (err error) {
+	for _, names := range a.files.byPath {
+		for i, name := range names {
+			if names[i], err = to(name); err != nil {
+				return exit.WrongUsage(err)
+			}
+			if _, err := ParseFiles([]string{names[i] + "=PATH"}); err != nil { // that directory must be in memory too
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 // start writes the files of a program that is about to run. It keeps them for the program's lifetime, and then removes them.
 func (f *Files) start(ctx context.Context, life *lifetime, c *client.Client, log io.Writer) error {
 	f.required = true
@@ -148,7 +163,7 @@ func (f *Files) follow(ctx context.Context, e *hexrv1.WatchEvent) error {
 
 // renewAll gets only the paths that a list shows. Another one may be a value, which a get would put into the audit for good.
 func (f *Files) renewAll(ctx context.Context) error {
-	infos, err := calls.List(ctx, f.client)
+	infos, err := calls.List(ctx, f.client, "")
 	if err != nil {
 		return err
 	}

@@ -13,17 +13,57 @@ import (
 	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sandbox"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/egress"
+	"github.com/hexrdev/hexrd/internal/tap"
 	"github.com/hexrdev/hexrd/internal/unixsocket"
 )
+
+// FrontFlags are the flags for a front.
+type FrontFlags struct {
+	Broker     string   // the broker's unix socket; empty: the shell's, or that of the dev cluster
+	BrokerID   string   // its SPIFFE ID, if an identity rule makes it a broker
+	DenyOthers bool     // the proxy refuses requests without a placeholder
+	Guessable  []string // paths of secrets whose placeholders the proxy accepts in URLs without their leads
+}
+
+// FrontOptions say what a front is for.
+type FrontOptions struct {
+	FrontFlags
+	Command     []string     // may be nil
+	Proxy       bool         // be the program's HTTPS proxy, too
+	ProxyChosen bool         // the user has set Proxy, so it stays off even if Command needs it
+	Observer    tap.Observer // if set, sees all of the proxy's requests
+
+	// A Confined program is not trusted, and sees only the Endpoints. It needs Proxy.
+	Confined bool
+	Reach    []string             // HOST:PORT that it may reach besides its keys' services
+	Refused  func(service string) // is told of the others
+}
+
+// Front is an open front. It serves until its Access closes.
+type Front struct {
+	Env // the plain secrets, and the variables that lead to the front
+	Endpoints
+}
+
+// Endpoints are what a confined program must be able to reach.
+type Endpoints struct {
+	Ports     []string // the front's loopback addresses
+	Proxy     string   // the front's URL, with its password
+	Bound     []string // HOST:PORT of the HTTPS services that keys are bound to
+	Databases []string // hosts that the front leads to
+	Dir       string   // has all of the program's files
+	CAs       string   // a file that includes the proxy's CA
+}
 
 // front sets up the program's local end of the broker, and the variables that lead there.
 type front struct {
 	*Access
+	Env
 	broker.FrontConfig
-	cfg     *Config
+	opts    FrontOptions
 	address string // host:port
 	bases   baseURLs
 	leads   map[string]*hexrv1.Binding // whose leads the proxy requires, by path
@@ -32,30 +72,32 @@ type front struct {
 	upstreamProxy egress.Proxy // the shell's
 }
 
-// openFront leads the program through the broker, if there are secrets or a proxy for it.
-func (a *Access) openFront(ctx context.Context, cfg *Config) error {
-	if err := a.roles.checkGuessable(cfg.Guessable); err != nil {
-		return err
+// OpenFront leads the program through the broker, if there are secrets or a proxy for it. ctx bounds only OpenFront.
+func (a *Access) OpenFront(ctx context.Context, o FrontOptions) (Front, error) {
+	o.Broker = cmp.Or(o.Broker, a.cfg.Shell.Get(environ.BrokerEnv))
+	f := &front{Access: a, Env: Env{a.plain.Shell, maps.Clone(a.plain.Vars)}, opts: o, bases: baseURLs{}, leads: map[string]*hexrv1.Binding{}}
+	delete(f.Vars, egress.SavedEnv) // a stored one would choose the proxy of nested runs
+	switch err := a.roles.checkGuessable(o.Guessable); {
+	case err != nil, len(a.roles.brokered()) == 0 && !o.Proxy:
+		return Front{Env: f.Env}, err
+	case o.Broker == "" && !a.inDev():
+		return Front{Env: f.Env}, a.withoutBroker(o.Proxy)
+	case o.Confined:
+		f.disinherit(gitConfigEnv) // the shell's may hold credentials
 	}
-	if len(a.roles.brokered()) == 0 && !cfg.Proxy {
-		return nil
+	a.renews = a.renews || a.Agent.WorkloadAPI() == "" // for tokens
+	if err := f.start(ctx); err != nil {
+		return Front{}, err
 	}
-	if cfg.Broker == "" && cfg.DevDir == "" {
-		return a.withoutBroker(cfg.Proxy)
-	}
-	l, err := a.life.listen()
-	if err != nil {
-		return err
-	}
-	return (&front{Access: a, cfg: cfg, address: l.Addr().String()}).start(ctx, l)
+	return Front{f.Env, f.listEndpoints()}, nil
 }
 
 // withoutBroker refuses a run that asks for a broker. Any other run only gets a warning: a provisioner who puts a brokered key for a
 // whole tenant must not stop the programs that never use it.
 func (a *Access) withoutBroker(proxy bool) error {
 	remedy := "set " + environ.BrokerEnv + " to the socket of `hexrd broker`"
-	if sandbox.Inside() {
-		remedy = sandbox.ErrInside.Error()
+	if dev.InSandbox() {
+		remedy = dev.ErrInSandbox.Error()
 	}
 	if proxy || slices.ContainsFunc(a.roles, func(r *role) bool { return len(r.secrets.chosen) > 0 }) {
 		return exit.Usagef("--proxy, and --env with a brokered key, need a broker: %s", remedy)
@@ -70,10 +112,10 @@ func (a *Access) withoutBroker(proxy bool) error {
 
 // brokerSocket is the one that is named, or that of the agent's tenant in the dev cluster.
 func (f *front) brokerSocket(ctx context.Context, tenant string) (string, error) {
-	if f.cfg.Broker != "" {
-		return f.cfg.Broker, nil
+	if f.opts.Broker != "" {
+		return f.opts.Broker, nil
 	}
-	control, err := dev.Find(ctx, f.cfg.DevDir)
+	control, err := dev.Find(ctx, f.Agent.DevDir)
 	if err != nil {
 		return "", err
 	}
@@ -84,7 +126,7 @@ func (f *front) brokerSocket(ctx context.Context, tenant string) (string, error)
 func (f *front) routeOf(ctx context.Context, r *role) (broker.FrontConfig, error) {
 	socket, err := f.brokerSocket(ctx, r.id.Tenant)
 	route := broker.FrontConfig{
-		Broker: f.cfg.BrokerID, Token: r.token,
+		Broker: f.opts.BrokerID, Token: r.token,
 		Dial: func(ctx context.Context) (net.Conn, error) {
 			conn, err := unixsocket.Dial(ctx, socket)
 			if err != nil { // a dev cluster restarts a broker only when it is asked for one, and the front dials again
@@ -99,9 +141,13 @@ func (f *front) routeOf(ctx context.Context, r *role) (broker.FrontConfig, error
 	return route, err
 }
 
-// start serves the program on l, and sets the variables that lead there.
-func (f *front) start(ctx context.Context, l net.Listener) (err error) {
-	f.bases, f.leads = baseURLs{}, map[string]*hexrv1.Binding{}
+// start serves the program, and sets the variables that lead there.
+func (f *front) start(ctx context.Context) error {
+	l, err := f.life.listen()
+	if err != nil {
+		return err
+	}
+	f.address = l.Addr().String()
 	f.findUpstreamProxy()
 	if f.FrontConfig, err = f.routeOf(ctx, cmp.Or(f.roles.main(), f.roles[0])); err != nil {
 		return err
@@ -111,30 +157,26 @@ func (f *front) start(ctx context.Context, l net.Listener) (err error) {
 	if err := f.openDatabases(); err != nil {
 		return err
 	}
-	secrets := f.roles[0].secrets
 	if len(f.roles) == 1 {
-		maps.Copy(f.vars, f.variablesOf(secrets))
+		maps.Copy(f.Vars, f.variablesOf(f.roles[0].secrets))
 	} else if err := f.routeRoles(ctx); err != nil {
 		return err
 	}
 	f.BaseURLs = slices.Collect(maps.Values(f.bases))
 	f.withholdBaseURLs(refused)
 	f.suitDatabaseClients()
-	if f.cfg.Proxy {
+	if f.opts.Proxy {
 		if err := f.becomeProxy(); err != nil {
 			return err
 		}
-		if f.dropsProxy() && secrets.plain["HTTPS_PROXY"]+secrets.plain["https_proxy"] != "" {
+		if f.dropsProxy() && f.plain.Vars["HTTPS_PROXY"]+f.plain.Vars["https_proxy"] != "" {
 			f.Say("--proxy ignores the stored HTTPS_PROXY: to use that proxy, export it in your shell")
 		}
 	}
 	direct := f.noProxy()
-	f.vars["NO_PROXY"], f.vars["no_proxy"] = direct, direct
+	f.Vars["NO_PROXY"], f.Vars["no_proxy"] = direct, direct
 	if err := f.routeGit(); err != nil {
 		return err
-	}
-	if f.cfg.Sandbox != nil {
-		f.endpoints = f.listEndpoints()
 	}
 	f.life.run(func(ctx context.Context) { _ = broker.NewFront(f.FrontConfig).Serve(ctx, l) })
 	return nil
@@ -151,9 +193,14 @@ func (f *front) warnOfUnreplaced() func(path, host string) {
 	}
 }
 
-func (f *front) variablesOf(secrets agentSecrets) map[string]string {
-	p := placeholders{Log: f.Log, agentSecrets: secrets, front: "http://" + f.address, bases: f.bases, inDev: f.cfg.DevDir != "", proxy: f.cfg.Proxy}
-	vars := p.variables(f.databaseURLs(secrets, ""))
-	f.requireLeads(secrets.brokered, vars)
-	return vars
+// listEndpoints uses only variables that becomeProxy has replaced, since the program can store any other.
+func (f *front) listEndpoints() Endpoints {
+	keys := f.roles.brokered()
+	e := Endpoints{Ports: []string{f.address}, Proxy: f.proxyURL(), Bound: boundServices(keys), CAs: f.Vars["SSL_CERT_FILE"], Dir: f.life.dir}
+	for _, key := range keys {
+		if t := targets.Database(key.GetBinding()); t != nil {
+			e.Ports, e.Databases = append(e.Ports, f.Postgres.Addr().String()), append(e.Databases, t.GetHost())
+		}
+	}
+	return e
 }

@@ -28,9 +28,9 @@ func (f *front) gitLogins() (logins []gitLogin) {
 	}
 	for _, service := range presets.All {
 		for _, name := range slices.Concat(service.Keys, service.Aliases) {
-			for _, t := range bindings[f.vars[name]].GetTargets() {
+			for _, t := range bindings[f.Vars[name]].GetTargets() {
 				if service.Git && t.GetPlace() == hexrv1.Place_BASIC {
-					logins = append(logins, gitLogin{t, f.vars[name]})
+					logins = append(logins, gitLogin{t, f.Vars[name]})
 				}
 			}
 		}
@@ -45,8 +45,8 @@ func (f *front) routeGit() (err error) {
 	if len(logins) == 0 || f.roles.main() == nil { // git names no role
 		return nil
 	}
-	ca := f.vars[gitCAEnv]
-	if !f.cfg.Proxy {
+	ca := f.Vars[gitCAEnv]
+	if !f.opts.Proxy {
 		if err := f.openTunnels(); err != nil {
 			return err
 		}
@@ -56,7 +56,7 @@ func (f *front) routeGit() (err error) {
 		}
 	}
 	if f.given(gitCAEnv) != "" { // it overrides the setting below
-		f.vars[gitCAEnv] = ca
+		f.Vars[gitCAEnv] = ca
 	}
 	// An empty helper turns off the user's own helpers, which would store the proxy's password and the placeholder.
 	settings := []string{"credential.http://" + f.address + ".helper="}
@@ -75,6 +75,6 @@ func (f *front) routeGit() (err error) {
 	for _, setting := range settings {
 		all += " " + shell.Quote(setting)
 	}
-	f.vars[gitConfigEnv] = strings.TrimSpace(all)
+	f.Vars[gitConfigEnv] = strings.TrimSpace(all)
 	return nil
 }

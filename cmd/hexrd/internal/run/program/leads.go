@@ -12,7 +12,7 @@ import (
 func (f *front) requireLeads(keys []*hexrv1.SecretInfo, vars map[string]string) {
 	given := slices.Collect(maps.Values(vars))
 	for _, key := range keys {
-		if path := key.GetPath(); slices.Contains(given, placeholderOf(path, key.GetBinding())) && !slices.Contains(f.cfg.Guessable, path) {
+		if path := key.GetPath(); slices.Contains(given, placeholderOf(path, key.GetBinding())) && !slices.Contains(f.opts.Guessable, path) {
 			f.leads[path] = key.GetBinding()
 		}
 	}

@@ -12,10 +12,10 @@ import (
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
-// offerImport compares a .env file here with what the program gets. It can't know which side is right. Without such a
+// OfferImport compares a .env file here with what the program gets. It can't know which side is right. Without such a
 // file it warns of an agent that has no secrets: the user may have imported them for another one.
-func (a *Access) offerImport(imported []string) {
-	if slices.ContainsFunc(imported, func(path string) bool { return filepath.Clean(path) == ".env" }) {
+func (a *Access) OfferImport(env Env, imported []string) {
+	if len(a.cfg.Only) > 0 || !a.inDev() || slices.ContainsFunc(imported, func(path string) bool { return filepath.Clean(path) == ".env" }) {
 		return
 	}
 	variables, secrets := localVariables(a.Log), a.roles[0].secrets
@@ -28,7 +28,7 @@ func (a *Access) offerImport(imported []string) {
 	var missing, replaced []string
 	for _, v := range variables {
 		switch name, value := v.Name, v.Value; {
-		case value == "" || environ.IsOwn(name) || value == cmp.Or(secrets.plain[name], a.vars[name]):
+		case value == "" || environ.IsOwn(name) || value == cmp.Or(a.plain.Vars[name], env.Vars[name]):
 		case secrets.all[name] == nil || secrets.all[name].GetDestroyed():
 			missing = append(missing, name)
 		default: // also a brokered key, which nobody can read to compare

@@ -4,35 +4,32 @@ import (
 	"cmp"
 	"maps"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
 	"github.com/hexrdev/hexrd/internal/presets"
 )
 
 // placeholders makes the variables that lead one role to the front.
 type placeholders struct {
-	*notice.Log
+	*front
 	agentSecrets
-	front        string // its URL
-	bases        baseURLs
-	inDev, proxy bool
 }
 
-// variables returns them all, including the URLs of databases.
-func (p placeholders) variables(databases map[string]string) map[string]string {
+// variablesOf returns all variables of a role, including the URLs of databases.
+func (f *front) variablesOf(secrets agentSecrets) map[string]string {
+	p := placeholders{f, secrets}
 	vars := p.brokerVariables()
-	maps.Copy(vars, databases)
+	maps.Copy(vars, f.databaseURLs(secrets, ""))
+	f.requireLeads(secrets.brokered, vars)
 	p.warnOfOtherServers()
-	outer := strings.Split(os.Getenv(variablesEnv), ",") // set by an outer `hexrd run`, not by the user
+	outer := strings.Split(p.Shell.Get(variablesEnv), ",") // set by an outer `hexrd run`, not by the user
 	for _, name := range slices.Sorted(maps.Keys(vars)) {
 		if !slices.Contains(outer, name) {
-			sayReplaced(p.Log, name, vars[name])
+			p.sayReplaced(name, vars[name])
 		}
 	}
 	return vars
@@ -40,9 +37,9 @@ func (p placeholders) variables(databases map[string]string) map[string]string {
 
 // warnOfOtherServers warns of keys that go to a public service, although the agent or the shell names another server for them.
 func (p placeholders) warnOfOtherServers() {
-	stored := func(name string) string { return p.plain[name] }
+	stored := func(name string) string { return p.plain.Vars[name] }
 	for _, key := range p.brokered {
-		if err := presets.Misdirected(key.GetBinding(), stored, os.Getenv); err != nil && key.GetRole() == nil {
+		if err := presets.Misdirected(key.GetBinding(), stored, p.Shell.Get); err != nil && key.GetRole() == nil {
 			p.Say("warning: %s %v", key.GetPath(), err)
 		}
 	}
@@ -61,7 +58,7 @@ func (p placeholders) brokerVariables() map[string]string {
 			}
 		}
 	}
-	if p.inDev && len(needProxy) > 0 && !p.proxy {
+	if p.inDev() && len(needProxy) > 0 && !p.opts.Proxy {
 		p.Say("the API clients of %s get placeholders, and reach the broker only with --proxy", strings.Join(needProxy, ", "))
 	}
 	for name, path := range p.chosen {
@@ -72,7 +69,7 @@ func (p placeholders) brokerVariables() map[string]string {
 		vars[name] = placeholderOf(path, bound)
 		routed := p.endpointVariables(name, bound)
 		maps.Copy(vars, routed)
-		if _, preset := broker.FindPreset(bound.GetService()); !preset && len(routed) == 0 && !p.proxy {
+		if _, preset := broker.FindPreset(bound.GetService()); !preset && len(routed) == 0 && !p.opts.Proxy {
 			p.Say("%s is a placeholder, and requests with it reach the broker only with --proxy", name)
 		}
 	}
@@ -81,13 +78,13 @@ func (p placeholders) brokerVariables() map[string]string {
 
 // base returns the part of a service's base URL before its host. path names the service's key.
 func (p placeholders) base(service, host, path string) string {
-	return p.front + "/" + p.bases.keyFor(serviceAt{service, host}, path)
+	return "http://" + p.address + "/" + p.bases.keyFor(serviceAt{service, host}, path)
 }
 
 // defaultKey returns a segment for a service's base URL that makes the front use the key at path, whatever key a request carries.
 // A service needs one if its clients prefer a shared variable, which must keep its value.
 func (p placeholders) defaultKey(preset presets.Service, path string) string {
-	if p.chosen[preset.Shared] != "" || cmp.Or(p.plain[preset.Shared], os.Getenv(preset.Shared)) == "" {
+	if p.chosen[preset.Shared] != "" || cmp.Or(p.plain.Vars[preset.Shared], p.Shell.Get(preset.Shared)) == "" {
 		return ""
 	}
 	p.Say("requests to %s use the brokered %s instead of %s, which the program can read", preset.Name, path, preset.Shared)
@@ -107,7 +104,7 @@ func (p placeholders) chooseKey(preset presets.Service) string {
 		return ""
 	}
 	name := preset.Keys[0]
-	if _, readable := p.plain[name]; readable {
+	if _, readable := p.plain.Vars[name]; readable {
 		p.Say("%s is a key that the program can read, and not the brokered %s: choose with --env %[1]s=PATH", name, keys[0])
 		return ""
 	}
@@ -127,20 +124,20 @@ func (p placeholders) chooseKey(preset presets.Service) string {
 // presetVariables returns a service's variables for the key at path. It leaves alone those that the program has from plain secrets.
 func (p placeholders) presetVariables(preset presets.Service, path string) map[string]string {
 	key, front := preset.Keys[0], p.base(preset.Name, preset.Targets[0].GetHost(), path)+p.defaultKey(preset, path)
-	if own := preset.OwnBase(func(name string) string { return p.plain[name] }); own != "" {
+	if own := preset.OwnBase(func(name string) string { return p.plain.Vars[name] }); own != "" {
 		p.Say("the server in the agent's %s gets a placeholder for %s, because that key is only for %s. If the "+
 			"URL is outdated, delete that secret; otherwise import the key and the URL from one file", own, key, preset.Targets[0].GetHost())
 		preset.Base.Variables = nil
 	}
 	vars := broker.Preset{BaseVars: preset.Base.Variables, BasePath: preset.Base.Path, Targets: preset.Targets}.Variables(front, path)
 	for _, name := range preset.Base.Variables { // the program builds its requests on the path that it had
-		if route, ok := preset.Route(cmp.Or(p.plain[name], os.Getenv(name))); ok {
+		if route, ok := preset.Route(cmp.Or(p.plain.Vars[name], p.Shell.Get(name))); ok {
 			vars[name] = front + route
 		}
 	}
 	for _, name := range preset.Keys {
 		vars[name] = placeholderOf(path, p.all[path].GetBinding())
-		if _, readable := p.plain[name]; readable { // such as GH_TOKEN beside GITHUB_TOKEN
+		if _, readable := p.plain.Vars[name]; readable { // such as GH_TOKEN beside GITHUB_TOKEN
 			p.Say("%s is a key that the program can read, and not the brokered %s", name, path)
 			delete(vars, name)
 		}
@@ -154,9 +151,9 @@ func (p placeholders) endpointVariables(variable string, bound *hexrv1.Binding) 
 	vars := map[string]string{}
 	service, _ := presets.Of(variable)
 	for _, name := range service.Base.Variables {
-		if u, err := url.Parse(p.plain[name]); err == nil && targets.Reaches(bound, p.plain[name]) {
+		if u, err := url.Parse(p.plain.Vars[name]); err == nil && targets.Reaches(bound, p.plain.Vars[name]) {
 			host := strings.ToLower(u.Host)
-			vars[name] = p.base(service.Name, host, p.chosen[variable]) + "/" + host + p.plain[name][len("https://"+u.Host):]
+			vars[name] = p.base(service.Name, host, p.chosen[variable]) + "/" + host + p.plain.Vars[name][len("https://"+u.Host):]
 		}
 	}
 	return vars

@@ -1,7 +1,6 @@
 package program
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -9,13 +8,30 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
 
-func dialAs(c *testcluster.Cluster, id string) func(context.Context) (*client.Client, error) {
-	return func(context.Context) (*client.Client, error) { return c.Client(id), nil }
+// open gives a program with these roles its secrets and files.
+func open(t *testing.T, c *testcluster.Cluster, s Selection, ids ...string) (*Access, error) {
+	var dirs []string
+	flags := client.Config{Addrs: c.Addresses()}
+	for i, id := range ids {
+		dirs = append(dirs, t.TempDir())
+		flags.BundleFile = c.Files(dirs[i], id, time.Hour).BundleFile
+	}
+	cfg, roles, err := caller.Config{Flags: flags}.WithRoles(dirs)
+	if err != nil {
+		return nil, err
+	}
+	a, err := Open(t.Context(), Config{Selection: s, Caller: caller.FromFlags(cfg.Flags), Roles: roles, Log: io.Discard})
+	if err == nil {
+		_, err = a.OpenRenewed(t.Context(), a.plain)
+	}
+	return a, err
 }
 
 // TestOpenReadsManyVariables checks a run that exceeds both the burst of the rate limit and the size of a batch.
@@ -28,20 +44,20 @@ func TestOpenReadsManyVariables(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	cfg := Config{Dial: dialAs(c, "/agent/acme/bot/main"), Log: io.Discard}
+	var cfg Selection
 	for path, count := range map[string]int{"small": 2500, "large": 70} {
 		for i := range count {
 			cfg.Env = append(cfg.Env, fmt.Sprintf("%s_%d=%[1]s", path, i))
 		}
 	}
-	access, err := Open(t.Context(), cfg)
+	access, err := open(t, c, cfg, "/agent/acme/bot/main")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer access.Close()
 	for _, entry := range cfg.Env {
-		if name, path, _ := strings.Cut(entry, "="); access.vars[name] != values[path] {
-			t.Fatalf("%s has %d bytes", name, len(access.vars[name]))
+		if name, path, _ := strings.Cut(entry, "="); access.plain.Vars[name] != values[path] {
+			t.Fatalf("%s has %d bytes", name, len(access.plain.Vars[name]))
 		}
 	}
 }
@@ -57,12 +73,7 @@ func TestSharedFileNeverGetsARolesSecret(t *testing.T) {
 		}
 	}
 	put("shared", "")
-	access, err := Open(t.Context(), Config{
-		Files: []string{file + "=key"}, Dial: dialAs(c, "/agent/acme/crew/researcher"), Log: io.Discard,
-		Identities: func(context.Context) ([]Identity, error) {
-			return []Identity{{Dial: dialAs(c, "/agent/acme/crew/writer")}}, nil
-		},
-	})
+	access, err := open(t, c, Selection{Files: []string{file + "=key"}}, "/agent/acme/crew/researcher", "/agent/acme/crew/writer")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -83,9 +94,9 @@ func TestCloseKeepsTheNextRunsFile(t *testing.T) {
 	const agent = "/agent/acme/bot/main"
 	c, file := testcluster.Start(t, 1), filepath.Join(memoryDir(t), "key")
 	_, putErr := c.Client(agent).Put(t.Context(), "key", []byte("value"), client.PutOptions{})
-	cfg := Config{Files: []string{file + "=key"}, Dial: dialAs(c, agent), Log: io.Discard}
-	last, lastErr := Open(t.Context(), cfg)
-	next, nextErr := Open(t.Context(), cfg)
+	cfg := Selection{Files: []string{file + "=key"}}
+	last, lastErr := open(t, c, cfg, agent)
+	next, nextErr := open(t, c, cfg, agent)
 	if err := errors.Join(putErr, lastErr, nextErr); err != nil {
 		t.Fatal(err)
 	}

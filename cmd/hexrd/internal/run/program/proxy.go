@@ -4,13 +4,17 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"net"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/upstream"
 	"github.com/hexrdev/hexrd/internal/textfile"
@@ -22,8 +26,8 @@ const gitCAEnv = "GIT_SSL_CAINFO"
 // Go, Python's requests, curl, git, AWS's tools, Node, httplib2.
 var caVariables = []string{"SSL_CERT_FILE", "REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE", gitCAEnv, "AWS_CA_BUNDLE", nodeCAEnv, "HTTPLIB2_CA_CERTS"}
 
-// systemCAs are the places of the system's own CAs, by distribution.
-var systemCAs = []string{
+// SystemCAs are the places of the system's own CAs, by distribution.
+var SystemCAs = []string{
 	"/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem", "/etc/ssl/cert.pem",
 }
 
@@ -32,15 +36,15 @@ func (f *front) becomeProxy() (err error) {
 	if err := f.openTunnels(); err != nil {
 		return err
 	}
-	f.Tunnels.Keyless = keylessServices(f.vars)
+	f.Tunnels.Keyless = keylessServices(append(environ.List{}.With(f.Vars), f.Shell...))
 	files := map[string]string{}
 	for _, name := range caVariables {
 		if files[name], err = f.writeCAs(name); err != nil {
 			return err
 		}
 	}
-	maps.Copy(f.vars, files)
-	f.vars["HTTPS_PROXY"], f.vars["https_proxy"], f.vars["NODE_USE_ENV_PROXY"] = f.proxyURL(), f.proxyURL(), "1"
+	maps.Copy(f.Vars, files)
+	f.Vars["HTTPS_PROXY"], f.Vars["https_proxy"], f.Vars["NODE_USE_ENV_PROXY"] = f.proxyURL(), f.proxyURL(), "1"
 	return nil
 }
 
@@ -48,11 +52,7 @@ func (f *front) proxyURL() string { return "http://hexrd:" + f.Key + "@" + f.add
 
 // openTunnels intercepts the hosts that the keys are bound to.
 func (f *front) openTunnels() (err error) {
-	open := f.cfg.Tunnels
-	if open == nil {
-		open = f.plainTunnels
-	}
-	if f.Tunnels, err = open(boundServices(f.roles.brokered())); err != nil {
+	if f.Tunnels, err = f.newTunnels(boundServices(f.roles.brokered())); err != nil {
 		return err
 	}
 	f.Tunnels.RequireLeads(f.leads, func(message string) { f.Say("%s", message) })
@@ -60,17 +60,24 @@ func (f *front) openTunnels() (err error) {
 	return nil
 }
 
-func (f *front) plainTunnels(bound []string) (*broker.Tunnels, error) {
-	t, err := broker.NewTunnels(bound, f.cfg.DenyOthers)
-	if err != nil || f.upstreamProxy.URL == "" {
-		return t, err
+func (f *front) newTunnels(bound []string) (*broker.Tunnels, error) {
+	if !f.opts.Confined && f.opts.Observer == nil && f.upstreamProxy.URL == "" {
+		return broker.NewTunnels(bound, f.opts.DenyOthers)
 	}
 	route, err := upstream.FromShell()
-	if err != nil {
+	switch {
+	case err != nil:
 		return nil, exit.WrongUsage(err)
+	case f.opts.Confined:
+		return broker.NewSandboxTunnels(bound, f.opts.Reach, route, f.opts.Refused)
+	case f.opts.Observer != nil:
+		return broker.NewObservedTunnels(bound, route, f.opts.Observer)
 	}
-	t.Via(broker.Upstream{Proxy: f.upstreamProxy, CAs: route.CAs})
-	return t, nil
+	t, err := broker.NewTunnels(bound, f.opts.DenyOthers)
+	if err == nil {
+		t.Via(broker.Upstream{Proxy: f.upstreamProxy, CAs: route.CAs})
+	}
+	return t, err
 }
 
 func boundServices(brokered []*hexrv1.SecretInfo) (services []string) {
@@ -106,12 +113,9 @@ func (f *front) writeCertificates(name string, certificates []byte) (string, err
 	return file, nil
 }
 
-// given returns the value that the program would get for a variable.
-func (f *front) given(name string) string { return cmp.Or(f.vars[name], os.Getenv(name)) }
-
 // trustedBefore returns the CAs that the readers of a variable would trust without the proxy.
 func (f *front) trustedBefore(name string) []byte {
-	for i, file := range append([]string{f.caFile(name), f.caFile("SSL_CERT_FILE")}, systemCAs...) {
+	for i, file := range append([]string{f.caFile(name), f.caFile("SSL_CERT_FILE")}, SystemCAs...) {
 		if text, err := textfile.ReadRegular(file); err == nil {
 			certificates := certificatesIn(text)
 			if i == 0 && certificates == nil {
@@ -121,4 +125,32 @@ func (f *front) trustedBefore(name string) []byte {
 		}
 	}
 	return nil
+}
+
+// caFile returns the value of a variable that locates CAs. A confined program must not choose a file outside by storing that variable.
+func (f *front) caFile(name string) string {
+	if f.opts.Confined {
+		return f.Shell.Get(name)
+	}
+	return f.given(name)
+}
+
+// certificateDir returns a directory for CA files that the program can read.
+func (f *front) certificateDir() (string, error) {
+	if f.opts.Confined {
+		return f.life.privateDir()
+	}
+	return f.life.certificateDir()
+}
+
+// keylessServices returns the servers of the program's DSNs, which are URLs of the form https://KEY@HOST. Sentry's Python SDK uses
+// HTTPS_PROXY without its password, and silently drops the events that the proxy refuses.
+func keylessServices(env environ.List) (services []string) {
+	for _, variable := range env {
+		_, value, _ := strings.Cut(variable, "=")
+		if u, err := url.Parse(value); err == nil && u.Scheme == "https" && u.User != nil && !strings.Contains(u.User.String(), ":") {
+			services = append(services, net.JoinHostPort(strings.ToLower(u.Hostname()), cmp.Or(u.Port(), "443")))
+		}
+	}
+	return services
 }

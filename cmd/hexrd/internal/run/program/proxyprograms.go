@@ -26,20 +26,20 @@ func programName(command []string) string {
 // preferProxy turns on the proxy for a program that cannot use the base URL of its brokered key. It returns the variables that the
 // program refuses.
 func (f *front) preferProxy() (refused []string) {
-	name := programName(f.cfg.Command)
+	name := programName(f.opts.Command)
 	service, found := presets.Find(func(s presets.Service) bool {
 		return slices.Contains(s.Base.RefusedBy, name) || slices.Contains(s.Base.IgnoredBy, name)
 	})
 	if !found || !slices.ContainsFunc(f.roles.brokered(), func(s *hexrv1.SecretInfo) bool { return s.GetBinding().GetService() == service.Name }) {
 		return nil
 	}
-	if !f.cfg.Proxy && (f.cfg.ProxyChosen || f.dropsProxy()) {
+	if !f.opts.Proxy && (f.opts.ProxyChosen || f.dropsProxy()) {
 		f.Say("with its default settings, %s reaches the broker only with --proxy", name)
 		return nil
 	}
-	if !f.cfg.Proxy {
+	if !f.opts.Proxy {
 		f.Say("using --proxy, which %s needs to reach the broker", name)
-		f.cfg.Proxy = true
+		f.opts.Proxy = true
 	}
 	if slices.Contains(service.Base.RefusedBy, name) {
 		return service.Base.Variables
@@ -50,9 +50,8 @@ func (f *front) preferProxy() (refused []string) {
 // withholdBaseURLs removes those of the variables that lead to the front.
 func (f *front) withholdBaseURLs(names []string) {
 	for _, name := range names {
-		if strings.HasPrefix(f.vars[name], "http://"+f.address+"/") {
-			delete(f.vars, name)
-			disinherit(name)
+		if strings.HasPrefix(f.Vars[name], "http://"+f.address+"/") {
+			f.Env = f.without(name)
 		}
 	}
 }

@@ -61,11 +61,11 @@ func (f *front) routeRoles(ctx context.Context) (err error) {
 			if own[name] != "" && slices.ContainsFunc(all, func(other map[string]string) bool { return other[name] != value }) {
 				private = append(private, name)
 			} else {
-				f.vars[name] = value
+				f.Vars[name] = value
 			}
 		}
 	}
-	if disinherit(private...); len(private) > 0 {
+	if f.disinherit(private...); len(private) > 0 {
 		slices.Sort(private)
 		f.Say("the roles do not share %s: a role gets its own placeholder from hexr.vault.provider", notice.ShortList(slices.Compact(private)))
 	}
@@ -81,6 +81,6 @@ func (f *front) writePlaceholders(byRole map[string]map[string]string) error {
 	if err != nil {
 		return err
 	}
-	f.vars[rolesEnv] = filepath.Join(dir, "roles.json")
-	return os.WriteFile(f.vars[rolesEnv], data, 0o600)
+	f.Vars[rolesEnv] = filepath.Join(dir, "roles.json")
+	return os.WriteFile(f.Vars[rolesEnv], data, 0o600)
 }

@@ -7,17 +7,11 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sandbox"
+	"github.com/hexrdev/hexrd/internal/dev"
 )
-
-// Identity is one of the SVIDs that the Workload API issues to this process.
-type Identity struct {
-	ID    hexrv1.ID // before identity rules
-	Dial  func(context.Context) (*client.Client, error)
-	Token func(ctx context.Context, audience string) (string, error)
-}
 
 // role is an identity under which the program uses secrets.
 type role struct {
@@ -30,29 +24,39 @@ type role struct {
 // roles are all roles of a program. Most programs have one.
 type roles []*role
 
-// addRoles adds the process's other identities to its first. If the user chose them, as in the dev cluster, every agent counts.
-// Otherwise only the roles of the same agent do, because a pod often has unrelated SVIDs.
-func (a *Access) addRoles(ctx context.Context, cfg *Config) error {
-	if cfg.Identities == nil {
-		return nil
+func dialRole(ctx context.Context, who caller.Caller) (*role, error) {
+	c, err := who.Dial(ctx)
+	if who.WorkloadAPI() == "" { // the cluster issues the tokens
+		return &role{client: c, token: c.BrokerToken}, err
 	}
-	others, err := cfg.Identities(ctx)
+	return &role{client: c, token: who.Token}, err
+}
+
+// dialRoles connects as the process's first identity and its others. If the user chose them, as in the dev cluster, every agent counts.
+// Otherwise only the roles of the same agent do, because a pod often has unrelated SVIDs.
+func (a *Access) dialRoles(ctx context.Context) error {
+	first, err := dialRole(ctx, a.Agent.Caller)
+	if err != nil {
+		return err
+	}
+	a.roles = roles{first}
+	others, err := a.Agent.OtherIdentities(ctx)
 	if err != nil || len(others) == 0 {
 		return err
 	}
-	first, chosen := a.roles[0], cfg.Chosen || cfg.DevDir != ""
+	chosen := len(a.cfg.Roles) > 0 || a.inDev()
 	if err := first.identify(ctx); err != nil {
 		return err
 	}
-	if len(cfg.Only) > 0 && cfg.Inherited && (cfg.DevDir != "" || sandbox.Inside()) && strings.HasSuffix(first.id.Path, "/main") {
+	if len(a.cfg.Only) > 0 && a.cfg.Inherited && (a.inDev() || dev.InSandbox()) && strings.HasSuffix(first.id.Path, "/main") {
 		return nil // a project's recorded roles, which follow main, never apply with --only
 	}
-	for _, identity := range others {
-		r := &role{token: identity.Token}
-		if r.client, err = identity.Dial(ctx); err != nil {
+	for _, svid := range others {
+		r, err := dialRole(ctx, a.Agent.As(svid))
+		if err != nil {
 			return err
 		}
-		err := r.identify(ctx)
+		err = r.identify(ctx)
 		known := slices.ContainsFunc(a.roles, func(other *role) bool { return other.id == r.id })
 		if r.id.Agent != "" && !known && (chosen || r.id.Scope() == first.id.Scope()) {
 			a.roles = append(a.roles, r)
@@ -60,7 +64,8 @@ func (a *Access) addRoles(ctx context.Context, cfg *Config) error {
 		}
 		_ = r.client.Close()
 		// A blocked role stops the run, or its code would use the first role's secrets. A block of another agent does not.
-		unrelated := identity.ID.Agent != "" && identity.ID.Scope() != first.id.Scope() && !chosen
+		id := hexrv1.SplitID(svid.String())
+		unrelated := id.Agent != "" && id.Scope() != first.id.Scope() && !chosen
 		if err != nil && calls.Reason(err) != "UNKNOWN_IDENTITY" && (calls.Reason(err) != "BLOCKED" || !unrelated) {
 			return err
 		}

@@ -19,8 +19,9 @@ func TestAPutDuringStartupStaysPrivate(t *testing.T) {
 	if _, err := main.Put(t.Context(), "KEY", []byte("only for main"), client.PutOptions{Scope: "main"}); err != nil {
 		t.Fatal(err)
 	}
-	sel, values := selection{Log: &notice.Log{Writer: io.Discard}, roles: roles{{client: main, secrets: listed}, {secrets: listed}}}, map[string]string{}
-	err := sel.readValues(t.Context(), map[string]string{"KEY": "KEY"}, values)
+	values := map[string]string{}
+	a := &Access{plain: Env{Vars: values}, Log: &notice.Log{Writer: io.Discard}, roles: roles{{client: main, secrets: listed}, {secrets: listed}}}
+	err := a.readValues(t.Context(), map[string]string{"KEY": "KEY"})
 	if err == nil || !strings.Contains(err.Error(), "another scope") || len(values) > 0 {
 		t.Errorf("all roles get %v: %v", values, err)
 	}

@@ -2,7 +2,6 @@ package program
 
 import (
 	"cmp"
-	"os"
 	"slices"
 	"strings"
 
@@ -13,17 +12,17 @@ import (
 func (f *front) findUpstreamProxy() {
 	shell := egress.ReadShell()
 	var err error
-	if f.upstreamProxy, err = shell.Proxy(); err != nil && (f.cfg.Proxy || f.cfg.Broker == "") {
+	if f.upstreamProxy, err = shell.Proxy(); err != nil && (f.opts.Proxy || f.opts.Broker == "") {
 		f.Say("connecting without your proxy: %v", err)
 	}
-	if f.upstreamProxy.URL == "" || f.cfg.Sandbox != nil { // a sandbox mounts that directory, and has no nested fronts
+	if f.upstreamProxy.URL == "" || f.opts.Confined { // it can read that directory, and has no nested fronts
 		return
 	}
 	dir, err := f.life.privateDir()
 	if err == nil {
-		f.vars[egress.SavedEnv], err = shell.Save(dir)
+		f.Vars[egress.SavedEnv], err = shell.Save(dir)
 	}
-	if err != nil && f.cfg.Proxy {
+	if err != nil && f.opts.Proxy {
 		f.Say("a nested `hexrd run` will not find your proxy: %v", err)
 	}
 }
@@ -35,8 +34,8 @@ func (f *front) dropsProxy() bool {
 
 // inherits returns the value that the program would get without a front, for a variable in lower or upper case.
 func (f *front) inherits(name string) string {
-	plain, upper := f.roles[0].secrets.plain, strings.ToUpper(name)
-	return cmp.Or(plain[name], plain[upper], os.Getenv(name), os.Getenv(upper))
+	plain, upper := f.plain.Vars, strings.ToUpper(name)
+	return cmp.Or(plain[name], plain[upper], f.Shell.Get(name), f.Shell.Get(upper))
 }
 
 // noProxy returns the program's NO_PROXY. With --proxy, the front applies the shell's exemptions to HTTPS. The program still
@@ -45,10 +44,10 @@ func (f *front) noProxy() string {
 	const local = "127.0.0.1,localhost" // the front itself needs no proxy
 	before := f.inherits("no_proxy")
 	switch {
-	case !f.cfg.Proxy && before == "*":
+	case !f.opts.Proxy && before == "*":
 		return before // curl understands it only alone
-	case !f.cfg.Proxy:
-	case f.cfg.DenyOthers || f.cfg.Tunnels != nil || f.inherits("http_proxy")+f.inherits("all_proxy") == "":
+	case !f.opts.Proxy:
+	case f.opts.DenyOthers || f.opts.Confined || f.opts.Observer != nil || f.inherits("http_proxy")+f.inherits("all_proxy") == "":
 		before = ""
 	default:
 		before = withoutServices(before, boundServices(f.roles.brokered()))

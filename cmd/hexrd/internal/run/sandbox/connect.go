@@ -4,13 +4,15 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
@@ -23,28 +25,6 @@ var inherited = regexp.MustCompile(`^(PATH|USER|LOGNAME|SHELL|TZ|LANG|LANGUAGE|L
 // Inherits reports whether a sandboxed program gets this variable from the shell.
 func Inherits(name string) bool { return inherited.MatchString(name) }
 
-// Endpoints are what hexrd serves to the program.
-type Endpoints struct {
-	Cluster   client.Config // zero: the program has no identity
-	Ports     []string      // the front's loopback addresses
-	Proxy     string        // the front's URL, with its password
-	Bound     []string      // HOST:PORT of the HTTPS services that keys are bound to
-	Databases []string      // hosts that the front leads to
-	CAs       string        // a file that includes the proxy's CA
-	SystemCAs []string      // the files that it replaces, if they exist
-}
-
-// UseDir sets the run's private directory, which the caller removes. Call it before Connect and Redirect.
-func (p *Plan) UseDir(dir string) error {
-	source := dev.RealPath(dir)
-	if err := p.refuse(source, "the sockets of other sandboxes"); err != nil {
-		return err
-	}
-	p.Dir = dir
-	p.mount(Mount{Source: source, Target: dir})
-	return nil
-}
-
 // Redirect returns where to write a file that the program expects at path. A link leads there, since a mount would not follow updates.
 func (p *Plan) Redirect(path string) (string, error) {
 	if p.mountAt(path).Source != "" {
@@ -54,22 +34,27 @@ func (p *Plan) Redirect(path string) (string, error) {
 	return p.Links[path], os.MkdirAll(filepath.Dir(p.Links[path]), 0o700)
 }
 
-// Connect completes the plan.
-func (p *Plan) Connect(ctx context.Context, e Endpoints) error {
+// Connect completes the plan. With a zero cluster, the program has no identity. Call it before Redirect.
+func (p *Plan) Connect(ctx context.Context, e program.Endpoints, cluster client.Config) error {
+	if err := p.refuse(dev.RealPath(e.Dir), "the sockets of other sandboxes"); err != nil {
+		return exit.WrongUsage(err)
+	}
+	p.Dir = e.Dir
+	p.mount(Mount{Source: dev.RealPath(e.Dir), Target: e.Dir})
 	if err := p.writeGitConfig(ctx); err != nil {
 		return err
 	}
 	p.summarize(e)
-	p.Proxy, p.Outbound = e.Proxy, distinct(p.Outbound, e.Ports, e.Cluster.Addrs)
-	if p.Workload = strings.TrimPrefix(e.Cluster.Socket, "unix://"); p.Workload != "" {
-		bundle, err := os.ReadFile(e.Cluster.BundleFile)
+	p.Proxy, p.Outbound = e.Proxy, distinct(p.Outbound, e.Ports, cluster.Addrs)
+	if p.Workload = strings.TrimPrefix(cluster.Socket, "unix://"); p.Workload != "" {
+		bundle, err := os.ReadFile(cluster.BundleFile)
 		if err := cmp.Or(err, os.WriteFile(p.bundle(), bundle, 0o600)); err != nil {
 			return err
 		}
 	}
 	hosts := filepath.Join(p.Dir, "hosts")
 	p.replace("/etc/hosts", hosts)
-	for _, file := range e.SystemCAs {
+	for _, file := range program.SystemCAs {
 		p.replace(file, e.CAs)
 	}
 	return os.WriteFile(hosts, p.planTunnels(distinct(e.Bound, p.Reach)), 0o600)
@@ -83,7 +68,7 @@ func (p *Plan) replace(systemFile, with string) {
 	}
 }
 
-func (p *Plan) summarize(e Endpoints) {
+func (p *Plan) summarize(e program.Endpoints) {
 	var writable, readOnly []string
 	for _, m := range p.Mounts {
 		if m.Chosen && m.Writable {
@@ -105,20 +90,10 @@ func (p *Plan) summarize(e Endpoints) {
 }
 
 // Environment returns hexrd's own variables with a few of the shell's.
-func (p *Plan) Environment(shell []string, own map[string]string) (env []string) {
-	vars := map[string]string{"GIT_CONFIG_SYSTEM": p.gitConfig()}
-	for _, variable := range shell {
-		if name, value, _ := strings.Cut(variable, "="); Inherits(name) {
-			vars[name] = value
-		}
-	}
-	maps.Copy(vars, own)
-	vars["HOME"], vars["PWD"], vars[markerEnv] = p.Home, p.WorkDir, "1"
+func (p *Plan) Environment(shell environ.List, own map[string]string) environ.List {
+	fixed := map[string]string{"HOME": p.Home, "PWD": p.WorkDir, dev.SandboxEnv: "1"}
 	if p.Workload != "" {
-		vars[client.SocketEnv], vars[client.CAFileEnv] = "unix://"+filepath.Join(p.Dir, workloadSocket), p.bundle()
+		fixed[client.SocketEnv], fixed[client.CAFileEnv] = "unix://"+filepath.Join(p.Dir, workloadSocket), p.bundle()
 	}
-	for name, value := range vars {
-		env = append(env, name+"="+value)
-	}
-	return env
+	return append(shell.Filter(Inherits), "GIT_CONFIG_SYSTEM="+p.gitConfig()).With(own).With(fixed)
 }

@@ -22,16 +22,6 @@ import (
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
-// markerEnv only improves error messages, since the program can unset it.
-const markerEnv = "HEXR_SANDBOX"
-
-// ErrInside explains why a command cannot work in a sandbox.
-var ErrInside = errors.New("the sandbox of `hexrd run` hides the dev cluster and its broker: run this command outside. " +
-	"Start an MCP server outside too, and allow its port with --reach localhost:PORT")
-
-// Inside reports whether this process runs in a sandbox.
-func Inside() bool { return os.Getenv(markerEnv) != "" }
-
 // Config describes a sandbox. Its paths are absolute.
 type Config struct {
 	dev.Sandbox

@@ -1,0 +1,152 @@
+package run
+
+import (
+	"context"
+	"path"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sandbox"
+	"github.com/hexrdev/hexrd/internal/dev"
+)
+
+// run is a command line with everything that it leaves open decided. It does not change after resolve.
+type run struct {
+	Options
+	choice
+	who   caller.Caller
+	roles []caller.Role
+	place caller.Workplace
+	proxy bool
+
+	plan     *sandbox.Plan // nil: no sandbox
+	widening *dev.Sandbox  // the flags of plan, as a project remembers them
+
+	added      *dev.Project // by this run
+	replaced   dev.Projects // implicit ones, by added
+	hadSecrets bool         // its agent, before the import
+}
+
+// resolve chooses the cluster, the agent, the proxy and the sandbox. The program is an agent of the dev cluster if o.As asks for one
+// or no cluster is configured. resolve remembers the project of an import or a declared agent, and abandon undoes that.
+func resolve(ctx context.Context, o Options) (*run, error) {
+	cfg, roles, err := o.Caller.WithRoles(o.Identities)
+	if err != nil {
+		return nil, err
+	}
+	flags, err := cfg.ProgramFlags(ctx)
+	if err != nil {
+		return nil, err
+	}
+	r := &run{Options: o, choice: choice{ids: o.As}, who: caller.FromFlags(flags), roles: roles, proxy: o.Proxy != nil && *o.Proxy}
+	// A project's sandbox applies whatever the shell configures. Other clusters must work without a readable home, though.
+	if r.place, err = caller.LoadWorkplace(); err != nil && (!r.who.Configured || r.who.DevDir != "") {
+		return nil, err
+	}
+	switch {
+	case !r.who.Configured:
+	case r.As == "":
+		return r, r.chooseSandbox()
+	case dev.InSandbox():
+		return nil, exit.WrongUsage(dev.ErrInSandbox)
+	case r.who.DevDir == "":
+		return nil, exit.Usagef("--as works only with the dev cluster; here, repeat --identity with a certificate directory or a token file for each role")
+	}
+	if r.place.Control, err = cfg.FindOrStart(ctx, caller.DevDir()); err != nil {
+		return nil, err
+	}
+	if r.who.Configured || len(r.Imports) == 0 {
+		if err := r.choose(ctx, flags, r.place.Nearest()); err != nil || !r.declared {
+			return r, err
+		}
+		r.added, err = r.adopt(ctx)
+		return r, err
+	}
+	// The claim comes before the secrets, so that no other directory can get them meanwhile.
+	return r, dev.UpdateProjects(ctx, caller.DevDir(), func(latest dev.Projects) (dev.Projects, error) {
+		r.place.Projects = latest
+		if err := r.choose(ctx, flags, latest.At(r.place.Dir)); err != nil { // an import in a subdirectory starts a new project
+			return nil, err
+		}
+		return r.remember(ctx)
+	})
+}
+
+// choose takes the identity from --as, the program's source or the directory, and applies the remembered flags.
+func (r *run) choose(ctx context.Context, flags client.Config, projects dev.Projects) (err error) {
+	if r.As == "" {
+		if r.choice, err = r.chooseAgent(ctx, projects); err != nil {
+			return err
+		}
+		r.Caller.Say("running as agent %s, %s", r.ids, r.why)
+	}
+	if project, found := r.place.Nearest().Of(caller.AgentOf(r.ids)); found && r.Proxy == nil && !r.who.Configured {
+		r.proxy = project.Proxy
+	}
+	if r.who, err = caller.InDev(ctx, r.place.Control, flags, withMain(r.ids)); err != nil {
+		return err
+	}
+	return r.chooseSandbox()
+}
+
+// withMain adds the role main to several roles of one agent. Calls that name no role are then not attributed to one of the others.
+func withMain(as string) string {
+	ids, agent := strings.Split(as, ","), caller.AgentOf(as)
+	isNoOtherRole := func(id string) bool { return caller.AgentOf(id) != agent || id == agent || path.Base(id) == "main" }
+	if len(ids) == 1 || agent == "" || slices.ContainsFunc(ids, isNoOtherRole) {
+		return as
+	}
+	return as + "," + agent
+}
+
+// remember returns the projects with this import's, and tells the user what changed.
+func (r *run) remember(ctx context.Context) (_ dev.Projects, err error) {
+	p, here := dev.Project{Dir: r.place.Dir, Agent: caller.AgentOf(r.ids), Proxy: r.proxy, Sandbox: r.widening}, r.place.Projects.At(r.place.Dir).Explicit()
+	if earlier, found := r.place.Projects.At(p.Dir).Of(p.Agent); found {
+		p.Roles = earlier.Roles
+	}
+	if len(here) > 0 && p.Agent != "" && here[0].Agent != p.Agent {
+		r.Caller.Say("this directory's default agent stays %s, so add --agent %s to commands such as `hexrd put`", here[0].Agent, p.Agent)
+	}
+	if p.Dir == "" || p.Agent == "" || slices.ContainsFunc(here, func(known dev.Project) bool { return reflect.DeepEqual(known, p) }) {
+		return r.place.Projects, nil
+	}
+	if _, known := here.Of(p.Agent); !known {
+		if r.hadSecrets, err = r.place.HasSecrets(ctx, p.Agent); err != nil {
+			return nil, err
+		}
+		r.added = &p
+	}
+	_, claimed := r.place.Projects.Owner(p.Agent)
+	if r.hadSecrets && !claimed {
+		r.Caller.Say("this directory claims the existing agent %s and its secrets. Other directories now need --as %[1]s", p.Agent)
+	}
+	r.Caller.Say("remembering %s for this directory", p.Choices())
+	projects := r.place.Projects
+	for _, other := range r.place.Projects { // a directory that only declared the agent must not get the imported keys
+		if other.Implicit && (other.Path() == p.Dir || other.Agent == p.Agent && !claimed) {
+			projects, r.replaced = projects.Without(other), append(r.replaced, other)
+		}
+	}
+	return projects.With(p).WithSandbox(p.Dir, p.Sandbox), nil
+}
+
+// abandon forgets the new project of a run that failed, unless the run stored its agent's first secrets.
+func (r *run) abandon(ctx context.Context) error {
+	if r.added == nil {
+		return nil
+	}
+	if !r.added.Implicit {
+		if stored, err := r.place.HasSecrets(ctx, r.added.Agent); err != nil || stored && !r.hadSecrets {
+			return err
+		}
+	}
+	r.Caller.Say("%s is not remembered, because this run failed", r.added.Agent)
+	return dev.UpdateProjects(ctx, caller.DevDir(), func(latest dev.Projects) (dev.Projects, error) {
+		return append(latest.Without(*r.added), r.replaced...), nil
+	})
+}

@@ -1,0 +1,181 @@
+// Package run implements `hexrd run` and `hexrd hide`. This file has their steps in order, and each step returns a value for the next.
+package run
+
+import (
+	"context"
+	"errors"
+	"path"
+	"strings"
+
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/dotenv"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/importer"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/hide"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/launch"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sandbox"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sourcecode"
+	"github.com/hexrdev/hexrd/internal/dev"
+	"github.com/hexrdev/hexrd/internal/tap"
+)
+
+// Options are what a command line says. Most fields are the flags of the same name.
+type Options struct {
+	program.Selection
+	program.FrontFlags
+	Command    []string
+	Caller     caller.Config
+	As         string
+	Identities []string
+
+	Imports, AllowedHosts []string
+	Templates             []string // of --env-names
+
+	Proxy, Sandboxed *bool       // nil: as the project was imported
+	Sandbox          dev.Sandbox // added to the project's
+}
+
+// ErrOthers is the error for a wrong use of --others.
+var ErrOthers = exit.Usagef("--others: use allow or deny, with --proxy")
+
+// Program runs a program, and usually replaces this process with it. Otherwise it returns the exit code.
+func Program(ctx context.Context, o Options) (int, error) { return launch.Run(ctx, o.prepare) }
+
+// prepare reads the user's files first, so that a mistake in one changes nothing.
+func (o Options) prepare(ctx context.Context) (p launch.Prepared, _ error) {
+	names, err := dotenv.ReadNames(o.Templates...)
+	if err != nil {
+		return p, exit.Usagef("--env-names: %w", err)
+	}
+	imports, err := importer.ReadDotenv(o.Imports, o.AllowedHosts)
+	if err != nil {
+		return p, err
+	}
+	r, err := resolve(ctx, o)
+	if err != nil {
+		return p, err
+	}
+	if p, err = r.open(ctx, imports, names, nil); err != nil {
+		err = errors.Join(err, r.abandon(ctx))
+	}
+	return p, err
+}
+
+// open takes a resolved run to the point of its launch. All arguments after ctx may be nil.
+func (r *run) open(ctx context.Context, imports *importer.Dotenv, names []string, observer tap.Observer) (p launch.Prepared, err error) {
+	if r.DenyOthers && !r.proxy {
+		return p, ErrOthers
+	}
+	inherited := len(r.roles) <= 1 && r.who.Inherited()
+	if !inherited || len(r.Only) > 0 {
+		program.LeaveOuterRun()
+	}
+	shell, log := environ.Shell(), r.Caller.Log
+	if imports != nil {
+		if err := imports.Import(ctx, importer.Dev{Dir: r.who.DevDir, Proxy: r.proxy, Dial: r.who.Dial, Log: log, Sandboxed: r.plan != nil}); err != nil {
+			return p, err
+		}
+	}
+	access, err := program.Open(ctx, program.Config{Selection: r.Selection, Names: names, Caller: r.who, Roles: r.roles, Inherited: inherited, Shell: shell, Log: log})
+	if err != nil {
+		return p, err
+	}
+	defer func() {
+		if err != nil {
+			access.Close()
+		}
+	}()
+	front, err := r.openFront(ctx, access, observer)
+	if err != nil {
+		return p, err
+	}
+	access.OfferImport(front.Env, r.Imports)
+	own, err := access.OpenRenewed(ctx, front.Env)
+	if err != nil {
+		return p, err
+	}
+	env, err := r.environment(access, own)
+	if err != nil {
+		return p, err
+	}
+	for _, advice := range r.sourceAdvice(ctx, access, own) {
+		access.Say("%s", advice)
+	}
+	return launch.Prepared{Child: launch.Child{Command: r.Command, Env: env, Plan: r.plan}, Serve: access.Serve}, nil
+}
+
+func (r *run) openFront(ctx context.Context, access *program.Access, observer tap.Observer) (program.Front, error) {
+	o := program.FrontOptions{FrontFlags: r.FrontFlags, Command: r.Command, Proxy: r.proxy || observer != nil, ProxyChosen: r.Proxy != nil, Observer: observer}
+	if r.plan == nil {
+		return access.OpenFront(ctx, o)
+	}
+	o.Confined, o.Reach, o.Refused = true, r.plan.Reach, r.plan.RefusalRecorder()
+	front, err := access.OpenFront(ctx, o)
+	if err != nil {
+		return front, err
+	}
+	return front, r.connectSandbox(ctx, access, front)
+}
+
+// environment builds the program's whole environment: what it inherits, then its identity, then hexrd's variables.
+func (r *run) environment(access *program.Access, e program.Env) (environ.List, error) {
+	shell, vars := e.Shell, access.Listed(e)
+	if r.plan != nil {
+		shell = shell.Filter(sandbox.Inherits)
+	}
+	if err := access.CheckNames(shell, vars); err != nil {
+		return nil, err
+	}
+	if r.As == "" && strings.Contains(r.ids, ",") && shell.Get(caller.AgentNameEnv) == "" {
+		shell = shell.With(map[string]string{caller.AgentNameEnv: path.Base(caller.AgentOf(r.ids))})
+	}
+	switch {
+	case r.plan != nil:
+		return r.plan.Environment(r.who.Environment(shell), vars), nil
+	case len(r.Only) == 0:
+		return access.Agent.Environment(shell).With(vars), nil
+	}
+	shell, withheld := r.who.AnonymousEnvironment(shell.Filter(func(name string) bool { return vars[name] == "" }))
+	if len(withheld) > 0 {
+		access.Say("--only withholds what may be credentials for hexrd: %s. If the program needs one for another server, "+
+			"store it with `hexrd put NAME` and add it to --only", strings.Join(withheld, ", "))
+	}
+	return shell.With(vars), nil
+}
+
+// Hide runs a program as a child, watches its requests, and hides the keys that yes or the user approves. It returns the exit code.
+func Hide(ctx context.Context, o Options, yes []hide.Approval, user hide.Terminal) (int, error) {
+	r, err := resolve(ctx, o)
+	switch {
+	case err != nil:
+		return 0, err
+	case r.who.DevDir == "":
+		return 0, exit.Usagef("hide works only with the dev cluster; elsewhere use `hexrd put --broker` as a provisioner")
+	case r.plan != nil:
+		return 0, exit.Usagef("hide runs the program outside this project's sandbox: if you trust the project's files, add --no-sandbox")
+	}
+	session, err := hide.Open(ctx, hide.Config{DevDir: r.who.DevDir, Dial: r.who.Dial, Code: sourcecode.Read(o.Command), Yes: yes, Terminal: user, Log: o.Caller.Log})
+	if err != nil {
+		return 0, err
+	}
+	defer session.Close()
+	prepared, err := r.open(ctx, nil, nil, session.Observer())
+	if err != nil {
+		return 0, err
+	}
+	code, err := prepared.RunChild(ctx)
+	if err != nil {
+		return 0, err
+	}
+	return code, session.Finish(ctx)
+}
+
+// sourceAdvice returns warnings about calls in the program's source that would miss the broker.
+func (r *run) sourceAdvice(ctx context.Context, access *program.Access, env program.Env) []string {
+	if r.plan != nil {
+		return append(sourcecode.SandboxedBypasses(r.Command, access.Brokered()), sourcecode.MCPServers(r.Command, env.Vars, false)...)
+	}
+	return append(sourcecode.Bypasses(ctx, r.Command, access.Brokered(), r.proxy), sourcecode.MCPServers(r.Command, env.Vars, len(r.Only) == 0)...)
+}

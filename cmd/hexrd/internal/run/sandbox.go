@@ -1,0 +1,120 @@
+package run
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/importer"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sandbox"
+	"github.com/hexrdev/hexrd/internal/dev"
+)
+
+// chooseSandbox sets r.plan, once the caller is known. The directory's sandbox applies to every agent, since a program could
+// edit the source that chooses one. An agent's applies in every directory, since its stored variables go there too.
+func (r *run) chooseSandbox() (err error) {
+	flags, projects := r.Sandbox, r.place.Nearest()
+	remembered, isRemembered := projects.Sandbox()
+	for _, other := range r.place.Projects {
+		if _, own := projects.Owner(other.Agent); !isRemembered && !own && other.Sandbox != nil && other.Agent == caller.AgentOf(r.ids) {
+			remembered, isRemembered = other.Sandbox.From(r.place.Dir), true
+			r.Caller.Say("%s has a sandbox in %s, which also applies here unless you add --sandbox=false", other.Agent, hexrv1.Printable(other.Dir))
+		}
+	}
+	switch off := r.Sandboxed != nil && !*r.Sandboxed; {
+	case off && flags.Widens():
+		return exit.Usagef("--read, --write, --reach and --publish need the sandbox")
+	case off && isRemembered:
+		r.Caller.Say("warning: running outside the project's sandbox. Files and variables that a sandboxed program stored, such as BASH_ENV, can now run code as you")
+		return nil
+	case !off && leftSandboxByLink(r.place):
+		return exit.Usagef("a symbolic link, which a sandboxed program may have made, leads here from its project. If you meant to leave, run `cd -P .`")
+	case off, r.Sandboxed == nil && !isRemembered && !flags.Widens():
+		return nil
+	case dev.InSandbox():
+		return exit.WrongUsage(dev.ErrInSandbox)
+	case r.who.DevDir == "":
+		return exit.Usagef("the sandbox works only with the dev cluster: configure no other, or use --sandbox=false")
+	case r.Proxy != nil && !*r.Proxy:
+		return exit.Usagef("the sandbox needs the proxy: remove --proxy=false")
+	case len(r.Imports) > 0 && r.Sandboxed != nil:
+		remembered = dev.Sandbox{}
+	}
+	// The agent may come from the name of a project's subdirectory, or from the program's source.
+	editable := len(projects.Explicit()) > 0 || r.declared && caller.AgentOf(r.ids) != caller.DirectoryAgent()
+	if _, own := projects.Of(caller.AgentOf(r.ids)); r.As == "" && r.ids != "" && !own && editable {
+		return exit.Usagef("a sandboxed program can edit the files that chose its agent, and this one is not the project's. To confirm it, add --as %s", hexrv1.Printable(r.ids))
+	}
+	cfg := sandbox.Config{
+		Sandbox: remembered.Plus(flags.From(r.place.Dir)), Project: r.place.Dir, WorkDir: r.place.Dir,
+		Cluster: []string{caller.Absolute(r.who.DevDir), dev.DefaultDir(), filepath.Dir(strings.TrimPrefix(r.who.WorkloadAPI(), "unix://"))},
+	}
+	if len(projects) > 0 && len(r.Imports) == 0 {
+		cfg.Project = projects[0].Path()
+	}
+	for _, file := range r.Imports {
+		cfg.Imported = append(cfg.Imported, caller.Absolute(file))
+	}
+	if r.plan, err = sandbox.New(cfg); err != nil {
+		return exit.WrongUsage(err)
+	}
+	r.proxy, r.widening = true, new(cfg.RelativeTo(cfg.Project))
+	return nil
+}
+
+// leftSandboxByLink reports whether the shell shows a directory of a sandboxed project, although it is outside.
+func leftSandboxByLink(w caller.Workplace) bool {
+	shown, _ := os.Getwd() // $PWD, if it leads here
+	for ; shown != filepath.Dir(shown); shown = filepath.Dir(shown) {
+		projects := w.Projects.Nearest(dev.RealPath(shown))
+		if _, sandboxed := projects.Sandbox(); sandboxed && !strings.HasPrefix(w.Dir+"/", projects[0].Path()+"/") {
+			return true
+		}
+	}
+	return false
+}
+
+// connectSandbox leads the sandbox to the front and the cluster, unless the program could read a hidden key there.
+func (r *run) connectSandbox(ctx context.Context, access *program.Access, front program.Front) (err error) {
+	if err := r.checkLeftovers(ctx, access.Hidden()); err != nil {
+		return err
+	}
+	var cluster client.Config
+	if len(r.Only) == 0 {
+		if cluster, err = r.who.ClientConfig(); err != nil {
+			return err
+		}
+		cluster.BundleFile = dev.Layout{Dir: r.who.DevDir}.Bundle()
+	}
+	if err := r.plan.Connect(ctx, front.Endpoints, cluster); err != nil {
+		return err
+	}
+	return access.RedirectFiles(r.plan.Redirect)
+}
+
+// checkLeftovers looks for hidden keys in the sandbox's .env files. One may be a subproject's, so the keys of all projects count.
+func (r *run) checkLeftovers(ctx context.Context, own []*hexrv1.SecretInfo) (err error) {
+	files, place := r.plan.DotenvFiles(), r.place
+	if len(files) == 0 {
+		return nil
+	}
+	if place.Control, err = dev.Find(ctx, r.who.DevDir); err != nil {
+		return err
+	}
+	others, err := place.Secrets(ctx, place.Projects...)
+	others = slices.DeleteFunc(others, func(s *hexrv1.SecretInfo) bool { return s.GetBinding() == nil || s.GetDeletedAt() != nil })
+	for _, file := range files {
+		if keys := importer.KeysLeftIn(file, r.who.DevDir, slices.Concat(others, own)); len(keys) > 0 {
+			return exit.Usagef("the program could read the hidden %s in %q: move that file out of the sandbox, or remove those lines", notice.ShortList(keys), file)
+		}
+	}
+	return err
+}
