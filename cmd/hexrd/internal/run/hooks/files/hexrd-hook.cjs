@@ -1,0 +1,186 @@
+// Moves TLS connections to bound hosts into tunnels through the proxy of `hexrd run`. hooks.go describes the settings.
+// Every Node that a program starts loads this file, so it must parse in old versions: it has no `?.` or `??`.
+'use strict';
+
+/** @import { Socket, LookupFunction } from 'net' */
+/** @typedef {import('tls').ConnectionOptions & import('dns').LookupOptions} Options */
+
+const TIMEOUT_MS = 30000; // under `hexrd hide`, the front tries the host before it replies
+const MAX_REPLY = 4096;
+
+const [frontPort, credentials, ca, ...services] = (process.env.HEXR_HOOKS || '').split(' ');
+const warned = new Set();
+
+/** @param {string} message */
+function warn(message) {
+  if (!warned.has(message)) console.error(`hexrd: ${message}`);
+  warned.add(message);
+}
+
+function patchTLS() {
+  const tls = require('tls');
+  const connect = tls.connect;
+  const pem = `-----BEGIN CERTIFICATE-----\n${ca.replace(/.{1,64}/g, '$&\n')}-----END CERTIFICATE-----\n`;
+
+  tls.connect = function (/** @type {any[]} */ ...args) {
+    const options = optionsOf(args);
+    const service = serviceOf(options);
+    if (!service) return Reflect.apply(connect, this, args);
+
+    const onSecure = args.find((arg) => typeof arg === 'function');
+    if (options.ca) options.ca = [options.ca, pem].flat(); // otherwise NODE_EXTRA_CA_CERTS applies
+    if (options.socket) return connect(options, onSecure); // the client has opened a tunnel itself
+    return connectInTunnel(service, options, (socket) => connect({ ...options, socket }, onSecure));
+  };
+}
+
+/**
+ * Reads the arguments of tls.connect: ([port | path], [host], [options], [callback]).
+ * @param {any[]} args
+ * @returns {Options}
+ */
+function optionsOf(args) {
+  const [port, host] = args.filter((arg) => typeof arg === 'number' || typeof arg === 'string');
+  return { port, host, ...args.find((arg) => arg && typeof arg === 'object') };
+}
+
+/**
+ * Returns the HOST:PORT to ask the front for, or '' if the connection must stay as it is. The front can neither present a
+ * client's certificate, which a secureContext may hold too, nor speak HTTP/2.
+ * @param {Options} options
+ */
+function serviceOf(options) {
+  const protocols = String(options.ALPNProtocols || '');
+  if (options.cert || options.pfx || options.secureContext || (protocols && !protocols.includes('http/1.1'))) return '';
+  if (options.path && !options.socket) return '';
+
+  const host = String(options.servername || options.host).toLowerCase();
+  const port = options.port || (options.socket && 443);
+  const watched = services.includes(`*:${port}`) && /^[\w.-]+\.[\w-]*[a-z]$/.test(host);
+  return watched || services.includes(`${host}:${port}`) ? `${host}:${port}` : '';
+}
+
+/**
+ * Returns a TLS socket at once, as tls.connect must. Its bytes wait in a stream until the tunnel is open.
+ * @param {string} service
+ * @param {Options} options
+ * @param {(transport: import('stream').Duplex) => import('tls').TLSSocket} startTLS
+ */
+function connectInTunnel(service, options, startTLS) {
+  const { Socket } = require('net');
+  const { Duplex } = require('stream');
+  let tcp = new Socket();
+  const transport = new Duplex({
+    read: () => tcp.resume(),
+    write: (data, _, done) => tcp.write(data, done),
+    final: (done) => tcp.end(done),
+  });
+  transport.cork();
+
+  const socket = startTLS(transport);
+  const fail = (/** @type {Error} */ error) => socket.destroy(error);
+  const relay = () => {
+    tcp.setNoDelay(true);
+    tcp.on('data', (data) => transport.push(data) || tcp.pause()).on('end', () => transport.push(null));
+    transport.uncork();
+    socket.emit('connect');
+  };
+  const onReply = (/** @type {boolean} */ granted) => {
+    if (socket.destroyed) return;
+    if (granted) {
+      relay();
+    } else {
+      if (services.includes(service)) warn(`the proxy of \`hexrd run\` is unavailable, so ${service} gets placeholders instead of keys`);
+      tcp.destroy();
+      tcp = new Socket().connect(/** @type {import('net').TcpSocketConnectOpts} */ (options), relay);
+    }
+    tcp.on('error', fail);
+  };
+
+  socket.on('close', () => tcp.destroy());
+  socket.ref = () => tcp.ref() && socket;
+  socket.unref = () => tcp.unref() && socket; // or an idle connection would keep the process alive
+  if (options.timeout) socket.setTimeout(options.timeout);
+  process.nextTick(askGuards, options, socket, () => requestTunnel(tcp, service, onReply));
+  return socket;
+}
+
+/**
+ * Calls proceed, unless the program objects to the host's address. Guards against requests to private addresses are in the
+ * option `lookup`, or in listeners for that event. A sandbox resolves hosts to loopback, and has its own guard.
+ * @param {Options} options
+ * @param {Socket} socket
+ * @param {() => void} proceed
+ */
+function askGuards(options, socket, proceed) {
+  if (socket.destroyed) return;
+  const { host = 'localhost', family, hints } = options;
+  const guarded = options.lookup || socket.listenerCount('lookup') > 0;
+  if (!guarded || process.env.HEXR_SANDBOX || require('net').isIP(host)) return proceed();
+
+  const lookup = options.lookup || /** @type {LookupFunction} */ (require('dns').lookup);
+  try {
+    lookup(host, { family, hints, all: true }, (error, found, family) => {
+      if (error && options.lookup) socket.destroy(error);
+      const addresses = typeof found === 'string' ? [{ address: found, family }] : found || [];
+      for (const entry of addresses) socket.emit('lookup', null, entry.address, entry.family, host);
+      if (!socket.destroyed) proceed();
+    });
+  } catch (error) {
+    socket.destroy(/** @type {Error} */ (error));
+  }
+}
+
+/**
+ * Connects tcp to the front, and asks for a tunnel.
+ * @param {Socket} tcp
+ * @param {string} service
+ * @param {(granted: boolean) => void} done
+ */
+function requestTunnel(tcp, service, done) {
+  let reply = '';
+  const finish = () => {
+    tcp.setTimeout(0).off('data', read).off('close', finish).off('timeout', finish);
+    done(reply.startsWith('HTTP/1.1 200 ') && reply.endsWith('\r\n\r\n'));
+  };
+  const read = (/** @type {Buffer} */ data) => {
+    reply += data;
+    if (reply.includes('\r\n\r\n') || reply.length > MAX_REPLY) finish();
+  };
+  tcp.on('error', () => {}); // 'close' follows
+  tcp.setTimeout(TIMEOUT_MS).on('data', read).on('close', finish).on('timeout', finish);
+  tcp.connect(Number(frontPort), '127.0.0.1');
+  tcp.write(`CONNECT ${service} HTTP/1.1\r\nHost: ${service}\r\nProxy-Authorization: Basic ${credentials}\r\n\r\n`);
+}
+
+/**
+ * With NODE_USE_ENV_PROXY, a global agent ignores the option `lookup`. This gives such requests an agent without a proxy, as
+ * they have without hexrd. Those for bound hosts still reach the front, through tls.connect.
+ * @param {any} client the module http or https
+ */
+function restoreLookup(client) {
+  const proxied = client.globalAgent;
+  const direct = new client.Agent({ ...proxied.options, proxyEnv: undefined });
+  direct.options = proxied.options; // programs add CAs there
+  const choose = (/** @type {any} */ arg) =>
+    arg && arg.lookup && arg.agent !== false && !arg.createConnection && (arg.agent || client.globalAgent) === proxied
+      ? { ...arg, agent: direct }
+      : arg;
+  for (const name of ['request', 'get']) {
+    const send = client[name];
+    client[name] = (/** @type {any[]} */ ...args) => send(...args.map(choose));
+  }
+}
+
+if (ca && parseInt(process.versions.node, 10) >= 16 && !process.versions.bun && !process.versions.deno) {
+  try {
+    if (process.env.HEXR_HOOKS_LOOKUP && process.allowedNodeEnvironmentFlags.has('--use-env-proxy')) {
+      restoreLookup(require('http'));
+      restoreLookup(require('https'));
+    }
+    patchTLS();
+    require('module').syncBuiltinESMExports();
+  } catch (error) {
+    warn(`the Node hook failed (${/** @type {Error} */ (error).name}), so clients that ignore HTTPS_PROXY may send placeholders`);
+  }
+}

@@ -1,0 +1,92 @@
+package hooks
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"embed"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+)
+
+//go:embed files/*.cjs files/*.py files/hexrd_hook/*.py
+var embedded embed.FS
+
+const dirPrefix = "hexrd-hooks-"
+
+// Install writes the hooks to PARENT/hexrd-hooks-UID/HASH, unless they are intact there, and returns that directory. Concurrent
+// runs share it, and none removes it, since Node does not start without a file that NODE_OPTIONS names.
+//
+// Other users may be able to create entries in parent, as in /tmp, but not to rename ours.
+func Install(parent string) (dir string, _ error) {
+	if !filepath.IsAbs(parent) || strings.ContainsAny(parent, `:"\`) {
+		return "", fmt.Errorf("%s and %s cannot name the directory %q", pythonEnv, nodeEnv, parent)
+	}
+	own := filepath.Join(parent, fmt.Sprint(dirPrefix, os.Geteuid()))
+	if err := makePrivateDir(own); err != nil {
+		return "", err
+	}
+	files, hash, err := readEmbedded()
+	if err != nil {
+		return "", err
+	}
+	dir = filepath.Join(own, hash)
+	for name, text := range files {
+		if err := ensureFile(filepath.Join(dir, name), text); err != nil {
+			return "", err
+		}
+	}
+	return dir, nil
+}
+
+func readEmbedded() (files map[string][]byte, hash string, err error) {
+	files, sum := map[string][]byte{}, sha256.New()
+	err = fs.WalkDir(embedded, ".", func(name string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		text, err := embedded.ReadFile(name)
+		files[strings.TrimPrefix(name, "files/")] = text
+		sum.Write(text)
+		return err
+	})
+	return files, fmt.Sprintf("%.8x", sum.Sum(nil)), err
+}
+
+func makePrivateDir(dir string) error {
+	if err := os.Mkdir(dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	info, err := os.Lstat(dir)
+	if err != nil {
+		return err
+	}
+	if stat, ok := info.Sys().(*syscall.Stat_t); !ok || int(stat.Uid) != os.Geteuid() || !info.IsDir() || info.Mode()&0o022 != 0 {
+		return fmt.Errorf("%q is not a directory that only you can write to", dir)
+	}
+	return nil
+}
+
+// ensureFile replaces a missing or damaged file atomically. It does not sync, since the next run repairs a file that a crash lost.
+func ensureFile(path string, text []byte) error {
+	if found, err := os.ReadFile(filepath.Clean(path)); err == nil && bytes.Equal(found, text) {
+		return nil
+	}
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return err
+	}
+	temp, err := os.CreateTemp(filepath.Dir(path), ".new-")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = os.Remove(temp.Name()) }()
+	_, err = temp.Write(text)
+	if err := errors.Join(err, temp.Close()); err != nil {
+		return err
+	}
+	return os.Rename(temp.Name(), path)
+}
