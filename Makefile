@@ -9,6 +9,7 @@ export GOFLAGS := $(strip $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -tr
 
 TOOLS := $(CURDIR)/bin
 SCHEMATHESIS := $(TOOLS)/schemathesis/bin/st
+TSC := $(TOOLS)/tsc/node_modules/.bin/tsc
 KUBERNETES := $(TOOLS)/kubernetes
 EXAMPLES ?= 500
 PYTHON ?= python3
@@ -182,10 +183,15 @@ $(TOOLS)/wheel/built: sdk/python/pyproject.toml sdk/python/hatch_build.py deploy
 	touch $@
 
 .PHONY: check-python
-check-python: $(VENV)/installed ## Run ruff, mypy and pyright on the Python SDK, and ruff on test/
+check-python: $(VENV)/installed $(TSC) ## Lint and type-check the Python SDK and the hooks of hexrd run, and lint test/ (needs npm)
 	$(VENV)/bin/pip install -q 'pyright[nodejs]>=1.1.400,<2' 'ruff>=0.12,<1'
 	cd sdk/python && $(VENV)/bin/ruff check . ../../deploy && $(VENV)/bin/ruff format --check . ../../deploy/*.py && $(VENV)/bin/mypy && $(VENV)/bin/pyright --pythonpath $(VENV)/bin/python
 	$(VENV)/bin/ruff check test && $(VENV)/bin/ruff format --check test
+	cd cmd/hexrd/internal/run/hooks && $(VENV)/bin/ruff check . && $(VENV)/bin/ruff format --check . && $(VENV)/bin/mypy && \
+		$(TSC) --noEmit --checkJs --strict --noUnusedLocals --skipLibCheck --module node16 --typeRoots $(TOOLS)/tsc/node_modules/@types files/*.cjs
+
+$(TSC):
+	npm install --prefix $(TOOLS)/tsc --loglevel=error --ignore-scripts --no-audit --no-fund typescript@5.9.3 @types/node@24.19.5
 
 .PHONY: bench-python
 bench-python: ## Measure what the Python SDK costs, in the environment of test-python

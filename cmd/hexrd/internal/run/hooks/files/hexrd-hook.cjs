@@ -8,7 +8,9 @@
 const TIMEOUT_MS = 30000; // under `hexrd hide`, the front tries the host before it replies
 const MAX_REPLY = 4096;
 
-const [frontPort, credentials, ca, ...services] = (process.env.HEXR_HOOKS || '').split(' ');
+// Deno loads this file too, and exits if it reads a variable without permission.
+const supported = parseInt(process.versions.node, 10) >= 16 && !process.versions.bun && !process.versions.deno;
+const [frontPort, credentials, ca, ...services] = ((supported && process.env.HEXR_HOOKS) || '').split(' ');
 const warned = new Set();
 
 /** @param {string} message */
@@ -172,7 +174,7 @@ function restoreLookup(client) {
   }
 }
 
-if (ca && parseInt(process.versions.node, 10) >= 16 && !process.versions.bun && !process.versions.deno) {
+if (ca) {
   try {
     if (process.env.HEXR_HOOKS_LOOKUP && process.allowedNodeEnvironmentFlags.has('--use-env-proxy')) {
       restoreLookup(require('http'));
