@@ -5,10 +5,11 @@ A model that is offered a shell calls `sh task.sh`, and then answers ANSWER.
 
 import base64
 import json
-import ssl
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import BaseHTTPRequestHandler
 from pathlib import Path
 from typing import Any
+
+from standin import TLSServer
 
 VARIABLES = {
     "api.openai.com": "OPENAI_API_KEY",
@@ -30,12 +31,9 @@ SHELLS = {
 Json = dict[str, Any]
 
 
-class Services(ThreadingHTTPServer):
+class Services(TLSServer):
     def __init__(self, certificate: Path, key: Path) -> None:
-        super().__init__(("127.0.0.1", 443), Handler)
-        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        tls.load_cert_chain(certificate, key)
-        self.socket = tls.wrap_socket(self.socket, server_side=True, do_handshake_on_connect=False)
+        super().__init__("127.0.0.1", Handler, certificate, key)
         self.bodies: list[str] = []
         self.refused: list[str] = []  # hosts
 

@@ -1,0 +1,89 @@
+"""Each application behaves the same with its .env file and under hexrd."""
+
+import re
+from pathlib import Path
+
+import pytest
+from application import PROJECTS, Application
+from services import KEYS, PAGE, PRIVATE_HOST, Services
+
+APPLICATIONS = [
+    Application(
+        "background",
+        start="./start.sh",
+        result=f"curl -sS localhost:8000/summary?url={PAGE}",
+        expected='"OpenAI knows: fact-page"',
+        stop="kill $(cat server.pid)",
+    ),
+    Application(
+        "browser",
+        start="python agent.py",
+        result="cat answer.txt",
+        expected="browser-use: OpenAI knows: fact-page\nPlaywright: fact-page",
+    ),
+    Application("crewai", start="crewai run", result="cat report.md", expected="OpenAI knows: fact-serper"),
+    Application(
+        "jupyter",
+        start="jupyter lab --no-browser --allow-root --IdentityProvider.token=login",
+        ready="curl -f localhost:8888/api",
+        result="python ask.py | grep -vx 'cannot find .env file'",  # %dotenv notices that the file has moved
+        expected="OpenAI knows: fact-page fact-serper",
+    ),
+    Application(
+        "langgraph",
+        start="uv run langgraph dev --no-browser",
+        ready="curl -f localhost:2024/ok",
+        result="python ask.py",
+        expected="OpenAI knows: fact-tavily",
+    ),
+    Application(
+        "next",
+        dotenv=".env.local",
+        start="npm run dev",
+        ready="curl localhost:3000/api/preview -X OPTIONS",
+        result=rf"curl -sS -w '\n' 'localhost:3000/api/{{chat,preview?url={PAGE},preview?url=https://{PRIVATE_HOST}}}'",
+        expected="OpenAI knows: fact-stripe\nfact-page\nrefused a private address",
+    ),
+    Application("researcher", start="python research.py", result="cat report.md", expected="OpenAI knows: fact-page"),
+    Application(
+        "telegram",
+        start="python bot.py",
+        ready="test -s sent.txt",
+        result="cat sent.txt",
+        expected="Anthropic knows: fact-telegram",
+    ),
+]
+
+
+def test_every_project_is_run() -> None:
+    assert {app.project for app in APPLICATIONS} == {folder.name for folder in PROJECTS.iterdir()}
+
+
+@pytest.mark.parametrize("app", APPLICATIONS, ids=lambda app: app.project)
+def test_same_under_hexrd(app: Application, services: Services, tmp_path: Path, pytestconfig: pytest.Config) -> None:
+    if app.project not in pytestconfig.getoption("project"):
+        pytest.skip("not in APP")
+
+    services.requests = with_dotenv = set()
+    with app.checkout(tmp_path / "dotenv") as sh:
+        keys = real_keys(sh(f"cat {app.dotenv}"))
+        result, _ = app.run(sh)
+    assert result == app.expected, "the application fails without hexrd"
+    assert {key for request in with_dotenv for key in request.keys} == keys
+
+    services.requests = under_hexrd = set()
+    with app.checkout(tmp_path / "hexrd") as sh:
+        try:
+            print(sh(f"hexrd run --import {app.dotenv} --proxy -- true 2>&1 && rm {app.dotenv}"))
+            result, terminal = app.run(sh, "hexrd run --")
+            readable = real_keys(sh("hexrd run -- env"))
+        finally:
+            sh("hexrd dev stop")
+    assert result == app.expected
+    assert under_hexrd == with_dotenv
+    assert len(re.findall("hexrd: .*", terminal)) <= 1
+    assert not readable
+
+
+def real_keys(text: str) -> set[str]:
+    return {name for name, key in KEYS.items() if key in text}
