@@ -32,7 +32,7 @@ linters:
         fsm:
           files: ["**/fsm/*.go", "**/fsm/binding/*.go", "**/fsm/settings/*.go", "!$test"]
           list-mode: lax
-          allow: [github.com/hexrdev/hexrd/fsm/, github.com/hexrdev/hexrd/audit, github.com/hexrdev/hexrd/seal, github.com/hexrdev/hexrd/internal/protofield, github.com/hexrdev/hexrd/internal/oidcid]
+          allow: [github.com/hexrdev/hexrd/fsm/, github.com/hexrdev/hexrd/audit, github.com/hexrdev/hexrd/seal, github.com/hexrdev/hexrd/internal/protofield, github.com/hexrdev/hexrd/internal/lazyregexp, github.com/hexrdev/hexrd/internal/oidcid]
           deny:
             - {pkg: github.com/hexrdev/hexrd, desc: "fsm imports audit and seal"}
             - {pkg: github.com/hashicorp/raft, desc: fsm knows no raft}

@@ -3,13 +3,13 @@ package broker
 import (
 	"net/http"
 	"net/url"
-	"regexp"
 	"strconv"
 	"strings"
 
 	"google.golang.org/grpc/codes"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/internal/lazyregexp"
 	"github.com/hexrdev/hexrd/internal/presets"
 )
 
@@ -28,7 +28,7 @@ func badURL(message string) error {
 var errRawPath = badURL("the URL's path has characters that must be percent-encoded")
 
 // hostAndPort bounds what goes to the cluster. ToLower makes three bytes of each that is no UTF-8, and the broker pays for those.
-var hostAndPort = regexp.MustCompile(`^[A-Za-z0-9._-]{1,253}(:[^/]{0,5})?$`)
+var hostAndPort = lazyregexp.New(`^[A-Za-z0-9._-]{1,253}(:[^/]{0,5})?$`)
 
 // parseDestination reads /HOST[:PORT]/PATH[?QUERY].
 func parseDestination(uri string) (destination, error) {

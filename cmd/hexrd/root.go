@@ -26,7 +26,7 @@ var errPastedShare = usageError(errors.New("an argument contains a recovery shar
 
 // execute is main without the process: it returns the exit code.
 func execute(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
-	cmd := newRootCommand()
+	cmd := newRootCommand(args...)
 	cmd.SetArgs(args)
 	cmd.SetIn(stdin)
 	cmd.SetOut(stdout)
@@ -38,7 +38,8 @@ func execute(ctx context.Context, args []string, stdin io.Reader, stdout, stderr
 	return exit.Report(stderr, err)
 }
 
-func newRootCommand() *cobra.Command {
+// newRootCommand returns the tree of commands. For the arguments of `hexrd run` it leaves out the others, which would delay the program.
+func newRootCommand(args ...string) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "hexrd",
 		Short: "A Raft-replicated, SPIFFE-scoped secret store for AI agents",
@@ -70,6 +71,18 @@ cluster's current state.`,
 	format := outputFormat("human")
 	f.VarP(&format, "output", "o", "output format: human or json")
 	f.Duration("timeout", 15*time.Second, "timeout for each call")
+	if len(args) > 0 && args[0] == "run" {
+		root.AddCommand(newRunCommand())
+	} else {
+		addCommands(root)
+	}
+	blameUsage(root)
+	root.AddCommand(newEnvironmentTopic()) // after blameUsage, which would make it a command
+	root.SetHelpFunc(printHelp)
+	return root
+}
+
+func addCommands(root *cobra.Command) {
 	group := func(title string, commands ...*cobra.Command) {
 		root.AddGroup(&cobra.Group{ID: title, Title: title})
 		for _, c := range commands {
@@ -91,10 +104,6 @@ cluster's current state.`,
 		newRecoveryCommand(), newRecoverCommand(), newRestoreCommand(), newConvertCommand())
 	root.AddCommand(newVersionCommand(), newPauseCommand())
 	addDeprecated(root)
-	blameUsage(root)
-	root.AddCommand(newEnvironmentTopic()) // after blameUsage, which would make it a command
-	root.SetHelpFunc(printHelp)
-	return root
 }
 
 // blameUsage makes these a usage error for every command: an unknown subcommand, wrong arguments, a missing or empty flag,

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -12,6 +11,7 @@ import (
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/people"
+	"github.com/hexrdev/hexrd/internal/lazyregexp"
 	"github.com/hexrdev/hexrd/internal/oidcid"
 )
 
@@ -42,7 +42,7 @@ func (u *userFlags) addTo(cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
-var tenantName = regexp.MustCompile(`^[\w.-]{1,63}$`)
+var tenantName = lazyregexp.New(`^[\w.-]{1,63}$`)
 
 // parse returns the classes, and the person without trust domain and issuer.
 func (u *userFlags) parse(name string) (p oidcid.Person, classes []string, _ error) {

@@ -4,13 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 
 	"google.golang.org/protobuf/proto"
 
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/internal/lazyregexp"
 )
 
 const (
@@ -20,8 +20,8 @@ const (
 
 var (
 	// endpoint captures a host and a port. net/url would not do: what it accepts changes between Go versions, and all nodes must agree.
-	endpoint       = regexp.MustCompile(`^https://([a-z0-9.-]+)(?::([1-9][0-9]{0,4}))?(?:/(?:[\w.~!$&'()*+,;=:@/?-]|%[[:xdigit:]]{2})*)?$`)
-	githubEndpoint = regexp.MustCompile(`^[^?]+/app/installations/[0-9]+/access_tokens$`)
+	endpoint       = lazyregexp.New(`^https://([a-z0-9.-]+)(?::([1-9][0-9]{0,4}))?(?:/(?:[\w.~!$&'()*+,;=:@/?-]|%[[:xdigit:]]{2})*)?$`)
+	githubEndpoint = lazyregexp.New(`^[^?]+/app/installations/[0-9]+/access_tokens$`)
 
 	// reservedParams are set by the broker, or would put a credential where agents can read it.
 	reservedParams = []string{"client_assertion", "client_id", "client_secret", "code", "grant_type", "password", "refresh_token"}
@@ -62,7 +62,7 @@ func checkExchange(e *fsmpb.Exchange) error {
 }
 
 func isEndpoint(url string) bool {
-	m := endpoint.FindStringSubmatch(url)
+	m := endpoint().FindStringSubmatch(url)
 	if m == nil || len(url) > maxEndpoint {
 		return false
 	}

@@ -2,19 +2,20 @@ package binding
 
 import (
 	"net/url"
-	"regexp"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/hexrdev/hexrd/internal/lazyregexp"
 )
 
 const label = `[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?`
 
 var (
-	dnsLabel   = regexp.MustCompile(`^` + label + `$`)
-	dnsName    = regexp.MustCompile(`^(` + label + `\.)+[a-z]([a-z0-9-]{0,61}[a-z0-9])?$`) // no IP address ends with a letter after its last dot
-	word       = regexp.MustCompile(`^[A-Za-z0-9._-]+$`)
-	methodName = regexp.MustCompile(`^[A-Z-]{1,32}$`)
-	headerName = regexp.MustCompile("^[A-Za-z0-9!#$%&'*+.^_`|~-]+$")
+	dnsLabel   = lazyregexp.New(`^` + label + `$`)
+	dnsName    = lazyregexp.New(`^(` + label + `\.)+[a-z]([a-z0-9-]{0,61}[a-z0-9])?$`) // no IP address ends with a letter after its last dot
+	word       = lazyregexp.New(`^[A-Za-z0-9._-]+$`)
+	methodName = lazyregexp.New(`^[A-Z-]{1,32}$`)
+	headerName = lazyregexp.New("^[A-Za-z0-9!#$%&'*+.^_`|~-]+$")
 )
 
 // isHost: a whole DNS name, with a dot.

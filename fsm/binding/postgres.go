@@ -4,11 +4,11 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/hexrdev/hexrd/fsm/fsmpb"
+	"github.com/hexrdev/hexrd/internal/lazyregexp"
 )
 
 const (
@@ -17,10 +17,10 @@ const (
 )
 
 var (
-	postgresScheme     = regexp.MustCompile(`^postgres(ql)?(\+[a-z0-9_]{1,32})?$`)
-	postgresParameters = regexp.MustCompile(`^[!-~]{0,512}$`)
+	postgresScheme     = lazyregexp.New(`^postgres(ql)?(\+[a-z0-9_]{1,32})?$`)
+	postgresParameters = lazyregexp.New(`^[!-~]{0,512}$`)
 	// Only the form is checked here, because what package x509 accepts changes between Go releases.
-	pemCertificates = regexp.MustCompile(`^(-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\r\n]+-----END CERTIFICATE-----[\r\n]*)*$`)
+	pemCertificates = lazyregexp.New(`^(-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\r\n]+-----END CERTIFICATE-----[\r\n]*)*$`)
 )
 
 func isPostgres(t *fsmpb.Target) bool { return t.GetPlace() == fsmpb.Target_PLACE_POSTGRES }

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"sync"
 	"time"
 
 	"google.golang.org/protobuf/types/known/timestamppb"
@@ -42,7 +43,9 @@ type page struct {
 var choices = []string{"/hexr/operator/ann", devAuditor, "/hexr/provisioner/acme/ann", "acme/my-agent", "/hexr/provisioner/dev/ann"}
 
 // templates are the pages by name, each with the layout around it.
-var templates = parseTemplates("cluster", "activity", "access", "secrets", "secret", "requests", "error")
+var templates = sync.OnceValue(func() map[string]*template.Template {
+	return parseTemplates("cluster", "activity", "access", "secrets", "secret", "requests", "error")
+})
 
 func parseTemplates(names ...string) map[string]*template.Template {
 	layout := template.Must(template.New("").Funcs(template.FuncMap{
@@ -71,7 +74,7 @@ func (s *Server) render(w http.ResponseWriter, status int, name, block string, d
 		}
 	}
 	var out bytes.Buffer
-	if err := templates[name].ExecuteTemplate(&out, block, data); err != nil {
+	if err := templates()[name].ExecuteTemplate(&out, block, data); err != nil {
 		http.Error(w, "This page can't be shown: "+err.Error(), http.StatusInternalServerError)
 		return
 	}

@@ -4,7 +4,6 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -12,21 +11,22 @@ import (
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
+	"github.com/hexrdev/hexrd/internal/lazyregexp"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
 var (
 	// identityName matches the variables from which hexrd and its SDKs take an identity.
-	identityName = regexp.MustCompile(`^(HEXR_.*|HEXRD_(SOCKET|CERT|KEY|TOKEN_FILE|UNSEAL|WRAPPER_KEY|CONFIG)|` +
+	identityName = lazyregexp.New(`^(HEXR_.*|HEXRD_(SOCKET|CERT|KEY|TOKEN_FILE|UNSEAL|WRAPPER_KEY|CONFIG)|` +
 		client.SocketEnv + `|ACTIONS_ID_TOKEN_REQUEST_(URL|TOKEN))$`)
 	// credentialName matches the variables with which CI jobs and Vault's clients log in.
-	credentialName = regexp.MustCompile(`^(ID_TOKEN|(VAULT|BAO)_(TOKEN|ID_TOKEN|CLIENT_CERT|CLIENT_KEY))$`)
+	credentialName = lazyregexp.New(`^(ID_TOKEN|(VAULT|BAO)_(TOKEN|ID_TOKEN|CLIENT_CERT|CLIENT_KEY))$`)
 	// nodeCredential matches a join token or a recovery share.
-	nodeCredential = regexp.MustCompile(`hexr-join-[a-z2-7]{52}|hexrd-recovery-share-v1 `)
+	nodeCredential = lazyregexp.New(`hexr-join-[a-z2-7]{52}|hexrd-recovery-share-v1 `)
 	// ownAudience matches the audiences of the HTTP API, the Vault API, logins and brokers.
-	ownAudience = regexp.MustCompile(`^(hexr-vault$|hexrd-vault-api$|hexrd://|spiffe://)`)
+	ownAudience = lazyregexp.New(`^(hexr-vault$|hexrd-vault-api$|hexrd://|spiffe://)`)
 	// jwtClaims finds the claims of a JWT, also inside a header or a JSON document.
-	jwtClaims = regexp.MustCompile(`\.(e[wy][\w-]+)\.[\w-]`)
+	jwtClaims = lazyregexp.New(`\.(e[wy][\w-]+)\.[\w-]`)
 )
 
 // AnonymousEnvironment is Environment for a child that must not call the cluster. It also returns the names of the withheld
@@ -80,7 +80,7 @@ func (c credentials) match(value string) bool {
 
 // audiencesIn returns the audiences of all JWTs in a text. It verifies nothing.
 func audiencesIn(text string) (audiences []string) {
-	for _, match := range jwtClaims.FindAllStringSubmatch(text, -1) {
+	for _, match := range jwtClaims().FindAllStringSubmatch(text, -1) {
 		var claims struct{ Aud jwt.Audience }
 		if data, err := base64.RawURLEncoding.DecodeString(match[1]); err == nil && json.Unmarshal(data, &claims) == nil {
 			audiences = append(audiences, claims.Aud...)

@@ -3,16 +3,17 @@ package consent
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/hexrdev/hexrd/internal/lazyregexp"
 )
 
 // anyTenant is a path segment in the issuer of Entra's multi-tenant metadata.
 const anyTenant = "{tenantid}"
 
 // pastableURL matches an issuer that is safe in a command line, although a server chose it.
-var pastableURL = regexp.MustCompile(`^https://[\w.:/{}~%@=-]{1,200}$`)
+var pastableURL = lazyregexp.New(`^https://[\w.:/{}~%@=-]{1,200}$`)
 
 func sameURL(a, b string) bool { return isHTTPS(a) && origin(a) == origin(b) && pathOf(a) == pathOf(b) }
 

@@ -13,10 +13,10 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/durable"
+	"github.com/hexrdev/hexrd/internal/lazyregexp"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
@@ -25,7 +25,7 @@ const contextFile = "context.json"
 // ErrUnknown is the usage error for a name that has no context.
 var ErrUnknown = exit.Usagef("no such context")
 
-var validName = regexp.MustCompile(`^[A-Za-z0-9][\w.-]{0,62}$`)
+var validName = lazyregexp.New(`^[A-Za-z0-9][\w.-]{0,62}$`)
 
 // Context is a cluster, and a person's identities in it.
 type Context struct {

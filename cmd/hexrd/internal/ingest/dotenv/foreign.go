@@ -2,17 +2,17 @@ package dotenv
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
+	"github.com/hexrdev/hexrd/internal/lazyregexp"
 	"github.com/hexrdev/hexrd/internal/shell"
 )
 
 // foreign is text that stands for a secret which another tool holds.
 type foreign struct {
-	pattern *regexp.Regexp
+	pattern lazyregexp.Regexp
 	what    string
 	command string // resolves it; FILE and NAME are filled in
 }
@@ -21,28 +21,28 @@ func importOf(command string) string { return "hexrd run --import <(" + command 
 func putOf(command string) string    { return command + " | hexrd put NAME" }
 
 var foreignValues = []foreign{
-	{regexp.MustCompile("^[`“‘]?op://|\\{\\{ *op://"), "a 1Password reference", importOf("op inject -i FILE")},
-	{regexp.MustCompile(`^encrypted:[A-Za-z\d+/]{8}`), "encrypted by dotenvx", importOf("dotenvx decrypt -f FILE --stdout")},
-	{regexp.MustCompile(`^ENC\[AES256_GCM,`), "encrypted by SOPS", importOf("sops -d --input-type dotenv --output-type dotenv FILE")},
-	{regexp.MustCompile(`^(secret)?ref\+\w+://`), "a vals reference", putOf("vals get REFERENCE")},
-	{regexp.MustCompile(`^vault:v\d+:`), "encrypted by Vault", putOf("vault write -field=plaintext transit/decrypt/KEY ciphertext=VALUE | base64 -d")},
-	{regexp.MustCompile(`^vault:(//|[\w./-]+#)`), "a Vault reference", putOf("vault kv get -field=FIELD PATH")},
-	{regexp.MustCompile(`^(berglas|sm)://`), "a Berglas or Secret Manager reference", putOf("berglas access REFERENCE")},
-	{regexp.MustCompile(`^keeper://`), "a Keeper reference", putOf("ksm secret notation REFERENCE")},
-	{regexp.MustCompile(`^@Microsoft\.KeyVault\(`), "an Azure Key Vault reference", putOf("az keyvault secret show --id URL --query value -o tsv")},
-	{regexp.MustCompile(`\{\{resolve:secretsmanager:`), "an AWS Secrets Manager reference",
+	{lazyregexp.New("^[`“‘]?op://|\\{\\{ *op://"), "a 1Password reference", importOf("op inject -i FILE")},
+	{lazyregexp.New(`^encrypted:[A-Za-z\d+/]{8}`), "encrypted by dotenvx", importOf("dotenvx decrypt -f FILE --stdout")},
+	{lazyregexp.New(`^ENC\[AES256_GCM,`), "encrypted by SOPS", importOf("sops -d --input-type dotenv --output-type dotenv FILE")},
+	{lazyregexp.New(`^(secret)?ref\+\w+://`), "a vals reference", putOf("vals get REFERENCE")},
+	{lazyregexp.New(`^vault:v\d+:`), "encrypted by Vault", putOf("vault write -field=plaintext transit/decrypt/KEY ciphertext=VALUE | base64 -d")},
+	{lazyregexp.New(`^vault:(//|[\w./-]+#)`), "a Vault reference", putOf("vault kv get -field=FIELD PATH")},
+	{lazyregexp.New(`^(berglas|sm)://`), "a Berglas or Secret Manager reference", putOf("berglas access REFERENCE")},
+	{lazyregexp.New(`^keeper://`), "a Keeper reference", putOf("ksm secret notation REFERENCE")},
+	{lazyregexp.New(`^@Microsoft\.KeyVault\(`), "an Azure Key Vault reference", putOf("az keyvault secret show --id URL --query value -o tsv")},
+	{lazyregexp.New(`\{\{resolve:secretsmanager:`), "an AWS Secrets Manager reference",
 		putOf("aws secretsmanager get-secret-value --secret-id ID --query SecretString --output text")},
-	{regexp.MustCompile(`\{\{resolve:ssm`), "an AWS Parameter Store reference",
+	{lazyregexp.New(`\{\{resolve:ssm`), "an AWS Parameter Store reference",
 		putOf("aws ssm get-parameter --name ID --with-decryption --query Parameter.Value --output text")},
 }
 
 var foreignFiles = []foreign{
-	{regexp.MustCompile(`^\$ANSIBLE_VAULT;`), "encrypted by Ansible Vault", importOf("ansible-vault view FILE")},
-	{regexp.MustCompile(`^(age-encryption\.org/|-----BEGIN AGE ENCRYPTED)`), "encrypted by age", importOf("age -d -i KEY FILE")},
-	{regexp.MustCompile(`^-----BEGIN PGP MESSAGE`), "encrypted by GnuPG", importOf("gpg -d FILE")},
-	{regexp.MustCompile(`^\x00GITCRYPT`), "encrypted by git-crypt", "git-crypt unlock"},
-	{regexp.MustCompile(`^\s*(\[\s*)?\{\s*"`), "JSON", "hexrd import --from json FILE"},
-	{regexp.MustCompile(`^(---\n)?apiVersion: `), "a Kubernetes manifest", "hexrd import --from kubernetes FILE"},
+	{lazyregexp.New(`^\$ANSIBLE_VAULT;`), "encrypted by Ansible Vault", importOf("ansible-vault view FILE")},
+	{lazyregexp.New(`^(age-encryption\.org/|-----BEGIN AGE ENCRYPTED)`), "encrypted by age", importOf("age -d -i KEY FILE")},
+	{lazyregexp.New(`^-----BEGIN PGP MESSAGE`), "encrypted by GnuPG", importOf("gpg -d FILE")},
+	{lazyregexp.New(`^\x00GITCRYPT`), "encrypted by git-crypt", "git-crypt unlock"},
+	{lazyregexp.New(`^\s*(\[\s*)?\{\s*"`), "JSON", "hexrd import --from json FILE"},
+	{lazyregexp.New(`^(---\n)?apiVersion: `), "a Kubernetes manifest", "hexrd import --from kubernetes FILE"},
 }
 
 // CheckResolved fails if the value is another tool's reference or ciphertext. An import would store that over a working key.
@@ -58,7 +58,7 @@ func (v Variable) CheckResolved() error {
 
 // Unresolved says which tool's reference or ciphertext a value is, or returns "".
 func Unresolved(value []byte) string {
-	if i := slices.IndexFunc(foreignValues, func(f foreign) bool { return f.pattern.Match(value) }); i >= 0 {
+	if i := slices.IndexFunc(foreignValues, func(f foreign) bool { return f.pattern().Match(value) }); i >= 0 {
 		return foreignValues[i].what
 	}
 	return ""

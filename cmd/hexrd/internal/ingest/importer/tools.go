@@ -5,9 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/hexrdev/hexrd/internal/lazyregexp"
 )
 
 // shape is the JSON that a secret tool prints. Read as names and values, its metadata would become secrets.
@@ -121,11 +122,11 @@ func awsSecret(o object) []Entry {
 	return []Entry{e}
 }
 
-var kmsCiphertext = regexp.MustCompile(`^(AQ[EI]CAH|AYAD)[A-Za-z\d+/]{100,}=*$`)
+var kmsCiphertext = lazyregexp.New(`^(AQ[EI]CAH|AYAD)[A-Za-z\d+/]{100,}=*$`)
 
 func awsParameter(o object) []Entry {
 	e := jsonEntry(textOf(o["Name"]), o["Value"])
-	if !o.has("Value") || textOf(o["Type"]) != "String" && kmsCiphertext.Match(e.Value) {
+	if !o.has("Value") || textOf(o["Type"]) != "String" && kmsCiphertext().Match(e.Value) {
 		e.Err = errors.New("its value is encrypted or missing: use `aws ssm get-parameters-by-path --path / --recursive --with-decryption`")
 	}
 	return []Entry{e}

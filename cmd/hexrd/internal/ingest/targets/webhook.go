@@ -1,15 +1,16 @@
 package targets
 
 import (
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/hexrdev/hexrd/internal/lazyregexp"
 )
 
 // minToken is longer than Slack's IDs, which precede a webhook's key.
 const minToken = 14
 
-var wordsOrNumber = regexp.MustCompile(`^(\d+|[A-Za-z][a-z]{0,14}\d?(([._-][A-Za-z]|[A-Z][a-z]{2})[a-z]{0,14}\d?)*)$`)
+var wordsOrNumber = lazyregexp.New(`^(\d+|[A-Za-z][a-z]{0,14}\d?(([._-][A-Za-z]|[A-Z][a-z]{2})[a-z]{0,14}\d?)*)$`)
 
 // HasToken reports whether a segment of a URL's path may be a credential.
 func HasToken(path string) bool {

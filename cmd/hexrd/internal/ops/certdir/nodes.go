@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/fsm"
 	"github.com/hexrdev/hexrd/internal/jointoken"
+	"github.com/hexrdev/hexrd/internal/lazyregexp"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
@@ -25,7 +25,7 @@ const (
 	installDir  = "/etc/hexrd" // where the systemd unit expects a node's files
 )
 
-var hostName = regexp.MustCompile(`^[\w-]{1,63}(\.[\w-]{1,63})*$`)
+var hostName = lazyregexp.New(`^[\w-]{1,63}(\.[\w-]{1,63})*$`)
 
 // FirstNodes parses the nodes of a new cluster, each as [ID=]HOST[:PORT]. All their certificates also name the shared hosts.
 func FirstNodes(td spiffeid.TrustDomain, nodes, shared []string, ttl time.Duration) ([]Request, error) {

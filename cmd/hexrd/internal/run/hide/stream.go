@@ -8,10 +8,11 @@ import (
 	"errors"
 	"io"
 	"math"
-	"regexp"
 	"strings"
 
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/hexrdev/hexrd/internal/lazyregexp"
 )
 
 const (
@@ -54,7 +55,7 @@ func scan(r io.Reader, encoding string, keys []*key, found func(k *key, credenti
 }
 
 // credentialField matches the start of any field of a form, or of one named like a credential in JSON, XML or a multipart body.
-var credentialField = regexp.MustCompile(`(?i)((^|&)[\w.\[\]-]+=|(key|token|secret|pass|auth|cred|app_?id)\w*(\\?"?\s*:\s*\\?"|>|"\r\n\r\n))(\w+ )?$`)
+var credentialField = lazyregexp.New(`(?i)((^|&)[\w.\[\]-]+=|(key|token|secret|pass|auth|cred|app_?id)\w*(\\?"?\s*:\s*\\?"|>|"\r\n\r\n))(\w+ )?$`)
 
 // isCredential reports whether a body has a key as the value of a field, and not only in text such as a crash report.
 func isCredential(body, needle string) bool {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 
 	"github.com/hexrdev/hexrd/client"
@@ -14,11 +13,12 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
 	"github.com/hexrdev/hexrd/internal/dev"
+	"github.com/hexrdev/hexrd/internal/lazyregexp"
 )
 
 const workloadSocket = "workload.sock"
 
-var inherited = regexp.MustCompile(`^(PATH|USER|LOGNAME|SHELL|TZ|LANG|LANGUAGE|LC_(ALL|COLLATE|CTYPE|MESSAGES|MONETARY|NUMERIC|TIME)|` +
+var inherited = lazyregexp.New(`^(PATH|USER|LOGNAME|SHELL|TZ|LANG|LANGUAGE|LC_(ALL|COLLATE|CTYPE|MESSAGES|MONETARY|NUMERIC|TIME)|` +
 	`TERM|TERM_PROGRAM|COLORTERM|NO_COLOR|COLUMNS|LINES|DO_NOT_TRACK|VIRTUAL_ENV|CONDA_PREFIX|GIT_(AUTHOR|COMMITTER)_(NAME|EMAIL)|` +
 	`HEXR_(ADDR|VAULT_URL|TENANT|AGENT_NAME))$`)
 

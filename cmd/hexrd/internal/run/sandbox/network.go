@@ -7,13 +7,13 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
 
 	"github.com/hexrdev/hexrd/internal/dev"
+	"github.com/hexrdev/hexrd/internal/lazyregexp"
 )
 
 const (
@@ -23,7 +23,7 @@ const (
 )
 
 var (
-	hostName   = regexp.MustCompile(`^[a-z0-9_][a-z0-9_.-]{0,252}$`)
+	hostName   = lazyregexp.New(`^[a-z0-9_][a-z0-9_.-]{0,252}$`)
 	errService = errors.New("use HOST, HOST:PORT or localhost:PORT, without a scheme, path or wildcard")
 )
 
