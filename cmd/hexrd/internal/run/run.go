@@ -13,6 +13,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/dotenv"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/importer"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/hide"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/hooks"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/launch"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sandbox"
@@ -103,7 +104,7 @@ func (r *run) open(ctx context.Context, imports *importer.Dotenv, names []string
 	for _, advice := range r.sourceAdvice(ctx, access, own) {
 		access.Say("%s", advice)
 	}
-	return launch.Prepared{Child: launch.Child{Command: r.Command, Env: env, Plan: r.plan}, Serve: access.Serve}, nil
+	return launch.Prepared{Child: launch.Child{Command: r.Command, Env: hooks.Load(env, r.Command), Plan: r.plan}, Serve: access.Serve}, nil
 }
 
 func (r *run) openFront(ctx context.Context, access *program.Access, observer tap.Observer) (program.Front, error) {

@@ -14,6 +14,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
 )
 
 const (
@@ -58,17 +60,22 @@ func (p Proxy) Settings() (string, error) {
 	return settings, nil
 }
 
-// Loaders returns the variables that must change so that a command loads the hooks in dir, and not those of an outer run.
-// If dir is empty, it loads none. given returns the value that the command would otherwise get.
-func Loaders(dir string, command []string, given func(name string) string) map[string]string {
-	changed := map[string]string{}
-	if path := pythonPath(dir, given(pythonEnv)); path != given(pythonEnv) {
-		changed[pythonEnv] = path
+// Load returns a command's final environment, which loads the hooks that Env and DirEnv describe, and none of an outer run.
+func Load(env environ.List, command []string) environ.List {
+	dir := env.Get(DirEnv)
+	if settings := env.Get(Env); settings == "" || settings == Off {
+		dir = ""
 	}
-	if options := nodeOptions(dir, given(nodeEnv), command); options != given(nodeEnv) {
-		changed[nodeEnv] = options
+	for name, value := range map[string]string{pythonEnv: pythonPath(dir, env.Get(pythonEnv)), nodeEnv: nodeOptions(dir, env.Get(nodeEnv), command)} {
+		switch value {
+		case env.Get(name):
+		case "":
+			env = env.Without(name)
+		default:
+			env = env.With(map[string]string{name: value})
+		}
 	}
-	return changed
+	return env
 }
 
 func pythonPath(dir, given string) string {

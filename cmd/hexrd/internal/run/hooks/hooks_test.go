@@ -2,12 +2,13 @@ package hooks
 
 import (
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
 )
 
 func check(t *testing.T, err error) {
@@ -36,15 +37,15 @@ func TestNodeOptions(t *testing.T) {
 }
 
 func TestNestedRunsKeepTheUsersValues(t *testing.T) {
-	user := map[string]string{pythonEnv: ":src", nodeEnv: `--require "my file"`}
-	env := maps.Clone(user)
-	for _, dir := range []string{"/x/hexrd-hooks-1/outer", "/x/hexrd-hooks-1/inner", ""} {
-		maps.Copy(env, Loaders(dir, nil, func(name string) string { return env[name] }))
-		if dir != "" && (strings.Count(fmt.Sprint(env), dir) != 2 || strings.Count(fmt.Sprint(env), dirPrefix) != 2) {
+	user := environ.List{"PYTHONPATH=:src", `NODE_OPTIONS=--require "my file"`}
+	env := user
+	for _, dir := range []string{"/x/hexrd-hooks-1/outer", "/x/hexrd-hooks-1/inner"} {
+		env = Load(env.With(map[string]string{Env: "settings", DirEnv: dir}), nil).Without(Env, DirEnv)
+		if strings.Count(fmt.Sprint(env), dir) != 2 || strings.Count(fmt.Sprint(env), dirPrefix) != 2 {
 			t.Errorf("got %v, want only the hooks in %s", env, dir)
 		}
 	}
-	if !maps.Equal(env, user) {
+	if env = Load(env, nil); env.Get(pythonEnv) != user.Get(pythonEnv) || env.Get(nodeEnv) != user.Get(nodeEnv) {
 		t.Errorf("got %v without hooks, want %v", env, user)
 	}
 }

@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"github.com/hexrdev/hexrd/broker"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
 )
 
 // scenario runs an interpreter with the hooks. The probes in testdata ask the front to answer itself, so it dials no host.
@@ -162,18 +163,14 @@ func (s *stage) run(interpreter, args string) string {
 	check(s.t, err)
 	settings, err := s.proxy.Settings()
 	check(s.t, err)
-	s.env[Env] = cmp.Or(s.env[Env], settings)
-	maps.Copy(s.env, Loaders(dir, nil, func(name string) string { return s.env[name] }))
+	env := Load(environ.List{}.With(s.env).With(map[string]string{Env: settings, DirEnv: dir}), nil)
 
 	ctx, cancel := context.WithTimeout(s.t.Context(), time.Minute)
 	defer cancel()
 	words := strings.Fields(args)
 	words[0] = cmp.Or(s.env[words[0]], words[0])
 	cmd := exec.CommandContext(ctx, interpreter, words...)
-	cmd.Dir = s.dir
-	for name, value := range s.env {
-		cmd.Env = append(cmd.Env, name+"="+value)
-	}
+	cmd.Dir, cmd.Env = s.dir, env.With(map[string]string{Env: cmp.Or(s.env[Env], settings)})
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		s.t.Error(err)

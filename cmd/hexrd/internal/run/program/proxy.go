@@ -44,6 +44,7 @@ func (f *front) becomeProxy() (err error) {
 		}
 	}
 	maps.Copy(f.Vars, files)
+	f.configureHooks()
 	f.Vars["HTTPS_PROXY"], f.Vars["https_proxy"], f.Vars["NODE_USE_ENV_PROXY"] = f.proxyURL(), f.proxyURL(), "1"
 	return nil
 }

@@ -1,0 +1,53 @@
+package program
+
+import (
+	"os"
+	"path/filepath"
+
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/hooks"
+	"github.com/hexrdev/hexrd/internal/dev"
+)
+
+// configureHooks tells the hooks about this front. Call it before NODE_USE_ENV_PROXY is set. The program also starts if it fails.
+func (f *front) configureHooks() {
+	if f.given(hooks.Env) == hooks.Off {
+		return
+	}
+	proxy := hooks.Proxy{Address: f.address, Password: f.Key, CA: f.Tunnels.Certificate(), Services: boundServices(f.roles.brokered())}
+	if f.opts.Observer != nil {
+		proxy.Services = append(proxy.Services, hooks.AllHosts)
+	}
+	var err error
+	if f.Vars[hooks.Env], err = proxy.Settings(); err == nil {
+		f.Vars[hooks.DirEnv], err = f.installHooks()
+	}
+	switch {
+	case err != nil:
+		f.Say("clients that ignore HTTPS_PROXY will send placeholders, since the hooks for Python and Node failed: %v", err)
+		f.Vars[hooks.Env] = hooks.Off
+	case f.opts.DenyOthers || f.opts.Confined: // the front must see every request
+		f.Vars[hooks.LookupEnv] = ""
+	case f.given("NODE_USE_ENV_PROXY") != "1": // otherwise the user or an outer run has decided
+		f.Vars[hooks.LookupEnv] = "1"
+	}
+}
+
+// installHooks returns a directory with the hooks, which outlasts the run if possible. A sandbox gets its own, read-only.
+func (f *front) installHooks() (string, error) {
+	if !f.opts.Confined {
+		parents := []string{filepath.Dir(dev.DefaultDir()), "/dev/shm", os.TempDir()}
+		if makeOwnDir(parents[0]) != nil {
+			parents = parents[1:]
+		}
+		for _, parent := range parents {
+			if dir, err := hooks.Install(parent); err == nil {
+				return dir, nil
+			}
+		}
+	}
+	parent, err := f.life.privateDir()
+	if err != nil {
+		return "", err
+	}
+	return hooks.Install(parent)
+}
