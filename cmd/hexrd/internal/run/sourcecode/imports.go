@@ -33,7 +33,7 @@ func imports(source []byte) iter.Seq2[string, []string] {
 // nextImport returns the index of the first keyword import outside strings and comments, or -1.
 func nextImport(source []byte) int {
 	for code, from := 0, 0; from < len(source); {
-		i := bytes.Index(source[from:], []byte(importKeyword))
+		i := indexWord(source[from:], importKeyword, 'm')
 		if i < 0 {
 			break
 		}
@@ -44,6 +44,21 @@ func nextImport(source []byte) int {
 				return at
 			}
 			from = max(from, code)
+		}
+	}
+	return -1
+}
+
+// indexWord is bytes.Index, but stops only at a rare letter of the word instead of its first, which is much faster in source code.
+func indexWord(source []byte, word string, rare byte) int {
+	offset := strings.IndexByte(word, rare)
+	for at := 0; at+offset < len(source); at++ {
+		i := bytes.IndexByte(source[at+offset:], rare)
+		if i < 0 {
+			break
+		}
+		if at += i; source[at] == word[0] && bytes.HasPrefix(source[at:], []byte(word)) {
+			return at
 		}
 	}
 	return -1

@@ -2,7 +2,6 @@
 package sourcecode
 
 import (
-	"bytes"
 	"cmp"
 	"os"
 	"path/filepath"
@@ -20,7 +19,7 @@ func DeclaredAgent(command []string) (_ string, imported bool, incomplete error)
 	var agent string
 	var all []declaration
 	incomplete = walkModules(entryFiles(command), maxPythonModules, func(source []byte, isEntry bool) {
-		if !bytes.Contains(source, []byte("hexr_agent")) {
+		if indexWord(source, "hexr_agent", 'x') < 0 {
 			return
 		}
 		for _, d := range parsePython(strings.ReplaceAll(string(source), "\r\n", "\n")).declarations {
