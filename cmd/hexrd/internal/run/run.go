@@ -104,7 +104,7 @@ func (r *run) open(ctx context.Context, imports *importer.Dotenv, names []string
 	for _, advice := range r.sourceAdvice(ctx, access, own) {
 		access.Say("%s", advice)
 	}
-	return launch.Prepared{Child: launch.Child{Command: r.Command, Env: hooks.Load(env, r.Command), Plan: r.plan}, Serve: access.Serve}, nil
+	return launch.Prepared{Child: launch.Child{Command: r.Command, Env: hooks.Load(env, r.Command), Plan: r.plan}, Serve: access.Serve, Linger: access.Linger()}, nil
 }
 
 func (r *run) openFront(ctx context.Context, access *program.Access, observer tap.Observer) (program.Front, error) {
@@ -166,9 +166,14 @@ func Hide(ctx context.Context, o Options, yes []hide.Approval, user hide.Termina
 	if err != nil {
 		return 0, err
 	}
+	leftover := prepared.Track()
 	code, err := prepared.RunChild(ctx)
 	if err != nil {
 		return 0, err
+	}
+	if pid := leftover(); pid != 0 {
+		o.Caller.Say("the program left process %d running, which is no longer watched and has lost its HTTPS proxy. "+
+			"To watch a server, start it in the foreground, and press Ctrl-C when you are done", pid)
 	}
 	return code, session.Finish(ctx)
 }

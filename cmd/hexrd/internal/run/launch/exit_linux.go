@@ -41,10 +41,15 @@ func pollExit(pid int) (await func(), err error) {
 	return func() {
 		defer func() { _ = stat.Close() }()
 		for range time.Tick(50 * time.Millisecond) {
-			line, err := io.ReadAll(io.NewSectionReader(stat, 0, 256)) // PID (NAME) STATE ...
-			if err != nil || bytes.HasPrefix(line[bytes.LastIndexByte(line, ')')+1:], []byte(" Z")) {
+			line, err := io.ReadAll(io.NewSectionReader(stat, 0, 256))
+			if err != nil || isZombie(line) {
 				return
 			}
 		}
 	}, nil
+}
+
+// isZombie reads /proc/PID/stat, which starts with PID (NAME) STATE.
+func isZombie(stat []byte) bool {
+	return bytes.HasPrefix(stat[bytes.LastIndexByte(stat, ')')+1:], []byte(" Z"))
 }

@@ -22,7 +22,7 @@ import (
 //	first ──starts──> middle ──starts, then exits──> sidecar
 //	  │                                                 │ prepares
 //	  │<─────────────────── environment ────────────────┤
-//	program                                             │ serves until the program exits
+//	program                                             │ serves the program and its descendants
 //
 // Because the middle process exits, the program has no child that it did not start. The sidecar has its own session, so it
 // gets no signal from the terminal or the program's process group.
@@ -46,6 +46,9 @@ type Prepared struct {
 	Child
 	// Serve supports the program until ctx ends or nothing is left to do, and then cleans up. It may be nil.
 	Serve func(ctx context.Context)
+	// Linger, if set, makes a sidecar serve the program's descendants too. It is called when the program exits, and removes
+	// what they do not get.
+	Linger func()
 }
 
 func (p Prepared) serve(ctx context.Context) {
@@ -60,6 +63,7 @@ type Prepare func(context.Context) (Prepared, error)
 // reply is the sidecar's only message. It is a gob, since JSON would change variables that are not UTF-8.
 type reply struct {
 	Child
+	Mark mark
 	Code int // not 0: the preparation failed, and the sidecar has said why
 }
 
@@ -76,6 +80,9 @@ func Run(ctx context.Context, p Prepare) (code int, err error) {
 		r, err := askSidecar()
 		if err != nil || r.Code != 0 {
 			return r.Code, err
+		}
+		if r.Mark != 0 {
+			r.Env = r.Mark.apply(r.Env)
 		}
 		return r.Exec(ctx)
 	}
@@ -135,7 +142,7 @@ func startStage(stage, first, fd int) (*os.Process, error) {
 	})
 }
 
-// runAsSidecar prepares the program and serves it, until the process first exits.
+// runAsSidecar prepares the program and serves it, until the process first and its descendants have exited.
 func (p Prepare) runAsSidecar(ctx context.Context, first int, replies *os.File) error {
 	// systemd signals all processes of a service, but a program still needs its sidecar while it shuts down.
 	signal.Notify(make(chan os.Signal, 1), append([]os.Signal{syscall.SIGPIPE}, endingSignals...)...)
@@ -150,6 +157,11 @@ func (p Prepare) runAsSidecar(ctx context.Context, first int, replies *os.File) 
 
 	prepared, err := p.prepare(ctx)
 	r := reply{Child: prepared.Child}
+	serving := ctx
+	if prepared.Linger != nil && prepared.Plan == nil { // a sandbox's processes exit with its program
+		r.Mark = newMark()
+		serving = prepared.outlast(ctx, r.Mark)
+	}
 	if err = errors.Join(err, release(inherited)); err != nil {
 		if r.Code = 1; ctx.Err() == nil { // after Ctrl-C, the shell has already printed its prompt
 			r.Code = exit.Report(os.Stderr, err)
@@ -158,7 +170,7 @@ func (p Prepare) runAsSidecar(ctx context.Context, first int, replies *os.File) 
 	if errors.Join(gob.NewEncoder(replies).Encode(r), replies.Close()) != nil {
 		exited()
 	}
-	prepared.serve(ctx)
+	prepared.serve(serving)
 	return nil
 }
 

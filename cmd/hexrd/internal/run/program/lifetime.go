@@ -12,6 +12,7 @@ type lifetime struct {
 	ctx   context.Context
 	end   context.CancelFunc
 	tasks sync.WaitGroup
+	busy  bool   // run was called
 	dir   string // empty until something needs it
 	cas   *caDir // nil until something needs it
 }
@@ -24,7 +25,10 @@ func newLifetime(ctx context.Context) *lifetime {
 }
 
 // run starts a goroutine, which must return when its context ends.
-func (l *lifetime) run(task func(context.Context)) { l.tasks.Go(func() { task(l.ctx) }) }
+func (l *lifetime) run(task func(context.Context)) {
+	l.busy = true
+	l.tasks.Go(func() { task(l.ctx) })
+}
 
 // listen opens a loopback port, which closes with the lifetime at the latest.
 func (l *lifetime) listen() (net.Listener, error) {

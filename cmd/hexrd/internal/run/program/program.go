@@ -38,19 +38,20 @@ type Access struct {
 	*notice.Log
 	Agent *caller.Shared
 
-	cfg    Config
-	life   *lifetime
-	roles  roles
-	named  map[string]string // the paths that the user asked for, by variable
-	plain  Env               // with the readable secrets, which are the same for all roles
-	hidden []*hexrv1.SecretInfo
-	files  *Files
-	renews bool // something needs the roles' clients while the program runs
+	cfg       Config
+	life      *lifetime // of what the program shares with its descendants
+	filesLife *lifetime // ends with the program itself, or with life
+	roles     roles
+	named     map[string]string // the paths that the user asked for, by variable
+	plain     Env               // with the readable secrets, which are the same for all roles
+	hidden    []*hexrv1.SecretInfo
+	files     *Files
+	renews    bool // something needs the roles' clients while the program runs
 }
 
 // Open connects as each role and reads the secrets. ctx bounds only Open. Call Serve or Close afterwards.
 func Open(ctx context.Context, cfg Config) (_ *Access, err error) {
-	a := &Access{Log: &notice.Log{Writer: cfg.Log}, cfg: cfg, life: newLifetime(ctx), named: map[string]string{}}
+	a := &Access{Log: &notice.Log{Writer: cfg.Log}, cfg: cfg, life: newLifetime(ctx), filesLife: newLifetime(ctx), named: map[string]string{}}
 	a.plain = Env{cfg.Shell.Without(rolesEnv), map[string]string{}} // an outer run's placeholders do not work at this run's front
 	if a.files, err = ParseFiles(cfg.Files); err != nil {
 		return nil, err
@@ -75,7 +76,7 @@ func (a *Access) OpenRenewed(ctx context.Context, env Env) (Env, error) {
 	c := cmp.Or(a.roles.main(), a.roles[0]).client
 	a.renews = a.renews || len(a.cfg.Files)+len(a.cfg.Clouds) > 0
 	if len(a.cfg.Files) > 0 {
-		if err := a.files.start(ctx, a.life, c, a.cfg.Log); err != nil {
+		if err := a.files.start(ctx, a.filesLife, c, a.cfg.Log); err != nil {
 			return env, err
 		}
 	}
@@ -102,6 +103,7 @@ func (a *Access) Hidden() []*hexrv1.SecretInfo { return a.hidden }
 func (a *Access) Serve(ctx context.Context) {
 	defer a.Close()
 	defer context.AfterFunc(ctx, a.life.end)()
+	defer context.AfterFunc(ctx, a.filesLife.end)()
 	if !a.renews {
 		a.roles.close()
 	}
@@ -109,10 +111,21 @@ func (a *Access) Serve(ctx context.Context) {
 		<-ctx.Done()
 	}
 	a.life.tasks.Wait()
+	a.filesLife.tasks.Wait()
+}
+
+// Linger returns a function that removes the program's files, and leaves its descendants the front, the cloud tokens and the
+// Workload API. It returns nil if there are none of those.
+func (a *Access) Linger() func() {
+	if !a.life.busy && !a.Agent.Serves() {
+		return nil
+	}
+	return a.filesLife.close
 }
 
 // Close takes away all that the program got.
 func (a *Access) Close() {
+	a.filesLife.close()
 	a.life.close()
 	a.roles.close()
 	a.Agent.Close()

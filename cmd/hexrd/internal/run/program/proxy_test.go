@@ -29,6 +29,6 @@ func TestProxyKeepsItsCA(t *testing.T) {
 
 func newTestFront(t *testing.T, stored map[string]string, log io.Writer) *front {
 	env := Env{environ.Shell().Without("GROQ_BASE_URL"), stored}
-	a := &Access{Log: &notice.Log{Writer: log}, Agent: &caller.Shared{}, plain: env, life: newLifetime(t.Context())}
+	a := &Access{Log: &notice.Log{Writer: log}, Agent: &caller.Shared{}, plain: env, life: newLifetime(t.Context()), filesLife: newLifetime(t.Context())}
 	return &front{Access: a, Env: env, address: "FRONT", bases: baseURLs{}}
 }
