@@ -71,7 +71,7 @@ func TestRealClients(t *testing.T) {
 
 	output := p.shell("hexrd run --import " + file + " true")
 	report := p.shell("! hexrd hide" + approvals + program) // it refuses some approvals
-	for _, want := range []string{"no key can be hidden for shop-dsn.algolia.net: a client rejected", "E2B_CREDENTIAL +sent to o1.ingest.sentry.io in a request body"} {
+	for _, want := range []string{"no key can be hidden for .*shop-dsn.algolia.net: a client rejected", "E2B_CREDENTIAL +sent to o1.ingest.sentry.io in a request body"} {
 		if !regexp.MustCompile(want).MatchString(report) {
 			t.Errorf("the report lacks %q", want)
 		}

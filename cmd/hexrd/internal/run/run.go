@@ -157,7 +157,7 @@ func Hide(ctx context.Context, o Options, yes []hide.Approval, user hide.Termina
 	case r.plan != nil:
 		return 0, exit.Usagef("hide runs the program outside this project's sandbox: if you trust the project's files, add --no-sandbox")
 	}
-	session, err := hide.Open(ctx, hide.Config{DevDir: r.who.DevDir, Dial: r.who.Dial, Code: sourcecode.Read(o.Command), Yes: yes, Terminal: user, Log: o.Caller.Log})
+	session, err := hide.Open(ctx, hide.Config{DevDir: r.who.DevDir, Dial: r.who.Dial, Yes: yes, Terminal: user, Log: o.Caller.Log})
 	if err != nil {
 		return 0, err
 	}

@@ -12,14 +12,12 @@ import (
 	"github.com/hexrdev/hexrd/internal/pathkey"
 )
 
-const neverSeen = "never seen"
-
 // proposal is what a run has shown about a key.
 type proposal struct {
 	*key
 	offers []offer
 	stays  string   // why a readable key has no offers
-	unseen bool     // it is hidden, and no request had its placeholder
+	unseen bool     // no request had it, or it is too short to search for
 	notes  []string // what the user should know before deciding
 }
 
@@ -38,7 +36,7 @@ func (p *proposal) refuse(why string) { p.offers, p.stays = nil, cmp.Or(p.stays,
 
 // propose returns the services that a readable key can be bound to, or those that a hidden key's binding lacks.
 func (o *observer) propose(k *key) *proposal {
-	p := &proposal{key: k}
+	p := &proposal{key: k, unseen: len(o.uses[k]) == 0}
 	for _, service := range slices.Sorted(maps.Keys(o.uses[k])) {
 		u := *o.uses[k][service]
 		if o.unread[service] != nil && len(u.places) > 0 {
@@ -52,14 +50,7 @@ func (o *observer) propose(k *key) *proposal {
 		}
 	}
 	switch {
-	case k.hidden():
-		if p.unseen = len(o.uses[k]) == 0; p.unseen {
-			p.note("hidden, but " + neverSeen)
-		}
-	case k.needle == "":
-		p.refuse(fmt.Sprintf("shorter than %d characters", minLength))
-	case len(o.uses[k]) == 0:
-		p.refuse(neverSeen)
+	case k.hidden(), p.unseen:
 	case p.stays != "" || len(p.offers) == 0:
 		p.refuse("no host accepted it in a place that the broker can fill")
 	case k.maySign():

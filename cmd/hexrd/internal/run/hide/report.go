@@ -29,16 +29,17 @@ func (s *Session) row(k *key, text string) string {
 }
 
 // introduce says what watching could not see, before any question.
-func (s *Session) introduce(proposals []*proposal) {
-	for _, service := range slices.Sorted(maps.Keys(s.observer.unread)) {
-		s.say("hexrd: no key can be hidden for %s: %v", service, s.observer.unread[service])
+func (s *Session) introduce(offered []*proposal) {
+	unread := map[string][]string{} // by reason, since a browser visits many hosts
+	for service, why := range s.observer.unread {
+		unread[why.Error()] = append(unread[why.Error()], service)
+	}
+	for _, why := range slices.Sorted(maps.Keys(unread)) {
+		s.say("hexrd: no key can be hidden for %s: %s", notice.ShortList(slices.Sorted(slices.Values(unread[why]))), why)
 	}
 	if refused := slices.Sorted(maps.Keys(s.observer.challenged)); len(refused) > 0 {
 		s.say("hexrd: a client sent no proxy password, so it cannot reach %s with --proxy, which hidden keys need. "+
 			"Exempt the host with `hexrd run -- env no_proxy=127.0.0.1,localhost,HOST COMMAND`", notice.ShortList(refused))
-	}
-	for _, remedy := range s.direct {
-		s.say("hexrd: some requests may not have been watched: %s", remedy)
 	}
 	if unscanned := slices.Sorted(maps.Keys(s.observer.unscanned)); len(unscanned) > 0 {
 		s.say("hexrd: could not search all request bodies for %s, which may hold keys", notice.ShortList(unscanned))
@@ -46,19 +47,36 @@ func (s *Session) introduce(proposals []*proposal) {
 	if !slices.ContainsFunc(s.keys, func(k *key) bool { return !k.hidden() }) {
 		s.say("hexrd: the agent %s has no readable keys in variables", s.store.agentName())
 	}
-	if slices.ContainsFunc(proposals, func(p *proposal) bool { return !p.hidden() && len(p.offers) > 0 }) {
-		s.say("hexrd: watching cannot see local use. Do not hide a key that the program also signs or verifies with, as for webhooks.")
+	if slices.ContainsFunc(offered, func(p *proposal) bool { return !p.hidden() }) {
+		s.say("hexrd: plain HTTP and local use are not watched. Do not hide a key that the program also sends to an http:// URL, " +
+			"or signs or verifies with, as for webhooks.")
 		s.say("hexrd: keep a copy of each key, since nothing reveals a hidden one. To undo, store it again with `hexrd put NAME --broker none`")
 	}
 }
 
-func (s *Session) advise(proposals []*proposal) {
-	if slices.ContainsFunc(proposals, func(p *proposal) bool {
-		return p.stays == neverSeen && !p.maySign() || p.unseen
-	}) {
-		s.say("hexrd: if this run did use a key that was never seen, its client may ignore HTTPS_PROXY, and then can't send a hidden key. " +
-			"Pass that variable to the client's proxy option, or trust_env=True to aiohttp, and try again. " +
-			"Or, on Linux, bind the key with `hexrd put NAME --broker custom --to https://HOST` and use `hexrd run --sandbox`, where such clients reach the broker")
+// listUnseen names the keys about which the run has shown nothing, in one line.
+func (s *Session) listUnseen(unseen []*proposal) {
+	names := map[string][]string{}
+	for _, p := range unseen {
+		state := "never seen, so still readable"
+		if p.hidden() {
+			state = "hidden, but never seen"
+		} else if p.needle == "" {
+			state = fmt.Sprintf("shorter than %d characters, so still readable", minLength)
+		}
+		names[state] = append(names[state], p.GetPath())
+	}
+	var groups []string
+	for _, state := range slices.Sorted(maps.Keys(names)) {
+		groups = append(groups, strings.Join(names[state], ", ")+": "+state)
+	}
+	if len(groups) > 0 {
+		s.say("  %s", strings.Join(groups, "; "))
+	}
+	if slices.ContainsFunc(unseen, func(p *proposal) bool { return p.hidden() || p.needle != "" && !p.maySign() }) {
+		s.say("hexrd: if this run did use a key that was never seen, it went over plain HTTP, which is not watched, or its client may ignore HTTPS_PROXY. " +
+			"For such a client, pass that variable to its proxy option, and try again. " +
+			"Or, on Linux, bind the key with `hexrd put NAME --broker custom --to https://HOST` and use `hexrd run --sandbox`")
 	}
 }
 

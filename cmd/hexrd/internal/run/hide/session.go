@@ -12,7 +12,6 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sourcecode"
 	"github.com/hexrdev/hexrd/internal/tap"
 )
 
@@ -20,7 +19,6 @@ import (
 type Config struct {
 	DevDir   string
 	Dial     func(context.Context) (*client.Client, error) // as the program's agent
-	Code     sourcecode.Text
 	Yes      []Approval
 	Terminal Terminal
 	Log      io.Writer
@@ -51,8 +49,7 @@ type Session struct {
 	store    *store
 	keys     []*key
 	observer *observer
-	direct   []string // remedies for the clients that watching misses
-	hidden   []*key   // by this session
+	hidden   []*key // by this session
 }
 
 // Open reads the agent's secrets. The caller must close the session.
@@ -61,7 +58,7 @@ func Open(ctx context.Context, cfg Config) (*Session, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Session{cfg: cfg, store: st, keys: keysOf(st.Stored), direct: cfg.Code.DirectClients()}
+	s := &Session{cfg: cfg, store: st, keys: keysOf(st.Stored)}
 	s.observer = newObserver(s.keys)
 	for _, a := range cfg.Yes {
 		if s.find(a.name) == nil {
@@ -97,13 +94,7 @@ func (s *Session) Finish(ctx context.Context) (err error) {
 		}
 		proposals = append(proposals, p)
 	}
-	s.introduce(proposals)
-	for _, p := range proposals {
-		if failure := s.decide(ctx, p); failure != nil {
-			err = errors.Join(err, fmt.Errorf("%s: %w", p.GetPath(), failure))
-		}
-	}
-	s.advise(proposals)
+	err = s.review(ctx, proposals)
 	for _, a := range s.cfg.Yes {
 		if !targets.Reaches(s.find(a.name).GetBinding(), "https://"+a.service) {
 			err = errors.Join(err, fmt.Errorf("%s was not bound to a host that --yes names", a.name))
@@ -112,15 +103,35 @@ func (s *Session) Finish(ctx context.Context) (err error) {
 	return errors.Join(err, s.conclude(ctx))
 }
 
+// review takes the user through the keys: first those with offers, and last those about which the run has shown nothing.
+func (s *Session) review(ctx context.Context, proposals []*proposal) (err error) {
+	var offered, others, unseen []*proposal
+	for _, p := range proposals {
+		switch {
+		case len(p.offers) > 0:
+			offered = append(offered, p)
+		case p.unseen:
+			unseen = append(unseen, p)
+		default:
+			others = append(others, p)
+		}
+	}
+	s.introduce(offered)
+	for _, p := range slices.Concat(offered, others) {
+		if failure := s.decide(ctx, p); failure != nil {
+			err = errors.Join(err, fmt.Errorf("%s: %w", p.GetPath(), failure))
+		}
+	}
+	s.listUnseen(unseen)
+	return err
+}
+
 // decide shows one key's proposal, and stores the approved part.
 func (s *Session) decide(ctx context.Context, p *proposal) (err error) {
 	for _, other := range s.hidden {
 		if !p.hidden() && s.observer.together[[2]*key{p.key, other}] {
 			p.refuse("sent together with " + other.GetPath() + ", and a request can have only one hidden key")
 		}
-	}
-	if len(s.direct) > 0 && slices.ContainsFunc(p.offers, func(o offer) bool { return s.cfg.Code.Mentions(p.GetPath(), o.targets) }) {
-		p.note("once it is hidden, a client that ignores --proxy (see above) can't send it")
 	}
 	for _, note := range p.notes {
 		s.say("%s", s.row(p.key, note))

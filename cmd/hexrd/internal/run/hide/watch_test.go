@@ -165,9 +165,7 @@ func (w *watched) expect(flags, says string) {
 	}
 	var said strings.Builder
 	s := &Session{cfg: Config{Log: &said}, keys: w.keys, observer: w.observer}
-	s.introduce([]*proposal{p})
-	err := s.decide(w.t.Context(), p)
-	s.advise([]*proposal{p})
+	err := s.review(w.t.Context(), []*proposal{p})
 	if text := said.String(); err != nil || got != flags || !strings.Contains(text, says) || strings.Contains(text, value[8:]) || strings.Contains(text, other) || strings.Contains(text, short) {
 		w.t.Errorf("proposed %q, want %q, and %q in:\n%s%v", got, flags, says, text, err)
 	}
