@@ -16,6 +16,8 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
 )
 
 var updateReference = flag.Bool("update", false, "rewrite the generated pages in docs")
@@ -39,6 +41,9 @@ func commandsPage() string {
 	var page strings.Builder
 	page.WriteString("# Commands\n\n`hexrd COMMAND --help` adds details and examples. `hexrd help environment` lists the [variables](../cmd/hexrd/environment.txt).\n")
 	for _, cmd := range visibleCommands(newRootCommand()) {
+		if dir := cmd.Flag("dir"); dir != nil && dir.DefValue == caller.DevDir() {
+			dir.DefValue = "~/.local/state/hexrd-dev" // not this machine's
+		}
 		text := help(cmd)
 		if cmd.HasParent() {
 			flags := cmd.LocalFlags().FlagUsagesWrapped(helpWidth)
