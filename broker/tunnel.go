@@ -221,6 +221,11 @@ const challengeHeader = "Hexr-Challenge"
 func (f *Front) serveTunnel(ctx context.Context, conn *tls.Conn, to string) {
 	host := strings.TrimSuffix(to, ":443")
 	answer := func(w http.ResponseWriter, r *http.Request) {
+		r = r.WithContext(r.Context()) // the server keeps its own view of the body
+		if err := moveKeyToHeader(r, host); err != nil {
+			f.failures.refuse(r.Context(), w, to, err)
+			return
+		}
 		challenge := r.Header.Get(challengeHeader) != "" && r.Header.Get("Authorization") == ""
 		r.Header.Del(challengeHeader)
 		switch hasPlaceholder := f.cfg.Tunnels.hosts[to] && len(secretsOf(r)) > 0; {

@@ -17,7 +17,7 @@ import (
 // Service is an entry of presets.yaml, which explains the fields. The zero value is an unknown service.
 type Service struct {
 	Name, Shared, Pages, Source         string
-	Prefix, User, Repeats               string
+	Prefix, User, Repeats, Body         string
 	Keys, Aliases, Domains, Unversioned []string
 	Servers, Links, Reroutes            []string
 	Base                                struct {
@@ -25,6 +25,7 @@ type Service struct {
 		Path      string
 		IgnoredBy []string `yaml:"ignored-by"`
 		RefusedBy []string `yaml:"refused-by"`
+		CheckedBy []string `yaml:"checked-by"`
 		Partial   bool
 	}
 	Targets, Hosted targets

@@ -5,7 +5,7 @@
 #   prefix   a regular expression for the start of its keys, and of no other service's
 #   base     variables that `hexrd run` points at the broker, and the path they have after the first target's host.
 #            Without them, or if they are partial, programs need `hexrd run --proxy`. The programs in ignored-by and refused-by get that by default,
-#            and the latter do not get the variables
+#            and the latter do not get the variables. Those in checked-by treat another host as another service, so with --proxy they get the real URL
 #   targets  where the key may go; the first match decides. The key is a bearer token, unless the target names a
 #            header (with optional text before the key), a user for basic authentication, a query parameter or a path segment
 #   source   the client code or documentation that the targets come from
@@ -17,6 +17,7 @@
 #   lead         its clients check the key's prefix, or its API writes by GET. A new binding to its hosts gets a lead if the cluster
 #                supports that, as does any key in a query or a path
 #   repeats      a form field in which clients repeat the placeholder. The broker's front removes it
+#   body         a JSON field in which some clients send the key. The proxy moves a placeholder from there to a header
 #   pages        the domain of its users' web pages, which are no other servers
 #   hosted       the targets at a server of your own, without its host
 #   domains      each customer has a host in one of them, so only an import with a base URL binds the key
@@ -338,7 +339,7 @@
 - name: openai
   keys: [OPENAI_API_KEY]
   aliases: [CODEX_API_KEY]
-  base: {variables: [OPENAI_BASE_URL, OPENAI_API_BASE], path: /v1, ignored-by: [codex]}
+  base: {variables: [OPENAI_BASE_URL, OPENAI_API_BASE], path: /v1, ignored-by: [codex], checked-by: [crewai]}
   prefix: sk-(proj|svcacct)-
   targets: [{to: api.openai.com/v1}]
   bypasses:
@@ -449,6 +450,7 @@
 - name: tavily
   keys: [TAVILY_API_KEY]
   prefix: tvly-
+  body: api_key # as in gpt-researcher, and LangChain's TavilySearchResults
   targets: [{to: api.tavily.com}]
   source: PyPI tavily-python 0.8.5, tavily.py
 

@@ -124,6 +124,9 @@ func (p placeholders) chooseKey(preset presets.Service) string {
 // presetVariables returns a service's variables for the key at path. It leaves alone those that the program has from plain secrets.
 func (p placeholders) presetVariables(preset presets.Service, path string) map[string]string {
 	key, front := preset.Keys[0], p.base(preset.Name, preset.Targets[0].GetHost(), path)+p.defaultKey(preset, path)
+	if p.opts.Proxy && slices.Contains(preset.Base.CheckedBy, programName(p.opts.Command)) {
+		front = "https:/" // and /HOST/PATH: the service's own URL, which leads through the proxy
+	}
 	if own := preset.OwnBase(func(name string) string { return p.plain.Vars[name] }); own != "" {
 		p.Say("the server in the agent's %s gets a placeholder for %s, because that key is only for %s. If the "+
 			"URL is outdated, delete that secret; otherwise import the key and the URL from one file", own, key, preset.Targets[0].GetHost())

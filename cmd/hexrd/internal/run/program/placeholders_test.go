@@ -24,3 +24,20 @@ func TestBaseURLKeepsItsPath(t *testing.T) {
 		}
 	}
 }
+
+func TestAProgramThatChecksTheHostGetsTheRealURL(t *testing.T) {
+	const front = "http://FRONT/KEY/api.openai.com/v1"
+	openai, _ := presets.Of("OPENAI_API_KEY")
+	for _, c := range []struct {
+		program string
+		proxy   bool
+		want    string
+	}{{"crewai", true, "https://api.openai.com/v1"}, {"crewai", false, front}, {"java", true, front}} {
+		p := placeholders{front: newTestFront(t, nil, io.Discard)}
+		p.bases = baseURLs{{"openai", "api.openai.com"}: {Key: "KEY"}}
+		p.opts.Command, p.opts.Proxy = []string{c.program}, c.proxy
+		if got := p.presetVariables(openai, "key")["OPENAI_BASE_URL"]; got != c.want {
+			t.Errorf("%+v: got %q", c, got)
+		}
+	}
+}

@@ -14,6 +14,9 @@ var launchers = []string{"env", "node", "npx", "bunx", "npm", "pnpm", "yarn", "e
 
 // programName returns the program or package that a command starts, without its directory, scope or version.
 func programName(command []string) string {
+	if len(command) > 2 && slices.Contains([]string{"uv", "poetry"}, filepath.Base(command[0])) && command[1] == "run" {
+		command = command[2:]
+	}
 	for _, arg := range command {
 		name, _, _ := strings.Cut(filepath.Base(arg), "@")
 		if !slices.Contains(launchers, name) && !strings.HasPrefix(arg, "-") && !strings.Contains(arg, "=") {

@@ -12,6 +12,7 @@ func TestProgramName(t *testing.T) {
 		"env A=/b pnpm dlx @openai/codex":  "codex",
 		"python agent.py --model gemini":   "python",
 		"npm run gemini":                   "run",
+		"uv run --frozen crewai run":       "crewai",
 		"env":                              "",
 	} {
 		if got := programName(strings.Fields(command)); got != want {
