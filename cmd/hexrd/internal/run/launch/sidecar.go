@@ -15,25 +15,21 @@ import (
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/launch/orphan"
 )
 
-// A launch has three processes, which all run the same command line up to Run:
+// A launch has two processes, which both run the same command line up to Run:
 //
-//	first ──starts──> middle ──starts, then exits──> sidecar
+//	first ─────────── starts, as an orphan ────────> sidecar
 //	  │                                                 │ prepares
 //	  │<─────────────────── environment ────────────────┤
 //	program                                             │ serves the program and its descendants
 //
-// Because the middle process exits, the program has no child that it did not start. The sidecar has its own session, so it
+// Because the sidecar is an orphan, the program has no child that it did not start. The sidecar has its own session, so it
 // gets no signal from the terminal or the program's process group.
 
-// stageEnv tells the later processes their stage, the first one's PID, and the descriptor for the reply.
-const stageEnv = "HEXRD_SIDECAR"
-
-const (
-	stageMiddle = iota + 1
-	stageSidecar
-)
+// sidecarEnv tells the sidecar the first process's PID and the descriptor for the reply.
+const sidecarEnv = "HEXRD_SIDECAR"
 
 // abandonAfter is how long an unfinished preparation may continue once nobody waits for it.
 const abandonAfter = 2 * time.Second
@@ -68,10 +64,10 @@ type reply struct {
 }
 
 // InSidecar reports whether Run started this process. It must then call Run too.
-func InSidecar() bool { return os.Getenv(stageEnv) != "" }
+func InSidecar() bool { return os.Getenv(sidecarEnv) != "" }
 
 // Run prepares the program in a sidecar, and then replaces this process with it. If Run returns, this process should exit.
-// The code before Run is executed three times, so it must have no side effects.
+// The code before Run is executed twice, so it must have no side effects.
 func Run(ctx context.Context, p Prepare) (code int, err error) {
 	if isInit() {
 		return p.runAsInit(ctx)
@@ -86,15 +82,11 @@ func Run(ctx context.Context, p Prepare) (code int, err error) {
 		}
 		return r.Exec(ctx)
 	}
-	var stage, first, fd int
-	if _, err := fmt.Sscan(os.Getenv(stageEnv), &stage, &first, &fd); err != nil {
-		return 0, fmt.Errorf("%s is reserved for hexrd: unset it", stageEnv)
+	var first, fd int
+	if _, err := fmt.Sscan(os.Getenv(sidecarEnv), &first, &fd); err != nil {
+		return 0, fmt.Errorf("%s is reserved for hexrd: unset it", sidecarEnv)
 	}
-	if stage == stageMiddle {
-		_, err := startStage(stageSidecar, first, fd)
-		return 0, err
-	}
-	_ = os.Unsetenv(stageEnv)
+	_ = os.Unsetenv(sidecarEnv)
 	unix.CloseOnExec(fd)
 	return 0, p.runAsSidecar(ctx, first, os.NewFile(uintptr(fd), "reply"))
 }
@@ -119,27 +111,14 @@ func askSidecar() (r reply, err error) {
 	unix.CloseOnExec(pipe[0])
 	replies := os.NewFile(uintptr(pipe[0]), "reply")
 	defer func() { _ = replies.Close() }()
-	middle, err := startStage(stageMiddle, os.Getpid(), pipe[1])
+	err = orphan.Start(environ.List(os.Environ()).With(map[string]string{sidecarEnv: fmt.Sprint(os.Getpid(), pipe[1])}))
 	if err = errors.Join(err, unix.Close(pipe[1])); err != nil {
-		return r, err
+		return r, fmt.Errorf("start the sidecar: %w", err)
 	}
-	_, _ = middle.Wait() // if it failed, there is no reply
 	if err := gob.NewDecoder(replies).Decode(&r); err != nil {
 		return r, fmt.Errorf("the sidecar exited before the program started: %w", err)
 	}
 	return r, nil
-}
-
-func startStage(stage, first, fd int) (*os.Process, error) {
-	self, err := os.Executable()
-	if err != nil {
-		return nil, fmt.Errorf("find the hexrd program: %w", err)
-	}
-	return os.StartProcess(self, os.Args, &os.ProcAttr{
-		Env:   environ.List(os.Environ()).With(map[string]string{stageEnv: fmt.Sprint(stage, first, fd)}),
-		Files: []*os.File{os.Stdin, os.Stdout, os.Stderr},
-		Sys:   &syscall.SysProcAttr{Setsid: stage == stageMiddle},
-	})
 }
 
 // runAsSidecar prepares the program and serves it, until the process first and its descendants have exited.
