@@ -85,15 +85,10 @@ value: to let agents read it, put it again with --broker none.`,
 					opts.Metadata = visibility.SettingLabels() // as an import does
 				}
 				resp, err := targets.Put(ctx, c, args[0], value, opts)
-				if targets.NeedsUpgrade(err) && targets.HasTrust(binding) {
-					targets.DropTrust(binding)
-					if resp, err = c.Put(ctx, args[0], value, opts); err == nil {
-						cmd.PrintErrln("hexrd: warning:", args[0], targets.TrustDropped)
-					}
-				}
 				if err != nil {
 					return err
 				}
+				targets.WarnOfDropped(cmd.ErrOrStderr(), args[0], opts.Binding, resp.GetBinding())
 				if opts.Scope != "" {
 					noteFirstSecret(ctx, cmd, c, resp)
 				}

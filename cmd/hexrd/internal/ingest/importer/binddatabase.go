@@ -9,7 +9,6 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/dotenv"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/upstream"
@@ -53,17 +52,6 @@ func (p planner) setTrust(t *hexrv1.Target, v dotenv.Variable, before *hexrv1.Ta
 	if !p.allows(t.GetHost()) && (t.GetCa() != before.GetCa() || t.GetPasswordAuth() && !before.GetPasswordAuth()) {
 		p.say("warning: %s keeps its earlier sslrootcert and require_auth. If you trust the file's, run `%s`", v.Name, p.command(p.Proxy, t.GetHost()))
 		t.Ca, t.PasswordAuth = before.GetCa(), t.GetPasswordAuth() && before.GetPasswordAuth()
-	}
-}
-
-// fitTrust still hides a URL if the cluster is too old for its options.
-func (p planner) fitTrust(ctx context.Context, provisioner *client.Client, e *Entry) {
-	if e.Unchanged || !targets.HasTrust(e.binding) {
-		return
-	}
-	if targets.NeedsUpgrade(calls.RehearsePut(ctx, provisioner, e.Path, e.Value, client.PutOptions{Scope: p.scope(), Binding: e.binding})) {
-		targets.DropTrust(e.binding)
-		p.say("warning: %s %s", e.Path, targets.TrustDropped)
 	}
 }
 

@@ -86,10 +86,9 @@ func (p planner) plan(ctx context.Context, agent, provisioner *client.Client) (*
 			e.Skipped = "it has no value in the file"
 		} else if err := p.decide(&e, v, found.inherited(v.Name)); err != nil {
 			return nil, nothingImported(fmt.Errorf("%s: %s %w", v.At, v.Name, err))
+		} else if !e.Unchanged {
+			p.fitCluster(ctx, provisioner, &e, found.inherited(v.Name))
 		}
-		p.fitCluster(ctx, provisioner, &e)
-		addDefaultLead(ctx, provisioner, &e, found.inherited(v.Name))
-		p.fitTrust(ctx, provisioner, &e)
 		if e.binding != nil || found.own[v.Name].GetByProvisioner() {
 			e.writer = provisioner
 		}

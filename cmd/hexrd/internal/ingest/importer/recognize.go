@@ -43,10 +43,7 @@ func (p planner) recognize(v dotenv.Variable) (_ presets.Service, known bool) {
 func publicBinding(service presets.Service, v dotenv.Variable) *hexrv1.Binding {
 	b := service.Binding()
 	if _, named := presets.Of(v.Name); !named && v.Name != service.Shared {
-		b.Service = ""
-	}
-	if b.GetService() == "" || service.Lead {
-		b.Lead = targets.Lead(v.Value, b, nil)
+		b.Service, b.Lead = "", targets.Lead(v.Value, b, nil)
 	}
 	return b
 }
@@ -96,32 +93,12 @@ func (p *Plan) isPreset(e *Entry) bool {
 
 var plainUser = regexp.MustCompile(`^[\w-]{1,64}$`)
 
-// leadLevel is the feature level that added leads.
-const leadLevel = 2
-
-// fitCluster treats a new key as hexrd 0.2.0 did if the running cluster is too old for its lead.
-func (p planner) fitCluster(ctx context.Context, provisioner *client.Client, e *Entry) {
-	if e.binding.GetLead() == "" || e.commented || p.kept.All[e.Path].GetBinding() != nil {
-		return
-	}
-	err := provisioner.RequireLevel(ctx, leadLevel)
-	switch {
-	case !targets.NeedsUpgrade(err): // the plan's check reports other errors
-	case presets.IsOriginal(e.Path):
-		e.binding.Lead = ""
-	default:
-		e.binding, e.advice = nil, p.upgradeAdvice(firstHost(e.binding))
-	}
-}
-
-// addDefaultLead gives a new binding its default lead, unless the cluster is too old for leads. before is the inherited binding.
-func addDefaultLead(ctx context.Context, provisioner *client.Client, e *Entry, before *hexrv1.Binding) {
-	if e.Unchanged || proto.Equal(e.binding, before) {
-		return
-	}
-	led := targets.WithDefaultLead(string(e.Value), e.binding, before)
-	if led != nil && !targets.NeedsUpgrade(provisioner.RequireLevel(ctx, leadLevel)) {
-		e.binding = led
+// fitCluster fits an entry's binding to the cluster. A new key stays readable if it needs a lead that the cluster is too old for.
+func (p planner) fitCluster(ctx context.Context, provisioner *client.Client, e *Entry, before *hexrv1.Binding) {
+	fitted, err := targets.ForCluster(ctx, provisioner, string(e.Value), e.binding, before)
+	targets.WarnOfDropped(p.Log, e.Path, e.binding, fitted)
+	if e.binding = fitted; targets.NeedsUpgrade(err) && !e.commented && before == nil { // the check or the put reports other errors
+		e.binding, e.advice = nil, p.upgradeAdvice(firstHost(fitted))
 	}
 }
 

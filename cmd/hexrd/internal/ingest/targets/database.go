@@ -16,9 +16,6 @@ import (
 
 const maxCA = 10 << 10 // of any cluster
 
-// TrustDropped follows a secret's name in the warning after DropTrust.
-const TrustDropped = "is bound without its sslrootcert and require_auth, which need feature level 2: upgrade the cluster, then repeat this command"
-
 var rdsRegion = regexp.MustCompile(`\.([a-z0-9-]+)\.rds\.amazonaws\.com$`)
 
 // ReadCA returns the certificates for host from the file that an sslrootcert names. Errors omit that name, which is part of a secret.
@@ -63,16 +60,9 @@ func chooseCAs(text []byte, host string) (string, error) {
 	return string(all), nil
 }
 
-// HasTrust reports whether a binding has a database with its own CA or with password authentication.
-func HasTrust(b *hexrv1.Binding) bool {
+// hasTrust reports whether a binding has a database with its own CA or with password authentication.
+func hasTrust(b *hexrv1.Binding) bool {
 	return slices.ContainsFunc(b.GetTargets(), func(t *hexrv1.Target) bool { return trustText(t) != "" })
-}
-
-// DropTrust removes those options for a cluster below feature level 2, which has always bound such URLs without them.
-func DropTrust(b *hexrv1.Binding) {
-	for _, t := range b.GetTargets() {
-		t.Ca, t.PasswordAuth = "", false
-	}
 }
 
 // trustText shows people those options, after a space.

@@ -53,9 +53,9 @@ func ForValue(value string, b, before *hexrv1.Binding) (*hexrv1.Binding, error) 
 	return b, nil
 }
 
-// WithDefaultLead returns a copy of a new binding with a lead, if it lacks one although its key travels in a URL or the preset of
+// withDefaultLead returns a copy of a new binding with a lead, if it lacks one although its key travels in a URL or the preset of
 // one of its hosts asks for one. Otherwise it returns nil. before is as for Lead.
-func WithDefaultLead(value string, b, before *hexrv1.Binding) *hexrv1.Binding {
+func withDefaultLead(value string, b, before *hexrv1.Binding) *hexrv1.Binding {
 	wantsLead := func(t *hexrv1.Target) bool {
 		_, asks := presets.Find(func(s presets.Service) bool { return s.Lead && s.Owns(t.GetHost()) })
 		return asks || pathkey.InURL(t)

@@ -54,11 +54,11 @@ func TestDefaultLead(t *testing.T) {
 		"--to https://acme.io": false, "--to https://acme.io --query key": true, "--to https://slack.com/api/chat.postMessage": true,
 	} {
 		b := commented(t, flags)
-		if lead := WithDefaultLead("xoxb-"+private, b, nil).GetLead(); strings.HasPrefix(lead, "xoxb-") != want {
+		if lead := withDefaultLead("xoxb-"+private, b, nil).GetLead(); strings.HasPrefix(lead, "xoxb-") != want {
 			t.Errorf("%s gives the lead %q", flags, lead)
 		}
 		b.Exchange = &hexrv1.Exchange{}
-		if lead := WithDefaultLead("xoxb-"+private, b, nil).GetLead(); (len(lead) == 32) != want {
+		if lead := withDefaultLead("xoxb-"+private, b, nil).GetLead(); (len(lead) == 32) != want {
 			t.Errorf("%s with an exchange gives the lead %q", flags, lead)
 		}
 	}

@@ -1,20 +1,49 @@
 package targets
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"io"
+
+	"google.golang.org/protobuf/proto"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 )
 
-// Put stores a value. It adds the binding's default lead, unless the cluster is too old for leads.
-func Put(ctx context.Context, c *client.Client, path string, value []byte, o client.PutOptions) (*hexrv1.PutResponse, error) {
-	led := o
-	if led.Binding = WithDefaultLead(string(value), o.Binding, nil); led.Binding != nil {
-		if resp, err := c.Put(ctx, path, value, led); !NeedsUpgrade(err) {
-			return resp, err
-		}
+// optionsLevel is the feature level that added leads, and a database's CA and password authentication.
+const optionsLevel = 2
+
+// ForCluster fits a binding to the cluster's feature level. It adds the default lead if the cluster supports leads. For an older
+// cluster it drops a database's options, and fails as a put would if b has a lead already. before is as for Lead.
+func ForCluster(ctx context.Context, c *client.Client, value string, b, before *hexrv1.Binding) (*hexrv1.Binding, error) {
+	full := cmp.Or(withDefaultLead(value, b, before), b)
+	if proto.Equal(b, before) || full.GetLead() == "" && !hasTrust(b) {
+		return b, nil
+	}
+	if err := c.RequireLevel(ctx, optionsLevel); !NeedsUpgrade(err) || b.GetLead() != "" {
+		return full, err
+	}
+	b = proto.CloneOf(b)
+	for _, t := range b.GetTargets() {
+		t.Ca, t.PasswordAuth = "", false
+	}
+	return b, nil
+}
+
+// WarnOfDropped tells the user if ForCluster has dropped options of a secret's binding.
+func WarnOfDropped(log io.Writer, secret string, wanted, fitted *hexrv1.Binding) {
+	if hasTrust(wanted) && !hasTrust(fitted) {
+		_, _ = fmt.Fprintln(log, "hexrd: warning:", secret, "is bound without its sslrootcert and require_auth, which need feature level 2: upgrade the cluster, then repeat this command")
+	}
+}
+
+// Put stores a value with the binding that ForCluster returns.
+func Put(ctx context.Context, c *client.Client, path string, value []byte, o client.PutOptions) (_ *hexrv1.PutResponse, err error) {
+	if o.Binding, err = ForCluster(ctx, c, string(value), o.Binding, nil); err != nil {
+		return nil, err
 	}
 	return c.Put(ctx, path, value, o)
 }
