@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -89,7 +88,7 @@ func importDotenv(cmd *cobra.Command, file string, flags importFlags) error {
 			if e.Unchanged {
 				return outputOf(cmd).one(e.Stored, "%s: version %d in %s, unchanged", e.Path, e.Stored.GetVersion(), e.Stored.GetScope())
 			}
-			defer suggestBroker(cmd, strings.TrimPrefix(e.Path, flags.Prefix), e.Stored, plan.Beside(e))
+			defer suggestBroker(cmd, plan.Variable(e), e.Stored)
 			return showPut(outputOf(cmd), e.Stored)
 		})
 		if err != nil {

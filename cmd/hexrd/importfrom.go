@@ -91,6 +91,8 @@ func showPlan(cmd *cobra.Command, plan *importer.Plan, flags importFlags) (err e
 		} else if e.Err != nil {
 			invalid++
 			cmd.PrintErrf("hexrd: %.600q: %v\n", e.Path, e.Err)
+		} else if flags.from != "" && e.Skipped == "" && e.HasSample(true) { // a .env file has its own warnings
+			cmd.PrintErrf("hexrd: warning: %s looks like a template's sample or a masked key, not a real value\n", e.Path)
 		}
 	}
 	if invalid > 0 {
@@ -121,7 +123,7 @@ func writePlan(ctx context.Context, cmd *cobra.Command, c *client.Client, plan *
 		}
 		stored++
 		progress("stored %d of %d", stored, total)
-		suggestBroker(cmd, e.Path, e.Stored, plan.Beside(e))
+		suggestBroker(cmd, plan.Variable(e), e.Stored)
 		return showPut(outputOf(cmd), e.Stored)
 	})
 	if err != nil {

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"os"
 	"path"
 	"slices"
 	"strings"
@@ -12,11 +11,9 @@ import (
 	"github.com/spf13/cobra"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
-	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
-	"github.com/hexrdev/hexrd/internal/presets"
 )
 
 func newPutCommand() *cobra.Command {
@@ -76,12 +73,17 @@ value: to let agents read it, put it again with --broker none.`,
 			if err != nil {
 				return err
 			}
-			opts.Binding = binding
+			v := visibility.Variable{Name: args[0], Value: string(value)}
+			if opts.Binding = binding; binding == nil && canary == "" && projectOf(cmd) != "" {
+				if opts.Binding, err = offerToHide(cmd, &v); err != nil {
+					return err
+				}
+			}
 			return withClient(cmd, func(ctx context.Context, c *client.Client) error {
 				if opts.Scope, err = scopeOf(ctx, cmd, c); err != nil {
 					return err
 				}
-				if opts.Metadata == nil && opts.Binding == nil && calledDevDir(cmd) != "" && visibility.IsSetting(args[0], string(value)) {
+				if opts.Metadata == nil && opts.Binding == nil && calledDevDir(cmd) != "" && visibility.Judge(v).Kind == visibility.Plain {
 					opts.Metadata = visibility.SettingLabels() // as an import does
 				}
 				resp, err := targets.Put(ctx, c, args[0], value, opts)
@@ -93,7 +95,7 @@ value: to let agents read it, put it again with --broker none.`,
 					noteFirstSecret(ctx, cmd, c, resp)
 				}
 				if resp.GetBinding() != nil || projectOf(cmd) != "" && opts.Binding == nil {
-					suggestBroker(cmd, args[0], resp)
+					suggestBroker(cmd, v, resp)
 				}
 				if opts.Binding == nil && !targets.Fits(string(value), resp.GetBinding()) {
 					cmd.PrintErrf("hexrd: warning: the value does not fit the URL or key prefix in the binding of %s: put it again with a new binding (--broker)\n", resp.GetPath())
@@ -151,26 +153,6 @@ func noteFirstSecret(ctx context.Context, cmd *cobra.Command, c *client.Client, 
 	}
 	cmd.PrintErrf("hexrd: the agent %s has no other secret. If its name is mistyped, run `hexrd destroy %s --all --scope '%s'`\n",
 		path.Dir(owner), put.GetPath(), put.GetScope())
-}
-
-// suggestBroker tells whoever has put a known service's key as a plain secret that a broker could hide it.
-// It also warns of a binding that looks like a mistake. Like the shell, sources may name another server for the key.
-func suggestBroker(cmd *cobra.Command, variable string, resp *hexrv1.PutResponse, sources ...func(string) string) {
-	sources = append(sources, os.Getenv)
-	if err := presets.Misdirected(resp.GetBinding(), sources...); err != nil {
-		cmd.PrintErrln("hexrd: warning:", resp.GetPath(), err)
-	}
-	if warning := visibility.HidingWarning(variable, resp.GetBinding()); warning != "" {
-		cmd.PrintErrln("hexrd:", warning)
-	}
-	if service, known := broker.PresetOf(variable); known && resp.GetBinding() == nil {
-		if presets.Misdirected(service.Binding(), sources...) != nil {
-			service.Name = brokerCustom + " --to https://HOST" + targets.PlaceFlag(service.Targets[0])
-		}
-		where := " --scope '" + resp.GetScope() + "'" + repeatFlags(cmd, "context")
-		cmd.PrintErrf("hexrd: agents can read %s. To hide it, a provisioner runs `hexrd put %[1]s --broker %[2]s%[3]s`, or imports a .env with --hide\n",
-			resp.GetPath(), service.Name, where)
-	}
 }
 
 func addExpiresFlag(cmd *cobra.Command, after *time.Duration) {

@@ -15,6 +15,7 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
 )
 
 func newRequestCommand() *cobra.Command {
@@ -123,7 +124,7 @@ func newRequestApproveCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			suggestBroker(cmd, r.GetPath(), resp)
+			suggestBroker(cmd, visibility.Variable{Name: r.GetPath(), Value: string(value)}, resp)
 			return showPut(o, resp)
 		})
 	cmd.Long = `Approve a request by storing the secret in the agent's scope. The value is read as for "hexrd put".

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/dotenv"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
@@ -79,6 +80,8 @@ func doubtAbout(value []byte) string {
 		return "looks like UTF-16"
 	case len(trimmed) < len(value) && asciiLine.Match(trimmed):
 		return "has spaces or blank lines around it"
+	case dotenv.IsSampleFor(true, string(value)):
+		return "looks like a template's sample or a masked key"
 	}
 	return ""
 }

@@ -70,6 +70,16 @@ func UpdateProjects(ctx context.Context, dir string, change func(Projects) (Proj
 	return durable.WriteFile(Layout{dir}.projects(), append(data, '\n'))
 }
 
+// RememberProxy turns --proxy on in all of an agent's projects.
+func RememberProxy(ctx context.Context, dir, agent string) error {
+	return UpdateProjects(ctx, dir, func(ps Projects) (Projects, error) {
+		for i, p := range ps {
+			ps[i].Proxy = p.Proxy || p.Agent == agent
+		}
+		return ps, nil
+	})
+}
+
 // At returns the projects of exactly this directory.
 func (ps Projects) At(dir string) Projects {
 	return slices.DeleteFunc(slices.Clone(ps), func(p Project) bool { return p.Dir != storedDir(dir) })

@@ -17,9 +17,9 @@ import (
 // Service is an entry of presets.yaml, which explains the fields. The zero value is an unknown service.
 type Service struct {
 	Name, Shared, Pages, Source         string
-	Prefix, User, Repeats, Body         string
+	Prefix, Format, User, Repeats, Body string
 	Keys, Aliases, Domains, Unversioned []string
-	Servers, Links, Reroutes            []string
+	Servers, Links, Reroutes, Ambiguous []string
 	Base                                struct {
 		Variables []string
 		Path      string
@@ -103,6 +103,11 @@ func (s Service) In(variable string) Service {
 // NeedsProxy reports whether some of the service's clients read no base URL.
 func (s Service) NeedsProxy() bool { return len(s.Base.Variables) == 0 || s.Base.Partial }
 
+// NeedsProxyIn is NeedsProxy for a key in a variable. The readers of an unusual variable know no base URL.
+func (s Service) NeedsProxyIn(variable string) bool {
+	return s.NeedsProxy() || !slices.Contains(s.Keys, variable) && variable != s.Shared
+}
+
 // Issuer returns the service whose prefix a key has.
 func Issuer(key string) (Service, bool) {
 	if len(key) < 24 || strings.ContainsAny(key, " ,;|") { // a setting, or a list that the program splits
@@ -114,6 +119,11 @@ func Issuer(key string) (Service, bool) {
 // HasPrefix reports whether a key starts as only this service's do.
 func (s Service) HasPrefix(key string) bool {
 	return s.Prefix != "" && prefixes()[s.Prefix].MatchString(key)
+}
+
+// HasFormat reports whether all of a value looks like one of the service's keys.
+func (s Service) HasFormat(value string) bool {
+	return s.Format != "" && regexp.MustCompile("^(?:"+s.Format+")$").MatchString(value)
 }
 
 // KnownPrefix returns the service's prefix with which a key starts, or "".

@@ -3,6 +3,7 @@
 #   keys     variables that `hexrd run` sets to the key's placeholder
 #   aliases  other variables that an import recognizes as this service's key
 #   prefix   a regular expression for the start of its keys, and of no other service's
+#   format   a regular expression for a whole key. It identifies a key with that prefix in a variable of any other name
 #   base     variables that `hexrd run` points at the broker, and the path they have after the first target's host.
 #            Without them, or if they are partial, programs need `hexrd run --proxy`. The programs in ignored-by and refused-by get that by default,
 #            and the latter do not get the variables. Those in checked-by treat another host as another service, so with --proxy they get the real URL
@@ -10,6 +11,7 @@
 #            header (with optional text before the key), a user for basic authentication, a query parameter or a path segment
 #   source   the client code or documentation that the targets come from
 #
+#   ambiguous    aliases that another company uses too. They count only if the value has the format
 #   servers      variables that name another server, besides those of base and those named after a key, such as GL_HOST for GL_TOKEN
 #   links        variables that are named like that, but hold the address of a web page
 #   reroutes     variables that change its hosts in another way. If one is set, an import leaves the key to `hexrd hide`
@@ -46,6 +48,7 @@
   aliases: [CLAUDE_API_KEY]
   base: {variables: [ANTHROPIC_BASE_URL, ANTHROPIC_API_URL]}
   prefix: sk-ant-api\d\d-
+  format: sk-ant-api\d\d-[\w-]{80,}
   targets: [{to: api.anthropic.com/v1, header: x-api-key}]
   unversioned: [messages, models, files, skills] # Anthropic's SDKs append /v1 to the base URL, but Vercel's expects it there
   bypasses: [{call: '\.batches\.results\(', advice: "Anthropic's batch results reach the broker only with --proxy"}]
@@ -54,6 +57,7 @@
 - name: apify
   keys: [APIFY_TOKEN, APIFY_API_TOKEN]
   prefix: apify_api_
+  format: apify_api_[[:alnum:]]{36}
   lead: true # a GET runs an Actor
   targets: [{to: api.apify.com}]
   source: PyPI apify-client 3.4.0, _consts.py and http_clients/_base.py
@@ -92,7 +96,7 @@
 
 - name: cohere
   keys: [COHERE_API_KEY, CO_API_KEY]
-  targets: [{to: api.cohere.com}]
+  targets: [{to: api.cohere.com}, {to: api.cohere.ai}]
   source: PyPI cohere 7.4.0, client.py, environment.py and core/client_wrapper.py
 
 - name: dashscope
@@ -100,7 +104,13 @@
   aliases: [QWEN_API_KEY]
   servers: [DASHSCOPE_HTTP_BASE_URL, DASHSCOPE_WEBSOCKET_BASE_URL, DASHSCOPE_COMPATIBLE_BASE_URL]
   reroutes: [DASHSCOPE_API_REGION, DASHSCOPE_WORKSPACE_ID]
-  targets: [{to: dashscope.aliyuncs.com}, {to: dashscope-intl.aliyuncs.com}, {to: cn-hongkong.dashscope.aliyuncs.com}]
+  targets:
+    - {to: dashscope.aliyuncs.com}
+    - {to: dashscope-intl.aliyuncs.com}
+    - {to: cn-hongkong.dashscope.aliyuncs.com}
+    - {to: dashscope-us.aliyuncs.com}
+    - {to: coding.dashscope.aliyuncs.com}
+    - {to: coding-intl.dashscope.aliyuncs.com}
   bypasses:
     - call: (?s)dashscope.*\bAio[A-Z]
       unless: certifi.where =
@@ -113,6 +123,7 @@
   targets:
     - {to: api.deepgram.com, header: Authorization, before: "Token "}
     - {to: agent.deepgram.com, header: Authorization, before: "Token "}
+    - {to: api.eu.deepgram.com, header: Authorization, before: "Token "}
   source: PyPI deepgram-sdk 7.17.0, environment.py; github.com/vercel/ai, packages/deepgram/src/deepgram-provider.ts
 
 - name: deepinfra
@@ -226,6 +237,7 @@
   keys: [GROQ_API_KEY]
   base: {variables: [GROQ_BASE_URL]} # not GROQ_API_BASE, in which LiteLLM and LangChain expect different paths
   prefix: gsk_
+  format: gsk_[[:alnum:]]{52}
   targets: [{to: api.groq.com}]
   bypasses: [{call: '["'']@ai-sdk/groq["'']', advice: "@ai-sdk/groq reaches the broker only with --proxy"}]
   source: PyPI groq 1.7.0, _client.py
@@ -235,6 +247,7 @@
   aliases: [HUGGING_FACE_HUB_TOKEN, HUGGINGFACEHUB_API_TOKEN, HUGGINGFACE_API_KEY]
   servers: [HF_INFERENCE_ENDPOINT]
   prefix: hf_
+  format: hf_[[:alnum:]]{34}
   lead: true # InferenceClient sends any other key straight to the model's provider
   targets:
     - {to: huggingface.co}
@@ -255,6 +268,7 @@
   aliases: [JINA_AUTH_TOKEN]
   servers: [JINA_AI_API_BASE]
   prefix: jina_
+  format: jina_[\w-]{60}
   targets:
     - {to: api.jina.ai}
     - {to: s.jina.ai}
@@ -275,6 +289,7 @@
 - name: langsmith
   keys: [LANGSMITH_API_KEY, LANGCHAIN_API_KEY]
   prefix: lsv2_(pt|sk)_
+  format: lsv2_(pt|sk)_[[:xdigit:]]{32}_[[:xdigit:]]{10}
   reroutes: [LANGSMITH_RUNS_ENDPOINTS]
   targets:
     - {to: api.smith.langchain.com, header: x-api-key}
@@ -287,6 +302,7 @@
   keys: [LINEAR_API_KEY]
   links: [LINEAR_URL]
   prefix: lin_api_
+  format: lin_api_[[:alnum:]]{40}
   targets: [{to: api.linear.app/graphql, header: Authorization}]
   source: npm @linear/sdk 104.2.0, dist/index.mjs
 
@@ -315,6 +331,7 @@
   aliases: [NOTION_API_KEY, NOTION_INTEGRATION_TOKEN]
   links: [NOTION_URL]
   prefix: ntn_
+  format: ntn_[[:alnum:]]{46}
   targets: [{to: api.notion.com/v1}]
   source: PyPI notion-client 3.1.0, client.py and constants.py
 
@@ -339,8 +356,10 @@
 - name: openai
   keys: [OPENAI_API_KEY]
   aliases: [CODEX_API_KEY]
+  ambiguous: [CODEX_API_KEY] # codex.io
   base: {variables: [OPENAI_BASE_URL, OPENAI_API_BASE], path: /v1, ignored-by: [codex], checked-by: [crewai]}
   prefix: sk-(proj|svcacct)-
+  format: sk-(proj|svcacct)-[\w-]{48,}|sk-[\w-]{20,}T3BlbkFJ[\w-]{20,}
   targets: [{to: api.openai.com/v1}]
   bypasses:
     - call: from agents import [\s\S]*Runner|agents\.Runner|["']@openai/agents
@@ -352,6 +371,7 @@
   keys: [OPENROUTER_API_KEY]
   aliases: [OPEN_ROUTER_API_KEY]
   prefix: sk-or-v1-
+  format: sk-or-v1-[[:xdigit:]]{64}
   targets: [{to: openrouter.ai/api/v1}]
   source: github.com/OpenRouterTeam/ai-sdk-provider, src/provider.ts
 
@@ -370,6 +390,7 @@
   keys: [PERPLEXITY_API_KEY]
   aliases: [PPLX_API_KEY, PERPLEXITYAI_API_KEY]
   prefix: pplx-
+  format: pplx-[[:alnum:]]{48}
   targets: [{to: api.perplexity.ai}]
   source: github.com/vercel/ai, packages/perplexity/src/perplexity-provider.ts
 
@@ -420,6 +441,7 @@
   aliases: [SLACK_TOKEN, SLACK_API_TOKEN]
   links: [SLACK_URL]
   prefix: xox[bp]-|xapp-
+  format: (xox[bp]|xapp)-\d+-([[:alnum:]]+-)*[[:alnum:]]{24,}
   lead: true # a GET posts a message, and Bolt for Python recognizes a bot by xoxb-
   targets: [{to: slack.com/api}, {to: files.slack.com}]
   repeats: token
@@ -450,6 +472,7 @@
 - name: tavily
   keys: [TAVILY_API_KEY]
   prefix: tvly-
+  format: tvly-([[:alnum:]]+-){0,2}[[:alnum:]]{30,}
   body: api_key # as in gpt-researcher, and LangChain's TavilySearchResults
   targets: [{to: api.tavily.com}]
   source: PyPI tavily-python 0.8.5, tavily.py
@@ -458,6 +481,7 @@
   keys: [TELEGRAM_BOT_TOKEN]
   aliases: [TELEGRAM_TOKEN]
   prefix: \d{8,12}:AA[\w-]{33}$
+  format: \d{8,12}:AA[\w-]{33}
   lead: true
   links: [TELEGRAM_URL, TELEGRAM_BOT_URL]
   targets:
@@ -506,7 +530,11 @@
 - name: volcengine
   keys: [ARK_API_KEY]
   aliases: [VOLCENGINE_API_KEY]
-  targets: [{to: ark.cn-beijing.volces.com}]
+  targets:
+    - {to: ark.cn-beijing.volces.com}
+    - {to: ark.cn-shanghai.volces.com}
+    - {to: ark.ap-southeast.bytepluses.com}
+    - {to: ark.eu-west.bytepluses.com}
   source: PyPI litellm 1.81.10, llms/volcengine
 
 - name: voyage
@@ -528,6 +556,7 @@
   keys: [XAI_API_KEY]
   aliases: [GROK_API_KEY]
   prefix: xai-
+  format: xai-\w{80}
   targets: [{to: api.x.ai/v1}]
   bypasses:
     - call: (from|import) xai_sdk\b

@@ -62,6 +62,23 @@ func (s Service) OtherServer(getenv func(string) string) string {
 	return ""
 }
 
+// HasReseller reports whether a file has a variable such as ACME_ARK_BASE_URL for the key ARK_API_KEY, with a server outside the
+// service and no key of its own. A program may send the key to either.
+func (s Service) HasReseller(key string, file map[string]string) bool {
+	stem := keyName.ReplaceAllString(key, "_$1")
+	for name, value := range file {
+		seller, suffix, _ := strings.Cut(name, stem)
+		if !slices.Contains(apiSuffixes, suffix) || file[seller+"_"+key]+file[seller+stem+"_KEY"]+file[seller+"_API_KEY"] != "" {
+			continue
+		}
+		_, known := Find(func(other Service) bool { return slices.Contains(other.ServerVariables(), name) }) // AZURE_OPENAI_ENDPOINT
+		if u, err := url.Parse(value); err == nil && u.Scheme == "https" && !s.Owns(u.Hostname()) && !known {
+			return true
+		}
+	}
+	return false
+}
+
 func (s Service) isPage(host string) bool {
 	return s.Pages != "" && strings.HasSuffix(host, "."+s.Pages)
 }

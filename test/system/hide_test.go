@@ -56,7 +56,7 @@ func TestHide(t *testing.T) {
 	defer func() { _, _ = inHome(t, home, "dev", "stop") }()
 	const hide = "hexrd hide --yes A_KEY=a.test "
 	steps := []projectStep{
-		{"clean", `import "HF_TOKEN=hf_$key\nLLM_KEY=gsk_$key\nLANGFUSE_PUBLIC_KEY=pk\nLANGFUSE_SECRET_KEY=$key" --proxy; ` +
+		{"clean", `import "HF_TOKEN=hf_$key\nLLM_KEY=` + groqKey + `\nLANGFUSE_PUBLIC_KEY=pk\nLANGFUSE_SECRET_KEY=$key" --proxy; ` +
 			"hexrd audit query >rows; cat rows; ! grep conflict rows", "4 added.* put "},
 		{"twin", "import A_KEY=$key", "1 added"},
 		{"shop", `import "A_KEY=$key\nCOPY=x,$key"; echo y | hexrd hide ~/call a.test; hexrd get A_KEY`, "X-Key: {}  to hide it: --yes A_KEY=a.test.*" + watchedKey + "$"},
@@ -83,7 +83,7 @@ func TestHide(t *testing.T) {
 		{"hook", `import "# hexrd: --to https://a.test/B1 --path {}\nHOOK=https://a.test/B1/$key"; import HOOK=https://a.test/B2/$key; hexrd run printenv HOOK`, `a.test/B2/\w{32}hexr~HOOK`},
 		{"hook", "import HOOK=https://b.test/$key || import HOOK=https://b.test/$key --allow-host b.test", "add --allow-host b.test.*1 replaced"},
 		{"hook", "import HOOK=https://b.test/$key/incoming-notifications || true", "hexrd put HOOK --broker none"},
-		{"prefix", "import LLM_API_KEY=sk-proj-$key --proxy", "only its prefix says that LLM_API_KEY is for api.openai.com"},
+		{"prefix", "import LLM_API_KEY=sk-proj-$key$key --proxy", "only its prefix says that LLM_API_KEY is for api.openai.com"},
 		{"order", `import "A1_KEY=1$key\nA2_KEY=2$key\nA3_KEY=Uj5Nc1Fs8Ga4Te7Oi2Vx9Qw\nA_KEY=$key"; hexrd hide sh -c '~/call a.test; curl -sd key=$A3_KEY https://b.test'`,
 			"plain HTTP.*\n  A_KEY +https://a.test[^\n]*\n  A3_KEY [^\n]*stays readable\n  A1_KEY, A2_KEY: never seen"},
 		{"two", `import "A_KEY=$key\nB_KEY=Uj5Nc1Fs8Ga4Te7Oi2Vx9Qw"; ` + hide + "--yes B_KEY=a.test ~/call a.test || hexrd run ~/call a.test", "B_KEY  sent together with A_KEY.*accepted"},
@@ -120,11 +120,36 @@ func TestHideAsks(t *testing.T) {
 	check("hexrd run ~/call a.test b.test; ! hexrd get A_KEY", "accepted by a.test\naccepted by b.test")
 }
 
-// hideOnTerminal watches a script on a controlling terminal. The dialog alternates between text to wait for and text to type.
+func TestPutOffersToHide(t *testing.T) {
+	t.Parallel()
+	home := hideHome(t)
+	defer func() { _, _ = inHome(t, home, "dev", "stop") }()
+	check := func(script, want string) {
+		t.Helper()
+		runSteps(t, home, []projectStep{{".", ". ~/setup; " + script, want}})
+	}
+	put := func(name string, dialog ...string) {
+		onTerminal(t, home, []string{"put", name}, append([]string{"(hidden;", watchedKey + "\n"}, dialog...)...)
+	}
+	check("import OPENAI_BASE_URL=https://a.test; echo $key | hexrd put EXA_API_KEY", "run `hexrd put EXA_API_KEY --broker exa`, .*--proxy")
+	check("echo $key | hexrd put EXA_API_KEY --broker exa", "brokered for https://api.exa.ai")
+	put("OPENAI_API_KEY", "--broker custom", "")
+	put("SERPER_API_KEY", "[y/N]", "\n", "not brokered", "")
+	put("TAVILY_API_KEY", "[y/N]", "y\n", "version 1", "")
+	check("hexrd run printenv TAVILY_API_KEY HTTPS_PROXY", "hexr~TAVILY_API_KEY\nhttp")
+	put("TAVILY_API_KEY", "brokered for https://api.tavily.com", "")
+}
+
 func hideOnTerminal(t *testing.T, home, script string, dialog ...string) {
 	t.Helper()
+	onTerminal(t, home, []string{"hide", "sh", "-c", script}, dialog...)
+}
+
+// onTerminal runs hexrd on a controlling terminal. The dialog alternates between text to wait for and text to type.
+func onTerminal(t *testing.T, home string, args []string, dialog ...string) {
+	t.Helper()
 	master, slave := terminalPair(t)
-	cmd := exec.CommandContext(t.Context(), "sh", "-c", `. ~/setup; exec "$0" hide sh -c "$1"`, binary(t), script)
+	cmd := exec.CommandContext(t.Context(), "sh", append([]string{"-c", `. ~/setup; exec "$0" "$@"`, binary(t)}, args...)...)
 	cmd.Dir, cmd.Env = home, append(homeEnvironment(home), "HOME="+home)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = slave, slave, slave, &syscall.SysProcAttr{Setsid: true, Setctty: true}
 	if err := cmd.Start(); err != nil {
@@ -136,7 +161,7 @@ func hideOnTerminal(t *testing.T, home, script string, dialog ...string) {
 	defer func() { t.Log(screen) }()
 	for ; len(dialog) > 0; dialog = dialog[2:] {
 		testcluster.Until(t, dialog[0], func() bool {
-			return strings.Contains(screen.String(), dialog[0]) && (dialog[0] != "(hidden)" || !echoes(master))
+			return strings.Contains(screen.String(), dialog[0]) && (!strings.HasPrefix(dialog[0], "(hidden") || !echoes(master))
 		})
 		if _, err := io.WriteString(master, dialog[1]); err != nil {
 			t.Fatal(err)

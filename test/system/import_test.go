@@ -30,6 +30,7 @@ const (
 	gitlabToken  = "GITLAB_TOKEN=gl-real-token\n"
 	gitlabURL    = "GITLAB_URL=https://git.acme.example\n"
 	longKey      = "A1-real-0123456789abcdefghijklmno"
+	groqKey      = "gsk_" + "0123456789abcdefghijklmnopqrstuvwxyz0123456789abcdef"
 	otherComment = "# hexrd: --to https://other.example\n"
 )
 
@@ -47,20 +48,34 @@ var importStories = map[string][]importStep{
 		{"OPENAI_API_KEY=op://dev/openai/credential", "import; agent describe OPENAI_API_KEY", `op inject -i .env.* exit 2 .* version 3, hidden`},
 	},
 	"prefix": {
-		{"LLM_API_KEY=gsk_" + longKey, "import --proxy; import --proxy", `1 unchanged .* sent only to LLM_API_KEY https://api.groq.com `},
+		{"LLM_API_KEY=" + groqKey, "import --proxy; import --proxy", `1 unchanged .* sent only to LLM_API_KEY https://api.groq.com `},
 		{"", `run sh -c 'echo "$LLM_API_KEY[$GROQ_API_KEY]"'`, ` gsk_\S+hexr~LLM_API_KEY\[\]$`},
 		{"LLM_API_KEY=" + longKey, "import --proxy", `--broker none.* exit 2`},
-		{"LLM_BASE_URL=https://llm.example\nLLM_API_KEY=gsk_" + longKey, "import --proxy", `--broker none.* exit 2`},
-		{"LLM_API_KEY=xai-" + longKey, "import --proxy; import --proxy --allow-host api.x.ai", `--allow-host api.x.ai.* exit 2 .* LLM_API_KEY https://api.x.ai`},
+		{"LLM_BASE_URL=https://llm.example\nLLM_API_KEY=" + groqKey, "import --proxy", `--broker none.* exit 2`},
+		{"LLM_API_KEY=xai-" + strings.Repeat("a1", 40), "import --proxy; import --proxy --allow-host api.x.ai", `--allow-host api.x.ai.* exit 2 .* LLM_API_KEY https://api.x.ai`},
 		{"BOT_TOKEN=1234567890:AA" + longKey, "import --proxy; run printenv BOT_TOKEN", `api.telegram.org/bot.* 1234567890:\w{32}hexr~BOT_TOKEN$`},
 	},
 	"ambiguous": {{
 		strings.ReplaceAll("GROK_API_KEY=gsk_*OPENAI_API_KEY=sk-or-v1-*GOOGLE_API_KEY=*E2B_API_KEY=*E2B_DOMAIN=e2b.example\n"+
-			"LLM_API_KEY=gsk_*LLM_BASE_URL=https://llm.example\nVITE_LLM=gsk_*", "*", longKey+"\n"),
+			"LLM_API_KEY="+groqKey+"\nLLM_BASE_URL=https://llm.example\nVITE_LLM="+groqKey, "*", longKey+"\n"),
 		"import --proxy", `program none .* to hide it (\w+ hexrd hide --as dev/ambiguous -- COMMAND ){5}VITE_LLM \(`,
 	}},
+	"judged": {
+		{
+			"CODEX_API_KEY=" + longKey + "\nMODEL_DIR=hf_models/all-MiniLM-L6-v2\nHEXR_CA_FILE=ca.pem\nAUTH_SECRET=kept\n# Hexrd: --to https://a.example\nSUPABASE_KEY=" + longKey, "import --proxy",
+			`line 5: ignored.* skipped HEXR_CA_FILE.* program none .* CODEX_API_KEY hexrd hide .* SUPABASE_KEY hexrd hide .* plain settings MODEL_DIR exit 0`,
+		},
+		{"", "echo a-real-key | provisioner put CODEX_API_KEY --broker openai; import", `CODEX_API_KEY stays hidden, but does not look like a key for api.openai.com`},
+		{`AUTH_SECRET="[SENSITIVE]"`, "import; agent get AUTH_SECRET", `not a real value.* kept$`},
+		{`{"NEW": "(sensitive value)"}`, "agent import --from json .env; echo [MASKED] | agent put NEW", `(masked key.*){2}`},
+		{
+			"ARK_API_KEY=ark-real-key\nBYTEPLUS_ARK_BASE_URL=https://ark.ap-southeast.bytepluses.com/ark\nDASHSCOPE_API_KEY=qwen-real-key",
+			`run --import .env --proxy sh -c 'call="curl -sS -x $HTTPS_PROXY --oauth2-bearer"; $call $ARK_API_KEY $BYTEPLUS_ARK_BASE_URL; $call $DASHSCOPE_API_KEY https://dashscope-us.aliyuncs.com/us'`,
+			`readable none .* accepted /ark accepted /us$`,
+		},
+	},
 	"readable": {
-		{"LANGSMITH_API_KEY=ls-real-key\nCODEX_API_KEY=sk-real-key\nLLM_KEY=gsk_" + longKey, "agent import .env; import --proxy", `program none .* --proxy --allow-host api.openai.com -- true`},
+		{"LANGSMITH_API_KEY=ls-real-key\nCODEX_API_KEY=sk-proj-" + longKey + longKey + "\nLLM_KEY=" + groqKey, "agent import .env; import --proxy", `program none .* --proxy --allow-host api.openai.com -- true`},
 		{"", "import --proxy --allow-host api.openai.com", `sent only to CODEX_API_KEY \S+ secret but readable`},
 		{"XAI_API_KEY=x-real-key\nGROK_BASE_URL=https://llm.example", "import --proxy", `sent only to XAI_API_KEY`},
 	},
@@ -192,7 +207,7 @@ func TestImport(t *testing.T) {
 			shell := exec.CommandContext(t.Context(), "sh", "-c", importFunctions+step.script, binary(t), agent)
 			shell.Dir, shell.Env = dir, env
 			out, err := shell.CombinedOutput()
-			if text := strings.Join(strings.Fields(string(out)), " "); err != nil || !regexp.MustCompile(step.want).MatchString(text) || strings.Contains(text, "-real-") {
+			if text := strings.Join(strings.Fields(string(out)), " "); err != nil || !regexp.MustCompile(step.want).MatchString(text) || strings.Contains(text, "-real-") || strings.Contains(text, groqKey) {
 				t.Errorf("%s: %s shows a key, or does not print %q: %v\n%s", agent, step.script, step.want, err, out)
 			}
 		}
@@ -217,12 +232,15 @@ func serveImportedKeys(t *testing.T) []string {
 		"shop.openai.azure.com": {"Api-Key", "azure-real-key"},
 		"llm.corp.example:8443": {"Authorization", "Bearer sk-real-openai"},
 		"api.acme.example":      {"X-Key", "acme-real-key"},
+
+		"ark.ap-southeast.bytepluses.com": {"Authorization", "Bearer ark-real-key"},
+		"dashscope-us.aliyuncs.com":       {"Authorization", "Bearer qwen-real-key"},
 	}
 	service, err := dev.ServeHTTPS(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if key, ok := wanted[r.Host]; ok && r.Header.Get(key.header) == key.value {
 			_, _ = fmt.Fprintln(w, "accepted", r.URL.Path)
 		}
-	}), "shop.openai.azure.com", "llm.corp.example", "api.acme.example")
+	}), "shop.openai.azure.com", "llm.corp.example", "api.acme.example", "ark.ap-southeast.bytepluses.com", "dashscope-us.aliyuncs.com")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -231,6 +249,7 @@ func serveImportedKeys(t *testing.T) []string {
 	if err := os.WriteFile(ca, service.Certificate, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	routes := fmt.Sprintf("shop.openai.azure.com:443=%s,llm.corp.example:8443=%[1]s,api.acme.example:443=%[1]s,db.acme.example:5432=%[1]s", service.Address)
+	routes := fmt.Sprintf("shop.openai.azure.com:443=%s,llm.corp.example:8443=%[1]s,api.acme.example:443=%[1]s,db.acme.example:5432=%[1]s,"+
+		"ark.ap-southeast.bytepluses.com:443=%[1]s,dashscope-us.aliyuncs.com:443=%[1]s", service.Address)
 	return []string{"HEXRD_CONNECT_TO=" + routes, "HEXRD_UPSTREAM_CA=" + ca, "HEXRD_PRIVATE=127.0.0.0/8"}
 }

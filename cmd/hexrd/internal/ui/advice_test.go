@@ -16,6 +16,7 @@ func TestAdviceOnReadableSecrets(t *testing.T) {
 		{"SLACK_WEBHOOK_URL", "dev/shop/writer", true, "hexrd hide --as dev/shop/writer -- COMMAND"},
 		{"DATABASE_URL", "dev/shop/*", true, "hexrd run --as dev/shop --import .env --allow-host HOST -- true"},
 		{"WEBHOOK_SECRET", "dev/shop/*", true, ""},
+		{"VITE_OPENAI_API_KEY", "dev/shop/*", true, ""},
 		{"REDIS_URL", "dev/shop/*", true, ""},
 		{"keys/acme", "dev/shop/*", true, "hexrd put keys/acme --broker SERVICE --agent dev/shop"},
 		{"ACME_KEY", "dev/*", true, "hexrd put ACME_KEY --broker SERVICE --tenant dev"},

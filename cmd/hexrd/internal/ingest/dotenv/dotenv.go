@@ -10,9 +10,9 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
@@ -30,8 +30,6 @@ var (
 	errValueSize = fmt.Errorf("has a value larger than %d MiB", maxValue>>20)
 	errTotalSize = fmt.Errorf("brings the values to more than %d MiB in total", maxTotal>>20)
 	errCount     = fmt.Errorf("exceeds the limit of %d variables", maxStatements)
-
-	variableName = regexp.MustCompile(`^[A-Za-z_]\w*$`)
 )
 
 // Position is a line of a file.
@@ -88,7 +86,7 @@ func Read(paths ...string) (*Env, error) {
 // Variables returns the variables, sorted by name.
 func (e *Env) Variables() (variables []Variable) {
 	for _, name := range slices.Sorted(maps.Keys(e.assigned)) {
-		if variableName.MatchString(name) {
+		if environ.IsName(name) {
 			variables = append(variables, e.assigned[name])
 		}
 	}
@@ -143,12 +141,13 @@ func (e *Env) assign(at Position, s statement, flags string) error {
 	if e.size += len(value); e.size > maxTotal {
 		return errTotalSize
 	}
-	if earlier := e.assigned[s.name]; earlier.Value != "" && IsSampleFor(visibility.IsSetting(s.name, earlier.Value), value) && !IsSample(earlier.Value) {
+	if earlier := e.assigned[s.name]; earlier.Value != "" && !IsSample(earlier.Value) &&
+		IsSampleFor(visibility.Judge(visibility.Variable{Name: s.name, Value: earlier.Value}).Kind == visibility.Plain, value) {
 		e.warn(at, "left out, because it looks like a template's sample, and would replace the value from "+earlier.At.String())
 		return nil
 	}
 	e.assigned[s.name] = Variable{At: at, Name: s.name, Value: value, Flags: cmp.Or(flags, e.assigned[s.name].Flags)}
-	if !variableName.MatchString(s.name) {
+	if !environ.IsName(s.name) {
 		e.warn(at, "left out, because a variable's name has only ASCII letters, digits and _, and starts with no digit. "+
 			"Store the value with `hexrd put PATH`, and pass it with `hexrd run --env NAME=PATH`")
 	} else if doubt := cmp.Or(s.nesting(), s.mistake(), s.dialect()); doubt != "" {

@@ -109,6 +109,9 @@ func TestWarnings(t *testing.T) {
 		"A=$(cat canary)":     "runs no commands",
 		"A=your-api-key":      "sample",
 		"A=1 # hexrd: --to x": "line above",
+		"# Hexrd: --to x":     "exactly",
+		"## hexr --to x":      "exactly",
+		"# hexrd: to https:":  "exactly",
 		"# hexrd: --to x":     "directly above",
 	} {
 		env, err := read(t, "FIRST='pa$$ #1' # all libraries agree\n"+line)

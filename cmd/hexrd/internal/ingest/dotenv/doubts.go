@@ -34,7 +34,7 @@ func (s statement) mistake() string {
 	switch {
 	case invisible.MatchString(whiteSpace.Replace(s.source)):
 		return "has an invisible character, such as a no-break or zero-width space: type the line again"
-	case flagsComment.MatchString(s.comment):
+	case flagsComment.MatchString(s.comment), almostFlags.MatchString(s.comment):
 		return "has a `# hexrd:` comment that is ignored: move it to the line above"
 	case s.quote == "" && curlyQuoted.MatchString(s.raw):
 		return `keeps its curly quotes as part of the value: use " or '`

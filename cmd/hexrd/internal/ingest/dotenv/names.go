@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
@@ -39,7 +40,7 @@ func parseNames(file, text string) (names []string, _ error) {
 			return nil, fmt.Errorf("%s %w", at, err)
 		case next.bare && next.name != strings.ToUpper(next.name): // it may be the end of a key, and messages quote names
 			return nil, fmt.Errorf("%s %w", at, errSyntax)
-		case variableName.MatchString(next.name): // an import leaves out the others too
+		case environ.IsName(next.name): // an import leaves out the others too
 			names = append(names, next.name)
 		}
 	}

@@ -12,11 +12,12 @@ var sample = regexp.MustCompile(`(?i)^([a-z\d]{1,10}[_ -]){0,3}(` + strings.Join
 	`api[_ -]?(key|token)|(my|dummy|example|sample|fake|placeholder)[_ -](key|token)`,
 	`(key|token|secret|password)[_ -](goes[_ -])?here`,
 	`(change|replace|fill)[_ -]?(me|this)([_ -][a-z]+)*|placeholder|redacted`,
+	`(\[+|\(|\*+|__)(value )?(sensitive|redacted|hidden|masked|filtered|encrypted|concealed|restricted|protected|withheld|secure|secret)([ :][a-z :-]+)?(\]+|\)|\*+|__)`,
 	`x{3}[x_-]*|[\w-]*(\.\.\.|…|\*{3,}|•+)\w{0,4}`,
 	`[\w+]+://([^/]*[:@\[])?(your[_-]|<[\w -]+>).*`,
 }, "|") + `)$|^(?-i:TODO|TBD|FIXME)$`)
 
-// IsSample reports whether a value looks like a template's sample or a masked key.
+// IsSample reports whether a value looks like a template's sample, a masked key, or a tool's mark for a withheld value.
 func IsSample(value string) bool {
 	return len(value) <= 256 && sample.MatchString(strings.TrimSpace(value))
 }

@@ -14,6 +14,7 @@ const space = `[` + spaces + `]`
 var (
 	commentLine  = regexp.MustCompile(`^` + space + `*(#.*)?(?:\n|$)`) // or an empty line, or the rest of one
 	flagsComment = regexp.MustCompile(`^#` + space + `*hexrd:` + space + `*(\p{Pd}.*)`)
+	almostFlags  = regexp.MustCompile(`(?i)^#\W*(hexrd?\W*\p{Pd}(to|header|basic|query|path|methods|lead|also-bearer|broker)\b|hexrd?\W+to\W+https:|--to[ =]https:)`)
 	leftSide     = regexp.MustCompile(`^` + space + `*(?:export` + space + `+)?('[^'\n]+'|[^'=#\n` + spaces + `][^=#\n` + spaces + `]*)` + space + `*(=?)`)
 	bareName     = regexp.MustCompile(`^[\pL\w.-]+$`)
 	leadingSpace = regexp.MustCompile(`^` + space + `*`)
@@ -83,6 +84,9 @@ func (s *scanner) comments() string {
 		}
 		if found := flagsComment.FindStringSubmatch(line[1]); found != nil {
 			flags, flagsAt = append(flags, found[1]), at
+		} else if almostFlags.MatchString(line[1]) {
+			s.warn(at, "ignored with any flags above it, because a comment that hides a key must start with exactly `# hexrd: --`")
+			flags = nil
 		} else if flags != nil {
 			s.warn(flagsAt, "ignored, because a `# hexrd:` comment must be directly above its variable")
 			flags = nil

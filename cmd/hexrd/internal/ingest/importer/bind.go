@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -25,7 +24,7 @@ func (e *Entry) group() string {
 	switch {
 	case e.binding != nil:
 		return visibility.Hidden
-	case visibility.IsSetting(e.Path, string(e.Value)):
+	case e.verdict.Kind == visibility.Plain:
 		return visibility.Setting
 	}
 	return visibility.Readable
@@ -51,21 +50,21 @@ func (p planner) decide(e *Entry, v dotenv.Variable, before *hexrv1.Binding) (er
 		e.binding, e.Value, e.Unchanged = hidden, nil, true
 	case commented == nil && isDatabase(v.Value, before):
 		e.binding, e.advice, err = p.bindDatabase(v, before)
-	case v.Value != "" && !isSendable(v.Value) && cmp.Or(before, commented) != nil:
+	case v.Value != "" && !visibility.IsSendable(v.Value) && cmp.Or(before, commented) != nil:
 		return fmt.Errorf("can't be hidden: %s. To let the program read it, use `%s`", sendableRule, p.unhideCommand(v.Name))
 	case cmp.Or(before, commented) == nil && p.keywordAdvice(v.Value) != "":
 		e.advice = p.keywordAdvice(v.Value)
-	case !isSendable(v.Value):
-		e.advice = "(not an HTTP key: too short, or not one line of ASCII)"
+	case !visibility.IsSendable(v.Value):
+		e.advice = p.adviceFor(e.verdict)
 	case commented != nil:
 		e.commented = true
 		e.binding, err = p.bindCommented(v, commented, before)
 	case pathkey.IsURL(before.GetLead()) && pathkey.IsURL(v.Value):
 		e.binding, err = p.bindWebhookAgain(v, before)
 	case before != nil:
-		e.binding, err = p.bindAgain(v, p.withNewUser(v.Name, before))
+		e.binding, err = p.bindAgain(v, e.verdict, p.withNewUser(v.Name, before))
 	default:
-		e.binding, e.advice = p.bindNew(v)
+		e.binding, e.advice = p.bindNew(v, e.verdict)
 	}
 	if err == nil && !e.Unchanged {
 		if e.binding, err = targets.ForValue(v.Value, e.binding, before); err != nil {
@@ -76,13 +75,6 @@ func (p planner) decide(e *Entry, v dotenv.Variable, before *hexrv1.Binding) (er
 }
 
 const sendableRule = "a hidden key is one line of ASCII, 8 bytes to 8 KiB, without surrounding spaces"
-
-var headerValue = regexp.MustCompile(`^[!-~][ -~]{6,}[!-~]$`)
-
-// isSendable predicts whether a node accepts a value for brokers.
-func isSendable(value string) bool {
-	return len(value) <= 8<<10 && headerValue.MatchString(value) && !strings.Contains(value, hexrv1.PlaceholderMark)
-}
 
 // bindCommented checks the binding that a comment asks for.
 func (p planner) bindCommented(v dotenv.Variable, wanted, before *hexrv1.Binding) (*hexrv1.Binding, error) {
@@ -119,7 +111,7 @@ func (p planner) bindCommented(v dotenv.Variable, wanted, before *hexrv1.Binding
 
 // servicesIn returns the services whose keys a value contains. It goes by value, since COPY=${OPENAI_API_KEY} is the same key.
 func (p planner) servicesIn(value string) []presets.Service {
-	contains := func(key string) bool { return isSendable(key) && strings.Contains(value, key) }
+	contains := func(key string) bool { return visibility.IsSendable(key) && strings.Contains(value, key) }
 	return slices.DeleteFunc(slices.Clone(presets.All), func(service presets.Service) bool {
 		return !slices.ContainsFunc(slices.Concat(service.Keys, service.Aliases), func(name string) bool { return contains(p.env.Get(name)) || contains(os.Getenv(name)) })
 	})
@@ -131,11 +123,11 @@ func bindingChanged(before *hexrv1.Binding, by, host string) error {
 
 // bindAgain returns the binding for a new value of a hidden key. If the file names another server, the value is probably that
 // server's key, and must not silently replace the working one.
-func (p planner) bindAgain(v dotenv.Variable, before *hexrv1.Binding) (*hexrv1.Binding, error) {
+func (p planner) bindAgain(v dotenv.Variable, verdict visibility.Verdict, before *hexrv1.Binding) (*hexrv1.Binding, error) {
 	name := v.Name
 	service, known := presets.Of(name)
 	if !known {
-		return p.bindPrefixedAgain(v, before)
+		return p.bindPrefixedAgain(v, verdict.Preset, before)
 	}
 	if service.User != "" && p.env.Get(service.User) == "" { // no other binding can be made
 		return before, nil
@@ -165,7 +157,7 @@ func (p planner) bindAgain(v dotenv.Variable, before *hexrv1.Binding) (*hexrv1.B
 // leftGateway returns the base URL variable with which the file switches from a key's gateway back to the service, or "".
 func (p planner) leftGateway(service presets.Service, before *hexrv1.Binding) string {
 	base := service.OtherServer(func(name string) string { return p.kept.Plain[name] })
-	atGateway := targets.Reaches(before, presets.ServerURL(p.kept.Plain[base])) || p.kept.Plain[base] == unread && !service.Owns(firstHost(before))
+	atGateway := targets.Reaches(before, presets.ServerURL(p.kept.Plain[base])) || p.kept.Plain[base] == visibility.Unread && !service.Owns(firstHost(before))
 	if _, reset := p.env.Lookup(base); reset && !service.PerCustomer() && atGateway {
 		return base
 	}
@@ -173,15 +165,15 @@ func (p planner) leftGateway(service presets.Service, before *hexrv1.Binding) st
 }
 
 // bindNew returns the binding for a key that is not hidden yet, or else advice.
-func (p planner) bindNew(v dotenv.Variable) (_ *hexrv1.Binding, advice string) {
-	service, known := p.recognize(v)
+func (p planner) bindNew(v dotenv.Variable, verdict visibility.Verdict) (_ *hexrv1.Binding, advice string) {
+	service := verdict.Preset
 	base := service.OtherServer(p.env.Get)
 	consent := p.consent(service, v.Name)
 	again := p.command(p.Proxy, consent...)
 	_, badProxy := egress.ReadShell().Proxy()
 	switch {
-	case !known && (base == "" || visibility.MayBeUsedLocally(v.Name) || !p.allowsServer(service, base)):
-		return nil, p.adviceFor(v)
+	case verdict.Kind != visibility.Key, verdict.Unsure, service.Name == "" && !p.allowsServer(service, base):
+		return nil, p.adviceFor(verdict)
 	case badProxy != nil:
 		return nil, "(" + badProxy.Error() + ")"
 	case p.needsStoredProxy():
@@ -196,7 +188,7 @@ func (p planner) bindNew(v dotenv.Variable) (_ *hexrv1.Binding, advice string) {
 		return nil, "move " + service.OtherServer(os.Getenv) + " from your shell to the file, then: " + again
 	case service.OtherServer(p.stays) != "":
 		return nil, "add the stored " + service.OtherServer(p.stays) + " to the file, then: " + again
-	case !p.Proxy && (service.NeedsProxy() || !slices.Contains(service.Keys, v.Name) && v.Name != service.Shared): // its readers know no base URL
+	case !p.Proxy && service.NeedsProxyIn(v.Name):
 		return nil, p.command(true, consent...)
 	case consent != nil && p.isStoredReadable(v.Name) && !p.allows(consent[0]):
 		return nil, again

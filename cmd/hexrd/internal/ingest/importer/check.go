@@ -13,6 +13,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
 	"github.com/hexrdev/hexrd/internal/presets"
 )
 
@@ -42,7 +43,7 @@ func (p *Plan) check(ctx context.Context, c *client.Client, found survey) error 
 		case found.process != "" && e.writer == nil:
 			e.Err = found.obstacle(e.Path)
 		case !e.commented:
-			if err := presets.Misdirected(cmp.Or(e.binding, found.inherited(e.Path)), p.Beside(e), os.Getenv); err != nil {
+			if err := presets.Misdirected(cmp.Or(e.binding, found.inherited(e.Path)), p.Variable(e).Beside, os.Getenv); err != nil {
 				e.Err = fmt.Errorf("it %w", err)
 			}
 		}
@@ -58,11 +59,8 @@ func (p *Plan) keepServers() {
 			continue
 		}
 		name := key.Path[len(p.folder(key)):]
-		service, known := presets.Of(name)
-		if !known {
-			service.Keys = []string{name}
-		}
-		for _, variable := range service.ServerVariables() {
+		service, _ := presets.Of(name)
+		for _, variable := range service.In(name).ServerVariables() {
 			if e := p.find(p.folder(key) + variable); e != nil && !e.Unchanged {
 				e.Skipped = "the stored " + name + " stays, and may be for another server. To change the server, use `hexrd put`"
 			}
@@ -118,7 +116,9 @@ const sampleSkipped = "it, or one of its fields, looks like a template's sample,
 
 // wouldLoseToSample reports whether a sample would replace a value, destroy a deleted one, or shadow one in a broader scope.
 func (found survey) wouldLoseToSample(e *Entry) bool {
-	return slices.ContainsFunc(found.all[e.Path], func(s *hexrv1.SecretInfo) bool { return !s.GetOnlyBinding() && e.isSampleFor(s) })
+	return slices.ContainsFunc(found.all[e.Path], func(s *hexrv1.SecretInfo) bool {
+		return !s.GetOnlyBinding() && e.HasSample(visibility.Of(s) == visibility.Setting)
+	})
 }
 
 // obstacle returns the refusal that the calling agent's put would get.
@@ -154,8 +154,7 @@ func (p *Plan) rehearse(ctx context.Context, c *client.Client, found survey) err
 	slices.SortStableFunc(pending, func(a, b *Entry) int { return cmp.Compare(len(b.Value), len(a.Value)) })
 	var sizeFits, objectsWork bool
 	for _, e := range pending {
-		inDev := found.process != "" && e.writer != nil // only there does an agent have a provisioner
-		if e.routine || inDev && p.isPreset(e) || sizeFits && (objectsWork || !e.object) && cmp.Or(e.binding, found.inherited(e.Path)) == nil {
+		if e.routine || sizeFits && (objectsWork || !e.object) && cmp.Or(e.binding, found.inherited(e.Path)) == nil {
 			continue
 		}
 		switch err := calls.RehearsePut(ctx, cmp.Or(e.writer, c), e.Path, e.Value, p.options(e)); {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"strings"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
 	"github.com/hexrdev/hexrd/internal/shell"
 )
 
@@ -53,8 +54,11 @@ func (p planner) unhideCommand(name string) string {
 	return "hexrd put " + name + " --broker none" + p.flags()
 }
 
-// watchAdvice says how to hide a key whose target only `hexrd hide` can find.
-func (p planner) watchAdvice() string {
+// adviceFor says how to hide a variable of no known service, or why not to.
+func (p planner) adviceFor(verdict visibility.Verdict) string {
+	if verdict.Reason != "" {
+		return "(" + verdict.Reason + ")"
+	}
 	if !p.inDev() {
 		return "(add the `# hexrd:` comment that `hexrd hide` prints on your own machine)"
 	}

@@ -5,16 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 
 	"google.golang.org/protobuf/proto"
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
 	"github.com/hexrdev/hexrd/internal/dev"
-	"github.com/hexrdev/hexrd/internal/presets"
 )
 
 // Dev is the dev cluster and the agent that `hexrd run --import` imports for.
@@ -77,11 +76,17 @@ func (p planner) plan(ctx context.Context, agent, provisioner *client.Client) (*
 	if err != nil {
 		return nil, err
 	}
+	file, stays := map[string]string{}, maps.Clone(p.kept.Plain)
+	for _, v := range p.env.Variables() {
+		file[v.Name] = v.Value
+		delete(stays, v.Name)
+	}
 	var entries []Entry
 	for _, v := range p.env.Variables() {
 		e := FromVariable(v)
-		if environ.IsOwn(v.Name) {
-			e.Skipped = "`hexrd run` chooses the cluster and the agent"
+		e.verdict = visibility.Judge(visibility.Variable{Name: v.Name, Value: v.Value, File: file, Stored: stays})
+		if e.verdict.Kind == visibility.Own {
+			e.Skipped = e.verdict.Reason
 		} else if p.wouldBlankSecret(&e) {
 			e.Skipped = "it has no value in the file"
 		} else if err := p.decide(&e, v, found.inherited(v.Name)); err != nil {
@@ -95,8 +100,7 @@ func (p planner) plan(ctx context.Context, agent, provisioner *client.Client) (*
 		if e.group() == visibility.Setting {
 			e.Labels = visibility.SettingLabels()
 		}
-		service, _ := presets.Of(v.Name)
-		e.routine = p.inDev() && len(e.Value) <= 1<<10 && (e.binding == nil || proto.Equal(e.binding, service.Binding()))
+		e.routine = p.inDev() && len(e.Value) <= 1<<10 && (e.binding == nil || p.isPreset(&e))
 		e.Unchanged = e.Unchanged || p.isUnchanged(&e)
 		entries = append(entries, e)
 	}

@@ -16,11 +16,13 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
 )
 
 const (
-	maxPath  = 512
-	maxValue = 1 << 20 // of any cluster
+	maxPath    = 512
+	maxSetting = 2 << 10
+	maxValue   = 1 << 20 // of any cluster
 	// These are below the defaults of rate_per_second and in_flight_max.
 	putsPerSecond = 800
 	putsInFlight  = 128
@@ -42,15 +44,22 @@ type Config struct {
 type Plan struct {
 	Entries []*Entry
 	cfg     Config
+	folders map[string]map[string]string // the values that may be settings, by folder and name
 }
 
 // NewPlan makes the checks that need no cluster. Check makes the others.
 func NewPlan(source []Entry, cfg Config) *Plan {
-	p, uses := &Plan{cfg: cfg}, map[string]int{}
+	p, uses := &Plan{cfg: cfg, folders: map[string]map[string]string{}}, map[string]int{}
 	for _, whole := range source {
 		for _, e := range whole.flatten(cfg.Split) {
 			e.place(cfg)
 			p.Entries = append(p.Entries, &e)
+			if folder := p.folder(&e); len(e.Value) <= maxSetting {
+				if p.folders[folder] == nil {
+					p.folders[folder] = map[string]string{}
+				}
+				p.folders[folder][e.Path[len(folder):]] = string(e.Value)
+			}
 			if e.Skipped == "" {
 				uses[e.Path]++
 			}
@@ -88,14 +97,9 @@ func (p *Plan) Pending() []*Entry {
 	return slices.DeleteFunc(slices.Clone(p.Entries), func(e *Entry) bool { return e.Skipped != "" || e.Unchanged || e.Err != nil })
 }
 
-// Beside returns a function that looks up the source's other variables in an entry's folder.
-func (p *Plan) Beside(e *Entry) func(name string) string {
-	return func(name string) string {
-		if other := p.find(p.folder(e) + name); other != nil {
-			return string(other.Value)
-		}
-		return ""
-	}
+// Variable returns an entry with the source's other variables in its folder.
+func (p *Plan) Variable(e *Entry) visibility.Variable {
+	return visibility.Variable{Name: e.Path[len(p.cfg.Prefix):], Value: string(e.Value), File: p.folders[p.folder(e)]}
 }
 
 func (p *Plan) folder(e *Entry) string {

@@ -12,10 +12,6 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
 )
 
-// unread stands for a stored value, which a provisioner can't read. It equals no value of a file. As a base URL it counts as
-// another server, so a gateway's key is not bound to the public service.
-const unread = "\x00"
-
 // Provisioning is an import by a provisioner of any cluster: `hexrd import --hide`.
 type Provisioning struct {
 	Client *client.Client
@@ -70,7 +66,7 @@ func (to Provisioning) listStored(ctx context.Context) (calls.Stored, error) {
 		}
 		s := all[max(0, slices.IndexFunc(all, (*hexrv1.SecretInfo).GetByProvisioner))] // the one that a get finds
 		if kept.All[path] = s; s.GetBinding() == nil && (s.GetSize() > 0 || s.GetRole() != nil) {
-			kept.Plain[path] = unread
+			kept.Plain[path] = visibility.Unread
 		}
 	}
 	return kept, err
@@ -78,5 +74,5 @@ func (to Provisioning) listStored(ctx context.Context) (calls.Stored, error) {
 
 // wouldBlankSecret reports whether a provisioner's empty variable would replace a readable secret, as a template's line would.
 func (p planner) wouldBlankSecret(e *Entry) bool {
-	return len(e.Value) == 0 && p.kept.Plain[e.Path] == unread && visibility.Of(p.kept.All[e.Path]) != visibility.Setting
+	return len(e.Value) == 0 && p.kept.Plain[e.Path] == visibility.Unread && visibility.Of(p.kept.All[e.Path]) != visibility.Setting
 }

@@ -3,7 +3,6 @@ package importer
 import (
 	"context"
 	"fmt"
-	"os"
 	"regexp"
 	"slices"
 
@@ -13,30 +12,8 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/dotenv"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
 	"github.com/hexrdev/hexrd/internal/presets"
 )
-
-// recognize returns the service whose key a variable holds, by its name or else its prefix. In doubt the service is unknown.
-func (p planner) recognize(v dotenv.Variable) (_ presets.Service, known bool) {
-	service, known := presets.Of(v.Name)
-	issuer, issued := presets.Issuer(v.Value)
-	sharer, shared := presets.Find(func(s presets.Service) bool { return s.Shared == v.Name })
-	switch {
-	case shared && v.Value == p.env.Get(sharer.Keys[0]):
-		service, known = sharer, true
-	case known && issued && issuer.Name != service.Name: // such as OpenRouter's key for OpenAI's client, whose base URL may be in the code
-		known = service.OtherServer(p.env.Get) != ""
-	case !known && issued && !visibility.MayBeUsedLocally(v.Name) && !visibility.IsForBrowsers(v.Name):
-		service = issuer.In(v.Name)
-		known = service.OtherServer(p.env.Get) == ""
-	}
-	isSet := func(name string) bool { return p.env.Get(name)+p.stays(name)+os.Getenv(name) != "" }
-	if !known || slices.ContainsFunc(service.Reroutes, isSet) {
-		return presets.Service{Keys: []string{v.Name}}, false
-	}
-	return service.WithUser(p.env.Get), true
-}
 
 // publicBinding binds the key in a variable to a public service. A key that only its prefix identifies keeps that prefix, and
 // names no service, or it would also fill the service's usual variables.
@@ -50,7 +27,7 @@ func publicBinding(service presets.Service, v dotenv.Variable) *hexrv1.Binding {
 
 // bindPrefixedAgain returns the binding for a new value of a hidden variable with an unknown name. If its prefix chose the service,
 // the new value must be for that service too: LLM_API_KEY may hold any provider's key.
-func (p planner) bindPrefixedAgain(v dotenv.Variable, before *hexrv1.Binding) (*hexrv1.Binding, error) {
+func (p planner) bindPrefixedAgain(v dotenv.Variable, service presets.Service, before *hexrv1.Binding) (*hexrv1.Binding, error) {
 	was, prefixed := issuerOf(before)
 	if !prefixed {
 		return before, nil
@@ -59,8 +36,7 @@ func (p planner) bindPrefixedAgain(v dotenv.Variable, before *hexrv1.Binding) (*
 	if was.HasPrefix(v.Value) && p.env.Get(server) == p.kept.Plain[server] {
 		return before, nil
 	}
-	service, known := p.recognize(v)
-	if !known {
+	if service.Name == "" {
 		return nil, fmt.Errorf("is hidden as a key for %s, but the file now has another service's key or server. To let the program read it, first run `%s`", was.Name, p.unhideCommand(v.Name))
 	}
 	wanted := publicBinding(service, v)
@@ -77,18 +53,34 @@ func issuerOf(b *hexrv1.Binding) (presets.Service, bool) {
 	})
 }
 
+// sayDoubts tells the user of a hidden key whose name does not prove its service.
+func (p planner) sayDoubts(e *Entry) {
+	service, prefixed := issuerOf(e.binding)
+	if e.binding.GetService() != "" {
+		service, _ = presets.Of(e.Path)
+		prefixed = false
+	}
+	switch {
+	case e.commented, e.Value == nil, !prefixed && !slices.Contains(service.Ambiguous, e.Path):
+	case !service.HasFormat(string(e.Value)):
+		p.say("warning: %s stays hidden, but does not look like a key for %s. If it is none, use `%s`", e.Path, firstHost(e.binding), p.unhideCommand(e.Path))
+	case prefixed && !e.Unchanged:
+		p.say("only its prefix says that %s is for %s. If the program sends it to a gateway, use `%s`", e.Path, firstHost(e.binding), p.unhideCommand(e.Path))
+	}
+}
+
 // isStoredReadable reports whether the program may already depend on reading a key.
 func (p planner) isStoredReadable(name string) bool {
 	return p.kept.Plain[name] != "" && !dotenv.IsSample(p.kept.Plain[name])
 }
 
-// isPreset reports whether an entry is a short key with a public service's targets, which every dev cluster accepts.
-func (p *Plan) isPreset(e *Entry) bool {
+// isPreset reports whether an entry is a key with a public service's targets, which every dev cluster accepts.
+func (p planner) isPreset(e *Entry) bool {
 	_, found := presets.Find(func(s presets.Service) bool {
-		return (s.User == "" || plainUser.MatchString(p.Beside(e)(s.User))) &&
-			proto.Equal(&hexrv1.Binding{Targets: s.WithUser(p.Beside(e)).Targets}, &hexrv1.Binding{Targets: e.binding.GetTargets()})
+		return (s.User == "" || plainUser.MatchString(p.env.Get(s.User))) &&
+			proto.Equal(&hexrv1.Binding{Targets: s.WithUser(p.env.Get).Targets}, &hexrv1.Binding{Targets: e.binding.GetTargets()})
 	})
-	return found && !e.commented && e.binding.GetExchange() == nil && len(e.Value) <= 1<<10
+	return found && !e.commented && e.binding.GetExchange() == nil
 }
 
 var plainUser = regexp.MustCompile(`^[\w-]{1,64}$`)

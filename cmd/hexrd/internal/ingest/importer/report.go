@@ -5,12 +5,10 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/dotenv"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
@@ -39,9 +37,7 @@ func (p planner) report(plan *Plan) {
 		if warning := visibility.HidingWarning(e.Path, e.binding); warning != "" {
 			p.say("%s", warning)
 		}
-		if _, prefixed := issuerOf(e.binding); prefixed && e.binding.GetService() == "" && !e.commented && !e.Unchanged {
-			p.say("only its prefix says that %s is for %s. If the program sends it to a gateway, use `%s`", e.Path, firstHost(e.binding), p.unhideCommand(e.Path))
-		}
+		p.sayDoubts(e)
 		entries = append(entries, e)
 	}
 	files := strings.Join(p.paths, " and ")
@@ -110,24 +106,4 @@ func table(entries []*Entry) string {
 	}
 	return "\n" + group(visibility.Hidden, "sent only to", hidden) + group(visibility.Readable, "to hide it", readable) +
 		row(visibility.Setting+"s", cmp.Or(notice.ShortList(settings), "none")) + "\n"
-}
-
-var awsCredential = regexp.MustCompile(`^AWS_(ACCESS_KEY_ID|SECRET_ACCESS_KEY|SESSION_TOKEN)$`)
-
-// adviceFor returns the command that hides a variable of no known service, or why none does.
-func (p planner) adviceFor(v dotenv.Variable) string {
-	switch {
-	case awsCredential.MatchString(v.Name):
-		return "(the program signs with it; `hexrd cloud put` needs no key)"
-	case visibility.IsForBrowsers(v.Name):
-		return "(the program gives it to browsers)"
-	case strings.Contains(v.Name, "HOOK") && strings.HasPrefix(v.Value, "https://"): // its last segment can be hidden
-	case strings.Contains(v.Value, "://"):
-		return "(not an HTTP key: the program needs the value)"
-	case !visibility.IsAPIKey(v.Name):
-		return "(the program may need the value to sign, encrypt, compare or log in)"
-	case len(v.Value) < 20:
-		return "(too short for `hexrd hide`; name its target in a `# hexrd:` comment)"
-	}
-	return p.watchAdvice()
 }

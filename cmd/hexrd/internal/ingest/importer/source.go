@@ -34,6 +34,7 @@ type Entry struct {
 	object bool // Value is the JSON of the fields
 
 	// Only an import into the dev cluster sets these.
+	verdict   visibility.Verdict
 	binding   *hexrv1.Binding // nil: the program gets the value
 	commented bool            // a comment names the binding's hosts
 	advice    string          // without a binding: the command that hides the value, or why none does
@@ -80,14 +81,14 @@ func (e *Entry) locate(err error) error {
 	return fmt.Errorf("%s: %s: %w", e.At, e.Path, err)
 }
 
-// isSampleFor reports whether the value, or one of its fields, is a template's sample that must not replace a stored secret.
-func (e *Entry) isSampleFor(s *hexrv1.SecretInfo) bool {
+// HasSample reports whether the value, or one of its fields, is a sample that must not replace a secret, or else a setting.
+func (e *Entry) HasSample(setting bool) bool {
 	for name, field := range e.Fields {
 		if text, _ := field.(string); dotenv.IsSampleFor(len(e.Fields) > 1 && !visibility.HasSecretName(name), text) {
 			return true
 		}
 	}
-	return dotenv.IsSampleFor(visibility.Of(s) == visibility.Setting, string(e.Value))
+	return dotenv.IsSampleFor(setting, string(e.Value))
 }
 
 // unresolved names the other tool whose reference or ciphertext is the value, or one of its fields.

@@ -24,6 +24,7 @@ var (
 	// These look random, but open nothing. APP_ID is missing because it is the key at some services.
 	identifierName = regexp.MustCompile(`(^|_)((CLIENT|TENANT|PROJECT|ORG|ORGANIZATION|ACCOUNT|WORKSPACE|TEAM|GROUP|USER|CHANNEL|CHAT|GUILD|` +
 		`ENGINE|CSE|DATABASE|PRICE|PRODUCT|VOICE|MODEL|ASSISTANT)_ID|(PUBLIC|PUBLISHABLE)_KEY)$`)
+	// A web framework copies these into the code that it serves.
 	browserName = regexp.MustCompile(`^((NEXT|EXPO|NUXT)_PUBLIC|VITE|REACT_APP)_`)
 	neverPublic = regexp.MustCompile(`SECRET|PASSWORD|PRIVATE|SERVICE_ROLE`)
 
@@ -33,15 +34,15 @@ var (
 	randomPart = regexp.MustCompile(`[A-Za-z\d]{20}|\d{10}|([A-Za-z]+\d+){3}|([a-z]+[A-Z]+){4}|[[:xdigit:]]{8}-[[:xdigit:]]{4}-|^[sp]k[-_]`)
 )
 
-// IsSetting reports whether a variable is public by design, or looks like no credential. In doubt it says no.
-func IsSetting(name, value string) bool {
+// isSetting reports whether a variable is public by design, or looks like no credential. In doubt it says no.
+func isSetting(name, value string) bool {
 	if !variableName.MatchString(name) {
 		return false
 	}
 	if slices.Contains([]string{"", "true", "false", "yes", "no", "on", "off"}, strings.ToLower(value)) {
 		return true
 	}
-	if identifierName.MatchString(name) || IsForBrowsers(name) && !neverPublic.MatchString(name) {
+	if identifierName.MatchString(name) || browserName.MatchString(name) && !neverPublic.MatchString(name) {
 		return !isMisplacedSecret(name, value)
 	}
 	if secretName.MatchString(name) && (!settingName.MatchString(name) || strings.Contains(name, "HOOK")) { // a webhook's URL is its key
@@ -49,9 +50,6 @@ func IsSetting(name, value string) bool {
 	}
 	return utf8.RuneCountInString(value) <= maxSetting && (isPlain(value) || isPlainURL(value) || isEmail(name, value))
 }
-
-// IsForBrowsers reports whether a web framework copies a variable into the code that it serves.
-func IsForBrowsers(name string) bool { return browserName.MatchString(name) }
 
 // HasSecretName reports whether a variable or field is named like a credential.
 func HasSecretName(name string) bool { return secretName.MatchString(name) }
@@ -61,7 +59,7 @@ func isMisplacedSecret(name, value string) bool {
 	_, named := presets.Of(browserName.ReplaceAllString(name, ""))
 	_, issued := presets.Issuer(value)
 	u, err := url.Parse(value)
-	return named || issued || err == nil && hasPassword(u)
+	return named || issued && !isPlain(value) || err == nil && hasPassword(u)
 }
 
 func hasPassword(u *url.URL) bool {

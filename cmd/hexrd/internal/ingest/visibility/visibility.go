@@ -1,4 +1,5 @@
 // Package visibility answers "can the agent see it?" in the same words for an import, `hexrd list` and the console.
+// Judge decides whether a variable can be hidden.
 package visibility
 
 import hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"

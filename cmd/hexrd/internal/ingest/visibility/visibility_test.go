@@ -3,6 +3,8 @@ package visibility
 import (
 	"strings"
 	"testing"
+
+	"github.com/hexrdev/hexrd/internal/presets"
 )
 
 func TestIsSetting(t *testing.T) {
@@ -19,27 +21,85 @@ func TestIsSetting(t *testing.T) {
 			DB_URL=sqlserver://db;password=cat EMAIL_PASSWORD=c@t.io EMAIL_SERVER=smtp://ann:cat@a.io`,
 	} {
 		for line := range strings.FieldsSeq(lines) {
-			if name, value, _ := strings.Cut(line, "="); IsSetting(name, value) != want {
-				t.Errorf("IsSetting(%s) is not %v", line, want)
+			if name, value, _ := strings.Cut(line, "="); (Judge(Variable{Name: name, Value: value}).Kind == Plain) != want {
+				t.Errorf("%s: being a setting is not %v", line, want)
 			}
 		}
 	}
 }
 
 func TestMayBeUsedLocally(t *testing.T) {
-	if IsAPIKey("ACME_KEY") || MayBeUsedLocally("ACME_KEY") {
-		t.Error("a name that could be either gets advice, or a warning")
-	}
 	for want, names := range map[bool]string{
 		true: `AUTH_SECRET NEXTAUTH_SECRET DJANGO_SECRET_KEY SECRET_KEY_BASE APP_KEY RAILS_MASTER_KEY JWT_KEY FERNET_KEY INNGEST_SIGNING_KEY HMAC_KEY
 WALLET_PRIVATE_KEY WHATSAPP_VERIFY_TOKEN STRIPE_WEBHOOK_SECRET ADMIN_PASSWORD ADMIN_TOKEN INTERNAL_API_KEY API_KEY AES256_KEY web/session-key
 FLASK_KEY CREDS_KEY PASETO_KEY REFRESH_TOKEN_KEY AZURE_STORAGE_KEY WALLET_KEY`,
-		false: `ACME_API_KEY DOCUSIGN_API_KEY PINECONE_API_KEY COMPASS_TOKEN SENTRY_AUTH_TOKEN STRIPE_SECRET_KEY GITLAB_PRIVATE_TOKEN secrets/ACME_API_KEY`,
+		false: `ACME_KEY ACME_API_KEY DOCUSIGN_API_KEY PINECONE_API_KEY COMPASS_TOKEN SENTRY_AUTH_TOKEN STRIPE_SECRET_KEY GITLAB_PRIVATE_TOKEN secrets/ACME_API_KEY`,
 	} {
 		for name := range strings.FieldsSeq(names) {
-			if MayBeUsedLocally(name) != want || IsAPIKey(name) == want {
+			if got := Judge(Variable{Name: name, Value: Unread}); (got.Kind == Local) != want || (got.Kind == Key) == want || got.Unsure {
 				t.Errorf("%s: used locally is not %v", name, want)
 			}
+		}
+	}
+}
+
+func random(n int) string { return strings.Repeat("a81f3c9d7e", 20)[:n] }
+
+func TestJudge(t *testing.T) {
+	key, openAI := random(40), "sk-proj-"+random(156)
+	for _, c := range []struct {
+		name, value, beside string
+		kind                Kind
+		preset              string
+	}{
+		{"CODEX_API_KEY", key, "", Key, ""},
+		{"CODEX_API_KEY", openAI, "", Key, "openai"},
+		{"CODEX_API_KEY", "sk-" + random(20) + "T3BlbkFJ" + random(20), "", Key, "openai"},
+		{"CLAUDE_API_KEY", key, "", Key, "anthropic"},
+		{"OPENAI_API_KEY", "sk-or-v1-" + key, "", Key, ""},
+		{"LLM_KEY", "gsk_" + key, "", Key, ""},
+		{"LLM_KEY", "gsk_" + random(52), "", Key, "groq"},
+		{"LLM_KEY", "gsk_" + random(52), "LLM_BASE_URL=https://llm.example", Key, ""},
+		{"SEARCH", "tvly-dev-" + random(32), "", Key, "tavily"},
+		{"SLACK_APP_TOKEN", "xapp-1-A012-345-" + random(64), "", Key, "slack"},
+		{"MODEL_DIR", "hf_models/all-MiniLM-L6-v2", "", Plain, ""},
+		{"MODEL_ID", "pplx-embed-context-v1-large", "", Plain, ""},
+		{"AUTH_SECRET", "[SENSITIVE]", "", Local, ""},
+		{"SUPABASE_KEY", key, "", Key, ""},
+		{"CLERK_SECRET_KEY", key, "", Key, ""},
+		{"ACME_KEY", random(12), "", Key, ""},
+		{"VITE_OPENAI_API_KEY", openAI, "", Local, ""},
+		{"AWS_ACCESS_KEY_ID", key, "", Local, ""},
+		{"ARK_API_KEY", key, "BYTEPLUS_ARK_BASE_URL=https://ark.ap-southeast.bytepluses.com/api/v3", Key, "volcengine"},
+		{"ARK_API_KEY", key, "BYTEPLUS_ARK_BASE_URL=https://ark.example", Key, ""},
+		{"ARK_API_KEY", key, "BYTEPLUS_ARK_BASE_URL=https://ark.example BYTEPLUS_ARK_API_KEY=x", Key, "volcengine"},
+		{"OPENAI_API_KEY", key, "AZURE_OPENAI_ENDPOINT=https://shop.openai.azure.com", Key, "openai"},
+		{"TAVILY_API_KEY", key, "", Key, "tavily"},
+		{"HEXR_CA_FILE", "ca.pem", "", Own, ""},
+		{"SLACK_WEBHOOK_URL", "https://a.example/" + key, "", Key, ""},
+		{"REDIS_URL", "redis://:pw@cache", "", Other, ""},
+		{"DATABASE_URL", "postgres://app:pw@db/shop", "", Database, ""},
+	} {
+		file := map[string]string{}
+		for line := range strings.FieldsSeq(c.beside) {
+			name, value, _ := strings.Cut(line, "=")
+			file[name] = value
+		}
+		got := Judge(Variable{Name: c.name, Value: c.value, File: file})
+		if got.Kind != c.kind || got.Preset.Name != c.preset {
+			t.Errorf("%v: got kind %d and preset %q", c, got.Kind, got.Preset.Name)
+		}
+		console := Judge(Variable{Name: c.name, Value: Unread, Size: uint64(len(c.value))})
+		if c.kind != Plain && (console.Kind != got.Kind || console.Reason != got.Reason) { // a label marks a setting
+			t.Errorf("%v: the reason is %q, but %q without the value", c, got.Reason, console.Reason)
+		}
+	}
+}
+
+func TestPrefixAloneNamesNoService(t *testing.T) {
+	for _, s := range presets.All {
+		if (s.Prefix == "") != (s.Format == "") || s.HasFormat(s.Prefix+"models-all-MiniLM-L6-v2-of-the-last-run") {
+			t.Errorf("%s needs a format that only keys have", s.Name)
 		}
 	}
 }

@@ -17,9 +17,6 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
 )
 
-// minLength keeps a value from matching by chance.
-const minLength = 20
-
 // key is a secret that the program has as a value or as a placeholder.
 type key struct {
 	*hexrv1.SecretInfo
@@ -60,7 +57,7 @@ func needleOf(value string) string {
 		parts = []string{password, u.User.Username(), lastSegment(u.Path), value}
 	}
 	for _, part := range parts {
-		if len(part) >= minLength {
+		if len(part) >= visibility.MinWatched {
 			return part
 		}
 	}
@@ -69,10 +66,8 @@ func needleOf(value string) string {
 
 func lastSegment(path string) string { return path[strings.LastIndex(path, "/")+1:] }
 
-// maySign reports whether the name suggests that the program signs, encrypts or compares with the key. Two such words are harmless
-// in a key that was seen as a credential: WEBHOOK for a URL, and SECRET after a service's name, as in CLERK_SECRET_KEY.
-func (k *key) maySign() bool {
-	return !strings.HasPrefix(k.value, "https://") && visibility.MayBeUsedLocally(strings.Replace(k.GetPath(), "_SECRET_KEY", "_KEY", 1))
+func (k *key) verdict() visibility.Verdict {
+	return visibility.Judge(visibility.Variable{Name: k.GetPath(), Value: k.value})
 }
 
 var (

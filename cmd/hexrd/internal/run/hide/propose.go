@@ -9,6 +9,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
 	"github.com/hexrdev/hexrd/internal/pathkey"
 )
 
@@ -49,12 +50,12 @@ func (o *observer) propose(k *key) *proposal {
 			p.add(service, u)
 		}
 	}
-	switch {
+	switch verdict := k.verdict(); {
 	case k.hidden(), p.unseen:
 	case p.stays != "" || len(p.offers) == 0:
 		p.refuse("no host accepted it in a place that the broker can fill")
-	case k.maySign():
-		p.refuse("its name suggests that the program also signs, encrypts or compares with it")
+	case verdict.Kind == visibility.Local:
+		p.refuse("its name suggests that " + verdict.Reason)
 	}
 	return p
 }

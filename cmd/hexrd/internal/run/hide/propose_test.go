@@ -41,6 +41,7 @@ func TestProposals(t *testing.T) {
 
 		"local use is invisible": {key: "TWILIO_AUTH_TOKEN", requests: "a.test/" + bearer, flags: toA, says: "--broker none"},
 		"signing name":           {key: "JWT_SECRET_KEY", requests: "a.test/" + bearer, says: "its name suggests"},
+		"for browsers":           {key: "VITE_OPENAI_API_KEY", requests: "a.test/" + bearer, says: "gives it to browsers"},
 		"a service's secret key": {key: "ACME_SECRET_KEY", requests: "a.test/" + bearer, flags: toA},
 
 		"crash report":         {requests: "b.test/\nContent-Encoding: gzip\n\n" + compress("gzip", value), says: "sent to b.test in a request body"},

@@ -12,6 +12,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
 )
 
@@ -62,7 +63,7 @@ func (s *Session) listUnseen(unseen []*proposal) {
 		if p.hidden() {
 			state = "hidden, but never seen"
 		} else if p.needle == "" {
-			state = fmt.Sprintf("shorter than %d characters, so still readable", minLength)
+			state = fmt.Sprintf("shorter than %d characters, so still readable", visibility.MinWatched)
 		}
 		names[state] = append(names[state], p.GetPath())
 	}
@@ -73,7 +74,7 @@ func (s *Session) listUnseen(unseen []*proposal) {
 	if len(groups) > 0 {
 		s.say("  %s", strings.Join(groups, "; "))
 	}
-	if slices.ContainsFunc(unseen, func(p *proposal) bool { return p.hidden() || p.needle != "" && !p.maySign() }) {
+	if slices.ContainsFunc(unseen, func(p *proposal) bool { return p.hidden() || p.needle != "" && p.verdict().Kind != visibility.Local }) {
 		s.say("hexrd: if this run did use a key that was never seen, it went over plain HTTP, which is not watched, or its client may ignore HTTPS_PROXY. " +
 			"For such a client, pass that variable to its proxy option, and try again. " +
 			"Or, on Linux, bind the key with `hexrd put NAME --broker custom --to https://HOST` and use `hexrd run --sandbox`")

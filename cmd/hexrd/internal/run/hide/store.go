@@ -106,14 +106,10 @@ func (s *store) recognizes(k *key, value string) bool {
 
 // rememberProxy turns --proxy on in all of the agent's projects.
 func (s *store) rememberProxy(ctx context.Context) error {
-	return dev.UpdateProjects(ctx, s.dir, func(projects dev.Projects) (dev.Projects, error) {
-		for i, p := range projects {
-			projects[i].Proxy = p.Proxy || p.Agent == s.agentName()
-		}
-		here, _ := syscall.Getwd() // a removed directory has no project
-		_, s.remembered = projects.Nearest(here).Of(s.agentName())
-		return projects, nil
-	})
+	projects, err := dev.LoadProjects(s.dir)
+	here, _ := syscall.Getwd() // a removed directory has no project
+	_, s.remembered = projects.Nearest(here).Of(s.agentName())
+	return cmp.Or(err, dev.RememberProxy(ctx, s.dir, s.agentName()))
 }
 
 // readableSecrets lists those of the tenant and its projects. It gets no values, since any of them may be a canary.
