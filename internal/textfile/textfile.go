@@ -13,6 +13,7 @@ import (
 	"regexp"
 	"slices"
 	"unicode/utf16"
+	"unicode/utf8"
 )
 
 // MaxSize is the size limit of a file, in bytes.
@@ -77,7 +78,10 @@ func ReadAll(r io.Reader) ([]byte, error) {
 
 // Decode returns the text in data. It leaves bytes that are not UTF-8 to the format's parser, since they do no harm in
 // the comments of a CA bundle.
-func Decode(data []byte) (text []byte, err error) {
+func Decode(data []byte) ([]byte, error) { return DecodeInPlace(bytes.Clone(data)) }
+
+// DecodeInPlace is Decode for data that it may overwrite.
+func DecodeInPlace(data []byte) (text []byte, err error) {
 	switch {
 	case startsWith(data, markUTF32LE, markUTF32BE):
 		err = errors.New("the file is UTF-32: save it as UTF-8")
@@ -91,7 +95,14 @@ func Decode(data []byte) (text []byte, err error) {
 	}
 	text = bytes.TrimPrefix(data, []byte(markUTF8))
 	for _, lineEnd := range []string{"\r\n", "\r", "\n" + markUTF8} { // `cat a b` leaves the mark of b at the start of a line
-		text = bytes.ReplaceAll(text, []byte(lineEnd), []byte("\n"))
+		rest := text
+		text = text[:0]
+		for line := range bytes.SplitAfterSeq(rest, []byte(lineEnd)) {
+			line, ended := bytes.CutSuffix(line, []byte(lineEnd))
+			if text = append(text, line...); ended {
+				text = append(text, '\n')
+			}
+		}
 	}
 	if at := wideText.FindIndex(text); at != nil {
 		line := 1 + bytes.Count(text[:at[0]], []byte("\n"))
@@ -110,13 +121,19 @@ func startsWith(data []byte, marks ...string) bool {
 }
 
 func fromUTF16(data []byte, order binary.ByteOrder) ([]byte, error) {
-	units := make([]uint16, len(data)/2)
-	for i := range units {
-		units[i] = order.Uint16(data[2*i:])
+	text := make([]byte, 0, len(data)/2+len(markUTF8))
+	valid := len(data)%2 == 0 && !narrowText.Match(data[max(0, len(data)-len("abc\r\n")):])
+	for ; valid && len(data) > 0; data = data[2:] {
+		r := rune(order.Uint16(data))
+		if valid = !utf16.IsSurrogate(r); !valid && len(data) > 2 {
+			data = data[2:]
+			r = utf16.DecodeRune(r, rune(order.Uint16(data)))
+			valid = r != utf8.RuneError
+		}
+		text = utf8.AppendRune(text, r)
 	}
-	runes := utf16.Decode(units)
-	if len(data)%2 != 0 || narrowText.Match(data) || !slices.Equal(utf16.Encode(runes), units) {
+	if !valid {
 		return nil, errors.New("the file starts as UTF-16, but is truncated or continues in another encoding: save it as UTF-8")
 	}
-	return []byte(string(runes)), nil
+	return text, nil
 }

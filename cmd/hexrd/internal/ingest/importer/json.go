@@ -7,9 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"slices"
 	"unicode/utf8"
 
+	"github.com/go-json-experiment/json/jsontext"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/types/known/structpb"
 
@@ -20,16 +22,27 @@ import (
 // maxExport is larger than textfile.MaxSize, because an export holds thousands of secrets.
 const maxExport = 128 << 20
 
+// readUpTo is io.ReadAll without its second copy of a large input. The unused part of the buffer takes no physical memory.
+func readUpTo(r io.Reader, limit int) ([]byte, error) {
+	start, err := io.ReadAll(io.LimitReader(r, maxValue))
+	if err != nil || len(start) < maxValue {
+		return start, err
+	}
+	all := bytes.NewBuffer(append(make([]byte, 0, limit+bytes.MinRead), start...))
+	_, err = all.ReadFrom(io.LimitReader(r, int64(limit-len(start))))
+	return all.Bytes(), err
+}
+
 // readExport returns the text of an export, however it was saved.
 func readExport(r io.Reader) ([]byte, error) {
-	data, err := io.ReadAll(io.LimitReader(r, maxExport+1))
+	data, err := readUpTo(r, maxExport+1)
 	if err != nil {
 		return nil, err
 	}
 	if len(data) > maxExport {
 		return nil, fmt.Errorf("the input is larger than %d MiB: import it in parts", maxExport>>20)
 	}
-	text, err := textfile.Decode(data)
+	text, err := textfile.DecodeInPlace(data)
 	switch {
 	case err != nil:
 		return nil, err
@@ -47,44 +60,55 @@ func ReadJSON(r io.Reader) ([]Entry, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := checkJSONSize(text); err != nil {
+	if err := checkJSONSize(text, len(text)); err != nil {
 		return nil, err
 	}
-	if syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(text, new(json.RawMessage))); ok {
+	if syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(text, new(rawJSON))); ok {
 		return nil, fmt.Errorf("line %d is not valid JSON", 1+bytes.Count(text[:max(syntax.Offset-1, 0)], []byte("\n")))
 	}
-	decoder := json.NewDecoder(bytes.NewReader(text)) // a map would hide a name that appears twice
-	switch opening, _ := decoder.Token(); opening {
-	case json.Delim('['):
+	switch jsontext.Value(text).Kind() {
+	case '[':
 		return readItems(listOf(text))
-	case json.Delim('{'):
+	case '{':
 		entries, known, err := readShape(documentShapes, objectOf(text))
 		if err != nil {
 			return nil, err
 		}
-		own, err := readMembers(decoder, func(name string) bool { return known && slices.Contains(toolMembers, name) })
-		return append(entries, own...), err
+		for name, value := range members(text) {
+			if !known || !slices.Contains(toolMembers, name) {
+				entries = append(entries, jsonEntry(name, unwrap(value)))
+			}
+		}
+		return entries, nil
 	}
 	return nil, errors.New(`expected {"NAME": VALUE, ...} or [{"key": NAME, "value": VALUE}, ...]`)
 }
 
-func readMembers(decoder *json.Decoder, skip func(name string) bool) (entries []Entry, _ error) {
-	for decoder.More() {
-		key, _ := decoder.Token()
-		name, _ := key.(string)
-		var value json.RawMessage
-		if decoder.Decode(&value) != nil {
-			return nil, fmt.Errorf("member %d is not valid JSON", len(entries)+1)
-		}
-		if skip(name) {
-			continue
-		}
-		entries = append(entries, jsonEntry(name, unwrap(value)))
-	}
-	return entries, nil
+// rawJSON is a json.RawMessage that shares the memory of json.Unmarshal's input.
+type rawJSON []byte
+
+func (r *rawJSON) UnmarshalJSON(text []byte) error {
+	*r = text
+	return nil
 }
 
-func readItems(items []json.RawMessage) (entries []Entry, _ error) {
+// members yields those of a valid object. A map would hide a name that appears twice.
+func members(text rawJSON) iter.Seq2[string, rawJSON] {
+	return func(yield func(string, rawJSON) bool) {
+		tokens := tokensOf(text)
+		next := func() rawJSON {
+			value, _ := tokens.ReadValue()
+			return text[int(tokens.InputOffset())-len(value) : tokens.InputOffset()]
+		}
+		for _, _ = tokens.ReadToken(); tokens.PeekKind() == '"'; {
+			if !yield(textOf(next()), next()) {
+				return
+			}
+		}
+	}
+}
+
+func readItems(items []rawJSON) (entries []Entry, _ error) {
 	for i, item := range items {
 		found, known, err := readShape(itemShapes, objectOf(item))
 		if !known || err != nil {
@@ -97,6 +121,9 @@ func readItems(items []json.RawMessage) (entries []Entry, _ error) {
 
 // decodeExactly refuses what encoding/json would silently drop or replace, since that would change a secret.
 func decodeExactly(text []byte, into any) error {
+	if len(text) > maxEncoded {
+		return errTooLarge
+	}
 	if protojson.Unmarshal(text, &structpb.Value{}) != nil {
 		return errors.New("its JSON has a duplicate key, invalid Unicode or a number that is out of range")
 	}
@@ -105,7 +132,10 @@ func decodeExactly(text []byte, into any) error {
 	return decoder.Decode(into)
 }
 
-func jsonEntry(name string, text json.RawMessage) Entry {
+func jsonEntry(name string, text rawJSON) Entry {
+	if len(text) > maxEncoded && text[0] == '{' {
+		return Entry{Path: name, Err: errTooLarge, undecoded: text}
+	}
 	var value any
 	e := Entry{Path: name, Err: decodeExactly(text, &value)}
 	if e.Err != nil {

@@ -3,6 +3,7 @@ package importer
 import (
 	"bytes"
 	"errors"
+	"fmt"
 
 	"github.com/go-json-experiment/json/jsontext"
 	"go.yaml.in/yaml/v3"
@@ -16,33 +17,54 @@ const (
 	maxYAMLWork   = 64 << 20 // beyond the input's size
 )
 
-var errTooMany = errors.New("the input has too many names and values: import it in parts")
+// maxEncoded bounds the text of a value, which is decoded only if it may fit. A byte takes up to six as an escape.
+const maxEncoded = 8 * maxValue
 
-func checkJSONSize(text []byte) error {
-	if tokensLeft(text, maxJSONTokens) < 0 {
-		return errTooMany
-	}
-	return nil
+var (
+	errTooMany  = errors.New("the input has too many names and values: import it in parts")
+	errTooLarge = errors.New("the value is larger than 1 MiB")
+)
+
+func tooLargeAt(text []byte, offset int) error {
+	return fmt.Errorf("line %d: %w", 1+bytes.Count(text[:offset], []byte("\n")), errTooLarge)
 }
 
-// tokensLeft subtracts the tokens before the first syntax error from a limit. It stops with a negative result at any excess.
-func tokensLeft(text []byte, left int) int {
-	tokens := jsontext.NewDecoder(bytes.NewBuffer(text), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
-	for previous := ""; left >= 0; left-- {
+// tokensOf reads text without copying it.
+func tokensOf(text []byte) *jsontext.Decoder {
+	return jsontext.NewDecoder(bytes.NewBuffer(text), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+}
+
+// checkJSONSize checks the tokens before the first syntax error. longest limits the text of a value.
+func checkJSONSize(text []byte, longest int) error {
+	return spendTokens(text, longest, new(maxJSONTokens))
+}
+
+func spendTokens(text []byte, longest int, left *int) error {
+	tokens := tokensOf(text)
+	for previous := ""; *left >= 0; *left-- {
+		start := int(tokens.InputOffset())
 		token, err := tokens.ReadToken()
 		if err != nil {
-			break
+			return nil
 		}
-		if kind, length := tokens.StackIndex(tokens.StackDepth()); kind == '[' && length > maxJSONItems {
-			return -1
+		end, current := int(tokens.InputOffset()), ""
+		kind, length := tokens.StackIndex(tokens.StackDepth())
+		switch isName := kind == '{' && length%2 == 1; {
+		case kind == '[' && length > maxJSONItems:
+			return errTooMany
+		case end-start > longest, isName && end-start > maxEncoded:
+			return tooLargeAt(text, end)
+		case isName, previous == "SecretString" && end-start <= maxEncoded:
+			current = token.String()
 		}
-		current := token.String()
 		if previous == "SecretString" && len(current) <= maxAWSValue { // awsSecret decodes it
-			left = tokensLeft([]byte(current), left)
+			if err := spendTokens([]byte(current), longest, left); err != nil {
+				return err
+			}
 		}
 		previous = current
 	}
-	return left
+	return errTooMany
 }
 
 // checkYAMLSize counts the punctuation that can start a node. That includes some in strings, but the parser has no limit of its own.
@@ -53,6 +75,13 @@ func checkYAMLSize(text []byte) error {
 	}
 	if marks > maxYAMLMarks {
 		return errTooMany
+	}
+	offset := 0
+	for part := range bytes.SplitSeq(text, []byte(":")) { // Kubernetes limits a whole Secret to 1 MiB
+		if len(part) > maxEncoded {
+			return tooLargeAt(text, offset)
+		}
+		offset += len(part) + 1
 	}
 	return nil
 }

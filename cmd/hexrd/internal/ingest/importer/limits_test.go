@@ -3,6 +3,8 @@ package importer
 import (
 	"errors"
 	"fmt"
+	"io"
+	"runtime"
 	"strings"
 	"testing"
 )
@@ -55,5 +57,34 @@ func TestLargeExportIsRead(t *testing.T) {
 `
 	if entries, err := ReadKubernetes(strings.NewReader("kind: List\nitems:\n" + numbered(item, 10_000))); len(entries) != 10_000 || entries[0].Err != nil {
 		t.Error(len(entries), err)
+	}
+}
+
+func TestHugeValueIsNotCopied(t *testing.T) {
+	huge := strings.Repeat("A", maxEncoded+4)
+	for _, c := range []struct {
+		read   func(io.Reader) ([]Entry, error)
+		text   string
+		others int
+	}{
+		{ReadJSON, `{"a": "\n*", "b": "1"}`, 1},
+		{ReadJSON, `{"a": {"b": "*", "c": "1"}}`, 1},
+		{ReadJSON, `[{"Name": "a", "SecretBinary": "*"}]`, 0},
+		{ReadJSON, `{"*": "1"}`, 0},
+		{ReadKubernetes, `{"kind": "Secret", "data": {"a": "*"}}`, 0},
+		{ReadKubernetes, "kind: Secret\ndata:\n  a: *", 0},
+	} {
+		input := strings.NewReader(strings.Replace(c.text, "*", huge, 1))
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		entries, err := c.read(input)
+		plan := NewPlan(entries, Config{Split: true})
+		runtime.ReadMemStats(&after)
+		if err = errors.Join(err, plan.Err()); !errors.Is(err, errTooLarge) || len(plan.Pending()) != c.others {
+			t.Errorf("%q: %d pending, %.100v", c.text, len(plan.Pending()), err)
+		}
+		if used := after.TotalAlloc - before.TotalAlloc; used > maxExport+maxEncoded {
+			t.Errorf("%q: allocated %d MiB besides the input's buffer", c.text, (used-maxExport)>>20)
+		}
 	}
 }

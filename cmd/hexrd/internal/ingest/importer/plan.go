@@ -79,7 +79,7 @@ func (e *Entry) validate() error {
 	case !isPath(e.Path):
 		return ErrPath
 	case len(e.Value) > maxValue:
-		return errors.New("the value is larger than 1 MiB")
+		return errTooLarge
 	case bytes.Contains(e.Value, []byte(hexrv1.PlaceholderMark)):
 		return errors.New("it contains a `hexrd run` placeholder, not a key")
 	case bytes.Contains(e.Value, []byte("ENC[AES256_GCM,")):

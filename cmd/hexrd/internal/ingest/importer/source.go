@@ -31,7 +31,8 @@ type Entry struct {
 	Unchanged  bool                // the cluster has this value, and a new version would only push out an older one
 	Stored     *hexrv1.PutResponse // the version that has the value, once there is one
 
-	object bool // Value is the JSON of the fields
+	object    bool    // Value is the JSON of the fields
+	undecoded rawJSON // an object that is too large unless it is split
 
 	// Only an import into the dev cluster sets these.
 	verdict   visibility.Verdict
@@ -45,6 +46,14 @@ type Entry struct {
 // flatten turns an entry's fields into one value, or with split into an entry each.
 func (e Entry) flatten(split bool) (flat []Entry) {
 	switch {
+	case split && e.undecoded != nil:
+		for name, text := range members(e.undecoded) {
+			var field any
+			err := decodeExactly(text, &field)
+			value, invalid := kvdata.FieldValue(field)
+			flat = append(flat, Entry{Path: e.Path + "/" + name, Value: value, Err: cmp.Or(err, invalid)})
+		}
+		return flat
 	case e.Fields == nil || e.Err != nil || e.Skipped != "":
 	case len(e.Fields) == 0:
 		e.Skipped = "it has no fields"

@@ -90,7 +90,7 @@ func readShape(shapes []shape, o object) (_ []Entry, known bool, _ error) {
 }
 
 // unwrap removes the metadata that `doppler secrets --json` and `terraform output -json` put around each value.
-func unwrap(value json.RawMessage) json.RawMessage {
+func unwrap(value rawJSON) rawJSON {
 	switch o := objectOf(value); {
 	case o.has("computed note"), o.has("computed computedVisibility"):
 		return o["computed"]
@@ -108,6 +108,9 @@ const maxAWSValue = 64 << 10
 
 func awsSecret(o object) []Entry {
 	e := jsonEntry(textOf(o["Name"]), o["SecretString"])
+	if len(o["SecretBinary"]) > maxEncoded {
+		e.Err = errTooLarge
+	}
 	if encoded := textOf(o["SecretBinary"]); encoded != "" {
 		value, err := base64.StdEncoding.DecodeString(encoded)
 		return []Entry{{Path: e.Path, Value: value, Err: err}}
@@ -153,13 +156,15 @@ func awsPage(list string, read func(object) []Entry) func(object) []Entry {
 }
 
 // object is a JSON object whose members are not decoded yet.
-type object map[string]json.RawMessage
+type object map[string]rawJSON
 
-// These return the zero value for JSON of another type.
-var objectOf, listOf, textOf = decoded[object], decoded[[]json.RawMessage], decoded[string]
+// These return the zero value for JSON of another type, and for a string that is too large.
+var objectOf, listOf, textOf = decoded[object], decoded[[]rawJSON], decoded[string]
 
-func decoded[T any](text json.RawMessage) (value T) {
-	_ = json.Unmarshal(text, &value)
+func decoded[T any](text rawJSON) (value T) {
+	if len(text) <= maxEncoded || text[0] != '"' { // Unmarshal copies a string with escapes before it checks the type
+		_ = json.Unmarshal(text, &value)
+	}
 	return value
 }
 

@@ -73,7 +73,7 @@ func (m *kvMount) walk(ctx context.Context, paths []string, progress func(int)) 
 				} else {
 					found[i], err = m.read(ctx, path)
 				}
-				if path != "" && (errors.Is(err, errForbidden) || errors.Is(err, ErrPath)) {
+				if path != "" && (errors.Is(err, errForbidden) || errors.Is(err, ErrPath) || errors.Is(err, errVaultAnswer)) {
 					found[i], err = []Entry{{Path: path, Err: err}}, nil
 				}
 				progress(int(read.Add(int64(len(found[i])))))

@@ -21,9 +21,12 @@ import (
 
 const (
 	vaultReaders = 32
+	vaultAnswer  = 32 << 20 // Vault's default max_request_size
 	vaultTimeout = 30 * time.Second
 	vaultBudget  = 90 * time.Second // for retries; longer than the usual interval of a rate limit quota
 )
+
+var errVaultAnswer = errors.New("the answer from Vault is larger than 32 MiB")
 
 // vaultStatus is an HTTP status other than 200.
 type vaultStatus int
@@ -114,12 +117,14 @@ func (v *vaultClient) getOnce(ctx context.Context, url string, data any) error {
 		return err
 	}
 	defer func() { _ = resp.Body.Close() }()
-	body, err := io.ReadAll(io.LimitReader(resp.Body, maxExport))
+	body, err := io.ReadAll(io.LimitReader(resp.Body, vaultAnswer+1))
 	switch {
 	case err != nil:
 		return err
 	case resp.StatusCode != http.StatusOK:
 		return vaultStatus(resp.StatusCode)
+	case len(body) > vaultAnswer:
+		return errVaultAnswer
 	case json.Unmarshal(body, &struct{ Data any }{data}) != nil:
 		return errors.New("the answer is not Vault's JSON: check VAULT_ADDR")
 	}
