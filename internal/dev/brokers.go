@@ -3,12 +3,15 @@ package dev
 import (
 	"context"
 	"fmt"
+	"os"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/egress"
+	"github.com/hexrdev/hexrd/internal/trust"
 	"github.com/hexrdev/hexrd/internal/unixsocket"
 )
 
@@ -29,9 +32,10 @@ func (c *Cluster) Broker(ctx context.Context, tenant string) (string, error) {
 	return c.brokerFor(ctx, brokerRequest{Tenant: tenant})
 }
 
-// brokerFor keeps a broker for each proxy. The cluster outlives shells and moves between networks, and a run must not change
-// the route of other programs.
+// brokerFor keeps a broker for each proxy and set of CAs. The cluster outlives shells and moves between networks, and a run
+// must not change the route of other programs.
 func (c *Cluster) brokerFor(ctx context.Context, r brokerRequest) (string, error) {
+	r.digest = r.CAs.Digest()
 	for first := true; ; first = false {
 		b, err := c.startBroker(ctx, r)
 		if err != nil {
@@ -71,26 +75,38 @@ func (c *Cluster) startBroker(ctx context.Context, r brokerRequest) (*broker, er
 	var err error
 	b.process, err = c.startProcess(Command{
 		Args: append([]string{"broker", "--listen", b.socket}, c.cfg.BrokerArgs...), LogFile: c.layout.brokerLog(tenant),
-		Env: append(r.Proxy.BrokerEnv(), client.SocketEnv+"="+b.workload.Address(), client.AddrEnv+"="+strings.Join(c.addresses(), ",")),
+		Env: append(r.env(), client.SocketEnv+"="+b.workload.Address(), client.AddrEnv+"="+strings.Join(c.addresses(), ",")),
 	})
 	return new(*b), err
 }
 
+// env returns the broker's flags as variables. If a run's program started this cluster, it drops the CAs that the run has set.
+func (r brokerRequest) env() []string {
+	env := append(r.Proxy.BrokerEnv(), "HEXRD_LAPTOP=true", "HEXRD_LAPTOP_CAS="+string(r.CAs))
+	if _, inRun := os.LookupEnv(trust.ShellEnv); inRun {
+		env = append(env, "SSL_CERT_FILE=", "SSL_CERT_DIR=")
+	}
+	if slices.Contains(strings.Split(os.Getenv(egress.RunVariablesEnv), ","), "HEXRD_UPSTREAM_CA") {
+		env = append(env, "HEXRD_UPSTREAM_CA=")
+	}
+	return env
+}
+
 // nameBroker returns the name for a new broker's sockets. Every user can see it, so it is no hash of the proxy's password.
 func (c *Cluster) nameBroker(r brokerRequest) (string, error) {
-	if r.Proxy == (egress.Proxy{}) {
+	if r.Proxy == (egress.Proxy{}) && r.CAs == "" {
 		return short(r.Tenant), nil
 	}
 	n := 0
 	for other := range c.brokers {
-		if other.Tenant == r.Tenant {
+		if other.Tenant == r.Tenant && (other.CAs == "") == (r.CAs == "") { // BrokerVia falls back to one without CAs
 			n++
 		}
 	}
 	if n >= maxBrokers {
 		return "", fmt.Errorf("the dev cluster already has brokers for %d proxy settings: run `hexrd dev stop%s`, then try again. Your secrets are kept", n, DirFlag(c.cfg.Dir))
 	}
-	return short(fmt.Sprint(r.Tenant, "/", n)), nil
+	return short(fmt.Sprint(r.Tenant, "/", len(c.brokers))), nil
 }
 
 // await returns once the broker accepts connections.

@@ -10,7 +10,7 @@ import (
 func TestEachProxyGetsABrokerUpToALimit(t *testing.T) {
 	c, names := &Cluster{brokers: map[brokerRequest]*broker{}}, map[string]bool{}
 	for i := range maxBrokers + 1 {
-		r := brokerRequest{"acme", egress.Proxy{URL: "proxy:" + strconv.Itoa(i)}}
+		r := brokerRequest{Tenant: "acme", Proxy: egress.Proxy{URL: "proxy:" + strconv.Itoa(i)}}
 		name, err := c.nameBroker(r)
 		if names[name] || (err != nil) != (i == maxBrokers) {
 			t.Fatalf("broker %d is %q: %v", i, name, err)

@@ -13,6 +13,7 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/egress"
 	"github.com/hexrdev/hexrd/internal/sleep"
+	"github.com/hexrdev/hexrd/internal/trust"
 	"github.com/hexrdev/hexrd/internal/unixsocket"
 )
 
@@ -47,6 +48,9 @@ type nodeRequest struct {
 type brokerRequest struct {
 	Tenant string       `json:"tenant"`
 	Proxy  egress.Proxy `json:"proxy,omitzero"`
+	CAs    trust.Paths  `json:"cas,omitempty"`
+
+	digest string // of CAs, since a broker reads them only once
 }
 
 // control serves the verbs of `hexrd dev` over a unix socket of mode 0600.
@@ -191,13 +195,16 @@ func (c *Control) StartNode(ctx context.Context, node string) (NodeInfo, error) 
 
 // Broker is Cluster.Broker.
 func (c *Control) Broker(ctx context.Context, tenant string) (string, error) {
-	return c.BrokerVia(ctx, tenant, egress.Proxy{})
+	return c.BrokerVia(ctx, tenant, egress.Proxy{}, "")
 }
 
-// BrokerVia returns the socket of a tenant's broker that uses this proxy. A cluster of 0.2.0 or earlier has only one without a
-// proxy, and WarnIfOlder has the remedy.
-func (c *Control) BrokerVia(ctx context.Context, tenant string, proxy egress.Proxy) (socket string, err error) {
-	err = c.call(ctx, http.MethodPost, "/broker", brokerRequest{tenant, proxy}, &socket)
+// BrokerVia returns the socket of a tenant's broker that uses this proxy, and trusts these CAs too. A cluster of 0.3.0 ignores
+// the CAs, and so does one with too many brokers. An earlier one also ignores the proxy, and WarnIfOlder has the remedy.
+func (c *Control) BrokerVia(ctx context.Context, tenant string, proxy egress.Proxy, cas trust.Paths) (socket string, err error) {
+	err = c.call(ctx, http.MethodPost, "/broker", brokerRequest{Tenant: tenant, Proxy: proxy, CAs: cas}, &socket)
+	if err != nil && cas != "" {
+		return c.BrokerVia(ctx, tenant, proxy, "")
+	}
 	if err != nil && proxy.URL != "" && c.call(ctx, http.MethodGet, "/version", nil, new(string)) != nil {
 		return c.Broker(ctx, tenant)
 	}

@@ -18,6 +18,7 @@ HOSTS = {
     "docs.test": "192.0.2.1",
     "api.anthropic.com": "192.0.2.1",  # only the proxy resolves it
     "api.groq.com": "10.0.0.1",
+    "api.deepseek.com": "198.18.0.1",  # as a VPN client resolves it
     "wiki.corp.test": "10.0.0.1",
 }
 PROXIES = {3128: "", 3129: 'Filter "names"\nFilterDefaultDeny Yes\n'}
@@ -43,6 +44,7 @@ def office(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Shell]:
         sh(f"ip link add lan type veth peer lan netns {pid} && ip addr add 10.0.0.2/24 dev lan && ip link set lan up")
         for step in ("link set lo up", "link set lan up", "addr add 10.0.0.1/24 dev lan", "addr add 192.0.2.1 dev lo"):
             sh(f"{outside} ip {step}")
+        sh(f"{outside} ip addr add 198.18.0.1 dev lo && ip route add 198.18.0.1 via 10.0.0.1")
         for port, rules in PROXIES.items():
             (sh.directory / f"{port}.conf").write_text(f"Port {port}\nListen 10.0.0.1\nBasicAuth ann open-sesame\n{rules}")
             sh.start(str(port), f"{outside} tinyproxy -d -c {port}.conf")
@@ -51,7 +53,7 @@ def office(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Shell]:
         sh("curl -sS https://docs.test", code=7)
         keys = ("OPENAI_API_KEY", "ANTHROPIC_API_KEY", "GROQ_API_KEY", "GITHUB_TOKEN")
         (sh.directory / "keys.env").write_text("".join(f"{name}={REAL}{name}\n" for name in keys))
-        sh("hexrd run --proxy -- true")  # the cluster and its broker start before the proxy is set
+        sh("SSL_CERT_FILE= hexrd run --proxy -- true")  # the cluster and its broker start before the proxy and CA are set
         yield sh
     finally:
         sh.attempt("hexrd dev stop")

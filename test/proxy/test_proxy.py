@@ -74,13 +74,31 @@ def test_the_password_stays_private(sh: Shell) -> None:
     assert "sesame" not in sh.log("broker0") + sh("HEXRD_UPSTREAM_PROXY=ann:sesame/@proxy hexrd broker", code=2)
 
 
-@pytest.mark.parametrize("command", [f"-- {OPENAI}", f"-- {ANTHROPIC}", f"--reach docs.test -- {DOCS}"])
-def test_the_proxy_resolves_names_only_with_the_flag(sh: Shell, command: str) -> None:
+def test_the_proxy_resolves_other_names_only_with_the_flag(sh: Shell) -> None:
+    sh(f"printf '%s\\n' '# hexrd: --to https://docs.test' DOCS_KEY={REAL}docs >docs.env")
+    sh("hexrd run --import docs.env -- true")
     sh.env["HTTPS_PROXY"] = NAMES_ONLY
     assert sh(f"hexrd run -- {DOCS}") == "keyless-proxied\n"
-    remedy = re.search(r"--upstream-proxy-dns, or (export \S+)", sh(f"hexrd run {command} 2>&1; true"))
-    assert remedy
-    assert sh(f"{remedy[1]}; hexrd run {command}").endswith("-proxied\n")
+    for command in f"-- {call('https://docs.test', 'DOCS_KEY')}", f"--reach docs.test -- {DOCS}":
+        remedy = re.search(r"--upstream-proxy-dns, or (export \S+)", sh(f"hexrd run {command} 2>&1; true"))
+        assert remedy
+        assert sh(f"{remedy[1]}; hexrd run {command}").endswith("-proxied\n")
+
+
+@pytest.mark.parametrize("command", [OPENAI, ANTHROPIC], ids=["address refused", "no DNS"])
+def test_only_the_dev_broker_falls_back_to_a_presets_name(sh: Shell, command: str) -> None:
+    assert sh(f"HTTPS_PROXY={NAMES_ONLY} hexrd run -- {command}") == "real-proxied\n"
+    start_broker(sh, f"HEXRD_UPSTREAM_PROXY={NAMES_ONLY}")
+    assert "--upstream-proxy-dns" in sh(f"hexrd run -- {command}")
+
+
+def test_only_the_dev_broker_allows_a_vpns_addresses(sh: Shell) -> None:
+    sh(f"echo DEEPSEEK_API_KEY={REAL}vpn >vpn.env && hexrd run --import vpn.env -- true")
+    run = f"hexrd run -- {call('https://api.deepseek.com/v1/models', 'DEEPSEEK_API_KEY')}"
+    assert sh(run) == "real-proxied\n"
+    assert sh(f"HTTPS_PROXY= {run}") == "real-direct\n"
+    start_broker(sh)
+    assert "PRIVATE_ADDRESS" in sh(run)
 
 
 def test_private_services_stay_refused(sh: Shell) -> None:

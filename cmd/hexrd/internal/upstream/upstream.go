@@ -19,6 +19,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
 	"github.com/hexrdev/hexrd/internal/egress"
 	"github.com/hexrdev/hexrd/internal/textfile"
+	"github.com/hexrdev/hexrd/internal/trust"
 )
 
 // AddFlags adds the flags that FromFlags reads.
@@ -29,6 +30,9 @@ func AddFlags(f *pflag.FlagSet) {
 	f.String("upstream-proxy", "", "http, https or socks5 URL of a proxy for HTTPS services; if it has a password, set "+egress.URLEnv+" instead")
 	f.String("upstream-no-proxy", "", "hosts, domains and CIDRs to reach without that proxy, as in NO_PROXY")
 	f.Bool("upstream-proxy-dns", false, "let that proxy resolve host names; only it can then refuse those with private addresses")
+	f.Bool("laptop", false, "set by the dev cluster: allow for VPN clients, and proxies that accept only names")
+	f.String("laptop-cas", "", "set by the dev cluster: the CAs of the run's shell")
+	f.Lookup("laptop").Hidden, f.Lookup("laptop-cas").Hidden = true, true
 }
 
 // FromShell returns the route of a dev cluster that this shell starts. Its broker reads its flags from HEXRD_* variables.
@@ -42,6 +46,7 @@ func FromShell() (broker.Upstream, error) {
 		}
 	}
 	u, err := FromFlags(f)
+	u.Dev, u.CAs = true, trust.Shell().AddTo(u.CAs)
 	u.Proxy, _ = egress.ReadShell().Proxy() // the front warns of an unusable one
 	return u, err
 }
@@ -73,7 +78,9 @@ func FromFlags(f *pflag.FlagSet) (broker.Upstream, error) {
 	if err != nil {
 		return u, fmt.Errorf("--upstream-proxy: %w", err)
 	}
+	u.Dev, _ = f.GetBool("laptop")
 	u.CAs, err = ExtraCAs(f, "upstream-ca")
+	u.CAs = trust.Paths(f.Lookup("laptop-cas").Value.String()).AddTo(u.CAs)
 	return u, err
 }
 

@@ -59,7 +59,8 @@ func (f *front) suitDatabaseClients() {
 	file := cmp.Or(f.caFile(libpqCAEnv), filepath.Join(f.caFile("HOME"), ".postgresql", "root.crt"))
 	if f.given(libpqCAEnv) == "system" {
 		f.Vars["PGSSLMODE"] = cmp.Or(f.given("PGSSLMODE"), "verify-full") // which "system" implies
-		f.trustDatabasePort(libpqCAEnv, f.trustedBefore("SSL_CERT_FILE"))
+		system, _ := newRoots(f.caFile).of(opensslCAEnv)
+		f.trustDatabasePort(libpqCAEnv, system)
 	} else if before := readCertificates(file); before != nil || f.opts.Confined && f.given(libpqCAEnv) != "" {
 		f.trustDatabasePort(libpqCAEnv, before)
 	}
@@ -68,7 +69,7 @@ func (f *front) suitDatabaseClients() {
 // trustDatabasePort points a variable at the CAs that it had, plus the port's certificate. Most clients don't verify, so a read-only
 // file system does not stop the run.
 func (f *front) trustDatabasePort(name string, before []byte) {
-	file, err := f.writeCertificates(name, before)
+	file, err := f.writeCertificates(name+".pem", before)
 	if err != nil {
 		f.Say("warning: clients that use %s can't verify the local database port: %v", name, err)
 		return

@@ -12,6 +12,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
 	"github.com/hexrdev/hexrd/internal/egress"
+	"github.com/hexrdev/hexrd/internal/trust"
 )
 
 // variablesEnv lists the variables that `hexrd run` has set, separated by commas. A nested run with --only or another identity
@@ -41,7 +42,11 @@ func (e *Env) disinherit(names ...string) {
 
 // isEssential reports whether a variable holds no secret, and hexrd or the program need it in order to work.
 func isEssential(name string) bool {
-	return slices.Contains(caVariables, name) || slices.Contains([]string{"PATH", "HOME", "NO_PROXY", "no_proxy", libpqCAEnv, client.AddrEnv, client.SocketEnv}, name)
+	return affectsTrust(name) || slices.Contains([]string{"PATH", "HOME", "NO_PROXY", "no_proxy", libpqCAEnv, client.AddrEnv, client.SocketEnv}, name)
+}
+
+func affectsTrust(name string) bool {
+	return name == trust.ShellEnv || slices.Contains(trust.Variables, name)
 }
 
 // LeaveOuterRun drops the values, placeholders and front of an outer `hexrd run`, and restores the proxy of the user's shell.
@@ -55,8 +60,8 @@ func LeaveOuterRun() {
 	}
 }
 
-// Listed returns e.Vars with variablesEnv. A list that is too long for a variable omits the secrets that are stored under their
-// variable's name, which a nested run of the same agent finds by itself.
+// Listed returns e.Vars with variablesEnv and trust.ShellEnv. A list that is too long for a variable omits the secrets that are
+// stored under their variable's name, which a nested run of the same agent finds by itself.
 func (a *Access) Listed(e Env) map[string]string {
 	if len(e.Vars) == 0 {
 		return nil
@@ -68,6 +73,9 @@ func (a *Access) Listed(e Env) map[string]string {
 		names = slices.DeleteFunc(names, func(name string) bool { return a.roles.have(name) && !slices.Contains(egress.Variables, name) })
 	}
 	vars := maps.Clone(e.Vars)
+	if slices.ContainsFunc(slices.Collect(maps.Keys(vars)), affectsTrust) {
+		vars[trust.ShellEnv] = string(trust.Shell())
+	}
 	vars[variablesEnv] = strings.Join(names, ",")
 	return vars
 }

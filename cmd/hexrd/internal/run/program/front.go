@@ -17,6 +17,7 @@ import (
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/egress"
 	"github.com/hexrdev/hexrd/internal/tap"
+	"github.com/hexrdev/hexrd/internal/trust"
 	"github.com/hexrdev/hexrd/internal/unixsocket"
 )
 
@@ -70,6 +71,7 @@ type front struct {
 
 	databaseCert  []byte       // of PostgresTLS, as PEM
 	upstreamProxy egress.Proxy // the shell's
+	shellCAs      trust.Paths
 }
 
 // OpenFront leads the program through the broker, if there are secrets or a proxy for it. ctx bounds only OpenFront.
@@ -119,7 +121,7 @@ func (f *front) brokerSocket(ctx context.Context, tenant string) (string, error)
 	if err != nil {
 		return "", err
 	}
-	return control.BrokerVia(ctx, tenant, f.upstreamProxy)
+	return control.BrokerVia(ctx, tenant, f.upstreamProxy, f.shellCAs)
 }
 
 // routeOf says how the front sends a role's requests to its broker.
@@ -149,10 +151,12 @@ func (f *front) start(ctx context.Context) error {
 	}
 	f.address = l.Addr().String()
 	f.findUpstreamProxy()
+	f.shellCAs = trust.Shell()
 	if f.FrontConfig, err = f.routeOf(ctx, cmp.Or(f.roles.main(), f.roles[0])); err != nil {
 		return err
 	}
 	f.Key, f.Unreplaced = strings.ToLower(rand.Text()), f.warnOfUnreplaced()
+	f.Failed = func(line string) { f.Say("%s", line) }
 	refused := f.preferProxy()
 	if err := f.openDatabases(); err != nil {
 		return err

@@ -50,7 +50,7 @@ func (f *front) routeGit() (err error) {
 		if err := f.openTunnels(); err != nil {
 			return err
 		}
-		if ca, err = f.writeCAs(gitCAEnv); err != nil { // the program may need neither git nor a writable directory
+		if ca, err = f.writeCAs(newRoots(f.caFile), gitCAEnv); err != nil { // the program may need neither git nor a writable directory
 			f.Say("git cannot use the brokered token: %v", err)
 			return nil
 		}

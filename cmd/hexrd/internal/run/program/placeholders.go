@@ -69,7 +69,8 @@ func (p placeholders) brokerVariables() map[string]string {
 		vars[name] = placeholderOf(path, bound)
 		routed := p.endpointVariables(name, bound)
 		maps.Copy(vars, routed)
-		if _, preset := broker.FindPreset(bound.GetService()); !preset && len(routed) == 0 && !p.opts.Proxy {
+		preset, known := presets.Find(func(s presets.Service) bool { return s.Name == bound.GetService() })
+		if (!known || preset.NeedsProxy() && !p.inDev()) && len(routed) == 0 && !p.opts.Proxy { // the dev cluster has named the presets
 			p.Say("%s is a placeholder, and requests with it reach the broker only with --proxy", name)
 		}
 	}

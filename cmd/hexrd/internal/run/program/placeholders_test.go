@@ -2,8 +2,10 @@ package program
 
 import (
 	"io"
+	"strings"
 	"testing"
 
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/internal/presets"
 )
 
@@ -38,6 +40,31 @@ func TestAProgramThatChecksTheHostGetsTheRealURL(t *testing.T) {
 		p.opts.Command, p.opts.Proxy = []string{c.program}, c.proxy
 		if got := p.presetVariables(openai, "key")["OPENAI_BASE_URL"]; got != c.want {
 			t.Errorf("%+v: got %q", c, got)
+		}
+	}
+}
+
+func TestProductionWarnsOfNamedKeysThatNeedTheProxy(t *testing.T) {
+	for _, c := range []struct {
+		name                string
+		named, proxy, warns bool
+	}{
+		{name: "TAVILY_API_KEY", named: true, warns: true},
+		{name: "TAVILY_API_KEY", named: true, proxy: true},
+		{name: "TAVILY_API_KEY"},
+		{name: "GROQ_API_KEY", named: true},
+	} {
+		service, _ := presets.Of(c.name)
+		key, log := &hexrv1.SecretInfo{Path: "key", Binding: service.Binding()}, &strings.Builder{}
+		secrets := agentSecrets{all: map[string]*hexrv1.SecretInfo{"key": key}, brokered: []*hexrv1.SecretInfo{key}}
+		if c.named {
+			secrets.chosen = map[string]string{c.name: "key"}
+		}
+		f := newTestFront(t, map[string]string{}, log)
+		f.opts.Proxy = c.proxy
+		placeholders{f, secrets}.brokerVariables()
+		if strings.Contains(log.String(), "only with --proxy") != c.warns || f.opts.Proxy != c.proxy {
+			t.Errorf("%+v: hexrd said %q", c, log)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package program
 
 import (
 	"cmp"
+	"crypto/x509"
 	"fmt"
 	"maps"
 	"net"
@@ -17,19 +18,8 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/upstream"
-	"github.com/hexrdev/hexrd/internal/textfile"
+	"github.com/hexrdev/hexrd/internal/trust"
 )
-
-const gitCAEnv = "GIT_SSL_CAINFO"
-
-// caVariables name a file with all CAs that a program trusts. Each belongs to some libraries: OpenSSL and
-// Go, Python's requests, curl, git, AWS's tools, Node, httplib2.
-var caVariables = []string{"SSL_CERT_FILE", "REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE", gitCAEnv, "AWS_CA_BUNDLE", nodeCAEnv, "HTTPLIB2_CA_CERTS"}
-
-// SystemCAs are the places of the system's own CAs, by distribution.
-var SystemCAs = []string{
-	"/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem", "/etc/ssl/cert.pem",
-}
 
 // becomeProxy sets the variables with which a program sends its HTTPS requests through the front.
 func (f *front) becomeProxy() (err error) {
@@ -37,9 +27,10 @@ func (f *front) becomeProxy() (err error) {
 		return err
 	}
 	f.Tunnels.Keyless = keylessServices(append(environ.List{}.With(f.Vars), f.Shell...))
-	files := map[string]string{}
-	for _, name := range caVariables {
-		if files[name], err = f.writeCAs(name); err != nil {
+	files, before := map[string]string{}, newRoots(f.caFile)
+	f.keepKeychain(before)
+	for name := range caVariables {
+		if files[name], err = f.writeCAs(before, name); err != nil {
 			return err
 		}
 	}
@@ -56,8 +47,15 @@ func (f *front) openTunnels() (err error) {
 	if f.Tunnels, err = f.newTunnels(boundServices(f.roles.brokered())); err != nil {
 		return err
 	}
-	f.Tunnels.RequireLeads(f.leads, func(message string) { f.Say("%s", message) })
-	f.Tunnels.ProxyFailed = func(err error) { f.Say("%v", err) }
+	f.Tunnels.RequireLeads(f.leads, nil)
+	f.Tunnels.SameUser = f.opts.Proxy
+	f.Tunnels.CAs = func() *x509.CertPool {
+		route, err := upstream.FromShell()
+		if err != nil {
+			f.Say("%v", err)
+		}
+		return route.CAs
+	}
 	return nil
 }
 
@@ -66,6 +64,7 @@ func (f *front) newTunnels(bound []string) (*broker.Tunnels, error) {
 		return broker.NewTunnels(bound, f.opts.DenyOthers)
 	}
 	route, err := upstream.FromShell()
+	route.Proxy = f.upstreamProxy
 	switch {
 	case err != nil:
 		return nil, exit.WrongUsage(err)
@@ -97,8 +96,16 @@ func hostPort(t *hexrv1.Target) string {
 }
 
 // writeCAs writes the file for one of caVariables, and returns its path.
-func (f *front) writeCAs(name string) (string, error) {
-	return f.writeCertificates(name, slices.Concat(f.trustedBefore(name), f.Tunnels.Certificate()))
+func (f *front) writeCAs(r *roots, name string) (string, error) {
+	before, chosen := r.of(name)
+	if chosen && before == nil {
+		f.Say("the file in %s has no PEM certificates, so hexrd copies nothing from it", name)
+	}
+	suffix := defaultsSuffix
+	if chosen {
+		suffix = ".pem"
+	}
+	return f.writeCertificates(name+suffix, slices.Concat(before, f.Tunnels.Certificate()))
 }
 
 // writeCertificates writes a variable's file, with the database port's certificate if there is one, and returns its path.
@@ -107,25 +114,11 @@ func (f *front) writeCertificates(name string, certificates []byte) (string, err
 	if err != nil {
 		return "", err
 	}
-	file := filepath.Join(dir, name+".pem")
+	file := filepath.Join(dir, trust.RunPrefix+name)
 	if err := os.WriteFile(file, slices.Concat(certificates, f.databaseCert), 0o600); err != nil {
 		return "", fmt.Errorf("write the run's CA file: %w", err)
 	}
 	return file, nil
-}
-
-// trustedBefore returns the CAs that the readers of a variable would trust without the proxy.
-func (f *front) trustedBefore(name string) []byte {
-	for i, file := range append([]string{f.caFile(name), f.caFile("SSL_CERT_FILE")}, SystemCAs...) {
-		if text, err := textfile.ReadRegular(file); err == nil {
-			certificates := certificatesIn(text)
-			if i == 0 && certificates == nil {
-				f.Say("the file in %s has no PEM certificates, so hexrd copies nothing from it", name)
-			}
-			return certificates
-		}
-	}
-	return nil
 }
 
 // caFile returns the value of a variable that locates CAs. A confined program must not choose a file outside by storing that variable.

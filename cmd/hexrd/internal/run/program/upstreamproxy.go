@@ -2,6 +2,7 @@ package program
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -11,6 +12,10 @@ import (
 // findUpstreamProxy reads the shell's proxy, and saves it for nested runs, since the front replaces its variables.
 func (f *front) findUpstreamProxy() {
 	shell := egress.ReadShell()
+	if system := f.systemProxy(); system != nil {
+		maps.Copy(shell, system)
+		f.Shell = f.Shell.With(system)
+	}
 	var err error
 	if f.upstreamProxy, err = shell.Proxy(); err != nil && (f.opts.Proxy || f.opts.Broker == "") {
 		f.Say("connecting without your proxy: %v", err)

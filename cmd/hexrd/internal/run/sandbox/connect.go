@@ -14,6 +14,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/lazyregexp"
+	"github.com/hexrdev/hexrd/internal/trust"
 )
 
 const workloadSocket = "workload.sock"
@@ -54,7 +55,7 @@ func (p *Plan) Connect(ctx context.Context, e program.Endpoints, cluster client.
 	}
 	hosts := filepath.Join(p.Dir, "hosts")
 	p.replace("/etc/hosts", hosts)
-	for _, file := range program.SystemCAs {
+	for _, file := range trust.SystemFiles {
 		p.replace(file, e.CAs)
 	}
 	return os.WriteFile(hosts, p.planTunnels(distinct(e.Bound, p.Reach)), 0o600)

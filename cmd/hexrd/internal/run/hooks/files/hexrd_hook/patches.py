@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import functools
 
-from . import tunnel
+from . import roots, tunnel
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -26,6 +26,8 @@ def patch_ssl(ssl: ModuleType) -> None:
     context = next(c for c in ssl.SSLContext.__mro__ if c.__module__ == "ssl")  # truststore may have put a subclass there
     _decorate(
         (context, "load_cert_chain", _load_cert_chain),
+        (context, "load_verify_locations", roots.load_verify_locations),
+        (context, "set_default_verify_paths", roots.set_default_verify_paths),
         (context, "set_alpn_protocols", _set_alpn_protocols),
         (context, "wrap_bio", _wrap_bio),
         (context, "_wrap_socket", _wrap_socket),  # private, but gevent does not call wrap_socket
