@@ -13,7 +13,7 @@ class Verdict(Handler):
         scheme, _, key = self.headers.get("Authorization", "").partition(" ")
         if scheme == "Basic":
             key = base64.b64decode(key).decode()
-        verdict = "real" if REAL in key else "keyless"
+        verdict = "real" if REAL in key + self.headers.get("X-Api-Key", "") else "keyless"
         route = "direct" if self.client_address[0] == "10.0.0.2" else "proxied"
         prefix = f"{COMMIT}\trefs/heads/" if "/info/refs" in self.path else ""
         self.reply(f"{prefix}{verdict}-{route}\n", "text/plain")

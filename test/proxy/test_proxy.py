@@ -74,15 +74,15 @@ def test_the_password_stays_private(sh: Shell) -> None:
     assert "sesame" not in sh.log("broker0") + sh("HEXRD_UPSTREAM_PROXY=ann:sesame/@proxy hexrd broker", code=2)
 
 
-def test_the_proxy_resolves_other_names_only_with_the_flag(sh: Shell) -> None:
+@pytest.mark.parametrize("command", [f"-- {call('https://docs.test', 'DOCS_KEY')}", f"--reach docs.test -- {DOCS}"])
+def test_the_proxy_resolves_other_names_only_with_the_flag(sh: Shell, command: str) -> None:
     sh(f"printf '%s\\n' '# hexrd: --to https://docs.test' DOCS_KEY={REAL}docs >docs.env")
-    sh("hexrd run --import docs.env -- true")
+    sh("hexrd run --import docs.env -- rm docs.env")
     sh.env["HTTPS_PROXY"] = NAMES_ONLY
     assert sh(f"hexrd run -- {DOCS}") == "keyless-proxied\n"
-    for command in f"-- {call('https://docs.test', 'DOCS_KEY')}", f"--reach docs.test -- {DOCS}":
-        remedy = re.search(r"--upstream-proxy-dns, or (export \S+)", sh(f"hexrd run {command} 2>&1; true"))
-        assert remedy
-        assert sh(f"{remedy[1]}; hexrd run {command}").endswith("-proxied\n")
+    remedy = re.search(r"--upstream-proxy-dns, or (export \S+)", sh(f"hexrd run {command} 2>&1; true"))
+    assert remedy
+    assert sh(f"{remedy[1]}; hexrd run {command}").endswith("-proxied\n")
 
 
 @pytest.mark.parametrize("command", [OPENAI, ANTHROPIC], ids=["address refused", "no DNS"])
