@@ -37,13 +37,13 @@ var libraries = []library{
 	{"slack", "hooks.slack.com", "https://hooks.slack.com/services/T01/B02/{}", "", ""},
 	{"airtable", "api.airtable.com", "patA1b2C3d4E5f6G7.{}", "", `{"id": "usr1"}`},
 	{"newsapi", "newsapi.org", "{}", "", ""},
+	{"pinecone", "api.pinecone.io", "pcsk_{}", "", `{"indexes": []}`},
+	{"discord", "discord.com", "MTIz.Gabc.{}", "", ""},
+	{"algolia", "shop-dsn.algolia.net", "{}", "", `{"items": []}`},
 
 	{"sentry", "o1.ingest.sentry.io", "https://{}@o1.ingest.sentry.io/1", "a longer X-Sentry-Auth header", ""},
-	{"pinecone", "api.pinecone.io", "pcsk_{}", "never seen", `{"indexes": []}`},
-	{"discord", "discord.com", "MTIz.Gabc.{}", "never seen", ""},
-	{"algolia", "shop-dsn.algolia.net", "{}", "never seen", `{"items": []}`},
 	{"mailchimp", "us21.api.mailchimp.com", "{}-us21", "derive its host", ""},
-	{"deepl", "api-free.deepl.com", "{}:fx", "never seen", ""},
+	{"deepl", "api-free.deepl.com", "{}:fx", "derive its host", ""},
 }
 
 func (l library) secret() string   { return fmt.Sprintf("%.16x", sha256.Sum256([]byte(l.name))) }
@@ -71,10 +71,8 @@ func TestRealClients(t *testing.T) {
 
 	output := p.shell("hexrd run --import " + file + " true")
 	report := p.shell("! hexrd hide" + approvals + program) // it refuses some approvals
-	for _, want := range []string{"no key can be hidden for .*shop-dsn.algolia.net: a client rejected", "E2B_CREDENTIAL +sent to o1.ingest.sentry.io in a request body"} {
-		if !regexp.MustCompile(want).MatchString(report) {
-			t.Errorf("the report lacks %q", want)
-		}
+	if want := "E2B_CREDENTIAL +sent to o1.ingest.sentry.io in a request body"; !regexp.MustCompile(want).MatchString(report) {
+		t.Errorf("the report lacks %q", want)
 	}
 	commented := userNames
 	for _, l := range libraries {

@@ -38,6 +38,10 @@ func TestRunServesDescendants(t *testing.T) {
 			testcluster.Until(t, "the sidecar exits", func() bool { return !isRunning(file) })
 		})
 	}
+	t.Run("closed terminal", func(t *testing.T) { // the exit of a session's leader hangs it up
+		inTerminal(t, append(homeEnvironment(home), "HOME="+home), `cd; . ./setup; exec "$0" run sh -c 'trap "" HUP; sh server >/dev/null 2>&1 &'`)
+		runSteps(t, home, []projectStep{{".", "echo >go; cat answer", "^accepted by a.test\n$"}})
+	})
 	runSteps(t, home, []projectStep{{".", ". ~/setup; hexrd hide sh -c 'cat go >/dev/null 2>&1 &'; echo >go", "left process \\d+ running"}})
 }
 

@@ -36,6 +36,10 @@ func TestRunInProduction(t *testing.T) {
 			}
 		}
 	})
+	t.Run("a descendant keeps the Workload API", func(t *testing.T) {
+		run(t, `mkfifo go answer; hexrd run --identity a/token --bundle $CA sh -c '(read x <go; "$0" get WHO >answer) >/dev/null 2>&1 &' "$0"`, "")
+		run(t, "echo >go; cat answer", "^a$")
+	})
 	t.Run("identities", func(t *testing.T) {
 		for _, step := range [][2]string{
 			{`SPIFFE_ENDPOINT_SOCKET=$B hexrd run --identity a --env WHO=WHO sh -e whose.sh "$0"`, "^a a\n$"},
