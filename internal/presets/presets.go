@@ -26,11 +26,12 @@ type Service struct {
 		IgnoredBy []string `yaml:"ignored-by"`
 		RefusedBy []string `yaml:"refused-by"`
 		CheckedBy []string `yaml:"checked-by"`
+		MissedBy  []string `yaml:"missed-by"`
 		Partial   bool
 	}
 	Targets, Hosted targets
 	Git, Lead       bool
-	Bypasses        []Bypass
+	Note            string
 
 	variable string // see In
 }

@@ -6,7 +6,8 @@
 #   format   a regular expression for a whole key. It identifies a key with that prefix in a variable of any other name
 #   base     variables that `hexrd run` points at the broker, and the path they have after the first target's host.
 #            Without them, or if they are partial, programs need `hexrd run --proxy`. The programs in ignored-by and refused-by get that by default,
-#            and the latter do not get the variables. Those in checked-by treat another host as another service, so with --proxy they get the real URL
+#            and the latter do not get the variables. Those in checked-by treat another host as another service, so with --proxy they get the real URL.
+#            An import without --proxy names the calls in missed-by
 #   targets  where the key may go; the first match decides. The key is a bearer token, unless the target names a
 #            header (with optional text before the key), a user for basic authentication, a query parameter or a path segment
 #   source   the client code or documentation that the targets come from
@@ -26,9 +27,7 @@
 #   shared       a variable that clients prefer to the key's own, but that may hold another product's key
 #   unversioned  endpoints to which the broker adds the first target's path, if a request lacks it
 #   git          git gets the key for the targets that use basic authentication
-#   bypasses     calls that miss the broker, as in docs/broker.md. `hexrd run` gives the advice if the program's source matches call,
-#                and lacks the text in unless. With --proxy it does so only for even-proxy. sandbox says that --sandbox fixes the call.
-#                It applies to keys for the service or for a host in domain; with outdated, only if they lack today's targets or lead
+#   note         what an import says about calls that miss the broker even with --proxy, with {} for the key's path
 #
 # A put copies the targets into the secret's binding, so a stored key gets new ones only with its next put. Only append to them:
 # a rollback recognizes an earlier preset as the start of today's.
@@ -46,12 +45,11 @@
 - name: anthropic
   keys: [ANTHROPIC_API_KEY]
   aliases: [CLAUDE_API_KEY]
-  base: {variables: [ANTHROPIC_BASE_URL, ANTHROPIC_API_URL]}
+  base: {variables: [ANTHROPIC_BASE_URL, ANTHROPIC_API_URL], missed-by: [Anthropic's batch results]}
   prefix: sk-ant-api\d\d-
   format: sk-ant-api\d\d-[\w-]{80,}
   targets: [{to: api.anthropic.com/v1, header: x-api-key}]
   unversioned: [messages, models, files, skills] # Anthropic's SDKs append /v1 to the base URL, but Vercel's expects it there
-  bypasses: [{call: '\.batches\.results\(', advice: "Anthropic's batch results reach the broker only with --proxy"}]
   source: github.com/vercel/ai, packages/anthropic/src/anthropic-provider.ts
 
 - name: apify
@@ -111,11 +109,6 @@
     - {to: dashscope-us.aliyuncs.com}
     - {to: coding.dashscope.aliyuncs.com}
     - {to: coding-intl.dashscope.aliyuncs.com}
-  bypasses:
-    - call: (?s)dashscope.*\bAio[A-Z]
-      unless: certifi.where =
-      even-proxy: true
-      advice: 'DashScope''s async calls need --proxy, and `import certifi; certifi.where = lambda: os.environ["SSL_CERT_FILE"]` to trust it'
   source: PyPI dashscope 2.0.2; PyPI litellm 1.81.10, llms/dashscope
 
 - name: deepgram
@@ -190,21 +183,9 @@
   keys: [GEMINI_API_KEY]
   aliases: [GOOGLE_GENERATIVE_AI_API_KEY]
   shared: GOOGLE_API_KEY # Maps and Search use it too
-  base: {variables: [GOOGLE_GEMINI_BASE_URL], refused-by: [gemini, gemini-cli]}
+  base: {variables: [GOOGLE_GEMINI_BASE_URL], refused-by: [gemini, gemini-cli], missed-by: [Gemini Live, googleapiclient, "@ai-sdk/google"]}
   targets: [{to: generativelanguage.googleapis.com, header: x-goog-api-key}]
-  bypasses:
-    - {call: '\.aio\.live\.', advice: Gemini Live reaches the broker only with --proxy}
-    - {call: '["'']@ai-sdk/google["'']', advice: "@ai-sdk/google reaches the broker only with --proxy"}
-    - call: '["'']@google/genai[\s\S]*\.files\.upload\('
-      unless: GOOGLE_GEMINI_BASE_URL
-      even-proxy: true
-      advice: uploads with @google/genai need --proxy, and `delete process.env.GOOGLE_GEMINI_BASE_URL` before the client is created
-    - call: (from|import) googleapiclient\b
-      domain: googleapis.com
-      unless: import socks
-      sandbox: true
-      even-proxy: true
-      advice: googleapiclient needs --proxy, and ignores it without PySocks. Run `pip install pysocks`; `import socks` checks that and ends this warning
+  note: uploads with Node's @google/genai need --proxy, and `delete process.env.GOOGLE_GEMINI_BASE_URL` before you create the client
   source: PyPI google-genai 3.12.0, _api_client.py; github.com/vercel/ai, packages/google/src/google-provider.ts
 
 - name: github
@@ -235,11 +216,10 @@
 
 - name: groq
   keys: [GROQ_API_KEY]
-  base: {variables: [GROQ_BASE_URL]} # not GROQ_API_BASE, in which LiteLLM and LangChain expect different paths
+  base: {variables: [GROQ_BASE_URL], missed-by: ["@ai-sdk/groq"]} # not GROQ_API_BASE, in which LiteLLM and LangChain expect different paths
   prefix: gsk_
   format: gsk_[[:alnum:]]{52}
   targets: [{to: api.groq.com}]
-  bypasses: [{call: '["'']@ai-sdk/groq["'']', advice: "@ai-sdk/groq reaches the broker only with --proxy"}]
   source: PyPI groq 1.7.0, _client.py
 
 - name: huggingface
@@ -256,11 +236,6 @@
     - {to: api-inference.huggingface.co}
     - {to: api.endpoints.huggingface.cloud/v2}
     - {to: endpoints.huggingface.co/api}
-  bypasses:
-    - call: InferenceClient|["']@huggingface/inference
-      outdated: true
-      even-proxy: true
-      advice: Hugging Face's InferenceClient needs a placeholder that starts with hf_. Put the key again with `--broker huggingface --lead`
   source: PyPI huggingface-hub 2.8.0, constants.py and utils/_auth.py
 
 - name: jina
@@ -347,24 +322,16 @@
     - {to: integrate.api.nvidia.com}
     - {to: ai.api.nvidia.com}
     - {to: api.nvcf.nvidia.com}
-  bypasses:
-    - call: (?s)langchain_nvidia.*\.a(invoke|stream|batch|embed)|\.a(invoke|stream|batch|embed).*langchain_nvidia
-      even-proxy: true
-      advice: async calls of langchain_nvidia_ai_endpoints ignore --proxy. Call it synchronously, or put the key with --broker none
   source: PyPI langchain-nvidia-ai-endpoints 1.5.0, _common.py and _statics.py
 
 - name: openai
   keys: [OPENAI_API_KEY]
   aliases: [CODEX_API_KEY]
   ambiguous: [CODEX_API_KEY] # codex.io
-  base: {variables: [OPENAI_BASE_URL, OPENAI_API_BASE], path: /v1, ignored-by: [codex], checked-by: [crewai]}
+  base: {variables: [OPENAI_BASE_URL, OPENAI_API_BASE], path: /v1, ignored-by: [codex], checked-by: [crewai], missed-by: [the traces of the OpenAI Agents SDK]}
   prefix: sk-(proj|svcacct)-
   format: sk-(proj|svcacct)-[\w-]{48,}|sk-[\w-]{20,}T3BlbkFJ[\w-]{20,}
   targets: [{to: api.openai.com/v1}]
-  bypasses:
-    - call: from agents import [\s\S]*Runner|agents\.Runner|["']@openai/agents
-      unless: tracing_disabled
-      advice: the traces of the OpenAI Agents SDK reach the broker only with --proxy
   source: github.com/vercel/ai, packages/openai/src/openai-provider.ts
 
 - name: openrouter
@@ -383,7 +350,7 @@
     - {to: pro.openweathermap.org, query: appid}
     - {to: history.openweathermap.org, query: appid}
     - {to: tile.openweathermap.org, query: appid}
-  bypasses: [{call: 'http://\w+\.openweathermap\.org', even-proxy: true, advice: "OpenWeatherMap's URLs reach the broker only with https://"}]
+  note: OpenWeatherMap's URLs get the key only if they start with https://
   source: PyPI pyowm 3.5.0, commons/http_client.py
 
 - name: perplexity
@@ -399,10 +366,7 @@
   aliases: [POSTMARK_SERVER_API_TOKEN]
   servers: [POSTMARK_API_BASE, POSTMARK_API_URL, POSTMARK_BASE_URL]
   targets: [{to: api.postmarkapp.com, header: X-Postmark-Server-Token}]
-  bypasses:
-    - call: smtp[\w-]*\.postmarkapp\.com
-      even-proxy: true
-      advice: Postmark's SMTP servers need the token itself. Put it with --broker none
+  note: Postmark's SMTP servers need the token itself. If you use them, run `hexrd put {} --broker none`
   source: npm postmark 5.1.0; PyPI postmarker 1.0
 
 - name: replicate
@@ -457,16 +421,6 @@
     - {to: files.stripe.com/v1}
     - {to: connect.stripe.com/oauth}
     - {to: meter-events.stripe.com/v2}
-  bypasses:
-    - call: (?m)^\s*(from stripe\b|import (\w+, *)*stripe\s*(,|$))
-      unless: ca_bundle_path
-      even-proxy: true
-      advice: Stripe's Python library needs --proxy, and `stripe.ca_bundle_path = os.environ["SSL_CERT_FILE"]` to trust it
-    - call: (from |require\()["']stripe["']
-      unless: createFetchHttpClient
-      sandbox: true
-      even-proxy: true
-      advice: "Stripe's Node library needs --proxy, and the option `httpClient: Stripe.createFetchHttpClient()` to use it"
   source: PyPI stripe 17.2.0, __init__.py and _oauth.py
 
 - name: tavily
@@ -488,23 +442,7 @@
     - {to: api.telegram.org, path: "bot{}"}
     - {to: api.telegram.org/file, path: "bot{}"}
   reroutes: [TELEGRAM_API_URL, TELEGRAM_BASE_URL, TELEGRAM_BOT_API_URL, TELEGRAM_API_ROOT]
-  bypasses:
-    - call: '["'']grammy["'']'
-      unless: baseFetchConfig
-      sandbox: true
-      even-proxy: true
-      advice: "grammY needs --proxy, and the option `client: { baseFetchConfig: { agent: undefined } }` to use it"
-    - call: '["'']telegraf["'']'
-      unless: "agent: null"
-      sandbox: true
-      even-proxy: true
-      advice: "Telegraf needs --proxy, and the option `telegram: { agent: null }` to use it"
-    - call: (from|import) (aiogram|telethon|pyrogram|telebot\.async_telebot)\b
-      even-proxy: true
-      advice: aiogram, AsyncTeleBot, Telethon and Pyrogram miss the broker. Put the bot's token with --broker none
-    - call: '["'']WebAppData["'']|auth_date|init-data-node'
-      even-proxy: true
-      advice: a program that verifies Telegram's logins or Mini App data needs the bot's token itself. Put it with --broker none
+  note: Telethon, Pyrogram and code that verifies Telegram's logins or Mini App data need the token itself. If you use one, run `hexrd put {} --broker none`
   source: PyPI python-telegram-bot 22.8, _bot.py
 
 - name: together
@@ -514,11 +452,6 @@
     - {to: api.together.ai}
     - {to: api.together.xyz}
     - {to: api-inference.together.ai}
-  bypasses:
-    - call: (from|import) together\b
-      outdated: true
-      even-proxy: true
-      advice: Together's Python client calls api-inference.together.ai, which the key's binding lacks. Put the key again with `--broker together`
   source: PyPI together 3.7.0, _client.py; github.com/vercel/ai, packages/togetherai/src/togetherai-provider.ts
 
 - name: vercel-ai-gateway
@@ -544,12 +477,6 @@
   targets:
     - {to: api.voyageai.com/v1}
     - {to: ai.mongodb.com/v1}
-  bypasses:
-    - call: voyageai(\.| import .*)AsyncClient
-      unless: voyageai.proxy
-      sandbox: true
-      even-proxy: true
-      advice: Voyage's AsyncClient needs --proxy, and `voyageai.proxy = os.environ["HTTPS_PROXY"]` to use it
   source: PyPI voyageai 0.6.1, util.py; github.com/vercel/ai, packages/voyage/src/voyage-provider.ts
 
 - name: xai
@@ -558,18 +485,12 @@
   prefix: xai-
   format: xai-\w{80}
   targets: [{to: api.x.ai/v1}]
-  bypasses:
-    - call: (from|import) xai_sdk\b
-      even-proxy: true
-      advice: xai_sdk uses gRPC, which the broker can't forward. Use OpenAI's client with `base_url="https://api.x.ai/v1"`, or put the key with --broker none
+  note: xai_sdk uses gRPC, which the broker can't forward. If you use it, switch to OpenAI's client with `base_url="https://api.x.ai/v1"`, or run `hexrd put {} --broker none`
   source: github.com/vercel/ai, packages/xai/src/xai-provider.ts
 
 - name: zai
   keys: [ZAI_API_KEY]
   aliases: [ZHIPUAI_API_KEY]
   targets: [{to: api.z.ai}, {to: open.bigmodel.cn}]
-  bypasses:
-    - call: ChatZhipuAI|disable_token_cache\s*=\s*False
-      even-proxy: true
-      advice: ChatZhipuAI, and Z.ai's clients with a token cache, sign with the key. Put it with --broker none
+  note: ChatZhipuAI and Z.ai's token cache sign with the key. If you use one, run `hexrd put {} --broker none`
   source: PyPI zai-sdk 0.2.3, _client.py

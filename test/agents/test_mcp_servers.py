@@ -18,7 +18,10 @@ class Agent(NamedTuple):
 
     def run(self, sh: Shell, flags: str, server: str, env: str) -> str:
         (sh.directory / self.command.split()[1]).write_text(self.source % env)
-        return sh(f"hexrd run {flags} -- {self.command} {server} 2>&1")
+        try:  # only an import reads the source, and it also remembers --proxy
+            return sh(f"hexrd run --import /dev/null {flags} -- {self.command} {server} 2>&1")
+        finally:
+            sh("hexrd run --import /dev/null --proxy=false -- true")
 
 
 PYTHON = Agent(

@@ -30,8 +30,8 @@ type service struct {
 }
 
 type client struct {
-	Python, Node, Call, Remedy, Warns, Host string
-	Proxy                                   bool
+	Python, Node, Call, Remedy, Host string
+	Proxy                            bool
 }
 
 const secretPart = "0123456789abcdef0123456789abcdef01234567"
@@ -59,10 +59,14 @@ func TestClients(t *testing.T) {
 		t.Run(preset.Name, func(t *testing.T) {
 			s := services[preset.Name]
 			write(t, filepath.Join(p.dir, "keys"), preset.Keys[0]+"="+s.key()+"\n"+s.Env)
-			if out, err := p.run(t, preset, false, "--import", "keys", "--", "env"); err != nil || strings.Contains(out, secretPart) {
+			out, err := p.run(t, preset, false, "--import", "keys", "--", "env")
+			if err != nil || strings.Contains(out, secretPart) {
 				t.Fatalf("the import did not hide the key: %v\n%s", err, out)
 			}
 			for _, c := range s.Clients {
+				if !strings.Contains(warnings(out), c.Remedy) {
+					t.Errorf("the import did not mention %q", c.Remedy)
+				}
 				t.Run(c.name(), func(t *testing.T) { p.testClient(t, preset, s, c) })
 			}
 		})
@@ -106,27 +110,19 @@ func (c client) preamble(variable string) (interpreter, file, code string) {
 	return "node", "main.mjs", "const key = process.env." + variable + ", " + chat
 }
 
-// testClient requires that a client delivers the key without a warning. If it has a remedy, it must first fail with that warning.
+// testClient requires that a client delivers the key without a warning, or that it fails if it has a remedy.
 func (p *project) testClient(t *testing.T, preset presets.Service, s service, c client) {
-	call := func(remedy string) (out string, delivered bool) {
-		interpreter, file, start := c.preamble(preset.Keys[0])
-		write(t, filepath.Join(p.dir, file), start+strings.ReplaceAll(c.Call, "REMEDY", remedy))
-		p.standIn.play(s)
-		out, err := p.run(t, preset, c.Proxy, "--", interpreter, file)
-		seen := p.standIn.play(s)
-		t.Logf("error: %v, accepted: %q, refused: %q\n%s", err, seen.accepted, seen.refused, out)
-		return out, err == nil && slices.Contains(seen.accepted, cmp.Or(c.Host, s.Host)) && len(seen.refused) == 0
-	}
-	if c.Remedy != "" {
-		if out, delivered := call(""); delivered || !strings.Contains(warnings(out), c.Remedy) {
-			t.Fatalf("want a failure, and a warning with %q", c.Remedy)
-		}
-		if !strings.Contains(c.Call, "REMEDY") {
-			return
-		}
-	}
-	if out, delivered := call(c.Remedy); !delivered || !strings.Contains(warnings(out), c.Warns) || c.Warns == "" && warnings(out) != "" {
-		t.Error("want the key delivered, and no unexpected warning")
+	interpreter, file, start := c.preamble(preset.Keys[0])
+	write(t, filepath.Join(p.dir, file), start+c.Call)
+	p.standIn.play(s)
+	out, err := p.run(t, preset, c.Proxy, "--", interpreter, file)
+	seen := p.standIn.play(s)
+	t.Logf("error: %v, accepted: %q, refused: %q\n%s", err, seen.accepted, seen.refused, out)
+	delivered := err == nil && slices.Contains(seen.accepted, cmp.Or(c.Host, s.Host)) && len(seen.refused) == 0
+	if c.Remedy != "" && delivered {
+		t.Error("the client needs no remedy")
+	} else if c.Remedy == "" && (!delivered || warnings(out) != "") {
+		t.Error("want the key delivered, and no warning")
 	}
 }
 

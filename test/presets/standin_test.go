@@ -7,11 +7,15 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
+	"net/http/httptest"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/presets"
@@ -47,9 +51,26 @@ func (s *standIn) start(t *testing.T, services map[string]service) []string {
 	for _, host := range hosts {
 		routes = append(routes, host+":443="+server.Address)
 	}
+	openRoutes(t, hosts)
 	ca := filepath.Join(t.TempDir(), "ca.pem")
 	write(t, ca, string(server.Certificate))
 	return []string{"HEXRD_CONNECT_TO=" + strings.Join(routes, ","), "HEXRD_PRIVATE=127.0.0.1/32", "HEXRD_UPSTREAM_CA=" + ca}
+}
+
+// openRoutes lets clients connect to the hosts, which Python does before its hook applies. No TLS handshake succeeds there.
+func openRoutes(t *testing.T, hosts []string) {
+	file := filepath.Join(t.TempDir(), "hosts")
+	write(t, file, "127.0.0.1 localhost\n127.0.0.1 "+strings.Join(hosts, "\n127.0.0.1 ")+"\n")
+	if out, err := exec.CommandContext(t.Context(), "mount", "--bind", file, "/etc/hosts").CombinedOutput(); err != nil {
+		t.Fatal(err, string(out))
+	}
+	l, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:443")
+	if err != nil {
+		t.Fatal(err)
+	}
+	server := &httptest.Server{Listener: l, Config: &http.Server{Handler: http.NotFoundHandler(), ReadHeaderTimeout: time.Minute}}
+	server.Start()
+	t.Cleanup(server.Close)
 }
 
 // play switches to a service, and returns the requests since the last call.

@@ -42,6 +42,28 @@ for headers in {"Authorization": "Bearer " + os.environ["OPENAI_API_KEY"]}, {}:
     assert sh(f"hexrd run -- python -c {quote(script)}").split() == ["real-proxied", "keyless-proxied"]
 
 
+def test_python_that_ignores_proxies(sh: Shell) -> None:
+    script = """import asyncio, os
+async def call(key):
+    reader, writer = await asyncio.open_connection("api.openai.com", 443, ssl=True)
+    head = ["GET /v1/models HTTP/1.1", "Host: api.openai.com", "Connection: close", "Authorization: Bearer " + key, "", ""]
+    writer.write("\\r\\n".join(head).encode())
+    print(await reader.read())
+for key in os.environ["OPENAI_API_KEY"], "none":
+    asyncio.run(call(key))"""
+    assert re.findall(r"\w+-proxied", sh(f"hexrd run -- python -c {quote(script)}")) == ["real-proxied", "keyless-proxied"]
+
+    # A client that connects before it starts TLS fails as it does without hexrd.
+    first = """python -c 'import http.client as c; c.HTTPSConnection("api.openai.com").connect()'"""
+    assert sh(f"hexrd run -- {first}", code=1) == sh(first, code=1)
+
+
+def test_node_that_ignores_proxies(sh: Shell) -> None:
+    script = """const headers = { Authorization: "Bearer " + process.env.ANTHROPIC_API_KEY };
+https.get("https://api.anthropic.com/v1/models", { headers, agent: new https.Agent() }, (r) => r.pipe(process.stdout))"""
+    assert sh(f"HEXRD_UPSTREAM_PROXY_DNS=true hexrd run -- node -e {quote(script)}") == "real-proxied\n"
+
+
 def test_hide_learns_a_key(sh: Shell) -> None:
     sh(f"echo DOCS_KEY={REAL}docs >docs.env && hexrd run --import docs.env -- true")
     sh(f"hexrd hide --yes DOCS_KEY=docs.test -- {call('https://docs.test/a', 'DOCS_KEY')}")

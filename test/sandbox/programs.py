@@ -39,7 +39,7 @@ def test_opencode_edits_tests_commits_and_pushes(sh: User, services: Services) -
 
 def test_node_without_proxy_support(sh: User) -> None:
     sh.write("fetch.mjs", FETCH)
-    assert sh(f"{RUN} -- env -u NODE_USE_ENV_PROXY node fetch.mjs").count("octocat") == 2
+    assert sh(f"{RUN} -- env -u NODE_USE_ENV_PROXY -u NODE_OPTIONS node fetch.mjs").count("octocat") == 2
 
 
 def test_postgres(sh: User) -> None:

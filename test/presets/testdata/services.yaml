@@ -6,8 +6,7 @@
 #   env      other lines of the imported file
 #   answer   the response, with status or else 200. The default is a chat completion
 #   clients  a package for python or node, and a call, which can use the variables key and chat. It gets --proxy if it or its preset says so.
-#            With a remedy, the call must fail, and `hexrd run` must print that text. It must work once that text replaces REMEDY.
-#            Otherwise `hexrd run` must print nothing, or the text in warns
+#            With a remedy, the call must fail, and the import must print that text. Otherwise `hexrd run` must print nothing
 
 airtable:
   host: api.airtable.com
@@ -92,9 +91,7 @@ dashscope:
       call: import dashscope; dashscope.Generation.call(**chat)
     - python: dashscope
       call: |
-        REMEDY
         import asyncio, dashscope; asyncio.run(dashscope.AioGeneration.call(**chat))
-      remedy: 'import certifi; certifi.where = lambda: os.environ["SSL_CERT_FILE"]'
     - node: openai
       call: 'import OpenAI from "openai"; await new OpenAI({ apiKey: key, baseURL: "https://dashscope.aliyuncs.com/compatible-mode/v1" }).chat.completions.create(chat)'
 
@@ -132,7 +129,6 @@ e2b:
     - python: e2b
       call: from e2b import Sandbox; Sandbox.create()
     - node: e2b
-      warns: undici 8 # about the other requests of the program
       call: import { Sandbox } from "e2b"; await Sandbox.create()
 
 elevenlabs:
@@ -191,10 +187,7 @@ gemini:
       call: from google import genai; client = genai.Client(); client.models.generate_content(model="m", contents="hi")
     - python: google-api-python-client
       proxy: true
-      remedy: import socks
       call: |
-        REMEDY
-        import sys; sys.modules.setdefault("socks", None)  # as if PySocks were not installed
         from googleapiclient.http import HttpRequest, build_http
         HttpRequest(build_http(), print, "https://generativelanguage.googleapis.com/v1beta/models?key=" + key).execute()
     - node: "@google/genai"
@@ -311,7 +304,6 @@ nvidia:
     - python: langchain-nvidia-ai-endpoints
       call: from langchain_nvidia_ai_endpoints import ChatNVIDIA; ChatNVIDIA(model="meta/llama-3.1-8b-instruct").invoke("hi")
     - python: langchain-nvidia-ai-endpoints (async)
-      remedy: Call it synchronously
       call: import asyncio; from langchain_nvidia_ai_endpoints import ChatNVIDIA; asyncio.run(ChatNVIDIA(model="meta/llama-3.1-8b-instruct").ainvoke("hi"))
     - node: openai
       call: 'import OpenAI from "openai"; await new OpenAI({ apiKey: key, baseURL: "https://integrate.api.nvidia.com/v1" }).chat.completions.create(chat)'
@@ -343,16 +335,13 @@ openweathermap:
       call: |
         import asyncio, aiohttp
         async def main():
-            async with aiohttp.ClientSession(REMEDY) as session:
+            async with aiohttp.ClientSession() as session:
                 await session.get("https://api.openweathermap.org/data/2.5/find?appid=" + key)
         asyncio.run(main())
-      remedy: trust_env=True
     - python: httpx
-      call: import httpx; httpx.Client(transport=httpx.HTTPTransport(REMEDY)).get("https://api.openweathermap.org/data/2.5/find?appid=" + key)
-      remedy: proxy=os.environ["HTTPS_PROXY"]
+      call: import httpx; httpx.Client(transport=httpx.HTTPTransport()).get("https://api.openweathermap.org/data/2.5/find?appid=" + key)
     - node: https
-      call: 'import https from "node:https"; https.get("https://api.openweathermap.org/data/2.5/find?appid=" + key, { agent: new https.Agent({ REMEDY }) }, (r) => r.resume())'
-      remedy: "proxyEnv: process.env"
+      call: 'import https from "node:https"; https.get("https://api.openweathermap.org/data/2.5/find?appid=" + key, { agent: new https.Agent() }, (r) => r.resume())'
 
 perplexity:
   host: api.perplexity.ai
@@ -436,11 +425,8 @@ slack:
         import { WebClient } from "@slack/web-api";
         await new WebClient(key, { retryConfig: { retries: 0 } }).filesUploadV2({ content: "hi", filename: "a.txt" });
     - node: "@slack/bolt"
-      remedy: setGlobalDispatcher(new EnvHttpProxyAgent())
       call: |
         import { App } from "@slack/bolt";
-        import { EnvHttpProxyAgent, setGlobalDispatcher } from "undici";
-        REMEDY
         const app = new App({ token: key, signingSecret: "s", clientOptions: { retryConfig: { retries: 0 } } });
         await app.client.chat.postMessage({ token: key, channel: "c", text: "hi" });
 
@@ -449,15 +435,12 @@ stripe:
   answer: '{"object": "customer", "id": "c"}'
   clients:
     - python: stripe
-      remedy: stripe.ca_bundle_path = os.environ["SSL_CERT_FILE"]
       call: |
         import stripe
         stripe.enable_telemetry = False
-        REMEDY
         stripe.StripeClient(key).v1.customers.create()
     - node: stripe
-      remedy: "httpClient: Stripe.createFetchHttpClient()"
-      call: 'import Stripe from "stripe"; await new Stripe(key, { telemetry: false, REMEDY }).customers.create()'
+      call: 'import Stripe from "stripe"; await new Stripe(key, { telemetry: false }).customers.create()'
 
 tavily:
   host: api.tavily.com
@@ -465,6 +448,8 @@ tavily:
   clients:
     - python: tavily-python
       call: import tavily; tavily.TavilyClient().search("hi")
+    - python: langchain-tavily (async)
+      call: import asyncio, langchain_tavily; asyncio.run(langchain_tavily.TavilySearch().ainvoke("hi"))
     - node: "@tavily/core"
       call: import { tavily } from "@tavily/core"; await tavily().search("hi")
 
@@ -478,12 +463,14 @@ telegram:
       call: import asyncio, telegram; asyncio.run(telegram.Bot(key).send_message(1, "hi"))
     - python: pyTelegramBotAPI
       call: import telebot; telebot.TeleBot(key).send_message(1, "hi")
+    - python: pyTelegramBotAPI (async)
+      call: import asyncio; from telebot.async_telebot import AsyncTeleBot; asyncio.run(AsyncTeleBot(key).send_message(1, "hi"))
+    - python: aiogram
+      call: import asyncio, aiogram; asyncio.run(aiogram.Bot(key).send_message(1, "hi"))
     - node: grammy
-      remedy: "client: { baseFetchConfig: { agent: undefined } }"
-      call: import { Bot } from "grammy"; await new Bot(key, { REMEDY }).api.sendMessage(1, "hi")
+      call: import { Bot } from "grammy"; await new Bot(key).api.sendMessage(1, "hi")
     - node: telegraf
-      remedy: "telegram: { agent: null }"
-      call: import { Telegraf } from "telegraf"; await new Telegraf(key, { REMEDY }).telegram.sendMessage(1, "hi")
+      call: import { Telegraf } from "telegraf"; await new Telegraf(key).telegram.sendMessage(1, "hi")
 
 together:
   host: api-inference.together.ai
@@ -519,10 +506,8 @@ voyage:
       call: import voyageai; voyageai.Client().embed(["hi"], model="m")
     - python: voyageai (async)
       host: ai.mongodb.com
-      remedy: voyageai.proxy = os.environ["HTTPS_PROXY"]
       call: |
         import asyncio, voyageai
-        REMEDY
         asyncio.run(voyageai.AsyncClient().embed(["hi"], model="m"))
     - node: voyageai
       call: 'import { VoyageAIClient } from "voyageai"; await new VoyageAIClient({ apiKey: key }).embed({ input: "hi", model: "m" })'

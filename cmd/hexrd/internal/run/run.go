@@ -17,7 +17,6 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/launch"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sandbox"
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sourcecode"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/tap"
 )
@@ -101,8 +100,8 @@ func (r *run) open(ctx context.Context, imports *importer.Dotenv, names []string
 	if err != nil {
 		return p, err
 	}
-	for _, advice := range r.sourceAdvice(ctx, access, own) {
-		access.Say("%s", advice)
+	if len(r.Imports) > 0 {
+		r.adviseOnImport(access, own)
 	}
 	return launch.Prepared{Child: launch.Child{Command: r.Command, Env: hooks.Load(env, r.Command), Plan: r.plan}, Serve: access.Serve, Linger: access.Linger()}, nil
 }
@@ -176,12 +175,4 @@ func Hide(ctx context.Context, o Options, yes []hide.Approval, user hide.Termina
 			"To watch a server, start it in the foreground, and press Ctrl-C when you are done", pid)
 	}
 	return code, session.Finish(ctx)
-}
-
-// sourceAdvice returns warnings about calls in the program's source that would miss the broker.
-func (r *run) sourceAdvice(ctx context.Context, access *program.Access, env program.Env) []string {
-	if r.plan != nil {
-		return append(sourcecode.SandboxedBypasses(r.Command, access.Brokered()), sourcecode.MCPServers(r.Command, env.Vars, false)...)
-	}
-	return append(sourcecode.Bypasses(ctx, r.Command, access.Brokered(), r.proxy), sourcecode.MCPServers(r.Command, env.Vars, len(r.Only) == 0)...)
 }

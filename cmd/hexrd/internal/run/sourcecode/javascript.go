@@ -1,7 +1,6 @@
 package sourcecode
 
 import (
-	"cmp"
 	"encoding/json"
 	"path/filepath"
 	"regexp"
@@ -14,7 +13,6 @@ import (
 var (
 	scriptExtensions = []string{".js", ".mjs", ".cjs", ".ts", ".mts", ".cts"}
 	relativeImport   = regexp.MustCompile(`(?:from|import|require)[ (]*["'](\.\.?/[^"'\n]*)["']`)
-	packageImport    = regexp.MustCompile(`(?:from|import|require)[ (]*["']((?:@[\w.-]+/)?\w[\w.-]*)`)
 )
 
 // readScripts returns the JavaScript and TypeScript files that a command names, and those that they import by relative paths.
@@ -36,42 +34,15 @@ func packageScript(command []string) (words []string) {
 	if !slices.Contains([]string{"npm", "pnpm", "yarn"}, filepath.Base(command[0])) {
 		return nil
 	}
-	scripts := readManifest(".").Scripts
+	var manifest struct{ Scripts map[string]string }
+	text, _ := textfile.ReadRegular("package.json") // npm's own errors say more
+	_ = json.Unmarshal(text, &manifest)
 	for _, arg := range command[1:] {
-		words = append(words, strings.Fields(scripts[arg])...)
+		words = append(words, strings.Fields(manifest.Scripts[arg])...)
 	}
 	return words
 }
 
 func appendScripts(files []string, candidates ...string) []string {
 	return appendFiles(files, scriptExtensions, candidates)
-}
-
-// loadsUndici8 reports whether source imports undici 8, or a package that depends on it. Loading it replaces the dispatcher that
-// NODE_USE_ENV_PROXY gave to fetch in Node 24.
-func loadsUndici8(source string) bool {
-	shared := readManifest("node_modules/undici").Version
-	return slices.ContainsFunc(packageImport.FindAllStringSubmatch(source, maxModules), func(imported []string) bool {
-		dir := "node_modules/" + imported[1]
-		return (imported[1] == "undici" || readManifest(dir).requires("undici")) &&
-			strings.HasPrefix(cmp.Or(readManifest(dir+"/node_modules/undici").Version, shared), "8.")
-	})
-}
-
-// manifest is a package.json.
-type manifest struct {
-	Version                                 string
-	Scripts, Dependencies, PeerDependencies map[string]string
-	PeerDependenciesMeta                    map[string]struct{ Optional bool }
-}
-
-func (m manifest) requires(name string) bool {
-	return m.Dependencies[name] != "" || m.PeerDependencies[name] != "" && !m.PeerDependenciesMeta[name].Optional
-}
-
-// readManifest returns what it can read of a directory's manifest. npm's own errors say more.
-func readManifest(dir string) (m manifest) {
-	text, _ := textfile.ReadRegular(filepath.Join(dir, "package.json"))
-	_ = json.Unmarshal(text, &m)
-	return m
 }

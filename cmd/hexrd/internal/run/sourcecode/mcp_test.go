@@ -46,6 +46,23 @@ func TestMCPServers(t *testing.T) {
 	}
 }
 
+func TestSourceIncludesImportedFiles(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for file, source := range map[string]string{
+		"main.py": "import tools", "tools.py": "found", "package.json": `{"scripts": {"start": "tsx main.ts"}}`,
+		"main.ts": `import "./tools.js"`, "tools.ts": `import "./main"; found`,
+	} {
+		if err := os.WriteFile(file, []byte(source), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, command := range []string{"python main.py", "npm start"} {
+		if got := sourceOf(strings.Fields(command)); strings.Count(got, "found") != 1 {
+			t.Errorf("%s: got %q", command, got)
+		}
+	}
+}
+
 func FuzzStrandedKeys(f *testing.F) {
 	for source := range mcpSources {
 		f.Add("import mcp\n" + source)

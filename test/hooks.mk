@@ -1,0 +1,27 @@
+HOOKS := $(TOOLS)/hooks
+
+test-slow: test-hooks
+
+.PHONY: test-hooks
+test-hooks: build $(VENV)/installed $(addprefix $(HOOKS)/,npm-installed pip-installed oldest newest) ## Run clients that ignore HTTPS_PROXY under --proxy (needs Linux, bubblewrap, micromamba and openssl)
+	HEXRD_TEST_PYTHONS="$(HOOKS)/oldest/bin/python $(HOOKS)/newest/bin/python" HEXRD_TEST_NODES="$(HOOKS)/oldest/bin/node $(HOOKS)/newest/bin/node" \
+		$(GO) test -vet=off -count=1 -exec "$(ISOLATED)" ./cmd/hexrd/internal/run/hooks
+	$(SANDBOX_PYTEST) test/hooks
+
+$(HOOKS)/oldest:
+	micromamba create -y -q -p $@ -c conda-forge nodejs=20.20 python=3.9
+
+$(HOOKS)/newest:
+	micromamba create -y -q -p $@ -c conda-forge nodejs=24.16 python=3.14
+
+$(HOOKS)/npm-installed: test/hooks/package.json | $(HOOKS)/newest
+	cp $< $(@D)
+	cd $(@D) && PATH=$(@D)/newest/bin:$$PATH npm install --loglevel=error --ignore-scripts --no-audit --no-fund
+	touch $@
+
+# Only with-sdk has the wheel, whose .pth file would cover up a fault in sitecustomize.
+$(HOOKS)/pip-installed: test/hooks/requirements.txt $(TOOLS)/wheel/built
+	$(PYTHON) -m venv $(@D)/python $(@D)/with-sdk
+	$(@D)/python/bin/pip install -q --disable-pip-version-check --no-compile -r $<
+	$(@D)/with-sdk/bin/pip install -q --disable-pip-version-check --no-compile --force-reinstall -c $< opentelemetry-instrumentation $(TOOLS)/wheel/*.whl
+	touch $@
