@@ -13,8 +13,8 @@ def call():
     client.headers = lambda: {"Authorization": "Bearer " + VaultClient().provider("GITHUB_TOKEN")()}
     print(client.stdlib())
 
-hexr_agent("crew", "dev", "reader")(call)()
-hexr_agent("crew", "dev", "writer")(call)()
+for role in "reader", "writer":
+    hexr_agent(os.path.basename(os.getcwd()), "dev", role)(call)()
 """
 ROUTE = """export default async function handler(request, response) {
   const headers = { Authorization: `Bearer ${process.env.GITHUB_TOKEN}` };
@@ -26,11 +26,11 @@ ROUTE = """export default async function handler(request, response) {
     "command",
     [f"python client.py {c}" for c in ("stdlib", "urllib3", "gevent", "httpx", "async_httpx", "truststore")]
     + [f"python client.py {c}" for c in ("aiohttp", "aiodns", "uvloop")]
-    + [f"$HOOKS/oldest/bin/node client.mjs {c}" for c in ("fetch", "agent", "undici", "ws")]
-    + [f"node client.mjs {c}" for c in ("agent", "undici", "ws")],
+    + [f"$HOOKS/oldest/bin/node client.mjs {c}" for c in ("fetch", "agent", "undici", "ws", "aborts")]
+    + [f"node client.mjs {c}" for c in ("agent", "undici", "ws", "aborts")],
 )
 def test_the_key_arrives_only_with_the_hooks(sh: Shell, command: str) -> None:
-    assert sh(f"hexrd run -- {command} 2>&1") == "ann\n"
+    assert sh(f"hexrd run -- {command} 2>&1").splitlines()[1:] == ["ann"]  # the first line names the agent
     assert sh(f"HEXR_HOOKS=off hexrd run -- {command}") == "nobody\n"
 
 
@@ -117,10 +117,10 @@ def test_nested_runs(sh: Shell) -> None:
 
 def test_roles(sh: Shell) -> None:
     for role in "reader", "writer":
-        sh(f"printf {REAL}{role} | hexrd put GITHUB_TOKEN --broker github --agent dev/crew --scope {role}")
+        sh(f"printf {REAL}{role} | hexrd put GITHUB_TOKEN --broker github --scope {role}")
     (sh.directory / "crew.py").write_text(ROLES)
-    run = "hexrd run --proxy --as dev/crew/reader,dev/crew/writer"
-    assert sh(f"{run} -- $HOOKS/with-sdk/bin/python crew.py").split() == ["reader", "writer"]
+    sh("hexrd project roles reader,writer")
+    assert sh("hexrd run -- $HOOKS/with-sdk/bin/python crew.py").split() == ["reader", "writer"]
 
 
 def test_production_without_a_home(sh: Shell) -> None:

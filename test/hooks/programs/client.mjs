@@ -25,6 +25,23 @@ const clients = {
     socket.terminate();
     return String(message);
   },
+  async aborts() {
+    const agent = new https.Agent();
+    const stages = [
+      (request) => request.destroy(),
+      (request) => request.on('socket', (socket) => socket.on('connect', () => request.destroy())),
+      (request) => request.on('socket', (socket) => socket.on('secureConnect', () => request.destroy())),
+      (request) => request.on('finish', () => request.destroy()),
+      (request) => request.on('response', (response) => response.once('data', () => request.destroy())),
+      (request) => request.setHeader('Content-Length', 2 << 20).setTimeout(50, () => request.destroy()),
+    ];
+    for (const abort of stages) {
+      const request = https.request(url, { method: 'POST', headers, agent }).on('error', () => {});
+      abort(request);
+      await new Promise((resolve) => request.on('close', resolve).end('x'.repeat(1 << 20)));
+    }
+    return get({ agent });
+  },
   lookup: () => get({ lookup: (host, options, done) => done(new Error('blocked')) }).catch(String),
   filter: async () => get({ agent: (await import('ssrf-req-filter')).default(url) }).catch(String),
 };
