@@ -1,12 +1,13 @@
 package dotenv
 
 import (
-	"regexp"
 	"strings"
+
+	"github.com/hexrdev/hexrd/internal/lazyregexp"
 )
 
 // sample matches whole values. Its words need separators, so that a random key does not match by chance.
-var sample = regexp.MustCompile(`(?i)^([a-z\d]{1,10}[_ -]){0,3}(` + strings.Join([]string{
+var sample = lazyregexp.New(`(?i)^([a-z\d]{1,10}[_ -]){0,3}(` + strings.Join([]string{
 	`<[\w .,:/()'-]*[\w.)]>|\{\{? ?[a-z_. -]+\}\}?|(?-i:\$[A-Z]+_[A-Z_]+)|\[[\w -]*(your|key|token|secret|password|redacted)[\w -]*\]`,
 	`(your|insert|paste|enter|replace)[_ -].*(key|token|secret|password|here)|your[_-][a-z_-]+\d?|your[a-z]{0,12}(key|token|secret|password)(here)?`,
 	`api[_ -]?(key|token)|(my|dummy|example|sample|fake|placeholder)[_ -](key|token)`,
@@ -22,7 +23,7 @@ func IsSample(value string) bool {
 	return len(value) <= 256 && sample.MatchString(strings.TrimSpace(value))
 }
 
-var prose = regexp.MustCompile(`^([A-Z][a-z ]+(\.\.\.|…)|Enter [a-z ]+|redacted|placeholder|TODO|TBD|FIXME)$`)
+var prose = lazyregexp.New(`^([A-Z][a-z ]+(\.\.\.|…)|Enter [a-z ]+|redacted|placeholder|TODO|TBD|FIXME)$`)
 
 // IsSampleFor is IsSample for a value that replaces another. Text such as "Loading..." is a real value for a plain setting.
 func IsSampleFor(setting bool, value string) bool {

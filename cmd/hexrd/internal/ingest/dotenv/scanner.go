@@ -2,8 +2,9 @@ package dotenv
 
 import (
 	"errors"
-	"regexp"
 	"strings"
+
+	"github.com/hexrdev/hexrd/internal/lazyregexp"
 )
 
 // spaces are the white space of Python, without line ends.
@@ -12,13 +13,13 @@ const spaces = `\t\v\f\x1c-\x1f\x85\pZ`
 const space = `[` + spaces + `]`
 
 var (
-	commentLine  = regexp.MustCompile(`^` + space + `*(#.*)?(?:\n|$)`) // or an empty line, or the rest of one
-	flagsComment = regexp.MustCompile(`^#` + space + `*hexrd:` + space + `*(\p{Pd}.*)`)
-	almostFlags  = regexp.MustCompile(`(?i)^#\W*(hexrd?\W*\p{Pd}(to|header|basic|query|path|methods|lead|also-bearer|broker)\b|hexrd?\W+to\W+https:|--to[ =]https:)`)
-	leftSide     = regexp.MustCompile(`^` + space + `*(?:export` + space + `+)?('[^'\n]+'|[^'=#\n` + spaces + `][^=#\n` + spaces + `]*)` + space + `*(=?)`)
-	bareName     = regexp.MustCompile(`^[\pL\w.-]+$`)
-	leadingSpace = regexp.MustCompile(`^` + space + `*`)
-	unquotedEnd  = regexp.MustCompile(space + `+(?:#|\n|$)|\n|$`)
+	commentLine  = lazyregexp.New(`^` + space + `*(#.*)?(?:\n|$)`) // or an empty line, or the rest of one
+	flagsComment = lazyregexp.New(`^#` + space + `*hexrd:` + space + `*(\p{Pd}.*)`)
+	almostFlags  = lazyregexp.New(`(?i)^#\W*(hexrd?\W*\p{Pd}(to|header|basic|query|path|methods|lead|also-bearer|broker)\b|hexrd?\W+to\W+https:|--to[ =]https:)`)
+	leftSide     = lazyregexp.New(`^` + space + `*(?:export` + space + `+)?('[^'\n]+'|[^'=#\n` + spaces + `][^=#\n` + spaces + `]*)` + space + `*(=?)`)
+	bareName     = lazyregexp.New(`^[\pL\w.-]+$`)
+	leadingSpace = lazyregexp.New(`^` + space + `*`)
+	unquotedEnd  = lazyregexp.New(space + `+(?:#|\n|$)|\n|$`)
 
 	inSingle = strings.NewReplacer(`\\`, `\`, `\'`, `'`)
 	inDouble = strings.NewReplacer(`\\`, `\`, `\'`, `'`, `\"`, `"`, `\a`, "\a", `\b`, "\b", `\f`, "\f", `\n`, "\n", `\r`, "\r", `\t`, "\t", `\v`, "\v")
@@ -63,8 +64,8 @@ func (s *scanner) advance(n int) (passed string) {
 }
 
 // take consumes the match of an anchored pattern and returns its groups, or nil.
-func (s *scanner) take(pattern *regexp.Regexp) []string {
-	groups := pattern.FindStringSubmatch(s.left)
+func (s *scanner) take(pattern lazyregexp.Regexp) []string {
+	groups := pattern().FindStringSubmatch(s.left)
 	if groups != nil {
 		s.advance(len(groups[0]))
 	}
@@ -82,7 +83,7 @@ func (s *scanner) comments() string {
 		if line == nil {
 			return strings.Join(flags, " ")
 		}
-		if found := flagsComment.FindStringSubmatch(line[1]); found != nil {
+		if found := flagsComment().FindStringSubmatch(line[1]); found != nil {
 			flags, flagsAt = append(flags, found[1]), at
 		} else if almostFlags.MatchString(line[1]) {
 			s.warn(at, "ignored with any flags above it, because a comment that hides a key must start with exactly `# hexrd: --`")
@@ -126,7 +127,7 @@ func (s *scanner) statement() (st statement, err error) {
 	case st.quote == "" && strings.Contains(st.raw, "-----BEGIN") && !strings.Contains(st.raw, "-----END"):
 		return st, errPEM // the next lines would pass for names
 	}
-	st.source, st.comment = st.source+leadingSpace.FindString(rest[0]), rest[1]
+	st.source, st.comment = st.source+leadingSpace().FindString(rest[0]), rest[1]
 	return st, nil
 }
 
@@ -137,7 +138,7 @@ func (s *scanner) value() (quote, raw string, err error) {
 	case s.left == "" || padded && s.left[0] == '#':
 		return "", "", nil
 	case s.left[0] != '\'' && s.left[0] != '"':
-		return "", s.advance(unquotedEnd.FindStringIndex(s.left)[0]), nil
+		return "", s.advance(unquotedEnd().FindStringIndex(s.left)[0]), nil
 	}
 	quote = s.advance(1)
 	for i := 0; i < len(s.left); i++ {

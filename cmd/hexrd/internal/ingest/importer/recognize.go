@@ -3,7 +3,6 @@ package importer
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
@@ -12,6 +11,7 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/dotenv"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
+	"github.com/hexrdev/hexrd/internal/lazyregexp"
 	"github.com/hexrdev/hexrd/internal/presets"
 )
 
@@ -83,7 +83,7 @@ func (p planner) isPreset(e *Entry) bool {
 	return found && !e.commented && e.binding.GetExchange() == nil
 }
 
-var plainUser = regexp.MustCompile(`^[\w-]{1,64}$`)
+var plainUser = lazyregexp.New(`^[\w-]{1,64}$`)
 
 // fitCluster fits an entry's binding to the cluster. A new key stays readable if it needs a lead that the cluster is too old for.
 func (p planner) fitCluster(ctx context.Context, provisioner *client.Client, e *Entry, before *hexrv1.Binding) {

@@ -3,12 +3,12 @@ package visibility
 import (
 	"cmp"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
+	"github.com/hexrdev/hexrd/internal/lazyregexp"
 	"github.com/hexrdev/hexrd/internal/pgurl"
 	"github.com/hexrdev/hexrd/internal/presets"
 )
@@ -51,19 +51,19 @@ type Verdict struct {
 }
 
 var (
-	localUse = regexp.MustCompile(`(?i)SECRET|PASS(WORD|WD|PHRASE|CODE)|(EN|DE)CRYPT|WEBHOOK|(PRIVATE|PUBLIC|LICENSE|SECURITY)_?KEY|^(APP|AUTH|SECURE_AUTH|LOGGED_IN)_KEYS?$|` +
+	localUse = lazyregexp.New(`(?i)SECRET|PASS(WORD|WD|PHRASE|CODE)|(EN|DE)CRYPT|WEBHOOK|(PRIVATE|PUBLIC|LICENSE|SECURITY)_?KEY|^(APP|AUTH|SECURE_AUTH|LOGGED_IN)_KEYS?$|` +
 		`(^|[\W_])(SIGN(ING|ER|ATURE)?|HMAC|HASH|JW[TKES]|SESSION|COOKIE|[CX]SRF|NONCE|SALT|PEPPER|SEED|MNEMONIC|T?OTP|` +
 		`(FLASK|DJANGO|RAILS|NEXTAUTH|PASETO|TOKEN|CREDS|STORAGE|ACCOUNT|WALLET)_KEY|` + // signs
 		`ENC|CRYPTO?|CIPHER|AES|RSA|FERNET|MASTER|GPG|PGP|SSH|TLS|SSL|VAPID|` + // encrypts
 		`(PG)?PASS|PWD|PIN|VERIFY|VERIFICATION|VALIDATION|SHARED|CRON|INBOUND|INCOMING)([\W_\d]|$)`) // is compared
 	// A key that names no service is often the one that the program expects from its own callers.
-	ownKey  = regexp.MustCompile(`(?i)^((X|MY|API|APP|AUTH|ACCESS|ADMIN|BEARER|INTERNAL|SERVER|SERVICE|BACKEND|MCP|METRICS)_)+(API)?(KEY|TOKEN)(_?\d+)?$`)
-	awsName = regexp.MustCompile(`^AWS_(ACCESS_KEY_ID|SECRET_ACCESS_KEY|SESSION_TOKEN)$`)
+	ownKey  = lazyregexp.New(`(?i)^((X|MY|API|APP|AUTH|ACCESS|ADMIN|BEARER|INTERNAL|SERVER|SERVICE|BACKEND|MCP|METRICS)_)+(API)?(KEY|TOKEN)(_?\d+)?$`)
+	awsName = lazyregexp.New(`^AWS_(ACCESS_KEY_ID|SECRET_ACCESS_KEY|SESSION_TOKEN)$`)
 	// These apply only to an Unread value.
-	databaseName = regexp.MustCompile(`(?i)(DATABASE|POSTGRES\w*|(^|_)(DB|PG))_(UR[LI]|DSN)`)
-	addressName  = regexp.MustCompile(`(?i)(UR[LI]|DSN|HOOK)$`)
+	databaseName = lazyregexp.New(`(?i)(DATABASE|POSTGRES\w*|(^|_)(DB|PG))_(UR[LI]|DSN)`)
+	addressName  = lazyregexp.New(`(?i)(UR[LI]|DSN|HOOK)$`)
 
-	headerValue = regexp.MustCompile(`^[!-~][ -~]{6,}[!-~]$`)
+	headerValue = lazyregexp.New(`^[!-~][ -~]{6,}[!-~]$`)
 )
 
 // Judge decides what a variable is, for imports, `hexrd put`, `hexrd hide` and the console.

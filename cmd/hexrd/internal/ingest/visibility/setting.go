@@ -3,11 +3,11 @@ package visibility
 import (
 	"net/mail"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
+	"github.com/hexrdev/hexrd/internal/lazyregexp"
 	"github.com/hexrdev/hexrd/internal/presets"
 )
 
@@ -15,23 +15,23 @@ import (
 const maxSetting = 200
 
 var (
-	variableName = regexp.MustCompile(`^[A-Z][A-Z\d_]*$`)
-	secretName   = regexp.MustCompile(`(?i)KEY|SECRET|PASS|PWD|CRED|PRIVATE|BEARER|COOKIE|HOOK|MNEMONIC|AUTHORIZATION|` +
+	variableName = lazyregexp.New(`^[A-Z][A-Z\d_]*$`)
+	secretName   = lazyregexp.New(`(?i)KEY|SECRET|PASS|PWD|CRED|PRIVATE|BEARER|COOKIE|HOOK|MNEMONIC|AUTHORIZATION|` +
 		`(TOKEN|AUTH)(_|\d|$)|(^|_)(PAT|PIN|PW|PSK|SK|DSN|SALT|PEPPER|SEED|JWT|T?OTP|HEADERS?)(_|\d|$)`)
 	// The last word says what a variable holds, as in TOKEN_URL.
-	settingName = regexp.MustCompile(`_(UR[LI]|ENDPOINT|HOST|PORT|DOMAIN|PATH|FILE|DIR|BUCKET|REGION|EMAIL|(USER)?NAME|MODEL?|PROVIDER|TYPE|` +
+	settingName = lazyregexp.New(`_(UR[LI]|ENDPOINT|HOST|PORT|DOMAIN|PATH|FILE|DIR|BUCKET|REGION|EMAIL|(USER)?NAME|MODEL?|PROVIDER|TYPE|` +
 		`ALGORITHM|ISSUER|AUDIENCE|ENABLED|LIMIT|LENGTH|TTL|TIMEOUT|EXPIRY|SECONDS|MINUTES|HOURS|DAYS)$`)
 	// These look random, but open nothing. APP_ID is missing because it is the key at some services.
-	identifierName = regexp.MustCompile(`(^|_)((CLIENT|TENANT|PROJECT|ORG|ORGANIZATION|ACCOUNT|WORKSPACE|TEAM|GROUP|USER|CHANNEL|CHAT|GUILD|` +
+	identifierName = lazyregexp.New(`(^|_)((CLIENT|TENANT|PROJECT|ORG|ORGANIZATION|ACCOUNT|WORKSPACE|TEAM|GROUP|USER|CHANNEL|CHAT|GUILD|` +
 		`ENGINE|CSE|DATABASE|PRICE|PRODUCT|VOICE|MODEL|ASSISTANT)_ID|(PUBLIC|PUBLISHABLE)_KEY)$`)
 	// A web framework copies these into the code that it serves.
-	browserName = regexp.MustCompile(`^((NEXT|EXPO|NUXT)_PUBLIC|VITE|REACT_APP)_`)
-	neverPublic = regexp.MustCompile(`SECRET|PASSWORD|PRIVATE|SERVICE_ROLE`)
+	browserName = lazyregexp.New(`^((NEXT|EXPO|NUXT)_PUBLIC|VITE|REACT_APP)_`)
+	neverPublic = lazyregexp.New(`SECRET|PASSWORD|PRIVATE|SERVICE_ROLE`)
 
 	// Words, numbers and paths.
-	plainValue = regexp.MustCompile(`^[\pL\d ,.:/\\_~*#-]*$`)
+	plainValue = lazyregexp.New(`^[\pL\d ,.:/\\_~*#-]*$`)
 	// What a random generator writes: a long run, letters and digits that alternate, or a UUID.
-	randomPart = regexp.MustCompile(`[A-Za-z\d]{20}|\d{10}|([A-Za-z]+\d+){3}|([a-z]+[A-Z]+){4}|[[:xdigit:]]{8}-[[:xdigit:]]{4}-|^[sp]k[-_]`)
+	randomPart = lazyregexp.New(`[A-Za-z\d]{20}|\d{10}|([A-Za-z]+\d+){3}|([a-z]+[A-Z]+){4}|[[:xdigit:]]{8}-[[:xdigit:]]{4}-|^[sp]k[-_]`)
 )
 
 // isSetting reports whether a variable is public by design, or looks like no credential. In doubt it says no.
@@ -56,7 +56,7 @@ func HasSecretName(name string) bool { return secretName.MatchString(name) }
 
 // isMisplacedSecret reports whether a variable with a public name holds a known service's key, or a URL with a password.
 func isMisplacedSecret(name, value string) bool {
-	_, named := presets.Of(browserName.ReplaceAllString(name, ""))
+	_, named := presets.Of(browserName().ReplaceAllString(name, ""))
 	_, issued := presets.Issuer(value)
 	u, err := url.Parse(value)
 	return named || issued && !isPlain(value) || err == nil && hasPassword(u)
