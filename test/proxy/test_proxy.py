@@ -48,7 +48,7 @@ async def call(key):
     reader, writer = await asyncio.open_connection("api.openai.com", 443, ssl=True)
     head = ["GET /v1/models HTTP/1.1", "Host: api.openai.com", "Connection: close", "Authorization: Bearer " + key, "", ""]
     writer.write("\\r\\n".join(head).encode())
-    print(await reader.read())
+    print((await reader.read()).decode())
 for key in os.environ["OPENAI_API_KEY"], "none":
     asyncio.run(call(key))"""
     assert re.findall(r"\w+-proxied", sh(f"hexrd run -- python -c {quote(script)}")) == ["real-proxied", "keyless-proxied"]
