@@ -36,8 +36,9 @@ func (e *Entry) group() string {
 type planner struct {
 	*Dotenv
 	Dev
-	prod Provisioning // zero for `hexrd run --import`
-	kept calls.Stored // from before the import
+	prod  Provisioning      // zero for `hexrd run --import`
+	kept  calls.Stored      // from before the import
+	stays map[string]string // the values of kept that the files do not replace
 }
 
 // decide gives a variable's entry its binding, or advice. before is the binding that it would inherit.
@@ -169,6 +170,7 @@ func (p planner) bindNew(v dotenv.Variable, verdict visibility.Verdict) (_ *hexr
 	service := verdict.Preset
 	base := service.OtherServer(p.env.Get)
 	consent := p.consent(service, v.Name)
+	stored := service.OtherServer(func(name string) string { return p.stays[name] })
 	again := p.command(p.Proxy, consent...)
 	_, badProxy := egress.ReadShell().Proxy()
 	switch {
@@ -186,8 +188,8 @@ func (p planner) bindNew(v dotenv.Variable, verdict visibility.Verdict) (_ *hexr
 		return nil, "add " + service.Base.Variables[0] + " to the file, then: " + again
 	case service.OtherServer(os.Getenv) != "":
 		return nil, "move " + service.OtherServer(os.Getenv) + " from your shell to the file, then: " + again
-	case service.OtherServer(p.stays) != "":
-		return nil, "add the stored " + service.OtherServer(p.stays) + " to the file, then: " + again
+	case stored != "":
+		return nil, "add the stored " + stored + " to the file, then: " + again
 	case !p.Proxy && service.NeedsProxyIn(v.Name):
 		return nil, p.command(true, consent...)
 	case consent != nil && p.isStoredReadable(v.Name) && !p.allows(consent[0]):
@@ -200,14 +202,6 @@ func (p planner) bindNew(v dotenv.Variable, verdict visibility.Verdict) (_ *hexr
 func (p planner) allowsServer(service presets.Service, base string) bool {
 	binding := endpointBinding(service, p.serverURL(service, base))
 	return binding != nil && p.allows(firstHost(binding))
-}
-
-// stays returns the value of a stored variable that the file does not replace.
-func (p planner) stays(name string) string {
-	if _, replaced := p.env.Lookup(name); replaced {
-		return ""
-	}
-	return p.kept.Plain[name]
 }
 
 // bindEndpoint binds a new key to the server in the file's variable base.

@@ -35,9 +35,6 @@ func (d *Dotenv) Import(ctx context.Context, to Dev) error {
 	if to.Dir == "" {
 		return exit.Usagef("--import works only with the dev cluster; elsewhere use `hexrd import --hide FILE --agent TENANT/AGENT` as a provisioner")
 	}
-	for _, warning := range d.env.Warnings {
-		to.say("%s", warning)
-	}
 	agent, err := to.Dial(ctx)
 	if err != nil {
 		return err
@@ -56,17 +53,27 @@ func (d *Dotenv) Import(ctx context.Context, to Dev) error {
 		return err
 	}
 	defer func() { _ = provisioner.Close() }()
-	p := planner{Dotenv: d, Dev: to, kept: kept}
+	_, err = planner{Dotenv: d, Dev: to, kept: kept}.run(ctx, agent, provisioner)
+	return err
+}
+
+// run plans the import, carries it out and reports the result.
+func (p planner) run(ctx context.Context, agent, provisioner *client.Client) (*Plan, error) {
+	for _, warning := range p.env.Warnings {
+		p.say("%s", warning)
+	}
 	plan, err := p.plan(ctx, agent, provisioner)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if err := plan.Write(ctx, agent, to.keepReceipt); err != nil {
-		return plan.Incomplete(err)
+	if p.prod.DryRun {
+		p.say("this is a dry run, which stores nothing. The import would report:")
+	} else if err := plan.Write(ctx, agent, p.keepReceipt); err != nil {
+		return nil, plan.Incomplete(err)
 	}
 	p.report(plan)
 	p.tryLogins(ctx, plan)
-	return nil
+	return plan, nil
 }
 
 // plan decides what becomes of each variable and who writes it, and checks the result.
@@ -76,15 +83,16 @@ func (p planner) plan(ctx context.Context, agent, provisioner *client.Client) (*
 	if err != nil {
 		return nil, err
 	}
-	file, stays := map[string]string{}, maps.Clone(p.kept.Plain)
+	file := map[string]string{}
+	p.stays = maps.Clone(p.kept.Plain)
 	for _, v := range p.env.Variables() {
 		file[v.Name] = v.Value
-		delete(stays, v.Name)
+		delete(p.stays, v.Name)
 	}
 	var entries []Entry
 	for _, v := range p.env.Variables() {
 		e := FromVariable(v)
-		e.verdict = visibility.Judge(visibility.Variable{Name: v.Name, Value: v.Value, File: file, Stored: stays})
+		e.verdict = visibility.Judge(visibility.Variable{Name: v.Name, Value: v.Value, File: file, Stored: p.stays})
 		if e.verdict.Kind == visibility.Own {
 			e.Skipped = e.verdict.Reason
 		} else if p.wouldBlankSecret(&e) {

@@ -21,31 +21,15 @@ type Provisioning struct {
 	Log    io.Writer
 
 	CallerFlags, ScopeFlags string // select Client and Scope in a recommended command; each flag follows a space
-
 }
 
 // Provision makes the decisions of Import, and reports them in the same way. It returns the plan that it carried out.
 func (d *Dotenv) Provision(ctx context.Context, to Provisioning) (*Plan, error) {
-	p := planner{Dotenv: d, Dev: Dev{Proxy: to.Proxy, Log: to.Log}, prod: to}
-	for _, warning := range d.env.Warnings {
-		p.say("%s", warning)
-	}
-	var err error
-	if p.kept, err = calls.Patiently(ctx, func() (calls.Stored, error) { return to.listStored(ctx) }); err != nil {
-		return nil, err
-	}
-	plan, err := p.plan(ctx, to.Client, to.Client)
+	kept, err := calls.Patiently(ctx, func() (calls.Stored, error) { return to.listStored(ctx) })
 	if err != nil {
 		return nil, err
 	}
-	if !to.DryRun {
-		if err := plan.Write(ctx, to.Client, func(*Entry) error { return nil }); err != nil {
-			return nil, plan.Incomplete(err)
-		}
-	}
-	p.report(plan)
-	p.tryLogins(ctx, plan)
-	return plan, nil
+	return planner{Dotenv: d, Dev: Dev{Proxy: to.Proxy, Log: to.Log}, prod: to, kept: kept}.run(ctx, to.Client, to.Client)
 }
 
 // listStored returns what the scope's programs get, without the values.

@@ -39,7 +39,7 @@ func (r receipt) exists() bool {
 }
 
 func (d Dev) keepReceipt(e *Entry) error {
-	if e.Stored.GetBinding() == nil {
+	if d.Dir == "" || e.Stored.GetBinding() == nil {
 		return nil
 	}
 	return KeepReceipt(d.Dir, e.Stored, e.Value)

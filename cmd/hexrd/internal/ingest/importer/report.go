@@ -16,9 +16,6 @@ import (
 
 // report tells the user what the import changed, and ends with what the program can see.
 func (p planner) report(plan *Plan) {
-	if p.prod.DryRun {
-		p.say("this is a dry run, which stores nothing. The import would report:")
-	}
 	var entries []*Entry
 	var added, replaced []string
 	for _, e := range plan.Entries {
