@@ -23,6 +23,7 @@ type Project struct {
 
 	Sandbox *Sandbox `json:"sandbox,omitempty"` // nil: none
 	Roles   []string `json:"roles,omitempty"`   // besides main, for programs whose source declares no agent
+	Files   []string `json:"files,omitempty"`   // that were imported, relative to Dir
 
 	// Implicit marks a project that the user neither imported nor linked. A file may have chosen its agent, so it
 	// keeps no other directory from that agent, and subdirectories do not inherit it.

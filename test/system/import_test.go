@@ -125,6 +125,11 @@ var importStories = map[string][]importStep{
 		{"A=xxxxxxxx\n" + strings.Repeat("A=${A}${A}\n", 27), "import; run echo ran", `line 19 .* 1 MiB.* exit 2 .*ran$`},
 		{"", "rm .env; mkfifo .env; run echo ran", `ran$`},
 	},
+	"leftover": {
+		{importedKey, "mv .env .env.local; run --import .env.local true 2>/dev/null; run true", `^hexrd: the program gets hexrd's OPENAI_API_KEY, not the value in .env.local, .* --as dev/leftover `},
+		{"A=1", "import --proxy >/dev/null 2>&1; mkdir src; cd src; run true", `not the value in \.\./.env.local`},
+		{"", "mv .env.local ../safe; run --import ../safe true 2>/dev/null; run true", `^$`},
+	},
 	"checks": {
 		{"A=1\nB=" + strings.Repeat("b", 70_000) + "\nC=1", "agent import .env --dry-run; agent import .env; echo $?; agent list", `^(hexrd: .env: line 2: B: the value is larger.*){2} 1 PATH .* SCOPE$`},
 		{"", "import; agent list", `line 2: B: the value is larger.* Nothing was imported exit 2 PATH .* SCOPE$`},

@@ -107,7 +107,7 @@ func withMain(as string) string {
 func (r *run) remember(ctx context.Context) (_ dev.Projects, err error) {
 	p, here := dev.Project{Dir: r.place.Dir, Agent: caller.AgentOf(r.ids), Proxy: r.proxy, Sandbox: r.widening}, r.place.Projects.At(r.place.Dir).Explicit()
 	if earlier, found := r.place.Projects.At(p.Dir).Of(p.Agent); found {
-		p.Roles = earlier.Roles
+		p.Roles, p.Files = earlier.Roles, earlier.Files
 	}
 	if len(here) > 0 && p.Agent != "" && here[0].Agent != p.Agent {
 		r.Caller.Say("this directory's default agent stays %s, so add --agent %s to commands such as `hexrd put`", here[0].Agent, p.Agent)

@@ -77,6 +77,9 @@ func (r *run) open(ctx context.Context, imports *importer.Dotenv, names []string
 		if err := imports.Import(ctx, importer.Dev{Dir: r.who.DevDir, Proxy: r.proxy, Dial: r.who.Dial, Log: log, Sandboxed: r.plan != nil}); err != nil {
 			return p, err
 		}
+		if err := r.rememberFiles(ctx); err != nil {
+			return p, err
+		}
 	}
 	access, err := program.Open(ctx, program.Config{Selection: r.Selection, Names: names, Caller: r.who, Roles: r.roles, Inherited: inherited, Shell: shell, Log: log})
 	if err != nil {
@@ -91,7 +94,7 @@ func (r *run) open(ctx context.Context, imports *importer.Dotenv, names []string
 	if err != nil {
 		return p, err
 	}
-	access.OfferImport(front.Env, r.Imports)
+	access.OfferImport(front.Env, r.leftovers())
 	own, err := access.OpenRenewed(ctx, front.Env)
 	if err != nil {
 		return p, err

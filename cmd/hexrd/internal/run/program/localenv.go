@@ -3,28 +3,40 @@ package program
 import (
 	"cmp"
 	"errors"
-	"path/filepath"
 	"slices"
 
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/dotenv"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
-// OfferImport compares a .env file here with what the program gets. It can't know which side is right. Without such a
+// OfferImport compares .env files with what the program gets. It can't know which side is right. Without such a
 // file it warns of an agent that has no secrets: the user may have imported them for another one.
-func (a *Access) OfferImport(env Env, imported []string) {
-	if len(a.cfg.Only) > 0 || !a.inDev() || slices.ContainsFunc(imported, func(path string) bool { return filepath.Clean(path) == ".env" }) {
+func (a *Access) OfferImport(env Env, files []string) {
+	if len(a.cfg.Only) > 0 || !a.inDev() || len(files) == 0 {
 		return
 	}
-	variables, secrets := localVariables(a.Log), a.roles[0].secrets
-	agent := a.roles[0].id.Tenant + "/" + a.roles[0].id.Agent
-	importFor := "`hexrd run --as " + agent + " --import FILE -- true`" // without --as, `true` would be the directory's agent
-	if len(variables) == 0 && !slices.ContainsFunc(a.roles, func(r *role) bool { return len(r.secrets.all) > 0 }) {
-		a.Say("this agent has no secrets yet. If you imported them in another directory, `hexrd project list` shows "+
-			"their agent, and `hexrd project link AGENT` selects it; otherwise import them with %s", importFor)
+	var parsed dotenv.Env // a file may refer to the variables of an earlier one
+	found := 0
+	for _, file := range files {
+		variables := localVariables(a.Log, &parsed, file)
+		found += len(variables)
+		a.compare(env, hexrv1.Printable(file), variables)
 	}
+	if found == 0 && !slices.ContainsFunc(a.roles, func(r *role) bool { return len(r.secrets.all) > 0 }) {
+		a.Say("this agent has no secrets yet. If you imported them in another directory, `hexrd project list` shows "+
+			"their agent, and `hexrd project link AGENT` selects it; otherwise import them with "+importFor, a.agentName())
+	}
+}
+
+const importFor = "`hexrd run --as %s --import FILE -- true`" // without --as, `true` would be the directory's agent
+
+func (a *Access) agentName() string { return a.roles[0].id.Tenant + "/" + a.roles[0].id.Agent }
+
+func (a *Access) compare(env Env, file string, variables []dotenv.Variable) {
+	secrets, agent := a.roles[0].secrets, a.agentName()
 	var missing, replaced []string
 	for _, v := range variables {
 		switch name, value := v.Name, v.Value; {
@@ -36,20 +48,19 @@ func (a *Access) OfferImport(env Env, imported []string) {
 		}
 	}
 	if len(missing) > 0 {
-		a.Say(".env contains %s, which the agent %s doesn't have: import the file with %s", notice.ShortList(missing), agent, importFor)
+		a.Say("%s contains %s, which the agent %s doesn't have: import the file with "+importFor, file, notice.ShortList(missing), agent, agent)
 	}
 	if len(replaced) > 0 {
-		a.Say("the program gets hexrd's %s, not the value in .env, unless it loads .env with override. Move the file away, or replace the stored value with %s", notice.ShortList(replaced), importFor)
+		a.Say("the program gets hexrd's %s, not the value in %s, unless it loads %[2]s with override. Move the file away, or replace the stored value with "+importFor, notice.ShortList(replaced), file, agent)
 	}
 }
 
-// localVariables returns the variables of ./.env. Only --import complains about a missing or broken file, or opens a named
+// localVariables adds a file to env, and returns its variables. Only --import complains about a missing or broken file, or opens a named
 // pipe: that may have no writer, or hold what the program is about to read.
-func localVariables(log *notice.Log) []dotenv.Variable {
-	var env dotenv.Env
-	text, err := textfile.ReadRegular(".env")
+func localVariables(log *notice.Log, env *dotenv.Env, file string) []dotenv.Variable {
+	text, err := textfile.ReadRegular(file)
 	if err == nil {
-		err = env.Parse(".env", text)
+		err = env.Parse(file, text)
 	}
 	if errors.Is(err, dotenv.ErrUnset) {
 		log.Say("the program gets the stored values, which hexrd can't compare with %v", err)
@@ -57,5 +68,5 @@ func localVariables(log *notice.Log) []dotenv.Variable {
 	if err != nil {
 		return nil
 	}
-	return slices.DeleteFunc(env.Variables(), func(v dotenv.Variable) bool { return v.CheckResolved() != nil })
+	return slices.DeleteFunc(env.Variables(), func(v dotenv.Variable) bool { return v.At.File != file || v.CheckResolved() != nil })
 }
