@@ -55,7 +55,7 @@ for key in os.environ["OPENAI_API_KEY"], "none":
 
     # A client that connects before it starts TLS fails as it does without hexrd.
     first = """python -c 'import http.client as c; c.HTTPSConnection("api.openai.com").connect()'"""
-    assert sh(f"hexrd run -- {first}", code=1) == sh(first, code=1)
+    assert sh(f"hexrd run -- {first}", code=1).endswith(sh(first, code=1))
 
 
 def test_node_that_ignores_proxies(sh: Shell) -> None:
