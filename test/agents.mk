@@ -18,6 +18,7 @@ $(AGENTS)/npm/installed: test/agents/package.json
 	micromamba create -y -q -p $(@D)/node -c conda-forge nodejs=24.16 ripgrep
 	cd $(@D) && PATH=$(@D)/node/bin:$$PATH npm install --loglevel=error --ignore-scripts --no-audit --no-fund
 	ln -sf ../opencode-linux-$$($(@D)/node/bin/node -p process.arch)/bin/opencode $(@D)/node_modules/.bin/opencode
+	ln -sf ../@anthropic-ai/claude-code-linux-$$($(@D)/node/bin/node -p process.arch)/claude $(@D)/node_modules/.bin/claude
 	touch $@
 
 $(AIDER)/installed $(MCP_SDK)/installed:
