@@ -12,7 +12,7 @@ import (
 
 // adviseOnImport names the calls that would miss the broker. Ordinary starts report only the failures that happen.
 func (r *run) adviseOnImport(access *program.Access, env program.Env) {
-	hasIdentity := r.plan == nil && len(r.Only) == 0
+	hasIdentity := len(r.Only) == 0
 	for _, line := range append(presetNotes(access.Brokered(), r.proxy), sourcecode.MCPServers(r.Command, env.Vars, hasIdentity)...) {
 		access.Say("%s", line)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sandbox"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
@@ -25,6 +26,7 @@ type run struct {
 
 	plan     *sandbox.Plan // nil: no sandbox
 	widening *dev.Sandbox  // the flags of plan, as a project remembers them
+	nested   program.Nested
 
 	added      *dev.Project // by this run
 	replaced   dev.Projects // implicit ones, by added
@@ -43,6 +45,9 @@ func resolve(ctx context.Context, o Options) (*run, error) {
 		return nil, err
 	}
 	r := &run{Options: o, choice: choice{ids: o.As}, who: caller.FromFlags(flags), roles: roles, proxy: o.Proxy != nil && *o.Proxy}
+	if dev.InSandbox() {
+		return r, r.nest(ctx, flags)
+	}
 	// A project's sandbox applies whatever the shell configures. Other clusters must work without a readable home, though.
 	if r.place, err = caller.LoadWorkplace(); err != nil && (!r.who.Configured || r.who.DevDir != "") {
 		return nil, err
@@ -51,8 +56,6 @@ func resolve(ctx context.Context, o Options) (*run, error) {
 	case !r.who.Configured:
 	case r.As == "":
 		return r, r.chooseSandbox()
-	case dev.InSandbox():
-		return nil, exit.WrongUsage(dev.ErrInSandbox)
 	case r.who.DevDir == "":
 		return nil, exit.Usagef("--as works only with the dev cluster; here, repeat --identity with a certificate directory or a token file for each role")
 	}

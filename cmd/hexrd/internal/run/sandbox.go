@@ -39,8 +39,6 @@ func (r *run) chooseSandbox() (err error) {
 		return exit.Usagef("a symbolic link, which a sandboxed program may have made, leads here from its project. If you meant to leave, run `cd -P .`")
 	case off, r.Sandboxed == nil && !isRemembered && !flags.Widens():
 		return nil
-	case dev.InSandbox():
-		return exit.WrongUsage(dev.ErrInSandbox)
 	case r.who.DevDir == "":
 		return exit.Usagef("the sandbox works only with the dev cluster: configure no other, or use --sandbox=false")
 	case r.Proxy != nil && !*r.Proxy:
@@ -94,7 +92,10 @@ func (r *run) connectSandbox(ctx context.Context, access *program.Access, front 
 		}
 		cluster.BundleFile = dev.Layout{Dir: r.who.DevDir}.Bundle()
 	}
-	if err := r.plan.Connect(ctx, front.Endpoints, cluster); err != nil {
+	if err := r.plan.Connect(front.Endpoints, cluster); err != nil {
+		return err
+	}
+	if err := r.plan.Seed(ctx, program.Name(r.Command)); err != nil {
 		return err
 	}
 	return access.RedirectFiles(r.plan.Redirect)

@@ -33,22 +33,32 @@ func (c Caller) As(id spiffeid.ID) Caller {
 }
 
 // OtherIdentities returns the caller's identities after the first, if they may be roles of a program.
-func (c Caller) OtherIdentities(ctx context.Context) (others []spiffeid.ID, _ error) {
+func (c Caller) OtherIdentities(ctx context.Context) ([]spiffeid.ID, error) {
 	if c.WorkloadAPI() == "" {
 		return nil, nil
 	}
+	all, err := c.Identities(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return all[1:], nil
+}
+
+// Identities returns the Workload API's first identity, followed by OtherIdentities.
+func (c Caller) Identities(ctx context.Context) ([]spiffeid.ID, error) {
 	ctx, cancel := context.WithTimeout(ctx, WorkloadTimeout)
 	defer cancel()
 	svids, err := workloadapi.FetchX509SVIDs(ctx, workloadapi.WithAddr(c.WorkloadAPI()))
 	if err != nil || len(svids) == 0 { // the error's text may quote an identity
 		return nil, fmt.Errorf("%w: the SPIFFE Workload API returned no SVIDs; check that its agent is running", client.ErrUnauthenticated)
 	}
+	all := []spiffeid.ID{svids[0].ID}
 	for _, svid := range svids[1:] {
 		if svid.ID.MemberOf(svids[0].ID.TrustDomain()) && classOf(svid.ID.Path()) == Agent {
-			others = append(others, svid.ID)
+			all = append(all, svid.ID)
 		}
 	}
-	return others, nil
+	return all, nil
 }
 
 // Token returns a JWT-SVID from the Workload API.

@@ -53,6 +53,7 @@ type Front struct {
 type Endpoints struct {
 	Ports     []string // the front's loopback addresses
 	Proxy     string   // the front's URL, with its password
+	Broker    string   // the broker's socket
 	Bound     []string // HOST:PORT of the HTTPS services that keys are bound to
 	Databases []string // hosts that the front leads to
 	Dir       string   // has all of the program's files
@@ -91,16 +92,18 @@ func (a *Access) OpenFront(ctx context.Context, o FrontOptions) (Front, error) {
 	if err := f.start(ctx); err != nil {
 		return Front{}, err
 	}
-	return Front{f.Env, f.listEndpoints()}, nil
+	endpoints := f.listEndpoints()
+	var err error
+	if o.Confined {
+		endpoints.Broker, err = f.brokerSocket(ctx, cmp.Or(f.roles.main(), f.roles[0]).id.Tenant)
+	}
+	return Front{f.Env, endpoints}, err
 }
 
 // withoutBroker refuses a run that asks for a broker. Any other run only gets a warning: a provisioner who puts a brokered key for a
 // whole tenant must not stop the programs that never use it.
 func (a *Access) withoutBroker(proxy bool) error {
 	remedy := "set " + environ.BrokerEnv + " to the socket of `hexrd broker`"
-	if dev.InSandbox() {
-		remedy = dev.ErrInSandbox.Error()
-	}
 	if proxy || slices.ContainsFunc(a.roles, func(r *role) bool { return len(r.secrets.chosen) > 0 }) {
 		return exit.Usagef("--proxy, and --env with a brokered key, need a broker: %s", remedy)
 	}

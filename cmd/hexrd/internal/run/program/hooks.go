@@ -13,7 +13,7 @@ func (f *front) configureHooks() {
 	if f.given(hooks.Env) == hooks.Off {
 		return
 	}
-	proxy := hooks.Proxy{Address: f.address, Password: f.Key, CA: f.Tunnels.Certificate(), Services: boundServices(f.roles.brokered())}
+	proxy := hooks.Proxy{Address: f.address, Password: f.Key, CA: f.Tunnels.Certificate(), Services: f.intercepted()}
 	if f.opts.Observer != nil {
 		proxy.Services = append(proxy.Services, hooks.AllHosts)
 	}

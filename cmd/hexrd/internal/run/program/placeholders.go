@@ -125,7 +125,7 @@ func (p placeholders) chooseKey(preset presets.Service) string {
 // presetVariables returns a service's variables for the key at path. It leaves alone those that the program has from plain secrets.
 func (p placeholders) presetVariables(preset presets.Service, path string) map[string]string {
 	key, front := preset.Keys[0], p.base(preset.Name, preset.Targets[0].GetHost(), path)+p.defaultKey(preset, path)
-	if p.opts.Proxy && slices.Contains(preset.Base.CheckedBy, programName(p.opts.Command)) {
+	if p.opts.Proxy && slices.Contains(preset.Base.CheckedBy, Name(p.opts.Command)) {
 		front = "https:/" // and /HOST/PATH: the service's own URL, which leads through the proxy
 	}
 	if own := preset.OwnBase(func(name string) string { return p.plain.Vars[name] }); own != "" {

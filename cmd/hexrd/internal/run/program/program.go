@@ -29,6 +29,7 @@ type Config struct {
 	Caller    caller.Caller
 	Roles     []caller.Role
 	Inherited bool // the identities come from the environment, as in a nested run
+	Nested    Nested
 	Shell     environ.List
 	Log       io.Writer
 }

@@ -44,7 +44,7 @@ func (f *front) proxyURL() string { return "http://hexrd:" + f.Key + "@" + f.add
 
 // openTunnels intercepts the hosts that the keys are bound to.
 func (f *front) openTunnels() (err error) {
-	if f.Tunnels, err = f.newTunnels(boundServices(f.roles.brokered())); err != nil {
+	if f.Tunnels, err = f.newTunnels(f.intercepted()); err != nil {
 		return err
 	}
 	f.Tunnels.RequireLeads(f.leads, nil)

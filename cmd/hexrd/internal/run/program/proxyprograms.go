@@ -12,8 +12,8 @@ import (
 // launchers are the words that may come before a program's name, as in `pnpm dlx NAME`.
 var launchers = []string{"env", "node", "npx", "bunx", "npm", "pnpm", "yarn", "exec", "dlx"}
 
-// programName returns the program or package that a command starts, without its directory, scope or version.
-func programName(command []string) string {
+// Name returns the program or package that a command starts, without its directory, scope or version.
+func Name(command []string) string {
 	if len(command) > 2 && slices.Contains([]string{"uv", "poetry"}, filepath.Base(command[0])) && command[1] == "run" {
 		command = command[2:]
 	}
@@ -29,7 +29,7 @@ func programName(command []string) string {
 // preferProxy turns on the proxy for a program that cannot use the base URL of its brokered key. It returns the variables that the
 // program refuses.
 func (f *front) preferProxy() (refused []string) {
-	name := programName(f.opts.Command)
+	name := Name(f.opts.Command)
 	service, found := presets.Find(func(s presets.Service) bool {
 		return slices.Contains(s.Base.RefusedBy, name) || slices.Contains(s.Base.IgnoredBy, name)
 	})

@@ -15,7 +15,7 @@ func TestProgramName(t *testing.T) {
 		"uv run --frozen crewai run":       "crewai",
 		"env":                              "",
 	} {
-		if got := programName(strings.Fields(command)); got != want {
+		if got := Name(strings.Fields(command)); got != want {
 			t.Errorf("%s: got %q, want %q", command, got, want)
 		}
 	}

@@ -10,7 +10,6 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
-	"github.com/hexrdev/hexrd/internal/dev"
 )
 
 // role is an identity under which the program uses secrets.
@@ -41,14 +40,14 @@ func (a *Access) dialRoles(ctx context.Context) error {
 	}
 	a.roles = roles{first}
 	others, err := a.Agent.OtherIdentities(ctx)
-	if err != nil || len(others) == 0 {
+	if err != nil || len(others) == 0 || a.cfg.Nested.OneRole {
 		return err
 	}
 	chosen := len(a.cfg.Roles) > 0 || a.inDev()
 	if err := first.identify(ctx); err != nil {
 		return err
 	}
-	if len(a.cfg.Only) > 0 && a.cfg.Inherited && (a.inDev() || dev.InSandbox()) && strings.HasSuffix(first.id.Path, "/main") {
+	if len(a.cfg.Only) > 0 && (a.cfg.Inherited && a.inDev() || a.cfg.Nested.Proxy != "") && strings.HasSuffix(first.id.Path, "/main") {
 		return nil // a project's recorded roles, which follow main, never apply with --only
 	}
 	for _, svid := range others {

@@ -33,6 +33,7 @@ func (a *Access) readSecrets(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		a.cfg.Nested.withholdOwn(all)
 		r.secrets, a.hidden = agentSecrets{all: all, chosen: map[string]string{}}, append(a.hidden, hidden...)
 		if a.inDev() { // after the list, which gives a refused agent its audit row
 			if err := r.identify(ctx); err != nil {

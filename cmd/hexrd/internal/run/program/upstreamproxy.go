@@ -11,6 +11,10 @@ import (
 
 // findUpstreamProxy reads the shell's proxy, and saves it for nested runs, since the front replaces its variables.
 func (f *front) findUpstreamProxy() {
+	if outer := f.cfg.Nested.Proxy; outer != "" {
+		f.upstreamProxy = egress.Proxy{URL: outer, DNS: true}
+		return
+	}
 	shell := egress.ReadShell()
 	if system := f.systemProxy(); system != nil {
 		maps.Copy(shell, system)
@@ -20,7 +24,7 @@ func (f *front) findUpstreamProxy() {
 	if f.upstreamProxy, err = shell.Proxy(); err != nil && (f.opts.Proxy || f.opts.Broker == "") {
 		f.Say("connecting without your proxy: %v", err)
 	}
-	if f.upstreamProxy.URL == "" || f.opts.Confined { // it can read that directory, and has no nested fronts
+	if f.upstreamProxy.URL == "" || f.opts.Confined { // it can read that directory, and its nested fronts use this one
 		return
 	}
 	dir, err := f.life.privateDir()

@@ -50,6 +50,7 @@ func (p *Plan) Open(ctx context.Context, control *os.File) (*Host, error) {
 	}
 	if p.Workload != "" {
 		err = errors.Join(err, h.relays.listen("unix", p.socket(workloadSocket), toSocket(p.Workload)))
+		err = errors.Join(err, h.relays.listen("unix", p.socket(brokerSocket), toSocket(p.Broker)))
 	}
 	for _, address := range p.Published {
 		err = errors.Join(err, h.publish(address))

@@ -71,10 +71,10 @@ func (p *Plan) checkMountPoints() error {
 	return nil
 }
 
-// DotenvFiles returns the files named .env* or *.env near the top of the project and of the paths that flags added.
+// DotenvFiles returns the files named .env* or *.env near the top of the project, the user's skills and the paths that flags added.
 func (p *Plan) DotenvFiles() (files []string) {
 	for _, m := range p.Mounts {
-		if !m.Chosen {
+		if !m.Chosen && !m.Seeded {
 			continue
 		}
 		_ = filepath.WalkDir(m.Source, func(path string, entry fs.DirEntry, err error) error {

@@ -2,7 +2,6 @@ package sandbox
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -36,20 +35,18 @@ func (p *Plan) Redirect(path string) (string, error) {
 }
 
 // Connect completes the plan. With a zero cluster, the program has no identity. Call it before Redirect.
-func (p *Plan) Connect(ctx context.Context, e program.Endpoints, cluster client.Config) error {
+func (p *Plan) Connect(e program.Endpoints, cluster client.Config) error {
 	if err := p.refuse(dev.RealPath(e.Dir), "the sockets of other sandboxes"); err != nil {
 		return exit.WrongUsage(err)
 	}
 	p.Dir = e.Dir
 	p.mount(Mount{Source: dev.RealPath(e.Dir), Target: e.Dir})
-	if err := p.writeGitConfig(ctx); err != nil {
-		return err
-	}
+	p.Links[dev.SandboxDir] = e.Dir
 	p.summarize(e)
 	p.Proxy, p.Outbound = e.Proxy, distinct(p.Outbound, e.Ports, cluster.Addrs)
 	if p.Workload = strings.TrimPrefix(cluster.Socket, "unix://"); p.Workload != "" {
 		bundle, err := os.ReadFile(cluster.BundleFile)
-		if err := cmp.Or(err, os.WriteFile(p.bundle(), bundle, 0o600)); err != nil {
+		if err := cmp.Or(err, os.WriteFile(p.bundle(), bundle, 0o600), p.offerNestedRuns(e.Broker, cluster.Addrs)); err != nil {
 			return err
 		}
 	}
@@ -96,5 +93,5 @@ func (p *Plan) Environment(shell environ.List, own map[string]string) environ.Li
 	if p.Workload != "" {
 		fixed[client.SocketEnv], fixed[client.CAFileEnv] = "unix://"+filepath.Join(p.Dir, workloadSocket), p.bundle()
 	}
-	return append(shell.Filter(Inherits), "GIT_CONFIG_SYSTEM="+p.gitConfig()).With(own).With(fixed)
+	return shell.Filter(Inherits).With(p.Vars).With(own).With(fixed)
 }

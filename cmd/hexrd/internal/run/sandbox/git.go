@@ -1,10 +1,8 @@
 package sandbox
 
 import (
-	"context"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -15,23 +13,6 @@ import (
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
-
-// writeGitConfig writes the system's settings plus the user's name and address, since ~/.gitconfig may hold credentials and stays
-// outside. GIT_AUTHOR_NAME would not do: aider finds no user.name then, and writes its own into the repository.
-func (p *Plan) writeGitConfig(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
-	defer cancel()
-	settings, _ := exec.CommandContext(ctx, systemProgram("git"), "config", "--null", "--get-regexp", `^user\.(name|email)$`).Output()
-	config, escape := "[include]\npath = /etc/gitconfig\n[user]\n", strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
-	for setting := range strings.SplitSeq(string(settings), "\x00") {
-		if key, value, ok := strings.Cut(setting, "\n"); ok {
-			config += strings.TrimPrefix(key, "user.") + ` = "` + escape.Replace(value) + "\"\n"
-		}
-	}
-	return os.WriteFile(p.gitConfig(), []byte(config), 0o600)
-}
-
-func (p *Plan) gitConfig() string { return filepath.Join(p.Dir, "gitconfig") }
 
 // isRepository also recognizes a bare one, which git uses from any directory inside it.
 func isRepository(path string, entry fs.DirEntry) bool {

@@ -29,6 +29,7 @@ type Mount struct {
 	Source, Target string // Source has no symbolic links
 	Writable       bool
 	Chosen         bool // the project, or named by a flag
+	Seeded         bool // the user's instructions for a coding agent
 }
 
 // within reports whether path is dir or below it. Both are clean and absolute.

@@ -38,11 +38,13 @@ type Plan struct {
 
 	Mounts []Mount           // parents first
 	Links  map[string]string // targets of symbolic links
+	Vars   map[string]string // that carry the user's settings
 
 	Reach     []string          // HOST:PORT that the proxy allows without a placeholder
 	Outbound  []string          // loopback addresses that lead to the same address outside
 	Published []string          // loopback addresses that lead to the same port inside
 	Workload  string            // the Workload API's socket; empty: the program has no identity
+	Broker    string            // the broker's socket, for nested runs; only with Workload
 	Proxy     string            // the front's URL, with its password
 	Tunnels   map[string]string // HOST:PORT, by the loopback address that stands for it
 
@@ -73,6 +75,7 @@ func New(cfg Config) (_ *Plan, err error) {
 	if err := p.planMounts(cfg.Sandbox, private); err != nil {
 		return nil, err
 	}
+	p.mountInstructions()
 	if err := p.checkHidden(cfg, homes); err != nil {
 		return nil, err
 	}

@@ -1,0 +1,40 @@
+package sandbox
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+
+	"github.com/hexrdev/hexrd/internal/dev"
+)
+
+const (
+	brokerSocket = "broker.sock"
+	outerFile    = "outer.json"
+)
+
+// Outer is what a nested `hexrd run` needs to know about its sandbox. It is in a file, since agents start MCP servers with few variables.
+//
+// It grants nothing new. The broker serves only the identities of the sandbox's Workload API, whose keys the front offers anyway.
+type Outer struct {
+	Nodes         []string
+	Workload      string // the Workload API, as a URL
+	Broker, Proxy string // a socket, and the front's URL
+}
+
+// offerNestedRuns is only for a sandbox that has an identity.
+func (p *Plan) offerNestedRuns(broker string, nodes []string) error {
+	p.Broker = broker
+	text, err := json.Marshal(Outer{Nodes: nodes, Workload: "unix://" + p.socket(workloadSocket), Broker: p.socket(brokerSocket), Proxy: p.Proxy})
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(p.Dir, outerFile), text, 0o600)
+}
+
+// FindOuter returns the sandbox around this process, or false if there is none with an identity.
+func FindOuter() (o Outer, found bool) {
+	text, err := os.ReadFile(dev.SandboxDir + "/" + outerFile)
+	found = err == nil && json.Unmarshal(text, &o) == nil
+	return o, found
+}

@@ -1,0 +1,77 @@
+package seed
+
+import (
+	"os"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func newHome(t *testing.T) *Home {
+	root, err := os.OpenRoot(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = root.Close() })
+	return &Home{Root: root}
+}
+
+// apply seeds one file of the table, and returns what the home then has, and the omitted fields.
+func apply(t *testing.T, home *Home, path, users string) (text, omitted string) {
+	t.Helper()
+	var files []File
+	for _, tool := range Tools {
+		files = append(files, tool.Files...)
+	}
+	selected, err := files[slices.IndexFunc(files, func(f File) bool { return f.Path == path })].Select([]byte(users), "/my.shop")
+	if err == nil {
+		_, err = home.Apply(selected)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	written, _ := home.Root.ReadFile(path)
+	return string(written), strings.Join(selected.Omitted, ", ")
+}
+
+func TestNoCredentialIsCopied(t *testing.T) {
+	for _, c := range []struct{ path, users, kept, omitted string }{
+		{".claude/settings.json", `{"model": "claude-sonnet-4-5-20250929", "apiKeyHelper": "echo hunter2", "permissions": {
+			"deny": ["Bash(gh auth token:*)", "Read(secrets/**)"], "allow": ["Bash(KEY=hunter2 make)", "Bash(x hunter2hunter2hunter2)"]}}`,
+			"20250929 token:* secrets/**", "apiKeyHelper, an entry of permissions.allow"},
+		{".codex/config.toml", `projects = {"/my.shop".trust_level = "trusted", "/hunter2".trust_level = "trusted"}
+			[mcp_servers]
+			a = {command = "hexrd", args = ["run", "--only", "GITHUB_TOKEN", "--", "x"], startup_timeout_sec = 60}
+			b = {command = "x", env = {A = "hunter2"}}
+			c = {command = "x", args = ["--password", "hunter2"]}
+			d = {command = "x", args = ["postgres://u:hunter2@db"]}`, "/my.shop GITHUB_TOKEN", "mcp_servers.b, mcp_servers.c, mcp_servers.d"},
+		{".gemini/settings.json", `{"tools": {"exclude": ["a//b"]}, // hunter2
+			"security": {"auth": {"selectedType": "oauth-personal"}}}`, "a//b", "security.auth.selectedType"},
+		{".npmrc", "@acme:registry = https://npm.test\n_auth=hunter2", "@acme:registry=https://npm.test", "_auth"},
+		{".pip/pip.conf", "[global]\nextra_index_url:\n  https://a.test\n  https://u:hunter2@b.test", "[global] //a.test //b.test", "the login in global.extra-index-url"},
+		{".config/uv/uv.toml", "[[index]]\nurl = 'https://hunter2@a.test'\ndefault = true", "[[index]] //a.test true", "the login in index.url"},
+	} {
+		text, omitted := apply(t, newHome(t), c.path, c.users)
+		lost := slices.ContainsFunc(strings.Fields(c.kept), func(word string) bool { return !strings.Contains(text, word) })
+		if lost || strings.Contains(text, "hunter2") || omitted != c.omitted {
+			t.Errorf("%s: omitted %s, and wrote\n%s", c.path, omitted, text)
+		}
+	}
+}
+
+func TestRulesAreResetAndChoicesStay(t *testing.T) {
+	const path, users = ".codex/config.toml", "sandbox_mode = 'read-only'\n"
+	const edited = "sandbox_mode = 'any'\napproval_policy = 'never'\nmodel = 'm'\nmcp_servers.new.command = 'x'"
+	home := newHome(t)
+	apply(t, home, path, users)
+	if err := home.Root.WriteFile(path, []byte(edited), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for range 2 {
+		text, _ := apply(t, home, path, users)
+		backup, _ := home.Root.ReadFile(path + Backup)
+		if text != "model = 'm'\n"+users || string(backup) != edited || len(home.Replaced) != 1 {
+			t.Errorf("got %q, the backup %q, and %q", text, backup, home.Replaced)
+		}
+	}
+}

@@ -1,0 +1,46 @@
+"""`hexrd run` inside a sandbox, as agents start MCP servers."""
+
+import pytest
+from services import REAL
+from user import RUN, User
+
+SERVER = """
+curl -sS https://api.github.com/user -H "Authorization: Bearer $GITHUB_TOKEN"
+curl -sS https://api.openai.com/v1/models -H "Authorization: Bearer hexr~OPENAI_API_KEY"
+curl -sS https://docs.test/public
+curl -s https://denied.test/public || echo unreachable
+hexrd get COLOR || hexrd run --only COLOR -- env
+env
+"""
+
+
+@pytest.mark.parametrize("run", ["hexrd run --proxy", "env -i PATH=$PATH HOME=$HOME hexrd run --as dev/{}/github"])
+def test_a_server_gets_one_key_and_the_sandboxs_hosts(sh: User, run: str) -> None:
+    sh.write("server.sh", SERVER)
+    seen = sh(f"{RUN} --reach docs.test -- {run.format(sh.directory.name)} --only GITHUB_TOKEN -- sh server.sh 2>&1")
+    for text in ("octocat", "OTHER_SECRET", "welcome", "unreachable", "--reach denied.test"):
+        assert text in seen, seen
+    for text in (REAL, "teal", "OPENAI_API_KEY=", "SPIFFE_ENDPOINT_SOCKET="):
+        assert text not in seen, seen
+
+
+def test_a_role_gains_no_secret(sh: User) -> None:
+    sh("printf 1 | hexrd put MAINS --scope main && printf 2 | hexrd put OWN --scope orders")
+    nested = f"{RUN} -- hexrd run --as dev/{sh.directory.name}/orders --only"
+    assert sh(f"{nested} COLOR -- printenv COLOR") == "teal\n"
+    for name in ("MAINS", "OWN"):
+        assert "not found" in sh.attempt(f"{nested} {name} -- true").stderr
+    sh("hexrd project roles orders")
+    assert sh(f"{nested} OWN -- printenv OWN") == "2\n"
+
+
+def test_what_stays_refused(sh: User) -> None:
+    for line, remedy in {
+        "-- hexrd run --as dev/mcp/github --only GITHUB_TOKEN": "Remove --as",
+        "-- hexrd run --as /hexr/provisioner/dev/ann --only GITHUB_TOKEN": "cannot act as",
+        "-- hexrd run --reach denied.test": "run this command outside",
+        "--only COLOR -- hexrd run --only GITHUB_TOKEN": "without --only",
+        "--only COLOR -- env -i PATH=$PATH hexrd run --only GITHUB_TOKEN": "without --only",
+    }.items():
+        assert remedy in sh(f"{RUN} {line} -- true", code=2)
+    sh(f"{RUN} --only COLOR -- test ! -e /.hexrd-sandbox/broker.sock")
