@@ -30,7 +30,7 @@ func openCA(t *testing.T, dir string) *CA {
 func TestCAKeepsItsKeys(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "ca")
 	first, second := openCA(t, dir), openCA(t, dir)
-	if !first.cert.Equal(second.cert) {
+	if !first.pair.Leaf.Equal(second.pair.Leaf) {
 		t.Error("the CA is another after it was opened again")
 	}
 	svid, err := second.Mint(spiffeid.RequireFromPath(testDomain, "/agent/a/b/c"), time.Hour, false)
