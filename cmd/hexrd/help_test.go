@@ -67,7 +67,7 @@ func TestEnvironmentHelpIsComplete(t *testing.T) {
 	t.Parallel()
 	mention := regexp.MustCompile(`\b(HEXRD?_[A-Z_]*[A-Z])\b|os\.(?:Getenv|LookupEnv)\("(\w+)"\)`)
 	documented := regexp.MustCompile(`\w+`).FindAllString(runInProcess(t, 0, "help", "environment"), -1)
-	notForUsers := []string{"HEXRD_SIDECAR", "HEXRD_RUN_MARK", "PGSERVICE"} // between hexrd's own processes; read only to be ignored
+	notForUsers := []string{"HEXRD_SIDECAR", "HEXRD_LAPTOP", "HEXRD_LAPTOP_CAS", "HEXRD_RUN_MARK", "PGSERVICE"} // between hexrd's own processes; read only to be ignored
 	used := map[string]bool{"HEXRD_": true}
 	productSource(t, func(file string, source []byte) {
 		for _, m := range mention.FindAllStringSubmatch(string(source), -1) {
