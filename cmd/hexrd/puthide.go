@@ -38,6 +38,9 @@ func offerToHide(cmd *cobra.Command, v *visibility.Variable) (*hexrv1.Binding, e
 	if err != nil || decided || terminal == nil || !fitsPreset(*v, service) {
 		return nil, err
 	}
+	if service.Note != "" {
+		cmd.PrintErrln("hexrd: note:", strings.ReplaceAll(service.Note, "{}", v.Name))
+	}
 	if !terminal.Confirm("Hide " + v.Name + ", so that nobody can read it and it goes only to " + targets.Text(service.Binding(), " and ") + "? [y/N] ") {
 		return nil, nil
 	}
