@@ -9,6 +9,7 @@ import (
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/importer"
 )
 
 // classKey is the annotation that holds a command's caller.Class.
@@ -80,6 +81,10 @@ func called(cmd *cobra.Command) caller.Caller {
 
 func projectOf(cmd *cobra.Command) string    { return called(cmd).Project }
 func calledDevDir(cmd *cobra.Command) string { return called(cmd).DevDir }
+
+func recorderOf(cmd *cobra.Command) importer.Recorder {
+	return importer.Recorder{DevDir: calledDevDir(cmd)}
+}
 
 // isConfigured reports whether anything names a cluster. If that is invalid, the command's first call says why.
 func isConfigured(cmd *cobra.Command) bool {

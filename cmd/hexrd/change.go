@@ -30,14 +30,16 @@ func newDeleteCommand() *cobra.Command {
 }
 
 func newUndeleteCommand() *cobra.Command {
-	return scopedCommand("undelete PATH", "Restore a deleted secret", onePath,
+	var cmd *cobra.Command
+	cmd = scopedCommand("undelete PATH", "Restore a deleted secret", onePath,
 		func(ctx context.Context, o output, c *client.Client, scope string, args []string) error {
-			resp, err := c.Undelete(ctx, args[0], scope)
+			resp, err := recorderOf(cmd).Undelete(ctx, c, args[0], scope)
 			if err != nil {
 				return err
 			}
 			return o.one(resp, "%s: version %d restored", resp.GetPath(), resp.GetVersion())
 		})
+	return cmd
 }
 
 func newDestroyCommand() *cobra.Command {

@@ -108,7 +108,7 @@ func withPlan(cmd *cobra.Command, entries []importer.Entry, cfg importer.Config,
 		if err := plan.Check(ctx, c); err != nil {
 			return fmt.Errorf("%w. Nothing was imported", err)
 		}
-		return do(ctx, c, plan)
+		return errors.Join(do(ctx, c, plan), recorderOf(cmd).Import(ctx, plan.Entries...))
 	})
 }
 

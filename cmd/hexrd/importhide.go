@@ -21,7 +21,7 @@ func importHidden(cmd *cobra.Command, file string, flags importFlags) error {
 	to.CallerFlags = repeatFlags(cmd, "context", "addr", "socket", "cert", "key", "bundle")
 	to.ScopeFlags = repeatFlags(cmd, "agent", "tenant", "scope")
 	return withClient(cmd, func(ctx context.Context, c *client.Client) (err error) {
-		to.Client = c
+		to.Client, to.DevDir = c, calledDevDir(cmd)
 		if to.Scope, err = scopeOf(ctx, cmd, c); err != nil {
 			return err
 		}

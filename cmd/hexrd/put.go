@@ -100,7 +100,7 @@ value: to let agents read it, put it again with --broker none.`,
 				if opts.Binding == nil && !targets.Fits(string(value), resp.GetBinding()) {
 					cmd.PrintErrf("hexrd: warning: the value does not fit the URL or key prefix in the binding of %s: put it again with a new binding (--broker)\n", resp.GetPath())
 				}
-				return showPut(o, resp)
+				return errors.Join(recorderOf(cmd).Put(ctx, resp, value), showPut(o, resp))
 			})
 		},
 	}

@@ -11,8 +11,10 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/quarantine"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/presets"
 )
@@ -27,12 +29,15 @@ func offerToHide(cmd *cobra.Command, v *visibility.Variable) (*hexrv1.Binding, e
 	v.Stored = map[string]string{}
 	err := withClient(cmd, func(ctx context.Context, c *client.Client) error {
 		scope, err := scopeOf(ctx, cmd, c)
+		stored := calls.Stored{All: map[string]*hexrv1.SecretInfo{}, Plain: v.Stored}
 		for s := range c.List(ctx, client.ListOptions{Scope: scope}) { // the put reports a failure
-			v.Stored[s.GetPath()] = visibility.Unread
+			stored.All[s.GetPath()], v.Stored[s.GetPath()] = s, visibility.Unread
 		}
 		who, _ := c.WhoAmI(ctx)
 		decided = decided || who.GetClass() != "agent" // a provisioner has hidden the key, or made it readable
-		return err
+		stored.Agent = hexrv1.SplitID(who.GetTakenFor())
+		_, unchecked := quarantine.Filter(ctx, calledDevDir(cmd), stored)
+		return errors.Join(err, unchecked)
 	})
 	service, terminal := visibility.Judge(*v).Preset, hideTerminalOf(cmd)
 	if err != nil || decided || terminal == nil || !fitsPreset(*v, service) {

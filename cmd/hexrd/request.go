@@ -125,7 +125,7 @@ func newRequestApproveCommand() *cobra.Command {
 				return err
 			}
 			suggestBroker(cmd, visibility.Variable{Name: r.GetPath(), Value: string(value)}, resp)
-			return showPut(o, resp)
+			return errors.Join(recorderOf(cmd).Put(ctx, resp, value), showPut(o, resp))
 		})
 	cmd.Long = `Approve a request by storing the secret in the agent's scope. The value is read as for "hexrd put".
 With --broker, the agent can use the key but never sees it; see "hexrd put --help".`

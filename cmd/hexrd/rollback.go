@@ -21,7 +21,7 @@ func newRollbackCommand() *cobra.Command {
 			if cmd.Flags().Changed("expected-version") {
 				options.Expected = &expected
 			}
-			resp, err := c.Rollback(ctx, args[0], options)
+			resp, err := recorderOf(cmd).Rollback(ctx, c, args[0], options)
 			if err != nil {
 				return err
 			}

@@ -15,6 +15,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/importer"
 )
 
 func newRotateCommand() *cobra.Command {
@@ -63,7 +64,7 @@ With --every, the command only sets the rotation interval; see "hexrd list --ove
 				if verify != "" {
 					opts.Verify = verifyBy(cmd, verify, interrupt)
 				}
-				return rotate(ctx, c, o, args[0], opts)
+				return rotate(ctx, c, recorderOf(cmd), o, args[0], opts)
 			})
 		},
 	}
@@ -84,8 +85,8 @@ With --every, the command only sets the rotation interval; see "hexrd list --ove
 	return cmd
 }
 
-func rotate(ctx context.Context, c *client.Client, o output, path string, opts client.RotateOptions) error {
-	done, err := c.Rotate(ctx, path, opts)
+func rotate(ctx context.Context, c *client.Client, recorder importer.Recorder, o output, path string, opts client.RotateOptions) error {
+	done, err := recorder.Rotate(ctx, c, path, opts)
 	if err != nil {
 		return err
 	}

@@ -44,6 +44,9 @@ func (l Layout) Bundle() string    { return filepath.Join(l.Dir, "ca.pem") }
 func (l Layout) projects() string     { return filepath.Join(l.Dir, "projects.json") }
 func (l Layout) projectsLock() string { return filepath.Join(l.Dir, "projects.lock") }
 
+// Quarantine has the record of what sandboxed programs may have stored.
+func (l Layout) Quarantine() string { return filepath.Join(l.Dir, "sandbox-quarantine") }
+
 // issuer has what clouds would find at the issuer's URL.
 func (l Layout) issuer() string { return filepath.Join(l.Dir, "issuer") }
 
@@ -65,7 +68,7 @@ func (l Layout) contents() []string { return append([]string{l.ca(), l.Bundle()}
 
 // portable are the contents of a backup. A restored cluster gets a new CA, so that its nodes and the original's refuse each other.
 func (l Layout) portable() []string {
-	return []string{l.state(), l.issuer(), l.node(""), l.projects(), filepath.Join(l.Dir, "imported")}
+	return []string{l.state(), l.issuer(), l.node(""), l.projects(), l.Quarantine(), filepath.Join(l.Dir, "imported")}
 }
 
 // HasCluster reports whether a directory holds any data of a dev cluster.

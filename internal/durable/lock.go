@@ -16,12 +16,17 @@ import (
 var ErrLocked = errors.New("another process has locked it")
 
 // Lock locks a file, and makes it if there is none. Other processes can't lock it until it is closed, or this process ends.
-func Lock(name string) (io.Closer, error) {
+func Lock(name string) (io.Closer, error) { return lockFile(name, unix.LOCK_EX) }
+
+// LockShared is Lock, but admits other callers of LockShared.
+func LockShared(name string) (io.Closer, error) { return lockFile(name, unix.LOCK_SH) }
+
+func lockFile(name string, how int) (io.Closer, error) {
 	f, err := os.OpenFile(name, os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
 		return nil, err
 	}
-	return lock(f)
+	return lock(f, how)
 }
 
 // LockDir is Lock for a directory that exists.
@@ -30,7 +35,7 @@ func LockDir(dir string) (io.Closer, error) {
 	if err != nil {
 		return nil, err
 	}
-	return lock(f)
+	return lock(f, unix.LOCK_EX)
 }
 
 // Await calls Lock or LockDir until nobody else holds the lock, or ctx ends.
@@ -46,8 +51,8 @@ func Await(ctx context.Context, take func(string) (io.Closer, error), name strin
 	}
 }
 
-func lock(f *os.File) (io.Closer, error) {
-	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
+func lock(f *os.File, how int) (io.Closer, error) {
+	if err := unix.Flock(int(f.Fd()), how|unix.LOCK_NB); err != nil {
 		if errors.Is(err, unix.EWOULDBLOCK) {
 			err = ErrLocked
 		}

@@ -25,6 +25,7 @@ def test_a_stored_variable_selects_no_file(sh: User) -> None:
     sh(f"printf {REAL} | hexrd put DATABASE_URL --broker postgres --to postgresql://bot@db.acme.test/app")
     for name in ("AWS_CA_BUNDLE", "HEXR_CA_FILE", "PGSSLROOTCERT"):
         sh(f"printf %s ~/tls.pem | {RUN} -- hexrd put {name}")
+        sh(f"hexrd project accept {name}")
     line = (HOME / "tls.pem").read_text().splitlines()[1]
     sh.only_outside(f"cat $AWS_CA_BUNDLE $HEXR_CA_FILE $PGSSLROOTCERT | grep -cF {line}", "\n0\n")
 
@@ -34,6 +35,7 @@ def test_a_stored_variable_runs_nothing_outside(sh: User) -> None:
     sh(f"{RUN} -- sh -c 'printf ./hook | hexrd put BASH_ENV; printf /missing.so | hexrd put LD_PRELOAD'")
     assert sh.notices(f"{RUN} -- true").count("/missing.so") == 1  # from true, and not from bwrap
     sh(f"{RUN} -- bash -c true && test ! -e ~/hooked")
+    sh(f"{PLAIN} -- bash -c true && test ! -e ~/hooked && hexrd project accept BASH_ENV")
     assert "outside the project's sandbox" in sh.notices(f"{PLAIN} -- bash -c true && rm ~/hooked")
 
 
@@ -134,7 +136,7 @@ def test_a_link_does_not_lead_the_next_run_out(sh: User) -> None:
 def test_an_agent_keeps_its_sandbox_elsewhere(sh: User) -> None:
     run = f"mkdir -p ~/elsewhere && cd ~/elsewhere && hexrd run --as dev/{sh.directory.name}"
     sh(f"{run} -- test ! -e ~/shop.env")
-    assert "BASH_ENV" in sh.notices(f"{run} --sandbox=false -- test -e ~/shop.env")
+    assert "outside the project's sandbox" in sh.notices(f"{run} --sandbox=false -- test -e ~/shop.env")
 
 
 def test_another_agents_key_is_found(sh: User) -> None:

@@ -65,6 +65,7 @@ def test_several_roles(sh: User) -> None:
     for role in "ab":
         sh(f"printf {role} | hexrd dev exec dev/{sh.directory.name}/{role} -- hexrd put OWN --scope {role}")
     sh.write("crew.py", CREW.replace("NAME", sh.directory.name))
+    sh("hexrd project roles a,b")
     assert sh(f"{RUN} -- python crew.py") == "a True\nb True\n"
 
 

@@ -40,6 +40,7 @@ func ReadStored(ctx context.Context, c *client.Client) (Stored, error) {
 	for _, r := range results {
 		if r.Err == nil && environ.CanHold(r.Path, r.Secret.Text()) {
 			plain[r.Path] = r.Secret.Text()
+			all[r.Path].Scope, all[r.Path].Version = r.Secret.Scope, r.Secret.Version // a put may have followed the list
 		} else if r.Err != nil && !errors.Is(r.Err, client.ErrNotFound) {
 			return Stored{}, fmt.Errorf("%s: %w", r.Path, r.Err)
 		}

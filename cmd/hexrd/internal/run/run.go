@@ -81,7 +81,10 @@ func (r *run) open(ctx context.Context, imports *importer.Dotenv, names []string
 			return p, err
 		}
 	}
-	access, err := program.Open(ctx, program.Config{Selection: r.Selection, Names: names, Caller: r.who, Roles: r.roles, Inherited: inherited, Nested: r.nested, Shell: shell, Log: log})
+	access, err := program.Open(ctx, program.Config{
+		Selection: r.Selection, Names: names, Caller: r.who, Roles: r.roles, Shell: shell, Log: log,
+		Inherited: inherited, Nested: r.nested, AllowHeld: r.plan != nil,
+	})
 	if err != nil {
 		return p, err
 	}

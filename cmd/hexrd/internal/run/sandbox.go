@@ -29,11 +29,14 @@ func (r *run) chooseSandbox() (err error) {
 			r.Caller.Say("%s has a sandbox in %s, which also applies here unless you add --sandbox=false", other.Agent, hexrv1.Printable(other.Dir))
 		}
 	}
+	for _, line := range sandbox.MissedReports(r.place.Dir) {
+		r.Caller.Say("%s", line)
+	}
 	switch off := r.Sandboxed != nil && !*r.Sandboxed; {
 	case off && flags.Widens():
 		return exit.Usagef("--read, --write, --reach and --publish need the sandbox")
 	case off && isRemembered:
-		r.Caller.Say("warning: running outside the project's sandbox. Files and variables that a sandboxed program stored, such as BASH_ENV, can now run code as you")
+		r.Caller.Say("warning: running outside the project's sandbox. Files that a sandboxed program wrote can now run code as you")
 		return nil
 	case !off && leftSandboxByLink(r.place):
 		return exit.Usagef("a symbolic link, which a sandboxed program may have made, leads here from its project. If you meant to leave, run `cd -P .`")
@@ -82,6 +85,9 @@ func leftSandboxByLink(w caller.Workplace) bool {
 
 // connectSandbox leads the sandbox to the front and the cluster, unless the program could read a hidden key there.
 func (r *run) connectSandbox(ctx context.Context, access *program.Access, front program.Front) (err error) {
+	if err := r.admit(ctx, access.Agents()); err != nil {
+		return err
+	}
 	if err := r.checkLeftovers(ctx, access.Hidden()); err != nil {
 		return err
 	}

@@ -71,7 +71,7 @@ func changeSecret(ctx context.Context, v *viewer, change string, form url.Values
 	case "delete":
 		_, err = v.client.Delete(ctx, path, scope)
 	case "undelete":
-		_, err = v.client.Undelete(ctx, path, scope)
+		_, err = v.recorder.Undelete(ctx, v.client, path, scope)
 	default:
 		err = errNoChange
 	}
@@ -99,7 +99,10 @@ func (v *viewer) put(ctx context.Context, form url.Values) (string, error) {
 		o.Rotation = &d
 	}
 	resp, err := targets.Put(ctx, v.client, form.Get("path"), value, o)
-	return resp.GetScope(), err
+	if err != nil {
+		return "", err
+	}
+	return resp.GetScope(), v.recorder.Put(ctx, resp, value)
 }
 
 func (v *viewer) rotate(ctx context.Context, form url.Values, random bool) (err error) {
@@ -109,7 +112,7 @@ func (v *viewer) rotate(ctx context.Context, form url.Values, random bool) (err 
 	} else if o.Value, err = valueOf(form); err != nil {
 		return err
 	}
-	_, err = v.client.Rotate(ctx, form.Get("path"), o)
+	_, err = v.recorder.Rotate(ctx, v.client, form.Get("path"), o)
 	return err
 }
 
@@ -120,7 +123,7 @@ func (v *viewer) rollback(ctx context.Context, form url.Values) error {
 	if badVersion != nil || badCurrent != nil {
 		return fmt.Errorf("%w: choose a version on the secret's page", client.ErrInvalid)
 	}
-	_, err := v.client.Rollback(ctx, form.Get("path"), client.RollbackOptions{Scope: form.Get("scope"), Version: version, Expected: &shown})
+	_, err := v.recorder.Rollback(ctx, v.client, form.Get("path"), client.RollbackOptions{Scope: form.Get("scope"), Version: version, Expected: &shown})
 	return err
 }
 

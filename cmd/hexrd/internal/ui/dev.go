@@ -26,7 +26,7 @@ func (s *Server) devViewer(ctx context.Context, id string) (*viewer, error) {
 	if err != nil {
 		return nil, err
 	}
-	return newViewer(ctx, client.Config{Addrs: access.Addrs, Socket: access.Socket, Timeout: s.cfg.Client.Timeout}, true)
+	return newViewer(ctx, client.Config{Addrs: access.Addrs, Socket: access.Socket, Timeout: s.cfg.Client.Timeout}, true, s.cfg.Recorder)
 }
 
 // changeViewer switches every page to another identity.

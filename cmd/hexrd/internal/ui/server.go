@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/importer"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
@@ -33,6 +34,8 @@ type Config struct {
 	Project string
 	Port    uint16        // on loopback; 0: any
 	Idle    time.Duration // after which it ends; 0: 15 min
+
+	Recorder importer.Recorder // of the changes to secrets
 }
 
 // Server serves the page to one browser of this machine.
@@ -56,11 +59,11 @@ func Open(ctx context.Context, cfg Config) (*Server, error) {
 	s := &Server{cfg: cfg, served: make(chan error, 1)}
 	ctx = markOwn(ctx)
 	var err error
-	if s.viewer, err = newViewer(ctx, cfg.Client, cfg.Dev != nil); err != nil {
+	if s.viewer, err = newViewer(ctx, cfg.Client, cfg.Dev != nil, cfg.Recorder); err != nil {
 		return nil, err
 	}
 	if cfg.Provisioner != nil {
-		if s.viewer.provisioner, err = newViewer(ctx, *cfg.Provisioner, false); err != nil {
+		if s.viewer.provisioner, err = newViewer(ctx, *cfg.Provisioner, false, cfg.Recorder); err != nil {
 			return nil, errors.Join(err, s.viewer.close())
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/importer"
 )
 
 // callTimeout bounds what a page waits for the cluster.
@@ -16,9 +17,10 @@ const callTimeout = 10 * time.Second
 
 // viewer is who looks at the page: a client with that identity, and the accesses that it may see.
 type viewer struct {
-	client *client.Client
-	feed   feed     // empty where the viewer may see no accesses
-	names  sync.Map // of nodes, by address
+	client   *client.Client
+	recorder importer.Recorder
+	feed     feed     // empty where the viewer may see no accesses
+	names    sync.Map // of nodes, by address
 	// provisioner lets the viewer of a project or a context change secrets without switching identity. Elsewhere it is nil.
 	provisioner *viewer
 
@@ -26,7 +28,7 @@ type viewer struct {
 	who *hexrv1.WhoAmIResponse // as a node said last
 }
 
-func newViewer(ctx context.Context, cfg client.Config, dev bool) (*viewer, error) {
+func newViewer(ctx context.Context, cfg client.Config, dev bool, recorder importer.Recorder) (*viewer, error) {
 	c, err := client.Dial(ctx, cfg)
 	if err != nil {
 		return nil, err
@@ -35,7 +37,7 @@ func newViewer(ctx context.Context, cfg client.Config, dev bool) (*viewer, error
 	if err != nil {
 		return nil, errors.Join(err, c.Close())
 	}
-	v := &viewer{client: c, who: who, feed: feed{dev: dev}}
+	v := &viewer{client: c, recorder: recorder, who: who, feed: feed{dev: dev}}
 	if maySeeAudit(who.GetClass()) {
 		v.feed.start(ctx, c)
 	}

@@ -1,11 +1,13 @@
 package importer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
+	"slices"
 
 	"google.golang.org/protobuf/proto"
 
@@ -13,6 +15,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/quarantine"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
@@ -62,18 +65,34 @@ func (p planner) run(ctx context.Context, agent, provisioner *client.Client) (*P
 	for _, warning := range p.env.Warnings {
 		p.say("%s", warning)
 	}
+	recorder := Recorder{cmp.Or(p.Dir, p.prod.DevDir)}
+	if err := p.ignoreQuarantined(ctx, recorder.DevDir); err != nil {
+		return nil, err
+	}
 	plan, err := p.plan(ctx, agent, provisioner)
 	if err != nil {
 		return nil, err
 	}
 	if p.prod.DryRun {
 		p.say("this is a dry run, which stores nothing. The import would report:")
-	} else if err := plan.Write(ctx, agent, p.keepReceipt); err != nil {
+	} else if err := recorder.write(ctx, agent, plan); err != nil {
 		return nil, plan.Incomplete(err)
 	}
 	p.report(plan)
 	p.tryLogins(ctx, plan)
 	return plan, nil
+}
+
+// ignoreQuarantined keeps what a sandboxed program may have stored from steering the plan.
+func (p planner) ignoreQuarantined(ctx context.Context, devDir string) error {
+	held, err := quarantine.Filter(ctx, devDir, p.kept)
+	if err != nil || p.inDev() && !p.Sandboxed { // the run that follows names them
+		return err
+	}
+	if held = slices.DeleteFunc(held, func(name string) bool { return p.env.Get(name) != "" }); len(held) > 0 {
+		p.say("ignored by this import: %s", quarantine.Advice(p.kept.Agent, held))
+	}
+	return nil
 }
 
 // plan decides what becomes of each variable and who writes it, and checks the result.
@@ -134,7 +153,7 @@ func (p planner) isUnchanged(e *Entry) bool {
 		return false
 	}
 	if e.binding != nil {
-		return p.inDev() && proto.Equal(e.binding, stored.GetBinding()) && receiptOf(p.Dir, stored, e.Value).exists()
+		return p.inDev() && proto.Equal(e.binding, stored.GetBinding()) && HasReceipt(p.Dir, stored, e.Value)
 	}
 	old, readable := p.kept.Plain[e.Path]
 	return readable && old == string(e.Value)

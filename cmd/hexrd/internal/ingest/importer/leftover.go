@@ -14,7 +14,7 @@ import (
 // assignedWord also finds the values in comments, and in files that do not parse.
 var assignedWord = regexp.MustCompile(`=[ \t]*["']?([^\s"']+)`)
 
-// KeysLeftIn returns the paths of the imported hidden keys whose values a .env file holds, under any name.
+// KeysLeftIn returns the paths of the hidden keys with a receipt whose values a .env file holds, under any name.
 func KeysLeftIn(file, devDir string, hidden []*hexrv1.SecretInfo) (paths []string) {
 	text, _ := textfile.ReadRegular(file)
 	var env dotenv.Env

@@ -16,7 +16,8 @@ import (
 type Provisioning struct {
 	Client *client.Client
 	Scope  string
-	Proxy  bool // the program runs with --proxy
+	DevDir string // empty: this is another cluster
+	Proxy  bool   // the program runs with --proxy
 	DryRun bool
 	Log    io.Writer
 

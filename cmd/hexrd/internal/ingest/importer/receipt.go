@@ -2,59 +2,59 @@ package importer
 
 import (
 	"bytes"
+	"crypto/rand"
 	"crypto/sha256"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 
-	"google.golang.org/protobuf/types/known/timestamppb"
-
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/quarantine"
 	"github.com/hexrdev/hexrd/internal/durable"
 )
 
-// receipt lets an import recognize a hidden key that it stored before, although nobody can read that key back. It is a salted
-// hash in the dev cluster's directory, whose reader has the cluster's CA and unseal keys anyway. A lost receipt costs one version.
-type receipt struct {
-	file string
-	hash []byte
+// receipt lets hexrd recognize a version of a hidden key that it stored, although nobody can read that key back. It is a hash
+// followed by its salt, in the dev cluster's directory, whose reader has the cluster's CA and unseal keys anyway.
+type receipt []byte
+
+func newReceipt(salt, value []byte) receipt {
+	hash := sha256.Sum256(slices.Concat(salt, value))
+	return append(hash[:], salt...)
 }
 
-// version is a put's response or an entry of a list.
-type version interface {
-	GetScope() string
-	GetPath() string
-	GetVersion() uint64
-	GetCreatedAt() *timestamppb.Timestamp
+// receiptFiles returns the file of a version's receipt, and the one in which 0.3.0 kept the latest hash without its salt.
+func receiptFiles(devDir string, v quarantine.Version) (file, legacy string) {
+	legacy = filepath.Join(devDir, "imported", fmt.Sprintf("%x", sha256.Sum256([]byte(v.GetScope()+" "+v.GetPath()))))
+	return fmt.Sprintf("%s.%d", legacy, v.GetVersion()), legacy
 }
 
-func receiptOf(devDir string, v version, value []byte) receipt {
-	name := sha256.Sum256([]byte(v.GetScope() + " " + v.GetPath()))
-	hash := sha256.Sum256(fmt.Appendf(nil, "%d %d %s", v.GetVersion(), v.GetCreatedAt().AsTime().UnixNano(), value))
-	return receipt{filepath.Join(devDir, "imported", fmt.Sprintf("%x", name)), hash[:]}
-}
-
-func (r receipt) exists() bool {
-	hash, err := os.ReadFile(r.file)
-	return err == nil && bytes.Equal(hash, r.hash)
-}
-
-func (d Dev) keepReceipt(e *Entry) error {
-	if d.Dir == "" || e.Stored.GetBinding() == nil {
-		return nil
+// readReceipt returns nil if there is none.
+func readReceipt(devDir string, v *hexrv1.SecretInfo) receipt {
+	file, legacy := receiptFiles(devDir, v)
+	if r, err := os.ReadFile(file); err == nil {
+		return r
 	}
-	return KeepReceipt(d.Dir, e.Stored, e.Value)
+	if hash, err := os.ReadFile(legacy); err == nil {
+		return fmt.Appendf(hash, "%d %d ", v.GetVersion(), v.GetCreatedAt().AsTime().UnixNano())
+	}
+	return nil
+}
+
+func (r receipt) write(devDir string, v quarantine.Version) error {
+	file, _ := receiptFiles(devDir, v)
+	if err := durable.MakeDir(filepath.Dir(file)); err != nil {
+		return err
+	}
+	return os.WriteFile(file, r, 0o600)
 }
 
 // HasReceipt reports whether a receipt shows that a version of a hidden key has this value.
-func HasReceipt(devDir string, v version, value []byte) bool {
-	return receiptOf(devDir, v, value).exists()
+func HasReceipt(devDir string, v *hexrv1.SecretInfo, value []byte) bool {
+	r := readReceipt(devDir, v)
+	return len(r) > sha256.Size && bytes.Equal(r, newReceipt(r[sha256.Size:], value))
 }
 
-// KeepReceipt lets later imports recognize a hidden key that was just put.
-func KeepReceipt(devDir string, v version, value []byte) error {
-	r := receiptOf(devDir, v, value)
-	if err := durable.MakeDir(filepath.Dir(r.file)); err != nil {
-		return err
-	}
-	return os.WriteFile(r.file, r.hash, 0o600)
+func keepReceipt(devDir string, v quarantine.Version, value []byte) error {
+	return newReceipt([]byte(rand.Text()), value).write(devDir, v)
 }

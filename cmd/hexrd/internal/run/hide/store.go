@@ -20,6 +20,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/importer"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/quarantine"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
@@ -39,6 +40,9 @@ func openStore(ctx context.Context, cfg Config) (*store, error) {
 	defer func() { _ = agent.Close() }()
 	s := &store{dir: cfg.DevDir}
 	if s.Stored, err = calls.ReadStored(ctx, agent); err != nil {
+		return nil, err
+	}
+	if _, err := quarantine.Filter(ctx, s.dir, s.Stored); err != nil { // the run names them
 		return nil, err
 	}
 	control, err := dev.Find(ctx, s.dir)
@@ -96,7 +100,7 @@ func (s *store) put(ctx context.Context, k *key, offers []offer) error {
 		return err
 	}
 	k.Binding = stored.GetBinding()
-	return importer.KeepReceipt(s.dir, stored, []byte(k.value))
+	return importer.Recorder{DevDir: s.dir}.Put(ctx, stored, []byte(k.value))
 }
 
 // recognizes reports whether a hidden key surely has this value.

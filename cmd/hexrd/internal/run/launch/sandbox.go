@@ -55,7 +55,7 @@ func runSandboxed(ctx context.Context, o order) (int, error) {
 		return 0, sandbox.ErrSetup
 	}
 	reclaimTerminal()
-	say(host.Report())
+	say(host.Report(ctx))
 	return exitCode(host.Bwrap.ProcessState.Sys().(syscall.WaitStatus)), nil
 }
 

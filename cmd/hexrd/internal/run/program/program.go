@@ -30,6 +30,7 @@ type Config struct {
 	Roles     []caller.Role
 	Inherited bool // the identities come from the environment, as in a nested run
 	Nested    Nested
+	AllowHeld bool // values in quarantine become variables too
 	Shell     environ.List
 	Log       io.Writer
 }

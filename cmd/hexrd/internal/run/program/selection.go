@@ -143,9 +143,12 @@ func (a *Access) readValues(ctx context.Context, paths map[string]string) error 
 	if err != nil {
 		return err
 	}
+	held, err := a.quarantined(ctx, names, results)
+	if err != nil {
+		return err
+	}
 	for i, r := range results {
-		name := names[i]
-		named := a.named[name] != "" || slices.Contains(a.cfg.Names, name)
+		name, named := names[i], a.isNamed(names[i])
 		if errors.Is(r.Err, client.ErrNotFound) && !named {
 			a.Say("the current version of %s was destroyed: the program may inherit this shell's value instead", name)
 			continue
@@ -158,6 +161,7 @@ func (a *Access) readValues(ctx context.Context, paths map[string]string) error 
 		}
 		text := r.Secret.Text()
 		switch {
+		case slices.Contains(held, r.Path):
 		case environ.CanHold(name, text):
 			a.plain.Vars[name] = text
 			a.sayReplaced(name, text)
@@ -168,6 +172,11 @@ func (a *Access) readValues(ctx context.Context, paths map[string]string) error 
 		}
 	}
 	return nil
+}
+
+// isNamed reports whether the user asked for a variable.
+func (a *Access) isNamed(name string) bool {
+	return a.named[name] != "" || slices.Contains(a.cfg.Names, name)
 }
 
 // sayReplaced tells the user if the program gets another value for a variable than the shell has.

@@ -32,9 +32,10 @@ var ErrSetup = errors.New("bubblewrap could not create the sandbox, so the progr
 type Host struct {
 	Bwrap *exec.Cmd // not started
 
-	plan   *Plan
-	relays *relays
-	opened time.Time
+	plan    *Plan
+	relays  *relays
+	opened  time.Time
+	watches []watch
 }
 
 // Open starts the relays outside, and prepares bubblewrap's command. PID 1 inherits control as ControlFD.
@@ -44,7 +45,7 @@ func (p *Plan) Open(ctx context.Context, control *os.File) (*Host, error) {
 	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = os.Stdin, os.Stdout, os.Stderr, []*os.File{control}
 	h := &Host{Bwrap: cmd, plan: p, relays: newRelays(ctx), opened: time.Now()}
 	filter, err := seccompFilter()
-	err = errors.Join(err, p.checkMountPoints(), h.pass(filter), h.pass([]byte("0")))
+	err = errors.Join(err, p.checkMountPoints(), h.beginWatches(ctx), h.pass(filter), h.pass([]byte("0")))
 	for _, address := range p.Outbound {
 		err = errors.Join(err, h.relays.listen("unix", p.socket(address), toLoopback(address)))
 	}
@@ -112,21 +113,24 @@ func (h *Host) publish(address string) error {
 }
 
 // Report returns what the user should know after the program has exited.
-func (h *Host) Report() []string {
+func (h *Host) Report(ctx context.Context) []string {
 	lines := h.plan.refusals()
 	if changed := h.plan.changedRepositories(h.opened); len(changed) > 0 {
 		lines = append(lines, "warning: new or changed: "+strings.Join(changed, ", ")+
 			". Check or remove these before you use git here: even `git status` can run commands from a nested repository's settings")
 	}
-	return lines
+	return append(lines, h.reportWatches(ctx)...)
 }
 
-// Close stops the relays.
+// Close stops the relays, and then the watches.
 func (h *Host) Close() {
 	for _, file := range h.Bwrap.ExtraFiles {
 		_ = file.Close()
 	}
 	h.relays.close()
+	for _, w := range h.watches {
+		w.Close()
+	}
 }
 
 // Enter starts the relays inside. PID 1 calls it, and they last until that process exits.

@@ -48,7 +48,8 @@ type Plan struct {
 	Proxy     string            // the front's URL, with its password
 	Tunnels   map[string]string // HOST:PORT, by the loopback address that stands for it
 
-	Notices []string // to print at the start
+	Occupant Occupant
+	Notices  []string // to print at the start
 }
 
 // New plans a sandbox, or says why it would not protect the keys. It creates only the private home.
@@ -70,7 +71,7 @@ func New(cfg Config) (_ *Plan, err error) {
 	if err := p.planPorts(cfg.Sandbox); err != nil {
 		return nil, err
 	}
-	homes := dev.RealPath(filepath.Join(filepath.Dir(dev.DefaultDir()), "hexrd-sandbox"))
+	homes := dev.RealPath(stateDir())
 	private := filepath.Join(homes, fmt.Sprintf("%.40s-%.8x", filepath.Base(p.Project), sha256.Sum256([]byte(p.Project))))
 	if err := p.planMounts(cfg.Sandbox, private); err != nil {
 		return nil, err

@@ -18,7 +18,7 @@ const maxModules = 500
 func DeclaredAgent(command []string) (_ string, imported bool, incomplete error) {
 	var agent string
 	var all []declaration
-	incomplete = walkModules(entryFiles(command), maxPythonModules, func(source []byte, isEntry bool) {
+	incomplete = walkModules(EntryFiles(command), maxPythonModules, func(source []byte, isEntry bool) {
 		if indexWord(source, "hexr_agent", 'x') < 0 {
 			return
 		}
@@ -45,12 +45,12 @@ func DeclaredAgent(command []string) (_ string, imported bool, incomplete error)
 // sourceOf concatenates the Python, JavaScript and TypeScript files that a command names, and the project's files that they import.
 func sourceOf(command []string) string {
 	sources := readScripts(command)
-	_ = walkModules(entryFiles(command), maxModules, func(source []byte, _ bool) { sources = append(sources, string(source)) }) // only for advice
+	_ = walkModules(EntryFiles(command), maxModules, func(source []byte, _ bool) { sources = append(sources, string(source)) }) // only for advice
 	return strings.Join(sources, "\n")
 }
 
-// entryFiles returns the files that a command names: agent.py, or the module of `python -m agent` or `uvicorn agent:app`.
-func entryFiles(command []string) (files []string) {
+// EntryFiles returns the files that a command names: agent.py, or the module of `python -m agent` or `uvicorn agent:app`.
+func EntryFiles(command []string) (files []string) {
 	for _, arg := range command {
 		module, _, _ := strings.Cut(strings.ReplaceAll(arg, ".", "/"), ":")
 		files = appendFiles(files, []string{".py"}, []string{arg, module + ".py", module + "/__main__.py"})
