@@ -52,6 +52,15 @@ def test_a_killed_sandbox_beside_other_commands(sh: User) -> None:
     assert ".mcp.json" not in sh.notices("hexrd run -- true")
 
 
+def test_a_put_is_held_if_the_cluster_is_down_at_exit(sh: User) -> None:
+    sh.start("run", f"{RUN} -- sh -c 'printf red | hexrd put COLOR; read x'")
+    sh.expect("run", "version 2")
+    sh("hexrd dev stop")
+    sh.expect("run", "could not check", send="go")
+    assert sh.running["run"].wait() == 0
+    assert sh(f"{PLAIN} -- {SHOW}") == ",\n"
+
+
 def test_rollbacks_and_deletes(sh: User) -> None:
     sh("printf 1 | hexrd put SIZE && hexrd delete SIZE")
     script = "for n in COLOR COLOR A B; do printf red | hexrd put $n; done; hexrd delete A; hexrd destroy B --all"

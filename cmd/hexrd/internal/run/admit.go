@@ -35,9 +35,9 @@ func (r *run) confirmRoles(script string, confirmed sandbox.Scripts, first bool)
 	}
 	ids := identities(r.ids)
 	if r.As != "" {
-		if declared, _, _ := sourcecode.DeclaredAgent(r.Command); slices.Equal(identities(declared), ids) {
+		if declared, imported, _ := sourcecode.DeclaredAgent(r.Command); slices.Equal(identities(declared), ids) {
 			confirmed[script] = ids
-		} else if slices.Equal(r.usualIdentities(), ids) && caller.AgentOf(declared) != caller.AgentOf(r.ids) {
+		} else if declared == "" || imported && caller.AgentOf(declared) != caller.AgentOf(r.ids) {
 			delete(confirmed, script) // its decorator was removed
 		}
 		return nil
