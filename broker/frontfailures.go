@@ -26,6 +26,7 @@ const (
 	maxRefusal = 32 << 10
 
 	makeReadable = "make the key readable with `hexrd put PATH --broker none`"
+	rejectedCA   = "the client rejected hexrd's certificate: have it trust the CA file in the program's $SSL_CERT_FILE, or " + makeReadable
 )
 
 // failures calls FrontConfig.Failed once for each distinct failure. A nil *failures reports nothing.
@@ -116,6 +117,12 @@ func (f *failures) noteHandshake(service string, err error) {
 	failed, ok := errors.AsType[*net.OpError](err)
 	// Package tls exports an alert's type only for QUIC, so this compares texts.
 	if ok && slices.ContainsFunc(certificateAlerts, func(a tls.AlertError) bool { return a.Error() == failed.Err.Error() }) {
-		f.note(service, "TLS", "the client rejected hexrd's certificate: have it trust the CA file in the program's $SSL_CERT_FILE, or "+makeReadable)
+		f.note(service, "TLS", rejectedCA)
 	}
+}
+
+// rejectsSilently reports whether a CONNECT's client checks the certificate after the handshake, and then hangs up without an
+// alert. For other clients an unused tunnel means nothing, since they connect in advance and cancel requests.
+func rejectsSilently(connect *http.Request) bool {
+	return isGit(connect) || strings.HasPrefix(connect.UserAgent(), "Wget/")
 }

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"google.golang.org/grpc/codes"
 
@@ -133,7 +134,7 @@ func (f *Front) tunnel(w http.ResponseWriter, r *http.Request) {
 		}
 		closed(err)
 	case t.hosts[to]:
-		f.intercept(r.Context(), w, to)
+		f.intercept(w, r, to)
 	case t.denies(to):
 		t.refuse(r.Context(), w, to)
 	default:
@@ -155,8 +156,8 @@ func (t *Tunnels) pass(ctx context.Context, w http.ResponseWriter, to string) {
 }
 
 // intercept decrypts a tunnel, and serves its requests.
-func (f *Front) intercept(ctx context.Context, w http.ResponseWriter, to string) {
-	raw := accept(w, established)
+func (f *Front) intercept(w http.ResponseWriter, r *http.Request, to string) {
+	ctx, raw := r.Context(), accept(w, established)
 	if raw == nil {
 		return
 	}
@@ -168,7 +169,9 @@ func (f *Front) intercept(ctx context.Context, w http.ResponseWriter, to string)
 		_ = raw.Close()
 		return
 	}
-	f.serveTunnel(ctx, conn, to)
+	if used := f.serveTunnel(ctx, conn, to); !used && ctx.Err() == nil && rejectsSilently(r) {
+		f.failures.note(to, "TLS", rejectedCA)
+	}
 }
 
 // secure answers the program's TLS as the host would.
@@ -217,8 +220,9 @@ func (c *bufferedConn) CloseWrite() error { return duplex.CloseWrite(c.Conn) }
 const challengeHeader = "Hexr-Challenge"
 
 // serveTunnel reads the requests of a tunnel to a service. Those that name a secret go to the broker. All
-// others go on as the program sent them.
-func (f *Front) serveTunnel(ctx context.Context, conn *tls.Conn, to string) {
+// others go on as the program sent them. It reports whether there was any request.
+func (f *Front) serveTunnel(ctx context.Context, conn *tls.Conn, to string) bool {
+	var used atomic.Bool
 	host := strings.TrimSuffix(to, ":443")
 	answer := func(w http.ResponseWriter, r *http.Request) {
 		r = r.WithContext(r.Context()) // the server keeps its own view of the body
@@ -256,6 +260,8 @@ func (f *Front) serveTunnel(ctx context.Context, conn *tls.Conn, to string) {
 		}
 	}
 	_ = serve(ctx, &oneConn{conn: conn, closed: make(chan struct{})}, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		used.Store(true)
 		f.cfg.Tunnels.observe(w, r, "/"+to+rawPath(r), answer)
 	}))
+	return used.Load()
 }

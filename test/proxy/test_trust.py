@@ -74,3 +74,9 @@ def test_a_client_that_rejects_the_ca_is_reported(sh: Shell) -> None:
 
     assert "api.openai.com failed (TLS): the client rejected" in sh(run("~/tls.pem"), code=60)
     assert sh(run("$SSL_CERT_FILE")) == "real-proxied\n"
+
+
+def test_a_client_that_rejects_the_ca_without_an_alert_is_reported(sh: Shell) -> None:
+    git = "env GIT_SSL_CAINFO=$HOME/tls.pem git ls-remote https://github.com/acme/shop"
+    assert "github.com failed (TLS)" in sh(f"hexrd run -- {git}", code=128)
+    assert "failed" not in sh("hexrd run -- git ls-remote https://github.com/acme/shop 2>&1")
