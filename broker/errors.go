@@ -24,9 +24,13 @@ const errorPrefix, wasRefused = "hexrd broker: ", " was refused: "
 // it as the service's own.
 func writeError(w http.ResponseWriter, err error) {
 	e, status := setErrorHeaders(w, err)
-	writeJSON(w, status, map[string]any{"error": hexrv1.ToJSON(&hexrv1.Error{
+	writeJSON(w, status, errorBody(e))
+}
+
+func errorBody(e *client.Error) map[string]any {
+	return map[string]any{"error": hexrv1.ToJSON(&hexrv1.Error{
 		Code: code.Code(e.Code).String(), Reason: e.Reason, Message: errorPrefix + e.Message, RequestId: e.RequestID,
-	})})
+	})}
 }
 
 // writeTokenError says why there is no access token. Git shows its user only errors in plain text.

@@ -35,6 +35,8 @@ type Tunnels struct {
 	// ProxyFailed, if set, is told why the upstream proxy did not carry a request without a placeholder, possibly concurrently.
 	// Clients show only the status of a failed CONNECT.
 	ProxyFailed func(error)
+	// Reaches, if set, adds to the reach of NewSandboxTunnels. It is asked about each HOST:PORT, possibly concurrently.
+	Reaches func(service string) bool
 
 	mode     tunnelMode
 	ca       *tunnelCA
@@ -136,7 +138,7 @@ func (f *Front) tunnel(w http.ResponseWriter, r *http.Request) {
 	case t.hosts[to]:
 		f.intercept(w, r, to)
 	case t.denies(to):
-		t.refuse(r.Context(), w, to)
+		t.refuse(w, r, to)
 	default:
 		t.pass(r.Context(), w, to)
 	}
@@ -246,7 +248,7 @@ func (f *Front) serveTunnel(ctx context.Context, conn *tls.Conn, to string) bool
 		case challenge:
 			writeError(w, errNoCredentials)
 		case f.cfg.Tunnels.denies(to):
-			f.cfg.Tunnels.refuse(r.Context(), w, to)
+			f.cfg.Tunnels.refuse(w, r, to)
 		default:
 			direct := httputil.ReverseProxy{
 				Rewrite: func(p *httputil.ProxyRequest) {

@@ -23,7 +23,7 @@ func (t *Tunnels) servesUnread(r *http.Request, to string) bool {
 // serveUnread answers a CONNECT without decrypting the tunnel, so no request in it can get a key.
 func (t *Tunnels) serveUnread(w http.ResponseWriter, r *http.Request, to string) {
 	if t.denies(to) {
-		t.refuse(r.Context(), w, to)
+		t.refuse(w, r, to)
 		return
 	}
 	if t.mode == modeObserve {

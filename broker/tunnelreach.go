@@ -3,21 +3,25 @@ package broker
 import (
 	"context"
 	"crypto/tls"
+	"encoding/json"
 	"errors"
+	"fmt"
 	"net"
 	"net/http"
 	"net/netip"
 	"slices"
+	"strings"
 
 	"google.golang.org/grpc/codes"
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/internal/egress"
+	"github.com/hexrdev/hexrd/internal/shell"
 )
 
 var (
 	errNotReached = &client.Error{Code: codes.PermissionDenied, Reason: "OTHER_HOST",
-		Message: "the sandbox allows only requests with a placeholder, to the host of its key: allow others with `hexrd run --reach HOST[:PORT]`"}
+		Message: "the sandbox allows only requests with a placeholder, to the host of its key: to allow this one, the user can run `hexrd project allow --reach HOST[:PORT]` outside"}
 	errReachPrivate = &client.Error{Code: codes.PermissionDenied, Reason: "PRIVATE_ADDRESS",
 		Message: "the host resolves to a private address: allow its network with HEXRD_PRIVATE=CIDR before `hexrd run`"}
 )
@@ -41,17 +45,32 @@ func NewSandboxTunnels(services, reach []string, upstream Upstream, refused func
 
 // denies reports whether requests to a service need a placeholder.
 func (t *Tunnels) denies(to string) bool {
-	return t.mode == modeDeny || t.mode == modeSandbox && !slices.Contains(t.reach, to)
+	return t.mode == modeDeny || t.mode == modeSandbox && !slices.Contains(t.reach, to) && (t.Reaches == nil || !t.Reaches(to))
 }
 
 // refuse answers a request that is denied.
-func (t *Tunnels) refuse(ctx context.Context, w http.ResponseWriter, to string) {
+func (t *Tunnels) refuse(w http.ResponseWriter, r *http.Request, to string) {
 	if t.mode != modeSandbox {
-		t.failures.refuse(ctx, w, to, errOtherHost)
+		t.failures.refuse(r.Context(), w, to, errOtherHost)
 		return
 	}
 	t.refused(to)
-	writeError(w, errNotReached)
+	e := *errNotReached
+	if shell.Word(to) == to && hostAndPort.MatchString(to) {
+		e.Message = strings.Replace(e.Message, "HOST[:PORT]", to, 1)
+	}
+	if r.Method != http.MethodConnect {
+		writeError(w, &e)
+		return
+	}
+	// Clients show at most the status line of a failed CONNECT, and net/http cannot set its text.
+	body, _ := json.Marshal(errorBody(&e))
+	head := fmt.Sprintf("403 Forbidden: %s\r\n%s: %s\r\nContent-Type: application/json\r\nContent-Length: %d\r\nConnection: close",
+		e.Message, errorHeader, e.Reason, len(body))
+	if conn := accept(w, head); conn != nil {
+		_, _ = conn.Write(body)
+		_ = conn.Close()
+	}
 }
 
 // fail answers a request without a placeholder that did not reach its service. It reports only what might have worked without hexrd.

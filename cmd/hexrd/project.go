@@ -22,7 +22,7 @@ and so does running a program that declares its agent. These commands never chan
 		Use: "list", Short: "List the projects", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return listProjects(cmd, caller.DevDir()) },
 	}
-	cmd.AddCommand(list, newProjectLinkCommand(), newProjectRolesCommand(), newProjectAcceptCommand(), newProjectForgetCommand())
+	cmd.AddCommand(list, newProjectLinkCommand(), newProjectRolesCommand(), newProjectAllowCommand(), newProjectAcceptCommand(), newProjectForgetCommand())
 	return cmd
 }
 

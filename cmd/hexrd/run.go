@@ -101,10 +101,7 @@ With a sandbox, hexrd stays and forwards signals, and exits with 128+N if signal
 	f.StringVar(&others, "others", "allow", "with --proxy: allow or deny requests that contain no placeholder")
 	addGuessableFlag(cmd, &o.Guessable)
 	f.BoolVar(&sandboxed, "sandbox", false, "confine the program to its project and its keys' hosts (default: as the project was imported)")
-	f.StringArrayVar(&o.Sandbox.Read, "read", nil, "let the sandbox read this path; can be repeated")
-	f.StringArrayVar(&o.Sandbox.Write, "write", nil, "let the sandbox write this path, such as .git; can be repeated")
-	f.StringSliceVar(&o.Sandbox.Reach, "reach", nil, "let the sandbox reach HOST[:PORT] or localhost:PORT; comma-separated or repeated")
-	f.IntSliceVar(&o.Sandbox.Publish, "publish", nil, "serve this port of the sandbox on loopback; comma-separated or repeated")
+	addSandboxFlags(cmd, &o.Sandbox)
 	cmd.MarkFlagsMutuallyExclusive("as", "identity")
 	return cmd
 }

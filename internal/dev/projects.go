@@ -25,6 +25,9 @@ type Project struct {
 	Roles   []string `json:"roles,omitempty"`   // besides main, for programs whose source declares no agent
 	Files   []string `json:"files,omitempty"`   // that were imported, relative to Dir
 
+	// NoSandbox marks an import with --sandbox=false. The project then takes no sandbox from its other directories.
+	NoSandbox bool `json:"no_sandbox,omitempty"`
+
 	// Implicit marks a project that the user neither imported nor linked. A file may have chosen its agent, so it
 	// keeps no other directory from that agent, and subdirectories do not inherit it.
 	Implicit bool `json:"implicit,omitempty"`

@@ -5,6 +5,10 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/hexrdev/hexrd/internal/shell"
 )
 
 // Sandbox holds the flags that widen a project's sandbox. Paths in the project are stored relative to it, so that it can move.
@@ -15,20 +19,10 @@ type Sandbox struct {
 	Publish []int    `json:"publish,omitempty"`
 }
 
-// Sandbox returns the sandbox of one directory's projects, with absolute paths.
-func (ps Projects) Sandbox() (_ Sandbox, found bool) {
-	for _, p := range ps {
-		if p.Sandbox != nil {
-			return p.Sandbox.From(p.Path()), true
-		}
-	}
-	return Sandbox{}, false
-}
-
-// WithSandbox sets the sandbox of all projects of a directory. nil removes it.
-func (ps Projects) WithSandbox(dir string, s *Sandbox) Projects {
+// WithSandbox sets Sandbox and NoSandbox in all projects of a directory.
+func (ps Projects) WithSandbox(dir string, s *Sandbox, declined bool) Projects {
 	for _, p := range ps.At(dir) {
-		p.Sandbox = s
+		p.Sandbox, p.NoSandbox = s, declined
 		ps = ps.With(p)
 	}
 	return ps
@@ -49,6 +43,38 @@ func union[T comparable](a, b []T) (all []T) {
 		}
 	}
 	return all
+}
+
+// Minus returns the flags that other does not have.
+func (s Sandbox) Minus(other Sandbox) Sandbox {
+	return Sandbox{without(s.Read, other.Read), without(s.Write, other.Write), without(s.Reach, other.Reach), without(s.Publish, other.Publish)}
+}
+
+func without[T comparable](a, b []T) []T {
+	return slices.DeleteFunc(slices.Clone(a), func(v T) bool { return slices.Contains(b, v) })
+}
+
+// Existing drops the absolute paths that are missing, such as node_modules in a new worktree.
+func (s Sandbox) Existing() Sandbox {
+	missing := slices.DeleteFunc(slices.Concat(s.Read, s.Write), exists)
+	return s.Minus(Sandbox{Read: missing, Write: missing})
+}
+
+// Flags returns s as a command line.
+func (s Sandbox) Flags() string {
+	var words []string
+	add := func(flag string, values ...string) {
+		for _, value := range values {
+			words = append(words, flag, shell.Word(value))
+		}
+	}
+	add("--read", s.Read...)
+	add("--write", s.Write...)
+	add("--reach", s.Reach...)
+	for _, port := range s.Publish {
+		add("--publish", strconv.Itoa(port))
+	}
+	return strings.Join(words, " ")
 }
 
 // From makes the paths absolute, starting from dir.

@@ -97,9 +97,9 @@ def test_a_link_in_the_project_chooses_no_mount(sh: User) -> None:
     assert "symbolic link" in sh(f"ln -s ~/shop.env keys && {RUN} --import keys -- true", code=2)
 
 
-def test_a_worktree_gets_advice(sh: User) -> None:
-    sh("git worktree add -q ~/tree")
-    tree, flag = sh.cd(HOME / "tree"), f"--read ~/{sh.directory.name}/.git"
+def test_a_separate_repository_gets_advice(sh: User) -> None:
+    sh("git init -q --separate-git-dir ~/tree.git ~/tree")
+    tree, flag = sh.cd(HOME / "tree"), "--read ~/tree.git"
     tree.only_outside("git status", "not a git repository")
     assert flag in tree.notices(f"{RUN} -- true")
     assert flag not in tree.notices(f"{RUN} {flag} -- git status")

@@ -10,7 +10,7 @@ def test_other_hosts_are_refused_and_listed(sh: User) -> None:
     sh.only_outside("curl -sS https://denied.test/public", "403")
     sh.only_outside("curl -sS --noproxy '*' https://denied.test/public", "resolve")
     both = "curl -s https://denied.test/public https://docs.test/public"
-    assert sh(f"{RUN} -- {both}", code=56).endswith("add --reach denied.test,docs.test\n")
+    assert sh(f"{RUN} -- {both}", code=56).endswith("project allow --reach denied.test,docs.test`\n")
     assert sh(f"{RUN} --reach denied.test,docs.test -- {both}") == "welcome" * 2
 
 

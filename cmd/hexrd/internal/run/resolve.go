@@ -109,6 +109,7 @@ func withMain(as string) string {
 // remember returns the projects with this import's, and tells the user what changed.
 func (r *run) remember(ctx context.Context) (_ dev.Projects, err error) {
 	p, here := dev.Project{Dir: r.place.Dir, Agent: caller.AgentOf(r.ids), Proxy: r.proxy, Sandbox: r.widening}, r.place.Projects.At(r.place.Dir).Explicit()
+	p.NoSandbox = p.Sandbox == nil && (r.Sandboxed != nil || here.DeclineSandbox())
 	if earlier, found := r.place.Projects.At(p.Dir).Of(p.Agent); found {
 		p.Roles, p.Files = earlier.Roles, earlier.Files
 	}
@@ -135,7 +136,7 @@ func (r *run) remember(ctx context.Context) (_ dev.Projects, err error) {
 			projects, r.replaced = projects.Without(other), append(r.replaced, other)
 		}
 	}
-	return projects.With(p).WithSandbox(p.Dir, p.Sandbox), nil
+	return projects.With(p).WithSandbox(p.Dir, p.Sandbox, p.NoSandbox), nil
 }
 
 // abandon forgets the new project of a run that failed, unless the run stored its agent's first secrets.

@@ -117,7 +117,8 @@ func (r *run) openFront(ctx context.Context, access *program.Access, observer ta
 	if r.plan == nil {
 		return access.OpenFront(ctx, o)
 	}
-	o.Confined, o.Reach, o.Refused = true, r.plan.Reach, r.plan.RefusalRecorder()
+	gate := r.plan.NewGate(r.rememberedHosts)
+	o.Confined, o.Reaches, o.Refused = true, gate.Allows, gate.Refused
 	front, err := access.OpenFront(ctx, o)
 	if err != nil {
 		return front, err

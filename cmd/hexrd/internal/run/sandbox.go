@@ -18,17 +18,10 @@ import (
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
-// chooseSandbox sets r.plan, once the caller is known. The directory's sandbox applies to every agent, since a program could
-// edit the source that chooses one. An agent's applies in every directory, since its stored variables go there too.
+// chooseSandbox sets r.plan, once the caller is known.
 func (r *run) chooseSandbox() (err error) {
-	flags, projects := r.Sandbox, r.place.Nearest()
-	remembered, isRemembered := projects.Sandbox()
-	for _, other := range r.place.Projects {
-		if _, own := projects.Owner(other.Agent); !isRemembered && !own && other.Sandbox != nil && other.Agent == caller.AgentOf(r.ids) {
-			remembered, isRemembered = other.Sandbox.From(r.place.Dir), true
-			r.Caller.Say("%s has a sandbox in %s, which also applies here unless you add --sandbox=false", other.Agent, hexrv1.Printable(other.Dir))
-		}
-	}
+	flags, projects := r.Sandbox.From(r.place.Dir), r.place.Nearest()
+	remembered, isRemembered := r.place.Projects.SandboxFor(r.place.Dir, caller.AgentOf(r.ids))
 	for _, line := range sandbox.MissedReports(r.place.Dir) {
 		r.Caller.Say("%s", line)
 	}
@@ -47,19 +40,21 @@ func (r *run) chooseSandbox() (err error) {
 	case r.Proxy != nil && !*r.Proxy:
 		return exit.Usagef("the sandbox needs the proxy: remove --proxy=false")
 	case len(r.Imports) > 0 && r.Sandboxed != nil:
-		remembered = dev.Sandbox{}
+		remembered.Sandbox = dev.Sandbox{}
+	case isRemembered:
+		r.explain(remembered)
 	}
 	// The agent may come from the name of a project's subdirectory, or from the program's source.
-	editable := len(projects.Explicit()) > 0 || r.declared && caller.AgentOf(r.ids) != caller.DirectoryAgent()
+	editable := len(projects.Explicit()) > 0 || remembered.Root != r.place.Dir || r.declared && caller.AgentOf(r.ids) != caller.DirectoryAgent()
 	if _, own := projects.Of(caller.AgentOf(r.ids)); r.As == "" && r.ids != "" && !own && editable {
 		return exit.Usagef("a sandboxed program can edit the files that chose its agent, and this one is not the project's. To confirm it, add --as %s", hexrv1.Printable(r.ids))
 	}
 	cfg := sandbox.Config{
-		Sandbox: remembered.Plus(flags.From(r.place.Dir)), Project: r.place.Dir, WorkDir: r.place.Dir,
+		Sandbox: remembered.Existing().Plus(flags), SparePorts: remembered.Minus(flags).Publish, Project: r.place.Dir, WorkDir: r.place.Dir,
 		Cluster: []string{caller.Absolute(r.who.DevDir), dev.DefaultDir(), filepath.Dir(strings.TrimPrefix(r.who.WorkloadAPI(), "unix://"))},
 	}
-	if len(projects) > 0 && len(r.Imports) == 0 {
-		cfg.Project = projects[0].Path()
+	if len(r.Imports) == 0 {
+		cfg.Project = remembered.Root
 	}
 	for _, file := range r.Imports {
 		cfg.Imported = append(cfg.Imported, caller.Absolute(file))
@@ -67,16 +62,28 @@ func (r *run) chooseSandbox() (err error) {
 	if r.plan, err = sandbox.New(cfg); err != nil {
 		return exit.WrongUsage(err)
 	}
-	r.proxy, r.widening = true, new(cfg.RelativeTo(cfg.Project))
+	r.proxy, r.widening = true, new(remembered.Plus(flags).RelativeTo(cfg.Project))
 	return nil
+}
+
+// explain says where a remembered sandbox comes from, and which of its flags do not apply.
+func (r *run) explain(s dev.Remembered) {
+	if s.Owner.Path() != s.Root {
+		r.Caller.Say("%s has a sandbox in %s, which also applies here unless you add --sandbox=false", s.Owner.Agent, hexrv1.Printable(s.Owner.Dir))
+	}
+	if s.Unverified() {
+		r.Caller.Say(repairWorktree)
+	}
+	if missing := s.Minus(s.Existing()); missing.Widens() {
+		r.Caller.Say("warning: skipping remembered paths that do not exist: %s", hexrv1.Printable(missing.RelativeTo(r.place.Dir).Flags()))
+	}
 }
 
 // leftSandboxByLink reports whether the shell shows a directory of a sandboxed project, although it is outside.
 func leftSandboxByLink(w caller.Workplace) bool {
 	shown, _ := os.Getwd() // $PWD, if it leads here
 	for ; shown != filepath.Dir(shown); shown = filepath.Dir(shown) {
-		projects := w.Projects.Nearest(dev.RealPath(shown))
-		if _, sandboxed := projects.Sandbox(); sandboxed && !strings.HasPrefix(w.Dir+"/", projects[0].Path()+"/") {
+		if s, found := w.Projects.SandboxFor(dev.RealPath(shown), ""); found && !strings.HasPrefix(w.Dir+"/", s.Root+"/") {
 			return true
 		}
 	}
@@ -98,7 +105,7 @@ func (r *run) connectSandbox(ctx context.Context, access *program.Access, front 
 		}
 		cluster.BundleFile = dev.Layout{Dir: r.who.DevDir}.Bundle()
 	}
-	if err := r.plan.Connect(front.Endpoints, cluster); err != nil {
+	if err := r.plan.Connect(ctx, front.Endpoints, cluster); err != nil {
 		return err
 	}
 	if err := r.plan.Seed(ctx, program.Name(r.Command)); err != nil {

@@ -67,8 +67,8 @@ func (w Workplace) linkTo(ctx context.Context, agent string) (p dev.Project, err
 			err = noProject(agent)
 		}
 	}
-	p.Dir, p.Agent, p.Implicit = w.Dir, agent, false
-	return p, err
+	p.Agent = agent
+	return p.LinkedTo(w.Dir), err
 }
 
 // Forget removes and returns the projects of a directory, which need not exist, or else those of an agent.

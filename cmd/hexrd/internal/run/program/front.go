@@ -39,8 +39,8 @@ type FrontOptions struct {
 
 	// A Confined program is not trusted, and sees only the Endpoints. It needs Proxy.
 	Confined bool
-	Reach    []string             // HOST:PORT that it may reach besides its keys' services
-	Refused  func(service string) // is told of the others
+	Reaches  func(service string) bool // whether it may reach a HOST:PORT besides its keys' services
+	Refused  func(service string)      // is told of the others
 }
 
 // Front is an open front. It serves until its Access closes.

@@ -48,7 +48,7 @@ func (f *front) openTunnels() (err error) {
 		return err
 	}
 	f.Tunnels.RequireLeads(f.leads, nil)
-	f.Tunnels.SameUser = f.opts.Proxy
+	f.Tunnels.SameUser, f.Tunnels.Reaches = f.opts.Proxy, f.opts.Reaches
 	f.Tunnels.CAs = func() *x509.CertPool {
 		route, err := upstream.FromShell()
 		if err != nil {
@@ -69,7 +69,7 @@ func (f *front) newTunnels(bound []string) (*broker.Tunnels, error) {
 	case err != nil:
 		return nil, exit.WrongUsage(err)
 	case f.opts.Confined:
-		return broker.NewSandboxTunnels(bound, f.opts.Reach, route, f.opts.Refused)
+		return broker.NewSandboxTunnels(bound, nil, route, f.opts.Refused)
 	case f.opts.Observer != nil:
 		return broker.NewObservedTunnels(bound, route, f.opts.Observer)
 	}

@@ -5,11 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
+
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
 )
 
 // InitArg is the only argument of the sandbox's PID 1.
@@ -60,6 +65,7 @@ func (p *Plan) Open(ctx context.Context, control *os.File) (*Host, error) {
 		h.Close()
 		return nil, err
 	}
+	h.relays.tasks.Go(func() { p.keepNewWorktrees(h.relays.ctx) })
 	return h, nil
 }
 
@@ -106,7 +112,10 @@ func (h *Host) publish(address string) error {
 	l.SetUnlinkOnClose(false)
 	file, err := l.File()
 	h.Bwrap.ExtraFiles = append(h.Bwrap.ExtraFiles, file)
-	if err := errors.Join(err, l.Close(), h.relays.listen("tcp", address, toSocket(h.plan.socket(address)))); err != nil {
+	err = errors.Join(err, l.Close(), h.relays.listen("tcp", address, toSocket(h.plan.socket(address))))
+	if errors.Is(err, syscall.EADDRINUSE) && slices.Contains(h.plan.Spare, int(netip.MustParseAddrPort(address).Port())) {
+		h.plan.notice("warning: %s is in use, so this run does not publish it", address)
+	} else if err != nil {
 		return fmt.Errorf("--publish: %w", err)
 	}
 	return nil
@@ -115,6 +124,9 @@ func (h *Host) publish(address string) error {
 // Report returns what the user should know after the program has exited.
 func (h *Host) Report(ctx context.Context) []string {
 	lines := h.plan.refusals()
+	if changed := h.plan.changedHooks(h.opened); len(changed) > 0 {
+		lines = append(lines, "warning: git's hooks changed, and will run outside the sandbox: "+notice.ShortList(changed))
+	}
 	if changed := h.plan.changedRepositories(h.opened); len(changed) > 0 {
 		lines = append(lines, "warning: new or changed: "+strings.Join(changed, ", ")+
 			". Check or remove these before you use git here: even `git status` can run commands from a nested repository's settings")

@@ -1,18 +1,23 @@
 package sandbox
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
-// dotenvDepth is how many levels DotenvFiles searches. That finds apps/web/.env, and keeps the start fast.
-const dotenvDepth = 3
+// DotenvFiles searches dotenvDepth levels of every path, and deeper in the project's repository until it has seen dotenvEntries.
+// That keeps the start fast beside a data set or a package cache.
+const dotenvDepth, dotenvEntries = 3, 100_000
+
+var notSearched = []string{".git", "node_modules", "site-packages"}
 
 // checkHidden refuses mounts that would defeat the sandbox. homes holds the private homes of all projects.
 func (p *Plan) checkHidden(cfg Config, homes string) error {
@@ -71,24 +76,35 @@ func (p *Plan) checkMountPoints() error {
 	return nil
 }
 
-// DotenvFiles returns the files named .env* or *.env near the top of the project, the user's skills and the paths that flags added.
+// DotenvFiles returns the files named .env* or *.env in the project, the user's skills and the paths that flags added.
 func (p *Plan) DotenvFiles() (files []string) {
+	repository, seen := cmp.Or(p.worktree().Root, p.Project), 0
 	for _, m := range p.Mounts {
 		if !m.Chosen && !m.Seeded {
 			continue
 		}
 		_ = filepath.WalkDir(m.Source, func(path string, entry fs.DirEntry, err error) error {
+			seen++
 			switch name := filepath.Base(path); {
 			case err != nil:
-			case entry.IsDir() && (name == ".git" || name == "node_modules" || strings.Count(path[len(m.Source):], "/") >= dotenvDepth):
-				return fs.SkipDir
-			case strings.HasPrefix(name, ".env") || strings.HasSuffix(name, ".env"):
-				if _, visible := p.showing(dev.RealPath(path)); visible {
+			case !entry.IsDir():
+				if strings.HasPrefix(name, ".env") || strings.HasSuffix(name, ".env") {
 					files = append(files, path)
 				}
+			case slices.Contains(notSearched, name), path == p.Project && path != m.Source: // the project has its own turn
+				return fs.SkipDir
+			case strings.Count(path[len(m.Source):], "/") < dotenvDepth:
+			case !within(repository, path):
+				return fs.SkipDir
+			case seen > dotenvEntries:
+				p.notice("%s has many files, so the search for hidden keys covers only its top %d levels", p.short(m.Source), dotenvDepth)
+				return fs.SkipDir
 			}
 			return nil
 		})
 	}
-	return files
+	return slices.DeleteFunc(files, func(path string) bool {
+		_, visible := p.showing(dev.RealPath(path))
+		return !visible
+	})
 }

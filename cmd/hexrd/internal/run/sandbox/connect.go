@@ -2,6 +2,7 @@ package sandbox
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -35,13 +36,16 @@ func (p *Plan) Redirect(path string) (string, error) {
 }
 
 // Connect completes the plan. With a zero cluster, the program has no identity. Call it before Redirect.
-func (p *Plan) Connect(e program.Endpoints, cluster client.Config) error {
+func (p *Plan) Connect(ctx context.Context, e program.Endpoints, cluster client.Config) error {
 	if err := p.refuse(dev.RealPath(e.Dir), "the sockets of other sandboxes"); err != nil {
 		return exit.WrongUsage(err)
 	}
 	p.Dir = e.Dir
 	p.mount(Mount{Source: dev.RealPath(e.Dir), Target: e.Dir})
 	p.Links[dev.SandboxDir] = e.Dir
+	if err := cmp.Or(p.protectHooks(ctx), p.keepWorktrees()); err != nil {
+		return err
+	}
 	p.summarize(e)
 	p.Proxy, p.Outbound = e.Proxy, distinct(p.Outbound, e.Ports, cluster.Addrs)
 	if p.Workload = strings.TrimPrefix(cluster.Socket, "unix://"); p.Workload != "" {

@@ -5,13 +5,9 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
-
-	"github.com/hexrdev/hexrd/internal/dev"
-	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
 // isRepository also recognizes a bare one, which git uses from any directory inside it.
@@ -23,32 +19,15 @@ func isRepository(path string, entry fs.DirEntry) bool {
 	return entry.Name() == ".git" || entry.IsDir() && has("HEAD") && (has("objects") || has("commondir"))
 }
 
-// adviseOnWorktree names the repository of a worktree or submodule. It mounts nothing, since a program may have written .git.
-func (p *Plan) adviseOnWorktree() {
-	text, _ := textfile.ReadRegular(filepath.Join(p.Project, ".git"))
-	dir, ok := strings.CutPrefix(strings.TrimSpace(string(text)), "gitdir: ")
-	if !ok {
-		return
-	}
-	if !filepath.IsAbs(dir) {
-		dir = filepath.Join(p.Project, dir)
-	}
-	if dir = dev.RealPath(dir); filepath.Base(filepath.Dir(dir)) == "worktrees" {
-		dir = filepath.Dir(filepath.Dir(dir))
-	}
-	_, visible := p.showing(dir)
-	if _, err := os.Stat(filepath.Join(dir, "HEAD")); err == nil && !visible {
-		p.notice("this worktree's repository is outside the sandbox. For git, add --read %s, or --write to commit", p.short(dir))
-	}
+func changedSince(path string, since time.Time) bool {
+	var stat unix.Stat_t // a program can set the modification time, but not this one
+	return unix.Lstat(path, &stat) == nil && time.Unix(stat.Ctim.Unix()).After(since)
 }
 
 // changedRepositories returns the writable repositories that are new since a time, or have new settings or hooks. It includes
 // changed directories that it cannot list, and omits mounts, which got their warning at the start.
 func (p *Plan) changedRepositories(since time.Time) (found []string) {
-	changed := func(path string) bool {
-		var stat unix.Stat_t // a program can set the modification time, but not this one
-		return unix.Lstat(path, &stat) == nil && time.Unix(stat.Ctim.Unix()).After(since)
-	}
+	changed := func(path string) bool { return changedSince(path, since) }
 	for _, m := range p.Mounts {
 		if !m.Writable || filepath.Base(m.Target) == ".git" || m.Source != m.Target {
 			continue

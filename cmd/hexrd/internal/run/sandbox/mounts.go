@@ -80,7 +80,7 @@ func (p *Plan) planMounts(flags dev.Sandbox, privateHome string) error {
 	for i, path := range slices.Concat(flags.Read, flags.Write) {
 		source, err := resolve(path, writable)
 		if err != nil {
-			return fmt.Errorf("the sandbox cannot mount %s: %w. If an import remembered that path, import again with --sandbox and the flags to keep", p.short(path), err)
+			return fmt.Errorf("the sandbox cannot mount %s: %w. If the project remembers that flag, add it to `hexrd project allow --remove`", p.short(path), err)
 		}
 		m := Mount{Source: source, Target: source, Writable: i >= len(flags.Read), Chosen: true}
 		p.mount(m)
@@ -159,15 +159,19 @@ func (p *Plan) guarded() (paths []string) {
 }
 
 func (p *Plan) warnOfWritable(guarded []string) {
+	repository := p.worktree().Common
+	if m, _ := p.showing(repository); m.Writable {
+		guarded = append(guarded, repository)
+	}
 	for _, m := range p.Mounts {
-		if filepath.Base(m.Target) == ".git" { // also a worktree's repository
+		if filepath.Base(m.Target) == ".git" {
 			guarded = append(guarded, m.Target)
 		}
 	}
 	for _, path := range guarded {
 		switch {
 		case !p.mountAt(path).Writable && !slices.ContainsFunc(p.Mounts, func(m Mount) bool { return m.Writable && within(path, m.Target) }):
-		case filepath.Base(path) == ".git":
+		case filepath.Base(path) == ".git" || path == repository:
 			p.notice("warning: %s is writable, so the program can add hooks and settings that git runs outside the sandbox", p.short(path))
 		default:
 			p.notice("warning: %s is writable and on PATH, so the program can replace commands that you run outside the sandbox", p.short(path))

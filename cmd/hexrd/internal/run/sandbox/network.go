@@ -6,21 +6,15 @@ import (
 	"net"
 	"net/netip"
 	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/lazyregexp"
 )
 
-const (
-	loopback    = "127.0.0.1"
-	refusedFile = "refused"
-	maxRefused  = 20
-)
+const loopback = "127.0.0.1"
 
 var (
 	hostName   = lazyregexp.New(`^[a-z0-9_][a-z0-9_.-]{0,252}$`)
@@ -49,7 +43,7 @@ func (p *Plan) planPorts(flags dev.Sandbox) error {
 		switch host, port, err := parseService(text); {
 		case err != nil: // it may be a URL with a password
 			return fmt.Errorf("--reach, host %d: %w", i+1, err)
-		case net.ParseIP(host).IsLoopback():
+		case IsLocal(text):
 			p.Outbound = append(p.Outbound, net.JoinHostPort(host, port))
 		default:
 			p.Reach = append(p.Reach, net.JoinHostPort(host, port))
@@ -101,34 +95,15 @@ func flagValues(services []string) (values []string) {
 	return values
 }
 
-// RefusalRecorder returns a function that notes a refused HOST:PORT for the report at exit. It is safe for concurrent use.
-func (p *Plan) RefusalRecorder() func(service string) {
-	var mu sync.Mutex
-	var refused []string
-	return func(service string) {
-		mu.Lock()
-		defer mu.Unlock()
-		host, port, err := parseService(service) // the program chose this text, and the user may paste it into a shell
-		if service = net.JoinHostPort(host, port); err == nil && len(refused) < maxRefused && !slices.Contains(refused, service) {
-			refused = append(refused, service)
-			_ = os.WriteFile(filepath.Join(p.Dir, refusedFile), []byte(strings.Join(refused, "\n")), 0o600)
-		}
-	}
+// NormalHosts checks values of --reach, and gives each service one spelling.
+func NormalHosts(reach []string) ([]string, error) {
+	var p Plan
+	err := p.planPorts(dev.Sandbox{Reach: reach})
+	return flagValues(slices.Concat(p.Reach, p.Outbound)), err
 }
 
-// refusals returns advice about what RefusalRecorder noted.
-func (p *Plan) refusals() (advice []string) {
-	text, _ := os.ReadFile(filepath.Join(p.Dir, refusedFile))
-	var unlisted []string
-	for _, service := range distinct(strings.Fields(string(text))) {
-		if slices.Contains(p.Reach, service) {
-			advice = append(advice, "the sandbox refused "+service+", which has a private address. To allow its network, set HEXRD_PRIVATE=CIDR")
-		} else {
-			unlisted = append(unlisted, service)
-		}
-	}
-	if len(unlisted) > 0 {
-		advice = append(advice, "the sandbox refused requests. To allow the hosts that you trust, add --reach "+strings.Join(flagValues(unlisted), ","))
-	}
-	return advice
+// IsLocal reports whether a value of --reach is on loopback. A relay leads there, and not the proxy.
+func IsLocal(reach string) bool {
+	host, _, _ := parseService(reach)
+	return net.ParseIP(host).IsLoopback()
 }

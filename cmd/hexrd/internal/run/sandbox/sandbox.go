@@ -28,6 +28,7 @@ type Config struct {
 	Project, WorkDir string   // without symbolic links
 	Cluster          []string // the directories with the dev cluster's files and sockets
 	Imported         []string // files with keys
+	SparePorts       []int    // those of Publish that may be busy
 }
 
 // Plan is a sandbox that has not started yet. Its exported fields pass between processes.
@@ -39,10 +40,12 @@ type Plan struct {
 	Mounts []Mount           // parents first
 	Links  map[string]string // targets of symbolic links
 	Vars   map[string]string // that carry the user's settings
+	Hooks  []string          // git's directories
 
 	Reach     []string          // HOST:PORT that the proxy allows without a placeholder
 	Outbound  []string          // loopback addresses that lead to the same address outside
 	Published []string          // loopback addresses that lead to the same port inside
+	Spare     []int             // published ports that may be busy
 	Workload  string            // the Workload API's socket; empty: the program has no identity
 	Broker    string            // the broker's socket, for nested runs; only with Workload
 	Proxy     string            // the front's URL, with its password
@@ -54,7 +57,7 @@ type Plan struct {
 
 // New plans a sandbox, or says why it would not protect the keys. It creates only the private home.
 func New(cfg Config) (_ *Plan, err error) {
-	p := &Plan{Project: cfg.Project, WorkDir: cfg.WorkDir, Links: map[string]string{}, Tunnels: map[string]string{}}
+	p := &Plan{Project: cfg.Project, WorkDir: cfg.WorkDir, Spare: cfg.SparePorts, Links: map[string]string{}, Tunnels: map[string]string{}}
 	if p.Bwrap, err = findBubblewrap(); err != nil {
 		return nil, err
 	}
@@ -73,17 +76,19 @@ func New(cfg Config) (_ *Plan, err error) {
 	}
 	homes := dev.RealPath(stateDir())
 	private := filepath.Join(homes, fmt.Sprintf("%.40s-%.8x", filepath.Base(p.Project), sha256.Sum256([]byte(p.Project))))
-	if err := p.planMounts(cfg.Sandbox, private); err != nil {
+	if err := p.planMounts(p.withRepository(cfg.Sandbox), private); err != nil {
 		return nil, err
 	}
 	p.mountInstructions()
 	if err := p.checkHidden(cfg, homes); err != nil {
 		return nil, err
 	}
+	if err := p.checkWorktree(cfg.Cluster); err != nil {
+		return nil, err
+	}
 	if os.Getuid() == 0 {
 		p.notice("warning: as root, the program can read all of /etc, including private keys. Use an ordinary user")
 	}
-	p.adviseOnWorktree()
 	return p, os.MkdirAll(private, 0o700)
 }
 

@@ -40,7 +40,7 @@ func TestResolveFollowsNoWritableLink(t *testing.T) {
 
 func TestRefusalsAreBoundedAndSafeToPaste(t *testing.T) {
 	p := &Plan{Dir: t.TempDir()}
-	record := p.RefusalRecorder()
+	record := p.NewGate(func() []string { return nil }).Refused
 	record("$(id):443")
 	for i := range 100 {
 		record(fmt.Sprintf("h%d.test:443", i/2))
