@@ -44,6 +44,8 @@ func listProjects(cmd *cobra.Command, devDir string) error {
 		row := map[string]any{"agent": p.Agent, "dir": p.Dir, "proxy": p.Proxy, "missing": missing}
 		if p.Sandbox != nil {
 			proxy, row["sandbox"] = "sandbox", p.Sandbox
+		} else if s, shared := projects.SandboxFor(p.Path(), p.Agent); shared {
+			proxy, row["sandbox"] = "sandbox", s.RelativeTo(p.Path())
 		}
 		if len(p.Roles) > 0 {
 			row["roles"] = p.Roles

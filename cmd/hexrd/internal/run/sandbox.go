@@ -71,6 +71,9 @@ func (r *run) explain(s dev.Remembered) {
 	if s.Owner.Path() != s.Root {
 		r.Caller.Say("%s has a sandbox in %s, which also applies here unless you add --sandbox=false", s.Owner.Agent, hexrv1.Printable(s.Owner.Dir))
 	}
+	if r.As == "" && len(r.Imports) == 0 && len(r.place.Nearest()) == 0 {
+		r.Caller.Say("to use that project's secrets too, run `hexrd project link %s` in %s", s.Owner.Agent, hexrv1.Printable(s.Root))
+	}
 	if s.Unverified() {
 		r.Caller.Say(repairWorktree)
 	}
