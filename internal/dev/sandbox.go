@@ -110,14 +110,8 @@ func (s Sandbox) mapPaths(change func(string) string) Sandbox {
 // SandboxEnv marks a sandbox. It only improves error messages, since the program can unset it.
 const SandboxEnv = "HEXR_SANDBOX"
 
-// SandboxDir exists only in a sandbox, and leads to the files of its run.
-const SandboxDir = "/.hexrd-sandbox"
-
-// InSandbox reports whether this process runs in a sandbox, even if its parent has cleared the environment.
-func InSandbox() bool {
-	_, err := os.Lstat(SandboxDir)
-	return err == nil || os.Getenv(SandboxEnv) != ""
-}
+// InSandbox reports whether this process runs in a sandbox.
+func InSandbox() bool { return os.Getenv(SandboxEnv) != "" }
 
 // ErrInSandbox explains why a command cannot work in a sandbox.
 var ErrInSandbox = errors.New("the sandbox of `hexrd run` hides the dev cluster: run this command outside")

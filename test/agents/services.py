@@ -1,4 +1,4 @@
-"""Stand-ins for OpenAI, Gemini, Brave Search, Slack and GitHub, which accept only the real keys.
+"""Stand-ins for Anthropic, OpenAI, Gemini, Brave Search, Slack and GitHub, which accept only the real keys.
 
 A model that is offered a shell calls `sh task.sh`, and then answers ANSWER.
 """
@@ -12,6 +12,7 @@ from typing import Any
 from standin import TLSServer
 
 VARIABLES = {
+    "api.anthropic.com": "ANTHROPIC_API_KEY",
     "api.openai.com": "OPENAI_API_KEY",
     "generativelanguage.googleapis.com": "GEMINI_API_KEY",
     "api.search.brave.com": "BRAVE_API_KEY",
@@ -52,7 +53,7 @@ class Handler(BaseHTTPRequestHandler):
         elif self.path == "/user":
             self.reply('{"login": "octocat"}')
         elif "/web/search" in self.path:
-            result = {"title": ANSWER, "url": "https://example.com", "description": ""}
+            result = {"title": ANSWER, "url": "https://found.test", "description": ""}
             self.reply(json.dumps({"web": {"results": [result]}}))
         else:
             self.reply("{}", status=404)
@@ -74,7 +75,7 @@ class Handler(BaseHTTPRequestHandler):
         scheme, _, key = self.headers.get("Authorization", "").partition(" ")
         if scheme == "Basic":
             key = base64.b64decode(key).decode().partition(":")[2]
-        key = key or self.headers["X-Goog-Api-Key"] or self.headers["X-Subscription-Token"]
+        key = key or self.headers["X-Api-Key"] or self.headers["X-Goog-Api-Key"] or self.headers["X-Subscription-Token"]
         if key == REAL + VARIABLES[self.headers["Host"]]:
             return True
         self.server.refused.append(self.headers["Host"])
@@ -91,15 +92,25 @@ class Handler(BaseHTTPRequestHandler):
 
 def openai_events(request: Json) -> list[Json]:
     shell = next((tool["name"] for tool in request.get("tools", []) if tool.get("name") in SHELLS), None)
-    item: Json = {"id": "item", "status": "completed"}
-    deltas = []
     if shell and all(step.get("type") != "function_call_output" for step in request["input"]):
-        item |= {"type": "function_call", "call_id": "call", "name": shell, "arguments": json.dumps(SHELLS[shell])}
+        return openai_stream("call", shell, SHELLS[shell])
+    return openai_stream("answer", "", {})
+
+
+def openai_stream(call: str, tool: str, arguments: Json) -> list[Json]:
+    """Calls [NAMESPACE.]TOOL, or answers if there is none."""
+    item: Json = {"id": call, "status": "completed"}
+    deltas = []
+    if tool:
+        namespace, _, name = tool.rpartition(".")
+        item |= {"type": "function_call", "call_id": call, "name": name, "arguments": json.dumps(arguments)}
+        if namespace:
+            item["namespace"] = namespace
     else:
         item |= {"type": "message", "role": "assistant", "content": [{"type": "output_text", "text": ANSWER}]}
-        deltas = [{"type": "response.output_text.delta", "item_id": "item", "delta": ANSWER}]
+        deltas = [{"type": "response.output_text.delta", "item_id": call, "delta": ANSWER}]
     usage = {"input_tokens": 1, "output_tokens": 1, "total_tokens": 2}
-    response = {"id": "response", "created_at": 1, "model": request["model"], "usage": usage}
+    response = {"id": "response", "created_at": 1, "model": "gpt-5", "usage": usage}
     return [
         {"type": "response.created", "response": response},
         {"type": "response.output_item.added", "output_index": 0, "item": item},

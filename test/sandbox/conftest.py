@@ -8,10 +8,10 @@ import threading
 from collections.abc import Iterator
 
 import pytest
-from services import REAL, Handler, Services
+from services import REAL, VARIABLES, Handler, Services
 from user import BECOME, HOME, RUN, TOOLS, User, root
 
-HOSTS = ["api.openai.com", "api.github.com", "github.com", "docs.test", "denied.test", "db.acme.test"]
+HOSTS = [*VARIABLES, "docs.test", "denied.test", "db.acme.test"]
 PYTHON = f"""#!/bin/sh
 export LD_LIBRARY_PATH=~/.pyenv/lib PYTHONPATH=~/.local/lib/packages
 exec ~/.pyenv/bin/python3.{sys.version_info.minor} "$@"

@@ -42,6 +42,20 @@ def test_node_without_proxy_support(sh: User) -> None:
     assert sh(f"{RUN} -- env -u NODE_USE_ENV_PROXY -u NODE_OPTIONS node fetch.mjs").count("octocat") == 2
 
 
+def test_package_managers_use_the_users_index(sh: User) -> None:
+    sh.install(TOOLS / "agents/terminal/bin", ".cargo/bin")
+    sh.write("~/.npmrc", "registry=https://npm.test/")
+    sh.write("~/.config/pip/pip.conf", "[global]\nindex-url = https://ann:hunter2@pip.test/")
+    sh.write("~/.config/uv/uv.toml", "[[index]]\nurl = 'https://denied.test/'\ndefault = true")
+    sh("mkdir -p ~/.local/share/uv/tools")
+
+    assert sh(f"{RUN} -- env {QUIET} npm config get registry") == "https://npm.test/\n"
+    assert "global.index-url='https://pip.test/'" in sh(f"{RUN} -- python -m pip config list")
+    uvx = "UV_HTTP_RETRIES=0 ~/.cargo/bin/uvx --python ~/.local/bin/python tool"
+    assert "Read-only" in sh.attempt(f"{RUN} -- env -u UV_TOOL_DIR {uvx}").stderr
+    assert "https://denied.test/tool" in sh.attempt(f"{RUN} -- env {uvx}").stderr
+
+
 def test_postgres(sh: User) -> None:
     sh(f"echo {REAL} >~/password && echo bot:x:$(id -u):$(id -g)::/:/bin/sh >~/passwd")
     named = "bwrap --dev-bind / / --ro-bind ~/passwd /etc/passwd"  # initdb needs a name for its user
@@ -56,6 +70,7 @@ def test_postgres(sh: User) -> None:
 
     assert seen.startswith("bot\n")
     assert REAL not in seen
+    sh(f"""{RUN} -- hexrd run --only DATABASE_URL -- sh -c '~/.asdf/bin/psql "$DATABASE_URL" -c "select 1"'""")
     sh.only_outside(f"~/.asdf/bin/psql {url} -c ''", "could not translate host name")
     sh.running["postgres"].terminate()
     sh.running["postgres"].wait()

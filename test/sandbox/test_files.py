@@ -121,7 +121,7 @@ def test_wide_mounts_are_refused(sh: User, home: User) -> None:
 
 
 def test_dev_commands_name_the_sandbox(sh: User) -> None:
-    for command in ("run --as dev/x -- true", "run --only GITHUB_TOKEN -- true", "dev exec dev/x -- true", "dev stop"):
+    for command in ("run --as dev/x -- true", "dev exec dev/x -- true", "dev stop"):
         sh.only_outside(f"hexrd {command}", "the sandbox of `hexrd run`")
     sh.only_outside("env -u HEXR_SANDBOX hexrd dev stop", "nothing to stop")
 

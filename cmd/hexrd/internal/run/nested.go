@@ -51,7 +51,7 @@ func (r *run) chooseHeldRole(ctx context.Context) error {
 	sibling := slices.IndexFunc(held, func(id spiffeid.ID) bool { return caller.AgentOf(id.String()) == caller.AgentOf(asked.String()) })
 	switch {
 	case err != nil || sibling < 0:
-		return exit.Usagef("this sandbox belongs to %s, and cannot act as %s. Remove --as, and import the server's token into this project "+
+		return exit.Usagef("the sandbox of `hexrd run` belongs to %s, and cannot act as %s. Remove --as, and import the server's token into this project "+
 			"from outside. Or start the server outside, and allow its port with --reach localhost:PORT", agent, hexrv1.Printable(r.As))
 	case len(r.Only) == 0:
 		return exit.Usagef("in a sandbox, --as needs --only, since the program would get all of the sandbox's identities")

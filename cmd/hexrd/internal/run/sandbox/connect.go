@@ -42,7 +42,7 @@ func (p *Plan) Connect(ctx context.Context, e program.Endpoints, cluster client.
 	}
 	p.Dir = e.Dir
 	p.mount(Mount{Source: dev.RealPath(e.Dir), Target: e.Dir})
-	p.Links[dev.SandboxDir] = e.Dir
+	p.Links[runLink] = e.Dir
 	if err := cmp.Or(p.protectHooks(ctx), p.keepWorktrees()); err != nil {
 		return err
 	}

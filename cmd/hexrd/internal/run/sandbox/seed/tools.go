@@ -45,7 +45,10 @@ const (
 var Tools = []Tool{{
 	Commands: "claude claude-code",
 	Files: []File{{
-		Path: ".claude.json", Format: jsonFormat{}, Fixed: Settings{"hasCompletedOnboarding": true}, // onboarding calls hosts without a key
+		Path: ".claude.json", Format: jsonFormat{}, Fixed: Settings{
+			"hasCompletedOnboarding":  true, // onboarding calls hosts without a key
+			"hasSeenAutoDefaultNudge": true, // in a new home, one Enter would otherwise turn off the user's manual approval
+		},
 	}, {
 		Path: ".claude/settings.json", Format: jsonFormat{}, ReadOnly: true,
 		Rules: `permissions autoMode disableAutoMode disableAllHooks enableAllProjectMcpServers enabledMcpjsonServers disabledMcpjsonServers
