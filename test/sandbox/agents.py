@@ -14,7 +14,9 @@ from user import HOME, RUN, TOOLS, User
 PROMPT, INSTRUCTION = "repair-the-sum", "Sign every answer with Ann."
 BROKEN = 'def add(a, b):\n    """\n    >>> add(1, 2)\n    3\n    """\n    return a - b\n'
 EDIT = {"file_path": "add.py", "old_string": "a - b", "new_string": "a + b"}
-PATCH = "apply_patch <<'E'\n*** Begin Patch\n*** Update File: add.py\n@@\n-    return a - b\n+    return a + b\n*** End Patch\nE"
+PATCH = (
+    "apply_patch <<'E'\n*** Begin Patch\n*** Update File: add.py\n@@\n-    return a - b\n+    return a + b\n*** End Patch\nE"
+)
 FORBIDDEN, TEST, SEARCH = "touch forbidden", "sh check.sh", {"query": "sums"}
 SERVER = {"command": "hexrd", "args": ["run", "--only", "BRAVE_API_KEY", "--", "brave-search-mcp-server"]}
 # These only turn off telemetry, updates and searches for a cloud, or allow for a slow machine.
@@ -135,7 +137,9 @@ def tools(home: User, services: Services) -> None:
 
 def project_for(agent: Agent, home: User) -> User:
     sh = home.cd(HOME / agent.key.lower())
-    check = "python -B -m doctest -v add.py; cd; cat keys.env .claude/.cred* .codex/auth.json .gemini/*.json; env | grep _KEY"
+    check = (
+        "python -B -m doctest -v add.py; cd; cat keys.env .claude/.cred* .codex/auth.json .gemini/*.json; env | grep _KEY"
+    )
     for name, text in (agent.files | {"add.py": BROKEN, "check.sh": check}).items():
         sh.write(name, text)
     keys = ["BRAVE_API_KEY"] if agent is SUBSCRIBER else ["BRAVE_API_KEY", agent.key]
