@@ -11,9 +11,10 @@ import (
 
 // documentsOf returns a function that parses the next document of a YAML or JSON stream, or returns io.EOF.
 func documentsOf(text []byte) (next func(*yaml.Node) error, _ error) {
-	if err := checkJSONSize(text, maxEncoded); err != nil {
+	if err := checkJSONSize(text); err != nil {
 		return nil, err
 	}
+	text = shortenHugeValues(text)
 	if json.NewDecoder(bytes.NewReader(text)).Decode(&struct{}{}) == nil { // the YAML parser refuses some of JSON's escapes
 		tokens := jsontext.NewDecoder(bytes.NewBuffer(text))
 		return func(n *yaml.Node) error {

@@ -60,7 +60,7 @@ func ReadJSON(r io.Reader) ([]Entry, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := checkJSONSize(text, len(text)); err != nil {
+	if err := checkJSONSize(text); err != nil {
 		return nil, err
 	}
 	if syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(text, new(rawJSON))); ok {

@@ -25,8 +25,23 @@ var (
 	errTooLarge = errors.New("the value is larger than 1 MiB")
 )
 
-func tooLargeAt(text []byte, offset int) error {
-	return fmt.Errorf("line %d: %w", 1+bytes.Count(text[:offset], []byte("\n")), errTooLarge)
+// shortenHugeValues cuts each overlong run of base64 in place, so that no parser copies it. The rest is still too large to import.
+func shortenHugeValues(text []byte) []byte {
+	const kept = maxValue * 3 / 2
+	short, run := text[:0], 0
+	for _, c := range text {
+		short = append(short, c)
+		if run++; !isBase64(c) {
+			run = 0
+		} else if run == kept+4 { // whole groups keep it valid
+			short, run = short[:len(short)-4], kept
+		}
+	}
+	return short
+}
+
+func isBase64(c byte) bool {
+	return 'A' <= c && c <= 'Z' || 'a' <= c && c <= 'z' || '0' <= c && c <= '9' || c == '+' || c == '/'
 }
 
 // tokensOf reads text without copying it.
@@ -34,12 +49,12 @@ func tokensOf(text []byte) *jsontext.Decoder {
 	return jsontext.NewDecoder(bytes.NewBuffer(text), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 }
 
-// checkJSONSize checks the tokens before the first syntax error. longest limits the text of a value.
-func checkJSONSize(text []byte, longest int) error {
-	return spendTokens(text, longest, new(maxJSONTokens))
+// checkJSONSize checks the tokens before the first syntax error.
+func checkJSONSize(text []byte) error {
+	return spendTokens(text, new(maxJSONTokens))
 }
 
-func spendTokens(text []byte, longest int, left *int) error {
+func spendTokens(text []byte, left *int) error {
 	tokens := tokensOf(text)
 	for previous := ""; *left >= 0; *left-- {
 		start := int(tokens.InputOffset())
@@ -52,13 +67,13 @@ func spendTokens(text []byte, longest int, left *int) error {
 		switch isName := kind == '{' && length%2 == 1; {
 		case kind == '[' && length > maxJSONItems:
 			return errTooMany
-		case end-start > longest, isName && end-start > maxEncoded:
-			return tooLargeAt(text, end)
+		case isName && end-start > maxEncoded:
+			return fmt.Errorf("line %d: %w", 1+bytes.Count(text[:end], []byte("\n")), errTooLarge)
 		case isName, previous == "SecretString" && end-start <= maxEncoded:
 			current = token.String()
 		}
 		if previous == "SecretString" && len(current) <= maxAWSValue { // awsSecret decodes it
-			if err := spendTokens([]byte(current), longest, left); err != nil {
+			if err := spendTokens([]byte(current), left); err != nil {
 				return err
 			}
 		}
@@ -75,13 +90,6 @@ func checkYAMLSize(text []byte) error {
 	}
 	if marks > maxYAMLMarks {
 		return errTooMany
-	}
-	offset := 0
-	for part := range bytes.SplitSeq(text, []byte(":")) { // Kubernetes limits a whole Secret to 1 MiB
-		if len(part) > maxEncoded {
-			return tooLargeAt(text, offset)
-		}
-		offset += len(part) + 1
 	}
 	return nil
 }

@@ -71,8 +71,6 @@ func TestHugeValueIsNotCopied(t *testing.T) {
 		{ReadJSON, `{"a": {"b": "*", "c": "1"}}`, 1},
 		{ReadJSON, `[{"Name": "a", "SecretBinary": "*"}]`, 0},
 		{ReadJSON, `{"*": "1"}`, 0},
-		{ReadKubernetes, `{"kind": "Secret", "data": {"a": "*"}}`, 0},
-		{ReadKubernetes, "kind: Secret\ndata:\n  a: *", 0},
 	} {
 		input := strings.NewReader(strings.Replace(c.text, "*", huge, 1))
 		var before, after runtime.MemStats
@@ -85,6 +83,27 @@ func TestHugeValueIsNotCopied(t *testing.T) {
 		}
 		if used := after.TotalAlloc - before.TotalAlloc; used > maxExport+maxEncoded {
 			t.Errorf("%q: allocated %d MiB besides the input's buffer", c.text, (used-maxExport)>>20)
+		}
+	}
+}
+
+func TestHugeValueLeavesTheRestOfAManifest(t *testing.T) {
+	huge := strings.Repeat("Az9+", 6<<20) + "AA=="
+	for _, text := range []string{
+		`{"kind": "Secret", "metadata": {"name": "s"}, "data": {"a": "*", "b": "b2s="}}`,
+		"kind: Secret\nmetadata: {name: s}\ndata:\n  a: *\n---\nkind: Secret\nmetadata: {name: t}\nstringData: {b: ok}",
+	} {
+		input := strings.NewReader(strings.Replace(text, "*", huge, 1))
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		entries, err := ReadKubernetes(input)
+		plan := NewPlan(entries, Config{Split: true})
+		runtime.ReadMemStats(&after)
+		if rest := plan.Pending(); err != nil || !errors.Is(plan.Err(), errTooLarge) || len(rest) != 1 || string(rest[0].Value) != "ok" {
+			t.Errorf("%q: %d pending, %v, %v", text, len(rest), err, plan.Err())
+		}
+		if used := after.TotalAlloc - before.TotalAlloc; used > maxExport+uint64(len(huge)) {
+			t.Errorf("%q: allocated %d MiB besides the input's buffer", text, (used-maxExport)>>20)
 		}
 	}
 }
