@@ -14,6 +14,9 @@ import (
 // maxSetting is the most characters in a setting. As a repeat count in plainValue, it would slow every start of hexrd.
 const maxSetting = 200
 
+// askTheUser is what LibreChat expects in a key's variable if each user brings their own key.
+const askTheUser = "user_provided"
+
 var (
 	variableName = lazyregexp.New(`^[A-Z][A-Z\d_]*$`)
 	secretName   = lazyregexp.New(`(?i)KEY|SECRET|PASS|PWD|CRED|PRIVATE|BEARER|COOKIE|HOOK|MNEMONIC|AUTHORIZATION|` +
@@ -39,7 +42,7 @@ func isSetting(name, value string) bool {
 	if !variableName.MatchString(name) {
 		return false
 	}
-	if slices.Contains([]string{"", "true", "false", "yes", "no", "on", "off"}, strings.ToLower(value)) {
+	if slices.Contains([]string{"", "true", "false", "yes", "no", "on", "off", askTheUser}, strings.ToLower(value)) {
 		return true
 	}
 	if identifierName.MatchString(name) || browserName.MatchString(name) && !neverPublic.MatchString(name) {

@@ -65,6 +65,8 @@ func TestJudge(t *testing.T) {
 		{"MODEL_DIR", "hf_models/all-MiniLM-L6-v2", "", Plain, ""},
 		{"MODEL_ID", "pplx-embed-context-v1-large", "", Plain, ""},
 		{"AUTH_SECRET", "[SENSITIVE]", "", Local, ""},
+		{"ANTHROPIC_API_KEY", "user_provided", "", Plain, ""},
+		{"CREDS_IV", key, "", Local, ""},
 		{"SUPABASE_KEY", key, "", Key, ""},
 		{"CLERK_SECRET_KEY", key, "", Key, ""},
 		{"ACME_KEY", random(12), "", Key, ""},
