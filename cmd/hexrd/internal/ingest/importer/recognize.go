@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -66,6 +67,25 @@ func (p planner) sayDoubts(e *Entry) {
 		p.say("warning: %s stays hidden, but does not look like a key for %s. If it is none, use `%s`", e.Path, firstHost(e.binding), p.unhideCommand(e.Path))
 	case prefixed && !e.Unchanged:
 		p.say("only its prefix says that %s is for %s. If the program sends it to a gateway, use `%s`", e.Path, firstHost(e.binding), p.unhideCommand(e.Path))
+	}
+}
+
+// sayMissingHosts warns if the file names a host that a key's preset gained after the key was bound.
+func (p planner) sayMissingHosts(e *Entry) {
+	service, _ := presets.Of(e.Path)
+	bound := len(e.binding.GetTargets())
+	if e.commented || e.binding.GetService() != service.Name || bound >= len(service.Targets) {
+		return
+	}
+	for _, t := range service.Targets[bound:] { // a preset's targets are only appended to
+		isMissed := func(v dotenv.Variable) bool {
+			return strings.HasPrefix(v.Value+"/", "https://"+t.GetHost()+"/") && !targets.Reaches(e.binding, v.Value)
+		}
+		if slices.ContainsFunc(p.env.Variables(), isMissed) {
+			p.say("warning: %s is not bound to %s, which the file names. If the program sends it there, use `hexrd put %[1]s --broker %[3]s%[4]s`",
+				e.Path, t.GetHost(), service.Name, p.flags())
+			return
+		}
 	}
 }
 

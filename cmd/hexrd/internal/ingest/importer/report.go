@@ -35,6 +35,7 @@ func (p planner) report(plan *Plan) {
 			p.say("%s", warning)
 		}
 		p.sayDoubts(e)
+		p.sayMissingHosts(e)
 		entries = append(entries, e)
 	}
 	files := strings.Join(p.paths, " and ")
