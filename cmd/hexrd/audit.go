@@ -13,6 +13,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 )
 
 func newAuditCommand() *cobra.Command {
@@ -56,7 +57,7 @@ func newAuditQueryCommand() *cobra.Command {
 			req.Since, err1 = parseTime(since)
 			req.Until, err2 = parseTime(until)
 			if err := errors.Join(err1, err2, checkQuery(req)); err != nil {
-				return usageError(err)
+				return exit.WrongUsage(err)
 			}
 			return archived.query(cmd, req, func(rows iter.Seq2[*hexrv1.AuditRow, error]) error { return showRows(outputOf(cmd), rows, limit) })
 		},

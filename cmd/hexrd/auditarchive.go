@@ -9,6 +9,7 @@ import (
 
 	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auditing/archive"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/bucket"
 )
 
@@ -49,12 +50,12 @@ encrypted, and only the holders of those keys can read them.
 func archiveOnce(ctx context.Context, cmd *cobra.Command, to, from string, o archive.Options) (made audit.Checkpoint, err error) {
 	f, err := bucket.OpenFolder(ctx, to)
 	if err != nil {
-		return made, usageError(err)
+		return made, exit.WrongUsage(err)
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
 	if from != "" {
 		if o.From, err = bucket.OpenFolder(ctx, from); err != nil {
-			return made, usageError(err)
+			return made, exit.WrongUsage(err)
 		}
 		defer func() { err = errors.Join(err, o.From.Close()) }()
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/hexrdev/hexrd/audit"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auditing/archive"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
@@ -41,7 +42,7 @@ to the cluster.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			index, err := strconv.ParseUint(args[0], 10, 64)
 			if err != nil {
-				return usageError(errors.New("ROW must be the index of an audit row, such as 1234"))
+				return exit.Usagef("ROW must be the index of an audit row, such as 1234")
 			}
 			show := func(p audit.Proof) error {
 				text, err := p.Marshal()
@@ -91,7 +92,7 @@ the witnesses' signatures, which shows that no node forged it later.`,
 			o := outputOf(cmd)
 			text, err := textfile.ReadTrimmed(args[0])
 			if err != nil {
-				return usageError(err)
+				return exit.WrongUsage(err)
 			}
 			row, c, err := audit.VerifyProof(text, key, by.Witnesses)
 			if err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auditing/ship"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 )
 
 func newAuditShipCommand() *cobra.Command {
@@ -33,11 +34,11 @@ in a partial success are not sent again: the log has an error with the range of 
 Requires an auditor's SVID. A tenant's auditor sends only that tenant's rows.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if file, ok := strings.CutPrefix(to, "file:"); ok && sameFile(file, state) {
-				return usageError(errors.New("--state would overwrite the rows: use different files for --state and --to"))
+				return exit.Usagef("--state would overwrite the rows: use different files for --state and --to")
 			}
 			receiver, err := ship.Open(to, o)
 			if err != nil {
-				return usageError(err)
+				return exit.WrongUsage(err)
 			}
 			log := serviceLogger(cmd)
 			err = withClient(cmd, func(ctx context.Context, c *client.Client) error {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"iter"
 	"time"
 
@@ -17,6 +16,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auditing/archive"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auditing/auditreview"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/bucket"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
@@ -36,7 +36,7 @@ func (a *archiveFlags) add(cmd *cobra.Command) {
 	cmd.MarkFlagsRequiredTogether("archive", "log-key")
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		if a.witnesses.file != "" && a.place == "" {
-			return usageError(errors.New("--witnesses requires --archive"))
+			return exit.Usagef("--witnesses requires --archive")
 		}
 		return nil
 	}
@@ -50,17 +50,17 @@ func (a *archiveFlags) read(cmd *cobra.Command, fn func(ctx context.Context, who
 	for _, name := range a.identities {
 		text, err := textfile.ReadTrimmed(name)
 		if err != nil {
-			return usageError(err)
+			return exit.WrongUsage(err)
 		}
 		more, err := age.ParseIdentities(bytes.NewReader(text))
 		if err != nil {
-			return usageError(fmt.Errorf("%s contains no age identity: %w", name, err))
+			return exit.Usagef("%s contains no age identity: %w", name, err)
 		}
 		identities = append(identities, more...)
 	}
 	f, err := bucket.OpenFolder(ctx, a.place)
 	if err != nil {
-		return usageError(err)
+		return exit.WrongUsage(err)
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
 	whole, err := archive.Open(ctx, f, a.key, identities)

@@ -11,6 +11,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auditing/auditreview"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 )
 
 func newAuditSummaryCommand() *cobra.Command {
@@ -28,7 +29,7 @@ that time. With either flag, it cannot report unused secrets.`,
 			from, err1 := parseTime(since)
 			to, err2 := parseTime(until)
 			if err := errors.Join(err1, err2, checkQuery(&hexrv1.QueryRequest{Since: from, Until: to, Caller: caller})); err != nil {
-				return usageError(err)
+				return exit.WrongUsage(err)
 			}
 			s := auditreview.NewSummary(from.AsTime())
 			return archived.query(cmd, &hexrv1.QueryRequest{PageSize: 1000, Caller: caller, Until: to}, func(rows iter.Seq2[*hexrv1.AuditRow, error]) error {

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auditing/archive"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auditing/auditreview"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 )
 
 func newAuditVerifyCommand() *cobra.Command {
@@ -37,10 +37,10 @@ have signed a row from the last two hours (see --witnessed-after).`,
 			o := outputOf(cmd)
 			after, err := parseTime(witnessedAfter)
 			if err != nil {
-				return usageError(err)
+				return exit.WrongUsage(err)
 			}
 			if after == nil || cmd.Flags().Changed("witnessed-after") && archived.witnesses.file == "" {
-				return usageError(errors.New("--witnessed-after takes a time and requires --witnesses"))
+				return exit.Usagef("--witnessed-after takes a time and requires --witnesses")
 			}
 			v := &auditreview.Verification{AllowMissing: missing}
 			if seen != "" {

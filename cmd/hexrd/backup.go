@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/backup"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/bucket"
 	"github.com/hexrdev/hexrd/server"
@@ -43,7 +44,7 @@ func newBackupCreateCommand() *cobra.Command {
 		func(ctx context.Context, o output, c *client.Client, _ []string) error {
 			f, name, err := bucket.Open(ctx, to)
 			if err != nil {
-				return usageError(err)
+				return exit.WrongUsage(err)
 			}
 			made, err := backup.Create(ctx, c, f, name)
 			if err := errors.Join(err, f.Close()); err != nil {
@@ -55,7 +56,7 @@ func newBackupCreateCommand() *cobra.Command {
 		if isConfigured(cmd) {
 			return nil
 		}
-		return usageError(fmt.Errorf("no cluster is configured: set %s and %s, or back up the dev cluster with `hexrd dev backup FILE`", client.AddrEnv, client.SocketEnv))
+		return exit.Usagef("no cluster is configured: set %s and %s, or back up the dev cluster with `hexrd dev backup FILE`", client.AddrEnv, client.SocketEnv)
 	}
 	cmd.Long = "Back up the running cluster now. Requires a backup or operator identity. If --to is a directory,\nthe backup is named after the current time, to the second.\n\n" + placesHelp
 	cmd.Flags().StringVar(&to, "to", "", "destination file, directory or bucket location")
@@ -76,7 +77,7 @@ Give it the identity /hexr/backup/NAME, which can do nothing else.
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if s.Every < time.Second || s.Keep < 1 {
-				return usageError(errors.New("--every must be at least 1s, and --keep at least 1"))
+				return exit.Usagef("--every must be at least 1s, and --keep at least 1")
 			}
 			var err error
 			if s.Cluster, err = clientConfig(cmd); err != nil {
@@ -84,7 +85,7 @@ Give it the identity /hexr/backup/NAME, which can do nothing else.
 			}
 			f, err := bucket.OpenFolder(cmd.Context(), s.Where) // a service that can never store anything must not look active
 			if err != nil {
-				return usageError(err)
+				return exit.WrongUsage(err)
 			}
 			if err := f.Close(); err != nil {
 				return err
@@ -185,11 +186,11 @@ func withBackup(cmd *cobra.Command, where string, shares, unsealers []string, do
 	defer stop()
 	opener := keyring.Opener{Unsealers: unsealers}
 	if opener.Shares, err = readShares(shares); err != nil {
-		return usageError(err)
+		return exit.WrongUsage(err)
 	}
 	f, name, err := bucket.Open(ctx, where)
 	if err != nil {
-		return usageError(err)
+		return exit.WrongUsage(err)
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
 	in, err := backup.Read(ctx, f, name)

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"strings"
 	"time"
 
@@ -10,6 +9,7 @@ import (
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/bench"
 )
 
@@ -47,7 +47,7 @@ The benchmark writes its secrets under bench/ in its agents' scopes, and does no
 			}
 			cfg.Workload, cfg.Progress = args[0], terminal(cmd.ErrOrStderr())
 			if err := cfg.Validate(); err != nil {
-				return usageError(err)
+				return exit.WrongUsage(err)
 			}
 			result, err := bench.Measure(ctx, cfg)
 			if err != nil {
@@ -89,7 +89,7 @@ func benchConfigured(cmd *cobra.Command, cfg *bench.Config) error {
 // benchDev sets up a load on the dev cluster, from agents of its own.
 func benchDev(ctx context.Context, cmd *cobra.Command, cfg *bench.Config, dir string, identities int) error {
 	if identities > 500 { // the dev cluster serves 1,000 in all, and keeps them until it ends
-		return usageError(errors.New("--identities must be at most 500"))
+		return exit.Usagef("--identities must be at most 500")
 	}
 	control, err := find(cmd, dir)
 	if err != nil {

@@ -1,12 +1,12 @@
 package main
 
 import (
-	"errors"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/bench"
 )
 
@@ -23,7 +23,7 @@ the broker and the agent run in this process and use the "hexrd dev" cluster.`,
 			ctx, stop := untilSignal(cmd)
 			defer stop()
 			if load.Workers < 1 || load.Duration <= 0 || load.WarmUp < 0 || roundTrip < 0 {
-				return usageError(errors.New("--workers and --duration must be positive, and --warm-up and --round-trip must not be negative"))
+				return exit.Usagef("--workers and --duration must be positive, and --warm-up and --round-trip must not be negative")
 			}
 			cluster, err := find(cmd, caller.DevDir())
 			if err != nil {

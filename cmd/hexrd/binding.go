@@ -1,13 +1,13 @@
 package main
 
 import (
-	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 	"github.com/hexrdev/hexrd/internal/pgurl"
 )
@@ -33,7 +33,7 @@ func bindingOf(cmd *cobra.Command) (*hexrv1.Binding, error) {
 	preset, isPreset := broker.FindPreset(service)
 	for _, name := range targets.GivenFlags(cmd.Flags()) {
 		if service != brokerCustom && (name != "lead" || !isPreset) {
-			return nil, usageError(fmt.Errorf("--%s requires --broker %s", name, brokerCustom))
+			return nil, exit.Usagef("--%s requires --broker %s", name, brokerCustom)
 		}
 	}
 	switch service {
@@ -44,7 +44,7 @@ func bindingOf(cmd *cobra.Command) (*hexrv1.Binding, error) {
 	case brokerCustom:
 		b, err := targets.FromFlags(cmd.Flags())
 		if err != nil {
-			return nil, usageError(err)
+			return nil, exit.WrongUsage(err)
 		}
 		return b, nil
 	}
@@ -53,7 +53,7 @@ func bindingOf(cmd *cobra.Command) (*hexrv1.Binding, error) {
 		for _, p := range broker.Presets {
 			names = append(names, p.Name)
 		}
-		return nil, usageError(fmt.Errorf("--broker %s: use %s, %s, %s or %s", service, strings.Join(names, ", "), pgurl.Service, brokerCustom, brokerNone))
+		return nil, exit.Usagef("--broker %s: use %s, %s, %s or %s", service, strings.Join(names, ", "), pgurl.Service, brokerCustom, brokerNone)
 	}
 	b := preset.Binding()
 	targets.AddLead(cmd.Flags(), b)

@@ -10,6 +10,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/issuetime"
 )
 
@@ -51,7 +52,7 @@ func revoke(ctx context.Context, cmd *cobra.Command, c *client.Client, subject, 
 	}
 	before, err := parseTime(issuedBefore)
 	if err != nil {
-		return usageError(err)
+		return exit.WrongUsage(err)
 	}
 	if err := c.Revoke(ctx, subject, before.AsTime()); err != nil {
 		return err

@@ -15,6 +15,7 @@ import (
 	"github.com/hexrdev/hexrd/broker"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/process"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/upstream"
@@ -55,7 +56,7 @@ Each flag can also be set by an environment variable, such as HEXRD_CONNECT_TO f
 			}
 			egress.ReadShell().Restore()
 			if err := fillFlags(cmd.Flags(), os.Environ()); err != nil {
-				return usageError(err)
+				return exit.WrongUsage(err)
 			}
 			if check, _ := cmd.Flags().GetBool("check"); check {
 				return checkBroker(cmd.Context(), cmd.Flag("listen").Value.String())
@@ -95,10 +96,10 @@ func runBroker(cmd *cobra.Command) error {
 	defer stop()
 	route, err := upstream.FromFlags(cmd.Flags())
 	if err != nil {
-		return usageError(err)
+		return exit.WrongUsage(err)
 	}
 	if cmd.Flag("listen-postgres").Value.String() != "" && cmd.Flag("agent").Value.String() == "" {
-		return usageError(errors.New("--listen-postgres requires --agent; without it, `hexrd run` opens a port for each program"))
+		return exit.Usagef("--listen-postgres requires --agent; without it, `hexrd run` opens a port for each program")
 	}
 	_ = os.Unsetenv("PGSERVICE") // pgx would insist on finding that service in a file
 	cfg, err := clientConfig(cmd)
@@ -106,7 +107,7 @@ func runBroker(cmd *cobra.Command) error {
 		return err
 	}
 	if cmd.Flag("agent").Changed && podOf(cmd).WorkloadAPI() == "" {
-		return usageError(errors.New("--agent needs a Workload API that issues both identities; with certificate files or a login, start the agent with `hexrd run`"))
+		return exit.Usagef("--agent needs a Workload API that issues both identities; with certificate files or a login, start the agent with `hexrd run`")
 	}
 	cfg.IDPrefix, cfg.ReconnectOnRenewal = brokerIDs, true
 	c, err := client.Dial(ctx, cfg)
@@ -119,7 +120,7 @@ func runBroker(cmd *cobra.Command) error {
 		return err
 	}
 	if who.GetClass() != "broker" {
-		return usageError(fmt.Errorf("this process has the identity %s, which is not a broker: register it as spiffe://TRUST-DOMAIN%sTENANT/NAME, or map it with `hexrd identity add --broker`", who.GetSpiffeId(), brokerIDs))
+		return exit.Usagef("this process has the identity %s, which is not a broker: register it as spiffe://TRUST-DOMAIN%sTENANT/NAME, or map it with `hexrd identity add --broker`", who.GetSpiffeId(), brokerIDs)
 	}
 	b := broker.New(broker.Config{Vault: c, ID: who.GetSpiffeId(), Upstream: route})
 	listen, agent := cmd.Flag("listen").Value.String(), cmd.Flag("agent").Value.String()
@@ -151,7 +152,7 @@ func serveOneAgent(ctx context.Context, cmd *cobra.Command, b *broker.Broker, id
 	}
 	subject, err := dev.ParseID(self.TrustDomain(), agent)
 	if err != nil {
-		return usageError(err)
+		return exit.WrongUsage(err)
 	}
 	front := broker.FrontConfig{Token: podOf(cmd).As(subject).Token}
 	if databases := cmd.Flag("listen-postgres").Value.String(); databases != "" { // first, so that --check covers both ports
@@ -173,7 +174,7 @@ func serveOneAgent(ctx context.Context, cmd *cobra.Command, b *broker.Broker, id
 func listenOnLoopback(ctx context.Context, address, usage string) (net.Listener, error) {
 	host, _, err := net.SplitHostPort(address)
 	if ip := net.ParseIP(host); err != nil || ip == nil || !ip.IsLoopback() {
-		return nil, usageError(errors.New(usage))
+		return nil, exit.WrongUsage(errors.New(usage))
 	}
 	return (&net.ListenConfig{}).Listen(ctx, "tcp", address)
 }

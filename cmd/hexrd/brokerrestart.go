@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/hexrdev/hexrd/broker"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/unixsocket"
 )
 
@@ -49,7 +50,7 @@ func (s brokerSocket) Close() error {
 // It takes the path over from a broker that drains.
 func listenForAgents(ctx context.Context, path string) (brokerSocket, error) {
 	if !strings.Contains(path, "/") {
-		return brokerSocket{}, usageError(errors.New("--listen: use the path of a unix socket; host:port requires --agent"))
+		return brokerSocket{}, exit.Usagef("--listen: use the path of a unix socket; host:port requires --agent")
 	}
 	if brokerDrains(ctx, path) {
 		_ = os.Remove(path) // Listen reports what is left

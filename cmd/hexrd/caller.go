@@ -3,12 +3,12 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 
 	"github.com/spf13/cobra"
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/importer"
 )
 
@@ -46,7 +46,7 @@ func callerConfig(cmd *cobra.Command) (caller.Config, error) {
 		Context: get("context"), ContextClass: contextClasses[cmd.CommandPath()], AuditedTenant: tenantOfSubject(get("caller")),
 	}
 	if get("addr") != "" && len(cfg.Flags.Addrs) == 0 { // the client would take HEXR_ADDR, which may be another cluster
-		return cfg, usageError(errors.New("--addr contains no address: use host:port"))
+		return cfg, exit.Usagef("--addr contains no address: use host:port")
 	}
 	if cmd.Flags().Changed("timeout") { // by default a call gives up sooner if there is no quorum
 		cfg.Flags.Timeout, _ = cmd.Flags().GetDuration("timeout")

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spiffe/go-spiffe/v2/spiffeid"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/certdir"
 )
 
@@ -29,7 +30,7 @@ func (f *certFlags) withCA(do func(*cobra.Command, *certdir.CA, []string) error)
 	return func(cmd *cobra.Command, args []string) error {
 		ca, err := certdir.Open(f.dir, f.keyFile())
 		if err != nil {
-			return usageError(err)
+			return exit.WrongUsage(err)
 		}
 		return do(cmd, ca, args)
 	}
@@ -95,11 +96,11 @@ A node with a loopback address runs in place: ` + "`hexrd start --config NODE/he
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			plan, err := first.plan(f, cmd.Flags().Arg(0))
 			if err != nil {
-				return usageError(err)
+				return exit.WrongUsage(err)
 			}
 			issued, err := certdir.Create(f.dir, f.keyFile(), plan)
 			if errors.Is(err, fs.ErrExist) {
-				return usageError(fmt.Errorf("%w: use an empty --dir and distinct names, or `hexrd cert issue` to add a certificate", err))
+				return exit.Usagef("%w: use an empty --dir and distinct names, or `hexrd cert issue` to add a certificate", err)
 			}
 			if err != nil {
 				return err
@@ -144,14 +145,14 @@ To replace a lost certificate, use ` + "`hexrd cert renew --new-key`" + `.`,
 				err = r.SetHosts(hosts)
 			}
 			if err != nil {
-				return usageError(err)
+				return exit.WrongUsage(err)
 			}
 			if r.Name = cmp.Or(name, r.Name); filepath.Base(r.Name) != r.Name {
-				return usageError(errors.New("--name cannot contain a slash"))
+				return exit.Usagef("--name cannot contain a slash")
 			}
 			issued, err := ca.Issue(r)
 			if errors.Is(err, fs.ErrExist) {
-				return usageError(fmt.Errorf("%w: use `hexrd cert renew`, with --new-key if the key was lost, or choose another --name", err))
+				return exit.Usagef("%w: use `hexrd cert renew`, with --new-key if the key was lost, or choose another --name", err)
 			}
 			if err != nil {
 				return err
@@ -169,7 +170,7 @@ func newCertListCommand(f *certFlags) *cobra.Command {
 		Use: "list", Short: "List the certificates in --dir; this needs no private key", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if _, err := os.Stat(filepath.Join(f.dir, certdir.BundleFile)); err != nil {
-				return usageError(fmt.Errorf("%w: set --dir to the directory of `hexrd cert init`", err))
+				return exit.Usagef("%w: set --dir to the directory of `hexrd cert init`", err)
 			}
 			certs, err := certdir.List(f.dir)
 			if err != nil {
@@ -192,7 +193,7 @@ and before you add nodes.`,
 		Example: `  hexrd cert manifest | kubectl apply -f -`,
 		RunE: f.withCA(func(cmd *cobra.Command, ca *certdir.CA, _ []string) error {
 			if err := release.Validate(); err != nil {
-				return usageError(err)
+				return exit.WrongUsage(err)
 			}
 			manifest, err := ca.Manifest(release, f.lifetime())
 			if err == nil {

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -11,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/certdir"
 )
 
@@ -29,7 +29,7 @@ directory and run ` + "`hexrd block`" + `.
 If a key was lost or stolen, use --new-key. It prints the command that revokes the old certificate.`,
 		RunE: f.withCA(func(cmd *cobra.Command, ca *certdir.CA, args []string) error {
 			if r.DropOldCAs && len(args) > 0 {
-				return usageError(errors.New("--drop-old-ca renews all certificates: leave out the names"))
+				return exit.Usagef("--drop-old-ca renews all certificates: leave out the names")
 			}
 			var names []string
 			for _, arg := range args {
@@ -45,7 +45,7 @@ If a key was lost or stolen, use --new-key. It prints the command that revokes t
 				return err
 			}
 			if len(renewed) == 0 {
-				return usageError(fmt.Errorf("%s contains no NAME/%s to renew", f.dir, certdir.CertFile))
+				return exit.Usagef("%s contains no NAME/%s to renew", f.dir, certdir.CertFile)
 			}
 			err = showCertificates(cmd, renewed)
 			if r.NewKey {

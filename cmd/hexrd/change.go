@@ -2,11 +2,11 @@ package main
 
 import (
 	"context"
-	"errors"
 
 	"github.com/spf13/cobra"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 )
 
 func newDeleteCommand() *cobra.Command {
@@ -48,7 +48,7 @@ func newDestroyCommand() *cobra.Command {
 	cmd := scopedCommand("destroy PATH", "Permanently destroy one version of a secret, or all", onePath,
 		func(ctx context.Context, o output, c *client.Client, scope string, args []string) error {
 			if all == (version != 0) {
-				return usageError(errors.New("specify --version N or --all"))
+				return exit.Usagef("specify --version N or --all")
 			}
 			resp, err := c.Destroy(ctx, args[0], scope, version)
 			if err != nil {

@@ -11,6 +11,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 )
 
 // cloudFlags lists each provider's flags for `hexrd cloud put`, and the role setting that each flag sets. A provider's
@@ -113,10 +114,10 @@ func roleOf(cmd *cobra.Command) (*hexrv1.CloudRole, error) {
 	}
 	switch len(chosen) {
 	case 0:
-		return nil, usageError(errors.New("specify the role with one of " + strings.Join(choices, ", ")))
+		return nil, exit.WrongUsage(errors.New("specify the role with one of " + strings.Join(choices, ", ")))
 	case 1:
 	default:
-		return nil, usageError(errors.New(strings.Join(chosen, " and ") + ": a role belongs to only one provider"))
+		return nil, exit.WrongUsage(errors.New(strings.Join(chosen, " and ") + ": a role belongs to only one provider"))
 	}
 	for _, p := range cloudFlags {
 		for _, f := range p.flags {
@@ -124,7 +125,7 @@ func roleOf(cmd *cobra.Command) (*hexrv1.CloudRole, error) {
 			switch {
 			case value == "":
 			case p.provider != role.Provider:
-				return nil, usageError(fmt.Errorf("--%s requires --%s", f[0], p.flags[0][0]))
+				return nil, exit.Usagef("--%s requires --%s", f[0], p.flags[0][0])
 			case f[1] == "":
 				role.Audience = "//iam.googleapis.com/" + value
 			default:
@@ -135,7 +136,7 @@ func roleOf(cmd *cobra.Command) (*hexrv1.CloudRole, error) {
 	if account := flag("service-account"); account != "" {
 		setting := serviceAccount[role.Provider]
 		if setting == "" {
-			return nil, usageError(fmt.Errorf("--service-account does not apply to %s", role.Provider))
+			return nil, exit.Usagef("--service-account does not apply to %s", role.Provider)
 		}
 		role.Settings[setting] = account
 	}

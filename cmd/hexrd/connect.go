@@ -16,6 +16,7 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/consent"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 	"github.com/hexrdev/hexrd/internal/credential"
 )
@@ -40,10 +41,10 @@ standard input. If the browser runs on another machine, paste the URL that it is
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			c.cmd, c.path = cmd, args[0]
 			if err := c.complete(); err != nil {
-				return usageError(err)
+				return exit.WrongUsage(err)
 			}
 			if c.put.Binding, err = c.binding(cmd); err != nil {
-				return usageError(err)
+				return exit.WrongUsage(err)
 			}
 			if err := c.readClientSecret(); err != nil {
 				return err
@@ -86,7 +87,7 @@ func (c *connection) run(ctx context.Context, cluster *client.Client) (err error
 	}
 	redirect, err := consent.OpenRedirect(ctx, c.redirectURL)
 	if err != nil {
-		return usageError(fmt.Errorf("--redirect-url: %w", err))
+		return exit.Usagef("--redirect-url: %w", err)
 	}
 	defer redirect.Close()
 	acceptPasted(ctx, c.cmd, redirect)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/contexts"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/certdir"
 )
 
@@ -59,13 +60,13 @@ leave out, and has one identity for each class. To sign in instead, use 'hexrd l
 				dirs = slices.Insert(dirs, 0, operator)
 			}
 			if err != nil {
-				return usageError(err)
+				return exit.WrongUsage(err)
 			}
 			var before *contexts.SignIn
 			added, err := contexts.Update(cmd.Context(), args[0], func(c *contexts.Context) error {
 				before = c.SignIn
 				if err := holdIdentities(c, cfg.Flags, dirs); err != nil {
-					return usageError(err)
+					return exit.WrongUsage(err)
 				}
 				return setCluster(c, cfg.Flags)
 			})
@@ -124,7 +125,7 @@ func setCluster(c *contexts.Context, flags client.Config) error {
 	}
 	if flags.BundleFile != "" {
 		if err := c.CopyBundle(flags.BundleFile); err != nil {
-			return usageError(err)
+			return exit.WrongUsage(err)
 		}
 	}
 	var newest contexts.Identity
@@ -140,7 +141,7 @@ func setCluster(c *contexts.Context, flags client.Config) error {
 	case err == nil:
 		return nil
 	}
-	return usageError(err)
+	return exit.WrongUsage(err)
 }
 
 // contextView is a context without its tokens.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/process"
 	"github.com/hexrdev/hexrd/seal"
 	"github.com/hexrdev/hexrd/server"
@@ -61,7 +62,7 @@ func runConvert(cmd *cobra.Command, old oldCluster) error {
 		return err
 	}
 	if err := old.checkOutputs(cfg.DataDir); err != nil {
-		return usageError(err)
+		return exit.WrongUsage(err)
 	}
 	program, err := findExporter()
 	if err != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/bench"
 )
 
@@ -139,7 +140,7 @@ func newExecCommand() *cobra.Command {
 		func(ctx context.Context, _ output, c *client.Client, args []string) error {
 			program, err := exec.LookPath(args[0])
 			if err != nil {
-				return usageError(err)
+				return exit.WrongUsage(err)
 			}
 			environ, err := environWithSecrets(ctx, c, envs)
 			if err != nil {
@@ -161,7 +162,7 @@ func environWithSecrets(ctx context.Context, c *client.Client, envs []string) ([
 	for _, e := range envs {
 		name, path, _ := strings.Cut(e, "=")
 		if name == "" || path == "" {
-			return nil, usageError(errors.New("--env: use NAME=PATH"))
+			return nil, exit.Usagef("--env: use NAME=PATH")
 		}
 		names, paths = append(names, name), append(paths, path)
 	}
@@ -230,7 +231,7 @@ func benchOldCluster(ctx context.Context, cmd *cobra.Command, cfg *bench.Config,
 	}
 	for _, addr := range client.SplitAddrs(cmp.Or(get("addr"), os.Getenv(client.AddrEnv))) {
 		if len(admins) > 0 && sockets[addr] == "" {
-			return usageError(errors.New("--admin: give HOST:PORT=SOCKET for every node, or for none"))
+			return exit.Usagef("--admin: give HOST:PORT=SOCKET for every node, or for none")
 		}
 		cfg.Nodes = append(cfg.Nodes, bench.Node{ID: addr, Addr: addr, Admin: sockets[addr]})
 	}
@@ -242,7 +243,7 @@ func benchOldCluster(ctx context.Context, cmd *cobra.Command, cfg *bench.Config,
 	}
 	keys, err := filepath.Glob(filepath.Join(dir, "*-key.pem"))
 	if err != nil || len(keys) == 0 {
-		return usageError(fmt.Errorf("--svids %s holds no NAME.pem with NAME-key.pem", dir))
+		return exit.Usagef("--svids %s holds no NAME.pem with NAME-key.pem", dir)
 	}
 	for _, key := range keys {
 		cert := strings.TrimSuffix(key, "-key.pem") + ".pem"

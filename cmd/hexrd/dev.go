@@ -31,13 +31,13 @@ directory has the CA's key, and each node's wrapper key is stored next to its da
 		Args: cobra.NoArgs,
 		PersistentPreRunE: func(*cobra.Command, []string) error {
 			if dev.InSandbox() {
-				return usageError(dev.ErrInSandbox)
+				return exit.WrongUsage(dev.ErrInSandbox)
 			}
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := cmp.Or(cfg.Validate(), dev.CheckDir(cfg.Dir)); err != nil { // before anything is removed
-				return usageError(err)
+				return exit.WrongUsage(err)
 			}
 			if fresh {
 				if err := removeDev(cmd, cfg.Dir, yes); err != nil {

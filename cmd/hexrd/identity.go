@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 
@@ -11,6 +10,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 )
 
 func newIdentityCommand() *cobra.Command {
@@ -60,7 +60,7 @@ func newIdentityAddCommand() *cobra.Command {
 				rule.Name = auditor
 				if tenant, name, found := strings.Cut(auditor, "/"); found {
 					if tenant == "" || rule.Tenant != "" { // an unset $TENANT must not make an auditor of all tenants
-						return usageError(errors.New("--auditor: use NAME or TENANT/NAME, and do not combine TENANT/NAME with --tenant"))
+						return exit.Usagef("--auditor: use NAME or TENANT/NAME, and do not combine TENANT/NAME with --tenant")
 					}
 					rule.Tenant, rule.Name = tenant, name
 				}

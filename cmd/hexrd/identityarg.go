@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"regexp"
 	"strings"
 
@@ -10,6 +9,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
@@ -56,8 +56,8 @@ func (d trustDomain) subject(given string) (string, error) {
 	path := strings.TrimPrefix(given, "/")
 	switch parts := strings.Split(path, "/"); {
 	case namesPerson(given):
-		return "", usageError(errors.New("a person has one ID for each class, as in /oidc/PROVIDER/email/ann_40acme.com/provisioner/TENANT, " +
-			"and `hexrd user list` shows the classes. To end all of a person's access, use `hexrd user remove`"))
+		return "", exit.Usagef("a person has one ID for each class, as in /oidc/PROVIDER/email/ann_40acme.com/provisioner/TENANT, " +
+			"and `hexrd user list` shows the classes. To end all of a person's access, use `hexrd user remove`")
 	case parts[0] == "agent" && len(parts) <= 3:
 		return path, nil
 	case parts[0] == "agent", path != given:

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/dotenv"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/importer"
 )
@@ -35,13 +36,13 @@ skips those that exist, so you can run the command again after an interruption:
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
 			case flags.hide && flags.from+flags.Prefix != "":
-				return usageError(errors.New("--hide stores the variables of a .env file under their own names: remove --from and --prefix"))
+				return exit.Usagef("--hide stores the variables of a .env file under their own names: remove --from and --prefix")
 			case !flags.hide && (flags.proxy || len(flags.allowedHosts) > 0):
-				return usageError(errors.New("--proxy and --allow-host require --hide"))
+				return exit.Usagef("--proxy and --allow-host require --hide")
 			case flags.from != "":
 				return importFrom(cmd, args[0], flags)
 			case flags.Split || flags.MapNames || flags.skipInvalid || cmd.Flags().Changed("replace"):
-				return usageError(errors.New("--map-names, --split, --replace and --skip-invalid require --from"))
+				return exit.Usagef("--map-names, --split, --replace and --skip-invalid require --from")
 			}
 			return importDotenv(cmd, args[0], flags)
 		},
@@ -63,21 +64,21 @@ skips those that exist, so you can run the command again after an interruption:
 
 func importDotenv(cmd *cobra.Command, file string, flags importFlags) error {
 	if !isConfigured(cmd) {
-		return usageError(fmt.Errorf("no cluster is configured. On your own machine use `hexrd run --import %s -- true`, "+
-			"which also hides the keys of known services; for another cluster set %s and an identity", file, client.AddrEnv))
+		return exit.Usagef("no cluster is configured. On your own machine use `hexrd run --import %s -- true`, "+
+			"which also hides the keys of known services; for another cluster set %s and an identity", file, client.AddrEnv)
 	}
 	if flags.hide {
 		return importHidden(cmd, file, flags)
 	}
 	variables, err := readVariables(cmd, file)
 	if err != nil {
-		return usageError(fmt.Errorf("%w. Nothing was imported", err))
+		return exit.Usagef("%w. Nothing was imported", err)
 	}
 	flags.Replace, flags.Compare = true, !flags.dryRun
 	return withPlan(cmd, variables, flags.Config, func(ctx context.Context, c *client.Client, plan *importer.Plan) error {
 		if err := plan.Err(); err != nil {
 			if !errors.As(err, new(*client.Error)) && !errors.Is(err, importer.ErrPath) { // these have their own exit codes
-				err = usageError(err)
+				err = exit.WrongUsage(err)
 			}
 			return fmt.Errorf("%w. Nothing was imported", err)
 		}

@@ -14,6 +14,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/importer"
 )
 
@@ -31,7 +32,7 @@ var exportReaders = map[string]func(io.Reader) ([]importer.Entry, error){"json":
 // importFrom copies the secrets of another store.
 func importFrom(cmd *cobra.Command, source string, flags importFlags) error {
 	if flags.from != "vault" && exportReaders[flags.from] == nil {
-		return usageError(errors.New("--from: use vault, json or kubernetes, or leave it out for a .env file"))
+		return exit.Usagef("--from: use vault, json or kubernetes, or leave it out for a .env file")
 	}
 	if _, err := clientConfig(cmd); err != nil { // before a long read
 		return err
@@ -64,14 +65,14 @@ func readSource(cmd *cobra.Command, from, source string) ([]importer.Entry, erro
 	if source != "-" {
 		f, err := os.Open(source)
 		if err != nil {
-			return nil, usageError(err)
+			return nil, exit.WrongUsage(err)
 		}
 		defer func() { _ = f.Close() }()
 		in, name = f, source
 	}
 	entries, err := exportReaders[from](in)
 	if err != nil {
-		return nil, usageError(fmt.Errorf("%s: %w", name, err))
+		return nil, exit.Usagef("%s: %w", name, err)
 	}
 	return entries, nil
 }
@@ -96,7 +97,7 @@ func showPlan(cmd *cobra.Command, plan *importer.Plan, flags importFlags) (err e
 		}
 	}
 	if invalid > 0 {
-		return usageError(fmt.Errorf("%d of %d secrets can't be imported: fix them, or use --skip-invalid. Nothing was imported", invalid, len(plan.Entries)))
+		return exit.Usagef("%d of %d secrets can't be imported: fix them, or use --skip-invalid. Nothing was imported", invalid, len(plan.Entries))
 	}
 	for _, e := range plan.Entries {
 		if e.Skipped != "" {

@@ -11,6 +11,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/certdir"
 	"github.com/hexrdev/hexrd/internal/sleep"
 )
@@ -37,11 +38,11 @@ func newInitCommand() *cobra.Command {
 				err = fillFromCertDir(cmd, from)
 			}
 			if err != nil {
-				return usageError(err)
+				return exit.WrongUsage(err)
 			}
 		}
 		if addr := cmd.Flag("addr").Value.String(); addr == "" || strings.Contains(addr, ",") {
-			return usageError(errors.New("--addr: specify exactly one node to initialize"))
+			return exit.Usagef("--addr: specify exactly one node to initialize")
 		}
 		return call(cmd, args)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/install"
 )
 
@@ -41,7 +42,7 @@ files are kept in /etc/hexrd.replaced until you delete them.`,
 			cfg.Addrs = strings.Fields(strings.ReplaceAll(cmp.Or(cmd.Flag("addr").Value.String(), os.Getenv(client.AddrEnv)), ",", " "))
 			steps, err := install.Plan(cfg)
 			if err = cmp.Or(err, checkServiceCommand(cfg.Command)); err != nil {
-				return usageError(err)
+				return exit.WrongUsage(err)
 			}
 			if err := install.CheckMachine(); err != nil && !dryRun {
 				return err

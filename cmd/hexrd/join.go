@@ -3,7 +3,6 @@ package main
 import (
 	"bufio"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
@@ -40,10 +40,10 @@ It takes the same flags, environment variables and config file as ` + "`hexrd st
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		addrs := client.SplitAddrs(strings.Join(args, ","))
 		if len(addrs) == 0 {
-			return usageError(errors.New("no address to join: give a member's host:port"))
+			return exit.Usagef("no address to join: give a member's host:port")
 		}
 		if err := cmd.Flags().Set("join", strings.Join(addrs, ",")); err != nil {
-			return usageError(err)
+			return exit.WrongUsage(err)
 		}
 		return start(cmd, nil)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/identity"
 	"github.com/hexrdev/hexrd/internal/sleep"
 )
@@ -51,7 +52,7 @@ func awaitJWT(cmd *cobra.Command, audience string) (string, error) {
 		return brokerToken(cmd, audience)
 	}
 	if err := (identity.Config{Socket: who.WorkloadAPI()}).Validate(); err != nil {
-		return "", usageError(err)
+		return "", exit.WrongUsage(err)
 	}
 	for end := time.Now().Add(caller.WorkloadTimeout); ; {
 		token, err := who.Token(cmd.Context(), audience)
@@ -64,7 +65,7 @@ func awaitJWT(cmd *cobra.Command, audience string) (string, error) {
 // brokerToken gets a JWT-SVID from the cluster, which issues them only for brokers.
 func brokerToken(cmd *cobra.Command, broker string) (token string, err error) {
 	if broker == identity.Audience {
-		return "", usageError(fmt.Errorf("a JWT-SVID for the HTTP API requires a SPIFFE Workload API, not certificate files: set %s, and use no --cert", client.SocketEnv))
+		return "", exit.Usagef("a JWT-SVID for the HTTP API requires a SPIFFE Workload API, not certificate files: set %s, and use no --cert", client.SocketEnv)
 	}
 	err = withClient(cmd, func(ctx context.Context, c *client.Client) (err error) {
 		token, err = c.BrokerToken(ctx, broker)

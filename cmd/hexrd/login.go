@@ -16,6 +16,7 @@ import (
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/consent"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/contexts"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
@@ -46,7 +47,7 @@ func (l *browserLogin) run(cmd *cobra.Command, args []string) error {
 	defer stop()
 	name := namedContext(cmd, args)
 	if name == "" {
-		return usageError(errors.New("name a context, as in `hexrd login prod --addr node1:7443 --bundle ca.pem`"))
+		return exit.Usagef("name a context, as in `hexrd login prod --addr node1:7443 --bundle ca.pem`")
 	}
 	cfg, err := callerConfig(cmd)
 	if err != nil {
@@ -123,7 +124,7 @@ func chooseProvider[P interface{ GetName() string }](providers []P, name string)
 		return none, &client.Error{Code: codes.FailedPrecondition,
 			Message: "the cluster has no provider for people: an administrator must add one on a node; see `hexrd oidc add --help`"}
 	}
-	return none, usageError(fmt.Errorf("--provider: use %s", strings.Join(names, " or ")))
+	return none, exit.Usagef("--provider: use %s", strings.Join(names, " or "))
 }
 
 // namedContext returns the context of login or logout, or "".

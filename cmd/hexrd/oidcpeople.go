@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/consent"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/oidcid"
 	"github.com/hexrdev/hexrd/server"
 )
@@ -23,7 +24,7 @@ func addPeopleFlags(cmd *cobra.Command, req *server.OIDCRequest) {
 	add := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := checkPeopleFlags(cmd, req); err != nil {
-			return usageError(err)
+			return exit.WrongUsage(err)
 		}
 		return add(cmd, args)
 	}

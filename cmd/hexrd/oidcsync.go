@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ops/keysync"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/upstream"
 )
@@ -25,7 +26,7 @@ Run it on a machine that can reach both the nodes and the issuers. Its identity 
 spiffe://TRUST-DOMAIN/hexr/keysync/NAME. Protect that certificate: its holder can forge any login.`,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if cfg.CAs, err = upstream.ExtraCAs(cmd.Flags(), "issuer-ca"); err != nil {
-				return usageError(err)
+				return exit.WrongUsage(err)
 			}
 			if _, err := clientConfig(cmd); err != nil { // no retry would help
 				return err

@@ -12,6 +12,7 @@ import (
 	"filippo.io/age"
 	"github.com/spf13/cobra"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
@@ -24,14 +25,14 @@ var errNoPassphrase = errors.New("no passphrase: use a terminal, or pass it as t
 func (p passphrase) words() (string, error) {
 	text, err := textfile.Decode(p)
 	if err != nil {
-		return "", usageError(fmt.Errorf("the passphrase: %w", err))
+		return "", exit.Usagef("the passphrase: %w", err)
 	}
 	if !textfile.HasMark(p) {
 		return p.asReleased(), nil
 	}
 	words, _, _ := strings.Cut(string(text), "\n")
 	if words == "" {
-		return "", usageError(errNoPassphrase)
+		return "", exit.WrongUsage(errNoPassphrase)
 	}
 	return words, nil
 }
@@ -76,7 +77,7 @@ func scanPassphrase(in io.Reader) (passphrase, error) {
 		return 0, nil, nil
 	})
 	if !lines.Scan() || len(passphrase(lines.Bytes()).identities()) == 0 {
-		return nil, usageError(errNoPassphrase)
+		return nil, exit.WrongUsage(errNoPassphrase)
 	}
 	return lines.Bytes(), nil
 }
@@ -95,9 +96,9 @@ func readPassphrase(cmd *cobra.Command, prompts ...string) (p passphrase, _ erro
 		case err != nil:
 			return nil, fmt.Errorf("read the passphrase: %w", err)
 		case len(typed) == 0:
-			return nil, usageError(errors.New("no passphrase was entered"))
+			return nil, exit.Usagef("no passphrase was entered")
 		case i > 0 && !bytes.Equal(typed, p):
-			return nil, usageError(errors.New("the passphrases differ, so nothing was written"))
+			return nil, exit.Usagef("the passphrases differ, so nothing was written")
 		}
 		p = typed
 	}

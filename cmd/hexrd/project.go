@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"slices"
 	"strings"
 
@@ -9,6 +8,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
@@ -103,7 +103,7 @@ a configured identity.`,
 			var p dev.Project
 			switch {
 			case none && len(args) > 0:
-				err = usageError(errors.New("give either roles or --clear"))
+				err = exit.Usagef("give either roles or --clear")
 			case none:
 				p, err = caller.SetRoles(cmd.Context(), devConfig(cmd), nil)
 			case len(args) > 0:

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 
@@ -10,6 +9,7 @@ import (
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/quarantine"
 )
 
@@ -58,7 +58,7 @@ func dialDevAgent(ctx context.Context, cfg caller.Config, id string) (*client.Cl
 		id = p.Agent
 	}
 	if caller.AgentOf(id) == "" || strings.Contains(id, ",") {
-		return nil, usageError(errors.New("--as: use TENANT/AGENT or TENANT/AGENT/ROLE"))
+		return nil, exit.Usagef("--as: use TENANT/AGENT or TENANT/AGENT/ROLE")
 	}
 	control, err := cfg.FindOrStart(ctx, caller.DevDir())
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
 )
@@ -164,7 +165,7 @@ func putOptions(labels []string, expected *uint64) (client.PutOptions, error) {
 	for _, l := range labels {
 		name, value, ok := strings.Cut(l, "=")
 		if !ok || name == "" {
-			return o, usageError(errors.New("--label: use NAME=VALUE"))
+			return o, exit.Usagef("--label: use NAME=VALUE")
 		}
 		if o.Metadata == nil {
 			o.Metadata = map[string]string{}

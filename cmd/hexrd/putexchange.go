@@ -13,6 +13,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 	"github.com/hexrdev/hexrd/internal/credential"
 	"github.com/hexrdev/hexrd/internal/textfile"
@@ -26,7 +27,7 @@ func readBoundValue(cmd *cobra.Command, file string) (*hexrv1.Binding, []byte, e
 	}
 	exchange, err := targets.ExchangeFromFlags(cmd.Flags(), b)
 	if err != nil {
-		return nil, nil, usageError(err)
+		return nil, nil, exit.WrongUsage(err)
 	}
 	value, err := readValue(cmd, file)
 	if err != nil || b == nil {
@@ -42,7 +43,7 @@ func readBoundValue(cmd *cobra.Command, file string) (*hexrv1.Binding, []byte, e
 		value, err = newGrant(cmd, string(value))
 	}
 	if err != nil {
-		return nil, nil, usageError(err)
+		return nil, nil, exit.WrongUsage(err)
 	}
 	return b, value, nil
 }
@@ -88,7 +89,7 @@ func putClientSecret(cmd *cobra.Command, path string) error {
 		}
 	})
 	if err != nil {
-		return usageError(err)
+		return exit.WrongUsage(err)
 	}
 	return withClient(cmd, func(ctx context.Context, c *client.Client) error {
 		scope, err := scopeOf(ctx, cmd, c)

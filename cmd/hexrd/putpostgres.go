@@ -1,12 +1,10 @@
 package main
 
 import (
-	"errors"
-	"fmt"
-
 	"github.com/spf13/cobra"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 	"github.com/hexrdev/hexrd/internal/pgurl"
 )
@@ -15,23 +13,23 @@ import (
 func postgresBinding(cmd *cobra.Command) (*hexrv1.Binding, error) {
 	for _, name := range targets.GivenFlags(cmd.Flags()) {
 		if name != "to" {
-			return nil, usageError(fmt.Errorf("--%s is for HTTP services, not for --broker postgres", name))
+			return nil, exit.Usagef("--%s is for HTTP services, not for --broker postgres", name)
 		}
 	}
 	urls, _ := cmd.Flags().GetStringArray("to")
 	if len(urls) == 0 {
-		return nil, usageError(errors.New("name the database with --to postgresql://ROLE@HOST[:PORT]/DATABASE"))
+		return nil, exit.Usagef("name the database with --to postgresql://ROLE@HOST[:PORT]/DATABASE")
 	}
 	b, named := &hexrv1.Binding{Service: pgurl.Service}, map[string]bool{}
 	for _, u := range urls {
 		t, password, err := pgurl.Parse(u)
 		switch {
 		case err != nil:
-			return nil, usageError(fmt.Errorf("--to: %w", err))
+			return nil, exit.Usagef("--to: %w", err)
 		case password != "":
-			return nil, usageError(errors.New("--to: leave the password out, because other users can see arguments. put reads it from --file or standard input"))
+			return nil, exit.Usagef("--to: leave the password out, because other users can see arguments. put reads it from --file or standard input")
 		case named[t.GetDatabase()]:
-			return nil, usageError(errors.New("--to: programs choose a target by its database name, so two with the same name need separate secrets"))
+			return nil, exit.Usagef("--to: programs choose a target by its database name, so two with the same name need separate secrets")
 		}
 		if t.Ca, err = targets.ReadCA(pgurl.Parameter(u, "sslrootcert"), t.GetHost()); err != nil { // the file may be the application's
 			cmd.PrintErrf("hexrd: warning: --to: %v. The broker will use its own CAs\n", err)

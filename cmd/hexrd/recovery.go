@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/process"
 	"github.com/hexrdev/hexrd/internal/textfile"
 	"github.com/hexrdev/hexrd/internal/unixsocket"
@@ -46,7 +47,7 @@ each node wraps its own key with it. Run this on a node's machine, as the node's
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			public, parts, err := seal.NewRecoveryKey(shares, threshold)
 			if err != nil {
-				return usageError(err)
+				return exit.WrongUsage(err)
 			}
 			var names []string
 			if err := askAdmin(cmd, http.MethodGet, "/unseal", nil, &names); err != nil {
@@ -91,11 +92,11 @@ func newRecoveryOpenCommand() *cobra.Command {
 			log := slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))
 			shares, err := readShares(files)
 			if err != nil {
-				return usageError(err)
+				return exit.WrongUsage(err)
 			}
 			dir := cmd.Flag("data-dir").Value.String()
 			if err := process.CheckUser(dir); err != nil {
-				return usageError(err)
+				return exit.WrongUsage(err)
 			}
 			if unixsocket.Listens(cmd.Context(), adminSocket(cmd)) {
 				return errors.New("this node is running: use `hexrd unseal add`")

@@ -14,6 +14,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/targets"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/visibility"
 )
@@ -41,7 +42,7 @@ func newRequestCreateCommand() *cobra.Command {
 	var wait time.Duration
 	cmd := clientCommand("create PATH", "Request a secret, as the agent that needs it", onePath, func(ctx context.Context, o output, c *client.Client, args []string) error {
 		if reason == "" {
-			return usageError(errors.New("--reason: say what the secret is for, so that a provisioner can decide"))
+			return exit.Usagef("--reason: say what the secret is for, so that a provisioner can decide")
 		}
 		r, err := c.RequestSecret(ctx, args[0], reason)
 		if err == nil && wait > 0 {
@@ -156,7 +157,7 @@ func answerCommand(use, short string, do func(context.Context, *cobra.Command, o
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		id, err := strconv.ParseUint(args[0], 10, 64)
 		if err != nil {
-			return usageError(errors.New("specify the request's ID, as shown by `hexrd request list`"))
+			return exit.Usagef("specify the request's ID, as shown by `hexrd request list`")
 		}
 		return withClient(cmd, func(ctx context.Context, c *client.Client) error {
 			o := outputOf(cmd)

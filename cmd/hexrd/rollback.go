@@ -2,11 +2,11 @@ package main
 
 import (
 	"context"
-	"errors"
 
 	"github.com/spf13/cobra"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 )
 
 func newRollbackCommand() *cobra.Command {
@@ -15,7 +15,7 @@ func newRollbackCommand() *cobra.Command {
 	cmd = scopedCommand("rollback PATH", "Restore an earlier version of a secret", onePath,
 		func(ctx context.Context, o output, c *client.Client, scope string, args []string) error {
 			if version == 0 && cmd.Flags().Changed("version") {
-				return usageError(errors.New("--version: versions start at 1"))
+				return exit.Usagef("--version: versions start at 1")
 			}
 			options := client.RollbackOptions{Scope: scope, Version: version}
 			if cmd.Flags().Changed("expected-version") {

@@ -20,9 +20,7 @@ import (
 	"github.com/hexrdev/hexrd/seal"
 )
 
-var usageError = exit.WrongUsage
-
-var errPastedShare = usageError(errors.New("an argument contains a recovery share: pass it in a file or on standard input, and remove it from your shell's history"))
+var errPastedShare = exit.Usagef("an argument contains a recovery share: pass it in a file or on standard input, and remove it from your shell's history")
 
 // execute is main without the process: it returns the exit code.
 func execute(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
@@ -59,7 +57,7 @@ cluster's current state.`,
 	}
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
-		return usageError(fmt.Errorf("%w: see `%s --help`", err, cmd.CommandPath()))
+		return exit.Usagef("%w: see `%s --help`", err, cmd.CommandPath())
 	})
 	f := root.PersistentFlags()
 	f.String("context", "", "use this context's cluster and identities: NAME[:CLASS] (default: HEXR_CONTEXT)")
@@ -121,11 +119,11 @@ func blameUsage(cmd *cobra.Command) {
 			case err == nil:
 				return nil
 			case cmd.HasSubCommands() && len(args) > 0 && len(cmd.SuggestionsFor(args[0])) > 0:
-				return usageError(fmt.Errorf("%w: did you mean %s?", err, strings.Join(cmd.SuggestionsFor(args[0]), " or ")))
+				return exit.Usagef("%w: did you mean %s?", err, strings.Join(cmd.SuggestionsFor(args[0]), " or "))
 			case cmd.HasSubCommands():
-				return usageError(fmt.Errorf("%w: `%s --help` lists its commands", err, cmd.CommandPath()))
+				return exit.Usagef("%w: `%s --help` lists its commands", err, cmd.CommandPath())
 			}
-			return usageError(fmt.Errorf("%w: %s", err, cmd.UseLine()))
+			return exit.Usagef("%w: %s", err, cmd.UseLine())
 		}
 	}
 	for _, sub := range cmd.Commands() {

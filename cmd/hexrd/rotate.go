@@ -15,6 +15,7 @@ import (
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/importer"
 )
 
@@ -117,7 +118,7 @@ func rotationText(s *hexrv1.SecretInfo) string {
 func chooseValue(cmd *cobra.Command, o *client.RotateOptions, file, alphabet string, length, keyBytes int) (err error) {
 	switch {
 	case alphabet != "" && length == 0:
-		return usageError(errors.New("--alphabet requires --length"))
+		return exit.Usagef("--alphabet requires --length")
 	case keyBytes != 0:
 		o.Generate = client.Key(keyBytes)
 	case length != 0:

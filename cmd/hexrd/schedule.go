@@ -2,12 +2,12 @@ package main
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/sleep"
 )
 
@@ -24,7 +24,7 @@ func (s *schedule) run(cmd *cobra.Command, failed string, work func(context.Cont
 	ctx, stop := untilSignal(cmd)
 	defer stop()
 	if s.every != 0 && s.every < time.Second {
-		return usageError(errors.New("--every must be at least 1s"))
+		return exit.Usagef("--every must be at least 1s")
 	}
 	out := outputOf(cmd)
 	if s.every == 0 {

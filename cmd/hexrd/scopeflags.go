@@ -3,13 +3,13 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 )
 
 // addScopeFlags adds --scope, and its short forms for provisioners and operators: --agent TENANT/AGENT and --tenant
@@ -25,11 +25,11 @@ func scopeOf(ctx context.Context, cmd *cobra.Command, c *client.Client) (string,
 	get := func(name string) string { return cmd.Flag(name).Value.String() }
 	short := get("tenant")
 	if strings.Contains(short, "/") {
-		return "", usageError(errors.New("--tenant takes only a tenant name; use --agent for TENANT/AGENT"))
+		return "", exit.Usagef("--tenant takes only a tenant name; use --agent for TENANT/AGENT")
 	}
 	if a := get("agent"); a != "" {
 		if strings.Count(a, "/") != 1 {
-			return "", usageError(errors.New("--agent: use TENANT/AGENT"))
+			return "", exit.Usagef("--agent: use TENANT/AGENT")
 		}
 		short = a
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/process"
 	"github.com/hexrdev/hexrd/identity"
 	"github.com/hexrdev/hexrd/internal/quiet"
@@ -75,7 +76,7 @@ func fillNodeFlags(cmd *cobra.Command) error {
 		err = translateOldNodeFlags(cmd)
 	}
 	if err != nil {
-		return usageError(err)
+		return exit.WrongUsage(err)
 	}
 	return nil
 }
@@ -91,7 +92,7 @@ func nodeConfig(cmd *cobra.Command) (server.Config, error) {
 	get := func(name string) string { return cmd.Flag(name).Value.String() }
 	log, err := newLogger(cmd.ErrOrStderr(), get("log-level"), get("log-format"))
 	if err != nil {
-		return server.Config{}, usageError(err)
+		return server.Config{}, exit.WrongUsage(err)
 	}
 	cfg := server.Config{
 		DataDir: get("data-dir"), Bind: get("bind"), Advertise: get("advertise"),
@@ -117,10 +118,10 @@ func nodeConfig(cmd *cobra.Command) (server.Config, error) {
 	cfg.Snapshots.Trailing, _ = cmd.Flags().GetUint64("trailing-entries")
 	cfg.Snapshots.Interval, _ = cmd.Flags().GetDuration("snapshot-interval")
 	if err := cfg.Validate(); err != nil {
-		return server.Config{}, usageError(err)
+		return server.Config{}, exit.WrongUsage(err)
 	}
 	if err := process.CheckUser(cfg.DataDir); err != nil {
-		return server.Config{}, usageError(err)
+		return server.Config{}, exit.WrongUsage(err)
 	}
 	return cfg, nil
 }

@@ -2,8 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -11,6 +9,7 @@ import (
 
 	"github.com/hexrdev/hexrd/client"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/people"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/internal/lazyregexp"
 	"github.com/hexrdev/hexrd/internal/oidcid"
 )
@@ -52,12 +51,12 @@ func (u *userFlags) parse(name string) (p oidcid.Person, classes []string, _ err
 		p.Claim, p.Value = "sub", sub
 	}
 	if p.Value == "" {
-		return p, nil, usageError(errors.New("name the person by an ASCII email address, or as sub:SUBJECT"))
+		return p, nil, exit.Usagef("name the person by an ASCII email address, or as sub:SUBJECT")
 	}
 	for class, tenants := range map[string][]string{"provisioner": u.provisioner, "auditor": u.auditor} {
 		for _, tenant := range tenants {
 			if !tenantName.MatchString(tenant) || strings.Trim(tenant, ".") == "" || strings.HasPrefix(tenant, "--") {
-				return p, nil, usageError(fmt.Errorf("--%s takes the name of a tenant, such as acme", class))
+				return p, nil, exit.Usagef("--%s takes the name of a tenant, such as acme", class)
 			}
 			classes = append(classes, class+"/"+tenant)
 		}
@@ -85,7 +84,7 @@ func (u *userFlags) add(ctx context.Context, o output, c *client.Client, args []
 		return err
 	}
 	if len(classes) == 0 {
-		return usageError(errors.New("give at least one of --provisioner, --auditor, --auditor-all and --operator"))
+		return exit.Usagef("give at least one of --provisioner, --auditor, --auditor-all and --operator")
 	}
 	d, err := people.Read(ctx, c)
 	if err != nil {
@@ -96,8 +95,8 @@ func (u *userFlags) add(ctx context.Context, o output, c *client.Client, args []
 		return err
 	}
 	if _, domain := oidcid.Email(p.String()); domain != "" && !slices.Contains(provider.GetEmailDomains(), domain) {
-		return usageError(fmt.Errorf("%s is not an --email-domain of the provider %s, which has %q. To add this person as sub:SUBJECT, "+
-			"have them run `hexrd login`, which prints the command", domain, provider.GetName(), provider.GetEmailDomains()))
+		return exit.Usagef("%s is not an --email-domain of the provider %s, which has %q. To add this person as sub:SUBJECT, "+
+			"have them run `hexrd login`, which prints the command", domain, provider.GetName(), provider.GetEmailDomains())
 	}
 	p.Issuer = provider.GetName()
 	user, err := d.Add(ctx, p, classes)

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/dotenv"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
@@ -31,7 +32,7 @@ func readValue(cmd *cobra.Command, file string) ([]byte, error) {
 		value, err := readHidden(int(f.Fd()))
 		_, _ = fmt.Fprintln(cmd.ErrOrStderr())
 		if err == nil && len(value) == 0 {
-			err = usageError(errors.New("no value was entered, so nothing was changed"))
+			err = exit.Usagef("no value was entered, so nothing was changed")
 		}
 		return value, err
 	}
@@ -48,10 +49,10 @@ func readValue(cmd *cobra.Command, file string) ([]byte, error) {
 		return nil, fmt.Errorf("read value: %w", err)
 	}
 	if len(value) > maxValue {
-		return nil, usageError(fmt.Errorf("the value is larger than %d bytes", maxValue))
+		return nil, exit.Usagef("the value is larger than %d bytes", maxValue)
 	}
 	if value = client.WithoutNewline(withoutMark(value)); len(value) == 0 && file != os.DevNull {
-		return nil, usageError(errors.New("the value is empty, so nothing was changed: check the command's input, or use --file " + os.DevNull + " to store an empty value"))
+		return nil, exit.WrongUsage(errors.New("the value is empty, so nothing was changed: check the command's input, or use --file " + os.DevNull + " to store an empty value"))
 	}
 	if doubt := doubtAbout(value); doubt != "" {
 		cmd.PrintErrf("hexrd: the value %s. hexrd does not change that; if it is a mistake, store the value again\n", doubt)
