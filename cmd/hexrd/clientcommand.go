@@ -24,14 +24,23 @@ func clientCommand(use, short string, args cobra.PositionalArgs, do func(ctx con
 func scopedCommand(use, short string, args cobra.PositionalArgs,
 	do func(ctx context.Context, o output, c *client.Client, scope string, args []string) error,
 ) *cobra.Command {
-	var cmd *cobra.Command
-	cmd = clientCommand(use, short, args, func(ctx context.Context, o output, c *client.Client, args []string) error {
+	cmd := &cobra.Command{Use: use, Short: short, Args: args}
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		return withScope(cmd, func(ctx context.Context, c *client.Client, scope string) error {
+			return do(ctx, outputOf(cmd), c, scope, args)
+		})
+	}
+	addScopeFlags(cmd)
+	return cmd
+}
+
+// withScope is withClient for a command with the scope flags.
+func withScope(cmd *cobra.Command, do func(ctx context.Context, c *client.Client, scope string) error) error {
+	return withClient(cmd, func(ctx context.Context, c *client.Client) error {
 		scope, err := scopeOf(ctx, cmd, c)
 		if err != nil {
 			return err
 		}
-		return do(ctx, o, c, scope, args)
+		return do(ctx, c, scope)
 	})
-	addScopeFlags(cmd)
-	return cmd
 }

@@ -74,12 +74,8 @@ The cloud must trust the cluster's issuer: "hexrd issuer --help" explains how to
 			if err != nil {
 				return err
 			}
-			return withClient(cmd, func(ctx context.Context, c *client.Client) error {
+			return withScope(cmd, func(ctx context.Context, c *client.Client, scope string) error {
 				o := outputOf(cmd)
-				scope, err := scopeOf(ctx, cmd, c)
-				if err != nil {
-					return err
-				}
 				resp, err := c.Put(ctx, args[0], nil, client.PutOptions{Scope: scope, Role: role})
 				if err != nil {
 					return err

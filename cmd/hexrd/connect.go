@@ -49,7 +49,7 @@ standard input. If the browser runs on another machine, paste the URL that it is
 			if err := c.readClientSecret(); err != nil {
 				return err
 			}
-			return withClient(cmd, c.run)
+			return withScope(cmd, c.run)
 		},
 	}
 	addScopeFlags(cmd)
@@ -81,10 +81,8 @@ func (c *connection) readClientSecret() error {
 	return nil
 }
 
-func (c *connection) run(ctx context.Context, cluster *client.Client) (err error) {
-	if c.put.Scope, err = scopeOf(ctx, c.cmd, cluster); err != nil {
-		return err
-	}
+func (c *connection) run(ctx context.Context, cluster *client.Client, scope string) (err error) {
+	c.put.Scope = scope
 	redirect, err := consent.OpenRedirect(ctx, c.redirectURL)
 	if err != nil {
 		return exit.Usagef("--redirect-url: %w", err)

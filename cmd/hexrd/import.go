@@ -101,10 +101,8 @@ func importDotenv(cmd *cobra.Command, file string, flags importFlags) error {
 
 // withPlan checks entries against the command's cluster and scope.
 func withPlan(cmd *cobra.Command, entries []importer.Entry, cfg importer.Config, do func(context.Context, *client.Client, *importer.Plan) error) error {
-	return withClient(cmd, func(ctx context.Context, c *client.Client) (err error) {
-		if cfg.Scope, err = scopeOf(ctx, cmd, c); err != nil {
-			return err
-		}
+	return withScope(cmd, func(ctx context.Context, c *client.Client, scope string) error {
+		cfg.Scope = scope
 		plan := importer.NewPlan(entries, cfg)
 		if err := plan.Check(ctx, c); err != nil {
 			return fmt.Errorf("%w. Nothing was imported", err)

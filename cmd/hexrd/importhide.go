@@ -20,11 +20,8 @@ func importHidden(cmd *cobra.Command, file string, flags importFlags) error {
 	to := importer.Provisioning{Proxy: flags.proxy, DryRun: flags.dryRun, Log: cmd.ErrOrStderr()}
 	to.CallerFlags = repeatFlags(cmd, "context", "addr", "socket", "cert", "key", "bundle")
 	to.ScopeFlags = repeatFlags(cmd, "agent", "tenant", "scope")
-	return withClient(cmd, func(ctx context.Context, c *client.Client) (err error) {
-		to.Client, to.DevDir = c, calledDevDir(cmd)
-		if to.Scope, err = scopeOf(ctx, cmd, c); err != nil {
-			return err
-		}
+	return withScope(cmd, func(ctx context.Context, c *client.Client, scope string) error {
+		to.Client, to.Scope, to.DevDir = c, scope, calledDevDir(cmd)
 		plan, err := files.Provision(ctx, to)
 		if err != nil || !outputOf(cmd).json { // people have the table
 			return err

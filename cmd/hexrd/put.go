@@ -80,10 +80,8 @@ value: to let agents read it, put it again with --broker none.`,
 					return err
 				}
 			}
-			return withClient(cmd, func(ctx context.Context, c *client.Client) error {
-				if opts.Scope, err = scopeOf(ctx, cmd, c); err != nil {
-					return err
-				}
+			return withScope(cmd, func(ctx context.Context, c *client.Client, scope string) error {
+				opts.Scope = scope
 				if opts.Metadata == nil && opts.Binding == nil && calledDevDir(cmd) != "" && visibility.Judge(v).Kind == visibility.Plain {
 					opts.Metadata = visibility.SettingLabels() // as an import does
 				}

@@ -91,11 +91,7 @@ func putClientSecret(cmd *cobra.Command, path string) error {
 	if err != nil {
 		return exit.WrongUsage(err)
 	}
-	return withClient(cmd, func(ctx context.Context, c *client.Client) error {
-		scope, err := scopeOf(ctx, cmd, c)
-		if err != nil {
-			return err
-		}
+	return withScope(cmd, func(ctx context.Context, c *client.Client, scope string) error {
 		resp, err := c.SetClientSecret(ctx, path, scope, client.NewValue([]byte(secret)))
 		if err != nil {
 			return err

@@ -27,8 +27,7 @@ func offerToHide(cmd *cobra.Command, v *visibility.Variable) (*hexrv1.Binding, e
 	}
 	decided := repeatFlags(cmd, "file", "agent", "tenant", "scope") != "" // a script must not wait for an answer
 	v.Stored = map[string]string{}
-	err := withClient(cmd, func(ctx context.Context, c *client.Client) error {
-		scope, err := scopeOf(ctx, cmd, c)
+	err := withScope(cmd, func(ctx context.Context, c *client.Client, scope string) error {
 		stored := calls.Stored{All: map[string]*hexrv1.SecretInfo{}, Plain: v.Stored}
 		for s := range c.List(ctx, client.ListOptions{Scope: scope}) { // the put reports a failure
 			stored.All[s.GetPath()], v.Stored[s.GetPath()] = s, visibility.Unread
@@ -36,8 +35,8 @@ func offerToHide(cmd *cobra.Command, v *visibility.Variable) (*hexrv1.Binding, e
 		who, _ := c.WhoAmI(ctx)
 		decided = decided || who.GetClass() != "agent" // a provisioner has hidden the key, or made it readable
 		stored.Agent = hexrv1.SplitID(who.GetTakenFor())
-		_, unchecked := quarantine.Filter(ctx, calledDevDir(cmd), stored)
-		return errors.Join(err, unchecked)
+		_, err := quarantine.Filter(ctx, calledDevDir(cmd), stored)
+		return err
 	})
 	service, terminal := visibility.Judge(*v).Preset, hideTerminalOf(cmd)
 	if err != nil || decided || terminal == nil || !fitsPreset(*v, service) {

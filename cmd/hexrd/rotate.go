@@ -49,10 +49,8 @@ With --every, the command only sets the rotation interval; see "hexrd list --ove
 					return err
 				}
 			}
-			return withClient(cmd, func(ctx context.Context, c *client.Client) (err error) {
-				if opts.Scope, err = scopeOf(ctx, cmd, c); err != nil {
-					return err
-				}
+			return withScope(cmd, func(ctx context.Context, c *client.Client, scope string) error {
+				opts.Scope = scope
 				if schedule != nil {
 					resp, err := c.SetRotation(ctx, args[0], opts.Scope, *schedule)
 					if err != nil {
