@@ -231,6 +231,15 @@ func (c *Control) Client(ctx context.Context, id string) (*client.Client, error)
 	return client.Dial(ctx, client.Config{Addrs: access.Addrs, Socket: access.Socket})
 }
 
+// Dial is Client for the running cluster in dir.
+func Dial(ctx context.Context, dir, id string) (*client.Client, error) {
+	c, err := Find(ctx, dir)
+	if err != nil {
+		return nil, err
+	}
+	return c.Client(ctx, id)
+}
+
 func (c *Control) call(ctx context.Context, method, path string, req, resp any) error {
 	ctx, cancel := context.WithTimeout(ctx, controlTimeout)
 	defer cancel()

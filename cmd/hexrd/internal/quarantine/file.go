@@ -69,11 +69,7 @@ func (f file) settle(ctx context.Context, l *ledger) error {
 
 // readAudit gives the ledger the agent's new rows. A query goes through the log, so it sees every completed write.
 func (f file) readAudit(ctx context.Context, l *ledger) error {
-	control, err := dev.Find(ctx, f.devDir)
-	if err != nil {
-		return err
-	}
-	c, err := control.Client(ctx, auditor)
+	c, err := dev.Dial(ctx, f.devDir, auditor)
 	if err != nil {
 		return err
 	}

@@ -47,11 +47,7 @@ func (d *Dotenv) Import(ctx context.Context, to Dev) error {
 	if err != nil {
 		return err
 	}
-	control, err := dev.Find(ctx, to.Dir)
-	if err != nil {
-		return err
-	}
-	provisioner, err := control.Client(ctx, "/hexr/provisioner/"+kept.Agent.Tenant+"/dev")
+	provisioner, err := dev.Dial(ctx, to.Dir, "/hexr/provisioner/"+kept.Agent.Tenant+"/dev")
 	if err != nil {
 		return err
 	}

@@ -170,7 +170,7 @@ func (p *Plan) put(ctx context.Context, c *client.Client, pace *rate.Limiter, e 
 		return err
 	}
 	e.Stored, err = calls.Patiently(ctx, func() (*hexrv1.PutResponse, error) { return c.Put(ctx, e.Path, e.Value, p.options(e)) })
-	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Reason == "VERSION_CONFLICT" {
+	if calls.Reason(err) == "VERSION_CONFLICT" {
 		e.Skipped, err = "it exists", nil
 	}
 	return err

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/internal/certpem"
 	"github.com/hexrdev/hexrd/internal/textfile"
 )
 
@@ -42,7 +43,7 @@ func chooseCAs(text []byte, host string) (string, error) {
 		if err != nil {
 			continue
 		}
-		encoded := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert.Raw})
+		encoded := certpem.Encode(cert.Raw)
 		all = append(all, encoded...)
 		if region != nil && slices.Contains(strings.Fields(cert.Subject.CommonName), region[1]) {
 			regional = append(regional, encoded...)

@@ -3,7 +3,6 @@ package targets
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 
@@ -11,6 +10,7 @@ import (
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/calls"
 )
 
 // optionsLevel is the feature level that added leads, and a database's CA and password authentication.
@@ -49,10 +49,7 @@ func Put(ctx context.Context, c *client.Client, path string, value []byte, o cli
 }
 
 // NeedsUpgrade reports whether a put failed because the cluster's feature level is too low.
-func NeedsUpgrade(err error) bool {
-	refused, ok := errors.AsType[*client.Error](err)
-	return ok && refused.Reason == "UPGRADE_NEEDED"
-}
+func NeedsUpgrade(err error) bool { return calls.Reason(err) == "UPGRADE_NEEDED" }
 
 // PlaceFlag returns the flag, after a space, that sends a value where a target does. A bearer token needs none.
 func PlaceFlag(t *hexrv1.Target) string {

@@ -45,11 +45,7 @@ func openStore(ctx context.Context, cfg Config) (*store, error) {
 	if _, err := quarantine.Filter(ctx, s.dir, s.Stored); err != nil { // the run names them
 		return nil, err
 	}
-	control, err := dev.Find(ctx, s.dir)
-	if err != nil {
-		return nil, err
-	}
-	s.provisioner, err = control.Client(ctx, "/hexr/provisioner/"+s.Agent.Tenant+"/dev")
+	s.provisioner, err = dev.Dial(ctx, s.dir, "/hexr/provisioner/"+s.Agent.Tenant+"/dev")
 	return s, err
 }
 

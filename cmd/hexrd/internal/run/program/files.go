@@ -210,10 +210,9 @@ func (f *Files) renew(ctx context.Context, path string) error {
 	if err == nil && f.scopes != nil && secret.Scope != f.scopes[path] { // one role has got its own secret since the start
 		err = client.ErrNotFound
 	}
-	var refused *client.Error
 	switch {
 	case err == nil, errors.Is(err, client.ErrNotFound):
-	case !f.starting() && errors.As(err, &refused) && slices.Contains([]string{"BROKERED", "CLOUD_ROLE", "DENIED"}, refused.Reason):
+	case !f.starting() && slices.Contains([]string{"BROKERED", "CLOUD_ROLE", "DENIED"}, calls.Reason(err)):
 		_, _ = fmt.Fprintf(f.log, "hexrd: %s: %v\n", path, err)
 	default:
 		return fmt.Errorf("%s: %w", path, err)
