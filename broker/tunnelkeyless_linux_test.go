@@ -30,7 +30,7 @@ func TestSameUserNeedsNoPassword(t *testing.T) {
 		"others denied":        {mode: modeDeny, to: other, agent: browser, want: refused},
 		"bound, others denied": {mode: modeDeny, to: bound, agent: browser, want: refused},
 		"in reach":             {mode: modeSandbox, to: other, agent: browser},
-		"bound, out of reach":  {mode: modeSandbox, to: bound, agent: browser, want: refused},
+		"bound, out of reach":  {mode: modeSandbox, to: bound, agent: browser, want: refused + ": " + strings.Replace(errNotReached.Message, "HOST[:PORT]", bound, 1)},
 	} {
 		tunnels, err := newTunnels(c.mode, []string{bound}, services.upstream())
 		if err != nil {

@@ -114,8 +114,9 @@ def test_huskys_hooks_are_read_only(sh: User) -> None:
         tree.only_outside("mkdir -p .husky/_; touch .husky/_/pre-commit", "Read-only")
     sh.only_outside("touch .husky/pre-push", "Read-only")
     for path in (".git", ".husky", ".husky/_"):
-        said = sh.notices(f"{RUN} --write {path} -- touch .husky/_/pre-commit")
-        assert said.endswith("outside the sandbox: .husky/_/pre-commit\n")
+        said = sh.notices(f"{RUN} --write {path} -- sh -c 'echo >>.husky/_/pre-commit'")
+        assert "ran: .husky/_/pre-commit." in said
+    assert "changed" not in sh.notices(f"{RUN} --write .git -- touch .husky/_/pre-commit")
     sh.only_outside("mv .husky old", "busy")
 
 
@@ -128,7 +129,7 @@ def test_hooks_in_a_subdirectory_cannot_be_replaced(web: User) -> None:
 def test_linked_hooks(sh: User) -> None:
     sh("mv .git/hooks hooks && ln -s ../hooks .git/hooks && ln -s ../file hooks/pre-push")
     sh.only_outside("touch hooks/pre-commit", "Read-only")
-    assert "outside the sandbox: hooks/pre-push" in sh.notices(f"{RUN} -- touch file")
+    assert "ran: file." in sh.notices(f"{RUN} -- chmod +x file")
     sh("ln -s hooks link && git config core.hooksPath link")
-    assert "outside the sandbox: link" in sh.notices(f"{RUN} -- ln -sfn ~/.ssh link")
+    assert "link. Check" in sh.notices(f"{RUN} -- ln -sfn ~/.ssh link")
     sh(CONFINED)

@@ -13,8 +13,6 @@ import (
 	"strings"
 	"syscall"
 	"time"
-
-	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
 )
 
 // InitArg is the only argument of the sandbox's PID 1.
@@ -124,9 +122,6 @@ func (h *Host) publish(address string) error {
 // Report returns what the user should know after the program has exited.
 func (h *Host) Report(ctx context.Context) []string {
 	lines := h.plan.refusals()
-	if changed := h.plan.changedHooks(h.opened); len(changed) > 0 {
-		lines = append(lines, "warning: git's hooks changed, and will run outside the sandbox: "+notice.ShortList(changed))
-	}
 	if changed := h.plan.changedRepositories(h.opened); len(changed) > 0 {
 		lines = append(lines, "warning: new or changed: "+strings.Join(changed, ", ")+
 			". Check or remove these before you use git here: even `git status` can run commands from a nested repository's settings")

@@ -19,15 +19,13 @@ func isRepository(path string, entry fs.DirEntry) bool {
 	return entry.Name() == ".git" || entry.IsDir() && has("HEAD") && (has("objects") || has("commondir"))
 }
 
-func changedSince(path string, since time.Time) bool {
-	var stat unix.Stat_t // a program can set the modification time, but not this one
-	return unix.Lstat(path, &stat) == nil && time.Unix(stat.Ctim.Unix()).After(since)
-}
-
 // changedRepositories returns the writable repositories that are new since a time, or have new settings or hooks. It includes
 // changed directories that it cannot list, and omits mounts, which got their warning at the start.
 func (p *Plan) changedRepositories(since time.Time) (found []string) {
-	changed := func(path string) bool { return changedSince(path, since) }
+	changed := func(path string) bool {
+		var stat unix.Stat_t // a program can set the modification time, but not this one
+		return unix.Lstat(path, &stat) == nil && time.Unix(stat.Ctim.Unix()).After(since)
+	}
 	for _, m := range p.Mounts {
 		if !m.Writable || filepath.Base(m.Target) == ".git" || m.Source != m.Target {
 			continue

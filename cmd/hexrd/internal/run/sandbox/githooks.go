@@ -4,11 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -54,7 +52,9 @@ func (p *Plan) protectHooks(ctx context.Context) error {
 				return fmt.Errorf("protect git's hooks in %s: %w", p.short(source), err)
 			}
 		}
-		p.Hooks = append(p.Hooks, dir)
+		if (holder.Writable || within(p.Project, dir)) && !within(source, p.Project) { // a flag or a link may still let them change
+			p.Hooks = append(p.Hooks, dir)
+		}
 	}
 	p.pinParents()
 	return nil
@@ -71,28 +71,4 @@ func (p *Plan) mountHooks(holder Mount, dir string) error {
 	}
 	p.mount(Mount{Source: dir, Target: dir})
 	return errors.Join(err, root.Close())
-}
-
-// changedHooks returns the hooks that changed although protectHooks ran: through a flag, or a symbolic link.
-func (p *Plan) changedHooks(since time.Time) (found []string) {
-	changed := func(path string) bool {
-		m, _ := p.showing(path)
-		return m.Writable && changedSince(path, since)
-	}
-	for _, dir := range distinct(p.Hooks) {
-		for link := dir; link != "/"; link = filepath.Dir(link) {
-			if _, err := os.Readlink(link); err == nil && changed(link) {
-				found = append(found, p.short(link))
-			}
-		}
-		for _, pattern := range []string{"*", "_/*"} {
-			names, _ := fs.Glob(os.DirFS(dir), pattern)
-			for _, name := range names {
-				if hook := filepath.Join(dev.RealPath(dir), name); name != "_" && slices.ContainsFunc([]string{hook, dev.RealPath(hook)}, changed) {
-					found = append(found, p.short(hook))
-				}
-			}
-		}
-	}
-	return found
 }

@@ -31,11 +31,15 @@ const (
 // snapshot is the state of a project's settings.
 type snapshot struct {
 	Project, WorkDir string
+	Hooks            []string          // git's directories
 	Hashes           map[string]string // by absolute path; empty for a directory that can be listed
 }
 
-func takeSnapshot(project, workDir string) snapshot {
-	s := snapshot{project, workDir, map[string]string{}}
+func takeSnapshot(project, workDir string, hooks []string) snapshot {
+	s := snapshot{project, workDir, hooks, map[string]string{}}
+	for _, dir := range hooks {
+		s.add(dir)
+	}
 	s.search(project, settingsDepth)
 	for dir := workDir; dir != project && within(project, dir); dir = filepath.Dir(dir) {
 		s.search(dir, 1)
@@ -105,7 +109,7 @@ func fingerprint(path string, info os.FileInfo) string {
 
 // warning names the files that differ now, if any.
 func (s snapshot) warning(when string) []string {
-	now := takeSnapshot(s.Project, s.WorkDir).Hashes
+	now := takeSnapshot(s.Project, s.WorkDir, s.Hooks).Hashes
 	var changed []string
 	for _, path := range distinct(slices.Collect(maps.Keys(s.Hashes)), slices.Collect(maps.Keys(now))) {
 		switch name := hexrv1.Printable(strings.TrimPrefix(path, s.Project+"/")); {
@@ -121,7 +125,7 @@ func (s snapshot) warning(when string) []string {
 	if len(changed) == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("warning: settings changed %s: %s. Check them before you use a coding agent or editor outside the sandbox, since they can run commands",
+	return []string{fmt.Sprintf("warning: settings changed %s: %s. Check them before you use git, a coding agent or an editor outside the sandbox, since they can run commands",
 		when, strings.Join(changed, ", "))}
 }
 
@@ -133,8 +137,8 @@ type settingsWatch struct {
 
 func snapshotDir() string { return filepath.Join(stateDir(), "snapshots") }
 
-func watchSettings(project, workDir string) (_ *settingsWatch, err error) {
-	w := &settingsWatch{before: takeSnapshot(project, workDir)}
+func watchSettings(project, workDir string, hooks []string) (_ *settingsWatch, err error) {
+	w := &settingsWatch{before: takeSnapshot(project, workDir, hooks)}
 	if err := durable.MakeDir(snapshotDir()); err != nil {
 		return nil, err
 	}

@@ -28,7 +28,7 @@ func (h *Host) beginWatches(ctx context.Context) error {
 			h.watches = append(h.watches, session)
 		}
 	}
-	settings, err := watchSettings(p.Project, p.WorkDir)
+	settings, err := watchSettings(p.Project, p.WorkDir, p.Hooks)
 	if err == nil {
 		h.watches = append(h.watches, settings)
 	}
