@@ -23,7 +23,7 @@ func newEnvironmentTopic() *cobra.Command {
 // flagGroups are the headings under which a command's help lists its flags.
 var flagGroups = map[string][]struct{ title, flags string }{
 	"hexrd run": {
-		{"Importing:", "import allow-host"},
+		{"Importing:", "import rewrite allow-host"},
 		{"Choosing secrets:", "env env-names file cloud only"},
 		{"Identity:", "as identity"},
 		{"Hidden keys:", "proxy others allow-guessable broker broker-id"},

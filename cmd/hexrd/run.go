@@ -12,7 +12,7 @@ import (
 
 func newRunCommand() *cobra.Command {
 	var o run.Options
-	var proxy, sandboxed bool
+	var proxy, sandboxed, rewrite bool
 	var others string
 	cmd := &cobra.Command{
 		Use:   "run [flags] -- CMD [ARG...]",
@@ -23,6 +23,9 @@ If neither HEXR_ADDR nor SPIFFE_ENDPOINT_SOCKET is set, hexrd run uses the dev c
 starts it if necessary. There, the program gets every secret whose path is a valid variable
 name, and --import first copies a .env file into the cluster. With any other cluster, the
 program gets only the plain secrets named by --env-names, --env or --file.
+
+--rewrite lets the imported file stay in the project. hexrd saves the original elsewhere, replaces
+the hidden keys with placeholders, and leaves plain settings for the program to load.
 
 --env-names sets each variable that a file such as .env.example names, and ignores the file's
 values. It fails with a list of those that are neither stored nor already set.
@@ -76,6 +79,9 @@ With a sandbox, hexrd stays and forwards signals, and exits with 128+N if signal
 			if others != "allow" && others != "deny" {
 				return run.ErrOthers
 			}
+			if o.Rewrite = given(cmd, "rewrite", rewrite); o.Rewrite != nil && len(o.Imports) == 0 {
+				return exit.Usagef("--rewrite requires --import")
+			}
 			if o.Caller, err = callerConfig(cmd); err != nil {
 				return err
 			}
@@ -95,6 +101,7 @@ With a sandbox, hexrd stays and forwards signals, and exits with 128+N if signal
 	f.StringVar(&o.BrokerID, "broker-id", "", "the broker's SPIFFE ID, if an identity rule maps it to a broker")
 	f.StringVar(&o.As, "as", "", "dev cluster identity to run as: TENANT/AGENT[/PROCESS], comma-separated for several (default: from @hexr_agent, the project's, or dev/DIRECTORY)")
 	f.StringArrayVar(&o.Imports, "import", nil, "import this .env file into the dev cluster first; can be repeated, and later files win")
+	f.BoolVar(&rewrite, "rewrite", false, "with --import: replace the file's hidden keys with placeholders (default: as the file was imported)")
 	f.StringSliceVar(&o.AllowedHosts, "allow-host", nil, "with --import: let the file bind keys to this host, such as a gateway; can be repeated")
 	f.StringSliceVar(&o.Only, "only", nil, "give the program only these secrets, and no SPIFFE identity; comma-separated or repeated")
 	f.BoolVar(&proxy, "proxy", false, "also act as the program's HTTPS proxy (default: as the project was imported)")

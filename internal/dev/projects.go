@@ -28,6 +28,9 @@ type Project struct {
 	// NoSandbox marks an import with --sandbox=false. The project then takes no sandbox from its other directories.
 	NoSandbox bool `json:"no_sandbox,omitempty"`
 
+	// Rewritten are the files that hold placeholders, relative to Dir and without symbolic links.
+	Rewritten []string `json:"rewritten,omitempty"`
+
 	// Implicit marks a project that the user neither imported nor linked. A file may have chosen its agent, so it
 	// keeps no other directory from that agent, and subdirectories do not inherit it.
 	Implicit bool `json:"implicit,omitempty"`

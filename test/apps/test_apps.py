@@ -85,5 +85,27 @@ def test_same_under_hexrd(app: Application, services: Services, tmp_path: Path, 
     assert not readable
 
 
+def test_langgraph_loads_the_rewritten_file(services: Services, tmp_path: Path, pytestconfig: pytest.Config) -> None:
+    """`langgraph dev` lets the file override its environment, and only the file has MODEL."""
+    app = next(app for app in APPLICATIONS if app.project == "langgraph")
+    if app.project not in pytestconfig.getoption("project"):
+        pytest.skip("not in APP")
+
+    services.requests = set()
+    with app.checkout(tmp_path) as sh:
+        keys = real_keys(sh("echo OPENAI_BASE_URL=https://api.openai.com/v1 >>.env && cat .env"))
+        try:
+            print(sh("hexrd run --import .env --proxy --rewrite -- true 2>&1"))
+            result, terminal = app.run(sh, "hexrd run --")
+            environment = sh("hexrd run -- env")
+        finally:
+            sh("hexrd dev stop")
+        assert not real_keys(environment + sh("cat .env"))
+    assert result == app.expected
+    assert {key for request in services.requests for key in request.keys} == keys
+    assert "MODEL=gpt" not in environment
+    assert len(re.findall("hexrd: .*", terminal)) <= 1
+
+
 def real_keys(text: str) -> set[str]:
     return {name for name, key in KEYS.items() if key in text}

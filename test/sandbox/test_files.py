@@ -52,6 +52,17 @@ def test_an_edited_agent_needs_as(sh: User) -> None:
     assert sh("hexrd run --as dev/unclaimed -- sh -c 'test ! -e ~/.ssh && python agent.py'") == "theirs\n"
 
 
+def test_a_rewritten_file_stays_and_its_original_is_absent(sh: User) -> None:
+    seen = sh(f"cp ~/shop.env .env && {RUN} --import .env --rewrite -- cat .env")
+    assert "hexr~OPENAI_API_KEY" in seen
+    assert REAL not in seen
+    saved = f"~/.local/state/hexrd-originals/{sh.directory.name}-*/1.env"
+    sh.only_outside(f"cat {saved}", "No such file")
+    assert "saved originals" in sh(f"{RUN} --read {saved} -- true", code=2)
+    sh.write(".env", "COPIED_TOKEN=${OTHER_TOKEN}")
+    assert "from your shell" in sh(f"OTHER_TOKEN=shell-secret {RUN} --import .env -- true", code=2)
+
+
 def test_a_visible_key_stops_the_start(sh: User) -> None:
     assert "move the file" in sh(f"cp ~/shop.env keys && {RUN} --import keys -- true", code=2)
     assert "standard input" in sh(f"{RUN} --import /dev/stdin -- true <~/shop.env", code=2)

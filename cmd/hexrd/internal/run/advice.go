@@ -1,6 +1,7 @@
 package run
 
 import (
+	"os"
 	"slices"
 	"strings"
 
@@ -9,6 +10,28 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/sourcecode"
 	"github.com/hexrdev/hexrd/internal/presets"
 )
+
+var composeFiles = []string{"compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml"}
+
+// adviseOnFiles warns of .env files that disagree with the cluster, or that a container would get instead of hexrd's variables.
+func (r *run) adviseOnFiles(access *program.Access, env program.Env) {
+	access.OfferImport(env, r.leftovers())
+	if rewritten := r.rewritten(); len(rewritten.Files) > 0 {
+		access.CheckRewritten(env, rewritten)
+	} else if r.who.DevDir != "" && len(access.Brokered()) > 0 && r.usesContainers() {
+		access.Say("warning: containers cannot use this run's hidden keys, and `env_file: .env` gives them the real ones. " +
+			"For Compose, keep the file in the project, import it with --rewrite, and run `hexrd project compose`")
+	}
+}
+
+func (r *run) usesContainers() bool {
+	exists := func(file string) bool {
+		_, err := os.Stat(file)
+		return err == nil
+	}
+	name := program.Name(r.Command)
+	return name == "docker" || name == "docker-compose" || len(r.Imports) > 0 && slices.ContainsFunc(composeFiles, exists)
+}
 
 // adviseOnImport names the calls that would miss the broker. Ordinary starts report only the failures that happen.
 func (r *run) adviseOnImport(access *program.Access, env program.Env) {

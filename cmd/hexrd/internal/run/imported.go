@@ -7,38 +7,68 @@ import (
 	"slices"
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/importer"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
 // parentsDotenv matches the files above a project that dotenv libraries and monorepo tools load.
 var parentsDotenv = regexp.MustCompile(`^(\.\./)+\.env[^/]*$`)
 
+func isProjectFile(relative string) bool {
+	return filepath.IsLocal(relative) || parentsDotenv.MatchString(relative)
+}
+
+// importFiles stores the variables, and only then takes the keys out of the files that are to be rewritten.
+func (r *run) importFiles(ctx context.Context, imports *importer.Dotenv) error {
+	to := importer.Dev{
+		Dir: r.who.DevDir, Proxy: r.proxy, Dial: r.who.Dial, Log: r.Caller.Log, Sandboxed: r.plan != nil,
+		Rewritten: r.importsToRewrite(), Project: r.place.Dir, Adapted: program.Adapted(),
+	}
+	for _, file := range to.Rewritten {
+		if err := r.checkRewritable(file); err != nil {
+			return err
+		}
+	}
+	if err := imports.Import(ctx, to); err != nil {
+		return err
+	}
+	if err := r.rememberFiles(ctx); err != nil {
+		return err
+	}
+	return imports.Rewrite(ctx, to)
+}
+
 // rememberFiles adds this run's imports to its project, except for pipes and for files that are in a safe place already.
 func (r *run) rememberFiles(ctx context.Context) error {
 	known, _ := r.place.Projects.At(r.place.Dir).Of(caller.AgentOf(r.ids))
 	added := slices.DeleteFunc(r.relative(r.place.Dir, r.Imports), func(file string) bool {
-		return slices.Contains(known.Files, file) || !filepath.IsLocal(file) && !parentsDotenv.MatchString(file)
+		return slices.Contains(known.Files, file) || !isProjectFile(file)
 	})
-	if len(added) == 0 {
+	if len(added) == 0 && r.Rewrite == nil {
 		return nil
 	}
 	return dev.UpdateProjects(ctx, r.who.DevDir, func(latest dev.Projects) (dev.Projects, error) {
 		if p, found := latest.At(r.place.Dir).Of(caller.AgentOf(r.ids)); found {
-			p.Files = append(p.Files, added...)
+			p.Files, p.Rewritten = append(p.Files, added...), r.rewrittenAfter(p)
 			latest = latest.With(p)
 		}
 		return latest, nil
 	})
 }
 
-// leftovers returns ./.env and the project's imported files, which may no longer exist. It omits those that this run imports.
+// leftovers returns ./.env and the project's imported files, which may no longer exist. It omits the rewritten ones,
+// and those that this run imports.
 func (r *run) leftovers() []string {
 	p, _ := r.place.Nearest().Of(caller.AgentOf(r.ids))
 	files, imports := r.relative(p.Path(), p.Files), r.relative(r.place.Dir, r.Imports)
 	if !slices.Contains(files, ".env") {
 		files = slices.Insert(files, 0, ".env")
 	}
-	return slices.DeleteFunc(files, func(file string) bool { return slices.Contains(imports, file) })
+	rewritten := r.relative(p.Path(), p.Rewritten)
+	return slices.DeleteFunc(files, func(file string) bool {
+		return slices.Contains(imports, file) || slices.Contains(rewritten, r.target(file))
+	})
 }
 
 // relative returns the paths from the working directory to files that are absolute or relative to dir.

@@ -28,6 +28,7 @@ type run struct {
 	widening *dev.Sandbox  // the flags of plan, as a project remembers them
 	nested   program.Nested
 
+	remembers  bool         // this import makes or updates a project
 	added      *dev.Project // by this run
 	replaced   dev.Projects // implicit ones, by added
 	hadSecrets bool         // its agent, before the import
@@ -69,6 +70,7 @@ func resolve(ctx context.Context, o Options) (*run, error) {
 		r.added, err = r.adopt(ctx)
 		return r, err
 	}
+	r.remembers = true
 	// The claim comes before the secrets, so that no other directory can get them meanwhile.
 	return r, dev.UpdateProjects(ctx, caller.DevDir(), func(latest dev.Projects) (dev.Projects, error) {
 		r.place.Projects = latest
@@ -111,7 +113,7 @@ func (r *run) remember(ctx context.Context) (_ dev.Projects, err error) {
 	p, here := dev.Project{Dir: r.place.Dir, Agent: caller.AgentOf(r.ids), Proxy: r.proxy, Sandbox: r.widening}, r.place.Projects.At(r.place.Dir).Explicit()
 	p.NoSandbox = p.Sandbox == nil && (r.Sandboxed != nil || here.DeclineSandbox())
 	if earlier, found := r.place.Projects.At(p.Dir).Of(p.Agent); found {
-		p.Roles, p.Files = earlier.Roles, earlier.Files
+		p.Roles, p.Files, p.Rewritten = earlier.Roles, earlier.Files, earlier.Rewritten
 	}
 	if len(here) > 0 && p.Agent != "" && here[0].Agent != p.Agent {
 		r.Caller.Say("this directory's default agent stays %s, so add --agent %s to commands such as `hexrd put`", here[0].Agent, p.Agent)

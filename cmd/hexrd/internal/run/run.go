@@ -33,8 +33,8 @@ type Options struct {
 	Imports, AllowedHosts []string
 	Templates             []string // of --env-names
 
-	Proxy, Sandboxed *bool       // nil: as the project was imported
-	Sandbox          dev.Sandbox // added to the project's
+	Proxy, Sandboxed, Rewrite *bool       // nil: as the project was imported
+	Sandbox                   dev.Sandbox // added to the project's
 }
 
 // ErrOthers is the error for a wrong use of --others.
@@ -74,10 +74,7 @@ func (r *run) open(ctx context.Context, imports *importer.Dotenv, names []string
 	}
 	shell, log := environ.Shell(), r.Caller.Log
 	if imports != nil {
-		if err := imports.Import(ctx, importer.Dev{Dir: r.who.DevDir, Proxy: r.proxy, Dial: r.who.Dial, Log: log, Sandboxed: r.plan != nil}); err != nil {
-			return p, err
-		}
-		if err := r.rememberFiles(ctx); err != nil {
+		if err := r.importFiles(ctx, imports); err != nil {
 			return p, err
 		}
 	}
@@ -97,7 +94,7 @@ func (r *run) open(ctx context.Context, imports *importer.Dotenv, names []string
 	if err != nil {
 		return p, err
 	}
-	access.OfferImport(front.Env, r.leftovers())
+	r.adviseOnFiles(access, front.Env)
 	own, err := access.OpenRenewed(ctx, front.Env)
 	if err != nil {
 		return p, err
@@ -163,7 +160,7 @@ func Hide(ctx context.Context, o Options, yes []hide.Approval, user hide.Termina
 	case r.plan != nil:
 		return 0, exit.Usagef("hide runs the program outside this project's sandbox: if you trust the project's files, add --no-sandbox")
 	}
-	session, err := hide.Open(ctx, hide.Config{DevDir: r.who.DevDir, Dial: r.who.Dial, Yes: yes, Terminal: user, Log: o.Caller.Log})
+	session, err := hide.Open(ctx, hide.Config{DevDir: r.who.DevDir, Dial: r.who.Dial, Yes: yes, Terminal: user, Rewrites: len(r.rewritten().Files) > 0, Log: o.Caller.Log})
 	if err != nil {
 		return 0, err
 	}
@@ -181,5 +178,8 @@ func Hide(ctx context.Context, o Options, yes []hide.Approval, user hide.Termina
 		o.Caller.Say("the program left process %d running, which is no longer watched and has lost its HTTPS proxy. "+
 			"To watch a server, start it in the foreground, and press Ctrl-C when you are done", pid)
 	}
-	return code, session.Finish(ctx)
+	if err = session.Finish(ctx); session.HidKeys() {
+		err = errors.Join(err, r.refreshRewritten(ctx))
+	}
+	return code, err
 }

@@ -59,6 +59,9 @@ func (r *run) chooseSandbox() (err error) {
 	for _, file := range r.Imports {
 		cfg.Imported = append(cfg.Imported, caller.Absolute(file))
 	}
+	for _, file := range r.importsToRewrite() {
+		cfg.Rewritten = append(cfg.Rewritten, caller.Absolute(file))
+	}
 	if r.plan, err = sandbox.New(cfg); err != nil {
 		return exit.WrongUsage(err)
 	}
@@ -119,7 +122,8 @@ func (r *run) connectSandbox(ctx context.Context, access *program.Access, front 
 
 // checkLeftovers looks for hidden keys in the sandbox's .env files. One may be a subproject's, so the keys of all projects count.
 func (r *run) checkLeftovers(ctx context.Context, own []*hexrv1.SecretInfo) (err error) {
-	files, place := r.plan.DotenvFiles(), r.place
+	rewritten := r.rewritten()
+	files, place := append(r.plan.DotenvFiles(), r.relative(rewritten.Project, rewritten.Files)...), r.place
 	if len(files) == 0 {
 		return nil
 	}

@@ -57,8 +57,10 @@ func (w Warning) String() string { return w.At.String() + ": " + w.Text }
 
 // Env is the content of one or more files. The zero value is empty.
 type Env struct {
-	Warnings []Warning
+	Warnings  []Warning
+	UsesShell bool // a ${NAME} came from this process's environment
 
+	sources          []source
 	assigned         map[string]Variable // with the names that are left out, since ${NAME} can use them
 	size, statements int
 }
@@ -110,6 +112,7 @@ func (e *Env) Parse(file string, text []byte) error {
 	if e.assigned == nil {
 		e.assigned = map[string]Variable{}
 	}
+	parsed := source{file: file, text: text}
 	s := &scanner{left: string(text), at: Position{file, 1}, warn: e.warn}
 	for flags := s.comments(); s.left != ""; flags = s.comments() {
 		at := s.at
@@ -120,7 +123,11 @@ func (e *Env) Parse(file string, text []byte) error {
 		if err != nil {
 			return fmt.Errorf("%s %w", at, err)
 		}
+		if !next.bare {
+			parsed.assignments = append(parsed.assignments, next)
+		}
 	}
+	e.sources = append(e.sources, parsed)
 	return nil
 }
 

@@ -36,6 +36,7 @@ func (e *Env) expand(text string, inDefault bool) (_ string, err error) {
 		replacement, set := e.Lookup(name)
 		if !set {
 			replacement, set = os.LookupEnv(name)
+			e.UsesShell = e.UsesShell || set
 		}
 		if hasDefault && (!set || replacement == "" && (nested || inDefault)) {
 			if replacement, err = e.expand(text[at[4]+len(":-"):end-len("}")], true); err != nil {

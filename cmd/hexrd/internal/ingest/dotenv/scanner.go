@@ -38,6 +38,8 @@ type statement struct {
 	quote      string // around the value: ', " or none
 	raw        string // the value, without those quotes
 	comment    string
+
+	fromEnd, rawFromEnd int // how many bytes before the end of the file source and raw start
 }
 
 func (s statement) unescaped() string {
@@ -112,10 +114,14 @@ func (s *scanner) statement() (st statement, err error) {
 	if st.quotedName = st.name[0] == '\''; st.quotedName {
 		st.name = strings.Trim(st.name, "'")
 	}
+	st.fromEnd, st.rawFromEnd = len(start), len(s.left)
 	if !st.bare {
 		if st.quote, st.raw, err = s.value(); err != nil {
 			return st, err
 		}
+	}
+	if st.quote != "" || st.raw != "" { // a missing value belongs before the space that starts a comment
+		st.rawFromEnd = len(st.raw) + len(st.quote) + len(s.left)
 	}
 	st.source = start[:len(start)-len(s.left)]
 	rest := s.take(commentLine)

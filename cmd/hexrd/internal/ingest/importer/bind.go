@@ -46,8 +46,10 @@ func (p planner) decide(e *Entry, v dotenv.Variable, before *hexrv1.Binding) (er
 	commented := p.commented[v.Name]
 	hidden := cmp.Or(before, p.kept.All[v.Name].GetBinding())
 	switch {
-	case hidden != nil && (v.Value == "" || dotenv.IsSample(v.Value) || strings.Contains(v.Value, hexrv1.PlaceholderMark)):
-		p.say("%s is unchanged: the file has no key for it", v.Name)
+	case hidden != nil && isNoKey(v.Value):
+		if !p.rewrites(v) || !targets.IsPlaceholder(v.Value) || commented != nil { // an edited comment needs the key
+			p.say("%s is unchanged: the file has no key for it", v.Name)
+		}
 		e.binding, e.Value, e.Unchanged = hidden, nil, true
 	case commented == nil && isDatabase(v.Value, before):
 		e.binding, e.advice, err = p.bindDatabase(v, before)
@@ -70,6 +72,9 @@ func (p planner) decide(e *Entry, v dotenv.Variable, before *hexrv1.Binding) (er
 	if err == nil && !e.Unchanged {
 		if e.binding, err = targets.ForValue(v.Value, e.binding, before); err != nil {
 			return fmt.Errorf("can't be hidden: %w", err)
+		}
+		if p.rewrites(v) { // the containers' port requires it
+			e.binding = targets.WithLead(v.Value, e.binding, before)
 		}
 	}
 	return err

@@ -26,7 +26,11 @@ type Dev struct {
 	Dial  func(context.Context) (*client.Client, error)
 	Log   io.Writer
 
-	Sandboxed bool // the program cannot read the imported files
+	Sandboxed bool // the program cannot read the imported files, unless they are Rewritten
+
+	Rewritten []string // the files that stay in the project, with placeholders
+	Project   string   // its directory
+	Adapted   []string // the settings that are stored even from those files
 }
 
 func (d Dev) say(format string, args ...any) {
@@ -73,6 +77,9 @@ func (p planner) run(ctx context.Context, agent, provisioner *client.Client) (*P
 		p.say("this is a dry run, which stores nothing. The import would report:")
 	} else if err := recorder.write(ctx, agent, plan); err != nil {
 		return nil, plan.Incomplete(err)
+	}
+	if err := p.deleteSettings(ctx, provisioner, plan); err != nil {
+		return nil, err
 	}
 	p.report(plan)
 	p.tryLogins(ctx, plan)
@@ -126,6 +133,9 @@ func (p planner) plan(ctx context.Context, agent, provisioner *client.Client) (*
 		e.routine = p.inDev() && len(e.Value) <= 1<<10 && (e.binding == nil || p.isPreset(&e))
 		e.Unchanged = e.Unchanged || p.isUnchanged(&e)
 		entries = append(entries, e)
+	}
+	if err := p.leaveSettings(entries); err != nil {
+		return nil, nothingImported(err)
 	}
 	plan := NewPlan(entries, cfg)
 	if err := plan.check(ctx, agent, found); err != nil {

@@ -16,10 +16,13 @@ import (
 
 // report tells the user what the import changed, and ends with what the program can see.
 func (p planner) report(plan *Plan) {
-	var entries []*Entry
+	var entries, inFile []*Entry
 	var added, replaced []string
 	for _, e := range plan.Entries {
 		switch {
+		case e.Skipped == staysInFile:
+			inFile = append(inFile, e)
+			continue
 		case e.Skipped != "":
 			p.say("skipped %s: %s", e.Path, e.Skipped)
 			continue
@@ -46,12 +49,16 @@ func (p planner) report(plan *Plan) {
 	}
 	p.sayCopies(entries)
 	p.sayOldUsers(plan)
+	files = strings.Join(slices.DeleteFunc(slices.Clone(p.paths), func(file string) bool { return slices.Contains(p.Rewritten, file) }), " and ")
 	if !p.inDev() {
 		p.say("a program gets these variables from `%s`, and needs %s for hidden keys", p.runCommand(), environ.BrokerEnv)
-	} else if !p.Sandboxed && !strings.HasPrefix(files, "/dev/") { // a pipe leaves nothing behind
+	} else if !p.Sandboxed && files != "" && !strings.HasPrefix(files, "/dev/") { // a pipe leaves nothing behind
 		p.say("now move %s to a safe place: the program can read it here, and hexrd never shows a hidden key again", files)
 	}
-	_, _ = io.WriteString(p.Log, table(entries))
+	if len(inFile) > 0 {
+		p.say("plain settings stay in the file, so the program must load it")
+	}
+	_, _ = io.WriteString(p.Log, table(slices.Concat(entries, inFile)))
 }
 
 // sayCopies warns of readable variables that contain a hidden key.

@@ -63,6 +63,14 @@ func withDefaultLead(value string, b, before *hexrv1.Binding) *hexrv1.Binding {
 	if b.GetLead() != "" || !slices.ContainsFunc(b.GetTargets(), wantsLead) {
 		return nil
 	}
+	return WithLead(value, b, before)
+}
+
+// WithLead returns a copy of b with a lead. It returns b itself if that has one, is nil or is a database's.
+func WithLead(value string, b, before *hexrv1.Binding) *hexrv1.Binding {
+	if b == nil || b.GetLead() != "" || Database(b) != nil {
+		return b
+	}
 	if b.GetExchange() != nil {
 		value = "" // the service gets an access token instead
 	}

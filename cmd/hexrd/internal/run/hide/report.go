@@ -96,7 +96,11 @@ func (s *Session) conclude(ctx context.Context) error {
 	} else {
 		s.say("hexrd: from now on, start the program with `hexrd run --as %s --proxy`", s.store.agentName())
 	}
-	s.say("hexrd: remove these keys from .env files, and rotate any that the program may have kept while it could read them")
+	if s.cfg.Rewrites {
+		s.say("hexrd: rotate any of these keys that the program may have kept while it could read them")
+	} else {
+		s.say("hexrd: remove these keys from .env files, and rotate any that the program may have kept while it could read them")
+	}
 	others, err := s.store.readableSecrets(ctx)
 	for _, k := range s.hidden {
 		if copies := s.store.copiesOf(k, others); len(copies) > 0 {

@@ -17,6 +17,8 @@ import (
 
 // Config of a Session. Without Yes and Terminal, it only reports.
 type Config struct {
+	Rewrites bool // the caller takes hidden keys out of the project's files
+
 	DevDir   string
 	Dial     func(context.Context) (*client.Client, error) // as the program's agent
 	Yes      []Approval
@@ -71,6 +73,9 @@ func Open(ctx context.Context, cfg Config) (*Session, error) {
 
 // Observer must see the program's traffic.
 func (s *Session) Observer() tap.Observer { return s.observer }
+
+// HidKeys reports whether Finish has stored a binding.
+func (s *Session) HidKeys() bool { return len(s.hidden) > 0 }
 
 // Close disconnects from the cluster.
 func (s *Session) Close() { s.store.close() }

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/originals"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
 
@@ -25,15 +26,12 @@ func (p *Plan) checkHidden(cfg Config, homes string) error {
 		return err
 	}
 	for _, dir := range cfg.Cluster {
-		dir = dev.RealPath(dir)
-		for _, m := range p.Mounts {
-			if within(dir, m.Source) {
-				dir = m.Source
-			}
-		}
-		if err := p.refuse(dir, "the dev cluster's files"); err != nil {
+		if err := p.refuseAnyOf(dev.RealPath(dir), "the dev cluster's files"); err != nil {
 			return err
 		}
+	}
+	if err := p.refuseAnyOf(originals.Root(), "the saved originals of .env files"); err != nil {
+		return err
 	}
 	stdin, _ := os.Stdin.Stat()
 	for _, file := range cfg.Imported {
@@ -43,14 +41,24 @@ func (p *Plan) checkHidden(cfg Config, homes string) error {
 		if _, err := resolve(file, append([]string{p.Project}, cfg.Write...)); err != nil && !errors.Is(err, fs.ErrNotExist) { // a pipe has no path
 			return fmt.Errorf("--import: %w", err)
 		}
-		if _, visible := p.showing(dev.RealPath(file)); visible {
-			return fmt.Errorf("the program could read %s in the sandbox: move the file to your home directory, and import it from there", p.short(file))
+		if _, visible := p.showing(dev.RealPath(file)); visible && !slices.Contains(cfg.Rewritten, file) {
+			return fmt.Errorf("the program could read %s in the sandbox: move the file to your home directory, and import it from there. Or add --rewrite", p.short(file))
 		}
 	}
 	if err := p.refuse("/proc/1", "the processes outside"); err != nil {
 		return err
 	}
 	return p.refuse(homes, "the private homes of other projects")
+}
+
+// refuseAnyOf fails if the program could see a directory of the host, or a part of it.
+func (p *Plan) refuseAnyOf(dir, what string) error {
+	for _, m := range p.Mounts {
+		if within(dir, m.Source) {
+			dir = m.Source
+		}
+	}
+	return p.refuse(dir, what)
 }
 
 // refuse fails if the program could see a path of the host.

@@ -29,6 +29,7 @@ type Config struct {
 	Cluster          []string // the directories with the dev cluster's files and sockets
 	Imported         []string // files with keys
 	SparePorts       []int    // those of Publish that may be busy
+	Rewritten        []string // those of Imported that get placeholders before the program starts
 }
 
 // Plan is a sandbox that has not started yet. Its exported fields pass between processes.
