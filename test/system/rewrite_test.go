@@ -69,6 +69,8 @@ func TestRewrittenFileCanOverride(t *testing.T) {
 			`write DB=postgresql://bot:$key@a.test/app; rewrite; overriding 'echo $DB'; cat .env`, "@127.0.0.1[^\n]*\n# set by hexrd: DB=hexr~DB\n$"},
 		{"watched", "write A_KEY=$key; rewrite; grep -q $key .env; mkdir src; (cd src; hexrd hide --yes A_KEY=a.test ~/call a.test); overriding '~/call a.test'; cat .env $saved/1.env",
 			"rewrote ../.env.*accepted by a.test\nA_KEY=acme_.*hexr~A_KEY\nA_KEY=" + watchedKey},
+		{"watched", "echo $key | hexrd put A_KEY --broker none; hexrd run true", "A_KEY, which is no longer a hidden key"},
+		{"twice", `write "OPENAI_API_KEY=$key\nMODEL=a"; rewrite --import ./.env; cat .env; ! hexrd run printenv MODEL`, rewrittenKey},
 		{"newer", "write A_KEY=$key; rewrite; write A_KEY=not-imported; hexrd hide --yes A_KEY=a.test ~/call a.test; cat .env", "\nA_KEY=not-imported\n$"},
 		{"two", `write "OPENAI_API_KEY=old$key\n# WAS=$key"; echo OPENAI_API_KEY=$key >real; ln -s real .env.local; rewrite --import .env.local; test -L .env.local; cat .env real; ls $saved`,
 			".env still holds the hidden OPENAI_API_KEY.*" + rewrittenKey + "#.*" + rewrittenKey + "1.env\n1.env.local\n$"},

@@ -17,12 +17,12 @@ import (
 // importsToRewrite returns all imports with --rewrite, and without the flag those that were rewritten before.
 func (r *run) importsToRewrite() (files []string) {
 	p, _ := r.place.Projects.At(r.place.Dir).Of(caller.AgentOf(r.ids))
-	for _, file := range r.Imports {
+	for i, file := range r.Imports {
 		wanted := slices.Contains(p.Rewritten, r.target(file))
 		if r.Rewrite != nil {
 			wanted = *r.Rewrite
 		}
-		if wanted && !slices.Contains(r.targets(files), r.target(file)) {
+		if wanted && !slices.Contains(r.targets(r.Imports[i+1:]), r.target(file)) { // its variables come from its last import
 			files = append(files, file)
 		}
 	}

@@ -39,7 +39,7 @@ func (a *Access) CheckRewritten(env Env, w Rewritten) {
 		return
 	}
 	var parsed dotenv.Env
-	var pasted, outdated, adapted []string
+	var pasted, orphaned, outdated, adapted []string
 	for _, file := range w.Files {
 		for _, v := range localVariables(a.Log, &parsed, filepath.Join(w.Project, file)) {
 			if a.isPasted(v) && !slices.Contains(pasted, v.Name) {
@@ -53,13 +53,18 @@ func (a *Access) CheckRewritten(env Env, w Rewritten) {
 		case v.Value == given, v.Value == "", environ.IsOwn(v.Name), slices.Contains(pasted, v.Name):
 		case readable && v.Value == stored:
 			adapted = append(adapted, v.Name)
-		case set, strings.HasSuffix(v.Value, placeholderOf(v.Name, nil)) && !a.roles.have(v.Name):
+		case strings.HasSuffix(v.Value, placeholderOf(v.Name, nil)) && (readable || !set && !a.roles.have(v.Name)):
+			orphaned = append(orphaned, v.Name)
+		case set:
 			outdated = append(outdated, v.Name)
 		}
 	}
 	files := hexrv1.Printable(strings.Join(w.Files, " or "))
 	if len(pasted) > 0 {
 		a.Say("warning: %s has a real value for %s, which the program can read. Import it with %s", files, notice.ShortList(pasted), a.importCommand(w))
+	}
+	if len(orphaned) > 0 {
+		a.Say("warning: %s has a placeholder for %s, which is no longer a hidden key. Remove the line, or paste the key over it", files, notice.ShortList(orphaned))
 	}
 	if len(outdated) > 0 {
 		a.Say("%s differs from what hexrd sets for %s. Remove the line, or import it with %s", files, notice.ShortList(outdated), a.importCommand(w))
