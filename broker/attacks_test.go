@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// attacks has a test for each row of the table in docs/broker.md.
+// attacks has a test for each row of the table in docs/broker-defenses.md.
 var attacks = map[string]func(*testing.T, *stage){
 	"host":         attackHost,
 	"other-host":   attackOtherHost,
@@ -38,10 +38,10 @@ func TestAttacks(t *testing.T) {
 }
 
 func playAttacks(t *testing.T, s *stage) {
-	page := readPage(t)
+	page := readPage(t, "broker-defenses.md")
 	for name, attack := range attacks {
 		if !strings.Contains(page, "| `"+name+"` |") {
-			t.Errorf("docs/broker.md has no row %s", name)
+			t.Errorf("docs/broker-defenses.md has no row %s", name)
 		}
 		t.Run(name, func(t *testing.T) {
 			s.services.take()
@@ -50,9 +50,9 @@ func playAttacks(t *testing.T, s *stage) {
 	}
 }
 
-func readPage(t *testing.T) string {
+func readPage(t *testing.T, name string) string {
 	t.Helper()
-	page, err := os.ReadFile("../docs/broker.md")
+	page, err := os.ReadFile("../docs/" + name)
 	if err != nil {
 		t.Fatal(err)
 	}

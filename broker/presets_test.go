@@ -13,7 +13,7 @@ import (
 func TestPresets(t *testing.T) {
 	t.Parallel()
 	s := &stage{Cluster: testcluster.Start(t, 1)}
-	page := readPage(t)
+	page := readPage(t, "broker.md")
 	for _, p := range Presets {
 		s.put(t, p.Name, realKey, p.Binding())
 		if !strings.Contains(page, "`"+p.Name+"`") {
