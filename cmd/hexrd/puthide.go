@@ -29,7 +29,10 @@ func offerToHide(cmd *cobra.Command, v *visibility.Variable) (*hexrv1.Binding, e
 	v.Stored = map[string]string{}
 	err := withScope(cmd, func(ctx context.Context, c *client.Client, scope string) error {
 		stored := calls.Stored{All: map[string]*hexrv1.SecretInfo{}, Plain: v.Stored}
-		for s := range c.List(ctx, client.ListOptions{Scope: scope}) { // the put reports a failure
+		for s, err := range c.List(ctx, client.ListOptions{Scope: scope}) {
+			if err != nil { // the put reports it
+				break
+			}
 			stored.All[s.GetPath()], v.Stored[s.GetPath()] = s, visibility.Unread
 		}
 		who, _ := c.WhoAmI(ctx)
