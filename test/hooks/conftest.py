@@ -59,6 +59,7 @@ def home(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Shell]:
     )
     sh(f"echo 127.0.0.1 localhost {' '.join(HOSTS)} >hosts && mount --bind hosts /etc/hosts")
     sh(f"mount -t tmpfs tmpfs /dev/shm && echo GITHUB_TOKEN={REAL}ann >keys.env")
+    sh("mount -t tmpfs -o ro tmpfs /var/lib")  # as for a user, or in a read-only container
     sh.env = QUIET | {
         "HOME": str(sh.directory),
         "PATH": f"{TOOLS}:{HOOKS}/python/bin:{HOOKS}/newest/bin:/usr/bin:/bin",

@@ -1,6 +1,7 @@
 package system
 
 import (
+	"os/exec"
 	"strings"
 	"testing"
 
@@ -59,6 +60,20 @@ func TestRunInProduction(t *testing.T) {
 		} {
 			run(t, step[0], step[1])
 		}
+	})
+	t.Run("a key that needs --proxy", func(t *testing.T) {
+		run(t, `echo STRIPE_API_KEY= >stripe; echo sk_test_1234567890 | (cd a; HEXR_ADDR= hexrd put STRIPE_API_KEY --broker stripe)`, "")
+		for _, flag := range []string{"--env-names stripe", "--env STRIPE_API_KEY=STRIPE_API_KEY", "--only STRIPE_API_KEY"} {
+			run(t, "HTTPS_PROXY= hexrd run --identity a "+flag+" sh -c 'echo [$HTTPS_PROXY]'", "^hexrd: STRIPE_API_KEY .* only with --proxy\n[[]]\n$")
+			run(t, "hexrd run --identity a --proxy "+flag+" true", "^$")
+		}
+	})
+	t.Run("an entry point switches users", func(t *testing.T) {
+		const asNobody = "setpriv --reuid 65534 --regid 65534 --clear-groups env -C / node -p 6*7"
+		if exec.CommandContext(t.Context(), "sh", "-c", asNobody).Run() != nil {
+			t.Skip("needs root, setpriv and Node")
+		}
+		run(t, "hexrd run --identity a --proxy "+asNobody, "(?m)^42$")
 	})
 	t.Run("--env-names", func(t *testing.T) {
 		const names = `printf 'WHO=sample\nOPENAI_API_KEY=\nOPENAI_BASE_URL=\nHEXR_TENANT=\n# OPTIONAL=\n' >names; printf 'PORT=1\nDB\n' >more; `

@@ -2,10 +2,12 @@ package hooks
 
 import (
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
@@ -67,6 +69,21 @@ func TestConcurrentRunsRepairTheHooks(t *testing.T) {
 		})
 	}
 	runs.Wait()
+}
+
+func TestOtherUsersCanOnlyReadTheHooks(t *testing.T) {
+	for _, umask := range []int{0, 0o077} {
+		parent, before := t.TempDir(), syscall.Umask(umask)
+		dir, err := Install(parent)
+		syscall.Umask(before)
+		check(t, err)
+		check(t, filepath.Walk(filepath.Dir(dir), func(path string, info fs.FileInfo, err error) error {
+			if err == nil && info.Mode() != 0o644 && info.Mode() != fs.ModeDir|0o755 {
+				t.Errorf("with umask %o, %s has the mode %s", umask, path, info.Mode())
+			}
+			return err
+		}))
+	}
 }
 
 func TestInstallRefusesUnsuitableDirectories(t *testing.T) {

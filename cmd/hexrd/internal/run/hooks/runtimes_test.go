@@ -64,12 +64,18 @@ func TestPython(t *testing.T) {
 }
 
 func TestNode(t *testing.T) {
+	ownCAs := func(s *stage) { s.env["NODE_EXTRA_CA_CERTS"] = s.env["PEM"] }
 	preload := func(text string) func(*stage) {
 		return func(s *stage) { s.env[nodeEnv] = "--require " + s.write("first.cjs", text) }
 	}
 	play(t, cmp.Or(os.Getenv("HEXRD_TEST_NODES"), "node"), "probe.mjs", []scenario{
 		{"other arguments", "PROBE positional context", nil, "front service"},
 		{"the user's --require", "PROBE plain", preload("console.log('ran')"), "ran front"},
+		{"a script with --permission", "PROBE permission", nil, "service"},
+		{"a script with --permission and --import", "PROBE permission", func(s *stage) { s.env[nodeEnv] = "--require os" }, "service"},
+		{"no extra CAs", "PROBE default_cas", nil, "front"},
+		{"a script's extra CAs", "PROBE default_cas", ownCAs, "front"},
+		{"a script's extra CAs after the run", "PROBE default_cas", func(s *stage) { ownCAs(s); s.stopFront() }, oneWarning + "service"},
 		{"an unknown tls", "PROBE plain", preload("Object.defineProperty(require('tls'), 'connect', {writable: false})"), oneWarning + "service"},
 		{"an unknown runtime", "PROBE plain", preload("process.versions.deno = '1'; process.env = {...process.env, get HEXR_HOOKS() { throw 'denied' }}"), "service"},
 		{"guards", "PROBE guard_bound guard_other guard_http guard_event guard_allows", func(s *stage) {

@@ -39,6 +39,9 @@ func (f *front) installHooks() (string, error) {
 		if makeOwnDir(parents[0]) != nil {
 			parents = parents[1:]
 		}
+		if os.Geteuid() == 0 { // an entry point may switch to a user who cannot enter root's home
+			parents = append([]string{"/var/lib"}, parents...)
+		}
 		for _, parent := range parents {
 			if dir, err := hooks.Install(parent); err == nil {
 				return dir, nil

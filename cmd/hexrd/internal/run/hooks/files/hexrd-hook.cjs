@@ -11,6 +11,7 @@ const MAX_REPLY = 4096;
 // Deno loads this file too, and exits if it reads a variable without permission.
 const supported = parseInt(process.versions.node, 10) >= 16 && !process.versions.bun && !process.versions.deno;
 const [frontPort, credentials, ca, ...services] = ((supported && process.env.HEXR_HOOKS) || '').split(' ');
+const extraCAs = (ca && process.env.NODE_EXTRA_CA_CERTS) || ''; // Node ignores later changes
 const warned = new Set();
 
 /** @param {string} message */
@@ -23,6 +24,8 @@ function patchTLS() {
   const tls = require('tls');
   const connect = tls.connect;
   const pem = `-----BEGIN CERTIFICATE-----\n${ca.replace(/.{1,64}/g, '$&\n')}-----END CERTIFICATE-----\n`;
+  /** @type {string[] | null | undefined} */
+  let roots;
 
   tls.connect = function (/** @type {any[]} */ ...args) {
     const options = optionsOf(args);
@@ -30,10 +33,27 @@ function patchTLS() {
     if (!service) return Reflect.apply(connect, this, args);
 
     const onSecure = args.find((arg) => typeof arg === 'function');
-    if (options.ca) options.ca = [options.ca, pem].flat(); // otherwise NODE_EXTRA_CA_CERTS applies
+    if (roots === undefined) roots = rootsThatLack(pem);
+    const trusted = options.ca || roots;
+    if (trusted) options.ca = [trusted, pem].flat();
     if (options.socket) return connect(options, onSecure); // the client has opened a tunnel itself
     return connectInTunnel(service, options, (socket) => connect({ ...options, socket }, onSecure));
   };
+}
+
+/**
+ * Returns Node's default CAs, or null if NODE_EXTRA_CA_CERTS has added the run's. A script may replace that variable, and
+ * another user cannot read its file.
+ * @param {string} pem
+ */
+function rootsThatLack(pem) {
+  const tls = require('tls');
+  try {
+    const extra = require('fs').readFileSync(extraCAs, 'latin1');
+    return extra.includes(pem) ? null : [...tls.rootCertificates, extra];
+  } catch (_) {
+    return [...tls.rootCertificates];
+  }
 }
 
 /**
@@ -174,6 +194,20 @@ function restoreLookup(client) {
   }
 }
 
+/** Keeps this file from child processes, such as npm's scripts, that would exit because they may not read it. hooks.go has the same flags. */
+function spareRestrictedChildren() {
+  const restricted = /(^|[\s="'])--(permission|experimental-permission|experimental-policy)($|[\s="'])/;
+  const thisHook = /--(require|import)[ =]("[^"]*\/hexrd-hook\.cjs"|\S*\/hexrd-hook\.cjs) ?/;
+  const { prototype } = /** @type {any} */ (require('child_process').ChildProcess);
+  const spawn = prototype.spawn;
+  prototype.spawn = function (/** @type {{args?: string[], envPairs?: string[]}} */ options) {
+    const { args = [], envPairs = [] } = options || {};
+    const at = envPairs.findIndex((pair) => pair.startsWith('NODE_OPTIONS='));
+    if (at >= 0 && restricted.test(`${envPairs[at]} ${args.join(' ')}`)) envPairs[at] = envPairs[at].replace(thisHook, '');
+    return spawn.call(this, options);
+  };
+}
+
 if (ca) {
   try {
     if (process.env.HEXR_HOOKS_LOOKUP && process.allowedNodeEnvironmentFlags.has('--use-env-proxy')) {
@@ -181,6 +215,7 @@ if (ca) {
       restoreLookup(require('https'));
     }
     patchTLS();
+    spareRestrictedChildren();
     require('module').syncBuiltinESMExports();
   } catch (error) {
     warn(`the Node hook failed (${/** @type {Error} */ (error).name}), so clients that ignore HTTPS_PROXY may send placeholders`);

@@ -1,14 +1,17 @@
 // Connects in the ways that its arguments name, and prints who answered each. runtimes_test.go provides the servers.
+import { exec } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import http from 'node:http';
 import https, { get } from 'node:https';
 import { connect, createSecureContext } from 'node:tls';
+import { promisify } from 'node:util';
 
 const [port, otherPort] = process.env.PORTS.split(' ');
 const pem = readFileSync(process.env.PEM);
 const headers = { Host: `example.com:${port}`, 'Hexr-Challenge': '1' };
 const defaults = { host: 'localhost', family: 4, port, servername: 'example.com', ca: pem, headers };
+const permission = ['--permission', '--experimental-permission'].find((flag) => process.allowedNodeEnvironmentFlags.has(flag)) ?? '';
 const refuse = (host, options, done) => done(new Error('guarded'));
 const allow = (host, { all }, done) => (all ? done(null, [{ address: '127.0.0.1', family: 4 }]) : done(null, '127.0.0.1', 4));
 
@@ -35,6 +38,8 @@ const ways = {
   certificate: () => plain({ cert: pem, key: pem }),
   context: () => plain({ secureContext: createSecureContext({ ca: pem, cert: pem, key: pem }) }),
   only_http2: () => plain({ ALPNProtocols: ['h2'] }),
+  default_cas: () => plain({ ca: undefined }),
+  permission: async () => (await promisify(exec)(`"${process.execPath}" ${permission} --no-warnings -p 200`)).stdout.trim(), // as npm runs a script
   untrusted: () => plain({ ca: [] }),
   guard_allows: () => request({ lookup: allow }),
   guard_bound: () => request({ lookup: refuse }),
