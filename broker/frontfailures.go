@@ -16,6 +16,7 @@ import (
 	"sync"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/broker/internal/postgres"
 	"github.com/hexrdev/hexrd/client"
 )
 
@@ -38,13 +39,21 @@ type failures struct {
 }
 
 func (f *failures) note(service, reason, message string) {
-	if f == nil {
-		return
-	}
 	if service = strings.TrimSuffix(strings.ToLower(service), ":443"); !hostAndPort.MatchString(service) {
 		service = "an unnamed host" // the program chose this text, which may be a URL with a password
 	}
-	line := fmt.Sprintf("a request to %s failed (%s): %s", service, reason, message)
+	f.noteLine(reason, fmt.Sprintf("a request to %s failed (%s): %s", service, reason, message))
+}
+
+// noteDatabase reports a refused session. refusal is the PostgreSQL message that the program gets.
+func (f *failures) noteDatabase(placeholder string, refusal []byte) {
+	f.noteLine("database", fmt.Sprintf("a database connection with %s failed: %s", placeholder, postgres.ErrorText(refusal)))
+}
+
+func (f *failures) noteLine(reason, line string) {
+	if f == nil {
+		return
+	}
 	switch n := f.add(reason, line); {
 	case n > maxFailures:
 		f.report(hexrv1.Printable("further " + reason + " failures are not shown"))

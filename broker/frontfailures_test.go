@@ -11,6 +11,8 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+
+	"github.com/jackc/pgx/v5/pgconn"
 )
 
 type reportedLines chan string
@@ -50,6 +52,29 @@ func TestFailuresAreReportedOnce(t *testing.T) {
 	}
 	if send(t, request(t, "GET", front+"/guess/api.openai.com/v1", "")); len(lines) > 0 {
 		t.Errorf("a stranger caused %q", <-lines)
+	}
+}
+
+func TestRefusedDatabaseSessionsAreReportedOnce(t *testing.T) {
+	t.Parallel()
+	l, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	lines := make(reportedLines, 100)
+	newStage(t).startFront(t, agentPath, FrontConfig{Key: "private", Postgres: l, Failed: lines.add})
+	for _, key := range []string{"stranger", "private", "private"} {
+		if _, err = pgconn.Connect(t.Context(), fmt.Sprintf("postgres://app:%s.%s@%s/shop?sslmode=disable", key, placeholder, l.Addr())); err == nil {
+			t.Fatal("an API key opened a database")
+		}
+	}
+	if len(lines) != 1 {
+		t.Fatalf("%d lines", len(lines))
+	}
+	line := <-lines
+	why, named := strings.CutPrefix(line, "a database connection with "+placeholder+" failed: ")
+	if !named || !strings.HasSuffix(why, "(UNBOUND)") || !strings.Contains(err.Error(), why) {
+		t.Errorf("reported %q, and the driver got %q", line, err)
 	}
 }
 

@@ -98,11 +98,15 @@ func (p *postgresFront) handle(ctx context.Context, program net.Conn, startup po
 		return errPassword
 	}
 	r.Header = http.Header{"Authorization": {named}, "Connection": {"Upgrade"}, "Upgrade": {postgresProtocol}}
-	via, err := p.front.route(r)
-	if err != nil {
-		return err
+	var refusal bytes.Buffer
+	if err := p.relay(r, program, &refusal); err != nil {
+		postgres.WriteError(&refusal, err)
 	}
-	return p.relay(r, via, program)
+	if refusal.Len() > 0 && ctx.Err() == nil {
+		p.front.failures.noteDatabase(named, refusal.Bytes())
+		_, _ = refusal.WriteTo(program)
+	}
+	return nil
 }
 
 // cancel passes a cancel request on. Like a server, it does not say whether the key was right.
@@ -114,15 +118,19 @@ func (p *postgresFront) cancel(r *http.Request, key postgres.Key) {
 	}
 }
 
-// relay opens a session with the sender's token, and connects the program to it.
-func (p *postgresFront) relay(r *http.Request, via route, program net.Conn) error {
+// relay opens a session with the sender's token, and connects the program to it. If the broker refuses, its message goes to refusal.
+func (p *postgresFront) relay(r *http.Request, program net.Conn, refusal io.Writer) error {
+	via, err := p.front.route(r)
+	if err != nil {
+		return err
+	}
 	resp, err := via.send(r)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = resp.Body.Close() }()
 	if resp.Header.Get("Content-Type") == postgresRefusal {
-		_, _ = io.Copy(program, resp.Body)
+		_, _ = io.Copy(refusal, io.LimitReader(resp.Body, maxRefusal))
 		return nil
 	}
 	session, switched := resp.Body.(io.ReadWriteCloser)

@@ -1,10 +1,12 @@
 package postgres
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"io"
 	"regexp"
+	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
@@ -50,10 +52,23 @@ var (
 		Message: "the broker is shutting down or cannot reach the cluster: connect again"}
 )
 
+const errorPrefix = "hexrd broker: "
+
 // WriteError tells a program why its connection closes. The message names the broker, because drivers show it as the server's.
 func WriteError(program io.Writer, err error) {
 	state, message := describe(err)
-	_ = send(program, &pgproto3.ErrorResponse{Severity: "FATAL", SeverityUnlocalized: "FATAL", Code: state, Message: "hexrd broker: " + message})
+	_ = send(program, &pgproto3.ErrorResponse{Severity: "FATAL", SeverityUnlocalized: "FATAL", Code: state, Message: errorPrefix + message})
+}
+
+// ErrorText returns the explanation in what WriteError wrote.
+func ErrorText(written []byte) string {
+	reader := pgproto3.NewFrontend(bytes.NewReader(written), io.Discard)
+	reader.SetMaxBodyLen(len(written))
+	message, _ := reader.Receive()
+	if refusal, ok := message.(*pgproto3.ErrorResponse); ok {
+		return strings.TrimPrefix(refusal.Message, errorPrefix)
+	}
+	return errInterrupted.Error()
 }
 
 // usualCause matches fixed phrases of PostgreSQL and PgBouncer.
