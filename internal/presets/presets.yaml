@@ -27,7 +27,7 @@
 #   shared       a variable that clients prefer to the key's own, but that may hold another product's key
 #   unversioned  endpoints to which the broker adds the first target's path, if a request lacks it
 #   git          git gets the key for the targets that use basic authentication
-#   note         what an import says about calls that miss the broker even with --proxy, with {} for the key's path
+#   note         what an import says about calls that differ or miss the broker even with --proxy, with {} for the key's path
 #
 # A put copies the targets into the secret's binding, so a stored key gets new ones only with its next put. Only append to them:
 # a rollback recognizes an earlier preset as the start of today's.
@@ -332,6 +332,7 @@
   prefix: sk-(proj|svcacct)-
   format: sk-(proj|svcacct)-[\w-]{48,}|sk-[\w-]{20,}T3BlbkFJ[\w-]{20,}
   targets: [{to: api.openai.com/v1}]
+  note: if you use LangChain, pass `ChatOpenAI(stream_usage=True)`. It otherwise counts no streamed tokens, because hexrd sets OPENAI_BASE_URL
   source: github.com/vercel/ai, packages/openai/src/openai-provider.ts
 
 - name: openrouter

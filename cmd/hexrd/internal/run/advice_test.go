@@ -15,6 +15,7 @@ func TestPresetNotes(t *testing.T) {
 		{"stripe", "", true},
 		{"groq", "", true},
 		{"groq", "--proxy if you use @ai-sdk/groq", false},
+		{"openai", "stream_usage=True", true},
 		{"postmark", "`hexrd put MY_KEY --broker none`", true},
 	} {
 		got := strings.Join(presetNotes([]*hexrv1.SecretInfo{{Path: "MY_KEY", Binding: &hexrv1.Binding{Service: c.service}}}, c.proxy), "\n")
