@@ -42,6 +42,7 @@ var libraries = []library{
 	{"algolia", "shop-dsn.algolia.net", "{}", "", `{"items": []}`},
 
 	{"sentry", "o1.ingest.sentry.io", "https://{}@o1.ingest.sentry.io/1", "a longer X-Sentry-Auth header", ""},
+	{"gateway", "discord.com", "MTIz.Gabc.{}", discordGateway + " gets it in a WebSocket message", ""},
 	{"mailchimp", "us21.api.mailchimp.com", "{}-us21", "derive its host", ""},
 	{"deepl", "api-free.deepl.com", "{}:fx", "derive its host", ""},
 }

@@ -20,8 +20,12 @@ import (
 	"syscall"
 	"testing"
 
+	"golang.org/x/net/websocket"
+
 	"github.com/hexrdev/hexrd/internal/testcluster"
 )
+
+const discordGateway = "gateway.discord.gg"
 
 // services stand in for all libraries' hosts, and accept only the real keys.
 type services struct {
@@ -35,7 +39,7 @@ func startServices(t *testing.T, bundles []string) *services {
 	if interfaces, err := net.Interfaces(); err != nil || slices.ContainsFunc(interfaces, func(i net.Interface) bool { return i.Flags&(net.FlagUp|net.FlagLoopback) == net.FlagUp }) {
 		t.Fatal("use `make test-hide`, whose namespace has only loopback")
 	}
-	var hosts []string
+	hosts := []string{discordGateway}
 	for _, l := range libraries {
 		hosts = append(hosts, l.host)
 	}
@@ -64,7 +68,10 @@ func startServices(t *testing.T, bundles []string) *services {
 
 func (s *services) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_, _ = io.Copy(io.Discard, r.Body)
-	l := libraries[slices.IndexFunc(libraries, func(l library) bool { return l.host == strings.TrimSuffix(r.Host, ":443") })]
+	if r.Host == discordGateway {
+		websocket.Server{Handler: identifyBot}.ServeHTTP(w, r)
+		return
+	}
 	user, password, _ := r.BasicAuth()
 	parts := []string{r.URL.Path, user + ":" + password}
 	for _, fields := range []map[string][]string{r.Header, r.URL.Query()} {
@@ -72,10 +79,15 @@ func (s *services) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			parts = append(parts, name+"="+strings.Join(values, ","))
 		}
 	}
-	if parts = slices.DeleteFunc(parts, func(part string) bool { return !strings.Contains(part, l.secret()) }); len(parts) == 0 {
+	i := slices.IndexFunc(libraries, func(l library) bool {
+		return l.host == strings.TrimSuffix(r.Host, ":443") && strings.Contains(strings.Join(parts, " "), l.secret())
+	})
+	if i < 0 {
 		w.WriteHeader(http.StatusUnauthorized)
 		return
 	}
+	l := libraries[i]
+	parts = slices.DeleteFunc(parts, func(part string) bool { return !strings.Contains(part, l.secret()) })
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, part := range parts {
@@ -83,6 +95,18 @@ func (s *services) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	w.Header().Set("Content-Type", "application/json")
 	_, _ = io.WriteString(w, cmp.Or(l.answer, "{}"))
+}
+
+// identifyBot greets as Discord's gateway does. It acknowledges the bot's heartbeat only after the real token.
+func identifyBot(c *websocket.Conn) {
+	_ = websocket.Message.Send(c, `{"op": 10, "d": {"heartbeat_interval": 600000}}`)
+	for message := ""; websocket.Message.Receive(c, &message) == nil; {
+		if strings.Contains(message, library{name: "gateway"}.secret()) {
+			_ = websocket.Message.Send(c, `{"op": 11}`)
+		} else if strings.Contains(message, `"token"`) {
+			return
+		}
+	}
 }
 
 // take returns what each library has sent since the last call.

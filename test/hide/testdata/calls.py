@@ -76,6 +76,17 @@ async def discord(key: str) -> None:
     await client.close()
 
 
+async def gateway(key: str) -> None:
+    """A Discord bot logs in with a header, and then repeats its token in a WebSocket message."""
+    from discord import Client, Intents
+    from discord.gateway import DiscordWebSocket
+
+    async with Client(intents=Intents.none()) as bot:
+        await bot.http.static_login(key)
+        bot.ws = await DiscordWebSocket.from_client(bot, initial=True)
+        await bot.ws.poll_event()  # fails if the service hangs up
+
+
 def algolia(key: str) -> None:
     from algoliasearch.search.client import SearchClientSync
 
