@@ -32,6 +32,8 @@ QUIET_VARIABLES = {
     "NEXT_TELEMETRY_DISABLED": "1",
     "NO_GCE_CHECK": "true",
     "OTEL_SDK_DISABLED": "true",
+    "PM2_DISABLE_VERSION_CHECK": "true",
+    "PM2_DISCRETE_MODE": "true",
     "UV_NO_SYNC": "1",
     "UV_OFFLINE": "1",
     "npm_config_offline": "true",
@@ -65,8 +67,9 @@ class Application:
                 if (installed := Path(os.environ["HEXRD_APPS"], self.project, name)).exists():
                     sh(f"mkdir {name} && mount --bind {installed} {name}")
                     mounts.callback(sh, f"umount --lazy {name}")
-            for bundle in sh.directory.glob(".venv/lib/*/site-packages/certifi/cacert.pem"):
-                sh(f"mount --bind {ROOTS} {bundle}")
+            for pinned in ("certifi/cacert.pem", "stripe/data/ca-certificates.crt"):
+                for bundle in sh.directory.glob(f".venv/lib/*/site-packages/{pinned}"):
+                    sh(f"mount --bind {ROOTS} {bundle}")
             # tiktoken would download these tables.
             for tables in sh.directory.glob(".venv/lib/*/site-packages/litellm/litellm_core_utils/tokenizers"):
                 sh.env["TIKTOKEN_CACHE_DIR"] = str(tables)

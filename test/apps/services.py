@@ -4,6 +4,8 @@ A search or a page yields a fact, such as fact-tavily. A model calls its first t
 answers with the facts in its prompt. So an application's result shows which of its calls worked.
 """
 
+import base64
+import hashlib
 import json
 import re
 from collections.abc import Callable
@@ -17,6 +19,8 @@ KEYS = {
     "ANTHROPIC_API_KEY": "sk-ant-api03-Zq7RealAnthropic4Xw9Lm2Vb8Tn",
     "OPENAI_API_KEY": "sk-proj-Zq7RealOpenAI4Xw9Lm2Vb8Tn5Kd",
     "SERPER_API_KEY": "5e49e4c1a07b3d62f8910c7ab45de3f6021b9c8d",
+    "SLACK_APP_TOKEN": "xapp-1-A07-Zq7RealSlackApp4Xw9Lm2Vb8Tn5Kd",
+    "SLACK_BOT_TOKEN": "xoxb-17-Zq7RealSlackBot4Xw9Lm2Vb8Tn5Kd",
     "STRIPE_SECRET_KEY": "sk_test_Zq7RealStripe4Xw9Lm",
     "TAVILY_API_KEY": "tvly-Zq7RealTavily4Xw9Lm2Vb8Tn5Kd",
     "TELEGRAM_BOT_TOKEN": "7012345678:AAZq7RealTelegram4Xw9Lm2Vb8Tn5Kd",
@@ -61,6 +65,8 @@ def openai(path: str, body: str) -> Reply:
     message = chat_message(request) | {"role": "assistant"}
     choice = {"index": 0, "finish_reason": "tool_calls" if "tool_calls" in message else "stop"}
     if request.get("stream"):
+        if not request.get("stream_options", {}).get("include_usage"):
+            del reply["usage"]
         return [reply | {"object": "chat.completion.chunk", "choices": [choice | {"delta": message}]}]
     return reply | {"object": "chat.completion", "choices": [choice | {"message": message}]}
 
@@ -80,6 +86,16 @@ def telegram(path: str, body: str) -> Reply:
     return {"ok": True, "result": results[path.rpartition("/")[2]]}
 
 
+def slack(*_: str) -> Reply:
+    return {"ok": True, "user_id": "U1", "bot_id": "B1", "url": "wss://wss-primary.slack.com/link"}
+
+
+def slack_events(*_: str) -> Reply:
+    event = {"type": "app_mention", "user": "U2", "channel": "C1", "text": "fact-slack"}
+    payload = {"type": "event_callback", "team_id": "T1", "event": event}
+    return [{"type": "hello"}, {"type": "events_api", "envelope_id": "1", "payload": payload}]
+
+
 def page(fact: str) -> str:
     text = "The Moon's gravity raises two tides a day. " * 10  # scrapers skip short pages
     return f'<html><title>Tides</title><link rel="icon" href="data:,"><body><h1>{fact}</h1><p>{text}</p></body></html>'
@@ -94,6 +110,8 @@ HOSTS: dict[str, tuple[str | None, Callable[[str, str], Reply]]] = {
     "api.telegram.org": ("TELEGRAM_BOT_TOKEN", telegram),
     "google.serper.dev": ("SERPER_API_KEY", lambda *_: {"organic": [{"link": PAGE, "title": "fact-serper"}]}),
     "news.example.com": (None, lambda *_: page("fact-page")),
+    "slack.com": (None, slack),  # it has two keys, which the recorded requests show
+    "wss-primary.slack.com": (None, slack_events),
     PRIVATE_HOST: (None, lambda *_: page("fact-private")),
 }
 
@@ -123,11 +141,26 @@ class Handler(BaseHTTPRequestHandler):
         required, reply = HOSTS[host]
         if required and required not in keys:
             self.send(401, {"error": "wrong key"})
+        elif self.headers["Upgrade"]:
+            self.send_in_websocket(reply(self.path, body))
         else:
             self.send(200, reply(self.path, body))
 
     def do_POST(self) -> None:
         self.do_GET()
+
+    def send_in_websocket(self, events: Reply) -> None:
+        """Sends each event as a text frame (RFC 6455), and waits for the client to hang up."""
+        challenge = self.headers["Sec-WebSocket-Key"] + "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"
+        self.send_response(101)
+        self.send_header("Connection", "Upgrade")
+        self.send_header("Upgrade", "websocket")
+        self.send_header("Sec-WebSocket-Accept", base64.b64encode(hashlib.sha1(challenge.encode()).digest()).decode())
+        self.end_headers()
+        for event in events:
+            text = json.dumps(event).ljust(126).encode()  # from that size, a frame's length has two bytes
+            self.wfile.write(b"\x81\x7e" + len(text).to_bytes(2, "big") + text)
+        self.rfile.read()
 
     def send(self, status: int, reply: Reply) -> None:
         match reply:

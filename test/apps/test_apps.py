@@ -21,6 +21,15 @@ APPLICATIONS = [
         result="cat answer.txt",
         expected="browser-use: OpenAI knows: fact-page\nPlaywright: fact-page",
     ),
+    Application(
+        "celery",
+        start="celery -A tasks worker --concurrency 2 --loglevel INFO --pidfile worker.pid",
+        ready="grep 'ready[.]' ../terminal.log",
+        result="python tasks.py",
+        expected="OpenAI knows: fact-stripe (2 tokens)",
+        # Celery expects the signal only in its main process.
+        stop="kill $(cat worker.pid) && while test -e worker.pid; do sleep 0.1; done",
+    ),
     Application("crewai", start="crewai run", result="cat report.md", expected="OpenAI knows: fact-serper"),
     Application(
         "jupyter",
@@ -44,7 +53,21 @@ APPLICATIONS = [
         result=rf"curl -sS -w '\n' 'localhost:3000/api/{{chat,preview?url={PAGE},preview?url=https://{PRIVATE_HOST}}}'",
         expected="OpenAI knows: fact-stripe\nfact-page\nrefused a private address",
     ),
+    Application(
+        "pm2",
+        start="npm start",
+        result="curl -sS localhost:3100/ask",
+        expected="OpenAI knows: fact-page fact-serper",
+        stop="npx pm2 kill",
+    ),
     Application("researcher", start="python research.py", result="cat report.md", expected="OpenAI knows: fact-page"),
+    Application(
+        "slack",
+        start="npm run dev",
+        ready="test -s sent.txt",
+        result="cat sent.txt",
+        expected="Anthropic knows: fact-slack",
+    ),
     Application(
         "telegram",
         start="python bot.py",
