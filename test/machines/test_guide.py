@@ -74,6 +74,17 @@ def test_a_colleague_stores_a_key_for_two_roles(sh):
     assert "acme.com" in sh(ANN + "hexrd --context prod audit query --operation put")
 
 
+def test_the_agent_runs_as_a_service(sh):
+    (unit,) = re.findall(r"```ini\n(.*?)```", GUIDE, re.DOTALL)
+    python = sh("ssh crew@apps command -v python").strip()
+    (sh.directory / "crew.service").write_text(unit.replace("-- python", f"-- {python}"))
+    sh("ssh root@apps systemctl stop hexrd@broker")  # both start together, as at boot
+    follow(sh, "Run an agent as a service")
+    journal = "ssh root@apps journalctl -o cat _UID=1000"
+    sh.wait_for(f"{journal} | grep '^80 '")
+    assert_the_agent_worked(sh(journal))
+
+
 def test_a_fourth_node_and_no_keys_left(sh):
     follow(sh, "Add a node")
     sh.wait_for("hexrd status | grep 'more of 4'")

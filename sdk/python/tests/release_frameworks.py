@@ -33,11 +33,13 @@ def commands(page: str, containing: str) -> str:
 @pytest.mark.parametrize("form", ["run -- python crew.py", "crew.py writer"], ids=["one process", "a process per role"])
 @pytest.mark.parametrize("framework", ["crewai", "autogen"])
 def test_each_role_uses_its_own_keys(laptop: Laptop, framework: str, form: str) -> None:
-    shutil.copy(REPOSITORY / f"sdk/python/examples/recipes/{framework}_roles.py", laptop.home / "crew.py")
+    (laptop.home / "crew").mkdir()
+    shutil.copy(REPOSITORY / f"sdk/python/examples/recipes/{framework}_roles.py", laptop.home / "crew/crew.py")
     typed = iter(["sk-of-the-researcher", "sk-of-the-writer", "four", "seven77"])
-    laptop.sh(re.sub(r"(?m)^ *put ", lambda _: f"echo {next(typed)} | put ", commands("recipes.md", "put()")))
+    store = re.sub("hexrd put", lambda _: f"echo {next(typed)} | hexrd put", commands("recipes.md", "project roles"))
+    laptop.sh("cd crew\n" + store)
 
-    done = laptop.sh(commands("recipes.md", form))
+    done = laptop.sh("cd crew\n" + commands("recipes.md", form))
 
     assert done.stdout.strip() == "published with a token of 7 characters"
     assert [key for key, _ in laptop.received] == ["sk-of-the-researcher"] * 2 + ["sk-of-the-writer"] * 2

@@ -1,4 +1,4 @@
-"""docs/tutorial.md and the README's program, as they stand, with a stand-in for OpenAI."""
+"""docs/tutorial.md, docs/keys.md and the README's programs, as they stand, with a stand-in for OpenAI."""
 
 from __future__ import annotations
 
@@ -17,6 +17,11 @@ KEY = "sk-proj-Zq8Lm2Vt7Rk4Xw9Bn3Hc6Jd1Fs5Gp0Ya"
 def laptop(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Laptop]:
     with open_laptop(tmp_path_factory.mktemp("home")) as opened:
         yield opened
+
+
+@pytest.fixture(autouse=True)
+def forget_requests(laptop: Laptop) -> None:
+    laptop.received.clear()
 
 
 def blocks(page: str) -> list[tuple[str, str]]:
@@ -58,3 +63,26 @@ def test_readme_scopes(laptop: Laptop) -> None:
 
     assert done.stdout == "sk-1234\n"
     assert "hexr.errors.AccessDeniedError: " in done.stderr
+
+
+def commands(page: str) -> list[str]:
+    """Each indented hexrd command."""
+    return re.findall(r"(?m)^    (hexrd .*)", (REPOSITORY / page).read_text(encoding="utf-8"))
+
+
+def test_readme_first_runs_and_replacing_the_key(laptop: Laptop) -> None:
+    (shop := laptop.home / "shop").mkdir()
+    (shop / ".env").write_text(f"OPENAI_API_KEY={KEY}\nSESSION_SECRET=k3j4h5g6f7d8s9a0k3j4h5g6f7\n")
+    (shop / "agent.py").write_text("import hexr; hexr.hexr_llm(provider='openai', model='gpt-4o', prompt='?')")
+    (shop / "replace_key.py").write_text(dict(blocks("docs/keys.md"))["python"])
+    (shop / "new-key").write_text(f"{KEY}2\n")
+    first, later, *_ = commands("README.md")
+    (replace,) = (command for command in commands("docs/keys.md") if "replace_key.py" in command)
+
+    report = laptop.sh(f"cd shop; {first}; rm .env; {replace}").stderr
+    (only_line,) = laptop.sh(f"cd shop; {later}").stderr.splitlines()
+
+    assert re.search(pattern(dict(blocks("README.md"))["text"]), re.sub(r"(?m)^ +", "", report)), report
+    assert only_line.startswith("hexrd: running as agent dev/shop, ")
+    assert [key for key, _ in laptop.received] == [KEY, f"{KEY}2"]
+    assert laptop.users()[-2:] == ["shop/main"] * 2
