@@ -144,7 +144,7 @@ func (f *Front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		key, path, _ = strings.Cut(strings.TrimPrefix(path, "/"), "/")
 		path = "/" + path
 	}
-	if !toLoopback(r) || fromOtherOrigin(r, "http://"+r.Host) {
+	if !toLoopback(r) && !f.cfg.Tunnels.toBridge(r) || fromOtherOrigin(r, "http://"+r.Host) {
 		writeError(w, errStranger)
 		return
 	}

@@ -44,7 +44,7 @@ func (f *Front) checkKey(r *http.Request, key, path string) error {
 			return errOtherService
 		}
 	}
-	return nil
+	return f.cfg.Tunnels.checkBridgeLead(r)
 }
 
 func (b BaseURL) isAt(host string) bool {

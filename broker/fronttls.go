@@ -2,6 +2,7 @@ package broker
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/tls"
 	"io"
 	"net"
@@ -22,7 +23,7 @@ func (t *Tunnels) alsoTLS(l net.Listener) net.Listener {
 	if t == nil {
 		return l
 	}
-	return sniffingListener{l, t.ca.config(frontIP)}
+	return sniffingListener{l, t.ca.config(cmp.Or(t.bridge, frontIP))}
 }
 
 type sniffingListener struct {

@@ -42,6 +42,8 @@ type Tunnels struct {
 	ca       *tunnelCA
 	hosts    map[string]bool // HOST:PORT whose requests the front reads
 	direct   *http.Transport // for requests that need no broker
+	upstream Upstream        // of direct
+	bridge   string          // the front's host name in containers; empty: it serves none
 	loadCAs  sync.Once
 	leads    requiredLeads
 	failures *failures // the front's
@@ -82,12 +84,13 @@ func newTunnels(mode tunnelMode, services []string, upstream Upstream) (_ *Tunne
 	if mode == modeObserve {
 		names = nil
 	}
-	t.ca, err = newTunnelCA(names)
+	t.ca, err = newTunnelCA(names, nil)
 	return t, err
 }
 
 // Via makes the tunnels of NewTunnels send requests without a placeholder as u says, but to any address. Call it before the front serves.
 func (t *Tunnels) Via(u Upstream) {
+	t.upstream = u
 	t.direct = &http.Transport{
 		DialContext: u.anywhere().dial, TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: u.CAs},
 		TLSHandshakeTimeout: dialTimeout, DisableCompression: true, IdleConnTimeout: upstreamIdle,
@@ -103,7 +106,7 @@ func (t *Tunnels) transport() *http.Transport {
 }
 
 // Certificate of the CA that programs have to trust, as PEM. That of NewTunnels can sign only for the services and 127.0.0.1.
-// Its key never leaves this process.
+// Its key never leaves this process, unless it came from Persist.
 func (t *Tunnels) Certificate() []byte { return t.ca.pem }
 
 var (

@@ -2,6 +2,7 @@ package broker
 
 import (
 	"crypto"
+	"crypto/ecdsa"
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
@@ -13,7 +14,7 @@ import (
 )
 
 // tunnelCA signs what the front presents inside of tunnels. The program alone trusts it, for some names
-// alone, and its key stays in memory.
+// alone.
 type tunnelCA struct {
 	key  crypto.PrivateKey
 	cert *x509.Certificate
@@ -25,16 +26,16 @@ const (
 	tunnelLeafLife = 24 * time.Hour            // each handshake has its own
 )
 
-// newTunnelCA makes a CA for these DNS names, or for all if there are none.
-func newTunnelCA(names []string) (*tunnelCA, error) {
+// newTunnelCA makes a CA for these DNS names, or for all if there are none. If key is nil, it gets a new one.
+func newTunnelCA(names []string, key *ecdsa.PrivateKey) (*tunnelCA, error) {
 	front := []*net.IPNet{{IP: net.ParseIP(frontIP).To4(), Mask: net.CIDRMask(32, 32)}}
-	template := &x509.Certificate{
+	template := x509.Certificate{
 		Subject:   pkix.Name{CommonName: "hexrd run"},
 		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(tunnelCALife),
 		IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign,
 		PermittedDNSDomainsCritical: true, PermittedDNSDomains: names, PermittedIPRanges: front,
 	}
-	pair, err := certpem.New(template, nil)
+	pair, err := certpem.SelfSigned(template, key)
 	if err != nil {
 		return nil, err
 	}

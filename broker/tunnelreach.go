@@ -82,6 +82,10 @@ func (t *Tunnels) fail(ctx context.Context, w http.ResponseWriter, to string, er
 		t.failures.refuse(ctx, w, to, unavailable("OTHER_HOST", why.Error()))
 		return
 	}
+	if errors.Is(err, errHostLoopback) {
+		t.failures.refuse(ctx, w, to, errHostLoopback)
+		return
+	}
 	if errors.As(err, new(*tls.CertificateVerificationError)) {
 		t.failures.refuse(ctx, w, to, unavailable("OTHER_HOST", explainCertificate(err, "export HEXRD_UPSTREAM_CA=FILE before `hexrd run`")))
 		return

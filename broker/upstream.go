@@ -34,7 +34,8 @@ type Upstream struct {
 	// host by name if it refuses the address, or if the name does not resolve here.
 	Dev bool
 
-	unchecked bool // see anywhere
+	unchecked  bool // see anywhere
+	noLoopback bool // for containers, even if unchecked
 }
 
 // transport gives each request a connection of its own. A service that leaves a body unread takes it for the beginning of the
@@ -99,6 +100,9 @@ var errPrivate = errors.New("not a public address")
 // check sees the very address that is connected to, so that a DNS answer can't change after it.
 func (u Upstream) check(_, address string, _ syscall.RawConn) error {
 	to, err := netip.ParseAddrPort(address)
+	if u.noLoopback && isThisHost(to.Addr()) {
+		return errHostLoopback
+	}
 	if err != nil || u.unchecked {
 		return err
 	}

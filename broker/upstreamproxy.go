@@ -36,6 +36,9 @@ func (u Upstream) dialProxied(ctx context.Context, addr string) (net.Conn, error
 	if err != nil {
 		return nil, err
 	}
+	if u.noLoopback && mayNameThisHost(host) { // where the proxy may run too
+		return nil, errHostLoopback
+	}
 	if u.unchecked || u.Proxy.DNS && isRemoteName(host) {
 		return u.tunnelByName(ctx, addr)
 	}

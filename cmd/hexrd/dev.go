@@ -13,6 +13,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/lasting"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/launch"
 	"github.com/hexrdev/hexrd/internal/dev"
 )
@@ -80,7 +81,9 @@ func runDev(cmd *cobra.Command, cfg dev.Config) error {
 	ctx, stop := untilSignal(cmd)
 	defer stop()
 	out := cmd.OutOrStdout()
-	cfg.Progress = out
+	fronts := lasting.NewServer(ctx, caller.Absolute(cfg.Dir))
+	defer fronts.Close()
+	cfg.Progress, cfg.SyncFront = out, fronts.Sync
 	cluster, err := dev.Start(ctx, cfg)
 	if errors.Is(err, dev.ErrRunning) && !cmd.Flag("background").Changed && !dev.IsReady(ctx, cfg.Dir) {
 		return adoptDev(ctx, cmd, cfg)
@@ -88,12 +91,14 @@ func runDev(cmd *cobra.Command, cfg dev.Config) error {
 	if err != nil {
 		return err
 	}
+	fronts.Resume()
 	showDev(cmd, cfg.Dir, cluster.Summary())
 	select {
 	case <-ctx.Done():
 	case <-cluster.Stopped():
 	}
 	_, _ = fmt.Fprintln(out, "stopping")
+	fronts.Close() // first, or they would ask for a new broker
 	return cluster.Close()
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/exit"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/ingest/originals"
 	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/lasting"
 	"github.com/hexrdev/hexrd/internal/dev"
 	"github.com/hexrdev/hexrd/internal/shell"
 )
@@ -26,6 +27,7 @@ and so does running a program that declares its agent. These commands never chan
 		RunE: func(cmd *cobra.Command, _ []string) error { return listProjects(cmd, caller.DevDir()) },
 	}
 	cmd.AddCommand(list, newProjectLinkCommand(), newProjectRolesCommand(), newProjectAllowCommand(), newProjectAcceptCommand(), newProjectForgetCommand())
+	cmd.AddCommand(newProjectEnvCommand(), newProjectComposeCommand())
 	return cmd
 }
 
@@ -147,6 +149,9 @@ The secrets are kept, and "hexrd project link" connects them again.`,
 			forgotten, err := caller.Forget(cmd.Context(), devConfig(cmd), which)
 			defer sayOriginals(cmd, forgotten)
 			for _, p := range forgotten {
+				if err == nil {
+					err = lasting.Remove(cmd.Context(), devConfig(cmd), p)
+				}
 				if err == nil {
 					err = outputOf(cmd).one(p, "forgot %s for %s; its secrets are kept", p.Agent, hexrv1.Printable(p.Dir))
 				}

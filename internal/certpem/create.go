@@ -8,6 +8,8 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
+	"math/big"
+	"time"
 )
 
 // New creates a key and its certificate, which ca signs. If ca is nil, the certificate is self-signed.
@@ -20,6 +22,25 @@ func New(template *x509.Certificate, ca *tls.Certificate) (tls.Certificate, erro
 		ca = &tls.Certificate{Leaf: template, PrivateKey: key}
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, ca.Leaf, key.Public(), ca.PrivateKey)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	leaf, err := x509.ParseCertificate(der)
+	return tls.Certificate{Certificate: [][]byte{der}, Leaf: leaf, PrivateKey: key}, err
+}
+
+// SelfSigned is New without a CA, if key is nil. Otherwise the same template and key always give the same certificate, which has no expiry.
+func SelfSigned(template x509.Certificate, key *ecdsa.PrivateKey) (tls.Certificate, error) {
+	if key == nil {
+		return New(&template, nil)
+	}
+	public, err := key.PublicKey.Bytes()
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	template.SerialNumber = new(big.Int).SetBytes(public[:16])
+	template.NotBefore, template.NotAfter = time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC), time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC) // RFC 5280, 4.1.2.5
+	der, err := x509.CreateCertificate(nil, &template, &template, key.Public(), key)                                                      // signs as in RFC 6979
 	if err != nil {
 		return tls.Certificate{}, err
 	}

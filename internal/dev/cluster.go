@@ -40,6 +40,9 @@ type Config struct {
 	Version     string        // of Program; empty: unknown
 	Ports       *Ports        // that the nodes get, where several clusters share a process; nil: its own
 	Progress    io.Writer     // a line for each step; nil: none
+
+	// SyncFront answers Control.SyncFront. It may be nil.
+	SyncFront func(ctx context.Context, name string) (FrontStatus, error)
 }
 
 // Validate says what is wrong.

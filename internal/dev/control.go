@@ -87,6 +87,9 @@ func serveControl(ctx context.Context, socket string, c *Cluster) (*control, err
 	mux.HandleFunc("POST /rotate-jwt", answer(func(context.Context, struct{}) (struct{}, error) {
 		return struct{}{}, c.RotateJWTKey()
 	}))
+	if c.cfg.SyncFront != nil {
+		mux.HandleFunc("POST /front", answer(c.cfg.SyncFront))
+	}
 	mux.HandleFunc("POST /adopt", answer(c.adopt))
 	mux.HandleFunc("POST /stop", answer(func(context.Context, struct{}) (struct{}, error) {
 		c.stop()

@@ -38,21 +38,21 @@ const (
 
 // Proxy is what the hooks need to know about a run's proxy.
 type Proxy struct {
-	Address  string   // 127.0.0.1:PORT
+	Address  string   // HOST:PORT
 	Password string   // of the user hexrd
 	CA       []byte   // as PEM
 	Services []string // HOST:PORT whose connections belong in tunnels
 }
 
-// Settings returns "PORT CREDENTIALS CA SERVICE...", with the Basic credentials and the certificate in base64.
+// Settings returns "[HOST:]PORT CREDENTIALS CA SERVICE...", with the Basic credentials and the certificate in base64.
 func (p Proxy) Settings() (string, error) {
-	_, port, err := net.SplitHostPort(p.Address)
+	_, _, err := net.SplitHostPort(p.Address)
 	ca, _ := pem.Decode(p.CA)
 	if err != nil || ca == nil {
 		return "", errors.New("the proxy has no address or no CA")
 	}
 	encode := base64.StdEncoding.EncodeToString
-	fields := []string{port, encode([]byte("hexrd:" + p.Password)), encode(ca.Bytes)}
+	fields := []string{strings.TrimPrefix(p.Address, "127.0.0.1:"), encode([]byte("hexrd:" + p.Password)), encode(ca.Bytes)}
 	settings := strings.Join(append(fields, slices.Compact(slices.Sorted(slices.Values(p.Services)))...), " ")
 	if len(settings) > maxSettings {
 		return "", errors.New("the keys are bound to too many hosts: choose keys with --only")

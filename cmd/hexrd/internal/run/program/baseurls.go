@@ -1,11 +1,6 @@
 package program
 
-import (
-	"crypto/rand"
-	"strings"
-
-	"github.com/hexrdev/hexrd/broker"
-)
+import "github.com/hexrdev/hexrd/broker"
 
 type serviceAt struct{ name, host string }
 
@@ -13,10 +8,10 @@ type serviceAt struct{ name, host string }
 type baseURLs map[serviceAt]broker.BaseURL
 
 // keyFor returns the key in a service's base URL, and records that the service uses the secret at path.
-func (urls baseURLs) keyFor(service serviceAt, path string) string {
+func (urls baseURLs) keyFor(service serviceAt, path string, lasting Lasting) string {
 	base, known := urls[service]
 	if !known {
-		base = broker.BaseURL{Key: strings.ToLower(rand.Text()), Host: service.host}
+		base = broker.BaseURL{Key: lasting.password("base URL " + service.name + " " + service.host), Host: service.host}
 	}
 	base.Secrets = append(base.Secrets, path)
 	urls[service] = base

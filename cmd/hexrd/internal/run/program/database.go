@@ -22,10 +22,13 @@ func (f *front) openDatabases() (err error) {
 	if !slices.ContainsFunc(f.roles.brokered(), func(s *hexrv1.SecretInfo) bool { return targets.Database(s.GetBinding()) != nil }) {
 		return nil
 	}
-	if f.Postgres, err = f.life.listen(); err != nil {
+	if f.Postgres, err = f.listen(f.opts.Lasting.Postgres); err != nil {
 		return err
 	}
-	f.PostgresTLS, f.databaseCert, err = LoopbackTLS()
+	key, err := f.opts.Lasting.key("database port")
+	if err == nil {
+		f.PostgresTLS, f.databaseCert, err = portTLS(f.opts.Lasting.Bridge, key)
+	}
 	return err
 }
 

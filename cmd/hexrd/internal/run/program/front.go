@@ -3,11 +3,9 @@ package program
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"maps"
 	"net"
 	"slices"
-	"strings"
 
 	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
 	"github.com/hexrdev/hexrd/broker"
@@ -36,6 +34,7 @@ type FrontOptions struct {
 	Proxy       bool         // be the program's HTTPS proxy, too
 	ProxyChosen bool         // the user has set Proxy, so it stays off even if Command needs it
 	Observer    tap.Observer // if set, sees all of the proxy's requests
+	Lasting     Lasting      // needs Proxy; zero for a run
 
 	// A Confined program is not trusted, and sees only the Endpoints. It needs Proxy.
 	Confined bool
@@ -148,7 +147,7 @@ func (f *front) routeOf(ctx context.Context, r *role) (broker.FrontConfig, error
 
 // start serves the program, and sets the variables that lead there.
 func (f *front) start(ctx context.Context) error {
-	l, err := f.life.listen()
+	l, err := f.listen(f.opts.Lasting.HTTP)
 	if err != nil {
 		return err
 	}
@@ -158,8 +157,9 @@ func (f *front) start(ctx context.Context) error {
 	if f.FrontConfig, err = f.routeOf(ctx, cmp.Or(f.roles.main(), f.roles[0])); err != nil {
 		return err
 	}
-	f.Key, f.Unreplaced = strings.ToLower(rand.Text()), f.warnOfUnreplaced()
+	f.Key, f.Unreplaced = f.opts.Lasting.password("proxy"), f.warnOfUnreplaced()
 	f.Failed = func(line string) { f.Say("%s", line) }
+	f.completeLeads()
 	refused := f.preferProxy()
 	if err := f.openDatabases(); err != nil {
 		return err

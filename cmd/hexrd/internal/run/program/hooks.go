@@ -34,6 +34,9 @@ func (f *front) configureHooks() {
 
 // installHooks returns a directory with the hooks, which outlasts the run if possible. A sandbox gets its own, read-only.
 func (f *front) installHooks() (string, error) {
+	if f.opts.Lasting.Bridge != "" {
+		return hooks.Install(f.opts.Lasting.Dir)
+	}
 	if !f.opts.Confined {
 		parents := []string{filepath.Dir(dev.DefaultDir()), "/dev/shm", os.TempDir()}
 		if makeOwnDir(parents[0]) != nil {

@@ -79,7 +79,7 @@ func (p placeholders) brokerVariables() map[string]string {
 
 // base returns the part of a service's base URL before its host. path names the service's key.
 func (p placeholders) base(service, host, path string) string {
-	return "http://" + p.address + "/" + p.bases.keyFor(serviceAt{service, host}, path)
+	return "http://" + p.address + "/" + p.bases.keyFor(serviceAt{service, host}, path, p.opts.Lasting)
 }
 
 // defaultKey returns a segment for a service's base URL that makes the front use the key at path, whatever key a request carries.

@@ -29,6 +29,9 @@ func (f *front) becomeProxy() (err error) {
 	f.Tunnels.Keyless = keylessServices(append(environ.List{}.With(f.Vars), f.Shell...))
 	files, before := map[string]string{}, newRoots(f.caFile)
 	f.keepKeychain(before)
+	if err := f.persist(before); err != nil {
+		return err
+	}
 	for name := range caVariables {
 		if files[name], err = f.writeCAs(before, name); err != nil {
 			return err
@@ -131,6 +134,9 @@ func (f *front) caFile(name string) string {
 
 // certificateDir returns a directory for CA files that the program can read.
 func (f *front) certificateDir() (string, error) {
+	if dir := f.opts.Lasting.Dir; dir != "" {
+		return dir, nil
+	}
 	if f.opts.Confined {
 		return f.life.privateDir()
 	}

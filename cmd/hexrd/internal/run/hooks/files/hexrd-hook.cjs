@@ -10,7 +10,7 @@ const MAX_REPLY = 4096;
 
 // Deno loads this file too, and exits if it reads a variable without permission.
 const supported = parseInt(process.versions.node, 10) >= 16 && !process.versions.bun && !process.versions.deno;
-const [frontPort, credentials, ca, ...services] = ((supported && process.env.HEXR_HOOKS) || '').split(' ');
+const [front, credentials, ca, ...services] = ((supported && process.env.HEXR_HOOKS) || '').split(' ');
 const extraCAs = (ca && process.env.NODE_EXTRA_CA_CERTS) || ''; // Node ignores later changes
 const warned = new Set();
 
@@ -171,7 +171,8 @@ function requestTunnel(tcp, service, done) {
   };
   tcp.on('error', () => {}); // 'close' follows
   tcp.setTimeout(TIMEOUT_MS).on('data', read).on('close', finish).on('timeout', finish);
-  tcp.connect(Number(frontPort), '127.0.0.1');
+  const [frontPort, frontHost = '127.0.0.1'] = front.split(':').reverse();
+  tcp.connect(Number(frontPort), frontHost);
   tcp.write(`CONNECT ${service} HTTP/1.1\r\nHost: ${service}\r\nProxy-Authorization: Basic ${credentials}\r\n\r\n`);
 }
 

@@ -11,10 +11,11 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     from ssl import SSLContext
 
-_port, _credentials, _ca, *_services = SETTINGS.split(" ")
+_front, _credentials, _ca, *_services = SETTINGS.split(" ")
+_front_host, _, _port = _front.rpartition(":")
 _hosts = {service.rpartition(":")[0] for service in _services}
 
-FRONT = ("127.0.0.1", int(_port))
+FRONT = (_socket.gethostbyname(_front_host) if _front_host else "127.0.0.1", int(_port))
 TIMEOUT = 30.0  # seconds; under `hexrd hide`, the front tries the host before it replies
 MAX_REPLY = 4096
 

@@ -1,0 +1,165 @@
+package lasting
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+
+	hexrv1 "github.com/hexrdev/hexrd/api/hexr/v1"
+	"github.com/hexrdev/hexrd/client"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/auth/caller"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
+	"github.com/hexrdev/hexrd/internal/dev"
+	"github.com/hexrdev/hexrd/internal/sleep"
+)
+
+var errListen = errors.New("the project's front cannot listen. If another program has its port, add --rotate to choose new ones")
+
+// front is a front from when it opens until its state or secrets change.
+type front struct {
+	state
+	dir     Dir
+	devDir  string
+	access  *program.Access
+	vars    map[string]string
+	notes   notes
+	cleanup []func()
+}
+
+// open starts to serve, and reports each change of the agent's secrets. ctx bounds only open. Call close even after an error.
+func (f *front) open(ctx context.Context, changes chan<- struct{}) (err error) {
+	lasting := program.Lasting{Seed: f.Seed, Dir: f.dir.Public()}
+	if f.Containers {
+		lasting.Bridge = BridgeHost
+	}
+	if lasting.HTTP, err = f.listen(ctx, f.Ports[0]); err != nil {
+		return err
+	}
+	if lasting.Postgres, err = f.listen(ctx, f.Ports[1]); err != nil {
+		return err
+	}
+	if err := os.MkdirAll(lasting.Dir, 0o700); err != nil {
+		return err
+	}
+	if f.access, err = f.read(ctx, &f.notes); err != nil {
+		return err
+	}
+	f.cleanup = append(f.cleanup, f.access.Close)
+	opened, err := f.access.OpenFront(ctx, program.FrontOptions{Proxy: true, Lasting: lasting})
+	if err != nil {
+		return err
+	}
+	if f.Containers {
+		f.vars = f.containerVariables(opened.Env)
+	} else {
+		f.vars = f.hostVariables(opened.Env)
+	}
+	return errors.Join(f.writeFiles(), f.watch(ctx, changes))
+}
+
+func (f *front) close() {
+	for _, undo := range slices.Backward(f.cleanup) {
+		undo()
+	}
+}
+
+// read reads the secrets as the agent's role main. The supervisor's variables may be any project's, so it passes on only HOME.
+func (f *front) read(ctx context.Context, log io.Writer) (*program.Access, error) {
+	control, err := dev.Find(ctx, f.devDir)
+	if err != nil {
+		return nil, err
+	}
+	who, err := caller.InDev(ctx, control, client.Config{}, f.Agent)
+	if err != nil {
+		return nil, err
+	}
+	return program.Open(ctx, program.Config{Caller: who, Shell: environ.List{"HOME=" + os.Getenv("HOME")}, Log: log})
+}
+
+func (f *front) isCurrent(ctx context.Context) (bool, error) {
+	now, err := f.read(ctx, io.Discard)
+	if err != nil {
+		return false, err
+	}
+	defer now.Close()
+	return now.SameSecrets(f.access), nil
+}
+
+// watch reports changes until the front closes. The start of a stream counts as one, since changes before it were missed.
+func (f *front) watch(ctx context.Context, changes chan<- struct{}) error {
+	c, err := f.access.Agent.Dial(ctx)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	var watching sync.WaitGroup
+	f.cleanup = append(f.cleanup, watching.Wait, cancel)
+	watching.Go(func() {
+		defer func() { _ = c.Close() }()
+		for again := true; again; again = sleep.For(ctx, maxPause) { // a stream fails while the agent is blocked
+			first := true
+			_ = c.Watch(ctx, client.WatchOptions{}, func(e *hexrv1.WatchEvent) error {
+				if first || e.GetType() != hexrv1.WatchEvent_BOOKMARK {
+					select {
+					case changes <- struct{}{}:
+					default:
+					}
+				}
+				first = false
+				return nil
+			})
+		}
+	})
+	return nil
+}
+
+func (f *front) listen(ctx context.Context, port uint16) (net.Listener, error) {
+	l, err := (&net.ListenConfig{}).Listen(ctx, "tcp", net.JoinHostPort(f.IP, fmt.Sprint(port)))
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", errListen, err)
+	}
+	f.cleanup = append(f.cleanup, func() { _ = l.Close() })
+	if f.Containers {
+		return bridgeListener{l, bridgeAddr(port)}, nil
+	}
+	return l, nil
+}
+
+// bridgeListener reports its address as containers know it.
+type bridgeListener struct {
+	net.Listener
+	addr bridgeAddr
+}
+
+func (l bridgeListener) Addr() net.Addr { return l.addr }
+
+type bridgeAddr uint16
+
+func (bridgeAddr) Network() string     { return "tcp" }
+func (port bridgeAddr) String() string { return fmt.Sprint(BridgeHost, ":", uint16(port)) }
+
+// notes keeps what a run would print, until a command fetches it. A front prints a bounded number of lines.
+type notes struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (n *notes) Write(p []byte) (int, error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.text.Write(p)
+}
+
+func (n *notes) take() string {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	defer n.text.Reset()
+	return n.text.String()
+}

@@ -1,0 +1,97 @@
+package lasting
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/environ"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/notice"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/hooks"
+	"github.com/hexrdev/hexrd/cmd/hexrd/internal/run/program"
+	"github.com/hexrdev/hexrd/internal/durable"
+	"github.com/hexrdev/hexrd/internal/egress"
+)
+
+// hostVariables are those of `hexrd run --proxy`, without an identity. Under direnv, that would apply to hexrd's own commands too.
+func (f *front) hostVariables(e program.Env) map[string]string {
+	vars := f.access.Listed(e)
+	loaded := hooks.Load(environ.List{"PYTHONPATH=" + f.PythonPath, "NODE_OPTIONS=" + f.NodeOptions}.With(vars), nil)
+	for _, name := range []string{"PYTHONPATH", "NODE_OPTIONS"} {
+		if value := loaded.Get(name); value != "" {
+			vars[name] = value
+		}
+	}
+	if readable := slices.Sorted(maps.Keys(f.access.Readable())); len(readable) > 0 {
+		f.access.Say("the file holds the readable values of %s", notice.ShortList(readable))
+	}
+	return vars
+}
+
+// containerVariables omit the readable values, since the Compose file decides which service gets which.
+func (f *front) containerVariables(e program.Env) map[string]string {
+	vars := map[string]string{}
+	for name, value := range e.Vars {
+		if value != f.access.Readable()[name] && name != egress.SavedEnv && name != "GODEBUG" { // those two are for this machine
+			vars[name] = strings.ReplaceAll(value, f.dir.Public(), MountPoint)
+		}
+	}
+	direct := "127.0.0.1,localhost," + BridgeHost
+	vars["NO_PROXY"], vars["no_proxy"], vars["NODE_USE_ENV_PROXY"] = direct, direct, "1"
+	return vars
+}
+
+func (f *front) writeFiles() error {
+	var quoted, raw []byte
+	for _, name := range slices.Sorted(maps.Keys(f.vars)) {
+		quoted = fmt.Appendf(quoted, "%s=%s\n", name, quote(f.vars[name]))
+		if !strings.Contains(f.vars[name], "\n") {
+			raw = fmt.Appendf(raw, "%s=%s\n", name, f.vars[name])
+		}
+	}
+	if f.Containers {
+		if err := errors.Join(publish(f.dir.Public()), replace(f.dir.DockerEnvFile(), raw)); err != nil {
+			return err
+		}
+	}
+	return replace(f.dir.EnvFile(), quoted)
+}
+
+// replace leaves an unchanged file alone, because direnv reloads whenever it is written.
+func replace(file string, text []byte) error {
+	if before, err := os.ReadFile(file); err == nil && bytes.Equal(before, text) {
+		return nil
+	}
+	return durable.WriteFile(file, text)
+}
+
+// quote is exact for shells. It prefers single quotes, on which dotenv libraries agree with them.
+func quote(value string) string {
+	if !strings.ContainsAny(value, `'\`) {
+		return "'" + value + "'"
+	}
+	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, "$", `\$`, "`", "\\`").Replace(value) + `"`
+}
+
+// publish lets any user of a container read a directory. Its parents keep out this machine's other users.
+func publish(dir string) error {
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = root.Close() }()
+	return fs.WalkDir(root.FS(), ".", func(name string, entry fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case entry.IsDir():
+			return root.Chmod(name, 0o755)
+		}
+		return root.Chmod(name, 0o644)
+	})
+}

@@ -1,0 +1,24 @@
+package dev
+
+import (
+	"context"
+	"net/http"
+	"path/filepath"
+)
+
+// FrontStatus describes a project's lasting front.
+type FrontStatus struct {
+	Vars  map[string]string `json:"vars,omitempty"`  // of a front for containers
+	Notes string            `json:"notes,omitempty"` // lines for the user, since the last status
+	// Failure says why the front does not serve.
+	Failure string `json:"failure,omitempty"`
+}
+
+// Fronts has a directory for each lasting front. Backups omit it.
+func (l Layout) Fronts() string { return filepath.Join(l.Dir, "fronts") }
+
+// SyncFront opens, updates or closes a front, so that it matches its directory in Layout.Fronts and its agent's secrets.
+func (c *Control) SyncFront(ctx context.Context, name string) (status FrontStatus, err error) {
+	err = c.call(ctx, http.MethodPost, "/front", name, &status)
+	return status, err
+}

@@ -1,0 +1,171 @@
+"""Unchanged Compose projects use hidden keys."""
+
+import json
+import re
+import shutil
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from application import ROOTS
+from engine import DATABASE_URL, PASSWORD, PROJECT, Engine, docker_shell
+from services import HOSTS, KEYS, PAGE, Services
+from shell import Shell
+
+IMPORT = "hexrd run --import .env --proxy --rewrite -- true"
+ANSWER = "OpenAI knows: fact-page fact-postgres fact-serper fact-tavily"
+STRIPE = "requests.get('https://api.stripe.com/v1/products', auth=(os.environ['STRIPE_SECRET_KEY'], '')).text"
+SERPER = "requests.post('https://google.serper.dev/search', headers={'X-API-KEY': os.environ['SERPER_API_KEY']}).text"
+
+
+@pytest.fixture(scope="session")
+def engine(services: Services, tmp_path_factory: pytest.TempPathFactory) -> Engine:
+    """Its processes exit with the PID namespace."""
+    engine = Engine(tmp_path_factory.mktemp("engine"))
+    engine.start_postgres()
+    engine.start()
+    engine.import_image()
+    return engine
+
+
+@pytest.fixture
+def sh(engine: Engine, tmp_path: Path) -> Iterator[Shell]:
+    sh = docker_shell(shutil.copytree(PROJECT, tmp_path / "tides"), tmp_path)
+    keys = "".join(f"{name}={KEYS[name]}\n" for name in ("OPENAI_API_KEY", "SERPER_API_KEY", "TAVILY_API_KEY"))
+    (sh.directory / ".env").write_text(f"{keys}DATABASE_URL={DATABASE_URL}\nMODEL=small\n")
+    # Containers have no DNS here, and the services' CA is not a public one.
+    hosts = [f"{host}:11.0.0.1" for host in [*HOSTS, "db.example.com"]]
+    roots = [f"{ROOTS}:{file}:ro" for file in ("/packages/certifi/cacert.pem", "/usr/lib/ssl/cert.pem")]
+    file = sh.directory / "compose.yaml"
+    file.write_text(file.read_text().replace("    ports:", f"    extra_hosts: {hosts}\n    volumes: {roots}\n    ports:"))
+    yield sh
+    print(sh.attempt("docker compose logs --tail 40").stdout)
+    sh.attempt("docker rm -f $(docker ps -aq); docker network prune -f; hexrd dev stop")
+
+
+def ask(sh: Shell) -> str:
+    sh.wait_for("curl -X OPTIONS localhost:8000 && docker compose exec notes " + python("requests.get('http://notes:8001')"))
+    return sh("curl -sS localhost:8000")
+
+
+def python(expression: str) -> str:
+    return f'python3 -c "import os, requests; print({expression})"'
+
+
+def variables(sh: Shell) -> dict[str, str]:
+    return dict(line.split("=", 1) for line in sh("cat $(hexrd project env --containers)").splitlines())
+
+
+def write_services(sh: Shell, file: str, **services: dict[str, object]) -> None:
+    complete = {name: {"image": "tides", "env_file": ".env"} | service for name, service in services.items()}
+    (sh.directory / file).write_text(json.dumps({"services": complete}))
+
+
+def test_same_under_hexrd_and_after_a_reboot(sh: Shell, engine: Engine, services: Services) -> None:
+    services.requests = with_dotenv = set()
+    original = sh("docker compose up -d && cat compose.yaml")
+    assert ask(sh) == ANSWER, "the application fails without hexrd"
+
+    services.requests = under_hexrd = set()
+    sh(IMPORT)
+    print(said := sh("hexrd project compose 2>&1"))
+    assert "wrote compose.override.yaml for agent: run `docker compose up -d`" in said
+    assert "After a reboot" in said and "firewall" in said and "warning" not in said
+    assert sh("docker compose up -d && cat compose.yaml") == original
+    assert ask(sh) == ANSWER
+    assert under_hexrd == with_dotenv
+
+    assert sh("docker compose exec agent " + python("os.getuid()")) == "65534\n"
+    secrets = " ".join(f"-e '{text}'" for text in [*KEYS.values(), PASSWORD])
+    sh(f"docker inspect $(docker ps -aq) > ../containers && grep -r {secrets} . ../containers", code=1)
+    password = re.split("[:@]", variables(sh)["HTTPS_PROXY"])[2]
+    mounted = "/proc/$(docker inspect -f '{{.State.Pid}}' tides-agent-1)/root/.hexrd"
+    sh(f"grep -r {secrets} -e {password} -e 'PRIVATE KEY' . {mounted}", code=1)
+    assert "Read-only" in sh(f"touch {mounted}/new", code=1)
+
+    containers, port = sh("docker ps -q"), variables(sh)["HTTPS_PROXY"].rpartition(":")[2]
+    engine.stop()
+    sh("hexrd dev stop && hexrd run -- true")  # before the bridge exists
+    engine.start()
+    sh.wait_for(f"curl 172.17.0.1:{port}")
+    assert ask(sh) == ANSWER
+    assert sh("docker compose up -d && docker ps -q") == containers
+
+    sh(f"echo STRIPE_SECRET_KEY={KEYS['STRIPE_SECRET_KEY']} >> .env && {IMPORT}")
+    sh.wait_for("docker compose config | grep HEXR_HOOKS:.*api.stripe.com")
+    assert "fact-stripe" in sh(f"docker compose up -d && docker compose exec agent {python(STRIPE)}")
+
+
+def test_the_bridge_is_not_trusted(sh: Shell) -> None:
+    sh("hexrd run --import .env --proxy -- true")  # OpenAI's key gets no lead of its own
+    env = variables(sh)
+    proxy, curl = env["HTTPS_PROXY"], "curl -sS --resolve host.docker.internal:$PORT:172.17.0.1"
+    sh.env["PORT"] = port = proxy.rpartition(":")[2]
+    assert sh("ss -Hltn sport = $PORT").split()[3::5] == [f"172.17.0.1:{port}"]
+
+    assert "fact-page" in sh(f"{curl} -x {proxy} {PAGE}")
+    assert "407" in sh(f"{curl} -x 172.17.0.1:$PORT {PAGE}", code=56)
+    for host in ("localhost", "127.0.0.1", "0.0.0.0", "[::ffff:127.0.0.1]"):  # the stand-ins listen there too
+        assert "403" in sh(f"{curl} -x {proxy} 'https://{host}'", code=56)
+
+    chat = f"""{curl} {env["OPENAI_BASE_URL"]}/chat/completions -d '{{"model": "m", "messages": []}}' --oauth2-bearer"""
+    assert "OpenAI knows" in sh(f"{chat} {env['OPENAI_API_KEY']}")
+    assert "NO_LEAD" in sh(f"{chat} hexr~OPENAI_API_KEY")
+    assert "NO_LEAD" in sh("hexrd project env --containers 2>&1")
+
+    sh("hexrd project compose agent --rotate")
+    sh(f"{curl} -x {proxy} {PAGE}", code=7)
+    proxy = variables(sh)["HTTPS_PROXY"].replace("host.docker.internal", "172.17.0.1")
+    assert "407" in sh(f"curl -sS -x {env['HTTPS_PROXY'].split('@')[0]}@{proxy.split('@')[1]} {PAGE}", code=56)
+    assert "lost their proxy" in sh("hexrd project forget 2>&1")
+    sh(f"curl -x {proxy} {PAGE}", code=7)
+
+
+def test_docker_run_verifies_the_front(sh: Shell) -> None:
+    sh(IMPORT)
+    [run] = re.findall("`(docker run .*) IMAGE`", sh("hexrd project env --containers 2>&1"))
+    assert "fact-serper" in sh(f"{run} tides {python(SERPER)}")
+    assert "401" in sh(f"{run} tides " + python("requests.get(os.environ['OPENAI_BASE_URL'].replace('http', 'https'))"))
+    connect = "asyncpg.connect(os.environ['DATABASE_URL'], ssl=ssl.create_default_context())"
+    sh(f'{run} tides python3 -c "import asyncio, asyncpg, os, ssl; asyncio.run({connect})"')
+
+
+def test_services_keep_their_settings(sh: Shell) -> None:
+    own = {"NODE_OPTIONS": "--title=a$$b", "no_proxy": "own.example", "DATABASE_URL": None}
+    node = {"environment": own, "volumes": ["${HEXRD_APPS}/tools:/tools:ro"], "profiles": ["tools"]}
+    write_services(
+        sh,
+        "docker-compose.override.yml",
+        node=node | {"network_mode": "service:notes"},
+        unbuilt={"image": "unbuilt", "build": {"context": ".", "args": {"KEY": "${OPENAI_API_KEY}"}}},
+        offline={"network_mode": "none", "environment": {"DATABASE_URL": "postgres://db"}},
+    )
+    original = sh(f"{IMPORT} && cat docker-compose.override.yml")
+    print(said := sh("hexrd project compose 2>&1"))
+    assert '"unbuilt" has no image yet' in said and 'the build of service "unbuilt"' in said
+    assert '"offline" has no network' in said and '"offline" keeps its own DATABASE_URL,' in said
+    assert '"node"' not in said
+    assert sh("cat docker-compose.override.yml") == original
+
+    [compose] = re.findall("`(docker compose -f .*) up -d`", said)
+    script = """console.log(process.title, process.env.NO_PROXY);
+        const options = {method: "POST", agent: new https.Agent(), headers: {"X-API-KEY": process.env.SERPER_API_KEY}};
+        https.get("https://google.serper.dev/search", options, (reply) => reply.pipe(process.stdout))"""
+    title, direct, reply = sh(f"{compose} run node /tools/bin/node -e '{script}'").split(maxsplit=2)
+    assert title == "a$b" and "fact-serper" in reply
+    assert {"own.example", "image.example", "notes", "notes.internal", "localhost"} < set(direct.split(","))
+    assert '"agent" has DATABASE_URL, but is not led' in sh("hexrd project compose node 2>&1")
+
+
+def test_mistakes_are_explained(sh: Shell) -> None:
+    assert "no service has a placeholder" in sh("hexrd project compose", code=2)
+    assert "in no project" in sh("hexrd project compose agent", code=2)
+    sh(IMPORT)
+    assert 'no service "web"' in sh("hexrd project compose web", code=2)
+    assert "no Compose file" in sh("cd .. && hexrd project compose", code=2)
+    sh("echo mine > compose.hexrd.yaml")
+    assert "will not replace" in sh("hexrd project compose -f compose.yaml", code=2)
+    assert sh("cat compose.hexrd.yaml") == "mine\n"
+    assert "wrote ../compose.override.yaml" in sh("mkdir sub && cd sub && hexrd project compose")
+    assert "COMPOSE_FILE" in sh("echo COMPOSE_FILE=compose.yaml >> .env && hexrd project compose", code=2)
+    assert "hunter2" not in sh("""echo 'BROKEN="hunter2' >> .env && hexrd project compose""", code=1)

@@ -1,0 +1,32 @@
+"""A program that hexrd does not start, as with an IDE's run button, needs only the file of `hexrd project env`."""
+
+from pathlib import Path
+
+import pytest
+from services import Services
+from test_apps import APPLICATIONS, real_keys
+
+
+def test_only_the_variables(services: Services, tmp_path: Path, pytestconfig: pytest.Config) -> None:
+    [app] = [app for app in APPLICATIONS if app.project == "telegram"]  # it needs a base URL, the proxy and the hook
+    if app.project not in pytestconfig.getoption("project"):
+        pytest.skip("not in APP")
+    with app.checkout(tmp_path) as sh:
+        try:
+            sh("hexrd run --import .env --proxy --rewrite -- true")
+            file = Path(sh("hexrd project env").strip())
+            assert file.stat().st_mode & 0o077 == 0 and not file.is_relative_to(sh.directory)
+            assert not real_keys(sh(f"cat .env {file}"))
+            variables, load = file.read_text(), f"""sh -ac '. {file}; exec "$@"' sh"""
+
+            # With direnv, hexrd's own commands get the variables too.
+            sh(f"hexrd dev stop && {load} hexrd project env")
+            assert file.read_text() == variables
+            assert app.run(sh, load)[0] == app.expected
+            sh("rm sent.txt")
+            assert app.run(sh, f"{load} hexrd run --")[0] == app.expected
+
+            sh("hexrd project forget")
+            assert not file.parent.exists()
+        finally:
+            sh("hexrd dev stop")
